@@ -5,6 +5,7 @@
 #include "_cgo_export.h"
 
 typedef struct { size_t size; char *data; } byte_vec;
+typedef struct { size_t size; void **data; } frame_vec;
 
 typedef void *(*unchecked_callback)(void *env, void *caller, lockstep_raw *args, size_t len);
 
@@ -21,6 +22,10 @@ extern void wasm_trap_delete(void *trap);
 extern void wasmtime_error_message(const void *err, byte_vec *msg);
 extern void wasmtime_error_delete(void *err);
 extern void wasm_byte_vec_delete(byte_vec *);
+extern void wasm_trap_trace(const void *trap, frame_vec *out);
+extern void wasmtime_error_wasm_trace(const void *err, frame_vec *out);
+extern uint32_t wasm_frame_func_index(const void *frame);
+extern void wasm_frame_vec_delete(frame_vec *);
 
 // The run that this thread is in. Execution does not change threads between
 // lockstep_call and the host calls that come out of it.
@@ -44,6 +49,17 @@ static int failed(lockstep_run *run, void *err) {
 	return LOCKSTEP_FAILED;
 }
 
+void lockstep_frames(lockstep_trace *to, const void *trap, const void *err) {
+	frame_vec frames;
+	if (trap)
+		wasm_trap_trace(trap, &frames);
+	else
+		wasmtime_error_wasm_trace(err, &frames);
+	for (to->count = 0; to->count < frames.size && to->count < LOCKSTEP_FRAMES; to->count++)
+		to->funcs[to->count] = wasm_frame_func_index(frames.data[to->count]);
+	wasm_frame_vec_delete(&frames);
+}
+
 int lockstep_call(lockstep_run *run) {
 	lockstep_raw args[2];
 	void *trap = NULL, *err = wasmtime_context_set_fuel(run->context, run->fuel);
@@ -59,6 +75,8 @@ int lockstep_call(lockstep_run *run) {
 	current = outer;
 	lockstep_look(run);
 	int end = LOCKSTEP_RETURNED;
+	if (trap || err)
+		lockstep_frames(&run->trace, trap, err);
 	if (run->stopped) { // what host_call returned comes out as an error without a code
 		end = LOCKSTEP_STOPPED;
 		if (err)

@@ -15,6 +15,10 @@ typedef union { uint64_t word; uint64_t vector[2]; } lockstep_raw;
 // How a call ended.
 enum { LOCKSTEP_RETURNED, LOCKSTEP_TRAPPED, LOCKSTEP_STOPPED, LOCKSTEP_FAILED };
 
+// The functions that a trap ended, by index, the innermost first. The engine records no more than LOCKSTEP_FRAMES.
+enum { LOCKSTEP_FRAMES = 20 };
+typedef struct { uint32_t count, funcs[LOCKSTEP_FRAMES]; } lockstep_trace;
+
 // One instance's side of its calls. It lives in C memory, since both sides
 // keep a pointer to it.
 typedef struct {
@@ -31,10 +35,12 @@ typedef struct {
 	int stopped;            // a host function has stopped the call
 	uint8_t trap;           // code, if LOCKSTEP_TRAPPED
 	char message[256];      // if LOCKSTEP_FAILED
+	lockstep_trace trace;   // if LOCKSTEP_TRAPPED or LOCKSTEP_STOPPED
 } lockstep_run;
 
 void lockstep_look(lockstep_run *run); // sets size and base
 int lockstep_call(lockstep_run *run);
+void lockstep_frames(lockstep_trace *to, const void *trap, const void *err); // of the one that is not NULL
 int lockstep_define(void *linker, const char *module, size_t module_len, const char *name, size_t name_len,
 		const void *type, uintptr_t index);
 

@@ -127,4 +127,7 @@ func ParseWAT(text []byte) ([]byte, error) {
 type Module struct {
 	Program  *Program
 	compiled *wasmtime.Module
+
+	named sync.Once
+	names []string // of its functions, for backtraces
 }

@@ -40,6 +40,8 @@ type callPath interface {
 	// call runs a function of type () -> (), or (i64 i64) -> (). An error is
 	// the world's.
 	call(f *wasmtime.Func, args []uint64, fuel uint64) (callEnd, error)
+	// frames are the functions that the last call's trap ended, the innermost first. They hold until the next call.
+	frames() []uint32
 	memory() []byte // as it is now, tracked like the canister's own accesses
 	size() uint64   // of the memory, in bytes
 	base() uintptr  // of the memory, which never moves below 4 GiB
@@ -82,7 +84,7 @@ func (in *instance) run(t target, x systemapi.Execution) (Outcome, error) {
 	}
 	out, err := in.cutShort(end, spent, x.Fuel)
 	if err == nil && x.Env.Log != nil {
-		x.Env.Log(fmt.Sprintf("%s in %s: %s", out.Status, t.export, out.Text))
+		x.Env.Log(fmt.Sprintf("%s in %s: %s%s", out.Status, t.export, out.Text, in.module.backtrace(in.path.frames())))
 	}
 	return out, err
 }

@@ -49,6 +49,13 @@ wasmtime_error_t *(*define)(wasmtime_linker_t *, const char *, size_t, const cha
 	wasmtime_func_unchecked_callback_t, void *, void (*)(void *)) = wasmtime_linker_define_func_unchecked;
 wasm_trap_t *(*trap_new)(const char *, size_t) = wasmtime_trap_new;
 bool (*trap_code)(const wasm_trap_t *, wasmtime_trap_code_t *) = wasmtime_trap_code;
+typedef struct { size_t size; void **data; } frame_vec;
+SAME_SIZE(frame_vec, wasm_frame_vec_t);
+SAME_PLACE(frame_vec, data, wasm_frame_vec_t, data);
+void (*trap_trace)(const wasm_trap_t *, wasm_frame_vec_t *) = wasm_trap_trace;
+void (*error_trace)(const wasmtime_error_t *, wasm_frame_vec_t *) = wasmtime_error_wasm_trace;
+uint32_t (*frame_func)(const wasm_frame_t *) = wasm_frame_func_index;
+void (*frames_delete)(wasm_frame_vec_t *) = wasm_frame_vec_delete;
 void (*global_get)(wasmtime_context_t *, const wasmtime_global_t *, wasmtime_val_t *) = wasmtime_global_get;
 wasmtime_error_t *(*global_set)(wasmtime_context_t *, const wasmtime_global_t *, const wasmtime_val_t *) = wasmtime_global_set;
 void (*stack)(wasm_config_t *, uint64_t) = wasmtime_config_async_stack_size_set; // stack_cgo.go

@@ -19,6 +19,7 @@ type stockCall struct {
 	store *wasmtime.Store
 	mem   *wasmtime.Memory // nil for none
 	host  *systemapi.Host
+	ended error // of the last call
 }
 
 func (c *stockCall) call(f *wasmtime.Func, args []uint64, fuel uint64) (callEnd, error) {
@@ -30,6 +31,7 @@ func (c *stockCall) call(f *wasmtime.Func, args []uint64, fuel uint64) (callEnd,
 		params = append(params, int64(a))
 	}
 	_, callErr := f.Call(c.store, params...)
+	c.ended = callErr
 	left, err := c.store.GetFuel()
 	if err != nil {
 		return callEnd{}, fmt.Errorf("read fuel: %w", err)

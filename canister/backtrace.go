@@ -1,0 +1,42 @@
+//go:build cgo
+
+package canister
+
+import (
+	"fmt"
+	"strings"
+
+	"github.com/lockstep-raft/lockstep/canister/systemapi"
+)
+
+// maxFrameName bounds a function's name in a backtrace, in bytes.
+const maxFrameName = 400
+
+// backtrace returns a line for each function that a trap ended, the innermost first. It is for the log alone: names and frames are no part
+// of an outcome. The module's names are read at its first trap.
+func (m *Module) backtrace(frames []uint32) string {
+	m.named.Do(func() { m.names = m.Program.FunctionNames() })
+	var b strings.Builder
+	for i := 0; i < len(frames); {
+		index, times := frames[i], 0
+		for ; i < len(frames) && frames[i] == index; i++ {
+			times++
+		}
+		if int(index) >= len(m.names) { // added by preparation
+			continue
+		}
+		if name := m.names[index]; name == "" {
+			fmt.Fprintf(&b, "\nat function %d", index)
+		} else {
+			name = systemapi.CleanText(name[:min(len(name), maxFrameName)], maxFrameName)
+			b.WriteString("\nat " + strings.ReplaceAll(name, "\n", " "))
+		}
+		if times > 1 {
+			fmt.Fprintf(&b, " (%d times)", times)
+		}
+	}
+	if len(frames) == maxFrames {
+		fmt.Fprintf(&b, "\n(the innermost %d calls)", maxFrames)
+	}
+	return b.String()
+}

@@ -1,0 +1,34 @@
+package canister
+
+// #include "call.h"
+import "C"
+
+import (
+	"runtime"
+	"unsafe"
+
+	"github.com/bytecodealliance/wasmtime-go/v44"
+)
+
+// maxFrames is how many frames a backtrace has at most.
+const maxFrames = C.LOCKSTEP_FRAMES
+
+func framesOf(t *C.lockstep_trace) []uint32 {
+	return unsafe.Slice((*uint32)(unsafe.Pointer(&t.funcs[0])), t.count)
+}
+
+func (c *thinCall) frames() []uint32 { return framesOf(&c.run.trace) }
+
+// frames goes to the C interface, since the binding has no frames for a call that a host function stopped. Its Trap and Error begin with
+// the pointer that they wrap.
+func (c *stockCall) frames() []uint32 {
+	var trace C.lockstep_trace
+	switch end := c.ended.(type) {
+	case *wasmtime.Trap:
+		C.lockstep_frames(&trace, *(*unsafe.Pointer)(unsafe.Pointer(end)), nil)
+	case *wasmtime.Error:
+		C.lockstep_frames(&trace, nil, *(*unsafe.Pointer)(unsafe.Pointer(end)))
+	}
+	runtime.KeepAlive(c)
+	return framesOf(&trace)
+}
