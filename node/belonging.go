@@ -55,10 +55,7 @@ type belonging struct {
 // newBelonging knows what the marker keeps; look must be called before raft is started.
 func newBelonging(cfg *Config, parts *Parts, stop func(error)) (*belonging, error) {
 	own := link.Hello{Cluster: cfg.ClusterID, From: cfg.ID, Rules: uint64(fsm.NewestRules), Engine: canister.EngineVersion()}
-	for _, p := range cfg.Peers {
-		own.Members = append(own.Members, p.ID)
-	}
-	slices.Sort(own.Members)
+	own.Members = cfg.addressBook().Founders()
 	keeper, _ := parts.Marker.(identityKeeper)
 	var err error
 	if keeper != nil {
@@ -111,9 +108,9 @@ func (b *belonging) read(log raft.LogStore) error {
 }
 
 // allKnow reports whether every member has said that its program knows a rule set.
-func (b *belonging) allKnow(rules uint64) bool {
+func (b *belonging) allKnow(members []string, rules uint64) bool {
 	own := b.known.Own()
-	return !slices.ContainsFunc(own.Members, func(id string) bool {
+	return !slices.ContainsFunc(members, func(id string) bool {
 		h := b.known.Heard(id)
 		return id != own.From && (h == nil || h.Rules < rules)
 	})

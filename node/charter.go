@@ -39,7 +39,7 @@ func (r *replica) charter(ctx context.Context) (fsm.Message, bool) {
 func (r *replica) nextRules() (fsm.Rules, bool) {
 	s := r.machine.Status()
 	rules := s.Rules
-	if s.Round == 0 || r.belonging.allKnow(uint64(fsm.NewestRules)) {
+	if s.Round == 0 || r.belonging.allKnow(r.standings.book.Roster().Names(), uint64(fsm.NewestRules)) {
 		rules = max(rules, fsm.NewestRules)
 	}
 	return rules, s.Rules != 0 && (s.Cluster == (fsm.ClusterIdentity{}) || rules > s.Rules)

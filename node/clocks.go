@@ -4,6 +4,7 @@ import (
 	"encoding/binary"
 	"fmt"
 	"log/slog"
+	"maps"
 	"slices"
 	"sync"
 	"sync/atomic"
@@ -20,12 +21,12 @@ const clockBound = 5 * time.Second
 // Replicas tell their clock when they answer a heartbeat or a candidate, so an elected leader knows the clocks of a majority. A reading goes
 // on with the monotonic clock of this process, and stays right when the wall clock here is set.
 type clocks struct {
-	now     func() time.Time // the wall clock
-	members int
-	logger  *slog.Logger
+	now    func() time.Time // the wall clock
+	logger *slog.Logger
 
 	// mu guards the fields below.
 	mu       sync.Mutex
+	members  int
 	readings map[raft.ServerID]reading
 	off      time.Duration // how far the clock here is from the majority's while that decides, else 0
 
@@ -41,6 +42,14 @@ type reading struct {
 
 func newClocks(now func() time.Time, members int, logger *slog.Logger) *clocks {
 	return &clocks{now: now, members: members, logger: logger, readings: map[raft.ServerID]reading{}}
+}
+
+// among is told the voters. The clock of a replica that has left counts no more.
+func (c *clocks) among(voters []string) {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	c.members = len(voters)
+	maps.DeleteFunc(c.readings, func(id raft.ServerID, _ reading) bool { return !slices.Contains(voters, string(id)) })
 }
 
 // roundTime is the time of a round that leaves now: this replica's clock, unless it is further than clockBound from the median of

@@ -12,6 +12,7 @@ import (
 	"github.com/lockstep-raft/lockstep/canister"
 	"github.com/lockstep-raft/lockstep/fsm"
 	"github.com/lockstep-raft/lockstep/memstore"
+	"github.com/lockstep-raft/lockstep/node/internal/roster"
 	"github.com/lockstep-raft/lockstep/node/link"
 )
 
@@ -39,7 +40,8 @@ type Config struct {
 	// on loopback only.
 	RaftAddr string
 	HTTPAddr string
-	// Peers are all voting replicas of the cluster, this one among them, the same on every node. 1 to 9. Required.
+	// Peers are the replicas that the cluster begins with, this one among them, the same on every node. Once the members were changed, the stored ones
+	// count, and a new folder needs only one other member here. 1 to 9. Required.
 	Peers []Peer
 
 	// Tracker finds the pages that messages change; "" is memstore.TrackerAuto, which becomes the one that it chose.
@@ -95,6 +97,8 @@ type Config struct {
 
 	// book keeps the newest lines for clients; nil for a node without a client port.
 	book *logbook
+	// addresses knows the members of a node that was started.
+	addresses *roster.Book
 	// Wrap puts layers around the node's stores and its state machine; the zero value puts none.
 	Wrap Wrap
 }
@@ -113,7 +117,7 @@ type Wrap struct {
 
 // Limits that the configuration cannot change.
 const (
-	maxPeers           = 9
+	maxPeers           = roster.Most
 	defaultEvery       = 1024
 	defaultKept        = 2
 	defaultTrailing    = 10240
@@ -256,21 +260,6 @@ func validateAddress(address string, least int) error {
 		return fmt.Errorf("%q has port %q: use %d to 65535", address, port, least)
 	}
 	return nil
-}
-
-// self is this node among the peers.
-func (c *Config) self() Peer {
-	p, _ := c.peer(c.ID)
-	return p
-}
-
-func (c *Config) peer(id string) (Peer, bool) {
-	for _, p := range c.Peers {
-		if p.ID == id {
-			return p, true
-		}
-	}
-	return Peer{}, false
 }
 
 // faults collects what is wrong with a configuration.

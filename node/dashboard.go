@@ -52,11 +52,12 @@ type ReplicaReport struct {
 
 // cluster is GET /v1/cluster. A replica that is silent holds the answer up for probeTime at most.
 func (s *server) cluster(w http.ResponseWriter, r *http.Request) {
-	report := ClusterReport{Cluster: s.node.cfg.ClusterID, Time: time.Now(), Replicas: make([]ReplicaReport, len(s.node.cfg.Peers))}
+	members := s.node.cfg.members()
+	report := ClusterReport{Cluster: s.node.cfg.ClusterID, Time: time.Now(), Replicas: make([]ReplicaReport, len(members))}
 	ctx, cancel := context.WithTimeoutCause(r.Context(), probeTime, errSilent)
 	defer cancel()
 	var asked sync.WaitGroup
-	for i, p := range s.node.cfg.Peers {
+	for i, p := range members {
 		report.Replicas[i] = ReplicaReport{ID: p.ID, HTTP: p.HTTP}
 		asked.Go(func() { s.describe(ctx, p, &report.Replicas[i]) })
 	}

@@ -48,6 +48,8 @@ type identity struct {
 	Identity link.Identity `json:"identity,omitzero"`
 	// Members are the names in the log; empty as long as the folder was not started with a log.
 	Members []string `json:"members,omitempty"`
+	// Roster has the members once they were changed (roster.Book). It stays when the log is set aside.
+	Roster json.RawMessage `json:"roster,omitempty"`
 	// Joining is joiningNew or joiningStrictly as long as the replica is joining.
 	Joining string `json:"joining,omitempty"`
 }
@@ -224,6 +226,14 @@ func (d *dataDir) Identity() (link.Identity, error) { return d.says().Identity, 
 // Belong implements identityKeeper.
 func (d *dataDir) Belong(to link.Identity) error {
 	return d.record(func(i *identity) { i.Identity = to })
+}
+
+// Roster implements rosterKeeper.
+func (d *dataDir) Roster() []byte { return d.says().Roster }
+
+// KeepRoster implements rosterKeeper.
+func (d *dataDir) KeepRoster(text []byte) error {
+	return d.record(func(i *identity) { i.Roster, i.Format = text, max(i.Format, dataFormat) })
 }
 
 // String implements Marker.

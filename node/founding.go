@@ -32,6 +32,8 @@ type founder struct {
 	// join notes that there is a cluster which the replica joins.
 	join   func() error
 	logger *slog.Logger
+	// enter looks for a cluster whose members were changed (standings.enter).
+	enter func() (bool, error)
 	// found writes the first membership.
 	found func() error
 
@@ -94,13 +96,12 @@ func (f *founder) run() {
 		if f.known.Own().Holding != link.HoldsNothing { // a leader came first
 			return
 		}
-		answers := f.ask()
+		step, waits := f.look()
 		select {
 		case <-f.quit:
 			return
 		default:
 		}
-		step, waits := f.decide(answers)
 		switch step {
 		case stepFound:
 			err := f.found()
@@ -120,6 +121,19 @@ func (f *founder) run() {
 		f.say(waits)
 		pause.Reset(f.pause)
 	}
+}
+
+// look asks the others, and says what to do and why.
+func (f *founder) look() (foundingStep, string) {
+	entered, err := f.enter()
+	if err != nil {
+		return stepWait, err.Error()
+	}
+	answers := f.ask() // also ends the mismatch with those that heard of this replica before it was added
+	if entered || f.known.Own().Settled {
+		return stepJoin, "it is a member"
+	}
+	return f.decide(answers)
 }
 
 // ask asks all other members at once.
@@ -161,6 +175,9 @@ func (f *founder) decide(answers map[string]heard) (step foundingStep, why strin
 		case id == f.self:
 		case a.hello != nil && a.hello.Cluster == f.known.Own().Cluster && !slices.Equal(a.hello.Members, f.members):
 			other = a.err.Error()
+			if a.hello.Settled && !slices.Contains(a.hello.Members, f.self) {
+				other += ", or add this replica with cluster member add"
+			}
 		case a.err != nil:
 			silent = append(silent, fmt.Sprintf("%s (%s)", id, a.err.Reason))
 		case a.hello == nil:
@@ -203,7 +220,7 @@ func (r *replica) beginFounding(conf *raft.Config) error {
 	}
 	r.guards.Abstain(true)
 	r.founder = &founder{members: r.belonging.known.Own().Members, self: r.cfg.ID, wait: r.cfg.PeerTimeout, pause: r.cfg.ElectionTimeout / 20, greeter: r.parts.Greeter,
-		known: r.belonging.known, join: r.guards.Join, logger: r.logger, found: func() error { return r.found(first) }, quit: make(chan struct{})}
+		known: r.belonging.known, join: r.guards.Join, enter: r.standings.enter, logger: r.logger, found: func() error { return r.found(first) }, quit: make(chan struct{})}
 	return nil
 }
 

@@ -132,12 +132,8 @@ type tcpNetwork struct {
 }
 
 func newTCPNetwork(cfg *Config, listener net.Listener) *tcpNetwork {
-	peers := make(map[string]string, len(cfg.Peers))
-	for _, p := range cfg.Peers {
-		peers[p.ID] = p.Raft
-	}
 	n := &tcpNetwork{introduced: make(chan struct{}), gone: make(chan struct{})}
-	n.layer = link.NewLayer(link.Config{Self: cfg.ID, Cluster: cfg.ClusterID, Peers: peers, Timeout: cfg.PeerTimeout, MessageBytes: messageBytes,
+	n.layer = link.NewLayer(link.Config{Self: cfg.ID, Cluster: cfg.ClusterID, Address: cfg.addressBook().Dial, Timeout: cfg.PeerTimeout, MessageBytes: messageBytes,
 		Acquaintances: n.acquaintances}, listener)
 	n.NetworkTransport = raft.NewNetworkTransportWithConfig(&raft.NetworkTransportConfig{Stream: n.layer, MaxPool: raftConnections,
 		Timeout: cfg.PeerTimeout, Logger: newRaftLogger(cfg.Logger)})
@@ -164,6 +160,17 @@ func (n *tcpNetwork) Introduce(known *link.Acquaintances) {
 func (n *tcpNetwork) Ask(to raft.ServerAddress, timeout time.Duration) (*link.Hello, error) {
 	return n.layer.Ask(to, timeout)
 }
+
+// Swap implements swapper.
+func (n *tcpNetwork) Swap(to raft.ServerAddress, text []byte, timeout time.Duration) (link.Note, error) {
+	return n.layer.Swap(to, text, timeout)
+}
+
+// TakeNotes implements swapper.
+func (n *tcpNetwork) TakeNotes(answer func(link.Note) []byte) { n.layer.TakeNotes(answer) }
+
+// HangUp implements swapper.
+func (n *tcpNetwork) HangUp(to raft.ServerAddress) { n.layer.HangUp(to) }
 
 // Renew implements Greeter.
 func (n *tcpNetwork) Renew() { n.layer.Renew() }

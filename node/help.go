@@ -26,6 +26,7 @@ Any node takes every request; it passes updates and linearizable queries on to t
                          (a sequence number names one message: sent again under it, even with another content, it gets the first one's
                          result and does not run; the next update has the next number)
   status of this node    curl http://{host}/v1/status (of all: /v1/cluster; a browser shows it at http://{host}/)
+  members                curl http://{host}/v1/members; curl -d '{"action":"remove","id":"n3"}' http://{host}/v1/members
   roots of its rounds    curl 'http://{host}/v1/roots?from=1&max=100'
   read a whole state     curl -X POST 'http://{host}/v1/states?round=N' (no round: the newest) holds it for a while and lists its parts;
                          curl -d '{"canisters":[1]}' http://{host}/v1/states/ID/read; curl -X DELETE http://{host}/v1/states/ID

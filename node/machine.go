@@ -17,6 +17,8 @@ type countedMachine struct {
 	clocks  *clocks
 	// charter is told every round that was applied.
 	charter func(*raft.Log)
+	// configured is told every configuration that is committed.
+	configured func(index uint64, c raft.Configuration)
 	// applied holds a wake-up for the checkpoint loop.
 	applied chan struct{}
 	// captured is the round of the newest state that was captured for a checkpoint, restored the one of the newest
@@ -68,6 +70,12 @@ func (c *countedMachine) codeOf(msg *fsm.Message) (fsm.Code, bool) {
 		return m.Chunked(msg)
 	}
 	return code, needed
+}
+
+// StoreConfiguration implements raft.ConfigurationStore. Whoever has waited for the machine's index finds the members of that index.
+func (c *countedMachine) StoreConfiguration(index uint64, members raft.Configuration) {
+	c.configured(index, members)
+	c.Machine.StoreConfiguration(index, members)
 }
 
 // Snapshot implements raft.FSM.

@@ -122,7 +122,7 @@ func (s *server) compileEverywhere(ctx context.Context, rep *replica, code fsm.C
 	if refusal := rep.machine.Refusal(code); refusal != "" {
 		return bad("module: %s", refusal)
 	}
-	start, peers := time.Now(), s.node.cfg.Peers
+	start, peers := time.Now(), s.node.cfg.members()
 	ctx, cancel := context.WithCancel(ctx)
 	defer cancel()
 	answers := make(chan bool, len(peers))

@@ -32,14 +32,16 @@ const (
 	StateFailed State = 5
 	// StateStopped: Stop was called.
 	StateStopped State = 6
+	// StateRemoved: the replica is no member any more. It runs again when it is added again.
+	StateRemoved State = 7
 )
 
-var states = [...]State{StateStarting, StateRunning, StateRepairing, StateDiverged, StateFailed, StateStopped}
+var states = [...]State{StateStarting, StateRunning, StateRepairing, StateDiverged, StateFailed, StateStopped, StateRemoved}
 
 // String is the word in the client protocol.
 func (s State) String() string {
 	names := [...]string{StateStarting: "starting", StateRunning: "running", StateRepairing: "repairing",
-		StateDiverged: "diverged", StateFailed: "failed", StateStopped: "stopped"}
+		StateDiverged: "diverged", StateFailed: "failed", StateStopped: "stopped", StateRemoved: "removed"}
 	if int(s) < len(names) && names[s] != "" {
 		return names[s]
 	}
@@ -126,6 +128,7 @@ func newNode(cfg Config) *Node {
 	n := &Node{cfg: cfg, logger: logger, metrics: newMetrics(cfg.ID, logger), started: time.Now(),
 		quit: make(chan struct{}), done: make(chan struct{}), state: StateStarting}
 	n.cfg.Logger = n.logger
+	n.cfg.addresses = cfg.addressBook()
 	return n
 }
 
@@ -144,6 +147,7 @@ func (n *Node) openDir() (err error) {
 	n.dir, err = openDataDir(n.cfg.DataDir, identity{Format: dataFormat, Cluster: n.cfg.ClusterID, Node: n.cfg.ID})
 	if err == nil {
 		n.cfg.DataDir = n.dir.path
+		err = n.cfg.loadMembers(n.dir) // also for a node whose replica does not open
 	}
 	return err
 }
@@ -277,7 +281,7 @@ func (n *Node) end(r *replica, reason error) {
 func (n *Node) replaceable(reason error) bool {
 	n.mu.Lock()
 	defer n.mu.Unlock()
-	return damagedEntry(reason) && len(n.cfg.Peers) > 1 && n.setAside == ""
+	return damagedEntry(reason) && !n.cfg.alone() && n.setAside == ""
 }
 
 // repair opens the replica again: with again it goes on with what it has, but for a log that is cut where it contradicts a checkpoint; after a damaged
@@ -336,6 +340,9 @@ func (n *Node) serving() (*replica, error) {
 	n.mu.Lock()
 	defer n.mu.Unlock()
 	if n.state == StateRunning {
+		if err := n.cfg.removal(); err != nil {
+			return nil, fmt.Errorf("node %s is %s: %w", n.cfg.ID, StateRemoved, err)
+		}
 		return n.replica, nil
 	}
 	if n.reason == nil {

@@ -163,6 +163,15 @@ type StatusReport struct {
 	// SetAside says where a log is kept that this process could not use, and why; empty when there was none.
 	SetAside string       `json:"set_aside,omitempty"`
 	Peers    []PeerReport `json:"peers"`
+	// MembersIndex is the log entry that made Peers the members. NonVoter and Change say of this node what a MemberReport does.
+	MembersIndex uint64 `json:"members_index,omitempty"`
+	NonVoter     bool   `json:"non_voter,omitempty"`
+	Change       string `json:"change,omitempty"`
+	// ChangeWaits is what a leader's change of members waits for. Misplaced says which replicas are looked for where they are not.
+	ChangeWaits string   `json:"change_waits,omitempty"`
+	Misplaced   []string `json:"misplaced,omitempty"`
+	// Program is the version of the program.
+	Program string `json:"program,omitempty"`
 	// Started is when the process started the node; Restarts counts the replica's restarts inside it.
 	// PID is the process.
 	PID      int       `json:"pid"`

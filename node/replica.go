@@ -27,6 +27,7 @@ type replica struct {
 	checkpoints Checkpoints
 	machine     *countedMachine
 	belonging   *belonging
+	standings   *standings
 	sync        *stateSync // nil if the network is no SyncNetwork
 	guards      *raftguard.Guards
 	founder     *founder    // nil if the folder is not new
@@ -36,6 +37,7 @@ type replica struct {
 	clocks       *clocks
 	batcher      *batcher
 	reader       *reader
+	steward      *steward
 	checkpointer *checkpointer
 	grounds      *groundWatcher
 
@@ -60,6 +62,7 @@ func openReplica(cfg *Config, ground Ground, m *metrics, after error) (*replica,
 		return nil, err
 	}
 	r.checkpoints = r.parts.Checkpoints
+	r.standings = newStandings(r)
 	r.clocks = newClocks(r.parts.Now, len(cfg.Peers), r.logger)
 	for _, step := range []func() error{r.openMachine, func() error { return r.openGuards(after) }, r.startRaft} {
 		if err := step(); err != nil {
@@ -77,8 +80,12 @@ func openReplica(cfg *Config, ground Ground, m *metrics, after error) (*replica,
 
 // openMachine puts between raft and the state machine what listens to it.
 func (r *replica) openMachine() (err error) {
+	if err := r.cfg.loadMembers(r.parts.Marker); err != nil {
+		return err
+	}
 	r.belonging, err = newBelonging(r.cfg, r.parts, r.fence.Stop)
 	r.machine = newCountedMachine(r.parts.Machine, r.metrics, r.clocks, r.belonging.applied)
+	r.machine.configured = r.standings.configured
 	return err
 }
 
@@ -91,7 +98,7 @@ func (r *replica) openGuards(after error) error {
 	}
 	var err error
 	r.guards, err = raftguard.Open(raftguard.Config{FSM: r.machine, Logs: &rememberedLog{r.parts.Logs, r.belonging}, Stable: r.parts.Stable,
-		Snapshots: r.checkpoints, Transport: network, Marker: r.parts.Marker, Fence: r.fence, After: after, Logger: r.logger,
+		Snapshots: r.checkpoints, Transport: &namedNetwork{network, r.standings.book}, Marker: r.parts.Marker, Fence: r.fence, After: after, Logger: r.logger,
 		SnapshotsBeside: r.sync != nil, Installed: r.installed, Led: r.belonging.led, Tell: r.clocks.tell, Told: r.clocks.note})
 	return err
 }
@@ -115,7 +122,7 @@ func (r *replica) startRaft() error {
 	if err := r.belonging.look(r.guards, r.checkpoints); err != nil {
 		return err
 	}
-	if len(r.cfg.Peers) == 1 {
+	if r.cfg.alone() {
 		if r.belonging.known.Own().Holding == link.LostRounds {
 			return lostError(r.cfg)
 		}
@@ -144,6 +151,9 @@ func (r *replica) startRaft() error {
 	r.reader = newReader(r.guards.ReadIndex, r.cfg.RequestTimeout)
 	r.grounds = newGroundWatcher(r.parts.Check, r.fence.Stop)
 	r.checkpointer = newCheckpointer(r.cfg.CheckpointEvery, r)
+	r.steward = newSteward(r)
+	r.standings.start()
+	r.steward.start()
 	r.batcher.start()
 	r.reader.start()
 	r.checkpointer.start()
@@ -173,6 +183,7 @@ func (r *replica) raftConfig() *raft.Config {
 // installed is told that a checkpoint from the leader is here.
 func (r *replica) installed(index uint64) {
 	r.installedAt.Store(index)
+	r.standings.restored()
 	r.metrics.installed.Inc()
 	r.metrics.checkpointsInstalled.Add(1)
 	r.logger.Info("checkpoint installed from the leader", "index", index, "round", uint64(r.machine.Latest().Round))
@@ -202,7 +213,7 @@ func (r *replica) close(reason error) error {
 	}
 	if r.raft != nil {
 		r.founder.stop()
-		errs = append(errs, r.batcher.close(ctx, reason), r.reader.close(ctx, reason))
+		errs = append(errs, r.batcher.close(ctx, reason), r.reader.close(ctx, reason), r.steward.close(ctx))
 		r.grounds.close()
 		errs = append(errs, r.checkpointer.close(ctx))
 		if err := r.guards.Shutdown(ctx); err != nil {
@@ -219,6 +230,7 @@ func (r *replica) close(reason error) error {
 		r.sync.close()
 	}
 	r.founder.ended()
+	r.standings.close()
 	return errors.Join(append(errs, r.parts.close(r.keptMachine()))...)
 }
 

@@ -54,7 +54,7 @@ func openReplicaOrAside(cfg *Config, ground Ground, m *metrics, after error) (*r
 // openAside puts log and checkpoints aside, for a reason, and opens the ground with nothing.
 func openAside(cfg *Config, ground Ground, m *metrics, reason error) (*replica, error) {
 	a, able := ground.(asider)
-	if !able || len(cfg.Peers) < 2 {
+	if !able || cfg.alone() {
 		return nil, fmt.Errorf("%w; %s", reason, forOne(cfg))
 	}
 	where, err := a.SetAside()

@@ -5,12 +5,15 @@ import (
 	"errors"
 	"os"
 	"strconv"
+	"sync"
 	"time"
 
 	"github.com/hashicorp/raft"
 
 	"github.com/lockstep-raft/lockstep/fsm"
 )
+
+var ownVersion = sync.OnceValue(programVersion)
 
 // Status describes the node now, in every state.
 func (n *Node) Status() StatusReport {
@@ -21,7 +24,13 @@ func (n *Node) Status() StatusReport {
 		Started: n.started, Uptime: time.Since(n.started).Seconds(), Restarts: restarts,
 		PID: os.Getpid(), Messages: n.metrics.messagesRun.Load(), CheckpointsTaken: n.metrics.checkpointsTaken.Load(), Installed: n.metrics.checkpointsInstalled.Load(),
 		SetAside: setAside, Transfers: n.metrics.transfers.reports(), Tracker: string(n.cfg.Tracker), OptLevel: string(n.cfg.OptLevel), DataDir: n.cfg.DataDir}
-	for _, p := range n.cfg.Peers {
+	s.Program = ownVersion()
+	self, _ := n.cfg.addressBook().Roster().Find(n.cfg.ID)
+	s.NonVoter, s.Change, s.MembersIndex = !self.Voter, self.Doing(), n.cfg.addressBook().Roster().Index
+	if err := n.cfg.removal(); err != nil && state == StateRunning {
+		s.State, reason = StateRemoved, err
+	}
+	for _, p := range n.cfg.members() {
 		s.Peers = append(s.Peers, PeerReport(p))
 	}
 	if reason != nil {
@@ -70,6 +79,7 @@ func (s *StatusReport) describeReplica(r *replica, cfg *Config) {
 	for _, m := range r.belonging.known.Mismatches() {
 		s.Mismatches = append(s.Mismatches, MismatchReport(m))
 	}
+	s.Misplaced, s.ChangeWaits = r.standings.misplacements(), r.membersReport().Waits
 	if r.founder != nil {
 		s.Founding = r.founder.waitsFor()
 	}

@@ -22,6 +22,8 @@ type device struct {
 	joining, strictly bool
 	// identity is the cluster's, once the replica knows it. It outlasts the log.
 	identity link.Identity
+	// roster has the members once they were changed. It outlasts the log too.
+	roster []byte
 	// wipes counts how often the device was made new.
 	wipes int
 	// damagedLog says that a fault damaged the log, and that it was not set aside since.
@@ -72,6 +74,6 @@ func (d *device) unplug(from *ground.Disk, power plan.Power, r *rand.Rand) (left
 // wipe makes the device new.
 func (d *device) wipe() {
 	d.image, d.files, d.joining, d.strictly, d.damagedLog, d.evidence = ground.NewImage(), nil, true, false, false, nil
-	d.identity = link.Identity{}
+	d.identity, d.roster = link.Identity{}, nil
 	d.wipes++
 }

@@ -1,12 +1,15 @@
 package sim
 
 import (
+	"slices"
 	"sync/atomic"
 	"time"
 
 	"github.com/hashicorp/raft"
 
 	"github.com/lockstep-raft/lockstep/chaos/ground"
+	"github.com/lockstep-raft/lockstep/chaos/plan"
+	"github.com/lockstep-raft/lockstep/node"
 	"github.com/lockstep-raft/lockstep/node/link"
 )
 
@@ -22,7 +25,8 @@ type greeter struct {
 // host is the ground.Porter of a replica.
 type host struct {
 	number int
-	known  atomic.Pointer[link.Acquaintances] // nil until the replica knows what it is, and for bare raft
+	known  atomic.Pointer[link.Acquaintances]     // nil until the replica knows what it is, and for bare raft
+	notes  atomic.Pointer[func(link.Note) []byte] // nil until it answers notes
 }
 
 // newGreeter makes a life's end of the network.
@@ -38,32 +42,73 @@ func (t *greeter) Introduce(known *link.Acquaintances) { t.known.Store(known) }
 // Renew implements node.Greeter.
 func (t *greeter) Renew() {}
 
-// Ask implements node.Greeter. The question and the answer have their own fates.
+// Ask implements node.Greeter.
 func (t *greeter) Ask(target raft.ServerAddress, timeout time.Duration) (*link.Hello, error) {
-	to := ground.ReplicaOf(target)
-	if !t.Gate.Pass(t.Closed) {
-		return nil, raft.ErrTransportShutdown
-	}
-	f, peer := t.Net.Decide(t.Self, to, helloBytes, false), t.Net.End(to)
-	if err := t.way(f, timeout, peer == nil); err != nil {
-		return nil, err
-	}
-	if !peer.Gate.Open() {
-		return nil, t.Pause(timeout-f.Delay, ground.ErrTimeout)
-	}
-	there, here := peer.Porter.(*host).known.Load(), t.known.Load()
-	if there == nil { // it is starting
-		return nil, t.Pause(t.Net.Base, ground.ErrReset)
-	}
-	there.Judge(here.Own())
-	hello := there.Own()
-	if err := t.way(t.Net.Decide(to, t.Self, helloBytes, false), timeout-f.Delay, false); err != nil {
+	var hello *link.Hello
+	here := t.known.Load()
+	if err := t.visit(target, timeout, func(h *host) bool {
+		there := h.known.Load()
+		if there != nil {
+			there.Judge(here.Own())
+			hello = there.Own()
+		}
+		return there != nil
+	}); err != nil {
 		return nil, err
 	}
 	if reason := here.Judge(hello); reason != "" {
 		return hello, &link.RefusedError{Peer: string(target), Reason: reason}
 	}
 	return hello, nil
+}
+
+// visit does something at another replica, which reports false while that is starting. The question and the answer have their own fates.
+func (t *greeter) visit(target raft.ServerAddress, timeout time.Duration, do func(*host) bool) error {
+	to := ground.ReplicaOf(target)
+	if !t.Gate.Pass(t.Closed) {
+		return raft.ErrTransportShutdown
+	}
+	f, peer := t.Net.Decide(t.Self, to, helloBytes, false), t.Net.End(to)
+	if err := t.way(f, timeout, peer == nil); err != nil {
+		return err
+	}
+	if !peer.Gate.Open() {
+		return t.Pause(timeout-f.Delay, ground.ErrTimeout)
+	}
+	if !do(peer.Porter.(*host)) {
+		return t.Pause(t.Net.Base, ground.ErrReset)
+	}
+	return t.way(t.Net.Decide(to, t.Self, helloBytes, false), timeout-f.Delay, false)
+}
+
+// swapper is a greeter that carries notes too, by which members change.
+type swapper struct{ *greeter }
+
+// forPlan carries notes only if a plan changes the members. In other plans they would decide nothing, and cost time.
+func (t *greeter) forPlan(p *plan.Plan) node.Greeter {
+	if slices.ContainsFunc(p.Faults, func(f plan.Fault) bool { return f.Kind == plan.Members }) {
+		return swapper{t}
+	}
+	return t
+}
+
+// TakeNotes says who answers notes.
+func (t swapper) TakeNotes(answer func(link.Note) []byte) { t.notes.Store(&answer) }
+
+// HangUp has no connection to end.
+func (t swapper) HangUp(raft.ServerAddress) {}
+
+// Swap sends a note and gives the answer.
+func (t swapper) Swap(target raft.ServerAddress, text []byte, timeout time.Duration) (theirs link.Note, err error) {
+	err = t.visit(target, timeout, func(h *host) bool {
+		answer, end := h.notes.Load(), t.Net.End(h.number)
+		if answer == nil || end == nil || end.Porter != h {
+			return false
+		}
+		theirs = link.Note{From: h.known.Load().Own(), Text: (*answer)(link.Note{From: t.known.Load().Own(), Text: text})}
+		return true
+	})
+	return theirs, err
 }
 
 // helloBytes is about what a greeting takes on the wire.

@@ -148,7 +148,7 @@ func (l *life) Open(stop func(error)) (*node.Parts, error) {
 	}
 	p.Machine = &watchedMachine{Machine: p.Machine, life: l}
 	p.Network = l.openNetwork()
-	p.Greeter = l.transport
+	p.Greeter = l.transport.forPlan(l.m.c.plan)
 	return p, nil
 }
 

@@ -6,9 +6,12 @@ import (
 )
 
 // marker is raftguard.Marker on the device.
-func (m *member) marker() raftguard.Marker { return deviceMarker{m} }
+func (m *member) marker() raftguard.Marker { return deviceMarker{m, m.current()} }
 
-type deviceMarker struct{ m *member }
+type deviceMarker struct {
+	m    *member
+	life *life
+}
 
 // Joining implements raftguard.Marker.
 func (d deviceMarker) Joining() (bool, error) {
@@ -52,6 +55,23 @@ func (d deviceMarker) Belong(to link.Identity) error {
 	d.m.mu.Lock()
 	defer d.m.mu.Unlock()
 	d.m.device.identity = to
+	return nil
+}
+
+// Roster and KeepRoster are what node asks of a marker that keeps the members.
+func (d deviceMarker) Roster() []byte {
+	d.m.mu.Lock()
+	defer d.m.mu.Unlock()
+	return d.m.device.roster
+}
+
+// KeepRoster keeps nothing of a life that has lost its power.
+func (d deviceMarker) KeepRoster(text []byte) error {
+	d.m.mu.Lock()
+	defer d.m.mu.Unlock()
+	if d.m.life == d.life {
+		d.m.device.roster = text
+	}
 	return nil
 }
 

@@ -1,6 +1,7 @@
 package sim
 
 import (
+	"context"
 	"errors"
 	"slices"
 	"sync/atomic"
@@ -11,6 +12,7 @@ import (
 	"github.com/lockstep-raft/lockstep/chaos/ground"
 	"github.com/lockstep-raft/lockstep/chaos/history"
 	"github.com/lockstep-raft/lockstep/chaos/plan"
+	"github.com/lockstep-raft/lockstep/node"
 )
 
 // transfer tells the leader to hand on.
@@ -56,7 +58,7 @@ func (c *cluster) membership(f *plan.Fault, nodes []int) *running {
 	go func() {
 		var out []int
 		for _, n := range nodes {
-			may := c.othersJoined
+			may := c.othersRestorable
 			if f.Variant() == plan.Replace {
 				may = c.dispensable
 			}
@@ -66,7 +68,7 @@ func (c *cluster) membership(f *plan.Fault, nodes []int) *running {
 			}
 			c.members[n-1].leaves(true)
 			release()
-			if out = append(out, n); c.member(func(r *raft.Raft) error { return c.leave(r, f.Variant(), n) }, ended) {
+			if out = append(out, n); c.member(func(l *life) error { return c.takeOut(l, f.Variant(), n) }, ended) {
 				hits.Add(1)
 			}
 		}
@@ -82,9 +84,7 @@ func (c *cluster) membership(f *plan.Fault, nodes []int) *running {
 					release()
 				}
 			}
-			if c.member(func(r *raft.Raft) error {
-				return r.AddVoter(ground.ServerID(n), raft.ServerAddress(ground.ServerID(n)), 0, time.Second).Error()
-			}, nil) {
+			if c.member(func(l *life) error { return c.bringBack(l, n) }, nil) {
 				c.members[n-1].leaves(false)
 			}
 		}
@@ -123,15 +123,13 @@ func (c *cluster) knowsOthers(m *member, n int) bool {
 	return allOf(c.members, func(o *member) bool { return o.number == n || slices.Contains(known, o.number) })
 }
 
-// othersJoined waits until no other replica is joining, or would be after a restart or a fault that is on: whoever takes out one of three
-// while another votes for nobody is left with a majority that needs a vote which nobody gives. One that was taken out and is new counts
-// too: it may be a member again, by a change that waits for a leader like this one, before this one is made. Replicas that are down may
-// be. What it gives is what dispensable gives.
-func (c *cluster) othersJoined(n int, given <-chan struct{}) (release func(), ok bool) {
+// othersRestorable waits until no other replica would be joining after a restart or a fault that is on, which no leader can know. That none is
+// joining now is the leader's to find out. What it gives is what dispensable gives.
+func (c *cluster) othersRestorable(n int, given <-chan struct{}) (release func(), ok bool) {
 	return c.spare(n, given, func(m *member) bool {
 		m.mu.Lock()
 		defer m.mu.Unlock()
-		return (c.seams.Bare || !m.device.joining) && (m.absent || m.restorableLocked())
+		return m.absent || m.restorableLocked()
 	})
 }
 
@@ -162,11 +160,58 @@ func allOf(members []*member, is func(*member) bool) bool {
 
 // What keeps a leader from taking a replica out as yet.
 var (
+	errUnderWay = errors.New("the change is not carried out yet")
 	errHandsOn  = errors.New("one of two voters does not take itself out: it hands on")
 	errNotKnown = errors.New("a voter does not know the newest membership")
 )
 
-// leave takes a replica, or its vote, out of the cluster by a leader's word, with the care that raft asks of an operator. A leader goes by its
+// changer is a process that changes the members as the command cluster member has it do. Bare raft is none.
+type changer interface {
+	ChangeMembers(context.Context, node.MemberChange) (node.MembersReport, error)
+}
+
+// takeOut asks a leader to take a replica out, and fails until that is done. A disk can be replaced in two ways; the seed decides which.
+func (c *cluster) takeOut(l *life, mode plan.Mode, n int) error {
+	p, ok := l.process.(changer)
+	if !ok {
+		return c.leave(l.process.Raft(), mode, n)
+	}
+	action := string(mode)
+	if mode == plan.Replace && (c.plan.Seed+uint64(n))%2 == 0 {
+		action = string(plan.Remove)
+	}
+	_, _ = changeMember(l, p, action, n) // to remove it is refused once it is gone
+	if voters := l.m.voters(); voters == nil || slices.Contains(voters, n) {
+		return errUnderWay
+	}
+	return nil
+}
+
+// bringBack asks a leader to make a replica a voter, and fails until that is done.
+func (c *cluster) bringBack(l *life, n int) error {
+	p, ok := l.process.(changer)
+	if !ok {
+		return l.process.Raft().AddVoter(ground.ServerID(n), raft.ServerAddress(ground.ServerID(n)), 0, time.Second).Error()
+	}
+	if m, err := changeMember(l, p, "add", n); err != nil || !m.Voter {
+		return errUnderWay
+	}
+	return nil
+}
+
+// changeMember asks for a change of a replica, and gives what it is then.
+func changeMember(l *life, p changer, action string, n int) (node.MemberReport, error) {
+	id := string(ground.ServerID(n))
+	report, err := p.ChangeMembers(l.ctx, node.MemberChange{Action: action, ID: id})
+	for _, m := range report.Members {
+		if m.ID == id {
+			return m, err
+		}
+	}
+	return node.MemberReport{}, err
+}
+
+// leave takes a replica, or its vote, out of a cluster of bare raft, with the care that raft asks of an operator. A leader goes by its
 // newest membership before that is committed, and where it is cut off then, raft's election differs from that of Ongaro's dissertation (§4.2.2)
 // in two ways that can leave a cluster of sound replicas without a leader for good:
 //
@@ -206,7 +251,7 @@ func votersOf(conf raft.Configuration) (voters []int) {
 
 // member changes the membership by whoever leads, as often as it takes, one change after the other; false means that given,
 // or the run's end, came first.
-func (c *cluster) member(change func(*raft.Raft) error, given <-chan struct{}) bool {
+func (c *cluster) member(change func(*life) error, given <-chan struct{}) bool {
 	for {
 		select {
 		case c.changing <- struct{}{}:
@@ -232,11 +277,11 @@ func (c *cluster) member(change func(*raft.Raft) error, given <-chan struct{}) b
 }
 
 // changeNow changes the membership by whoever leads, if somebody does.
-func (c *cluster) changeNow(change func(*raft.Raft) error) bool {
+func (c *cluster) changeNow(change func(*life) error) bool {
 	leader := c.leaderNow()
 	if leader == 0 {
 		return false
 	}
-	r := c.members[leader-1].raft()
-	return r != nil && r.State() == raft.Leader && change(r) == nil
+	l := c.members[leader-1].current()
+	return l != nil && l.ready() && c.members[leader-1].leads() && change(l) == nil
 }

@@ -22,7 +22,7 @@ func TestOneReplicaIsSparedAtATime(t *testing.T) {
 		} else if ok {
 			release()
 		}
-		if release, ok := c.othersJoined(1, nil); ok != want {
+		if release, ok := c.othersRestorable(1, nil); ok != !c.members[1].isSpared() {
 			t.Errorf("%s: replica 1 may be taken out: %v", what, ok)
 		} else if ok {
 			release()

@@ -35,7 +35,7 @@ Start here:   cluster run`,
 	root.SetFlagErrorFunc(flagError)
 	for _, newCommand := range []func() *cobra.Command{
 		newRunCommand, newUpCommand, newDownCommand, newChaosCommand, newNodeCommand, newChaosReplicaCommand, newBenchRestoreCommand,
-		newCallCommand, newQueryCommand, newInstallCommand, newUpgradeCommand, newStopCommand, newStartCommand, newDeleteCommand, newLimitsCommand, newListCommand, newStatusCommand, newBackupCommand, newLogsCommand, newVersionCommand,
+		newCallCommand, newQueryCommand, newInstallCommand, newUpgradeCommand, newStopCommand, newStartCommand, newDeleteCommand, newLimitsCommand, newListCommand, newStatusCommand, newMemberCommand, newBackupCommand, newLogsCommand, newVersionCommand,
 		newBenchCommand, newVerifyCommand, newInspectCommand, newDiffCommand, newReplayCommand, newImportCommand, newRestoreCommand, newDrillCommand, newManualCommand,
 	} {
 		root.AddCommand(newCommand())

@@ -21,6 +21,8 @@ const (
 	mismatchKept = 15 * time.Second
 	// maxMismatches bounds what strangers can leave here.
 	maxMismatches = 16
+	// maxHeard bounds the names of members that came later.
+	maxHeard = 1024
 )
 
 // Acquaintances are what a replica says of itself when it connects, and what it has heard of the others. They outlast its connections. Any
@@ -78,10 +80,11 @@ func (a *Acquaintances) Judge(other *Hello) string {
 	own := a.own.Load()
 	reason := own.mismatch(other)
 	a.note(other.From, reason)
-	if slices.Contains(own.Members, other.From) && own.Cluster == other.Cluster {
-		a.mu.Lock()
+	founder := slices.Contains(own.Members, other.From) && own.Cluster == other.Cluster
+	a.mu.Lock()
+	defer a.mu.Unlock()
+	if founder || reason == "" && (len(a.heard) < maxHeard || a.heard[other.From] != nil) {
 		a.heard[other.From] = other
-		a.mu.Unlock()
 	}
 	return reason
 }

@@ -22,7 +22,7 @@ import (
 //
 // A text is its length in one byte and its bytes. A checksum is the CRC-32C of all bytes before it, little-endian. A greeting
 // that cannot be read is answered with 1, which every version understands. Frames follow (frames.go): purpose 1 is hashicorp/raft's
-// own protocol, purpose 2 a checkpoint. Purpose 3 only asks for the answer, and the connection ends with it.
+// own protocol, purpose 2 a checkpoint. Purpose 3 only asks for the answer, and the connection ends with it. Purpose 4 swaps two notes (notes.go).
 const (
 	greetingMagic   = "LSRP"
 	greetingVersion = 3
@@ -37,6 +37,7 @@ const (
 	purposeRaft       purpose = 1
 	purposeCheckpoint purpose = 2
 	purposeAsk        purpose = 3
+	purposeNote       purpose = 4
 )
 
 type greeting struct {

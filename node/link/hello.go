@@ -90,7 +90,7 @@ type Hello struct {
 	Settled  bool
 	Rules    uint64
 	Engine   string
-	// Members are the names that the replica was started with, ascending.
+	// Members are the names that the cluster began with, as far as the replica knows, ascending.
 	Members []string
 }
 
@@ -167,7 +167,7 @@ func (h *Hello) mismatch(other *Hello) string {
 	case h.Cluster != other.Cluster:
 		return fmt.Sprintf("node %s is of cluster %q, node %s is of cluster %q: start both with the same --cluster-id, or correct the addresses",
 			h.From, h.Cluster, other.From, other.Cluster)
-	case !slices.Equal(h.Members, other.Members):
+	case !slices.Equal(h.Members, other.Members) && !(h.Settled && other.Settled && h.Identity == other.Identity):
 		return fmt.Sprintf("node %s was told of the members %s, node %s of %s: start both with the same --peer names",
 			h.From, strings.Join(h.Members, ", "), other.From, strings.Join(other.Members, ", "))
 	case h.Engine != other.Engine:

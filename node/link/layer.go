@@ -19,6 +19,8 @@ type Config struct {
 	Self, Cluster string
 	// Peers are the addresses (host:port) by node ID. Who is not among them is refused.
 	Peers map[string]string
+	// Address, if not nil, is asked in the place of Peers at each dial; "" is no peer.
+	Address func(id string) string
 	// Timeout bounds the greeting of an accepted connection, and dialling and greeting for a checkpoint.
 	Timeout time.Duration
 	// MessageBytes bounds what a peer that has dialled for Raft may send before it is answered; more ends the connection. 0: no bound.
@@ -43,6 +45,8 @@ type Layer struct {
 	listener net.Listener
 	// take is given the connections for a checkpoint; nil before there is a taker.
 	take atomic.Pointer[func(from string, conn net.Conn)]
+	// answerNote answers notes; nil before there is a taker.
+	answerNote atomic.Pointer[func(Note) []byte]
 
 	// life ends with Close, and with it what is being dialled.
 	life context.Context
@@ -92,7 +96,7 @@ func (s *Layer) Accept() (net.Conn, error) {
 		return nil, err
 	}
 	s.admit(tracked)
-	return &welcomingConn{Conn: tracked, judge: s.judge, known: s.cfg.Acquaintances, serve: s.serve, timeout: s.cfg.Timeout, most: s.cfg.MessageBytes,
+	return &welcomingConn{Conn: tracked, judge: s.judge, known: s.cfg.Acquaintances, serve: s.serve, note: s.serveNote, timeout: s.cfg.Timeout, most: s.cfg.MessageBytes,
 		welcomed: func(from string) { s.welcomed(tracked, from) }}, nil
 }
 
@@ -109,12 +113,14 @@ func (s *Layer) judge(known *Acquaintances, g *greeting) string {
 		reason := fmt.Sprintf("this is node %q, not node %q: check the addresses of the peers", s.cfg.Self, g.to)
 		known.note(g.From, reason)
 		return reason
-	case g.purpose == purposeAsk:
+	case g.purpose == purposeNote && g.Cluster == known.Own().Cluster:
+		return ""
+	case g.purpose == purposeAsk, g.purpose == purposeNote:
 		return known.Judge(&g.Hello)
 	case g.purpose == purposeRaft, g.purpose == purposeCheckpoint:
 		return known.Admit(&g.Hello)
 	}
-	return fmt.Sprintf("node %q knows no connections for purpose %d: is it of another version?", s.cfg.Self, g.purpose)
+	return unknownPurpose(s.cfg.Self, g.purpose)
 }
 
 // Dial implements raft.StreamLayer.
@@ -147,6 +153,10 @@ func (s *Layer) dial(id raft.ServerAddress, use purpose, timeout time.Duration) 
 // greet connects to a peer and shakes hands. Of one that refuses, and of one that this node refuses, hello is there beside the error.
 func (s *Layer) greet(id raft.ServerAddress, use purpose, timeout time.Duration) (*trackedConn, *Hello, error) {
 	addr, ok := s.cfg.Peers[string(id)]
+	if s.cfg.Address != nil {
+		addr = s.cfg.Address(string(id))
+		ok = addr != ""
+	}
 	if !ok {
 		return nil, nil, fmt.Errorf("node %q is not a peer", id)
 	}
@@ -158,12 +168,15 @@ func (s *Layer) greet(id raft.ServerAddress, use purpose, timeout time.Duration)
 	if err != nil {
 		return nil, nil, err
 	}
+	tracked.to.Store(id)
 	known := s.cfg.Acquaintances()
 	if known == nil {
 		return nil, nil, errors.Join(net.ErrClosed, tracked.Close())
 	}
 	said, err := greet(tracked, greeting{purpose: use, to: string(id), Hello: *known.Own()}, timeout)
-	if err == nil {
+	if err == nil && use == purposeNote {
+		err = answeredNote(string(id), said)
+	} else if err == nil {
 		err = answered(known, string(id), said)
 	}
 	if err != nil {
@@ -214,6 +227,18 @@ func (s *Layer) Renew() {
 	}
 }
 
+// HangUp ends the connections that this node has dialled to a peer.
+func (s *Layer) HangUp(id raft.ServerAddress) {
+	s.mu.Lock()
+	conns := slices.Collect(maps.Keys(s.conns))
+	s.mu.Unlock()
+	for _, c := range conns {
+		if c.to.Load() == id {
+			c.end()
+		}
+	}
+}
+
 // Close stops listening and closes every connection. Nothing is sent any more once it has returned.
 func (s *Layer) Close() error {
 	s.mu.Lock()
@@ -247,7 +272,8 @@ func (s *Layer) track(conn net.Conn) (*trackedConn, error) {
 type trackedConn struct {
 	net.Conn
 	layer *Layer
-	from  string // who dialled it, once it has greeted
+	from  string       // who dialled it, once it has greeted
+	to    atomic.Value // the raft.ServerAddress that this node has dialled
 }
 
 func (c *trackedConn) Close() error {

@@ -16,6 +16,7 @@ type welcomingConn struct {
 	judge   func(*Acquaintances, *greeting) string
 	known   func() *Acquaintances
 	serve   func(from string, conn net.Conn)
+	note    func(from *Hello, conn net.Conn)
 	timeout time.Duration
 	// welcomed is told who has greeted.
 	welcomed func(from string)
@@ -44,11 +45,16 @@ func (c *welcomingConn) begin() {
 		c.err = err
 		return
 	}
-	c.welcomed(g.From)
+	if g.purpose != purposeNote { // any name may bring one, so it stays among the connections of strangers
+		c.welcomed(g.From)
+	}
 	c.framed = newFramedConn(c.Conn, g.From)
 	switch g.purpose {
 	case purposeCheckpoint:
 		c.serve(g.From, c.framed)
+		c.err = io.EOF
+	case purposeNote:
+		c.note(&g.Hello, c.framed)
 		c.err = io.EOF
 	case purposeAsk:
 		c.err = io.EOF

@@ -7,6 +7,7 @@ package raftguard
 import (
 	"errors"
 	"log/slog"
+	"sync"
 	"sync/atomic"
 
 	"github.com/hashicorp/raft"
@@ -39,6 +40,8 @@ type joiner struct {
 	voted, stood atomic.Uint64
 	// founded is the term in which this replica leads a cluster that begins.
 	founded atomic.Uint64
+	// marking is held while the marker is changed.
+	marking sync.Mutex
 }
 
 // Marker remembers whether the replica is joining: whether its stores were new and it has not caught up yet. One that also has the methods
@@ -83,6 +86,11 @@ func newJoiner(marker Marker, log raft.LogStore, checkpoints checkpointLister, l
 
 // joins notes, for good, that there is a cluster which the replica joins.
 func (j *joiner) joins() error {
+	j.marking.Lock()
+	defer j.marking.Unlock()
+	if !j.on.Load() { // a leader was quicker, and nothing would take the mark away again
+		return nil
+	}
 	if m, ok := j.marker.(interface{ JoinStrictly() error }); ok {
 		if err := m.JoinStrictly(); err != nil {
 			return err
@@ -212,6 +220,8 @@ func (j *joiner) committed(index, term uint64) {
 
 // joined ends the joining.
 func (j *joiner) joined(by ...any) {
+	j.marking.Lock()
+	defer j.marking.Unlock()
 	if err := j.marker.Joined(); err != nil {
 		j.logger.Error("joining could not be ended", "err", err)
 		return

@@ -1,0 +1,121 @@
+package roster
+
+import (
+	"cmp"
+	"fmt"
+	"strings"
+)
+
+// The actions of a Request.
+const (
+	Add     = "add"
+	Remove  = "remove"
+	Replace = "replace"
+	Demote  = "demote"
+	Move    = "move"
+)
+
+// Request is a change that an operator asks for.
+type Request struct {
+	Action, ID string
+	// Place is the member's from now on; empty leaves it as it is.
+	Place Place
+	// Old is the member that ID replaces, which may be ID.
+	Old string
+}
+
+// Begin gives the record of the member that begins a change, or says why the change is refused. A request that is repeated gives the record that is there.
+func (s *Survey) Begin(r Request) (Member, error) {
+	m, known := s.Find(r.ID)
+	if other, busy := s.Changing(); busy && other.ID != r.ID && r.Action != Move {
+		return m, busyError(other)
+	}
+	switch {
+	case r.Action == Add:
+		return s.add(r)
+	case r.Action == Replace && r.Old != r.ID:
+		return s.succeed(r)
+	case !known:
+		return m, s.strangerError(r.ID)
+	case r.Action == Move:
+		return s.move(m, r.Place)
+	case r.Action == Replace && m.Intent == Join:
+		return s.move(m, r.Place)
+	}
+	if m.Voter {
+		if _, err := s.without(m.ID, 0); err != nil {
+			return m, err
+		}
+	}
+	m.Intent, m.Replaces, m.NotLife = map[string]Intent{Remove: Leave, Demote: Rest, Replace: Join}[r.Action], "", ""
+	if now := s.Heard[m.ID]; r.Action == Replace && !now.Joining {
+		m.NotLife = now.Life
+	}
+	return s.move(m, r.Place)
+}
+
+func busyError(m Member) error {
+	undo := Add
+	if !m.Voter && m.NotLife == "" {
+		undo = Remove
+	}
+	return fmt.Errorf("%s is %s, and members change one at a time: wait for it, or give it up with cluster member %s %s", m.ID, m.Doing(), undo, m.ID)
+}
+
+func (s *Survey) strangerError(id string) error {
+	return fmt.Errorf("%s is no member: the members are %s", id, strings.Join(s.Names(), ", "))
+}
+
+// add brings in a new member. For one that is there it gives up any other intent, and gives the vote back.
+func (s *Survey) add(r Request) (Member, error) {
+	m, known := s.Find(r.ID)
+	switch at := s.Heard[s.Leader].Places[r.ID]; {
+	case !known && len(s.Members) >= Most:
+		return m, fmt.Errorf("a cluster has at most %d members: remove or replace one", Most)
+	case !known:
+		return s.move(Member{ID: r.ID, Intent: Join}, r.Place)
+	case r.Place != Place{} && r.Place != at:
+		return m, fmt.Errorf("%s is a member already, at %s: take another name, or use cluster member move", r.ID, at)
+	case m.Voter:
+		return Member{ID: m.ID, Place: m.Place, Voter: true}, nil
+	}
+	return Member{ID: m.ID, Place: m.Place, Intent: Join}, nil
+}
+
+// succeed brings in a new member in the place of another one.
+func (s *Survey) succeed(r Request) (Member, error) {
+	m, known := s.Find(r.ID)
+	switch {
+	case known && m.Replaces == r.Old:
+		return s.move(m, r.Place)
+	case !s.Has(r.Old):
+		return m, s.strangerError(r.Old)
+	case known:
+		return m, fmt.Errorf("%s is a member already: take another name, or use cluster member remove %s", r.ID, r.Old)
+	case len(s.Members) > Most:
+		return m, fmt.Errorf("a cluster has at most %d members: remove one", Most)
+	}
+	if err := s.othersJoined(r.Old); err != nil {
+		return m, err
+	}
+	return s.move(Member{ID: r.ID, Intent: Join, Replaces: r.Old}, r.Place)
+}
+
+// move gives a member a place, unless that is taken. A mistyped place must not cut off a replica that runs.
+func (s *Survey) move(m Member, to Place) (Member, error) {
+	places := s.Heard[s.Leader].Places
+	if to == (Place{}) || to == places[m.ID] {
+		m.Place = cmp.Or(to, m.Place)
+		return m, nil
+	}
+	for _, id := range s.Names() {
+		if p := places[id]; id != m.ID && (p.Raft == to.Raft || p.HTTP == to.HTTP || p.Raft == to.HTTP || p.HTTP == to.Raft) {
+			return m, fmt.Errorf("%s is at %s: give %s addresses of its own", id, p, m.ID)
+		}
+	}
+	if now, runs := s.Heard[m.ID]; runs && now.Places[m.ID] != to && places[m.ID].Raft != to.Raft {
+		return m, fmt.Errorf("%s still runs at %s: stop it there first", m.ID, places[m.ID])
+	}
+	m.Place = to
+	return m, nil
+}

@@ -1,0 +1,91 @@
+package roster
+
+import (
+	"fmt"
+	"slices"
+	"strings"
+	"time"
+)
+
+// Standing is what two replicas tell each other about membership, as JSON.
+type Standing struct {
+	// Roster is the newest that the replica knows, Places where it reaches the members and itself.
+	Roster Roster           `json:"roster"`
+	Places map[string]Place `json:"places"`
+	// Life tells one start of the replica from another.
+	Life    string `json:"life"`
+	Leads   bool   `json:"leads"`
+	Joining bool   `json:"joining"`
+	// Committed is the newest log entry that the replica holds and knows to be committed. Applied is the newest that its state machine has finished.
+	Committed uint64 `json:"committed"`
+	Applied   uint64 `json:"applied"`
+	// Unled is for how long it has heard no leader.
+	Unled time.Duration `json:"unled"`
+}
+
+// Survey is what a leader knows when it decides.
+type Survey struct {
+	Roster
+	Leader string
+	// Heard has the members that have just answered, the leader too. Silent says why the others have not.
+	Heard  map[string]Standing
+	Silent map[string]error
+	// Goal is a log index that was committed a moment ago. A member that holds it has caught up.
+	Goal uint64
+}
+
+// unfit says why a member cannot be counted on, nil if it can. It must have applied the log up to an index.
+func (s *Survey) unfit(id string, applied uint64) error {
+	standing, answers := s.Heard[id]
+	switch {
+	case !answers && s.Silent[id] != nil:
+		return fmt.Errorf("%s does not answer (%w)", id, s.Silent[id])
+	case !answers:
+		return fmt.Errorf("%s does not answer", id)
+	case standing.Joining || standing.Applied < applied:
+		return s.behind(id)
+	}
+	return nil
+}
+
+func (s *Survey) behind(id string) error {
+	return fmt.Errorf("%s is catching up, at log entry %d of %d", id, s.Heard[id].Applied, max(s.Goal, s.Index))
+}
+
+// majority gives those of some voters that can be counted on, or says why they are too few.
+func (s *Survey) majority(voters []string, applied uint64) (fit []string, err error) {
+	var reasons []string
+	for _, id := range voters {
+		if err := s.unfit(id, applied); err != nil {
+			reasons = append(reasons, err.Error())
+		} else {
+			fit = append(fit, id)
+		}
+	}
+	if len(fit) <= len(voters)/2 {
+		return nil, fmt.Errorf("the voters %s would have no majority: %s", strings.Join(voters, ", "), strings.Join(reasons, "; "))
+	}
+	return fit, nil
+}
+
+// othersJoined is the rule that protects acknowledged data. A joining voter has lost what it acknowledged, and the one that is to go may have the last copy.
+func (s *Survey) othersJoined(leaving string) error {
+	for _, id := range s.Voters() {
+		if id != leaving && s.Heard[id].Joining {
+			return fmt.Errorf("%s is joining, and no other replica is taken out before it has all data: wait with cluster status --wait", id)
+		}
+	}
+	return nil
+}
+
+// without gives the voters that carry the cluster without one of them, or says why they cannot.
+func (s *Survey) without(leaving string, applied uint64) ([]string, error) {
+	voters := slices.DeleteFunc(s.Voters(), func(id string) bool { return id == leaving })
+	if len(voters) == 0 {
+		return nil, fmt.Errorf("%s is the only voter: add another member first", leaving)
+	}
+	if err := s.othersJoined(leaving); err != nil {
+		return nil, err
+	}
+	return s.majority(voters, applied)
+}

@@ -1,0 +1,85 @@
+package link
+
+import (
+	"bufio"
+	"errors"
+	"fmt"
+	"io"
+	"net"
+	"time"
+
+	"github.com/hashicorp/raft"
+)
+
+// Two replicas of clusters of one name can swap a note each, also if they exchange no message of Raft: that is how a new member learns of its cluster. A note is
+// one line in frames. The side that dialled sends first.
+
+// maxNoteBytes bounds a note.
+const maxNoteBytes = 64 << 10
+
+// ErrNoNotes says that a peer runs a program from before members could change.
+var ErrNoNotes = errors.New("its program is too old for changes of members")
+
+// Note is a line without its end, and who has sent it.
+type Note struct {
+	From *Hello
+	Text []byte
+}
+
+// TakeNotes says who answers the notes of others. Without a taker they get no answer.
+func (s *Layer) TakeNotes(answer func(Note) []byte) { s.answerNote.Store(&answer) }
+
+// Swap sends a note to a peer and gives the peer's.
+func (s *Layer) Swap(id raft.ServerAddress, text []byte, timeout time.Duration) (Note, error) {
+	conn, hello, err := s.greet(id, purposeNote, timeout)
+	if err != nil {
+		return Note{}, err
+	}
+	defer conn.Close()
+	framed := newFramedConn(conn, string(id))
+	if err := errors.Join(conn.SetDeadline(time.Now().Add(timeout)), writeNote(framed, text)); err != nil {
+		return Note{}, err
+	}
+	text, err = readNote(framed)
+	return Note{hello, text}, err
+}
+
+// answeredNote judges the answer to a greeting for a note. The right peer refuses that only if it knows no notes.
+func answeredNote(id string, said answer) error {
+	switch {
+	case said.refusal == "":
+		return nil
+	case said.hello != nil && said.hello.From == id && said.refusal == unknownPurpose(id, purposeNote):
+		return ErrNoNotes
+	}
+	return &RefusedError{Peer: id, Reason: said.refusal}
+}
+
+// unknownPurpose is the refusal of a purpose. Newer programs know older ones by these words.
+func unknownPurpose(self string, p purpose) string {
+	return fmt.Sprintf("node %q knows no connections for purpose %d: is it of another version?", self, p)
+}
+
+// serveNote answers a note. What fails here is the asker's to tell.
+func (s *Layer) serveNote(from *Hello, conn net.Conn) {
+	answer := s.answerNote.Load()
+	if answer == nil || conn.SetDeadline(time.Now().Add(s.cfg.Timeout)) != nil {
+		return
+	}
+	if text, err := readNote(conn); err == nil {
+		_ = writeNote(conn, (*answer)(Note{from, text}))
+	}
+}
+
+func writeNote(w io.Writer, text []byte) error {
+	_, err := fmt.Fprintf(w, "%s\n", text)
+	return err
+}
+
+func readNote(r io.Reader) ([]byte, error) {
+	line, err := bufio.NewReader(io.LimitReader(r, maxNoteBytes)).ReadBytes('\n')
+	if err != nil {
+		return nil, fmt.Errorf("read a note: %w", err)
+	}
+	return line[:len(line)-1], nil
+}
