@@ -1,6 +1,7 @@
 package main
 
 import (
+	"cmp"
 	"encoding/json"
 	"errors"
 	"fmt"
@@ -27,7 +28,8 @@ func newStatusCommand() *cobra.Command {
 between two restarts, for instance.
 
 Exit codes: 0 every replica runs, 1 one has diverged, or two have different roots after the same round, 2 one does not run,
-does not answer, or is not of one cluster with the others, 3 wrong use.`,
+does not answer, is not of one cluster with the others, or is not up to date when --wait is over, 3 wrong use. A replica that was removed does not count
+beside the members.`,
 		Example: `  cluster status --node 127.0.0.1:8001
   LOCKSTEP_NODES=127.0.0.1:8001,127.0.0.1:8002 cluster status --json`,
 		Args: arguments(0, 0),
@@ -41,11 +43,20 @@ does not answer, or is not of one cluster with the others, 3 wrong use.`,
 				return err
 			}
 			defer client.Close()
-			s, upToDate := awaitUpToDate(wait, func() clusterStatus { return askAll(c, &o, client, addresses) })
+			if !c.Flags().Changed("wait") {
+				s := askAll(c, &o, client, addresses)
+				return cmp.Or(s.print(c.OutOrStdout(), o.asJSON), s.judge())
+			}
+			s, upToDate := awaitUpToDate(wait, func() clusterStatus { return askAll(c, &o, client, addresses) }, func() bool {
+				ctx, cancel := o.within(c)
+				defer cancel()
+				_, err := client.Limits(ctx)
+				return err == nil
+			}, c.ErrOrStderr())
 			if err := s.print(c.OutOrStdout(), o.asJSON); err != nil {
 				return err
 			}
-			if err := s.judge(); err != nil || upToDate || !c.Flags().Changed("wait") {
+			if err := s.judge(); err != nil || upToDate {
 				return err
 			}
 			return &exitError{exitUndecided, fmt.Errorf("not all replicas are up to date after %v", wait)}
@@ -79,7 +90,7 @@ func askAll(c *cobra.Command, o *clientOptions, client *node.Client, addresses [
 	all := ask(c, o, client, addresses)
 	names := map[string]string{} // by address
 	for _, r := range all {
-		if r.Status == nil {
+		if r.Status == nil || all.outdated(r.Status) {
 			continue
 		}
 		for _, p := range r.Status.Peers {
@@ -129,10 +140,10 @@ func (s clusterStatus) print(w io.Writer, asJSON bool) error {
 	}
 	newest := s.newest()
 	t := tabwriter.NewWriter(w, 0, 0, 2, ' ', 0)
-	fmt.Fprintln(t, "REPLICA\tADDRESS\tSTATE\tROLE\tTERM\tROUND\tLAG\tROOT\tCHECKPOINT\tTRACKER")
+	fmt.Fprintln(t, "REPLICA\tADDRESS\tSTATE\tROLE\tTERM\tROUND\tLAG\tROOT\tCHECKPOINT\tTRACKER\tVOTE\tPROGRESS\tPROGRAM")
 	for _, r := range s {
 		if r.Status == nil {
-			fmt.Fprintf(t, "%s\t%s\tno answer\t\t\t\t\t\t\t\n", orDash(r.ID), r.Address)
+			fmt.Fprintf(t, "%s\t%s\tno answer\t\t\t\t\t\t\t\t\t\t\n", orDash(r.ID), r.Address)
 			continue
 		}
 		x := r.Status
@@ -146,8 +157,8 @@ func (s clusterStatus) print(w io.Writer, asJSON bool) error {
 		if x.Checkpoints.Failure != "" {
 			checkpoint += " (failing)"
 		}
-		fmt.Fprintf(t, "%s\t%s\t%s\t%s\t%d\t%d\t%d\t%s\t%s\t%s\n", r.ID, r.Address, x.State, role, x.Term,
-			x.Round, newest-x.Round, orDash(x.Root[:min(16, len(x.Root))]), checkpoint, orDash(x.Tracker))
+		fmt.Fprintf(t, "%s\t%s\t%s\t%s\t%d\t%d\t%d\t%s\t%s\t%s\t%s\t%s\t%s\n", r.ID, r.Address, x.State, role, x.Term,
+			x.Round, newest-x.Round, orDash(x.Root[:min(16, len(x.Root))]), checkpoint, orDash(x.Tracker), vote(x), s.progress(x), orDash(shortProgram(x.Program)))
 	}
 	if err := t.Flush(); err != nil {
 		return err
@@ -194,7 +205,7 @@ func (s clusterStatus) troubles() []string {
 	if answered && !s.led() {
 		lines = append(lines, "No replica that answers is the leader: updates wait.")
 	}
-	return slices.Concat(lines, s.wayOut(), s.clockTroubles(), s.diskTroubles(), s.transfers())
+	return slices.Concat(lines, s.wayOut(), s.changes(), s.clockTroubles(), s.diskTroubles(), s.transfers())
 }
 
 // led reports whether one of them is the leader.
@@ -266,12 +277,18 @@ func sameCluster(a, b *node.StatusReport) bool {
 	return a.Cluster == b.Cluster && (a.Identity == b.Identity || a.Identity == "" || b.Identity == "")
 }
 
+// diverged reports whether the states of replicas differ, which no waiting mends.
+func (s clusterStatus) diverged() bool {
+	_, _, differ := s.differ()
+	return differ || slices.ContainsFunc(s, func(r replicaStatus) bool { return r.Status != nil && r.Status.State == node.StateDiverged })
+}
+
 // judge gives the exit code. What there is to say has been printed.
 func (s clusterStatus) judge() error {
-	_, _, bad := s.differ()
+	bad := s.diverged()
+	s = s.members()
 	undecided := len(s.misfits()) > 0 || len(s.wayOut()) > 0
 	for _, r := range s {
-		bad = bad || r.Status != nil && r.Status.State == node.StateDiverged
 		undecided = undecided || r.Status == nil || r.Status.State != node.StateRunning
 	}
 	switch {

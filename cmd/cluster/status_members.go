@@ -26,6 +26,11 @@ func (s clusterStatus) misfits() []string {
 				lines = append(lines, line)
 			}
 		}
+		for _, text := range r.Status.Misplaced {
+			if !slices.Contains(lines, text) {
+				lines = append(lines, text)
+			}
+		}
 		if id := r.Status.Identity; id != "" {
 			identities[id] = append(identities[id], r.ID)
 		}
@@ -45,6 +50,7 @@ func (s clusterStatus) misfits() []string {
 // clusters.
 func (s clusterStatus) wayOut() []string {
 	var joining []string
+	s = s.members()
 	diverged, silent, identities := 0, 0, map[string]bool{}
 	for _, r := range s {
 		if r.Status != nil && r.Status.Identity != "" {
@@ -55,7 +61,7 @@ func (s clusterStatus) wayOut() []string {
 			silent++
 		case r.Status.State == node.StateDiverged:
 			diverged++
-		case r.Status.Joining && r.Status.Founding == "":
+		case r.Status.Joining && !r.Status.NonVoter && r.Status.Founding == "":
 			joining = append(joining, r.ID)
 		}
 	}
