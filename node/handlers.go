@@ -179,7 +179,8 @@ func (s *server) query(w http.ResponseWriter, r *http.Request) {
 // canisterInterface is GET /v1/canisters/{canister}/interface.
 func (s *server) canisterInterface(w http.ResponseWriter, r *http.Request) {
 	s.readLinearizable(w, r, "interface", func(m Machine) any {
-		did, _ := m.Interface(r.PathValue("canister"))
+		name, _ := canisterName(m, r.PathValue("canister"))
+		did, _ := m.Interface(name)
 		return interfaceAnswer{Candid: did}
 	})
 }
@@ -211,5 +212,6 @@ func (s *server) read(ctx context.Context, rep *replica, q fsm.Query) (Answer, e
 	case <-ctx.Done():
 		return Answer{}, fmt.Errorf("wait for other queries: %w", ctx.Err())
 	}
+	q.Canister, _ = canisterName(rep.machine, q.Canister)
 	return rep.read(q)
 }

@@ -20,6 +20,9 @@ func (s *server) prepare(ctx context.Context, rep *replica, msg *fsm.Message, bo
 	if err := rep.awaitCharter(ctx); err != nil {
 		return err
 	}
+	if msg.Canister, err = rep.resolve(ctx, msg.Canister); err != nil {
+		return err
+	}
 	if hasModule(msg.Kind) {
 		if msg.Module, err = canister.ReadModule(body, fsm.MaxModuleBytes); err != nil {
 			err = bad("module: %w", err)

@@ -1,0 +1,45 @@
+package node
+
+import (
+	"context"
+
+	"github.com/lockstep-raft/lockstep/canister"
+)
+
+// canisterName turns a canister's principal into its name, which is how messages and queries address it. Every other text stays as it is, and
+// so does a principal that is itself a canister's name. settled is false where a newer state could give another answer for a principal.
+func canisterName(m Machine, text string) (name string, settled bool) {
+	if len(text) != principalLength {
+		return text, true
+	}
+	principal, err := canister.ParsePrincipal(text)
+	id, ok := canister.CanisterOf(principal)
+	if err != nil || !ok {
+		return text, true
+	}
+	name = text
+	for _, c := range m.Status().Canisters {
+		if c.Name == text {
+			return text, true
+		}
+		if uint64(c.ID) == id {
+			name = c.Name
+		}
+	}
+	return name, false
+}
+
+// principalLength is the same for all canisters. Most names are told from a principal by it alone.
+var principalLength = len(canister.PrincipalText(canister.Principal(1)))
+
+// resolve is canisterName on the leader, as of everything that was acknowledged before: a new leader may not have applied all of that yet.
+func (r *replica) resolve(ctx context.Context, text string) (string, error) {
+	if name, settled := canisterName(r.machine, text); settled {
+		return name, nil
+	}
+	if err := r.waitLinearizable(ctx); err != nil {
+		return "", err
+	}
+	name, _ := canisterName(r.machine, text)
+	return name, nil
+}
