@@ -28,6 +28,9 @@ type Config struct {
 	StatesKept int
 	// CanisterLog receives what canisters print; nil drops it. It is called from several goroutines.
 	CanisterLog func(id CanisterID, text string)
+	// OnModule is told of each canister that a round has made or given another module. It runs on raft's FSM goroutine and must be quick;
+	// nil ignores it.
+	OnModule func(RoundNumber, CanisterStatus)
 	// OnStop is called once, on the goroutine that finds the reason, when the machine stops for good: with a *DivergedError,
 	// with the failure of the world, or with damage to the checkpoint that the state was restored from (snapshot.IsDamage).
 	// It must not wait for raft. nil ignores it.
@@ -172,6 +175,7 @@ func (m *Machine) ApplyRound(index uint64, round *Round) (*RoundResult, error) {
 	}
 	m.state = work.next
 	result := &RoundResult{Round: m.state.Round, Index: index, Time: m.state.Time, Root: root, Results: work.results, Completed: work.completed}
+	m.tellModules(&m.current.state)
 	m.publish(&published{state: m.state, root: root, world: m.current.world}, index)
 	m.note(result)
 	return result, nil

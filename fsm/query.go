@@ -162,10 +162,7 @@ func (m *Machine) Status() MachineStatus {
 	status.Time, status.Sessions = state.Time, state.sessions.count
 	status.Rules, status.Cluster = state.Rules, state.Cluster
 	for _, c := range state.canisters {
-		status.Canisters = append(status.Canisters, CanisterStatus{ID: c.ID, Name: c.Name, Module: c.Module,
-			MemoryBytes: c.State.Memory.Size.Bytes(), PagesUsed: c.State.Memory.Pages.Len(),
-			Life: c.Life, Version: c.Version, Queued: len(c.Queue), Outstanding: len(c.Calls),
-			Methods: c.live.Module().Program.Callable()})
+		status.Canisters = append(status.Canisters, c.summary())
 	}
 	return status
 }

@@ -58,6 +58,10 @@ func (g *folderGround) openMachine(p *Parts, stop func(error)) error {
 		return fmt.Errorf("open engine: %w", err)
 	}
 	machine, err := fsm.New(fsm.Config{Engine: engine, Tracker: tracking(g.cfg.Tracker, g.cfg.Logger), Workers: g.cfg.Workers, OnStop: stop, ProveRestored: true,
+		OnModule: func(round fsm.RoundNumber, c fsm.CanisterStatus) {
+			g.cfg.Logger.Info("module installed", "canister", c.Name, "principal", canister.PrincipalText(canister.Principal(uint64(c.ID))),
+				"module", fmt.Sprintf("%.12s", c.Module), "round", uint64(round))
+		},
 		CanisterLog: func(id fsm.CanisterID, text string) {
 			g.cfg.book.add(LogLine{Time: time.Now(), Canister: uint64(id), Level: slog.LevelInfo.String(), Text: text})
 			g.cfg.Logger.Debug(text, "canister", uint64(id))

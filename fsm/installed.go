@@ -1,0 +1,23 @@
+package fsm
+
+// tellModules calls Config.OnModule for each canister that is new since an earlier state, or has another module.
+func (m *Machine) tellModules(before *State) {
+	if m.cfg.OnModule == nil {
+		return
+	}
+	for i, c := range m.state.canisters {
+		if i < len(before.canisters) && before.canisters[i] == c { // the round has not touched it
+			continue
+		}
+		if old := before.canister(c.ID); old == nil || old.Module != c.Module {
+			m.cfg.OnModule(m.state.Round, c.summary())
+		}
+	}
+}
+
+func (c *canisterRecord) summary() CanisterStatus {
+	return CanisterStatus{ID: c.ID, Name: c.Name, Module: c.Module,
+		MemoryBytes: c.State.Memory.Size.Bytes(), PagesUsed: c.State.Memory.Pages.Len(),
+		Life: c.Life, Version: c.Version, Queued: len(c.Queue), Outstanding: len(c.Calls),
+		Methods: c.live.Module().Program.Callable()}
+}
