@@ -58,10 +58,11 @@ var importPolicy = []struct {
 	{"chaos/plan", []string{"pagetrie"}, nil},
 	{"chaos/history", []string{"pagetrie"}, nil},
 	{"chaos/check", []string{"pagetrie", "chaos/plan", "chaos/history"}, []string{"github.com/anishathalye/porcupine"}},
-	{"cmd/cluster", []string{"internal/needs_a_C_compiler_and_CGO_ENABLED_1", "internal/plaintext", "pagetrie", "memstore", "canister", "snapshot", "fsm", "node", "chaos", "testdata"},
-		[]string{"github.com/spf13/cobra", "github.com/spf13/pflag", "golang.org/x/sys"}},
+	{"cmd/cluster", []string{"internal/needs_a_C_compiler_and_CGO_ENABLED_1", "internal/starter", "internal/plaintext", "pagetrie", "memstore", "canister", "snapshot", "fsm", "node", "chaos", "testdata"},
+		[]string{"github.com/spf13/cobra", "github.com/spf13/pflag", "github.com/ianlancetaylor/demangle", "golang.org/x/sys"}},
 	{"testdata", nil, nil},
 	{"internal/plaintext", nil, nil},
+	{"internal/starter", nil, nil},
 	{"internal/copies", nil, nil},
 	{"internal/api", nil, []string{"golang.org/x/tools"}},
 	{"internal/needs_a_C_compiler_and_CGO_ENABLED_1", nil, nil}, // empty

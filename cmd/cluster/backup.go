@@ -59,28 +59,29 @@ func (o *clientOptions) backup(c *cobra.Command, client *node.Client, path strin
 			return fmt.Errorf("%s exists already: name a new file", path)
 		}
 	}
+	doing(c, "the replica takes a checkpoint")
 	b, err := client.Backup(c.Context(), firstAwake(c.Context(), client, addresses), stale)
 	if err != nil {
 		return err
 	}
 	defer b.Close()
 	if path == "-" {
-		return copyBackup(c.OutOrStdout(), b)
+		return copyBackup(c, c.OutOrStdout(), b)
 	}
-	if err := writeBackup(path, b); err != nil {
+	if err := writeBackup(c, path, b); err != nil {
 		return err
 	}
 	done := backedUp{File: path, Cluster: b.Cluster, Round: b.Round, Root: b.Root.String(), Bytes: b.Size}
 	if o.asJSON {
 		return printJSON(c, done)
 	}
-	fmt.Fprintf(c.OutOrStdout(), "%s: round %d, root %s, %s\ngo on from it with: cluster restore %s --data DIR\n", path, done.Round, done.Root, bytesText(uint64(done.Bytes)), path)
+	fmt.Fprintf(c.OutOrStdout(), "%s: round %d, root %s, %s\ngo on from it with: cluster restore %s --data DIR\n", path, done.Round, done.Root, bytesText(uint64(done.Bytes)), quoteArg(path))
 	return nil
 }
 
 // copyBackup copies a backup whole.
-func copyBackup(w io.Writer, b *node.Backup) error {
-	n, err := io.Copy(w, b)
+func copyBackup(c *cobra.Command, w io.Writer, b *node.Backup) error {
+	n, err := io.Copy(w, &countedReader{Reader: b, command: c, step: "receiving the backup", size: b.Size})
 	if err == nil && n != b.Size {
 		err = io.ErrUnexpectedEOF
 	}
@@ -91,13 +92,14 @@ func copyBackup(w io.Writer, b *node.Backup) error {
 }
 
 // writeBackup makes the file when everything has come and is on disk.
-func writeBackup(path string, b *node.Backup) error {
+func writeBackup(c *cobra.Command, path string, b *node.Backup) error {
 	file, err := os.CreateTemp(filepath.Dir(path), filepath.Base(path)+".part-")
 	if err != nil {
 		return err
 	}
+	defer onAbort(c, func() { removeBusy(file.Name()) })()
 	defer os.Remove(file.Name())
-	if err := errors.Join(copyBackup(file, b), file.Sync(), file.Close()); err != nil {
+	if err := errors.Join(copyBackup(c, file, b), file.Sync(), file.Close()); err != nil {
 		return err
 	}
 	err = os.Link(file.Name(), path) // which, unlike a new name, replaces nobody's file
@@ -108,13 +110,17 @@ func writeBackup(path string, b *node.Backup) error {
 }
 
 // unpackBackup writes a file of `cluster backup` into a folder as a checkpoint, verified.
-func unpackBackup(path, dir string) (string, error) {
+func unpackBackup(c *cobra.Command, path, dir string) (string, error) {
 	file, err := os.Open(path)
 	if err != nil {
 		return "", err
 	}
 	defer file.Close()
-	var from io.Reader = bufio.NewReader(file)
+	info, err := file.Stat()
+	if err != nil {
+		return "", err
+	}
+	var from io.Reader = bufio.NewReader(&countedReader{Reader: file, command: c, step: "reading " + path, size: info.Size()})
 	if head, err := from.(*bufio.Reader).Peek(2); err == nil && head[0] == 0x1f && head[1] == 0x8b {
 		if from, err = gzip.NewReader(from); err != nil {
 			return "", fmt.Errorf("%s: %w", path, err)
@@ -134,17 +140,14 @@ func unpackBackup(path, dir string) (string, error) {
 }
 
 // readBackup gives a backup to do as a checkpoint's folder, which is gone afterwards.
-func readBackup(path string, do func(folder string) error) error {
-	scratch, err := os.MkdirTemp("", "lockstep-backup-")
-	if err != nil {
-		return err
-	}
-	defer os.RemoveAll(scratch)
-	folder, err := unpackBackup(path, scratch)
-	if err != nil {
-		return err
-	}
-	return do(folder)
+func readBackup(c *cobra.Command, path string, do func(folder string) error) error {
+	return withScratch(c, func(scratch string) error {
+		folder, err := unpackBackup(c, path, scratch)
+		if err != nil {
+			return err
+		}
+		return do(folder)
+	})
 }
 
 // isBackup reports whether a path is a file.
@@ -179,7 +182,7 @@ Exit codes: 0 made, 1 the file is damaged or cut, 3 there is none, or the folder
 			if !isBackup(args[0]) {
 				return fmt.Errorf("%s is no file of cluster backup: cluster import begins with a folder", args[0])
 			}
-			return damageExit(o.run(c.OutOrStdout(), c.ErrOrStderr(), args[0]))
+			return damageExit(o.run(c, args[0]))
 		},
 	}
 	o.register(c)

@@ -22,7 +22,20 @@ func newBenchCommand() *cobra.Command {
 		},
 	}
 	c.AddCommand(newBenchMemoryCommand(), newBenchCheckpointCommand(), newBenchChaosCommand())
+	for _, measurement := range c.Commands() {
+		measurement.RunE = interruptibly(measurement.RunE)
+	}
 	return c
+}
+
+// interruptibly lets a measurement remove its files after Ctrl-C. They may be gigabytes.
+func interruptibly(run func(*cobra.Command, []string) error) func(*cobra.Command, []string) error {
+	return func(c *cobra.Command, args []string) error {
+		ctx, forget := cancelledBySignal(c, "ending the measurement and removing its files")
+		defer forget()
+		c.SetContext(ctx)
+		return run(c, args)
+	}
 }
 
 // benchMemory is what `cluster bench memory` was told.

@@ -16,19 +16,28 @@ import (
 )
 
 func newChaosExplainCommand() *cobra.Command {
-	return &cobra.Command{
+	var asJSON bool
+	c := &cobra.Command{
 		Use:   "explain [NAME...]",
 		Short: "Say what kinds of faults, checks, rare paths and planted bugs there are, or what one of them is",
 		Example: "  cluster chaos explain\n  cluster chaos explain partition\n  cluster chaos explain linearizability liveness\n" +
 			"  cluster chaos explain missed-write",
 		RunE: func(c *cobra.Command, names []string) error {
-			if len(names) == 0 {
+			if len(names) == 0 && asJSON {
+				names = explainable()
+			} else if len(names) == 0 {
 				return explainAll(c.OutOrStdout())
 			}
 			for i, name := range names {
 				text := explained(name)
 				if text == "" {
 					return usageError(c, fmt.Errorf("%q is no kind of fault, no check, no rare path and no planted bug; cluster chaos explain lists them", name))
+				}
+				if asJSON {
+					if err := printJSON(c, map[string]string{"name": name, "text": text}); err != nil {
+						return err
+					}
+					continue
 				}
 				if i > 0 {
 					fmt.Fprintln(c.OutOrStdout())
@@ -38,6 +47,23 @@ func newChaosExplainCommand() *cobra.Command {
 			return nil
 		},
 	}
+	c.Flags().BoolVar(&asJSON, "json", false, "print one JSON object for each name")
+	return c
+}
+
+// explainable lists the names that explained knows.
+func explainable() (names []string) {
+	for _, s := range plan.Specs() {
+		names = append(names, string(s.Kind))
+	}
+	names = append(names, check.Names()...)
+	for _, name := range history.MarkNames() {
+		names = append(names, string(name))
+	}
+	for _, p := range plant.All() {
+		names = append(names, p.Name)
+	}
+	return names
 }
 
 // explainAll prints a line for each thing that has a name in plans and verdicts.

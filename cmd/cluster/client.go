@@ -119,6 +119,7 @@ func (o *clientOptions) with(c *cobra.Command, do func(context.Context, *node.Cl
 	defer client.Close()
 	ctx, cancel := o.within(c)
 	defer cancel()
+	doing(c, fmt.Sprintf("waiting for the cluster, up to %v (--timeout)", o.timeout))
 	return do(ctx, client)
 }
 

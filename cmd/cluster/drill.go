@@ -1,16 +1,15 @@
 package main
 
 import (
+	"cmp"
 	"encoding/json"
 	"errors"
 	"fmt"
 	"io"
 	"math/rand/v2"
 	"os"
-	"os/signal"
 	"slices"
 	"strings"
-	"syscall"
 	"text/tabwriter"
 	"time"
 
@@ -73,7 +72,7 @@ func (o *drillOptions) run(c *cobra.Command, args []string) error {
 		return err
 	}
 	if o.list {
-		return listDrills(c.OutOrStdout())
+		return listDrills(c.OutOrStdout(), o.asJSON)
 	}
 	chosen, err := o.choose(c, args)
 	if err != nil {
@@ -82,22 +81,24 @@ func (o *drillOptions) run(c *cobra.Command, args []string) error {
 	for o.seed == 0 {
 		o.seed = rand.Uint64() >> 32
 	}
-	// Not SIGPIPE: killed replicas break connections that are being written to.
-	ctx, forget := signal.NotifyContext(c.Context(), syscall.SIGINT, syscall.SIGTERM, syscall.SIGHUP)
+	ctx, forget := cancelledBySignal(c, "ending the drill")
 	defer forget()
 	if o.quick {
-		return o.runQuick(ctx, c.OutOrStdout())
+		return o.runQuick(ctx, c)
 	}
 	program, err := os.Executable()
 	if err != nil {
 		return fmt.Errorf("find this program to start replicas of it: %w", err)
 	}
 	config := drill.Config{Program: program, Args: []string{"cluster", "node"}, Nodes: o.nodes, Data: o.data, SizeMiB: o.size, Seed: o.seed}
-	if o.verbose {
-		config.Step = func(text string) { fmt.Fprintln(c.ErrOrStderr(), "   ", text) }
-	}
 	code := exitGood
-	for _, d := range chosen {
+	for i, d := range chosen {
+		config.Step = func(text string) {
+			doing(c, fmt.Sprintf("drill %d of %d, %s: %s", i+1, len(chosen), d.Name, text))
+			if o.verbose {
+				fmt.Fprintln(c.ErrOrStderr(), "   ", text)
+			}
+		}
 		result := drill.Run(ctx, d, config)
 		if err := o.print(c.OutOrStdout(), &result); err != nil {
 			return err
@@ -126,7 +127,7 @@ func (o *drillOptions) check(c *cobra.Command, args []string) error {
 	wrong(o.size < 1 || o.size > 1024, "--size %d: use 1 to 1024 MiB", o.size)
 	wrong(o.count < 1, "--count %d: at least one drill is needed", o.count)
 	wrong(set("count") && !o.quick, "--count is for --quick; other drills are run once each, and named as often as wanted")
-	wrong(o.quick && (set("data") || o.asJSON || o.verbose), "--quick goes without --data, --json and --verbose")
+	wrong(o.quick && (set("data") || o.verbose), "--quick goes without --data and --verbose")
 	wrong(len(args) > 0 && (o.all || o.quick || o.list), "%s: --all, --quick and --list go without names", strings.Join(args, " "))
 	wrong(len(args) == 0 && !o.all && !o.quick && !o.list, "no drill is named: see cluster drill --list, or use --all")
 	wrong(o.data != "" && set("nodes"), "--nodes with --data: the folder's cluster has its own number of replicas")
@@ -154,7 +155,14 @@ func (o *drillOptions) choose(c *cobra.Command, args []string) ([]drill.Drill, e
 	return chosen, nil
 }
 
-func listDrills(w io.Writer) error {
+func listDrills(w io.Writer, asJSON bool) error {
+	if asJSON {
+		var err error
+		for _, d := range drill.Drills() {
+			err = cmp.Or(err, json.NewEncoder(w).Encode(map[string]string{"name": d.Name, "purpose": d.Purpose}))
+		}
+		return err
+	}
 	t := tabwriter.NewWriter(w, 0, 8, 2, ' ', 0)
 	for _, d := range drill.Drills() {
 		fmt.Fprintf(t, "%s\t%s\n", d.Name, d.Purpose)

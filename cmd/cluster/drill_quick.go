@@ -4,15 +4,16 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"io"
 	"os"
 	"time"
+
+	"github.com/spf13/cobra"
 
 	"github.com/lockstep-raft/lockstep/chaos/drill"
 )
 
 // runQuick runs drills in this process.
-func (o *drillOptions) runQuick(ctx context.Context, w io.Writer) (err error) {
+func (o *drillOptions) runQuick(ctx context.Context, c *cobra.Command) (err error) {
 	dir, err := os.MkdirTemp("", "lockstep-drill-")
 	if err != nil {
 		return err
@@ -28,6 +29,7 @@ func (o *drillOptions) runQuick(ctx context.Context, w io.Writer) (err error) {
 		if ctx.Err() != nil {
 			return &exitError{exitUndecided, fmt.Errorf("interrupted after %d drills", n)}
 		}
+		doing(c, fmt.Sprintf("drill %d of %d", n+1, o.count))
 		name, err := e.Drill()
 		if drill.IsViolation(err) {
 			return &exitError{exitBad, fmt.Errorf("drill %d (%s, seed %d): %w", n+1, name, o.seed, err)}
@@ -36,6 +38,9 @@ func (o *drillOptions) runQuick(ctx context.Context, w io.Writer) (err error) {
 			return fmt.Errorf("drill %d (%s, seed %d): %w", n+1, name, o.seed, err)
 		}
 	}
-	_, err = fmt.Fprintf(w, "passed  %s, each with every root compared (%d replicas, about %d MiB)\n", quickPace(o.count, time.Since(began)), o.nodes, o.size)
+	if o.asJSON {
+		return printJSON(c, map[string]any{"verdict": drill.Passed, "drills": o.count, "elapsed_ns": time.Since(began), "replicas": o.nodes, "size_mib": o.size, "seed": o.seed})
+	}
+	_, err = fmt.Fprintf(c.OutOrStdout(), "passed  %s, each with every root compared (%d replicas, about %d MiB)\n", quickPace(o.count, time.Since(began)), o.nodes, o.size)
 	return err
 }

@@ -3,9 +3,10 @@ package main
 import (
 	"errors"
 	"fmt"
-	"io"
 	"os"
 	"path/filepath"
+	"regexp"
+	"strings"
 
 	"github.com/spf13/cobra"
 
@@ -21,6 +22,7 @@ type importOptions struct {
 	nodes         int
 	id, clusterID string
 	members       []string
+	asJSON        bool
 }
 
 func newImportCommand() *cobra.Command {
@@ -49,7 +51,7 @@ Exit codes: 0 made, 1 the checkpoint is damaged, 3 there is none, or the folder 
 			if err := o.check(c); err != nil {
 				return usageError(c, err)
 			}
-			return damageExit(o.run(c.OutOrStdout(), c.ErrOrStderr(), args[0]))
+			return damageExit(o.run(c, args[0]))
 		},
 	}
 	o.register(c)
@@ -64,6 +66,7 @@ func (o *importOptions) register(c *cobra.Command) {
 	f.StringVar(&o.id, "id", "", "name of the one replica whose folder is made")
 	f.StringVar(&o.clusterID, "cluster-id", "", "with --id: name of the cluster")
 	f.StringArrayVar(&o.members, "member", nil, "with --id: name of another replica; once for each")
+	f.BoolVar(&o.asJSON, "json", false, "print JSON")
 }
 
 func (o *importOptions) check(c *cobra.Command) error {
@@ -86,48 +89,94 @@ func (o *importOptions) check(c *cobra.Command) error {
 	return errors.Join(errs...)
 }
 
-func (o *importOptions) run(w, notes io.Writer, from string) (err error) {
-	scratch, err := os.MkdirTemp("", "lockstep-import-")
+// imported is what `cluster import` and `cluster restore` print.
+type imported struct {
+	Data string `json:"data"`
+	From string `json:"from"`
+	// LogRounds is how many rounds came from the log behind the checkpoint.
+	LogRounds uint64 `json:"log_rounds"`
+	Round     uint64 `json:"round"`
+	Root      string `json:"root"`
+}
+
+func (o *importOptions) run(c *cobra.Command, from string) error {
+	return withScratch(c, func(scratch string) error {
+		doing(c, "reading "+from)
+		source, err := findSource(c, from, scratch)
+		if err != nil {
+			return err
+		}
+		state, err := snapshot.OpenDir(source.Checkpoint)
+		if err != nil {
+			return err
+		}
+		done := imported{o.data, source.From, uint64(source.Rounds), state.Round, state.Root.String()}
+		if err := state.Close(); err != nil {
+			return err
+		}
+		if err := o.fill(c, source.Checkpoint); err != nil {
+			return err
+		}
+		return o.print(c, done)
+	})
+}
+
+// fill makes the data folder. Ctrl-C leaves no half of it, so the same command can be given again.
+func (o *importOptions) fill(c *cobra.Command, checkpoint string) error {
+	doing(c, "verifying the state and copying it to "+o.data)
+	dir, err := filepath.Abs(o.data)
 	if err != nil {
-		return err
-	}
-	defer func() { err = errors.Join(err, os.RemoveAll(scratch)) }()
-	source, err := findSource(notes, from, scratch)
-	if err != nil {
-		return err
-	}
-	c, err := snapshot.OpenDir(source.Checkpoint)
-	if err != nil {
-		return err
-	}
-	round, root := c.Round, c.Root
-	if err := c.Close(); err != nil {
 		return err
 	}
 	if o.id != "" {
-		members := append([]string{o.id}, o.members...)
-		if err := node.Import(node.Founding{DataDir: o.data, ClusterID: o.clusterID, ID: o.id, Members: members}, source.Checkpoint); err != nil {
-			return err
+		defer onAbort(c, removeNew(filepath.Dir(dir), regexp.QuoteMeta(filepath.Base(dir))+`\.importing-\d+`))()
+		return node.Import(node.Founding{DataDir: o.data, ClusterID: o.clusterID, ID: o.id, Members: append([]string{o.id}, o.members...)}, checkpoint)
+	}
+	defer onAbort(c, removeNew(dir, `n\d(\.importing-\d+)?|cluster\.json|logs`))()
+	_, err = chaos.ImportCluster(checkpoint, o.data, o.nodes)
+	return err
+}
+
+// removeNew returns a function that removes those entries of a folder which match a pattern and are not there now.
+func removeNew(dir, pattern string) func() {
+	before, err := os.ReadDir(dir)
+	if err != nil && !errors.Is(err, os.ErrNotExist) {
+		return func() {}
+	}
+	ours := regexp.MustCompile("^(" + strings.ToValidUTF8(pattern, ".") + ")$")
+	return func() {
+		for range 2 { // a folder may get its final name meanwhile
+			entries, _ := os.ReadDir(dir) // it may not have been made yet
+			for _, e := range entries {
+				if ours.MatchString(e.Name()) && !has(before, e.Name()) {
+					removeBusy(filepath.Join(dir, e.Name()))
+				}
+			}
 		}
-	} else if _, err := chaos.ImportCluster(source.Checkpoint, o.data, o.nodes); err != nil {
-		return err
 	}
-	behind := ""
-	if source.Rounds > 0 {
-		behind = fmt.Sprintf(" and %d rounds behind it in the log", source.Rounds)
+}
+
+func (o *importOptions) print(c *cobra.Command, done imported) error {
+	if o.asJSON {
+		return printJSON(c, done)
 	}
-	fmt.Fprintf(w, "%s begins with %s%s: round %d, root %s\n", o.data, source.From, behind, round, root)
+	w, behind := c.OutOrStdout(), ""
+	if done.LogRounds > 0 {
+		behind = fmt.Sprintf(" and %d rounds behind it in the log", done.LogRounds)
+	}
+	fmt.Fprintf(w, "%s begins with %s%s: round %d, root %s\n", o.data, done.From, behind, done.Round, done.Root)
 	if o.id == "" {
-		fmt.Fprintf(w, "%d replicas; go on with: cluster up --data %s\n", o.nodes, o.data)
+		fmt.Fprintf(w, "%d replicas; go on with: cluster up --data %s\n", o.nodes, quoteArg(o.data))
 	}
 	return nil
 }
 
 // findSource finds the newest state that a folder is or holds: of a stopped replica with what follows its newest checkpoint in the log. What cannot be
 // read is noted.
-func findSource(notes io.Writer, from, scratch string) (replay.Rescued, error) {
+func findSource(c *cobra.Command, from, scratch string) (replay.Rescued, error) {
+	notes := c.ErrOrStderr()
 	if isBackup(from) {
-		path, err := unpackBackup(from, scratch)
+		path, err := unpackBackup(c, from, scratch)
 		return replay.Rescued{Checkpoint: path, From: from}, err
 	}
 	if err := chaos.CheckManifest(from); err != nil {

@@ -29,7 +29,7 @@ Exit codes: 0 shown, 1 the checkpoint is damaged, 3 there is none, or it could n
 		Args:    arguments(1, 1),
 		RunE: func(c *cobra.Command, args []string) error {
 			if isBackup(args[0]) {
-				return readBackup(args[0], func(folder string) error { return inspectAs(c, folder, args[0], asJSON) })
+				return readBackup(c, args[0], func(folder string) error { return inspectAs(c, folder, args[0], asJSON) })
 			}
 			path, err := newestCheckpoint(c.ErrOrStderr(), args[0])
 			if err != nil {

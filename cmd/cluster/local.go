@@ -47,6 +47,9 @@ func localFolder(create bool) (string, error) {
 // errNoLocal says that `cluster up` runs no cluster for this user.
 var errNoLocal = errors.New("no cluster runs here: start one with cluster up")
 
+// errStarting says that the user's cluster is not ready yet. findLocal may know its process all the same.
+var errStarting = errors.New("the cluster that runs here is starting")
+
 // runsAlready refuses a second cluster beside the user's.
 func runsAlready(c localCluster) error {
 	return fmt.Errorf("a cluster runs already, with the folder %s: cluster down ends it", c.Data)
@@ -73,7 +76,7 @@ func findLocal() (localCluster, error) {
 	}
 	const most = 1 << 16
 	if err := json.NewDecoder(io.LimitReader(file, most)).Decode(&found); err != nil || found.PID <= 0 || len(found.Nodes) == 0 {
-		return found, errors.New("the cluster that runs here is starting")
+		return found, errStarting
 	}
 	return found, nil
 }

@@ -7,11 +7,13 @@ import (
 	"fmt"
 	"io"
 	"os/signal"
+	"regexp"
 	"slices"
 	"strings"
 	"syscall"
 	"time"
 
+	"github.com/ianlancetaylor/demangle"
 	"github.com/spf13/cobra"
 
 	"github.com/lockstep-raft/lockstep/canister"
@@ -26,12 +28,12 @@ func newLogsCommand() *cobra.Command {
 		Short:   "Show what canisters print, and what happens on the replicas",
 		GroupID: groupUse,
 		Long: `Shows what canisters have printed, how their messages trapped, and what happened on the replicas: starts, changes, leadership, checkpoints. With
-CANISTER, a name or principal, only what that one has printed.
+CANISTER, a name or principal, only what that one has printed. Below a trap stands its stack, the innermost call first.
 
 All replicas run the same messages, so a canister's lines are those of one replica. Each keeps its newest 10 000 lines in memory. After a start it
 runs the newest rounds again, and their lines come again.
 
-Exit codes: 0 shown, or ended by Ctrl-C, 3 no replica answered, or wrong use.`,
+Exit codes: 0 shown, or ended by Ctrl-C, 3 no replica answered, no such canister, or wrong use.`,
 		Example: `  cluster logs
   cluster logs counter --follow`,
 		Args: arguments(0, 1),
@@ -43,7 +45,7 @@ Exit codes: 0 shown, or ended by Ctrl-C, 3 no replica answered, or wrong use.`,
 			defer client.Close()
 			ctx, forget := signal.NotifyContext(c.Context(), syscall.SIGINT, syscall.SIGTERM, syscall.SIGHUP)
 			defer forget()
-			l := logReader{options: &o, client: client, out: c.OutOrStdout(), from: map[string]uint64{}}
+			l := logReader{options: &o, client: client, out: c.OutOrStdout(), notes: c.ErrOrStderr(), places: map[string]logPlace{}}
 			l.addresses, _ = o.addresses(c) // they are good: there is a client
 			if len(args) > 0 {
 				l.only = args[0]
@@ -58,14 +60,20 @@ Exit codes: 0 shown, or ended by Ctrl-C, 3 no replica answered, or wrong use.`,
 
 // logReader merges the lines of all replicas.
 type logReader struct {
-	options   *clientOptions
-	client    *node.Client
-	out       io.Writer
-	addresses []string
-	// speaker is the replica whose canisters are listened to, "" for none yet; from the next line of each.
+	options    *clientOptions
+	client     *node.Client
+	out, notes io.Writer
+	addresses  []string
+	// speaker is the replica whose canisters are listened to, "" for none yet.
 	speaker string
-	from    map[string]uint64
+	places  map[string]logPlace
 	only    string
+}
+
+// logPlace is how far a replica's log was read: the number to ask for next, 0 for all, and the time of the last line.
+type logPlace struct {
+	next uint64
+	time time.Time
 }
 
 // shownLine is a line with its replica.
@@ -77,14 +85,20 @@ type shownLine struct {
 const followEvery = 300 * time.Millisecond
 
 func (l *logReader) run(ctx context.Context, c *cobra.Command, follow bool) error {
-	for {
+	for first := true; ; first = false {
 		lines, err := l.read(ctx)
 		if ctx.Err() != nil {
 			return nil
 		}
+		if first && err == nil && len(lines) == 0 {
+			err = l.checkCanister(ctx)
+		}
 		if err != nil && !follow {
 			return err
+		} else if err != nil && first {
+			fmt.Fprintf(l.notes, "%v; waiting\n", err)
 		}
+		doing(c, "")
 		for i := range lines {
 			if err := l.print(c, &lines[i]); err != nil {
 				return nil // a reader that has left is told nothing
@@ -107,25 +121,23 @@ func (l *logReader) read(ctx context.Context) ([]shownLine, error) {
 	var errs []error
 	reports := map[string]node.LogReport{}
 	for _, address := range l.addresses {
-		within, cancel := context.WithTimeout(ctx, silentAfter)
-		report, err := l.client.Logs(within, address, max(l.from[address], 1), 0)
-		cancel()
+		report, err := l.readOne(ctx, address)
 		if err != nil {
 			errs = append(errs, err)
 			continue
 		}
 		reports[address] = report
-		l.from[address] = report.Next
 	}
 	if len(reports) == 0 {
 		return nil, errors.Join(errs...)
 	}
-	if _, speaks := reports[l.speaker]; !speaks {
-		for address, report := range reports { // any of them, if none leads
-			if l.speaker = address; report.Leads {
-				break
-			}
+	for address, report := range reports { // the leader, since queries run there; any of them, if none leads
+		if now, speaks := reports[l.speaker]; !speaks || report.Leads && !now.Leads {
+			l.speaker = address
 		}
+	}
+	if report := reports[l.speaker]; report.Lost > 0 {
+		fmt.Fprintf(l.notes, "(%s no longer has %d earlier lines)\n", escapeSigns(report.Node, ""), report.Lost)
 	}
 	for address, report := range reports {
 		for _, line := range report.Lines {
@@ -138,6 +150,49 @@ func (l *logReader) read(ctx context.Context) ([]shownLine, error) {
 		return cmp.Or(a.Time.Compare(b.Time), strings.Compare(a.Node, b.Node), cmp.Compare(a.Number, b.Number))
 	})
 	return lines, nil
+}
+
+// readOne asks a replica for its new lines. After a silence it may be a new process, which counts from 1: then the time tells what is new.
+func (l *logReader) readOne(ctx context.Context, address string) (node.LogReport, error) {
+	ctx, cancel := context.WithTimeout(ctx, silentAfter)
+	defer cancel()
+	place := l.places[address]
+	report, err := l.client.Logs(ctx, address, max(place.next, 1), 0)
+	if err != nil {
+		l.places[address] = logPlace{time: place.time}
+		return report, err
+	}
+	if place.next == 0 {
+		report.Lines = slices.DeleteFunc(report.Lines, func(line node.LogLine) bool { return !line.Time.After(place.time) })
+	}
+	if n := len(report.Lines); n > 0 {
+		place.time = report.Lines[n-1].Time
+	}
+	l.places[address] = logPlace{report.Next, place.time}
+	return report, nil
+}
+
+// checkCanister tells a mistyped name from a canister that has printed nothing.
+func (l *logReader) checkCanister(ctx context.Context) error {
+	if l.only == "" {
+		return nil
+	}
+	s, err := l.client.Status(ctx, l.speaker)
+	if err == nil && !slices.ContainsFunc(s.Canisters, func(c node.CanisterReport) bool { return l.wants(&node.LogLine{Canister: c.ID, Name: c.Name}) }) {
+		err = fmt.Errorf("there is no canister %q: cluster list names them", l.only)
+	}
+	return err
+}
+
+// mangledFrame is a line of a stack with a name as the compilers of Rust and C++ write it.
+var mangledFrame = regexp.MustCompile(`\nat _[ZR]\S+`)
+
+// demangled writes such names as they stand in the source.
+func demangled(text string) string {
+	const at, longest = "\nat ", 10 // 1 << 10 bytes
+	return mangledFrame.ReplaceAllStringFunc(text, func(line string) string {
+		return at + demangle.Filter(line[len(at):], demangle.MaxLength(longest))
+	})
 }
 
 func (l *logReader) wants(line *node.LogLine) bool {
@@ -155,7 +210,7 @@ func (l *logReader) print(c *cobra.Command, line *shownLine) error {
 	if line.Level != "INFO" {
 		who += " " + line.Level
 	}
-	text := strings.ReplaceAll(escapeSigns(strings.TrimRight(line.Text, "\n"), "\n\t"), "\n", "\n    ")
+	text := strings.ReplaceAll(escapeSigns(strings.TrimRight(demangled(line.Text), "\n"), "\n\t"), "\n", "\n    ")
 	_, err := fmt.Fprintf(l.out, "%s  %s  %s\n", line.Time.Local().Format("2006-01-02 15:04:05.000"), who, text)
 	return err
 }

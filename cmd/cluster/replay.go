@@ -6,9 +6,7 @@ import (
 	"fmt"
 	"io"
 	"os"
-	"os/signal"
 	"path/filepath"
-	"syscall"
 	"time"
 
 	"github.com/spf13/cobra"
@@ -155,7 +153,8 @@ func (o *replayOptions) run(c *cobra.Command, dir string) error {
 		return err
 	}
 	defer folder.Close()
-	ctx, forget := signal.NotifyContext(c.Context(), syscall.SIGINT, syscall.SIGTERM)
+	doing(c, "repeating the log of "+dir)
+	ctx, forget := cancelledBySignal(c, "ending after this round")
 	defer forget()
 	report, err := replay.Replay(ctx, replay.Config{
 		Log: folder.Log, Checkpoints: folder.Checkpoints, From: o.from, To: fsm.RoundNumber(o.to), Scratch: o.scratch,

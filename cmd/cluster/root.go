@@ -32,9 +32,10 @@ Start here:   cluster run`,
 		&cobra.Group{ID: groupDisk, Title: "Look at what is on disk:"})
 	root.SetVersionTemplate("{{.Version}}")
 	root.CompletionOptions.HiddenDefaultCmd = true
+	root.PersistentPreRun = firstStep
 	root.SetFlagErrorFunc(flagError)
 	for _, newCommand := range []func() *cobra.Command{
-		newRunCommand, newUpCommand, newDownCommand, newChaosCommand, newNodeCommand, newChaosReplicaCommand, newBenchRestoreCommand,
+		newRunCommand, newInitCommand, newUpCommand, newDownCommand, newChaosCommand, newNodeCommand, newChaosReplicaCommand, newBenchRestoreCommand,
 		newCallCommand, newQueryCommand, newInstallCommand, newUpgradeCommand, newStopCommand, newStartCommand, newDeleteCommand, newLimitsCommand, newListCommand, newStatusCommand, newMemberCommand, newBackupCommand, newLogsCommand, newVersionCommand,
 		newBenchCommand, newVerifyCommand, newInspectCommand, newDiffCommand, newReplayCommand, newImportCommand, newRestoreCommand, newDrillCommand, newManualCommand,
 	} {
@@ -81,6 +82,11 @@ func usageError(c *cobra.Command, err error) error {
 // arguments checks the number of a command's arguments.
 func arguments(least, most int) cobra.PositionalArgs {
 	return func(c *cobra.Command, args []string) error {
+		if most == 0 && len(args) > 0 && c.HasAvailableSubCommands() {
+			if err := mistypedCommand(c, args[0]); err != nil {
+				return err
+			}
+		}
 		if len(args) < least || len(args) > most {
 			return usageError(c, fmt.Errorf("wrong number of arguments (%d) after %q, expected: %s", len(args), c.CommandPath(), c.UseLine()))
 		}
@@ -91,6 +97,8 @@ func arguments(least, most int) cobra.PositionalArgs {
 // execute runs the command line and gives the exit code.
 func execute(ctx context.Context, s streams, args []string) int {
 	root := newRootCommand()
+	ctx, s, endProgress := showProgress(ctx, s)
+	defer endProgress()
 	root.SetArgs(args)
 	root.SetIn(s.in)
 	root.SetOut(s.out)

@@ -20,6 +20,9 @@ type screen struct {
 // newScreen finds out whether w is a terminal that can move its cursor.
 func newScreen(w io.Writer) *screen {
 	s := &screen{w: w}
+	if around, ok := w.(*progressWriter); ok {
+		w = around.Writer
+	}
 	if file, ok := w.(*os.File); ok && os.Getenv("TERM") != "dumb" {
 		_, err := unix.IoctlGetTermios(int(file.Fd()), unix.TCGETS)
 		s.terminal = err == nil

@@ -29,6 +29,15 @@ func flagError(c *cobra.Command, err error) error {
 	return usageError(c, err)
 }
 
+// mistypedCommand names the subcommand that was meant; nil if none is written nearly the same.
+func mistypedCommand(c *cobra.Command, word string) error {
+	c.SuggestionsMinimumDistance = 2
+	if meant := c.SuggestionsFor(word); len(meant) > 0 {
+		return usageError(c, fmt.Errorf("unknown command %q: did you mean %s %s?", word, c.CommandPath(), meant[0]))
+	}
+	return nil
+}
+
 // distance is how many letters must be added, dropped, changed or swapped with the next to make b of a.
 func distance(a, b string) int {
 	rows := [3][]int{make([]int, len(b)+1), make([]int, len(b)+1), make([]int, len(b)+1)}

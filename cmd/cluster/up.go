@@ -1,6 +1,7 @@
 package main
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -8,7 +9,6 @@ import (
 	"log/slog"
 	"os"
 	"os/exec"
-	"os/signal"
 	"strconv"
 	"strings"
 	"syscall"
@@ -24,6 +24,7 @@ type upOptions struct {
 	data     string
 	nodes    int
 	detach   bool
+	asJSON   bool
 	logLevel string
 }
 
@@ -56,6 +57,7 @@ Exit codes: 0 it ended when it was asked to, or runs in the background, 3 it cou
 			if !c.Flags().Changed("nodes") {
 				o.nodes = 0 // as many as the folder has
 			}
+			doing(c, "starting the replicas and waiting for a leader")
 			if o.detach {
 				return o.startDetached(c)
 			}
@@ -68,6 +70,7 @@ Exit codes: 0 it ended when it was asked to, or runs in the background, 3 it cou
 	f.IntVar(&o.nodes, "nodes", chaos.DefaultNodes, "number of replicas; a folder that is continued has its own")
 	f.BoolVar(&o.detach, "detach", false, "return when the cluster is ready, and leave it running")
 	f.StringVar(&o.logLevel, "log-level", "info", "of the replicas' logs: debug, info, warn or error")
+	f.BoolVar(&o.asJSON, "json", false, "print JSON")
 	return c
 }
 
@@ -82,8 +85,14 @@ func (o *upOptions) run(c *cobra.Command) error {
 	if err != nil {
 		return fmt.Errorf("find this program to start replicas of it: %w", err)
 	}
-	stop, ctx, forget := interrupts(c.Context(), func() { fmt.Fprintln(c.OutOrStdout(), "stopping the replicas") })
+	stop, ctx, forget := interrupts(c.Context(), func() {
+		fmt.Fprintln(c.ErrOrStderr(), "stopping the replicas")
+		doing(c, "waiting for the replicas to end; Ctrl-C kills them")
+	})
 	defer forget()
+	if err := tell(localCluster{PID: os.Getpid()}); err != nil { // cluster down ends a start, too
+		return err
+	}
 	cluster, err := chaos.StartCluster(chaos.ClusterConfig{Program: program, Args: []string{"cluster", "node"}, Extra: []string{"--log-level", o.logLevel},
 		Nodes: o.nodes, Dir: o.data, Log: slog.New(slog.NewTextHandler(c.ErrOrStderr(), nil))})
 	if err != nil {
@@ -98,7 +107,9 @@ func (o *upOptions) run(c *cobra.Command) error {
 		err = tell(known)
 	}
 	if err == nil {
-		printLocal(c, known, cluster.Temporary())
+		err = o.print(c, known)
+	}
+	if err == nil {
 		select {
 		case <-stop:
 		case <-ctx.Done():
@@ -145,7 +156,17 @@ func awaitLeader(ctx context.Context, stop <-chan struct{}, cluster *chaos.Clust
 	})
 }
 
-func printLocal(c *cobra.Command, known localCluster, temporary bool) {
+// print says that the cluster is ready.
+func (o *upOptions) print(c *cobra.Command, known localCluster) error {
+	doing(c, "")
+	temporary, dashboard := o.data == "", "http://"+known.Nodes[0]+"/"
+	if o.asJSON {
+		return printJSON(c, struct {
+			localCluster
+			Temporary bool   `json:"temporary"`
+			Dashboard string `json:"dashboard"`
+		}{known, temporary, dashboard})
+	}
 	w := c.OutOrStdout()
 	for i, address := range known.Nodes {
 		fmt.Fprintf(w, "n%-3d http://%s\n", i+1, address)
@@ -154,7 +175,8 @@ func printLocal(c *cobra.Command, known localCluster, temporary bool) {
 	if temporary {
 		note = ", removed in the end: --data names one that stays"
 	}
-	fmt.Fprintf(w, "data %s%s\n\nThe cluster is ready. Look at it in a browser: http://%s/\nTry cluster status, and cluster install NAME FILE.wasm; cluster down ends it.\n", known.Data, note, known.Nodes[0])
+	fmt.Fprintf(w, "data %s%s\n\nThe cluster is ready. Look at it in a browser: %s\nTry cluster status, and cluster install NAME FILE.wasm; cluster down ends it.\n", known.Data, note, dashboard)
+	return nil
 }
 
 // startDetached starts this command once more in a session of its own, and waits until it is ready.
@@ -185,7 +207,7 @@ func (o *upOptions) startDetached(c *cobra.Command) error {
 	}
 	ended := make(chan error, 1)
 	go func() { ended <- command.Wait() }()
-	ctx, forget := signal.NotifyContext(c.Context(), syscall.SIGINT, syscall.SIGTERM, syscall.SIGHUP)
+	ctx, forget := cancelledBySignal(c, "stopping the replicas")
 	defer forget()
 	tick := time.NewTicker(20 * time.Millisecond)
 	defer tick.Stop()
@@ -200,15 +222,15 @@ func (o *upOptions) startDetached(c *cobra.Command) error {
 			return &exitError{exitUndecided, errors.New("interrupted: the cluster was ended again")}
 		case <-tick.C:
 			if known, err := findLocal(); err == nil && known.PID == command.Process.Pid {
-				printLocal(c, known, o.data == "")
-				return nil
+				return o.print(c, known)
 			}
 		}
 	}
 }
 
 func newDownCommand() *cobra.Command {
-	return &cobra.Command{
+	var asJSON bool
+	c := &cobra.Command{
 		Use:     "down",
 		Short:   "End the cluster that cluster up started",
 		GroupID: groupRun,
@@ -217,21 +239,38 @@ func newDownCommand() *cobra.Command {
 Exit codes: 0 none runs any more, 3 it does not end.`,
 		Args: arguments(0, 0),
 		RunE: func(c *cobra.Command, _ []string) error {
-			known, err := findLocal()
-			if errors.Is(err, errNoLocal) {
-				fmt.Fprintln(c.OutOrStdout(), "no cluster runs here")
-				return nil
-			} else if err != nil {
+			doing(c, "waiting for the replicas to end")
+			known, err := endLocal()
+			switch {
+			case err != nil:
 				return err
+			case asJSON:
+				return printJSON(c, map[string]any{"ended": known.PID != 0, "data": known.Data})
+			case known.PID == 0:
+				fmt.Fprintln(c.OutOrStdout(), "no cluster runs here")
+			default:
+				fmt.Fprintf(c.OutOrStdout(), "the cluster has ended: %s\n", cmp.Or(known.Data, "it was still starting"))
 			}
-			if err := syscall.Kill(known.PID, syscall.SIGTERM); err != nil && !errors.Is(err, syscall.ESRCH) {
-				return fmt.Errorf("end process %d: %w", known.PID, err)
-			}
-			if !localEnds(downWithin + 5*time.Second) {
-				return fmt.Errorf("process %d has not ended", known.PID)
-			}
-			fmt.Fprintf(c.OutOrStdout(), "the cluster has ended: %s\n", known.Data)
 			return nil
 		},
 	}
+	c.Flags().BoolVar(&asJSON, "json", false, "print JSON")
+	return c
+}
+
+// endLocal ends the user's cluster and returns what it was; the zero value if none ran.
+func endLocal() (localCluster, error) {
+	known, err := findLocal()
+	if errors.Is(err, errNoLocal) {
+		return localCluster{}, nil
+	} else if err != nil && (!errors.Is(err, errStarting) || known.PID <= 0) {
+		return known, err
+	}
+	if err := syscall.Kill(known.PID, syscall.SIGTERM); err != nil && !errors.Is(err, syscall.ESRCH) {
+		return known, fmt.Errorf("end process %d: %w", known.PID, err)
+	}
+	if !localEnds(downWithin + 5*time.Second) {
+		return known, fmt.Errorf("process %d has not ended", known.PID)
+	}
+	return known, nil
 }

@@ -33,7 +33,7 @@ Exit codes: 0 all are sound, 1 one is damaged, 3 there is nothing to check, or i
   cluster verify ./demo/n1/checkpoints/checkpoint-2048-2-0`,
 		Args: arguments(1, 1000),
 		RunE: func(c *cobra.Command, args []string) error {
-			return verifyFolders(c.OutOrStdout(), args, asJSON)
+			return verifyFolders(c, args, asJSON)
 		},
 	}
 	c.Flags().BoolVar(&asJSON, "json", false, "print one JSON object for each checkpoint")
@@ -124,11 +124,12 @@ type checkedCheckpoint struct {
 	Note string `json:"note,omitempty"`
 }
 
-func verifyFolders(w io.Writer, dirs []string, asJSON bool) error {
+func verifyFolders(c *cobra.Command, dirs []string, asJSON bool) error {
+	w := c.OutOrStdout()
 	code, checked := exitGood, 0
 	for _, dir := range dirs {
 		if isBackup(dir) {
-			if err := verifyBackup(w, dir, asJSON); err != nil {
+			if err := verifyBackup(c, dir, asJSON); err != nil {
 				return err
 			}
 			checked++
@@ -141,7 +142,8 @@ func verifyFolders(w io.Writer, dirs []string, asJSON bool) error {
 		for _, path := range aside {
 			(&checkedCheckpoint{Path: path, Note: "set aside by its replica as damaged; see its file REASON"}).print(w, asJSON)
 		}
-		for _, path := range found {
+		for i, path := range found {
+			doing(c, fmt.Sprintf("verifying checkpoint %d of %d, %s", i+1, len(found), path))
 			result, err := verifyOne(path)
 			if err != nil {
 				return err
@@ -163,14 +165,15 @@ func verifyFolders(w io.Writer, dirs []string, asJSON bool) error {
 }
 
 // verifyBackup checks a file of cluster backup, which ends at its first fault.
-func verifyBackup(w io.Writer, path string, asJSON bool) error {
-	return readBackup(path, func(folder string) error {
+func verifyBackup(c *cobra.Command, path string, asJSON bool) error {
+	return readBackup(c, path, func(folder string) error {
+		doing(c, "verifying "+path)
 		result, err := verifyOne(folder)
 		if err != nil {
 			return err
 		}
 		result.Path = path
-		result.print(w, asJSON)
+		result.print(c.OutOrStdout(), asJSON)
 		return nil
 	})
 }

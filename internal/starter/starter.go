@@ -1,0 +1,105 @@
+package starter
+
+import (
+	"embed"
+	"errors"
+	"fmt"
+	"io/fs"
+	"maps"
+	"os"
+	"path"
+	"path/filepath"
+	"slices"
+	"strings"
+)
+
+//go:embed files
+var embedded embed.FS
+
+// The build script of every project, and the module that it makes.
+const (
+	Script = "build.sh"
+	Module = "counter.wasm"
+)
+
+// Language is one that a project can be written in.
+type Language struct {
+	Name string
+	// Needs names the programs that the build runs.
+	Needs string
+	// Five is the argument 5, as a shell takes it.
+	Five string
+}
+
+// Languages lists all of them.
+func Languages() []Language {
+	return []Language{
+		{"c", "clang and lld", "5"},
+		{"go", "Go 1.24 or newer", "5"},
+		{"motoko", "Node.js and npm", "'(5)'"},
+		{"rust", "rustc with the target wasm32-unknown-unknown", "5"},
+		{"assemblyscript", "Node.js and npm", "5"},
+	}
+}
+
+// Write puts the project into a folder, which is made if it is missing, and returns the names of the files. It replaces no file. After an
+// error none of its files is left.
+func (l Language) Write(dir string) ([]string, error) {
+	files, err := l.files()
+	if err != nil {
+		return nil, err
+	}
+	names := slices.Sorted(maps.Keys(files))
+	taken := slices.DeleteFunc(slices.Clone(names), func(name string) bool {
+		_, err := os.Lstat(filepath.Join(dir, name))
+		return err != nil
+	})
+	if len(taken) > 0 {
+		return nil, fmt.Errorf("%s has %s already, so nothing was written: name another folder", dir, strings.Join(taken, ", "))
+	}
+	if err := os.MkdirAll(dir, 0o777); err != nil {
+		return nil, err
+	}
+	for i, name := range names {
+		if err := create(filepath.Join(dir, name), files[name]); err != nil {
+			for _, written := range names[:i] {
+				err = errors.Join(err, os.Remove(filepath.Join(dir, written)))
+			}
+			return nil, err
+		}
+	}
+	return names, nil
+}
+
+// files returns the project's files by their names.
+func (l Language) files() (map[string][]byte, error) {
+	folder := path.Join("files", l.Name)
+	entries, err := embedded.ReadDir(folder)
+	if err != nil {
+		return nil, err
+	}
+	files := map[string][]byte{}
+	for _, e := range entries {
+		if files[strings.TrimSuffix(e.Name(), ".txt")], err = embedded.ReadFile(path.Join(folder, e.Name())); err != nil {
+			return nil, err
+		}
+	}
+	return files, nil
+}
+
+// create writes a new file whole, or not at all.
+func create(name string, text []byte) error {
+	mode := fs.FileMode(0o666)
+	if filepath.Base(name) == Script {
+		mode = 0o777
+	}
+	file, err := os.OpenFile(name, os.O_WRONLY|os.O_CREATE|os.O_EXCL, mode)
+	if err != nil {
+		return err
+	}
+	_, err = file.Write(text)
+	if err = errors.Join(err, file.Close()); err != nil {
+		return errors.Join(err, os.Remove(name))
+	}
+	return nil
+}
