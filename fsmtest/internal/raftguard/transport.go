@@ -161,25 +161,32 @@ func (t *transport) hand(rpc raft.RPC) bool {
 // errWholeSnapshot answers a peer that sends a checkpoint as hashicorp/raft by itself does.
 var errWholeSnapshot = errors.New("checkpoints are sent on a connection of their own: is the sender of another version?")
 
-// hearInstall deals with a checkpoint that comes with raft's messages. The stream of one that is refused is read to its end,
-// since the next request stands behind it; that is not waited for.
+// hearInstall deals with a checkpoint that comes with raft's messages.
 func (t *transport) hearInstall(rpc raft.RPC, req *raft.InstallSnapshotRequest) {
 	decided, response, err := t.cfg.SnapshotsBeside, &raft.InstallSnapshotResponse{}, errWholeSnapshot
 	if !decided {
 		decided, response, err = t.guard.decide(req.Term, req.LastLogIndex)
 	}
 	if decided {
-		t.pump.Go(func() {
-			if _, broken := io.Copy(io.Discard, rpc.Reader); err == nil {
-				err = broken
-			}
-			rpc.RespChan <- raft.RPCResponse{Response: response, Error: err}
-		})
+		t.refuse(rpc, raft.RPCResponse{Response: response, Error: err})
 		return
 	}
-	if answer, ok := t.install(rpc, req); ok {
+	answer, ok := t.install(rpc, req)
+	if errors.Is(answer.Error, raft.ErrUnsupportedProtocol) { // the only refusal before which raft does not read the stream
+		t.refuse(rpc, answer)
+	} else if ok {
 		rpc.RespChan <- answer
 	}
+}
+
+// refuse answers when it has read the checkpoint's stream to its end, since the next request stands behind that. It does not wait.
+func (t *transport) refuse(rpc raft.RPC, answer raft.RPCResponse) {
+	t.pump.Go(func() {
+		if _, broken := io.Copy(io.Discard, rpc.Reader); answer.Error == nil {
+			answer.Error = broken
+		}
+		rpc.RespChan <- answer
+	})
 }
 
 // install hands a checkpoint to raft, under the guard's eyes, and waits for the end: raft hears nothing else meanwhile anyway.
