@@ -16,9 +16,10 @@
 //		guard: Raft starts only from a checkpoint that the log joins on to. The log reaches back to the oldest one.
 //		issue: #85
 //		shown by: cluster chaos --plant raft-bad-checkpoint-panic
-//	If a snapshot is refused for its protocol version, the rest of its stream is read as the next message.
+//	The stream of a refused snapshot is read as the next message, and the leader never gets the answer. Version 1.7.3 does so only for a foreign protocol version.
 //		guard: The stream of a refused snapshot is read to its end. Lockstep sends snapshots on a connection of their own.
 //		issue: #212
+//		shown by: cluster chaos --plant raft-unread-snapshot
 //	A leader whose disk hangs goes on to lead, and nothing is written any more.
 //		guard: After three election time-outs the leader falls silent, so that another one is elected.
 //		issue: #503

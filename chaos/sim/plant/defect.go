@@ -24,11 +24,12 @@ const (
 	TransferWedge    Defect = "transfer-without-end"   // a leader refuses every message, since a transfer of leadership does not end
 	HungStore        Defect = "hung-store"             // a leader whose disk hangs goes on to lead, and nothing is written any more
 	UnsyncedSnapshot Defect = "unsynced-snapshot"      // a snapshot's folder is renamed before it is synced, and empty after a power failure
+	UnreadSnapshot   Defect = "unread-snapshot"        // a refused snapshot is not read, so its sender never gets the answer; put back, since 1.7.3 reads it
 )
 
 // issues are the public ones of github.com/hashicorp/raft.
 var issues = map[Defect]int{BadCheckpoint: 85, HungStore: 503, StoreErrorWedge: 612, HeartbeatTerm: 695, TransferWedge: 696, InstallLivelock: 697,
-	UnsyncedSnapshot: 744}
+	UnsyncedSnapshot: 744, UnreadSnapshot: 212}
 
 // Issue is the number under which the defect is public in github.com/hashicorp/raft; 0 if it is not.
 func (d Defect) Issue() int { return issues[d] }

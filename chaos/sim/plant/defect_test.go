@@ -17,6 +17,7 @@ func TestDefectsAreAttributed(t *testing.T) {
 		words string
 	}{
 		"raft-bad-checkpoint-panic": {BadCheckpoint, "bad-checkpoint-panic, hashicorp/raft issue #85"},
+		"raft-unread-snapshot":      {UnreadSnapshot, "unread-snapshot, hashicorp/raft issue #212"},
 		"raft-hung-store":           {HungStore, "hung-store, hashicorp/raft issue #503"},
 		"raft-store-error-wedge":    {StoreErrorWedge, "store-error-wedge, hashicorp/raft issue #612"},
 		"raft-heartbeat-term":       {HeartbeatTerm, "heartbeat-changes-term, hashicorp/raft issue #695"},
@@ -76,4 +77,27 @@ func TestNothingIsAttributedWithoutTraces(t *testing.T) {
 	if got := w.causes(&check.Verdict{Judgement: check.Agreed, Leading: "liveness", Findings: stands.Findings}); got != nil {
 		t.Errorf("an agreed run: %v", got)
 	}
+}
+
+// noPreVotes names the layers of raft-unread-snapshot without its defect.
+const noPreVotes = "no-pre-votes"
+
+func findWithControls(name string) (*sim.Seams, error) {
+	if name == noPreVotes {
+		return beforePreVotes(newWitness()), nil
+	}
+	return Find(name)
+}
+
+// The unread snapshot is what stops the follower: the same plan ends well if raft reads it, as 1.7.3 does.
+func TestReadSnapshotStopsNobody(t *testing.T) {
+	p, err := All()[slices.IndexFunc(All(), func(p Plant) bool { return p.Name == "raft-unread-snapshot" })].Plan(1)
+	if err != nil {
+		t.Fatal(err)
+	}
+	o := testPool(t).Run(t.Context(), sim.Job{Plan: p, Plant: noPreVotes})
+	if v := o.Result.Verdict; v.Judgement != check.Agreed && len(Causes(o)) == 0 { // bare raft has other defects
+		t.Errorf("%s %v", v.Sentence, o.Err)
+	}
+	t.Log(o.Result.Verdict.Sentence)
 }

@@ -13,7 +13,7 @@ import (
 
 func TestMain(m *testing.M) {
 	if sim.IsChild() {
-		sim.Serve(Find)
+		sim.Serve(findWithControls)
 	}
 	os.Exit(m.Run())
 }

@@ -51,6 +51,8 @@ type watched struct {
 	at, atTerm                  uint64
 	installs, conflicts, behind int
 	store                       *failingLog
+	// unread counts the snapshots that it has refused without reading them, since it last wrote an entry.
+	unread int
 	// handing is since when it has refused all messages because it hands leadership on; zero if it takes them.
 	handing time.Time
 	// led says that it has led the cluster in this life.
@@ -121,7 +123,7 @@ func (w *witness) event(e *history.Event) bool {
 		n.handing = time.Time{}
 		w.wrote(n, e)
 		maps.DeleteFunc(n.log, func(i, _ uint64) bool { return i >= e.Index })
-		n.log[e.Index], n.installs = e.Term, 0
+		n.log[e.Index], n.installs, n.unread = e.Term, 0, 0
 	case history.Truncated, history.Compacted:
 		maps.DeleteFunc(n.log, func(i, _ uint64) bool { return e.Index <= i && i <= e.To })
 	case history.Started: // a crash may have lost the end of it
@@ -196,6 +198,13 @@ func (w *witness) hangs(replica int) bool {
 	return true
 }
 
+// leftUnread notes that a replica has refused a snapshot without reading it.
+func (w *witness) leftUnread(replica int) {
+	w.mu.Lock()
+	defer w.mu.Unlock()
+	w.node(replica).unread++
+}
+
 // causes names what is behind a violation.
 func (w *witness) causes(v *check.Verdict) []string {
 	w.mu.Lock()
@@ -263,6 +272,9 @@ func (w *witness) standsStill(number int, add func(Defect)) {
 	}
 	if !n.handing.IsZero() && time.Since(n.handing) > tooLong {
 		add(TransferWedge)
+	}
+	if n.unread >= againAndAgain {
+		add(UnreadSnapshot)
 	}
 	if w.hung {
 		add(HungStore)
