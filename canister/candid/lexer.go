@@ -114,6 +114,13 @@ func (p *parser) next() {
 func isLetter(c byte) bool { return c == '_' || c|0x20 >= 'a' && c|0x20 <= 'z' }
 func isDigit(c byte) bool  { return c >= '0' && c <= '9' }
 
+// IsText reports whether a text begins as arguments in Candid do: with a parenthesis, behind any white space, comments and byte-order mark.
+func IsText(text string) bool {
+	p := parser{src: text}
+	p.skip()
+	return strings.HasPrefix(text[p.pos:], "(")
+}
+
 // skip passes white space and comments.
 func (p *parser) skip() {
 	for p.pos < len(p.src) {

@@ -1,7 +1,6 @@
 package workload
 
 import (
-	"bytes"
 	"fmt"
 	"slices"
 	"strings"
@@ -47,15 +46,27 @@ func (w *Workload) check(m Message, modules []Module) error {
 
 // encoded gives the bytes of a message's argument: of a text that is Candid, what it stands for.
 func (w *Workload) encoded(m Message) ([]byte, error) {
-	text := bytes.TrimSpace(m.Arg)
-	if !m.text || !bytes.HasPrefix(text, []byte("(")) || w.interfaces[m.Canister] == nil {
+	if !m.text || w.interfaces[m.Canister] == nil {
 		return m.Arg, nil
 	}
-	method := w.interfaces[m.Canister].Methods[m.Method]
-	if method == nil {
+	method, text := w.interfaces[m.Canister].Methods[m.Method], strings.TrimSpace(string(m.Arg))
+	if method == nil || !candid.IsText(text) {
 		return m.Arg, nil
 	}
-	return candid.Encode(string(text), method.Args)
+	return candid.Encode(text, method.Args)
+}
+
+// OnlyQueries reports whether every message of the workload is a query.
+func (w *Workload) OnlyQueries() bool {
+	for _, b := range w.blocks {
+		for _, p := range b.parts {
+			called := calledBy(p.source)
+			if len(called) == 0 || slices.ContainsFunc(called, func(m Message) bool { return !m.Query }) {
+				return false
+			}
+		}
+	}
+	return true
 }
 
 func kindOf(m Message) string {

@@ -49,6 +49,9 @@ func TestTextMayBeCandid(t *testing.T) {
 	}
 	for text, want := range map[string]string{
 		`{"canister":"c","method":"put","text":"(\"a\", 5)"}`:                                                   encode(`("a", 5)`),
+		`{"canister":"c","method":"put","text":"/* a /* b */ */ (\"a\", 5)"}`:                                   encode(`("a", 5)`),
+		`{"canister":"c","method":"put","text":"\ufeff// five\r(\"a\", 5) // end"}`:                             encode(`("a", 5)`),
+		`{"canister":"c","method":"put","text":"//host/(path)"}`:                                                "//host/(path)",
 		`{"canister":"c","method":"put","text":"plain"}`:                                                        "plain",
 		`{"canister":"c","method":"put","hex":"282229"}`:                                                        `(")`,
 		`{"canister":"c","method":"raw","text":"(5)"}`:                                                          "(5)",

@@ -10,6 +10,7 @@ import (
 
 	"github.com/lockstep-raft/lockstep/canister"
 	"github.com/lockstep-raft/lockstep/canister/candid"
+	"github.com/lockstep-raft/lockstep/canister/program"
 	"github.com/lockstep-raft/lockstep/fsm"
 	"github.com/lockstep-raft/lockstep/testdata"
 )
@@ -24,6 +25,8 @@ type Module struct {
 	// Updates and Queries are the methods that it exports.
 	Updates, Queries []string
 	composites       []string // its composite queries
+	// Ticks says that it exports a timer or a heartbeat, which can make rounds without a message.
+	Ticks bool `json:"-"`
 	// Warning says what is odd about a module that can be installed; "" if nothing is.
 	Warning string
 	// Interface is its description in Candid; nil if it carries none. Arg is what it is installed with where nobody says: made-up
@@ -52,6 +55,7 @@ func ParseModule(name string, file []byte) (Module, error) {
 		return Module{}, err
 	}
 	m := Module{Name: name, Wasm: wasm, Hash: p.Hash, Updates: p.Updates, Queries: p.Queries, composites: p.CompositeQueries}
+	m.Ticks = p.Has(program.TimerExport) || p.Has(program.HeartbeatExport)
 	if p.Callable() == 0 {
 		m.Warning = fsm.NoMethods
 	}

@@ -83,7 +83,7 @@ func (o *argOptions) method(ctx context.Context, c *cobra.Command, client *node.
 	if err != nil {
 		return method{}, err
 	}
-	if !inParentheses(text) {
+	if !candid.IsText(text) {
 		return method{}, usageError(c, fmt.Errorf("argument %q is no Candid, which canister %s takes: write it in parentheses, such as (%q), or say --text", text, args[0], text))
 	}
 	var types, results []*candid.Type
@@ -152,31 +152,12 @@ func candidOrText(text string) ([]byte, error) {
 	if err != nil {
 		return nil, err
 	}
-	if inParentheses(text) {
+	if candid.IsText(text) {
 		if arg, err := candid.Encode(text, nil); err == nil {
 			return arg, nil
 		}
 	}
 	return []byte(text), nil
-}
-
-// inParentheses tells whether a text is written as Candid is, comments before it apart.
-func inParentheses(text string) bool {
-	for depth := 0; ; {
-		text = strings.TrimSpace(text)
-		switch {
-		case strings.HasPrefix(text, "/*"):
-			depth, text = depth+1, text[2:]
-		case depth > 0 && strings.HasPrefix(text, "*/"):
-			depth, text = depth-1, text[2:]
-		case depth > 0 && text != "":
-			text = text[1:]
-		case strings.HasPrefix(text, "//"):
-			_, text, _ = strings.Cut(text, "\n")
-		default:
-			return strings.HasPrefix(text, "(")
-		}
-	}
 }
 
 // typed gives a word of the command line without the byte-order mark that "$(cat FILE)" brings along. Text in UTF-16 cannot be mended: shells

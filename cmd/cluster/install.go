@@ -123,7 +123,7 @@ func (o *moduleOptions) argument(m workload.Module, kind fsm.Kind) ([]byte, erro
 	if kind == fsm.KindUpgrade && strings.Join(strings.Fields(text), "") == "()" {
 		return candid.Encode(text, nil)
 	}
-	if !inParentheses(text) {
+	if !candid.IsText(text) {
 		return []byte(text), nil
 	}
 	return candid.Encode(text, append([]*candid.Type{}, m.Interface.Init...))

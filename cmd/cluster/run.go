@@ -7,6 +7,7 @@ import (
 	"log/slog"
 	"math/rand/v2"
 	"os"
+	"slices"
 	"strconv"
 	"strings"
 	"time"
@@ -51,8 +52,9 @@ ends it at once. While it runs it can be used from elsewhere: curl, cluster call
 Without --module and --workload it runs a demonstration. With --module alone, every method that the modules export is
 called, with small random arguments. A workload's canisters are those that come with Lockstep, or those of --module.
 
-Exit codes: 0 all replicas had the same root after every round, 1 they disagreed, 2 undecided (a replica was lost, or not
-everything could be compared), 3 wrong use or the run could not be made.`,
+Exit codes: 0 all replicas had the same root after every round, 1 they disagreed, 2 undecided (a replica was lost or stood
+still, no update succeeded, --rounds saw no round for 30 s, or not everything could be compared), 3 wrong use or the run
+could not be made.`,
 		Example: `  cluster run
   cluster run --nodes 5 --duration 1m --data ./demo
   cluster run --module ./game.wasm
@@ -145,7 +147,7 @@ func (o *runOptions) config(c *cobra.Command) (chaos.RunConfig, error) {
 	duration := o.duration
 	if o.rounds > 0 && !c.Flags().Changed("duration") {
 		duration = 0
-		if len(o.own.queries) > 0 && len(o.own.calls) == 0 {
+		if work.makesNoRounds() {
 			return fail(usageError(c, errors.New("--rounds waits for rounds, and queries make none: say --duration, or --call an update")))
 		}
 	}
@@ -213,6 +215,13 @@ type runWork struct {
 	modules  []workload.Module
 	needed   []string
 	messages func(client int) workload.Messages
+	// onlyQueries says that no message is an update.
+	onlyQueries bool
+}
+
+// makesNoRounds reports whether it is known before the start that no round will come. Canisters that the cluster has already may have timers.
+func (w runWork) makesNoRounds() bool {
+	return w.onlyQueries && len(w.needed) == 0 && !slices.ContainsFunc(w.modules, func(m workload.Module) bool { return m.Ticks })
 }
 
 // work reads the modules and the messages.
@@ -255,7 +264,7 @@ func (o *runOptions) work(c *cobra.Command) (runWork, error) {
 	if w, err = w.For(work.modules); err != nil {
 		return runWork{}, err
 	}
-	o.workload = w.Name()
+	o.workload, work.onlyQueries = w.Name(), w.OnlyQueries()
 	return work, nil
 }
 
@@ -274,7 +283,7 @@ func (o *runOptions) drawn(given []workload.Module) (runWork, error) {
 		return runWork{}, err
 	}
 	o.workload = strings.TrimSpace(o.own.flags())
-	return runWork{modules: modules, messages: func(client int) workload.Messages { return w.Stream(o.seed, client, o.clients) }}, nil
+	return runWork{modules: modules, onlyQueries: w.OnlyQueries(), messages: func(client int) workload.Messages { return w.Stream(o.seed, client, o.clients) }}, nil
 }
 
 // probe makes messages for modules that come without a workload.
@@ -287,7 +296,8 @@ func (o *runOptions) probe(given []workload.Module) (runWork, error) {
 		return runWork{}, err
 	}
 	o.workload = "every exported method with made-up arguments, by its Candid interface where it carries one"
-	return runWork{modules: modules, messages: func(client int) workload.Messages {
+	updates := slices.ContainsFunc(modules, func(m workload.Module) bool { return len(m.Updates) > 0 })
+	return runWork{modules: modules, onlyQueries: !updates, messages: func(client int) workload.Messages {
 		p, _ := workload.Probe(modules, o.seed, client) // what could fail has been tried above
 		return p
 	}}, nil
