@@ -285,3 +285,22 @@ func (a *Agreement) Counts() AgreementCounts {
 	}
 	return c
 }
+
+// countsUpTo is Counts without the rounds after last.
+func (a *Agreement) countsUpTo(last fsm.RoundNumber) AgreementCounts {
+	c := a.Counts()
+	for round := max(last+1, a.from+1, a.base); round <= a.Newest(); round++ {
+		r := a.rounds[round-a.base]
+		witnesses := bits.OnesCount64(r.seen)
+		c.Rounds--
+		c.Witnessed[witnesses]--
+		for i := range c.Replicas {
+			c.Replicas[i].Skipped -= r.skipped >> i & 1
+			c.Replicas[i].Reported -= r.seen >> i & 1
+			if witnesses > 1 {
+				c.Replicas[i].Compared -= r.seen >> i & 1
+			}
+		}
+	}
+	return c
+}

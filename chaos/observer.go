@@ -172,16 +172,20 @@ func (o *Observer) Newest() fsm.RoundNumber {
 
 func (o *Observer) newestLocked() fsm.RoundNumber { return max(o.agreement.Newest(), o.cfg.From) }
 
-// UnderWay counts the newest rounds that not every replica has reported.
-func (o *Observer) UnderWay() uint64 {
-	o.mu.Lock()
-	defer o.mu.Unlock()
-	newest := o.newestLocked()
-	least := newest
-	for _, v := range o.views {
+// leastReported is the round up to which every replica has reported.
+func leastReported(views []ReplicaView) fsm.RoundNumber {
+	least := views[0].Reported
+	for _, v := range views {
 		least = min(least, v.Reported)
 	}
-	return uint64(newest - least)
+	return least
+}
+
+// countsUpTo is Counts without the rounds after last.
+func (o *Observer) countsUpTo(last fsm.RoundNumber) AgreementCounts {
+	o.mu.Lock()
+	defer o.mu.Unlock()
+	return o.agreement.countsUpTo(last)
 }
 
 // Settled reports whether every replica has been asked after a moment, applies rounds, and has reported its roots up to

@@ -30,6 +30,7 @@ type record struct {
 	mu     sync.Mutex
 	over   bool     // the history has its last event
 	rounds []uint64 // the newest round that each replica has told of
+	newest uint64   // the newest round that a replica or a client has told of
 }
 
 // recordWindow bounds what the checkers of a run remember: it may go on for weeks.
@@ -70,7 +71,17 @@ func (r *record) add(e history.Event) {
 	switch e.Kind {
 	case history.Started, history.Installed, history.Applied:
 		r.rounds[e.Node-1] = e.Round
+		r.newest = max(r.newest, e.Round)
+	case history.Returned:
+		r.newest = max(r.newest, e.Round)
 	}
+}
+
+// newestRound is the newest round that a replica has applied or a client was answered from.
+func (r *record) newestRound() uint64 {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	return r.newest
 }
 
 // reached reports whether every replica has told of a round. What replicas tell comes later than what they answer when they are asked.
@@ -80,12 +91,12 @@ func (r *record) reached(round uint64) bool {
 	return !slices.ContainsFunc(r.rounds, func(told uint64) bool { return told < round })
 }
 
-// end ends the history; what comes later is not part of it.
-func (r *record) end() {
-	r.add(history.Event{Kind: history.Ended})
+// end records the last event; what comes later is not part of the history.
+func (r *record) end(last history.Event) {
 	r.mu.Lock()
-	r.over = true
-	r.mu.Unlock()
+	defer r.mu.Unlock()
+	last.At, r.over = time.Since(r.began), true
+	r.recorder.Add(last)
 }
 
 // listen records what a replica's process tells until it ends.

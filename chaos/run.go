@@ -3,6 +3,7 @@ package chaos
 import (
 	"context"
 	"errors"
+	"fmt"
 	"io"
 	"log/slog"
 	"os"
@@ -13,6 +14,7 @@ import (
 	"github.com/lockstep-raft/lockstep/chaos/history"
 	"github.com/lockstep-raft/lockstep/chaos/plan"
 	"github.com/lockstep-raft/lockstep/chaos/workload"
+	"github.com/lockstep-raft/lockstep/fsm"
 )
 
 // RunConfig says what Run does.
@@ -28,7 +30,8 @@ type RunConfig struct {
 	Clients  int
 	// Duration is how long the clients run; 0 means until Rounds or Stop.
 	Duration time.Duration
-	// Rounds ends the run when so many rounds were run; 0 means no such end.
+	// Rounds ends the run when so many rounds were run; 0 means no such end. Without a Duration, half a minute without a round ends
+	// the run too, as undecided.
 	Rounds uint64
 	// Stop ends the run early when it is closed; the run is judged all the same.
 	Stop <-chan struct{}
@@ -61,7 +64,7 @@ const (
 // is killed at once and the error is ctx's. Nothing stays behind but a folder that was named, kept, or holds evidence: of a
 // disagreement, or of why a replica ended.
 func Run(ctx context.Context, c RunConfig) (*Verdict, error) {
-	r := &run{RunConfig: c, ctx: ctx}
+	r := &run{RunConfig: c, ctx: ctx, patience: settleWithin}
 	if r.Every == 0 {
 		r.Every = time.Second
 	}
@@ -80,6 +83,11 @@ type run struct {
 	record   *record
 	began    time.Time // of the clients
 	before   reading
+	// patience is how long the run waits for a new round, and for the replicas to settle.
+	patience time.Duration
+	// grown is when the number of rounds last grew. early says why the run gave up before it had its Rounds.
+	grown reading
+	early string
 }
 
 // reading is what the rates of a Progress are computed from.
@@ -120,14 +128,15 @@ func (r *run) run() (*Verdict, error) {
 	}
 	r.record.add(history.Event{Kind: history.Healed, Text: "there are no faults"})
 	elapsed := r.drive()
-	settled, busy := r.settle()
+	goal := max(r.observer.Newest(), fsm.RoundNumber(r.record.newestRound()))
+	settled := r.settle(goal)
 	if settled {
 		r.awaitCheckpoints()
 	}
 	if err := r.ctx.Err(); err != nil {
 		return nil, context.Cause(r.ctx)
 	}
-	return r.judge(elapsed, settled, busy)
+	return r.judge(elapsed, settled, goal)
 }
 
 // drive runs the clients until the run is over, and says how long they ran.
@@ -135,6 +144,7 @@ func (r *run) drive() time.Duration {
 	r.driver = StartDriver(DriverConfig{Clients: r.Clients, Connect: r.remote.connect, Messages: r.Messages})
 	r.began = time.Now()
 	r.before = reading{at: r.began, rounds: r.observer.Counts().Rounds}
+	r.grown = r.before
 	var timeout <-chan time.Time
 	if r.Duration > 0 {
 		timer := time.NewTimer(r.Duration)
@@ -160,13 +170,25 @@ func (r *run) drive() time.Duration {
 		case <-progress.C:
 			r.progress()
 		case <-check.C:
-			over = r.Rounds > 0 && r.observer.Counts().Rounds >= r.Rounds || r.lost()
+			over = r.Rounds > 0 && r.roundsOver() || r.lost()
 		}
 	}
 	r.driver.Stop(r.ctx)
 	elapsed := time.Since(r.began)
 	r.progress()
 	return elapsed
+}
+
+// roundsOver reports whether the run has its Rounds, or would wait for them for ever.
+func (r *run) roundsOver() bool {
+	rounds := r.observer.Counts().Rounds
+	if rounds > r.grown.rounds {
+		r.grown = reading{at: time.Now(), rounds: rounds}
+	}
+	if rounds < r.Rounds && r.Duration == 0 && time.Since(r.grown.at) > r.patience {
+		r.early = fmt.Sprintf("after %s of %s rounds, no other came for %v (queries and refused messages make none)", number(rounds), number(r.Rounds), r.patience)
+	}
+	return rounds >= r.Rounds || r.early != ""
 }
 
 // lost reports whether a replica has ended or stopped applying for good.
@@ -205,19 +227,20 @@ func (r *run) processes() []ProcessStatus {
 }
 
 // judge stops observing and draws the conclusion. The folder of a run that disagreed or lost a replica stays.
-func (r *run) judge(elapsed time.Duration, settled, busy bool) (*Verdict, error) {
+func (r *run) judge(elapsed time.Duration, settled bool, goal fsm.RoundNumber) (*Verdict, error) {
 	r.observer.Finish(r.ctx)
-	checks, err := r.conclude()
+	checks, err := r.conclude(settled)
 	if err != nil {
 		return nil, err
 	}
 	e := Evidence{
 		Checks: &checks,
 		Views:  r.observer.Views(), Processes: r.processes(), Counts: r.observer.Counts(),
-		Disagreement: r.observer.Disagreement(), Settled: settled, Traffic: r.driver.Traffic(),
+		Disagreement: r.observer.Disagreement(), Settled: settled, Traffic: r.driver.Traffic(), early: r.early,
 	}
-	if busy {
-		e.UnderWay = r.observer.UnderWay()
+	if settled { // a timer may have made rounds since then
+		complete := r.observer.countsUpTo(max(goal, leastReported(e.Views)))
+		e.Counts, e.UnderWay = complete, e.Counts.Rounds-complete.Rounds
 	}
 	v := Judge(e)
 	v.Elapsed = elapsed
@@ -228,8 +251,15 @@ func (r *run) judge(elapsed time.Duration, settled, busy bool) (*Verdict, error)
 }
 
 // conclude ends the history and gives what the checkers say of it.
-func (r *run) conclude() (check.Verdict, error) {
-	r.record.end()
+//
+// A run does not know what was done to its replicas from outside, so a replica that stays away is no violation. The history then breaks off:
+// what it lacks may still happen.
+func (r *run) conclude(settled bool) (check.Verdict, error) {
+	last, views := history.Event{Kind: history.Ended, Text: r.early}, r.observer.Views()
+	if !settled || r.lost() || slices.ContainsFunc(views, func(v ReplicaView) bool { return !v.Reachable }) {
+		last = history.Event{Kind: history.Note, Text: unsettled(views)}
+	}
+	r.record.end(last)
 	checks := r.record.suite.Finish(r.ctx)
 	if r.record.report == nil {
 		return checks, nil

@@ -2,32 +2,36 @@ package chaos
 
 import (
 	"context"
+	"fmt"
 	"slices"
+	"strings"
 	"time"
+
+	"github.com/lockstep-raft/lockstep/fsm"
 )
 
 // busyAfter is how long the replicas are waited for to be at one round. After that canisters keep them busy, if all get on.
 const busyAfter = 3 * time.Second
 
 // settle waits until every replica has been seen at the newest round, and the history has it too. It does not wait for what cannot come any more.
-// busy says that canisters go on making rounds, and that every replica has what was the newest one when the clients ended.
-func (r *run) settle() (settled, busy bool) {
-	ctx, cancel := context.WithTimeout(r.ctx, settleWithin)
+// If canisters go on making rounds, it is enough that every replica is beyond goal, the newest round when the clients ended.
+func (r *run) settle(goal fsm.RoundNumber) bool {
+	ctx, cancel := context.WithTimeout(r.ctx, r.patience)
 	defer cancel()
-	ended, goal := time.Now(), r.observer.Newest()
+	ended := time.Now()
 	slow := time.After(time.Second)
 	tick := time.NewTicker(20 * time.Millisecond)
 	defer tick.Stop()
 	for !r.observer.Settled(ended) || !r.record.reached(uint64(r.observer.Views()[0].Report.Round)) {
 		if r.observer.Disagreement() != nil || r.lost() {
-			return false, false
+			return false
 		}
-		if newest := r.observer.Newest(); newest > goal && time.Since(ended) > busyAfter && uint64(newest-goal) > r.observer.UnderWay() && r.record.reached(uint64(goal)) {
-			return true, true
+		if time.Since(ended) > busyAfter && leastReported(r.observer.Views()) > goal && r.record.reached(uint64(goal)+1) {
+			return true
 		}
 		select {
 		case <-ctx.Done():
-			return false, false
+			return false
 		case <-slow:
 			if r.Settling != nil {
 				r.Settling()
@@ -35,7 +39,20 @@ func (r *run) settle() (settled, busy bool) {
 		case <-tick.C:
 		}
 	}
-	return true, false
+	return true
+}
+
+// unsettled says where the replicas were when a run gave up waiting for them.
+func unsettled(views []ReplicaView) string {
+	var each []string
+	for _, v := range views {
+		text := fmt.Sprintf("%s at round %d", v.Name, v.Reported)
+		if !v.Reachable {
+			text += " and unreachable"
+		}
+		each = append(each, text)
+	}
+	return "the replicas did not settle: " + strings.Join(each, ", ")
 }
 
 // awaitCheckpoints lets replicas finish the checkpoints that are due, since those who asked for one every few rounds expect to find

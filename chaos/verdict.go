@@ -1,8 +1,10 @@
 package chaos
 
 import (
+	"cmp"
 	"fmt"
 	"io"
+	"slices"
 	"strings"
 	"text/tabwriter"
 	"time"
@@ -32,10 +34,13 @@ type Evidence struct {
 	// Settled is whether all replicas were seen at the same round in the end.
 	Settled bool
 	// UnderWay counts the newest rounds that not every replica had reported when the run ended, since canisters went on making rounds.
+	// Counts is without them.
 	UnderWay uint64
 	Traffic  Traffic
 	// Checks is what all checkers of chaos runs say of the run's history; nil for a run without one.
 	Checks *check.Verdict
+
+	early string // why the run ended before it had done what was asked
 }
 
 // Verdict is what a run ends with.
@@ -94,7 +99,7 @@ func Judge(e Evidence) Verdict {
 		v.Sentence = "UNDECIDED: " + strings.Join(doubts, "; ") + "."
 	} else {
 		v.Judgement = Agreed
-		v.Sentence = agreement(v)
+		v.Sentence = agreement(v, e.UnderWay) + check.NoneReplied(v.Traffic.Methods)
 	}
 	v.Sentence += checkpointTrouble(v)
 	return v
@@ -162,9 +167,12 @@ func disagreements(v Verdict) []string {
 // doubts says what keeps the run from having shown agreement.
 func doubts(v Verdict, e Evidence) []string {
 	var d []string
+	if e.early != "" {
+		d = append(d, e.early)
+	}
 	if len(v.Replicas) == 1 {
 		d = append(d, "a single replica has nobody to be compared with")
-	} else if n := v.Rounds.Unproven(); n > e.UnderWay {
+	} else if n := v.Rounds.Unproven(); n > 0 {
 		d = append(d, fmt.Sprintf("%s of %s rounds were reported by fewer than two replicas", number(n), number(v.Rounds.Rounds)))
 	}
 	if v.Rounds.Rounds == 0 {
@@ -181,7 +189,7 @@ func doubts(v Verdict, e Evidence) []string {
 			lame = true
 			d = append(d, strings.TrimSuffix(fmt.Sprintf("%s: %s (%s)", r.Name, r.State, r.Reason), " ()"))
 		}
-		if r.Missing > e.UnderWay && len(v.Replicas) > 1 && r.Missing != v.Rounds.Unproven() {
+		if r.Missing > 0 && len(v.Replicas) > 1 && r.Missing != v.Rounds.Unproven() {
 			d = append(d, fmt.Sprintf("%s did not report %s", r.Name, count(r.Missing, "round", "rounds")))
 		}
 	}
@@ -192,7 +200,7 @@ func doubts(v Verdict, e Evidence) []string {
 }
 
 // agreement is the sentence of a run that agreed.
-func agreement(v Verdict) string {
+func agreement(v Verdict, underWay uint64) string {
 	var b strings.Builder
 	everybody := v.Rounds.Witnessed[len(v.Replicas)]
 	fmt.Fprintf(&b, "AGREED: %d replicas, %s, ", len(v.Replicas), count(v.Rounds.Rounds, "round", "rounds"))
@@ -207,7 +215,10 @@ func agreement(v Verdict) string {
 		}
 		b.WriteString(")")
 	}
-	last := v.Replicas[0]
+	if underWay > 0 {
+		fmt.Fprintf(&b, "; %s still under way", count(underWay, "later round was", "later rounds were"))
+	}
+	last := slices.MinFunc(v.Replicas, func(a, b ReplicaVerdict) int { return cmp.Compare(a.Round, b.Round) })
 	fmt.Fprintf(&b, "; last round %d, root %s.", last.Round, last.Root)
 	return b.String()
 }

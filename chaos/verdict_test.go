@@ -35,6 +35,11 @@ func TestJudge(t *testing.T) {
 	}{
 		{"well", func(*Evidence) {}, Agreed, "10 rounds, the same root on every replica after every round; last round 10"},
 		{"a restart is no harm", func(e *Evidence) { e.Processes[1].Starts = 3 }, Agreed, ""},
+		{"rounds under way are told", func(e *Evidence) { e.UnderWay, e.Views[0].Reported = 2, 12 }, Agreed,
+			"10 rounds, the same root on every replica after every round; 2 later rounds were still under way; last round 10,"},
+		{"no update replied", func(e *Evidence) {
+			e.Traffic.Methods = []check.CallCount{{Method: "kv.put", Ended: "no-reply", Calls: 7}}
+		}, Agreed, ". NO UPDATE REPLIED: 7 updates returned without calling msg_reply"},
 		{"a skip is told", func(e *Evidence) {
 			e.Counts.Witnessed[3], e.Counts.Witnessed[2] = 6, 4
 			e.Counts.Replicas[1].Reported, e.Counts.Replicas[1].Skipped = 6, 4

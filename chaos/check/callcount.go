@@ -128,3 +128,22 @@ func NothingDone(calls []CallCount) string {
 	}
 	return text
 }
+
+// NoneReplied is a sentence, behind a space, for a run whose updates succeeded only by returning without a reply; otherwise "". Such a run can agree,
+// since the changes of these updates are kept and compared. But it has shown nothing about replies.
+func NoneReplied(calls []CallCount) string {
+	var silent uint64
+	for _, c := range calls {
+		switch {
+		case c.Query || ofLife(c.Method):
+		case c.Ended == "replied":
+			return ""
+		case c.Ended == "no-reply":
+			silent += c.Calls
+		}
+	}
+	if silent == 0 {
+		return ""
+	}
+	return fmt.Sprintf(" NO UPDATE REPLIED: %s returned without calling msg_reply, so only the state was compared.", plural(silent, "update", "updates"))
+}

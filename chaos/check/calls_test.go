@@ -61,3 +61,19 @@ func TestQueriesAlone(t *testing.T) {
 		t.Error(v.Sentence)
 	}
 }
+
+// TestNoUpdateReplied: an update that returns without a reply keeps its changes. A run of those alone agrees, and says what it has not shown.
+func TestNoUpdateReplied(t *testing.T) {
+	var c calls
+	sentence := func() string { return Judge(t.Context(), &history.Log{Events: c}, Config{Without: Names()}).Sentence }
+	c.add("c:start", history.Update, history.OK, "replied")
+	c.add("c.get", history.Query, history.OK, "replied")
+	c.add("c.put", history.Update, history.OK, "no-reply")
+	if got := sentence(); !strings.HasPrefix(got, "AGREED") || !strings.Contains(got, ". NO UPDATE REPLIED: 1 update returned") {
+		t.Error(got)
+	}
+	c.add("c.set", history.Update, history.OK, "replied")
+	if got := sentence(); strings.Contains(got, "REPLIED") {
+		t.Error(got)
+	}
+}

@@ -89,5 +89,8 @@ func (s *Suite) agreed(v *Verdict) string {
 		text = strings.Replace(text, "had the same root after every one of", "ran", 1)
 		text += fmt.Sprintf("; the plan goes beyond what a cluster must survive, and what it admits happened: %s", strings.Join(excused, ", "))
 	}
-	return text + "."
+	if n := s.truth.newest - v.Totals.Rounds; n > 0 {
+		text += "; " + plural(n, "later round was", "later rounds were") + " still under way"
+	}
+	return text + "." + NoneReplied(v.Calls)
 }

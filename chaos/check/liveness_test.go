@@ -1,32 +1,52 @@
 package check
 
 import (
+	"fmt"
+	"slices"
+	"strings"
 	"testing"
 	"time"
 
 	"github.com/lockstep-raft/lockstep/chaos/history"
 )
 
-// TestBusyCanistersAreNoFault: timers make rounds until the run ends. A replica that keeps up is at work, one that was left behind is not.
+// TestBusyCanistersAreNoFault: timers make rounds until the run ends. A replica that keeps up is at work, one that was left behind is not. The
+// verdict counts only the rounds that all have run.
 func TestBusyCanistersAreNoFault(t *testing.T) {
-	const last = 2000 // rounds, one each 10 ms
+	const last = 100 // rounds of replica 1
+	others := slices.DeleteFunc(Names(), func(name string) bool { return name == "liveness" || name == "root-agreement" })
 	for _, tc := range []struct {
-		name   string
-		behind uint64
-		want   State
-	}{{"a round behind", 1, Held}, {"ten seconds behind", 1000, Broken}} {
-		c := startLiveness(New(Config{Header: history.Header{Replicas: 2}}))
-		c.observe(&history.Event{Kind: history.Healed})
+		name             string
+		every            time.Duration
+		behind, answered uint64
+		want             Judgement
+	}{
+		{"level", time.Second, 0, 10, Agreed},
+		{"a round behind", time.Second, 1, 10, Agreed},
+		{"a rare timer has just fired", time.Minute, 1, 10, Agreed},
+		{"behind for most of a short ending", time.Millisecond, 80, 10, Agreed},
+		{"standing for nine seconds", time.Second, 10, 10, Violated},
+		{"without a round that a client was told of", time.Millisecond, 1, last, Violated},
+	} {
+		l := &history.Log{Header: history.Header{Replicas: 2}, Events: []history.Event{{Kind: history.Healed}}}
 		for round := uint64(1); round <= last; round++ {
-			e := history.Event{Kind: history.Applied, At: time.Duration(round) * 10 * time.Millisecond, Round: round, Node: 1}
-			c.observe(&e)
+			e := history.Event{Kind: history.Applied, At: time.Duration(round) * tc.every, Round: round, Index: round, Node: 1}
+			l.Events = append(l.Events, e)
 			if e.Node = 2; round <= last-tc.behind {
-				c.observe(&e)
+				l.Events = append(l.Events, e)
+			}
+			if round == tc.answered {
+				l.Events = append(l.Events, history.Event{Kind: history.Returned, At: e.At, Outcome: history.OK, Round: round})
 			}
 		}
-		c.observe(&history.Event{Kind: history.Ended, At: last * 10 * time.Millisecond})
-		if f := c.finish(); f.State != tc.want {
-			t.Errorf("%s: %s, want %s: %+v", tc.name, f.State, tc.want, f.Violation)
+		l.Events = append(l.Events, history.Event{Kind: history.Ended, At: last * tc.every})
+		v := Judge(t.Context(), l, Config{Without: others})
+		if v.Judgement != tc.want {
+			t.Errorf("%s: %s", tc.name, v.Sentence)
+		}
+		counted := strings.Contains(v.Sentence, fmt.Sprintf("every one of %d rounds", last-tc.behind))
+		if tc.want == Agreed && (!counted || strings.Contains(v.Sentence, "under way") != (tc.behind > 0)) {
+			t.Errorf("%s: %s", tc.name, v.Sentence)
 		}
 	}
 }

@@ -12,7 +12,8 @@ const rootsDoc = `After every round, every replica that applied it has the same 
 applied again after a restart gives the root that it gave before; the root that a client was answered with is that root; and no
 replica finds by itself that it has diverged. Judged by applied, returned and diverged. A round counts as compared only when two
 replicas have reported it; if none was, or the newest was not, the run is undecided. An older one that only one replica has
-reported, because the others went on from a checkpoint behind it, is vouched for by the newer ones.`
+reported, because the others went on from a checkpoint behind it, is vouched for by the newer ones. Rounds that busy canisters
+have under way when the run ends are compared as far as they were reported, and the verdict does not count them.`
 
 // roots is root agreement.
 type roots struct {
@@ -21,6 +22,8 @@ type roots struct {
 	answers map[uint64]history.Event
 	// compared counts the rounds with two witnesses or more, single those with one.
 	compared, single uint64
+	// vouched is the newest round with two witnesses.
+	vouched uint64
 }
 
 func startRoots(s *Suite) checker { return &roots{suite: s, answers: map[uint64]history.Event{}} }
@@ -61,6 +64,7 @@ func (c *roots) applied(e *history.Event) *Violation {
 	if bits.OnesCount64(t.seen) == 1 && t.seen&(1<<(e.Node-1)) == 0 {
 		c.single--
 		c.compared++
+		c.vouched = max(c.vouched, e.Round)
 	}
 	return c.compare(&t.first, e)
 }
@@ -106,15 +110,16 @@ func nodeWitness(e *history.Event) Witness {
 
 func (c *roots) finish() Finding {
 	f := Finding{State: Held, Checked: c.compared, Of: "rounds compared between replicas"}
+	older := c.single - min(c.single, c.suite.truth.newest-c.vouched)
 	switch {
 	case c.suite.cfg.Header.Replicas == 1:
 		f.State, f.Reason = Open, "a single replica has nobody to be compared with"
 	case c.compared == 0:
 		f.State, f.Reason = Open, "no round was reported by two replicas"
-	case bits.OnesCount64(c.suite.truth.at(c.suite.truth.newest).seen) < 2:
+	case c.vouched < c.suite.rounds():
 		f.State, f.Reason = Open, fmt.Sprintf("the newest round, %d, was reported by one replica only", c.suite.truth.newest)
-	case c.single > 0:
-		f.Reason = fmt.Sprintf("%s by one replica only; newer ones by more", plural(c.single, "round was reported", "rounds were reported"))
+	case older > 0:
+		f.Reason = fmt.Sprintf("%s by one replica only; newer ones by more", plural(older, "round was reported", "rounds were reported"))
 	}
 	return f
 }

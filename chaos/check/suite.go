@@ -36,6 +36,7 @@ type Suite struct {
 	fired    *fired
 	porcu    *secondOpinion
 	truth    *truth
+	pace     pace
 	logs     *logModel
 	calls    history.Calls
 	totals   Totals
@@ -64,6 +65,7 @@ func New(c Config) *Suite {
 		c.Bounds = DefaultBounds()
 	}
 	s := &Suite{cfg: c, truth: newTruth(c.Window), logs: newLogModel(c.Header.Replicas), calls: history.Calls{Most: int(c.Window)}}
+	s.pace = pace{nodes: make([]standing, c.Header.Replicas), excused: c.Header.Excused}
 	for _, e := range registry {
 		if !contains(c.Without, e.name) {
 			s.checkers = append(s.checkers, running{entry: e, checker: e.start(s)})
@@ -116,6 +118,7 @@ func (s *Suite) learn(e *history.Event) {
 			s.totals.Unknown++
 		}
 	}
+	s.pace.learn(e)
 	s.logs.learn(e)
 	s.calls.Observe(e)
 	s.counts.learn(e)
@@ -145,7 +148,7 @@ func (s *Suite) First() *Violation { return s.first }
 func (s *Suite) Finish(ctx context.Context) Verdict {
 	v := Verdict{Totals: s.totals, Calls: s.counts.counts.List()}
 	v.Totals.Unknown += uint64(s.calls.Open())
-	v.Totals.Rounds = s.truth.newest
+	v.Totals.Rounds = s.rounds()
 	for i := range s.checkers {
 		r := &s.checkers[i]
 		f := r.finish()
@@ -176,6 +179,14 @@ func (s *Suite) Finish(ctx context.Context) Verdict {
 		v.Judgement, v.Sentence = HarnessError, b.Sentence
 	}
 	return v
+}
+
+// rounds is the newest round that the verdict speaks of. Later ones were under way when the run ended.
+func (s *Suite) rounds() uint64 {
+	if s.first != nil {
+		return s.truth.newest
+	}
+	return min(s.truth.newest, s.pace.complete())
 }
 
 // outside is the finding of a checker in the verdict before that the history cannot give again; nil if there is none.
