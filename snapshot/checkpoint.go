@@ -147,7 +147,7 @@ func (c *Checkpoint) Close() error {
 	}
 	for _, m := range c.Memories {
 		for _, l := range m.Layers {
-			errs = append(errs, l.file.Close())
+			errs = append(errs, l.close())
 		}
 	}
 	return errors.Join(errs...)
@@ -155,12 +155,11 @@ func (c *Checkpoint) Close() error {
 
 // Memory returns the memory of that name, or nil.
 func (c *Checkpoint) Memory(name string) *MemoryFile {
-	for _, m := range c.Memories {
-		if m.Name == name {
-			return m
-		}
+	i := sort.Search(len(c.Memories), func(i int) bool { return c.Memories[i].Name >= name })
+	if i == len(c.Memories) || c.Memories[i].Name != name {
+		return nil
 	}
-	return nil
+	return c.Memories[i]
 }
 
 // OpenDir opens a checkpoint folder outside any store: everything but the pages is verified.
@@ -179,29 +178,29 @@ func OpenDirLazilyIn(fsys FS, dir string) (*Checkpoint, error) { return openLazi
 
 // openFolder opens a folder and verifies everything but the pages.
 func openFolder(fsys FS, dir string) (*Checkpoint, error) {
-	c, err := openFiles(fsys, dir)
-	if err != nil {
-		return nil, err
-	}
-	if err = c.load(); err == nil {
-		err = c.openTrees(fsys, true)
-	}
-	if err != nil {
-		return nil, errors.Join(err, c.Close())
-	}
-	return c, nil
+	return openWith(fsys, dir, true, openLayer(fsys, dir, true))
 }
 
 // openLazily opens a folder and leaves page hashes and tree records to be read, and verified, when they are asked for.
 func openLazily(fsys FS, dir string) (*Checkpoint, error) {
-	c, err := openFiles(fsys, dir)
-	if err != nil {
-		return nil, err
+	return openWith(fsys, dir, false, openLayer(fsys, dir, false))
+}
+
+// layerOpener opens one page file of a folder.
+type layerOpener func(FileEntry) (*PageFile, error)
+
+// openLayer verifies page ranges. With hashes it verifies the whole index, and keeps it in memory.
+func openLayer(fsys FS, dir string, hashes bool) layerOpener {
+	return func(e FileEntry) (*PageFile, error) {
+		p, err := openPageFile(fsys, dir, e)
+		if err != nil || !hashes {
+			return p, err
+		}
+		if err := p.readIndex(); err != nil {
+			return nil, errors.Join(err, p.close())
+		}
+		return p, nil
 	}
-	if err := c.openTrees(fsys, false); err != nil {
-		return nil, errors.Join(err, c.Close())
-	}
-	return c, nil
 }
 
 // load verifies the page indexes and keeps their hashes in memory.
@@ -226,8 +225,8 @@ func (m *MemoryFile) readIndexes() error {
 	return nil
 }
 
-// openFiles opens a folder's files, without the trees: manifest, table and page ranges are verified.
-func openFiles(fsys FS, dir string) (*Checkpoint, error) {
+// openWith opens a folder and verifies manifest and table. With wholeTrees it verifies the tree files too.
+func openWith(fsys FS, dir string, wholeTrees bool, open layerOpener) (*Checkpoint, error) {
 	m, err := readManifest(fsys, dir)
 	if err != nil {
 		return nil, err
@@ -237,13 +236,16 @@ func openFiles(fsys FS, dir string) (*Checkpoint, error) {
 		return nil, err
 	}
 	for i := range m.Memories {
-		mem, err := openMemory(fsys, dir, &m.Memories[i])
+		mem, err := openMemory(open, dir, &m.Memories[i])
 		if err != nil {
 			c.Close()
 			return nil, err
 		}
 		mem.in = c
 		c.Memories = append(c.Memories, mem)
+	}
+	if err := c.openTrees(fsys, wholeTrees); err != nil {
+		return nil, errors.Join(err, c.Close())
 	}
 	return c, nil
 }
@@ -294,10 +296,10 @@ const tableContext = "lockstep state table\x00"
 
 func tableDigest(table []byte) Digest { return sumWithContext(tableContext, table) }
 
-func openMemory(fsys FS, dir string, e *MemoryEntry) (*MemoryFile, error) {
+func openMemory(open layerOpener, dir string, e *MemoryEntry) (*MemoryFile, error) {
 	m := &MemoryFile{Name: e.Name, Size: e.Size, Root: e.Root}
 	for _, f := range e.Layers {
-		p, err := openPageFile(fsys, dir, f)
+		p, err := open(f)
 		if err != nil {
 			m.close()
 			return nil, err
@@ -329,6 +331,6 @@ func (m *MemoryFile) arrange() error {
 
 func (m *MemoryFile) close() {
 	for _, l := range m.Layers {
-		l.file.Close()
+		l.close()
 	}
 }

@@ -26,7 +26,7 @@ func (s *Store) halted() error {
 
 // newPageFile begins a page file in the sink's folder. Its writes end when the store is closed.
 func (k *Sink) newPageFile() (*pageFileWriter, error) {
-	w, err := newPageFileWriter(k.store.fs, k.temp, unfinishedName)
+	w, err := newPageFileWriter(k)
 	if err == nil {
 		w.halted = k.store.halted
 	}

@@ -12,9 +12,9 @@
 // # Files
 //
 //	format            limits, manifest, manifest_decode, pageindex, pagefile, blocks, tree
-//	a folder, opened  checkpoint, layers, stored, fault, fs, refer
+//	a folder, opened  checkpoint, survey, layers, stored, fault, fs, refer
 //	the store         store, sink, retain, import
-//	writing           state, incremental, merge, copy, beside, close
+//	writing           state, incremental, merge, copy, unsynced, beside, close
 //	verifying         verify, prove, diff, inspect
 //	between replicas  whole: stream, receive; only what lacks: have, delta, transfer, transfer_*, pagelog
 //
@@ -218,7 +218,8 @@
 // Whatever hashes pages does so on up to GOMAXPROCS goroutines that end with the call; a merge uses one. The Close of a local
 // checkpoint starts at most one goroutine that merges; it ends with the merge. Store.Close gives up the merge, and the checkpoint
 // that is being written. WriteState and Merge run on threads of low priority (beside.go) and let other goroutines run after every
-// 250 us of work: rounds go first.
+// 250 us of work: rounds go first. A sink syncs a full batch of page files in the background, and waits for it before it writes the
+// manifest. Many files are synced, or removed, by 16 goroutines at once.
 //
 // # Sources
 //

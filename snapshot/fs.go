@@ -9,6 +9,8 @@ import (
 	"sort"
 	"sync"
 	"syscall"
+
+	"golang.org/x/sync/errgroup"
 )
 
 // FS is the file layer under a Store: the handful of operations that make a checkpoint durable. Production uses OS.
@@ -144,10 +146,30 @@ func removeAll(fsys FS, dir string) error {
 	if err != nil {
 		return ignoreMissing(err)
 	}
-	for _, name := range names {
-		if err := ignoreMissing(fsys.Remove(join(dir, name))); err != nil {
-			return err
-		}
+	if err := overlapped(names, func(name string) error { return ignoreMissing(fsys.Remove(join(dir, name))) }); err != nil {
+		return err
 	}
 	return ignoreMissing(fsys.Remove(dir))
+}
+
+// overlapped calls an operation that waits for the disk on each item, and returns the first error. A few items are taken in order.
+// Many are shared among goroutines, so that their waits overlap.
+func overlapped[T any](items []T, operation func(T) error) error {
+	const few, goroutines = 64, 16
+	inOrder := func(items []T) error {
+		for _, item := range items {
+			if err := operation(item); err != nil {
+				return err
+			}
+		}
+		return nil
+	}
+	if len(items) <= few {
+		return inOrder(items)
+	}
+	var g errgroup.Group
+	for share := range slices.Chunk(items, (len(items)+goroutines-1)/goroutines) {
+		g.Go(func() error { return inOrder(share) })
+	}
+	return g.Wait()
 }

@@ -11,14 +11,14 @@ import (
 // most of the 64 KiB that a checkpoint may cost beyond what changed.
 const sparePages = 12
 
-// base opens the checkpoint that the next one builds on, the newest, and keeps it from being removed. Nil: there is none,
+// base surveys the checkpoint that the next one builds on, the newest, and keeps it from being removed. Nil: there is none,
 // or none that is sound.
 func (s *Store) base() *Checkpoint {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	for _, p := range s.newestFirstLocked() {
 		id := p.name.String()
-		c, err := s.openFolder(p.name, openFolder)
+		c, err := s.openFolder(p.name, surveyFolder)
 		if err == nil {
 			s.pins[id]++
 			return c
@@ -153,10 +153,14 @@ func (k *Sink) linkLayers(dir string, layers []*PageFile) ([]FileEntry, error) {
 			names = append(names, l.Entry.Tree.File.Name())
 		}
 		for _, name := range names {
+			if k.linked[name] {
+				continue
+			}
 			err := k.store.fs.Link(join(dir, name), join(k.temp, name))
 			if err != nil && !errors.Is(err, fs.ErrExist) { // one file may be of several memories
 				return nil, fmt.Errorf("share checkpoint file: %w", err)
 			}
+			k.linked[name] = true
 		}
 		entries = append(entries, l.Entry)
 	}

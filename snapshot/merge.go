@@ -106,10 +106,14 @@ func (s *Store) retainAfter(c *Checkpoint) {
 	_ = s.retainLocked() // what stays is tried again with the next checkpoint
 }
 
-// blameBase sets the base aside if it is the one that is damaged.
+// blameBase sets the base aside if it is the one that is damaged. A base that was set aside during the merge lacks all its files:
+// its evidence stays as it is.
 func (s *Store) blameBase(c *Checkpoint, err error) error {
-	if IsDamage(err) {
-		return s.blame(c.ID, err)
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	if IsDamage(err) && s.published[c.ID] != nil {
+		err = fmt.Errorf("checkpoint %s: %w", c.ID, err)
+		return errors.Join(err, s.setAsideLocked(c.ID, err))
 	}
 	return err
 }
@@ -140,7 +144,7 @@ func (k *Sink) merge(c *Checkpoint) (MergeReport, error) {
 			return r, err
 		}
 		if run > 0 {
-			merged, err := k.mergeLayers(mem, len(kept))
+			merged, err := k.mergeMemory(c.Dir, &c.Manifest.Memories[i], len(kept))
 			if err != nil {
 				return r, fmt.Errorf("memory %q: %w", mem.Name, err)
 			}
@@ -153,6 +157,16 @@ func (k *Sink) merge(c *Checkpoint) (MergeReport, error) {
 		m.Memories = append(m.Memories, e)
 	}
 	return r, k.writeManifest(&m)
+}
+
+// mergeMemory is mergeLayers for a memory whose files are not open.
+func (k *Sink) mergeMemory(dir string, e *MemoryEntry, from int) ([]FileEntry, error) {
+	mem, err := openMemory(openLayer(k.store.fs, dir, true), dir, e)
+	if err != nil {
+		return nil, err
+	}
+	defer mem.close()
+	return k.mergeLayers(mem, from)
 }
 
 // mergeLayers writes the layers from a number on as one file, or as none if the memory is zero all over.

@@ -17,7 +17,7 @@ type PageFile struct {
 	DataOffset int64    // of the first stored page, a multiple of PageSize
 
 	path   string
-	file   File
+	file   File       // nil in a survey
 	index  *pageIndex // with hashes unless they are read from stored
 	stored *blocks    // the hashes in the file
 	tree   *blocks    // the layer's tree records; nil if they are not opened
@@ -69,6 +69,13 @@ func (p *PageFile) ReadPage(position uint64, buf []byte) error {
 }
 
 func (p *PageFile) offset(position uint64) int64 { return p.DataOffset + int64(position)*PageSize }
+
+func (p *PageFile) close() error {
+	if p.file == nil {
+		return nil
+	}
+	return p.file.Close()
+}
 
 // openPageFile opens a file of a folder and verifies which pages it names, not their hashes.
 // Preconditions: e is valid.
@@ -143,9 +150,7 @@ func (p *PageFile) indexBytes() ([]byte, error) {
 
 // pageFileWriter writes one page file into a folder. Pages leave in large sequential writes, from where they lie.
 type pageFileWriter struct {
-	fsys  FS
-	dir   string
-	path  string // until finish
+	sink  *Sink
 	file  File
 	pages [][]byte // named by the index and not written yet; they follow off
 	off   int64
@@ -155,13 +160,13 @@ type pageFileWriter struct {
 	halted func() error
 }
 
-func newPageFileWriter(fsys FS, dir, name string) (*pageFileWriter, error) {
-	path := join(dir, name)
-	f, err := fsys.Create(path)
+// newPageFileWriter begins a page file in the sink's folder.
+func newPageFileWriter(k *Sink) (*pageFileWriter, error) {
+	f, err := k.store.fs.Create(join(k.temp, unfinishedName))
 	if err != nil {
 		return nil, fmt.Errorf("create page file: %w", err)
 	}
-	return &pageFileWriter{fsys: fsys, dir: dir, path: path, file: f}, nil
+	return &pageFileWriter{sink: k, file: f}, nil
 }
 
 // writeoutBytes is after how much the disk is set to work, so that it writes while the rest is still being copied, and the final
@@ -219,7 +224,7 @@ func (w *pageFileWriter) write(parts [][]byte, n int) error {
 	return nil
 }
 
-// finish writes the index, makes the file durable and gives it its final name.
+// finish writes the index, and hands the file to the sink under its final name.
 func (w *pageFileWriter) finish(born uint64) (FileEntry, error) {
 	index := w.index.encode()
 	e := w.index.entry(index, born)
@@ -227,19 +232,10 @@ func (w *pageFileWriter) finish(born uint64) (FileEntry, error) {
 	if err == nil {
 		err = w.write([][]byte{index}, len(index))
 	}
-	if err == nil {
-		err = w.file.Sync()
-	}
-	if cerr := w.file.Close(); err == nil {
-		err = cerr
-	}
-	if err == nil {
-		err = w.fsys.Rename(w.path, join(w.dir, e.Name()))
-	}
 	if err != nil {
-		return FileEntry{}, fmt.Errorf("finish page file %s: %w", w.path, err)
+		return FileEntry{}, abort(w, err)
 	}
-	return e, nil
+	return e, w.sink.keepFile(w.file, unfinishedName, e.Name())
 }
 
 // abort closes the file; the folder it lies in is temporary and removed by its owner.

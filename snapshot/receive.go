@@ -265,18 +265,11 @@ func (r *receiver) create(name string) error {
 	return err
 }
 
-// finishFile makes the file durable and gives it its name.
+// finishFile hands the file to the sink under its final name.
 func (r *receiver) finishFile(from, to string) error {
 	f := r.file
 	r.file = nil
-	err := f.Sync()
-	if cerr := f.Close(); err == nil {
-		err = cerr
-	}
-	if err == nil && from != to {
-		err = r.sink.store.fs.Rename(join(r.sink.temp, from), join(r.sink.temp, to))
-	}
-	return err
+	return r.sink.keepFile(f, from, to)
 }
 
 // finish ends the stream: everything must have come, and the memories must have the roots that the manifest names.

@@ -6,6 +6,8 @@ import (
 	"sync"
 
 	"github.com/hashicorp/raft"
+
+	"github.com/lockstep-raft/lockstep/pagetrie"
 )
 
 // Sink is a checkpoint on its way into a Store, written either by WriteState from the local state or by Write from a stream
@@ -18,6 +20,10 @@ type Sink struct {
 
 	raft  Manifest // the part that raft knows: index, term, configuration
 	spare uint64   // unchanged pages that may still be written again to keep small memories in one file
+
+	unsynced unsynced
+	bases    map[pagetrie.Hash]FileEntry // written by WriteState, by the memory's root
+	linked   map[string]bool             // names of the files that are shared with the checkpoint before
 
 	mu       sync.Mutex
 	receiver *receiver // of a stream, from the first Write on
@@ -45,7 +51,8 @@ func (s *Store) newSink(r Manifest) (*Sink, error) {
 	n := s.freeNameLocked(r.Index, r.Term)
 	s.taken[n.String()] = true
 	s.mu.Unlock()
-	k := &Sink{store: s, name: n, temp: join(s.config.Dir, tempPrefix+n.String()), raft: r, spare: sparePages}
+	k := &Sink{store: s, name: n, temp: join(s.config.Dir, tempPrefix+n.String()), raft: r, spare: sparePages,
+		bases: map[pagetrie.Hash]FileEntry{}, linked: map[string]bool{}}
 	if err := s.fs.Mkdir(k.temp); err != nil {
 		s.release(k)
 		return nil, fmt.Errorf("create checkpoint %s: %w", n, err)
@@ -189,6 +196,7 @@ func (k *Sink) Cancel() error {
 // finish ends the sink's life.
 func (k *Sink) finish(remove bool) error {
 	k.done = true
+	k.unsynced.drop()
 	if k.receiver != nil {
 		k.receiver.close()
 	}
@@ -216,7 +224,7 @@ func (s *Store) publish(k *Sink) error {
 	err := s.fs.SyncDir(s.config.Dir)
 	var c *Checkpoint
 	if err == nil {
-		c, err = s.openFolder(k.name, openLazily)
+		c, err = s.openFolder(k.name, surveyLazily)
 	}
 	if err != nil {
 		// Visible, but not known to last: take it back, so that no one builds on it.

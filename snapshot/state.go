@@ -1,6 +1,7 @@
 package snapshot
 
 import (
+	"errors"
 	"fmt"
 	"iter"
 	"slices"
@@ -68,12 +69,25 @@ func (k *Sink) writeState(st State) error {
 	return k.writeManifest(&m)
 }
 
-// writeManifest completes the folder: with the trees of what is new in it, and with the manifest.
+// keepFile takes over a file that is completely written, and gives it its final name. writeManifest makes it durable.
+func (k *Sink) keepFile(f File, from, to string) error {
+	if from != to {
+		if err := k.store.fs.Rename(join(k.temp, from), join(k.temp, to)); err != nil {
+			return errors.Join(fmt.Errorf("name checkpoint file: %w", err), f.Close())
+		}
+	}
+	return k.unsynced.add(f)
+}
+
+// writeManifest completes the folder: with the trees of what is new in it, and with the manifest. All contents are durable then.
 func (k *Sink) writeManifest(m *Manifest) error {
 	if err := m.validate(); err != nil {
 		return err
 	}
 	if err := k.writeTrees(m); err != nil {
+		return err
+	}
+	if err := k.unsynced.sync(); err != nil {
 		return err
 	}
 	b := m.encode()
@@ -107,8 +121,11 @@ func (k *Sink) writeFile(name string, b []byte) error {
 // unfinishedName is the name of a page file until its digest is known.
 const unfinishedName = "unfinished"
 
-// writeBase writes a memory as one file.
+// writeBase writes a memory as one file. Equal memories, such as one module in many canisters, are written once.
 func (k *Sink) writeBase(mem Memory) ([]FileEntry, error) {
+	if e, ok := k.bases[mem.Root]; ok {
+		return []FileEntry{e}, nil
+	}
 	var w *pageFileWriter
 	for page, p := range mem.Pages {
 		if page >= mem.Size {
@@ -131,6 +148,7 @@ func (k *Sink) writeBase(mem Memory) ([]FileEntry, error) {
 	if err != nil {
 		return nil, err
 	}
+	k.bases[mem.Root] = e
 	return []FileEntry{e}, nil
 }
 

@@ -191,7 +191,7 @@ func (s *Store) adoptLocked(entry string) error {
 	if !ok {
 		return nil // not ours, or set aside
 	}
-	c, err := s.openFolder(n, openLazily)
+	c, err := s.openFolder(n, surveyLazily)
 	if IsDamage(err) {
 		return s.setAsideLocked(n.String(), err)
 	}

@@ -131,15 +131,13 @@ func (p *PageFile) treeDamage(i int, fault string) error {
 // against their roots.
 func (k *Sink) writeTrees(m *Manifest) error {
 	var records []byte
+	open := openLayer(k.store.fs, k.temp, true)
 	file := func(e *MemoryEntry, h Hashing) error {
-		mem, err := openMemory(k.store.fs, k.temp, e)
+		mem, err := openMemory(open, k.temp, e)
 		if err != nil {
 			return err
 		}
 		defer mem.close()
-		if err := mem.readIndexes(); err != nil {
-			return err
-		}
 		pages, hashes := mem.eager()
 		if root := mem.rootOf(pages.Root(hashes), h); root != e.Root {
 			return &rootError{e.Name, root, e.Root}

@@ -43,8 +43,8 @@ func newBenchCheckpointCommand() *cobra.Command {
 		Long: `Measures what checkpoints cost, against the figures that the project holds itself to: bytes written after few pages have
 changed, write amplification of merges and the most that is on disk over a long random run, writing and verifying a whole state
 against plain files and plain hashing, bytes sent to followers, what compressing would bring, the time of rounds that run beside
-checkpoints, and restoring states of several sizes in a process of its own. It takes up to three minutes, 3 GiB of disk and 2 GiB
-of memory.
+checkpoints, checkpoints of many changed canisters, and restoring states of several sizes in a process of its own. It takes up to
+four minutes, 3 GiB of disk and 2 GiB of memory.
 
 Exit code 0 when it could measure, whatever it measured; 3 when it could not.`,
 		Example: "  cluster bench checkpoint\n  cluster bench checkpoint --json > result.json\n  cluster bench checkpoint --only restore --restore 64,1024,4096 --dir /data/tmp",
@@ -55,6 +55,7 @@ Exit code 0 when it could measure, whatever it measured; 3 when it could not.`,
 	c.Flags().StringVar(&b.config.Dir, "dir", "", "`folder` to make files in; the disk under it is what is measured (default the system's for temporary files)")
 	c.Flags().StringSliceVar(&b.config.Only, "only", nil, "measure only these `parts`: "+strings.Join(bench.Parts(), ", "))
 	c.Flags().IntSliceVar(&b.config.Restore, "restore", []int{64, 1024}, "sizes of the states to restore, in `MiB`, at most 4096; 4096 takes a minute and 10 GiB of disk more")
+	c.Flags().IntVar(&b.config.Canisters, "canisters", 10_000, "how many canisters the part canisters changes before each checkpoint")
 	return c
 }
 

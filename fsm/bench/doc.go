@@ -5,6 +5,7 @@
 //	ledger.go    a file layer that counts bytes written and bytes on disk
 //	machine.go   a state machine with a canister, and its checkpoints
 //	rounds.go    the time of rounds: alone, beside checkpoints, and beside what checkpoints are made of
+//	canisters.go checkpoints of thousands of small canisters
 //	restore.go   a process of its own that restores a checkpoint as a node does, and runs a message
 //	compress.go  pages of a real Wasm memory through compressors
 //

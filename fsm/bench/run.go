@@ -1,6 +1,7 @@
 package bench
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -24,6 +25,8 @@ type Config struct {
 	// RestoreCommand is the command line of a process that calls RestoreChild with its last argument and prints what that gives as
 	// JSON. Empty: restoring is not measured.
 	RestoreCommand []string
+	// Canisters is how many canisters the part "canisters" changes before each checkpoint. 0: 10 000.
+	Canisters int
 	// Only are the parts to measure, see Parts; empty: all of them.
 	Only []string
 	// Progress is told what is being measured; nil means nobody.
@@ -41,6 +44,7 @@ var parts = []struct {
 	{"transfer", (*run).transfer},
 	{"compression", (*run).compression},
 	{"rounds", (*run).rounds},
+	{"canisters", (*run).canisters},
 	{"restore", (*run).restores},
 }
 
@@ -59,6 +63,9 @@ func Run(ctx context.Context, c Config) (r *Result, err error) {
 	}
 	if len(c.Restore) == 0 {
 		c.Restore = []int{64, 1024}
+	}
+	if c.Canisters = cmp.Or(c.Canisters, 10_000); c.Canisters < 0 {
+		return nil, fmt.Errorf("%d canisters can't be measured: want 1 or more", c.Canisters)
 	}
 	for _, size := range c.Restore {
 		if size < 1 || size > 4096 {

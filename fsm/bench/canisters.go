@@ -1,0 +1,96 @@
+package bench
+
+import (
+	"errors"
+	"fmt"
+	"os"
+	"slices"
+	"syscall"
+	"time"
+
+	"github.com/lockstep-raft/lockstep/figure"
+	"github.com/lockstep-raft/lockstep/fsm"
+	"github.com/lockstep-raft/lockstep/testdata"
+)
+
+// perCanister is the time that a checkpoint may take for each changed canister.
+const perCanister = 500 * time.Microsecond
+
+// canisters measures checkpoints of many small canisters. Each canister changes before each checkpoint, and no two have equal memories.
+func (b *run) canisters() (err error) {
+	n := b.config.Canisters
+	b.config.Progress(fmt.Sprintf("checkpoints of %d canisters", n))
+	m, err := b.newMachine("canisters")
+	if err != nil {
+		return err
+	}
+	defer func() { err = errors.Join(err, m.close(), os.RemoveAll(m.dir)) }()
+	if err := m.installMany(n); err != nil {
+		return err
+	}
+	for step, which := range []string{"first checkpoint", "second checkpoint", "third checkpoint, which removes the first"} {
+		err := m.applyEach(n, func(name string) fsm.Message { return message(name, "put", fmt.Sprintf("key=%s, step %d", name, step)) })
+		if err := errors.Join(err, b.ctx.Err()); err != nil {
+			return err
+		}
+		if err := b.timed(fmt.Sprintf("%d changed canisters: %s", n, which), time.Duration(n)*perCanister, m.checkpoint); err != nil {
+			return err
+		}
+		merge := func() error { _, err := m.checkpoints.Merge(); return err }
+		if step > 0 {
+			if err := b.timed("the merge behind it", 0, merge); err != nil {
+				return err
+			}
+		}
+	}
+	return nil
+}
+
+// installMany installs n key-value stores.
+func (m *machine) installMany(n int) error {
+	code, _, err := testdata.Canister("kv")
+	if err != nil {
+		return err
+	}
+	if err := m.apply(fsm.Message{Kind: fsm.KindLimits, Arg: fmt.Appendf(nil, "Canisters=%d", n)}); err != nil {
+		return err
+	}
+	return m.applyEach(n, func(name string) fsm.Message { return fsm.Message{Kind: fsm.KindInstall, Canister: name, Module: code} })
+}
+
+// applyEach applies one message for each of n canisters.
+func (m *machine) applyEach(n int, to func(name string) fsm.Message) error {
+	const perRound = 250
+	var messages []fsm.Message
+	for i := range n {
+		messages = append(messages, to(fmt.Sprintf("kv-%d", i)))
+	}
+	for round := range slices.Chunk(messages, perRound) {
+		if err := m.apply(round...); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+// timed makes a figure of the time that f takes. A goal of 0 is none.
+func (b *run) timed(work string, goal time.Duration, f func() error) error {
+	start, used := time.Now(), processorTime()
+	if err := f(); err != nil {
+		return fmt.Errorf("%s: %w", work, err)
+	}
+	took, used := time.Since(start), processorTime()-used
+	out := figure.Figure{Work: work, Measured: fmt.Sprintf("%.2f s; processor time %.2f s", took.Seconds(), used.Seconds()),
+		Values: map[string]float64{"ms": millis(took), "processor ms": millis(used)}}
+	if goal > 0 {
+		out.Goal, out.Met = fmt.Sprintf("%g s", goal.Seconds()), took <= goal
+	}
+	b.figure(out)
+	return nil
+}
+
+func processorTime() time.Duration {
+	var u syscall.Rusage
+	_ = syscall.Getrusage(syscall.RUSAGE_SELF, &u) // it fails for wrong arguments only
+	return time.Duration(u.Utime.Nano() + u.Stime.Nano())
+}
