@@ -18,6 +18,7 @@ import (
 	"github.com/bytecodealliance/wasmtime-go/v44"
 
 	"github.com/lockstep-raft/lockstep/canister/program"
+	"github.com/lockstep-raft/lockstep/pagetrie/sha256x2"
 )
 
 // cacheKey names a compiled module: the hash over everything that went in.
@@ -157,18 +158,19 @@ const (
 // fromCache gives nil for a file that is missing, damaged, or made by an
 // engine that this one does not understand: it will be replaced.
 func (e *Engine) fromCache(key cacheKey, path string) (*wasmtime.Module, error) {
-	data, err := os.ReadFile(path)
+	data, err := mapFile(path)
 	if errors.Is(err, fs.ErrNotExist) {
 		return nil, nil
 	}
 	if err != nil {
 		return nil, fmt.Errorf("cache of compiled modules: %w", err)
 	}
+	defer func() { _ = syscall.Munmap(data) }() // the engine makes its own copy
 	if len(data) < cacheHeader {
 		return nil, nil
 	}
 	code := data[cacheHeader:]
-	sum := sha256.Sum256(code)
+	sum := sha256x2.Sum(code)
 	if !bytes.Equal(data[:cacheHeader], cacheHead(key, sum)) {
 		return nil, nil
 	}
@@ -177,6 +179,20 @@ func (e *Engine) fromCache(key cacheKey, path string) (*wasmtime.Module, error) 
 		return nil, nil // another processor or build of the engine
 	}
 	return m, nil
+}
+
+// mapFile maps a file; nil for an empty one. Compiled code stays out of Go's heap: its length depends on the processor, and a simulated run must not.
+func mapFile(path string) ([]byte, error) {
+	f, err := os.Open(path)
+	if err != nil {
+		return nil, err
+	}
+	defer f.Close()
+	info, err := f.Stat()
+	if err != nil || info.Size() == 0 {
+		return nil, err
+	}
+	return syscall.Mmap(int(f.Fd()), 0, int(info.Size()), syscall.PROT_READ, syscall.MAP_PRIVATE)
 }
 
 func cacheHead(key cacheKey, sum [sha256.Size]byte) []byte {

@@ -1,7 +1,6 @@
 package memstore
 
 import (
-	"crypto/sha256"
 	"sync/atomic"
 
 	"github.com/lockstep-raft/lockstep/pagetrie"
@@ -17,7 +16,7 @@ func HashPage(page []byte) pagetrie.Hash {
 		panic("memstore: HashPage: not a page")
 	}
 	copy(b[PageSize:], pageHashDomain)
-	return sha256.Sum256(b[:])
+	return sha256x2.Sum(b[:])
 }
 
 // hashGrain is how many pages one worker hashes at a time.

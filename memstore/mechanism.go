@@ -52,7 +52,7 @@ var mechanisms = map[Tracker]func(*Memory) Mechanism{
 // Track implements Tracking.
 func (t Tracker) Track(m *Memory, _ MemoryConfig) (Mechanism, error) {
 	if t == TrackerAuto {
-		t = Probe().Tracker
+		t = Fastest()
 	}
 	if mechanism := mechanisms[t]; mechanism != nil {
 		return &enduring{Mechanism: mechanism(m), m: m}, nil

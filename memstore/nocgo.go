@@ -82,3 +82,6 @@ type copyQueue struct{}
 func Probe() Choice {
 	return Choice{Tracker: TrackerCompare, Why: "built without cgo: there are no live memories whose pages could be tracked"}
 }
+
+// Fastest is the tracker that Probe chooses.
+func Fastest() Tracker { return Probe().Tracker }

@@ -13,12 +13,18 @@ import (
 
 // Probe finds the fastest tracker that the machine allows, by trying: the mechanisms are run on a small mapping and their
 // answers checked. It is done once in a process. Trackers that need a mapping for every scattered page are never chosen.
-func Probe() Choice { return probed() }
+func Probe() Choice {
+	c := probed()
+	c.Facts = append(surroundings(), c.Facts...)
+	return c
+}
+
+// Fastest is the tracker that Probe chooses. It reads nothing else about the machine, whose texts would change a simulated run by their lengths.
+func Fastest() Tracker { return probed().Tracker }
 
 var probed = sync.OnceValue(func() Choice {
 	f := findings{tryOn(tryMarks), tryOn(tryPrivate), trySampler()}
 	c := f.choose()
-	c.Facts = surroundings()
 	for _, tried := range []struct {
 		what string
 		err  error

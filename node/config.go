@@ -141,7 +141,7 @@ func (c Config) WithDefaults() Config {
 		}
 	}
 	if c.Tracker == "" || c.Tracker == memstore.TrackerAuto {
-		c.Tracker = memstore.Probe().Tracker
+		c.Tracker = memstore.Fastest()
 	}
 	if c.OptLevel == "" {
 		c.OptLevel = canister.OptSpeed

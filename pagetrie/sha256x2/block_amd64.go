@@ -28,6 +28,10 @@ func detect() (sha, wide bool) {
 	return sha, sha && ebx&leaf7 == leaf7 && kept&zmm == zmm
 }
 
+// reserve grows the goroutine's stack to what the deepest way to a digest needs. Growth draws from the random numbers that also order select and
+// timers. So it must not depend on the processor, or a simulated run would.
+func reserve()
+
 func cpuid(leaf, subleaf uint32) (eax, ebx, ecx, edx uint32)
 
 // xgetbv returns the low half of XCR0.

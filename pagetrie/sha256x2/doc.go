@@ -8,7 +8,7 @@
 // the time, and a second, independent message fits in between. Digests are those of crypto/sha256, bit for bit.
 //
 // Without the instructions, on other processors, and with the build tag purego, everything is done by crypto/sha256,
-// one message after the other.
+// one message after the other. On amd64 neither way allocates, and both grow a goroutine's stack alike.
 //
 // Sources: FIPS 180-4, sections 5.1.1 (padding), 5.3.3 (first state) and 6.2; "Intel SHA Extensions", white paper, 2013,
 // for how the instructions are chained.

@@ -25,6 +25,7 @@ func Pad(message []byte) []byte {
 // SumPadded2 puts into x and y the digests of the messages that [Pad] turned into a and b. For short messages this is
 // quicker than [Sum2]: nothing is copied.
 func SumPadded2(x, y *[Size]byte, a, b []byte) {
+	reserve()
 	if !accelerated {
 		*x, *y = sha256.Sum256(unpadded(a)), sha256.Sum256(unpadded(b))
 		return
@@ -36,6 +37,7 @@ func SumPadded2(x, y *[Size]byte, a, b []byte) {
 
 // SumPadded is SumPadded2 for one message.
 func SumPadded(x *[Size]byte, a []byte) {
+	reserve()
 	if !accelerated {
 		*x = sha256.Sum256(unpadded(a))
 		return

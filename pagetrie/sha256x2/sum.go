@@ -24,6 +24,22 @@ var start = [8]uint32{
 // Accelerated reports whether two digests are in fact computed at the same time here.
 func Accelerated() bool { return accelerated }
 
+// Sum is crypto/sha256.Sum256. It uses the SHA instructions also where GODEBUG forbids them to that package, as in a simulated run.
+func Sum(message []byte) [Size]byte {
+	reserve()
+	if !accelerated {
+		return sha256.Sum256(message)
+	}
+	s, n := start, whole(message)
+	var room [2*blockSize + MaxSuffix]byte
+	const piece = 64 << 10 // assembler code cannot be preempted, and the collector would wait for all of a long message
+	for at := 0; at < n; at += piece {
+		compress(&s, nil, message[at:min(at+piece, n)], nil)
+	}
+	compress(&s, nil, end(&room, message[n:], nil, len(message)), nil)
+	return digest(&s)
+}
+
 // Sum2 returns the SHA-256 digests of a and b. It gains most if they are of equal length.
 func Sum2(a, b []byte) (x, y [Size]byte) { return SumSuffix2(a, b, nil) }
 
@@ -34,6 +50,7 @@ func SumSuffix2(a, b, suffix []byte) (x, y [Size]byte) {
 	if len(suffix) > MaxSuffix {
 		panic("sha256x2: suffix too long")
 	}
+	reserve()
 	if !accelerated {
 		return sumSuffix(a, suffix), sumSuffix(b, suffix)
 	}

@@ -28,6 +28,9 @@ func check(t *testing.T, a, b, suffix []byte) {
 	if x, y := Sum2(a, b); x != wantX || y != wantY {
 		t.Fatalf("Sum2 of %d and %d bytes: %x, %x; want %x, %x", len(a), len(b), x, y, wantX, wantY)
 	}
+	if x := Sum(a); x != wantX {
+		t.Fatalf("Sum of %d bytes: %x, want %x", len(a), x, wantX)
+	}
 	var x, y [Size]byte
 	a, b = slices.Clip(a), slices.Clip(b) // Pad would write behind them
 	SumPadded2(&x, &y, Pad(a), Pad(b))
@@ -41,6 +44,7 @@ func check(t *testing.T, a, b, suffix []byte) {
 
 // TestLengths has every length that a block boundary could treat differently, beside an equal and another length.
 func TestLengths(t *testing.T) {
+	check(t, randomBytes(1, 200_001), nil, nil)
 	data := randomBytes(1, 1000)
 	for n := range 301 {
 		check(t, data[:n:n], data[300:300+n:300+n], nil)
