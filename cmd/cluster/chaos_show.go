@@ -2,9 +2,11 @@ package main
 
 import (
 	"bufio"
+	"cmp"
 	"errors"
 	"fmt"
 	"io"
+	"maps"
 	"os"
 	"path/filepath"
 	"slices"
@@ -75,17 +77,16 @@ func (o *chaosOptions) pick(dir string) error {
 	if !slices.ContainsFunc(o.show, func(what string) bool { return strings.HasPrefix(what, showCanister) }) {
 		return nil
 	}
+	var errs []error
 	for i, path := range o.shown(dir) {
 		if name, ok := strings.CutPrefix(o.show[i], showCanister); ok {
-			if err := pickCanister(all, path, name); err != nil {
-				return err
-			}
+			errs = append(errs, pickCanister(all, path, name))
 		}
 	}
-	return os.Remove(all)
+	return errors.Join(errors.Join(errs...), os.Remove(all))
 }
 
-// pickCanister copies the lines of one canister. The name is their third word.
+// pickCanister copies the lines of one canister. The name is their third word. Messages make canisters too, so only the run knows all names.
 func pickCanister(from, to, name string) (err error) {
 	in, err := os.Open(from)
 	if err != nil {
@@ -98,10 +99,17 @@ func pickCanister(from, to, name string) (err error) {
 	}
 	defer func() { err = errors.Join(err, out.Close()) }()
 	w := bufio.NewWriter(out)
+	seen := map[string]bool{}
 	for r := bufio.NewReader(in); ; {
 		line, err := r.ReadString('\n')
-		if words := strings.SplitN(line, " ", 4); len(words) == 4 && words[2] == name {
-			_, _ = w.WriteString(line) // Flush tells
+		if words := strings.SplitN(line, " ", 4); len(words) == 4 {
+			if seen[words[2]] = true; words[2] == name {
+				_, _ = w.WriteString(line) // Flush tells
+			}
+		}
+		if errors.Is(err, io.EOF) && !seen[name] {
+			others := cmp.Or(strings.Join(slices.Sorted(maps.Keys(seen)), ", "), "none")
+			return errors.Join(fmt.Errorf("--show canister=%s: no message of this run went to that canister; those that got some: %s", name, others), os.Remove(to))
 		}
 		if errors.Is(err, io.EOF) {
 			return w.Flush()

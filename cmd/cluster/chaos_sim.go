@@ -7,6 +7,7 @@ import (
 	"io/fs"
 	"os"
 	"path/filepath"
+	"slices"
 	"sync"
 	"time"
 
@@ -81,6 +82,7 @@ func (o *chaosOptions) simulated(out sim.Outcome, e execution) chaosRun {
 		return r
 	}
 	r.err = errors.Join(r.err, o.pick(e.dir))
+	r.shown = slices.DeleteFunc(r.shown, func(path string) bool { _, err := os.Stat(path); return err != nil })
 	if e.dir != "" && out.Output != "" {
 		r.err = errors.Join(r.err, report.KeepOutput(e.dir, e.plan.String(), out.Output))
 	}
