@@ -108,7 +108,7 @@ func TestWholeReplica(t *testing.T) {
 	}{
 		"nothing":                    {func(*member) {}, true, true},
 		"it is down":                 {func(m *member) { m.life = nil }, false, true},
-		"it is joining":              {func(m *member) { m.device.joining = true }, false, false},
+		"it is joining":              {func(m *member) { m.device.joining = true }, false, true},
 		"it is no member":            {func(m *member) { m.leaves(true) }, false, true},
 		"damage that it will find":   {damageLonely, false, false},
 		"a new one that was damaged": {func(m *member) { m.leaves(true); damageLonely(m) }, false, true},
@@ -118,7 +118,7 @@ func TestWholeReplica(t *testing.T) {
 		for name, may := range map[string]struct {
 			of   func(int, <-chan struct{}) (func(), bool)
 			want bool
-		}{"wiped": {cl.dispensable, c.whole}, "taken out": {cl.othersJoined, c.joined}} {
+		}{"wiped": {cl.dispensable, c.whole}, "taken out": {cl.othersRestorable, c.joined}} {
 			if _, ok := may.of(1, nil); ok != may.want {
 				t.Errorf("%s with replica 2: replica 1 may be %s: %v", what, name, ok)
 			}
