@@ -8,6 +8,7 @@ import (
 	"log/slog"
 	"net"
 	"slices"
+	"strings"
 
 	"github.com/hashicorp/go-hclog"
 	"github.com/hashicorp/raft"
@@ -67,8 +68,15 @@ func closedByUs(arg any) bool {
 	return ok && (errors.Is(err, net.ErrClosed) || errors.Is(err, raft.ErrTransportShutdown) || errors.As(err, &refused))
 }
 
-// plain resolves hclog's lazily formatted values.
+// plain resolves hclog's lazily formatted values, and calls replicas by their names.
 func plain(v any) any {
+	switch peer := v.(type) {
+	case raft.Server:
+		return string(peer.ID)
+	case raft.ServerAddress:
+		name, _, _ := strings.Cut(string(peer), "?")
+		return name
+	}
 	if f, ok := v.(hclog.Format); ok && len(f) > 0 {
 		if format, ok := f[0].(string); ok {
 			return fmt.Sprintf(format, f[1:]...)

@@ -120,11 +120,11 @@ func (s *steward) take(step roster.Step, index uint64) error {
 // drop removes a member and tells it so. If it does not hear that, it asks later.
 func (s *steward) drop(id string, index uint64) error {
 	standings := s.r.standings
-	was := roster.Member{ID: id, Place: standings.book.Place(id)}
+	was := standings.book.Place(id)
 	if err := s.r.raft.RemoveServer(raft.ServerID(id), index, s.r.cfg.ElectionTimeout).Error(); err != nil {
 		return err
 	}
-	standings.book.Dials(raft.ServerID(id), was.Address())
+	standings.book.Recall(id, was)
 	standings.asking.Go(func() { _, _ = standings.swap(id) })
 	return nil
 }

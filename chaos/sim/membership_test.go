@@ -1,6 +1,16 @@
 package sim
 
-import "testing"
+import (
+	"cmp"
+	"math/rand/v2"
+	"slices"
+	"testing"
+	"time"
+
+	"github.com/lockstep-raft/lockstep/chaos/check"
+	"github.com/lockstep-raft/lockstep/chaos/history"
+	"github.com/lockstep-raft/lockstep/chaos/plan"
+)
 
 // A replica that is to be wiped stops first, which may take seconds: meanwhile the cluster can do without no other one, nor when it is
 // back with nothing.
@@ -40,4 +50,46 @@ func TestOneReplicaIsSparedAtATime(t *testing.T) {
 	may("replica 2 is back with nothing", false)
 	c.members[1].device.joining = false
 	may("replica 2 has joined", true)
+}
+
+// withChanges adds long changes of members to a drawn plan, as far as its budget allows. Drawn ones are few, and often over before a leader has acted.
+func withChanges(p *plan.Plan) *plan.Plan {
+	dice := rand.New(rand.NewPCG(p.Seed, 0))
+	for range 5 {
+		run := int(p.Time.Run.Milliseconds())
+		lasts := 1000 + dice.IntN(run/4)
+		more := *p
+		more.Faults = append(slices.Clone(p.Faults), plan.Fault{Kind: plan.Members,
+			At: time.Duration(dice.IntN(run-lasts)) * time.Millisecond, For: time.Duration(lasts) * time.Millisecond,
+			Nodes: []plan.Target{{Who: plan.Leader}, {Who: plan.Follower}, {Nodes: []int{1}}, {Nodes: []int{2}}}[dice.IntN(4)],
+			Mode:  []plan.Mode{plan.Remove, plan.Demote, plan.Replace, plan.Replace}[dice.IntN(4)]})
+		slices.SortStableFunc(more.Faults, func(a, b plan.Fault) int { return cmp.Compare(a.At, b.At) })
+		if more.Time.Quiet = max(more.Time.Quiet, more.LeastQuiet()); more.Validate() == nil {
+			p = &more
+		}
+	}
+	return p
+}
+
+// Members change by the code behind cluster member, amid all other faults. LOCKSTEP_SEEDS=100-200 runs other seeds.
+func TestMembersUnderFaults(t *testing.T) {
+	from, to := seeds(t, 1, 3)
+	changed := uint64(0)
+	testPool(t).RunAll(t.Context(), func(yield func(Job) bool) {
+		s := shape()
+		s.Workloads = []string{"small"}
+		for seed := from; seed <= to && yield(Job{Plan: withChanges(plan.Generate(seed, s))}); seed++ {
+		}
+	}, func(o Outcome) bool {
+		if agree(t, o); o.Result.Verdict.Judgement != check.Agreed {
+			t.Log(o.Plan)
+		}
+		if o.Result.Verdict.Marks[history.MarkMembers] > 0 {
+			changed++
+		}
+		return true
+	})
+	if t.Logf("members changed in %d of %d runs", changed, to-from+1); 2*changed <= to-from {
+		t.Fail()
+	}
 }

@@ -22,6 +22,8 @@ type Book struct {
 	page  atomic.Pointer[page]
 	// dialled has, by name, the raft.ServerAddress that Raft has used last. It may be of a roster that is not known to be committed.
 	dialled sync.Map
+	// left has, by name, the last raft.ServerAddress of those that were removed. Raft tries it once more, when another replica may be there.
+	left sync.Map
 }
 
 // page is what a replica stores. Nobody changes it.
@@ -93,12 +95,17 @@ func (b *Book) Places() map[string]Place {
 
 // Dials notes the address by which Raft calls a replica.
 func (b *Book) Dials(id raft.ServerID, address raft.ServerAddress) {
-	if string(id) == string(address) {
+	if last, _ := b.left.Load(id); string(id) == string(address) || last == address {
 		return
 	}
 	if before, _ := b.dialled.Load(id); before != address {
 		b.dialled.Store(id, address)
 	}
+}
+
+// Recall lets a replica that is no member be dialled, until the next change.
+func (b *Book) Recall(id string, at Place) {
+	b.dialled.Store(raft.ServerID(id), Member{ID: id, Place: at}.Address())
 }
 
 // Dial is the host:port of a replica's Raft port. A candidate may need the vote of a member that only its log has yet.
@@ -145,6 +152,14 @@ func (b *Book) Learn(n News, keep func([]byte) error) (bool, error) {
 	}
 	if err != nil {
 		return false, err
+	}
+	for _, m := range old.Members {
+		if !p.Has(m.ID) {
+			b.left.Store(raft.ServerID(m.ID), m.Address())
+		}
+	}
+	for _, m := range p.Members {
+		b.left.Delete(raft.ServerID(m.ID))
 	}
 	b.page.Store(p)
 	b.dialled.Clear()

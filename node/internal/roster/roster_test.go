@@ -118,6 +118,10 @@ func TestBook(t *testing.T) {
 	if b.Dials("d", "d?raft=logged"); b.Dial("d") != "logged" {
 		t.Error("a member that only the log has is not found")
 	}
+	_, _ = b.Learn(News{Roster: Roster{9, surveyOf("a c").Members}}, keep)
+	if b.Dials("b", "b?raft=again"); b.Dial("b") == "again" {
+		t.Error("a member that has left is dialled at its stored place")
+	}
 	if b.Load([]byte(`{"index":9}`)) == nil {
 		t.Error("a roster without members was loaded")
 	}
