@@ -75,6 +75,7 @@ func (in *instance) run(t target, x systemapi.Execution) (Outcome, error) {
 	}
 	in.host.Start(x, in.certified)
 	end, err := in.path.call(f, t.args, x.Fuel)
+	in.host.FlushLog()
 	if err != nil {
 		return Outcome{}, fmt.Errorf("run canister: %w", err)
 	}

@@ -20,8 +20,8 @@ type Env struct {
 	// Seed adds to the source of randomness; with Canister, Round and Message
 	// it determines every random number of the execution.
 	Seed [32]byte
-	// Log receives what the canister prints, a line or a piece of one at a
-	// time. It is not replicated and may be nil. It must be quick and may be
+	// Log receives what the canister prints, by lines, and each trap with its
+	// stack. It is not replicated and may be nil. It must be quick and may be
 	// called from several goroutines when queries run.
 	Log func(text string)
 }

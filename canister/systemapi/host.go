@@ -41,6 +41,7 @@ type Host struct {
 	callBytes uint64
 	random    *rand.ChaCha8
 	words     words
+	unlogged  []byte // the beginning of a line of output
 }
 
 // Machine is the running instance as host functions need it.
@@ -197,6 +198,7 @@ func CleanText(s string, limit int) string {
 
 func (h *Host) print(text string) {
 	if h.x.Env.Log != nil && text != "" {
+		h.FlushLog()
 		h.x.Env.Log(text)
 	}
 }

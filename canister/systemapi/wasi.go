@@ -213,7 +213,7 @@ func wasiWrite(h *Host, a []uint64) (uint64, error) {
 	if a[0] == 2 {
 		h.words.write(line)
 	}
-	h.print(CleanText(string(line), maxLogText))
+	h.write(line)
 	return h.put(a[3], total), nil
 }
 

@@ -1,0 +1,28 @@
+package systemapi
+
+import "bytes"
+
+// write takes a piece of standard output or standard error, and logs the lines that it completes. Go's println writes each of its arguments
+// by itself.
+func (h *Host) write(piece []byte) {
+	if h.x.Env.Log == nil {
+		return
+	}
+	if len(h.unlogged)+len(piece) > maxLogText {
+		h.FlushLog()
+	}
+	end := bytes.LastIndexByte(piece, '\n') + 1
+	if end > 0 {
+		h.unlogged = append(h.unlogged, piece[:end]...)
+		h.FlushLog()
+	}
+	h.unlogged = append(h.unlogged, piece[end:]...)
+}
+
+// FlushLog logs a line that the canister has begun and not ended. It is called after each execution.
+func (h *Host) FlushLog() {
+	if len(h.unlogged) > 0 {
+		h.x.Env.Log(CleanText(string(h.unlogged), maxLogText))
+		h.unlogged = h.unlogged[:0]
+	}
+}
