@@ -1,6 +1,6 @@
 package fsm
 
-// tellModules calls Config.OnModule for each canister that is new since an earlier state, or has another module.
+// tellModules calls Config.OnModule for each canister that has been given a module since an earlier state, other than the one that it had.
 func (m *Machine) tellModules(before *State) {
 	if m.cfg.OnModule == nil {
 		return
@@ -9,7 +9,7 @@ func (m *Machine) tellModules(before *State) {
 		if i < len(before.canisters) && before.canisters[i] == c { // the round has not touched it
 			continue
 		}
-		if old := before.canister(c.ID); old == nil || old.Module != c.Module {
+		if old := before.canister(c.ID); (old == nil || old.Module != c.Module) && !c.empty() {
 			m.cfg.OnModule(m.state.Round, c.summary())
 		}
 	}

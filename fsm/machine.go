@@ -28,7 +28,7 @@ type Config struct {
 	StatesKept int
 	// CanisterLog receives what canisters print; nil drops it. It is called from several goroutines.
 	CanisterLog func(id CanisterID, text string)
-	// OnModule is told of each canister that a round has made or given another module. It runs on raft's FSM goroutine and must be quick;
+	// OnModule is told of each canister that a round has given a new module. It runs on raft's FSM goroutine and must be quick;
 	// nil ignores it.
 	OnModule func(RoundNumber, CanisterStatus)
 	// OnStop is called once, on the goroutine that finds the reason, when the machine stops for good: with a *DivergedError,
