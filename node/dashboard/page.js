@@ -2,7 +2,7 @@
 // The page asks its replica every second. Names and texts come from users: they go into the page as text only.
 const every = 1000, kept = 120 /* the width of the drawings */, eventsKept = 200;
 const at = id => document.getElementById(id);
-const history = []; // {time, rounds, messages} of the replica with most
+const history = []; // {time, counts} for each look
 let nextLine = 1;
 
 function row(body, cells) {
@@ -70,19 +70,23 @@ function showCanisters(replicas) {
   at("none").hidden = found.length !== 0;
 }
 
-// showRates draws what was done in each second. A process that started again counts from 0.
+// rate compares one process with itself, since each counts messages from its own start. It takes the one that was furthest: another may be catching up.
+function rate(before, after, field) {
+  for (const a of [...before.counts].sort((x, y) => y.round - x.round)) {
+    const b = after.counts.find(c => c.process === a.process);
+    if (b) return Math.max(0, (b[field] - a[field]) / ((after.time - before.time) / 1000 || 1));
+  }
+  return 0;
+}
+
+// showRates draws what was done in each second.
 function showRates(replicas, time) {
   const up = replicas.filter(r => r.status);
   if (!up.length) return;
-  const most = up.reduce((a, b) => b.status.messages > a.status.messages ? b : a).status;
-  history.push({ time, round: most.round, messages: most.messages, node: most.node, started: most.started });
+  history.push({ time, counts: up.map(({ status: s }) => ({ process: `${s.node} ${s.started}`, round: s.round, messages: s.messages })) });
   if (history.length > kept + 1) history.shift();
   for (const [name, field] of [["rounds", "round"], ["messages", "messages"]]) {
-    const rates = [];
-    for (let i = 1; i < history.length; i++) {
-      const [a, b] = [history[i - 1], history[i]], comparable = a.node === b.node && a.started === b.started || field === "round";
-      rates.push(comparable ? Math.max(0, (b[field] - a[field]) / ((b.time - a.time) / 1000 || 1)) : 0);
-    }
+    const rates = history.slice(1).map((after, i) => rate(history[i], after, field));
     if (!rates.length) continue;
     const last = rates.slice(-3), top = Math.max(1, ...rates);
     at(name).textContent = Math.round(last.reduce((a, b) => a + b, 0) / last.length).toLocaleString("en");
