@@ -66,6 +66,9 @@ func Import(f Founding, checkpoint string) error {
 	if err != nil {
 		return err
 	}
+	if _, err := os.Stat(dir); err == nil {
+		return f.fillInPlace(dir, checkpoint)
+	}
 	parent := filepath.Dir(dir)
 	if err := os.MkdirAll(parent, 0o755); err != nil {
 		return fmt.Errorf("import checkpoint: %w", err)
@@ -82,6 +85,22 @@ func Import(f Founding, checkpoint string) error {
 		return errors.Join(err, os.RemoveAll(made))
 	}
 	return syncDir(parent)
+}
+
+// fillInPlace is for an empty folder. It cannot be replaced: it may be a mount point, or lie in a folder that only root writes to. The identity
+// comes last, since it makes the folder a replica's.
+func (f *Founding) fillInPlace(dir, checkpoint string) error {
+	made, err := os.MkdirTemp(dir, "importing-")
+	if err != nil {
+		return fmt.Errorf("import checkpoint: %w", err)
+	}
+	err = f.fill(made, checkpoint)
+	for _, name := range []string{checkpointsDir, identityFile} {
+		if err == nil {
+			err = errors.Join(os.Rename(filepath.Join(made, name), filepath.Join(dir, name)), syncDir(dir))
+		}
+	}
+	return errors.Join(err, os.RemoveAll(made))
 }
 
 // fill puts the checkpoint and the replica's identity into a folder.

@@ -130,6 +130,7 @@ func (o *importOptions) fill(c *cobra.Command, checkpoint string) error {
 	}
 	if o.id != "" {
 		defer onAbort(c, removeNew(filepath.Dir(dir), regexp.QuoteMeta(filepath.Base(dir))+`\.importing-\d+`))()
+		defer onAbort(c, removeNew(dir, `importing-\d+`))()
 		return node.Import(node.Founding{DataDir: o.data, ClusterID: o.clusterID, ID: o.id, Members: append([]string{o.id}, o.members...)}, checkpoint)
 	}
 	defer onAbort(c, removeNew(dir, `n\d(\.importing-\d+)?|cluster\.json|logs`))()
