@@ -53,7 +53,15 @@ func (b *baton) leave(t *thread) {
 	b.journal.event(b, t, "away", 0)
 	b.away = append(b.away, t)
 	b.holder = nil
+	if b.readsInput(t) {
+		b.doubts.add(doubtOfWaiting)
+	}
 	b.handOver(t)
+}
+
+// readsInput says whether a thread that is away waits for the program's standard input. That comes in real time.
+func (b *baton) readsInput(t *thread) bool {
+	return t.call() == syscall.SYS_READ && t.of.descriptor(t.argument(0)) == b.input
 }
 
 // handOver has Go's monitor give the place of a goroutine that waits in a call to another one.
@@ -124,7 +132,7 @@ func (b *baton) interrupted(t *thread) {
 		return
 	}
 	blocks := func() { t.toEnd, t.blocks = true, true }
-	if hears(t.call()) {
+	if hears(t.call()) || b.overhears(t) {
 		t.repeat(t.regs, func() { b.decide(t); blocks() })
 		return
 	}

@@ -7,6 +7,7 @@ import (
 	"slices"
 	"sync/atomic"
 	"syscall"
+	"time"
 )
 
 // baton lets one thread of the program run at a time. It goes on until it waits for another one; then comes the one that could have run
@@ -39,12 +40,19 @@ type baton struct {
 
 	light      *light // nil: the program is traced
 	wantsLight bool
+
+	curious bool            // calls are overheard
+	inARow  int             // how many were since the last call that was heard
+	started time.Time       // by the system's clock
+	paths   map[string]bool // the names of the program's Unix sockets
+	input   string          // where its standard input leads
 }
 
 func newBaton(c *clock, o Options) *baton {
 	seed := o.Seed
 	binary.LittleEndian.PutUint64(c.page[chanceWord-clockPage:], mix(seed+gamma))
 	b := &baton{clock: c, seed: seed, ports: newPortNumbers(seed), journal: journal{o.Journal}, wantsLight: o.Light && !o.Orders}
+	b.curious, b.started, b.paths = !b.wantsLight, time.Now(), map[string]bool{}
 	if o.Orders {
 		b.orders = newOrders(o)
 	}
@@ -186,7 +194,7 @@ func (b *baton) expire() {
 		}
 	}
 	t := b.first()
-	if t == nil || b.idle.outside {
+	if t == nil || b.idle.outside || slices.ContainsFunc(b.away, b.readsInput) {
 		b.rest(t)
 		return
 	}

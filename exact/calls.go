@@ -33,9 +33,9 @@ func (b *baton) decide(t *thread) {
 	case sysGetrandom:
 		b.random(t)
 	case syscall.SYS_BIND, syscall.SYS_CONNECT:
-		b.names(t, t.argument(1))
+		b.names(t, t.argument(1), t.argument(2))
 	case syscall.SYS_SENDTO:
-		b.names(t, t.argument(4))
+		b.names(t, t.argument(4), t.argument(5))
 	case syscall.SYS_ACCEPT, syscall.SYS_ACCEPT4, syscall.SYS_GETSOCKNAME, syscall.SYS_GETPEERNAME:
 		b.tells(t, t.argument(1))
 	case syscall.SYS_RECVFROM:

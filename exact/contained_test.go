@@ -83,7 +83,7 @@ func starts() {
 			fmt.Println(err)
 			return
 		}
-		fmt.Println(r.Wait(), r.Doubts())
+		fmt.Println(r.Wait(), r.Doubts(), r.Lacks())
 	}
 	_, fixed := fixAddresses()
 	fmt.Println("fixed addresses:", fixed)
@@ -115,7 +115,7 @@ func TestInAContainer(t *testing.T) {
 		}
 		ended := command.Wait()
 		runs, _, found := bytes.Cut(out.Bytes(), []byte("fixed addresses: false\n"))
-		if half := len(runs) / 2; ended != nil || !found || !bytes.Equal(runs[:half], runs[half:]) || !bytes.HasSuffix(runs, []byte("<nil> []\n")) {
+		if half := len(runs) / 2; ended != nil || !found || !bytes.Equal(runs[:half], runs[half:]) || !bytes.HasSuffix(runs, []byte("<nil> [] [fixed addresses (personality)]\n")) {
 			t.Errorf("%s: %v\n%s", subject, ended, &out)
 		}
 	}

@@ -10,13 +10,14 @@ import (
 	"os"
 	"os/exec"
 	"regexp"
+	"slices"
 	"strconv"
 	"strings"
 	"syscall"
 	"testing"
 )
 
-// output runs a subject with a seed. The run must be without doubts.
+// output runs a subject with a seed. The run must be without doubts, but for the numbers of child processes.
 func output(t *testing.T, name string, seed uint64) string {
 	t.Helper()
 	var out bytes.Buffer
@@ -29,7 +30,7 @@ func output(t *testing.T, name string, seed uint64) string {
 	if err := r.Wait(); err != nil {
 		t.Fatalf("%s: %v\n%s", name, err, out.Bytes())
 	}
-	if len(r.Doubts()) > 0 {
+	if doubts := r.Doubts(); len(doubts) > 0 && (name != "children" || !slices.Equal(doubts, []string{doubtOfNumbers})) {
 		t.Errorf("%s: doubts: %q", name, r.Doubts())
 	}
 	return out.String()

@@ -43,7 +43,13 @@ const (
 
 // filter is a program for seccomp: struct sock_filter, eight bytes each.
 // If places is true, calls that leave a place in memory to the system are heard too.
-func filter(places bool) []byte { return filterFor(heard, tell, places) }
+// If curious is true, so are those that are overheard.
+func filter(places, curious bool) []byte {
+	if curious {
+		return filterFor(slices.Concat(heard, overheard), tell, places)
+	}
+	return filterFor(heard, tell, places)
+}
 
 // lightFilter is that of a run that is not traced.
 func lightFilter() []byte { return filterFor(slices.Concat(heard, births, makers), notify, false) }
@@ -83,9 +89,9 @@ func filterFor(heard []uint32, tell uint32, places bool) []byte {
 }
 
 // listen has the program and all that it starts stop before the calls heard.
-func (m *image) listen(places bool) error {
+func (m *image) listen(filter []byte) error {
 	const setFilter = 1
-	at, err := m.writeFilter(filter(places))
+	at, err := m.writeFilter(filter)
 	if err != nil {
 		return err
 	}

@@ -66,9 +66,11 @@ func findEntrance(id int, start uint64) (*entrance, error) {
 	return nil, fmt.Errorf("process %d has another scheduler", id)
 }
 
+// breakpoint is the instruction int3.
+const breakpoint = 0xcc
+
 // guard sets the breakpoints, or removes them.
 func (e *entrance) guard(id int, set bool) {
-	const breakpoint = 0xcc
 	for i, at := range e.at {
 		code := e.before[i]
 		if set {

@@ -17,6 +17,8 @@ type idle struct {
 	nap     time.Duration
 }
 
+const doubtOfWaiting = "it waited for something outside, as another program, host, or its input"
+
 const longestNap = 5 * time.Millisecond
 
 // rest waits a little for the world outside, but no longer than first does.
@@ -38,7 +40,7 @@ func (b *baton) rest(first *thread) {
 		return
 	}
 	if i.nap == longestNap {
-		b.doubts.add("it waited for something outside, as another program, host, or its input")
+		b.doubts.add(doubtOfWaiting)
 		b.wakeForSignals()
 	}
 	for _, t := range b.waiting {

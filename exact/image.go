@@ -4,6 +4,7 @@ package exact
 
 import (
 	"bytes"
+	"cmp"
 	"debug/elf"
 	"encoding/binary"
 	"errors"
@@ -129,5 +130,10 @@ func isGo(id int) bool {
 		return false
 	}
 	defer f.Close()
-	return f.Section(".gopclntab") != nil || f.Section(".data.rel.ro.gopclntab") != nil
+	return functionTable(f) != nil
+}
+
+// functionTable is where a Go program lists its functions; nil for another program.
+func functionTable(f *elf.File) *elf.Section {
+	return cmp.Or(f.Section(".gopclntab"), f.Section(".data.rel.ro.gopclntab"))
 }

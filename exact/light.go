@@ -199,6 +199,11 @@ func (b *baton) lookNow(t *thread) {
 // listenLightly has the system tell of calls without tracing. It returns nil where it cannot.
 func (m *image) listenLightly() (*light, error) {
 	const setFilter, newListener, onlyKilled = 1, 1 << 3, 1 << 5 // signals do not end the waiting
+	input, err := takeDescriptor(m.in.id, 0)                     // tried first, since a filter cannot be taken back
+	if err != nil {
+		return nil, nil
+	}
+	_ = syscall.Close(input)
 	at, err := m.writeFilter(lightFilter())
 	if err != nil {
 		return nil, err

@@ -6,6 +6,7 @@ import "syscall"
 
 // poll is for a thread that waits for descriptors.
 func (b *baton) poll(t *thread) {
+	b.lookForBurst(t.of)
 	b.clock.pass(pollTakes)
 	t.until = b.pollEnds(t)
 	if t.until == b.clock.now() && t.inspects() { // Go looks for work so when it has stopped the world, most often to collect garbage

@@ -20,6 +20,7 @@ type portNumbers struct {
 	seen     map[uint16]uint16 // as the program sees it, by the system's number
 	real     map[uint16]uint16 // the other way round
 	demanded map[uint16]bool   // the program has asked for it by its number
+	known    map[uint16]bool   // the program has bound it, or a neighbour was looked for there
 	owner    map[uint16]socket // who got it in bind: connect keeps it
 }
 
@@ -27,7 +28,8 @@ type portNumbers struct {
 type socket struct{ process, fd int }
 
 func newPortNumbers(seed uint64) portNumbers {
-	return portNumbers{uint16(firstPort + mix(seed)%(lastPort-firstPort)), map[uint16]uint16{}, map[uint16]uint16{}, map[uint16]bool{}, map[uint16]socket{}}
+	return portNumbers{next: uint16(firstPort + mix(seed)%(lastPort-firstPort)), seen: map[uint16]uint16{}, real: map[uint16]uint16{},
+		demanded: map[uint16]bool{}, known: map[uint16]bool{}, owner: map[uint16]socket{}}
 }
 
 // choose gives a port that the system has just chosen its next number.
@@ -66,38 +68,38 @@ func (p *portNumbers) find(seen uint16) uint16 {
 }
 
 // names is for a call that names an address.
-func (b *baton) names(t *thread, at uint64) {
+func (b *baton) names(t *thread, at, size uint64) {
 	port, here, ok := b.portAt(t, at)
 	if !ok {
+		b.namesPath(t, at, size)
 		return
 	}
-	abroad, outside := t.call() == syscall.SYS_CONNECT && !here, b.idle.outside
-	b.idle.outside = outside || abroad
+	call := t.call()
 	if port != 0 {
+		if (here || call == syscall.SYS_BIND) && b.neighbourAt(t, port) {
+			b.meetNeighbour()
+		}
 		b.setPort(t, at, b.ports.find(port))
 	}
-	if t.call() == syscall.SYS_SENDTO {
-		t.after = func() { b.setPort(t, at, port) }
-	} else {
-		t.after = func() {
-			b.setPort(t, at, port)
-			switch {
-			case abroad && unreachable(-int64(t.regs.Rax)):
-				b.idle.outside = outside
-			case abroad:
-				b.doubts.add("it talked to another host")
-			}
-			if port == 0 || t.call() == syscall.SYS_CONNECT {
-				b.learn(t)
-			}
+	abroad, outside := call != syscall.SYS_BIND && !here, b.idle.outside
+	b.idle.outside = outside || abroad
+	t.toEnd, t.after = true, func() {
+		b.setPort(t, at, port)
+		switch {
+		case abroad && unreachable(-int64(t.regs.Rax)):
+			b.idle.outside = outside
+		case abroad:
+			b.doubts.add("it talked to another host")
+		}
+		if call == syscall.SYS_CONNECT || call == syscall.SYS_BIND && port == 0 {
+			b.learn(t)
 		}
 	}
-	t.toEnd = true
 }
 
-// unreachable says whether connect has failed with nobody asked outside this machine.
+// unreachable says whether connect or sendto has failed with nobody asked outside this machine.
 func unreachable(e int64) bool {
-	return slices.Contains([]syscall.Errno{syscall.ENETUNREACH, syscall.EADDRNOTAVAIL, syscall.EAFNOSUPPORT, syscall.EACCES, syscall.EPERM}, syscall.Errno(e))
+	return slices.Contains([]syscall.Errno{syscall.ENETUNREACH, syscall.EADDRNOTAVAIL, syscall.EAFNOSUPPORT, syscall.EINVAL, syscall.EACCES, syscall.EPERM}, syscall.Errno(e))
 }
 
 // learn gives the port that the system has chosen for a socket in bind or connect its number.
@@ -105,6 +107,9 @@ func (b *baton) learn(t *thread) {
 	result, owner, binds := t.regs, socket{t.of.id, int(t.argument(0))}, t.call() == syscall.SYS_BIND
 	if int64(result.Rax) < 0 && syscall.Errno(-result.Rax) != syscall.EINPROGRESS {
 		return
+	}
+	if !binds {
+		t.of.connected(t.argument(0))
 	}
 	const size = scratchArea + 128
 	_ = writeMemory(t.of.id, size, []byte{128, 0, 0, 0})
@@ -137,8 +142,19 @@ func (b *baton) tells(t *thread, at uint64) {
 			return
 		}
 		if port, _, ok := b.portAt(t, at); ok {
+			if t.call() == syscall.SYS_ACCEPT || t.call() == syscall.SYS_ACCEPT4 {
+				b.accepted(t, port)
+			}
 			b.setPort(t, at, b.ports.show(port))
 		}
+	}
+}
+
+// accepted is for a connection that has come from a port.
+func (b *baton) accepted(t *thread, port uint16) {
+	t.of.connected(t.regs.Rax)
+	if _, ours := b.ports.seen[port]; !ours && !b.ports.demanded[port] {
+		b.meetNeighbour()
 	}
 }
 

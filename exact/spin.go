@@ -3,6 +3,7 @@
 package exact
 
 import (
+	"slices"
 	"sync/atomic"
 	"syscall"
 	"time"
@@ -94,6 +95,10 @@ func (b *baton) circles(t *thread) (loop uint64, found, stopped bool) {
 	first := fingerprint(&t.regs)
 	least, at := first, 0
 	for i := 1; i <= loopSteps; i++ {
+		const call = 0x050f // the instruction syscall: it may block, and the watchdog does not look after a step
+		if uint16(t.of.pointer(t.regs.Rip)) == call {
+			break
+		}
 		if !b.step(t) {
 			return 0, false, false
 		}
@@ -126,7 +131,11 @@ func (b *baton) step(t *thread) bool {
 		return false
 	}
 	_ = syscall.PtraceGetRegs(t.id, &t.regs)
-	return true
+	if t.of.guarded && slices.Contains(t.of.entrance.at[:], t.regs.Rip-1) { // the instruction was a breakpoint
+		b.stopped(t, status)
+		return false
+	}
+	return !b.readsTime(t)
 }
 
 // fingerprint is a number for the state of a thread's registers.

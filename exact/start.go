@@ -83,6 +83,7 @@ func (r *Run) start() error {
 	first := &thread{id: id, of: p}
 	p.add(first)
 	r.baton.root, r.baton.processes, r.baton.holder = p, []*process{p}, first
+	r.baton.input = p.descriptor(0)
 	return r.baton.prepare(p)
 }
 
@@ -92,7 +93,7 @@ func (r *Run) trace() {
 		return
 	}
 	quit, done := make(chan struct{}), make(chan struct{})
-	w := &watchdog{b: r.baton, stdio: stdio(r.baton.root.id)}
+	w := &watchdog{b: r.baton, stdio: r.baton.root.stdio()}
 	go func() { w.watch(quit); close(done) }()
 	r.baton.pass()
 	close(quit)
@@ -119,6 +120,17 @@ func (r *Run) Wait() error {
 
 // Choices is how often the seed chose another order than the usual one. It may be asked for after Wait.
 func (r *Run) Choices() int { return r.baton.orders.made }
+
+// Lacks names what the system did not grant the run. Such a run is exact too, but the same seed gives another run where it is granted.
+func (r *Run) Lacks() []string {
+	switch b := r.baton; {
+	case b.places:
+		return []string{"fixed addresses (personality)"}
+	case b.wantsLight && b.light == nil:
+		return []string{"notices of calls (seccomp of Linux 5.19, pidfd_getfd)"}
+	}
+	return nil
+}
 
 // Doubts are the reasons for which another run of the same seed may differ. There are none for an exact run. They may be asked for after Wait.
 func (r *Run) Doubts() []string { return r.baton.doubts.texts }

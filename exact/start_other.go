@@ -16,6 +16,7 @@ type Options struct {
 	Orders  bool
 	Choices int
 	Quit    bool
+	Next    bool
 	Light   bool
 	Journal io.Writer
 }
@@ -33,6 +34,9 @@ func (*Run) Wait() error { return nil }
 
 // Choices is how often the seed chose another order than the usual one.
 func (*Run) Choices() int { return 0 }
+
+// Lacks names what the system did not grant the run.
+func (*Run) Lacks() []string { return nil }
 
 // Doubts are the reasons for which another run of the same seed may differ.
 func (*Run) Doubts() []string { return nil }

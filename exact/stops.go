@@ -25,8 +25,11 @@ func (b *baton) stopped(t *thread, status int) {
 	b.stepped = false
 	switch {
 	case event == asks:
-		b.calls++
 		_ = syscall.PtraceGetRegs(t.id, &t.regs)
+		if b.stepped = b.overhear(t); b.stepped {
+			return
+		}
+		b.calls++
 		b.clock.pass(callTakes)
 		b.clock.called()
 		switch {
@@ -58,7 +61,7 @@ func (b *baton) stopped(t *thread, status int) {
 	case event == begun:
 		t.toEnd, t.after = true, func() { b.begin(t) }
 	case event != 0:
-	case signal == int(syscall.SIGTRAP) && b.entered(t):
+	case signal == int(syscall.SIGTRAP) && (b.readsTime(t) || b.entered(t)):
 	case signal == int(syscall.SIGSTOP) && t.kicked.Swap(false):
 		b.interrupted(t)
 	default:
@@ -96,6 +99,9 @@ func (b *baton) bear(t *thread, event int) {
 	}
 	n.of = &process{id: n.id, threads: []*thread{n}, mapped: t.of.mapped, entrance: t.of.entrance}
 	b.processes = append(b.processes, n.of)
+	if b.curious {
+		b.doubts.add(doubtOfNumbers)
+	}
 	if event != vforked {
 		b.ready = append(b.ready, n)
 		return
@@ -198,7 +204,7 @@ func (b *baton) prepare(p *process) error {
 	if err != nil {
 		return err
 	}
-	p.start = m.start
+	p.start, p.times = m.start, fileTimes{}
 	if !readMemory(p.id, m.random, make([]byte, 1)) {
 		return errors.Join(errors.New("the system does not permit to read another process' memory (process_vm_readv)"), m.in.done())
 	}
@@ -210,7 +216,7 @@ func (b *baton) prepare(p *process) error {
 		b.light, err = m.listenLightly()
 	}
 	if err == nil && b.starts == 1 && b.light == nil {
-		err = m.listen(b.places)
+		err = m.listen(filter(b.places, b.curious))
 	}
 	return errors.Join(err, m.in.done())
 }

@@ -47,6 +47,8 @@ type process struct {
 	mapped   uint64 // how much memory it has been given a place for
 	start    uint64 // where its program begins
 	entrance *entrance
+	times    fileTimes
+	traffic  traffic
 	memory   uint64 // pages that it could write when it was first asked how it had grown
 	sought   bool   // entrance has been looked for
 	guarded  bool   // a thread that comes to run a goroutine stops
@@ -121,6 +123,12 @@ func (p *process) grown() uint64 {
 		p.memory = pages
 	}
 	return (max(pages, p.memory) - p.memory) / (1 << 20 / pageSize)
+}
+
+// descriptor is where a descriptor leads; "" if it is closed.
+func (p *process) descriptor(fd uint64) string {
+	to, _ := os.Readlink(fmt.Sprintf("/proc/%d/fd/%d", p.id, fd))
+	return to
 }
 
 func (p *process) add(t *thread) { p.threads = append(p.threads, t) }

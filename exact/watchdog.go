@@ -5,7 +5,7 @@ package exact
 import (
 	"fmt"
 	"os"
-	"strings"
+	"slices"
 	"syscall"
 	"time"
 )
@@ -84,18 +84,17 @@ func (w *watchdog) served(t *thread) bool {
 	if nr != syscall.SYS_WRITE && nr != syscall.SYS_READ && nr != syscall.SYS_WRITEV {
 		return false
 	}
-	to, err := os.Readlink(fmt.Sprintf("/proc/%d/fd/%d", t.of.id, fd))
-	if err != nil || !strings.Contains(strings.Join(w.stdio, "\n"), to) {
+	if !slices.Contains(w.stdio, t.of.descriptor(fd)) {
 		return false
 	}
 	return nr != syscall.SYS_READ || w.sleeps < inputComes
 }
 
 // stdio is where a process' first three descriptors lead.
-func stdio(id int) []string {
+func (p *process) stdio() []string {
 	var out []string
-	for fd := range 3 {
-		if to, err := os.Readlink(fmt.Sprintf("/proc/%d/fd/%d", id, fd)); err == nil && to != "/dev/null" {
+	for fd := range uint64(3) {
+		if to := p.descriptor(fd); to != "" && to != "/dev/null" {
 			out = append(out, to)
 		}
 	}

@@ -46,6 +46,22 @@ func waitForEver() {
 	_ = w.Close()
 }
 
+// TestEachRunReadsTheInputFile: both runs of -check get all of it.
+func TestEachRunReadsTheInputFile(t *testing.T) {
+	c := exec.Command("sh", "-c", `echo text >"$TMPDIR/in" && "$0" -check "$0" cat <"$TMPDIR/in"`, os.Args[0])
+	c.Env = append(os.Environ(), "COMMAND=1", "TMPDIR="+t.TempDir())
+	if out, err := c.Output(); err != nil || string(out) != "text\n5 <nil>\n" {
+		t.Errorf("%v: %q", err, out)
+	}
+}
+
+// TestFailureNamesWhatIsOtherwise: a test may fail only because its run was exact.
+func TestFailureNamesWhatIsOtherwise(t *testing.T) {
+	if _, errs := command(t, 2, "-seed", "3", os.Args[0], "-test.unknown"); !strings.Contains(errs, "seed 3 fails. If the test passes without exactly") {
+		t.Error(errs)
+	}
+}
+
 // TestStandardInputAndOutput: input arrives whole, and errors have a stream of their own.
 func TestStandardInputAndOutput(t *testing.T) {
 	c := exec.Command(os.Args[0], os.Args[0], "cat")

@@ -7,6 +7,7 @@ import (
 	"io"
 	"os"
 	"os/exec"
+	"slices"
 )
 
 // check runs the program twice and compares what it writes. The first run's output is shown.
@@ -21,7 +22,9 @@ func check(o *order) int {
 		}
 		command.Stdout, command.Stderr = to, to
 		outs[i] = run(o, o.seed, command)
-		outs[i].tell(os.Stderr)
+		if i == 0 || outs[1].err != nil || !slices.Equal(outs[0].doubts, outs[1].doubts) {
+			outs[i].tell(os.Stderr)
+		}
 		if outs[i].err != nil {
 			return outs[i].code
 		}

@@ -13,8 +13,9 @@ import (
 
 // folder is where a run has its temporary files. It is empty at first, and has the same name each time.
 type folder struct {
-	path string
-	lock *os.File
+	path  string
+	lock  *os.File
+	spare bool // another run has the usual name
 }
 
 // emptyFolder makes the folder of a run. A run that goes on at the same time with the same seed and program keeps its own.
@@ -36,7 +37,7 @@ func emptyFolder(o *order, seed uint64) (*folder, error) {
 		if err := os.RemoveAll(path); err != nil { // a killed run may have left something
 			return nil, err
 		}
-		return &folder{path, lock}, os.Mkdir(path, 0o700)
+		return &folder{path, lock, i > 0}, os.Mkdir(path, 0o700)
 	}
 	return nil, fmt.Errorf("%d runs of this program go on at the same time below %s", most, all)
 }

@@ -31,6 +31,9 @@ func run(o *order, seed uint64, command *exec.Cmd) outcome {
 	}
 	defer folder.remove()
 	command.Env = environment(os.Environ(), folder.path)
+	if command.Stdin == nil {
+		defer sameInput(command)()
+	}
 	options := exact.Options{Seed: seed, Orders: o.orders, Choices: o.choices, Quit: o.quit, Next: o.next}
 	if o.journal != "" {
 		f, err := os.Create(o.journal)
@@ -54,6 +57,9 @@ func run(o *order, seed uint64, command *exec.Cmd) outcome {
 	stop()
 	ended, failed := errors.AsType[*exec.ExitError](err)
 	out := outcome{doubts: r.Doubts(), chosen: r.Choices()}
+	if folder.spare {
+		out.doubts = append(out.doubts, "the same command runs at the same time, so the temporary folder has another name")
+	}
 	switch {
 	case failed && ended.Sys().(syscall.WaitStatus).Signaled():
 		out.code = exitSignal + int(ended.Sys().(syscall.WaitStatus).Signal())
@@ -94,7 +100,31 @@ func once(o *order) int {
 	command.Stdin, command.Stdout, command.Stderr = os.Stdin, os.Stdout, os.Stderr
 	out := run(o, o.seed, command)
 	out.tell(os.Stderr)
+	out.explain(os.Stderr, o)
 	return out.code
+}
+
+// explain says, after a test binary has failed, what was otherwise than in a plain run. Any other program may mean its exit code.
+func (o *outcome) explain(to io.Writer, asked *order) {
+	if o.code == 0 || o.code >= exitFailed || asked.orders || !strings.HasSuffix(asked.program[0], ".test") {
+		return
+	}
+	fmt.Fprintf(to, `exactly: seed %d fails. If the test passes without exactly, it may count on one of these:
+  an order   it had one processor, and a goroutine ran until it waited; -orders tries others
+  speed      computing and files took no time, a look at the clock 0.1 to 5 microseconds, and timers were never late
+  the date   its clock began on 2026-01-01
+`, asked.seed)
+}
+
+// sameInput gives one of several runs the standard input from its beginning, if that is a file. A pipe or a terminal can be read only once.
+func sameInput(command *exec.Cmd) (done func()) {
+	if info, err := os.Stdin.Stat(); err == nil && info.Mode().IsRegular() {
+		if f, err := os.Open("/proc/self/fd/0"); err == nil {
+			command.Stdin = f
+			return func() { _ = f.Close() }
+		}
+	}
+	return func() {}
 }
 
 // tell says what keeps a run from being exact.

@@ -1,0 +1,128 @@
+//go:build linux && amd64
+
+package exact
+
+import (
+	"debug/elf"
+	"debug/gosym"
+	"encoding/binary"
+	"fmt"
+	"strings"
+	"syscall"
+	"time"
+)
+
+// Files get their times from the system's clock. Nearly every program asks the system about files that it has written, as os.ReadFile does, and
+// few look at the times in the answer. So the doubt comes only when a Go program goes on to call a method that returns them.
+
+const doubtOfFileTimes = "it looked at the time of a new file, which comes from the system's clock"
+
+// timeReaders are the methods of fs.FileInfo that return a file's times.
+var timeReaders = []string{"os.(*fileStat).ModTime", "os.(*fileStat).Sys"}
+
+// fileTimes is what is known of one process' interest in them.
+type fileTimes struct {
+	handed bool            // the system has told it the times of a file that changed during the run
+	before map[uint64]byte // the code under the breakpoints in timeReaders, by address
+}
+
+// described is for a call of the stat family that has ended.
+func (b *baton) described(t *thread) {
+	at, mode, changed := t.argument(1), 24, 88 // struct stat: st_mode, st_mtim
+	switch t.call() {
+	case syscall.SYS_NEWFSTATAT:
+		at = t.argument(2)
+	case sysStatx:
+		at, mode, changed = t.argument(4), 28, 112 // stx_mode, stx_mtime
+	}
+	var info [128]byte
+	if t.regs.Rax != 0 || !readMemory(t.of.id, at, info[:]) {
+		return
+	}
+	const coarse = 10 * time.Millisecond // the clock of files lags by so much at most
+	kind := binary.LittleEndian.Uint16(info[mode:]) & syscall.S_IFMT
+	when := time.Unix(int64(binary.LittleEndian.Uint64(info[changed:])), int64(binary.LittleEndian.Uint32(info[changed+8:])))
+	fresh := when.After(b.started.Add(-coarse)) && when.Before(time.Now())
+	if !fresh || kind != syscall.S_IFREG && kind != syscall.S_IFDIR && kind != syscall.S_IFLNK {
+		return
+	}
+	if t.describesProc() {
+		return
+	}
+	t.of.times.handed = true
+	if !t.guardTimeReaders() {
+		b.doubts.add(doubtOfFileTimes)
+	}
+}
+
+// describesProc says whether the call was for an open file below /proc. These are always new, and the C library reads one when a program starts.
+func (t *thread) describesProc() bool {
+	return strings.HasPrefix(t.of.descriptor(t.argument(0)), "/proc/")
+}
+
+// guardTimeReaders sets the breakpoints. It says whether the program's functions are known.
+func (t *thread) guardTimeReaders() bool {
+	p := t.of
+	table, base := p.functions()
+	if table == nil {
+		return false
+	}
+	p.times.before = map[uint64]byte{}
+	for _, name := range timeReaders {
+		if f := table.LookupFunc(name); f != nil { // the linker leaves out a method that nobody calls
+			p.times.before[base+f.Entry] = byte(p.pointer(base + f.Entry))
+			_ = poke(t.id, base+f.Entry, []byte{breakpoint}) // a process that has been killed needs none
+		}
+	}
+	return true
+}
+
+// readsTime says whether the thread has come to one of these breakpoints. Then they are removed.
+func (b *baton) readsTime(t *thread) bool {
+	times := &t.of.times
+	if len(times.before) == 0 || syscall.PtraceGetRegs(t.id, &t.regs) != nil {
+		return false
+	}
+	if _, ok := times.before[t.regs.Rip-1]; !ok {
+		return false
+	}
+	for at, code := range times.before {
+		_ = poke(t.id, at, []byte{code})
+	}
+	times.before = nil
+	t.regs.Rip--
+	t.changed, b.stepped = true, true
+	b.doubts.add(doubtOfFileTimes)
+	return true
+}
+
+// functions is the table of a Go program's functions, and the address from which it counts; nil if they are not known. Stripped programs
+// have that table too. The address follows from the one function whose end is known.
+func (p *process) functions() (table *gosym.Table, base uint64) {
+	f, err := elf.Open(fmt.Sprintf("/proc/%d/exe", p.id))
+	if err != nil {
+		return nil, 0
+	}
+	defer f.Close()
+	section, e := functionTable(f), p.enters()
+	if section == nil || e == nil {
+		return nil, 0
+	}
+	data, err := section.Data()
+	if err != nil {
+		return nil, 0
+	}
+	if table, err = gosym.NewTable(nil, gosym.NewLineTable(data, 0)); err != nil {
+		return nil, 0
+	}
+	gogo, other := table.LookupFunc("gogo"), table.LookupFunc("runtime.systemstack")
+	if gogo == nil || other == nil {
+		return nil, 0
+	}
+	const aligned, jump = 32, 2 // bytes: where functions begin, and gogo's last instruction
+	base = (e.at[0]+jump+aligned-1)&^(aligned-1) - gogo.End
+	if table.PCToFunc(e.at[1]-base) != other {
+		return nil, 0
+	}
+	return table, base
+}

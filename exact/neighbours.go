@@ -1,0 +1,65 @@
+//go:build linux && amd64
+
+package exact
+
+import (
+	"bytes"
+	"fmt"
+	"os"
+	"path"
+	"strings"
+	"syscall"
+)
+
+// A neighbour is a program on this machine that takes no part in the run, as a database that a test uses. It answers in real time. So the
+// clock must not jump while the program waits for it.
+
+// meetNeighbour has time pass as in reality from now on.
+func (b *baton) meetNeighbour() {
+	b.idle.outside = true
+	b.doubts.add("it talked to a program that it did not start")
+}
+
+// neighbourAt says whether a neighbour listens at a port that the thread's call names. The system is asked once for each port.
+func (b *baton) neighbourAt(t *thread, port uint16) bool {
+	if _, chosen := b.ports.real[port]; chosen || b.ports.known[port] {
+		return false
+	}
+	b.ports.known[port] = true
+	return t.call() != syscall.SYS_BIND && t.of.hasListener(port)
+}
+
+// hasListener says whether a socket in the process' network waits for connections or datagrams at a port.
+func (p *process) hasListener(port uint16) bool {
+	const listens, unconnected = "0A", "07" // states of sockets: TCP_LISTEN, TCP_CLOSE
+	suffix := fmt.Sprintf(":%04X", port)
+	for _, protocol := range []string{"tcp", "tcp6", "udp", "udp6"} {
+		table, _ := os.ReadFile(fmt.Sprintf("/proc/%d/net/%s", p.id, protocol)) // a system without IPv6 lacks two
+		for line := range strings.Lines(string(table)) {
+			if f := strings.Fields(line); len(f) > 3 && strings.HasSuffix(f[1], suffix) && (f[3] == listens || f[3] == unconnected) {
+				return true
+			}
+		}
+	}
+	return false
+}
+
+// namesPath is for a call that names an address without a port. A Unix socket that the program has not made is a neighbour's.
+func (b *baton) namesPath(t *thread, at, size uint64) {
+	address := make([]byte, min(uint32(size), syscall.SizeofSockaddrUnix))
+	if len(address) <= 2 || !readMemory(t.of.id, at, address) || address[0] != syscall.AF_UNIX {
+		return
+	}
+	name, _, _ := bytes.Cut(bytes.TrimLeft(address[2:], "\x00"), []byte{0})
+	last := path.Base(string(name)) // several paths lead to one socket
+	if t.call() == syscall.SYS_BIND {
+		b.paths[last] = true
+	}
+	if !b.paths[last] {
+		t.toEnd, t.after = true, func() {
+			if int64(t.regs.Rax) >= 0 {
+				b.meetNeighbour()
+			}
+		}
+	}
+}

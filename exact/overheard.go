@@ -1,0 +1,91 @@
+//go:build linux && amd64
+
+package exact
+
+import (
+	"bytes"
+	"path"
+	"slices"
+	"strings"
+	"syscall"
+)
+
+// Some calls bring chance into a program that cannot be removed. They are overheard: the system makes them as they are, no time passes, and
+// the run gets a doubt.
+
+const (
+	sysStatx = 332
+
+	// mostOverheard calls in a row take no time. Further ones count as heard, or a loop that waits for a file would never end.
+	mostOverheard = 1000
+)
+
+const doubtOfNumbers = "it got the number of a process or thread, which the system chooses"
+
+var overheard = []uint32{
+	syscall.SYS_GETPID, syscall.SYS_GETPPID, syscall.SYS_GETTID,
+	syscall.SYS_GETRUSAGE, syscall.SYS_TIMES, syscall.SYS_SYSINFO, syscall.SYS_OPENAT,
+	syscall.SYS_SETITIMER, syscall.SYS_ALARM, syscall.SYS_TIMER_SETTIME, syscall.SYS_TIMERFD_SETTIME,
+	syscall.SYS_STAT, syscall.SYS_LSTAT, syscall.SYS_FSTAT, syscall.SYS_NEWFSTATAT, sysStatx,
+}
+
+// overhears says whether the thread stands before such a call.
+func (b *baton) overhears(t *thread) bool {
+	return b.curious && slices.Contains(overheard, uint32(t.call()))
+}
+
+// overhear looks at the holder's call. It says whether that is all: then the stop changes nothing in the run.
+func (b *baton) overhear(t *thread) bool {
+	if !b.overhears(t) || t.again != nil {
+		b.inARow = 0
+		return false
+	}
+	switch t.call() {
+	case syscall.SYS_GETPID, syscall.SYS_GETPPID, syscall.SYS_GETTID:
+		if !t.callsForRuntime() {
+			b.doubts.add(doubtOfNumbers)
+		}
+	case syscall.SYS_GETRUSAGE, syscall.SYS_TIMES, syscall.SYS_SYSINFO:
+		b.doubts.add("it asked how much processor time or memory is used")
+	case syscall.SYS_SETITIMER, syscall.SYS_ALARM, syscall.SYS_TIMER_SETTIME, syscall.SYS_TIMERFD_SETTIME:
+		b.doubts.add("it set a timer of the system, as a CPU profile does")
+	case syscall.SYS_OPENAT:
+		if name := t.of.text(t.argument(1)); changesByItself(name) {
+			b.doubts.add("it opened " + name + ", whose contents change by themselves")
+		}
+	default:
+		if !t.of.times.handed {
+			t.toEnd, t.after = true, func() { b.described(t); b.stepped = true }
+		}
+	}
+	b.inARow++
+	return b.inARow <= mostOverheard || t.of.monitor.thread == t
+}
+
+// callsForRuntime says whether Go's runtime or the C library makes a Go program's call, to send signals. Their code names the call's
+// number in the instruction before. Package syscall takes the number from an argument.
+func (t *thread) callsForRuntime() bool {
+	var code [7]byte
+	return t.of.goes && readMemory(t.of.id, t.regs.Rip-uint64(len(code)), code[:]) &&
+		code == [7]byte{0xb8, byte(t.call()), 0, 0, 0, 0x0f, 0x05} // mov eax, number; syscall
+}
+
+// changesByItself says whether a file has random bytes or the machine's counters.
+func changesByItself(name string) bool {
+	last := path.Base(name)
+	switch {
+	case strings.HasPrefix(name, "/dev/"):
+		return last == "random" || last == "urandom"
+	case strings.HasPrefix(name, "/proc/"):
+		return slices.Contains([]string{"stat", "statm", "status", "io", "meminfo", "vmstat", "diskstats", "loadavg", "uptime", "uuid"}, last)
+	}
+	return false
+}
+
+// text reads the beginning of a C string in the process' memory.
+func (p *process) text(at uint64) string {
+	data := make([]byte, 64)
+	_ = readMemory(p.id, at, data) // what lies before the end of a mapping is copied
+	text, _, _ := bytes.Cut(data, []byte{0})
+	return string(text)
+}
