@@ -98,8 +98,9 @@ func (f *files) newestCheckpoints() (sound, damaged uint64) {
 	return sound, damaged
 }
 
-// restorableLocked reports whether a replica can start from what it has. One whose log does not join on to a sound checkpoint, or reaches
-// less far than a damaged one, sets both aside as soon as it finds out, and votes for nobody until it has joined again.
+// restorableLocked reports whether a replica can start from what it has, now and later. If its log does not join on to a sound checkpoint, it
+// sets both aside as soon as it finds out, and votes for nobody until it has joined again. A sound checkpoint before a damaged one does not
+// last: the next ones share the damaged file, and take its place.
 func (m *member) restorableLocked() bool {
 	if m.device.files == nil {
 		return true
@@ -109,7 +110,7 @@ func (m *member) restorableLocked() bool {
 		return true
 	}
 	joins := false
-	look := func(log *ground.Image) { joins = log.First <= sound+1 && max(log.Last(), sound) >= damaged }
+	look := func(log *ground.Image) { joins = log.First <= sound+1 && sound > damaged }
 	if l := m.life; l != nil {
 		l.disk.Look(look)
 	} else {

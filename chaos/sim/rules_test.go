@@ -111,6 +111,8 @@ func TestWholeReplica(t *testing.T) {
 		"it is joining":              {func(m *member) { m.device.joining = true }, false, true},
 		"it is no member":            {func(m *member) { m.leaves(true) }, false, true},
 		"damage that it will find":   {damageLonely, false, false},
+		"damage that will be shared": {damageBeside("checkpoint-8-1-1"), false, false},
+		"damage that is outdated":    {damageBeside("checkpoint-12-1-1"), true, true},
 		"a new one that was damaged": {func(m *member) { m.leaves(true); damageLonely(m) }, false, true},
 	} {
 		cl := clusterOf(t, all, all, all)
@@ -123,6 +125,15 @@ func TestWholeReplica(t *testing.T) {
 				t.Errorf("%s with replica 2: replica 1 may be %s: %v", what, name, ok)
 			}
 		}
+	}
+}
+
+// damageBeside damages checkpoint 9 of a replica that could start from a sound one and its log.
+func damageBeside(sound string) func(*member) {
+	return func(m *member) {
+		damageLonely(m)
+		m.device.files.dirs["."].now[sound] = &inode{folder: &folder{}}
+		m.life.disk = ground.NewDisk(ground.Image{First: 9, Log: []*raft.Log{{Index: 9}, {Index: 10}}}, nil, nil, nil)
 	}
 }
 
