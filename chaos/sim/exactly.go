@@ -6,6 +6,7 @@ import (
 	"os"
 	"os/exec"
 	"runtime"
+	"slices"
 	"strings"
 	"sync"
 	"sync/atomic"
@@ -13,6 +14,7 @@ import (
 	"time"
 
 	"github.com/lockstep-raft/lockstep/exact"
+	"github.com/lockstep-raft/lockstep/memstore"
 )
 
 // probeArg is the second argument of a child that only shows that it can be run exactly.
@@ -20,16 +22,38 @@ const probeArg = "probe"
 
 // Exact says why runs on this system are not exact; nil if they are: the same job has the same outcome each time then. It starts this program
 // once to find out.
-var Exact = sync.OnceValue(func() error {
-	r, err := exact.Start(exec.Command(self(), childArg, probeArg), exact.Options{})
+var Exact = func() error {
+	_, err := probe()
+	return err
+}
+
+// probe starts a child as a run does, and returns what the system did not grant it.
+var probe = sync.OnceValues(func() ([]string, error) {
+	r, err := exact.Start(exec.Command(self(), childArg, probeArg), exact.Options{Light: true})
 	if err != nil {
-		return err
+		return nil, err
 	}
 	if err := r.Wait(); err != nil {
-		return fmt.Errorf("run this program exactly: %w", err)
+		return nil, fmt.Errorf("run this program exactly: %w", err)
 	}
-	return nil
+	return r.Lacks(), nil
 })
+
+// Lacks names what exact runs use where it is there, and this system does not have or permit. A job repeats here all the same, but has another
+// history than on a system that lacks nothing.
+func Lacks() []string {
+	lacks, _ := probe() // Exact tells the error
+	lacks = slices.Clone(lacks)
+	for _, fact := range memstore.Probe().Facts {
+		if what, _, refused := strings.Cut(fact, ": no: "); refused {
+			lacks = append(lacks, what)
+		}
+	}
+	if missing := missingFeatures(); len(missing) > 0 {
+		lacks = append(lacks, "instructions of the processor ("+strings.Join(missing, ", ")+")")
+	}
+	return lacks
+}
 
 // self is a path of this program.
 func self() string {
@@ -63,7 +87,7 @@ func (o *Outcome) start(child *exec.Cmd) (wait func() error, err error) {
 	}
 	// Nothing of the parent's environment is there: it takes memory. The collector marks while nothing else runs, since how far it has come
 	// would otherwise decide who has to help it.
-	child.Env = []string{"GOMAXPROCS=1", "GODEBUG=gcstoptheworld=2", "TMPDIR=" + here, "HOME=" + here}
+	child.Env = []string{"GOMAXPROCS=1", "GODEBUG=gcstoptheworld=2," + onlyFeatures(), "TMPDIR=" + here, "HOME=" + here}
 	r, err := exact.Start(child, exact.Options{Seed: o.chance(), Light: true})
 	if err != nil {
 		return nil, err

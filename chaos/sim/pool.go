@@ -208,7 +208,7 @@ func (p *Pool) run(ctx context.Context, o *Outcome) (err error) {
 	var r reply
 	decodeErr := json.NewDecoder(answer).Decode(&r)
 	waitErr := wait()
-	o.Output = output.String()
+	o.Output = withoutFeatureWarnings(output.String())
 	if decodeErr == nil {
 		o.Result, o.compiled = r.Result, r.Compiled
 		o.Result.Real = time.Since(began) // the child's clock may be one of ours

@@ -2,11 +2,12 @@ package main
 
 import (
 	"fmt"
+	"strings"
 
 	"github.com/lockstep-raft/lockstep/chaos/sim"
 )
 
-// tellExact says first of all why simulated runs are not exact on this system, if they are not.
+// tellExact says first of all why simulated runs are not exact on this system, or are other runs than elsewhere.
 func (o *chaosOptions) tellExact(out *chaosOutput) {
 	if o.real {
 		return
@@ -14,6 +15,8 @@ func (o *chaosOptions) tellExact(out *chaosOutput) {
 	err := sim.Exact()
 	if o.exact = err == nil; !o.exact {
 		out.say(fmt.Sprintf("runs are not exact here, so the same seed may end in another way: %v", err))
+	} else if lacks := sim.Lacks(); len(lacks) > 0 {
+		out.say("a seed repeats here, but is another run on a system that has what this one lacks: " + strings.Join(lacks, "; "))
 	}
 }
 
