@@ -89,3 +89,24 @@ func TestManagementQueries(t *testing.T) {
 		t.Errorf("a canister is told %x about itself", self.Reply)
 	}
 }
+
+// Each method of the specification's management canister is served, or rejected with the reason why it is absent.
+func TestAbsentMethodsGiveTheirReason(t *testing.T) {
+	for why, methods := range map[string]string{
+		"no cycles":         "deposit_cycles provisional_top_up_canister canister_metrics",
+		"no threshold keys": "ecdsa_public_key sign_with_ecdsa schnorr_public_key sign_with_schnorr vetkd_public_key vetkd_derive_key",
+		"reach nothing":     "http_request bitcoin_get_balance bitcoin_get_utxos bitcoin_send_transaction bitcoin_get_current_fee_percentiles bitcoin_get_block_headers",
+		"no subnets":        "node_metrics_history subnet_info",
+		"no history":        "canister_info",
+		"nodes' own":        "fetch_canister_logs",
+		"/v1/status":        "list_canisters",
+		"whole cluster": "take_canister_snapshot load_canister_snapshot list_canister_snapshots delete_canister_snapshot read_canister_snapshot_metadata " +
+			"read_canister_snapshot_data upload_canister_snapshot_metadata upload_canister_snapshot_data",
+	} {
+		for method := range strings.FieldsSeq(methods) {
+			if got := whyAbsent(method, Rules2); !strings.Contains(got, why) {
+				t.Errorf("%s: %q, want %q", method, got, why)
+			}
+		}
+	}
+}

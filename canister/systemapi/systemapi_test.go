@@ -2,6 +2,8 @@ package systemapi
 
 import (
 	"errors"
+	"maps"
+	"slices"
 	"strings"
 	"testing"
 
@@ -33,6 +35,12 @@ var allowed = map[string]string{
 	"cycles_burn128":                                                                                "I G U RQ Ry Rt C T",
 	"performance_counter is_controller in_replicated_execution cost_call debug_print trap": "* s",
 	"mint_cycles128": "U Ry Rt T",
+
+	"msg_caller_info_data_copy msg_caller_info_signer_size":             "U RQ NRQ CQ Ry Rt C CRy CRt F",
+	"subnet_self_copy canister_liquid_cycle_balance128":                 "*",
+	"env_var_name_copy env_var_value_size env_var_value_copy":           "*",
+	"cost_create_canister cost_http_request":                            "* s",
+	"cost_sign_with_ecdsa cost_sign_with_schnorr cost_vetkd_derive_key": "* s",
 }
 
 // allowed1 is what was allowed under the first rule set where it differs.
@@ -62,6 +70,12 @@ func (m *machine) Write(uint64, []byte) error { return nil }
 func TestOccasions(t *testing.T) {
 	testOccasions(t, allowed, 2)
 	testOccasions(t, allowed1, 1)
+	tried := strings.Fields(strings.Join(slices.Collect(maps.Keys(allowed)), " "))
+	for name, f := range narrow.index {
+		if name == (importName{"ic0", f.Name}) && !slices.Contains(tried, f.Name) {
+			t.Errorf("%s is not in the table", f.Name)
+		}
+	}
 }
 
 func testOccasions(t *testing.T, allowed map[string]string, rules uint64) {
