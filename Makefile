@@ -5,7 +5,7 @@ GO ?= go
 # Each test binary holds the engine. gold links it in half the time that GNU ld takes, and without tables for debuggers in a third less.
 LINK := '-ldflags=-s -w $(if $(shell command -v ld.gold),-extldflags=-fuse-ld=gold)'
 
-.PHONY: check test vet race campaign canisters platforms public package package-check
+.PHONY: check test vet race campaign canisters starters platforms public package package-check
 
 check: vet test race
 	@echo "all checks passed"
@@ -37,6 +37,12 @@ campaign:
 # Builds the C canisters again; needs Debian's clang and lld.
 canisters:
 	testdata/canister/build.sh
+
+# Builds, installs and calls the canister of cluster init in all five languages. As root it installs missing compilers from Debian.
+starters: export RUSTC ?= /usr/bin/rustc
+starters:
+	internal/starter/compilers.sh
+	LOCKSTEP_STARTERS=all $(GO) test -vet=off -count=1 -run TestStarters ./cmd/cluster
 
 # Vets and compiles fsmtest and raftguard for every system that their users have. The first time takes a minute for each.
 platforms:
