@@ -46,11 +46,11 @@ func interrupts(parent context.Context, told func()) (stop <-chan struct{}, ctx 
 					continue
 				}
 				if n++; n == 1 {
-					before = time.Now()
 					close(first)
 					if s != syscall.SIGPIPE {
 						told()
 					}
+					before = time.Now() // telling may take a while, and the twin signal waits meanwhile
 				} else if s != syscall.SIGPIPE {
 					cancel(errTwice)
 				}

@@ -53,7 +53,8 @@ func TestABrokenConnectionIsNoInterrupt(t *testing.T) {
 
 // timeout sends a signal to the program and one to its group. Together they are one interrupt, and a later one is the second.
 func TestTwoSignalsAtOnceAreOne(t *testing.T) {
-	stop, ctx, forget := interrupts(t.Context(), func() {})
+	told := make(chan struct{})
+	stop, ctx, forget := interrupts(t.Context(), func() { <-told }) // output is slow
 	defer forget()
 	signals := make(chan os.Signal, 3) // each has come when it is here too
 	signal.Notify(signals, syscall.SIGHUP)
@@ -68,9 +69,13 @@ func TestTwoSignalsAtOnceAreOne(t *testing.T) {
 	<-stop
 	send()
 	time.Sleep(2 * together)
+	close(told)
+	time.Sleep(2 * together)
 	if ctx.Err() != nil {
 		t.Fatal("two signals at once ended everything")
 	}
-	send()
-	<-ctx.Done()
+	for ctx.Err() == nil {
+		send()
+		time.Sleep(together)
+	}
 }
