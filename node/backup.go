@@ -143,7 +143,7 @@ func (c *Client) Backup(ctx context.Context, addr string, stale bool) (*Backup, 
 		return nil, err
 	}
 	request.Header.Set(headerWithin, c.cfg.Timeout.String())
-	response, err := c.http.Do(request)
+	response, err := sendRequest(c.http, request)
 	if err != nil {
 		return nil, &CallError{Outcome: OutcomeRefused, Address: addr, Reason: err.Error(), Err: err}
 	}

@@ -7,9 +7,11 @@ import (
 	"net/http"
 	"net/netip"
 	"strings"
+
+	"github.com/lockstep-raft/lockstep/internal/access"
 )
 
-// Whoever reaches the client port can change the state, and a web page reaches what its reader's browser reaches. Two checks keep pages
+// Without tokens, whoever reaches the client port can change the state, and a web page reaches what its reader's browser reaches. Two checks keep pages
 // out. A browser names the page's origin with a request that may change something: another origin is refused. A page can also have a name
 // of its own resolve to this node's address, and is then of the same origin: but its requests carry that name in the header Host.
 
@@ -20,10 +22,11 @@ const hostBetweenNodes = "localhost"
 type pageGuard struct {
 	origins http.CrossOriginProtection
 	hosts   map[string]bool // names of this cluster's nodes, in small letters
+	keys    *access.Keys    // the names of their certificate are the node's too; nil without TLS
 }
 
 func newPageGuard(cfg *Config) *pageGuard {
-	g := &pageGuard{hosts: map[string]bool{}}
+	g := &pageGuard{hosts: map[string]bool{}, keys: cfg.keys}
 	addresses := []string{cfg.HTTPAddr}
 	for _, p := range cfg.Peers {
 		addresses = append(addresses, p.HTTP, p.Raft)
@@ -47,7 +50,7 @@ func (g *pageGuard) check(r *http.Request) error {
 	name := hostName(r.Host)
 	_, notIP := netip.ParseAddr(name)
 	// Only HTTP/1.0 has no host. No browser speaks that, but some that look after servers do.
-	if notIP != nil && r.Host != "" && name != "localhost" && !strings.HasSuffix(name, ".localhost") && !g.hosts[name] {
+	if notIP != nil && r.Host != "" && name != "localhost" && !strings.HasSuffix(name, ".localhost") && !g.hosts[name] && (g.keys == nil || !g.keys.Covers(name)) {
 		return fmt.Errorf("this node does not know itself by the name %q (header Host), which a web page could have given it: use its IP address, or start it with --allow-host %s",
 			name, name)
 	}
@@ -58,10 +61,21 @@ func (g *pageGuard) check(r *http.Request) error {
 	return nil
 }
 
-// guarded lets through what no other site's web page has sent.
-func (s *server) guarded(next http.Handler) http.Handler {
+// guarded lets through what no other site's web page has sent, and what its sender's role allows (gate.go).
+func (s *server) guarded(api http.Handler) http.Handler {
 	guard := newPageGuard(&s.node.cfg)
+	reading := onlyReading(s.routes(), api)
 	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+		role, refusal := s.admit(r)
+		if refusal != nil {
+			s.node.metrics.denied.Inc()
+			turnAway(w, refusal)
+			return
+		}
+		next := reading
+		if role == access.Write {
+			next = api
+		}
 		if err := guard.check(r); err != nil {
 			s.fail(w, http.StatusForbidden, refused(err))
 			return

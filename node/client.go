@@ -3,6 +3,7 @@ package node
 import (
 	"bytes"
 	"context"
+	"crypto/tls"
 	"encoding/json"
 	"errors"
 	"fmt"
@@ -28,6 +29,10 @@ type ClientConfig struct {
 	Caller []byte
 	// OnRetry is told each failed try that another one follows; nil tells nobody.
 	OnRetry func(*CallError)
+	// TLS makes the client use TLS 1.3; its RootCAs hold the cluster's ca.crt. nil means plain HTTP.
+	TLS *tls.Config
+	// Token is sent with every request; "" sends none. It needs TLS.
+	Token string
 }
 
 // Client calls a cluster over its client ports. It keeps its connections, and remembers who the leader is. Its methods may be
@@ -83,8 +88,12 @@ func NewClient(cfg ClientConfig) (*Client, error) {
 	if cfg.Timeout == 0 {
 		cfg.Timeout = 10 * time.Second
 	}
-	return &Client{cfg: cfg, preferred: cfg.Addresses[0], answered: map[string]time.Time{}, http: &http.Client{Transport: &http.Transport{
-		MaxIdleConnsPerHost: 256, IdleConnTimeout: idleTimeout, DialContext: (&net.Dialer{Timeout: cfg.Timeout}).DialContext}}}, nil
+	c := &Client{cfg: cfg, preferred: cfg.Addresses[0], answered: map[string]time.Time{}, http: &http.Client{Transport: &http.Transport{
+		MaxIdleConnsPerHost: 256, IdleConnTimeout: idleTimeout, DialContext: (&net.Dialer{Timeout: cfg.Timeout}).DialContext}}}
+	if err := c.secure(); err != nil {
+		return nil, err
+	}
+	return c, nil
 }
 
 type callerKey struct{}
@@ -245,6 +254,7 @@ func (c *Client) write(ctx context.Context, call call) (out Response, err error)
 // there is a result.
 func (c *Client) exchange(ctx context.Context, call call, out any) error {
 	var seen *CallError // the worst outcome of the tries so far
+	var refusals refusals
 	route := route{at: c.first(), patience: probeTime}
 	for pause := minPause; ; pause = min(2*pause, maxPause) {
 		err := c.tryAwake(ctx, route, call, out)
@@ -265,6 +275,9 @@ func (c *Client) exchange(ctx context.Context, call call, out any) error {
 		}
 		if seen.Outcome == OutcomeUnknown && !call.repeatable {
 			return seen
+		}
+		if refusal := refusals.final(failed, c.cfg.Addresses); refusal != nil {
+			return refusal
 		}
 		if c.cfg.OnRetry != nil {
 			c.cfg.OnRetry(failed)

@@ -11,6 +11,7 @@ import (
 
 	"github.com/lockstep-raft/lockstep/canister"
 	"github.com/lockstep-raft/lockstep/fsm"
+	"github.com/lockstep-raft/lockstep/internal/access"
 	"github.com/lockstep-raft/lockstep/memstore"
 	"github.com/lockstep-raft/lockstep/node/internal/roster"
 	"github.com/lockstep-raft/lockstep/node/link"
@@ -84,6 +85,12 @@ type Config struct {
 	// AllowHosts are names by which clients may call this node, besides its addresses, localhost and the hosts of Peers: a web page could
 	// have any other name lead here. Host names without a port.
 	AllowHosts []string
+	// CertsDir is a folder with ca.crt, tls.crt and tls.key, as `cluster certs` makes it. Both ports then need TLS 1.3; "" means no TLS.
+	CertsDir string
+	// TokensFile lists the tokens that clients need; "" lets every client do everything. It needs CertsDir. A running node follows changes of both.
+	TokensFile string
+	// keys are read from those files; nil without TLS.
+	keys *access.Keys
 
 	// RequestTimeout bounds how long a client's request waits for its outcome, if the client does not say how long; 0 means 30 s.
 	// 1 ms to 1 h.
@@ -187,6 +194,9 @@ func (c *Config) Validate() error {
 	}
 	c.validateReplica(&errs)
 	c.validateAddresses(&errs)
+	if c.TokensFile != "" && c.CertsDir == "" {
+		errs.add("TokensFile (--tokens) needs CertsDir (--certs): without TLS others could read a token on its way")
+	}
 	return errors.Join(errs...)
 }
 

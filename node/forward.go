@@ -116,7 +116,7 @@ func requestTo(ctx context.Context, peer Peer, method, path string, body []byte)
 func exchange(client *http.Client, r *http.Request) (code int, answer []byte, err error) {
 	var sent atomic.Bool
 	trace := &httptrace.ClientTrace{WroteHeaders: func() { sent.Store(true) }, WroteRequest: func(httptrace.WroteRequestInfo) { sent.Store(true) }}
-	response, err := client.Do(r.WithContext(httptrace.WithClientTrace(r.Context(), trace)))
+	response, err := sendRequest(client, r.WithContext(httptrace.WithClientTrace(r.Context(), trace)))
 	if err != nil {
 		if sent.Load() {
 			return 0, nil, unknown(err)

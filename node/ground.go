@@ -138,7 +138,7 @@ type tcpNetwork struct {
 func newTCPNetwork(cfg *Config, listener net.Listener) *tcpNetwork {
 	n := &tcpNetwork{introduced: make(chan struct{}), gone: make(chan struct{})}
 	n.layer = link.NewLayer(link.Config{Self: cfg.ID, Cluster: cfg.ClusterID, Address: cfg.addressBook().Dial, Timeout: cfg.PeerTimeout, MessageBytes: messageBytes,
-		Acquaintances: n.acquaintances}, listener)
+		Keys: cfg.keys, Acquaintances: n.acquaintances}, listener)
 	n.NetworkTransport = raft.NewNetworkTransportWithConfig(&raft.NetworkTransportConfig{Stream: n.layer, MaxPool: raftConnections,
 		Timeout: cfg.PeerTimeout, Logger: newRaftLogger(cfg.Logger)})
 	return n

@@ -4,6 +4,8 @@ import (
 	"fmt"
 	"net/http"
 	"strings"
+
+	"github.com/lockstep-raft/lockstep/internal/access"
 )
 
 const helpText = `lockstep node {node} of cluster {cluster}: {state}, {role}
@@ -39,7 +41,9 @@ Any node takes every request; it passes updates and linearizable queries on to t
 Canister aaaaa-aa is the management canister (create_canister, install_code, update_settings, canister_status, raw_rand, ...).
 
 The header Lockstep-Caller names the principal that canisters see as the caller, in its text form (2vxsx-fae, the anonymous one, is the
-default). It is believed: there is no access control.
+default). It is believed, whatever the token.
+
+With TLS and tokens, curl needs --cacert ca.crt -H 'Authorization: Bearer TOKEN'.
 
 The header Lockstep-Timeout, such as 280s, says how long the client waits for the outcome: at most 1h. Without it a request has {time}.
 
@@ -53,6 +57,9 @@ func (s *server) help(w http.ResponseWriter, r *http.Request) {
 	status := s.node.Status()
 	text := strings.NewReplacer("{node}", status.Node, "{cluster}", status.Cluster, "{state}", status.State.String(), "{role}", status.Role,
 		"{host}", s.addr(), "{time}", s.node.cfg.RequestTimeout.String()).Replace(helpText)
+	if s.node.cfg.keys != nil {
+		text = strings.NewReplacer("http://", "https://", "NAME.localhost", "NAME"+access.SiteSuffix).Replace(text)
+	}
 	w.Header().Set("Content-Type", "text/plain; charset=utf-8")
 	fmt.Fprint(w, text)
 }

@@ -22,6 +22,7 @@ type metrics struct {
 	checkpointsFailed prometheus.Counter
 	installed         prometheus.Counter
 	restarts          prometheus.Counter
+	denied            prometheus.Counter
 	forwarded         prometheus.Counter
 	requests          *prometheus.CounterVec
 	state             *prometheus.GaugeVec
@@ -63,6 +64,7 @@ func newMetrics(node string, logger *slog.Logger) *metrics {
 	m.installed = counter("lockstep_checkpoints_installed_total", "Checkpoints installed from a leader.")
 	m.restarts = counter("lockstep_replica_restarts_total", "Restarts of the replica inside the node: to cut a log that a leader's checkpoint contradicts, to leave behind what is damaged, to end a transfer of leadership.")
 	m.forwarded = counter("lockstep_requests_forwarded_total", "Requests passed on to the leader.")
+	m.denied = counter("lockstep_requests_denied_total", "Requests without TLS, a valid token or a member's certificate, where the node needs them.")
 	m.requests = prometheus.NewCounterVec(prometheus.CounterOpts{Name: "lockstep_requests_total",
 		Help: "Client requests by kind (update, query, install, session) and outcome (done, refused, unknown)."}, []string{"kind", "outcome"})
 	m.state = prometheus.NewGaugeVec(prometheus.GaugeOpts{Name: "lockstep_node_state", Help: "1 for the state that the node is in."}, []string{"state"})

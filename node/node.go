@@ -74,6 +74,8 @@ type Node struct {
 	dir    *dataDir
 	socket *os.File // the Raft port, listening as long as the node lives
 	server *server
+	// openPort warns of a Raft port without TLS; "" if there is no need.
+	openPort string
 
 	quit       chan struct{}
 	supervisor sync.WaitGroup
@@ -103,9 +105,10 @@ func Start(cfg Config) (*Node, error) {
 	cfg.Logger = cfg.book.note(cfg.Logger)
 	n := newNode(cfg)
 	tellTracker(cfg.Tracker, n.logger)
-	started, err := n.start(n.openDir, n.listen)
+	started, err := n.start(n.loadKeys, n.openDir, n.listen)
 	if err == nil {
-		n.logger.Info("started", "program", programVersion(), "clients", n.HTTPAddr(), "raft", n.cfg.self().Raft, "data", cfg.DataDir)
+		n.logger.Info("started", "program", programVersion(), "clients", n.HTTPAddr(), "raft", n.cfg.self().Raft, "data", cfg.DataDir,
+			"tls", cfg.CertsDir != "", "tokens", cfg.TokensFile != "")
 	}
 	return started, err
 }
@@ -158,6 +161,7 @@ func (n *Node) listen() error {
 	if err != nil {
 		return fmt.Errorf("listen on the Raft port: %w", err)
 	}
+	n.warnOfOpenPort(listener.Addr())
 	// Each replica of this node gets a descriptor of its own for the port, so that it stays ours in between.
 	n.socket, err = listener.(*net.TCPListener).File()
 	if err := errors.Join(err, listener.Close()); err != nil {

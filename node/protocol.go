@@ -181,6 +181,10 @@ type StatusReport struct {
 	Tracker  string    `json:"tracker"`
 	OptLevel string    `json:"opt_level"`
 	DataDir  string    `json:"data_dir"`
+	// CertificateExpires is the end of the node's certificate; zero without TLS.
+	CertificateExpires time.Time `json:"certificate_expires,omitzero"`
+	// AccessWarnings tell of a Raft port without TLS, a certificate near its end, and files of keys that cannot be used.
+	AccessWarnings []string `json:"access_warnings,omitempty"`
 }
 
 // MismatchReport says why a node and a peer, by the name that it gives itself, are not of one cluster.

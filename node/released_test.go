@@ -1,7 +1,6 @@
 package node
 
 import (
-	"net/http"
 	"net/http/httptest"
 	"regexp"
 	"slices"
@@ -21,7 +20,7 @@ func TestReleasedRoutesStay(t *testing.T) {
 		t.Fatal("no route is listed")
 	}
 	s := &server{node: &Node{metrics: newMetrics("n1", nil)}}
-	routes := s.routes().(*http.ServeMux)
+	routes := s.routes()
 	placeholder := regexp.MustCompile(`\{[a-z$]+\}`)
 	for _, line := range released {
 		words := strings.Fields(line)

@@ -39,9 +39,10 @@ func (r *route) next(failed *CallError, addresses []string) (atOnce bool) {
 	return false
 }
 
-// misled tells whether a node that was named as the leader, but not by the user, refuses the client: by that name it may know no client.
+// misled tells whether a node that was named as the leader, but not by the user, refuses the client: by that name it may know no client,
+// or its list of tokens is older.
 func (r *route) misled(failed *CallError, addresses []string) bool {
-	return failed.Code == http.StatusForbidden && !slices.Contains(addresses, r.at)
+	return (failed.Code == http.StatusForbidden || failed.Code == http.StatusUnauthorized) && !slices.Contains(addresses, r.at)
 }
 
 // tryAwake is try for a node that may be frozen, where there is another one to ask. A call that must not run twice is not sent before the

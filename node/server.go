@@ -64,6 +64,7 @@ func newServer(n *Node) (*server, error) {
 	s.http = &http.Server{BaseContext: func(net.Listener) context.Context { return ctx }, Handler: s.guarded(s.timed(s.routes())), MaxHeaderBytes: maxHeaderBytes, ReadHeaderTimeout: headerTimeout,
 		IdleTimeout: idleTimeout, WriteTimeout: headerTimeout, // timed gives each request its own
 		ErrorLog: slog.NewLogLogger(n.logger.Handler(), slog.LevelDebug)}
+	s.secure(ctx)
 	return s, nil
 }
 
@@ -95,7 +96,7 @@ func (s *server) close() error {
 
 // routes is the client protocol. A path that is asked with a wrong method, and a path that is not there, get an answer that
 // says what is.
-func (s *server) routes() http.Handler {
+func (s *server) routes() *http.ServeMux {
 	mux := http.NewServeMux()
 	add := func(path string, methods map[string]http.HandlerFunc) {
 		var allowed string

@@ -33,6 +33,7 @@ func (n *Node) Status() StatusReport {
 	for _, p := range n.cfg.members() {
 		s.Peers = append(s.Peers, PeerReport(p))
 	}
+	s.describeAccess(n)
 	if reason != nil {
 		s.Reason = reason.Error()
 	}

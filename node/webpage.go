@@ -16,10 +16,12 @@ import (
 
 	"github.com/lockstep-raft/lockstep/canister/candid"
 	"github.com/lockstep-raft/lockstep/fsm"
+	"github.com/lockstep-raft/lockstep/internal/access"
 )
 
 // A canister is a web site of its own at http://NAME.localhost:PORT, since browsers take every name below localhost for this machine. Its pages
-// must not reach the client protocol: what they send goes to the canister's http_request, whatever the path.
+// must not reach the client protocol: what they send goes to the canister's http_request, whatever the path. With TLS the site is at
+// https://NAME.canister.localhost:PORT.
 
 //go:embed page.did
 var pageInterface string
@@ -41,7 +43,9 @@ const (
 // site is the canister whose web site a host is; false if it is this node's own name.
 func (g *pageGuard) site(r *http.Request) (name string, found bool) {
 	host := hostName(r.Host)
-	name, found = strings.CutSuffix(host, ".localhost")
+	if name, found = strings.CutSuffix(host, access.SiteSuffix); !found || g.keys == nil {
+		name, found = strings.CutSuffix(host, ".localhost")
+	}
 	return name, found && !g.hosts[host]
 }
 
@@ -64,6 +68,10 @@ func (s *server) webPage(api http.Handler, name string, w http.ResponseWriter, r
 	if err == nil && page.upgrade {
 		outcome = OutcomeUnknown
 		page, err = site.ask("update/http_request_update", arg, false)
+	}
+	if _, denied := errors.AsType[*errBody](err); denied {
+		s.failCall(w, err)
+		return
 	}
 	if err != nil {
 		s.fail(w, http.StatusBadGateway, &callError{outcome, err})
@@ -136,6 +144,9 @@ func (s site) ask(call string, arg []byte, more bool) (page, error) {
 	if err := json.Unmarshal(answer.body.Bytes(), &response); err != nil {
 		return page{}, fmt.Errorf("canister %s: %w", s.name, err)
 	}
+	if answer.code == http.StatusForbidden {
+		return page{}, &errBody{answer.code, errors.New(response.Error)}
+	}
 	if response.Status != fsm.StatusReplied {
 		return page{}, fmt.Errorf("canister %s, %s: %s", s.name, call, cmp.Or(response.Error, response.Text))
 	}
@@ -148,12 +159,13 @@ func (s site) ask(call string, arg []byte, more bool) (page, error) {
 
 // kept keeps an answer of the client protocol.
 type kept struct {
+	code   int
 	header http.Header
 	body   bytes.Buffer
 }
 
 func (k *kept) Header() http.Header         { return k.header }
-func (k *kept) WriteHeader(int)             {}
+func (k *kept) WriteHeader(code int)        { k.code = code }
 func (k *kept) Write(b []byte) (int, error) { return k.body.Write(b) }
 
 // recordReader reads a record field by field, until there is a fault.

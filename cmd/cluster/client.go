@@ -31,6 +31,7 @@ type clientOptions struct {
 	timeout time.Duration
 	asJSON  bool
 	caller  string
+	credentials
 }
 
 func (o *clientOptions) register(c *cobra.Command) {
@@ -38,6 +39,7 @@ func (o *clientOptions) register(c *cobra.Command) {
 	f.StringSliceVar(&o.nodes, "node", nil, "client ports of the cluster, host:port[,host:port]… (default: $"+nodesVariable+", or the cluster of cluster up)")
 	f.DurationVar(&o.timeout, "timeout", 30*time.Second, "how long to try")
 	f.BoolVar(&o.asJSON, "json", false, "print JSON")
+	o.registerCredentials(c)
 }
 
 // registerCaller adds the flags of the commands that canisters see a caller of.
@@ -58,10 +60,10 @@ func (o *clientOptions) addresses(c *cobra.Command) ([]string, error) {
 		if err != nil && !errors.Is(err, errNoLocal) {
 			return nil, err
 		}
-		nodes = local.Nodes
+		nodes, o.plain = local.Nodes, true
 	}
 	for i, n := range nodes {
-		nodes[i] = strings.TrimSuffix(strings.TrimPrefix(n, "http://"), "/")
+		nodes[i] = o.hostPort(n)
 		if strings.HasSuffix(nodes[i], ":") {
 			return nil, usageError(c, fmt.Errorf("--node %q has no port", n))
 		}
@@ -84,7 +86,11 @@ func (o *clientOptions) client(c *cobra.Command) (*node.Client, error) {
 			return nil, usageError(c, fmt.Errorf("--caller: %w", err))
 		}
 	}
-	client, err := node.NewClient(node.ClientConfig{Addresses: addresses, Timeout: o.timeout, Caller: caller, OnRetry: o.tellRefused(c, addresses)})
+	config := node.ClientConfig{Addresses: addresses, Timeout: o.timeout, Caller: caller, OnRetry: o.tellRefused(c, addresses)}
+	if err := o.secure(&config); err != nil {
+		return nil, usageError(c, err)
+	}
+	client, err := node.NewClient(config)
 	if err != nil {
 		return nil, usageError(c, fmt.Errorf("--node: %w", err))
 	}

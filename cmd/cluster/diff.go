@@ -17,6 +17,7 @@ import (
 func newDiffCommand() *cobra.Command {
 	var asJSON, across bool
 	var show int
+	var with credentials
 	c := &cobra.Command{
 		Use:     "diff A B",
 		Short:   "Compare two checkpoints, or two live replicas: canisters, globals, pages, bytes",
@@ -36,8 +37,8 @@ Exit codes: 0 equal, 1 different, 2 undecided (live replicas had no round in com
   cluster diff 127.0.0.1:8001 127.0.0.1:8002`,
 		Args: arguments(2, 2),
 		RunE: func(c *cobra.Command, args []string) error {
-			if isAddress(args[0]) && isAddress(args[1]) {
-				return diffLive(c.Context(), c.OutOrStdout(), liveDiff{addresses: [2]string{args[0], args[1]}, across: across, show: show}, asJSON)
+			if a, b := with.hostPort(args[0]), with.hostPort(args[1]); isAddress(a) && isAddress(b) {
+				return diffLive(c.Context(), c.OutOrStdout(), liveDiff{addresses: [2]string{a, b}, credentials: with, across: across, show: show}, asJSON)
 			}
 			if isAddress(args[0]) || isAddress(args[1]) {
 				return usageError(c, fmt.Errorf("compare two folders or two live replicas: %s and %s are one of each, or a folder is not there", args[0], args[1]))
@@ -48,6 +49,7 @@ Exit codes: 0 equal, 1 different, 2 undecided (live replicas had no round in com
 	c.Flags().IntVar(&show, "pages", 16, "pages of each canister whose bytes are shown")
 	c.Flags().BoolVar(&across, "across-rounds", false, "compare live replicas at different rounds when they have none in common")
 	c.Flags().BoolVar(&asJSON, "json", false, "print JSON")
+	with.registerCredentials(c)
 	return c
 }
 

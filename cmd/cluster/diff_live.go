@@ -19,11 +19,16 @@ type liveDiff struct {
 	across    bool // at different rounds if they have none in common
 	show      int
 	held      [2]*node.HeldState
+	credentials
 }
 
 // diffLive holds one round's state on both replicas, and descends where the hashes differ.
 func diffLive(ctx context.Context, w io.Writer, d liveDiff, asJSON bool) (err error) {
-	d.client, err = node.NewClient(node.ClientConfig{Addresses: d.addresses[:], Timeout: 20 * time.Second})
+	config := node.ClientConfig{Addresses: d.addresses[:], Timeout: 20 * time.Second}
+	if err := d.secure(&config); err != nil {
+		return err
+	}
+	d.client, err = node.NewClient(config)
 	if err != nil {
 		return err
 	}

@@ -26,6 +26,7 @@ import (
 // nodeOptions are the flags of `cluster node`.
 type nodeOptions struct {
 	id, clusterID, data   string
+	certs, tokens         string
 	raft, http            string
 	peers, allowHosts     []string
 	tracker, optLevel     string
@@ -47,7 +48,10 @@ func newNodeCommand() *cobra.Command {
 		Long: `Runs one replica until it is told to end (SIGINT or SIGTERM). Every replica of a cluster is given the same members:
 itself by --raft and --http, every other by --peer.
 
-There is no authentication on either port. The client port is served on loopback only; --expose allows another address. It refuses
+--certs puts TLS on both ports, and --tokens makes clients show a token: see cluster certs. A client port that other machines can reach
+needs both, or --expose for an open port. Such a Raft port starts without TLS, with a warning.
+
+The client port refuses
 what web pages of other sites send, and requests by a name that could be such a page's: clients use an IP address, localhost, a host of
 --http or --peer, or a name that --allow-host gives.
 
@@ -82,6 +86,8 @@ Exit codes: 0 stopped, 1 the replica diverged, 2 the disk or another part of the
 	f.StringVar(&o.raft, "raft", "", "host:port of this replica for the others")
 	f.StringVar(&o.http, "http", "", "host:port of this replica's client port")
 	f.StringArrayVar(&o.peers, "peer", nil, "another replica, as ID=RAFTHOST:PORT,HTTPHOST:PORT; once for each")
+	f.StringVar(&o.certs, "certs", "", "this replica's folder from cluster certs: TLS on both ports")
+	f.StringVar(&o.tokens, "tokens", "", "the list of tokens in that folder: clients need a token")
 	f.StringArrayVar(&o.allowHosts, "allow-host", nil, "a name by which clients call this replica, without a port; once for each")
 	f.StringVar(&o.tracker, "tracker", string(memstore.TrackerAuto), "how changed pages are found: "+trackers())
 	f.Uint64Var(&o.checkpointEvery, "checkpoint-every", 0, "rounds between two checkpoints (0: the node's default)")
@@ -90,7 +96,7 @@ Exit codes: 0 stopped, 1 the replica diverged, 2 the disk or another part of the
 	f.StringVar(&o.optLevel, "opt-level", "", "optimisation of the WebAssembly compiler: "+optLevels())
 	f.IntVar(&o.workers, "workers", 0, "canisters of a round that run at the same time (0: one a processor)")
 	f.StringVar(&o.logLevel, "log-level", "info", "debug, info, warn or error; the log goes to standard error")
-	f.BoolVar(&o.expose, "expose", false, "allow a client port that other machines can reach")
+	f.BoolVar(&o.expose, "expose", false, "allow a client port that other machines can reach without TLS or tokens")
 	f.BoolVar(&o.stopWithStdin, "stop-with-stdin", false, "stop when standard input ends")
 	f.BoolVar(&o.tellParent, "tell-parent", false, "write what the replica does to descriptor 3, as a history")
 	_ = f.MarkHidden("tell-parent") // of cluster run; it is there
@@ -117,7 +123,7 @@ func (o *nodeOptions) config(log io.Writer) (node.Config, error) {
 	if err := level.UnmarshalText([]byte(o.logLevel)); err != nil {
 		return node.Config{}, fmt.Errorf("--log-level %q: use debug, info, warn or error", o.logLevel)
 	}
-	if err := checkLoopback(o.http, o.expose); err != nil {
+	if err := checkLoopback(o.http, o.expose || o.certs != "" && o.tokens != ""); err != nil {
 		return node.Config{}, err
 	}
 	peers := []node.Peer{{ID: o.id, Raft: o.raft, HTTP: o.http}}
@@ -129,7 +135,7 @@ func (o *nodeOptions) config(log io.Writer) (node.Config, error) {
 		peers = append(peers, p)
 	}
 	config := node.Config{
-		ID: o.id, ClusterID: o.clusterID, DataDir: o.data, Peers: peers, AllowHosts: o.allowHosts,
+		ID: o.id, ClusterID: o.clusterID, DataDir: o.data, Peers: peers, AllowHosts: o.allowHosts, CertsDir: o.certs, TokensFile: o.tokens,
 		Tracker: memstore.Tracker(o.tracker), OptLevel: canister.OptLevel(o.optLevel), Workers: o.workers, CheckpointEvery: o.checkpointEvery,
 		CheckpointBytes: o.checkpointMiB << 20,
 		TrailingLogs:    o.trailingLogs,
@@ -158,7 +164,8 @@ func checkLoopback(address string, expose bool) error {
 	if expose || host == "localhost" || ip != nil && ip.IsLoopback() {
 		return nil
 	}
-	return fmt.Errorf("--http %s is not on loopback, and whoever reaches it can change the state: use 127.0.0.1, or allow it with --expose", address)
+	return fmt.Errorf("--http %s is not on loopback, and whoever reaches it can change the state: "+
+		"use 127.0.0.1, protect it with both --certs and --tokens (see cluster certs), or leave it open with --expose", address)
 }
 
 // runNode runs a replica until it is told to end. One that has diverged or failed stays, to answer /v1/status. If lifeline

@@ -35,7 +35,7 @@ Start here:   cluster run`,
 	root.PersistentPreRun = firstStep
 	root.SetFlagErrorFunc(flagError)
 	for _, newCommand := range []func() *cobra.Command{
-		newRunCommand, newInitCommand, newUpCommand, newDownCommand, newChaosCommand, newNodeCommand, newChaosReplicaCommand, newBenchRestoreCommand,
+		newRunCommand, newInitCommand, newUpCommand, newDownCommand, newChaosCommand, newNodeCommand, newCertsCommand, newTokenCommand, newChaosReplicaCommand, newBenchRestoreCommand,
 		newCallCommand, newQueryCommand, newInstallCommand, newUpgradeCommand, newStopCommand, newStartCommand, newDeleteCommand, newLimitsCommand, newListCommand, newStatusCommand, newMemberCommand, newBackupCommand, newLogsCommand, newVersionCommand,
 		newBenchCommand, newVerifyCommand, newInspectCommand, newDiffCommand, newReplayCommand, newImportCommand, newRestoreCommand, newDrillCommand, newManualCommand,
 	} {

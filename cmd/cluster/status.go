@@ -205,7 +205,7 @@ func (s clusterStatus) troubles() []string {
 	if answered && !s.led() {
 		lines = append(lines, "No replica that answers is the leader: updates wait.")
 	}
-	return slices.Concat(lines, s.wayOut(), s.changes(), s.clockTroubles(), s.diskTroubles(), s.transfers())
+	return slices.Concat(lines, s.wayOut(), s.changes(), s.clockTroubles(), s.diskTroubles(), s.accessTroubles(), s.transfers())
 }
 
 // led reports whether one of them is the leader.

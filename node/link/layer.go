@@ -12,6 +12,8 @@ import (
 	"time"
 
 	"github.com/hashicorp/raft"
+
+	"github.com/lockstep-raft/lockstep/internal/access"
 )
 
 // Config says who this node is and where the others are.
@@ -28,6 +30,8 @@ type Config struct {
 	// Acquaintances gives what this node says of itself and hears of others, for each greeting. It may wait for that; nil ends the greeting. Without
 	// the function the node says its names.
 	Acquaintances func() *Acquaintances
+	// Keys put TLS on every connection; nil for none. Package node makes them from its Config.CertsDir.
+	Keys *access.Keys
 }
 
 // names are the acquaintances of a node that says no more than names.
@@ -91,12 +95,14 @@ func (s *Layer) Accept() (net.Conn, error) {
 	if err != nil {
 		return nil, err
 	}
+	conn = s.secureAccepted(conn)
 	tracked, err := s.track(conn)
 	if err != nil {
 		return nil, err
 	}
 	s.admit(tracked)
 	return &welcomingConn{Conn: tracked, judge: s.judge, known: s.cfg.Acquaintances, serve: s.serve, note: s.serveNote, timeout: s.cfg.Timeout, most: s.cfg.MessageBytes,
+		proves:   func(g *greeting) error { return proves(conn, g) },
 		welcomed: func(from string) { s.welcomed(tracked, from) }}, nil
 }
 
@@ -163,6 +169,9 @@ func (s *Layer) greet(id raft.ServerAddress, use purpose, timeout time.Duration)
 	conn, err := (&net.Dialer{Timeout: timeout}).DialContext(s.life, "tcp", addr)
 	if err != nil {
 		return nil, nil, fmt.Errorf("dial node %s: %w", id, err)
+	}
+	if conn, err = s.secureDialled(conn, string(id), timeout); err != nil {
+		return nil, nil, err
 	}
 	tracked, err := s.track(conn)
 	if err != nil {

@@ -18,6 +18,8 @@ type welcomingConn struct {
 	serve   func(from string, conn net.Conn)
 	note    func(from *Hello, conn net.Conn)
 	timeout time.Duration
+	// proves refuses a greeting that the caller's certificate does not back.
+	proves func(*greeting) error
 	// welcomed is told who has greeted.
 	welcomed func(from string)
 	// most is Config.MessageBytes.
@@ -67,6 +69,9 @@ func (c *welcomingConn) welcome() (greeting, error) {
 		return greeting{}, err
 	}
 	g, err := readGreeting(c.Conn)
+	if err == nil {
+		err = c.proves(&g)
+	}
 	if err != nil {
 		_, _ = c.Conn.Write(answer{refusal: err.Error()}.encode()) // one of another version may understand it
 		return greeting{}, fmt.Errorf("refused connection from %s: %w", c.RemoteAddr(), err)

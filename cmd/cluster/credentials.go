@@ -1,0 +1,81 @@
+package main
+
+import (
+	"cmp"
+	"crypto/tls"
+	"errors"
+	"fmt"
+	"os"
+	"strings"
+
+	"github.com/spf13/cobra"
+
+	"github.com/lockstep-raft/lockstep/internal/access"
+	"github.com/lockstep-raft/lockstep/node"
+)
+
+// The variables that stand in for --ca and --token-file. No flag takes a token itself: other users can read a command line.
+const (
+	caVariable        = "LOCKSTEP_CA"
+	tokenFileVariable = "LOCKSTEP_TOKEN_FILE"
+	tokenVariable     = "LOCKSTEP_TOKEN"
+)
+
+// credentials are the flags with which a command reaches a cluster with TLS.
+type credentials struct {
+	ca, tokenFile string
+	// plain and https say that an address asks for that scheme. The variables do not count for plain addresses.
+	plain, https bool
+}
+
+func (o *credentials) registerCredentials(c *cobra.Command) {
+	c.Flags().StringVar(&o.ca, "ca", "", "use TLS, and trust this ca.crt (default: $"+caVariable+")")
+	c.Flags().StringVar(&o.tokenFile, "token-file", "", "file with the token (default: $"+tokenFileVariable+", or the token in $"+tokenVariable+")")
+}
+
+// hostPort takes the scheme off an address, and notes it.
+func (o *credentials) hostPort(address string) string {
+	address, plain := strings.CutPrefix(address, "http://")
+	address, https := strings.CutPrefix(address, "https://")
+	o.plain, o.https = o.plain || plain, o.https || https
+	return strings.TrimSuffix(address, "/")
+}
+
+// secure adds TLS and the token to a client's configuration.
+func (o *credentials) secure(config *node.ClientConfig) (err error) {
+	if o.plain {
+		if o.https || o.ca != "" || o.tokenFile != "" {
+			return errors.New("an http:// address, like the cluster of cluster up, has no TLS: it goes with neither https://, --ca nor --token-file")
+		}
+		return nil
+	}
+	config.Token = strings.TrimSpace(os.Getenv(tokenVariable))
+	if path := cmp.Or(o.tokenFile, os.Getenv(tokenFileVariable)); path != "" {
+		if config.Token, err = access.ReadToken(path); err != nil {
+			return fmt.Errorf("--token-file or %s: %w", tokenFileVariable, err)
+		}
+	}
+	ca := cmp.Or(o.ca, os.Getenv(caVariable))
+	if ca != "" || o.https || config.Token != "" {
+		config.TLS = &tls.Config{} // trusts the system's authorities
+	}
+	if ca != "" {
+		if config.TLS.RootCAs, err = access.ReadAuthorities(ca); err != nil {
+			return fmt.Errorf("--ca or %s: %w", caVariable, err)
+		}
+	}
+	return nil
+}
+
+// accessTroubles says which replicas have an open Raft port, or certificates that need care.
+func (s clusterStatus) accessTroubles() (lines []string) {
+	for _, r := range s {
+		if r.Status == nil {
+			continue
+		}
+		for _, warning := range r.Status.AccessWarnings {
+			lines = append(lines, "warning: "+r.ID+": "+warning)
+		}
+	}
+	return lines
+}

@@ -1,0 +1,68 @@
+package access
+
+import (
+	"crypto/tls"
+	"crypto/x509"
+	"errors"
+	"fmt"
+	"strings"
+	"time"
+)
+
+// Refusal says why two sides cannot agree on TLS, and what to do. Trying again does not help. Its text is the same for each try.
+type Refusal struct {
+	reason string
+	cause  error
+}
+
+func (r *Refusal) Error() string { return r.reason }
+
+// Unwrap returns the error of crypto/tls or crypto/x509, if there is one.
+func (r *Refusal) Unwrap() error { return r.cause }
+
+// Explain makes a *Refusal of a client's failed handshake. It returns other errors as they are.
+func Explain(err error) error {
+	if failed, ok := errors.AsType[*tls.CertificateVerificationError](err); ok {
+		return refuseCertificate(failed.UnverifiedCertificates[0], failed.Err, "name this cluster's ca.crt with --ca or LOCKSTEP_CA")
+	}
+	if speaksNoTLS(err) {
+		return &Refusal{reason: "this port speaks no TLS: call it as http://HOST:PORT without --ca and --token-file, or start the replica with --certs"}
+	}
+	return err
+}
+
+// speaksNoTLS reports whether the first bytes of the other side were no TLS record.
+func speaksNoTLS(err error) bool {
+	header, ok := errors.AsType[tls.RecordHeaderError](err)
+	return ok && header.Conn != nil
+}
+
+// refuseCertificate explains an error of x509. ifForeign is the advice for an unknown authority.
+func refuseCertificate(c *x509.Certificate, err error, ifForeign string) error {
+	name := c.Subject.CommonName
+	if invalid, ok := errors.AsType[x509.CertificateInvalidError](err); ok && invalid.Reason == x509.Expired {
+		return &Refusal{expiry(invalid.Cert), err}
+	}
+	if _, ok := errors.AsType[x509.UnknownAuthorityError](err); ok {
+		return &Refusal{fmt.Sprintf("the certificate of %q is from an unknown authority, %q: %s", name, c.Issuer.CommonName, ifForeign), err}
+	}
+	if wrong, ok := errors.AsType[x509.HostnameError](err); ok {
+		return &Refusal{fmt.Sprintf("the certificate of %q is not for the host %s: use another address, or add this one with cluster certs renew DIR %q",
+			name, wrong.Host, name+"="+strings.Join(append(hostsOf(c), wrong.Host), ",")), err}
+	}
+	return &Refusal{fmt.Sprintf("the certificate of %q cannot be used: %v", name, err), err}
+}
+
+// expiry speaks of a certificate that is not valid now, or will not be soon.
+func expiry(c *x509.Certificate) string {
+	verb := "expires"
+	switch now := time.Now(); {
+	case now.Before(c.NotBefore):
+		return fmt.Sprintf("the certificate of %q is not valid before %s: check the clocks", c.Subject.CommonName, date(c.NotBefore))
+	case now.After(c.NotAfter):
+		verb = "expired"
+	}
+	return fmt.Sprintf("the certificate of %q %s on %s: run cluster certs renew, and copy the new files", c.Subject.CommonName, verb, date(c.NotAfter))
+}
+
+func date(t time.Time) string { return t.UTC().Format("2006-01-02 15:04 UTC") }
