@@ -25,12 +25,13 @@ var correct = []struct {
 	{"graph with cycles", plain[graphMachine], numberCommand},
 	{"cache on demand", plain[cacheMachine], toyCommand},
 	{"configuration store", newMembers, toyCommand},
+	{"lock from Snapshot to Release", plain[lockingMachine], toyCommand},
 	{"treap", plain[treapMachine], numberCommand},
 }
 
 func numberCommand(r *rand.Rand) []byte { return fmt.Appendf(nil, "%d %d", r.IntN(12), r.IntN(12)) }
 
-// TestNoCorrectMachineIsAccused runs a few seeds. -fsmtest.seeds=1000 runs a thousand, in about a minute.
+// TestNoCorrectMachineIsAccused runs a few seeds. `make seeds` runs a thousand.
 func TestNoCorrectMachineIsAccused(t *testing.T) {
 	for _, c := range correct {
 		t.Run(c.name, func(t *testing.T) {

@@ -44,10 +44,13 @@ func (l *life) use(method string, e *raft.Log, call func() error) (err error) {
 	if l.m.c.hasFailed() {
 		return errDone
 	}
-	l.awaitWriting()
+	unwritten := l.awaitWriting()
 	l.m.leap(l.dead)
 	l.enters(true)
 	defer l.enters(false)
+	if unwritten != nil {
+		go unwritten.giveWay()
+	}
 	defer func() {
 		if p := recover(); p != nil {
 			if _, large := p.(tooLarge); large {

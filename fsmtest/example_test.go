@@ -55,4 +55,6 @@ func ExampleRun_report() {
 // named is a test outside of go test.
 type named struct{ testing.TB }
 
-func (named) Name() string { return "TestFSM" }
+func (named) Name() string   { return "TestFSM" }
+func (named) Cleanup(func()) {}
+func (named) Log(...any)     {}

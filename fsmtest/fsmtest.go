@@ -48,17 +48,24 @@ const (
 	defaultSeeds    = 12
 	defaultTime     = 3 * time.Second
 	shrinkTime      = 2 * time.Second
-	childTime       = 5 * time.Second // for the part with pauses
+	clockTime       = 5 * time.Second // for the part with pauses
 	clusterTime     = 2 * time.Second // then no more clusters are begun
 	storyShrinkTime = 6 * time.Second
-	clusterGrace    = 20 * time.Second // for the last one, and to find the fewest steps that show what it has found
+	childGrace      = time.Minute // for a child process to start, to end its last seed, and to shrink a finding
 )
 
 // Run tests the contract of [raft.FSM], and of [raft.BatchingFSM] and [raft.ConfigurationStore] where the machine implements them.
 func Run(t testing.TB, o Options) {
 	t.Helper()
-	g := newGame(t, o)
-	first, last, until := uint64(1), uint64(defaultSeeds), time.Now().Add(defaultTime)
+	number := countRun(t)
+	if e, ok := ownErrand(); ok {
+		if e.Run == number {
+			newGame(t, o).child(e)
+		}
+		return
+	}
+	g, began := newGame(t, o), time.Now()
+	first, last, until := uint64(1), uint64(defaultSeeds), began.Add(defaultTime)
 	if o.Seeds > 0 {
 		last, until = uint64(o.Seeds), time.Time{}
 	}
@@ -68,9 +75,33 @@ func Run(t testing.TB, o Options) {
 	if *seedFlag != 0 {
 		first, last = *seedFlag, *seedFlag
 	}
-	number := g.count()
-	g.child(number)
-	virtual := g.inVirtualTime(errand{Run: number, Part: clockPart, First: first}, childTime)
+	paused := make(chan verdict, 1)
+	go func() {
+		paused <- g.inVirtualTime(errand{Run: number, Part: clockPart, First: first}, clockTime+childGrace)
+	}()
+	lists := g.lists(first, last, until)
+	if v := <-paused; !g.told[ways[0]] && !g.told[ways[1]] { // those say the same, and more
+		g.relay(v, "with pauses between commands")
+	}
+	t.Logf("tested %s of commands in %.2f s", count(lists, "list", "lists"), time.Since(began).Seconds())
+	if g.failed || testing.Short() {
+		return
+	}
+	e, most := errand{Run: number, Part: clusterPart, First: first, Last: last, Most: clusterTime}, clusterTime+childGrace
+	if until.IsZero() {
+		e.Most, most = 0, time.Duration(last-first+2)*childGrace
+	}
+	began = time.Now()
+	v := g.inVirtualTime(e, most)
+	g.relay(v, "in simulated clusters")
+	if v.Clusters > 0 {
+		t.Logf("tested %s in %.2f s", count(v.Clusters, "simulated cluster", "simulated clusters"), time.Since(began).Seconds())
+	}
+}
+
+// lists examines the list of each seed until one fails. It skips lists that would end after until, unless that is zero.
+func (g *game) lists(first, last uint64, until time.Time) (examined int) {
+	g.t.Helper()
 	left := g.labelling(func() {
 		var pace time.Duration // for one command
 		for seed := first; seed <= last && !g.failed; seed++ {
@@ -80,27 +111,14 @@ func Run(t testing.TB, o Options) {
 			}
 			g.again = g.command(seed)
 			g.examine(g.draw(seed))
-			pace = max(pace, time.Since(began)/time.Duration(g.length(seed)))
+			examined++
+			pace = time.Since(began) / time.Duration(g.length(seed))
 		}
 	})
 	if len(left) > 0 {
-		t.Logf("note: goroutines of %d machines are left over. End them in t.Cleanup, inside New:\n    %s", g.made, strings.Join(left, "\n    "))
+		g.t.Logf("note: goroutines of %d machines are left over. End them in t.Cleanup, inside New:\n    %s", g.made, strings.Join(left, "\n    "))
 	}
-	if v, ok := <-virtual; ok && !g.told[ways[0]] && !g.told[ways[1]] { // those say the same, and more
-		g.again = g.command(first)
-		g.say(v.Text, v.Note)
-	}
-	if g.failed || testing.Short() {
-		return
-	}
-	e, most := errand{Run: number, Part: clusterPart, First: first, Last: last, Most: clusterTime}, clusterTime+clusterGrace
-	if until.IsZero() {
-		e.Most, most = 0, time.Duration(last-first+1)*clusterTime+clusterGrace
-	}
-	if v, ok := <-g.inVirtualTime(e, most); ok {
-		g.again = g.command(v.Seed)
-		g.say(v.Text, v.Note)
-	}
+	return examined
 }
 
 // Fuzz lets Go's fuzzer draw the commands: it looks for lists that reach new code of the machine.

@@ -7,6 +7,7 @@ import (
 	"reflect"
 	"slices"
 	"strings"
+	"sync/atomic"
 	"testing"
 	"time"
 
@@ -25,12 +26,16 @@ type game struct {
 	places map[string]bool // that were told, by kind
 	again  string          // the command that repeats a failure
 	failed bool
+	judged atomic.Int64 // clusters
 }
 
 func newGame(t testing.TB, o Options) *game {
 	t.Helper()
 	if o.New == nil || o.Command == nil {
 		t.Fatal("fsmtest: Options need New, which makes a machine, and Command, which draws a command for it")
+	}
+	if o.Commands < 0 || o.Seeds < 0 || *seedsFlag < 0 {
+		t.Fatalf("fsmtest: Options.Commands is %d, Options.Seeds %d and -fsmtest.seeds %d: none may be negative", o.Commands, o.Seeds, *seedsFlag)
 	}
 	o.Client.validate(t)
 	if o.Commands == 0 {
@@ -66,12 +71,17 @@ func (g *game) draw(seed uint64) script {
 	for i := range commands {
 		commands[i] = g.Command(r)
 	}
-	return g.script(r, commands)
+	s := g.script(r, commands)
+	if seed%8 == 3 { // every other long list goes on for four fifths behind its snapshot: over a thousand commands, by default
+		earlier := max(0, s.cut-(len(s.entries)+4)/5)
+		s.cut, s.late = s.cut-earlier, s.late-earlier
+	}
+	return s
 }
 
 // command repeats a seed.
 func (g *game) command(seed uint64) string {
-	return fmt.Sprintf("go test -run '^%s$' -fsmtest.seed=%d", strings.ReplaceAll(g.t.Name(), "/", "$/^"), seed)
+	return fmt.Sprintf("go test -run '%s' -fsmtest.seed=%d", strings.ReplaceAll(pattern(g.t.Name()), "'", `\x27`), seed)
 }
 
 // script gives commands their indexes, and draws where a snapshot is taken and written.
@@ -94,16 +104,25 @@ func (g *game) script(r *rand.Rand, commands [][]byte) script {
 // examine feeds machines one script in all ways, and reports what must not be.
 func (g *game) examine(s script) {
 	g.t.Helper()
-	if f := g.plain(s); f != nil {
-		g.tell(f)
+	defer refuseTooLarge(g.t)
+	plain := g.play(s, treatment{})
+	if plain.trouble != nil {
+		g.tell(g.troubled(s, plain))
 		return
 	}
-	machine := g.sample()
+	machine, fromSnapshot := g.sample(), g.play(s, restoring.other)
 	for _, w := range ways {
 		if g.told[w] || w.fits != nil && !w.fits(machine) {
 			continue
 		}
-		f := g.find(w, s)
+		base, other := plain, fromSnapshot // the ways share these two outcomes; a difference is then confirmed with new machines
+		if w.base.atCut != nil {
+			base = fromSnapshot
+		}
+		if w != restoring {
+			other = g.play(s, w.other)
+		}
+		f := g.confirm(w, s, g.judge(w, s, base, other, g.heard[w]))
 		if f != nil && w == overwriting && !g.told[restoring] { // what a snapshot lacks, Restore cannot overwrite
 			if lacks := g.find(restoring, script{entries: s.other, cut: len(s.other)}); lacks != nil {
 				g.told[restoring] = true
@@ -133,22 +152,19 @@ func (g *game) machine(t *host) raft.FSM {
 	return g.New(t)
 }
 
-// plain finds what already fails when entries come one by one.
-func (g *game) plain(s script) *finding {
-	w := &way{}
-	out := g.play(s, w.base)
-	if out.trouble == nil {
-		return nil
-	}
+// troubled shrinks a script that already fails when entries come one by one.
+func (g *game) troubled(s script, out *outcome) *finding {
 	if out.trouble.entry >= 0 {
 		s = s.without(out.trouble.entry+1, len(s.entries))
 	}
-	return g.shrink(&finding{way: w, trouble: out.trouble, script: s}, nil, time.Now().Add(shrinkTime))
+	return g.shrink(&finding{way: &way{}, trouble: out.trouble, script: s}, nil, time.Now().Add(shrinkTime))
 }
 
-// find plays a script in one way. A difference counts if machines that are treated alike do not have it, and if it comes again.
-func (g *game) find(w *way, s script) *finding {
-	f := g.try(w, s, g.heard[w])
+// find plays a script in one way.
+func (g *game) find(w *way, s script) *finding { return g.confirm(w, s, g.try(w, s, g.heard[w])) }
+
+// confirm lets a difference count if machines that are treated alike do not have it, and if it comes again.
+func (g *game) confirm(w *way, s script, f *finding) *finding {
 	if f == nil {
 		return nil
 	}

@@ -38,12 +38,13 @@ func newGarbage(t testing.TB) raft.FSM {
 	t.Cleanup(func() { close(quit); <-done })
 	go func() {
 		defer close(done)
-		for every := time.NewTicker(2 * time.Millisecond); ; {
+		for every := time.NewTimer(2 * time.Millisecond); ; {
 			select {
 			case <-quit:
 				every.Stop()
 				return
 			case <-every.C:
+				every.Reset(min(max(2*time.Millisecond, time.Since(m.started)/8), time.Second)) // hours of virtual time stay cheap
 				m.mu.Lock()
 				m.passes++
 				m.waiting[fmt.Sprint(m.passes%5)] = make(chan struct{})
@@ -327,4 +328,20 @@ func (m *membersMachine) Restore(from io.ReadCloser) error {
 		return err
 	}
 	return m.toy.Restore(io.NopCloser(rest))
+}
+
+// lockingMachine keeps Apply and Restore waiting until its snapshot is released, as bbolt does when its file grows.
+type lockingMachine struct{ toy }
+
+type lockedSnapshot struct {
+	raft.FSMSnapshot
+	unlock func()
+}
+
+func (s lockedSnapshot) Release() { s.unlock() }
+
+func (m *lockingMachine) Snapshot() (raft.FSMSnapshot, error) {
+	taken, err := m.toy.Snapshot()
+	m.mu.RLock()
+	return lockedSnapshot{taken, m.mu.RUnlock}, err
 }

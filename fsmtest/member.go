@@ -49,9 +49,9 @@ type life struct {
 
 	entering chan struct{} // holds one: the machine was given something
 	mu       sync.Mutex
-	busy     bool          // the machine has not returned
-	taken    chan struct{} // closed when the newest snapshot is being written; nil: there was none
-	applied  uint64        // the newest index that it was given
+	busy     bool            // the machine has not returned
+	taken    *drivenSnapshot // the newest; nil: there was none
+	applied  uint64          // the newest index that it was given
 	answers  map[uint64]*image
 }
 

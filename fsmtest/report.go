@@ -71,7 +71,7 @@ func (g *game) headline(f *finding) string {
 	case f.where == inAnswers && f.story != nil:
 		return fmt.Sprintf("%s; Apply answers %q with another result", f.way.headline, g.describe(f.script.entries[f.entry]))
 	case f.where == inAnswers:
-		return f.way.headline + "; Apply answers command " + strconv.Itoa(f.script.numbered(f.entry)) + " with another result"
+		return f.way.headline + "; Apply answers command " + strconv.Itoa(f.line()) + " with another result"
 	case f.where == inSnapshot && f.story != nil:
 		return f.way.headline
 	case f.where == inSnapshot:
@@ -170,12 +170,12 @@ func (w *way) step() string {
 	return "(snapshot, restore)"
 }
 
-// numbered gives the line of an entry in a report.
-func (s script) numbered(entry int) int {
-	if entry >= s.cut {
-		entry++
+// line returns the number under which a report lists the entry that was answered differently.
+func (f *finding) line() int {
+	if f.way.snapshots && f.entry >= f.script.cut {
+		return f.entry + 2
 	}
-	return entry + 1
+	return f.entry + 1
 }
 
 func (g *game) describe(e entry) string {

@@ -136,6 +136,13 @@ type recorder struct {
 func (r *recorder) Helper()           {}
 func (r *recorder) Failed() bool      { return len(r.failures) > 0 }
 func (r *recorder) Error(args ...any) { r.failures = append(r.failures, fmt.Sprint(args...)) }
-func (r *recorder) Log(args ...any)   { r.notes = append(r.notes, fmt.Sprint(args...)) }
+
+func (r *recorder) Log(args ...any) {
+	if text := fmt.Sprint(args...); strings.HasPrefix(text, "note: ") {
+		r.notes = append(r.notes, text)
+	} else {
+		r.TB.Log(text)
+	}
+}
 
 func (r *recorder) Logf(format string, args ...any) { r.Log(fmt.Sprintf(format, args...)) }

@@ -60,6 +60,7 @@ func (g *game) review(c *cluster, s script) *finding {
 		return nil
 	}
 	movedAt.Store(realTime.Load())
+	g.judged.Add(1)
 	base := g.play(s, treatment{})
 	if base.trouble != nil {
 		return &finding{way: clustered, trouble: base.trouble}

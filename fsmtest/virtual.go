@@ -3,13 +3,17 @@ package fsmtest
 import (
 	"context"
 	"encoding/json"
+	"errors"
 	"flag"
+	"fmt"
 	"os"
 	"os/exec"
+	"path/filepath"
 	"regexp"
 	"strconv"
 	"strings"
 	"sync"
+	"testing"
 	"time"
 )
 
@@ -47,9 +51,11 @@ var pauses = []time.Duration{61 * time.Second, 90 * time.Minute}
 
 // verdict is what the child process tells.
 type verdict struct {
-	Text string
-	Note bool
-	Seed uint64
+	Text       string // the report; "" if nothing was found
+	Note       bool
+	Seed       uint64
+	Clusters   int    // that came to rest and were judged
+	Unfinished string // why the errand was not done to its end
 }
 
 // runs counts the calls of Run in a test: the child must come to the same one.
@@ -58,94 +64,102 @@ var runs struct {
 	of map[string]int
 }
 
-func (g *game) count() int {
+func countRun(t testing.TB) int {
 	runs.Lock()
 	defer runs.Unlock()
 	if runs.of == nil {
 		runs.of = map[string]int{}
 	}
-	runs.of[g.t.Name()]++
-	return runs.of[g.t.Name()]
+	t.Cleanup(func() { // go test -count=2 runs a test of this name again
+		runs.Lock()
+		defer runs.Unlock()
+		delete(runs.of, t.Name())
+	})
+	runs.of[t.Name()]++
+	return runs.of[t.Name()]
 }
 
-// inVirtualTime starts the same test in a process of its own, where time is virtual (testing/synctest). A machine may use what such a
-// bubble forbids, and the runtime ends the process at that: this is no failure of the machine. The result tells when it has ended.
-func (g *game) inVirtualTime(e errand, most time.Duration) <-chan verdict {
-	out := make(chan verdict, 1)
-	program, err := os.Executable()
-	if err != nil || !virtualTime || !strings.HasPrefix(g.t.Name(), "Test") {
-		close(out)
-		return out
+// inVirtualTime runs the same test in a process of its own, where time is virtual (testing/synctest). A machine may use what such a
+// bubble forbids, and the runtime ends the process at that: this is no failure of the machine.
+func (g *game) inVirtualTime(e errand, most time.Duration) verdict {
+	if !virtualTime || !strings.HasPrefix(g.t.Name(), "Test") {
+		return verdict{}
 	}
-	go func() {
-		defer close(out)
-		if v := g.send(program, e, most); v.Text != "" {
-			out <- v
-		}
-	}()
-	return out
-}
-
-// send waits for a child process; no text is nothing found.
-func (g *game) send(program string, e errand, most time.Duration) (v verdict) {
-	file, err := os.CreateTemp("", "fsmtest")
+	v, err := g.send(e, most)
 	if err != nil {
-		return v
+		v.Unfinished = err.Error()
 	}
-	defer func() { _, _ = os.Remove(file.Name()), os.Remove(file.Name()+".new") }()
-	_ = file.Close()
-	e.File = file.Name()
+	return v
+}
+
+// relay reports a child's finding. If the child ended early without one, a note says so: silence would mean that the machine has passed.
+func (g *game) relay(v verdict, part string) {
+	g.t.Helper()
+	switch {
+	case v.Text != "":
+		g.again = g.command(v.Seed)
+		g.say(v.Text, v.Note)
+	case v.Unfinished != "":
+		g.say(fmt.Sprintf("the test %s did not run to its end: %s", part, v.Unfinished), true)
+	}
+}
+
+// send waits for a child process. The verdict holds what the child has told, also beside an error.
+func (g *game) send(e errand, most time.Duration) (v verdict, err error) {
+	program, err := os.Executable()
+	if err != nil {
+		return v, err
+	}
+	dir, err := os.MkdirTemp("", "fsmtest")
+	if err != nil {
+		return v, err
+	}
+	defer os.RemoveAll(dir)
+	e.File = filepath.Join(dir, "verdict")
 	task, err := json.Marshal(e)
 	if err != nil {
-		return v
+		return v, err
 	}
 	ctx, cancel := context.WithTimeout(context.Background(), most)
 	defer cancel()
 	child := exec.CommandContext(ctx, program, g.childArguments(e.First)...)
 	child.Env = append(os.Environ(), childVariable+"="+string(task),
+		"TMPDIR="+dir, "TMP="+dir, // the child exits without the test's clean-ups
 		"GODEBUG="+strings.TrimPrefix(os.Getenv("GODEBUG")+",asynctimerchan=0,randseednop=0", ",")) // what a go line before 1.23 asks for has no virtual time
 	if e.Part == clusterPart {
 		child.Env = append(child.Env, "GOMAXPROCS=1") // fewer orders in which things may happen
 	}
-	_ = child.Run() // what it says is in the file, or nowhere
-	if text, err := os.ReadFile(file.Name()); err == nil {
-		_ = json.Unmarshal(text, &v) // of a file that is not whole, nothing is known
+	var last lastWords
+	child.Stdout, child.Stderr, child.WaitDelay = &last, &last, time.Second
+	ended := child.Run()
+	text, err := os.ReadFile(e.File)
+	if err == nil {
+		err = json.Unmarshal(text, &v)
 	}
-	return v
+	switch {
+	case ctx.Err() != nil:
+		return v, fmt.Errorf("its process was ended after %v", most)
+	case ended != nil && !errors.Is(ended, exec.ErrWaitDelay):
+		return v, fmt.Errorf("its process ended with %w%s", ended, last.reason())
+	case err != nil:
+		return v, errors.New("a second process of this test did not come to the same call of Run")
+	}
+	return v, nil
+}
+
+// pattern selects a test, and no other, in go test -run.
+func pattern(test string) string {
+	return "^" + strings.ReplaceAll(regexp.QuoteMeta(test), "/", "$/^") + "$"
 }
 
 func (g *game) childArguments(seed uint64) []string {
-	var names []string
-	for _, name := range strings.Split(g.t.Name(), "/") {
-		names = append(names, "^"+regexp.QuoteMeta(name)+"$")
-	}
-	args := []string{"-test.run=" + strings.Join(names, "/"), "-test.count=1", "-fsmtest.seed=" + strconv.FormatUint(seed, 10)}
+	args := []string{"-test.run=" + pattern(g.t.Name()), "-test.count=1", "-fsmtest.seed=" + strconv.FormatUint(seed, 10)}
 	flag.Visit(func(f *flag.Flag) {
 		if !strings.HasPrefix(f.Name, "test.") && !strings.HasPrefix(f.Name, "fsmtest.") {
 			args = append(args, "-"+f.Name+"="+f.Value.String())
 		}
 	})
 	return args
-}
-
-// child does the work of a child process, if this is one, and ends it.
-func (g *game) child(number int) {
-	var e errand
-	if json.Unmarshal([]byte(os.Getenv(childVariable)), &e) != nil || e.Run != number {
-		return
-	}
-	work := map[string]func(errand, teller){clockPart: g.withPauses, clusterPart: g.inClusters}[e.Part]
-	startRealTime()
-	bubble(func() {
-		work(e, func(f *finding, seed uint64) {
-			if text, err := json.Marshal(verdict{g.report(f), f.note, seed}); err == nil {
-				_ = os.WriteFile(e.File+".new", text, 0o600) // where it fails, Rename does
-				_ = os.Rename(e.File+".new", e.File)         // what was told before stays then
-			}
-		})
-		os.Exit(0) // whatever goroutines the machines have left
-	})
-	os.Exit(0)
 }
 
 // teller is given what a seed shows. It may be told more than once: the last time counts.

@@ -7,6 +7,7 @@ import (
 	"slices"
 	"strconv"
 	"strings"
+	"testing"
 	"time"
 )
 
@@ -23,12 +24,25 @@ type walker struct {
 type place struct {
 	typ     reflect.Type
 	address uintptr
+	length  int // of a slice
 }
 
 const maxParts = 3_000_000
 
 // tooLarge stops the walk of a machine that is larger than a test can compare.
 type tooLarge struct{}
+
+// refuseTooLarge is deferred. It ends the test with advice in place of that panic.
+func refuseTooLarge(t testing.TB) {
+	t.Helper()
+	switch p := recover(); p.(type) {
+	case nil:
+	case tooLarge:
+		t.Fatalf("fsmtest: the machine holds more than %d values, too many to compare. Let Options.State return its state, or a hash of it.", maxParts)
+	default:
+		panic(p)
+	}
+}
 
 // imageOf takes the image of a machine or an answer.
 func imageOf(value any, home string) *image {
@@ -96,10 +110,12 @@ func (w *walker) value(v reflect.Value) *image {
 			return newLeaf(leaf, "nil", true)
 		}
 		return w.held(v.Elem())
-	case reflect.Slice, reflect.Array:
+	case reflect.Array:
 		return w.elements(v)
+	case reflect.Slice:
+		return w.acyclic(v, w.elements)
 	case reflect.Map:
-		return w.entries(v)
+		return w.acyclic(v, w.entries)
 	}
 	panic(fmt.Sprintf("fsmtest: cannot look into a %s", v.Type()))
 }
@@ -131,15 +147,32 @@ func (w *walker) pointed(v reflect.Value) *image {
 	if v.IsNil() {
 		return newLeaf(leaf, "nil", true)
 	}
-	at := place{v.Type(), v.Pointer()}
+	at := place{typ: v.Type(), address: v.Pointer()}
 	if known, ok := w.seen[at]; ok {
 		return known
 	}
-	w.seen[at] = newLeaf(leaf, "(back)", false)
+	w.seen[at] = back
 	out := w.walk(v.Elem())
 	w.seen[at] = out
 	return out
 }
+
+// acyclic looks into a map or a slice, unless the walk is inside it already: both can hold themselves without a pointer.
+func (w *walker) acyclic(v reflect.Value, look func(reflect.Value) *image) *image {
+	switch v.Type().Elem().Kind() {
+	case reflect.Interface, reflect.Map, reflect.Slice, reflect.Struct, reflect.Array:
+		at := place{v.Type(), v.Pointer(), v.Len()}
+		if known, ok := w.seen[at]; ok {
+			return known
+		}
+		w.seen[at] = back
+		defer delete(w.seen, at)
+	}
+	return look(v)
+}
+
+// back stands where a cycle closes.
+var back = newLeaf(leaf, "(back)", false)
 
 func (w *walker) fields(v reflect.Value) *image {
 	how := planOf(v.Type())

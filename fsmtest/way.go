@@ -9,7 +9,7 @@ import (
 // way is a treatment that must not matter, and what a report says if it does.
 type way struct {
 	name      string
-	base      treatment // what it is compared with
+	base      treatment // what it is compared with: no treatment, or that of restoring
 	other     treatment
 	headline  string
 	sides     [2]string // what the two values of a difference are

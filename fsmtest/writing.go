@@ -3,6 +3,7 @@
 package fsmtest
 
 import (
+	"errors"
 	"fmt"
 	"runtime"
 	"runtime/debug"
@@ -20,37 +21,58 @@ import (
 type drivenSnapshot struct {
 	raft.FSMSnapshot
 	l       *life
-	begun   func() // it is being written, or never will be
+	begun   chan struct{} // closed when it is being written, or never will be
+	once    sync.Once
 	release func()
 }
 
 // takes wraps a snapshot that the machine has just given.
 func (l *life) takes(taken raft.FSMSnapshot) raft.FSMSnapshot {
-	begun := make(chan struct{})
 	l.mu.Lock()
-	l.taken = begun
-	l.mu.Unlock()
-	return &drivenSnapshot{taken, l, sync.OnceFunc(func() { close(begun) }), sync.OnceFunc(taken.Release)}
+	defer l.mu.Unlock()
+	l.taken = &drivenSnapshot{FSMSnapshot: taken, l: l, begun: make(chan struct{}), release: sync.OnceFunc(taken.Release)}
+	return l.taken
 }
 
-// awaitWriting waits until the newest snapshot is being written. Raft may need the machine for that: then it goes on after a while.
-func (l *life) awaitWriting() {
+// begin reports whether the caller is the first to write the snapshot or to give it up.
+func (s *drivenSnapshot) begin() (first bool) {
+	s.once.Do(func() {
+		first = true
+		close(s.begun)
+	})
+	return first
+}
+
+// awaitWriting waits until the newest snapshot is being written. Raft may need the machine for that: then it returns the snapshot after a while.
+func (l *life) awaitWriting() (unwritten *drivenSnapshot) {
 	l.mu.Lock()
 	taken := l.taken
 	l.mu.Unlock()
 	if taken == nil {
-		return
+		return nil
 	}
 	select {
-	case <-taken:
+	case <-taken.begun:
+		return nil
 	case <-l.dead:
 	case <-time.After(time.Second):
+	}
+	return taken
+}
+
+// giveWay gives up an unwritten snapshot if the machine waits for it. Raft would wait for ever: takeSnapshot asks the main loop for the
+// configuration before Persist, while installSnapshot keeps that loop waiting for the machine.
+func (s *drivenSnapshot) giveWay() {
+	if s.l.isBlocked() && s.begin() {
+		s.release()
 	}
 }
 
 // Persist implements raft.FSMSnapshot.
 func (s *drivenSnapshot) Persist(to raft.SnapshotSink) (err error) {
-	s.begun()
+	if !s.begin() {
+		return errors.New("the snapshot was given up")
+	}
 	if s.l.m.isSlow() {
 		s.l.dawdle(slowSnapshot)
 	}
@@ -66,7 +88,7 @@ func (s *drivenSnapshot) Persist(to raft.SnapshotSink) (err error) {
 
 // Release implements raft.FSMSnapshot.
 func (s *drivenSnapshot) Release() {
-	s.begun()
+	s.begin()
 	s.release()
 }
 
@@ -105,12 +127,20 @@ func (l *life) dawdle(d time.Duration) {
 		case <-l.dead:
 			return
 		case <-l.entering:
-			for turn := 0; l.isBusy(); turn++ {
-				if turn == idleTurns {
-					return
-				}
-				runtime.Gosched()
+			if l.isBlocked() {
+				return
 			}
 		}
 	}
+}
+
+// isBlocked reports whether the machine is in a call that does not return while others run.
+func (l *life) isBlocked() bool {
+	for turn := 0; l.isBusy(); turn++ {
+		if turn == idleTurns {
+			return true
+		}
+		runtime.Gosched()
+	}
+	return false
 }

@@ -66,6 +66,7 @@ var machines = map[string]func(testing.TB) raft.FSM{
 func TestDatabasesAndContainers(t *testing.T) {
 	for name, machine := range machines {
 		t.Run(name, func(t *testing.T) {
+			t.Parallel()
 			fsmtest.Run(t, fsmtest.Options{New: machine, Command: command})
 		})
 	}

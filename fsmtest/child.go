@@ -1,0 +1,96 @@
+package fsmtest
+
+import (
+	"encoding/json"
+	"fmt"
+	"os"
+	"regexp"
+	"strings"
+	"sync"
+	"time"
+)
+
+// ownErrand returns the errand of this process, if it is a child.
+func ownErrand() (e errand, ok bool) {
+	err := json.Unmarshal([]byte(os.Getenv(childVariable)), &e)
+	return e, err == nil
+}
+
+// stallTime is how long a cluster may stand still.
+const stallTime = 5 * time.Second
+
+// child does an errand and ends the process, whatever goroutines the machines have left.
+func (g *game) child(e errand) {
+	var mu sync.Mutex
+	var told verdict
+	end := func(unfinished string) {
+		mu.Lock()
+		told.Clusters, told.Unfinished = int(g.judged.Load()), unfinished
+		told.write(e.File)
+		os.Exit(0)
+	}
+	parent := os.Getppid()
+	go keepRealTime(func(now time.Duration) {
+		switch moved := time.Duration(movedAt.Load()); {
+		case e.Part == clockPart && now > clockTime, os.Getppid() != parent:
+			end("")
+		case e.Part == clusterPart && now-moved > stallTime:
+			end("a cluster stood still. Virtual time cannot pass while a goroutine of the machine spins, or waits for a socket or a mutex.")
+		}
+	})
+	work := map[string]func(errand, teller){clockPart: g.withPauses, clusterPart: g.inClusters}[e.Part]
+	bubble(func() {
+		work(e, func(f *finding, seed uint64) {
+			v := verdict{Text: g.report(f), Note: f.note, Seed: seed}
+			mu.Lock()
+			defer mu.Unlock()
+			told = v
+			told.write(e.File)
+		})
+		if e.Part == clusterPart && g.judged.Load() == 0 {
+			end("no cluster came to rest")
+		}
+		end("")
+	})
+	end("New or the machine ended the test")
+}
+
+// write replaces the file at once: the process may end at any moment.
+func (v verdict) write(file string) {
+	text, err := json.Marshal(v)
+	if err == nil {
+		err = os.WriteFile(file+".new", text, 0o600)
+	}
+	if err == nil {
+		err = os.Rename(file+".new", file)
+	}
+	if err != nil {
+		panic(fmt.Sprintf("fsmtest: write the verdict: %v", err))
+	}
+}
+
+// lastWords keeps the end of a child's output.
+type lastWords struct{ text []byte }
+
+// lastWordsSize has room for the stacks of all goroutines behind a fatal error.
+const lastWordsSize = 1 << 20
+
+func (w *lastWords) Write(p []byte) (int, error) {
+	w.text = append(w.text, p...)
+	w.text = w.text[max(0, len(w.text)-lastWordsSize):]
+	return len(p), nil
+}
+
+var fatalLine = regexp.MustCompile(`(?m)^(panic: |fatal error: |\s*--- FAIL.*\n +\w).*`)
+
+// reason returns the line that says why the child ended, or else its last line.
+func (w *lastWords) reason() string {
+	text := strings.TrimSpace(string(w.text))
+	if fatal := fatalLine.FindString(text); fatal != "" {
+		text = fatal
+	}
+	if text == "" {
+		return ""
+	}
+	return "\n    " + strings.TrimSpace(text[strings.LastIndexByte(text, '\n')+1:])
+}

@@ -1,0 +1,40 @@
+package fsmtest
+
+import (
+	"math/rand/v2"
+	"strings"
+	"testing"
+)
+
+func TestAThousandCommandsFollowARestore(t *testing.T) {
+	g := &game{Options: Options{Commands: defaultCommands, Command: func(*rand.Rand) []byte { return nil }}}
+	for _, seed := range []uint64{3, 11} {
+		s := g.draw(seed)
+		if n := s.without(0, s.cut).commands(); n < 1000 {
+			t.Errorf("seed %d has %d commands behind its snapshot", seed, n)
+		}
+	}
+}
+
+func TestReportNamesTheLineOfTheCommand(t *testing.T) {
+	s := script{entries: []entry{{data: []byte("set")}, {data: []byte("get")}}, cut: 1}
+	for w, line := range map[*way]string{&clock: "2", restoring: "3"} {
+		text := new(game).report(&finding{way: w, where: inAnswers, entry: 1, script: s})
+		if !strings.Contains(text, "answers command "+line) || !strings.Contains(text, line+"  get") {
+			t.Errorf("want line %s named:\n%s", line, text)
+		}
+	}
+}
+
+func TestCyclesWithoutPointers(t *testing.T) {
+	folder := func(size int) *image {
+		list := []any{size, nil}
+		list[1] = list
+		root := map[string]any{"list": list}
+		root["child"] = map[string]any{"..": root}
+		return imageOf(root, "")
+	}
+	if same, other := differences(folder(1), folder(1)), differences(folder(1), folder(2)); len(same) != 0 || len(other) != 1 {
+		t.Errorf("equal values differ at %v, others at %v", same, other)
+	}
+}
