@@ -31,6 +31,7 @@
 //	one life of it     node, replica, parts, ground, config, reserve, raftlog; package raftguard stands around raft
 //	data folder        datadir, raftfile, import, setaside, evidence, groundwatch, members, advice; folder logfile
 //	which cluster      belonging, founding, charter
+//	members            peers knows them, standing keeps that up to date, steward changes them, memberchange has the calls; folder internal/roster decides
 //	checkpoints        checkpoints; between replicas: statesync, syncwire, transfers
 //	connections        folder link
 //	released names     moved
@@ -119,6 +120,7 @@
 //	reader.run                 reader.close
 //	checkpointer.run           checkpointer.close
 //	founder.run                one a new folder, until it is of a cluster; replica.close
+//	steward.run                steward.close; its questions to other replicas end with the network, and standings.close waits
 //	groundWatcher.run          groundWatcher.close
 //	replica.compile            one a module that is compiled for a coming round; ends with the compiler, for which closing the
 //	                           engine waits; server.compileEverywhere waits for the goroutines that ask other nodes

@@ -210,7 +210,7 @@ func (n *Node) become(s State, reason error) {
 	n.mu.Lock()
 	n.state, n.reason = s, reason
 	n.mu.Unlock()
-	n.metrics.setState(s)
+	n.metrics.setState(n.cfg.shown(s))
 }
 
 // supervise waits for the replica's end or the node's.

@@ -79,6 +79,14 @@ func (c *Config) removal() error {
 		strings.Join(now.Names(), ", "), now.Index, c.ID, c.addressBook().Place(c.ID))
 }
 
+// shown is a node's state as operators see it. The replica of a removed node runs on, so that it can be added again.
+func (c *Config) shown(s State) State {
+	if s == StateRunning && c.removal() != nil {
+		return StateRemoved
+	}
+	return s
+}
+
 // namedNetwork calls replicas by their IDs, as a Network wants it. The addresses that Raft stores say more (roster.Member).
 type namedNetwork struct {
 	Network

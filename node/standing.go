@@ -266,6 +266,9 @@ func (s *standings) changed(before map[string]roster.Place) {
 	r, now := s.r, s.book.Roster()
 	r.belonging.known.Change(func(h *link.Hello) { h.Members = s.book.Founders() })
 	r.clocks.among(now.Voters())
+	if r.fence.Err() == nil {
+		r.metrics.setState(r.cfg.shown(StateRunning))
+	}
 	s.mu.Lock()
 	clear(s.misplaced)
 	s.mu.Unlock()

@@ -117,7 +117,9 @@ func (s *Layer) judge(known *Acquaintances, g *greeting) string {
 	switch {
 	case g.to != s.cfg.Self:
 		reason := fmt.Sprintf("this is node %q, not node %q: check the addresses of the peers", s.cfg.Self, g.to)
-		known.note(g.From, reason)
+		if g.purpose != purposeNote { // a note may be for a member that was here before
+			known.note(g.From, reason)
+		}
 		return reason
 	case g.purpose == purposeNote && g.Cluster == known.Own().Cluster:
 		return ""

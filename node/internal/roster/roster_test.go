@@ -126,3 +126,17 @@ func TestBook(t *testing.T) {
 		t.Error("a roster without members was loaded")
 	}
 }
+
+// What data folders of format 5 hold must be read for ever.
+func TestStoredRoster(t *testing.T) {
+	want := Member{ID: "d", Place: Place{"d:1", "d:2"}, Intent: Join, Replaces: "a", NotLife: "x"}
+	if got := MemberOf(raft.Server{ID: "d", Suffrage: raft.Nonvoter, Address: "d?http=d%3A2&intent=join&not-life=x&raft=d%3A1&replaces=a"}); got != want {
+		t.Errorf("in the log: %+v", got)
+	}
+	b := NewBook("b", []Member{{ID: "b"}, {ID: "d", Place: Place{Raft: "old:1"}}})
+	err := b.Load([]byte(`{"index":9,"members":[{"id":"a","voter":true},{"id":"d","voter":false,"raft":"d:1","http":"d:2","intent":"join","replaces":"a","not_life":"x"}],
+"founders":["a"],"outdated":{"d":{"raft":"old:1"}},"hearsay":{"a":{"raft":"a:1"}}}`))
+	if got, _ := b.Roster().Find("d"); err != nil || got != want || b.Dial("d") != "d:1" || b.Dial("a") != "a:1" || b.Founders()[0] != "a" {
+		t.Errorf("in node.json: %+v, %v", b.page.Load(), err)
+	}
+}
