@@ -31,6 +31,10 @@ var plain = map[string]func(){
 		fmt.Println(<-signals)
 		os.Exit(3)
 	},
+	"interrupts": func() {
+		_ = syscall.Kill(os.Getppid(), syscall.SIGTERM)
+		waitForEver()
+	},
 	"deaf": func() {
 		fmt.Println("ready", os.Getpid())
 		waitForEver()
@@ -128,6 +132,15 @@ func TestInterruptedSearchReportsNoFailure(t *testing.T) {
 	_ = c.Wait()
 	if c.ProcessState.ExitCode() != exitSignal+int(syscall.SIGINT) || !strings.Contains(errs.String(), "none failed") {
 		t.Errorf("%v: %s", c.ProcessState, &errs)
+	}
+}
+
+// TestInterruptEndsAllRuns: -check and -why start no further run.
+func TestInterruptEndsAllRuns(t *testing.T) {
+	for _, flag := range []string{"-check", "-why"} {
+		if _, errs := command(t, exitSignal+int(syscall.SIGTERM), flag, os.Args[0], "interrupts"); errs != "" {
+			t.Errorf("%s: %s", flag, errs)
+		}
 	}
 }
 

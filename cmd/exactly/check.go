@@ -22,6 +22,7 @@ func check(o *order) int {
 		}
 		command.Stdout, command.Stderr = to, to
 		outs[i] = run(o, o.seed, command)
+		outs[i].exitIfInterrupted()
 		if i == 0 || outs[1].err != nil || !slices.Equal(outs[0].doubts, outs[1].doubts) {
 			outs[i].tell(os.Stderr)
 		}

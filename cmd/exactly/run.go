@@ -17,10 +17,11 @@ import (
 
 // outcome is what came of a run.
 type outcome struct {
-	code   int
-	doubts []string
-	chosen int   // how often the seed chose the order
-	err    error // it could not be run exactly
+	code      int
+	doubts    []string
+	interrupt syscall.Signal // that asked this command to end meanwhile; 0: none
+	chosen    int            // how often the seed chose the order
+	err       error          // it could not be run exactly
 }
 
 // run runs the program once. Its input, output and errors are as in command.
@@ -54,9 +55,9 @@ func run(o *order, seed uint64, command *exec.Cmd) outcome {
 		o.started(r)
 	}
 	err = r.Wait()
-	stop()
+	interrupt := stop()
 	ended, failed := errors.AsType[*exec.ExitError](err)
-	out := outcome{doubts: r.Doubts(), chosen: r.Choices()}
+	out := outcome{doubts: r.Doubts(), chosen: r.Choices(), interrupt: interrupt}
 	if folder.spare {
 		out.doubts = append(out.doubts, "the same command runs at the same time, so the temporary folder has another name")
 	}
@@ -71,16 +72,22 @@ func run(o *order, seed uint64, command *exec.Cmd) outcome {
 	return out
 }
 
-// forward hands the program the signals that end or stop others.
-func forward(r *exact.Run) (stop func()) {
+// forward hands the program the signals that end or stop others. stop returns the last one that asks for an end.
+func forward(r *exact.Run) (stop func() syscall.Signal) {
 	signals := make(chan os.Signal, 8)
 	signal.Notify(signals, syscall.SIGINT, syscall.SIGTERM, syscall.SIGQUIT, syscall.SIGHUP, syscall.SIGUSR1, syscall.SIGUSR2)
+	last := make(chan syscall.Signal)
 	go func() {
+		var ends syscall.Signal
 		for s := range signals {
+			if s != syscall.SIGUSR1 && s != syscall.SIGUSR2 {
+				ends = s.(syscall.Signal)
+			}
 			r.Signal(s)
 		}
+		last <- ends
 	}()
-	return func() { signal.Stop(signals); close(signals) }
+	return func() syscall.Signal { signal.Stop(signals); close(signals); return <-last }
 }
 
 // environment leaves out what differs from shell to shell: what a program allocates for it decides when its stacks grow.
@@ -125,6 +132,13 @@ func sameInput(command *exec.Cmd) (done func()) {
 		}
 	}
 	return func() {}
+}
+
+// exitIfInterrupted ends a command that compares runs: what an interrupt did to one of them is no finding.
+func (o *outcome) exitIfInterrupted() {
+	if o.interrupt != 0 {
+		os.Exit(exitSignal + int(o.interrupt))
+	}
 }
 
 // tell says what keeps a run from being exact.

@@ -9,20 +9,23 @@ import (
 // why finds the last choice of the order that decides whether the program fails: with it the program fails, and with one choice fewer it does
 // not. Then it prints all goroutines at that moment.
 func why(o *order) int {
-	fail, _ := capture(o, o.seed)
-	if fail.err != nil || fail.code == 0 {
-		fail.tell(os.Stderr)
+	fail, _ := trial(o)
+	fail.tell(os.Stderr)
+	if fail.err != nil {
+		return fail.code
+	}
+	if fail.code == 0 {
 		fmt.Fprintf(os.Stderr, "exactly: seed %d does not fail: -seeds finds one that does\n", o.seed)
 		return exitUsage
 	}
-	if usual, _ := capture(o.until(-1), o.seed); usual.code != 0 {
+	if usual, _ := trial(o.until(-1)); usual.code != 0 {
 		fmt.Fprintf(os.Stderr, "exactly: seed %d fails in the usual order too: no choice of the order decides it\n", o.seed)
 		return exitUsage
 	}
 	passes, fails, runs := 0, fail.chosen, 2
 	for fails-passes > 1 {
 		middle := passes + (fails-passes)/2
-		out, _ := capture(o.until(middle), o.seed)
+		out, _ := trial(o.until(middle))
 		runs++
 		if out.code == 0 {
 			passes = middle
@@ -32,11 +35,11 @@ func why(o *order) int {
 		fmt.Fprintf(os.Stderr, "exactly: with %d choices: exit code %d\n", middle, out.code)
 	}
 	last := o.until(fails)
-	_, output := capture(last, o.seed)
+	_, output := trial(last)
 	should, went := *last, *last
 	should.quit, went.next = true, true
-	_, all := capture(&should, o.seed)
-	_, instead := capture(&went, o.seed)
+	_, all := trial(&should)
+	_, instead := trial(&went)
 	fmt.Printf("--- with %d choices it fails:\n%s\n", fails, output)
 	fmt.Printf("--- at choice %d this goroutine lost the processor. Where it goes on, the program passes:\n%s\n", fails, running(all))
 	if lost, went := running(all), running(instead); lost == went {
@@ -47,6 +50,13 @@ func why(o *order) int {
 	fmt.Printf("--- all goroutines at that moment:\n%s\n", all)
 	fmt.Fprintf(os.Stderr, "exactly: choice %d of %d decides: without it seed %d passes (%d runs)\n", fails, fail.chosen, o.seed, runs)
 	return 0
+}
+
+// trial is one run of the search.
+func trial(o *order) (outcome, []byte) {
+	out, output := capture(o, o.seed)
+	out.exitIfInterrupted()
+	return out, output
 }
 
 // running is the goroutine that ran when a program got SIGQUIT.
