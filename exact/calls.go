@@ -42,6 +42,8 @@ func (b *baton) decide(t *thread) {
 		b.tells(t, t.argument(4))
 	case syscall.SYS_SCHED_GETAFFINITY:
 		b.processors(t)
+	case syscall.SYS_READLINKAT:
+		t.hidePath()
 	case syscall.SYS_MMAP:
 		b.place(t)
 	case syscall.SYS_CLOCK_GETTIME, syscall.SYS_GETTIMEOFDAY, syscall.SYS_TIME:

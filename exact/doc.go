@@ -31,7 +31,8 @@
 //
 //   - At most one thread runs, but for those that are away: they wait in a call that blocks, and stop at its end (away.go).
 //   - Whatever gets in line does so at a stop of the thread that has the baton. So the order does not depend on the machine.
-//   - What depends on it all the same is a doubt, and Run.Doubts tells it.
+//   - What depends on it all the same is a doubt, and Run.Doubts tells it: see overheard.go, filetimes.go, bursts.go and neighbours.go.
+//     A light run is not watched for the first three. Its program must keep such chance out of what it does.
 //   - Options.Journal sees each event. It is written outside the program, and so it does not change the run.
 //
 // # Goroutines

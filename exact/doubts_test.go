@@ -73,6 +73,7 @@ var doubtful = map[string]struct {
 }
 
 func init() {
+	subjects["path"] = func() { fmt.Print(must(os.Executable())) }
 	subjects["doubtful"] = func() { doubtful[os.Args[3]].run() }
 	subjects["impatient"] = func() {
 		time.AfterFunc(10*time.Minute, func() { panic("timed out") })

@@ -28,6 +28,9 @@ var heard = []uint32{
 	syscall.SYS_CLOCK_GETTIME, syscall.SYS_GETTIMEOFDAY, syscall.SYS_TIME, syscall.SYS_SETPRIORITY,
 }
 
+// heardLightly are those of a program with Options.Light, traced or not.
+var heardLightly = append(slices.Clip(heard), syscall.SYS_READLINKAT)
+
 // addressed are calls that are heard if their fifth argument is a pointer: they send to an address, or ask where data came from.
 var addressed = []uint32{syscall.SYS_SENDTO, syscall.SYS_RECVFROM}
 
@@ -48,11 +51,13 @@ func filter(places, curious bool) []byte {
 	if curious {
 		return filterFor(slices.Concat(heard, overheard), tell, places)
 	}
-	return filterFor(heard, tell, places)
+	return filterFor(heardLightly, tell, places)
 }
 
 // lightFilter is that of a run that is not traced.
-func lightFilter() []byte { return filterFor(slices.Concat(heard, births, makers), notify, false) }
+func lightFilter() []byte {
+	return filterFor(slices.Concat(heardLightly, births, makers), notify, false)
+}
 
 func filterFor(heard []uint32, tell uint32, places bool) []byte {
 	const nr, architecture, first, fifth, amd64 = 0, 4, 16, 16 + 4*8, 0xc000003e

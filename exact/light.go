@@ -173,11 +173,21 @@ func (b *baton) decideLightly(t *thread) {
 		t.until = b.pollEnds(t)
 		b.lookNow(t)
 	case syscall.SYS_FUTEX, syscall.SYS_SCHED_YIELD, syscall.SYS_NANOSLEEP, syscall.SYS_CLOCK_NANOSLEEP, syscall.SYS_EXIT, sysGetrandom,
-		syscall.SYS_SCHED_GETAFFINITY, syscall.SYS_CLOCK_GETTIME, syscall.SYS_GETTIMEOFDAY, syscall.SYS_TIME, syscall.SYS_SETPRIORITY:
+		syscall.SYS_SCHED_GETAFFINITY, syscall.SYS_CLOCK_GETTIME, syscall.SYS_GETTIMEOFDAY, syscall.SYS_TIME, syscall.SYS_SETPRIORITY,
+		syscall.SYS_READLINKAT:
 		b.decide(t)
 		t.toEnd, t.blocks = false, false
 	case syscall.SYS_BIND, syscall.SYS_CONNECT, syscall.SYS_ACCEPT, syscall.SYS_ACCEPT4, syscall.SYS_SENDTO, syscall.SYS_RECVFROM:
 		b.doubts.add("it used the network")
+	}
+}
+
+// hidePath answers a program that asks where it lies with a path that is the same everywhere. Libraries ask when they start, as protobuf does,
+// and the length of the answer moves all that is allocated later. The path holds only in this process, so only light runs get it.
+func (t *thread) hidePath() {
+	const self = "/proc/self/exe"
+	if t.of.text(t.argument(1)) == self && t.argument(3) >= uint64(len(self)) && writeMemory(t.of.id, t.argument(2), []byte(self)) {
+		t.answer(int64(len(self)))
 	}
 }
 

@@ -35,3 +35,13 @@ func TestLightRunsAreExact(t *testing.T) {
 		})
 	}
 }
+
+// TestLightRunsDoNotKnowTheirPath: its length would decide what is allocated where.
+func TestLightRunsDoNotKnowTheirPath(t *testing.T) {
+	var out bytes.Buffer
+	command := exec.Command(os.Args[0], "subject", "path")
+	command.Stdout = &out
+	if err := must(Start(command, Options{Light: true})).Wait(); err != nil || out.String() != "/proc/self/exe" {
+		t.Errorf("%v: %s", err, &out)
+	}
+}

@@ -121,7 +121,7 @@ func (r *Run) Wait() error {
 // Choices is how often the seed chose another order than the usual one. It may be asked for after Wait.
 func (r *Run) Choices() int { return r.baton.orders.made }
 
-// Lacks names what the system did not grant the run. Such a run is exact too, but the same seed gives another run where it is granted.
+// Lacks names what the system did not grant the run. Such a run is exact too, but the same seed may give another run where it is granted.
 func (r *Run) Lacks() []string {
 	switch b := r.baton; {
 	case b.places:

@@ -39,7 +39,7 @@ var probe = sync.OnceValues(func() ([]string, error) {
 	return r.Lacks(), nil
 })
 
-// Lacks names what exact runs use where it is there, and this system does not have or permit. A job repeats here all the same, but has another
+// Lacks names what exact runs use where it is there, and this system does not have or permit. A job repeats here all the same, but may have another
 // history than on a system that lacks nothing.
 func Lacks() []string {
 	lacks, _ := probe() // Exact tells the error
@@ -86,8 +86,8 @@ func (o *Outcome) start(child *exec.Cmd) (wait func() error, err error) {
 		return child.Wait, child.Start()
 	}
 	// Nothing of the parent's environment is there: it takes memory. The collector marks while nothing else runs, since how far it has come
-	// would otherwise decide who has to help it.
-	child.Env = []string{"GOMAXPROCS=1", "GODEBUG=gcstoptheworld=2," + onlyFeatures(), "TMPDIR=" + here, "HOME=" + here}
+	// would otherwise decide who has to help it. PWD keeps the folder's name out of whole paths.
+	child.Env = []string{"GOMAXPROCS=1", "GODEBUG=gcstoptheworld=2," + onlyFeatures(), "TMPDIR=" + here, "HOME=" + here, "PWD=/proc/self/cwd"}
 	r, err := exact.Start(child, exact.Options{Seed: o.chance(), Light: true})
 	if err != nil {
 		return nil, err
