@@ -1,0 +1,60 @@
+package wal
+
+import (
+	"bytes"
+	"cmp"
+	"slices"
+)
+
+// place says where an entry lies.
+type place struct {
+	index, bytes uint64
+	record, at   position
+}
+
+// contents is what the records so far add up to.
+type contents struct {
+	places []place // by index, ascending
+	values map[string][]byte
+}
+
+func (c *contents) find(index uint64) (int, bool) {
+	return slices.BinarySearchFunc(c.places, index, func(p place, index uint64) int { return cmp.Compare(p.index, index) })
+}
+
+// apply makes a record's change, when it is written and when the file is opened. False says that the table makes no sense.
+func (c *contents) apply(r record) bool {
+	at, table := r.body(), r.table
+	for len(table) >= rowBytes {
+		kind, a, b := table[0], be.Uint64(table[1:]), be.Uint64(table[9:])
+		table = table[rowBytes:]
+		switch left := uint64(len(table)); {
+		case kind == rowEntry && b <= uint64(r.end()-at):
+			c.put(place{index: a, bytes: b, record: r.at, at: at})
+			at += position(b)
+		case kind == rowDeletion:
+			c.places = slices.DeleteFunc(c.places, func(p place) bool { return a <= p.index && p.index <= b })
+		case kind == rowValue && a <= left && b <= left-a:
+			c.values[string(table[:a])], table = bytes.Clone(table[a:a+b]), table[a+b:]
+		default:
+			return false
+		}
+	}
+	return len(table) == 0 && at == r.end()
+}
+
+func (c *contents) put(p place) {
+	if i, found := c.find(p.index); found {
+		c.places[i] = p
+	} else {
+		c.places = slices.Insert(c.places, i, p)
+	}
+}
+
+// oldest is the first record that holds an entry, or limit if that is earlier.
+func (c *contents) oldest(limit position) position {
+	for _, p := range c.places {
+		limit = min(limit, p.record)
+	}
+	return limit
+}

@@ -1,0 +1,121 @@
+package wal
+
+import (
+	"crypto/rand"
+	"errors"
+	"io"
+	"os"
+	"path/filepath"
+)
+
+// disk is the file of a log.
+type disk interface {
+	io.ReaderAt
+	io.WriterAt
+	io.Closer
+	// Sync makes the bytes and the size durable.
+	Sync() error
+}
+
+// dataFile is a file whose times need not be durable.
+type dataFile struct{ *os.File }
+
+// Create makes an empty log. The file gets its name when it is whole and on disk.
+func Create(path string) error {
+	var salt [8]byte
+	_, _ = rand.Read(salt[:]) // it never fails
+	file, err := os.OpenFile(path+".new", os.O_WRONLY|os.O_CREATE|os.O_TRUNC, 0o600)
+	if err != nil {
+		return err
+	}
+	if err := errors.Join(head{salt: be.Uint64(salt[:])}.write(file), file.Sync(), file.Close()); err != nil {
+		return err
+	}
+	if err := os.Rename(file.Name(), path); err != nil {
+		return err
+	}
+	dir, err := os.Open(filepath.Dir(path))
+	if err != nil {
+		return err
+	}
+	return errors.Join(dir.Sync(), dir.Close())
+}
+
+// Open opens a log to be written. An error may be a *DamageError or a *VersionError; the file is untouched then.
+func Open(path string) (*Log, error) {
+	l, err := openFile(path, os.O_RDWR)
+	if err != nil {
+		return nil, err
+	}
+	if err := l.settle(); err != nil {
+		return nil, errors.Join(err, l.Close())
+	}
+	return l, nil
+}
+
+// Read opens a log to be read. Nothing is written.
+func Read(path string) (*Log, error) { return openFile(path, os.O_RDONLY) }
+
+func openFile(path string, mode int) (l *Log, err error) {
+	file, err := os.OpenFile(path, mode, 0)
+	if err != nil {
+		return nil, err
+	}
+	info, err := file.Stat()
+	if err == nil {
+		l, err = load(dataFile{file}, info.Size())
+	}
+	if err != nil {
+		return nil, errors.Join(err, file.Close())
+	}
+	return l, nil
+}
+
+// load reads the table of every record.
+func load(d disk, size int64) (*Log, error) {
+	h, err := readHead(d)
+	if err != nil {
+		return nil, err
+	}
+	s, err := openStream(d, size, h)
+	if err != nil {
+		return nil, err
+	}
+	l := &Log{stream: s, head: h, end: h.start, contents: contents{values: map[string][]byte{}}}
+	for {
+		r, err := readRecord(s, l.end)
+		if err == nil && l.end >= h.durable {
+			err = r.checkBody(s)
+		}
+		switch {
+		case err != nil && !errors.Is(err, errBadRecord):
+			return nil, err
+		case err != nil && l.end >= h.durable:
+			return l, nil
+		case err != nil || !l.contents.apply(r):
+			return nil, l.damagedAt(l.end, "a record")
+		}
+		l.end = r.end()
+	}
+}
+
+func (l *Log) damagedAt(p position, what string) error {
+	offset, _, found := l.stream.locate(p)
+	if !found {
+		return damaged(0, "counts on extent %d, which is gone", p.extent())
+	}
+	return damaged(offset, "has %s that is not what was written", what)
+}
+
+// settle makes durable what load has found. The records behind the head's mark may be in the page cache alone. After a failed sync the
+// kernel even takes their pages for clean, so they are written again. So is the head, before any slot that it has freed is used.
+func (l *Log) settle() error {
+	tail, err := l.stream.read(l.head.durable, uint64(l.end-l.head.durable))
+	if err != nil {
+		return err
+	}
+	if err := l.head.write(l.stream.disk); err != nil {
+		return err
+	}
+	return l.persist(tail)
+}
