@@ -2,12 +2,11 @@ package node
 
 import (
 	"fmt"
-	"os"
 	"path/filepath"
 	"strings"
 	"unicode"
 
-	"github.com/lockstep-raft/lockstep/node/logfile"
+	"github.com/lockstep-raft/lockstep/internal/logstore"
 )
 
 // Rescue is the command that makes a replica's new folder of what another folder still holds: its newest sound checkpoint, and the log behind that. It
@@ -50,16 +49,12 @@ func rescuable(dir string) bool {
 	if err != nil || len(found) > 0 {
 		return err == nil
 	}
-	path := filepath.Join(dir, raftFile)
-	if _, err := os.Stat(path); err != nil || logfile.Check(path) != nil {
-		return false
-	}
-	logs, _, disk, err := openRaftFile(path)
+	logs, err := logstore.Read(filepath.Join(dir, raftFile))
 	if err != nil {
 		return false
 	}
 	first, err := logs.FirstIndex()
-	return disk.Close() == nil && err == nil && first == 1
+	return logs.Close() == nil && err == nil && first == 1
 }
 
 // lostError refuses to begin a single replica anew that belonged to a cluster.

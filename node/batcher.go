@@ -91,10 +91,21 @@ func (b *batcher) start() { b.rounds.Go(b.run) }
 
 // submit puts a message into a round and waits for its result. Every error has an outcome.
 func (b *batcher) submit(ctx context.Context, message fsm.Message) (Answer, error) {
-	p := &proposal{message: message, size: message.Size(), done: make(chan proposalResult, 1)}
-	if err := b.enqueue(p); err != nil {
+	p, err := b.enter(message)
+	if err != nil {
 		return Answer{}, err
 	}
+	return b.wait(ctx, p)
+}
+
+// enter puts a message behind those that wait for a round.
+func (b *batcher) enter(message fsm.Message) (*proposal, error) {
+	p := &proposal{message: message, size: message.Size(), done: make(chan proposalResult, 1)}
+	return p, b.enqueue(p)
+}
+
+// wait waits for the result of a message that has entered.
+func (b *batcher) wait(ctx context.Context, p *proposal) (Answer, error) {
 	select {
 	case r := <-p.done:
 		return b.finalAnswer(ctx, r)

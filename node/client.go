@@ -29,6 +29,8 @@ type ClientConfig struct {
 	Caller []byte
 	// OnRetry is told each failed try that another one follows; nil tells nobody.
 	OnRetry func(*CallError)
+	// SingleRequests makes every call an HTTP request of its own. Otherwise a busy client sends its updates and queries in one stream.
+	SingleRequests bool
 	// TLS makes the client use TLS 1.3; its RootCAs hold the cluster's ca.crt. nil means plain HTTP.
 	TLS *tls.Config
 	// Token is sent with every request; "" sends none. It needs TLS.
@@ -41,10 +43,11 @@ type Client struct {
 	cfg  ClientConfig
 	http *http.Client
 
-	// mu guards preferred, the address to try first, and answered, when it and others last gave an answer.
+	// mu guards preferred, the address to try first, answered, when it and others last gave an answer, and lanes.
 	mu        sync.Mutex
 	preferred string
 	answered  map[string]time.Time
+	lanes     map[string]*lane
 }
 
 // CallError reports a call without a result.
@@ -88,7 +91,7 @@ func NewClient(cfg ClientConfig) (*Client, error) {
 	if cfg.Timeout == 0 {
 		cfg.Timeout = 10 * time.Second
 	}
-	c := &Client{cfg: cfg, preferred: cfg.Addresses[0], answered: map[string]time.Time{}, http: &http.Client{Transport: &http.Transport{
+	c := &Client{cfg: cfg, preferred: cfg.Addresses[0], answered: map[string]time.Time{}, lanes: map[string]*lane{}, http: &http.Client{Transport: &http.Transport{
 		MaxIdleConnsPerHost: 256, IdleConnTimeout: idleTimeout, DialContext: (&net.Dialer{Timeout: cfg.Timeout}).DialContext}}}
 	if err := c.secure(); err != nil {
 		return nil, err
@@ -115,17 +118,26 @@ func callerOf(ctx context.Context, otherwise []byte) []byte {
 }
 
 // Close frees the connections that are not in use.
-func (c *Client) Close() { c.http.CloseIdleConnections() }
+func (c *Client) Close() {
+	c.http.CloseIdleConnections()
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	for _, l := range c.lanes {
+		if s := l.current(); s != nil {
+			s.retire()
+		}
+	}
+}
 
 // Update calls an update method outside any session. It is tried again while it was certainly refused for now; an unknown
 // outcome stays unknown, as a *CallError.
 func (c *Client) Update(ctx context.Context, canister, method string, arg []byte) (Response, error) {
-	return c.write(ctx, call{path: canisterPath(canister, "update", method), body: arg})
+	return c.write(ctx, call{path: canisterPath(canister, "update", method), canister: canister, name: method, body: arg})
 }
 
 // Query calls a query method and sees everything that was acknowledged before. It is tried again until ctx ends.
 func (c *Client) Query(ctx context.Context, canister, method string, arg []byte) (Response, error) {
-	return c.write(ctx, call{path: canisterPath(canister, "query", method), body: arg, repeatable: true, reads: true})
+	return c.write(ctx, call{path: canisterPath(canister, "query", method), canister: canister, name: method, body: arg, repeatable: true, reads: true})
 }
 
 // QueryStale calls a query method on one node, on whatever state that node has. The query's Caller is not used; the client has
@@ -234,6 +246,8 @@ type call struct {
 	path              string
 	body              []byte
 	session, sequence uint64
+	// canister and name, which is its method, are set for a call that a stream can carry.
+	canister, name string
 	// repeatable: to run it twice is as good as once, so that an unknown outcome may be tried again. reads: it changes nothing at all.
 	repeatable, reads bool
 }
@@ -304,6 +318,20 @@ func (c *Client) prefer(addr string) {
 func (c *Client) try(ctx context.Context, addr string, call call, out any) error {
 	ctx, cancel := context.WithTimeout(ctx, c.cfg.Timeout)
 	defer cancel()
+	if !c.streams(call) {
+		return c.trySingly(ctx, addr, call, out)
+	}
+	err := c.tryStream(ctx, addr, call, out.(*Response))
+	if errors.Is(err, errNotTaken) {
+		if err = c.trySingly(ctx, addr, call, out); err == nil {
+			c.answeredSingly(addr)
+		}
+	}
+	return err
+}
+
+// trySingly is try with a request of its own.
+func (c *Client) trySingly(ctx context.Context, addr string, call call, out any) error {
 	method := call.method
 	if method == "" {
 		method = http.MethodPost
@@ -360,7 +388,7 @@ func (s *Session) ID() uint64 { return s.id }
 // Update numbers a message and sends it, with the same number, until one node gives its result or ctx ends. On an error with
 // an unknown outcome the message may still run, once; the session goes on with the next number.
 func (s *Session) Update(ctx context.Context, canister, method string, arg []byte) (Response, error) {
-	return s.write(ctx, call{path: canisterPath(canister, "update", method), body: arg})
+	return s.write(ctx, call{path: canisterPath(canister, "update", method), canister: canister, name: method, body: arg})
 }
 
 // Change is Client.Change as a message of the session, which runs at most once like Update's.

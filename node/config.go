@@ -12,6 +12,7 @@ import (
 	"github.com/lockstep-raft/lockstep/canister"
 	"github.com/lockstep-raft/lockstep/fsm"
 	"github.com/lockstep-raft/lockstep/internal/access"
+	"github.com/lockstep-raft/lockstep/internal/logstore"
 	"github.com/lockstep-raft/lockstep/memstore"
 	"github.com/lockstep-raft/lockstep/node/internal/roster"
 	"github.com/lockstep-raft/lockstep/node/link"
@@ -36,6 +37,8 @@ type Config struct {
 	ClusterID string
 	// DataDir is the folder with everything that persists. It is created when missing. Required.
 	DataDir string
+	// LogStore is the store of a new log: "wal", or "bolt" for raft-boltdb; "" is "wal". A log that exists keeps its store.
+	LogStore string
 
 	// RaftAddr and HTTPAddr are the host:port to listen on; "" takes them from Peers. An HTTPAddr without a host listens
 	// on loopback only.
@@ -69,7 +72,8 @@ type Config struct {
 	// CheckpointBytes bounds a checkpoint that a leader may send, and so what a transfer takes: up to three times as much disk,
 	// and a hundredth of it as memory; 0 means 64 GiB. 1 MiB to 1 TiB.
 	CheckpointBytes int64
-	// RoundsInFlight bounds the rounds that the leader has proposed and that are not applied; 0 means 4. 1 to 64.
+	// RoundsInFlight bounds the rounds that the leader has proposed and that are not applied; 0 means 1. 1 to 64. More rounds are
+	// smaller and cost more syncs, but hide the delay between distant replicas.
 	RoundsInFlight int
 	// AppendEntries bounds the log entries of one message to a follower, and with it the batch that the state machine is given
 	// at a time; 0 means 32. 1 to 1024.
@@ -153,10 +157,13 @@ func (c Config) WithDefaults() Config {
 	if c.OptLevel == "" {
 		c.OptLevel = canister.OptSpeed
 	}
+	if c.LogStore == "" {
+		c.LogStore = string(logstore.WAL)
+	}
 	orInt(&c.CheckpointsKept, defaultKept)
 	orInt(&c.RoundMessages, 4096)
 	orInt(&c.RoundBytes, 1<<20)
-	orInt(&c.RoundsInFlight, 4)
+	orInt(&c.RoundsInFlight, 1)
 	orInt(&c.AppendEntries, defaultAppend)
 	orInt(&c.QueueMessages, 16384)
 	orInt(&c.QueueBytes, 128<<20)
@@ -191,6 +198,9 @@ func (c *Config) Validate() error {
 	errs := faults{}
 	if c.DataDir == "" {
 		errs.add("DataDir is empty: name the folder for this node's data")
+	}
+	if err := logstore.Kind(c.LogStore).Validate(); err != nil && c.LogStore != "" {
+		errs.add("LogStore: %w", err)
 	}
 	c.validateReplica(&errs)
 	c.validateAddresses(&errs)

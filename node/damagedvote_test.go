@@ -20,7 +20,7 @@ func TestDamagedVoteIsSetAside(t *testing.T) {
 	}
 	for want, damage := range damages {
 		for _, nodes := range []int{3, 1} {
-			c := startCluster(t, nodes, nil)
+			c := startCluster(t, nodes, func(cfg *Config) { cfg.LogStore = "bolt" })
 			client := c.client()
 			c.install(client, "counter")
 			c.add(client, "counter", 3)

@@ -13,6 +13,7 @@ import (
 
 	"github.com/lockstep-raft/lockstep/canister"
 	"github.com/lockstep-raft/lockstep/fsm"
+	"github.com/lockstep-raft/lockstep/internal/logstore"
 	"github.com/lockstep-raft/lockstep/node/link"
 	"github.com/lockstep-raft/lockstep/raftguard"
 	"github.com/lockstep-raft/lockstep/snapshot"
@@ -95,11 +96,11 @@ func (g *folderGround) openCheckpoints(p *Parts) error {
 }
 
 func (g *folderGround) openLog(p *Parts) error {
-	logs, stable, disk, err := openRaftFile(g.dir.file(raftFile))
+	disk, err := g.dir.openLog(logstore.Kind(g.cfg.LogStore))
 	if err != nil {
 		return err
 	}
-	p.Logs, p.Stable, p.Close = &raisingLog{raftguard.CheckedLog(logs), g.dir}, raftguard.CheckedStable(stable), disk.Close
+	p.Logs, p.Stable, p.Close = &raisingLog{raftguard.CheckedLog(disk), g.dir}, raftguard.CheckedStable(disk), disk.Close
 	check, err := newFolderCheck(g.dir.path, g.dir.file(raftFile), g.dir.file(checkpointsDir))
 	if err != nil {
 		return fmt.Errorf("look at the data folder: %w", err)

@@ -27,6 +27,8 @@ Any node takes every request; it passes updates and linearizable queries on to t
   update exactly once    curl -H 'Lockstep-Session: N' -H 'Lockstep-Sequence: 1' -d ARGUMENT http://{host}/v1/canisters/NAME/update/METHOD
                          (a sequence number names one message: sent again under it, even with another content, it gets the first one's
                          result and does not run; the next update has the next number)
+  many on one connection curl -X POST -T FILE http://{host}/v1/messages (a line each: {"canister":"kv","method":"put","text":"a=1"};
+                         "query":true makes it a query; the outcomes come as lines, each with its line's number as "id")
   status of this node    curl http://{host}/v1/status (of all: /v1/cluster; a browser shows it at http://{host}/)
   members                curl http://{host}/v1/members; curl -d '{"action":"remove","id":"n3"}' http://{host}/v1/members
   roots of its rounds    curl 'http://{host}/v1/roots?from=1&max=100'

@@ -6,7 +6,7 @@ import (
 
 	"github.com/hashicorp/raft"
 
-	"github.com/lockstep-raft/lockstep/node/logfile"
+	"github.com/lockstep-raft/lockstep/internal/logstore"
 	"github.com/lockstep-raft/lockstep/raftguard"
 	"github.com/lockstep-raft/lockstep/snapshot"
 )
@@ -54,15 +54,11 @@ func reach(folder string) FolderReport {
 		}
 		_ = c.Close() // it was only read
 	}
-	path := filepath.Join(folder, raftFile)
-	if logfile.Check(path) != nil {
-		return r
-	}
-	log, done, err := readRaftFile(path)
+	log, err := logstore.Read(filepath.Join(folder, raftFile))
 	if err != nil {
 		return r
 	}
-	defer done()
+	defer log.Close()
 	first, err := log.FirstIndex()
 	if err != nil || first == 0 || first > r.Index+1 {
 		return r

@@ -8,6 +8,7 @@ import (
 
 	"github.com/hashicorp/raft"
 
+	"github.com/lockstep-raft/lockstep/internal/logstore"
 	"github.com/lockstep-raft/lockstep/node/link"
 	"github.com/lockstep-raft/lockstep/raftguard"
 )
@@ -23,7 +24,7 @@ func TestLeftoverGoesFurthest(t *testing.T) {
 		if err := os.MkdirAll(folder, 0o755); err != nil {
 			t.Fatal(err)
 		}
-		logs, _, disk, err := openRaftFile(filepath.Join(folder, raftFile))
+		logs, err := logstore.Open(filepath.Join(folder, raftFile), logstore.WAL)
 		if err != nil {
 			t.Fatal(err)
 		}
@@ -36,7 +37,7 @@ func TestLeftoverGoesFurthest(t *testing.T) {
 			entry.Index = log.damaged
 			err = errors.Join(err, logs.StoreLog(&entry))
 		}
-		if err := errors.Join(err, disk.Close()); err != nil {
+		if err := errors.Join(err, logs.Close()); err != nil {
 			t.Fatal(err)
 		}
 	}

@@ -97,18 +97,21 @@ func classify(err error) error {
 
 // end answers a request and counts it.
 func (s *server) end(w http.ResponseWriter, name string, response *Response, err error) {
-	if err == nil {
-		s.node.metrics.requests.WithLabelValues(name, "done").Inc()
-		writeJSON(w, http.StatusOK, response)
+	if s.count(name, err); err != nil {
+		s.failCall(w, err)
 		return
 	}
-	outcome := OutcomeRefused
-	var body *errBody
-	if !errors.As(err, &body) {
-		outcome = OutcomeOf(err)
+	writeJSON(w, http.StatusOK, response)
+}
+
+// count notes how a request has ended.
+func (s *server) count(name string, err error) {
+	how := "done"
+	if err != nil {
+		_, err = explain(err)
+		how = OutcomeOf(err).String()
 	}
-	s.node.metrics.requests.WithLabelValues(name, outcome.String()).Inc()
-	s.failCall(w, err)
+	s.node.metrics.requests.WithLabelValues(name, how).Inc()
 }
 
 // fail answers a call that has no result. Where a leader is known it is named.
@@ -125,17 +128,22 @@ func (s *server) fail(w http.ResponseWriter, code int, err error) {
 	writeJSON(w, code, answer)
 }
 
-// failCall answers a failed call with the HTTP status that its reason asks for.
+// failCall answers a failed call.
 func (s *server) failCall(w http.ResponseWriter, err error) {
+	code, err := explain(err)
+	s.fail(w, code, err)
+}
+
+// explain gives the HTTP status that a failed call's reason asks for, and the error as the client is told it.
+func explain(err error) (code int, told error) {
 	var body *errBody
 	switch {
 	case errors.As(err, &body):
-		s.fail(w, body.code, refused(err))
+		return body.code, refused(err)
 	case OutcomeOf(err) == OutcomeUnknown:
-		s.fail(w, http.StatusGatewayTimeout, fmt.Errorf("%w; the message may have run or may still run: send it again in a session with the same sequence number to find out", err))
+		return http.StatusGatewayTimeout, fmt.Errorf("%w; the message may have run or may still run: send it again in a session with the same sequence number to find out", err)
 	case errors.Is(err, errBusy):
-		s.fail(w, http.StatusTooManyRequests, err)
-	default:
-		s.fail(w, http.StatusServiceUnavailable, err)
+		return http.StatusTooManyRequests, err
 	}
+	return http.StatusServiceUnavailable, err
 }

@@ -11,9 +11,9 @@ import (
 	"testing"
 
 	"github.com/hashicorp/raft"
-	raftboltdb "github.com/hashicorp/raft-boltdb/v2"
 
 	"github.com/lockstep-raft/lockstep/fsm"
+	"github.com/lockstep-raft/lockstep/internal/logstore"
 	"github.com/lockstep-raft/lockstep/raftguard"
 )
 
@@ -41,7 +41,7 @@ func TestDeposedLeaderCutsItsLog(t *testing.T) {
 // appendUncommitted writes entries of a term to the end of a log, as a leader of that term does that reaches nobody.
 func appendUncommitted(t *testing.T, path string, term uint64, n int) {
 	t.Helper()
-	disk, err := raftboltdb.NewBoltStore(path)
+	disk, err := logstore.Open(path, logstore.WAL)
 	if err != nil {
 		t.Fatal(err)
 	}

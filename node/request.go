@@ -132,8 +132,8 @@ type upload struct {
 
 // body reads a request's body of at most limit bytes. release gives its memory back to the budget of the server.
 func (s *server) body(w http.ResponseWriter, r *http.Request, limit uint64) (data []byte, release func(), err error) {
-	if e := r.Header.Get("Content-Encoding"); e != "" && e != "identity" {
-		return nil, nil, &errBody{http.StatusUnsupportedMediaType, fmt.Errorf("the body has the Content-Encoding %q: send it as it is", e)}
+	if err := plainBody(r); err != nil {
+		return nil, nil, err
 	}
 	if r.ContentLength > int64(limit) {
 		return nil, nil, &errBody{http.StatusRequestEntityTooLarge, fmt.Errorf("body has %d bytes, at most %d are allowed", r.ContentLength, limit)}
@@ -144,6 +144,22 @@ func (s *server) body(w http.ResponseWriter, r *http.Request, limit uint64) (dat
 		return nil, nil, bodyError(err, limit)
 	}
 	return u.data, u.release, nil
+}
+
+// plainBody refuses a body that is packed.
+func plainBody(r *http.Request) error {
+	if e := r.Header.Get("Content-Encoding"); e != "" && e != "identity" {
+		return &errBody{http.StatusUnsupportedMediaType, fmt.Errorf("the body has the Content-Encoding %q: send it as it is", e)}
+	}
+	return nil
+}
+
+// hold takes bytes from the budget for requests in memory.
+func (s *server) hold(bytes int) error {
+	if held := s.held.Add(int64(bytes)); held > int64(s.node.cfg.QueueBytes) {
+		return &errBody{http.StatusTooManyRequests, fmt.Errorf("%w: requests of %d bytes are being read", errBusy, s.held.Add(-int64(bytes)))}
+	}
+	return nil
 }
 
 // receive reads to the end of the body. Each of its reads has stalledAfter, and all together have the request's time.
@@ -183,9 +199,8 @@ func (u *upload) grow(most int) error {
 		return nil
 	}
 	room := min(max(2*have, firstRoom), most)
-	if held := u.server.held.Add(int64(room - have)); held > int64(u.server.node.cfg.QueueBytes) {
-		u.server.held.Add(-int64(room - have))
-		return &errBody{http.StatusTooManyRequests, fmt.Errorf("%w: requests of %d bytes are being read", errBusy, held-int64(room-have))}
+	if err := u.server.hold(room - have); err != nil {
+		return err
 	}
 	u.data = append(make([]byte, 0, room), u.data...)
 	return nil

@@ -35,7 +35,8 @@ type server struct {
 	http     *http.Server
 	forward  *http.Client
 	serving  sync.WaitGroup
-	// stop ends the context of every request.
+	// stop ends life, and with it the context of every request.
+	life context.Context
 	stop context.CancelFunc
 	// queries holds a token for each query that may run at a time.
 	queries chan struct{}
@@ -58,7 +59,7 @@ func newServer(n *Node) (*server, error) {
 		return nil, err
 	}
 	ctx, stop := context.WithCancel(context.Background())
-	s := &server{node: n, listener: listener, stop: stop, queries: make(chan struct{}, 4*runtime.GOMAXPROCS(0)),
+	s := &server{node: n, listener: listener, life: ctx, stop: stop, queries: make(chan struct{}, 4*runtime.GOMAXPROCS(0)),
 		forward: &http.Client{Transport: &http.Transport{MaxIdleConnsPerHost: 256, IdleConnTimeout: idleTimeout,
 			DialContext: (&net.Dialer{Timeout: n.cfg.PeerTimeout}).DialContext}}}
 	s.http = &http.Server{BaseContext: func(net.Listener) context.Context { return ctx }, Handler: s.guarded(s.timed(s.routes())), MaxHeaderBytes: maxHeaderBytes, ReadHeaderTimeout: headerTimeout,
@@ -119,6 +120,7 @@ func (s *server) routes() *http.ServeMux {
 	add("/v1/canisters/{canister}/limits", map[string]http.HandlerFunc{"POST": s.setLimits})
 	add("/v1/limits", map[string]http.HandlerFunc{"GET": s.limits, "POST": s.setLimits})
 	add("/v1/modules", map[string]http.HandlerFunc{"POST": s.compile})
+	add(streamPath, map[string]http.HandlerFunc{"POST": s.messages})
 	add("/v1/sessions", map[string]http.HandlerFunc{"POST": s.openSession})
 	add("/v1/status", map[string]http.HandlerFunc{"GET": s.status})
 	add("/v1/members", map[string]http.HandlerFunc{"GET": s.members, "POST": s.changeMembers})

@@ -10,9 +10,9 @@ import (
 	"testing"
 
 	"github.com/hashicorp/raft"
-	raftboltdb "github.com/hashicorp/raft-boltdb/v2"
 	"go.etcd.io/bbolt"
 
+	"github.com/lockstep-raft/lockstep/internal/logstore"
 	"github.com/lockstep-raft/lockstep/raftguard"
 )
 
@@ -182,7 +182,7 @@ func TestUnusableLogOfASingleReplicaIsRefused(t *testing.T) {
 	}
 }
 
-// zeroLog makes the tree of a log file zeros.
+// zeroLog makes a log file zeros behind its head.
 func zeroLog(t *testing.T, dir string) {
 	t.Helper()
 	path := filepath.Join(dir, raftFile)
@@ -190,7 +190,8 @@ func zeroLog(t *testing.T, dir string) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	clear(content[2*os.Getpagesize():]) // behind the two meta pages
+	head := map[logstore.Kind]int{logstore.WAL: 4096, logstore.Bolt: 2 * os.Getpagesize()}
+	clear(content[head[logstore.KindOf(path)]:])
 	if err := os.WriteFile(path, content, 0o600); err != nil {
 		t.Fatal(err)
 	}
@@ -198,7 +199,13 @@ func zeroLog(t *testing.T, dir string) {
 
 // A replica whose log file is damaged is sent the state by the others. bbolt would panic, on a goroutine of its own.
 func TestDamagedLogIsSetAside(t *testing.T) {
-	c, client := startCounting(t, 3, 20, smallLogs)
+	for _, store := range []string{"wal", "bolt"} {
+		t.Run(store, func(t *testing.T) { damagedLogIsSetAside(t, store) })
+	}
+}
+
+func damagedLogIsSetAside(t *testing.T, store string) {
+	c, client := startCounting(t, 3, 20, func(cfg *Config) { smallLogs(cfg); cfg.LogStore = store })
 	c.agree()
 	victim := c.follower()
 	dir := c.cfgs[victim].DataDir
@@ -215,7 +222,7 @@ func TestDamagedLogIsSetAside(t *testing.T) {
 // damageEntries changes the entries of a type in a stopped node's log, from an index on.
 func damageEntries(t *testing.T, dir string, kind raft.LogType, from uint64, change func(entry *raft.Log)) {
 	t.Helper()
-	disk, err := raftboltdb.New(raftboltdb.Options{Path: filepath.Join(dir, raftFile)})
+	disk, err := logstore.Open(filepath.Join(dir, raftFile), logstore.WAL)
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -321,15 +328,15 @@ func TestEntriesThatAreNone(t *testing.T) {
 	if err := db.Close(); err != nil {
 		t.Fatal(err)
 	}
-	disk, err := raftboltdb.New(raftboltdb.Options{Path: path})
+	disk, err := logstore.Open(path, logstore.WAL)
 	if err != nil {
 		t.Fatal(err)
 	}
 	defer disk.Close()
-	if err := (diskLog{disk}).GetLog(1, new(raft.Log)); !unusable(err) {
+	if err := disk.GetLog(1, new(raft.Log)); !unusable(err) {
 		t.Errorf("an entry that cannot be decoded: %v", err)
 	}
-	if err := (diskLog{disk}).GetLog(2, new(raft.Log)); !errors.Is(err, raft.ErrLogNotFound) {
+	if err := disk.GetLog(2, new(raft.Log)); !errors.Is(err, raft.ErrLogNotFound) {
 		t.Errorf("an entry that is not there: %v", err)
 	}
 }
@@ -538,7 +545,7 @@ func TestNothingIsForgottenWithAnInstalledCheckpoint(t *testing.T) {
 // emptyLog deletes all entries of a stopped node's log, as when nothing has come since a checkpoint was installed.
 func emptyLog(t *testing.T, dir string) {
 	t.Helper()
-	disk, err := raftboltdb.New(raftboltdb.Options{Path: filepath.Join(dir, raftFile)})
+	disk, err := logstore.Open(filepath.Join(dir, raftFile), logstore.WAL)
 	if err != nil {
 		t.Fatal(err)
 	}

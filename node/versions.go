@@ -5,19 +5,27 @@ import (
 	"encoding/json"
 	"errors"
 	"fmt"
+	"io/fs"
 	"os"
 	"path/filepath"
 
 	"github.com/hashicorp/raft"
 
 	"github.com/lockstep-raft/lockstep/fsm"
+	"github.com/lockstep-raft/lockstep/internal/logstore"
+	"github.com/lockstep-raft/lockstep/internal/wal"
 	"github.com/lockstep-raft/lockstep/node/logfile"
 	"github.com/lockstep-raft/lockstep/raftguard"
 	"github.com/lockstep-raft/lockstep/snapshot"
 )
 
-// A data folder has format 4 if it is new, or holds what release 5eaa3a7 does not read: a charter.
-const dataFormat = 4
+// A folder keeps its format until it holds what a program of that format does not read.
+const (
+	// charterFormat may hold a charter.
+	charterFormat = 4
+	// dataFormat is that of new folders. Its log may be of package wal, and its members may have been changed.
+	dataFormat = 5
+)
 
 // What release 5eaa3a7 reads: versions of data folder, round and state table.
 const (
@@ -31,7 +39,7 @@ func checkFormat(dir string, format int) error {
 	if format >= releasedFormat && format <= dataFormat {
 		return nil
 	}
-	known := fmt.Sprintf("formats %d and %d", releasedFormat, dataFormat)
+	known := fmt.Sprintf("formats %d to %d", releasedFormat, dataFormat)
 	return &otherFormat{
 		&DataDirError{dir, fmt.Sprintf("has format %d, this program reads %s: nothing was changed; use the release that wrote it, or a newer one", format, known)},
 		&snapshot.VersionError{What: dir, Version: uint64(format), Known: known}}
@@ -119,7 +127,7 @@ func checkLogVersions(path string) error {
 	var seen tally
 	var others []uint64
 	err := logfile.Entries(path, func(index uint64, stored []byte) error {
-		// Raft's store puts the time of an entry before its data, and nothing else: a round begins near the start.
+		// Each store puts a few small fields before an entry's data: a round begins near the start.
 		at := bytes.Index(stored[:min(len(stored), 128)], []byte(roundMagic))
 		if at < 0 {
 			return nil
@@ -132,14 +140,17 @@ func checkLogVersions(path string) error {
 		seen.known++
 		return nil
 	})
+	if other, found := errors.AsType[*wal.VersionError](err); found {
+		return &snapshot.VersionError{What: path, Version: uint64(other.Version), Known: fmt.Sprintf("version %d", wal.Version)}
+	}
 	if err != nil || len(others) == 0 {
 		return nil // damage, or no log
 	}
-	log, done, err := readRaftFile(path)
+	log, err := logstore.Read(path)
 	if err != nil {
 		return err
 	}
-	defer done()
+	defer log.Close()
 	for _, index := range others {
 		var entry raft.Log
 		if raftguard.CheckedLog(log).GetLog(index, &entry) == nil {
@@ -150,12 +161,22 @@ func checkLogVersions(path string) error {
 	return seen.verdict()
 }
 
-// raise notes that the folder holds what release 5eaa3a7 does not read. It must be called before the folder does.
-func (d *dataDir) raise() error {
-	if d.says().Format >= dataFormat {
+// raise notes that the folder holds what needs a format. It must be called before the folder does.
+func (d *dataDir) raise(format int) error {
+	if d.says().Format >= format {
 		return nil
 	}
-	return d.record(func(i *identity) { i.Format = dataFormat })
+	return d.record(func(i *identity) { i.Format = max(i.Format, format) })
+}
+
+// openLog opens log, term and vote, without checksums. A missing file is made of the given kind.
+func (d *dataDir) openLog(kind logstore.Kind) (logstore.Store, error) {
+	if _, err := os.Stat(d.file(raftFile)); errors.Is(err, fs.ErrNotExist) && kind == logstore.WAL {
+		if err := d.raise(dataFormat); err != nil {
+			return nil, err
+		}
+	}
+	return logstore.Open(d.file(raftFile), kind)
 }
 
 // admit is called before a checkpoint is published in the folder.
@@ -164,7 +185,7 @@ func (d *dataDir) admit(folder string) error {
 	if err != nil || version <= releasedTable {
 		return err
 	}
-	return d.raise()
+	return d.raise(charterFormat)
 }
 
 // raisingLog raises the format of a folder before it stores a round that release 5eaa3a7 does not read.
@@ -182,7 +203,7 @@ func (r *raisingLog) StoreLogs(entries []*raft.Log) error {
 		if version, _ := fsm.RoundVersion(e.Data); version <= releasedRound {
 			continue
 		}
-		if err := r.dir.raise(); err != nil {
+		if err := r.dir.raise(charterFormat); err != nil {
 			return fmt.Errorf("raise the format of the data folder: %w", err)
 		}
 	}

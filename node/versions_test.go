@@ -14,6 +14,7 @@ import (
 	"github.com/hashicorp/raft"
 
 	"github.com/lockstep-raft/lockstep/fsm"
+	"github.com/lockstep-raft/lockstep/internal/logstore"
 	"github.com/lockstep-raft/lockstep/raftguard"
 	"github.com/lockstep-raft/lockstep/snapshot"
 )
@@ -76,7 +77,7 @@ func TestAStartWithAnotherVersionIsRefused(t *testing.T) {
 		what, want string
 		change     func(t *testing.T, dir string)
 	}{
-		{"data folder", "has format 9, this program reads formats 3 and 4", func(t *testing.T, dir string) {
+		{"data folder", "has format 9, this program reads formats 3 to 5", func(t *testing.T, dir string) {
 			edit(t, filepath.Join(dir, identityFile), func(b []byte) { b[bytes.IndexByte(b, ':')+1] = '9' })
 		}},
 		{"manifest", "manifest has version 9, this program reads version 3", func(t *testing.T, dir string) {
@@ -90,6 +91,9 @@ func TestAStartWithAnotherVersionIsRefused(t *testing.T) {
 		}},
 		{"tree file", ".tree has version 9, this program reads version 1", func(t *testing.T, dir string) {
 			edit(t, filepath.Join(dir, checkpointsDir, "*", "*.tree"), number("LSTREE\x00\x01"))
+		}},
+		{"log file", "raft.db has version 9, this program reads version 1", func(t *testing.T, dir string) {
+			edit(t, filepath.Join(dir, raftFile), func(b []byte) { b[11] = 9 })
 		}},
 		{"rounds", "the round has version 9, this program reads versions 2 and 3", func(t *testing.T, dir string) {
 			edit(t, filepath.Join(dir, raftFile), func(b []byte) {
@@ -139,7 +143,7 @@ func TestAStartWithAnotherVersionIsRefused(t *testing.T) {
 
 // appendNewerRound puts a round of version 9 behind the log, as a newer program stores it.
 func appendNewerRound(t *testing.T, dir string) {
-	logs, _, disk, err := openRaftFile(filepath.Join(dir, raftFile))
+	logs, err := logstore.Open(filepath.Join(dir, raftFile), logstore.WAL)
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -152,7 +156,7 @@ func appendNewerRound(t *testing.T, dir string) {
 		t.Fatal(err)
 	}
 	data[4] = 9
-	if err := errors.Join(raftguard.CheckedLog(logs).StoreLog(&raft.Log{Index: last + 1, Term: 9, Type: raft.LogCommand, Data: data, AppendedAt: time.Now()}), disk.Close()); err != nil {
+	if err := errors.Join(raftguard.CheckedLog(logs).StoreLog(&raft.Log{Index: last + 1, Term: 9, Type: raft.LogCommand, Data: data, AppendedAt: time.Now()}), logs.Close()); err != nil {
 		t.Fatal(err)
 	}
 }
@@ -188,7 +192,7 @@ func TestAFolderKeepsItsFormatUntilItHoldsACharter(t *testing.T) {
 	if got := store(1, fsm.Message{Kind: fsm.KindOpenSession}); got != releasedFormat {
 		t.Errorf("format %d after an ordinary round", got)
 	}
-	if got := store(2, fsm.Charter{Cluster: fsm.ClusterIdentity{1}, Rules: fsm.Rules2}.Message()); got != dataFormat {
+	if got := store(2, fsm.Charter{Cluster: fsm.ClusterIdentity{1}, Rules: fsm.Rules2}.Message()); got != charterFormat {
 		t.Errorf("format %d after a charter", got)
 	}
 }

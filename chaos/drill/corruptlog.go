@@ -8,9 +8,8 @@ import (
 	"syscall"
 
 	"github.com/hashicorp/raft"
-	raftboltdb "github.com/hashicorp/raft-boltdb/v2"
-	"go.etcd.io/bbolt"
 
+	"github.com/lockstep-raft/lockstep/internal/logstore"
 	"github.com/lockstep-raft/lockstep/node"
 )
 
@@ -82,26 +81,18 @@ func overwriteLog(path string) error {
 	return errors.Join(err, file.Close())
 }
 
-// halveLog cuts off the second half of the pages that the file counts as its own: it may be twice as long as they are.
+// halveLog cuts off the second half of what the file holds. Zeros at its end are room for more, and do not count.
 func halveLog(path string) error {
-	db, err := bbolt.Open(path, 0o600, &bbolt.Options{ReadOnly: true})
+	content, err := os.ReadFile(path)
 	if err != nil {
 		return err
 	}
-	var size int64
-	err = db.View(func(tx *bbolt.Tx) error {
-		size = tx.Size()
-		return nil
-	})
-	if err := errors.Join(err, db.Close()); err != nil {
-		return err
-	}
-	return os.Truncate(path, size/2)
+	return os.Truncate(path, int64(len(bytes.TrimRight(content, "\x00"))/2))
 }
 
 // flipNewestRound writes the newest entry of a round again with a bit in its data flipped: the file's own structure stays right.
 func flipNewestRound(path string) error {
-	log, err := raftboltdb.New(raftboltdb.Options{Path: path})
+	log, err := logstore.Open(path, logstore.WAL)
 	if err != nil {
 		return err
 	}

@@ -9,12 +9,8 @@ import (
 	"os"
 	"path/filepath"
 	"syscall"
-	"time"
 
-	raftboltdb "github.com/hashicorp/raft-boltdb/v2"
-	"go.etcd.io/bbolt"
-	bbolterrors "go.etcd.io/bbolt/errors"
-
+	"github.com/lockstep-raft/lockstep/internal/logstore"
 	"github.com/lockstep-raft/lockstep/node/logfile"
 	"github.com/lockstep-raft/lockstep/raftguard"
 )
@@ -40,24 +36,16 @@ func (f *Folder) lock() error {
 }
 
 func (f *Folder) openLog() error {
-	path := filepath.Join(f.Path, LogFile)
-	log, err := raftboltdb.New(raftboltdb.Options{Path: path, BoltOptions: &bbolt.Options{ReadOnly: true, Timeout: time.Second}})
-	if errors.Is(err, bbolterrors.ErrTimeout) {
+	log, err := logstore.Read(filepath.Join(f.Path, LogFile))
+	switch {
+	case errors.Is(err, logstore.ErrInUse):
 		return fmt.Errorf("%s %w", f.Path, ErrInUse)
-	}
-	if err == nil {
-		f.closers = append(f.closers, log.Close)
-	}
-	// So opened, and locked, bbolt has looked at nothing but the first pages: what it is asked for later it does not check.
-	var damage *logfile.DamageError
-	if err := logfile.Check(path); errors.As(err, &damage) {
+	case errors.As(err, new(*logfile.DamageError)):
 		return fmt.Errorf("%w; take the folder of another replica", err)
-	} else if err != nil {
+	case err != nil:
 		return err
 	}
-	if err != nil {
-		return fmt.Errorf("log %s: %w", path, err)
-	}
+	f.closers = append(f.closers, log.Close)
 	f.Log = raftguard.CheckedLog(log)
 	return nil
 }

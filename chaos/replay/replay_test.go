@@ -11,10 +11,10 @@ import (
 	"testing"
 
 	"github.com/hashicorp/raft"
-	raftboltdb "github.com/hashicorp/raft-boltdb/v2"
 
 	"github.com/lockstep-raft/lockstep/canister"
 	"github.com/lockstep-raft/lockstep/fsm"
+	"github.com/lockstep-raft/lockstep/internal/logstore"
 	"github.com/lockstep-raft/lockstep/pagetrie"
 	"github.com/lockstep-raft/lockstep/raftguard"
 	"github.com/lockstep-raft/lockstep/snapshot"
@@ -383,7 +383,7 @@ func TestStartsThatTheLogDoesNotReach(t *testing.T) {
 func boltFolder(t *testing.T) string {
 	t.Helper()
 	dir := t.TempDir()
-	log, err := raftboltdb.NewBoltStore(filepath.Join(dir, LogFile))
+	log, err := logstore.Open(filepath.Join(dir, LogFile), logstore.WAL)
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -409,7 +409,7 @@ func TestFolderIsReplayed(t *testing.T) {
 // A replay repeats no entry that was damaged where it lies, were it one that it does not need.
 func TestDamagedEntriesOfFoldersAreNamed(t *testing.T) {
 	dir := boltFolder(t)
-	disk, err := raftboltdb.NewBoltStore(filepath.Join(dir, LogFile))
+	disk, err := logstore.Open(filepath.Join(dir, LogFile), logstore.WAL)
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -7,9 +7,9 @@ import (
 	"testing"
 
 	"github.com/hashicorp/raft"
-	raftboltdb "github.com/hashicorp/raft-boltdb/v2"
 
 	"github.com/lockstep-raft/lockstep/fsm"
+	"github.com/lockstep-raft/lockstep/internal/logstore"
 	"github.com/lockstep-raft/lockstep/pagetrie"
 	"github.com/lockstep-raft/lockstep/raftguard"
 	"github.com/lockstep-raft/lockstep/snapshot"
@@ -18,7 +18,7 @@ import (
 // A cluster whose engine computed something else has acknowledged messages behind that. All of them are taken.
 func TestRescueGoesOnBehindADifference(t *testing.T) {
 	dir := t.TempDir()
-	disk, err := raftboltdb.NewBoltStore(filepath.Join(dir, LogFile))
+	disk, err := logstore.Open(filepath.Join(dir, LogFile), logstore.WAL)
 	if err != nil {
 		t.Fatal(err)
 	}

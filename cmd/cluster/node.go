@@ -34,6 +34,7 @@ type nodeOptions struct {
 	checkpointMiB         int64
 	trailingLogs          uint64
 	workers               int
+	logStore              string
 	logLevel              string
 	expose, stopWithStdin bool
 	tellParent            bool
@@ -78,6 +79,12 @@ Exit codes: 0 stopped, 1 the replica diverged, 2 the disk or another part of the
 			return runNode(c.Context(), config, lifeline, told)
 		},
 	}
+	o.register(c)
+	return c
+}
+
+// register gives a command the flags of a replica.
+func (o *nodeOptions) register(c *cobra.Command) {
 	f := c.Flags()
 	f.SortFlags = false
 	f.StringVar(&o.id, "id", "", "name of this replica")
@@ -93,6 +100,7 @@ Exit codes: 0 stopped, 1 the replica diverged, 2 the disk or another part of the
 	f.Uint64Var(&o.checkpointEvery, "checkpoint-every", 0, "rounds between two checkpoints (0: the node's default)")
 	f.Int64Var(&o.checkpointMiB, "checkpoint-mib", 0, "MiB that a checkpoint may have which a leader sends (0: 65536)")
 	f.Uint64Var(&o.trailingLogs, "trailing-logs", 0, "log entries kept behind a checkpoint; who lags more is sent the checkpoint (0: the node's default)")
+	f.StringVar(&o.logStore, "log-store", "wal", "store of a new Raft log: wal, or bolt for raft-boltdb; a log that exists keeps its store")
 	f.StringVar(&o.optLevel, "opt-level", "", "optimisation of the WebAssembly compiler: "+optLevels())
 	f.IntVar(&o.workers, "workers", 0, "canisters of a round that run at the same time (0: one a processor)")
 	f.StringVar(&o.logLevel, "log-level", "info", "debug, info, warn or error; the log goes to standard error")
@@ -100,7 +108,6 @@ Exit codes: 0 stopped, 1 the replica diverged, 2 the disk or another part of the
 	f.BoolVar(&o.stopWithStdin, "stop-with-stdin", false, "stop when standard input ends")
 	f.BoolVar(&o.tellParent, "tell-parent", false, "write what the replica does to descriptor 3, as a history")
 	_ = f.MarkHidden("tell-parent") // of cluster run; it is there
-	return c
 }
 
 // trackers lists the names of the trackers; auto takes the fastest that the machine allows.
@@ -135,7 +142,7 @@ func (o *nodeOptions) config(log io.Writer) (node.Config, error) {
 		peers = append(peers, p)
 	}
 	config := node.Config{
-		ID: o.id, ClusterID: o.clusterID, DataDir: o.data, Peers: peers, AllowHosts: o.allowHosts, CertsDir: o.certs, TokensFile: o.tokens,
+		ID: o.id, ClusterID: o.clusterID, DataDir: o.data, LogStore: o.logStore, Peers: peers, AllowHosts: o.allowHosts, CertsDir: o.certs, TokensFile: o.tokens,
 		Tracker: memstore.Tracker(o.tracker), OptLevel: canister.OptLevel(o.optLevel), Workers: o.workers, CheckpointEvery: o.checkpointEvery,
 		CheckpointBytes: o.checkpointMiB << 20,
 		TrailingLogs:    o.trailingLogs,

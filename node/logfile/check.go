@@ -7,6 +7,8 @@ import (
 	"fmt"
 	"io"
 	"os"
+
+	"github.com/lockstep-raft/lockstep/internal/wal"
 )
 
 // DamageError says what in a log file is wrong.
@@ -29,7 +31,7 @@ const (
 
 // Check reads every page of the log file that its entries are found through. What it finds is a *DamageError; other errors are of
 // reading the file. Nobody may write to it meanwhile. It takes as long as reading the file, and memory for its largest entry.
-func Check(path string) error { return Entries(path, func(uint64, []byte) error { return nil }) }
+func Check(path string) error { return Entries(path, nil) }
 
 // Entries is Check, and calls each with the index and the stored bytes of every entry on the way. An error of each ends it.
 func Entries(path string, each func(index uint64, stored []byte) error) error {
@@ -42,8 +44,11 @@ func Entries(path string, each func(index uint64, stored []byte) error) error {
 	if err != nil {
 		return err
 	}
-	c := &checker{file: file, size: uint64(info.Size()), each: each}
-	err = c.check()
+	if wal.Is(file) {
+		err = checkWAL(path, each)
+	} else {
+		err = (&checker{file: file, size: uint64(info.Size()), each: each}).check()
+	}
 	var damage *DamageError
 	if errors.As(err, &damage) {
 		damage.Path = path
@@ -231,5 +236,8 @@ func (c *checker) entry(id uint64, key, stored []byte) error {
 		return bad(id, "has entry %d after entry %d", index, c.last)
 	}
 	c.last = index
+	if c.each == nil {
+		return nil
+	}
 	return c.each(index, stored)
 }

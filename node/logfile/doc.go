@@ -1,6 +1,7 @@
 // Package logfile tells a sound log file from a damaged one, before anything relies on it.
 //
-// A replica's log, term and vote are one bbolt file (raft-boltdb). bbolt trusts its pages: a wrong one is a panic, on a goroutine of
+// A replica's log, term and vote are one file. Package internal/wal checks a file of its own format. The other kind is a bbolt file (raft-boltdb).
+// bbolt trusts its pages: a wrong one is a panic, on a goroutine of
 // its own when the file is opened for writing, or a fault of memory, or an entry that is not found. Check reads the file by itself,
 // page by page, and believes nothing:
 //
@@ -8,7 +9,7 @@
 //	page 2...   free, or of the tree:  root ─► bucket logs ─► entries by index (8 bytes, big endian)
 //	                                        └► bucket conf ─► term, vote
 //
-// # What holds of a file that passes
+// # What holds of a bbolt file that passes
 //
 //   - Both meta pages are whole. (bbolt goes on with the other one, and so without the newest write: an entry or a vote that
 //     others count on.)

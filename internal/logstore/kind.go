@@ -1,0 +1,52 @@
+package logstore
+
+import (
+	"errors"
+	"fmt"
+	"io"
+	"os"
+
+	"github.com/hashicorp/raft"
+
+	"github.com/lockstep-raft/lockstep/internal/wal"
+)
+
+// Kind names a store.
+type Kind string
+
+// The stores: WAL syncs once for an append, Bolt twice.
+const (
+	WAL  Kind = "wal"
+	Bolt Kind = "bolt"
+)
+
+// Validate refuses a name that is no store's.
+func (k Kind) Validate() error {
+	if k != WAL && k != Bolt {
+		return fmt.Errorf("the log store is %q, must be %s or %s", string(k), WAL, Bolt)
+	}
+	return nil
+}
+
+// KindOf says which store a file is for. What is not of package wal is left to raft-boltdb.
+func KindOf(path string) Kind {
+	file, err := os.Open(path)
+	if err != nil {
+		return Bolt
+	}
+	defer file.Close()
+	if wal.Is(file) {
+		return WAL
+	}
+	return Bolt
+}
+
+// Store is an open file. Its entries and values carry the checksums of package raftguard, which it does not look at.
+type Store interface {
+	raft.LogStore
+	raft.StableStore
+	io.Closer
+}
+
+// ErrInUse says that another process has locked the file.
+var ErrInUse = errors.New("the log is in use")

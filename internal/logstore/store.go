@@ -1,0 +1,75 @@
+//go:build unix
+
+package logstore
+
+import (
+	"errors"
+	"fmt"
+	"io/fs"
+	"os"
+	"time"
+
+	"github.com/hashicorp/raft"
+	raftboltdb "github.com/hashicorp/raft-boltdb/v2"
+	"go.etcd.io/bbolt"
+	bbolterrors "go.etcd.io/bbolt/errors"
+
+	"github.com/lockstep-raft/lockstep/internal/wal"
+	"github.com/lockstep-raft/lockstep/node/logfile"
+	"github.com/lockstep-raft/lockstep/raftguard"
+)
+
+// Open opens a log file of either kind to be written. A missing file is made, of the given kind. Damage is a *logfile.DamageError.
+func Open(path string, kind Kind) (Store, error) {
+	// bbolt trusts its pages: over a wrong one it panics, on a goroutine of its own.
+	err := logfile.Check(path)
+	if errors.Is(err, fs.ErrNotExist) {
+		if err = nil; kind == WAL {
+			err = wal.Create(path)
+		}
+	}
+	if err != nil {
+		return nil, err
+	}
+	return open(path, wal.Open, &bbolt.Options{Timeout: time.Second, NoFreelistSync: true, FreelistType: bbolt.FreelistMapType})
+}
+
+// Read opens a log file of either kind to be read. Nothing is written. Damage is a *logfile.DamageError.
+func Read(path string) (Store, error) {
+	store, err := open(path, wal.Read, &bbolt.Options{ReadOnly: true, Timeout: time.Second})
+	if errors.Is(err, bbolterrors.ErrTimeout) {
+		return nil, ErrInUse
+	}
+	// So opened, and locked, bbolt has looked at nothing but the first pages: what it is asked for later it does not check.
+	if damage := logfile.Check(path); damage != nil {
+		if err == nil {
+			_ = store.Close() // it was only read
+		}
+		return nil, damage
+	}
+	return store, err
+}
+
+func open(path string, openWAL func(string) (*wal.Log, error), options *bbolt.Options) (store Store, err error) {
+	if KindOf(path) == WAL {
+		store, err = openWAL(path)
+	} else {
+		store, err = raftboltdb.New(raftboltdb.Options{Path: path, BoltOptions: options})
+	}
+	if err != nil {
+		return nil, fmt.Errorf("open log %s: %w", path, err)
+	}
+	return decoding{store}, nil
+}
+
+// decoding is a log in a file whose structure was checked: an entry in it that cannot be decoded is damaged.
+type decoding struct{ Store }
+
+// GetLog implements raft.LogStore. Errors are raft.ErrLogNotFound, those of a closed or failing file, or a *raftguard.EntryError.
+func (d decoding) GetLog(index uint64, entry *raft.Log) error {
+	err := d.Store.GetLog(index, entry)
+	if err == nil || errors.Is(err, raft.ErrLogNotFound) || errors.Is(err, bbolterrors.ErrDatabaseNotOpen) || errors.As(err, new(*os.PathError)) {
+		return err
+	}
+	return &raftguard.EntryError{Index: index, Err: err}
+}

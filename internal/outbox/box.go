@@ -1,0 +1,82 @@
+package outbox
+
+import (
+	"bytes"
+	"io"
+	"runtime"
+	"sync"
+)
+
+// fullBytes is how much may wait in a box before writers wait too.
+const fullBytes = 1 << 20
+
+// Box is a pipe with a buffer. The bytes of one Write stay together.
+type Box struct {
+	// mu guards the fields below. filled wakes the reader, drained the writers.
+	mu              sync.Mutex
+	filled, drained sync.Cond
+	waiting         bytes.Buffer
+	closed          bool
+}
+
+// New gives an empty box.
+func New() *Box {
+	b := &Box{}
+	b.filled.L, b.drained.L = &b.mu, &b.mu
+	return b
+}
+
+// Write waits while the box is full. It takes all of p, or nothing if the box is closed.
+func (b *Box) Write(p []byte) (int, error) {
+	b.mu.Lock()
+	defer b.mu.Unlock()
+	for b.waiting.Len() >= fullBytes && !b.closed {
+		b.drained.Wait()
+	}
+	return b.put(p)
+}
+
+// Offer is Write for a caller that must not wait. False says that the box is full or closed.
+func (b *Box) Offer(p []byte) bool {
+	b.mu.Lock()
+	defer b.mu.Unlock()
+	if b.waiting.Len() >= fullBytes {
+		return false
+	}
+	_, err := b.put(p)
+	return err == nil
+}
+
+func (b *Box) put(p []byte) (int, error) {
+	if b.closed {
+		return 0, io.ErrClosedPipe
+	}
+	b.filled.Signal()
+	return b.waiting.Write(p)
+}
+
+// Read waits for bytes. It gives io.EOF when the box is closed and empty.
+func (b *Box) Read(p []byte) (int, error) {
+	b.mu.Lock()
+	defer b.mu.Unlock()
+	for b.waiting.Len() == 0 && !b.closed {
+		b.filled.Wait()
+	}
+	if b.waiting.Len() < len(p) { // writers that can run now come along
+		b.mu.Unlock()
+		runtime.Gosched()
+		b.mu.Lock()
+	}
+	b.drained.Broadcast()
+	return b.waiting.Read(p)
+}
+
+// Close ends all writes. What is in the box can still be read.
+func (b *Box) Close() error {
+	b.mu.Lock()
+	defer b.mu.Unlock()
+	b.closed = true
+	b.filled.Signal()
+	b.drained.Broadcast()
+	return nil
+}

@@ -1,0 +1,195 @@
+package node
+
+import (
+	"bufio"
+	"bytes"
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"io"
+	"net/http"
+	"sync"
+	"syscall"
+	"time"
+
+	"github.com/hashicorp/raft"
+
+	"github.com/lockstep-raft/lockstep/fsm"
+	"github.com/lockstep-raft/lockstep/internal/outbox"
+)
+
+// streamQueries bounds the replies to a stream's queries that are in memory, besides those in its outbox.
+const streamQueries = 8
+
+// stream is one request to /v1/messages on the leader. Its updates enter rounds in the order of their lines.
+type stream struct {
+	*server
+	ctx context.Context // ends when the client is gone, or the node stops
+	out *outbox.Box
+	// caller and usual are what the request's headers say, for lines that say nothing.
+	caller string
+	usual  time.Duration
+
+	// Each message is waited for by a worker. There are at most streamWindow, and they stay for later messages: their stacks have grown.
+	jobs    chan func()
+	workers sync.WaitGroup
+	hired   int
+	reading chan struct{} // holds a token for each query that runs
+}
+
+// messages is POST /v1/messages.
+func (s *server) messages(w http.ResponseWriter, r *http.Request) {
+	w.Header().Set("Connection", "close") // or a refusal would wait for the end of the body
+	usual, err := requestTime(r, s.node.cfg.RequestTimeout)
+	if err := cmp.Or(err, plainBody(r), sessionless(r)); err != nil {
+		s.failCall(w, err)
+		return
+	}
+	ctx, cancel := context.WithCancel(s.life)
+	defer cancel()
+	if rep, err := s.node.serving(); err != nil {
+		s.failCall(w, refused(err))
+		return
+	} else if rep.raft.State() != raft.Leader {
+		s.passMessages(ctx, w, r)
+		return
+	}
+	client := newDuplex(ctx, w, r)
+	defer client.close()
+	st := &stream{server: s, ctx: ctx, out: outbox.New(), caller: r.Header.Get(headerCaller), usual: usual,
+		jobs: make(chan func()), reading: make(chan struct{}, streamQueries)}
+	var reader sync.WaitGroup
+	reader.Go(func() { st.serve(client, cancel) })
+	if _, err := io.Copy(client, st.out); err == nil { // a client that has left is told nothing
+		client.linger()
+	}
+	cancel()
+	_ = st.out.Close()
+	reader.Wait()
+}
+
+// sessionless refuses headers that can name one message only.
+func sessionless(r *http.Request) error {
+	if r.Header.Get(headerSession)+r.Header.Get(headerSequence) != "" {
+		return bad("a stream takes session and sequence in each line, not as headers")
+	}
+	return nil
+}
+
+// serve takes lines until there are no more, or none may be taken. It closes the outbox behind the last outcome.
+func (st *stream) serve(client io.Reader, giveUp func()) {
+	defer st.out.Close()
+	err := st.takeAll(scanLines(client, maxLineBytes))
+	if errors.Is(err, io.ErrUnexpectedEOF) || errors.Is(err, syscall.ECONNRESET) {
+		giveUp()
+	}
+	close(st.jobs)
+	st.workers.Wait()
+	if errors.Is(err, bufio.ErrTooLong) {
+		err = fmt.Errorf("a line has more than %d bytes: send such a message as a request of its own", maxLineBytes)
+	}
+	if err != nil {
+		_, _ = st.out.Write(jsonLine(endLine{err.Error()}))
+	}
+}
+
+func (st *stream) takeAll(lines *bufio.Scanner) error {
+	for number := uint64(1); lines.Scan() && lines.Err() == nil; number++ { // with an error, the line may be cut off
+		if bytes.IndexByte(lines.Bytes(), 0) >= 0 {
+			return errWideLines
+		}
+		rep, err := st.node.leading()
+		if err != nil {
+			return err
+		}
+		line := &messageLine{ID: number, Caller: st.caller}
+		if err = line.decode(lines.Bytes()); err == nil {
+			err = st.take(rep, line)
+		}
+		if err != nil {
+			st.answer(line, Answer{}, err)
+		}
+	}
+	return lines.Err()
+}
+
+// take starts a message. Without an error, a worker answers it.
+func (st *stream) take(rep *replica, line *messageLine) error {
+	msg, limit, err := line.message(st.usual, rep.machine.Limits().ArgBytes)
+	if err != nil {
+		return err
+	}
+	size := len(msg.Arg) + len(line.Text) + len(line.Canister) + len(line.Method)
+	if err := st.hold(size); err != nil {
+		return err
+	}
+	ctx, cancel := context.WithTimeout(st.ctx, limit)
+	var p *proposal
+	if !line.Query {
+		if err = st.prepare(ctx, rep, &msg, nil); err == nil {
+			p, err = rep.batcher.enter(msg)
+		}
+	}
+	st.employ(func() {
+		defer st.held.Add(-int64(size))
+		defer cancel()
+		switch {
+		case err != nil:
+			st.answer(line, Answer{}, err)
+		case line.Query:
+			st.query(ctx, rep, line, fsm.Query{Canister: msg.Canister, Method: msg.Method, Arg: msg.Arg, Caller: msg.Caller})
+		default:
+			a, err := rep.batcher.wait(ctx, p)
+			st.answer(line, a, err)
+		}
+	})
+	return nil
+}
+
+// employ gives a job to a worker, and waits for one if the window is full.
+func (st *stream) employ(job func()) {
+	select {
+	case st.jobs <- job:
+		return
+	default:
+	}
+	if st.hired == streamWindow {
+		st.jobs <- job
+		return
+	}
+	st.hired++
+	st.workers.Go(func() {
+		for more := true; more; job, more = <-st.jobs {
+			job()
+		}
+	})
+}
+
+func (st *stream) query(ctx context.Context, rep *replica, line *messageLine, q fsm.Query) {
+	var a Answer
+	err := rep.waitLinearizable(ctx)
+	if err == nil {
+		st.reading <- struct{}{}
+		defer func() { <-st.reading }()
+		if a, err = st.read(ctx, rep, q); err != nil {
+			err = refused(err)
+		}
+	}
+	st.answer(line, a, err)
+}
+
+// answer writes a message's outcome, and counts it as a request.
+func (st *stream) answer(line *messageLine, a Answer, err error) {
+	name, out := "update", outcomeLine{ID: line.ID, Code: http.StatusOK}
+	if line.Query {
+		name = queryName
+	}
+	if st.count(name, err); err == nil {
+		out.Response = newResponse(st.node.cfg.ID, a)
+	} else {
+		out.Code, err = explain(err)
+		out.Error, out.Outcome = err.Error(), OutcomeOf(err)
+	}
+	_, _ = st.out.Write(jsonLine(&out)) // a client that has left is told nothing
+}
