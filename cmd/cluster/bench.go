@@ -18,10 +18,10 @@ func newBenchCommand() *cobra.Command {
 		GroupID: groupDisk,
 		Args:    arguments(0, 0),
 		RunE: func(c *cobra.Command, _ []string) error {
-			return usageError(c, fmt.Errorf("say what to measure: memory, checkpoint or chaos"))
+			return usageError(c, fmt.Errorf("say what to measure: memory, checkpoint, chaos or rounds"))
 		},
 	}
-	c.AddCommand(newBenchMemoryCommand(), newBenchCheckpointCommand(), newBenchChaosCommand())
+	c.AddCommand(newBenchMemoryCommand(), newBenchCheckpointCommand(), newBenchChaosCommand(), newBenchRoundsCommand(), newBareReplicaCommand())
 	for _, measurement := range c.Commands() {
 		measurement.RunE = interruptibly(measurement.RunE)
 	}

@@ -1,0 +1,141 @@
+package rounds
+
+import (
+	"bytes"
+	"context"
+	"encoding/json"
+	"fmt"
+	"io"
+	"net/http"
+	"path/filepath"
+	"strings"
+	"syscall"
+	"time"
+
+	"github.com/lockstep-raft/lockstep/chaos"
+	"github.com/lockstep-raft/lockstep/chaos/internal/child"
+)
+
+// startEtcd starts three members with etcd's defaults.
+func (b *bench) startEtcd(ctx context.Context) error {
+	if b.Etcd == "" {
+		return nil
+	}
+	members := chaos.Manifest{Nodes: []chaos.Member{{ID: "e1"}, {ID: "e2"}, {ID: "e3"}}}
+	if err := members.AssignPorts(); err != nil {
+		return err
+	}
+	s := &system{}
+	ctx, fail := context.WithCancelCause(ctx)
+	defer fail(nil)
+	for _, m := range members.Nodes {
+		p, err := child.Start(child.Config{Program: b.Etcd, Args: b.etcdFlags(m, members.Nodes), Log: filepath.Join(b.dir, m.ID+".log")})
+		if err != nil {
+			return fmt.Errorf("start etcd: %w", err)
+		}
+		go func() { fail(fmt.Errorf("it has ended: %s", p.Words().Reason())) }()
+		s.pids, b.closers = append(s.pids, p.PID), append(b.closers, func() error { return p.End(syscall.SIGKILL) })
+	}
+	gateway, err := b.etcdLeader(ctx, members.Nodes)
+	if err != nil {
+		return fmt.Errorf("start etcd: %w", err)
+	}
+	conn, err := dialGRPC(gateway.address)
+	if err != nil {
+		return err
+	}
+	b.closers, b.ways = append(b.closers, conn.close), append(b.ways, &way{etcdHTTP, s, gateway}, &way{etcdGRPC, s, etcdService{conn}})
+	return nil
+}
+
+func (b *bench) etcdFlags(m chaos.Member, all []chaos.Member) []string {
+	var initial []string
+	for _, other := range all {
+		initial = append(initial, other.ID+"=http://"+other.Raft)
+	}
+	return []string{b.Etcd, "--name", m.ID, "--data-dir", filepath.Join(b.dir, m.ID), "--initial-cluster", strings.Join(initial, ","),
+		"--listen-peer-urls", "http://" + m.Raft, "--initial-advertise-peer-urls", "http://" + m.Raft,
+		"--listen-client-urls", "http://" + m.HTTP, "--advertise-client-urls", "http://" + m.HTTP}
+}
+
+// etcdLeader waits until a member says that it leads.
+func (b *bench) etcdLeader(ctx context.Context, members []chaos.Member) (etcdGateway, error) {
+	ctx, cancel := context.WithTimeout(ctx, patience)
+	defer cancel()
+	client := &http.Client{Transport: &http.Transport{MaxIdleConnsPerHost: maxClients}}
+	for i := 0; ctx.Err() == nil; i++ {
+		var status struct {
+			Header struct {
+				Member string `json:"member_id"`
+			}
+			Leader, Version string
+		}
+		g := etcdGateway{client, members[i%len(members)].HTTP}
+		if g.post(ctx, "maintenance/status", etcdPair{}, &status) == nil && status.Leader == status.Header.Member {
+			b.result.Etcd = status.Version
+			return g, nil
+		}
+		time.Sleep(20 * time.Millisecond)
+	}
+	return etcdGateway{}, context.Cause(ctx)
+}
+
+// etcdGateway is etcd's API as JSON over HTTP.
+type etcdGateway struct {
+	client  *http.Client
+	address string
+}
+
+type etcdPair struct {
+	Key   []byte `json:"key,omitempty"`
+	Value []byte `json:"value,omitempty"`
+}
+
+func (g etcdGateway) post(ctx context.Context, path string, in etcdPair, out any) error {
+	body, _ := json.Marshal(in) // bytes can be encoded
+	request, err := http.NewRequestWithContext(ctx, http.MethodPost, "http://"+g.address+"/v3/"+path, bytes.NewReader(body))
+	if err != nil {
+		return err
+	}
+	response, err := g.client.Do(request)
+	if err != nil {
+		return err
+	}
+	defer response.Body.Close()
+	if body, err = io.ReadAll(response.Body); err != nil {
+		return err
+	}
+	if response.StatusCode != http.StatusOK {
+		return fmt.Errorf("%s: %s", response.Status, body)
+	}
+	return json.Unmarshal(body, out)
+}
+
+func (g etcdGateway) put(ctx context.Context, key string, value []byte) error {
+	return g.post(ctx, "kv/put", etcdPair{[]byte(key), value}, &struct{}{})
+}
+
+func (g etcdGateway) get(ctx context.Context, key string) ([]byte, error) {
+	var found struct{ Kvs [1]etcdPair }
+	err := g.post(ctx, "kv/range", etcdPair{Key: []byte(key)}, &found)
+	return found.Kvs[0].Value, err
+}
+
+// etcdService is etcd's API over gRPC.
+type etcdService struct{ conn *grpcConn }
+
+// Numbers of fields in etcd's rpc.proto and kv.proto.
+const (
+	requestKey, putValue = 1, 2
+	rangeKvs, kvValue    = 2, 5
+)
+
+func (s etcdService) put(ctx context.Context, key string, value []byte) error {
+	_, err := s.conn.call(ctx, "/etcdserverpb.KV/Put", appendField(appendField(nil, requestKey, []byte(key)), putValue, value))
+	return err
+}
+
+func (s etcdService) get(ctx context.Context, key string) ([]byte, error) {
+	answer, err := s.conn.call(ctx, "/etcdserverpb.KV/Range", appendField(nil, requestKey, []byte(key)))
+	return field(field(answer, rangeKvs), kvValue), err
+}

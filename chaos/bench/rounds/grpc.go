@@ -1,0 +1,175 @@
+package rounds
+
+import (
+	"bufio"
+	"bytes"
+	"context"
+	"encoding/binary"
+	"errors"
+	"fmt"
+	"io"
+	"net"
+	"sync"
+
+	"golang.org/x/net/http2"
+	"golang.org/x/net/http2/hpack"
+	"google.golang.org/protobuf/encoding/protowire"
+
+	"github.com/lockstep-raft/lockstep/internal/outbox"
+)
+
+// receiveWindow is how many bytes the server may send ahead.
+const receiveWindow = 1 << 30
+
+// grpcConn makes small unary gRPC calls on one connection. Clients share the processors with the servers, so a costly client would make
+// etcd look slow. This one sends all waiting calls in one write, through the same outbox as Lockstep's client.
+type grpcConn struct {
+	conn net.Conn
+	out  *outbox.Box
+
+	// mu guards the fields below, and writes of the framer. opened tells that window has grown.
+	mu      sync.Mutex
+	opened  sync.Cond
+	framer  *http2.Framer
+	block   bytes.Buffer
+	encoder *hpack.Encoder
+	next    uint32
+	calls   map[uint32]*grpcCall
+	window  int
+	taken   uint32
+	broken  error
+}
+
+type grpcCall struct {
+	answer []byte
+	done   chan error
+}
+
+func dialGRPC(address string) (*grpcConn, error) {
+	conn, err := net.DialTimeout("tcp", address, patience)
+	if err != nil {
+		return nil, err
+	}
+	c := &grpcConn{conn: conn, out: outbox.New(), next: 1, calls: map[uint32]*grpcCall{}, window: 65_535}
+	c.opened.L, c.framer, c.encoder = &c.mu, http2.NewFramer(c.out, bufio.NewReaderSize(conn, 64<<10)), hpack.NewEncoder(&c.block)
+	c.framer.ReadMetaHeaders = hpack.NewDecoder(4096, nil)
+	_, err = c.out.Write([]byte(http2.ClientPreface))
+	err = errors.Join(err, c.framer.WriteSettings(), c.framer.WriteWindowUpdate(0, receiveWindow))
+	go func() { _, _ = io.Copy(conn, c.out) }() // receive finds a broken connection too
+	go c.receive()
+	return c, err
+}
+
+func (c *grpcConn) close() error { return errors.Join(c.out.Close(), c.conn.Close()) }
+
+func (c *grpcConn) call(ctx context.Context, path string, message []byte) ([]byte, error) {
+	call := &grpcCall{done: make(chan error, 1)}
+	if err := c.send(call, path, append(binary.BigEndian.AppendUint32([]byte{0}, uint32(len(message))), message...)); err != nil {
+		return nil, err
+	}
+	select {
+	case err := <-call.done:
+		return call.answer[min(5, len(call.answer)):], err
+	case <-ctx.Done():
+		return nil, context.Cause(ctx)
+	}
+}
+
+func (c *grpcConn) send(call *grpcCall, path string, data []byte) error {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	for c.window < len(data) && c.broken == nil {
+		c.opened.Wait()
+	}
+	id := c.next
+	c.next, c.window, c.calls[id] = id+2, c.window-len(data), call
+	c.block.Reset()
+	for _, h := range [...][2]string{{":method", "POST"}, {":scheme", "http"}, {":path", path}, {":authority", "localhost"},
+		{"content-type", "application/grpc"}, {"te", "trailers"}} {
+		_ = c.encoder.WriteField(hpack.HeaderField{Name: h[0], Value: h[1]}) // into memory
+	}
+	return errors.Join(c.broken, c.framer.WriteHeaders(http2.HeadersFrameParam{StreamID: id, BlockFragment: c.block.Bytes(), EndHeaders: true}),
+		c.framer.WriteData(id, true, data))
+}
+
+func (c *grpcConn) receive() {
+	var err error
+	for err == nil {
+		var frame http2.Frame
+		if frame, err = c.framer.ReadFrame(); err == nil {
+			err = c.take(frame)
+		}
+	}
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	c.broken = err
+	c.opened.Broadcast()
+	for _, call := range c.calls {
+		call.done <- err
+	}
+}
+
+func (c *grpcConn) take(frame http2.Frame) error {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	id := frame.Header().StreamID
+	call := c.calls[id]
+	if call == nil && id != 0 {
+		return nil
+	}
+	switch f := frame.(type) {
+	case *http2.DataFrame:
+		call.answer = append(call.answer, f.Data()...)
+		if c.taken += f.Length; c.taken >= receiveWindow/2 {
+			c.taken -= receiveWindow / 2
+			return c.framer.WriteWindowUpdate(0, receiveWindow/2)
+		}
+	case *http2.MetaHeadersFrame:
+		if f.StreamEnded() {
+			delete(c.calls, id)
+			call.done <- grpcStatus(f.Fields)
+		}
+	case *http2.WindowUpdateFrame:
+		if id == 0 {
+			c.window += int(f.Increment)
+			c.opened.Broadcast()
+		}
+	case *http2.SettingsFrame:
+		if !f.IsAck() {
+			return c.framer.WriteSettingsAck()
+		}
+	case *http2.PingFrame:
+		return c.framer.WritePing(true, f.Data)
+	case *http2.RSTStreamFrame, *http2.GoAwayFrame:
+		return fmt.Errorf("the server sent %v", frame.Header())
+	}
+	return nil
+}
+
+func grpcStatus(trailers []hpack.HeaderField) error {
+	for _, h := range trailers {
+		if h.Name == "grpc-status" && h.Value == "0" {
+			return nil
+		}
+	}
+	return fmt.Errorf("the call failed: %v", trailers)
+}
+
+func appendField(message []byte, number protowire.Number, value []byte) []byte {
+	return protowire.AppendBytes(protowire.AppendTag(message, number, protowire.BytesType), value)
+}
+
+// field gives the bytes of a message's field; nil if it has none.
+func field(message []byte, want protowire.Number) []byte {
+	for {
+		number, _, n := protowire.ConsumeField(message)
+		if n < 0 {
+			return nil
+		}
+		if number == want {
+			value, _ := protowire.ConsumeBytes(message[protowire.SizeTag(number):])
+			return value
+		}
+		message = message[n:]
+	}
+}

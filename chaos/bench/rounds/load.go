@@ -1,0 +1,145 @@
+package rounds
+
+import (
+	"bytes"
+	"context"
+	"encoding/binary"
+	"encoding/hex"
+	"fmt"
+	"slices"
+	"strconv"
+	"time"
+
+	"golang.org/x/sync/errgroup"
+	"golang.org/x/sys/unix"
+)
+
+const (
+	keyCount   = 10_240
+	valueBytes = 256
+)
+
+// operation is what the clients do.
+type operation = string
+
+const (
+	writes operation = "writes"
+	reads  operation = "reads"
+)
+
+// load is one slice. With a length of 0 it meets each key once.
+type load struct {
+	op      operation
+	clients int
+	length  time.Duration
+}
+
+// store is a system as its clients see it.
+type store interface {
+	put(ctx context.Context, key string, value []byte) error
+	get(ctx context.Context, key string) ([]byte, error)
+}
+
+// system is three running replicas.
+type system struct {
+	pids []int
+	// entries is the length of the leader's log; nil if an entry is no round.
+	entries func(context.Context) (uint64, error)
+	// written counts the acknowledged writes of each key. During a slice each key belongs to one client.
+	written [keyCount]uint32
+}
+
+// way is one way to call a system.
+type way struct {
+	name   string
+	system *system
+	store  store
+}
+
+// call writes a key's next value, or checks that it has its last one.
+func (w *way) call(ctx context.Context, op operation, key int) error {
+	if op == writes {
+		w.system.written[key]++
+	}
+	stamp := binary.BigEndian.AppendUint64(nil, uint64(key)<<32|uint64(w.system.written[key]))
+	name, value := "key"+strconv.Itoa(key), bytes.Repeat(hex.AppendEncode(nil, stamp), valueBytes/16)
+	if op == writes {
+		return w.store.put(ctx, name, value)
+	}
+	got, err := w.store.get(ctx, name)
+	if err == nil && !bytes.Equal(got, value) {
+		err = fmt.Errorf("%s holds %.16q, and %.16q was written last", name, got, value)
+	}
+	return err
+}
+
+// client is one of a slice's clients. It gives the time of each call.
+func (w *way) client(ctx context.Context, l load, number int, start time.Time) (took []time.Duration, err error) {
+	for key := number; ; {
+		before := time.Now()
+		if err := w.call(ctx, l.op, key); err != nil {
+			return nil, fmt.Errorf("%s, %s: %w", w.name, l.op, err)
+		}
+		took = append(took, time.Since(before))
+		if key += l.clients; key >= keyCount {
+			key = number
+		}
+		if l.length == 0 && key == number || l.length > 0 && time.Since(start) >= l.length {
+			return took, nil
+		}
+	}
+}
+
+// run measures one slice.
+func (w *way) run(ctx context.Context, l load) (Row, error) {
+	ctx, cancel := context.WithTimeout(ctx, l.length+5*patience)
+	defer cancel()
+	before, err := w.system.meter(ctx)
+	if err != nil {
+		return Row{}, err
+	}
+	clients, calling := errgroup.WithContext(ctx)
+	took, start := make([][]time.Duration, l.clients), time.Now()
+	for i := range took {
+		clients.Go(func() (err error) {
+			took[i], err = w.client(calling, l, i, start)
+			return err
+		})
+	}
+	if err := clients.Wait(); err != nil {
+		return Row{}, err
+	}
+	elapsed := time.Since(start)
+	after, err := w.system.meter(ctx)
+	all := slices.Concat(took...)
+	slices.Sort(all)
+	calls := float64(len(all))
+	row := Row{Operation: l.op, Clients: l.clients, Way: w.name, Rate: calls / elapsed.Seconds(),
+		Processor: micros(after.processor-before.processor) / calls, Median: micros(all[len(all)/2]), Tail: micros(all[len(all)*99/100])}
+	if l.op == writes && after.entries > before.entries {
+		row.Batch = calls / float64(after.entries-before.entries)
+	}
+	return row, err
+}
+
+func micros(d time.Duration) float64 { return float64(d) / float64(time.Microsecond) }
+
+// reading is what a system has used so far.
+type reading struct {
+	processor time.Duration
+	entries   uint64
+}
+
+func (s *system) meter(ctx context.Context) (r reading, err error) {
+	for _, pid := range s.pids {
+		var used unix.Timespec
+		if err := unix.ClockGettime(int32(^pid<<3|2), &used); err != nil { // the clock that clock_getcpuclockid(3) gives
+			return r, fmt.Errorf("read the processor time of process %d, which may have ended: %w", pid, err)
+		}
+		r.processor += time.Duration(used.Nano())
+	}
+	if s.entries != nil {
+		r.entries, err = s.entries(ctx)
+	}
+	return r, err
+}

@@ -1,0 +1,117 @@
+package rounds
+
+import (
+	"fmt"
+	"io"
+	"slices"
+	"text/tabwriter"
+
+	"github.com/lockstep-raft/lockstep/figure"
+)
+
+// The names of the ways.
+const (
+	lockstepRequests = "Lockstep, requests"
+	lockstepStream   = "Lockstep, stream"
+	bareRaft         = "bare raft, requests"
+	etcdHTTP         = "etcd, HTTP"
+	etcdGRPC         = "etcd, gRPC"
+)
+
+// Result is all that one run has measured.
+type Result struct {
+	LogStore string `json:"log_store"`
+	// Etcd is the version of etcd; empty if it was left out.
+	Etcd  string          `json:"etcd,omitempty"`
+	Rows  []Row           `json:"rows"`
+	Goals []figure.Figure `json:"goals"`
+}
+
+// Row is one way to call one system, under one load.
+type Row struct {
+	Operation string  `json:"operation"`
+	Clients   int     `json:"clients"`
+	Way       string  `json:"way"`
+	Rate      float64 `json:"per_second"`
+	// Processor is the time that all three replicas use for one call. Median and Tail are latencies.
+	Processor float64 `json:"processor_us"`
+	Median    float64 `json:"median_us"`
+	Tail      float64 `json:"p99_us"`
+	// Batch is the number of messages in a round; 0 where there are no rounds.
+	Batch float64 `json:"messages_per_round,omitempty"`
+}
+
+func (r *Row) figures() []*float64 {
+	return []*float64{&r.Rate, &r.Processor, &r.Median, &r.Tail, &r.Batch}
+}
+
+// medianRow has the median of each figure.
+func medianRow(rows []Row) Row {
+	median := rows[0]
+	for i, to := range median.figures() {
+		var all []float64
+		for _, r := range rows {
+			all = append(all, *r.figures()[i])
+		}
+		slices.Sort(all)
+		*to = (all[(len(all)-1)/2] + all[len(all)/2]) / 2
+	}
+	return median
+}
+
+// beside finds the row of another way under the same load.
+func (r Result) beside(own Row, way string) (Row, bool) {
+	for _, row := range r.Rows {
+		if row.Operation == own.Operation && row.Clients == own.Clients && row.Way == way {
+			return row, true
+		}
+	}
+	return Row{}, false
+}
+
+// goals holds each row of Lockstep against its peers.
+func (r Result) goals() (goals []figure.Figure) {
+	peers := map[string]string{lockstepRequests: etcdHTTP, lockstepStream: etcdGRPC}
+	for _, own := range r.Rows {
+		add := func(goal, unit string, value float64, met bool) {
+			goals = append(goals, figure.Figure{Work: fmt.Sprintf("%s, %d at a time: %s", own.Operation, own.Clients, own.Way),
+				Goal: goal, Measured: fmt.Sprintf("%.2f%s", value, unit), Met: met})
+		}
+		switch etcd, found := r.beside(own, peers[own.Way]); {
+		case found && own.Operation == writes && own.Clients == 1:
+			add("latency within 1.2x of "+etcd.Way, "x", own.Median/etcd.Median, own.Median <= 1.2*etcd.Median)
+		case found:
+			add("at least the rate of "+etcd.Way, "x", own.Rate/etcd.Rate, own.Rate >= etcd.Rate)
+		}
+		if bare, found := r.beside(own, bareRaft); found && own.Way == lockstepRequests {
+			add("time within 1.1x of bare raft", "x", bare.Rate/own.Rate, bare.Rate <= 1.1*own.Rate)
+		}
+		if peers[own.Way] != "" && own.Operation == writes && own.Clients == 256 {
+			add("below 150 us of processor time", " us", own.Processor, own.Processor < 150)
+		}
+	}
+	return goals
+}
+
+// WriteText writes the rows, then the goals.
+func (r Result) WriteText(w io.Writer) error {
+	etcd := "etcd " + r.Etcd
+	if r.Etcd == "" {
+		etcd = "without etcd: install it, or name it with --etcd"
+	}
+	t := tabwriter.NewWriter(w, 0, 0, 2, ' ', 0)
+	fmt.Fprintf(t, "%d replicas, values of %d bytes, log store %s, %s\n\n", replicas, valueBytes, r.LogStore, etcd)
+	fmt.Fprintln(t, "calls\tclients\tway\ta second\tprocessor us\tmedian us\t99th us\tmessages a round")
+	for _, row := range r.Rows {
+		fmt.Fprintf(t, "%s\t%7d\t%s\t%8.0f\t%12.0f\t%9.0f\t%7.0f\t", row.Operation, row.Clients, row.Way, row.Rate, row.Processor, row.Median, row.Tail)
+		if row.Batch > 0 {
+			fmt.Fprintf(t, "%16.1f", row.Batch)
+		}
+		fmt.Fprintln(t)
+	}
+	fmt.Fprintln(t)
+	if err := t.Flush(); err != nil {
+		return err
+	}
+	return figure.WriteTable(w, r.Goals)
+}

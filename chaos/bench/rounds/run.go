@@ -1,0 +1,140 @@
+package rounds
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"time"
+
+	"github.com/lockstep-raft/lockstep/chaos/tempdir"
+	"github.com/lockstep-raft/lockstep/internal/logstore"
+)
+
+const (
+	replicas   = 3
+	maxClients = 1024
+	// patience bounds a start, and each request.
+	patience = time.Minute
+)
+
+// Config says what to measure.
+type Config struct {
+	// Node and Bare are the commands that run a replica of Lockstep and ServeBare. Both are given the flags of `cluster node`.
+	Node, Bare []string
+	// Etcd is the program of etcd; "" leaves etcd out.
+	Etcd string
+	// LogStore is the store of Lockstep and of bare raft: wal or bolt.
+	LogStore string
+	// Dir is where the replicas' folders are made; "" is the system's folder for temporary files.
+	Dir string
+	// Clients are the numbers of clients, each 1 to 1024.
+	Clients []int
+	// Slices is how often each row is measured, and Slice for how long. Both are positive.
+	Slices int
+	Slice  time.Duration
+	// Progress is told what is being done. Required.
+	Progress func(what string)
+}
+
+// Validate reports every fault at once.
+func (c Config) Validate() error {
+	errs := []error{logstore.Kind(c.LogStore).Validate()}
+	for _, n := range c.Clients {
+		if n < 1 || n > maxClients {
+			errs = append(errs, fmt.Errorf("%d clients: use 1 to %d", n, maxClients))
+		}
+	}
+	if c.Slices < 1 || c.Slice <= 0 {
+		errs = append(errs, fmt.Errorf("%d slices of %v: both must be positive", c.Slices, c.Slice))
+	}
+	return errors.Join(errs...)
+}
+
+// bench is one run.
+type bench struct {
+	Config
+	dir     string
+	ways    []*way
+	closers []func() error
+	result  Result
+}
+
+// Run starts the clusters, measures them, and removes them.
+func Run(ctx context.Context, c Config) (result Result, err error) {
+	if err := c.Validate(); err != nil {
+		return result, err
+	}
+	dir, err := tempdir.Make(c.Dir, "lockstep-rounds-")
+	if err != nil {
+		return result, err
+	}
+	b := &bench{Config: c, dir: dir.Path, closers: []func() error{dir.Remove}, result: Result{LogStore: c.LogStore}}
+	defer func() {
+		for i := len(b.closers) - 1; i >= 0; i-- {
+			err = errors.Join(err, b.closers[i]())
+		}
+	}()
+	c.Progress("starting the clusters")
+	for _, step := range []func(context.Context) error{b.startLockstep, b.startBare, b.startEtcd, b.measure} {
+		if err := step(ctx); err != nil {
+			return result, err
+		}
+	}
+	b.result.Goals = b.result.goals()
+	return b.result, nil
+}
+
+func (b *bench) measure(ctx context.Context) error {
+	if err := b.sweep(ctx, writes); err != nil {
+		return err
+	}
+	for _, op := range []operation{writes, reads} {
+		for _, clients := range b.Clients {
+			if err := b.compare(ctx, load{op, clients, b.Slice}); err != nil {
+				return err
+			}
+		}
+	}
+	return b.sweep(ctx, reads)
+}
+
+// sweep writes or reads every key of every system.
+func (b *bench) sweep(ctx context.Context, op operation) error {
+	b.Progress(fmt.Sprintf("%s of every key", op))
+	for i, w := range b.ways {
+		if i+1 < len(b.ways) && b.ways[i+1].system == w.system {
+			continue // the later way is the faster one
+		}
+		if _, err := w.run(ctx, load{op: op, clients: 128}); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+// compare measures one load on all ways, in turns.
+func (b *bench) compare(ctx context.Context, l load) error {
+	measured := make([][]Row, len(b.ways))
+	for slice := range b.Slices {
+		b.Progress(fmt.Sprintf("%s, %d at a time: slice %d of %d", l.op, l.clients, slice+1, b.Slices))
+		for i, w := range b.ways {
+			if l.op == reads && w.name == bareRaft {
+				continue // its reads prove no leadership
+			}
+			if _, err := w.run(ctx, load{l.op, l.clients, l.length/10 + 1}); err != nil { // makes the connections
+				return err
+			}
+			row, err := w.run(ctx, l)
+			if err != nil {
+				return err
+			}
+			measured[i] = append(measured[i], row)
+		}
+	}
+	for _, rows := range measured {
+		if len(rows) > 0 {
+			b.result.Rows = append(b.result.Rows, medianRow(rows))
+		}
+	}
+	return nil
+}
