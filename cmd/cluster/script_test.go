@@ -29,25 +29,28 @@ func TestMain(m *testing.M) {
 }
 
 // TestScripts runs testdata/script: the command as people use it.
-func TestScripts(t *testing.T) {
+func TestScripts(t *testing.T) { testscript.Run(t, scriptParams(t, "script")) }
+
+// scriptParams runs the scripts of a folder in testdata.
+func scriptParams(t *testing.T, folder string) testscript.Params {
 	kv, err := filepath.Abs(filepath.Join("..", "..", "testdata", "canister", "kv", "kv.wasm"))
 	if err != nil {
 		t.Fatal(err)
 	}
-	testscript.Run(t, testscript.Params{
+	return testscript.Params{
 		Setup: func(env *testscript.Env) error {
 			env.Setenv("KV", kv)
 			env.Defer(func() { endLeftOver(filepath.Join(env.WorkDir, "run", "lockstep", localName)) })
 			return nil
 		},
-		Dir: filepath.Join("testdata", "script"),
+		Dir: filepath.Join("testdata", folder),
 		Cmds: map[string]func(ts *testscript.TestScript, neg bool, args []string){
 			"exits": scriptExits, "await": scriptAwait, "killreplica": scriptKillReplica, "nothingleft": scriptNothingLeft,
 			"freeports": scriptFreePorts, "busyport": scriptBusyPort, "capture": scriptCapture,
 			"awaitadvice": scriptAwaitAdvice, "advised": scriptAdvised, "appears": scriptAppears,
 		},
 		RequireExplicitExec: true,
-	})
+	}
 }
 
 // endLeftOver ends the cluster that a script has started with --detach and not ended, since it failed.

@@ -70,6 +70,8 @@ func (s clusterStatus) wayOut() []string {
 	case 2*(diverged+silent) >= len(s) && diverged > 0 && !s.led():
 		lines = []string{fmt.Sprintf("%d of %d replicas have diverged, and the others that answer are too few to elect a leader. After an upgrade that means that this program "+
 			"computes other results than the one that wrote the log. An import computes them anew.", diverged, len(s))}
+	case len(joining) > 0 && !s.led() && s.unused():
+		return []string{"The cluster is new, and elects its first leader."}
 	case len(joining) > 0 && !s.led():
 		lines = []string{fmt.Sprintf("Without data, and without a vote until a leader has sent the state: %s. Start the replicas that still have their data. "+
 			"If too few of them can come back, go on with the most that is left.",
@@ -78,6 +80,21 @@ func (s clusterStatus) wayOut() []string {
 		return nil
 	}
 	return append(lines, s.rescue()...)
+}
+
+// unused reports whether a majority has just founded the cluster, and no replica that answers shows a sign of earlier data.
+func (s clusterStatus) unused() bool {
+	founders := 0
+	for _, r := range s {
+		x := cmp.Or(r.Status, &node.StatusReport{})
+		if x.Identity != "" || x.Raft.Last > 1 || x.SetAside != "" || x.LeftBehind != nil {
+			return false
+		}
+		if x.Raft.Last == 1 {
+			founders++
+		}
+	}
+	return 2*founders > len(s)
 }
 
 // rescue gives the commands that begin a new cluster with the most data that is left.

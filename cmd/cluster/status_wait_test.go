@@ -61,3 +61,11 @@ func TestStatusShowsWhatIsLeft(t *testing.T) {
 		}
 	}
 }
+
+// Before its first election a cluster has lost nothing.
+func TestStatusAdvisesNoRescueOfANewCluster(t *testing.T) {
+	founder := replicaStatus{Status: &node.StatusReport{State: node.StateRunning, Joining: true, Raft: node.RaftIndexes{Last: 1}}}
+	if lines := (clusterStatus{founder, founder, {}}).wayOut(); len(lines) != 1 || !strings.Contains(lines[0], "is new") {
+		t.Errorf("%q", lines)
+	}
+}

@@ -1,0 +1,91 @@
+package main
+
+import (
+	"io"
+	"os"
+	"os/exec"
+	"path/filepath"
+	"regexp"
+	"strings"
+	"testing"
+
+	"github.com/spf13/cobra"
+)
+
+var (
+	shellBlock  = regexp.MustCompile("(?ms)^```sh\n(.*?)^```")
+	exampleLine = regexp.MustCompile(`(?m)^\s*cluster ((?:'[^'\n]*'|"[^"$\n]*"|[^\n#|&;<>$'"` + "`" + `])*)`)
+)
+
+// shellExamples are the shell blocks of a page, with continued lines joined.
+func shellExamples(t *testing.T, page string) (blocks []string) {
+	t.Helper()
+	text, err := os.ReadFile(page)
+	if err != nil {
+		t.Fatal(err)
+	}
+	for _, found := range shellBlock.FindAllStringSubmatch(strings.ReplaceAll(string(text), "\\\n", ""), -1) {
+		blocks = append(blocks, found[1])
+	}
+	return blocks
+}
+
+// Every example of the manual names a command, flags and a number of arguments that the program takes, also those that need the reader's own files or minutes.
+func TestExamplesAreUnderstood(t *testing.T) {
+	pages, _ := filepath.Glob("../../docs/*.md")
+	count := 0
+	for _, page := range append(pages, "../../README.md") {
+		for _, line := range exampleLine.FindAllStringSubmatch(strings.Join(shellExamples(t, page), ""), -1) {
+			words, err := exec.Command("sh", "-fc", `printf '%s\n' `+line[1]).Output()
+			if err != nil {
+				t.Fatalf("%s: cluster %s: %v", page, line[1], err)
+			}
+			root := newRootCommand()
+			disarm(root)
+			root.SetArgs(strings.Split(strings.TrimSuffix(string(words), "\n"), "\n"))
+			root.SetOut(io.Discard)
+			count++
+			if err := root.Execute(); err != nil {
+				t.Errorf("%s: cluster %s: %v", page, line[1], err)
+			}
+		}
+	}
+	if count < 40 {
+		t.Errorf("only %d examples were found", count)
+	}
+}
+
+// disarm lets the commands below one do nothing.
+func disarm(c *cobra.Command) {
+	for _, below := range c.Commands() {
+		below.RunE = func(*cobra.Command, []string) error { return nil }
+		disarm(below)
+	}
+}
+
+// The examples that use a local cluster run as they are written, between the cluster up and the cluster down of the first page.
+func TestExamplesRun(t *testing.T) {
+	t.Parallel()
+	block := func(page, with string) string {
+		for _, b := range shellExamples(t, "../../docs/"+page) {
+			if strings.Contains(b, with) {
+				return b
+			}
+		}
+		t.Fatalf("%s has no example with %q", page, with)
+		return ""
+	}
+	script := strings.Replace(block("getting-started.md", "\ncluster down"), "\ncluster down",
+		"\n"+block("canisters.md", "cluster install store")+block("limits.md", "cluster limits")+"cluster down", 1)
+	dir := t.TempDir()
+	testdata, _ := filepath.Abs("../../testdata")
+	if err := os.Symlink(testdata, filepath.Join(dir, "testdata")); err != nil {
+		t.Fatal(err)
+	}
+	defer endLeftOver(filepath.Join(dir, "lockstep", localName))
+	shell := exec.Command("sh", "-exc", script)
+	shell.Dir, shell.Env = dir, []string{"PATH=" + os.Getenv("PATH"), "HOME=" + dir, "XDG_RUNTIME_DIR=" + dir}
+	if out, err := shell.CombinedOutput(); err != nil {
+		t.Fatalf("%v\n%s", err, out)
+	}
+}
