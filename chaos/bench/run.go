@@ -24,6 +24,8 @@ type Config struct {
 	Draw func(seed uint64) *plan.Plan
 	// Real runs the plan that a user gets for a seed of real runs. nil leaves real runs out.
 	Real func(ctx context.Context, seed uint64) (RealRun, error)
+	// Own makes the job that runs a plan with the user's modules. nil leaves the part "module" out.
+	Own func(context.Context, *plan.Plan) sim.Job
 	// Seeds and RealSeeds are how many drawn plans are run, from seed 1; 0 means 60 and 6.
 	Seeds, RealSeeds uint64
 	// MiB is the size of the states that differ; 0 means 1024. Calls is how many calls are judged; 0 means 1 000 000.
@@ -56,6 +58,7 @@ var parts = []struct {
 }{
 	{"speed", "simulated time per processor time", (*run).speeds},
 	{"drawn", "drawn plans, simulated", (*run).drawn},
+	{"module", "the given module, if any", (*run).module},
 	{"real", "drawn plans, real", (*run).reals},
 	{"planted", "planted bugs", (*run).planted},
 	{"upstream", "known defects of raft", (*run).upstream},

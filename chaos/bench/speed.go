@@ -41,13 +41,15 @@ func speedPlan(workload string, checkpoint int) *plan.Plan {
 }
 
 // simulate runs a plan that must not find a violation.
-func (b *run) simulate(p *plan.Plan) (sim.Result, error) {
-	o := b.Pool.Run(b.ctx, sim.Job{Plan: p})
+func (b *run) simulate(p *plan.Plan) (sim.Result, error) { return b.simulateJob(sim.Job{Plan: p}) }
+
+func (b *run) simulateJob(job sim.Job) (sim.Result, error) {
+	o := b.Pool.Run(b.ctx, job)
 	if o.Err != nil {
 		return o.Result, o.Err
 	}
 	if j := o.Result.Verdict.Judgement; j == check.Violated || j == check.HarnessError {
-		return o.Result, fmt.Errorf("seed %d: %s", p.Seed, o.Result.Verdict.Sentence)
+		return o.Result, fmt.Errorf("seed %d: %s", job.Plan.Seed, o.Result.Verdict.Sentence)
 	}
 	return o.Result, nil
 }

@@ -1,10 +1,12 @@
 package main
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
 	"os"
+	"slices"
 	"strings"
 
 	"github.com/spf13/cobra"
@@ -12,12 +14,14 @@ import (
 	"github.com/lockstep-raft/lockstep/chaos/bench"
 	"github.com/lockstep-raft/lockstep/chaos/check"
 	"github.com/lockstep-raft/lockstep/chaos/plan"
+	"github.com/lockstep-raft/lockstep/chaos/sim"
 )
 
 // benchChaos is what `cluster bench chaos` was told.
 type benchChaos struct {
 	json   bool
 	config bench.Config
+	own    ownOptions
 }
 
 func newBenchChaosCommand() *cobra.Command {
@@ -28,10 +32,10 @@ func newBenchChaosCommand() *cobra.Command {
 		Long: `Measures chaos runs against the figures that the project holds itself to: simulated time and verified faults for each unit of
 processor time, of drawn plans as cluster chaos runs them and of quiet clusters; planted bugs and the known defects of raft, until each
 is caught by its own plan, and the latter by drawn ones, and whether a node survives these; finding the bytes in which states of 1 GiB differ; and linearizability of a
-million calls. It takes four to five minutes, 3 GiB of disk and 3 GiB of memory.
+million calls. It takes four to five minutes, 3 GiB of disk and 3 GiB of memory. With --module it also measures simulated runs of that module.
 
 Exit code 0 when it could measure, whatever it measured; 3 when it could not.`,
-		Example: "  cluster bench chaos\n  cluster bench chaos --only speed,drawn\n  cluster bench chaos --json > result.json",
+		Example: "  cluster bench chaos\n  cluster bench chaos --only speed,drawn\n  cluster bench chaos --only module --module my.wasm --seeds 10\n  cluster bench chaos --json > result.json",
 		Args:    arguments(0, 0),
 		RunE:    func(c *cobra.Command, _ []string) error { return b.run(c) },
 	}
@@ -41,16 +45,23 @@ Exit code 0 when it could measure, whatever it measured; 3 when it could not.`,
 	f.StringSliceVar(&b.config.Only, "only", nil, "measure only these `parts`: "+strings.Join(bench.Parts(), ", "))
 	f.Uint64Var(&b.config.Seeds, "seeds", 0, "drawn plans to simulate (default 60)")
 	f.Uint64Var(&b.config.RealSeeds, "real-seeds", 0, "drawn plans to run on real processes (default 6)")
+	b.own.register(c)
 	return c
 }
 
 func (b *benchChaos) run(c *cobra.Command) (err error) {
+	unshare, err := b.openModules(c)
+	if err != nil {
+		return err
+	}
+	defer unshare()
 	simulated, onProcesses := &chaosOptions{sim: true}, &chaosOptions{real: true}
 	pool, done, err := simulated.simPool()
 	if err != nil {
 		return fmt.Errorf("measure chaos runs: %w", err)
 	}
 	defer func() { err = errors.Join(err, done()) }()
+	pool.Modules = cmp.Or(b.own.cache, pool.Modules)
 	b.config.Pool, b.config.Draw = pool, simulated.draw
 	b.config.Real = func(ctx context.Context, seed uint64) (bench.RealRun, error) {
 		return onProcesses.measured(ctx, onProcesses.draw(seed))
@@ -64,6 +75,28 @@ func (b *benchChaos) run(c *cobra.Command) (err error) {
 		return result.WriteJSON(c.OutOrStdout())
 	}
 	return result.WriteText(c.OutOrStdout())
+}
+
+// openModules reads the user's modules for the part "module". The caller must call done.
+func (b *benchChaos) openModules(c *cobra.Command) (done func(), err error) {
+	own := &b.own
+	if err := own.check(); err != nil {
+		return nil, usageError(c, err)
+	}
+	if only := b.config.Only; len(only) > 0 && slices.Contains(only, "module") != (len(own.modules) > 0) {
+		return nil, usageError(c, errors.New("--only module and --module go together"))
+	}
+	if err := own.open(c); err != nil {
+		return nil, err
+	}
+	if len(own.read) > 0 {
+		b.config.Own = func(ctx context.Context, p *plan.Plan) sim.Job {
+			own.compileFor(ctx, p)
+			load, _ := own.load(p.Seed) // open has made it once already
+			return sim.Job{Plan: own.apply(p), Load: load}
+		}
+	}
+	return own.shareCompiled(func(text string) { fmt.Fprintln(c.ErrOrStderr(), text) }, nil)
 }
 
 // measured runs a plan, which must not find a violation, and keeps no report.

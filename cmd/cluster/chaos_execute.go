@@ -142,6 +142,7 @@ func shrinkCommand(rerun string) string {
 
 // execute runs a plan. Its error is in the result: a run that could not be made is one that failed.
 func (o *chaosOptions) execute(ctx context.Context, out *chaosOutput, e execution) chaosRun {
+	o.own.compileFor(ctx, e.plan)
 	if !o.real {
 		return o.executeSim(ctx, e)
 	}

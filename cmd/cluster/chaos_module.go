@@ -23,10 +23,12 @@ type ownOptions struct {
 	did, workload  string
 	init, caller   string
 	calls, queries []string
+	cache          string // folder of compiled modules that all runs share; "": each has its own
 
 	read      []workload.Module // of modules
 	text      []byte            // of the workload
 	drawn     []workload.Call   // of calls and queries
+	compiler  *compiler         // fills the cache
 	noQueries bool              // there are none among the messages
 }
 
@@ -35,6 +37,7 @@ func (o *ownOptions) register(c *cobra.Command) {
 	f.StringArrayVar(&o.modules, "module", nil, "run [NAME=]FILE.wasm or .wat in place of the canisters that come with Lockstep; once for each")
 	o.registerArguments(c)
 	f.StringVar(&o.workload, "workload", "", "file of messages and generators that clients send to --module, one JSON object a line")
+	f.StringVar(&o.cache, "module-cache", "", "keep compiled modules in this `folder` for the next command; nobody else may write to it (default: a temporary one)")
 }
 
 // registerArguments adds the flags that say how modules are installed and called.

@@ -1,0 +1,44 @@
+package bench
+
+import (
+	"fmt"
+	"time"
+
+	"github.com/lockstep-raft/lockstep/chaos/plan"
+	"github.com/lockstep-raft/lockstep/figure"
+)
+
+// module measures simulated runs of the user's modules: a quiet cluster as in speeds, and drawn plans. Compiling is not counted.
+func (b *run) module() error {
+	if b.Own == nil {
+		return nil
+	}
+	quiet := speedPlan("", 100)
+	quiet.Time.Run = 2 * time.Minute
+	if err := b.ownSpeed("three replicas, ten rounds a second", quiet); err != nil {
+		return err
+	}
+	var drawn []*plan.Plan
+	for seed := uint64(1); seed <= b.Seeds; seed++ {
+		drawn = append(drawn, b.Draw(seed))
+	}
+	return b.ownSpeed(fmt.Sprintf("drawn plans with faults, seeds 1 to %d", b.Seeds), drawn...)
+}
+
+func (b *run) ownSpeed(work string, plans ...*plan.Plan) error {
+	const goal = 50
+	var simulated, cpu time.Duration
+	var rounds uint64
+	for _, p := range plans {
+		r, err := b.simulateJob(b.Own(b.ctx, p))
+		if err != nil {
+			return err
+		}
+		simulated, cpu, rounds = simulated+r.Simulated, cpu+r.CPU, rounds+r.Commits
+	}
+	speed := simulated.Seconds() / cpu.Seconds()
+	b.figure(figure.Figure{Work: "simulated time per processor time, the given module: " + work, Goal: fmt.Sprintf("%dx", goal), Met: speed >= goal,
+		Measured: fmt.Sprintf("%.0fx: %v in %v, %d rounds", speed, simulated.Round(time.Second), cpu.Round(time.Millisecond), rounds),
+		Values:   map[string]float64{"x": speed}})
+	return nil
+}
