@@ -55,7 +55,7 @@ func writeDelta(w io.Writer, c *Checkpoint, have *Have, h Hashing, sized func(De
 		index, extents := m.missing(have.memories[m.Name])
 		b := index.encode()
 		head := binary.LittleEndian.AppendUint64(nil, uint64(len(b)))
-		parts = append(parts, bytes.NewReader(head), bytes.NewReader(b), &pagesReader{memory: m, hash: h.Page, left: extents})
+		parts = append(parts, bytes.NewReader(head), bytes.NewReader(b), &pagesReader{memory: m, hash: h, left: extents})
 		r.Bytes += uint64(len(head)+len(b)) + index.pages*PageSize
 		r.Pages += index.pages
 		r.Known += m.Len() - index.pages

@@ -1,6 +1,7 @@
 package snapshot
 
 import (
+	"cmp"
 	"errors"
 	"io"
 	"io/fs"
@@ -9,8 +10,6 @@ import (
 	"sort"
 	"sync"
 	"syscall"
-
-	"golang.org/x/sync/errgroup"
 )
 
 // FS is the file layer under a Store: the handful of operations that make a checkpoint durable. Production uses OS.
@@ -167,9 +166,11 @@ func overlapped[T any](items []T, operation func(T) error) error {
 	if len(items) <= few {
 		return inOrder(items)
 	}
-	var g errgroup.Group
-	for share := range slices.Chunk(items, (len(items)+goroutines-1)/goroutines) {
-		g.Go(func() error { return inOrder(share) })
+	var all sync.WaitGroup
+	var errs [goroutines]error
+	for i := range errs {
+		all.Go(func() { errs[i] = inOrder(items[i*len(items)/goroutines : (i+1)*len(items)/goroutines]) })
 	}
-	return g.Wait()
+	all.Wait()
+	return cmp.Or(errs[:]...)
 }

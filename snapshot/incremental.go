@@ -162,6 +162,7 @@ func (k *Sink) linkLayers(dir string, layers []*PageFile) ([]FileEntry, error) {
 			}
 			k.linked[name] = true
 		}
+		k.surveyed[fileOf(l.Entry)] = l
 		entries = append(entries, l.Entry)
 	}
 	return entries, nil

@@ -22,6 +22,7 @@ type Sink struct {
 	spare uint64   // unchanged pages that may still be written again to keep small memories in one file
 
 	unsynced unsynced
+	surveyed surveyed                    // shared files, whose indexes the survey of the base has read
 	bases    map[pagetrie.Hash]FileEntry // written by WriteState, by the memory's root
 	linked   map[string]bool             // names of the files that are shared with the checkpoint before
 
@@ -52,7 +53,7 @@ func (s *Store) newSink(r Manifest) (*Sink, error) {
 	s.taken[n.String()] = true
 	s.mu.Unlock()
 	k := &Sink{store: s, name: n, temp: join(s.config.Dir, tempPrefix+n.String()), raft: r, spare: sparePages,
-		bases: map[pagetrie.Hash]FileEntry{}, linked: map[string]bool{}}
+		bases: map[pagetrie.Hash]FileEntry{}, linked: map[string]bool{}, surveyed: surveyed{}}
 	if err := s.fs.Mkdir(k.temp); err != nil {
 		s.release(k)
 		return nil, fmt.Errorf("create checkpoint %s: %w", n, err)

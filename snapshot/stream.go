@@ -7,8 +7,6 @@ import (
 	"fmt"
 	"io"
 
-	"github.com/lockstep-raft/lockstep/pagetrie"
-
 	"github.com/hashicorp/raft"
 )
 
@@ -121,7 +119,7 @@ func (c *Checkpoint) newStream(h Hashing) (io.Reader, int64) {
 	parts := []io.Reader{bytes.NewReader(head), bytes.NewReader(manifest), bytes.NewReader(c.Table)}
 	total := int64(len(head) + len(manifest) + len(c.Table))
 	for i, m := range c.withPages() {
-		parts = append(parts, bytes.NewReader(indexes[i]), &pagesReader{memory: m, hash: h.Page, left: m.extents})
+		parts = append(parts, bytes.NewReader(indexes[i]), &pagesReader{memory: m, hash: h, left: m.extents})
 		total += int64(flatBytes(m.extents))
 	}
 	return io.MultiReader(parts...), total
@@ -159,7 +157,7 @@ func (m *MemoryFile) flatIndex() *pageIndex {
 // pagesReader yields a memory's pages one after the other, verified.
 type pagesReader struct {
 	memory *MemoryFile
-	hash   func([]byte) pagetrie.Hash
+	hash   Hashing
 	left   []extent // not read yet
 	next   uint64   // page within left[0]
 	buf    []byte   // read and verified, not yielded yet
@@ -171,31 +169,35 @@ func (r *pagesReader) Read(p []byte) (int, error) {
 		if len(r.left) == 0 {
 			return 0, io.EOF
 		}
-		if err := r.fill(); err != nil {
+		if len(p) >= batchPages*PageSize { // room for a batch: no copy is needed
+			return r.read(p)
+		}
+		if r.space == nil {
+			pages, _ := flatSize(r.left)
+			r.space = make([]byte, min(pages, batchPages)*PageSize)
+		}
+		n, err := r.read(r.space)
+		if err != nil {
 			return 0, err
 		}
+		r.buf = r.space[:n]
 	}
 	n := copy(p, r.buf)
 	r.buf = r.buf[n:]
 	return n, nil
 }
 
-// fill reads the next pages of one layer that lie together.
-func (r *pagesReader) fill() error {
-	if r.space == nil {
-		pages, _ := flatSize(r.left)
-		r.space = make([]byte, min(pages, batchPages)*PageSize)
-	}
+// read reads the next pages of one layer that lie together, a batch at most.
+func (r *pagesReader) read(to []byte) (int, error) {
 	e := r.left[0]
 	n := min(e.count-r.next, batchPages)
 	layer := r.memory.Layers[e.layer]
-	buf := r.space[:n*PageSize]
+	buf := to[:n*PageSize]
 	if err := layer.readVerified(e.position+r.next, buf, r.hash); err != nil {
-		return err
+		return 0, err
 	}
-	r.buf, r.next = buf, r.next+n
-	if r.next == e.count {
+	if r.next += n; r.next == e.count {
 		r.left, r.next = r.left[1:], 0
 	}
-	return nil
+	return len(buf), nil
 }

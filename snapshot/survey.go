@@ -4,25 +4,34 @@ package snapshot
 // no page can be read through it. The store builds on surveys, so writing needs few descriptors however many memories there are.
 
 // surveyFolder verifies what openFolder verifies, and keeps the page hashes in memory.
-func surveyFolder(fsys FS, dir string) (*Checkpoint, error) { return survey(fsys, dir, true) }
+func surveyFolder(fsys FS, dir string) (*Checkpoint, error) {
+	return openWith(fsys, dir, true, surveyed{}.or(openLayer(fsys, dir, true)))
+}
 
 // surveyLazily verifies what openLazily verifies. It has no page hashes.
-func surveyLazily(fsys FS, dir string) (*Checkpoint, error) { return survey(fsys, dir, false) }
+func surveyLazily(fsys FS, dir string) (*Checkpoint, error) {
+	return openWith(fsys, dir, false, surveyed{}.or(openLayer(fsys, dir, false)))
+}
 
-func survey(fsys FS, dir string, whole bool) (*Checkpoint, error) {
-	seen := map[FileEntry]*PageFile{} // canisters of one module share its file
-	return openWith(fsys, dir, whole, func(e FileEntry) (*PageFile, error) {
-		key := e
-		key.Born, key.Tree = 0, TreePart{}
-		p := seen[key]
-		if p == nil {
-			var err error
-			if p, err = openLayer(fsys, dir, whole)(e); err != nil {
+// surveyed are page files that were checked already, by fileOf. Canisters of one module share its file.
+type surveyed map[FileEntry]*PageFile
+
+// fileOf is what an entry says about the file's bytes.
+func fileOf(e FileEntry) FileEntry {
+	e.Born, e.Tree = 0, TreePart{}
+	return e
+}
+
+// or checks the other files with open, and closes them.
+func (s surveyed) or(open layerOpener) layerOpener {
+	return func(e FileEntry) (p *PageFile, err error) {
+		if p = s[fileOf(e)]; p == nil {
+			if p, err = open(e); err != nil {
 				return nil, err
 			}
 			_ = p.close() // only read from
-			seen[key] = p
+			s[fileOf(e)] = p
 		}
 		return &PageFile{Entry: e, path: p.path, index: p.index}, nil
-	})
+	}
 }

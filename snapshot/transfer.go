@@ -185,7 +185,7 @@ func (t *Transfer) blameBase(err error) error {
 // newTransferSink makes the folder in which a transfer assembles. It has no name yet: that is the business of the sink that
 // takes the ticket.
 func (s *Store) newTransferSink(m *Manifest) (*Sink, error) {
-	k := &Sink{store: s, temp: join(s.config.Dir, tempPrefix+"transfer"), raft: *m, linked: map[string]bool{}}
+	k := &Sink{store: s, temp: join(s.config.Dir, tempPrefix+"transfer"), raft: *m, linked: map[string]bool{}, surveyed: surveyed{}}
 	if err := removeAll(s.fs, k.temp); err != nil {
 		return nil, fmt.Errorf("receive checkpoint: %w", err)
 	}

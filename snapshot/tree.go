@@ -131,13 +131,12 @@ func (p *PageFile) treeDamage(i int, fault string) error {
 // against their roots.
 func (k *Sink) writeTrees(m *Manifest) error {
 	var records []byte
-	open := openLayer(k.store.fs, k.temp, true)
+	open := k.surveyed.or(openLayer(k.store.fs, k.temp, true))
 	file := func(e *MemoryEntry, h Hashing) error {
 		mem, err := openMemory(open, k.temp, e)
 		if err != nil {
 			return err
 		}
-		defer mem.close()
 		pages, hashes := mem.eager()
 		if root := mem.rootOf(pages.Root(hashes), h); root != e.Root {
 			return &rootError{e.Name, root, e.Root}

@@ -143,8 +143,8 @@ func lower(v *atomic.Int64, to int64) {
 
 // readVerified reads stored pages from a position on and checks each against its hash, on all processors.
 // Preconditions: len(buf) is a multiple of PageSize.
-func (p *PageFile) readVerified(position uint64, buf []byte, hash func([]byte) pagetrie.Hash) error {
-	return p.readChecked(position, buf, pageCheck{hash: hash, index: p.index, workers: runtime.GOMAXPROCS(0)})
+func (p *PageFile) readVerified(position uint64, buf []byte, h Hashing) error {
+	return p.readChecked(position, buf, pageCheck{hash: h.Page, pair: h.Pair, index: p.index, workers: runtime.GOMAXPROCS(0)})
 }
 
 func (p *PageFile) readChecked(position uint64, buf []byte, c pageCheck) error {
