@@ -36,6 +36,9 @@ type compilation struct {
 // Calls for one program wait for one compilation, across processes too if they
 // share a cache.
 func (e *Engine) Compile(p *Program) (*Module, error) {
+	if m := e.moduleOf(p); m != nil {
+		return m, nil
+	}
 	key := e.cacheKey(p)
 	e.mu.Lock()
 	if e.modules == nil {
@@ -60,8 +63,21 @@ func (e *Engine) Compile(p *Program) (*Module, error) {
 			return
 		}
 		c.module = &Module{Program: p, compiled: compiled}
+		e.mu.Lock()
+		e.programs[p] = c.module
+		e.mu.Unlock()
 	})
 	return c.module, c.err
+}
+
+// moduleOf finds a program that was compiled here, without hashing it again; nil if it was not, or the engine is closed.
+func (e *Engine) moduleOf(p *Program) *Module {
+	e.mu.Lock()
+	defer e.mu.Unlock()
+	if e.modules == nil {
+		return nil
+	}
+	return e.programs[p]
 }
 
 // Compiled is the number of modules that the engine has compiled itself, those
@@ -76,8 +92,9 @@ func (e *Engine) cacheKey(p *Program) cacheKey {
 	}
 	// The limits are named although the code has them: a module without memory is the same code under all, and yet its
 	// Program says which.
-	fmt.Fprintf(h, "lockstep/compiled/2\n%s\n%s\n%s\n%d %d %d\n", engineVersion, level, p.Hash, p.Config.MemoryPages, p.Config.StackUnits, p.Config.BulkUnits)
-	h.Write(p.Wasm)
+	fmt.Fprintf(h, "lockstep/compiled/3\n%s\n%s\n%s\n%d %d %d\n", engineVersion, level, p.Hash, p.Config.MemoryPages, p.Config.StackUnits, p.Config.BulkUnits)
+	code := sha256x2.Sum(p.Wasm)
+	h.Write(code[:])
 	return cacheKey(h.Sum(nil))
 }
 

@@ -25,9 +25,10 @@ type Engine struct {
 	linker *wasmtime.Linker // for modules with a 32-bit memory, or none
 	wide   *wasmtime.Linker // for modules with a 64-bit memory
 
-	// mu guards modules, nil once the engine is closed; compiling are the calls of Compile under way.
+	// mu guards programs and modules, which is nil once the engine is closed; compiling are the calls of Compile under way.
 	mu        sync.Mutex
 	modules   map[cacheKey]*compilation
+	programs  map[*Program]*Module
 	compiling sync.WaitGroup
 	compiled  atomic.Uint64
 }
@@ -42,7 +43,7 @@ func NewEngine(c EngineConfig) (*Engine, error) {
 		return nil, err
 	}
 	engine := wasmtime.NewEngineWithConfig(c.wasmtime())
-	e := &Engine{config: c, engine: engine, modules: make(map[cacheKey]*compilation)}
+	e := &Engine{config: c, engine: engine, modules: make(map[cacheKey]*compilation), programs: make(map[*Program]*Module)}
 	var err error
 	if e.linker, err = newLinker(engine, c.CallPath, false); err == nil {
 		if e.wide, err = newLinker(engine, c.CallPath, true); err == nil {

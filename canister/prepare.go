@@ -1,8 +1,9 @@
 package canister
 
 import (
-	"crypto/sha256"
+	"bytes"
 	"fmt"
+	"hash/crc32"
 	"runtime"
 	"sync"
 	"weak"
@@ -22,9 +23,9 @@ func prepare(wasm []byte, c Config) (*Program, error) {
 		return nil, fmt.Errorf("limits: %w", err)
 	}
 	cfg := c.shape()
-	key := preparation{sha256.Sum256(wasm), cfg.MemoryPages, cfg.StackUnits, cfg.BulkUnits, cfg.Rules}
+	key := preparation{crc32.ChecksumIEEE(wasm), cfg.MemoryPages, cfg.StackUnits, cfg.BulkUnits, cfg.Rules}
 	if p, ok := prepared.Load(key); ok {
-		if p := p.(weak.Pointer[Program]).Value(); p != nil {
+		if p := p.(weak.Pointer[Program]).Value(); p != nil && bytes.Equal(p.Original, wasm) {
 			return p, nil
 		}
 	}
@@ -39,9 +40,10 @@ func prepare(wasm []byte, c Config) (*Program, error) {
 	return p, nil
 }
 
-// preparation is what a program is made from.
+// preparation is what a program is made from. The checksum only finds a candidate, whose bytes are then compared: that is several times
+// faster than a hash.
 type preparation struct {
-	module      ModuleHash
+	checksum    uint32
 	memoryPages uint64
 	stackUnits  uint32
 	bulkUnits   uint32

@@ -121,12 +121,12 @@ func (m *Machine) restoreCanister(w *world, t *CanisterTable, memories map[strin
 		return errors.New("the canister table is not in order")
 	}
 	bytes := loadPages(w.pages, code, t.CodeBytes)
-	if sum := canister.ModuleHash(sha256.Sum256(bytes)); sum != record.Module {
-		return fmt.Errorf("its module has hash %s, the checkpoint says %s", sum, record.Module)
-	}
 	config := canister.Config{Engine: m.cfg.Engine, Store: w.pages, Tracker: m.cfg.Tracker, Limits: record.Limits, Rules: record.Rules}
 	program, err := config.Prepare(bytes)
-	if err != nil {
+	if err != nil || program.Hash != record.Module {
+		if sum := canister.ModuleHash(sha256.Sum256(bytes)); sum != record.Module {
+			return fmt.Errorf("its module has hash %s, the checkpoint says %s", sum, record.Module)
+		}
 		return fmt.Errorf("prepare module: %w", err)
 	}
 	module, err := m.cfg.Engine.Compile(program)

@@ -1,7 +1,5 @@
 package program
 
-import "bytes"
-
 // body rewrites the code of one function, and tells how much work it is for the compiler.
 func (w *rewriter) body(b body, typ FuncType) ([]byte, int, *Refusal) {
 	r := &reader{data: w.data, pos: b.start, end: b.end, section: sections[codeSection].name}
@@ -83,7 +81,9 @@ func (w *rewriter) appendEdit(out []byte, e edit, weight uint32, counted bool) [
 	}
 	out = append(out, original...)
 	if e.loads() {
-		out = append(out, bytes.Repeat(spent, loadUnits)...)
+		for range loadUnits {
+			out = append(out, spent...)
+		}
 	}
 	return out
 }

@@ -228,7 +228,9 @@ func decodeLocals(s *reader, start int) body {
 }
 
 func (m *module) decodeSegments(s *reader) {
-	for n := s.count("data segments", maxSegments); n > 0 && s.err == nil; n-- {
+	n := s.count("data segments", maxSegments)
+	m.segments = make([]segment, 0, n)
+	for ; n > 0 && s.err == nil; n-- {
 		seg := segment{at: s.pos}
 		switch flags := s.u32(); flags {
 		case 0:

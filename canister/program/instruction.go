@@ -118,9 +118,9 @@ func plainArities() (t [256]arity) {
 	return t
 }
 
-// next decodes the instruction at r.
-func (m *module) next(r *reader) instruction {
-	in := instruction{start: r.pos}
+// next decodes the instruction at r into in, which must be zero.
+func (m *module) next(r *reader, in *instruction) {
+	in.start = r.pos
 	in.op = r.u8()
 	switch op := in.op; {
 	case r.err != nil:
@@ -142,14 +142,13 @@ func (m *module) next(r *reader) instruction {
 		in.push = 1
 		r.constant(op)
 	case op == prefixMisc:
-		m.nextMisc(r, &in)
+		m.nextMisc(r, in)
 	case op == prefixSIMD:
-		nextSIMD(r, &in)
+		nextSIMD(r, in)
 	default:
-		m.nextOther(r, &in)
+		m.nextOther(r, in)
 	}
 	in.end = r.pos
-	return in
 }
 
 func (r *reader) constant(op byte) {

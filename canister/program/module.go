@@ -133,6 +133,8 @@ type body struct {
 
 // module is a decoded module. Byte slices alias the original.
 type module struct {
+	edits []edit // room that each survey uses again
+
 	data      []byte
 	rules     uint64 // Config.Rules
 	types     []FuncType

@@ -3,6 +3,7 @@ package program
 import (
 	"crypto/sha256"
 	"encoding/hex"
+	"slices"
 	"strconv"
 )
 
@@ -231,6 +232,7 @@ func (m *module) limitMemory(p *Program) error {
 
 // collectSegments takes the active segments out of the module.
 func (m *module) collectSegments(p *Program) error {
+	p.Segments = slices.Grow(p.Segments, len(m.segments))
 	for _, seg := range m.segments {
 		if seg.passive {
 			continue

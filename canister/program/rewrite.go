@@ -3,6 +3,7 @@ package program
 import (
 	"encoding/binary"
 	"fmt"
+	"slices"
 	"strconv"
 )
 
@@ -70,8 +71,10 @@ func (m *module) rewrite(p *Program) ([]byte, error) {
 	if m.dataCount >= 0 {
 		out = appendSection(out, dataCountSection, appendU32(nil, uint32(m.dataCount)))
 	}
-	out = appendSection(out, codeSection, code)
-	return appendSection(out, dataSection, w.dataSection()), nil
+	const heads = 12 // of two sections
+	data := w.dataSection()
+	out = appendSection(slices.Grow(out, len(code)+len(data)+heads), codeSection, code)
+	return appendSection(out, dataSection, data), nil
 }
 
 func appendSection(out []byte, id sectionID, contents []byte) []byte {
@@ -231,7 +234,8 @@ func (w *rewriter) dataSection() []byte {
 }
 
 func (w *rewriter) codeSection() ([]byte, error) {
-	var out []byte
+	out := make([]byte, 0, 2*len(w.data)) // room for what rewriting adds, as a rule
+	out = appendU32(out, uint32(len(w.bodies)+len(w.helpers)))
 	work := 0
 	for i, b := range w.bodies {
 		code, cost, err := w.body(b, w.types[w.funcTypes[i]])
@@ -247,5 +251,5 @@ func (w *rewriter) codeSection() ([]byte, error) {
 	for _, h := range w.helpers {
 		out = append(appendU32(out, uint32(len(h.code))), h.code...)
 	}
-	return append(appendU32(nil, uint32(len(w.bodies)+len(w.helpers))), out...), nil
+	return out, nil
 }

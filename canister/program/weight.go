@@ -41,7 +41,7 @@ type survey struct {
 	weight uint32
 	work   work // for the compiler
 	calls  bool
-	edits  []edit
+	edits  []edit // valid until the next survey
 }
 
 // frame is an open block during the walk.
@@ -104,6 +104,7 @@ func (m *module) survey(r *reader, b body, typ FuncType) survey {
 		*r = start
 		s = m.walk(r, b, typ, newFlow())
 	}
+	m.edits = s.edits
 	return s
 }
 
@@ -111,13 +112,14 @@ func (m *module) survey(r *reader, b body, typ FuncType) survey {
 func (m *module) walk(r *reader, b body, typ FuncType, f *flow) survey {
 	w := walker{frames: []frame{{block: blockType{results: len(typ.Results)}}}, table: noTable}
 	locals := b.localCount + len(typ.Params)
-	s := survey{work: functionWork(locals, typ)}
+	s := survey{work: functionWork(locals, typ), edits: m.edits[:0]}
 	count, vector := 0, b.v128
 	if f != nil {
 		locals = 0
 	}
 	for r.err == nil && r.left() > 0 {
-		in := m.next(r)
+		var in instruction
+		m.next(r, &in)
 		if r.err != nil {
 			return s
 		}
@@ -130,7 +132,7 @@ func (m *module) walk(r *reader, b body, typ FuncType, f *flow) survey {
 			s.weight = weigh(w.highest+len(typ.Params)+len(typ.Results)+b.localCount, count, vector || hasVector(typ))
 			return s
 		}
-		s.note(m, r, in, len(w.frames)-1)
+		s.note(m, r, &in, len(w.frames)-1)
 		if r.err != nil {
 			return s
 		}
@@ -138,11 +140,11 @@ func (m *module) walk(r *reader, b body, typ FuncType, f *flow) survey {
 			f.step(r, in)
 			s.work.values = f.units()
 		}
-		if s.work.add(m, &w, in, locals); s.work.units() > maxFunctionWork {
+		if s.work.add(m, &w, &in, locals); s.work.units() > maxFunctionWork {
 			r.failAt(in.start, "the function is too much work for the compiler: more than %d units of instructions, and branches times locals; split it, or build it optimised", maxFunctionWork)
 			return s
 		}
-		m.step(&w, in)
+		m.step(&w, &in)
 	}
 	r.fail("function without an end")
 	return s
@@ -168,7 +170,7 @@ func weigh(slots, instructions int, vector bool) uint32 {
 }
 
 // note remembers the instructions that rewriting changes.
-func (s *survey) note(m *module, r *reader, in instruction, labels int) {
+func (s *survey) note(m *module, r *reader, in *instruction, labels int) {
 	usesMemory := in.op == opMemoryGrow || in.op == prefixMisc &&
 		(in.sub == miscMemoryInit || in.sub == miscMemoryCopy || in.sub == miscMemoryFill)
 	if usesMemory && m.memory == nil {
@@ -181,12 +183,12 @@ func (s *survey) note(m *module, r *reader, in instruction, labels int) {
 	drop := in.op == prefixMisc && (in.sub == miscDataDrop || in.sub == miscElemDrop)
 	s.calls = s.calls || tail || in.op == opCall || in.op == opCallIndirect
 	if usesMemory || tail || drop || in.op == opReturn || m.rules >= pricedLoads && in.loads() {
-		s.edits = append(s.edits, edit{instruction: in, labels: labels})
+		s.edits = append(s.edits, edit{instruction: *in, labels: labels})
 	}
 }
 
 // step follows what one instruction does to the operand stack.
-func (m *module) step(w *walker, in instruction) {
+func (m *module) step(w *walker, in *instruction) {
 	switch in.op {
 	case opBlock, opLoop:
 		w.enter(frame{block: in.block, loop: in.op == opLoop})
@@ -200,7 +202,7 @@ func (m *module) step(w *walker, in instruction) {
 	case opEnd:
 		w.leave()
 	case opCall, opCallIndirect:
-		w.applyCall(in, m.calleeType(in))
+		w.applyCall(*in, m.calleeType(*in))
 	case opUnreachable, opBr, opBrTable, opReturn, opReturnCall, opReturnCallIndirect:
 		w.height = w.top().base
 	default:

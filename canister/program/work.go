@@ -51,7 +51,7 @@ func (c *work) units() int {
 }
 
 // add adds an instruction of a function with so many locals. The walker is before it.
-func (c *work) add(m *module, w *walker, in instruction, locals int) {
+func (c *work) add(m *module, w *walker, in *instruction, locals int) {
 	units := 1
 	switch in.op {
 	case opBlock, opIf, opElse:
@@ -73,10 +73,10 @@ func (c *work) add(m *module, w *walker, in instruction, locals int) {
 	case opLocalSet, opLocalTee:
 		w.sets++
 	case opCall, opReturnCall:
-		t := m.calleeType(in)
+		t := m.calleeType(*in)
 		units = 4 + 2*(len(t.Params)+len(t.Results))
 	case opCallIndirect, opReturnCallIndirect:
-		t := m.calleeType(in)
+		t := m.calleeType(*in)
 		units = 8 + 2*(len(t.Params)+len(t.Results))
 		c.indirect++
 	case opMemoryGrow:

@@ -1,10 +1,11 @@
 package history
 
 import (
-	"crypto/sha256"
 	"encoding/binary"
 	"fmt"
 	"strconv"
+
+	"github.com/lockstep-raft/lockstep/pagetrie/sha256x2"
 )
 
 // field is a set of an Event's fields.
@@ -118,7 +119,7 @@ func word(words []string, n uint8, what string) string {
 
 // DigestOf is the digest of some bytes; never 0.
 func DigestOf(data []byte) Digest {
-	sum := sha256.Sum256(data)
+	sum := sha256x2.Sum(data)
 	return max(Digest(binary.BigEndian.Uint64(sum[:])), 1)
 }
 

@@ -56,7 +56,7 @@ func Serve(find func(plant string) (*Seams, error)) {
 	os.Args = os.Args[:1] // package testing reads flags of its own
 	answer := os.NewFile(answerFile, "answer")
 	var req request
-	if err := json.NewDecoder(os.Stdin).Decode(&req); err != nil {
+	if err := req.decode(os.Stdin); err != nil {
 		respond(answer, Result{}, fmt.Errorf("read request: %w", err))
 	}
 	p, err := plan.Parse(strings.NewReader(req.Plan), "plan")

@@ -1,7 +1,6 @@
 package sim
 
 import (
-	"encoding/json"
 	"errors"
 	"fmt"
 	"os"
@@ -84,7 +83,7 @@ func (p *Pool) begin(o *Outcome, events, faults *os.File) error {
 
 // ask writes the request. It is a file, since a pipe gives it in parts, as the system will have it.
 func (w *workplace) ask(r request) error {
-	text, err := json.Marshal(r)
+	text, err := r.encode()
 	if err != nil {
 		return err
 	}
