@@ -36,6 +36,9 @@ const (
 	NewestRules = Rules2
 )
 
+// NewestLimits are the limits of a cluster that this program founds.
+func NewestLimits() Limits { return defaultLimits(NewestRules) }
+
 // defaultLimits are the limits of a cluster that begins under rules.
 func defaultLimits(rules Rules) Limits {
 	l := DefaultLimits()

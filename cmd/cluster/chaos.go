@@ -133,6 +133,11 @@ func (o *chaosOptions) run(c *cobra.Command) error {
 	if err := o.own.open(c); err != nil {
 		return &exitError{exitFault, err}
 	}
+	unshare, err := o.own.shareCompiled(out.say, o.interrupt)
+	if err != nil {
+		return &exitError{exitFault, err}
+	}
+	defer unshare()
 	switch {
 	case o.planted:
 		o.tellExact(out)

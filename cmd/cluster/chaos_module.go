@@ -15,6 +15,7 @@ import (
 	"github.com/lockstep-raft/lockstep/chaos/plan"
 	"github.com/lockstep-raft/lockstep/chaos/workload"
 	"github.com/lockstep-raft/lockstep/fsm"
+	"github.com/lockstep-raft/lockstep/memstore"
 )
 
 // ownOptions are the flags by which somebody's own modules are run in place of those that come with Lockstep.
@@ -23,6 +24,7 @@ type ownOptions struct {
 	did, workload  string
 	init, caller   string
 	calls, queries []string
+	tracker        string
 	cache          string // folder of compiled modules that all runs share; "": each has its own
 
 	read      []workload.Module // of modules
@@ -37,6 +39,7 @@ func (o *ownOptions) register(c *cobra.Command) {
 	f.StringArrayVar(&o.modules, "module", nil, "run [NAME=]FILE.wasm or .wat in place of the canisters that come with Lockstep; once for each")
 	o.registerArguments(c)
 	f.StringVar(&o.workload, "workload", "", "file of messages and generators that clients send to --module, one JSON object a line")
+	f.StringVar(&o.tracker, "tracker", "", "all replicas that run --module find changed pages with this tracker; auto is the fastest (default: as the plan says)")
 	f.StringVar(&o.cache, "module-cache", "", "keep compiled modules in this `folder` for the next command; nobody else may write to it (default: a temporary one)")
 }
 
@@ -78,6 +81,7 @@ func (o *ownOptions) flags() string {
 	add("call", o.calls...)
 	add("query", o.queries...)
 	add("workload", o.workload)
+	add("tracker", o.tracker)
 	return text
 }
 
@@ -91,7 +95,12 @@ func quoteArg(word string) string {
 
 // check tells what is wrong with the flags by themselves.
 func (o *ownOptions) check() error {
+	if _, err := memstore.ParseTracker(o.tracker); o.tracker != "" && err != nil {
+		return fmt.Errorf("--tracker: %w", err)
+	}
 	switch {
+	case len(o.modules) == 0 && o.tracker != "":
+		return errors.New("--tracker is for --module: other runs test the trackers")
 	case len(o.modules) == 0 && o.flags() != "":
 		return errors.New("--did, --init, --caller, --call, --query and --workload are for --module")
 	case o.workload != "" && len(o.calls)+len(o.queries) > 0:
@@ -256,6 +265,9 @@ func parseCall(text string, modules []workload.Module, query bool) (call workloa
 func (o *ownOptions) apply(p *plan.Plan) *plan.Plan {
 	if len(o.read) > 0 {
 		p.Workload.Name = o.read[0].Name
+		for i := range p.Replicas {
+			p.Replicas[i].Tracker = cmp.Or(o.tracker, p.Replicas[i].Tracker)
+		}
 		if o.noQueries {
 			p.Workload.Queries, p.Workload.Stale = 0, 0
 		}

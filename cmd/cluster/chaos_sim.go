@@ -1,6 +1,7 @@
 package main
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -40,6 +41,7 @@ func (o *chaosOptions) simPool() (pool *sim.Pool, done func() error, err error) 
 		return nil, nil, err
 	}
 	pool.Parallel, pool.Program = o.parallel(), buildVersion().program()
+	pool.Modules = cmp.Or(o.own.cache, pool.Modules)
 	return pool, done, nil
 }
 
@@ -136,6 +138,7 @@ func (o *chaosOptions) simSeeds(ctx context.Context, b batch, each func(uint64, 
 				failed = err
 				return
 			}
+			o.own.compileFor(ctx, e.plan)
 			e.twice = o.exact && (seed-b.first)%twiceEvery == 0
 			mu.Lock()
 			runs[e.plan] = e

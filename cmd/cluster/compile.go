@@ -67,7 +67,7 @@ func (c *compiler) compileOne(wasm []byte, level canister.OptLevel) string {
 	if err == nil {
 		defer engine.Close()
 		var p *canister.Program
-		if p, err = (canister.Config{Limits: fsm.DefaultLimits().Canister, Rules: fsm.NewestRules}).Prepare(wasm); err == nil {
+		if p, err = (canister.Config{Limits: fsm.NewestLimits().Canister, Rules: fsm.NewestRules}).Prepare(wasm); err == nil {
 			_, err = engine.Compile(p)
 		}
 	}
