@@ -1,7 +1,7 @@
 package canister
 
 import (
-	"crypto/sha256"
+	"hash/crc32"
 	"reflect"
 	"runtime"
 	"testing"
@@ -19,7 +19,7 @@ func TestPreparedProgramsAreShared(t *testing.T) {
 	kept := func() int {
 		n := 0
 		prepared.Range(func(key, _ any) bool {
-			if key.(preparation).module == sha256.Sum256(wasm) {
+			if key.(preparation).checksum == crc32.ChecksumIEEE(wasm) {
 				n++
 			}
 			return true
