@@ -26,6 +26,8 @@ type ClusterConfig struct {
 	Dir string
 	// Keep leaves a temporary folder in place.
 	Keep bool
+	// ShareModules gives all replicas the flag --module-cache with one folder, so that a module is compiled once.
+	ShareModules bool
 	// Log takes what happens to the replicas' processes.
 	Log *slog.Logger
 	// record is told what the replicas do; its maker gets their number.
@@ -72,6 +74,9 @@ func StartCluster(c ClusterConfig) (*Cluster, error) {
 		return nil, errors.Join(err, folder.Close())
 	}
 	cl := &Cluster{folder: folder, members: folder.Manifest.Nodes, fresh: fresh, log: c.Log}
+	if c.ShareModules {
+		c.Extra = append([]string{"--module-cache", cl.ModuleCache()}, c.Extra...)
+	}
 	var told *record
 	if c.record != nil {
 		if told, err = c.record(len(cl.members)); err != nil {
@@ -92,6 +97,9 @@ func StartCluster(c ClusterConfig) (*Cluster, error) {
 	}
 	return cl, nil
 }
+
+// ModuleCache is the folder of ClusterConfig.ShareModules.
+func (c *Cluster) ModuleCache() string { return filepath.Join(c.folder.Path, "modules") }
 
 // prepareFolder makes a new folder that of a cluster, or checks that an old one has the shape that is asked for. An old
 // cluster whose ports somebody else has taken moves to others.

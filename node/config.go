@@ -52,6 +52,9 @@ type Config struct {
 	Tracker memstore.Tracker
 	// OptLevel is how hard the Wasm compiler tries; "" is canister.OptSpeed.
 	OptLevel canister.OptLevel
+	// ModuleCache is the folder of compiled modules; "" is one in DataDir. Replicas of one machine may share it: one of them compiles a
+	// module then. Its code is run, so nobody else may write to it.
+	ModuleCache string
 	// Workers bounds the canisters of a round that run beside each other; 0 means one a processor. 0 to 1024.
 	Workers int
 

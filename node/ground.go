@@ -1,6 +1,7 @@
 package node
 
 import (
+	"cmp"
 	"errors"
 	"fmt"
 	"log/slog"
@@ -54,7 +55,7 @@ func (m *enginedMachine) Close() error {
 }
 
 func (g *folderGround) openMachine(p *Parts, stop func(error)) error {
-	engine, err := canister.NewEngine(canister.EngineConfig{CacheDir: g.dir.file(modulesDir), OptLevel: g.cfg.OptLevel})
+	engine, err := canister.NewEngine(canister.EngineConfig{CacheDir: cmp.Or(g.cfg.ModuleCache, g.dir.file(modulesDir)), OptLevel: g.cfg.OptLevel})
 	if err != nil {
 		return fmt.Errorf("open engine: %w", err)
 	}

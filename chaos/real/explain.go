@@ -2,6 +2,7 @@ package real
 
 import (
 	"bytes"
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -48,7 +49,7 @@ func (r *run) replay(ctx context.Context, visit func(check.Replayed) error) erro
 }
 
 func (m *member) replayOptions() replay.Options {
-	return replay.Options{Tracker: memstore.TrackerCompare, ModuleCache: filepath.Join(m.dir, "modules")}
+	return replay.Options{Tracker: memstore.TrackerCompare, ModuleCache: cmp.Or(m.run.ModuleCache, filepath.Join(m.dir, "modules"))}
 }
 
 // explain says what is known about a difference between two replicas: it compares their logs, then repeats both up to the round and
@@ -160,7 +161,7 @@ func compareLogs(who [2]*member, logs [2]raft.LogStore) ([]string, error) {
 
 // stateAt repeats a log up to a round and gives a checkpoint of it.
 func (r *run) stateAt(ctx context.Context, m *member, f *replay.Folder, round uint64) (string, error) {
-	engine, err := canister.NewEngine(canister.EngineConfig{CacheDir: filepath.Join(m.dir, "modules")})
+	engine, err := canister.NewEngine(canister.EngineConfig{CacheDir: m.replayOptions().ModuleCache})
 	if err != nil {
 		return "", err
 	}

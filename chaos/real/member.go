@@ -54,7 +54,7 @@ func newMember(r *run, number int) (*member, error) {
 func (m *member) config() ([]byte, error) {
 	r := m.run
 	c := ReplicaConfig{Number: m.number, Replicas: len(r.members), Cluster: r.cluster, Dir: m.dir, Options: m.options,
-		Election: r.plan.Cluster.Election, Timeout: peerTimeout}
+		Election: r.plan.Cluster.Election, Timeout: peerTimeout, ModuleCache: r.ModuleCache}
 	for _, other := range r.members {
 		p := node.Peer{ID: name(other.number), Raft: other.raft.Addr, HTTP: other.http.Addr}
 		if other != m {

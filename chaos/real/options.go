@@ -18,6 +18,8 @@ type Options struct {
 	// Scratch is where the replicas' data lie while the run lasts; "" is the system's temporary folder. Data of a run with a
 	// violation is moved into the report's folder.
 	Scratch string
+	// ModuleCache is a folder of compiled modules that all replicas share; "": each compiles for itself.
+	ModuleCache string
 	// Version, Rerun and Shrink are for the report.
 	Version, Rerun, Shrink string
 	// Progressed is told how the run is about twice a second; nil tells nobody.

@@ -29,6 +29,8 @@ type ReplicaConfig struct {
 	Replicas int
 	Cluster  string
 	Dir      string
+	// ModuleCache is as in node.Config.
+	ModuleCache string
 	// Peers are all replicas as this one reaches them: the others through their proxies.
 	Peers    []node.Peer
 	Options  plan.Options
@@ -122,7 +124,7 @@ func transfer(r *raft.Raft, to string) error {
 func (c *ReplicaConfig) node(log io.Writer, w node.Wrap) node.Config {
 	o := c.Options
 	return node.Config{
-		ID: name(c.Number), ClusterID: c.Cluster, DataDir: c.Dir, Peers: c.Peers,
+		ID: name(c.Number), ClusterID: c.Cluster, DataDir: c.Dir, ModuleCache: c.ModuleCache, Peers: c.Peers,
 		Tracker: memstore.Tracker(o.Tracker), OptLevel: canister.OptLevel(o.Opt), Workers: o.Workers,
 		CheckpointEvery: uint64(o.Checkpoint), CheckpointsKept: o.Kept, TrailingLogs: uint64(o.Trailing),
 		RoundMessages: o.Messages, RoundBytes: o.Bytes, RoundsInFlight: o.Inflight, AppendEntries: o.Append,

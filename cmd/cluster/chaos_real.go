@@ -42,7 +42,7 @@ func (o *chaosOptions) executeReal(ctx context.Context, out *chaosOutput, e exec
 		return r
 	}
 	options := real.Options{Program: program, Args: []string{"cluster", replicaCommand}, Dir: e.dir, Version: buildVersion().program(),
-		Rerun: e.rerun, Shrink: e.shrink(), Lie: o.lie || e.lie, Load: load, Interrupt: o.interrupt}
+		Rerun: e.rerun, Shrink: e.shrink(), Lie: o.lie || e.lie, Load: load, ModuleCache: o.own.cache, Interrupt: o.interrupt}
 	if e.progress {
 		options.Progressed = out.progress
 	}

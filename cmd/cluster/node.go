@@ -29,6 +29,7 @@ type nodeOptions struct {
 	certs, tokens         string
 	raft, http            string
 	peers, allowHosts     []string
+	moduleCache           string
 	tracker, optLevel     string
 	checkpointEvery       uint64
 	checkpointMiB         int64
@@ -102,6 +103,7 @@ func (o *nodeOptions) register(c *cobra.Command) {
 	f.Uint64Var(&o.trailingLogs, "trailing-logs", 0, "log entries kept behind a checkpoint; who lags more is sent the checkpoint (0: the node's default)")
 	f.StringVar(&o.logStore, "log-store", "wal", "store of a new Raft log: wal, or bolt for raft-boltdb; a log that exists keeps its store")
 	f.StringVar(&o.optLevel, "opt-level", "", "optimisation of the WebAssembly compiler: "+optLevels())
+	f.StringVar(&o.moduleCache, "module-cache", "", "`folder` of compiled modules, which replicas of one machine may share; nobody else may write to it (default: in --data)")
 	f.IntVar(&o.workers, "workers", 0, "canisters of a round that run at the same time (0: one a processor)")
 	f.StringVar(&o.logLevel, "log-level", "info", "debug, info, warn or error; the log goes to standard error")
 	f.BoolVar(&o.expose, "expose", false, "allow a client port that other machines can reach without TLS or tokens")
@@ -143,7 +145,8 @@ func (o *nodeOptions) config(log io.Writer) (node.Config, error) {
 	}
 	config := node.Config{
 		ID: o.id, ClusterID: o.clusterID, DataDir: o.data, LogStore: o.logStore, Peers: peers, AllowHosts: o.allowHosts, CertsDir: o.certs, TokensFile: o.tokens,
-		Tracker: memstore.Tracker(o.tracker), OptLevel: canister.OptLevel(o.optLevel), Workers: o.workers, CheckpointEvery: o.checkpointEvery,
+		ModuleCache: o.moduleCache,
+		Tracker:     memstore.Tracker(o.tracker), OptLevel: canister.OptLevel(o.optLevel), Workers: o.workers, CheckpointEvery: o.checkpointEvery,
 		CheckpointBytes: o.checkpointMiB << 20,
 		TrailingLogs:    o.trailingLogs,
 		Logger:          slog.New(slog.NewTextHandler(log, &slog.HandlerOptions{Level: level})),

@@ -104,7 +104,14 @@ func (o *runOptions) run(c *cobra.Command) error {
 	stop, ctx, forget := interrupts(c.Context(), func() { out.ending("interrupted: letting calls on their way finish; again to end at once") })
 	defer forget()
 	config.Stop = stop
-	config.Started, config.Ready, config.Progressed, config.Settling = out.started, out.ready, out.progressed, out.settling
+	config.Started = func(cluster *chaos.Cluster) {
+		out.started(cluster)
+		if cluster.Fresh() { // a continued one may have other limits, and so other code
+			ahead := compiler{cache: cluster.ModuleCache(), modules: config.Modules, say: out.say, stop: stop}
+			ahead.compile(ctx, o.optLevel)
+		}
+	}
+	config.Ready, config.Progressed, config.Settling = out.ready, out.progressed, out.settling
 	verdict, err := chaos.Run(ctx, config)
 	if err != nil {
 		code := exitFault
@@ -163,7 +170,7 @@ func (o *runOptions) config(c *cobra.Command) (chaos.RunConfig, error) {
 	return chaos.RunConfig{
 		Cluster: chaos.ClusterConfig{
 			Program: program, Args: []string{"cluster", "node"}, Extra: extra,
-			Nodes: nodes, Dir: o.data, Keep: o.keep, Log: log,
+			Nodes: nodes, Dir: o.data, Keep: o.keep, ShareModules: true, Log: log,
 		},
 		Modules: work.modules, Needed: work.needed, Messages: work.messages, Clients: o.clients,
 		Duration: duration, Rounds: o.rounds, Log: log, Report: o.report, Seed: o.seed, Version: buildVersion().program(),

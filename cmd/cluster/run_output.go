@@ -16,6 +16,7 @@ import (
 // runOutput is what `cluster run` prints, in the order of the methods. ending may come at any time, from any goroutine.
 type runOutput interface {
 	started(*chaos.Cluster)
+	say(text string)
 	ready(chaos.Equipment)
 	progressed(chaos.Progress)
 	ending(why string)
@@ -60,6 +61,13 @@ func (t *textOutput) started(c *chaos.Cluster) {
 	first := c.Members()[0].HTTP
 	fmt.Fprintf(t.w, "\ntry         curl http://%s/v1/status\n            cluster status --node %s\n\n", first, first)
 	t.screen.show([]string{"starting replicas, installing canisters …"})
+}
+
+func (t *textOutput) say(text string) {
+	t.mu.Lock()
+	defer t.mu.Unlock()
+	t.screen.settle()
+	fmt.Fprintln(t.w, text)
 }
 
 // parameters lists what the run was told or chose by itself.
@@ -193,6 +201,8 @@ func (j *jsonOutput) started(c *chaos.Cluster) {
 func (j *jsonOutput) ready(e chaos.Equipment) {
 	j.print(map[string]string{"event": "ready", "tracker": e.Tracker, "opt_level": e.OptLevel})
 }
+
+func (j *jsonOutput) say(text string) { j.print(map[string]string{"event": "note", "text": text}) }
 
 func (j *jsonOutput) progressed(p chaos.Progress) {
 	j.print(struct {

@@ -94,7 +94,7 @@ func (o *upOptions) run(c *cobra.Command) error {
 		return err
 	}
 	cluster, err := chaos.StartCluster(chaos.ClusterConfig{Program: program, Args: []string{"cluster", "node"}, Extra: []string{"--log-level", o.logLevel},
-		Nodes: o.nodes, Dir: o.data, Log: slog.New(slog.NewTextHandler(c.ErrOrStderr(), nil))})
+		ShareModules: true, Nodes: o.nodes, Dir: o.data, Log: slog.New(slog.NewTextHandler(c.ErrOrStderr(), nil))})
 	if err != nil {
 		return err
 	}
