@@ -5,34 +5,48 @@ GO ?= go
 # Each test binary holds the engine. gold links it in half the time that GNU ld takes, and without tables for debuggers in a third less.
 LINK := '-ldflags=-s -w $(if $(shell command -v ld.gold),-extldflags=-fuse-ld=gold)'
 
-.PHONY: check test vet race campaign canisters starters platforms public package package-check
+.PHONY: check test test-main test-fsmtest vet race campaign seeds canisters starters platforms public package package-check
 
-check: vet test race
+# The tests' heaps are small and short-lived: collecting less often saves processor time and page faults.
+vet test-main test-fsmtest race seeds platforms: export GOGC ?= 400
+
+# vet fills the build cache. The tests then run side by side, so that one computes while another waits.
+check: vet
+	@echo "2 of 2: tests, some with the race detector too; a line for each package when it has passed"
+	@$(MAKE) --no-print-directory -j2 test race
 	@echo "all checks passed"
 
 vet:
-	@echo "1 of 3: format, vet, staticcheck"
+	@echo "1 of 2: format, vet, staticcheck"
 	@test -z "$$(gofmt -l $$(git ls-files '*.go'))" || { echo "not gofmt-ed:"; gofmt -l $$(git ls-files '*.go'); exit 1; }
 	$(GO) vet ./... ./testdata/conformance/spec
 	$(GO) tool staticcheck ./...
 	cd fsmtest && $(GO) vet ./... && $$(cd .. && $(GO) tool -n staticcheck) ./...
 
-test race: export GOFLAGS := $(strip $(shell $(GO) env GOFLAGS) $(LINK)) # for the builds that tests make, too
-test:
-	@echo "2 of 3: tests; a line for each package when it has passed"
-	LOCKSTEP_INSTALL=1 $(GO) test -vet=off -timeout 20m -p 4 ./node ./chaos/sim/... ./cmd/cluster ./... # vetted above; the longest first
-	$(GO) test ./testdata/conformance/spec
-	cd fsmtest && $(GO) test ./...
+test-main test-fsmtest race: export GOFLAGS := $(strip $(shell $(GO) env GOFLAGS) $(LINK)) # for the builds that tests make, too
+test: test-main test-fsmtest
+
+# The longest packages come first.
+test-main:
+	LOCKSTEP_INSTALL=1 $(GO) test -vet=off -timeout 20m -p 4 ./node ./cmd/cluster . ./chaos/sim/... ./chaos/real ./snapshot ./testdata/conformance/spec ./...
+
+test-fsmtest:
+	cd fsmtest && $(GO) test -vet=off ./...
 
 # The race detector cannot see memory that the engine and the page faults change; memstore/doc.go says what it covers.
+# pagetrie starts no goroutine, so only its concurrent tests can have a race.
 race:
-	@echo "3 of 3: tests with the race detector"
-	$(GO) test -race -short ./pagetrie ./fsm
-	$(GO) test -race -short -run 'TestConcurrent|TestNoPartialRestore|TestDamageUnderATransfer' ./snapshot
+	$(GO) test -vet=off -race -short ./fsm
+	$(GO) test -vet=off -race -short -run 'Concurrent|TestNoPartialRestore|TestDamageUnderATransfer' ./pagetrie ./snapshot
 
 # Every kept plan and every planted bug, shrunk too: half an hour.
 campaign:
 	LOCKSTEP_PLANS=all LOCKSTEP_PLANTS=all $(GO) test -timeout 2h ./chaos/sim/...
+
+# fsmtest accuses no correct machine in 1 000 seeds each: about 20 minutes of processor time.
+seeds:
+	cd fsmtest && $(GO) test -v -timeout 2h -run TestNoCorrectMachineIsAccused . -fsmtest.seeds=1000
+	cd fsmtest/public && $(GO) test -v -timeout 2h -run TestDatabasesAndContainers . -fsmtest.seeds=1000
 
 # Builds the C canisters again; needs Debian's clang and lld.
 canisters:
@@ -44,10 +58,11 @@ starters:
 	internal/starter/compilers.sh
 	LOCKSTEP_STARTERS=all $(GO) test -vet=off -count=1 -run TestStarters ./cmd/cluster
 
-# Vets and compiles fsmtest and raftguard for every system that their users have. The first time takes a minute for each.
+# Vets and compiles fsmtest and raftguard for every system that their users have. Nothing is run, so nothing is optimised.
+platforms: export GOFLAGS := $(strip $(shell $(GO) env GOFLAGS) '-gcflags=all=-N -l -dwarf=false' '-ldflags=-s -w')
 platforms:
-	for d in fsmtest raftguard; do for p in linux darwin windows; do for a in amd64 arm64; do \
-		echo $$d $$p/$$a; (cd $$d && GOOS=$$p GOARCH=$$a CGO_ENABLED=0 $(GO) vet . && GOOS=$$p GOARCH=$$a CGO_ENABLED=0 $(GO) test -c -o /dev/null .) || exit 1; \
+	for p in linux darwin windows; do for a in amd64 arm64; do for d in fsmtest raftguard; do \
+		echo $$d $$p/$$a; (cd $$d && export GOOS=$$p GOARCH=$$a CGO_ENABLED=0 && $(GO) vet ./... && $(GO) test -vet=off -c -o /dev/null .) || exit 1; \
 	done; done; done
 
 # Tests state machines on other people's databases, and those of public programs. It downloads and compiles them first.
