@@ -40,7 +40,8 @@
 //
 // A failure says what differs, and lists the fewest commands that show it. Its last line repeats it.
 // A note is for the owner to judge, and is seen with go test -v: snapshots whose bytes differ though they restore the same state, state that
-// comes from Log.AppendedAt, memory that differs where neither answers nor snapshots do, and goroutines that are left over.
+// comes from Log.AppendedAt, memory that differs where neither answers nor snapshots do, goroutines that are left over, and a part
+// in virtual time that did not run to its end.
 //
 // Machines that are treated alike show what differs by itself: a folder, a start time, a count of this process. That is no finding.
 //

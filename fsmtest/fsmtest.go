@@ -48,7 +48,7 @@ const (
 	defaultSeeds    = 12
 	defaultTime     = 3 * time.Second
 	shrinkTime      = 2 * time.Second
-	clockTime       = 5 * time.Second // for the part with pauses
+	clockTime       = 4 * time.Second // for the part with pauses
 	clusterTime     = 2 * time.Second // then no more clusters are begun
 	storyShrinkTime = 6 * time.Second
 	childGrace      = time.Minute // for a child process to start, to end its last seed, and to shrink a finding
@@ -77,7 +77,7 @@ func Run(t testing.TB, o Options) {
 	}
 	paused := make(chan verdict, 1)
 	go func() {
-		paused <- g.inVirtualTime(errand{Run: number, Part: clockPart, First: first}, clockTime+childGrace)
+		paused <- g.inVirtualTime(errand{Run: number, Part: clockPart, First: first, Last: min(last, first+3)}, clockTime+childGrace)
 	}()
 	lists := g.lists(first, last, until)
 	if v := <-paused; !g.told[ways[0]] && !g.told[ways[1]] { // those say the same, and more

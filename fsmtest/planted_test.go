@@ -4,6 +4,7 @@ import (
 	"math/rand/v2"
 	"strings"
 	"testing"
+	"time"
 
 	"github.com/hashicorp/raft"
 
@@ -20,6 +21,7 @@ var planted = []struct {
 }{
 	{name: "clock in Apply", machine: plain[clockMachine], says: "local clock"},
 	{name: "clock of seconds", machine: plain[secondsMachine], says: "time that passes between commands"},
+	{name: "clock in a rare command", machine: plain[rareClockMachine], says: "time that passes between commands", command: rareCommand},
 	{name: "local time-out", machine: plain[timeoutMachine], says: "time that passes between commands"},
 	{name: "map order in answers", machine: plain[orderMachine], says: "sort its keys first"},
 	{name: "map order in snapshots", machine: plain[bytesMachine], says: "different bytes", note: true},
@@ -47,6 +49,23 @@ var planted = []struct {
 	{name: "Apply unlike ApplyBatch", machine: plain[unlikeMachine], says: "RecoverCluster"},
 	{name: "AppendedAt as state", machine: plain[appendedMachine], says: "Log.AppendedAt", note: true},
 	{name: "goroutine left over", machine: plain[leakMachine], says: "goroutine", note: true},
+}
+
+// rareClockMachine stores the hour at a command that short lists lack.
+type rareClockMachine struct{ toy }
+
+func (m *rareClockMachine) Apply(l *raft.Log) any {
+	if string(l.Data) == "stamp" {
+		return m.do([]string{"set", "stamped", time.Now().Format("2006-01-02T15")})
+	}
+	return m.toy.Apply(l)
+}
+
+func rareCommand(r *rand.Rand) []byte {
+	if r.IntN(300) == 0 {
+		return []byte("stamp")
+	}
+	return toyCommand(r)
 }
 
 // plain makes a machine of type M around a new toy.

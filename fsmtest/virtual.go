@@ -165,14 +165,17 @@ func (g *game) childArguments(seed uint64) []string {
 // teller is given what a seed shows. It may be told more than once: the last time counts.
 type teller func(f *finding, seed uint64)
 
-// withPauses looks for what the time between two commands changes.
+// withPauses looks for what the time between two commands changes. The first list gets every pause. The others get the shortest one:
+// they are longer, and hold the commands that are drawn seldom.
 func (g *game) withPauses(e errand, tell teller) {
-	for _, pause := range pauses {
-		w := clock
-		w.other.sleep = pause
-		if f := g.find(&w, g.draw(e.First)); f != nil {
-			tell(f, e.First)
-			return
+	for seed, tried := e.First, pauses; seed <= e.Last; seed, tried = seed+1, pauses[:1] {
+		for _, pause := range tried {
+			w := clock
+			w.other.sleep = pause
+			if f := g.find(&w, g.draw(seed)); f != nil {
+				tell(f, seed)
+				return
+			}
 		}
 	}
 }
