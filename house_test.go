@@ -71,6 +71,7 @@ var importPolicy = []struct {
 	{"internal/plaintext", nil, nil},
 	{"internal/starter", nil, nil},
 	{"internal/copies", nil, nil},
+	{"internal/testcache", nil, nil},
 	{"internal/api", nil, []string{"golang.org/x/tools"}},
 	{"internal/needs_a_C_compiler_and_CGO_ENABLED_1", nil, nil}, // empty
 	{"fsmtest", nil, []string{"github.com/hashicorp/raft"}},

@@ -1,0 +1,70 @@
+// Package testcache keeps the WebAssembly modules that tests compile, as Go's build cache keeps packages. Test binaries share them, and
+// the next run finds them again. Tests of compiling and of the engine's cache use folders of their own.
+package testcache
+
+import (
+	"crypto/sha256"
+	"fmt"
+	"os"
+	"path/filepath"
+	"strings"
+	"sync"
+	"time"
+)
+
+// unused is how long a folder stays after its last use.
+const unused = 48 * time.Hour
+
+// Modules returns the folder for compiled modules, below lockstep-tests in the user's cache folder. It returns "" if there can be none.
+func Modules() string { return modules() }
+
+var modules = sync.OnceValue(func() string {
+	cache, err := os.UserCacheDir()
+	if err != nil {
+		return ""
+	}
+	for root, _ := os.Getwd(); root != filepath.Dir(root); root = filepath.Dir(root) {
+		if _, err := os.Stat(filepath.Join(root, "go.mod")); err == nil {
+			dir, _ := open(filepath.Join(cache, "lockstep-tests"), root) // without it, tests are only slower
+			return dir
+		}
+	}
+	return ""
+})
+
+// open makes the folder for the checkout at root, and removes unused ones. The engine's own key lacks its settings, so the folder's name
+// is a hash of go.mod and of package canister: no test runs code that other settings have made.
+func open(parent, root string) (string, error) {
+	entries, err := os.ReadDir(filepath.Join(root, "canister"))
+	if err != nil {
+		return "", err
+	}
+	names := []string{"go.mod"}
+	for _, e := range entries {
+		if !e.IsDir() && !strings.HasSuffix(e.Name(), "_test.go") {
+			names = append(names, filepath.Join("canister", e.Name()))
+		}
+	}
+	sum := sha256.New()
+	for _, name := range names {
+		text, err := os.ReadFile(filepath.Join(root, name))
+		if err != nil {
+			return "", err
+		}
+		sum.Write(text)
+	}
+	dir := filepath.Join(parent, fmt.Sprintf("%.8x", sum.Sum(nil)))
+	if err := os.MkdirAll(dir, 0o700); err != nil {
+		return "", err
+	}
+	if err := os.Chtimes(dir, time.Time{}, time.Now()); err != nil {
+		return "", err
+	}
+	others, _ := os.ReadDir(parent)
+	for _, other := range others {
+		if info, err := other.Info(); err == nil && time.Since(info.ModTime()) > unused {
+			_ = os.RemoveAll(filepath.Join(parent, other.Name())) // the next run tries again
+		}
+	}
+	return dir, nil
+}

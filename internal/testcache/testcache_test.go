@@ -1,0 +1,35 @@
+package testcache
+
+import (
+	"errors"
+	"os"
+	"path/filepath"
+	"testing"
+	"time"
+)
+
+func TestFolderFollowsTheEngine(t *testing.T) {
+	parent, root := t.TempDir(), t.TempDir()
+	after := func(name, text string) string {
+		written := errors.Join(os.MkdirAll(filepath.Join(root, "canister"), 0o755), os.WriteFile(filepath.Join(root, name), []byte(text), 0o644))
+		dir, err := open(parent, root)
+		if err := errors.Join(written, err); err != nil {
+			t.Fatal(err)
+		}
+		return dir
+	}
+	first := after("go.mod", "v44")
+	if after("canister/engine_test.go", "a test") != first {
+		t.Error("a new test empties the cache")
+	}
+	if err := os.Chtimes(first, time.Time{}, time.Now().Add(-2*unused)); err != nil {
+		t.Fatal(err)
+	}
+	second := after("canister/engine.go", "a setting")
+	if second == first || after("go.mod", "v45") == second {
+		t.Error("another engine gets the same folder")
+	}
+	if left, _ := os.ReadDir(parent); len(left) != 2 {
+		t.Errorf("want the two folders in use, have %v", left)
+	}
+}
