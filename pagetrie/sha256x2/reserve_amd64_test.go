@@ -3,10 +3,10 @@
 package sha256x2
 
 import (
+	"reflect"
 	"runtime/debug"
 	"slices"
 	"testing"
-	"unsafe"
 )
 
 // grows says whether f moves the stack when it is called below so many frames.
@@ -16,9 +16,9 @@ func grows(frames int, f func()) bool {
 	if frames > 0 {
 		return grows(frames-1, f)
 	}
-	before := uintptr(unsafe.Pointer(&frames))
+	before := uintptr(reflect.ValueOf(&frames).UnsafePointer())
 	f()
-	return before != uintptr(unsafe.Pointer(&frames))
+	return before != uintptr(reflect.ValueOf(&frames).UnsafePointer())
 }
 
 // growth lists the depths at which f moves the stack of a new goroutine.
