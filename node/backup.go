@@ -101,7 +101,7 @@ func (s *server) passStream(w http.ResponseWriter, r *http.Request) {
 	request = request.WithContext(ctx)
 	request.Header.Set(headerForwarded, s.node.cfg.ID)
 	s.node.metrics.forwarded.Inc()
-	response, err := s.forward.Do(request)
+	response, err := sendRequest(s.forward, request)
 	if err != nil {
 		s.failCall(w, refused(fmt.Errorf("forward to the leader, node %s at %s: %w", peer.ID, peer.HTTP, err)))
 		return

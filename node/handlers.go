@@ -1,6 +1,7 @@
 package node
 
 import (
+	"cmp"
 	"context"
 	"encoding/binary"
 	"errors"
@@ -100,15 +101,17 @@ func (s *server) write(w http.ResponseWriter, r *http.Request, kind fsm.Kind, na
 		s.end(w, name, nil, err)
 		return
 	}
+	traces := s.node.metrics.traces
+	traces.received(&msg, cmp.Or(r.Header.Get(headerForwarded), r.RemoteAddr))
 	if rep.raft.State() != raft.Leader {
 		s.pass(w, r, name, body)
 		return
 	}
-	if err := s.prepare(ctx, rep, &msg, body); err != nil {
-		s.end(w, name, nil, err)
-		return
+	var a Answer
+	if err = s.prepare(ctx, rep, &msg, body); err == nil {
+		a, err = rep.batcher.submit(ctx, msg)
 	}
-	a, err := rep.batcher.submit(ctx, msg)
+	traces.answered(messageID{msg.Session, msg.Sequence}, a.Round, err)
 	if err != nil {
 		s.end(w, name, nil, err)
 		return

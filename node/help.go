@@ -37,6 +37,7 @@ Any node takes every request; it passes updates and linearizable queries on to t
                          (what cluster diff uses; also on a replica that has diverged)
   newest lines of its log and what canisters print
                          curl 'http://{host}/v1/logs?from=1&wait=5s'
+  follow a message       curl -X POST http://{host}/v1/traces/SESSION.SEQUENCE before it is sent: all replicas log its steps
   back up the cluster    curl -fo FILE http://{host}/v1/backup (cluster restore FILE --data DIR begins with it)
   metrics                curl http://{host}/metrics
 

@@ -48,6 +48,7 @@ func (c *countedMachine) Apply(entry *raft.Log) any {
 		c.metrics.rounds.Inc()
 		c.metrics.messages.Add(float64(len(result.Results)))
 		c.metrics.messagesRun.Add(uint64(len(result.Results)))
+		c.metrics.traces.applied(entry, result)
 		c.clocks.applied(result.Time)
 		c.charter(entry)
 		select {

@@ -34,10 +34,12 @@ type metrics struct {
 
 	// transfers are the newest checkpoints on their way to and from the node.
 	transfers *transfers
+	// traces are the messages whose steps are logged.
+	traces *traces
 }
 
 func newMetrics(node string, logger *slog.Logger) *metrics {
-	m := &metrics{registry: prometheus.NewRegistry()}
+	m := &metrics{registry: prometheus.NewRegistry(), traces: newTraces(logger)}
 	m.transfers = &transfers{logger: logger, metrics: m}
 	to := prometheus.WrapRegistererWith(prometheus.Labels{"node": node}, m.registry)
 	counter := func(name, help string) prometheus.Counter {
@@ -71,6 +73,8 @@ func newMetrics(node string, logger *slog.Logger) *metrics {
 	m.transferred = prometheus.NewCounterVec(prometheus.CounterOpts{Name: "lockstep_checkpoint_transfer_bytes_total",
 		Help: "Bytes that transfers of checkpoints took, in both directions, by direction (sending, receiving)."}, []string{"direction"})
 	to.MustRegister(m.requests, m.state, m.transferred)
+	m.transferred.WithLabelValues("sending") // a rate needs the zero before the first transfer
+	m.transferred.WithLabelValues("receiving")
 	return m
 }
 

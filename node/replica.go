@@ -97,7 +97,7 @@ func (r *replica) openGuards(after error) error {
 		network = &syncedNetwork{n, r.sync}
 	}
 	var err error
-	r.guards, err = raftguard.Open(raftguard.Config{FSM: r.machine, Logs: &rememberedLog{r.parts.Logs, r.belonging}, Stable: r.parts.Stable,
+	r.guards, err = raftguard.Open(raftguard.Config{FSM: r.machine, Logs: &rememberedLog{&tracedLog{r.parts.Logs, r.machine.metrics.traces}, r.belonging}, Stable: r.parts.Stable,
 		Snapshots: r.checkpoints, Transport: &namedNetwork{network, r.standings.book}, Marker: r.parts.Marker, Fence: r.fence, After: after, Logger: r.logger,
 		SnapshotsBeside: r.sync != nil, Installed: r.installed, Led: r.belonging.led, Tell: r.clocks.tell, Told: r.clocks.note})
 	return err

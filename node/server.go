@@ -66,6 +66,7 @@ func newServer(n *Node) (*server, error) {
 		IdleTimeout: idleTimeout, WriteTimeout: headerTimeout, // timed gives each request its own
 		ErrorLog: slog.NewLogLogger(n.logger.Handler(), slog.LevelDebug)}
 	s.secure(ctx)
+	n.metrics.registry.MustRegister(gauges{n})
 	return s, nil
 }
 
@@ -129,6 +130,7 @@ func (s *server) routes() *http.ServeMux {
 	add("/v1/states/{state}", map[string]http.HandlerFunc{"DELETE": s.dropState})
 	add("/v1/states/{state}/read", map[string]http.HandlerFunc{"POST": s.readState})
 	add("/v1/logs", map[string]http.HandlerFunc{"GET": s.logs})
+	add("/v1/traces/{id}", map[string]http.HandlerFunc{"POST": s.trace})
 	add("/v1/backup", map[string]http.HandlerFunc{"GET": s.backup})
 	add("/metrics", map[string]http.HandlerFunc{"GET": promhttp.HandlerFor(s.node.metrics.registry, promhttp.HandlerOpts{}).ServeHTTP})
 	add("/v1/cluster", map[string]http.HandlerFunc{"GET": s.cluster})

@@ -120,6 +120,7 @@ func (st *stream) take(rep *replica, line *messageLine) error {
 	if err != nil {
 		return err
 	}
+	st.node.metrics.traces.received(&msg, "stream")
 	size := len(msg.Arg) + len(line.Text) + len(line.Canister) + len(line.Method)
 	if err := st.hold(size); err != nil {
 		return err
@@ -185,6 +186,7 @@ func (st *stream) answer(line *messageLine, a Answer, err error) {
 	if line.Query {
 		name = queryName
 	}
+	st.node.metrics.traces.answered(messageID{fsm.SessionID(line.Session), line.Sequence}, a.Round, err)
 	if st.count(name, err); err == nil {
 		out.Response = newResponse(st.node.cfg.ID, a)
 	} else {

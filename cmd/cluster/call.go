@@ -25,6 +25,7 @@ digits. Flags say otherwise.
 func newCallCommand() *cobra.Command {
 	var o clientOptions
 	var a argOptions
+	var trace bool
 	c := &cobra.Command{
 		Use:     "call NAME METHOD [ARG]",
 		Short:   "Call an update method: it runs on every replica, and its changes stay",
@@ -48,11 +49,17 @@ often it has to be sent.
 				if err != nil {
 					return &exitError{exitFault, fmt.Errorf("%s: it did not happen: open a session: %w", what, err)}
 				}
+				if trace {
+					if err := traceNext(ctx, c, session); err != nil {
+						return &exitError{exitFault, fmt.Errorf("%s: it did not happen: --trace: %w", what, err)}
+					}
+				}
 				r, err := session.Update(ctx, args[0], args[1], m.arg)
 				return o.finish(c, outcome{what: what, response: r, err: err, show: m.show, hint: m.hint})
 			})
 		},
 	}
+	c.Flags().BoolVar(&trace, "trace", false, "have all replicas log the steps of this message, for cluster trace")
 	a.register(c)
 	o.registerCaller(c)
 	return c

@@ -36,7 +36,7 @@ Start here:   cluster run`,
 	root.SetFlagErrorFunc(flagError)
 	for _, newCommand := range []func() *cobra.Command{
 		newRunCommand, newInitCommand, newUpCommand, newDownCommand, newChaosCommand, newNodeCommand, newCertsCommand, newTokenCommand, newChaosReplicaCommand, newBenchRestoreCommand,
-		newCallCommand, newQueryCommand, newInstallCommand, newUpgradeCommand, newStopCommand, newStartCommand, newDeleteCommand, newLimitsCommand, newListCommand, newStatusCommand, newMemberCommand, newBackupCommand, newLogsCommand, newVersionCommand,
+		newCallCommand, newQueryCommand, newInstallCommand, newUpgradeCommand, newStopCommand, newStartCommand, newDeleteCommand, newLimitsCommand, newListCommand, newStatusCommand, newMemberCommand, newBackupCommand, newLogsCommand, newTraceCommand, newVersionCommand,
 		newBenchCommand, newVerifyCommand, newInspectCommand, newDiffCommand, newReplayCommand, newImportCommand, newRestoreCommand, newDrillCommand, newManualCommand,
 	} {
 		root.AddCommand(newCommand())
