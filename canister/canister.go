@@ -39,6 +39,7 @@ type Canister struct {
 	state   atomic.Pointer[State]
 	broken  error // why no message can run any more
 	queries *queryPool
+	shared  sharing
 }
 
 // Install makes a canister out of a module: fresh memory, data segments, start
@@ -179,22 +180,46 @@ func (c *Canister) execute(env Env, in Input) (Outcome, error) {
 	if out.Status != 0 {
 		return out, nil
 	}
-	if err := c.live.beginKind(c.State(), in.kind()); err != nil {
+	if err := c.begin(in.kind(), keep); err != nil {
 		return Outcome{}, err
 	}
 	out, err := c.live.run(t, in.execution(env, occasion, c.config.Limits.Fuel))
 	if err != nil {
 		return Outcome{}, err
 	}
-	if keep && out.Status.Committed() {
-		state, err := c.live.commit()
-		if err != nil {
+	switch {
+	case !keep:
+		return out, c.rollback()
+	case !out.Status.Committed():
+		if err := c.rollback(); err != nil {
 			return Outcome{}, err
 		}
-		c.state.Store(&state)
+		return out, c.redo()
+	case c.share(keptExecution{env, in, out.Fuel}):
 		return out, nil
 	}
-	return out, c.rollback()
+	return out, c.commit()
+}
+
+// begin starts a transaction, unless the execution can go on in the open one: one whose changes are not kept cannot.
+func (c *Canister) begin(kind uint64, keep bool) error {
+	if keep && len(c.shared.kept) > 0 {
+		return nil
+	}
+	if err := c.commitShared(); err != nil {
+		return err
+	}
+	return c.live.beginKind(c.State(), kind)
+}
+
+// commit makes the next state of all that ran in the transaction.
+func (c *Canister) commit() error {
+	c.shared.kept, c.shared.fuel = nil, 0
+	state, err := c.live.commit()
+	if err == nil {
+		c.state.Store(&state)
+	}
+	return err
 }
 
 // rollback undoes the message, replacing the instance if its memory grew.

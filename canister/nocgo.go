@@ -53,6 +53,7 @@ func Restore(Config, *Module, State) (*Canister, error) { return nil, errNoEngin
 func (*Canister) Module() *Module                              { return nil }
 func (*Canister) State() State                                 { return State{} }
 func (*Canister) Execute(Env, Input) (Outcome, error)          { return Outcome{}, errNoEngine }
+func (*Canister) Together(run func() error) error              { return run() }
 func (*Canister) Query(Env, State, Message) (Outcome, error)   { return Outcome{}, errNoEngine }
 func (*Canister) Inspect(Env, State, Message) (Outcome, error) { return Outcome{}, errNoEngine }
 func (*Canister) Close() error                                 { return nil }

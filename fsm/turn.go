@@ -152,6 +152,13 @@ func (t *turn) runTask(entry canister.Entry) error {
 
 // runMessages runs the round's own messages to the canister.
 func (t *turn) runMessages() error {
+	if len(t.jobs) > 1 {
+		return t.record.live.Together(t.runJobs)
+	}
+	return t.runJobs()
+}
+
+func (t *turn) runJobs() error {
 	jobs := t.jobs
 	t.jobs = nil
 	for _, i := range jobs {

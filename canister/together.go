@@ -1,0 +1,88 @@
+//go:build cgo
+
+package canister
+
+import (
+	"cmp"
+	"fmt"
+)
+
+// Finding and saving changed pages costs more than a small message does. So the small executions of a round share one transaction. If one
+// of them traps, the transaction is rolled back, and those before it run again. Execution is deterministic, so they end as they did.
+const (
+	// sharedFuel bounds the work that may have to run again.
+	sharedFuel = 200_000
+	// waryExecutions is how many executions after a trap get a transaction each: traps seldom come alone.
+	waryExecutions = 16
+)
+
+// sharing is the transaction that stays open between executions.
+type sharing struct {
+	on   bool // within Together
+	wary int
+	// kept have ended well, and are in no State yet. fuel is their sum.
+	kept []keptExecution
+	fuel uint64
+}
+
+// keptExecution is enough to run an execution again.
+type keptExecution struct {
+	env  Env
+	in   Input
+	fuel uint64
+}
+
+// Together calls run, whose calls of Execute may share a transaction. Outcomes and the final State are what they would be without it.
+// Until Together returns, State may lag, the inputs must stay unchanged, and no outcome may leave the replica. Only the calling goroutine may Execute.
+func (c *Canister) Together(run func() error) error {
+	c.shared.on = true
+	err := run()
+	c.shared.on = false
+	if c.broken != nil {
+		return err
+	}
+	c.broken = c.commitShared()
+	return cmp.Or(err, c.broken)
+}
+
+// share leaves the transaction open behind an execution that has ended well; false if it must be committed. The price of stable memory goes by
+// the pages that one execution writes, and a memory that has grown is costly to roll back.
+func (c *Canister) share(e keptExecution) bool {
+	s, before, stable := &c.shared, c.state.Load(), c.live.stable
+	s.wary = max(s.wary-1, 0)
+	if !s.on || s.wary > 0 || s.fuel+e.fuel > sharedFuel || stable.Written() > 0 || c.live.size() != before.Memory.Size {
+		return false
+	}
+	e.env.Log = nil // it has printed once
+	s.kept, s.fuel = append(s.kept, e), s.fuel+e.fuel
+	return true
+}
+
+// commitShared ends the open transaction, if there is one.
+func (c *Canister) commitShared() error {
+	if len(c.shared.kept) == 0 {
+		return nil
+	}
+	return c.commit()
+}
+
+// redo runs again what a rollback has undone together with a trap.
+func (c *Canister) redo() error {
+	c.shared.wary = waryExecutions
+	for i, e := range c.shared.kept {
+		if i == 0 {
+			if err := c.live.beginKind(c.State(), e.in.kind()); err != nil {
+				return err
+			}
+		}
+		t, occasion, _, _ := e.in.lookup(c.module.Program)
+		out, err := c.live.run(t, e.in.execution(e.env, occasion, c.config.Limits.Fuel))
+		if err != nil {
+			return err
+		}
+		if !out.Status.Committed() || out.Fuel != e.fuel {
+			return fmt.Errorf("message %d used %d units of fuel; run again on the same state, it ended as %s with %d", e.env.Message, e.fuel, out.Status, out.Fuel)
+		}
+	}
+	return c.commitShared()
+}
