@@ -99,6 +99,7 @@ func (r *replica) openGuards(after error) error {
 	var err error
 	r.guards, err = raftguard.Open(raftguard.Config{FSM: r.machine, Logs: &rememberedLog{&tracedLog{r.parts.Logs, r.machine.metrics.traces}, r.belonging}, Stable: r.parts.Stable,
 		Snapshots: r.checkpoints, Transport: &namedNetwork{network, r.standings.book}, Marker: r.parts.Marker, Fence: r.fence, After: after, Logger: r.logger,
+		SendAhead:       r.modern.Load, // no charter is to come, which belonging must have seen before it is sent
 		SnapshotsBeside: r.sync != nil, Installed: r.installed, Led: r.belonging.led, Tell: r.clocks.tell, Told: r.clocks.note})
 	return err
 }

@@ -9,6 +9,8 @@ import (
 
 // contacts are what other replicas have answered last, in this replica's own term: each followed it at some time after that was sent.
 type contacts struct {
+	echoes echoes
+
 	mu   sync.Mutex
 	last map[raft.ServerID]contact
 }
@@ -51,6 +53,12 @@ func (t *transport) AppendEntries(id raft.ServerID, target raft.ServerAddress, r
 	}
 	if err == nil && resp.Term == req.Term {
 		t.contacts.note(id, req.Term, sent)
+		if isHeartbeat(req) {
+			t.contacts.echoes.note(echo{raft.Server{ID: id, Address: target}, *req, time.Since(sent)})
+		}
+	}
+	if err == nil && !t.ahead.stored(req, t.closed) {
+		return raft.ErrTransportShutdown
 	}
 	return err
 }

@@ -81,6 +81,7 @@
 //     one, or begins behind it and answers for its term (guardedLog.GetLog).
 //   - A snapshot from a leader never takes the state machine back (installGuard).
 //   - What is deleted from the log is covered by a snapshot or provably not committed.
+//   - No entry is committed before the leader has it on disk, also with Config.SendAhead (ahead.go).
 //   - Raft is handed one request at a time, and heartbeats among them.
 //   - A replica with new stores votes for no candidate with a history until it holds all that was committed (joiner).
 //
@@ -90,6 +91,8 @@
 //	transport.beat           one a heartbeat that raft is to answer, until it is heard; Close
 //	transport.telling        one a vote that raft is to give, until it has; Close
 //	drainedPipeline.run      one a follower that raft sends to; its Close, which raft calls
+//	transport.poll           one a follower that is asked for a read, until it answers; Close
+//	aheadLog.StoreLogs       one a write that a leader has sent ahead of; Shutdown
 //	roleWatcher.run          Shutdown
 //	a transfer of leadership that does not end (handover.go) outlives its raft: one goroutine of raft's each
 package raftguard

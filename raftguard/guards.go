@@ -40,6 +40,10 @@ type Config struct {
 	// Logger gets what operators should know. nil logs nothing.
 	Logger *slog.Logger
 
+	// SendAhead says whether a leader may now send commands while it still writes them. Nothing is committed before that write has ended.
+	// Raft's own goroutine asks before each write. nil: never.
+	SendAhead func() bool
+
 	// SnapshotsBeside says that snapshots reach this replica by Install alone. One that comes with the transport is refused.
 	SnapshotsBeside bool
 	// Installed is told the index of each snapshot that a leader has sent, before that leader is. nil tells nobody.
@@ -77,6 +81,7 @@ func (c Config) withDefaults() Config {
 type Guards struct {
 	cfg       Config
 	disk      *guardedLog
+	ahead     ahead
 	log       *raft.LogCache // of disk
 	stable    *guardedStable
 	joiner    *joiner
@@ -105,7 +110,7 @@ func Open(cfg Config) (*Guards, error) {
 	}
 	g.install = &installGuard{logger: g.cfg.Logger, log: g.log, onInstalled: g.installed, onConflict: g.cfg.Fence.Stop, base: g.disk.base.Load}
 	g.transport = newTransport(&g.cfg, g.install, g.joiner)
-	g.transport.stall = &g.disk.stall
+	g.transport.stall, g.transport.ahead = &g.disk.stall, &g.ahead
 	g.cfg.Fence.cuts(g.transport.silence)
 	return g, nil
 }
@@ -133,7 +138,8 @@ func (g *Guards) Start(conf *raft.Config) (*raft.Raft, error) {
 	snapshots.started.Store(true)
 	g.install.attach(g.raft)
 	g.handover = &handover{limit: handoverPatience * conf.ElectionTimeout, term: g.raft.CurrentTerm, now: time.Now, fence: g.cfg.Fence}
-	g.reads = &reads{raft: &leadership{g.raft, conf.LocalID, &g.transport.contacts}, log: g.log}
+	g.reads = &reads{raft: &leadership{g.raft, conf.LocalID, &g.transport.contacts}, log: g.log,
+		poll: func(term uint64) { g.transport.poll(term, g.raft.GetConfiguration().Configuration().Servers) }}
 	g.roles = newRoleWatcher(g.raft, g.joiner, g.cfg.Logger)
 	g.roles.start()
 	return g.raft, nil
@@ -192,6 +198,7 @@ func (g *Guards) Shutdown(ctx context.Context) error {
 	future, ended := g.raft.Shutdown(), make(chan struct{})
 	go func() {
 		_ = future.Error() // it gives none
+		_ = g.ahead.wait() // the fence has its error
 		close(ended)
 	}()
 	select {

@@ -8,6 +8,11 @@ import (
 	"github.com/hashicorp/raft"
 )
 
+// emptyAppend is the answer to a request without entries.
+type emptyAppend struct{ raft.AppendFuture }
+
+func (emptyAppend) Request() *raft.AppendEntriesRequest { return &raft.AppendEntriesRequest{} }
+
 // narrowPipeline answers one request at a time and keeps the next waiting until somebody takes the answer, as raft's own does.
 type narrowPipeline struct {
 	in   chan *raft.AppendEntriesResponse
@@ -30,7 +35,7 @@ func (n *narrowPipeline) run() {
 		select {
 		case <-n.in:
 			select {
-			case n.out <- nil:
+			case n.out <- emptyAppend{}:
 			case <-n.quit:
 				return
 			}
@@ -45,7 +50,7 @@ func TestPipelineGoesOnWithoutAListener(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		narrow := &narrowPipeline{in: make(chan *raft.AppendEntriesResponse), out: make(chan raft.AppendFuture), quit: make(chan struct{})}
 		go narrow.run()
-		p := drain(narrow, new(stall))
+		p := drain(narrow, new(stall), new(ahead))
 		sent := make(chan struct{})
 		go func() {
 			for range 10 {

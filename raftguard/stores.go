@@ -17,8 +17,8 @@ func (g *Guards) openLog() error {
 	var err error
 	g.disk = &guardedLog{under: logs, fence: g.cfg.Fence, keepFrom: g.keepFrom}
 	g.disk.stall.logger = g.cfg.Logger
-	g.stable = &guardedStable{under: g.cfg.Stable, fence: g.cfg.Fence}
-	if g.log, err = raft.NewLogCache(logCacheEntries, g.disk); err != nil {
+	g.stable = &guardedStable{under: aheadStable{g.cfg.Stable, &g.ahead}, fence: g.cfg.Fence}
+	if g.log, err = raft.NewLogCache(logCacheEntries, &aheadLog{g.disk, &g.ahead, g.maySendAhead}); err != nil {
 		return err
 	}
 	metas, err := g.cfg.Snapshots.List()

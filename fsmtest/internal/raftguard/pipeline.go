@@ -16,7 +16,7 @@ func (t *transport) AppendEntriesPipeline(id raft.ServerID, target raft.ServerAd
 	if err != nil {
 		return nil, err
 	}
-	return drain(under, t.stall), nil
+	return drain(under, t.stall, t.ahead), nil
 }
 
 // drainedPipeline takes answers from a pipeline whether raft wants them or not. Raft stops listening at the first answer that is no
@@ -25,13 +25,14 @@ func (t *transport) AppendEntriesPipeline(id raft.ServerID, target raft.ServerAd
 type drainedPipeline struct {
 	raft.AppendPipeline
 	stall *stall
+	ahead *ahead
 	done  chan raft.AppendFuture
 	quit  chan struct{}
 	once  sync.Once
 }
 
-func drain(under raft.AppendPipeline, s *stall) *drainedPipeline {
-	p := &drainedPipeline{AppendPipeline: under, stall: s, done: make(chan raft.AppendFuture), quit: make(chan struct{})}
+func drain(under raft.AppendPipeline, s *stall, a *ahead) *drainedPipeline {
+	p := &drainedPipeline{AppendPipeline: under, stall: s, ahead: a, done: make(chan raft.AppendFuture), quit: make(chan struct{})}
 	go p.run()
 	return p
 }
@@ -55,7 +56,9 @@ func (p *drainedPipeline) run() {
 		}
 		select {
 		case f := <-p.AppendPipeline.Consumer():
-			waiting = append(waiting, f)
+			if p.ahead.stored(f.Request(), p.quit) {
+				waiting = append(waiting, f)
+			}
 		case out <- next:
 			waiting = waiting[1:]
 		case <-p.quit:

@@ -29,6 +29,8 @@ type verifier interface {
 type reads struct {
 	raft verifier
 	log  raft.LogStore
+	// poll asks a majority more cheaply than raft does; nil for no such way.
+	poll func(term uint64)
 
 	// mu is held during a proof. It guards term, the newest one in which an entry of this leader is known to be committed.
 	mu   sync.Mutex
@@ -73,6 +75,12 @@ func (r *reads) beginTerm(ctx context.Context) error {
 // gave them may have elected another leader since, and it may have committed more, if their way back is slow. This replica may have voted for
 // another one itself, and lead again: its term is looked at last.
 func (r *reads) verify(ctx context.Context, start time.Time) error {
+	if r.poll != nil {
+		r.poll(r.term)
+		if r.raft.followedSince(r.term, start) && r.raft.State() == raft.Leader && r.raft.CurrentTerm() == r.term {
+			return nil
+		}
+	}
 	for {
 		if err := r.raft.VerifyLeader().Error(); err != nil {
 			return err

@@ -21,6 +21,7 @@ type transport struct {
 	guard  *installGuard
 	joiner *joiner
 	stall  *stall
+	ahead  *ahead
 	heard  chan raft.RPC
 	closed chan struct{}
 	once   sync.Once
@@ -43,7 +44,7 @@ var (
 
 func newTransport(cfg *Config, guard *installGuard, j *joiner) *transport {
 	return &transport{Transport: cfg.Transport, cfg: cfg, guard: guard, joiner: j, heard: make(chan raft.RPC), beats: make(chan raft.RPC, 1),
-		closed: make(chan struct{}), stall: new(stall)}
+		closed: make(chan struct{}), stall: new(stall), ahead: new(ahead)}
 }
 
 // start begins to hear what others send. It is called before raft is started.
