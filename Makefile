@@ -5,7 +5,7 @@ GO ?= go
 # Each test binary holds the engine. gold links it in half the time that GNU ld takes, and without tables for debuggers in a third less.
 LINK := '-ldflags=-s -w $(if $(shell command -v ld.gold),-extldflags=-fuse-ld=gold)'
 
-.PHONY: check test test-main test-fsmtest vet race campaign seeds canisters starters platforms public package package-check
+.PHONY: check test test-main test-fsmtest vet race campaign seeds canisters starters platforms public package package-check monitoring-check
 
 # The tests' heaps are small and short-lived: collecting less often saves processor time and page faults.
 vet test-main test-fsmtest race seeds platforms: export GOGC ?= 400
@@ -77,3 +77,7 @@ package:
 # Installs the package in a fresh Debian root and runs it there. Needs root and debootstrap; takes some minutes.
 package-check:
 	packaging/check.sh
+
+# Tries the alerts and each query of the Grafana board with a real Prometheus, which it unpacks from Debian if none is installed.
+monitoring-check:
+	packaging/monitoring/check.sh

@@ -117,6 +117,7 @@
 //	Node.supervise             one a node; ends with the replica for good, or by Stop
 //	server.start               one a node, and net/http's per connection; ended by Stop
 //	batcher.run and one for each round in flight    batcher.close
+//	access.Keys.Watch          one a node with TLS; server.close
 //	reader.run                 reader.close
 //	checkpointer.run           checkpointer.close
 //	founder.run                one a new folder, until it is of a cluster; replica.close

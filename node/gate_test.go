@@ -1,6 +1,7 @@
 package node
 
 import (
+	"bufio"
 	"crypto/tls"
 	"errors"
 	"fmt"
@@ -204,4 +205,30 @@ func TestAnOpenRaftPortIsWarnedOf(t *testing.T) {
 			t.Errorf("%s: status %q, log %q", ip, got, c.log)
 		}
 	}
+}
+
+// A stream is one long request. It goes both ways through a follower with TLS, needs the role write, and ends when its token is revoked.
+func TestAStreamEndsWithItsToken(t *testing.T) {
+	a := newIssuer(t)
+	c := startCluster(t, 2, func(cfg *Config) { a.equip(cfg); steady(cfg) })
+	c.install(a.client(c, a.write), "counter")
+	var send io.Writer
+	var outcomes io.ReadCloser
+	open := func(token string) error {
+		r, err := http.NewRequestWithContext(t.Context(), http.MethodPost, "https://"+c.nodes[c.follower()].HTTPAddr()+streamPath, nil)
+		a.check(err)
+		send, outcomes, err = openStream(a.client(c, token).http, r)
+		return err
+	}
+	if err := open(a.read); !strings.Contains(fmt.Sprint(err), "403") {
+		t.Errorf("with the role read: %v", err)
+	}
+	answers := func() bool {
+		fmt.Fprintln(send, addLine)
+		line, _ := bufio.NewReader(outcomes).ReadString('\n')
+		return strings.Contains(line, `"replied"`)
+	}
+	c.eventually("a stream answers", func() bool { return open(a.write) == nil && answers() && answers() })
+	a.check(a.RevokeToken("write"))
+	c.eventually("the stream ends", func() bool { return !answers() })
 }
