@@ -18,7 +18,7 @@ import (
 //	node.json     who the folder belongs to (identity)
 //	lock          flock(2) held while a process uses the folder
 //	joining       there until the replica of a new folder has caught up (joiner), for people: node.json says it too, and counts
-//	raft.db       log, term and vote (raft-boltdb), with a checksum in each entry and value (CheckedLog, CheckedStable)
+//	raft.db       log, term and vote (package logstore), with a checksum in each entry and value (CheckedLog, CheckedStable)
 //	checkpoints/  snapshot.Store
 //	modules/      compiled modules (canister.Engine), may be deleted
 //	set-aside/    log and checkpoints that did not join, kept as evidence (folderGround.SetAside)

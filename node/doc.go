@@ -26,10 +26,11 @@
 //	                   code compiled; batcher makes the round
 //	client port        server, states, states_read, status, help, metrics; protocol has its JSON; browser refuses web pages, deadline
 //	                   bounds a request's time
+//	many messages      stream takes them from one connection (duplex, streamwire); stream_forward passes it on; stream_client sends them
 //	clients            calls, in the process; client, route and states_client over HTTP
 //	rounds             clocks, reader, machine
 //	one life of it     node, replica, parts, ground, config, reserve, raftlog; package raftguard stands around raft
-//	data folder        datadir, raftfile, import, setaside, evidence, groundwatch, members, advice; folder logfile
+//	data folder        datadir, lock, versions, import, setaside, evidence, groundwatch, members, advice; folder logfile
 //	which cluster      belonging, founding, charter
 //	members            peers knows them, standing keeps that up to date, steward changes them, memberchange has the calls; folder internal/roster decides
 //	checkpoints        checkpoints; between replicas: statesync, syncwire, transfers
@@ -118,6 +119,8 @@
 //	server.start               one a node, and net/http's per connection; ended by Stop
 //	batcher.run and one for each round in flight    batcher.close
 //	access.Keys.Watch          one a node with TLS; server.close
+//	stream.serve, its workers  one a stream, and one a message under way; end with the request
+//	clientStream.run           one a stream of a Client; ends after quietTime without an answer, or Client.Close
 //	reader.run                 reader.close
 //	checkpointer.run           checkpointer.close
 //	founder.run                one a new folder, until it is of a cluster; replica.close
