@@ -60,6 +60,7 @@ Exit code 0 when it could measure, whatever it measured; 3 when it could not.`,
 	f := c.Flags()
 	f.BoolVar(&b.json, "json", false, "print JSON")
 	f.IntSliceVar(&b.config.Clients, "clients", []int{1, 16, 256}, "`numbers` of clients, each at most 1024")
+	f.IntVar(&b.config.Keys, "keys", 10_240, "number of keys")
 	f.IntVar(&b.config.Slices, "slices", 5, "how often each row is measured")
 	f.DurationVar(&b.config.Slice, "slice", time.Second, "length of one measurement")
 	f.StringVar(&b.config.LogStore, "log-store", "wal", "log store of Lockstep and of bare raft: wal or bolt")

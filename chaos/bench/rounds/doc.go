@@ -7,8 +7,8 @@
 //
 // # Method
 //
-// Each client waits for an answer before it sends again, and keeps its connection to the leader. Values have 256 bytes, and there are
-// 10 240 keys. A write is answered when a majority has it on disk. Reads are linearizable.
+// Each client waits for an answer before it sends again, and keeps its connection to the leader. Values have 256 bytes.
+// A write is answered when a majority has it on disk. Reads are linearizable.
 //
 // The systems take turns in short slices, so that a noisy machine disturbs all alike. A figure is the median of its slices. Processor time
 // is that of the three server processes, without the clients. Every read is compared with the last acknowledged write of its key. In the

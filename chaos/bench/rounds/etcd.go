@@ -25,7 +25,7 @@ func (b *bench) startEtcd(ctx context.Context) error {
 	if err := members.AssignPorts(); err != nil {
 		return err
 	}
-	s := &system{}
+	s := &system{written: make([]uint32, b.Keys)}
 	ctx, fail := context.WithCancelCause(ctx)
 	defer fail(nil)
 	for _, m := range members.Nodes {

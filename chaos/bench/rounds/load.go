@@ -14,10 +14,7 @@ import (
 	"golang.org/x/sys/unix"
 )
 
-const (
-	keyCount   = 10_240
-	valueBytes = 256
-)
+const valueBytes = 256
 
 // operation is what the clients do.
 type operation = string
@@ -46,7 +43,7 @@ type system struct {
 	// entries is the length of the leader's log; nil if an entry is no round.
 	entries func(context.Context) (uint64, error)
 	// written counts the acknowledged writes of each key. During a slice each key belongs to one client.
-	written [keyCount]uint32
+	written []uint32
 }
 
 // way is one way to call a system.
@@ -81,7 +78,7 @@ func (w *way) client(ctx context.Context, l load, number int, start time.Time) (
 			return nil, fmt.Errorf("%s, %s: %w", w.name, l.op, err)
 		}
 		took = append(took, time.Since(before))
-		if key += l.clients; key >= keyCount {
+		if key += l.clients; key >= len(w.system.written) {
 			key = number
 		}
 		if l.length == 0 && key == number || l.length > 0 && time.Since(start) >= l.length {

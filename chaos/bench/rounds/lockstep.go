@@ -67,7 +67,7 @@ func (b *bench) startCluster(ctx context.Context, name string, command []string)
 			return err == nil && status.Role == "leader"
 		})
 	})
-	s = &system{entries: func(ctx context.Context) (uint64, error) {
+	s = &system{written: make([]uint32, b.Keys), entries: func(ctx context.Context) (uint64, error) {
 		status, err := client.Status(ctx, leader)
 		return status.Raft.Last, err
 	}}

@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"slices"
 	"time"
 
 	"github.com/lockstep-raft/lockstep/chaos/tempdir"
@@ -13,6 +14,7 @@ import (
 const (
 	replicas   = 3
 	maxClients = 1024
+	maxKeys    = 100_000
 	// patience bounds a start, and each request.
 	patience = time.Minute
 )
@@ -29,6 +31,8 @@ type Config struct {
 	Dir string
 	// Clients are the numbers of clients, each 1 to 1024.
 	Clients []int
+	// Keys is the number of keys: one for each client at least, 100 000 at most.
+	Keys int
 	// Slices is how often each row is measured, and Slice for how long. Both are positive.
 	Slices int
 	Slice  time.Duration
@@ -43,6 +47,9 @@ func (c Config) Validate() error {
 		if n < 1 || n > maxClients {
 			errs = append(errs, fmt.Errorf("%d clients: use 1 to %d", n, maxClients))
 		}
+	}
+	if least := slices.Max(append([]int{1}, c.Clients...)); c.Keys < least || c.Keys > maxKeys {
+		errs = append(errs, fmt.Errorf("%d keys: use %d to %d, so that each client has its own", c.Keys, least, maxKeys))
 	}
 	if c.Slices < 1 || c.Slice <= 0 {
 		errs = append(errs, fmt.Errorf("%d slices of %v: both must be positive", c.Slices, c.Slice))
@@ -105,7 +112,7 @@ func (b *bench) sweep(ctx context.Context, op operation) error {
 		if i+1 < len(b.ways) && b.ways[i+1].system == w.system {
 			continue // the later way is the faster one
 		}
-		if _, err := w.run(ctx, load{op: op, clients: 128}); err != nil {
+		if _, err := w.run(ctx, load{op: op, clients: min(b.Keys, 128)}); err != nil {
 			return err
 		}
 	}

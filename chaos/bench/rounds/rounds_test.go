@@ -1,0 +1,47 @@
+package rounds
+
+import (
+	"context"
+	"fmt"
+	"strings"
+	"testing"
+)
+
+// forgetful keeps the first value of each key.
+type forgetful map[string][]byte
+
+func (f forgetful) put(_ context.Context, key string, value []byte) error {
+	if f[key] == nil {
+		f[key] = value
+	}
+	return nil
+}
+
+func (f forgetful) get(_ context.Context, key string) ([]byte, error) { return f[key], nil }
+
+func TestALostWriteIsNoFigure(t *testing.T) {
+	w := &way{"forgetful", &system{written: make([]uint32, 9)}, forgetful{}}
+	for i, op := range []operation{writes, reads, writes, reads} {
+		if _, err := w.run(t.Context(), load{op: op, clients: 1}); (err != nil) != (i == 3) {
+			t.Errorf("sweep %d: %v", i, err)
+		}
+	}
+}
+
+func TestGoals(t *testing.T) {
+	r := Result{Rows: []Row{
+		{Operation: writes, Clients: 1, Way: lockstepStream, Median: 130},
+		{Operation: writes, Clients: 1, Way: etcdGRPC, Median: 100},
+		medianRow([]Row{{Operation: writes, Clients: 256, Way: lockstepRequests, Rate: 900, Processor: 149}, {Rate: 100, Processor: 1}, {Rate: 5, Processor: 200}}),
+		{Operation: writes, Clients: 256, Way: bareRaft, Rate: 120},
+		{Operation: writes, Clients: 256, Way: etcdHTTP, Rate: 50},
+		{Operation: reads, Clients: 256, Way: lockstepRequests, Rate: 1},
+	}}
+	var got []string
+	for _, f := range r.goals() {
+		got = append(got, fmt.Sprint(f.Measured, " ", f.Met))
+	}
+	if want := "1.30x false, 2.00x true, 1.20x false, 149.00 us true"; strings.Join(got, ", ") != want {
+		t.Errorf("%q, want %s", got, want)
+	}
+}
