@@ -42,7 +42,7 @@ var importPolicy = []struct {
 		[]string{"github.com/hashicorp/raft", "github.com/klauspost/compress", "golang.org/x/sys"}},
 	{"raftguard", nil, []string{"github.com/hashicorp/raft"}},
 	{"chaos/ground", nil, []string{"github.com/hashicorp/raft"}}, // fsmtest has a copy
-	{"node", []string{"internal/logstore", "internal/outbox", "internal/wal", "internal/access", "internal/plaintext", "pagetrie", "memstore", "canister", "snapshot", "fsm", "raftguard"},
+	{"node", []string{"internal/gather", "internal/logstore", "internal/outbox", "internal/wal", "internal/access", "internal/plaintext", "pagetrie", "memstore", "canister", "snapshot", "fsm", "raftguard"},
 		[]string{"github.com/hashicorp/raft", "github.com/hashicorp/go-hclog",
 			"github.com/prometheus/client_golang", "golang.org/x/sys", "github.com/klauspost/compress"}},
 	{"node/link", []string{"internal/access"}, []string{"github.com/hashicorp/raft"}},
@@ -50,6 +50,7 @@ var importPolicy = []struct {
 	{"internal/wal", nil, []string{"github.com/hashicorp/raft"}},
 	{"internal/logstore", []string{"internal/wal", "node/logfile", "raftguard"},
 		[]string{"github.com/hashicorp/raft", "github.com/hashicorp/raft-boltdb/v2", "go.etcd.io/bbolt"}},
+	{"internal/gather", nil, nil},
 	{"internal/outbox", nil, nil},
 	{"chaos", []string{"internal/logstore", "exact", "pagetrie", "memstore", "canister", "snapshot", "fsm", "raftguard", "node", "testdata"},
 		[]string{"github.com/HdrHistogram/hdrhistogram-go", "github.com/anishathalye/porcupine", "github.com/hashicorp/raft", "github.com/hashicorp/go-hclog",
@@ -57,7 +58,7 @@ var importPolicy = []struct {
 	// reads a stopped replica's log as node wrote it, and the states that live ones hold
 	{"chaos/replay", []string{"internal/logstore", "pagetrie", "memstore", "canister", "snapshot", "fsm", "raftguard", "node"},
 		[]string{"github.com/hashicorp/raft"}},
-	{"chaos/bench/rounds", []string{"internal/logstore", "internal/outbox", "figure", "fsm", "node", "chaos", "testdata"},
+	{"chaos/bench/rounds", []string{"internal/gather", "internal/logstore", "internal/outbox", "figure", "fsm", "node", "chaos", "testdata"},
 		[]string{"github.com/hashicorp/raft", "golang.org/x/net/http2", "golang.org/x/sync", "golang.org/x/sys", "google.golang.org/protobuf"}},
 	{"chaos/bench", []string{"figure", "pagetrie", "canister", "fsm", "chaos", "testdata"}, []string{"github.com/hashicorp/raft"}},
 	{"chaos/workload", []string{"internal/plaintext", "canister", "fsm", "testdata"}, nil},

@@ -10,6 +10,7 @@ import (
 	"github.com/hashicorp/raft"
 
 	"github.com/lockstep-raft/lockstep/fsm"
+	"github.com/lockstep-raft/lockstep/internal/gather"
 )
 
 // proposal is a message that waits for its result.
@@ -54,8 +55,8 @@ type batcherHooks struct {
 }
 
 // batcher gathers messages into rounds. A round leaves as soon as fewer than Config.RoundsInFlight are on their way, and
-// takes all that waits, up to the limits: alone, a message leaves at once; under load the rounds grow. While no message waits
-// but the state machine has work, a round without messages leaves whenever none is on its way.
+// takes all that waits, up to the limits: alone, a message leaves at once; under load the rounds grow, and may wait a moment for more (package gather).
+// While no message waits but the state machine has work, a round without messages leaves whenever none is on its way.
 type batcher struct {
 	batcherHooks
 	cfg     *Config
@@ -76,6 +77,7 @@ type batcher struct {
 	inFlight int
 	held     int // calls of first that have not ended
 	closed   error
+	pace     gather.Pace
 }
 
 func newBatcher(cfg *Config, r proposer, m *metrics, hooks batcherHooks) *batcher {
@@ -257,6 +259,11 @@ func (b *batcher) cut() (batch []*proposal, wait time.Duration) {
 		b.inFlight++
 		return nil, 0
 	}
+	if b.cfg.RoundsInFlight == 1 && b.waiting < b.cfg.RoundMessages && b.bytes < b.cfg.RoundBytes {
+		if wait := b.pace.Wait(time.Now(), b.waiting); wait > 0 {
+			return nil, wait
+		}
+	}
 	size, used := 0, 0
 	for _, p := range b.queue {
 		if len(batch) == b.cfg.RoundMessages || len(batch) > 0 && size+p.size > b.cfg.RoundBytes {
@@ -323,6 +330,9 @@ func (b *batcher) finish(batch []*proposal, result *fsm.RoundResult, err error) 
 	if err == nil && len(result.Results) != len(batch) {
 		panic(fmt.Sprintf("round of %d messages has %d results", len(batch), len(result.Results)))
 	}
+	b.mu.Lock()
+	b.pace.Ended(time.Now(), len(batch), b.waiting)
+	b.mu.Unlock()
 	for i, p := range batch {
 		if err != nil {
 			p.done <- proposalResult{err: err}

@@ -17,6 +17,7 @@ import (
 	"github.com/hashicorp/raft"
 
 	"github.com/lockstep-raft/lockstep/fsm"
+	"github.com/lockstep-raft/lockstep/internal/gather"
 	"github.com/lockstep-raft/lockstep/internal/logstore"
 	"github.com/lockstep-raft/lockstep/node"
 )
@@ -42,6 +43,7 @@ func ServeBare(cfg node.Config) error {
 type bare struct {
 	raft  *raft.Raft
 	queue chan pendingPut
+	pace  gather.Pace
 
 	mu     sync.Mutex // guards values
 	values map[string][]byte
@@ -82,13 +84,29 @@ func (b *bare) startRaft(cfg node.Config) error {
 	return err
 }
 
-// propose makes a round of all that waits, whenever the round before has ended.
-func (b *bare) propose() {
-	for first := range b.queue {
-		batch, round := []pendingPut{first}, fsm.Round{Time: time.Now().UnixNano()}
+// next waits for the messages of a round as a node's batcher does, so that the entries are the same.
+func (b *bare) next() []pendingPut {
+	batch := []pendingPut{<-b.queue}
+	for {
 		for range len(b.queue) {
 			batch = append(batch, <-b.queue)
 		}
+		wait := b.pace.Wait(time.Now(), len(batch))
+		if wait == 0 {
+			return batch
+		}
+		select {
+		case p := <-b.queue:
+			batch = append(batch, p)
+		case <-time.After(wait):
+		}
+	}
+}
+
+// propose commits one round after the other.
+func (b *bare) propose() {
+	for {
+		batch, round := b.next(), fsm.Round{Time: time.Now().UnixNano()}
 		for _, p := range batch {
 			round.Messages = append(round.Messages, fsm.Message{Kind: fsm.KindUpdate, Canister: canisterName, Method: "put", Arg: p.arg})
 		}
@@ -96,6 +114,7 @@ func (b *bare) propose() {
 		if err == nil {
 			err = b.raft.Apply(data, patience).Error()
 		}
+		b.pace.Ended(time.Now(), len(batch), len(b.queue))
 		for _, p := range batch {
 			p.done <- err
 		}
