@@ -2,6 +2,7 @@
 // that the project holds itself to. It is what `cluster bench chaos` prints.
 //
 //	speed.go     simulated time and faults for each unit of processor time; faults of real runs
+//	module.go    simulated time with the user's module
 //	planted.go   planted bugs, and the known defects of hashicorp/raft: caught, and survived by node
 //	localise.go  finding the bytes in which two states differ, down to the message
 //	linear.go    linearizability of a long history
