@@ -5,7 +5,7 @@ GO ?= go
 # Each test binary holds the engine. gold links it in half the time that GNU ld takes, and without tables for debuggers in a third less.
 LINK := '-ldflags=-s -w $(if $(shell command -v ld.gold),-extldflags=-fuse-ld=gold)'
 
-.PHONY: check test test-main test-fsmtest vet race campaign seeds canisters starters platforms public package package-check monitoring-check
+.PHONY: check test test-main test-fsmtest vet race campaign seeds canisters starters platforms public package package-check story upgrade-check members-campaign monitoring-check
 
 # The tests' heaps are small and short-lived: collecting less often saves processor time and page faults.
 vet test-main test-fsmtest race seeds platforms: export GOGC ?= 400
@@ -81,3 +81,15 @@ package-check:
 # Tries the alerts and each query of the Grafana board with a real Prometheus, which it unpacks from Debian if none is installed.
 monitoring-check:
 	packaging/monitoring/check.sh
+
+# Types docs/running.md on five fresh Debian roots, with an upgrade from the package of the commit FROM. Needs root and debootstrap; takes some minutes.
+story:
+	packaging/story-debian.sh $(FROM)
+
+# Builds two earlier commits into dist/, and upgrades their clusters under load.
+upgrade-check:
+	LOCKSTEP_RELEASES="$(CURDIR)/dist" $(GO) test -count 1 -timeout 30m -run TestUpgrades ./cmd/cluster
+
+# Drawn plans with changes of members.
+members-campaign:
+	LOCKSTEP_SEEDS=1-1000 $(GO) test -v -timeout 2h -run TestMembersUnderFaults ./chaos/sim
