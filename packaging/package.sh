@@ -1,6 +1,7 @@
 #!/bin/sh
 # Builds lockstep_VERSION_ARCH.deb and lockstep-VERSION-linux-ARCH.tar.gz in dist/, or in the folder that is named. It needs Go, gcc and dpkg-deb.
 set -eu
+umask 022
 cd "$(dirname "$0")/.."
 out=$(realpath -m "${1:-dist}")
 root=$(mktemp -d)
@@ -21,7 +22,9 @@ install -d "$root/usr/share/bash-completion/completions" "$root/usr/share/zsh/ve
 "$program" completion zsh >"$root/usr/share/zsh/vendor-completions/_cluster"
 "$program" completion fish >"$root/usr/share/fish/vendor_completions.d/cluster.fish"
 install -Dm644 packaging/lockstep@.service "$root/usr/lib/systemd/system/lockstep@.service"
-install -d "$root/etc/lockstep"
+install -d "$root/etc/lockstep" "$root/usr/lib/sysusers.d"
+echo 'g lockstep-keys -' >"$root/usr/lib/sysusers.d/lockstep.conf"
+install -Dm644 -t "$root/usr/share/lockstep" packaging/monitoring/grafana.json packaging/monitoring/alerts.yml packaging/monitoring/prometheus.yml
 install -Dm644 -t "$root/usr/share/doc/lockstep" packaging/n1.conf README.md CHANGELOG.md docs/*.md
 install -Dm644 LICENSE "$root/usr/share/doc/lockstep/copyright"
 
@@ -37,7 +40,7 @@ Version: $version
 Architecture: $arch
 Maintainer: Lockstep
 Installed-Size: $(du -sk "$root/usr" | cut -f1)
-Depends: libc6 (>= $libc), libgcc-s1
+Depends: libc6 (>= $libc), libgcc-s1, passwd
 Section: utils
 Priority: optional
 Description: replicated WebAssembly programs whose replicas are compared
@@ -45,5 +48,13 @@ Description: replicated WebAssembly programs whose replicas are compared
  their whole state after every round of messages, and breaks the cluster on
  purpose to see whether they still agree.
 END
+# No replica is restarted: the operator upgrades them one by one.
+cat >"$root/DEBIAN/postinst" <<'END'
+#!/bin/sh
+set -e
+groupadd --system --force lockstep-keys
+[ ! -d /run/systemd/system ] || systemctl daemon-reload
+END
+chmod 755 "$root/DEBIAN/postinst"
 dpkg-deb --root-owner-group -Zxz --build "$root" "$out/lockstep_${version}_$arch.deb" >/dev/null
 ls -1 "$out"/lockstep*"$version"*

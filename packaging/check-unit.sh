@@ -1,0 +1,24 @@
+#!/bin/sh
+# check.sh runs this in its Debian root, where no systemd runs. It starts the unit's command with the unit's group and the example's options,
+# as a cluster of one replica, and renews the certificate.
+set -eux
+unit=/usr/lib/systemd/system/lockstep@.service conf=/usr/share/doc/lockstep/n1.conf
+value() { sed -n "s/^$1=//p" "$2" | sed 's/%i/n1/g'; }
+install_keys() { sh -ec "$(sed -n 's/^#   install/install/p' $conf)"; }
+
+said=$(systemd-analyze verify lockstep@n1.service 2>&1)
+[ -z "$said" ] # a mistyped setting is only a warning
+
+cd /root
+cluster certs init certs n1 --days 30
+install_keys
+install -d -o 61234 -m 700 "/var/lib/$(value StateDirectory $unit)"
+CLUSTER=demo RAFT=127.0.0.1:7000 HTTP=127.0.0.1:8000 PEERS= OPTIONS=$(value OPTIONS $conf) \
+	setpriv --reuid 61234 --regid 61234 --groups "$(value SupplementaryGroups $unit)" --no-new-privs sh -c "exec $(value ExecStart $unit)" &
+export LOCKSTEP_NODES=127.0.0.1:8000 LOCKSTEP_CA=certs/ca.crt LOCKSTEP_TOKEN_FILE=certs/read.token
+cluster status --wait=3m
+cluster certs renew certs
+install_keys
+timeout 180 sh -c 'until cluster logs | grep "new certificates are in use"; do sleep 1; done'
+kill $!
+wait $!
