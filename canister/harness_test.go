@@ -7,6 +7,7 @@ import (
 	"testing"
 
 	"github.com/lockstep-raft/lockstep/canister/program"
+	"github.com/lockstep-raft/lockstep/internal/testcache"
 	"github.com/lockstep-raft/lockstep/memstore"
 	"github.com/lockstep-raft/lockstep/pagetrie"
 )
@@ -24,7 +25,9 @@ func testEngine(t testing.TB, c EngineConfig) *Engine {
 	if e := engines.m[c]; e != nil {
 		return e
 	}
-	e, err := NewEngine(c)
+	cached := c
+	cached.CacheDir = testcache.Modules()
+	e, err := NewEngine(cached)
 	if err != nil {
 		t.Fatal(err)
 	}

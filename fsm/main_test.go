@@ -1,24 +1,8 @@
 package fsm
 
-import (
-	"fmt"
-	"os"
-	"testing"
-)
+import "github.com/lockstep-raft/lockstep/internal/testcache"
 
-// sharedCache holds compiled modules for all tests of a run.
-var sharedCache string
+// sharedCache holds compiled modules for all tests.
+var sharedCache = testcache.Modules()
 
 var memoryMethods = []string{"sequential", "backward", "random", "sparse", "clustered", "rewrite", "straddle", "fill", "copy", "grow", "read"}
-
-func TestMain(m *testing.M) {
-	dir, err := os.MkdirTemp("", "lockstep-fsm-")
-	if err != nil {
-		fmt.Fprintln(os.Stderr, err)
-		os.Exit(1)
-	}
-	sharedCache = dir
-	code := m.Run()
-	_ = os.RemoveAll(dir)
-	os.Exit(code)
-}

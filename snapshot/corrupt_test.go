@@ -169,13 +169,14 @@ func TestRandomDamage(t *testing.T) {
 	s, mem, id := layeredStore(t, 60)
 	dir := mem.find("/store/" + id)
 	older := files(mem.find("/store/checkpoint-2-3-0"))
-	others := 0
+	others, copies := 0, map[string][]byte{}
 	for seed := range uint64(12000) {
 		rng := rand.New(rand.NewPCG(seed, 0))
 		names := dir.names
 		dir.names = map[string]*inode{}
 		for name, f := range names {
-			dir.names[name] = &inode{data: bytes.Clone(f.data)}
+			copies[name] = append(copies[name][:0], f.data...)
+			dir.names[name] = &inode{data: copies[name]}
 		}
 		what := damage(rng, dir, older)
 		same := maps.EqualFunc(names, dir.names, func(a, b *inode) bool { return bytes.Equal(a.data, b.data) })

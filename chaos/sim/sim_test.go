@@ -1,6 +1,7 @@
 package sim
 
 import (
+	"cmp"
 	"errors"
 	"fmt"
 	"os"
@@ -16,6 +17,7 @@ import (
 	"github.com/lockstep-raft/lockstep/chaos/history"
 	"github.com/lockstep-raft/lockstep/chaos/plan"
 	"github.com/lockstep-raft/lockstep/chaos/workload"
+	"github.com/lockstep-raft/lockstep/internal/testcache"
 	"github.com/lockstep-raft/lockstep/memstore"
 )
 
@@ -50,6 +52,7 @@ var sharedPool = sync.OnceValues(func() (*Pool, error) {
 		return nil, err
 	}
 	removeShared = remove
+	p.Modules = cmp.Or(testcache.Modules(), p.Modules)
 	p.Limit, p.Log = 2*time.Minute, os.Getenv("LOCKSTEP_SIM_LOG") != ""
 	return p, nil
 })

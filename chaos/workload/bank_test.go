@@ -8,6 +8,7 @@ import (
 	"github.com/lockstep-raft/lockstep/chaos/check"
 	"github.com/lockstep-raft/lockstep/chaos/history"
 	"github.com/lockstep-raft/lockstep/fsm"
+	"github.com/lockstep-raft/lockstep/internal/testcache"
 )
 
 // town is a state machine with the canisters of the bank workload.
@@ -21,7 +22,7 @@ type town struct {
 
 func newTown(t *testing.T, w *Workload) *town {
 	t.Helper()
-	engine, err := canister.NewEngine(canister.EngineConfig{})
+	engine, err := canister.NewEngine(canister.EngineConfig{CacheDir: testcache.Modules()})
 	if err != nil {
 		t.Fatal(err)
 	}

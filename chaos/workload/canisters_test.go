@@ -11,6 +11,7 @@ import (
 	"testing"
 
 	"github.com/lockstep-raft/lockstep/canister"
+	"github.com/lockstep-raft/lockstep/internal/testcache"
 	"github.com/lockstep-raft/lockstep/memstore"
 	"github.com/lockstep-raft/lockstep/pagetrie"
 	"github.com/lockstep-raft/lockstep/testdata"
@@ -59,7 +60,7 @@ func compile(t *testing.T, wasm []byte) compiled {
 	if err != nil {
 		t.Fatal(err)
 	}
-	if c.engine, err = canister.NewEngine(canister.EngineConfig{}); err != nil {
+	if c.engine, err = canister.NewEngine(canister.EngineConfig{CacheDir: testcache.Modules()}); err != nil {
 		t.Fatal(err)
 	}
 	t.Cleanup(c.engine.Close)
@@ -303,7 +304,8 @@ func TestNotes(t *testing.T) {
 		t.Skip("builds a Go program")
 	}
 	file := filepath.Join(t.TempDir(), "notes.wasm")
-	build := exec.Command("go", "build", "-buildmode=c-shared", "-o", file, "../../testdata/canister/notes")
+	// With these flags the module is the same after each commit, and shares its standard library with the tests of package canister.
+	build := exec.Command("go", "build", "-trimpath", "-buildvcs=false", "-buildmode=c-shared", "-o", file, "../../testdata/canister/notes")
 	build.Env = append(os.Environ(), "GOOS=wasip1", "GOARCH=wasm")
 	if out, err := build.CombinedOutput(); err != nil {
 		t.Fatalf("go build: %v\n%s", err, out)

@@ -1,6 +1,7 @@
 package plant
 
 import (
+	"cmp"
 	"os"
 	"slices"
 	"strings"
@@ -9,6 +10,7 @@ import (
 
 	"github.com/lockstep-raft/lockstep/chaos/check"
 	"github.com/lockstep-raft/lockstep/chaos/sim"
+	"github.com/lockstep-raft/lockstep/internal/testcache"
 )
 
 func TestMain(m *testing.M) {
@@ -29,7 +31,7 @@ func testPool(t *testing.T) *sim.Pool {
 			t.Error(err)
 		}
 	})
-	p.Limit = time.Minute
+	p.Limit, p.Modules = time.Minute, cmp.Or(testcache.Modules(), p.Modules)
 	return p
 }
 

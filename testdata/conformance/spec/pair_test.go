@@ -4,6 +4,8 @@ import (
 	"bytes"
 	"errors"
 	"fmt"
+	"os"
+	"path/filepath"
 	"regexp"
 	"strings"
 	"testing"
@@ -11,6 +13,7 @@ import (
 	"github.com/bytecodealliance/wasmtime-go/v44"
 
 	"github.com/lockstep-raft/lockstep/canister/program"
+	"github.com/lockstep-raft/lockstep/internal/testcache"
 )
 
 const stackUnits = 1 << 15
@@ -24,7 +27,7 @@ var levels = []struct {
 }
 
 // newEngine makes an engine for modules with 32-bit memories, or with 64-bit ones too.
-func newEngine(level wasmtime.OptLevel, wide bool) *wasmtime.Engine {
+func newEngine(t *testing.T, level wasmtime.OptLevel, wide bool) *wasmtime.Engine {
 	c := wasmtime.NewConfig()
 	c.SetCraneliftNanCanonicalization(true)
 	c.SetCraneliftOptLevel(level)
@@ -36,6 +39,13 @@ func newEngine(level wasmtime.OptLevel, wide bool) *wasmtime.Engine {
 	c.SetWasmFunctionReferences(false)
 	c.SetWasmGC(false)
 	c.SetMaxWasmStack(stackUnits * program.NativeStackBytes / program.MaxStackUnits)
+	if dir := testcache.Modules(); dir != "" { // the engine's own cache: its key holds the module and all settings
+		file := filepath.Join(t.TempDir(), "cache.toml")
+		text := fmt.Appendf(nil, "[cache]\ndirectory = %q\n", filepath.Join(dir, "spec"))
+		if err := errors.Join(os.WriteFile(file, text, 0o644), c.CacheConfigLoad(file)); err != nil {
+			t.Fatal(err)
+		}
+	}
 	return wasmtime.NewEngineWithConfig(c)
 }
 

@@ -69,7 +69,7 @@ func TestPreparedModulesPassTheSuite(t *testing.T) {
 	dir := suiteDir(t)
 	for _, l := range levels {
 		t.Run(l.name, func(t *testing.T) {
-			engine := newEngine(l.level, false)
+			engine := newEngine(t, l.level, false)
 			defer engine.Close()
 			checkRecord(t, playSuites(t, dir, engine))
 		})

@@ -62,7 +62,7 @@ func TestWideMemories(t *testing.T) {
 	}
 	for _, l := range levels {
 		t.Run(l.name, func(t *testing.T) {
-			engine := newEngine(l.level, true)
+			engine := newEngine(t, l.level, true)
 			defer engine.Close()
 			s := &stage{t: t, engine: engine, sum: &tally{refused: make(map[string]int)}, script: "wide"}
 			defer s.close()
