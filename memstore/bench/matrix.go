@@ -67,7 +67,8 @@ func (b *run) matrix() error {
 // block measures all patterns of one call and source, all trackers interleaved.
 func (b *run) block(call string, from source) error {
 	names := matrixTrackers()
-	subjects := make([]series, len(names))
+	began := time.Now()
+	subjects, failed := b.subjects(names, from, call == "query")
 	defer func() {
 		for _, s := range subjects {
 			if s != nil {
@@ -76,17 +77,6 @@ func (b *run) block(call string, from source) error {
 		}
 		settleHeap()
 	}()
-	failed := make([]string, len(names))
-	began := time.Now()
-	for i, name := range names {
-		if time.Now().After(b.deadline) {
-			break
-		}
-		var err error
-		if subjects[i], err = b.subject(name, from, matrixPages, call == "query"); err != nil {
-			subjects[i], failed[i] = nil, shortMessage(err)
-		}
-	}
 	b.deadline = b.deadline.Add(time.Since(began)) // filling the store takes none of the block's share
 	for _, p := range matrixPatterns() {
 		for _, op := range ops {
@@ -106,6 +96,20 @@ func (b *run) block(call string, from source) error {
 		}
 	}
 	return nil
+}
+
+// subjects opens a series for each name until the deadline. For each series that is nil, failed says why.
+func (b *run) subjects(names []memstore.Tracker, from source, query bool) (subjects []series, failed []string) {
+	subjects, failed = make([]series, len(names)), make([]string, len(names))
+	for i, name := range names {
+		var err error
+		if time.Now().After(b.deadline) {
+			failed[i] = outOfTime
+		} else if subjects[i], err = b.subject(name, from, matrixPages, query); err != nil {
+			subjects[i], failed[i] = nil, shortMessage(err)
+		}
+	}
+	return subjects, failed
 }
 
 // plan is how many messages of a cell are for warming up and how many are counted.
