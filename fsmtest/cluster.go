@@ -193,8 +193,7 @@ func (c *cluster) propose(data []byte) {
 			continue
 		}
 		future := l.raft.Apply(bytes.Clone(data), time.Second)
-		err := future.Error()
-		l.guards.Applied(future)
+		err := l.committed(future)
 		if err == nil {
 			c.chance(func() { c.acked[future.Index()] = data })
 		}

@@ -34,7 +34,7 @@ func (c *cluster) do(s step, at int) {
 	switch s.do {
 	case snapshot:
 		if l := m.ready(); l != nil {
-			c.asking.Go(func() { _ = l.raft.Snapshot().Error() }) // there may be nothing new
+			c.asking.Go(func() { _ = l.await(l.raft.Snapshot().Error) }) // there may be nothing new
 			time.Sleep(5 * time.Millisecond)
 		}
 	case crash:
@@ -112,7 +112,7 @@ func (c *cluster) leaves(m *member) {
 func (c *cluster) change(how func(*raft.Raft) raft.IndexFuture) bool {
 	for until := time.Now().Add(electionPatience); time.Now().Before(until) && !c.hasFailed(); time.Sleep(50 * time.Millisecond) {
 		c.tend()
-		if l := c.leader(); l != nil && how(l.raft).Error() == nil {
+		if l := c.leader(); l != nil && l.await(how(l.raft).Error) == nil {
 			return true
 		}
 	}
@@ -178,8 +178,7 @@ func (c *cluster) rest() {
 		c.tend()
 		if l := c.leader(); l != nil {
 			barrier := l.raft.Barrier(time.Second).(raft.ApplyFuture) // as raft's own says
-			l.guards.Applied(barrier)
-			settled = barrier.Error() == nil && c.agree(l.raft.AppliedIndex())
+			settled = l.committed(barrier) == nil && c.agree(l.raft.AppliedIndex())
 		}
 		if time.Now().After(until) {
 			c.isLate()

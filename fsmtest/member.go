@@ -137,6 +137,31 @@ func (l *life) bury() {
 	l.host.close()
 }
 
+// await waits for an answer of raft, or until the life has ended. A raft that shuts down never answers what waited for its machine.
+func (l *life) await(answer func() error) error {
+	answered := make(chan error, 1)
+	go func() { answered <- answer() }()
+	select {
+	case err := <-answered:
+		return err
+	case <-l.dead:
+	}
+	select {
+	case err := <-answered: // a success in the last moment must hold too
+		return err
+	case <-time.After(time.Second):
+		return raft.ErrRaftShutdown
+	}
+}
+
+// committed waits for a command or a barrier, and tells the guards of it.
+func (l *life) committed(future raft.ApplyFuture) error {
+	return l.await(func() error {
+		defer l.guards.Applied(future)
+		return future.Error()
+	})
+}
+
 // wrote counts the writes that a crash waits for.
 func (m *member) wrote(l *life) {
 	m.mu.Lock()
