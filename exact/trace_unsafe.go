@@ -3,7 +3,6 @@
 package exact
 
 import (
-	"runtime"
 	"syscall"
 	"unsafe"
 )
@@ -51,13 +50,9 @@ func copyMemory(call uintptr, pid int, at uint64, data []byte) bool {
 	if len(data) == 0 {
 		return true
 	}
-	type vector struct {
-		base uintptr
-		size int
-	}
-	here, there := vector{uintptr(unsafe.Pointer(&data[0])), len(data)}, vector{uintptr(at), len(data)}
+	here := syscall.Iovec{Base: &data[0], Len: uint64(len(data))} // a pointer, which moves with the stack
+	there := [2]uint64{at, uint64(len(data))}
 	n, _, _ := syscall.Syscall6(call, uintptr(pid), uintptr(unsafe.Pointer(&here)), 1, uintptr(unsafe.Pointer(&there)), 1, 0)
-	runtime.KeepAlive(data)
 	return int(n) == len(data)
 }
 

@@ -37,6 +37,9 @@ type scanRegion struct{ start, end, _ uint64 }
 // restart point, so that going on from it reports ranges twice.
 const scanVector = 512
 
+// scanVectors lie in the heap, which never moves. The kernel is given their address as a number, and a moving stack would leave that behind.
+var scanVectors = sync.Pool{New: func() any { return new([scanVector]scanRegion) }}
+
 // pagemapFD is a descriptor of /proc/self/pagemap, the process's only one.
 var pagemapFD = opened(func() (uintptr, error) {
 	fd, err := unix.Open("/proc/self/pagemap", unix.O_RDONLY|unix.O_CLOEXEC, 0)
@@ -89,11 +92,12 @@ func (m *Memory) scan(runs []PageRun, r PageRun, q scanQuery) ([]PageRun, error)
 	if err != nil {
 		return nil, err
 	}
-	var vec [scanVector]scanRegion
+	vec := scanVectors.Get().(*[scanVector]scanRegion)
+	defer scanVectors.Put(vec)
 	end := uint64(m.addr(r.End))
 	arg := scanArg{
 		size: uint64(unsafe.Sizeof(scanArg{})), flags: q.flags, start: uint64(m.addr(r.Start)), end: end,
-		vec: uint64(uintptr(unsafe.Pointer(&vec))), vecLen: scanVector,
+		vec: uint64(uintptr(unsafe.Pointer(vec))), vecLen: scanVector,
 		inverted: q.inverted, mask: q.mask, anyOf: q.anyOf, returned: q.mask | q.anyOf,
 	}
 	for arg.start < end {

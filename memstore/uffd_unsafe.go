@@ -106,13 +106,15 @@ func (m *Memory) rearm(r PageRun) error {
 		size: uint64(unsafe.Sizeof(scanArg{})), flags: scanWriteProtect, start: uint64(m.addr(r.Start)), end: uint64(m.addr(r.End)),
 		mask: pageIsWritten,
 	}
-	call := unix.Syscall
-	if r.pages() <= rearmGap { // too short to tell the scheduler
-		call = unix.RawSyscall
-	}
 	for {
 		m.stats.Syscalls++
-		_, _, e := call(unix.SYS_IOCTL, f, pagemapScan, uintptr(unsafe.Pointer(&arg)))
+		// Only a direct call keeps the stack, and with it arg, in place.
+		var e unix.Errno
+		if r.pages() <= rearmGap { // too short to tell the scheduler
+			_, _, e = unix.RawSyscall(unix.SYS_IOCTL, f, pagemapScan, uintptr(unsafe.Pointer(&arg)))
+		} else {
+			_, _, e = unix.Syscall(unix.SYS_IOCTL, f, pagemapScan, uintptr(unsafe.Pointer(&arg)))
+		}
 		if e == 0 {
 			return nil
 		}
