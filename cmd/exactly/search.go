@@ -16,6 +16,9 @@ import (
 	"github.com/lockstep-raft/lockstep/exact"
 )
 
+// noTests is how a test binary begins when -test.run matches nothing. It passes then.
+const noTests = "testing: warning: no tests to run\n"
+
 // hunt is a search for a seed with which the program fails.
 type hunt struct {
 	order *order
@@ -27,6 +30,7 @@ type hunt struct {
 	failed []failure
 	doubts map[string]int
 	over   bool
+	empty  bool          // the program has no test to run
 	ended  bool          // by a signal, which the programs that run get too
 	told   chan struct{} // closed then
 }
@@ -110,6 +114,8 @@ func (h *hunt) work() {
 		if out.code != 0 {
 			h.failed = append(h.failed, failure{seed, out, output})
 			h.over = true
+		} else if bytes.HasPrefix(output, []byte(noTests)) {
+			h.over, h.empty = true, true
 		}
 		h.mu.Unlock()
 	}
@@ -147,6 +153,10 @@ func (h *hunt) show(quit <-chan struct{}) {
 // conclude prints the first failure, and the command that repeats it.
 func (h *hunt) conclude() int {
 	took := time.Since(h.began).Round(10 * time.Millisecond)
+	if len(h.failed) == 0 && h.empty {
+		fmt.Fprintln(os.Stderr, "exactly: the program has no tests to run, so nothing was searched: -test.list . prints their names")
+		return 0 // as go test does: of several packages, most have no test of one name
+	}
 	if len(h.failed) == 0 {
 		fmt.Fprintf(os.Stderr, "exactly: %d seeds in %v, none failed\n", h.done, took)
 		for doubt, n := range h.doubts {
