@@ -4,6 +4,7 @@ import (
 	"bytes"
 	"net"
 	"runtime"
+	"runtime/debug"
 	"strings"
 	"testing"
 	"time"
@@ -17,6 +18,7 @@ const mostForPeers = 48 << 20
 
 // heapGrowth is how much memory Go has taken from the system while f ran: it never falls, so that a peak is not missed.
 func heapGrowth(f func()) uint64 {
+	defer debug.SetGCPercent(debug.SetGCPercent(100)) // how far the heap grows depends on GOGC
 	runtime.GC()
 	var before, after runtime.MemStats
 	runtime.ReadMemStats(&before)
