@@ -107,6 +107,35 @@ func TestNoCommitBeforeTheLeadersWrite(t *testing.T) {
 	}
 }
 
+// Neither a later entry nor the removal of the last follower commits what the leader still writes.
+func TestNothingOvertakesTheLeadersWrite(t *testing.T) {
+	for name, propose := range map[string]func(leader *raft.Raft, follower raft.ServerID) raft.Future{
+		"later entry": func(leader *raft.Raft, _ raft.ServerID) raft.Future {
+			leader.Apply([]byte("first"), 0)
+			synctest.Wait()
+			return leader.Apply([]byte("second"), 0)
+		},
+		"removal": func(leader *raft.Raft, follower raft.ServerID) raft.Future {
+			return leader.RemoveServer(follower, 0, 0)
+		},
+	} {
+		synctest.Test(t, func(t *testing.T) {
+			leader, followers := heldCluster(t, 2, false)
+			before := leader.raft.LastIndex()
+			leader.holds.Store(true)
+			future := propose(leader.raft, raft.ServerID(followers[0].LocalAddr()))
+			time.Sleep(100 * time.Millisecond)
+			if stored, _ := leader.LastIndex(); stored != before || leader.raft.CommitIndex() != before {
+				t.Errorf("%s: during the write of entry %d, %d is stored and %d committed", name, before+1, stored, leader.raft.CommitIndex())
+			}
+			leader.release <- nil
+			if err := future.Error(); err != nil {
+				t.Errorf("%s: %v", name, err)
+			}
+		})
+	}
+}
+
 // A deposed leader must not tell the next one that it has an entry which it still writes.
 func TestNoNewTermBeforeTheLeadersWrite(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {

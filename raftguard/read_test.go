@@ -88,6 +88,15 @@ func TestReadIndex(t *testing.T) {
 	}
 }
 
+// A leader counts itself in a poll. That is wrong if it has voted in a newer term meanwhile.
+func TestReadIndexAfterAPollInAnOldTerm(t *testing.T) {
+	leader := &fakeLeader{state: raft.Leader, term: 2, proofs: 1}
+	r := &reads{raft: leader, log: raft.NewInmemStore(), poll: func(uint64) { leader.term += 2 }}
+	if _, err := r.index(t.Context()); !errors.Is(err, raft.ErrLeadershipLost) {
+		t.Error(err)
+	}
+}
+
 // A proof that no majority gives ends with the read's time.
 func TestReadIndexGivesUp(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {

@@ -107,6 +107,29 @@ func TestCrashesLoseNothing(t *testing.T) {
 	}
 }
 
+// The power fails while freed slots are overwritten, and all but the head reaches the disk. The head on disk must not need those slots,
+// also if the compaction's sync had failed.
+func TestSlotsAreFreedBehindADurableHead(t *testing.T) {
+	for failAt, failed := 1, true; failed; failAt++ {
+		d, data := newFakeDisk(), make([]byte, 2*slotBytes)
+		l := must(d.open())
+		must(0, l.StoreLog(&raft.Log{Index: 1, Data: data}))
+		d.left = failAt
+		failed = l.DeleteRange(1, 1) != nil
+		if d.left = -1; failed {
+			d.writeBack(func() bool { return false })
+			l = must(d.open())
+		}
+		must(0, l.stream.write(l.end, data))
+		delete(d.dirty, 0)
+		must(0, d.Sync())
+		d.cache = bytes.Clone(d.platter)
+		if _, err := d.open(); err != nil {
+			t.Errorf("failure at step %d of the compaction: %v", failAt, err)
+		}
+	}
+}
+
 // Damage is told, or it changes nothing. Above all, it never looks like a torn last record.
 func TestDamageIsNeverSilent(t *testing.T) {
 	told := 0
