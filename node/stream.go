@@ -10,6 +10,7 @@ import (
 	"io"
 	"net/http"
 	"sync"
+	"sync/atomic"
 	"syscall"
 	"time"
 
@@ -17,6 +18,7 @@ import (
 
 	"github.com/lockstep-raft/lockstep/fsm"
 	"github.com/lockstep-raft/lockstep/internal/outbox"
+	"github.com/lockstep-raft/lockstep/internal/plaintext"
 )
 
 // streamQueries bounds the replies to a stream's queries that are in memory, besides those in its outbox.
@@ -36,6 +38,12 @@ type stream struct {
 	workers sync.WaitGroup
 	hired   int
 	reading chan struct{} // holds a token for each query that runs
+	// encoding holds a token while a large reply waits for the outbox. Its line is several times as large.
+	encoding chan struct{}
+
+	// bytes are those of the messages without an outcome. freed holds a token when they have become fewer.
+	bytes atomic.Int64
+	freed chan struct{}
 }
 
 // messages is POST /v1/messages.
@@ -58,7 +66,7 @@ func (s *server) messages(w http.ResponseWriter, r *http.Request) {
 	client := newDuplex(ctx, w, r)
 	defer client.close()
 	st := &stream{server: s, ctx: ctx, out: outbox.New(), caller: r.Header.Get(headerCaller), usual: usual,
-		jobs: make(chan func()), reading: make(chan struct{}, streamQueries)}
+		jobs: make(chan func()), reading: make(chan struct{}, streamQueries), encoding: make(chan struct{}, 1), freed: make(chan struct{}, 1)}
 	var reader sync.WaitGroup
 	reader.Go(func() { st.serve(client, cancel) })
 	if _, err := io.Copy(client, st.out); err == nil { // a client that has left is told nothing
@@ -80,7 +88,7 @@ func sessionless(r *http.Request) error {
 // serve takes lines until there are no more, or none may be taken. It closes the outbox behind the last outcome.
 func (st *stream) serve(client io.Reader, giveUp func()) {
 	defer st.out.Close()
-	err := st.takeAll(scanLines(client, maxLineBytes))
+	err := st.takeAll(client)
 	if errors.Is(err, io.ErrUnexpectedEOF) || errors.Is(err, syscall.ECONNRESET) {
 		giveUp()
 	}
@@ -94,7 +102,12 @@ func (st *stream) serve(client io.Reader, giveUp func()) {
 	}
 }
 
-func (st *stream) takeAll(lines *bufio.Scanner) error {
+func (st *stream) takeAll(client io.Reader) error {
+	text, err := plaintext.NewReader(client)
+	if err != nil {
+		return err
+	}
+	lines := scanLines(text, maxLineBytes)
 	for number := uint64(1); lines.Scan() && lines.Err() == nil; number++ { // with an error, the line may be cut off
 		if bytes.IndexByte(lines.Bytes(), 0) >= 0 {
 			return errWideLines
@@ -122,7 +135,7 @@ func (st *stream) take(rep *replica, line *messageLine) error {
 	}
 	st.node.metrics.traces.received(&msg, "stream")
 	size := len(msg.Arg) + len(line.Text) + len(line.Canister) + len(line.Method)
-	if err := st.hold(size); err != nil {
+	if err := st.reserve(size); err != nil {
 		return err
 	}
 	ctx, cancel := context.WithTimeout(st.ctx, limit)
@@ -133,7 +146,7 @@ func (st *stream) take(rep *replica, line *messageLine) error {
 		}
 	}
 	st.employ(func() {
-		defer st.held.Add(-int64(size))
+		defer st.release(size)
 		defer cancel()
 		switch {
 		case err != nil:
@@ -146,6 +159,27 @@ func (st *stream) take(rep *replica, line *messageLine) error {
 		}
 	})
 	return nil
+}
+
+// reserve waits until the window has room for a message's bytes, and takes them from the node's budget.
+func (st *stream) reserve(size int) error {
+	for st.bytes.Load() >= streamWindowBytes {
+		<-st.freed
+	}
+	err := st.hold(size)
+	if err == nil {
+		st.bytes.Add(int64(size))
+	}
+	return err
+}
+
+func (st *stream) release(size int) {
+	st.held.Add(-int64(size))
+	st.bytes.Add(-int64(size))
+	select {
+	case st.freed <- struct{}{}:
+	default:
+	}
 }
 
 // employ gives a job to a worker, and waits for one if the window is full.
@@ -182,6 +216,10 @@ func (st *stream) query(ctx context.Context, rep *replica, line *messageLine, q 
 
 // answer writes a message's outcome, and counts it as a request.
 func (st *stream) answer(line *messageLine, a Answer, err error) {
+	if len(a.Reply)+len(a.Text) > streamBuffer {
+		st.encoding <- struct{}{}
+		defer func() { <-st.encoding }()
+	}
 	name, out := "update", outcomeLine{ID: line.ID, Code: http.StatusOK}
 	if line.Query {
 		name = queryName

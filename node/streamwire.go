@@ -21,8 +21,9 @@ const (
 	streamType = "application/x-ndjson"
 	// maxLineBytes bounds a message's line.
 	maxLineBytes = 1 << 20
-	// streamWindow bounds the messages of a stream that have no outcome yet. Further lines wait in the connection.
-	streamWindow = 1024
+	// streamWindow and streamWindowBytes bound the messages of a stream that have no outcome yet. Further lines wait in the connection.
+	streamWindow      = 1024
+	streamWindowBytes = 4 << 20
 	// streamBuffer is how much of a stream is read at a time.
 	streamBuffer = 64 << 10
 )
@@ -80,7 +81,7 @@ func scanLines(r io.Reader, limit int) *bufio.Scanner {
 	return lines
 }
 
-var errWideLines = errors.New("the lines hold zero bytes, as text in UTF-16 does: send them in UTF-8")
+var errWideLines = errors.New("the lines hold zero bytes, as text in UTF-16 does: send them in UTF-8, or begin with a byte-order mark")
 
 // decode reads a line. Fields that it lacks keep their values.
 func (m *messageLine) decode(line []byte) error {
