@@ -2,7 +2,7 @@
 // It is `cluster bench rounds`.
 //
 //	            ┌─ requests, stream ─► 3 × cluster node, canister kv
-//	N clients ──┼─ requests ─────────► 3 × hashicorp/raft on the same log store, with the same entries, applied to a Go map
+//	N clients ──┼─ requests ─────────► 3 × hashicorp/raft on the same log store, with rounds as entries, applied to a Go map
 //	            └─ HTTP, gRPC ───────► 3 × etcd
 //
 // # Method
@@ -13,6 +13,9 @@
 // The systems take turns in short slices, so that a noisy machine disturbs all alike. A figure is the median of its slices. Processor time
 // is that of the three server processes, without the clients. Every read is compared with the last acknowledged write of its key. In the
 // end all keys are read.
+//
+// Bare raft stands behind HTTP and gathers rounds by Lockstep's rule, so both sides of that ratio include HTTP and the clients. Its rounds
+// may come out smaller or larger; the table shows their size. Its leader writes before it sends, while Lockstep's does both at once.
 //
 // # Goroutines
 //
