@@ -37,14 +37,13 @@
 //		shown by: cluster chaos --plant raft-stale-install --runs 20
 //	One lost answer ends a pipeline's reader while its writer goes on: the follower is sent nothing more.
 //		guard: Answers are taken in the reader's place.
-//		shown by: cluster chaos --plant raft-pipeline-wedge
+//		shown by: cluster chaos --plant raft-pipeline-wedge --runs 20
 //	Heartbeats change the term beside raft's own goroutine. An old leader then writes entries in the new leader's term: replicas can commit different values.
 //		guard: Heartbeats reach raft in its turn.
 //		issue: #695
 //		shown by: cluster chaos --plant raft-heartbeat-term --runs 20
 //	A candidate that is sent a checkpoint notes the leader but does not follow: it refuses everybody its vote for good.
 //		guard: It becomes nobody's follower before it is asked for a vote.
-//		shown by: cluster chaos --sim --plan testdata/plan/sim-candidate-is-sent-a-checkpoint.plan --plant bare-raft --runs 20
 //	A follower whose checkpoint is newer than its leader knows is sent the older one without end.
 //		guard: Entries that the checkpoint covers are passed over.
 //	A second transfer of leadership to a silent peer waits for ever, and the leader refuses every round, in later terms too.
