@@ -103,6 +103,9 @@ func (o *chaosOptions) simulated(out sim.Outcome, e execution) chaosRun {
 	}
 	r.figures = fmt.Sprintf("%d faults, %d had an effect; %v simulated in %v: %.0f times real time a core", out.Result.Faults, out.Result.Struck,
 		out.Result.Simulated.Round(time.Millisecond), out.Took.Round(time.Millisecond), speed)
+	if o.turn.until > out.Result.Simulated && len(r.states) == 0 && out.Result.Simulated > 0 {
+		r.figures += fmt.Sprintf("\n--until %v had no effect: the run was over before that", o.turn.until)
+	}
 	return r
 }
 
