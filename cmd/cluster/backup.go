@@ -8,8 +8,10 @@ import (
 	"fmt"
 	"io"
 	"io/fs"
+	"net/http"
 	"os"
 	"path/filepath"
+	"time"
 
 	"github.com/spf13/cobra"
 
@@ -53,14 +55,13 @@ Exit codes: 0 written, 3 no replica gave its state, or the file could not be wri
 }
 
 func (o *clientOptions) backup(c *cobra.Command, client *node.Client, path string, stale bool) error {
-	addresses, _ := o.addresses(c) // they are good: there is a client
 	if path != "-" {
 		if _, err := os.Lstat(path); err == nil {
 			return fmt.Errorf("%s exists already: name a new file", path)
 		}
 	}
 	doing(c, "the replica takes a checkpoint")
-	b, err := client.Backup(c.Context(), firstAwake(c.Context(), client, addresses), stale)
+	b, err := o.askBackup(c, client, stale)
 	if err != nil {
 		return err
 	}
@@ -77,6 +78,24 @@ func (o *clientOptions) backup(c *cobra.Command, client *node.Client, path strin
 	}
 	fmt.Fprintf(c.OutOrStdout(), "%s: round %d, root %s, %s\ngo on from it with: cluster restore %s --data DIR\n", path, done.Round, done.Root, bytesText(uint64(done.Bytes)), quoteArg(path))
 	return nil
+}
+
+// askBackup tries until --timeout while replicas are unavailable, as they are during an election. The transfer may take longer.
+func (o *clientOptions) askBackup(c *cobra.Command, client *node.Client, stale bool) (*node.Backup, error) {
+	addresses, _ := o.addresses(c) // they are good: there is a client
+	trying, cancel := o.within(c)
+	defer cancel()
+	for {
+		b, err := client.Backup(c.Context(), firstAwake(c.Context(), client, addresses), stale)
+		if failed, ok := errors.AsType[*node.CallError](err); !ok || stale || failed.Code != http.StatusServiceUnavailable {
+			return b, err
+		}
+		select {
+		case <-trying.Done():
+			return nil, err
+		case <-time.After(time.Second):
+		}
+	}
 }
 
 // copyBackup copies a backup whole.

@@ -1,6 +1,7 @@
 package main
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 
@@ -101,15 +102,21 @@ acknowledged before, unless --stale asks the first replica that answers for what
 	return c
 }
 
-// firstAwake is the first replica that answers; the last one is not asked.
-func firstAwake(ctx context.Context, client *node.Client, addresses []string) string {
-	last := len(addresses) - 1
-	for _, address := range addresses[:last] {
-		within, cancel := context.WithTimeout(ctx, silentAfter/2)
-		_, err := client.Status(within, address)
-		if cancel(); err == nil {
+// firstAwake is the first replica that runs and has joined, or else the first that answers, or else the last.
+func firstAwake(ctx context.Context, client *node.Client, addresses []string) (awake string) {
+	for i, address := range addresses {
+		if awake == "" && i == len(addresses)-1 {
 			return address
 		}
+		within, cancel := context.WithTimeout(ctx, silentAfter/2)
+		s, err := client.Status(within, address)
+		if cancel(); err != nil {
+			continue
+		}
+		if s.State == node.StateRunning && !s.Joining {
+			return address
+		}
+		awake = cmp.Or(awake, address)
 	}
-	return addresses[last]
+	return awake
 }

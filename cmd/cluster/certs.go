@@ -28,7 +28,7 @@ A running replica uses changed files within two seconds.`,
 		Example: `  cluster certs init certs n1=10.0.0.1 n2=10.0.0.2 n3=10.0.0.3,db3.example.org
   cluster node --id n1 … --certs certs/n1 --tokens certs/n1/tokens
   cluster status --node 10.0.0.1:8000 --ca certs/ca.crt --token-file certs/read.token`,
-		Args: cobra.NoArgs,
+		Args: arguments(0, 0),
 		RunE: func(c *cobra.Command, _ []string) error { return c.Help() },
 	}
 	c.AddCommand(

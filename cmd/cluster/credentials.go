@@ -5,7 +5,9 @@ import (
 	"crypto/tls"
 	"errors"
 	"fmt"
+	"net/http"
 	"os"
+	"slices"
 	"strings"
 
 	"github.com/spf13/cobra"
@@ -65,6 +67,19 @@ func (o *credentials) secure(config *node.ClientConfig) (err error) {
 		}
 	}
 	return nil
+}
+
+// denied reports whether a request for status or logs has failed because of TLS or the token. Waiting does not mend that.
+// A port with TLS answers a plain request with 400.
+func denied(err error) bool {
+	_, handshake := errors.AsType[*access.Refusal](err)
+	failed, ok := errors.AsType[*node.CallError](err)
+	return handshake || ok && (failed.Code == http.StatusUnauthorized || failed.Code == http.StatusBadRequest)
+}
+
+// lockedOut reports whether no replica has given its status, and one has denied it.
+func (s clusterStatus) lockedOut() bool {
+	return !slices.ContainsFunc(s, func(r replicaStatus) bool { return r.Status != nil }) && slices.ContainsFunc(s, func(r replicaStatus) bool { return r.denied })
 }
 
 // accessTroubles says which replicas have an open Raft port, or certificates that need care.

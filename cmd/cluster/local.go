@@ -19,6 +19,8 @@ type localCluster struct {
 	PID   int      `json:"pid"`
 	Data  string   `json:"data"`
 	Nodes []string `json:"nodes"` // client ports
+	// Dashboard is the page of the first replica that was a member at the start.
+	Dashboard string `json:"dashboard,omitempty"`
 }
 
 const localName = "cluster.json"

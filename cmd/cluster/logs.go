@@ -85,7 +85,7 @@ type shownLine struct {
 const followEvery = 300 * time.Millisecond
 
 func (l *logReader) run(ctx context.Context, c *cobra.Command, follow bool) error {
-	for first := true; ; first = false {
+	for first, waiting := true, false; ; first = false {
 		lines, err := l.read(ctx)
 		if ctx.Err() != nil {
 			return nil
@@ -93,11 +93,12 @@ func (l *logReader) run(ctx context.Context, c *cobra.Command, follow bool) erro
 		if first && err == nil && len(lines) == 0 {
 			err = l.checkCanister(ctx)
 		}
-		if err != nil && !follow {
+		if err != nil && (!follow || denied(err)) {
 			return err
-		} else if err != nil && first {
+		} else if err != nil && !waiting {
 			fmt.Fprintf(l.notes, "%v; waiting\n", err)
 		}
+		waiting = err != nil
 		doing(c, "")
 		for i := range lines {
 			if err := l.print(c, &lines[i]); err != nil {
@@ -129,6 +130,9 @@ func (l *logReader) read(ctx context.Context) ([]shownLine, error) {
 		reports[address] = report
 	}
 	if len(reports) == 0 {
+		if i := slices.IndexFunc(errs, denied); i >= 0 {
+			return nil, errs[i]
+		}
 		return nil, errors.Join(errs...)
 	}
 	for address, report := range reports { // the leader, since queries run there; any of them, if none leads

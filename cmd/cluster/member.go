@@ -25,7 +25,7 @@ func newMemberCommand() *cobra.Command {
 From the first change on the stored members count, and replicas can keep their old --peer flags.
 
 No voter is taken out while another one is joining, or if those that answer would be no majority without it.`,
-		Args: cobra.NoArgs,
+		Args: arguments(0, 0),
 		RunE: func(c *cobra.Command, _ []string) error { return c.Help() },
 	}
 	c.AddCommand(newMemberListCommand())

@@ -32,7 +32,12 @@ does not answer, is not of one cluster with the others, or is not up to date whe
 beside the members.`,
 		Example: `  cluster status --node 127.0.0.1:8001
   LOCKSTEP_NODES=127.0.0.1:8001,127.0.0.1:8002 cluster status --json`,
-		Args: arguments(0, 0),
+		Args: func(c *cobra.Command, args []string) error {
+			if _, err := time.ParseDuration(strings.Join(args, " ")); err == nil && wait == waitForEver {
+				return usageError(c, fmt.Errorf("write --wait=%s, with the equals sign", args[0]))
+			}
+			return arguments(0, 0)(c, args)
+		},
 		RunE: func(c *cobra.Command, _ []string) error {
 			addresses, err := o.addresses(c)
 			if err != nil {
@@ -83,6 +88,7 @@ type replicaStatus struct {
 	ID      string             `json:"id"`
 	Status  *node.StatusReport `json:"status,omitempty"`
 	Error   string             `json:"error,omitempty"`
+	denied  bool
 }
 
 // askAll asks the replicas at the addresses, then those that they call their peers and that were not asked yet.
@@ -124,7 +130,7 @@ func ask(c *cobra.Command, o *clientOptions, client *node.Client, addresses []st
 			answers[i].Address = address
 			s, err := client.Status(ctx, address)
 			if err != nil {
-				answers[i].Error = err.Error()
+				answers[i].Error, answers[i].denied = err.Error(), denied(err)
 				return
 			}
 			answers[i].ID, answers[i].Status = s.Node, &s

@@ -22,7 +22,7 @@ func awaitUpToDate(within time.Duration, look func() clusterStatus, read func() 
 			goal, known = last.newest(), last.led()
 		}
 		waited := time.Since(began)
-		if ok = known && last.reached(goal); ok || waited > within || last.diverged() {
+		if ok = known && last.reached(goal); ok || waited > within || last.diverged() || last.lockedOut() {
 			return last, ok
 		}
 		if lines := last.troubles(); waited > tell && len(lines) > 0 {

@@ -20,7 +20,7 @@ The role read allows queries, status, logs, metrics and backups. The role write 
 A change counts on a replica within two seconds after the list is copied there.`,
 		Example: `  cluster token add certs prometheus --role read
   cluster token revoke certs prometheus`,
-		Args: cobra.NoArgs,
+		Args: arguments(0, 0),
 		RunE: func(c *cobra.Command, _ []string) error { return c.Help() },
 	}
 	c.AddCommand(newTokenAddCommand(), newTokenRevokeCommand())

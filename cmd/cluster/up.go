@@ -102,8 +102,9 @@ func (o *upOptions) run(c *cobra.Command) error {
 	for _, m := range cluster.Members() {
 		known.Nodes = append(known.Nodes, m.HTTP)
 	}
-	err = awaitLeader(ctx, stop, cluster, known.Nodes)
+	member, err := awaitLeader(ctx, stop, cluster, known.Nodes)
 	if err == nil {
+		known.Dashboard = "http://" + member + "/"
 		err = tell(known)
 	}
 	if err == nil {
@@ -123,9 +124,10 @@ func (o *upOptions) run(c *cobra.Command) error {
 	return errors.Join(err, cluster.Stop(ending), cluster.Close())
 }
 
-// awaitLeader waits until all replicas answer and one of them leads.
-func awaitLeader(ctx context.Context, stop <-chan struct{}, cluster *chaos.Cluster, nodes []string) error {
-	ctx, cancel := context.WithTimeoutCause(ctx, upWithin, fmt.Errorf("no leader within %v", upWithin))
+// awaitLeader waits until all replicas answer and the members among them follow one leader. The leader may be a replica
+// that was added by hand. It returns the address of the first member.
+func awaitLeader(ctx context.Context, stop <-chan struct{}, cluster *chaos.Cluster, nodes []string) (member string, err error) {
+	ctx, cancel := context.WithTimeoutCause(ctx, upWithin, fmt.Errorf("no leader within %v: if replicas were added with cluster member add, start them first", upWithin))
 	defer cancel()
 	ctx, interrupt := context.WithCancelCause(ctx)
 	defer interrupt(nil)
@@ -138,34 +140,36 @@ func awaitLeader(ctx context.Context, stop <-chan struct{}, cluster *chaos.Clust
 	}()
 	client, err := node.NewClient(node.ClientConfig{Addresses: nodes, Timeout: time.Second})
 	if err != nil {
-		return err
+		return "", err
 	}
 	defer client.Close()
-	return cluster.WaitReady(ctx, func() bool {
-		leaders := 0
+	err = cluster.WaitReady(ctx, func() bool {
+		leader := ""
+		member = ""
 		for _, address := range nodes {
 			s, err := client.Status(ctx, address)
-			if err != nil || s.Leader == "" {
+			if err == nil && s.State == node.StateRemoved {
+				continue
+			}
+			leader, member = cmp.Or(leader, s.Leader), cmp.Or(member, address)
+			if err != nil || s.Leader == "" || s.Leader != leader {
 				return false
 			}
-			if s.Role == "leader" {
-				leaders++
-			}
 		}
-		return leaders == 1
+		return true
 	})
+	return cmp.Or(member, nodes[0]), err
 }
 
 // print says that the cluster is ready.
 func (o *upOptions) print(c *cobra.Command, known localCluster) error {
 	doing(c, "")
-	temporary, dashboard := o.data == "", "http://"+known.Nodes[0]+"/"
+	temporary := o.data == ""
 	if o.asJSON {
 		return printJSON(c, struct {
 			localCluster
-			Temporary bool   `json:"temporary"`
-			Dashboard string `json:"dashboard"`
-		}{known, temporary, dashboard})
+			Temporary bool `json:"temporary"`
+		}{known, temporary})
 	}
 	w := c.OutOrStdout()
 	for i, address := range known.Nodes {
@@ -175,7 +179,7 @@ func (o *upOptions) print(c *cobra.Command, known localCluster) error {
 	if temporary {
 		note = ", removed in the end: --data names one that stays"
 	}
-	fmt.Fprintf(w, "data %s%s\n\nThe cluster is ready. Look at it in a browser: %s\nTry cluster status, and cluster install NAME FILE.wasm; cluster down ends it.\n", known.Data, note, dashboard)
+	fmt.Fprintf(w, "data %s%s\n\nThe cluster is ready. Look at it in a browser: %s\nTry cluster status, and cluster install NAME FILE.wasm; cluster down ends it.\n", known.Data, note, known.Dashboard)
 	return nil
 }
 
