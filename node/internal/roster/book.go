@@ -159,7 +159,7 @@ func (b *Book) Learn(n News, keep func([]byte) error) (bool, error) {
 		}
 	}
 	for _, m := range p.Members {
-		b.left.Delete(raft.ServerID(m.ID))
+		b.left.CompareAndDelete(raft.ServerID(m.ID), m.Address())
 	}
 	b.page.Store(p)
 	b.dialled.Clear()

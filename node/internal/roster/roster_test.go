@@ -122,6 +122,10 @@ func TestBook(t *testing.T) {
 	if b.Dials("b", "b?raft=again"); b.Dial("b") == "again" {
 		t.Error("a member that has left is dialled at its stored place")
 	}
+	_, _ = b.Learn(news(10, "corrected"), keep)
+	if b.Dials("b", "b?raft=again"); b.Dial("b") != "corrected" { // raft tries a removed member a last time
+		t.Errorf("a member that came back is dialled at %q", b.Dial("b"))
+	}
 	if b.Load([]byte(`{"index":9}`)) == nil {
 		t.Error("a roster without members was loaded")
 	}
