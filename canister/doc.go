@@ -4,7 +4,7 @@
 // It knows nothing of rounds, of Raft, and of files but its own cache.
 //
 //	module bytes ──Prepare──▶ Program ──Engine.Compile──▶ Module
-//	               (package program)      (cached)          │
+//	               (package program)      (cache.go)        │
 //	                                      Install, Upgrade or Restore
 //	                                                        ▼
 //	 Input ──Execute───▶ live instance over memstore.Memory ──Commit──▶ State
@@ -51,6 +51,9 @@
 //
 // A query leaves nothing, nor does a query method that is called as an update,
 // nor canister_inspect_message.
+//
+// Within Together, small executions share one transaction. Their outcomes are
+// those of single transactions (together.go).
 //
 // Who calls whom, in which order, and what becomes of a call that was never
 // answered is the state machine's affair: this package runs one execution at a

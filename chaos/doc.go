@@ -13,6 +13,9 @@
 // sends messages, which package workload makes, and counts what became of them, an Observer only asks. Everything that is asked
 // of a replica is asked over its client port, as any user could.
 //
+// A run is also a chaos run without faults. Replicas report their events through a pipe, and all checkers of package check judge them
+// (record.go). Judge joins that verdict with the Observer's.
+//
 // # Invariants
 //
 //   - Silence is never agreement. A round counts as compared by k replicas only after k of them have reported the same

@@ -4,10 +4,10 @@
 //
 // # One message
 //
-//	client ── POST /v1/canisters/{name}/update/{method} ──► server (server.go, handlers.go)
+//	client ── POST /v1/canisters/{name}/update/{method} ──► server (server.go, gate.go, handlers.go)
 //	                                                           │ not the leader: passed on once (forward.go)
 //	                                                           ▼
-//	   queue ──► batcher: a round as soon as fewer than RoundsInFlight are on their way (batcher.go)
+//	   queue ──► batcher: a round when fewer than RoundsInFlight are on their way (batcher.go, internal/gather)
 //	                                                           │ raft.Apply
 //	             ┌─────────────────────────────────────────────┤
 //	             ▼                                             ▼
@@ -23,14 +23,16 @@
 // # Files
 //
 //	a message's way    handlers; request reads what it brings; forward passes it on to the leader; outcome answers what failed; modules has
-//	                   code compiled; batcher makes the round
-//	client port        server, states, states_read, status, help, metrics; protocol has its JSON; browser refuses web pages, deadline
+//	                   code compiled; principal finds a canister's name; batcher makes the round
+//	client port        server, states, states_read, backup, limits, webpage, help; protocol has its JSON; browser refuses web pages, deadline
 //	                   bounds a request's time
+//	TLS and tokens     keys loads them, gate checks each request, https is the client's side; package internal/access
+//	for operators      status, dashboard, logbook, tracking; metrics, gauges, diskspace; trace and trace_route follow a message
 //	many messages      stream takes them from one connection (duplex, streamwire); stream_forward passes it on; stream_client sends them
 //	clients            calls, in the process; client, route and states_client over HTTP
 //	rounds             clocks, reader, machine
 //	one life of it     node, replica, parts, ground, config, reserve, raftlog; package raftguard stands around raft
-//	data folder        datadir, lock, versions, import, setaside, evidence, groundwatch, members, advice; folder logfile
+//	data folder        datadir, lock, versions, import, setaside, leftover, evidence, groundwatch, members, advice; folder logfile
 //	which cluster      belonging, founding, charter
 //	members            peers knows them, standing keeps that up to date, steward changes them, memberchange has the calls; folder internal/roster decides
 //	checkpoints        checkpoints; between replicas: statesync, syncwire, transfers
@@ -64,6 +66,8 @@
 //	Stop
 //
 // raftguard.Fence first cuts every connection and keeps raft from the state machine, and only then does anything else happen. In the first two states the client port still answers /v1/status, /v1/roots and /v1/states until Stop.
+//
+// A replica that is no member any more has the state removed. It refuses calls until it is added again (standing.go).
 //
 // A log that no readable checkpoint reaches is set aside at the start, with the checkpoints, as evidence (setaside.go). The
 // replica then begins like one with a new folder, but founds no cluster and votes for nobody until a leader has sent it the state. A cluster
@@ -120,6 +124,7 @@
 //	batcher.run and one for each round in flight    batcher.close
 //	access.Keys.Watch          one a node with TLS; server.close
 //	stream.serve, its workers  one a stream, and one a message under way; end with the request
+//	server.passMessages        one a stream that a follower passes on; ends with the request
 //	clientStream.run           one a stream of a Client; ends after quietTime without an answer, or Client.Close
 //	reader.run                 reader.close
 //	checkpointer.run           checkpointer.close

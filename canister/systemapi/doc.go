@@ -20,8 +20,9 @@
 //   - Called from the wrong occasion a function traps, and so it does where the
 //     specification says so. A trap's text is the same on every replica.
 //   - What belongs to a blockchain answers "none": no cycles (amounts are 0,
-//     sending some traps), no certificate, no root key, no threshold keys, no
-//     environment variables, an unnamed subnet.
+//     sending some traps), no root key, no threshold keys, no environment
+//     variables, an unnamed subnet.
+//   - A query gets a data certificate, signed by a test key (certificate.go).
 //   - debug_print and trap take any address.
 //
 // # AssemblyScript

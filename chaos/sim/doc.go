@@ -54,6 +54,7 @@
 // # What is not as in the world
 //
 //   - A paused replica's goroutines go on until they touch the world: its network, disk, state machine, clients.
+//   - The log is package ground's, not a file of internal/wal. Clients call the node in the process: there is no HTTP, stream or TLS.
 //   - A flipped bit on a link is a broken connection, but for checkpoints' streams, which arrive with it.
 //   - A checkpoint travels whole, with Raft's InstallSnapshot: the network is no node.SyncNetwork. Transfers of what is missing, and
 //     their cuts, are tested over TCP (package node), by drills and in real runs.

@@ -7,5 +7,8 @@
 // checkpoint to their taker. How many connections others can hold open here is bounded (accepted.go), and what one may bring before it is
 // answered (Config.MessageBytes).
 //
+// With Config.Keys, TLS lies below the greeting, and each side's certificate must name its node (secure.go). Replicas that exchange no message
+// of Raft can still swap a note: so a new member learns of its cluster (notes.go).
+//
 // Layer starts no goroutine. A greeting is read by whoever reads first from an accepted connection.
 package link
