@@ -80,7 +80,7 @@ func Run(t testing.TB, o Options) {
 		paused <- g.inVirtualTime(errand{Run: number, Part: clockPart, First: first, Last: min(last, first+3)}, clockTime+childGrace)
 	}()
 	lists := g.lists(first, last, until)
-	if v := <-paused; !g.told[ways[0]] && !g.told[ways[1]] { // those say the same, and more
+	if v := <-paused; !g.told[waiting] && !g.told[repeating] { // those say the same, and more
 		g.relay(v, "with pauses between commands")
 	}
 	t.Logf("tested %s of commands in %.2f s", count(lists, "list", "lists"), time.Since(began).Seconds())
@@ -103,6 +103,7 @@ func Run(t testing.TB, o Options) {
 func (g *game) lists(first, last uint64, until time.Time) (examined int) {
 	g.t.Helper()
 	left := g.labelling(func() {
+		g.t.Helper()
 		var pace time.Duration // for one command
 		for seed := first; seed <= last && !g.failed; seed++ {
 			began := time.Now()
@@ -111,6 +112,9 @@ func (g *game) lists(first, last uint64, until time.Time) (examined int) {
 			}
 			g.again = g.command(seed)
 			g.examine(g.draw(seed))
+			if *seedFlag != 0 {
+				g.repeat(seed, until)
+			}
 			examined++
 			pace = time.Since(began) / time.Duration(g.length(seed))
 		}

@@ -122,15 +122,15 @@ func (g *game) examine(s script) {
 		if w != restoring {
 			other = g.play(s, w.other)
 		}
-		f := g.confirm(w, s, g.judge(w, s, base, other, g.heard[w]))
-		if f != nil && w == overwriting && !g.told[restoring] { // what a snapshot lacks, Restore cannot overwrite
+		f := g.byCause(g.confirm(w, s, g.judge(w, s, base, other, g.heard[w])))
+		if f != nil && f.way == overwriting && !g.told[restoring] { // what a snapshot lacks, Restore cannot overwrite
 			if lacks := g.find(restoring, script{entries: s.other, cut: len(s.other)}); lacks != nil {
 				g.told[restoring] = true
 				g.tell(lacks)
 			}
 		}
 		if f != nil && !g.covers(f) {
-			g.told[w], g.noted[w] = !f.note, true
+			g.told[f.way], g.noted[f.way] = !f.note, true
 			g.tell(f)
 		}
 	}

@@ -40,6 +40,15 @@ func (n noise) add(where string, found []difference) {
 	}
 }
 
+// learn adds the places where two machines differ that were treated alike.
+func (n noise) learn(a, b *outcome) {
+	n.add("", differences(a.cut, b.cut))
+	n.add("", differences(a.end, b.end))
+	for i := range a.answers {
+		n.add("answer", differences(a.answers[i], b.answers[i]))
+	}
+}
+
 func (n noise) clean(where string, found []difference) []difference {
 	return slices.DeleteFunc(found, func(d difference) bool { return n[where+d.kind] })
 }
@@ -144,12 +153,7 @@ func (g *game) listen(w *way, s script) noise {
 		alike = []treatment{w.base, w.other}
 	}
 	for _, how := range alike {
-		a, b := g.play(s, how), g.play(s, how)
-		known.add("", differences(a.cut, b.cut))
-		known.add("", differences(a.end, b.end))
-		for i := range a.answers {
-			known.add("answer", differences(a.answers[i], b.answers[i]))
-		}
+		known.learn(g.play(s, how), g.play(s, how))
 	}
 	young, old := g.play(script{}, treatment{}), g.play(script{}, treatment{rest: age})
 	known.add("", differences(young.end, old.end))

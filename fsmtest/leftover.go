@@ -20,8 +20,11 @@ const goodbye = time.Second // for goroutines that have been told to end
 
 // labelling runs f, and gives the places where goroutines stand that its machines have left over.
 func (g *game) labelling(f func()) []string {
+	g.t.Helper()
 	id := strconv.FormatInt(labelled.Add(1), 10)
-	pprof.Do(context.Background(), pprof.Labels(label, id), func(context.Context) { f() })
+	pprof.SetGoroutineLabels(pprof.WithLabels(context.Background(), pprof.Labels(label, id))) // pprof.Do would hide the test's line from reports
+	f()
+	pprof.SetGoroutineLabels(context.Background())
 	for wait, until := time.Millisecond, time.Now().Add(goodbye); ; wait *= 2 {
 		left := leftOver(id, g.made)
 		if len(left) == 0 || time.Now().After(until) {

@@ -25,6 +25,25 @@ type way struct {
 // late gives goroutines that Apply started time to end.
 var late = treatment{rest: 3 * time.Millisecond}
 
+var waiting = &way{
+	name:     "late writes",
+	other:    late,
+	alike:    []treatment{late},
+	headline: "the machine changes after Apply has returned",
+	sides:    [2]string{"at once", "a little later"},
+	reason:   "A goroutine that Apply started writes to the state. Apply must wait for it, or leave it to another command.",
+	pastime:  true,
+}
+
+var repeating = &way{
+	name:     "again",
+	alike:    []treatment{},
+	headline: "two machines that applied the same commands differ",
+	sides:    [2]string{"in one", "in the other"},
+	reason:   "Something besides the commands decides: a clock, the order of a map, a random number, an address, or a goroutine.",
+	pastime:  true,
+}
+
 var restoring = &way{
 	name:      "restore",
 	other:     treatment{atCut: restored},
@@ -46,23 +65,8 @@ var overwriting = &way{
 
 // ways are in the order in which their reports are best read: what comes first explains more.
 var ways = []*way{
-	{
-		name:     "late writes",
-		other:    late,
-		alike:    []treatment{late},
-		headline: "the machine changes after Apply has returned",
-		sides:    [2]string{"at once", "a little later"},
-		reason:   "A goroutine that Apply started writes to the state. Apply must wait for it, or leave it to another command.",
-		pastime:  true,
-	},
-	{
-		name:     "again",
-		alike:    []treatment{},
-		headline: "two machines that applied the same commands differ",
-		sides:    [2]string{"in one", "in the other"},
-		reason:   "Something besides the commands decides: a clock, the order of a map, a random number, an address, or a goroutine.",
-		pastime:  true,
-	},
+	waiting,
+	repeating,
 	restoring,
 	overwriting,
 	{
