@@ -21,6 +21,8 @@ type RecorderConfig struct {
 	// Out takes the history as JSON Lines, buffered until Flush; nil for none. Faults takes the lines of FaultBegin and
 	// FaultEnd a second time.
 	Out, Faults io.Writer
+	// Unbuffered writes each event at once, for a process that a panic may end before Flush.
+	Unbuffered bool
 	// Keep holds the events in memory as well.
 	Keep bool
 	// Observe is told of every event, one after another, in the order of the history; it must not call the Recorder, nor keep the
@@ -60,6 +62,10 @@ func NewRecorder(c RecorderConfig) (*Recorder, error) {
 	if err != nil {
 		return nil, err
 	}
+	room := 1 << 16
+	if c.Unbuffered {
+		room = 1 // a line that does not fit is written through
+	}
 	for _, o := range []struct {
 		to  io.Writer
 		buf **bufio.Writer
@@ -67,7 +73,7 @@ func NewRecorder(c RecorderConfig) (*Recorder, error) {
 		if o.to == nil {
 			continue
 		}
-		*o.buf = bufio.NewWriterSize(o.to, 1<<16)
+		*o.buf = bufio.NewWriterSize(o.to, room)
 		if _, err := (*o.buf).Write(line); err != nil {
 			return nil, err
 		}

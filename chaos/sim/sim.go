@@ -203,7 +203,7 @@ func (c *cluster) openRecorder() error {
 	h.Program, h.Rerun, h.Shrink = c.opts.Program, c.opts.Rerun, c.opts.Shrink
 	c.suite = check.New(check.Config{Header: h, Without: c.seams.Without, Replays: c.replays()})
 	var err error
-	c.rec, err = history.NewRecorder(history.RecorderConfig{Header: h, Out: c.opts.History, Faults: c.opts.Faults, Keep: c.opts.Keep,
+	c.rec, err = history.NewRecorder(history.RecorderConfig{Header: h, Out: c.opts.History, Faults: c.opts.Faults, Keep: c.opts.Keep, Unbuffered: true,
 		Observe: func(e *history.Event) {
 			if v := c.suite.Observe(e); v != nil {
 				c.seizeOnce.Do(func() { c.seizing.Go(func() { c.seize(v) }) })

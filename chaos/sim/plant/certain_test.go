@@ -154,3 +154,13 @@ func certain(t *testing.T, ctx context.Context, pool *sim.Pool, p Plant) (*check
 	}
 	return nil, nil, nil
 }
+
+// A panic ends the process. The history still holds all that led to it.
+func TestHistoryReachesAPanic(t *testing.T) {
+	all := All()
+	canary := all[slices.IndexFunc(all, func(p Plant) bool { return p.Name == "canary" })]
+	_, _, l := certain(t, t.Context(), testPool(t), canary)
+	if l == nil || !slices.ContainsFunc(l.Events, func(e history.Event) bool { return e.Kind == history.Appended && e.Index == 100 }) {
+		t.Error("the history lacks entry 100, at which the canary panics")
+	}
+}
