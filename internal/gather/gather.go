@@ -4,11 +4,11 @@ import "time"
 
 const (
 	// enough messages share a round's cost so well that they wait for nobody.
-	enough = 64
+	enough = 256
 	// longest bounds a wait. It is also never longer than the round before took.
-	longest = 3 * time.Millisecond
+	longest = 10 * time.Millisecond
 	// restRounds leave at once after a wait that did not bring half of the senders back.
-	restRounds = 16
+	restRounds = 4
 )
 
 // Pace follows rounds that leave one after the other. Its zero value is ready. It is for one goroutine at a time.
