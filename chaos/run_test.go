@@ -36,8 +36,8 @@ const counterWAT = `(module
     (call $append (i32.const 0) (i32.const 4))
     (call $reply)))`
 
-// realReplica runs a replica in a process of its own. In the mode "lie" n2's disk changes one letter of the argument of one
-// message of the log, behind the checksum: a bug that no replica can see in what it reads.
+// realReplica runs a replica in a process of its own. In the mode "lie" n2's state machine gets longer arguments in one
+// round, whether it leads or follows: a bug that no replica can see in its log.
 func realReplica(mode string, args []string) int {
 	f := flag.NewFlagSet("replica", flag.ContinueOnError)
 	var c node.Config
@@ -58,9 +58,6 @@ func realReplica(mode string, args []string) int {
 	}
 	c.Peers = append(c.Peers, node.Peer{ID: c.ID, Raft: *raftAddr, HTTP: *httpAddr})
 	c.CheckpointEvery = 50
-	if mode == "lie" && c.ID == "n2" {
-		c.Wrap.Logs = func(inner raft.LogStore) raft.LogStore { return &lyingLog{LogStore: inner} }
-	}
 	if mode == "full" {
 		c.Wrap.Logs = func(inner raft.LogStore) raft.LogStore { return fullLog{inner} }
 	}
@@ -74,6 +71,8 @@ func realReplica(mode string, args []string) int {
 	c.Wrap = teller.Wrap()
 	if told := c.Wrap.Machine; mode == "slow" {
 		c.Wrap.Machine = func(inner node.Machine) node.Machine { return slowToWrite{told(inner)} }
+	} else if mode == "lie" && c.ID == "n2" {
+		c.Wrap.Machine = func(inner node.Machine) node.Machine { return told(&lyingMachine{Machine: inner}) }
 	}
 	if journal := c.Wrap.Logs; planted != nil {
 		c.Wrap.Logs = func(inner raft.LogStore) raft.LogStore { return journal(planted(inner)) }
@@ -98,36 +97,28 @@ func realReplica(mode string, args []string) int {
 // errPlantedFull is what the disk says in the mode "full".
 var errPlantedFull = &os.PathError{Op: "write", Path: "raft.db", Err: syscall.ENOSPC}
 
-// lyingLog changes one message of one round on its way to the disk.
-type lyingLog struct {
-	raft.LogStore
+// lyingMachine changes the messages of one round.
+type lyingMachine struct {
+	node.Machine
 	lied bool
 }
 
-func (l *lyingLog) StoreLog(entry *raft.Log) error { return l.StoreLogs([]*raft.Log{entry}) }
-
-func (l *lyingLog) StoreLogs(entries []*raft.Log) error {
-	for i, entry := range entries {
-		round, err := fsm.DecodeRound(entry.Data)
-		if entry.Type != raft.LogCommand || l.lied || err != nil || entry.Index < 40 {
-			continue
-		}
-		for m := range round.Messages {
-			if round.Messages[m].Kind == fsm.KindUpdate {
-				round.Messages[m].Arg = append(round.Messages[m].Arg, 'x')
-				l.lied = true
-			}
-		}
-		if !l.lied {
-			continue
-		}
-		changed := *entry
-		if changed.Data, err = round.Encode(); err != nil {
-			return err
-		}
-		entries[i] = &changed
+func (l *lyingMachine) Apply(entry *raft.Log) any {
+	round, err := fsm.DecodeRound(entry.Data)
+	if l.lied || err != nil || entry.Index < 40 {
+		return l.Machine.Apply(entry)
 	}
-	return l.LogStore.StoreLogs(entries)
+	for m := range round.Messages {
+		if round.Messages[m].Kind == fsm.KindUpdate {
+			round.Messages[m].Arg = append(round.Messages[m].Arg, 'x')
+			l.lied = true
+		}
+	}
+	changed := *entry
+	if changed.Data, err = round.Encode(); err != nil {
+		return err
+	}
+	return l.Machine.Apply(&changed)
 }
 
 // slowToWrite is a machine on a disk that takes longer for a checkpoint than the rounds of a short run do.

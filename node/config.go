@@ -121,7 +121,7 @@ type Config struct {
 // function may be nil. The node's own guards lie above these layers, so that what a layer does looks to the node like the disk's
 // or the machine's doing.
 type Wrap struct {
-	// Logs is put around the log on disk.
+	// Logs is put around the log on disk. It must not change a leader's entries, which are being sent while it stores them.
 	Logs func(raft.LogStore) raft.LogStore
 	// Stable is put around the term and the vote on disk.
 	Stable func(raft.StableStore) raft.StableStore
