@@ -211,7 +211,7 @@ func (j *journal) lie(entries []*raft.Log) {
 		if l.Type != raft.LogCommand || err != nil {
 			continue
 		}
-		for i := range round.Messages {
+		for i := len(round.Messages) - 1; i >= 0; i-- { // the last put: a later one could overwrite the lie before the round has its root
 			m := &round.Messages[i]
 			if m.Kind != fsm.KindUpdate || m.Method != "put" || len(m.Arg) == 0 {
 				continue
