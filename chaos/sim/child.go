@@ -87,6 +87,8 @@ func (q *request) options(find func(string) (*Seams, error)) (Options, error) {
 	}
 	o.Logger = slog.New(slog.NewTextHandler(logs, &slog.HandlerOptions{Level: slog.LevelDebug}))
 	o.Messages, o.Canisters = os.NewFile(messagesFile, "messages"), os.NewFile(ranFile, "canisters")
+	o.incidents = os.NewFile(incidentsFile, incidentsName)
+	slog.SetDefault(o.Logger) // for the layers of Seams
 	var err error
 	if q.Jostles == 1 {
 		ground.StartJostling()

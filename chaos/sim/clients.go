@@ -106,7 +106,7 @@ func (cs *clients) settle() {
 	prober := &client{clients: cs, number: cs.c.plan.Workload.Clients, rng: cs.c.dice.fork()}
 	cs.wait.Go(prober.probe)
 	deadline := time.Now().Add(cs.c.plan.Time.Quiet)
-	for time.Now().Before(deadline) && cs.advanced.Load() < settledAfter && ground.Sleep(100*time.Millisecond, cs.c.failed) {
+	for time.Now().Before(deadline) && !cs.settled() && ground.Sleep(100*time.Millisecond, cs.c.failed) {
 	}
 	close(cs.stop)
 	cs.wait.Wait()
@@ -114,6 +114,15 @@ func (cs *clients) settle() {
 
 // settledAfter is how many answered messages are progress enough.
 const settledAfter = 5
+
+// settled reports whether the cluster has shown progress. A calm run of the search for the moment of no return asks for one answer only: each further
+// message could do the harm that the search is to date.
+func (cs *clients) settled() bool {
+	if cs.c.opts.Turn.brief && cs.c.isCalm() {
+		return cs.advanced.Load() > 0
+	}
+	return cs.advanced.Load() >= settledAfter
+}
 
 func (cl *client) run() {
 	rate := cl.c.plan.Workload.Rate

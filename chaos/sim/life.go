@@ -45,6 +45,8 @@ type life struct {
 	running, ended chan struct{}
 	process        process
 	ending         atomic.Bool
+	// led is the term that the replica has led, until it hears from a newer leader.
+	led atomic.Uint64
 
 	// recording is held for reading while an event is recorded, for writing while the life ends.
 	recording sync.RWMutex
@@ -52,6 +54,7 @@ type life struct {
 
 	mu        sync.Mutex
 	transport *greeter
+	writing   logWrite
 	began     bool               // the event Started of this opening is recorded
 	base      *raft.SnapshotMeta // the checkpoint that this opening began with
 	received  map[string]bool    // checkpoints that came from a leader, by ID

@@ -179,6 +179,7 @@ func (l *life) Asked(command any) {
 	case *raft.AppendEntriesRequest:
 		// A leader has voted for itself. A candidate may ask others before its own vote is on the disk.
 		if l.m.role(l, history.Leader, req.Term) {
+			l.led.Store(req.Term)
 			l.record(history.Event{Kind: history.Voted, Peer: uint8(l.m.number), Term: req.Term})
 		}
 	case *raft.RequestVoteRequest:
@@ -188,6 +189,9 @@ func (l *life) Asked(command any) {
 
 // Answered implements ground.Tap.
 func (l *life) Answered(command, answer any) {
+	if req, ok := command.(*raft.AppendEntriesRequest); ok {
+		l.noteDeposed(req)
+	}
 	req, ok := command.(*raft.RequestVoteRequest)
 	if resp, is := answer.(*raft.RequestVoteResponse); ok && is && resp.Granted {
 		l.record(history.Event{Kind: history.Voted, Peer: uint8(ground.ReplicaOf(req.Addr)), Term: req.Term})

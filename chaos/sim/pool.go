@@ -62,6 +62,8 @@ type Outcome struct {
 	// prepares: it is over when the canisters are installed. compiled is how many modules the run has compiled.
 	prepares bool
 	compiled uint64
+	// incidents are kept of a run that failed, and of the runs that go on from its moments.
+	incidents []history.Event
 }
 
 // Pool runs plans in child processes: this program, started again. A panic ends one run and is its result.
@@ -215,9 +217,14 @@ func (p *Pool) run(ctx context.Context, o *Outcome) (err error) {
 		if r.Error != "" {
 			return errors.New(r.Error)
 		}
-		return o.takeStates(w.dir)
+		err = o.takeStates(w.dir)
+	} else {
+		err = o.died(waitErr)
 	}
-	return o.died(waitErr)
+	if err == nil && (o.Turn.brief || o.Result.Verdict.Judgement == check.Violated) {
+		o.incidents, err = readIncidents(filepath.Join(w.dir, incidentsName))
+	}
+	return err
 }
 
 // died judges a child that gave no answer.

@@ -44,7 +44,8 @@ type Options struct {
 	// Turn is a moment from which on the run is another one.
 	Turn Turn
 
-	prepares bool // see prepare.go
+	prepares  bool      // see prepare.go
+	incidents io.Writer // see incidents.go; nil for nobody
 }
 
 // Result is what a run ends with.
@@ -182,7 +183,7 @@ func newCluster(p *plan.Plan, o Options) (*cluster, error) {
 		return nil, err
 	}
 	c.net = newNetwork(p.Seed, 2*time.Second, &ground.Watchdog{})
-	c.net.Told = &lines{began: c.began, to: o.Messages}
+	c.net.Told = noting{&lines{began: c.began, to: o.Messages}, c}
 	c.ran.began, c.ran.to = c.began, o.Canisters
 	for i := range p.Replicas {
 		c.members = append(c.members, newMember(c, i+1, p.Replicas[i]))
@@ -227,6 +228,9 @@ func (c *cluster) record(e history.Event) {
 		e = other
 	}
 	c.rec.Add(e)
+	if isIncident(e.Kind) {
+		writeIncident(c.opts.incidents, e)
+	}
 }
 
 // fail ends the run because the harness failed.
@@ -354,6 +358,11 @@ func (c *cluster) gauges() {
 
 // conclude judges the run.
 func (c *cluster) conclude(ctx context.Context) (Result, error) {
+	for _, m := range c.members {
+		if l := m.current(); l != nil {
+			l.endWrite(nil)
+		}
+	}
 	c.ended.Store(true)
 	simulated := time.Since(c.began)
 	c.mu.Lock()
@@ -368,7 +377,7 @@ func (c *cluster) conclude(ctx context.Context) (Result, error) {
 	if err != nil {
 		r.Verdict = check.Failed(err)
 	} else {
-		r.Verdict = c.suite.Finish(ctx)
+		r.Verdict = c.suite.Finish(c.opts.Turn.forReplays(ctx))
 		c.seizing.Wait()
 		if c.halted.Load() {
 			r.Verdict = c.opts.Turn.stopped(r.Verdict)

@@ -1,6 +1,7 @@
 package sim
 
 import (
+	"context"
 	"errors"
 	"fmt"
 	"maps"
@@ -25,8 +26,8 @@ type Turn struct {
 	// Calm ends all faults then, and no client sends anything more but what shows that the cluster works.
 	Calm bool
 
-	// brief: only whether the run fails is asked for, not why. still: a calm run sends no message at all.
-	brief, still bool
+	// brief: only whether the run fails is asked for, not why. still: a calm run sends no message at all. unreplayed: the log is not repeated at the end.
+	brief, still, unreplayed bool
 }
 
 // never is when a run takes a turn that has none. It has a timer all the same: what is allocated must not depend on it.
@@ -35,14 +36,24 @@ const never = 10_000 * time.Hour
 // encode gives each turn as many bytes: the child must not allocate more for one than for another.
 func (t Turn) encode() string {
 	digit := map[bool]int{true: 1}
-	return fmt.Sprintf("%016x %016x %d %d %d", uint64(t.At), t.Seed, digit[t.Calm], digit[t.brief], digit[t.still])
+	return fmt.Sprintf("%016x %016x %d %d %d %d", uint64(t.At), t.Seed, digit[t.Calm], digit[t.brief], digit[t.still], digit[t.unreplayed])
 }
 
 func decodeTurn(text string) (t Turn, err error) {
-	var calm, brief, still int
-	_, err = fmt.Sscanf(text, "%x %x %d %d %d", &t.At, &t.Seed, &calm, &brief, &still)
-	t.Calm, t.brief, t.still = calm == 1, brief == 1, still == 1
+	var calm, brief, still, unreplayed int
+	_, err = fmt.Sscanf(text, "%x %x %d %d %d %d", &t.At, &t.Seed, &calm, &brief, &still, &unreplayed)
+	t.Calm, t.brief, t.still, t.unreplayed = calm == 1, brief == 1, still == 1, unreplayed == 1
 	return t, err
+}
+
+// forReplays is the context that bounds the replays of the log. It has ended if the run is to have none.
+func (t Turn) forReplays(ctx context.Context) context.Context {
+	if !t.unreplayed {
+		return ctx
+	}
+	ended, end := context.WithCancel(ctx)
+	end()
+	return ended
 }
 
 // awaitTurn has the run take its turn when it is time. end ends the run.

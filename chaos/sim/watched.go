@@ -31,7 +31,12 @@ func (w *watchedLog) StoreLog(e *raft.Log) error             { return w.StoreLog
 
 // StoreLogs implements raft.LogStore.
 func (w *watchedLog) StoreLogs(entries []*raft.Log) error {
-	if err := w.under.StoreLogs(entries); err != nil {
+	if len(entries) > 0 {
+		w.life.beginWrite(entries[0].Index)
+	}
+	err := w.under.StoreLogs(entries)
+	w.life.endWrite(err)
+	if err != nil {
 		return err
 	}
 	for _, e := range entries {

@@ -14,22 +14,24 @@ import (
 type workplace struct {
 	dir     string
 	request *os.File
-	// files are descriptors 4 and up: the history, the faults, and what tells more (closer.go).
+	// files are descriptors 4 and up: the history, the faults, and what tells more (closer.go, incidents.go).
 	files []*os.File
 }
 
 // Where a child finds its files.
 const (
-	here         = "." // its folder
-	modulesLink  = "modules"
-	answerFile   = 3
-	historyFile  = 4
-	faultsFile   = 5
-	logsFile     = 6
-	messagesFile = 7
-	ranFile      = 8
-	requestFile  = "request"
-	folderPrefix = "lockstep-sim-"
+	here          = "." // its folder
+	modulesLink   = "modules"
+	answerFile    = 3
+	historyFile   = 4
+	faultsFile    = 5
+	logsFile      = 6
+	messagesFile  = 7
+	ranFile       = 8
+	incidentsFile = 9
+	incidentsName = "incidents"
+	requestFile   = "request"
+	folderPrefix  = "lockstep-sim-"
 )
 
 // newWorkplace makes the place of a job's child. The caller must call remove.
@@ -54,7 +56,7 @@ func (p *Pool) newWorkplace(o *Outcome, r request) (w *workplace, err error) {
 		}
 		r.Modules = modulesLink
 	}
-	for _, path := range []string{o.History, o.Faults, o.Logs, o.Messages, o.Canisters} {
+	for _, path := range []string{o.History, o.Faults, o.Logs, o.Messages, o.Canisters, filepath.Join(dir, incidentsName)} {
 		if path == "" {
 			path = os.DevNull // the run is the same whether somebody keeps its history or not
 		}

@@ -1,0 +1,162 @@
+package sim
+
+import (
+	"bytes"
+	"cmp"
+	"fmt"
+	"io"
+	"os"
+	"slices"
+	"time"
+
+	"github.com/hashicorp/raft"
+
+	"github.com/lockstep-raft/lockstep/chaos/ground"
+	"github.com/lockstep-raft/lockstep/chaos/history"
+)
+
+// An incident is an event off the usual way of a message. Some are in the history, such as a crash or a vote. The others are notes that no checker
+// needs: a write that fails or hangs, a request that is lost. They often decide a run, so the search for the moment of no return reads them.
+// Every child writes its incidents, whether somebody reads them or not (closer.go).
+
+// isIncident reports whether an event of the history is an incident.
+func isIncident(k history.Kind) bool {
+	switch k {
+	case history.Invoked, history.Returned, history.Appended, history.Committed, history.Applied, history.Executed,
+		history.Mark, history.Gauge, history.Audited, history.Healed, history.Ended:
+		return false
+	}
+	return true
+}
+
+// writeIncident writes one line. An error costs the search a hint, and the run nothing.
+func writeIncident(to io.Writer, e history.Event) {
+	if to == nil {
+		return
+	}
+	e.Text = e.Text[:min(len(e.Text), history.MaxText)]
+	if line, err := e.MarshalJSON(); err == nil {
+		_, _ = to.Write(append(line, '\n'))
+	}
+}
+
+// readIncidents reads a child's incidents and orders them by time.
+func readIncidents(path string) ([]history.Event, error) {
+	text, err := os.ReadFile(path)
+	if err != nil {
+		return nil, err
+	}
+	var events []history.Event
+	for line := range bytes.Lines(text) {
+		var e history.Event
+		if err := e.UnmarshalJSON(line); err != nil {
+			return nil, fmt.Errorf("read the incidents of a run: %w", err)
+		}
+		events = append(events, e)
+	}
+	slices.SortStableFunc(events, func(a, b history.Event) int { return cmp.Compare(a.At, b.At) })
+	return events, nil
+}
+
+// note writes an incident of a replica that the history does not have. The text continues "node 2 ".
+func (c *cluster) note(at time.Time, replica int, text string) {
+	if !c.ended.Load() {
+		writeIncident(c.opts.incidents, history.Event{At: at.Sub(c.began), Kind: history.Note, Node: uint8(replica), Text: fmt.Sprintf("node %d %s", replica, text)})
+	}
+}
+
+// note writes an incident of this replica, unless its power is off.
+func (l *life) note(at time.Time, format string, args ...any) {
+	if l.ctx.Err() == nil {
+		l.m.c.note(at, l.m.number, fmt.Sprintf(format, args...))
+	}
+}
+
+// logWrite is a write to a replica's log that has not returned.
+type logWrite struct {
+	index uint64 // of its first entry; 0: there is no such write
+	began time.Time
+}
+
+// beginWrite remembers a write, since it may never return.
+func (l *life) beginWrite(index uint64) {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	l.writing = logWrite{index, time.Now()}
+}
+
+// endWrite notes a write that failed, or that took longer than an election timeout. The end of the run calls it too.
+func (l *life) endWrite(err error) {
+	l.mu.Lock()
+	w := l.writing
+	l.writing = logWrite{}
+	l.mu.Unlock()
+	if took := time.Since(w.began); w.index != 0 && took > l.m.c.election() {
+		l.note(w.began, "begins to write entry %d, and its disk hangs for %s", w.index, history.Clock(took))
+	}
+	if err != nil {
+		l.note(time.Now(), "fails to write entry %d: %v", w.index, err)
+	}
+}
+
+// noteDeposed notes the first request of a newer leader that reaches a replica that has led.
+func (l *life) noteDeposed(req *raft.AppendEntriesRequest) {
+	if led := l.led.Load(); led != 0 && req.Term > led && l.led.CompareAndSwap(led, 0) {
+		l.note(time.Now(), "led term %d, and takes %s of term %d from node %d", led, requestWords(req), req.Term, ground.ReplicaOf(req.Addr))
+	}
+}
+
+// noting notes the requests between replicas that go wrong.
+type noting struct {
+	ground.Listener
+	c *cluster
+}
+
+// Sends implements ground.Listener.
+func (n noting) Sends(from, to int, command any, f *ground.Fate) {
+	n.Listener.Sends(from, to, command, f)
+	if f.Lost {
+		n.c.note(time.Now(), from, fmt.Sprintf("sends node %d %s that is lost", to, requestWords(command)))
+	}
+}
+
+// Answers implements ground.Listener.
+func (n noting) Answers(from, to int, command, answer any, err error) {
+	n.Listener.Answers(from, to, command, answer, err)
+	switch {
+	case err == raft.ErrTransportShutdown: // its sender has ended
+	case err != nil:
+		n.c.note(time.Now(), from, fmt.Sprintf("gets no answer from node %d to %s: %v", to, requestWords(command), err))
+	case refusesVote(answer):
+		n.c.note(time.Now(), from, fmt.Sprintf("is refused by node %d on %s", to, requestWords(command)))
+	}
+}
+
+func refusesVote(answer any) bool {
+	switch r := answer.(type) {
+	case *raft.RequestVoteResponse:
+		return !r.Granted
+	case *raft.RequestPreVoteResponse:
+		return !r.Granted
+	}
+	return false
+}
+
+func requestWords(command any) string {
+	switch r := command.(type) {
+	case *raft.AppendEntriesRequest:
+		if r.PrevLogEntry == 0 && len(r.Entries) == 0 {
+			return "a heartbeat"
+		}
+		return "a request to append"
+	case *raft.RequestVoteRequest:
+		return "a request for a vote"
+	case *raft.RequestPreVoteRequest:
+		return "a request for a pre-vote"
+	case *raft.InstallSnapshotRequest:
+		return "a checkpoint"
+	case *raft.TimeoutNowRequest:
+		return "a request to take over"
+	}
+	return "a request"
+}
