@@ -41,7 +41,7 @@ var importPolicy = []struct {
 	{"fsm/bench", []string{"figure", "pagetrie", "memstore", "canister", "snapshot", "fsm", "testdata"},
 		[]string{"github.com/hashicorp/raft", "github.com/klauspost/compress", "golang.org/x/sys"}},
 	{"raftguard", nil, []string{"github.com/hashicorp/raft"}},
-	{"chaos/ground", nil, []string{"github.com/hashicorp/raft"}}, // fsmtest has a copy
+	{"chaos/ground", []string{"chaos/plan"}, []string{"github.com/hashicorp/raft"}}, // fsmtest has a copy
 	{"node", []string{"internal/gather", "internal/logstore", "internal/outbox", "internal/wal", "internal/access", "internal/plaintext", "pagetrie", "memstore", "canister", "snapshot", "fsm", "raftguard"},
 		[]string{"github.com/hashicorp/raft", "github.com/hashicorp/go-hclog",
 			"github.com/prometheus/client_golang", "golang.org/x/sys", "github.com/klauspost/compress"}},
@@ -62,7 +62,7 @@ var importPolicy = []struct {
 		[]string{"github.com/hashicorp/raft", "golang.org/x/net/http2", "golang.org/x/sync", "golang.org/x/sys", "google.golang.org/protobuf"}},
 	{"chaos/bench", []string{"figure", "pagetrie", "canister", "fsm", "chaos", "testdata"}, []string{"github.com/hashicorp/raft"}},
 	{"chaos/workload", []string{"internal/plaintext", "canister", "fsm", "testdata"}, nil},
-	{"chaos/plan", []string{"pagetrie"}, nil},
+	{"chaos/plan", nil, nil}, // fsmtest has a copy
 	{"chaos/history", []string{"pagetrie"}, nil},
 	{"chaos/check", []string{"pagetrie", "chaos/plan", "chaos/history"}, []string{"github.com/anishathalye/porcupine"}},
 	{"cmd/cluster", []string{"internal/access", "internal/needs_a_C_compiler_and_CGO_ENABLED_1", "internal/starter", "internal/plaintext", "pagetrie", "memstore", "canister", "snapshot", "fsm", "node", "chaos", "testdata"},

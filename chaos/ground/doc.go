@@ -5,6 +5,11 @@
 //	  └────► Disk ───────► Gate ──► Faults: how long an operation takes, and whether it fails
 //	                                  Image: what outlasts the machine
 //
+// # Faults
+//
+// A fault of package plan acts here, for both simulators: on messages by RuleOf, Swizzle and Redeliver, on a disk by DiskFaults, and on a life by
+// Trap, Gate and Disk.After.
+//
 // # Time
 //
 // Everything here waits by timers. In a bubble of testing/synctest these take no time. Nothing sleeps while it holds a lock, since virtual time

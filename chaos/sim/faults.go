@@ -66,21 +66,27 @@ func (c *cluster) endFaults(active map[int]*running) {
 
 // resolve gives the replicas of a target now.
 func (c *cluster) resolve(t plan.Target, besides []int) []int {
-	return t.Resolve(plan.Roles{Replicas: len(c.members), Leader: c.leaderNow(), Besides: besides})
+	roles := c.rolesNow()
+	roles.Besides = besides
+	return t.Resolve(roles)
+}
+
+func (c *cluster) rolesNow() plan.Roles {
+	return plan.Roles{Replicas: len(c.members), Leader: c.leaderNow()}
 }
 
 // begin starts a fault.
 func (c *cluster) begin(f *plan.Fault, number int) *running {
 	nodes := c.resolve(f.Nodes, nil)
 	switch f.Kind {
-	case plan.Delay, plan.Loss, plan.Duplicate, plan.Reorder, plan.SlowLink, plan.CorruptLink, plan.Cut:
-		return c.rule(c.linkRule(f, nodes))
+	case plan.Delay, plan.Loss, plan.Duplicate, plan.Reorder, plan.SlowLink, plan.CorruptLink, plan.Cut, plan.DuplicateInstall, plan.SlowInstall:
+		return c.rule(ground.RuleOf(f, c.rolesNow()))
 	case plan.Partition, plan.Ring, plan.Bridge:
 		return c.partition(f, nodes)
 	case plan.Swizzle:
-		return c.swizzle(f, nodes)
-	case plan.DuplicateInstall, plan.TruncatedInstall, plan.SlowInstall:
-		return c.rule(c.installRule(f, nodes))
+		return &running{end: c.net.Swizzle(f, c.rolesNow(), c.dice.fork())}
+	case plan.TruncatedInstall:
+		return c.truncatedInstall(f)
 	case plan.StaleInstall:
 		return c.staleInstall(f, nodes)
 	case plan.DiskError, plan.FsyncError, plan.SlowDisk, plan.HungDisk, plan.FullDisk, plan.LyingDisk:
@@ -123,13 +129,13 @@ func (c *cluster) lives(f *plan.Fault, nodes []int, number int) *running {
 }
 
 func (c *cluster) disks(f *plan.Fault, nodes []int) *running {
-	rules := map[int]*diskRule{}
+	var ends []func() uint64
 	for _, n := range nodes {
-		rules[n] = c.members[n-1].faults.add(*f)
+		ends = append(ends, c.members[n-1].faults.Add(*f))
 	}
 	return &running{end: func() (hits uint64) {
-		for n, r := range rules {
-			hits += c.members[n-1].faults.remove(r)
+		for _, end := range ends {
+			hits += end()
 		}
 		return hits
 	}}
@@ -160,7 +166,7 @@ func (c *cluster) raise(nodes []int) {
 func (c *cluster) crashIn(f *plan.Fault, nodes []int, number int) *running {
 	var waiting []*armed
 	for _, n := range nodes {
-		a := &armed{step: f.Variant(), power: f.Left(), after: f.After, fault: number}
+		a := &armed{Trap: ground.Trap{Fault: f}, fault: number}
 		waiting = append(waiting, a)
 		c.members[n-1].arm(a)
 	}

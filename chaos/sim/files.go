@@ -59,7 +59,7 @@ func (f *files) step(size int, sync bool) error {
 		return ground.ErrDead
 	default:
 	}
-	return f.faults.file(size, sync)
+	return f.faults.File(size, sync)
 }
 
 // Mkdir implements snapshot.FS.
@@ -188,7 +188,7 @@ func (f *files) SyncDir(path string) error {
 	if err := f.step(0, true); err != nil {
 		return err
 	}
-	if f.faults.lying() {
+	if f.faults.Lying() {
 		return nil
 	}
 	f.mu.Lock()

@@ -101,7 +101,8 @@ func (f *foundingRun) disturb() {
 			}
 		default:
 			other := members[f.rng.IntN(len(members))]
-			r := &ground.Rule{Links: pairs([]int{m.number, other.number}, []int{m.number, other.number}), Apply: func(_ *rand.Rand, _ int, x *ground.Fate) { x.Lost = true }}
+			both := plan.Listed(m.number, other.number)
+			r := ground.RuleOf(&plan.Fault{Kind: plan.Cut, Nodes: both, To: both}, m.c.rolesNow())
 			f.c.net.Add(r)
 			time.AfterFunc(time.Duration(f.rng.Int64N(int64(4*time.Second))), func() { f.c.net.Remove(r) })
 		}

@@ -58,7 +58,7 @@ func (c *cluster) deliverOld(n int) bool {
 	}
 	// One that was sent comes in its own term. It may be of use yet, and is no refusal then.
 	stale := k.request.LastLogIndex <= c.members[n-1].appliedNow()
-	answer, err := target.Receive(c.net.End(ground.ReplicaOf(k.request.Leader)), ground.CopyCommand(k.request), &ground.BodyReader{Number: k.body.Number, Data: k.body.Data, Closed: target.Closed}, c.net.Timeout)
+	answer, err := target.Redeliver(k.request, k.body)
 	if _, ok := answer.(*raft.InstallSnapshotResponse); err == nil && ok && stale {
 		c.record(history.Event{Kind: history.Mark, Node: uint8(n), Text: string(history.MarkStaleInstall)})
 	}

@@ -10,79 +10,26 @@ import (
 	"github.com/lockstep-raft/lockstep/chaos/plan"
 )
 
-// links are directed pairs of replicas.
-type links map[[2]int]bool
-
-// pairs are all links from one set to another.
-func pairs(from, to []int) links {
-	out := links{}
-	for _, a := range from {
-		for _, b := range to {
-			if a != b {
-				out[[2]int{a, b}] = true
-			}
-		}
-	}
-	return out
-}
-
-func (c *cluster) all() []int { return c.resolve(plan.Named(plan.All), nil) }
-
 // rule puts a rule in force until the fault ends.
 func (c *cluster) rule(r *ground.Rule) *running {
 	c.net.Add(r)
 	return &running{end: func() uint64 { return c.net.Remove(r) }}
 }
 
-// linkRule is what a fault of links does to a message.
-func (c *cluster) linkRule(f *plan.Fault, nodes []int) *ground.Rule {
-	r := &ground.Rule{Links: pairs(nodes, c.resolve(f.To, nodes)), Rate: f.Rate}
+// truncatedInstall leaves a mark in the history for each checkpoint that it cuts short.
+func (c *cluster) truncatedInstall(f *plan.Fault) *running {
+	r := ground.RuleOf(f, c.rolesNow())
+	cut := r.Apply
 	r.Apply = func(rng *rand.Rand, size int, m *ground.Fate) {
-		switch f.Kind {
-		case plan.Delay:
-			m.Delay += f.Delay + jitter(rng, f.Jitter)
-		case plan.Loss:
-			m.Lost = true
-		case plan.Duplicate:
-			m.Again = time.Microsecond + jitter(rng, max(f.Delay, time.Millisecond))
-		case plan.Reorder:
-			m.Delay += f.Delay
-		case plan.SlowLink:
-			crawl := max(m.Crawl, time.Duration(size)*time.Second/time.Duration(max(f.Bytes, 1)))
-			m.Delay, m.Crawl = m.Delay+crawl-m.Crawl, crawl
-			m.Slow = f.Bytes
-		case plan.CorruptLink:
-			m.Corrupt = true
-		case plan.Cut:
-			m.Reset, m.Lost = f.Variant() == plan.Reset, f.Variant() != plan.Reset
-		}
+		cut(rng, size, m)
+		c.record(history.Event{Kind: history.Mark, Text: string(history.MarkInstallCut)})
 	}
-	return r
-}
-
-// installRule is what a fault of checkpoints on their way does.
-func (c *cluster) installRule(f *plan.Fault, nodes []int) *ground.Rule {
-	r := &ground.Rule{Links: pairs(c.all(), nodes), Installs: true}
-	r.Apply = func(_ *rand.Rand, _ int, m *ground.Fate) {
-		switch f.Kind {
-		case plan.DuplicateInstall:
-			m.Again = time.Microsecond
-		case plan.TruncatedInstall:
-			m.Limit = f.Bytes
-			c.record(history.Event{Kind: history.Mark, Text: string(history.MarkInstallCut)})
-		case plan.SlowInstall:
-			m.Slow = f.Bytes
-		}
-	}
-	return r
+	return c.rule(r)
 }
 
 // partition cuts replicas off from each other; clients reach them all.
 func (c *cluster) partition(f *plan.Fault, nodes []int) *running {
-	cut := c.cutBy(f, nodes)
-	r := &ground.Rule{Links: cut, Apply: func(_ *rand.Rand, _ int, m *ground.Fate) {
-		m.Lost, m.Reset = f.Until != plan.Diverged, f.Until == plan.Diverged
-	}}
+	r := ground.RuleOf(f, c.rolesNow())
 	c.net.Add(r)
 	if leader := c.leaderNow(); f.Kind == plan.Partition && slices.Contains(nodes, leader) {
 		c.record(history.Event{Kind: history.Mark, Node: uint8(leader), Text: string(history.MarkPartitionLeader)})
@@ -94,38 +41,6 @@ func (c *cluster) partition(f *plan.Fault, nodes []int) *running {
 		go c.partedUntil(r, func() bool { return c.diverged(nodes) })
 	}
 	return &running{end: func() uint64 { return c.net.Remove(r) }}
-}
-
-func (c *cluster) cutBy(f *plan.Fault, nodes []int) links {
-	others := c.resolve(plan.Named(plan.Others), nodes)
-	n := len(c.members)
-	switch f.Kind {
-	case plan.Ring:
-		cut := pairs(c.all(), c.all())
-		for i := 1; i <= n; i++ {
-			next := i%n + 1
-			delete(cut, [2]int{i, next})
-			delete(cut, [2]int{next, i})
-		}
-		return cut
-	case plan.Bridge:
-		half := len(others) / 2
-		return union(pairs(others[:half], others[half:]), pairs(others[half:], others[:half]))
-	}
-	switch f.Variant() {
-	case plan.In:
-		return pairs(others, nodes)
-	case plan.Out:
-		return pairs(nodes, others)
-	}
-	return union(pairs(nodes, others), pairs(others, nodes))
-}
-
-func union(a, b links) links {
-	for l := range b {
-		a[l] = true
-	}
-	return a
 }
 
 // partedUntil ends a partition when something holds.
@@ -186,42 +101,4 @@ func (c *cluster) diverged(nodes []int) bool {
 			return theirs != nil && held != nil && theirs.Term != held.Term
 		})
 	})
-}
-
-// swizzle stops the links of replicas one by one and brings them back in another order.
-func (c *cluster) swizzle(f *plan.Fault, nodes []int) *running {
-	var rules []*ground.Rule
-	for _, n := range nodes {
-		others := c.resolve(plan.Named(plan.Others), []int{n})
-		for _, o := range others {
-			rules = append(rules, &ground.Rule{Links: union(pairs([]int{n}, []int{o}), pairs([]int{o}, []int{n})),
-				Apply: func(_ *rand.Rand, _ int, m *ground.Fate) { m.Lost = true }})
-		}
-	}
-	order := c.dice.fork().Perm(len(rules))
-	done := make(chan struct{})
-	stop := make(chan struct{})
-	go func() {
-		defer close(done)
-		for _, r := range rules {
-			c.net.Add(r)
-			if !ground.Sleep(f.Gap, stop) {
-				return
-			}
-		}
-		for _, i := range order {
-			c.net.Remove(rules[i])
-			if !ground.Sleep(f.Gap, stop) {
-				return
-			}
-		}
-	}()
-	return &running{end: func() (hits uint64) {
-		close(stop)
-		<-done
-		for _, r := range rules {
-			hits += c.net.Remove(r)
-		}
-		return hits
-	}}
 }

@@ -2,6 +2,8 @@
 // the other at a commit that does not exist yet.
 //
 //	chaos/ground ──► fsmtest/internal/ground
+//	chaos/plan ────► fsmtest/internal/plan
+//	exact ─────────► fsmtest/internal/exact
 //	raftguard ─────► fsmtest/internal/raftguard
 //
 // It is run from the module's root by go generate ./chaos/ground. The copies need Go 1.25, for virtual time.

@@ -155,6 +155,11 @@ func (t *Transport) Receive(from *Transport, command any, stream *BodyReader, ti
 	return t.handle(command, stream, timeout)
 }
 
+// Redeliver hands the replica an InstallSnapshot that was sent earlier, and waits for the answer.
+func (t *Transport) Redeliver(req *raft.InstallSnapshotRequest, body *Body) (any, error) {
+	return t.Receive(t.Net.End(ReplicaOf(req.Leader)), CopyCommand(req), &BodyReader{Number: body.Number, Data: body.Data, Closed: t.Closed}, t.Net.Timeout)
+}
+
 func (t *Transport) handle(command any, stream *BodyReader, timeout time.Duration) (any, error) {
 	done := make(chan raft.RPCResponse, 1)
 	rpc := raft.RPC{Command: command, RespChan: done}

@@ -1,0 +1,220 @@
+package ground
+
+import (
+	"errors"
+	"fmt"
+	"math/rand/v2"
+	"sync"
+	"syscall"
+	"time"
+
+	"github.com/lockstep-raft/lockstep/chaos/plan"
+)
+
+// diskLatency is what an undisturbed write to the log takes.
+const diskLatency = time.Millisecond
+
+// DiskFaults are the faults of one replica's disk that are on, through all its lives. They implement Faults.
+type DiskFaults struct {
+	failed func(plan.Kind)
+
+	mu    sync.Mutex
+	rng   *rand.Rand
+	rules []*diskRule
+}
+
+// NewDiskFaults returns a disk's faults with none on. failed is told the kind of each fault that makes an operation fail.
+func NewDiskFaults(rng *rand.Rand, failed func(plan.Kind)) *DiskFaults {
+	return &DiskFaults{rng: rng, failed: failed}
+}
+
+// diskRule is one fault of a disk.
+type diskRule struct {
+	fault plan.Fault
+	// done is closed when the fault ends: what hangs goes on.
+	done chan struct{}
+	// left counts the operations, or bytes, that still succeed.
+	left  int
+	fired bool
+	hits  uint64
+}
+
+// Add turns a fault on. end turns it off, and returns how many operations it has hit.
+func (f *DiskFaults) Add(p plan.Fault) (end func() uint64) {
+	r := &diskRule{fault: p, done: make(chan struct{}), left: p.After}
+	if p.Kind == plan.FullDisk {
+		r.left = p.Bytes
+	}
+	f.mu.Lock()
+	defer f.mu.Unlock()
+	f.rules = append(f.rules, r)
+	return func() uint64 { return f.remove(r) }
+}
+
+func (f *DiskFaults) remove(r *diskRule) uint64 {
+	f.mu.Lock()
+	defer f.mu.Unlock()
+	for i := range f.rules {
+		if f.rules[i] == r {
+			f.rules = append(f.rules[:i:i], f.rules[i+1:]...)
+			break
+		}
+	}
+	close(r.done)
+	return r.hits
+}
+
+// ErrIO is the error of a disk that fails.
+var ErrIO = errors.New("input/output error")
+
+var errFull = fmt.Errorf("write log: %w", syscall.ENOSPC)
+
+// Begin decides an operation: how long it waits, and whether it fails. dead ends the wait. Half of a write's time is left for its sync.
+func (f *DiskFaults) Begin(op Op, size int, dead <-chan struct{}) (rest time.Duration, err error) {
+	wait, hung, err := f.decide(plan.Op(op), size)
+	if op != OpRead {
+		wait += diskLatency
+		rest = wait / 2
+	}
+	if hung != nil {
+		select {
+		case <-hung:
+		case <-dead:
+			return 0, ErrDead
+		}
+	}
+	if !Sleep(wait-rest, dead) {
+		return 0, ErrDead
+	}
+	return rest, err
+}
+
+func (f *DiskFaults) decide(op plan.Op, size int) (wait time.Duration, hung <-chan struct{}, err error) {
+	f.mu.Lock()
+	defer f.mu.Unlock()
+	for _, r := range f.rules {
+		switch r.fault.Kind {
+		case plan.SlowDisk:
+			r.hits++
+			wait += r.fault.Delay + jitter(f.rng, r.fault.Jitter)
+		case plan.HungDisk:
+			r.hits++
+			hung = r.done
+		case plan.FullDisk:
+			if op == plan.OpRead || op == plan.OpTruncate {
+				continue
+			}
+			if r.left -= size + 32; r.left < 0 {
+				r.hits++
+				f.failed(r.fault.Kind)
+				err = errFull
+			}
+		case plan.DiskError:
+			if (r.fault.Op == op || r.fault.Op == plan.OpAppend && op == plan.OpReplace) && f.strikes(r) {
+				f.failed(r.fault.Kind)
+				err = ErrIO
+			}
+		}
+	}
+	return wait, hung, err
+}
+
+// strikes counts a rule's operations down and says whether this one is hit.
+func (f *DiskFaults) strikes(r *diskRule) bool {
+	if r.left > 0 {
+		r.left--
+		return false
+	}
+	if r.fault.Variant() == plan.Once && r.fired {
+		return false
+	}
+	r.fired = true
+	r.hits++
+	return true
+}
+
+// Sync decides a sync: whether what was written is safe, and whether it says so.
+func (f *DiskFaults) Sync(dead <-chan struct{}) (synced bool, err error) {
+	f.mu.Lock()
+	synced = true
+	for _, r := range f.rules {
+		switch r.fault.Kind {
+		case plan.LyingDisk:
+			r.hits++
+			synced = false
+		case plan.FsyncError:
+			if f.strikes(r) {
+				f.failed(r.fault.Kind)
+				synced, err = false, ErrIO
+			} else if r.fired && r.fault.Variant() == plan.Dropped {
+				synced = false // a later sync succeeds without what the failed one dropped
+			}
+		}
+	}
+	f.mu.Unlock()
+	select {
+	case <-dead:
+		return false, ErrDead
+	default:
+		return synced, err
+	}
+}
+
+// File decides an operation of the file layer, which takes no virtual time: the checkpoint store holds locks meanwhile.
+func (f *DiskFaults) File(size int, sync bool) error {
+	f.mu.Lock()
+	defer f.mu.Unlock()
+	for _, r := range f.rules {
+		switch {
+		case r.fault.Kind == plan.FullDisk && size > 0:
+			if r.left -= size; r.left < 0 {
+				r.hits++
+				f.failed(r.fault.Kind)
+				return syscall.ENOSPC
+			}
+		case r.fault.Kind == plan.DiskError && r.fault.Op == plan.OpCheckpoint && f.strikes(r):
+			f.failed(r.fault.Kind)
+			return ErrIO
+		case r.fault.Kind == plan.FsyncError && sync && f.strikes(r):
+			f.failed(r.fault.Kind)
+			return ErrIO
+		}
+	}
+	return nil
+}
+
+// Lying reports whether syncs sync nothing.
+func (f *DiskFaults) Lying() bool {
+	f.mu.Lock()
+	defer f.mu.Unlock()
+	for _, r := range f.rules {
+		if r.fault.Kind == plan.LyingDisk {
+			r.hits++
+			return true
+		}
+	}
+	return false
+}
+
+// Stall waits as long as a slow or hung disk makes an operation wait that nobody holds locks for.
+func (f *DiskFaults) Stall(dead <-chan struct{}) error {
+	wait, hung, _ := f.decide(plan.OpCheckpoint+"-wait", 0)
+	if hung != nil {
+		select {
+		case <-hung:
+		case <-dead:
+			return ErrDead
+		}
+	}
+	if !Sleep(wait, dead) {
+		return ErrDead
+	}
+	return nil
+}
+
+func jitter(r *rand.Rand, most time.Duration) time.Duration {
+	if most <= 0 {
+		return 0
+	}
+	return time.Duration(r.Int64N(int64(most)))
+}
