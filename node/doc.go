@@ -22,8 +22,9 @@
 //
 // # Files
 //
-//	a message's way    handlers; request reads what it brings; forward passes it on to the leader; outcome answers what failed; modules has
-//	                   code compiled; principal finds a canister's name; batcher makes the round
+//	a message's way    handlers has the steps: request reads it; forward passes it on to the leader; admission and principal find and ask its
+//	                   canister; batcher makes the round; outcome answers
+//	other requests     changes installs, stops and limits canisters, and modules has their code compiled first; queries
 //	client port        server, states, states_read, backup, limits, webpage, help; protocol has its JSON; browser refuses web pages, deadline
 //	                   bounds a request's time
 //	TLS and tokens     keys loads them, gate checks each request, https is the client's side; package internal/access

@@ -14,46 +14,22 @@ import (
 	"github.com/lockstep-raft/lockstep/fsm"
 )
 
-// prepare is what the leader does before a message goes into a round: it reads the module, asks the canister whether it wants the message, and has
-// compiled what the round will need.
-func (s *server) prepare(ctx context.Context, rep *replica, msg *fsm.Message, body []byte) (err error) {
-	if err := rep.awaitCharter(ctx); err != nil {
-		return err
-	}
-	if msg.Canister, err = rep.resolve(ctx, msg.Canister); err != nil {
-		return err
-	}
-	if hasModule(msg.Kind) {
-		if msg.Module, err = canister.ReadModule(body, fsm.MaxModuleBytes); err != nil {
-			err = bad("module: %w", err)
-		}
-	} else if msg.Kind == fsm.KindUpdate {
-		err = inspect(rep.machine, msg)
-	}
-	if err != nil {
-		return err
-	}
-	if code, needed := rep.machine.codeOf(msg); needed {
-		err = s.compileEverywhere(ctx, rep, code)
-	}
-	return err
-}
-
-// inspect asks the canister whether it wants the message at all.
-func inspect(m Machine, msg *fsm.Message) error {
-	refusal, err := m.Inspect(msg)
-	if err != nil {
-		return refused(err)
-	}
-	if refusal != "" {
-		return &errBody{http.StatusForbidden, refused(errors.New(refusal))}
-	}
-	return nil
-}
-
 // Compiling a module takes seconds, and a round that brings one would hold up those behind it for as long, also those of
 // other canisters. So the leader asks every node to compile a module before it puts it into a round, which then finds the code
 // ready. Nothing depends on that but time: a node that was not asked, or not in time, compiles when the round comes.
+
+// compileAhead reads the module of a message, and has all nodes compile the code that its round will need.
+func (s *server) compileAhead(ctx context.Context, rep *replica, msg *fsm.Message) (err error) {
+	if hasModule(msg.Kind) {
+		if msg.Module, err = canister.ReadModule(msg.Module, fsm.MaxModuleBytes); err != nil {
+			return bad("module: %w", err)
+		}
+	}
+	if code, needed := rep.machine.codeOf(msg); needed {
+		return s.compileEverywhere(ctx, rep, code)
+	}
+	return nil
+}
 
 // modulesAnswer is the body of an answer of /v1/modules.
 type modulesAnswer struct {

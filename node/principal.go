@@ -3,7 +3,7 @@ package node
 import (
 	"context"
 
-	"github.com/lockstep-raft/lockstep/canister"
+	"github.com/lockstep-raft/lockstep/canister/systemapi"
 )
 
 // canisterName turns a canister's principal into its name, which is how messages and queries address it. Every other text stays as it is, and
@@ -12,8 +12,8 @@ func canisterName(m Machine, text string) (name string, settled bool) {
 	if len(text) != principalLength {
 		return text, true
 	}
-	principal, err := canister.ParsePrincipal(text)
-	id, ok := canister.CanisterOf(principal)
+	principal, err := systemapi.ParsePrincipal(text)
+	id, ok := systemapi.CanisterOf(principal)
 	if err != nil || !ok {
 		return text, true
 	}
@@ -30,7 +30,7 @@ func canisterName(m Machine, text string) (name string, settled bool) {
 }
 
 // principalLength is the same for all canisters. Most names are told from a principal by it alone.
-var principalLength = len(canister.PrincipalText(canister.Principal(1)))
+var principalLength = len(systemapi.PrincipalText(systemapi.Principal(1)))
 
 // resolve is canisterName on the leader, as of everything that was acknowledged before: a new leader may not have applied all of that yet.
 func (r *replica) resolve(ctx context.Context, text string) (string, error) {

@@ -13,8 +13,16 @@ import (
 	"github.com/lockstep-raft/lockstep/fsm"
 )
 
+// errBad marks a request that is wrong in itself: sending it again is of no use.
+var errBad = errors.New("bad request")
+
 func bad(format string, args ...any) error {
 	return &errBody{http.StatusBadRequest, fmt.Errorf("%w: %w", errBad, fmt.Errorf(format, args...))}
+}
+
+// hasModule reports whether a message of a kind brings a module.
+func hasModule(kind fsm.Kind) bool {
+	return kind == fsm.KindInstall || kind == fsm.KindUpgrade || kind == fsm.KindReinstall
 }
 
 func parseMessage(r *http.Request, kind fsm.Kind, body []byte) (fsm.Message, error) {

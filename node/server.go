@@ -116,6 +116,7 @@ func (s *server) routes() *http.ServeMux {
 	add("/v1/canisters/{canister}/stop", map[string]http.HandlerFunc{"POST": s.stopCanister})
 	add("/v1/canisters/{canister}/start", map[string]http.HandlerFunc{"POST": s.startCanister})
 	add("/v1/canisters/{canister}/update/{method}", map[string]http.HandlerFunc{"POST": s.update})
+	mux.HandleFunc("POST /v1/canisters/"+fsm.ManagementCanister+"/update/{method}", s.manage)
 	add("/v1/canisters/{canister}/query/{method}", map[string]http.HandlerFunc{"POST": s.query, "GET": s.query})
 	add("/v1/canisters/{canister}/interface", map[string]http.HandlerFunc{"GET": s.canisterInterface})
 	add("/v1/canisters/{canister}/limits", map[string]http.HandlerFunc{"POST": s.setLimits})

@@ -141,7 +141,10 @@ func (st *stream) take(rep *replica, line *messageLine) error {
 	ctx, cancel := context.WithTimeout(st.ctx, limit)
 	var p *proposal
 	if !line.Query {
-		if err = st.prepare(ctx, rep, &msg, nil); err == nil {
+		if err = rep.admit(ctx, &msg); err == nil {
+			err = st.compileAhead(ctx, rep, &msg)
+		}
+		if err == nil {
 			p, err = rep.batcher.enter(msg)
 		}
 	}

@@ -1,0 +1,81 @@
+package node
+
+import (
+	"net/http"
+
+	"github.com/lockstep-raft/lockstep/fsm"
+)
+
+// install is POST /v1/canisters/{canister}, with ?mode=upgrade or reinstall for a canister that is there.
+func (s *server) install(w http.ResponseWriter, r *http.Request) {
+	modes := map[string]fsm.Kind{"": fsm.KindInstall, "install": fsm.KindInstall, "upgrade": fsm.KindUpgrade, "reinstall": fsm.KindReinstall}
+	mode := r.URL.Query().Get("mode")
+	kind, known := modes[mode]
+	if !known {
+		s.end(w, "install", nil, bad("mode is %q, must be install, upgrade or reinstall", mode))
+		return
+	}
+	s.change(w, r, kind, kind.String())
+}
+
+// stopCanister is POST /v1/canisters/{canister}/stop. It is answered when the canister has stopped.
+func (s *server) stopCanister(w http.ResponseWriter, r *http.Request) {
+	s.change(w, r, fsm.KindStop, "stop")
+}
+
+// startCanister is POST /v1/canisters/{canister}/start.
+func (s *server) startCanister(w http.ResponseWriter, r *http.Request) {
+	s.change(w, r, fsm.KindStart, "start")
+}
+
+// deleteCanister is DELETE /v1/canisters/{canister}.
+func (s *server) deleteCanister(w http.ResponseWriter, r *http.Request) {
+	s.change(w, r, fsm.KindDelete, "delete")
+}
+
+// setLimits is POST /v1/limits and /v1/canisters/{canister}/limits: the body is NAME=NUMBER, separated by spaces.
+func (s *server) setLimits(w http.ResponseWriter, r *http.Request) {
+	s.change(w, r, fsm.KindLimits, "limits")
+}
+
+// manage is POST /v1/canisters/aaaaa-aa/update/{method}: the management canister changes other canisters.
+func (s *server) manage(w http.ResponseWriter, r *http.Request) {
+	r.SetPathValue("canister", fsm.ManagementCanister)
+	s.change(w, r, fsm.KindUpdate, "update")
+}
+
+// change takes a message that changes a canister or the limits. It goes the way of an update, and its code is compiled before its round.
+func (s *server) change(w http.ResponseWriter, r *http.Request, kind fsm.Kind, name string) {
+	msg, in := s.accept(w, r, kind, name)
+	if in == nil {
+		return
+	}
+	defer in.release()
+	ctx := r.Context()
+	var a Answer
+	err := in.replica.admit(ctx, &msg)
+	if err == nil {
+		err = s.compileAhead(ctx, in.replica, &msg)
+	}
+	if err == nil {
+		a, err = in.replica.batcher.submit(ctx, msg)
+	}
+	response := newResponse(s.node.cfg.ID, a)
+	if err == nil && kind != fsm.KindUpdate {
+		s.node.logger.Info("changed by a client", "what", kind, "canister", msg.Canister, "round", uint64(a.Round), "status", a.Status)
+	}
+	if err == nil && hasModule(kind) && (a.Status == fsm.StatusReplied || a.Status == fsm.StatusNoReply) {
+		response.Warning = warning(in.replica.machine, msg.Canister)
+	}
+	in.answer(response, err)
+}
+
+// warning says what is odd about a canister's new module.
+func warning(m Machine, name string) string {
+	for _, c := range m.Status().Canisters {
+		if c.Name == name && c.Methods == 0 {
+			return fsm.NoMethods
+		}
+	}
+	return ""
+}
