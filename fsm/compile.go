@@ -1,0 +1,104 @@
+package fsm
+
+import (
+	"errors"
+	"fmt"
+
+	"github.com/lockstep-raft/lockstep/canister"
+	"github.com/lockstep-raft/lockstep/canister/program"
+)
+
+// Compile makes code ready to run before the message that needs it is put into a round, so that the round need not wait for
+// the compiler: the engine keeps what it has compiled. It runs beside rounds, on its caller's goroutine, and can't change any
+// outcome: a machine that was not asked to compiles when the round comes. refusal says what is wrong with a module; changes of
+// limits that are wrong are left to the round to refuse.
+func (m *Machine) Compile(c Code) (hash canister.ModuleHash, refusal string, err error) {
+	cluster, config, known := m.configOf(&c)
+	if !known {
+		return hash, "", nil
+	}
+	module, refusal, err := m.compile(c.Module, cluster, config)
+	if module != nil {
+		hash = module.Program.Hash
+	}
+	return hash, refusal, err
+}
+
+// configOf gives the limits and rules under which code will run, and the code its module; known is false if only the round can tell.
+func (m *Machine) configOf(c *Code) (cluster Limits, config canister.Config, known bool) {
+	s, record := m.compiledFor(c.Canister)
+	config.Limits, config.Rules = s.Limits.Canister, s.Rules
+	var own []byte
+	if record != nil {
+		config.Limits, own = record.Limits, record.live.Module().Program.Original
+	}
+	if l := &config.Limits; c.Limits != "" && (own == nil || assign(canisterLimits(l), c.Limits) != nil || l.Validate() != nil) {
+		return s.Limits, config, false
+	}
+	if c.Module == nil && record != nil {
+		c.Module, config.Rules = own, record.Rules
+	}
+	return s.Limits, config, true
+}
+
+// Refusal says what is wrong with a module, as Compile would, "" if nothing is. It takes a few passes over the module and
+// compiles nothing.
+func (m *Machine) Refusal(c Code) string {
+	cluster, config, known := m.configOf(&c)
+	if !known {
+		return ""
+	}
+	prepared, refusal := prepare(c.Module, cluster, config)
+	if prepared == nil {
+		return refusal
+	}
+	if err := m.cfg.Engine.Validate(prepared); err != nil {
+		return err.Error()
+	}
+	return ""
+}
+
+// compiledFor gives the newest state, in which a canister's code is compiled, or will be, and the canister if it is there.
+func (m *Machine) compiledFor(name string) (s State, record *canisterRecord) {
+	m.mu.RLock()
+	defer m.mu.RUnlock()
+	if m.current == nil {
+		return newState(DefaultLimits()), nil
+	}
+	s = m.current.state
+	record = s.canisterNamed(name)
+	if principal, err := canister.ParsePrincipal(name); record == nil && err == nil {
+		id, _ := canister.CanisterOf(principal)
+		record = s.canister(CanisterID(id))
+	}
+	return s, record
+}
+
+// prepare prepares a module for a canister with the limits and rules of c. refusal says what is wrong with it.
+func prepare(wasm []byte, cluster Limits, c canister.Config) (p *canister.Program, refusal string) {
+	if limit := cluster.ModuleBytes; uint64(len(wasm)) > limit {
+		return nil, fmt.Sprintf("module is %d bytes long, the cluster allows %d", len(wasm), limit)
+	}
+	p, err := c.Prepare(wasm)
+	if err != nil {
+		return nil, err.Error()
+	}
+	return p, ""
+}
+
+// compile prepares and compiles a module for a canister with the limits and rules of c. refusal says what is wrong with the module;
+// an error, that the world failed.
+func (m *Machine) compile(wasm []byte, cluster Limits, c canister.Config) (module *canister.Module, refusal string, err error) {
+	prepared, refusal := prepare(wasm, cluster, c)
+	if prepared == nil {
+		return nil, refusal, nil
+	}
+	module, err = m.cfg.Engine.Compile(prepared)
+	if refusal := new(program.Refusal); errors.As(err, &refusal) {
+		return nil, refusal.Error(), nil
+	}
+	if err != nil {
+		return nil, "", fmt.Errorf("compile module: %w", err)
+	}
+	return module, "", nil
+}
