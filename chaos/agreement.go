@@ -2,9 +2,9 @@ package chaos
 
 import (
 	"fmt"
-	"math/bits"
 	"strings"
 
+	"github.com/lockstep-raft/lockstep/chaos/internal/ledger"
 	"github.com/lockstep-raft/lockstep/fsm"
 	"github.com/lockstep-raft/lockstep/pagetrie"
 )
@@ -19,7 +19,7 @@ type AgreementConfig struct {
 	// From is the newest round that existed before the run. Earlier rounds are compared where two replicas still
 	// report them, and a difference there counts, but they are not among the rounds that the run must account for.
 	From fsm.RoundNumber
-	// Window is how many of the newest rounds stay comparable, 48 bytes each; 0 means 1<<20. A report of an older
+	// Window is how many of the newest rounds stay comparable, 56 bytes each; 0 means 1<<20. A report of an older
 	// round is counted as late and not compared.
 	Window int
 }
@@ -28,25 +28,12 @@ type AgreementConfig struct {
 // same reports give the same answer in any order that does not outlast the window. It must be used by one goroutine at
 // a time.
 //
-// What it never does is take silence for agreement: a round counts as compared by k replicas only after k of them have
-// reported the same root for it.
+// It is the exported face of the ledger that the checkers of package check use too. A round counts as compared by k replicas only
+// after k of them have reported the same root for it.
 type Agreement struct {
 	replicas []string
-	from     fsm.RoundNumber
-	window   int
-	// rounds[i] is round base+i; the last one is the newest round that anybody reported.
-	base   fsm.RoundNumber
-	rounds []roundRecord
-	// witnessed[k] counts the rounds after from that exactly k replicas reported.
-	witnessed []uint64
-	counts    []ReplicaCounts
-	found     *Disagreement
-}
-
-// roundRecord is what is known about one round. root means nothing while seen is 0.
-type roundRecord struct {
-	root          pagetrie.Hash
-	seen, skipped uint64
+	roots    *ledger.Ledger[struct{}]
+	found    *Disagreement
 }
 
 // ReplicaCounts says how one replica's reports were used. Rounds up to AgreementConfig.From are in none of the counts
@@ -114,18 +101,8 @@ func NewAgreement(c AgreementConfig) *Agreement {
 	if len(c.Replicas) < 1 || len(c.Replicas) > MaxReplicas {
 		panic(fmt.Sprintf("chaos: agreement of %d replicas, 1 to %d are possible", len(c.Replicas), MaxReplicas))
 	}
-	if c.Window <= 0 {
-		c.Window = 1 << 20
-	}
-	a := &Agreement{
-		replicas: c.Replicas, from: c.From, window: c.Window, base: 1,
-		witnessed: make([]uint64, len(c.Replicas)+1),
-		counts:    make([]ReplicaCounts, len(c.Replicas)),
-	}
-	if history := fsm.RoundNumber(c.Window / 2); c.From > history {
-		a.base = c.From - history + 1
-	}
-	return a
+	return &Agreement{replicas: c.Replicas,
+		roots: ledger.New(ledger.Config[struct{}]{Replicas: len(c.Replicas), From: uint64(c.From), Window: uint64(max(c.Window, 0))})}
 }
 
 // Report takes a replica's word that the state after a round has a root. It returns the disagreement that this report
@@ -139,102 +116,27 @@ func (a *Agreement) Report(replica int, att fsm.Attestation) *Disagreement {
 	if att.Round < 1 {
 		panic("chaos: a root was reported for round 0")
 	}
-	if att.Round < a.base {
-		a.counts[replica].Late++
-		return nil
+	if !a.roots.Report(replica, uint64(att.Round), att.Root) {
+		a.found = a.disagreement(replica, att)
 	}
-	r := a.record(att.Round)
-	bit := uint64(1) << replica
-	switch {
-	case r.seen == 0:
-		r.root = att.Root
-	case r.root != att.Root:
-		a.found = a.disagreement(r, replica, att)
-		return a.found
-	case r.seen&bit != 0:
-		a.counts[replica].Repeated++
-		return nil
-	}
-	if att.Round > a.from {
-		a.count(r, replica)
-	}
-	r.seen |= bit
-	r.skipped &^= bit
-	return nil
-}
-
-// count books the first report of a round by a replica, before the replica is among the round's witnesses.
-func (a *Agreement) count(r *roundRecord, replica int) {
-	k := bits.OnesCount64(r.seen)
-	a.witnessed[k]--
-	a.witnessed[k+1]++
-	a.counts[replica].Reported++
-	if r.skipped&(1<<replica) != 0 {
-		a.counts[replica].Skipped--
-	}
-	if k == 0 {
-		return
-	}
-	a.counts[replica].Compared++
-	if k == 1 {
-		a.counts[bits.TrailingZeros64(r.seen)].Compared++
-	}
+	return a.found
 }
 
 // Skip notes that a replica went on from a checkpoint and will not report the rounds first to last. Rounds that it has
 // reported stay reported.
 func (a *Agreement) Skip(replica int, first, last fsm.RoundNumber) {
-	if a.found != nil {
-		return
+	if a.found == nil {
+		a.roots.Skip(replica, uint64(first), uint64(last))
 	}
-	if last < a.base {
-		return
-	}
-	a.record(last)
-	bit := uint64(1) << replica
-	for round := max(first, a.base); round <= last; round++ {
-		r := a.record(round)
-		if (r.seen|r.skipped)&bit != 0 {
-			continue
-		}
-		r.skipped |= bit
-		if round > a.from {
-			a.counts[replica].Skipped++
-		}
-	}
-}
-
-// record gives the round's record, making room up to it. The pointer holds until the next call. A round far ahead of
-// all others closes those before it, so that a replica that talks nonsense costs no memory.
-func (a *Agreement) record(round fsm.RoundNumber) *roundRecord {
-	if ahead := fsm.RoundNumber(a.window); round > a.Newest()+ahead {
-		a.witnessed[0] += uint64(round - 1 - max(a.Newest(), a.from))
-		a.rounds, a.base = a.rounds[:0], round
-	}
-	for a.Newest() < round {
-		if len(a.rounds) >= a.window {
-			a.forget(len(a.rounds) / 2)
-		}
-		a.rounds = append(a.rounds, roundRecord{})
-		if a.Newest() > a.from {
-			a.witnessed[0]++
-		}
-	}
-	return &a.rounds[round-a.base]
-}
-
-// forget closes the n oldest rounds: their counts stay as they are.
-func (a *Agreement) forget(n int) {
-	a.rounds = append(a.rounds[:0], a.rounds[n:]...)
-	a.base += fsm.RoundNumber(n)
 }
 
 // disagreement describes a report that differs from what the round's witnesses said.
-func (a *Agreement) disagreement(r *roundRecord, replica int, att fsm.Attestation) *Disagreement {
+func (a *Agreement) disagreement(replica int, att fsm.Attestation) *Disagreement {
+	r := a.roots.At(uint64(att.Round))
 	d := &Disagreement{Round: att.Round, Differs: Witness{Replica: a.replicas[replica], Root: Root(att.Root)}}
 	for i, name := range a.replicas {
-		if r.seen&(1<<i) != 0 {
-			d.Agreed = append(d.Agreed, Witness{Replica: name, Root: Root(r.root)})
+		if r.SeenBy(i) {
+			d.Agreed = append(d.Agreed, Witness{Replica: name, Root: Root(r.Root)})
 		}
 	}
 	return d
@@ -242,7 +144,7 @@ func (a *Agreement) disagreement(r *roundRecord, replica int, att fsm.Attestatio
 
 // Newest is the newest round that was reported or skipped. Before the first it is a round that is not after
 // AgreementConfig.From.
-func (a *Agreement) Newest() fsm.RoundNumber { return a.base + fsm.RoundNumber(len(a.rounds)) - 1 }
+func (a *Agreement) Newest() fsm.RoundNumber { return fsm.RoundNumber(a.roots.Newest()) }
 
 // Disagreement returns the first disagreement, or nil.
 func (a *Agreement) Disagreement() *Disagreement { return a.found }
@@ -258,13 +160,7 @@ type AgreementCounts struct {
 }
 
 // Compared is the number of rounds that at least two replicas reported, with equal roots.
-func (c AgreementCounts) Compared() uint64 {
-	var n uint64
-	for k := 2; k < len(c.Witnessed); k++ {
-		n += c.Witnessed[k]
-	}
-	return n
-}
+func (c AgreementCounts) Compared() uint64 { return ledger.Counts{Witnessed: c.Witnessed}.Compared() }
 
 // Unproven is the number of rounds that fewer than two replicas reported.
 func (c AgreementCounts) Unproven() uint64 { return c.Rounds - c.Compared() }
@@ -275,32 +171,14 @@ func (c AgreementCounts) Missing(replica int) uint64 {
 }
 
 // Counts summarises the reports so far. The result is the caller's.
-func (a *Agreement) Counts() AgreementCounts {
-	c := AgreementCounts{
-		Witnessed: append([]uint64(nil), a.witnessed...),
-		Replicas:  append([]ReplicaCounts(nil), a.counts...),
-	}
-	for _, n := range a.witnessed {
-		c.Rounds += n
-	}
-	return c
-}
+func (a *Agreement) Counts() AgreementCounts { return a.countsUpTo(a.Newest()) }
 
 // countsUpTo is Counts without the rounds after last.
 func (a *Agreement) countsUpTo(last fsm.RoundNumber) AgreementCounts {
-	c := a.Counts()
-	for round := max(last+1, a.from+1, a.base); round <= a.Newest(); round++ {
-		r := a.rounds[round-a.base]
-		witnesses := bits.OnesCount64(r.seen)
-		c.Rounds--
-		c.Witnessed[witnesses]--
-		for i := range c.Replicas {
-			c.Replicas[i].Skipped -= r.skipped >> i & 1
-			c.Replicas[i].Reported -= r.seen >> i & 1
-			if witnesses > 1 {
-				c.Replicas[i].Compared -= r.seen >> i & 1
-			}
-		}
+	counts := a.roots.Counts(uint64(last))
+	c := AgreementCounts{Rounds: counts.Rounds, Witnessed: counts.Witnessed}
+	for _, r := range counts.Replicas {
+		c.Replicas = append(c.Replicas, ReplicaCounts(r))
 	}
 	return c
 }

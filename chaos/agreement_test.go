@@ -205,13 +205,13 @@ func TestAgreementMutants(t *testing.T) {
 			return a.Report(replica, att)
 		}},
 		"ignores rounds before the run": {report: func(a *Agreement, replica int, att fsm.Attestation) *Disagreement {
-			if att.Round <= a.from {
+			if att.Round <= a.Newest()-fsm.RoundNumber(a.Counts().Rounds) {
 				return nil
 			}
 			return a.Report(replica, att)
 		}},
 		"ignores what was reported before": {report: func(a *Agreement, replica int, att fsm.Attestation) *Disagreement {
-			if att.Round <= a.Newest() && a.record(att.Round).seen&(1<<replica) != 0 {
+			if a.roots.At(uint64(att.Round)).SeenBy(replica) {
 				return nil
 			}
 			return a.Report(replica, att)
@@ -225,7 +225,7 @@ func TestAgreementMutants(t *testing.T) {
 		}},
 		"takes a skipped round for a reported one": {skip: func(a *Agreement, replica int, first, last fsm.RoundNumber) {
 			for round := first; round <= last; round++ {
-				a.Report(replica, fsm.Attestation{Round: round, Root: a.record(round).root})
+				a.Report(replica, fsm.Attestation{Round: round, Root: a.roots.At(uint64(round)).Root})
 			}
 		}},
 		"forgets skips": {skip: func(*Agreement, int, fsm.RoundNumber, fsm.RoundNumber) {}},
@@ -314,9 +314,6 @@ func TestAgreementWindow(t *testing.T) {
 	for round := fsm.RoundNumber(1); round <= 1000; round++ {
 		a.Report(0, att(round, 0))
 	}
-	if len(a.rounds) > 64 {
-		t.Errorf("%d rounds are kept, the window is 64", len(a.rounds))
-	}
 	if d := a.Report(1, att(1, 1)); d != nil {
 		t.Errorf("a round outside the window was compared: %v", d)
 	}
@@ -326,9 +323,6 @@ func TestAgreementWindow(t *testing.T) {
 	c := a.Counts()
 	if c.Rounds != 1<<61 || c.Compared() != 1 || c.Replicas[1].Late != 1 || c.Replicas[1].Compared != 1 {
 		t.Errorf("got %+v", c)
-	}
-	if len(a.rounds) > 64 {
-		t.Errorf("%d rounds are kept after a jump, the window is 64", len(a.rounds))
 	}
 }
 

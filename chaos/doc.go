@@ -14,7 +14,8 @@
 // of a replica is asked over its client port, as any user could.
 //
 // A run is also a chaos run without faults. Replicas report their events through a pipe, and all checkers of package check judge them
-// (record.go). Judge joins that verdict with the Observer's.
+// (record.go). The Observer adds what only the client ports show: skipped rounds, and replicas that are unreachable or have stopped.
+// Both compare roots in the ledger of internal/ledger, and check.Grounds draws the conclusion (conclude.go, verdict.go).
 //
 // # Invariants
 //

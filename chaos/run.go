@@ -4,13 +4,10 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"io"
 	"log/slog"
-	"os"
 	"slices"
 	"time"
 
-	"github.com/lockstep-raft/lockstep/chaos/check"
 	"github.com/lockstep-raft/lockstep/chaos/history"
 	"github.com/lockstep-raft/lockstep/chaos/plan"
 	"github.com/lockstep-raft/lockstep/chaos/workload"
@@ -224,66 +221,6 @@ func (r *run) processes() []ProcessStatus {
 		all = append(all, r.cluster.Process(i))
 	}
 	return all
-}
-
-// judge stops observing and draws the conclusion. The folder of a run that disagreed or lost a replica stays.
-func (r *run) judge(elapsed time.Duration, settled bool, goal fsm.RoundNumber) (*Verdict, error) {
-	r.observer.Finish(r.ctx)
-	checks, err := r.conclude(settled)
-	if err != nil {
-		return nil, err
-	}
-	e := Evidence{
-		Checks: &checks,
-		Views:  r.observer.Views(), Processes: r.processes(), Counts: r.observer.Counts(),
-		Disagreement: r.observer.Disagreement(), Settled: settled, Traffic: r.driver.Traffic(), early: r.early,
-	}
-	if settled { // a timer may have made rounds since then
-		complete := r.observer.countsUpTo(max(goal, leastReported(e.Views)))
-		e.Counts, e.UnderWay = complete, e.Counts.Rounds-complete.Rounds
-	}
-	v := Judge(e)
-	v.Elapsed = elapsed
-	if v.Judgement == Disagreed || r.lost() {
-		return &v, r.cluster.folder.Keep()
-	}
-	return &v, nil
-}
-
-// conclude ends the history and gives what the checkers say of it.
-//
-// A run does not know what was done to its replicas from outside, so a replica that stays away is no violation. The history then breaks off:
-// what it lacks may still happen.
-func (r *run) conclude(settled bool) (check.Verdict, error) {
-	last, views := history.Event{Kind: history.Ended, Text: r.early}, r.observer.Views()
-	if !settled || r.lost() || slices.ContainsFunc(views, func(v ReplicaView) bool { return !v.Reachable }) {
-		last = history.Event{Kind: history.Note, Text: unsettled(views)}
-	}
-	r.record.end(last)
-	checks := r.record.suite.Finish(r.ctx)
-	if r.record.report == nil {
-		return checks, nil
-	}
-	for i := range r.cluster.Members() {
-		if err := copyFile(r.record.report.LogPath(i+1), r.cluster.LogPath(i)); err != nil {
-			return checks, err
-		}
-	}
-	return checks, r.record.report.Finish(checks)
-}
-
-func copyFile(to, from string) error {
-	text, err := os.Open(from)
-	if err != nil {
-		return err
-	}
-	defer text.Close()
-	out, err := os.Create(to)
-	if err != nil {
-		return err
-	}
-	_, err = io.Copy(out, text)
-	return errors.Join(err, out.Close())
 }
 
 // plan is the run as a plan: one without faults.

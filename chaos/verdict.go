@@ -3,17 +3,15 @@ package chaos
 import (
 	"cmp"
 	"fmt"
-	"io"
 	"slices"
 	"strings"
-	"text/tabwriter"
 	"time"
 
 	"github.com/lockstep-raft/lockstep/chaos/check"
 	"github.com/lockstep-raft/lockstep/fsm"
 )
 
-// Judgement is what a run has shown.
+// Judgement is the word that a run without faults has for a check.Judgement.
 type Judgement string
 
 // The judgements. Undecided is never rounded up: a run that could not look at everything has not agreed.
@@ -22,6 +20,16 @@ const (
 	Disagreed Judgement = "disagreed"
 	Undecided Judgement = "undecided"
 )
+
+var judgementWords = []Judgement{check.Agreed: Agreed, check.Violated: Disagreed, check.Undecided: Undecided}
+
+// Check is the judgement that the word stands for. It has the exit code.
+func (j Judgement) Check() check.Judgement {
+	if i := slices.Index(judgementWords, j); i >= 0 {
+		return check.Judgement(i)
+	}
+	return check.Undecided
+}
 
 // Evidence is what a run is judged by.
 type Evidence struct {
@@ -78,27 +86,24 @@ type ReplicaVerdict struct {
 	Installs          uint64 `json:"installs"`
 }
 
-// Judge draws the conclusion. It is a pure function of the evidence.
+// Judge joins what the observer and the checkers found, by the rule of check.Grounds. It is a pure function of the evidence.
 func Judge(e Evidence) Verdict {
 	v := Verdict{Rounds: e.Counts, Disagreement: e.Disagreement, Traffic: e.Traffic}
 	for i := range e.Views {
 		v.Replicas = append(v.Replicas, judgeReplica(e, i))
 	}
-	found := disagreements(v)
+	grounds := check.Grounds{Broken: disagreements(v), Open: doubts(v, e)}
 	if e.Checks != nil {
 		v.Checks = e.Checks.Findings
-		if len(found) == 0 && e.Checks.Judgement == check.Violated {
-			found = []string{strings.TrimSuffix(strings.TrimPrefix(e.Checks.Sentence, "VIOLATION: "), ".")}
+		if len(grounds.Broken) == 0 && e.Checks.Judgement == check.Violated {
+			_, violation, _ := strings.Cut(e.Checks.Sentence, ": ")
+			grounds.Broken = []string{strings.TrimSuffix(violation, ".")}
 		}
 	}
-	if len(found) > 0 {
-		v.Judgement = Disagreed
-		v.Sentence = "DISAGREED: " + strings.Join(found, "; ") + "."
-	} else if doubts := doubts(v, e); len(doubts) > 0 {
-		v.Judgement = Undecided
-		v.Sentence = "UNDECIDED: " + strings.Join(doubts, "; ") + "."
-	} else {
-		v.Judgement = Agreed
+	judgement, reasons := grounds.Judge()
+	v.Judgement = judgementWords[judgement]
+	v.Sentence = strings.ToUpper(string(v.Judgement)) + ": " + reasons + "."
+	if judgement == check.Agreed {
 		v.Sentence = agreement(v, e.UnderWay) + check.NoneReplied(v.Traffic.Methods)
 	}
 	v.Sentence += checkpointTrouble(v)
@@ -221,70 +226,4 @@ func agreement(v Verdict, underWay uint64) string {
 	last := slices.MinFunc(v.Replicas, func(a, b ReplicaVerdict) int { return cmp.Compare(a.Round, b.Round) })
 	fmt.Fprintf(&b, "; last round %d, root %s.", last.Round, last.Root)
 	return b.String()
-}
-
-// Write prints the verdict as people read it: the traffic, a table of the replicas, the sentence.
-func (v Verdict) Write(w io.Writer) error {
-	var b strings.Builder
-	v.writeTraffic(&b)
-	b.WriteString(MethodTable(v.Traffic.Methods))
-	t := tabwriter.NewWriter(&b, 0, 0, 2, ' ', 0)
-	fmt.Fprintln(t, "\nREPLICA\tSTATE\tROUND\tROOT\tCOMPARED\tSKIPPED\tCKPTS\tRESTARTS\tINSTALLS")
-	for _, r := range v.Replicas {
-		checkpoints := fmt.Sprint(r.Checkpoints)
-		if r.CheckpointsFailed > 0 {
-			checkpoints += fmt.Sprintf(" (%d failed)", r.CheckpointsFailed)
-		}
-		fmt.Fprintf(t, "%s\t%s\t%d\t%s\t%s\t%s\t%s\t%d\t%d\n", r.Name, r.State, r.Round, r.Root.Short(12),
-			number(r.Compared), number(r.Skipped), checkpoints, r.Restarts, r.Installs)
-	}
-	t.Flush() // writes to memory
-	if held := v.held(); len(held) > 0 {
-		fmt.Fprintf(&b, "\nchecked: %s\n", strings.Join(held, ", "))
-	}
-	fmt.Fprintf(&b, "\n%s\n", v.Sentence)
-	_, err := io.WriteString(w, b.String())
-	return err
-}
-
-// held names the checks that had something to look at and found nothing wrong.
-func (v Verdict) held() (names []string) {
-	for _, f := range v.Checks {
-		if f.State == check.Held && f.Checked > 0 {
-			names = append(names, f.Checker)
-		}
-	}
-	return names
-}
-
-func (v Verdict) writeTraffic(b *strings.Builder) {
-	seconds := v.Elapsed.Seconds()
-	fmt.Fprintf(b, "%s: %s acknowledged", duration(v.Elapsed), count(v.Traffic.Acknowledged(), "message", "messages"))
-	if seconds > 0 {
-		fmt.Fprintf(b, " (%s a second) in %s (%s a second)", number(uint64(float64(v.Traffic.Acknowledged())/seconds)),
-			count(v.Rounds.Rounds, "round", "rounds"), number(uint64(float64(v.Rounds.Rounds)/seconds)))
-	}
-	writeStatuses(b, "\nupdates", v.Traffic.Updates, v.Traffic.Latency)
-	writeStatuses(b, "\nqueries", v.Traffic.Queries, v.Traffic.QueryLatency)
-	if v.Traffic.Refused+v.Traffic.Unknown > 0 {
-		fmt.Fprintf(b, "\nerrors: %s refused, %s with an unknown outcome; the last: %s",
-			number(v.Traffic.Refused), number(v.Traffic.Unknown), v.Traffic.LastError)
-	}
-	b.WriteString("\n")
-}
-
-// writeStatuses prints how calls ended, in the order of the statuses.
-func writeStatuses(b *strings.Builder, what string, counts map[string]uint64, l Latency) {
-	if len(counts) == 0 {
-		return
-	}
-	separator := ": "
-	b.WriteString(what)
-	for s := fsm.StatusReplied; s <= fsm.StatusStale; s++ {
-		if n := counts[s.String()]; n > 0 {
-			fmt.Fprintf(b, "%s%s %s", separator, number(n), s)
-			separator = ", "
-		}
-	}
-	fmt.Fprintf(b, "; latency p50 %s, p99 %s, longest %s", duration(l.P50), duration(l.P99), duration(l.Max))
 }

@@ -167,3 +167,18 @@ func TestProgressOfAWipedReplica(t *testing.T) {
 		t.Errorf("a replica with a new folder is shown as %+v", r)
 	}
 }
+
+// A report must not say "agreed" where the run does not, nor where the checkers do not.
+func TestReportHasTheWorseJudgement(t *testing.T) {
+	for _, c := range []struct {
+		run          Judgement
+		checks, want check.Judgement
+	}{
+		{Agreed, check.Agreed, check.Agreed}, {Agreed, check.Undecided, check.Undecided}, {Undecided, check.Agreed, check.Undecided},
+		{Disagreed, check.Agreed, check.Violated}, {Disagreed, check.Undecided, check.Violated},
+	} {
+		if got := (Verdict{Judgement: c.run}).overrule(check.Verdict{Judgement: c.checks}).Judgement; got != c.want {
+			t.Errorf("run %s, checkers %s: the report says %s, want %s", c.run, c.checks, got, c.want)
+		}
+	}
+}

@@ -311,7 +311,7 @@ func TestMemoryIsBoundedByTheWindow(t *testing.T) {
 	}
 	at(1, 1<<40) // a replica that talks nonsense
 	at(2, 2)
-	if n := len(s.truth.rounds) + len(s.truth.byIndex); n > 202 {
+	if n := len(s.truth.byIndex); n > 101 {
 		t.Errorf("%d rounds are kept", n)
 	}
 	for _, c := range s.checkers {

@@ -46,8 +46,8 @@ func (c *checkpoints) observe(e *history.Event) *Violation {
 		if e.Index == 0 || e.Round == 0 {
 			return nil
 		}
-		if t := c.suite.truth.at(e.Round); t != nil {
-			return c.compare(&t.first, e)
+		if first := c.suite.truth.first(e.Round); first != nil {
+			return c.compare(first, e)
 		}
 		if len(c.waiting) < maxWaiting {
 			c.waiting[e.Round] = *e
@@ -105,7 +105,7 @@ func begunWithout(e *history.Event, newest history.Event) *Violation {
 // compare compares a checkpoint with its round as it was applied.
 func (c *checkpoints) compare(applied, e *history.Event) *Violation {
 	c.checked++
-	next := c.suite.truth.at(e.Round + 1)
+	next := c.suite.truth.first(e.Round + 1)
 	none := pagetrie.Hash{}
 	switch {
 	case e.Root != none && applied.Root != none && e.Root != applied.Root:
@@ -116,9 +116,9 @@ func (c *checkpoints) compare(applied, e *history.Event) *Violation {
 	case e.Index < applied.Index:
 		return broken(e, "node %d's checkpoint of round %d says entry %d, the round is entry %d", e.Node, e.Round, e.Index,
 			applied.Index).against(*applied)
-	case next != nil && e.Index >= next.first.Index:
+	case next != nil && e.Index >= next.Index:
 		return broken(e, "node %d's checkpoint of round %d says entry %d, where round %d is at entry %d already", e.Node, e.Round,
-			e.Index, e.Round+1, next.first.Index).against(next.first)
+			e.Index, e.Round+1, next.Index).against(*next)
 	}
 	return nil
 }

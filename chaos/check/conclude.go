@@ -8,22 +8,35 @@ import (
 
 // conclude draws the conclusion from the findings.
 func (s *Suite) conclude(v *Verdict) (Judgement, string) {
-	var wrong []string
+	j, reasons := Grounds{Broken: s.violations(v), Open: s.doubts(v)}.Judge()
+	if j == Agreed {
+		return j, s.agreed(v)
+	}
+	return j, strings.ToUpper(j.String()) + ": " + reasons + "."
+}
+
+// violations tells the leading violation and how many others there are. It sets v.Leading.
+func (s *Suite) violations(v *Verdict) []string {
+	found := uint64(0)
 	for _, f := range v.Findings {
 		if f.State == Broken {
-			wrong = append(wrong, f.Violation.String())
+			found++
 		}
 	}
-	if len(wrong) > 0 {
-		leading := s.leading(v)
-		v.Leading = leading.Checker
-		text := "VIOLATION: " + leading.String()
-		if n := len(wrong) - 1; n > 0 {
-			text += fmt.Sprintf(" (%s found too)", plural(uint64(n), "more violation was", "more violations were"))
-		}
-		return Violated, text + "."
+	if found == 0 {
+		return nil
 	}
-	var open []string
+	leading := s.leading(v)
+	v.Leading = leading.Checker
+	text := leading.String()
+	if found > 1 {
+		text += fmt.Sprintf(" (%s found too)", plural(found-1, "more violation was", "more violations were"))
+	}
+	return []string{text}
+}
+
+// doubts tells what could not be checked.
+func (s *Suite) doubts(v *Verdict) (open []string) {
 	if s.early != "" {
 		open = append(open, "the run ended early: "+s.early)
 	}
@@ -39,10 +52,7 @@ func (s *Suite) conclude(v *Verdict) (Judgement, string) {
 	if s.early != "" && len(open) == 1 {
 		open[0] += ", and everything held until then"
 	}
-	if len(open) > 0 {
-		return Undecided, "UNDECIDED: " + strings.Join(open, "; ") + "."
-	}
-	return Agreed, s.agreed(v)
+	return open
 }
 
 // leading is the violation that was found first.
@@ -89,7 +99,7 @@ func (s *Suite) agreed(v *Verdict) string {
 		text = strings.Replace(text, "had the same root after every one of", "ran", 1)
 		text += fmt.Sprintf("; the plan goes beyond what a cluster must survive, and what it admits happened: %s", strings.Join(excused, ", "))
 	}
-	if n := s.truth.newest - v.Totals.Rounds; n > 0 {
+	if n := s.truth.Newest() - v.Totals.Rounds; n > 0 {
 		text += "; " + plural(n, "later round was", "later rounds were") + " still under way"
 	}
 	return text + "." + NoneReplied(v.Calls)

@@ -138,7 +138,7 @@ func (c *linear) executed(e *history.Event) *Violation {
 
 func (c *linear) finish() Finding {
 	f := Finding{State: Held, Checked: c.checked, Of: "calls in the order of their rounds"}
-	newest := c.suite.truth.newest
+	newest := c.suite.truth.Newest()
 	switch {
 	case c.checked == 0:
 		f.State, f.Reason = Open, "no call was answered"

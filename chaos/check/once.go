@@ -85,7 +85,7 @@ func (c *once) forget() {
 		}
 	}
 	for round := range c.executed {
-		if round+window < c.suite.truth.newest {
+		if round+window < c.suite.truth.Newest() {
 			delete(c.executed, round)
 		}
 	}

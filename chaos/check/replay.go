@@ -94,9 +94,9 @@ func (c *replayed) run(ctx context.Context) Finding {
 }
 
 func (c *replayed) compare(name string, got *Replayed) *Violation {
-	if t := c.suite.truth.at(got.Round); t != nil {
-		want := &t.first
-		if want.Root != (pagetrie.Hash{}) && got.Root != want.Root {
+	if known := c.suite.truth.At(got.Round); known.Note != nil {
+		want := known.Note
+		if known.Contradicts(got.Root) {
 			v := broken(want, "round %d: repeated from %s it gives root %s, node %d had root %s", got.Round, name,
 				history.ShortRoot(got.Root), want.Node, history.ShortRoot(want.Root))
 			v.Roots = []Witness{nodeWitness(want), witness("the replay from "+name, got.Root)}

@@ -2,10 +2,8 @@ package check
 
 import (
 	"fmt"
-	"math/bits"
 
 	"github.com/lockstep-raft/lockstep/chaos/history"
-	"github.com/lockstep-raft/lockstep/pagetrie"
 )
 
 const rootsDoc = `After every round, every replica that applied it has the same state root, at the same log index; a round that is
@@ -20,10 +18,6 @@ type roots struct {
 	suite *Suite
 	// answers are roots that clients were answered with before any replica reported the index.
 	answers map[uint64]history.Event
-	// compared counts the rounds with two witnesses or more, single those with one.
-	compared, single uint64
-	// vouched is the newest round with two witnesses.
-	vouched uint64
 }
 
 func startRoots(s *Suite) checker { return &roots{suite: s, answers: map[uint64]history.Event{}} }
@@ -36,9 +30,9 @@ func (c *roots) observe(e *history.Event) *Violation {
 		return c.answered(e)
 	case history.Diverged:
 		v := broken(e, "node %d found by itself that its root after round %d is not the leader's: %s", e.Node, e.Round, e.Text)
-		if t := c.suite.truth.at(e.Round); t != nil && e.Root != (pagetrie.Hash{}) {
-			v.Roots = []Witness{nodeWitness(&t.first), nodeWitness(e)}
-			v.against(t.first)
+		if first := c.suite.truth.first(e.Round); first != nil && hasRoot(e) {
+			v.Roots = []Witness{nodeWitness(first), nodeWitness(e)}
+			v.against(*first)
 		}
 		return v
 	}
@@ -46,32 +40,22 @@ func (c *roots) observe(e *history.Event) *Violation {
 }
 
 func (c *roots) applied(e *history.Event) *Violation {
-	if a, ok := c.answers[e.Index]; ok {
+	if answer, ok := c.answers[e.Index]; ok {
 		delete(c.answers, e.Index)
-		if v := c.compare(e, &a); v != nil {
-			return v
+		if hasRoot(e) && e.Root != answer.Root {
+			return twoRoots(e, &answer)
 		}
 	}
-	t := c.suite.truth.at(e.Round)
-	if t == nil {
-		c.single++
-		return nil
+	if first := c.suite.truth.first(e.Round); first != nil && first.Index != e.Index {
+		return broken(e, "round %d is entry %d on node %d and entry %d on node %d", e.Round, first.Index, first.Node,
+			e.Index, e.Node).against(*first)
 	}
-	if t.first.Index != e.Index {
-		return broken(e, "round %d is entry %d on node %d and entry %d on node %d", e.Round, t.first.Index, t.first.Node,
-			e.Index, e.Node).against(t.first)
-	}
-	if bits.OnesCount64(t.seen) == 1 && t.seen&(1<<(e.Node-1)) == 0 {
-		c.single--
-		c.compared++
-		c.vouched = max(c.vouched, e.Round)
-	}
-	return c.compare(&t.first, e)
+	return c.compare(e.Round, e)
 }
 
 // answered takes the root that a client was told, which is of the round at the index.
 func (c *roots) answered(e *history.Event) *Violation {
-	if e.Outcome != history.OK || e.Root == (pagetrie.Hash{}) || e.Index == 0 {
+	if e.Outcome != history.OK || !hasRoot(e) || e.Index == 0 {
 		return nil
 	}
 	round, ok := c.suite.truth.byIndex[e.Index]
@@ -81,15 +65,19 @@ func (c *roots) answered(e *history.Event) *Violation {
 		}
 		return nil
 	}
-	return c.compare(&c.suite.truth.at(round).first, e)
+	return c.compare(round, e)
 }
 
-// compare compares a round that was applied with another word on it.
-func (c *roots) compare(applied, other *history.Event) *Violation {
-	none := pagetrie.Hash{}
-	if applied.Root == none || other.Root == none || applied.Root == other.Root {
-		return nil
+// compare holds an event's root against the ledger.
+func (c *roots) compare(round uint64, e *history.Event) *Violation {
+	if known := c.suite.truth.At(round); hasRoot(e) && known.Contradicts(e.Root) {
+		return twoRoots(known.Note, e)
 	}
+	return nil
+}
+
+// twoRoots is the violation of a round for which another event has another root.
+func twoRoots(applied, other *history.Event) *Violation {
 	one, two := nodeWitness(applied), nodeWitness(other)
 	v := broken(other, "round %d: %s has root %s, %s has root %s", applied.Round, one.Who, history.ShortRoot(applied.Root),
 		two.Who, history.ShortRoot(other.Root)).against(*applied)
@@ -109,15 +97,17 @@ func nodeWitness(e *history.Event) Witness {
 }
 
 func (c *roots) finish() Finding {
-	f := Finding{State: Held, Checked: c.compared, Of: "rounds compared between replicas"}
-	older := c.single - min(c.single, c.suite.truth.newest-c.vouched)
+	truth := c.suite.truth
+	counts := truth.Counts(truth.Newest())
+	f := Finding{State: Held, Checked: counts.Compared(), Of: "rounds compared between replicas"}
+	older := counts.Witnessed[1] - min(counts.Witnessed[1], truth.Newest()-truth.Vouched())
 	switch {
 	case c.suite.cfg.Header.Replicas == 1:
 		f.State, f.Reason = Open, "a single replica has nobody to be compared with"
-	case c.compared == 0:
+	case f.Checked == 0:
 		f.State, f.Reason = Open, "no round was reported by two replicas"
-	case c.vouched < c.suite.rounds():
-		f.State, f.Reason = Open, fmt.Sprintf("the newest round, %d, was reported by one replica only", c.suite.truth.newest)
+	case truth.Vouched() < c.suite.rounds():
+		f.State, f.Reason = Open, fmt.Sprintf("the newest round, %d, was reported by one replica only", truth.Newest())
 	case older > 0:
 		f.Reason = fmt.Sprintf("%s by one replica only; newer ones by more", plural(older, "round was reported", "rounds were reported"))
 	}

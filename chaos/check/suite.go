@@ -64,7 +64,7 @@ func New(c Config) *Suite {
 	if c.Bounds == nil {
 		c.Bounds = DefaultBounds()
 	}
-	s := &Suite{cfg: c, truth: newTruth(c.Window), logs: newLogModel(c.Header.Replicas), calls: history.Calls{Most: int(c.Window)}}
+	s := &Suite{cfg: c, truth: newTruth(c.Header.Replicas, c.Window), logs: newLogModel(c.Header.Replicas), calls: history.Calls{Most: int(c.Window)}}
 	s.pace = pace{nodes: make([]standing, c.Header.Replicas), excused: c.Header.Excused}
 	for _, e := range registry {
 		if !contains(c.Without, e.name) {
@@ -184,9 +184,9 @@ func (s *Suite) Finish(ctx context.Context) Verdict {
 // rounds is the newest round that the verdict speaks of. Later ones were under way when the run ended.
 func (s *Suite) rounds() uint64 {
 	if s.first != nil {
-		return s.truth.newest
+		return s.truth.Newest()
 	}
-	return min(s.truth.newest, s.pace.complete())
+	return min(s.truth.Newest(), s.pace.complete())
 }
 
 // outside is the finding of a checker in the verdict before that the history cannot give again; nil if there is none.

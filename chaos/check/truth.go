@@ -2,73 +2,43 @@ package check
 
 import (
 	"github.com/lockstep-raft/lockstep/chaos/history"
+	"github.com/lockstep-raft/lockstep/chaos/internal/ledger"
 	"github.com/lockstep-raft/lockstep/pagetrie"
 )
 
-// truth is what the first replica that applied a round found. Whether the others agree is root-agreement's matter.
+// truth is what the first replica that applied a round found. Its event is the round's note in the ledger.
 type truth struct {
-	window, newest uint64
-	rounds         map[uint64]*roundTruth
+	*ledger.Ledger[*history.Event]
 	// byIndex gives the round of a log index.
 	byIndex map[uint64]uint64
 }
 
-type roundTruth struct {
-	first history.Event
-	// seen are the replicas that have applied the round, as bits.
-	seen uint64
-}
-
-func newTruth(window uint64) *truth {
-	return &truth{window: window, rounds: map[uint64]*roundTruth{}, byIndex: map[uint64]uint64{}}
+func newTruth(replicas int, window uint64) *truth {
+	t := &truth{byIndex: map[uint64]uint64{}}
+	t.Ledger = ledger.New(ledger.Config[*history.Event]{Replicas: max(replicas, 1), Window: window,
+		Forget: func(first *history.Event) { delete(t.byIndex, first.Index) }})
+	return t
 }
 
 func (t *truth) learn(e *history.Event) {
-	r := t.rounds[e.Round]
+	if e.Node == 0 {
+		return
+	}
+	r := t.Witness(int(e.Node)-1, e.Round)
 	if r == nil {
-		if e.Round+t.window <= t.newest {
-			return // too old to be compared with anything
-		}
-		r = &roundTruth{first: *e}
-		t.rounds[e.Round] = r
+		return
+	}
+	if r.Note == nil {
+		r.Note = new(*e)
 		t.byIndex[e.Index] = e.Round
-		if e.Round > t.newest {
-			t.forget(e.Round)
-			t.newest = e.Round
-		}
 	}
-	if r.first.Root == (pagetrie.Hash{}) {
-		r.first.Root = e.Root
-	}
-	r.seen |= 1 << (e.Node - 1)
-}
-
-// forget drops the rounds that leave the window when newest comes.
-func (t *truth) forget(newest uint64) {
-	if newest <= t.window {
-		return
-	}
-	limit := newest - t.window
-	if newest-t.newest > uint64(len(t.rounds)) { // far ahead of everything: one pass instead of one step a round
-		for round, r := range t.rounds {
-			if round <= limit {
-				delete(t.byIndex, r.first.Index)
-				delete(t.rounds, round)
-			}
-		}
-		return
-	}
-	low := uint64(0)
-	if t.newest > t.window {
-		low = t.newest - t.window
-	}
-	for round := low; round <= limit; round++ {
-		if r := t.rounds[round]; r != nil {
-			delete(t.byIndex, r.first.Index)
-			delete(t.rounds, round)
-		}
+	if !r.HasRoot && hasRoot(e) {
+		r.Note.Root, r.Root, r.HasRoot = e.Root, e.Root, true
 	}
 }
 
-// at gives what is known about a round, or nil.
-func (t *truth) at(round uint64) *roundTruth { return t.rounds[round] }
+// first is the first event that applied a round, or nil.
+func (t *truth) first(round uint64) *history.Event { return t.At(round).Note }
+
+// hasRoot reports whether an event tells a root: a history may leave roots out.
+func hasRoot(e *history.Event) bool { return e.Root != pagetrie.Hash{} }

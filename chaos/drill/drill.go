@@ -56,7 +56,7 @@ type Config struct {
 	Step func(text string)
 }
 
-// Verdict is what became of a drill.
+// Verdict is the word that a drill has for a check.Judgement, or Skipped.
 type Verdict string
 
 // The verdicts.

@@ -10,7 +10,6 @@ import (
 	"github.com/lockstep-raft/lockstep/chaos/replay"
 	"github.com/lockstep-raft/lockstep/fsm"
 	"github.com/lockstep-raft/lockstep/node"
-	"github.com/lockstep-raft/lockstep/pagetrie"
 	"github.com/lockstep-raft/lockstep/snapshot"
 )
 
@@ -77,8 +76,8 @@ func (r *rig) export() (string, error) {
 		return "", err
 	}
 	round := fsm.RoundNumber(report.Round)
-	if known, ok := r.roots[round]; ok && known != report.Root {
-		return "", violation("the exported checkpoint of round %d has root %s, the replicas had %s", round, report.Root, known)
+	if known := r.roots.At(uint64(round)); known.Contradicts(report.Root) {
+		return "", violation("the exported checkpoint of round %d has root %s, the replicas had %s", round, report.Root, known.Root)
 	}
 	r.fact("every byte of %s, of round %d, is as the replicas' root of that round says", filepath.Base(to), round)
 	return to, nil
@@ -107,7 +106,8 @@ func (r *rig) rebuild(exported string, names []string) error {
 		}
 	}
 	// What came after the checkpoint is gone; other rounds take those numbers now.
-	r.roots, r.newest, r.origin, r.result.Compared = map[fsm.RoundNumber]pagetrie.Hash{round: root}, round, exported, Comparison{}
+	r.roots, r.origin, r.result.Compared = newRoots(), exported, Comparison{}
+	r.roots.Report(0, uint64(round), root)
 	if err := r.start(r.all()...); err != nil {
 		return err
 	}

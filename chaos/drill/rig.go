@@ -14,10 +14,9 @@ import (
 
 	"github.com/lockstep-raft/lockstep/chaos"
 	"github.com/lockstep-raft/lockstep/chaos/internal/child"
+	"github.com/lockstep-raft/lockstep/chaos/internal/ledger"
 	"github.com/lockstep-raft/lockstep/chaos/replay"
-	"github.com/lockstep-raft/lockstep/fsm"
 	"github.com/lockstep-raft/lockstep/node"
-	"github.com/lockstep-raft/lockstep/pagetrie"
 	"github.com/lockstep-raft/lockstep/testdata"
 )
 
@@ -43,13 +42,16 @@ type rig struct {
 	random  *rand.Rand
 	// wrap puts a command line before a replica's; nil for none.
 	wrap map[int][]string
-	// roots are what replicas reported, by round, newest the last of these rounds; origin is the start of the archive's log.
-	roots  map[fsm.RoundNumber]pagetrie.Hash
-	newest fsm.RoundNumber
+	// roots are what replicas reported; origin is the start of the archive's log.
+	roots  *ledger.Ledger[struct{}]
 	origin string
 	// exports counts the checkpoints that were carried out of the cluster.
 	exports int
 	result  Result
+}
+
+func newRoots() *ledger.Ledger[struct{}] {
+	return ledger.New(ledger.Config[struct{}]{Replicas: chaos.MaxReplicas})
 }
 
 // newRig makes the folder of a cluster. Nothing runs yet.
@@ -60,7 +62,7 @@ func newRig(ctx context.Context, d Drill, c Config) (*rig, error) {
 		return nil, err
 	}
 	r := &rig{cfg: c, ctx: ctx, folder: folder, random: rand.New(rand.NewPCG(c.Seed, 7)), wrap: map[int][]string{},
-		roots: map[fsm.RoundNumber]pagetrie.Hash{}, origin: replay.FromEmpty, result: Result{Name: d.Name}}
+		roots: newRoots(), origin: replay.FromEmpty, result: Result{Name: d.Name}}
 	if c.Data != "" {
 		err = r.adopt(c.Data)
 		if n := len(r.members()); err == nil && n < max(d.nodes, 3) {

@@ -178,11 +178,9 @@ func (r *rig) collect(i int) error {
 			if err != nil {
 				return err
 			}
-			round := fsm.RoundNumber(line.Round)
-			if known, ok := r.roots[round]; ok && known != root && round > 0 {
-				return violation("round %d: %s has root %s, it was %s before or elsewhere", round, r.members()[i].ID, root, known)
+			if line.Round > 0 && !r.roots.Report(i, line.Round, root) {
+				return violation("round %d: %s has root %s, it was %s before or elsewhere", line.Round, r.members()[i].ID, root, r.roots.At(line.Round).Root)
 			}
-			r.roots[round], r.newest = root, max(r.newest, round)
 			r.result.Compared.Reported++
 		}
 	}
@@ -194,13 +192,13 @@ func (r *rig) agree() error {
 	var last []node.StatusReport
 	err := r.wait("all replicas at one round", func() bool {
 		last = r.statuses()
-		return r.died() != nil || len(last) == len(r.members()) && (settled(last) && last[0].Round >= uint64(r.newest) || diverged(last) != nil)
+		return r.died() != nil || len(last) == len(r.members()) && (settled(last) && last[0].Round >= r.roots.Newest() || diverged(last) != nil)
 	})
 	if died := r.died(); died != nil {
 		return died
 	}
 	if err != nil && len(last) == len(r.members()) && settled(last) {
-		return violation("all replicas are at round %d, but one reported round %d before: what was acknowledged is lost", last[0].Round, r.newest)
+		return violation("all replicas are at round %d, but one reported round %d before: what was acknowledged is lost", last[0].Round, r.roots.Newest())
 	}
 	if err != nil {
 		return err
@@ -217,7 +215,8 @@ func (r *rig) agree() error {
 		}
 	}
 	c := &r.result.Compared
-	c.Replicas, c.Round, c.Root, c.Rounds = len(last), last[0].Round, last[0].Root, uint64(len(r.roots))
+	counts := r.roots.Counts(r.roots.Newest())
+	c.Replicas, c.Round, c.Root, c.Rounds = len(last), last[0].Round, last[0].Root, counts.Rounds-counts.Witnessed[0]
 	return nil
 }
 
@@ -307,6 +306,9 @@ func (r *rig) replayArchive(from string, to fsm.RoundNumber) (replay.Report, err
 	}
 	report, err := replay.Replay(r.ctx, replay.Config{Log: folder.Log, Checkpoints: folder.Checkpoints, From: from, To: to,
 		Options: replay.Options{Tracker: "compare", Workers: 1}, Scratch: r.folder.Path,
-		Known: func(round fsm.RoundNumber) (pagetrie.Hash, bool) { root, ok := r.roots[round]; return root, ok }})
+		Known: func(round fsm.RoundNumber) (pagetrie.Hash, bool) {
+			known := r.roots.At(uint64(round))
+			return known.Root, known.HasRoot
+		}})
 	return report, errors.Join(err, folder.Close())
 }

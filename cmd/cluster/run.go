@@ -123,13 +123,10 @@ func (o *runOptions) run(c *cobra.Command) error {
 	if err := out.verdict(verdict); err != nil {
 		return err
 	}
-	switch verdict.Judgement {
-	case chaos.Agreed:
-		return nil
-	case chaos.Disagreed:
-		return &exitError{exitBad, nil}
+	if code := verdict.Judgement.Check().ExitCode(); code != 0 {
+		return &exitError{code, nil}
 	}
-	return &exitError{exitUndecided, nil}
+	return nil
 }
 
 // config checks the flags and everything that they name before anything is started.

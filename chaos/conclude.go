@@ -1,0 +1,85 @@
+package chaos
+
+import (
+	"errors"
+	"io"
+	"os"
+	"slices"
+	"time"
+
+	"github.com/lockstep-raft/lockstep/chaos/check"
+	"github.com/lockstep-raft/lockstep/chaos/history"
+	"github.com/lockstep-raft/lockstep/fsm"
+)
+
+// judge stops observing and draws the conclusion. The folder of a run that disagreed or lost a replica stays.
+func (r *run) judge(elapsed time.Duration, settled bool, goal fsm.RoundNumber) (*Verdict, error) {
+	r.observer.Finish(r.ctx)
+	checks := r.conclude(settled)
+	e := Evidence{
+		Checks: &checks,
+		Views:  r.observer.Views(), Processes: r.processes(), Counts: r.observer.Counts(),
+		Disagreement: r.observer.Disagreement(), Settled: settled, Traffic: r.driver.Traffic(), early: r.early,
+	}
+	if settled { // a timer may have made rounds since then
+		complete := r.observer.countsUpTo(max(goal, leastReported(e.Views)))
+		e.Counts, e.UnderWay = complete, e.Counts.Rounds-complete.Rounds
+	}
+	v := Judge(e)
+	v.Elapsed = elapsed
+	if err := r.writeReport(v.overrule(checks)); err != nil {
+		return nil, err
+	}
+	if v.Judgement == Disagreed || r.lost() {
+		return &v, r.cluster.folder.Keep()
+	}
+	return &v, nil
+}
+
+// conclude ends the history and gives what the checkers say of it.
+//
+// A run does not know what was done to its replicas from outside, so a replica that stays away is no violation. The history then breaks off:
+// what it lacks may still happen.
+func (r *run) conclude(settled bool) check.Verdict {
+	last, views := history.Event{Kind: history.Ended, Text: r.early}, r.observer.Views()
+	if !settled || r.lost() || slices.ContainsFunc(views, func(v ReplicaView) bool { return !v.Reachable }) {
+		last = history.Event{Kind: history.Note, Text: unsettled(views)}
+	}
+	r.record.end(last)
+	return r.record.suite.Finish(r.ctx)
+}
+
+// overrule puts the run's judgement in place of the checkers', if it is worse: the observer sees what no history has.
+func (v Verdict) overrule(checks check.Verdict) check.Verdict {
+	if j := v.Judgement.Check(); j != check.Agreed && j != checks.Judgement {
+		checks.Judgement, checks.Sentence = j, v.Sentence
+	}
+	return checks
+}
+
+// writeReport finishes the report, if one was asked for.
+func (r *run) writeReport(checks check.Verdict) error {
+	if r.record.report == nil {
+		return nil
+	}
+	for i := range r.cluster.Members() {
+		if err := copyFile(r.record.report.LogPath(i+1), r.cluster.LogPath(i)); err != nil {
+			return err
+		}
+	}
+	return r.record.report.Finish(checks)
+}
+
+func copyFile(to, from string) error {
+	text, err := os.Open(from)
+	if err != nil {
+		return err
+	}
+	defer text.Close()
+	out, err := os.Create(to)
+	if err != nil {
+		return err
+	}
+	_, err = io.Copy(out, text)
+	return errors.Join(err, out.Close())
+}
