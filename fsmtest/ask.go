@@ -101,7 +101,7 @@ func (l *life) isDead() bool {
 	case <-l.dead:
 		return true
 	default:
-		return false
+		return l.fence.Err() != nil // raft may answer yet, though nothing reaches the machine
 	}
 }
 

@@ -25,7 +25,7 @@ func (g *game) byCause(f *finding) *finding {
 	if f.way != repeating {
 		f = g.orChance(f)
 	}
-	if f.way == repeating && !f.note { // a goroutine that Apply has left behind looks like chance
+	if f.way == repeating && !f.note && !g.isOverdue() { // a goroutine that Apply has left behind looks like chance
 		if later := g.changesLater(f.script); later != nil {
 			later.drawn, f = f.drawn, later
 		}
@@ -40,7 +40,7 @@ func (g *game) byCause(f *finding) *finding {
 func (g *game) orChance(f *finding) *finding {
 	var chance *finding
 	known, first := maps.Clone(g.heard[f.way]), g.play(f.script, treatment{})
-	for n, until := 0, time.Now().Add(chanceTime); n < chancePlays && time.Now().Before(until); n++ {
+	for n, until := 0, g.after(chanceTime); n < chancePlays && time.Now().Before(until); n++ {
 		next := g.play(f.script, treatment{})
 		if d := g.judge(repeating, f.script, first, next, g.heard[f.way]); d != nil && len(d.differences) > 0 {
 			known.learn(first, next)
@@ -56,7 +56,7 @@ func (g *game) orChance(f *finding) *finding {
 	if chance == nil || len(known.clean(where, slices.Clone(f.differences))) > 0 && g.try(f.way, f.script, known) != nil {
 		return f
 	}
-	chance = g.shrink(chance, g.heard[f.way], time.Now().Add(shrinkTime))
+	chance = g.shrink(chance, g.heard[f.way], g.after(shrinkTime))
 	chance.drawn = f.drawn
 	return chance
 }
@@ -64,7 +64,7 @@ func (g *game) orChance(f *finding) *finding {
 // changesLater returns a finding if the snapshots of one machine are seen to change after a command. It tries the beginnings of a script, too.
 func (g *game) changesLater(s script) *finding {
 	idle := g.listen(repeating, s)
-	for n, until := 1, time.Now().Add(chanceTime); n <= latePlays && time.Now().Before(until); n++ {
+	for n, until := 1, g.after(chanceTime); n <= latePlays && time.Now().Before(until); n++ {
 		begin := script{entries: s.entries[:min(n, len(s.entries))]}
 		begin.cut = len(begin.entries)
 		var before, after []byte

@@ -3,6 +3,7 @@ package fsmtest
 import (
 	"encoding/json"
 	"fmt"
+	"math/rand/v2"
 	"os"
 	"regexp"
 	"strings"
@@ -25,14 +26,23 @@ func (g *game) child(e errand) {
 	var told verdict
 	end := func(unfinished string) {
 		mu.Lock()
-		told.Clusters, told.Unfinished = int(g.judged.Load()), unfinished
+		told.Unfinished = unfinished
 		told.write(e.File)
 		os.Exit(0)
 	}
-	parent := os.Getppid()
+	g.judged = func(t tally) {
+		mu.Lock()
+		defer mu.Unlock()
+		told.add(t)
+	}
+	orphaned := func() bool { return false } // the system ends an exact process with its parent
+	if e.Manner == ordinary {
+		parent := os.Getppid()
+		orphaned = func() bool { return os.Getppid() != parent }
+	}
 	go keepRealTime(func(now time.Duration) {
 		switch moved := time.Duration(movedAt.Load()); {
-		case e.Part == clockPart && now > clockTime, os.Getppid() != parent:
+		case e.Part == clockPart && now > clockTime, orphaned():
 			end("")
 		case e.Part == clusterPart && now-moved > stallTime:
 			end("a cluster stood still. Virtual time cannot pass while a goroutine of the machine spins, or waits for a socket or a mutex.")
@@ -41,15 +51,15 @@ func (g *game) child(e errand) {
 	work := map[string]func(errand, teller){clockPart: g.withPauses, clusterPart: g.inClusters}[e.Part]
 	bubble(func() {
 		work(e, func(f *finding, seed uint64) {
-			v := verdict{Text: g.report(f), Note: f.note, Seed: seed}
+			text := g.report(f)
 			mu.Lock()
 			defer mu.Unlock()
-			told = v
+			if told.Text == "" {
+				told.Trace = fmt.Sprintln(time.Now().UnixNano(), rand.Uint64(), text)
+			}
+			told.Text, told.Note, told.Seed = text, f.note, seed
 			told.write(e.File)
 		})
-		if e.Part == clusterPart && g.judged.Load() == 0 {
-			end("no cluster came to rest")
-		}
 		end("")
 	})
 	end("New or the machine ended the test")

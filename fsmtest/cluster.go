@@ -11,37 +11,38 @@ import (
 	"math/rand/v2"
 	"slices"
 	"sync"
-	"sync/atomic"
 	"time"
 
 	"github.com/hashicorp/raft"
 
 	"github.com/lockstep-raft/lockstep/fsmtest/internal/ground"
+	"github.com/lockstep-raft/lockstep/fsmtest/internal/plan"
 )
 
 // cluster is a few replicas of one machine: real rafts behind their guards, on a simulated network and simulated disks. Everything is in one
 // bubble of testing/synctest.
 type cluster struct {
-	g        *game
-	net      *ground.Network
-	members  []*member // n1 first; the last one joins later
-	lives    []*life   // all that ever were; only the driver adds
-	cuts     map[int]*ground.Rule
-	buried   sync.WaitGroup
-	asking   sync.WaitGroup
-	installs atomic.Int64  // snapshots that were sent
-	roles    chan bool     // hears whenever somebody begins or ceases to lead
-	over     chan struct{} // closed at the end
+	g       *game
+	net     *ground.Network
+	members []*member            // n1 first
+	lives   []*life              // all that ever were; only the driver adds
+	faults  []running            // in the order of their beginnings; only the driver uses them
+	struck  map[*plan.Fault]bool // those that have ended, and had an effect
+	buried  sync.WaitGroup
+	asking  sync.WaitGroup
+	roles   chan bool     // hears whenever somebody begins or ceases to lead
+	over    chan struct{} // closed at the end
 
-	mu      sync.Mutex
-	rng     *rand.Rand
-	log     map[uint64]entry  // what machines were given, by index
-	acked   map[uint64][]byte // commands whose success was told
-	calls   []*request        // what clients asked, by its beginning
-	changed chan struct{}     // closed when somebody begins or ceases to lead
-	moments int               // at which a call began or was answered
-	wrong   *trouble
-	late    bool // the cluster has not come to rest
+	mu       sync.Mutex
+	rng      *rand.Rand
+	log      map[uint64]entry  // what machines were given, by index
+	acked    map[uint64][]byte // commands whose success was told
+	calls    []*request        // what clients asked, by its beginning
+	changed  chan struct{}     // closed when somebody begins or ceases to lead
+	moments  int               // at which a call began or was answered
+	leapEnds time.Time         // a machine whose clock jumps is busy until then
+	wrong    *trouble
+	late     bool // the cluster has not come to rest
 }
 
 // errDone is what raft gets from a machine of a run that has failed.
@@ -53,16 +54,17 @@ const (
 )
 
 // stage lets a cluster live through a story, and waits until it has come to rest.
-func (g *game) stage(steps []step, seed uint64) *cluster {
+func (g *game) stage(told story) *cluster {
+	seed := told.number
 	oldrand.Seed(int64(seed)) //lint:ignore SA1019 raft draws its time-outs there, and a seed must repeat them
-	c := &cluster{g: g, rng: rand.New(rand.NewPCG(seed, 0x73746167)), cuts: map[int]*ground.Rule{}, log: map[uint64]entry{}, acked: map[uint64][]byte{},
+	c := &cluster{g: g, rng: rand.New(rand.NewPCG(seed, 0x73746167)), struck: map[*plan.Fault]bool{}, log: map[uint64]entry{}, acked: map[uint64][]byte{},
 		roles: make(chan bool), over: make(chan struct{}), changed: make(chan struct{})}
 	go c.hear()
 	c.net = ground.NewNetwork(rand.New(rand.NewPCG(seed, 0x6e6574)), 2*time.Second, &ground.Watchdog{Stuck: func(int, int, uint64, string) { c.isLate() }})
-	for n := range founders + 1 {
-		c.members = append(c.members, &member{c: c, number: n + 1, image: ground.NewImage(), wanted: n < founders})
+	for n := range told.replicas {
+		c.members = append(c.members, newMember(c, n+1))
 	}
-	for i, s := range steps {
+	for i, s := range told.steps {
 		if c.hasFailed() {
 			break
 		}
@@ -105,7 +107,7 @@ func (c *cluster) news() (changed <-chan struct{}) {
 }
 
 func (c *cluster) founding() (out raft.Configuration) {
-	for n := range founders {
+	for n := range c.members {
 		id := ground.ServerID(n + 1)
 		out.Servers = append(out.Servers, raft.Server{ID: id, Address: raft.ServerAddress(id)})
 	}
@@ -165,7 +167,7 @@ func (c *cluster) committed(l *life, before uint64, e entry) {
 func (c *cluster) tend() {
 	for _, m := range c.members {
 		m.mu.Lock()
-		begin := m.wanted && !m.gone && m.life == nil
+		begin := m.held == 0 && m.life == nil
 		m.mu.Unlock()
 		if begin && !c.hasFailed() {
 			if err := m.begin(); err != nil {

@@ -1,18 +1,19 @@
 //go:build go1.25
 
-//go:debug asynctimerchan=0
-
 package fsmtest
 
 import (
 	"fmt"
 	"io"
 	"math/rand/v2"
+	"slices"
 	"strings"
 	"testing"
-	"testing/synctest"
+	"time"
 
 	"github.com/hashicorp/raft"
+
+	"github.com/lockstep-raft/lockstep/fsmtest/internal/plan"
 )
 
 // words is a machine: the words that it was told.
@@ -65,26 +66,66 @@ func wordsGame(t *testing.T, machine func(testing.TB) raft.FSM) *game {
 		Command: func(r *rand.Rand) []byte { return fmt.Appendf(nil, "w%d", r.IntN(100)) }})
 }
 
-// Stories must reach what they are there for, and clusters come to rest after them: otherwise no machine would ever fail in one.
-func TestStoriesReachWhatTheyAreFor(t *testing.T) {
-	g := wordsGame(t, newWords)
-	synctest.Test(t, func(t *testing.T) {
-		installs, lives, newcomers := int64(0), 0, 0
-		for chance := range uint64(24) {
-			c := g.stage(g.story(chance), chance)
-			if c.late || c.wrong != nil {
-				t.Errorf("story %d: late %v, wrong %v", chance, c.late, c.wrong)
+// leftOut are the faults of the plan language that no story has, each with its reason.
+var leftOut = map[plan.Kind]string{
+	plan.Starve:      "only real processes can starve; pause is its simulated form",
+	plan.CorruptLink: "raft trusts its transport, and would hand a correct machine a damaged snapshot",
+	plan.CorruptLog:  "the log store must find it; the replica then begins anew, as after wipe",
+	plan.CorruptCkpt: "the snapshot store must find it before Restore; the machine then gets an older snapshot or a leader's, as after crash or wipe",
+	plan.LyingDisk:   "raft itself may lose what it has acknowledged, whatever the machine does",
+}
+
+func TestStoriesHaveTheFaultsOfPlans(t *testing.T) {
+	g, drawn := wordsGame(t, newWords), map[plan.Kind]bool{}
+	for number := range uint64(defaultSeeds * storiesOfSeed) {
+		for _, s := range g.story(storiesOfSeed + number).steps {
+			if s.do != disturb {
+				continue
 			}
-			if c.members[founders].ready() != nil {
-				newcomers++
+			drawn[s.fault.Kind] = true
+			if told := g.tellStep(s); !slices.Contains(strings.Fields(strings.Trim(told, "()")), string(s.fault.Kind)) {
+				t.Errorf("%s lacks the word %s", told, s.fault.Kind)
 			}
-			installs, lives = installs+c.installs.Load(), lives+len(c.lives)
-			c.end()
+			f := *s.fault
+			if spec, _ := plan.SpecOf(f.Kind); spec.Lasting == plan.Lasts {
+				f.For = time.Minute
+			}
+			p := plan.Plan{Time: plan.Time{Run: time.Hour, Quiet: time.Hour}, Replicas: make([]plan.Options, 4),
+				Workload: plan.Workload{Name: "any", Clients: 1}, Faults: []plan.Fault{f}}
+			if err := p.Validate(); err != nil {
+				t.Errorf("no plan may have %v: %v", &f, err)
+			}
 		}
-		if installs == 0 || lives <= 24*founders+newcomers || newcomers == 0 {
-			t.Errorf("%d snapshots were sent, %d lives lived, %d members joined", installs, lives, newcomers)
+	}
+	for _, spec := range plan.Specs() {
+		if reason := leftOut[spec.Kind]; drawn[spec.Kind] == (reason != "") {
+			t.Errorf("%s: drawn by the default seeds: %v; reason to leave it out: %q", spec.Kind, drawn[spec.Kind], reason)
 		}
-	})
+	}
+}
+
+// clustersOnly is the second part of Run.
+func clustersOnly(t *testing.T, machine func(testing.TB) raft.FSM, seeds uint64) (verdict, error) {
+	g := wordsGame(t, machine)
+	if e, ok := ownErrand(); ok {
+		g.child(e)
+	}
+	return g.clusters(errand{Part: clusterPart, First: 1, Last: seeds, Rounds: 1})
+}
+
+// Faults must have an effect, and clusters come to rest after them: otherwise no machine would ever fail in one.
+func TestEveryFaultStrikes(t *testing.T) {
+	const seeds = 22 // each kind has three turns
+	v, _ := clustersOnly(t, newWords, seeds)
+	if v.Clusters != seeds*storiesOfSeed || v.Text != "" {
+		t.Errorf("%d of %d clusters came to rest\n%s%s", v.Clusters, seeds*storiesOfSeed, v.Text, v.Unfinished)
+	}
+	for _, kind := range drawnKinds {
+		if v.Struck[string(kind)] == 0 {
+			t.Errorf("%s has never struck", kind)
+		}
+	}
+	t.Log(v.faults())
 }
 
 // What raft promises is checked too.
@@ -113,24 +154,21 @@ func TestClusterKeepsItsWord(t *testing.T) {
 
 // A machine that hangs while the fewest steps are looked for has failed all the same.
 func TestFindingIsToldBeforeItIsShort(t *testing.T) {
-	g := wordsGame(t, func(testing.TB) raft.FSM { return new(staleWords) })
-	synctest.Test(t, func(t *testing.T) {
-		// A failure that needs a rare order of goroutines cannot be shortened far. Then another story is taken.
-		for first := uint64(1); first < 250; first += 50 {
-			var told []int
-			g.inClusters(errand{First: first, Last: first + 49}, func(f *finding, _ uint64) {
-				told = append(told, len(f.story))
-				if f.drawn < len(f.story) {
-					t.Errorf("%d of %d steps were enough", len(f.story), f.drawn)
-				}
-			})
-			if len(told) != 2 || told[0] < storySteps {
-				t.Fatalf("findings with so many steps were told: %v", told)
-			}
-			if told[1] <= storySteps/2 {
-				return
-			}
+	v, inexact := clustersOnly(t, func(testing.TB) raft.FSM { return new(staleWords) }, defaultSeeds)
+	steps := func(report string) (needed, drawn int) {
+		_, after, _ := strings.Cut(report, "what shows it (")
+		if _, err := fmt.Sscanf(after, "%d of %d", &needed, &drawn); err != nil {
+			t.Fatalf("%v in %q", err, report)
 		}
-		t.Error("none of five findings was shortened to half of a story")
-	})
+		return needed, drawn
+	}
+	if needed, drawn := steps(v.Trace); needed != drawn || drawn < storySteps {
+		t.Errorf("the first report is not of a whole story:\n%s", v.Trace)
+	}
+	if inexact != nil {
+		t.Skip("real time limits the shortening:", inexact)
+	}
+	if needed, _ := steps(v.Text); needed > storySteps/2 {
+		t.Errorf("the last report is not short:\n%s", v.Text)
+	}
 }

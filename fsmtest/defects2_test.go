@@ -142,3 +142,19 @@ func (m *leakMachine) init() {
 	m.toy.init()
 	go func() { select {} }()
 }
+
+// stringMachine loses the error of io.WriteString, which passes Write by if a sink has a method for strings.
+type stringMachine struct{ toy }
+
+func (m *stringMachine) Snapshot() (raft.FSMSnapshot, error) {
+	taken, err := m.toy.Snapshot()
+	return carelessString{taken.(written)}, err
+}
+
+type carelessString struct{ written }
+
+func (s carelessString) Persist(to raft.SnapshotSink) error {
+	_, _ = io.WriteString(to, string(s.written))
+	_ = to.Close()
+	return nil
+}

@@ -9,6 +9,8 @@ import (
 	"runtime/debug"
 
 	"github.com/hashicorp/raft"
+
+	"github.com/lockstep-raft/lockstep/fsmtest/internal/plan"
 )
 
 // driven is a machine as the raft of a life sees it. It notes what the machine is given and what it answers.
@@ -45,7 +47,7 @@ func (l *life) use(method string, e *raft.Log, call func() error) (err error) {
 		return errDone
 	}
 	unwritten := l.awaitWriting()
-	l.m.leap(l.dead)
+	l.leap()
 	l.enters(true)
 	defer l.enters(false)
 	if unwritten != nil {
@@ -92,6 +94,7 @@ func (d driven) Restore(from io.ReadCloser) error {
 	if err != nil {
 		d.m.c.fails(d.life, "Restore", nil, err, "")
 	}
+	d.reaches(plan.InRestore, 1)
 	return err
 }
 

@@ -1,7 +1,6 @@
 package fsmtest
 
 import (
-	"encoding/binary"
 	"flag"
 	"math/rand/v2"
 	"strings"
@@ -77,25 +76,45 @@ func Run(t testing.TB, o Options) {
 	}
 	paused := make(chan verdict, 1)
 	go func() {
-		paused <- g.inVirtualTime(errand{Run: number, Part: clockPart, First: first, Last: min(last, first+3)}, clockTime+childGrace)
+		paused <- g.inVirtualTime(errand{Run: number, Part: clockPart, First: first, Last: min(last, first+3)})
 	}()
 	lists := g.lists(first, last, until)
 	if v := <-paused; !g.told[waiting] && !g.told[repeating] { // those say the same, and more
 		g.relay(v, "with pauses between commands")
 	}
 	t.Logf("tested %s of commands in %.2f s", count(lists, "list", "lists"), time.Since(began).Seconds())
-	if g.failed || testing.Short() {
+	if g.failed || testing.Short() || !g.hasVirtualTime() {
 		return
 	}
-	e, most := errand{Run: number, Part: clusterPart, First: first, Last: last, Most: clusterTime}, clusterTime+childGrace
+	e := errand{Run: number, Part: clusterPart, First: first, Last: last, Rounds: 1, Most: clusterTime}
 	if until.IsZero() {
-		e.Most, most = 0, time.Duration(last-first+2)*childGrace
+		e.Most = 0
 	}
-	began = time.Now()
-	v := g.inVirtualTime(e, most)
+	if *seedFlag != 0 {
+		e.Rounds = repeats
+	}
+	g.testClusters(e)
+}
+
+// repeats is how often the clusters of -fsmtest.seed run while they pass. The failure may be from another binary, or from a run that was not exact.
+const repeats = 16
+
+// testClusters reports what simulated clusters show, and whether their runs were exact.
+func (g *game) testClusters(e errand) {
+	g.t.Helper()
+	began := time.Now()
+	v, inexact := g.clusters(e)
+	if v.Clusters == 0 && v.Unfinished == "" {
+		v.Unfinished = "no cluster came to rest"
+	}
 	g.relay(v, "in simulated clusters")
 	if v.Clusters > 0 {
-		t.Logf("tested %s in %.2f s", count(v.Clusters, "simulated cluster", "simulated clusters"), time.Since(began).Seconds())
+		g.t.Logf("tested %s in %.2f s; faults that struck: %s", count(v.Clusters, "simulated cluster", "simulated clusters"), time.Since(began).Seconds(), v.faults())
+	}
+	if inexact != nil {
+		g.t.Logf("the clusters' runs were not exact, so a seed may run differently next time: %v", inexact)
+	} else {
+		g.t.Log("the clusters' runs were exact")
 	}
 }
 
@@ -123,43 +142,4 @@ func (g *game) lists(first, last uint64, until time.Time) (examined int) {
 		g.t.Logf("note: goroutines of %d machines are left over. End them in t.Cleanup, inside New:\n    %s", g.made, strings.Join(left, "\n    "))
 	}
 	return examined
-}
-
-// Fuzz lets Go's fuzzer draw the commands: it looks for lists that reach new code of the machine.
-func Fuzz(f *testing.F, o Options) {
-	f.Helper()
-	for seed := range uint64(4) {
-		data := make([]byte, 256)
-		r := rand.New(rand.NewPCG(seed, 0))
-		for i := 0; i < len(data); i += 8 {
-			binary.LittleEndian.PutUint64(data[i:], r.Uint64())
-		}
-		f.Add(data)
-	}
-	f.Fuzz(func(t *testing.T, data []byte) {
-		g := newGame(t, o)
-		from := &fuzzed{data, rand.NewPCG(0, 0)}
-		r := rand.New(from)
-		var commands [][]byte
-		for len(from.left) > 0 && len(commands) < g.Commands {
-			commands = append(commands, o.Command(r))
-		}
-		g.examine(g.script(r, commands))
-	})
-}
-
-// fuzzed is a source of random numbers that the fuzzer chose. When they are used up it goes on with others: rand draws again after some
-// numbers, and would never end if all were zeros.
-type fuzzed struct {
-	left []byte
-	then *rand.PCG
-}
-
-func (f *fuzzed) Uint64() uint64 {
-	if len(f.left) == 0 {
-		return f.then.Uint64()
-	}
-	var next [8]byte
-	f.left = f.left[copy(next[:], f.left):]
-	return binary.LittleEndian.Uint64(next[:])
 }

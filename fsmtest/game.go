@@ -7,7 +7,6 @@ import (
 	"reflect"
 	"slices"
 	"strings"
-	"sync/atomic"
 	"testing"
 	"time"
 
@@ -17,16 +16,17 @@ import (
 // game is one call of Run.
 type game struct {
 	Options
-	t      testing.TB
-	home   string          // the machine's module
-	made   int             // machines
-	heard  map[*way]noise  // what is no finding
-	told   map[*way]bool   // as a failure
-	noted  map[*way]bool   // in any way
-	places map[string]bool // that were told, by kind
-	again  string          // the command that repeats a failure
-	failed bool
-	judged atomic.Int64 // clusters
+	t        testing.TB
+	home     string          // the machine's module
+	made     int             // machines
+	heard    map[*way]noise  // what is no finding
+	told     map[*way]bool   // as a failure
+	noted    map[*way]bool   // in any way
+	places   map[string]bool // that were told, by kind
+	again    string          // the command that repeats a failure
+	failed   bool
+	deadline time.Time   // of the fuzzer for this list; zero: none
+	judged   func(tally) // hears of each cluster, in a child process
 }
 
 func newGame(t testing.TB, o Options) *game {
@@ -112,7 +112,7 @@ func (g *game) examine(s script) {
 	}
 	machine, fromSnapshot := g.sample(), g.play(s, restoring.other)
 	for _, w := range ways {
-		if g.told[w] || w.fits != nil && !w.fits(machine) {
+		if g.told[w] || g.isOverdue() || w.fits != nil && !w.fits(machine) {
 			continue
 		}
 		base, other := plain, fromSnapshot // the ways share these two outcomes; a difference is then confirmed with new machines
@@ -157,7 +157,7 @@ func (g *game) troubled(s script, out *outcome) *finding {
 	if out.trouble.entry >= 0 {
 		s = s.without(out.trouble.entry+1, len(s.entries))
 	}
-	return g.shrink(&finding{way: &way{}, trouble: out.trouble, script: s}, nil, time.Now().Add(shrinkTime))
+	return g.shrink(&finding{way: &way{}, trouble: out.trouble, script: s}, nil, g.after(shrinkTime))
 }
 
 // find plays a script in one way.
@@ -179,14 +179,14 @@ func (g *game) confirm(w *way, s script, f *finding) *finding {
 		case next != nil:
 			f = next
 			found++
-		case played == g.tries(w)*2:
+		case played == g.tries(w)*2, g.isOverdue():
 			return nil
 		}
 	}
 	if f.note && g.noted[w] {
 		return nil
 	}
-	return g.shrink(f, known, time.Now().Add(shrinkTime))
+	return g.shrink(f, known, g.after(shrinkTime))
 }
 
 func (g *game) tell(f *finding) {

@@ -4,16 +4,18 @@ package fsmtest
 
 import (
 	"context"
-	"errors"
 	"fmt"
 	"io"
 	"math"
+	"math/rand/v2"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	"github.com/hashicorp/raft"
 
 	"github.com/lockstep-raft/lockstep/fsmtest/internal/ground"
+	"github.com/lockstep-raft/lockstep/fsmtest/internal/plan"
 	"github.com/lockstep-raft/lockstep/fsmtest/internal/raftguard"
 )
 
@@ -22,18 +24,28 @@ type member struct {
 	c      *cluster
 	number int
 	gate   ground.Gate
-	shelf  shelf
+	faults *ground.DiskFaults
+	slow   atomic.Int32            // faults that make Persist late
+	skew   atomic.Int64            // its clock jumps by so much before the machine is used again
+	sent   atomic.Pointer[install] // the last snapshot that it was sent
 
-	mu     sync.Mutex
-	image  ground.Image
-	after  error // why its last life has ended by itself
-	wanted bool  // it shall run
-	gone   bool  // it has left the cluster
-	slow   bool
-	armed  *step // a crash that waits for a write
-	writes int   // and for so many more before
-	leaps  bool  // its clock jumps before the machine is used again
-	life   *life // nil: it is off
+	// Only the driver uses these.
+	shelf   *shelf
+	marker  *marker
+	founded bool // it has had its first life
+	held    int  // faults that keep it from being started
+	shift   int  // of its place in batchSizes
+
+	mu    sync.Mutex
+	image ground.Image
+	after error // why its last life has ended by itself
+	trap  *ground.Trap
+	life  *life // nil: it is off
+}
+
+func newMember(c *cluster, number int) *member {
+	return &member{c: c, number: number, image: ground.NewImage(), shelf: new(shelf), marker: new(marker),
+		faults: ground.NewDiskFaults(rand.New(rand.NewPCG(c.rng.Uint64(), 0)), func(plan.Kind) {})}
 }
 
 // life is a member between power on and power off.
@@ -44,8 +56,12 @@ type life struct {
 	machine raft.FSM
 	disk    *ground.Disk
 	net     *ground.Transport
+	fence   *raftguard.Fence
 	guards  *raftguard.Guards
 	raft    *raft.Raft // nil until it has started
+
+	stopping atomic.Bool
+	stopped  chan struct{}
 
 	entering chan struct{} // holds one: the machine was given something
 	mu       sync.Mutex
@@ -55,30 +71,31 @@ type life struct {
 	answers  map[uint64]*image
 }
 
-// begin gives a member power and starts its raft. Founders know each other from the beginning.
+// begin gives a member power and starts its raft. Members know each other from the beginning.
 func (m *member) begin() error {
-	l := &life{m: m, dead: make(chan struct{}), host: newHost(m.c.g.t), entering: make(chan struct{}, 1), answers: map[uint64]*image{}}
+	l := &life{m: m, dead: make(chan struct{}), stopped: make(chan struct{}), fence: raftguard.NewFence(),
+		host: newHost(m.c.g.t), entering: make(chan struct{}, 1), answers: map[uint64]*image{}}
 	l.machine = m.c.g.machine(l.host)
 	m.mu.Lock()
-	l.disk = ground.NewDisk(m.image, m, &m.gate, l.dead)
-	l.disk.Reached = func(ground.Step, int) { m.wrote(l) }
+	l.disk = ground.NewDisk(m.image, m.faults, &m.gate, l.dead)
+	l.disk.Reached = func(at ground.Step, parts int) { l.reaches(plan.Mode(at), parts) }
 	l.net = ground.NewTransport(m.c.net, m.number, &m.gate, m)
 	after := m.after
 	m.life, m.after = l, nil
 	m.mu.Unlock()
 	m.c.lives = append(m.c.lives, l)
-	fence := raftguard.NewFence()
 	var err error
-	l.guards, err = raftguard.Open(raftguard.Config{FSM: l.given(), Logs: l.disk, Stable: l.disk, Snapshots: openShelf{&m.shelf, l.dead},
-		Transport: l.net, Fence: fence, After: after})
+	l.guards, err = raftguard.Open(raftguard.Config{FSM: l.given(), Logs: l.disk, Stable: l.disk, Snapshots: openShelf{m.shelf, l},
+		Transport: l.net, Marker: m.marker, Fence: l.fence, After: after})
 	if err != nil {
 		return err
 	}
-	go m.watch(l, fence)
+	go m.watch(l)
 	m.c.net.Attach(l.net)
 	conf := m.config()
-	if m.number <= founders {
-		if err := l.guards.Bootstrap(conf, m.c.founding()); err != nil && !errors.Is(err, raft.ErrCantBootstrap) {
+	if !m.founded {
+		m.founded = true
+		if err := l.guards.Bootstrap(conf, m.c.founding()); err != nil {
 			return err
 		}
 	}
@@ -92,6 +109,9 @@ func (m *member) begin() error {
 // electionTime is how long a leader may be silent.
 const electionTime = 2 * time.Second
 
+// batchSizes are the members' limits of entries in one message, and in one ApplyBatch.
+var batchSizes = []int{64, 16, 4}
+
 func (m *member) config() *raft.Config {
 	conf := raft.DefaultConfig()
 	conf.LocalID = ground.ServerID(m.number)
@@ -99,43 +119,66 @@ func (m *member) config() *raft.Config {
 	conf.SnapshotInterval, conf.SnapshotThreshold, conf.TrailingLogs = 10_000*time.Hour, math.MaxUint64, 1
 	conf.HeartbeatTimeout, conf.ElectionTimeout, conf.LeaderLeaseTimeout = electionTime, electionTime, electionTime/2
 	conf.CommitTimeout = electionTime / 10 // the heartbeats of a quiet hour cost more than all commands
+	conf.MaxAppendEntries = batchSizes[(m.number-1+m.shift)%len(batchSizes)]
 	conf.ShutdownOnRemove, conf.NoLegacyTelemetry, conf.NotifyCh = false, true, m.c.roles
 	return conf
 }
 
 // watch ends a life whose guards have ended it. It starts again with what it has.
-func (m *member) watch(l *life, fence *raftguard.Fence) {
+func (m *member) watch(l *life) {
 	select {
-	case <-fence.Stopped():
-		m.off(l, ground.Kept, fence.Err())
+	case <-l.fence.Stopped():
+		m.off(l, ground.Kept, l.fence.Err())
 	case <-l.dead:
 	}
 }
 
 // off takes the power away from a life; nil is the one that runs. It waits for nobody, and raft's own goroutines may call it.
-func (m *member) off(l *life, power ground.Power, why error) {
+func (m *member) off(l *life, power ground.Power, why error) (ran bool) {
 	m.mu.Lock()
 	defer m.mu.Unlock()
 	if m.life == nil || l != nil && l != m.life {
-		return
+		return false
 	}
 	l = m.life
-	m.life, m.after, m.armed = nil, why, nil
+	m.life, m.after = nil, why
 	close(l.dead)
 	_ = l.net.Close() // it gives none
 	m.c.chance(func() { m.image, _, _ = l.disk.After(power, m.c.rng) })
 	m.c.buried.Go(l.bury)
+	return true
 }
 
-// bury waits until the goroutines of a dead life have ended, and ends its machine.
-func (l *life) bury() {
-	ctx, cancel := context.WithTimeout(context.Background(), time.Minute)
+// shutDown ends a member's raft in order, and then its life. It reports whether there was one.
+func (m *member) shutDown() bool {
+	if l := m.ready(); l != nil {
+		l.stop()
+	}
+	return m.off(nil, ground.Kept, nil)
+}
+
+// stop waits until raft's goroutines have ended. Only the first call does something.
+func (l *life) stop() {
+	if l.stopping.Swap(true) {
+		return
+	}
+	defer close(l.stopped)
+	ctx, cancel := context.WithTimeout(context.Background(), raftPatience)
 	defer cancel()
 	if l.guards != nil && l.guards.Shutdown(ctx) == nil {
 		_ = l.guards.Close()
 	}
+}
+
+// bury ends the raft of a dead life, and then its machine.
+func (l *life) bury() {
+	l.stop()
+	<-l.stopped
 	l.host.close()
 }
+
+// raftPatience is how long raft may take to answer: its disk may hang until the story ends.
+const raftPatience = 2 * clockJump
 
 // await waits for an answer of raft, or until the life has ended. A raft that shuts down never answers what waited for its machine.
 func (l *life) await(answer func() error) error {
@@ -145,6 +188,7 @@ func (l *life) await(answer func() error) error {
 	case err := <-answered:
 		return err
 	case <-l.dead:
+	case <-time.After(raftPatience):
 	}
 	select {
 	case err := <-answered: // a success in the last moment must hold too
@@ -162,81 +206,17 @@ func (l *life) committed(future raft.ApplyFuture) error {
 	})
 }
 
-// wrote counts the writes that a crash waits for.
-func (m *member) wrote(l *life) {
-	m.mu.Lock()
-	due := m.life == l && m.armed != nil
-	if due {
-		m.writes--
-		due = m.writes <= 0
-	}
-	power := ground.Kept
-	if due {
-		power = m.armed.power
-	}
-	m.mu.Unlock()
-	if due {
-		m.off(l, power, nil)
-	}
-}
-
-// ready gives the life that runs, if its raft has started.
+// ready gives the life that runs, if its raft has started and does not stand still.
 func (m *member) ready() *life {
 	m.mu.Lock()
 	defer m.mu.Unlock()
-	if m.life == nil || m.life.raft == nil {
+	if m.life == nil || m.life.raft == nil || !m.gate.Open() {
 		return nil
 	}
 	return m.life
 }
 
-// leap lets the time pass by which the clock jumps. For the machine it is the same, and nobody else waits for it.
-func (m *member) leap(dead <-chan struct{}) {
-	if m.isLeaping() {
-		ground.Sleep(clockJump, dead)
-		m.mu.Lock()
-		defer m.mu.Unlock()
-		m.leaps = false
-	}
-}
-
-func (m *member) isLeaping() bool {
-	m.mu.Lock()
-	defer m.mu.Unlock()
-	return m.leaps
-}
-
-const (
-	writeTime     = time.Millisecond
-	slowWriteTime = 40 * time.Millisecond
-	slowSnapshot  = 10 * time.Second
-)
-
-func (m *member) isSlow() bool {
-	m.mu.Lock()
-	defer m.mu.Unlock()
-	return m.slow
-}
-
-// Begin implements ground.Faults.
-func (m *member) Begin(op ground.Op, _ int, dead <-chan struct{}) (rest time.Duration, err error) {
-	if op == ground.OpRead {
-		return 0, nil
-	}
-	takes := writeTime
-	if m.isSlow() {
-		takes = slowWriteTime
-	}
-	if !ground.Sleep(takes/2, dead) {
-		return 0, ground.ErrDead
-	}
-	return takes / 2, nil
-}
-
-// Sync implements ground.Faults.
-func (m *member) Sync(<-chan struct{}) (synced bool, err error) { return true, nil }
-
-// A member need not hear what the network could tell it.
+// Of all that the network could tell, a member hears only of snapshots.
 
 // Asked implements ground.Tap.
 func (m *member) Asked(any) {}
@@ -248,7 +228,9 @@ func (m *member) Answered(any, any) {}
 func (m *member) Sending(int, uint64, uint64) uint64 { return 0 }
 
 // Sent implements ground.Tap.
-func (m *member) Sent(int, *raft.InstallSnapshotRequest, *ground.Body) { m.c.installs.Add(1) }
+func (m *member) Sent(to int, req *raft.InstallSnapshotRequest, body *ground.Body) {
+	m.c.members[to-1].sent.Store(&install{ground.CopyCommand(req).(*raft.InstallSnapshotRequest), body})
+}
 
 // Installing implements ground.Tap.
 func (m *member) Installing(int, *raft.InstallSnapshotRequest, uint64) {}

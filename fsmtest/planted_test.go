@@ -39,6 +39,7 @@ var planted = []struct {
 	{name: "snapshot shares a map", machine: plain[sharedMachine], says: "not of one moment"},
 	{name: "snapshot shares records", machine: plain[recordsMachine], says: "not of one moment"},
 	{name: "write error swallowed", machine: plain[swallowMachine], says: "raft takes the snapshot for complete"},
+	{name: "error of WriteString swallowed", machine: plain[stringMachine], says: "raft takes the snapshot for complete"},
 	{name: "Snapshot clears a field", machine: plain[clearMachine], says: "taking a snapshot changes the machine"},
 	{name: "Log.Data kept", machine: plain[keepMachine], says: "keeps Log.Data"},
 	{name: "Log.Data changed", machine: plain[changeMachine], says: "changed Log.Data"},

@@ -164,7 +164,7 @@ func (r *replica) look() *image {
 func (r *replica) save() []byte {
 	s := &sink{room: -1}
 	r.snapshot(func(snapshot raft.FSMSnapshot) error { return persist(snapshot, s) })
-	return s.Bytes()
+	return s.data
 }
 
 // snapshot takes a snapshot, lets use have it, and releases it.

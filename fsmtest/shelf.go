@@ -3,7 +3,6 @@
 package fsmtest
 
 import (
-	"bytes"
 	"fmt"
 	"io"
 	"slices"
@@ -12,6 +11,7 @@ import (
 	"github.com/hashicorp/raft"
 
 	"github.com/lockstep-raft/lockstep/fsmtest/internal/ground"
+	"github.com/lockstep-raft/lockstep/fsmtest/internal/plan"
 )
 
 // shelf has the snapshots of one member through all its lives. One that was not closed is lost with the power.
@@ -33,7 +33,7 @@ const shelfKept = 2
 // openShelf is a shelf as one life sees it. It implements raft.SnapshotStore.
 type openShelf struct {
 	*shelf
-	dead <-chan struct{}
+	l *life
 }
 
 // Create implements raft.SnapshotStore.
@@ -43,7 +43,7 @@ func (s openShelf) Create(version raft.SnapshotVersion, index, term uint64, memb
 	s.made++
 	meta := raft.SnapshotMeta{Version: version, ID: fmt.Sprintf("%d-%d-%d", term, index, s.made), Index: index, Term: term,
 		Configuration: members, ConfigurationIndex: membersIndex}
-	return &shelfSink{sink: sink{room: -1}, shelf: s, meta: meta}, nil
+	return &shelfSink{sink: sink{room: -1}, shelf: s, meta: meta, step: plan.InInstall}, nil
 }
 
 // List implements raft.SnapshotStore.
@@ -76,36 +76,53 @@ type shelfSink struct {
 	sink
 	shelf openShelf
 	meta  raft.SnapshotMeta
+	step  plan.Mode // that its Close is for a crash: the snapshot is a leader's, or the machine's own
+	err   error
 }
 
 // ID implements raft.SnapshotSink.
 func (s *shelfSink) ID() string { return s.meta.ID }
 
+// fails returns the disk's error for a write or a sync. After one error, all fail.
+func (s *shelfSink) fails(size int, sync bool) error {
+	if s.err == nil && s.shelf.l.isDead() {
+		s.err = ground.ErrDead
+	}
+	if s.err == nil {
+		s.err = s.shelf.l.m.faults.File(size, sync)
+	}
+	return s.err
+}
+
 // Write implements io.Writer.
 func (s *shelfSink) Write(p []byte) (int, error) {
-	select {
-	case <-s.shelf.dead:
-		return 0, ground.ErrDead
-	default:
-		return s.sink.Write(p)
+	if err := s.fails(len(p), false); err != nil {
+		return 0, err
 	}
+	return s.sink.Write(p)
 }
 
 // Close puts the snapshot on the shelf.
 func (s *shelfSink) Close() error {
 	if s.closed {
-		return nil
+		return s.err
 	}
+	if err := s.publish(); err != nil {
+		return err
+	}
+	s.shelf.l.reaches(s.step, 1)
+	return nil
+}
+
+func (s *shelfSink) publish() error {
 	s.shelf.mu.Lock()
 	defer s.shelf.mu.Unlock()
-	select {
-	case <-s.shelf.dead:
-		return ground.ErrDead
-	default:
+	if err := s.fails(0, true); err != nil {
+		return err
 	}
 	s.closed = true
-	s.meta.Size = int64(s.Len())
-	s.shelf.kept = append(s.shelf.kept, &saved{s.meta, bytes.Clone(s.Bytes())})
+	s.meta.Size = int64(len(s.data))
+	s.shelf.kept = append(s.shelf.kept, &saved{s.meta, s.data})
 	slices.SortFunc(s.shelf.kept, func(a, b *saved) int {
 		if a.meta.Term != b.meta.Term {
 			return int(b.meta.Term) - int(a.meta.Term)

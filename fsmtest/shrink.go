@@ -12,6 +12,9 @@ func (g *game) shrink(f *finding, known noise, until time.Time) *finding {
 				next.drawn = f.drawn
 				return next
 			}
+			if g.isOverdue() {
+				break
+			}
 		}
 		return nil
 	}

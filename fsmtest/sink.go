@@ -1,7 +1,6 @@
 package fsmtest
 
 import (
-	"bytes"
 	"errors"
 	"io"
 	"os"
@@ -18,7 +17,7 @@ var (
 
 // sink receives a snapshot as raft's file store does: an error of Close is told once, and then the sink is closed.
 type sink struct {
-	bytes.Buffer
+	data    []byte
 	room    int    // so many bytes can be written; -1: all
 	writing func() // called before each write
 	failed  bool
@@ -35,13 +34,14 @@ func (s *sink) Write(p []byte) (int, error) {
 	if s.closed {
 		return 0, errClosed
 	}
-	if s.room >= 0 && s.Len()+len(p) > s.room {
+	if s.room >= 0 && len(s.data)+len(p) > s.room {
 		s.failed = true
 	}
 	if s.failed {
 		return 0, errFull
 	}
-	return s.Buffer.Write(p)
+	s.data = append(s.data, p...)
+	return len(p), nil
 }
 
 func (s *sink) Close() error {

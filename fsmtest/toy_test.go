@@ -131,6 +131,7 @@ func (written) Release() {}
 type recorder struct {
 	testing.TB
 	failures, notes []string
+	log             string // all else
 }
 
 func (r *recorder) Helper()           {}
@@ -141,6 +142,7 @@ func (r *recorder) Log(args ...any) {
 	if text := fmt.Sprint(args...); strings.HasPrefix(text, "note: ") {
 		r.notes = append(r.notes, text)
 	} else {
+		r.log += text + "\n"
 		r.TB.Log(text)
 	}
 }

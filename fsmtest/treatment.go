@@ -93,6 +93,6 @@ func meanwhile(r *replica, t *host, s script) *replica {
 		r.outcome.trouble = trouble
 	}
 	next := r.follow(t)
-	next.restore(saved.Bytes())
+	next.restore(saved.data)
 	return next
 }

@@ -5,7 +5,6 @@ package fsmtest
 import (
 	"cmp"
 	"slices"
-	"time"
 )
 
 // clustered compares replicas of a cluster with a machine that is given the same log, entry by entry.
@@ -29,15 +28,9 @@ var shelved = &way{
 	pastime:  true,
 }
 
-// storiesOfSeed is how many short stories a seed has.
-const storiesOfSeed = 4
-
-// storyTries is how often a story is lived through before it counts as showing nothing: chance has its part in what a cluster does.
-const storyTries = 4
-
 // live has a cluster live through a story and judges it. It gives nil where all is well, or where the cluster did not come to rest.
-func (g *game) live(steps []step, seed uint64) *finding {
-	c := g.stage(steps, seed)
+func (g *game) live(told story) *finding {
+	c := g.stage(told)
 	defer c.end()
 	s := c.script()
 	f := g.review(c, s)
@@ -45,7 +38,7 @@ func (g *game) live(steps []step, seed uint64) *finding {
 		return nil
 	}
 	f.script = s
-	for i, s := range steps {
+	for i, s := range told.steps {
 		f.story = append(f.story, g.tellStep(s)+c.tellCall(i))
 	}
 	return f
@@ -60,7 +53,11 @@ func (g *game) review(c *cluster, s script) *finding {
 		return nil
 	}
 	movedAt.Store(realTime.Load())
-	g.judged.Add(1)
+	struck := map[string]int{}
+	for f := range c.struck {
+		struck[string(f.Kind)]++
+	}
+	g.judged(tally{1, struck})
 	base := g.play(s, treatment{})
 	if base.trouble != nil {
 		return &finding{way: clustered, trouble: base.trouble}
@@ -111,84 +108,9 @@ func (l *life) outcome(s script, base *outcome) *outcome {
 		}
 	}
 	l.mu.Unlock()
-	if l.m.ready() == l && !l.m.gone {
+	if l.m.ready() == l {
 		r := &replica{g: l.m.c.g, fsm: l.machine, outcome: out}
 		out.last = r.save()
 	}
 	return out
-}
-
-// cluster looks whether the machine fails in the stories of a seed. What is found must be found again to count. It is told at once, and again with fewer
-// steps: the machine may hang meanwhile.
-func (g *game) cluster(seed uint64, tell teller) (found bool) {
-	stories := uint64(storiesOfSeed)
-	if g.Client != nil {
-		stories *= 2 // every other one is for clients
-	}
-	for part := range stories {
-		chance := seed*stories + part
-		steps := g.story(chance)
-		f := g.live(steps, chance)
-		if f == nil {
-			continue
-		}
-		if f.trouble == nil && f.call == nil {
-			g.heard[clustered] = g.listen(clustered, f.script)
-		}
-		if f = g.relive(steps, chance, f); f != nil {
-			f.drawn = len(steps)
-			tell(f, seed)
-			tell(g.shorten(steps, chance, f), seed)
-			return true
-		}
-	}
-	return false
-}
-
-// relive gives a finding of the same kind, if the steps lead to one.
-func (g *game) relive(steps []step, seed uint64, f *finding) *finding {
-	for range storyTries {
-		if next := g.live(steps, seed); next != nil && f.like(next) {
-			return next
-		}
-	}
-	return nil
-}
-
-// shorten leaves out the steps that a finding does not need.
-func (g *game) shorten(steps []step, seed uint64, f *finding) *finding {
-	drawn, until := len(steps), realTime.Load()+int64(storyShrinkTime)
-	for size := (len(steps) + 1) / 2; size > 0 && realTime.Load() < until; {
-		smaller := false
-		for from := len(steps) - size; from > -size && realTime.Load() < until; from -= size {
-			fewer := slices.Delete(slices.Clone(steps), max(from, 0), min(from+size, len(steps)))
-			if next := g.relive(fewer, seed, f); next != nil {
-				steps, f, smaller = fewer, next, true
-				from = min(from, len(steps))
-			}
-		}
-		if size = min(size, len(steps)); !smaller || size > 1 {
-			size /= 2
-		}
-	}
-	f.drawn = drawn
-	return f
-}
-
-// repeats is how often a single seed is gone through. It is there to repeat a failure: in some stories, the order of goroutines decides whether that shows.
-const repeats = 16
-
-// inClusters looks at one seed after the other. It begins none when its time is over.
-func (g *game) inClusters(e errand, tell teller) {
-	rounds := 1
-	if e.First == e.Last {
-		rounds = repeats
-	}
-	for range rounds {
-		for seed := e.First; seed <= e.Last && (e.Most == 0 || time.Duration(realTime.Load()) < e.Most); seed++ {
-			if g.cluster(seed, tell) {
-				return
-			}
-		}
-	}
 }

@@ -1,16 +1,7 @@
 package fsmtest
 
 import (
-	"context"
-	"encoding/json"
-	"errors"
-	"flag"
 	"fmt"
-	"os"
-	"os/exec"
-	"path/filepath"
-	"regexp"
-	"strconv"
 	"strings"
 	"sync"
 	"testing"
@@ -32,11 +23,34 @@ const childVariable = "FSMTEST_CHILD"
 
 // errand is what a child process is to do, in virtual time.
 type errand struct {
-	Run         int    // it is for the so-manieth Run of the test
-	Part        string // clock or cluster
-	First, Last uint64 // seeds
-	Most        time.Duration
+	Run         int           // it is for the so-manieth Run of the test
+	Part        string        // clock or cluster
+	First, Last uint64        // seeds
+	Rounds      int           // how often clusters go through the seeds
+	Most        time.Duration // then no more clusters are begun; 0: no limit
+	Manner      manner
+	Order       int    // of goroutines, in an exact process
 	File        string // for what it finds
+}
+
+// manner says how a child process runs. It is one digit in an errand, so both exact manners take the same course until a finding.
+type manner uint8
+
+const (
+	ordinary    manner = iota
+	exactSearch        // ends at its first finding
+	exactShrink        // goes on to shorten it
+)
+
+// limit is the time after which the process is killed.
+func (e errand) limit() time.Duration {
+	switch {
+	case e.Part == clockPart:
+		return clockTime + childGrace
+	case e.Most > 0:
+		return e.Most + childGrace
+	}
+	return time.Duration(e.Last-e.First+2) * childGrace
 }
 
 // The parts of a test that need virtual time.
@@ -51,10 +65,11 @@ var pauses = []time.Duration{61 * time.Second, 90 * time.Minute}
 
 // verdict is what the child process tells.
 type verdict struct {
+	tally
 	Text       string // the report; "" if nothing was found
 	Note       bool
 	Seed       uint64
-	Clusters   int    // that came to rest and were judged
+	Trace      string // the first report, with its virtual time and the runtime's next random number: only equal runs share it
 	Unfinished string // why the errand was not done to its end
 }
 
@@ -81,16 +96,18 @@ func countRun(t testing.TB) int {
 
 // inVirtualTime runs the same test in a process of its own, where time is virtual (testing/synctest). A machine may use what such a
 // bubble forbids, and the runtime ends the process at that: this is no failure of the machine.
-func (g *game) inVirtualTime(e errand, most time.Duration) verdict {
-	if !virtualTime || !strings.HasPrefix(g.t.Name(), "Test") {
+func (g *game) inVirtualTime(e errand) verdict {
+	if !g.hasVirtualTime() {
 		return verdict{}
 	}
-	v, err := g.send(e, most)
+	v, err := g.send(e, runOrdinarily)
 	if err != nil {
 		v.Unfinished = err.Error()
 	}
 	return v
 }
+
+func (g *game) hasVirtualTime() bool { return virtualTime && strings.HasPrefix(g.t.Name(), "Test") }
 
 // relay reports a child's finding. If the child ended early without one, a note says so: silence would mean that the machine has passed.
 func (g *game) relay(v verdict, part string) {
@@ -102,64 +119,6 @@ func (g *game) relay(v verdict, part string) {
 	case v.Unfinished != "":
 		g.say(fmt.Sprintf("the test %s did not run to its end: %s", part, v.Unfinished), true)
 	}
-}
-
-// send waits for a child process. The verdict holds what the child has told, also beside an error.
-func (g *game) send(e errand, most time.Duration) (v verdict, err error) {
-	program, err := os.Executable()
-	if err != nil {
-		return v, err
-	}
-	dir, err := os.MkdirTemp("", "fsmtest")
-	if err != nil {
-		return v, err
-	}
-	defer os.RemoveAll(dir)
-	e.File = filepath.Join(dir, "verdict")
-	task, err := json.Marshal(e)
-	if err != nil {
-		return v, err
-	}
-	ctx, cancel := context.WithTimeout(context.Background(), most)
-	defer cancel()
-	child := exec.CommandContext(ctx, program, g.childArguments(e.First)...)
-	child.Env = append(os.Environ(), childVariable+"="+string(task),
-		"TMPDIR="+dir, "TMP="+dir, // the child exits without the test's clean-ups
-		"GODEBUG="+strings.TrimPrefix(os.Getenv("GODEBUG")+",asynctimerchan=0,randseednop=0", ",")) // what a go line before 1.23 asks for has no virtual time
-	if e.Part == clusterPart {
-		child.Env = append(child.Env, "GOMAXPROCS=1") // fewer orders in which things may happen
-	}
-	var last lastWords
-	child.Stdout, child.Stderr, child.WaitDelay = &last, &last, time.Second
-	ended := child.Run()
-	text, err := os.ReadFile(e.File)
-	if err == nil {
-		err = json.Unmarshal(text, &v)
-	}
-	switch {
-	case ctx.Err() != nil:
-		return v, fmt.Errorf("its process was ended after %v", most)
-	case ended != nil && !errors.Is(ended, exec.ErrWaitDelay):
-		return v, fmt.Errorf("its process ended with %w%s", ended, last.reason())
-	case err != nil:
-		return v, errors.New("a second process of this test did not come to the same call of Run")
-	}
-	return v, nil
-}
-
-// pattern selects a test, and no other, in go test -run.
-func pattern(test string) string {
-	return "^" + strings.ReplaceAll(regexp.QuoteMeta(test), "/", "$/^") + "$"
-}
-
-func (g *game) childArguments(seed uint64) []string {
-	args := []string{"-test.run=" + pattern(g.t.Name()), "-test.count=1", "-fsmtest.seed=" + strconv.FormatUint(seed, 10)}
-	flag.Visit(func(f *flag.Flag) {
-		if !strings.HasPrefix(f.Name, "test.") && !strings.HasPrefix(f.Name, "fsmtest.") {
-			args = append(args, "-"+f.Name+"="+f.Value.String())
-		}
-	})
-	return args
 }
 
 // teller is given what a seed shows. It may be told more than once: the last time counts.

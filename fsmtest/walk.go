@@ -71,7 +71,7 @@ func (w *walker) walk(v reflect.Value) *image {
 	if w.parts++; w.parts > maxParts {
 		panic(tooLarge{})
 	}
-	switch how := planOf(v.Type()); {
+	switch how := layoutOf(v.Type()); {
 	case how.blank:
 		return newLeaf(leaf, "", true)
 	case how.special != nil:
@@ -126,7 +126,7 @@ func (w *walker) held(v reflect.Value) *image {
 		return newLeaf(leaf, "error "+strconv.Quote(v.Interface().(error).Error()), false)
 	}
 	in := w.inside(v)
-	if planOf(v.Type()).blank {
+	if layoutOf(v.Type()).blank {
 		return in
 	}
 	return held(in, v.Type())
@@ -175,7 +175,7 @@ func (w *walker) acyclic(v reflect.Value, look func(reflect.Value) *image) *imag
 var back = newLeaf(leaf, "(back)", false)
 
 func (w *walker) fields(v reflect.Value) *image {
-	how := planOf(v.Type())
+	how := layoutOf(v.Type())
 	for _, i := range how.locks {
 		w.locks.take(open(v.Field(i)))
 	}

@@ -11,11 +11,16 @@ import (
 	"time"
 
 	"github.com/hashicorp/raft"
+
+	"github.com/lockstep-raft/lockstep/fsmtest/internal/plan"
 )
 
 // Virtual time stands still while a goroutine waits for a mutex. A machine may hold one from Snapshot to Release, and so keep Apply and Restore waiting, as
 // databases do. Nothing here may need time then: so the machine is given nothing more until its snapshot is being written, and the snapshot is released
 // as soon as it is.
+
+// slowSnapshot is how late a slow disk writes a snapshot.
+const slowSnapshot = 10 * time.Second
 
 // drivenSnapshot is written late where the disk is slow.
 type drivenSnapshot struct {
@@ -73,7 +78,8 @@ func (s *drivenSnapshot) Persist(to raft.SnapshotSink) (err error) {
 	if !s.begin() {
 		return errors.New("the snapshot was given up")
 	}
-	if s.l.m.isSlow() {
+	to.(*shelfSink).step = plan.InPublish
+	if s.l.m.slow.Load() > 0 {
 		s.l.dawdle(slowSnapshot)
 	}
 	defer func() {

@@ -7,8 +7,8 @@ import (
 	"sync"
 )
 
-// plan says how values of a type are walked. It is made once for each type.
-type plan struct {
+// layout says how values of a type are walked. It is made once for each type.
+type layout struct {
 	blank   bool // nothing in it can be compared, or is for replicas to share
 	special func(*walker, reflect.Value) *image
 	fields  []field
@@ -20,13 +20,13 @@ type field struct {
 	name  string
 }
 
-var plans sync.Map // reflect.Type to *plan
+var layouts sync.Map // reflect.Type to *layout
 
-func planOf(t reflect.Type) *plan {
-	if known, ok := plans.Load(t); ok {
-		return known.(*plan)
+func layoutOf(t reflect.Type) *layout {
+	if known, ok := layouts.Load(t); ok {
+		return known.(*layout)
 	}
-	how := &plan{special: specialOf(t), blank: isBlank(t)}
+	how := &layout{special: specialOf(t), blank: isBlank(t)}
 	if t.Kind() == reflect.Struct && !how.blank {
 		for i := range t.NumField() {
 			f := t.Field(i)
@@ -38,7 +38,7 @@ func planOf(t reflect.Type) *plan {
 			}
 		}
 	}
-	plans.Store(t, how)
+	layouts.Store(t, how)
 	return how
 }
 

@@ -1,0 +1,152 @@
+//go:build go1.25
+
+package fsmtest
+
+import (
+	"time"
+
+	"github.com/lockstep-raft/lockstep/fsmtest/internal/plan"
+)
+
+// usual adds one of the episodes that show most defects of machines.
+func (a *author) usual(n int) {
+	switch a.r.IntN(12) {
+	case 0, 1, 2, 3, 4:
+		a.behind(n)
+	case 5:
+		a.add(step{do: disturb, fault: &plan.Fault{Kind: plan.Crash, Nodes: plan.Named(plan.All), Power: plan.Lost, For: nightTime}})
+	default:
+		a.episode(oneOf(a.r, plan.Clock, plan.Clock, plan.Crash, plan.CrashIn, plan.Transfer, plan.Members), n)
+	}
+}
+
+// episode adds a fault of a member, the steps in which it can strike, and its end.
+func (a *author) episode(kind plan.Kind, n int) {
+	f := a.fault(kind, n)
+	switch kind {
+	case plan.Transfer, plan.Rolling:
+		a.add(step{do: disturb, fault: f})
+	case plan.Clock:
+		a.jump(f, n)
+	case plan.StaleInstall:
+		a.installs(n)
+		a.commands(4)
+		a.add(step{do: disturb, fault: f})
+	default:
+		a.add(step{do: disturb, fault: f})
+		a.provoke(f, n)
+		a.add(step{do: mend, fault: f})
+	}
+}
+
+// fault draws the fields of a fault of a member. Faults of links hit all of them.
+func (a *author) fault(kind plan.Kind, n int) *plan.Fault {
+	f, all := &plan.Fault{Kind: kind, Nodes: plan.Listed(n)}, plan.Named(plan.All)
+	if spec, _ := plan.SpecOf(kind); len(spec.Modes) > 0 {
+		f.Mode = oneOf(a.r, spec.Modes...)
+	}
+	switch kind {
+	case plan.Delay:
+		f.Nodes, f.To, f.Delay, f.Jitter = all, all, 20*time.Millisecond, 100*time.Millisecond
+	case plan.Loss:
+		f.Nodes, f.To, f.Rate = all, all, 0.1
+	case plan.Duplicate, plan.Reorder:
+		f.Nodes, f.To, f.Rate, f.Delay = all, all, 0.3, 200*time.Millisecond
+	case plan.SlowLink:
+		f.Nodes, f.To, f.Bytes = all, all, 4096
+	case plan.Cut:
+		f.To = plan.Named(plan.Others)
+	case plan.Ring:
+		f.Nodes = plan.Target{}
+	case plan.Bridge:
+		f.Nodes = plan.Named(plan.Follower) // followers send each other nothing
+	case plan.Swizzle:
+		f.Gap = electionTime / 2
+	case plan.TruncatedInstall, plan.FullDisk:
+		f.Bytes = 1 + a.r.IntN(16)
+	case plan.SlowInstall:
+		f.Bytes = 256
+	case plan.Crash, plan.CrashIn:
+		f.Power = oneOf(a.r, plan.Kept, plan.Lost, plan.Torn)
+		if f.Mode == plan.InAppend {
+			f.After = a.r.IntN(3)
+		}
+	case plan.Rolling:
+		f.Nodes, f.Gap, f.Shift = plan.Target{}, electionTime/2, 1
+	case plan.Clock:
+		f.Mode, f.Skew = plan.Jump, clockJump
+	case plan.DiskError:
+		f.Op = oneOf(a.r, plan.OpCheckpoint, plan.OpCheckpoint, plan.OpAppend, plan.OpTruncate, plan.OpVote)
+	case plan.FsyncError:
+		f.Mode = oneOf(a.r, plan.Once, plan.Always) // after a dropped one the disk lies
+	case plan.SlowDisk:
+		f.Delay = 40 * time.Millisecond
+	case plan.Wipe:
+		f.Mode = plan.Careful // an abrupt one may lose what raft has acknowledged
+	case plan.Transfer:
+		f.Nodes, f.To = plan.Target{}, plan.Named(plan.Follower)
+	}
+	return f
+}
+
+// provoke adds the steps in which a fault can strike.
+func (a *author) provoke(f *plan.Fault, n int) {
+	switch {
+	case f.Kind == plan.DuplicateInstall, f.Kind == plan.TruncatedInstall, f.Kind == plan.SlowInstall, f.Mode == plan.InInstall, f.Mode == plan.InRestore:
+		a.installs(n)
+		return
+	case f.Mode == plan.InVote, f.Op == plan.OpVote:
+		a.episode(plan.Transfer, n)
+	case f.Mode == plan.InCompact, f.Op == plan.OpTruncate: // the log reaches back to the older one of two snapshots
+		a.add(step{do: snapshot, member: n})
+	case f.Kind == plan.FullDisk, f.Kind == plan.FsyncError: // the first error of the log ends the replica, so Persist comes first
+		a.add(step{do: snapshot, member: n})
+	}
+	a.commands(4)
+	a.add(step{do: wait, gap: oneOf(a.r, electionTime/4, 2*electionTime)}, step{do: snapshot, member: n})
+	a.commands(4)
+}
+
+// jump adds the story's only jump of a clock: each costs a minute of heartbeats.
+func (a *author) jump(f *plan.Fault, n int) {
+	if a.jumped {
+		return
+	}
+	a.jumped = true
+	if a.r.IntN(2) == 0 { // what Restore does with the time shows then
+		kill := a.fault(plan.Kill, n)
+		a.add(step{do: snapshot, member: n}, step{do: disturb, fault: kill}, step{do: mend, fault: kill})
+		a.commands(2)
+	}
+	a.add(step{do: disturb, fault: f})
+}
+
+// installs has a member sent a snapshot, and waits for that.
+func (a *author) installs(n int) {
+	a.behind(n)
+	a.add(step{do: wait, gap: 2 * electionTime})
+}
+
+// behind keeps a member from hearing of commands until the others have them in snapshots only: it is sent one then. It may be busy with a
+// snapshot of its own.
+func (a *author) behind(n int) {
+	if a.r.IntN(3) > 0 {
+		slow := a.fault(plan.SlowDisk, n)
+		a.add(step{do: disturb, fault: slow}, step{do: snapshot, member: n})
+		defer a.add(step{do: mend, fault: slow})
+		a.commands(6)
+	} else {
+		a.add(step{do: snapshot, member: n})
+	}
+	cut := &plan.Fault{Kind: plan.Partition, Nodes: plan.Listed(n)}
+	a.add(step{do: disturb, fault: cut})
+	for range 3 {
+		a.commands(4)
+		for other := 1; other <= a.replicas; other++ {
+			if other != n {
+				a.add(step{do: snapshot, member: other})
+			}
+		}
+	}
+	a.add(step{do: mend, fault: cut})
+}

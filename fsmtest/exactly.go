@@ -1,0 +1,101 @@
+//go:build go1.25
+
+package fsmtest
+
+import (
+	"cmp"
+	"errors"
+	"fmt"
+	"os"
+	"os/exec"
+	"path/filepath"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/lockstep-raft/lockstep/fsmtest/internal/exact"
+)
+
+// Each seed's clusters have a process of their own, which package exact starts. So a seed runs alike among other seeds and alone.
+// All that the process is given is part of its run, even the length of a path: what differs between two calls of go test is kept out.
+
+// clusters does an errand in exact processes. From the first one that is not exact, one ordinary process does the rest.
+func (g *game) clusters(e errand) (all verdict, inexact error) {
+	began := time.Now()
+	for round := range e.Rounds {
+		for seed := e.First; seed <= e.Last && (e.Most == 0 || time.Since(began) < e.Most); seed++ {
+			v, err := g.exactSeed(errand{Run: e.Run, Part: clusterPart, First: seed, Last: seed, Rounds: 1, Order: round})
+			if err != nil && v.Text == "" {
+				e.First = seed
+				v = g.inVirtualTime(e)
+			}
+			v.add(all.tally)
+			if all = v; err != nil || v.Text != "" {
+				return all, err
+			}
+		}
+	}
+	return all, nil
+}
+
+// exactSeed looks at one seed. A second process shortens a finding, and must come to it by the same run. An error says why the verdict is not exact.
+func (g *game) exactSeed(e errand) (verdict, error) {
+	e.Manner = exactSearch
+	found, err := g.send(e, runExactly)
+	if found.Text == "" {
+		if err == nil && found.Unfinished != "" {
+			err = errors.New(found.Unfinished)
+		}
+		return found, err
+	}
+	e.Manner = exactShrink
+	short, later := g.send(e, runExactly)
+	if err = cmp.Or(err, later); err == nil && short.Trace != found.Trace {
+		err = errors.New("two processes of one seed ran differently")
+	}
+	found.Text = cmp.Or(short.Text, found.Text)
+	return found, err
+}
+
+// An exact process begins as this one did: it runs the test's set-up again, and no other test.
+var (
+	firstEnvironment = os.Environ()
+	firstFolder, _   = os.Getwd() // "" is the folder of the moment
+)
+
+// passing are the variables that shells, make and go test set anew each time.
+var passing = []string{"_", "SHLVL", "OLDPWD", "MAKEFLAGS", "MAKELEVEL", "MFLAGS", "GOCOVERDIR"}
+
+// runExactly is a runner. Its error may be a doubt about a process that has done its errand.
+func runExactly(child *exec.Cmd, e errand, dir string) error {
+	folder, err := os.Open(dir)
+	if err != nil {
+		return err
+	}
+	defer folder.Close()
+	// go test builds in a folder with a random name. Where no link can be made, the program still finds a fixed name in os.Args.
+	if link := filepath.Join(dir, filepath.Base(child.Path)); os.Link(child.Path, link) == nil {
+		child.Path, child.Args[0] = link, filepath.Join(inherited, filepath.Base(link))
+	} else {
+		child.Args[0] = "/proc/self/exe"
+	}
+	child.Dir, child.ExtraFiles = firstFolder, []*os.File{folder}
+	child.Env = e.environment(slices.DeleteFunc(slices.Sorted(slices.Values(firstEnvironment)), func(variable string) bool {
+		name, _, _ := strings.Cut(variable, "=")
+		return slices.Contains(passing, name)
+	}), inherited)
+	run, err := exact.Start(child, exact.Options{Seed: e.First*repeats + uint64(e.Order)})
+	if err != nil {
+		return err
+	}
+	if err := run.Wait(); err != nil {
+		return err
+	}
+	if doubts := run.Doubts(); len(doubts) > 0 {
+		return fmt.Errorf("chance came into the test's process: %s", strings.Join(doubts, "; "))
+	}
+	return nil
+}
+
+// inherited is the name under which every exact process finds its temporary folder.
+const inherited = "/proc/self/fd/3"

@@ -1,0 +1,195 @@
+//go:build go1.25
+
+package fsmtest
+
+import (
+	"slices"
+	"time"
+
+	"github.com/hashicorp/raft"
+
+	"github.com/lockstep-raft/lockstep/fsmtest/internal/ground"
+	"github.com/lockstep-raft/lockstep/fsmtest/internal/plan"
+)
+
+// ending ends a fault, and returns how often it had an effect.
+type ending = func() (hits uint64)
+
+// running is a fault that has begun.
+type running struct {
+	fault *plan.Fault
+	end   ending
+}
+
+func hit(did bool) uint64 {
+	if did {
+		return 1
+	}
+	return 0
+}
+
+// over is the ending of a fault that has done all its work.
+func over(did bool) ending { return func() uint64 { return hit(did) } }
+
+// disturb begins a fault.
+func (c *cluster) disturb(f *plan.Fault) {
+	roles, leader := plan.Roles{Replicas: len(c.members)}, c.leader()
+	if leader != nil {
+		roles.Leader = leader.m.number
+	}
+	begun := func(end ending) { c.faults = append(c.faults, running{f, end}) }
+	switch f.Kind {
+	case plan.Delay, plan.Loss, plan.Duplicate, plan.Reorder, plan.SlowLink, plan.Cut, plan.Partition, plan.Ring, plan.Bridge,
+		plan.DuplicateInstall, plan.TruncatedInstall, plan.SlowInstall:
+		r := ground.RuleOf(f, roles)
+		c.net.Add(r)
+		begun(func() uint64 { return c.net.Remove(r) })
+	case plan.Swizzle:
+		c.chance(func() { begun(c.net.Swizzle(f, roles, c.rng)) })
+	case plan.Transfer:
+		if id := ground.ServerID(f.To.Resolve(roles)[0]); leader != nil {
+			term := leader.raft.CurrentTerm()
+			leader.raft.LeadershipTransferToServer(id, raft.ServerAddress(id)) // nobody waits: it may not end, and the guards end its raft then
+			begun(func() uint64 { return hit(leader.raft.CurrentTerm() > term) })
+		}
+	case plan.Rolling:
+		begun(over(c.roll(f)))
+	default:
+		for _, n := range f.Nodes.Resolve(roles) {
+			begun(c.members[n-1].disturb(f))
+		}
+	}
+	if f.For > 0 {
+		time.Sleep(f.For)
+		c.mend(func(other *plan.Fault) bool { return other == f })
+	}
+}
+
+// mend ends some faults, and counts those that have struck.
+func (c *cluster) mend(which func(*plan.Fault) bool) {
+	for _, r := range c.faults {
+		if which(r.fault) && r.end() > 0 {
+			c.struck[r.fault] = true
+		}
+	}
+	c.faults = slices.DeleteFunc(c.faults, func(r running) bool { return which(r.fault) })
+}
+
+// roll restarts the members one after the other, each with another's size of batches.
+func (c *cluster) roll(f *plan.Fault) (did bool) {
+	for _, m := range c.members {
+		did = m.shutDown() || did
+		time.Sleep(f.Gap)
+		m.shift += f.Shift
+		c.tend()
+		time.Sleep(f.Gap)
+	}
+	return did
+}
+
+// disturb begins a fault of one member.
+func (m *member) disturb(f *plan.Fault) ending {
+	switch f.Kind {
+	case plan.Crash, plan.Kill:
+		return m.hold(over(m.off(nil, ground.Power(f.Left()), nil)))
+	case plan.CrashIn:
+		return m.hold(m.arm(f))
+	case plan.Restart:
+		return m.hold(over(m.shutDown()))
+	case plan.Pause:
+		return m.hold(m.pause())
+	case plan.DiskError, plan.FsyncError, plan.FullDisk:
+		return m.hold(m.faults.Add(*f))
+	case plan.HungDisk:
+		return m.hold(m.slowDown(f))
+	case plan.SlowDisk:
+		return m.slowDown(f)
+	case plan.Clock:
+		m.skew.Store(int64(f.Skew))
+		return func() uint64 { return hit(m.skew.Swap(0) == 0) }
+	case plan.StaleInstall:
+		return over(m.installAgain())
+	case plan.Wipe:
+		return m.wipeCarefully()
+	case plan.Members:
+		return m.leave(f.Variant())
+	}
+	panic("fsmtest: no fault of a member: " + f.String())
+}
+
+// hold keeps a member from being started until a fault ends.
+func (m *member) hold(end ending) ending {
+	m.held++
+	return func() uint64 {
+		m.held--
+		return end()
+	}
+}
+
+func (m *member) pause() ending {
+	ran := m.ready() != nil
+	m.gate.Close()
+	return func() uint64 {
+		m.gate.Reopen()
+		return hit(ran)
+	}
+}
+
+// slowDown begins a fault of the disk that makes Persist late, too.
+func (m *member) slowDown(f *plan.Fault) ending {
+	end := m.faults.Add(*f)
+	m.slow.Add(1)
+	return func() uint64 {
+		m.slow.Add(-1)
+		return end()
+	}
+}
+
+// arm has the member lose its power at a step to come.
+func (m *member) arm(f *plan.Fault) ending {
+	trap := &ground.Trap{Fault: f}
+	m.mu.Lock()
+	defer m.mu.Unlock()
+	m.trap = trap
+	return func() uint64 {
+		m.mu.Lock()
+		defer m.mu.Unlock()
+		m.trap = nil
+		return hit(trap.Sprung)
+	}
+}
+
+// reaches takes the power from a life if a crash waits for this step.
+func (l *life) reaches(at plan.Mode, parts int) {
+	l.m.mu.Lock()
+	trap := l.m.trap
+	due := l.m.life == l && trap != nil && trap.Springs(at, parts)
+	l.m.mu.Unlock()
+	if due {
+		l.m.off(l, ground.Power(trap.Fault.Left()), nil)
+	}
+}
+
+// leap lets the time pass by which the clock jumps. For the machine it is the same, and nobody else waits for it.
+func (l *life) leap() {
+	if skew := time.Duration(l.m.skew.Swap(0)); skew > 0 {
+		l.m.c.chance(func() { l.m.c.leapEnds = time.Now().Add(skew) })
+		ground.Sleep(skew, l.dead)
+	}
+}
+
+// install is a snapshot that a member was sent.
+type install struct {
+	request *raft.InstallSnapshotRequest
+	body    *ground.Body
+}
+
+// installAgain delivers the last one once more.
+func (m *member) installAgain() bool {
+	old, l := m.sent.Load(), m.ready()
+	if old == nil || l == nil {
+		return false
+	}
+	m.c.asking.Go(func() { _, _ = l.net.Redeliver(old.request, old.body) }) // its sender listens no more
+	return true
+}

@@ -1,0 +1,95 @@
+package fsmtest
+
+import (
+	"encoding/binary"
+	"flag"
+	"math/rand/v2"
+	"testing"
+	"time"
+)
+
+// inputTime is when a worker of the fuzzer begins nothing new with an input. Go ends a worker that takes 10 s for one.
+const inputTime = 3 * time.Second
+
+// firstInputs is the size of the inputs that the fuzzer begins with, in bytes.
+const firstInputs = 256
+
+// Fuzz lets Go's fuzzer draw the commands: it looks for lists that reach new code of the machine. It runs no clusters.
+func Fuzz(f *testing.F, o Options) {
+	f.Helper()
+	for seed := range uint64(4) {
+		data := make([]byte, firstInputs)
+		r := rand.New(rand.NewPCG(seed, 0))
+		for i := 0; i < len(data); i += 8 {
+			binary.LittleEndian.PutUint64(data[i:], r.Uint64())
+		}
+		f.Add(data)
+	}
+	// Go would spend a minute on shortening each input that reaches new code, and try no other one meanwhile. Reports are shortened here.
+	if !isGiven("test.fuzzminimizetime") {
+		_ = flag.Set("test.fuzzminimizetime", "0x") // a Go without this flag keeps its own way
+	}
+	z := &fuzzer{o: o, hurried: isGiven("test.fuzzworker"), noted: map[*way]bool{}}
+	f.Fuzz(z.try)
+}
+
+func isGiven(name string) (given bool) {
+	flag.Visit(func(f *flag.Flag) { given = given || f.Name == name })
+	return given
+}
+
+// fuzzer is what one process keeps from input to input.
+type fuzzer struct {
+	o       Options
+	hurried bool          // it is a worker; a stored input that go test runs has no limit
+	noted   map[*way]bool // each note is worked out once
+	longest int           // list that was examined in time
+}
+
+// try examines the list of an input.
+func (z *fuzzer) try(t *testing.T, data []byte) {
+	began, g := time.Now(), newGame(t, z.o)
+	g.noted = z.noted
+	from := &fuzzed{data, rand.NewPCG(0, 0)}
+	r := rand.New(from)
+	var commands [][]byte
+	for len(from.left) > 0 && len(commands) < g.Commands {
+		commands = append(commands, g.Command(r))
+	}
+	if z.hurried {
+		if len(commands) > 2*z.longest && len(data) > firstInputs {
+			t.Skip("the machine may be too slow for a list of this length")
+		}
+		g.deadline = began.Add(inputTime)
+	}
+	g.examine(g.script(r, commands))
+	if !g.isOverdue() {
+		z.longest = max(z.longest, len(commands))
+	}
+}
+
+// after returns the end of a piece of work that may take d.
+func (g *game) after(d time.Duration) time.Time {
+	if end := time.Now().Add(d); g.deadline.IsZero() || end.Before(g.deadline) {
+		return end
+	}
+	return g.deadline
+}
+
+func (g *game) isOverdue() bool { return !g.deadline.IsZero() && time.Now().After(g.deadline) }
+
+// fuzzed is a source of random numbers that the fuzzer chose. When they are used up it goes on with others: rand draws again after some
+// numbers, and would never end if all were zeros.
+type fuzzed struct {
+	left []byte
+	then *rand.PCG
+}
+
+func (f *fuzzed) Uint64() uint64 {
+	if len(f.left) == 0 {
+		return f.then.Uint64()
+	}
+	var next [8]byte
+	f.left = f.left[copy(next[:], f.left):]
+	return binary.LittleEndian.Uint64(next[:])
+}

@@ -1,0 +1,73 @@
+package fsmtest_test
+
+import (
+	"math/rand/v2"
+	"os"
+	"os/exec"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/hashicorp/raft"
+
+	"github.com/lockstep-raft/lockstep/fsmtest"
+)
+
+// auditMachine counts a rare command outside its snapshot.
+type auditMachine struct {
+	toy
+	audits int
+	takes  time.Duration // its first audit
+}
+
+func (m *auditMachine) Apply(l *raft.Log) any {
+	if string(l.Data) != "audit" {
+		return m.toy.Apply(l)
+	}
+	if m.audits++; m.audits == 1 {
+		time.Sleep(m.takes)
+	}
+	return nil
+}
+
+// FuzzFailing is a user's target. Its first inputs pass: only the fuzzer draws a number with four equal bytes.
+func FuzzFailing(f *testing.F) {
+	takes, err := time.ParseDuration(os.Getenv("FSMTEST_FUZZED"))
+	if err != nil {
+		f.Skip("another test runs it")
+	}
+	fsmtest.Fuzz(f, fsmtest.Options{
+		New: func(testing.TB) raft.FSM {
+			m := &auditMachine{takes: takes}
+			m.init()
+			return m
+		},
+		Command: func(r *rand.Rand) []byte {
+			if n := r.Uint32(); n == n&0xff*0x01010101 {
+				return []byte("audit")
+			}
+			return toyCommand(r)
+		},
+	})
+}
+
+func TestFuzzerFindsADefectOfASlowMachine(t *testing.T) {
+	if testing.Short() {
+		t.Skip("takes seconds")
+	}
+	t.Parallel()
+	program, err := os.Executable()
+	if err != nil {
+		t.Fatal(err)
+	}
+	dir := t.TempDir()
+	fails := func(takes string, args ...string) {
+		command := exec.Command(program, args...)
+		command.Dir, command.Env = dir, append(os.Environ(), "FSMTEST_FUZZED="+takes)
+		if out, _ := command.CombinedOutput(); !strings.Contains(string(out), "audits:  ") {
+			t.Fatalf("%s has no report:\n%s", args, out)
+		}
+	}
+	fails("100ms", "-test.run=^$", "-test.fuzz=FuzzFailing", "-test.fuzztime=5000x", "-test.parallel=1", "-test.fuzzcachedir=cache")
+	fails("0s", "-test.run=FuzzFailing") // the input that was stored
+}

@@ -1,0 +1,80 @@
+//go:build go1.25
+
+package fsmtest
+
+import (
+	"slices"
+	"sync/atomic"
+	"time"
+
+	"github.com/hashicorp/raft"
+
+	"github.com/lockstep-raft/lockstep/fsmtest/internal/ground"
+	"github.com/lockstep-raft/lockstep/fsmtest/internal/plan"
+)
+
+// leave takes a member's vote, or its place in the cluster, or that and its data. It is a voter again at the end.
+func (m *member) leave(how plan.Mode) ending {
+	if !m.c.isWhole() {
+		return over(false)
+	}
+	id, ask := ground.ServerID(m.number), (*raft.Raft).RemoveServer
+	if how == plan.Demote {
+		ask = (*raft.Raft).DemoteVoter
+	}
+	left := m.c.change(func(r *raft.Raft) raft.IndexFuture { return ask(r, id, 0, time.Second) })
+	if left && how == plan.Replace {
+		m.wipe()
+	}
+	return func() uint64 {
+		if !m.c.change(func(r *raft.Raft) raft.IndexFuture { return r.AddVoter(id, raft.ServerAddress(id), 0, time.Second) }) {
+			m.c.isLate()
+		}
+		return hit(left)
+	}
+}
+
+// change has the leader change the members.
+func (c *cluster) change(how func(*raft.Raft) raft.IndexFuture) bool {
+	for until := time.Now().Add(electionPatience); time.Now().Before(until) && !c.hasFailed(); time.Sleep(50 * time.Millisecond) {
+		c.tend()
+		if l := c.leader(); l != nil && l.await(how(l.raft).Error) == nil {
+			return true
+		}
+	}
+	return false
+}
+
+// isWhole reports whether the cluster can do without any one member: all have the whole log, and may vote.
+func (c *cluster) isWhole() bool {
+	return c.settles(electionPatience) && !slices.ContainsFunc(c.members, func(m *member) bool { return m.marker.wiped.Load() })
+}
+
+func (m *member) wipeCarefully() ending {
+	if !m.c.isWhole() {
+		return over(false)
+	}
+	m.wipe()
+	return m.hold(over(true))
+}
+
+// wipe ends a member's life, and takes its log and its snapshots.
+func (m *member) wipe() {
+	m.off(nil, ground.Kept, nil)
+	m.mu.Lock()
+	defer m.mu.Unlock()
+	m.image, m.shelf, m.marker, m.after = ground.NewImage(), new(shelf), new(marker), nil
+	m.marker.wiped.Store(true)
+}
+
+// marker implements raftguard.Marker: a member that was wiped gives no vote until it has caught up.
+type marker struct{ wiped atomic.Bool }
+
+func (k *marker) Joining() (bool, error)  { return k.wiped.Load(), nil }
+func (k *marker) Strictly() (bool, error) { return true, nil }
+func (k *marker) String() string          { return "simulated disk" }
+
+func (k *marker) Joined() error {
+	k.wiped.Store(false)
+	return nil
+}

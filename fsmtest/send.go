@@ -1,0 +1,92 @@
+package fsmtest
+
+import (
+	"context"
+	"encoding/json"
+	"errors"
+	"flag"
+	"fmt"
+	"math/rand/v2"
+	"os"
+	"os/exec"
+	"path/filepath"
+	"regexp"
+	"strconv"
+	"strings"
+	"time"
+)
+
+// runner starts a child process and waits for its end. dir is an empty folder for its temporary files and its verdict.
+type runner func(child *exec.Cmd, e errand, dir string) error
+
+func runOrdinarily(child *exec.Cmd, e errand, dir string) error {
+	child.Env = e.environment(os.Environ(), dir)
+	return child.Run()
+}
+
+const verdictFile = "verdict"
+
+// environment adds the errand and the child's settings to some variables.
+func (e errand) environment(variables []string, dir string) []string {
+	e.File = filepath.Join(dir, verdictFile)
+	task, _ := json.Marshal(e) // numbers and strings cannot fail
+	variables = append(variables, childVariable+"="+string(task),
+		"TMPDIR="+dir, "TMP="+dir, "GOTMPDIR="+dir, // the child exits without the test's clean-ups
+		"GODEBUG="+strings.TrimPrefix(os.Getenv("GODEBUG")+",asynctimerchan=0,randseednop=0", ",")) // what a go line before 1.23 asks for has no virtual time
+	if e.Part == clusterPart {
+		variables = append(variables, "GOMAXPROCS=1") // fewer orders in which things may happen
+	}
+	return variables
+}
+
+// send waits for a child process. The verdict holds what the child has told, also beside an error.
+func (g *game) send(e errand, run runner) (v verdict, err error) {
+	program, err := os.Executable()
+	if err != nil {
+		return v, err
+	}
+	dir, err := filepath.Abs(filepath.Join(os.TempDir(), fmt.Sprintf("fsmtest%016x", rand.Uint64()))) // the names of os.MkdirTemp differ in length
+	if err == nil {
+		err = os.Mkdir(dir, 0o700)
+	}
+	if err != nil {
+		return v, err
+	}
+	defer os.RemoveAll(dir)
+	ctx, cancel := context.WithTimeout(context.Background(), e.limit())
+	defer cancel()
+	child := exec.CommandContext(ctx, program, g.childArguments(e.First)...)
+	var last lastWords
+	child.Stdout, child.Stderr, child.WaitDelay = &last, &last, time.Second
+	ended := run(child, e, dir)
+	text, err := os.ReadFile(filepath.Join(dir, verdictFile))
+	if err == nil {
+		err = json.Unmarshal(text, &v)
+	}
+	switch {
+	case ctx.Err() != nil:
+		return v, fmt.Errorf("its process was ended after %v", e.limit())
+	case errors.As(ended, new(*exec.ExitError)):
+		return v, fmt.Errorf("its process ended with %w%s", ended, last.reason())
+	case ended != nil && !errors.Is(ended, exec.ErrWaitDelay):
+		return v, ended
+	case err != nil:
+		return v, errors.New("a second process of this test did not come to the same call of Run")
+	}
+	return v, nil
+}
+
+// pattern selects a test, and no other, in go test -run.
+func pattern(test string) string {
+	return "^" + strings.ReplaceAll(regexp.QuoteMeta(test), "/", "$/^") + "$"
+}
+
+func (g *game) childArguments(seed uint64) []string {
+	args := []string{"-test.run=" + pattern(g.t.Name()), "-test.count=1", "-fsmtest.seed=" + strconv.FormatUint(seed, 10)}
+	flag.Visit(func(f *flag.Flag) {
+		if !strings.HasPrefix(f.Name, "test.") && !strings.HasPrefix(f.Name, "fsmtest.") {
+			args = append(args, "-"+f.Name+"="+f.Value.String())
+		}
+	})
+	return args
+}

@@ -1,0 +1,105 @@
+//go:build go1.25
+
+package fsmtest
+
+import (
+	"maps"
+	"math/rand/v2"
+	"slices"
+	"time"
+
+	"github.com/lockstep-raft/lockstep/fsmtest/internal/plan"
+)
+
+// story is all that is done to one cluster.
+type story struct {
+	number   uint64 // also seeds network, disks and raft's time-outs
+	replicas int
+	steps    []step
+}
+
+// without leaves out some steps, and the ends of the faults that they begin.
+func (s story) without(from, to int) story {
+	gone := s.steps[from:to]
+	s.steps = slices.DeleteFunc(slices.Concat(s.steps[:from], s.steps[to:]), func(end step) bool {
+		return end.do == mend && slices.ContainsFunc(gone, func(begin step) bool { return begin.fault == end.fault })
+	})
+	return s
+}
+
+const (
+	storySteps = 30               // a story has at least so many
+	answerTime = 3 * electionTime // most commands may take so long before the next step: an election and more
+	nightTime  = 2 * time.Hour    // longer than most time-outs
+	clockJump  = 61 * time.Second // longer than many time-outs; the others send heartbeats for as long
+)
+
+// drawnKinds take turns: each story has the next one. So the default seeds have them all.
+var drawnKinds = slices.Sorted(maps.Keys(faultWords))
+
+// story draws the story of a number. One fault follows the other, so that a majority goes on.
+func (g *game) story(number uint64) story {
+	a := &author{story: story{number: number, replicas: 3}, g: g, r: rand.New(rand.NewPCG(number, 0x636c7573746572)), clients: g.Client != nil && number%2 == 1}
+	turn := number
+	if g.Client != nil {
+		turn /= 2
+	}
+	kind := drawnKinds[turn%uint64(len(drawnKinds))]
+	if kind == plan.Ring { // among three, all are neighbours
+		a.replicas = 4
+	}
+	a.commands(8)
+	a.usual(a.member())
+	a.commands(8)
+	a.episode(kind, a.member())
+	for a.commands(8); len(a.steps) < storySteps; a.commands(12) {
+		a.usual(a.member())
+	}
+	a.behind(a.member()) // no command hides what the last snapshot does
+	if a.clients {
+		a.commands(12) // what was lost is seen by who asks for it
+	}
+	return a.story
+}
+
+// author writes a story.
+type author struct {
+	story
+	g       *game
+	r       *rand.Rand
+	jumped  bool // a clock has
+	clients bool // all commands come from Options.Client
+}
+
+func (a *author) add(steps ...step) { a.steps = append(a.steps, steps...) }
+
+func (a *author) member() int { return 1 + a.r.IntN(a.replicas) }
+
+func oneOf[T any](r *rand.Rand, choices ...T) T { return choices[r.IntN(len(choices))] }
+
+// commands adds up to most. Some do not wait for the answer to the one before.
+func (a *author) commands(most int) {
+	for range 1 + a.r.IntN(most) {
+		if a.clients {
+			a.operation()
+			continue
+		}
+		s := step{do: command, data: a.g.Command(a.r), gap: answerTime}
+		if a.r.IntN(4) == 0 {
+			s.gap = 0
+		}
+		a.add(s)
+	}
+}
+
+// operation adds one of a client. Half of them overlap with the next one, and a third begin at any replica.
+func (a *author) operation() {
+	s := step{do: operation, data: a.g.operation(a.r), gap: answerTime}
+	if a.r.IntN(2) == 0 {
+		s.gap = 0
+	}
+	if a.r.IntN(3) == 0 {
+		s.member = a.member()
+	}
+	a.add(s)
+}
