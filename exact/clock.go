@@ -22,17 +22,25 @@ const (
 // system, and must not look older than the program.
 var began = uint64(time.Date(2026, 1, 1, 0, 0, 0, 0, time.UTC).UnixNano())
 
-// clock is the time as the program sees it: nanoseconds since 1970. Each look at it takes readTakes, and readGrows more than the one before if
-// no call came in between: then the program computes.
+// clock is the time as the program sees it: nanoseconds since 1970. Each look at it takes readTakes, or more by its pace.
 type clock struct {
 	fd   int
 	page []byte
+	pace pace
 }
+
+// pace is how looks at the clock become slower while no call comes in between. Then the program computes, perhaps until a deadline.
+type pace struct {
+	level int32 // so many looks take readTakes
+	grows int32 // each further one takes so many ns more than the one before
+}
+
+// Both paces fill a slice with about 4,500 looks. Tests may expect a thousand calls of time.Now, of two looks each, to take under a millisecond.
+var usualPace, lightPace = pace{level: 2500, grows: 4}, pace{grows: 1}
 
 // What takes how long by the program's clock, in ns. A loop that makes calls until time is over must come to its end.
 const (
 	readTakes    = 100
-	readGrows    = 1
 	callTakes    = 500
 	signalTakes  = 20_000
 	pollTakes    = 50_000
@@ -50,9 +58,8 @@ func newClock() (*clock, error) {
 		_ = syscall.Close(fd)
 		return nil, fmt.Errorf("map the page for the clock: %w", err)
 	}
-	c := &clock{fd, page}
+	c := &clock{fd: fd, page: page}
 	c.set(began)
-	c.called()
 	return c, nil
 }
 
@@ -60,8 +67,13 @@ func (c *clock) now() uint64       { return binary.LittleEndian.Uint64(c.page) }
 func (c *clock) set(now uint64)    { binary.LittleEndian.PutUint64(c.page, now) }
 func (c *clock) pass(ns uint64)    { c.set(c.now() + ns) }
 func (c *clock) alarm(at uint64)   { binary.LittleEndian.PutUint64(c.page[8:], at) }
-func (c *clock) called()           { binary.LittleEndian.PutUint32(c.page[24:], readTakes) }
 func (c *clock) reach(when uint64) { c.set(max(c.now(), when)) }
+
+// called begins the pace anew.
+func (c *clock) called() {
+	binary.LittleEndian.PutUint32(c.page[24:], uint32(readTakes-c.pace.level*c.pace.grows))
+	binary.LittleEndian.PutUint32(c.page[28:], uint32(c.pace.grows))
+}
 
 func (c *clock) close() {
 	_ = syscall.Munmap(c.page)
@@ -77,8 +89,11 @@ func clockCode() (code []byte, entries map[string]int) {
 	entries = map[string]int{}
 	read := binary.LittleEndian.AppendUint64([]byte{0x48, 0xb8}, clockPage) // movabs rax, clockPage
 	read = append(read,
-		0x8b, 0x48, 24, //                mov ecx, [rax+24]
-		0x83, 0x40, 24, readGrows, //     add dword [rax+24], readGrows
+		0x8b, 0x48, 28, //                mov ecx, [rax+28]
+		0x0f, 0xc1, 0x48, 24, //          xadd [rax+24], ecx
+		0x83, 0xf9, readTakes, //         cmp ecx, readTakes
+		0x7d, 5, //                       jge over the next one
+		0xb9, readTakes, 0, 0, 0, //      mov ecx, readTakes
 		0xf0, 0x48, 0x0f, 0xc1, 0x08) //  lock xadd [rax], rcx
 	divide := []byte{
 		0x31, 0xd2, //                    xor edx, edx

@@ -19,6 +19,7 @@
 //	which thread goes on                                  the baton: futex, yield, sleep, poll are answered here (futex.go, poll.go)
 //	when Go takes the processor from a goroutine          its monitor gets turns when it is needed (monitor.go)
 //	                                                      and where the thread runs a goroutine (goroutine.go)
+//	where a goroutine is interrupted, with Orders         the seed chooses calls (orders.go) and source lines (snares.go, lines.go)
 //	ports                                                 the program sees numbers of ours (ports.go)
 //	child processes                                       they take part, with the same clock and baton (stops.go)
 //
@@ -43,6 +44,6 @@
 // # Sources
 //
 // The manual pages ptrace(2), seccomp(2), vdso(7) and futex(2). Go's runtime: os_linux.go (how a program starts), sysmon and retake in
-// proc.go, vdso_linux.go. The idea of one thread at a time is rr's (O'Callahan and others, "Engineering Record And Replay For
+// proc.go, vdso_linux.go, symtab.go. The idea of one thread at a time is rr's (O'Callahan and others, "Engineering Record And Replay For
 // Deployability", 2017); Hermit (facebookexperimental/hermit) has virtual time besides.
 package exact

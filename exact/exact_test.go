@@ -95,6 +95,13 @@ func TestSleepTakesNoTime(t *testing.T) {
 	}
 }
 
+// TestLooksAtTheClockAreQuick: tests of rate limiters count on it.
+func TestLooksAtTheClockAreQuick(t *testing.T) {
+	if output(t, "glances", 1) != "true" {
+		t.Error("a thousand calls of time.Now took a millisecond of the program's time")
+	}
+}
+
 // TestClockNeverGoesBack: the turns of Go's monitor take no time for others, also if one of them goes on in between.
 func TestClockNeverGoesBack(t *testing.T) {
 	for seed := range uint64(8) {

@@ -121,15 +121,20 @@ func (r *Run) Wait() error {
 // Choices is how often the seed chose another order than the usual one. It may be asked for after Wait.
 func (r *Run) Choices() int { return r.baton.orders.made }
 
-// Lacks names what the system did not grant the run. Such a run is exact too, but the same seed may give another run where it is granted.
+// Lacks names what the system or the program did not grant the run. Such a run is exact too, but the same seed may give another run where
+// it is granted. With Options.Orders it may be asked for after Wait.
 func (r *Run) Lacks() []string {
+	var lacks []string
 	switch b := r.baton; {
 	case b.places:
-		return []string{"fixed addresses (personality)"}
+		lacks = append(lacks, "fixed addresses (personality)")
 	case b.wantsLight && b.light == nil:
-		return []string{"notices of calls (seccomp of Linux 5.19, pidfd_getfd)"}
+		lacks = append(lacks, "notices of calls (seccomp of Linux 5.19, pidfd_getfd)")
 	}
-	return nil
+	if r.baton.orders.snaring.unknown {
+		lacks = append(lacks, lackOfLines)
+	}
+	return lacks
 }
 
 // Doubts are the reasons for which another run of the same seed may differ. There are none for an exact run. They may be asked for after Wait.

@@ -72,6 +72,13 @@ var subjects = map[string]func(){
 		memory, err := syscall.Mmap(-1, 0, 4096, syscall.PROT_READ, syscall.MAP_ANON|syscall.MAP_PRIVATE)
 		fmt.Printf("%p %p %p %v\n", new([64]byte), &onStack, memory, err)
 	},
+	"glances": func() {
+		began := time.Now()
+		for range 1000 {
+			_ = time.Now()
+		}
+		fmt.Print(time.Since(began) < time.Millisecond)
+	},
 	"crowd":    crowd,
 	"looks":    looks,
 	"threads":  threads,

@@ -30,6 +30,7 @@ type thread struct {
 	polls   bool               // it waits for descriptors
 	seen    uint64             // how often threads had gone on when it last asked for them
 	held    bool               // it waits for a processor
+	caught  *snare             // it was interrupted there, and passes when it goes on
 	exits   bool               // it has called exit
 	cleared uint64             // the system sets this word to zero when the thread has ended, and wakes who waits there
 	blocks  bool               // its call may wait for another thread
@@ -48,6 +49,7 @@ type process struct {
 	start    uint64 // where its program begins
 	entrance *entrance
 	times    fileTimes
+	snares   snares
 	traffic  traffic
 	memory   uint64 // pages that it could write when it was first asked how it had grown
 	sought   bool   // entrance has been looked for

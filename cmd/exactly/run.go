@@ -19,6 +19,7 @@ import (
 type outcome struct {
 	code      int
 	doubts    []string
+	lacks     []string       // of a run whose seed chooses the order
 	interrupt syscall.Signal // that asked this command to end meanwhile; 0: none
 	chosen    int            // how often the seed chose the order
 	err       error          // it could not be run exactly
@@ -58,6 +59,9 @@ func run(o *order, seed uint64, command *exec.Cmd) outcome {
 	interrupt := stop()
 	ended, failed := errors.AsType[*exec.ExitError](err)
 	out := outcome{doubts: r.Doubts(), chosen: r.Choices(), interrupt: interrupt}
+	if o.orders {
+		out.lacks = r.Lacks()
+	}
 	if folder.spare {
 		out.doubts = append(out.doubts, "the same command runs at the same time, so the temporary folder has another name")
 	}
@@ -117,8 +121,8 @@ func (o *outcome) explain(to io.Writer, asked *order) {
 		return
 	}
 	fmt.Fprintf(to, `exactly: seed %d fails. If the test passes without exactly, it may count on one of these:
-  an order   it had one processor, and a goroutine ran until it waited; -orders tries others
-  speed      computing and files took no time, a look at the clock 0.1 to 5 microseconds, and timers were never late
+  an order   it had one processor, as with GOMAXPROCS=1, and a goroutine ran until it waited; -orders tries others
+  speed      computing and files took no time, a look at the clock 0.1 to 9 microseconds, and timers were never late
   the date   its clock began on 2026-01-01
 `, asked.seed)
 }
@@ -148,5 +152,12 @@ func (o *outcome) tell(to io.Writer) {
 	}
 	for _, doubt := range o.doubts {
 		fmt.Fprintln(to, "exactly: another run of this seed may differ:", doubt)
+	}
+	tellLacks(to, o.lacks)
+}
+
+func tellLacks(to io.Writer, lacks []string) {
+	for _, lack := range lacks {
+		fmt.Fprintln(to, "exactly: the program ran without", lack)
 	}
 }

@@ -29,6 +29,7 @@ type hunt struct {
 	done   int
 	failed []failure
 	doubts map[string]int
+	lacks  []string // of the run that had most
 	over   bool
 	empty  bool          // the program has no test to run
 	ended  bool          // by a signal, which the programs that run get too
@@ -111,6 +112,9 @@ func (h *hunt) work() {
 		for _, d := range out.doubts {
 			h.doubts[d]++
 		}
+		if len(out.lacks) > len(h.lacks) {
+			h.lacks = out.lacks
+		}
 		if out.code != 0 {
 			h.failed = append(h.failed, failure{seed, out, output})
 			h.over = true
@@ -162,6 +166,7 @@ func (h *hunt) conclude() int {
 		for doubt, n := range h.doubts {
 			fmt.Fprintf(os.Stderr, "exactly: %d of them may differ in another run: %s\n", n, doubt)
 		}
+		tellLacks(os.Stderr, h.lacks)
 		if h.over {
 			return exitSignal + int(syscall.SIGINT)
 		}

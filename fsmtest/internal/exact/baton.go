@@ -55,6 +55,11 @@ func newBaton(c *clock, o Options) *baton {
 	binary.LittleEndian.PutUint64(c.page[chanceWord-clockPage:], mix(seed+gamma))
 	b := &baton{clock: c, seed: seed, ports: newPortNumbers(seed), journal: journal{o.Journal}, wantsLight: o.Light && !o.Orders}
 	b.curious, b.started, b.paths = !b.wantsLight, time.Now(), map[string]bool{}
+	c.pace = usualPace
+	if b.wantsLight {
+		c.pace = lightPace
+	}
+	c.called()
 	if o.Orders {
 		b.orders = newOrders(o)
 	}
@@ -175,7 +180,7 @@ func (b *baton) first() *thread {
 // expired ends the wait of a thread by the clock.
 func (b *baton) expired(t *thread) {
 	if t.held {
-		t.held = false // it has not made its call yet
+		t.held = false // it has no call to be answered
 	} else if t.futex != 0 {
 		t.fail(syscall.ETIMEDOUT)
 	} else {

@@ -86,17 +86,14 @@ func (b *baton) random(t *thread) {
 	t.answer(int64(len(data)))
 }
 
-// processors answers how many there are: one, or two if the seed says so.
+// processors answers how many there are: one, or up to eight if the seed says so.
 func (b *baton) processors(t *thread) {
 	const size = 8
 	if t.argument(1) < size {
 		t.fail(syscall.EINVAL)
 		return
 	}
-	mask := byte(1)
-	if b.orders.many {
-		mask = 3
-	}
+	mask := byte(1<<max(b.orders.processors, 1) - 1)
 	if !writeMemory(t.of.id, t.argument(2), []byte{size - 1: 0, 0: mask}) {
 		t.fail(syscall.EFAULT)
 		return

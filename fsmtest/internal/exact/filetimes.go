@@ -5,10 +5,7 @@
 package exact
 
 import (
-	"debug/elf"
-	"debug/gosym"
 	"encoding/binary"
-	"fmt"
 	"strings"
 	"syscall"
 	"time"
@@ -65,15 +62,15 @@ func (t *thread) describesProc() bool {
 // guardTimeReaders sets the breakpoints. It says whether the program's functions are known.
 func (t *thread) guardTimeReaders() bool {
 	p := t.of
-	table, base := p.functions()
+	table := p.functions()
 	if table == nil {
 		return false
 	}
 	p.times.before = map[uint64]byte{}
 	for _, name := range timeReaders {
-		if f := table.LookupFunc(name); f != nil { // the linker leaves out a method that nobody calls
-			p.times.before[base+f.Entry] = byte(p.pointer(base + f.Entry))
-			_ = poke(t.id, base+f.Entry, []byte{breakpoint}) // a process that has been killed needs none
+		if f, found := table.named(name); found { // the linker leaves out a method that nobody calls
+			p.times.before[f.entry] = byte(p.pointer(f.entry))
+			_ = poke(t.id, f.entry, []byte{breakpoint}) // a process that has been killed needs none
 		}
 	}
 	return true
@@ -96,35 +93,4 @@ func (b *baton) readsTime(t *thread) bool {
 	t.changed, b.stepped = true, true
 	b.doubts.add(doubtOfFileTimes)
 	return true
-}
-
-// functions is the table of a Go program's functions, and the address from which it counts; nil if they are not known. Stripped programs
-// have that table too. The address follows from the one function whose end is known.
-func (p *process) functions() (table *gosym.Table, base uint64) {
-	f, err := elf.Open(fmt.Sprintf("/proc/%d/exe", p.id))
-	if err != nil {
-		return nil, 0
-	}
-	defer f.Close()
-	section, e := functionTable(f), p.enters()
-	if section == nil || e == nil {
-		return nil, 0
-	}
-	data, err := section.Data()
-	if err != nil {
-		return nil, 0
-	}
-	if table, err = gosym.NewTable(nil, gosym.NewLineTable(data, 0)); err != nil {
-		return nil, 0
-	}
-	gogo, other := table.LookupFunc("gogo"), table.LookupFunc("runtime.systemstack")
-	if gogo == nil || other == nil {
-		return nil, 0
-	}
-	const aligned, jump = 32, 2 // bytes: where functions begin, and gogo's last instruction
-	base = (e.at[0]+jump+aligned-1)&^(aligned-1) - gogo.End
-	if table.PCToFunc(e.at[1]-base) != other {
-		return nil, 0
-	}
-	return table, base
 }

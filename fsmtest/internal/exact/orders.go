@@ -13,23 +13,34 @@ import (
 // orders has the seed choose among the orders that a busy machine could bring about. Seeds alone change little: Go's queues keep theirs.
 type orders struct {
 	dice *rand.Rand // nil: the order is always the plain one
-	rare int        // one call in so many interrupts its goroutine
+	rare int        // one call in so many interrupts its goroutine; 0: none does
 	busy int        // after one interruption in so many all see the time that it takes: the machine was busy with something else
 	made int        // choices that changed the order
 	most int        // so many are made; 0: there is no limit; below: none is
 	near int        // how soon a look at the clock is one more place to interrupt, in doublings of time
-	many bool       // the program has two processors: while a thread stands still, others go on
 	next bool       // the next goroutine that a thread runs loses the processor
 	quit bool       // at the last one the program is to print its goroutines: first the one that loses the processor
 	tell bool       // or the one that goes on in its place
 	seek bool       // that one is looked for
 	lost uint64     // where the goroutine is that has lost the processor
+
+	processors int // that the program sees: with several, others go on while a thread stands still
+	snaring    snaring
 }
 
-func newOrders(o Options) orders {
-	dice := rand.New(rand.NewPCG(o.Seed, mix(o.Seed)))
-	return orders{dice: dice, rare: 2 << dice.IntN(4), busy: 2 << dice.IntN(4), near: 1 + dice.IntN(12), many: dice.IntN(4) != 0,
-		most: o.Choices, quit: o.Quit, tell: o.Next}
+// newOrders draws how a seed interrupts: at calls, at snares, or at both. Either kind can hide what the other would find.
+func newOrders(asked Options) orders {
+	dice := rand.New(rand.NewPCG(asked.Seed, mix(asked.Seed)))
+	o := orders{dice: dice, rare: 2 << dice.IntN(4), busy: 2 << dice.IntN(4), near: 1 + dice.IntN(12), processors: 1 + min(dice.IntN(4), 1),
+		most: asked.Choices, quit: asked.Quit, tell: asked.Next}
+	if asked.Seed%4 == 1 { // in turn, so that a short search has all kinds
+		return o
+	}
+	o.snaring = newSnaring(dice)
+	if asked.Seed%2 == 0 {
+		o.rare, o.processors = 0, 2<<dice.IntN(3)
+	}
+	return o
 }
 
 // over says whether all choices have been made.
@@ -60,7 +71,7 @@ func (o *orders) choose(loses, goes *thread) {
 // sooner is when the holder is to stop at a look at the clock: that is one more place to interrupt it.
 func (o *orders) sooner(now, at uint64) uint64 {
 	const soonest = readTakes / 2
-	if o.over() {
+	if o.over() || o.rare == 0 {
 		return at
 	}
 	return min(at, now+soonest<<o.dice.IntN(o.near))
@@ -70,11 +81,12 @@ func (o *orders) sooner(now, at uint64) uint64 {
 // that it runs loses it. It says whether the call has to wait.
 func (b *baton) shake(t *thread) bool {
 	o := &b.orders
-	if o.over() || o.dice.IntN(o.rare) != 0 || t == t.of.monitor.thread {
+	if o.over() || o.rare == 0 || o.dice.IntN(o.rare) != 0 || t == t.of.monitor.thread {
 		return false
 	}
-	if o.many && o.dice.IntN(4) != 0 {
-		b.hold(t)
+	if o.processors > 1 && o.dice.IntN(4) != 0 {
+		t.first = func() { b.decide(t) }
+		b.hold(t, longestHold)
 		return true
 	}
 	if o.dice.IntN(2) == 0 && t.of.enters() != nil && t.schedules() {
@@ -87,17 +99,18 @@ func (b *baton) shake(t *thread) bool {
 	return true
 }
 
-// hold has the system take the processor from a thread that is about to make a call, for between 16 microseconds and 33 milliseconds.
-func (b *baton) hold(t *thread) {
-	const shortest, longest = 16 * time.Microsecond, 12 // doublings
+// A thread is held for between 16 microseconds and 33 milliseconds.
+const shortestHold, longestHold = 16 * time.Microsecond, 12 // doublings
+
+// hold has the system take the processor from a thread.
+func (b *baton) hold(t *thread, doublings int) {
 	b.orders.choose(t, nil)
-	t.first = func() { b.decide(t) }
 	if b.orders.quit && b.orders.over() { // it prints at once
 		b.ready, b.holder = slices.Insert(b.ready, 0, t), nil
 		return
 	}
 	t.held = true
-	b.wait(b.clock.now() + uint64(shortest)<<b.orders.dice.IntN(longest))
+	b.wait(b.clock.now() + uint64(shortestHold)<<b.orders.dice.IntN(doublings))
 }
 
 // disturb takes the processor from the holder's goroutine. It loses it when it next calls a function, and others come first.

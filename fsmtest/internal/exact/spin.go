@@ -96,11 +96,7 @@ func (b *baton) turnOver(t *thread) {
 func (b *baton) circles(t *thread) (loop uint64, found, stopped bool) {
 	first := fingerprint(&t.regs)
 	least, at := first, 0
-	for i := 1; i <= loopSteps; i++ {
-		const call = 0x050f // the instruction syscall: it may block, and the watchdog does not look after a step
-		if uint16(t.of.pointer(t.regs.Rip)) == call {
-			break
-		}
+	for i := 1; i <= loopSteps && t.mayStep(); i++ {
 		if !b.step(t) {
 			return 0, false, false
 		}
@@ -120,6 +116,14 @@ func (b *baton) circles(t *thread) (loop uint64, found, stopped bool) {
 	return 0, false, true
 }
 
+// mayStep says whether the thread's next instruction is neither a breakpoint nor a call. A call may block, and the watchdog does not look
+// after a step.
+func (t *thread) mayStep() bool {
+	const call = 0x050f // the instruction syscall
+	code := t.of.pointer(t.regs.Rip)
+	return byte(code) != breakpoint && uint16(code) != call
+}
+
 // step has the thread make one instruction. It says whether that was all.
 func (b *baton) step(t *thread) bool {
 	_ = syscall.PtraceSingleStep(t.id)
@@ -127,6 +131,9 @@ func (b *baton) step(t *thread) bool {
 	if err != nil {
 		b.ended(t)
 		return false
+	}
+	if status == int(syscall.SIGSTOP) && t.kicked.Swap(false) { // the watchdog was late, and must not decide anything
+		return b.step(t)
 	}
 	if status != int(syscall.SIGTRAP) {
 		b.stopped(t, status)

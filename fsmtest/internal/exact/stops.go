@@ -46,6 +46,7 @@ func (b *baton) stopped(t *thread, status int) {
 			again()
 		} else {
 			b.journal.call(b, t)
+			b.layAgain(t)
 			if !b.shake(t) {
 				b.decide(t)
 			}
@@ -63,7 +64,7 @@ func (b *baton) stopped(t *thread, status int) {
 	case event == begun:
 		t.toEnd, t.after = true, func() { b.begin(t) }
 	case event != 0:
-	case signal == int(syscall.SIGTRAP) && (b.readsTime(t) || b.entered(t)):
+	case signal == int(syscall.SIGTRAP) && (b.readsTime(t) || b.entered(t) || b.snared(t)):
 	case signal == int(syscall.SIGSTOP) && t.kicked.Swap(false):
 		b.interrupted(t)
 	default:
@@ -99,7 +100,7 @@ func (b *baton) bear(t *thread, event int) {
 		b.ready = append(b.ready, n)
 		return
 	}
-	n.of = &process{id: n.id, threads: []*thread{n}, mapped: t.of.mapped, entrance: t.of.entrance}
+	n.of = &process{id: n.id, threads: []*thread{n}, mapped: t.of.mapped, entrance: t.of.entrance, snares: snares{at: t.of.snares.at}}
 	b.processes = append(b.processes, n.of)
 	if b.curious {
 		b.doubts.add(doubtOfNumbers)
@@ -220,5 +221,6 @@ func (b *baton) prepare(p *process) error {
 	if err == nil && b.starts == 1 && b.light == nil {
 		err = m.listen(filter(b.places, b.curious))
 	}
+	b.laySnares(p)
 	return errors.Join(err, m.in.done())
 }
