@@ -11,13 +11,13 @@ LINK := '-ldflags=-s -w $(if $(shell command -v ld.gold),-extldflags=-fuse-ld=go
 vet test-main test-fsmtest race seeds platforms: export GOGC ?= 400
 
 # vet fills the build cache. The tests then run side by side, so that one computes while another waits.
-check: vet
+check: vet platforms
 	@echo "2 of 2: tests, some with the race detector too; a line for each package when it has passed"
 	@$(MAKE) --no-print-directory -j2 test race
 	@echo "all checks passed"
 
 vet:
-	@echo "1 of 2: format, vet, staticcheck"
+	@echo "1 of 2: format, vet, staticcheck; fsmtest for six platforms"
 	@test -z "$$(gofmt -l $$(git ls-files '*.go'))" || { echo "not gofmt-ed:"; gofmt -l $$(git ls-files '*.go'); exit 1; }
 	$(GO) vet ./... ./testdata/conformance/spec
 	$(GO) tool staticcheck ./...
@@ -58,12 +58,16 @@ starters:
 	internal/starter/compilers.sh
 	LOCKSTEP_STARTERS=all $(GO) test -vet=off -count=1 -run TestStarters ./cmd/cluster
 
-# Vets and compiles fsmtest and raftguard for every system that their users have. Nothing is run, so nothing is optimised.
-platforms: export GOFLAGS := $(strip $(shell $(GO) env GOFLAGS) '-gcflags=all=-N -l -dwarf=false' '-ldflags=-s -w')
+# Vets fsmtest, with its copy of raftguard, and links its tests for every system that its users have. The binaries stay, so Go links only
+# what has changed. This computer's own platform shares its packages with the tests. The others never run, so they are not optimised.
+PLATFORMS := $(foreach system,linux darwin windows,$(system)-amd64 $(system)-arm64)
+UNOPTIMISED := '-gcflags=all=-N -l -B -c=1 -dwarf=false'
 platforms:
-	for p in linux darwin windows; do for a in amd64 arm64; do for d in fsmtest raftguard; do \
-		echo $$d $$p/$$a; (cd $$d && export GOOS=$$p GOARCH=$$a CGO_ENABLED=0 && $(GO) vet ./... && $(GO) test -vet=off -c -o /dev/null .) || exit 1; \
-	done; done; done
+	@cd fsmtest && for p in $(PLATFORMS); do ( \
+		export GOOS=$${p%-*} GOARCH=$${p#*-}; \
+		[ $$p = $(shell $(GO) env GOHOSTOS)-$(shell $(GO) env GOHOSTARCH) ] || { export CGO_ENABLED=0; set -- $(UNOPTIMISED); }; \
+		$(GO) vet "$$@" ./... && $(GO) test "$$@" -vet=off '-ldflags=-s -w' -c -o ../dist/platforms/$$p.test . && echo "ok  	fsmtest for $$p" \
+	) || exit 1; done
 
 # Tests state machines on other people's databases, and those of public programs. It downloads and compiles them first.
 public:
