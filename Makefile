@@ -5,15 +5,15 @@ GO ?= go
 # Each test binary holds the engine. gold links it in half the time that GNU ld takes, and without tables for debuggers in a third less.
 LINK := '-ldflags=-s -w $(if $(shell command -v ld.gold),-extldflags=-fuse-ld=gold)'
 
-.PHONY: check test test-main test-fsmtest vet race campaign seeds canisters starters platforms public package package-check story upgrade-check members-campaign monitoring-check
+.PHONY: check test test-long test-main test-fsmtest vet race campaign seeds canisters starters platforms public package package-check story upgrade-check members-campaign monitoring-check
 
 # The tests' heaps are small and short-lived: collecting less often saves processor time and page faults.
-vet test-main test-fsmtest race seeds platforms: export GOGC ?= 400
+vet test-long test-main test-fsmtest race seeds platforms: export GOGC ?= 400
 
 # vet fills the build cache. The tests then run side by side, so that one computes while another waits.
 check: vet platforms
 	@echo "2 of 2: tests, some with the race detector too; a line for each package when it has passed"
-	@$(MAKE) --no-print-directory -j2 test race
+	@$(MAKE) --no-print-directory -j3 test race
 	@echo "all checks passed"
 
 vet:
@@ -23,12 +23,17 @@ vet:
 	$(GO) tool staticcheck ./...
 	cd fsmtest && $(GO) vet ./... && $$(cd .. && $(GO) tool -n staticcheck) ./...
 
-test-main test-fsmtest race: export GOFLAGS := $(strip $(shell $(GO) env GOFLAGS) $(LINK)) # for the builds that tests make, too
-test: test-main test-fsmtest
+test-long test-main test-fsmtest race: export GOFLAGS := $(strip $(shell $(GO) env GOFLAGS) $(LINK)) # for the builds that tests make, too
+test: test-long test-main test-fsmtest
 
-# The longest packages come first.
+# go test reports packages in the order given. The long ones have their own command, so that they start first and hold back no other line.
+LONG := ./chaos/sim ./node ./cmd/cluster
+TESTED := -f '{{if or .TestGoFiles .XTestGoFiles}}{{.ImportPath}}{{end}}'
+test-long:
+	$(GO) test -vet=off -timeout 20m -p 3 $(LONG)
+
 test-main:
-	LOCKSTEP_INSTALL=1 $(GO) test -vet=off -timeout 20m -p 4 ./node ./cmd/cluster . ./chaos/sim/... ./chaos/real ./snapshot ./testdata/conformance/spec ./...
+	@LOCKSTEP_INSTALL=1 $(GO) test -vet=off -timeout 20m -p 2 $(filter-out $(shell $(GO) list $(LONG)),$(shell $(GO) list $(TESTED) ./... ./testdata/conformance/spec))
 
 test-fsmtest:
 	cd fsmtest && $(GO) test -vet=off ./...
