@@ -5,6 +5,8 @@ package lockstep_test
 import (
 	"os"
 	"path/filepath"
+	"regexp"
+	"strings"
 	"testing"
 )
 
@@ -12,6 +14,8 @@ const diceTest = `package dice
 
 import (
 	"math/rand/v2"
+	"sync"
+	"sync/atomic"
 	"testing"
 	"time"
 )
@@ -24,6 +28,17 @@ func TestThrow(t *testing.T) {
 	}
 	time.Sleep(5 * time.Minute)
 	t.Log(throw(), time.Now())
+}
+
+func TestCount(t *testing.T) {
+	var n atomic.Int64
+	var all sync.WaitGroup
+	for range 2 {
+		all.Go(func() { n.Store(n.Load() + 1) })
+	}
+	if all.Wait(); n.Load() != 2 {
+		t.Error("a count is lost at", time.Now())
+	}
 }
 `
 
@@ -39,6 +54,14 @@ func TestExactlyInTheCIOfAnotherModule(t *testing.T) {
 	first := o.run("sh", "ci.sh")
 	if again := o.run("sh", "ci.sh"); again != first || first == "" {
 		t.Errorf("seed 7 gave %q, then %q", first, again)
+	}
+	found := o.run("sh", "-c", "! go test -exec 'exactly -seeds 1-500' -run TestCount ./...")
+	printed := regexp.MustCompile(`(?s)(a count is lost[^\n]*).*the same go test command, with ([^\n]*)`).FindStringSubmatch(found)
+	if printed == nil {
+		t.Fatalf("the search does not say how to repeat the race:\n%s", found)
+	}
+	if again := o.run("sh", "-c", "! go test "+printed[2]+" -run TestCount ./..."); !strings.Contains(again, printed[1]) {
+		t.Errorf("the search gave:\n%s\nand its seed:\n%s", found, again)
 	}
 	profiles := []string{"cover", "cpu", "mem", "block", "mutex"}
 	args := []string{"test", "-count=1", "-exec", "exactly -seed 7"}

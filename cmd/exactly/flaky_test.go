@@ -97,9 +97,9 @@ var noneFailed = regexp.MustCompile(`exactly: (\d+) seeds in`)
 func (f flaky) search(t *testing.T, binary string) {
 	began := time.Now()
 	for first := 1; first <= lastSeed; {
-		out, errs, failed := f.run(t, began.Add(searchLimit), "../exactly", "-seeds", fmt.Sprint(first, "-", lastSeed), "--", binary,
+		out, errs, _ := f.run(t, began.Add(searchLimit), "../exactly", "-seeds", fmt.Sprint(first, "-", lastSeed), "--", binary,
 			"-test.run=^"+f.test+"$", fmt.Sprint("-test.count=", f.count))
-		if !failed {
+		if !seedFails.MatchString(errs) {
 			t.Logf("none in %d runs", (first-1+number(t, noneFailed, errs))*f.count)
 			return
 		}

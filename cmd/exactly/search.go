@@ -6,6 +6,7 @@ import (
 	"os"
 	"os/exec"
 	"os/signal"
+	"regexp"
 	"runtime"
 	"slices"
 	"strings"
@@ -180,7 +181,9 @@ func (h *hunt) conclude() int {
 	}
 	again, output := capture(h.order, first.seed)
 	repeats := "It fails again in the same way."
-	if again.code != first.out.code || !bytes.Equal(output, first.output) {
+	if again.interrupt != 0 {
+		repeats = "Its second run was interrupted."
+	} else if again.code != first.out.code || !bytes.Equal(output, first.output) {
 		repeats = "It does NOT repeat to the byte: -check shows where it differs."
 	}
 	fmt.Fprintf(os.Stderr, "exactly: seed %d fails with exit code %d; %d of %d runs failed in %v. %s To repeat it:\n%s\n", first.seed, first.out.code,
@@ -188,13 +191,23 @@ func (h *hunt) conclude() int {
 	return first.out.code
 }
 
+// temporaryBinary matches the path of a test binary that go test removes at its end.
+var temporaryBinary = regexp.MustCompile(`/go-build\d+/b\d+/[^/]+$`)
+
 // repeat is the command that runs one seed again.
 func repeat(o *order, seed uint64) string {
 	words := []string{os.Args[0], "-seed", fmt.Sprint(seed)}
 	if o.orders {
 		words = append(words, "-orders")
 	}
-	words = append(append(words, "--"), o.program...)
+	if temporaryBinary.MatchString(o.program[0]) {
+		return "the same go test command, with " + forShell([]string{"-exec", forShell(words)})
+	}
+	return forShell(append(append(words, "--"), o.program...))
+}
+
+// forShell joins words, and quotes those that need it.
+func forShell(words []string) string {
 	for i, w := range words {
 		if w == "" || strings.ContainsFunc(w, func(r rune) bool {
 			return !strings.ContainsRune("abcdefghijklmnopqrstuvwxyzABCDEFGHIJKLMNOPQRSTUVWXYZ0123456789_-+=./:,@%", r)

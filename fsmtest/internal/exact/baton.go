@@ -86,6 +86,9 @@ func (b *baton) pass() {
 		if len(b.away) > 0 && !b.over {
 			b.settle()
 		}
+		if status == int(syscall.SIGSTOP) && b.stepped && t == b.holder {
+			continue // the watchdog comes in real time, so its stop must end neither a wait nor a slice
+		}
 		b.overdue()
 		if t == b.holder && b.clock.now() >= t.since+uint64(slice) && t.idles() {
 			b.timeOver(t)
