@@ -23,6 +23,8 @@ type game struct {
 	told     map[*way]bool   // as a failure
 	noted    map[*way]bool   // in any way
 	places   map[string]bool // that were told, by kind
+	troubles []*trouble      // that were told
+	wary     bool            // the machine refuses a snapshot before its first command
 	again    string          // the command that repeats a failure
 	failed   bool
 	deadline time.Time   // of the fuzzer for this list; zero: none
@@ -49,6 +51,7 @@ func newGame(t testing.TB, o Options) *game {
 		t.Fatal("fsmtest: New returned nil instead of a machine")
 	}
 	g.home = homeOf(reflect.TypeOf(machine))
+	g.wary = refusesSnapshot(machine)
 	return g
 }
 
@@ -136,8 +139,11 @@ func (g *game) examine(s script) {
 	}
 }
 
-// covers reports whether all places of a finding have been told already.
+// covers reports whether a finding's trouble, or all its places, have been told already.
 func (g *game) covers(f *finding) bool {
+	if f.trouble != nil {
+		return slices.ContainsFunc(g.troubles, f.trouble.same)
+	}
 	return len(f.differences) > 0 && f.where != inAnswers && !slices.ContainsFunc(f.differences, func(d difference) bool { return !g.places[d.kind] })
 }
 
@@ -195,6 +201,9 @@ func (g *game) tell(f *finding) {
 		if f.where != inAnswers && f.way != overwriting { // no other way restores into a machine that holds something
 			g.places[d.kind] = true
 		}
+	}
+	if f.trouble != nil && !f.note {
+		g.troubles = append(g.troubles, f.trouble)
 	}
 	g.say(g.report(f), f.note)
 }

@@ -36,6 +36,11 @@ type trouble struct {
 	stack  string
 }
 
+// same reports whether two troubles differ in their entry at most.
+func (t *trouble) same(other *trouble) bool {
+	return t.during == other.during && t.text == other.text && t.stack == other.stack
+}
+
 func (g *game) replica(t *host, how treatment, entries int) *replica {
 	return &replica{g: g, how: how, fsm: g.machine(t), outcome: &outcome{answers: make([]*image, entries)}}
 }
@@ -62,11 +67,14 @@ func (r *replica) guarded(method string, at int, call func() error) {
 func callers(stack []byte) string {
 	var out []string
 	_, after, _ := strings.Cut(string(stack), "panic(")
-	for _, line := range strings.SplitAfter(after, "\n") {
+	own := false // of the function in the line above
+	for _, line := range strings.SplitAfter(after, "\n")[1:] {
 		if strings.Contains(line, "fsmtest.(*replica)") {
 			break
 		}
-		if place, ok := strings.CutPrefix(line, "\t"); ok && len(out) < 4 && !strings.Contains(line, "/runtime/") {
+		if place, ok := strings.CutPrefix(line, "\t"); !ok {
+			own = !strings.HasPrefix(line, "runtime.") && !strings.HasPrefix(line, "internal/") && !strings.HasPrefix(line, "panic(") && !strings.Contains(line, "/fsmtest.")
+		} else if own && len(out) < 4 {
 			place, _, _ = strings.Cut(place, " +0x")
 			out = append(out, strings.TrimSpace(place))
 		}
@@ -159,6 +167,19 @@ func (r *replica) look() *image {
 	}
 	return imageOf(r.fsm, r.g.home)
 }
+
+// refusesSnapshot reports whether Snapshot returns an error. A panic is no refusal: the scripts report it.
+func refusesSnapshot(machine raft.FSM) bool {
+	defer func() { _ = recover() }()
+	taken, err := machine.Snapshot()
+	if err == nil {
+		taken.Release()
+	}
+	return err != nil
+}
+
+// saves reports whether a machine must take a snapshot after these entries. Before its first command it may refuse: raft tries again later.
+func (g *game) saves(applied []entry) bool { return !g.wary || script{entries: applied}.commands() > 0 }
 
 // save takes a snapshot and writes it at once.
 func (r *replica) save() []byte {

@@ -24,7 +24,7 @@ func (g *game) play(s script, how treatment) *outcome {
 	defer t.close()
 	r := g.replica(t, how, len(s.entries))
 	r.feed(s.entries, 0, s.cut)
-	if how.atCut != nil {
+	if how.atCut != nil && g.saves(s.entries[:s.cut]) {
 		r = how.atCut(r, t, s)
 	}
 	time.Sleep(how.rest)
@@ -32,7 +32,9 @@ func (g *game) play(s script, how treatment) *outcome {
 	r.feed(s.entries, s.cut, len(s.entries))
 	time.Sleep(how.rest)
 	r.outcome.end = r.look()
-	r.outcome.last = r.save()
+	if g.saves(s.entries) {
+		r.outcome.last = r.save()
+	}
 	return r.outcome
 }
 

@@ -108,7 +108,7 @@ func (l *life) outcome(s script, base *outcome) *outcome {
 		}
 	}
 	l.mu.Unlock()
-	if l.m.ready() == l {
+	if l.m.ready() == l && l.m.c.g.saves(s.entries) {
 		r := &replica{g: l.m.c.g, fsm: l.machine, outcome: out}
 		out.last = r.save()
 	}
