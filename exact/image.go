@@ -112,11 +112,12 @@ func (m *image) replaceClock() error {
 
 func (m *image) symbols() ([]elf.Symbol, error) {
 	data := make([]byte, 2*pageSize)
-	n, err := syscall.PtracePeekData(m.in.id, uintptr(m.vdso), data)
-	if n == 0 {
-		return nil, err
+	if !readMemory(m.in.id, m.vdso, data) { // it may have one page only
+		if n, err := syscall.PtracePeekData(m.in.id, uintptr(m.vdso), data); n == 0 {
+			return nil, err
+		}
 	}
-	f, err := elf.NewFile(bytes.NewReader(data[:n]))
+	f, err := elf.NewFile(bytes.NewReader(data))
 	if err != nil {
 		return nil, err
 	}

@@ -19,16 +19,17 @@ const (
 // watchdog stops the thread that has the baton if it makes no call for a while. Only the thread that traces may decide what comes next; so
 // the signal is all that it does.
 type watchdog struct {
-	b      *baton
-	stdio  []string // the program's own input and output, if they lead out of it
-	turn   uint64
-	sleeps int
-	since  time.Duration
+	b             *baton
+	stdio         []string // the program's own input and output, if they lead out of it
+	glance, quick time.Duration
+	turn          uint64
+	sleeps        int
+	since         time.Duration
 }
 
 // watch looks until quit is closed.
 func (w *watchdog) watch(quit <-chan struct{}) {
-	clock := time.NewTicker(glance)
+	clock := time.NewTicker(w.glance)
 	defer clock.Stop()
 	for {
 		select {
@@ -57,7 +58,7 @@ func (w *watchdog) look() {
 		if w.since == 0 {
 			w.since = spent
 		}
-		if spent-w.since >= min(quick<<min(w.b.spins.looks.Load(), 10), longest) {
+		if spent-w.since >= min(w.quick<<min(w.b.spins.looks.Load(), 10), longest) {
 			w.since = spent
 			w.kick(t, turn)
 		}

@@ -72,14 +72,3 @@ func TestPartThatCannotRunIsNoted(t *testing.T) {
 		t.Errorf("want a note with the reason for each part\nfailures: %s\nnotes: %s", heard.failures, notes)
 	}
 }
-
-// In a story of this seed a leader loses its power while committed commands wait for its machine. Raft never answers them.
-func TestUnansweredCommandsHoldUpNoCluster(t *testing.T) {
-	if testing.Short() {
-		t.Skip("needs clusters")
-	}
-	out, err := exec.Command(os.Args[0], "-test.v", "-test.run=NoCorrectMachine/^map$", "-fsmtest.seed=138").CombinedOutput()
-	if err != nil || !strings.Contains(string(out), "simulated clusters in") {
-		t.Errorf("%v\n%s", err, out)
-	}
-}

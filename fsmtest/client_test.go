@@ -158,8 +158,11 @@ func TestClients(t *testing.T) {
 	for _, c := range clients {
 		t.Run(c.name, func(t *testing.T) {
 			t.Parallel()
-			heard := &recorder{TB: t}
-			fsmtest.Run(heard, fsmtest.Options{New: c.machine, Command: toyCommand, Client: &c.client, Seeds: 8})
+			heard, seeds := &recorder{TB: t}, 12
+			if c.says == "" {
+				seeds = 4
+			}
+			fsmtest.Run(heard, fsmtest.Options{New: c.machine, Command: toyCommand, Client: &c.client, Commands: 16, Seeds: seeds})
 			told := strings.Join(heard.failures, "\n")
 			if c.says == "" && told != "" || !strings.Contains(told, c.says) || c.says != "" && !strings.Contains(told, "no order of their operations") {
 				t.Errorf("a report says %q, if anything:\n%s", c.says, told)

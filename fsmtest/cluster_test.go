@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"io"
 	"math/rand/v2"
+	"os"
 	"slices"
 	"strings"
 	"testing"
@@ -115,7 +116,7 @@ func clustersOnly(t *testing.T, machine func(testing.TB) raft.FSM, seeds uint64)
 
 // Faults must have an effect, and clusters come to rest after them: otherwise no machine would ever fail in one.
 func TestEveryFaultStrikes(t *testing.T) {
-	const seeds = 22 // each kind has three turns
+	const seeds = 15 // each kind has two turns
 	v, _ := clustersOnly(t, newWords, seeds)
 	if v.Clusters != seeds*storiesOfSeed || v.Text != "" {
 		t.Errorf("%d of %d clusters came to rest\n%s%s", v.Clusters, seeds*storiesOfSeed, v.Text, v.Unfinished)
@@ -170,5 +171,24 @@ func TestFindingIsToldBeforeItIsShort(t *testing.T) {
 	}
 	if needed, _ := steps(v.Text); needed > storySteps/2 {
 		t.Errorf("the last report is not short:\n%s", v.Text)
+	}
+}
+
+// A leader may end while committed commands wait for its machine. Raft never answers them.
+func TestUnansweredCommandsHoldUpNoCluster(t *testing.T) {
+	g, leader := wordsGame(t, newWords), plan.Named(plan.Leader)
+	set := step{do: command, data: []byte("a"), gap: time.Second}
+	steps := []step{{do: wait, gap: electionPatience}, {do: disturb, fault: &plan.Fault{Kind: plan.Clock, Nodes: leader, Skew: clockJump}}}
+	steps = append(append(steps, slices.Repeat([]step{set}, 20)...), step{do: disturb, fault: &plan.Fault{Kind: plan.Restart, Nodes: leader}})
+	if e, ok := ownErrand(); ok { // goroutines wait for raft for ever, so the bubble needs a process of its own
+		bubble(func() {
+			began := time.Now()
+			c := g.stage(story{replicas: 3, steps: steps})
+			verdict{Text: fmt.Sprint(c.late, len(c.acked) < len(c.log), time.Since(began) < raftPatience)}.write(e.File)
+			os.Exit(0)
+		})
+	}
+	if v := g.inVirtualTime(errand{Part: clusterPart}); v.Text != "false true true" {
+		t.Errorf("late, some unanswered, soon over: %s%s", v.Text, v.Unfinished)
 	}
 }

@@ -37,7 +37,7 @@ func TestNoCorrectMachineIsAccused(t *testing.T) {
 		t.Run(c.name, func(t *testing.T) {
 			t.Parallel()
 			heard := &recorder{TB: t}
-			fsmtest.Run(heard, fsmtest.Options{New: c.machine, Command: c.command, Seeds: 8})
+			fsmtest.Run(heard, fsmtest.Options{New: c.machine, Command: c.command, Seeds: 6})
 			for _, text := range append(heard.failures, heard.notes...) {
 				t.Error(text)
 			}

@@ -113,12 +113,12 @@ func (a *author) jump(f *plan.Fault, n int) {
 		return
 	}
 	a.jumped = true
-	if a.r.IntN(2) == 0 { // what Restore does with the time shows then
-		kill := a.fault(plan.Kill, n)
-		a.add(step{do: snapshot, member: n}, step{do: disturb, fault: kill}, step{do: mend, fault: kill})
-		a.commands(2)
-	}
+	kill := a.fault(plan.Kill, n) // what Restore does with the time shows then
+	a.add(step{do: wait, gap: electionTime / 4}, step{do: snapshot, member: n}, step{do: disturb, fault: kill}, step{do: mend, fault: kill})
+	a.commands(2)
 	a.add(step{do: disturb, fault: f})
+	a.commands(4)
+	a.add(step{do: wait, gap: f.Skew}) // or the next fault may end the machine before it has seen the new time
 }
 
 // installs has a member sent a snapshot, and waits for that.

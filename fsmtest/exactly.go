@@ -24,7 +24,7 @@ func (g *game) clusters(e errand) (all verdict, inexact error) {
 	began := time.Now()
 	for round := range e.Rounds {
 		for seed := e.First; seed <= e.Last && (e.Most == 0 || time.Since(began) < e.Most); seed++ {
-			v, err := g.exactSeed(errand{Run: e.Run, Part: clusterPart, First: seed, Last: seed, Rounds: 1, Order: round})
+			v, err := g.exactSeed(errand{Run: e.Run, Part: clusterPart, First: seed, Last: seed, Rounds: 1, Order: round, hurried: e.Most > 0})
 			if err != nil && v.Text == "" {
 				e.First = seed
 				v = g.inVirtualTime(e)
@@ -84,7 +84,7 @@ func runExactly(child *exec.Cmd, e errand, dir string) error {
 		name, _, _ := strings.Cut(variable, "=")
 		return slices.Contains(passing, name)
 	}), inherited)
-	run, err := exact.Start(child, exact.Options{Seed: e.First*repeats + uint64(e.Order)})
+	run, err := exact.Start(child, exact.Options{Seed: e.First*repeats + uint64(e.Order), Calm: true})
 	if err != nil {
 		return err
 	}

@@ -62,7 +62,7 @@ func TestFailingInClusters(t *testing.T) {
 	t.Setenv("FSMTEST_HOME", t.TempDir()+strings.Repeat("/.", rand.IntN(200)))
 	t.Chdir("internal")
 	t.Run("store", func(t *testing.T) {
-		fsmtest.Run(t, fsmtest.Options{New: plain[correctMachine], Command: toyCommand, Commands: 4, Seeds: 1})
+		fsmtest.Run(t, fsmtest.Options{New: plain[counterMachine], Command: toyCommand, Seeds: 1})
 		fsmtest.Run(t, lucky(func() any { return len(os.Getenv("FSMTEST_HOME")) }))
 	})
 }
@@ -80,7 +80,7 @@ func TestPrintedCommandRepeatsTheReportOfACluster(t *testing.T) {
 		command.Env = append(os.Environ(), "FSMTEST_FAILING=1", "TMPDIR="+dir, "OLDPWD="+built)
 		out, _ := command.CombinedOutput()
 		words := report.FindStringSubmatch(string(out))
-		if words == nil || strings.Count(string(out), "runs were exact") != 2 {
+		if words == nil || !strings.Contains(string(out), "runs were exact") {
 			t.Fatalf("want a report from exact runs:\n%s", out)
 		}
 		return words

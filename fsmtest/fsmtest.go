@@ -48,7 +48,7 @@ const (
 	defaultTime     = 3 * time.Second
 	shrinkTime      = 2 * time.Second
 	clockTime       = 4 * time.Second // for the part with pauses
-	clusterTime     = 2 * time.Second // then no more clusters are begun
+	clusterTime     = 3 * time.Second // then no more clusters are begun
 	storyShrinkTime = 6 * time.Second
 	childGrace      = time.Minute // for a child process to start, to end its last seed, and to shrink a finding
 )

@@ -30,7 +30,7 @@ func (m *auditMachine) Apply(l *raft.Log) any {
 	return nil
 }
 
-// FuzzFailing is a user's target. Its first inputs pass: only the fuzzer draws a number with four equal bytes.
+// FuzzFailing is a user's target. Its first inputs pass: only the fuzzer draws a number that ends in two equal bytes.
 func FuzzFailing(f *testing.F) {
 	takes, err := time.ParseDuration(os.Getenv("FSMTEST_FUZZED"))
 	if err != nil {
@@ -43,7 +43,7 @@ func FuzzFailing(f *testing.F) {
 			return m
 		},
 		Command: func(r *rand.Rand) []byte {
-			if n := r.Uint32(); n == n&0xff*0x01010101 {
+			if n := r.Uint32(); n&0xffff == n&0xff*0x0101 {
 				return []byte("audit")
 			}
 			return toyCommand(r)
@@ -64,7 +64,7 @@ func TestFuzzerFindsADefectOfASlowMachine(t *testing.T) {
 	fails := func(takes string, args ...string) {
 		command := exec.Command(program, args...)
 		command.Dir, command.Env = dir, append(os.Environ(), "FSMTEST_FUZZED="+takes)
-		if out, _ := command.CombinedOutput(); !strings.Contains(string(out), "audits:  ") {
+		if out, _ := command.CombinedOutput(); !strings.Contains(string(out), "audits:  ") || strings.Contains(string(out), "seed#") {
 			t.Fatalf("%s has no report:\n%s", args, out)
 		}
 	}

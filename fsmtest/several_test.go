@@ -51,7 +51,7 @@ func (m *timingMachine) Apply(l *raft.Log) any {
 
 func report(t *testing.T, machine func(testing.TB) raft.FSM, ignore ...string) string {
 	heard := &recorder{TB: t}
-	fsmtest.Run(heard, fsmtest.Options{New: machine, Command: toyCommand, Ignore: ignore})
+	fsmtest.Run(heard, fsmtest.Options{New: machine, Command: toyCommand, Ignore: ignore, Seeds: 12})
 	return strings.Join(heard.failures, "\n")
 }
 

@@ -31,6 +31,8 @@ type errand struct {
 	Manner      manner
 	Order       int    // of goroutines, in an exact process
 	File        string // for what it finds
+
+	hurried bool // the test has its default limits in time; an exact process must not know that
 }
 
 // manner says how a child process runs. It is one digit in an errand, so both exact manners take the same course until a finding.
@@ -47,7 +49,9 @@ func (e errand) limit() time.Duration {
 	switch {
 	case e.Part == clockPart:
 		return clockTime + childGrace
-	case e.Most > 0:
+	case e.hurried && e.Manner == exactSearch:
+		return 4 * stallTime // it cannot tell by itself that it is slow
+	case e.hurried, e.Most > 0:
 		return e.Most + childGrace
 	}
 	return time.Duration(e.Last-e.First+2) * childGrace

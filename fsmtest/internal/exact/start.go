@@ -21,6 +21,7 @@ type Options struct {
 	Quit    bool      // at the last of Choices who then loses the processor gets SIGQUIT: a Go program prints its goroutines, that one first
 	Next    bool      // who goes on in its place gets SIGQUIT
 	Light   bool      // the program starts no others and uses no network: then signals and page faults cost what they always do
+	Calm    bool      // the program seldom blocks in a call or waits in a loop: the run is cheaper, and such a wait takes longer to be seen
 	Journal io.Writer // if not nil, it is told of each event that the order of threads depends on
 }
 
@@ -29,6 +30,7 @@ type Run struct {
 	cmd   *exec.Cmd
 	baton *baton
 	ended chan struct{}
+	calm  bool
 }
 
 // Start starts cmd as cmd.Start does. What is chance in it comes from seed.
@@ -37,7 +39,7 @@ func Start(cmd *exec.Cmd, o Options) (*Run, error) {
 	if err != nil {
 		return nil, err
 	}
-	r := &Run{cmd: cmd, baton: newBaton(c, o), ended: make(chan struct{})}
+	r := &Run{cmd: cmd, baton: newBaton(c, o), ended: make(chan struct{}), calm: o.Calm}
 	started := make(chan error)
 	go func() {
 		runtime.LockOSThread() // only this thread may trace the program; it ends with the goroutine, and then nothing is left that it traced
@@ -95,7 +97,10 @@ func (r *Run) trace() {
 		return
 	}
 	quit, done := make(chan struct{}), make(chan struct{})
-	w := &watchdog{b: r.baton, stdio: r.baton.root.stdio()}
+	w := &watchdog{b: r.baton, stdio: r.baton.root.stdio(), glance: glance, quick: quick}
+	if r.calm {
+		w.glance, w.quick = longest/4, longest
+	}
 	go func() { w.watch(quit); close(done) }()
 	r.baton.pass()
 	close(quit)

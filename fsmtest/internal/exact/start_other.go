@@ -20,6 +20,7 @@ type Options struct {
 	Quit    bool
 	Next    bool
 	Light   bool
+	Calm    bool
 	Journal io.Writer
 }
 
