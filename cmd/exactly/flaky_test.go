@@ -16,11 +16,8 @@ import (
 	"time"
 )
 
-// How long each way may look for a failure.
-const (
-	plainLimit, searchLimit = 20 * time.Second, time.Minute
-	lastSeed                = 2000
-)
+// limit is how long each way may look for a failure.
+const limit = 90 * time.Second
 
 // flaky is a line of testdata/flaky.txt.
 type flaky struct {
@@ -96,8 +93,8 @@ var noneFailed = regexp.MustCompile(`exactly: (\d+) seeds in`)
 // search tries seeds until one fails with the symptom.
 func (f flaky) search(t *testing.T, binary string) {
 	began := time.Now()
-	for first := 1; first <= lastSeed; {
-		out, errs, _ := f.run(t, began.Add(searchLimit), "../exactly", "-seeds", fmt.Sprint(first, "-", lastSeed), "--", binary,
+	for first := 1; time.Since(began) < limit; {
+		out, errs, _ := f.run(t, began.Add(limit), "../exactly", "-seeds", fmt.Sprint(first, "-1000000"), "--", binary,
 			"-test.run=^"+f.test+"$", fmt.Sprint("-test.count=", f.count))
 		if !seedFails.MatchString(errs) {
 			t.Logf("none in %d runs", (first-1+number(t, noneFailed, errs))*f.count)
@@ -111,19 +108,19 @@ func (f flaky) search(t *testing.T, binary string) {
 		t.Logf("seed %d: %d runs, %.1f s:\n%s", seed, seed*f.count, time.Since(began).Seconds(), ending(out))
 		_, printed, _ := strings.Cut(errs, "To repeat it:\n")
 		// The command's own remarks follow the program's output.
-		if again, _, failed := f.run(t, time.Now().Add(searchLimit), "sh", "-c", "exec 2>&1 "+printed); !failed || !strings.HasPrefix(again, out) {
+		if again, _, failed := f.run(t, time.Now().Add(limit), "sh", "-c", "exec 2>&1 "+printed); !failed || !strings.HasPrefix(again, out) {
 			t.Errorf("%sdoes not repeat it:\n%s", printed, ending(again))
 		}
 		return
 	}
 }
 
-// repeat runs the test without exactly until it fails in any way. A process runs it a thousand times for each value of -test.cpu.
+// repeat runs the test without exactly until it fails in any way. The count begins small, so that a slow test gets each value of -test.cpu.
 func (f flaky) repeat(t *testing.T, command ...string) {
 	began, runs := time.Now(), 0
-	command = append(command, "-test.run=^"+f.test+"$", "-test.count=1000", "-test.failfast", "-test.v")
-	for time.Since(began) < plainLimit {
-		out, errs, failed := f.run(t, began.Add(plainLimit), command...)
+	command = append(command, "-test.run=^"+f.test+"$", "-test.failfast", "-test.v")
+	for count := 2 * f.count; time.Since(began) < limit; count = min(4*count, 10_000) {
+		out, errs, failed := f.run(t, began.Add(limit), append(command, fmt.Sprint("-test.count=", count))...)
 		if runs += strings.Count(out, "=== RUN   "+f.test+"\n"); runs == 0 {
 			t.Fatalf("the test did not run:\n%s%s", out, errs)
 		}

@@ -49,7 +49,7 @@ func buildRaces(t *testing.T, flags ...string) string {
 // find returns the first seed with which a race fails. The failure must repeat.
 func find(t *testing.T, program, race string, from int) int {
 	t.Helper()
-	_, errs := command(t, 1, "-seeds", fmt.Sprint(from, "-5000"), program, race)
+	_, errs := command(t, 1, "-seeds", fmt.Sprint(from, "-2000"), program, race)
 	if !strings.Contains(errs, "It fails again in the same way.") || strings.Contains(errs, "between lines") {
 		t.Errorf("%s: %s", race, errs)
 	}

@@ -10,6 +10,7 @@ import (
 	"encoding/binary"
 	"fmt"
 	"io"
+	"slices"
 	"syscall"
 )
 
@@ -25,15 +26,19 @@ const (
 )
 
 // entries are the instructions with which a thread comes to run a goroutine, each with the code before it.
-var entries = [...][]byte{
-	{0, 0, 0, 0, 0x48, 0x8b, 0x5b, 0x08, 0xff, 0xe3},       // gogo: the jump at its end
-	{0x48, 0x89, 0xfa, 0x48, 0x8b, 0x3f, 0xff, 0xd7, 0x64}, // systemstack: after the call of its function
+var entries = [...]struct {
+	kind           int // the index in entrance
+	before, begins []byte
+}{
+	{0, []byte{0, 0, 0, 0, 0x48, 0x8b, 0x5b, 0x08}, []byte{0xff, 0xe3}},                   // gogo: the jump at its end
+	{1, []byte{0x48, 0x89, 0xfa, 0x48, 0x8b, 0x3f, 0xff, 0xd7}, []byte{0x64}},             // systemstack: after the call of its function
+	{1, []byte{0x48, 0x89, 0xfa, 0x48, 0x8b, 0x3f, 0xff, 0xd7}, []byte{0x48, 0xc7, 0xc1}}, // the same with -buildmode=pie
 }
 
 // entrance is where a program's threads come to run goroutines.
 type entrance struct {
-	at     [len(entries)]uint64 // the addresses; 0: not found
-	before [len(entries)]byte   // what is there, without breakpoints
+	at     [2]uint64 // the addresses; 0: not found
+	before [2]byte   // what is there, without breakpoints
 }
 
 // findEntrance looks for the entries in a program's code.
@@ -54,10 +59,9 @@ func findEntrance(id int, start uint64) (*entrance, error) {
 		if err != nil && err != io.EOF {
 			return nil, err
 		}
-		for i, entry := range entries {
-			if at := bytes.Index(code[:n], entry); at >= 0 && e.at[i] == 0 {
-				last := [...]int{2, 1}[i] // bytes of the instruction
-				at += len(entry) - last
+		for _, entry := range entries {
+			if i, at := entry.kind, bytes.Index(code[:n], slices.Concat(entry.before, entry.begins)); at >= 0 && e.at[i] == 0 {
+				at += len(entry.before)
 				e.at[i], e.before[i] = text.Addr+from+uint64(at)+start-f.Entry, code[at]
 			}
 		}
