@@ -16,9 +16,10 @@ type finding struct {
 	trouble     *trouble
 	note        bool
 	script      script
-	drawn       int      // entries of the script that it was found with
-	story       []string // what was done to the cluster that it was found in
-	call        *request // of a client, that was answered wrongly
+	drawn       int          // entries of the script that it was found with
+	dropped     []difference // that only the script before shrinking shows
+	story       []string     // what was done to the cluster that it was found in
+	call        *request     // of a client, that was answered wrongly
 }
 
 type where uint8

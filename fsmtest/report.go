@@ -44,6 +44,13 @@ func (g *game) report(f *finding) string {
 		}
 	}
 	g.commands(&b, f)
+	if len(f.dropped) > 0 {
+		fmt.Fprintf(&b, "With all commands, this differs too: %s", strings.TrimPrefix(f.dropped[0].path, "."))
+		if len(f.dropped) > 1 {
+			fmt.Fprintf(&b, ", and %s", count(len(f.dropped)-1, "other place", "other places"))
+		}
+		b.WriteByte('\n')
+	}
 	if text := f.reason(); text != "" {
 		b.WriteString(text + "\n")
 	}

@@ -78,3 +78,20 @@ func TestPartsOfAnswersCanBeIgnored(t *testing.T) {
 		t.Errorf("the time was not left out: %s", told)
 	}
 }
+
+// twoLossesMachine saves neither field. Any command shows the first loss, and only a second command shows the other.
+type twoLossesMachine struct {
+	toy
+	last, previous uint64
+}
+
+func (m *twoLossesMachine) Apply(l *raft.Log) any {
+	m.previous, m.last = m.last, l.Index
+	return m.toy.Apply(l)
+}
+
+func TestShrinkingHidesNoPlace(t *testing.T) {
+	if told := report(t, plain[twoLossesMachine]); !strings.Contains(told, "With all commands, this differs too: previous\n") {
+		t.Errorf("the second field is not named: %s", told)
+	}
+}

@@ -1,11 +1,15 @@
 package fsmtest
 
-import "time"
+import (
+	"slices"
+	"time"
+)
 
 // shrink leaves out all entries that a finding does not need. What is found once must be found again: a script that shows something
 // only now and then, such as the order of a map, is played several times before an entry counts as needed.
 func (g *game) shrink(f *finding, known noise, until time.Time) *finding {
 	f.drawn = f.script.commands()
+	first := f
 	again := func(s script) *finding {
 		for range g.tries(f.way) {
 			if next := g.try(f.way, s, known); next != nil && f.like(next) {
@@ -31,7 +35,15 @@ func (g *game) shrink(f *finding, known noise, until time.Time) *finding {
 			size /= 2
 		}
 	}
+	if first.where == inMemory && f.where == inMemory {
+		f.dropped = slices.DeleteFunc(slices.Clone(first.differences), f.shows)
+	}
 	return f
+}
+
+// shows reports whether a finding has a difference at this kind of place, above it or below it.
+func (f *finding) shows(d difference) bool {
+	return slices.ContainsFunc(f.differences, func(own difference) bool { return own.kind == "" || below(d.kind, own.kind) || below(own.kind, d.kind) })
 }
 
 // like reports whether another finding is of the same kind: shrinking must not slip from one defect to another.
