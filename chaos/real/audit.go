@@ -20,8 +20,8 @@ func (r *run) audited(q *request, e *history.Event, status fsm.Status, final uin
 // audit looks at the books of all canisters that keep some, when what was on its way has arrived, or should have.
 func (r *run) audit(ctx context.Context, within time.Duration) {
 	var asked []*request
-	for i := range r.work.modules {
-		if m := &r.work.modules[i]; r.Load == nil && slices.Contains(m.Queries, check.AuditMethod) {
+	for i := range r.work.Modules {
+		if m := &r.work.Modules[i]; r.Load == nil && slices.Contains(m.Queries, check.AuditMethod) {
 			asked = append(asked, &request{class: history.Query, canister: m.Name, method: check.AuditMethod})
 		}
 	}

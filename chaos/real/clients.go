@@ -9,39 +9,24 @@ import (
 	"time"
 
 	"github.com/lockstep-raft/lockstep/chaos/history"
+	"github.com/lockstep-raft/lockstep/chaos/internal/sender"
 	"github.com/lockstep-raft/lockstep/chaos/plan"
 	"github.com/lockstep-raft/lockstep/chaos/workload"
 	"github.com/lockstep-raft/lockstep/fsm"
 )
 
-// work is what clients send, by the plan.
-type work struct {
-	spec     plan.Workload
-	workload *workload.Workload
-	modules  []workload.Module
-	queries  []workload.Message
-}
-
-// wantedQueries is how many queries of the workload clients choose from.
-const wantedQueries = 16
-
-func newWork(spec plan.Workload, load *workload.Load) (*work, error) {
-	w := &work{spec: spec}
-	var err error
-	if w.workload, w.modules, err = load.Open(spec.Name); err != nil {
-		return nil, err
-	}
-	w.queries = w.workload.Queries(spec.Seed, wantedQueries)
-	if len(w.queries) == 0 && spec.Queries+spec.Stale > 0 {
+func newWork(spec plan.Workload, load *workload.Load) (*sender.Work, error) {
+	w, err := sender.OpenWork(spec, load)
+	if err == nil && len(w.Queries) == 0 && spec.Queries+spec.Stale > 0 {
 		return nil, fmt.Errorf("workload %s has no query to send: leave queries= and stale= away", spec.Name)
 	}
-	return w, nil
+	return w, err
 }
 
 // clients are the senders of a run.
 type clients struct {
 	run    *run
-	work   *work
+	work   *sender.Work
 	caller *caller
 	ctx    context.Context // ends when nothing is sent any more
 	stop   context.CancelFunc
@@ -51,24 +36,39 @@ type clients struct {
 	newest atomic.Uint64 // round that was answered
 }
 
-func startClients(r *run, w *work, c *caller) *clients {
+func startClients(r *run, w *sender.Work, c *caller) *clients {
 	cs := &clients{run: r, work: w, caller: c}
 	cs.ctx, cs.stop = context.WithCancel(context.Background())
-	cs.left.Store(int64(w.spec.Operations))
-	if w.spec.Operations == 0 {
+	cs.left.Store(int64(w.Spec.Operations))
+	if w.Spec.Operations == 0 {
 		cs.left.Store(1 << 62)
 	}
-	for i := range max(w.spec.Clients, 1) {
-		cl := &client{clients: cs, number: i, at: 1 + i%len(r.members), random: rand.New(rand.NewPCG(w.spec.Seed, uint64(i))),
-			stream: w.workload.Stream(w.spec.Seed, i, max(w.spec.Clients, 1))}
-		cs.wait.Go(cl.loop)
+	for i := range max(w.Spec.Clients, 1) {
+		cl := &client{clients: cs, number: i, at: 1 + i%len(r.members), random: rand.New(rand.NewPCG(w.Spec.Seed, uint64(i)))}
+		s := &sender.Client{Work: w, Line: cl, Random: cl.random, Next: updatesOf(w.Stream(i))}
+		cs.wait.Go(func() {
+			if err := s.Run(); err != nil {
+				r.record(history.Event{Kind: history.Note, Text: err.Error()})
+			}
+		})
 	}
 	return cs
 }
 
+// updatesOf passes over the queries of a stream, up to 64 in a row. The plan says how many queries a real run has.
+func updatesOf(stream *workload.Stream) func() workload.Message {
+	return func() workload.Message {
+		m := stream.Next()
+		for passed := 0; m.Query && passed < 64; passed++ {
+			m = stream.Next()
+		}
+		return m
+	}
+}
+
 // probe asks for rounds besides what clients send, from healing on: they may send seldom, or nothing but queries.
 func (cs *clients) probe() {
-	prober := &client{clients: cs, number: cs.work.spec.Clients, at: 1}
+	prober := &client{clients: cs, number: cs.work.Spec.Clients, at: 1}
 	cs.wait.Go(func() {
 		for cs.ctx.Err() == nil {
 			q := &request{class: history.Update, node: prober.at, change: fsm.KindOpenSession} // every cluster can
@@ -86,52 +86,40 @@ func (cs *clients) end() {
 	cs.wait.Wait()
 }
 
-// client is one sender, with one message on its way at a time.
+// client is the sender.Line of one client.
 type client struct {
 	*clients
-	number   int
-	at       int // the replica that it asks
-	random   *rand.Rand
-	stream   *workload.Stream
-	session  uint64
-	sequence uint64
+	number int
+	at     int // the replica that it asks
+	random *rand.Rand
 }
 
-func (c *client) loop() {
-	for c.ctx.Err() == nil {
-		pause := time.Duration(0)
-		if rate := c.work.spec.Rate; rate > 0 {
-			pause = time.Duration(c.random.ExpFloat64() * float64(c.work.spec.Clients) / rate * float64(time.Second))
+// Pause also waits for the healing, once the plan's number of messages is sent.
+func (c *client) Pause(d time.Duration) bool {
+	for c.sleep(d) && c.left.Add(-1) < 0 && !c.run.healed.Load() {
+		d = errorPause
+	}
+	return c.ctx.Err() == nil
+}
+
+func (c *client) BackOff() bool {
+	return c.sleep(errorPause + time.Duration(c.random.IntN(int(errorPause))))
+}
+
+// OpenSession asks one replica after the other, until the clients end.
+func (c *client) OpenSession() fsm.SessionID {
+	for {
+		if session, _ := c.caller.openSession(c.ctx, c.at); session != 0 || !c.sleep(errorPause) {
+			return fsm.SessionID(session)
 		}
-		if !c.sleep(pause) {
-			return
-		}
-		if c.session == 0 {
-			if c.sequence = 0; c.open() == 0 {
-				c.turn()
-				c.sleep(errorPause)
-				continue
-			}
-		}
-		if c.left.Add(-1) < 0 && !c.run.healed.Load() {
-			c.sleep(errorPause)
-			continue
-		}
-		c.message()
+		c.turn()
 	}
 }
 
-// open opens a session.
-func (c *client) open() uint64 {
-	c.session, _ = c.caller.openSession(c.ctx, c.at)
-	return c.session
-}
-
-// Pauses and bounds of a client.
+// Pauses of a client.
 const (
 	errorPause = 30 * time.Millisecond
 	probeEvery = 100 * time.Millisecond
-	patience   = 6 // tries of one message
 )
 
 func (c *client) sleep(d time.Duration) bool {
@@ -148,43 +136,7 @@ func (c *client) sleep(d time.Duration) bool {
 // turn asks the next replica from now on.
 func (c *client) turn() { c.at = 1 + c.at%len(c.caller.addresses) }
 
-// message sends the next message or query.
-func (c *client) message() {
-	x, spec := c.random.Float64(), &c.work.spec
-	switch {
-	case x < spec.Queries:
-		c.query(history.Query)
-		return
-	case x < spec.Queries+spec.Stale:
-		c.query(history.StaleQuery)
-		return
-	}
-	m := c.stream.Next()
-	for range 64 {
-		if !m.Query {
-			break
-		}
-		m = c.stream.Next()
-	}
-	if m.Query {
-		return
-	}
-	c.sequence++
-	msg, err := m.Replicated(c.work.modules)
-	if err != nil {
-		c.run.record(history.Event{Kind: history.Note, Text: err.Error()})
-		return
-	}
-	q := &request{class: history.Update, canister: m.Canister, method: m.Method, change: m.Change, arg: msg.Arg, caller: msg.Caller,
-		session: c.session, sequence: c.sequence}
-	if msg.Module != nil {
-		q.arg, q.initial = msg.Module, msg.Arg
-	}
-	c.update(q)
-}
-
-func (c *client) query(class history.Class) {
-	m := c.work.queries[c.random.IntN(len(c.work.queries))]
+func (c *client) Query(m fsm.Query, class history.Class) {
 	q := &request{class: class, node: c.at, canister: m.Canister, method: m.Method, arg: m.Arg, caller: m.Caller}
 	before := c.run.track.view().newest
 	e, _ := c.call(q)
@@ -197,28 +149,28 @@ func (c *client) query(class history.Class) {
 	}
 }
 
-// update sends a message again, to one replica after the other, until it has a result. If that takes too long it gives up and
-// goes on with the next number.
-func (c *client) update(q *request) {
-	for range patience {
-		q.node = c.at
-		e, status := c.call(q)
-		if status == fsm.StatusSessionExpired {
-			c.session = 0
-		}
-		if e.Outcome == history.OK {
-			break
-		}
+func (c *client) Update(m fsm.Message) (fsm.Status, bool) {
+	e, status := c.call(requestOf(m, c.at))
+	if e.Outcome != history.OK {
 		c.turn()
-		if !c.sleep(errorPause + time.Duration(c.random.IntN(int(errorPause)))) {
-			return
-		}
 	}
-	if c.session != 0 && c.random.Float64() < c.work.spec.Duplicates {
-		again := *q
-		again.node = 1 + c.random.IntN(len(c.caller.addresses))
-		c.call(&again)
+	return status, e.Outcome == history.OK
+}
+
+func (c *client) Duplicate(m fsm.Message) {
+	c.call(requestOf(m, 1+c.random.IntN(len(c.caller.addresses))))
+}
+
+func requestOf(m fsm.Message, node int) *request {
+	q := &request{class: history.Update, node: node, canister: m.Canister, method: m.Method, arg: m.Arg, caller: m.Caller,
+		session: uint64(m.Session), sequence: m.Sequence}
+	if m.Kind != fsm.KindUpdate {
+		q.change = m.Kind
 	}
+	if m.Module != nil {
+		q.arg, q.initial = m.Module, m.Arg
+	}
+	return q
 }
 
 // call sends a request once and records both ends.

@@ -14,6 +14,7 @@ import (
 
 	"github.com/lockstep-raft/lockstep/chaos/check"
 	"github.com/lockstep-raft/lockstep/chaos/history"
+	"github.com/lockstep-raft/lockstep/chaos/internal/sender"
 	"github.com/lockstep-raft/lockstep/chaos/plan"
 	"github.com/lockstep-raft/lockstep/chaos/report"
 	"github.com/lockstep-raft/lockstep/chaos/tempdir"
@@ -42,7 +43,7 @@ type run struct {
 	track   *tracker
 	net     *network
 	members []*member
-	work    *work
+	work    *sender.Work
 	caller  *caller
 	began   time.Time // of the history
 	start   time.Time // of the plan's time
@@ -191,7 +192,7 @@ func (r *run) boot(ctx context.Context) error {
 	defer client.Close()
 	ctx, cancel := context.WithTimeout(ctx, installWithin)
 	defer cancel()
-	for _, m := range r.work.modules {
+	for _, m := range r.work.Modules {
 		if err := install(ctx, client, m); err != nil {
 			return err
 		}

@@ -23,8 +23,8 @@ func (c *cluster) audited(q *fsm.Query, a *node.Answer, final uint64) {
 // leader nobody is asked.
 func (c *cluster) audit() {
 	var asked []fsm.Query
-	for i := range c.work.modules {
-		if m := &c.work.modules[i]; c.opts.Load == nil && slices.Contains(m.Queries, check.AuditMethod) {
+	for i := range c.work.Modules {
+		if m := &c.work.Modules[i]; c.opts.Load == nil && slices.Contains(m.Queries, check.AuditMethod) {
 			asked = append(asked, fsm.Query{Canister: m.Name, Method: check.AuditMethod})
 		}
 	}

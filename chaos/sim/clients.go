@@ -1,6 +1,7 @@
 package sim
 
 import (
+	"cmp"
 	"context"
 	"encoding/binary"
 	"errors"
@@ -13,6 +14,7 @@ import (
 
 	"github.com/lockstep-raft/lockstep/chaos/ground"
 	"github.com/lockstep-raft/lockstep/chaos/history"
+	"github.com/lockstep-raft/lockstep/chaos/internal/sender"
 	"github.com/lockstep-raft/lockstep/chaos/plan"
 	"github.com/lockstep-raft/lockstep/chaos/workload"
 	"github.com/lockstep-raft/lockstep/fsm"
@@ -27,36 +29,25 @@ const trivialCanister = `(module
   (func (export "canister_update increment") (global.set $count (i64.add (global.get $count) (i64.const 1))))
   (func (export "canister_query get")))`
 
-// work is what clients send.
-type work struct {
-	spec     plan.Workload
-	workload *workload.Workload
-	modules  []workload.Module
-	queries  []fsm.Query
+func newWork(spec plan.Workload, load *workload.Load) (*sender.Work, error) {
+	if spec.Name == TrivialWorkload && load == nil {
+		return trivialWork(spec)
+	}
+	w, err := sender.OpenWork(spec, load)
+	if err == nil && len(w.Queries) == 0 {
+		w.Queries = []fsm.Query{{Canister: w.Workload.Canisters()[0], Method: "get"}}
+	}
+	return w, err
 }
 
-func newWork(spec plan.Workload, load *workload.Load) (*work, error) {
-	w := &work{spec: spec}
-	var err error
-	if spec.Name == TrivialWorkload && load == nil {
-		var m workload.Module
-		if m, err = workload.ParseModule(TrivialWorkload, []byte(trivialCanister)); err != nil {
-			return nil, err
-		}
-		w.modules, w.queries = []workload.Module{m}, []fsm.Query{{Canister: TrivialWorkload, Method: "get"}}
-		w.workload, err = workload.Parse(strings.NewReader(`{"canister":"trivial","method":"increment"}`), spec.Name)
-		return w, err
-	}
-	if w.workload, w.modules, err = load.Open(spec.Name); err != nil {
+func trivialWork(spec plan.Workload) (*sender.Work, error) {
+	m, err := workload.ParseModule(TrivialWorkload, []byte(trivialCanister))
+	if err != nil {
 		return nil, err
 	}
-	for _, m := range w.workload.Queries(spec.Seed, 16) {
-		w.queries = append(w.queries, fsm.Query{Canister: m.Canister, Method: m.Method, Arg: m.Arg, Caller: m.Caller})
-	}
-	if len(w.queries) == 0 {
-		w.queries = []fsm.Query{{Canister: w.workload.Canisters()[0], Method: "get"}}
-	}
-	return w, nil
+	w := &sender.Work{Spec: spec, Modules: []workload.Module{m}, Queries: []fsm.Query{{Canister: TrivialWorkload, Method: "get"}}}
+	w.Workload, err = workload.Parse(strings.NewReader(`{"canister":"trivial","method":"increment"}`), spec.Name)
+	return w, err
 }
 
 // clients are the senders of a run.
@@ -70,14 +61,11 @@ type clients struct {
 	advanced atomic.Int64
 }
 
-// client is one of them.
+// client is the sender.Line of one of them.
 type client struct {
 	*clients
-	number   int
-	rng      *rand.Rand
-	stream   *workload.Stream
-	session  fsm.SessionID
-	sequence uint64
+	number int
+	rng    *rand.Rand
 	// led is the replica that took the last call of a client of bare raft: nobody passes calls on there, and who leads is not told.
 	led int
 }
@@ -88,8 +76,13 @@ var ops atomic.Uint64
 func (c *cluster) startClients() *clients {
 	cs := &clients{c: c, stop: make(chan struct{})}
 	for i := range c.plan.Workload.Clients {
-		cl := &client{clients: cs, number: i, rng: c.dice.fork(), stream: c.work.workload.Stream(c.plan.Workload.Seed, i, c.plan.Workload.Clients)}
-		cs.wait.Go(cl.run)
+		cl := &client{clients: cs, number: i, rng: c.dice.fork()}
+		s := &sender.Client{Work: c.work, Line: cl, Random: cl.rng, Next: c.work.Stream(i).Next}
+		cs.wait.Go(func() {
+			if err := s.Run(); err != nil {
+				c.fail(err)
+			}
+		})
 	}
 	return cs
 }
@@ -124,84 +117,36 @@ func (cs *clients) settled() bool {
 	return cs.advanced.Load() >= settledAfter
 }
 
-func (cl *client) run() {
-	rate := cl.c.plan.Workload.Rate
-	for {
-		wait := time.Millisecond
-		if rate > 0 {
-			wait = time.Duration(cl.rng.ExpFloat64() * float64(cl.c.plan.Workload.Clients) / rate * float64(time.Second))
-		}
-		select {
-		case <-cl.stop:
-			return
-		case <-cl.c.calm:
-			return
-		case <-time.After(wait):
-		}
-		if most := cl.c.plan.Workload.Operations; most > 0 && cl.sent.Add(1) > int64(most) {
-			return
-		}
-		cl.next()
+func (cl *client) Pause(wait time.Duration) bool {
+	select {
+	case <-cl.stop:
+		return false
+	case <-cl.c.calm:
+		return false
+	case <-time.After(cmp.Or(wait, time.Millisecond)):
+	}
+	most := cl.c.plan.Workload.Operations
+	return most <= 0 || cl.sent.Add(1) <= int64(most)
+}
+
+func (cl *client) BackOff() bool {
+	select {
+	case <-cl.stop:
+		return false
+	default:
+		return ground.Sleep(time.Duration(50+cl.rng.IntN(200))*time.Millisecond, cl.c.calm)
 	}
 }
 
-// next sends one message or query.
-func (cl *client) next() {
-	w := &cl.c.plan.Workload
-	switch x := cl.rng.Float64(); {
-	case x < w.Queries:
-		cl.query(cl.c.work.queries[cl.rng.IntN(len(cl.c.work.queries))], history.Query)
-		return
-	case x < w.Queries+w.Stale:
-		cl.query(cl.c.work.queries[cl.rng.IntN(len(cl.c.work.queries))], history.StaleQuery)
-		return
+func (cl *client) Update(m fsm.Message) (fsm.Status, bool) {
+	if cl.c.isCalm() {
+		return 0, false
 	}
-	m := cl.stream.Next()
-	if m.Query {
-		cl.query(fsm.Query{Canister: m.Canister, Method: m.Method, Arg: m.Arg, Caller: m.Caller}, history.Query)
-		return
-	}
-	if cl.session == 0 && !cl.open() || cl.c.isCalm() {
-		return
-	}
-	cl.sequence++
-	msg, err := m.Replicated(cl.c.work.modules)
-	if err != nil {
-		cl.c.fail(err)
-		return
-	}
-	msg.Session, msg.Sequence = cl.session, cl.sequence
-	answered, expired := cl.repeat(msg)
-	if expired {
-		cl.session = 0
-		return
-	}
-	if answered && cl.rng.Float64() < w.Duplicates && !cl.c.isCalm() {
-		cl.send(msg)
-	}
+	a, err := cl.send(m)
+	return a.Status, err == nil
 }
 
-// maxTries is how often a message without a result is sent.
-const maxTries = 6
-
-// repeat sends a message of a session until it has a result, which its session makes safe.
-func (cl *client) repeat(m fsm.Message) (answered, expired bool) {
-	for try := range maxTries {
-		if try > 0 && !ground.Sleep(time.Duration(50+cl.rng.IntN(200))*time.Millisecond, cl.c.calm) {
-			return false, false
-		}
-		a, err := cl.send(m)
-		if err == nil {
-			return true, a.Status == fsm.StatusSessionExpired
-		}
-		select {
-		case <-cl.stop:
-			return false, false
-		default:
-		}
-	}
-	return false, false
-}
+func (cl *client) Duplicate(m fsm.Message) { cl.Update(m) }
 
 // probeEvery is the pause between two messages of a prober.
 const probeEvery = 100 * time.Millisecond
@@ -209,7 +154,7 @@ const probeEvery = 100 * time.Millisecond
 // probe opens sessions, which every cluster can, until the clients end.
 func (cl *client) probe() {
 	for {
-		cl.open()
+		cl.OpenSession()
 		select {
 		case <-cl.stop:
 			return
@@ -220,14 +165,12 @@ func (cl *client) probe() {
 	}
 }
 
-// open opens a session.
-func (cl *client) open() bool {
+func (cl *client) OpenSession() fsm.SessionID {
 	a, err := cl.send(fsm.Message{Kind: fsm.KindOpenSession})
 	if err != nil || len(a.Reply) != 8 {
-		return false
+		return 0
 	}
-	cl.session, cl.sequence = fsm.SessionID(binary.BigEndian.Uint64(a.Reply)), 0
-	return true
+	return fsm.SessionID(binary.BigEndian.Uint64(a.Reply))
 }
 
 // callTimeout is how long a client waits.
@@ -251,7 +194,7 @@ func (cl *client) send(m fsm.Message) (node.Answer, error) {
 	return a, err
 }
 
-func (cl *client) query(q fsm.Query, class history.Class) {
+func (cl *client) Query(q fsm.Query, class history.Class) {
 	op := ops.Add(1)
 	to := cl.choose()
 	if class == history.StaleQuery {

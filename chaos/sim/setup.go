@@ -16,7 +16,7 @@ import (
 // setUp waits until the cluster has applied a round, before which its replicas have nothing that they could lose, and installs the canisters.
 func (c *cluster) setUp() bool {
 	err := c.firstRound()
-	for _, m := range c.work.modules {
+	for _, m := range c.work.Modules {
 		if err == nil {
 			err = c.install(m)
 		}
@@ -29,7 +29,7 @@ func (c *cluster) setUp() bool {
 
 // firstRound has a round applied where no canister's installation does.
 func (c *cluster) firstRound() error {
-	if len(c.work.modules) > 0 {
+	if len(c.work.Modules) > 0 {
 		return nil
 	}
 	deadline := time.Now().Add(time.Minute)

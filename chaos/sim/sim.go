@@ -15,6 +15,7 @@ import (
 	"github.com/lockstep-raft/lockstep/chaos/check"
 	"github.com/lockstep-raft/lockstep/chaos/ground"
 	"github.com/lockstep-raft/lockstep/chaos/history"
+	"github.com/lockstep-raft/lockstep/chaos/internal/sender"
 	"github.com/lockstep-raft/lockstep/chaos/plan"
 	"github.com/lockstep-raft/lockstep/chaos/workload"
 	"github.com/lockstep-raft/lockstep/fsm"
@@ -82,7 +83,7 @@ type cluster struct {
 	members []*member
 	rec     *history.Recorder
 	suite   *check.Suite
-	work    *work
+	work    *sender.Work
 	dice    *dice
 
 	over   chan struct{} // closed when replicas shall end

@@ -1,0 +1,102 @@
+// Package sender is the client of a chaos run, real or simulated. It decides what is sent and when, keeps the session, and sends a message again
+// until it has a result. A Line carries its calls to the cluster.
+package sender
+
+import (
+	"math/rand/v2"
+	"time"
+
+	"github.com/lockstep-raft/lockstep/chaos/history"
+	"github.com/lockstep-raft/lockstep/chaos/workload"
+	"github.com/lockstep-raft/lockstep/fsm"
+)
+
+// Line is one client's way to a cluster. It chooses the replica, and records each call. Only the goroutine of Client.Run calls it.
+type Line interface {
+	// Pause waits before the next message, for at least this long. It returns false when the client is to end.
+	Pause(time.Duration) bool
+	// BackOff waits before another try. It returns false when there is to be none.
+	BackOff() bool
+	// OpenSession returns 0 if it fails.
+	OpenSession() fsm.SessionID
+	// Update sends a message once.
+	Update(fsm.Message) (status fsm.Status, answered bool)
+	// Duplicate sends a message that has had its answer.
+	Duplicate(fsm.Message)
+	Query(fsm.Query, history.Class)
+}
+
+// maxTries is how often a message without a result is sent.
+const maxTries = 6
+
+// Client has one message on its way at a time.
+type Client struct {
+	Work   *Work
+	Line   Line
+	Random *rand.Rand
+	// Next gives this client's next message of the workload.
+	Next func() workload.Message
+
+	session  fsm.SessionID
+	sequence uint64
+}
+
+// Run sends until the line ends it. The error is about a message that the workload cannot make.
+func (c *Client) Run() error {
+	spec := &c.Work.Spec
+	for c.Line.Pause(c.pause()) {
+		switch x := c.Random.Float64(); {
+		case x < spec.Queries:
+			c.Line.Query(c.drawQuery(), history.Query)
+		case x < spec.Queries+spec.Stale:
+			c.Line.Query(c.drawQuery(), history.StaleQuery)
+		default:
+			if err := c.send(c.Next()); err != nil {
+				return err
+			}
+		}
+	}
+	return nil
+}
+
+// pause draws the time until the next message; 0 if the plan has no rate.
+func (c *Client) pause() time.Duration {
+	spec := &c.Work.Spec
+	if spec.Rate <= 0 {
+		return 0
+	}
+	return time.Duration(c.Random.ExpFloat64() * float64(spec.Clients) / spec.Rate * float64(time.Second))
+}
+
+func (c *Client) drawQuery() fsm.Query { return c.Work.Queries[c.Random.IntN(len(c.Work.Queries))] }
+
+// send sends a message of the workload. An update goes into the client's session.
+func (c *Client) send(m workload.Message) error {
+	if m.Query {
+		c.Line.Query(queryOf(m), history.Query)
+		return nil
+	}
+	if c.session == 0 {
+		if c.session, c.sequence = c.Line.OpenSession(), 0; c.session == 0 {
+			return nil
+		}
+	}
+	msg, err := m.Replicated(c.Work.Modules)
+	if err != nil {
+		return err
+	}
+	c.sequence++
+	msg.Session, msg.Sequence = c.session, c.sequence
+	status, answered := c.Line.Update(msg)
+	for try := 1; !answered && try < maxTries && c.Line.BackOff(); try++ {
+		status, answered = c.Line.Update(msg)
+	}
+	switch {
+	case !answered:
+	case status == fsm.StatusSessionExpired:
+		c.session = 0
+	case c.Random.Float64() < c.Work.Spec.Duplicates:
+		c.Line.Duplicate(msg)
+	}
+	return nil
+}

@@ -1,0 +1,58 @@
+package sender
+
+import (
+	"fmt"
+	"math/rand/v2"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/lockstep-raft/lockstep/chaos/history"
+	"github.com/lockstep-raft/lockstep/chaos/plan"
+	"github.com/lockstep-raft/lockstep/chaos/workload"
+	"github.com/lockstep-raft/lockstep/fsm"
+)
+
+// script is a Line whose updates end as its letters say: replied, lost, or with an expired session.
+type script struct {
+	ends     string
+	sessions fsm.SessionID
+	calls    []string
+}
+
+func (s *script) Pause(time.Duration) bool       { return s.ends != "" }
+func (s *script) BackOff() bool                  { return s.ends != "" }
+func (s *script) Query(fsm.Query, history.Class) { s.calls = append(s.calls, "query") }
+func (s *script) Duplicate(fsm.Message)          { s.calls = append(s.calls, "again") }
+
+func (s *script) OpenSession() fsm.SessionID {
+	s.sessions++
+	return s.sessions
+}
+
+func (s *script) Update(m fsm.Message) (fsm.Status, bool) {
+	status, answered := map[byte]fsm.Status{'r': fsm.StatusReplied, 'e': fsm.StatusSessionExpired}[s.ends[0]]
+	s.ends, s.calls = s.ends[1:], append(s.calls, fmt.Sprintf("%d.%d", m.Session, m.Sequence))
+	return status, answered
+}
+
+// A message keeps its session and number until it has a result, and no other message gets them.
+func TestSessionsAndTries(t *testing.T) {
+	for ends, want := range map[string]string{
+		"rr":      "1.1 again 1.2 again",
+		"llr":     "1.1 1.1 1.1 again",
+		"llllllr": "1.1 1.1 1.1 1.1 1.1 1.1 1.2 again",
+		"rer":     "1.1 again 1.2 2.1 again",
+		"l":       "1.1",
+	} {
+		line := &script{ends: ends}
+		c := Client{Work: &Work{Spec: plan.Workload{Duplicates: 1}}, Line: line, Random: rand.New(rand.NewPCG(1, 2)),
+			Next: func() workload.Message { return workload.Message{Canister: "kv", Method: "put"} }}
+		if err := c.Run(); err != nil {
+			t.Fatal(err)
+		}
+		if got := strings.Join(line.calls, " "); got != want {
+			t.Errorf("%s: sent %q, want %q", ends, got, want)
+		}
+	}
+}

@@ -1,0 +1,41 @@
+package sender
+
+import (
+	"github.com/lockstep-raft/lockstep/chaos/plan"
+	"github.com/lockstep-raft/lockstep/chaos/workload"
+	"github.com/lockstep-raft/lockstep/fsm"
+)
+
+// Work is what the clients of a plan send.
+type Work struct {
+	Spec     plan.Workload
+	Workload *workload.Workload
+	Modules  []workload.Module
+	// Queries are drawn from for the plan's shares of queries. A plan with such a share needs at least one.
+	Queries []fsm.Query
+}
+
+// wantedQueries is how many queries of the workload clients choose from.
+const wantedQueries = 16
+
+// OpenWork reads the workload that a plan names.
+func OpenWork(spec plan.Workload, load *workload.Load) (*Work, error) {
+	w := &Work{Spec: spec}
+	var err error
+	if w.Workload, w.Modules, err = load.Open(spec.Name); err != nil {
+		return nil, err
+	}
+	for _, m := range w.Workload.Queries(spec.Seed, wantedQueries) {
+		w.Queries = append(w.Queries, queryOf(m))
+	}
+	return w, nil
+}
+
+// Stream gives the messages of one client, numbered from 0.
+func (w *Work) Stream(client int) *workload.Stream {
+	return w.Workload.Stream(w.Spec.Seed, client, max(w.Spec.Clients, 1))
+}
+
+func queryOf(m workload.Message) fsm.Query {
+	return fsm.Query{Canister: m.Canister, Method: m.Method, Arg: m.Arg, Caller: m.Caller}
+}
