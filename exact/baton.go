@@ -41,6 +41,7 @@ type baton struct {
 	light      *light // nil: the program is traced
 	wantsLight bool
 
+	fakePID bool
 	curious bool            // calls are overheard
 	inARow  int             // how many were since the last call that was heard
 	started time.Time       // by the system's clock
@@ -52,6 +53,7 @@ func newBaton(c *clock, o Options) *baton {
 	seed := o.Seed
 	binary.LittleEndian.PutUint64(c.page[chanceWord-clockPage:], mix(seed+gamma))
 	b := &baton{clock: c, seed: seed, ports: newPortNumbers(seed), journal: journal{o.Journal}, wantsLight: o.Light && !o.Orders}
+	b.fakePID = o.FakePID
 	b.curious, b.started, b.paths = !b.wantsLight, time.Now(), map[string]bool{}
 	c.pace = usualPace
 	if b.wantsLight {

@@ -16,6 +16,9 @@ import (
 const (
 	sysStatx = 332
 
+	// nobodysPID is above Linux's PID_MAX_LIMIT, so a signal for it reaches nobody.
+	nobodysPID = 1<<22 + 1
+
 	// mostOverheard calls in a row take no time. Further ones count as heard, or a loop that waits for a file would never end.
 	mostOverheard = 1000
 )
@@ -42,7 +45,11 @@ func (b *baton) overhear(t *thread) bool {
 	}
 	switch t.call() {
 	case syscall.SYS_GETPID, syscall.SYS_GETPPID, syscall.SYS_GETTID:
-		if !t.callsForRuntime() {
+		switch {
+		case t.callsForRuntime():
+		case b.fakePID && t.of == b.root && t.call() == syscall.SYS_GETPID:
+			t.answer(nobodysPID)
+		default:
 			b.doubts.add(doubtOfNumbers)
 		}
 	case syscall.SYS_GETRUSAGE, syscall.SYS_TIMES, syscall.SYS_SYSINFO:

@@ -20,6 +20,7 @@ type Options struct {
 	Next    bool      // who goes on in its place gets SIGQUIT
 	Light   bool      // the program starts no others and uses no network: then signals and page faults cost what they always do
 	Calm    bool      // the program seldom blocks in a call or waits in a loop: the run is cheaper, and such a wait takes longer to be seen
+	FakePID bool      // os.Getpid returns a fixed number that no process has: for a program that only names things by it
 	Journal io.Writer // if not nil, it is told of each event that the order of threads depends on
 }
 

@@ -19,6 +19,7 @@ type Options struct {
 	Next    bool
 	Light   bool
 	Calm    bool
+	FakePID bool
 	Journal io.Writer
 }
 

@@ -192,3 +192,17 @@ func TestUnansweredCommandsHoldUpNoCluster(t *testing.T) {
 		t.Errorf("late, some unanswered, soon over: %s%s", v.Text, v.Unfinished)
 	}
 }
+
+// freshWords answers whether a command is fresh.
+type freshWords struct{ words }
+
+func (m *freshWords) Apply(l *raft.Log) any {
+	m.words.Apply(l)
+	return time.Since(l.AppendedAt) < 20*time.Millisecond // on the leader only
+}
+
+func TestFindingWithoutAFaultBlamesNone(t *testing.T) {
+	if v, inexact := clustersOnly(t, func(testing.TB) raft.FSM { return new(freshWords) }, 1); inexact == nil && !strings.Contains(v.Text, "No fault is needed") {
+		t.Errorf("the report blames a fault:\n%s", v.Text)
+	}
+}

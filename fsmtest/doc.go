@@ -29,10 +29,13 @@
 // A machine that passes then runs in simulated clusters of real rafts, in virtual time: replicas lose their power, are cut off, and are sent snapshots.
 // Each replica must come to what the log alone gives. This part needs Go 1.25, and go test -short leaves it out.
 //
-//	story (step.go) ──► cluster (cluster.go, drive.go) ──► member, life (member.go): raft behind internal/raftguard
+//	story (story.go) ─► cluster (cluster.go, drive.go) ──► member, life (member.go): raft behind internal/raftguard
 //	                                                           │                └──► the machine (driven.go, writing.go)
 //	                                                           └──► internal/ground, shelf.go: network, log, snapshots
-//	verdict.go compares them with a machine that only applies the log, and leaves out the steps that a finding does not need.
+//	verdict.go compares them with a machine that only applies the log. search.go leaves out the steps that a finding does not need.
+//
+// The faults are those of Lockstep's plan language: episode.go draws them, and faults.go begins and ends them.
+// On Linux with amd64, a seed's clusters run the same way each time (exactly.go). The log says whether they did.
 //
 // With [Options.Client], clients ask the replicas of every other cluster (ask.go). Their answers must be linearizable (linear.go).
 //
@@ -53,5 +56,5 @@
 //
 // Run calls the machine from one goroutine, as raft does. Only Persist has its own, beside Apply. While Run looks at memory it holds the
 // machine's mutexes, so background goroutines and the race detector are no trouble. The parts in virtual time are processes of their own: the
-// test's binary, started again with this test only.
+// test's binary, started again with this test only. So TestMain and the test's set-up run again, once for each seed of exact clusters.
 package fsmtest

@@ -84,7 +84,7 @@ func runExactly(child *exec.Cmd, e errand, dir string) error {
 		name, _, _ := strings.Cut(variable, "=")
 		return slices.Contains(passing, name)
 	}), inherited)
-	run, err := exact.Start(child, exact.Options{Seed: e.First*repeats + uint64(e.Order), Calm: true})
+	run, err := exact.Start(child, exact.Options{Seed: e.First*repeats + uint64(e.Order), Calm: true, FakePID: true})
 	if err != nil {
 		return err
 	}

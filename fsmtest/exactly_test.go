@@ -63,7 +63,7 @@ func TestFailingInClusters(t *testing.T) {
 	t.Chdir("internal")
 	t.Run("store", func(t *testing.T) {
 		fsmtest.Run(t, fsmtest.Options{New: plain[counterMachine], Command: toyCommand, Seeds: 1})
-		fsmtest.Run(t, lucky(func() any { return len(os.Getenv("FSMTEST_HOME")) }))
+		fsmtest.Run(t, lucky(func() any { return len(os.Getenv("FSMTEST_HOME")) + os.Getpid() }))
 	})
 }
 
@@ -105,7 +105,7 @@ func TestRunsThatAreNotExactSaySo(t *testing.T) {
 		failures int
 		says     []string
 	}{
-		"doubt": {correct(func() { os.Getpid() }), 0, []string{"number of a process", "tested 8 simulated"}},
+		"doubt": {correct(func() { os.Getppid() }), 0, []string{"number of a process", "tested 8 simulated"}},
 		"set-up": {correct(func() {
 			if os.TempDir() == "/proc/self/fd/3" {
 				panic("not here")

@@ -3,6 +3,7 @@ package fsmtest
 import (
 	"encoding/binary"
 	"flag"
+	"hash/crc32"
 	"math/rand/v2"
 	"testing"
 	"time"
@@ -13,6 +14,9 @@ const inputTime = 3 * time.Second
 
 // firstInputs is the size of the inputs that the fuzzer begins with, in bytes.
 const firstInputs = 256
+
+// freshCommands follow those that an input spells out. They differ for each input: a mutation alone changes only one or two commands.
+const freshCommands = 16
 
 // Fuzz lets Go's fuzzer draw the commands: it looks for lists that reach new code of the machine. It runs no clusters.
 func Fuzz(f *testing.F, o Options) {
@@ -50,10 +54,13 @@ type fuzzer struct {
 func (z *fuzzer) try(t *testing.T, data []byte) {
 	began, g := time.Now(), newGame(t, z.o)
 	g.noted = z.noted
-	from := &fuzzed{data, rand.NewPCG(0, 0)}
+	from := &fuzzed{data, rand.NewPCG(uint64(crc32.ChecksumIEEE(data)), 0)}
 	r := rand.New(from)
 	var commands [][]byte
-	for len(from.left) > 0 && len(commands) < g.Commands {
+	for tail := 0; tail < freshCommands && len(commands) < g.Commands; {
+		if len(from.left) == 0 {
+			tail++
+		}
 		commands = append(commands, g.Command(r))
 	}
 	if z.hurried {
@@ -91,5 +98,5 @@ func (f *fuzzed) Uint64() uint64 {
 	}
 	var next [8]byte
 	f.left = f.left[copy(next[:], f.left):]
-	return binary.LittleEndian.Uint64(next[:])
+	return rand.NewPCG(0, binary.LittleEndian.Uint64(next[:])).Uint64() // so that each byte matters: IntN reads only a few
 }

@@ -30,7 +30,7 @@ func (m *auditMachine) Apply(l *raft.Log) any {
 	return nil
 }
 
-// FuzzFailing is a user's target. Its first inputs pass: only the fuzzer draws a number that ends in two equal bytes.
+// FuzzFailing is a user's target. Its first inputs pass: they have no audit.
 func FuzzFailing(f *testing.F) {
 	takes, err := time.ParseDuration(os.Getenv("FSMTEST_FUZZED"))
 	if err != nil {
@@ -43,7 +43,7 @@ func FuzzFailing(f *testing.F) {
 			return m
 		},
 		Command: func(r *rand.Rand) []byte {
-			if n := r.Uint32(); n&0xffff == n&0xff*0x0101 {
+			if r.IntN(1000) == 778 {
 				return []byte("audit")
 			}
 			return toyCommand(r)

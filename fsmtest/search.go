@@ -2,7 +2,10 @@
 
 package fsmtest
 
-import "time"
+import (
+	"slices"
+	"time"
+)
 
 const (
 	storiesOfSeed = 4
@@ -45,6 +48,11 @@ func (g *game) failingStory(seed uint64) (story, *finding) {
 		}
 		if f.trouble == nil && f.call == nil {
 			g.heard[clustered] = g.listen(clustered, f.script)
+			if len(g.heard[clustered].clean("", slices.Clone(f.differences))) == 0 { // all was noise, and may have hidden something
+				if f = g.live(s); f == nil {
+					continue
+				}
+			}
 		}
 		if f = g.relive(s, f, storyTries); f != nil {
 			return s, f

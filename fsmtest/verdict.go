@@ -38,6 +38,11 @@ func (g *game) live(told story) *finding {
 		return nil
 	}
 	f.script = s
+	if f.way == clustered && !slices.ContainsFunc(told.steps, func(s step) bool { return s.do == disturb || s.do == snapshot }) {
+		undisturbed := *clustered
+		undisturbed.reason = "No fault is needed. " + repeating.reason
+		f.way = &undisturbed
+	}
 	for i, s := range told.steps {
 		f.story = append(f.story, g.tellStep(s)+c.tellCall(i))
 	}

@@ -21,6 +21,7 @@ type Options struct {
 	Next    bool
 	Light   bool
 	Calm    bool
+	FakePID bool
 	Journal io.Writer
 }
 
