@@ -154,7 +154,7 @@ func (m *stringMachine) Snapshot() (raft.FSMSnapshot, error) {
 type carelessString struct{ written }
 
 func (s carelessString) Persist(to raft.SnapshotSink) error {
-	_, _ = io.WriteString(to, string(s.written))
+	_, _ = io.WriteString(to, string(s.written)+"\n")
 	_ = to.Close()
 	return nil
 }
