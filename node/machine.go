@@ -15,10 +15,7 @@ type countedMachine struct {
 	Machine
 	metrics *metrics
 	clocks  *clocks
-	// charter is told every round that was applied.
-	charter func(*raft.Log)
-	// configured is told every configuration that is committed.
-	configured func(index uint64, c raft.Configuration)
+	machineHooks
 	// applied holds a wake-up for the checkpoint loop.
 	applied chan struct{}
 	// captured is the round of the newest state that was captured for a checkpoint, restored the one of the newest
@@ -33,8 +30,16 @@ var (
 	_ raft.ConfigurationStore = (*countedMachine)(nil)
 )
 
-func newCountedMachine(m Machine, metrics *metrics, clocks *clocks, charter func(*raft.Log)) *countedMachine {
-	return &countedMachine{Machine: m, metrics: metrics, clocks: clocks, charter: charter, applied: make(chan struct{}, 1)}
+// machineHooks are called on raft's goroutine for the state machine.
+type machineHooks struct {
+	// charter is told every round that was applied.
+	charter func(*raft.Log)
+	// configured is told every configuration that is committed.
+	configured func(index uint64, c raft.Configuration)
+}
+
+func newCountedMachine(m Machine, metrics *metrics, clocks *clocks, hooks machineHooks) *countedMachine {
+	return &countedMachine{Machine: m, metrics: metrics, clocks: clocks, machineHooks: hooks, applied: make(chan struct{}, 1)}
 }
 
 // Apply implements raft.FSM.

@@ -84,8 +84,7 @@ func (r *replica) openMachine() (err error) {
 		return err
 	}
 	r.belonging, err = newBelonging(r.cfg, r.parts, r.fence.Stop)
-	r.machine = newCountedMachine(r.parts.Machine, r.metrics, r.clocks, r.belonging.applied)
-	r.machine.configured = r.standings.configured
+	r.machine = newCountedMachine(r.parts.Machine, r.metrics, r.clocks, machineHooks{charter: r.belonging.applied, configured: r.standings.configured})
 	return err
 }
 
