@@ -52,7 +52,7 @@ func (r *run) conclude(settled bool) check.Verdict {
 // overrule puts the run's judgement in place of the checkers', if it is worse: the observer sees what no history has.
 func (v Verdict) overrule(checks check.Verdict) check.Verdict {
 	if j := v.Judgement.Check(); j != check.Agreed && j != checks.Judgement {
-		checks.Judgement, checks.Sentence = j, v.Sentence
+		checks.Judgement, checks.Sentence, checks.Outside = j, v.Sentence, true
 	}
 	return checks
 }

@@ -33,6 +33,8 @@
 //     (Cluster.Stop, Cluster.Close).
 //   - Driver.client, one a client: until Driver.Stop.
 //   - watcher.watch, one a replica: until Observer.Stop.
+//   - record.listen, one a replica's process: reads its events until it ends.
+//   - run.watchStart, and one that waits for RunConfig.Stop: until the clients can start.
 //   - Run waits for all of them before it returns.
 //
 // # Sources

@@ -92,7 +92,7 @@ func (s *Suite) agreed(v *Verdict) string {
 		}
 	}
 	text := fmt.Sprintf("AGREED: %s had the same root after every one of %s; %s, %d with an unknown outcome; %d of %s had an effect; %s held",
-		plural(uint64(s.cfg.Header.Replicas), "replica", "replicas"), plural(v.Totals.Rounds, "round", "rounds"),
+		plural(uint64(s.cfg.Header.Replicas), "replica", "replicas"), plural(s.truth.span(v.Totals.Rounds), "round", "rounds"),
 		plural(v.Totals.OK, "call was answered", "calls were answered")+failures(v.Calls), v.Totals.Unknown,
 		struck, plural(uint64(len(v.Faults)), "fault", "faults"), plural(uint64(held), "check", "checks"))
 	if len(excused) > 0 {

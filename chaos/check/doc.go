@@ -24,8 +24,8 @@
 //   - A history without its end, as a run whose recorder was killed leaves it, does not say what did not happen: what is wrong only because
 //     something is missing is undecided then (testdata/cut).
 //
-// Checkers that judge by events have histories in testdata/bad, each in a file CHECKER.WORDS.jsonl, in which they must find a violation, and there are mutants of what it sees that make
-// it miss one: a checker that never failed has shown nothing.
+// A checker that never failed has shown nothing. So each checker of events must find a violation in its files testdata/bad/CHECKER.WORDS.jsonl.
+// Tests also change the events that it sees, and it must then miss one.
 //
 // Sources: Raft's properties (Ongaro & Ousterhout 2014, figure 3); Herlihy & Wing 1990 for linearizability; the search is
 // porcupine's (Lowe 2017). That a log gives the order away, so that nothing needs to be searched, is used by several

@@ -55,6 +55,8 @@ type Verdict struct {
 	Judgement Judgement `json:"judgement"`
 	// Sentence says it in words.
 	Sentence string `json:"sentence"`
+	// Outside says that Judgement rests on something that is not in the history. Judging the history again keeps it.
+	Outside bool `json:"outside,omitempty"`
 	// Leading is the checker whose violation was found first; "" without one.
 	Leading string `json:"leading,omitempty"`
 	// Findings are the checkers' own, in the order of Names.

@@ -175,8 +175,8 @@ func (s *Suite) Finish(ctx context.Context) Verdict {
 		v.Faults, v.Marks = s.fired.faults(), s.fired.marks
 	}
 	v.Judgement, v.Sentence = s.conclude(&v)
-	if b := s.cfg.Before; b != nil && b.Judgement == HarnessError && v.Judgement != Violated {
-		v.Judgement, v.Sentence = HarnessError, b.Sentence
+	if b := s.cfg.Before; b != nil && (b.Judgement == HarnessError || b.Outside) && v.Judgement != Violated {
+		v.Judgement, v.Sentence, v.Outside = b.Judgement, b.Sentence, b.Outside
 	}
 	return v
 }

@@ -1,6 +1,8 @@
 package check
 
 import (
+	"cmp"
+
 	"github.com/lockstep-raft/lockstep/chaos/history"
 	"github.com/lockstep-raft/lockstep/chaos/internal/ledger"
 	"github.com/lockstep-raft/lockstep/pagetrie"
@@ -11,6 +13,8 @@ type truth struct {
 	*ledger.Ledger[*history.Event]
 	// byIndex gives the round of a log index.
 	byIndex map[uint64]uint64
+	// lowest is the oldest round that was applied; 0 before the first. A continued cluster does not begin at 1.
+	lowest uint64
 }
 
 func newTruth(replicas int, window uint64) *truth {
@@ -30,6 +34,7 @@ func (t *truth) learn(e *history.Event) {
 	}
 	if r.Note == nil {
 		r.Note = new(*e)
+		t.lowest = min(cmp.Or(t.lowest, e.Round), e.Round)
 		t.byIndex[e.Index] = e.Round
 	}
 	if !r.HasRoot && hasRoot(e) {
@@ -39,6 +44,9 @@ func (t *truth) learn(e *history.Event) {
 
 // first is the first event that applied a round, or nil.
 func (t *truth) first(round uint64) *history.Event { return t.At(round).Note }
+
+// span is the number of rounds from the oldest applied one to last.
+func (t *truth) span(last uint64) uint64 { return last - min(last, max(t.lowest, 1)-1) }
 
 // hasRoot reports whether an event tells a root: a history may leave roots out.
 func hasRoot(e *history.Event) bool { return e.Root != pagetrie.Hash{} }

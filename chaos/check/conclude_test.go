@@ -1,0 +1,37 @@
+package check
+
+import (
+	"slices"
+	"strings"
+	"testing"
+
+	"github.com/lockstep-raft/lockstep/chaos/history"
+)
+
+// judgeContinued judges the roots of two replicas that apply the rounds 29 to 60.
+func judgeContinued(t *testing.T, before *Verdict) Verdict {
+	l := &history.Log{Header: history.Header{Replicas: 2}}
+	for round := uint64(29); round <= 60; round++ {
+		for node := range uint8(2) {
+			l.Events = append(l.Events, history.Event{Kind: history.Applied, Round: round, Index: round, Node: node + 1})
+		}
+	}
+	others := slices.DeleteFunc(Names(), func(name string) bool { return name == "root-agreement" })
+	return Judge(t.Context(), l, Config{Without: others, Before: before})
+}
+
+func TestContinuedRunClaimsOnlyItsOwnRounds(t *testing.T) {
+	if v := judgeContinued(t, nil); !strings.Contains(v.Sentence, "every one of 32 rounds") {
+		t.Error(v.Sentence)
+	}
+}
+
+// What an observer saw is in no history. Judging again and again must not lose it.
+func TestJudgementFromOutsideStays(t *testing.T) {
+	v := Verdict{Judgement: Undecided, Sentence: "UNDECIDED: n3 is unreachable.", Outside: true}
+	for range 2 {
+		if v = judgeContinued(t, new(v)); v.Judgement != Undecided || !strings.Contains(v.Sentence, "n3") {
+			t.Fatal(v.Sentence)
+		}
+	}
+}
