@@ -1,15 +1,19 @@
 package lockstep_test
 
 import (
+	"cmp"
 	"os"
 	"path/filepath"
 	"regexp"
+	"slices"
 	"strings"
 	"testing"
 )
 
 var (
-	markdownLink = regexp.MustCompile(`\]\(([^)#]+)\)`)
+	markdownLink = regexp.MustCompile(`\]\(([^)#]*)#?([^)]*)\)`)
+	heading      = regexp.MustCompile(`(?m)^#+ (.*)$`)
+	punctuation  = regexp.MustCompile(`[^\pL\pN _-]`)
 	namedFile    = regexp.MustCompile("`([a-z]+/[A-Za-z0-9_./-]+)`")
 )
 
@@ -23,7 +27,20 @@ func documents(t *testing.T) []string {
 	return append(pages, "README.md", "DESIGN.md", "CHANGELOG.md")
 }
 
-// A document must not link to a file that isn't there.
+// anchors are the names by which links reach a page's headings.
+func anchors(t *testing.T, page string) (names []string) {
+	t.Helper()
+	text, err := os.ReadFile(page)
+	if err != nil {
+		t.Fatal(err)
+	}
+	for _, match := range heading.FindAllStringSubmatch(string(text), -1) {
+		names = append(names, strings.ReplaceAll(punctuation.ReplaceAllString(strings.ToLower(match[1]), ""), " ", "-"))
+	}
+	return names
+}
+
+// A document must not link to a file or a heading that isn't there.
 func TestDocumentsLinkToWhatExists(t *testing.T) {
 	for _, name := range documents(t) {
 		text, err := os.ReadFile(name)
@@ -34,8 +51,11 @@ func TestDocumentsLinkToWhatExists(t *testing.T) {
 			if strings.Contains(link[1], "://") {
 				continue
 			}
-			if _, err := os.Stat(filepath.Join(filepath.Dir(name), link[1])); err != nil {
+			target := filepath.Join(filepath.Dir(name), cmp.Or(link[1], filepath.Base(name)))
+			if _, err := os.Stat(target); err != nil {
 				t.Errorf("%s links to %s: %v", name, link[1], err)
+			} else if link[2] != "" && !slices.Contains(anchors(t, target), link[2]) {
+				t.Errorf("%s links to #%s, which is no heading of %s", name, link[2], target)
 			}
 		}
 	}

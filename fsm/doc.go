@@ -1,13 +1,13 @@
 // Package fsm is the replicated state machine: it applies rounds to the canisters of a cluster and gives the state root
-// of every round. It knows nothing of engines, networks, disks and clocks: a round carries its own time, and the
-// canisters, the pages and the checkpoint files are handed to it.
+// of every round. It knows nothing of networks, disks and clocks: a round carries its own time, and the
+// engine, the pages and the checkpoint files are handed to it.
 //
 // # One round
 //
 //	raft.Log ── DecodeRound ──► attestation compared (raft.go, machine.go)
 //	                               │
 //	                               ▼
-//	        plan: refuse duplicates by session, find each message's canister (plan.go)
+//	        plan: answer repeated messages from their session, find each message's canister (plan.go)
 //	                               │
 //	            ┌──────────────────┼──────────────────┐
 //	            ▼                  ▼                  ▼          in parallel, each (turn.go):

@@ -6,6 +6,7 @@
 //
 //	client ── POST /v1/canisters/{name}/update/{method} ──► server (server.go, gate.go, handlers.go)
 //	                                                           │ not the leader: passed on once (forward.go)
+//	                                                           │ the canister may refuse it (admission.go)
 //	                                                           ▼
 //	   queue ──► batcher: a round when fewer than RoundsInFlight are on their way (batcher.go, internal/gather)
 //	                                                           │ raft.Apply
@@ -102,7 +103,7 @@
 // is left. Bodies take from Config.QueueBytes what has come of them, not what is announced. One that brings no byte for 10 s is refused.
 //
 // A web page that the user has open can send requests to this port. Refused with 403 are requests that may change something and come from
-// another origin, and all requests whose Host is no IP address, localhost, host of Config.Peers or one of Config.AllowHosts (browser.go).
+// another origin, and all requests whose Host is no IP address, localhost, host of Config.Peers, name in the certificate or one of Config.AllowHosts (browser.go).
 // A name below localhost is a canister's web site (webpage.go).
 //
 // # Invariants

@@ -51,7 +51,7 @@
 //		issue: #696
 //		shown by: cluster chaos --plant raft-transfer-wedge --runs 20
 //	A snapshot's folder is renamed before it is synced. After a power failure its files are gone, and the log is cut behind them.
-//		guard: Checkpoints are synced before they get their names.
+//		guard: Not in raftguard: the snapshot store must sync a snapshot before it names it, as Lockstep's does.
 //		issue: #744
 //		shown by: cluster chaos --plant raft-unsynced-snapshot
 //	A read is proved by answers that were sent before it began.
@@ -64,6 +64,7 @@
 //  2. Write a Marker, such as a file beside the stores. It must say Joining before the empty stores are made. It keeps a replica that has lost its
 //     disk from electing a leader that lacks what was acknowledged. Without a Marker, never start a replica of a cluster with empty stores.
 //  3. Call Open with the stores, the transport and the state machine. Put nothing between Open and raft: layers of your own go below.
+//     The snapshot store must have a snapshot on disk before it lists it (#744 above).
 //  4. In the place of raft.BootstrapCluster call Guards.Bootstrap, and in the place of raft.NewRaft call Guards.Start.
 //  5. Give each future of raft.Apply to Guards.Applied when it has ended.
 //  6. Before a linearizable read from the leader's state, wait until the state machine has applied the entry that Guards.ReadIndex names.
