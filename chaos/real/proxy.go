@@ -215,12 +215,12 @@ func (c *carrier) pump(l *link, d direction) {
 		if err != nil {
 			break
 		}
-		d.answered.Store(0)
 		burst := int(d.sent.Add(int64(n)))
 		v, ok := l.judge(c, n, burst)
 		if !ok {
 			break
 		}
+		d.answered.Store(0) // only now: an answer that the link holds back ends no stream
 		if lost = lost || v.lost; lost {
 			if !v.lost { // a stream with a hole in it goes nowhere
 				break
