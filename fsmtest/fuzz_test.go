@@ -4,6 +4,7 @@ import (
 	"math/rand/v2"
 	"os"
 	"os/exec"
+	"regexp"
 	"strings"
 	"testing"
 	"time"
@@ -13,10 +14,11 @@ import (
 	"github.com/lockstep-raft/lockstep/fsmtest"
 )
 
-// auditMachine counts a rare command outside its snapshot.
+// auditMachine keeps a rare command outside its snapshot. That has several findings, and to shorten them all takes over 10 s.
 type auditMachine struct {
 	toy
 	audits int
+	last   *raft.Log
 	takes  time.Duration // its first audit
 }
 
@@ -24,6 +26,7 @@ func (m *auditMachine) Apply(l *raft.Log) any {
 	if string(l.Data) != "audit" {
 		return m.toy.Apply(l)
 	}
+	m.last = l
 	if m.audits++; m.audits == 1 {
 		time.Sleep(m.takes)
 	}
@@ -64,7 +67,7 @@ func TestFuzzerFindsADefectOfASlowMachine(t *testing.T) {
 	fails := func(takes string, args ...string) {
 		command := exec.Command(program, args...)
 		command.Dir, command.Env = dir, append(os.Environ(), "FSMTEST_FUZZED="+takes)
-		if out, _ := command.CombinedOutput(); !strings.Contains(string(out), "audits:  ") || strings.Contains(string(out), "seed#") {
+		if out, _ := command.CombinedOutput(); !regexp.MustCompile(`(?m)^ +(audits|last)\b.*:`).Match(out) || strings.Contains(string(out), "seed#") {
 			t.Fatalf("%s has no report:\n%s", args, out)
 		}
 	}
