@@ -37,27 +37,18 @@ func (p *Pool) Certain(ctx context.Context, o Outcome) (*check.Certain, error) {
 	if err != nil || len(l.Events) == 0 {
 		return nil, err
 	}
-	s := search{pool: p, job: Job{Plan: j.Plan, Plant: j.Plant, Load: j.Load, Order: j.Order}}
-	for i := range l.Events {
-		if at := l.Events[i].At; len(s.moments) == 0 || at > s.moments[len(s.moments)-1] {
-			s.moments = append(s.moments, at)
-		}
+	v := &o.Result.Verdict
+	m := check.Moment{Events: withNotes(l.Events, o.incidents)}
+	if i := slices.IndexFunc(v.Findings, func(f check.Finding) bool { return f.Checker == v.Leading && f.Violation != nil }); i >= 0 {
+		m.Violation = *v.Findings[i].Violation
 	}
-	s.way = stillWay
-	if o.Result.Verdict.Leading == "liveness" {
-		s.way = calmWay
-	}
+	s := p.newSearch(&o, m.Events)
 	first := s.first(ctx)
 	if s.err != nil || ctx.Err() != nil {
 		return nil, s.err
 	}
-	v := &o.Result.Verdict
-	i := slices.IndexFunc(v.Findings, func(f check.Finding) bool { return f.Checker == v.Leading && f.Violation != nil })
-	var violation *check.Violation
-	if i >= 0 {
-		violation = v.Findings[i].Violation
-	}
-	c := check.NewCertain(l, s.moments[first], violation)
+	m.At, m.Doomed, m.Escaped = s.moments[first], s.doomed[first], s.escaped
+	c := m.Certain()
 	c.Start, c.Runs = first == 0, s.runs
 	return c, nil
 }
@@ -68,8 +59,26 @@ type search struct {
 	job     Job
 	way     Turn // in which nothing more happens
 	moments []time.Duration
+	replays bool // it takes a replay of the log to see the violation
+	// escaped are the incidents of the latest run that ended well, doomed those of the calm runs that failed, by moment.
+	escaped []history.Event
+	doomed  map[int][]history.Event
 	runs    int
 	err     error
+}
+
+func (p *Pool) newSearch(o *Outcome, events []history.Event) *search {
+	leading := o.Result.Verdict.Leading
+	s := &search{pool: p, job: Job{Plan: o.Plan, Plant: o.Plant, Load: o.Load, Order: o.Order}, way: stillWay, replays: leading == "replay-equivalence",
+		doomed: map[int][]history.Event{}}
+	if leading == "liveness" {
+		s.way = calmWay
+	}
+	for i := range events {
+		s.moments = append(s.moments, events[i].At)
+	}
+	s.moments = slices.Compact(s.moments)
+	return s
 }
 
 // first is the first moment behind which every way fails.
@@ -90,9 +99,9 @@ func (s *search) first(ctx context.Context) int {
 }
 
 // between finds the first moment behind ends, up to last, behind which these ways fail. It goes back from the end in steps that grow: mostly it
-// is near.
+// is near. A standstill is found long after it began, so there it bisects at once.
 func (s *search) between(ctx context.Context, ends, last int, ways []Turn) int {
-	for step := 1; last-step > ends; step *= 4 {
+	for step := 1; s.way.still && last-step > ends; step *= 4 {
 		if s.escapes(ctx, last-step, ways) >= 0 {
 			ends = last - step
 			break
@@ -120,7 +129,7 @@ func (s *search) escapes(ctx context.Context, moment int, ways []Turn) int {
 			defer func() { <-free }()
 			j := s.job
 			j.Turn = turn
-			j.Turn.At, j.Turn.brief = s.moments[moment]+1, true
+			j.Turn.At, j.Turn.brief, j.Turn.unreplayed = s.moments[moment]+1, true, !s.replays
 			outcomes[i] = s.pool.Run(ctx, j)
 		})
 	}
@@ -130,6 +139,13 @@ func (s *search) escapes(ctx context.Context, moment int, ways []Turn) int {
 		if o.Err != nil && !errors.Is(o.Err, ErrInterrupted) {
 			s.err = errors.Join(s.err, o.Err)
 		}
-		return o.Result.Verdict.Judgement != check.Violated
+		if o.Result.Verdict.Judgement != check.Violated {
+			s.escaped = o.incidents
+			return true
+		}
+		if o.Turn.Calm {
+			s.doomed[moment] = o.incidents
+		}
+		return false
 	})
 }

@@ -23,7 +23,3 @@ var diskMarks = map[plan.Kind]history.MarkName{
 func newDiskFaults(rng *rand.Rand, mark func(history.MarkName)) diskFaults {
 	return diskFaults{ground.NewDiskFaults(rng, func(k plan.Kind) { mark(diskMarks[k]) }), mark}
 }
-
-var errIO = ground.ErrIO
-
-func (f *diskFaults) stall(dead <-chan struct{}) error { return f.Stall(dead) }

@@ -48,8 +48,9 @@
 // Pool runs each child by package exact, where the system permits it (exactly.go): what is chance comes from the plan's seed and Job.Order.
 // For that, a child runs in a folder of its own with its files open (workplace.go), and finds its modules compiled (prepare.go). It
 // writes its history, and what looks closer (closer.go), whether somebody keeps it or not. Job.Twice shows that it holds (twice.go).
-// Job.Order also has goroutines wait for others where a replica touches the world (jostle.go). A run may end at a moment, or go on from there in
-// another way (turn.go); so the moment is found from which a failed run could only fail (certain.go).
+// Job.Order also has goroutines wait for others where a replica touches the world (package ground). A run may end at a moment, or go on from there in
+// another way (turn.go); so the moment is found from which a failed run could only fail (certain.go). What the history lacks for that,
+// a failed write or a lost request, is among the run's incidents (incidents.go).
 //
 // # What is not as in the world
 //

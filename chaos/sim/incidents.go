@@ -3,6 +3,7 @@ package sim
 import (
 	"bytes"
 	"cmp"
+	"errors"
 	"fmt"
 	"io"
 	"os"
@@ -40,7 +41,7 @@ func writeIncident(to io.Writer, e history.Event) {
 	}
 }
 
-// readIncidents reads a child's incidents and orders them by time.
+// readIncidents reads a child's incidents.
 func readIncidents(path string) ([]history.Event, error) {
 	text, err := os.ReadFile(path)
 	if err != nil {
@@ -54,21 +55,37 @@ func readIncidents(path string) ([]history.Event, error) {
 		}
 		events = append(events, e)
 	}
-	slices.SortStableFunc(events, func(a, b history.Event) int { return cmp.Compare(a.At, b.At) })
 	return events, nil
 }
 
-// note writes an incident of a replica that the history does not have. The text continues "node 2 ".
-func (c *cluster) note(at time.Time, replica int, text string) {
-	if !c.ended.Load() {
-		writeIncident(c.opts.incidents, history.Event{At: at.Sub(c.began), Kind: history.Note, Node: uint8(replica), Text: fmt.Sprintf("node %d %s", replica, text)})
+// withNotes adds to a history the notes among the incidents, each at its time.
+func withNotes(events, incidents []history.Event) []history.Event {
+	isNote := func(e history.Event) bool { return e.Kind == history.Note }
+	all := slices.DeleteFunc(slices.Clone(events), isNote) // they are incidents too
+	for _, e := range incidents {
+		if isNote(e) {
+			all = append(all, e)
+		}
 	}
+	slices.SortStableFunc(all, func(a, b history.Event) int { return cmp.Compare(a.At, b.At) })
+	return all
+}
+
+// note writes an incident that the history does not have. The text follows the replica's name. The event has an Index if a write to the log went
+// wrong, and a Term if the replica came into it. Its time is now, unless it has one.
+func (c *cluster) note(replica int, e history.Event, format string, args ...any) {
+	if c.ended.Load() {
+		return
+	}
+	e.At, e.Kind, e.Node = cmp.Or(e.At, time.Since(c.began)), history.Note, uint8(replica)
+	e.Text = fmt.Sprintf("node %d ", replica) + fmt.Sprintf(format, args...)
+	writeIncident(c.opts.incidents, e)
 }
 
 // note writes an incident of this replica, unless its power is off.
-func (l *life) note(at time.Time, format string, args ...any) {
+func (l *life) note(e history.Event, format string, args ...any) {
 	if l.ctx.Err() == nil {
-		l.m.c.note(at, l.m.number, fmt.Sprintf(format, args...))
+		l.m.c.note(l.m.number, e, format, args...)
 	}
 }
 
@@ -92,17 +109,17 @@ func (l *life) endWrite(err error) {
 	l.writing = logWrite{}
 	l.mu.Unlock()
 	if took := time.Since(w.began); w.index != 0 && took > l.m.c.election() {
-		l.note(w.began, "begins to write entry %d, and its disk hangs for %s", w.index, history.Clock(took))
+		l.note(history.Event{At: w.began.Sub(l.m.c.began), Index: w.index}, "begins to write entry %d, and its disk hangs for %s", w.index, history.Clock(took))
 	}
 	if err != nil {
-		l.note(time.Now(), "fails to write entry %d: %v", w.index, err)
+		l.note(history.Event{Index: w.index}, "fails to write entry %d: %v", w.index, err)
 	}
 }
 
 // noteDeposed notes the first request of a newer leader that reaches a replica that has led.
 func (l *life) noteDeposed(req *raft.AppendEntriesRequest) {
 	if led := l.led.Load(); led != 0 && req.Term > led && l.led.CompareAndSwap(led, 0) {
-		l.note(time.Now(), "led term %d, and takes %s of term %d from node %d", led, requestWords(req), req.Term, ground.ReplicaOf(req.Addr))
+		l.note(history.Event{Term: req.Term}, "led term %d, and takes %s of term %d from node %d", led, requestWords(req), req.Term, ground.ReplicaOf(req.Addr))
 	}
 }
 
@@ -116,7 +133,7 @@ type noting struct {
 func (n noting) Sends(from, to int, command any, f *ground.Fate) {
 	n.Listener.Sends(from, to, command, f)
 	if f.Lost {
-		n.c.note(time.Now(), from, fmt.Sprintf("sends node %d %s that is lost", to, requestWords(command)))
+		n.c.note(from, history.Event{}, "sends node %d %s that is lost", to, requestWords(command))
 	}
 }
 
@@ -124,11 +141,11 @@ func (n noting) Sends(from, to int, command any, f *ground.Fate) {
 func (n noting) Answers(from, to int, command, answer any, err error) {
 	n.Listener.Answers(from, to, command, answer, err)
 	switch {
-	case err == raft.ErrTransportShutdown: // its sender has ended
+	case errors.Is(err, raft.ErrTransportShutdown): // its sender has ended
 	case err != nil:
-		n.c.note(time.Now(), from, fmt.Sprintf("gets no answer from node %d to %s: %v", to, requestWords(command), err))
+		n.c.note(from, history.Event{}, "gets no answer from node %d to %s: %v", to, requestWords(command), err)
 	case refusesVote(answer):
-		n.c.note(time.Now(), from, fmt.Sprintf("is refused by node %d on %s", to, requestWords(command)))
+		n.c.note(from, history.Event{}, "gets a no from node %d to %s", to, requestWords(command))
 	}
 }
 

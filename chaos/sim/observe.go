@@ -240,7 +240,7 @@ func (l *life) damaged(id string, err error) {
 
 // refused records a checkpoint that the replica would not write or begin with, unless its disk or its power is the reason.
 func (l *life) refused(index uint64, err error) {
-	for _, world := range []error{errIO, syscall.ENOSPC, ground.ErrDead, snapshot.ErrClosed} {
+	for _, world := range []error{ground.ErrIO, syscall.ENOSPC, ground.ErrDead, snapshot.ErrClosed} {
 		if errors.Is(err, world) {
 			return
 		}
@@ -256,7 +256,7 @@ func checkpointIndex(id string) (index uint64) {
 
 // unread records a checkpoint that a failing disk did not give while the replica starts. False: err is not that of a disk.
 func (l *life) unread(index uint64, err error) bool {
-	if !errors.Is(err, errIO) {
+	if !errors.Is(err, ground.ErrIO) {
 		return false
 	}
 	l.mu.Lock()

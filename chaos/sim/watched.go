@@ -74,7 +74,7 @@ type watchedCheckpoints struct {
 // Create implements raft.SnapshotStore.
 func (w *watchedCheckpoints) Create(version raft.SnapshotVersion, index, term uint64, configuration raft.Configuration,
 	configurationIndex uint64, t raft.Transport) (raft.SnapshotSink, error) {
-	if err := w.life.m.faults.stall(w.life.dead); err != nil {
+	if err := w.life.m.faults.Stall(w.life.dead); err != nil {
 		return nil, err
 	}
 	sink, err := w.Checkpoints.Create(version, index, term, configuration, configurationIndex, t)
@@ -128,7 +128,7 @@ type watchedSink struct {
 
 // WriteState is what the state machine looks for in a sink.
 func (w *watchedSink) WriteState(s snapshot.State) error {
-	if err := w.life.m.faults.stall(w.life.dead); err != nil {
+	if err := w.life.m.faults.Stall(w.life.dead); err != nil {
 		return err
 	}
 	w.state = &checkpointState{s.Round, s.Root}
@@ -144,7 +144,7 @@ func (w *watchedSink) Close() error {
 	if w.done {
 		return w.SnapshotSink.Close()
 	}
-	if err := w.life.m.faults.stall(w.life.dead); err != nil {
+	if err := w.life.m.faults.Stall(w.life.dead); err != nil {
 		return joinErrors(err, w.SnapshotSink.Cancel())
 	}
 	if err := w.SnapshotSink.Close(); err != nil {

@@ -20,11 +20,12 @@ workload name=bank clients=8 rate=60 queries=0.3 duplicates=0.2
 // root differs, no result is missing or too many.
 func also(m fsm.Message) func() *sim.Seams {
 	return func() *sim.Seams {
-		return &sim.Seams{Replays: true, Machine: func(_ int, under node.Machine) node.Machine {
+		return &sim.Seams{Replays: true, Machine: func(replica int, under node.Machine) node.Machine {
 			return &machine{under, func(under node.Machine, e *raft.Log) any {
 				if e.Index%97 != 0 {
 					return under.Apply(e)
 				}
+				act{replica: replica, entry: e.Index}.note()
 				sent := 0
 				out := under.Apply(rewritten(e, func(r *fsm.Round) {
 					sent = len(r.Messages)

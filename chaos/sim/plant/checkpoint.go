@@ -19,7 +19,12 @@ import (
 // persisting makes a bug in what a checkpoint is written from.
 func persisting(change func(*snapshot.State)) func() *sim.Seams {
 	return func() *sim.Seams {
-		return &sim.Seams{Machine: func(_ int, under node.Machine) node.Machine { return &capturer{under, change} }}
+		return &sim.Seams{Machine: func(replica int, under node.Machine) node.Machine {
+			return &capturer{under, func(s *snapshot.State) {
+				act{replica: replica}.note()
+				change(s)
+			}}
+		}}
 	}
 }
 
@@ -75,7 +80,8 @@ func tables(change func(*fsm.StateTable)) func(*snapshot.State) {
 
 // overlays merges what changed since the checkpoint before with what had changed before that, the older pages over the newer.
 type overlays struct {
-	older map[string]map[uint64]snapshot.Page // by memory
+	replica int
+	older   map[string]map[uint64]snapshot.Page // by memory
 }
 
 func (o *overlays) merge(s *snapshot.State) {
@@ -90,18 +96,21 @@ func (o *overlays) merge(s *snapshot.State) {
 			newer[page] = snapshot.Page{Hash: p.Hash, Bytes: bytes.Clone(p.Bytes)}
 		}
 		o.older[m.Name] = newer
-		m.Pages = under(older, m.Pages)
+		m.Pages = o.under(older, m.Pages)
 		if m.Changes != nil {
-			m.Changes = under(older, m.Changes)
+			m.Changes = o.under(older, m.Changes)
 		}
 	}
 }
 
 // under lays pages under others.
-func under(upper map[uint64]snapshot.Page, pages iter.Seq2[uint64, snapshot.Page]) iter.Seq2[uint64, snapshot.Page] {
+func (o *overlays) under(upper map[uint64]snapshot.Page, pages iter.Seq2[uint64, snapshot.Page]) iter.Seq2[uint64, snapshot.Page] {
 	return func(yield func(uint64, snapshot.Page) bool) {
 		for page, p := range pages {
 			if u, ok := upper[page]; ok && u.Bytes != nil {
+				if p.Hash != u.Hash {
+					act{replica: o.replica}.note()
+				}
 				p = u
 			}
 			if !yield(page, p) {
@@ -112,8 +121,8 @@ func under(upper map[uint64]snapshot.Page, pages iter.Seq2[uint64, snapshot.Page
 }
 
 func overlaidWrongly() *sim.Seams {
-	return &sim.Seams{Machine: func(_ int, under node.Machine) node.Machine {
-		o := &overlays{map[string]map[uint64]snapshot.Page{}}
+	return &sim.Seams{Machine: func(replica int, under node.Machine) node.Machine {
+		o := &overlays{replica, map[string]map[uint64]snapshot.Page{}}
 		return &capturer{under, o.merge}
 	}}
 }
@@ -162,34 +171,45 @@ var checkpointPlants = []Plant{
 }
 
 // ahead gives checkpoints a later index.
-type ahead struct{ node.Checkpoints }
+type ahead struct {
+	node.Checkpoints
+	replica int
+}
 
 // Create implements raft.SnapshotStore.
 func (a *ahead) Create(v raft.SnapshotVersion, index, term uint64, c raft.Configuration, ci uint64, t raft.Transport) (raft.SnapshotSink, error) {
+	act{replica: a.replica}.note()
 	return a.Checkpoints.Create(v, index+3, term, c, ci, t)
 }
 
 func indexAhead() *sim.Seams {
-	return &sim.Seams{Checkpoints: func(_ int, under node.Checkpoints) node.Checkpoints { return &ahead{under} }}
+	return &sim.Seams{Checkpoints: func(replica int, under node.Checkpoints) node.Checkpoints { return &ahead{under, replica} }}
 }
 
 // unsyncedFolder forgets to sync the folder that holds the checkpoints.
-type unsyncedFolder struct{ snapshot.FS }
+type unsyncedFolder struct {
+	snapshot.FS
+	replica int
+}
 
 // SyncDir implements snapshot.FS.
 func (u *unsyncedFolder) SyncDir(path string) error {
 	if strings.HasPrefix(filepath.Base(path), "tmp-") {
 		return u.FS.SyncDir(path)
 	}
+	act{replica: u.replica, unsynced: forGood}.note()
 	return nil
 }
 
 func noFolderSync() *sim.Seams {
-	return &sim.Seams{Files: func(_ int, under snapshot.FS) snapshot.FS { return &unsyncedFolder{under} }}
+	return &sim.Seams{Files: func(replica int, under snapshot.FS) snapshot.FS { return &unsyncedFolder{under, replica} }}
 }
 
 // unsyncedFiles forgets to sync files.
-type unsyncedFiles struct{ snapshot.FS }
+type unsyncedFiles struct {
+	snapshot.FS
+	replica int
+}
 
 // Create implements snapshot.FS.
 func (u *unsyncedFiles) Create(path string) (snapshot.File, error) {
@@ -197,6 +217,7 @@ func (u *unsyncedFiles) Create(path string) (snapshot.File, error) {
 	if err != nil {
 		return nil, err
 	}
+	act{replica: u.replica, unsynced: forGood}.note()
 	return &unsyncedFile{f}, nil
 }
 
@@ -206,5 +227,5 @@ type unsyncedFile struct{ snapshot.File }
 func (*unsyncedFile) Sync() error { return nil }
 
 func noFileSync() *sim.Seams {
-	return &sim.Seams{Files: func(_ int, under snapshot.FS) snapshot.FS { return &unsyncedFiles{under} }}
+	return &sim.Seams{Files: func(replica int, under snapshot.FS) snapshot.FS { return &unsyncedFiles{under, replica} }}
 }

@@ -8,7 +8,7 @@
 //
 // Files are by what is wrong: machine.go what is done with rounds, memory.go how pages are found, merged and laid, checkpoint.go
 // what is written of a state, log.go and network.go what is kept and sent, bank.go what all replicas do alike, recorder.go
-// what the checkers see, upstream.go defects of hashicorp/raft.
+// what the checkers see, upstream.go defects of hashicorp/raft. Each plant notes where and when it acts (act.go).
 //
 // Nothing in production code knows of plants: each is a layer around a public interface. A plant says in a sentence what is wrong
 // and which checkers are to find it. Four kinds besides the ordinary ones:

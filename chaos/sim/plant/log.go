@@ -15,7 +15,8 @@ import (
 
 // late acknowledges entries before they are on the disk, and writes them a little later.
 type late struct {
-	under raft.LogStore
+	under   raft.LogStore
+	replica int
 
 	mu      sync.Mutex
 	pending []*raft.Log
@@ -73,6 +74,7 @@ func (l *late) StoreLogs(entries []*raft.Log) error {
 	}
 	if !l.writing {
 		l.writing = true
+		act{replica: l.replica, unsynced: lateBy}.note()
 		go func() {
 			time.Sleep(lateBy)
 			_ = l.flush() // an error is what the bug does not see
@@ -107,6 +109,7 @@ func (l *late) DeleteRange(low, high uint64) error {
 // forgetful writes the first term and vote to the disk, and keeps later ones in memory only.
 type forgetful struct {
 	raft.StableStore
+	replica int
 
 	mu    sync.Mutex
 	newer map[string][]byte
@@ -119,6 +122,7 @@ func (f *forgetful) Set(key, value []byte) error {
 	if _, err := f.StableStore.Get(key); err != nil {
 		return f.StableStore.Set(key, value)
 	}
+	act{replica: f.replica, unsynced: forGood}.note()
 	f.newer[string(key)] = slices.Clone(value)
 	return nil
 }
@@ -148,7 +152,10 @@ func (f *forgetful) GetUint64(key []byte) (uint64, error) {
 }
 
 // greedy cuts more off the log than it is told to.
-type greedy struct{ raft.LogStore }
+type greedy struct {
+	raft.LogStore
+	replica int
+}
 
 // DeleteRange implements raft.LogStore.
 func (g *greedy) DeleteRange(low, high uint64) error {
@@ -162,6 +169,7 @@ func (g *greedy) DeleteRange(low, high uint64) error {
 	}
 	if low == first && high < last {
 		high = last
+		act{replica: g.replica}.note()
 	}
 	return g.LogStore.DeleteRange(low, high)
 }
@@ -169,6 +177,7 @@ func (g *greedy) DeleteRange(low, high uint64) error {
 // stumbling fails once after each time that a wrong end was cut off.
 type stumbling struct {
 	raft.LogStore
+	replica int
 
 	mu   sync.Mutex
 	fail bool
@@ -195,6 +204,7 @@ func (s *stumbling) StoreLogs(entries []*raft.Log) error {
 	s.fail = false
 	s.mu.Unlock()
 	if fail {
+		act{replica: s.replica}.note()
 		return errStumbled
 	}
 	return s.LogStore.StoreLogs(entries)
@@ -204,7 +214,10 @@ func (s *stumbling) StoreLogs(entries []*raft.Log) error {
 func (s *stumbling) StoreLog(e *raft.Log) error { return s.StoreLogs([]*raft.Log{e}) }
 
 // altering writes something else than it is told to, with good checksums.
-type altering struct{ raft.LogStore }
+type altering struct {
+	raft.LogStore
+	replica int
+}
 
 // StoreLogs implements raft.LogStore.
 func (a *altering) StoreLogs(entries []*raft.Log) error {
@@ -213,6 +226,7 @@ func (a *altering) StoreLogs(entries []*raft.Log) error {
 		changed[i] = e
 		if e.Type == raft.LogCommand && e.Index%5 == 0 {
 			changed[i] = rewritten(e, alterArgument)
+			act{replica: a.replica, entry: e.Index}.note()
 		}
 	}
 	return a.LogStore.StoreLogs(changed)
@@ -227,13 +241,13 @@ func alterArgument(r *fsm.Round) {
 	}
 }
 
-func logs(replica int, make func(raft.LogStore) raft.LogStore) func() *sim.Seams {
+func logs(replica int, make func(int, raft.LogStore) raft.LogStore) func() *sim.Seams {
 	return func() *sim.Seams {
 		return &sim.Seams{Logs: func(n int, under raft.LogStore) raft.LogStore {
 			if replica != 0 && n != replica {
 				return under
 			}
-			return make(under)
+			return make(n, under)
 		}}
 	}
 }
@@ -243,17 +257,17 @@ const allCrash = "at 5s for 400ms crash nodes=all power=lost\nat 12s for 400ms c
 var logPlants = []Plant{
 	{Name: "ack-before-durable", Doc: "the log acknowledges entries before they are on the disk.",
 		Expect: []string{"committed-kept", "linearizability", "exactly-once", "log-matching", agreement, "liveness", "no-panic"}, faults: allCrash,
-		seams: logs(0, func(under raft.LogStore) raft.LogStore { return &late{under: under} })},
+		seams: logs(0, func(n int, under raft.LogStore) raft.LogStore { return &late{under: under, replica: n} })},
 	{Name: "vote-not-kept", Doc: "terms and votes are not written to the disk, but for the first.", Expect: []string{"one-leader", "log-matching", "committed-kept", "checkpoint-truth"},
 		faults: allCrash,
 		seams: func() *sim.Seams {
-			return &sim.Seams{Stable: func(_ int, under raft.StableStore) raft.StableStore {
-				return &forgetful{StableStore: under, newer: map[string][]byte{}}
+			return &sim.Seams{Stable: func(n int, under raft.StableStore) raft.StableStore {
+				return &forgetful{StableStore: under, replica: n, newer: map[string][]byte{}}
 			}}
 		}},
 	{Name: "log-cut-too-far", Doc: "compaction cuts the log behind the newest checkpoint.", Expect: []string{"liveness", "no-panic"}, faults: killed,
-		shape: busy, seams: logs(0, func(under raft.LogStore) raft.LogStore { return &greedy{under} })},
+		shape: busy, seams: logs(0, func(n int, under raft.LogStore) raft.LogStore { return &greedy{under, n} })},
 	{Name: "log-alters-entries", Doc: "one replica's log gives back something else than was written to it.", Expect: []string{"committed-kept", agreement, "log-matching"},
 		faults: "at 8s for 300ms kill nodes=2\nat 14s for 300ms kill nodes=2\nat 20s for 300ms kill nodes=2\n",
-		seams:  logs(2, func(under raft.LogStore) raft.LogStore { return &altering{under} })},
+		seams:  logs(2, func(n int, under raft.LogStore) raft.LogStore { return &altering{under, n} })},
 }

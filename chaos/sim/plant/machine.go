@@ -63,12 +63,13 @@ const agreement = "root-agreement"
 var machinePlants = []Plant{
 	{Name: "wall-clock", Doc: "the state machine takes the time from its own clock instead of the round.", Expect: []string{agreement},
 		faults: "at 1s for 9s clock nodes=2 skew=3s\n",
-		seams: rounds(func(replica int, _ *raft.Log, r *fsm.Round) {
+		seams: rounds(func(replica int, e *raft.Log, r *fsm.Round) {
+			act{replica: replica, entry: e.Index}.note()
 			r.Time = time.Now().UnixNano() + int64(replica)
 		})},
 	{Name: "map-order", Doc: "one replica runs the messages of a round as they come out of a Go map.", Expect: []string{agreement, "exactly-once"},
 		shape: busy,
-		seams: rounds(func(replica int, _ *raft.Log, r *fsm.Round) {
+		seams: rounds(func(replica int, e *raft.Log, r *fsm.Round) {
 			if replica != 2 {
 				return
 			}
@@ -76,13 +77,20 @@ var machinePlants = []Plant{
 			for i, m := range r.Messages {
 				unordered[i] = m
 			}
-			r.Messages = slices.Collect(maps.Values(unordered))
+			order := slices.Collect(maps.Keys(unordered))
+			for i, from := range order {
+				r.Messages[i] = unordered[from]
+			}
+			if !slices.IsSorted(order) {
+				act{replica: replica, entry: e.Index}.note()
+			}
 		})},
 	{Name: "altered-argument", Doc: "one replica runs messages with a bit of their argument changed, now and then.", Expect: []string{agreement},
 		seams: rounds(func(replica int, e *raft.Log, r *fsm.Round) {
 			for i := range r.Messages {
 				if arg := r.Messages[i].Arg; replica == 3 && e.Index%50 == 0 && len(arg) > 0 {
 					arg[len(arg)-1] ^= 1
+					act{replica: replica, entry: e.Index}.note()
 				}
 			}
 		})},
@@ -91,6 +99,7 @@ var machinePlants = []Plant{
 			return func(under node.Machine, e *raft.Log) any {
 				out := under.Apply(e)
 				if r, ok := out.(*fsm.RoundResult); ok && e.Index%40 == 0 {
+					act{replica: replica, entry: e.Index}.note()
 					for i := range r.Results {
 						r.Results[i].Reply = append(bytes.Clone(r.Results[i].Reply), byte(replica))
 					}
@@ -102,6 +111,7 @@ var machinePlants = []Plant{
 		seams: applying(func(replica int) func(node.Machine, *raft.Log) any {
 			return func(under node.Machine, e *raft.Log) any {
 				if replica == 2 && e.Index%80 == 0 {
+					act{replica: replica, entry: e.Index}.note()
 					return errors.New("forgotten")
 				}
 				return under.Apply(e)
@@ -111,37 +121,25 @@ var machinePlants = []Plant{
 		seams: applying(func(replica int) func(node.Machine, *raft.Log) any {
 			return func(under node.Machine, e *raft.Log) any {
 				if replica == 3 && e.Index%70 == 0 {
+					act{replica: replica, entry: e.Index}.note()
 					under.Apply(e)
 				}
 				return under.Apply(e)
 			}
 		})},
 	{Name: "no-duplicate-check", Doc: "sessions are not looked at: a message that is sent twice runs twice.", Expect: []string{"exactly-once"},
-		seams: rounds(func(_ int, _ *raft.Log, r *fsm.Round) {
-			for i := range r.Messages {
-				r.Messages[i].Session, r.Messages[i].Sequence = 0, 0
-			}
-		})},
+		seams: applying(withoutSessions)},
 	{Name: "restore-skipped", Doc: "a checkpoint from the leader is taken, and the state stays what it was.",
 		Expect: []string{"checkpoint-truth", "apply-order", agreement}, faults: cutUntilCompacted,
-		seams: restoring(func(under node.Machine, r io.ReadCloser) error {
-			if under.Latest().Round == 0 {
-				return under.Restore(r)
-			}
-			return r.Close()
-		})},
+		seams: skipsRestore(func(have fsm.RoundNumber) bool { return have > 0 })},
 	{Name: "restart-trusts-index", Doc: "a replica that starts believes to have its newest checkpoint without restoring it.",
 		Expect: []string{"checkpoint-truth", "apply-order", agreement}, faults: "at 12s for 500ms kill nodes=2\n",
-		seams: restoring(func(under node.Machine, r io.ReadCloser) error {
-			if under.Latest().Round == 0 {
-				return r.Close()
-			}
-			return under.Restore(r)
-		})},
+		seams: skipsRestore(func(have fsm.RoundNumber) bool { return have == 0 })},
 	{Name: "canary", Doc: "a panic at the hundredth entry: the alarm must ring.", Expect: []string{"no-panic"},
-		seams: applying(func(int) func(node.Machine, *raft.Log) any {
+		seams: applying(func(replica int) func(node.Machine, *raft.Log) any {
 			return func(under node.Machine, e *raft.Log) any {
 				if e.Index == 100 {
+					act{replica: replica, entry: e.Index}.note()
 					panic("the canary has stopped singing")
 				}
 				return under.Apply(e)
@@ -149,20 +147,44 @@ var machinePlants = []Plant{
 		})},
 }
 
+// withoutSessions runs every message as if it had no session.
+func withoutSessions(replica int) func(node.Machine, *raft.Log) any {
+	newest := map[fsm.SessionID]uint64{}
+	return func(under node.Machine, e *raft.Log) any {
+		return under.Apply(rewritten(e, func(r *fsm.Round) {
+			for i := range r.Messages {
+				m := &r.Messages[i]
+				if m.Session != 0 && m.Sequence <= newest[m.Session] {
+					act{replica: replica, entry: e.Index}.note()
+				}
+				newest[m.Session] = m.Sequence
+				m.Session, m.Sequence = 0, 0
+			}
+		}))
+	}
+}
+
 // cutUntilCompacted makes a follower need a checkpoint.
 const cutUntilCompacted = "at 3s for 9s partition nodes=follower until=compacted\nat 15s for 9s partition nodes=follower until=compacted\n"
 
-// restorer is a state machine with another Restore.
+// restorer is a state machine that skips Restore, depending on the round that it has.
 type restorer struct {
 	node.Machine
-	restore func(node.Machine, io.ReadCloser) error
+	replica int
+	skips   func(have fsm.RoundNumber) bool
 }
 
 // Restore implements raft.FSM.
-func (r *restorer) Restore(from io.ReadCloser) error { return r.restore(r.Machine, from) }
+func (r *restorer) Restore(from io.ReadCloser) error {
+	if !r.skips(r.Latest().Round) {
+		return r.Machine.Restore(from)
+	}
+	act{replica: r.replica}.note()
+	return from.Close()
+}
 
-func restoring(restore func(node.Machine, io.ReadCloser) error) func() *sim.Seams {
+func skipsRestore(skips func(have fsm.RoundNumber) bool) func() *sim.Seams {
 	return func() *sim.Seams {
-		return &sim.Seams{Machine: func(_ int, under node.Machine) node.Machine { return &restorer{under, restore} }}
+		return &sim.Seams{Machine: func(replica int, under node.Machine) node.Machine { return &restorer{under, replica, skips} }}
 	}
 }

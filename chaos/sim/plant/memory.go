@@ -45,7 +45,8 @@ func (t *tracking) Track(m *memstore.Memory, c memstore.MemoryConfig) (memstore.
 // finding is a mechanism that finds other pages. change gets what was found, as single pages.
 type finding struct {
 	memstore.Mechanism
-	change func(found []uint32) []uint32
+	replica int
+	change  func(found []uint32) []uint32
 }
 
 // Collect implements memstore.Mechanism.
@@ -60,8 +61,12 @@ func (f *finding) Collect(runs []memstore.PageRun) ([]memstore.PageRun, error) {
 			pages = append(pages, page)
 		}
 	}
+	told := f.change(pages)
+	if len(told) != len(pages) {
+		act{replica: f.replica}.note()
+	}
 	runs = runs[:0]
-	for _, page := range f.change(pages) {
+	for _, page := range told {
 		runs = append(runs, memstore.PageRun{Start: page, End: page + 1})
 	}
 	return runs, nil
@@ -74,7 +79,7 @@ func finds(of int, make func() func(found []uint32) []uint32) func() *sim.Seams 
 			return nil
 		}
 		return func(_ *memstore.Memory, _ memstore.MemoryConfig, under memstore.Mechanism) memstore.Mechanism {
-			return &finding{under, make()}
+			return &finding{under, replica, make()}
 		}
 	})
 }
@@ -105,16 +110,23 @@ func oldestLast() func([]uint32) []uint32 {
 }
 
 // keeping is a mechanism that puts nothing back.
-type keeping struct{ memstore.Mechanism }
+type keeping struct {
+	memstore.Mechanism
+	replica int
+}
 
 // Rollback implements memstore.Mechanism.
-func (*keeping) Rollback() error { return nil }
+func (k *keeping) Rollback() error {
+	act{replica: k.replica}.note()
+	return nil
+}
 
 // laying is a mechanism that lays another version than it is told to.
 type laying struct {
 	memstore.Mechanism
-	memory *memstore.Memory
-	other  func(memstore.Version) (memstore.Version, error)
+	replica int
+	memory  *memstore.Memory
+	other   func(memstore.Version) (memstore.Version, error)
 }
 
 // Attach implements memstore.Mechanism.
@@ -126,6 +138,9 @@ func (l *laying) Attach() error {
 	if err != nil {
 		return err
 	}
+	if v.Pages.Len() != l.memory.Version().Pages.Len() {
+		act{replica: l.replica}.note()
+	}
 	return l.memory.Advance(v)
 }
 
@@ -134,7 +149,7 @@ func restored(c *memstore.MemoryConfig) bool { return c.Like == nil && c.Version
 
 // leaving is a restore that maps a checkpoint's pages over the memory that there was, and leaves what is not in the checkpoint. It
 // is for one canister.
-func leaving(int) layer {
+func leaving(replica int) layer {
 	var mu sync.Mutex
 	var last *memstore.Memory // of the state that is replaced
 	var pages *memstore.Store // its pages
@@ -146,7 +161,7 @@ func leaving(int) layer {
 		if before == nil || !restored(&c) {
 			return under
 		}
-		return &laying{under, m, func(v memstore.Version) (memstore.Version, error) {
+		return &laying{under, replica, m, func(v memstore.Version) (memstore.Version, error) {
 			edit := v.Pages.Edit()
 			for page, handle := range before.Version().Pages.All() {
 				if _, there := v.Pages.Get(page); there || page >= uint64(v.Size) {
@@ -164,12 +179,12 @@ func leaving(int) layer {
 }
 
 // halfway is a restore that lays the lower half of a memory's pages and says that it has laid them all.
-func halfway(int) layer {
+func halfway(replica int) layer {
 	return func(m *memstore.Memory, c memstore.MemoryConfig, under memstore.Mechanism) memstore.Mechanism {
 		if !restored(&c) {
 			return under
 		}
-		return &laying{under, m, func(v memstore.Version) (memstore.Version, error) {
+		return &laying{under, replica, m, func(v memstore.Version) (memstore.Version, error) {
 			half, left := pagetrie.Map{}.Edit(), v.Pages.Len()/2
 			for page, handle := range v.Pages.All() {
 				if left == 0 {
@@ -199,7 +214,7 @@ var memoryPlants = []Plant{
 				return nil
 			}
 			return func(_ *memstore.Memory, _ memstore.MemoryConfig, under memstore.Mechanism) memstore.Mechanism {
-				return &keeping{under}
+				return &keeping{under, replica}
 			}
 		})},
 	{Name: "restore-leaves-absent-pages", Doc: "a restore maps the pages of a checkpoint and leaves those that are not in it as they were.",

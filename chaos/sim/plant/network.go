@@ -1,8 +1,12 @@
 package plant
 
 import (
+	"sync"
+
 	"github.com/hashicorp/raft"
 
+	"github.com/lockstep-raft/lockstep/chaos/ground"
+	"github.com/lockstep-raft/lockstep/chaos/history"
 	"github.com/lockstep-raft/lockstep/chaos/sim"
 	"github.com/lockstep-raft/lockstep/node"
 )
@@ -10,8 +14,10 @@ import (
 // talker is a network end that says something else.
 type talker struct {
 	node.Network
-	entries func(*raft.AppendEntriesRequest)
-	vote    func(*raft.RequestVoteResponse)
+	replica int
+	entries func(to int, req *raft.AppendEntriesRequest)
+	// miscounts says that refusals arrive as votes.
+	miscounts bool
 }
 
 // AppendEntriesPipeline implements raft.Transport: there is none, so that all entries take the other way.
@@ -23,7 +29,7 @@ func (t *talker) AppendEntriesPipeline(raft.ServerID, raft.ServerAddress) (raft.
 func (t *talker) AppendEntries(id raft.ServerID, to raft.ServerAddress, req *raft.AppendEntriesRequest, resp *raft.AppendEntriesResponse) error {
 	if t.entries != nil {
 		changed := *req
-		t.entries(&changed)
+		t.entries(ground.ReplicaOf(to), &changed)
 		req = &changed
 	}
 	return t.Network.AppendEntries(id, to, req, resp)
@@ -32,8 +38,9 @@ func (t *talker) AppendEntries(id raft.ServerID, to raft.ServerAddress, req *raf
 // RequestVote implements raft.Transport.
 func (t *talker) RequestVote(id raft.ServerID, to raft.ServerAddress, req *raft.RequestVoteRequest, resp *raft.RequestVoteResponse) error {
 	err := t.Network.RequestVote(id, to, req, resp)
-	if t.vote != nil && err == nil {
-		t.vote(resp)
+	if t.miscounts && err == nil && !resp.Granted {
+		act{replica: t.replica}.note()
+		resp.Granted = true
 	}
 	return err
 }
@@ -41,26 +48,49 @@ func (t *talker) RequestVote(id raft.ServerID, to raft.ServerAddress, req *raft.
 // RequestPreVote implements raft.WithPreVote.
 func (t *talker) RequestPreVote(id raft.ServerID, to raft.ServerAddress, req *raft.RequestPreVoteRequest, resp *raft.RequestPreVoteResponse) error {
 	err := t.Network.RequestPreVote(id, to, req, resp)
-	if t.vote != nil && err == nil {
+	if t.miscounts && err == nil && !resp.Granted {
+		act{replica: t.replica}.note()
 		resp.Granted = true
 	}
 	return err
 }
 
-func talking(entries func(*raft.AppendEntriesRequest), vote func(*raft.RequestVoteResponse)) func() *sim.Seams {
+func talking(entries func(int, *raft.AppendEntriesRequest), miscounts bool) func() *sim.Seams {
 	return func() *sim.Seams {
-		return &sim.Seams{Network: func(_ int, under node.Network) node.Network { return &talker{under, entries, vote} }}
+		return &sim.Seams{Network: func(replica int, under node.Network) node.Network { return &talker{under, replica, entries, miscounts} }}
 	}
 }
 
 // alterEntries changes entries on their way, with good checksums.
-func alterEntries(req *raft.AppendEntriesRequest) {
+func alterEntries(to int, req *raft.AppendEntriesRequest) {
 	for i, e := range req.Entries {
 		if e.Type == raft.LogCommand && e.Index%30 == 0 {
 			req.Entries = append([]*raft.Log(nil), req.Entries...)
 			req.Entries[i] = rewritten(e, alterArgument)
+			act{replica: to, entry: e.Index}.note()
 		}
 	}
+}
+
+// staleReads answers queries from any replica's state. The bug acts when that state is older than an answer that a client had before.
+func staleReads() *sim.Seams {
+	var mu sync.Mutex
+	var answered uint64
+	due := map[uint64]uint64{} // the oldest round that a query may read, by call
+	return &sim.Seams{StaleReads: true, Event: func(e *history.Event) bool {
+		mu.Lock()
+		defer mu.Unlock()
+		switch {
+		case e.Kind == history.Invoked && e.Class == history.Query:
+			due[e.Op] = answered
+		case e.Kind == history.Returned && e.Outcome == history.OK:
+			if e.Round < due[e.Op] {
+				act{replica: int(e.Node), call: e.Op}.note()
+			}
+			answered = max(answered, e.Round)
+		}
+		return true
+	}}
 }
 
 // five is a cluster in which a leader and a follower are no majority.
@@ -76,17 +106,18 @@ workload name=uniform clients=8 rate=60 queries=0.1
 const leaderCuts = "at 4s for 3s partition nodes=leader\nat 11s for 3s partition nodes=leader\nat 18s for 3s partition nodes=leader\n"
 
 var networkPlants = []Plant{
-	{Name: "entries-altered", Doc: "entries are changed between leader and follower.", Expect: []string{"log-matching"}, seams: talking(alterEntries, nil)},
+	{Name: "entries-altered", Doc: "entries are changed between leader and follower.", Expect: []string{"log-matching"}, seams: talking(alterEntries, false)},
 	{Name: "commit-before-quorum", Doc: "a leader tells its followers that entries are committed when it sends them.",
 		Expect: []string{"committed-kept", agreement, "log-matching", "linearizability", "exactly-once", "no-panic"},
 		shape:  five, faults: "at 4s for 4s partition nodes=minority\nat 12s for 4s partition nodes=minority\nat 20s for 4s partition nodes=minority\n",
-		seams: talking(func(req *raft.AppendEntriesRequest) {
-			if n := len(req.Entries); n > 0 {
+		seams: talking(func(to int, req *raft.AppendEntriesRequest) {
+			if n := len(req.Entries); n > 0 && req.LeaderCommitIndex < req.Entries[n-1].Index {
 				req.LeaderCommitIndex = req.Entries[n-1].Index
+				act{replica: to, entry: req.LeaderCommitIndex}.note()
 			}
-		}, nil)},
+		}, false)},
 	{Name: "vote-miscounted", Doc: "a candidate counts refusals as votes.", Expect: []string{"one-leader", "committed-kept", "log-matching"},
-		faults: leaderCuts, seams: talking(nil, func(resp *raft.RequestVoteResponse) { resp.Granted = true })},
+		faults: leaderCuts, seams: talking(nil, true)},
 	{Name: "stale-read", Doc: "a query is answered without proof of leadership.", Expect: []string{"linearizability"}, faults: leaderCuts,
-		seams: func() *sim.Seams { return &sim.Seams{StaleReads: true} }},
+		seams: staleReads},
 }

@@ -133,7 +133,7 @@ func Run(ctx context.Context, pool *sim.Pool, p Plant) (Caught, error) {
 		}
 		c.By, c.Others = found(o.Result.Verdict)
 		if p.Blind {
-			if slices.ContainsFunc(append(c.Others, c.By), func(by string) bool { return slices.Contains(p.Expect, by) }) {
+			if p.isCaught(o.Result.Verdict) {
 				return c, nil
 			}
 			if c.OK = c.Seeds >= blindSeeds; c.OK {
@@ -142,11 +142,17 @@ func Run(ctx context.Context, pool *sim.Pool, p Plant) (Caught, error) {
 			continue
 		}
 		if c.By != "" {
-			c.OK = slices.ContainsFunc(append(c.Others, c.By), func(by string) bool { return slices.Contains(p.Expect, by) })
+			c.OK = p.isCaught(o.Result.Verdict)
 			return c, nil
 		}
 	}
 	return c, ctx.Err()
+}
+
+// isCaught reports whether one of the expected checkers has found something.
+func (p Plant) isCaught(v check.Verdict) bool {
+	by, others := found(v)
+	return slices.ContainsFunc(append(others, by), func(by string) bool { return slices.Contains(p.Expect, by) })
 }
 
 // Guarded runs a bare plant's plan on node, which must survive it.

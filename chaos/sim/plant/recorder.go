@@ -35,6 +35,7 @@ var recorderPlants = []Plant{
 		shape: busy, faults: leaderCrashes, seams: falsified(nil, func(e *history.Event) bool {
 			if e.Kind == history.Returned && e.Outcome == history.Unknown {
 				e.Outcome = history.Refused
+				actOn(e).note()
 			}
 			return true
 		})},
@@ -42,11 +43,18 @@ var recorderPlants = []Plant{
 		seams: falsified(nil, func(e *history.Event) bool {
 			if e.Kind == history.Applied && e.Node == 3 {
 				e.Round++
+				actOn(e).note()
 			}
 			return true
 		})},
 	{Name: "recorder-loses-applied", Doc: "the recorder loses some of what replicas apply.", Expect: []string{"apply-order"},
-		seams: falsified(nil, func(e *history.Event) bool { return e.Kind != history.Applied || e.Index%40 != 0 })},
+		seams: falsified(nil, func(e *history.Event) bool {
+			lost := e.Kind == history.Applied && e.Index%40 == 0
+			if lost {
+				actOn(e).note()
+			}
+			return !lost
+		})},
 	{Name: "blind-roots", Doc: "all roots look alike, with wall-clock planted.", Expect: []string{agreement}, Blind: true,
 		seams: falsified(seamsOf(machinePlants, "wall-clock"), func(e *history.Event) bool {
 			if e.Kind == history.Diverged {

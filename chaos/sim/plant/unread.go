@@ -59,6 +59,7 @@ func (u *unread) InstallSnapshot(id raft.ServerID, to raft.ServerAddress, req *r
 		return err
 	}
 	*resp = raft.InstallSnapshotResponse{}
+	act{replica: ground.ReplicaOf(to)}.note()
 	u.w.leftUnread(ground.ReplicaOf(to))
 	return ground.ErrReset
 }

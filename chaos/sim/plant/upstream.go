@@ -21,7 +21,7 @@ var barePlants = []Plant{
 	{Name: "raft-store-error-wedge", Doc: "a follower whose log fails once after it was truncated takes nothing more (issue 612).",
 		Expect: []string{"liveness", "no-panic"}, Bare: true, shape: longLogs, faults: leaderCuts,
 		seams: func() *sim.Seams {
-			return overLogs(newWitness(), func(_ int, under raft.LogStore) raft.LogStore { return &stumbling{LogStore: under} })
+			return overLogs(newWitness(), func(n int, under raft.LogStore) raft.LogStore { return &stumbling{LogStore: under, replica: n} })
 		}},
 	{Name: "raft-stale-install", Doc: "a checkpoint that is delivered late takes the state machine back.", Expect: []string{"apply-order"}, Bare: true, seams: bareRaft,
 		faults: "at 8s for 1s stale-install nodes=all\nat 11s for 1s stale-install nodes=all\nat 14s for 1s stale-install nodes=all\n" +
@@ -66,11 +66,15 @@ workload name=small clients=2 rate=50 queries=0.2
 `
 
 // renamedFirst syncs a checkpoint's files and the folder around it, but not its own folder: so does hashicorp/raft's FileSnapshotStore.
-type renamedFirst struct{ snapshot.FS }
+type renamedFirst struct {
+	snapshot.FS
+	replica int
+}
 
 // SyncDir implements snapshot.FS.
 func (r *renamedFirst) SyncDir(path string) error {
 	if strings.HasPrefix(filepath.Base(path), "tmp-") {
+		act{replica: r.replica, unsynced: forGood}.note()
 		return nil
 	}
 	return r.FS.SyncDir(path)
@@ -80,7 +84,7 @@ func unsyncedSnapshots() *sim.Seams {
 	w := newWitness()
 	w.unsynced = true
 	s := w.seams()
-	s.Files = func(_ int, under snapshot.FS) snapshot.FS { return &renamedFirst{under} }
+	s.Files = func(n int, under snapshot.FS) snapshot.FS { return &renamedFirst{under, n} }
 	return s
 }
 
@@ -154,6 +158,7 @@ func hungStore() *sim.Seams {
 // StoreLogs implements raft.LogStore.
 func (h *hanging) StoreLogs(entries []*raft.Log) error {
 	if entries[0].Index > hangsBehind && h.w.hangs(h.replica) {
+		act{replica: h.replica}.note()
 		for began := time.Now(); h.w.leads(h.replica) && time.Since(began) < hangsFor; time.Sleep(100 * time.Millisecond) {
 			if _, err := h.LastIndex(); err != nil { // the replica has crashed
 				return err

@@ -1,6 +1,7 @@
 package plant
 
 import (
+	"cmp"
 	"errors"
 	"fmt"
 	"maps"
@@ -34,6 +35,8 @@ type witness struct {
 	unsynced, hung bool
 	// beside says that a replica wrote an entry of its own in a term that somebody else led.
 	beside bool
+	// transfer is when the plan last asked for a transfer of leadership.
+	transfer time.Time
 }
 
 // position is that of an entry.
@@ -55,6 +58,8 @@ type watched struct {
 	unread int
 	// handing is since when it has refused all messages because it hands leadership on; zero if it takes them.
 	handing time.Time
+	// transfer is when the transfer was asked for since which it has answered no message; zero for none.
+	transfer time.Time
 	// led says that it has led the cluster in this life.
 	led bool
 }
@@ -105,6 +110,9 @@ func (w *witness) node(n int) *watched {
 func (w *witness) event(e *history.Event) bool {
 	w.mu.Lock()
 	defer w.mu.Unlock()
+	if e.Kind == history.FaultBegin && strings.Contains(e.Text, " transfer ") {
+		w.transfer = time.Now()
+	}
 	if e.Node == 0 {
 		return true
 	}
@@ -116,9 +124,7 @@ func (w *witness) event(e *history.Event) bool {
 			w.leaders[e.Term], n.led = int(e.Node), true
 		}
 	case history.Returned:
-		if n.handing.IsZero() && strings.Contains(e.Text, raft.ErrLeadershipTransferInProgress.Error()) {
-			n.handing = time.Now()
-		}
+		w.returned(n, e)
 	case history.Appended:
 		n.handing = time.Time{}
 		w.wrote(n, e)
@@ -133,6 +139,10 @@ func (w *witness) event(e *history.Event) bool {
 		n.applied = e.Index
 	case history.CheckpointRefused:
 		n.refused = true
+	case history.Panicked:
+		if n.refused {
+			act{replica: int(e.Node)}.note()
+		}
 	case history.Damaged:
 		w.lost = w.lost || e.Text == "the disk is new"
 		w.damaged = w.damaged || strings.HasPrefix(e.Text, "log: ")
@@ -145,6 +155,16 @@ func (w *witness) event(e *history.Event) bool {
 	return true
 }
 
+// returned looks for a leader that refuses messages because it hands leadership on.
+func (w *witness) returned(n *watched, e *history.Event) {
+	switch {
+	case e.Outcome == history.OK:
+		n.transfer = time.Time{}
+	case strings.Contains(e.Text, raft.ErrLeadershipTransferInProgress.Error()):
+		n.handing, n.transfer = cmp.Or(n.handing, time.Now()), cmp.Or(n.transfer, w.transfer)
+	}
+}
+
 // wrote looks for a replica that has led, and goes on to write what clients send it, in a term that a heartbeat of the next leader brought.
 func (w *witness) wrote(n *watched, e *history.Event) {
 	leader, at := w.leaders[e.Term], position{e.Index, e.Term}
@@ -153,6 +173,7 @@ func (w *witness) wrote(n *watched, e *history.Event) {
 	}
 	if digest, both := w.written[at]; both && digest != e.Digest {
 		w.beside = true
+		act{entry: e.Index}.note() // either of the two writers may be at fault
 	}
 	w.written[at] = e.Digest
 }
@@ -160,6 +181,7 @@ func (w *witness) wrote(n *watched, e *history.Event) {
 // installed judges a checkpoint that has become the replica's state.
 func (n *watched) installed(e *history.Event) {
 	if e.Index < n.applied {
+		act{replica: int(e.Node)}.note()
 		fmt.Fprintln(os.Stderr, shownPrefix+string(StaleInstall))
 	}
 	if n.at != e.Index || n.atTerm != e.Term || n.installs == 0 {
@@ -174,8 +196,10 @@ func (n *watched) installed(e *history.Event) {
 	switch {
 	case contradicts:
 		n.conflicts++
+		act{replica: int(e.Node)}.note()
 	case reaches && !held:
 		n.behind++
+		act{replica: int(e.Node)}.note()
 	}
 	n.applied = e.Index
 }
@@ -272,6 +296,7 @@ func (w *witness) standsStill(number int, add func(Defect)) {
 	}
 	if !n.handing.IsZero() && time.Since(n.handing) > tooLong {
 		add(TransferWedge)
+		act{at: n.transfer}.note()
 	}
 	if n.unread >= againAndAgain {
 		add(UnreadSnapshot)
@@ -285,6 +310,7 @@ func (w *witness) standsStill(number int, add func(Defect)) {
 	for s := range w.blocked {
 		if (s.to == number || s.from == number) && s.term == w.term && time.Since(s.since) > tooLong {
 			add(PipelineWedge)
+			act{replica: s.from, at: s.since}.note()
 		}
 	}
 }

@@ -1,0 +1,189 @@
+package check
+
+import (
+	"cmp"
+	"slices"
+	"strings"
+	"time"
+	"unicode"
+
+	"github.com/lockstep-raft/lockstep/chaos/history"
+)
+
+// Moment is what a search for the moment of no return has found. An incident is an event off the usual way of a message.
+type Moment struct {
+	At time.Duration
+	// Events are the history and the incidents of the failed run, ordered by time. Violation is its leading one.
+	Events    []history.Event
+	Violation Violation
+	// Doomed are the incidents of a run that went on calmly from the moment, and failed. Escaped are those of a run that went on from just before
+	// it, and ended well.
+	Doomed, Escaped []history.Event
+}
+
+// atOnce is within how long something comes of a message.
+const atOnce = 50 * time.Millisecond
+
+// Certain chooses the few events that tell the moment.
+func (m *Moment) Certain() *Certain {
+	c := &Certain{At: m.At, Events: m.deciding()}
+	wrong := false // the violation is about an entry of the moment
+	for i := range c.Events {
+		e := &c.Events[i]
+		if e.Kind == history.Invoked && e.Class == history.Update && c.Entry == nil {
+			c.Entry = m.entryOf(e)
+			e = cmp.Or(c.Entry, e)
+		}
+		wrong = wrong || slices.ContainsFunc(m.Violation.Evidence, func(v history.Event) bool { return ofEntry(e) && ofEntry(&v) && v.Index == e.Index })
+	}
+	if c.Entry == nil && !wrong {
+		c.Entry = m.first(func(e *history.Event) bool { return ofEntry(e) && m.followsAtOnce(e) && m.isEvidence(*e) })
+	}
+	if !slices.ContainsFunc(c.Events, m.isEvidence) {
+		c.Next = m.consequence()
+	}
+	if wrong && c.Next != nil && !m.isEvidence(*c.Next) { // it only happened at the same time
+		c.Next = nil
+	}
+	c.Origin = m.origin(c, wrong)
+	return c
+}
+
+// ofEntry reports whether an event's Index is the entry that it handles.
+func ofEntry(e *history.Event) bool {
+	return e.Kind == history.Appended || e.Kind == history.Applied || e.Kind == history.Executed
+}
+
+func (m *Moment) isEvidence(e history.Event) bool { return slices.Contains(m.Violation.Evidence, e) }
+
+func (m *Moment) followsAtOnce(e *history.Event) bool { return e.At > m.At && e.At-m.At <= atOnce }
+
+// byGravity are the kinds of events that can decide a run, the gravest last. Those that only report a failure are not among them.
+var byGravity = []history.Kind{history.Appended, history.Applied, history.Returned, history.Invoked, history.FaultEnd, history.Note, history.Voted, history.Configured, history.Published,
+	history.Compacted, history.InstallSent, history.InstallBegin, history.RoleChanged, history.Truncated, history.Started, history.Stopped, history.InstallFailed,
+	history.Installed, history.CheckpointUnread, history.CheckpointRefused, history.Damaged, history.Crashed, history.Panicked, history.FaultBegin}
+
+// gravity ranks an event; 0 means that it decides nothing. Above all kinds stand the violation's evidence and a note on a write that went wrong.
+func (m *Moment) gravity(e *history.Event) int {
+	rank := 1 + slices.Index(byGravity, e.Kind)
+	if e.Kind == history.Note && e.Index != 0 || rank > 0 && m.isEvidence(*e) {
+		return 1 + len(byGravity)
+	}
+	return rank
+}
+
+// idleCalls tells the events of clients that decide nothing: answers, queries and refused calls, unless the violation is about their call.
+func (m *Moment) idleCalls() func(*history.Event) bool {
+	accused, refused := map[uint64]bool{}, map[uint64]bool{}
+	for i := range m.Events {
+		switch e := &m.Events[i]; {
+		case e.Outcome == history.Refused:
+			refused[e.Op] = true
+		case e.Kind == history.Invoked:
+			accused[e.Op] = slices.Contains(m.Violation.Calls, e.Op) || e.Session != 0 &&
+				slices.ContainsFunc(m.Violation.Evidence, func(v history.Event) bool { return v.Session == e.Session && v.Sequence == e.Sequence })
+		}
+	}
+	return func(e *history.Event) bool {
+		return e.Op != 0 && !accused[e.Op] && (e.Class != history.Update || refused[e.Op])
+	}
+}
+
+// deciding are the gravest events of the last instant, up to the moment, at which something was decided. Of notes that are alike, one is enough.
+func (m *Moment) deciding() (events []history.Event) {
+	const most = 3
+	idle := m.idleCalls()
+	for _, e := range m.Events {
+		if e.At > m.At || idle(&e) || m.gravity(&e) == 0 {
+			continue
+		}
+		if len(events) > 0 && events[0].At < e.At {
+			events = events[:0]
+		}
+		if e.Kind != history.Note || !slices.ContainsFunc(events, func(told history.Event) bool { return traitOf(&told) == traitOf(&e) }) {
+			events = append(events, e)
+		}
+	}
+	ranked := slices.SortedStableFunc(slices.Values(events), func(a, b history.Event) int { return m.gravity(&b) - m.gravity(&a) })
+	return slices.DeleteFunc(events, func(e history.Event) bool { return slices.Index(ranked, e) >= most })
+}
+
+// entryOf finds where the called replica wrote the entry that answers a call. If no replica ran the call, that is the next entry that it wrote.
+func (m *Moment) entryOf(call *history.Event) *history.Event {
+	written := func(e *history.Event) bool {
+		return e.Kind == history.Appended && e.Node == call.Node && e.At > call.At && e.At-call.At <= atOnce
+	}
+	next := m.first(written)
+	if next == nil {
+		return nil
+	}
+	ran := m.first(func(e *history.Event) bool {
+		return e.Kind == history.Executed && e.Index >= next.Index && e.Session == call.Session && e.Sequence == call.Sequence
+	})
+	if ran == nil {
+		return next
+	}
+	return m.first(func(e *history.Event) bool { return written(e) && e.Index == ran.Index })
+}
+
+// consequence is the gravest incident that came of the moment. Its like happens in the doomed run too, so no later fault or call has caused it. And
+// it follows at once, or its like does not happen in the run that escaped.
+func (m *Moment) consequence() (gravest *history.Event) {
+	doomed, escaped := m.traits(m.Doomed), m.traits(m.Escaped)
+	least := 0
+	for i := range m.Events {
+		e := &m.Events[i]
+		if e.At <= m.At || e.At > max(m.Violation.At, m.At+atOnce) || e.Kind == history.FaultEnd || m.gravity(e) <= least {
+			continue
+		}
+		if t := traitOf(e); doomed[t] && (m.followsAtOnce(e) || !escaped[t]) {
+			gravest, least = e, m.gravity(e)
+		}
+	}
+	return gravest
+}
+
+// trait is what an incident has in common with its like in another run.
+type trait struct {
+	kind history.Kind
+	role history.Role
+	node uint8
+	note string // without its numbers
+}
+
+func traitOf(e *history.Event) trait {
+	t := trait{kind: e.Kind, role: e.Role, node: e.Node}
+	if e.Kind == history.Note {
+		t.note = strings.Join(strings.FieldsFunc(e.Text, unicode.IsDigit), "")
+	}
+	return t
+}
+
+// traits are those of the incidents after the moment.
+func (m *Moment) traits(incidents []history.Event) map[trait]bool {
+	found := map[trait]bool{}
+	for i := range incidents {
+		if e := &incidents[i]; e.At > m.At {
+			found[traitOf(e)] = true
+		}
+	}
+	return found
+}
+
+func (m *Moment) first(is func(*history.Event) bool) *history.Event {
+	for i := range m.Events {
+		if is(&m.Events[i]) {
+			return &m.Events[i]
+		}
+	}
+	return nil
+}
+
+func (m *Moment) last(is func(*history.Event) bool) *history.Event {
+	for i := len(m.Events) - 1; i >= 0; i-- {
+		if is(&m.Events[i]) {
+			return &m.Events[i]
+		}
+	}
+	return nil
+}

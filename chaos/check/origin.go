@@ -1,0 +1,67 @@
+package check
+
+import (
+	"cmp"
+	"slices"
+
+	"github.com/lockstep-raft/lockstep/chaos/history"
+)
+
+// origin finds the event that a failure goes back to; nil for none. wrong says that the violation is about an entry of the moment.
+func (m *Moment) origin(c *Certain, wrong bool) *history.Event {
+	switch next := c.Next; {
+	case next != nil && m.isEvidence(*next) && next.Kind != history.Installed:
+		contradicted := m.last(func(e *history.Event) bool { return e.At < m.At && m.isEvidence(*e) })
+		return cmp.Or(m.written(next), contradicted)
+	case next != nil && next.Kind == history.InstallBegin: // a checkpoint is sent because its sender has cut its log
+		return m.last(func(e *history.Event) bool {
+			return e.Kind == history.Compacted && e.Node == next.Peer && e.At <= next.At
+		})
+	case wrong:
+		return cmp.Or(m.deposed(), m.restored())
+	}
+	if e := m.restored(); e != nil && e != c.Next && c.Entry != nil && m.runsAfterInstall(e.Node, c.Entry.Index) {
+		return e
+	}
+	return nil
+}
+
+// runsAfterInstall reports whether, in the doomed run, a replica installs a checkpoint and has this entry still to run.
+func (m *Moment) runsAfterInstall(node uint8, entry uint64) bool {
+	return slices.ContainsFunc(m.Doomed, func(e history.Event) bool {
+		return e.Kind == history.Installed && e.Node == node && e.At > m.At && e.Index < entry
+	})
+}
+
+// written finds where a replica wrote the checkpoint that the violation finds fault with in this event; nil if the event is of another kind.
+func (m *Moment) written(use *history.Event) *history.Event {
+	if use.Kind != history.Started && use.Kind != history.CheckpointRefused {
+		return nil
+	}
+	return m.last(func(e *history.Event) bool {
+		return e.Kind == history.Published && e.Node == use.Node && e.At <= m.At && (e.Index == use.Index || use.Round != 0 && e.Round == use.Round)
+	})
+}
+
+// restored finds the checkpoint behind an entry that went wrong. It is one in the violation's evidence, or one that a replica in the evidence has
+// restored, if the replica has written none of its own since.
+func (m *Moment) restored() *history.Event {
+	for _, v := range m.Violation.Evidence {
+		e := m.last(func(e *history.Event) bool {
+			return e.Node == v.Node && e.At <= v.At && (e.Kind == history.Started || e.Kind == history.Installed || e.Kind == history.Published)
+		})
+		if e != nil && e.Index != 0 && (e.Kind != history.Published || *e == v) {
+			return e
+		}
+	}
+	return nil
+}
+
+// deposed finds the note on how a former leader came into the term of an entry that it wrote wrongly.
+func (m *Moment) deposed() *history.Event {
+	return m.last(func(e *history.Event) bool {
+		return e.Kind == history.Note && slices.ContainsFunc(m.Violation.Evidence, func(v history.Event) bool {
+			return v.Kind == history.Appended && v.Node == e.Node && v.Term == e.Term && e.At <= v.At
+		})
+	})
+}

@@ -1,0 +1,43 @@
+package plant
+
+import (
+	"fmt"
+	"log/slog"
+	"time"
+
+	"github.com/lockstep-raft/lockstep/chaos/history"
+)
+
+// act is a place and a time at which a planted bug does something else than correct code would. Each act is a line among the replicas' logs,
+// which every run writes. Tests hold the moment of no return against the acts; the search for it never reads them.
+type act struct {
+	replica int // 0: none in particular
+	// entry and call are the log entry and the client's call that the bug mistreats; 0 for none.
+	entry, call uint64
+	// at is when it happened; zero means now.
+	at time.Time
+	// unsynced is for how long a crash of the replica would lose what the bug has left unsynced.
+	unsynced time.Duration
+}
+
+// forGood is longer than any run.
+const forGood = 1000 * time.Hour
+
+// An act's line is actPrefix and then actFormat. Times are nanoseconds of the run.
+const (
+	actPrefix = "the planted bug acts: "
+	actFormat = "at %d replica %d entry %d call %d unsynced %d"
+)
+
+// epoch is when every run begins: the clock of testing/synctest starts there.
+var epoch = time.Date(2000, time.January, 1, 0, 0, 0, 0, time.UTC)
+
+func (a act) note() {
+	if a.at.IsZero() {
+		a.at = time.Now()
+	}
+	slog.Debug(fmt.Sprintf(actPrefix+actFormat, a.at.Sub(epoch), a.replica, a.entry, a.call, a.unsynced))
+}
+
+// actOn is an act on the subject of an event.
+func actOn(e *history.Event) act { return act{replica: int(e.Node), entry: e.Index, call: e.Op} }
