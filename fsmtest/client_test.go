@@ -158,7 +158,7 @@ func TestClients(t *testing.T) {
 	for _, c := range clients {
 		t.Run(c.name, func(t *testing.T) {
 			t.Parallel()
-			heard, seeds := &recorder{TB: t}, 12
+			heard, seeds := &recorder{TB: t}, 32 // the read of a new leader needs a rare order, and each binary has other orders
 			if c.says == "" {
 				seeds = 4
 			}
