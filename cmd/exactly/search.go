@@ -200,7 +200,7 @@ func repeat(o *order, seed uint64) string {
 	if o.orders {
 		words = append(words, "-orders")
 	}
-	if temporaryBinary.MatchString(o.program[0]) {
+	if temporaryBinary.MatchString(o.program[0]) && slices.Contains(o.program, "-test.paniconexit0") { // go test always passes it
 		return "the same go test command, with " + forShell([]string{"-exec", forShell(words)})
 	}
 	return forShell(append(append(words, "--"), o.program...))
