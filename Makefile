@@ -5,7 +5,7 @@ GO ?= go
 # Each test binary holds the engine. gold links it in half the time that GNU ld takes, and without tables for debuggers in a third less.
 LINK := '-ldflags=-s -w $(if $(shell command -v ld.gold),-extldflags=-fuse-ld=gold)'
 
-.PHONY: check test test-long test-main test-fsmtest vet race campaign seeds canisters starters platforms public package package-check story upgrade-check members-campaign monitoring-check
+.PHONY: check flaky test test-long test-main test-fsmtest vet race campaign seeds canisters starters platforms public package package-check story upgrade-check members-campaign monitoring-check
 
 # The tests' heaps are small and short-lived: collecting less often saves processor time and page faults.
 vet test-long test-main test-fsmtest race seeds platforms: export GOGC ?= 400
@@ -52,6 +52,10 @@ campaign:
 seeds:
 	cd fsmtest && $(GO) test -v -timeout 2h -run TestNoCorrectMachineIsAccused . -fsmtest.seeds=1000
 	cd fsmtest/public && $(GO) test -v -timeout 2h -run TestDatabasesAndContainers . -fsmtest.seeds=1000
+
+# Measures exactly on published flaky tests, which it downloads into dist/flaky. Needs unshare and ip; takes about 40 minutes.
+flaky:
+	LOCKSTEP_FLAKY="$(CURDIR)/dist/flaky" $(GO) test -v -count 1 -timeout 3h -run 'TestPublishedFlakyTests|EveryKindOfBuild' ./cmd/exactly
 
 # Builds the C canisters again; needs Debian's clang and lld.
 canisters:
