@@ -5,7 +5,7 @@ GO ?= go
 # Each test binary holds the engine. gold links it in half the time that GNU ld takes, and without tables for debuggers in a third less.
 LINK := '-ldflags=-s -w $(if $(shell command -v ld.gold),-extldflags=-fuse-ld=gold)'
 
-.PHONY: check flaky test test-long test-main test-fsmtest vet race campaign seeds canisters starters platforms public package package-check story upgrade-check members-campaign monitoring-check
+.PHONY: check flaky test test-long test-main test-fsmtest vet race campaign certain orders seeds canisters starters platforms public package package-check story upgrade-check members-campaign monitoring-check
 
 # The tests' heaps are small and short-lived: collecting less often saves processor time and page faults.
 vet test-long test-main test-fsmtest race seeds platforms: export GOGC ?= 400
@@ -47,6 +47,14 @@ race:
 # Every kept plan and every planted bug, shrunk too: half an hour.
 campaign:
 	LOCKSTEP_PLANS=all LOCKSTEP_PLANTS=all $(GO) test -timeout 2h ./chaos/sim/...
+
+# For how many planted bugs the moment of no return names the bug's own event: about 5 minutes of processor time.
+certain:
+	LOCKSTEP_CERTAIN=all $(GO) test -v -count=1 -timeout 2h -run 'TestCertain$$' ./chaos/sim/plant
+
+# What other orders of a plan find, and hashicorp/raft #695 without and with its guard: about 5 minutes of processor time.
+orders:
+	LOCKSTEP_ORDERS=1 $(GO) test -v -count=1 -timeout 2h -run TestOrders ./chaos/sim/plant
 
 # fsmtest accuses no correct machine in 1 000 seeds each: about 20 minutes of processor time.
 seeds:

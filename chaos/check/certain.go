@@ -15,7 +15,7 @@ type Certain struct {
 	Start  bool            `json:"start,omitempty"`
 	// Entry names the log entry that answers a call among the Events, or else the one that went wrong at once; nil for none.
 	Entry *history.Event `json:"entry,omitempty"`
-	// Next is the gravest incident that came of the moment; nil if there was none.
+	// Next is the gravest incident that came of the moment, or else the next bad write before a standstill; nil if there was none.
 	Next *history.Event `json:"next,omitempty"`
 	// Origin is set where the moment brings older damage to light. It is where the failing checkpoint, state, log or term came to be.
 	Origin *history.Event `json:"origin,omitempty"`

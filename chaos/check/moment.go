@@ -16,8 +16,8 @@ type Moment struct {
 	// Events are the history and the incidents of the failed run, ordered by time. Violation is its leading one.
 	Events    []history.Event
 	Violation Violation
-	// Doomed are the incidents of a run that went on calmly from the moment, and failed. Escaped are those of a run that went on from just before
-	// it, and ended well.
+	// Doomed are the incidents of a run that went on calmly from the moment, and failed. Escaped are those of the latest calm run that
+	// ended well.
 	Doomed, Escaped []history.Event
 }
 
@@ -40,7 +40,7 @@ func (m *Moment) Certain() *Certain {
 		c.Entry = m.first(func(e *history.Event) bool { return ofEntry(e) && m.followsAtOnce(e) && m.isEvidence(*e) })
 	}
 	if !slices.ContainsFunc(c.Events, m.isEvidence) {
-		c.Next = m.consequence()
+		c.Next = cmp.Or(m.consequence(), m.nextBadWrite())
 	}
 	if wrong && c.Next != nil && !m.isEvidence(*c.Next) { // it only happened at the same time
 		c.Next = nil
@@ -66,7 +66,7 @@ var byGravity = []history.Kind{history.Appended, history.Applied, history.Return
 // gravity ranks an event; 0 means that it decides nothing. Above all kinds stand the violation's evidence and a note on a write that went wrong.
 func (m *Moment) gravity(e *history.Event) int {
 	rank := 1 + slices.Index(byGravity, e.Kind)
-	if e.Kind == history.Note && e.Index != 0 || rank > 0 && m.isEvidence(*e) {
+	if isBadWrite(e) || rank > 0 && m.isEvidence(*e) {
 		return 1 + len(byGravity)
 	}
 	return rank
@@ -118,7 +118,7 @@ func (m *Moment) entryOf(call *history.Event) *history.Event {
 		return nil
 	}
 	ran := m.first(func(e *history.Event) bool {
-		return e.Kind == history.Executed && e.Index >= next.Index && e.Session == call.Session && e.Sequence == call.Sequence
+		return e.Index >= next.Index && (e.Op == call.Op || e.Kind == history.Executed && e.Session == call.Session && e.Sequence == call.Sequence)
 	})
 	if ran == nil {
 		return next
@@ -141,6 +141,14 @@ func (m *Moment) consequence() (gravest *history.Event) {
 		}
 	}
 	return gravest
+}
+
+// isBadWrite reports whether an event is the note on a write to the log that failed or hung.
+func isBadWrite(e *history.Event) bool { return e.Kind == history.Note && e.Index != 0 }
+
+// nextBadWrite is the first write that goes wrong between the moment and a standstill. The doomed run may have stood still in another way.
+func (m *Moment) nextBadWrite() *history.Event {
+	return m.first(func(e *history.Event) bool { return m.Violation.Checker == "liveness" && e.At > m.At && isBadWrite(e) })
 }
 
 // trait is what an incident has in common with its like in another run.

@@ -17,6 +17,11 @@ func (m *Moment) origin(c *Certain, wrong bool) *history.Event {
 		return m.last(func(e *history.Event) bool {
 			return e.Kind == history.Compacted && e.Node == next.Peer && e.At <= next.At
 		})
+	case next != nil && next.Kind == history.Started: // the replica reads the wrong entry from its own log
+		return m.last(func(e *history.Event) bool {
+			return e.Kind == history.Appended && e.Node == next.Node && e.At <= m.At &&
+				slices.ContainsFunc(m.Violation.Evidence, func(v history.Event) bool { return ofEntry(&v) && v.Node == e.Node && v.Index == e.Index })
+		})
 	case wrong:
 		return cmp.Or(m.deposed(), m.restored())
 	}

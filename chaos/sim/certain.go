@@ -60,7 +60,7 @@ type search struct {
 	way     Turn // in which nothing more happens
 	moments []time.Duration
 	replays bool // it takes a replay of the log to see the violation
-	// escaped are the incidents of the latest run that ended well, doomed those of the calm runs that failed, by moment.
+	// escaped are the incidents of the latest calm run that ended well, doomed those of the calm runs that failed, by moment.
 	escaped []history.Event
 	doomed  map[int][]history.Event
 	runs    int
@@ -139,13 +139,13 @@ func (s *search) escapes(ctx context.Context, moment int, ways []Turn) int {
 		if o.Err != nil && !errors.Is(o.Err, ErrInterrupted) {
 			s.err = errors.Join(s.err, o.Err)
 		}
-		if o.Result.Verdict.Judgement != check.Violated {
+		escaped := o.Result.Verdict.Judgement != check.Violated
+		switch { // only calm runs can be compared: the others have incidents of later faults
+		case o.Turn.Calm && escaped:
 			s.escaped = o.incidents
-			return true
-		}
-		if o.Turn.Calm {
+		case o.Turn.Calm:
 			s.doomed[moment] = o.incidents
 		}
-		return false
+		return escaped
 	})
 }
