@@ -26,3 +26,10 @@ func TestTimePassesForALoopThatReadsTheClock(t *testing.T) {
 		t.Errorf("after its patience %d ns passed, doubts: %q", b.clock.now()-began, b.doubts.texts)
 	}
 }
+
+// TestALoopThatCountsDoesNotWait: if it lost its turn, the machine's speed would decide in which round.
+func TestALoopThatCountsDoesNotWait(t *testing.T) {
+	if output(t, "counts", 1) != "true" {
+		t.Error("the loop was taken for one that waits")
+	}
+}

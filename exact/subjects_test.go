@@ -80,6 +80,7 @@ var subjects = map[string]func(){
 		fmt.Print(time.Since(began) < time.Millisecond)
 	},
 	"crowd":    crowd,
+	"counts":   counts,
 	"looks":    looks,
 	"threads":  threads,
 	"sockets":  sockets,
@@ -300,3 +301,15 @@ func TestMain(m *testing.M) {
 	}
 	os.Exit(m.Run())
 }
+
+// counts computes in a loop whose counter is on the stack, so that the registers are the same in each round of mixes.
+func counts() {
+	began := time.Now()
+	for range 10_000_000 {
+		_ = mixes(1, 2, 3, 4)
+	}
+	fmt.Print(time.Since(began) < time.Millisecond)
+}
+
+//go:noinline
+func mixes(a, b, c, d uint64) uint64 { return mix(mix(mix(mix(a)+b)+c) + d) }

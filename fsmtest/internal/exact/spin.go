@@ -5,6 +5,7 @@
 package exact
 
 import (
+	"cmp"
 	"slices"
 	"sync/atomic"
 	"syscall"
@@ -94,26 +95,38 @@ func (b *baton) turnOver(t *thread) {
 // circles says whether the thread comes back to the state in which it is, and leaves it at one instruction of that loop, which is always the
 // same. If the thread has made a call, or has been killed, stopped is false.
 func (b *baton) circles(t *thread) (loop uint64, found, stopped bool) {
-	first := fingerprint(&t.regs)
-	least, at := first, 0
-	for i := 1; i <= loopSteps && t.mayStep(); i++ {
+	states, code, stack := []uint64{fingerprint(&t.regs)}, []uint64{t.regs.Rip}, t.stackTop()
+	for len(states) <= loopSteps && t.mayStep() {
 		if !b.step(t) {
 			return 0, false, false
 		}
 		now := fingerprint(&t.regs)
-		if now == first {
-			for range at {
-				if !b.step(t) {
-					return 0, false, false
-				}
-			}
-			return least, true, true
+		if now == states[0] && t.stackTop() == stack {
+			at := loopStart(code, states)
+			ok := b.stride(t, at)
+			return states[at], ok, ok
 		}
-		if now < least {
-			least, at = now, i
-		}
+		states, code = append(states, now), append(code, t.regs.Rip)
 	}
 	return 0, false, true
+}
+
+// stackTop is the thread's last frames. A function may have the same registers for two callers, or while its caller counts.
+func (t *thread) stackTop() (top [1024]byte) {
+	_ = readMemory(t.of.id, t.regs.Rsp, top[:]) // what lies before the end of a mapping is copied
+	return top
+}
+
+// loopStart picks the same step of a loop wherever its record begins. The addresses of the code decide first, since a register may hold a
+// leftover that differs from run to run, as the number of a thread.
+func loopStart(code, states []uint64) int {
+	twice, n, start := slices.Concat(code, code), len(code), 0
+	for i := range code {
+		if cmp.Or(slices.Compare(twice[i:i+n], twice[start:start+n]), cmp.Compare(states[i], states[start])) < 0 {
+			start = i
+		}
+	}
+	return start
 }
 
 // mayStep says whether the thread's next instruction is neither a breakpoint nor a call. A call may block, and the watchdog does not look
