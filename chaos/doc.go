@@ -15,7 +15,7 @@
 //
 // A run is also a chaos run without faults. Replicas report their events through a pipe, and all checkers of package check judge them
 // (record.go). The Observer adds what only the client ports show: skipped rounds, and replicas that are unreachable or have stopped.
-// Both compare roots in the ledger of internal/ledger, and check.Grounds draws the conclusion (conclude.go, verdict.go).
+// Both compare roots in a ledger (chaos/internal/ledger), and check.Grounds draws the conclusion (conclude.go, verdict.go).
 //
 // # Invariants
 //

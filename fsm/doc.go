@@ -58,13 +58,15 @@
 //
 // All integers are big endian, H is SHA-256, and every hashed text begins with a domain of its own:
 //
-//	state    = H("lockstep/state/2" ‖ round u64 ‖ time i64 ‖ H(limits) ‖ next session u64 ‖ next canister u64 ‖
+//	state    = H("lockstep/state/2" ‖ round u64 ‖ time i64 ‖ limits ‖ next session u64 ‖ next canister u64 ‖
 //	             sessions root ‖ number of canisters u64 ‖ canister hash, ascending by ID)
 //	         = H("lockstep/state/3" ‖ rules u64 ‖ cluster 16 bytes ‖ as above), if the log has a charter (charter.go)
 //	limits   = H("lockstep/limits/2" ‖ limits as deterministic CBOR)
 //	canister = H("lockstep/canister-entry/2" ‖ head ‖ canister.State root ‖ contexts ‖ calls ‖ queue)
 //	head     = H("lockstep/canister-head/2" ‖ canisterHead as deterministic CBOR: ID, name, module hash, controllers, limits, …)
-//	         = H("lockstep/canister-head/3" ‖ rules u64 ‖ as above), of a canister installed under rules 2 or later
+//	           then H("lockstep/canister-with-chunks/1" ‖ head so far ‖ chunks), if the canister holds chunks of a module
+//	           then H("lockstep/canister-head/3" ‖ rules u64 ‖ head so far), if it was installed under rules 2 or later
+//	chunks   = H("lockstep/chunks/1" ‖ H("lockstep/chunk-list/1" ‖ their list as CBOR) ‖ root of their pages)
 //	contexts = H("lockstep/contexts/1" ‖ context hash, ascending by ID), context = H("lockstep/context/1" ‖ as CBOR)
 //	calls    = H("lockstep/calls/1" ‖ call hash, ascending by ID),       call    = H("lockstep/call/2" ‖ as CBOR)
 //	queue    = H("lockstep/queue/1" ‖ item hash, oldest first),          item    = H("lockstep/queued/1" ‖ as CBOR)

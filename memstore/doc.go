@@ -46,12 +46,13 @@
 // passes everything else on. Under these three a system call must not be given an address in the memory: the kernel
 // answers EFAULT instead of raising the signal. Go and guest code may touch any page.
 //
-// Adaptive has a SIGTRAP handler (ahead.c), for perf events of its own only: while a memory is cold it brings in, in huge
+// Adaptive has a SIGTRAP handler (ahead.c), for perf events of its own only: while a memory is cold (not yet write-protected) it brings in, in huge
 // pages, what a guest that fills memory in order is about to write. It runs on the guest's thread. Without perf events
 // (kernel.perf_event_paranoid above 2, seccomp) nothing is brought in. A thread's perf events end with the thread (thread.c).
 //
-// Once such a memory is armed, it earns pages by first writes, 64 each; a worker of the Store makes that many others private
-// between messages, near the first writes first, and arms them (copyin.go). A message that comes meanwhile waits for 64 pages,
+// Adaptive later arms a memory: it write-protects it. For each first write to a page, a worker of the Store then makes 64 other pages
+// private and arms them. It works between messages, and begins near the first writes (copyin.go).
+// A message that comes meanwhile waits for 64 pages,
 // about 100 us; while any memory of the Store has a message running, or a checkpoint file is being proven, nothing is brought
 // in. A memory that is only read, and a query, cost nothing. What is brought in is at most 512 MiB a memory and an
 // eighth of the machine's memory for the process (CopyInConfig); it is given back at Detach. While it is brought in, its bytes

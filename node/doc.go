@@ -67,7 +67,8 @@
 //	raft refuses its rounds because it hands leadership on, for three election time-outs                  opened again
 //	Stop
 //
-// raftguard.Fence first cuts every connection and keeps raft from the state machine, and only then does anything else happen. In the first two states the client port still answers /v1/status, /v1/roots and /v1/states until Stop.
+// raftguard.Fence first cuts every connection and keeps raft from the state machine. Only then does anything else happen.
+// In the states diverged and failed, the client port still answers /v1/status, /v1/roots and /v1/states until Stop.
 //
 // A replica that is no member any more has the state removed. It refuses calls until it is added again (standing.go).
 //
@@ -124,6 +125,7 @@
 //	Node.supervise             one a node; ends with the replica for good, or by Stop
 //	server.start               one a node, and net/http's per connection; ended by Stop
 //	batcher.run and one for each round in flight    batcher.close
+//	batcher.begin              one a new leader, until its charter is applied or not needed; batcher.close
 //	access.Keys.Watch          one a node with TLS; server.close
 //	stream.serve, its workers  one a stream, and one a message under way; end with the request
 //	server.passMessages        one a stream that a follower passes on; ends with the request

@@ -90,6 +90,8 @@
 //	transport.start          hears what others send; Close
 //	transport.beat           one a heartbeat that raft is to answer, until it is heard; Close
 //	transport.telling        one a vote that raft is to give, until it has; Close
+//	transport.refuse         one a refused snapshot, until its stream is read; Close
+//	Guards.Shutdown          one that waits for raft to end; it outlives the call while a disk hangs
 //	drainedPipeline.run      one a follower that raft sends to; its Close, which raft calls
 //	transport.poll           one a follower that is asked for a read, until it answers; Close
 //	aheadLog.StoreLogs       one a write that a leader has sent ahead of; Shutdown

@@ -11,12 +11,12 @@
 //
 // # Files
 //
-//	format            limits, manifest, manifest_decode, pageindex, pagefile, blocks, tree
+//	format            limits, version, manifest, manifest_decode, pageindex, pagefile, blocks, tree
 //	a folder, opened  checkpoint, survey, layers, stored, fault, fs, refer
 //	the store         store, sink, retain, import
 //	writing           state, incremental, merge, copy, unsynced, beside, close
 //	verifying         verify, prove, diff, inspect
-//	between replicas  whole: stream, receive; only what lacks: have, delta, transfer, transfer_*, pagelog
+//	between replicas  whole: stream, receive, unpack; only missing pages: have, delta, transfer, transfer_*, pagelog
 //
 // # Store
 //
@@ -93,13 +93,9 @@
 //   - disk: at most 2.5 times the state with indexes and everything that is there while a merge publishes, with Keep 2 and change
 //     sets alike of up to a ninth of the state; 2.45 + c with a largest change set of c states, whatever the others are.
 //
-// No rule for when to merge keeps 2.5 for larger change sets while merges write at most 3 times what changed, a checkpoint writes
-// only what changed, and a base is one file. While a base of 1 is merged, the old one, its overlays of o and the new one are there:
-// 2 + o, and dropping the older checkpoint first frees nothing, since the newer one shares its files. So 2.5 wants o <= 1/2, and
-// merges that write 1 for every o want o >= 1/3 on the average. With equal change sets of c, o is a multiple of c: none lies between
-// for c in (1/4, 1/3) and for c > 1/2. With unequal ones, a rule that has waited until o = 1/3, as it must, meets any c > 1/6; and waiting
-// on only adds to o. What would help: bases in parts, each merged by itself, with the older checkpoint put on the new base too, by
-// an overlay of the pages that it had; or holes punched into a base, which not every file system has.
+// Larger change sets cannot keep both bounds. During a merge the old base, its overlays and the new base are on disk together. So the
+// bound on disk needs overlays of at most half a state. The bound on writes needs a third of a state on average. One change set of over a
+// sixth can jump past that range. Dropping the older checkpoint first frees nothing, since the newer one shares its files.
 //
 // # Manifest
 //

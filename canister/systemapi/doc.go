@@ -1,6 +1,7 @@
 // Package systemapi is what canisters may import: the System API of the
 // Internet Computer (ic0), WASI preview 1, and the few functions that
-// AssemblyScript wants. It is tables of functions, each a row of name, type,
+// AssemblyScript and Emscripten want.
+// It is tables of functions, each a row of name, type,
 // the occasions from which it may be called, and what it does. It knows nothing
 // of the engine.
 //

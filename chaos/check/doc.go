@@ -19,13 +19,14 @@
 //   - A plan that goes beyond what its cluster must survive has violations excused, by kind: loss excuses what loss can cause,
 //     stall excuses liveness. They are still in the verdict.
 //   - A violation carries the events that contradict each other, and the faults before them.
-//   - Memory is bounded for rounds and log entries by Config.Window. Per message of a session and per call on its way something is
-//     kept; that is what a run's length costs.
+//   - Config.Window bounds what is kept of rounds, log entries and calls. Elections and faults are kept for the whole run, and with
+//     Config.Replays so is an event for each message.
 //   - A history without its end, as a run whose recorder was killed leaves it, does not say what did not happen: what is wrong only because
 //     something is missing is undecided then (testdata/cut).
 //
-// A checker that never failed has shown nothing. So each checker of events must find a violation in its files testdata/bad/CHECKER.WORDS.jsonl.
-// Tests also change the events that it sees, and it must then miss one.
+// A checker that never failed has shown nothing. So each checker must find a violation in its files testdata/bad/CHECKER.WORDS.jsonl.
+// Tests also change the events that it sees, and it must then miss one. Three checkers have no such files: faults-fired only counts,
+// and second-opinion and replay-equivalence have tests of their own.
 //
 // Sources: Raft's properties (Ongaro & Ousterhout 2014, figure 3); Herlihy & Wing 1990 for linearizability; the search is
 // porcupine's (Lowe 2017). That a log gives the order away, so that nothing needs to be searched, is used by several

@@ -20,6 +20,10 @@
 // Close the machine's dead channel and its Transport first: from then on nothing of it reaches anybody. Disk.After gives the Image for the next
 // life. What was written and not synced is kept, lost or torn. The old life works on a copy that nobody sees.
 //
+// # Goroutines
+//
+// Each pipeline and each Swizzle has one. So has each message that is delivered late, or that waits at the Gate of a frozen replica.
+//
 // # Copies
 //
 // Package fsmtest is a module of its own, and cannot import this one. It has a copy below fsmtest/internal, which go generate makes.

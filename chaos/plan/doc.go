@@ -27,8 +27,8 @@
 //   - Every fault ends by Time.Run; after that comes Time.Quiet with none, which is no shorter than LeastQuiet.
 //   - A plan whose faults go beyond what a cluster of its size must survive says so in its line "allow", with the words that
 //     Budget finds; a run of it is judged by that.
-//   - Most drawn plans of simulated runs begin with a recipe (rare.go): an episode of its own, whatever kinds are drawn, that leads to a rare path. So a
-//     batch of 300 plans misses none.
+//   - Most drawn plans of simulated runs begin with a recipe (rare.go): a few faults that lead to a rare path of the code.
+//     A recipe does not depend on the kinds that are drawn. A batch of 300 plans must reach every such path.
 //   - A kind of fault is described in one place, specs; parser, printer, generator, shrinker and help follow it.
 //
 // Sources: swarm testing (Groce et al., ISSTA 2012): leave kinds of faults out at random instead of using all of them mildly;

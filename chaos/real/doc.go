@@ -9,8 +9,9 @@
 //	     └─ history.Recorder ◄── events, a pipe ── reporter ──┘ (its own log, votes, roots of its own client port)
 //	              └──► check.Suite, the tracker of verified faults
 //
-// A replica's process is this same program. It tells its parent through a pipe what goes to its log, what its state machine answers to
-// each message, and which roots its node reports: an answer that a client was given is held against all replicas' own; a pipe outlives the process that wrote to it, so that a replica that was killed has still told everything up to then.
+// A replica's process is this same program. Through a pipe it tells its parent its log entries, its answer to each message, and its roots.
+// Each answer that a client got is compared with those of all replicas. A pipe outlives its writer, so a kill loses nothing that was told.
+//
 // Links are TCP proxies, one a directed pair of replicas: what a dialled connection carries forward belongs to the pair, what it
 // carries back to the opposite pair.
 //
@@ -27,7 +28,8 @@
 // # Goroutines
 //
 //   - run.fault, one a fault of the plan: ends with its fault; Run waits for all before the quiet ending.
-//   - client.loop, one a client: ends with the run.
+//   - sender.Client.Run, one a client, and clients.probe, which asks for rounds after the last fault: end with the run.
+//   - run.tell reports progress, run.early waits for an interrupt, and strike.returned for a wiped replica: end with the run at the latest.
 //   - child.Process on a thread of its own and member.listen, one each a replica's process: end when it has ended.
 //   - proxy.accept, one a pair, and five a connection: end with network.close.
 //   - In a replica's process: reporter.run and storeFaults.listen, which end with the process, and storeFaults.handOver, one a

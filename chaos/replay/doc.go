@@ -11,6 +11,8 @@
 // allows: two machines that differ (another tracker, another level of optimisation) are taken apart message by message; if
 // they do not differ, the replayed state is held against the nearest checkpoint.
 //
+// Compare and CompareLive find what differs between two checkpoints or two live replicas. Rescue repeats a log for cluster import.
+//
 // # Invariants
 //
 //   - Nothing in the replica's folder is written. A folder in use is refused: its lock is held, shared, while it is open.

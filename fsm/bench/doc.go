@@ -1,7 +1,9 @@
 // Package bench measures checkpoints: what they cost on disk, on the wire, in time, and in the rounds that run beside them, against
 // the figures that the project holds itself to. It is what `cluster bench checkpoint` prints.
 //
-//	plain.go     one memory of random pages without a canister: bytes written, merges, disk, writing and verifying, sending
+//	plain.go     one memory of random pages without a canister
+//	disk.go      its checkpoints: bytes written, merges, room on disk, the time to write and to verify
+//	transfer.go  bytes that are sent to a follower
 //	ledger.go    a file layer that counts bytes written and bytes on disk
 //	machine.go   a state machine with a canister, and its checkpoints
 //	rounds.go    the time of rounds: alone, beside checkpoints, and beside what checkpoints are made of
