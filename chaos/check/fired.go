@@ -19,14 +19,13 @@ type fired struct {
 	leader  uint8
 	unknown map[message]bool
 	calls   map[uint64]message
-	sends   map[message]int
 	started map[uint8]history.Event
 	damaged map[stored]bool
 }
 
 func startFired(s *Suite) checker {
 	s.fired = &fired{suite: s, byID: map[uint32]*FaultCount{}, marks: map[history.MarkName]uint64{}, unknown: map[message]bool{},
-		calls: map[uint64]message{}, sends: map[message]int{}, started: map[uint8]history.Event{}, damaged: map[stored]bool{}}
+		calls: map[uint64]message{}, started: map[uint8]history.Event{}, damaged: map[stored]bool{}}
 	return s.fired
 }
 
@@ -66,13 +65,15 @@ func (c *fired) call(e *history.Event) {
 	case history.Invoked:
 		if e.Session != 0 {
 			c.calls[e.Op] = m
-			c.sends[m]++
 		}
 	case history.Returned:
 		m, ok := c.calls[e.Op]
 		delete(c.calls, e.Op)
 		if e.Outcome == history.Unknown {
 			c.marks[history.MarkUnknown]++
+			if uint64(len(c.unknown)) >= c.suite.cfg.Window { // most of them never run
+				clear(c.unknown)
+			}
 			if ok {
 				c.unknown[m] = true
 			}
