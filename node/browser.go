@@ -66,7 +66,7 @@ func (s *server) guarded(api http.Handler) http.Handler {
 	guard := newPageGuard(&s.node.cfg)
 	reading := onlyReading(s.routes(), api)
 	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
-		role, refusal := s.admit(r)
+		role, refusal := s.authorize(r)
 		if refusal != nil {
 			s.node.metrics.denied.Inc()
 			turnAway(w, refusal)

@@ -80,8 +80,8 @@ func (s *server) dialPeer(ctx context.Context, network, addr string) (net.Conn, 
 
 var errPlainRequest = errors.New("this port needs TLS: use https://, and name the cluster's ca.crt with --ca or LOCKSTEP_CA (curl: --cacert)")
 
-// admit returns what the sender of a request may do. It takes the token out of the request, since a canister's web site sees all headers.
-func (s *server) admit(r *http.Request) (access.Role, *errBody) {
+// authorize returns what the sender of a request may do. It takes the token out of the request, since a canister's web site sees all headers.
+func (s *server) authorize(r *http.Request) (access.Role, *errBody) {
 	cfg := &s.node.cfg
 	if cfg.keys == nil {
 		return access.Write, nil
