@@ -47,7 +47,7 @@ func startClients(r *run, w *sender.Work, c *caller) *clients {
 		cl := &client{clients: cs, number: i, at: 1 + i%len(r.members), random: rand.New(rand.NewPCG(w.Spec.Seed, uint64(i)))}
 		s := &sender.Client{Work: w, Line: cl, Random: cl.random, Next: updatesOf(w.Stream(i))}
 		cs.wait.Go(func() {
-			if err := s.Run(); err != nil {
+			for err := s.Run(); err != nil; err = s.Run() {
 				r.record(history.Event{Kind: history.Note, Text: err.Error()})
 			}
 		})
