@@ -95,6 +95,9 @@ func Judge(e Evidence) Verdict {
 	grounds := check.Grounds{Broken: disagreements(v), Open: doubts(v, e)}
 	if e.Checks != nil {
 		v.Checks = e.Checks.Findings
+		if len(grounds.Open) == 0 {
+			grounds.Open = openChecks(v.Checks)
+		}
 		if len(grounds.Broken) == 0 && e.Checks.Judgement == check.Violated {
 			_, violation, _ := strings.Cut(e.Checks.Sentence, ": ")
 			grounds.Broken = []string{strings.TrimSuffix(violation, ".")}
@@ -108,6 +111,16 @@ func Judge(e Evidence) Verdict {
 	}
 	v.Sentence += checkpointTrouble(v)
 	return v
+}
+
+// openChecks says what the checkers could not decide. Liveness is left out: a run may send nothing but queries.
+func openChecks(findings []check.Finding) (open []string) {
+	for _, f := range findings {
+		if f.State == check.Open && f.Checker != "liveness" {
+			open = append(open, f.Checker+": "+f.Reason)
+		}
+	}
+	return open
 }
 
 // checkpointTrouble says which replicas could not take checkpoints that were due. Their roots are as good as ever, but their

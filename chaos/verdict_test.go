@@ -182,3 +182,11 @@ func TestReportHasTheWorseJudgement(t *testing.T) {
 		}
 	}
 }
+
+func TestAnOpenCheckLeavesARunUndecided(t *testing.T) {
+	e := wellRun()
+	e.Checks = &check.Verdict{Judgement: check.Undecided, Findings: []check.Finding{{Checker: "apply-order", State: check.Open, Reason: "no round was applied"}}}
+	if v := Judge(e); v.Judgement != Undecided || !strings.Contains(v.Sentence, "apply-order: no round") {
+		t.Error(v.Sentence)
+	}
+}
