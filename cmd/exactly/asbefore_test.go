@@ -35,6 +35,7 @@ var plain = map[string]func(){
 		_ = syscall.Kill(os.Getppid(), syscall.SIGTERM)
 		waitForEver()
 	},
+	"hangs up": func() { _ = syscall.Kill(os.Getpid(), syscall.SIGHUP); time.Sleep(time.Second) },
 	"deaf": func() {
 		fmt.Println("ready", os.Getpid())
 		waitForEver()
@@ -112,6 +113,13 @@ func TestInterruptEndsTheProgram(t *testing.T) {
 
 // TestInterruptedSearchReportsNoFailure: what the interrupt did to the programs that ran is no finding.
 func TestInterruptedSearchReportsNoFailure(t *testing.T) {
+	interruptSearch(t, syscall.SIGINT)
+	if !signal.Ignored(syscall.SIGHUP) {
+		interruptSearch(t, syscall.SIGHUP)
+	}
+}
+
+func interruptSearch(t *testing.T, by syscall.Signal) {
 	ready := filepath.Join(t.TempDir(), "ready")
 	if err := syscall.Mkfifo(ready, 0o600); err != nil {
 		t.Fatal(err)
@@ -127,11 +135,20 @@ func TestInterruptedSearchReportsNoFailure(t *testing.T) {
 	if _, err := os.ReadFile(ready); err != nil { // a program runs
 		t.Fatal(err)
 	}
-	_ = syscall.Kill(-c.Process.Pid, syscall.SIGINT)
+	_ = syscall.Kill(-c.Process.Pid, by)
 	go func() { _, _ = os.ReadFile(ready) }() // lets another program go on that waits to tell
 	_ = c.Wait()
 	if c.ProcessState.ExitCode() != exitSignal+int(syscall.SIGINT) || !strings.Contains(errs.String(), "none failed") {
 		t.Errorf("%v: %s", c.ProcessState, &errs)
+	}
+}
+
+// TestSearchUnderNohup: every run ignores the signal, and not only the first one.
+func TestSearchUnderNohup(t *testing.T) {
+	c := exec.Command("nohup", os.Args[0], "-seeds", "1-8", os.Args[0], "hangs up")
+	c.Env = append(os.Environ(), "COMMAND=1", "TMPDIR="+t.TempDir())
+	if out, err := c.CombinedOutput(); err != nil {
+		t.Errorf("%v: %s", err, out)
 	}
 }
 

@@ -76,10 +76,19 @@ func run(o *order, seed uint64, command *exec.Cmd) outcome {
 	return out
 }
 
+// endings are the signals that ask for an end. Under nohup SIGHUP is none: a handler here would keep the program from ignoring it.
+var endings = func() []os.Signal {
+	if signal.Ignored(syscall.SIGHUP) {
+		return []os.Signal{syscall.SIGINT, syscall.SIGTERM}
+	}
+	return []os.Signal{syscall.SIGINT, syscall.SIGTERM, syscall.SIGHUP}
+}()
+
 // forward hands the program the signals that end or stop others. stop returns the last one that asks for an end.
 func forward(r *exact.Run) (stop func() syscall.Signal) {
 	signals := make(chan os.Signal, 8)
-	signal.Notify(signals, syscall.SIGINT, syscall.SIGTERM, syscall.SIGQUIT, syscall.SIGHUP, syscall.SIGUSR1, syscall.SIGUSR2)
+	signal.Notify(signals, endings...)
+	signal.Notify(signals, syscall.SIGQUIT, syscall.SIGUSR1, syscall.SIGUSR2)
 	last := make(chan syscall.Signal)
 	go func() {
 		var ends syscall.Signal

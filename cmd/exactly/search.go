@@ -48,7 +48,7 @@ func search(o *order) int {
 	h := &hunt{order: o, began: time.Now(), next: o.first, doubts: map[string]int{}, told: make(chan struct{})}
 	o.started = h.started
 	signals := make(chan os.Signal, 1)
-	signal.Notify(signals, syscall.SIGINT, syscall.SIGTERM)
+	signal.Notify(signals, endings...)
 	go func() { <-signals; h.stop() }()
 	quit := make(chan struct{})
 	var shown sync.WaitGroup
@@ -73,7 +73,7 @@ func (h *hunt) stop() {
 // await is for a program that a signal has ended. If it was sent to all programs in the foreground, it may come here a moment later.
 func (h *hunt) await(code int) {
 	const soon = 100 * time.Millisecond
-	if code == exitSignal+int(syscall.SIGINT) || code == exitSignal+int(syscall.SIGTERM) {
+	if slices.Contains(endings, os.Signal(syscall.Signal(code-exitSignal))) {
 		select {
 		case <-h.told:
 		case <-time.After(soon):
