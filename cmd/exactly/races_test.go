@@ -103,6 +103,20 @@ func TestWhyNamesTheLineOfARace(t *testing.T) {
 	t.Errorf("no line in the gap is named; seed %d:\n%s", seed, out)
 }
 
+// TestWhyPassesOverTheRuntime: its goroutines, as the one for finalizers, often come first and explain nothing.
+func TestWhyPassesOverTheRuntime(t *testing.T) {
+	program, seed := filepath.Join(t.TempDir(), "finalizer"), 0
+	goCommand(t, "testdata/finalizer", "build", "-o", program)
+	for range 6 {
+		seed = find(t, program, "", seed+1)
+		out, _ := command(t, 0, "-why", "-seed", fmt.Sprint(seed), program, "")
+		_, went, _ := strings.Cut(out, "this one went on instead")
+		if went, _, _ = strings.Cut(went, "\n---"); strings.Contains(went, "created by runtime.") {
+			t.Errorf("seed %d%s", seed, went)
+		}
+	}
+}
+
 // TestAnUnknownTableIsNamed: the search goes on without it. Here the section's header points to other bytes, which the program does not notice.
 func TestAnUnknownTableIsNamed(t *testing.T) {
 	program := buildRaces(t)
