@@ -87,11 +87,8 @@ func TestEachPlantedDefectIsFound(t *testing.T) {
 			if p.command == nil {
 				p.command = toyCommand
 			}
-			heard, seeds := &recorder{TB: t}, 12 // as many as without a limit in time
-			if p.note {
-				seeds = 2 // a note does not end the test
-			}
-			fsmtest.Run(heard, fsmtest.Options{New: p.machine, Command: p.command, Seeds: seeds})
+			heard := &recorder{TB: t}
+			fsmtest.Run(heard, fsmtest.Options{New: p.machine, Command: p.command, Seeds: 12}) // as many as without a limit in time
 			told, other := heard.failures, heard.notes
 			if p.note {
 				told, other = heard.notes, heard.failures
