@@ -20,10 +20,13 @@ func ownErrand() (e errand, ok bool) {
 // stallTime is how long a cluster may stand still.
 const stallTime = 5 * time.Second
 
+const endedByUser = "New or the machine ended the test"
+
 // child does an errand and ends the process, whatever goroutines the machines have left.
 func (g *game) child(e errand) {
 	var mu sync.Mutex
 	var told verdict
+	verdict{Unfinished: endedByUser}.write(e.File) // the file shows that the set-up has passed
 	end := func(unfinished string) {
 		mu.Lock()
 		told.Unfinished = unfinished
@@ -62,7 +65,7 @@ func (g *game) child(e errand) {
 		})
 		end("")
 	})
-	end("New or the machine ended the test")
+	end(endedByUser)
 }
 
 // write replaces the file at once: the process may end at any moment.

@@ -72,3 +72,12 @@ func TestPartThatCannotRunIsNoted(t *testing.T) {
 		t.Errorf("want a note with the reason for each part\nfailures: %s\nnotes: %s", heard.failures, notes)
 	}
 }
+
+// Pauses are virtual, and must not use up the time for shrinking.
+func TestFindingWithPausesIsShort(t *testing.T) {
+	heard := &recorder{TB: t}
+	fsmtest.Run(heard, fsmtest.Options{New: plain[timeoutMachine], Command: toyCommand, Seeds: 1})
+	if told := strings.Join(heard.failures, "\n"); !regexp.MustCompile(`\([1-3] of 20 were enough`).MatchString(told) {
+		t.Errorf("want three commands at most:\n%s", told)
+	}
+}

@@ -57,12 +57,6 @@ func (g *game) exactSeed(e errand) (verdict, error) {
 	return found, err
 }
 
-// An exact process begins as this one did: it runs the test's set-up again, and no other test.
-var (
-	firstEnvironment = os.Environ()
-	firstFolder, _   = os.Getwd() // "" is the folder of the moment
-)
-
 // passing are the variables that shells, make and go test set anew each time.
 var passing = []string{"_", "SHLVL", "OLDPWD", "MAKEFLAGS", "MAKELEVEL", "MFLAGS", "GOCOVERDIR"}
 
@@ -79,7 +73,7 @@ func runExactly(child *exec.Cmd, e errand, dir string) error {
 	} else {
 		child.Args[0] = "/proc/self/exe"
 	}
-	child.Dir, child.ExtraFiles = firstFolder, []*os.File{folder}
+	child.ExtraFiles = []*os.File{folder}
 	child.Env = e.environment(slices.DeleteFunc(slices.Sorted(slices.Values(firstEnvironment)), func(variable string) bool {
 		name, _, _ := strings.Cut(variable, "=")
 		return slices.Contains(passing, name)

@@ -56,14 +56,17 @@ const (
 // Run tests the contract of [raft.FSM], and of [raft.BatchingFSM] and [raft.ConfigurationStore] where the machine implements them.
 func Run(t testing.TB, o Options) {
 	t.Helper()
-	number := countRun(t)
+	g, began := newGame(t, o), time.Now()
+	call := g.identify()
 	if e, ok := ownErrand(); ok {
-		if e.Run == number {
-			newGame(t, o).child(e)
+		if e.Run == call {
+			g.child(e)
 		}
 		return
 	}
-	g, began := newGame(t, o), time.Now()
+	if call.Number == 2 && g.hasVirtualTime() {
+		g.say("only their order tells this test's calls of Run apart. If it can change, as in a range over a map, give each call its own t.Run.", true)
+	}
 	first, last, until := uint64(1), uint64(defaultSeeds), began.Add(defaultTime)
 	if o.Seeds > 0 {
 		last, until = uint64(o.Seeds), time.Time{}
@@ -76,17 +79,21 @@ func Run(t testing.TB, o Options) {
 	}
 	paused := make(chan verdict, 1)
 	go func() {
-		paused <- g.inVirtualTime(errand{Run: number, Part: clockPart, First: first, Last: min(last, first+3)})
+		paused <- g.inVirtualTime(errand{Run: call, Part: clockPart, First: first, Last: min(last, first+3)})
 	}()
 	lists := g.lists(first, last, until)
-	if v := <-paused; !g.told[waiting] && !g.told[repeating] { // those say the same, and more
+	v := <-paused
+	if !g.told[waiting] && !g.told[repeating] { // those say the same, and more
 		g.relay(v, "with pauses between commands")
 	}
 	t.Logf("tested %s of commands in %.2f s", count(lists, "list", "lists"), time.Since(began).Seconds())
-	if g.failed || testing.Short() || !g.hasVirtualTime() {
+	if !virtualTime {
+		t.Log("pauses between commands and simulated clusters were not tested: they need Go 1.25")
+	}
+	if g.failed || v.unreached || testing.Short() || !g.hasVirtualTime() {
 		return
 	}
-	e := errand{Run: number, Part: clusterPart, First: first, Last: last, Rounds: 1, Most: clusterTime}
+	e := errand{Run: call, Part: clusterPart, First: first, Last: last, Rounds: 1, Most: clusterTime}
 	if until.IsZero() {
 		e.Most = 0
 	}

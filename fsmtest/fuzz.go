@@ -77,7 +77,7 @@ func (z *fuzzer) try(t *testing.T, data []byte) {
 
 // after returns the end of a piece of work that may take d.
 func (g *game) after(d time.Duration) time.Time {
-	if end := time.Now().Add(d); g.deadline.IsZero() || end.Before(g.deadline) {
+	if end := g.now().Add(d); g.deadline.IsZero() || end.Before(g.deadline) {
 		return end
 	}
 	return g.deadline

@@ -1,7 +1,6 @@
 package fsmtest
 
 import (
-	"fmt"
 	"maps"
 	"math/rand/v2"
 	"reflect"
@@ -17,6 +16,7 @@ import (
 type game struct {
 	Options
 	t        testing.TB
+	kind     reflect.Type    // of the machine
 	home     string          // the machine's module
 	made     int             // machines
 	heard    map[*way]noise  // what is no finding
@@ -27,6 +27,7 @@ type game struct {
 	wary     bool            // the machine refuses a snapshot before its first command
 	again    string          // the command that repeats a failure
 	failed   bool
+	pausing  bool        // hours of virtual time pass between commands
 	deadline time.Time   // of the fuzzer for this list; zero: none
 	judged   func(tally) // hears of each cluster, in a child process
 }
@@ -50,7 +51,8 @@ func newGame(t testing.TB, o Options) *game {
 	if machine == nil {
 		t.Fatal("fsmtest: New returned nil instead of a machine")
 	}
-	g.home = homeOf(reflect.TypeOf(machine))
+	g.kind = reflect.TypeOf(machine)
+	g.home = homeOf(g.kind)
 	g.wary = refusesSnapshot(machine)
 	return g
 }
@@ -80,11 +82,6 @@ func (g *game) draw(seed uint64) script {
 		s.cut, s.late = s.cut-earlier, s.late-earlier
 	}
 	return s
-}
-
-// command repeats a seed.
-func (g *game) command(seed uint64) string {
-	return fmt.Sprintf("go test -run '%s' -fsmtest.seed=%d", strings.ReplaceAll(pattern(g.t.Name()), "'", `\x27`), seed)
 }
 
 // script gives commands their indexes, and draws where a snapshot is taken and written.
@@ -169,8 +166,16 @@ func (g *game) troubled(s script, out *outcome) *finding {
 // find plays a script in one way.
 func (g *game) find(w *way, s script) *finding { return g.confirm(w, s, g.try(w, s, g.heard[w])) }
 
-// confirm lets a difference count if machines that are treated alike do not have it, and if it comes again.
+// confirm returns a finding that counts, with its fewest commands.
 func (g *game) confirm(w *way, s script, f *finding) *finding {
+	if f = g.recurring(w, s, f); f == nil {
+		return nil
+	}
+	return g.shrink(f, g.heard[w], g.after(shrinkTime))
+}
+
+// recurring lets a difference count if machines that are treated alike do not have it, and if it comes again.
+func (g *game) recurring(w *way, s script, f *finding) *finding {
 	if f == nil {
 		return nil
 	}
@@ -192,7 +197,7 @@ func (g *game) confirm(w *way, s script, f *finding) *finding {
 	if f.note && g.noted[w] {
 		return nil
 	}
-	return g.shrink(f, known, g.after(shrinkTime))
+	return f
 }
 
 func (g *game) tell(f *finding) {

@@ -15,3 +15,11 @@ func keepRealTime(look func(now time.Duration)) {
 		look(time.Duration(realTime.Add(int64(tick))))
 	}
 }
+
+// now is the time that limits a piece of work. Virtual pauses between commands do not count.
+func (g *game) now() time.Time {
+	if g.pausing {
+		return time.Unix(0, realTime.Load())
+	}
+	return time.Now()
+}

@@ -4,14 +4,12 @@ import (
 	"context"
 	"encoding/json"
 	"errors"
-	"flag"
 	"fmt"
 	"math/rand/v2"
 	"os"
 	"os/exec"
 	"path/filepath"
-	"regexp"
-	"strconv"
+	"slices"
 	"strings"
 	"time"
 )
@@ -20,7 +18,7 @@ import (
 type runner func(child *exec.Cmd, e errand, dir string) error
 
 func runOrdinarily(child *exec.Cmd, e errand, dir string) error {
-	child.Env = e.environment(os.Environ(), dir)
+	child.Env = e.environment(slices.Clone(firstEnvironment), dir)
 	return child.Run()
 }
 
@@ -56,6 +54,7 @@ func (g *game) send(e errand, run runner) (v verdict, err error) {
 	ctx, cancel := context.WithTimeout(context.Background(), e.limit())
 	defer cancel()
 	child := exec.CommandContext(ctx, program, g.childArguments(e.First)...)
+	child.Dir = firstFolder
 	var last lastWords
 	child.Stdout, child.Stderr, child.WaitDelay = &last, &last, time.Second
 	ended := run(child, e, dir)
@@ -63,6 +62,7 @@ func (g *game) send(e errand, run runner) (v verdict, err error) {
 	if err == nil {
 		err = json.Unmarshal(text, &v)
 	}
+	v.unreached = child.Process != nil && errors.Is(err, os.ErrNotExist)
 	switch {
 	case ctx.Err() != nil:
 		return v, fmt.Errorf("its process was ended after %v", e.limit())
@@ -74,19 +74,4 @@ func (g *game) send(e errand, run runner) (v verdict, err error) {
 		return v, errors.New("a second process of this test did not come to the same call of Run")
 	}
 	return v, nil
-}
-
-// pattern selects a test, and no other, in go test -run.
-func pattern(test string) string {
-	return "^" + strings.ReplaceAll(regexp.QuoteMeta(test), "/", "$/^") + "$"
-}
-
-func (g *game) childArguments(seed uint64) []string {
-	args := []string{"-test.run=" + pattern(g.t.Name()), "-test.count=1", "-fsmtest.seed=" + strconv.FormatUint(seed, 10)}
-	flag.Visit(func(f *flag.Flag) {
-		if !strings.HasPrefix(f.Name, "test.") && !strings.HasPrefix(f.Name, "fsmtest.") {
-			args = append(args, "-"+f.Name+"="+f.Value.String())
-		}
-	})
-	return args
 }

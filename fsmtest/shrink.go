@@ -22,9 +22,9 @@ func (g *game) shrink(f *finding, known noise, until time.Time) *finding {
 		}
 		return nil
 	}
-	for size := (len(f.script.entries) + 1) / 2; size > 0 && time.Now().Before(until); {
+	for size := (len(f.script.entries) + 1) / 2; size > 0 && g.now().Before(until); {
 		smaller := false
-		for from := len(f.script.entries) - size; from > -size && time.Now().Before(until); from -= size {
+		for from := len(f.script.entries) - size; from > -size && g.now().Before(until); from -= size {
 			start := max(from, 0)
 			if next := again(f.script.without(start, min(from+size, len(f.script.entries)))); next != nil {
 				f, smaller = next, true

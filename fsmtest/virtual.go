@@ -3,8 +3,6 @@ package fsmtest
 import (
 	"fmt"
 	"strings"
-	"sync"
-	"testing"
 	"time"
 )
 
@@ -23,7 +21,7 @@ const childVariable = "FSMTEST_CHILD"
 
 // errand is what a child process is to do, in virtual time.
 type errand struct {
-	Run         int           // it is for the so-manieth Run of the test
+	Run         identity      // the call that it is for
 	Part        string        // clock or cluster
 	First, Last uint64        // seeds
 	Rounds      int           // how often clusters go through the seeds
@@ -75,27 +73,8 @@ type verdict struct {
 	Seed       uint64
 	Trace      string // the first report, with its virtual time and the runtime's next random number: only equal runs share it
 	Unfinished string // why the errand was not done to its end
-}
 
-// runs counts the calls of Run in a test: the child must come to the same one.
-var runs struct {
-	sync.Mutex
-	of map[string]int
-}
-
-func countRun(t testing.TB) int {
-	runs.Lock()
-	defer runs.Unlock()
-	if runs.of == nil {
-		runs.of = map[string]int{}
-	}
-	t.Cleanup(func() { // go test -count=2 runs a test of this name again
-		runs.Lock()
-		defer runs.Unlock()
-		delete(runs.of, t.Name())
-	})
-	runs.of[t.Name()]++
-	return runs.of[t.Name()]
+	unreached bool // the process started, but did not come to its call of Run
 }
 
 // inVirtualTime runs the same test in a process of its own, where time is virtual (testing/synctest). A machine may use what such a
@@ -120,6 +99,9 @@ func (g *game) relay(v verdict, part string) {
 	case v.Text != "":
 		g.again = g.command(v.Seed)
 		g.say(v.Text, v.Note)
+	case v.unreached:
+		g.say(fmt.Sprintf("the tests in virtual time need a second process, which did not get through the set-up: %s\n"+
+			"TestMain and the test run again there, with %s set. Leave out locks and fixed ports in that process.", v.Unfinished, childVariable), true)
 	case v.Unfinished != "":
 		g.say(fmt.Sprintf("the test %s did not run to its end: %s", part, v.Unfinished), true)
 	}
@@ -131,12 +113,16 @@ type teller func(f *finding, seed uint64)
 // withPauses looks for what the time between two commands changes. The first list gets every pause. The others get the shortest one:
 // they are longer, and hold the commands that are drawn seldom.
 func (g *game) withPauses(e errand, tell teller) {
+	g.pausing = true
 	for seed, tried := e.First, pauses; seed <= e.Last; seed, tried = seed+1, pauses[:1] {
 		for _, pause := range tried {
 			w := clock
 			w.other.sleep = pause
-			if f := g.find(&w, g.draw(seed)); f != nil {
-				tell(f, seed)
+			s := g.draw(seed)
+			if f := g.recurring(&w, s, g.try(&w, s, nil)); f != nil {
+				f.drawn = s.commands()
+				tell(f, seed) // at once: the process's time may end while the list is shortened
+				tell(g.shrink(f, g.heard[&w], g.after(shrinkTime)), seed)
 				return
 			}
 		}

@@ -1,0 +1,74 @@
+package fsmtest
+
+import (
+	"flag"
+	"fmt"
+	"os"
+	"regexp"
+	"slices"
+	"strings"
+	"testing"
+)
+
+// A child process begins as this one did, since it runs the test's set-up again.
+var (
+	firstArguments   = slices.Clone(os.Args[1:])
+	firstEnvironment = os.Environ()
+	firstFolder, _   = os.Getwd() // "" is the folder of the moment
+)
+
+// pattern selects a test in go test -run. The tests above and below it run too.
+func pattern(test string) string {
+	return "^" + strings.ReplaceAll(regexp.QuoteMeta(test), "/", "$/^") + "$"
+}
+
+// ownArguments returns the arguments that belong neither to go test nor to this package. They are as typed: not every flag can print its value.
+func ownArguments() (own []string) {
+	for rest := firstArguments; len(rest) > 0; {
+		name, _, hasValue := strings.Cut(strings.TrimLeft(rest[0], "-"), "=")
+		if !strings.HasPrefix(rest[0], "-") || name == "" { // the flags end here
+			return append(own, rest...)
+		}
+		words := 1
+		if !hasValue && takesValue(name) {
+			words = min(2, len(rest))
+		}
+		if !strings.HasPrefix(name, "test.") && !strings.HasPrefix(name, "fsmtest.") {
+			own = append(own, rest[:words]...)
+		}
+		rest = rest[words:]
+	}
+	return own
+}
+
+func takesValue(name string) bool {
+	f := flag.Lookup(name)
+	if f == nil {
+		return false
+	}
+	value, ok := f.Value.(interface{ IsBoolFlag() bool })
+	return !ok || !value.IsBoolFlag()
+}
+
+func (g *game) childArguments(seed uint64) []string {
+	args := []string{"-test.run=" + pattern(g.t.Name()), "-test.count=1", fmt.Sprint("-test.short=", testing.Short()), fmt.Sprint("-fsmtest.seed=", seed)}
+	return append(args, ownArguments()...)
+}
+
+// bareWord needs no quotes in a shell.
+var bareWord = regexp.MustCompile(`^[\w=./,:-]+$`)
+
+// command repeats a seed.
+func (g *game) command(seed uint64) string {
+	line := fmt.Sprintf("go test -run '%s' -fsmtest.seed=%d", strings.ReplaceAll(pattern(g.t.Name()), "'", `\x27`), seed)
+	for i, word := range ownArguments() {
+		if i == 0 {
+			line += " -args"
+		}
+		if !bareWord.MatchString(word) {
+			word = "'" + strings.ReplaceAll(word, "'", `'\''`) + "'"
+		}
+		line += " " + word
+	}
+	return line
+}

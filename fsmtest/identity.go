@@ -1,0 +1,35 @@
+package fsmtest
+
+import (
+	"fmt"
+	"reflect"
+	"runtime"
+	"sync"
+)
+
+// identity tells a call of Run from the others that a child process may come to first.
+type identity struct {
+	Test    string // quoted, so that JSON keeps each byte
+	Machine string // its type, and the function that makes it
+	Number  int    // among the calls that are alike in both, from 1
+}
+
+// runs counts the calls of Run by their identity without a number.
+var runs = struct {
+	sync.Mutex
+	of map[identity]int
+}{of: map[identity]int{}}
+
+// identify counts this call of Run.
+func (g *game) identify() identity {
+	alike := identity{Test: fmt.Sprintf("%q", g.t.Name()), Machine: g.kind.String() + " " + runtime.FuncForPC(reflect.ValueOf(g.New).Pointer()).Name()}
+	g.t.Cleanup(func() { // go test -count=2 runs a test of this name again
+		runs.Lock()
+		defer runs.Unlock()
+		delete(runs.of, alike)
+	})
+	runs.Lock()
+	defer runs.Unlock()
+	runs.of[alike]++
+	return identity{alike.Test, alike.Machine, runs.of[alike]}
+}
