@@ -145,10 +145,13 @@ function drawStrip(y) {
   }
 }
 
-// drawProblems draws a line through everything where a violation was found, with the checkers' names above.
-function drawProblems(y, bottom) {
+// problemRows are the violations and, in a row of its own, the moment of no return: it mostly lies close to them.
+const problemRows = [data.problems.filter(p => p.k !== "certain"), data.problems.filter(p => p.k === "certain")].filter(row => row.length);
+
+// drawProblems draws a line through everything for each problem of a row, with the checkers' names above.
+function drawProblems(row, y, bottom) {
   const labels = [];
-  for (const p of data.problems) {
+  for (const p of row) {
     if (p.x < view.from || p.x > view.to) continue;
     const px = x(p.x), near = labels.find(l => Math.abs(l.px - px) < 150);
     el("line", { x1: px, x2: px, y1: y + 2, y2: bottom, stroke: "var(--bad)", "stroke-width": 1.5, "stroke-dasharray": "4 3" });
@@ -219,7 +222,7 @@ function draw() {
   hits = [];
   svg = document.createElementNS(NS, "svg");
   const faults = packed(), rows = Math.min(Math.max(0, ...faults.map(f => f[1] + 1)), mostRows), h = rows > 7 ? 8 : 13;
-  const above = data.problems.length ? 18 : 0, faultHeight = Math.max(rows * (h + 2), faults.length ? 42 : 30) + 6;
+  const above = problemRows.length * 18, faultHeight = Math.max(rows * (h + 2), faults.length ? 42 : 30) + 6;
   const height = above + faultHeight + data.nodes.length * laneHeight + 26 + 90 + 14 + 80 + axisHeight, axis = height - axisHeight;
   drawAxis(axis, above);
   if (data.healed >= 0) bar(data.healed, data.end, above, axis - above, "#3c9d6b", null, { opacity: 0.08 });
@@ -229,7 +232,7 @@ function draw() {
   drawStrip(y);
   drawCalls(y + 26, 80);
   drawLatency(y + 26 + 94, 76);
-  drawProblems(0, axis);
+  problemRows.forEach((row, i) => drawProblems(row, i * 18, axis));
   svg.setAttribute("viewBox", `0 0 ${width} ${height}`);
   svg.setAttribute("height", height);
   chart.replaceChildren(svg);

@@ -146,3 +146,18 @@ func TestThePageNamesCanistersAndDate(t *testing.T) {
 		t.Errorf("the page has no %s", want)
 	}
 }
+
+// The moment of no return can be read without a mouse. The chart has all of it too: its origin stands last.
+func TestThePageTellsTheWholeMoment(t *testing.T) {
+	l := synth.Make(synth.Busy(3, 3, time.Second))
+	c := &check.Certain{Events: []history.Event{{Kind: history.Note, Text: "node 1 " + strings.Repeat("x", maxWords)}},
+		Origin: &history.Event{Kind: history.Note, Text: "node 2 <began> it"}}
+	v := check.Verdict{Judgement: check.Violated, Certain: c, Findings: []check.Finding{{State: check.Broken, Violation: &check.Violation{}}}}
+	text, script, _ := strings.Cut(render(t, Page{Log: l, Verdict: v}), "<script>")
+	if !strings.Contains(text, "node 2 &lt;began&gt; it") {
+		t.Error("the text lacks the origin")
+	}
+	if !strings.Contains(script, `node 2 \u003cbegan\u003e it`) {
+		t.Error("the chart lacks the origin")
+	}
+}

@@ -70,7 +70,7 @@ func picture(l *history.Log, v check.Verdict) *drawing {
 		p.Problems = append(p.Problems, problem{min(v.At.Seconds(), p.End), v.Checker, words(v.String())})
 	}
 	if c := v.Certain; c != nil {
-		p.Problems = append(p.Problems, problem{min(c.At.Seconds(), p.End), "certain", words("The run could only fail " + c.String())})
+		p.Problems = append(p.Problems, problem{min(c.At.Seconds(), p.End), "certain", "The run could only fail " + c.String()})
 	}
 	return &p.drawing
 }
