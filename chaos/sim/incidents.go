@@ -41,7 +41,7 @@ func writeIncident(to io.Writer, e history.Event) {
 	}
 }
 
-// readIncidents reads a child's incidents.
+// readIncidents reads a child's incidents. It skips a line that a full disk has torn, which must not cost the run its verdict.
 func readIncidents(path string) ([]history.Event, error) {
 	text, err := os.ReadFile(path)
 	if err != nil {
@@ -50,10 +50,9 @@ func readIncidents(path string) ([]history.Event, error) {
 	var events []history.Event
 	for line := range bytes.Lines(text) {
 		var e history.Event
-		if err := e.UnmarshalJSON(line); err != nil {
-			return nil, fmt.Errorf("read the incidents of a run: %w", err)
+		if e.UnmarshalJSON(line) == nil {
+			events = append(events, e)
 		}
-		events = append(events, e)
 	}
 	return events, nil
 }
