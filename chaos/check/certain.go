@@ -16,6 +16,7 @@ type Certain struct {
 	// Entry names the log entry that answers a call among the Events, or else the one that went wrong at once; nil for none.
 	Entry *history.Event `json:"entry,omitempty"`
 	// Next is the gravest incident that came of the moment, or else the next bad write before a standstill; nil if there was none.
+	// With Start, it is the event in which the violation shows.
 	Next *history.Event `json:"next,omitempty"`
 	// Origin is set where the moment brings older damage to light. It is where the failing checkpoint, state, log or term came to be.
 	Origin *history.Event `json:"origin,omitempty"`
@@ -25,17 +26,19 @@ type Certain struct {
 
 // String tells the moment and what happened then.
 func (c *Certain) String() string {
-	if c.Start {
-		return "from the start: the run fails in any case"
-	}
 	var parts []string
-	for i := range c.Events {
-		parts = append(parts, incidentWords(&c.Events[i]))
-	}
 	add := func(link string, e *history.Event) {
 		if e != nil {
 			parts = append(parts, link+" "+history.Clock(e.At)+": "+incidentWords(e))
 		}
+	}
+	if c.Start {
+		parts = append(parts, "from the start: the run fails in any case")
+		add("it shows at", c.Next)
+		return strings.Join(parts, "; ")
+	}
+	for i := range c.Events {
+		parts = append(parts, incidentWords(&c.Events[i]))
 	}
 	first, second := c.Entry, c.Next
 	if first != nil && second != nil && second.At < first.At {
@@ -43,7 +46,11 @@ func (c *Certain) String() string {
 	}
 	add("then, at", first)
 	add("then, at", second)
-	add("it goes back to", c.Origin)
+	if c.Origin != nil && c.Origin.At > c.At {
+		add("the damage comes at", c.Origin)
+	} else {
+		add("it goes back to", c.Origin)
+	}
 	return "from " + history.Clock(c.At) + ": " + strings.Join(parts, "; ")
 }
 

@@ -13,6 +13,8 @@ import (
 // Moment is what a search for the moment of no return has found. An incident is an event off the usual way of a message.
 type Moment struct {
 	At time.Duration
+	// Start says that there was no earlier moment.
+	Start bool
 	// Events are the history and the incidents of the failed run, ordered by time. Violation is its leading one.
 	Events    []history.Event
 	Violation Violation
@@ -26,7 +28,11 @@ const atOnce = 50 * time.Millisecond
 
 // Certain chooses the few events that tell the moment.
 func (m *Moment) Certain() *Certain {
-	c := &Certain{At: m.At, Events: m.deciding()}
+	c := &Certain{At: m.At, Events: m.deciding(), Start: m.Start}
+	if m.Start {
+		c.Next = m.last(func(e *history.Event) bool { return m.isEvidence(*e) && m.gravity(e) > 0 })
+		return c
+	}
 	wrong := false // the violation is about an entry of the moment
 	for i := range c.Events {
 		e := &c.Events[i]

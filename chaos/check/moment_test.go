@@ -26,6 +26,11 @@ func TestMomentIsTold(t *testing.T) {
 		failed    = history.Event{At: 2001 * ms, Kind: history.Note, Node: 1, Index: 9, Text: "node 1 fails to write"}
 		compacted = history.Event{At: 800 * ms, Kind: history.Compacted, Node: 1, Index: 1, To: 8}
 		sent      = history.Event{At: 2000 * ms, Kind: history.InstallBegin, Node: 2, Peer: 1, Index: 8}
+		started   = history.Event{At: 2000 * ms, Kind: history.Started, Node: 2, Index: 8}
+		older     = history.Event{At: 2000 * ms, Kind: history.Started, Node: 2, Index: 4}
+		stored    = history.Event{At: 900 * ms, Kind: history.Appended, Node: 2, Index: 9}
+		again     = history.Event{At: 2003 * ms, Kind: history.Applied, Node: 2, Index: 9}
+		later     = history.Event{At: 2000 * ms, Kind: history.Installed, Node: 2, Index: 8}
 		refused   = history.Event{At: 2002 * ms, Kind: history.CheckpointRefused, Node: 2, Index: 8}
 	)
 	then := func(e history.Event) string { return "; then, at " + history.Clock(e.At) + ": " + incidentWords(&e) }
@@ -47,6 +52,10 @@ func TestMomentIsTold(t *testing.T) {
 		"a wrong term":    {run: events{deposed, call, entry}, evidence: events{entry}, want: call.Words() + then(entry) + back(deposed)},
 		"a cut log":       {run: events{compacted, lost, sent}, doomed: events{sent}, want: lost.Text + then(sent) + back(compacted)},
 		"a contradiction": {run: events{written, lost, cut}, evidence: events{written, cut}, doomed: events{cut}, want: lost.Text + then(cut) + back(written)},
+		"a bad start":     {run: events{stored, crash, started, again}, evidence: events{again}, doomed: events{started}, want: crash.Words() + then(started)},
+		"a bad log":       {run: events{stored, crash, older, again}, evidence: events{again}, doomed: events{older}, want: crash.Words() + then(older) + back(stored)},
+		"a later restore": {run: events{call, entry, later, again}, evidence: events{again},
+			want: call.Words() + then(entry) + "; the damage comes at 2.000s: " + later.Words()},
 		"a bad checkpoint": {run: events{written, crash, refused}, evidence: events{refused}, doomed: events{refused},
 			want: crash.Words() + then(refused) + back(written)},
 	} {
@@ -54,5 +63,14 @@ func TestMomentIsTold(t *testing.T) {
 		if got, want := m.Certain().String(), "from 1.000s: "+test.want; got != want {
 			t.Errorf("%s:\n got %s\nwant %s", name, got, want)
 		}
+	}
+}
+
+// A run that fails however it begins is told by the event in which that shows.
+func TestMomentAtTheStartNamesAnEvent(t *testing.T) {
+	run := []history.Event{{Kind: history.Started, Node: 1}, {At: time.Second, Kind: history.Applied, Node: 1, Index: 4, Round: 1}, {At: time.Minute, Kind: history.Ended}}
+	m := Moment{Start: true, Events: run, Violation: Violation{Evidence: run[1:]}}
+	if got, want := m.Certain().String(), "from the start: the run fails in any case; it shows at 1.000s: "+run[1].Words(); got != want {
+		t.Errorf("got %s, want %s", got, want)
 	}
 }

@@ -17,9 +17,10 @@ func (m *Moment) origin(c *Certain, wrong bool) *history.Event {
 		return m.last(func(e *history.Event) bool {
 			return e.Kind == history.Compacted && e.Node == next.Peer && e.At <= next.At
 		})
-	case next != nil && next.Kind == history.Started: // the replica reads the wrong entry from its own log
+	case next != nil && next.Kind == history.Started:
+		// The replica reads the wrong entry from its own log. But if the very first entry after its checkpoint goes wrong, the restore is the suspect.
 		return m.last(func(e *history.Event) bool {
-			return e.Kind == history.Appended && e.Node == next.Node && e.At <= m.At &&
+			return e.Kind == history.Appended && e.Node == next.Node && e.At <= m.At && e.Index != next.Index+1 &&
 				slices.ContainsFunc(m.Violation.Evidence, func(v history.Event) bool { return ofEntry(&v) && v.Node == e.Node && v.Index == e.Index })
 		})
 	case wrong:

@@ -47,9 +47,9 @@ func (p *Pool) Certain(ctx context.Context, o Outcome) (*check.Certain, error) {
 	if s.err != nil || ctx.Err() != nil {
 		return nil, s.err
 	}
-	m.At, m.Doomed, m.Escaped = s.moments[first], s.doomed[first], s.escaped
+	m.At, m.Start, m.Doomed, m.Escaped = s.moments[first], first == 0, s.doomed[first], s.escaped
 	c := m.Certain()
-	c.Start, c.Runs = first == 0, s.runs
+	c.Runs = s.runs
 	return c, nil
 }
 
