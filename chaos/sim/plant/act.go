@@ -17,11 +17,9 @@ type act struct {
 	// at is when it happened; zero means now.
 	at time.Time
 	// unsynced is for how long a crash of the replica would lose what the bug has left unsynced.
+	// What is never synced has none: any crash would pass then, so the verdict must name the write.
 	unsynced time.Duration
 }
-
-// forGood is longer than any run.
-const forGood = 1000 * time.Hour
 
 // An act's line is actPrefix and then actFormat. Times are nanoseconds of the run.
 const (

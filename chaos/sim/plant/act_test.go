@@ -64,10 +64,9 @@ const (
 
 // judge holds the events that a verdict names against the acts. It knows no plant by name.
 func (r *plantedRun) judge(c *check.Certain) naming {
-	if c.Start { // the bug must act on the first round
-		first := slices.IndexFunc(r.events, func(e history.Event) bool { return e.Kind == history.Applied })
-		if first >= 0 && r.isOwn(&r.events[first]) {
-			return direct
+	if c.Start { // the line tells Next alone
+		if r.isOwn(c.Next) {
+			return linked
 		}
 		return missed
 	}

@@ -197,7 +197,7 @@ func (u *unsyncedFolder) SyncDir(path string) error {
 	if strings.HasPrefix(filepath.Base(path), "tmp-") {
 		return u.FS.SyncDir(path)
 	}
-	act{replica: u.replica, unsynced: forGood}.note()
+	act{replica: u.replica}.note()
 	return nil
 }
 
@@ -217,7 +217,7 @@ func (u *unsyncedFiles) Create(path string) (snapshot.File, error) {
 	if err != nil {
 		return nil, err
 	}
-	act{replica: u.replica, unsynced: forGood}.note()
+	act{replica: u.replica}.note()
 	return &unsyncedFile{f}, nil
 }
 

@@ -122,7 +122,7 @@ func (f *forgetful) Set(key, value []byte) error {
 	if _, err := f.StableStore.Get(key); err != nil {
 		return f.StableStore.Set(key, value)
 	}
-	act{replica: f.replica, unsynced: forGood}.note()
+	act{replica: f.replica}.note()
 	f.newer[string(key)] = slices.Clone(value)
 	return nil
 }

@@ -74,7 +74,7 @@ type renamedFirst struct {
 // SyncDir implements snapshot.FS.
 func (r *renamedFirst) SyncDir(path string) error {
 	if strings.HasPrefix(filepath.Base(path), "tmp-") {
-		act{replica: r.replica, unsynced: forGood}.note()
+		act{replica: r.replica}.note()
 		return nil
 	}
 	return r.FS.SyncDir(path)
