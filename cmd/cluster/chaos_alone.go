@@ -1,6 +1,7 @@
 package main
 
 import (
+	"errors"
 	"fmt"
 	"slices"
 	"strings"
@@ -26,6 +27,10 @@ func given(c *cobra.Command) []string {
 // checkAlone refuses flags that would be without any effect beside others: who gives one expects something of it.
 func (o *chaosOptions) checkAlone(given []string) error {
 	switch {
+	case o.turn.until == 0 && slices.Contains(given, "until"):
+		return errors.New("--until 0s: use a moment after the start")
+	case o.turn.seed == 0 && slices.Contains(given, "then-seed"):
+		return errors.New("--then-seed 0: use a seed from 1 on")
 	case o.rejudge != "":
 		return onlyWith(given, "rejudge", "it judges a report and runs nothing", "json")
 	case o.planted && o.real:
