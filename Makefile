@@ -44,6 +44,10 @@ race:
 	$(GO) test -vet=off -race -short ./fsm
 	$(GO) test -vet=off -race -short -run 'Concurrent|TestNoPartialRestore|TestDamageUnderATransfer' ./pagetrie ./snapshot
 
+# 1 000 drawn seeds run twice, and each pair must be equal: half an hour of processor time.
+pairs:
+	LOCKSTEP_SEEDS=30001-31000 $(GO) test -v -count=1 -timeout 3h -run TestSameSeedSameRun ./chaos/sim
+
 # Every kept plan and every planted bug, shrunk too: half an hour.
 campaign:
 	LOCKSTEP_PLANS=all LOCKSTEP_PLANTS=all $(GO) test -timeout 2h ./chaos/sim/...
