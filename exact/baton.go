@@ -21,6 +21,7 @@ type baton struct {
 	ready     []*thread // in the order in which they could go on
 	waiting   []*thread // in the order in which they began to
 	away      []*thread // in calls that block, until another thread or the world ends them
+	summoned  []*thread // have yet to get the signal summons
 	moves     uint64    // how often threads went on
 	idle      idle
 	ports     portNumbers
@@ -69,6 +70,7 @@ func newBaton(c *clock, o Options) *baton {
 // pass lets the threads run until the program has ended.
 func (b *baton) pass() {
 	for !b.over {
+		b.summoned = slices.DeleteFunc(b.summoned, b.rouse)
 		if b.holder == nil {
 			b.next()
 			continue
@@ -183,6 +185,7 @@ func (b *baton) first() *thread {
 // expired ends the wait of a thread by the clock.
 func (b *baton) expired(t *thread) {
 	if t.held {
+		b.bookDelays()
 		t.held = false // it has no call to be answered
 	} else if t.futex != 0 {
 		t.fail(syscall.ETIMEDOUT)
@@ -202,6 +205,9 @@ func (b *baton) expire() {
 			b.ask(t)
 			return
 		}
+	}
+	if b.endBriefHold() {
+		return
 	}
 	t := b.first()
 	if t == nil || b.idle.outside || slices.ContainsFunc(b.away, b.readsInput) {

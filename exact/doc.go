@@ -20,6 +20,7 @@
 //	when Go takes the processor from a goroutine          its monitor gets turns when it is needed (monitor.go)
 //	                                                      and where the thread runs a goroutine (goroutine.go)
 //	where a goroutine is interrupted, with Orders         the seed chooses calls (orders.go) and source lines (snares.go, lines.go)
+//	how long it then waits                                the seed chooses, within a budget (delays.go)
 //	ports                                                 the program sees numbers of ours (ports.go)
 //	child processes                                       they take part, with the same clock and baton (stops.go)
 //

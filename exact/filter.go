@@ -46,10 +46,10 @@ const (
 
 // filter is a program for seccomp: struct sock_filter, eight bytes each.
 // If places is true, calls that leave a place in memory to the system are heard too.
-// If curious is true, so are those that are overheard.
+// If curious is true, so are those that are overheard, and the sending of summons.
 func filter(places, curious bool) []byte {
 	if curious {
-		return filterFor(slices.Concat(heard, overheard), tell, places)
+		return filterFor(slices.Concat(heard, overheard, []uint32{syscall.SYS_TGKILL}), tell, places)
 	}
 	return filterFor(heardLightly, tell, places)
 }
@@ -60,7 +60,7 @@ func lightFilter() []byte {
 }
 
 func filterFor(heard []uint32, tell uint32, places bool) []byte {
-	const nr, architecture, first, fifth, amd64 = 0, 4, 16, 16 + 4*8, 0xc000003e
+	const nr, architecture, first, third, fifth, amd64 = 0, 4, 16, 16 + 2*8, 16 + 4*8, 0xc000003e
 	var p []byte
 	add := func(code uint16, yes, no uint8, k uint32) {
 		p = binary.LittleEndian.AppendUint16(p, code)
@@ -70,6 +70,13 @@ func filterFor(heard []uint32, tell uint32, places bool) []byte {
 	add(jumpIfEqual, 1, 0, amd64)
 	add(end, 0, 0, allow)
 	add(load, 0, 0, nr)
+	if slices.Contains(heard, syscall.SYS_TGKILL) {
+		add(jumpIfEqual, 0, 4, syscall.SYS_TGKILL)
+		add(load, 0, 0, third)
+		add(jumpIfEqual, 0, 1, summons)
+		add(end, 0, 0, tell)
+		add(end, 0, 0, allow)
+	}
 	if places {
 		add(jumpIfEqual, 0, 6, syscall.SYS_MMAP)
 		add(load, 0, 0, first)

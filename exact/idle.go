@@ -4,7 +4,6 @@ package exact
 
 import (
 	"slices"
-	"syscall"
 	"time"
 )
 
@@ -64,9 +63,7 @@ func (b *baton) wakeForSignals() {
 		}
 	}
 	for _, t := range b.waiting {
-		if !t.held && t.of.pending() != 0 {
-			t.fail(syscall.EINTR)
-			b.woken(t)
+		if t.of.pending() != 0 && b.rouse(t) {
 			return
 		}
 	}

@@ -24,13 +24,14 @@ type orders struct {
 
 	processors int // that the program sees: with several, others go on while a thread stands still
 	snaring    snaring
+	delays     delays
 }
 
 // newOrders draws how a seed interrupts: at calls, at snares, or at both. Either kind can hide what the other would find.
 func newOrders(asked Options) orders {
 	dice := rand.New(rand.NewPCG(asked.Seed, mix(asked.Seed)))
 	o := orders{dice: dice, rare: 2 << dice.IntN(4), busy: 2 << dice.IntN(4), near: 1 + dice.IntN(12), processors: 1 + min(dice.IntN(4), 1),
-		most: asked.Choices, quit: asked.Quit, tell: asked.Next}
+		most: asked.Choices, quit: asked.Quit, tell: asked.Next, delays: newDelays(asked.Seed)}
 	if asked.Seed%4 == 1 { // in turn, so that a short search has all kinds
 		return o
 	}
@@ -97,7 +98,7 @@ func (b *baton) shake(t *thread) bool {
 	return true
 }
 
-// A thread is held for between 16 microseconds and 33 milliseconds.
+// A thread is held for between 16 microseconds and 33 milliseconds, if the seed's budget allows it (delays.go).
 const shortestHold, longestHold = 16 * time.Microsecond, 12 // doublings
 
 // hold has the system take the processor from a thread.
@@ -107,8 +108,13 @@ func (b *baton) hold(t *thread, doublings int) {
 		b.ready, b.holder = slices.Insert(b.ready, 0, t), nil
 		return
 	}
-	t.held = true
-	b.wait(b.clock.now() + uint64(shortestHold)<<b.orders.dice.IntN(doublings))
+	b.bookDelays()
+	span := shortestHold << b.orders.dice.IntN(doublings)
+	t.held, t.briefly = true, !b.orders.delays.affords(span)
+	if t.briefly {
+		span = min(span, b.orders.delays.brief())
+	}
+	b.wait(b.clock.now() + uint64(span))
 }
 
 // disturb takes the processor from the holder's goroutine. It loses it when it next calls a function, and others come first.
@@ -116,8 +122,15 @@ func (b *baton) disturb(t *thread) {
 	b.orders.choose(t, nil)
 	b.ready = slices.Insert(b.ready, 0, t)
 	b.holder = nil
-	d := b.orders.dice
-	b.watch(t.of, 2+d.IntN(2), slice, d.IntN(b.orders.busy) != 0) // one turn sees who runs, the next one that it still does
+	b.bookDelays()
+	o := &b.orders
+	turns := 2 + o.dice.IntN(2) // one turn sees who runs, the next one that it still does
+	span := time.Duration(turns) * slice
+	seen := o.dice.IntN(o.busy) == 0 && t.of.monitor.thread != nil && o.delays.affords(span)
+	if seen {
+		o.delays.take(span)
+	}
+	b.watch(t.of, turns, slice, !seen)
 }
 
 // draw is the thread that goes on next.

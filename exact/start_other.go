@@ -8,6 +8,7 @@ import (
 	"os"
 	"os/exec"
 	"runtime"
+	"time"
 )
 
 // Options say how a program runs. The zero value is a run with seed 0.
@@ -36,6 +37,9 @@ func (*Run) Wait() error { return nil }
 
 // Choices is how often the seed chose another order than the usual one.
 func (*Run) Choices() int { return 0 }
+
+// Delay is for how long the seed held back at least one goroutine.
+func (*Run) Delay() time.Duration { return 0 }
 
 // Lacks names what the system did not grant the run.
 func (*Run) Lacks() []string { return nil }

@@ -68,6 +68,9 @@ func (b *baton) stopped(t *thread, status int) {
 	default:
 		b.journal.event(b, t, "signal", signal)
 		t.signal = signal
+		if signal == summons {
+			b.summoned = without(b.summoned, t)
+		}
 		b.clock.pass(signalTakes)
 		if t.of == b.root && signal < len(b.delivered) {
 			b.delivered[signal].Add(1)
@@ -169,7 +172,11 @@ func (b *baton) ended(t *thread) {
 }
 
 func (b *baton) forget(t *thread) {
+	if t.held {
+		b.bookDelays()
+	}
 	b.ready, b.waiting, b.away = without(b.ready, t), without(b.waiting, t), without(b.away, t)
+	b.summoned = without(b.summoned, t)
 	if b.holder == t {
 		b.holder = nil
 	}

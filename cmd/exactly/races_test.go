@@ -82,6 +82,27 @@ func TestACorrectProgramPassesAndRepeats(t *testing.T) {
 	}
 }
 
+func TestWaitsDoNotAddUpToAFalseAlarm(t *testing.T) {
+	command(t, 0, "-seeds", "1-50", buildRaces(t), "pipeline")
+}
+
+func TestAFailureTellsItsDelay(t *testing.T) {
+	program, told := buildRaces(t), regexp.MustCompile(`held goroutines back for [1-9]\S+`)
+	_, search := command(t, 1, "-seeds", "1-2000", program, "lost-update")
+	_, alone := command(t, 1, "-orders", "-seed", fmt.Sprint(number(t, seedFails, search)), program, "lost-update")
+	if !told.MatchString(search) || told.FindString(search) != told.FindString(alone) {
+		t.Errorf("the search:\n%s\nthe seed alone:\n%s", search, alone)
+	}
+}
+
+// TestACallForAllThreadsReturns: with -race the C library sends the signals, and otherwise Go's runtime does.
+func TestACallForAllThreadsReturns(t *testing.T) {
+	for _, program := range []string{buildRaces(t), buildRaces(t, "-race")} {
+		command(t, 0, "-check", program, "setgid")
+		command(t, 0, "-seeds", "1-8", program, "setgid")
+	}
+}
+
 // TestWhyNamesTheLineOfARace: a failure may need two choices, and the last one may lie elsewhere. So a few seeds are tried.
 func TestWhyNamesTheLineOfARace(t *testing.T) {
 	source, err := os.ReadFile("testdata/races/main.go")

@@ -11,6 +11,7 @@ import (
 	"slices"
 	"strings"
 	"syscall"
+	"time"
 
 	"github.com/lockstep-raft/lockstep/exact"
 )
@@ -22,6 +23,7 @@ type outcome struct {
 	lacks     []string       // of a run whose seed chooses the order
 	interrupt syscall.Signal // that asked this command to end meanwhile; 0: none
 	chosen    int            // how often the seed chose the order
+	delay     time.Duration  // how long it held goroutines back
 	err       error          // it could not be run exactly
 }
 
@@ -58,7 +60,7 @@ func run(o *order, seed uint64, command *exec.Cmd) outcome {
 	err = r.Wait()
 	interrupt := stop()
 	ended, failed := errors.AsType[*exec.ExitError](err)
-	out := outcome{doubts: r.Doubts(), chosen: r.Choices(), interrupt: interrupt}
+	out := outcome{doubts: r.Doubts(), chosen: r.Choices(), delay: r.Delay(), interrupt: interrupt}
 	if o.orders {
 		out.lacks = r.Lacks()
 	}
@@ -120,8 +122,17 @@ func once(o *order) int {
 	command.Stdin, command.Stdout, command.Stderr = os.Stdin, os.Stdout, os.Stderr
 	out := run(o, o.seed, command)
 	out.tell(os.Stderr)
+	out.tellDelay(os.Stderr)
 	out.explain(os.Stderr, o)
 	return out.code
+}
+
+// tellDelay says, after a failure, how much time the seed took from the program: the failure may be no more than a tight deadline.
+func (o *outcome) tellDelay(to io.Writer) {
+	if o.code != 0 && o.interrupt == 0 && o.delay > 0 {
+		fmt.Fprintf(to, "exactly: this seed held goroutines back for %v in all, as a busy machine might. If a shorter deadline was missed, raise it and search again.\n",
+			o.delay.Round(time.Microsecond))
+	}
 }
 
 // explain says, after a test binary has failed, what was otherwise than in a plain run. Any other program may mean its exit code.

@@ -179,6 +179,7 @@ func (h *hunt) conclude() int {
 	if first.out.err != nil {
 		return first.out.code
 	}
+	first.out.tellDelay(os.Stderr)
 	again, output := capture(h.order, first.seed)
 	repeats := "It fails again in the same way."
 	if again.interrupt != 0 {

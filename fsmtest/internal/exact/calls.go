@@ -28,6 +28,8 @@ func (b *baton) decide(t *thread) {
 		b.sleep(t, until)
 	case syscall.SYS_EPOLL_WAIT, syscall.SYS_EPOLL_PWAIT, sysEpollPwait2, syscall.SYS_POLL, syscall.SYS_PPOLL:
 		b.poll(t)
+	case syscall.SYS_TGKILL:
+		b.summon(t)
 	case syscall.SYS_EXIT:
 		t.exits = true
 	case syscall.SYS_WAIT4, syscall.SYS_WAITID, syscall.SYS_FLOCK:

@@ -102,6 +102,16 @@ func (fs *functions) named(name string) (function, bool) {
 	return function{}, false
 }
 
+// nameAt is the name of the function that has code at an address; "" if none has.
+func (fs *functions) nameAt(at uint64) string {
+	for f := range fs.all {
+		if f.entry <= at && at < f.end {
+			return f.name()
+		}
+	}
+	return ""
+}
+
 func (f function) name() string { return f.of.names.from(f.record.word(nameWord)).text() }
 
 // file is the path of the source file in which the function begins.

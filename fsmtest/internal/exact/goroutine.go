@@ -11,6 +11,7 @@ import (
 	"fmt"
 	"io"
 	"slices"
+	"strings"
 	"syscall"
 )
 
@@ -194,7 +195,7 @@ func (b *baton) entered(t *thread) bool {
 				if b.leavesRuntime(t) {
 					t.send(syscall.SIGQUIT)
 				}
-			case b.orders.seek && (i != 0 || t.regs.R14 == b.orders.lost): // the same goroutine goes on
+			case b.orders.seek && (i != 0 || t.regs.R14 == b.orders.lost || b.orders.lost != 0 && t.entersHelper()): // none that is sought
 				if b.pastBreakpoint(t) {
 					p.guard()
 				}
@@ -211,6 +212,21 @@ func (b *baton) entered(t *thread) bool {
 			case b.clock.now() >= t.since+uint64(slice):
 				b.interrupt(t)
 			}
+			return true
+		}
+	}
+	return false
+}
+
+// entersHelper says whether a thread at the end of gogo comes to a goroutine that has only the runtime's code on its stack.
+func (t *thread) entersHelper() bool {
+	p := t.of
+	table := p.functions()
+	if table == nil {
+		return false
+	}
+	for at, frame := t.regs.Rbx, t.regs.Rbp; strings.HasPrefix(table.nameAt(at), "runtime."); at, frame = p.pointer(frame+8), p.pointer(frame) {
+		if frame == 0 {
 			return true
 		}
 	}

@@ -11,6 +11,7 @@ import (
 	"os/exec"
 	"runtime"
 	"syscall"
+	"time"
 )
 
 // Options say how a program runs. The zero value is a run with seed 0.
@@ -128,6 +129,9 @@ func (r *Run) Wait() error {
 
 // Choices is how often the seed chose another order than the usual one. It may be asked for after Wait.
 func (r *Run) Choices() int { return r.baton.orders.made }
+
+// Delay is for how long, by the program's clock, the seed held back at least one goroutine. It may be asked for after Wait.
+func (r *Run) Delay() time.Duration { return r.baton.orders.delays.total }
 
 // Lacks names what the system or the program did not grant the run. Such a run is exact too, but the same seed may give another run where
 // it is granted. With Options.Orders it may be asked for after Wait.

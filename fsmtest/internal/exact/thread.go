@@ -32,6 +32,7 @@ type thread struct {
 	polls   bool               // it waits for descriptors
 	seen    uint64             // how often threads had gone on when it last asked for them
 	held    bool               // it waits for a processor
+	briefly bool               // it is held only while others can go on
 	caught  *snare             // it was interrupted there, and passes when it goes on
 	exits   bool               // it has called exit
 	cleared uint64             // the system sets this word to zero when the thread has ended, and wakes who waits there

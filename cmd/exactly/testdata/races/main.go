@@ -7,12 +7,13 @@ import (
 	"runtime"
 	"sync"
 	"sync/atomic"
+	"syscall"
 	"time"
 )
 
 var programs = map[string]func(){
 	"lost-update": lostUpdate, "check-then-act": checkThenAct, "close-send": closeSend, "late-add": lateAdd, "load-store": loadStore,
-	"one-line": oneLine, "lock-order": lockOrder, "warm": warm, "correct": correct,
+	"one-line": oneLine, "lock-order": lockOrder, "warm": warm, "correct": correct, "pipeline": pipeline, "setgid": setgid,
 }
 
 func main() {
@@ -177,4 +178,34 @@ func depth(n int) int {
 		return 0
 	}
 	return depth(n-1) + 1
+}
+
+// pipeline is correct, and needs less than a millisecond of the second that it has.
+func pipeline() {
+	began := time.Now()
+	numbers, squares := make(chan int), make(chan int)
+	together(func() {
+		for n := range 500 {
+			numbers <- n
+		}
+		close(numbers)
+	}, func() {
+		for n := range numbers {
+			squares <- n * n
+		}
+		close(squares)
+	}, func() {
+		for range squares {
+			expect(time.Since(began) < time.Second, "too slow")
+		}
+	})
+}
+
+// setgid is correct. Each thread must make the call, also one that waits.
+func setgid() {
+	set := func() {
+		time.Sleep(time.Millisecond)
+		expect(syscall.Setgid(os.Getgid()) == nil, "refused")
+	}
+	together(set, set, runtime.GC)
 }
