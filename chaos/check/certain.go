@@ -1,6 +1,7 @@
 package check
 
 import (
+	"fmt"
 	"strings"
 	"time"
 
@@ -15,6 +16,8 @@ type Certain struct {
 	Start  bool            `json:"start,omitempty"`
 	// Entry names the log entry that answers a call among the Events, or else the one that went wrong at once; nil for none.
 	Entry *history.Event `json:"entry,omitempty"`
+	// Sequels are the entries right after Entry that answer no client. Calls between canisters run in such rounds.
+	Sequels []history.Event `json:"sequels,omitempty"`
 	// Next is the gravest incident that came of the moment, or else the next bad write before a standstill; nil if there was none.
 	// With Start, it is the event in which the violation shows.
 	Next *history.Event `json:"next,omitempty"`
@@ -29,7 +32,7 @@ func (c *Certain) String() string {
 	var parts []string
 	add := func(link string, e *history.Event) {
 		if e != nil {
-			parts = append(parts, link+" "+history.Clock(e.At)+": "+incidentWords(e))
+			parts = append(parts, link+" "+history.Clock(e.At)+": "+incidentWords(e)+c.sequelWords(e))
 		}
 	}
 	if c.Start {
@@ -52,6 +55,18 @@ func (c *Certain) String() string {
 		add("it goes back to", c.Origin)
 	}
 	return "from " + history.Clock(c.At) + ": " + strings.Join(parts, "; ")
+}
+
+// sequelWords tells the Sequels, if e is the Entry.
+func (c *Certain) sequelWords(e *history.Event) string {
+	switch n := len(c.Sequels); {
+	case e != c.Entry || n == 0:
+		return ""
+	case n == 1:
+		return fmt.Sprintf(", followed at once by entry %d", c.Sequels[0].Index)
+	default:
+		return fmt.Sprintf(", followed at once by entries %d to %d", c.Sequels[0].Index, c.Sequels[n-1].Index)
+	}
 }
 
 // incidentWords tells an event. A note that names its replica needs no addition.

@@ -42,6 +42,9 @@ func (m *Moment) Certain() *Certain {
 		}
 		wrong = wrong || slices.ContainsFunc(m.Violation.Evidence, func(v history.Event) bool { return ofEntry(e) && ofEntry(&v) && v.Index == e.Index })
 	}
+	if c.Entry != nil && !wrong {
+		c.Sequels = m.sequels(c.Entry)
+	}
 	if c.Entry == nil && !wrong {
 		c.Entry = m.first(func(e *history.Event) bool { return ofEntry(e) && m.followsAtOnce(e) && m.isEvidence(*e) })
 	}
@@ -130,6 +133,20 @@ func (m *Moment) entryOf(call *history.Event) *history.Event {
 		return next
 	}
 	return m.first(func(e *history.Event) bool { return written(e) && e.Index == ran.Index })
+}
+
+// sequels finds the rounds that a leader wrote at once after an entry, until one answers a client.
+func (m *Moment) sequels(entry *history.Event) (found []history.Event) {
+	for index := entry.Index + 1; ; index++ {
+		at := func(kind history.Kind) *history.Event {
+			return m.first(func(e *history.Event) bool { return e.Kind == kind && e.Index == index && e.Node == entry.Node })
+		}
+		written := at(history.Appended)
+		if written == nil || !m.followsAtOnce(written) || at(history.Applied) == nil || at(history.Executed) != nil {
+			return found
+		}
+		found = append(found, *written)
+	}
 }
 
 // consequence is the gravest incident that came of the moment. Its like happens in the doomed run too, so no later fault or call has caused it. And

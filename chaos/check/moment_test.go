@@ -33,6 +33,9 @@ func TestMomentIsTold(t *testing.T) {
 		later     = history.Event{At: 2000 * ms, Kind: history.Installed, Node: 2, Index: 8}
 		refused   = history.Event{At: 2002 * ms, Kind: history.CheckpointRefused, Node: 2, Index: 8}
 	)
+	next := func(kind history.Kind, index uint64) history.Event {
+		return history.Event{At: 1005 * ms, Kind: kind, Node: 1, Index: index, Session: 7}
+	}
 	then := func(e history.Event) string { return "; then, at " + history.Clock(e.At) + ": " + incidentWords(&e) }
 	back := func(e history.Event) string {
 		return "; it goes back to " + history.Clock(e.At) + ": " + incidentWords(&e)
@@ -46,6 +49,8 @@ func TestMomentIsTold(t *testing.T) {
 		"what a later fault does":  {run: events{lost, cut, failed}, doomed: events{cut}, want: lost.Text + then(cut)},
 		"what happens in any case": {run: events{lost, cut}, doomed: events{cut}, escaped: events{cut}, want: lost.Text},
 		"a wrong entry at once":    {run: events{lost, applied}, evidence: events{applied}, want: lost.Text + then(applied)},
+		"calls between canisters": {run: events{call, entry, next(history.Appended, 10), next(history.Applied, 10), next(history.Appended, 11),
+			next(history.Executed, 11), next(history.Applied, 11)}, want: call.Words() + then(entry) + ", followed at once by entry 10"},
 		"a coincidence": {run: events{written, call, entry, applied, beside}, evidence: events{applied}, doomed: events{beside},
 			want: call.Words() + then(entry)},
 		"a bad restore":   {run: events{installed, call, entry, applied}, evidence: events{applied}, want: call.Words() + then(entry) + back(installed)},

@@ -71,7 +71,7 @@ func (r *plantedRun) judge(c *check.Certain) naming {
 		return missed
 	}
 	switch {
-	case slices.ContainsFunc(c.Events, func(e history.Event) bool { return r.isOwn(&e) }), r.isOwn(c.Entry), r.isOwn(c.Next) && c.Next.At-c.At <= atOnce:
+	case slices.ContainsFunc(slices.Concat(c.Events, c.Sequels), func(e history.Event) bool { return r.isOwn(&e) }), r.isOwn(c.Entry), r.isOwn(c.Next) && c.Next.At-c.At <= atOnce:
 		return direct
 	case r.isOwn(c.Next), r.isOwn(c.Origin):
 		return linked
