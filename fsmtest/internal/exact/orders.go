@@ -25,6 +25,7 @@ type orders struct {
 	lost uint64     // where the goroutine is that has lost the processor
 
 	processors int // that the program sees: with several, others go on while a thread stands still
+	looks      int // how often the next stop at the clock was drawn
 	snaring    snaring
 	delays     delays
 }
@@ -69,10 +70,17 @@ func (o *orders) choose(loses, goes *thread) {
 	}
 }
 
+// denseLooks is how many stops at the clock may follow each other closely. After that only half do: a loop that reads the clock until a deadline
+// would stop every few microseconds of it.
+const denseLooks = 1 << 12
+
 // sooner is when the holder is to stop at a look at the clock: that is one more place to interrupt it.
 func (o *orders) sooner(now, at uint64) uint64 {
 	const soonest = readTakes / 2
 	if o.over() || o.rare == 0 {
+		return at
+	}
+	if o.looks++; o.looks > denseLooks && o.dice.IntN(2) == 0 {
 		return at
 	}
 	return min(at, now+soonest<<o.dice.IntN(o.near))
