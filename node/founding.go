@@ -21,7 +21,7 @@ import (
 // If a member has rounds, or lost them, there is a cluster: the replica joins it, as one does that has set its log aside, and never founds another.
 //
 // Of two groups that were told of different members one at most begins: a replica answers before it asks, so the later of two hears the other. That is why
-// it waits long for an answer, unless nobody is there to give one.
+// it waits long for an answer, unless nobody is there to give one. A member's other list counts until that member names the same one, also while it is silent.
 type founder struct {
 	members []string // ascending
 	self    string
@@ -170,7 +170,7 @@ const (
 func (f *founder) decide(answers map[string]heard) (step foundingStep, why string) {
 	agree, begun, silent, joins, other := 1, false, []string{}, "", ""
 	for _, id := range f.members {
-		a := answers[id]
+		a, last := answers[id], f.known.Heard(id)
 		switch {
 		case id == f.self:
 		case a.hello != nil && a.hello.Cluster == f.known.Own().Cluster && !slices.Equal(a.hello.Members, f.members):
@@ -178,6 +178,9 @@ func (f *founder) decide(answers map[string]heard) (step foundingStep, why strin
 			if a.hello.Settled && !slices.Contains(a.hello.Members, f.self) {
 				other += ", or add this replica with cluster member add"
 			}
+		case a.hello == nil && last != nil && !slices.Equal(last.Members, f.members):
+			other = fmt.Sprintf("node %s was told of the members %s, and does not answer now: start it with the same --peer names, "+
+				"or restart this replica to begin without it", id, strings.Join(last.Members, ", "))
 		case a.err != nil:
 			silent = append(silent, fmt.Sprintf("%s (%s)", id, a.err.Reason))
 		case a.hello == nil:

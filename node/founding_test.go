@@ -187,6 +187,23 @@ func TestFounderDecides(t *testing.T) {
 	}
 }
 
+// A member that was told of other members may have begun their cluster. Its silence afterwards, as in a restart, does not undo that.
+func TestFounderRemembersAnotherList(t *testing.T) {
+	three := []string{"n1", "n2", "n3"}
+	known := link.NewAcquaintances(link.Hello{Cluster: "c", From: "n1", Members: three}, func(link.Mismatch) {})
+	f := &founder{members: three, self: "n1", known: known}
+	onlyN2 := map[string]heard{"n2": {hello: &link.Hello{Cluster: "c", From: "n2", Members: three}}}
+
+	known.Judge(&link.Hello{Cluster: "c", From: "n3", Members: []string{"n1", "n2", "n3", "n4", "n5"}})
+	if step, why := f.decide(onlyN2); step != stepWait || !strings.Contains(why, "node n3 was told of the members n1, n2, n3, n4, n5") {
+		t.Errorf("n3 is silent after another list: step %d, %q", step, why)
+	}
+	known.Judge(&link.Hello{Cluster: "c", From: "n3", Members: three})
+	if step, why := f.decide(onlyN2); step != stepFound {
+		t.Errorf("n3 is silent after the same list: step %d, %q", step, why)
+	}
+}
+
 // strictlyJoining reports whether a node's replica votes for nobody before a leader has sent it the state.
 func strictlyJoining(n *Node) bool {
 	on, strictly := n.current().guards.Joining()

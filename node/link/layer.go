@@ -4,11 +4,13 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"io"
 	"maps"
 	"net"
 	"slices"
 	"sync"
 	"sync/atomic"
+	"syscall"
 	"time"
 
 	"github.com/hashicorp/raft"
@@ -142,12 +144,24 @@ func (s *Layer) DialCheckpoint(id raft.ServerAddress) (net.Conn, error) {
 }
 
 // Ask connects to a peer to hear what it says of itself. Acquaintances judge it as they do on every connection.
+//
+// A peer that hangs up is there, so it is asked again: a replica ends all connections when it learns its cluster's identity.
 func (s *Layer) Ask(id raft.ServerAddress, timeout time.Duration) (*Hello, error) {
-	conn, hello, err := s.greet(id, purposeAsk, timeout)
-	if conn != nil {
-		err = errors.Join(err, conn.Close())
+	const tries = 3
+	for try := 1; ; try++ {
+		conn, hello, err := s.greet(id, purposeAsk, timeout)
+		if conn != nil {
+			err = errors.Join(err, conn.Close())
+		}
+		if hello != nil || try == tries || !hungUp(err) {
+			return hello, err
+		}
 	}
-	return hello, err
+}
+
+// hungUp reports whether the other side has ended a connection.
+func hungUp(err error) bool {
+	return errors.Is(err, io.EOF) || errors.Is(err, io.ErrUnexpectedEOF) || errors.Is(err, syscall.ECONNRESET) || errors.Is(err, syscall.EPIPE)
 }
 
 func (s *Layer) dial(id raft.ServerAddress, use purpose, timeout time.Duration) (net.Conn, error) {

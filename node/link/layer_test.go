@@ -79,6 +79,22 @@ func introduce(layer *Layer, own Hello) *Acquaintances {
 	return known
 }
 
+// A replica ends all its connections when it learns its cluster's identity. A question that this cuts off must not pass for an absent peer.
+func TestAskAgainAfterAHangUp(t *testing.T) {
+	server, addr := listen(t, "test", "n2", nil)
+	introduce(server, Hello{Cluster: "test", From: "n2", Members: []string{"n1", "n2"}})
+	go func() {
+		if conn, err := server.Accept(); err == nil {
+			_ = conn.Close()
+		}
+		serveAll(server)
+	}()
+	client, _ := listen(t, "test", "n1", map[string]string{"n1": "", "n2": addr})
+	if hello, err := client.Ask("n2", 30*time.Second); hello == nil {
+		t.Errorf("n2 was not heard: %v", err)
+	}
+}
+
 // Whoever asks hears what a node says of itself, also when the two do not fit. Both take note of that.
 func TestAsk(t *testing.T) {
 	own := Hello{Cluster: "test", From: "n2", Members: []string{"n1", "n2", "n3"}}
