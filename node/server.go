@@ -65,6 +65,7 @@ func newServer(n *Node) (*server, error) {
 	s.http = &http.Server{BaseContext: func(net.Listener) context.Context { return ctx }, Handler: s.guarded(s.timed(s.routes())), MaxHeaderBytes: maxHeaderBytes, ReadHeaderTimeout: headerTimeout,
 		IdleTimeout: idleTimeout, WriteTimeout: headerTimeout, // timed gives each request its own
 		ErrorLog: slog.NewLogLogger(n.logger.Handler(), slog.LevelDebug)}
+	closeUnusedAtShutdown(s.http)
 	s.secure(ctx)
 	n.metrics.registry.MustRegister(gauges{n})
 	return s, nil
