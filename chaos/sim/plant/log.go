@@ -1,6 +1,7 @@
 package plant
 
 import (
+	"bytes"
 	"encoding/binary"
 	"errors"
 	"slices"
@@ -119,7 +120,8 @@ type forgetful struct {
 func (f *forgetful) Set(key, value []byte) error {
 	f.mu.Lock()
 	defer f.mu.Unlock()
-	if _, err := f.StableStore.Get(key); err != nil {
+	// Raft writes term 0 when it starts. Node refuses a log whose term is 0, and so would never vote again.
+	if kept, err := f.StableStore.Get(key); err != nil || string(key) == "CurrentTerm" && bytes.HasSuffix(kept, make([]byte, 8)) {
 		return f.StableStore.Set(key, value)
 	}
 	act{replica: f.replica}.note()
@@ -258,7 +260,7 @@ var logPlants = []Plant{
 	{Name: "ack-before-durable", Doc: "the log acknowledges entries before they are on the disk.",
 		Expect: []string{"committed-kept", "linearizability", "exactly-once", "log-matching", agreement, "liveness", "no-panic"}, faults: allCrash,
 		seams: logs(0, func(n int, under raft.LogStore) raft.LogStore { return &late{under: under, replica: n} })},
-	{Name: "vote-not-kept", Doc: "terms and votes are not written to the disk, but for the first.", Expect: []string{"one-leader", "log-matching", "committed-kept", "checkpoint-truth"},
+	{Name: "vote-not-kept", Doc: "terms and votes are not written to the disk, but for the first.", Expect: []string{"one-leader", "log-matching", "committed-kept"},
 		faults: allCrash,
 		seams: func() *sim.Seams {
 			return &sim.Seams{Stable: func(n int, under raft.StableStore) raft.StableStore {
