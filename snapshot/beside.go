@@ -13,12 +13,16 @@ const besideNice = 15
 
 // beside runs f on a thread of its own with a low priority, and waits for it. The thread ends with f. What f reads of a stored map or
 // of a mapped page and is not what was stored, is its error.
+//
+// If Go has one processor, f gets no such thread. It would keep that processor from the rounds while the system serves other programs.
 func beside[T any](f func() (T, error)) (out T, err error) {
 	done := make(chan struct{})
 	go func() {
 		defer close(done)
-		runtime.LockOSThread() // never unlocked: the runtime ends the thread with the goroutine
-		yieldToOthers()
+		if runtime.GOMAXPROCS(0) > 1 {
+			runtime.LockOSThread() // never unlocked: the runtime ends the thread with the goroutine
+			yieldToOthers()
+		}
 		defer pagetrie.CatchUnreadable(&err) // no caller could on this goroutine
 		out, err = f()
 	}()

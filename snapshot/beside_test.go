@@ -10,8 +10,9 @@ import (
 	"github.com/lockstep-raft/lockstep/pagetrie"
 )
 
-// TestBesideIsNice: what is done beside rounds has a low priority, and nobody else gets it.
+// TestBesideIsNice: what is done beside rounds has a low priority, and nobody else gets it. Go's only processor keeps its priority.
 func TestBesideIsNice(t *testing.T) {
+	defer runtime.GOMAXPROCS(runtime.GOMAXPROCS(2))
 	runtime.LockOSThread()
 	defer runtime.UnlockOSThread()
 	nice := func() int {
@@ -28,6 +29,10 @@ func TestBesideIsNice(t *testing.T) {
 	}
 	if after := nice(); after != before {
 		t.Errorf("niceness of the caller is %d, was %d", after, before)
+	}
+	runtime.GOMAXPROCS(1)
+	if alone, _ := beside(func() (int, error) { return nice(), nil }); alone != before {
+		t.Errorf("niceness with one processor is %d, want %d", alone, before)
 	}
 }
 

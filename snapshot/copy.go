@@ -9,14 +9,12 @@ type pageCopy struct {
 	from  *MemoryFile
 	to    *pageFileWriter
 	check pageCheck
-	buf   []byte
+	buf   *pageBatch
 	batch []PageRef // where the pages in buf come from
 }
 
-// newPageCopy copies so many stored pages in all.
-func newPageCopy(from *MemoryFile, to *pageFileWriter, h Hashing, pages uint64) *pageCopy {
-	return &pageCopy{from: from, to: to, buf: make([]byte, min(pages, batchPages)*PageSize),
-		check: pageCheck{hash: h.Page, pair: h.Pair, workers: 1, rest: new(rest)}}
+func newPageCopy(from *MemoryFile, to *pageFileWriter, h Hashing, buf *pageBatch) *pageCopy {
+	return &pageCopy{from: from, to: to, buf: buf, check: pageCheck{hash: h.Page, pair: h.Pair, workers: 1, rest: new(rest)}}
 }
 
 // extent adds the pages of an extent. They are verified and written when the batch is full, or by flush.

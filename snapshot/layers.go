@@ -1,5 +1,7 @@
 package snapshot
 
+import "slices"
+
 // extent is a run of pages that come from one layer, in order.
 type extent struct {
 	first, count uint64
@@ -56,15 +58,9 @@ func under(upper []extent, ranges []pageRange, layer int) []extent {
 	return append(out, upper[i:]...)
 }
 
-// stored keeps the extents that are not declared zero.
+// stored removes the extents that are declared zero, in place.
 func stored(all []extent) []extent {
-	kept := all[:0:0]
-	for _, e := range all {
-		if !e.zero {
-			kept = append(kept, e)
-		}
-	}
-	return kept
+	return slices.DeleteFunc(all, func(e extent) bool { return e.zero })
 }
 
 // flatSize returns how many pages and how many ranges a single file with the pages of the extents has.

@@ -186,8 +186,9 @@ func (k *Sink) mergeLayers(mem *MemoryFile, from int) ([]FileEntry, error) {
 	if err != nil {
 		return nil, err
 	}
-	pages, _ := flatSize(stored(extents))
-	c := newPageCopy(mem, w, k.store.config.Hashing, pages)
+	buf := takeBatch()
+	defer buf.release()
+	c := newPageCopy(mem, w, k.store.config.Hashing, buf)
 	for _, e := range extents {
 		if err := c.extent(e); err != nil {
 			return nil, abort(w, err)

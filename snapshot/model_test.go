@@ -11,6 +11,7 @@ import (
 	"testing"
 
 	"github.com/lockstep-raft/lockstep/pagetrie"
+	"github.com/lockstep-raft/lockstep/pagetrie/sha256x2"
 
 	"github.com/hashicorp/raft"
 )
@@ -19,7 +20,7 @@ import (
 func testHashing() Hashing {
 	return Hashing{
 		Page: func(b []byte) pagetrie.Hash { return pagetrie.Hash(sha256.Sum256(b)) },
-		Pair: func(a, b []byte) (x, y pagetrie.Hash) { return sha256.Sum256(a), sha256.Sum256(b) },
+		Pair: func(a, b []byte) (x, y pagetrie.Hash) { return sha256x2.Sum2(a, b) },
 		Memory: func(size uint64, pages pagetrie.Hash) pagetrie.Hash {
 			return pagetrie.Hash(sha256.Sum256(fmt.Appendf(pages[:], "%d", size)))
 		},

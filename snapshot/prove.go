@@ -42,7 +42,8 @@ func (p *PageFile) prove(h Hashing, stop func() bool) error {
 	if _, err := add(start, ranges); err != nil {
 		return err
 	}
-	pages := make([]byte, min(batchPages, p.Len())*PageSize)
+	pages := takeBatch()
+	defer pages.release()
 	check := pageCheck{hash: h.Page, pair: h.Pair, workers: 1, rest: new(rest)}
 	for at := uint64(0); at < p.Len() && !stop(); at += batchPages {
 		n := min(p.Len()-at, batchPages)

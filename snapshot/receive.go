@@ -229,6 +229,9 @@ func (r *receiver) endIndex(b []byte) error {
 
 // takePages verifies and writes whole pages; the rest waits in got.
 func (r *receiver) takePages(p []byte) error {
+	if r.got == nil {
+		r.got = make([]byte, 0, min(r.left, uint64(batchPages*PageSize+len(p))))
+	}
 	r.got = append(r.got, p...)
 	whole := len(r.got) / PageSize * PageSize
 	if whole < batchPages*PageSize && uint64(len(p)) < r.left {

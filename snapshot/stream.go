@@ -161,7 +161,7 @@ type pagesReader struct {
 	left   []extent // not read yet
 	next   uint64   // page within left[0]
 	buf    []byte   // read and verified, not yielded yet
-	space  []byte
+	space  *pageBatch
 }
 
 func (r *pagesReader) Read(p []byte) (int, error) {
@@ -173,10 +173,9 @@ func (r *pagesReader) Read(p []byte) (int, error) {
 			return r.read(p)
 		}
 		if r.space == nil {
-			pages, _ := flatSize(r.left)
-			r.space = make([]byte, min(pages, batchPages)*PageSize)
+			r.space = takeBatch()
 		}
-		n, err := r.read(r.space)
+		n, err := r.read(r.space[:])
 		if err != nil {
 			return 0, err
 		}
@@ -184,6 +183,10 @@ func (r *pagesReader) Read(p []byte) (int, error) {
 	}
 	n := copy(p, r.buf)
 	r.buf = r.buf[n:]
+	if len(r.buf) == 0 {
+		r.space.release()
+		r.space = nil
+	}
 	return n, nil
 }
 

@@ -118,21 +118,24 @@ func (p *PageFile) verify(h Hashing) error {
 	batches := int64((p.Len() + batchPages - 1) / batchPages)
 	bad.Store(batches)
 	errs := make([]error, batches)
-	var wg sync.WaitGroup
-	for range min(int64(runtime.GOMAXPROCS(0)), batches) {
-		wg.Go(func() {
-			buf := make([]byte, min(batchPages, p.Len())*PageSize)
-			check := pageCheck{hash: h.Page, pair: h.Pair, index: p.index, workers: 1, rest: new(rest)}
-			for i := next.Add(1) - 1; i < bad.Load(); i = next.Add(1) - 1 {
-				first := uint64(i) * batchPages
-				n := min(batchPages, p.Len()-first)
-				if errs[i] = p.readChecked(first, buf[:n*PageSize], check); errs[i] != nil {
-					lower(&bad, i)
-				}
+	work := func() {
+		buf := takeBatch()
+		defer buf.release()
+		check := pageCheck{hash: h.Page, pair: h.Pair, index: p.index, workers: 1, rest: new(rest)}
+		for i := next.Add(1) - 1; i < bad.Load(); i = next.Add(1) - 1 {
+			first := uint64(i) * batchPages
+			n := min(batchPages, p.Len()-first)
+			if errs[i] = p.readChecked(first, buf[:n*PageSize], check); errs[i] != nil {
+				lower(&bad, i)
 			}
-		})
+		}
 	}
-	wg.Wait()
+	var others sync.WaitGroup
+	for range min(int64(runtime.GOMAXPROCS(0)), batches) - 1 {
+		others.Go(work)
+	}
+	work()
+	others.Wait()
 	return errors.Join(errs[min(bad.Load(), batches):min(bad.Load()+1, batches)]...)
 }
 
