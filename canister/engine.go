@@ -23,10 +23,10 @@ type Engine struct {
 	config EngineConfig
 	engine *wasmtime.Engine
 	linker *wasmtime.Linker // for modules with a 32-bit memory, or none
-	wide   *wasmtime.Linker // for modules with a 64-bit memory
 
-	// mu guards programs and modules, which is nil once the engine is closed; compiling are the calls of Compile under way.
+	// mu guards wide, programs and modules, which is nil once the engine is closed; compiling are the calls of Compile under way.
 	mu        sync.Mutex
+	wide      *wasmtime.Linker // for modules with a 64-bit memory; nil until one runs
 	modules   map[cacheKey]*compilation
 	programs  map[*Program]*Module
 	compiling sync.WaitGroup
@@ -45,21 +45,23 @@ func NewEngine(c EngineConfig) (*Engine, error) {
 	engine := wasmtime.NewEngineWithConfig(c.wasmtime())
 	e := &Engine{config: c, engine: engine, modules: make(map[cacheKey]*compilation), programs: make(map[*Program]*Module)}
 	var err error
-	if e.linker, err = newLinker(engine, c.CallPath, false); err == nil {
-		if e.wide, err = newLinker(engine, c.CallPath, true); err == nil {
-			return e, nil
-		}
-		e.linker.Close()
+	if e.linker, err = newLinker(engine, c.CallPath, false); err != nil {
+		engine.Close()
+		return nil, err
 	}
-	engine.Close()
-	return nil, err
+	return e, nil
 }
 
-func (e *Engine) linkerFor(p *Program) *wasmtime.Linker {
-	if p.Wide {
-		return e.wide
+func (e *Engine) linkerFor(p *Program) (_ *wasmtime.Linker, err error) {
+	if !p.Wide {
+		return e.linker, nil
 	}
-	return e.linker
+	e.mu.Lock()
+	defer e.mu.Unlock()
+	if e.wide == nil {
+		e.wide, err = newLinker(e.engine, e.config.CallPath, true)
+	}
+	return e.wide, err
 }
 
 // wasmtime is the engine's configuration: what decides results is fixed here,
@@ -100,7 +102,7 @@ func (c EngineConfig) wasmtime() *wasmtime.Config {
 // compiled are. Canisters that run on it must have been closed.
 func (e *Engine) Close() {
 	e.mu.Lock()
-	modules := e.modules
+	modules, wide := e.modules, e.wide
 	e.modules = nil
 	e.mu.Unlock()
 	e.compiling.Wait()
@@ -110,7 +112,9 @@ func (e *Engine) Close() {
 		}
 	}
 	e.linker.Close()
-	e.wide.Close()
+	if wide != nil {
+		wide.Close()
+	}
 	e.engine.Close()
 }
 

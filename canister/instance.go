@@ -55,9 +55,12 @@ func newInstance(c instanceConfig) (*instance, error) {
 	in.stable = newStableMemory(c.Config)
 	in.host = systemapi.NewHost(in, systemapi.Limits{Rules: uint64(c.Rules), ReplyBytes: c.Limits.ReplyBytes, CopyWeight: c.Rules.copyWeight(),
 		WrittenPageCost: c.Rules.writtenPageCost()})
+	linker, err := e.linkerFor(c.module.Program)
+	if err != nil {
+		return nil, err
+	}
 	in.store = wasmtime.NewStoreWithData(e.engine, in.host)
-	var err error
-	if in.inst, err = e.linkerFor(c.module.Program).Instantiate(in.store, c.module.compiled); err != nil {
+	if in.inst, err = linker.Instantiate(in.store, c.module.compiled); err != nil {
 		in.store.Close()
 		if t, ok := errors.AsType[*wasmtime.Trap](err); ok && t.Code() != nil && *t.Code() == wasmtime.TableOutOfBounds {
 			return nil, errTrapAtInstantiation

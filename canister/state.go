@@ -1,12 +1,12 @@
 package canister
 
 import (
-	"crypto/sha256"
 	"encoding/binary"
 
 	"github.com/lockstep-raft/lockstep/canister/program"
 	"github.com/lockstep-raft/lockstep/memstore"
 	"github.com/lockstep-raft/lockstep/pagetrie"
+	"github.com/lockstep-raft/lockstep/pagetrie/sha256x2"
 )
 
 const perWasmPage = memstore.WasmPageSize / memstore.PageSize
@@ -47,7 +47,7 @@ func (s State) Root(h pagetrie.Hasher) pagetrie.Hash {
 		b = binary.LittleEndian.AppendUint64(b, g.Hi)
 	}
 	b = binary.LittleEndian.AppendUint64(b, uint64(len(s.CertifiedData)))
-	return sha256.Sum256(append(b, s.CertifiedData...))
+	return sha256x2.Sum(append(b, s.CertifiedData...))
 }
 
 // fits tells whether a state can be one of this program's.

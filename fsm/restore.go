@@ -1,13 +1,13 @@
 package fsm
 
 import (
-	"crypto/sha256"
 	"errors"
 	"fmt"
 
 	"github.com/lockstep-raft/lockstep/canister"
 	"github.com/lockstep-raft/lockstep/memstore"
 	"github.com/lockstep-raft/lockstep/pagetrie"
+	"github.com/lockstep-raft/lockstep/pagetrie/sha256x2"
 	"github.com/lockstep-raft/lockstep/snapshot"
 )
 
@@ -124,7 +124,7 @@ func (m *Machine) restoreCanister(w *world, t *CanisterTable, memories map[strin
 	config := canister.Config{Engine: m.cfg.Engine, Store: w.pages, Tracker: m.cfg.Tracker, Limits: record.Limits, Rules: record.Rules}
 	program, err := config.Prepare(bytes)
 	if err != nil || program.Hash != record.Module {
-		if sum := canister.ModuleHash(sha256.Sum256(bytes)); sum != record.Module {
+		if sum := canister.ModuleHash(sha256x2.Sum(bytes)); sum != record.Module {
 			return fmt.Errorf("its module has hash %s, the checkpoint says %s", sum, record.Module)
 		}
 		return fmt.Errorf("prepare module: %w", err)

@@ -6,6 +6,7 @@ import (
 	"fmt"
 
 	"github.com/lockstep-raft/lockstep/pagetrie"
+	"github.com/lockstep-raft/lockstep/pagetrie/sha256x2"
 )
 
 // shortText is the length up to which a text is put together before it is hashed: that costs no allocation.
@@ -16,7 +17,7 @@ func hashParts(domain string, data []byte) pagetrie.Hash {
 	if len(domain)+len(data) <= shortText {
 		var text [shortText]byte
 		n := copy(text[:], domain)
-		return sha256.Sum256(text[:n+copy(text[n:], data)])
+		return sha256x2.Sum(text[:n+copy(text[n:], data)])
 	}
 	h := sha256.New()
 	h.Write([]byte(domain))
@@ -40,7 +41,7 @@ func hashList(domain string, hashes []pagetrie.Hash) pagetrie.Hash {
 	for i := range hashes {
 		all = append(all, hashes[i][:]...)
 	}
-	return sha256.Sum256(all)
+	return sha256x2.Sum(all)
 }
 
 func hashLimits(l Limits) (pagetrie.Hash, error) {

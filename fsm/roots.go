@@ -5,14 +5,18 @@ import "github.com/lockstep-raft/lockstep/pagetrie"
 // rootRing keeps the roots of the newest rounds. Its rounds follow each other without a gap; installing a checkpoint
 // starts it anew.
 type rootRing struct {
-	kept  []Attestation // kept[round % len] for the rounds in [first, next)
+	kept  []Attestation // the rounds in [first, next); it grows up to size
+	size  RoundNumber
 	first RoundNumber
 	next  RoundNumber
 	// began is the round of the state that the list began with. A later first means that roots were forgotten.
 	began RoundNumber
 }
 
-func newRootRing(size int) rootRing { return rootRing{kept: make([]Attestation, size)} }
+func newRootRing(size int) rootRing { return rootRing{size: RoundNumber(size)} }
+
+// at is the place of a round.
+func (r *rootRing) at(round RoundNumber) *Attestation { return &r.kept[(round-r.began)%r.size] }
 
 func (r *rootRing) reset() { r.first, r.next, r.began = 0, 0, 0 }
 
@@ -20,10 +24,13 @@ func (r *rootRing) add(a Attestation) {
 	if r.next != a.Round || r.first == r.next {
 		r.first, r.began = a.Round, a.Round
 	}
-	r.kept[a.Round%RoundNumber(len(r.kept))] = a
+	if have := RoundNumber(len(r.kept)); have < r.size && a.Round-r.began == have {
+		r.kept = append(r.kept, Attestation{})
+	}
+	*r.at(a.Round) = a
 	r.next = a.Round + 1
-	if r.next-r.first > RoundNumber(len(r.kept)) {
-		r.first = r.next - RoundNumber(len(r.kept))
+	if r.next-r.first > r.size {
+		r.first = r.next - r.size
 	}
 }
 
@@ -31,7 +38,7 @@ func (r *rootRing) get(round RoundNumber) (pagetrie.Hash, bool) {
 	if round < r.first || round >= r.next {
 		return pagetrie.Hash{}, false
 	}
-	return r.kept[round%RoundNumber(len(r.kept))].Root, true
+	return r.at(round).Root, true
 }
 
 // Roots lists the roots that are kept of rounds from the given one on, ascending, at most limit of them.
@@ -40,7 +47,7 @@ func (m *Machine) Roots(from RoundNumber, limit int) []Attestation {
 	defer m.mu.RUnlock()
 	var out []Attestation
 	for round := max(from, m.roots.first); round < m.roots.next && len(out) < limit; round++ {
-		out = append(out, m.roots.kept[round%RoundNumber(len(m.roots.kept))])
+		out = append(out, *m.roots.at(round))
 	}
 	return out
 }
@@ -52,5 +59,5 @@ func (m *Machine) Latest() Attestation {
 	if m.roots.first == m.roots.next {
 		return Attestation{}
 	}
-	return m.roots.kept[(m.roots.next-1)%RoundNumber(len(m.roots.kept))]
+	return *m.roots.at(m.roots.next - 1)
 }

@@ -3,12 +3,12 @@ package fsm
 import (
 	"cmp"
 	"container/list"
-	"crypto/sha256"
 	"encoding/binary"
 	"fmt"
 	"slices"
 
 	"github.com/lockstep-raft/lockstep/pagetrie"
+	"github.com/lockstep-raft/lockstep/pagetrie/sha256x2"
 )
 
 // session is one client's record: which of its messages ran last, and how that ended. Records are immutable.
@@ -197,7 +197,7 @@ func (f *fanHash) sum() pagetrie.Hash {
 		return pagetrie.Hash{}
 	}
 	binary.BigEndian.PutUint64(f.text[f.head:], f.bits)
-	return sha256.Sum256(f.text[:f.n])
+	return sha256x2.Sum(f.text[:f.n])
 }
 
 func groupOf(id SessionID) int  { return int(id>>sessionFanBits) & (sessionFan - 1) }

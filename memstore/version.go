@@ -1,10 +1,10 @@
 package memstore
 
 import (
-	"crypto/sha256"
 	"encoding/binary"
 
 	"github.com/lockstep-raft/lockstep/pagetrie"
+	"github.com/lockstep-raft/lockstep/pagetrie/sha256x2"
 )
 
 const (
@@ -90,7 +90,7 @@ func (v Version) Root(h pagetrie.Hasher) pagetrie.Hash {
 	n := copy(b[:], versionHashHead)
 	binary.BigEndian.PutUint64(b[n:], uint64(v.Size))
 	copy(b[n+8:], trie[:])
-	return sha256.Sum256(b[:])
+	return sha256x2.Sum(b[:])
 }
 
 // PageRun is a run of pages: those from Start on, below End.

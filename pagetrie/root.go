@@ -1,8 +1,9 @@
 package pagetrie
 
 import (
-	"crypto/sha256"
 	"sync"
+
+	"github.com/lockstep-raft/lockstep/pagetrie/sha256x2"
 )
 
 // Root returns the hash of the whole map: a function of the entries alone, where a value counts by h.HashValue. All
@@ -38,11 +39,11 @@ func (d *digester) value(v Value) Hash {
 func (d *digester) sum(message []byte) Hash {
 	d.calls++
 	d.buf = message[:0]
-	return sha256.Sum256(message)
+	return sha256x2.Sum(message)
 }
 
 // emptyRoot is the root of the map without entries.
-var emptyRoot = Hash(sha256.Sum256(appendEmptyRoot(nil)))
+var emptyRoot = Hash(sha256x2.Sum(appendEmptyRoot(nil)))
 
 func (d *digester) root(n node) Hash {
 	if n == nil {

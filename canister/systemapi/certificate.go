@@ -4,6 +4,7 @@ import (
 	"crypto/ed25519"
 	"crypto/sha256"
 	"encoding/binary"
+	"sync"
 )
 
 // certificate is a data certificate as the Internet Computer's specification has it: CBOR of a hash tree, which holds the round's time and
@@ -15,7 +16,7 @@ func (h *Host) certificate() []byte {
 	}
 	path := labeled("canister", labeled(string(h.self()), labeled("certified_data", leaf(h.effects.CertifiedData))))
 	tree := fork(path, labeled("time", leaf(binary.AppendUvarint(nil, uint64(h.x.Env.Time)))))
-	signature := ed25519.Sign(testKey, append([]byte("\x0dic-state-root"), tree.hash[:]...))
+	signature := ed25519.Sign(testKey(), append([]byte("\x0dic-state-root"), tree.hash[:]...))
 	out := []byte{0xd9, 0xd9, 0xf7, 0xa2} // "this is CBOR", and a map of two
 	out = append(cborBytes(out, cborText, []byte("tree")), tree.cbor...)
 	return cborBytes(cborBytes(out, cborText, []byte("signature")), cborBlob, signature)
@@ -24,8 +25,10 @@ func (h *Host) certificate() []byte {
 // hasCertificate are the queries that only one replica runs: no other one has to agree.
 const hasCertificate = InQuery | InCompositeQuery
 
-// testKey is made of a seed that everybody knows.
-var testKey = ed25519.NewKeyFromSeed([]byte("lockstep test key, proves nothing"[:ed25519.SeedSize]))
+// testKey is made of a seed that everybody knows. Making it takes milliseconds, and most processes never sign.
+var testKey = sync.OnceValue(func() ed25519.PrivateKey {
+	return ed25519.NewKeyFromSeed([]byte("lockstep test key, proves nothing"[:ed25519.SeedSize]))
+})
 
 func (h *Host) certificatePresent([]uint64) (uint64, error) {
 	if h.x.Occasion&hasCertificate == 0 {

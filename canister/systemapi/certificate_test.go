@@ -22,7 +22,7 @@ func TestCertificate(t *testing.T) {
 	}
 	leaves := map[string]string{}
 	root := rootOf(t, got.Tree, "", leaves)
-	public := testKey.Public().(ed25519.PublicKey)
+	public := testKey().Public().(ed25519.PublicKey)
 	if !ed25519.Verify(public, append([]byte("\x0dic-state-root"), root...), got.Signature) {
 		t.Error("the signature is not of the tree's root")
 	}

@@ -186,7 +186,9 @@ func (h *Host) text(ptr, size uint64, limit int) string {
 
 // CleanText makes valid UTF-8 of at most limit bytes.
 func CleanText(s string, limit int) string {
-	s = strings.ToValidUTF8(s, "\uFFFD")
+	if !utf8.ValidString(s) { // many times faster than the scan of ToValidUTF8
+		s = strings.ToValidUTF8(s, "\uFFFD")
+	}
 	if len(s) <= limit {
 		return s
 	}
