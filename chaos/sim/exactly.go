@@ -86,8 +86,9 @@ func (o *Outcome) start(child *exec.Cmd) (wait func() error, err error) {
 		return child.Wait, child.Start()
 	}
 	// Nothing of the parent's environment is there: it takes memory. The collector marks while nothing else runs, since how far it has come
-	// would otherwise decide who has to help it. PWD keeps the folder's name out of whole paths.
-	child.Env = []string{"GOMAXPROCS=1", "GODEBUG=gcstoptheworld=2," + onlyFeatures(), "TMPDIR=" + here, "HOME=" + here, "PWD=/proc/self/cwd"}
+	// would otherwise decide who has to help it. PWD keeps the folder's name out of whole paths. With madvdontneed=0, memory that Go
+	// gives back comes again without page faults.
+	child.Env = []string{"GOMAXPROCS=1", "GODEBUG=gcstoptheworld=2,madvdontneed=0," + onlyFeatures(), "TMPDIR=" + here, "HOME=" + here, "PWD=/proc/self/cwd"}
 	r, err := exact.Start(child, exact.Options{Seed: o.chance(), Light: true})
 	if err != nil {
 		return nil, err

@@ -7,6 +7,7 @@ import (
 	"path/filepath"
 	"strings"
 	"sync"
+	"syscall"
 
 	"github.com/lockstep-raft/lockstep/chaos/ground"
 	"github.com/lockstep-raft/lockstep/chaos/plan"
@@ -88,7 +89,7 @@ func (f *files) Create(path string) (snapshot.File, error) {
 	defer f.mu.Unlock()
 	f.next++
 	home := filepath.Join(f.home, "inodes", fmt.Sprint(f.next))
-	file, err := os.OpenFile(home, os.O_CREATE|os.O_EXCL|os.O_RDWR, 0o644)
+	file, err := openPlain(home, os.O_CREATE|os.O_EXCL|os.O_RDWR)
 	if err != nil {
 		return nil, err
 	}
@@ -108,11 +109,16 @@ func (f *files) Open(path string) (snapshot.File, error) {
 	if err := f.step(0, false); err != nil {
 		return nil, err
 	}
-	file, err := os.Open(path)
+	file, err := openPlain(path, os.O_RDONLY)
 	if err != nil {
 		return nil, err
 	}
 	return file, nil
+}
+
+// openPlain opens a regular file. O_NONBLOCK means nothing to one, and spares the four calls by which package os sets it and takes it back.
+func openPlain(path string, flags int) (*os.File, error) {
+	return os.OpenFile(path, flags|syscall.O_NONBLOCK, 0o644)
 }
 
 // Link implements snapshot.FS.

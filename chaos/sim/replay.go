@@ -3,6 +3,7 @@ package sim
 import (
 	"cmp"
 	"context"
+	"errors"
 	"fmt"
 	"maps"
 	"path/filepath"
@@ -34,8 +35,14 @@ func (c *cluster) committed() []*committedRound {
 	return slices.SortedFunc(maps.Values(c.log), func(a, b *committedRound) int { return cmp.Compare(a.entry.Index, b.entry.Index) })
 }
 
+// errUnreplayed ends the replays of a run whose Turn wants none. They are set up all the same: up to its turn, a run must allocate what the others do.
+var errUnreplayed = errors.New("this run does not repeat its log")
+
 // replay repeats the log on a new machine, behind a checkpoint if there is one.
 func (c *cluster) replay(ctx context.Context, from *snapshot.Checkpoint, t memstore.Tracker, visit func(check.Replayed) error) (err error) {
+	if c.opts.Turn.unreplayed {
+		return errUnreplayed
+	}
 	machine, err := c.newMachine(0, "", fsm.Config{Tracker: t, Workers: 1, RootsKept: rootsKept})
 	if err != nil {
 		return err

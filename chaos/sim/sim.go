@@ -378,7 +378,7 @@ func (c *cluster) conclude(ctx context.Context) (Result, error) {
 	if err != nil {
 		r.Verdict = check.Failed(err)
 	} else {
-		r.Verdict = c.suite.Finish(c.opts.Turn.forReplays(ctx))
+		r.Verdict = c.suite.Finish(ctx)
 		c.seizing.Wait()
 		if c.halted.Load() {
 			r.Verdict = c.opts.Turn.stopped(r.Verdict)

@@ -1,7 +1,6 @@
 package sim
 
 import (
-	"context"
 	"errors"
 	"fmt"
 	"maps"
@@ -44,16 +43,6 @@ func decodeTurn(text string) (t Turn, err error) {
 	_, err = fmt.Sscanf(text, "%x %x %d %d %d %d", &t.At, &t.Seed, &calm, &brief, &still, &unreplayed)
 	t.Calm, t.brief, t.still, t.unreplayed = calm == 1, brief == 1, still == 1, unreplayed == 1
 	return t, err
-}
-
-// forReplays is the context that bounds the replays of the log. It has ended if the run is to have none.
-func (t Turn) forReplays(ctx context.Context) context.Context {
-	if !t.unreplayed {
-		return ctx
-	}
-	ended, end := context.WithCancel(ctx)
-	end()
-	return ended
 }
 
 // awaitTurn has the run take its turn when it is time. end ends the run.
