@@ -27,13 +27,13 @@ test-long test-main test-fsmtest race: export GOFLAGS := $(strip $(shell $(GO) e
 test: test-long test-main test-fsmtest
 
 # go test reports packages in the order given. The long ones have their own command, so that they start first and hold back no other line.
-LONG := ./chaos/sim ./node ./cmd/cluster
+LONG := ./chaos/sim ./node ./cmd/cluster ./snapshot ./memstore ./testdata/conformance/spec
 TESTED := -f '{{if or .TestGoFiles .XTestGoFiles}}{{.ImportPath}}{{end}}'
 test-long:
 	$(GO) test -vet=off -timeout 20m -p 3 $(LONG)
 
 test-main:
-	@LOCKSTEP_INSTALL=1 $(GO) test -vet=off -timeout 20m -p 2 $(filter-out $(shell $(GO) list $(LONG)),$(shell $(GO) list $(TESTED) ./... ./testdata/conformance/spec))
+	@LOCKSTEP_INSTALL=1 $(GO) test -vet=off -timeout 20m -p 2 $(filter-out $(shell $(GO) list $(LONG)),$(shell $(GO) list $(TESTED) ./...))
 
 test-fsmtest:
 	cd fsmtest && $(GO) test -vet=off ./...

@@ -240,9 +240,13 @@ func (r *rig) end(s syscall.Signal, replicas ...int) error {
 
 // wait waits until something holds.
 func (r *rig) wait(what string, holds func() bool) error {
+	return r.waitEvery(10*time.Millisecond, what, holds)
+}
+
+func (r *rig) waitEvery(pause time.Duration, what string, holds func() bool) error {
 	ctx, cancel := context.WithTimeout(r.ctx, patience)
 	defer cancel()
-	tick := time.NewTicker(10 * time.Millisecond)
+	tick := time.NewTicker(pause)
 	defer tick.Stop()
 	for !holds() {
 		select {

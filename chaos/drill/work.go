@@ -114,8 +114,9 @@ func (r *rig) status(i int) (s node.StatusReport, ok bool) {
 
 // leader waits for a leader.
 func (r *rig) leader() (int, error) {
+	const pause = 50 * time.Millisecond // an election takes a second or more
 	found := -1
-	err := r.wait("a leader", func() bool {
+	err := r.waitEvery(pause, "a leader", func() bool {
 		for i, p := range r.processes {
 			if p == nil {
 				continue
