@@ -1,7 +1,7 @@
-// Package canister runs one program and keeps its state: it prepares and
-// compiles a module, gives it the functions it may import, runs messages as
-// transactions over a tracked memory, and names what persists between them.
-// It knows nothing of rounds, of Raft, and of files but its own cache.
+// Package canister runs one program and keeps its state. It prepares and compiles
+// a module, and supplies its imports. It runs messages as transactions over a
+// tracked memory, and defines what persists between them. It knows nothing of
+// rounds or Raft, and opens no files but its own cache.
 //
 //	module bytes ──Prepare──▶ Program ──Engine.Compile──▶ Module
 //	               (package program)      (cache.go)        │
@@ -28,18 +28,19 @@
 //	                                or canister_post_upgrade
 //
 // The space in the first three may be written as an underscore, for toolchains
-// that cannot put a space into an export's name: Go writes
+// that cannot put a space into an export's name. Go writes
 //
 //	//go:wasmexport canister_update_put
 //	func put() { ... }
 //
-// for a method named put, AssemblyScript exports a function of that name, and
-// C, Rust and Zig can write either. All entry points take and give nothing;
+// for a method named put. AssemblyScript exports a function of that name, and C,
+// Rust and Zig can write either. Entry points have no parameters or results;
 // arguments and replies go through the ic0 functions. A method that is exported
 // twice, under whatever kind or spelling, is refused.
 //
-// A module that has a table of functions can be called back: the first table's
-// function at an index, with a number as wide as the memory's addresses.
+// A module that has a table of functions can be called back. The host calls a
+// function of the first table by index, with one argument as wide as the memory's
+// addresses.
 //
 // # What an execution leaves behind
 //
@@ -55,39 +56,39 @@
 // Within Together, small executions share one transaction. Their outcomes are
 // those of single transactions (together.go).
 //
-// Who calls whom, in which order, and what becomes of a call that was never
-// answered is the state machine's affair: this package runs one execution at a
-// time and hands out the calls that it wants made. A callback that traps leaves
-// nothing; its cleanup callback is an execution of its own.
+// The state machine routes and orders calls, and deals with unanswered calls.
+// This package runs one execution at a time and returns the calls that the
+// execution requests. A callback that traps leaves nothing; its cleanup callback
+// is an execution of its own.
 //
 // # Stable memory
 //
-// A second memory that upgrades keep, of pages in the memstore.Store like the
-// other. Executions reach it through host functions only, so no tracker is
-// needed: what they write is kept aside in the heap, at most 512 MiB, and
-// compared with the version when the execution ends. It costs the pages that
-// are touched, in time and in fuel.
+// Stable memory is a second memory that survives upgrades. Its pages are in the
+// memstore.Store too. Executions reach it only through host functions, so it
+// needs no tracker. Written pages, at most 512 MiB, stay in the heap. They are
+// compared with the version when the execution ends. Time and fuel grow with the
+// pages touched.
 //
 // # Invariants
 //
-//   - State is all that persists. An instance that was restored from a State
-//     goes on exactly as one that lived through the messages, whatever tracker,
-//     level of optimisation and processor they run on.
+//   - State is all that persists. An instance restored from a State behaves
+//     exactly like the instance that ran the messages. Tracker, level of
+//     optimisation and processor make no difference.
 //   - Nothing of an Outcome depends on the machine: no addresses, no host
 //     errors, no text of the engine's.
-//   - An error says that the world failed and that replicas may now differ.
-//     Traps are never errors and errors are never traps; the engine's limit on
-//     native stack and a growth that the machine cannot satisfy are errors.
+//   - An error says that the world failed and that replicas may now differ. Traps
+//     are never errors and errors are never traps. Reaching the engine's limit on
+//     native stack is an error. So is a growth that the machine cannot satisfy.
 //   - An upgrade replaces a canister or leaves it as it was.
-//   - Host functions check every address against the memory as it is now, and
-//     pay with fuel for the call and for work that grows with a length.
+//   - Host functions check every address against the memory as it is now. They
+//     charge fuel for the call and for work that grows with a length.
 //
 // Preparation and linking read the same tables of host functions.
 //
 // # Without cgo
 //
-// The engine is a C library. A program that is built without cgo has what is above, and nocgo.go in place of the engine and of live
-// canisters: every call that would run a module gives an error.
+// The engine is a C library. In a build without cgo, nocgo.go replaces the engine
+// and live canisters. Every call that would run a module then returns an error.
 //
 // # Goroutines
 //

@@ -1,5 +1,5 @@
-// Package chaos runs clusters and judges them: it starts replicas as processes, lets clients work on them, watches the
-// roots of all replicas, and says in the end whether they agreed.
+// Package chaos runs clusters and judges them. It starts replicas as processes, runs clients against them, and watches their
+// state roots. The verdict says whether the replicas agreed.
 //
 //	                 Run (run.go)
 //	   ┌────────────────┼─────────────────────┐
@@ -9,9 +9,9 @@
 //	   ▼                ▼                     ▼
 //	replicas' processes ◄── client ports (HTTP): remote ──►
 //
-// What runs, what sends and what judges know nothing of each other: a Cluster only starts and ends processes, a Driver only
-// sends messages, which package workload makes, and counts what became of them, an Observer only asks. Everything that is asked
-// of a replica is asked over its client port, as any user could.
+// The three parts know nothing of each other. A Cluster only starts and ends processes. A Driver only sends the messages of
+// package workload and counts their outcomes. An Observer only asks. Every request to a replica goes over its client port, like a
+// user's.
 //
 // A run is also a chaos run without faults. Replicas report their events through a pipe, and all checkers of package check judge them
 // (record.go). The Observer adds what only the client ports show: skipped rounds, and replicas that are unreachable or have stopped.
@@ -21,11 +21,10 @@
 //
 //   - Silence is never agreement. A round counts as compared by k replicas only after k of them have reported the same
 //     root for it (agreement.go). A run in which something could not be seen is undecided, not agreed (verdict.go).
-//   - A call has three ends: an outcome, a certain refusal, or nobody knows. The third stays the third (driver.go).
+//   - A call ends with an outcome, with a certain refusal, or as unknown. An unknown call stays unknown (driver.go).
 //   - A replica's process can't outlive the run, whatever kills the run (process.go). A temporary folder goes away with
 //     the run, or with the next one if the run was killed (folder.go). A folder that isn't a cluster's is never written to.
-//   - A replica that was killed is started again; one that ended because it diverged or failed is not: its folder is
-//     evidence.
+//   - A replica that was killed is started again. A replica that diverged or failed is not: its folder is evidence.
 //
 // # Goroutines
 //
@@ -34,12 +33,12 @@
 //   - Driver.client, one a client: until Driver.Stop.
 //   - watcher.watch, one a replica: until Observer.Stop.
 //   - record.listen, one a replica's process: reads its events until it ends.
-//   - run.watchStart, and one that waits for RunConfig.Stop: until the clients can start.
+//   - run.watchStart, and a goroutine that waits for RunConfig.Stop: until the clients can start.
 //   - Run waits for all of them before it returns.
 //
 // # Sources
 //
-// The three outcomes of a call and the exit codes follow Jepsen and Maelstrom; comparing at a named round instead of
-// "now" avoids the false alarms of the application-hash tests of Tendermint. PR_SET_PDEATHSIG: prctl(2);
-// it is bound to the thread that forks, not to the process.
+// The three outcomes of a call and the exit codes follow Jepsen and Maelstrom. Comparing at a named round instead of "now" avoids
+// the false alarms of the application-hash tests of Tendermint. PR_SET_PDEATHSIG: prctl(2); it is bound to the thread that forks,
+// not to the process.
 package chaos

@@ -1,6 +1,6 @@
-// Package fsm is the replicated state machine: it applies rounds to the canisters of a cluster and gives the state root
-// of every round. It knows nothing of networks, disks and clocks: a round carries its own time, and the
-// engine, the pages and the checkpoint files are handed to it.
+// Package fsm is the replicated state machine: it applies rounds to the canisters of a cluster and computes the state root of
+// every round. It knows nothing of networks, disks and clocks. A round carries its own time. The caller supplies the engine, the
+// pages and the checkpoint files.
 //
 // # One round
 //
@@ -20,37 +20,40 @@
 //	                               ▼
 //	        results into sessions; state root (root.go); published for queries and checkpoints (published.go)
 //
-// A message that changes a canister's life (life.go) waits for all before it and runs alone. So does one to the management
-// canister (management.go); calls of it by canisters are carried out one after the other where the round's calls are routed.
+// A message that changes a canister's life (life.go) waits for all earlier messages and runs alone. So does a message to the
+// management canister (management.go). Calls from canisters to the management canister run one at a time, when the round's calls
+// are routed.
 //
-// Modules are compiled by Compile (compile.go) before their round, beside other rounds; the round finds the code in the engine, also
-// where a canister's MemoryBytes or StackUnits change. What a canister asks the management canister for is compiled in the round.
+// Compile (compile.go) compiles a module before its round, while other rounds run. The round then finds the code in the engine.
+// This also covers a change of a canister's MemoryBytes or StackUnits. Code that a canister requests through the management
+// canister is compiled in the round.
 //
 // # Calls
 //
-// A message opens a call context (context.go), which lives while calls made on its behalf have no response. A call made in
-// round n waits in the callee's queue from the end of round n, runs in n+1 or later, and its response runs the caller's
-// callback in the round after that or later. A client's message that is not answered in its own round is pending: its Result
-// says so and names it by round and position (Ref); a later RoundResult completes it. Its session has the pending result,
-// then the final one; Await waits for it (await.go). While HasWork, the leader proposes rounds without messages. A best-effort
-// call whose deadline comes first is answered with code 6 (SYS_UNKNOWN); the callee's own response is dropped when it comes.
+// A message opens a call context (context.go), which lives while calls made on its behalf have no response. A call made in round
+// n waits in the callee's queue from the end of round n, and runs in n+1 or later. Its response runs the caller's callback at
+// least one round after that. A client's message is pending if its own round does not answer it. Its Result says so and names the
+// message by round and position (Ref). A later RoundResult completes the message. The session holds the pending result, then the
+// final result, for which Await waits (await.go). While HasWork, the leader proposes rounds without messages. A best-effort call
+// whose deadline comes first is answered with code 6 (SYS_UNKNOWN); the callee's own response is dropped when it comes.
 //
-// A sequence number names one message of its session: a second message under the newest number, even with another content, gets the
-// first one's result and does not run. One under an older number is stale.
+// A sequence number names one message of its session. A second message under the newest number gets the first message's result
+// and does not run, even if its content differs. A message under an older number is stale.
 //
 // # Invariants
 //
 //   - The state after a round is a pure function of the state before it and the round's bytes. Worker count, tracker,
 //     Raft batch boundaries, restarts and checkpoint intervals cannot change it.
 //   - Everything that messages can change is in the State: what is hashed is what is checkpointed.
-//   - A failure of the world stops the machine for good: every later call returns that error, and no later round
-//     changes anything. It is never turned into a result, since the other replicas would not see it.
+//   - A failure of the world stops the machine for good: every later call returns that error, and no later round changes
+//     anything. The failure never becomes a result, since the other replicas would not see it.
 //   - A published State is immutable, and its pages stay until the last query or checkpoint that holds it lets go.
-//   - Outcomes go by the state's rule set (rules.go). A log without a charter has the first one for ever.
+//   - Outcomes follow the state's rule set (rules.go). A log without a charter has the first rule set for ever.
 //   - The attestation in a round is compared and forgotten; it never reaches the state.
 //   - Every call gets exactly one response that runs a callback, unless its canister is installed anew before. A response is never
 //     refused.
-//   - A canister runs under its own limits, which it got from the cluster's when it was installed: Limits change nothing of it.
+//   - A canister runs under its own limits, copied from the cluster's at installation. A later change of the cluster's Limits
+//     does not affect the canister.
 //   - A context is in the table if and only if a call of it is outstanding; a canister is stopped only without contexts.
 //   - A live canister is closed when no published state that names it has users.
 //
@@ -81,14 +84,13 @@
 //
 // # Goroutines
 //
-// Apply, Snapshot and Restore run on raft's FSM goroutine; during a round it starts at most Config.Workers goroutines
-// and waits for them. Compile, queries, Inspect, Await, HasWork, Status, Roots and a checkpoint's Persist run beside it on their callers' goroutines.
-// After Restore one goroutine verifies the restored files (proving.go); it ends soon after the machine is closed.
+// Apply, Snapshot and Restore run on raft's FSM goroutine. A round starts at most Config.Workers goroutines and waits for them.
+// Compile, queries, Inspect, Await, HasWork, Status, Roots and a checkpoint's Persist run concurrently, on their callers'
+// goroutines. After Restore one goroutine verifies the restored files (proving.go); it ends soon after the machine is closed.
 //
 // # Sources
 //
-// Schneider, "Implementing Fault-Tolerant Services Using the State Machine Approach" (1990); Ongaro, "Consensus:
-// Bridging Theory and Practice" §6.3 (sessions), hashicorp/raft's FSM contract; the Internet Computer's interface
-// specification (call contexts, reject codes, canister life cycle). docs/canisters.md
-// lists the differences.
+// Schneider, "Implementing Fault-Tolerant Services Using the State Machine Approach" (1990). Ongaro, "Consensus: Bridging Theory
+// and Practice" §6.3 (sessions). The FSM contract of hashicorp/raft. The Internet Computer's interface specification (call
+// contexts, reject codes, canister life cycle). docs/canisters.md lists the differences.
 package fsm

@@ -1,9 +1,8 @@
-// Package memstore keeps the linear memories of one replica: which bytes each of them has, which pages a message
-// changed, and every version of them that somebody still needs.
+// Package memstore keeps the linear memories of one replica. It holds their bytes, the pages that a message changed, and every
+// version that is still in use.
 //
-// It knows nothing of Wasm engines and nothing of Raft. An engine reserves an address range; memstore decides what the
-// range contains, learns what is written into it, and turns a finished message into a new immutable Version, or puts
-// the bytes back.
+// It knows nothing of Wasm engines and nothing of Raft. An engine reserves an address range. Memstore fills the range and tracks
+// writes to it. After a message, memstore makes a new immutable Version or puts the old bytes back.
 //
 //	 checkpoint files          Store: immutable 4 KiB pages, named by handle          Memory: one live linear memory
 //	+----------------+        +---------------------------------------------+        +---------------------------+
@@ -15,73 +14,70 @@
 //
 // # A message
 //
-// Begin arms tracking. The guest runs. Commit collects the candidates that the tracker found, compares each of them by
-// bytes with the page of the old version, copies those that differ into the Store and returns the new Version; Rollback
-// puts the old bytes back. Begin and Commit may also enclose a whole round of messages: then a message that traps is
-// undone by Rollback to the start of the round and by running the round's earlier messages again, which execution being
-// deterministic makes exact.
+// Begin arms tracking. The guest runs. The tracker reports candidates: pages that may be dirty. Commit compares them by bytes
+// with the old version, copies the changed pages into the Store and returns the new Version. Rollback puts the old bytes back.
+// Begin and Commit may also enclose several messages. If a message traps, the caller rolls back to Begin and runs the earlier
+// messages again. Execution is deterministic, so they end as before.
 //
 // # Invariants
 //
-//  1. Nothing that depends on how pages were found leaves this package except through Stats: a Version is a function of
-//     the old version and of the bytes in the memory.
+//  1. Only Stats reveals how pages were found. A Version is a function of the old version and of the bytes in the memory.
 //  2. An absent page and an all-zero page are one thing; no handle ever names an all-zero page of the Store's own making.
-//  3. A page behind a handle never changes while the handle lives. A handle is never reused: its upper half is the
-//     generation of its slot, and every access checks it, so that a stale handle panics instead of reading other bytes.
-//  4. A handle that a newer version no longer names is freed only when every Pin that is older than its replacement is
-//     released.
-//  5. A tracker may report too many pages, never too few. The conformance suite holds each of them against a flat model,
-//     and is itself held against trackers with planted bugs.
-//  6. A page of a checkpoint file is held against its hash before anything that was made of its bytes leaves this package
-//     (proof.go). Which pages a guest can have read is what the page tables say at the end of its message: a page that the
-//     kernel takes back in between, as it may when memory is short, is missed until the file is proven as a whole.
-//  7. A tracker that meets a limit of the machine is replaced (enduring.go), with every page that was written. Only where the bytes of a
-//     memory are lost does it break: then no version leaves it again.
+//  3. A page behind a handle never changes while the handle lives. A handle is never reused: its upper half is the generation of
+//     its slot. Every access checks the generation, so a stale handle panics instead of reading other bytes.
+//  4. A replaced handle is freed only after every Pin from before the replacement is released.
+//  5. A tracker may report too many pages, never too few. The conformance suite compares each tracker with a flat model. Trackers
+//     with planted bugs test the suite.
+//  6. A page of a checkpoint file is checked against its hash before any result of its bytes leaves this package (proof.go). At
+//     the end of a message, the page tables show which pages the guest may have read. Under memory pressure the kernel may evict
+//     a page before then. That page is missed until the whole file is verified.
+//  7. A tracker that meets a limit of the machine is replaced (enduring.go), and no dirty page is lost. A memory breaks only if
+//     its bytes are lost. It then yields no more versions.
 //
 // # Trackers
 //
-// See Tracker. They differ in cost only. A memory takes any Tracking: a Tracker makes the Mechanism of its name, and another package
-// can put a layer around what it makes. The signal handler that naive, prefetch and wholepage need is C (handler.c): it is
-// put on top of the engine's when a memory is attached, serves only addresses of registered memories, takes no lock, and
-// passes everything else on. Under these three a system call must not be given an address in the memory: the kernel
-// answers EFAULT instead of raising the signal. Go and guest code may touch any page.
+// See Tracker. Trackers differ in cost and in the kernel features that they need. A memory accepts any Tracking. A Tracker makes
+// the Mechanism of its name, and another package can wrap that Mechanism. Naive, prefetch and wholepage need a signal handler in
+// C (handler.c). Attaching a memory installs this handler on top of the engine's. The handler takes no lock, serves only
+// addresses of registered memories, and passes other signals on. With these three trackers, never pass an address in the memory
+// to a system call: the kernel returns EFAULT and raises no signal. Go and guest code may touch any page.
 //
-// Adaptive has a SIGTRAP handler (ahead.c), for perf events of its own only: while a memory is cold (not yet write-protected) it brings in, in huge
-// pages, what a guest that fills memory in order is about to write. It runs on the guest's thread. Without perf events
-// (kernel.perf_event_paranoid above 2, seccomp) nothing is brought in. A thread's perf events end with the thread (thread.c).
+// Adaptive has a SIGTRAP handler (ahead.c) for its own perf events only. The handler runs on the guest's thread while a memory is
+// cold (not yet write-protected). If the guest fills memory in order, the handler faults in huge pages ahead of it. Without perf
+// events (kernel.perf_event_paranoid above 2, seccomp) this is off. A thread's perf events end with the thread (thread.c).
 //
-// Adaptive later arms a memory: it write-protects it. For each first write to a page, a worker of the Store then makes 64 other pages
-// private and arms them. It works between messages, and begins near the first writes (copyin.go).
-// A message that comes meanwhile waits for 64 pages,
-// about 100 us; while any memory of the Store has a message running, or a checkpoint file is being proven, nothing is brought
-// in. A memory that is only read, and a query, cost nothing. What is brought in is at most 512 MiB a memory and an
-// eighth of the machine's memory for the process (CopyInConfig); it is given back at Detach. While it is brought in, its bytes
-// stay as they are.
+// Adaptive later arms (write-protects) a memory. For each first write to a page, a worker of the Store then copies in 64 other
+// pages: it makes them private and arms them. Their bytes do not change. The worker runs between messages and begins near the
+// first writes (copyin.go). A message that arrives meanwhile waits for 64 pages, about 100 us. The worker pauses while any memory
+// of the Store runs a message, or a checkpoint file is being verified. Queries, memories that are only read, and memories under 1
+// MiB cost nothing. The copies take at most 512 MiB per memory (CopyInConfig), and an eighth of the machine's memory per process.
+// Detach frees them.
 //
-// Candidates are compared in batches (compare_unsafe.go): first, for all of them, the line of 64 bytes in which the page
-// differed last or in which its fault was, then, page by page, what was equal there. Package internal/pagecmp compares.
+// Candidates are compared in batches (compare_unsafe.go). A first pass compares one 64-byte line of each page: the line of its
+// last difference or of its fault. Pages that are equal there are then compared in full. Package internal/pagecmp compares.
 //
 // A version has one history: of the memories attached to it at most one commits. Others are queries (MemoryConfig.Query).
 //
 // # Without cgo
 //
-// A program that is built without cgo has the Store and its versions, checkpoint files included, with pages in the Go heap and files
-// read and not mapped (nocgo.go), and no live memories: nothing there runs a guest. It is for what simulates a cluster where there is no C.
+// A build without cgo has the Store, its versions and checkpoint files. Pages lie in the Go heap, and files are read instead of
+// mapped (nocgo.go). There are no live memories, so no guest runs. This build serves simulations of a cluster without C.
 //
 // # Goroutines
 //
-// A Store has two that outlive a call, and at most one of each: one that brings in the next slabs (warm.go), started by a commit,
-// which ends when they are in; and one that brings in pages between messages (copyin.go), which ends as soon as no memory has
-// anything to be brought in, and so after the last Detach. Close waits for the first. A Memory's lock is held during a message and
-// during every other call; the second takes it in between. Commit, Rollback and Store.HashAll use short-lived workers for large sets
-// and wait for those that have begun when nothing is left to do; a later one ends at once and touches nothing. A Memory is used by one goroutine at a time; the adaptive tracker ties that goroutine to its thread
-// from Begin to Commit or Rollback, and the guest must run on it. Hashes of many pages are computed on all processors,
-// two at a time on each (HashValues).
+// At most two goroutines of a Store outlive a call. A commit starts the first, which faults in the next slabs and then ends
+// (warm.go). Close waits for it. The second is the copy-in worker (copyin.go). It ends when no memory has pages to copy in, at
+// the latest after the last Detach. A Memory's lock is held during every message and call; the worker takes the lock in between.
+//
+// Commit, Rollback and Store.HashAll use short-lived workers for large sets, and wait for the workers that have begun. A worker
+// that starts too late ends at once and touches nothing. One goroutine at a time may use a Memory. The adaptive tracker locks
+// that goroutine to its thread from Begin to Commit or Rollback. The guest must run on that thread. Hashes of many pages are
+// computed on all processors, two at a time on each (HashValues).
 //
 // # Race detector
 //
-// go test -race runs the whole package; make it -short, signals are slow under it. It does not see accesses to the arena or to linear memories, since these are not
-// Go memory; what it checks is the bookkeeping.
+// go test -race runs the whole package. Add -short, because the detector makes signals slow. The detector checks only the
+// bookkeeping: the arena and linear memories are not Go memory.
 //
 // # Sources
 //

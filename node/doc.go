@@ -1,6 +1,5 @@
-// Package node is one replica of a cluster: hashicorp/raft with its log, its checkpoints and its connections around the state
-// machine of package fsm, and the port where clients call it. It knows nothing of faults; chaos puts them into Config.Wrap and
-// around the process.
+// Package node is one replica of a cluster. It puts hashicorp/raft, a log, checkpoints, connections and a client port around the state
+// machine of package fsm. It knows nothing of faults; chaos puts them into Config.Wrap and around the process.
 //
 // # One message
 //
@@ -27,7 +26,7 @@
 //	                   canister; batcher makes the round; outcome answers
 //	other requests     changes installs, stops and limits canisters, and modules has their code compiled first; queries
 //	client port        server, states, states_read, backup, limits, webpage, help; protocol has its JSON; browser refuses web pages, deadline
-//	                   bounds a request's time
+//	                   bounds a request's time, unused closes connections without a request at shutdown
 //	TLS and tokens     keys loads them, gate checks each request, https is the client's side; package internal/access
 //	for operators      status, dashboard, logbook, tracking; metrics, gauges, diskspace; trace and trace_route follow a message
 //	many messages      stream takes them from one connection (duplex, streamwire); stream_forward passes it on; stream_client sends them
@@ -49,16 +48,16 @@
 //	                                      ◄───────── alive, alive ───────────────────── assembled, every byte verified
 //	        raft goes on ◄─────────────── answer ◄── raft installs ◄── Guards.Install ◄ Transfer.Ticket
 //
-// What has come outlasts a cut, a restart of either side and a change of leader (statesync.go, syncwire.go). Transfers are in
-// the status and the log (transfers.go). On a Network that is no SyncNetwork Raft sends checkpoints whole.
+// Received pages survive a broken connection, a restart of either side and a change of leader (statesync.go, syncwire.go). Transfers
+// are in the status and the log (transfers.go). If the Network is not a SyncNetwork, Raft sends checkpoints whole.
 //
-// A linearizable query waits until the state machine has applied what was committed when the query came, proved by a majority
-// that answers what was sent since (reader.go). A stale one is answered at once, on any replica.
+// A linearizable query waits until the state machine has applied all entries committed before the query arrived. A majority confirms
+// the leader by answering requests sent after that arrival (reader.go). A stale query is answered at once, on any replica.
 //
 // # What can end a replica
 //
 // replica (replica.go) is everything between one opening of its Ground and the next; Node (node.go) has one at a time. A Ground
-// gives the parts below the guards (parts.go): Start's is a data folder and TCP (ground.go), StartOn takes any other.
+// supplies the parts below the guards (parts.go). Start uses a data folder and TCP (ground.go); StartOn accepts any other Ground.
 //
 //	the machine finds another root than the leader's     state diverged: evidence/round-N/report.json, never started again
 //	the disk fails, or the machine does                  state failed: fix the cause and start the node again
@@ -72,51 +71,56 @@
 //
 // A replica that is no member any more has the state removed. It refuses calls until it is added again (standing.go).
 //
-// A log that no readable checkpoint reaches is set aside at the start, with the checkpoints, as evidence (setaside.go). The
-// replica then begins like one with a new folder, but founds no cluster and votes for nobody until a leader has sent it the state. A cluster
-// of one has nobody who could, and is refused instead.
+// A log that no readable checkpoint reaches is set aside at the start, with the checkpoints, as evidence (setaside.go). The replica
+// then begins as with a new folder. It founds no cluster and votes for nobody until a leader has sent it the state. A single replica
+// has no such leader, so it refuses to start instead.
 //
 // # Reading a whole state
 //
 // Two live replicas are compared over their client ports (states.go, states_read.go). POST /v1/states?round=N holds the state after
-// a round, without N the newest, and lists its parts with a hash each; a round to come is waited for up to 5 s, and one that is not
-// kept is answered with 409 and those that are: the newest 17, fewer when what they keep is more than 16 MiB of replaced pages.
-// POST /v1/states/ID/read reads canisters, sessions, pages (64 of each at most) and nodes of page tries (pagetrie.MaxRefs), so that
-// a client finds what differs by descending hashes. DELETE /v1/states/ID gives the state up, and so do 15 s without use and 2
-// minutes in all; 4 are held at most, since their pages stay in memory.
+// round N, or the newest state without N. The answer lists the state's parts with their hashes. The request waits up to 5 s for a
+// future round. A round that is no longer kept gets 409 and the rounds that are. Those are the newest 17, or fewer if they hold over 16
+// MiB of replaced pages.
+//
+// POST /v1/states/ID/read reads canisters, sessions, pages (64 of each at most) and nodes of page tries (pagetrie.MaxRefs). A client
+// finds a difference by descending the hashes. DELETE /v1/states/ID releases the state. It also expires after 15 s without use, or 2
+// minutes in all. At most 4 states are held, since their pages stay in memory.
 //
 // # Outcomes
 //
-// A call that has a result has happened. A call that failed is refused (it certainly did not happen) or unknown (it may have
-// happened): see classify in outcome.go. Only a session makes it safe to send an unknown message again. A session's sequence
-// number names one message: whatever is sent under the newest number again gets the first one's result and does not run; an older number is stale.
+// A call that has a result has happened. A call that failed is refused (it certainly did not happen) or unknown (it may have happened):
+// see classify in outcome.go. Only a session makes it safe to send an unknown message again. A session's sequence number names one
+// message. Any message that repeats the newest number gets the first message's result and does not run. An older number is stale.
 //
 // # Frozen nodes
 //
-// A frozen process takes connections and answers nothing. Whoever waits for a node's answer therefore asks it a quick question after half a
-// second (forward.go). A client goes on to its next address when there is no answer to that within a second. It sends a message outside a session
-// only to a node that has just answered, so that none runs twice. A follower ends a request that it has passed on when another node leads
-// and the old leader is silent: the outcome of a message is unknown, a query is refused.
+// A frozen process takes connections and answers nothing. A caller therefore probes a node after waiting half a second for its answer
+// (forward.go). A client with several addresses tries the next if the probe gets no answer within a second. Such a client sends a
+// message outside a session only to a node that has just answered, so that no message runs twice. A follower ends a forwarded request
+// when another node leads and the old leader is silent. A message's outcome is then unknown, and a query is refused.
 //
 // # Requests
 //
-// A request has the time that its header Lockstep-Timeout gives, an hour at most, or Config.RequestTimeout. Each node on the way passes on what
-// is left. Bodies take from Config.QueueBytes what has come of them, not what is announced. One that brings no byte for 10 s is refused.
+// The header Lockstep-Timeout sets a request's time limit, an hour at most; the default is Config.RequestTimeout. Each node on the way
+// passes on the remaining time. A body counts against Config.QueueBytes by the bytes received, not the length announced. A body that
+// stalls for 10 s is refused.
 //
-// A web page that the user has open can send requests to this port. Refused with 403 are requests that may change something and come from
-// another origin, and all requests whose Host is no IP address, localhost, host of Config.Peers, name in the certificate or one of Config.AllowHosts (browser.go).
-// A name below localhost is a canister's web site (webpage.go).
+// A web page that the user has open can send requests to this port. So a request from another origin gets 403 if it may change
+// something (browser.go). Any request with an unknown Host gets 403 too. Known hosts are IP addresses, localhost, hosts of
+// Config.Peers, names in the certificate and Config.AllowHosts. A name below localhost is accepted as a canister's web site
+// (webpage.go).
 //
 // # Invariants
 //
 //   - Each sender gets its own message's result, or an error with an outcome; none waits after Stop has returned.
-//   - What package raftguard promises of the log, of checkpoints and of votes.
-//   - No entry of the log reaches raft, another replica or the state machine that is not what was stored: the log is set aside.
-//   - A replica acknowledges nothing for longer than groundEvery after its folder or its log was deleted (groundWatcher).
-//   - No byte of Raft is exchanged with a node of another cluster, and none that a link has changed is read.
-//   - A replica that holds a client's message knows its cluster's identity, for ever, and hears no leader and no candidate without it (belonging).
+//   - The promises of package raftguard hold for the log, checkpoints and votes.
+//   - A damaged log entry never reaches raft, another replica or the state machine: the log is set aside.
+//   - A replica stops acknowledging within groundEvery after its folder or its log was deleted (groundWatcher).
+//   - No byte of Raft is exchanged with a node of another cluster, and no byte damaged in transit is read.
+//   - A replica that holds a client's message knows its cluster's identity for ever. It ignores leaders and candidates without that
+//     identity (belonging).
 //   - Nothing of a checkpoint reaches raft, the list of checkpoints or the state machine before all of it is there and verified. A
-//     peer's lengths are bounded before they are used, and so are its connections (package link); its stream costs at most three times
+//     peer's lengths are bounded before they are used, and so are its connections (package link). Its stream costs at most three times
 //     Config.CheckpointBytes on disk.
 //   - A folder with evidence of a divergence is not served from and takes no part in elections.
 //

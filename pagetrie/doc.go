@@ -1,5 +1,5 @@
-// Package pagetrie is a persistent, mergeable, Merkle-hashed map from uint64 to small handles: the map from page index
-// to page of every version of every memory.
+// Package pagetrie is a persistent, mergeable, Merkle-hashed map from uint64 to small handles. Every version of a memory
+// uses such a map from page index to page.
 //
 // It is the big-endian Patricia trie of Okasaki & Gill, "Fast Mergeable Integer Maps" (1998), with their vocabulary
 // (prefix, branching, join, merge), and these changes:
@@ -20,31 +20,31 @@
 //
 // # Invariants
 //
-// The shape is a function of the contents ([FromSorted] is its definition; FORMAT.md has it in words), so equal maps have
-// equal roots, and every operation that shares subtrees can compare them by pointer. [Map.Check] walks all of it.
+// The shape is a function of the contents: [FromSorted] defines it, and FORMAT.md describes it. So equal maps have equal
+// roots, and operations can compare shared subtrees by pointer. [Map.Check] verifies the whole structure.
 //
-// A node never changes once a [Map] has it, but for what it remembers of its hash. Values are handles without pointers:
-// buckets are not scanned by the garbage collector, and of a leaf it looks at one word.
+// A node never changes once a [Map] has it, except for its cached hashes. Values are handles without pointers. The garbage
+// collector skips buckets and scans one word of a leaf.
 //
-// An absent key and a page of zeros are the same thing to the users of this package: they never insert a zero page.
+// Users of this package never insert a page of zeros: an absent key stands for it.
 //
 // # Hash
 //
-// The root is SHA-256 over the shape, see FORMAT.md. It is computed when asked for, and only for nodes that are new
-// since the last time: a changed entry costs two messages a level, of at most 8 and 4 hashes each. Nodes that do not depend
-// on each other are worked on together, so that their cache misses overlap and, by sha256x2, two are hashed in little more
-// than the time of one. [DiffRemotes] finds what differs between maps on two other machines, a level a round
-// trip; [RemoteDiff] does with one that is here, and [Map.Prove] makes proofs of presence and absence. Whatever comes from
-// elsewhere must have not only the right digests but the shape of its contents.
+// The root is SHA-256 over the shape, see FORMAT.md. It is computed on demand, and only for nodes that are new since the
+// last time. A changed entry costs two SHA-256 messages per level, of at most 8 and 4 hashes. Independent nodes are hashed
+// together, so their cache misses overlap. Package sha256x2 hashes two in little more than the time of one. [DiffRemotes]
+// compares two remote maps, with one round trip per level. [RemoteDiff] compares a remote map with a local map. [Map.Prove]
+// makes proofs of presence and absence. Remote data must have both the right digests and the shape that its contents
+// demand.
 //
 // # Stored maps
 //
-// A map can lie in a file and be used without being built ([Stored]): a branch that is not in memory is known by prefix,
-// number of entries and digest, and is read from a [Source] when a key below it matters. What is read is built anew and must
-// have the digest, or nothing of it is used. Operations on such a map panic with *[Unreadable] if that fails; whoever works
-// on them defers [CatchUnreadable].
+// A map can lie in a file and be used without being built ([Stored]). A branch that is not in memory is known by prefix,
+// number of entries and digest. It is read from a [Source] when a key below it is needed. The branch is then rebuilt, and
+// used only if it matches the digest. Otherwise the operation panics with *[Unreadable], so callers defer
+// [CatchUnreadable].
 //
 // # Goroutines
 //
-// The package starts none. Maps may be used by any number of them at once; a Builder by one.
+// The package starts none. Any number of goroutines may use a Map at once, but only one may use a Builder.
 package pagetrie

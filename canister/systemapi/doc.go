@@ -1,49 +1,47 @@
-// Package systemapi is what canisters may import: the System API of the
-// Internet Computer (ic0), WASI preview 1, and the few functions that
-// AssemblyScript and Emscripten want.
-// It is tables of functions, each a row of name, type,
-// the occasions from which it may be called, and what it does. It knows nothing
-// of the engine.
+// Package systemapi has the functions that canisters may import. They are the
+// Internet Computer's System API (ic0), WASI preview 1, and a few functions for
+// AssemblyScript and Emscripten. Each function is a table row: name, type,
+// permitted occasions (kinds of execution) and implementation. The package knows
+// nothing of the engine.
 //
 //	engine ──Dispatch(Func, words)──▶ Host ──▶ Machine: memory, fuel, clock, stable memory
 //	                                   │
 //	                                   └──▶ Effects: answer, calls, timer, certified data
 //
 // A module with a 64-bit memory has the same System API with i64 for every
-// address and size; the older functions with 32-bit stable memory and 64-bit
-// amounts of cycles, WASI, and AssemblyScript's functions are for modules with
-// a 32-bit memory.
+// address and size. WASI and AssemblyScript's functions need a 32-bit memory. So
+// do the older functions with 32-bit stable memory and 64-bit amounts of cycles.
 //
 // # Rules
 //
 //   - Every address is checked against the memory as it is now, without
 //     wrapping; work that grows with a length is paid with fuel.
-//   - Called from the wrong occasion a function traps, and so it does where the
+//   - A function traps when called on the wrong occasion, and wherever the
 //     specification says so. A trap's text is the same on every replica.
-//   - What belongs to a blockchain answers "none": no cycles (amounts are 0,
-//     sending some traps), no root key, no threshold keys, no environment
-//     variables, an unnamed subnet.
+//   - Blockchain features are absent. Amounts of cycles are 0, and sending cycles
+//     traps. There is no root key, threshold key, environment variable or subnet
+//     name.
 //   - A query gets a data certificate, signed by a test key (certificate.go).
 //   - debug_print and trap take any address.
 //
 // # AssemblyScript
 //
-// The module env has what its compiler binds by default: abort, seed, trace,
-// Date.now, performance.now, process.exit and console. What prints goes to the
-// canister's log; time is the round's. Imports that there are none of come with
-// advice (ImportAdvice).
+// The module env has the functions that the compiler binds by default: abort,
+// seed, trace, Date.now, performance.now, process.exit and console. Output goes
+// to the canister's log; time is the round's. ImportAdvice says what to do about
+// an unknown import.
 //
 // # WASI
 //
-// The world behind WASI has a clock that stands at the round's time, randomness
-// made from the round and the message, standard output and error that go to
-// the canister's log, an empty standard input, and nothing else: no arguments,
-// environment, files, folders or sockets. No mathematical functions are
-// offered: a module brings its own, which are the same on every processor.
+// The clock stands at the round's time. Randomness derives from the round and the
+// message. Standard output and error go to the canister's log, and standard input
+// is empty. There are no arguments, environment, files, folders or sockets. No
+// mathematical functions are offered: a module brings its own, which are the same
+// on every processor.
 //
-// Deviations: to wait takes no time, it sets the canister's clock forward, where
-// it stays until the rounds have caught up; waiting for nothing that can happen
-// traps; proc_exit traps whatever the code; addresses outside memory give
+// Deviations: a wait takes no time and sets the canister's clock forward. The
+// clock stays there until the rounds have caught up. A wait that could never end
+// traps. proc_exit traps with any exit code. An address outside memory returns
 // EFAULT.
 //
 // # Sources

@@ -12,17 +12,17 @@
 // A replica's process is this same program. Through a pipe it tells its parent its log entries, its answer to each message, and its roots.
 // Each answer that a client got is compared with those of all replicas. A pipe outlives its writer, so a kill loses nothing that was told.
 //
-// Links are TCP proxies, one a directed pair of replicas: what a dialled connection carries forward belongs to the pair, what it
-// carries back to the opposite pair.
+// Links are TCP proxies, one for each directed pair of replicas. Bytes from the dialling replica belong to that pair. Bytes that
+// come back belong to the opposite pair.
 //
 // # Invariants
 //
-//   - Nothing needs root, and nothing outlives the run: processes die with their parent (PR_SET_PDEATHSIG and a pipe that ends),
-//     temporary folders are removed in the end.
-//   - Each fault is undone by who began it, and counted references decide when a replica that several faults hold down runs again.
-//   - What this package can't inject it refuses before the start (Supports), and leaves out of the plans that it draws (Draw).
-//   - A fault counts as verified when, after its end, every replica that may be up has reported the root of a round that is at
-//     least as new as the newest one known at its end; all these roots were compared.
+//   - Nothing needs root, and nothing outlives the run. Processes die with their parent (PR_SET_PDEATHSIG and a pipe that ends).
+//     Temporary folders are removed in the end.
+//   - The code that began a fault undoes it. If several faults hold a replica down, a reference count decides when it runs again.
+//   - Supports refuses, before the start, faults that this package can't inject. Draw leaves them out of its plans.
+//   - A fault counts as verified once every replica that should be up has caught up. Each must report a root for the newest round
+//     known at the fault's end, or a later round. All these roots are compared.
 //   - A replica that stopped for a reason of its own is started again only if a fault of the plan has broken its disk.
 //
 // # Goroutines
@@ -32,8 +32,8 @@
 //   - run.tell reports progress, run.early waits for an interrupt, and strike.returned for a wiped replica: end with the run at the latest.
 //   - child.Process on a thread of its own and member.listen, one each a replica's process: end when it has ended.
 //   - proxy.accept, one a pair, and five a connection: end with network.close.
-//   - In a replica's process: reporter.run and storeFaults.listen, which end with the process, and storeFaults.handOver, one a
-//     transfer of leadership, which ends when raft has answered.
+//   - In a replica's process, reporter.run and storeFaults.listen end with the process. storeFaults.handOver, one for each
+//     transfer of leadership, ends when raft has answered.
 //
 // # Sources
 //

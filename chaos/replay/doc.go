@@ -1,5 +1,5 @@
-// Package replay repeats the log of a stopped replica on a fresh state machine and holds every root that it finds against
-// everything that says what the root should be.
+// Package replay repeats the log of a stopped replica on a fresh state machine. It compares each state root with every record of
+// what that root should be.
 //
 //	raft.db (read-only) ── rounds ──▶ Machine ── root after each round ──▶ compared with
 //	checkpoint or empty ── start ───────┘                                    · what later rounds attest
@@ -7,25 +7,26 @@
 //	                                                                         · roots that the caller knows (Config.Known)
 //	first difference ──▶ search: the rounds since the last agreement again, message by message ──▶ Finding
 //
-// A Finding names the round, the message, the canister, the page and the bytes, as far as what is left to compare with
-// allows: two machines that differ (another tracker, another level of optimisation) are taken apart message by message; if
-// they do not differ, the replayed state is held against the nearest checkpoint.
+// A Finding names the round, the message, the canister, the page and the bytes, as far as the remaining data allows. If two
+// machines differ (another tracker, another level of optimisation), the search compares them message by message. Otherwise it
+// compares the replayed state with the nearest checkpoint.
 //
 // Compare and CompareLive find what differs between two checkpoints or two live replicas. Rescue repeats a log for cluster import.
 //
 // # Invariants
 //
-//   - Nothing in the replica's folder is written. A folder in use is refused: its lock is held, shared, while it is open.
-//   - A round's attestation is taken out before the machine sees the round: the comparison happens here, and goes on to say
-//     where the difference comes from.
+//   - Nothing in the replica's folder is written. A folder in use is refused. A replay holds a shared lock while the folder is
+//     open.
+//   - A round's attestation is taken out before the machine sees the round. This package compares the roots itself, so it can go
+//     on to find the cause of a difference.
 //   - Rounds at the end of a log that nobody attests may never have been committed. They are repeated, and counted apart.
-//   - A search writes what changed since the start of the replay, into Config.Scratch: what it keeps refers to the files of the
-//     checkpoint that it began from.
+//   - A search writes only the changes since the start of the replay, into Config.Scratch. Its checkpoints refer to the files of
+//     the starting checkpoint.
 //   - A log entry that can't be read ends a replay with an EntryError; it is never skipped.
 //
 // # Goroutines
 //
-// None of its own; a Machine has those that its package says.
+// The package starts none. Package fsm lists those of a Machine.
 //
 // # Sources
 //
