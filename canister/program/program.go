@@ -5,8 +5,6 @@ import (
 	"encoding/hex"
 	"slices"
 	"strconv"
-
-	"github.com/lockstep-raft/lockstep/pagetrie/sha256x2"
 )
 
 // Version names the rules of preparation. Modules prepared by different
@@ -183,7 +181,7 @@ func Prepare(wasm []byte, cfg Config) (*Program, error) {
 	if err := m.checkGlobals(); err != nil {
 		return nil, err
 	}
-	p := &Program{Hash: sha256x2.Sum(wasm), Original: wasm, Binary: binary, Wide: m.wide(), Sections: m.custom,
+	p := &Program{Hash: sha256.Sum256(wasm), Original: wasm, Binary: binary, Wide: m.wide(), Sections: m.custom,
 		entries: make(map[string]bool), methods: make(map[string]method)}
 	_, p.KeepMemory = m.custom[keepMemorySection]
 	p.HasTable = len(m.tables) > 0 && m.tables[0].ref == FuncRef
