@@ -7,8 +7,9 @@ LINK := '-ldflags=-s -w $(if $(shell command -v ld.gold),-extldflags=-fuse-ld=go
 
 .PHONY: check pairs flaky test test-long test-main test-fsmtest vet race campaign certain orders seeds canisters starters platforms public package package-check story upgrade-check members-campaign monitoring-check
 
-# The tests' heaps are small and short-lived: collecting less often saves processor time and page faults.
+# The tests' heaps are small and short-lived: collecting less often, and keeping freed pages, saves processor time and page faults.
 vet test-long test-main test-fsmtest race seeds platforms: export GOGC ?= 400
+test-long test-main race: export GODEBUG ?= madvdontneed=0
 
 # vet fills the build cache. The tests then run side by side, so that one computes while another waits.
 check: vet platforms
@@ -26,11 +27,12 @@ vet:
 test-long test-main test-fsmtest race: export GOFLAGS := $(strip $(shell $(GO) env GOFLAGS) $(LINK)) # for the builds that tests make, too
 test: test-long test-main test-fsmtest
 
-# go test reports packages in the order given. The long ones have their own command, so that they start first and hold back no other line.
-LONG := ./chaos/sim ./node ./cmd/cluster ./snapshot ./memstore ./testdata/conformance/spec
+# go test reports packages in the order given. Those that take long or mostly wait have their own command. So they start first, hold back
+# no other line, and leave no processor idle at the end.
+LONG := ./chaos/real ./chaos/sim ./node ./cmd/cluster ./snapshot ./chaos ./raftguard ./testdata/conformance/spec
 TESTED := -f '{{if or .TestGoFiles .XTestGoFiles}}{{.ImportPath}}{{end}}'
 test-long:
-	$(GO) test -vet=off -timeout 20m -p 3 $(LONG)
+	$(GO) test -vet=off -timeout 20m -p 4 $(LONG)
 
 test-main:
 	@LOCKSTEP_INSTALL=1 $(GO) test -vet=off -timeout 20m -p 2 $(filter-out $(shell $(GO) list $(LONG)),$(shell $(GO) list $(TESTED) ./...))
@@ -39,9 +41,9 @@ test-fsmtest:
 	cd fsmtest && $(GO) test -vet=off ./...
 
 # The race detector cannot see memory that the engine and the page faults change; memstore/doc.go says what it covers.
-# pagetrie starts no goroutine, so only its concurrent tests can have a race.
+# pagetrie starts no goroutine, so only its concurrent tests can have a race. The test of the session table starts none either.
 race:
-	$(GO) test -vet=off -race -short ./fsm
+	$(GO) test -vet=off -race -short -skip TestSessionTableAgainstMap ./fsm
 	$(GO) test -vet=off -race -short -run 'Concurrent|TestNoPartialRestore|TestDamageUnderATransfer' ./pagetrie ./snapshot
 
 # 1 000 drawn seeds run twice, and each pair must be equal: half an hour of processor time.

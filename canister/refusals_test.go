@@ -52,10 +52,14 @@ func repeated(text string, times int) string {
 		if !ok {
 			return b.String()
 		}
+		text = tail
+		if !strings.Contains(item, "%") {
+			b.WriteString(strings.Repeat(item, times))
+			continue
+		}
 		for i := range times {
 			b.WriteString(strings.ReplaceAll(item, "%", strconv.Itoa(i)))
 		}
-		text = tail
 	}
 }
 

@@ -319,6 +319,9 @@ func (b *testbed) checkLive(when string) error {
 }
 
 func mismatch(a, b []byte) int {
+	if bytes.Equal(a, b[:len(a)]) {
+		return -1
+	}
 	for i := range a {
 		if a[i] != b[i] {
 			return i

@@ -1,6 +1,7 @@
 package node
 
 import (
+	"bytes"
 	"crypto/sha256"
 	"errors"
 	"io"
@@ -20,6 +21,7 @@ import (
 
 	"github.com/lockstep-raft/lockstep/node/link"
 	"github.com/lockstep-raft/lockstep/pagetrie"
+	"github.com/lockstep-raft/lockstep/pagetrie/sha256x2"
 	"github.com/lockstep-raft/lockstep/snapshot"
 )
 
@@ -48,6 +50,8 @@ func (p pages) clone() pages { return maps.Clone(p) }
 func (p pages) HashValue(v pagetrie.Value) pagetrie.Hash { return hashPage(p[uint64(v)]) }
 
 func hashPage(b []byte) pagetrie.Hash { return pagetrie.Hash(sha256.Sum256(b)) }
+
+func hashPair(a, b []byte) (x, y pagetrie.Hash) { return sha256x2.Sum2(a, b) }
 
 func (p pages) state(round uint64) snapshot.State {
 	edit := pagetrie.Map{}.Edit()
@@ -140,7 +144,7 @@ func newSyncEnd(t testing.TB, id string, routes ...Peer) *syncEnd {
 func (e *syncEnd) open(addr string) {
 	e.t.Helper()
 	var err error
-	if e.store, err = snapshot.OpenStore(snapshot.Config{Dir: e.dir, Hashing: snapshot.Hashing{Page: hashPage}, Merge: snapshot.MergeWhenAsked,
+	if e.store, err = snapshot.OpenStore(snapshot.Config{Dir: e.dir, Hashing: snapshot.Hashing{Page: hashPage, Pair: hashPair}, Merge: snapshot.MergeWhenAsked,
 		VerifyOnOpen: snapshot.VerifyIndexes, MaxBytes: 1 << 30, FS: e.fs}); err != nil {
 		e.t.Fatal(err)
 	}
@@ -285,15 +289,16 @@ func (e *syncEnd) stream() []byte {
 	if err != nil || len(metas) == 0 {
 		e.t.Fatal(metas, err)
 	}
-	_, r, err := e.store.Open(metas[0].ID)
+	meta, r, err := e.store.Open(metas[0].ID)
 	if err != nil {
 		e.t.Fatal(err)
 	}
-	b, err := io.ReadAll(r)
+	b := bytes.NewBuffer(make([]byte, 0, meta.Size+bytes.MinRead))
+	_, err = b.ReadFrom(r)
 	if err := errors.Join(err, r.Close()); err != nil {
 		e.t.Fatal(err)
 	}
-	return b
+	return b.Bytes()
 }
 
 // leftovers are the names in the store's folder that are no checkpoints.
@@ -416,14 +421,14 @@ func newSyncPair(t *testing.T) *syncPair {
 // same checks that the follower has the leader's newest checkpoint, every byte of it sound, and keeps nothing else.
 func (p *syncPair) same(t *testing.T) {
 	t.Helper()
-	if string(p.leader.stream()) != string(p.follower.stream()) {
+	if !bytes.Equal(p.leader.stream(), p.follower.stream()) {
 		t.Error("the follower's checkpoint is not the leader's")
 	}
 	metas, err := p.follower.store.List()
 	if err != nil {
 		t.Fatal(err)
 	}
-	if _, err := snapshot.Verify(filepath.Join(p.follower.dir, metas[0].ID), snapshot.Hashing{Page: hashPage}); err != nil {
+	if _, err := snapshot.Verify(filepath.Join(p.follower.dir, metas[0].ID), snapshot.Hashing{Page: hashPage, Pair: hashPair}); err != nil {
 		t.Error(err)
 	}
 	if left := p.follower.leftovers(); len(left) > 0 {

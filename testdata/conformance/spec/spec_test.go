@@ -17,6 +17,7 @@ import (
 	"path/filepath"
 	"slices"
 	"strings"
+	"sync"
 	"testing"
 
 	"github.com/bytecodealliance/wasmtime-go/v44"
@@ -140,11 +141,16 @@ type action struct {
 type value struct {
 	Type     string
 	LaneType string `json:"lane_type"`
-	Value    json.RawMessage
+	Value    lanes
 }
 
-// play runs one script.
-func play(t *testing.T, engine *wasmtime.Engine, path string, sum *tally) {
+// parsed holds the commands of scripts by path: each level of optimisation plays them.
+var parsed sync.Map
+
+func readScript(t *testing.T, path string) []command {
+	if commands, ok := parsed.Load(path); ok {
+		return commands.([]command)
+	}
 	text, err := os.ReadFile(path)
 	if err != nil {
 		t.Fatal(err)
@@ -153,12 +159,19 @@ func play(t *testing.T, engine *wasmtime.Engine, path string, sum *tally) {
 	if err := json.Unmarshal(text, &script); err != nil {
 		t.Fatal(err)
 	}
+	parsed.Store(path, script.Commands)
+	return script.Commands
+}
+
+// play runs one script.
+func play(t *testing.T, engine *wasmtime.Engine, path string, sum *tally) {
 	s := &stage{t: t, engine: engine, sum: sum, named: make(map[string]*pair), script: filepath.Base(path)}
 	defer s.close()
-	for _, c := range script.Commands {
+	for _, c := range readScript(t, path) {
 		s.line = c.Line
 		var wasm []byte
 		if c.Filename != "" && c.ModuleType != "text" {
+			var err error
 			if wasm, err = os.ReadFile(filepath.Join(filepath.Dir(path), c.Filename)); err != nil {
 				t.Fatal(err)
 			}

@@ -155,17 +155,16 @@ func hasReference(list []value) bool {
 	return slices.ContainsFunc(list, func(v value) bool { return strings.HasSuffix(v.Type, "ref") })
 }
 
-// bits are a constant's words; a NaN stays text, as its bits are not given.
-func (v value) lanes() []string {
-	var one string
-	var many []string
-	if json.Unmarshal(v.Value, &one) == nil {
-		return []string{one}
+// lanes are a constant's words; a NaN stays text, as its bits are not given.
+type lanes []string
+
+// UnmarshalJSON reads one word, or a list of them.
+func (l *lanes) UnmarshalJSON(text []byte) error {
+	if text[0] == '[' {
+		return json.Unmarshal(text, (*[]string)(l))
 	}
-	if err := json.Unmarshal(v.Value, &many); err != nil {
-		panic(fmt.Sprintf("constant %s: %v", v.Value, err))
-	}
-	return many
+	*l = make(lanes, 1)
+	return json.Unmarshal(text, &(*l)[0])
 }
 
 func laneBits(kind string) int {
@@ -189,7 +188,7 @@ func parseLane(text string) uint64 {
 
 // arguments are what the engine's binding takes for a constant.
 func (v value) arguments() []any {
-	lanes := v.lanes()
+	lanes := v.Value
 	switch v.Type {
 	case "i32":
 		return []any{int32(parseLane(lanes[0]))}
@@ -223,7 +222,7 @@ func isExpected(got []uint64, want []value) bool {
 			return false
 		}
 		size := laneBits(kind)
-		for i, lane := range v.lanes() {
+		for i, lane := range v.Value {
 			bits := got[i*size/64] >> (i * size % 64)
 			if size < 64 {
 				bits &= 1<<size - 1

@@ -1,7 +1,6 @@
 package spec_test
 
 import (
-	"encoding/json"
 	"fmt"
 	"strconv"
 	"strings"
@@ -71,7 +70,7 @@ func TestWideMemories(t *testing.T) {
 				s.line = i
 				step := command{Type: "assert_trap", Text: c.trap, Action: action{Type: "invoke", Field: fmt.Sprintf("f%d", i)}}
 				if c.trap == "" {
-					value := value{Type: "i64", Value: json.RawMessage(strconv.Quote(strconv.FormatInt(c.want, 10)))}
+					value := value{Type: "i64", Value: lanes{strconv.FormatInt(c.want, 10)}}
 					step.Type, step.Expected = "assert_return", append(step.Expected, value)
 				}
 				s.act(step)
