@@ -5,7 +5,7 @@ GO ?= go
 # Each test binary holds the engine. gold links it in half the time that GNU ld takes, and without tables for debuggers in a third less.
 LINK := '-ldflags=-s -w $(if $(shell command -v ld.gold),-extldflags=-fuse-ld=gold)'
 
-.PHONY: check pairs flaky test test-long test-main test-fsmtest vet race campaign certain orders seeds canisters starters platforms public package package-check story upgrade-check members-campaign monitoring-check
+.PHONY: check pairs flaky test test-long test-main test-fsmtest vet race race-all campaign certain orders seeds canisters starters platforms public package package-check story upgrade-check members-campaign monitoring-check
 
 # The tests' heaps are small and short-lived: collecting less often, and keeping freed pages, saves processor time and page faults.
 vet test-long test-main test-fsmtest race seeds platforms: export GOGC ?= 400
@@ -41,10 +41,17 @@ test-fsmtest:
 	cd fsmtest && $(GO) test -vet=off ./...
 
 # The race detector cannot see memory that the engine and the page faults change; memstore/doc.go says what it covers.
-# pagetrie starts no goroutine, so only its concurrent tests can have a race. The test of the session table starts none either.
+# The sweeps repeat a few paths for each byte, seed or size. Here they run only without the detector, which makes them ten times slower.
+SWEEPS := BadDeltas|BadStreams|CheckpointCostsWhatChanged|DamageUnderATransfer|DiskStaysWithinBound|EveryBit|EveryBitOfKeptPages|EveryLength|ForgedTree
+SWEEPS := $(SWEEPS)|Incremental|Pyramid|RestoreReads|SessionTableAgainstMap|StoredDamage|StoredMemory|Stream|TransferResumes|TransferSendsWhatIsMissing
+# pagetrie starts no goroutine, so only its concurrent tests can have a race.
 race:
-	$(GO) test -vet=off -race -short -skip TestSessionTableAgainstMap ./fsm
-	$(GO) test -vet=off -race -short -run 'Concurrent|TestNoPartialRestore|TestDamageUnderATransfer' ./pagetrie ./snapshot
+	@$(GO) test -vet=off -race -short -p 1 -skip '^Test($(SWEEPS))$$' ./snapshot ./fsm
+	$(GO) test -vet=off -race -short -run Concurrent ./pagetrie
+
+# The sweeps and all of pagetrie with the race detector too: about 4 minutes of processor time.
+race-all:
+	$(GO) test -vet=off -race -short ./pagetrie ./snapshot ./fsm
 
 # 1 000 drawn seeds run twice, and each pair must be equal: half an hour of processor time.
 pairs:
