@@ -22,7 +22,7 @@
 //   - Silence is never agreement. A round counts as compared by k replicas only after k of them have reported the same
 //     root for it (agreement.go). A run in which something could not be seen is undecided, not agreed (verdict.go).
 //   - A call ends with an outcome, with a certain refusal, or as unknown. An unknown call stays unknown (driver.go).
-//   - A replica's process can't outlive the run, whatever kills the run (process.go). A temporary folder goes away with
+//   - A replica's process can't outlive the run, whatever kills the run (chaos/internal/child). A temporary folder goes away with
 //     the run, or with the next one if the run was killed (folder.go). A folder that isn't a cluster's is never written to.
 //   - A replica that was killed is started again. A replica that diverged or failed is not: its folder is evidence.
 //

@@ -46,5 +46,5 @@
 //
 // The manual pages ptrace(2), seccomp(2), vdso(7) and futex(2). Go's runtime: os_linux.go (how a program starts), sysmon and retake in
 // proc.go, vdso_linux.go, symtab.go. The idea of one thread at a time is rr's (O'Callahan and others, "Engineering Record And Replay For
-// Deployability", 2017); Hermit (facebookexperimental/hermit) has virtual time besides.
+// Deployability", 2017). Hermit (facebookexperimental/hermit) has virtual time besides.
 package exact

@@ -1,3 +1,3 @@
-// Package figure is how measurements are told that the project holds itself to: what was done, what is to be reached, what was measured,
-// and whether that is enough. `cluster bench` prints them.
+// Package figure formats measurements against the project's targets. Each figure says what was done, the
+// target, the result, and whether the target is met. `cluster bench` prints them.
 package figure

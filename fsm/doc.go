@@ -1,6 +1,6 @@
 // Package fsm is the replicated state machine: it applies rounds to the canisters of a cluster and computes the state root of
-// every round. It knows nothing of networks, disks and clocks. A round carries its own time. The caller supplies the engine, the
-// pages and the checkpoint files.
+// every round. It knows nothing of networks and clocks. A round carries its own time. The caller supplies the engine, the
+// pages and the checkpoint files. Only TableVersion opens a file directly (table.go).
 //
 // # One round
 //

@@ -1,7 +1,7 @@
 // Package fsmtest tests any state machine of hashicorp/raft.
 //
-// Every replica applies the same commands, so every replica must come to the same state: today, after a restart, and from a snapshot of
-// another one. [Run] takes a machine and looks for whatever breaks that. It needs no assertion and no server:
+// Every replica applies the same commands, so every replica must reach the same state. That also holds after a restart, and after restoring
+// another replica's snapshot. [Run] takes a machine and looks for whatever breaks that. It needs no assertion and no server:
 //
 //	func TestFSM(t *testing.T) {
 //		fsmtest.Run(t, fsmtest.Options{
@@ -26,7 +26,7 @@
 //
 // # In a cluster
 //
-// A machine that passes then runs in simulated clusters of real rafts, in virtual time: replicas lose their power, are cut off, and are sent snapshots.
+// A machine that passes then runs in simulated clusters of real rafts, in virtual time. Replicas lose their power, are cut off, and are sent snapshots.
 // Each replica must come to what the log alone gives. This part needs Go 1.25, and go test -short leaves it out.
 //
 //	story (story.go) ─► cluster (cluster.go, drive.go) ──► member, life (member.go): raft behind internal/raftguard
@@ -42,9 +42,13 @@
 // # What is a failure, and what a note
 //
 // A failure says what differs, and lists the fewest commands that show it. Its last line repeats it.
-// A note is for the owner to judge, and is seen with go test -v: snapshots whose bytes differ though they restore the same state, state that
-// comes from Log.AppendedAt, memory that differs where neither answers nor snapshots do, goroutines that are left over, and a part
-// in virtual time that did not run to its end.
+// A note is for the owner to judge; go test -v shows it. Notes report:
+//
+//   - snapshots whose bytes differ though they restore the same state;
+//   - state that comes from Log.AppendedAt;
+//   - memory that differs where neither answers nor snapshots do;
+//   - goroutines that are left over;
+//   - a part in virtual time that did not run to its end.
 //
 // Machines that are treated alike show what differs by itself: a folder, a start time, a count of this process. That is no finding.
 //
@@ -57,4 +61,5 @@
 // Run calls the machine from one goroutine, as raft does. Only Persist has its own, beside Apply. While Run looks at memory it holds the
 // machine's mutexes, so background goroutines and the race detector are no trouble. The parts in virtual time are processes of their own: the
 // test's binary, started again with this test only. So TestMain and the test's set-up run again, once for each seed of exact clusters.
+// In those processes, replicas, requests and a real-time watchdog have their own goroutines.
 package fsmtest

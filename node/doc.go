@@ -149,6 +149,9 @@
 //	                           none of them later; its connections' end with link.Layer's Close
 //	waitGroup                  ends with what it waits for; outlives Stop only when the disk hangs for closeTimeout
 //
+// server.cluster (dashboard.go), server.traceOnOthers and founder.ask start a goroutine for each replica that they ask, and wait for all.
+// checkpointer.close closes the store on a goroutine, and waits for it with waitGroup.
+//
 // # Sources
 //
 // Ongaro, "Consensus: Bridging Theory and Practice" §3 (Raft), §5.1 (compaction), §6.4 (read index).

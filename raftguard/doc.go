@@ -12,15 +12,15 @@
 //
 // These are the defects of hashicorp/raft 1.7.3. Numbers are issues of github.com/hashicorp/raft. Plans and plants are run by Lockstep's command cluster.
 //
-//	A damaged newest checkpoint makes raft panic at the start, since the log is cut behind it.
-//		guard: Raft starts only from a checkpoint that the log joins on to. The log reaches back to the oldest one.
+//	A damaged newest checkpoint makes raft panic at the start, since the log entries before it are deleted.
+//		guard: Raft starts only from a checkpoint that the log continues without a gap. The log reaches back to the oldest one.
 //		issue: #85
 //		shown by: cluster chaos --plant raft-bad-checkpoint-panic
 //	The stream of a refused snapshot is read as the next message, and the leader never gets the answer. Version 1.7.3 does so only for a foreign protocol version.
 //		guard: The stream of a refused snapshot is read to its end. Lockstep sends snapshots on a connection of their own.
 //		issue: #212
 //		shown by: cluster chaos --plant raft-unread-snapshot
-//	A leader whose disk hangs goes on to lead, and nothing is written any more.
+//	A leader whose disk hangs stays leader, and nothing is written any more.
 //		guard: After three election time-outs the leader falls silent, so that another one is elected.
 //		issue: #503
 //		shown by: cluster chaos --plant raft-hung-store
@@ -32,35 +32,35 @@
 //		guard: The contradicted, uncommitted entries are cut off and the replica opens again.
 //		issue: #697
 //		shown by: cluster chaos --plant raft-install-livelock --runs 20
-//	A checkpoint that arrives late takes the state machine back.
+//	A checkpoint that arrives late rolls the state machine back.
 //		guard: A checkpoint at or below what was applied changes nothing.
 //		shown by: cluster chaos --plant raft-stale-install --runs 20
-//	One lost answer ends a pipeline's reader while its writer goes on: the follower is sent nothing more.
-//		guard: Answers are taken in the reader's place.
+//	After one lost response, raft stops reading a pipeline but keeps writing to it. The pipeline blocks, and the follower receives no more entries.
+//		guard: The guard keeps reading the pipeline's responses.
 //		shown by: cluster chaos --plant raft-pipeline-wedge --runs 20
-//	Heartbeats change the term beside raft's own goroutine. An old leader then writes entries in the new leader's term: replicas can commit different values.
-//		guard: Heartbeats reach raft in its turn.
+//	Heartbeats change the term outside raft's main goroutine. An old leader then writes entries in the new leader's term: replicas can commit different values.
+//		guard: Raft handles heartbeats only on its main goroutine.
 //		issue: #695
 //		shown by: cluster chaos --plant raft-heartbeat-term --runs 20
-//	A candidate that is sent a checkpoint notes the leader but does not follow: it refuses everybody its vote for good.
-//		guard: It becomes nobody's follower before it is asked for a vote.
-//	A follower whose checkpoint is newer than its leader knows is sent the older one without end.
-//		guard: Entries that the checkpoint covers are passed over.
+//	A candidate that receives a checkpoint records the leader but stays a candidate. It then refuses every vote request.
+//		guard: The guard makes it a follower without a leader before it handles a vote request.
+//	If a follower's checkpoint is newer than the leader knows, the leader resends its older checkpoint for ever.
+//		guard: Entries that the checkpoint covers are skipped.
 //	A second transfer of leadership to a silent peer waits for ever, and the leader refuses every round, in later terms too.
 //		guard: After three election time-outs the replica starts again.
 //		issue: #696
 //		shown by: cluster chaos --plant raft-transfer-wedge --runs 20
-//	A snapshot's folder is renamed before it is synced. After a power failure its files are gone, and the log is cut behind them.
+//	A snapshot's folder is renamed before it is synced. After a power failure its files are gone, and the log entries before it are deleted.
 //		guard: Not in raftguard: the snapshot store must sync a snapshot before it names it, as Lockstep's does.
 //		issue: #744
 //		shown by: cluster chaos --plant raft-unsynced-snapshot
-//	A read is proved by answers that were sent before it began.
-//		guard: Only answers to what was sent after the read began count.
+//	Responses sent before a read began can confirm leadership for that read.
+//		guard: Only responses to requests sent after the read began count.
 //
 // # How to adopt it
 //
 //  1. Put CheckedLog and CheckedStable around your stores, below everything else. They find what a disk has damaged. They refuse what was stored
-//     without them: begin each replica with empty stores, one replica at a time, and let the leader send it the state.
+//     without them. Begin each replica with empty stores, one replica at a time, and let the leader send it the state.
 //  2. Write a Marker, such as a file beside the stores. It must say Joining before the empty stores are made. It keeps a replica that has lost its
 //     disk from electing a leader that lacks what was acknowledged. Without a Marker, never start a replica of a cluster with empty stores.
 //  3. Call Open with the stores, the transport and the state machine. Put nothing between Open and raft: layers of your own go below.
@@ -77,8 +77,8 @@
 // # Invariants
 //
 //   - After the first error of a store, no connection carries a byte and nothing reaches the state machine (Fence).
-//   - The log has no gap, and nothing in it contradicts the newest snapshot. It reaches back to the oldest snapshot kept and holds the entry at the newest
-//     one, or begins behind it and answers for its term (guardedLog.GetLog).
+//   - The log has no gap, and nothing in it contradicts the newest snapshot. It reaches back to the oldest snapshot kept. It holds
+//     the newest snapshot's entry, or begins after that entry and still reports its term (guardedLog.GetLog).
 //   - A snapshot from a leader never takes the state machine back (installGuard).
 //   - What is deleted from the log is covered by a snapshot or provably not committed.
 //   - No entry is committed before the leader has it on disk, also with Config.SendAhead (ahead.go).

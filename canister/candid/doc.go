@@ -7,7 +7,7 @@
 //
 // All types are known: the primitive ones, opt, vec, record, variant, func,
 // service and principal, recursive ones too. Encode follows the types that a
-// service asks for; without them it takes an integer to be an int, as the
+// service asks for. Without them it takes an integer to be an int, as the
 // Candid tools do, unless the text says otherwise (5 : nat). Decode prints
 // what was sent, each number with its type. DecodeAs prints what a receiver
 // makes of it that takes other types, as Candid's subtyping has it.

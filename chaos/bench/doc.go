@@ -1,5 +1,5 @@
-// Package bench measures chaos runs: how fast they go, what they catch and how fast, and what judging them costs, against the figures
-// that the project holds itself to. It is what `cluster bench chaos` prints.
+// Package bench measures chaos runs: their speed, which bugs they catch and how soon, and the cost of judging them.
+// It compares the results with the project's targets. It is what `cluster bench chaos` prints.
 //
 //	speed.go     simulated time and faults for each unit of processor time; faults of real runs
 //	module.go    simulated time with the user's module

@@ -21,8 +21,7 @@
 //   - A violation carries the events that contradict each other, and the faults before them.
 //   - Config.Window bounds what is kept of rounds, log entries and calls. Elections and faults are kept for the whole run, and with
 //     Config.Replays so is an event for each message.
-//   - A history without its end, as a run whose recorder was killed leaves it, does not say what did not happen: what is wrong only because
-//     something is missing is undecided then (testdata/cut).
+//   - A killed recorder leaves a history without its end. There, a violation that rests only on a missing event is undecided (testdata/cut).
 //
 // A checker that never failed has shown nothing. So each checker must find a violation in its files testdata/bad/CHECKER.WORDS.jsonl.
 // Tests also change the events that it sees, and it must then miss one. Three checkers have no such files: faults-fired only counts,

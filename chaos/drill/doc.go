@@ -1,5 +1,5 @@
-// Package drill rehearses disasters: each drill starts a cluster, lets it work, does something terrible to it, repairs it in the
-// way that an operator would, and then proves that nothing came of it.
+// Package drill rehearses disasters. Each drill starts a cluster, lets it work, damages it, and
+// repairs it as an operator would. Then it checks that the state is unharmed.
 //
 //	rig: processes in a temporary folder ── work ── disaster ── repair ── work ──▶ all replicas at one round with one root
 //	                                                                                │ stop
@@ -7,9 +7,9 @@
 //
 // # Invariants
 //
-//   - A drill passes only if every replica reached the same round with the same root, every root that any replica reported on
-//     the way equals that of an undisturbed replay of the log, and the disaster is known to have happened (a checkpoint was
-//     set aside, a kill hit a temporary folder, the disk was full). A disaster that could not be brought about is undecided
+//   - A drill passes only if every replica reached the same round with the same root. Every root reported on the way must equal
+//     the root from an undisturbed replay of the log. The disaster must have happened: a checkpoint was set aside, a kill hit a
+//     temporary folder, or the disk was full. A disaster that could not be brought about is undecided
 //     or skipped, with the reason, never passed.
 //   - The first replica is the archive: it keeps its whole log, is never wiped, and its log is never damaged.
 //   - Processes end with this one, temporary folders with the drill (chaos.Folder).
@@ -19,6 +19,7 @@
 //
 //   - child.Process, one a replica that runs, on a thread of its own (PR_SET_PDEATHSIG); it ends with the process.
 //   - rig.work starts a few clients and waits for them.
+//   - rig.killAt starts a goroutine that repeats rig.work until the kill, and waits for it.
 //
 // # Sources
 //

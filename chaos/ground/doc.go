@@ -7,7 +7,7 @@
 //
 // # Faults
 //
-// A fault of package plan acts here, for both simulators: on messages by RuleOf, Swizzle and Redeliver, on a disk by DiskFaults, and on a life by
+// A fault of package plan acts here, for both simulators. It acts on messages by RuleOf, Swizzle and Redeliver, on a disk by DiskFaults, and on a life by
 // Trap, Gate and Disk.After.
 //
 // # Time

@@ -8,9 +8,8 @@
 //	{"at":4200000,"kind":"returned","outcome":"ok","op":1,"index":5,"round":1,"ran":1,"text":"replied"}
 //
 // A history is JSON Lines: a header, then one event a line, in the order in which they were recorded. It is only ever added to,
-// so that what a killed run has left can still be read. Recording and judging are apart: a run hands its events to a
-// Recorder, which writes them and tells an online checker; the same events are read again by a Scanner whenever somebody wants
-// to judge an old run by a newer checker.
+// so that what a killed run has left can still be read. Recording and judging are separate. A run hands its events to a
+// Recorder, which writes them and tells an online checker. A Scanner reads the events back, so a newer checker can judge an old run.
 //
 //	runner ──Add──► Recorder ──► history.jsonl, faults.jsonl ──Scanner──► checkers, report
 //	                   └──Observe──► checkers, online
@@ -19,8 +18,8 @@
 //
 //   - What a kind of event has and has not is in one table, kindSpecs; Recorder and Scanner both refuse what does not fit.
 //   - Times come in events, as durations since the run began. Nothing here reads a clock.
-//   - The order of the lines is the order in which the recorder was told. Of one node, or of one client, it is the order in
-//     which things happened; between them At decides, as far as the runner's clock is to be believed.
+//   - The order of the lines is the order in which the recorder was told. The events of one node or client appear in the
+//     order in which they happened. At orders all others, as accurately as the runner's clock allows.
 //   - A call has three outcomes, and one that never returned is unknown. Unknown is never turned into refused.
 //
 // The only goroutines are the callers'. The idea of one recorded history that is judged apart is porcupine's and etcd's.

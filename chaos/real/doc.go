@@ -30,6 +30,7 @@
 //   - run.fault, one a fault of the plan: ends with its fault; Run waits for all before the quiet ending.
 //   - sender.Client.Run, one a client, and clients.probe, which asks for rounds after the last fault: end with the run.
 //   - run.tell reports progress, run.early waits for an interrupt, and strike.returned for a wiped replica: end with the run at the latest.
+//   - run.plantLie, if Lie is set: ends with the run at the latest. strike.kill starts one for each victim and waits for them.
 //   - child.Process on a thread of its own and member.listen, one each a replica's process: end when it has ended.
 //   - proxy.accept, one a pair, and five a connection: end with network.close.
 //   - In a replica's process, reporter.run and storeFaults.listen end with the process. storeFaults.handOver, one for each

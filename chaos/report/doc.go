@@ -11,8 +11,8 @@
 //	                      and agreement, and porcupine's picture of the newest calls, or of those around a violation
 //
 // The page is made of the history and its verdict alone, so that an old folder can be shown and judged again (Rejudge). It holds its own
-// style, script and data and needs no network. Long runs are thinned out to what a screen can show before they are put into the page, and of very
-// many faults and events the newest are in it: its size hardly grows with the run. The page says what it leaves out.
+// style, script and data and needs no network. The page's size hardly grows with the run. Long runs are thinned out to what a screen can
+// show. If there are very many faults and events, the page keeps the newest. The page says what it leaves out.
 //
 // Nothing here runs in the background. The history is being written from Create to Finish; everything else is written by Finish
 // under its final name only when it is whole.

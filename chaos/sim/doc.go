@@ -74,6 +74,8 @@
 //	seize                       one, at the first violation: when it holds the replicas' states
 //	limit                       outside the bubble: ends the process that takes too long
 //
+// A replica without guards also runs bare.checkpoints, and one goroutine for each call that waits for raft (bare.go).
+// In the parent process, Pool.RunAll and search.escapes start workers and wait for them.
 // A child process ends with its result; nothing outlives it.
 //
 // # Sources

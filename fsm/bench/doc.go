@@ -1,5 +1,5 @@
-// Package bench measures checkpoints: what they cost on disk, on the wire, in time, and in the rounds that run beside them, against
-// the figures that the project holds itself to. It is what `cluster bench checkpoint` prints.
+// Package bench measures checkpoints: what they cost on disk, on the wire, in time, and in the rounds that run beside them.
+// It compares the results with the project's targets. It is what `cluster bench checkpoint` prints.
 //
 //	plain.go     one memory of random pages without a canister
 //	disk.go      its checkpoints: bytes written, merges, room on disk, the time to write and to verify

@@ -6,5 +6,5 @@
 //	route POST /v1/sessions                          HTTP routes
 //
 // The lists stand in the folder api, one file for each release. Lines may be added in later releases; none may go or change. A
-// name that moves leaves an alias, a forwarding function or a constant at its old place: Go counts it as there, and so do the lists.
+// name that moves leaves an alias, a forwarding function or a constant at its old place. Go counts the name as present, and so do the lists.
 package api

@@ -23,7 +23,7 @@
 // # Torn or damaged
 //
 // After a record's fdatasync, the head is written with the record's end as durable. The head reaches the disk with the next sync, or when the
-// kernel writes it back. A bad record before durable is damage: it was acknowledged. A bad record behind durable was torn by a crash, and is dropped.
+// kernel writes it back. A bad record before durable is damage: it was acknowledged. A bad record after durable was torn by a crash, and is dropped.
 //
 // Two faults together are mistaken: the power fails before the head is on disk, and the disk also damages the newest record. That record
 // counts as torn. A killed process leaves the head in the page cache, so this needs a crash of the machine.

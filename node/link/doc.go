@@ -1,5 +1,5 @@
-// Package link carries the connections between replicas: who may talk to whom, which bytes arrived as they were sent, and an end
-// for all of them at once. It knows nothing of what is said on them.
+// Package link carries the connections between replicas. It decides who may connect, checks that bytes arrive as
+// sent, and can close all connections at once. It knows nothing of what is said on them.
 //
 // A dialled connection begins with a greeting (greeting.go): both nodes say what they are (hello.go), and whether they fit together
 // (acquaintances.go). If they do not, the connection ends with the reason on both sides. Frames with checksums follow in both directions (frames.go). Layer owns the listener

@@ -1,8 +1,8 @@
 // Package logfile tells a sound log file from a damaged one, before anything relies on it.
 //
 // A replica's log, term and vote are one file. Package internal/wal checks a file of its own format. The other kind is a bbolt file (raft-boltdb).
-// bbolt trusts its pages: a wrong one is a panic, on a goroutine of
-// its own when the file is opened for writing, or a fault of memory, or an entry that is not found. Check reads the file by itself,
+// bbolt trusts its pages. A damaged page causes a panic, a memory fault or a missing entry. When the file is
+// opened for writing, the panic is on bbolt's own goroutine. Check reads the file by itself,
 // page by page, and believes nothing:
 //
 //	page 0, 1   meta: the root, the size in pages, a checksum; the newer one counts
@@ -21,6 +21,6 @@
 //
 // # Sources
 //
-// The file format is bbolt's, version 2 (go.etcd.io/bbolt 1.4, internal/common); what it asks of a tree when it looks for free
-// pages is the least that is asked here.
+// The file format is bbolt's, version 2 (go.etcd.io/bbolt 1.4, internal/common). Check requires
+// at least as much of a tree as bbolt does when it looks for free pages.
 package logfile

@@ -19,5 +19,6 @@
 //
 // # Goroutines
 //
-// One for each client during a slice, and two for the gRPC connection. No process or folder outlives Run.
+// One for each client during a slice, and two for the gRPC connection. One waits for each etcd process to
+// end. ServeBare starts one that proposes rounds. No process or folder outlives Run.
 package rounds
