@@ -20,7 +20,7 @@ import (
 // the same members, none that answers was told of others, and none has rounds. Each replica decides this for itself; the membership that they write is the same.
 // If a member has rounds, or lost them, there is a cluster: the replica joins it, as one does that has set its log aside, and never founds another.
 //
-// Of two groups that were told of different members one at most begins: a replica answers before it asks, so the later of two hears the other. That is why
+// Of two groups that were told of different members and can reach each other, one at most begins: a replica answers before it asks, so the later of two hears the other. That is why
 // it waits long for an answer, unless nobody is there to give one. A member's other list counts until that member names the same one, also while it is silent.
 type founder struct {
 	members []string // ascending
@@ -195,12 +195,20 @@ func (f *founder) decide(answers map[string]heard) (step foundingStep, why strin
 	switch {
 	case joins != "":
 		return stepJoin, joins
-	case agree > len(f.members)/2 && (other == "" || begun): // what has begun needs this replica, whatever others were told
+	case agree > len(f.members)/2 && (other == "" || begun && !f.rivalHasBegun()): // what has begun needs this replica
 		return stepFound, ""
 	case other != "":
 		return stepWait, other
 	}
 	return stepWait, fmt.Sprintf("no answer from %s: the cluster begins when a majority of %s is there", strings.Join(silent, ", "), strings.Join(f.members, ", "))
+}
+
+// rivalHasBegun reports whether a member with another list held a cluster when it was last heard.
+func (f *founder) rivalHasBegun() bool {
+	return slices.ContainsFunc(f.members, func(id string) bool {
+		last := f.known.Heard(id)
+		return last != nil && last.Holding != link.HoldsNothing && !slices.Equal(last.Members, f.members)
+	})
 }
 
 // beginFounding prepares a replica without a log to found a cluster. One that is a cluster by itself, or whose network cannot ask others, founds it

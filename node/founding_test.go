@@ -198,6 +198,14 @@ func TestFounderRemembersAnotherList(t *testing.T) {
 	if step, why := f.decide(onlyN2); step != stepWait || !strings.Contains(why, "node n3 was told of the members n1, n2, n3, n4, n5") {
 		t.Errorf("n3 is silent after another list: step %d, %q", step, why)
 	}
+	// n2 has never heard n3, and has begun. It gets no majority if n3 has begun too.
+	begun := map[string]heard{"n2": {hello: &link.Hello{Cluster: "c", From: "n2", Members: three, Holding: link.HoldsMembers}}}
+	for holding, want := range map[link.Holding]foundingStep{link.HoldsNothing: stepFound, link.HoldsMembers: stepWait, link.HoldsRounds: stepWait} {
+		known.Judge(&link.Hello{Cluster: "c", From: "n3", Members: []string{"n3", "n4"}, Holding: holding})
+		if step, why := f.decide(begun); step != want {
+			t.Errorf("n2 has begun, and n3 holds %d: step %d, %q", holding, step, why)
+		}
+	}
 	known.Judge(&link.Hello{Cluster: "c", From: "n3", Members: three})
 	if step, why := f.decide(onlyN2); step != stepFound {
 		t.Errorf("n3 is silent after the same list: step %d, %q", step, why)

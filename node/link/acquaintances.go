@@ -68,13 +68,6 @@ func (a *Acquaintances) Heard(id string) *Hello {
 	return a.heard[id]
 }
 
-// Forget makes a replica that was heard of, and does not answer now, one that was not.
-func (a *Acquaintances) Forget(id string) {
-	a.mu.Lock()
-	defer a.mu.Unlock()
-	delete(a.heard, id)
-}
-
 // Judge hears what another replica says of itself, and says why this one does not talk to it; "" if it does.
 func (a *Acquaintances) Judge(other *Hello) string {
 	own := a.own.Load()
