@@ -77,7 +77,7 @@ func explainAll(w io.Writer) error {
 	for _, name := range check.Names() {
 		fmt.Fprintf(t, "  %s\t%s\n", name, inShort(check.Doc(name)))
 	}
-	fmt.Fprintln(t, "\nRare paths: a batch of 300 seeds that misses one is undecided")
+	fmt.Fprintf(t, "\nRare paths: a batch of %d seeds that misses one is undecided\n", check.ManySeeds)
 	for _, name := range history.MarkNames() {
 		fmt.Fprintf(t, "  %s\t%s\n", name, name.Doc())
 	}

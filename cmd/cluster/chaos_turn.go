@@ -24,8 +24,8 @@ const statesFolder = "states"
 func (t *turnOptions) register(c *cobra.Command) {
 	f := c.Flags()
 	f.DurationVar(&t.until, "until", 0, "end one simulated run at this moment of virtual time, and keep a checkpoint of each replica: for cluster inspect and cluster diff")
-	f.Uint64Var(&t.seed, "then-seed", 0, "go on behind --until, but with other delays, random numbers and order: each number is another run")
-	f.BoolVar(&t.calm, "then-calm", false, "go on behind --until without any further fault, and with no message but what shows that the cluster works")
+	f.Uint64Var(&t.seed, "then-seed", 0, "go on after --until, but with other delays, random numbers and order: each number is another run")
+	f.BoolVar(&t.calm, "then-calm", false, "go on after --until without any further fault, and with no message but what shows that the cluster works")
 }
 
 // check refuses what has no effect or no meaning. alone says whether one simulated plan is run.
@@ -36,7 +36,7 @@ func (t *turnOptions) check(alone bool) error {
 	case t.until == 0:
 		return errors.New("--then-seed and --then-calm go on from a moment: name it with --until")
 	case t.until < 0 || t.until > plan.MaxTime:
-		return fmt.Errorf("--until %v: use a moment up to %v", t.until, plan.MaxTime)
+		return fmt.Errorf("--until %v: use a moment after the start, up to %v", t.until, plan.MaxTime)
 	case !alone:
 		return errors.New("--until is for one simulated plan: --seed or --plan")
 	}

@@ -74,7 +74,7 @@ func (r *Run) start() error {
 	}
 	r.cmd.SysProcAttr.Ptrace = true
 	if err := r.cmd.Start(); errors.Is(err, syscall.EPERM) {
-		return fmt.Errorf("the system does not permit to trace programs (ptrace), as exact runs must: %w", err)
+		return fmt.Errorf("the system does not permit tracing (ptrace), which exact runs need: %w", err)
 	} else if err != nil {
 		return err
 	}
