@@ -5,16 +5,19 @@ GO ?= go
 # Each test binary holds the engine. gold links it in half the time that GNU ld takes, and without tables for debuggers in a third less.
 LINK := '-ldflags=-s -w $(if $(shell command -v ld.gold),-extldflags=-fuse-ld=gold)'
 
-.PHONY: check pairs flaky test test-long test-main test-fsmtest vet race race-all campaign certain orders seeds canisters starters platforms public package package-check story upgrade-check members-campaign monitoring-check
+.PHONY: check check-here pairs flaky test test-long test-main test-fsmtest vet race campaign certain orders seeds canisters starters platforms public package package-check story upgrade-check members-campaign monitoring-check
 
 # The tests' heaps are small and short-lived: collecting less often, and keeping freed pages, saves processor time and page faults.
 vet test-long test-main test-fsmtest race seeds platforms: export GOGC ?= 400
 test-long test-main race: export GODEBUG ?= madvdontneed=0
 
+check:
+	@.ci/tracked $(MAKE) --no-print-directory check-here
+
 # vet fills the build cache. The tests then run side by side, so that one computes while another waits.
-check: vet platforms
+check-here: vet platforms
 	@echo "2 of 2: tests, some with the race detector too; a line for each package when it has passed"
-	@$(MAKE) --no-print-directory -j3 test race
+	@$(MAKE) --no-print-directory -j3 race test
 	@echo "all checks passed"
 
 vet:
@@ -41,25 +44,16 @@ test-fsmtest:
 	cd fsmtest && $(GO) test -vet=off ./...
 
 # The race detector cannot see memory that the engine and the page faults change; memstore/doc.go says what it covers.
-# The sweeps repeat a few paths for each byte, seed or size. Here they run only without the detector, which makes them ten times slower.
-SWEEPS := BadDeltas|BadStreams|CheckpointCostsWhatChanged|DamageUnderATransfer|DiskStaysWithinBound|EveryBit|EveryBitOfKeptPages|EveryLength|ForgedTree
-SWEEPS := $(SWEEPS)|Incremental|Pyramid|RestoreReads|SessionTableAgainstMap|StoredDamage|StoredMemory|Stream|TransferResumes|TransferSendsWhatIsMissing
-# pagetrie starts no goroutine, so only its concurrent tests can have a race.
 race:
-	@$(GO) test -vet=off -race -short -p 1 -skip '^Test($(SWEEPS))$$' ./snapshot ./fsm
-	$(GO) test -vet=off -race -short -run Concurrent ./pagetrie
-
-# The sweeps and all of pagetrie with the race detector too: about 4 minutes of processor time.
-race-all:
-	$(GO) test -vet=off -race -short ./pagetrie ./snapshot ./fsm
+	$(GO) test -vet=off -race -short -timeout 20m ./pagetrie ./fsm ./snapshot
 
 # 1 000 drawn seeds run twice, and each pair must be equal: half an hour of processor time.
 pairs:
 	LOCKSTEP_SEEDS=30001-31000 $(GO) test -v -count=1 -timeout 3h -run TestSameSeedSameRun ./chaos/sim
 
-# Every kept plan and every planted bug, shrunk too: half an hour.
+# Every planted bug, shrunk too: half an hour.
 campaign:
-	LOCKSTEP_PLANS=all LOCKSTEP_PLANTS=all $(GO) test -timeout 2h ./chaos/sim/...
+	LOCKSTEP_PLANTS=all $(GO) test -timeout 2h ./chaos/sim/...
 
 # For how many planted bugs the moment of no return names the bug's own event: about 5 minutes of processor time.
 certain:

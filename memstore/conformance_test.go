@@ -18,7 +18,7 @@ func conform(dir string, name Tracker, c choices, sabotage func(*Memory) Mechani
 	if err != nil {
 		return nil, err
 	}
-	b := &testbed{choices: c, store: s, tracker: name, sabotage: sabotage, maxWasm: 12, dir: dir}
+	b := &testbed{choices: c, store: s, tracker: name, sabotage: sabotage, maxWasm: 24, dir: dir}
 	err = b.run()
 	if e := s.Close(); err == nil {
 		err = e
@@ -50,7 +50,7 @@ func firstSeed(t testing.TB) (uint64, bool) {
 // TestConformance holds every tracker against a flat model and against compare.
 func TestConformance(t *testing.T) {
 	first, single := firstSeed(t)
-	n := programs(t, 14)
+	n := programs(t, 40)
 	if single {
 		n = 1
 	}

@@ -20,7 +20,7 @@ func TestCopyInWorker(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	lives, messages := 3, 120
+	lives, messages := 6, 120
 	if testing.Short() {
 		lives, messages = 2, 60
 	}
@@ -124,7 +124,7 @@ type pastModel struct {
 	model   []byte
 }
 
-const lifeStart, lifeMost = 512, 1024 // pages
+const lifeStart, lifeMost = 1024, 2048 // pages
 
 func attachBeside(s *Store, v Version, size int, query bool) (*engine, *Memory, error) {
 	e, err := newEngine(lifeMost*PageSize, size)

@@ -138,9 +138,6 @@ func bucketAt(n node, key uint64) (*bucket, bool) {
 // TestRehashing counts what a root costs after every kind of change, on dense, half-empty and scattered keys: exactly the nodes
 // and the groups that are not as they were, whatever the nodes remember.
 func TestRehashing(t *testing.T) {
-	if testing.Short() {
-		t.Skip("long, and of one goroutine: the race detector finds nothing in it")
-	}
 	for _, p := range keyPatterns {
 		for _, n := range []int{40, 300, 6000} {
 			for _, k := range []int{1, 10, 200} {

@@ -79,9 +79,6 @@ func (s *mapSource) stored(t testing.TB) Map {
 
 // TestStored: a stored map gives what the map gives that it is stored from, whatever is asked of it first.
 func TestStored(t *testing.T) {
-	if testing.Short() {
-		t.Skip("long, and of one goroutine: the race detector finds nothing in it")
-	}
 	forPatterns(t, 25, func(t *testing.T, p keyPattern, r *rand.Rand, size int) {
 		_, _, a, b := related(r, p, size)
 		h := testHasher{}

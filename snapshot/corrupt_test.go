@@ -65,21 +65,19 @@ func mustFind(t *testing.T, s *Store, id string, what func() string) {
 	}
 }
 
-// TestEveryBit flips every bit of every file of a small checkpoint; of pages, where all bits are alike, every third.
+// TestEveryBit flips every bit of every file of a small checkpoint.
 func TestEveryBit(t *testing.T) {
+	t.Parallel()
 	s, mem, id := layeredStore(t, 3)
 	dir := mem.find("/store/" + id)
 	if err := verifyFolder(s.fs, "/store/"+id); err != nil {
 		t.Fatal(err)
 	}
+	step := 1
+	if testing.Short() {
+		step = 7
+	}
 	for name, f := range dir.names {
-		step := 1
-		if strings.HasSuffix(name, pageFileSuffix) {
-			step = 3
-		}
-		if testing.Short() {
-			step = 7
-		}
 		for bit := 0; bit < 8*len(f.data); bit += step {
 			f.data[bit/8] ^= 1 << (bit % 8)
 			mustFind(t, s, id, func() string { return fmt.Sprintf("bit %d of %s", bit, name) })
@@ -163,9 +161,7 @@ func TestEveryLength(t *testing.T) {
 
 // TestRandomDamage does everything that disks and people do to files, many times.
 func TestRandomDamage(t *testing.T) {
-	if testing.Short() {
-		t.Skip("takes minutes under the race detector, which sees the same goroutines in TestConcurrent")
-	}
+	t.Parallel()
 	s, mem, id := layeredStore(t, 60)
 	dir := mem.find("/store/" + id)
 	older := files(mem.find("/store/checkpoint-2-3-0"))

@@ -190,9 +190,7 @@ func applyWrite(to *inode, o operation, durable bool, mode crashMode, rng *rand.
 // and opens what is left: the newest checkpoint is the one before the cut or the one being made, whole, and nothing is
 // damaged.
 func TestCrashAtEveryOperation(t *testing.T) {
-	if testing.Short() {
-		t.Skip("takes minutes under the race detector, which sees the same goroutines in TestConcurrent")
-	}
+	t.Parallel()
 	s := newStory()
 	s.open(t)
 	models := map[uint64]*model{}
@@ -221,7 +219,10 @@ func TestCrashAtEveryOperation(t *testing.T) {
 	s.change(4)
 	step(9, func() { write(t, s.store, 9, s.model) })
 
-	const rounds = 4
+	rounds := 4
+	if testing.Short() {
+		rounds = 1
+	}
 	last := uint64(0)
 	for n := range len(s.fs.journal) + 1 {
 		last = max(last, returned[n])

@@ -13,6 +13,7 @@ import (
 // TestIncremental is a long random run: after every checkpoint and merge the newest holds the model, every kept one is
 // sound, and the bounds of doc.go hold.
 func TestIncremental(t *testing.T) {
+	t.Parallel()
 	for seed := range uint64(5) {
 		rng := rand.New(rand.NewPCG(seed, 5))
 		c := Config{Keep: 2 + int(seed%2)}
@@ -478,6 +479,7 @@ func writeAndMerge(s *Store, m *model) error {
 // TestDiskStaysWithinBound runs checkpoints and merges over real files and holds everything that lies in the store at any time,
 // indexes and what is being published included, against 2.5 states.
 func TestDiskStaysWithinBound(t *testing.T) {
+	t.Parallel()
 	for _, changed := range []int{3, 20, 100} {
 		const pages = 1000
 		mem := newMemFS()

@@ -90,6 +90,7 @@ func scattered(m *model, dense uint64) *modelMemory {
 
 // TestStoredMemory: through overlays, zeroed pages and merges a memory's stored map is the one that its pages make.
 func TestStoredMemory(t *testing.T) {
+	t.Parallel()
 	for seed := range uint64(4) {
 		rng := rand.New(rand.NewPCG(seed, 3))
 		mem := &memFS{root: &inode{names: map[string]*inode{}}, quiet: true}
@@ -144,6 +145,7 @@ func TestStoredMemory(t *testing.T) {
 // TestStoredDamage flips bytes of everything that is read on use: either the damage is found, and the checkpoint set aside,
 // or what was damaged is of no account and everything is as it was.
 func TestStoredDamage(t *testing.T) {
+	t.Parallel()
 	mem := &memFS{root: &inode{names: map[string]*inode{}}, quiet: true}
 	s := openTestStore(t, Config{FS: mem, Dir: "/store", Keep: 1, KeepDamaged: -1, VerifyOnOpen: VerifyOnUse})
 	m := newModel()

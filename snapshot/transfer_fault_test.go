@@ -147,6 +147,7 @@ func TestTransferOnAFullDisk(t *testing.T) {
 // that it began to build on, kept pages, their files' names. It is found before it is part of a checkpoint, and it costs attempts
 // in a bounded number, never the transfer.
 func TestDamageUnderATransfer(t *testing.T) {
+	t.Parallel()
 	for _, wiped := range []bool{true, false} {
 		p := smallPair(t, wiped)
 		mem := p.follower.fs.(*memFS)

@@ -152,32 +152,25 @@ func seeds(t *testing.T, first, last uint64) (from, to uint64) {
 
 // A short slice of seeds; LOCKSTEP_SEEDS=100-200 runs others.
 func TestSeeds(t *testing.T) {
-	from, to := seeds(t, 1, 10)
+	from, to := seeds(t, 1, 20)
 	var batch check.Batch
 	var cpu time.Duration
 	var struck uint64
 	testPool(t).RunAll(t.Context(), func(yield func(Job) bool) {
-		for seed := from; seed <= to && yield(Job{Plan: plan.Generate(seed, shape()), Twice: Exact() == nil}); seed++ {
+		for seed := from; seed <= to && yield(Job{Plan: plan.Generate(seed, shape())}); seed++ {
 		}
 	}, func(o Outcome) bool {
 		batch.Add(o.Result.Verdict)
 		cpu, struck = cpu+o.Result.CPU, struck+o.Result.Struck
 		agree(t, o)
-		if o.Differs != "" || o.Inexact != "" {
-			t.Errorf("seed %d: %s %s", o.Plan.Seed, o.Differs, o.Inexact)
-		}
 		return true
 	})
 	t.Logf("%s\n%v of processor time, %.0f faults a minute", batch.Sentence(nil), cpu, float64(struck)/cpu.Minutes())
 }
 
-// Plans that have found something in simulations are run again. LOCKSTEP_PLANS=all simulates those of real runs too, if they can be.
+// All kept plans that can be simulated run again.
 func TestKeptPlans(t *testing.T) {
-	pattern := "../../testdata/plan/sim-*.plan"
-	if os.Getenv("LOCKSTEP_PLANS") == "all" {
-		pattern = "../../testdata/plan/*.plan"
-	}
-	names, err := filepath.Glob(pattern)
+	names, err := filepath.Glob("../../testdata/plan/*.plan")
 	if err != nil || len(names) == 0 {
 		t.Fatalf("no kept plans: %v", err)
 	}

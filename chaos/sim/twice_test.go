@@ -27,10 +27,10 @@ func exactly(t *testing.T) {
 }
 
 // The same plan has the same history and the same result each time, with any tracker and level. LOCKSTEP_SEEDS=100-200 runs other pairs, and
-// longer ones. TestSeeds runs its seeds twice, too.
+// longer ones.
 func TestSameSeedSameRun(t *testing.T) {
 	exactly(t)
-	from, to := seeds(t, 3001, 3010)
+	from, to := seeds(t, 3001, 3020)
 	pairs, differ := 0, 0
 	var cpu time.Duration
 	testPool(t).RunAll(t.Context(), func(yield func(Job) bool) {

@@ -11,8 +11,7 @@ import (
 // The workloads that come with Lockstep ask only for what the canisters can do: every message is replied to, but for those to the
 // canister that traps. That of the banks, whose messages fail on purpose, has a test of its own.
 func TestEmbeddedWorkloadsRun(t *testing.T) {
-	const most = 3000                       // messages of each workload
-	steps := map[string]uint64{"memory": 6} // its messages write megabytes: some of every kind are enough
+	const most = 3000 // messages of each workload
 	canisters := map[string]compiled{}
 	for _, name := range []string{"kv", "memory", "faulty"} {
 		canisters[name] = compile(t, embeddedModule(t, name))
@@ -30,7 +29,7 @@ func TestEmbeddedWorkloadsRun(t *testing.T) {
 			for _, c := range w.Canisters() {
 				running[c] = rehearse(t, canisters[c], memstore.TrackerPrefetch)
 			}
-			for i := uint64(0); i < min(w.Len(), most); i += max(steps[name], 1) {
+			for i := range min(w.Len(), most) {
 				m := w.Message(1, i)
 				if outcome := running[m.Canister].send(m); outcome.Status != canister.Replied && m.Canister != "faulty" {
 					t.Fatalf("message %d, %s %s %.80q: %v", i, m.Canister, m.Method, m.Arg, outcome)

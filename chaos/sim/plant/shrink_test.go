@@ -12,6 +12,9 @@ import (
 	"github.com/lockstep-raft/lockstep/chaos/sim"
 )
 
+// shrunkSlice is what an ordinary test shrinks: a defect that liveness finds, and one that others find.
+const shrunkSlice = "raft-store-error-wedge checkpoint-without-globals"
+
 // shrunkAll is what LOCKSTEP_PLANTS=all shrinks beside every bare plant.
 const shrunkAll = "canary missed-write checkpoint-without-globals no-folder-sync ack-before-durable vote-not-kept stale-read money-lost"
 
@@ -19,7 +22,7 @@ const shrunkAll = "canary missed-write checkpoint-without-globals no-folder-sync
 func TestShrunkPlansAgreeWithoutTheBug(t *testing.T) {
 	wanted := os.Getenv("LOCKSTEP_PLANTS")
 	if wanted == "" {
-		t.Skip("LOCKSTEP_PLANTS is not set: shrinking takes a minute a plant")
+		wanted = shrunkSlice
 	}
 	pool := testPool(t)
 	for _, p := range All() {
