@@ -42,11 +42,11 @@ func (s clusterStatus) newest() (round uint64) {
 	return round
 }
 
-// reached says whether nothing is wrong, and every replica has all up to a round.
+// reached says whether nothing is wrong, and every replica has all up to a round. The table then shows none as catching up.
 func (s clusterStatus) reached(round uint64) bool {
 	s = s.members()
 	for _, r := range s {
-		if r.Status == nil || r.Status.Joining || r.Status.Round < round || r.Status.Change != "" || r.Status.Leader != s[0].Status.Leader || s.outdated(r.Status) {
+		if r.Status == nil || r.Status.Joining || s.catchingUp(r.Status) || r.Status.Round < round || r.Status.Change != "" || r.Status.Leader != s[0].Status.Leader || s.outdated(r.Status) {
 			return false
 		}
 	}

@@ -4,6 +4,7 @@ import (
 	"io"
 	"strings"
 	"testing"
+	"time"
 
 	"github.com/lockstep-raft/lockstep/node"
 )
@@ -67,5 +68,19 @@ func TestStatusAdvisesNoRescueOfANewCluster(t *testing.T) {
 	founder := replicaStatus{Status: &node.StatusReport{State: node.StateRunning, Joining: true, Raft: node.RaftIndexes{Last: 1}}}
 	if lines := (clusterStatus{founder, founder, {}}).wayOut(); len(lines) != 1 || !strings.Contains(lines[0], "is new") {
 		t.Errorf("%q", lines)
+	}
+}
+
+// A new cluster's first round may come after the read. The wait must not end with a table that says "catching-up".
+func TestStatusWaitsForWhoCatchesUp(t *testing.T) {
+	s := clusterStatus{
+		{Status: &node.StatusReport{State: node.StateRunning, Role: "leader", Leader: "n1", Round: 1, Time: int64(time.Hour)}},
+		{Status: &node.StatusReport{State: node.StateRunning, Role: "follower", Leader: "n1"}},
+	}
+	if s.reached(0) {
+		t.Error("the wait ends while a follower catches up")
+	}
+	if s[1].Status.Round, s[1].Status.Time = 1, int64(time.Hour); !s.reached(0) {
+		t.Error("the wait goes on after the follower has caught up")
 	}
 }
