@@ -150,19 +150,22 @@ func seeds(t *testing.T, first, last uint64) (from, to uint64) {
 	return from, to
 }
 
-// A short slice of seeds; LOCKSTEP_SEEDS=100-200 runs others.
+// A short slice of seeds, of which the first ten run twice; LOCKSTEP_SEEDS=100-200 runs others.
 func TestSeeds(t *testing.T) {
 	from, to := seeds(t, 1, 20)
 	var batch check.Batch
 	var cpu time.Duration
 	var struck uint64
 	testPool(t).RunAll(t.Context(), func(yield func(Job) bool) {
-		for seed := from; seed <= to && yield(Job{Plan: plan.Generate(seed, shape())}); seed++ {
+		for seed := from; seed <= to && yield(Job{Plan: plan.Generate(seed, shape()), Twice: seed-from < 10 && Exact() == nil}); seed++ {
 		}
 	}, func(o Outcome) bool {
 		batch.Add(o.Result.Verdict)
 		cpu, struck = cpu+o.Result.CPU, struck+o.Result.Struck
 		agree(t, o)
+		if o.Differs != "" || o.Inexact != "" && Exact() == nil {
+			t.Errorf("seed %d: %s %s", o.Plan.Seed, o.Differs, o.Inexact)
+		}
 		return true
 	})
 	t.Logf("%s\n%v of processor time, %.0f faults a minute", batch.Sentence(nil), cpu, float64(struck)/cpu.Minutes())
