@@ -1,6 +1,7 @@
 package lockstep_test
 
 import (
+	"slices"
 	"testing"
 
 	"github.com/lockstep-raft/lockstep/internal/api"
@@ -17,11 +18,15 @@ func TestReleasedNamesStay(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	texts, err := api.JSON("node", "chaos", "cmd", "fsm", "snapshot")
+	fsmtest, err := api.Go("fsmtest")
 	if err != nil {
 		t.Fatal(err)
 	}
-	now = append(now, texts...)
+	texts, err := api.JSON("node", "chaos", "cmd", "fsm", "snapshot", "internal")
+	if err != nil {
+		t.Fatal(err)
+	}
+	now = slices.Concat(now, fsmtest, texts)
 	if testing.Verbose() {
 		for _, line := range now {
 			t.Log(line)

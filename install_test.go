@@ -179,7 +179,7 @@ func TestModulesElsewhere(t *testing.T) {
 
 // TestTheOldPathForwardsEveryReleasedName: the files below forward are those that the lists of released names give.
 func TestTheOldPathForwardsEveryReleasedName(t *testing.T) {
-	released, err := api.Released(".", "pkg")
+	released, err := api.Forwarded(".")
 	if err != nil {
 		t.Fatal(err)
 	}

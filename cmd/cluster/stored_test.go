@@ -22,7 +22,8 @@ import (
 
 const storedDir = "../../testdata/released"
 
-// TestStoredDataOpens runs testdata/released/check.txtar over what each release has stored.
+// TestStoredDataOpens runs testdata/released/check.txtar over what each release has stored. A release with a
+// check.txtar of its own gets that one.
 func TestStoredDataOpens(t *testing.T) {
 	archives, err := filepath.Glob(filepath.Join(storedDir, "*", "stored.tar.gz"))
 	if err != nil || len(archives) == 0 {
@@ -30,7 +31,11 @@ func TestStoredDataOpens(t *testing.T) {
 	}
 	for _, archive := range archives {
 		t.Run(filepath.Base(filepath.Dir(archive)), func(t *testing.T) {
-			testscript.Run(t, testscript.Params{Files: []string{filepath.Join(storedDir, "check.txtar")}, Cmds: storedCommands(), RequireExplicitExec: true,
+			script := filepath.Join(filepath.Dir(archive), "check.txtar")
+			if _, err := os.Stat(script); err != nil {
+				script = filepath.Join(storedDir, "check.txtar")
+			}
+			testscript.Run(t, testscript.Params{Files: []string{script}, Cmds: storedCommands(), RequireExplicitExec: true,
 				Setup: func(env *testscript.Env) error { return unpackStored(env, archive) }})
 		})
 	}
@@ -43,6 +48,7 @@ func storedCommands() map[string]func(*testscript.TestScript, bool, []string) {
 
 // unpackStored puts the files of an archive into the script's folder, and what is expected of them into its variables.
 func unpackStored(env *testscript.Env, archive string) error {
+	env.Defer(func() { endLeftOver(filepath.Join(env.WorkDir, "lockstep", localName)) })
 	expected, err := os.ReadFile(filepath.Join(filepath.Dir(archive), "expect"))
 	if err != nil {
 		return err

@@ -12,9 +12,8 @@ import (
 	"strings"
 )
 
-// JSON lists the fields of the JSON texts whose types are not exported, and the keys of those that are made without a type: of each struct
-// with JSON names in the folders' Go files, the names and types of its fields on one line, in order. Where such a struct is and what
-// it is called does not count.
+// JSON lists the JSON objects that Go does not: structs that other modules cannot import, and map literals. Each is one
+// line with its sorted fields. The struct's name and package are left out, so that it may move.
 func JSON(folders ...string) ([]string, error) {
 	var lines []string
 	for _, folder := range folders {
@@ -43,12 +42,13 @@ func jsonOf(path string) ([]string, error) {
 	if err != nil {
 		return nil, err
 	}
+	importable := file.Name.Name != "main" && !slices.Contains(strings.Split(filepath.ToSlash(path), "/"), "internal")
 	exported := map[ast.Node]bool{} // the Go list has these
 	var lines []string
 	ast.Inspect(file, func(n ast.Node) bool {
 		switch n := n.(type) {
 		case *ast.TypeSpec:
-			exported[n.Type] = n.Name.IsExported()
+			exported[n.Type] = importable && n.Name.IsExported()
 		case *ast.StructType:
 			if fields := jsonFields(files, n); len(fields) > 0 && !exported[n] {
 				lines = append(lines, "json "+strings.Join(fields, ", "))

@@ -29,30 +29,25 @@ func load(dir string, extra ...string) (found []*types.Package, module string, e
 	return found, module, nil
 }
 
-// Go lists the exported names of a module's packages.
+// Go lists the exported names of a module's packages. A type alias also gets a line "alias NAME TARGET", by which
+// Missing follows a type that has moved.
 func Go(dir string, extra ...string) ([]string, error) {
 	found, module, err := load(dir, extra...)
 	if err != nil {
 		return nil, err
 	}
-	l := lister{module: module}
+	l := lister{module: strings.TrimSuffix(module, "/fsmtest")} // packages are named from the repository's root
 	for _, p := range found {
 		l.list(p)
 	}
-	return l.finish(), nil
+	slices.Sort(l.lines)
+	return slices.Compact(l.lines), nil
 }
 
 // lister collects the lines.
 type lister struct {
 	module string
 	lines  []string
-	// moved are the types that have a second name in another package: the line of the old name must not change with the new one.
-	moved []move
-}
-
-type move struct {
-	now *regexp.Regexp
-	was string
 }
 
 func (l *lister) short(p *types.Package) string {
@@ -133,10 +128,9 @@ func constant(c *types.Const) string {
 
 func (l *lister) typeName(p *types.Package, o *types.TypeName) {
 	real := types.Unalias(o.Type())
-	if named, ok := real.(*types.Named); ok && o.IsAlias() && named.Obj().Pkg() != nil && named.Obj().Pkg() != p &&
-		strings.HasPrefix(named.Obj().Pkg().Path(), l.module) {
-		now := regexp.QuoteMeta(l.short(named.Obj().Pkg()) + "." + named.Obj().Name())
-		l.moved = append(l.moved, move{regexp.MustCompile(`(^|[^\w./])` + now + `\b`), "${1}" + l.short(p) + "." + o.Name()})
+	if named, ok := real.(*types.Named); ok && o.IsAlias() && named.Obj().Pkg() != nil {
+		target := l.short(named.Obj().Pkg()) + "." + named.Obj().Name()
+		l.lines = append(l.lines, "alias "+l.short(p)+"."+o.Name()+" "+target)
 	}
 	parameters := ""
 	if named, ok := real.(*types.Named); ok && named.TypeParams().Len() > 0 {
@@ -179,16 +173,4 @@ func jsonName(tag string) string {
 		return " json " + m[1]
 	}
 	return ""
-}
-
-// finish gives the lines in order, each type under the name that it has had for longest.
-func (l *lister) finish() []string {
-	for i, line := range l.lines {
-		for _, m := range l.moved {
-			line = m.now.ReplaceAllString(line, m.was)
-		}
-		l.lines[i] = line
-	}
-	slices.Sort(l.lines)
-	return slices.Compact(l.lines)
 }

@@ -9,9 +9,14 @@ import (
 	"strings"
 )
 
-// Released gives the lines of every release's list that begin with one of the words.
-func Released(root string, words ...string) ([]string, error) {
-	lists, err := filepath.Glob(filepath.Join(root, "api", "*.txt"))
+// Released returns the lines of every release's list that begin with one of the words.
+func Released(root string, words ...string) ([]string, error) { return read(root, "*", words) }
+
+// Forwarded returns the Go names of release 5eaa3a7, the only one with the import path lockstep.
+func Forwarded(root string) ([]string, error) { return read(root, "5eaa3a7", []string{"pkg"}) }
+
+func read(root, releases string, words []string) ([]string, error) {
+	lists, err := filepath.Glob(filepath.Join(root, "api", releases+".txt"))
 	if err != nil || len(lists) == 0 {
 		return nil, fmt.Errorf("no list in %s: %w", filepath.Join(root, "api"), err)
 	}
@@ -30,31 +35,4 @@ func Released(root string, words ...string) ([]string, error) {
 		_ = file.Close()
 	}
 	return lines, nil
-}
-
-// Missing gives the released lines that are not among today's. A JSON text may have more fields than it had.
-func Missing(released, now []string) []string {
-	today := map[string]bool{}
-	var texts []map[string]bool
-	for _, line := range now {
-		today[line] = true
-		if fields, ok := strings.CutPrefix(line, "json "); ok {
-			text := map[string]bool{}
-			for field := range strings.SplitSeq(fields, ", ") {
-				text[field] = true
-			}
-			texts = append(texts, text)
-		}
-	}
-	var missing []string
-	for _, line := range released {
-		fields, isJSON := strings.CutPrefix(line, "json ")
-		if today[line] || isJSON && slices.ContainsFunc(texts, func(text map[string]bool) bool {
-			return !slices.ContainsFunc(strings.Split(fields, ", "), func(field string) bool { return !text[field] })
-		}) {
-			continue
-		}
-		missing = append(missing, line)
-	}
-	return missing
 }

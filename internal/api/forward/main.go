@@ -17,7 +17,7 @@ func main() {
 }
 
 func write(root string) error {
-	released, err := api.Released(root, "pkg")
+	released, err := api.Forwarded(root)
 	if err != nil {
 		return err
 	}
