@@ -24,7 +24,7 @@ func newOutside(t *testing.T) *outside {
 	if os.Getenv("LOCKSTEP_INSTALL") == "" {
 		t.Skip("builds the command outside the checkout, as make check has it do: set LOCKSTEP_INSTALL=1")
 	}
-	return &outside{t: t, dir: t.TempDir(), env: append(os.Environ(), "GOFLAGS=-modcacherw "+os.Getenv("GOFLAGS"), "GOPROXY=off", "GOSUMDB=off", "GOWORK=off")}
+	return &outside{t: t, dir: t.TempDir(), env: append(os.Environ(), "GOFLAGS=-modcacherw "+os.Getenv("GOFLAGS"), "GOSUMDB=off", "GOWORK=off")}
 }
 
 func (o *outside) run(name string, args ...string) string {
@@ -85,7 +85,7 @@ func (o *outside) fromAGitURL() (commit string) {
 	o.write("gitconfig", "[url \"file://"+o.dir+"/lockstep.git\"]\n\tinsteadOf = https://github.com/lockstep-raft/lockstep\n")
 	cache := o.run("go", "env", "GOMODCACHE")
 	o.env = append(o.env, "GIT_CONFIG_GLOBAL="+filepath.Join(o.dir, "gitconfig"), "GIT_TERMINAL_PROMPT=0", "GOPRIVATE=github.com/lockstep-raft/*",
-		"GOBIN="+o.dir, "GOPROXY=file://"+filepath.Join(cache, "cache", "download"))
+		"GOBIN="+o.dir, "GOPROXY=file://"+filepath.Join(cache, "cache", "download")+","+o.run("go", "env", "GOPROXY"))
 	t.Cleanup(func() { // what this commit left in the cache of modules
 		found, _ := filepath.Glob(filepath.Join(cache, "github.com", "lockstep-raft", "lockstep@*"+commit[:12]))
 		for _, dir := range append(found, filepath.Join(cache, "cache", "download", "github.com", "lockstep-raft")) {

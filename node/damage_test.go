@@ -75,7 +75,8 @@ func TestLogReachesBackToTheOldestCheckpoint(t *testing.T) {
 	}
 	slices.SortFunc(kept, func(a, b string) int { return len(a) - len(b) + strings.Compare(a, b) })
 	for _, newer := range kept[1:] {
-		if err := os.Truncate(filepath.Join(newer, "manifest"), 100); err != nil {
+		manifest := filepath.Join(newer, "manifest")
+		if err := errors.Join(os.Chmod(manifest, 0o644), os.Truncate(manifest, 100)); err != nil {
 			t.Fatal(err)
 		}
 	}
