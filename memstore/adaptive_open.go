@@ -15,7 +15,7 @@ func (t *adaptive) committed(changed []PageIndex, grown PageCount) error {
 	m := t.m
 	t.earn(changed)
 	if t.warm {
-		if t.kind != nil && t.sampler == nil {
+		if t.sampler == nil {
 			t.kind.astray = mostly(int(m.searched.Load()), len(changed))
 		}
 		if err := t.coolHot(changed); err != nil {
@@ -30,6 +30,13 @@ func (t *adaptive) committed(changed []PageIndex, grown PageCount) error {
 		return nil
 	}
 	return t.heat()
+}
+
+func (t *adaptive) resized(grown PageCount) error {
+	if !t.warm {
+		return nil
+	}
+	return t.watchFrom(grown)
 }
 
 func (t *adaptive) watchFrom(from PageCount) error {

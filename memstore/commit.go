@@ -229,6 +229,7 @@ func (t *comparing) Collect(runs []PageRun) ([]PageRun, error) {
 	return appendRun(runs, 0, uint32(t.m.tracked)), nil
 }
 func (t *comparing) committed([]PageIndex, PageCount) error { return nil }
+func (t *comparing) resized(PageCount) error                { return nil }
 func (t *comparing) Rollback() error {
 	for i := range uint32(t.m.tracked) {
 		t.m.put(i)

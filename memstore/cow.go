@@ -74,6 +74,8 @@ func (t *copying) committed(changed []PageIndex, _ PageCount) error {
 	return nil
 }
 
+func (t *copying) resized(PageCount) error { return nil }
+
 // move writes the chunks of runs to the image and maps them from it. The memory holds the version's bytes.
 func (t *copying) move(runs []PageRun) error {
 	if t.image == nil {

@@ -60,6 +60,8 @@ func (t *enduring) committed(changed []PageIndex, grown PageCount) error {
 	return t.after(t.Mechanism.committed(changed, grown))
 }
 
+func (t *enduring) resized(grown PageCount) error { return t.after(t.Mechanism.resized(grown)) }
+
 func (t *enduring) Rollback() error { return t.after(t.Mechanism.Rollback()) }
 
 func (t *enduring) advance(pages []PageIndex) error { return t.after(t.Mechanism.advance(pages)) }

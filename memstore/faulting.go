@@ -131,6 +131,10 @@ func (t *faulting) committed(changed []PageIndex, grown PageCount) error {
 	for _, i := range changed {
 		t.place(uint32(i))
 	}
+	return t.resized(grown)
+}
+
+func (t *faulting) resized(grown PageCount) error {
 	t.fresh = t.fresh && grown == t.m.tracked
 	return nil
 }

@@ -21,6 +21,8 @@ type Mechanism interface {
 	// committed follows Collect when the message's changes are in m.version. Pages from grown on are new to the
 	// tracker. changed are the pages that differ from the version before.
 	committed(changed []PageIndex, grown PageCount) error
+	// resized starts tracking the pages from grown on, which were added between messages, possibly before the first.
+	resized(grown PageCount) error
 	// Rollback puts back the bytes of every page written since begin. Collect was not called.
 	Rollback() error
 	// abandon ends a message that is neither kept nor put back; only detach follows.

@@ -274,7 +274,7 @@ func (m *Memory) Resize(size PageCount) error {
 	}
 	old := m.size
 	m.size, m.tracked = size, size
-	if err := m.tracker.committed(nil, old); err != nil {
+	if err := m.tracker.resized(old); err != nil {
 		return m.fail("resize", err)
 	}
 	return nil

@@ -34,7 +34,9 @@ func (t *marking) Collect(runs []PageRun) ([]PageRun, error) {
 	return t.m.scan(runs, PageRun{0, uint32(t.m.tracked)}, queryRearm)
 }
 
-func (t *marking) committed(_ []PageIndex, grown PageCount) error {
+func (t *marking) committed(_ []PageIndex, grown PageCount) error { return t.resized(grown) }
+
+func (t *marking) resized(grown PageCount) error {
 	if grown == t.m.tracked {
 		return nil
 	}
