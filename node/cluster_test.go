@@ -100,6 +100,9 @@ func newCluster(t *testing.T, n int, change func(*Config)) *cluster {
 		cfg := Config{ID: peers[i].ID, ClusterID: "test", DataDir: filepath.Join(t.TempDir(), peers[i].ID), Peers: peers,
 			Tracker: memstore.TrackerCompare, ElectionTimeout: 250 * time.Millisecond, PeerTimeout: 10 * time.Second,
 			RequestTimeout: time.Minute, Logger: logger}
+		if i%2 == 1 { // every cluster test covers both stores
+			cfg.LogStore = "wal"
+		}
 		if change != nil {
 			change(&cfg)
 		}

@@ -37,7 +37,7 @@ type Config struct {
 	ClusterID string
 	// DataDir is the folder with everything that persists. It is created when missing. Required.
 	DataDir string
-	// LogStore is the store of a new log: "wal", or "bolt" for raft-boltdb; "" is "wal". A log that exists keeps its store.
+	// LogStore is the store of a new log: "bolt" for raft-boltdb, or "wal"; "" is "bolt". An existing log keeps its store.
 	LogStore string
 
 	// RaftAddr and HTTPAddr are the host:port to listen on; "" takes them from Peers. An HTTPAddr without a host listens
@@ -161,7 +161,7 @@ func (c Config) WithDefaults() Config {
 		c.OptLevel = canister.OptSpeed
 	}
 	if c.LogStore == "" {
-		c.LogStore = string(logstore.WAL)
+		c.LogStore = string(logstore.Bolt)
 	}
 	orInt(&c.CheckpointsKept, defaultKept)
 	orInt(&c.RoundMessages, 4096)

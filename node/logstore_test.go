@@ -9,7 +9,7 @@ import (
 
 // The configuration chooses the store of a new log only. Replicas with different stores are one cluster.
 func TestALogKeepsItsStore(t *testing.T) {
-	c, client := startCounting(t, 2, 3, func(cfg *Config) { cfg.LogStore = map[string]string{"n1": "bolt"}[cfg.ID] })
+	c, client := startCounting(t, 2, 3, func(cfg *Config) { cfg.LogStore = map[string]string{"n2": "wal"}[cfg.ID] })
 	c.agree()
 	c.cfgs[0].LogStore, c.cfgs[1].LogStore = "wal", "bolt"
 	for i, want := range []logstore.Kind{logstore.Bolt, logstore.WAL} {

@@ -110,7 +110,12 @@ func TestAStartWithAnotherVersionIsRefused(t *testing.T) {
 		{"one round of a newer program", "the round has version 9, this program reads versions 2 and 3", appendNewerRound},
 	} {
 		t.Run(test.what, func(t *testing.T) {
-			c, client := startCounting(t, 1, 0, func(cfg *Config) { cfg.CheckpointEvery, cfg.CheckpointsKept = 5, 2 })
+			c, client := startCounting(t, 1, 0, func(cfg *Config) {
+				cfg.CheckpointEvery, cfg.CheckpointsKept = 5, 2
+				if test.what == "log file" || test.what == "rounds" {
+					cfg.LogStore = "wal"
+				}
+			})
 			c.add(client, "counter", 12)
 			c.eventually("two checkpoints", func() bool {
 				metas, err := c.nodes[0].current().checkpoints.List()

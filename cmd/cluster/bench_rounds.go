@@ -53,7 +53,7 @@ values of 256 bytes, and each waits for its answer. The systems take turns, and 
 It takes about three minutes and 3 GiB of disk.
 
 Exit code 0 when it could measure, whatever it measured; 3 when it could not.`,
-		Example: "  cluster bench rounds\n  cluster bench rounds --clients 16 --slices 3 --log-store bolt --json",
+		Example: "  cluster bench rounds\n  cluster bench rounds --clients 16 --slices 3 --log-store wal --json",
 		Args:    arguments(0, 0),
 		RunE:    func(c *cobra.Command, _ []string) error { return b.run(c) },
 	}
@@ -63,7 +63,7 @@ Exit code 0 when it could measure, whatever it measured; 3 when it could not.`,
 	f.IntVar(&b.config.Keys, "keys", 10_240, "number of keys")
 	f.IntVar(&b.config.Slices, "slices", 5, "how often each row is measured")
 	f.DurationVar(&b.config.Slice, "slice", time.Second, "length of one measurement")
-	f.StringVar(&b.config.LogStore, "log-store", "wal", "log store of Lockstep and of bare raft: wal or bolt")
+	f.StringVar(&b.config.LogStore, "log-store", "bolt", "log store of Lockstep and of bare raft: wal or bolt")
 	f.StringVar(&b.config.Etcd, "etcd", "etcd", "`program` of etcd; empty leaves it out")
 	f.StringVar(&b.config.Dir, "dir", "", "`folder` to make files in; the disk under it is what is measured (default the system's for temporary files)")
 	return c

@@ -101,7 +101,8 @@ func (o *nodeOptions) register(c *cobra.Command) {
 	f.Uint64Var(&o.checkpointEvery, "checkpoint-every", 0, "rounds between two checkpoints (0: the node's default)")
 	f.Int64Var(&o.checkpointMiB, "checkpoint-mib", 0, "MiB that a checkpoint may have which a leader sends (0: 65536)")
 	f.Uint64Var(&o.trailingLogs, "trailing-logs", 0, "log entries kept behind a checkpoint; who lags more is sent the checkpoint (0: the node's default)")
-	f.StringVar(&o.logStore, "log-store", "wal", "store of a new Raft log: wal, or bolt for raft-boltdb; a log that exists keeps its store")
+	f.StringVar(&o.logStore, "log-store", "bolt",
+		"store of a new Raft log: bolt for raft-boltdb, or wal; an existing log keeps its store")
 	f.StringVar(&o.optLevel, "opt-level", "", "optimisation of the WebAssembly compiler: "+optLevels())
 	f.StringVar(&o.moduleCache, "module-cache", "", "`folder` of compiled modules, which replicas of one machine may share; nobody else may write to it (default: in --data)")
 	f.IntVar(&o.workers, "workers", 0, "canisters of a round that run at the same time (0: one a processor)")

@@ -7,6 +7,7 @@ import (
 	"fmt"
 	"io/fs"
 	"os"
+	"path/filepath"
 	"time"
 
 	"github.com/hashicorp/raft"
@@ -24,14 +25,42 @@ func Open(path string, kind Kind) (Store, error) {
 	// bbolt trusts its pages: over a wrong one it panics, on a goroutine of its own.
 	err := logfile.Check(path)
 	if errors.Is(err, fs.ErrNotExist) {
-		if err = nil; kind == WAL {
-			err = wal.Create(path)
-		}
+		err = create(path, kind)
 	}
 	if err != nil {
 		return nil, err
 	}
-	return open(path, wal.Open, &bbolt.Options{Timeout: time.Second, NoFreelistSync: true, FreelistType: bbolt.FreelistMapType})
+	return open(path, wal.Open, writeOptions())
+}
+
+func writeOptions() *bbolt.Options {
+	return &bbolt.Options{Timeout: time.Second, NoFreelistSync: true, FreelistType: bbolt.FreelistMapType}
+}
+
+// create makes an empty log atomically: a file that a crash left half written would count as corrupt.
+func create(path string, kind Kind) error {
+	if kind == WAL {
+		return wal.Create(path)
+	}
+	temp := path + ".new"
+	if err := os.RemoveAll(temp); err != nil {
+		return err
+	}
+	store, err := open(temp, wal.Open, writeOptions())
+	if err != nil {
+		return err
+	}
+	if err := store.Close(); err != nil {
+		return err
+	}
+	if err := os.Rename(temp, path); err != nil {
+		return err
+	}
+	dir, err := os.Open(filepath.Dir(path))
+	if err != nil {
+		return err
+	}
+	return errors.Join(dir.Sync(), dir.Close())
 }
 
 // Read opens a log file of either kind to be read. Nothing is written. Damage is a *logfile.DamageError.
