@@ -49,7 +49,7 @@ func rescuable(dir string) bool {
 	if err != nil || len(found) > 0 {
 		return err == nil
 	}
-	logs, err := logstore.Read(filepath.Join(dir, raftFile))
+	logs, err := logstore.Salvage(filepath.Join(dir, raftFile))
 	if err != nil {
 		return false
 	}

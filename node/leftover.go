@@ -54,7 +54,7 @@ func reach(folder string) FolderReport {
 		}
 		_ = c.Close() // it was only read
 	}
-	log, err := logstore.Read(filepath.Join(folder, raftFile))
+	log, err := logstore.Salvage(filepath.Join(folder, raftFile))
 	if err != nil {
 		return r
 	}

@@ -14,6 +14,7 @@ import (
 
 	"github.com/hashicorp/raft"
 
+	"github.com/lockstep-raft/lockstep/internal/logstore"
 	"github.com/lockstep-raft/lockstep/node"
 )
 
@@ -44,13 +45,16 @@ type Folder struct {
 	// Checkpoints are its checkpoint folders, oldest first.
 	Checkpoints []string
 
+	readLog func(path string) (logstore.Store, error)
 	closers []func() error
 }
 
 // OpenFolder opens a replica's data folder. Errors say whether it is in use (ErrInUse), no replica's (ErrNoReplica), what in it
 // is damaged, or of another version (*snapshot.VersionError).
-func OpenFolder(path string) (*Folder, error) {
-	f := &Folder{Path: path}
+func OpenFolder(path string) (*Folder, error) { return openFolder(path, logstore.Read) }
+
+func openFolder(path string, readLog func(string) (logstore.Store, error)) (*Folder, error) {
+	f := &Folder{Path: path, readLog: readLog}
 	for name, needed := range map[string]bool{LogFile: true, lockFile: false, identityFile: false} {
 		info, err := os.Stat(filepath.Join(path, name))
 		if errors.Is(err, fs.ErrNotExist) && !needed {

@@ -36,7 +36,7 @@ func (f *Folder) lock() error {
 }
 
 func (f *Folder) openLog() error {
-	log, err := logstore.Read(filepath.Join(f.Path, LogFile))
+	log, err := f.readLog(filepath.Join(f.Path, LogFile))
 	switch {
 	case errors.Is(err, logstore.ErrInUse):
 		return fmt.Errorf("%s %w", f.Path, ErrInUse)

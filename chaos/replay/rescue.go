@@ -10,6 +10,7 @@ import (
 	"github.com/hashicorp/raft"
 
 	"github.com/lockstep-raft/lockstep/fsm"
+	"github.com/lockstep-raft/lockstep/internal/logstore"
 	"github.com/lockstep-raft/lockstep/node"
 	"github.com/lockstep-raft/lockstep/node/logfile"
 	"github.com/lockstep-raft/lockstep/pagetrie"
@@ -35,7 +36,9 @@ func Rescue(folder, scratch string) (r Rescued, err error) {
 	f, err := OpenFolder(folder)
 	var damage *logfile.DamageError
 	if errors.As(err, &damage) {
-		return withoutLog(folder, err)
+		if f, err = openFolder(folder, logstore.Salvage); errors.As(err, &damage) {
+			return withoutLog(folder, err)
+		}
 	}
 	if err != nil {
 		return r, err
@@ -48,6 +51,9 @@ func Rescue(folder, scratch string) (r Rescued, err error) {
 	defer s.close()
 	at := s.newest()
 	r = Rescued{Checkpoint: at.path, From: at.name}
+	if damage != nil {
+		r.Lost = fmt.Sprintf("log entries after %d, if there were any: %v", max(s.last, at.index), damage)
+	}
 	switch {
 	case s.last <= at.index:
 	case s.first > at.index+1 && at.path == "":
@@ -137,7 +143,7 @@ func Furthest(dir string) string {
 	logs, _ := filepath.Glob(filepath.Join(dir, "*", LogFile)) // the pattern is sound
 	var furthest node.FolderReport
 	for _, path := range logs {
-		f, err := OpenFolder(filepath.Dir(path))
+		f, err := openFolder(filepath.Dir(path), logstore.Salvage)
 		if err != nil {
 			continue
 		}

@@ -48,3 +48,40 @@ func TestRescueGoesOnBehindADifference(t *testing.T) {
 		t.Errorf("root %s, want %s", c.Root, want.Root)
 	}
 }
+
+func TestRescueReadsBehindACorruptHead(t *testing.T) {
+	const rounds = 21
+	rescue := func(kind logstore.Kind, sector int) uint64 {
+		dir := t.TempDir()
+		path := filepath.Join(dir, LogFile)
+		disk, err := logstore.Open(path, kind)
+		if err != nil {
+			t.Fatal(err)
+		}
+		newRecording(t, raftguard.CheckedLog(disk)).puts(rounds - 1)
+		content, err := os.ReadFile(path)
+		if err := errors.Join(err, disk.Close()); err != nil {
+			t.Fatal(err)
+		}
+		clear(content[sector:][:512])
+		if err := os.WriteFile(path, content, 0o600); err != nil {
+			t.Fatal(err)
+		}
+		if _, err := logstore.Open(path, kind); err == nil {
+			t.Errorf("%s: a replica could run on the corrupt log", kind)
+		}
+		rescued, err := Rescue(dir, t.TempDir())
+		if err != nil || rescued.Lost == "" || rescued.Differs != 0 {
+			t.Errorf("%s: rescued %+v, error %v", kind, rescued, err)
+		}
+		return rescued.Rounds
+	}
+	if got := rescue(logstore.WAL, 0); got != rounds {
+		t.Errorf("wal: %d rounds, want %d", got, rounds)
+	}
+	// Only one of bbolt's two meta pages leads to the newest write.
+	a, b := rescue(logstore.Bolt, 0), rescue(logstore.Bolt, os.Getpagesize())
+	if max(a, b) != rounds || min(a, b) < rounds-1 {
+		t.Errorf("bolt: %d and %d rounds, want %d and at most one less", a, b, rounds)
+	}
+}

@@ -79,6 +79,23 @@ func Read(path string) (Store, error) {
 	return store, err
 }
 
+// Salvage is Read, but also opens a log whose head is corrupt. The newest write may then be missing, so the result is
+// only good for a rescue. If nothing can be salvaged, the error is that of Read.
+func Salvage(path string) (Store, error) {
+	store, err := Read(path)
+	if !errors.As(err, new(*logfile.DamageError)) {
+		return store, err
+	}
+	if logfile.CheckSalvageable(path) == nil {
+		if store, err := open(path, wal.Read, &bbolt.Options{ReadOnly: true, Timeout: time.Second}); err == nil {
+			return store, nil
+		}
+	} else if log, err := wal.Salvage(path); err == nil {
+		return decoding{log}, nil
+	}
+	return nil, err
+}
+
 func open(path string, openWAL func(string) (*wal.Log, error), options *bbolt.Options) (store Store, err error) {
 	if KindOf(path) == WAL {
 		store, err = openWAL(path)

@@ -11,3 +11,6 @@ func Open(string, Kind) (Store, error) { return nil, errNoFiles }
 
 // Read fails on this system.
 func Read(string) (Store, error) { return nil, errNoFiles }
+
+// Salvage fails on this system.
+func Salvage(string) (Store, error) { return nil, errNoFiles }

@@ -43,7 +43,7 @@ func Create(path string) error {
 
 // Open opens a log to be written. An error may be a *DamageError or a *VersionError; the file is untouched then.
 func Open(path string) (*Log, error) {
-	l, err := openFile(path, os.O_RDWR)
+	l, err := openFile(path, os.O_RDWR, load)
 	if err != nil {
 		return nil, err
 	}
@@ -54,9 +54,9 @@ func Open(path string) (*Log, error) {
 }
 
 // Read opens a log to be read. Nothing is written.
-func Read(path string) (*Log, error) { return openFile(path, os.O_RDONLY) }
+func Read(path string) (*Log, error) { return openFile(path, os.O_RDONLY, load) }
 
-func openFile(path string, mode int) (l *Log, err error) {
+func openFile(path string, mode int, load func(disk, int64) (*Log, error)) (l *Log, err error) {
 	file, err := os.OpenFile(path, mode, 0)
 	if err != nil {
 		return nil, err

@@ -33,8 +33,16 @@ const (
 // reading the file. Nobody may write to it meanwhile. It takes as long as reading the file, and memory for its largest entry.
 func Check(path string) error { return Entries(path, nil) }
 
+// CheckSalvageable is Check, but accepts a bbolt file with one corrupt meta page. bbolt reads such a file by the other
+// meta page, which may predate the newest write.
+func CheckSalvageable(path string) error { return checkFile(path, checker{salvage: true}) }
+
 // Entries is Check, and calls each with the index and the stored bytes of every entry on the way. An error of each ends it.
 func Entries(path string, each func(index uint64, stored []byte) error) error {
+	return checkFile(path, checker{each: each})
+}
+
+func checkFile(path string, c checker) error {
 	file, err := os.Open(path)
 	if err != nil {
 		return err
@@ -45,9 +53,10 @@ func Entries(path string, each func(index uint64, stored []byte) error) error {
 		return err
 	}
 	if wal.Is(file) {
-		err = checkWAL(path, each)
+		err = checkWAL(path, c.each)
 	} else {
-		err = (&checker{file: file, size: uint64(info.Size()), each: each}).check()
+		c.file, c.size = file, uint64(info.Size())
+		err = c.check()
 	}
 	var damage *DamageError
 	if errors.As(err, &damage) {
@@ -65,6 +74,7 @@ type checker struct {
 	file     io.ReaderAt
 	size     uint64
 	pageSize uint64
+	salvage  bool   // one valid meta page is enough
 	used     []bool // by page, up to the high-water mark
 	// entries is set within the bucket of entries; last is the index before.
 	entries bool

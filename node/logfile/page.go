@@ -140,14 +140,19 @@ const (
 	smallestPage, largestPage = 1 << 10, 1 << 20
 )
 
-// readMeta gives the newer one of the two; both must be whole.
+// readMeta returns the newer meta page. Both must be valid, except in a salvage.
 func (c *checker) readMeta() (meta, error) {
 	first, err := c.metaAt(0, 0)
+	for size := uint64(smallestPage); c.salvage && err != nil && size <= largestPage; size *= 2 {
+		first, err = c.metaAt(1, size)
+	}
 	if err != nil {
 		return meta{}, err
 	}
 	second, err := c.metaAt(1, uint64(first.pageSize))
-	if err != nil {
+	if err != nil && c.salvage {
+		second = first
+	} else if err != nil {
 		return meta{}, err
 	}
 	if second.write > first.write {
@@ -175,7 +180,7 @@ func (c *checker) metaAt(id, offset uint64) (meta, error) {
 	switch {
 	case binary.NativeEndian.Uint32(b) != magic || binary.NativeEndian.Uint64(b[56:]) != sum.Sum64():
 		return m, bad(id, "has no meta with a right checksum")
-	case p.id() != id || p.flags() != metaPage:
+	case !c.salvage && (p.id() != id || p.flags() != metaPage): // bbolt chooses a meta page without these
 		return m, bad(id, "says that it is page %d of type %#x", p.id(), p.flags())
 	case binary.NativeEndian.Uint32(b[4:]) != version:
 		return m, bad(id, "has version %d of the format, known is %d", binary.NativeEndian.Uint32(b[4:]), version)

@@ -1,0 +1,115 @@
+package wal
+
+import (
+	"errors"
+	"hash/crc32"
+	"maps"
+	"math/bits"
+	"os"
+	"slices"
+)
+
+// maxSalvagedTable bounds the table of the record at which a salvage starts, and so the cost of a false candidate.
+const maxSalvagedTable = 64 << 10
+
+// Salvage opens a log with a corrupt head for reading. It returns the newest unbroken run of records: a record before
+// a break may have been overruled by a lost one. Without the head, lost records at the end cannot be detected, so a
+// replica must not run on the result.
+func Salvage(path string) (*Log, error) { return openFile(path, os.O_RDONLY, salvage) }
+
+func salvage(d disk, size int64) (*Log, error) {
+	if _, err := readHead(d); !errors.As(err, new(*DamageError)) {
+		return nil, errors.Join(errors.New("the head of the log is not corrupt"), err)
+	}
+	salt, err := recoverSalt(d, size)
+	if err != nil {
+		return nil, err
+	}
+	s, err := openStream(d, size, head{salt: salt})
+	if err != nil {
+		return nil, err
+	}
+	l := &Log{stream: s}
+	for _, number := range slices.Sorted(maps.Keys(s.extents)) {
+		if err := l.scan(number); err != nil {
+			return nil, err
+		}
+	}
+	if l.end == 0 {
+		return nil, damaged(0, "has a corrupt head, and no record follows")
+	}
+	return l, nil
+}
+
+// scan loads the runs of records that start in an extent, after l.end.
+func (l *Log) scan(extent uint64) error {
+	start := position((extent - 1) * extentBytes)
+	if start+extentBytes <= l.end || start.extent() != extent {
+		return nil
+	}
+	data, err := l.stream.read(start, extentBytes)
+	for i := 0; i < len(data) && err == nil; i++ {
+		if at := start + position(i); at >= l.end && mayStartRecord(data[i:]) {
+			err = l.loadRun(at)
+		}
+	}
+	return err
+}
+
+// mayStartRecord rules out most positions without reading the file.
+func mayStartRecord(b []byte) bool {
+	if len(b) <= frameBytes {
+		return true // the frame continues in the next extent
+	}
+	table, kind := be.Uint32(b), b[frameBytes]
+	return table >= rowBytes && table <= maxSalvagedTable && kind >= rowEntry && kind <= rowValue
+}
+
+// loadRun replaces the contents with the run of records at a position, if there is one.
+func (l *Log) loadRun(at position) error {
+	run := contents{values: map[string][]byte{}}
+	for {
+		r, err := readRecord(l.stream, at)
+		if errors.Is(err, errBadRecord) {
+			return nil
+		}
+		if err != nil {
+			return err
+		}
+		if !run.apply(r) {
+			return l.damagedAt(at, "a record")
+		}
+		at = r.end()
+		l.contents, l.end = run, at
+	}
+}
+
+// recoverSalt returns the salt that fits the most slot labels.
+func recoverSalt(d disk, size int64) (best uint64, err error) {
+	votes := map[uint64]int{}
+	var label [labelBytes]byte
+	for at := int64(firstSlot); at+slotBytes <= size; at += slotBytes {
+		if _, err := d.ReadAt(label[:], at); err != nil {
+			return 0, err
+		}
+		// A stream never has 2^48 extents: its positions have 64 bits.
+		if number := be.Uint64(label[:]); number > 0 && number < 1<<48 {
+			salt := saltFor(number, be.Uint32(label[8:]))
+			if votes[salt]++; votes[salt] > votes[best] {
+				best = salt
+			}
+		}
+	}
+	return best, nil
+}
+
+// saltFor returns a salt for which salted(salt, place) is sum. A CRC is linear and has 32 bits of state, so this salt
+// yields the same checksums as the original one everywhere.
+func saltFor(place uint64, sum uint32) uint64 {
+	state := sum ^ salted(0, place)
+	for range 32 + 64 { // run the CRC backwards over the place and the low half of the salt
+		carry := state >> 31
+		state = (state^carry*crc32.Castagnoli)<<1 | carry
+	}
+	return uint64(bits.ReverseBytes32(state))
+}
