@@ -15,7 +15,7 @@ import (
 	"sync"
 	"syscall"
 
-	"github.com/bytecodealliance/wasmtime-go/v44"
+	"github.com/bytecodealliance/wasmtime-go/v48"
 
 	"github.com/lockstep-raft/lockstep/canister/program"
 	"github.com/lockstep-raft/lockstep/pagetrie/sha256x2"
@@ -92,7 +92,8 @@ func (e *Engine) cacheKey(p *Program) cacheKey {
 	}
 	// The limits are named although the code has them: a module without memory is the same code under all, and yet its
 	// Program says which.
-	fmt.Fprintf(h, "lockstep/compiled/3\n%s\n%s\n%s\n%d %d %d\n", engineVersion, level, p.Hash, p.Config.MemoryPages, p.Config.StackUnits, p.Config.BulkUnits)
+	fmt.Fprintf(h, "lockstep/compiled/4\n%s %d\n%s\n%s\n%d %d %d\n", engineVersion, program.MeterVersion, level, p.Hash,
+		p.Config.MemoryPages, p.Config.StackUnits, p.Config.BulkUnits)
 	code := sha256x2.Sum(p.Wasm)
 	h.Write(code[:])
 	return cacheKey(h.Sum(nil))
@@ -134,14 +135,35 @@ func (e *Engine) load(key cacheKey, p *Program) (*wasmtime.Module, error) {
 
 // Validate gives the *program.Refusal that Compile would give, nil if there is none. It costs a small part of what Compile does.
 func (e *Engine) Validate(p *Program) error {
-	// The original first: what preparation adds could make an invalid module valid.
+	_, err := e.validCode(p)
+	return err
+}
+
+// validCode returns the module to compile, or a *program.Refusal.
+func (e *Engine) validCode(p *Program) ([]byte, error) {
+	// The original first: what preparation adds could make an invalid module valid. The metered module last: the
+	// offsets in stored refusals are those of the other two.
 	for _, wasm := range [][]byte{p.Binary, p.Wasm} {
-		if err := wasmtime.ModuleValidate(e.engine, wasm); err != nil {
-			first, _, _ := strings.Cut(err.Error(), "\n")
-			return &program.Refusal{Offset: -1, Reason: "the engine finds it invalid: " + program.Printable(settledTexts.Replace(first))}
+		if err := e.validate(wasm); err != nil {
+			return nil, err
 		}
 	}
-	return nil
+	code := p.Metered()
+	if e.validate(code) != nil { // the engine's text would make the counter's encoding part of the outcome
+		return nil, &program.Refusal{Offset: -1, Reason: "the engine's size limits leave no room for the fuel counter: " +
+			"split the largest function, or export less"}
+	}
+	return code, nil
+}
+
+func (e *Engine) validate(wasm []byte) error {
+	err := wasmtime.ModuleValidate(e.engine, wasm)
+	if err == nil {
+		return nil
+	}
+	first, _, _ := strings.Cut(err.Error(), "\n")
+	reason := "the engine finds it invalid: " + program.Printable(settledTexts.Replace(first))
+	return &program.Refusal{Offset: -1, Reason: reason}
 }
 
 // settledTexts gives words of the engine's validator that its versions choose differently the form that stored rounds have: a
@@ -149,10 +171,11 @@ func (e *Engine) Validate(p *Program) error {
 var settledTexts = strings.NewReplacer("invalid memop alignment: ", "malformed memop alignment: ")
 
 func (e *Engine) compile(p *Program) (*wasmtime.Module, error) {
-	if err := e.Validate(p); err != nil {
+	code, err := e.validCode(p)
+	if err != nil {
 		return nil, err
 	}
-	m, err := wasmtime.NewModule(e.engine, p.Wasm)
+	m, err := wasmtime.NewModule(e.engine, code)
 	if err != nil {
 		return nil, fmt.Errorf("compile module %s: %w", p.Hash, err)
 	}

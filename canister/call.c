@@ -12,10 +12,10 @@ typedef void *(*unchecked_callback)(void *env, void *caller, lockstep_raw *args,
 extern void *wasmtime_linker_define_func_unchecked(void *linker, const char *module, size_t module_len, const char *name,
 		size_t name_len, const void *type, unchecked_callback call, void *env, void (*finalizer)(void *));
 extern void *wasmtime_func_call_unchecked(void *ctx, const lockstep_func *f, lockstep_raw *args, size_t len, void **trap);
-extern void *wasmtime_context_set_fuel(void *ctx, uint64_t fuel);
-extern void *wasmtime_context_get_fuel(void *ctx, uint64_t *fuel);
+extern void wasmtime_global_get(void *ctx, const lockstep_global *g, lockstep_val *out);
+extern void *wasmtime_global_set(void *ctx, const lockstep_global *g, const lockstep_val *val);
 extern size_t wasmtime_memory_data_size(const void *ctx, const lockstep_memory *m);
-extern uint8_t *wasmtime_memory_data(const void *ctx, const lockstep_memory *m);
+extern uint8_t *wasmtime_memory_data(void *ctx, const lockstep_memory *m);
 extern void *wasmtime_trap_new(const char *msg, size_t len);
 extern _Bool wasmtime_trap_code(const void *trap, uint8_t *code);
 extern void wasm_trap_delete(void *trap);
@@ -36,6 +36,19 @@ void lockstep_look(lockstep_run *run) {
 		run->size = wasmtime_memory_data_size(run->context, &run->memory);
 		run->base = wasmtime_memory_data(run->context, &run->memory);
 	}
+}
+
+// Copies the module's counter to run->fuel. An overdrawn counter reads as 0.
+static void read_fuel(lockstep_run *run) {
+	lockstep_val v;
+	wasmtime_global_get(run->context, &run->meter, &v);
+	run->fuel = (int64_t)v.of.lo < 0 ? 0 : v.of.lo;
+}
+
+// Copies run->fuel to the module's counter. Returns the engine's error, or NULL.
+static void *write_fuel(lockstep_run *run) {
+	lockstep_val v = {.kind = LOCKSTEP_I64, .of.lo = run->fuel};
+	return wasmtime_global_set(run->context, &run->meter, &v);
 }
 
 static int failed(lockstep_run *run, void *err) {
@@ -62,7 +75,7 @@ void lockstep_frames(lockstep_trace *to, const void *trap, const void *err) {
 
 int lockstep_call(lockstep_run *run) {
 	lockstep_raw args[2];
-	void *trap = NULL, *err = wasmtime_context_set_fuel(run->context, run->fuel);
+	void *trap = NULL, *err = write_fuel(run);
 	strcpy(run->message, "a trap without a code");
 	if (err)
 		return failed(run, err);
@@ -88,8 +101,7 @@ int lockstep_call(lockstep_run *run) {
 			end = wasmtime_trap_code(trap, &run->trap) ? LOCKSTEP_TRAPPED : LOCKSTEP_FAILED;
 		wasm_trap_delete(trap);
 	}
-	if (!err)
-		err = wasmtime_context_get_fuel(run->context, &run->fuel);
+	read_fuel(run);
 	return err ? failed(run, err) : end;
 }
 
@@ -97,14 +109,12 @@ int lockstep_call(lockstep_run *run) {
 // of modules with a 64-bit memory.
 static void *host_call(void *env, void *caller, lockstep_raw *args, size_t len) {
 	lockstep_run *run = current;
-	uint64_t before;
-	void *err = wasmtime_context_get_fuel(run->context, &run->fuel);
-	before = run->fuel;
+	read_fuel(run);
+	uint64_t before = run->fuel;
 	lockstep_look(run);
 	int stop = lockstepHostCall(run->host, (uintptr_t)env, args);
-	if (!err && run->fuel != before)
-		err = wasmtime_context_set_fuel(run->context, run->fuel);
-	if (err) { // fuel is always on: the engine is not what it was set up to be
+	void *err = run->fuel != before ? write_fuel(run) : NULL;
+	if (err) { // cannot happen: the counter is a mutable i64
 		wasmtime_error_delete(err);
 		stop = 1;
 	}

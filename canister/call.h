@@ -1,6 +1,6 @@
 // The engine's C interface as the thin call path uses it. The declarations
-// repeat those of wasmtime 44 (wasmtime/extern.h, func.h, linker.h, store.h,
-// trap.h); the Go binding links the library.
+// repeat those of wasmtime 48 (wasmtime/extern.h, func.h, global.h, linker.h,
+// trap.h, val.h); the Go binding links the library.
 
 #ifndef LOCKSTEP_CALL_H
 #define LOCKSTEP_CALL_H
@@ -11,6 +11,10 @@
 typedef struct { uint64_t store; uintptr_t private; } lockstep_func;
 typedef struct { struct { uint64_t store; uint32_t private1; }; uint32_t private2; } lockstep_memory;
 typedef union { uint64_t word; uint64_t vector[2]; } lockstep_raw;
+typedef struct { uint64_t store; uint32_t a, b, c; } lockstep_global;
+typedef struct { uint64_t lo, hi, rest; } lockstep_bits;
+typedef struct { uint8_t kind; lockstep_bits of; } lockstep_val;
+enum { LOCKSTEP_I64 = 1 }; // a kind of lockstep_val
 
 // How a call ended.
 enum { LOCKSTEP_RETURNED, LOCKSTEP_TRAPPED, LOCKSTEP_STOPPED, LOCKSTEP_FAILED };
@@ -25,6 +29,7 @@ typedef struct {
 	void *context;          // of the store
 	lockstep_memory memory;
 	int has_memory;
+	lockstep_global meter;  // the module's fuel counter
 	uintptr_t host;         // handle of the Go side
 	lockstep_func func;     // to call
 	uint64_t args[2];       // for a function that takes two numbers of 64 bits

@@ -97,5 +97,5 @@
 // # Sources
 //
 // The Internet Computer Interface Specification (System API, canister
-// lifecycle); WASI preview 1 (witx); the C interface of wasmtime 44.
+// lifecycle); WASI preview 1 (witx); the C interface of wasmtime 48.
 package canister

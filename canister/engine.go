@@ -7,15 +7,19 @@ import (
 	"sync"
 	"sync/atomic"
 
-	"github.com/bytecodealliance/wasmtime-go/v44"
+	"github.com/bytecodealliance/wasmtime-go/v48"
 )
 
 // engineVersion names the engine that compiled modules belong to.
-const engineVersion = "wasmtime-44.0.0"
+const engineVersion = "wasmtime-48.0.0"
 
-// EngineVersion names the engine with its version. Engines of one version give the same results and spend the same fuel;
-// others may not. It is empty without cgo, where there is no engine.
+// EngineVersion returns the name and version of the linked engine. It is empty without cgo, where there is no engine.
 func EngineVersion() string { return engineVersion }
+
+// EngineCompatibility returns the name that replicas compare in their handshake: that of the engine whose results,
+// fuel and texts this program reproduces. It stays the same as long as TestOutcomesOfEngine44 passes, so that a
+// cluster can move to a newer engine one replica at a time. It is empty without cgo.
+func EngineCompatibility() string { return "wasmtime-44.0.0" }
 
 // Engine compiles and runs modules. One serves a whole replica; its methods
 // may be called at the same time.
@@ -69,7 +73,7 @@ func (e *Engine) linkerFor(p *Program) (_ *wasmtime.Linker, err error) {
 func (c EngineConfig) wasmtime() *wasmtime.Config {
 	cfg := wasmtime.NewConfig()
 	cfg.SetStrategy(wasmtime.StrategyCranelift)
-	cfg.SetConsumeFuel(true)
+	cfg.SetConsumeFuel(false) // the module counts: Program.Metered
 	cfg.SetCraneliftNanCanonicalization(true)
 	cfg.SetWasmThreads(false)
 	cfg.SetWasmRelaxedSIMD(false)
@@ -83,6 +87,7 @@ func (c EngineConfig) wasmtime() *wasmtime.Config {
 	cfg.SetWasmMemory64(true)
 	cfg.SetWasmFunctionReferences(false)
 	cfg.SetWasmGC(false)
+	cfg.SetWasmExceptions(false)
 	cfg.SetWasmWideArithmetic(false)
 	cfg.SetEpochInterruption(false)
 	setNativeStack(cfg)

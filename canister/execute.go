@@ -6,7 +6,7 @@ import (
 	"errors"
 	"fmt"
 
-	"github.com/bytecodealliance/wasmtime-go/v44"
+	"github.com/bytecodealliance/wasmtime-go/v48"
 
 	"github.com/lockstep-raft/lockstep/canister/program"
 	"github.com/lockstep-raft/lockstep/canister/systemapi"
@@ -19,7 +19,6 @@ type trapCode uint8
 const (
 	trapStackOverflow trapCode = 0
 	trapUnreachable   trapCode = 9
-	trapOutOfFuel     trapCode = 11
 )
 
 // trapTexts are the traps that a canister can cause; any other is a failure of
@@ -147,13 +146,13 @@ func (in *instance) stopped(spent, fuel uint64) (Outcome, error) {
 // trapped is the outcome of an execution that the engine ended.
 func (in *instance) trapped(code trapCode, spent, fuel uint64) (Outcome, error) {
 	switch code {
-	case trapOutOfFuel:
-		return outOfFuel(fuel), nil
 	case trapStackOverflow:
 		return Outcome{}, errors.New("run canister: the native stack ran out before the limit on stack depth, " +
 			"which no module may achieve; replicas with other compilers may disagree")
 	case trapUnreachable:
 		switch depth := uint32(in.depth.Get(in.store).I32()); {
+		case in.meter.Get(in.store).I64() == program.FuelExhausted:
+			return outOfFuel(fuel), nil
 		case depth == program.GrowFailed:
 			return Outcome{}, errors.New("run canister: the engine could not grow the memory within the limit: " +
 				"this machine is short of memory")

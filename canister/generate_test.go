@@ -102,15 +102,19 @@ type generator struct {
 	strings.Builder
 	address string // type of addresses
 	funcs   int    // that are there to be called
+	flow    bool   // also write the statements of generate_flow_test.go
 }
 
 // generate gives a module with update methods m0, m1 and so on, which take 32 bytes.
-func generate(r *rand.Rand) string {
-	g := &generator{Rand: r, address: []string{"i32", "i64"}[r.IntN(2)]}
+func generate(r *rand.Rand) string { return (&generator{Rand: r}).module() }
+
+func (g *generator) module() string {
+	g.address = []string{"i32", "i64"}[g.IntN(2)]
 	index := map[string]string{"i64": "i64"}[g.address]
 	fmt.Fprintf(g, `(module (import "ic0" "msg_reply" (func $reply))
   (import "ic0" "msg_reply_data_append" (func $append (param %[1]s %[1]s)))
   (import "ic0" "msg_arg_data_copy" (func $arg (param %[1]s %[1]s %[1]s)))
+  (import "ic0" "performance_counter" (func $counter (param i32) (result i64)))
   (memory %[2]s %[3]d %[4]d) (data (%[1]s.const 65500) "at the end of the first page and behind it") (data (%[1]s.const 131064) "\00\00\00\00\00\00\f8\3f")
   (global $i (mut i32) (i32.const 1)) (global $l (mut i64) (i64.const -1)) (global $f (mut f32) (f32.const 1)) (global $d (mut f64) (f64.const nan)) (global $v (mut v128) (v128.const i32x4 1 2 3 4))
 `, g.address, index, generatedPages, generatedPages+1)
@@ -126,6 +130,9 @@ func generate(r *rand.Rand) string {
   (call $append (%[1]s.const 0) (%[1]s.const 8)) (call $reply))
 `, g.address, g.funcs)
 	}
+	if g.flow {
+		g.WriteString(flowDeclarations)
+	}
 	g.WriteString(")")
 	return g.String()
 }
@@ -134,6 +141,10 @@ func (g *generator) pick(from string) byte { return from[g.IntN(len(from))] }
 
 // statement leaves the stack as it was.
 func (g *generator) statement(nesting int) {
+	if g.flow && g.IntN(2) == 0 {
+		g.control(nesting)
+		return
+	}
 	t := g.pick("illfdv")
 	switch n := g.IntN(12); {
 	case n < 4:

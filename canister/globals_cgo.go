@@ -1,16 +1,9 @@
 package canister
 
 /*
-#include <stddef.h>
-#include <stdint.h>
+#include "call.h"
 
-// What the Go binding of the engine does not give, declared as in the headers
-// of wasmtime 44 (wasmtime/extern.h, wasmtime/val.h, wasmtime/global.h). The
-// binding links the library.
-typedef struct { uint64_t store; uint32_t a, b, c; } lockstep_global;
-typedef struct { uint64_t lo, hi, rest; } lockstep_bits;
-typedef struct { uint8_t kind; lockstep_bits of; } lockstep_val;
-
+// As in wasmtime/global.h. The Go binding links the library.
 extern void wasmtime_global_get(void *ctx, const lockstep_global *g, lockstep_val *out);
 extern void *wasmtime_global_set(void *ctx, const lockstep_global *g, const lockstep_val *val);
 
@@ -35,7 +28,7 @@ import (
 	"fmt"
 	"unsafe"
 
-	"github.com/bytecodealliance/wasmtime-go/v44"
+	"github.com/bytecodealliance/wasmtime-go/v48"
 
 	"github.com/lockstep-raft/lockstep/canister/program"
 )

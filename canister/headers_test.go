@@ -22,9 +22,7 @@ SAME_PLACE(lockstep_memory, private2, wasmtime_memory_t, __private2);
 SAME_SIZE(lockstep_raw, wasmtime_val_raw_t);
 
 // globals_cgo.go
-typedef struct { uint64_t store; uint32_t a, b, c; } lockstep_global;
-typedef struct { uint64_t lo, hi, rest; } lockstep_bits;
-typedef struct { uint8_t kind; lockstep_bits of; } lockstep_val;
+_Static_assert(LOCKSTEP_I64 == WASMTIME_I64, "kind of the fuel counter");
 SAME_SIZE(lockstep_global, wasmtime_global_t);
 SAME_SIZE(lockstep_val, wasmtime_val_t);
 SAME_PLACE(lockstep_val, of, wasmtime_val_t, of);
@@ -35,14 +33,12 @@ _Static_assert(WASMTIME_TRAP_CODE_STACK_OVERFLOW == 0 && WASMTIME_TRAP_CODE_MEMO
 	WASMTIME_TRAP_CODE_TABLE_OUT_OF_BOUNDS == 3 && WASMTIME_TRAP_CODE_INDIRECT_CALL_TO_NULL == 4 &&
 	WASMTIME_TRAP_CODE_BAD_SIGNATURE == 5 && WASMTIME_TRAP_CODE_INTEGER_OVERFLOW == 6 &&
 	WASMTIME_TRAP_CODE_INTEGER_DIVISION_BY_ZERO == 7 && WASMTIME_TRAP_CODE_BAD_CONVERSION_TO_INTEGER == 8 &&
-	WASMTIME_TRAP_CODE_UNREACHABLE_CODE_REACHED == 9 && WASMTIME_TRAP_CODE_OUT_OF_FUEL == 11, "trapTexts");
+	WASMTIME_TRAP_CODE_UNREACHABLE_CODE_REACHED == 9, "trapTexts");
 
 // call.c: each function takes what it is given there.
 typedef void *(*callback)(void *, void *, lockstep_raw *, size_t);
-wasmtime_error_t *(*set_fuel)(wasmtime_context_t *, uint64_t) = wasmtime_context_set_fuel;
-wasmtime_error_t *(*get_fuel)(const wasmtime_context_t *, uint64_t *) = wasmtime_context_get_fuel;
 size_t (*size)(const wasmtime_context_t *, const wasmtime_memory_t *) = wasmtime_memory_data_size;
-uint8_t *(*data)(const wasmtime_context_t *, const wasmtime_memory_t *) = wasmtime_memory_data;
+uint8_t *(*data)(wasmtime_context_t *, const wasmtime_memory_t *) = wasmtime_memory_data;
 wasmtime_error_t *(*call)(wasmtime_context_t *, const wasmtime_func_t *, wasmtime_val_raw_t *, size_t, wasm_trap_t **) =
 	wasmtime_func_call_unchecked;
 wasmtime_error_t *(*define)(wasmtime_linker_t *, const char *, size_t, const char *, size_t, const wasm_functype_t *,
@@ -58,12 +54,12 @@ uint32_t (*frame_func)(const wasm_frame_t *) = wasm_frame_func_index;
 void (*frames_delete)(wasm_frame_vec_t *) = wasm_frame_vec_delete;
 void (*global_get)(wasmtime_context_t *, const wasmtime_global_t *, wasmtime_val_t *) = wasmtime_global_get;
 wasmtime_error_t *(*global_set)(wasmtime_context_t *, const wasmtime_global_t *, const wasmtime_val_t *) = wasmtime_global_set;
-void (*stack)(wasm_config_t *, uint64_t) = wasmtime_config_async_stack_size_set; // stack_cgo.go
+void (*stack)(wasm_config_t *, size_t) = wasmtime_config_async_stack_size_set; // stack_cgo.go
 `
 
 // TestHeaders: the C interface is declared a second time here, for which no compiler vouches when the engine is upgraded.
 func TestHeaders(t *testing.T) {
-	binding, err := exec.CommandContext(t.Context(), "go", "list", "-f", "{{.Dir}}", "github.com/bytecodealliance/wasmtime-go/v44").Output()
+	binding, err := exec.CommandContext(t.Context(), "go", "list", "-f", "{{.Dir}}", "github.com/bytecodealliance/wasmtime-go/v48").Output()
 	if err != nil {
 		t.Fatal(err)
 	}

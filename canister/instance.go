@@ -6,7 +6,7 @@ import (
 	"errors"
 	"fmt"
 
-	"github.com/bytecodealliance/wasmtime-go/v44"
+	"github.com/bytecodealliance/wasmtime-go/v48"
 
 	"github.com/lockstep-raft/lockstep/canister/program"
 	"github.com/lockstep-raft/lockstep/canister/systemapi"
@@ -24,6 +24,7 @@ type instance struct {
 	path    callPath
 	globals *globalSet
 	depth   *wasmtime.Global
+	meter   *wasmtime.Global // the fuel counter
 	timer   *wasmtime.Global // the clock, nil if the module cannot wait
 	tracked *memstore.Memory // nil as mem
 	stable  *stableMemory
@@ -83,6 +84,7 @@ func (in *instance) bind() {
 	}
 	in.globals = newGlobalSet(in.store, globals, p.Globals)
 	in.depth = in.inst.GetExport(in.store, program.DepthExport).Global()
+	in.meter = in.inst.GetExport(in.store, program.FuelExport).Global()
 	if p.HasClock {
 		in.timer = globals[len(globals)-1]
 	}
@@ -90,9 +92,9 @@ func (in *instance) bind() {
 		in.mem = in.inst.GetExport(in.store, program.MemoryExport).Memory()
 	}
 	if in.config.Engine.config.CallPath == CallStock {
-		in.path = &stockCall{store: in.store, mem: in.mem, host: in.host}
+		in.path = &stockCall{store: in.store, mem: in.mem, meter: in.meter, host: in.host}
 	} else {
-		in.path = newThinCall(in.store, in.mem, in.host)
+		in.path = newThinCall(in.store, in.mem, in.meter, in.host)
 	}
 }
 

@@ -10,6 +10,9 @@ var errNoEngine = errors.New("this program was built without cgo and has no engi
 // EngineVersion is empty: there is no engine.
 func EngineVersion() string { return "" }
 
+// EngineCompatibility is empty: there is no engine.
+func EngineCompatibility() string { return "" }
+
 // Engine runs nothing: the engine is a C library.
 type Engine struct{}
 

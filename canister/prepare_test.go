@@ -6,7 +6,7 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/bytecodealliance/wasmtime-go/v44"
+	"github.com/bytecodealliance/wasmtime-go/v48"
 
 	"github.com/lockstep-raft/lockstep/canister/program"
 )
@@ -66,7 +66,7 @@ func TestPreparedBehavesAlike(t *testing.T) {
 			t.Errorf("%d: not rewritten", i)
 		}
 		for _, arg := range []int32{0, 1, 2, 3, 4, 7, 100, -1, 70000} {
-			if got, want := runPlain(t, e, p.Wasm, arg), runPlain(t, e, wasm, arg); got != want {
+			if got, want := runPlain(t, e, p.Metered(), arg), runPlain(t, e, wasm, arg); got != want {
 				t.Errorf("%d: f(%d) = %s, want %s", i, arg, got, want)
 			}
 		}
@@ -83,12 +83,14 @@ func runPlain(t *testing.T, e *Engine, wasm []byte, arg int32) string {
 	defer m.Close()
 	store := wasmtime.NewStore(e.engine)
 	defer store.Close()
-	if err := store.SetFuel(1 << 40); err != nil {
-		t.Fatal(err)
-	}
 	in, err := wasmtime.NewInstance(store, m, nil)
 	if err != nil {
 		t.Fatal(err)
+	}
+	if meter := in.GetExport(store, program.FuelExport); meter != nil {
+		if err := meter.Global().Set(store, wasmtime.ValI64(1<<40)); err != nil {
+			t.Fatal(err)
+		}
 	}
 	v, err := in.GetFunc(store, "f").Call(store, arg)
 	if trap, ok := errors.AsType[*wasmtime.Trap](err); ok {
@@ -116,7 +118,7 @@ func FuzzValid(f *testing.F) {
 		if err != nil {
 			return
 		}
-		was, is := wasmtime.ModuleValidate(e.engine, wasm), wasmtime.ModuleValidate(e.engine, p.Wasm)
+		was, is := wasmtime.ModuleValidate(e.engine, wasm), wasmtime.ModuleValidate(e.engine, p.Metered())
 		if was == nil && is != nil {
 			t.Fatalf("valid before, but now: %v", is)
 		}

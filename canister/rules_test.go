@@ -8,7 +8,7 @@ import (
 	"slices"
 	"testing"
 
-	"github.com/bytecodealliance/wasmtime-go/v44"
+	"github.com/bytecodealliance/wasmtime-go/v48"
 )
 
 // TestPreparedAsReleased: under rules 1 a module is prepared, for ever, as release 5eaa3a7 prepared it. Stored fuel and depths rest on it.
@@ -72,7 +72,7 @@ func TestBulkInstructionsArePaidByLength(t *testing.T) {
 						t.Errorf("%d bytes cost %d units more than none, want a unit for 4", length, got)
 					}
 					m.clear()
-					// the engine looks at its count once in the loop that spends the price of 128 bytes
+					// the count is checked once in the loop that spends the price of 128 bytes
 					if m.run(length, length/4-64); !m.isClear() {
 						t.Error("bytes moved although the fuel was too little")
 					}
@@ -88,6 +88,7 @@ type bulk struct {
 	store  *wasmtime.Store
 	f      *wasmtime.Func
 	memory *wasmtime.Memory
+	meter  *wasmtime.Global
 }
 
 func newBulk(t *testing.T, e *Engine, p *Program) *bulk {
@@ -98,14 +99,12 @@ func newBulk(t *testing.T, e *Engine, p *Program) *bulk {
 	}
 	b := &bulk{t: t, store: wasmtime.NewStore(e.engine)}
 	t.Cleanup(b.store.Close)
-	if err := b.store.SetFuel(1 << 40); err != nil {
-		t.Fatal(err)
-	}
 	in, err := wasmtime.NewInstance(b.store, compiled.compiled, nil)
 	if err != nil {
 		t.Fatal(err)
 	}
 	b.f, b.memory = in.GetFunc(b.store, "f"), in.GetExport(b.store, "lockstep:memory").Memory()
+	b.meter = in.GetExport(b.store, "lockstep:fuel").Global()
 	b.clear()
 	return b
 }
@@ -113,7 +112,7 @@ func newBulk(t *testing.T, e *Engine, p *Program) *bulk {
 // run gives what is spent of the fuel.
 func (b *bulk) run(length int32, fuel uint64) uint64 {
 	b.t.Helper()
-	if err := b.store.SetFuel(fuel); err != nil {
+	if err := b.meter.Set(b.store, wasmtime.ValI64(int64(fuel))); err != nil {
 		b.t.Fatal(err)
 	}
 	var n any = length
@@ -121,9 +120,9 @@ func (b *bulk) run(length int32, fuel uint64) uint64 {
 		n = int64(length)
 	}
 	_, err := b.f.Call(b.store, n)
-	left, fuelErr := b.store.GetFuel()
-	if fuelErr != nil || err != nil && left > 0 {
-		b.t.Fatal(err, fuelErr)
+	left := uint64(max(0, b.meter.Get(b.store).I64()))
+	if err != nil && left > 0 {
+		b.t.Fatal(err)
 	}
 	return fuel - left
 }

@@ -3,10 +3,9 @@ package canister
 /*
 #include <pthread.h>
 #include <stddef.h>
-#include <stdint.h>
 
 // What the Go binding of the engine does not give (wasmtime/async.h).
-extern void wasmtime_config_async_stack_size_set(void *config, uint64_t size);
+extern void wasmtime_config_async_stack_size_set(void *config, size_t size);
 
 // The stack that a new thread gets, in bytes.
 static size_t lockstep_thread_stack(void) {
@@ -27,7 +26,7 @@ import (
 	"syscall"
 	"unsafe"
 
-	"github.com/bytecodealliance/wasmtime-go/v44"
+	"github.com/bytecodealliance/wasmtime-go/v48"
 
 	"github.com/lockstep-raft/lockstep/canister/program"
 )

@@ -7,7 +7,7 @@ import (
 	"fmt"
 	"math"
 
-	"github.com/bytecodealliance/wasmtime-go/v44"
+	"github.com/bytecodealliance/wasmtime-go/v48"
 
 	"github.com/lockstep-raft/lockstep/canister/program"
 	"github.com/lockstep-raft/lockstep/canister/systemapi"
@@ -18,12 +18,13 @@ import (
 type stockCall struct {
 	store *wasmtime.Store
 	mem   *wasmtime.Memory // nil for none
+	meter *wasmtime.Global // the fuel counter
 	host  *systemapi.Host
 	ended error // of the last call
 }
 
 func (c *stockCall) call(f *wasmtime.Func, args []uint64, fuel uint64) (callEnd, error) {
-	if err := c.store.SetFuel(fuel); err != nil {
+	if err := c.setFuel(fuel); err != nil {
 		return callEnd{}, fmt.Errorf("set fuel: %w", err)
 	}
 	var params []any
@@ -32,10 +33,7 @@ func (c *stockCall) call(f *wasmtime.Func, args []uint64, fuel uint64) (callEnd,
 	}
 	_, callErr := f.Call(c.store, params...)
 	c.ended = callErr
-	left, err := c.store.GetFuel()
-	if err != nil {
-		return callEnd{}, fmt.Errorf("read fuel: %w", err)
-	}
+	left := c.left()
 	switch {
 	case callErr == nil:
 		return callEnd{kind: callReturned, left: left}, nil
@@ -56,9 +54,12 @@ func (c *stockCall) size() uint64 {
 	return uint64(c.mem.DataSize(c.store))
 }
 
+// left returns the remaining fuel. An overdrawn counter reads as 0.
+func (c *stockCall) left() uint64 { return uint64(max(0, c.meter.Get(c.store).I64())) }
+
 func (c *stockCall) resized()               {}
-func (c *stockCall) fuel() (uint64, error)  { return c.store.GetFuel() }
-func (c *stockCall) setFuel(f uint64) error { return c.store.SetFuel(f) }
+func (c *stockCall) fuel() (uint64, error)  { return c.left(), nil }
+func (c *stockCall) setFuel(f uint64) error { return c.meter.Set(c.store, wasmtime.ValI64(int64(f))) }
 func (c *stockCall) close()                 {}
 
 // stockHostCall is a host function as the engine's Go binding wants it.

@@ -11,7 +11,7 @@ import (
 	"runtime/cgo"
 	"unsafe"
 
-	"github.com/bytecodealliance/wasmtime-go/v44"
+	"github.com/bytecodealliance/wasmtime-go/v48"
 
 	"github.com/lockstep-raft/lockstep/canister/program"
 	"github.com/lockstep-raft/lockstep/canister/systemapi"
@@ -25,10 +25,11 @@ type thinCall struct {
 	handle cgo.Handle
 }
 
-func newThinCall(store *wasmtime.Store, mem *wasmtime.Memory, h *systemapi.Host) *thinCall {
+func newThinCall(store *wasmtime.Store, mem *wasmtime.Memory, meter *wasmtime.Global, h *systemapi.Host) *thinCall {
 	c := &thinCall{store: store, handle: cgo.NewHandle(h)}
 	c.run = (*C.lockstep_run)(C.calloc(1, C.sizeof_lockstep_run))
 	c.run.context = unsafe.Pointer(store.Context())
+	c.run.meter = *(*C.lockstep_global)(unsafe.Pointer(meter)) // the binding's Global is this struct and nothing else
 	c.run.host = C.uintptr_t(c.handle)
 	if mem != nil {
 		c.run.memory = *(*C.lockstep_memory)(unsafe.Pointer(mem)) // the binding's Memory is this struct and nothing else
@@ -66,7 +67,7 @@ func (c *thinCall) base() uintptr { return uintptr(unsafe.Pointer(c.run.base)) }
 func (c *thinCall) resized()      { C.lockstep_look(c.run) }
 
 // fuel and setFuel are for host functions: the C side reads and writes the
-// engine's count around each host call.
+// module's counter around each host call.
 func (c *thinCall) fuel() (uint64, error) { return uint64(c.run.fuel), nil }
 
 func (c *thinCall) setFuel(fuel uint64) error {

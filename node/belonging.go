@@ -54,7 +54,7 @@ type belonging struct {
 
 // newBelonging knows what the marker keeps; look must be called before raft is started.
 func newBelonging(cfg *Config, parts *Parts, stop func(error)) (*belonging, error) {
-	own := link.Hello{Cluster: cfg.ClusterID, From: cfg.ID, Rules: uint64(fsm.NewestRules), Engine: canister.EngineVersion()}
+	own := link.Hello{Cluster: cfg.ClusterID, From: cfg.ID, Rules: uint64(fsm.NewestRules), Engine: canister.EngineCompatibility()}
 	own.Members = cfg.addressBook().Founders()
 	keeper, _ := parts.Marker.(identityKeeper)
 	var err error

@@ -25,7 +25,7 @@
 //     the depth global and stops. The host is then short of memory, which no
 //     canister may see.
 //   - memory.copy, memory.fill and memory.init first spend fuel in proportion
-//     to their length, Config.BulkUnits per 128 bytes, since the engine charges 1.
+//     to their length, Config.BulkUnits per 128 bytes, since an instruction costs 1.
 //   - From rule set 2 on a load is followed by constants that are dropped: it costs 5
 //     units, since it may wait for memory.
 //   - Each function that calls others counts its weight in the depth global while
@@ -37,6 +37,9 @@
 //     host calls a table entry by index.
 //   - Custom sections are dropped; those of the Internet Computer's toolchains
 //     (icp:public, icp:private) are kept beside the module.
+//
+// Program.Metered then adds the fuel counter (meter_func.go has its rules), so
+// that no outcome depends on how an engine counts.
 //
 // A refusal has a reason and a place. It quotes and shortens the module's own
 // names. Prepare refuses:

@@ -3,6 +3,7 @@ package program
 // Opcodes that preparation looks at by name.
 const (
 	opUnreachable        = 0x00
+	opNop                = 0x01
 	opBlock              = 0x02
 	opLoop               = 0x03
 	opIf                 = 0x04
@@ -26,6 +27,7 @@ const (
 	opGlobalSet          = 0x24
 	opTableGet           = 0x25
 	opTableSet           = 0x26
+	opI32Load            = 0x28
 	opMemorySize         = 0x3f
 	opMemoryGrow         = 0x40
 	opI32Const           = 0x41
@@ -37,6 +39,7 @@ const (
 	opI32GtU             = 0x4b
 	opI64Eqz             = 0x50
 	opI64Eq              = 0x51
+	opI64LeS             = 0x57
 	opI64LeU             = 0x58
 	opI32Add             = 0x6a
 	opI32Sub             = 0x6b
@@ -79,6 +82,7 @@ type instruction struct {
 	sub        uint32 // under a prefix
 	start, end int
 	index      uint32 // function, type, global, outermost label or segment it names
+	offset     uint64 // of a load or store
 	targets    int    // of br_table
 	pops, push int    // operands; calls and blocks are worked out by the caller
 	block      blockType
@@ -129,7 +133,7 @@ func (m *module) next(r *reader, in *instruction) {
 	case op >= opBlock && op <= opIf:
 		in.block = m.blockType(r)
 	case op >= 0x28 && op <= 0x3e:
-		r.memArg()
+		in.offset = r.memArg()
 		if in.pops, in.push = 1, 1; op >= 0x36 {
 			in.pops, in.push = 2, 0
 		}
@@ -255,13 +259,13 @@ func (m *module) blockType(r *reader) blockType {
 	return blockType{params: len(m.types[i].Params), results: len(m.types[i].Results)}
 }
 
-func (r *reader) memArg() {
+func (r *reader) memArg() (offset uint64) {
 	at := r.pos
 	align := r.u32()
 	if align&^0x3f != 0 {
 		r.failAt(at, "memory instruction with a memory index: a canister has one memory")
 	}
-	r.leb(64)
+	return r.leb(64)
 }
 
 func (r *reader) memIndex() {

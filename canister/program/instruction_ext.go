@@ -73,9 +73,9 @@ func nextSIMD(r *reader, in *instruction) {
 	in.pops, in.push = 1, 1
 	switch sub := in.sub; {
 	case sub <= 10 || sub == 92 || sub == 93: // loads
-		r.memArg()
+		in.offset = r.memArg()
 	case sub == 11: // v128.store
-		r.memArg()
+		in.offset = r.memArg()
 		in.pops, in.push = 2, 0
 	case sub == simdConst:
 		r.take(16)
@@ -97,7 +97,7 @@ func nextSIMD(r *reader, in *instruction) {
 	case sub == 82: // bitselect
 		in.pops = 3
 	case sub <= 91: // load and store lane
-		r.memArg()
+		in.offset = r.memArg()
 		r.u8()
 		if in.pops = 2; sub >= 88 {
 			in.push = 0

@@ -88,7 +88,7 @@ type Program struct {
 	Hash     ModuleHash
 	Original []byte   // the module as it was given, gzipped or not; the caller's bytes
 	Binary   []byte   // the original, unpacked
-	Wasm     []byte   // the module the engine runs
+	Wasm     []byte   // the rewritten module, whose instructions define the fuel; the engine runs Metered
 	Updates  []string // names of update methods, sorted
 	Queries  []string // names of query methods, sorted
 	// CompositeQueries are names of query methods that may call others, sorted.

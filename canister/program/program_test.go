@@ -49,6 +49,8 @@ func TestSample(t *testing.T) {
 		}
 	}
 	golden(t, "sample.hex", hex.Dump(p.Wasm))
+	// If this one changes, raise MeterVersion: caches hold code that was compiled from the old bytes.
+	golden(t, fmt.Sprintf("sample.metered%d.hex", MeterVersion), hex.Dump(p.Metered()))
 }
 
 func golden(t *testing.T, file, got string) {
@@ -271,6 +273,7 @@ func FuzzPrepare(f *testing.F) {
 		if _, err := decode(p.Wasm); err != nil {
 			t.Fatalf("the prepared module cannot be read: %v", err)
 		}
+		p.Metered() // must not panic, even if the code is invalid
 		if _, err := Prepare(p.Wasm, testConfig()); err == nil {
 			t.Fatal("a prepared module can be prepared: its reserved names were not seen")
 		}

@@ -4,7 +4,7 @@ import (
 	"fmt"
 	"math"
 
-	"github.com/bytecodealliance/wasmtime-go/v44"
+	"github.com/bytecodealliance/wasmtime-go/v48"
 
 	"github.com/lockstep-raft/lockstep/memstore"
 )

@@ -10,7 +10,7 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/bytecodealliance/wasmtime-go/v44"
+	"github.com/bytecodealliance/wasmtime-go/v48"
 
 	"github.com/lockstep-raft/lockstep/canister/program"
 	"github.com/lockstep-raft/lockstep/internal/testcache"
@@ -38,6 +38,7 @@ func newEngine(t *testing.T, level wasmtime.OptLevel, wide bool) *wasmtime.Engin
 	c.SetWasmMemory64(wide)
 	c.SetWasmFunctionReferences(false)
 	c.SetWasmGC(false)
+	c.SetWasmExceptions(false)
 	c.SetMaxWasmStack(stackUnits * program.NativeStackBytes / program.MaxStackUnits)
 	if dir := testcache.Modules(); dir != "" { // the engine's own cache: its key holds the module and all settings
 		file := filepath.Join(t.TempDir(), "cache.toml")
@@ -113,7 +114,7 @@ func (s *stage) load(wasm []byte, reason string) *pair {
 	two := &pair{drops: bytes.Contains(wasm, []byte{0xfc, 0x09})}
 	var first, second error
 	two.original, first = s.start(wasm, nil)
-	two.prepared, second = s.start(p.Wasm, p)
+	two.prepared, second = s.start(p.Metered(), p)
 	s.open = append(s.open, two)
 	s.sum.modules++
 	if endOf(first) != endOf(second) || (first != nil) != (reason != "") {
@@ -157,6 +158,9 @@ func (s *stage) start(wasm []byte, p *program.Program) (*side, error) {
 	}
 	if p == nil {
 		return this, nil
+	}
+	if err := this.inst.GetExport(store, program.FuelExport).Global().Set(store, wasmtime.ValI64(1<<62)); err != nil {
+		s.t.Fatal(err)
 	}
 	for _, seg := range p.Segments {
 		copy(this.memory.UnsafeData(store)[seg.Offset:], seg.Bytes)
@@ -221,8 +225,8 @@ func (s *stage) act(c command) {
 		s.sum.skipped++
 		return
 	}
-	first, firstErr := s.perform(two.original, c.Action)
-	second, secondErr := s.perform(two.prepared, c.Action)
+	first, firstErr := s.perform(two.original, c)
+	second, secondErr := s.perform(two.prepared, c)
 	a, b := endOf(firstErr), endOf(secondErr)
 	if two.drops && a != b && strings.HasPrefix(a, "out of bounds") {
 		two.parted = true

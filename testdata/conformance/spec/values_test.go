@@ -9,7 +9,7 @@ import (
 	"strconv"
 	"strings"
 
-	"github.com/bytecodealliance/wasmtime-go/v44"
+	"github.com/bytecodealliance/wasmtime-go/v48"
 
 	"github.com/lockstep-raft/lockstep/canister/program"
 )
@@ -18,7 +18,8 @@ var errExhausted = errors.New("call stack exhausted")
 
 // perform carries out an action and gives the results as words: one for a
 // number, two for a vector.
-func (s *stage) perform(this *side, a action) ([]uint64, error) {
+func (s *stage) perform(this *side, c command) ([]uint64, error) {
+	a := c.Action
 	if a.Type == "get" {
 		return words(this.inst.GetExport(this.store, a.Field).Global().Get(this.store).Get()), nil
 	}
@@ -27,8 +28,8 @@ func (s *stage) perform(this *side, a action) ([]uint64, error) {
 		if f = this.inst.GetFunc(this.store, a.Field); f == nil {
 			s.t.Fatalf("line %d: no function %q", s.line, a.Field)
 		}
-		if t := f.Type(this.store); slices.ContainsFunc(t.Results(), isVector) || slices.ContainsFunc(t.Params(), isVector) {
-			f = s.narrow(this.store, f)
+		if slices.ContainsFunc(c.Expected, isVector) || slices.ContainsFunc(a.Args, isVector) {
+			f = s.narrow(this.store, f, c)
 		}
 		this.funcs[a.Field] = f
 	}
@@ -68,26 +69,18 @@ func translate(this *side, err error) error {
 	return err
 }
 
-func isVector(t *wasmtime.ValType) bool { return typeName(t) == "v128" }
-
-// typeName knows vectors, which the engine's binding has no name for.
-func typeName(t *wasmtime.ValType) string {
-	switch t.Kind() {
-	case wasmtime.KindI32, wasmtime.KindI64, wasmtime.KindF32, wasmtime.KindF64, wasmtime.KindExternref, wasmtime.KindFuncref:
-		return t.String()
-	}
-	return "v128"
-}
+// isVector goes by the script: the engine aborts the process when asked for the kind of a vector type.
+func isVector(v value) bool { return v.Type == "v128" }
 
 // narrow wraps a function that takes or gives vectors in one that takes and
 // gives two integers for each, as the engine's Go binding has no vectors.
-func (s *stage) narrow(store *wasmtime.Store, f *wasmtime.Func) *wasmtime.Func {
+func (s *stage) narrow(store *wasmtime.Store, f *wasmtime.Func, c command) *wasmtime.Func {
 	var params, results, push, pop strings.Builder
 	wide, locals := "", 0
-	for _, t := range f.Type(store).Params() {
-		wide += " (param " + typeName(t) + ")"
+	for _, t := range c.Action.Args {
+		wide += " (param " + t.Type + ")"
 		if !isVector(t) {
-			params.WriteString(" " + typeName(t))
+			params.WriteString(" " + t.Type)
 			fmt.Fprintf(&push, "local.get %d\n", locals)
 			locals++
 			continue
@@ -97,9 +90,9 @@ func (s *stage) narrow(store *wasmtime.Store, f *wasmtime.Func) *wasmtime.Func {
 		locals += 2
 	}
 	var types []string
-	for _, t := range f.Type(store).Results() {
-		wide += " (result " + typeName(t) + ")"
-		types = append(types, typeName(t))
+	for _, t := range c.Expected {
+		wide += " (result " + t.Type + ")"
+		types = append(types, t.Type)
 	}
 	var declared strings.Builder
 	for i, t := range types {

@@ -6,7 +6,7 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/bytecodealliance/wasmtime-go/v44"
+	"github.com/bytecodealliance/wasmtime-go/v48"
 )
 
 // wideCases are expressions of type i64 over a 64-bit memory of one page that may grow to three. Its last bytes are 1 to 8, and $p is a

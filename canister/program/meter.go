@@ -1,0 +1,93 @@
+package program
+
+import (
+	"math"
+	"slices"
+)
+
+const (
+	// FuelExport names the i64 global of a metered module that holds the remaining fuel. The host sets it before a
+	// call. It is negative if the code overdrew it between two checks; the host reads that as 0.
+	FuelExport = reservedPrefix + "fuel"
+
+	// FuelExhausted is the value of that global after the module has run unreachable for lack of fuel.
+	FuelExhausted = math.MinInt64
+
+	// MeterVersion changes whenever Metered returns other bytes for the same Wasm. It is part of the key of compiled
+	// code, and of no replicated state: all versions count the same fuel.
+	MeterVersion = 1
+)
+
+// Metered returns the module that the engine runs: p.Wasm with a fuel counter and flattened element segments. Only
+// compilation needs it, so it is not kept. The result is unspecified unless p.Wasm is valid.
+func (p *Program) Metered() []byte {
+	m := &meter{rewriter: rewriter{module: &module{}, p: p, added: make(map[string]uint32)}}
+	var order []sectionID
+	var contents [len(sections)][]byte
+	for r := (&reader{data: p.Wasm, pos: len(magic), end: len(p.Wasm)}); r.left() > 0; {
+		id, s := r.part()
+		order, contents[id] = append(order, sectionID(id)), m.section(sectionID(id), &s)
+	}
+	contents[typeSection] = m.typeSection() // the code section has added block types
+	out := slices.Clone(magic)
+	for _, id := range order {
+		out = appendSection(out, id, contents[id])
+	}
+	return out
+}
+
+// meter adds the fuel counter to a rewritten module. It reads only what instructions refer to, and applies no size
+// limits: they hold for the original, which rewriting has enlarged.
+type meter struct {
+	rewriter
+	fuel  variable // the exported global
+	spare variable // a global for the running count of a function that has no room for another local
+}
+
+// section returns the new contents of a section. Sections must come in the module's order.
+func (m *meter) section(id sectionID, s *reader) []byte {
+	count := s.u32()
+	items := s.data[s.pos:]
+	switch id {
+	case typeSection:
+		for range count {
+			m.types = append(m.types, s.funcType())
+		}
+	case importSection:
+		m.imports = make([]importedFunc, count)
+	case functionSection:
+		for range count {
+			m.funcTypes = append(m.funcTypes, s.u32())
+		}
+	case tableSection:
+		m.decodeTables(&reader{data: s.data, end: s.end})
+	case globalSection:
+		m.globals = make([]global, count)
+		m.fuel, m.spare = variable{opGlobalGet, opGlobalSet, count}, variable{opGlobalGet, opGlobalSet, count + 1}
+		zero := []byte{byte(I64), 1, opI64Const, 0, opEnd}
+		return slices.Concat(appendU32(nil, count+2), items, zero, zero)
+	case exportSection:
+		export := appendU32(append(appendName(nil, FuelExport), byte(exportGlobal)), m.fuel.index)
+		return slices.Concat(appendU32(nil, count+1), items, export)
+	case elementSection:
+		return m.flattenElements(s, count)
+	case dataCountSection:
+		m.dataCount = int(count)
+	case codeSection:
+		return m.code(s)
+	}
+	return s.data
+}
+
+// code returns the code section for the bodies at s.
+func (m *meter) code(s *reader) []byte {
+	out := appendU32(make([]byte, 0, 2*len(s.data)), uint32(len(m.funcTypes)))
+	var buffer []byte
+	for _, typ := range m.funcTypes {
+		code := s.take(uint64(s.u32()))
+		f := meteredFunc{meter: m, r: reader{data: code, end: len(code)}, out: buffer[:0]}
+		buffer = f.write(m.types[typ])
+		out = append(appendU32(out, uint32(len(buffer))), buffer...)
+	}
+	return out
+}

@@ -1,0 +1,200 @@
+package program
+
+import (
+	"bytes"
+	"math"
+)
+
+// Spent fuel is part of the replicated state, also after a trap, and stored rounds were counted by wasmtime 44. So
+// the counter follows that engine exactly (crates/cranelift/src/func_environ.rs and bounds_checks.rs):
+//
+//  1. Entering a function costs 1. So does every instruction of Program.Wasm except nop, drop, block, loop, else,
+//     end, return and unreachable.
+//  2. A function keeps a running count, and updates it before control flow splits or joins.
+//  3. It stores the count in the exported global before a call, return or unreachable, at its exit, and before a
+//     memory access that is out of bounds at any address. Other traps report the count that was stored last.
+//  4. It stops if no fuel remains at its entry or at the head of a loop.
+//
+// The body keeps its label indices:
+//
+//	block                    ;; the target of failed checks
+//	  load; check
+//	  block (results) body end
+//	  store; return
+//	end
+//	fuel = FuelExhausted; unreachable
+
+// variable is a local or a global.
+type variable struct {
+	get, set byte // opcodes
+	index    uint32
+}
+
+// meteredFunc writes one function with its fuel counter.
+type meteredFunc struct {
+	meter  *meter
+	r      reader
+	out    []byte
+	count  variable // the running count
+	owed   int64    // cost of the instructions since count was updated
+	labels uint32   // blocks open within the target of failed checks
+	dead   bool     // nothing is reachable before the next else or end
+}
+
+// write returns the function's locals and instructions.
+func (f *meteredFunc) write(typ FuncType) []byte {
+	f.declareCount(len(typ.Params))
+	f.out = append(f.out, opBlock, blockVoid)
+	f.load()
+	f.owed = 1
+	f.check()
+	f.out = f.meter.appendBlock(f.out, typ.Results)
+	for f.labels = 1; f.r.left() > 0; {
+		if bytes.HasPrefix(f.r.data[f.r.pos:], spent) { // only its price matters
+			f.r.pos += len(spent)
+			f.owed++
+			continue
+		}
+		var in instruction
+		f.meter.next(&f.r, &in)
+		f.before(&in)
+		f.out = append(f.out, f.r.data[in.start:in.end]...)
+		f.after(&in)
+	}
+	f.store()
+	f.out = appendS64(append(f.out, opReturn, opEnd, opI64Const), FuelExhausted)
+	f.set(f.meter.fuel)
+	return append(f.out, opUnreachable, opEnd)
+}
+
+// declareCount copies the declarations of locals and adds one for the running count. A function at the engine's
+// limit uses the spare global instead. Functions can share it, since the count is loaded again after each call.
+func (f *meteredFunc) declareCount(params int) {
+	groups, locals := f.r.u32(), uint32(params)
+	start := f.r.pos
+	for range groups {
+		locals += f.r.u32()
+		f.r.valType()
+	}
+	if locals >= maxLocals {
+		f.count, f.out = f.meter.spare, append(f.out, f.r.data[:f.r.pos]...)
+		return
+	}
+	f.count = variable{opLocalGet, opLocalSet, locals}
+	f.out = append(append(appendU32(f.out, groups+1), f.r.data[start:f.r.pos]...), 1, byte(I64))
+}
+
+// before charges for an instruction and writes the code that precedes it.
+func (f *meteredFunc) before(in *instruction) {
+	if f.dead {
+		return
+	}
+	switch in.op {
+	case opNop, opDrop, opBlock:
+	case opLoop, opElse, opEnd:
+		f.update()
+	case opUnreachable, opReturn:
+		f.store()
+	case opIf, opBr, opBrIf, opBrTable:
+		f.owed++
+		f.update()
+	case opCall, opCallIndirect, opReturnCall, opReturnCallIndirect:
+		f.owed++
+		f.store()
+	default:
+		f.owed++
+		if size := in.accessSize(); size > 0 {
+			f.beforeAccess(in, size)
+		}
+	}
+}
+
+// after writes the code that follows an instruction.
+func (f *meteredFunc) after(in *instruction) {
+	switch in.op {
+	case opBlock, opIf:
+		f.labels++
+	case opLoop:
+		f.labels++
+		f.check()
+	case opEnd:
+		f.labels--
+		f.dead, f.owed = false, 0
+	case opElse:
+		f.dead, f.owed = false, 0
+	case opCall, opCallIndirect:
+		f.load()
+	case opUnreachable, opReturn, opBr, opBrTable, opReturnCall, opReturnCallIndirect:
+		f.dead = true
+	}
+}
+
+// beforeAccess stores the count if the offset and size of an access alone exceed the memory's maximum.
+//
+// An offset of more than 32 bits is first added to the address, which traps on overflow, and then counts as 0. So it
+// leads to a store only if the maximum is 0 and the sum does not overflow.
+func (f *meteredFunc) beforeAccess(in *instruction, size uint64) {
+	limit := f.meter.p.MemoryMax << 16
+	switch {
+	case in.offset <= math.MaxUint32 && in.offset+size > limit:
+		f.store()
+		f.dead = true
+	case limit == 0:
+		if in.pops == 2 {
+			f.out = append(f.out, opDrop) // the value above the address
+		}
+		f.out = append(appendS64(append(f.out, opI64Const), int64(^in.offset)), opI64LeU, opIf, blockVoid)
+		f.store()
+		// The operands are gone: another access traps instead, and unreachable keeps the original valid.
+		f.out = append(f.out, opEnd, opI64Const, 0, opI32Load, 0, 0, opUnreachable)
+		f.dead = true
+	}
+}
+
+func (f *meteredFunc) get(v variable) { f.out = appendU32(append(f.out, v.get), v.index) }
+func (f *meteredFunc) set(v variable) { f.out = appendU32(append(f.out, v.set), v.index) }
+
+// update subtracts the owed fuel from the running count.
+func (f *meteredFunc) update() {
+	if f.owed == 0 {
+		return
+	}
+	f.get(f.count)
+	f.out = append(appendS64(append(f.out, opI64Const), -f.owed), opI64Add)
+	f.set(f.count)
+	f.owed = 0
+}
+
+func (f *meteredFunc) load() {
+	f.get(f.meter.fuel)
+	f.set(f.count)
+}
+
+func (f *meteredFunc) store() {
+	f.update()
+	f.get(f.count)
+	f.set(f.meter.fuel)
+}
+
+func (f *meteredFunc) check() {
+	f.update()
+	f.get(f.count)
+	f.out = appendU32(append(f.out, opI64Const, 0, opI64LeS, opBrIf), f.labels)
+}
+
+// Bytes that loads and stores access: by opcode from opI32Load on, and by the second part of a vector opcode.
+var (
+	scalarAccess = [...]uint8{4, 8, 4, 8, 1, 1, 2, 2, 1, 1, 2, 2, 4, 4, 4, 8, 4, 8, 1, 2, 1, 2, 4}
+	vectorAccess = [...]uint8{16, 8, 8, 8, 8, 8, 8, 1, 2, 4, 8, 16, 84: 1, 2, 4, 8, 1, 2, 4, 8, 4, 8}
+)
+
+// accessSize returns the number of bytes that a load or store accesses, and 0 for other instructions.
+func (in *instruction) accessSize() uint64 {
+	switch {
+	case in.op >= opI32Load && int(in.op-opI32Load) < len(scalarAccess):
+		return uint64(scalarAccess[in.op-opI32Load])
+	case in.op == prefixSIMD && int(in.sub) < len(vectorAccess):
+		return uint64(vectorAccess[in.sub])
+	}
+	return 0
+}
