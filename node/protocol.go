@@ -133,6 +133,8 @@ type StatusReport struct {
 	Joining bool `json:"joining"`
 	// JoiningFile is the marker of that; it is set while Joining is.
 	JoiningFile string `json:"joining_file,omitempty"`
+	// TermWait explains why a joining node that does not know the Raft term acknowledges nothing yet.
+	TermWait string `json:"term_wait,omitempty"`
 	// Leader is the leader's node ID, LeaderHTTP its client port; empty when unknown.
 	Leader     string      `json:"leader"`
 	LeaderHTTP string      `json:"leader_http"`

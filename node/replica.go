@@ -90,14 +90,19 @@ func (r *replica) openMachine() (err error) {
 
 // openGuards puts the guards between raft and the parts.
 func (r *replica) openGuards(after error) error {
+	if err := r.markEmptiedFolder(); err != nil {
+		return err
+	}
 	network := r.parts.Network
 	if n, ok := network.(SyncNetwork); ok {
 		r.sync = newStateSync(r.cfg, n, r.checkpoints, r.metrics.transfers)
 		network = &syncedNetwork{n, r.sync}
 	}
+	network = &surveyNetwork{network, r.standings}
 	var err error
 	r.guards, err = raftguard.Open(raftguard.Config{FSM: r.machine, Logs: &rememberedLog{&tracedLog{r.parts.Logs, r.machine.metrics.traces}, r.belonging}, Stable: r.parts.Stable,
 		Snapshots: r.checkpoints, Transport: &namedNetwork{network, r.standings.book}, Marker: r.parts.Marker, Fence: r.fence, After: after, Logger: r.logger,
+		Voters:          r.standings.voters,
 		SendAhead:       r.modern.Load, // no charter is to come, which belonging must have seen before it is sent
 		SnapshotsBeside: r.sync != nil, Installed: r.installed, Led: r.belonging.led, Tell: r.clocks.tell, Told: r.clocks.note})
 	return err

@@ -8,6 +8,7 @@ import (
 	"path/filepath"
 	"time"
 
+	"github.com/lockstep-raft/lockstep/internal/logstore"
 	"github.com/lockstep-raft/lockstep/node/logfile"
 	"github.com/lockstep-raft/lockstep/raftguard"
 )
@@ -30,8 +31,8 @@ func damagedEntry(reason error) bool {
 // next opening sees the others, if there are any.
 var errNoneRestored = errors.New("no checkpoint that the log joins on to can be restored")
 
-// asider is a Ground that can put away what a replica cannot use. The next Open then finds nothing, as in a folder that was
-// wiped, and the replica is joining, strictly (joiner).
+// asider is a Ground that can put away what a replica cannot use. The next Open then finds only the term, if that
+// was readable, and the replica is joining, strictly (joiner).
 type asider interface {
 	// SetAside says where it has put the log and the checkpoints. Nothing of the ground may be open.
 	SetAside() (string, error)
@@ -80,16 +81,73 @@ func (g *folderGround) SetAside() (string, error) {
 	if err := g.dir.JoinStrictly(); err != nil {
 		return "", err
 	}
-	for _, name := range []string{checkpointsDir, raftFile} {
-		err := os.Rename(g.dir.file(name), filepath.Join(where, name))
-		if err != nil && !errors.Is(err, fs.ErrNotExist) {
-			return "", err
-		}
-		if err := syncDir(g.dir.path); err != nil {
-			return "", err
+	if err := g.dir.moveTo(where, checkpointsDir); err != nil {
+		return "", err
+	}
+	return where, g.quarantineLog(where)
+}
+
+// quarantineLog moves the log file to a folder. If its term is readable, an empty log with that term replaces it in one
+// rename, so that no crash loses the term.
+func (g *folderGround) quarantineLog(where string) error {
+	path, next := g.dir.file(raftFile), g.dir.file(raftFile+".next")
+	term := readableTerm(path)
+	if term == 0 {
+		return g.dir.moveTo(where, raftFile)
+	}
+	kind := logstore.Kind(g.cfg.LogStore)
+	if kind == logstore.WAL {
+		if err := g.dir.raise(dataFormat); err != nil {
+			return err
 		}
 	}
-	return where, nil
+	if err := createLogWithTerm(next, kind, term); err != nil {
+		return err
+	}
+	kept := filepath.Join(where, raftFile)
+	if os.Link(path, kept) != nil {
+		// Without hard links, a crash here loses the term. The replica then asks the other voters for it.
+		if err := os.Rename(path, kept); err != nil {
+			return err
+		}
+	}
+	if err := errors.Join(syncDir(where), syncDir(filepath.Dir(where))); err != nil {
+		return err
+	}
+	if err := os.Rename(next, path); err != nil {
+		return err
+	}
+	return syncDir(g.dir.path)
+}
+
+// readableTerm returns the term in a log file, or 0. A file with a corrupt structure has none: a term that can still be
+// found in it may not be the newest.
+func readableTerm(path string) uint64 {
+	log, err := logstore.Read(path)
+	if err != nil {
+		return 0
+	}
+	defer log.Close()
+	return raftguard.KnownTerm(raftguard.CheckedStable(log))
+}
+
+func createLogWithTerm(path string, kind logstore.Kind, term uint64) error {
+	if err := os.RemoveAll(path); err != nil { // left by a crash
+		return err
+	}
+	log, err := logstore.Open(path, kind)
+	if err != nil {
+		return err
+	}
+	return errors.Join(raftguard.RestoreTerm(raftguard.CheckedStable(log), term), log.Close())
+}
+
+// moveTo moves a file of the data folder, if it exists, to another folder.
+func (d *dataDir) moveTo(folder, name string) error {
+	if err := os.Rename(d.file(name), filepath.Join(folder, name)); err != nil && !errors.Is(err, fs.ErrNotExist) {
+		return err
+	}
+	return syncDir(d.path)
 }
 
 // syncDir makes what was renamed in a folder outlast a crash.

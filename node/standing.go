@@ -10,6 +10,7 @@ import (
 	"strconv"
 	"strings"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	"github.com/hashicorp/raft"
@@ -34,6 +35,7 @@ type standings struct {
 	book    *roster.Book
 	network swapper // nil carries no notes
 	began   time.Time
+	started atomic.Bool // raft runs, so notes can be swapped
 	asking  sync.WaitGroup
 
 	// learning is held while a roster is stored. It guards closed.
@@ -79,6 +81,7 @@ func (s *standings) start() {
 		return
 	}
 	s.restored()
+	s.started.Store(true)
 	s.network.TakeNotes(func(n link.Note) []byte {
 		_, _ = s.hear(n) // the other side finds the same
 		return s.text()

@@ -86,6 +86,7 @@ func (s *StatusReport) describeReplica(r *replica, cfg *Config) {
 	}
 	if s.Joining {
 		s.JoiningFile, s.LeftBehind = r.parts.Marker.String(), r.leftover()
+		s.TermWait = r.guards.TermWait()
 	}
 }
 

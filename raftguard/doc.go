@@ -54,6 +54,12 @@
 //		guard: Not in raftguard: the snapshot store must sync a snapshot before it names it, as Lockstep's does.
 //		issue: #744
 //		shown by: cluster chaos --plant raft-unsynced-snapshot
+//	A follower commits up to its own last entry, not the request's, and applies a deposed leader's entry.
+//		guard: A request's commit index is limited to its last entry.
+//		shown by: cluster chaos --plant raft-stale-commit --runs 20
+//	A replica that has lost its stores has lost its term too. A deposed leader can commit through it.
+//		guard: Quarantine keeps a readable term. Otherwise the replica first asks a majority of the other voters.
+//		shown by: cluster chaos --plant raft-forgotten-term --runs 20
 //	Responses sent before a read began can confirm leadership for that read.
 //		guard: Only responses to requests sent after the read began count.
 //
@@ -63,6 +69,7 @@
 //     without them. Begin each replica with empty stores, one replica at a time, and let the leader send it the state.
 //  2. Write a Marker, such as a file beside the stores. It must say Joining before the empty stores are made. It keeps a replica that has lost its
 //     disk from electing a leader that lacks what was acknowledged. Without a Marker, never start a replica of a cluster with empty stores.
+//     Set Config.Voters too. When you replace corrupt stores, carry the term over with KnownTerm and RestoreTerm.
 //  3. Call Open with the stores, the transport and the state machine. Put nothing between Open and raft: layers of your own go below.
 //     The snapshot store must have a snapshot on disk before it lists it (#744 above).
 //  4. In the place of raft.BootstrapCluster call Guards.Bootstrap, and in the place of raft.NewRaft call Guards.Start.
@@ -72,7 +79,7 @@
 //     with that error as Config.After. After an error that IsLoss recognises, begin with empty stores and a strict Marker. Otherwise somebody must
 //     mend the disk first.
 //
-// The guards change no message of raft: replicas with and without them can be in one cluster.
+// The guards send only raft's own messages: replicas with and without them can be in one cluster.
 //
 // # Invariants
 //
@@ -84,6 +91,7 @@
 //   - No entry is committed before the leader has it on disk, also with Config.SendAhead (ahead.go).
 //   - Raft is handed one request at a time, and heartbeats among them.
 //   - A replica with new stores votes for no candidate with a history until it holds all that was committed (joiner).
+//   - A replica that has lost its term helps no leader to commit or to read until it has learned it (termGuard).
 //
 // # Goroutines
 //
@@ -94,6 +102,7 @@
 //	Guards.Shutdown          one that waits for raft to end; it outlives the call while a disk hangs
 //	drainedPipeline.run      one a follower that raft sends to; its Close, which raft calls
 //	transport.poll           one a follower that is asked for a read, until it answers; Close
+//	termSurvey.ask           one a voter that is asked for its term, until it reports one; Close
 //	aheadLog.StoreLogs       one a write that a leader has sent ahead of; Shutdown
 //	roleWatcher.run          Shutdown
 //	a transfer of leadership that does not end (handover.go) outlives its raft: one goroutine of raft's each

@@ -26,3 +26,19 @@ func shorten(req *raft.AppendEntriesRequest) {
 		}
 	}
 }
+
+// lastIndexOf returns the index up to which a follower that accepts the request matches the leader's log.
+func lastIndexOf(req *raft.AppendEntriesRequest) uint64 {
+	return req.PrevLogEntry + uint64(len(req.Entries))
+}
+
+// capCommit limits a request's commit index to its last entry, as figure 2 of the Raft paper requires. hashicorp/raft
+// limits it to the follower's last entry, which may be an uncommitted one of an earlier leader.
+func capCommit(req *raft.AppendEntriesRequest) *raft.AppendEntriesRequest {
+	if req.LeaderCommitIndex <= lastIndexOf(req) {
+		return req
+	}
+	capped := *req
+	capped.LeaderCommitIndex = lastIndexOf(req)
+	return &capped
+}

@@ -27,6 +27,7 @@ type transport struct {
 	beats chan raft.RPC
 
 	contacts contacts
+	term     termGuard
 
 	// turn is held while raft is handed a request: nothing else is heard while a snapshot is installed.
 	turn sync.Mutex
@@ -82,31 +83,45 @@ func (t *transport) hear(rpc raft.RPC) {
 	case *raft.InstallSnapshotRequest:
 		t.hearInstall(rpc, req)
 	case *raft.AppendEntriesRequest:
-		t.turn.Lock()
-		defer t.turn.Unlock()
-		t.cfg.Led(raft.ServerID(req.ID))
-		req = t.guard.onward(req)
-		rpc.Command = req
-		t.joiner.elected(&t.joiner.voted, req.Term)
-		if !t.joiner.on.Load() {
-			t.hand(rpc)
-			return
-		}
-		if answer, ok := t.ask(rpc); ok {
-			t.joiner.committed(req.LeaderCommitIndex, req.Term)
-			rpc.RespChan <- answer
-		}
+		t.hearAppend(rpc, req)
 	case *raft.RequestVoteRequest:
 		t.hearVote(rpc, req)
 	default:
 		t.turn.Lock()
 		defer t.turn.Unlock()
-		if _, ok := req.(*raft.RequestPreVoteRequest); ok {
+		if preVote, ok := req.(*raft.RequestPreVoteRequest); ok {
+			if preVote.Term == 0 {
+				t.reportTerm(rpc)
+				return
+			}
 			t.unfollow()
 		}
 		if !t.joiner.withhold(rpc, t.guard.term()) {
 			t.hand(rpc)
 		}
+	}
+}
+
+// hearAppend handles a leader's entries or heartbeat.
+func (t *transport) hearAppend(rpc raft.RPC, req *raft.AppendEntriesRequest) {
+	t.turn.Lock()
+	defer t.turn.Unlock()
+	t.cfg.Led(raft.ServerID(req.ID))
+	req = t.guard.onward(req)
+	rpc.Command = capCommit(req)
+	t.joiner.elected(&t.joiner.voted, req.Term)
+	if !t.joiner.on.Load() {
+		t.hand(rpc)
+		return
+	}
+	if t.term.lost.Load() && t.hearWithoutTerm(rpc, req) {
+		return
+	}
+	if answer, ok := t.ask(rpc); ok {
+		if req.Term >= t.guard.term() { // a deposed leader does not know all that is committed
+			t.joiner.committed(req.LeaderCommitIndex, req.Term)
+		}
+		rpc.RespChan <- answer
 	}
 }
 
@@ -162,7 +177,7 @@ var errWholeSnapshot = errors.New("checkpoints are sent on a connection of their
 func (t *transport) hearInstall(rpc raft.RPC, req *raft.InstallSnapshotRequest) {
 	decided, response, err := t.cfg.SnapshotsBeside, &raft.InstallSnapshotResponse{}, errWholeSnapshot
 	if !decided {
-		decided, response, err = t.guard.decide(req.Term, req.LastLogIndex)
+		decided, response, err = t.decide(req.Term, req.LastLogIndex)
 	}
 	if decided {
 		t.refuse(rpc, raft.RPCResponse{Response: response, Error: err})

@@ -215,13 +215,23 @@ func (l *life) KeepEvidence(e *node.Evidence) (string, error) {
 // SetAside is what node asks of a ground on which log and checkpoints can be put away, as a data folder's can. They are gone at once
 // here, and for good: what an unfinished one leaves is the real folder's business.
 func (l *life) SetAside() (string, error) {
+	stable := raftguard.CheckedStable(l.disk)
+	term := raftguard.KnownTerm(stable)
+	if err := l.clearDevice(); err != nil {
+		return "", err
+	}
+	return "the device", raftguard.RestoreTerm(stable, term)
+}
+
+// clearDevice removes the log and the checkpoints, and marks the replica as joining.
+func (l *life) clearDevice() error {
 	l.m.mu.Lock()
 	defer l.m.mu.Unlock()
 	if l.m.life != l {
-		return "", ground.ErrDead
+		return ground.ErrDead
 	}
 	if err := l.files.clear(); err != nil {
-		return "", err
+		return err
 	}
 	l.disk.Clear()
 	if l.m.device.damagedLog {
@@ -229,7 +239,7 @@ func (l *life) SetAside() (string, error) {
 	}
 	l.m.device.joining, l.m.device.strictly, l.m.device.damagedLog = true, true, false
 	l.m.c.record(history.Event{Kind: history.Note, Node: uint8(l.m.number), Text: "log and checkpoints cannot be used and are set aside"})
-	return "the device", nil
+	return nil
 }
 
 // start runs the replica until Stop.

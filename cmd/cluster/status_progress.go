@@ -74,7 +74,9 @@ func (s clusterStatus) changes() (lines []string) {
 		if s.catchingUp(x) {
 			lines = append(lines, fmt.Sprintf("%s is catching up; rounds left: %d.", r.ID, s.newest()-x.Round))
 		}
-		if x.State == node.StateRunning && x.Leader == "" && x.Founding == "" && s.led() {
+		if x.TermWait != "" {
+			lines = append(lines, r.ID+" does not know the Raft term, and acknowledges nothing: "+x.TermWait+".")
+		} else if x.State == node.StateRunning && x.Leader == "" && x.Founding == "" && s.led() {
 			lines = append(lines, r.ID+" does not hear the leader.")
 		}
 		if x.ChangeWaits != "" {

@@ -50,6 +50,8 @@ func TestStatusSaysWhatIsWrong(t *testing.T) {
 	further.Status.LeftBehind = &node.FolderReport{Folder: "/data/n3/set-aside/1", Term: 3, Index: 9}
 	behind.Status.Joining, behind.Status.DataDir, behind.Status.Cluster = true, "/data/n2", "demo"
 	behind.Status.LeftBehind = &node.FolderReport{Folder: "/data/n2/set-aside/1", Term: 1, Index: 90}
+	termless := running("n2", 0, "b")
+	termless.Status.Joining, termless.Status.TermWait = true, "it needs n3"
 	founding := running("n2", 0, "b")
 	founding.Status.Founding = "no answer from n1"
 	other := running("n2", 7, "b")
@@ -75,6 +77,8 @@ func TestStatusSaysWhatIsWrong(t *testing.T) {
 		{"nobody leads", clusterStatus{running("n2", 5, "b")}, exitGood, []string{"No replica that answers is the leader"}},
 		{"checkpoints fail", clusterStatus{leader, failing}, exitGood,
 			[]string{"5 (failing)", "n3 CANNOT TAKE CHECKPOINTS (4 failed), and its log grows until it can: no space left"}},
+		{"term lost", clusterStatus{leader, termless}, exitGood,
+			[]string{"n2 does not know the Raft term, and acknowledges nothing: it needs n3."}},
 		{"log set aside", clusterStatus{leader, aside}, exitGood,
 			[]string{"n3 could not use its log and its checkpoints", "kept in /data/n3/set-aside/1: the log begins at index 9"}},
 		{"a checkpoint comes", clusterStatus{leader, receiving}, exitGood,

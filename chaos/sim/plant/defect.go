@@ -25,6 +25,9 @@ const (
 	HungStore        Defect = "hung-store"             // a leader whose disk hangs goes on to lead, and nothing is written any more
 	UnsyncedSnapshot Defect = "unsynced-snapshot"      // a snapshot's folder is renamed before it is synced, and empty after a power failure
 	UnreadSnapshot   Defect = "unread-snapshot"        // a refused snapshot is not read, so its sender never gets the answer; put back, since 1.7.3 reads it
+
+	StaleCommit   Defect = "stale-commit"   // a follower commits its own entries beyond the leader's request
+	ForgottenTerm Defect = "forgotten-term" // a replica that has lost its term takes a deposed leader's entries
 )
 
 // issues are the public ones of github.com/hashicorp/raft.

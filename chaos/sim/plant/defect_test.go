@@ -26,6 +26,8 @@ func TestDefectsAreAttributed(t *testing.T) {
 		"raft-unsynced-snapshot":    {UnsyncedSnapshot, "unsynced-snapshot, hashicorp/raft issue #744"},
 		"raft-stale-install":        {StaleInstall, "stale-install"},
 		"raft-pipeline-wedge":       {PipelineWedge, "pipeline-wedge"},
+		"raft-stale-commit":         {StaleCommit, "stale-commit"},
+		"raft-forgotten-term":       {ForgottenTerm, "forgotten-term"},
 	} {
 		t.Run(name, func(t *testing.T) {
 			want := test.want

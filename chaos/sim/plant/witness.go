@@ -35,6 +35,8 @@ type witness struct {
 	unsynced, hung bool
 	// beside says that a replica wrote an entry of its own in a term that somebody else led.
 	beside bool
+	// deposed is the defect by which a deposed leader's entry was first used; "" for none.
+	deposed Defect
 	// transfer is when the plan last asked for a transfer of leadership.
 	transfer time.Time
 }
@@ -47,6 +49,9 @@ type watched struct {
 	// log are its entries' terms by index, applied is the last round that it has applied, both by index.
 	log     map[uint64]uint64
 	applied uint64
+	// wipedLog is log as it was when the replica last lost its disk, at the time wiped.
+	wipedLog map[uint64]uint64
+	wiped    time.Time
 	// refused says that it could not use a checkpoint since it was started the last time.
 	refused bool
 	// installs counts how often it has taken the checkpoint of entry at, without an entry written between. Its log contradicted conflicts
@@ -117,6 +122,7 @@ func (w *witness) event(e *history.Event) bool {
 		return true
 	}
 	n := w.node(int(e.Node))
+	w.noteDeposed(n, e)
 	switch e.Kind {
 	case history.RoleChanged:
 		if e.Role == history.Leader {
@@ -147,7 +153,7 @@ func (w *witness) event(e *history.Event) bool {
 		w.lost = w.lost || e.Text == "the disk is new"
 		w.damaged = w.damaged || strings.HasPrefix(e.Text, "log: ")
 		if e.Text == "the disk is new" {
-			clear(n.log)
+			n.wiped, n.wipedLog, n.log = time.Now(), n.log, map[uint64]uint64{}
 		}
 	case history.Installed:
 		n.installed(e)
@@ -275,6 +281,9 @@ func (w *witness) causes(v *check.Verdict) []string {
 		for _, number := range nodes {
 			w.standsStill(number, add)
 		}
+	}
+	if len(found) == 0 && w.deposed != "" {
+		add(w.deposed)
 	}
 	if len(found) == 0 && w.damaged {
 		add(damagedLog)

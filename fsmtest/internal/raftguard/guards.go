@@ -37,6 +37,10 @@ type Config struct {
 	Transport Transport
 	// Marker remembers that the stores were new. nil: this replica never had other stores, and never will.
 	Marker Marker
+	// Voters returns the cluster's current voters, which a replica with new stores asks for the term. Any goroutine may
+	// call it, and it must not block. If it is nil, the replica finds the voters in the leader's log: until it has the
+	// term, it then acknowledges only entries and snapshots that are already committed.
+	Voters func() []raft.Server
 	// Fence ends the replica. nil makes a new one.
 	Fence *Fence
 	// After is why the replica before this one, on the same stores, has ended; nil for none. See ReopenError.
@@ -115,6 +119,10 @@ func Open(cfg Config) (*Guards, error) {
 	g.install = &installGuard{logger: g.cfg.Logger, log: g.log, onInstalled: g.installed, onConflict: g.cfg.Fence.Stop, base: g.disk.base.Load}
 	g.transport = newTransport(&g.cfg, g.install, g.joiner)
 	g.transport.stall, g.transport.ahead = &g.disk.stall, &g.ahead
+	g.joiner.onJoined = g.transport.term.found
+	if err := g.transport.term.open(g.stable, g.joiner.on.Load()); err != nil {
+		return nil, err
+	}
 	g.cfg.Fence.cuts(g.transport.silence)
 	return g, nil
 }
@@ -133,6 +141,7 @@ func (g *Guards) Start(conf *raft.Config) (*raft.Raft, error) {
 	if err != nil {
 		return nil, err
 	}
+	g.transport.term.survey = g.newTermSurvey(conf)
 	g.transport.start()
 	g.raft, err = raft.NewRaft(conf, fenced(g.cfg.FSM, g.cfg.Fence), &joiningLog{g.log, g.joiner, g.install}, g.stable, snapshots, g.transport)
 	if err != nil {
@@ -184,7 +193,7 @@ func (g *Guards) Term() uint64 { return g.install.term() }
 // Decide answers a leader of a term that is about to send a snapshot beside the transport, if raft must not be given it: it may be too old, or
 // the leader may be. Its last entry is at index.
 func (g *Guards) Decide(term, index uint64) (decided bool, answer *raft.InstallSnapshotResponse, err error) {
-	return g.install.decide(term, index)
+	return g.transport.decide(term, index)
 }
 
 // Install hands raft a *raft.InstallSnapshotRequest that came beside the transport, with the snapshot, and waits until it is installed. False means that

@@ -19,7 +19,7 @@ func (t *transport) SetHeartbeatHandler(func(raft.RPC)) { t.Transport.SetHeartbe
 func (t *transport) beat(rpc raft.RPC) {
 	req, ok := rpc.Command.(*raft.AppendEntriesRequest)
 	r := t.guard.attached()
-	if !ok || r == nil || r.State() != raft.Follower || r.CurrentTerm() != req.Term {
+	if !ok || r == nil || t.term.lost.Load() || r.State() != raft.Follower || r.CurrentTerm() != req.Term {
 		go func() { // who calls is not to wait: raft may have ended, and what ends after it wait for the caller
 			select {
 			case t.beats <- rpc:

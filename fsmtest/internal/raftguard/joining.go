@@ -40,6 +40,8 @@ type joiner struct {
 	voted, stood atomic.Uint64
 	// founded is the term in which this replica leads a cluster that begins.
 	founded atomic.Uint64
+	// onJoined, if not nil, is called when the joining has ended.
+	onJoined func()
 	// marking is held while the marker is changed.
 	marking sync.Mutex
 }
@@ -221,13 +223,18 @@ func (j *joiner) committed(index, term uint64) {
 // joined ends the joining.
 func (j *joiner) joined(by ...any) {
 	j.marking.Lock()
-	defer j.marking.Unlock()
-	if err := j.marker.Joined(); err != nil {
+	err := j.marker.Joined()
+	ended := err == nil && j.on.Swap(false)
+	j.marking.Unlock()
+	if err != nil {
 		j.logger.Error("joining could not be ended", "err", err)
+	}
+	if !ended {
 		return
 	}
-	if j.on.Swap(false) {
-		j.logger.Info("joined the cluster", by...)
+	j.logger.Info("joined the cluster", by...)
+	if j.onJoined != nil {
+		j.onJoined()
 	}
 }
 

@@ -1,0 +1,90 @@
+package plant
+
+import (
+	"sync/atomic"
+	"time"
+
+	"github.com/hashicorp/raft"
+
+	"github.com/lockstep-raft/lockstep/chaos/history"
+	"github.com/lockstep-raft/lockstep/chaos/sim"
+)
+
+// deposedPlants are defects of hashicorp/raft by which the entries of a deposed leader are applied.
+var deposedPlants = []Plant{
+	{Name: "raft-stale-commit", Doc: "a follower commits up to its own last entry, not the last one of the request.",
+		Expect: []string{"committed-kept", agreement}, Bare: true, seams: slowSuccessor, shape: manyInFlight,
+		faults: "at 2.5s transfer to=1\n" +
+			"at 3s for 4.5s cut nodes=1 to=2,3 mode=reset\nat 3s for 4.5s cut nodes=2,3 to=1 mode=reset\n"},
+	{Name: "raft-forgotten-term", Doc: "a replica that has lost its disk helps a deposed leader to commit.",
+		Expect: []string{"committed-kept", agreement}, Bare: true, seams: bareRaft, shape: manyInFlight,
+		faults: wipeBehindALeader},
+}
+
+// manyInFlight is a cluster in which replica 1 keeps appending entries while it commits none.
+const manyInFlight = `time run=10s quiet=25s window=1s
+cluster election=1s
+replica 1 inflight=64
+replica 2
+replica 3
+workload name=small clients=40 rate=20
+`
+
+// wipeBehindALeader are the faults of testdata/plan/sim-forgotten-term.plan, which explains them.
+const wipeBehindALeader = `at 2.5s transfer to=1
+at 3s for 7s corrupt-link nodes=1 to=2 rate=1
+at 3s for 7s corrupt-link nodes=2 to=1 rate=1
+at 3s for 2.8s corrupt-link nodes=1 to=3 rate=1
+at 3s for 2.8s corrupt-link nodes=3 to=1 rate=1
+at 3.6s for 400ms slow-disk nodes=1 delay=2.9s
+at 5.7s for 100ms wipe nodes=3 mode=careful
+at 5.7s for 4.3s corrupt-link nodes=2 to=3 rate=1
+at 5.7s for 4.3s corrupt-link nodes=3 to=2 rate=1
+`
+
+// slowSuccessor delays the first write of the leader that follows replica 1. That leader then retries replica 1 with
+// the last index from before the write, and the commit index from after it.
+func slowSuccessor() *sim.Seams {
+	w, delayed := newWitness(), new(atomic.Bool)
+	return overLogs(w, func(replica int, under raft.LogStore) raft.LogStore { return &slowNoop{under, w, delayed} })
+}
+
+// slowNoop is a log that is slow once in a run.
+type slowNoop struct {
+	raft.LogStore
+	w       *witness
+	delayed *atomic.Bool
+}
+
+// StoreLogs implements raft.LogStore.
+func (s *slowNoop) StoreLogs(entries []*raft.Log) error {
+	if e := entries[0]; e.Type == raft.LogNoop && s.w.holdsOlder(1, e) && !s.delayed.Swap(true) {
+		time.Sleep(2100 * time.Millisecond) // raft's next retry is then about a second away
+	}
+	return s.LogStore.StoreLogs(entries)
+}
+
+// holdsOlder reports whether a replica has an entry of an older term at the index of e.
+func (w *witness) holdsOlder(replica int, e *raft.Log) bool {
+	w.mu.Lock()
+	defer w.mu.Unlock()
+	term := w.node(replica).log[e.Index]
+	return term != 0 && term < e.Term
+}
+
+// noteDeposed looks for the first use of a deposed leader's entry. The caller must hold mu.
+func (w *witness) noteDeposed(n *watched, e *history.Event) {
+	leader, own := w.nodes[w.leaders[w.term]], n.log[e.Index]
+	switch {
+	case w.deposed != "" || leader == nil || w.damaged:
+		return
+	case e.Kind == history.Appended && e.Term < n.wipedLog[e.Index]:
+		w.deposed = ForgottenTerm
+		act{replica: int(e.Node), at: n.wiped}.note() // the term was forgotten then
+	case e.Kind == history.Applied && !w.lost && !w.beside && own != 0 && own < leader.log[e.Index]:
+		w.deposed = StaleCommit
+	default:
+		return
+	}
+	act{replica: int(e.Node), entry: e.Index}.note()
+}

@@ -1,0 +1,165 @@
+package raftguard
+
+import (
+	"errors"
+	"sync/atomic"
+	"time"
+
+	"github.com/hashicorp/raft"
+)
+
+// A replica's term is its promise to refuse older leaders. Without it, the replica would help a deposed leader to
+// commit over acknowledged entries. So a joining replica whose stores had no term refuses every leader until a survey
+// of the other voters has found the term. A replica that takes part in a cluster's first election needs no survey.
+
+// termLostKey is 1 from the creation of a joining replica's stores until the replica has learned the term.
+var termLostKey = []byte("LockstepTermLost")
+
+var errTermLost = errors.New("replica has new stores, and waits for the other voters to report the current term")
+
+// KnownTerm returns the term in a stable store, or 0 if it is unreadable or the replica had yet to learn it.
+func KnownTerm(stable raft.StableStore) uint64 {
+	if lost, err := stable.GetUint64(termLostKey); lost != 0 || err != nil && !isMissing(err) {
+		return 0
+	}
+	term, err := stable.GetUint64(termKey)
+	if err != nil {
+		return 0
+	}
+	return term
+}
+
+// RestoreTerm initialises an empty stable store with the KnownTerm of the store that it replaces. The replica then need
+// not ask the other voters for the term. Its vote is not restored, so its Marker must already be strict.
+func RestoreTerm(stable raft.StableStore, term uint64) error {
+	if term == 0 {
+		return nil
+	}
+	if err := foundStable(stable, false); err != nil {
+		return err
+	}
+	return stable.SetUint64(termKey, term)
+}
+
+// termGuard records whether the replica has lost its term. The zero value has not.
+type termGuard struct {
+	lost   atomic.Bool
+	stable *guardedStable
+	survey *termSurvey
+}
+
+func (g *termGuard) open(stable *guardedStable, joining bool) error {
+	g.stable = stable
+	marked, err := stable.GetUint64(termLostKey)
+	if err != nil && !isMissing(err) {
+		return err
+	}
+	g.lost.Store(marked != 0)
+	if !joining {
+		g.found()
+	} else if marked == 0 && KnownTerm(stable) == 0 {
+		g.lost.Store(true)
+		_ = stable.SetUint64(termLostKey, 1) // a failure raises the fence
+		return stable.fence.Err()
+	}
+	return nil
+}
+
+// found records that the stored term can be trusted. It cannot after a failed write.
+func (g *termGuard) found() {
+	if g.lost.Load() && g.stable.fence.Err() == nil && g.lost.Swap(false) {
+		_ = g.stable.SetUint64(termLostKey, 0) // a failure raises the fence
+	}
+}
+
+// TermWait explains why a replica that has lost its term refuses leaders. It returns "" if the replica knows its term,
+// or may be about to bootstrap a cluster.
+func (g *Guards) TermWait() string {
+	term := &g.transport.term
+	if !term.lost.Load() || g.install.attached() == nil {
+		return ""
+	}
+	return term.survey.explain(g.joiner.strict.Load())
+}
+
+// reportTerm answers another replica's survey.
+func (t *transport) reportTerm(rpc raft.RPC) {
+	answer := &raft.RequestPreVoteResponse{RPCHeader: rpcHeader()}
+	if t.guard.attached() == nil {
+		rpc.Respond(answer, errNotAttached)
+		return
+	}
+	if !t.term.lost.Load() {
+		answer.Term = t.guard.term()
+	}
+	rpc.Respond(answer, nil)
+}
+
+// hearWithoutTerm handles a leader's request while the term is lost. It reports whether the request is dealt with;
+// otherwise the term has just been learned. The caller holds the turn.
+func (t *transport) hearWithoutTerm(rpc raft.RPC, req *raft.AppendEntriesRequest) bool {
+	switch {
+	case t.guard.attached() == nil:
+	case t.cfg.Voters == nil && isHeartbeat(req):
+	case t.cfg.Voters == nil && t.takeCommitted(rpc, req):
+		return true
+	default:
+		t.term.survey.start(raft.Server{ID: raft.ServerID(req.ID), Address: t.DecodePeer(req.Addr)})
+	}
+	if t.adoptTerm() {
+		return false
+	}
+	rpc.Respond(&raft.AppendEntriesResponse{RPCHeader: rpcHeader()}, errTermLost)
+	return true
+}
+
+// takeCommitted lets a replica without Config.Voters find the voters in the leader's log. It passes the request to
+// raft, and responds only if the response cannot commit anything. It reports whether it has responded.
+func (t *transport) takeCommitted(rpc raft.RPC, req *raft.AppendEntriesRequest) bool {
+	answer, _ := t.ask(rpc)
+	response, ok := answer.Response.(*raft.AppendEntriesResponse)
+	if !ok || response.Success && (len(req.Entries) == 0 || lastIndexOf(req) > req.LeaderCommitIndex) {
+		return false
+	}
+	if response.Term == req.Term {
+		response.Term = 0 // must not confirm leadership for a read (contacts)
+	}
+	rpc.RespChan <- answer
+	return true
+}
+
+// adoptTerm makes raft store the result of the survey, and reports whether there was one. It waits briefly for a
+// survey that has just started: after an error, a leader may back off for ten seconds.
+func (t *transport) adoptTerm() bool {
+	s := t.term.survey
+	if wait := time.Until(s.expected); wait > 0 {
+		select {
+		case <-s.done:
+		case <-time.After(wait):
+		case <-t.closed:
+		}
+	}
+	select {
+	case <-s.done:
+	default:
+		return false
+	}
+	if s.term > t.guard.term() {
+		answer, ok := t.ask(raft.RPC{Command: &raft.AppendEntriesRequest{RPCHeader: rpcHeader(), Term: s.term}})
+		if !ok || answer.Error != nil {
+			return false
+		}
+	}
+	t.term.found()
+	t.cfg.Logger.Info("learned the term from the other voters", "term", s.term)
+	return !t.term.lost.Load()
+}
+
+// decide is installGuard.decide, but refuses snapshots while the term is lost. Without Config.Voters the replica needs
+// the snapshot's configuration; a snapshot holds only committed entries.
+func (t *transport) decide(term, index uint64) (bool, *raft.InstallSnapshotResponse, error) {
+	if t.term.lost.Load() && t.cfg.Voters != nil {
+		return true, &raft.InstallSnapshotResponse{RPCHeader: rpcHeader()}, errTermLost
+	}
+	return t.guard.decide(term, index)
+}

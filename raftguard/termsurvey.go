@@ -1,0 +1,155 @@
+package raftguard
+
+import (
+	"fmt"
+	"slices"
+	"strings"
+	"sync"
+	"time"
+
+	"github.com/hashicorp/raft"
+)
+
+// surveyShare is the part of an election timeout between two questions to one voter.
+const surveyShare = 4
+
+// termSurvey asks the other voters for their terms. The question is a pre-vote request for term 0, which raft refuses
+// with its current term and without side effects. So peers need no guards to answer it.
+type termSurvey struct {
+	transport *transport
+	self      raft.ServerID
+	voters    func() []raft.Server
+	pause     time.Duration
+
+	// expected is when a healthy cluster will have answered; zero before the start. The transport's turn guards it.
+	expected time.Time
+	// term is the result, once done is closed.
+	term uint64
+	done chan struct{}
+
+	mu sync.Mutex
+	// answers has the reported terms; 0 is from a replica that has lost its term too.
+	answers map[raft.ServerID]uint64
+	// asked has the replicas for which a goroutine was started.
+	asked map[raft.Server]bool
+}
+
+func (g *Guards) newTermSurvey(conf *raft.Config) *termSurvey {
+	s := &termSurvey{transport: g.transport, self: conf.LocalID, voters: g.cfg.Voters, done: make(chan struct{}),
+		pause: conf.ElectionTimeout / surveyShare, answers: map[raft.ServerID]uint64{}, asked: map[raft.Server]bool{}}
+	if s.voters == nil {
+		s.voters = func() []raft.Server { return g.raft.GetConfiguration().Configuration().Servers }
+	}
+	return s
+}
+
+// others returns the voters without this replica.
+func (s *termSurvey) others() []raft.Server {
+	return slices.DeleteFunc(slices.Clone(s.voters()), func(v raft.Server) bool {
+		return v.ID == s.self || v.Suffrage != raft.Voter
+	})
+}
+
+// start begins or continues the survey. The leader is asked too: Config.Voters may learn of new members that way.
+func (s *termSurvey) start(leader raft.Server) {
+	if s.expected.IsZero() {
+		s.expected = time.Now().Add(s.pause)
+	}
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	s.advance()
+	s.include(leader)
+}
+
+// advance ends the survey if the answers suffice, and otherwise asks voters that are new. The caller holds mu.
+func (s *termSurvey) advance() {
+	others := s.others()
+	if !s.ended() && enoughTerms(others, s.answers) {
+		for _, term := range s.answers {
+			s.term = max(s.term, term)
+		}
+		close(s.done)
+	}
+	for _, v := range others {
+		s.include(v)
+	}
+}
+
+// enoughTerms reports whether the answers intersect every majority that this replica can have been part of: whether a
+// majority of the other voters has reported a term. If all have answered, there is no more to learn either.
+func enoughTerms(others []raft.Server, answers map[raft.ServerID]uint64) bool {
+	answered, known := 0, 0
+	for _, v := range others {
+		if term, ok := answers[v.ID]; ok {
+			answered++
+			if term > 0 {
+				known++
+			}
+		}
+	}
+	return known > len(others)/2 || known > 0 && answered == len(others)
+}
+
+func (s *termSurvey) ended() bool {
+	select {
+	case <-s.done:
+		return true
+	default:
+		return !s.transport.term.lost.Load()
+	}
+}
+
+// include starts asking a replica, once. The caller holds mu.
+func (s *termSurvey) include(v raft.Server) {
+	if !s.asked[v] {
+		s.asked[v] = true
+		go s.ask(v)
+	}
+}
+
+// ask repeats the question until the replica reports a term.
+func (s *termSurvey) ask(v raft.Server) {
+	network, header := s.transport.Transport, rpcHeader()
+	header.ID, header.Addr = []byte(s.self), network.EncodePeer(s.self, network.LocalAddr())
+	for !s.ended() {
+		var answer raft.RequestPreVoteResponse
+		if network.RequestPreVote(v.ID, v.Address, &raft.RequestPreVoteRequest{RPCHeader: header}, &answer) == nil {
+			s.record(v.ID, answer.Term)
+			if answer.Term > 0 {
+				return
+			}
+		}
+		select {
+		case <-time.After(s.pause):
+		case <-s.transport.closed:
+			return
+		}
+	}
+}
+
+func (s *termSurvey) record(id raft.ServerID, term uint64) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	s.answers[id] = max(s.answers[id], term)
+	s.advance()
+}
+
+// explain describes what the survey waits for. Before its start, that is "" unless a cluster is known to exist.
+func (s *termSurvey) explain(clusterExists bool) string {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	if s.ended() || len(s.asked) == 0 && !clusterExists {
+		return ""
+	}
+	var all, missing []string
+	for _, v := range s.others() {
+		if all = append(all, string(v.ID)); s.answers[v.ID] == 0 {
+			missing = append(missing, string(v.ID))
+		}
+	}
+	text := fmt.Sprintf("it needs the term from %d of the other voters (%s)", len(all)/2+1, strings.Join(all, ", "))
+	if len(s.asked) == 0 {
+		return text + ", and asks them when it hears a leader"
+	}
+	return text + ", and has none from " + strings.Join(missing, ", ")
+}
