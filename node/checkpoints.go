@@ -35,10 +35,11 @@ type CheckpointStatus struct {
 	Failed uint64 `json:"failed"`
 }
 
-// checkpointer takes a checkpoint whenever enough rounds were applied since the last, and after one was found damaged. Raft's own
+// checkpointer takes a checkpoint whenever enough rounds or bytes were applied since the last, and after one was found damaged. Raft's own
 // schedule is by time, and is off.
 type checkpointer struct {
 	every   uint64
+	budget  *logBudget
 	machine *countedMachine
 	raft    *raft.Raft
 	store   Checkpoints
@@ -64,6 +65,7 @@ type checkpointer struct {
 
 func newCheckpointer(every uint64, r *replica) *checkpointer {
 	return &checkpointer{every: every, machine: r.machine, raft: r.raft, store: r.checkpoints, logger: r.logger,
+		budget:  newLogBudget(r.cfg, r.checkpoints),
 		metrics: r.metrics, damaged: r.parts.Damaged, stop: r.fence.Stop, failed: r.grounds.look, asked: make(chan chan struct{}), quit: make(chan struct{})}
 }
 
@@ -109,7 +111,7 @@ func (c *checkpointer) run() {
 		}
 		round := uint64(c.machine.Latest().Round)
 		last = max(last, c.machine.restored.Load()) // a checkpoint from the leader counts too
-		if round < last+c.every && !replace {
+		if round < last+c.every && !replace && !c.budget.due(c.machine.appliedBytes.Load()) {
 			continue
 		}
 		last = round // a failure is tried again after as many rounds
@@ -199,10 +201,23 @@ func (u *untilQuit) Read(p []byte) (int, error) {
 	return u.Reader.Read(p)
 }
 
+// snapshot makes raft take a checkpoint and compact the log to its budget.
+func (c *checkpointer) snapshot() error {
+	conf := c.raft.ReloadableConfig()
+	trailing := c.budget.checkpoint(logMark{c.machine.Status().Index, c.machine.appliedBytes.Load()})
+	if trailing != conf.TrailingLogs {
+		conf.TrailingLogs = trailing
+		if err := c.raft.ReloadConfig(conf); err != nil {
+			return err
+		}
+	}
+	return c.raft.Snapshot().Error()
+}
+
 // take writes one checkpoint and gives its round.
 func (c *checkpointer) take() (round uint64, ok bool) {
 	start := time.Now()
-	err := c.raft.Snapshot().Error()
+	err := c.snapshot()
 	round = c.machine.captured.Load()
 	if errors.Is(err, raft.ErrRaftShutdown) || errors.Is(err, raft.ErrNothingNewToSnapshot) {
 		return round, false

@@ -60,12 +60,18 @@ type Config struct {
 
 	// CheckpointEvery is the number of applied rounds after which a checkpoint is taken; 0 means 1024.
 	CheckpointEvery uint64
+	// CheckpointByBytes also takes a checkpoint when the rounds since the last one are as large as that checkpoint, and
+	// at least 32 MiB. A CheckpointEvery of 0 implies it.
+	CheckpointByBytes bool
 	// CheckpointsKept is the number of checkpoints kept; 0 means 2, for which package snapshot says what they take on disk. 2 to 64.
 	// The log is kept back to the oldest, so that a damaged newer one loses nothing.
 	CheckpointsKept int
 	// TrailingLogs is the number of log entries kept before the end of the log when it is cut after a checkpoint; 0 means
 	// 10240. A follower that lags by less is brought up to date from the log instead of by a whole checkpoint. 1 to 1<<32.
+	// With 0, fewer are kept if they are larger than the newest checkpoint and than 32 MiB.
 	TrailingLogs uint64
+	// trailingUnset records that TrailingLogs was 0.
+	trailingUnset bool
 
 	// RoundMessages bounds the messages of one round; 0 means 4096. 1 to fsm.MaxRoundMessages.
 	RoundMessages int
@@ -177,10 +183,10 @@ func (c Config) WithDefaults() Config {
 	orTime(&c.RequestTimeout, 30*time.Second)
 	orTime(&c.PeerTimeout, 10*time.Second)
 	if c.CheckpointEvery == 0 {
-		c.CheckpointEvery = defaultEvery
+		c.CheckpointEvery, c.CheckpointByBytes = defaultEvery, true
 	}
 	if c.TrailingLogs == 0 {
-		c.TrailingLogs = defaultTrailing
+		c.TrailingLogs, c.trailingUnset = defaultTrailing, true
 	}
 	if c.Logger == nil {
 		c.Logger = slog.New(slog.DiscardHandler)

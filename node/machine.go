@@ -21,6 +21,8 @@ type countedMachine struct {
 	// captured is the round of the newest state that was captured for a checkpoint, restored the one of the newest
 	// checkpoint that was restored.
 	captured, restored atomic.Uint64
+	// appliedBytes is the size of all rounds applied since the start.
+	appliedBytes atomic.Uint64
 	// running is the index of the entry that is being applied, 0 for none.
 	running atomic.Uint64
 }
@@ -56,6 +58,7 @@ func (c *countedMachine) Apply(entry *raft.Log) any {
 		c.metrics.traces.applied(entry, result)
 		c.clocks.applied(result.Time)
 		c.charter(entry)
+		c.appliedBytes.Add(uint64(len(entry.Data)))
 		select {
 		case c.applied <- struct{}{}:
 		default:

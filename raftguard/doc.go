@@ -5,7 +5,7 @@
 //	                         turn, heartbeats,         │ │
 //	                         old snapshots, votes      │ └─► startSnapshots ──► Config.Snapshots
 //	                                                   ▼
-//	                         joiningLog ► LogCache ► guardedLog ► Config.Logs:   CheckedLog ► your store
+//	                         joiningLog ► logCache ► guardedLog ► Config.Logs:   CheckedLog ► your store
 //	                                                guardedStable ► Config.Stable: CheckedStable ► your store
 //
 // # Defects

@@ -10,9 +10,6 @@ import (
 	"github.com/hashicorp/raft"
 )
 
-// logCacheEntries is how many of the newest log entries are kept in memory.
-const logCacheEntries = 1024
-
 // Transport is a transport of hashicorp/raft, such as *raft.NetworkTransport or *raft.InmemTransport. Close must wait for nobody, and may be called
 // more than once.
 type Transport interface {
@@ -86,7 +83,7 @@ type Guards struct {
 	cfg       Config
 	disk      *guardedLog
 	ahead     ahead
-	log       *raft.LogCache // of disk
+	log       *logCache // of disk
 	stable    *guardedStable
 	joiner    *joiner
 	install   *installGuard

@@ -33,6 +33,7 @@ type nodeOptions struct {
 	tracker, optLevel     string
 	checkpointEvery       uint64
 	checkpointMiB         int64
+	checkpointByBytes     bool
 	trailingLogs          uint64
 	workers               int
 	logStore              string
@@ -100,6 +101,8 @@ func (o *nodeOptions) register(c *cobra.Command) {
 	f.StringVar(&o.tracker, "tracker", string(memstore.TrackerAuto), "how changed pages are found: "+trackers())
 	f.Uint64Var(&o.checkpointEvery, "checkpoint-every", 0, "rounds between two checkpoints (0: the node's default)")
 	f.Int64Var(&o.checkpointMiB, "checkpoint-mib", 0, "MiB that a checkpoint may have which a leader sends (0: 65536)")
+	f.BoolVar(&o.checkpointByBytes, "checkpoint-by-bytes", false,
+		"with --checkpoint-every: still take a checkpoint early when the log outgrows the state and 32 MiB")
 	f.Uint64Var(&o.trailingLogs, "trailing-logs", 0, "log entries kept behind a checkpoint; who lags more is sent the checkpoint (0: the node's default)")
 	f.StringVar(&o.logStore, "log-store", "bolt",
 		"store of a new Raft log: bolt for raft-boltdb, or wal; an existing log keeps its store")
@@ -148,9 +151,10 @@ func (o *nodeOptions) config(log io.Writer) (node.Config, error) {
 		ID: o.id, ClusterID: o.clusterID, DataDir: o.data, LogStore: o.logStore, Peers: peers, AllowHosts: o.allowHosts, CertsDir: o.certs, TokensFile: o.tokens,
 		ModuleCache: o.moduleCache,
 		Tracker:     memstore.Tracker(o.tracker), OptLevel: canister.OptLevel(o.optLevel), Workers: o.workers, CheckpointEvery: o.checkpointEvery,
-		CheckpointBytes: o.checkpointMiB << 20,
-		TrailingLogs:    o.trailingLogs,
-		Logger:          slog.New(slog.NewTextHandler(log, &slog.HandlerOptions{Level: level})),
+		CheckpointBytes:   o.checkpointMiB << 20,
+		CheckpointByBytes: o.checkpointByBytes,
+		TrailingLogs:      o.trailingLogs,
+		Logger:            slog.New(slog.NewTextHandler(log, &slog.HandlerOptions{Level: level})),
 	}.WithDefaults()
 	return config, config.Validate()
 }

@@ -73,7 +73,7 @@ could not be made.`,
 	f.Uint64Var(&o.rounds, "rounds", 0, "end when at least so many rounds have been run; those under way are finished (then --duration holds only if it is given too)")
 	f.IntVar(&o.clients, "clients", 8, "concurrent clients, each with a session of its own")
 	f.Uint64Var(&o.seed, "seed", 0, "makes the same messages again; 0 draws one")
-	f.Uint64Var(&o.checkpointEvery, "checkpoint-every", 1000, "rounds between two checkpoints")
+	f.Uint64Var(&o.checkpointEvery, "checkpoint-every", 1000, "rounds between two checkpoints; if unset, fewer large ones")
 	f.Uint64Var(&o.trailingLogs, "trailing-logs", 0, "log entries kept behind a checkpoint; who lags more is sent the checkpoint (0: the node's default)")
 	f.StringVar(&o.tracker, "tracker", string(memstore.TrackerAuto), "how changed pages are found: "+trackers())
 	f.StringVar(&o.optLevel, "opt-level", "", "optimisation of the WebAssembly compiler: "+optLevels())
@@ -158,6 +158,9 @@ func (o *runOptions) config(c *cobra.Command) (chaos.RunConfig, error) {
 	o.duration = duration
 	extra := []string{"--checkpoint-every", strconv.FormatUint(o.checkpointEvery, 10),
 		"--trailing-logs", strconv.FormatUint(o.trailingLogs, 10), "--log-level", o.logLevel}
+	if !c.Flags().Changed("checkpoint-every") {
+		extra = append(extra, "--checkpoint-by-bytes")
+	}
 	if o.tracker != "" {
 		extra = append(extra, "--tracker", o.tracker)
 	}

@@ -24,7 +24,8 @@ func (p *drainedPipeline) AppendEntries(req *raft.AppendEntriesRequest, resp *ra
 func shorten(req *raft.AppendEntriesRequest) {
 	size := 0
 	for i, e := range req.Entries {
-		if size += len(e.Data) + len(e.Extensions); i > 0 && size > entriesBytes {
+		if size += payloadBytes(e); i > 0 && size > entriesBytes {
+			clear(req.Entries[i:]) // or they stay in memory until the follower answers
 			req.Entries = req.Entries[:i]
 			return
 		}

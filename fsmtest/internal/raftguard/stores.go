@@ -18,13 +18,10 @@ func (g *Guards) openLog() error {
 	if err := cutAfter(g.cfg.After, logs); err != nil {
 		return fmt.Errorf("cut log: %w", err)
 	}
-	var err error
 	g.disk = &guardedLog{under: logs, fence: g.cfg.Fence, keepFrom: g.keepFrom}
 	g.disk.stall.logger = g.cfg.Logger
 	g.stable = &guardedStable{under: aheadStable{g.cfg.Stable, &g.ahead}, fence: g.cfg.Fence}
-	if g.log, err = raft.NewLogCache(logCacheEntries, &aheadLog{g.disk, &g.ahead, g.maySendAhead}); err != nil {
-		return err
-	}
+	g.log = &logCache{LogStore: &aheadLog{g.disk, &g.ahead, g.maySendAhead}}
 	metas, err := g.cfg.Snapshots.List()
 	if err != nil {
 		return err

@@ -1,0 +1,65 @@
+package node
+
+// minLogBudget is the budget of a small state.
+const minLogBudget = 32 << 20
+
+// logBudget bounds the bytes of the log. The budget is the size of the newest checkpoint, and at least minLogBudget.
+// It applies to the rounds between two checkpoints, so checkpoints write no more than the log does. It also applies to
+// the trailing log: beyond it, the checkpoint is cheaper to send. Only the checkpointer's goroutine uses a logBudget.
+type logBudget struct {
+	// triggers and trims report whether bytes count for the next checkpoint and for the trailing log.
+	triggers, trims bool
+	// trailing is Config.TrailingLogs.
+	trailing uint64
+	// stateBytes returns the size of the newest checkpoint.
+	stateBytes func() uint64
+
+	budget uint64
+	// marks are the start and the recent attempts at a checkpoint, oldest first. There is at least one.
+	marks []logMark
+}
+
+// logMark is a log index with the bytes that the replica has applied since its start.
+type logMark struct{ index, bytes uint64 }
+
+func newLogBudget(cfg *Config, store Checkpoints) *logBudget {
+	newest := func() (index, size uint64) {
+		metas, err := store.List()
+		if err != nil || len(metas) == 0 { // taking a checkpoint reports the error
+			return 0, 0
+		}
+		return metas[0].Index, uint64(metas[0].Size)
+	}
+	start, _ := newest()
+	return &logBudget{triggers: cfg.CheckpointByBytes, trims: cfg.trailingUnset && cfg.TrailingLogs == defaultTrailing,
+		trailing: cfg.TrailingLogs, budget: minLogBudget, marks: []logMark{{index: start}},
+		stateBytes: func() uint64 {
+			_, size := newest()
+			return size
+		}}
+}
+
+// due reports whether the bytes applied since the last attempt call for a checkpoint.
+func (b *logBudget) due(applied uint64) bool {
+	since := applied - b.marks[len(b.marks)-1].bytes
+	if !b.triggers || since < b.budget {
+		return false
+	}
+	b.budget = max(minLogBudget, b.stateBytes())
+	return since >= b.budget
+}
+
+// checkpoint records an attempt at a checkpoint, and returns the number of trailing entries to keep.
+func (b *logBudget) checkpoint(now logMark) uint64 {
+	budget := max(minLogBudget, b.stateBytes())
+	enough := func(m logMark) bool { return now.bytes-m.bytes >= budget || now.index >= m.index+b.trailing }
+	b.budget = minLogBudget // due looks at the size of the new checkpoint
+	b.marks = append(b.marks, now)
+	for len(b.marks) > 1 && enough(b.marks[1]) {
+		b.marks = b.marks[1:]
+	}
+	if oldest := b.marks[0]; b.trims && enough(oldest) {
+		return min(b.trailing, now.index-oldest.index)
+	}
+	return b.trailing
+}
