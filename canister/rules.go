@@ -4,7 +4,7 @@ package canister
 type Rules uint64
 
 // Moving bytes costs the same under rules 2 whoever moves them: a unit of fuel for 4 bytes, as with the cheapest loop of ordinary
-// instructions, which loads and stores 16 bytes in 4. Under rules 1 one unit moves 25 bytes in the canister and 16 in host functions.
+// instructions, which loads and stores 16 bytes in 4. Under other rules one unit moves 25 bytes in the canister and 16 in host functions.
 const copyingRules Rules = 2
 
 const (
@@ -17,14 +17,14 @@ const (
 
 // bulkUnits is program.Config.BulkUnits, copyWeight systemapi.Limits.CopyWeight.
 func (r Rules) bulkUnits() uint32 {
-	if r < copyingRules {
+	if r != copyingRules {
 		return 0
 	}
 	return bulkUnits
 }
 
 func (r Rules) copyWeight() uint64 {
-	if r < copyingRules {
+	if r != copyingRules {
 		return 0
 	}
 	return copyWeight
@@ -32,7 +32,7 @@ func (r Rules) copyWeight() uint64 {
 
 // writtenPageCost is systemapi.Limits.WrittenPageCost.
 func (r Rules) writtenPageCost() uint64 {
-	if r < copyingRules {
+	if r != copyingRules {
 		return 0
 	}
 	return writtenPageCost

@@ -109,9 +109,9 @@ func TestACanisterKeepsItsRules(t *testing.T) {
 	wantStatus(t, r.one(Message{Kind: KindUpgrade, Canister: "b", Module: puppet(t, "")}), StatusReplied)
 	wantStatus(t, r.one(Message{Kind: KindReinstall, Canister: "c", Module: puppet(t, "")}), StatusReplied)
 	wantStatus(t, r.one(limits("a", "Fuel=1000000")), StatusReplied)
-	want(r, "after upgrade and reinstallation", Rules1, Rules2, Rules2)
+	want(r, "after upgrade and reinstallation", Rules1, NewestRules, NewestRules)
 	restored := r.restored(Config{Engine: newEngine(t, canister.OptSpeed, sharedCache)})
-	want(restored, "restored", Rules1, Rules2, Rules2)
+	want(restored, "restored", Rules1, NewestRules, NewestRules)
 	if r.Latest() != restored.Latest() {
 		t.Errorf("roots %v and %v", r.Latest(), restored.Latest())
 	}
@@ -127,7 +127,7 @@ func TestUnknownRulesStopTheMachine(t *testing.T) {
 		t.Fatal(err)
 	}
 	err, _ = r.Apply(&raft.Log{Index: 1, Data: data}).(error)
-	if !snapshot.IsOtherVersion(err) || !strings.Contains(err.Error(), "rule set has version 3, this program reads versions 1 to 2") {
+	if !snapshot.IsOtherVersion(err) || !strings.Contains(err.Error(), "rule set has version 4, this program reads versions 1 to 3") {
 		t.Fatalf("error %v, want one of another version", err)
 	}
 	if r.Stopped() == nil || r.Latest() != before {

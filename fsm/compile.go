@@ -37,6 +37,7 @@ func (m *Machine) configOf(c *Code) (cluster Limits, config canister.Config, kno
 	}
 	if c.Module == nil && record != nil {
 		c.Module, config.Rules = own, record.Rules
+		return s.limitsFor(KindLimits), config, true
 	}
 	return s.Limits, config, true
 }

@@ -35,14 +35,14 @@ type Limits struct {
 	// code 1.
 	CallBytes uint64
 	// TurnMessages and TurnFuel bound what a canister takes from its queue in one round: no more than so many items, and
-	// none once so much fuel is used. Under Rules2 the pages that a message can have touched count as fuel, too.
+	// none once so much fuel is used. From Rules2 on, the pages that a message can have touched count as fuel, too.
 	TurnMessages uint64
 	TurnFuel     uint64
 	// HeartbeatRounds is the number of rounds from one heartbeat to the next; 0 for no heartbeats.
 	HeartbeatRounds uint64
 }
 
-// DefaultLimits are the limits of a new cluster under Rules1. A new cluster under newer ones has others, as Machine.Limits tells.
+// DefaultLimits returns the limits of a new cluster under Rules1. NewestLimits returns those under NewestRules.
 func DefaultLimits() Limits {
 	return Limits{
 		Canister:          canister.DefaultLimits(),

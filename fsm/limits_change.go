@@ -60,6 +60,18 @@ func (l Limits) Named() map[string]uint64 {
 	return out
 }
 
+// MinLimitsBytes is the length that the text of a KindLimits message may have however low Limits.ArgBytes is.
+const MinLimitsBytes = 4 << 10
+
+// limitsFor returns the limits that apply to a message of a kind. From Rules3 on, no limit prevents a change of limits.
+func (s *State) limitsFor(kind Kind) Limits {
+	l := s.Limits
+	if kind == KindLimits && s.Rules >= Rules3 {
+		l.ArgBytes, l.ModuleBytes = max(l.ArgBytes, MinLimitsBytes), MaxModuleBytes
+	}
+	return l
+}
+
 // setLimits changes the limits of the cluster. Canisters keep their own: new ones begin with what is set here.
 func (w *roundWork) setLimits(changes string) Result {
 	l := w.next.Limits
@@ -97,7 +109,7 @@ func (w *roundWork) limit(t *turn, l canister.Limits) (Result, error) {
 		return w.refusal("canister %q has %d bytes of stable memory, which is more than %d", c.Name, have, l.StableBytes), nil
 	}
 	config := w.machine.canisterConfig(l, c.Rules)
-	module, refusal, err := w.machine.compile(loadPages(w.machine.pages, c.Code, c.CodeBytes), w.next.Limits, config)
+	module, refusal, err := w.machine.compile(loadPages(w.machine.pages, c.Code, c.CodeBytes), w.next.limitsFor(KindLimits), config)
 	if err != nil || refusal != "" {
 		return w.refusal("%s", refusal), err
 	}

@@ -3,10 +3,9 @@ package fsm
 // What bounds the longest round. A unit of fuel is about one instruction, and one that waits for memory takes a hundred times as long as
 // another. A page that is touched for the first time costs a fault, a comparison, a copy and a hash, whatever fuel touching it took. How
 // many pages are touched depends on the tracker, so that no count of faults can decide. These are what all replicas know: fuel and the
-// size of memory. docs/limits.md has the figures.
+// size of memory.
 
-// boundLimits lets no update, timer or heartbeat of a new cluster hold a round for more than about 2 s. An installation keeps its own
-// limit of fuel: it runs seldom, and large programs need it.
+// boundLimits sets the default limits of Rules2, under which no update holds a round for more than about 2 s.
 func boundLimits(l *Limits) {
 	l.Canister.Fuel = 20_000_000
 	l.Canister.MemoryBytes = 128 << 20
@@ -20,7 +19,7 @@ const (
 	touchFuel = 3
 )
 
-// weight is what an execution counts for in Limits.TurnFuel: its fuel, and under Rules2 as many pages as it can have touched with that.
+// weight is what an execution counts for in Limits.TurnFuel: its fuel, and from Rules2 on as many pages as it can have touched with that.
 func (t *turn) weight(fuel uint64) uint64 {
 	if t.round.next.Rules < Rules2 || t.record.live == nil {
 		return fuel

@@ -91,7 +91,7 @@ const hostileWAT = `(module
 // time is what counts on a machine that does other work.
 func BenchmarkLongestRound(b *testing.B) {
 	r := newReplica(b, Config{Engine: newEngine(b, canister.OptSpeed, sharedCache)})
-	wantStatus(b, r.one(Charter{Cluster: ClusterIdentity{1}, Rules: NewestRules}.Message()), StatusReplied)
+	wantStatus(b, r.one(Charter{Cluster: ClusterIdentity{1}, Rules: Rules2}.Message()), StatusReplied)
 	wantStatus(b, r.one(Message{Kind: KindInstall, Canister: "hostile", Module: must(canister.ParseWAT([]byte(hostileWAT)))}), StatusReplied)
 	wantStatus(b, r.one(Message{Kind: KindInstall, Canister: "caller", Module: puppet(b, "")}), StatusReplied)
 	for _, part := range strings.Fields("link link" + strings.Repeat(" link-all", 8)) {

@@ -39,8 +39,8 @@ func greedyCluster(t *testing.T, rules Rules) *replica {
 	return r
 }
 
-// In a new cluster, a canister that touches memory until it ends is ended after 20 million units of fuel, and has no more than 128 MiB.
-func TestNewClustersBoundExecutions(t *testing.T) {
+// Under Rules2, a canister that touches memory until it ends is ended after 20 million units of fuel, and has no more than 128 MiB.
+func TestRules2_BoundsExecutions(t *testing.T) {
 	r := greedyCluster(t, Rules2)
 	if got := r.one(update("greedy", "forever", "")); got.Status != StatusOutOfFuel || got.Fuel != 20_000_000 {
 		t.Errorf("%s after %d units", got.Status, got.Fuel)
@@ -51,7 +51,7 @@ func TestNewClustersBoundExecutions(t *testing.T) {
 	}
 }
 
-// What waits at a canister with much memory is spread over rounds by the pages that it can touch, under the newest rules.
+// What waits at a canister with much memory is spread over rounds by the pages that it can touch, under Rules2.
 func TestPagesCountInATurn(t *testing.T) {
 	const calls = 12
 	taken := map[Rules][]int{}
@@ -73,7 +73,7 @@ func TestPagesCountInATurn(t *testing.T) {
 		t.Errorf("under the oldest rules rounds take %v", got)
 	}
 	if got := taken[Rules2]; len(got) != 6 || got[0] != 2 {
-		t.Errorf("under the newest rules rounds take %v", got)
+		t.Errorf("under Rules2 rounds take %v", got)
 	}
 }
 
@@ -97,7 +97,7 @@ func TestGuestsRunInNewClusters(t *testing.T) {
 	}
 }
 
-// A page of stable memory that a message changes first costs 900 units more under the newest rules, so that heap and stable memory together hold
+// A page of stable memory that a message changes first costs 900 units more under Rules2, so that heap and stable memory together hold
 // no round for long.
 func TestChangedStablePagesCost(t *testing.T) {
 	const pages = 500

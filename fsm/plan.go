@@ -92,8 +92,8 @@ func (w *roundWork) plan(i int) error {
 	if msg.Session != 0 && !w.admit(i) {
 		return nil
 	}
-	if uint64(len(msg.Arg)) > w.next.Limits.ArgBytes {
-		w.refuse(i, fmt.Sprintf("argument is %d bytes long, the cluster allows %d", len(msg.Arg), w.next.Limits.ArgBytes))
+	if limit := w.next.limitsFor(msg.Kind).ArgBytes; uint64(len(msg.Arg)) > limit {
+		w.refuse(i, fmt.Sprintf("argument is %d bytes long, the cluster allows %d", len(msg.Arg), limit))
 		return nil
 	}
 	if msg.Kind != KindUpdate {

@@ -31,9 +31,15 @@ const (
 	//	where System API functions trap    canister/systemapi/occasion.go
 	//	settings, status, metadata, codes  management.go, management_settings.go, turn.go
 	Rules2 Rules = 2
+	// Rules3 change:
+	//
+	//	limits of a new cluster, prices    those of Rules1: defaultLimits, canister/rules.go
+	//	changes of limits                  ArgBytes and ModuleBytes do not apply: limits_change.go
+	//	a trap after refused growth        its text names the limit: canister/growth.go
+	Rules3 Rules = 3
 
 	// NewestRules are the newest that this program knows.
-	NewestRules = Rules2
+	NewestRules = Rules3
 )
 
 // NewestLimits are the limits of a cluster that this program founds.
@@ -42,7 +48,7 @@ func NewestLimits() Limits { return defaultLimits(NewestRules) }
 // defaultLimits are the limits of a cluster that begins under rules.
 func defaultLimits(rules Rules) Limits {
 	l := DefaultLimits()
-	if rules >= Rules2 {
+	if rules == Rules2 {
 		boundLimits(&l)
 	}
 	return l

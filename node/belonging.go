@@ -4,7 +4,6 @@ import (
 	"errors"
 	"fmt"
 	"log/slog"
-	"slices"
 	"sync"
 	"time"
 
@@ -107,13 +106,18 @@ func (b *belonging) read(log raft.LogStore) error {
 	return nil
 }
 
-// allKnow reports whether every member has said that its program knows a rule set.
-func (b *belonging) allKnow(members []string, rules uint64) bool {
-	own := b.known.Own()
-	return !slices.ContainsFunc(members, func(id string) bool {
-		h := b.known.Heard(id)
-		return id != own.From && (h == nil || h.Rules < rules)
-	})
+// commonRules returns the newest rule set that all members know, by their handshakes. A member that has not been heard
+// is assumed to know the rule set unheard.
+func (b *belonging) commonRules(members []string, unheard fsm.Rules) fsm.Rules {
+	rules, self := fsm.NewestRules, b.known.Own().From
+	for _, id := range members {
+		if h := b.known.Heard(id); h != nil {
+			rules = min(rules, fsm.Rules(h.Rules))
+		} else if id != self {
+			rules = min(rules, unheard)
+		}
+	}
+	return rules
 }
 
 // complete reports whether nothing in the log can change what the replica says of itself.

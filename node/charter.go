@@ -35,13 +35,14 @@ func (r *replica) charter(ctx context.Context) (fsm.Message, bool) {
 }
 
 // nextRules gives the rules of the charter that the cluster needs, false if it needs none. It needs one if it has no identity, or if all its replicas know
-// newer rules than it has. A cluster that begins has the newest; a state machine that knows no rules needs none.
+// newer rules than it has. A new cluster does not wait for absent members; a state machine that knows no rules needs none.
 func (r *replica) nextRules() (fsm.Rules, bool) {
 	s := r.machine.Status()
-	rules := s.Rules
-	if s.Round == 0 || r.belonging.allKnow(r.standings.book.Roster().Names(), uint64(fsm.NewestRules)) {
-		rules = max(rules, fsm.NewestRules)
+	unheard := s.Rules
+	if s.Round == 0 {
+		unheard = fsm.NewestRules
 	}
+	rules := max(s.Rules, r.belonging.commonRules(r.standings.book.Roster().Names(), unheard))
 	return rules, s.Rules != 0 && (s.Cluster == (fsm.ClusterIdentity{}) || rules > s.Rules)
 }
 

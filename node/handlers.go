@@ -67,6 +67,8 @@ func (s *server) accept(w http.ResponseWriter, r *http.Request, kind fsm.Kind, n
 	limit := rep.machine.Limits().ArgBytes
 	if hasModule(kind) {
 		limit = rep.machine.Limits().ModuleBytes
+	} else if kind == fsm.KindLimits {
+		limit = max(limit, fsm.MinLimitsBytes)
 	}
 	body, release, err := s.body(w, r, limit)
 	if err != nil {

@@ -89,7 +89,7 @@ func (w *rewriter) appendEdit(out []byte, e edit, weight uint32, counted bool) [
 }
 
 const (
-	// pricedLoads is the rule set from which on a load costs loadUnits more than another instruction: it may have to wait for memory, for as
+	// pricedLoads is the only rule set under which a load costs loadUnits more than another instruction: it may have to wait for memory, for as
 	// long as a hundred others take.
 	pricedLoads = 2
 	loadUnits   = 4

@@ -182,7 +182,7 @@ func (s *survey) note(m *module, r *reader, in *instruction, labels int) {
 	tail := in.op == opReturnCall || in.op == opReturnCallIndirect
 	drop := in.op == prefixMisc && (in.sub == miscDataDrop || in.sub == miscElemDrop)
 	s.calls = s.calls || tail || in.op == opCall || in.op == opCallIndirect
-	if usesMemory || tail || drop || in.op == opReturn || m.rules >= pricedLoads && in.loads() {
+	if usesMemory || tail || drop || in.op == opReturn || m.rules == pricedLoads && in.loads() {
 		s.edits = append(s.edits, edit{instruction: *in, labels: labels})
 	}
 }
