@@ -58,11 +58,16 @@ func (t *turn) execute(c *callContext, in canister.Input, number uint64) (canist
 	in.Answered, in.Spent, in.Deadline = c.Answered, c.Fuel, c.Origin.Deadline
 	env := t.env(c.Origin.Caller, number)
 	env.CallsLeft = max(t.round.next.Limits.Calls, uint64(len(t.record.Calls))) - uint64(len(t.record.Calls))
+	m, at := t.round.machine, siteOf(t.record.Name, &in)
+	m.activity.begin(at)
+	defer m.activity.end(at)
 	outcome, err := t.record.live.Execute(env, in)
 	if err != nil {
 		return outcome, fmt.Errorf("context %d: %w", c.ID, err)
 	}
+	m.reportHeavy(at, &outcome)
 	c.Fuel += outcome.Fuel
+	t.fuel += outcome.Fuel
 	if !outcome.Status.Committed() {
 		return outcome, nil
 	}

@@ -147,6 +147,9 @@ func (w *roundWork) newLive(record *canisterRecord, c *command) (*canister.Canis
 		}
 		return nil, canister.Outcome{}, r, err
 	}
+	at := site{canister: record.Name, task: c.kind.String()}
+	w.machine.activity.begin(at)
+	defer w.machine.activity.end(at)
 	config := w.machine.canisterConfig(record.Limits, w.next.Rules)
 	module, refusal, err := w.machine.compile(c.module, w.next.Limits, config)
 	if err != nil || refusal != "" {
@@ -185,6 +188,9 @@ func (w *roundWork) upgrade(t *turn, c *command) (Result, error) {
 	if n := len(record.Calls); n > 0 {
 		return w.refusal("canister %q waits for %d responses, whose callbacks are functions of the module that it has now: stop it first", record.Name, n), nil
 	}
+	at := site{canister: record.Name, task: c.kind.String()}
+	w.machine.activity.begin(at)
+	defer w.machine.activity.end(at)
 	config := w.machine.canisterConfig(record.Limits, w.next.Rules)
 	module, refusal, err := w.machine.compile(c.module, w.next.Limits, config)
 	if err != nil || refusal != "" {

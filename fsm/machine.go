@@ -31,6 +31,9 @@ type Config struct {
 	// OnModule is told of each canister that a round has given a new module. It runs on raft's FSM goroutine and must be quick;
 	// nil ignores it.
 	OnModule func(RoundNumber, CanisterStatus)
+	// OnHeavy is called after each update, task or query that used at least HeavyFuel, from several goroutines. It must
+	// be quick; nil ignores it.
+	OnHeavy func(HeavyExecution)
 	// OnStop is called once, on the goroutine that finds the reason, when the machine stops for good: with a *DivergedError,
 	// with the failure of the world, or with damage to the checkpoint that the state was restored from (snapshot.IsDamage).
 	// It must not wait for raft. nil ignores it.
@@ -53,6 +56,8 @@ type Machine struct {
 
 	// composite lets one composite query run at a time (composite.go).
 	composite sync.Mutex
+
+	activity activity
 
 	// mu guards what other goroutines see.
 	mu       sync.RWMutex
@@ -175,6 +180,9 @@ func (m *Machine) ApplyRound(index uint64, round *Round) (*RoundResult, error) {
 	}
 	m.state = work.next
 	result := &RoundResult{Round: m.state.Round, Index: index, Time: m.state.Time, Root: root, Results: work.results, Completed: work.completed}
+	for _, t := range work.turns {
+		result.Fuel += t.fuel
+	}
 	m.tellModules(&m.current.state)
 	m.publish(&published{state: m.state, root: root, world: m.current.world}, index)
 	m.note(result)

@@ -73,6 +73,7 @@ func (m *Machine) query(p *published, q Query) (result QueryResult, err error) {
 	if err != nil {
 		return QueryResult{}, fmt.Errorf("query %s of canister %s at round %d: %w", q.Method, q.Canister, p.state.Round, err)
 	}
+	m.reportHeavy(site{canister: q.Canister, method: q.Method}, &outcome)
 	out.Result = resultOf(outcome, p.state.Round)
 	return out, nil
 }
@@ -147,13 +148,15 @@ type MachineStatus struct {
 	Cluster ClusterIdentity
 	// Stopped is why the machine has stopped; nil while it runs.
 	Stopped error
+	// Running lists the canister code that the next round is executing now, such as "kv.put" or "kv:heartbeat".
+	Running []string
 }
 
 // Status describes the newest published state, also after the machine has stopped.
 func (m *Machine) Status() MachineStatus {
 	m.mu.RLock()
 	defer m.mu.RUnlock()
-	status := MachineStatus{Index: m.index, RootsBegan: m.roots.began, Stopped: m.stopped}
+	status := MachineStatus{Index: m.index, RootsBegan: m.roots.began, Stopped: m.stopped, Running: m.activity.list()}
 	if m.current == nil {
 		return status
 	}

@@ -89,6 +89,8 @@ type RoundResult struct {
 	Results []Result
 	// Completed are messages of earlier rounds that were pending and have been answered in this one.
 	Completed []Completion
+	// Fuel is the sum used by the round's updates, calls, callbacks, timers and heartbeats.
+	Fuel uint64
 }
 
 // Completion is the end of a pending message.

@@ -19,6 +19,8 @@ type turn struct {
 	jobs []int
 	// executions numbers those that are no message of the round's.
 	executions uint64
+	// fuel is the sum used by all executions.
+	fuel uint64
 	// outbox are calls and responses in the order in which they were made, answered the clients' messages likewise.
 	outbox   []envelope
 	answered []clientAnswer

@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"slices"
 	"sync"
 	"time"
 
@@ -18,8 +19,14 @@ type proposal struct {
 	message fsm.Message
 	size    int
 	done    chan proposalResult // holds one
+	// ordered proposals, which come over streams, do not overtake each other.
+	ordered bool
 	// left is set under the batcher's lock when the proposal has left the queue: into a round, or given up.
 	left bool
+}
+
+func newProposal(message fsm.Message) *proposal {
+	return &proposal{message: message, size: message.Size(), done: make(chan proposalResult, 1)}
 }
 
 type proposalResult struct {
@@ -52,10 +59,12 @@ type batcherHooks struct {
 	again func() bool
 	// early reports whether the cluster has had no first round yet; nil: it has.
 	early func() bool
+	// applyTime returns how long the newest round took to apply.
+	applyTime func() time.Duration
 }
 
 // batcher gathers messages into rounds. A round leaves as soon as fewer than Config.RoundsInFlight are on their way, and
-// takes all that waits, up to the limits: alone, a message leaves at once; under load the rounds grow, and may wait a moment for more (package gather).
+// takes all that waits, up to the limits and roundBudget: alone, a message leaves at once; under load the rounds grow, and may wait a moment for more (package gather).
 // While no message waits but the state machine has work, a round without messages leaves whenever none is on its way.
 type batcher struct {
 	batcherHooks
@@ -78,13 +87,19 @@ type batcher struct {
 	held     int // calls of first that have not ended
 	closed   error
 	pace     gather.Pace
+	costs    methodCosts
+	wasSlow  bool // the newest round had a message that exceeds roundBudget
 }
 
 func newBatcher(cfg *Config, r proposer, m *metrics, hooks batcherHooks) *batcher {
 	if hooks.now == nil {
 		hooks.now = time.Now
 	}
+	if hooks.applyTime == nil {
+		hooks.applyTime = func() time.Duration { return 0 }
+	}
 	b := &batcher{batcherHooks: hooks, cfg: cfg, raft: r, metrics: m, wake: make(chan struct{}, 1), quit: make(chan struct{})}
+	b.costs = methodCosts{}
 	b.life, b.end = context.WithCancel(context.Background())
 	return b
 }
@@ -93,16 +108,17 @@ func (b *batcher) start() { b.rounds.Go(b.run) }
 
 // submit puts a message into a round and waits for its result. Every error has an outcome.
 func (b *batcher) submit(ctx context.Context, message fsm.Message) (Answer, error) {
-	p, err := b.enter(message)
-	if err != nil {
+	p := newProposal(message)
+	if err := b.enqueue(p); err != nil {
 		return Answer{}, err
 	}
 	return b.wait(ctx, p)
 }
 
-// enter puts a message behind those that wait for a round.
+// enter queues a message, which will run after all messages that entered before it.
 func (b *batcher) enter(message fsm.Message) (*proposal, error) {
-	p := &proposal{message: message, size: message.Size(), done: make(chan proposalResult, 1)}
+	p := newProposal(message)
+	p.ordered = true
 	return p, b.enqueue(p)
 }
 
@@ -137,13 +153,20 @@ func (b *batcher) finalAnswer(ctx context.Context, r proposalResult) (Answer, er
 	return Answer{Result: answer.Result, Index: answer.Index, Time: answer.Time, Root: answer.Root}, nil
 }
 
+// operatorReserve is the room in a full queue for the messages that stop or limit a canister.
+const operatorReserve = 16
+
 func (b *batcher) enqueue(p *proposal) error {
 	b.mu.Lock()
 	defer b.mu.Unlock()
 	if b.closed != nil {
 		return refused(b.closed)
 	}
-	if b.waiting+1 > b.cfg.QueueMessages || b.bytes+p.size > b.cfg.QueueBytes {
+	reserve := 0
+	if k := p.message.Kind; k == fsm.KindOpenSession || k == fsm.KindStop || k == fsm.KindLimits {
+		reserve = operatorReserve
+	}
+	if b.waiting+1 > b.cfg.QueueMessages+reserve || b.bytes+p.size > b.cfg.QueueBytes+reserve*fsm.MinLimitsBytes {
 		return refused(fmt.Errorf("%w: %d messages of %d bytes wait, at most %d of %d may", errBusy,
 			b.waiting, b.bytes, b.cfg.QueueMessages, b.cfg.QueueBytes))
 	}
@@ -264,25 +287,33 @@ func (b *batcher) cut() (batch []*proposal, wait time.Duration) {
 			return nil, wait
 		}
 	}
-	size, used := 0, 0
+	batch, size := b.takeLocked(!b.wasSlow) // after a slow round, quick messages get one of their own
+	if len(batch) == 0 {
+		batch, size = b.takeLocked(true)
+	}
+	b.inFlight++
+	b.metrics.roundMessages.Observe(float64(len(batch)))
+	b.metrics.roundBytes.Observe(float64(size))
+	return batch, 0
+}
+
+// takeLocked removes one round's messages from the queue, and returns them with their size in bytes.
+func (b *batcher) takeLocked(allowSlow bool) (batch []*proposal, size int) {
+	filter := roundFilter{costs: b.costs, allowSlow: allowSlow}
 	for _, p := range b.queue {
+		if p.left || !filter.admit(p) {
+			continue
+		}
 		if len(batch) == b.cfg.RoundMessages || len(batch) > 0 && size+p.size > b.cfg.RoundBytes {
 			break
-		}
-		used++
-		if p.left {
-			continue
 		}
 		b.leaveLocked(p)
 		size += p.size
 		batch = append(batch, p)
 	}
-	clear(b.queue[:used])
-	b.queue = b.queue[used:]
-	b.inFlight++
-	b.metrics.roundMessages.Observe(float64(len(batch)))
-	b.metrics.roundBytes.Observe(float64(size))
-	return batch, 0
+	b.queue = slices.DeleteFunc(b.queue, func(p *proposal) bool { return p.left })
+	b.wasSlow = filter.slow
+	return batch, size
 }
 
 // propose hands the round to raft, which may keep it waiting while it writes, and leaves the rest to await.
@@ -332,6 +363,9 @@ func (b *batcher) finish(batch []*proposal, result *fsm.RoundResult, err error) 
 	}
 	b.mu.Lock()
 	b.pace.Ended(time.Now(), len(batch), b.waiting)
+	if err == nil {
+		b.costs.learn(batch, result, b.applyTime())
+	}
 	b.mu.Unlock()
 	for i, p := range batch {
 		if err != nil {

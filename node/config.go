@@ -108,6 +108,9 @@ type Config struct {
 	// RequestTimeout bounds how long a client's request waits for its outcome, if the client does not say how long; 0 means 30 s.
 	// 1 ms to 1 h.
 	RequestTimeout time.Duration
+	// StopGrace is how long Stop waits for a running message before it returns an *UnfinishedError; 0 means 30 s, which
+	// is also the maximum. The data folder then stays open, so a short time is for a process that exits after Stop.
+	StopGrace time.Duration
 	// PeerTimeout bounds one exchange between replicas: to dial, shake hands, and carry one request; 0 means 10 s. 10 ms
 	// to 1 h. Carrying a checkpoint may take this long for each 256 KiB.
 	PeerTimeout time.Duration
@@ -237,6 +240,7 @@ func (c *Config) validateReplica(errs *faults) {
 	}
 	errs.duration("ElectionTimeout", c.ElectionTimeout, 20*time.Millisecond, time.Minute)
 	errs.duration("RequestTimeout", c.RequestTimeout, time.Millisecond, time.Hour)
+	errs.duration("StopGrace", c.StopGrace, 0, 30*time.Second)
 	errs.duration("PeerTimeout", c.PeerTimeout, 10*time.Millisecond, time.Hour)
 	if c.Tracker != "" {
 		if _, err := memstore.ParseTracker(string(c.Tracker)); err != nil {

@@ -3,7 +3,6 @@ package node
 import (
 	"io"
 	"sync/atomic"
-	"time"
 
 	"github.com/hashicorp/raft"
 
@@ -25,6 +24,7 @@ type countedMachine struct {
 	appliedBytes atomic.Uint64
 	// running is the index of the entry that is being applied, 0 for none.
 	running atomic.Uint64
+	timer   applyTimer
 }
 
 var (
@@ -46,12 +46,13 @@ func newCountedMachine(m Machine, metrics *metrics, clocks *clocks, hooks machin
 
 // Apply implements raft.FSM.
 func (c *countedMachine) Apply(entry *raft.Log) any {
-	start := time.Now()
+	c.timer.begin()
 	c.running.Store(entry.Index)
 	response := c.Machine.Apply(entry)
 	c.running.Store(0)
+	c.timer.end()
 	if result, ok := response.(*fsm.RoundResult); ok {
-		c.metrics.applySeconds.Observe(time.Since(start).Seconds())
+		c.metrics.applySeconds.Observe(c.timer.last().Seconds())
 		c.metrics.rounds.Inc()
 		c.metrics.messages.Add(float64(len(result.Results)))
 		c.metrics.messagesRun.Add(uint64(len(result.Results)))

@@ -144,6 +144,8 @@ type StatusReport struct {
 	Root  string `json:"root"`
 	Index uint64 `json:"index"`
 	Time  int64  `json:"time"`
+	// Busy is set while canister code holds up the next round.
+	Busy *BusyReport `json:"busy,omitempty"`
 	// RootsBegan is the round of the checkpoint that the list of roots began with, at a start or an installation; 0 for none.
 	RootsBegan uint64 `json:"roots_began,omitempty"`
 	// ClockWarning says what is wrong with this replica's clock or the time of rounds; empty when nothing is. TimeAhead is how far that

@@ -152,7 +152,8 @@ func (r *replica) startRaft() error {
 	}
 	r.belonging.restored()
 	r.batcher = newBatcher(r.cfg, r.raft, r.metrics, batcherHooks{attest: r.machine.Latest, now: r.clocks.roundTime, ended: r.guards.Applied,
-		await: r.machine.Await, work: r.untilWork, leads: r.raft.LeaderCh(), first: r.charter, again: r.outgrown, early: r.early})
+		await: r.machine.Await, work: r.untilWork, leads: r.raft.LeaderCh(), first: r.charter, again: r.outgrown, early: r.early,
+		applyTime: r.machine.timer.last})
 	r.reader = newReader(r.guards.ReadIndex, r.cfg.RequestTimeout)
 	r.grounds = newGroundWatcher(r.parts.Check, r.fence.Stop)
 	r.checkpointer = newCheckpointer(r.cfg.CheckpointEvery, r)
@@ -217,11 +218,20 @@ func (r *replica) close(reason error) error {
 		r.sync.cut()
 	}
 	if r.raft != nil {
+		ctx, abandon := context.WithCancelCause(ctx)
+		defer abandon(nil)
+		if r.cfg.StopGrace > 0 && errors.Is(reason, errStopping) {
+			go r.abandonMessage(ctx, abandon)
+		}
 		r.founder.stop()
 		errs = append(errs, r.batcher.close(ctx, reason), r.reader.close(ctx, reason), r.steward.close(ctx))
 		r.grounds.close()
 		errs = append(errs, r.checkpointer.close(ctx))
-		if err := r.guards.Shutdown(ctx); err != nil {
+		err := r.guards.Shutdown(ctx)
+		if unfinished, ok := errors.AsType[*UnfinishedError](context.Cause(ctx)); ok {
+			return unfinished
+		}
+		if err != nil {
 			if index := r.machine.running.Load(); index != 0 {
 				return &UnfinishedError{index}
 			}

@@ -43,7 +43,9 @@ func (n *Node) Status() StatusReport {
 			Own: diverged.Own.String(), Attested: diverged.Attested.String()}
 	}
 	if m := n.machine(); m != nil {
-		s.describeMachine(m.Status())
+		status := m.Status()
+		s.describeMachine(status)
+		s.Busy = m.timer.busy(status.Running)
 	}
 	if r != nil {
 		s.describeReplica(r, &n.cfg)

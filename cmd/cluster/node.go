@@ -12,6 +12,7 @@ import (
 	"slices"
 	"strings"
 	"syscall"
+	"time"
 
 	"github.com/spf13/cobra"
 
@@ -154,6 +155,7 @@ func (o *nodeOptions) config(log io.Writer) (node.Config, error) {
 		CheckpointBytes:   o.checkpointMiB << 20,
 		CheckpointByBytes: o.checkpointByBytes,
 		TrailingLogs:      o.trailingLogs,
+		StopGrace:         time.Second,
 		Logger:            slog.New(slog.NewTextHandler(log, &slog.HandlerOptions{Level: level})),
 	}.WithDefaults()
 	return config, config.Validate()

@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"regexp"
 	"slices"
+	"strings"
 	"time"
 
 	"github.com/lockstep-raft/lockstep/node"
@@ -78,6 +79,10 @@ func (s clusterStatus) changes() (lines []string) {
 			lines = append(lines, r.ID+" does not know the Raft term, and acknowledges nothing: "+x.TermWait+".")
 		} else if x.State == node.StateRunning && x.Leader == "" && x.Founding == "" && s.led() {
 			lines = append(lines, r.ID+" does not hear the leader.")
+		}
+		if x.Busy != nil {
+			lines = append(lines, fmt.Sprintf("%s is busy: round %d has run for %.1f s, and is in %s.",
+				r.ID, x.Round+1, x.Busy.Seconds, escapeSigns(strings.Join(x.Busy.Methods, ", "), "")))
 		}
 		if x.ChangeWaits != "" {
 			lines = append(lines, "A change of members waits: "+x.ChangeWaits+".")

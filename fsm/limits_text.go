@@ -1,0 +1,45 @@
+package fsm
+
+import (
+	"fmt"
+	"math"
+	"strconv"
+	"strings"
+)
+
+// units are what a number of bytes may end with.
+var units = map[string]uint64{
+	"KiB": 1 << 10, "MiB": 1 << 20, "GiB": 1 << 30, "TiB": 1 << 40, "kB": 1e3, "MB": 1e6, "GB": 1e9, "TB": 1e12,
+}
+
+// ExpandUnits rewrites changes such as MemoryBytes=1GiB with plain numbers, as a KindLimits message needs them. It leaves
+// invalid changes as they are.
+func ExpandUnits(changes string) string {
+	var fields []string
+	for _, field := range strings.Fields(changes) {
+		if _, isUnit := units[field]; isUnit && len(fields) > 0 { // 1 GiB
+			fields[len(fields)-1] += field
+			continue
+		}
+		fields = append(fields, field)
+	}
+	for i, change := range fields {
+		name, text, _ := strings.Cut(change, "=")
+		number := strings.TrimRight(text, "kKMGTiB")
+		unit := units[text[len(number):]]
+		n, err := strconv.ParseUint(number, 10, 64)
+		if unit > 0 && err == nil && strings.HasSuffix(name, "Bytes") && n <= math.MaxUint64/unit {
+			fields[i] = fmt.Sprintf("%s=%d", name, n*unit)
+		}
+	}
+	return strings.Join(fields, " ")
+}
+
+// CheckCanisterLimits returns an error if a new canister would refuse the changes of its limits.
+func CheckCanisterLimits(changes string) error {
+	l := NewestLimits().Canister
+	if err := assign(canisterLimits(&l), changes); err != nil {
+		return err
+	}
+	return l.Validate()
+}
