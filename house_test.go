@@ -64,8 +64,9 @@ var importPolicy = []struct {
 	{"chaos/workload", []string{"internal/plaintext", "canister", "fsm", "testdata"}, nil},
 	{"chaos/plan", nil, nil}, // fsmtest has a copy
 	{"chaos/history", []string{"pagetrie"}, nil},
-	{"chaos/check", []string{"pagetrie", "chaos/plan", "chaos/history", "chaos/internal/ledger"}, []string{"github.com/anishathalye/porcupine"}},
-	{"cmd/cluster", []string{"internal/access", "internal/needs_a_C_compiler_and_CGO_ENABLED_1", "internal/starter", "internal/plaintext", "pagetrie", "memstore", "canister", "snapshot", "fsm", "node", "chaos", "testdata"},
+	{"internal/limithint", nil, nil},
+	{"chaos/check", []string{"internal/limithint", "pagetrie", "chaos/plan", "chaos/history", "chaos/internal/ledger"}, []string{"github.com/anishathalye/porcupine"}},
+	{"cmd/cluster", []string{"internal/limithint", "internal/access", "internal/needs_a_C_compiler_and_CGO_ENABLED_1", "internal/starter", "internal/plaintext", "pagetrie", "memstore", "canister", "snapshot", "fsm", "node", "chaos", "testdata"},
 		[]string{"github.com/spf13/cobra", "github.com/spf13/pflag", "github.com/ianlancetaylor/demangle", "golang.org/x/sys"}},
 	{"testdata", nil, nil},
 	{"internal/access", []string{"internal/plaintext"}, nil},

@@ -11,6 +11,7 @@ import (
 
 	"github.com/lockstep-raft/lockstep/chaos/check"
 	"github.com/lockstep-raft/lockstep/chaos/history"
+	"github.com/lockstep-raft/lockstep/chaos/internal/busy"
 	"github.com/lockstep-raft/lockstep/chaos/plan"
 	"github.com/lockstep-raft/lockstep/chaos/report"
 )
@@ -26,6 +27,7 @@ type record struct {
 	// violated is closed at the first violation.
 	violated chan struct{}
 	once     sync.Once
+	busy     busy.Watch
 
 	mu     sync.Mutex
 	over   bool     // the history has its last event
@@ -68,6 +70,7 @@ func (r *record) add(e history.Event) {
 	}
 	e.At = time.Since(r.began)
 	r.recorder.Add(e)
+	r.busy.Observe(&e)
 	switch e.Kind {
 	case history.Started, history.Installed, history.Applied:
 		r.rounds[e.Node-1] = e.Round

@@ -9,6 +9,7 @@ import (
 	"sync"
 	"time"
 
+	"github.com/lockstep-raft/lockstep/chaos/internal/setup"
 	"github.com/lockstep-raft/lockstep/chaos/workload"
 	"github.com/lockstep-raft/lockstep/fsm"
 	"github.com/lockstep-raft/lockstep/node"
@@ -96,6 +97,9 @@ func (r *remote) install(ctx context.Context, modules []workload.Module) error {
 		there, err := r.has(ctx, m)
 		for !there && err == nil {
 			there, err = r.installOne(ctx, m)
+		}
+		if err == nil {
+			err = setup.Limits(ctx, r.client, m)
 		}
 		if err != nil {
 			return err

@@ -129,6 +129,8 @@ func (r *run) run() (*Verdict, error) {
 	settled := r.settle(goal)
 	if settled {
 		r.awaitCheckpoints()
+	} else if r.early == "" {
+		r.early = r.record.busy.Now()
 	}
 	if err := r.ctx.Err(); err != nil {
 		return nil, context.Cause(r.ctx)
@@ -170,7 +172,9 @@ func (r *run) drive() time.Duration {
 			over = r.Rounds > 0 && r.roundsOver() || r.lost()
 		}
 	}
-	r.driver.Stop(r.ctx)
+	ctx, release := r.record.busy.UntilInterrupted(r.ctx, r.Stop)
+	defer release()
+	r.driver.Stop(ctx)
 	elapsed := time.Since(r.began)
 	r.progress()
 	return elapsed
@@ -179,7 +183,7 @@ func (r *run) drive() time.Duration {
 // roundsOver reports whether the run has its Rounds, or would wait for them for ever.
 func (r *run) roundsOver() bool {
 	rounds := r.observer.Counts().Rounds
-	if rounds > r.grown.rounds {
+	if rounds > r.grown.rounds || r.record.busy.Now() != "" {
 		r.grown = reading{at: time.Now(), rounds: rounds}
 	}
 	if rounds < r.Rounds && r.Duration == 0 && time.Since(r.grown.at) > r.patience {

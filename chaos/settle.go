@@ -16,7 +16,9 @@ const busyAfter = 3 * time.Second
 // settle waits until every replica has been seen at the newest round, and the history has it too. It does not wait for what cannot come any more.
 // If canisters go on making rounds, it is enough that every replica is beyond goal, the newest round when the clients ended.
 func (r *run) settle(goal fsm.RoundNumber) bool {
-	ctx, cancel := context.WithTimeout(r.ctx, r.patience)
+	ctx, release := r.record.busy.UntilInterrupted(r.ctx, r.Stop)
+	defer release()
+	ctx, cancel := r.record.busy.WithTimeout(ctx, r.patience)
 	defer cancel()
 	ended := time.Now()
 	slow := time.After(time.Second)

@@ -64,6 +64,8 @@ type Verdict struct {
 	Elapsed time.Duration `json:"elapsed_ns"`
 	// Checks are the findings of the checkers of chaos runs.
 	Checks []check.Finding `json:"checks,omitempty"`
+	// Warnings are as in check.Verdict.
+	Warnings []string `json:"warnings,omitempty"`
 }
 
 // ReplicaVerdict is one line of the verdict's table.
@@ -110,6 +112,10 @@ func Judge(e Evidence) Verdict {
 		v.Sentence = agreement(v, e.UnderWay) + check.NoneReplied(v.Traffic.Methods)
 	}
 	v.Sentence += checkpointTrouble(v)
+	if e.Checks != nil {
+		v.Warnings = e.Checks.Warnings
+		v.Sentence += e.Checks.WarningText()
+	}
 	return v
 }
 

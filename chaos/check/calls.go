@@ -13,8 +13,9 @@ const notTaken = "not-taken"
 
 // callCounts follows the calls of a history.
 type callCounts struct {
-	open   map[uint64]openCall // by number
-	counts CallCounts
+	open    map[uint64]openCall // by number
+	counts  CallCounts
+	streaks map[openCall]*streak
 }
 
 type openCall struct {
@@ -30,6 +31,7 @@ func (c *callCounts) learn(e *history.Event) {
 		}
 		if c.open == nil {
 			c.open, c.counts = make(map[uint64]openCall), make(CallCounts)
+			c.streaks = make(map[openCall]*streak)
 		}
 		c.open[e.Op] = openCall{e.Text, e.Class != history.Update}
 	case history.Returned:
@@ -45,7 +47,12 @@ func (c *callCounts) learn(e *history.Event) {
 		case ended == "":
 			ended = e.Outcome.String()
 		}
-		c.counts.Add(CallCount{Method: call.method, Query: call.query, Ended: ended, Reason: reason})
+		count := CallCount{Method: call.method, Query: call.query, Ended: ended, Reason: reason}
+		c.counts.Add(count)
+		if c.streaks[call] == nil {
+			c.streaks[call] = &streak{}
+		}
+		c.streaks[call].add(count, e.Round)
 	}
 }
 

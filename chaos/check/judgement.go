@@ -68,6 +68,8 @@ type Verdict struct {
 	Totals Totals       `json:"totals"`
 	// Calls tell how those of each method ended.
 	Calls []CallCount `json:"calls,omitempty"`
+	// Warnings name methods that stopped replying, reached a limit or held up rounds. They do not change the Judgement.
+	Warnings []string `json:"warnings,omitempty"`
 	// Certain is the moment from which a violation could not be avoided; nil if nobody has looked for it.
 	Certain *Certain `json:"certain,omitempty"`
 }

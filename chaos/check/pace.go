@@ -2,6 +2,7 @@ package check
 
 import (
 	"slices"
+	"strings"
 	"time"
 
 	"github.com/lockstep-raft/lockstep/chaos/history"
@@ -16,13 +17,15 @@ type pace struct {
 	newest, atHeal, answered uint64
 	// healed and ended are those events; their Kind is 0 until then.
 	healed, ended history.Event
+	// slow counts how often replicas were seen to be busy with each method.
+	slow map[string]int
 }
 
 // standing is what one replica has come to.
 type standing struct {
 	up    bool
 	round uint64
-	// waiting is when it last got on, or fell behind if that was later.
+	// waiting is when it last got on or was seen busy, or fell behind if that was later.
 	waiting time.Duration
 	last    history.Event
 }
@@ -34,6 +37,15 @@ func (p *pace) learn(e *history.Event) {
 	switch e.Kind {
 	case history.Healed:
 		p.healed, p.atHeal = *e, p.newest
+	case history.Note:
+		if methods, ok := e.Busy(); ok {
+			p.nodes[e.Node-1].waiting = e.At
+			for method := range strings.SplitSeq(methods, ", ") {
+				if !ofLife(method) { // installations compile, and are expected to take long
+					p.slow[method]++
+				}
+			}
+		}
 	case history.Ended:
 		p.ended = *e
 	case history.Returned:

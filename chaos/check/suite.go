@@ -65,7 +65,7 @@ func New(c Config) *Suite {
 		c.Bounds = DefaultBounds()
 	}
 	s := &Suite{cfg: c, truth: newTruth(c.Header.Replicas, c.Window), logs: newLogModel(c.Header.Replicas), calls: history.Calls{Most: int(c.Window)}}
-	s.pace = pace{nodes: make([]standing, c.Header.Replicas), excused: c.Header.Excused}
+	s.pace = pace{nodes: make([]standing, c.Header.Replicas), excused: c.Header.Excused, slow: map[string]int{}}
 	for _, e := range registry {
 		if !contains(c.Without, e.name) {
 			s.checkers = append(s.checkers, running{entry: e, checker: e.start(s)})
@@ -175,6 +175,9 @@ func (s *Suite) Finish(ctx context.Context) Verdict {
 		v.Faults, v.Marks = s.fired.faults(), s.fired.marks
 	}
 	v.Judgement, v.Sentence = s.conclude(&v)
+	if v.Warnings = s.warnings(v.Calls); v.Judgement != Violated {
+		v.Sentence += v.WarningText()
+	}
 	if b := s.cfg.Before; b != nil && (b.Judgement == HarnessError || b.Outside) && v.Judgement != Violated {
 		v.Judgement, v.Sentence, v.Outside = b.Judgement, b.Sentence, b.Outside
 	}

@@ -91,6 +91,9 @@ func (r *reporter) poll() {
 	if time.Since(r.measure) > measureEvery {
 		r.measure = time.Now()
 		r.gauges(size)
+		if busy := r.node.Status().Busy; busy != nil {
+			r.emit(history.BusyNote(r.config.Number, busy.Methods))
+		}
 	}
 }
 

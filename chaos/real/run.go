@@ -14,7 +14,9 @@ import (
 
 	"github.com/lockstep-raft/lockstep/chaos/check"
 	"github.com/lockstep-raft/lockstep/chaos/history"
+	"github.com/lockstep-raft/lockstep/chaos/internal/busy"
 	"github.com/lockstep-raft/lockstep/chaos/internal/sender"
+	"github.com/lockstep-raft/lockstep/chaos/internal/setup"
 	"github.com/lockstep-raft/lockstep/chaos/plan"
 	"github.com/lockstep-raft/lockstep/chaos/report"
 	"github.com/lockstep-raft/lockstep/chaos/tempdir"
@@ -49,6 +51,7 @@ type run struct {
 	start   time.Time // of the plan's time
 	readers sync.WaitGroup
 	healed  atomic.Bool
+	busy    busy.Watch
 	alarm   chan struct{} // closed at the first violation
 	once    sync.Once
 	begun   atomic.Int64
@@ -196,10 +199,8 @@ func (r *run) boot(ctx context.Context) error {
 		if err := install(ctx, client, m); err != nil {
 			return err
 		}
-		if limits := workload.Limits(r.plan.Workload.Name, m.Name); limits != "" {
-			if _, err := client.Change(ctx, m.Name, fsm.Message{Kind: fsm.KindLimits, Arg: []byte(limits)}); err != nil {
-				return fmt.Errorf("limits of canister %s: %w", m.Name, err)
-			}
+		if err := setup.Limits(ctx, client, m); err != nil {
+			return err
 		}
 	}
 	return nil
@@ -229,12 +230,16 @@ func (r *run) drive(ctx, early context.Context) (Result, error) {
 	why := fmt.Sprintf("interrupted after %v of %v", time.Since(r.start).Round(100*time.Millisecond), r.plan.Time.Run)
 	cancel()
 	faults.Wait()
-	converged := r.settle(ctx, clients)
+	ending, release := r.busy.UntilInterrupted(ctx, early.Done())
+	defer release()
+	converged := r.settle(ending, clients)
 	result := Result{Elapsed: time.Since(r.start), Converged: converged, Faults: int(r.begun.Load()), Verified: r.track.view().verified,
 		Interrupted: interrupted}
-	switch {
+	switch stillBusy := r.busy.Now(); {
 	case ctx.Err() != nil:
 		r.breakOff(why + ", and the quiet ending too")
+	case converged == 0 && stillBusy != "":
+		r.breakOff(stillBusy)
 	case interrupted:
 		r.end(why)
 	default:
@@ -272,15 +277,17 @@ func (r *run) settle(ctx context.Context, clients *clients) (converged time.Dura
 	clients.probe()
 	began, at := time.Now(), r.track.view().newest
 	quiet := r.plan.Time.Quiet
-	if !r.track.wait(quiet, done, func(v view) bool { return v.least > at && clients.newest.Load() > at }) {
+	waiting, cancel := r.busy.WithTimeout(ctx, quiet)
+	defer cancel()
+	if !r.track.wait(quiet+busy.MaxExtension, waiting.Done(), func(v view) bool { return v.least > at && clients.newest.Load() > at }) {
 		return 0
 	}
 	clients.end()
 	r.audit(ctx, quiet)
-	ctx, cancel := context.WithTimeout(ctx, max(time.Until(began.Add(quiet)), reportWithin))
+	ctx, cancel = r.busy.WithTimeout(ctx, max(time.Until(began.Add(quiet)), reportWithin))
 	defer cancel()
 	last := r.lastRound(ctx)
-	if last != 0 && r.track.wait(quiet, ctx.Done(), func(v view) bool { return v.least >= last }) { // canisters may make rounds for ever
+	if last != 0 && r.track.wait(quiet+busy.MaxExtension, ctx.Done(), func(v view) bool { return v.least >= last }) { // canisters may make rounds for ever
 		converged = time.Since(began)
 	}
 	return converged
@@ -312,6 +319,7 @@ func (r *run) record(e history.Event) {
 		}
 	}
 	r.track.see(&e)
+	r.busy.Observe(&e)
 }
 
 // heard takes what a replica's process tells.

@@ -128,6 +128,7 @@ func (l *life) Open(stop func(error)) (*node.Parts, error) {
 		tracking = s.Tracking(l.m.number, tracking)
 	}
 	machine, err := c.newMachine(l.m.number, l.options.Opt, fsm.Config{Tracker: tracking, Workers: l.options.Workers,
+		OnHeavy:   c.heavy.add,
 		RootsKept: rootsKept, StatesKept: statesKept, ProveRestored: true, OnStop: stop, CanisterLog: func(id fsm.CanisterID, text string) {
 			c.opts.Logger.Debug(text, "node", string(ground.ServerID(l.m.number)), "canister", uint64(id))
 		}})

@@ -240,6 +240,11 @@ func (o *Outcome) died(err error) error {
 		return nil
 	case o.overdue || strings.Contains(o.Output, tooLong):
 		o.overdue = true
+		if heavy := heavyIn(o.Output); len(heavy) > 0 {
+			o.Result.Verdict = check.Unfinished(fmt.Sprintf("the simulation was ended after %v of real time, with slow calls of %s. %s",
+				o.limit, strings.Join(heavy, ", "), heavyAdvice))
+			return nil
+		}
 		return fmt.Errorf("the simulation was ended after %v of real time, the limit for a plan of %v: give the plan less time, or fewer of them "+
 			"a processor at once; one that does not get on at all is stuck, and what it printed tells where", o.limit, o.Plan.Time.Run)
 	}

@@ -48,12 +48,12 @@ func (c *cluster) firstRound() error {
 	}
 }
 
-// limit sets a canister's limits, if it has any of its own in the plan's workload.
-func (c *cluster) limit(canister string, deadline time.Time) error {
-	text := workload.Limits(c.plan.Workload.Name, canister)
+// limit sets a canister's limits, if it has any of its own.
+func (c *cluster) limit(m workload.Module, deadline time.Time) error {
+	text := m.Limits
 	for text != "" {
 		a, err := c.call(max(c.leaderNow(), 1), func(ctx context.Context, p process) (node.Answer, error) {
-			return p.Submit(ctx, fsm.Message{Kind: fsm.KindLimits, Canister: canister, Arg: []byte(text)})
+			return p.Submit(ctx, fsm.Message{Kind: fsm.KindLimits, Canister: m.Name, Arg: []byte(text), Caller: m.Caller})
 		})
 		switch {
 		case err == nil && a.Status == fsm.StatusReplied:
@@ -83,7 +83,7 @@ func (c *cluster) install(m workload.Module) error {
 		})
 		switch {
 		case err == nil && (a.Status == fsm.StatusReplied || a.Status == fsm.StatusRefused && strings.Contains(a.Text, "there is a canister")):
-			if err := c.limit(m.Name, deadline); err != nil {
+			if err := c.limit(m, deadline); err != nil {
 				return fmt.Errorf("canister %s: %w", m.Name, err)
 			}
 			return nil

@@ -85,6 +85,7 @@ type cluster struct {
 	suite   *check.Suite
 	work    *sender.Work
 	dice    *dice
+	heavy   *heavyMethods
 
 	over   chan struct{} // closed when replicas shall end
 	failed chan struct{} // closed when something is wrong: the run ends early
@@ -141,6 +142,10 @@ func Run(ctx context.Context, p *plan.Plan, o Options, done func(Result, error))
 		c.record(history.Event{Kind: history.Ended})
 		finish()
 	}
+	c.heavy = &heavyMethods{named: map[string]bool{}, giveUp: func(why string) {
+		c.record(history.Event{Kind: history.Note, Text: why})
+		finish()
+	}}
 	time.AfterFunc(p.Time.Run+quietSteps*p.Time.Quiet+overtime, func() {
 		c.fail(fmt.Errorf("the run goes on %v of virtual time after its end", overtime))
 		finish()

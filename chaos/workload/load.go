@@ -25,6 +25,9 @@ func (l *Load) Open(embedded string) (*Workload, []Module, error) {
 			return nil, nil, err
 		}
 		modules, err := CompleteModules(nil, w.Canisters())
+		for i := range modules {
+			modules[i].Limits = Limits(embedded, modules[i].Name)
+		}
 		return w, modules, err
 	}
 	w, err := Parse(bytes.NewReader(l.Text), l.Name)

@@ -35,6 +35,8 @@ type Module struct {
 	Arg       []byte
 	// Caller is the principal that installs it, and calls it where a message names no other one; nil is the anonymous one.
 	Caller []byte
+	// Limits are set after the installation, as the text of a fsm.KindLimits message; "" keeps the defaults.
+	Limits string `json:",omitempty"`
 }
 
 // MaxModuleBytes bounds a module's file; the state machine has the same bound for the binary.
@@ -125,6 +127,9 @@ func CompleteModules(given []Module, names []string) ([]Module, error) {
 		m, err := ParseModule(name, file)
 		if err != nil {
 			return nil, fmt.Errorf("canister %s: %w", name, err)
+		}
+		if name == "faulty" { // its method spin is an endless loop
+			m.Limits = "Fuel=20000000"
 		}
 		modules = append(modules, m)
 	}

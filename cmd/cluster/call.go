@@ -56,7 +56,8 @@ often it has to be sent.
 					}
 				}
 				r, err := session.Update(ctx, args[0], args[1], m.arg)
-				return o.finish(c, outcome{what: what, response: r, err: err, show: m.show, hint: m.hint})
+				return o.finish(c, outcome{what: what, canister: args[0],
+					response: r, err: err, show: m.show, hint: m.hint})
 			})
 		},
 	}
@@ -92,7 +93,8 @@ acknowledged before, unless --stale asks the first replica that answers for what
 				} else {
 					r, err = client.Query(ctx, args[0], args[1], m.arg)
 				}
-				return o.finish(c, outcome{what: fmt.Sprintf("query %s of %s", args[1], args[0]), response: r, err: err, show: m.show, hint: m.hint})
+				return o.finish(c, outcome{what: fmt.Sprintf("query %s of %s", args[1], args[0]), canister: args[0],
+					response: r, err: err, show: m.show, hint: m.hint})
 			})
 		},
 	}

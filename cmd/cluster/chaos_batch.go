@@ -59,7 +59,8 @@ func (o *chaosOptions) runBatch(ctx context.Context, b batch) error {
 		sum.Add(r.verdict)
 		total.add(&r)
 		found.add(seed, &r)
-		if !many || r.verdict.Judgement != check.Agreed || r.differs != "" || b.out.json {
+		warns := len(r.verdict.Warnings) > 0 && total.warned <= maxWarnedSeeds
+		if !many || warns || r.verdict.Judgement != check.Agreed || r.differs != "" || b.out.json {
 			b.out.line(seed, r)
 		}
 		if many {
@@ -170,11 +171,16 @@ func (t *chaosOutput) pace(p *pace, sum *check.Batch, total *chaosTotals) {
 type chaosTotals struct {
 	simulated, cpu, took time.Duration
 	struck, verified     int
+	warned               int // runs with warnings
 }
+
+// maxWarnedSeeds is how many runs of a long batch get a line because of their warnings.
+const maxWarnedSeeds = 3
 
 func (t *chaosTotals) add(r *chaosRun) {
 	t.simulated, t.cpu, t.took = t.simulated+r.simulated, t.cpu+r.cpu, t.took+r.took
 	t.struck, t.verified = t.struck+r.struck, t.verified+r.verified
+	t.warned += min(len(r.verdict.Warnings), 1)
 }
 
 func (t *chaosTotals) sentence(real bool, elapsed time.Duration) string {

@@ -24,6 +24,7 @@ type ownOptions struct {
 	did, workload  string
 	init, caller   string
 	calls, queries []string
+	limits         []string
 	tracker        string
 	cache          string // folder of compiled modules that all runs share; "": each has its own
 
@@ -49,6 +50,7 @@ func (o *ownOptions) registerArguments(c *cobra.Command) {
 	f.StringVar(&o.did, "did", "", "a .did file with the interface of --module, in place of its own")
 	f.StringVar(&o.init, "init", "", "argument that --module is installed with (default: made up by its interface); --arg is the same")
 	f.StringVar(&o.caller, "caller", "", "install --module and call it as this principal, in its text form (default: 2vxsx-fae, the anonymous one)")
+	f.StringSliceVar(&o.limits, "limits", nil, "limits of --module once it is installed, such as Fuel=20000000,MemoryBytes=1GiB")
 	f.StringArrayVar(&o.calls, "call", nil, "clients call an update: '[WEIGHT] [NAME.]METHOD [ARG]', such as 'inc ()'; once for each")
 	f.StringArrayVar(&o.queries, "query", nil, "clients call a query, written in the same way; once for each")
 	alias(c, "arg", "init")
@@ -78,6 +80,7 @@ func (o *ownOptions) flags() string {
 	add("did", o.did)
 	add("init", o.init)
 	add("caller", o.caller)
+	add("limits", o.limits...)
 	add("call", o.calls...)
 	add("query", o.queries...)
 	add("workload", o.workload)
@@ -101,6 +104,8 @@ func (o *ownOptions) check() error {
 	switch {
 	case len(o.modules) == 0 && o.tracker != "":
 		return errors.New("--tracker is for --module: other runs test the trackers")
+	case len(o.modules) == 0 && len(o.limits) > 0:
+		return errors.New("--limits is for --module")
 	case len(o.modules) == 0 && o.flags() != "":
 		return errors.New("--did, --init, --caller, --call, --query and --workload are for --module")
 	case o.workload != "" && len(o.calls)+len(o.queries) > 0:
@@ -158,7 +163,7 @@ func (o *ownOptions) load(seed uint64) (*workload.Load, error) {
 	return workload.Draw(o.read[0].Name, o.read, o.drawn, seed)
 }
 
-// describe gives modules the caller of the flags, and the first one the interface and the argument.
+// describe gives modules the caller and limits of the flags, and the first one the interface and the argument.
 func (o *ownOptions) describe(c *cobra.Command, modules []workload.Module) error {
 	if o.caller != "" {
 		caller, err := fsm.ParseCaller(o.caller)
@@ -167,6 +172,15 @@ func (o *ownOptions) describe(c *cobra.Command, modules []workload.Module) error
 		}
 		for i := range modules {
 			modules[i].Caller = caller
+		}
+	}
+	if len(o.limits) > 0 {
+		limits := fsm.ExpandUnits(strings.Join(o.limits, " "))
+		if err := fsm.CheckCanisterLimits(limits); err != nil {
+			return fmt.Errorf("--limits: %w", err)
+		}
+		for i := range modules {
+			modules[i].Limits = limits
 		}
 	}
 	m := &modules[0]

@@ -203,6 +203,9 @@ func (t *chaosOutput) line(seed uint64, r chaosRun) {
 		fmt.Fprintf(t.w, "    two runs of it differ: %s\n", r.differs)
 	}
 	if r.verdict.Judgement == check.Agreed {
+		if warnings := r.verdict.WarningText(); warnings != "" {
+			fmt.Fprintf(t.w, "   %s\n", warnings)
+		}
 		return
 	}
 	for _, d := range r.causes {

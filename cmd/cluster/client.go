@@ -132,6 +132,8 @@ func (o *clientOptions) with(c *cobra.Command, do func(context.Context, *node.Cl
 // outcome is what became of a call.
 type outcome struct {
 	what     string
+	canister string
+	kind     fsm.Kind // of a change; 0 for a call
 	response node.Response
 	err      error
 	// show makes text of a reply.
@@ -144,7 +146,7 @@ type outcome struct {
 // turned it down, 2 nobody knows whether it happened, 3 it certainly did not happen.
 func (o *clientOptions) finish(c *cobra.Command, end outcome) error {
 	if end.err != nil {
-		return callFailed(end.what, end.err)
+		return callFailed(end.what, fmt.Errorf("%w%s", end.err, o.limitAdvice(end, end.err.Error())))
 	}
 	r := end.response
 	if o.asJSON {
@@ -180,6 +182,7 @@ func (o *clientOptions) finish(c *cobra.Command, end outcome) error {
 	if (r.Status == fsm.StatusTrapped || r.Status == fsm.StatusRejected) && blamesArgument(r.Text) {
 		text += end.hint
 	}
+	text += o.limitAdvice(end, r.Text)
 	return &exitError{exitBad, fmt.Errorf("%s: %s in round %d: %s", end.what, r.Status, r.Round, text)}
 }
 

@@ -138,8 +138,12 @@ func (o *clientOptions) change(c *cobra.Command, name string, m fsm.Message) err
 			return &exitError{exitFault, fmt.Errorf("%s: it did not happen: open a session: %w", what, err)}
 		}
 		r, err := session.Change(ctx, name, m)
+		if err == nil && r.Status == fsm.StatusSessionExpired && (m.Kind == fsm.KindLimits || m.Kind == fsm.KindStop) {
+			// Under a low Sessions limit, other clients evict every new session. These changes are safe to repeat.
+			r, err = client.Change(ctx, name, m)
+		}
 		if err != nil || o.asJSON || r.Status != fsm.StatusReplied && r.Status != fsm.StatusNoReply {
-			return o.finish(c, outcome{what: what, response: r, err: err, show: showBytes})
+			return o.finish(c, outcome{what: what, canister: name, kind: m.Kind, response: r, err: err, show: showBytes})
 		}
 		text := fmt.Sprintf("%s: done in round %d", what, r.Round)
 		if len(m.Module) > 0 {

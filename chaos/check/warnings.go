@@ -1,0 +1,116 @@
+package check
+
+import (
+	"fmt"
+	"maps"
+	"slices"
+	"strings"
+
+	"github.com/lockstep-raft/lockstep/chaos/history"
+	"github.com/lockstep-raft/lockstep/internal/limithint"
+)
+
+const (
+	// minStreak is the shortest final streak of failures that is reported.
+	minStreak = 5
+	// maxCoincidence bounds the probability that a method which fails at random ends with a streak that is reported.
+	maxCoincidence = 1e-4
+	// minBusyNotes is how often a method must have been seen running. A busy replica reports four times a second.
+	minBusyNotes = 4
+	// maxWarnings bounds the warnings in a verdict's sentence.
+	maxWarnings = 5
+)
+
+// streak follows the answers of one method, to find the round from which it only fails.
+type streak struct {
+	replies, failures uint64
+	lastReply         uint64 // round
+	// length counts the failures after the last reply, from is the round of the first, and last the newest of them.
+	length, from uint64
+	last         CallCount
+}
+
+// add records an answer from a round. Answers may arrive out of order.
+func (s *streak) add(c CallCount, round uint64) {
+	switch {
+	case c.Ended == "replied":
+		s.replies++
+		s.lastReply = max(s.lastReply, round)
+		if round >= s.from {
+			s.length = 0
+		}
+	case c.failed():
+		s.failures++
+		if round < s.lastReply {
+			return
+		}
+		if s.length == 0 || round < s.from {
+			s.from = round
+		}
+		s.length++
+		s.last = c
+	}
+}
+
+// failed reports whether the canister failed to answer. A canister that the workload has stopped or deleted did not.
+func (c CallCount) failed() bool {
+	if c.Ended == "refused" {
+		_, limited := limithint.Find(c.Reason, false)
+		return limited
+	}
+	return slices.Contains([]string{"trapped", "out-of-fuel", "rejected", "no-reply"}, c.Ended)
+}
+
+// significant reports whether the method replied once and has stopped doing so.
+func (s *streak) significant() bool {
+	if s.replies == 0 || s.length < minStreak {
+		return false
+	}
+	p := 1.0 // that the same answers in a random order end with such a streak
+	for i := uint64(0); i < s.length && p > maxCoincidence; i++ {
+		p *= float64(s.failures-i) / float64(s.failures+s.replies-i)
+	}
+	return s.length == s.failures || p <= maxCoincidence
+}
+
+// warnings returns what the run shows about the canisters, whether or not the replicas agree.
+func (s *Suite) warnings(calls []CallCount) (all []string) {
+	for _, st := range s.counts.streaks {
+		if st.significant() {
+			all = append(all, fmt.Sprintf("%s replied %s, then only failed from round %d on: %s, the last one %s",
+				st.last.Title(), plural(st.replies, "time", "times"), st.from, plural(st.length, "call", "calls"),
+				history.AnswerText(st.last.Ended, st.last.ShortReason())))
+		}
+	}
+	slices.Sort(all)
+	for _, c := range calls {
+		hint, found := limithint.Find(c.Reason, ofLife(c.Method))
+		if !found || strings.HasPrefix(c.Method, "faulty.") { // the built-in canister that fails on purpose
+			continue
+		}
+		command := "cluster limits"
+		if hint.PerCanister {
+			command = "--limits"
+		}
+		all = append(all, fmt.Sprintf("%s of %s ended %s. %s",
+			plural(c.Calls, "call", "calls"), c.Title(), c.Ended, hint.Advice(command)))
+	}
+	for _, method := range slices.Sorted(maps.Keys(s.pace.slow)) {
+		if s.pace.slow[method] >= minBusyNotes {
+			all = append(all, "replicas were kept busy by "+method)
+		}
+	}
+	return all
+}
+
+// WarningText returns the warnings as the end of a verdict's sentence, with a leading space, or "" if there are none.
+func (v *Verdict) WarningText() string {
+	var b strings.Builder
+	for _, w := range v.Warnings[:min(len(v.Warnings), maxWarnings)] {
+		b.WriteString(" WARNING: " + strings.TrimSuffix(w, ".") + ".")
+	}
+	if more := len(v.Warnings) - maxWarnings; more > 0 {
+		fmt.Fprintf(&b, " --json has %d more.", more)
+	}
+	return b.String()
+}

@@ -1,0 +1,54 @@
+package check
+
+import (
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/lockstep-raft/lockstep/chaos/history"
+)
+
+func TestWarnings_MethodStopsReplying(t *testing.T) {
+	answers := map[rune]string{'r': "replied", 't': "trapped: full", 's': `refused: canister "c" is stopped`}
+	flaky := strings.Repeat("rt", 50)
+	for _, c := range []struct{ name, ends, want string }{
+		{"for good", "rrrttttt", "c.put replied 3 times, then only failed from round 4 on: 5 calls, the last one trapped: full"},
+		{"recovers", "rrrtttttr", ""},
+		{"never replied", "tttttttt", ""},
+		{"fails at random", flaky + "ttttt", ""},
+		{"at random, then for good", flaky + strings.Repeat("t", 30), "from round 100 on: 31 calls"},
+		{"stopped by the workload", "rrrssssss", ""},
+	} {
+		var h calls
+		for i, end := range c.ends {
+			h.add("c.put", history.Update, history.OK, answers[end])
+			h[len(h)-1].Round = uint64(i + 1)
+			h.add("c.put", history.Update, history.Refused, "no leader")
+		}
+		v := h.judge(t)
+		if got := v.WarningText(); (got == "") != (c.want == "") || !strings.Contains(got, c.want) {
+			t.Errorf("%s: got %q, want %q", c.name, got, c.want)
+		}
+	}
+}
+
+// A replica that is behind and has applied nothing for long is left behind, unless it runs canister code.
+func TestLiveness_BusyReplica(t *testing.T) {
+	for _, busy := range []bool{false, true} {
+		events := []history.Event{{Kind: history.Healed},
+			{Kind: history.Applied, Node: 1, Round: 1}, {Kind: history.Applied, Node: 2, Round: 1},
+			{Kind: history.Applied, Node: 1, Round: 2}}
+		if busy {
+			note := history.BusyNote(2, []string{"c:heartbeat"})
+			note.At = time.Minute
+			events = append(events, note)
+		}
+		p := pace{nodes: make([]standing, 2), slow: map[string]int{}}
+		for _, e := range append(events, history.Event{Kind: history.Ended, At: time.Minute}) {
+			p.learn(&e)
+		}
+		if v := standstill(&p); (v == nil) != busy {
+			t.Errorf("busy %v: violation %v", busy, v)
+		}
+	}
+}

@@ -1,0 +1,22 @@
+package history
+
+import (
+	"strconv"
+	"strings"
+)
+
+const busyPrefix = "busy with "
+
+// BusyNote returns the note that a replica was seen running canister methods for long.
+func BusyNote(node int, methods []string) Event {
+	quoted := strconv.Quote(strings.Join(methods, ", "))
+	return Event{Kind: Note, Node: uint8(node), Text: busyPrefix + quoted[1:len(quoted)-1]}
+}
+
+// Busy returns the methods of a BusyNote as printable text. It reports false for any other event.
+func (e *Event) Busy() (methods string, ok bool) {
+	if e.Kind != Note || e.Node == 0 {
+		return "", false
+	}
+	return strings.CutPrefix(e.Text, busyPrefix)
+}

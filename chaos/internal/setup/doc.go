@@ -1,0 +1,2 @@
+// Package setup prepares the canisters of a run over a client port.
+package setup

@@ -1,0 +1,30 @@
+package setup
+
+import (
+	"context"
+	"fmt"
+
+	"github.com/lockstep-raft/lockstep/chaos/workload"
+	"github.com/lockstep-raft/lockstep/fsm"
+	"github.com/lockstep-raft/lockstep/node"
+)
+
+// Limits gives an installed canister the limits of its module, if it has any.
+func Limits(ctx context.Context, client *node.Client, m workload.Module) error {
+	if m.Limits == "" {
+		return nil
+	}
+	ctx = node.WithCaller(ctx, m.Caller)
+	var r node.Response
+	session, err := client.OpenSession(ctx) // a session repeats the message until its outcome is known
+	if err == nil {
+		r, err = session.Change(ctx, m.Name, fsm.Message{Kind: fsm.KindLimits, Arg: []byte(m.Limits)})
+	}
+	if err != nil {
+		return fmt.Errorf("limits of canister %s: %w", m.Name, err)
+	}
+	if r.Status != fsm.StatusReplied {
+		return fmt.Errorf("limits of canister %s: %s", m.Name, r.Text)
+	}
+	return nil
+}

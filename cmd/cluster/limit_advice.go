@@ -1,0 +1,32 @@
+package main
+
+import (
+	"strings"
+
+	"github.com/lockstep-raft/lockstep/fsm"
+	"github.com/lockstep-raft/lockstep/internal/limithint"
+)
+
+// limitAdvice returns a further line for the error of a call that a limit ended, and "" for any other call.
+func (o *clientOptions) limitAdvice(end outcome, text string) string {
+	installing := end.kind == fsm.KindInstall || end.kind == fsm.KindUpgrade || end.kind == fsm.KindReinstall
+	hint, found := limithint.Find(text, installing)
+	if !found {
+		return ""
+	}
+	command := "cluster limits"
+	if len(o.nodes) > 0 {
+		command += " --node " + quoteArg(strings.Join(o.nodes, ","))
+	}
+	switch {
+	case !hint.PerCanister || end.kind == fsm.KindInstall: // a new canister gets the cluster's limits
+	case end.response.Status == fsm.StatusRejected: // the text is that of another canister, which this one called
+		command += " --canister CALLEE"
+	default:
+		command += " --canister " + quoteArg(end.canister)
+	}
+	if o.caller != "" {
+		command += " --caller " + o.caller
+	}
+	return "\n" + hint.Advice(command)
+}

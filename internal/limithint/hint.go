@@ -1,0 +1,98 @@
+package limithint
+
+import (
+	"fmt"
+	"regexp"
+	"strconv"
+)
+
+// Hint names a limit that was reached.
+type Hint struct {
+	// Limit is the name that cluster limits knows.
+	Limit string
+	// Value is the limit's value, or 0 if the text only suggests that the limit was reached.
+	Value uint64
+	// Max is the highest value allowed.
+	Max uint64
+	// PerCanister reports whether each canister has its own value.
+	PerCanister bool
+}
+
+var (
+	fuel   = Hint{Limit: "Fuel", Max: 1 << 62, PerCanister: true}
+	memory = Hint{Limit: "MemoryBytes", Max: 4 << 30, PerCanister: true}
+	stable = Hint{Limit: "StableBytes", Max: 64 << 30, PerCanister: true}
+	reply  = Hint{Limit: "ReplyBytes", Max: 64 << 20, PerCanister: true}
+	arg    = Hint{Limit: "ArgBytes", Max: 16 << 20}
+	module = Hint{Limit: "ModuleBytes", Max: 64 << 20}
+)
+
+const wasmPage = 64 << 10
+
+// patterns are tried in order. The group, if any, is the limit's value in the given unit.
+var patterns = []struct {
+	text *regexp.Regexp
+	unit uint64
+	hint Hint
+}{
+	{regexp.MustCompile(`the limit of (\d+) units of fuel`), 1, fuel},
+	{regexp.MustCompile(`limit MemoryBytes of (\d+)`), 1, memory},
+	{regexp.MustCompile(`limit StableBytes of (\d+)`), 1, stable},
+	{regexp.MustCompile(`pages of 64 KiB at start, the limit is (\d+)`), wasmPage, memory},
+	{regexp.MustCompile(`of \d+ bytes(?: and \d+ more)?, the limit is (\d+)`), 1, reply},
+	{regexp.MustCompile(`argument is \d+ bytes long, the cluster allows (\d+)`), 1, arg},
+	{regexp.MustCompile(`module is \d+ bytes long, the cluster allows (\d+)`), 1, module},
+	{tooLarge, 1, arg},
+	{regexp.MustCompile(`the cluster has (\d+) canisters, as many`), 1, Hint{Limit: "Canisters", Max: 1 << 20}},
+	{regexp.MustCompile(`(\d+) calls wait at canister`), 1, Hint{Limit: "QueueMessages", Max: 1 << 16}},
+	{regexp.MustCompile(`waits for (\d+) responses, as many`), 1, Hint{Limit: "Calls", Max: 1 << 16}},
+	{regexp.MustCompile(`the cluster's queues`), 0, Hint{Limit: "CallBytes", Max: 384 << 20}},
+	{regexp.MustCompile(`session \d+ is not open`), 0, Hint{Limit: "Sessions", Max: 1 << 20}},
+	{regexp.MustCompile(`call stack exhausted`), 0, Hint{Limit: "StackUnits", Max: 1 << 20, PerCanister: true}},
+	// Before rule set 3, only the canister's runtime says that growth was refused.
+	{regexp.MustCompile(`(?i)cannot grow stable memory`), 0, stable},
+	{regexp.MustCompile(`(?i)cannot grow memory|out of memory|memory allocation of`), 0, memory},
+}
+
+// tooLarge is the client port's refusal of an argument or a module.
+var tooLarge = regexp.MustCompile(`(?:body|the argument) has \d+ bytes, at most (\d+) are allowed`)
+
+// Find returns the limit that the text of an outcome or an error points to. installing reports whether the message
+// carried a module.
+func Find(text string, installing bool) (Hint, bool) {
+	for _, p := range patterns {
+		match := p.text.FindStringSubmatch(text)
+		if match == nil {
+			continue
+		}
+		h := p.hint
+		switch {
+		case installing && h == fuel:
+			h.Limit = "InstallFuel"
+		case installing && p.text == tooLarge:
+			h = module
+		}
+		if len(match) > 1 {
+			n, _ := strconv.ParseUint(match[1], 10, 64) // digits; too many give the largest number
+			h.Value = min(n, h.Max/p.unit) * p.unit
+		}
+		return h, true
+	}
+	return Hint{}, false
+}
+
+// Advice returns a sentence that names the limit and ends with command and a higher value for it.
+func (h Hint) Advice(command string) string {
+	switch h.Value {
+	case h.Max:
+		return fmt.Sprintf("The limit %s was reached, and is at its maximum of %d", h.Limit, h.Max)
+	case 0:
+		return fmt.Sprintf("The limit %s may have been reached. To raise it to its maximum: %s %s=%d",
+			h.Limit, command, h.Limit, h.Max)
+	}
+	raised := h.Max // sizes and counts cost nothing until they are used
+	if h.Max == fuel.Max {
+		raised = max(min(h.Value, h.Max/10)*10, 4_000_000_000)
+	}
+	return fmt.Sprintf("The limit %s was reached. To raise it: %s %s=%d", h.Limit, command, h.Limit, raised)
+}
