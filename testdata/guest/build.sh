@@ -77,12 +77,19 @@ node "$(package assemblyscript $assemblyscript)/bin/asc.js" words/words.ts --bas
 "$rustc" --edition 2021 --target wasm32-unknown-unknown --crate-type cdylib --remap-path-prefix "$here=." \
     -C opt-level=s -C lto -C panic=abort -C strip=symbols -o "$out/index.wasm" "$here/index/index.rs"
 
-chmod 644 "$out"/*.wasm
+mkdir -p "$out/soak"
+node "$here/motoko/compile.js" "$(package motoko $motoko_classic)" "$here/soak/map.mo" "$out/soak/motoko-classic.wasm"
+node "$here/motoko/compile.js" "$(package motoko $motoko_enhanced)" "$here/soak/map.mo" "$out/soak/motoko-enhanced.wasm"
+node "$(package assemblyscript $assemblyscript)/bin/asc.js" soak/map.ts --baseDir "$here" --optimizeLevel 3 -o "$out/soak/assemblyscript.wasm"
+"$rustc" --edition 2021 --target wasm32-unknown-unknown --crate-type cdylib --remap-path-prefix "$here=." \
+    -C opt-level=2 -C lto -C panic=abort -C strip=symbols -o "$out/soak/rust.wasm" "$here/soak/map.rs"
+
+chmod 644 "$out"/*.wasm "$out"/soak/*.wasm
 [ "$out" = "$here" ] || exit 0
 
 cd "$here"
 {
     echo "# SHA-256 of the guests, their sources and scripts; written by build.sh, check with: sha256sum -c MANIFEST"
     echo "# compilers: $("$clang" --version | head -n 1); $("$rustc" --version) (Debian); npm motoko $motoko_classic and $motoko_enhanced; npm assemblyscript $assemblyscript"
-    sha256sum build.sh motoko/* words/*.ts life/*.c ledger/*.c index/*.rs formulas/*.cpp ../canister/include/ic0.h ./*.wasm
+    sha256sum build.sh motoko/* words/*.ts life/*.c ledger/*.c index/*.rs formulas/*.cpp ../canister/include/ic0.h ./*.wasm soak/*.*
 } >MANIFEST
