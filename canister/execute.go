@@ -72,6 +72,9 @@ func (in *instance) run(t target, x systemapi.Execution) (Outcome, error) {
 	if err != nil {
 		return Outcome{}, err
 	}
+	if err := in.forgetRefusals(); err != nil {
+		return Outcome{}, err
+	}
 	in.host.Start(x, in.certified)
 	end, err := in.path.call(f, t.args, x.Fuel)
 	in.host.FlushLog()
@@ -83,6 +86,9 @@ func (in *instance) run(t target, x systemapi.Execution) (Outcome, error) {
 		return in.returned(spent, x), nil
 	}
 	out, err := in.cutShort(end, spent, x.Fuel)
+	if out.Status == Trapped {
+		out.Text = in.explainTrap(out.Text)
+	}
 	if err == nil && x.Env.Log != nil {
 		x.Env.Log(fmt.Sprintf("%s in %s: %s%s", out.Status, t.export, out.Text, in.module.backtrace(in.path.frames())))
 	}

@@ -31,7 +31,8 @@ type instance struct {
 	host    *systemapi.Host
 	funcs   map[string]*wasmtime.Func
 
-	certified []byte // data that the canister has certified
+	lastGrow  *globalSet // program.GrowExport
+	certified []byte     // data that the canister has certified
 }
 
 // errTrapAtInstantiation is given by newInstance when the module's element
@@ -85,6 +86,8 @@ func (in *instance) bind() {
 	in.globals = newGlobalSet(in.store, globals, p.Globals)
 	in.depth = in.inst.GetExport(in.store, program.DepthExport).Global()
 	in.meter = in.inst.GetExport(in.store, program.FuelExport).Global()
+	grown := in.inst.GetExport(in.store, program.GrowExport).Global()
+	in.lastGrow = newGlobalSet(in.store, []*wasmtime.Global{grown}, []program.ValType{p.Address()})
 	if p.HasClock {
 		in.timer = globals[len(globals)-1]
 	}

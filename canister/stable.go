@@ -22,6 +22,7 @@ type stableMemory struct {
 	base    memstore.Version // with which the execution began
 	pages   uint64           // 64 KiB pages now
 	written map[memstore.PageIndex]*stablePage
+	refused bool // the last Grow of this execution failed
 }
 
 type stablePage [memstore.PageSize]byte
@@ -48,7 +49,7 @@ func (s *stableMemory) Pages() uint64 { return s.pages }
 
 // Grow adds pages, unless the limit forbids it.
 func (s *stableMemory) Grow(pages uint64) bool {
-	if s.pages > s.limit || pages > s.limit-s.pages {
+	if s.refused = s.pages > s.limit || pages > s.limit-s.pages; s.refused {
 		return false
 	}
 	s.pages += pages

@@ -1,6 +1,7 @@
 package fsm
 
 import (
+	"strings"
 	"testing"
 
 	"github.com/lockstep-raft/lockstep/canister"
@@ -52,5 +53,35 @@ func TestRules3_NoLockout(t *testing.T) {
 		}
 		wantStatus(t, r.one(change), StatusReplied)
 		wantStatus(t, r.one(Message{Kind: KindLimits, Arg: []byte("ArgBytes=1000")}), StatusReplied)
+	}
+}
+
+func TestRules3_TrapNamesTheLimit(t *testing.T) {
+	const wat = `(module
+  (import "ic0" "stable64_grow" (func $grow (param i64) (result i64)))
+  (memory ADDRESS 1)
+  (func $heap (drop (memory.grow (ADDRESS.const 65536))))
+  (func $stable (drop (call $grow (i64.const 1000000))))
+  (func (export "canister_update heap") (call $heap) unreachable)
+  (func (export "canister_update stable") (call $stable) unreachable)
+  (func (export "canister_update cope") (call $heap) (call $stable))
+  (func (export "canister_update trap") unreachable))`
+	for _, address := range []string{"i32", "i64"} {
+		for _, rules := range []Rules{Rules2, Rules3} {
+			r := clusterUnder(t, rules, strings.ReplaceAll(wat, "ADDRESS", address))
+			for method, limit := range map[string]string{
+				"heap": "MemoryBytes of 4294967296", "stable": "StableBytes of 8589934592", "trap": "",
+			} {
+				want := "unreachable"
+				if rules == Rules3 && limit != "" {
+					want = "growth was refused at the limit " + limit + ": unreachable"
+				}
+				// The refusals of the message before must not leak: a restored replica would not know them.
+				round := &Round{Messages: []Message{update("c", "cope", ""), update("c", method, "")}}
+				if got := r.apply(round).Results[1].Text; got != want {
+					t.Errorf("%s, rules %d, %s: %q, want %q", address, rules, method, got, want)
+				}
+			}
+		}
 	}
 }

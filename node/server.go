@@ -1,6 +1,7 @@
 package node
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -83,7 +84,7 @@ func (s *server) addr() string { return s.listener.Addr().String() }
 
 // close ends the requests under way, whose messages have all been answered, and waits until they have told their clients.
 func (s *server) close() error {
-	ctx, cancel := context.WithTimeout(context.Background(), drainTimeout)
+	ctx, cancel := context.WithTimeout(context.Background(), min(drainTimeout, cmp.Or(s.node.cfg.StopGrace, drainTimeout)))
 	defer cancel()
 	s.stop()
 	err := s.http.Shutdown(ctx)

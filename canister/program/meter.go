@@ -10,12 +10,16 @@ const (
 	// call. It is negative if the code overdrew it between two checks; the host reads that as 0.
 	FuelExport = reservedPrefix + "fuel"
 
+	// GrowExport names the global of a metered module that holds the result of the last memory.grow. Its type is
+	// Program.Address. Recording it costs no fuel.
+	GrowExport = reservedPrefix + "grow"
+
 	// FuelExhausted is the value of that global after the module has run unreachable for lack of fuel.
 	FuelExhausted = math.MinInt64
 
 	// MeterVersion changes whenever Metered returns other bytes for the same Wasm. It is part of the key of compiled
 	// code, and of no replicated state: all versions count the same fuel.
-	MeterVersion = 1
+	MeterVersion = 2
 )
 
 // Metered returns the module that the engine runs: p.Wasm with a fuel counter and flattened element segments. Only
@@ -36,11 +40,20 @@ func (p *Program) Metered() []byte {
 	return out
 }
 
+// Address returns the type of the memory's addresses.
+func (p *Program) Address() ValType {
+	if p.Wide {
+		return I64
+	}
+	return I32
+}
+
 // meter adds the fuel counter to a rewritten module. It reads only what instructions refer to, and applies no size
 // limits: they hold for the original, which rewriting has enlarged.
 type meter struct {
 	rewriter
 	fuel  variable // the exported global
+	grown variable // the global of GrowExport
 	spare variable // a global for the running count of a function that has no room for another local
 }
 
@@ -65,10 +78,16 @@ func (m *meter) section(id sectionID, s *reader) []byte {
 		m.globals = make([]global, count)
 		m.fuel, m.spare = variable{opGlobalGet, opGlobalSet, count}, variable{opGlobalGet, opGlobalSet, count + 1}
 		zero := []byte{byte(I64), 1, opI64Const, 0, opEnd}
-		return slices.Concat(appendU32(nil, count+2), items, zero, zero)
+		m.grown = variable{opGlobalGet, opGlobalSet, count + 2}
+		address := zero
+		if m.p.Address() == I32 {
+			address = []byte{byte(I32), 1, opI32Const, 0, opEnd}
+		}
+		return slices.Concat(appendU32(nil, count+3), items, zero, zero, address)
 	case exportSection:
 		export := appendU32(append(appendName(nil, FuelExport), byte(exportGlobal)), m.fuel.index)
-		return slices.Concat(appendU32(nil, count+1), items, export)
+		export = appendU32(append(appendName(export, GrowExport), byte(exportGlobal)), m.grown.index)
+		return slices.Concat(appendU32(nil, count+2), items, export)
 	case elementSection:
 		return m.flattenElements(s, count)
 	case dataCountSection:

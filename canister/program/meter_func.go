@@ -124,6 +124,9 @@ func (f *meteredFunc) after(in *instruction) {
 		f.dead, f.owed = false, 0
 	case opCall, opCallIndirect:
 		f.load()
+	case opMemoryGrow:
+		f.set(f.meter.grown)
+		f.get(f.meter.grown)
 	case opUnreachable, opReturn, opBr, opBrTable, opReturnCall, opReturnCallIndirect:
 		f.dead = true
 	}
