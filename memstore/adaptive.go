@@ -113,7 +113,6 @@ func (t *adaptive) Attach() error {
 		return err
 	}
 	t.cow = copying{m: t.m, least: 1 << 30}
-	t.isHot = newBitset(int(t.m.reserved))
 	t.dense = newBitset(t.chunks())
 	return t.cow.Attach()
 }
@@ -228,7 +227,7 @@ func (t *adaptive) audit(found []uint32) error {
 	}
 	t.audits = t.m.stats.Messages * 4
 	return t.closedRanges(func(r PageRun) error {
-		runs, err := t.m.scan(nil, r, queryWritten)
+		runs, err := t.m.scan(nil, r, queryFaulted)
 		if err != nil {
 			return err
 		}

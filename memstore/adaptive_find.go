@@ -97,7 +97,7 @@ func (t *adaptive) findPredicted(found []uint32, faults uint64) (_ []uint32, don
 		first := last[k]
 		for k++; k < len(last) && last[k] < last[k-1]+rearmGap; k++ {
 		}
-		if runs, err = t.m.scan(runs, PageRun{first, last[k-1] + 1}, queryWritten); err != nil {
+		if runs, err = t.m.scan(runs, PageRun{first, last[k-1] + 1}, queryFaulted); err != nil {
 			return found, false, err
 		}
 	}

@@ -44,6 +44,7 @@ func (t *adaptive) watchFrom(from PageCount) error {
 	if r.Start >= r.End {
 		return nil
 	}
+	t.isHot.extend(t.m.tracked)
 	if err := t.m.watch(r); err != nil {
 		return err
 	}

@@ -251,9 +251,7 @@ func (m *Memory) prove() error {
 	if m.store.unproven.Load() == 0 || m.tracked == 0 {
 		return nil
 	}
-	if m.proven == nil {
-		m.proven = newBitset(int(m.reserved))
-	}
+	m.proven.extend(m.tracked)
 	for _, r := range populatedOrAll(m, nil, PageRun{0, uint32(m.tracked)}) {
 		for i := r.Start; i < r.End; i++ {
 			if m.proven.has(i) {

@@ -169,9 +169,7 @@ func (t *adaptive) owns(r PageRun) {
 		return
 	}
 	b := &t.bring
-	if b.own == nil {
-		b.own = newBitset(int(t.m.reserved))
-	}
+	b.own.extend(t.m.tracked)
 	for p := r.Start; p < r.End; p++ {
 		b.own.set(p)
 	}
@@ -184,9 +182,7 @@ func (t *adaptive) earn(changed []PageIndex) {
 	}
 	m, b := t.m, &t.bring
 	config := m.store.copyIn
-	if b.own == nil {
-		b.own = newBitset(int(m.reserved))
-	}
+	b.own.extend(m.tracked)
 	for _, i := range changed {
 		if p := uint32(i); !b.own.has(p) {
 			b.own.set(p)
@@ -245,6 +241,7 @@ func (t *adaptive) copyIn() (more bool, err error) {
 // where nothing is left.
 func (t *adaptive) nextIn() PageRun {
 	b, end := &t.bring, uint32(t.m.tracked)
+	b.own.extend(t.m.tracked)
 	for n := len(b.recent); n > 0; n = len(b.recent) {
 		c := b.recent[n-1]
 		if r := b.missing(c<<chunkShift, min((c+1)<<chunkShift, end)); r.pages() > 0 {

@@ -52,18 +52,25 @@ func (m *Memory) privateOrAll(runs []PageRun) []PageRun {
 
 // private appends the tracked pages that are the memory's own: all written ones are among them.
 func (m *Memory) private(runs []PageRun) ([]PageRun, error) {
-	all := PageRun{0, uint32(m.tracked)}
-	found, err := m.scan(runs, all, queryPrivate)
+	return m.anonymous(runs, PageRun{0, uint32(m.tracked)}, queryPrivate)
+}
+
+// anonymous appends the pages of r that q selects. Without PAGEMAP_SCAN it appends all those of queryAnonymous.
+func (m *Memory) anonymous(runs []PageRun, r PageRun, q scanQuery) ([]PageRun, error) {
+	found, err := m.scan(runs, r, q)
 	if missing(err) {
 		const present, swapped, file = 1 << 63, 1 << 62, 1 << 61
-		return m.readPagemap(runs, all, func(e uint64) bool { return e&(present|swapped) != 0 && e&file == 0 })
+		return m.readPagemap(runs, r, func(e uint64) bool { return e&(present|swapped) != 0 && e&file == 0 })
 	}
 	return found, err
 }
 
-func (t *copying) committed(changed []PageIndex, _ PageCount) error {
+func (t *copying) committed(changed []PageIndex, _ PageCount) error { return t.account(len(changed)) }
+
+// account ends a message in which so many of the candidates differed, and moves the candidates once that pays.
+func (t *copying) account(changed int) error {
 	n := countPages(t.m.runs)
-	t.wasted += n - len(changed)
+	t.wasted += n - changed
 	if n < t.least || t.wasted < movePrice*n {
 		return nil
 	}
@@ -91,22 +98,38 @@ func (t *copying) move(runs []PageRun) error {
 	var chunks []PageRun
 	for _, r := range runs {
 		first, last := r.Start>>chunkShift, (r.End-1)>>chunkShift
-		for c := first; c <= last; c++ {
-			part := PageRun{max(r.Start, c<<chunkShift), min(r.End, (c+1)<<chunkShift)}
-			if !t.moved.has(c) { // the image needs the pages that were not written, too
-				part = PageRun{c << chunkShift, min((c+1)<<chunkShift, uint32(t.m.tracked))}
-			}
-			if err := t.write(part); err != nil {
-				return err
-			}
-			t.moved.set(c)
-		}
 		chunks = appendRun(chunks, first<<chunkShift, min((last+1)<<chunkShift, uint32(t.m.tracked)))
 	}
 	for _, c := range chunks {
+		for start := c.Start; start < c.End; start += chunkPages {
+			if err := t.writeChunk(PageRun{start, min(start+chunkPages, c.End)}); err != nil {
+				return err
+			}
+		}
 		t.m.stats.Syscalls++
 		length, at := uintptr(c.pages())<<pageShift, int64(c.Start)<<pageShift
 		if err := mmapFixed(t.m.addr(c.Start), length, unix.PROT_READ|unix.PROT_WRITE, unix.MAP_PRIVATE, int(t.image.Fd()), at); err != nil {
+			return err
+		}
+		for start := c.Start; start < c.End; start += chunkPages {
+			t.moved.set(start >> chunkShift)
+		}
+	}
+	return nil
+}
+
+// writeChunk brings a chunk of the image up to date. The candidates are not enough for that: a page that was cleared
+// earlier is none once it maps the zero page, and the image still has its old bytes.
+func (t *copying) writeChunk(chunk PageRun) error {
+	if !t.moved.has(chunk.Start >> chunkShift) {
+		return t.write(chunk)
+	}
+	runs, err := t.m.anonymous(nil, chunk, queryAnonymous)
+	if err != nil {
+		return t.write(chunk)
+	}
+	for _, r := range runs {
+		if err := t.write(r); err != nil {
 			return err
 		}
 	}
@@ -126,12 +149,15 @@ func (t *copying) write(r PageRun) error {
 func (t *copying) Rollback() error {
 	t.m.stats.FullScans++
 	t.m.runs = t.m.privateOrAll(t.m.runs[:0])
+	changed := 0
 	for _, r := range t.m.runs {
 		for i := r.Start; i < r.End; i++ {
-			t.m.put(i)
+			if t.m.put(i) {
+				changed++
+			}
 		}
 	}
-	return nil
+	return t.account(changed)
 }
 
 func (t *copying) advance(pages []PageIndex) error {

@@ -68,6 +68,7 @@ func (t *faulting) reset() error {
 		}
 	}
 	t.region.forget()
+	t.m.expiring = t.m.expiring[:0]
 	t.fresh = true
 	return t.region.register(uintptr(t.m.tracked.Bytes()))
 }
@@ -123,6 +124,7 @@ func (t *faulting) Collect(runs []PageRun) ([]PageRun, error) {
 	slices.Sort(dirty)
 	for _, p := range dirty {
 		runs = appendRun(runs, p, p+1)
+		t.m.expiring = appendRun(t.m.expiring, p, p+1)
 	}
 	return runs, nil
 }
@@ -156,6 +158,7 @@ func (t *faulting) advance(pages []PageIndex) error {
 func (t *faulting) abandon() {}
 
 func (t *faulting) detach() error {
+	t.m.expiring = nil
 	if t.region != nil {
 		t.region.count(&t.m.stats)
 		t.region.free()

@@ -101,6 +101,9 @@ func (r *region) free() {
 	C.free(unsafe.Pointer(r.c))
 }
 
+// pages returns the number of pages that the handler serves.
+func (r *region) pages() uint32 { return uint32(r.c.size >> pageShift) }
+
 // marked are the pages whose state the handler changed, in the order of their faults.
 func (r *region) marked() []uint32 { return r.touched[:r.c.ntouched] }
 

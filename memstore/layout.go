@@ -185,6 +185,7 @@ func (m *Memory) put(i uint32) bool {
 // putBytes copies old, the bytes of a page of m.version, into the memory where it differs.
 func (m *Memory) putBytes(i uint32, old []byte) bool {
 	live := m.page(i)
+	m.stats.Compared++
 	if pageEqual(live, old) {
 		return false
 	}

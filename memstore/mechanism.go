@@ -29,6 +29,9 @@ type Mechanism interface {
 	abandon()
 	// advance brings pages to m.version, which is already the new one. All of them are below m.size.
 	advance(pages []PageIndex) error
+	// inspect calls read, between messages, for all pages of r that have live bytes. It leaves tracking and resident
+	// memory as they were. r is not empty and has at most AuditSlice pages.
+	inspect(r PageRun, read func(PageRun)) error
 	// detach stops tracking; the range's contents no longer matter.
 	detach() error
 }

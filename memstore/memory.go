@@ -109,6 +109,8 @@ type Memory struct {
 
 	proven bitset // pages whose bytes were held against their hash, or need not be; nil while there are none
 
+	expiring []PageRun // written pages whose live bytes the next Begin discards
+
 	state memoryState
 	err   error     // what broke it
 	runs  []PageRun // collect's, kept for its memory
@@ -127,6 +129,7 @@ type Stats struct {
 	Candidate uint64 // pages that the tracker reported
 	Changed   uint64 // pages that differed
 	FullScans uint64 // walks over the whole memory's page tables
+	Audited   uint64 // pages read by audits
 	BroughtIn uint64 // pages made private between messages
 
 	// Time spent in parts of Commit, of all messages: finding candidates and arming again; comparing; copying into the
@@ -237,6 +240,7 @@ func (m *Memory) BeginKind(kind uint64) error {
 
 // Rollback undoes the running message: every byte is what it was at Begin. size is the memory's size now; if it grew,
 // nothing is put back and the answer is ErrGrown: the caller rebuilds the instance. After it only Detach is left.
+// A caller that can shrink the engine's memory does so first, and passes the size at Begin.
 func (m *Memory) Rollback(size PageCount) error {
 	m.hold()
 	defer m.letGo()

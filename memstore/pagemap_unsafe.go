@@ -23,7 +23,7 @@ const (
 	pageIsFile    = 1 << 2
 	pageIsPresent = 1 << 3
 	pageIsSwapped = 1 << 4
-	pageIsZero    = 1 << 5 // mapped to the kernel's zero page: read, never written
+	pageIsZero    = 1 << 5 // mapped to the kernel's zero page: only read, or cleared and then freed by the kernel
 )
 
 type scanArg struct {
@@ -31,7 +31,7 @@ type scanArg struct {
 	inverted, mask, anyOf, returned                         uint64
 }
 
-type scanRegion struct{ start, end, _ uint64 }
+type scanRegion struct{ start, end, categories uint64 }
 
 // scanVector bounds the ranges that one call returns. With more than 512 the kernel (6.18) leaves walk_end at an inner
 // restart point, so that going on from it reports ranges twice.
@@ -77,13 +77,19 @@ type scanQuery struct {
 	inverted uint64 // categories whose sense is turned round
 	mask     uint64 // all of these
 	anyOf    uint64 // any of these, if not 0
+	// cleared limits the pages that map the kernel's zero page to those that are not zero in the version.
+	cleared bool
 }
 
 var (
 	// queryPopulated finds pages that were touched.
 	queryPopulated = scanQuery{anyOf: pageIsPresent | pageIsSwapped}
-	// queryPrivate finds pages of a private mapping that became anonymous: they were written.
-	queryPrivate = scanQuery{anyOf: pageIsPresent | pageIsSwapped, inverted: pageIsFile | pageIsZero, mask: pageIsFile | pageIsZero}
+	// queryAnonymous finds the mapped pages that do not come from a file.
+	queryAnonymous = scanQuery{anyOf: pageIsPresent | pageIsSwapped, inverted: pageIsFile, mask: pageIsFile}
+	// queryPrivate finds the pages of a private mapping that may have been written. The zero page is no proof that a
+	// page was only read: the kernel maps it in place of a cleared page when it splits a huge page (Linux 6.12,
+	// try_to_map_unused_to_zeropage) or merges equal pages (KSM). It can do so at any time, so one walk must find both.
+	queryPrivate = scanQuery{anyOf: pageIsPresent | pageIsSwapped, inverted: pageIsFile, mask: pageIsFile, cleared: true}
 )
 
 // scan appends the pages of r that the query selects, in ascending runs. cost: 0.01 to 20 ms a GiB, by what is mapped.
@@ -100,6 +106,9 @@ func (m *Memory) scan(runs []PageRun, r PageRun, q scanQuery) ([]PageRun, error)
 		vec: uint64(uintptr(unsafe.Pointer(vec))), vecLen: scanVector,
 		inverted: q.inverted, mask: q.mask, anyOf: q.anyOf, returned: q.mask | q.anyOf,
 	}
+	if q.cleared {
+		arg.returned |= pageIsZero
+	}
 	for arg.start < end {
 		m.stats.Syscalls++
 		n, _, e := unix.Syscall(unix.SYS_IOCTL, f, pagemapScan, uintptr(unsafe.Pointer(&arg)))
@@ -110,7 +119,11 @@ func (m *Memory) scan(runs []PageRun, r PageRun, q scanQuery) ([]PageRun, error)
 			return nil, mapError("ioctl(PAGEMAP_SCAN)", uintptr(arg.start), uintptr(end-arg.start), e)
 		}
 		for _, g := range vec[:n] {
-			runs = appendRun(runs, m.pageAt(g.start), m.pageAt(g.end))
+			if from, to := m.pageAt(g.start), m.pageAt(g.end); q.cleared && g.categories&pageIsZero != 0 {
+				runs = m.nonZero(runs, PageRun{from, to})
+			} else {
+				runs = appendRun(runs, from, to)
+			}
 		}
 		if n < scanVector {
 			break
@@ -118,6 +131,14 @@ func (m *Memory) scan(runs []PageRun, r PageRun, q scanQuery) ([]PageRun, error)
 		arg.start = arg.walkEnd
 	}
 	return runs, nil
+}
+
+// nonZero appends the pages of r that are not zero in the version.
+func (m *Memory) nonZero(runs []PageRun, r PageRun) []PageRun {
+	for page := range m.version.Pages.Range(uint64(r.Start), uint64(r.End)) {
+		runs = appendRun(runs, uint32(page), uint32(page)+1)
+	}
+	return runs
 }
 
 func (m *Memory) pageAt(addr uint64) uint32 { return uint32((uintptr(addr) - m.base) >> pageShift) }

@@ -133,6 +133,11 @@ func (b *testbed) run() (err error) {
 			return fmt.Errorf("message %d: %w", n, err)
 		}
 		b.store.CopyIn(time.Minute)
+		if n%4 == 3 {
+			if err := b.m.Audit(0, b.engine.pages()); err != nil {
+				return fmt.Errorf("after message %d: %w", n, err)
+			}
+		}
 		if err := b.between(); err != nil {
 			return fmt.Errorf("after message %d: %w", n, err)
 		}

@@ -88,7 +88,10 @@ var (
 	// queryWritten finds pages written since they were armed. It selects by one category alone, for which the kernel has
 	// a fast path.
 	queryWritten = scanQuery{mask: pageIsWritten}
-	// queryRearm finds them and arms them again in the same walk.
+	// queryFaulted finds the written pages that certainly took a fault. Some kernels from 6.12 on drop the protection
+	// when they put the zero page in place of a part of a huge page, which then looks written. Writing it still faults.
+	queryFaulted = scanQuery{mask: pageIsWritten | pageIsZero, inverted: pageIsZero}
+	// queryRearm finds written pages and arms them again in the same walk.
 	queryRearm = scanQuery{mask: pageIsWritten, flags: scanWriteProtect}
 )
 

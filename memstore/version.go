@@ -118,10 +118,17 @@ func countPages(runs []PageRun) (n int) {
 	return n
 }
 
-// bitset is a fixed set of small integers.
+// bitset is a set of small integers.
 type bitset []uint64
 
 func newBitset(n int) bitset       { return make(bitset, (n+63)/64) }
 func (b bitset) has(i uint32) bool { return b[i>>6]>>(i&63)&1 != 0 }
 func (b bitset) set(i uint32)      { b[i>>6] |= 1 << (i & 63) }
 func (b bitset) clear(i uint32)    { b[i>>6] &^= 1 << (i & 63) }
+
+// extend makes room for the members below n.
+func (b *bitset) extend(n PageCount) {
+	if more := int(n+63)/64 - len(*b); more > 0 {
+		*b = append(*b, make(bitset, more)...)
+	}
+}

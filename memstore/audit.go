@@ -1,0 +1,153 @@
+//go:build cgo
+
+package memstore
+
+import (
+	"cmp"
+	"runtime/debug"
+	"slices"
+
+	"golang.org/x/sys/unix"
+
+	"github.com/lockstep-raft/lockstep/pagetrie"
+)
+
+// Audit compares n pages of the live memory, starting at from, with the version's trie, byte for byte. Pages beyond the
+// memory's end are ignored. No mark of the kernel decides which pages are read. Pages that only the audit has mapped
+// are unmapped again, provided that from and n are multiples of AuditSlice.
+//
+// A difference is a *MismatchError, a corrupt checkpoint file a *pagetrie.Unreadable. Both break the Memory.
+// Preconditions: no message is running.
+func (m *Memory) Audit(from PageIndex, n PageCount) error {
+	m.hold()
+	defer m.letGo()
+	if err := m.want(idle, "Audit"); err != nil {
+		return err
+	}
+	start := min(PageCount(from), m.tracked)
+	for end := start + min(n, m.tracked-start); start < end; start += AuditSlice {
+		a := auditor{m: m}
+		err := m.tracker.inspect(PageRun{uint32(start), uint32(min(start+AuditSlice, end))}, a.read)
+		a.unmapFiles()
+		if err = cmp.Or(a.err, err); err != nil {
+			return m.fail("audit", err)
+		}
+	}
+	return nil
+}
+
+// AuditExpiring is Audit for the written pages that the next Begin discards. Only the signal-driven trackers have such
+// pages: they rebuild the memory from the version for every message.
+func (m *Memory) AuditExpiring() error {
+	m.hold()
+	defer m.letGo()
+	if err := m.want(idle, "AuditExpiring"); err != nil {
+		return err
+	}
+	a := auditor{m: m}
+	for _, r := range m.expiring {
+		a.read(r)
+	}
+	if a.err != nil {
+		return m.fail("audit", a.err)
+	}
+	return nil
+}
+
+// auditor compares pages with the trie. It shares neither the flat table of handles nor the comparison with Commit.
+type auditor struct {
+	m     *Memory
+	err   error    // the first
+	slabs []uint32 // of the Store, that were read
+}
+
+func (a *auditor) read(r PageRun) {
+	if a.err == nil {
+		a.err = a.compareRun(r)
+		a.m.stats.Audited += uint64(r.pages())
+	}
+}
+
+func (a *auditor) compareRun(r PageRun) (err error) {
+	defer pagetrie.CatchUnreadable(&err)
+	defer debug.SetPanicOnFault(debug.SetPanicOnFault(true))
+	next := r.Start
+	zeroUntil := func(end uint32) (err error) {
+		for ; next < end && err == nil; next++ {
+			err = a.comparePage(next, 0)
+		}
+		return err
+	}
+	for page, h := range a.m.version.Pages.Range(uint64(r.Start), uint64(r.End)) {
+		if err := cmp.Or(zeroUntil(uint32(page)), a.comparePage(uint32(page), h)); err != nil {
+			return err
+		}
+		next++
+	}
+	return zeroUntil(r.End)
+}
+
+// comparePage compares a live page with the page behind h, or with zeros if h is 0.
+func (a *auditor) comparePage(i uint32, h pagetrie.Value) (err error) {
+	defer a.catchFault(i, h, &err)
+	s := a.m.store
+	live, stored := a.m.page(i), zeroPage[:]
+	if h != 0 {
+		stored = s.arena.slotBytes(s.check(h))
+		if slab := slotOf(h) >> chunkShift; len(a.slabs) == 0 || a.slabs[len(a.slabs)-1] != slab {
+			a.slabs = append(a.slabs, slab)
+		}
+	}
+	if pageEqual(live, stored) {
+		return nil
+	}
+	if b, at := a.fileOf(h); b != nil && b.hash != nil && HashPage(stored) != b.hash(at) {
+		return &pagetrie.Unreadable{Err: b.damage(at)}
+	}
+	at := 0
+	for at < PageSize-1 && live[at] == stored[at] {
+		at++
+	}
+	return &MismatchError{Page: PageIndex(i), Offset: at, Live: live[at], Stored: stored[at]}
+}
+
+// fileOf returns the checkpoint file behind h, or nil, and the page's position in it.
+func (a *auditor) fileOf(h pagetrie.Value) (*backing, PageCount) {
+	if h == 0 {
+		return nil, 0
+	}
+	b := a.m.store.fileOf(h)
+	if b == nil {
+		return nil, 0
+	}
+	return b, PageCount(slotOf(h) - b.firstSlot())
+}
+
+// catchFault turns the SIGBUS of a truncated or unreadable checkpoint file under page i into an error.
+func (a *auditor) catchFault(i uint32, h pagetrie.Value, err *error) {
+	p := recover()
+	if p == nil {
+		return
+	}
+	b, at := a.fileOf(h)
+	if e, mapped := a.m.layout.find(i); b == nil && mapped {
+		b, at = a.fileOf(e.handle(i))
+	}
+	if _, fault := p.(interface{ Addr() uintptr }); !fault || b == nil {
+		panic(p)
+	}
+	*err = &pagetrie.Unreadable{Err: b.damage(at)}
+}
+
+// unmapFiles drops the Store's mappings of the checkpoint pages that were read. They are read-only and shared, so the
+// next access maps the same bytes again. A refusal only leaves them resident.
+func (a *auditor) unmapFiles() {
+	s := a.m.store
+	s.mu.Lock()
+	a.slabs = slices.DeleteFunc(a.slabs, func(slab uint32) bool { return s.slabs[slab].file == nil })
+	s.mu.Unlock()
+	slices.Sort(a.slabs)
+	for _, slab := range slices.Compact(a.slabs) {
+		_ = madviseRaw(s.arena.slabAddr(slab), slabBytes, unix.MADV_DONTNEED)
+	}
+}

@@ -1,0 +1,21 @@
+package memstore
+
+import "fmt"
+
+// AuditSlice is the number of pages that Memory.Audit reads at a time: those of one page table. The kernel maps
+// neighbouring pages on a fault, but never across a page table, so the audit can unmap all that it has mapped.
+const AuditSlice = chunkPages
+
+// MismatchError reports a page whose live bytes differ from the memory's version between messages: a write was not
+// committed, or not rolled back.
+type MismatchError struct {
+	Page PageIndex
+	// Offset is the first byte of the page that differs. Live and Stored are its two values.
+	Offset       int
+	Live, Stored byte
+}
+
+func (e *MismatchError) Error() string {
+	return fmt.Sprintf("page %d differs at byte %d: live memory has 0x%02x, the page trie 0x%02x",
+		e.Page, e.Offset, e.Live, e.Stored)
+}

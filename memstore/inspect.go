@@ -1,0 +1,95 @@
+//go:build cgo
+
+package memstore
+
+import "golang.org/x/sys/unix"
+
+// This file has Mechanism.inspect of every tracker. The page tables decide only what is unmapped after it was read.
+
+func (t *comparing) inspect(r PageRun, read func(PageRun)) error { return t.m.inspectUnarmed(r, read) }
+
+func (t *copying) inspect(r PageRun, read func(PageRun)) error { return t.m.inspectUnarmed(r, read) }
+
+func (t *marking) inspect(r PageRun, read func(PageRun)) error { return t.m.inspectArmed(r, read) }
+
+func (t *enduring) inspect(r PageRun, read func(PageRun)) error {
+	return t.after(t.Mechanism.inspect(r, read))
+}
+
+func (t *adaptive) inspect(r PageRun, read func(PageRun)) error {
+	switch {
+	case !t.warm:
+		return t.m.inspectUnarmed(r, read)
+	case t.denseBetween(r.Start, r.End-1): // every commit reads the chunk anyway
+		read(r)
+		return nil
+	}
+	return t.m.inspectArmed(r, read)
+}
+
+// inspect reads the pages that the last message accessed or added. The others have no live bytes: the handler would
+// fetch them from the version.
+func (t *faulting) inspect(r PageRun, read func(PageRun)) error {
+	added := min(max(r.Start, t.region.pages()), r.End)
+	var accessed []PageRun
+	for p := r.Start; p < added; p++ {
+		if t.region.state[p]&(stateAccessed|stateDirty) != 0 {
+			accessed = appendRun(accessed, p, p+1)
+		}
+	}
+	for _, run := range accessed {
+		read(run)
+	}
+	return t.m.inspectUnarmed(PageRun{added, r.End}, read)
+}
+
+// inspectUnarmed reads r and unmaps the pages that were not mapped before.
+func (m *Memory) inspectUnarmed(r PageRun, read func(PageRun)) error {
+	absent := gaps(r, populatedOrAll(m, nil, r))
+	m.advise(absent, unix.MADV_POPULATE_READ)
+	read(r)
+	m.advise(absent, unix.MADV_DONTNEED)
+	return nil
+}
+
+// inspectArmed reads r, unmaps the file pages that were not mapped before, and arms them again. Mappings of the shared
+// zero page stay: they take no memory, and an armed range has its page tables already.
+func (m *Memory) inspectArmed(r PageRun, read func(PageRun)) error {
+	present, err := m.scan(nil, r, scanQuery{mask: pageIsPresent})
+	absent := gaps(r, present)
+	m.advise(absent, unix.MADV_POPULATE_READ)
+	read(r)
+	if err != nil || m.extents == 0 {
+		return err
+	}
+	var files []PageRun
+	for _, run := range absent {
+		if files, err = m.scan(files, run, scanQuery{mask: pageIsPresent | pageIsFile}); err != nil {
+			return err
+		}
+	}
+	m.advise(files, unix.MADV_DONTNEED)
+	for _, run := range files {
+		if err := m.arm(run); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+// advise gives the kernel advice that affects only time and resident memory, so a refusal is ignored.
+func (m *Memory) advise(runs []PageRun, advice int) {
+	for _, r := range runs {
+		m.stats.Syscalls++
+		_ = madviseRaw(m.addr(r.Start), uintptr(r.pages())<<pageShift, advice)
+	}
+}
+
+// gaps returns the pages of r that are in none of runs, which are ascending and lie within r.
+func gaps(r PageRun, runs []PageRun) (rest []PageRun) {
+	for _, run := range runs {
+		rest = appendRun(rest, r.Start, run.Start)
+		r.Start = run.End
+	}
+	return appendRun(rest, r.Start, r.End)
+}
