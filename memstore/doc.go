@@ -34,6 +34,11 @@
 //  7. A tracker that meets a limit of the machine is replaced (enduring.go), and no dirty page is lost. A memory breaks only if
 //     its bytes are lost. It then yields no more versions.
 //
+// # Audit
+//
+// Memory.Audit checks invariant 5 at run time: between messages the live bytes must be the version's (audit.go). Each
+// tracker lets it read without disturbing tracking or growing resident memory (inspect.go).
+//
 // # Trackers
 //
 // See Tracker. Trackers differ in cost and in the kernel features that they need. A memory accepts any Tracking. A Tracker makes
