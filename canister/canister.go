@@ -222,16 +222,16 @@ func (c *Canister) commit() error {
 	return err
 }
 
-// rollback undoes the message, replacing the instance if its memory grew.
-func (c *Canister) rollback() error {
-	state := c.State()
-	err := c.live.rollback(state)
-	if !errors.Is(err, memstore.ErrGrown) {
-		return err
+// rollback undoes the open transaction.
+func (c *Canister) rollback() error { return c.live.rollback(c.State()) }
+
+// Audit compares n pages of the live memory, starting at from, with the state: see memstore.Memory.Audit. It must not
+// run concurrently with Execute, nor within Together. After an error the canister runs nothing more.
+func (c *Canister) Audit(from memstore.PageIndex, n memstore.PageCount) error {
+	if c.broken == nil && c.live.tracked != nil {
+		c.broken = c.live.tracked.Audit(from, n)
 	}
-	old := c.live
-	c.live, err = newInstance(instanceConfig{Config: c.config, module: c.module, state: &state, like: old.tracked})
-	return errors.Join(err, old.close())
+	return c.broken
 }
 
 // Close frees what the canister holds; its states stay in the Store. Queries

@@ -53,6 +53,9 @@
 // A query leaves nothing, nor does a query method that is called as an update,
 // nor canister_inspect_message.
 //
+// A rollback keeps its instance, also after memory.grow: this package maps the
+// engine's linear memories, and can shrink them (linear.c).
+//
 // Within Together, small executions share one transaction. Their outcomes are
 // those of single transactions (together.go).
 //

@@ -91,6 +91,7 @@ func (c EngineConfig) wasmtime() *wasmtime.Config {
 	cfg.SetWasmWideArithmetic(false)
 	cfg.SetEpochInterruption(false)
 	setNativeStack(cfg)
+	setLinearMemories(cfg)
 	cfg.SetMemoryInitCOWSet(false) // memstore maps the memory
 	switch c.OptLevel {
 	case OptNone:

@@ -21,6 +21,21 @@ SAME_SIZE(lockstep_memory, wasmtime_memory_t);
 SAME_PLACE(lockstep_memory, private2, wasmtime_memory_t, __private2);
 SAME_SIZE(lockstep_raw, wasmtime_val_raw_t);
 
+// linear.h
+#include "linear.h"
+SAME_SIZE(lockstep_linear, wasmtime_linear_memory_t);
+SAME_PLACE(lockstep_linear, get, wasmtime_linear_memory_t, get_memory);
+SAME_PLACE(lockstep_linear, grow, wasmtime_linear_memory_t, grow_memory);
+SAME_PLACE(lockstep_linear, free, wasmtime_linear_memory_t, finalizer);
+SAME_SIZE(lockstep_creator, wasmtime_memory_creator_t);
+SAME_PLACE(lockstep_creator, create, wasmtime_memory_creator_t, new_memory);
+uint8_t *(*linear_get)(void *, size_t *, size_t *) = (wasmtime_memory_get_callback_t)0;
+wasmtime_error_t *(*linear_grow)(void *, size_t) = (wasmtime_memory_grow_callback_t)0;
+wasmtime_error_t *(*linear_create)(void *, const wasm_memorytype_t *, size_t, size_t, size_t, size_t,
+	wasmtime_linear_memory_t *) = (wasmtime_new_memory_callback_t)0;
+void (*creator_set)(wasm_config_t *, wasmtime_memory_creator_t *) = wasmtime_config_host_memory_creator_set;
+wasmtime_error_t *(*error_new)(const char *) = wasmtime_error_new;
+
 // globals_cgo.go
 _Static_assert(LOCKSTEP_I64 == WASMTIME_I64, "kind of the fuel counter");
 SAME_SIZE(lockstep_global, wasmtime_global_t);

@@ -178,6 +178,9 @@ func (in *instance) beginKind(s State, kind uint64) error {
 	if in.tracked == nil {
 		return nil
 	}
+	if err := in.tracked.AuditExpiring(); err != nil {
+		return err
+	}
 	return in.tracked.BeginKind(kind)
 }
 
@@ -196,11 +199,13 @@ func (in *instance) commit() (State, error) {
 	return s, err
 }
 
-// rollback undoes the message that ran on the state. memstore.ErrGrown says
-// that the instance must be replaced.
+// rollback undoes the message that ran on the state, including its growth of the memory.
 func (in *instance) rollback(s State) error {
 	in.stable.begin(s.Stable)
 	if in.tracked != nil {
+		if err := in.shrinkTo(s.Memory.Size); err != nil {
+			return err
+		}
 		if err := in.tracked.Rollback(in.size()); err != nil {
 			return err
 		}

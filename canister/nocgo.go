@@ -2,7 +2,11 @@
 
 package canister
 
-import "errors"
+import (
+	"errors"
+
+	"github.com/lockstep-raft/lockstep/memstore"
+)
 
 // errNoEngine is what all that would run a module gives in a program that was built without cgo.
 var errNoEngine = errors.New("this program was built without cgo and has no engine that runs canisters: build it with CGO_ENABLED=1 and a C compiler")
@@ -63,3 +67,5 @@ func (*Canister) Close() error                                 { return nil }
 func (*Canister) CompositeQuery(Env, State, Message, func(Call) (Outcome, error)) (Outcome, error) {
 	return Outcome{}, errNoEngine
 }
+
+func (*Canister) Audit(memstore.PageIndex, memstore.PageCount) error { return errNoEngine }

@@ -75,11 +75,7 @@ func (c *Canister) onState(id uint64, s State, run func(*instance) (Outcome, err
 		q.put(in)
 		return out, nil
 	}
-	closeErr := in.close()
-	if errors.Is(err, memstore.ErrGrown) && closeErr == nil { // the instance is used up
-		return out, nil
-	}
-	return Outcome{}, fmt.Errorf("query of canister %d: %w", id, errors.Join(err, closeErr))
+	return Outcome{}, fmt.Errorf("query of canister %d: %w", id, errors.Join(err, in.close()))
 }
 
 // enter waits for a place among the queries that run.

@@ -46,7 +46,7 @@ func (c *Canister) Together(run func() error) error {
 }
 
 // share leaves the transaction open behind an execution that has ended well; false if it must be committed. The price of stable memory goes by
-// the pages that one execution writes, and a memory that has grown is costly to roll back.
+// the pages that one execution writes, and callers read the memory's size from State.
 func (c *Canister) share(e keptExecution) bool {
 	s, before, stable := &c.shared, c.state.Load(), c.live.stable
 	s.wary = max(s.wary-1, 0)
