@@ -17,8 +17,8 @@ func (r *run) judge(elapsed time.Duration, settled bool, goal fsm.RoundNumber) (
 	r.observer.Finish(r.ctx)
 	checks := r.conclude(settled)
 	e := Evidence{
-		Checks: &checks,
-		Views:  r.observer.Views(), Processes: r.processes(), Counts: r.observer.Counts(),
+		Checks: &checks, Audits: r.audits,
+		Views: r.observer.Views(), Processes: r.processes(), Counts: r.observer.Counts(),
 		Disagreement: r.observer.Disagreement(), Settled: settled, Traffic: r.driver.Traffic(), early: r.early,
 	}
 	if settled { // a timer may have made rounds since then

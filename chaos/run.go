@@ -78,6 +78,7 @@ type run struct {
 	observer *Observer
 	driver   *Driver
 	record   *record
+	audits   []MemoryAudit
 	began    time.Time // of the clients
 	before   reading
 	// patience is how long the run waits for a new round, and for the replicas to settle.
@@ -131,6 +132,9 @@ func (r *run) run() (*Verdict, error) {
 		r.awaitCheckpoints()
 	} else if r.early == "" {
 		r.early = r.record.busy.Now()
+	}
+	if r.audits, err = r.auditMemory(settled); err != nil {
+		return nil, err
 	}
 	if err := r.ctx.Err(); err != nil {
 		return nil, context.Cause(r.ctx)

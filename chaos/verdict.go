@@ -47,6 +47,8 @@ type Evidence struct {
 	Traffic  Traffic
 	// Checks is what all checkers of chaos runs say of the run's history; nil for a run without one.
 	Checks *check.Verdict
+	// Audits has the full memory audit of each replica. Run always sets it.
+	Audits []MemoryAudit
 
 	early string // why the run ended before it had done what was asked
 }
@@ -66,6 +68,8 @@ type Verdict struct {
 	Checks []check.Finding `json:"checks,omitempty"`
 	// Warnings are as in check.Verdict.
 	Warnings []string `json:"warnings,omitempty"`
+	// Audits has the full memory audit of each replica.
+	Audits []MemoryAudit `json:"audits,omitempty"`
 }
 
 // ReplicaVerdict is one line of the verdict's table.
@@ -90,11 +94,15 @@ type ReplicaVerdict struct {
 
 // Judge joins what the observer and the checkers found, by the rule of check.Grounds. It is a pure function of the evidence.
 func Judge(e Evidence) Verdict {
-	v := Verdict{Rounds: e.Counts, Disagreement: e.Disagreement, Traffic: e.Traffic}
+	v := Verdict{Rounds: e.Counts, Disagreement: e.Disagreement, Traffic: e.Traffic, Audits: e.Audits}
 	for i := range e.Views {
 		v.Replicas = append(v.Replicas, judgeReplica(e, i))
 	}
-	grounds := check.Grounds{Broken: disagreements(v), Open: doubts(v, e)}
+	mismatches, unaudited := auditFindings(e.Audits)
+	grounds := check.Grounds{Broken: append(disagreements(v), mismatches...), Open: doubts(v, e)}
+	if len(grounds.Open) == 0 {
+		grounds.Open = unaudited
+	}
 	if e.Checks != nil {
 		v.Checks = e.Checks.Findings
 		if len(grounds.Open) == 0 {

@@ -58,6 +58,12 @@ func TestJudge(t *testing.T) {
 		{"a process that ended as diverged", func(e *Evidence) {
 			e.Processes[1] = ProcessStatus{State: ProcessDiverged, Exit: "diverged at round 9"}
 		}, Disagreed, "n2 found out by itself: diverged at round 9"},
+		{"equal roots and a failed audit", func(e *Evidence) {
+			e.Audits = []MemoryAudit{{Replica: "n1", Incomplete: "timeout"}, {Replica: "n2", Mismatch: "page 3 differs"}}
+		}, Disagreed, "n2: page 3 differs"},
+		{"an incomplete audit", func(e *Evidence) {
+			e.Audits = []MemoryAudit{{Replica: "n1", Pages: 16}, {Replica: "n2", Incomplete: "timeout"}}
+		}, Undecided, "the memory of n2 was not audited: timeout"},
 		{"not settled", func(e *Evidence) { e.Settled = false }, Undecided, "not seen at one and the same round"},
 		{"unreachable", func(e *Evidence) {
 			e.Settled, e.Views[2].Reachable = false, false

@@ -29,6 +29,7 @@ func (v Verdict) Write(w io.Writer) error {
 	if held := v.held(); len(held) > 0 {
 		fmt.Fprintf(&b, "\nchecked: %s\n", strings.Join(held, ", "))
 	}
+	v.writeAudits(&b)
 	fmt.Fprintf(&b, "\n%s\n", v.Sentence)
 	_, err := io.WriteString(w, b.String())
 	return err

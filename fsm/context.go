@@ -63,7 +63,7 @@ func (t *turn) execute(c *callContext, in canister.Input, number uint64) (canist
 	defer m.activity.end(at)
 	outcome, err := t.record.live.Execute(env, in)
 	if err != nil {
-		return outcome, fmt.Errorf("context %d: %w", c.ID, err)
+		return outcome, t.record.auditError(t.round.next.Round-1, fmt.Errorf("context %d: %w", c.ID, err))
 	}
 	m.reportHeavy(at, &outcome)
 	c.Fuel += outcome.Fuel

@@ -196,6 +196,9 @@ func (w *roundWork) upgrade(t *turn, c *command) (Result, error) {
 	if err != nil || refusal != "" {
 		return w.refusal("%s", refusal), err
 	}
+	if err := w.auditOutgoing(record); err != nil {
+		return Result{}, err
+	}
 	live, outcome, err := canister.Upgrade(config, record.live, module,
 		w.env(record, c.from.Caller, c.number), c.arg, c.options)
 	if err != nil {

@@ -113,6 +113,9 @@ func (w *roundWork) limit(t *turn, l canister.Limits) (Result, error) {
 	if err != nil || refusal != "" {
 		return w.refusal("%s", refusal), err
 	}
+	if err := w.auditOutgoing(c); err != nil {
+		return Result{}, err
+	}
 	live, err := canister.Restore(config, module, state)
 	if err != nil {
 		return Result{}, fmt.Errorf("round %d: limits of canister %s: %w", w.next.Round, c.Name, err)

@@ -35,7 +35,7 @@ type Config struct {
 	// be quick; nil ignores it.
 	OnHeavy func(HeavyExecution)
 	// OnStop is called once, on the goroutine that finds the reason, when the machine stops for good: with a *DivergedError,
-	// with the failure of the world, or with damage to the checkpoint that the state was restored from (snapshot.IsDamage).
+	// an *AuditError, the failure of the world, or with damage to the checkpoint that the state was restored from (snapshot.IsDamage).
 	// It must not wait for raft. nil ignores it.
 	OnStop func(error)
 	// ProveRestored verifies, beside rounds, every byte of the files that a state was restored from. Without it what is read
@@ -53,6 +53,10 @@ type Machine struct {
 	names map[string]CanisterID
 	// limits are those of the newest round with their hash.
 	limits hashedLimits
+
+	// instances holds a token while a round or a step of Audit uses the live instances. It guards rotation.
+	instances chan struct{}
+	rotation  rotation
 
 	// composite lets one composite query run at a time (composite.go).
 	composite sync.Mutex
@@ -91,6 +95,7 @@ func New(cfg Config) (*Machine, error) {
 		return nil, fmt.Errorf("open page store: %w", err)
 	}
 	m := &Machine{cfg: cfg, roots: newRootRing(cfg.RootsKept), advanced: make(chan struct{}), ended: make(chan struct{})}
+	m.instances = make(chan struct{}, 1)
 	w := newWorld(newState(DefaultLimits()), pages)
 	root, err := w.root()
 	if err != nil {
@@ -167,10 +172,15 @@ func (m *Machine) logOf(id CanisterID) func(string) {
 // ApplyRound applies one round. It runs on raft's FSM goroutine, or alone when a log is replayed. An error means that the
 // machine has stopped for good, now or earlier.
 func (m *Machine) ApplyRound(index uint64, round *Round) (*RoundResult, error) {
+	m.instances <- struct{}{}
+	defer func() { <-m.instances }()
 	if err := m.Stopped(); err != nil {
 		return nil, err
 	}
 	if err := m.compare(round.Attested); err != nil {
+		return nil, m.stop(err)
+	}
+	if err := m.auditSlices(round); err != nil {
 		return nil, m.stop(err)
 	}
 	work := m.newRoundWork(round)

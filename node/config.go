@@ -136,6 +136,8 @@ type Wrap struct {
 	Stable func(raft.StableStore) raft.StableStore
 	// Machine is put around the state machine whenever it is opened.
 	Machine func(Machine) Machine
+	// Tracking is put around the state machine's tracker.
+	Tracking func(memstore.Tracking) memstore.Tracking
 }
 
 // Limits that the configuration cannot change.

@@ -59,7 +59,11 @@ func (g *folderGround) openMachine(p *Parts, stop func(error)) error {
 	if err != nil {
 		return fmt.Errorf("open engine: %w", err)
 	}
-	machine, err := fsm.New(fsm.Config{Engine: engine, Tracker: tracking(g.cfg.Tracker, g.cfg.Logger), Workers: g.cfg.Workers, OnStop: stop, ProveRestored: true,
+	tracker := tracking(g.cfg.Tracker, g.cfg.Logger)
+	if g.cfg.Wrap.Tracking != nil {
+		tracker = g.cfg.Wrap.Tracking(tracker)
+	}
+	machine, err := fsm.New(fsm.Config{Engine: engine, Tracker: tracker, Workers: g.cfg.Workers, OnStop: stop, ProveRestored: true,
 		OnModule: func(round fsm.RoundNumber, c fsm.CanisterStatus) {
 			g.cfg.Logger.Info("module installed", "canister", c.Name, "principal", canister.PrincipalText(canister.Principal(uint64(c.ID))),
 				"module", fmt.Sprintf("%.12s", c.Module), "round", uint64(round))
@@ -73,6 +77,7 @@ func (g *folderGround) openMachine(p *Parts, stop func(error)) error {
 		return fmt.Errorf("open state machine: %w", err)
 	}
 	p.Machine = &enginedMachine{machine, engine}
+	p.Audit = machine.Audit
 	if g.cfg.Wrap.Machine != nil {
 		p.Machine = g.cfg.Wrap.Machine(p.Machine)
 	}

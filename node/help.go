@@ -32,6 +32,7 @@ Any node takes every request; it passes updates and linearizable queries on to t
   status of this node    curl http://{host}/v1/status (of all: /v1/cluster; a browser shows it at http://{host}/)
   members                curl http://{host}/v1/members; curl -d '{"action":"remove","id":"n3"}' http://{host}/v1/members
   roots of its rounds    curl 'http://{host}/v1/roots?from=1&max=100'
+  audit its memory       curl -X POST http://{host}/v1/audit (compares all live memory of this node with its state)
   read a whole state     curl -X POST 'http://{host}/v1/states?round=N' (no round: the newest) holds it for a while and lists its parts;
                          curl -d '{"canisters":[1]}' http://{host}/v1/states/ID/read; curl -X DELETE http://{host}/v1/states/ID
                          (what cluster diff uses; also on a replica that has diverged)

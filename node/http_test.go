@@ -34,6 +34,8 @@ func TestClientPortAnswers(t *testing.T) {
 		{"GET", "/v1/backup?consistency=eventual", "", "", want{400, "must be linearizable or stale"}},
 		{"GET", "/v1/status", "", "", want{200, `"role":"leader"`}},
 		{"GET", "/v1/roots?from=1&max=1", "", "", want{200, `"round":1`}},
+		{"POST", "/v1/audit", "", "", want{200, `"pages":`}},
+		{"GET", "/v1/audit", "", "", want{405, "use POST"}},
 		{"GET", "/v1/roots?from=x", "", "", want{400, `from is \"x\", must be a number`}},
 		{"GET", "/v1/roots?max=999999", "", "", want{400, "must be a number from 1 to 10000"}},
 		{"GET", "/metrics", "", "", want{200, "lockstep_rounds_applied_total"}},

@@ -36,6 +36,8 @@ type Parts struct {
 	Checkpoints Checkpoints
 	Network     Network
 	Machine     Machine
+	// Audit is Audit of the *fsm.Machine below Machine's layers; nil if there is none.
+	Audit func(context.Context) (fsm.AuditResult, error)
 	// Marker remembers that the ground was new.
 	Marker raftguard.Marker
 	// Greeter goes with Network. nil: replicas do not compare who they are, and each founds the cluster by itself.

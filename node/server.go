@@ -128,6 +128,7 @@ func (s *server) routes() *http.ServeMux {
 	add("/v1/sessions", map[string]http.HandlerFunc{"POST": s.openSession})
 	add("/v1/status", map[string]http.HandlerFunc{"GET": s.status})
 	add("/v1/members", map[string]http.HandlerFunc{"GET": s.members, "POST": s.changeMembers})
+	add("/v1/audit", map[string]http.HandlerFunc{"POST": s.audit})
 	add("/v1/roots", map[string]http.HandlerFunc{"GET": s.roots})
 	add("/v1/states", map[string]http.HandlerFunc{"POST": s.holdState})
 	add("/v1/states/{state}", map[string]http.HandlerFunc{"DELETE": s.dropState})

@@ -29,8 +29,11 @@ func (c *roots) observe(e *history.Event) *Violation {
 	case history.Returned:
 		return c.answered(e)
 	case history.Diverged:
+		if !hasRoot(e) {
+			return broken(e, "node %d found by itself that its state is wrong: %s", e.Node, e.Text)
+		}
 		v := broken(e, "node %d found by itself that its root after round %d is not the leader's: %s", e.Node, e.Round, e.Text)
-		if first := c.suite.truth.first(e.Round); first != nil && hasRoot(e) {
+		if first := c.suite.truth.first(e.Round); first != nil {
 			v.Roots = []Witness{nodeWitness(first), nodeWitness(e)}
 			v.against(*first)
 		}

@@ -92,6 +92,9 @@ func (e *Event) nodeWords() string {
 	case Panicked:
 		return with("panicked", e.Text)
 	case Diverged:
+		if e.Root == (Event{}).Root {
+			return with("found that its state is wrong", e.Text)
+		}
 		return with(fmt.Sprintf("found that its root after round %d is not the leader's", e.Round), e.Text)
 	case Stuck:
 		return with("works without getting on", e.Text)

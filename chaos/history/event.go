@@ -72,7 +72,8 @@ const (
 	Stopped
 	Crashed
 	// Panicked is a node that ended by a panic that nobody wanted. Diverged is one that found that its Root is not the one
-	// that the leader attests. Stuck is a node, or the run if none is named, that works without getting on.
+	// that the leader attests or, without a Root, that its live memory is not what its state holds.
+	// Stuck is a node, or the run if none is named, that works without getting on.
 	Panicked
 	Diverged
 	Stuck

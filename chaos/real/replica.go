@@ -140,7 +140,7 @@ func ending(n *node.Node) error {
 	stopErr := n.Stop()
 	var diverged *fsm.DivergedError
 	switch {
-	case errors.As(reason, &diverged):
+	case errors.As(reason, &diverged), errors.As(reason, new(*fsm.AuditError)):
 		return fmt.Errorf("%w: %w", reason, exitCode(exitDiverged))
 	case errors.Join(reason, stopErr) != nil:
 		return fmt.Errorf("%w: %w", errors.Join(reason, stopErr), exitCode(exitFailed))

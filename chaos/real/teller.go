@@ -62,7 +62,10 @@ func (r *reporter) last(n *node.Node) {
 		r.poll() // what it applied last
 	}
 	var diverged *fsm.DivergedError
+	var mismatch *fsm.AuditError
 	switch {
+	case errors.As(reason, &mismatch):
+		r.emit(history.Event{Kind: history.Diverged, Round: uint64(mismatch.Round), Text: mismatch.Error()})
 	case errors.As(reason, &diverged):
 		r.emit(history.Event{Kind: history.Diverged, Round: uint64(diverged.Round), Root: diverged.Own, Text: diverged.Error()})
 	case reason != nil:

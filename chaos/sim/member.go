@@ -223,6 +223,10 @@ func (m *member) ended(l *life, reason error) {
 	var diverged *fsm.DivergedError
 	if errors.As(reason, &diverged) {
 		e = history.Event{Kind: history.Diverged, Round: uint64(diverged.Round), Root: diverged.Own, Text: reason.Error()}
+	} else if mismatch, found := errors.AsType[*fsm.AuditError](reason); found {
+		e = mismatchEvent(mismatch)
+	}
+	if e.Kind == history.Diverged {
 		m.mu.Lock()
 		m.barred = true
 		m.mu.Unlock()

@@ -139,6 +139,7 @@ func Run(ctx context.Context, p *plan.Plan, o Options, done func(Result, error))
 	}
 	c.net.Watch.Stuck = func(node, peer int, count uint64, what string) {
 		c.record(history.Event{Kind: history.Stuck, Node: uint8(node), Peer: uint8(peer), Count: count, Text: what})
+		c.auditMemory()
 		c.record(history.Event{Kind: history.Ended})
 		finish()
 	}

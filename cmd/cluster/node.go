@@ -59,7 +59,8 @@ The client port refuses
 what web pages of other sites send, and requests by a name that could be such a page's: clients use an IP address, localhost, a host of
 --http or --peer, or a name that --allow-host gives.
 
-Exit codes: 0 stopped, 1 the replica diverged, 2 the disk or another part of the world failed, 3 it could not start.`,
+Exit codes: 0 stopped, 1 the replica diverged or failed its memory audit, 2 the disk or another part of the world
+failed, 3 it could not start.`,
 		Example: `  cluster node --id n1 --cluster-id demo --data ./n1 --raft 127.0.0.1:7001 --http 127.0.0.1:8001 \
     --peer n2=127.0.0.1:7002,127.0.0.1:8002 --peer n3=127.0.0.1:7003,127.0.0.1:8003`,
 		Args: arguments(0, 0),
@@ -220,7 +221,7 @@ func runNode(parent context.Context, config node.Config, lifeline io.Reader, tol
 	var diverged *fsm.DivergedError
 	var unfinished *node.UnfinishedError
 	switch {
-	case errors.As(reason, &diverged):
+	case errors.As(reason, &diverged), errors.As(reason, new(*fsm.AuditError)):
 		return &exitError{chaos.ExitDiverged, reason}
 	case reason == nil && errors.As(stopErr, &unfinished):
 		config.Logger.Info("stopped", "unfinished", unfinished)
@@ -241,6 +242,8 @@ func newTeller(config *node.Config, told io.Writer) (*real.Teller, error) {
 	if err != nil {
 		return nil, err
 	}
-	config.Wrap = teller.Wrap()
+	wrap := teller.Wrap()
+	wrap.Tracking = config.Wrap.Tracking
+	config.Wrap = wrap
 	return teller, nil
 }

@@ -25,7 +25,7 @@ func TestMain(m *testing.M) {
 	if sim.IsChild() {
 		main()
 	}
-	testscript.Main(m, map[string]func(){"cluster": main})
+	testscript.Main(m, map[string]func(){"cluster": mainOrPlanted})
 }
 
 // TestScripts runs testdata/script: the command as people use it.

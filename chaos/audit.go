@@ -1,0 +1,87 @@
+package chaos
+
+import (
+	"errors"
+	"fmt"
+	"strings"
+	"sync"
+	"time"
+
+	"github.com/lockstep-raft/lockstep/node"
+)
+
+// auditWithin bounds the full memory audit of a replica.
+const auditWithin = 10 * time.Minute
+
+// MemoryAudit is the outcome of comparing all live memory of one replica with its state, at the end of a run.
+type MemoryAudit struct {
+	Replica string `json:"replica"`
+	// Pages is the number of pages of a complete audit without a difference.
+	Pages uint64 `json:"pages"`
+	// Mismatch names the canister and page that differ. Incomplete is why the audit could not be done.
+	Mismatch   string `json:"mismatch,omitempty"`
+	Incomplete string `json:"incomplete,omitempty"`
+}
+
+// auditMemory audits all replicas concurrently. A run that has not settled cannot agree, and its replicas may hang. It
+// asks only those that have stopped, which answer at once whether the audit stopped them.
+func (r *run) auditMemory(settled bool) ([]MemoryAudit, error) {
+	client, err := node.NewClient(node.ClientConfig{Addresses: r.remote.addresses, Timeout: auditWithin})
+	if err != nil {
+		return nil, err
+	}
+	defer client.Close()
+	views := r.observer.Views()
+	audits := make([]MemoryAudit, len(views))
+	var asked sync.WaitGroup
+	for i, view := range views {
+		a := &audits[i]
+		a.Replica = view.Name
+		switch {
+		case !view.Reachable:
+			a.Incomplete = "it is unreachable"
+		case !settled && view.Report.Stopped == "":
+			a.Incomplete = "the replicas did not settle"
+		default:
+			asked.Go(func() { a.note(client.Audit(r.ctx, r.remote.addresses[i])) })
+		}
+	}
+	asked.Wait()
+	return audits, nil
+}
+
+func (a *MemoryAudit) note(report node.AuditReport, err error) {
+	a.Pages = report.Pages
+	if failed, ok := errors.AsType[*node.CallError](err); ok && errors.Is(err, node.ErrAuditMismatch) {
+		a.Mismatch = failed.Reason
+	} else if err != nil {
+		a.Incomplete = err.Error()
+	}
+}
+
+// auditFindings returns the differences that audits found, and the audits that are missing.
+func auditFindings(audits []MemoryAudit) (mismatches, missing []string) {
+	for _, a := range audits {
+		if a.Mismatch != "" {
+			mismatches = append(mismatches, a.Replica+": "+a.Mismatch)
+		} else if a.Incomplete != "" {
+			missing = append(missing, fmt.Sprintf("the memory of %s was not audited: %s", a.Replica, a.Incomplete))
+		}
+	}
+	return mismatches, missing
+}
+
+// writeAudits prints a line about the audits, if all of them passed.
+func (v Verdict) writeAudits(b *strings.Builder) {
+	var pages uint64
+	for _, a := range v.Audits {
+		if a.Mismatch != "" || a.Incomplete != "" {
+			return
+		}
+		pages += a.Pages
+	}
+	if len(v.Audits) > 0 {
+		fmt.Fprintf(b, "audited: all live memory of every replica equals its state, byte for byte (%s in all)\n",
+			count(pages, "page", "pages"))
+	}
+}

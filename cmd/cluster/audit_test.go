@@ -1,0 +1,46 @@
+package main
+
+import (
+	"fmt"
+	"os"
+
+	"github.com/spf13/cobra"
+
+	"github.com/lockstep-raft/lockstep/memstore"
+)
+
+// mainOrPlanted is the command in scripts. With PLANT=blind-tracker, the trackers of its replicas report no pages.
+func mainOrPlanted() {
+	if os.Getenv("PLANT") != "blind-tracker" || os.Args[1] != "node" {
+		main()
+	}
+	var o nodeOptions
+	c := &cobra.Command{SilenceUsage: true, SilenceErrors: true, RunE: func(c *cobra.Command, _ []string) error {
+		config, err := o.config(os.Stderr)
+		if err != nil {
+			return err
+		}
+		config.Wrap.Tracking = func(under memstore.Tracking) memstore.Tracking { return blindTracker{under} }
+		return runNode(c.Context(), config, os.Stdin, os.NewFile(3, "events"))
+	}}
+	o.register(c)
+	c.SetArgs(os.Args[2:])
+	if err := c.Execute(); err != nil {
+		fmt.Fprintln(os.Stderr, "error:", err)
+		os.Exit(1)
+	}
+}
+
+type blindTracker struct{ memstore.Tracking }
+
+func (b blindTracker) Track(m *memstore.Memory, c memstore.MemoryConfig) (memstore.Mechanism, error) {
+	under, err := b.Tracking.Track(m, c)
+	return blindMechanism{under}, err
+}
+
+type blindMechanism struct{ memstore.Mechanism }
+
+func (b blindMechanism) Collect(runs []memstore.PageRun) ([]memstore.PageRun, error) {
+	_, err := b.Mechanism.Collect(runs)
+	return runs, err
+}

@@ -1,0 +1,147 @@
+package fsm
+
+import (
+	"context"
+	"errors"
+	"fmt"
+
+	"github.com/lockstep-raft/lockstep/memstore"
+)
+
+// Replicas that share a tracker can lose the same dirty page and still have equal roots. The audit therefore compares
+// live memory with the page trie. Its budget counts pages, not time, so that a simulation repeats from its seed.
+const (
+	// auditRoundPages is the budget of a round. It grows by a page for every auditMessagesPerPage messages.
+	auditRoundPages      = 8
+	auditMessagesPerPage = 4
+	// auditLeastPages is the least that a slice is charged, for its system calls.
+	auditLeastPages = 32
+	// auditStepPages is how much a full audit reads before it lets a round run.
+	auditStepPages = 32 * memstore.AuditSlice
+)
+
+// AuditError reports that a canister's live memory is not what the state holds. It stops the machine.
+type AuditError struct {
+	Canister string
+	// Round is the last round that was applied. The difference may be older.
+	Round RoundNumber
+	*memstore.MismatchError
+}
+
+func (e *AuditError) Error() string {
+	return fmt.Sprintf("memory audit failed after round %d: canister %q: %v; dirty-page tracking has missed a write",
+		e.Round, e.Canister, e.MismatchError)
+}
+
+// Unwrap returns the mismatch.
+func (e *AuditError) Unwrap() error { return e.MismatchError }
+
+// AuditResult describes a full audit that found no difference.
+type AuditResult struct {
+	// Round is the newest round when the audit began. Every page was compared after it.
+	Round     RoundNumber `json:"round"`
+	Canisters int         `json:"canisters"`
+	Pages     uint64      `json:"pages"`
+}
+
+// auditCursor is the next page to audit.
+type auditCursor struct {
+	canister CanisterID
+	page     memstore.PageIndex
+}
+
+// rotation is the progress of the audit that accompanies rounds. It is not replicated.
+type rotation struct {
+	auditCursor
+	credit int // pages; negative while the last slice is being paid off
+}
+
+// auditSlices spends a round's budget on the state before that round.
+func (m *Machine) auditSlices(round *Round) error {
+	r := &m.rotation
+	for r.credit += auditRoundPages + len(round.Messages)/auditMessagesPerPage; r.credit > 0; {
+		pages, found, err := r.step(&m.state, memstore.AuditSlice)
+		if err != nil {
+			return err
+		}
+		if !found {
+			r.auditCursor = auditCursor{}
+		}
+		r.credit -= max(int(pages), auditLeastPages)
+	}
+	return nil
+}
+
+// step audits at most limit pages of one canister and moves on. found is false beyond the last canister.
+func (at *auditCursor) step(s *State, limit memstore.PageCount) (pages memstore.PageCount, found bool, err error) {
+	i, same := s.search(at.canister)
+	if i == len(s.canisters) {
+		return 0, false, nil
+	}
+	c := s.canisters[i]
+	if !same {
+		*at = auditCursor{canister: c.ID}
+	}
+	size := c.State.Memory.Size
+	left := size - min(size, memstore.PageCount(at.page))
+	if pages = min(left, limit); pages > 0 {
+		err = c.auditError(s.Round, c.live.Audit(at.page, pages))
+	}
+	if at.page += memstore.PageIndex(pages); pages == left {
+		*at = auditCursor{canister: c.ID + 1}
+	}
+	return pages, true, err
+}
+
+// auditError turns a mismatch in the canister's memory into an *AuditError, and returns other errors as they are.
+func (c *canisterRecord) auditError(round RoundNumber, err error) error {
+	if mismatch, ok := errors.AsType[*memstore.MismatchError](err); ok {
+		return &AuditError{Canister: c.Name, Round: round, MismatchError: mismatch}
+	}
+	return err
+}
+
+// auditOutgoing audits all of an instance that is about to be replaced: it is the only evidence of a missed write.
+func (w *roundWork) auditOutgoing(c *canisterRecord) error {
+	return c.auditError(w.next.Round-1, c.live.Audit(0, c.live.State().Memory.Size))
+}
+
+// Audit compares the live memory of every canister with the state, byte for byte. A difference is an *AuditError and
+// stops the machine. Any goroutine may call it. Rounds go on between its steps.
+func (m *Machine) Audit(ctx context.Context) (AuditResult, error) {
+	result := AuditResult{Round: m.Latest().Round}
+	for at := (auditCursor{}); ; {
+		pages, found, err := m.auditStep(ctx, &at)
+		if err != nil {
+			return AuditResult{}, err
+		}
+		if !found {
+			return result, nil
+		}
+		if result.Pages += uint64(pages); at.page == 0 {
+			result.Canisters++
+		}
+	}
+}
+
+// auditStep makes one step of a full audit between two rounds.
+func (m *Machine) auditStep(ctx context.Context, at *auditCursor) (memstore.PageCount, bool, error) {
+	select {
+	case m.instances <- struct{}{}:
+		defer func() { <-m.instances }()
+	case <-m.ended:
+	case <-ctx.Done():
+	}
+	if err := ctx.Err(); err != nil {
+		return 0, false, fmt.Errorf("memory audit: %w", err)
+	}
+	p, err := m.acquire() // fails once m.ended is closed
+	if err != nil {
+		return 0, false, err
+	}
+	pages, found, err := at.step(&p.state, auditStepPages)
+	if err = errors.Join(err, m.release(p)); err != nil {
+		return 0, false, m.stop(err)
+	}
+	return pages, found, nil
+}
