@@ -44,6 +44,7 @@ func (c *cluster) explain(ctx context.Context, v *check.Verdict) {
 	if len(c.seized) == 0 { // it was found when the run was over
 		c.seize(found)
 	}
+	c.seizeAudited()
 	x := &explanation{c: c, v: found, until: began + explainWithin, roots: map[fsm.RoundNumber]pagetrie.Hash{},
 		at: map[uint64]pagetrie.Hash{}}
 	lines, err := x.run(ctx)
@@ -53,7 +54,7 @@ func (c *cluster) explain(ctx context.Context, v *check.Verdict) {
 	for i := range lines { // the folders are gone when somebody reads this
 		lines[i] = strings.ReplaceAll(lines[i], c.home+"/", "")
 	}
-	found.Where, found.Searched = lines, processorTime()-began
+	found.Where, found.Searched = append(lines, c.auditLines()...), processorTime()-began
 }
 
 // explainContents puts into the violation that was found first what stands behind its numbers.

@@ -6,6 +6,7 @@ import (
 	"os"
 	"path/filepath"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	"github.com/hashicorp/raft"
@@ -43,6 +44,8 @@ type member struct {
 	applied uint64
 
 	wake chan struct{} // holds one: wanted has changed
+
+	failedAudit atomic.Pointer[failedAudit]
 }
 
 func newMember(c *cluster, number int, o plan.Options) *member {
@@ -224,7 +227,7 @@ func (m *member) ended(l *life, reason error) {
 	if errors.As(reason, &diverged) {
 		e = history.Event{Kind: history.Diverged, Round: uint64(diverged.Round), Root: diverged.Own, Text: reason.Error()}
 	} else if mismatch, found := errors.AsType[*fsm.AuditError](reason); found {
-		e = mismatchEvent(mismatch)
+		e = l.auditFailed(mismatch)
 	}
 	if e.Kind == history.Diverged {
 		m.mu.Lock()

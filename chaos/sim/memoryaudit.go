@@ -2,6 +2,8 @@ package sim
 
 import (
 	"errors"
+	"fmt"
+	"slices"
 
 	"github.com/lockstep-raft/lockstep/chaos/history"
 	"github.com/lockstep-raft/lockstep/fsm"
@@ -23,11 +25,44 @@ func (c *cluster) auditMemory() {
 		}
 		_, err := machine.Audit(l.ctx)
 		if mismatch, found := errors.AsType[*fsm.AuditError](err); found {
-			l.record(mismatchEvent(mismatch))
+			l.record(l.auditFailed(mismatch))
 		}
 	}
 }
 
-func mismatchEvent(e *fsm.AuditError) history.Event {
+// failedAudit is the evidence of a replica that its audit has stopped.
+type failedAudit struct {
+	*fsm.AuditError
+	state *witness // its last; nil if the machine was gone
+}
+
+// auditFailed keeps the evidence before the replica is closed, and returns the event to record.
+func (l *life) auditFailed(e *fsm.AuditError) history.Event {
+	if l.m.failedAudit.Load() == nil {
+		l.m.failedAudit.CompareAndSwap(nil, &failedAudit{e, l.witness(uint64(e.Round))})
+	}
 	return history.Event{Kind: history.Diverged, Round: uint64(e.Round), Text: e.Error()}
+}
+
+// seizeAudited adds the last states of replicas that their audits had ended before seize could ask them.
+func (c *cluster) seizeAudited() {
+	for _, m := range c.members {
+		f := m.failedAudit.Load()
+		held := slices.ContainsFunc(c.seized, func(w *witness) bool { return w.node == m.number && w.view != nil })
+		if f != nil && f.state != nil && !held {
+			c.seized = append(c.seized, f.state)
+		}
+	}
+}
+
+// auditLines describes the differences that audits have found.
+func (c *cluster) auditLines() (lines []string) {
+	for _, m := range c.members {
+		if f := m.failedAudit.Load(); f != nil {
+			lines = append(lines, fmt.Sprintf(
+				"canister %s, page %d, byte %d: node %d has %02x in live memory and %02x in its state",
+				f.Canister, f.Page, f.Offset, m.number, f.Live, f.Stored))
+		}
+	}
+	return lines
 }
