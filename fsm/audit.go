@@ -12,8 +12,8 @@ import (
 // live memory with the page trie. Its budget counts pages, not time, so that a simulation repeats from its seed.
 const (
 	// auditRoundPages is the budget of a round. It grows by a page for every auditMessagesPerPage messages.
-	auditRoundPages      = 8
-	auditMessagesPerPage = 4
+	auditRoundPages      = 16
+	auditMessagesPerPage = 2
 	// auditLeastPages is the least that a slice is charged, for its system calls.
 	auditLeastPages = 32
 	// auditStepPages is how much a full audit reads before it lets a round run.
