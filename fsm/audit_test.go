@@ -1,3 +1,5 @@
+//go:build cgo
+
 package fsm
 
 import (
@@ -32,7 +34,9 @@ type losingMechanism struct{ memstore.Mechanism }
 
 func (l losingMechanism) Collect(runs []memstore.PageRun) ([]memstore.PageRun, error) {
 	runs, err := l.Mechanism.Collect(runs)
-	return slices.DeleteFunc(runs, func(r memstore.PageRun) bool { return r.Start <= lostPage && lostPage < r.End }), err
+	return slices.DeleteFunc(runs, func(r memstore.PageRun) bool {
+		return r.Start <= lostPage && lostPage < r.End
+	}), err
 }
 
 func twoScripts(t *testing.T, cfg Config) *replica {

@@ -215,7 +215,8 @@ func TestMemoryModel(t *testing.T) {
 		for seed := range seeds {
 			t.Run(fmt.Sprint(seed), func(t *testing.T) {
 				defer t.Logf("repeat: LOCKSTEP_PROGRAMS=%d go test ./fsm -run '%s$'", seeds, t.Name())
-				m := &memoryModel{replica: newReplica(t, cfg), rand: rand.New(rand.NewPCG(seed, 0)), module: scriptModule(t)}
+				m := &memoryModel{replica: newReplica(t, cfg), module: scriptModule(t)}
+				m.rand = rand.New(rand.NewPCG(seed, 0))
 				for m.memory == nil { // an installation may trap too
 					m.change(KindInstall, canister.MemoryByModules)
 				}

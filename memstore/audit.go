@@ -27,7 +27,7 @@ func (m *Memory) Audit(from PageIndex, n PageCount) error {
 	start := min(PageCount(from), m.tracked)
 	for end := start + min(n, m.tracked-start); start < end; start += AuditSlice {
 		a := auditor{m: m}
-		err := m.tracker.inspect(PageRun{uint32(start), uint32(min(start+AuditSlice, end))}, a.read)
+		err := m.between.inspect(PageRun{uint32(start), uint32(min(start+AuditSlice, end))}, a.read)
 		a.unmapFiles()
 		if err = cmp.Or(a.err, err); err != nil {
 			return m.fail("audit", err)

@@ -37,7 +37,10 @@ func (t *enduring) after(err error) error {
 	return t.Mechanism.Attach()
 }
 
-func (t *enduring) Attach() error { return t.after(t.Mechanism.Attach()) }
+func (t *enduring) Attach() error {
+	t.m.between = t
+	return t.after(t.Mechanism.Attach())
+}
 
 func (t *enduring) begin() error { return t.after(t.Mechanism.begin()) }
 
@@ -60,7 +63,9 @@ func (t *enduring) committed(changed []PageIndex, grown PageCount) error {
 	return t.after(t.Mechanism.committed(changed, grown))
 }
 
-func (t *enduring) resized(grown PageCount) error { return t.after(t.Mechanism.resized(grown)) }
+func (t *enduring) resized(grown PageCount) error {
+	return t.after(t.Mechanism.(idleMechanism).resized(grown))
+}
 
 func (t *enduring) Rollback() error { return t.after(t.Mechanism.Rollback()) }
 

@@ -48,6 +48,12 @@ func (r *refusing) committed(changed []PageIndex, grown PageCount) error {
 func (r *refusing) advance(pages []PageIndex) error {
 	return r.try(func() error { return r.Mechanism.advance(pages) })
 }
+func (r *refusing) resized(grown PageCount) error {
+	return r.try(func() error { return r.Mechanism.(idleMechanism).resized(grown) })
+}
+func (r *refusing) inspect(pages PageRun, read func(PageRun)) error {
+	return r.try(func() error { return r.Mechanism.(idleMechanism).inspect(pages, read) })
+}
 func (r *refusing) Collect(runs []PageRun) (found []PageRun, err error) {
 	if _, ok := r.Mechanism.(*faulting); ok { // its limits are met in the signal handler
 		return r.Mechanism.Collect(runs)

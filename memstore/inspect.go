@@ -4,7 +4,7 @@ package memstore
 
 import "golang.org/x/sys/unix"
 
-// This file has Mechanism.inspect of every tracker. The page tables decide only what is unmapped after it was read.
+// This file has the method inspect of every tracker. The page tables decide only what is unmapped after it was read.
 
 func (t *comparing) inspect(r PageRun, read func(PageRun)) error { return t.m.inspectUnarmed(r, read) }
 
@@ -13,7 +13,7 @@ func (t *copying) inspect(r PageRun, read func(PageRun)) error { return t.m.insp
 func (t *marking) inspect(r PageRun, read func(PageRun)) error { return t.m.inspectArmed(r, read) }
 
 func (t *enduring) inspect(r PageRun, read func(PageRun)) error {
-	return t.after(t.Mechanism.inspect(r, read))
+	return t.after(t.Mechanism.(idleMechanism).inspect(r, read))
 }
 
 func (t *adaptive) inspect(r PageRun, read func(PageRun)) error {

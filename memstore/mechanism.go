@@ -21,20 +21,27 @@ type Mechanism interface {
 	// committed follows Collect when the message's changes are in m.version. Pages from grown on are new to the
 	// tracker. changed are the pages that differ from the version before.
 	committed(changed []PageIndex, grown PageCount) error
-	// resized starts tracking the pages from grown on, which were added between messages, possibly before the first.
-	resized(grown PageCount) error
 	// Rollback puts back the bytes of every page written since begin. Collect was not called.
 	Rollback() error
 	// abandon ends a message that is neither kept nor put back; only detach follows.
 	abandon()
 	// advance brings pages to m.version, which is already the new one. All of them are below m.size.
 	advance(pages []PageIndex) error
-	// inspect calls read, between messages, for all pages of r that have live bytes. It leaves tracking and resident
-	// memory as they were. r is not empty and has at most AuditSlice pages.
-	inspect(r PageRun, read func(PageRun)) error
 	// detach stops tracking; the range's contents no longer matter.
 	detach() error
 }
+
+// idleMechanism is the work of every tracker between messages that bypasses layers. It is not part of Mechanism, whose
+// method set is released.
+type idleMechanism interface {
+	// resized starts tracking the pages from grown on, which were added between messages, possibly before the first.
+	resized(grown PageCount) error
+	// inspect calls read for all pages of r that have live bytes. It leaves tracking and resident memory as they were.
+	// r is not empty and has at most AuditSlice pages.
+	inspect(r PageRun, read func(PageRun)) error
+}
+
+var _ = []idleMechanism{(*faulting)(nil), (*copying)(nil), (*marking)(nil), (*adaptive)(nil), (*comparing)(nil)}
 
 // mechanisms are what the trackers' names stand for.
 var mechanisms = map[Tracker]func(*Memory) Mechanism{

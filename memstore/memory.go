@@ -83,6 +83,7 @@ type Memory struct {
 
 	store    *Store
 	tracker  Mechanism
+	between  idleMechanism // tracker without its layers
 	base     uintptr
 	mem      []byte // the reserved range; what is above size is not accessible
 	reserved PageCount
@@ -278,7 +279,7 @@ func (m *Memory) Resize(size PageCount) error {
 	}
 	old := m.size
 	m.size, m.tracked = size, size
-	if err := m.tracker.resized(old); err != nil {
+	if err := m.between.resized(old); err != nil {
 		return m.fail("resize", err)
 	}
 	return nil
