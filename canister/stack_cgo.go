@@ -1,6 +1,7 @@
 package canister
 
 /*
+#cgo linux LDFLAGS: -Wl,-wrap,pthread_create
 #include <pthread.h>
 #include <stddef.h>
 

@@ -11,6 +11,7 @@ import (
 
 	"github.com/hashicorp/raft"
 
+	"github.com/lockstep-raft/lockstep/internal/hostlimit"
 	"github.com/lockstep-raft/lockstep/raftguard"
 	"github.com/lockstep-raft/lockstep/snapshot"
 )
@@ -230,7 +231,7 @@ func (c *checkpointer) take() (round uint64, ok bool) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	if err != nil {
-		c.failure = err.Error()
+		c.failure = hostlimit.Explain(err).Error()
 		c.metrics.checkpointsFailed.Inc()
 		c.metrics.checkpointsNotTaken.Add(1)
 		c.logger.Error("checkpoint failed; the log grows until one succeeds", "round", round, "err", err)
@@ -254,7 +255,7 @@ func (c *checkpointer) status() CheckpointStatus {
 		Failed: c.metrics.checkpointsNotTaken.Load()}
 	metas, err := c.store.List()
 	if err != nil {
-		s.Failure = err.Error()
+		s.Failure = hostlimit.Explain(err).Error()
 	}
 	s.Count = len(metas)
 	if s.Count > 0 {

@@ -14,6 +14,7 @@ import (
 	"github.com/hashicorp/raft"
 
 	"github.com/lockstep-raft/lockstep/canister/systemapi"
+	"github.com/lockstep-raft/lockstep/internal/hostlimit"
 )
 
 // Bounds of what a node keeps of its log in memory, for cluster logs.
@@ -189,6 +190,10 @@ func (n *noted) Handle(ctx context.Context, r slog.Record) error {
 		n.text.mu.Unlock()
 		if err != nil {
 			return err
+		}
+		if r.Level >= slog.LevelWarn {
+			advice := hostlimit.Advice(text)
+			text, r.Message = text+advice, r.Message+advice
 		}
 		n.book.add(LogLine{Time: r.Time, Level: r.Level.String(), Text: text})
 	}

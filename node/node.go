@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"github.com/lockstep-raft/lockstep/fsm"
+	"github.com/lockstep-raft/lockstep/internal/hostlimit"
 	"github.com/lockstep-raft/lockstep/raftguard"
 	"github.com/lockstep-raft/lockstep/snapshot"
 )
@@ -208,7 +209,7 @@ func (n *Node) run(r *replica) {
 
 func (n *Node) become(s State, reason error) {
 	n.mu.Lock()
-	n.state, n.reason = s, reason
+	n.state, n.reason = s, hostlimit.Explain(reason)
 	n.mu.Unlock()
 	n.metrics.setState(n.cfg.shown(s))
 }

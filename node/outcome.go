@@ -6,6 +6,8 @@ import (
 	"net/http"
 
 	"github.com/hashicorp/raft"
+
+	"github.com/lockstep-raft/lockstep/internal/hostlimit"
 )
 
 // Outcome says what a failed request has done. A request that did not fail has a result instead.
@@ -116,7 +118,7 @@ func (s *server) count(name string, err error) {
 
 // fail answers a call that has no result. Where a leader is known it is named.
 func (s *server) fail(w http.ResponseWriter, code int, err error) {
-	answer := failure{Error: err.Error(), Outcome: OutcomeOf(err)}
+	answer := failure{Error: hostlimit.Explain(err).Error(), Outcome: OutcomeOf(err)}
 	if code == http.StatusServiceUnavailable || code == http.StatusTooManyRequests {
 		w.Header().Set("Retry-After", "1")
 		if r := s.node.current(); r != nil && !errors.Is(err, errSilent) {

@@ -5,7 +5,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"log/slog"
+	"log"
 	"net"
 	"net/http"
 	"runtime"
@@ -65,7 +65,7 @@ func newServer(n *Node) (*server, error) {
 			DialContext: (&net.Dialer{Timeout: n.cfg.PeerTimeout}).DialContext}}}
 	s.http = &http.Server{BaseContext: func(net.Listener) context.Context { return ctx }, Handler: s.guarded(s.timed(s.routes())), MaxHeaderBytes: maxHeaderBytes, ReadHeaderTimeout: headerTimeout,
 		IdleTimeout: idleTimeout, WriteTimeout: headerTimeout, // timed gives each request its own
-		ErrorLog: slog.NewLogLogger(n.logger.Handler(), slog.LevelDebug)}
+		ErrorLog: log.New(httpLog{n.logger}, "", 0)}
 	closeUnusedAtShutdown(s.http)
 	s.secure(ctx)
 	n.metrics.registry.MustRegister(gauges{n})

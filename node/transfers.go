@@ -5,6 +5,7 @@ import (
 	"sync"
 	"time"
 
+	"github.com/lockstep-raft/lockstep/internal/hostlimit"
 	"github.com/lockstep-raft/lockstep/snapshot"
 )
 
@@ -142,7 +143,7 @@ func (t *transfer) end(err error) {
 	t.measure()
 	t.report.State, t.report.Remaining = transferDone, 0
 	if err != nil {
-		t.report.State, t.report.Reason = transferFailed, err.Error()
+		t.report.State, t.report.Reason = transferFailed, hostlimit.Explain(err).Error()
 	}
 	r := t.report
 	t.book.mu.Unlock()

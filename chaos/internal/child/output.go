@@ -4,6 +4,8 @@ import (
 	"bytes"
 	"os"
 	"strings"
+
+	"github.com/lockstep-raft/lockstep/internal/hostlimit"
 )
 
 // output is what one process prints. It goes to the log file, and its end is kept in memory: on a full disk the file holds nothing
@@ -40,7 +42,7 @@ type Words struct {
 func (w Words) Reason() string {
 	for _, text := range []string{w.Panic, w.Error, w.Last} {
 		if text != "" {
-			return text
+			return text + hostlimit.Advice(text)
 		}
 	}
 	return ""

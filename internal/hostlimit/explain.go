@@ -1,0 +1,71 @@
+package hostlimit
+
+import (
+	"fmt"
+	"strings"
+)
+
+// marker begins the advice. A text that has it is not explained again, also if it comes from another process.
+const marker = "host limit: "
+
+// limits lists symptoms in lower case. The first match wins.
+var limits = []struct {
+	symptoms []string
+	advice   string
+}{
+	{[]string{"too many open files in system"}, "open files of all processes; raise sysctl fs.file-max"},
+	{[]string{"too many open files"}, "open files; raise ulimit -n, or LimitNOFILE under systemd"},
+	{[]string{"file too large"}, "file size; raise ulimit -f, or LimitFSIZE under systemd"},
+	{[]string{"disk quota exceeded"}, "disk quota; free space or raise the quota (quota -s)"},
+	{[]string{"no space left on device"}, "disk space or inodes; free some (df -h, df -i)"},
+	{[]string{"pthread_create failed"}, threads},
+	{[]string{"failed to create new os thread"}, threads},
+	{[]string{"fork/exec", "resource temporarily unavailable"}, threads},
+	{[]string{"cannot allocate memory"}, memory},
+	{[]string{"fatal error", "out of memory"}, memory},
+	{[]string{"this machine is short of memory"}, memory},
+}
+
+const (
+	threads = "threads and processes; raise ulimit -u, or TasksMax under systemd (pids.max)"
+	// The kernel answers ENOMEM for all of these.
+	memory = "address space (ulimit -v and -d), mappings (sysctl vm.max_map_count) or memory (vm.overcommit_memory)"
+)
+
+// Advice returns the words to append to an error's text, or "" if it shows no limit of the host.
+func Advice(text string) string {
+	text = strings.ToLower(text)
+	if strings.Contains(text, marker) {
+		return ""
+	}
+	for _, l := range limits {
+		if !containsAll(text, l.symptoms) {
+			continue
+		}
+		if l.advice == memory {
+			return "; " + marker + memoryAdvice()
+		}
+		return "; " + marker + l.advice
+	}
+	return ""
+}
+
+// Explain wraps err with its Advice. It returns err itself if there is none.
+func Explain(err error) error {
+	if err == nil {
+		return nil
+	}
+	if advice := Advice(err.Error()); advice != "" {
+		return fmt.Errorf("%w%s", err, advice)
+	}
+	return err
+}
+
+func containsAll(text string, parts []string) bool {
+	for _, part := range parts {
+		if !strings.Contains(text, part) {
+			return false
+		}
+	}
+	return true
+}
