@@ -17,6 +17,7 @@ import (
 	"github.com/hashicorp/raft"
 
 	"github.com/lockstep-raft/lockstep/fsm"
+	"github.com/lockstep-raft/lockstep/internal/hostlimit"
 	"github.com/lockstep-raft/lockstep/internal/outbox"
 	"github.com/lockstep-raft/lockstep/internal/plaintext"
 )
@@ -44,6 +45,8 @@ type stream struct {
 	// bytes are those of the messages without an outcome. freed holds a token when they have become fewer.
 	bytes atomic.Int64
 	freed chan struct{}
+
+	replies *replyWindow
 }
 
 // messages is POST /v1/messages.
@@ -66,7 +69,8 @@ func (s *server) messages(w http.ResponseWriter, r *http.Request) {
 	client := newDuplex(ctx, w, r)
 	defer client.close()
 	st := &stream{server: s, ctx: ctx, out: outbox.New(), caller: r.Header.Get(headerCaller), usual: usual,
-		jobs: make(chan func()), reading: make(chan struct{}, streamQueries), encoding: make(chan struct{}, 1), freed: make(chan struct{}, 1)}
+		replies: newReplyWindow(),
+		jobs:    make(chan func()), reading: make(chan struct{}, streamQueries), encoding: make(chan struct{}, 1), freed: make(chan struct{}, 1)}
 	var reader sync.WaitGroup
 	reader.Go(func() { st.serve(client, cancel) })
 	if _, err := io.Copy(client, st.out); err == nil { // a client that has left is told nothing
@@ -138,6 +142,7 @@ func (st *stream) take(rep *replica, line *messageLine) error {
 	if err := st.reserve(size); err != nil {
 		return err
 	}
+	share := st.replies.reserve(msg.Method)
 	ctx, cancel := context.WithTimeout(st.ctx, limit)
 	var p *proposal
 	if !line.Query {
@@ -150,18 +155,37 @@ func (st *stream) take(rep *replica, line *messageLine) error {
 	}
 	st.employ(func() {
 		defer st.release(size)
+		defer share.release()
 		defer cancel()
+		answer := func(a Answer, err error) {
+			share.settle(&a)
+			st.answer(line, a, err)
+		}
 		switch {
 		case err != nil:
-			st.answer(line, Answer{}, err)
+			answer(Answer{}, err)
 		case line.Query:
-			st.query(ctx, rep, line, fsm.Query{Canister: msg.Canister, Method: msg.Method, Arg: msg.Arg, Caller: msg.Caller})
+			st.query(ctx, rep, fsm.Query{Canister: msg.Canister, Method: msg.Method, Arg: msg.Arg, Caller: msg.Caller}, answer)
 		default:
-			a, err := rep.batcher.wait(ctx, p)
-			st.answer(line, a, err)
+			if p.endsPending(ctx) { // its canister may be waiting for a later line
+				share.release()
+			}
+			answer(rep.batcher.wait(ctx, p))
 		}
 	})
 	return nil
+}
+
+// endsPending waits for the proposal's round, and reports whether the message is still pending after it. It leaves the
+// result for batcher.wait.
+func (p *proposal) endsPending(ctx context.Context) bool {
+	select {
+	case r := <-p.done:
+		p.done <- r
+		return r.err == nil && r.answer.Status == fsm.StatusPending
+	case <-ctx.Done():
+		return false
+	}
 }
 
 // reserve waits until the window has room for a message's bytes, and takes them from the node's budget.
@@ -204,7 +228,7 @@ func (st *stream) employ(job func()) {
 	})
 }
 
-func (st *stream) query(ctx context.Context, rep *replica, line *messageLine, q fsm.Query) {
+func (st *stream) query(ctx context.Context, rep *replica, q fsm.Query, answer func(Answer, error)) {
 	var a Answer
 	err := rep.waitLinearizable(ctx)
 	if err == nil {
@@ -214,7 +238,7 @@ func (st *stream) query(ctx context.Context, rep *replica, line *messageLine, q 
 			err = refused(err)
 		}
 	}
-	st.answer(line, a, err)
+	answer(a, err)
 }
 
 // answer writes a message's outcome, and counts it as a request.
@@ -232,7 +256,7 @@ func (st *stream) answer(line *messageLine, a Answer, err error) {
 		out.Response = newResponse(st.node.cfg.ID, a)
 	} else {
 		out.Code, err = explain(err)
-		out.Error, out.Outcome = err.Error(), OutcomeOf(err)
+		out.Error, out.Outcome = hostlimit.Explain(err).Error(), OutcomeOf(err)
 	}
 	_, _ = st.out.Write(jsonLine(&out)) // a client that has left is told nothing
 }
