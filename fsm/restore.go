@@ -83,8 +83,9 @@ func (w *world) mapMemory(memory *snapshot.MemoryFile) (memstore.Version, error)
 	first := make([]pagetrie.Value, len(memory.Layers))
 	for i, layer := range memory.Layers {
 		area := memstore.PageArea{File: layer.File, Offset: layer.DataOffset, Pages: memstore.PageCount(layer.Len()),
-			Hash:    func(i memstore.PageCount) pagetrie.Hash { return layer.Hash(uint64(i)) },
-			Damaged: func(i memstore.PageCount) error { return memory.DamagedPage(layer, uint64(i)) }}
+			Contents: layer.Contents(),
+			Hash:     func(i memstore.PageCount) pagetrie.Hash { return layer.Hash(uint64(i)) },
+			Damaged:  func(i memstore.PageCount) error { return memory.DamagedPage(layer, uint64(i)) }}
 		var err error
 		if first[i], err = pages.AddFile(area); err != nil {
 			return memstore.Version{}, fmt.Errorf("map memory %s: %w", memory.Name, err)

@@ -3,6 +3,8 @@
 package memstore
 
 import (
+	"errors"
+	"io"
 	"os"
 	"unsafe"
 
@@ -106,9 +108,26 @@ func (a *arena) drainSlab(slab uint32) {
 	_ = madviseRaw(a.slabAddr(slab), slabBytes, unix.MADV_DONTNEED)
 }
 
-// mapFile maps a file's pages to its slabs. from is b.file under another descriptor.
-func (a *arena) mapFile(b *backing, _ *os.File) error {
+// mapFile maps a file's pages to its slabs. Without a descriptor it copies them.
+func (a *arena) mapFile(b *backing, from io.ReaderAt) error {
+	if b.file == nil {
+		return a.copyFile(b, from)
+	}
 	return mmapFixed(a.slabAddr(b.firstSlab), uintptr(b.pages.Bytes()), unix.PROT_READ, unix.MAP_SHARED, int(b.file.Fd()), b.off)
+}
+
+// copyFile reads a file's pages into its slabs. It opens whole slabs, so that the kernel merges neighbouring mappings.
+func (a *arena) copyFile(b *backing, from io.ReaderAt) error {
+	addr, length := a.slabAddr(b.firstSlab), uintptr(b.slabCount)*slabBytes
+	if err := mmapFixed(addr, length, unix.PROT_READ|unix.PROT_WRITE, unix.MAP_PRIVATE, -1, 0); err != nil {
+		return err
+	}
+	_ = madviseRaw(addr, length, unix.MADV_NOHUGEPAGE) // or a file of one page would take 2 MiB
+	pages := bytesAt(addr, uintptr(b.pages.Bytes()))
+	if n, err := from.ReadAt(pages, b.off); n < len(pages) {
+		return errors.Join(err, a.unmapFile(b))
+	}
+	return nil
 }
 
 // unmapFile makes its slabs as if they were new.

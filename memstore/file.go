@@ -2,6 +2,7 @@ package memstore
 
 import (
 	"fmt"
+	"io"
 	"os"
 	"sync/atomic"
 
@@ -18,6 +19,15 @@ type PageArea struct {
 	Hash func(i PageCount) pagetrie.Hash
 	// Damaged makes the error to report when page i has not that hash; nil for one that names file and offset.
 	Damaged func(i PageCount) error
+	// Contents is read instead if File is nil. The pages are then copied, and need no descriptor or mapping.
+	Contents io.ReaderAt
+}
+
+func (a *PageArea) name() string {
+	if a.File == nil {
+		return "(copied)"
+	}
+	return a.File.Name()
 }
 
 // AddFile maps a page area read-only into the Store. Page i gets the handle first+i; nothing is copied, and memories that
@@ -29,17 +39,20 @@ type PageArea struct {
 func (s *Store) AddFile(a PageArea) (first pagetrie.Value, err error) {
 	defer func() {
 		if err != nil {
-			err = fmt.Errorf("add file %s: %w", a.File.Name(), err)
+			err = fmt.Errorf("add file %s: %w", a.name(), err)
 		}
 	}()
 	if err := checkPageArea(a.File, a.Offset, a.Pages); err != nil {
 		return 0, err
 	}
-	own, err := ownFile(a.File)
-	if err != nil {
-		return 0, err
+	var own *os.File
+	if a.File != nil {
+		a.Contents = a.File
+		if own, err = ownFile(a.File); err != nil {
+			return 0, err
+		}
 	}
-	b := &backing{file: own, name: a.File.Name(), off: a.Offset, pages: a.Pages, hash: a.Hash, damaged: a.Damaged, live: a.Pages}
+	b := &backing{file: own, name: a.name(), off: a.Offset, pages: a.Pages, hash: a.Hash, damaged: a.Damaged, live: a.Pages}
 	b.slabCount = uint32((a.Pages + chunkPages - 1) / chunkPages)
 	if b.hash != nil {
 		b.proven = make([]atomic.Uint32, (a.Pages+31)/32)
@@ -47,7 +60,7 @@ func (s *Store) AddFile(a PageArea) (first pagetrie.Value, err error) {
 
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	if first, err = s.mapFileLocked(b, a.File); err != nil {
+	if first, err = s.mapFileLocked(b, a.Contents); err != nil {
 		_ = own.Close()
 		return 0, err
 	}
@@ -58,12 +71,15 @@ func (s *Store) AddFile(a PageArea) (first pagetrie.Value, err error) {
 }
 
 func checkPageArea(f *os.File, off int64, pages PageCount) error {
+	if off < 0 || off%PageSize != 0 || pages == 0 || pages > 1<<32-1 {
+		return fmt.Errorf("page area at %d of %d pages is no page area", off, pages)
+	}
+	if f == nil {
+		return nil // copying finds a short file
+	}
 	info, err := f.Stat()
 	if err != nil {
 		return err
-	}
-	if off < 0 || off%PageSize != 0 || pages == 0 || pages > 1<<32-1 {
-		return fmt.Errorf("page area at %d of %d pages is no page area", off, pages)
 	}
 	if end := off + int64(pages.Bytes()); info.Size() < end {
 		return fmt.Errorf("page area ends at %d, the file at %d", end, info.Size())
@@ -71,7 +87,7 @@ func checkPageArea(f *os.File, off int64, pages PageCount) error {
 	return nil
 }
 
-func (s *Store) mapFileLocked(b *backing, from *os.File) (pagetrie.Value, error) {
+func (s *Store) mapFileLocked(b *backing, from io.ReaderAt) (pagetrie.Value, error) {
 	if s.closed {
 		return 0, ErrClosed
 	}

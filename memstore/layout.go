@@ -71,7 +71,7 @@ func newLayout(m *Memory, like *Memory) *layout {
 }
 
 func (l *layout) add(e extent) {
-	if e.count >= minExtent {
+	if e.count >= minExtent && e.file.file != nil {
 		l.extents = append(l.extents, e)
 		return
 	}

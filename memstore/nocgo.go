@@ -2,7 +2,10 @@
 
 package memstore
 
-import "os"
+import (
+	"io"
+	"os"
+)
 
 // Tracking is how memories find what was written; without cgo there are none.
 type Tracking interface{ tracks() }
@@ -50,7 +53,7 @@ func (a *arena) touchSlab(slab uint32) {
 func (a *arena) drainSlab(uint32) {}
 
 // mapFile reads a file's pages into its slabs.
-func (a *arena) mapFile(b *backing, from *os.File) error {
+func (a *arena) mapFile(b *backing, from io.ReaderAt) error {
 	for i := range b.slabCount {
 		slab := make([]byte, min(slabBytes, b.pages.Bytes()-uint64(i)*slabBytes))
 		if _, err := from.ReadAt(slab, b.off+int64(i)*slabBytes); err != nil {

@@ -300,6 +300,9 @@ func openMemory(open layerOpener, dir string, e *MemoryEntry) (*MemoryFile, erro
 	m := &MemoryFile{Name: e.Name, Size: e.Size, Root: e.Root}
 	for _, f := range e.Layers {
 		p, err := open(f)
+		if err == nil {
+			err = p.retain()
+		}
 		if err != nil {
 			m.close()
 			return nil, err

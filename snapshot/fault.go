@@ -6,7 +6,8 @@ import (
 	"io"
 	"io/fs"
 	"path/filepath"
-	"syscall"
+
+	"github.com/lockstep-raft/lockstep/internal/hostlimit"
 )
 
 // Damage says that a file of a checkpoint is not what was written: the checkpoint must not be used. It is told apart from
@@ -64,10 +65,8 @@ func openFile(fsys FS, path string) (File, error) {
 		return nil, &Damage{File: path, Fault: "the file is missing"}
 	case errors.Is(err, errNoFile):
 		return nil, &Damage{File: path, Fault: errNoFile.Error()}
-	case errors.Is(err, syscall.EMFILE):
-		return nil, fmt.Errorf("open checkpoint file: %w: raise the limit of open files (ulimit -n, or LimitNOFILE under systemd)", err)
 	case err != nil:
-		return nil, fmt.Errorf("open checkpoint file: %w", err)
+		return nil, fmt.Errorf("open checkpoint file: %w", hostlimit.Explain(err))
 	}
 	return f, nil
 }

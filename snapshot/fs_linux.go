@@ -50,3 +50,10 @@ func beginWriteout(f File, off, n int64) {
 
 // yieldToOthers gives the calling thread a low priority.
 func yieldToOthers() { _ = unix.Setpriority(unix.PRIO_PROCESS, 0, besideNice) }
+
+// mapFile returns the contents of f. They stay readable after f is closed, until unmapFile.
+func mapFile(f *os.File, size int64) ([]byte, error) {
+	return unix.Mmap(int(f.Fd()), 0, int(size), unix.PROT_READ, unix.MAP_SHARED)
+}
+
+func unmapFile(data []byte) error { return unix.Munmap(data) }

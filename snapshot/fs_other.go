@@ -23,3 +23,10 @@ func beginWriteout(File, int64, int64) {}
 
 // yieldToOthers does nothing: there are no priorities here.
 func yieldToOthers() {}
+
+func mapFile(f *os.File, size int64) ([]byte, error) {
+	data := make([]byte, size)
+	return data, readFull(f, f.Name(), data, 0)
+}
+
+func unmapFile([]byte) error { return nil }

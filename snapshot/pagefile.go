@@ -13,7 +13,7 @@ import (
 // be used by several goroutines.
 type PageFile struct {
 	Entry      FileEntry
-	File       *os.File // nil if the store's FS is not the operating system's; owned by the Checkpoint
+	File       *os.File // owned by the Checkpoint; nil if descriptors are scarce or the FS is not OS: use Contents
 	DataOffset int64    // of the first stored page, a multiple of PageSize
 
 	path   string

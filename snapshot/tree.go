@@ -207,6 +207,9 @@ func (c *Checkpoint) openTrees(fsys FS, whole bool) error {
 					return &Damage{File: join(c.Dir, manifestName), Fault: fmt.Sprintf("memory %q: a layer has no tree records", m.Name)}
 				}
 				f, err := openSized(fsys, path, int64(t.Length()))
+				if err == nil {
+					f, err = retainFile(f, int64(t.Length()))
+				}
 				if err != nil {
 					return err
 				}

@@ -3,9 +3,12 @@ package snapshot
 import (
 	"errors"
 	"fmt"
+
+	"github.com/lockstep-raft/lockstep/internal/hostlimit"
 )
 
-// syncBatch is how many page files are synced together. A sink keeps at most two batches open.
+// syncBatch is how many page files are synced together, unless descriptors are scarce. A sink keeps at most two
+// batches open.
 const syncBatch = 128
 
 // unsynced holds the page files of a temporary folder that are written and not yet durable. Each file gets its own fsync, on the
@@ -18,7 +21,7 @@ type unsynced struct {
 
 // add takes over an open file, also if it fails. Its error may be that of an earlier file.
 func (u *unsynced) add(f File) error {
-	if u.files = append(u.files, f); len(u.files) < syncBatch {
+	if u.files = append(u.files, f); len(u.files) < min(syncBatch, hostlimit.OpenFiles()/8) {
 		return nil
 	}
 	if err := u.await(); err != nil {

@@ -1,0 +1,145 @@
+package snapshot
+
+import (
+	"bytes"
+	"fmt"
+	"io"
+	"io/fs"
+	"os"
+	"runtime/debug"
+	"sync"
+	"sync/atomic"
+	"syscall"
+
+	"github.com/lockstep-raft/lockstep/internal/hostlimit"
+)
+
+// An opened checkpoint must stay readable after its folder is removed, and it may have more files than the process may
+// open. So only a budget of files keep their descriptors. The others are mapped, or read if they are small, and closed.
+const (
+	spareDescriptors = 512      // for connections, the log, and the checkpoint that is being written
+	maxHeldFiles     = 8192     // restoring maps each, which takes two entries of vm.max_map_count
+	maxMappedFiles   = 16384    // a quarter of the default vm.max_map_count
+	largeFileBytes   = 1 << 20  // smaller files leave half of the budget to larger ones
+	smallFileBytes   = 16 << 10 // not worth a mapping
+)
+
+// heldFiles and mappedFiles count over all opened checkpoints of the process.
+var heldFiles, mappedFiles fileCount
+
+type fileCount struct{ atomic.Int64 }
+
+// take counts one more file, unless that would exceed the budget.
+func (c *fileCount) take(budget int) bool {
+	if c.Add(1) > int64(budget) {
+		c.Add(-1)
+		return false
+	}
+	return true
+}
+
+// retainFile takes over f, also if it fails, and returns a file with the same contents that may stay open for long.
+func retainFile(f File, size int64) (File, error) {
+	o, ok := f.(*os.File)
+	if !ok {
+		return f, nil
+	}
+	budget := min((hostlimit.OpenFiles()-spareDescriptors)/4, maxHeldFiles) // restoring duplicates each descriptor
+	if size < largeFileBytes {
+		budget /= 2
+	}
+	if heldFiles.take(budget) {
+		return &heldFile{File: o}, nil
+	}
+	defer o.Close() // only read from
+	return detachFile(o, size)
+}
+
+// heldFile is an open file that counts in heldFiles.
+type heldFile struct {
+	*os.File
+	closed atomic.Bool
+}
+
+func (f *heldFile) Close() error {
+	if !f.closed.Swap(true) {
+		heldFiles.Add(-1)
+	}
+	return f.File.Close()
+}
+
+// detachedFile is a read-only File without a descriptor.
+type detachedFile struct {
+	info   fs.FileInfo
+	mapped bool
+
+	mu   sync.RWMutex // keeps Close from unmapping data during a read
+	data []byte       // nil after Close
+}
+
+func detachFile(f *os.File, size int64) (File, error) {
+	info, err := f.Stat()
+	if err != nil {
+		return nil, fmt.Errorf("open checkpoint file: %w", err)
+	}
+	if size > smallFileBytes && mappedFiles.take(maxMappedFiles) {
+		data, err := mapFile(f, size)
+		if err != nil {
+			mappedFiles.Add(-1)
+			return nil, fmt.Errorf("map checkpoint file %s: %w", f.Name(), err)
+		}
+		return &detachedFile{info: info, mapped: true, data: data}, nil
+	}
+	data := make([]byte, size)
+	if err := readFull(f, f.Name(), data, 0); err != nil {
+		return nil, err
+	}
+	return &detachedFile{info: info, data: data}, nil
+}
+
+// ReadAt returns EIO where the mapping faults: the disk has failed, or the file was truncated.
+func (f *detachedFile) ReadAt(p []byte, off int64) (n int, err error) {
+	f.mu.RLock()
+	defer f.mu.RUnlock()
+	if f.data == nil {
+		return 0, fs.ErrClosed
+	}
+	defer debug.SetPanicOnFault(debug.SetPanicOnFault(true))
+	defer func() {
+		if recover() != nil {
+			n, err = 0, syscall.EIO
+		}
+	}()
+	return bytes.NewReader(f.data).ReadAt(p, off)
+}
+
+func (f *detachedFile) Close() error {
+	f.mu.Lock()
+	defer f.mu.Unlock()
+	data := f.data
+	if f.data = nil; data == nil || !f.mapped {
+		return nil
+	}
+	mappedFiles.Add(-1)
+	return unmapFile(data)
+}
+
+func (f *detachedFile) WriteAt([]byte, int64) (int, error) { return 0, fs.ErrPermission }
+func (f *detachedFile) Sync() error                        { return nil }
+func (f *detachedFile) Stat() (fs.FileInfo, error)         { return f.info, nil }
+
+// retain prepares a page file for staying open. If it fails, the file is closed.
+func (p *PageFile) retain() (err error) {
+	if p.File == nil {
+		return nil
+	}
+	p.file, err = retainFile(p.file, int64(p.Entry.Length))
+	p.stored.file = p.file
+	if _, held := p.file.(*heldFile); !held {
+		p.File = nil
+	}
+	return err
+}
+
+// Contents returns the bytes of the file, also where File is nil. They are not verified.
+func (p *PageFile) Contents() io.ReaderAt { return p.file }
