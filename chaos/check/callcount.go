@@ -8,6 +8,7 @@ import (
 	"strings"
 
 	"github.com/lockstep-raft/lockstep/chaos/history"
+	"github.com/lockstep-raft/lockstep/internal/plaintext"
 )
 
 // CallCount counts the calls of one method that ended in one way.
@@ -80,10 +81,11 @@ func (counts CallCounts) List() []CallCount {
 
 // Title is the method as tables show it.
 func (c CallCount) Title() string {
+	method := plaintext.Escape(c.Method, "")
 	if c.Query {
-		return c.Method + " (query)"
+		return method + " (query)"
 	}
-	return c.Method
+	return method
 }
 
 // maxShortReason bounds a reason in a line of text, in bytes.
@@ -95,7 +97,7 @@ func (c CallCount) ShortReason() string {
 	if len(reason) > maxShortReason {
 		reason = strings.ToValidUTF8(reason[:maxShortReason], "") + "…"
 	}
-	return reason
+	return plaintext.Escape(reason, "")
 }
 
 // carriedOut tells whether a canister has done what it was called for, as far as it has answered.
@@ -122,7 +124,7 @@ func NothingDone(calls []CallCount) string {
 		sent = answered // faults of the cluster do not tell why its canisters do nothing
 	}
 	most := slices.MaxFunc(sent, func(a, b CallCount) int { return cmp.Compare(a.Calls, b.Calls) })
-	text := fmt.Sprintf("no %s succeeded, most often %s ended %s", what, most.Method, most.Ended)
+	text := fmt.Sprintf("no %s succeeded, most often %s ended %s", what, plaintext.Escape(most.Method, ""), most.Ended)
 	if reason := most.ShortReason(); reason != "" {
 		text += ": " + strings.TrimSuffix(reason, ".")
 	}

@@ -67,7 +67,7 @@ func (o *clientOptions) backup(c *cobra.Command, client *node.Client, path strin
 	}
 	defer b.Close()
 	if path == "-" {
-		return copyBackup(c, c.OutOrStdout(), b)
+		return copyBackup(c, unescaped(c.OutOrStdout()), b)
 	}
 	if err := writeBackup(c, path, b); err != nil {
 		return err

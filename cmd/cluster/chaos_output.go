@@ -89,7 +89,7 @@ func (t *chaosOutput) verdict(r chaosRun) {
 	t.mu.Lock()
 	defer t.mu.Unlock()
 	t.screen.settle()
-	fmt.Fprintf(t.w, "\n%s\n", painted(t.w, r.verdict.Sentence))
+	_ = paint(t.w, "\n"+r.verdict.Sentence+"\n")
 	if r.figures != "" {
 		fmt.Fprintf(t.w, "%s\n", r.figures)
 	}
@@ -235,6 +235,6 @@ func (t *chaosOutput) summary(b *check.Batch, wanted []history.MarkName, found *
 	if interruption != "" {
 		fmt.Fprintf(t.w, "%s. ", strings.ToUpper(interruption[:1])+interruption[1:])
 	}
-	fmt.Fprintf(t.w, "%s\n%s\n", painted(t.w, b.Sentence(wanted)), figures)
+	_ = paint(t.w, b.Sentence(wanted)+"\n"+figures+"\n")
 	found.print(t.w)
 }

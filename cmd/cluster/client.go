@@ -9,7 +9,6 @@ import (
 	"io"
 	"os"
 	"slices"
-	"strconv"
 	"strings"
 	"syscall"
 	"time"
@@ -195,20 +194,6 @@ func callFailed(what string, err error) error {
 		return &exitError{exitUndecided, fmt.Errorf("%s: whether it happened is not known: %w", what, err)}
 	}
 	return &exitError{exitFault, fmt.Errorf("%s: it did not happen: %w", what, err)}
-}
-
-// escapeSigns makes a text fit for a terminal: signs that would move its cursor, colour or hide something are written as in Go's
-// quoted texts, but for those to keep.
-func escapeSigns(text, keep string) string {
-	var b strings.Builder
-	for _, r := range text {
-		if strconv.IsPrint(r) || strings.ContainsRune(keep, r) {
-			b.WriteRune(r)
-			continue
-		}
-		b.WriteString(strings.Trim(strconv.QuoteRune(r), "'"))
-	}
-	return b.String()
 }
 
 // showBytes gives printable text as it is and everything else in hexadecimal, with 0x before it.

@@ -20,10 +20,12 @@ var (
 	verdictColours = map[string]string{"AGREED": green, "DISAGREED": red, "VIOLATION": red, "UNDECIDED": yellow, "error": red}
 )
 
-// painted gives verdicts and errors their colour on a terminal, unless NO_COLOR is set.
-func painted(w io.Writer, text string) string {
-	if os.Getenv("NO_COLOR") != "" || !newScreen(w).terminal {
-		return text
+// paint writes text with its escape codes as text. On a terminal it colours verdicts and errors, unless NO_COLOR is set.
+func paint(w io.Writer, text string) error {
+	text = escapeSigns(text, "\n\t")
+	if os.Getenv("NO_COLOR") == "" && newScreen(w).terminal {
+		text = verdictWord.ReplaceAllStringFunc(text, func(word string) string { return verdictColours[word] + word + plain })
 	}
-	return verdictWord.ReplaceAllStringFunc(text, func(word string) string { return verdictColours[word] + word + plain })
+	_, err := io.WriteString(unescaped(w), text)
+	return err
 }

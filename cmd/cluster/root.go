@@ -7,6 +7,8 @@ import (
 	"io"
 
 	"github.com/spf13/cobra"
+
+	"github.com/lockstep-raft/lockstep/internal/hostlimit"
 )
 
 // streams are what a command reads and writes.
@@ -99,6 +101,7 @@ func execute(ctx context.Context, s streams, args []string) int {
 	root := newRootCommand()
 	ctx, s, endProgress := showProgress(ctx, s)
 	defer endProgress()
+	s = escaped(s)
 	root.SetArgs(args)
 	root.SetIn(s.in)
 	root.SetOut(s.out)
@@ -112,7 +115,10 @@ func execute(ctx context.Context, s streams, args []string) int {
 		exit = &exitError{exitFault, err}
 	}
 	if exit.err != nil {
-		fmt.Fprintln(s.err, painted(s.err, "error: "+escapeSigns(exit.err.Error(), "\n\t")))
+		if exit.code != exitBad { // whose text may be a canister's
+			exit.err = hostlimit.Explain(exit.err)
+		}
+		_ = paint(s.err, "error: "+exit.err.Error()+"\n") // there is nowhere else to report to
 	}
 	return exit.code
 }

@@ -130,7 +130,7 @@ func (t *textOutput) verdict(v *chaos.Verdict) error {
 	if err := v.Write(&text); err != nil {
 		return err
 	}
-	if _, err := io.WriteString(t.w, painted(t.w, text.String())); err != nil {
+	if err := paint(t.w, text.String()); err != nil {
 		return err
 	}
 	if !t.cluster.Temporary() {

@@ -19,6 +19,7 @@ type screen struct {
 
 // newScreen finds out whether w is a terminal that can move its cursor.
 func newScreen(w io.Writer) *screen {
+	w = unescaped(w)
 	s := &screen{w: w}
 	if around, ok := w.(*progressWriter); ok {
 		w = around.Writer
@@ -41,7 +42,7 @@ const (
 // show replaces what was shown before.
 func (s *screen) show(lines []string) {
 	if !s.terminal {
-		fmt.Fprintln(s.w, strings.Join(lines, "  |  "))
+		fmt.Fprintln(s.w, escapeSigns(strings.Join(lines, "  |  "), ""))
 		return
 	}
 	var b strings.Builder
@@ -50,7 +51,7 @@ func (s *screen) show(lines []string) {
 	for i := range height {
 		b.WriteString("\r")
 		if i < len(lines) {
-			b.WriteString(lines[i])
+			b.WriteString(escapeSigns(lines[i], ""))
 		}
 		b.WriteString(clearLine + "\n")
 	}

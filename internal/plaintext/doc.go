@@ -4,4 +4,6 @@
 //
 // The result means what the file shows in an editor, or there is an error that names the cause. Nothing is guessed: text in an older code page is
 // refused, since nobody can tell which one it is.
+//
+// In the other direction, Escape and Writer keep such text from controlling a terminal.
 package plaintext
