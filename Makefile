@@ -114,7 +114,7 @@ monitoring-check:
 story:
 	packaging/story-debian.sh $(FROM)
 
-# Builds two earlier commits into dist/, and upgrades their clusters under load.
+# Builds earlier commits into dist/, and upgrades their clusters under load.
 upgrade-check:
 	LOCKSTEP_RELEASES="$(CURDIR)/dist" $(GO) test -count 1 -timeout 30m -run TestUpgrades ./cmd/cluster
 

@@ -16,7 +16,7 @@ type Limits struct {
 	// StableBytes bounds stable memory: a multiple of 64 KiB, at most 64 GiB; 0
 	// for none. One execution can write maxStableWrites pages of it.
 	StableBytes uint64
-	// Fuel bounds the work of one update or query, in the engine's units of
+	// Fuel bounds the work of one update or query, in units of
 	// about one instruction; InstallFuel that of an installation. At least 1.
 	Fuel        uint64
 	InstallFuel uint64

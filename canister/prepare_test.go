@@ -144,3 +144,16 @@ func TestEngineRefuses(t *testing.T) {
 		t.Errorf("got %v", err)
 	}
 }
+
+// A module that the fuel counter takes past a limit of the engine is refused. Any other error would stop the replica.
+func TestNoRoomForTheCounter(t *testing.T) {
+	const constants = 425_237 // of 18 bytes each: just within the limit on a function
+	wasm := wat(t, "(module (func"+strings.Repeat(" v128.const i64x2 0 0", constants)+" return))")
+	p, err := Prepare(wasm, DefaultLimits())
+	if err != nil {
+		t.Fatal(err)
+	}
+	if _, err := testEngine(t, allEngines[0]).Compile(p); !strings.Contains(refusal(err), "no room for the fuel counter") {
+		t.Errorf("got %v", err)
+	}
+}

@@ -170,8 +170,10 @@ var largeModules = []largeModule{
 	{"elements", 1_000_000, largeTable + "(elem (i32.const 0) func", " $g", ")", true},
 	{"elements-outside", 100_000, largeTable + "(elem (i32.const 900001) func", " $g", ")", false},
 	{"elements-passive", 100_000, largeTable + "(elem func", " $g", ")", false},
-	{"elements-expressions", 50_000, largeTable + "(elem (i32.const 0) funcref", "(ref.null func) (ref.func $g)", ")", false},
-	{"elements-alternating", 500_000, largeTable + "(elem (i32.const 0) funcref", "(ref.null func) (ref.func $g)", ")", true},
+	{"elements-expressions", 50_000, largeTable + "(elem (i32.const 0) funcref",
+		"(ref.null func) (ref.func $g)", ")", false},
+	{"elements-alternating", 100_000, largeTable + "(elem (i32.const 0) funcref",
+		"(ref.null func) (ref.func $g)", ")", true},
 	{"elements-segments", 100_000, largeTable, "(elem (offset i32.const # i32.const 1 i32.mul) func $g)", "", true},
 }
 

@@ -33,7 +33,7 @@ func (m *module) flattenElements(s *reader, count uint32) []byte {
 		}
 	}
 	segments := t.segments()
-	if len(segments) > maxSegments {
+	if len(segments) > maxSegments { // too many gaps for the engine: slow to compile, but still valid
 		return s.data
 	}
 	return append(appendU32(nil, uint32(len(segments))), slices.Concat(segments...)...)
