@@ -5,7 +5,7 @@ GO ?= go
 # Each test binary holds the engine. gold links it in half the time that GNU ld takes, and without tables for debuggers in a third less.
 LINK := '-ldflags=-s -w $(if $(shell command -v ld.gold),-extldflags=-fuse-ld=gold)'
 
-.PHONY: check check-here pairs flaky test test-long test-main test-fsmtest vet race campaign certain orders seeds canisters starters platforms public package package-check story upgrade-check members-campaign monitoring-check
+.PHONY: soak check check-here pairs flaky test test-long test-main test-fsmtest vet race campaign certain orders seeds canisters starters platforms public package package-check story upgrade-check members-campaign monitoring-check
 
 # The tests' heaps are small and short-lived: collecting less often, and keeping freed pages, saves processor time and page faults.
 vet test-long test-main test-fsmtest race seeds platforms: export GOGC ?= 400
@@ -46,6 +46,10 @@ test-fsmtest:
 # The race detector cannot see memory that the engine and the page faults change; memstore/doc.go says what it covers.
 race:
 	$(GO) test -vet=off -race -short -timeout 20m ./pagetrie ./fsm ./snapshot
+
+# A million messages, 200 MB of state, upgrades and kills for each of five guests, with default settings. Needs 12 GB of memory.
+soak:
+	LOCKSTEP_SOAK=1 $(GO) test -v -count=1 -timeout 3h -run TestSoak ./cmd/cluster
 
 # 1 000 drawn seeds run twice, and each pair must be equal: half an hour of processor time.
 pairs:

@@ -31,6 +31,8 @@ func (r *run) auditMemory(settled bool) ([]MemoryAudit, error) {
 		return nil, err
 	}
 	defer client.Close()
+	ctx, release := r.record.busy.UntilInterrupted(r.ctx, r.Stop) // an audit waits for the running round
+	defer release()
 	views := r.observer.Views()
 	audits := make([]MemoryAudit, len(views))
 	var asked sync.WaitGroup
@@ -43,7 +45,7 @@ func (r *run) auditMemory(settled bool) ([]MemoryAudit, error) {
 		case !settled && view.Report.Stopped == "":
 			a.Incomplete = "the replicas did not settle"
 		default:
-			asked.Go(func() { a.note(client.Audit(r.ctx, r.remote.addresses[i])) })
+			asked.Go(func() { a.note(client.Audit(ctx, r.remote.addresses[i])) })
 		}
 	}
 	asked.Wait()

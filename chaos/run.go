@@ -130,11 +130,12 @@ func (r *run) run() (*Verdict, error) {
 	settled := r.settle(goal)
 	if settled {
 		r.awaitCheckpoints()
-	} else if r.early == "" {
-		r.early = r.record.busy.Now()
 	}
 	if r.audits, err = r.auditMemory(settled); err != nil {
 		return nil, err
+	}
+	if _, missing := auditFindings(r.audits); len(missing) > 0 && r.early == "" {
+		r.early = r.record.busy.Now()
 	}
 	if err := r.ctx.Err(); err != nil {
 		return nil, context.Cause(r.ctx)

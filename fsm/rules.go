@@ -33,7 +33,7 @@ const (
 	Rules2 Rules = 2
 	// Rules3 change:
 	//
-	//	limits of a new cluster, prices    those of Rules1: defaultLimits, canister/rules.go
+	//	limits of a new cluster, prices    those of Rules1, with more InstallFuel: defaultLimits, canister/rules.go
 	//	changes of limits                  ArgBytes and ModuleBytes do not apply: limits_change.go
 	//	a trap after refused growth        its text names the limit: canister/growth.go
 	Rules3 Rules = 3
@@ -50,6 +50,9 @@ func defaultLimits(rules Rules) Limits {
 	l := DefaultLimits()
 	if rules == Rules2 {
 		boundLimits(&l)
+	}
+	if rules >= Rules3 {
+		l.Canister.InstallFuel = 40_000_000_000 // moving a Go map of 200 MB through stable memory takes 9 billion
 	}
 	return l
 }

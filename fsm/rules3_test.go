@@ -31,7 +31,9 @@ const pricedWAT = `(module
 
 func TestRules3_AdmitsWhatRules1Did(t *testing.T) {
 	first, third := clusterUnder(t, Rules1, pricedWAT), clusterUnder(t, Rules3, pricedWAT)
-	if got, want := third.Limits(), first.Limits(); got != want || got.Canister.MemoryBytes != 4<<30 {
+	want := first.Limits()
+	want.Canister.InstallFuel *= 5
+	if got := third.Limits(); got != want || got.Canister.MemoryBytes != 4<<30 {
 		t.Errorf("limits %+v, want %+v", got, want)
 	}
 	work := update("c", "work", "")

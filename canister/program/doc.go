@@ -26,7 +26,7 @@
 //     canister may see.
 //   - memory.copy, memory.fill and memory.init first spend fuel in proportion
 //     to their length, Config.BulkUnits per 128 bytes, since an instruction costs 1.
-//   - From rule set 2 on a load is followed by constants that are dropped: it costs 5
+//   - Under rule set 2 a load is followed by constants that are dropped: it costs 5
 //     units, since it may wait for memory.
 //   - Each function that calls others counts its weight in the depth global while
 //     it runs, and stops when the sum passes the limit. Weight is a function of

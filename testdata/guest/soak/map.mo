@@ -40,6 +40,9 @@ persistent actor {
     puts
   };
 
+  /// Leaves an array of 10 000 words as garbage.
+  public func litter() : async Nat { Prim.Array_init<Nat>(10_000, 1).size() };
+
   /// Returns a checksum of the values of `count` keys.
   public query func sum(first : Nat32, count : Nat32) : async Nat32 {
     var total : Nat32 = 0;
