@@ -36,8 +36,8 @@ type CheckpointStatus struct {
 	Failed uint64 `json:"failed"`
 }
 
-// checkpointer takes a checkpoint whenever enough rounds or bytes were applied since the last, and after one was found damaged. Raft's own
-// schedule is by time, and is off.
+// checkpointer takes a checkpoint whenever enough rounds or bytes were applied since the last, and after one was found
+// damaged. Raft's own schedule is by time, and is off.
 type checkpointer struct {
 	every   uint64
 	budget  *logBudget

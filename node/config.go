@@ -37,7 +37,8 @@ type Config struct {
 	ClusterID string
 	// DataDir is the folder with everything that persists. It is created when missing. Required.
 	DataDir string
-	// LogStore is the store of a new log: "bolt" for raft-boltdb, or "wal"; "" is "bolt". An existing log keeps its store.
+	// LogStore is the store of a new log: "bolt" for raft-boltdb, or "wal"; "" is "bolt".
+	// An existing log keeps its store.
 	LogStore string
 
 	// RaftAddr and HTTPAddr are the host:port to listen on; "" takes them from Peers. An HTTPAddr without a host listens

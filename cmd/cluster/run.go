@@ -73,7 +73,8 @@ could not be made.`,
 	f.Uint64Var(&o.rounds, "rounds", 0, "end when at least so many rounds have been run; those under way are finished (then --duration holds only if it is given too)")
 	f.IntVar(&o.clients, "clients", 8, "concurrent clients, each with a session of its own")
 	f.Uint64Var(&o.seed, "seed", 0, "makes the same messages again; 0 draws one")
-	f.Uint64Var(&o.checkpointEvery, "checkpoint-every", 1000, "rounds between two checkpoints; if unset, fewer large ones")
+	f.Uint64Var(&o.checkpointEvery, "checkpoint-every", 1000,
+		"rounds between two checkpoints; without this flag, large rounds cause one sooner")
 	f.Uint64Var(&o.trailingLogs, "trailing-logs", 0, "log entries kept behind a checkpoint; who lags more is sent the checkpoint (0: the node's default)")
 	f.StringVar(&o.tracker, "tracker", string(memstore.TrackerAuto), "how changed pages are found: "+trackers())
 	f.StringVar(&o.optLevel, "opt-level", "", "optimisation of the WebAssembly compiler: "+optLevels())

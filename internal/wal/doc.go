@@ -26,8 +26,8 @@
 // kernel writes it back. A bad record before durable is damage: it was acknowledged. A bad record after durable was torn by a crash, and is dropped.
 //
 // Two faults together are mistaken: the power fails before the head is on disk, and the disk also damages the newest record. That record
-// counts as torn. A killed process leaves the head in the page cache, so this needs a crash of the machine. Only a second
-// sync could tell the two cases apart.
+// counts as torn. A killed process leaves the head in the page cache, so this needs a crash of the machine.
+// Only a second sync could tell the two cases apart.
 //
 // Open and Read refuse a corrupt head. Salvage recovers the salt from the slots, and searches them for records.
 //

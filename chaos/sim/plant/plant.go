@@ -33,8 +33,8 @@ type Plant struct {
 
 // All lists the plants.
 func All() []Plant {
-	return slices.Concat(machinePlants, memoryPlants, bankPlants, checkpointPlants, logPlants, networkPlants, recorderPlants,
-		barePlants, deposedPlants)
+	return slices.Concat(machinePlants, memoryPlants, bankPlants, checkpointPlants, logPlants, networkPlants,
+		recorderPlants, barePlants, deposedPlants)
 }
 
 // guarded is behind the name of a bare plant whose layers are to be put around node.
