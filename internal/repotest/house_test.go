@@ -1,4 +1,4 @@
-package lockstep_test
+package repotest
 
 import (
 	"bufio"
@@ -74,6 +74,7 @@ var importPolicy = []struct {
 	{"internal/plaintext", nil, nil},
 	{"internal/starter", nil, nil},
 	{"internal/copies", nil, nil},
+	{"internal/repotest", nil, nil},
 	{"internal/testcache", nil, nil},
 	{"internal/api", nil, []string{"golang.org/x/tools"}},
 	{"internal/needs_a_C_compiler_and_CGO_ENABLED_1", nil, nil}, // empty
@@ -254,7 +255,7 @@ func TestPackagesAreNamedAfterWhatTheyAre(t *testing.T) {
 
 func TestNothingIsLeftUnfinished(t *testing.T) {
 	for _, name := range goFiles(t) {
-		if name == "house_test.go" {
+		if path.Base(name) == "house_test.go" {
 			continue
 		}
 		text, err := os.ReadFile(name)

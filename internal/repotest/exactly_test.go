@@ -1,6 +1,6 @@
 //go:build linux && amd64
 
-package lockstep_test
+package repotest
 
 import (
 	"os"
