@@ -3,6 +3,7 @@ package busy
 import (
 	"context"
 	"fmt"
+	"strings"
 	"sync"
 	"time"
 
@@ -15,7 +16,9 @@ const (
 
 	// noteLifetime is how long a note counts. It bridges the start of the next slow round and the end of a run.
 	noteLifetime = 3 * time.Second
-	pollEvery    = 50 * time.Millisecond
+	// interruptGrace is how long an interrupted run waits for a busy replica.
+	interruptGrace = 3 * time.Second
+	pollEvery      = 50 * time.Millisecond
 )
 
 // Watch remembers the newest busy note. The zero value is ready, and it is safe for concurrent use.
@@ -23,6 +26,9 @@ type Watch struct {
 	mu   sync.Mutex
 	at   time.Time
 	text string
+	// inMessage is the time of the newest note that is not about an installation, which is mostly compilation.
+	inMessage   time.Time
+	interrupted time.Time
 }
 
 // Observe takes the next event of the run.
@@ -31,16 +37,17 @@ func (w *Watch) Observe(e *history.Event) {
 		w.mu.Lock()
 		defer w.mu.Unlock()
 		w.at, w.text = time.Now(), fmt.Sprintf("replica %d was still running %s", e.Node, methods)
+		if !strings.HasSuffix(methods, ":install") {
+			w.inMessage = w.at
+		}
 	}
 }
 
 // Now returns a sentence about a replica that is busy, or "" if none is.
-func (w *Watch) Now() string { return w.since(time.Now().Add(-noteLifetime)) }
-
-func (w *Watch) since(t time.Time) string {
+func (w *Watch) Now() string {
 	w.mu.Lock()
 	defer w.mu.Unlock()
-	if w.at.Before(t) {
+	if time.Since(w.at) > noteLifetime {
 		return ""
 	}
 	return w.text
@@ -60,20 +67,30 @@ func (w *Watch) WithTimeout(ctx context.Context, d time.Duration) (context.Conte
 	return ctx, cancel
 }
 
-// UntilInterrupted returns a context that ends when a replica is still busy a second after stop was closed. A message
-// cannot be interrupted, and the user should not have to wait for it.
+// UntilInterrupted returns a context that ends when a replica is still busy some seconds after stop was closed. A
+// message cannot be interrupted, and the user should not have to wait for it.
 func (w *Watch) UntilInterrupted(ctx context.Context, stop <-chan struct{}) (context.Context, context.CancelFunc) {
 	ctx, cancel := context.WithCancel(ctx)
 	go func() {
 		defer cancel()
 		select {
 		case <-stop:
-			for grace := time.Now().Add(time.Second); w.since(grace) == "" && pause(ctx); {
+			for !w.outlastsInterrupt() && pause(ctx) {
 			}
 		case <-ctx.Done():
 		}
 	}()
 	return ctx, cancel
+}
+
+// outlastsInterrupt reports whether a message was running interruptGrace after the first call.
+func (w *Watch) outlastsInterrupt() bool {
+	w.mu.Lock()
+	defer w.mu.Unlock()
+	if w.interrupted.IsZero() {
+		w.interrupted = time.Now()
+	}
+	return w.inMessage.Sub(w.interrupted) >= interruptGrace
 }
 
 // pause waits for the next poll, and reports whether ctx is still live.

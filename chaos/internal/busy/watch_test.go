@@ -39,7 +39,7 @@ func TestWithTimeout(t *testing.T) {
 
 func TestUntilInterrupted(t *testing.T) {
 	const stopAt, parent = time.Minute, 2 * time.Minute
-	for busy, want := range map[time.Duration]time.Duration{stopAt: parent, time.Hour: stopAt + time.Second} {
+	for busy, want := range map[time.Duration]time.Duration{stopAt: parent, time.Hour: stopAt + interruptGrace} {
 		synctest.Test(t, func(t *testing.T) {
 			var w Watch
 			stop := make(chan struct{})
