@@ -5,7 +5,7 @@ GO ?= go
 # Each test binary holds the engine. gold links it in half the time that GNU ld takes, and without tables for debuggers in a third less.
 LINK := '-ldflags=-s -w $(if $(shell command -v ld.gold),-extldflags=-fuse-ld=gold)'
 
-.PHONY: soak check check-here pairs flaky test test-long test-main test-fsmtest vet race campaign certain orders seeds canisters starters platforms public package package-check story upgrade-check members-campaign monitoring-check
+.PHONY: arm64 soak check check-here pairs flaky test test-long test-main test-fsmtest vet race campaign certain orders seeds canisters starters platforms public package package-check story upgrade-check members-campaign monitoring-check
 
 # The tests' heaps are small and short-lived: collecting less often, and keeping freed pages, saves processor time and page faults.
 vet test-long test-main test-fsmtest race seeds platforms: export GOGC ?= 400
@@ -125,3 +125,9 @@ upgrade-check:
 # Drawn plans with changes of members.
 members-campaign:
 	LOCKSTEP_SEEDS=1-1000 $(GO) test -v -timeout 2h -run TestMembersUnderFaults ./chaos/sim
+
+# Replays the stored releases on arm64 and runs a mixed cluster, under emulation. Needs Debian's gcc-aarch64-linux-gnu,
+# libc6-dev-arm64-cross and qemu-user.
+arm64:
+	GOARCH=arm64 CGO_ENABLED=1 CC=aarch64-linux-gnu-gcc $(GO) build -o dist/cluster-arm64 ./cmd/cluster
+	LOCKSTEP_ARM64="$(CURDIR)/dist/cluster-arm64" $(GO) test -v -count=1 -timeout 1h -run TestArm64 ./cmd/cluster

@@ -48,6 +48,9 @@ func unmapTable[T any](t []T) error {
 
 // open reserves room for the given number of slots, a multiple of chunkPages.
 func (a *arena) open(slots uint32) (err error) {
+	if err := checkKernelPages(); err != nil {
+		return err
+	}
 	length := uintptr(slots)*PageSize + slabBytes
 	if a.reserved, err = mapReserve(length, unix.PROT_NONE); err != nil {
 		return err

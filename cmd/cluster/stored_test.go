@@ -25,11 +25,7 @@ const storedDir = "../../testdata/released"
 // TestStoredDataOpens runs testdata/released/check.txtar over what each release has stored. A release with a
 // check.txtar of its own gets that one.
 func TestStoredDataOpens(t *testing.T) {
-	archives, err := filepath.Glob(filepath.Join(storedDir, "*", "stored.tar.gz"))
-	if err != nil || len(archives) == 0 {
-		t.Fatalf("%d archives, error %v", len(archives), err)
-	}
-	for _, archive := range archives {
+	for _, archive := range storedArchives(t) {
 		t.Run(filepath.Base(filepath.Dir(archive)), func(t *testing.T) {
 			script := filepath.Join(filepath.Dir(archive), "check.txtar")
 			if _, err := os.Stat(script); err != nil {
@@ -39,6 +35,14 @@ func TestStoredDataOpens(t *testing.T) {
 				Setup: func(env *testscript.Env) error { return unpackStored(env, archive) }})
 		})
 	}
+}
+
+func storedArchives(t *testing.T) []string {
+	archives, err := filepath.Glob(filepath.Join(storedDir, "*", "stored.tar.gz"))
+	if err != nil || len(archives) == 0 {
+		t.Fatalf("%d archives, error %v", len(archives), err)
+	}
+	return archives
 }
 
 // storedCommands are what the scripts about stored data may use.
