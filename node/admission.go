@@ -10,14 +10,14 @@ import (
 
 // admit decides on the leader whether a message may enter a round. It finds the canister's name, and asks the canister whether it wants
 // an update.
-func (r *replica) admit(ctx context.Context, msg *fsm.Message) (err error) {
-	if err := r.awaitCharter(ctx); err != nil {
+func admit(ctx context.Context, rep Replica, msg *fsm.Message) (err error) {
+	if err := rep.AwaitBootstrap(ctx); err != nil {
 		return err
 	}
-	if msg.Canister, err = r.resolve(ctx, msg.Canister); err != nil || msg.Kind != fsm.KindUpdate {
+	if msg.Canister, err = resolve(ctx, rep, msg.Canister); err != nil || msg.Kind != fsm.KindUpdate {
 		return err
 	}
-	refusal, err := r.machine.Inspect(msg)
+	refusal, err := rep.Machine().Inspect(msg)
 	if err != nil {
 		return refused(err)
 	}

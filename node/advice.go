@@ -33,14 +33,14 @@ func quoted(path string) string {
 }
 
 // forOne says what can be done for a single replica whose folder it cannot go on with.
-func forOne(cfg *Config) string {
+func forOne(dir, cluster, id string) string {
 	const copied = "no other replica can send it: put a sound copy of the data folder in its place"
-	if !rescuable(cfg.DataDir) {
+	if !rescuable(dir) {
 		return copied + "; nothing in this one can be read any more"
 	}
-	folder := cfg.DataDir + "-rescued"
+	folder := dir + "-rescued"
 	return fmt.Sprintf("%s, or keep all that can still be read in this one with\n  %s\nand start the node with --data %s", copied,
-		Rescue(cfg.DataDir, folder, cfg.ClusterID, cfg.ID, nil), quoted(folder))
+		Rescue(dir, folder, cluster, id, nil), quoted(folder))
 }
 
 // rescuable reports whether a folder has a checkpoint, or a log from its first entry on.
@@ -58,7 +58,7 @@ func rescuable(dir string) bool {
 }
 
 // lostError refuses to begin a single replica anew that belonged to a cluster.
-func lostError(cfg *Config) error {
-	return &DataDirError{cfg.DataDir, "has lost its log and its checkpoints, and is not new: " + forOne(cfg) +
+func lostError(dir, cluster, id string) error {
+	return &DataDirError{dir, "has lost its log and its checkpoints, and is not new: " + forOne(dir, cluster, id) +
 		"; to begin with nothing, name an empty folder"}
 }

@@ -34,7 +34,7 @@ func (n *Node) Audit(ctx context.Context) (AuditReport, error) {
 
 // audit is POST /v1/audit. It is never forwarded.
 func (s *server) audit(w http.ResponseWriter, r *http.Request) {
-	report, err := s.node.Audit(r.Context())
+	report, err := s.backend.Audit(r.Context())
 	switch mismatch, found := errors.AsType[*fsm.AuditError](err); {
 	case found:
 		s.fail(w, http.StatusConflict, refused(mismatch))

@@ -9,8 +9,6 @@ import (
 	"strconv"
 	"time"
 
-	"github.com/hashicorp/raft"
-
 	"github.com/lockstep-raft/lockstep/snapshot"
 )
 
@@ -23,45 +21,34 @@ func (s *server) backup(w http.ResponseWriter, r *http.Request) {
 		s.fail(w, http.StatusForbidden, refused(errors.New("a web page of another site asks for a backup: use a program such as curl or cluster backup")))
 		return
 	}
-	rep, err := s.node.serving()
+	rep, err := s.backend.Serving()
 	if err != nil {
 		s.failCall(w, refused(err))
 		return
 	}
 	switch consistency := r.URL.Query().Get("consistency"); consistency {
 	case "", consistencyLinearizable:
-		if rep.raft.State() != raft.Leader {
+		if !rep.IsLeader() {
 			s.passStream(w, r)
 			return
 		}
-		err = rep.waitLinearizable(r.Context())
+		err = rep.WaitLinearizable(r.Context())
 	case consistencyStale:
 	default:
 		err = bad("consistency is %q, must be %s or %s", consistency, consistencyLinearizable, consistencyStale)
-	}
-	if err == nil {
-		err = rep.checkpointer.now(r.Context())
 	}
 	if err != nil {
 		s.failCall(w, err)
 		return
 	}
-	metas, err := rep.checkpoints.List()
-	if err == nil && len(metas) == 0 {
-		err = errors.New("there is no checkpoint yet: no round was applied")
-	}
+	stream, size, err := rep.Checkpoint(r.Context())
 	if err != nil {
-		s.failCall(w, refused(err))
-		return
-	}
-	meta, stream, err := rep.checkpoints.Open(metas[0].ID)
-	if err != nil {
-		s.failCall(w, refused(err))
+		s.failCall(w, err)
 		return
 	}
 	defer stream.Close()
 	w.Header().Set("Content-Type", "application/octet-stream")
-	w.Header().Set("Content-Length", strconv.FormatInt(meta.Size, 10))
+	w.Header().Set("Content-Length", strconv.FormatInt(size, 10))
 	s.stream(w, r, stream)
 }
 
@@ -76,7 +63,7 @@ func (s *server) stream(w http.ResponseWriter, r *http.Request, from io.Reader) 
 			return // a client that has left is told nothing; one that is left sees that the answer is cut short
 		}
 		if err != nil {
-			s.node.logger.Error("backup broken off", "err", err)
+			s.cfg.Logger.Error("backup broken off", "err", err)
 			return
 		}
 	}
@@ -99,8 +86,8 @@ func (s *server) passStream(w http.ResponseWriter, r *http.Request) {
 	stop := context.AfterFunc(r.Context(), leave)
 	defer stop()
 	request = request.WithContext(ctx)
-	request.Header.Set(headerForwarded, s.node.cfg.ID)
-	s.node.metrics.forwarded.Inc()
+	request.Header.Set(headerForwarded, s.cfg.ID)
+	s.cfg.Metrics.forwarded.Inc()
 	response, err := sendRequest(s.forward, request)
 	if err != nil {
 		s.failCall(w, refused(fmt.Errorf("forward to the leader, node %s at %s: %w", peer.ID, peer.HTTP, err)))

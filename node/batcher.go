@@ -16,6 +16,7 @@ import (
 
 // proposal is a message that waits for its result.
 type proposal struct {
+	batcher *batcher // set when the proposal is queued
 	message fsm.Message
 	size    int
 	done    chan proposalResult // holds one
@@ -37,6 +38,13 @@ type proposalResult struct {
 // proposer is the part of raft that takes rounds.
 type proposer interface {
 	Apply(cmd []byte, timeout time.Duration) raft.ApplyFuture
+}
+
+// batcherConfig holds the limits of a batcher. All are required; node.Config documents them.
+type batcherConfig struct {
+	RoundMessages, RoundBytes, RoundsInFlight int
+	QueueMessages, QueueBytes                 int
+	RequestTimeout                            time.Duration
 }
 
 // batcherHooks are what a batcher asks and tells others. But for attest, each may be nil.
@@ -67,8 +75,8 @@ type batcherHooks struct {
 // takes all that waits, up to the limits and roundBudget: alone, a message leaves at once; under load the rounds grow, and may wait a moment for more (package gather).
 // While no message waits but the state machine has work, a round without messages leaves whenever none is on its way.
 type batcher struct {
-	batcherHooks
-	cfg     *Config
+	hooks   batcherHooks
+	cfg     batcherConfig
 	raft    proposer
 	metrics *metrics
 
@@ -91,14 +99,14 @@ type batcher struct {
 	wasSlow  bool // the newest round had a message that exceeds roundBudget
 }
 
-func newBatcher(cfg *Config, r proposer, m *metrics, hooks batcherHooks) *batcher {
+func newBatcher(cfg batcherConfig, r proposer, m *metrics, hooks batcherHooks) *batcher {
 	if hooks.now == nil {
 		hooks.now = time.Now
 	}
 	if hooks.applyTime == nil {
 		hooks.applyTime = func() time.Duration { return 0 }
 	}
-	b := &batcher{batcherHooks: hooks, cfg: cfg, raft: r, metrics: m, wake: make(chan struct{}, 1), quit: make(chan struct{})}
+	b := &batcher{hooks: hooks, cfg: cfg, raft: r, metrics: m, wake: make(chan struct{}, 1), quit: make(chan struct{})}
 	b.costs = methodCosts{}
 	b.life, b.end = context.WithCancel(context.Background())
 	return b
@@ -112,7 +120,7 @@ func (b *batcher) submit(ctx context.Context, message fsm.Message) (Answer, erro
 	if err := b.enqueue(p); err != nil {
 		return Answer{}, err
 	}
-	return b.wait(ctx, p)
+	return p.Wait(ctx)
 }
 
 // enter queues a message, which will run after all messages that entered before it.
@@ -122,8 +130,9 @@ func (b *batcher) enter(message fsm.Message) (*proposal, error) {
 	return p, b.enqueue(p)
 }
 
-// wait waits for the result of a message that has entered.
-func (b *batcher) wait(ctx context.Context, p *proposal) (Answer, error) {
+// Wait waits for the result of a message that has entered.
+func (p *proposal) Wait(ctx context.Context) (Answer, error) {
+	b := p.batcher
 	select {
 	case r := <-p.done:
 		return b.finalAnswer(ctx, r)
@@ -142,11 +151,11 @@ func (b *batcher) wait(ctx context.Context, p *proposal) (Answer, error) {
 
 // finalAnswer waits for the end of a message whose canister waits for others.
 func (b *batcher) finalAnswer(ctx context.Context, r proposalResult) (Answer, error) {
-	if r.err != nil || r.answer.Status != fsm.StatusPending || b.await == nil {
+	if r.err != nil || r.answer.Status != fsm.StatusPending || b.hooks.await == nil {
 		return r.answer, r.err
 	}
 	b.poke()
-	answer, err := b.await(ctx, r.answer.Ref)
+	answer, err := b.hooks.await(ctx, r.answer.Ref)
 	if err != nil {
 		return Answer{}, unknown(fmt.Errorf("the message ran in round %d and its canister waits for others: %w", r.answer.Ref.Round, err))
 	}
@@ -170,6 +179,7 @@ func (b *batcher) enqueue(p *proposal) error {
 		return refused(fmt.Errorf("%w: %d messages of %d bytes wait, at most %d of %d may", errBusy,
 			b.waiting, b.bytes, b.cfg.QueueMessages, b.cfg.QueueBytes))
 	}
+	p.batcher = b
 	b.queue = append(b.queue, p)
 	b.waiting++
 	b.bytes += p.size
@@ -211,16 +221,16 @@ const (
 func (b *batcher) run() {
 	look := time.NewTimer(lookAgain)
 	defer look.Stop()
-	leads := b.leads == nil
+	leads := b.hooks.leads == nil
 	for {
 		select {
 		case <-b.wake:
 		case <-look.C:
-			if leads && b.again != nil && !b.isHeld() && b.again() {
+			if leads && b.hooks.again != nil && !b.isHeld() && b.hooks.again() {
 				b.begin()
 			}
-		case leads = <-b.leads:
-			if leads && b.first != nil {
+		case leads = <-b.hooks.leads:
+			if leads && b.hooks.first != nil {
 				b.begin()
 			}
 		case <-b.quit:
@@ -242,7 +252,7 @@ func (b *batcher) begin() {
 	b.held++
 	b.mu.Unlock()
 	b.rounds.Go(func() {
-		for message, needed := b.first(b.life); needed; message, needed = b.first(b.life) {
+		for message, needed := b.hooks.first(b.life); needed; message, needed = b.hooks.first(b.life) {
 			p := &proposal{message: message, left: true, done: make(chan proposalResult, 1)}
 			b.mu.Lock()
 			b.inFlight++
@@ -255,6 +265,13 @@ func (b *batcher) begin() {
 		b.mu.Unlock()
 		b.poke()
 	})
+}
+
+// Queued returns the number of messages that wait for a round.
+func (b *batcher) Queued() int {
+	b.mu.Lock()
+	defer b.mu.Unlock()
+	return b.waiting
 }
 
 // isHeld reports whether first is being asked.
@@ -270,13 +287,13 @@ func (b *batcher) cut() (batch []*proposal, wait time.Duration) {
 	b.mu.Lock()
 	defer b.mu.Unlock()
 	switch {
-	case b.closed != nil || b.held > 0 || b.inFlight >= b.cfg.RoundsInFlight || b.early != nil && b.early():
+	case b.closed != nil || b.held > 0 || b.inFlight >= b.cfg.RoundsInFlight || b.hooks.early != nil && b.hooks.early():
 		return nil, lookAgain
 	case b.waiting == 0:
-		if b.inFlight > 0 || b.work == nil {
+		if b.inFlight > 0 || b.hooks.work == nil {
 			return nil, lookAgain
 		}
-		if wait := b.work(); wait > 0 {
+		if wait := b.hooks.work(); wait > 0 {
 			return nil, min(wait, lookAtMost)
 		}
 		b.inFlight++
@@ -318,7 +335,7 @@ func (b *batcher) takeLocked(allowSlow bool) (batch []*proposal, size int) {
 
 // propose hands the round to raft, which may keep it waiting while it writes, and leaves the rest to await.
 func (b *batcher) propose(batch []*proposal) {
-	round := fsm.Round{Time: b.now().UnixNano(), Attested: b.attest(), Messages: make([]fsm.Message, len(batch))}
+	round := fsm.Round{Time: b.hooks.now().UnixNano(), Attested: b.hooks.attest(), Messages: make([]fsm.Message, len(batch))}
 	for i, p := range batch {
 		round.Messages[i] = p.message
 	}
@@ -334,8 +351,8 @@ func (b *batcher) propose(batch []*proposal) {
 		if err == nil {
 			b.metrics.commitSeconds.Observe(time.Since(start).Seconds())
 		}
-		if b.ended != nil {
-			b.ended(future)
+		if b.hooks.ended != nil {
+			b.hooks.ended(future)
 		}
 		b.finish(batch, result, err)
 	})
@@ -364,7 +381,7 @@ func (b *batcher) finish(batch []*proposal, result *fsm.RoundResult, err error) 
 	b.mu.Lock()
 	b.pace.Ended(time.Now(), len(batch), b.waiting)
 	if err == nil {
-		b.costs.learn(batch, result, b.applyTime())
+		b.costs.learn(batch, result, b.hooks.applyTime())
 	}
 	b.mu.Unlock()
 	for i, p := range batch {

@@ -57,15 +57,16 @@ func (r *fakeRound) applied(number fsm.RoundNumber) {
 	r.answer <- out
 }
 
-func testBatcher(t *testing.T, change func(*Config, *batcherHooks)) (*batcher, *fakeRaft) {
+func testBatcher(t *testing.T, change func(*batcherConfig, *batcherHooks)) (*batcher, *fakeRaft) {
 	t.Helper()
-	cfg := Config{RoundMessages: 3, RoundBytes: 1 << 20, RoundsInFlight: 2, QueueMessages: 8}.WithDefaults()
+	cfg := roomyConfig
+	cfg.RoundMessages, cfg.RoundsInFlight, cfg.QueueMessages = 3, 2, 8
 	hooks := batcherHooks{attest: func() fsm.Attestation { return fsm.Attestation{Round: 7} }}
 	if change != nil {
 		change(&cfg, &hooks)
 	}
 	r := &fakeRaft{proposed: make(chan *fakeRound, 16)}
-	b := newBatcher(&cfg, r, newMetrics("n1", slog.New(slog.DiscardHandler)), hooks)
+	b := newBatcher(cfg, r, newMetrics("n1", slog.New(slog.DiscardHandler)), hooks)
 	b.start()
 	t.Cleanup(func() {
 		if err := b.close(context.Background(), errStopping); err != nil {
@@ -127,7 +128,7 @@ func TestBatcherRounds(t *testing.T) {
 }
 
 func TestBatcherByteLimit(t *testing.T) {
-	b, r := testBatcher(t, func(cfg *Config, _ *batcherHooks) { cfg.RoundsInFlight, cfg.RoundBytes = 1, 500 })
+	b, r := testBatcher(t, func(cfg *batcherConfig, _ *batcherHooks) { cfg.RoundsInFlight, cfg.RoundBytes = 1, 500 })
 	var callers sync.WaitGroup
 	send := func(size int) {
 		callers.Go(func() {
@@ -203,7 +204,7 @@ func classifyResponse(t *testing.T, f raft.ApplyFuture) error {
 }
 
 func TestBatcherGivingUp(t *testing.T) {
-	b, r := testBatcher(t, func(cfg *Config, _ *batcherHooks) { cfg.RoundsInFlight = 1 })
+	b, r := testBatcher(t, func(cfg *batcherConfig, _ *batcherHooks) { cfg.RoundsInFlight = 1 })
 	ctx, cancel := context.WithCancel(context.Background())
 	inFlight, waiting := make(chan error, 1), make(chan error, 1)
 	go func() {
@@ -242,8 +243,8 @@ func TestOnlyALeaderLooksForWork(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		looked, leads := 0, make(chan bool)
 		var until time.Duration
-		cfg := Config{}.WithDefaults()
-		b := newBatcher(&cfg, &fakeRaft{}, newMetrics("n1", slog.New(slog.DiscardHandler)),
+		cfg := roomyConfig
+		b := newBatcher(cfg, &fakeRaft{}, newMetrics("n1", slog.New(slog.DiscardHandler)),
 			batcherHooks{work: func() time.Duration { looked++; return until }, leads: leads})
 		b.start()
 		for _, is := range []struct {
@@ -264,4 +265,10 @@ func TestOnlyALeaderLooksForWork(t *testing.T) {
 			t.Error(err)
 		}
 	})
+}
+
+// roomyConfig has limits that no test reaches.
+var roomyConfig = batcherConfig{
+	RoundMessages: 4096, RoundBytes: 1 << 20, RoundsInFlight: 1,
+	QueueMessages: 16384, QueueBytes: 128 << 20, RequestTimeout: 30 * time.Second,
 }

@@ -52,10 +52,10 @@ type belonging struct {
 }
 
 // newBelonging knows what the marker keeps; look must be called before raft is started.
-func newBelonging(cfg *Config, parts *Parts, stop func(error)) (*belonging, error) {
+func newBelonging(cfg *managerConfig) (*belonging, error) {
 	own := link.Hello{Cluster: cfg.ClusterID, From: cfg.ID, Rules: uint64(fsm.NewestRules), Engine: canister.EngineCompatibility()}
-	own.Members = cfg.addressBook().Founders()
-	keeper, _ := parts.Marker.(identityKeeper)
+	own.Members = cfg.Peers.book.Founders()
+	keeper, _ := cfg.Marker.(identityKeeper)
 	var err error
 	if keeper != nil {
 		own.Identity, err = keeper.Identity()
@@ -64,11 +64,11 @@ func newBelonging(cfg *Config, parts *Parts, stop func(error)) (*belonging, erro
 	known := link.NewAcquaintances(own, func(m link.Mismatch) {
 		cfg.Logger.Error("no connection with another replica", "peer", m.Peer, "reason", m.Reason)
 	})
-	return &belonging{keeper: keeper, greeter: parts.Greeter, known: known, state: parts.Machine.Status, logger: cfg.Logger, stop: stop}, err
+	return &belonging{keeper: keeper, greeter: cfg.Handshaker, known: known, state: cfg.Machine.Status, logger: cfg.Logger, stop: cfg.Fence.Stop}, err
 }
 
 // look finds out what the replica has. A replica that belonged to a cluster, and has nothing of it any more, votes for nobody.
-func (b *belonging) look(guards *raftguard.Guards, checkpoints Checkpoints) error {
+func (b *belonging) look(guards *raftguard.Guards, checkpoints raft.SnapshotStore) error {
 	metas, err := checkpoints.List()
 	if err != nil {
 		return err

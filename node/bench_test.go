@@ -59,7 +59,10 @@ func benchmarkUpdates(b *testing.B, callers, inFlight int) {
 		b.Fatal(err)
 	}
 	leader := slices.IndexFunc(nodes, func(n *Node) bool { return n.Status().Role == "leader" })
-	client.prefer(addrs[leader])
+	if client, err = NewClient(ClientConfig{Addresses: append([]string{addrs[leader]}, addrs...)}); err != nil {
+		b.Fatal(err)
+	}
+	defer client.Close()
 	before := nodes[leader].Status().Round
 	arg := make([]byte, 256)
 	took := make([]time.Duration, b.N)

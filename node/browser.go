@@ -25,8 +25,8 @@ type pageGuard struct {
 	keys    *access.Keys    // the names of their certificate are the node's too; nil without TLS
 }
 
-func newPageGuard(cfg *Config) *pageGuard {
-	g := &pageGuard{hosts: map[string]bool{}, keys: cfg.keys}
+func newPageGuard(cfg *serverConfig) *pageGuard {
+	g := &pageGuard{hosts: map[string]bool{}, keys: cfg.Keys}
 	addresses := []string{cfg.HTTPAddr}
 	for _, p := range cfg.Peers {
 		addresses = append(addresses, p.HTTP, p.Raft)
@@ -63,12 +63,12 @@ func (g *pageGuard) check(r *http.Request) error {
 
 // guarded lets through what no other site's web page has sent, and what its sender's role allows (gate.go).
 func (s *server) guarded(api http.Handler) http.Handler {
-	guard := newPageGuard(&s.node.cfg)
+	guard := newPageGuard(&s.cfg)
 	reading := onlyReading(s.routes(), api)
 	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		role, refusal := s.authorize(r)
 		if refusal != nil {
-			s.node.metrics.denied.Inc()
+			s.cfg.Metrics.denied.Inc()
 			turnAway(w, refusal)
 			return
 		}

@@ -54,7 +54,7 @@ func TestWebPagesAreRefused(t *testing.T) {
 		for name, value := range tc.headers {
 			request.Header.Set(name, value)
 		}
-		response, err := c.client().http.Do(request)
+		response, err := c.http.Do(request)
 		if err != nil {
 			t.Fatal(err)
 		}

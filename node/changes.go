@@ -53,25 +53,25 @@ func (s *server) change(w http.ResponseWriter, r *http.Request, kind fsm.Kind, n
 	defer in.release()
 	ctx := r.Context()
 	var a Answer
-	err := in.replica.admit(ctx, &msg)
+	err := admit(ctx, in.replica, &msg)
 	if err == nil {
 		err = s.compileAhead(ctx, in.replica, &msg)
 	}
 	if err == nil {
-		a, err = in.replica.batcher.submit(ctx, msg)
+		a, err = in.replica.Submit(ctx, msg)
 	}
-	response := newResponse(s.node.cfg.ID, a)
+	response := newResponse(s.cfg.ID, a)
 	if err == nil && kind != fsm.KindUpdate {
-		s.node.logger.Info("changed by a client", "what", kind, "canister", msg.Canister, "round", uint64(a.Round), "status", a.Status)
+		s.cfg.Logger.Info("changed by a client", "what", kind, "canister", msg.Canister, "round", uint64(a.Round), "status", a.Status)
 	}
 	if err == nil && hasModule(kind) && (a.Status == fsm.StatusReplied || a.Status == fsm.StatusNoReply) {
-		response.Warning = warning(in.replica.machine, msg.Canister)
+		response.Warning = warning(in.replica.Machine(), msg.Canister)
 	}
 	in.answer(response, err)
 }
 
 // warning says what is odd about a canister's new module.
-func warning(m Machine, name string) string {
+func warning(m apiMachine, name string) string {
 	for _, c := range m.Status().Canisters {
 		if c.Name == name && c.Methods == 0 {
 			return fsm.NoMethods

@@ -14,58 +14,60 @@ import (
 
 // charter is the message that this replica must propose before all others, now that it leads; false if there is none. It waits until
 // the state machine has applied what leaders before it have committed: a charter may be among that.
-func (r *replica) charter(ctx context.Context) (fsm.Message, bool) {
+func (m *manager) charter(ctx context.Context) (fsm.Message, bool) {
 	for proved := false; !proved; {
-		if _, needed := r.nextRules(); !needed {
+		if _, needed := m.nextRules(); !needed {
 			return fsm.Message{}, false
 		}
-		err := r.waitLinearizable(ctx)
-		if proved = err == nil; !proved && (ctx.Err() != nil || r.raft.State() != raft.Leader) {
-			r.logger.Debug("proposed no charter", "err", err)
+		err := m.cfg.WaitLinearizable(ctx)
+		if proved = err == nil; !proved && (ctx.Err() != nil || m.raft.State() != raft.Leader) {
+			m.cfg.Logger.Debug("proposed no charter", "err", err)
 			return fsm.Message{}, false
 		}
 	}
-	rules, needed := r.nextRules()
+	rules, needed := m.nextRules()
 	if !needed {
 		return fsm.Message{}, false
 	}
-	c := fsm.Charter{Cluster: r.newIdentity(), Rules: rules}
-	r.logger.Info("gives the cluster its charter", "cluster", c.Cluster.String(), "rules", uint64(c.Rules))
+	c := fsm.Charter{Cluster: m.newIdentity(), Rules: rules}
+	m.cfg.Logger.Info("gives the cluster its charter", "cluster", c.Cluster.String(), "rules", uint64(c.Rules))
 	return c.Message(), true
 }
 
 // nextRules gives the rules of the charter that the cluster needs, false if it needs none. It needs one if it has no identity, or if all its replicas know
 // newer rules than it has. A new cluster does not wait for absent members; a state machine that knows no rules needs none.
-func (r *replica) nextRules() (fsm.Rules, bool) {
-	s := r.machine.Status()
+func (m *manager) nextRules() (fsm.Rules, bool) {
+	s := m.cfg.Machine.Status()
 	unheard := s.Rules
 	if s.Round == 0 {
 		unheard = fsm.NewestRules
 	}
-	rules := max(s.Rules, r.belonging.commonRules(r.standings.book.Roster().Names(), unheard))
+	rules := max(s.Rules, m.belonging.commonRules(m.standings.book.Roster().Names(), unheard))
 	return rules, s.Rules != 0 && (s.Cluster == (fsm.ClusterIdentity{}) || rules > s.Rules)
 }
 
 // outgrown reports whether the cluster can move to newer rules now. Once it has the newest nothing is asked any more.
-func (r *replica) outgrown() bool {
-	if r.modern.Load() || r.fence.Err() != nil || r.raft.State() != raft.Leader {
+func (m *manager) outgrown() bool {
+	if m.modern.Load() || m.cfg.Fence.Err() != nil || m.raft.State() != raft.Leader {
 		return false
 	}
-	if s := r.machine.Status(); s.Cluster != (fsm.ClusterIdentity{}) && s.Rules >= fsm.NewestRules || s.Rules == 0 {
-		r.modern.Store(true)
+	if s := m.cfg.Machine.Status(); s.Cluster != (fsm.ClusterIdentity{}) && s.Rules >= fsm.NewestRules || s.Rules == 0 {
+		m.modern.Store(true)
 		return false
 	}
-	_, needed := r.nextRules()
+	_, needed := m.nextRules()
 	return needed
 }
 
 // early reports whether the cluster's charter is still to be applied here, before which no client's message has a place in the log.
-func (r *replica) early() bool { return r.machine.Latest().Round == 0 && r.machine.Status().Rules != 0 }
+func (m *manager) early() bool {
+	return m.cfg.Machine.Latest().Round == 0 && m.cfg.Machine.Status().Rules != 0
+}
 
 // awaitCharter waits until the charter of a cluster that begins has been applied here: modules are judged by its rules.
-func (r *replica) awaitCharter(ctx context.Context) error {
-	for r.early() {
-		if err := r.fence.Err(); err != nil || !sleep(ctx, 10*time.Millisecond) {
+func (m *manager) awaitCharter(ctx context.Context) error {
+	for m.early() {
+		if err := m.cfg.Fence.Err(); err != nil || !sleep(ctx, 10*time.Millisecond) {
 			return refused(errors.Join(errors.New("the cluster has not begun yet"), err))
 		}
 	}
@@ -73,14 +75,14 @@ func (r *replica) awaitCharter(ctx context.Context) error {
 }
 
 // newIdentity draws the identity of a cluster that has none.
-func (r *replica) newIdentity() (id fsm.ClusterIdentity) {
-	draw := r.parts.Chance
+func (m *manager) newIdentity() (id fsm.ClusterIdentity) {
+	draw := m.cfg.Random
 	if draw == nil {
 		draw = func(b []byte) { _, _ = rand.Read(b) } // it never fails
 	}
-	if own := r.belonging.known.Own(); own.Settled { // its members know it from the import
+	if own := m.belonging.known.Own(); own.Settled { // its members know it from the import
 		return fsm.ClusterIdentity(own.Identity)
 	}
 	draw(id[:])
-	return fsm.ClusterIdentity(link.Identity(id).Of(r.machine.Status().Round > 0))
+	return fsm.ClusterIdentity(link.Identity(id).Of(m.cfg.Machine.Status().Round > 0))
 }

@@ -74,7 +74,7 @@ func TestClientsSendNoCharter(t *testing.T) {
 
 // What a new leader has to say first leaves alone, and is applied before anything else leaves.
 func TestTheFirstMessageOfALeader(t *testing.T) {
-	cfg := Config{}.WithDefaults()
+	cfg := roomyConfig
 	r, leads, say := &fakeRaft{proposed: make(chan *fakeRound, 16)}, make(chan bool), make(chan string)
 	first := func(ctx context.Context) (fsm.Message, bool) {
 		select {
@@ -84,7 +84,7 @@ func TestTheFirstMessageOfALeader(t *testing.T) {
 			return fsm.Message{}, false
 		}
 	}
-	b := newBatcher(&cfg, r, newMetrics("n1", slog.New(slog.DiscardHandler)),
+	b := newBatcher(cfg, r, newMetrics("n1", slog.New(slog.DiscardHandler)),
 		batcherHooks{attest: func() fsm.Attestation { return fsm.Attestation{} }, leads: leads, first: first})
 	b.start()
 	for _, first := range []string{"first", ""} {
@@ -122,7 +122,6 @@ func TestTheFirstMessageOfALeader(t *testing.T) {
 
 // beginning is a state machine that applies its charter late.
 type beginning struct {
-	Machine
 	round atomic.Uint64
 }
 
@@ -136,7 +135,7 @@ func (b *beginning) Status() fsm.MachineStatus { return fsm.MachineStatus{Rules:
 func TestModulesWaitForTheCharter(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		m := &beginning{}
-		r := &replica{machine: &countedMachine{Machine: m}, fence: raftguard.NewFence()}
+		r := &manager{cfg: managerConfig{Machine: m, Fence: raftguard.NewFence()}}
 		ctx, cancel := context.WithTimeout(t.Context(), time.Second)
 		defer cancel()
 		if err := r.awaitCharter(ctx); OutcomeOf(err) != OutcomeRefused {

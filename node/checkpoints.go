@@ -66,7 +66,7 @@ type checkpointer struct {
 
 func newCheckpointer(every uint64, r *replica) *checkpointer {
 	return &checkpointer{every: every, machine: r.machine, raft: r.raft, store: r.checkpoints, logger: r.logger,
-		budget:  newLogBudget(r.cfg, r.checkpoints),
+		budget:  newLogBudget(&r.cfg, r.checkpoints),
 		metrics: r.metrics, damaged: r.parts.Damaged, stop: r.fence.Stop, failed: r.grounds.look, asked: make(chan chan struct{}), quit: make(chan struct{})}
 }
 

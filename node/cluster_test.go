@@ -3,8 +3,10 @@ package node
 import (
 	"bytes"
 	"context"
+	"encoding/json"
 	"fmt"
 	"log/slog"
+	"net/http"
 	"os"
 	"path/filepath"
 	"strings"
@@ -81,6 +83,7 @@ type cluster struct {
 	nodes []*Node // nil where stopped
 	log   *lines
 	ctx   context.Context
+	http  *http.Client // for raw requests
 }
 
 // patience bounds a test: far more than any takes on a slow machine, and less than the limit of a package.
@@ -89,8 +92,13 @@ const patience = 4 * time.Minute
 // newCluster makes the configuration of n nodes without starting any.
 func newCluster(t *testing.T, n int, change func(*Config)) *cluster {
 	t.Helper()
+	if testing.Short() {
+		t.Skip("starts a TCP cluster")
+	}
 	ctx, cancel := context.WithTimeout(context.Background(), patience)
 	c := &cluster{t: t, nodes: make([]*Node, n), log: &lines{}, ctx: ctx}
+	c.http = &http.Client{Transport: &http.Transport{}}
+	t.Cleanup(c.http.CloseIdleConnections)
 	var peers []Peer
 	for i := range n {
 		peers = append(peers, Peer{ID: fmt.Sprintf("n%d", i+1), Raft: reserve(t), HTTP: reserve(t)})
@@ -208,9 +216,8 @@ func (c *cluster) wipe(i int) {
 	}
 }
 
-// client gives a client that knows the nodes in the given order, all of them when there is none.
-func (c *cluster) client(order ...int) *Client {
-	c.t.Helper()
+// addresses returns the client ports of the given nodes, or of all if none is given.
+func (c *cluster) addresses(order ...int) []string {
 	var addrs []string
 	if len(order) == 0 {
 		for i := range c.cfgs {
@@ -220,7 +227,13 @@ func (c *cluster) client(order ...int) *Client {
 	for _, i := range order {
 		addrs = append(addrs, c.cfgs[i].Peers[i].HTTP)
 	}
-	client, err := NewClient(ClientConfig{Addresses: addrs, Timeout: time.Minute})
+	return addrs
+}
+
+// client returns a client for c.addresses(order...).
+func (c *cluster) client(order ...int) *Client {
+	c.t.Helper()
+	client, err := NewClient(ClientConfig{Addresses: c.addresses(order...), Timeout: time.Minute})
 	if err != nil {
 		c.t.Fatal(err)
 	}
@@ -405,4 +418,28 @@ func (c *cluster) add(client *Client, name string, times int) {
 			c.t.Fatalf("update: %s: %s", r.Status, r.Text)
 		}
 	}
+}
+
+// self returns the node's own entry in Peers.
+func (c *Config) self() Peer { return c.initialPeers().self() }
+
+// postOnce sends one request to one node, without retries. A failed call is a *CallError.
+func (c *cluster) postOnce(addr, path string, body []byte) error {
+	request, err := http.NewRequestWithContext(c.ctx, http.MethodPost, "http://"+addr+path, bytes.NewReader(body))
+	if err != nil {
+		return err
+	}
+	tellTime(request)
+	code, answer, err := exchange(c.http, request)
+	if err != nil {
+		return &CallError{Outcome: OutcomeOf(err), Address: addr, Reason: err.Error(), Err: err}
+	}
+	if code == http.StatusOK {
+		return json.Unmarshal(answer, new(Response))
+	}
+	var failed failure
+	if err := json.Unmarshal(answer, &failed); err != nil {
+		return err
+	}
+	return &CallError{Outcome: failed.Outcome, Code: code, Address: addr, Reason: failed.Error}
 }

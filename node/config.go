@@ -11,7 +11,6 @@ import (
 
 	"github.com/lockstep-raft/lockstep/canister"
 	"github.com/lockstep-raft/lockstep/fsm"
-	"github.com/lockstep-raft/lockstep/internal/access"
 	"github.com/lockstep-raft/lockstep/internal/logstore"
 	"github.com/lockstep-raft/lockstep/memstore"
 	"github.com/lockstep-raft/lockstep/node/internal/roster"
@@ -103,8 +102,6 @@ type Config struct {
 	CertsDir string
 	// TokensFile lists the tokens that clients need; "" lets every client do everything. It needs CertsDir. A running node follows changes of both.
 	TokensFile string
-	// keys are read from those files; nil without TLS.
-	keys *access.Keys
 
 	// RequestTimeout bounds how long a client's request waits for its outcome, if the client does not say how long; 0 means 30 s.
 	// 1 ms to 1 h.
@@ -119,10 +116,6 @@ type Config struct {
 	// Logger receives what the node tells its operator; nil drops it.
 	Logger *slog.Logger
 
-	// book keeps the newest lines for clients; nil for a node without a client port.
-	book *logbook
-	// addresses knows the members of a node that was started.
-	addresses *roster.Book
 	// Wrap puts layers around the node's stores and its state machine; the zero value puts none.
 	Wrap Wrap
 }
@@ -148,7 +141,6 @@ const (
 	defaultKept        = 2
 	defaultTrailing    = 10240
 	defaultAppend      = 32
-	raftConnections    = 3
 	commitTimeoutShare = 20
 	// messageBytes is the most that a peer may send before it is answered: the largest entry, what is around it, and what is read ahead.
 	messageBytes = fsm.MaxRoundBytes + 1<<20
@@ -197,7 +189,7 @@ func (c Config) WithDefaults() Config {
 	if c.Logger == nil {
 		c.Logger = slog.New(slog.DiscardHandler)
 	}
-	if self, ok := c.peer(c.ID); ok {
+	if self, ok := c.initialPeers().peer(c.ID); ok {
 		if c.RaftAddr == "" {
 			c.RaftAddr = self.Raft
 		}
@@ -254,7 +246,7 @@ func (c *Config) validateReplica(errs *faults) {
 		*errs = append(*errs, err)
 	}
 	errs.number("Peers: their number", int64(len(c.Peers)), 1, maxPeers)
-	if _, ok := c.peer(c.ID); !ok {
+	if _, ok := c.initialPeers().peer(c.ID); !ok {
 		errs.add("ID %q is not one of the Peers", c.ID)
 	}
 	for i, p := range c.Peers {
@@ -318,5 +310,15 @@ func (f *faults) duration(field string, v, low, high time.Duration) {
 func (f *faults) name(field, name string) {
 	if err := link.ValidateID(name); err != nil {
 		f.add("%s: %w", field, err)
+	}
+}
+
+// initialPeers returns a new peer table that holds Peers.
+func (c *Config) initialPeers() *peerTable { return newPeerTable(c.ID, c.Peers) }
+
+func (c *Config) batcherConfig() batcherConfig {
+	return batcherConfig{
+		RoundMessages: c.RoundMessages, RoundBytes: c.RoundBytes, RoundsInFlight: c.RoundsInFlight,
+		QueueMessages: c.QueueMessages, QueueBytes: c.QueueBytes, RequestTimeout: c.RequestTimeout,
 	}
 }

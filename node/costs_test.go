@@ -20,7 +20,7 @@ type costRig struct {
 
 func newCostRig(t *testing.T) *costRig {
 	r := &costRig{t: t}
-	r.batcher, r.raft = testBatcher(t, func(cfg *Config, hooks *batcherHooks) {
+	r.batcher, r.raft = testBatcher(t, func(cfg *batcherConfig, hooks *batcherHooks) {
 		cfg.RoundMessages, cfg.RoundsInFlight = 100, 1
 		hooks.applyTime = func() time.Duration { return time.Duration(r.took.Load()) }
 	})

@@ -52,8 +52,8 @@ type ReplicaReport struct {
 
 // cluster is GET /v1/cluster. A replica that is silent holds the answer up for probeTime at most.
 func (s *server) cluster(w http.ResponseWriter, r *http.Request) {
-	members := s.node.cfg.members()
-	report := ClusterReport{Cluster: s.node.cfg.ClusterID, Time: time.Now(), Replicas: make([]ReplicaReport, len(members))}
+	members := s.backend.Peers()
+	report := ClusterReport{Cluster: s.cfg.ClusterID, Time: time.Now(), Replicas: make([]ReplicaReport, len(members))}
 	ctx, cancel := context.WithTimeoutCause(r.Context(), probeTime, errSilent)
 	defer cancel()
 	var asked sync.WaitGroup
@@ -67,8 +67,8 @@ func (s *server) cluster(w http.ResponseWriter, r *http.Request) {
 
 // describe asks one replica.
 func (s *server) describe(ctx context.Context, p Peer, to *ReplicaReport) {
-	if p.ID == s.node.cfg.ID {
-		own := s.node.Status()
+	if p.ID == s.cfg.ID {
+		own := s.backend.Status()
 		to.Status = &own
 		return
 	}

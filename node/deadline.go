@@ -17,7 +17,7 @@ func (s *server) timed(next http.Handler) http.Handler {
 			next.ServeHTTP(w, r)
 			return
 		}
-		limit, err := requestTime(r, s.node.cfg.RequestTimeout)
+		limit, err := requestTime(r, s.cfg.RequestTimeout)
 		if err != nil {
 			s.failCall(w, err)
 			return

@@ -6,7 +6,7 @@ import "testing"
 func TestHandshakeKeepsItsEngineName(t *testing.T) {
 	c := startCluster(t, 1, nil)
 	c.leader()
-	if got := c.nodes[0].current().belonging.known.Own().Engine; got != "wasmtime-44.0.0" {
+	if got := c.nodes[0].current().members.Hello().Engine; got != "wasmtime-44.0.0" {
 		t.Errorf("the handshake names the engine %q", got)
 	}
 }

@@ -87,8 +87,8 @@ func programVersion() string {
 }
 
 // keepEvidence writes the report and gives its folder.
-func keepEvidence(dir *dataDir, e *Evidence) (string, error) {
-	folder := dir.file(evidenceDir, fmt.Sprintf("round-%d", e.Round))
+func (d *dataDir) keepEvidence(e *Evidence) (string, error) {
+	folder := d.file(evidenceDir, fmt.Sprintf("round-%d", e.Round))
 	if err := os.MkdirAll(folder, 0o755); err != nil {
 		return folder, err
 	}
@@ -116,8 +116,8 @@ func (e *KnownDivergenceError) Error() string {
 func (e *KnownDivergenceError) Unwrap() error { return e.DivergedError }
 
 // findEvidence looks for the report of an earlier divergence.
-func findEvidence(dir *dataDir) (*KnownDivergenceError, error) {
-	folders, err := os.ReadDir(dir.file(evidenceDir))
+func (d *dataDir) findEvidence() (*KnownDivergenceError, error) {
+	folders, err := os.ReadDir(d.file(evidenceDir))
 	if errors.Is(err, fs.ErrNotExist) {
 		return nil, nil
 	}
@@ -125,7 +125,7 @@ func findEvidence(dir *dataDir) (*KnownDivergenceError, error) {
 		return nil, fmt.Errorf("look for evidence: %w", err)
 	}
 	for _, f := range folders {
-		path := dir.file(evidenceDir, f.Name(), "report.json")
+		path := d.file(evidenceDir, f.Name(), "report.json")
 		text, err := os.ReadFile(path)
 		if errors.Is(err, fs.ErrNotExist) {
 			continue

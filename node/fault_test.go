@@ -87,7 +87,7 @@ func TestDivergenceIsFoundAndKept(t *testing.T) {
 	if err != nil || status.State != StateDiverged || status.Divergence == nil || status.Divergence.Round != wrong {
 		t.Errorf("status: %+v, %v", status, err)
 	}
-	refusedBy(t, c, client, addr, diverged.Own.String())
+	refusedBy(t, c, addr, diverged.Own.String())
 	roots, err := client.Roots(c.ctx, addr, wrong, 1)
 	if err != nil || len(roots.Roots) != 1 || roots.Roots[0].Root != diverged.Own.String() {
 		t.Errorf("roots of a diverged node: %+v, %v", roots, err)
@@ -105,7 +105,7 @@ func TestDivergenceIsFoundAndKept(t *testing.T) {
 	if status, err = client.Status(c.ctx, addr); err != nil || status.State != StateDiverged || status.Round != 0 || status.Raft.Last != has || status.Raft.LastTerm == 0 {
 		t.Errorf("after a restart: %+v, %v", status, err)
 	}
-	refusedBy(t, c, client, addr, "start with an empty one")
+	refusedBy(t, c, addr, "start with an empty one")
 	c.ended(victim)
 	c.stop(victim)
 	c.wipe(victim)
@@ -113,11 +113,11 @@ func TestDivergenceIsFoundAndKept(t *testing.T) {
 }
 
 // refusedBy checks that a node answers neither updates nor queries.
-func refusedBy(t *testing.T, c *cluster, client *Client, addr, reason string) {
+func refusedBy(t *testing.T, c *cluster, addr, reason string) {
 	t.Helper()
 	for _, path := range []string{"update/add", "query/get", "query/get?consistency=stale"} {
 		var failed *CallError
-		err := client.try(c.ctx, addr, call{path: "/v1/canisters/counter/" + path}, &Response{})
+		err := c.postOnce(addr, "/v1/canisters/counter/"+path, nil)
 		if !errors.As(err, &failed) || failed.Code != 503 || failed.Outcome != OutcomeRefused || !strings.Contains(failed.Reason, reason) {
 			t.Errorf("%s: %v, want a refusal with %q", path, err, reason)
 		}
@@ -171,7 +171,7 @@ func TestFullDiskStopsTheNode(t *testing.T) {
 		if status, err := client.Status(c.ctx, addr); err != nil || status.State != StateFailed || !strings.Contains(status.Reason, "disk is full") {
 			t.Errorf("status: %+v, %v", status, err)
 		}
-		refusedBy(t, c, client, addr, "disk is full")
+		refusedBy(t, c, addr, "disk is full")
 		c.stop(victim)
 		faulty[c.cfgs[victim].ID].armed.Store(false)
 		c.start(victim)
@@ -251,20 +251,15 @@ func TestBackPressure(t *testing.T) {
 	faulty["n1"].armed.Store(true)
 	results := make(chan error, 3)
 	send := func() {
-		var out Response
-		results <- client.try(c.ctx, c.cfgs[0].Peers[0].HTTP, call{path: canisterPath("counter", "update", "add"), body: []byte{1}}, &out)
+		results <- c.postOnce(c.cfgs[0].Peers[0].HTTP, "/v1/canisters/counter/update/add", []byte{1})
 	}
 	go send()
 	<-entered // one round is on its way and stays there
 	go send()
 	go send()
 	b := c.nodes[0].current().batcher
-	c.eventually("two messages wait", func() bool {
-		b.mu.Lock()
-		defer b.mu.Unlock()
-		return b.waiting == 2
-	})
-	err := client.try(c.ctx, c.cfgs[0].Peers[0].HTTP, call{path: canisterPath("counter", "update", "add"), body: []byte{1}}, &Response{})
+	c.eventually("two messages wait", func() bool { return b.Queued() == 2 })
+	err := c.postOnce(c.cfgs[0].Peers[0].HTTP, "/v1/canisters/counter/update/add", []byte{1})
 	var failed *CallError
 	if !errors.As(err, &failed) || failed.Code != 429 || failed.Outcome != OutcomeRefused || !strings.Contains(failed.Reason, "at most 2") {
 		t.Errorf("over the bound: %v", err)

@@ -30,13 +30,13 @@ func (s *server) pass(w http.ResponseWriter, r *http.Request, name string, body 
 		s.end(w, name, nil, refused(err))
 		return
 	}
-	request.Header.Set(headerForwarded, s.node.cfg.ID)
+	request.Header.Set(headerForwarded, s.cfg.ID)
 	for _, h := range [...]string{headerSession, headerSequence, headerCaller, headerArg} {
 		if v := r.Header.Get(h); v != "" {
 			request.Header.Set(h, v)
 		}
 	}
-	s.node.metrics.forwarded.Inc()
+	s.cfg.Metrics.forwarded.Inc()
 	code, answer, err := exchange(s.forward, request)
 	if err != nil {
 		outcome := OutcomeOf(err)
@@ -57,20 +57,20 @@ func (s *server) pass(w http.ResponseWriter, r *http.Request, name string, body 
 // leaderFor is the node that a request is to be passed on to. One that has been silent must first say that it answers: what a frozen node
 // is sent has an unknown outcome, and without that it is refused for sure.
 func (s *server) leaderFor(r *http.Request) (Peer, error) {
-	rep := s.node.current()
+	rep := s.backend.Current()
 	if rep == nil {
-		_, err := s.node.serving()
+		_, err := s.backend.Serving()
 		return Peer{}, err
 	}
-	_, leader := rep.raft.LeaderWithID()
-	peer, known := s.node.cfg.peer(string(leader))
+	leader := rep.Leader()
+	peer, known := s.backend.Peer(leader)
 	switch from := r.Header.Get(headerForwarded); {
 	case from != "":
 		return peer, fmt.Errorf("%w, though node %s took it for one: try again", errNotLeader, from)
-	case !known || peer.ID == s.node.cfg.ID:
+	case !known || peer.ID == s.cfg.ID:
 		return peer, fmt.Errorf("%w and knows none: an election is under way, or no majority of the nodes can be reached; try again", errNotLeader)
 	}
-	if time.Since(rep.raft.LastContact()) > s.node.cfg.ElectionTimeout/2 {
+	if time.Since(rep.LastContact()) > s.cfg.ElectionTimeout/2 {
 		if err := probe(r.Context(), s.forward, peer.HTTP, probeTime); err != nil {
 			return peer, fmt.Errorf("ask the leader, node %s at %s: %w; try again", peer.ID, peer.HTTP, err)
 		}
@@ -92,12 +92,12 @@ func (s *server) whileLeading(ctx context.Context, leader Peer) (context.Context
 
 // replaced tells whether a node other than leader is known to lead.
 func (s *server) replaced(leader Peer) bool {
-	rep := s.node.current()
+	rep := s.backend.Current()
 	if rep == nil {
 		return false
 	}
-	_, now := rep.raft.LeaderWithID()
-	return now != "" && string(now) != leader.ID
+	now := rep.Leader()
+	return now != "" && now != leader.ID
 }
 
 // requestTo makes a request to another node, which is told how long this one waits.

@@ -213,31 +213,31 @@ func (f *founder) rivalHasBegun() bool {
 
 // beginFounding prepares a replica without a log to found a cluster. One that is a cluster by itself, or whose network cannot ask others, founds it
 // here. What is left of a replica that belonged to a cluster founds none.
-func (r *replica) beginFounding(conf *raft.Config) error {
-	if r.parts.Greeter != nil {
-		r.parts.Greeter.Introduce(r.belonging.known)
+func (m *manager) beginFounding(conf *raft.Config) error {
+	if m.cfg.Handshaker != nil {
+		m.cfg.Handshaker.Introduce(m.belonging.known)
 	}
-	if r.belonging.known.Own().Holding != link.HoldsNothing {
+	if m.belonging.known.Own().Holding != link.HoldsNothing {
 		return nil
 	}
-	first := r.firstMembership()
-	if len(first.Servers) == 1 || r.parts.Greeter == nil {
-		err := r.guards.Bootstrap(conf, first)
+	first := m.firstMembership()
+	if len(first.Servers) == 1 || m.cfg.Handshaker == nil {
+		err := m.guards.Bootstrap(conf, first)
 		if err != nil && !errors.Is(err, raft.ErrCantBootstrap) {
 			return fmt.Errorf("write the first membership: %w", err)
 		}
-		r.belonging.holds(link.HoldsMembers)
+		m.belonging.holds(link.HoldsMembers)
 		return nil
 	}
-	r.guards.Abstain(true)
-	r.founder = &founder{members: r.belonging.known.Own().Members, self: r.cfg.ID, wait: r.cfg.PeerTimeout, pause: r.cfg.ElectionTimeout / 20, greeter: r.parts.Greeter,
-		known: r.belonging.known, join: r.guards.Join, enter: r.standings.enter, logger: r.logger, found: func() error { return r.found(first) }, quit: make(chan struct{})}
+	m.guards.Abstain(true)
+	m.founder = &founder{members: m.belonging.known.Own().Members, self: m.cfg.ID, wait: m.cfg.PeerTimeout, pause: m.cfg.ElectionTimeout / 20, greeter: m.cfg.Handshaker,
+		known: m.belonging.known, join: m.guards.Join, enter: m.standings.enter, logger: m.cfg.Logger, found: func() error { return m.found(first) }, quit: make(chan struct{})}
 	return nil
 }
 
 // firstMembership is the first entry of a cluster's log. It is the same on every replica.
-func (r *replica) firstMembership() (first raft.Configuration) {
-	for _, id := range r.belonging.known.Own().Members {
+func (m *manager) firstMembership() (first raft.Configuration) {
+	for _, id := range m.belonging.known.Own().Members {
 		first.Servers = append(first.Servers, raft.Server{Suffrage: raft.Voter, ID: raft.ServerID(id), Address: raft.ServerAddress(id)})
 	}
 	return first
@@ -245,10 +245,10 @@ func (r *replica) firstMembership() (first raft.Configuration) {
 
 // found writes the first membership into the log of a replica that runs, and lets it vote. One that has heard of a leader's term, and got nothing
 // from that leader, cannot write any more, but it can vote for a replica that has.
-func (r *replica) found(first raft.Configuration) error {
-	if err := r.raft.BootstrapCluster(first).Error(); err != nil && !errors.Is(err, raft.ErrCantBootstrap) {
+func (m *manager) found(first raft.Configuration) error {
+	if err := m.raft.BootstrapCluster(first).Error(); err != nil && !errors.Is(err, raft.ErrCantBootstrap) {
 		return err
 	}
-	r.guards.Abstain(false)
+	m.guards.Abstain(false)
 	return nil
 }

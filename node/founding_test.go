@@ -144,7 +144,7 @@ func TestJoiningIsNotEndedByAFile(t *testing.T) {
 	}
 	c.eventually("no vote", func() bool { return c.nodes[1].Status().Joining && c.nodes[2].Status().Joining })
 	for _, i := range []int{1, 2} {
-		if h := c.nodes[i].current().belonging.known.Own(); h.Holding != link.LostRounds || !strictlyJoining(c.nodes[i]) {
+		if h := c.nodes[i].current().members.Hello(); h.Holding != link.LostRounds || !strictlyJoining(c.nodes[i]) {
 			t.Errorf("%s would found or elect: %+v", c.cfgs[i].ID, h)
 		}
 	}

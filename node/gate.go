@@ -51,21 +51,21 @@ type connKey struct{}
 
 // secure makes the client port and the requests to other nodes use the node's keys, if it has any. It watches their files until ctx ends.
 func (s *server) secure(ctx context.Context) {
-	keys := s.node.cfg.keys
+	keys := s.cfg.Keys
 	if keys == nil {
 		return
 	}
 	s.listener = securedListener{s.listener, keys}
 	s.http.ConnContext = func(ctx context.Context, c net.Conn) context.Context { return context.WithValue(ctx, connKey{}, c) }
 	secureClient(s.forward, "").DialTLSContext = s.dialPeer
-	s.serving.Go(func() { keys.Watch(ctx, s.node.logger) })
+	s.serving.Go(func() { keys.Watch(ctx, s.cfg.Logger) })
 }
 
 // dialPeer connects to the client port of a member.
 func (s *server) dialPeer(ctx context.Context, network, addr string) (net.Conn, error) {
-	ctx, cancel := context.WithTimeout(ctx, s.node.cfg.PeerTimeout)
+	ctx, cancel := context.WithTimeout(ctx, s.cfg.PeerTimeout)
 	defer cancel()
-	for _, p := range s.node.cfg.members() {
+	for _, p := range s.backend.Peers() {
 		if p.HTTP != addr {
 			continue
 		}
@@ -73,7 +73,7 @@ func (s *server) dialPeer(ctx context.Context, network, addr string) (net.Conn, 
 		if err != nil {
 			return nil, err
 		}
-		return s.node.cfg.keys.Dial(ctx, conn, p.ID)
+		return s.cfg.Keys.Dial(ctx, conn, p.ID)
 	}
 	return nil, fmt.Errorf("no member has its client port at %s", addr)
 }
@@ -82,8 +82,8 @@ var errPlainRequest = errors.New("this port needs TLS: use https://, and name th
 
 // authorize returns what the sender of a request may do. It takes the token out of the request, since a canister's web site sees all headers.
 func (s *server) authorize(r *http.Request) (access.Role, *errBody) {
-	cfg := &s.node.cfg
-	if cfg.keys == nil {
+	cfg := &s.cfg
+	if cfg.Keys == nil {
 		return access.Write, nil
 	}
 	conn := r.Context().Value(connKey{}).(*access.Conn)
@@ -94,7 +94,7 @@ func (s *server) authorize(r *http.Request) (access.Role, *errBody) {
 	if id, err := conn.Replica(); err != nil {
 		return "", &errBody{http.StatusServiceUnavailable, err}
 	} else if id != "" {
-		if _, member := cfg.peer(id); !member {
+		if _, member := s.backend.Peer(id); !member {
 			return "", &errBody{http.StatusServiceUnavailable, fmt.Errorf("node %s does not know node %s as a member: ask another replica", cfg.ID, id)}
 		}
 		return access.Write, nil

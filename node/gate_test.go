@@ -2,6 +2,7 @@ package node
 
 import (
 	"bufio"
+	"context"
 	"crypto/tls"
 	"errors"
 	"fmt"
@@ -61,7 +62,7 @@ func (a *issuer) equip(cfg *Config) {
 }
 
 func (a *issuer) client(c *cluster, token string, order ...int) *Client {
-	cfg := c.client(order...).cfg
+	cfg := ClientConfig{Addresses: c.addresses(order...), Timeout: time.Minute}
 	cfg.TLS, cfg.Token = a.tls, token
 	client, err := NewClient(cfg)
 	a.check(err)
@@ -128,7 +129,7 @@ func TestRolesOnAFollower(t *testing.T) {
 }
 
 func TestNewRoutesNeedTheRoleWrite(t *testing.T) {
-	routes := (&server{node: &Node{metrics: newMetrics("n1", nil)}}).routes()
+	routes := (&server{cfg: serverConfig{Metrics: newMetrics("n1", nil)}}).routes()
 	for listed := range readingRoutes {
 		method, path, _ := strings.Cut(strings.TrimSuffix(listed, "{$}"), " ")
 		if _, pattern := routes.Handler(httptest.NewRequest(method, path, nil)); pattern != listed {
@@ -177,20 +178,26 @@ func TestACertificateOfNoMember(t *testing.T) {
 	a := newIssuer(t)
 	c := newCluster(t, 2, a.equip)
 	c.start(0)
-	former := &Node{cfg: c.cfgs[1], logger: c.cfgs[1].Logger}
+	former := newNode(c.cfgs[1])
 	former.cfg.ID = "n9"
 	a.equip(&former.cfg)
 	a.check(former.loadKeys())
 	n1 := c.cfgs[0].Peers[0]
 
-	transport := &http.Transport{DialTLSContext: (&server{node: former}).dialPeer}
+	transport := &http.Transport{DialTLSContext: func(ctx context.Context, network, addr string) (net.Conn, error) {
+		conn, err := new(net.Dialer).DialContext(ctx, network, addr)
+		if err != nil {
+			return nil, err
+		}
+		return former.keys.Dial(ctx, conn, n1.ID)
+	}}
 	answer, err := (&http.Client{Transport: transport}).Get("https://" + n1.HTTP + "/v1/status")
 	a.check(err)
 	defer answer.Body.Close()
 	if body, _ := io.ReadAll(answer.Body); !strings.Contains(string(body), "does not know node n9 as a member") {
 		t.Errorf("client port: %s", body)
 	}
-	layer := link.NewLayer(link.Config{Self: "n2", Cluster: "test", Peers: map[string]string{"n1": n1.Raft}, Keys: former.cfg.keys}, nil)
+	layer := link.NewLayer(link.Config{Self: "n2", Cluster: "test", Peers: map[string]string{"n1": n1.Raft}, Keys: former.keys}, nil)
 	if hello, err := layer.Ask("n1", patience); hello != nil || !strings.Contains(fmt.Sprint(err), "no certificate with its name") {
 		t.Errorf("Raft port: %v, %v", hello, err)
 	}
@@ -217,7 +224,7 @@ func TestAStreamEndsWithItsToken(t *testing.T) {
 	open := func(token string) error {
 		r, err := http.NewRequestWithContext(t.Context(), http.MethodPost, "https://"+c.nodes[c.follower()].HTTPAddr()+streamPath, nil)
 		a.check(err)
-		send, outcomes, err = openStream(a.client(c, token).http, r)
+		send, outcomes, err = openStream(a.httpClient(token), r)
 		return err
 	}
 	if err := open(a.read); !strings.Contains(fmt.Sprint(err), "403") {
@@ -231,4 +238,12 @@ func TestAStreamEndsWithItsToken(t *testing.T) {
 	c.eventually("a stream answers", func() bool { return open(a.write) == nil && answers() && answers() })
 	a.check(a.RevokeToken("write"))
 	c.eventually("the stream ends", func() bool { return !answers() })
+}
+
+// httpClient returns a client for raw requests with TLS and a token.
+func (a *issuer) httpClient(token string) *http.Client {
+	client := &http.Client{Transport: &http.Transport{}}
+	secureClient(client, token).TLSClientConfig = a.tls.Clone()
+	a.t.Cleanup(client.CloseIdleConnections)
+	return client
 }

@@ -22,7 +22,7 @@ import (
 
 // folderGround is the ground of a real node: a data folder, TCP and the wall clock.
 type folderGround struct {
-	cfg *Config
+	*resources
 	dir *dataDir
 	// socket is the Raft port, which is listening already.
 	socket *os.File
@@ -59,18 +59,18 @@ func (g *folderGround) openMachine(p *Parts, stop func(error)) error {
 	if err != nil {
 		return fmt.Errorf("open engine: %w", err)
 	}
-	tracker := tracking(g.cfg.Tracker, g.cfg.Logger)
+	tracker := tracking(g.cfg.Tracker, g.logger)
 	if g.cfg.Wrap.Tracking != nil {
 		tracker = g.cfg.Wrap.Tracking(tracker)
 	}
 	machine, err := fsm.New(fsm.Config{Engine: engine, Tracker: tracker, Workers: g.cfg.Workers, OnStop: stop, ProveRestored: true,
 		OnModule: func(round fsm.RoundNumber, c fsm.CanisterStatus) {
-			g.cfg.Logger.Info("module installed", "canister", c.Name, "principal", canister.PrincipalText(canister.Principal(uint64(c.ID))),
+			g.logger.Info("module installed", "canister", c.Name, "principal", canister.PrincipalText(canister.Principal(uint64(c.ID))),
 				"module", fmt.Sprintf("%.12s", c.Module), "round", uint64(round))
 		},
 		CanisterLog: func(id fsm.CanisterID, text string) {
-			g.cfg.book.add(LogLine{Time: time.Now(), Canister: uint64(id), Level: slog.LevelInfo.String(), Text: text})
-			g.cfg.Logger.Debug(text, "canister", uint64(id))
+			g.logBuffer.add(LogLine{Time: time.Now(), Canister: uint64(id), Level: slog.LevelInfo.String(), Text: text})
+			g.logger.Debug(text, "canister", uint64(id))
 		}})
 	if err != nil {
 		engine.Close()
@@ -88,7 +88,7 @@ func (g *folderGround) openCheckpoints(p *Parts) error {
 	damaged := make(chan struct{}, 1)
 	store, err := OpenCheckpoints(snapshot.Config{Dir: g.dir.file(checkpointsDir), Cluster: g.cfg.ClusterID, Keep: g.cfg.CheckpointsKept, MaxBytes: uint64(g.cfg.CheckpointBytes),
 		Hashing: fsm.Hashing(), VerifyOnOpen: snapshot.VerifyOnUse, Admit: g.dir.admit, OnDamage: func(id string, err error) {
-			g.cfg.Logger.Error("checkpoint is damaged and was set aside", "checkpoint", id, "err", err)
+			g.logger.Error("checkpoint is damaged and was set aside", "checkpoint", id, "err", err)
 			select {
 			case damaged <- struct{}{}:
 			default:
@@ -106,7 +106,7 @@ func (g *folderGround) openLog(p *Parts) error {
 	if err != nil {
 		return err
 	}
-	p.Logs, p.Stable, p.Close = &raisingLog{raftguard.CheckedLog(disk), g.dir}, raftguard.CheckedStable(disk), disk.Close
+	p.Logs, p.Stable, p.Close = g.dir.WrapLog(raftguard.CheckedLog(disk)), raftguard.CheckedStable(disk), disk.Close
 	check, err := newFolderCheck(g.dir.path, g.dir.file(raftFile), g.dir.file(checkpointsDir))
 	if err != nil {
 		return fmt.Errorf("look at the data folder: %w", err)
@@ -126,10 +126,13 @@ func (g *folderGround) openNetwork(p *Parts) error {
 	if err != nil {
 		return fmt.Errorf("listen on the Raft port: %w", err)
 	}
-	network := newTCPNetwork(g.cfg, listener)
+	network := g.newNetwork(listener)
 	p.Network, p.Greeter = network, network
 	return nil
 }
+
+// raftConnections is the number of idle connections kept for each peer.
+const raftConnections = 3
 
 // tcpNetwork is raft's network transport, and beside it what carries checkpoints, as a SyncNetwork.
 type tcpNetwork struct {
@@ -142,12 +145,13 @@ type tcpNetwork struct {
 	once             sync.Once // closes gone
 }
 
-func newTCPNetwork(cfg *Config, listener net.Listener) *tcpNetwork {
+// newTCPNetwork returns a transport that accepts connections from listener. It sets cfg.Acquaintances itself.
+func newTCPNetwork(cfg link.Config, logger *slog.Logger, listener net.Listener) *tcpNetwork {
 	n := &tcpNetwork{introduced: make(chan struct{}), gone: make(chan struct{})}
-	n.layer = link.NewLayer(link.Config{Self: cfg.ID, Cluster: cfg.ClusterID, Address: cfg.addressBook().Dial, Timeout: cfg.PeerTimeout, MessageBytes: messageBytes,
-		Keys: cfg.keys, Acquaintances: n.acquaintances}, listener)
+	cfg.Acquaintances = n.acquaintances
+	n.layer = link.NewLayer(cfg, listener)
 	n.NetworkTransport = raft.NewNetworkTransportWithConfig(&raft.NetworkTransportConfig{Stream: n.layer, MaxPool: raftConnections,
-		Timeout: cfg.PeerTimeout, Logger: newRaftLogger(cfg.Logger)})
+		Timeout: cfg.Timeout, Logger: newRaftLogger(logger)})
 	return n
 }
 
@@ -201,10 +205,26 @@ func (n *tcpNetwork) OpenSync(to raft.ServerAddress) (net.Conn, error) {
 func (n *tcpNetwork) TakeSync(take func(from string, conn net.Conn)) { n.layer.TakeCheckpoints(take) }
 
 // FindEvidence implements Ground.
-func (g *folderGround) FindEvidence() (*KnownDivergenceError, error) { return findEvidence(g.dir) }
+func (g *folderGround) FindEvidence() (*KnownDivergenceError, error) { return g.dir.findEvidence() }
 
 // KeepEvidence implements Ground.
 func (g *folderGround) KeepEvidence(e *Evidence) (string, error) {
 	e.CheckpointDir, e.Log = g.dir.file(checkpointsDir), g.dir.file(raftFile)
-	return keepEvidence(g.dir, e)
+	return g.dir.keepEvidence(e)
+}
+
+// SetAside implements asider.
+func (g *folderGround) SetAside() (string, error) {
+	return g.dir.quarantine(logstore.Kind(g.cfg.LogStore))
+}
+
+func (g *folderGround) checkMembers(p *Parts) error {
+	return g.dir.checkMembers(g.cfg.Peers, p.Logs, p.Checkpoints)
+}
+
+func (res *resources) newNetwork(listener net.Listener) *tcpNetwork {
+	return newTCPNetwork(link.Config{
+		Self: res.cfg.ID, Cluster: res.cfg.ClusterID, Address: res.peers.RaftAddr, Timeout: res.cfg.PeerTimeout,
+		MessageBytes: messageBytes, Keys: res.keys,
+	}, res.logger, listener)
 }

@@ -52,6 +52,7 @@ type groundWatcher struct {
 	check func() error
 	stop  func(error)
 	quit  chan struct{}
+	once  sync.Once // closes quit
 	loop  sync.WaitGroup
 }
 
@@ -88,6 +89,6 @@ func (w *groundWatcher) look() {
 }
 
 func (w *groundWatcher) close() {
-	close(w.quit)
+	w.once.Do(func() { close(w.quit) })
 	w.loop.Wait()
 }

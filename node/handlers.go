@@ -5,8 +5,6 @@ import (
 	"encoding/binary"
 	"net/http"
 
-	"github.com/hashicorp/raft"
-
 	"github.com/lockstep-raft/lockstep/fsm"
 )
 
@@ -20,11 +18,11 @@ func (s *server) update(w http.ResponseWriter, r *http.Request) {
 	defer in.release()
 	ctx := r.Context()
 	var a Answer
-	err := in.replica.admit(ctx, &msg)
+	err := admit(ctx, in.replica, &msg)
 	if err == nil {
-		a, err = in.replica.batcher.submit(ctx, msg)
+		a, err = in.replica.Submit(ctx, msg)
 	}
-	in.answer(newResponse(s.node.cfg.ID, a), err)
+	in.answer(newResponse(s.cfg.ID, a), err)
 }
 
 // openSession is POST /v1/sessions.
@@ -36,11 +34,11 @@ func (s *server) openSession(w http.ResponseWriter, r *http.Request) {
 	defer in.release()
 	ctx := r.Context()
 	var a Answer
-	err := in.replica.awaitCharter(ctx)
+	err := in.replica.AwaitBootstrap(ctx)
 	if err == nil {
-		a, err = in.replica.batcher.submit(ctx, msg)
+		a, err = in.replica.Submit(ctx, msg)
 	}
-	response := newResponse(s.node.cfg.ID, a)
+	response := newResponse(s.cfg.ID, a)
 	if len(a.Reply) == 8 {
 		response.Session = binary.BigEndian.Uint64(a.Reply)
 	}
@@ -50,7 +48,7 @@ func (s *server) openSession(w http.ResponseWriter, r *http.Request) {
 // accepted is a request that the leader has read and must answer.
 type accepted struct {
 	server  *server
-	replica *replica
+	replica Replica
 	id      messageID
 	client  http.ResponseWriter
 	name    string // what the metrics count it as
@@ -59,14 +57,14 @@ type accepted struct {
 
 // accept reads the message of a request. in is nil if the request has had its answer: it was wrong, or was passed on to the leader.
 func (s *server) accept(w http.ResponseWriter, r *http.Request, kind fsm.Kind, name string) (msg fsm.Message, in *accepted) {
-	rep, err := s.node.serving()
+	rep, err := s.backend.Serving()
 	if err != nil {
 		s.end(w, name, nil, refused(err))
 		return msg, nil
 	}
-	limit := rep.machine.Limits().ArgBytes
+	limit := rep.Machine().Limits().ArgBytes
 	if hasModule(kind) {
-		limit = rep.machine.Limits().ModuleBytes
+		limit = rep.Machine().Limits().ModuleBytes
 	} else if kind == fsm.KindLimits {
 		limit = max(limit, fsm.MinLimitsBytes)
 	}
@@ -80,8 +78,8 @@ func (s *server) accept(w http.ResponseWriter, r *http.Request, kind fsm.Kind, n
 		s.end(w, name, nil, err)
 		return msg, nil
 	}
-	s.node.metrics.traces.received(&msg, cmp.Or(r.Header.Get(headerForwarded), r.RemoteAddr))
-	if rep.raft.State() != raft.Leader {
+	s.cfg.Metrics.traces.received(&msg, cmp.Or(r.Header.Get(headerForwarded), r.RemoteAddr))
+	if !rep.IsLeader() {
 		defer release()
 		s.pass(w, r, name, body)
 		return msg, nil
@@ -91,6 +89,6 @@ func (s *server) accept(w http.ResponseWriter, r *http.Request, kind fsm.Kind, n
 
 // answer ends the request with the error, or without one with the response.
 func (in *accepted) answer(response *Response, err error) {
-	in.server.node.metrics.traces.answered(in.id, fsm.RoundNumber(response.Round), err)
+	in.server.cfg.Metrics.traces.answered(in.id, fsm.RoundNumber(response.Round), err)
 	in.server.end(in.client, in.name, response, err)
 }

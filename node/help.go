@@ -58,10 +58,10 @@ that there is no result, and "outcome" says what is known: "refused" certainly d
 
 // help is GET /help, and GET / where no browser asks.
 func (s *server) help(w http.ResponseWriter, r *http.Request) {
-	status := s.node.Status()
+	status := s.backend.Status()
 	text := strings.NewReplacer("{node}", status.Node, "{cluster}", status.Cluster, "{state}", status.State.String(), "{role}", status.Role,
-		"{host}", s.addr(), "{time}", s.node.cfg.RequestTimeout.String()).Replace(helpText)
-	if s.node.cfg.keys != nil {
+		"{host}", s.addr(), "{time}", s.cfg.RequestTimeout.String()).Replace(helpText)
+	if s.cfg.Keys != nil {
 		text = strings.NewReplacer("http://", "https://", "NAME.localhost", "NAME"+access.SiteSuffix).Replace(text)
 	}
 	w.Header().Set("Content-Type", "text/plain; charset=utf-8")

@@ -12,7 +12,7 @@ import (
 )
 
 func TestClientPortAnswers(t *testing.T) {
-	c, client := startCounting(t, 1, 1, nil)
+	c, _ := startCounting(t, 1, 1, nil)
 	base := "http://" + c.nodes[0].HTTPAddr()
 	type want struct {
 		code int
@@ -81,7 +81,7 @@ func TestClientPortAnswers(t *testing.T) {
 			name, value, _ := strings.Cut(strings.TrimSpace(line), ": ")
 			request.Header.Set(name, value)
 		}
-		response, err := client.http.Do(request)
+		response, err := c.http.Do(request)
 		if err != nil {
 			t.Fatal(err)
 		}
@@ -118,7 +118,6 @@ func gzipped(t *testing.T, name string) string {
 // A body without a length is cut off at the limit, and bodies that together are more than the node holds are refused.
 func TestBodyLimits(t *testing.T) {
 	c := startCluster(t, 1, nil)
-	client := c.client()
 	c.leader()
 	url := "http://" + c.nodes[0].HTTPAddr() + "/v1/canisters/counter/update/add"
 	encoding := ""
@@ -131,7 +130,7 @@ func TestBodyLimits(t *testing.T) {
 		if encoding != "" {
 			request.Header.Set("Content-Encoding", encoding)
 		}
-		response, err := client.http.Do(request)
+		response, err := c.http.Do(request)
 		if err != nil {
 			t.Fatal(err)
 		}
@@ -147,13 +146,13 @@ func TestBodyLimits(t *testing.T) {
 		t.Errorf("a compressed body: %d %s", code, text)
 	}
 	encoding = ""
-	held := &c.nodes[0].server.held
-	held.Add(int64(c.nodes[0].cfg.QueueBytes))
+	s, budget := c.nodes[0].server, c.nodes[0].cfg.QueueBytes
+	c.eventually("the whole budget is taken", func() bool { return s.hold(budget) == nil })
 	if code, text := post(strings.NewReader("a")); code != 429 || !strings.Contains(text, "being read") {
 		t.Errorf("over the budget: %d %s", code, text)
 	}
-	held.Add(-int64(c.nodes[0].cfg.QueueBytes))
-	c.eventually("the budget given back", func() bool { return held.Load() == 0 })
+	s.free(budget)
+	c.eventually("the budget given back", func() bool { return s.BytesHeld() == 0 })
 }
 
 type zeros struct{}

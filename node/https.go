@@ -7,6 +7,7 @@ import (
 	"net/http"
 	"net/url"
 	"strings"
+	"time"
 
 	"github.com/lockstep-raft/lockstep/internal/access"
 )
@@ -92,3 +93,10 @@ func (r *refusals) final(failed *CallError, addresses []string) *CallError {
 	}
 	return r.last
 }
+
+// Limits that clients and servers share.
+const (
+	headerTimeout = 10 * time.Second
+	idleTimeout   = 2 * time.Minute
+	maxReadBody   = 64 << 10
+)

@@ -10,21 +10,21 @@ import (
 // loadKeys reads the node's certificates and tokens, before a folder is made or a port is opened.
 func (n *Node) loadKeys() (err error) {
 	if n.cfg.CertsDir != "" {
-		n.cfg.keys, err = access.Load(access.Files{ID: n.cfg.ID, Dir: n.cfg.CertsDir, Tokens: n.cfg.TokensFile})
+		n.keys, err = access.Load(access.Files{ID: n.cfg.ID, Dir: n.cfg.CertsDir, Tokens: n.cfg.TokensFile})
 	}
 	return err
 }
 
 // warnOfOpenPort notes a Raft port without TLS that other machines can reach.
 func (n *Node) warnOfOpenPort(port net.Addr) {
-	if n.cfg.keys == nil && !port.(*net.TCPAddr).IP.IsLoopback() {
+	if n.keys == nil && !port.(*net.TCPAddr).IP.IsLoopback() {
 		n.openPort = fmt.Sprintf("the Raft port %s has no TLS, so whoever reaches it can read and change the state: see cluster certs --help", n.cfg.RaftAddr)
 		n.logger.Warn(n.openPort)
 	}
 }
 
-func (s *StatusReport) describeAccess(n *Node) {
-	if keys := n.cfg.keys; keys != nil {
+func describeAccess(s *StatusReport, n *Node) {
+	if keys := n.keys; keys != nil {
 		s.CertificateExpires, s.AccessWarnings = keys.Expires(), keys.Warnings()
 	} else if n.openPort != "" {
 		s.AccessWarnings = []string{n.openPort}

@@ -93,7 +93,7 @@ func TestCallsTimersAndLife(t *testing.T) {
 // answered with its end.
 func TestBatcherDrivesWork(t *testing.T) {
 	var work atomic.Bool
-	b, r := testBatcher(t, func(_ *Config, hooks *batcherHooks) {
+	b, r := testBatcher(t, func(_ *batcherConfig, hooks *batcherHooks) {
 		hooks.work = while(&work)
 		hooks.await = func(_ context.Context, ref fsm.Ref) (fsm.Answer, error) {
 			return fsm.Answer{Result: fsm.Result{Status: fsm.StatusReplied, Reply: []byte(ref.String())}, Index: 9}, nil
@@ -127,7 +127,7 @@ func TestBatcherRefusedWorkWaits(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		var work atomic.Bool
 		var refused atomic.Int64
-		b, r := testBatcher(t, func(_ *Config, hooks *batcherHooks) { hooks.work = while(&work) })
+		b, r := testBatcher(t, func(_ *batcherConfig, hooks *batcherHooks) { hooks.work = while(&work) })
 		work.Store(true)
 		const looks = 10
 		go func() {

@@ -11,8 +11,6 @@ import (
 	"sync"
 	"time"
 
-	"github.com/hashicorp/raft"
-
 	"github.com/lockstep-raft/lockstep/canister/systemapi"
 	"github.com/lockstep-raft/lockstep/internal/hostlimit"
 )
@@ -110,7 +108,7 @@ func (s *server) logs(w http.ResponseWriter, r *http.Request) {
 		s.fail(w, http.StatusBadRequest, refused(err))
 		return
 	}
-	report, changed := s.node.cfg.book.from(from)
+	report, changed := s.cfg.Logs.from(from)
 	if len(report.Lines) == 0 && wait > 0 {
 		timer := time.NewTimer(min(wait, maxLogWait))
 		defer timer.Stop()
@@ -119,17 +117,17 @@ func (s *server) logs(w http.ResponseWriter, r *http.Request) {
 		case <-timer.C:
 		case <-r.Context().Done():
 		}
-		report, _ = s.node.cfg.book.from(from)
+		report, _ = s.cfg.Logs.from(from)
 	}
-	rep := s.node.current()
-	report.Node, report.Leads = s.node.cfg.ID, rep != nil && rep.raft.State() == raft.Leader
+	rep := s.backend.Current()
+	report.Node, report.Leads = s.cfg.ID, rep != nil && rep.IsLeader()
 	s.nameCanisters(report.Lines)
 	writeJSON(w, http.StatusOK, report)
 }
 
 // nameCanisters gives the canisters that are still there their names.
 func (s *server) nameCanisters(lines []LogLine) {
-	m := s.node.machine()
+	m := s.backend.Machine()
 	if m == nil {
 		return
 	}

@@ -73,8 +73,8 @@ type chunked interface {
 	Chunked(*fsm.Message) (code fsm.Code, needed bool)
 }
 
-// codeOf gives the code that a message will need compiled.
-func (c *countedMachine) codeOf(msg *fsm.Message) (fsm.Code, bool) {
+// CodeOf gives the code that a message will need compiled.
+func (c *countedMachine) CodeOf(msg *fsm.Message) (fsm.Code, bool) {
 	code, needed := fsm.CodeOf(msg, c.Limits())
 	if m, ok := c.Machine.(chunked); ok && !needed {
 		return m.Chunked(msg)

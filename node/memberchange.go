@@ -11,11 +11,9 @@ import (
 	"net/http"
 	"net/netip"
 	"regexp"
-	"slices"
-
-	"github.com/hashicorp/raft"
 
 	"github.com/lockstep-raft/lockstep/node/internal/roster"
+	"github.com/lockstep-raft/lockstep/node/link"
 )
 
 // MemberChange is the body of POST /v1/members.
@@ -55,27 +53,30 @@ const (
 	maxAddressBytes = 260
 )
 
-func (c MemberChange) validate() error {
-	errs := faults{}
-	errs.name("id", c.ID)
+// validateChange reports all problems of a membership change.
+func validateChange(c MemberChange) error {
+	var errs []error
+	if err := link.ValidateID(c.ID); err != nil {
+		errs = append(errs, fmt.Errorf("id: %w", err))
+	}
 	placed := c.Raft != "" || c.HTTP != ""
 	switch c.Action {
 	case roster.Add, roster.Replace, roster.Move:
 	case roster.Remove, roster.Demote:
 		if placed {
-			errs.add("%s takes no addresses", c.Action)
+			errs = append(errs, fmt.Errorf("%s takes no addresses", c.Action))
 		}
 	default:
-		errs.add("action is %q, must be add, remove, replace, demote or move", c.Action)
+		errs = append(errs, fmt.Errorf("action is %q, must be add, remove, replace, demote or move", c.Action))
 	}
 	if c.Old != "" && c.Action != roster.Replace {
-		errs.add("only replace takes an old member")
+		errs = append(errs, errors.New("only replace takes an old member"))
 	}
 	if placed || c.Action == roster.Move {
 		errs = append(errs, validateReachable(c.Raft), validateReachable(c.HTTP))
 	}
 	if placed && c.Raft == c.HTTP {
-		errs.add("the Raft port and the client port are both %s", c.Raft)
+		errs = append(errs, fmt.Errorf("the Raft port and the client port are both %s", c.Raft))
 	}
 	return errors.Join(errs...)
 }
@@ -100,7 +101,7 @@ func validateReachable(address string) error {
 // ChangeMembers begins a change of the members. Only the leader does. When it returns, the intent is committed, and whoever leads carries it out. OutcomeOf says
 // of an error whether the change may have begun.
 func (n *Node) ChangeMembers(ctx context.Context, c MemberChange) (MembersReport, error) {
-	if err := c.validate(); err != nil {
+	if err := validateChange(c); err != nil {
 		return MembersReport{}, refused(bad("%w", err))
 	}
 	r, err := n.leading()
@@ -110,42 +111,27 @@ func (n *Node) ChangeMembers(ctx context.Context, c MemberChange) (MembersReport
 	if err != nil {
 		return MembersReport{}, refused(err)
 	}
-	if !r.belonging.known.Own().Settled && r.machine.Status().Rules != 0 {
+	if !r.members.Hello().Settled && r.machine.Status().Rules != 0 {
 		return MembersReport{}, refused(errors.New("the cluster has no identity yet: try again"))
 	}
 	request := roster.Request{Action: c.Action, ID: c.ID, Place: roster.Place{Raft: c.Raft, HTTP: c.HTTP}, Old: cmp.Or(c.Old, c.ID)}
-	if _, known := n.cfg.peer(c.ID); !known && (c.Action == roster.Add || request.Old != c.ID) && c.Raft == "" && n.server != nil {
+	if _, known := n.peers.peer(c.ID); !known && (c.Action == roster.Add || request.Old != c.ID) && c.Raft == "" && n.server != nil {
 		return MembersReport{}, refused(bad("%s is new and needs its addresses: %s=RAFTHOST:PORT,HTTPHOST:PORT", c.ID, c.ID))
 	}
-	if err := r.steward.request(ctx, request); err != nil {
+	if err := r.members.Change(ctx, request); err != nil {
 		return MembersReport{}, err
 	}
-	return r.membersReport(), nil
-}
-
-// membersReport is what this replica knows.
-func (r *replica) membersReport() MembersReport {
-	_, leader := r.raft.LeaderWithID()
-	report, book := MembersReport{Cluster: r.cfg.ClusterID, Leader: string(leader)}, r.standings.book
-	for _, m := range book.Roster().Members {
-		at := book.Place(m.ID)
-		report.Members = append(report.Members, MemberReport{PeerReport{m.ID, at.Raft, at.HTTP}, m.Voter, m.Doing(), m.Replaces})
-		if m.Doing() != "" {
-			report.Waits = r.steward.waits.Load().(string)
-		}
-	}
-	slices.SortFunc(report.Members, func(a, b MemberReport) int { return cmp.Compare(a.ID, b.ID) })
-	return report
+	return r.members.membersReport(), nil
 }
 
 // members is GET /v1/members: as of everything that was acknowledged before.
 func (s *server) members(w http.ResponseWriter, r *http.Request) {
-	rep, err := s.node.serving()
+	rep, err := s.backend.Serving()
 	if err != nil {
 		s.failCall(w, refused(err))
 		return
 	}
-	s.readLinearizable(w, r, "members", func(Machine) any { return rep.membersReport() })
+	s.readLinearizable(w, r, "members", func(apiMachine) any { return rep.Members() })
 }
 
 // changeMembers is POST /v1/members.
@@ -163,11 +149,11 @@ func (s *server) changeMembers(w http.ResponseWriter, r *http.Request) {
 		s.failCall(w, bad(`the body must be JSON such as {"action":"remove","id":"n3"}: %w`, err))
 		return
 	}
-	if rep, err := s.node.serving(); err == nil && rep.raft.State() != raft.Leader {
+	if rep, err := s.backend.Serving(); err == nil && !rep.IsLeader() {
 		s.pass(w, r, "members", body)
 		return
 	}
-	switch report, err := s.node.ChangeMembers(r.Context(), change); {
+	switch report, err := s.backend.ChangeMembers(r.Context(), change); {
 	case err == nil:
 		writeJSON(w, http.StatusOK, report)
 	case OutcomeOf(err) == OutcomeUnknown:
@@ -185,7 +171,7 @@ func (c *Client) Members(ctx context.Context) (out MembersReport, err error) {
 
 // ChangeMembers begins a change of the members, as Node.ChangeMembers does. It is tried again until ctx ends. Members tells when it is carried out.
 func (c *Client) ChangeMembers(ctx context.Context, change MemberChange) (out MembersReport, err error) {
-	if err := change.validate(); err != nil {
+	if err := validateChange(change); err != nil {
 		return out, err
 	}
 	body, _ := json.Marshal(change) // it has only texts

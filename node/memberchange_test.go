@@ -51,7 +51,7 @@ func (c *cluster) votersAre(places ...int) {
 			if c.nodes[i] == nil {
 				return false
 			}
-			now := c.nodes[i].cfg.addressBook().Roster()
+			now := c.nodes[i].peers.Roster()
 			_, busy := now.Changing()
 			return busy || !slices.Equal(now.Voters(), want) || c.nodes[i].Status().Joining
 		})

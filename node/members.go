@@ -10,52 +10,52 @@ import (
 
 // checkMembers refuses to start a replica that is told of other members than those in its log: it would take part in elections of a cluster that its data
 // is not of. Addresses may differ. Once the members were changed, the stored ones count, whatever it is told.
-func (g *folderGround) checkMembers(p *Parts) error {
-	if g.dir.Roster() != nil {
+func (d *dataDir) checkMembers(peers []Peer, logs raft.LogStore, checkpoints raft.SnapshotStore) error {
+	if d.Roster() != nil {
 		return nil
 	}
-	told := make([]string, 0, len(g.cfg.Peers))
-	for _, peer := range g.cfg.Peers {
+	told := make([]string, 0, len(peers))
+	for _, peer := range peers {
 		told = append(told, peer.ID)
 	}
 	slices.Sort(told)
-	stored := g.dir.says().Members
+	stored := d.says().Members
 	if stored == nil {
-		stored = storedMembers(p)
+		stored = storedMembers(logs, checkpoints)
 	}
 	switch {
 	case len(stored) == 0: // the folder is new, or what it holds cannot be read, which others find out
 		return nil
 	case slices.Equal(stored, told):
-		return g.dir.record(func(i *identity) { i.Members = stored })
+		return d.record(func(i *identity) { i.Members = stored })
 	}
 	reason := fmt.Sprintf("is of a cluster with the members %s, and this node was told of %s: start it with the --peer names of the first list",
 		strings.Join(stored, ", "), strings.Join(told, ", "))
-	if !hasRounds(p) {
-		return &DataDirError{g.dir.path, reason + ", or remove the folder, which holds no data yet"}
+	if !hasRounds(logs, checkpoints) {
+		return &DataDirError{d.path, reason + ", or remove the folder, which holds no data yet"}
 	}
 	reason += ". Members change with cluster member while the cluster runs. If it cannot run, stop them all, make a new folder for each where it runs, and start them with those:"
 	for _, id := range told {
-		reason += "\n  " + Rescue(g.dir.path, g.dir.path+"-"+id, g.cfg.ClusterID, id, told)
+		reason += "\n  " + Rescue(d.path, d.path+"-"+id, d.says().Cluster, id, told)
 	}
-	return &DataDirError{g.dir.path, reason}
+	return &DataDirError{d.path, reason}
 }
 
 // storedMembers are those of the newest membership in the log, or else in the newest checkpoint, ascending; none if there is none, or if it is not the first.
-func storedMembers(p *Parts) []string {
+func storedMembers(logs raft.LogStore, checkpoints raft.SnapshotStore) []string {
 	var newest raft.Configuration
 	from := uint64(1)
-	if metas, err := p.Checkpoints.List(); err == nil && len(metas) > 0 {
+	if metas, err := checkpoints.List(); err == nil && len(metas) > 0 {
 		if metas[0].ConfigurationIndex > 1 {
 			return nil
 		}
 		newest, from = metas[0].Configuration, metas[0].Index+1
 	}
-	first, _ := p.Logs.FirstIndex() // whoever uses the log deals with its errors
-	last, _ := p.Logs.LastIndex()
+	first, _ := logs.FirstIndex() // whoever uses the log deals with its errors
+	last, _ := logs.LastIndex()
 	for at := last; at >= max(from, first, 1); at-- {
 		var entry raft.Log
-		if p.Logs.GetLog(at, &entry) == nil && entry.Type == raft.LogConfiguration {
+		if logs.GetLog(at, &entry) == nil && entry.Type == raft.LogConfiguration {
 			if at > 1 {
 				return nil
 			}
@@ -72,18 +72,18 @@ func storedMembers(p *Parts) []string {
 }
 
 // hasRounds reports whether there is a round that could be lost.
-func hasRounds(p *Parts) bool {
-	if metas, err := p.Checkpoints.List(); err != nil || len(metas) > 0 {
+func hasRounds(logs raft.LogStore, checkpoints raft.SnapshotStore) bool {
+	if metas, err := checkpoints.List(); err != nil || len(metas) > 0 {
 		return true
 	}
-	first, err := p.Logs.FirstIndex()
-	last, lastErr := p.Logs.LastIndex()
+	first, err := logs.FirstIndex()
+	last, lastErr := logs.LastIndex()
 	if err != nil || lastErr != nil {
 		return true
 	}
 	for at := max(first, 1); at <= last; at++ {
 		var entry raft.Log
-		if err := p.Logs.GetLog(at, &entry); err != nil || entry.Type == raft.LogCommand {
+		if err := logs.GetLog(at, &entry); err != nil || entry.Type == raft.LogCommand {
 			return true
 		}
 	}

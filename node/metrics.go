@@ -32,15 +32,12 @@ type metrics struct {
 	messagesRun                                                 atomic.Uint64
 	checkpointsTaken, checkpointsNotTaken, checkpointsInstalled atomic.Uint64
 
-	// transfers are the newest checkpoints on their way to and from the node.
-	transfers *transfers
 	// traces are the messages whose steps are logged.
 	traces *traces
 }
 
 func newMetrics(node string, logger *slog.Logger) *metrics {
 	m := &metrics{registry: prometheus.NewRegistry(), traces: newTraces(logger)}
-	m.transfers = &transfers{logger: logger, metrics: m}
 	to := prometheus.WrapRegistererWith(prometheus.Labels{"node": node}, m.registry)
 	counter := func(name, help string) prometheus.Counter {
 		c := prometheus.NewCounter(prometheus.CounterOpts{Name: name, Help: help})

@@ -19,13 +19,13 @@ import (
 // ready. Nothing depends on that but time: a node that was not asked, or not in time, compiles when the round comes.
 
 // compileAhead reads the module of a message, and has all nodes compile the code that its round will need.
-func (s *server) compileAhead(ctx context.Context, rep *replica, msg *fsm.Message) (err error) {
+func (s *server) compileAhead(ctx context.Context, rep Replica, msg *fsm.Message) (err error) {
 	if hasModule(msg.Kind) {
 		if msg.Module, err = canister.ReadModule(msg.Module, fsm.MaxModuleBytes); err != nil {
 			return bad("module: %w", err)
 		}
 	}
-	if code, needed := rep.machine.codeOf(msg); needed {
+	if code, needed := rep.Machine().CodeOf(msg); needed {
 		return s.compileEverywhere(ctx, rep, code)
 	}
 	return nil
@@ -39,12 +39,12 @@ type modulesAnswer struct {
 // compile is POST /v1/modules: this node compiles a Wasm binary, or finds that it has, and keeps the code: for ?canister=NAME under
 // that one's limits, and with &limits=CHANGES under those that it will have; without a body it is the canister's own.
 func (s *server) compile(w http.ResponseWriter, r *http.Request) {
-	rep, err := s.node.serving()
+	rep, err := s.backend.Serving()
 	if err != nil {
 		s.failCall(w, refused(err))
 		return
 	}
-	body, release, err := s.body(w, r, rep.machine.Limits().ModuleBytes)
+	body, release, err := s.body(w, r, rep.Machine().Limits().ModuleBytes)
 	if err != nil {
 		s.failCall(w, err)
 		return
@@ -55,11 +55,11 @@ func (s *server) compile(w http.ResponseWriter, r *http.Request) {
 	if code.Limits == "" || len(body) > 0 {
 		code.Module = body
 	}
-	if err := rep.awaitCharter(r.Context()); err != nil {
+	if err := rep.AwaitBootstrap(r.Context()); err != nil {
 		s.failCall(w, err)
 		return
 	}
-	hash, err := rep.compile(r.Context(), code)
+	hash, err := compile(r.Context(), rep, code)
 	if err != nil {
 		s.failCall(w, err)
 		return
@@ -68,14 +68,14 @@ func (s *server) compile(w http.ResponseWriter, r *http.Request) {
 }
 
 // compile compiles a module on this node, on a goroutine of its own that goes on when ctx ends.
-func (r *replica) compile(ctx context.Context, code fsm.Code) (hash string, err error) {
+func compile(ctx context.Context, rep Replica, code fsm.Code) (hash string, err error) {
 	type end struct {
 		hash string
 		err  error
 	}
 	ended := make(chan end, 1)
 	go func() {
-		sum, refusal, err := r.machine.Compile(code)
+		sum, refusal, err := rep.Machine().Compile(code)
 		if err != nil {
 			err = refused(err)
 		} else if refusal != "" {
@@ -97,11 +97,11 @@ const lastNodes = 2 * time.Second
 
 // compileEverywhere has code compiled by this node, which must succeed, and by the others, as far as they answer. What is no
 // module is refused before anybody is asked.
-func (s *server) compileEverywhere(ctx context.Context, rep *replica, code fsm.Code) error {
-	if refusal := rep.machine.Refusal(code); refusal != "" {
+func (s *server) compileEverywhere(ctx context.Context, rep Replica, code fsm.Code) error {
+	if refusal := rep.Machine().Refusal(code); refusal != "" {
 		return bad("module: %s", refusal)
 	}
-	start, peers := time.Now(), s.node.cfg.members()
+	start, peers := time.Now(), s.backend.Peers()
 	ctx, cancel := context.WithCancel(ctx)
 	defer cancel()
 	answers := make(chan bool, len(peers))
@@ -109,11 +109,11 @@ func (s *server) compileEverywhere(ctx context.Context, rep *replica, code fsm.C
 	defer asked.Wait()
 	defer cancel()
 	for _, peer := range peers {
-		if peer.ID != s.node.cfg.ID {
+		if peer.ID != s.cfg.ID {
 			asked.Go(func() { answers <- s.askToCompile(ctx, peer, code) })
 		}
 	}
-	if _, err := rep.compile(ctx, code); err != nil {
+	if _, err := compile(ctx, rep, code); err != nil {
 		return err
 	}
 	ready, late := 1, (<-chan time.Time)(nil)
@@ -149,7 +149,7 @@ func (s *server) askToCompile(ctx context.Context, peer Peer, code fsm.Code) boo
 		}
 	}
 	if err != nil && ctx.Err() == nil {
-		s.node.logger.Warn("another node did not compile a module ahead of its round", "peer", peer.ID, "err", err)
+		s.cfg.Logger.Warn("another node did not compile a module ahead of its round", "peer", peer.ID, "err", err)
 	}
 	return err == nil
 }

@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"github.com/lockstep-raft/lockstep/fsm"
+	"github.com/lockstep-raft/lockstep/internal/access"
 	"github.com/lockstep-raft/lockstep/internal/hostlimit"
 	"github.com/lockstep-raft/lockstep/raftguard"
 	"github.com/lockstep-raft/lockstep/snapshot"
@@ -63,11 +64,28 @@ func (s *State) UnmarshalText(text []byte) error {
 	return fmt.Errorf("unknown state %q", text)
 }
 
+// resources are the configuration and the live state that a node shares with each of its replicas.
+type resources struct {
+	cfg       Config
+	logger    *slog.Logger
+	metrics   *metrics
+	transfers *transfers
+	peers     *peerTable
+	keys      *access.Keys // nil without TLS
+	logBuffer *logbook     // nil without a client port
+}
+
+// loadMembers replaces the configured peers with the stored roster, if there is one.
+func (res *resources) loadMembers(marker raftguard.Marker) error {
+	if err := res.peers.load(marker); err != nil {
+		return &DataDirError{res.cfg.DataDir, fmt.Sprintf("has a damaged roster in %s (%v): restore that file or start with an empty folder", identityFile, err)}
+	}
+	return nil
+}
+
 // Node is one running replica of a cluster with its client port.
 type Node struct {
-	cfg     Config
-	logger  *slog.Logger
-	metrics *metrics
+	*resources
 	ground  Ground
 	started time.Time
 
@@ -102,13 +120,14 @@ func Start(cfg Config) (*Node, error) {
 	if err := cfg.Validate(); err != nil {
 		return nil, fmt.Errorf("configuration of node %q: %w", cfg.ID, err)
 	}
-	cfg.book = newLogbook()
-	cfg.Logger = cfg.book.note(cfg.Logger)
+	logs := newLogbook()
+	cfg.Logger = logs.note(cfg.Logger)
 	n := newNode(cfg)
+	n.logBuffer = logs
 	tellTracker(cfg.Tracker, n.logger)
 	started, err := n.start(n.loadKeys, n.openDir, n.listen)
 	if err == nil {
-		n.logger.Info("started", "program", programVersion(), "clients", n.HTTPAddr(), "raft", n.cfg.self().Raft, "data", cfg.DataDir,
+		n.logger.Info("started", "program", programVersion(), "clients", n.HTTPAddr(), "raft", n.peers.self().Raft, "data", cfg.DataDir,
 			"tls", cfg.CertsDir != "", "tokens", cfg.TokensFile != "")
 	}
 	return started, err
@@ -129,11 +148,11 @@ func StartOn(cfg Config, ground Ground) (*Node, error) {
 
 func newNode(cfg Config) *Node {
 	logger := cfg.Logger.With("node", cfg.ID)
-	n := &Node{cfg: cfg, logger: logger, metrics: newMetrics(cfg.ID, logger), started: time.Now(),
-		quit: make(chan struct{}), done: make(chan struct{}), state: StateStarting}
-	n.cfg.Logger = n.logger
-	n.cfg.addresses = cfg.addressBook()
-	return n
+	m := newMetrics(cfg.ID, logger)
+	return &Node{
+		resources: &resources{cfg: cfg, logger: logger, metrics: m, transfers: newTransfers(logger, m), peers: cfg.initialPeers()},
+		started:   time.Now(), quit: make(chan struct{}), done: make(chan struct{}), state: StateStarting,
+	}
 }
 
 // start takes the steps before the replica is opened, opens it and goes on beside the caller.
@@ -151,7 +170,7 @@ func (n *Node) openDir() (err error) {
 	n.dir, err = openDataDir(n.cfg.DataDir, identity{Format: dataFormat, Cluster: n.cfg.ClusterID, Node: n.cfg.ID})
 	if err == nil {
 		n.cfg.DataDir = n.dir.path
-		err = n.cfg.loadMembers(n.dir) // also for a node whose replica does not open
+		err = n.loadMembers(n.dir) // also for a node whose replica does not open
 	}
 	return err
 }
@@ -168,12 +187,13 @@ func (n *Node) listen() error {
 	if err := errors.Join(err, listener.Close()); err != nil {
 		return fmt.Errorf("listen on the Raft port: %w", err)
 	}
-	n.server, err = newServer(n)
+	n.server, err = newServer(n.serverConfig(), apiBackend{n})
 	if err != nil {
 		return fmt.Errorf("listen on the client port: %w", err)
 	}
+	n.metrics.registry.MustRegister(gauges{n})
 	n.server.start()
-	n.ground = &folderGround{cfg: &n.cfg, dir: n.dir, socket: n.socket}
+	n.ground = &folderGround{resources: n.resources, dir: n.dir, socket: n.socket}
 	return nil
 }
 
@@ -188,7 +208,7 @@ func (n *Node) openFirst() error {
 		}
 		return err
 	}
-	r, err := openReplicaOrAside(&n.cfg, n.ground, n.metrics, nil)
+	r, err := openReplicaOrAside(n.resources, n.ground, nil)
 	if err != nil {
 		return err
 	}
@@ -211,7 +231,7 @@ func (n *Node) become(s State, reason error) {
 	n.mu.Lock()
 	n.state, n.reason = s, hostlimit.Explain(reason)
 	n.mu.Unlock()
-	n.metrics.setState(n.cfg.shown(s))
+	n.metrics.setState(n.peers.shown(s))
 }
 
 // supervise waits for the replica's end or the node's.
@@ -286,21 +306,21 @@ func (n *Node) end(r *replica, reason error) {
 func (n *Node) replaceable(reason error) bool {
 	n.mu.Lock()
 	defer n.mu.Unlock()
-	return damagedEntry(reason) && !n.cfg.alone() && n.setAside == ""
+	return damagedEntry(reason) && !n.peers.alone() && n.setAside == ""
 }
 
 // repair opens the replica again: with again it goes on with what it has, but for a log that is cut where it contradicts a checkpoint; after a damaged
 // log entry it begins with nothing; otherwise the checkpoint that it was restored from was found damaged on use, has been set
 // aside, and another one takes its place.
 func (n *Node) repair(r *replica, reason error, again *raftguard.ReopenError) error {
-	open := func() (*replica, error) { return openReplicaOrAside(&n.cfg, n.ground, n.metrics, reason) }
+	open := func() (*replica, error) { return openReplicaOrAside(n.resources, n.ground, reason) }
 	switch {
 	case again != nil && again.Index > 0:
 		n.logger.Warn("cutting the end of the log, which was never committed, to take the leader's checkpoint", "index", again.Index, "term", again.Term)
 	case again != nil:
 		n.logger.Warn("starting the replica again, to hand leadership on", "err", reason)
 	case damagedEntry(reason):
-		open = func() (*replica, error) { return openAside(&n.cfg, n.ground, n.metrics, reason) }
+		open = func() (*replica, error) { return openAside(n.resources, n.ground, reason) }
 	default:
 		n.logger.Warn("the state was restored from a checkpoint that is damaged; starting from another", "err", reason)
 	}
@@ -345,7 +365,7 @@ func (n *Node) serving() (*replica, error) {
 	n.mu.Lock()
 	defer n.mu.Unlock()
 	if n.state == StateRunning {
-		if err := n.cfg.removal(); err != nil {
+		if err := n.peers.removal(); err != nil {
 			return nil, fmt.Errorf("node %s is %s: %w", n.cfg.ID, StateRemoved, err)
 		}
 		return n.replica, nil

@@ -172,13 +172,12 @@ func TestNoLeaderRefuses(t *testing.T) {
 	c.stop(1)
 	c.stop(2)
 	c.eventually("no leader", func() bool { s := c.nodes[0].Status(); return s.Leader == "" && s.Role != "leader" })
-	var out Response
-	err := client.try(c.ctx, c.cfgs[0].Peers[0].HTTP, call{path: canisterPath("counter", "update", "add"), body: []byte{1}}, &out)
+	err := c.postOnce(c.cfgs[0].Peers[0].HTTP, "/v1/canisters/counter/update/add", []byte{1})
 	var failed *CallError
 	if !errors.As(err, &failed) || failed.Outcome != OutcomeRefused || failed.Code != 503 || !strings.Contains(failed.Reason, "try again") {
 		t.Errorf("update without a leader: %v", err)
 	}
-	out, err = client.QueryStale(c.ctx, c.cfgs[0].Peers[0].HTTP, fsm.Query{Canister: "counter", Method: "get"})
+	out, err := client.QueryStale(c.ctx, c.cfgs[0].Peers[0].HTTP, fsm.Query{Canister: "counter", Method: "get"})
 	if err != nil || out.Status != fsm.StatusReplied || out.Node != "n1" || out.Root == "" {
 		t.Errorf("stale query without a leader: %+v, %v", out, err)
 	}
@@ -193,12 +192,12 @@ func TestFollowerForwards(t *testing.T) {
 	if err != nil || count(r) != 3 || r.Node != c.cfgs[c.leader()].ID {
 		t.Errorf("query through a follower: %+v, %v", r, err)
 	}
-	request, err := http.NewRequestWithContext(c.ctx, "POST", "http://"+c.nodes[c.follower()].HTTPAddr()+canisterPath("counter", "update", "add"), nil)
+	request, err := http.NewRequestWithContext(c.ctx, "POST", "http://"+c.nodes[c.follower()].HTTPAddr()+"/v1/canisters/counter/update/add", nil)
 	if err != nil {
 		t.Fatal(err)
 	}
 	request.Header.Set(headerForwarded, "n9")
-	code, body, err := exchange(client.http, request)
+	code, body, err := exchange(c.http, request)
 	if err != nil || code != 503 || !strings.Contains(string(body), "node n9 took it for one") || !strings.Contains(string(body), `"leader_http"`) {
 		t.Errorf("a request that was forwarded to a follower: %d %s, %v", code, body, err)
 	}

@@ -113,7 +113,7 @@ func (s *server) count(name string, err error) {
 		_, err = explain(err)
 		how = OutcomeOf(err).String()
 	}
-	s.node.metrics.requests.WithLabelValues(name, how).Inc()
+	s.cfg.Metrics.requests.WithLabelValues(name, how).Inc()
 }
 
 // fail answers a call that has no result. Where a leader is known it is named.
@@ -121,10 +121,10 @@ func (s *server) fail(w http.ResponseWriter, code int, err error) {
 	answer := failure{Error: hostlimit.Explain(err).Error(), Outcome: OutcomeOf(err)}
 	if code == http.StatusServiceUnavailable || code == http.StatusTooManyRequests {
 		w.Header().Set("Retry-After", "1")
-		if r := s.node.current(); r != nil && !errors.Is(err, errSilent) {
-			_, leader := r.raft.LeaderWithID()
-			peer, _ := s.node.cfg.peer(string(leader))
-			answer.Leader, answer.LeaderHTTP = string(leader), peer.HTTP
+		if r := s.backend.Current(); r != nil && !errors.Is(err, errSilent) {
+			leader := r.Leader()
+			peer, _ := s.backend.Peer(leader)
+			answer.Leader, answer.LeaderHTTP = leader, peer.HTTP
 		}
 	}
 	writeJSON(w, code, answer)

@@ -8,6 +8,7 @@ import (
 	"github.com/hashicorp/raft"
 
 	"github.com/lockstep-raft/lockstep/node/internal/roster"
+	"github.com/lockstep-raft/lockstep/raftguard"
 )
 
 // rosterKeeper is a Marker that keeps the members once they were changed, whatever becomes of log and checkpoints.
@@ -16,32 +17,40 @@ type rosterKeeper interface {
 	KeepRoster([]byte) error
 }
 
-// addressBook knows the members as they are now. A configuration that no node was started with knows its Peers.
-func (c *Config) addressBook() *roster.Book {
-	if c.addresses != nil {
-		return c.addresses
-	}
-	var told []roster.Member
-	for _, p := range c.Peers {
-		told = append(told, roster.Member{ID: p.ID, Place: roster.Place{Raft: p.Raft, HTTP: p.HTTP}})
-	}
-	return roster.NewBook(c.ID, told)
+// peerTable holds the current members and their addresses. It outlives restarts of the replica, and is safe for concurrent use.
+type peerTable struct {
+	id         string
+	configured int // number of peers in the node's configuration
+	book       *roster.Book
 }
 
-// loadMembers makes the members that a marker keeps count in the place of Peers.
-func (c *Config) loadMembers(marker any) error {
+// newPeerTable returns the table of node id, filled with the configured peers.
+func newPeerTable(id string, peers []Peer) *peerTable {
+	var members []roster.Member
+	for _, p := range peers {
+		members = append(members, roster.Member{ID: p.ID, Place: roster.Place{Raft: p.Raft, HTTP: p.HTTP}})
+	}
+	return &peerTable{id: id, configured: len(peers), book: roster.NewBook(id, members)}
+}
+
+// load replaces the configured peers with the roster that marker has stored, if any.
+func (t *peerTable) load(marker raftguard.Marker) error {
 	if keeper, ok := marker.(rosterKeeper); ok {
-		if err := c.addressBook().Load(keeper.Roster()); err != nil {
-			return &DataDirError{c.DataDir, fmt.Sprintf("has a damaged roster in %s (%v): restore that file or start with an empty folder", identityFile, err)}
-		}
+		return t.book.Load(keeper.Roster())
 	}
 	return nil
 }
 
+// Roster returns the newest committed membership that this node knows.
+func (t *peerTable) Roster() roster.Roster { return t.book.Roster() }
+
+// RaftAddr returns the address at which to dial a replica.
+func (t *peerTable) RaftAddr(id string) string { return t.book.Dial(id) }
+
 // members are those of now, with and without a vote.
-func (c *Config) members() (all []Peer) {
-	for _, id := range c.addressBook().Roster().Names() {
-		if p, ok := c.peer(id); ok {
+func (t *peerTable) members() (all []Peer) {
+	for _, id := range t.book.Roster().Names() {
+		if p, ok := t.peer(id); ok {
 			all = append(all, p)
 		}
 	}
@@ -49,8 +58,8 @@ func (c *Config) members() (all []Peer) {
 }
 
 // peer finds a member of now.
-func (c *Config) peer(id string) (Peer, bool) {
-	book := c.addressBook()
+func (t *peerTable) peer(id string) (Peer, bool) {
+	book := t.book
 	if !book.Roster().Has(id) {
 		return Peer{}, false
 	}
@@ -59,29 +68,29 @@ func (c *Config) peer(id string) (Peer, bool) {
 }
 
 // self is this node as it was started.
-func (c *Config) self() Peer {
-	at := c.addressBook().Place(c.ID)
-	return Peer{ID: c.ID, Raft: at.Raft, HTTP: at.HTTP}
+func (t *peerTable) self() Peer {
+	at := t.book.Place(t.id)
+	return Peer{ID: t.id, Raft: at.Raft, HTTP: at.HTTP}
 }
 
 // alone reports whether the replica knows of no other one that could send it the state.
-func (c *Config) alone() bool {
-	return len(c.Peers) == 1 && len(c.members()) == 1 && c.removal() == nil
+func (t *peerTable) alone() bool {
+	return t.configured == 1 && len(t.members()) == 1 && t.removal() == nil
 }
 
 // removal says that the replica is no member any more; nil if it is one.
-func (c *Config) removal() error {
-	now := c.addressBook().Roster()
-	if now.Has(c.ID) {
+func (t *peerTable) removal() error {
+	now := t.book.Roster()
+	if now.Has(t.id) {
 		return nil
 	}
 	return fmt.Errorf("the members are %s since log entry %d: stop this replica, or bring it back with cluster member add %s=%s",
-		strings.Join(now.Names(), ", "), now.Index, c.ID, c.addressBook().Place(c.ID))
+		strings.Join(now.Names(), ", "), now.Index, t.id, t.book.Place(t.id))
 }
 
 // shown is a node's state as operators see it. The replica of a removed node runs on, so that it can be added again.
-func (c *Config) shown(s State) State {
-	if s == StateRunning && c.removal() != nil {
+func (t *peerTable) shown(s State) State {
+	if s == StateRunning && t.removal() != nil {
 		return StateRemoved
 	}
 	return s
@@ -89,7 +98,7 @@ func (c *Config) shown(s State) State {
 
 // namedNetwork calls replicas by their IDs, as a Network wants it. The addresses that Raft stores say more (roster.Member).
 type namedNetwork struct {
-	Network
+	raftguard.Transport
 	book *roster.Book
 }
 
@@ -100,30 +109,30 @@ func (n *namedNetwork) name(id raft.ServerID, target raft.ServerAddress) raft.Se
 
 // AppendEntriesPipeline implements raft.Transport.
 func (n *namedNetwork) AppendEntriesPipeline(id raft.ServerID, target raft.ServerAddress) (raft.AppendPipeline, error) {
-	return n.Network.AppendEntriesPipeline(id, n.name(id, target))
+	return n.Transport.AppendEntriesPipeline(id, n.name(id, target))
 }
 
 // AppendEntries implements raft.Transport.
 func (n *namedNetwork) AppendEntries(id raft.ServerID, target raft.ServerAddress, req *raft.AppendEntriesRequest, resp *raft.AppendEntriesResponse) error {
-	return n.Network.AppendEntries(id, n.name(id, target), req, resp)
+	return n.Transport.AppendEntries(id, n.name(id, target), req, resp)
 }
 
 // RequestVote implements raft.Transport.
 func (n *namedNetwork) RequestVote(id raft.ServerID, target raft.ServerAddress, req *raft.RequestVoteRequest, resp *raft.RequestVoteResponse) error {
-	return n.Network.RequestVote(id, n.name(id, target), req, resp)
+	return n.Transport.RequestVote(id, n.name(id, target), req, resp)
 }
 
 // RequestPreVote implements raft.WithPreVote.
 func (n *namedNetwork) RequestPreVote(id raft.ServerID, target raft.ServerAddress, req *raft.RequestPreVoteRequest, resp *raft.RequestPreVoteResponse) error {
-	return n.Network.RequestPreVote(id, n.name(id, target), req, resp)
+	return n.Transport.RequestPreVote(id, n.name(id, target), req, resp)
 }
 
 // TimeoutNow implements raft.Transport.
 func (n *namedNetwork) TimeoutNow(id raft.ServerID, target raft.ServerAddress, req *raft.TimeoutNowRequest, resp *raft.TimeoutNowResponse) error {
-	return n.Network.TimeoutNow(id, n.name(id, target), req, resp)
+	return n.Transport.TimeoutNow(id, n.name(id, target), req, resp)
 }
 
 // InstallSnapshot implements raft.Transport.
 func (n *namedNetwork) InstallSnapshot(id raft.ServerID, target raft.ServerAddress, req *raft.InstallSnapshotRequest, resp *raft.InstallSnapshotResponse, data io.Reader) error {
-	return n.Network.InstallSnapshot(id, n.name(id, target), req, resp, data)
+	return n.Transport.InstallSnapshot(id, n.name(id, target), req, resp, data)
 }

@@ -8,7 +8,7 @@ import (
 
 // canisterName turns a canister's principal into its name, which is how messages and queries address it. Every other text stays as it is, and
 // so does a principal that is itself a canister's name. settled is false where a newer state could give another answer for a principal.
-func canisterName(m Machine, text string) (name string, settled bool) {
+func canisterName(m apiMachine, text string) (name string, settled bool) {
 	if len(text) != principalLength {
 		return text, true
 	}
@@ -33,13 +33,13 @@ func canisterName(m Machine, text string) (name string, settled bool) {
 var principalLength = len(systemapi.PrincipalText(systemapi.Principal(1)))
 
 // resolve is canisterName on the leader, as of everything that was acknowledged before: a new leader may not have applied all of that yet.
-func (r *replica) resolve(ctx context.Context, text string) (string, error) {
-	if name, settled := canisterName(r.machine, text); settled {
+func resolve(ctx context.Context, rep Replica, text string) (string, error) {
+	if name, settled := canisterName(rep.Machine(), text); settled {
 		return name, nil
 	}
-	if err := r.waitLinearizable(ctx); err != nil {
+	if err := rep.WaitLinearizable(ctx); err != nil {
 		return "", err
 	}
-	name, _ := canisterName(r.machine, text)
+	name, _ := canisterName(rep.Machine(), text)
 	return name, nil
 }

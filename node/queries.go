@@ -5,8 +5,6 @@ import (
 	"fmt"
 	"net/http"
 
-	"github.com/hashicorp/raft"
-
 	"github.com/lockstep-raft/lockstep/fsm"
 )
 
@@ -17,12 +15,12 @@ const queryName = "query"
 func (s *server) query(w http.ResponseWriter, r *http.Request) {
 	const name = queryName
 	ctx := r.Context()
-	rep, err := s.node.serving()
+	rep, err := s.backend.Serving()
 	if err != nil {
 		s.end(w, name, nil, refused(err))
 		return
 	}
-	body, release, err := s.body(w, r, rep.machine.Limits().ArgBytes)
+	body, release, err := s.body(w, r, rep.Machine().Limits().ArgBytes)
 	if err != nil {
 		s.end(w, name, nil, err)
 		return
@@ -39,11 +37,11 @@ func (s *server) query(w http.ResponseWriter, r *http.Request) {
 	}
 	switch consistency := r.URL.Query().Get("consistency"); consistency {
 	case "", consistencyLinearizable:
-		if rep.raft.State() != raft.Leader {
+		if !rep.IsLeader() {
 			s.pass(w, r, name, body)
 			return
 		}
-		err = rep.waitLinearizable(ctx)
+		err = rep.WaitLinearizable(ctx)
 	case consistencyStale:
 	default:
 		err = bad("consistency is %q, must be %s or %s", consistency, consistencyLinearizable, consistencyStale)
@@ -57,17 +55,17 @@ func (s *server) query(w http.ResponseWriter, r *http.Request) {
 		s.end(w, name, nil, refused(err))
 		return
 	}
-	s.end(w, name, newResponse(s.node.cfg.ID, a), nil)
+	s.end(w, name, newResponse(s.cfg.ID, a), nil)
 }
 
 // limits is GET /v1/limits: the replicated configuration, as of everything that was acknowledged before.
 func (s *server) limits(w http.ResponseWriter, r *http.Request) {
-	s.readLinearizable(w, r, "limits", func(m Machine) any { return m.Limits().Named() })
+	s.readLinearizable(w, r, "limits", func(m apiMachine) any { return m.Limits().Named() })
 }
 
 // canisterInterface is GET /v1/canisters/{canister}/interface.
 func (s *server) canisterInterface(w http.ResponseWriter, r *http.Request) {
-	s.readLinearizable(w, r, "interface", func(m Machine) any {
+	s.readLinearizable(w, r, "interface", func(m apiMachine) any {
 		name, _ := canisterName(m, r.PathValue("canister"))
 		did, _ := m.Interface(name)
 		return interfaceAnswer{Candid: did}
@@ -75,32 +73,32 @@ func (s *server) canisterInterface(w http.ResponseWriter, r *http.Request) {
 }
 
 // readLinearizable answers with what the leader's state machine says once it has applied everything that was acknowledged before.
-func (s *server) readLinearizable(w http.ResponseWriter, r *http.Request, name string, answer func(Machine) any) {
+func (s *server) readLinearizable(w http.ResponseWriter, r *http.Request, name string, answer func(apiMachine) any) {
 	ctx := r.Context()
-	rep, err := s.node.serving()
+	rep, err := s.backend.Serving()
 	if err != nil {
 		s.failCall(w, refused(err))
 		return
 	}
-	if rep.raft.State() != raft.Leader {
+	if !rep.IsLeader() {
 		s.pass(w, r, name, nil)
 		return
 	}
-	if err := rep.waitLinearizable(ctx); err != nil {
+	if err := rep.WaitLinearizable(ctx); err != nil {
 		s.failCall(w, err)
 		return
 	}
-	writeJSON(w, http.StatusOK, answer(rep.machine))
+	writeJSON(w, http.StatusOK, answer(rep.Machine()))
 }
 
 // read runs one query, when fewer than the most that may run do.
-func (s *server) read(ctx context.Context, rep *replica, q fsm.Query) (Answer, error) {
+func (s *server) read(ctx context.Context, rep Replica, q fsm.Query) (Answer, error) {
 	select {
 	case s.queries <- struct{}{}:
 		defer func() { <-s.queries }()
 	case <-ctx.Done():
 		return Answer{}, fmt.Errorf("wait for other queries: %w", ctx.Err())
 	}
-	q.Canister, _ = canisterName(rep.machine, q.Canister)
-	return rep.read(q)
+	q.Canister, _ = canisterName(rep.Machine(), q.Canister)
+	return rep.Query(q)
 }

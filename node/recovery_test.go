@@ -83,7 +83,7 @@ func TestLateCheckpointChangesNothing(t *testing.T) {
 
 	network := c.posingAs(leader)
 	defer network.Close()
-	sender := newStateSync(&c.cfgs[leader], network, nil, &transfers{})
+	sender := newStateSync(network, nil, &transfers{}, c.cfgs[leader].PeerTimeout)
 	request := &raft.InstallSnapshotRequest{SnapshotVersion: meta.Version, Term: before.Term, LastLogIndex: meta.Index, LastLogTerm: meta.Term, Size: meta.Size}
 	var response raft.InstallSnapshotResponse
 	if err := sender.send(raft.ServerAddress(c.cfgs[victim].ID), request, &response, reader); err != nil || !response.Success {

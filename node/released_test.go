@@ -19,7 +19,7 @@ func TestReleasedRoutesStay(t *testing.T) {
 	if len(released) == 0 {
 		t.Fatal("no route is listed")
 	}
-	s := &server{node: &Node{metrics: newMetrics("n1", nil)}}
+	s := &server{cfg: serverConfig{Metrics: newMetrics("n1", nil)}}
 	routes := s.routes()
 	placeholder := regexp.MustCompile(`\{[a-z$]+\}`)
 	for _, line := range released {

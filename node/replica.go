@@ -4,7 +4,6 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"log/slog"
 	"math"
 	"sync"
 	"sync/atomic"
@@ -12,32 +11,25 @@ import (
 
 	"github.com/hashicorp/raft"
 
-	"github.com/lockstep-raft/lockstep/node/link"
 	"github.com/lockstep-raft/lockstep/raftguard"
 )
 
 // replica is the running part of a node between one opening of its ground and the next: stores, state machine, raft,
 // and what feeds raft. A node has one at a time, and several one after the other when its log must be cut.
 type replica struct {
-	cfg     *Config
-	logger  *slog.Logger
-	metrics *metrics
+	*resources
 
 	parts       *Parts
 	checkpoints Checkpoints
 	machine     *countedMachine
-	belonging   *belonging
-	standings   *standings
+	members     *manager
 	sync        *stateSync // nil if the network is no SyncNetwork
 	guards      *raftguard.Guards
-	founder     *founder    // nil if the folder is not new
-	modern      atomic.Bool // the cluster has the newest rules that this program knows
 	raft        *raft.Raft
 
 	clocks       *clocks
 	batcher      *batcher
 	reader       *reader
-	steward      *steward
 	checkpointer *checkpointer
 	grounds      *groundWatcher
 
@@ -54,16 +46,15 @@ type replica struct {
 }
 
 // openReplica opens a ground and starts raft. after is why the replica before this one has ended, nil for none.
-func openReplica(cfg *Config, ground Ground, m *metrics, after error) (*replica, error) {
-	r := &replica{cfg: cfg, logger: cfg.Logger, metrics: m, fence: raftguard.NewFence(),
-		leftover: sync.OnceValue(func() *FolderReport { return leftover(cfg.DataDir) })}
+func openReplica(res *resources, ground Ground, after error) (*replica, error) {
+	r := &replica{resources: res, fence: raftguard.NewFence(),
+		leftover: sync.OnceValue(func() *FolderReport { return leftover(res.cfg.DataDir) })}
 	var err error
 	if r.parts, err = ground.Open(r.fence.Stop); err != nil {
 		return nil, err
 	}
 	r.checkpoints = r.parts.Checkpoints
-	r.standings = newStandings(r)
-	r.clocks = newClocks(r.parts.Now, len(cfg.Peers), r.logger)
+	r.clocks = newClocks(r.parts.Now, len(res.cfg.Peers), r.logger)
 	for _, step := range []func() error{r.openMachine, func() error { return r.openGuards(after) }, r.startRaft} {
 		if err := step(); err != nil {
 			if reason := r.fence.Err(); reason != nil { // whatever failed did so because of that
@@ -80,31 +71,47 @@ func openReplica(cfg *Config, ground Ground, m *metrics, after error) (*replica,
 
 // openMachine puts between raft and the state machine what listens to it.
 func (r *replica) openMachine() (err error) {
-	if err := r.cfg.loadMembers(r.parts.Marker); err != nil {
+	if err := r.loadMembers(r.parts.Marker); err != nil {
 		return err
 	}
-	r.belonging, err = newBelonging(r.cfg, r.parts, r.fence.Stop)
-	r.machine = newCountedMachine(r.parts.Machine, r.metrics, r.clocks, machineHooks{charter: r.belonging.applied, configured: r.standings.configured})
-	return err
+	p := r.parts
+	r.members, err = newManager(managerConfig{
+		ID: r.cfg.ID, ClusterID: r.cfg.ClusterID, Logger: r.logger,
+		ElectionTimeout: r.cfg.ElectionTimeout, PeerTimeout: r.cfg.PeerTimeout,
+		Machine: p.Machine, Logs: p.Logs, Stable: p.Stable, Checkpoints: p.Checkpoints, Marker: p.Marker,
+		Handshaker: p.Greeter, Random: p.Chance, Peers: r.peers, Fence: r.fence,
+		WaitLinearizable: r.waitLinearizable, OnVoters: r.clocks.among, OnChange: r.membersChanged,
+	})
+	if err != nil {
+		return err
+	}
+	hooks := machineHooks{charter: r.members.Applied, configured: r.members.Configured}
+	r.machine = newCountedMachine(p.Machine, r.metrics, r.clocks, hooks)
+	return nil
+}
+
+// membersChanged updates the state metric: the node may have been removed, or added again.
+func (r *replica) membersChanged() {
+	if r.fence.Err() == nil {
+		r.metrics.setState(r.peers.shown(StateRunning))
+	}
 }
 
 // openGuards puts the guards between raft and the parts.
 func (r *replica) openGuards(after error) error {
-	if err := r.markEmptiedFolder(); err != nil {
-		return err
-	}
 	network := r.parts.Network
 	if n, ok := network.(SyncNetwork); ok {
-		r.sync = newStateSync(r.cfg, n, r.checkpoints, r.metrics.transfers)
-		network = &syncedNetwork{n, r.sync}
+		r.sync = newStateSync(n, r.checkpoints, r.transfers, r.cfg.PeerTimeout)
+		network = r.sync.Wrap(n)
 	}
-	network = &surveyNetwork{network, r.standings}
+	conf := raftguard.Config{
+		FSM: r.machine, Logs: r.metrics.traces.WrapLog(r.parts.Logs), Stable: r.parts.Stable, Snapshots: r.checkpoints,
+		Transport: network, Marker: r.parts.Marker, Fence: r.fence, After: after, Logger: r.logger,
+		SnapshotsBeside: r.sync != nil, Installed: r.installed, Tell: r.clocks.tell, Told: r.clocks.note,
+	}
+	r.members.Intercept(&conf)
 	var err error
-	r.guards, err = raftguard.Open(raftguard.Config{FSM: r.machine, Logs: &rememberedLog{&tracedLog{r.parts.Logs, r.machine.metrics.traces}, r.belonging}, Stable: r.parts.Stable,
-		Snapshots: r.checkpoints, Transport: &namedNetwork{network, r.standings.book}, Marker: r.parts.Marker, Fence: r.fence, After: after, Logger: r.logger,
-		Voters:          r.standings.voters,
-		SendAhead:       r.modern.Load, // no charter is to come, which belonging must have seen before it is sent
-		SnapshotsBeside: r.sync != nil, Installed: r.installed, Led: r.belonging.led, Tell: r.clocks.tell, Told: r.clocks.note})
+	r.guards, err = raftguard.Open(conf)
 	return err
 }
 
@@ -124,12 +131,13 @@ func (r *replica) untilWork() time.Duration {
 }
 
 func (r *replica) startRaft() error {
-	if err := r.belonging.look(r.guards, r.checkpoints); err != nil {
+	lost, err := r.members.Recover(r.guards)
+	if err != nil {
 		return err
 	}
-	if r.cfg.alone() {
-		if r.belonging.known.Own().Holding == link.LostRounds {
-			return lostError(r.cfg)
+	if r.peers.alone() {
+		if lost {
+			return lostError(r.cfg.DataDir, r.cfg.ClusterID, r.cfg.ID)
 		}
 		r.guards.Joined()
 	}
@@ -137,7 +145,7 @@ func (r *replica) startRaft() error {
 		r.sync.serve(r.guards)
 	}
 	conf := r.raftConfig()
-	if err := r.beginFounding(conf); err != nil {
+	if err := r.members.beginFounding(conf); err != nil {
 		return err
 	}
 	before, err := r.checkpoints.List()
@@ -150,22 +158,18 @@ func (r *replica) startRaft() error {
 		}
 		return err
 	}
-	r.belonging.restored()
-	r.batcher = newBatcher(r.cfg, r.raft, r.metrics, batcherHooks{attest: r.machine.Latest, now: r.clocks.roundTime, ended: r.guards.Applied,
-		await: r.machine.Await, work: r.untilWork, leads: r.raft.LeaderCh(), first: r.charter, again: r.outgrown, early: r.early,
-		applyTime: r.machine.timer.last})
+	r.batcher = newBatcher(r.cfg.batcherConfig(), r.raft, r.metrics, batcherHooks{
+		attest: r.machine.Latest, now: r.clocks.roundTime, ended: r.guards.Applied, await: r.machine.Await,
+		work: r.untilWork, leads: r.raft.LeaderCh(), applyTime: r.machine.timer.last,
+		first: r.members.charter, again: r.members.outgrown, early: r.members.early,
+	})
 	r.reader = newReader(r.guards.ReadIndex, r.cfg.RequestTimeout)
 	r.grounds = newGroundWatcher(r.parts.Check, r.fence.Stop)
 	r.checkpointer = newCheckpointer(r.cfg.CheckpointEvery, r)
-	r.steward = newSteward(r)
-	r.standings.start()
-	r.steward.start()
+	r.members.Start(r.raft)
 	r.batcher.start()
 	r.reader.start()
 	r.checkpointer.start()
-	if r.founder != nil {
-		r.founder.start()
-	}
 	return nil
 }
 
@@ -189,7 +193,7 @@ func (r *replica) raftConfig() *raft.Config {
 // installed is told that a checkpoint from the leader is here.
 func (r *replica) installed(index uint64) {
 	r.installedAt.Store(index)
-	r.standings.restored()
+	r.members.Installed()
 	r.metrics.installed.Inc()
 	r.metrics.checkpointsInstalled.Add(1)
 	r.logger.Info("checkpoint installed from the leader", "index", index, "round", uint64(r.machine.Latest().Round))
@@ -223,8 +227,8 @@ func (r *replica) close(reason error) error {
 		if r.cfg.StopGrace > 0 && errors.Is(reason, errStopping) {
 			go r.abandonMessage(ctx, abandon)
 		}
-		r.founder.stop()
-		errs = append(errs, r.batcher.close(ctx, reason), r.reader.close(ctx, reason), r.steward.close(ctx))
+		r.members.StopBootstrap()
+		errs = append(errs, r.batcher.close(ctx, reason), r.reader.close(ctx, reason), r.members.StopReconciler(ctx))
 		r.grounds.close()
 		errs = append(errs, r.checkpointer.close(ctx))
 		err := r.guards.Shutdown(ctx)
@@ -244,8 +248,9 @@ func (r *replica) close(reason error) error {
 	if r.sync != nil {
 		r.sync.close()
 	}
-	r.founder.ended()
-	r.standings.close()
+	if r.members != nil {
+		r.members.Close()
+	}
 	return errors.Join(append(errs, r.parts.close(r.keptMachine()))...)
 }
 

@@ -162,13 +162,19 @@ func plainBody(r *http.Request) error {
 	return nil
 }
 
+// BytesHeld returns the size of the request bodies in memory.
+func (s *server) BytesHeld() int64 { return s.held.Load() }
+
 // hold takes bytes from the budget for requests in memory.
 func (s *server) hold(bytes int) error {
-	if held := s.held.Add(int64(bytes)); held > int64(s.node.cfg.QueueBytes) {
+	if held := s.held.Add(int64(bytes)); held > int64(s.cfg.QueueBytes) {
 		return &errBody{http.StatusTooManyRequests, fmt.Errorf("%w: requests of %d bytes are being read", errBusy, s.held.Add(-int64(bytes)))}
 	}
 	return nil
 }
+
+// free returns bytes to the budget.
+func (s *server) free(bytes int) { s.held.Add(-int64(bytes)) }
 
 // receive reads to the end of the body. Each of its reads has stalledAfter, and all together have the request's time.
 func (u *upload) receive(w http.ResponseWriter, r *http.Request, limit uint64) error {
@@ -214,7 +220,7 @@ func (u *upload) grow(most int) error {
 	return nil
 }
 
-func (u *upload) release() { u.server.held.Add(-int64(cap(u.data))) }
+func (u *upload) release() { u.server.free(cap(u.data)) }
 
 // bodyError says why a body could not be read.
 func bodyError(err error, limit uint64) error {

@@ -6,6 +6,7 @@ import (
 	"errors"
 	"fmt"
 	"log"
+	"log/slog"
 	"net"
 	"net/http"
 	"runtime"
@@ -17,21 +18,38 @@ import (
 	"github.com/prometheus/client_golang/prometheus/promhttp"
 
 	"github.com/lockstep-raft/lockstep/fsm"
+	"github.com/lockstep-raft/lockstep/internal/access"
 )
 
 // Limits of the client port that no configuration changes.
 const (
 	maxHeaderBytes    = 64 << 10
-	headerTimeout     = 10 * time.Second
-	idleTimeout       = 2 * time.Minute
 	drainTimeout      = 5 * time.Second
 	defaultRootsLimit = 1000
 	maxRootsLimit     = 10_000
 )
 
+// serverConfig holds the settings and the dependencies of a server.
+type serverConfig struct {
+	// These fields are those of node.Config, with defaults applied.
+	ID, ClusterID                                           string
+	HTTPAddr                                                string
+	Peers                                                   []Peer
+	AllowHosts                                              []string
+	TokensFile                                              string
+	QueueBytes                                              int
+	ElectionTimeout, RequestTimeout, PeerTimeout, StopGrace time.Duration
+
+	Keys    *access.Keys // nil without TLS
+	Logger  *slog.Logger
+	Logs    *logbook
+	Metrics *metrics
+}
+
 // server is the client port.
 type server struct {
-	node     *Node
+	cfg      serverConfig
+	backend  Backend
 	listener net.Listener
 	http     *http.Server
 	forward  *http.Client
@@ -47,8 +65,8 @@ type server struct {
 	holds holds
 }
 
-func newServer(n *Node) (*server, error) {
-	host, port, err := net.SplitHostPort(n.cfg.HTTPAddr)
+func newServer(cfg serverConfig, backend Backend) (*server, error) {
+	host, port, err := net.SplitHostPort(cfg.HTTPAddr)
 	if err != nil {
 		return nil, err
 	}
@@ -60,22 +78,21 @@ func newServer(n *Node) (*server, error) {
 		return nil, err
 	}
 	ctx, stop := context.WithCancel(context.Background())
-	s := &server{node: n, listener: listener, life: ctx, stop: stop, queries: make(chan struct{}, 4*runtime.GOMAXPROCS(0)),
+	s := &server{cfg: cfg, backend: backend, listener: listener, life: ctx, stop: stop, queries: make(chan struct{}, 4*runtime.GOMAXPROCS(0)),
 		forward: &http.Client{Transport: &http.Transport{MaxIdleConnsPerHost: 256, IdleConnTimeout: idleTimeout,
-			DialContext: (&net.Dialer{Timeout: n.cfg.PeerTimeout}).DialContext}}}
+			DialContext: (&net.Dialer{Timeout: cfg.PeerTimeout}).DialContext}}}
 	s.http = &http.Server{BaseContext: func(net.Listener) context.Context { return ctx }, Handler: s.guarded(s.timed(s.routes())), MaxHeaderBytes: maxHeaderBytes, ReadHeaderTimeout: headerTimeout,
 		IdleTimeout: idleTimeout, WriteTimeout: headerTimeout, // timed gives each request its own
-		ErrorLog: log.New(httpLog{n.logger}, "", 0)}
+		ErrorLog: log.New(httpLog{cfg.Logger}, "", 0)}
 	closeUnusedAtShutdown(s.http)
 	s.secure(ctx)
-	n.metrics.registry.MustRegister(gauges{n})
 	return s, nil
 }
 
 func (s *server) start() {
 	s.serving.Go(func() {
 		if err := s.http.Serve(s.listener); !errors.Is(err, http.ErrServerClosed) {
-			s.node.logger.Error("client port stopped", "err", err)
+			s.cfg.Logger.Error("client port stopped", "err", err)
 		}
 	})
 }
@@ -84,7 +101,7 @@ func (s *server) addr() string { return s.listener.Addr().String() }
 
 // close ends the requests under way, whose messages have all been answered, and waits until they have told their clients.
 func (s *server) close() error {
-	ctx, cancel := context.WithTimeout(context.Background(), min(drainTimeout, cmp.Or(s.node.cfg.StopGrace, drainTimeout)))
+	ctx, cancel := context.WithTimeout(context.Background(), min(drainTimeout, cmp.Or(s.cfg.StopGrace, drainTimeout)))
 	defer cancel()
 	s.stop()
 	err := s.http.Shutdown(ctx)
@@ -136,7 +153,7 @@ func (s *server) routes() *http.ServeMux {
 	add("/v1/logs", map[string]http.HandlerFunc{"GET": s.logs})
 	add("/v1/traces/{id}", map[string]http.HandlerFunc{"POST": s.trace})
 	add("/v1/backup", map[string]http.HandlerFunc{"GET": s.backup})
-	add("/metrics", map[string]http.HandlerFunc{"GET": promhttp.HandlerFor(s.node.metrics.registry, promhttp.HandlerOpts{}).ServeHTTP})
+	add("/metrics", map[string]http.HandlerFunc{"GET": promhttp.HandlerFor(s.cfg.Metrics.registry, promhttp.HandlerOpts{}).ServeHTTP})
 	add("/v1/cluster", map[string]http.HandlerFunc{"GET": s.cluster})
 	add("/help", map[string]http.HandlerFunc{"GET": s.help})
 	add("/{$}", map[string]http.HandlerFunc{"GET": s.home})
@@ -154,7 +171,7 @@ func (s *server) wrongMethod(allowed string) http.HandlerFunc {
 }
 
 func (s *server) status(w http.ResponseWriter, _ *http.Request) {
-	writeJSON(w, http.StatusOK, s.node.Status())
+	writeJSON(w, http.StatusOK, s.backend.Status())
 }
 
 func (s *server) roots(w http.ResponseWriter, r *http.Request) {
@@ -164,16 +181,14 @@ func (s *server) roots(w http.ResponseWriter, r *http.Request) {
 		s.fail(w, http.StatusBadRequest, refused(err))
 		return
 	}
-	m := s.node.machine()
+	m := s.backend.Machine()
 	if m == nil {
-		_, err := s.node.serving()
+		_, err := s.backend.Serving()
 		s.fail(w, http.StatusServiceUnavailable, refused(fmt.Errorf("no roots are at hand: %w", err)))
 		return
 	}
-	s.node.mu.Lock()
-	state := s.node.state
-	s.node.mu.Unlock()
-	writeJSON(w, http.StatusOK, RootsReport{Node: s.node.cfg.ID, State: state, Roots: rootReports(m.Roots(fsm.RoundNumber(from), int(limit)))})
+	state := s.backend.State()
+	writeJSON(w, http.StatusOK, RootsReport{Node: s.cfg.ID, State: state, Roots: rootReports(m.Roots(fsm.RoundNumber(from), int(limit)))})
 }
 
 // numbers are what a parameter may be, and what it is when it is absent.

@@ -40,64 +40,63 @@ type asider interface {
 
 // openReplicaOrAside opens a ground. If its log is damaged, or does not join its checkpoints, and other members can send what is
 // lost, both are put aside, and the replica starts with nothing.
-func openReplicaOrAside(cfg *Config, ground Ground, m *metrics, after error) (*replica, error) {
-	r, err := openReplica(cfg, ground, m, after)
+func openReplicaOrAside(res *resources, ground Ground, after error) (*replica, error) {
+	r, err := openReplica(res, ground, after)
 	for errors.Is(err, errNoneRestored) { // each time there are fewer
-		cfg.Logger.Warn("no checkpoint could be restored; opening without", "err", err)
-		r, err = openReplica(cfg, ground, m, after)
+		res.logger.Warn("no checkpoint could be restored; opening without", "err", err)
+		r, err = openReplica(res, ground, after)
 	}
 	if !unusable(err) {
 		return r, err
 	}
-	return openAside(cfg, ground, m, err)
+	return openAside(res, ground, err)
 }
 
 // openAside puts log and checkpoints aside, for a reason, and opens the ground with nothing.
-func openAside(cfg *Config, ground Ground, m *metrics, reason error) (*replica, error) {
+func openAside(res *resources, ground Ground, reason error) (*replica, error) {
 	a, able := ground.(asider)
-	if !able || cfg.alone() {
-		return nil, fmt.Errorf("%w; %s", reason, forOne(cfg))
+	if !able || res.peers.alone() {
+		return nil, fmt.Errorf("%w; %s", reason, forOne(res.cfg.DataDir, res.cfg.ClusterID, res.cfg.ID))
 	}
 	where, err := a.SetAside()
 	if err != nil {
 		return nil, errors.Join(reason, fmt.Errorf("set log and checkpoints aside: %w", err))
 	}
-	cfg.Logger.Error("log and checkpoints cannot be used and were set aside: this replica votes for nobody until a leader has sent it the state",
+	res.logger.Error("log and checkpoints cannot be used and were set aside: this replica votes for nobody until a leader has sent it the state",
 		"kept", where, "err", reason)
-	r, err := openReplica(cfg, ground, m, nil)
+	r, err := openReplica(res, ground, nil)
 	if err == nil {
 		r.setAside = fmt.Sprintf("%s: %v", where, reason)
 	}
 	return r, err
 }
 
-// SetAside implements asider. A crash in between leaves a folder that is set aside again at the next start: the marker comes
+// quarantine moves the log and the checkpoints away. A crash in between leaves a folder that is set aside again at the next start: the marker comes
 // first, and the log, which shows the gap, last.
-func (g *folderGround) SetAside() (string, error) {
-	where := g.dir.file(setAsideDir, time.Now().UTC().Format("20060102T150405.000000000Z"))
+func (d *dataDir) quarantine(kind logstore.Kind) (string, error) {
+	where := d.file(setAsideDir, time.Now().UTC().Format("20060102T150405.000000000Z"))
 	if err := os.MkdirAll(where, 0o755); err != nil {
 		return "", err
 	}
-	if err := g.dir.JoinStrictly(); err != nil {
+	if err := d.JoinStrictly(); err != nil {
 		return "", err
 	}
-	if err := g.dir.moveTo(where, checkpointsDir); err != nil {
+	if err := d.moveTo(where, checkpointsDir); err != nil {
 		return "", err
 	}
-	return where, g.quarantineLog(where)
+	return where, d.quarantineLog(where, kind)
 }
 
 // quarantineLog moves the log file to a folder. If its term is readable, an empty log with that term replaces it in one
 // rename, so that no crash loses the term.
-func (g *folderGround) quarantineLog(where string) error {
-	path, next := g.dir.file(raftFile), g.dir.file(raftFile+".next")
+func (d *dataDir) quarantineLog(where string, kind logstore.Kind) error {
+	path, next := d.file(raftFile), d.file(raftFile+".next")
 	term := readableTerm(path)
 	if term == 0 {
-		return g.dir.moveTo(where, raftFile)
+		return d.moveTo(where, raftFile)
 	}
-	kind := logstore.Kind(g.cfg.LogStore)
 	if kind == logstore.WAL {
-		if err := g.dir.raise(dataFormat); err != nil {
+		if err := d.raise(dataFormat); err != nil {
 			return err
 		}
 	}
@@ -117,7 +116,7 @@ func (g *folderGround) quarantineLog(where string) error {
 	if err := os.Rename(next, path); err != nil {
 		return err
 	}
-	return syncDir(g.dir.path)
+	return syncDir(d.path)
 }
 
 // readableTerm returns the term in a log file, or 0. A file with a corrupt structure has none: a term that can still be

@@ -404,16 +404,14 @@ func TestDeletedFolderEndsTheReplica(t *testing.T) {
 
 // A checkpoint that finds its folder gone does not wait for the next look.
 func TestCheckpointLooksAtTheGround(t *testing.T) {
-	c, client := startCounting(t, 1, 0, func(cfg *Config) { cfg.CheckpointEvery = 3 })
+	c, _ := startCounting(t, 1, 0, func(cfg *Config) { cfg.CheckpointEvery = 3 })
 	r := c.nodes[0].current()
 	r.grounds.close() // nobody looks but the checkpointer
-	r.grounds.quit = make(chan struct{})
 	if err := os.RemoveAll(filepath.Join(c.cfgs[0].DataDir, checkpointsDir)); err != nil {
 		t.Fatal(err)
 	}
 	for range 4 {
-		add := call{path: canisterPath("counter", "update", "add"), body: []byte{1}}
-		if err := client.try(c.ctx, c.cfgs[0].Peers[0].HTTP, add, &Response{}); err != nil {
+		if err := c.postOnce(c.cfgs[0].Peers[0].HTTP, "/v1/canisters/counter/update/add", []byte{1}); err != nil {
 			break // it has ended
 		}
 	}

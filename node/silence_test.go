@@ -97,15 +97,10 @@ func TestForwardedRequestEndsWithItsLeader(t *testing.T) {
 		c.eventually(c.cfgs[i].ID+" has joined", func() bool { return !n.Status().Joining })
 	}
 	follower := c.follower()
-	client, err := NewClient(ClientConfig{Addresses: []string{addresses[follower]}, Timeout: time.Hour})
-	if err != nil {
-		t.Fatal(err)
-	}
-	defer client.Close()
 	ends := make(chan error, 2)
 	send := func(path string) {
 		for {
-			err := client.try(c.ctx, addresses[follower], call{path: path}, &Response{})
+			err := c.postOnce(addresses[follower], path, nil)
 			var failed *CallError
 			if !errors.As(err, &failed) || failed.Outcome == OutcomeUnknown || strings.Contains(failed.Reason, "another node leads now") {
 				ends <- err
@@ -113,8 +108,8 @@ func TestForwardedRequestEndsWithItsLeader(t *testing.T) {
 			}
 		}
 	}
-	go send(canisterPath("counter", "update", "add"))
-	go send(canisterPath("counter", "query", "get"))
+	go send("/v1/canisters/counter/update/add")
+	go send("/v1/canisters/counter/query/get")
 	for range 2 {
 		for line := ""; !strings.HasPrefix(line, "POST "); {
 			select {

@@ -31,7 +31,7 @@ type swapper interface {
 // A committed roster is a fact, so it may be taken from any replica of the cluster. That reaches those to which no leader sends: a removed
 // replica, one that has moved, and a new one that greets with other names.
 type standings struct {
-	r       *replica
+	m       *manager
 	book    *roster.Book
 	network swapper // nil carries no notes
 	began   time.Time
@@ -69,14 +69,14 @@ const (
 	misplacedFor = 5
 )
 
-func newStandings(r *replica) *standings {
-	network, _ := r.parts.Greeter.(swapper)
-	return &standings{r: r, book: r.cfg.addressBook(), network: network, began: time.Now(), misplaced: map[string]misplacement{}}
+func newStandings(m *manager) *standings {
+	network, _ := m.cfg.Handshaker.(swapper)
+	return &standings{m: m, book: m.cfg.Peers.book, network: network, began: time.Now(), misplaced: map[string]misplacement{}}
 }
 
 // start begins to answer others. Raft must run.
 func (s *standings) start() {
-	s.r.clocks.among(s.book.Roster().Voters())
+	s.m.cfg.OnVoters(s.book.Roster().Voters())
 	if s.network == nil {
 		return
 	}
@@ -98,16 +98,16 @@ func (s *standings) close() {
 
 // unled is for how long the replica has heard no leader.
 func (s *standings) unled() time.Duration {
-	if s.r.raft.State() == raft.Leader {
+	if s.m.raft.State() == raft.Leader {
 		return 0
 	}
-	return min(time.Since(s.began), time.Since(s.r.raft.LastContact()))
+	return min(time.Since(s.began), time.Since(s.m.raft.LastContact()))
 }
 
 func (s *standings) own() roster.Standing {
-	joining, _ := s.r.guards.Joining()
+	joining, _ := s.m.guards.Joining()
 	return roster.Standing{Roster: s.book.Roster(), Places: s.book.Places(), Life: strconv.FormatInt(s.began.UnixNano(), 36), Joining: joining,
-		Leads: s.r.raft.State() == raft.Leader, Committed: s.r.raft.AppliedIndex(), Applied: s.r.machine.Status().Index, Unled: s.unled()}
+		Leads: s.m.raft.State() == raft.Leader, Committed: s.m.raft.AppliedIndex(), Applied: s.m.cfg.Machine.Status().Index, Unled: s.unled()}
 }
 
 func (s *standings) text() []byte {
@@ -117,7 +117,7 @@ func (s *standings) text() []byte {
 
 // survey swaps standings with all other members at once.
 func (s *standings) survey(ctx context.Context) *roster.Survey {
-	self, own := s.r.cfg.ID, s.own()
+	self, own := s.m.cfg.ID, s.own()
 	found := &roster.Survey{Roster: own.Roster, Leader: self, Heard: map[string]roster.Standing{self: own}, Silent: map[string]error{}}
 	others := slices.DeleteFunc(found.Names(), func(id string) bool { return id == self })
 	answers := make(chan func(), len(others))
@@ -141,7 +141,7 @@ func (s *standings) survey(ctx context.Context) *roster.Survey {
 }
 
 func (s *standings) swap(id string) (roster.Standing, error) {
-	note, err := s.network.Swap(raft.ServerAddress(id), s.text(), min(s.r.cfg.PeerTimeout, max(3*time.Second, s.r.cfg.ElectionTimeout)))
+	note, err := s.network.Swap(raft.ServerAddress(id), s.text(), min(s.m.cfg.PeerTimeout, max(3*time.Second, s.m.cfg.ElectionTimeout)))
 	if err != nil {
 		return roster.Standing{}, err
 	}
@@ -153,7 +153,7 @@ func (s *standings) hear(n link.Note) (other roster.Standing, err error) {
 	if err := json.Unmarshal(n.Text, &other); err != nil || len(other.Roster.Voters()) == 0 {
 		return other, errors.Join(errors.New("its note names no voters"), err)
 	}
-	own, news := s.r.belonging.known.Own(), roster.News{Roster: other.Roster, Founders: n.From.Members, Places: other.Places}
+	own, news := s.m.belonging.known.Own(), roster.News{Roster: other.Roster, Founders: n.From.Members, Places: other.Places}
 	switch {
 	case own.Settled && n.From.Settled && own.Identity != n.From.Identity:
 		return other, errors.New("its folder holds another cluster: start it with an empty one, and with --peer")
@@ -172,7 +172,7 @@ func (s *standings) hear(n link.Note) (other roster.Standing, err error) {
 
 // comparePlaces finds out whether a replica, which says one of itself, hears no leader because a seeker looks for it elsewhere.
 func (s *standings) comparePlaces(id string, one, seeker roster.Standing) {
-	is, sought, election := one.Places[id], seeker.Places[id], s.r.cfg.ElectionTimeout
+	is, sought, election := one.Places[id], seeker.Places[id], s.m.cfg.ElectionTimeout
 	if !seeker.Roster.Has(id) || is.Raft == sought.Raft || one.Unled < unledAfter*election || !seeker.Leads && seeker.Unled < leaderlessAfter*election {
 		return
 	}
@@ -184,7 +184,7 @@ func (s *standings) comparePlaces(id string, one, seeker roster.Standing) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	if s.misplaced[id].text != text {
-		s.r.logger.Warn(text)
+		s.m.cfg.Logger.Warn(text)
 	}
 	s.misplaced[id] = misplacement{text, time.Now()}
 }
@@ -194,7 +194,7 @@ func (s *standings) misplacements() (texts []string) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	for _, id := range slices.Sorted(maps.Keys(s.misplaced)) {
-		if m := s.misplaced[id]; time.Since(m.found) < misplacedFor*s.r.cfg.ElectionTimeout {
+		if m := s.misplaced[id]; time.Since(m.found) < misplacedFor*s.m.cfg.ElectionTimeout {
 			texts = append(texts, m.text)
 		}
 	}
@@ -216,7 +216,7 @@ func (s *standings) enter() (entered bool, err error) {
 	}
 	s.survey(context.Background()) // it ends with the network
 	s.mu.Lock()
-	to, self := s.invitation, s.r.cfg.ID
+	to, self := s.invitation, s.m.cfg.ID
 	s.invitation = nil
 	s.mu.Unlock()
 	if to == nil {
@@ -225,7 +225,7 @@ func (s *standings) enter() (entered bool, err error) {
 	if !to.Roster.Has(self) {
 		return false, fmt.Errorf("the cluster's members are %s: add this one with cluster member add %s=%s", strings.Join(to.Roster.Names(), ", "), self, s.book.Place(self))
 	}
-	s.r.belonging.settle(to.identity) // first: with the identity, a replica that crashes here learns the rest from anybody
+	s.m.belonging.settle(to.identity) // first: with the identity, a replica that crashes here learns the rest from anybody
 	s.learn(to.News)
 	return true, nil
 }
@@ -240,8 +240,8 @@ func (s *standings) restored() {
 	if s.network == nil {
 		return
 	}
-	if metas, err := s.r.checkpoints.List(); err != nil {
-		s.r.logger.Warn("the members of the newest checkpoint are not known", "err", err)
+	if metas, err := s.m.cfg.Checkpoints.List(); err != nil {
+		s.m.cfg.Logger.Warn("the members of the newest checkpoint are not known", "err", err)
 	} else if len(metas) > 0 {
 		s.configured(metas[0].ConfigurationIndex, metas[0].Configuration)
 	}
@@ -254,11 +254,11 @@ func (s *standings) learn(news roster.News) {
 		return
 	}
 	before, keep := s.book.Places(), func([]byte) error { return nil }
-	if keeper, ok := s.r.parts.Marker.(rosterKeeper); ok {
+	if keeper, ok := s.m.cfg.Marker.(rosterKeeper); ok {
 		keep = keeper.KeepRoster
 	}
 	if changed, err := s.book.Learn(news, keep); err != nil {
-		s.r.fence.Stop(&raftguard.StorageError{Op: "keep the cluster's members", Err: err})
+		s.m.cfg.Fence.Stop(&raftguard.StorageError{Op: "keep the cluster's members", Err: err})
 	} else if changed {
 		s.changed(before)
 	}
@@ -266,19 +266,17 @@ func (s *standings) learn(news roster.News) {
 
 // changed tells all parts of a new roster. before are the places under the old one.
 func (s *standings) changed(before map[string]roster.Place) {
-	r, now := s.r, s.book.Roster()
-	r.belonging.known.Change(func(h *link.Hello) { h.Members = s.book.Founders() })
-	r.clocks.among(now.Voters())
-	if r.fence.Err() == nil {
-		r.metrics.setState(r.cfg.shown(StateRunning))
-	}
+	m, now := s.m, s.book.Roster()
+	m.belonging.known.Change(func(h *link.Hello) { h.Members = s.book.Founders() })
+	m.cfg.OnVoters(now.Voters())
+	m.cfg.OnChange()
 	s.mu.Lock()
 	clear(s.misplaced)
 	s.mu.Unlock()
-	if err := r.cfg.removal(); err != nil {
-		r.logger.Warn("this replica was removed from the cluster: " + err.Error())
+	if err := m.cfg.Peers.removal(); err != nil {
+		m.cfg.Logger.Warn("this replica was removed from the cluster: " + err.Error())
 	} else {
-		r.logger.Info("members changed", "members", strings.Join(now.Names(), ","), "voters", strings.Join(now.Voters(), ","), "index", now.Index)
+		m.cfg.Logger.Info("members changed", "members", strings.Join(now.Names(), ","), "voters", strings.Join(now.Voters(), ","), "index", now.Index)
 	}
 	for id, at := range before {
 		if s.network != nil && (!now.Has(id) || s.book.Place(id).Raft != at.Raft) {

@@ -21,7 +21,6 @@ const (
 	heldWait = 5 * time.Second
 	// maxPartsRead bounds the canisters, parts of the session table or pages in one answer.
 	maxPartsRead = 64
-	maxReadBody  = 64 << 10
 )
 
 // holds are the states that clients read, by number.
@@ -120,9 +119,9 @@ func (s *server) holdState(w http.ResponseWriter, r *http.Request) {
 		s.fail(w, http.StatusBadRequest, refused(err))
 		return
 	}
-	m := s.node.machine()
+	m := s.backend.Machine()
 	if m == nil {
-		_, err := s.node.serving()
+		_, err := s.backend.Serving()
 		s.fail(w, http.StatusServiceUnavailable, refused(fmt.Errorf("no state is at hand: %w", err)))
 		return
 	}
@@ -144,7 +143,7 @@ func (s *server) holdState(w http.ResponseWriter, r *http.Request) {
 		return
 	}
 	report := newStateReport(view.Head())
-	report.Node, report.ID = s.node.cfg.ID, id
+	report.Node, report.ID = s.cfg.ID, id
 	writeJSON(w, http.StatusOK, report)
 }
 

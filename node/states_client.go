@@ -111,7 +111,7 @@ func (m *heldMap) Nodes(refs []pagetrie.Ref) ([]pagetrie.View, error) {
 	}
 	views := make([]pagetrie.View, len(reply.Nodes))
 	for i := range reply.Nodes {
-		if views[i], err = reply.Nodes[i].view(); err != nil {
+		if views[i], err = trieView(&reply.Nodes[i]); err != nil {
 			return nil, fmt.Errorf("node at %s: %w", m.state.addr, err)
 		}
 	}

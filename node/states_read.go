@@ -102,7 +102,7 @@ type TrieNode struct {
 	Hashes []byte        `json:"hashes"`
 }
 
-func (r *ReadRequest) validate() error {
+func validateRead(r *ReadRequest) error {
 	if len(r.Canisters) > maxPartsRead || len(r.Sessions) > maxPartsRead || len(r.Pages) > maxPartsRead || len(r.Nodes) > pagetrie.MaxRefs {
 		return fmt.Errorf("%d canisters, %d parts of sessions, %d pages and %d nodes are asked for; at most %d, %d, %d and %d are given at once",
 			len(r.Canisters), len(r.Sessions), len(r.Pages), len(r.Nodes), maxPartsRead, maxPartsRead, maxPartsRead, pagetrie.MaxRefs)
@@ -121,7 +121,7 @@ func (s *server) readState(w http.ResponseWriter, r *http.Request) {
 	var request ReadRequest
 	decoder := json.NewDecoder(bytes.NewReader(body))
 	decoder.DisallowUnknownFields()
-	if err := errors.Join(decoder.Decode(&request), request.validate()); err != nil {
+	if err := errors.Join(decoder.Decode(&request), validateRead(&request)); err != nil {
 		s.fail(w, http.StatusBadRequest, refused(fmt.Errorf("request to read a state: %w", err)))
 		return
 	}
@@ -140,7 +140,7 @@ func (s *server) readState(w http.ResponseWriter, r *http.Request) {
 	defer done()
 	reply, err := readView(view, &request)
 	if damage := new(pagetrie.Unreadable); errors.As(err, &damage) {
-		s.fail(w, http.StatusServiceUnavailable, refused(fmt.Errorf("node %s can't read the state: %w", s.node.cfg.ID, err)))
+		s.fail(w, http.StatusServiceUnavailable, refused(fmt.Errorf("node %s can't read the state: %w", s.cfg.ID, err)))
 		return
 	}
 	if err != nil {
@@ -205,8 +205,8 @@ func newTrieNode(v *pagetrie.View) TrieNode {
 	return n
 }
 
-// view is the node as it was sent; pagetrie checks it.
-func (n *TrieNode) view() (pagetrie.View, error) {
+// trieView is the node as it was sent; pagetrie checks it.
+func trieView(n *TrieNode) (pagetrie.View, error) {
 	v := pagetrie.View{Kind: n.Kind, Base: n.Base, Shift: n.Shift, Used: n.Used, Keys: n.Keys}
 	if len(n.Hashes)%len(pagetrie.Hash{}) != 0 {
 		return v, fmt.Errorf("a node has %d bytes of hashes", len(n.Hashes))

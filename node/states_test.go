@@ -1,6 +1,7 @@
 package node
 
 import (
+	"context"
 	"encoding/json"
 	"errors"
 	"fmt"
@@ -108,15 +109,15 @@ func TestDamagedStateIsNotGiven(t *testing.T) {
 	if err := os.CopyFS(dir, os.DirFS(c.cfgs[0].DataDir)); err != nil {
 		t.Fatal(err)
 	}
-	c.start(0)
 	damageMemory(t, filepath.Join(dir, checkpointsDir), "canister-1")
 
-	id, err := c.nodes[0].server.holds.add(restoredView(t, filepath.Join(dir, checkpointsDir)))
+	view := restoredView(t, filepath.Join(dir, checkpointsDir))
+	c.cfgs[0].Wrap.Machine = func(m Machine) Machine { return fixedView{m, view} }
+	c.start(0)
+	h, err := c.client().HoldState(c.ctx, c.nodes[0].HTTPAddr(), NewestRound)
 	if err != nil {
 		t.Fatal(err)
 	}
-	h := &HeldState{client: client, addr: c.nodes[0].HTTPAddr()}
-	h.ID = id
 	for page := uint64(0); err == nil && page < 1500; page += maxPartsRead {
 		var pages []uint64
 		for i := range uint64(maxPartsRead) {
@@ -201,3 +202,11 @@ func restoredView(t *testing.T, dir string) *fsm.StateView {
 	}
 	return view
 }
+
+// fixedView is a machine that returns the same view for every round.
+type fixedView struct {
+	Machine
+	view *fsm.StateView
+}
+
+func (m fixedView) View(context.Context, fsm.RoundNumber) (*fsm.StateView, error) { return m.view, nil }

@@ -12,6 +12,7 @@ import (
 
 	"github.com/hashicorp/raft"
 
+	"github.com/lockstep-raft/lockstep/raftguard"
 	"github.com/lockstep-raft/lockstep/snapshot"
 )
 
@@ -30,9 +31,9 @@ type SyncNetwork interface {
 // it takes as long as the transfer, on the follower it comes when everything has come and was verified.
 type stateSync struct {
 	logger      *slog.Logger
-	network     SyncNetwork
+	network     syncStreams
 	timeout     time.Duration
-	checkpoints Checkpoints
+	checkpoints syncStore
 	transfers   *transfers
 	raft        installer // what is received is for it
 
@@ -52,8 +53,20 @@ type installer interface {
 	Install(raft.RPC) (answer raft.RPCResponse, ok bool)
 }
 
-func newStateSync(cfg *Config, network SyncNetwork, checkpoints Checkpoints, t *transfers) *stateSync {
-	return &stateSync{logger: cfg.Logger, network: network, timeout: cfg.PeerTimeout, checkpoints: checkpoints, transfers: t, conns: map[net.Conn]struct{}{}}
+// syncStreams opens and accepts the connections that carry checkpoints. See node.SyncNetwork.
+type syncStreams interface {
+	OpenSync(to raft.ServerAddress) (net.Conn, error)
+	TakeSync(take func(from string, conn net.Conn))
+}
+
+// syncStore receives checkpoints. It is a *snapshot.Store or a wrapper of one.
+type syncStore interface {
+	BeginTransfer() (*snapshot.Transfer, error)
+}
+
+// newStateSync returns a stateSync that records its transfers in t. A transfer fails if it makes no progress for timeout.
+func newStateSync(network syncStreams, checkpoints syncStore, t *transfers, timeout time.Duration) *stateSync {
+	return &stateSync{logger: t.logger, network: network, timeout: timeout, checkpoints: checkpoints, transfers: t, conns: map[net.Conn]struct{}{}}
 }
 
 // serve begins to receive what leaders send.
@@ -64,9 +77,12 @@ func (s *stateSync) serve(r installer) {
 
 // syncedNetwork sends checkpoints by stateSync.
 type syncedNetwork struct {
-	SyncNetwork
+	raftguard.Transport
 	sync *stateSync
 }
+
+// Wrap returns a transport that sends checkpoints through s, and everything else through t.
+func (s *stateSync) Wrap(t raftguard.Transport) raftguard.Transport { return &syncedNetwork{t, s} }
 
 // InstallSnapshot implements raft.Transport.
 func (n *syncedNetwork) InstallSnapshot(_ raft.ServerID, to raft.ServerAddress, req *raft.InstallSnapshotRequest, resp *raft.InstallSnapshotResponse, data io.Reader) error {
@@ -230,7 +246,7 @@ func (s *stateSync) receive(from string, stream net.Conn) {
 	kind, body, err := conn.receive(offerBytes, nil)
 	var o offer
 	if err == nil {
-		o, err = decodeOffer(kind, body)
+		o, err = deCodeOffer(kind, body)
 	}
 	if err != nil {
 		s.logger.Warn("refused a checkpoint", "peer", from, "err", err)

@@ -23,17 +23,17 @@ func (n *Node) Status() StatusReport {
 	s := StatusReport{Node: n.cfg.ID, Cluster: n.cfg.ClusterID, State: state, Role: "stopped", Canisters: []CanisterReport{},
 		Started: n.started, Uptime: time.Since(n.started).Seconds(), Restarts: restarts,
 		PID: os.Getpid(), Messages: n.metrics.messagesRun.Load(), CheckpointsTaken: n.metrics.checkpointsTaken.Load(), Installed: n.metrics.checkpointsInstalled.Load(),
-		SetAside: setAside, Transfers: n.metrics.transfers.reports(), Tracker: string(n.cfg.Tracker), OptLevel: string(n.cfg.OptLevel), DataDir: n.cfg.DataDir}
+		SetAside: setAside, Transfers: n.transfers.reports(), Tracker: string(n.cfg.Tracker), OptLevel: string(n.cfg.OptLevel), DataDir: n.cfg.DataDir}
 	s.Program = ownVersion()
-	self, _ := n.cfg.addressBook().Roster().Find(n.cfg.ID)
-	s.NonVoter, s.Change, s.MembersIndex = !self.Voter, self.Doing(), n.cfg.addressBook().Roster().Index
-	if err := n.cfg.removal(); err != nil && state == StateRunning {
+	self, _ := n.peers.Roster().Find(n.cfg.ID)
+	s.NonVoter, s.Change, s.MembersIndex = !self.Voter, self.Doing(), n.peers.Roster().Index
+	if err := n.peers.removal(); err != nil && state == StateRunning {
 		s.State, reason = StateRemoved, err
 	}
-	for _, p := range n.cfg.members() {
+	for _, p := range n.peers.members() {
 		s.Peers = append(s.Peers, PeerReport(p))
 	}
-	s.describeAccess(n)
+	describeAccess(&s, n)
 	if reason != nil {
 		s.Reason = reason.Error()
 	}
@@ -44,18 +44,18 @@ func (n *Node) Status() StatusReport {
 	}
 	if m := n.machine(); m != nil {
 		status := m.Status()
-		s.describeMachine(status)
+		describeMachine(&s, status)
 		s.Busy = m.timer.busy(status.Running)
 	}
 	if r != nil {
-		s.describeReplica(r, &n.cfg)
+		describeReplica(&s, r)
 	} else {
 		s.Raft.Last, s.Raft.LastTerm = held.Index, held.Term
 	}
 	return s
 }
 
-func (s *StatusReport) describeMachine(m fsm.MachineStatus) {
+func describeMachine(s *StatusReport, m fsm.MachineStatus) {
 	s.Round, s.Root, s.Index = uint64(m.Round), hex.EncodeToString(m.Root[:]), m.Index
 	s.Time, s.Sessions, s.RootsBegan, s.Rules = m.Time, m.Sessions, uint64(m.RootsBegan), uint64(m.Rules)
 	for _, c := range m.Canisters {
@@ -65,9 +65,9 @@ func (s *StatusReport) describeMachine(m fsm.MachineStatus) {
 	}
 }
 
-func (s *StatusReport) describeReplica(r *replica, cfg *Config) {
+func describeReplica(s *StatusReport, r *replica) {
 	_, leader := r.raft.LeaderWithID()
-	peer, _ := cfg.peer(string(leader))
+	peer, _ := r.peers.peer(string(leader))
 	s.Role, s.Term = roleName(r.raft.State()), r.raft.CurrentTerm()
 	s.Leader, s.LeaderHTTP = string(leader), peer.HTTP
 	s.Raft = RaftIndexes{Last: r.raft.LastIndex(), Commit: r.raft.CommitIndex(), Applied: r.raft.AppliedIndex()}
@@ -76,16 +76,7 @@ func (s *StatusReport) describeReplica(r *replica, cfg *Config) {
 	s.ClockWarning, s.TimeAhead = warning, ahead.Seconds()
 	s.Checkpoints = r.checkpointer.status()
 	s.Joining, _ = r.guards.Joining()
-	if own := r.belonging.known.Own(); own.Settled {
-		s.Identity = own.Identity.String()
-	}
-	for _, m := range r.belonging.known.Mismatches() {
-		s.Mismatches = append(s.Mismatches, MismatchReport(m))
-	}
-	s.Misplaced, s.ChangeWaits = r.standings.misplacements(), r.membersReport().Waits
-	if r.founder != nil {
-		s.Founding = r.founder.waitsFor()
-	}
+	r.members.Describe(s)
 	if s.Joining {
 		s.JoiningFile, s.LeftBehind = r.parts.Marker.String(), r.leftover()
 		s.TermWait = r.guards.TermWait()

@@ -18,7 +18,7 @@ import (
 // steward changes the members while its replica leads, as package roster decides. It remembers nothing that the next leader needs. While the replica hears
 // no leader, the steward asks the other members why.
 type steward struct {
-	r *replica
+	m *manager
 	// requests are run by the loop, one at a time.
 	requests chan func()
 	life     context.Context
@@ -33,15 +33,15 @@ type steward struct {
 // stewardLooks is how often in an election time-out a leader looks at a change that waits.
 const stewardLooks = 5
 
-func newSteward(r *replica) *steward {
-	s := &steward{r: r, requests: make(chan func())}
+func newSteward(m *manager) *steward {
+	s := &steward{m: m, requests: make(chan func())}
 	s.life, s.end = context.WithCancel(context.Background())
 	s.waits.Store("")
 	return s
 }
 
 func (s *steward) start() {
-	if s.r.standings.network != nil {
+	if s.m.standings.network != nil {
 		s.loop.Go(s.run)
 	}
 }
@@ -53,7 +53,7 @@ func (s *steward) close(ctx context.Context) error {
 }
 
 func (s *steward) run() {
-	for pause := s.r.cfg.ElectionTimeout; ; pause = s.look() {
+	for pause := s.m.cfg.ElectionTimeout; ; pause = s.look() {
 		select {
 		case request := <-s.requests:
 			request()
@@ -66,9 +66,9 @@ func (s *steward) run() {
 
 // look does what is due, and says when to look again.
 func (s *steward) look() time.Duration {
-	election, standings := s.r.cfg.ElectionTimeout, s.r.standings
+	election, standings := s.m.cfg.ElectionTimeout, s.m.standings
 	_, busy := standings.book.Roster().Changing()
-	if !busy || s.r.raft.State() != raft.Leader {
+	if !busy || s.m.raft.State() != raft.Leader {
 		s.goal = 0
 		s.waits.Store("")
 		if standings.unled() >= unledAfter*election {
@@ -77,7 +77,7 @@ func (s *steward) look() time.Duration {
 		return election
 	}
 	goal := s.goal
-	if s.goal = s.r.raft.CommitIndex(); goal == 0 {
+	if s.goal = s.m.raft.CommitIndex(); goal == 0 {
 		goal = s.goal
 	}
 	survey := standings.survey(s.life)
@@ -99,10 +99,10 @@ func (s *steward) look() time.Duration {
 
 // take takes a step, unless the log has a newer roster than the one at an index.
 func (s *steward) take(step roster.Step, index uint64) error {
-	r, id, address, wait := s.r.raft, raft.ServerID(step.Member.ID), step.Member.Address(), s.r.cfg.ElectionTimeout
+	r, id, address, wait := s.m.raft, raft.ServerID(step.Member.ID), step.Member.Address(), s.m.cfg.ElectionTimeout
 	switch step.Op {
 	case roster.HandOn:
-		s.r.logger.Info("hands leadership on before it is taken out", "to", step.Member.ID)
+		s.m.cfg.Logger.Info("hands leadership on before it is taken out", "to", step.Member.ID)
 		r.LeadershipTransferToServer(id, address) // its future may never end; the next look shows what came of it
 	case roster.TakeVote:
 		return r.DemoteVoter(id, index, wait).Error()
@@ -119,9 +119,9 @@ func (s *steward) take(step roster.Step, index uint64) error {
 
 // drop removes a member and tells it so. If it does not hear that, it asks later.
 func (s *steward) drop(id string, index uint64) error {
-	standings := s.r.standings
+	standings := s.m.standings
 	was := standings.book.Place(id)
-	if err := s.r.raft.RemoveServer(raft.ServerID(id), index, s.r.cfg.ElectionTimeout).Error(); err != nil {
+	if err := s.m.raft.RemoveServer(raft.ServerID(id), index, s.m.cfg.ElectionTimeout).Error(); err != nil {
 		return err
 	}
 	standings.book.Recall(id, was)
@@ -131,7 +131,7 @@ func (s *steward) drop(id string, index uint64) error {
 
 // request has the loop begin a change.
 func (s *steward) request(ctx context.Context, r roster.Request) error {
-	if s.r.standings.network == nil {
+	if s.m.standings.network == nil {
 		return conflict(errors.New("members cannot change on this node's network"))
 	}
 	done := make(chan error, 1)
@@ -151,7 +151,7 @@ func (s *steward) request(ctx context.Context, r roster.Request) error {
 }
 
 func (s *steward) begin(r roster.Request) error {
-	survey := s.r.standings.survey(s.life)
+	survey := s.m.standings.survey(s.life)
 	if s.life.Err() != nil {
 		return refused(errStopping)
 	}
@@ -160,7 +160,7 @@ func (s *steward) begin(r roster.Request) error {
 			return conflict(fmt.Errorf("upgrade %s first: %w", id, link.ErrNoNotes))
 		}
 	}
-	survey.Goal = s.r.raft.CommitIndex()
+	survey.Goal = s.m.raft.CommitIndex()
 	m, err := survey.Begin(r)
 	if err != nil {
 		return conflict(err)

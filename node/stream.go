@@ -14,8 +14,6 @@ import (
 	"syscall"
 	"time"
 
-	"github.com/hashicorp/raft"
-
 	"github.com/lockstep-raft/lockstep/fsm"
 	"github.com/lockstep-raft/lockstep/internal/hostlimit"
 	"github.com/lockstep-raft/lockstep/internal/outbox"
@@ -52,17 +50,17 @@ type stream struct {
 // messages is POST /v1/messages.
 func (s *server) messages(w http.ResponseWriter, r *http.Request) {
 	w.Header().Set("Connection", "close") // or a refusal would wait for the end of the body
-	usual, err := requestTime(r, s.node.cfg.RequestTimeout)
+	usual, err := requestTime(r, s.cfg.RequestTimeout)
 	if err := cmp.Or(err, plainBody(r), sessionless(r)); err != nil {
 		s.failCall(w, err)
 		return
 	}
 	ctx, cancel := context.WithCancel(s.life)
 	defer cancel()
-	if rep, err := s.node.serving(); err != nil {
+	if rep, err := s.backend.Serving(); err != nil {
 		s.failCall(w, refused(err))
 		return
-	} else if rep.raft.State() != raft.Leader {
+	} else if !rep.IsLeader() {
 		s.passMessages(ctx, w, r)
 		return
 	}
@@ -116,7 +114,10 @@ func (st *stream) takeAll(client io.Reader) error {
 		if bytes.IndexByte(lines.Bytes(), 0) >= 0 {
 			return errWideLines
 		}
-		rep, err := st.node.leading()
+		rep, err := st.backend.Serving()
+		if err == nil && !rep.IsLeader() {
+			err = errNotLeader
+		}
 		if err != nil {
 			return err
 		}
@@ -132,25 +133,25 @@ func (st *stream) takeAll(client io.Reader) error {
 }
 
 // take starts a message. Without an error, a worker answers it.
-func (st *stream) take(rep *replica, line *messageLine) error {
-	msg, limit, err := line.message(st.usual, rep.machine.Limits().ArgBytes)
+func (st *stream) take(rep Replica, line *messageLine) error {
+	msg, limit, err := line.message(st.usual, rep.Machine().Limits().ArgBytes)
 	if err != nil {
 		return err
 	}
-	st.node.metrics.traces.received(&msg, "stream")
+	st.cfg.Metrics.traces.received(&msg, "stream")
 	size := len(msg.Arg) + len(line.Text) + len(line.Canister) + len(line.Method)
 	if err := st.reserve(size); err != nil {
 		return err
 	}
 	share := st.replies.reserve(msg.Method)
 	ctx, cancel := context.WithTimeout(st.ctx, limit)
-	var p *proposal
+	var p Ticket
 	if !line.Query {
-		if err = rep.admit(ctx, &msg); err == nil {
+		if err = admit(ctx, rep, &msg); err == nil {
 			err = st.compileAhead(ctx, rep, &msg)
 		}
 		if err == nil {
-			p, err = rep.batcher.enter(msg)
+			p, err = rep.Enqueue(msg)
 		}
 	}
 	st.employ(func() {
@@ -167,18 +168,18 @@ func (st *stream) take(rep *replica, line *messageLine) error {
 		case line.Query:
 			st.query(ctx, rep, fsm.Query{Canister: msg.Canister, Method: msg.Method, Arg: msg.Arg, Caller: msg.Caller}, answer)
 		default:
-			if p.endsPending(ctx) { // its canister may be waiting for a later line
+			if p.EndsPending(ctx) { // its canister may be waiting for a later line
 				share.release()
 			}
-			answer(rep.batcher.wait(ctx, p))
+			answer(p.Wait(ctx))
 		}
 	})
 	return nil
 }
 
-// endsPending waits for the proposal's round, and reports whether the message is still pending after it. It leaves the
+// EndsPending waits for the proposal's round, and reports whether the message is still pending after it. It leaves the
 // result for batcher.wait.
-func (p *proposal) endsPending(ctx context.Context) bool {
+func (p *proposal) EndsPending(ctx context.Context) bool {
 	select {
 	case r := <-p.done:
 		p.done <- r
@@ -201,7 +202,7 @@ func (st *stream) reserve(size int) error {
 }
 
 func (st *stream) release(size int) {
-	st.held.Add(-int64(size))
+	st.free(size)
 	st.bytes.Add(-int64(size))
 	select {
 	case st.freed <- struct{}{}:
@@ -228,9 +229,9 @@ func (st *stream) employ(job func()) {
 	})
 }
 
-func (st *stream) query(ctx context.Context, rep *replica, q fsm.Query, answer func(Answer, error)) {
+func (st *stream) query(ctx context.Context, rep Replica, q fsm.Query, answer func(Answer, error)) {
 	var a Answer
-	err := rep.waitLinearizable(ctx)
+	err := rep.WaitLinearizable(ctx)
 	if err == nil {
 		st.reading <- struct{}{}
 		defer func() { <-st.reading }()
@@ -251,9 +252,9 @@ func (st *stream) answer(line *messageLine, a Answer, err error) {
 	if line.Query {
 		name = queryName
 	}
-	st.node.metrics.traces.answered(messageID{fsm.SessionID(line.Session), line.Sequence}, a.Round, err)
+	st.cfg.Metrics.traces.answered(messageID{fsm.SessionID(line.Session), line.Sequence}, a.Round, err)
 	if st.count(name, err); err == nil {
-		out.Response = newResponse(st.node.cfg.ID, a)
+		out.Response = newResponse(st.cfg.ID, a)
 	} else {
 		out.Code, err = explain(err)
 		out.Error, out.Outcome = hostlimit.Explain(err).Error(), OutcomeOf(err)

@@ -60,7 +60,7 @@ func (s *server) streamTo(ctx context.Context, leader Peer, r *http.Request) (*o
 	if err != nil {
 		return nil, nil, err
 	}
-	request.Header.Set(headerForwarded, s.node.cfg.ID)
+	request.Header.Set(headerForwarded, s.cfg.ID)
 	request.Header.Set(headerCaller, r.Header.Get(headerCaller))
 	request.Header.Set(headerWithin, r.Header.Get(headerWithin))
 	return openStream(s.forward, request)
@@ -77,7 +77,7 @@ func (s *server) passOutcomes(client io.Writer, outcomes io.Reader) (ended bool,
 			return false, errors.Join(err, to.Flush())
 		}
 		if ended = bytes.HasPrefix(line, []byte(`{"end"`)); !ended {
-			s.node.metrics.forwarded.Inc()
+			s.cfg.Metrics.forwarded.Inc()
 		}
 		if _, err = to.Write(line); from.Buffered() == 0 {
 			err = to.Flush()

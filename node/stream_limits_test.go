@@ -21,7 +21,9 @@ func TestLargeLinesWait(t *testing.T) {
 	faulty, wrap := wrapLogs(func([]*raft.Log) error { time.Sleep(200 * time.Millisecond); return nil }) // a disk that is slower than the client
 	c, _ := startCounting(t, 1, 0, func(cfg *Config) { steady(cfg); wrap(cfg); cfg.RoundBytes = 4 << 20 })
 	faulty["n1"].armed.Store(true)
-	c.nodes[0].server.held.Add(int64(c.nodes[0].cfg.QueueBytes - free))
+	if err := c.nodes[0].server.hold(c.nodes[0].cfg.QueueBytes - free); err != nil {
+		t.Fatal(err)
+	}
 	line := `{"canister":"counter","method":"get","text":"` + strings.Repeat("x", 500_000) + "\"}\n"
 	outcomes, _ := postLines(t, c.cfgs[0].self().HTTP, strings.Repeat(line, lines))
 	for id := uint64(1); id <= lines; id++ {
@@ -34,9 +36,9 @@ func TestLargeLinesWait(t *testing.T) {
 // For a client that reads nothing, the node does not encode a whole window of large replies.
 func TestLargeRepliesWait(t *testing.T) {
 	const replies, size = 64, 1 << 20
-	c, _ := startCounting(t, 1, 0, nil)
+	s := &server{cfg: serverConfig{Metrics: newMetrics("n1", nil)}}
 	synctest.Test(t, func(t *testing.T) {
-		st := &stream{server: c.nodes[0].server, out: outbox.New(), encoding: make(chan struct{}, 1)}
+		st := &stream{server: s, out: outbox.New(), encoding: make(chan struct{}, 1)}
 		defer st.out.Close()
 		a := Answer{Result: fsm.Result{Status: fsm.StatusReplied, Reply: make([]byte, size)}}
 		var before, after runtime.MemStats

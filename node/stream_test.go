@@ -1,7 +1,6 @@
 package node
 
 import (
-	"context"
 	"encoding/json"
 	"errors"
 	"fmt"
@@ -63,7 +62,7 @@ func TestStream(t *testing.T) {
 				t.Errorf("%d outcomes and the end %q, want none and %q", len(outcomes), end, want)
 			}
 		}
-		if held := c.nodes[i].server.held.Load(); held != 0 {
+		if held := c.nodes[i].server.BytesHeld(); held != 0 {
 			t.Errorf("%d bytes of the budget were not given back", held)
 		}
 	}
@@ -162,10 +161,13 @@ func TestClientWhenAStreamEnds(t *testing.T) {
 					streams.Add(1)
 					http.NotFound(w, r)
 				default:
-					client := newDuplex(context.Background(), w, r)
-					if scanLines(client, maxLineBytes).Scan() {
+					conn := http.NewResponseController(w)
+					w.Header().Set("Content-Type", streamType)
+					_, _ = conn.EnableFullDuplex(), conn.Flush() // a failure shows in the read
+					if scanLines(r.Body, maxLineBytes).Scan() {
 						streams.Add(1)
-						fmt.Fprintln(client, test.answer)
+						fmt.Fprintln(w, test.answer)
+						_ = conn.Flush()
 					}
 				}
 			}))

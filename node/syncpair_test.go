@@ -19,6 +19,7 @@ import (
 
 	"github.com/hashicorp/raft"
 
+	"github.com/lockstep-raft/lockstep/fsm"
 	"github.com/lockstep-raft/lockstep/node/link"
 	"github.com/lockstep-raft/lockstep/pagetrie"
 	"github.com/lockstep-raft/lockstep/pagetrie/sha256x2"
@@ -80,7 +81,7 @@ type syncEnd struct {
 	id, dir string
 	addr    string
 	log     *lines
-	cfg     Config
+	cfg     endConfig
 	fs      snapshot.FS // nil is the system's
 	store   *snapshot.Store
 	network *tcpNetwork
@@ -100,7 +101,7 @@ func acquainted(id string) func() *link.Acquaintances {
 
 // posing is what a node says that poses as one of a running node's cluster.
 func posing(id string, of *Node) func() *link.Acquaintances {
-	own := *of.current().belonging.known.Own()
+	own := *of.current().members.Hello()
 	own.From = id
 	known := link.NewAcquaintances(own, func(link.Mismatch) {})
 	return func() *link.Acquaintances { return known }
@@ -113,14 +114,21 @@ func (c *cluster) posingAs(i int) *tcpNetwork {
 	if err != nil {
 		c.t.Fatal(err)
 	}
-	network := newTCPNetwork(&c.cfgs[i], listener)
+	network := newNode(c.cfgs[i]).newNetwork(listener)
 	network.Introduce(posing(c.cfgs[i].ID, c.nodes[i])())
 	return network
 }
 
 // introduced is a network on which the node is acquainted.
-func introduced(cfg *Config, listener net.Listener) *tcpNetwork {
-	n := newTCPNetwork(cfg, listener)
+func introduced(cfg *endConfig, listener net.Listener) *tcpNetwork {
+	peers := map[string]string{}
+	for _, p := range cfg.Peers {
+		peers[p.ID] = p.Raft
+	}
+	n := newTCPNetwork(link.Config{
+		Self: cfg.ID, Cluster: cfg.ClusterID, Peers: peers, Timeout: cfg.PeerTimeout,
+		MessageBytes: fsm.MaxRoundBytes + 1<<20,
+	}, cfg.Logger, listener)
 	n.Introduce(acquainted(cfg.ID)())
 	return n
 }
@@ -128,7 +136,7 @@ func introduced(cfg *Config, listener net.Listener) *tcpNetwork {
 // newSyncEnd makes a replica; routes says where it reaches others.
 func newSyncEnd(t testing.TB, id string, routes ...Peer) *syncEnd {
 	e := &syncEnd{t: t, id: id, dir: filepath.Join(t.TempDir(), id), log: &lines{}}
-	e.cfg = Config{ID: id, ClusterID: "test", Peers: append([]Peer{{ID: "n1"}, {ID: "n2"}, {ID: "n3"}}, routes...), PeerTimeout: 5 * time.Second,
+	e.cfg = endConfig{ID: id, ClusterID: "test", Peers: append([]Peer{{ID: "n1"}, {ID: "n2"}, {ID: "n3"}}, routes...), PeerTimeout: 5 * time.Second,
 		Logger: slog.New(slog.NewTextHandler(e.log, nil))}
 	e.term.Store(3)
 	e.open("127.0.0.1:0")
@@ -154,7 +162,8 @@ func (e *syncEnd) open(addr string) {
 	}
 	e.addr = listener.Addr().String()
 	e.network = introduced(&e.cfg, listener)
-	e.sync = newStateSync(&e.cfg, e.network, e.store, newMetrics(e.id, e.cfg.Logger).transfers)
+	history := newTransfers(e.cfg.Logger, newMetrics(e.id, e.cfg.Logger))
+	e.sync = newStateSync(e.network, e.store, history, e.cfg.PeerTimeout)
 	e.sync.serve(e)
 }
 
@@ -434,4 +443,12 @@ func (p *syncPair) same(t *testing.T) {
 	if left := p.follower.leftovers(); len(left) > 0 {
 		t.Errorf("left behind: %v", left)
 	}
+}
+
+// endConfig configures a syncEnd. Of two peers with one ID, the later counts.
+type endConfig struct {
+	ID, ClusterID string
+	Peers         []Peer
+	PeerTimeout   time.Duration
+	Logger        *slog.Logger
 }

@@ -150,7 +150,7 @@ func (o offer) encode() []byte {
 	return b
 }
 
-func decodeOffer(kind byte, b []byte) (offer, error) {
+func deCodeOffer(kind byte, b []byte) (offer, error) {
 	if kind != kindOffer || len(b) != offerBytes || b[0] != syncVersion {
 		if kind == kindOffer && len(b) > 0 && b[0] != syncVersion {
 			return offer{}, fmt.Errorf("%w: version %d, this program speaks version %d", errSyncProtocol, b[0], syncVersion)

@@ -20,14 +20,14 @@ func (s *standings) voters() (servers []raft.Server) {
 // surveyNetwork fetches a peer's roster together with its term. A replica that has lost its folder knows the voters
 // only from its flags, and would otherwise ask a majority of an outdated list.
 type surveyNetwork struct {
-	Network
+	raftguard.Transport
 	standings *standings
 }
 
 // RequestPreVote implements raft.WithPreVote. A request for term 0 asks for the peer's term.
 func (n *surveyNetwork) RequestPreVote(id raft.ServerID, target raft.ServerAddress,
 	req *raft.RequestPreVoteRequest, resp *raft.RequestPreVoteResponse) error {
-	err := n.Network.RequestPreVote(id, target, req, resp)
+	err := n.Transport.RequestPreVote(id, target, req, resp)
 	if err != nil || req.Term != 0 || n.standings.network == nil {
 		return err
 	}
@@ -42,15 +42,15 @@ func (n *surveyNetwork) RequestPreVote(id raft.ServerID, target raft.ServerAddre
 
 // markEmptiedFolder makes a replica join again if it belongs to a cluster, but its log file and its checkpoints were
 // deleted. It has lost as much as a replica with a new folder.
-func (r *replica) markEmptiedFolder() error {
-	marker, ok := r.parts.Marker.(interface{ JoinStrictly() error })
-	if !ok || !r.belonging.known.Own().Settled || r.cfg.alone() {
+func (m *manager) markEmptiedFolder() error {
+	marker, ok := m.cfg.Marker.(interface{ JoinStrictly() error })
+	if !ok || !m.belonging.known.Own().Settled || m.cfg.Peers.alone() {
 		return nil
 	}
 	// Opening the guards reports errors of the stores.
-	metas, listErr := r.checkpoints.List()
-	last, err := r.parts.Logs.LastIndex()
-	if listErr != nil || err != nil || len(metas) > 0 || last > 0 || raftguard.KnownTerm(r.parts.Stable) > 0 {
+	metas, listErr := m.cfg.Checkpoints.List()
+	last, err := m.cfg.Logs.LastIndex()
+	if listErr != nil || err != nil || len(metas) > 0 || last > 0 || raftguard.KnownTerm(m.cfg.Stable) > 0 {
 		return nil
 	}
 	return marker.JoinStrictly()

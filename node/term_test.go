@@ -18,7 +18,7 @@ func TestQuarantineKeepsAReadableTerm(t *testing.T) {
 			t.Fatal(err)
 		}
 		defer d.close()
-		path, g := d.file(raftFile), &folderGround{cfg: &Config{LogStore: string(kind)}, dir: d}
+		path := d.file(raftFile)
 		err = errors.Join(createLogWithTerm(path, kind, 7), os.WriteFile(path+".next", []byte("torn"), 0o600))
 		if err != nil {
 			t.Fatal(err)
@@ -27,7 +27,7 @@ func TestQuarantineKeepsAReadableTerm(t *testing.T) {
 			if want == 0 {
 				zeroLog(t, d.path)
 			}
-			where, err := g.SetAside()
+			where, err := d.quarantine(kind)
 			_, missing := os.Stat(filepath.Join(where, raftFile))
 			if got := readableTerm(path); err != nil || missing != nil || got != want {
 				t.Errorf("%s: term %d, want %d; errors %v, %v", kind, got, want, err, missing)

@@ -172,3 +172,6 @@ func (l *tracedLog) StoreLogs(entries []*raft.Log) error {
 	}
 	return nil
 }
+
+// WrapLog returns a log that reports when it stores a traced message.
+func (t *traces) WrapLog(log raft.LogStore) raft.LogStore { return &tracedLog{log, t} }

@@ -22,7 +22,7 @@ func (s *server) trace(w http.ResponseWriter, r *http.Request) {
 		s.failCall(w, bad("the ID of a message is SESSION.SEQUENCE, such as 7.1, not %q", answer.ID))
 		return
 	}
-	if err := s.node.metrics.traces.follow(id); err != nil {
+	if err := s.cfg.Metrics.traces.follow(id); err != nil {
 		s.failCall(w, err)
 		return
 	}
@@ -36,17 +36,17 @@ func (s *server) trace(w http.ResponseWriter, r *http.Request) {
 func (s *server) traceOnOthers(r *http.Request) []string {
 	ctx, cancel := context.WithTimeout(r.Context(), probeTime)
 	defer cancel()
-	members := s.node.cfg.members()
+	members := s.backend.Peers()
 	missing := make([]string, len(members))
 	var asked sync.WaitGroup
 	for i, p := range members {
-		if p.ID == s.node.cfg.ID {
+		if p.ID == s.cfg.ID {
 			continue
 		}
 		asked.Go(func() {
 			code := 0
 			if request, err := requestTo(ctx, p, r.Method, pathOf(r), nil); err == nil {
-				request.Header.Set(headerForwarded, s.node.cfg.ID)
+				request.Header.Set(headerForwarded, s.cfg.ID)
 				code, _, _ = exchange(s.forward, request) // an error has no code
 			}
 			if code != http.StatusOK {

@@ -4,6 +4,7 @@ import (
 	"errors"
 	"fmt"
 	"log/slog"
+	"net/http"
 	"regexp"
 	"slices"
 	"strings"
@@ -39,8 +40,17 @@ func TestAMessageIsFollowed(t *testing.T) {
 		return r
 	}
 	first := relay()
-	session.sequence--
-	relay()
+	c.eventually("the repeated message is answered", func() bool {
+		target := "https://" + c.nodes[follower].HTTPAddr() + "/v1/canisters/relay/update/relay"
+		r, err := http.NewRequestWithContext(c.ctx, http.MethodPost, target, nil)
+		a.check(err)
+		number, sequence, _ := strings.Cut(id, ".")
+		r.Header.Set(headerSession, number)
+		r.Header.Set(headerSequence, sequence)
+		code, _, err := exchange(a.httpClient(a.write), r)
+		a.check(err)
+		return code == http.StatusOK
+	})
 	relay()
 	wanted := []string{fmt.Sprintf(`received" node=n%d .*method=relay`, follower+1), `answered" node=` + first.Node}
 	for _, cfg := range c.cfgs {

@@ -57,6 +57,11 @@ type transfers struct {
 	all []*transfer
 }
 
+// newTransfers returns an empty history.
+func newTransfers(logger *slog.Logger, m *metrics) *transfers {
+	return &transfers{logger: logger, metrics: m}
+}
+
 // transfer is one of them. Its methods may be called from any goroutine.
 type transfer struct {
 	book   *transfers

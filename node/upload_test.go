@@ -31,9 +31,9 @@ func TestStalledUploadsHoldWhatHasCome(t *testing.T) {
 	for range 8 {
 		c.beginUpload(int(fsmModuleBytes(c)), "", strings.Repeat("x", sent))
 	}
-	held := &c.nodes[0].server.held
-	c.eventually("all that was sent is held", func() bool { return held.Load() >= 8*sent })
-	if got := held.Load(); got > 8*(2*sent+firstRoom) {
+	held := c.nodes[0].server.BytesHeld
+	c.eventually("all that was sent is held", func() bool { return held() >= 8*sent })
+	if got := held(); got > 8*(2*sent+firstRoom) {
 		t.Errorf("%d bytes are held for %d that came", got, 8*sent)
 	}
 	c.add(client, "counter", 1)
@@ -54,5 +54,5 @@ func TestStalledUploadEnds(t *testing.T) {
 	if text, err := io.ReadAll(response.Body); err != nil || response.StatusCode != http.StatusRequestTimeout || !strings.Contains(string(text), "send it again") {
 		t.Errorf("%d %s, %v", response.StatusCode, text, err)
 	}
-	c.eventually("the budget given back", func() bool { return c.nodes[0].server.held.Load() == 0 })
+	c.eventually("the budget given back", func() bool { return c.nodes[0].server.BytesHeld() == 0 })
 }

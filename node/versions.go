@@ -209,3 +209,6 @@ func (r *raisingLog) StoreLogs(entries []*raft.Log) error {
 	}
 	return r.LogStore.StoreLogs(entries)
 }
+
+// WrapLog returns a log that raises the format of the directory before it stores a round that needs it.
+func (d *dataDir) WrapLog(log raft.LogStore) raft.LogStore { return &raisingLog{log, d} }

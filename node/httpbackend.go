@@ -1,0 +1,95 @@
+package node
+
+import (
+	"context"
+	"errors"
+	"io"
+	"time"
+
+	"github.com/hashicorp/raft"
+
+	"github.com/lockstep-raft/lockstep/fsm"
+)
+
+func (n *Node) serverConfig() serverConfig {
+	c := &n.cfg
+	return serverConfig{
+		ID: c.ID, ClusterID: c.ClusterID, HTTPAddr: c.HTTPAddr, Peers: c.Peers, AllowHosts: c.AllowHosts,
+		TokensFile: c.TokensFile, QueueBytes: c.QueueBytes, ElectionTimeout: c.ElectionTimeout,
+		RequestTimeout: c.RequestTimeout, PeerTimeout: c.PeerTimeout, StopGrace: c.StopGrace,
+		Keys: n.keys, Logger: n.logger, Logs: n.logBuffer, Metrics: n.metrics,
+	}
+}
+
+// apiBackend implements httpapi.Backend without adding exported methods to Node.
+type apiBackend struct{ *Node }
+
+func (b apiBackend) Peers() []Peer               { return b.peers.members() }
+func (b apiBackend) Peer(id string) (Peer, bool) { return b.peers.peer(id) }
+
+func (b apiBackend) State() State {
+	b.mu.Lock()
+	defer b.mu.Unlock()
+	return b.state
+}
+
+func (b apiBackend) Serving() (Replica, error) {
+	r, err := b.serving()
+	if err != nil {
+		return nil, err
+	}
+	return apiReplica{r}, nil
+}
+
+func (b apiBackend) Current() Replica {
+	if r := b.current(); r != nil {
+		return apiReplica{r}
+	}
+	return nil
+}
+
+func (b apiBackend) Machine() apiMachine {
+	if m := b.machine(); m != nil {
+		return m
+	}
+	return nil
+}
+
+// apiReplica implements httpapi.Replica.
+type apiReplica struct{ *replica }
+
+func (r apiReplica) IsLeader() bool                             { return r.raft.State() == raft.Leader }
+func (r apiReplica) LastContact() time.Time                     { return r.raft.LastContact() }
+func (r apiReplica) Members() MembersReport                     { return r.members.membersReport() }
+func (r apiReplica) Machine() apiMachine                        { return r.machine }
+func (r apiReplica) AwaitBootstrap(ctx context.Context) error   { return r.members.awaitCharter(ctx) }
+func (r apiReplica) WaitLinearizable(ctx context.Context) error { return r.waitLinearizable(ctx) }
+func (r apiReplica) Query(q fsm.Query) (Answer, error)          { return r.read(q) }
+func (r apiReplica) Enqueue(m fsm.Message) (Ticket, error)      { return r.batcher.enter(m) }
+
+func (r apiReplica) Leader() string {
+	_, id := r.raft.LeaderWithID()
+	return string(id)
+}
+
+func (r apiReplica) Submit(ctx context.Context, m fsm.Message) (Answer, error) {
+	return r.batcher.submit(ctx, m)
+}
+
+func (r apiReplica) Checkpoint(ctx context.Context) (io.ReadCloser, int64, error) {
+	if err := r.checkpointer.now(ctx); err != nil {
+		return nil, 0, err
+	}
+	metas, err := r.checkpoints.List()
+	if err == nil && len(metas) == 0 {
+		err = errors.New("there is no checkpoint yet: no round was applied")
+	}
+	if err != nil {
+		return nil, 0, refused(err)
+	}
+	meta, stream, err := r.checkpoints.Open(metas[0].ID)
+	if err != nil {
+		return nil, 0, refused(err)
+	}
+	return stream, meta.Size, nil
+}
