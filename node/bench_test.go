@@ -12,6 +12,7 @@ import (
 	"time"
 
 	"github.com/lockstep-raft/lockstep/memstore"
+	"github.com/lockstep-raft/lockstep/node/internal/nodetest"
 )
 
 // BenchmarkUpdates sends updates of 256 bytes through the client port of three nodes in this process, on disk, and checks the
@@ -55,7 +56,7 @@ func benchmarkUpdates(b *testing.B, callers, inFlight int) {
 	}
 	defer client.Close()
 	ctx := b.Context()
-	if _, err := client.Install(ctx, "counter", []byte(counterWAT), nil); err != nil {
+	if _, err := client.Install(ctx, "counter", []byte(nodetest.CounterWAT), nil); err != nil {
 		b.Fatal(err)
 	}
 	leader := slices.IndexFunc(nodes, func(n *Node) bool { return n.Status().Role == "leader" })
@@ -86,8 +87,8 @@ func benchmarkUpdates(b *testing.B, callers, inFlight int) {
 	cpu = cpuTime(b) - cpu
 	rounds := float64(nodes[leader].Status().Round - before)
 	r, err := client.Query(ctx, "counter", "get", nil)
-	if err != nil || count(r) != uint64(256*b.N) {
-		b.Fatalf("count %d, want %d; %v", count(r), 256*b.N, err)
+	if err != nil || nodetest.Count(r) != uint64(256*b.N) {
+		b.Fatalf("count %d, want %d; %v", nodetest.Count(r), 256*b.N, err)
 	}
 	slices.Sort(took)
 	b.ReportMetric(float64(b.N)/b.Elapsed().Seconds(), "messages/s")

@@ -1,11 +1,8 @@
 package node
 
 import (
-	"context"
 	"io"
-	"net"
 	"net/http"
-	"slices"
 	"strings"
 	"testing"
 )
@@ -63,38 +60,5 @@ func TestWebPagesAreRefused(t *testing.T) {
 		if err != nil || response.StatusCode != tc.want || !strings.Contains(string(text), tc.text) {
 			t.Errorf("%s: %d %.200s, %v; want %d with %q", tc.who, response.StatusCode, text, err, tc.want, tc.text)
 		}
-	}
-}
-
-// A node need not know the name by which its peers reach it.
-func TestForwardingByANameThatOnlyPeersKnow(t *testing.T) {
-	c := newCluster(t, 3, nil)
-	for i := range c.cfgs {
-		c.cfgs[i].Peers = slices.Clone(c.cfgs[i].Peers)
-		for j := range c.cfgs[i].Peers {
-			if j != i {
-				c.cfgs[i].Peers[j].HTTP = strings.Replace(c.cfgs[i].Peers[j].HTTP, "127.0.0.1", c.cfgs[i].Peers[j].ID+".example", 1)
-			}
-		}
-		c.start(i)
-		c.nodes[i].server.forward.Transport.(*http.Transport).DialContext = func(ctx context.Context, network, addr string) (net.Conn, error) {
-			_, port, _ := strings.Cut(addr, ":")
-			return new(net.Dialer).DialContext(ctx, network, "127.0.0.1:"+port)
-		}
-	}
-	c.leader()
-	if _, err := c.client(c.follower()).OpenSession(c.ctx); err != nil {
-		t.Fatal(err)
-	}
-}
-
-func TestAllowHostsAreNames(t *testing.T) {
-	for _, name := range []string{"", "a:80", "http://a", "[::1]", "*"} {
-		if validateHost(name) == nil {
-			t.Errorf("%q is taken for the name of a host", name)
-		}
-	}
-	if err := validateHost("lockstep.example"); err != nil {
-		t.Error(err)
 	}
 }

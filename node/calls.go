@@ -1,45 +1,39 @@
 package node
 
 import (
+	"cmp"
 	"context"
 	"errors"
+	"fmt"
 
 	"github.com/hashicorp/raft"
 
 	"github.com/lockstep-raft/lockstep/fsm"
-	"github.com/lockstep-raft/lockstep/pagetrie"
+	"github.com/lockstep-raft/lockstep/node/internal/roster"
+	"github.com/lockstep-raft/lockstep/node/internal/wire"
 )
-
-// Answer is what a caller is told: its own result, and of which round.
-type Answer struct {
-	fsm.Result
-	// Index is the log index of the round that answered, Time and Root its time and the state's root after it.
-	Index uint64
-	Time  int64
-	Root  pagetrie.Hash
-}
 
 // Submit puts a message into a round and waits for its result. Only the leader does. OutcomeOf says of an error whether the
 // message may have happened.
 func (n *Node) Submit(ctx context.Context, m fsm.Message) (Answer, error) {
 	r, err := n.leading()
 	if err != nil {
-		return Answer{}, refused(err)
+		return Answer{}, wire.Refused(err)
 	}
 	if err := m.Validate(); err != nil {
-		return Answer{}, refused(err)
+		return Answer{}, wire.Refused(err)
 	}
 	if m.Kind == fsm.KindCharter {
-		return Answer{}, refused(errors.New("a charter is proposed by leaders, not by clients"))
+		return Answer{}, wire.Refused(errors.New("a charter is proposed by leaders, not by clients"))
 	}
-	return r.batcher.submit(ctx, m)
+	return r.batcher.Submit(ctx, m)
 }
 
 // Query answers a linearizable query. Only the leader does. An error is always a refusal.
 func (n *Node) Query(ctx context.Context, q fsm.Query) (Answer, error) {
 	r, err := n.leading()
 	if err != nil {
-		return Answer{}, refused(err)
+		return Answer{}, wire.Refused(err)
 	}
 	if err := r.waitLinearizable(ctx); err != nil {
 		return Answer{}, err
@@ -51,7 +45,7 @@ func (n *Node) Query(ctx context.Context, q fsm.Query) (Answer, error) {
 func (n *Node) QueryStale(q fsm.Query) (Answer, error) {
 	r, err := n.serving()
 	if err != nil {
-		return Answer{}, refused(err)
+		return Answer{}, wire.Refused(err)
 	}
 	return r.read(q)
 }
@@ -71,19 +65,19 @@ func (n *Node) leading() (*replica, error) {
 		return nil, err
 	}
 	if r.raft.State() != raft.Leader {
-		return nil, errNotLeader
+		return nil, wire.ErrNotLeader
 	}
 	return r, nil
 }
 
 // waitLinearizable waits until the state machine has applied everything that was committed when it was called.
 func (r *replica) waitLinearizable(ctx context.Context) error {
-	index, err := r.reader.index(ctx)
+	index, err := r.reader.Index(ctx)
 	if err != nil {
 		return err
 	}
 	if err := r.machine.WaitIndex(ctx, index); err != nil {
-		return refused(err)
+		return wire.Refused(err)
 	}
 	return nil
 }
@@ -92,7 +86,47 @@ func (r *replica) waitLinearizable(ctx context.Context) error {
 func (r *replica) read(q fsm.Query) (Answer, error) {
 	result, err := r.machine.Query(q)
 	if err != nil {
-		return Answer{}, refused(err)
+		return Answer{}, wire.Refused(err)
 	}
 	return Answer{Result: result.Result, Index: result.Index, Time: result.Time, Root: result.Root}, nil
+}
+
+// Audit compares the live memory of all canisters of this replica with its state. A difference is an *fsm.AuditError
+// and stops the replica.
+func (n *Node) Audit(ctx context.Context) (AuditReport, error) {
+	r, err := n.serving()
+	if err != nil {
+		return AuditReport{}, err
+	}
+	if r.parts.Audit == nil {
+		return AuditReport{}, fmt.Errorf("the state machine of node %s has no memory audit", n.cfg.ID)
+	}
+	result, err := r.parts.Audit(ctx)
+	return AuditReport{Node: n.cfg.ID, AuditResult: result}, err
+}
+
+// ChangeMembers begins a change of the members. Only the leader does. When it returns, the intent is committed, and whoever leads carries it out. OutcomeOf says
+// of an error whether the change may have begun.
+func (n *Node) ChangeMembers(ctx context.Context, c MemberChange) (MembersReport, error) {
+	if err := wire.ValidateChange(c); err != nil {
+		return MembersReport{}, wire.Refused(wire.BadRequest("%w", err))
+	}
+	r, err := n.leading()
+	if err == nil {
+		err = r.waitLinearizable(ctx)
+	}
+	if err != nil {
+		return MembersReport{}, wire.Refused(err)
+	}
+	if !r.members.Hello().Settled && r.machine.Status().Rules != 0 {
+		return MembersReport{}, wire.Refused(errors.New("the cluster has no identity yet: try again"))
+	}
+	request := roster.Request{Action: c.Action, ID: c.ID, Place: roster.Place{Raft: c.Raft, HTTP: c.HTTP}, Old: cmp.Or(c.Old, c.ID)}
+	if _, known := n.peers.Peer(c.ID); !known && (c.Action == roster.Add || request.Old != c.ID) && c.Raft == "" && n.server != nil {
+		return MembersReport{}, wire.Refused(wire.BadRequest("%s is new and needs its addresses: %s=RAFTHOST:PORT,HTTPHOST:PORT", c.ID, c.ID))
+	}
+	if err := r.members.Change(ctx, request); err != nil {
+		return MembersReport{}, err
+	}
+	return r.members.Report(), nil
 }

@@ -12,6 +12,7 @@ import (
 	"time"
 
 	"github.com/lockstep-raft/lockstep/fsm"
+	"github.com/lockstep-raft/lockstep/node/internal/nodetest"
 )
 
 // lossyProxy passes requests on to a node and loses every second answer of those that match.
@@ -64,8 +65,8 @@ func TestSessionRunsOnce(t *testing.T) {
 	}
 	for i := range 10 {
 		r, err := session.Update(c.ctx, "counter", "add", []byte{1})
-		if err != nil || count(r) != uint64(i+1) {
-			t.Fatalf("update %d: count %d, %v", i, count(r), err)
+		if err != nil || nodetest.Count(r) != uint64(i+1) {
+			t.Fatalf("update %d: count %d, %v", i, nodetest.Count(r), err)
 		}
 	}
 	c.agree()
@@ -85,8 +86,8 @@ func TestUpdateWithoutSessionStaysUnknown(t *testing.T) {
 	if _, err := client.Update(c.ctx, "counter", "add", []byte{1}); !errors.As(err, &failed) || failed.Outcome != OutcomeUnknown {
 		t.Errorf("lost answer: %v", err)
 	}
-	if r, err := c.client().Query(c.ctx, "counter", "get", nil); err != nil || count(r) != 1 {
-		t.Errorf("count %d, want 1; %v", count(r), err)
+	if r, err := c.client().Query(c.ctx, "counter", "get", nil); err != nil || nodetest.Count(r) != 1 {
+		t.Errorf("count %d, want 1; %v", nodetest.Count(r), err)
 	}
 }
 
@@ -139,8 +140,8 @@ func TestUpdateAcrossLeaderChange(t *testing.T) {
 		}
 		c.start(leader)
 		r, err := client.Query(c.ctx, "counter", "get", nil)
-		if err != nil || r.Status != fsm.StatusReplied || count(r) != uint64(i+1) {
-			t.Fatalf("after leader change %d: count %d, %v", i, count(r), err)
+		if err != nil || r.Status != fsm.StatusReplied || nodetest.Count(r) != uint64(i+1) {
+			t.Fatalf("after leader change %d: count %d, %v", i, nodetest.Count(r), err)
 		}
 	}
 	c.agree()

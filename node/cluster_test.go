@@ -6,36 +6,23 @@ import (
 	"encoding/json"
 	"fmt"
 	"log/slog"
+	"net"
 	"net/http"
 	"os"
 	"path/filepath"
 	"strings"
-	"sync"
 	"testing"
 	"time"
 
 	"go.uber.org/goleak"
 
 	"github.com/lockstep-raft/lockstep/memstore"
+	"github.com/lockstep-raft/lockstep/node/internal/datadir"
+	"github.com/lockstep-raft/lockstep/node/internal/nodetest"
+	"github.com/lockstep-raft/lockstep/node/internal/tcpnet"
+	"github.com/lockstep-raft/lockstep/node/internal/wire"
+	"github.com/lockstep-raft/lockstep/node/link"
 )
-
-// counterWAT counts in its memory. "add" adds its argument's length and replies with the new count as 8 bytes; "get" reads it;
-// "echo" replies with its argument; "trap" traps.
-const counterWAT = `(module
-  (import "ic0" "msg_arg_data_size" (func $size (result i32)))
-  (import "ic0" "msg_arg_data_copy" (func $copy (param i32 i32 i32)))
-  (import "ic0" "msg_reply_data_append" (func $append (param i32 i32)))
-  (import "ic0" "msg_reply" (func $reply))
-  (memory 2)
-  (func $answer (call $append (i32.const 0) (i32.const 8)) (call $reply))
-  (func (export "canister_update add")
-    (i64.store (i32.const 0) (i64.add (i64.load (i32.const 0)) (i64.extend_i32_u (call $size))))
-    (call $answer))
-  (func (export "canister_query get") (call $answer))
-  (func (export "canister_update echo")
-    (call $copy (i32.const 1024) (i32.const 0) (call $size))
-    (call $append (i32.const 1024) (call $size)) (call $reply))
-  (func (export "canister_update trap") unreachable))`
 
 // compiled holds compiled modules for all tests of a run: each node gets the folder as its own.
 var compiled string
@@ -58,36 +45,18 @@ func TestMain(m *testing.M) {
 	os.Exit(code)
 }
 
-// lines is a log that tests can search.
-type lines struct {
-	mu  sync.Mutex
-	buf bytes.Buffer
-}
-
-func (l *lines) Write(p []byte) (int, error) {
-	l.mu.Lock()
-	defer l.mu.Unlock()
-	return l.buf.Write(p)
-}
-
-func (l *lines) String() string {
-	l.mu.Lock()
-	defer l.mu.Unlock()
-	return l.buf.String()
-}
-
 // cluster is some nodes in this process, on loopback.
 type cluster struct {
 	t     *testing.T
 	cfgs  []Config
 	nodes []*Node // nil where stopped
-	log   *lines
+	log   *nodetest.Log
 	ctx   context.Context
 	http  *http.Client // for raw requests
 }
 
-// patience bounds a test: far more than any takes on a slow machine, and less than the limit of a package.
-const patience = 4 * time.Minute
+// testTimeout bounds a test: far more than any takes on a slow machine, and less than the limit of a package.
+const testTimeout = 4 * time.Minute
 
 // newCluster makes the configuration of n nodes without starting any.
 func newCluster(t *testing.T, n int, change func(*Config)) *cluster {
@@ -95,8 +64,8 @@ func newCluster(t *testing.T, n int, change func(*Config)) *cluster {
 	if testing.Short() {
 		t.Skip("starts a TCP cluster")
 	}
-	ctx, cancel := context.WithTimeout(context.Background(), patience)
-	c := &cluster{t: t, nodes: make([]*Node, n), log: &lines{}, ctx: ctx}
+	ctx, cancel := context.WithTimeout(context.Background(), testTimeout)
+	c := &cluster{t: t, nodes: make([]*Node, n), log: &nodetest.Log{}, ctx: ctx}
 	c.http = &http.Client{Transport: &http.Transport{}}
 	t.Cleanup(c.http.CloseIdleConnections)
 	var peers []Peer
@@ -173,13 +142,13 @@ func (c *cluster) start(i int) {
 // shareCompiled lets the node's module cache be the common one: compiling is not what is tested here.
 func (c *cluster) shareCompiled(i int) {
 	c.t.Helper()
-	link := filepath.Join(c.cfgs[i].DataDir, modulesDir)
+	link := filepath.Join(c.cfgs[i].DataDir, datadir.ModulesDir)
 	if _, err := os.Lstat(link); err == nil {
 		return
 	}
-	dir, err := openDataDir(c.cfgs[i].DataDir, identity{Format: dataFormat, Cluster: c.cfgs[i].ClusterID, Node: c.cfgs[i].ID})
+	dir, err := datadir.Open(c.cfgs[i].DataDir, datadir.Meta{Format: datadir.Format, Cluster: c.cfgs[i].ClusterID, Node: c.cfgs[i].ID})
 	if err == nil {
-		err = dir.close()
+		err = dir.Close()
 	}
 	if err == nil {
 		err = os.Symlink(compiled, link)
@@ -379,10 +348,10 @@ func (c *cluster) agree() {
 			c.t.Fatalf("%s is %s: %s", s.Node, s.State, s.Reason)
 		}
 		mine, theirs := map[uint64]string{}, n.machine().Roots(1, 1<<20)
-		for _, a := range rootReports(c.nodes[leader].machine().Roots(1, 1<<20)) {
+		for _, a := range wire.RootReports(c.nodes[leader].machine().Roots(1, 1<<20)) {
 			mine[a.Round] = a.Root
 		}
-		for _, a := range rootReports(theirs) {
+		for _, a := range wire.RootReports(theirs) {
 			if root, known := mine[a.Round]; known && root != a.Root {
 				c.t.Fatalf("round %d: %s has root %s, %s has %s", a.Round, c.cfgs[leader].ID, root, c.cfgs[i].ID, a.Root)
 			}
@@ -393,7 +362,7 @@ func (c *cluster) agree() {
 // install installs the counter.
 func (c *cluster) install(client *Client, name string) {
 	c.t.Helper()
-	r, err := client.Install(c.ctx, name, []byte(counterWAT), nil)
+	r, err := client.Install(c.ctx, name, []byte(nodetest.CounterWAT), nil)
 	if err != nil {
 		c.t.Fatal(err)
 	}
@@ -421,7 +390,7 @@ func (c *cluster) add(client *Client, name string, times int) {
 }
 
 // self returns the node's own entry in Peers.
-func (c *Config) self() Peer { return c.initialPeers().self() }
+func (c *Config) self() Peer { return c.initialPeers().Self() }
 
 // postOnce sends one request to one node, without retries. A failed call is a *CallError.
 func (c *cluster) postOnce(addr, path string, body []byte) error {
@@ -429,17 +398,37 @@ func (c *cluster) postOnce(addr, path string, body []byte) error {
 	if err != nil {
 		return err
 	}
-	tellTime(request)
-	code, answer, err := exchange(c.http, request)
+	wire.SetTimeout(request)
+	code, answer, err := wire.Exchange(c.http, request)
 	if err != nil {
 		return &CallError{Outcome: OutcomeOf(err), Address: addr, Reason: err.Error(), Err: err}
 	}
 	if code == http.StatusOK {
 		return json.Unmarshal(answer, new(Response))
 	}
-	var failed failure
+	var failed wire.Failure
 	if err := json.Unmarshal(answer, &failed); err != nil {
 		return err
 	}
 	return &CallError{Outcome: failed.Outcome, Code: code, Address: addr, Reason: failed.Error}
+}
+
+// posing is what a node says that poses as one of a running node's cluster.
+func posing(id string, of *Node) func() *link.Acquaintances {
+	own := *of.current().members.Hello()
+	own.From = id
+	known := link.NewAcquaintances(own, func(link.Mismatch) {})
+	return func() *link.Acquaintances { return known }
+}
+
+// posingAs is a network of its own on which the test sends what a node would.
+func (c *cluster) posingAs(i int) *tcpnet.Transport {
+	c.t.Helper()
+	listener, err := net.Listen("tcp", "127.0.0.1:0")
+	if err != nil {
+		c.t.Fatal(err)
+	}
+	network := newNode(c.cfgs[i]).newNetwork(listener)
+	network.Introduce(posing(c.cfgs[i].ID, c.nodes[i])())
+	return network
 }

@@ -4,7 +4,6 @@ import (
 	"errors"
 	"fmt"
 	"log/slog"
-	"net"
 	"time"
 
 	"github.com/hashicorp/raft"
@@ -13,19 +12,13 @@ import (
 	"github.com/lockstep-raft/lockstep/fsm"
 	"github.com/lockstep-raft/lockstep/internal/logstore"
 	"github.com/lockstep-raft/lockstep/memstore"
+	"github.com/lockstep-raft/lockstep/node/internal/httpapi"
+	"github.com/lockstep-raft/lockstep/node/internal/membership"
+	"github.com/lockstep-raft/lockstep/node/internal/propose"
 	"github.com/lockstep-raft/lockstep/node/internal/roster"
+	"github.com/lockstep-raft/lockstep/node/internal/wire"
 	"github.com/lockstep-raft/lockstep/node/link"
 )
-
-// Peer is one replica of the cluster as all replicas know it.
-type Peer struct {
-	// ID names the replica: 1 to link.MaxIDBytes of a-z, A-Z, 0-9, '-', '_' and '.'. It is also its Raft server address.
-	ID string
-	// Raft is the host:port where its Raft port is reached.
-	Raft string
-	// HTTP is the host:port where its client port is reached.
-	HTTP string
-}
 
 // Config is what a node is made of. The zero value of an optional field means the default that its comment names.
 // Nothing in it may influence the replicated state.
@@ -189,7 +182,7 @@ func (c Config) WithDefaults() Config {
 	if c.Logger == nil {
 		c.Logger = slog.New(slog.DiscardHandler)
 	}
-	if self, ok := c.initialPeers().peer(c.ID); ok {
+	if self, ok := c.initialPeers().Peer(c.ID); ok {
 		if c.RaftAddr == "" {
 			c.RaftAddr = self.Raft
 		}
@@ -202,7 +195,7 @@ func (c Config) WithDefaults() Config {
 
 // Validate reports every fault of the configuration at once. It wants WithDefaults to have been called.
 func (c *Config) Validate() error {
-	errs := faults{}
+	errs := problems{}
 	if c.DataDir == "" {
 		errs.add("DataDir is empty: name the folder for this node's data")
 	}
@@ -218,7 +211,7 @@ func (c *Config) Validate() error {
 }
 
 // validateReplica checks what a replica needs wherever it stands.
-func (c *Config) validateReplica(errs *faults) {
+func (c *Config) validateReplica(errs *problems) {
 	errs.name("ID", c.ID)
 	errs.name("ClusterID", c.ClusterID)
 	errs.number("Workers", int64(c.Workers), 0, 1024)
@@ -246,7 +239,7 @@ func (c *Config) validateReplica(errs *faults) {
 		*errs = append(*errs, err)
 	}
 	errs.number("Peers: their number", int64(len(c.Peers)), 1, maxPeers)
-	if _, ok := c.initialPeers().peer(c.ID); !ok {
+	if _, ok := c.initialPeers().Peer(c.ID); !ok {
 		errs.add("ID %q is not one of the Peers", c.ID)
 	}
 	for i, p := range c.Peers {
@@ -254,7 +247,7 @@ func (c *Config) validateReplica(errs *faults) {
 	}
 }
 
-func (c *Config) validateAddresses(errs *faults) {
+func (c *Config) validateAddresses(errs *problems) {
 	owner := map[string]string{}
 	claim := func(what, value, id string) {
 		if other, taken := owner[value]; taken && value != "" {
@@ -266,58 +259,46 @@ func (c *Config) validateAddresses(errs *faults) {
 		claim("ID", p.ID, p.ID)
 		for _, addr := range [...]struct{ what, value string }{{"Raft", p.Raft}, {"HTTP", p.HTTP}} {
 			claim("address", addr.value, p.ID)
-			if err := validateAddress(addr.value, 0); err != nil {
+			if err := wire.ValidateAddress(addr.value, 0); err != nil {
 				errs.add("Peers[%d].%s: %w", i, addr.what, err)
 			}
 		}
 	}
 	for i, name := range c.AllowHosts {
-		if err := validateHost(name); err != nil {
+		if err := httpapi.ValidateHost(name); err != nil {
 			errs.add("AllowHosts[%d]: %w", i, err)
 		}
 	}
 }
 
-// validateAddress refuses what is no host:port, and ports below the least or above the highest one.
-func validateAddress(address string, least int) error {
-	_, port, err := net.SplitHostPort(address)
-	if err != nil {
-		return fmt.Errorf("%q must be host:port", address)
-	}
-	if number, err := net.LookupPort("tcp", port); err != nil || number < least {
-		return fmt.Errorf("%q has port %q: use %d to 65535", address, port, least)
-	}
-	return nil
-}
+// problems collects what is wrong with a configuration.
+type problems []error
 
-// faults collects what is wrong with a configuration.
-type faults []error
+func (f *problems) add(format string, args ...any) { *f = append(*f, fmt.Errorf(format, args...)) }
 
-func (f *faults) add(format string, args ...any) { *f = append(*f, fmt.Errorf(format, args...)) }
-
-func (f *faults) number(field string, v, low, high int64) {
+func (f *problems) number(field string, v, low, high int64) {
 	if v < low || v > high {
 		f.add("%s is %d, must be %d to %d", field, v, low, high)
 	}
 }
 
-func (f *faults) duration(field string, v, low, high time.Duration) {
+func (f *problems) duration(field string, v, low, high time.Duration) {
 	if v < low || v > high {
 		f.add("%s is %s, must be %s to %s", field, v, low, high)
 	}
 }
 
-func (f *faults) name(field, name string) {
+func (f *problems) name(field, name string) {
 	if err := link.ValidateID(name); err != nil {
 		f.add("%s: %w", field, err)
 	}
 }
 
 // initialPeers returns a new peer table that holds Peers.
-func (c *Config) initialPeers() *peerTable { return newPeerTable(c.ID, c.Peers) }
+func (c *Config) initialPeers() *membership.PeerTable { return membership.NewPeerTable(c.ID, c.Peers) }
 
-func (c *Config) batcherConfig() batcherConfig {
-	return batcherConfig{
+func (c *Config) batcherConfig() propose.Config {
+	return propose.Config{
 		RoundMessages: c.RoundMessages, RoundBytes: c.RoundBytes, RoundsInFlight: c.RoundsInFlight,
 		QueueMessages: c.QueueMessages, QueueBytes: c.QueueBytes, RequestTimeout: c.RequestTimeout,
 	}

@@ -3,44 +3,24 @@ package node
 import (
 	"strings"
 	"testing"
-)
 
-// A link that flips a bit breaks the connection with a clear reason, and nothing that came over it is used; the next attempt goes on.
-func TestSyncOverCorruptLink(t *testing.T) {
-	p := newSyncPair(t)
-	p.leader.checkpoint(9, newPages(256, 1))
-	for _, at := range []int64{3, 30, 80, 100, 5000, 300_000, 600_000} {
-		p.wire.flipAt.Store(at)
-		if resp, err := p.leader.send("n2"); err == nil {
-			t.Fatalf("byte %d was flipped: %+v", at, resp)
-		}
-		p.follower.settle()
-		p.wire.flipAt.Store(0)
-	}
-	p.leader.mustSend("n2")
-	p.same(t)
-	if log := p.follower.log.String(); !strings.Contains(log, "connection with node n1 is corrupt at frame") || !strings.Contains(log, "its checksum is") {
-		t.Error("the follower's log does not say that the link is corrupt")
-	}
-	if strings.Contains(p.follower.log.String(), "unknown rpc type") {
-		t.Error("the follower took bytes of a checkpoint for a request")
-	}
-}
+	"github.com/lockstep-raft/lockstep/node/internal/nodetest"
+)
 
 // Raft's own decoder is never given what a link has damaged: the nodes say so, and agree all the same.
 func TestRaftOverCorruptLinks(t *testing.T) {
 	c := newCluster(t, 3, nil)
-	wires := map[int]*wire{}
+	wires := map[int]*nodetest.Proxy{}
 	for i := range c.cfgs {
-		w := newWire(t, c.cfgs[i].Peers[i].Raft)
-		w.flipAt.Store(4000)
+		w := nodetest.NewProxy(t, c.cfgs[i].Peers[i].Raft)
+		w.FlipAt.Store(4000)
 		wires[i] = w
 	}
 	for i := range c.cfgs {
 		own := append([]Peer(nil), c.cfgs[i].Peers...)
 		for j := range own {
 			if j != i {
-				own[j].Raft = wires[j].addr()
+				own[j].Raft = wires[j].Addr()
 			}
 		}
 		c.cfgs[i].Peers = own
@@ -51,7 +31,7 @@ func TestRaftOverCorruptLinks(t *testing.T) {
 	c.add(client, "counter", 60)
 	c.eventually("a corrupt link", func() bool { return strings.Contains(c.log.String(), "is corrupt at frame") })
 	for _, w := range wires {
-		w.flipAt.Store(0)
+		w.FlipAt.Store(0)
 	}
 	c.add(client, "counter", 1)
 	c.agree()

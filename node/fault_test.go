@@ -13,6 +13,8 @@ import (
 	"github.com/hashicorp/raft"
 
 	"github.com/lockstep-raft/lockstep/fsm"
+	"github.com/lockstep-raft/lockstep/node/internal/datadir"
+	"github.com/lockstep-raft/lockstep/node/internal/nodetest"
 	"github.com/lockstep-raft/lockstep/raftguard"
 )
 
@@ -126,7 +128,7 @@ func refusedBy(t *testing.T, c *cluster, addr, reason string) {
 
 func checkEvidence(t *testing.T, dir string, want *fsm.DivergedError) {
 	t.Helper()
-	files, err := filepath.Glob(filepath.Join(dir, evidenceDir, "round-*", "report.json"))
+	files, err := filepath.Glob(filepath.Join(dir, datadir.EvidenceDir, "round-*", "report.json"))
 	if err != nil || len(files) != 1 {
 		t.Fatalf("evidence: %v, %v", files, err)
 	}
@@ -149,7 +151,9 @@ func checkEvidence(t *testing.T, dir string, want *fsm.DivergedError) {
 }
 
 func TestFullDiskStopsTheNode(t *testing.T) {
-	faulty, wrap := wrapLogs(func([]*raft.Log) error { return &os.PathError{Op: "write", Path: raftFile, Err: syscall.ENOSPC} })
+	faulty, wrap := wrapLogs(func([]*raft.Log) error {
+		return &os.PathError{Op: "write", Path: datadir.RaftFile, Err: syscall.ENOSPC}
+	})
 	c, client := startCounting(t, 3, 0, wrap)
 	for i, victim := range []int{c.follower(), c.leader()} {
 		session, err := client.OpenSession(c.ctx)
@@ -176,8 +180,8 @@ func TestFullDiskStopsTheNode(t *testing.T) {
 		faulty[c.cfgs[victim].ID].armed.Store(false)
 		c.start(victim)
 		r, err := client.Query(c.ctx, "counter", "get", nil)
-		if err != nil || count(r) != uint64(3*(i+1)) {
-			t.Errorf("count %d, want %d; %v", count(r), 3*(i+1), err)
+		if err != nil || nodetest.Count(r) != uint64(3*(i+1)) {
+			t.Errorf("count %d, want %d; %v", nodetest.Count(r), 3*(i+1), err)
 		}
 		c.add(client, "counter", 0)
 		c.agree()
@@ -190,18 +194,16 @@ type faultyStable struct {
 	armed atomic.Bool
 }
 
-var errBroken = errors.New("input/output error")
-
 func (f *faultyStable) Set(key, value []byte) error {
 	if f.armed.Load() {
-		return errBroken
+		return nodetest.ErrBroken
 	}
 	return f.StableStore.Set(key, value)
 }
 
 func (f *faultyStable) SetUint64(key []byte, value uint64) error {
 	if f.armed.Load() {
-		return errBroken
+		return nodetest.ErrBroken
 	}
 	return f.StableStore.SetUint64(key, value)
 }
@@ -223,7 +225,7 @@ func TestTermThatCannotBeWritten(t *testing.T) {
 	faulty[c.cfgs[victim].ID].armed.Store(true)
 	c.stop(leader) // the others must elect one, or the victim must follow another's term
 	c.ended(victim)
-	if err := c.nodes[victim].Err(); !errors.Is(err, errBroken) || !strings.Contains(err.Error(), "storage failed: write") {
+	if err := c.nodes[victim].Err(); !errors.Is(err, nodetest.ErrBroken) || !strings.Contains(err.Error(), "storage failed: write") {
 		t.Errorf("reason: %v", err)
 	}
 	c.stop(victim)
@@ -271,7 +273,7 @@ func TestBackPressure(t *testing.T) {
 			t.Error(err)
 		}
 	}
-	if r, err := client.Query(c.ctx, "counter", "get", nil); err != nil || count(r) != 3 {
-		t.Errorf("count %d, want 3; %v", count(r), err)
+	if r, err := client.Query(c.ctx, "counter", "get", nil); err != nil || nodetest.Count(r) != 3 {
+		t.Errorf("count %d, want 3; %v", nodetest.Count(r), err)
 	}
 }

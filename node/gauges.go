@@ -4,6 +4,8 @@ import (
 	"time"
 
 	"github.com/prometheus/client_golang/prometheus"
+
+	"github.com/lockstep-raft/lockstep/node/internal/datadir"
 )
 
 // gauges are the metrics that are read from a node when they are scraped. They cost nothing in between.
@@ -29,7 +31,7 @@ func (g gauges) Collect(to chan<- prometheus.Metric) {
 	if !s.CertificateExpires.IsZero() {
 		gauge("lockstep_certificate_expiry_timestamp_seconds", "The end of the node's certificate, in seconds since 1970.", float64(s.CertificateExpires.Unix()))
 	}
-	if free, size, known := diskSpace(s.DataDir); known {
+	if free, size, known := datadir.DiskSpace(s.DataDir); known {
 		gauge("lockstep_disk_free_bytes", "Space that the node may still use on the file system of its data folder.", free)
 		gauge("lockstep_disk_size_bytes", "Size of the file system of the data folder.", size)
 	}

@@ -3,6 +3,7 @@ package node
 import (
 	"testing"
 
+	"github.com/lockstep-raft/lockstep/node/internal/nodetest"
 	"github.com/lockstep-raft/lockstep/raftguard"
 )
 
@@ -20,8 +21,8 @@ func TestLeaderThatCannotHandOnStartsAgain(t *testing.T) {
 			t.Errorf("set aside: %s", s.SetAside)
 		}
 		c.add(client, "counter", 3)
-		if r, err := client.Query(c.ctx, "counter", "get", nil); err != nil || count(r) != 8 {
-			t.Errorf("%d replicas: count %d, want 8; %v", n, count(r), err)
+		if r, err := client.Query(c.ctx, "counter", "get", nil); err != nil || nodetest.Count(r) != 8 {
+			t.Errorf("%d replicas: count %d, want 8; %v", n, nodetest.Count(r), err)
 		}
 		c.agree()
 	}

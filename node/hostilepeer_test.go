@@ -9,6 +9,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/lockstep-raft/lockstep/node/internal/nodetest"
 	"github.com/lockstep-raft/lockstep/node/link"
 )
 
@@ -72,7 +73,7 @@ func TestHostilePeersCostNoMemory(t *testing.T) {
 	c.install(client, "counter")
 	c.add(client, "counter", 3)
 	layer := link.NewLayer(link.Config{Self: "n3", Cluster: "test", Timeout: 5 * time.Second, Acquaintances: posing("n3", c.nodes[0]),
-		Peers: map[string]string{"n1": c.cfgs[0].Peers[0].Raft, "n2": c.cfgs[0].Peers[1].Raft}}, unheard{})
+		Peers: map[string]string{"n1": c.cfgs[0].Peers[0].Raft, "n2": c.cfgs[0].Peers[1].Raft}}, nodetest.NoListener{})
 	defer layer.Close()
 	for name, message := range hostileMessages {
 		var open []net.Conn
@@ -113,7 +114,7 @@ func TestEndlessMessageIsCut(t *testing.T) {
 	c := newCluster(t, 2, nil) // the second is the hostile one
 	c.start(0)
 	layer := link.NewLayer(link.Config{Self: "n2", Cluster: "test", Timeout: 5 * time.Second, Peers: map[string]string{"n1": c.cfgs[0].Peers[0].Raft},
-		Acquaintances: posing("n2", c.nodes[0])}, unheard{})
+		Acquaintances: posing("n2", c.nodes[0])}, nodetest.NoListener{})
 	defer layer.Close()
 	conn, err := layer.Dial("n1", 5*time.Second)
 	if err != nil {

@@ -8,6 +8,8 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/lockstep-raft/lockstep/node/internal/nodetest"
+	"github.com/lockstep-raft/lockstep/node/internal/wire"
 	"github.com/lockstep-raft/lockstep/testdata"
 )
 
@@ -58,7 +60,7 @@ func TestClientPortAnswers(t *testing.T) {
 		{"GET", "/v1/canisters/counter/query/get", "", "", want{200, `"status":"replied"`}},
 		{"GET", "/v1/canisters/counter/query/get?consistency=stale&arg=1", "", "", want{200, `"node":"n1"`}},
 		{"GET", "/v1/canisters/counter/query/get?consistency=eventual", "", "", want{400, "must be linearizable or stale"}},
-		{"POST", "/v1/canisters/Bad%20Name", counterWAT, "", want{400, "is not allowed"}},
+		{"POST", "/v1/canisters/Bad%20Name", nodetest.CounterWAT, "", want{400, "is not allowed"}},
 		{"POST", "/v1/canisters/other", "", "", want{400, "module is empty"}},
 		{"POST", "/v1/canisters/other", "hello", "", want{400, "WebAssembly text, line 1, column 1"}},
 		{"POST", "/v1/canisters/other", "\x01\x02\x00\x04", "", want{400, "neither a WebAssembly binary nor text"}},
@@ -90,7 +92,7 @@ func TestClientPortAnswers(t *testing.T) {
 		if err != nil || response.StatusCode != tc.want.code || !strings.Contains(string(text), tc.want.text) {
 			t.Errorf("%s %.60s %q: %d %.300s, %v\nwant %d with %s", tc.method, tc.path, tc.headers, response.StatusCode, text, err, tc.want.code, tc.want.text)
 		}
-		var told failure
+		var told wire.Failure
 		if tc.want.code >= 400 && (json.Unmarshal(text, &told) != nil || told.Outcome != OutcomeRefused || told.Error == "") {
 			t.Errorf("%s %s: the refusal is not precise: %s", tc.method, tc.path, text)
 		}
@@ -147,11 +149,11 @@ func TestBodyLimits(t *testing.T) {
 	}
 	encoding = ""
 	s, budget := c.nodes[0].server, c.nodes[0].cfg.QueueBytes
-	c.eventually("the whole budget is taken", func() bool { return s.hold(budget) == nil })
+	c.eventually("the whole budget is taken", func() bool { return s.Hold(budget) == nil })
 	if code, text := post(strings.NewReader("a")); code != 429 || !strings.Contains(text, "being read") {
 		t.Errorf("over the budget: %d %s", code, text)
 	}
-	s.free(budget)
+	s.Free(budget)
 	c.eventually("the budget given back", func() bool { return s.BytesHeld() == 0 })
 }
 

@@ -9,11 +9,13 @@ import (
 	"github.com/hashicorp/raft"
 
 	"github.com/lockstep-raft/lockstep/fsm"
+	"github.com/lockstep-raft/lockstep/node/internal/httpapi"
+	"github.com/lockstep-raft/lockstep/node/internal/wire"
 )
 
-func (n *Node) serverConfig() serverConfig {
+func (n *Node) serverConfig() httpapi.Config {
 	c := &n.cfg
-	return serverConfig{
+	return httpapi.Config{
 		ID: c.ID, ClusterID: c.ClusterID, HTTPAddr: c.HTTPAddr, Peers: c.Peers, AllowHosts: c.AllowHosts,
 		TokensFile: c.TokensFile, QueueBytes: c.QueueBytes, ElectionTimeout: c.ElectionTimeout,
 		RequestTimeout: c.RequestTimeout, PeerTimeout: c.PeerTimeout, StopGrace: c.StopGrace,
@@ -24,8 +26,9 @@ func (n *Node) serverConfig() serverConfig {
 // apiBackend implements httpapi.Backend without adding exported methods to Node.
 type apiBackend struct{ *Node }
 
-func (b apiBackend) Peers() []Peer               { return b.peers.members() }
-func (b apiBackend) Peer(id string) (Peer, bool) { return b.peers.peer(id) }
+func (b apiBackend) Peers() []Peer { return b.peers.Members() }
+
+func (b apiBackend) Peer(id string) (Peer, bool) { return b.peers.Peer(id) }
 
 func (b apiBackend) State() State {
 	b.mu.Lock()
@@ -33,7 +36,7 @@ func (b apiBackend) State() State {
 	return b.state
 }
 
-func (b apiBackend) Serving() (Replica, error) {
+func (b apiBackend) Serving() (httpapi.Replica, error) {
 	r, err := b.serving()
 	if err != nil {
 		return nil, err
@@ -41,14 +44,14 @@ func (b apiBackend) Serving() (Replica, error) {
 	return apiReplica{r}, nil
 }
 
-func (b apiBackend) Current() Replica {
+func (b apiBackend) Current() httpapi.Replica {
 	if r := b.current(); r != nil {
 		return apiReplica{r}
 	}
 	return nil
 }
 
-func (b apiBackend) Machine() apiMachine {
+func (b apiBackend) Machine() httpapi.Machine {
 	if m := b.machine(); m != nil {
 		return m
 	}
@@ -58,14 +61,21 @@ func (b apiBackend) Machine() apiMachine {
 // apiReplica implements httpapi.Replica.
 type apiReplica struct{ *replica }
 
-func (r apiReplica) IsLeader() bool                             { return r.raft.State() == raft.Leader }
-func (r apiReplica) LastContact() time.Time                     { return r.raft.LastContact() }
-func (r apiReplica) Members() MembersReport                     { return r.members.membersReport() }
-func (r apiReplica) Machine() apiMachine                        { return r.machine }
-func (r apiReplica) AwaitBootstrap(ctx context.Context) error   { return r.members.awaitCharter(ctx) }
+func (r apiReplica) IsLeader() bool { return r.raft.State() == raft.Leader }
+
+func (r apiReplica) LastContact() time.Time { return r.raft.LastContact() }
+
+func (r apiReplica) Members() MembersReport { return r.members.Report() }
+
+func (r apiReplica) Machine() httpapi.Machine { return r.machine }
+
+func (r apiReplica) AwaitBootstrap(ctx context.Context) error { return r.members.AwaitBootstrap(ctx) }
+
 func (r apiReplica) WaitLinearizable(ctx context.Context) error { return r.waitLinearizable(ctx) }
-func (r apiReplica) Query(q fsm.Query) (Answer, error)          { return r.read(q) }
-func (r apiReplica) Enqueue(m fsm.Message) (Ticket, error)      { return r.batcher.enter(m) }
+
+func (r apiReplica) Query(q fsm.Query) (Answer, error) { return r.read(q) }
+
+func (r apiReplica) Enqueue(m fsm.Message) (httpapi.Ticket, error) { return r.batcher.SubmitOrdered(m) }
 
 func (r apiReplica) Leader() string {
 	_, id := r.raft.LeaderWithID()
@@ -73,7 +83,7 @@ func (r apiReplica) Leader() string {
 }
 
 func (r apiReplica) Submit(ctx context.Context, m fsm.Message) (Answer, error) {
-	return r.batcher.submit(ctx, m)
+	return r.batcher.Submit(ctx, m)
 }
 
 func (r apiReplica) Checkpoint(ctx context.Context) (io.ReadCloser, int64, error) {
@@ -85,11 +95,11 @@ func (r apiReplica) Checkpoint(ctx context.Context) (io.ReadCloser, int64, error
 		err = errors.New("there is no checkpoint yet: no round was applied")
 	}
 	if err != nil {
-		return nil, 0, refused(err)
+		return nil, 0, wire.Refused(err)
 	}
 	meta, stream, err := r.checkpoints.Open(metas[0].ID)
 	if err != nil {
-		return nil, 0, refused(err)
+		return nil, 0, wire.Refused(err)
 	}
 	return stream, meta.Size, nil
 }

@@ -6,13 +6,15 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/lockstep-raft/lockstep/node/internal/datadir"
+	"github.com/lockstep-raft/lockstep/node/internal/nodetest"
 	"github.com/lockstep-raft/lockstep/snapshot"
 )
 
 // newestOf is the newest checkpoint of a stopped node.
 func newestOf(t *testing.T, dir string) string {
 	t.Helper()
-	all, err := filepath.Glob(filepath.Join(dir, checkpointsDir, "checkpoint-*"))
+	all, err := filepath.Glob(filepath.Join(dir, datadir.CheckpointsDir, "checkpoint-*"))
 	if err != nil || len(all) == 0 {
 		t.Fatal(all, err)
 	}
@@ -71,8 +73,8 @@ func TestImport(t *testing.T) {
 	}
 	c.add(client, "counter", 3)
 	c.agree()
-	if after, err := client.Query(c.ctx, "counter", "get", nil); err != nil || count(after) != count(before)+3 || count(before) == 0 {
-		t.Errorf("count %d and then %d: %v", count(before), count(after), err)
+	if after, err := client.Query(c.ctx, "counter", "get", nil); err != nil || nodetest.Count(after) != nodetest.Count(before)+3 || nodetest.Count(before) == 0 {
+		t.Errorf("count %d and then %d: %v", nodetest.Count(before), nodetest.Count(after), err)
 	}
 }
 

@@ -6,6 +6,8 @@ import (
 	"testing"
 
 	"github.com/hashicorp/raft"
+
+	"github.com/lockstep-raft/lockstep/node/internal/datadir"
 )
 
 // sizedCheckpoints lists one checkpoint of a size.
@@ -61,7 +63,7 @@ func TestLargeRoundsKeepTheLogSmall(t *testing.T) {
 		}
 	}
 	for i, cfg := range c.cfgs {
-		info, err := os.Stat(filepath.Join(cfg.DataDir, raftFile))
+		info, err := os.Stat(filepath.Join(cfg.DataDir, datadir.RaftFile))
 		if err != nil {
 			t.Fatal(err)
 		}

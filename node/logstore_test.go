@@ -5,6 +5,8 @@ import (
 	"testing"
 
 	"github.com/lockstep-raft/lockstep/internal/logstore"
+	"github.com/lockstep-raft/lockstep/node/internal/datadir"
+	"github.com/lockstep-raft/lockstep/node/internal/nodetest"
 )
 
 // The configuration chooses the store of a new log only. Replicas with different stores are one cluster.
@@ -15,27 +17,11 @@ func TestALogKeepsItsStore(t *testing.T) {
 	for i, want := range []logstore.Kind{logstore.Bolt, logstore.WAL} {
 		c.stop(i)
 		c.start(i)
-		if got := logstore.KindOf(filepath.Join(c.cfgs[i].DataDir, raftFile)); got != want {
+		if got := logstore.KindOf(filepath.Join(c.cfgs[i].DataDir, datadir.RaftFile)); got != want {
 			t.Errorf("replica %d has the store %s, want %s", i+1, got, want)
 		}
 	}
-	if r, err := client.Query(c.ctx, "counter", "get", nil); err != nil || count(r) != 3 {
+	if r, err := client.Query(c.ctx, "counter", "get", nil); err != nil || nodetest.Count(r) != 3 {
 		t.Errorf("%+v, %v", r, err)
-	}
-}
-
-// An older program would take the new log file for damage. So an old folder that gets one says so first.
-func TestANewLogRaisesTheFormat(t *testing.T) {
-	for kind, want := range map[logstore.Kind]int{logstore.Bolt: releasedFormat, logstore.WAL: dataFormat} {
-		d, err := openDataDir(t.TempDir(), identity{Format: releasedFormat, Cluster: "c", Node: "n"})
-		if err != nil {
-			t.Fatal(err)
-		}
-		defer d.close()
-		for _, asked := range []logstore.Kind{kind, logstore.WAL} {
-			if log, err := d.openLog(asked); err != nil || log.Close() != nil || d.says().Format != want {
-				t.Errorf("made as %s, opened as %s: format %d, %v", kind, asked, d.says().Format, err)
-			}
-		}
 	}
 }

@@ -7,13 +7,15 @@ import (
 	"github.com/hashicorp/raft"
 
 	"github.com/lockstep-raft/lockstep/fsm"
+	"github.com/lockstep-raft/lockstep/node/internal/propose"
+	"github.com/lockstep-raft/lockstep/node/internal/telemetry"
 )
 
 // countedMachine is the state machine, and tells others what it has done.
 type countedMachine struct {
 	Machine
-	metrics *metrics
-	clocks  *clocks
+	metrics *telemetry.Metrics
+	clocks  *propose.Clocks
 	machineHooks
 	// applied holds a wake-up for the checkpoint loop.
 	applied chan struct{}
@@ -34,13 +36,13 @@ var (
 
 // machineHooks are called on raft's goroutine for the state machine.
 type machineHooks struct {
-	// charter is told every round that was applied.
-	charter func(*raft.Log)
+	// onRound is told every round that was applied.
+	onRound func(*raft.Log)
 	// configured is told every configuration that is committed.
 	configured func(index uint64, c raft.Configuration)
 }
 
-func newCountedMachine(m Machine, metrics *metrics, clocks *clocks, hooks machineHooks) *countedMachine {
+func newCountedMachine(m Machine, metrics *telemetry.Metrics, clocks *propose.Clocks, hooks machineHooks) *countedMachine {
 	return &countedMachine{Machine: m, metrics: metrics, clocks: clocks, machineHooks: hooks, applied: make(chan struct{}, 1)}
 }
 
@@ -52,13 +54,13 @@ func (c *countedMachine) Apply(entry *raft.Log) any {
 	c.running.Store(0)
 	c.timer.end()
 	if result, ok := response.(*fsm.RoundResult); ok {
-		c.metrics.applySeconds.Observe(c.timer.last().Seconds())
-		c.metrics.rounds.Inc()
-		c.metrics.messages.Add(float64(len(result.Results)))
-		c.metrics.messagesRun.Add(uint64(len(result.Results)))
-		c.metrics.traces.applied(entry, result)
-		c.clocks.applied(result.Time)
-		c.charter(entry)
+		c.metrics.ApplySeconds.Observe(c.timer.last().Seconds())
+		c.metrics.Rounds.Inc()
+		c.metrics.Messages.Add(float64(len(result.Results)))
+		c.metrics.MessagesRun.Add(uint64(len(result.Results)))
+		c.metrics.Tracer.Applied(entry, result)
+		c.clocks.Applied(result.Time)
+		c.onRound(entry)
 		c.appliedBytes.Add(uint64(len(entry.Data)))
 		select {
 		case c.applied <- struct{}{}:

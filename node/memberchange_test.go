@@ -205,7 +205,7 @@ func TestMovedMemberIsToldAndGetsIn(t *testing.T) {
 	c.refuses(client, move, "n3 still runs")
 	c.stop(2)
 	c.add(client, "counter", 1)
-	c.cfgs[2].Peers = append(slices.Clone(c.cfgs[2].Peers[:2]), Peer{"n3", move.Raft, move.HTTP})
+	c.cfgs[2].Peers = append(slices.Clone(c.cfgs[2].Peers[:2]), Peer{ID: "n3", Raft: move.Raft, HTTP: move.HTTP})
 	c.start(2)
 	told := func(i int) bool {
 		return strings.Contains(fmt.Sprint(c.nodes[i].Status().Misplaced), "cluster member move n3="+move.Raft+","+move.HTTP)

@@ -21,6 +21,7 @@ type slowGround struct {
 }
 
 func (g *slowGround) shut() { g.gate.Store(new(make(chan struct{}))) }
+
 func (g *slowGround) open() { close(*g.gate.Load()) }
 
 // Open implements Ground.
@@ -60,8 +61,8 @@ func startSlow(t *testing.T, n int) (*cluster, []*slowGround) {
 		g.shut()
 		node := newNode(c.cfgs[i].WithDefaults())
 		node, err := node.start(node.openDir, node.listen, func() error {
-			g.Ground = node.ground
-			node.ground = g
+			g.Ground = node.env
+			node.env = g
 			return nil
 		})
 		if err != nil {

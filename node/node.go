@@ -9,76 +9,31 @@ import (
 	"sync"
 	"time"
 
-	"github.com/lockstep-raft/lockstep/fsm"
 	"github.com/lockstep-raft/lockstep/internal/access"
 	"github.com/lockstep-raft/lockstep/internal/hostlimit"
+	"github.com/lockstep-raft/lockstep/node/internal/datadir"
+	"github.com/lockstep-raft/lockstep/node/internal/httpapi"
+	"github.com/lockstep-raft/lockstep/node/internal/membership"
+	"github.com/lockstep-raft/lockstep/node/internal/statesync"
+	"github.com/lockstep-raft/lockstep/node/internal/telemetry"
 	"github.com/lockstep-raft/lockstep/raftguard"
-	"github.com/lockstep-raft/lockstep/snapshot"
 )
-
-// State is what a node is doing.
-type State uint8
-
-// The states of a node. Only a running one takes calls and queries; all of them answer /v1/status.
-const (
-	// StateStarting: the data folder is being opened.
-	StateStarting State = 1
-	// StateRunning: the replica runs.
-	StateRunning State = 2
-	// StateRepairing: the replica restarts, to cut a log that contradicts a checkpoint from the leader, to leave behind what is damaged, or to end
-	// a transfer of leadership that does not end.
-	StateRepairing State = 3
-	// StateDiverged: the replica's state was not the one that a leader attested; the evidence is kept.
-	StateDiverged State = 4
-	// StateFailed: the disk or another part of the world failed.
-	StateFailed State = 5
-	// StateStopped: Stop was called.
-	StateStopped State = 6
-	// StateRemoved: the replica is no member any more. It runs again when it is added again.
-	StateRemoved State = 7
-)
-
-var states = [...]State{StateStarting, StateRunning, StateRepairing, StateDiverged, StateFailed, StateStopped, StateRemoved}
-
-// String is the word in the client protocol.
-func (s State) String() string {
-	names := [...]string{StateStarting: "starting", StateRunning: "running", StateRepairing: "repairing",
-		StateDiverged: "diverged", StateFailed: "failed", StateStopped: "stopped", StateRemoved: "removed"}
-	if int(s) < len(names) && names[s] != "" {
-		return names[s]
-	}
-	return fmt.Sprintf("state(%d)", uint8(s))
-}
-
-// MarshalText makes the state a word in JSON.
-func (s State) MarshalText() ([]byte, error) { return []byte(s.String()), nil }
-
-// UnmarshalText reads the word that MarshalText writes.
-func (s *State) UnmarshalText(text []byte) error {
-	for _, known := range states {
-		if known.String() == string(text) {
-			*s = known
-			return nil
-		}
-	}
-	return fmt.Errorf("unknown state %q", text)
-}
 
 // resources are the configuration and the live state that a node shares with each of its replicas.
 type resources struct {
 	cfg       Config
 	logger    *slog.Logger
-	metrics   *metrics
-	transfers *transfers
-	peers     *peerTable
-	keys      *access.Keys // nil without TLS
-	logBuffer *logbook     // nil without a client port
+	metrics   *telemetry.Metrics
+	transfers *statesync.History
+	peers     *membership.PeerTable
+	keys      *access.Keys         // nil without TLS
+	logBuffer *telemetry.LogBuffer // nil without a client port
 }
 
 // loadMembers replaces the configured peers with the stored roster, if there is one.
 func (res *resources) loadMembers(marker raftguard.Marker) error {
-	if err := res.peers.load(marker); err != nil {
-		return &DataDirError{res.cfg.DataDir, fmt.Sprintf("has a damaged roster in %s (%v): restore that file or start with an empty folder", identityFile, err)}
+	if err := res.peers.Load(marker); err != nil {
+		return &DataDirError{Dir: res.cfg.DataDir, Reason: fmt.Sprintf("has a damaged roster in %s (%v): restore that file or start with an empty folder", datadir.MetaFile, err)}
 	}
 	return nil
 }
@@ -86,13 +41,13 @@ func (res *resources) loadMembers(marker raftguard.Marker) error {
 // Node is one running replica of a cluster with its client port.
 type Node struct {
 	*resources
-	ground  Ground
+	env     Ground
 	started time.Time
 
 	// These are nil in a node that stands on no data folder.
-	dir    *dataDir
+	dir    *datadir.Dir
 	socket *os.File // the Raft port, listening as long as the node lives
-	server *server
+	server *httpapi.Server
 	// openPort warns of a Raft port without TLS; "" if there is no need.
 	openPort string
 
@@ -103,14 +58,14 @@ type Node struct {
 	stopErr    error // of closing the replica, then of Stop
 
 	// mu guards the fields below.
-	mu       sync.Mutex
-	state    State
-	reason   error
-	replica  *replica
-	ended    *replica // that diverged or failed; closed but for its machine, which is kept for status and roots
-	restarts int
-	setAside string       // where a log that could not be used is kept, and why
-	held     FolderReport // how far the folder of a replica that has ended goes
+	mu          sync.Mutex
+	state       State
+	reason      error
+	replica     *replica
+	ended       *replica // that diverged or failed; closed but for its machine, which is kept for status and roots
+	restarts    int
+	quarantined string       // where a log that could not be used is kept, and why
+	extent      FolderReport // how far the folder of a replica that has ended goes
 }
 
 // Start opens the data folder, joins the cluster and serves the client port. It returns when the node runs; a leader may not
@@ -120,14 +75,14 @@ func Start(cfg Config) (*Node, error) {
 	if err := cfg.Validate(); err != nil {
 		return nil, fmt.Errorf("configuration of node %q: %w", cfg.ID, err)
 	}
-	logs := newLogbook()
-	cfg.Logger = logs.note(cfg.Logger)
+	logs := telemetry.NewLogBuffer()
+	cfg.Logger = logs.Tee(cfg.Logger)
 	n := newNode(cfg)
 	n.logBuffer = logs
-	tellTracker(cfg.Tracker, n.logger)
+	logTracker(cfg.Tracker, n.logger)
 	started, err := n.start(n.loadKeys, n.openDir, n.listen)
 	if err == nil {
-		n.logger.Info("started", "program", programVersion(), "clients", n.HTTPAddr(), "raft", n.peers.self().Raft, "data", cfg.DataDir,
+		n.logger.Info("started", "program", programVersion(), "clients", n.HTTPAddr(), "raft", n.peers.Self().Raft, "data", cfg.DataDir,
 			"tls", cfg.CertsDir != "", "tokens", cfg.TokensFile != "")
 	}
 	return started, err
@@ -137,20 +92,20 @@ func Start(cfg Config) (*Node, error) {
 // its place. Of the configuration, DataDir and all addresses mean nothing.
 func StartOn(cfg Config, ground Ground) (*Node, error) {
 	cfg = cfg.WithDefaults()
-	errs := faults{}
+	errs := problems{}
 	if cfg.validateReplica(&errs); len(errs) > 0 {
 		return nil, fmt.Errorf("configuration of node %q: %w", cfg.ID, errors.Join(errs...))
 	}
 	n := newNode(cfg)
-	n.ground = ground
+	n.env = ground
 	return n.start()
 }
 
 func newNode(cfg Config) *Node {
 	logger := cfg.Logger.With("node", cfg.ID)
-	m := newMetrics(cfg.ID, logger)
+	m := telemetry.NewMetrics(cfg.ID, logger)
 	return &Node{
-		resources: &resources{cfg: cfg, logger: logger, metrics: m, transfers: newTransfers(logger, m), peers: cfg.initialPeers()},
+		resources: &resources{cfg: cfg, logger: logger, metrics: m, transfers: statesync.NewHistory(logger, m), peers: cfg.initialPeers()},
 		started:   time.Now(), quit: make(chan struct{}), done: make(chan struct{}), state: StateStarting,
 	}
 }
@@ -167,9 +122,9 @@ func (n *Node) start(steps ...func() error) (*Node, error) {
 }
 
 func (n *Node) openDir() (err error) {
-	n.dir, err = openDataDir(n.cfg.DataDir, identity{Format: dataFormat, Cluster: n.cfg.ClusterID, Node: n.cfg.ID})
+	n.dir, err = datadir.Open(n.cfg.DataDir, datadir.Meta{Format: datadir.Format, Cluster: n.cfg.ClusterID, Node: n.cfg.ID})
 	if err == nil {
-		n.cfg.DataDir = n.dir.path
+		n.cfg.DataDir = n.dir.Path
 		err = n.loadMembers(n.dir) // also for a node whose replica does not open
 	}
 	return err
@@ -187,28 +142,28 @@ func (n *Node) listen() error {
 	if err := errors.Join(err, listener.Close()); err != nil {
 		return fmt.Errorf("listen on the Raft port: %w", err)
 	}
-	n.server, err = newServer(n.serverConfig(), apiBackend{n})
+	n.server, err = httpapi.Listen(n.serverConfig(), apiBackend{n})
 	if err != nil {
 		return fmt.Errorf("listen on the client port: %w", err)
 	}
-	n.metrics.registry.MustRegister(gauges{n})
-	n.server.start()
-	n.ground = &folderGround{resources: n.resources, dir: n.dir, socket: n.socket}
+	n.metrics.Registry.MustRegister(gauges{n})
+	n.server.Start()
+	n.env = &diskEnvironment{resources: n.resources, dir: n.dir, socket: n.socket}
 	return nil
 }
 
 // openFirst opens the replica, unless an earlier divergence has not been dealt with.
 func (n *Node) openFirst() error {
-	if found, err := n.ground.FindEvidence(); err != nil || found != nil {
+	if found, err := n.env.FindEvidence(); err != nil || found != nil {
 		if err == nil {
 			n.logger.Error("this folder's replica has diverged before and is not started", "round", found.Round, "err", found)
-			n.become(StateDiverged, found)
-			n.lookAtFolder()
+			n.setState(StateDiverged, found)
+			n.recordExtent()
 			err = n.closeSocket()
 		}
 		return err
 	}
-	r, err := openReplicaOrAside(n.resources, n.ground, nil)
+	r, err := openOrQuarantine(n.resources, n.env, nil)
 	if err != nil {
 		return err
 	}
@@ -220,124 +175,18 @@ func (n *Node) openFirst() error {
 func (n *Node) run(r *replica) {
 	n.mu.Lock()
 	n.replica = r
-	if r.setAside != "" {
-		n.setAside = r.setAside
+	if r.quarantined != "" {
+		n.quarantined = r.quarantined
 	}
 	n.mu.Unlock()
-	n.become(StateRunning, nil)
+	n.setState(StateRunning, nil)
 }
 
-func (n *Node) become(s State, reason error) {
+func (n *Node) setState(s State, reason error) {
 	n.mu.Lock()
 	n.state, n.reason = s, hostlimit.Explain(reason)
 	n.mu.Unlock()
-	n.metrics.setState(n.peers.shown(s))
-}
-
-// supervise waits for the replica's end or the node's.
-func (n *Node) supervise() {
-	defer close(n.done)
-	for {
-		r := n.current()
-		if r == nil {
-			return
-		}
-		var reason error
-		select {
-		case <-r.fence.Stopped():
-			reason = r.fence.Err()
-		case <-n.quit:
-			n.become(StateStopped, errStopping)
-			n.stopErr = n.leave(r, errStopping)
-			return
-		}
-		var again *raftguard.ReopenError
-		if !errors.As(reason, &again) && !snapshot.IsDamage(reason) && !n.replaceable(reason) {
-			n.end(r, reason)
-			return
-		}
-		if err := n.repair(r, reason, again); err != nil {
-			n.logger.Error("node failed", "err", err)
-			n.become(StateFailed, err)
-			return
-		}
-	}
-}
-
-// leave closes the replica.
-func (n *Node) leave(r *replica, reason error) error {
-	n.mu.Lock()
-	n.replica = nil
-	n.mu.Unlock()
-	return r.close(reason)
-}
-
-// end closes a replica that must not serve any more, and leaves the node up to say so.
-func (n *Node) end(r *replica, reason error) {
-	state := StateFailed
-	var diverged *fsm.DivergedError
-	if errors.As(reason, &diverged) {
-		state = StateDiverged
-	}
-	n.mu.Lock()
-	n.state, n.reason, n.ended, r.keepMachine = state, reason, r, true
-	n.mu.Unlock()
-	n.metrics.setState(state)
-	term, checkpoints := r.raft.CurrentTerm(), r.checkpointer.status()
-	if err := errors.Join(n.leave(r, reason), n.closeSocket()); err != nil {
-		n.logger.Error("replica did not close cleanly", "err", err)
-	} else {
-		n.lookAtFolder()
-	}
-	if diverged == nil {
-		n.logger.Error("node failed", "term", term, "err", reason)
-		return
-	}
-	dir, err := n.ground.KeepEvidence(n.evidence(diverged, term, checkpoints))
-	if err != nil {
-		n.logger.Error("evidence could not be written", "round", diverged.Round, "err", err)
-	}
-	n.logger.Error("replica diverged and stopped serving", "round", diverged.Round, "own", diverged.Own.String(),
-		"attested", diverged.Attested.String(), "term", term, "evidence", dir)
-}
-
-// replaceable reports whether a replica whose log has a damaged entry can begin anew, which needs others; a second time, what is written
-// to its disk does not stay there.
-func (n *Node) replaceable(reason error) bool {
-	n.mu.Lock()
-	defer n.mu.Unlock()
-	return damagedEntry(reason) && !n.peers.alone() && n.setAside == ""
-}
-
-// repair opens the replica again: with again it goes on with what it has, but for a log that is cut where it contradicts a checkpoint; after a damaged
-// log entry it begins with nothing; otherwise the checkpoint that it was restored from was found damaged on use, has been set
-// aside, and another one takes its place.
-func (n *Node) repair(r *replica, reason error, again *raftguard.ReopenError) error {
-	open := func() (*replica, error) { return openReplicaOrAside(n.resources, n.ground, reason) }
-	switch {
-	case again != nil && again.Index > 0:
-		n.logger.Warn("cutting the end of the log, which was never committed, to take the leader's checkpoint", "index", again.Index, "term", again.Term)
-	case again != nil:
-		n.logger.Warn("starting the replica again, to hand leadership on", "err", reason)
-	case damagedEntry(reason):
-		open = func() (*replica, error) { return openAside(n.resources, n.ground, reason) }
-	default:
-		n.logger.Warn("the state was restored from a checkpoint that is damaged; starting from another", "err", reason)
-	}
-	n.become(StateRepairing, reason)
-	n.metrics.restarts.Inc()
-	if err := n.leave(r, reason); err != nil {
-		return err
-	}
-	opened, err := open()
-	if err != nil {
-		return fmt.Errorf("restart replica: %w", err)
-	}
-	n.mu.Lock()
-	n.restarts++
-	n.mu.Unlock()
-	n.run(opened)
-	return nil
+	n.metrics.SetState(n.peers.VisibleState(s))
 }
 
 // current gives the replica, nil when none runs.
@@ -365,7 +214,7 @@ func (n *Node) serving() (*replica, error) {
 	n.mu.Lock()
 	defer n.mu.Unlock()
 	if n.state == StateRunning {
-		if err := n.peers.removal(); err != nil {
+		if err := n.peers.Removal(); err != nil {
 			return nil, fmt.Errorf("node %s is %s: %w", n.cfg.ID, StateRemoved, err)
 		}
 		return n.replica, nil
@@ -392,14 +241,14 @@ func (n *Node) Stop() error {
 func (n *Node) release() error {
 	var errs []error
 	if n.server != nil {
-		errs = append(errs, n.server.close())
+		errs = append(errs, n.server.Close())
 	}
 	if n.ended != nil {
 		errs = append(errs, n.ended.closeMachine())
 	}
 	errs = append(errs, n.closeSocket())
 	if n.dir != nil {
-		errs = append(errs, n.dir.close())
+		errs = append(errs, n.dir.Close())
 	}
 	return errors.Join(errs...)
 }
@@ -430,4 +279,4 @@ func (n *Node) Err() error {
 }
 
 // HTTPAddr is the address on which the client port listens. The node must have one.
-func (n *Node) HTTPAddr() string { return n.server.addr() }
+func (n *Node) HTTPAddr() string { return n.server.Addr() }

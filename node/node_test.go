@@ -1,7 +1,6 @@
 package node
 
 import (
-	"encoding/binary"
 	"errors"
 	"fmt"
 	"net"
@@ -14,6 +13,9 @@ import (
 	"github.com/hashicorp/raft"
 
 	"github.com/lockstep-raft/lockstep/fsm"
+	"github.com/lockstep-raft/lockstep/node/internal/datadir"
+	"github.com/lockstep-raft/lockstep/node/internal/nodetest"
+	"github.com/lockstep-raft/lockstep/node/internal/wire"
 )
 
 func TestThreeNodesAgree(t *testing.T) {
@@ -27,12 +29,12 @@ func TestThreeNodesAgree(t *testing.T) {
 		if err != nil {
 			t.Fatal(err)
 		}
-		if r.Status != fsm.StatusReplied || count(r) != uint64(2*i+2) {
+		if r.Status != fsm.StatusReplied || nodetest.Count(r) != uint64(2*i+2) {
 			t.Fatalf("update %d: %+v", i, r)
 		}
 	}
 	r, err := client.Query(c.ctx, "counter", "get", nil)
-	if err != nil || count(r) != 40 {
+	if err != nil || nodetest.Count(r) != 40 {
 		t.Fatalf("query: %+v, %v", r, err)
 	}
 	r, err = client.Update(c.ctx, "counter", "trap", nil)
@@ -40,13 +42,6 @@ func TestThreeNodesAgree(t *testing.T) {
 		t.Fatalf("a trap is a result: %+v, %v", r, err)
 	}
 	c.agree()
-}
-
-func count(r Response) uint64 {
-	if len(r.Reply) != 8 {
-		return 0
-	}
-	return binary.LittleEndian.Uint64(r.Reply)
 }
 
 func TestRestartContinues(t *testing.T) {
@@ -63,8 +58,8 @@ func TestRestartContinues(t *testing.T) {
 	}
 	c.add(client, "counter", 1)
 	r, err := client.Query(c.ctx, "counter", "get", nil)
-	if err != nil || count(r) != 22 {
-		t.Fatalf("after a restart of all: count %d, want 22; %v", count(r), err)
+	if err != nil || nodetest.Count(r) != 22 {
+		t.Fatalf("after a restart of all: count %d, want 22; %v", nodetest.Count(r), err)
 	}
 	c.agree()
 }
@@ -130,7 +125,7 @@ func TestStartRefusesFolder(t *testing.T) {
 		}
 	})
 	damage := func(content string) {
-		if err := os.WriteFile(filepath.Join(c.cfgs[0].DataDir, identityFile), []byte(content), 0o600); err != nil {
+		if err := os.WriteFile(filepath.Join(c.cfgs[0].DataDir, datadir.MetaFile), []byte(content), 0o600); err != nil {
 			t.Fatal(err)
 		}
 	}
@@ -189,15 +184,15 @@ func TestFollowerForwards(t *testing.T) {
 	c.install(client, "counter")
 	c.add(client, "counter", 3)
 	r, err := client.Query(c.ctx, "counter", "get", nil)
-	if err != nil || count(r) != 3 || r.Node != c.cfgs[c.leader()].ID {
+	if err != nil || nodetest.Count(r) != 3 || r.Node != c.cfgs[c.leader()].ID {
 		t.Errorf("query through a follower: %+v, %v", r, err)
 	}
 	request, err := http.NewRequestWithContext(c.ctx, "POST", "http://"+c.nodes[c.follower()].HTTPAddr()+"/v1/canisters/counter/update/add", nil)
 	if err != nil {
 		t.Fatal(err)
 	}
-	request.Header.Set(headerForwarded, "n9")
-	code, body, err := exchange(c.http, request)
+	request.Header.Set(wire.HeaderForwarded, "n9")
+	code, body, err := wire.Exchange(c.http, request)
 	if err != nil || code != 503 || !strings.Contains(string(body), "node n9 took it for one") || !strings.Contains(string(body), `"leader_http"`) {
 		t.Errorf("a request that was forwarded to a follower: %d %s, %v", code, body, err)
 	}
@@ -210,8 +205,8 @@ func TestQueryAfterElection(t *testing.T) {
 		c.add(client, "counter", 1)
 		c.stop(c.leader())
 		r, err := client.Query(c.ctx, "counter", "get", nil)
-		if err != nil || count(r) != uint64(i+1) {
-			t.Fatalf("query after election %d: %d, %v", i, count(r), err)
+		if err != nil || nodetest.Count(r) != uint64(i+1) {
+			t.Fatalf("query after election %d: %d, %v", i, nodetest.Count(r), err)
 		}
 		for j, n := range c.nodes {
 			if n == nil {

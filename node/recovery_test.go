@@ -14,6 +14,9 @@ import (
 
 	"github.com/lockstep-raft/lockstep/fsm"
 	"github.com/lockstep-raft/lockstep/internal/logstore"
+	"github.com/lockstep-raft/lockstep/node/internal/datadir"
+	"github.com/lockstep-raft/lockstep/node/internal/nodetest"
+	"github.com/lockstep-raft/lockstep/node/internal/statesync"
 	"github.com/lockstep-raft/lockstep/raftguard"
 )
 
@@ -24,7 +27,7 @@ func TestDeposedLeaderCutsItsLog(t *testing.T) {
 	old := c.leader()
 	term := c.nodes[old].Status().Term
 	c.stop(old)
-	appendUncommitted(t, filepath.Join(c.cfgs[old].DataDir, raftFile), term, 200)
+	appendUncommitted(t, filepath.Join(c.cfgs[old].DataDir, datadir.RaftFile), term, 200)
 
 	c.add(client, "counter", 33)
 	c.addUntil(client, "counter", func() bool { return c.cutBehind(20) }) // what the old leader needs is gone
@@ -83,10 +86,10 @@ func TestLateCheckpointChangesNothing(t *testing.T) {
 
 	network := c.posingAs(leader)
 	defer network.Close()
-	sender := newStateSync(network, nil, &transfers{}, c.cfgs[leader].PeerTimeout)
+	sender := statesync.New(network, nil, &statesync.History{}, c.cfgs[leader].PeerTimeout)
 	request := &raft.InstallSnapshotRequest{SnapshotVersion: meta.Version, Term: before.Term, LastLogIndex: meta.Index, LastLogTerm: meta.Term, Size: meta.Size}
 	var response raft.InstallSnapshotResponse
-	if err := sender.send(raft.ServerAddress(c.cfgs[victim].ID), request, &response, reader); err != nil || !response.Success {
+	if err := sender.Send(raft.ServerAddress(c.cfgs[victim].ID), request, &response, reader); err != nil || !response.Success {
 		t.Fatalf("late checkpoint: %+v, %v", response, err)
 	}
 	if after := c.nodes[victim].Status(); after.Round < before.Round || after.Index < before.Index || after.State != StateRunning {
@@ -105,7 +108,7 @@ func TestNewFolderWithholdsItsVote(t *testing.T) {
 func TestJoiningReplicaDoesNotStand(t *testing.T) {
 	loseFolder(t, "did not stand for election", func(c *cluster, lost int) {
 		// As if it had been wiped, and stopped while the leader was sending it what there is.
-		if err := os.WriteFile(filepath.Join(c.cfgs[lost].DataDir, joiningFile), nil, 0o600); err != nil {
+		if err := os.WriteFile(filepath.Join(c.cfgs[lost].DataDir, datadir.JoiningFile), nil, 0o600); err != nil {
 			t.Fatal(err)
 		}
 	})
@@ -135,8 +138,8 @@ func loseFolder(t *testing.T, says string, harm func(c *cluster, lost int)) {
 	}
 	c.start(leader)
 	r, err := client.Query(c.ctx, "counter", "get", nil)
-	if err != nil || count(r) != 6 {
-		t.Errorf("count %d, want 6; %v", count(r), err)
+	if err != nil || nodetest.Count(r) != 6 {
+		t.Errorf("count %d, want 6; %v", nodetest.Count(r), err)
 	}
 	c.agree()
 	c.eventually("the folder has joined", func() bool { return !strings.Contains(joiningOf(c), "true") })
@@ -148,7 +151,7 @@ func loseFolder(t *testing.T, says string, harm func(c *cluster, lost int)) {
 func TestSingleReplicaDoesNotJoin(t *testing.T) {
 	c, client := startCounting(t, 1, 3, nil)
 	c.stop(0)
-	marker := filepath.Join(c.cfgs[0].DataDir, joiningFile)
+	marker := filepath.Join(c.cfgs[0].DataDir, datadir.JoiningFile)
 	if err := os.WriteFile(marker, nil, 0o600); err != nil {
 		t.Fatal(err)
 	}
@@ -163,7 +166,7 @@ func TestSingleReplicaDoesNotJoin(t *testing.T) {
 func joiningOf(c *cluster) string {
 	var out []string
 	for _, cfg := range c.cfgs {
-		_, err := os.Stat(filepath.Join(cfg.DataDir, joiningFile))
+		_, err := os.Stat(filepath.Join(cfg.DataDir, datadir.JoiningFile))
 		out = append(out, fmt.Sprint(cfg.ID, " ", err == nil))
 	}
 	return strings.Join(out, ", ")
@@ -174,7 +177,7 @@ func TestFollowersOfTheFirstLeaderHaveJoined(t *testing.T) {
 	var c *cluster
 	var early atomic.Int32
 	c = startCluster(t, 3, func(cfg *Config) {
-		dir := &dataDir{path: cfg.DataDir}
+		dir := &datadir.Dir{Path: cfg.DataDir}
 		cfg.Wrap.Logs = func(under raft.LogStore) raft.LogStore {
 			return &watchedStore{LogStore: under, storing: func(logs []*raft.Log) {
 				on, err := dir.Joining()

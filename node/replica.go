@@ -11,6 +11,13 @@ import (
 
 	"github.com/hashicorp/raft"
 
+	"github.com/lockstep-raft/lockstep/node/internal/ctxwait"
+	"github.com/lockstep-raft/lockstep/node/internal/datadir"
+	"github.com/lockstep-raft/lockstep/node/internal/membership"
+	"github.com/lockstep-raft/lockstep/node/internal/propose"
+	"github.com/lockstep-raft/lockstep/node/internal/statesync"
+	"github.com/lockstep-raft/lockstep/node/internal/telemetry"
+	"github.com/lockstep-raft/lockstep/node/internal/wire"
 	"github.com/lockstep-raft/lockstep/raftguard"
 )
 
@@ -22,16 +29,16 @@ type replica struct {
 	parts       *Parts
 	checkpoints Checkpoints
 	machine     *countedMachine
-	members     *manager
-	sync        *stateSync // nil if the network is no SyncNetwork
+	members     *membership.Manager
+	sync        *statesync.Syncer // nil if the network is no SyncNetwork
 	guards      *raftguard.Guards
 	raft        *raft.Raft
 
-	clocks       *clocks
-	batcher      *batcher
-	reader       *reader
+	clocks       *propose.Clocks
+	batcher      *propose.Batcher
+	reader       *propose.Reader
 	checkpointer *checkpointer
-	grounds      *groundWatcher
+	watcher      *datadir.Watcher
 
 	// fence is up once the replica has ended.
 	fence *raftguard.Fence
@@ -39,8 +46,8 @@ type replica struct {
 	keepMachine bool
 	// installedAt is the index of the newest checkpoint that a leader sent.
 	installedAt atomic.Uint64
-	// setAside is where a log that could not be used is kept, and why; empty when there was none.
-	setAside string
+	// quarantined is where a log that could not be used is kept, and why; empty when there was none.
+	quarantined string
 	// leftover finds what was set aside and can still be used, once.
 	leftover func() *FolderReport
 }
@@ -48,23 +55,23 @@ type replica struct {
 // openReplica opens a ground and starts raft. after is why the replica before this one has ended, nil for none.
 func openReplica(res *resources, ground Ground, after error) (*replica, error) {
 	r := &replica{resources: res, fence: raftguard.NewFence(),
-		leftover: sync.OnceValue(func() *FolderReport { return leftover(res.cfg.DataDir) })}
+		leftover: sync.OnceValue(func() *FolderReport { return datadir.BestQuarantined(res.cfg.DataDir) })}
 	var err error
 	if r.parts, err = ground.Open(r.fence.Stop); err != nil {
 		return nil, err
 	}
 	r.checkpoints = r.parts.Checkpoints
-	r.clocks = newClocks(r.parts.Now, len(res.cfg.Peers), r.logger)
+	r.clocks = propose.NewClocks(r.parts.Now, len(res.cfg.Peers), r.logger)
 	for _, step := range []func() error{r.openMachine, func() error { return r.openGuards(after) }, r.startRaft} {
 		if err := step(); err != nil {
 			if reason := r.fence.Err(); reason != nil { // whatever failed did so because of that
 				err = reason
 			}
-			return nil, errors.Join(err, r.close(errStopping))
+			return nil, errors.Join(err, r.close(wire.ErrStopping))
 		}
 	}
 	if err := r.fence.Err(); unusable(err) {
-		return nil, errors.Join(err, r.close(errStopping))
+		return nil, errors.Join(err, r.close(wire.ErrStopping))
 	}
 	return r, nil // one that has ended is for who runs it
 }
@@ -75,17 +82,17 @@ func (r *replica) openMachine() (err error) {
 		return err
 	}
 	p := r.parts
-	r.members, err = newManager(managerConfig{
+	r.members, err = membership.New(membership.Config{
 		ID: r.cfg.ID, ClusterID: r.cfg.ClusterID, Logger: r.logger,
 		ElectionTimeout: r.cfg.ElectionTimeout, PeerTimeout: r.cfg.PeerTimeout,
 		Machine: p.Machine, Logs: p.Logs, Stable: p.Stable, Checkpoints: p.Checkpoints, Marker: p.Marker,
 		Handshaker: p.Greeter, Random: p.Chance, Peers: r.peers, Fence: r.fence,
-		WaitLinearizable: r.waitLinearizable, OnVoters: r.clocks.among, OnChange: r.membersChanged,
+		WaitLinearizable: r.waitLinearizable, OnVoters: r.clocks.SetVoters, OnChange: r.membersChanged,
 	})
 	if err != nil {
 		return err
 	}
-	hooks := machineHooks{charter: r.members.Applied, configured: r.members.Configured}
+	hooks := machineHooks{onRound: r.members.Applied, configured: r.members.Configured}
 	r.machine = newCountedMachine(p.Machine, r.metrics, r.clocks, hooks)
 	return nil
 }
@@ -93,7 +100,7 @@ func (r *replica) openMachine() (err error) {
 // membersChanged updates the state metric: the node may have been removed, or added again.
 func (r *replica) membersChanged() {
 	if r.fence.Err() == nil {
-		r.metrics.setState(r.peers.shown(StateRunning))
+		r.metrics.SetState(r.peers.VisibleState(StateRunning))
 	}
 }
 
@@ -101,13 +108,13 @@ func (r *replica) membersChanged() {
 func (r *replica) openGuards(after error) error {
 	network := r.parts.Network
 	if n, ok := network.(SyncNetwork); ok {
-		r.sync = newStateSync(n, r.checkpoints, r.transfers, r.cfg.PeerTimeout)
+		r.sync = statesync.New(n, r.checkpoints, r.transfers, r.cfg.PeerTimeout)
 		network = r.sync.Wrap(n)
 	}
 	conf := raftguard.Config{
-		FSM: r.machine, Logs: r.metrics.traces.WrapLog(r.parts.Logs), Stable: r.parts.Stable, Snapshots: r.checkpoints,
+		FSM: r.machine, Logs: r.metrics.Tracer.WrapLog(r.parts.Logs), Stable: r.parts.Stable, Snapshots: r.checkpoints,
 		Transport: network, Marker: r.parts.Marker, Fence: r.fence, After: after, Logger: r.logger,
-		SnapshotsBeside: r.sync != nil, Installed: r.installed, Tell: r.clocks.tell, Told: r.clocks.note,
+		SnapshotsBeside: r.sync != nil, Installed: r.installed, Tell: r.clocks.Stamp, Told: r.clocks.Observe,
 	}
 	r.members.Intercept(&conf)
 	var err error
@@ -118,16 +125,16 @@ func (r *replica) openGuards(after error) error {
 // untilWork tells when this replica is to propose a round without messages: at once for queues, or when a timer is due.
 func (r *replica) untilWork() time.Duration {
 	if r.fence.Err() != nil || r.raft.State() != raft.Leader {
-		return lookAgain
+		return propose.RetryInterval
 	}
 	if r.machine.HasWork() {
 		return 0
 	}
 	due, set := r.machine.NextTimer()
 	if !set {
-		return lookAtMost
+		return propose.PollInterval
 	}
-	return max(0, time.Duration(due-r.clocks.roundTime().UnixNano()))
+	return max(0, time.Duration(due-r.clocks.RoundTime().UnixNano()))
 }
 
 func (r *replica) startRaft() error {
@@ -135,17 +142,17 @@ func (r *replica) startRaft() error {
 	if err != nil {
 		return err
 	}
-	if r.peers.alone() {
+	if r.peers.Alone() {
 		if lost {
-			return lostError(r.cfg.DataDir, r.cfg.ClusterID, r.cfg.ID)
+			return datadir.LostError(r.cfg.DataDir, r.cfg.ClusterID, r.cfg.ID)
 		}
 		r.guards.Joined()
 	}
 	if r.sync != nil {
-		r.sync.serve(r.guards)
+		r.sync.Serve(r.guards)
 	}
 	conf := r.raftConfig()
-	if err := r.members.beginFounding(conf); err != nil {
+	if err := r.members.PrepareBootstrap(conf); err != nil {
 		return err
 	}
 	before, err := r.checkpoints.List()
@@ -158,17 +165,17 @@ func (r *replica) startRaft() error {
 		}
 		return err
 	}
-	r.batcher = newBatcher(r.cfg.batcherConfig(), r.raft, r.metrics, batcherHooks{
-		attest: r.machine.Latest, now: r.clocks.roundTime, ended: r.guards.Applied, await: r.machine.Await,
-		work: r.untilWork, leads: r.raft.LeaderCh(), applyTime: r.machine.timer.last,
-		first: r.members.charter, again: r.members.outgrown, early: r.members.early,
+	r.batcher = propose.NewBatcher(r.cfg.batcherConfig(), r.raft, r.metrics, propose.Hooks{
+		Attest: r.machine.Latest, Now: r.clocks.RoundTime, Ended: r.guards.Applied, Await: r.machine.Await,
+		Work: r.untilWork, Leads: r.raft.LeaderCh(), ApplyTime: r.machine.timer.last,
+		First: r.members.BootstrapEntry, FirstDue: r.members.UpgradeDue, Bootstrapping: r.members.Bootstrapping,
 	})
-	r.reader = newReader(r.guards.ReadIndex, r.cfg.RequestTimeout)
-	r.grounds = newGroundWatcher(r.parts.Check, r.fence.Stop)
+	r.reader = propose.NewReader(r.guards.ReadIndex, r.cfg.RequestTimeout)
+	r.watcher = datadir.NewWatcher(r.parts.Check, r.fence.Stop)
 	r.checkpointer = newCheckpointer(r.cfg.CheckpointEvery, r)
 	r.members.Start(r.raft)
-	r.batcher.start()
-	r.reader.start()
+	r.batcher.Start()
+	r.reader.Start()
 	r.checkpointer.start()
 	return nil
 }
@@ -186,7 +193,7 @@ func (r *replica) raftConfig() *raft.Config {
 	conf.SnapshotThreshold = math.MaxUint64
 	conf.ShutdownOnRemove = false
 	conf.NoLegacyTelemetry = true
-	conf.Logger = newRaftLogger(r.logger)
+	conf.Logger = telemetry.NewRaftLogger(r.logger)
 	return conf
 }
 
@@ -194,8 +201,8 @@ func (r *replica) raftConfig() *raft.Config {
 func (r *replica) installed(index uint64) {
 	r.installedAt.Store(index)
 	r.members.Installed()
-	r.metrics.installed.Inc()
-	r.metrics.checkpointsInstalled.Add(1)
+	r.metrics.Installed.Inc()
+	r.metrics.CheckpointsInstalled.Add(1)
 	r.logger.Info("checkpoint installed from the leader", "index", index, "round", uint64(r.machine.Latest().Round))
 }
 
@@ -219,17 +226,17 @@ func (r *replica) close(reason error) error {
 	defer cancel()
 	var errs []error
 	if r.sync != nil {
-		r.sync.cut()
+		r.sync.Abort()
 	}
 	if r.raft != nil {
 		ctx, abandon := context.WithCancelCause(ctx)
 		defer abandon(nil)
-		if r.cfg.StopGrace > 0 && errors.Is(reason, errStopping) {
+		if r.cfg.StopGrace > 0 && errors.Is(reason, wire.ErrStopping) {
 			go r.abandonMessage(ctx, abandon)
 		}
 		r.members.StopBootstrap()
-		errs = append(errs, r.batcher.close(ctx, reason), r.reader.close(ctx, reason), r.members.StopReconciler(ctx))
-		r.grounds.close()
+		errs = append(errs, r.batcher.Close(ctx, reason), r.reader.Close(ctx, reason), r.members.StopReconciler(ctx))
+		r.watcher.Close()
 		errs = append(errs, r.checkpointer.close(ctx))
 		err := r.guards.Shutdown(ctx)
 		if unfinished, ok := errors.AsType[*UnfinishedError](context.Cause(ctx)); ok {
@@ -246,7 +253,7 @@ func (r *replica) close(reason error) error {
 		errs = append(errs, r.guards.Close())
 	}
 	if r.sync != nil {
-		r.sync.close()
+		r.sync.Close()
 	}
 	if r.members != nil {
 		r.members.Close()
@@ -264,3 +271,13 @@ func (r *replica) keptMachine() Machine {
 
 // closeMachine closes what keepMachine keeps.
 func (r *replica) closeMachine() error { return r.parts.Machine.Close() }
+
+// abandonMessage cancels a shutdown with an *UnfinishedError once Config.StopGrace has passed and canister code still
+// runs. The engine cannot be interrupted. It returns when ctx ends.
+func (r *replica) abandonMessage(ctx context.Context, cancel context.CancelCauseFunc) {
+	for wait := r.cfg.StopGrace; ctxwait.Sleep(ctx, wait); wait = propose.RetryInterval {
+		if index := r.machine.running.Load(); index != 0 && len(r.machine.Status().Running) > 0 {
+			cancel(&UnfinishedError{index})
+		}
+	}
+}

@@ -14,6 +14,9 @@ import (
 
 	"github.com/lockstep-raft/lockstep/canister"
 	"github.com/lockstep-raft/lockstep/fsm"
+	"github.com/lockstep-raft/lockstep/node/internal/datadir"
+	"github.com/lockstep-raft/lockstep/node/internal/httpapi"
+	"github.com/lockstep-raft/lockstep/node/internal/wire"
 	"github.com/lockstep-raft/lockstep/snapshot"
 	"github.com/lockstep-raft/lockstep/testdata"
 )
@@ -44,7 +47,7 @@ func TestStatesAreHeldWithinLimits(t *testing.T) {
 	if after, err := h.Pages(c.ctx, memory.Name, []uint64{0}); err != nil || string(after[0]) != string(before[0]) {
 		t.Errorf("a held page changed: %v", err)
 	}
-	for range maxHeldStates - 1 {
+	for range httpapi.MaxHeldStates - 1 {
 		if _, err := client.HoldState(c.ctx, addr, newest.Round); err != nil {
 			t.Fatal(err)
 		}
@@ -60,7 +63,7 @@ func TestStatesAreHeldWithinLimits(t *testing.T) {
 	wantRefusal(err, http.StatusTooManyRequests, "too many states are held")
 	_, err = client.HoldState(c.ctx, addr, 1)
 	wantRefusal(err, http.StatusConflict, fmt.Sprintf("rounds %d to %d are", newest.Round+2-16, newest.Round+2))
-	_, err = h.Pages(c.ctx, memory.Name, make([]uint64, maxPartsRead+1))
+	_, err = h.Pages(c.ctx, memory.Name, make([]uint64, httpapi.MaxPartsRead+1))
 	wantRefusal(err, http.StatusBadRequest, "at most")
 	_, err = h.Pages(c.ctx, "canister-2", []uint64{0})
 	wantRefusal(err, http.StatusBadRequest, `no memory "canister-2"`)
@@ -74,7 +77,7 @@ func TestStatesAreHeldWithinLimits(t *testing.T) {
 	wantRefusal(h.Drop(c.ctx), http.StatusNotFound, "is not held")
 
 	for path, body := range map[string]string{"/v1/states?round=x": "", "/v1/states/2/read": "{", "/v1/states/3/read": `{"nonsense":1}`,
-		"/v1/states/4/read": `{"pages":[` + strings.Repeat("0,", maxReadBody/2) + `0]}`} {
+		"/v1/states/4/read": `{"pages":[` + strings.Repeat("0,", wire.MaxReadBody/2) + `0]}`} {
 		response, err := http.Post(fmt.Sprintf("http://%s%s", addr, path), "application/json", strings.NewReader(body))
 		if err != nil {
 			t.Fatal(err)
@@ -109,18 +112,18 @@ func TestDamagedStateIsNotGiven(t *testing.T) {
 	if err := os.CopyFS(dir, os.DirFS(c.cfgs[0].DataDir)); err != nil {
 		t.Fatal(err)
 	}
-	damageMemory(t, filepath.Join(dir, checkpointsDir), "canister-1")
+	damageMemory(t, filepath.Join(dir, datadir.CheckpointsDir), "canister-1")
 
-	view := restoredView(t, filepath.Join(dir, checkpointsDir))
+	view := restoredView(t, filepath.Join(dir, datadir.CheckpointsDir))
 	c.cfgs[0].Wrap.Machine = func(m Machine) Machine { return fixedView{m, view} }
 	c.start(0)
 	h, err := c.client().HoldState(c.ctx, c.nodes[0].HTTPAddr(), NewestRound)
 	if err != nil {
 		t.Fatal(err)
 	}
-	for page := uint64(0); err == nil && page < 1500; page += maxPartsRead {
+	for page := uint64(0); err == nil && page < 1500; page += httpapi.MaxPartsRead {
 		var pages []uint64
-		for i := range uint64(maxPartsRead) {
+		for i := range uint64(httpapi.MaxPartsRead) {
 			pages = append(pages, page+i)
 		}
 		_, err = h.Pages(c.ctx, "canister-1", pages)

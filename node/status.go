@@ -5,7 +5,6 @@ import (
 	"errors"
 	"os"
 	"strconv"
-	"sync"
 	"time"
 
 	"github.com/hashicorp/raft"
@@ -13,24 +12,22 @@ import (
 	"github.com/lockstep-raft/lockstep/fsm"
 )
 
-var ownVersion = sync.OnceValue(programVersion)
-
 // Status describes the node now, in every state.
 func (n *Node) Status() StatusReport {
 	n.mu.Lock()
-	r, state, reason, restarts, setAside, held := n.replica, n.state, n.reason, n.restarts, n.setAside, n.held
+	r, state, reason, restarts, setAside, held := n.replica, n.state, n.reason, n.restarts, n.quarantined, n.extent
 	n.mu.Unlock()
 	s := StatusReport{Node: n.cfg.ID, Cluster: n.cfg.ClusterID, State: state, Role: "stopped", Canisters: []CanisterReport{},
 		Started: n.started, Uptime: time.Since(n.started).Seconds(), Restarts: restarts,
-		PID: os.Getpid(), Messages: n.metrics.messagesRun.Load(), CheckpointsTaken: n.metrics.checkpointsTaken.Load(), Installed: n.metrics.checkpointsInstalled.Load(),
-		SetAside: setAside, Transfers: n.transfers.reports(), Tracker: string(n.cfg.Tracker), OptLevel: string(n.cfg.OptLevel), DataDir: n.cfg.DataDir}
+		PID: os.Getpid(), Messages: n.metrics.MessagesRun.Load(), CheckpointsTaken: n.metrics.CheckpointsTaken.Load(), Installed: n.metrics.CheckpointsInstalled.Load(),
+		SetAside: setAside, Transfers: n.transfers.Reports(), Tracker: string(n.cfg.Tracker), OptLevel: string(n.cfg.OptLevel), DataDir: n.cfg.DataDir}
 	s.Program = ownVersion()
 	self, _ := n.peers.Roster().Find(n.cfg.ID)
 	s.NonVoter, s.Change, s.MembersIndex = !self.Voter, self.Doing(), n.peers.Roster().Index
-	if err := n.peers.removal(); err != nil && state == StateRunning {
+	if err := n.peers.Removal(); err != nil && state == StateRunning {
 		s.State, reason = StateRemoved, err
 	}
-	for _, p := range n.peers.members() {
+	for _, p := range n.peers.Members() {
 		s.Peers = append(s.Peers, PeerReport(p))
 	}
 	describeAccess(&s, n)
@@ -67,12 +64,12 @@ func describeMachine(s *StatusReport, m fsm.MachineStatus) {
 
 func describeReplica(s *StatusReport, r *replica) {
 	_, leader := r.raft.LeaderWithID()
-	peer, _ := r.peers.peer(string(leader))
+	peer, _ := r.peers.Peer(string(leader))
 	s.Role, s.Term = roleName(r.raft.State()), r.raft.CurrentTerm()
 	s.Leader, s.LeaderHTTP = string(leader), peer.HTTP
 	s.Raft = RaftIndexes{Last: r.raft.LastIndex(), Commit: r.raft.CommitIndex(), Applied: r.raft.AppliedIndex()}
 	s.Raft.LastTerm = lastTerm(r.raft.Stats())
-	ahead, warning := r.clocks.warning(s.Time)
+	ahead, warning := r.clocks.Warning(s.Time)
 	s.ClockWarning, s.TimeAhead = warning, ahead.Seconds()
 	s.Checkpoints = r.checkpointer.status()
 	s.Joining, _ = r.guards.Joining()

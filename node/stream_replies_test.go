@@ -10,6 +10,8 @@ import (
 	"testing"
 
 	"github.com/lockstep-raft/lockstep/fsm"
+	"github.com/lockstep-raft/lockstep/node/internal/httpapi"
+	"github.com/lockstep-raft/lockstep/node/internal/wire"
 )
 
 // In repliesWAT, large replies with 1 MiB, and wait calls its own canister until open has run.
@@ -57,7 +59,7 @@ func TestStreamBoundsReplyBytes(t *testing.T) {
 	const small, large = 1000, 250
 	addr, before := startReplying(t), liveHeap()
 	body := linesOf("small", small) + linesOf("large", large) + linesOf("read", large)
-	response, err := http.Post("http://"+addr+streamPath, streamType, strings.NewReader(body))
+	response, err := http.Post("http://"+addr+wire.StreamPath, wire.StreamType, strings.NewReader(body))
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -70,38 +72,18 @@ func TestStreamBoundsReplyBytes(t *testing.T) {
 		if i < small || i%25 != 0 {
 			continue
 		}
-		if grown := liveHeap() - before; grown > 5*streamReplyBytes/2 {
+		if grown := liveHeap() - before; grown > 5*httpapi.StreamReplyBytes/2 {
 			t.Fatalf("after %d outcomes the heap has grown by %d MiB", i, grown>>20)
 		}
 	}
 }
 
 func TestPendingLinesLeaveRoomForLaterOnes(t *testing.T) {
-	const waiting = 2 * streamReplyBytes / firstReplyGuess
+	const waiting = 2 * httpapi.StreamReplyBytes / httpapi.FirstReplyGuess
 	outcomes, _ := postLines(t, startReplying(t), linesOf("wait", waiting)+linesOf("open", 1))
 	for id := range uint64(waiting + 1) {
 		if got := outcomes[id+1]; got.Response == nil || got.Status != fsm.StatusReplied {
 			t.Fatalf("line %d: %+v", id+1, got)
 		}
-	}
-}
-
-func TestReplyWindowFollowsReplies(t *testing.T) {
-	w := newReplyWindow()
-	call := func(size int) (reserved int) {
-		s := w.reserve("m")
-		defer s.release()
-		reserved = s.bytes
-		s.settle(&Answer{Result: fsm.Result{Fuel: 1, Reply: make([]byte, size)}})
-		return reserved
-	}
-	for range 900 {
-		call(10)
-	}
-	if got := call(1 << 20); got*streamWindow > streamReplyBytes {
-		t.Errorf("a line reserves %d bytes after many short replies", got)
-	}
-	if got := call(10); got != 1<<20 || w.bytes != 0 {
-		t.Errorf("a line reserves %d bytes after a large reply, and %d stay reserved", got, w.bytes)
 	}
 }

@@ -1,20 +1,15 @@
 package node
 
 import (
-	"errors"
 	"fmt"
-	"log/slog"
 	"net/http"
 	"regexp"
 	"slices"
 	"strings"
 	"testing"
-	"testing/synctest"
-	"time"
-
-	"github.com/hashicorp/raft"
 
 	"github.com/lockstep-raft/lockstep/fsm"
+	"github.com/lockstep-raft/lockstep/node/internal/wire"
 )
 
 // A message that waits for a call is followed on every replica up to its result, and so is its repetition. Its neighbours leave no line.
@@ -45,9 +40,9 @@ func TestAMessageIsFollowed(t *testing.T) {
 		r, err := http.NewRequestWithContext(c.ctx, http.MethodPost, target, nil)
 		a.check(err)
 		number, sequence, _ := strings.Cut(id, ".")
-		r.Header.Set(headerSession, number)
-		r.Header.Set(headerSequence, sequence)
-		code, _, err := exchange(a.httpClient(a.write), r)
+		r.Header.Set(wire.HeaderSession, number)
+		r.Header.Set(wire.HeaderSequence, sequence)
+		code, _, err := wire.Exchange(a.httpClient(a.write), r)
 		a.check(err)
 		return code == http.StatusOK
 	})
@@ -73,32 +68,5 @@ func TestAMessageIsFollowed(t *testing.T) {
 	c.stop(gone)
 	if names := missing(); !slices.Contains(names, c.cfgs[gone].ID) {
 		t.Errorf("missing: %v", names)
-	}
-}
-
-// Traces are bounded and end by themselves. After that no round is decoded for them.
-func TestTracesEnd(t *testing.T) {
-	all := newTraces(slog.New(slog.DiscardHandler))
-	synctest.Test(t, func(t *testing.T) {
-		for i := range uint64(maxTraces + 1) {
-			if err := all.follow(messageID{1, i}); errors.Is(err, errBusy) != (i == maxTraces) {
-				t.Fatalf("trace %d: %v", i, err)
-			}
-		}
-		time.Sleep(traceTime + time.Second)
-	})
-	msg := fsm.Message{Kind: fsm.KindUpdate, Canister: "c", Method: "m", Session: 1, Sequence: 1}
-	data, err := (&fsm.Round{Messages: []fsm.Message{msg}}).Encode()
-	if err != nil {
-		t.Fatal(err)
-	}
-	entries, log, result := []*raft.Log{{Index: 1, Data: data}}, &tracedLog{raft.NewInmemStore(), all}, &fsm.RoundResult{Results: make([]fsm.Result, 1)}
-	if n := testing.AllocsPerRun(100, func() {
-		all.received(&msg, "client")
-		_ = log.StoreLogs(entries)
-		all.applied(entries[0], result)
-		all.answered(messageID{1, 1}, 1, nil)
-	}); n != 0 {
-		t.Errorf("%v allocations without a trace", n)
 	}
 }

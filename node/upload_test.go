@@ -8,6 +8,9 @@ import (
 	"net/http"
 	"strings"
 	"testing"
+
+	"github.com/lockstep-raft/lockstep/node/internal/httpapi"
+	"github.com/lockstep-raft/lockstep/node/internal/wire"
 )
 
 // beginUpload sends the head of a request and a part of its body.
@@ -33,7 +36,7 @@ func TestStalledUploadsHoldWhatHasCome(t *testing.T) {
 	}
 	held := c.nodes[0].server.BytesHeld
 	c.eventually("all that was sent is held", func() bool { return held() >= 8*sent })
-	if got := held(); got > 8*(2*sent+firstRoom) {
+	if got := held(); got > 8*(2*sent+httpapi.InitialBodyBytes) {
 		t.Errorf("%d bytes are held for %d that came", got, 8*sent)
 	}
 	c.add(client, "counter", 1)
@@ -45,7 +48,7 @@ func fsmModuleBytes(c *cluster) uint64 { return c.nodes[0].current().machine.Lim
 func TestStalledUploadEnds(t *testing.T) {
 	c := startCluster(t, 1, nil)
 	c.leader()
-	connection := c.beginUpload(1000, headerWithin+": 50ms\r\n", "x")
+	connection := c.beginUpload(1000, wire.HeaderTimeout+": 50ms\r\n", "x")
 	response, err := http.ReadResponse(bufio.NewReader(connection), nil)
 	if err != nil {
 		t.Fatal(err)

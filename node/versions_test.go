@@ -15,6 +15,7 @@ import (
 
 	"github.com/lockstep-raft/lockstep/fsm"
 	"github.com/lockstep-raft/lockstep/internal/logstore"
+	"github.com/lockstep-raft/lockstep/node/internal/datadir"
 	"github.com/lockstep-raft/lockstep/raftguard"
 	"github.com/lockstep-raft/lockstep/snapshot"
 )
@@ -78,27 +79,27 @@ func TestAStartWithAnotherVersionIsRefused(t *testing.T) {
 		change     func(t *testing.T, dir string)
 	}{
 		{"data folder", "has format 9, this program reads formats 3 to 5", func(t *testing.T, dir string) {
-			edit(t, filepath.Join(dir, identityFile), func(b []byte) { b[bytes.IndexByte(b, ':')+1] = '9' })
+			edit(t, filepath.Join(dir, datadir.MetaFile), func(b []byte) { b[bytes.IndexByte(b, ':')+1] = '9' })
 		}},
 		{"manifest", "manifest has version 9, this program reads version 3", func(t *testing.T, dir string) {
-			edit(t, filepath.Join(dir, checkpointsDir, "*", "manifest"), func(b []byte) { b[8] = 9 })
+			edit(t, filepath.Join(dir, datadir.CheckpointsDir, "*", "manifest"), func(b []byte) { b[8] = 9 })
 		}},
 		{"state table", "table has version 9, this program reads versions 3 and 4", func(t *testing.T, dir string) {
-			edit(t, filepath.Join(dir, checkpointsDir, "*", "table"), func(b []byte) { b[1] = 9 })
+			edit(t, filepath.Join(dir, datadir.CheckpointsDir, "*", "table"), func(b []byte) { b[1] = 9 })
 		}},
 		{"page file", ".pages has version 9, this program reads version 1", func(t *testing.T, dir string) {
-			edit(t, filepath.Join(dir, checkpointsDir, "*", "*.pages"), number("LSPAGES\x01"))
+			edit(t, filepath.Join(dir, datadir.CheckpointsDir, "*", "*.pages"), number("LSPAGES\x01"))
 		}},
 		{"tree file", ".tree has version 9, this program reads version 1", func(t *testing.T, dir string) {
-			edit(t, filepath.Join(dir, checkpointsDir, "*", "*.tree"), number("LSTREE\x00\x01"))
+			edit(t, filepath.Join(dir, datadir.CheckpointsDir, "*", "*.tree"), number("LSTREE\x00\x01"))
 		}},
 		{"log file", "raft.db has version 9, this program reads version 1", func(t *testing.T, dir string) {
-			edit(t, filepath.Join(dir, raftFile), func(b []byte) { b[11] = 9 })
+			edit(t, filepath.Join(dir, datadir.RaftFile), func(b []byte) { b[11] = 9 })
 		}},
 		{"rounds", "the round has version 9, this program reads versions 2 and 3", func(t *testing.T, dir string) {
-			edit(t, filepath.Join(dir, raftFile), func(b []byte) {
+			edit(t, filepath.Join(dir, datadir.RaftFile), func(b []byte) {
 				for at := 0; ; at += 5 {
-					next := bytes.Index(b[at:], []byte(roundMagic))
+					next := bytes.Index(b[at:], []byte(datadir.RoundMagic))
 					if next < 0 {
 						return
 					}
@@ -148,7 +149,7 @@ func TestAStartWithAnotherVersionIsRefused(t *testing.T) {
 
 // appendNewerRound puts a round of version 9 behind the log, as a newer program stores it.
 func appendNewerRound(t *testing.T, dir string) {
-	logs, err := logstore.Open(filepath.Join(dir, raftFile), logstore.WAL)
+	logs, err := logstore.Open(filepath.Join(dir, datadir.RaftFile), logstore.WAL)
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -163,41 +164,5 @@ func appendNewerRound(t *testing.T, dir string) {
 	data[4] = 9
 	if err := errors.Join(raftguard.CheckedLog(logs).StoreLog(&raft.Log{Index: last + 1, Term: 9, Type: raft.LogCommand, Data: data, AppendedAt: time.Now()}), logs.Close()); err != nil {
 		t.Fatal(err)
-	}
-}
-
-// A folder is of format 3 until it holds a charter, or a checkpoint that has one: release 5eaa3a7 can go on with it so long.
-func TestAFolderKeepsItsFormatUntilItHoldsACharter(t *testing.T) {
-	want := identity{Format: releasedFormat, Cluster: "c", Node: "n"}
-	d, err := openDataDir(t.TempDir(), want)
-	if err != nil {
-		t.Fatal(err)
-	}
-	defer d.close()
-	log := &raisingLog{raft.NewInmemStore(), d}
-	store := func(index uint64, messages ...fsm.Message) int {
-		t.Helper()
-		data, err := (&fsm.Round{Messages: messages}).Encode()
-		if err == nil {
-			err = log.StoreLog(&raft.Log{Index: index, Type: raft.LogCommand, Data: data})
-		}
-		if err != nil {
-			t.Fatal(err)
-		}
-		text, err := os.ReadFile(d.file(identityFile))
-		if err != nil {
-			t.Fatal(err)
-		}
-		again := &dataDir{path: d.path}
-		if err := again.compare(text, want); err != nil {
-			t.Fatal(err)
-		}
-		return again.says().Format
-	}
-	if got := store(1, fsm.Message{Kind: fsm.KindOpenSession}); got != releasedFormat {
-		t.Errorf("format %d after an ordinary round", got)
-	}
-	if got := store(2, fsm.Charter{Cluster: fsm.ClusterIdentity{1}, Rules: fsm.Rules2}.Message()); got != charterFormat {
-		t.Errorf("format %d after a charter", got)
 	}
 }

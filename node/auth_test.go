@@ -1,0 +1,234 @@
+package node
+
+import (
+	"bufio"
+	"context"
+	"crypto/tls"
+	"errors"
+	"fmt"
+	"io"
+	"net"
+	"net/http"
+	"os"
+	"path/filepath"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/hashicorp/raft"
+
+	"github.com/lockstep-raft/lockstep/internal/access"
+	"github.com/lockstep-raft/lockstep/node/internal/wire"
+	"github.com/lockstep-raft/lockstep/node/link"
+)
+
+// issuer is an authority with a token for each role.
+type issuer struct {
+	*access.Authority
+	t           *testing.T
+	dir         string
+	tls         *tls.Config
+	read, write string
+}
+
+func newIssuer(t *testing.T) *issuer {
+	a := &issuer{t: t, dir: t.TempDir(), tls: &tls.Config{}}
+	var err error
+	a.Authority, err = access.Create(a.dir)
+	a.check(err)
+	t.Cleanup(func() { a.check(a.Close()) })
+	a.tls.RootCAs, err = access.ReadAuthorities(filepath.Join(a.dir, access.AuthorityFile))
+	a.check(err)
+	for role, token := range map[access.Role]*string{access.Read: &a.read, access.Write: &a.write} {
+		path, err := a.AddToken(string(role), role)
+		a.check(err)
+		*token, err = access.ReadToken(path)
+		a.check(err)
+	}
+	return a
+}
+
+func (a *issuer) check(err error) {
+	a.t.Helper()
+	if err != nil {
+		a.t.Fatal(err)
+	}
+}
+
+// equip gives a node a new certificate and the list of tokens.
+func (a *issuer) equip(cfg *Config) {
+	a.check(a.Issue(access.Member{ID: cfg.ID, Hosts: []string{"db.test"}, Expires: time.Now().AddDate(1, 0, 0)}))
+	cfg.CertsDir, cfg.TokensFile = filepath.Join(a.dir, cfg.ID), filepath.Join(a.dir, cfg.ID, access.TokensFile)
+}
+
+func (a *issuer) client(c *cluster, token string, order ...int) *Client {
+	cfg := ClientConfig{Addresses: c.addresses(order...), Timeout: time.Minute}
+	cfg.TLS, cfg.Token = a.tls, token
+	client, err := NewClient(cfg)
+	a.check(err)
+	a.t.Cleanup(client.Close)
+	return client
+}
+
+// visit sends "METHOD HOST/PATH" to a node as a browser does, and returns status, headers and body.
+func (a *issuer) visit(n *Node, token, request string) string {
+	method, target, _ := strings.Cut(request, " ")
+	host, path, _ := strings.Cut(target, "/")
+	r, err := http.NewRequestWithContext(a.t.Context(), method, "https://"+n.HTTPAddr()+"/"+path, nil)
+	a.check(err)
+	if r.Host = host; token != "" {
+		r.SetBasicAuth("anybody", token)
+	}
+	answer, err := (&http.Transport{TLSClientConfig: &tls.Config{RootCAs: a.tls.RootCAs, ServerName: host}, DisableKeepAlives: true}).RoundTrip(r)
+	a.check(err)
+	defer answer.Body.Close()
+	body, err := io.ReadAll(answer.Body)
+	a.check(err)
+	return fmt.Sprint(answer.Status, answer.Header, string(body))
+}
+
+// A follower checks the role before it passes a request on. A canister's page is no way around that, and never sees the token.
+func TestRolesOnAFollower(t *testing.T) {
+	a := newIssuer(t)
+	c := startCluster(t, 3, a.equip)
+	writer := a.client(c, a.write)
+	c.install(writer, "counter")
+	c.site(writer, "plain", `(record { status_code = 200 : nat16; headers = vec {}; body = blob "hello" })`)
+	c.site(writer, "asks", `(record { status_code = 200 : nat16; headers = vec {}; body = blob ""; upgrade = opt true })`,
+		`(record { status_code = 200 : nat16; headers = vec {}; body = blob "updated" })`)
+	n := c.nodes[c.follower()]
+	for request, needsWrite := range map[string]bool{
+		"GET /": false, "GET /metrics": false, "GET db.test/v1/cluster": false, "GET /v1/backup": false, "GET /v1/limits": false,
+		"POST /v1/canisters/counter/query/get": false, "GET plain.canister.localhost/": false,
+		"POST /v1/canisters/counter/update/add": true, "POST /v1/sessions": true, "POST /v1/canisters/counter/start": true,
+		"GET asks.canister.localhost/": true,
+	} {
+		wanted := map[string]string{"": "401", "mistyped": "401", a.read: "200", a.write: "200"}
+		if needsWrite {
+			wanted[a.read] = "403"
+		}
+		for token, want := range wanted {
+			var got string
+			c.eventually("an answer outside elections", func() bool { got = a.visit(n, token, request); return got[0] != '5' })
+			if !strings.HasPrefix(got, want) || want == "401" && !strings.Contains(got, "Basic realm") {
+				t.Errorf("%s with token %q: want %s, got %.400s", request, token, want, got)
+			}
+		}
+	}
+	c.eventually("the dashboard has all replicas", func() bool { return strings.Count(a.visit(n, a.read, "GET /v1/cluster"), `"certificate_expires"`) == 3 })
+	c.agree()
+	var log []byte
+	for index := uint64(1); index <= n.Status().Index; index++ {
+		var entry raft.Log
+		a.check(n.current().guards.Log().GetLog(index, &entry))
+		log = append(log, entry.Data...)
+	}
+	if text := string(log); !strings.Contains(text, "user-agent") || strings.Contains(text, "authorization") {
+		t.Error("the Raft log must have a page's headers, and not the token")
+	}
+}
+
+// A replica without TLS, or with another authority, stays out, and both sides say why. Clients go on with the others.
+// With the right files it gets in without a restart, and is sent a checkpoint.
+func TestAReplicaWithWrongKeys(t *testing.T) {
+	a, other := newIssuer(t), newIssuer(t)
+	c := startCluster(t, 3, func(cfg *Config) { a.equip(cfg); cfg.CheckpointEvery, cfg.TrailingLogs = 4, 1 })
+	client := a.client(c, a.write)
+	c.install(client, "counter")
+	for i := range c.nodes {
+		c.rely(client, "counter", i)
+	}
+	c.stop(2)
+	left := c.nodes[c.leader()].Status().Raft.Last
+	refusedWith := func(want string) {
+		c.start(2)
+		c.eventually(want, func() bool {
+			return strings.Contains(fmt.Sprint(c.nodes[c.leader()].Status().Mismatches), want) && strings.Contains(fmt.Sprint(c.nodes[2].Status().Mismatches), want)
+		})
+		c.add(a.client(c, a.write, 2, 0, 1), "counter", 1)
+	}
+	c.cfgs[2].CertsDir, c.cfgs[2].TokensFile = "", ""
+	refusedWith("uses TLS and n3 does not")
+	c.stop(2)
+	other.equip(&c.cfgs[2])
+	refusedWith("unknown authority")
+	c.eventually("the logs are cut", func() bool { c.add(client, "counter", 1); return min(c.logBegins(0), c.logBegins(1)) > left+1 })
+	a.check(errors.Join(os.RemoveAll(c.cfgs[2].CertsDir), os.Rename(filepath.Join(a.dir, "n3"), c.cfgs[2].CertsDir)))
+	c.eventually("a checkpoint arrives", func() bool { return c.nodes[2].Status().Installed > 0 })
+	c.agree()
+}
+
+// A certificate of the right authority is not enough: it must be a member's, and of the member that greets.
+func TestACertificateOfNoMember(t *testing.T) {
+	a := newIssuer(t)
+	c := newCluster(t, 2, a.equip)
+	c.start(0)
+	former := newNode(c.cfgs[1])
+	former.cfg.ID = "n9"
+	a.equip(&former.cfg)
+	a.check(former.loadKeys())
+	n1 := c.cfgs[0].Peers[0]
+
+	transport := &http.Transport{DialTLSContext: func(ctx context.Context, network, addr string) (net.Conn, error) {
+		conn, err := new(net.Dialer).DialContext(ctx, network, addr)
+		if err != nil {
+			return nil, err
+		}
+		return former.keys.Dial(ctx, conn, n1.ID)
+	}}
+	answer, err := (&http.Client{Transport: transport}).Get("https://" + n1.HTTP + "/v1/status")
+	a.check(err)
+	defer answer.Body.Close()
+	if body, _ := io.ReadAll(answer.Body); !strings.Contains(string(body), "does not know node n9 as a member") {
+		t.Errorf("client port: %s", body)
+	}
+	layer := link.NewLayer(link.Config{Self: "n2", Cluster: "test", Peers: map[string]string{"n1": n1.Raft}, Keys: former.keys}, nil)
+	if hello, err := layer.Ask("n1", testTimeout); hello != nil || !strings.Contains(fmt.Sprint(err), "no certificate with its name") {
+		t.Errorf("Raft port: %v, %v", hello, err)
+	}
+}
+
+func TestAnOpenRaftPortIsWarnedOf(t *testing.T) {
+	for ip, want := range map[string]int{"127.0.0.1": 0, "::1": 0, "192.0.2.1": 1, "::": 1} {
+		c := newCluster(t, 1, nil)
+		n := newNode(c.cfgs[0])
+		n.warnOfOpenPort(&net.TCPAddr{IP: net.ParseIP(ip)})
+		if got := n.Status().AccessWarnings; len(got) != want || strings.Count(c.log.String(), "has no TLS") != want {
+			t.Errorf("%s: status %q, log %q", ip, got, c.log)
+		}
+	}
+}
+
+// A stream is one long request. It goes both ways through a follower with TLS, needs the role write, and ends when its token is revoked.
+func TestAStreamEndsWithItsToken(t *testing.T) {
+	a := newIssuer(t)
+	c := startCluster(t, 2, func(cfg *Config) { a.equip(cfg); steady(cfg) })
+	c.install(a.client(c, a.write), "counter")
+	var send io.Writer
+	var outcomes io.ReadCloser
+	open := func(token string) error {
+		r, err := http.NewRequestWithContext(t.Context(), http.MethodPost, "https://"+c.nodes[c.follower()].HTTPAddr()+wire.StreamPath, nil)
+		a.check(err)
+		send, outcomes, err = wire.OpenStream(a.httpClient(token), r)
+		return err
+	}
+	if err := open(a.read); !strings.Contains(fmt.Sprint(err), "403") {
+		t.Errorf("with the role read: %v", err)
+	}
+	answers := func() bool {
+		fmt.Fprintln(send, addLine)
+		line, _ := bufio.NewReader(outcomes).ReadString('\n')
+		return strings.Contains(line, `"replied"`)
+	}
+	c.eventually("a stream answers", func() bool { return open(a.write) == nil && answers() && answers() })
+	a.check(a.RevokeToken("write"))
+	c.eventually("the stream ends", func() bool { return !answers() })
+}
+
+// httpClient returns a client for raw requests with TLS and a token.
+func (a *issuer) httpClient(token string) *http.Client {
+	client := &http.Client{Transport: &http.Transport{}}
+	wire.SecureClient(client, token).TLSClientConfig = a.tls.Clone()
+	a.t.Cleanup(client.CloseIdleConnections)
+	return client
+}

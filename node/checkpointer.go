@@ -1,0 +1,248 @@
+package node
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"io"
+	"log/slog"
+	"sync"
+	"time"
+
+	"github.com/hashicorp/raft"
+
+	"github.com/lockstep-raft/lockstep/internal/hostlimit"
+	"github.com/lockstep-raft/lockstep/node/internal/ctxwait"
+	"github.com/lockstep-raft/lockstep/node/internal/telemetry"
+	"github.com/lockstep-raft/lockstep/node/internal/wire"
+	"github.com/lockstep-raft/lockstep/raftguard"
+	"github.com/lockstep-raft/lockstep/snapshot"
+)
+
+// checkpointer takes a checkpoint whenever enough rounds or bytes were applied since the last, and after one was found
+// corrupt. Raft's own schedule is by time, and is off.
+type checkpointer struct {
+	every   uint64
+	budget  *logBudget
+	machine *countedMachine
+	raft    *raft.Raft
+	store   Checkpoints
+	logger  *slog.Logger
+	metrics *telemetry.Metrics
+	corrupt <-chan struct{}
+	// stop ends the replica.
+	stop func(error)
+	// failed is called after a failure: what kept the checkpoint from being written may be the end of the replica.
+	failed func()
+
+	// asked has those who want a checkpoint of now.
+	asked chan chan struct{}
+	quit  chan struct{}
+	loop  sync.WaitGroup
+
+	// mu guards the fields below.
+	mu      sync.Mutex
+	saved   uint64 // round of the newest checkpoint taken
+	taken   time.Time
+	failure string
+}
+
+func newCheckpointer(every uint64, r *replica) *checkpointer {
+	return &checkpointer{every: every, machine: r.machine, raft: r.raft, store: r.checkpoints, logger: r.logger,
+		budget:  newLogBudget(&r.cfg, r.checkpoints),
+		metrics: r.metrics, corrupt: r.parts.Damaged, stop: r.fence.Stop, failed: r.watcher.CheckNow, asked: make(chan chan struct{}), quit: make(chan struct{})}
+}
+
+func (c *checkpointer) start() { c.loop.Go(c.run) }
+
+// close gives up a checkpoint or merge that is under way, and waits for its end.
+func (c *checkpointer) close(ctx context.Context) error {
+	close(c.quit)
+	var closing error
+	c.loop.Go(func() { closing = c.store.Close() })
+	if err := ctxwait.Group(ctx, &c.loop, "the checkpoint under way to be given up"); err != nil {
+		return err
+	}
+	return closing
+}
+
+// quitting reports whether the replica ends: then a checkpoint that was not taken is no failure.
+func (c *checkpointer) quitting() bool {
+	select {
+	case <-c.quit:
+		return true
+	default:
+		return false
+	}
+}
+
+func (c *checkpointer) run() {
+	last := c.machine.restored.Load()
+	for !c.quitting() {
+		replace := false
+		select {
+		case tried := <-c.asked:
+			if saved, ok := c.take(); ok {
+				last = max(last, saved)
+			}
+			close(tried)
+			continue
+		case <-c.machine.applied:
+		case <-c.corrupt:
+			replace = true
+		case <-c.quit:
+			return
+		}
+		round := uint64(c.machine.Latest().Round)
+		last = max(last, c.machine.restored.Load()) // a checkpoint from the leader counts too
+		if round < last+c.every && !replace && !c.budget.due(c.machine.appliedBytes.Load()) {
+			continue
+		}
+		last = round // a failure is tried again after as many rounds
+		take := c.take
+		if replace {
+			take = c.replaceCorrupt
+		}
+		if saved, ok := take(); ok {
+			last = saved
+		}
+	}
+}
+
+// now makes sure that the newest checkpoint is of everything applied before.
+func (c *checkpointer) now(ctx context.Context) error {
+	tried := make(chan struct{})
+	select {
+	case c.asked <- tried:
+	case <-c.quit:
+		return wire.Refused(wire.ErrStopping)
+	case <-ctx.Done():
+		return wire.Refused(fmt.Errorf("wait for the checkpoint under way: %w", context.Cause(ctx)))
+	}
+	select {
+	case <-tried:
+	case <-ctx.Done():
+		return wire.Refused(fmt.Errorf("take a checkpoint: %w", context.Cause(ctx)))
+	}
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	switch {
+	case c.quitting():
+		return wire.Refused(wire.ErrStopping)
+	case c.failure != "":
+		return wire.Refused(fmt.Errorf("take a checkpoint: %s", c.failure))
+	}
+	return nil
+}
+
+// replaceCorrupt takes a checkpoint after one was set aside: nobody else has one to send to a replica that needs it. Others may
+// share files with the damaged one, and the next would share them again, so all of them are read first. If the new one is
+// damaged all the same, the pages in memory are, which were mapped from those files: the replica ends.
+func (c *checkpointer) replaceCorrupt() (round uint64, ok bool) {
+	c.logger.Info("reading all checkpoints, and taking one in place of the damaged one", "round", uint64(c.machine.Latest().Round))
+	_ = c.readAll() // those that are damaged are set aside now
+	if round, ok = c.take(); ok {
+		if err := c.readAll(); snapshot.IsDamage(err) {
+			c.stop(&raftguard.StorageError{Op: "take a checkpoint in place of a damaged one", Err: fmt.Errorf("the state in memory is damaged as well, start the node again: %w", err)})
+		}
+	}
+	select {
+	case <-c.corrupt: // what readAll itself found
+	default:
+	}
+	return round, ok
+}
+
+// readAll reads every byte of every checkpoint.
+func (c *checkpointer) readAll() error {
+	metas, err := c.store.List()
+	if err != nil {
+		return err
+	}
+	var errs []error
+	for _, meta := range metas {
+		_, reader, err := c.store.Open(meta.ID)
+		if err == nil {
+			_, err = io.Copy(io.Discard, &untilQuit{reader, c})
+			err = errors.Join(err, reader.Close())
+		}
+		errs = append(errs, err)
+	}
+	return errors.Join(errs...)
+}
+
+// untilQuit is a reader that ends when the replica does.
+type untilQuit struct {
+	io.Reader
+	c *checkpointer
+}
+
+// Read implements io.Reader.
+func (u *untilQuit) Read(p []byte) (int, error) {
+	if u.c.quitting() {
+		return 0, wire.ErrStopping
+	}
+	return u.Reader.Read(p)
+}
+
+// snapshot makes raft take a checkpoint and compact the log to its budget.
+func (c *checkpointer) snapshot() error {
+	conf := c.raft.ReloadableConfig()
+	trailing := c.budget.checkpoint(logMark{c.machine.Status().Index, c.machine.appliedBytes.Load()})
+	if trailing != conf.TrailingLogs {
+		conf.TrailingLogs = trailing
+		if err := c.raft.ReloadConfig(conf); err != nil {
+			return err
+		}
+	}
+	return c.raft.Snapshot().Error()
+}
+
+// take writes one checkpoint and gives its round.
+func (c *checkpointer) take() (round uint64, ok bool) {
+	start := time.Now()
+	err := c.snapshot()
+	round = c.machine.captured.Load()
+	if errors.Is(err, raft.ErrRaftShutdown) || errors.Is(err, raft.ErrNothingNewToSnapshot) {
+		return round, false
+	}
+	if err != nil && c.quitting() {
+		c.logger.Info("checkpoint given up, since the replica stops; its log has all that the checkpoint would have", "round", round, "why", err)
+		return round, false
+	}
+	took := time.Since(start)
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	if err != nil {
+		c.failure = hostlimit.Explain(err).Error()
+		c.metrics.CheckpointsFailed.Inc()
+		c.metrics.CheckpointsNotTaken.Add(1)
+		c.logger.Error("checkpoint failed; the log grows until one succeeds", "round", round, "err", err)
+		c.failed()
+		return round, false
+	}
+	c.failure, c.saved, c.taken = "", round, time.Now()
+	c.metrics.CheckpointSeconds.Observe(took.Seconds())
+	c.metrics.CheckpointsTaken.Add(1)
+	if metas, err := c.store.List(); err == nil && len(metas) > 0 {
+		c.metrics.CheckpointBytes.Set(float64(metas[0].Size))
+	}
+	c.logger.Info("checkpoint taken", "round", round, "took", took.Round(time.Millisecond))
+	return round, true
+}
+
+func (c *checkpointer) status() CheckpointStatus {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	s := CheckpointStatus{Round: max(c.saved, c.machine.restored.Load()), Taken: c.taken, Failure: c.failure, Every: c.every,
+		Failed: c.metrics.CheckpointsNotTaken.Load()}
+	metas, err := c.store.List()
+	if err != nil {
+		s.Failure = hostlimit.Explain(err).Error()
+	}
+	s.Count = len(metas)
+	if s.Count > 0 {
+		s.Index, s.Bytes = metas[0].Index, metas[0].Size
+	}
+	return s
+}

@@ -1,0 +1,226 @@
+package client
+
+import (
+	"context"
+	"crypto/tls"
+	"errors"
+	"fmt"
+	"net"
+	"net/http"
+	"net/url"
+	"sync"
+	"time"
+
+	"github.com/lockstep-raft/lockstep/canister"
+	"github.com/lockstep-raft/lockstep/fsm"
+	"github.com/lockstep-raft/lockstep/node/internal/wire"
+)
+
+// Config is what a client is made of.
+type Config struct {
+	// Addresses are the client ports of the cluster's nodes, host:port. At least one.
+	Addresses []string
+	// Timeout bounds one try on one node; 0 means 10 s.
+	Timeout time.Duration
+	// Caller is the principal that canisters see as the caller, at most fsm.MaxCallerBytes; empty is anonymous.
+	Caller []byte
+	// OnRetry is told each failed try that another one follows; nil tells nobody.
+	OnRetry func(*CallError)
+	// SingleRequests makes every call an HTTP request of its own. Otherwise a busy client sends its updates and queries in one stream.
+	SingleRequests bool
+	// TLS makes the client use TLS 1.3; its RootCAs hold the cluster's ca.crt. nil means plain HTTP.
+	TLS *tls.Config
+	// Token is sent with every request; "" sends none. It needs TLS.
+	Token string
+}
+
+// Client calls a cluster over its client ports. It keeps its connections, and remembers who the leader is. Its methods may be
+// called from several goroutines.
+type Client struct {
+	cfg  Config
+	http *http.Client
+
+	// mu guards preferred, the address to try first, answered, when it and others last gave an answer, and lanes.
+	mu        sync.Mutex
+	preferred string
+	answered  map[string]time.Time
+	endpoints map[string]*endpoint
+}
+
+// CallError reports a call without a result.
+type CallError struct {
+	// Outcome says whether the call may have happened.
+	Outcome Outcome
+	// Code is the HTTP status; 0 when no node answered.
+	Code int
+	// Address is the node that was asked last.
+	Address string
+	// Reason is the node's own explanation, or the client's.
+	Reason string
+	// Err is the cause where there is one, such as the context's end.
+	Err error
+
+	leader string
+}
+
+func (e *CallError) Error() string {
+	return fmt.Sprintf("%s (outcome %s, node at %s)", e.Reason, e.Outcome, e.Address)
+}
+
+// Unwrap gives the cause.
+func (e *CallError) Unwrap() error { return e.Err }
+
+// permanent reports whether the same call would fail again anywhere.
+func (e *CallError) permanent() bool {
+	return e.Outcome == OutcomeRefused && e.Code >= 400 && e.Code < 500 && e.Code != http.StatusTooManyRequests && e.Code != http.StatusRequestTimeout
+}
+
+// New gives a client. Close frees its connections.
+func New(cfg Config) (*Client, error) {
+	if len(cfg.Addresses) == 0 {
+		return nil, errors.New("client: no addresses of nodes are given")
+	}
+	for _, a := range cfg.Addresses {
+		if err := wire.ValidateAddress(a, 1); err != nil {
+			return nil, fmt.Errorf("client: address %w", err)
+		}
+	}
+	if cfg.Timeout == 0 {
+		cfg.Timeout = 10 * time.Second
+	}
+	c := &Client{cfg: cfg, preferred: cfg.Addresses[0], answered: map[string]time.Time{}, endpoints: map[string]*endpoint{}, http: &http.Client{Transport: &http.Transport{
+		MaxIdleConnsPerHost: 256, IdleConnTimeout: wire.IdleTimeout, DialContext: (&net.Dialer{Timeout: cfg.Timeout}).DialContext}}}
+	if err := c.secure(); err != nil {
+		return nil, err
+	}
+	return c, nil
+}
+
+type callerKey struct{}
+
+// WithCaller makes calls with the context come from a principal in place of the client's own; from the client's if it is nil.
+func WithCaller(ctx context.Context, caller []byte) context.Context {
+	if caller == nil {
+		return ctx
+	}
+	return context.WithValue(ctx, callerKey{}, caller)
+}
+
+// callerOf is the caller of a context's calls.
+func callerOf(ctx context.Context, otherwise []byte) []byte {
+	if caller, ok := ctx.Value(callerKey{}).([]byte); ok {
+		return caller
+	}
+	return otherwise
+}
+
+// Close frees the connections that are not in use.
+func (c *Client) Close() {
+	c.http.CloseIdleConnections()
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	for _, l := range c.endpoints {
+		if s := l.current(); s != nil {
+			s.retire()
+		}
+	}
+}
+
+// Update calls an update method outside any session. It is tried again while it was certainly refused for now; an unknown
+// outcome stays unknown, as a *CallError.
+func (c *Client) Update(ctx context.Context, canister, method string, arg []byte) (Response, error) {
+	return c.write(ctx, call{path: canisterPath(canister, "update", method), canister: canister, name: method, body: arg})
+}
+
+// Query calls a query method and sees everything that was acknowledged before. It is tried again until ctx ends.
+func (c *Client) Query(ctx context.Context, canister, method string, arg []byte) (Response, error) {
+	return c.write(ctx, call{path: canisterPath(canister, "query", method), canister: canister, name: method, body: arg, repeatable: true, reads: true})
+}
+
+// QueryStale calls a query method on one node, on whatever state that node has. The query's Caller is not used; the client has
+// its own.
+func (c *Client) QueryStale(ctx context.Context, addr string, q fsm.Query) (Response, error) {
+	var out Response
+	err := c.try(ctx, addr, call{path: canisterPath(q.Canister, "query", q.Method) + "?consistency=" + wire.ConsistencyStale, body: q.Arg}, &out)
+	return out, err
+}
+
+// Install creates a canister from a Wasm binary or WAT text. An unknown outcome stays unknown.
+func (c *Client) Install(ctx context.Context, name string, module, arg []byte) (Response, error) {
+	return c.Change(ctx, name, fsm.Message{Kind: fsm.KindInstall, Module: module, Arg: arg})
+}
+
+// Change changes the life of a canister, or with KindLimits limits, of the cluster if name is empty: the message's Kind says how,
+// Module, Arg and the ways of an upgrade are used where the kind has them; the rest of the message is not. An unknown outcome
+// stays unknown.
+func (c *Client) Change(ctx context.Context, name string, m fsm.Message) (Response, error) {
+	change, err := changeOf(name, m)
+	if err != nil {
+		return Response{}, err
+	}
+	return c.write(ctx, change)
+}
+
+// changeOf is the request for a change.
+func changeOf(name string, m fsm.Message) (call, error) {
+	out := call{path: "/v1/canisters/" + url.PathEscape(name)}
+	switch m.Kind {
+	case fsm.KindInstall, fsm.KindUpgrade, fsm.KindReinstall:
+		values := url.Values{"mode": {m.Kind.String()}}
+		if len(m.Arg) > 0 {
+			values.Set("arg", string(m.Arg))
+		}
+		if m.SkipPreUpgrade {
+			values.Set("skip_pre_upgrade", "true")
+		}
+		if m.Memory != canister.MemoryByModules {
+			values.Set("wasm_memory", m.Memory.String())
+		}
+		out.path, out.body = out.path+"?"+values.Encode(), m.Module
+	case fsm.KindLimits:
+		if out.path += "/limits"; name == "" {
+			out.path = "/v1/limits"
+		}
+		out.body = m.Arg
+	case fsm.KindStop, fsm.KindStart:
+		out.path += "/" + m.Kind.String()
+	case fsm.KindDelete:
+		out.method = http.MethodDelete
+	default:
+		return out, fmt.Errorf("%s is no change of a canister's life", m.Kind)
+	}
+	return out, nil
+}
+
+// Limits asks for the limits of the cluster, by name, as of everything that was acknowledged before.
+func (c *Client) Limits(ctx context.Context) (map[string]uint64, error) {
+	var out map[string]uint64
+	err := c.exchange(ctx, call{method: http.MethodGet, path: "/v1/limits", repeatable: true, reads: true}, &out)
+	return out, err
+}
+
+// Interface asks for the description of a canister's methods in Candid, as of everything that was acknowledged before; empty if
+// the canister carries none or is not there.
+func (c *Client) Interface(ctx context.Context, name string) (string, error) {
+	var out wire.InterfaceAnswer
+	err := c.exchange(ctx, call{method: http.MethodGet, path: "/v1/canisters/" + url.PathEscape(name) + "/interface", repeatable: true, reads: true}, &out)
+	return out.Candid, err
+}
+
+// Status asks one node what it is doing.
+func (c *Client) Status(ctx context.Context, addr string) (StatusReport, error) {
+	var out StatusReport
+	err := c.try(ctx, addr, call{method: http.MethodGet, path: "/v1/status"}, &out)
+	return out, err
+}
+
+// Roots asks one node for the roots of its rounds from a round on, at most limit of them.
+func (c *Client) Roots(ctx context.Context, addr string, from uint64, limit int) (RootsReport, error) {
+	var out RootsReport
+	err := c.try(ctx, addr, call{method: http.MethodGet, path: fmt.Sprintf("/v1/roots?from=%d&max=%d", from, limit)}, &out)
+	return out, err
+}
+
+func canisterPath(canister, kind, method string) string {
+	return "/v1/canisters/" + url.PathEscape(canister) + "/" + kind + "/" + url.PathEscape(method)
+}

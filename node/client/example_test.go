@@ -1,0 +1,46 @@
+package client_test
+
+import (
+	"context"
+	"fmt"
+	"log"
+	"time"
+
+	"github.com/lockstep-raft/lockstep/node/client"
+)
+
+// greeter is a canister whose update method "greet" replies "hello".
+const greeter = `(module
+  (import "ic0" "msg_reply_data_append" (func $append (param i32 i32)))
+  (import "ic0" "msg_reply" (func $reply))
+  (memory 1)
+  (data (i32.const 0) "hello")
+  (func (export "canister_update greet") (call $append (i32.const 0) (i32.const 5)) (call $reply)))`
+
+// This example installs a canister and calls it in a session, which makes retries safe.
+func Example() {
+	cluster := startCluster(1) // see the example of package node
+	defer cluster.stop()
+
+	c, err := client.New(client.Config{Addresses: []string{cluster.nodes[0].HTTPAddr()}, Timeout: time.Minute})
+	if err != nil {
+		log.Fatal(err)
+	}
+	defer c.Close()
+	ctx, cancel := context.WithTimeout(context.Background(), time.Minute)
+	defer cancel()
+	if _, err := c.Install(ctx, "greeter", []byte(greeter), nil); err != nil {
+		log.Fatal(err)
+	}
+
+	session, err := c.OpenSession(ctx)
+	if err != nil {
+		log.Fatal(err)
+	}
+	response, err := session.Update(ctx, "greeter", "greet", nil)
+	if err != nil {
+		log.Fatal(err)
+	}
+	fmt.Println(response.Status, response.ReplyText)
+	// Output: replied hello
+}

@@ -1,0 +1,228 @@
+package client
+
+import (
+	"bufio"
+	"cmp"
+	"context"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"io"
+	"net/http"
+	"sync"
+	"sync/atomic"
+	"time"
+	"unicode/utf8"
+
+	"github.com/lockstep-raft/lockstep/canister"
+	"github.com/lockstep-raft/lockstep/fsm"
+	"github.com/lockstep-raft/lockstep/internal/outbox"
+	"github.com/lockstep-raft/lockstep/node/internal/wire"
+)
+
+// A client opens a stream to a node that has answered streamAfter calls in quick succession, and gives it up after wire.QuietTime without an
+// answer. Until the stream is open, calls are single requests. So they stay with an older node, or behind a proxy that holds bodies back.
+const (
+	streamAfter = 16
+	// streamAgain is how many more calls pass before a stream that could not be opened is tried again.
+	streamAgain = 256
+	// streamedBytes bounds a message in a client's stream: a large one would hold up those behind it.
+	streamedBytes = 64 << 10
+)
+
+// errNotTaken says that a stream has certainly not run a message.
+var errNotTaken = errors.New("the stream did not take the message")
+
+// endpoint is a client's way to one node.
+type endpoint struct {
+	// mu guards the fields below.
+	mu sync.Mutex
+	// heard is when a single request was last answered; run counts those that followed each other quickly.
+	heard  time.Time
+	run    int
+	stream *clientStream // nil before the first
+}
+
+func (c *Client) endpoint(addr string) *endpoint {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	if c.endpoints[addr] == nil {
+		c.endpoints[addr] = &endpoint{}
+	}
+	return c.endpoints[addr]
+}
+
+func (l *endpoint) current() *clientStream {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	return l.stream
+}
+
+// streams reports whether a call may go in a stream. The management canister may compile, which would hold up the lines behind.
+func (c *Client) streams(call call) bool {
+	return !c.cfg.SingleRequests && call.canister != "" && call.name != "" && call.canister != fsm.ManagementCanister &&
+		utf8.ValidString(call.canister) && utf8.ValidString(call.name) && len(call.path)+len(call.body) <= streamedBytes
+}
+
+// answeredSingly counts a call that could have gone in a stream, and opens one when there were enough.
+func (c *Client) answeredSingly(addr string) {
+	l := c.endpoint(addr)
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	if time.Since(l.heard) > wire.QuietTime {
+		l.run = min(l.run, 0)
+	}
+	l.heard = time.Now()
+	if l.run++; l.run < streamAfter || l.stream != nil && !l.stream.isRetired() {
+		return
+	}
+	ctx, cancel := context.WithCancel(context.Background())
+	s := &clientStream{cancel: cancel, waiting: map[uint64]chan wire.OutcomeLine{}}
+	l.run, l.stream = -streamAgain, s
+	go s.run(ctx, c.http, addr, func() {
+		l.mu.Lock()
+		defer l.mu.Unlock()
+		l.run = 0
+	})
+}
+
+// tryStream is try in the stream to a node. Its errors are errNotTaken or a *CallError.
+func (c *Client) tryStream(ctx context.Context, addr string, call call, out *Response) error {
+	s := c.endpoint(addr).current()
+	if s == nil || ctx.Err() != nil {
+		return errNotTaken
+	}
+	line := &wire.MessageLine{Canister: call.canister, Method: call.name, Arg: call.body, Query: call.reads,
+		Session: call.session, Sequence: call.sequence, Timeout: wire.TimeLeft(ctx)}
+	if caller := callerOf(ctx, c.cfg.Caller); len(caller) > 0 {
+		line.Caller = canister.PrincipalText(caller)
+	}
+	told, err := s.call(ctx, line)
+	if errors.Is(err, errNotTaken) {
+		return err
+	} else if err != nil {
+		return &CallError{Outcome: OutcomeUnknown, Address: addr, Reason: "wait for the outcome: " + err.Error(), Err: err}
+	}
+	c.markResponsive(addr)
+	if told.Response == nil {
+		return &CallError{Outcome: cmp.Or(told.Outcome, OutcomeUnknown), Code: told.Code, Address: addr, Reason: told.Error}
+	}
+	*out = *told.Response
+	return nil
+}
+
+// clientStream is a client's end of one stream.
+type clientStream struct {
+	cancel context.CancelFunc // closes the connection
+	lastID atomic.Uint64
+
+	// mu guards the fields below.
+	mu      sync.Mutex
+	lines   *outbox.Box // nil until the stream is open
+	waiting map[uint64]chan wire.OutcomeLine
+	// retired: it takes no more messages, and is closed when nobody waits.
+	retired bool
+	// ended is set before the channels of those who still wait are closed.
+	ended error
+}
+
+// run opens the stream and reads it to its end.
+func (s *clientStream) run(ctx context.Context, client *http.Client, addr string, opened func()) {
+	quiet := time.AfterFunc(wire.HeadTimeout, s.retire)
+	defer quiet.Stop()
+	defer s.retire()
+	request, err := http.NewRequestWithContext(ctx, http.MethodPost, "http://"+addr+wire.StreamPath, nil)
+	if err != nil {
+		return
+	}
+	lines, outcomes, err := wire.OpenStream(client, request)
+	if err != nil {
+		return
+	}
+	defer outcomes.Close()
+	opened()
+	s.mu.Lock()
+	s.lines = lines
+	s.mu.Unlock()
+	err = s.receive(wire.ScanLines(outcomes, wire.MaxAnswerBytes), quiet)
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	s.retired, s.ended = true, err
+	for id, done := range s.waiting {
+		close(done)
+		delete(s.waiting, id)
+	}
+}
+
+// receive hands each outcome to its caller. Its error is for those who get none.
+func (s *clientStream) receive(lines *bufio.Scanner, quiet *time.Timer) error {
+	for quiet.Reset(wire.QuietTime); lines.Scan(); quiet.Reset(wire.QuietTime) {
+		var told struct {
+			wire.OutcomeLine
+			wire.EndLine
+		}
+		if err := json.Unmarshal(lines.Bytes(), &told); err != nil {
+			return cmp.Or(lines.Err(), fmt.Errorf("an answer is not readable: %w", err))
+		}
+		if told.End != "" {
+			return errNotTaken
+		}
+		if done := s.forget(told.ID); done != nil {
+			done <- told.OutcomeLine
+		}
+	}
+	return cmp.Or(lines.Err(), io.ErrUnexpectedEOF)
+}
+
+func (s *clientStream) call(ctx context.Context, line *wire.MessageLine) (wire.OutcomeLine, error) {
+	line.ID = s.lastID.Add(1)
+	done := make(chan wire.OutcomeLine, 1)
+	if !s.send(line.ID, wire.JSONLine(line), done) {
+		return wire.OutcomeLine{}, errNotTaken
+	}
+	select {
+	case told, answered := <-done:
+		if !answered {
+			return told, s.ended
+		}
+		return told, nil
+	case <-ctx.Done():
+		s.forget(line.ID)
+		return wire.OutcomeLine{}, context.Cause(ctx)
+	}
+}
+
+func (s *clientStream) send(id uint64, line []byte, done chan wire.OutcomeLine) bool {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	if s.lines == nil || s.retired || len(s.waiting) >= wire.StreamWindow || !s.lines.Offer(line) {
+		return false
+	}
+	s.waiting[id] = done
+	return true
+}
+
+// forget gives the channel of a message's caller, nil if that has left.
+func (s *clientStream) forget(id uint64) chan wire.OutcomeLine {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	done := s.waiting[id]
+	if delete(s.waiting, id); s.retired && len(s.waiting) == 0 {
+		s.cancel()
+	}
+	return done
+}
+
+func (s *clientStream) retire() {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	if s.retired = true; len(s.waiting) == 0 {
+		s.cancel()
+	}
+}
+
+func (s *clientStream) isRetired() bool {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	return s.retired
+}

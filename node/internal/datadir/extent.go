@@ -1,0 +1,58 @@
+package datadir
+
+import (
+	"path/filepath"
+
+	"github.com/hashicorp/raft"
+
+	"github.com/lockstep-raft/lockstep/internal/logstore"
+	"github.com/lockstep-raft/lockstep/node/internal/wire"
+	"github.com/lockstep-raft/lockstep/raftguard"
+	"github.com/lockstep-raft/lockstep/snapshot"
+)
+
+// BestQuarantined finds what a replica has set aside that goes furthest, by Raft's order; nil if nothing of it can be used.
+func BestQuarantined(dir string) *wire.FolderReport {
+	folders, _ := filepath.Glob(filepath.Join(dir, QuarantineDir, "*")) // the pattern is sound, if the path is
+	var furthest *wire.FolderReport
+	for _, folder := range folders {
+		r := Extent(folder)
+		if r.Index > 0 && (furthest == nil || r.Compare(*furthest) > 0) {
+			furthest = &r
+		}
+	}
+	return furthest
+}
+
+// Extent is how far checkpoints and log of a folder go together, up to the first entry that cannot be read. Nothing is written.
+func Extent(folder string) wire.FolderReport {
+	r := wire.FolderReport{Folder: folder}
+	checkpoints, _ := filepath.Glob(filepath.Join(folder, CheckpointsDir, "checkpoint-*")) // as above
+	for _, path := range checkpoints {
+		c, err := snapshot.OpenDir(path)
+		if err != nil {
+			continue // import passes it over, too
+		}
+		if at := (wire.FolderReport{Folder: folder, Term: c.Term, Index: c.Index}); at.Compare(r) > 0 {
+			r = at
+		}
+		_ = c.Close() // it was only read
+	}
+	log, err := logstore.Salvage(filepath.Join(folder, RaftFile))
+	if err != nil {
+		return r
+	}
+	defer log.Close()
+	first, err := log.FirstIndex()
+	if err != nil || first == 0 || first > r.Index+1 {
+		return r
+	}
+	checked := raftguard.CheckedLog(log)
+	for at := r.Index + 1; ; at++ {
+		var entry raft.Log
+		if checked.GetLog(at, &entry) != nil {
+			return r
+		}
+		r.Term, r.Index = entry.Term, entry.Index
+	}
+}

@@ -1,0 +1,90 @@
+package datadir
+
+import (
+	"errors"
+	"io/fs"
+	"os"
+	"path/filepath"
+	"time"
+
+	"github.com/lockstep-raft/lockstep/internal/logstore"
+	"github.com/lockstep-raft/lockstep/raftguard"
+)
+
+// Quarantine moves the log and the checkpoints away. A crash in between leaves a folder that is set aside again at the next start: the marker comes
+// first, and the log, which shows the gap, last.
+func (d *Dir) Quarantine(kind logstore.Kind) (string, error) {
+	where := d.File(QuarantineDir, time.Now().UTC().Format("20060102T150405.000000000Z"))
+	if err := os.MkdirAll(where, 0o755); err != nil {
+		return "", err
+	}
+	if err := d.JoinStrictly(); err != nil {
+		return "", err
+	}
+	if err := d.moveTo(where, CheckpointsDir); err != nil {
+		return "", err
+	}
+	return where, d.quarantineLog(where, kind)
+}
+
+// quarantineLog moves the log file to a folder. If its term is readable, an empty log with that term replaces it in one
+// rename, so that no crash loses the term.
+func (d *Dir) quarantineLog(where string, kind logstore.Kind) error {
+	path, next := d.File(RaftFile), d.File(RaftFile+".next")
+	term := readableTerm(path)
+	if term == 0 {
+		return d.moveTo(where, RaftFile)
+	}
+	if kind == logstore.WAL {
+		if err := d.raiseFormat(Format); err != nil {
+			return err
+		}
+	}
+	if err := createLogWithTerm(next, kind, term); err != nil {
+		return err
+	}
+	kept := filepath.Join(where, RaftFile)
+	if os.Link(path, kept) != nil {
+		// Without hard links, a crash here loses the term. The replica then asks the other voters for it.
+		if err := os.Rename(path, kept); err != nil {
+			return err
+		}
+	}
+	if err := errors.Join(syncDir(where), syncDir(filepath.Dir(where))); err != nil {
+		return err
+	}
+	if err := os.Rename(next, path); err != nil {
+		return err
+	}
+	return syncDir(d.Path)
+}
+
+// readableTerm returns the term in a log file, or 0. A file with a corrupt structure has none: a term that can still be
+// found in it may not be the newest.
+func readableTerm(path string) uint64 {
+	log, err := logstore.Read(path)
+	if err != nil {
+		return 0
+	}
+	defer log.Close()
+	return raftguard.KnownTerm(raftguard.CheckedStable(log))
+}
+
+func createLogWithTerm(path string, kind logstore.Kind, term uint64) error {
+	if err := os.RemoveAll(path); err != nil { // left by a crash
+		return err
+	}
+	log, err := logstore.Open(path, kind)
+	if err != nil {
+		return err
+	}
+	return errors.Join(raftguard.RestoreTerm(raftguard.CheckedStable(log), term), log.Close())
+}
+
+// moveTo moves a file of the data folder, if it exists, to another folder.
+func (d *Dir) moveTo(folder, name string) error {
+	if err := os.Rename(d.File(name), filepath.Join(folder, name)); err != nil && !errors.Is(err, fs.ErrNotExist) {
+		return err
+	}
+	return syncDir(d.Path)
+}

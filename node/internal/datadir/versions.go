@@ -1,0 +1,214 @@
+package datadir
+
+import (
+	"bytes"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"io/fs"
+	"os"
+	"path/filepath"
+
+	"github.com/hashicorp/raft"
+
+	"github.com/lockstep-raft/lockstep/fsm"
+	"github.com/lockstep-raft/lockstep/internal/logstore"
+	"github.com/lockstep-raft/lockstep/internal/wal"
+	"github.com/lockstep-raft/lockstep/node/logfile"
+	"github.com/lockstep-raft/lockstep/raftguard"
+	"github.com/lockstep-raft/lockstep/snapshot"
+)
+
+// A folder keeps its format until it holds what a program of that format does not read.
+const (
+	// bootstrapFormat may hold a charter.
+	bootstrapFormat = 4
+	// Format is that of new folders. Its log may be of package wal, and its members may have been changed.
+	Format = 5
+)
+
+// What release 5eaa3a7 reads: versions of data folder, round and state table.
+const (
+	releasedFormat = 3
+	releasedRound  = 2
+	releasedTable  = 3
+)
+
+// checkFormat refuses a data folder of a format that this program does not read.
+func checkFormat(dir string, format int) error {
+	if format >= releasedFormat && format <= Format {
+		return nil
+	}
+	known := fmt.Sprintf("formats %d to %d", releasedFormat, Format)
+	return &otherFormat{
+		&DataDirError{dir, fmt.Sprintf("has format %d, this program reads %s: nothing was changed; use the release that wrote it, or a newer one", format, known)},
+		&snapshot.VersionError{What: dir, Version: uint64(format), Known: known}}
+}
+
+// otherFormat is a *DataDirError that is a *snapshot.VersionError too.
+type otherFormat struct {
+	*DataDirError
+	version *snapshot.VersionError
+}
+
+func (e *otherFormat) Unwrap() []error { return []error{e.DataDirError, e.version} }
+
+// CheckVersions refuses a replica's data folder if something in it is of a version that this program does not read: the folder itself, a
+// round of its log, or a checkpoint. The error is a *snapshot.VersionError. Nothing in the folder is changed. What is missing or damaged
+// is left to those who open the folder.
+//
+// A number that was changed by itself is damage, as long as something of the same kind has a number that is known. If none has, it is
+// taken for a version: so much is never set aside for a number.
+func CheckVersions(dir string) error {
+	var have struct{ Format int }
+	text, err := os.ReadFile(filepath.Join(dir, MetaFile))
+	if err == nil && json.Unmarshal(text, &have) == nil {
+		if err := checkFormat(dir, have.Format); err != nil {
+			return err
+		}
+	}
+	if err := checkCheckpointVersions(filepath.Join(dir, CheckpointsDir)); err != nil {
+		return err
+	}
+	return checkLogVersions(filepath.Join(dir, RaftFile))
+}
+
+// tally is of the versions of things of one kind.
+type tally struct {
+	known int
+	other error // of the first that is not known, though its checksum does not cover the number
+}
+
+func (v *tally) verdict() error {
+	if v.known > 0 {
+		return nil
+	}
+	return v.other
+}
+
+func checkCheckpointVersions(dir string) error {
+	names, err := filepath.Glob(filepath.Join(dir, "checkpoint-*"))
+	if err != nil {
+		return err
+	}
+	var seen tally
+	for _, folder := range names {
+		err := snapshot.CheckVersions(folder)
+		if err == nil {
+			_, err = fsm.TableVersion(folder)
+		}
+		if !snapshot.IsOtherVersion(err) {
+			seen.known++
+			continue
+		}
+		if sound := openVersioned(folder); snapshot.IsOtherVersion(sound) {
+			return sound
+		}
+		seen.other = err
+	}
+	return seen.verdict()
+}
+
+// openVersioned opens a checkpoint, with its table, for the error alone.
+func openVersioned(folder string) error {
+	c, err := snapshot.OpenDir(folder)
+	if err != nil {
+		return err
+	}
+	_, err = fsm.ReadContents(c)
+	return errors.Join(err, c.Close())
+}
+
+// RoundMagic begins every round (fsm/round.go).
+const RoundMagic = "LSRD"
+
+// checkLogVersions looks at every round of a log.
+func checkLogVersions(path string) error {
+	var seen tally
+	var others []uint64
+	err := logfile.Entries(path, func(index uint64, stored []byte) error {
+		// Each store puts a few small fields before an entry's data: a round begins near the start.
+		at := bytes.Index(stored[:min(len(stored), 128)], []byte(RoundMagic))
+		if at < 0 {
+			return nil
+		}
+		if _, err := fsm.RoundVersion(stored[at:]); snapshot.IsOtherVersion(err) {
+			seen.other = fmt.Errorf("log entry %d in %s: %w", index, path, err)
+			others = append(others, index)
+			return nil
+		}
+		seen.known++
+		return nil
+	})
+	if other, found := errors.AsType[*wal.VersionError](err); found {
+		return &snapshot.VersionError{What: path, Version: uint64(other.Version), Known: fmt.Sprintf("version %d", wal.Version)}
+	}
+	if err != nil || len(others) == 0 {
+		return nil // damage, or no log
+	}
+	log, err := logstore.Read(path)
+	if err != nil {
+		return err
+	}
+	defer log.Close()
+	for _, index := range others {
+		var entry raft.Log
+		if raftguard.CheckedLog(log).GetLog(index, &entry) == nil {
+			_, err := fsm.RoundVersion(entry.Data)
+			return fmt.Errorf("log entry %d in %s: %w", index, path, err)
+		}
+	}
+	return seen.verdict()
+}
+
+// raiseFormat notes that the folder holds what needs a format. It must be called before the folder does.
+func (d *Dir) raiseFormat(format int) error {
+	if d.metadata().Format >= format {
+		return nil
+	}
+	return d.update(func(i *Meta) { i.Format = max(i.Format, format) })
+}
+
+// OpenLog opens log, term and vote, without checksums. A missing file is made of the given kind.
+func (d *Dir) OpenLog(kind logstore.Kind) (logstore.Store, error) {
+	if _, err := os.Stat(d.File(RaftFile)); errors.Is(err, fs.ErrNotExist) && kind == logstore.WAL {
+		if err := d.raiseFormat(Format); err != nil {
+			return nil, err
+		}
+	}
+	return logstore.Open(d.File(RaftFile), kind)
+}
+
+// AdmitCheckpoint is called before a checkpoint is published in the folder.
+func (d *Dir) AdmitCheckpoint(folder string) error {
+	version, err := fsm.TableVersion(folder)
+	if err != nil || version <= releasedTable {
+		return err
+	}
+	return d.raiseFormat(bootstrapFormat)
+}
+
+// raisingLog raises the format of a folder before it stores a round that release 5eaa3a7 does not read.
+type raisingLog struct {
+	raft.LogStore
+	dir *Dir
+}
+
+// StoreLog implements raft.LogStore.
+func (r *raisingLog) StoreLog(entry *raft.Log) error { return r.StoreLogs([]*raft.Log{entry}) }
+
+// StoreLogs implements raft.LogStore.
+func (r *raisingLog) StoreLogs(entries []*raft.Log) error {
+	for _, e := range entries {
+		if version, _ := fsm.RoundVersion(e.Data); version <= releasedRound {
+			continue
+		}
+		if err := r.dir.raiseFormat(bootstrapFormat); err != nil {
+			return fmt.Errorf("raise the format of the data folder: %w", err)
+		}
+	}
+	return r.LogStore.StoreLogs(entries)
+}
+
+// WrapLog returns a log that raises the format of the directory before it stores a round that needs it.
+func (d *Dir) WrapLog(log raft.LogStore) raft.LogStore { return &raisingLog{log, d} }

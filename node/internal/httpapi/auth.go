@@ -1,0 +1,141 @@
+package httpapi
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"net"
+	"net/http"
+	"strings"
+	"time"
+
+	"github.com/lockstep-raft/lockstep/internal/access"
+	"github.com/lockstep-raft/lockstep/node/internal/wire"
+)
+
+// readRoutes are the patterns that a token with the role read may ask for. Every other route needs the role write.
+var readRoutes = map[string]bool{
+	"GET /v1/canisters/{canister}/query/{method}":  true,
+	"POST /v1/canisters/{canister}/query/{method}": true,
+	"GET /v1/canisters/{canister}/interface":       true,
+	"GET /v1/limits":                               true,
+	"GET /v1/status":                               true,
+	"GET /v1/cluster":                              true,
+	"GET /v1/members":                              true,
+	"GET /v1/roots":                                true,
+	"POST /v1/states":                              true,
+	"POST /v1/states/{state}/read":                 true,
+	"DELETE /v1/states/{state}":                    true,
+	"GET /v1/logs":                                 true,
+	"GET /v1/backup":                               true,
+	"GET /metrics":                                 true,
+	"GET /help":                                    true,
+	"GET /{$}":                                     true,
+}
+
+// securedListener accepts connections with TLS.
+type securedListener struct {
+	net.Listener
+	keys *access.Keys
+}
+
+func (l securedListener) Accept() (net.Conn, error) {
+	conn, err := l.Listener.Accept()
+	if err != nil {
+		return nil, err
+	}
+	return l.keys.Accept(conn), nil
+}
+
+// connKey is the key of a request's *access.Conn in its context.
+type connKey struct{}
+
+// secure makes the client port and the requests to other nodes use the node's keys, if it has any. It watches their files until ctx ends.
+func (s *Server) secure(ctx context.Context) {
+	keys := s.cfg.Keys
+	if keys == nil {
+		return
+	}
+	s.listener = securedListener{s.listener, keys}
+	s.http.ConnContext = func(ctx context.Context, c net.Conn) context.Context { return context.WithValue(ctx, connKey{}, c) }
+	wire.SecureClient(s.peerClient, "").DialTLSContext = s.dialPeer
+	s.serving.Go(func() { keys.Watch(ctx, s.cfg.Logger) })
+}
+
+// dialPeer connects to the client port of a member.
+func (s *Server) dialPeer(ctx context.Context, network, addr string) (net.Conn, error) {
+	ctx, cancel := context.WithTimeout(ctx, s.cfg.PeerTimeout)
+	defer cancel()
+	for _, p := range s.backend.Peers() {
+		if p.HTTP != addr {
+			continue
+		}
+		conn, err := new(net.Dialer).DialContext(ctx, network, addr)
+		if err != nil {
+			return nil, err
+		}
+		return s.cfg.Keys.Dial(ctx, conn, p.ID)
+	}
+	return nil, fmt.Errorf("no member has its client port at %s", addr)
+}
+
+var errPlainRequest = errors.New("this port needs TLS: use https://, and name the cluster's ca.crt with --ca or LOCKSTEP_CA (curl: --cacert)")
+
+// authorize returns what the sender of a request may do. It takes the token out of the request, since a canister's web site sees all headers.
+func (s *Server) authorize(r *http.Request) (access.Role, *wire.StatusError) {
+	cfg := &s.cfg
+	if cfg.Keys == nil {
+		return access.Write, nil
+	}
+	conn := r.Context().Value(connKey{}).(*access.Conn)
+	if !conn.Secure() {
+		return "", &wire.StatusError{Code: http.StatusBadRequest, Err: errPlainRequest}
+	}
+	// A replica has checked the role of what it passes on. If it is refused, 503 sends its client to another replica.
+	if id, err := conn.Replica(); err != nil {
+		return "", &wire.StatusError{Code: http.StatusServiceUnavailable, Err: err}
+	} else if id != "" {
+		if _, member := s.backend.Peer(id); !member {
+			return "", &wire.StatusError{Code: http.StatusServiceUnavailable, Err: fmt.Errorf("node %s does not know node %s as a member: ask another replica", cfg.ID, id)}
+		}
+		return access.Write, nil
+	}
+	role, err := conn.Admit(tokenOf(r))
+	if err != nil {
+		return "", &wire.StatusError{Code: http.StatusUnauthorized, Err: err}
+	}
+	if cfg.TokensFile != "" {
+		r.Header.Del("Authorization")
+	}
+	return role, nil
+}
+
+// tokenOf is a request's bearer token, or the password that a browser has asked its user for.
+func tokenOf(r *http.Request) string {
+	scheme, token, _ := strings.Cut(r.Header.Get("Authorization"), " ")
+	if !strings.EqualFold(scheme, "Bearer") {
+		_, token, _ = r.BasicAuth()
+	}
+	return strings.TrimSpace(token)
+}
+
+// deny answers a request without waiting for its body, and ends the connection. The answer tells nothing about the cluster.
+func deny(w http.ResponseWriter, why *wire.StatusError) {
+	_ = http.NewResponseController(w).SetReadDeadline(time.Now().Add(time.Second)) // a web site's inner request has no connection
+	w.Header().Set("Connection", "close")
+	if why.Code == http.StatusUnauthorized {
+		w.Header()["Www-Authenticate"] = []string{`Basic realm="Lockstep: the token is the password"`, `Bearer realm="Lockstep"`}
+	}
+	writeJSON(w, why.Code, wire.Failure{Error: why.Error(), Outcome: wire.OutcomeRefused})
+}
+
+// readOnly lets through the readRoutes of a client protocol.
+func readOnly(routes *http.ServeMux, next http.Handler) http.Handler {
+	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+		if _, pattern := routes.Handler(r); !readRoutes[pattern] {
+			deny(w, &wire.StatusError{Code: http.StatusForbidden, Err: fmt.Errorf("the token has the role read, which does not allow %s %s: use a token with the role write", r.Method, r.URL.Path)})
+			return
+		}
+		next.ServeHTTP(w, r)
+	})
+}

@@ -1,0 +1,82 @@
+package httpapi
+
+import (
+	"context"
+	"io"
+	"time"
+
+	"github.com/lockstep-raft/lockstep/canister"
+	"github.com/lockstep-raft/lockstep/fsm"
+	"github.com/lockstep-raft/lockstep/node/internal/wire"
+)
+
+// Backend is the node behind a server. All methods may be called concurrently.
+type Backend interface {
+	// State returns the node's lifecycle state.
+	State() wire.State
+	// Serving returns the replica, or the reason why the node takes no requests.
+	Serving() (Replica, error)
+	// Current returns the open replica even if it takes no requests, or nil.
+	Current() Replica
+	// Machine returns the state machine, or nil. That of a diverged or failed replica stays readable.
+	Machine() Machine
+	// Peers returns the current members, this node included.
+	Peers() []wire.Peer
+	// Peer looks up a current member.
+	Peer(id string) (wire.Peer, bool)
+
+	// These methods are those of node.Node.
+	Status() wire.StatusReport
+	Audit(context.Context) (wire.AuditReport, error)
+	ChangeMembers(context.Context, wire.MemberChange) (wire.MembersReport, error)
+}
+
+// Replica is one run of Raft and the state machine. A request keeps its Replica even if the node opens another.
+// Errors carry an outcome; see wire.OutcomeOf.
+type Replica interface {
+	// IsLeader reports whether this replica believes that it is the leader.
+	IsLeader() bool
+	// Leader returns the leader's ID, or "" if it is unknown.
+	Leader() string
+	// LastContact returns when a leader was last heard.
+	LastContact() time.Time
+	// Members returns the membership as this replica knows it.
+	Members() wire.MembersReport
+	// Machine returns the state machine.
+	Machine() Machine
+
+	// AwaitBootstrap waits until the cluster's bootstrap entry is applied.
+	AwaitBootstrap(context.Context) error
+	// Submit proposes a message and waits for its result.
+	Submit(context.Context, fsm.Message) (wire.Answer, error)
+	// Enqueue proposes a message that runs after all that were enqueued before it.
+	Enqueue(fsm.Message) (Ticket, error)
+	// WaitLinearizable waits until all entries that were committed before the call are applied.
+	WaitLinearizable(context.Context) error
+	// Query runs a query on the current local state.
+	Query(fsm.Query) (wire.Answer, error)
+	// Checkpoint takes a checkpoint and opens it as a stream of size bytes.
+	Checkpoint(context.Context) (stream io.ReadCloser, size int64, err error)
+}
+
+// Ticket stands for an enqueued message.
+type Ticket interface {
+	// EndsPending waits for the message's round, and reports whether the message then still waits for other canisters.
+	EndsPending(context.Context) bool
+	// Wait returns the final result.
+	Wait(context.Context) (wire.Answer, error)
+}
+
+// Machine is the part of *fsm.Machine that handlers use. No method changes the replicated state.
+type Machine interface {
+	Status() fsm.MachineStatus
+	Limits() fsm.Limits
+	Roots(from fsm.RoundNumber, limit int) []fsm.Attestation
+	Interface(canister string) (did string, found bool)
+	View(context.Context, fsm.RoundNumber) (*fsm.StateView, error)
+	Inspect(*fsm.Message) (refusal string, err error)
+	Refusal(fsm.Code) string
+	Compile(fsm.Code) (hash canister.ModuleHash, refusal string, err error)
+	// CodeOf returns the code that must be compiled before a message runs.
+	CodeOf(*fsm.Message) (code fsm.Code, needed bool)
+}

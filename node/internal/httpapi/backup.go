@@ -1,0 +1,105 @@
+package httpapi
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"io"
+	"net/http"
+	"strconv"
+	"time"
+
+	"github.com/lockstep-raft/lockstep/node/internal/wire"
+)
+
+// backup is GET /v1/backup: the stream of a checkpoint that is taken now, with everything that was acknowledged before. With consistency=stale it is
+// this replica's own state, whatever that is: the way out when there is no leader.
+func (s *Server) backup(w http.ResponseWriter, r *http.Request) {
+	switch r.Header.Get("Sec-Fetch-Site") {
+	case "", "none", "same-origin":
+	default: // it could not read the answer, but have checkpoints taken without end
+		s.fail(w, http.StatusForbidden, wire.Refused(errors.New("a web page of another site asks for a backup: use a program such as curl or cluster backup")))
+		return
+	}
+	rep, err := s.backend.Serving()
+	if err != nil {
+		s.failCall(w, wire.Refused(err))
+		return
+	}
+	switch consistency := r.URL.Query().Get("consistency"); consistency {
+	case "", wire.ConsistencyLinearizable:
+		if !rep.IsLeader() {
+			s.forwardDownload(w, r)
+			return
+		}
+		err = rep.WaitLinearizable(r.Context())
+	case wire.ConsistencyStale:
+	default:
+		err = wire.BadRequest("consistency is %q, must be %s or %s", consistency, wire.ConsistencyLinearizable, wire.ConsistencyStale)
+	}
+	if err != nil {
+		s.failCall(w, err)
+		return
+	}
+	stream, size, err := rep.Checkpoint(r.Context())
+	if err != nil {
+		s.failCall(w, err)
+		return
+	}
+	defer stream.Close()
+	w.Header().Set("Content-Type", "application/octet-stream")
+	w.Header().Set("Content-Length", strconv.FormatInt(size, 10))
+	s.stream(w, r, stream)
+}
+
+// stream sends what may take long: each piece has its own time.
+func (s *Server) stream(w http.ResponseWriter, r *http.Request, from io.Reader) {
+	connection := http.NewResponseController(w)
+	buf := make([]byte, 1<<20)
+	for {
+		n, err := from.Read(buf)
+		_ = connection.SetWriteDeadline(time.Now().Add(stallTimeout)) // a test's recorder has none
+		if _, sent := w.Write(buf[:n]); sent != nil || errors.Is(err, io.EOF) || errors.Is(r.Context().Err(), context.Canceled) {
+			return // a client that has left is told nothing; one that is left sees that the answer is cut short
+		}
+		if err != nil {
+			s.cfg.Logger.Error("backup broken off", "err", err)
+			return
+		}
+	}
+}
+
+// forwardDownload hands a request without a body on to the leader, and its answer back as it comes.
+func (s *Server) forwardDownload(w http.ResponseWriter, r *http.Request) {
+	peer, err := s.leaderFor(r)
+	if err != nil {
+		s.failCall(w, wire.Refused(err))
+		return
+	}
+	request, err := requestTo(r.Context(), peer, r.Method, pathOf(r), nil)
+	if err != nil {
+		s.failCall(w, wire.Refused(err))
+		return
+	}
+	ctx, leave := context.WithCancel(context.WithoutCancel(r.Context())) // the request's time is over when the answer begins
+	defer leave()
+	stop := context.AfterFunc(r.Context(), leave)
+	defer stop()
+	request = request.WithContext(ctx)
+	request.Header.Set(wire.HeaderForwarded, s.cfg.ID)
+	s.cfg.Metrics.Forwarded.Inc()
+	response, err := wire.SendRequest(s.peerClient, request)
+	if err != nil {
+		s.failCall(w, wire.Refused(fmt.Errorf("forward to the leader, node %s at %s: %w", peer.ID, peer.HTTP, err)))
+		return
+	}
+	defer response.Body.Close()
+	if !stop() {
+		return
+	}
+	for _, h := range [...]string{"Content-Type", "Content-Length"} {
+		w.Header().Set(h, response.Header.Get(h))
+	}
+	w.WriteHeader(response.StatusCode)
+	s.stream(w, r, response.Body)
+}

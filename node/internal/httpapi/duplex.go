@@ -1,0 +1,80 @@
+package httpapi
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"io"
+	"net/http"
+	"os"
+	"sync"
+	"time"
+
+	"github.com/lockstep-raft/lockstep/node/internal/wire"
+)
+
+// duplex is the client of a stream: its request's body is read while the answer is written.
+type duplex struct {
+	ctx        context.Context // its end ends a read
+	w          io.Writer
+	r          *http.Request
+	connection *http.ResponseController
+
+	mu     sync.Mutex // guards closed, and the deadline of reads
+	closed bool
+}
+
+// newDuplex sends the head of the answer. The handler must call close, and must not return while somebody reads.
+func newDuplex(ctx context.Context, w http.ResponseWriter, r *http.Request) *duplex {
+	d := &duplex{ctx: ctx, w: w, r: r, connection: http.NewResponseController(w)}
+	_ = d.connection.EnableFullDuplex() // HTTP/1 has it
+	if r.Header.Get("Expect") != "" {   // curl sends no body without this
+		w.WriteHeader(http.StatusContinue)
+	}
+	w.Header().Set("Content-Type", wire.StreamType)
+	_, _ = d.Write(nil) // the next write fails too
+	context.AfterFunc(ctx, d.close)
+	return d
+}
+
+// Read waits for wire.IdleTimeout at most.
+func (d *duplex) Read(p []byte) (int, error) {
+	d.mu.Lock()
+	if !d.closed {
+		_ = d.connection.SetReadDeadline(time.Now().Add(wire.IdleTimeout))
+	}
+	d.mu.Unlock()
+	n, err := d.r.Body.Read(p)
+	switch {
+	case d.ctx.Err() != nil:
+		return 0, wire.ErrStopping
+	case errors.Is(err, os.ErrDeadlineExceeded):
+		return n, fmt.Errorf("no byte came for %v", wire.IdleTimeout)
+	}
+	return n, err
+}
+
+// Write sends at once. A client that takes nothing for stallTimeout is given up.
+func (d *duplex) Write(p []byte) (int, error) {
+	_ = d.connection.SetWriteDeadline(time.Now().Add(stallTimeout))
+	n, err := d.w.Write(p)
+	return n, errors.Join(err, d.connection.Flush())
+}
+
+// linger reads and drops what the client still sends, for a moment. A connection that is closed with unread bytes is reset, and the client
+// might lose the last lines. The reader must have ended.
+func (d *duplex) linger() {
+	defer time.AfterFunc(wire.QuietTime, d.close).Stop()
+	_, _ = io.Copy(io.Discard, d)
+}
+
+// close ends reading, and leaves time to write the end of the answer.
+func (d *duplex) close() {
+	d.mu.Lock()
+	defer d.mu.Unlock()
+	if !d.closed {
+		d.closed = true
+		_ = d.connection.SetReadDeadline(time.Now())
+		_ = d.connection.SetWriteDeadline(time.Now().Add(stallTimeout))
+	}
+}

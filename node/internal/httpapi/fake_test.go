@@ -1,0 +1,159 @@
+package httpapi
+
+import (
+	"context"
+	"fmt"
+	"io"
+	"log/slog"
+	"net"
+	"net/http"
+	"strings"
+	"sync"
+	"testing"
+	"time"
+
+	"github.com/lockstep-raft/lockstep/canister"
+	"github.com/lockstep-raft/lockstep/fsm"
+	"github.com/lockstep-raft/lockstep/node/internal/telemetry"
+	"github.com/lockstep-raft/lockstep/node/internal/wire"
+)
+
+// fakeNode is a Backend that records the calls that handlers make. Its canisters echo their argument.
+type fakeNode struct {
+	id, leader string
+	peers      []wire.Peer
+	down       error  // returned by Serving
+	err        error  // returned by operations that need Raft or the disk
+	refusal    string // returned by Inspect
+
+	mu    sync.Mutex
+	calls []string
+}
+
+func (f *fakeNode) record(format string, args ...any) {
+	f.mu.Lock()
+	defer f.mu.Unlock()
+	f.calls = append(f.calls, fmt.Sprintf(format, args...))
+}
+
+func (f *fakeNode) recorded() string {
+	f.mu.Lock()
+	defer f.mu.Unlock()
+	return strings.Join(f.calls, "; ")
+}
+
+func (f *fakeNode) State() wire.State         { return wire.StateRunning }
+func (f *fakeNode) Serving() (Replica, error) { return fakeReplica{f}, f.down }
+func (f *fakeNode) Current() Replica          { return fakeReplica{f} }
+func (f *fakeNode) Machine() Machine          { return fakeMachine{f} }
+func (f *fakeNode) Peers() []wire.Peer        { return f.peers }
+func (f *fakeNode) Status() wire.StatusReport { return wire.StatusReport{Node: f.id, State: f.State()} }
+
+func (f *fakeNode) Peer(id string) (wire.Peer, bool) {
+	for _, p := range f.peers {
+		if p.ID == id {
+			return p, true
+		}
+	}
+	return wire.Peer{}, false
+}
+
+func (f *fakeNode) Audit(context.Context) (wire.AuditReport, error) {
+	return wire.AuditReport{Node: f.id}, f.err
+}
+
+func (f *fakeNode) ChangeMembers(_ context.Context, c wire.MemberChange) (wire.MembersReport, error) {
+	f.record("%s %s", c.Action, c.ID)
+	return wire.MembersReport{}, f.err
+}
+
+type fakeReplica struct{ *fakeNode }
+
+func (f fakeReplica) IsLeader() bool                       { return f.leader == f.id }
+func (f fakeReplica) Leader() string                       { return f.leader }
+func (f fakeReplica) LastContact() time.Time               { return time.Now() }
+func (f fakeReplica) Members() wire.MembersReport          { return wire.MembersReport{Leader: f.leader} }
+func (f fakeReplica) AwaitBootstrap(context.Context) error { return nil }
+
+func echo(arg []byte) wire.Answer {
+	return wire.Answer{Result: fsm.Result{Status: fsm.StatusReplied, Reply: arg}}
+}
+
+func (f fakeReplica) Submit(_ context.Context, m fsm.Message) (wire.Answer, error) {
+	f.record("%s %s %d.%d", m.Kind, m.Canister, m.Session, m.Sequence)
+	return echo(m.Arg), f.err
+}
+
+func (f fakeReplica) Enqueue(m fsm.Message) (Ticket, error) {
+	f.record("enqueue %s", m.Arg)
+	return fakeTicket(m.Arg), f.err
+}
+
+func (f fakeReplica) WaitLinearizable(context.Context) error {
+	f.record("wait")
+	return f.err
+}
+
+func (f fakeReplica) Query(q fsm.Query) (wire.Answer, error) {
+	f.record("query %s", q.Canister)
+	return echo(q.Arg), nil
+}
+
+func (f fakeReplica) Checkpoint(context.Context) (io.ReadCloser, int64, error) {
+	f.record("checkpoint")
+	return io.NopCloser(strings.NewReader("pages")), 5, f.err
+}
+
+type fakeTicket []byte
+
+func (fakeTicket) EndsPending(context.Context) bool            { return false }
+func (t fakeTicket) Wait(context.Context) (wire.Answer, error) { return echo(t), nil }
+
+type fakeMachine struct{ *fakeNode }
+
+func (fakeMachine) Status() fsm.MachineStatus              { return fsm.MachineStatus{} }
+func (fakeMachine) Limits() fsm.Limits                     { return fsm.Limits{ArgBytes: 16, ModuleBytes: 64} }
+func (fakeMachine) Interface(string) (string, bool)        { return "service : {}", true }
+func (fakeMachine) Refusal(fsm.Code) string                { return "" }
+func (f fakeMachine) Inspect(*fsm.Message) (string, error) { return f.refusal, nil }
+func (fakeMachine) CodeOf(m *fsm.Message) (fsm.Code, bool) { return fsm.Code{}, hasModule(m.Kind) }
+
+func (fakeMachine) Roots(from fsm.RoundNumber, _ int) []fsm.Attestation {
+	return []fsm.Attestation{{Round: from}}
+}
+
+func (fakeMachine) View(context.Context, fsm.RoundNumber) (*fsm.StateView, error) {
+	return nil, &fsm.StateGoneError{}
+}
+
+func (f fakeMachine) Compile(fsm.Code) (canister.ModuleHash, string, error) {
+	f.record("compile")
+	return canister.ModuleHash{}, "", nil
+}
+
+// serve starts a server for f. Its requests to peers go to loopback, whatever their host name.
+func serve(t *testing.T, f *fakeNode) *Server {
+	t.Helper()
+	logger := slog.New(slog.DiscardHandler)
+	s, err := Listen(Config{
+		ID: f.id, HTTPAddr: "127.0.0.1:0", QueueBytes: 1 << 20, RequestTimeout: time.Minute, ElectionTimeout: time.Minute,
+		Logger: logger, Logs: telemetry.NewLogBuffer(), Metrics: telemetry.NewMetrics(f.id, logger),
+	}, f)
+	if err != nil {
+		t.Fatal(err)
+	}
+	s.peerClient.Transport.(*http.Transport).DialContext = dialLoopback
+	f.peers = append(f.peers, wire.Peer{ID: f.id, HTTP: s.Addr()})
+	s.Start()
+	t.Cleanup(func() {
+		if err := s.Close(); err != nil || s.BytesHeld() != 0 {
+			t.Errorf("Close = %v, with %d bytes held", err, s.BytesHeld())
+		}
+	})
+	return s
+}
+
+func dialLoopback(ctx context.Context, network, addr string) (net.Conn, error) {
+	_, port, _ := strings.Cut(addr, ":")
+	return new(net.Dialer).DialContext(ctx, network, "127.0.0.1:"+port)
+}

@@ -1,0 +1,113 @@
+package httpapi
+
+import (
+	"bytes"
+	"context"
+	"fmt"
+	"net/http"
+	"net/url"
+	"time"
+
+	"github.com/lockstep-raft/lockstep/node/internal/wire"
+)
+
+// forwardRequest hands a request, whose body has been read, on to the leader, once, and its answer back.
+func (s *Server) forwardRequest(w http.ResponseWriter, r *http.Request, name string, body []byte) {
+	peer, err := s.leaderFor(r)
+	if err != nil {
+		s.end(w, name, nil, wire.Refused(err))
+		return
+	}
+	ctx, done := s.whileLeading(r.Context(), peer)
+	defer done()
+	request, err := requestTo(ctx, peer, r.Method, pathOf(r), body)
+	if err != nil {
+		s.end(w, name, nil, wire.Refused(err))
+		return
+	}
+	request.Header.Set(wire.HeaderForwarded, s.cfg.ID)
+	for _, h := range [...]string{wire.HeaderSession, wire.HeaderSequence, wire.HeaderCaller, wire.HeaderArg} {
+		if v := r.Header.Get(h); v != "" {
+			request.Header.Set(h, v)
+		}
+	}
+	s.cfg.Metrics.Forwarded.Inc()
+	code, answer, err := wire.Exchange(s.peerClient, request)
+	if err != nil {
+		outcome := wire.OutcomeOf(err)
+		if cause := context.Cause(ctx); r.Context().Err() == nil && cause != nil {
+			err = fmt.Errorf("another node leads now: %w", cause)
+		}
+		if r.Method == http.MethodGet || name == queryName { // it changes nothing
+			outcome = wire.OutcomeRefused
+		}
+		s.end(w, name, nil, &wire.OutcomeError{Outcome: outcome, Err: fmt.Errorf("forward to the leader, node %s at %s: %w", peer.ID, peer.HTTP, err)})
+		return
+	}
+	w.Header().Set("Content-Type", "application/json")
+	w.WriteHeader(code)
+	_, _ = w.Write(answer) // a client that has left is told nothing
+}
+
+// leaderFor is the node that a request is to be passed on to. One that has been silent must first say that it answers: what a frozen node
+// is sent has an unknown outcome, and without that it is refused for sure.
+func (s *Server) leaderFor(r *http.Request) (wire.Peer, error) {
+	rep := s.backend.Current()
+	if rep == nil {
+		_, err := s.backend.Serving()
+		return wire.Peer{}, err
+	}
+	leader := rep.Leader()
+	peer, known := s.backend.Peer(leader)
+	switch from := r.Header.Get(wire.HeaderForwarded); {
+	case from != "":
+		return peer, fmt.Errorf("%w, though node %s took it for one: try again", wire.ErrNotLeader, from)
+	case !known || peer.ID == s.cfg.ID:
+		return peer, fmt.Errorf("%w and knows none: an election is under way, or no majority of the nodes can be reached; try again", wire.ErrNotLeader)
+	}
+	if time.Since(rep.LastContact()) > s.cfg.ElectionTimeout/2 {
+		if err := wire.Probe(r.Context(), s.peerClient, peer.HTTP, wire.ProbeTime); err != nil {
+			return peer, fmt.Errorf("ask the leader, node %s at %s: %w; try again", peer.ID, peer.HTTP, err)
+		}
+	}
+	return peer, nil
+}
+
+// whileLeading gives a context for what is sent to a leader. It ends early when another node leads and this one answers nothing any more.
+// A leader that was merely replaced says itself what became of the request.
+func (s *Server) whileLeading(ctx context.Context, leader wire.Peer) (context.Context, context.CancelFunc) {
+	ctx, cancel := context.WithCancelCause(ctx)
+	stop := wire.Watch(ctx, cancel, func() bool { return s.replaced(leader) },
+		func(ctx context.Context) error { return wire.Probe(ctx, s.peerClient, leader.HTTP, wire.ProbeTime) })
+	return ctx, func() {
+		stop()
+		cancel(nil)
+	}
+}
+
+// replaced tells whether a node other than leader is known to lead.
+func (s *Server) replaced(leader wire.Peer) bool {
+	rep := s.backend.Current()
+	if rep == nil {
+		return false
+	}
+	now := rep.Leader()
+	return now != "" && now != leader.ID
+}
+
+// requestTo makes a request to another node, which is told how long this one waits.
+func requestTo(ctx context.Context, peer wire.Peer, method, path string, body []byte) (*http.Request, error) {
+	request, err := http.NewRequestWithContext(ctx, method, "http://"+peer.HTTP+path, bytes.NewReader(body))
+	if err != nil {
+		return nil, err
+	}
+	request.Host = hostBetweenNodes
+	wire.SetTimeout(request)
+	return request, nil
+}
+
+// pathOf rebuilds the path of a request with its names escaped.
+func pathOf(r *http.Request) string {
+	u := url.URL{Path: r.URL.Path, RawPath: r.URL.RawPath, RawQuery: r.URL.RawQuery}
+	return u.String()
+}

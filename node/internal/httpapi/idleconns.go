@@ -1,0 +1,44 @@
+package httpapi
+
+import (
+	"net"
+	"net/http"
+	"sync"
+)
+
+// unusedConns are the connections of the client port that have brought no request yet. Browsers and Go's client open such ones ahead.
+// http.Server.Shutdown waits five seconds for them, although it would serve none of their requests.
+type unusedConns struct {
+	mu     sync.Mutex
+	conns  map[net.Conn]bool
+	closed bool
+}
+
+// closeUnusedAtShutdown makes a server's Shutdown close them at once.
+func closeUnusedAtShutdown(s *http.Server) {
+	u := &unusedConns{conns: map[net.Conn]bool{}}
+	s.ConnState = u.changed
+	s.RegisterOnShutdown(u.close)
+}
+
+func (u *unusedConns) changed(conn net.Conn, state http.ConnState) {
+	u.mu.Lock()
+	defer u.mu.Unlock()
+	switch {
+	case state != http.StateNew:
+		delete(u.conns, conn)
+	case u.closed:
+		_ = conn.Close() // nothing was written
+	default:
+		u.conns[conn] = true
+	}
+}
+
+func (u *unusedConns) close() {
+	u.mu.Lock()
+	defer u.mu.Unlock()
+	u.closed = true
+	for conn := range u.conns {
+		_ = conn.Close() // nothing was written
+	}
+}

@@ -1,0 +1,105 @@
+package httpapi
+
+import (
+	"context"
+	"fmt"
+	"net/http"
+
+	"github.com/lockstep-raft/lockstep/fsm"
+	"github.com/lockstep-raft/lockstep/node/internal/wire"
+)
+
+// queryName is what queries are counted as.
+const queryName = "query"
+
+// query is GET or POST /v1/canisters/{canister}/query/{method}.
+func (s *Server) query(w http.ResponseWriter, r *http.Request) {
+	const name = queryName
+	ctx := r.Context()
+	rep, err := s.backend.Serving()
+	if err != nil {
+		s.end(w, name, nil, wire.Refused(err))
+		return
+	}
+	body, release, err := s.body(w, r, rep.Machine().Limits().ArgBytes)
+	if err != nil {
+		s.end(w, name, nil, err)
+		return
+	}
+	defer release()
+	caller, err := headerPrincipal(r)
+	if err != nil {
+		s.end(w, name, nil, err)
+		return
+	}
+	q := fsm.Query{Canister: r.PathValue("canister"), Method: r.PathValue("method"), Arg: body, Caller: caller}
+	if len(body) == 0 {
+		q.Arg = argument(r)
+	}
+	switch consistency := r.URL.Query().Get("consistency"); consistency {
+	case "", wire.ConsistencyLinearizable:
+		if !rep.IsLeader() {
+			s.forwardRequest(w, r, name, body)
+			return
+		}
+		err = rep.WaitLinearizable(ctx)
+	case wire.ConsistencyStale:
+	default:
+		err = wire.BadRequest("consistency is %q, must be %s or %s", consistency, wire.ConsistencyLinearizable, wire.ConsistencyStale)
+	}
+	if err != nil {
+		s.end(w, name, nil, err)
+		return
+	}
+	a, err := s.read(ctx, rep, q)
+	if err != nil {
+		s.end(w, name, nil, wire.Refused(err))
+		return
+	}
+	s.end(w, name, newResponse(s.cfg.ID, a), nil)
+}
+
+// limits is GET /v1/limits: the replicated configuration, as of everything that was acknowledged before.
+func (s *Server) limits(w http.ResponseWriter, r *http.Request) {
+	s.readLinearizable(w, r, "limits", func(m Machine) any { return m.Limits().Named() })
+}
+
+// canisterInterface is GET /v1/canisters/{canister}/interface.
+func (s *Server) canisterInterface(w http.ResponseWriter, r *http.Request) {
+	s.readLinearizable(w, r, "interface", func(m Machine) any {
+		name, _ := canisterName(m, r.PathValue("canister"))
+		did, _ := m.Interface(name)
+		return wire.InterfaceAnswer{Candid: did}
+	})
+}
+
+// readLinearizable answers with what the leader's state machine says once it has applied everything that was acknowledged before.
+func (s *Server) readLinearizable(w http.ResponseWriter, r *http.Request, name string, answer func(Machine) any) {
+	ctx := r.Context()
+	rep, err := s.backend.Serving()
+	if err != nil {
+		s.failCall(w, wire.Refused(err))
+		return
+	}
+	if !rep.IsLeader() {
+		s.forwardRequest(w, r, name, nil)
+		return
+	}
+	if err := rep.WaitLinearizable(ctx); err != nil {
+		s.failCall(w, err)
+		return
+	}
+	writeJSON(w, http.StatusOK, answer(rep.Machine()))
+}
+
+// read runs one query, when fewer than the most that may run do.
+func (s *Server) read(ctx context.Context, rep Replica, q fsm.Query) (wire.Answer, error) {
+	select {
+	case s.queries <- struct{}{}:
+		defer func() { <-s.queries }()
+	case <-ctx.Done():
+		return wire.Answer{}, fmt.Errorf("wait for other queries: %w", ctx.Err())
+	}
+	q.Canister, _ = canisterName(rep.Machine(), q.Canister)
+	return rep.Query(q)
+}

@@ -1,0 +1,257 @@
+package httpapi
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"io"
+	"net/http"
+	"os"
+	"strconv"
+	"time"
+
+	"github.com/lockstep-raft/lockstep/canister"
+	"github.com/lockstep-raft/lockstep/fsm"
+	"github.com/lockstep-raft/lockstep/internal/plaintext"
+	"github.com/lockstep-raft/lockstep/node/internal/wire"
+)
+
+// hasModule reports whether a message of a kind brings a module.
+func hasModule(kind fsm.Kind) bool {
+	return kind == fsm.KindInstall || kind == fsm.KindUpgrade || kind == fsm.KindReinstall
+}
+
+func parseMessage(r *http.Request, kind fsm.Kind, body []byte) (fsm.Message, error) {
+	msg := fsm.Message{Kind: kind, Canister: r.PathValue("canister"), Method: r.PathValue("method")}
+	var err error
+	if msg.Caller, err = headerPrincipal(r); err != nil {
+		return msg, err
+	}
+	session, err := headerNumber(r, wire.HeaderSession)
+	sequence, sequenceErr := headerNumber(r, wire.HeaderSequence)
+	if err := errors.Join(err, sequenceErr); err != nil {
+		return msg, err
+	}
+	msg.Session, msg.Sequence = fsm.SessionID(session), sequence
+	if session == 0 && sequence != 0 {
+		return msg, wire.BadRequest("%s is set without %s", wire.HeaderSequence, wire.HeaderSession)
+	}
+	switch {
+	case hasModule(kind):
+		msg.Module, msg.Arg = body, argument(r)
+	case kind == fsm.KindLimits:
+		if msg.Arg, err = plainLimits(body); err != nil {
+			return msg, err
+		}
+	case kind == fsm.KindUpdate:
+		msg.Arg = body
+	}
+	if kind == fsm.KindUpgrade {
+		if err := parseUpgrade(r, &msg); err != nil {
+			return msg, err
+		}
+	}
+	if err := msg.Validate(); err != nil {
+		return msg, wire.BadRequest("%w", err)
+	}
+	return msg, nil
+}
+
+// parseUpgrade reads ?skip_pre_upgrade=true and ?wasm_memory=keep or replace.
+func parseUpgrade(r *http.Request, msg *fsm.Message) error {
+	values := r.URL.Query()
+	if text := values.Get("skip_pre_upgrade"); text != "" {
+		var err error
+		if msg.SkipPreUpgrade, err = strconv.ParseBool(text); err != nil {
+			return wire.BadRequest("skip_pre_upgrade is %q, must be true or false", text)
+		}
+	}
+	var err error
+	if msg.Memory, err = canister.ParseMemoryPersistence(values.Get("wasm_memory")); err != nil {
+		return wire.BadRequest("wasm_memory: %w", err)
+	}
+	return nil
+}
+
+// headerPrincipal is the principal that the client says it is; nil where it says nothing.
+func headerPrincipal(r *http.Request) ([]byte, error) {
+	text := r.Header.Get(wire.HeaderCaller)
+	if text == "" {
+		return nil, nil
+	}
+	caller, err := fsm.ParseCaller(text)
+	if err != nil {
+		return nil, wire.BadRequest("header %s: %w", wire.HeaderCaller, err)
+	}
+	return caller, nil
+}
+
+func headerNumber(r *http.Request, name string) (uint64, error) {
+	text := r.Header.Get(name)
+	if text == "" {
+		return 0, nil
+	}
+	n, err := strconv.ParseUint(text, 10, 64)
+	if err != nil {
+		return 0, wire.BadRequest("header %s is %q, must be a number", name, text)
+	}
+	return n, nil
+}
+
+// argument is an argument that does not come as the body.
+func argument(r *http.Request) []byte {
+	if arg := r.URL.Query().Get("arg"); arg != "" {
+		return []byte(arg)
+	}
+	return []byte(r.Header.Get(wire.HeaderArg))
+}
+
+const (
+	// stallTimeout is how long the next byte of a request's body is waited for.
+	stallTimeout = 10 * time.Second
+	// InitialBodyBytes is the memory for a body of which nothing has come.
+	InitialBodyBytes = 4 << 10
+)
+
+// upload is a request's body in memory. It takes from the server's budget what it holds, not what its sender announces.
+type upload struct {
+	server *Server
+	data   []byte
+}
+
+// body reads a request's body of at most limit bytes. release gives its memory back to the budget of the server.
+func (s *Server) body(w http.ResponseWriter, r *http.Request, limit uint64) (data []byte, release func(), err error) {
+	if err := plainBody(r); err != nil {
+		return nil, nil, err
+	}
+	if r.ContentLength > int64(limit) {
+		return nil, nil, &wire.StatusError{Code: http.StatusRequestEntityTooLarge, Err: fmt.Errorf("body has %d bytes, at most %d are allowed", r.ContentLength, limit)}
+	}
+	u := &upload{server: s}
+	if err := u.receive(w, r, limit); err != nil {
+		u.release()
+		return nil, nil, bodyError(err, limit)
+	}
+	return u.data, u.release, nil
+}
+
+// plainBody refuses a body that is packed.
+func plainBody(r *http.Request) error {
+	if e := r.Header.Get("Content-Encoding"); e != "" && e != "identity" {
+		return &wire.StatusError{Code: http.StatusUnsupportedMediaType, Err: fmt.Errorf("the body has the Content-Encoding %q: send it as it is", e)}
+	}
+	return nil
+}
+
+// BytesHeld returns the size of the request bodies in memory.
+func (s *Server) BytesHeld() int64 { return s.held.Load() }
+
+// Hold takes bytes from the budget for requests in memory.
+func (s *Server) Hold(bytes int) error {
+	if held := s.held.Add(int64(bytes)); held > int64(s.cfg.QueueBytes) {
+		return &wire.StatusError{Code: http.StatusTooManyRequests, Err: fmt.Errorf("%w: requests of %d bytes are being read", wire.ErrBusy, s.held.Add(-int64(bytes)))}
+	}
+	return nil
+}
+
+// Free returns bytes to the budget.
+func (s *Server) Free(bytes int) { s.held.Add(-int64(bytes)) }
+
+// receive reads to the end of the body. Each of its reads has stallTimeout, and all together have the request's time.
+func (u *upload) receive(w http.ResponseWriter, r *http.Request, limit uint64) error {
+	most := int(limit) + 1 // room for one byte more shows the end
+	if r.ContentLength >= 0 {
+		most = int(r.ContentLength) + 1
+	}
+	from, connection := http.MaxBytesReader(w, r.Body, int64(limit)), http.NewResponseController(w)
+	for {
+		if err := u.grow(most); err != nil {
+			return err
+		}
+		deadline := time.Now().Add(stallTimeout)
+		if end, set := r.Context().Deadline(); set && end.Before(deadline) {
+			deadline = end
+		}
+		if r.ContentLength != 0 {
+			_ = connection.SetReadDeadline(deadline)
+		}
+		n, err := from.Read(u.data[len(u.data):cap(u.data)])
+		u.data = u.data[:len(u.data)+n]
+		if errors.Is(err, io.EOF) {
+			_ = connection.SetReadDeadline(time.Time{})
+			return nil
+		}
+		if err != nil {
+			return err
+		}
+	}
+}
+
+// grow makes room for more, up to most bytes, where there is none.
+func (u *upload) grow(most int) error {
+	have := cap(u.data)
+	if len(u.data) < have {
+		return nil
+	}
+	room := min(max(2*have, InitialBodyBytes), most)
+	if err := u.server.Hold(room - have); err != nil {
+		return err
+	}
+	u.data = append(make([]byte, 0, room), u.data...)
+	return nil
+}
+
+func (u *upload) release() { u.server.Free(cap(u.data)) }
+
+// bodyError says why a body could not be read.
+func bodyError(err error, limit uint64) error {
+	var told *wire.StatusError
+	var long *http.MaxBytesError
+	switch {
+	case errors.As(err, &told):
+		return err
+	case errors.As(err, &long):
+		return &wire.StatusError{Code: http.StatusRequestEntityTooLarge, Err: fmt.Errorf("body has more than %d bytes, which is what is allowed", limit)}
+	case errors.Is(err, os.ErrDeadlineExceeded):
+		return &wire.StatusError{Code: http.StatusRequestTimeout, Err: fmt.Errorf("the body did not come in time: no byte for %v, or not all within the request's time: send it again", stallTimeout)}
+	}
+	return &wire.StatusError{Code: http.StatusBadRequest, Err: fmt.Errorf("read body: %w", err)}
+}
+
+// plainLimits writes NAME=NUMBER for changes of limits such as MemoryBytes=1GiB. Replicas agree on plain numbers; what is none is left to them
+// to refuse.
+func plainLimits(changes []byte) ([]byte, error) {
+	text, err := plaintext.Decode(changes)
+	if err != nil {
+		return nil, wire.BadRequest("limits: %w", err)
+	}
+	return []byte(fsm.ExpandUnits(string(text))), nil
+}
+
+// timed bounds each request by the time that its client has for it, which the header Lockstep-Timeout says, or by Config.RequestTimeout.
+func (s *Server) timed(next http.Handler) http.Handler {
+	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+		if r.URL.Path == wire.StreamPath && r.Method == http.MethodPost { // each of its messages has a time of its own
+			next.ServeHTTP(w, r)
+			return
+		}
+		limit, err := requestTime(r, s.cfg.RequestTimeout)
+		if err != nil {
+			s.failCall(w, err)
+			return
+		}
+		start := time.Now()
+		ctx, cancel := context.WithDeadline(r.Context(), start.Add(limit))
+		defer cancel()
+		connection := http.NewResponseController(w)
+		if r.ContentLength != 0 {
+			_ = connection.SetReadDeadline(start.Add(stallTimeout)) // a test's recorder has none
+		}
+		_ = connection.SetWriteDeadline(start.Add(2*limit + wire.HeadTimeout))
+		next.ServeHTTP(w, r.WithContext(ctx))
+	})
+}
+
+func requestTime(r *http.Request, usual time.Duration) (time.Duration, error) {
+	return wire.ParseTimeout("header "+wire.HeaderTimeout, r.Header.Get(wire.HeaderTimeout), usual)
+}

@@ -1,0 +1,97 @@
+package httpapi
+
+import (
+	"encoding/hex"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"net/http"
+	"unicode"
+	"unicode/utf8"
+
+	"github.com/lockstep-raft/lockstep/internal/hostlimit"
+	"github.com/lockstep-raft/lockstep/node/internal/wire"
+)
+
+// end answers a request and counts it.
+func (s *Server) end(w http.ResponseWriter, name string, response *wire.Response, err error) {
+	if s.count(name, err); err != nil {
+		s.failCall(w, err)
+		return
+	}
+	writeJSON(w, http.StatusOK, response)
+}
+
+// count notes how a request has ended.
+func (s *Server) count(name string, err error) {
+	how := "done"
+	if err != nil {
+		_, err = explain(err)
+		how = wire.OutcomeOf(err).String()
+	}
+	s.cfg.Metrics.Requests.WithLabelValues(name, how).Inc()
+}
+
+// fail answers a call that has no result. Where a leader is known it is named.
+func (s *Server) fail(w http.ResponseWriter, code int, err error) {
+	answer := wire.Failure{Error: hostlimit.Explain(err).Error(), Outcome: wire.OutcomeOf(err)}
+	if code == http.StatusServiceUnavailable || code == http.StatusTooManyRequests {
+		w.Header().Set("Retry-After", "1")
+		if r := s.backend.Current(); r != nil && !errors.Is(err, wire.ErrSilent) {
+			leader := r.Leader()
+			peer, _ := s.backend.Peer(leader)
+			answer.Leader, answer.LeaderHTTP = leader, peer.HTTP
+		}
+	}
+	writeJSON(w, code, answer)
+}
+
+// failCall answers a failed call.
+func (s *Server) failCall(w http.ResponseWriter, err error) {
+	code, err := explain(err)
+	s.fail(w, code, err)
+}
+
+// explain gives the HTTP status that a failed call's reason asks for, and the error as the client is told it.
+func explain(err error) (code int, told error) {
+	var body *wire.StatusError
+	switch {
+	case errors.As(err, &body):
+		return body.Code, wire.Refused(err)
+	case wire.OutcomeOf(err) == wire.OutcomeUnknown:
+		return http.StatusGatewayTimeout, fmt.Errorf("%w; the message may have run or may still run: send it again in a session with the same sequence number to find out", err)
+	case errors.Is(err, wire.ErrBusy):
+		return http.StatusTooManyRequests, err
+	}
+	return http.StatusServiceUnavailable, err
+}
+
+func writeJSON(w http.ResponseWriter, code int, body any) {
+	w.Header().Set("Content-Type", "application/json")
+	w.WriteHeader(code)
+	_ = json.NewEncoder(w).Encode(body) // a client that has left is told nothing
+}
+
+func newResponse(node string, a wire.Answer) *wire.Response {
+	r := &wire.Response{Status: a.Status, Reply: a.Reply, RejectCode: a.RejectCode, Text: a.Text, Fuel: a.Fuel,
+		Round: uint64(a.Round), Index: a.Index, Root: hex.EncodeToString(a.Root[:]), Time: a.Time, Node: node}
+	if r.Reply == nil {
+		r.Reply = []byte{}
+	}
+	if printable(a.Reply) {
+		r.ReplyText = string(a.Reply)
+	}
+	return r
+}
+
+func printable(text []byte) bool {
+	if !utf8.Valid(text) {
+		return false
+	}
+	for _, r := range string(text) {
+		if !unicode.IsPrint(r) && r != '\n' && r != '\t' {
+			return false
+		}
+	}
+	return true
+}

@@ -1,0 +1,224 @@
+package httpapi
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"log"
+	"log/slog"
+	"net"
+	"net/http"
+	"runtime"
+	"strconv"
+	"strings"
+	"sync"
+	"sync/atomic"
+	"time"
+
+	"github.com/prometheus/client_golang/prometheus/promhttp"
+
+	"github.com/lockstep-raft/lockstep/fsm"
+	"github.com/lockstep-raft/lockstep/internal/access"
+	"github.com/lockstep-raft/lockstep/internal/hostlimit"
+	"github.com/lockstep-raft/lockstep/node/internal/telemetry"
+	"github.com/lockstep-raft/lockstep/node/internal/wire"
+)
+
+// Limits of the client port that no configuration changes.
+const (
+	maxHeaderBytes    = 64 << 10
+	drainTimeout      = 5 * time.Second
+	defaultRootsLimit = 1000
+	maxRootsLimit     = 10_000
+)
+
+// Config holds the settings and the dependencies of a server.
+type Config struct {
+	// These fields are those of node.Config, with defaults applied.
+	ID, ClusterID                                           string
+	HTTPAddr                                                string
+	Peers                                                   []wire.Peer
+	AllowHosts                                              []string
+	TokensFile                                              string
+	QueueBytes                                              int
+	ElectionTimeout, RequestTimeout, PeerTimeout, StopGrace time.Duration
+
+	Keys    *access.Keys // nil without TLS
+	Logger  *slog.Logger
+	Logs    *telemetry.LogBuffer
+	Metrics *telemetry.Metrics
+}
+
+// Server is the client port.
+type Server struct {
+	cfg        Config
+	backend    Backend
+	listener   net.Listener
+	http       *http.Server
+	peerClient *http.Client
+	serving    sync.WaitGroup
+	// stop ends life, and with it the context of every request.
+	lifetime context.Context
+	stop     context.CancelFunc
+	// queries holds a token for each query that may run at a time.
+	queries chan struct{}
+	// held are the bytes of request bodies in memory.
+	held atomic.Int64
+	// holds are the states that clients read.
+	holds holds
+}
+
+func Listen(cfg Config, backend Backend) (*Server, error) {
+	host, port, err := net.SplitHostPort(cfg.HTTPAddr)
+	if err != nil {
+		return nil, err
+	}
+	if host == "" {
+		host = "127.0.0.1"
+	}
+	listener, err := net.Listen("tcp", net.JoinHostPort(host, port))
+	if err != nil {
+		return nil, err
+	}
+	ctx, stop := context.WithCancel(context.Background())
+	s := &Server{cfg: cfg, backend: backend, listener: listener, lifetime: ctx, stop: stop, queries: make(chan struct{}, 4*runtime.GOMAXPROCS(0)),
+		peerClient: &http.Client{Transport: &http.Transport{MaxIdleConnsPerHost: 256, IdleConnTimeout: wire.IdleTimeout,
+			DialContext: (&net.Dialer{Timeout: cfg.PeerTimeout}).DialContext}}}
+	s.http = &http.Server{BaseContext: func(net.Listener) context.Context { return ctx }, Handler: s.guarded(s.timed(s.routes())), MaxHeaderBytes: maxHeaderBytes, ReadHeaderTimeout: wire.HeadTimeout,
+		IdleTimeout: wire.IdleTimeout, WriteTimeout: wire.HeadTimeout, // timed gives each request its own
+		ErrorLog: log.New(httpLog{cfg.Logger}, "", 0)}
+	closeUnusedAtShutdown(s.http)
+	s.secure(ctx)
+	return s, nil
+}
+
+func (s *Server) Start() {
+	s.serving.Go(func() {
+		if err := s.http.Serve(s.listener); !errors.Is(err, http.ErrServerClosed) {
+			s.cfg.Logger.Error("client port stopped", "err", err)
+		}
+	})
+}
+
+func (s *Server) Addr() string { return s.listener.Addr().String() }
+
+// Close ends the requests under way, whose messages have all been answered, and waits until they have told their clients.
+func (s *Server) Close() error {
+	ctx, cancel := context.WithTimeout(context.Background(), min(drainTimeout, cmp.Or(s.cfg.StopGrace, drainTimeout)))
+	defer cancel()
+	s.stop()
+	err := s.http.Shutdown(ctx)
+	if errors.Is(err, context.DeadlineExceeded) {
+		err = nil // a client that neither sends nor reads is cut off
+		s.http.Close()
+	}
+	s.serving.Wait()
+	s.holds.close()
+	s.peerClient.CloseIdleConnections()
+	return err
+}
+
+// routes is the client protocol. A path that is asked with a wrong method, and a path that is not there, get an answer that
+// says what is.
+func (s *Server) routes() *http.ServeMux {
+	mux := http.NewServeMux()
+	add := func(path string, methods map[string]http.HandlerFunc) {
+		var allowed string
+		for method, handler := range methods {
+			mux.HandleFunc(method+" "+path, handler)
+		}
+		for _, method := range []string{http.MethodGet, http.MethodPost, http.MethodDelete} {
+			if methods[method] != nil {
+				allowed += ", " + method
+			}
+		}
+		mux.HandleFunc(path, s.wrongMethod(allowed[2:]))
+	}
+	add("/v1/canisters/{canister}", map[string]http.HandlerFunc{"POST": s.install, "DELETE": s.deleteCanister})
+	add("/v1/canisters/{canister}/stop", map[string]http.HandlerFunc{"POST": s.stopCanister})
+	add("/v1/canisters/{canister}/start", map[string]http.HandlerFunc{"POST": s.startCanister})
+	add("/v1/canisters/{canister}/update/{method}", map[string]http.HandlerFunc{"POST": s.update})
+	mux.HandleFunc("POST /v1/canisters/"+fsm.ManagementCanister+"/update/{method}", s.manage)
+	add("/v1/canisters/{canister}/query/{method}", map[string]http.HandlerFunc{"POST": s.query, "GET": s.query})
+	add("/v1/canisters/{canister}/interface", map[string]http.HandlerFunc{"GET": s.canisterInterface})
+	add("/v1/canisters/{canister}/limits", map[string]http.HandlerFunc{"POST": s.setLimits})
+	add("/v1/limits", map[string]http.HandlerFunc{"GET": s.limits, "POST": s.setLimits})
+	add("/v1/modules", map[string]http.HandlerFunc{"POST": s.compile})
+	add(wire.StreamPath, map[string]http.HandlerFunc{"POST": s.messages})
+	add("/v1/sessions", map[string]http.HandlerFunc{"POST": s.openSession})
+	add("/v1/status", map[string]http.HandlerFunc{"GET": s.status})
+	add("/v1/members", map[string]http.HandlerFunc{"GET": s.members, "POST": s.changeMembers})
+	add("/v1/audit", map[string]http.HandlerFunc{"POST": s.audit})
+	add("/v1/roots", map[string]http.HandlerFunc{"GET": s.roots})
+	add("/v1/states", map[string]http.HandlerFunc{"POST": s.holdState})
+	add("/v1/states/{state}", map[string]http.HandlerFunc{"DELETE": s.dropState})
+	add("/v1/states/{state}/read", map[string]http.HandlerFunc{"POST": s.readState})
+	add("/v1/logs", map[string]http.HandlerFunc{"GET": s.logs})
+	add("/v1/traces/{id}", map[string]http.HandlerFunc{"POST": s.trace})
+	add("/v1/backup", map[string]http.HandlerFunc{"GET": s.backup})
+	add("/metrics", map[string]http.HandlerFunc{"GET": promhttp.HandlerFor(s.cfg.Metrics.Registry, promhttp.HandlerOpts{}).ServeHTTP})
+	add("/v1/cluster", map[string]http.HandlerFunc{"GET": s.cluster})
+	add("/help", map[string]http.HandlerFunc{"GET": s.help})
+	add("/{$}", map[string]http.HandlerFunc{"GET": s.home})
+	mux.HandleFunc("/", func(w http.ResponseWriter, r *http.Request) {
+		s.fail(w, http.StatusNotFound, wire.Refused(fmt.Errorf("there is nothing at %s: GET / lists what there is", r.URL.Path)))
+	})
+	return mux
+}
+
+func (s *Server) wrongMethod(allowed string) http.HandlerFunc {
+	return func(w http.ResponseWriter, r *http.Request) {
+		w.Header().Set("Allow", allowed)
+		s.fail(w, http.StatusMethodNotAllowed, wire.Refused(fmt.Errorf("%s does not take %s: use %s; GET / lists what there is", r.URL.Path, r.Method, allowed)))
+	}
+}
+
+func (s *Server) status(w http.ResponseWriter, _ *http.Request) {
+	writeJSON(w, http.StatusOK, s.backend.Status())
+}
+
+func (s *Server) roots(w http.ResponseWriter, r *http.Request) {
+	from, err := queryNumber(r, "from", numbers{absent: 1, low: 1, high: 1 << 63})
+	limit, limitErr := queryNumber(r, "max", numbers{absent: defaultRootsLimit, low: 1, high: maxRootsLimit})
+	if err := errors.Join(err, limitErr); err != nil {
+		s.fail(w, http.StatusBadRequest, wire.Refused(err))
+		return
+	}
+	m := s.backend.Machine()
+	if m == nil {
+		_, err := s.backend.Serving()
+		s.fail(w, http.StatusServiceUnavailable, wire.Refused(fmt.Errorf("no roots are at hand: %w", err)))
+		return
+	}
+	state := s.backend.State()
+	writeJSON(w, http.StatusOK, wire.RootsReport{Node: s.cfg.ID, State: state, Roots: wire.RootReports(m.Roots(fsm.RoundNumber(from), int(limit)))})
+}
+
+// numbers are what a parameter may be, and what it is when it is absent.
+type numbers struct{ absent, low, high uint64 }
+
+func queryNumber(r *http.Request, name string, may numbers) (uint64, error) {
+	text := r.URL.Query().Get(name)
+	if text == "" {
+		return may.absent, nil
+	}
+	n, err := strconv.ParseUint(text, 10, 64)
+	if err != nil || n < may.low || n > may.high {
+		return 0, fmt.Errorf("%s is %q, must be a number from %d to %d", name, text, may.low, may.high)
+	}
+	return n, nil
+}
+
+// httpLog receives the errors of the HTTP server. Most are the fault of a client and only help debugging. A limit of
+// the host, such as that on open files, keeps all new clients out and is a warning.
+type httpLog struct{ to *slog.Logger }
+
+func (l httpLog) Write(line []byte) (int, error) {
+	if text := strings.TrimSpace(string(line)); hostlimit.Advice(text) != "" {
+		l.to.Warn(text)
+	} else {
+		l.to.Debug(text)
+	}
+	return len(line), nil
+}

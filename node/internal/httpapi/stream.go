@@ -1,0 +1,253 @@
+package httpapi
+
+import (
+	"bufio"
+	"bytes"
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"io"
+	"net/http"
+	"sync"
+	"sync/atomic"
+	"syscall"
+	"time"
+
+	"github.com/lockstep-raft/lockstep/fsm"
+	"github.com/lockstep-raft/lockstep/internal/hostlimit"
+	"github.com/lockstep-raft/lockstep/internal/outbox"
+	"github.com/lockstep-raft/lockstep/internal/plaintext"
+	"github.com/lockstep-raft/lockstep/node/internal/telemetry"
+	"github.com/lockstep-raft/lockstep/node/internal/wire"
+)
+
+// streamQueries bounds the replies to a stream's queries that are in memory, besides those in its outbox.
+const streamQueries = 8
+
+// stream is one request to /v1/messages on the leader. Its updates enter rounds in the order of their lines.
+type stream struct {
+	*Server
+	ctx context.Context // ends when the client is gone, or the node stops
+	out *outbox.Box
+	// caller and usual are what the request's headers say, for lines that say nothing.
+	caller         string
+	defaultTimeout time.Duration
+
+	// Each message is waited for by a worker. There are at most wire.StreamWindow, and they stay for later messages: their stacks have grown.
+	jobs    chan func()
+	workers sync.WaitGroup
+	started int
+	reading chan struct{} // holds a token for each query that runs
+	// encoding holds a token while a large reply waits for the outbox. Its line is several times as large.
+	encoding chan struct{}
+
+	// bytes are those of the messages without an outcome. freed holds a token when they have become fewer.
+	bytes atomic.Int64
+	freed chan struct{}
+
+	replies *replyWindow
+}
+
+// messages is POST /v1/messages.
+func (s *Server) messages(w http.ResponseWriter, r *http.Request) {
+	w.Header().Set("Connection", "close") // or a refusal would wait for the end of the body
+	usual, err := requestTime(r, s.cfg.RequestTimeout)
+	if err := cmp.Or(err, plainBody(r), sessionless(r)); err != nil {
+		s.failCall(w, err)
+		return
+	}
+	ctx, cancel := context.WithCancel(s.lifetime)
+	defer cancel()
+	if rep, err := s.backend.Serving(); err != nil {
+		s.failCall(w, wire.Refused(err))
+		return
+	} else if !rep.IsLeader() {
+		s.forwardStream(ctx, w, r)
+		return
+	}
+	client := newDuplex(ctx, w, r)
+	defer client.close()
+	st := &stream{Server: s, ctx: ctx, out: outbox.New(), caller: r.Header.Get(wire.HeaderCaller), defaultTimeout: usual,
+		replies: newReplyWindow(),
+		jobs:    make(chan func()), reading: make(chan struct{}, streamQueries), encoding: make(chan struct{}, 1), freed: make(chan struct{}, 1)}
+	var reader sync.WaitGroup
+	reader.Go(func() { st.serve(client, cancel) })
+	if _, err := io.Copy(client, st.out); err == nil { // a client that has left is told nothing
+		client.linger()
+	}
+	cancel()
+	_ = st.out.Close()
+	reader.Wait()
+}
+
+// sessionless refuses headers that can name one message only.
+func sessionless(r *http.Request) error {
+	if r.Header.Get(wire.HeaderSession)+r.Header.Get(wire.HeaderSequence) != "" {
+		return wire.BadRequest("a stream takes session and sequence in each line, not as headers")
+	}
+	return nil
+}
+
+// serve takes lines until there are no more, or none may be taken. It closes the outbox behind the last outcome.
+func (st *stream) serve(client io.Reader, giveUp func()) {
+	defer st.out.Close()
+	err := st.takeAll(client)
+	if errors.Is(err, io.ErrUnexpectedEOF) || errors.Is(err, syscall.ECONNRESET) {
+		giveUp()
+	}
+	close(st.jobs)
+	st.workers.Wait()
+	if errors.Is(err, bufio.ErrTooLong) {
+		err = fmt.Errorf("a line has more than %d bytes: send such a message as a request of its own", wire.MaxLineBytes)
+	}
+	if err != nil {
+		_, _ = st.out.Write(wire.JSONLine(wire.EndLine{End: err.Error()}))
+	}
+}
+
+func (st *stream) takeAll(client io.Reader) error {
+	text, err := plaintext.NewReader(client)
+	if err != nil {
+		return err
+	}
+	lines := wire.ScanLines(text, wire.MaxLineBytes)
+	for number := uint64(1); lines.Scan() && lines.Err() == nil; number++ { // with an error, the line may be cut off
+		if bytes.IndexByte(lines.Bytes(), 0) >= 0 {
+			return wire.ErrWideLines
+		}
+		rep, err := st.backend.Serving()
+		if err == nil && !rep.IsLeader() {
+			err = wire.ErrNotLeader
+		}
+		if err != nil {
+			return err
+		}
+		line := &wire.MessageLine{ID: number, Caller: st.caller}
+		if err = line.Decode(lines.Bytes()); err == nil {
+			err = st.take(rep, line)
+		}
+		if err != nil {
+			st.answer(line, wire.Answer{}, err)
+		}
+	}
+	return lines.Err()
+}
+
+// take starts a message. Without an error, a worker answers it.
+func (st *stream) take(rep Replica, line *wire.MessageLine) error {
+	msg, limit, err := line.Message(st.defaultTimeout, rep.Machine().Limits().ArgBytes)
+	if err != nil {
+		return err
+	}
+	st.cfg.Metrics.Tracer.Received(&msg, "stream")
+	size := len(msg.Arg) + len(line.Text) + len(line.Canister) + len(line.Method)
+	if err := st.reserve(size); err != nil {
+		return err
+	}
+	share := st.replies.reserve(msg.Method)
+	ctx, cancel := context.WithTimeout(st.ctx, limit)
+	var p Ticket
+	if !line.Query {
+		if err = admit(ctx, rep, &msg); err == nil {
+			err = st.precompile(ctx, rep, &msg)
+		}
+		if err == nil {
+			p, err = rep.Enqueue(msg)
+		}
+	}
+	st.dispatch(func() {
+		defer st.release(size)
+		defer share.release()
+		defer cancel()
+		answer := func(a wire.Answer, err error) {
+			share.settle(&a)
+			st.answer(line, a, err)
+		}
+		switch {
+		case err != nil:
+			answer(wire.Answer{}, err)
+		case line.Query:
+			st.query(ctx, rep, fsm.Query{Canister: msg.Canister, Method: msg.Method, Arg: msg.Arg, Caller: msg.Caller}, answer)
+		default:
+			if p.EndsPending(ctx) { // its canister may be waiting for a later line
+				share.release()
+			}
+			answer(p.Wait(ctx))
+		}
+	})
+	return nil
+}
+
+// reserve waits until the window has room for a message's bytes, and takes them from the node's budget.
+func (st *stream) reserve(size int) error {
+	for st.bytes.Load() >= wire.StreamWindowBytes {
+		<-st.freed
+	}
+	err := st.Hold(size)
+	if err == nil {
+		st.bytes.Add(int64(size))
+	}
+	return err
+}
+
+func (st *stream) release(size int) {
+	st.Free(size)
+	st.bytes.Add(-int64(size))
+	select {
+	case st.freed <- struct{}{}:
+	default:
+	}
+}
+
+// dispatch gives a job to a worker, and waits for one if the window is full.
+func (st *stream) dispatch(job func()) {
+	select {
+	case st.jobs <- job:
+		return
+	default:
+	}
+	if st.started == wire.StreamWindow {
+		st.jobs <- job
+		return
+	}
+	st.started++
+	st.workers.Go(func() {
+		for more := true; more; job, more = <-st.jobs {
+			job()
+		}
+	})
+}
+
+func (st *stream) query(ctx context.Context, rep Replica, q fsm.Query, answer func(wire.Answer, error)) {
+	var a wire.Answer
+	err := rep.WaitLinearizable(ctx)
+	if err == nil {
+		st.reading <- struct{}{}
+		defer func() { <-st.reading }()
+		if a, err = st.read(ctx, rep, q); err != nil {
+			err = wire.Refused(err)
+		}
+	}
+	answer(a, err)
+}
+
+// answer writes a message's outcome, and counts it as a request.
+func (st *stream) answer(line *wire.MessageLine, a wire.Answer, err error) {
+	if len(a.Reply)+len(a.Text) > wire.StreamBuffer {
+		st.encoding <- struct{}{}
+		defer func() { <-st.encoding }()
+	}
+	name, out := "update", wire.OutcomeLine{ID: line.ID, Code: http.StatusOK}
+	if line.Query {
+		name = queryName
+	}
+	st.cfg.Metrics.Tracer.Answered(telemetry.MessageID{Session: fsm.SessionID(line.Session), Sequence: line.Sequence}, a.Round, err)
+	if st.count(name, err); err == nil {
+		out.Response = newResponse(st.cfg.ID, a)
+	} else {
+		out.Code, err = explain(err)
+		out.Error, out.Outcome = hostlimit.Explain(err).Error(), wire.OutcomeOf(err)
+	}
+	_, _ = st.out.Write(wire.JSONLine(&out)) // a client that has left is told nothing
+}

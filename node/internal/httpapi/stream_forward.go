@@ -1,0 +1,90 @@
+package httpapi
+
+import (
+	"bufio"
+	"bytes"
+	"context"
+	"errors"
+	"fmt"
+	"io"
+	"net/http"
+	"sync"
+	"time"
+
+	"github.com/lockstep-raft/lockstep/internal/outbox"
+	"github.com/lockstep-raft/lockstep/node/internal/wire"
+)
+
+// forwardStream connects a client's stream to the leader, byte for byte. If the leader's side breaks, so does the client's.
+func (s *Server) forwardStream(ctx context.Context, w http.ResponseWriter, r *http.Request) {
+	peer, err := s.leaderFor(r)
+	if err != nil {
+		s.failCall(w, wire.Refused(err))
+		return
+	}
+	ctx, done := s.whileLeading(ctx, peer)
+	defer done()
+	lines, outcomes, err := s.streamTo(ctx, peer, r)
+	if err != nil {
+		s.failCall(w, wire.Refused(fmt.Errorf("forward to the leader, node %s at %s: %w", peer.ID, peer.HTTP, err)))
+		return
+	}
+	defer outcomes.Close()
+	client := newDuplex(ctx, w, r)
+	var sender sync.WaitGroup
+	stopped := make(chan error, 1)
+	sender.Go(func() {
+		_, err := io.Copy(lines, client)
+		stopped <- err
+		_ = lines.Close()
+		client.linger()
+	})
+	ended, err := s.copyOutcomes(client, outcomes)
+	if err == nil && !ended && len(stopped) > 0 {
+		if why := <-stopped; why != nil { // the leader has taken it for the client's own end
+			_, err = client.Write(wire.JSONLine(wire.EndLine{End: why.Error()}))
+		}
+	}
+	if _ = lines.Close(); err != nil {
+		client.close()
+	}
+	defer time.AfterFunc(wire.QuietTime, client.close).Stop()
+	sender.Wait()
+	if err != nil {
+		panic(http.ErrAbortHandler) // the client must not take the answer for complete
+	}
+}
+
+// streamTo opens a stream to the leader with the headers of a client's request.
+func (s *Server) streamTo(ctx context.Context, leader wire.Peer, r *http.Request) (*outbox.Box, io.ReadCloser, error) {
+	request, err := requestTo(ctx, leader, http.MethodPost, wire.StreamPath, nil)
+	if err != nil {
+		return nil, nil, err
+	}
+	request.Header.Set(wire.HeaderForwarded, s.cfg.ID)
+	request.Header.Set(wire.HeaderCaller, r.Header.Get(wire.HeaderCaller))
+	request.Header.Set(wire.HeaderTimeout, r.Header.Get(wire.HeaderTimeout))
+	return wire.OpenStream(s.peerClient, request)
+}
+
+// copyOutcomes copies the leader's lines and counts them. ended says that the last one was an wire.EndLine.
+func (s *Server) copyOutcomes(client io.Writer, outcomes io.Reader) (ended bool, err error) {
+	from, to := bufio.NewReaderSize(outcomes, wire.StreamBuffer), bufio.NewWriterSize(client, wire.StreamBuffer)
+	for {
+		line, err := from.ReadBytes('\n')
+		if errors.Is(err, io.EOF) {
+			return ended, to.Flush()
+		} else if err != nil {
+			return false, errors.Join(err, to.Flush())
+		}
+		if ended = bytes.HasPrefix(line, []byte(`{"end"`)); !ended {
+			s.cfg.Metrics.Forwarded.Inc()
+		}
+		if _, err = to.Write(line); from.Buffered() == 0 {
+			err = to.Flush()
+		}
+		if err != nil {
+			return false, err
+		}
+	}
+}

@@ -1,0 +1,91 @@
+package httpapi
+
+import (
+	"sync"
+
+	"github.com/lockstep-raft/lockstep/node/internal/wire"
+)
+
+const (
+	// StreamReplyBytes bounds the replies of one stream: those that are expected, and those that wait for the client.
+	StreamReplyBytes = 64 << 20
+	// FirstReplyGuess is expected of a method that has not replied in this stream. It is the default ReplyBytes.
+	FirstReplyGuess = 2 << 20
+	// A smaller reply lowers the expectation by one part in replyDecay. A method with short replies thus has 32 lines
+	// under way at first, and wire.StreamWindow after about 900 replies.
+	replyDecay = 256
+	// maxGuesses bounds the methods that a stream remembers.
+	maxGuesses = 4096
+)
+
+// replyWindow holds a stream's lines back while their replies would take too much memory. Every replica has all replies
+// of a round in memory at once, and the leader keeps them until the client reads them. Their size is not known before
+// the round has run, so a line reserves the size of its method's largest recent reply.
+type replyWindow struct {
+	// mu guards the fields below.
+	mu      sync.Mutex
+	freed   sync.Cond
+	bytes   int
+	guesses map[string]int // by method
+}
+
+func newReplyWindow() *replyWindow {
+	w := &replyWindow{guesses: make(map[string]int)}
+	w.freed.L = &w.mu
+	return w
+}
+
+// replyShare is one line's part of a replyWindow.
+type replyShare struct {
+	window *replyWindow
+	method string
+	bytes  int
+}
+
+// reserve waits until the window has room. One goroutine calls it.
+func (w *replyWindow) reserve(method string) *replyShare {
+	w.mu.Lock()
+	defer w.mu.Unlock()
+	for w.bytes >= StreamReplyBytes {
+		w.freed.Wait()
+	}
+	s := &replyShare{window: w, method: method}
+	s.resizeLocked(w.guessLocked(method))
+	return s
+}
+
+func (w *replyWindow) guessLocked(method string) int {
+	if guess, ok := w.guesses[method]; ok {
+		return guess
+	}
+	return FirstReplyGuess
+}
+
+// settle replaces the expected size with that of the answer, and learns from it.
+func (s *replyShare) settle(a *wire.Answer) {
+	w, size := s.window, len(a.Reply)+len(a.Text)
+	w.mu.Lock()
+	defer w.mu.Unlock()
+	s.resizeLocked(size)
+	if a.Fuel == 0 { // the method did not run, and its name may have any length
+		return
+	}
+	guess := w.guessLocked(s.method)
+	if len(w.guesses) == maxGuesses {
+		clear(w.guesses)
+	}
+	w.guesses[s.method] = max(size, guess-guess/replyDecay)
+}
+
+// release returns the share's bytes to the window. The share may still be settled afterwards.
+func (s *replyShare) release() {
+	s.window.mu.Lock()
+	defer s.window.mu.Unlock()
+	s.resizeLocked(0)
+}
+
+func (s *replyShare) resizeLocked(bytes int) {
+	s.window.bytes += bytes - s.bytes
+	s.bytes = bytes
+	s.window.freed.Signal()
+}

@@ -1,0 +1,96 @@
+package httpapi
+
+import (
+	"cmp"
+	"encoding/binary"
+	"net/http"
+
+	"github.com/lockstep-raft/lockstep/fsm"
+	"github.com/lockstep-raft/lockstep/node/internal/telemetry"
+	"github.com/lockstep-raft/lockstep/node/internal/wire"
+)
+
+// update is POST /v1/canisters/{canister}/update/{method}. The port accepts the message, the canister admits it, and the batcher puts
+// it into a round.
+func (s *Server) update(w http.ResponseWriter, r *http.Request) {
+	msg, in := s.accept(w, r, fsm.KindUpdate, "update")
+	if in == nil {
+		return
+	}
+	defer in.release()
+	ctx := r.Context()
+	var a wire.Answer
+	err := admit(ctx, in.replica, &msg)
+	if err == nil {
+		a, err = in.replica.Submit(ctx, msg)
+	}
+	in.answer(newResponse(s.cfg.ID, a), err)
+}
+
+// openSession is POST /v1/sessions.
+func (s *Server) openSession(w http.ResponseWriter, r *http.Request) {
+	msg, in := s.accept(w, r, fsm.KindOpenSession, "session")
+	if in == nil {
+		return
+	}
+	defer in.release()
+	ctx := r.Context()
+	var a wire.Answer
+	err := in.replica.AwaitBootstrap(ctx)
+	if err == nil {
+		a, err = in.replica.Submit(ctx, msg)
+	}
+	response := newResponse(s.cfg.ID, a)
+	if len(a.Reply) == 8 {
+		response.Session = binary.BigEndian.Uint64(a.Reply)
+	}
+	in.answer(response, err)
+}
+
+// accepted is a request that the leader has read and must answer.
+type accepted struct {
+	server  *Server
+	replica Replica
+	id      telemetry.MessageID
+	client  http.ResponseWriter
+	name    string // what the metrics count it as
+	release func() // gives the body's memory back
+}
+
+// accept reads the message of a request. in is nil if the request has had its answer: it was wrong, or was passed on to the leader.
+func (s *Server) accept(w http.ResponseWriter, r *http.Request, kind fsm.Kind, name string) (msg fsm.Message, in *accepted) {
+	rep, err := s.backend.Serving()
+	if err != nil {
+		s.end(w, name, nil, wire.Refused(err))
+		return msg, nil
+	}
+	limit := rep.Machine().Limits().ArgBytes
+	if hasModule(kind) {
+		limit = rep.Machine().Limits().ModuleBytes
+	} else if kind == fsm.KindLimits {
+		limit = max(limit, fsm.MinLimitsBytes)
+	}
+	body, release, err := s.body(w, r, limit)
+	if err != nil {
+		s.end(w, name, nil, err)
+		return msg, nil
+	}
+	if msg, err = parseMessage(r, kind, body); err != nil {
+		release()
+		s.end(w, name, nil, err)
+		return msg, nil
+	}
+	s.cfg.Metrics.Tracer.Received(&msg, cmp.Or(r.Header.Get(wire.HeaderForwarded), r.RemoteAddr))
+	if !rep.IsLeader() {
+		defer release()
+		s.forwardRequest(w, r, name, body)
+		return msg, nil
+	}
+	return msg, &accepted{server: s, replica: rep, id: telemetry.MessageID{Session: msg.Session, Sequence: msg.Sequence}, client: w, name: name, release: release}
+}
+
+// answer ends the request with the error, or without one with the response.
+func (in *accepted) answer(response *wire.Response, err error) {
+	in.server.cfg.Metrics.Tracer.Answered(in.id, fsm.RoundNumber(response.Round), err)
+	in.server.end(in.client, in.name, response, err)
+}

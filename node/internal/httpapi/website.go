@@ -1,0 +1,274 @@
+package httpapi
+
+import (
+	"bytes"
+	"cmp"
+	_ "embed"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"maps"
+	"math/big"
+	"net/http"
+	"net/url"
+	"slices"
+	"strings"
+
+	"github.com/lockstep-raft/lockstep/canister/candid"
+	"github.com/lockstep-raft/lockstep/fsm"
+	"github.com/lockstep-raft/lockstep/internal/access"
+	"github.com/lockstep-raft/lockstep/node/internal/wire"
+)
+
+// A canister is a web site of its own at http://NAME.localhost:PORT, since browsers take every name below localhost for this machine. Its pages
+// must not reach the client protocol: what they send goes to the canister's http_request, whatever the path. With TLS the site is at
+// https://NAME.canister.localhost:PORT.
+
+//go:embed page.did
+var pageInterface string
+
+var pageRequest = func() []*candid.Type {
+	d, err := candid.Parse(pageInterface)
+	if err != nil {
+		panic(err) // a test reads it
+	}
+	return d.Methods["http_request"].Args
+}()
+
+// maxPageParts bounds the parts in which a canister gives a long answer, maxPageHeaders its headers.
+const (
+	maxPageParts   = 4096
+	maxPageHeaders = 1000
+)
+
+// site is the canister whose web site a host is; false if it is this node's own name.
+func (g *originGuard) site(r *http.Request) (name string, found bool) {
+	host := hostName(r.Host)
+	if name, found = strings.CutSuffix(host, access.SiteSuffix); !found || g.keys == nil {
+		name, found = strings.CutSuffix(host, ".localhost")
+	}
+	return name, found && !g.hosts[host]
+}
+
+// webPage serves a request to a canister's web site. api is the client protocol.
+func (s *Server) webPage(api http.Handler, name string, w http.ResponseWriter, r *http.Request) {
+	body, release, err := s.body(w, r, fsm.MaxArgBytes)
+	if err != nil {
+		s.failCall(w, err)
+		return
+	}
+	defer release()
+	arg, err := candid.Encode(pageRequestText(r, body), pageRequest)
+	if err != nil {
+		s.failCall(w, wire.BadRequest("request to canister %s: %w", name, err))
+		return
+	}
+	site := site{api, name, r}
+	page, err := site.ask("query/http_request", arg, false)
+	outcome := wire.OutcomeRefused
+	if err == nil && page.upgrade {
+		outcome = wire.OutcomeUnknown
+		page, err = site.ask("update/http_request_update", arg, false)
+	}
+	if _, denied := errors.AsType[*wire.StatusError](err); denied {
+		s.failCall(w, err)
+		return
+	}
+	if err != nil {
+		s.fail(w, http.StatusBadGateway, &wire.OutcomeError{Outcome: outcome, Err: err})
+		return
+	}
+	for _, h := range page.headers {
+		w.Header().Add(h[0], h[1])
+	}
+	w.WriteHeader(page.status)
+	_, _ = w.Write(page.body) // a browser that has left is told nothing
+	method := page.next
+	for n := 0; method != "" && page.token != nil; n++ {
+		if n == maxPageParts {
+			panic(http.ErrAbortHandler) // the browser must not take a part for the whole
+		}
+		if page, err = site.ask("query/"+url.PathEscape(method), page.token, true); err != nil {
+			panic(http.ErrAbortHandler)
+		}
+		_, _ = w.Write(page.body)
+	}
+}
+
+// pageRequestText is the argument of http_request.
+func pageRequestText(r *http.Request, body []byte) string {
+	var b strings.Builder
+	fmt.Fprintf(&b, "(record { method = %s; url = %s; headers = vec {", candidText(r.Method), candidText(r.URL.RequestURI()))
+	r.Header.Set("Host", r.Host)
+	for _, name := range slices.Sorted(maps.Keys(r.Header)) {
+		for _, value := range r.Header[name] {
+			fmt.Fprintf(&b, " record { %s; %s };", candidText(strings.ToLower(name)), candidText(value))
+		}
+	}
+	fmt.Fprintf(&b, " }; body = blob %s; certificate_version = opt 2 })", candid.Quote(body))
+	return b.String()
+}
+
+// candidText is a text in Candid, without what no text can have.
+func candidText(text string) string { return candid.Quote([]byte(strings.ToValidUTF8(text, "\uFFFD"))) }
+
+// site asks one canister on behalf of a browser.
+type site struct {
+	api     http.Handler
+	name    string
+	request *http.Request
+}
+
+// page is what a canister answers. next is the method that gives more of the body for token.
+type page struct {
+	status  int
+	upgrade bool
+	headers [][2]string
+	body    []byte
+	next    string
+	token   []byte
+}
+
+// ask sends one call through the client protocol, as any client would, so that a follower passes it on.
+func (s site) ask(call string, arg []byte, more bool) (page, error) {
+	path := "/v1/canisters/" + url.PathEscape(s.name) + "/" + call
+	r, err := http.NewRequestWithContext(s.request.Context(), http.MethodPost, "http://"+hostBetweenNodes+path, bytes.NewReader(arg))
+	if err != nil {
+		return page{}, err
+	}
+	answer := &responseBuffer{header: http.Header{}}
+	s.api.ServeHTTP(answer, r)
+	var response struct {
+		wire.Response
+		Error string `json:"error"`
+	}
+	if err := json.Unmarshal(answer.body.Bytes(), &response); err != nil {
+		return page{}, fmt.Errorf("canister %s: %w", s.name, err)
+	}
+	if answer.code == http.StatusForbidden {
+		return page{}, &wire.StatusError{Code: answer.code, Err: errors.New(response.Error)}
+	}
+	if response.Status != fsm.StatusReplied {
+		return page{}, fmt.Errorf("canister %s, %s: %s", s.name, call, cmp.Or(response.Error, response.Text))
+	}
+	p, err := readPage(response.Reply, more)
+	if err != nil {
+		return page{}, fmt.Errorf("canister %s, reply of %s: %w", s.name, call, err)
+	}
+	return p, nil
+}
+
+// responseBuffer keeps an answer of the client protocol.
+type responseBuffer struct {
+	code   int
+	header http.Header
+	body   bytes.Buffer
+}
+
+func (k *responseBuffer) Header() http.Header { return k.header }
+
+func (k *responseBuffer) WriteHeader(code int) { k.code = code }
+
+func (k *responseBuffer) Write(b []byte) (int, error) { return k.body.Write(b) }
+
+// recordReader reads a record field by field, until there is a fault.
+type recordReader struct {
+	record candid.Raw
+	err    error
+}
+
+func (p *recordReader) read(name string, part func(candid.Raw) error) {
+	if p.err != nil {
+		return
+	}
+	field, err := p.record.Field(name)
+	if err == nil {
+		err = part(field)
+	}
+	if err != nil {
+		p.err = fmt.Errorf("%s: %w", name, err)
+	}
+}
+
+// readPage reads the reply of http_request, or that of the method which gives more of a body: its record has a token itself.
+func readPage(reply []byte, more bool) (page page, err error) {
+	args, err := candid.Args(reply)
+	if err == nil && len(args) != 1 {
+		err = errors.New("it must be one record")
+	}
+	if err != nil {
+		return page, err
+	}
+	p := recordReader{record: args[0]}
+	p.read("body", func(f candid.Raw) (err error) { page.body, err = f.Blob(); return err })
+	if more {
+		p.read("token", page.readToken)
+		return page, p.err
+	}
+	p.read("status_code", func(f candid.Raw) error {
+		n, err := f.Nat()
+		if err == nil && (n.Cmp(big.NewInt(200)) < 0 || n.Cmp(big.NewInt(599)) > 0) {
+			err = fmt.Errorf("%v is not within 200 and 599", n)
+		}
+		if err == nil {
+			page.status = int(n.Int64())
+		}
+		return err
+	})
+	p.read("headers", page.readHeaders)
+	p.read("upgrade", func(f candid.Raw) error {
+		value, given, err := f.Opt()
+		if err == nil && given {
+			page.upgrade, err = value.Bool()
+		}
+		return err
+	})
+	p.read("streaming_strategy", page.readStrategy)
+	return page, p.err
+}
+
+func (p *page) readHeaders(f candid.Raw) error {
+	list, err := f.Vec(maxPageHeaders)
+	for _, h := range list {
+		var pair [2]string
+		for i := range pair {
+			item, itemErr := h.Item(uint32(i))
+			if err = errors.Join(err, itemErr); err == nil {
+				pair[i], err = item.Text()
+			}
+		}
+		if err != nil {
+			return err
+		}
+		if !slices.Contains(lengthHeaders, strings.ToLower(pair[0])) { // the server says itself how long the body is
+			p.headers = append(p.headers, pair)
+		}
+	}
+	return err
+}
+
+var lengthHeaders = []string{"content-length", "transfer-encoding", "connection"}
+
+// readStrategy reads variant { Callback : record { callback : func; token } }.
+func (p *page) readStrategy(f candid.Raw) error {
+	value, given, err := f.Opt()
+	if err != nil || !given {
+		return err
+	}
+	id, callback, err := value.Case()
+	if err != nil || id != candid.Hash("Callback") {
+		return cmp.Or(err, errors.New("must be Callback"))
+	}
+	inner := recordReader{record: callback}
+	inner.read("callback", func(f candid.Raw) (err error) { _, p.next, err = f.Func(); return err })
+	inner.read("token", p.readToken)
+	return inner.err
+}
+
+func (p *page) readToken(f candid.Raw) error {
+	value, given, err := f.Opt()
+	if err == nil && given {
+		p.token = value.Message()
+	}
+	return err
+}

@@ -1,0 +1,23 @@
+// Package membership decides which cluster a replica belongs to, and tracks and changes that cluster's members. Package roster holds the rules for a change; this package applies them to Raft. A [Manager] owns these parts:
+//
+//	identity.go          the cluster identity, which handshakes compare
+//	bootstrap.go         whether a new replica starts a cluster or joins one
+//	bootstrap_entry.go   the log entry that sets identity and rule set (fsm.Charter)
+//	view.go              keeps the PeerTable current, from the log, checkpoints and peers
+//	reconciler.go        carries out membership changes on the leader
+//
+// # Order of calls
+//
+//	New ► Intercept ► raftguard.Open ► Recover ► PrepareBootstrap ► Guards.Start ► Start
+//	StopBootstrap ► StopReconciler ► Guards.Shutdown ► Guards.Close ► Close
+//
+// # Invariants
+//
+//   - A replica that stores a client's message knows its cluster identity permanently, and ignores leaders and candidates without it.
+//   - A replica that knows that it has lost its data never bootstraps a cluster.
+//   - The intent of a change is in the log, so any leader can complete it.
+//
+// # Goroutines
+//
+// The reconciler runs until StopReconciler, and the bootstrap until the replica has a cluster or StopBootstrap. Their requests to peers end with the network; Close waits for them.
+package membership

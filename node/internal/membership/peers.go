@@ -1,0 +1,95 @@
+package membership
+
+import (
+	"fmt"
+	"strings"
+
+	"github.com/lockstep-raft/lockstep/node/internal/roster"
+	"github.com/lockstep-raft/lockstep/node/internal/wire"
+	"github.com/lockstep-raft/lockstep/raftguard"
+)
+
+// rosterStore is a Marker that keeps the members once they were changed, whatever becomes of log and checkpoints.
+type rosterStore interface {
+	Roster() []byte
+	KeepRoster([]byte) error
+}
+
+// PeerTable holds the current members and their addresses. It outlives restarts of the replica, and is safe for concurrent use.
+type PeerTable struct {
+	id         string
+	configured int // number of peers in the node's configuration
+	book       *roster.Book
+}
+
+// NewPeerTable returns the table of node id, filled with the configured peers.
+func NewPeerTable(id string, peers []wire.Peer) *PeerTable {
+	var members []roster.Member
+	for _, p := range peers {
+		members = append(members, roster.Member{ID: p.ID, Place: roster.Place{Raft: p.Raft, HTTP: p.HTTP}})
+	}
+	return &PeerTable{id: id, configured: len(peers), book: roster.NewBook(id, members)}
+}
+
+// Load replaces the configured peers with the roster that marker has stored, if any.
+func (t *PeerTable) Load(marker raftguard.Marker) error {
+	if keeper, ok := marker.(rosterStore); ok {
+		return t.book.Load(keeper.Roster())
+	}
+	return nil
+}
+
+// Roster returns the newest committed membership that this node knows.
+func (t *PeerTable) Roster() roster.Roster { return t.book.Roster() }
+
+// RaftAddr returns the address at which to dial a replica.
+func (t *PeerTable) RaftAddr(id string) string { return t.book.Dial(id) }
+
+// Members are those of now, with and without a vote.
+func (t *PeerTable) Members() (all []wire.Peer) {
+	for _, id := range t.book.Roster().Names() {
+		if p, ok := t.Peer(id); ok {
+			all = append(all, p)
+		}
+	}
+	return all
+}
+
+// Peer finds a member of now.
+func (t *PeerTable) Peer(id string) (wire.Peer, bool) {
+	book := t.book
+	if !book.Roster().Has(id) {
+		return wire.Peer{}, false
+	}
+	at := book.Place(id)
+	return wire.Peer{ID: id, Raft: at.Raft, HTTP: at.HTTP}, true
+}
+
+// Self is this node as it was started.
+func (t *PeerTable) Self() wire.Peer {
+	at := t.book.Place(t.id)
+	return wire.Peer{ID: t.id, Raft: at.Raft, HTTP: at.HTTP}
+}
+
+// Alone reports whether the replica knows of no other one that could send it the state.
+func (t *PeerTable) Alone() bool {
+	return t.configured == 1 && len(t.Members()) == 1 && t.Removal() == nil
+}
+
+// Removal says that the replica is no member any more; nil if it is one.
+func (t *PeerTable) Removal() error {
+	now := t.book.Roster()
+	if now.Has(t.id) {
+		return nil
+	}
+	return fmt.Errorf("the members are %s since log entry %d: stop this replica, or bring it back with cluster member add %s=%s",
+		strings.Join(now.Names(), ", "), now.Index, t.id, t.book.Place(t.id))
+}
+
+// VisibleState is a node's state as operators see it. The replica of a removed node runs on, so that it can be added again.
+func (t *PeerTable) VisibleState(s wire.State) wire.State {
+	if s == wire.StateRunning && t.Removal() != nil {
+		return wire.StateRemoved
+	}
+	return s
+}

@@ -1,0 +1,57 @@
+package membership
+
+import (
+	"errors"
+
+	"github.com/hashicorp/raft"
+
+	"github.com/lockstep-raft/lockstep/node/link"
+	"github.com/lockstep-raft/lockstep/raftguard"
+)
+
+// voters implements raftguard.Config.Voters.
+func (s *view) voters() (servers []raft.Server) {
+	for _, id := range s.book.Roster().Voters() {
+		servers = append(servers, raft.Server{ID: raft.ServerID(id), Address: raft.ServerAddress(id)})
+	}
+	return servers
+}
+
+// surveyNetwork fetches a peer's roster together with its term. A replica that has lost its folder knows the voters
+// only from its flags, and would otherwise ask a majority of an outdated list.
+type surveyNetwork struct {
+	raftguard.Transport
+	view *view
+}
+
+// RequestPreVote implements raft.WithPreVote. A request for term 0 asks for the peer's term.
+func (n *surveyNetwork) RequestPreVote(id raft.ServerID, target raft.ServerAddress,
+	req *raft.RequestPreVoteRequest, resp *raft.RequestPreVoteResponse) error {
+	err := n.Transport.RequestPreVote(id, target, req, resp)
+	if err != nil || req.Term != 0 || n.view.network == nil {
+		return err
+	}
+	if !n.view.started.Load() {
+		return errors.New("replica is starting")
+	}
+	if _, err := n.view.swap(string(id)); !errors.Is(err, link.ErrNoNotes) {
+		return err
+	}
+	return nil
+}
+
+// markEmptiedFolder makes a replica join again if it belongs to a cluster, but its log file and its checkpoints were
+// deleted. It has lost as much as a replica with a new folder.
+func (m *Manager) markEmptiedFolder() error {
+	marker, ok := m.cfg.Marker.(interface{ JoinStrictly() error })
+	if !ok || !m.identity.known.Own().Settled || m.cfg.Peers.Alone() {
+		return nil
+	}
+	// Opening the guards reports errors of the stores.
+	metas, listErr := m.cfg.Checkpoints.List()
+	last, err := m.cfg.Logs.LastIndex()
+	if listErr != nil || err != nil || len(metas) > 0 || last > 0 || raftguard.KnownTerm(m.cfg.Stable) > 0 {
+		return nil
+	}
+	return marker.JoinStrictly()
+}

@@ -1,0 +1,435 @@
+package propose
+
+import (
+	"context"
+	"fmt"
+	"slices"
+	"sync"
+	"time"
+
+	"github.com/hashicorp/raft"
+
+	"github.com/lockstep-raft/lockstep/fsm"
+	"github.com/lockstep-raft/lockstep/internal/gather"
+	"github.com/lockstep-raft/lockstep/node/internal/ctxwait"
+	"github.com/lockstep-raft/lockstep/node/internal/telemetry"
+	"github.com/lockstep-raft/lockstep/node/internal/wire"
+)
+
+// Proposal is a message that waits for its result.
+type Proposal struct {
+	batcher *Batcher // set when the proposal is queued
+	message fsm.Message
+	size    int
+	done    chan proposalResult // holds one
+	// ordered proposals, which come over streams, do not overtake each other.
+	ordered bool
+	// left is set under the batcher's lock when the proposal has left the queue: into a round, or given up.
+	left bool
+}
+
+func newProposal(message fsm.Message) *Proposal {
+	return &Proposal{message: message, size: message.Size(), done: make(chan proposalResult, 1)}
+}
+
+type proposalResult struct {
+	answer wire.Answer
+	err    error
+}
+
+// proposer is the part of raft that takes rounds.
+type proposer interface {
+	Apply(cmd []byte, timeout time.Duration) raft.ApplyFuture
+}
+
+// Config holds the limits of a batcher. All are required; node.Config documents them.
+type Config struct {
+	RoundMessages, RoundBytes, RoundsInFlight int
+	QueueMessages, QueueBytes                 int
+	RequestTimeout                            time.Duration
+}
+
+// Hooks are what a batcher asks and tells others. But for attest, each may be nil.
+type Hooks struct {
+	Attest func() fsm.Attestation
+	// Now gives a round its time; nil is time.Now.
+	Now func() time.Time
+	// Ended is told each round that has ended; nil tells nobody.
+	Ended func(raft.ApplyFuture)
+	// Await waits for a message that is pending, work tells how long it is until a round without messages has something to do, 0 if it has
+	// now; nil for neither.
+	Await func(context.Context, fsm.Ref) (fsm.Answer, error)
+	Work  func() time.Duration
+	// Leads tells when this replica begins to lead and when it ends: only a leader looks for work by itself. nil: it always leads.
+	Leads <-chan bool
+	// First gives the message that must leave before all others when this replica begins to lead, alone in its round; false for none. It is asked
+	// FirstDue when that round has ended. Messages wait meanwhile. nil: there never is one.
+	First func(context.Context) (fsm.Message, bool)
+	// again reports whether first has something to say later on; nil: it has not.
+	FirstDue func() bool
+	// Bootstrapping reports whether the cluster has had no first round yet; nil: it has.
+	Bootstrapping func() bool
+	// ApplyTime returns how long the newest round took to apply.
+	ApplyTime func() time.Duration
+}
+
+// Batcher gathers messages into rounds. A round leaves as soon as fewer than Config.RoundsInFlight are on their way, and
+// takes all that waits, up to the limits and roundBudget: alone, a message leaves at once; under load the rounds grow, and may wait a moment for more (package gather).
+// While no message waits but the state machine has work, a round without messages leaves whenever none is on its way.
+type Batcher struct {
+	hooks   Hooks
+	cfg     Config
+	raft    proposer
+	metrics *telemetry.Metrics
+
+	wake   chan struct{} // holds one
+	quit   chan struct{}
+	ctx    context.Context
+	cancel context.CancelFunc // of life, together with quit
+	rounds sync.WaitGroup     // the loop and the rounds in flight
+
+	// mu guards the fields below.
+	mu       sync.Mutex
+	queue    []*Proposal
+	waiting  int
+	bytes    int
+	inFlight int
+	held     int // calls of first that have not ended
+	closed   error
+	pace     gather.Pace
+	costs    methodCosts
+	wasSlow  bool // the newest round had a message that exceeds roundBudget
+}
+
+func NewBatcher(cfg Config, r proposer, m *telemetry.Metrics, hooks Hooks) *Batcher {
+	if hooks.Now == nil {
+		hooks.Now = time.Now
+	}
+	if hooks.ApplyTime == nil {
+		hooks.ApplyTime = func() time.Duration { return 0 }
+	}
+	b := &Batcher{hooks: hooks, cfg: cfg, raft: r, metrics: m, wake: make(chan struct{}, 1), quit: make(chan struct{})}
+	b.costs = methodCosts{}
+	b.ctx, b.cancel = context.WithCancel(context.Background())
+	return b
+}
+
+func (b *Batcher) Start() { b.rounds.Go(b.run) }
+
+// Submit puts a message into a round and waits for its result. Every error has an outcome.
+func (b *Batcher) Submit(ctx context.Context, message fsm.Message) (wire.Answer, error) {
+	p := newProposal(message)
+	if err := b.enqueue(p); err != nil {
+		return wire.Answer{}, err
+	}
+	return p.Wait(ctx)
+}
+
+// SubmitOrdered queues a message, which will run after all messages that entered before it.
+func (b *Batcher) SubmitOrdered(message fsm.Message) (*Proposal, error) {
+	p := newProposal(message)
+	p.ordered = true
+	return p, b.enqueue(p)
+}
+
+// Wait waits for the result of a message that has entered.
+func (p *Proposal) Wait(ctx context.Context) (wire.Answer, error) {
+	b := p.batcher
+	select {
+	case r := <-p.done:
+		return b.finalAnswer(ctx, r)
+	case <-ctx.Done():
+	}
+	if b.withdraw(p) {
+		return wire.Answer{}, wire.Refused(fmt.Errorf("gave up before the message left in a round: %w", context.Cause(ctx)))
+	}
+	select {
+	case r := <-p.done: // it came at the same time
+		return b.finalAnswer(ctx, r)
+	default:
+		return wire.Answer{}, wire.Unknown(fmt.Errorf("gave up while the message was on its way to the other replicas: %w", context.Cause(ctx)))
+	}
+}
+
+// finalAnswer waits for the end of a message whose canister waits for others.
+func (b *Batcher) finalAnswer(ctx context.Context, r proposalResult) (wire.Answer, error) {
+	if r.err != nil || r.answer.Status != fsm.StatusPending || b.hooks.Await == nil {
+		return r.answer, r.err
+	}
+	b.poke()
+	answer, err := b.hooks.Await(ctx, r.answer.Ref)
+	if err != nil {
+		return wire.Answer{}, wire.Unknown(fmt.Errorf("the message ran in round %d and its canister waits for others: %w", r.answer.Ref.Round, err))
+	}
+	return wire.Answer{Result: answer.Result, Index: answer.Index, Time: answer.Time, Root: answer.Root}, nil
+}
+
+// operatorReserve is the room in a full queue for the messages that stop or limit a canister.
+const operatorReserve = 16
+
+func (b *Batcher) enqueue(p *Proposal) error {
+	b.mu.Lock()
+	defer b.mu.Unlock()
+	if b.closed != nil {
+		return wire.Refused(b.closed)
+	}
+	reserve := 0
+	if k := p.message.Kind; k == fsm.KindOpenSession || k == fsm.KindStop || k == fsm.KindLimits {
+		reserve = operatorReserve
+	}
+	if b.waiting+1 > b.cfg.QueueMessages+reserve || b.bytes+p.size > b.cfg.QueueBytes+reserve*fsm.MinLimitsBytes {
+		return wire.Refused(fmt.Errorf("%w: %d messages of %d bytes wait, at most %d of %d may", wire.ErrBusy,
+			b.waiting, b.bytes, b.cfg.QueueMessages, b.cfg.QueueBytes))
+	}
+	p.batcher = b
+	b.queue = append(b.queue, p)
+	b.waiting++
+	b.bytes += p.size
+	b.poke()
+	return nil
+}
+
+// withdraw takes a proposal out of the queue; false means that it has left in a round.
+func (b *Batcher) withdraw(p *Proposal) bool {
+	b.mu.Lock()
+	defer b.mu.Unlock()
+	if p.left {
+		return false
+	}
+	b.leaveLocked(p)
+	return true
+}
+
+func (b *Batcher) leaveLocked(p *Proposal) {
+	p.left = true
+	b.waiting--
+	b.bytes -= p.size
+}
+
+func (b *Batcher) poke() {
+	select {
+	case b.wake <- struct{}{}:
+	default:
+	}
+}
+
+// A leader's batcher looks by itself whether there is work: when the next timer is due, at the latest after PollInterval, as clocks
+// are set and work is left over from leaders before, and after RetryInterval while a round is on its way or was refused.
+const (
+	PollInterval  = 100 * time.Millisecond
+	RetryInterval = 20 * time.Millisecond
+)
+
+func (b *Batcher) run() {
+	look := time.NewTimer(RetryInterval)
+	defer look.Stop()
+	leads := b.hooks.Leads == nil
+	for {
+		select {
+		case <-b.wake:
+		case <-look.C:
+			if leads && b.hooks.FirstDue != nil && !b.isHeld() && b.hooks.FirstDue() {
+				b.begin()
+			}
+		case leads = <-b.hooks.Leads:
+			if leads && b.hooks.First != nil {
+				b.begin()
+			}
+		case <-b.quit:
+			return
+		}
+		batch, wait := b.nextBatch()
+		for ; wait == 0; batch, wait = b.nextBatch() {
+			b.propose(batch)
+		}
+		if look.Stop(); leads {
+			look.Reset(wait)
+		}
+	}
+}
+
+// begin holds all messages back until the first one of this leader has been applied, or has failed: then it leads no more.
+func (b *Batcher) begin() {
+	b.mu.Lock()
+	b.held++
+	b.mu.Unlock()
+	b.rounds.Go(func() {
+		for message, needed := b.hooks.First(b.ctx); needed; message, needed = b.hooks.First(b.ctx) {
+			p := &Proposal{message: message, left: true, done: make(chan proposalResult, 1)}
+			b.mu.Lock()
+			b.inFlight++
+			b.mu.Unlock()
+			b.propose([]*Proposal{p})
+			<-p.done
+		}
+		b.mu.Lock()
+		b.held--
+		b.mu.Unlock()
+		b.poke()
+	})
+}
+
+// Queued returns the number of messages that wait for a round.
+func (b *Batcher) Queued() int {
+	b.mu.Lock()
+	defer b.mu.Unlock()
+	return b.waiting
+}
+
+// isHeld reports whether first is being asked.
+func (b *Batcher) isHeld() bool {
+	b.mu.Lock()
+	defer b.mu.Unlock()
+	return b.held > 0
+}
+
+// nextBatch takes the next round's messages; wait is when to look again, while enough rounds are in flight or there is nothing to do, and 0 if
+// the round is to leave.
+func (b *Batcher) nextBatch() (batch []*Proposal, wait time.Duration) {
+	b.mu.Lock()
+	defer b.mu.Unlock()
+	switch {
+	case b.closed != nil || b.held > 0 || b.inFlight >= b.cfg.RoundsInFlight || b.hooks.Bootstrapping != nil && b.hooks.Bootstrapping():
+		return nil, RetryInterval
+	case b.waiting == 0:
+		if b.inFlight > 0 || b.hooks.Work == nil {
+			return nil, RetryInterval
+		}
+		if wait := b.hooks.Work(); wait > 0 {
+			return nil, min(wait, PollInterval)
+		}
+		b.inFlight++
+		return nil, 0
+	}
+	if b.cfg.RoundsInFlight == 1 && b.waiting < b.cfg.RoundMessages && b.bytes < b.cfg.RoundBytes {
+		if wait := b.pace.Wait(time.Now(), b.waiting); wait > 0 {
+			return nil, wait
+		}
+	}
+	batch, size := b.takeLocked(!b.wasSlow) // after a slow round, quick messages get one of their own
+	if len(batch) == 0 {
+		batch, size = b.takeLocked(true)
+	}
+	b.inFlight++
+	b.metrics.RoundMessages.Observe(float64(len(batch)))
+	b.metrics.RoundBytes.Observe(float64(size))
+	return batch, 0
+}
+
+// takeLocked removes one round's messages from the queue, and returns them with their size in bytes.
+func (b *Batcher) takeLocked(allowSlow bool) (batch []*Proposal, size int) {
+	filter := roundFilter{costs: b.costs, allowSlow: allowSlow}
+	for _, p := range b.queue {
+		if p.left || !filter.admit(p) {
+			continue
+		}
+		if len(batch) == b.cfg.RoundMessages || len(batch) > 0 && size+p.size > b.cfg.RoundBytes {
+			break
+		}
+		b.leaveLocked(p)
+		size += p.size
+		batch = append(batch, p)
+	}
+	b.queue = slices.DeleteFunc(b.queue, func(p *Proposal) bool { return p.left })
+	b.wasSlow = filter.slow
+	return batch, size
+}
+
+// propose hands the round to raft, which may keep it waiting while it writes, and leaves the rest to await.
+func (b *Batcher) propose(batch []*Proposal) {
+	round := fsm.Round{Time: b.hooks.Now().UnixNano(), Attested: b.hooks.Attest(), Messages: make([]fsm.Message, len(batch))}
+	for i, p := range batch {
+		round.Messages[i] = p.message
+	}
+	data, err := round.Encode()
+	if err != nil {
+		b.finish(batch, nil, wire.Refused(err))
+		return
+	}
+	start := time.Now()
+	future := b.raft.Apply(data, b.cfg.RequestTimeout)
+	b.rounds.Go(func() {
+		result, err := awaitRound(future)
+		if err == nil {
+			b.metrics.CommitSeconds.Observe(time.Since(start).Seconds())
+		}
+		if b.hooks.Ended != nil {
+			b.hooks.Ended(future)
+		}
+		b.finish(batch, result, err)
+	})
+}
+
+// awaitRound waits for the end of a proposed round. An error of the state machine arrives as raft's response.
+func awaitRound(future raft.ApplyFuture) (*fsm.RoundResult, error) {
+	if err := future.Error(); err != nil {
+		return nil, wire.Classify(err)
+	}
+	switch response := future.Response().(type) {
+	case *fsm.RoundResult:
+		return response, nil
+	case error:
+		return nil, wire.Unknown(response)
+	default:
+		panic(fmt.Sprintf("state machine answered a round with a %T", response))
+	}
+}
+
+// finish tells every sender its own result and makes place for the next round.
+func (b *Batcher) finish(batch []*Proposal, result *fsm.RoundResult, err error) {
+	if err == nil && len(result.Results) != len(batch) {
+		panic(fmt.Sprintf("round of %d messages has %d results", len(batch), len(result.Results)))
+	}
+	b.mu.Lock()
+	b.pace.Ended(time.Now(), len(batch), b.waiting)
+	if err == nil {
+		b.costs.learn(batch, result, b.hooks.ApplyTime())
+	}
+	b.mu.Unlock()
+	for i, p := range batch {
+		if err != nil {
+			p.done <- proposalResult{err: err}
+			continue
+		}
+		p.done <- proposalResult{answer: wire.Answer{Result: result.Results[i], Index: result.Index, Time: result.Time, Root: result.Root}}
+	}
+	b.mu.Lock()
+	b.inFlight--
+	b.mu.Unlock()
+	if err != nil && len(batch) == 0 {
+		return // a leader that hands over takes no round: the next look comes soon enough
+	}
+	b.poke()
+}
+
+// Close refuses all that waits and everything after it, and waits until the rounds in flight have ended: raft answers them
+// while it runs, and may never do so once it is shut down. It gives up when ctx ends.
+func (b *Batcher) Close(ctx context.Context, reason error) error {
+	b.mu.Lock()
+	if b.closed == nil {
+		b.closed = reason
+		close(b.quit)
+		b.cancel()
+	}
+	for _, p := range b.queue {
+		if !p.left {
+			b.leaveLocked(p)
+			p.done <- proposalResult{err: wire.Refused(reason)}
+		}
+	}
+	b.queue = nil
+	b.mu.Unlock()
+	return ctxwait.Group(ctx, &b.rounds, "rounds in flight")
+}
+
+// EndsPending waits for the proposal's round, and reports whether the message is still pending after it. It leaves the
+// result for batcher.wait.
+func (p *Proposal) EndsPending(ctx context.Context) bool {
+	select {
+	case r := <-p.done:
+		p.done <- r
+		return r.err == nil && r.answer.Status == fsm.StatusPending
+	case <-ctx.Done():
+		return false
+	}
+}

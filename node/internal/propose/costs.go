@@ -1,0 +1,104 @@
+package propose
+
+import (
+	"maps"
+	"time"
+
+	"github.com/lockstep-raft/lockstep/fsm"
+)
+
+const (
+	// roundBudget is the estimated execution time that a leader puts into one round. A slower message runs alone.
+	roundBudget = 200 * time.Millisecond
+	// unknownCost is the estimate for a method that this leader has not run yet.
+	unknownCost = roundBudget / 3
+	// fuelPerNanosecond is about the highest rate at which real programs use fuel.
+	fuelPerNanosecond = 8
+	// maxCosts bounds the number of estimates. Clients choose the names, so the table is cleared when it is full.
+	maxCosts = 1 << 14
+)
+
+// methodCosts estimates how long one call of each method takes. The estimates are local to a leader, and only decide
+// which messages share a round.
+type methodCosts map[methodKey]time.Duration
+
+type methodKey struct{ canister, method string }
+
+// estimate returns the expected execution time of m. Only updates have one, so other messages fit into any round.
+func (c methodCosts) estimate(m *fsm.Message) time.Duration {
+	if m.Kind != fsm.KindUpdate || m.Canister == fsm.ManagementCanister {
+		return 0
+	}
+	if cost, ok := c[methodKey{m.Canister, m.Method}]; ok {
+		return cost
+	}
+	return unknownCost
+}
+
+// learn updates the estimates from a round that took the given time to apply. Fuel alone would miss methods that dirty
+// many pages, so the time is shared out in proportion to fuel. An estimate rises at once and falls by an eighth a round.
+func (c methodCosts) learn(batch []*Proposal, result *fsm.RoundResult, took time.Duration) {
+	type usage struct{ calls, fuel uint64 }
+	used := map[methodKey]usage{}
+	for i, p := range batch {
+		m, r := &p.message, &result.Results[i]
+		switch {
+		case m.Kind != fsm.KindUpdate && m.Canister != "": // new code, more fuel or a start may make quick methods slow
+			maps.DeleteFunc(c, func(k methodKey, cost time.Duration) bool {
+				return k.canister == m.Canister && cost < unknownCost
+			})
+			took = 0 // mostly this message's
+		case m.Kind == fsm.KindUpdate && r.Round == result.Round: // a retry that was answered from its session did not run
+			key := methodKey{m.Canister, m.Method}
+			u := used[key]
+			used[key] = usage{u.calls + 1, u.fuel + r.Fuel}
+		}
+	}
+	if len(c)+len(used) > maxCosts {
+		clear(c)
+	}
+	perFuel := max(1.0/fuelPerNanosecond, float64(took)/float64(max(result.Fuel, 1)))
+	for key, u := range used {
+		c[key] = max(time.Duration(perFuel*float64(u.fuel/u.calls)), c[key]-c[key]/8)
+	}
+}
+
+// roundFilter selects the messages of one round as they are offered in the order of the queue. A message that does not
+// fit stays queued, and later ones may overtake it, unless both came over a stream or belong to one session.
+type roundFilter struct {
+	costs methodCosts
+	// allowSlow admits one message that exceeds the budget by itself, and slow reports that there was one.
+	allowSlow, slow bool
+	spent           time.Duration
+
+	streamsWait  bool
+	sessionsWait map[fsm.SessionID]bool
+}
+
+// admit reports whether p goes into the round.
+func (f *roundFilter) admit(p *Proposal) bool {
+	session := p.message.Session
+	if waits := p.ordered && f.streamsWait || f.sessionsWait[session]; !waits && f.charge(f.costs.estimate(&p.message)) {
+		return true
+	}
+	f.streamsWait = f.streamsWait || p.ordered
+	if session != 0 {
+		if f.sessionsWait == nil {
+			f.sessionsWait = map[fsm.SessionID]bool{}
+		}
+		f.sessionsWait[session] = true
+	}
+	return false
+}
+
+func (f *roundFilter) charge(cost time.Duration) bool {
+	switch {
+	case f.spent+cost <= roundBudget:
+		f.spent += cost
+	case cost > roundBudget && f.allowSlow && !f.slow:
+		f.slow = true
+	default:
+		return false
+	}
+	return true
+}

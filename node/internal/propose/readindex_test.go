@@ -1,0 +1,55 @@
+package propose
+
+import (
+	"context"
+	"errors"
+	"testing"
+	"time"
+
+	"github.com/hashicorp/raft"
+
+	"github.com/lockstep-raft/lockstep/node/internal/nodetest"
+	"github.com/lockstep-raft/lockstep/node/internal/wire"
+)
+
+// Whatever keeps a proof from being given refuses the query, which has changed nothing.
+func TestReaderRefuses(t *testing.T) {
+	for given, want := range map[error]error{nil: nil, raft.ErrNotLeader: wire.ErrNotLeader, raft.ErrLeadershipLost: wire.ErrNotLeader,
+		raft.ErrLeadershipTransferInProgress: wire.ErrNotLeader, nodetest.ErrBroken: nodetest.ErrBroken} {
+		r := NewReader(func(context.Context) (uint64, error) { return 4, given }, time.Second)
+		r.Start()
+		got, err := r.Index(t.Context())
+		if !errors.Is(err, want) || err == nil && got != 4 || err != nil && wire.OutcomeOf(err) != wire.OutcomeRefused {
+			t.Errorf("%v: %d, %v", given, got, err)
+		}
+		if err := r.Close(t.Context(), wire.ErrStopping); err != nil {
+			t.Fatal(err)
+		}
+		if _, err := r.Index(t.Context()); !errors.Is(err, wire.ErrStopping) {
+			t.Errorf("after close: %v", err)
+		}
+	}
+}
+
+// A reader that is closed gives up the proof under way.
+func TestReaderEndsItsProof(t *testing.T) {
+	begun := make(chan struct{})
+	r := NewReader(func(ctx context.Context) (uint64, error) {
+		close(begun)
+		<-ctx.Done()
+		return 0, ctx.Err()
+	}, time.Hour)
+	r.Start()
+	refusal := make(chan error, 1)
+	go func() {
+		_, err := r.Index(context.Background())
+		refusal <- err
+	}()
+	<-begun
+	if err := r.Close(t.Context(), wire.ErrStopping); err != nil {
+		t.Fatal(err)
+	}
+	if err := <-refusal; !errors.Is(err, wire.ErrStopping) {
+		t.Error(err)
+	}
+}

@@ -1,0 +1,140 @@
+package statesync
+
+import (
+	"log/slog"
+	"sync"
+	"time"
+
+	"github.com/lockstep-raft/lockstep/internal/hostlimit"
+	"github.com/lockstep-raft/lockstep/node/internal/telemetry"
+	"github.com/lockstep-raft/lockstep/node/internal/wire"
+	"github.com/lockstep-raft/lockstep/snapshot"
+)
+
+const (
+	transferSending   = "sending"
+	TransferReceiving = "receiving"
+
+	transferRunning = "running"
+	TransferDone    = "done"
+	transferFailed  = "failed"
+
+	// transfersKept bounds the transfers that are remembered, transferEvery the pause between two lines about one.
+	transfersKept = 16
+	transferEvery = 5 * time.Second
+)
+
+// History remembers the newest transfers of a node.
+type History struct {
+	logger  *slog.Logger
+	metrics *telemetry.Metrics
+
+	// mu guards all, and the transfers in it.
+	mu  sync.Mutex
+	all []*transfer
+}
+
+// NewHistory returns an empty history.
+func NewHistory(logger *slog.Logger, m *telemetry.Metrics) *History {
+	return &History{logger: logger, metrics: m}
+}
+
+// transfer is one of them. Its methods may be called from any goroutine.
+type transfer struct {
+	history *History
+	conn    *syncConn
+	report  wire.TransferReport
+	logged  time.Time // the last line about it
+}
+
+func (b *History) begin(direction, peer string, index uint64, conn *syncConn) *transfer {
+	now := time.Now()
+	t := &transfer{history: b, conn: conn, logged: now,
+		report: wire.TransferReport{Direction: direction, Peer: peer, Index: index, State: transferRunning, Started: now}}
+	b.mu.Lock()
+	defer b.mu.Unlock()
+	b.all = append(b.all, t)
+	if len(b.all) > transfersKept {
+		b.all = append([]*transfer(nil), b.all[len(b.all)-transfersKept:]...)
+	}
+	return t
+}
+
+// Reports describes the transfers, the newest last.
+func (b *History) Reports() []wire.TransferReport {
+	b.mu.Lock()
+	defer b.mu.Unlock()
+	out := make([]wire.TransferReport, len(b.all))
+	for i, t := range b.all {
+		if t.report.State == transferRunning {
+			t.measure()
+		}
+		out[i] = t.report
+	}
+	return out
+}
+
+// measure brings the report up to now.
+func (t *transfer) measure() {
+	r := &t.report
+	r.Carried = t.conn.carried.Load()
+	r.Seconds = time.Since(r.Started).Seconds()
+	if r.Seconds > 0 {
+		r.Rate = float64(r.Bytes) / r.Seconds
+	}
+	if r.Remaining = 0; r.Rate > 0 && r.Total > r.Bytes {
+		r.Remaining = float64(r.Total-r.Bytes) / r.Rate
+	}
+}
+
+// sized is told what a delta is made of.
+func (t *transfer) sized(d snapshot.DeltaReport) {
+	t.change(func(r *wire.TransferReport) { r.Total, r.Known = d.Bytes, d.Known })
+	t.history.logger.Info("sending a checkpoint", "peer", t.report.Peer, "index", t.report.Index, "bytes", d.Bytes, "pages", d.Pages, "known", d.Known)
+}
+
+// moved is told that n more bytes of the delta are on their way.
+func (t *transfer) moved(n int) { t.change(func(r *wire.TransferReport) { r.Bytes += uint64(n) }) }
+
+func (t *transfer) movedPages(n uint64) { t.change(func(r *wire.TransferReport) { r.Pages = n }) }
+
+// received is told how far a follower is.
+func (t *transfer) received(p snapshot.Progress) {
+	t.change(func(r *wire.TransferReport) { r.Bytes, r.Total, r.Pages = p.Bytes, p.Total, p.Pages })
+}
+
+func (t *transfer) change(f func(*wire.TransferReport)) {
+	t.history.mu.Lock()
+	f(&t.report)
+	tell := time.Since(t.logged) >= transferEvery
+	if tell {
+		t.logged = time.Now()
+		t.measure()
+	}
+	r := t.report
+	t.history.mu.Unlock()
+	if tell {
+		t.history.logger.Info(r.Direction+" a checkpoint", "peer", r.Peer, "index", r.Index, "bytes", r.Bytes, "total", r.Total,
+			"rate", uint64(r.Rate), "remaining", time.Duration(r.Remaining*float64(time.Second)).Round(time.Second))
+	}
+}
+
+// end is told what became of it.
+func (t *transfer) end(err error) {
+	t.history.mu.Lock()
+	t.measure()
+	t.report.State, t.report.Remaining = TransferDone, 0
+	if err != nil {
+		t.report.State, t.report.Reason = transferFailed, hostlimit.Explain(err).Error()
+	}
+	r := t.report
+	t.history.mu.Unlock()
+	t.history.metrics.Transferred.WithLabelValues(r.Direction).Add(float64(r.Carried))
+	fields := []any{"peer", r.Peer, "index", r.Index, "bytes", r.Bytes, "total", r.Total, "carried", r.Carried, "pages", r.Pages,
+		"took", time.Duration(r.Seconds * float64(time.Second)).Round(time.Millisecond)}
+	if err != nil {
+		t.history.logger.Warn(r.Direction+" a checkpoint ended early; what has come is kept for the next attempt", append(fields, "err", err)...)
+		return
+	}
+	t.history.logger.Info(r.Direction+" a checkpoint is done", fields...)
+}

@@ -1,0 +1,178 @@
+package telemetry
+
+import (
+	"crypto/sha256"
+	"fmt"
+	"log/slog"
+	"sync"
+	"sync/atomic"
+	"time"
+
+	"github.com/hashicorp/raft"
+
+	"github.com/lockstep-raft/lockstep/fsm"
+	"github.com/lockstep-raft/lockstep/node/internal/wire"
+)
+
+// A message's ID is its session and sequence number, which every round carries anyway. Replicas are asked to follow an ID before the
+// message is sent (trace_route.go). Each then logs what it does with the message. While no ID is followed, each step costs an atomic load.
+
+const (
+	maxTraces = 256
+	// traceTime is how long a replica waits for a message's result. After the result, traceLinger is left for the answer and for repeats.
+	traceTime   = 5 * time.Minute
+	traceLinger = 10 * time.Second
+)
+
+type MessageID struct {
+	Session  fsm.SessionID
+	Sequence uint64
+}
+
+func (id MessageID) String() string { return fmt.Sprintf("%d.%d", id.Session, id.Sequence) }
+
+// Tracer are the messages that a node follows.
+type Tracer struct {
+	logger *slog.Logger
+	active atomic.Bool // followed is not empty
+
+	// mu guards followed and its values.
+	mu       sync.Mutex
+	followed map[MessageID]*followed
+}
+
+type followed struct {
+	end *time.Timer
+	// pending names the message while it waits for other canisters.
+	pending fsm.Ref
+}
+
+func newTracer(logger *slog.Logger) *Tracer {
+	return &Tracer{logger: logger, followed: map[MessageID]*followed{}}
+}
+
+func (t *Tracer) Follow(id MessageID) error {
+	t.mu.Lock()
+	defer t.mu.Unlock()
+	if f := t.followed[id]; f != nil {
+		f.end.Reset(traceTime)
+		return nil
+	}
+	if len(t.followed) == maxTraces {
+		return wire.Refused(fmt.Errorf("%w: %d messages are being traced", wire.ErrBusy, maxTraces))
+	}
+	t.active.Store(true)
+	t.followed[id] = &followed{end: time.AfterFunc(traceTime, func() {
+		t.mu.Lock()
+		defer t.mu.Unlock()
+		delete(t.followed, id)
+		t.active.Store(len(t.followed) > 0)
+	})}
+	return nil
+}
+
+func (t *Tracer) follows(id MessageID) bool {
+	if !t.active.Load() {
+		return false
+	}
+	t.mu.Lock()
+	defer t.mu.Unlock()
+	return t.followed[id] != nil
+}
+
+// log writes "trace ID STEP", which cluster trace looks for.
+func (t *Tracer) log(id MessageID, step string, args ...any) {
+	t.logger.Info(fmt.Sprintf("trace %s %s", id, step), args...)
+}
+
+// Received is told a message that came to the client port, and who sent it.
+func (t *Tracer) Received(m *fsm.Message, from string) {
+	if id := (MessageID{m.Session, m.Sequence}); t.follows(id) {
+		t.log(id, "received", "from", from, "kind", m.Kind, "canister", m.Canister, "method", m.Method, "bytes", len(m.Arg))
+	}
+}
+
+// Answered is told how the leader has ended a request for a message.
+func (t *Tracer) Answered(id MessageID, round fsm.RoundNumber, err error) {
+	switch {
+	case !t.follows(id):
+	case err != nil:
+		t.log(id, "failed", "outcome", wire.OutcomeOf(err), "err", err)
+	default:
+		t.log(id, "answered", "round", uint64(round))
+	}
+}
+
+// each calls found for the followed messages of a log entry, with mu held.
+func (t *Tracer) each(entry *raft.Log, found func(id MessageID, place int)) {
+	if entry.Type != raft.LogCommand {
+		return
+	}
+	round, err := fsm.DecodeRound(entry.Data)
+	if err != nil {
+		return // the state machine reports it
+	}
+	t.mu.Lock()
+	defer t.mu.Unlock()
+	for place, m := range round.Messages {
+		if id := (MessageID{m.Session, m.Sequence}); t.followed[id] != nil {
+			found(id, place)
+		}
+	}
+}
+
+// Applied is told every round with this replica's own results.
+func (t *Tracer) Applied(entry *raft.Log, round *fsm.RoundResult) {
+	if !t.active.Load() {
+		return
+	}
+	t.each(entry, func(id MessageID, place int) {
+		result, step := &round.Results[place], "applied"
+		if result.Round != round.Round {
+			step = "repeated"
+		}
+		t.resultLocked(id, step, round, result)
+	})
+	t.mu.Lock()
+	defer t.mu.Unlock()
+	for _, c := range round.Completed {
+		for id, f := range t.followed {
+			if f.pending == c.Ref {
+				t.resultLocked(id, "completed", round, &c.Result)
+			}
+		}
+	}
+}
+
+// resultLocked logs a result. Of a reply it logs the hash, since logs travel further than the state.
+func (t *Tracer) resultLocked(id MessageID, step string, round *fsm.RoundResult, r *fsm.Result) {
+	t.log(id, step, "round", uint64(round.Round), "status", r.Status, "fuel", r.Fuel,
+		"reply", fmt.Sprintf("%.4x", sha256.Sum256(r.Reply)), "root", fmt.Sprintf("%.6x", round.Root[:]))
+	f := t.followed[id]
+	if f.pending = r.Ref; r.Status != fsm.StatusPending {
+		f.end.Reset(traceLinger)
+	}
+}
+
+// tracedLog tells of followed messages that reach the log.
+type tracedLog struct {
+	raft.LogStore
+	traces *Tracer
+}
+
+// StoreLog implements raft.LogStore.
+func (l *tracedLog) StoreLog(entry *raft.Log) error { return l.StoreLogs([]*raft.Log{entry}) }
+
+// StoreLogs implements raft.LogStore.
+func (l *tracedLog) StoreLogs(entries []*raft.Log) error {
+	if err := l.LogStore.StoreLogs(entries); err != nil || !l.traces.active.Load() {
+		return err
+	}
+	for _, e := range entries {
+		l.traces.each(e, func(id MessageID, _ int) { l.traces.log(id, "stored", "index", e.Index, "term", e.Term) })
+	}
+	return nil
+}
+
+// WrapLog returns a log that reports when it stores a traced message.
+func (t *Tracer) WrapLog(log raft.LogStore) raft.LogStore { return &tracedLog{log, t} }

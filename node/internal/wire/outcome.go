@@ -1,0 +1,113 @@
+package wire
+
+import (
+	"errors"
+	"fmt"
+	"net/http"
+
+	"github.com/hashicorp/raft"
+)
+
+// Outcome says what a failed request has done. A request that did not fail has a result instead.
+type Outcome uint8
+
+const (
+	// OutcomeRefused: the request certainly did not happen.
+	OutcomeRefused Outcome = 1
+	// OutcomeUnknown: the request may have happened, or may still happen.
+	OutcomeUnknown Outcome = 2
+)
+
+// String is the word in the client protocol.
+func (o Outcome) String() string {
+	switch o {
+	case OutcomeRefused:
+		return "refused"
+	case OutcomeUnknown:
+		return "unknown"
+	}
+	return fmt.Sprintf("outcome(%d)", uint8(o))
+}
+
+// MarshalText makes the outcome a word in JSON.
+func (o Outcome) MarshalText() ([]byte, error) { return []byte(o.String()), nil }
+
+// UnmarshalText reads the word that MarshalText writes.
+func (o *Outcome) UnmarshalText(text []byte) error {
+	for _, known := range [...]Outcome{OutcomeRefused, OutcomeUnknown} {
+		if known.String() == string(text) {
+			*o = known
+			return nil
+		}
+	}
+	return fmt.Errorf("unknown outcome %q", text)
+}
+
+// OutcomeError is a failed request inside the node: its outcome with the reason.
+type OutcomeError struct {
+	Outcome Outcome
+	Err     error
+}
+
+func (e *OutcomeError) Error() string { return e.Err.Error() }
+
+func (e *OutcomeError) Unwrap() error { return e.Err }
+
+func Refused(err error) error { return &OutcomeError{OutcomeRefused, err} }
+
+func Unknown(err error) error { return &OutcomeError{OutcomeUnknown, err} }
+
+// OutcomeOf gives the outcome of a failed request; one that nobody classified may have happened.
+func OutcomeOf(err error) Outcome {
+	var call *OutcomeError
+	if errors.As(err, &call) {
+		return call.Outcome
+	}
+	return OutcomeUnknown
+}
+
+// Reasons of a refusal. Each can be retried later or elsewhere.
+var (
+	// ErrNotLeader: only the leader takes updates and linearizable queries.
+	ErrNotLeader = errors.New("this node is not the leader")
+	// errTransferring: a leader that hands leadership on takes no round.
+	errTransferring = fmt.Errorf("%w any more: it is handing leadership on", ErrNotLeader)
+	// ErrBusy: the queue of messages is full; wait before sending more.
+	ErrBusy = errors.New("too many messages wait on this node: send slower")
+	// ErrStopping: the node is being stopped.
+	ErrStopping = errors.New("this node is stopping")
+)
+
+// Classify turns the error of a proposed round into an outcome for its messages.
+func Classify(err error) error {
+	switch {
+	case errors.Is(err, raft.ErrNotLeader):
+		return Refused(ErrNotLeader)
+	case errors.Is(err, raft.ErrEnqueueTimeout):
+		return Refused(fmt.Errorf("%w: the leader's Raft took no round in time", ErrBusy))
+	case errors.Is(err, raft.ErrLeadershipTransferInProgress):
+		return Refused(errTransferring)
+	case errors.Is(err, raft.ErrLeadershipLost):
+		return Unknown(errors.New("leadership was lost while the message was on its way to the other replicas"))
+	case errors.Is(err, raft.ErrRaftShutdown):
+		return Unknown(errors.New("the node stopped while the message was on its way to the other replicas"))
+	}
+	return Unknown(err)
+}
+
+// errBadRequest marks a request that is wrong in itself: sending it again is of no use.
+var errBadRequest = errors.New("bad request")
+
+func BadRequest(format string, args ...any) error {
+	return &StatusError{http.StatusBadRequest, fmt.Errorf("%w: %w", errBadRequest, fmt.Errorf(format, args...))}
+}
+
+// StatusError marks a request body that could not be taken; code is the HTTP status.
+type StatusError struct {
+	Code int
+	Err  error
+}
+
+func (e *StatusError) Error() string { return e.Err.Error() }
+
+func (e *StatusError) Unwrap() error { return e.Err }

@@ -1,0 +1,73 @@
+package wire
+
+import (
+	"encoding/hex"
+	"time"
+
+	"github.com/lockstep-raft/lockstep/fsm"
+)
+
+// RootReport is one line of /v1/roots.
+type RootReport struct {
+	Round uint64 `json:"round"`
+	Root  string `json:"root"`
+}
+
+func RootReports(roots []fsm.Attestation) []RootReport {
+	out := make([]RootReport, len(roots))
+	for i, a := range roots {
+		out[i] = RootReport{Round: uint64(a.Round), Root: hex.EncodeToString(a.Root[:])}
+	}
+	return out
+}
+
+// RootsReport is the body of /v1/roots: roots of consecutive rounds, ascending.
+type RootsReport struct {
+	Node  string       `json:"node"`
+	State State        `json:"state"`
+	Roots []RootReport `json:"roots"`
+}
+
+// AuditReport is the answer to POST /v1/audit: the replica has compared all live memory and found no difference.
+type AuditReport struct {
+	Node string `json:"node"`
+	fsm.AuditResult
+}
+
+// ClusterReport is the body of /v1/cluster: what each replica says of itself.
+type ClusterReport struct {
+	Cluster  string          `json:"cluster"`
+	Time     time.Time       `json:"time"`
+	Replicas []ReplicaReport `json:"replicas"`
+}
+
+// ReplicaReport is one replica's status, or why it gives none.
+type ReplicaReport struct {
+	ID     string        `json:"id"`
+	HTTP   string        `json:"http"`
+	Status *StatusReport `json:"status,omitempty"`
+	Error  string        `json:"error,omitempty"`
+}
+
+// LogLine is a line of a node's log, or something that a canister has printed.
+type LogLine struct {
+	// Number counts the lines of a node's process, from 1.
+	Number uint64    `json:"number"`
+	Time   time.Time `json:"time"`
+	// Canister is the number of the canister that has printed the text, 0 for the node itself; Name its name, if it is still there.
+	Canister uint64 `json:"canister,omitempty"`
+	Name     string `json:"name,omitempty"`
+	Level    string `json:"level"`
+	Text     string `json:"text"`
+}
+
+// LogReport is the body of /v1/logs.
+type LogReport struct {
+	Node string `json:"node"`
+	// Leads is set for the leader, which has run everything that was acknowledged.
+	Leads bool `json:"leads,omitempty"`
+	// Next is the number to ask for next; Lost counts lines from the number asked for on that are not kept any more.
+	Next  uint64    `json:"next"`
+	Lost  uint64    `json:"lost,omitempty"`
+	Lines []LogLine `json:"lines"`
+}

@@ -1,0 +1,145 @@
+package wire
+
+import (
+	"bufio"
+	"bytes"
+	"context"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"io"
+	"net/http"
+	"strings"
+	"time"
+	"unicode/utf8"
+
+	"github.com/lockstep-raft/lockstep/fsm"
+	"github.com/lockstep-raft/lockstep/internal/outbox"
+)
+
+// POST /v1/messages carries lines of JSON both ways at once: messages in, and their outcomes out, in the order in which they end.
+const (
+	StreamPath = "/v1/messages"
+	StreamType = "application/x-ndjson"
+	// MaxLineBytes bounds a message's line.
+	MaxLineBytes = 1 << 20
+	// StreamWindow and StreamWindowBytes bound the messages of a stream that have no outcome yet. Further lines wait in the connection.
+	StreamWindow      = 1024
+	StreamWindowBytes = 4 << 20
+	// StreamBuffer is how much of a stream is read at a time.
+	StreamBuffer = 64 << 10
+)
+
+// MessageLine is an update or a query in a stream.
+type MessageLine struct {
+	// ID comes back with the outcome. Without one, the line's number does.
+	ID       uint64 `json:"id"`
+	Canister string `json:"canister"`
+	Method   string `json:"method"`
+	// Arg is the argument in base64, Text the same as text.
+	Arg   []byte `json:"arg,omitempty"`
+	Text  string `json:"text,omitempty"`
+	Query bool   `json:"query,omitempty"`
+	// The other fields say what the headers of a single request say.
+	Session  uint64 `json:"session,omitempty"`
+	Sequence uint64 `json:"sequence,omitempty"`
+	Caller   string `json:"caller,omitempty"`
+	Timeout  string `json:"timeout,omitempty"`
+}
+
+// OutcomeLine has the body that a single request would get, and Code is that request's HTTP status.
+type OutcomeLine struct {
+	ID   uint64 `json:"id"`
+	Code int    `json:"code"`
+	*Response
+	Error   string  `json:"error,omitempty"`
+	Outcome Outcome `json:"outcome,omitempty"`
+}
+
+// EndLine is the last line of a stream that the node has ended before its client did. No line without an outcome has run.
+type EndLine struct {
+	End string `json:"end"`
+}
+
+// JSONLine encodes one of the three.
+func JSONLine(line any) []byte {
+	text, _ := json.Marshal(line) // their fields can be encoded
+	return append(text, '\n')
+}
+
+// ScanLines reads lines of up to limit bytes that end with LF, CRLF or CR. Empty lines are passed over.
+func ScanLines(r io.Reader, limit int) *bufio.Scanner {
+	lines := bufio.NewScanner(r)
+	lines.Buffer(make([]byte, StreamBuffer), limit)
+	lines.Split(func(data []byte, atEOF bool) (int, []byte, error) {
+		rest := bytes.TrimLeft(data, " \t\r\n")
+		line, _, lf := bytes.Cut(rest, []byte("\n"))
+		line, _, cr := bytes.Cut(line, []byte("\r"))
+		if len(line) == 0 || !lf && !cr && !atEOF {
+			line = nil
+		}
+		return len(data) - len(rest) + len(line), line, nil
+	})
+	return lines
+}
+
+var ErrWideLines = errors.New("the lines hold zero bytes, as text in UTF-16 does: send them in UTF-8, or begin with a byte-order mark")
+
+// Decode reads a line. Fields that it lacks keep their values.
+func (m *MessageLine) Decode(line []byte) error {
+	line = bytes.TrimPrefix(line, []byte("\ufeff"))
+	decoder := json.NewDecoder(bytes.NewReader(line))
+	decoder.DisallowUnknownFields()
+	if err := decoder.Decode(m); err != nil {
+		return BadRequest(`the line is no message such as {"canister":"kv","method":"put","text":"a=1"}: %w`, err)
+	}
+	switch {
+	case len(bytes.TrimSpace(line[decoder.InputOffset():])) > 0:
+		return BadRequest("the line goes on behind its message: give each message a line")
+	case m.Text != "" && len(m.Arg) > 0:
+		return BadRequest("the line has both arg and text: use one")
+	case strings.ContainsRune(m.Text, utf8.RuneError): // the decoder puts it in place of bad UTF-8 and half a surrogate pair
+		return BadRequest("text is not UTF-8, or holds U+FFFD: send such bytes as arg, in base64")
+	case m.Session == 0 && m.Sequence != 0:
+		return BadRequest("sequence is set without session")
+	}
+	return nil
+}
+
+// Message gives the line as an update, and how long its sender waits.
+func (m *MessageLine) Message(usual time.Duration, argBytes uint64) (msg fsm.Message, limit time.Duration, err error) {
+	msg = fsm.Message{Kind: fsm.KindUpdate, Canister: m.Canister, Method: m.Method, Arg: append(m.Arg, m.Text...),
+		Session: fsm.SessionID(m.Session), Sequence: m.Sequence}
+	if uint64(len(msg.Arg)) > argBytes {
+		return msg, 0, &StatusError{http.StatusRequestEntityTooLarge, fmt.Errorf("the argument has %d bytes, at most %d are allowed", len(msg.Arg), argBytes)}
+	}
+	if m.Caller != "" {
+		if msg.Caller, err = fsm.ParseCaller(m.Caller); err != nil {
+			return msg, 0, BadRequest("caller: %w", err)
+		}
+	}
+	if err := msg.Validate(); err != nil && !m.Query { // the state machine refuses such a query
+		return msg, 0, BadRequest("%w", err)
+	}
+	limit, err = ParseTimeout("timeout", m.Timeout, usual)
+	return msg, limit, err
+}
+
+// OpenStream sends the head of a request to StreamPath, and waits for the head of the answer. The end of the request's context ends the stream.
+func OpenStream(client *http.Client, r *http.Request) (lines *outbox.Box, outcomes io.ReadCloser, err error) {
+	box := outbox.New()
+	context.AfterFunc(r.Context(), func() { _ = box.Close() })
+	late := time.AfterFunc(HeadTimeout, func() { _ = box.Close() }) // net/http tells of a broken connection only when the body has ended
+	defer late.Stop()
+	r.Body, r.GetBody, r.ContentLength, r.Close = box, nil, -1, true
+	r.Header.Set("Content-Type", StreamType)
+	response, err := SendRequest(client, r)
+	if err != nil {
+		return nil, nil, err
+	}
+	if response.StatusCode != http.StatusOK || response.Header.Get("Content-Type") != StreamType {
+		_ = response.Body.Close()
+		return nil, nil, fmt.Errorf("it opens no stream: HTTP status %d", response.StatusCode)
+	}
+	return box, response.Body, nil
+}

@@ -1,0 +1,144 @@
+package node
+
+import (
+	"errors"
+	"fmt"
+	"time"
+
+	"github.com/lockstep-raft/lockstep/fsm"
+	"github.com/lockstep-raft/lockstep/node/internal/datadir"
+	"github.com/lockstep-raft/lockstep/node/internal/wire"
+	"github.com/lockstep-raft/lockstep/raftguard"
+	"github.com/lockstep-raft/lockstep/snapshot"
+)
+
+// supervise waits for the replica's end or the node's.
+func (n *Node) supervise() {
+	defer close(n.done)
+	for {
+		r := n.current()
+		if r == nil {
+			return
+		}
+		var reason error
+		select {
+		case <-r.fence.Stopped():
+			reason = r.fence.Err()
+		case <-n.quit:
+			n.setState(StateStopped, wire.ErrStopping)
+			n.stopErr = n.leave(r, wire.ErrStopping)
+			return
+		}
+		var again *raftguard.ReopenError
+		if !errors.As(reason, &again) && !snapshot.IsDamage(reason) && !n.replaceable(reason) {
+			n.end(r, reason)
+			return
+		}
+		if err := n.repair(r, reason, again); err != nil {
+			n.logger.Error("node failed", "err", err)
+			n.setState(StateFailed, err)
+			return
+		}
+	}
+}
+
+// leave closes the replica.
+func (n *Node) leave(r *replica, reason error) error {
+	n.mu.Lock()
+	n.replica = nil
+	n.mu.Unlock()
+	return r.close(reason)
+}
+
+// end closes a replica that must not serve any more, and leaves the node up to say so.
+func (n *Node) end(r *replica, reason error) {
+	state := StateFailed
+	var diverged *fsm.DivergedError
+	if errors.As(reason, &diverged) {
+		state = StateDiverged
+	}
+	n.mu.Lock()
+	n.state, n.reason, n.ended, r.keepMachine = state, reason, r, true
+	n.mu.Unlock()
+	n.metrics.SetState(state)
+	term, checkpoints := r.raft.CurrentTerm(), r.checkpointer.status()
+	if err := errors.Join(n.leave(r, reason), n.closeSocket()); err != nil {
+		n.logger.Error("replica did not close cleanly", "err", err)
+	} else {
+		n.recordExtent()
+	}
+	if diverged == nil {
+		n.logger.Error("node failed", "term", term, "err", reason)
+		return
+	}
+	dir, err := n.env.KeepEvidence(n.evidence(diverged, term, checkpoints))
+	if err != nil {
+		n.logger.Error("evidence could not be written", "round", diverged.Round, "err", err)
+	}
+	n.logger.Error("replica diverged and stopped serving", "round", diverged.Round, "own", diverged.Own.String(),
+		"attested", diverged.Attested.String(), "term", term, "evidence", dir)
+}
+
+// replaceable reports whether a replica whose log has a damaged entry can begin anew, which needs others; a second time, what is written
+// to its disk does not stay there.
+func (n *Node) replaceable(reason error) bool {
+	n.mu.Lock()
+	defer n.mu.Unlock()
+	return corruptEntry(reason) && !n.peers.Alone() && n.quarantined == ""
+}
+
+// repair opens the replica again: with again it goes on with what it has, but for a log that is cut where it contradicts a checkpoint; after a damaged
+// log entry it begins with nothing; otherwise the checkpoint that it was restored from was found damaged on use, has been set
+// aside, and another one takes its place.
+func (n *Node) repair(r *replica, reason error, again *raftguard.ReopenError) error {
+	open := func() (*replica, error) { return openOrQuarantine(n.resources, n.env, reason) }
+	switch {
+	case again != nil && again.Index > 0:
+		n.logger.Warn("cutting the end of the log, which was never committed, to take the leader's checkpoint", "index", again.Index, "term", again.Term)
+	case again != nil:
+		n.logger.Warn("starting the replica again, to hand leadership on", "err", reason)
+	case corruptEntry(reason):
+		open = func() (*replica, error) { return quarantineAndOpen(n.resources, n.env, reason) }
+	default:
+		n.logger.Warn("the state was restored from a checkpoint that is damaged; starting from another", "err", reason)
+	}
+	n.setState(StateRepairing, reason)
+	n.metrics.Restarts.Inc()
+	if err := n.leave(r, reason); err != nil {
+		return err
+	}
+	opened, err := open()
+	if err != nil {
+		return fmt.Errorf("restart replica: %w", err)
+	}
+	n.mu.Lock()
+	n.restarts++
+	n.mu.Unlock()
+	n.run(opened)
+	return nil
+}
+
+// recordExtent notes how far the folder goes of a replica that has ended: it may have what no other one has.
+func (n *Node) recordExtent() {
+	if n.dir == nil {
+		return
+	}
+	held := datadir.Extent(n.cfg.DataDir)
+	n.mu.Lock()
+	defer n.mu.Unlock()
+	n.extent = held
+}
+
+func (n *Node) evidence(d *fsm.DivergedError, term uint64, checkpoints CheckpointStatus) *Evidence {
+	from := fsm.RoundNumber(1)
+	if d.Round > rootsInEvidence/2 {
+		from = d.Round - rootsInEvidence/2
+	}
+	return &Evidence{Format: datadir.EvidenceFormat, Cluster: n.cfg.ClusterID, Node: n.cfg.ID,
+		Round: uint64(d.Round), FoundAt: uint64(d.FoundAt), Own: d.Own.String(), Attested: d.Attested.String(),
+		Found: time.Now(), Term: term, Roots: wire.RootReports(n.machine().Roots(from, rootsInEvidence)),
+		Tracker: string(n.cfg.Tracker), OptLevel: string(n.cfg.OptLevel), Versions: versions(), Checkpoints: checkpoints}
+}
+
+// rootsInEvidence is the number of own roots kept in a report, up to the round in question and after it.
+const rootsInEvidence = 256

@@ -1,0 +1,28 @@
+package node
+
+import (
+	"log/slog"
+	"sync"
+
+	"github.com/lockstep-raft/lockstep/memstore"
+)
+
+// logTracker logs how this node finds written pages, and what the machine lacks for the fastest way.
+func logTracker(t memstore.Tracker, log *slog.Logger) {
+	if best := memstore.Probe(); best.Missing != "" && t == best.Tracker {
+		log.Warn("canisters run slower than this machine could: "+best.Missing, "tracker", string(t))
+		return
+	}
+	log.Info("the tracker finds the pages that messages write", "tracker", string(t))
+}
+
+// tracking is the tracker, and logs the first memory that met a limit of the machine.
+func tracking(t memstore.Tracker, log *slog.Logger) memstore.Tracking {
+	var once sync.Once
+	return t.Telling(func(err error) {
+		once.Do(func() {
+			log.Warn("the memory of a canister met a limit of the machine and goes on with tracker cow; its messages may take longer, "+
+				"and other memories may follow", "tracker", string(t), "err", err)
+		})
+	})
+}

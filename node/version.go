@@ -1,0 +1,36 @@
+package node
+
+import (
+	"cmp"
+	"runtime/debug"
+	"strings"
+	"sync"
+)
+
+// versions lists the Go release and the modules of this program.
+func versions() map[string]string {
+	info, ok := debug.ReadBuildInfo()
+	if !ok {
+		return nil
+	}
+	out := map[string]string{"go": info.GoVersion, info.Main.Path: info.Main.Version}
+	for _, m := range info.Deps {
+		out[m.Path] = m.Version
+	}
+	for _, s := range info.Settings {
+		if strings.HasPrefix(s.Key, "vcs.") {
+			out[s.Key] = s.Value
+		}
+	}
+	return out
+}
+
+// programVersion is this program's version, or the commit that it was built from.
+func programVersion() string {
+	if info, ok := debug.ReadBuildInfo(); ok && info.Main.Version != "" && info.Main.Version != "(devel)" {
+		return info.Main.Version
+	}
+	return cmp.Or(versions()["vcs.revision"], "unknown")
+}
+
+var ownVersion = sync.OnceValue(programVersion)
