@@ -13,8 +13,7 @@ import (
 	"github.com/lockstep-raft/lockstep/node/internal/wire"
 )
 
-// Submit puts a message into a round and waits for its result. Only the leader does. OutcomeOf says of an error whether the
-// message may have happened.
+// Submit proposes a message and waits for its result. It fails unless this node is the leader. After an error, [OutcomeOf] reports whether the message may have run.
 func (n *Node) Submit(ctx context.Context, m fsm.Message) (Answer, error) {
 	r, err := n.leading()
 	if err != nil {
@@ -29,7 +28,7 @@ func (n *Node) Submit(ctx context.Context, m fsm.Message) (Answer, error) {
 	return r.batcher.Submit(ctx, m)
 }
 
-// Query answers a linearizable query. Only the leader does. An error is always a refusal.
+// Query runs a linearizable query. It fails unless this node is the leader. Every error has the outcome refused.
 func (n *Node) Query(ctx context.Context, q fsm.Query) (Answer, error) {
 	r, err := n.leading()
 	if err != nil {
@@ -41,7 +40,7 @@ func (n *Node) Query(ctx context.Context, q fsm.Query) (Answer, error) {
 	return r.read(q)
 }
 
-// QueryStale answers a query from whatever state this replica has.
+// QueryStale runs a query on this replica's current state, which may lag behind the leader's.
 func (n *Node) QueryStale(q fsm.Query) (Answer, error) {
 	r, err := n.serving()
 	if err != nil {
@@ -50,7 +49,7 @@ func (n *Node) QueryStale(q fsm.Query) (Answer, error) {
 	return r.read(q)
 }
 
-// Raft is the running replica's Raft, for membership changes and leadership transfers; nil when none runs.
+// Raft returns the running replica's Raft instance, or nil if no replica is running.
 func (n *Node) Raft() *raft.Raft {
 	if r := n.current(); r != nil {
 		return r.raft
@@ -58,7 +57,7 @@ func (n *Node) Raft() *raft.Raft {
 	return nil
 }
 
-// leading gives the replica if it is the leader's.
+// leading returns the replica if it is the leader, and an error otherwise.
 func (n *Node) leading() (*replica, error) {
 	r, err := n.serving()
 	if err != nil {
@@ -105,8 +104,7 @@ func (n *Node) Audit(ctx context.Context) (AuditReport, error) {
 	return AuditReport{Node: n.cfg.ID, AuditResult: result}, err
 }
 
-// ChangeMembers begins a change of the members. Only the leader does. When it returns, the intent is committed, and whoever leads carries it out. OutcomeOf says
-// of an error whether the change may have begun.
+// ChangeMembers starts a membership change. It fails unless this node is the leader. On success the intent is committed, and the current or a later leader completes it. After an error, [OutcomeOf] reports whether the change may have started.
 func (n *Node) ChangeMembers(ctx context.Context, c MemberChange) (MembersReport, error) {
 	if err := wire.ValidateChange(c); err != nil {
 		return MembersReport{}, wire.Refused(wire.BadRequest("%w", err))

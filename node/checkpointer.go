@@ -32,10 +32,10 @@ type checkpointer struct {
 	corrupt <-chan struct{}
 	// stop ends the replica.
 	stop func(error)
-	// failed is called after a failure: what kept the checkpoint from being written may be the end of the replica.
+	// failed is called after a failed checkpoint, to check whether the data directory still exists.
 	failed func()
 
-	// asked has those who want a checkpoint of now.
+	// asked receives requests for an immediate checkpoint. Each is closed after the attempt.
 	asked chan chan struct{}
 	quit  chan struct{}
 	loop  sync.WaitGroup
@@ -55,7 +55,7 @@ func newCheckpointer(every uint64, r *replica) *checkpointer {
 
 func (c *checkpointer) start() { c.loop.Go(c.run) }
 
-// close gives up a checkpoint or merge that is under way, and waits for its end.
+// close aborts a running checkpoint or merge, and waits for it.
 func (c *checkpointer) close(ctx context.Context) error {
 	close(c.quit)
 	var closing error
@@ -66,7 +66,7 @@ func (c *checkpointer) close(ctx context.Context) error {
 	return closing
 }
 
-// quitting reports whether the replica ends: then a checkpoint that was not taken is no failure.
+// quitting reports whether the replica is closing. An aborted checkpoint then does not count as a failure.
 func (c *checkpointer) quitting() bool {
 	select {
 	case <-c.quit:
@@ -109,7 +109,7 @@ func (c *checkpointer) run() {
 	}
 }
 
-// now makes sure that the newest checkpoint is of everything applied before.
+// now returns once the newest checkpoint covers all rounds applied before the call.
 func (c *checkpointer) now(ctx context.Context) error {
 	tried := make(chan struct{})
 	select {
@@ -135,19 +135,17 @@ func (c *checkpointer) now(ctx context.Context) error {
 	return nil
 }
 
-// replaceCorrupt takes a checkpoint after one was set aside: nobody else has one to send to a replica that needs it. Others may
-// share files with the damaged one, and the next would share them again, so all of them are read first. If the new one is
-// damaged all the same, the pages in memory are, which were mapped from those files: the replica ends.
+// replaceCorrupt takes a checkpoint after one was quarantined, so that there is one to send to followers. It first verifies all checkpoints, since they may share the corrupt file and would pass it on. If the new checkpoint is corrupt too, so are the pages in memory that were mapped from that file, and the replica stops.
 func (c *checkpointer) replaceCorrupt() (round uint64, ok bool) {
 	c.logger.Info("reading all checkpoints, and taking one in place of the damaged one", "round", uint64(c.machine.Latest().Round))
-	_ = c.readAll() // those that are damaged are set aside now
+	_ = c.readAll() // quarantines the corrupt ones
 	if round, ok = c.take(); ok {
 		if err := c.readAll(); snapshot.IsDamage(err) {
 			c.stop(&raftguard.StorageError{Op: "take a checkpoint in place of a damaged one", Err: fmt.Errorf("the state in memory is damaged as well, start the node again: %w", err)})
 		}
 	}
 	select {
-	case <-c.corrupt: // what readAll itself found
+	case <-c.corrupt: // drop the signal that readAll caused
 	default:
 	}
 	return round, ok
@@ -198,7 +196,7 @@ func (c *checkpointer) snapshot() error {
 	return c.raft.Snapshot().Error()
 }
 
-// take writes one checkpoint and gives its round.
+// take writes one checkpoint and returns its round.
 func (c *checkpointer) take() (round uint64, ok bool) {
 	start := time.Now()
 	err := c.snapshot()

@@ -20,14 +20,13 @@ import (
 	"github.com/lockstep-raft/lockstep/node/link"
 )
 
-// Config is what a node is made of. The zero value of an optional field means the default that its comment names.
-// Nothing in it may influence the replicated state.
+// Config configures a node. The zero value of an optional field selects the documented default. No field influences the replicated state.
 type Config struct {
 	// ID is this node's name; it must be one of Peers. Required.
 	ID string
-	// ClusterID names the cluster. A node refuses folders and connections of another one. Required; named as Peer.ID is.
+	// ClusterID names the cluster. A node refuses the data directories and connections of other clusters. It has the syntax of Peer.ID. Required.
 	ClusterID string
-	// DataDir is the folder with everything that persists. It is created when missing. Required.
+	// DataDir is the directory for all persistent data. It is created if it is missing. Required.
 	DataDir string
 	// LogStore is the store of a new log: "bolt" for raft-boltdb, or "wal"; "" is "bolt".
 	// An existing log keeps its store.
@@ -37,18 +36,16 @@ type Config struct {
 	// on loopback only.
 	RaftAddr string
 	HTTPAddr string
-	// Peers are the replicas that the cluster begins with, this one among them, the same on every node. Once the members were changed, the stored ones
-	// count, and a new folder needs only one other member here. 1 to 9. Required.
+	// Peers are the 1 to 9 initial members, including this node, and must be the same on every node. After a membership change the stored members take precedence, and a new node needs to list only itself and one member. Required.
 	Peers []Peer
 
-	// Tracker finds the pages that messages change; "" is memstore.TrackerAuto, which becomes the one that it chose.
+	// Tracker selects how dirty pages are found; "" is memstore.TrackerAuto, which picks the fastest available.
 	Tracker memstore.Tracker
-	// OptLevel is how hard the Wasm compiler tries; "" is canister.OptSpeed.
+	// OptLevel is the Wasm compiler's optimization level; "" is canister.OptSpeed.
 	OptLevel canister.OptLevel
-	// ModuleCache is the folder of compiled modules; "" is one in DataDir. Replicas of one machine may share it: one of them compiles a
-	// module then. Its code is run, so nobody else may write to it.
+	// ModuleCache is the directory of compiled modules; "" puts it in DataDir. Replicas on one host may share it, and then compile each module once. It holds executable code, so it must not be writable by others.
 	ModuleCache string
-	// Workers bounds the canisters of a round that run beside each other; 0 means one a processor. 0 to 1024.
+	// Workers bounds the canisters that run concurrently in a round; 0 means one for each CPU. 0 to 1024.
 	Workers int
 
 	// CheckpointEvery is the number of applied rounds after which a checkpoint is taken; 0 means 1024.
@@ -56,12 +53,9 @@ type Config struct {
 	// CheckpointByBytes also takes a checkpoint when the rounds since the last one are as large as that checkpoint, and
 	// at least 32 MiB. A CheckpointEvery of 0 implies it.
 	CheckpointByBytes bool
-	// CheckpointsKept is the number of checkpoints kept; 0 means 2, for which package snapshot says what they take on disk. 2 to 64.
-	// The log is kept back to the oldest, so that a damaged newer one loses nothing.
+	// CheckpointsKept is the number of checkpoints to retain; 0 means 2. 2 to 64. The log is kept back to the oldest, so corruption of a newer one loses nothing. Package snapshot documents the disk usage.
 	CheckpointsKept int
-	// TrailingLogs is the number of log entries kept before the end of the log when it is cut after a checkpoint; 0 means
-	// 10240. A follower that lags by less is brought up to date from the log instead of by a whole checkpoint. 1 to 1<<32.
-	// With 0, fewer are kept if they are larger than the newest checkpoint and than 32 MiB.
+	// TrailingLogs is the number of entries that log compaction retains. A follower that lags by less catches up from the log instead of a checkpoint. 1 to 1<<32. 0 means 10240, or fewer if they would exceed both 32 MiB and the size of the newest checkpoint.
 	TrailingLogs uint64
 	// trailingUnset records that TrailingLogs was 0.
 	trailingUnset bool
@@ -71,8 +65,7 @@ type Config struct {
 	// RoundBytes bounds the bytes of one round's messages; 0 means 1 MiB. 1 to fsm.MaxRoundBytes. One larger message
 	// makes a round of its own.
 	RoundBytes int
-	// CheckpointBytes bounds a checkpoint that a leader may send, and so what a transfer takes: up to three times as much disk,
-	// and a hundredth of it as memory; 0 means 64 GiB. 1 MiB to 1 TiB.
+	// CheckpointBytes bounds the size of a checkpoint received from a leader; 0 means 64 GiB. 1 MiB to 1 TiB. A transfer uses up to three times as much disk space, and a hundredth as much memory.
 	CheckpointBytes int64
 	// RoundsInFlight bounds the rounds that the leader has proposed and that are not applied; 0 means 1. 1 to 64. More rounds are
 	// smaller and cost more syncs, but hide the delay between distant replicas.
@@ -88,16 +81,14 @@ type Config struct {
 	// ElectionTimeout is how long a follower waits for its leader before it stands for election; 0 means 1 s. 20 ms to
 	// 1 min. A leader that hears no majority for as long steps down.
 	ElectionTimeout time.Duration
-	// AllowHosts are names by which clients may call this node, besides its addresses, localhost and the hosts of Peers: a web page could
-	// have any other name lead here. Host names without a port.
+	// AllowHosts lists host names, without ports, that requests may use in addition to IP addresses, localhost and the hosts of Peers. Other names are refused to prevent DNS rebinding.
 	AllowHosts []string
-	// CertsDir is a folder with ca.crt, tls.crt and tls.key, as `cluster certs` makes it. Both ports then need TLS 1.3; "" means no TLS.
+	// CertsDir is a directory with ca.crt, tls.crt and tls.key, as `cluster certs` creates it. Both ports then require TLS 1.3; "" disables TLS.
 	CertsDir string
-	// TokensFile lists the tokens that clients need; "" lets every client do everything. It needs CertsDir. A running node follows changes of both.
+	// TokensFile lists the accepted client tokens; "" gives every client full access. It requires CertsDir. A running node reloads both when they change.
 	TokensFile string
 
-	// RequestTimeout bounds how long a client's request waits for its outcome, if the client does not say how long; 0 means 30 s.
-	// 1 ms to 1 h.
+	// RequestTimeout bounds a request that sets no timeout itself; 0 means 30 s. 1 ms to 1 h.
 	RequestTimeout time.Duration
 	// StopGrace is how long Stop waits for a running message before it returns an *UnfinishedError; 0 means 30 s, which
 	// is also the maximum. The data folder then stays open, so a short time is for a process that exits after Stop.
@@ -106,24 +97,22 @@ type Config struct {
 	// to 1 h. Carrying a checkpoint may take this long for each 256 KiB.
 	PeerTimeout time.Duration
 
-	// Logger receives what the node tells its operator; nil drops it.
+	// Logger receives the node's log; nil discards it.
 	Logger *slog.Logger
 
-	// Wrap puts layers around the node's stores and its state machine; the zero value puts none.
+	// Wrap holds optional middleware for the stores and the state machine.
 	Wrap Wrap
 }
 
-// Wrap are layers around the interfaces between Raft and the disk, and the state machine: faults and checks are put in here. Each
-// function may be nil. The node's own guards lie above these layers, so that what a layer does looks to the node like the disk's
-// or the machine's doing.
+// Wrap holds middleware for injecting faults and checks. Each function may be nil. The node's guards sit above the middleware, so an injected fault looks like a real one.
 type Wrap struct {
-	// Logs is put around the log on disk. It must not change a leader's entries, which are being sent while it stores them.
+	// Logs wraps the log store. It must not modify a leader's entries, which are sent while they are being stored.
 	Logs func(raft.LogStore) raft.LogStore
-	// Stable is put around the term and the vote on disk.
+	// Stable wraps the store of the term and the vote.
 	Stable func(raft.StableStore) raft.StableStore
-	// Machine is put around the state machine whenever it is opened.
+	// Machine wraps the state machine each time it is opened.
 	Machine func(Machine) Machine
-	// Tracking is put around the state machine's tracker.
+	// Tracking wraps the dirty-page tracker.
 	Tracking func(memstore.Tracking) memstore.Tracking
 }
 
@@ -135,11 +124,11 @@ const (
 	defaultTrailing    = 10240
 	defaultAppend      = 32
 	commitTimeoutShare = 20
-	// messageBytes is the most that a peer may send before it is answered: the largest entry, what is around it, and what is read ahead.
+	// messageBytes bounds one request from a peer: the largest entry, plus framing and read-ahead.
 	messageBytes = fsm.MaxRoundBytes + 1<<20
 )
 
-// WithDefaults gives the configuration with every optional field set.
+// WithDefaults returns a copy of c with the defaults filled in.
 func (c Config) WithDefaults() Config {
 	orInt := func(v *int, d int) {
 		if *v == 0 {
@@ -193,7 +182,7 @@ func (c Config) WithDefaults() Config {
 	return c
 }
 
-// Validate reports every fault of the configuration at once. It wants WithDefaults to have been called.
+// Validate reports all problems of the configuration in one error. Call WithDefaults first.
 func (c *Config) Validate() error {
 	errs := problems{}
 	if c.DataDir == "" {
@@ -210,7 +199,7 @@ func (c *Config) Validate() error {
 	return errors.Join(errs...)
 }
 
-// validateReplica checks what a replica needs wherever it stands.
+// validateReplica checks the fields that apply in every environment.
 func (c *Config) validateReplica(errs *problems) {
 	errs.name("ID", c.ID)
 	errs.name("ClusterID", c.ClusterID)

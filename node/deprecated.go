@@ -7,22 +7,22 @@ import (
 	"github.com/lockstep-raft/lockstep/raftguard"
 )
 
-// CheckedLog gives every entry of a log a checksum.
+// CheckedLog adds a checksum to every log entry.
 //
 // Deprecated: use raftguard.CheckedLog.
 func CheckedLog(under raft.LogStore) raft.LogStore { return raftguard.CheckedLog(under) }
 
-// CheckedStable gives every value that raft keeps beside its log a checksum.
+// CheckedStable adds a checksum to every value of a stable store.
 //
 // Deprecated: use raftguard.CheckedStable.
 func CheckedStable(under raft.StableStore) raft.StableStore { return raftguard.CheckedStable(under) }
 
-// EntryError reports a log entry that is not what was written.
+// EntryError reports a corrupt log entry.
 //
 // Deprecated: use raftguard.EntryError.
 type EntryError = raftguard.EntryError
 
-// StableError reports a value beside the log that is not what was written.
+// StableError reports a corrupt value in the stable store.
 //
 // Deprecated: use raftguard.StableError.
 type StableError = raftguard.StableError

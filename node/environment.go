@@ -15,60 +15,56 @@ import (
 	"github.com/lockstep-raft/lockstep/snapshot"
 )
 
-// Ground is what a node stands on: it gives each replica of the node, one life after the other, its parts. Start stands on a
-// data folder and TCP; StartOn takes any other.
+// Ground is a node's environment. It supplies storage, network, clock and state machine each time the node opens a replica. [Start] uses a data directory and TCP; [StartOn] accepts any implementation.
 type Ground interface {
-	// Open gives the parts of a new replica. stop ends that replica with a reason; any goroutine may call it, it waits for
-	// nobody, and it does nothing the second time. When Open fails, nothing stays open.
+	// Open returns the parts of a new replica, and leaves nothing open if it fails. Calling stop ends that replica with an error. stop does not block, and may be called repeatedly from any goroutine.
 	Open(stop func(error)) (*Parts, error)
-	// FindEvidence gives the divergence that an earlier replica of this node found, nil if there was none.
+	// FindEvidence returns the divergence that KeepEvidence stored, or nil.
 	FindEvidence() (*KnownDivergenceError, error)
-	// KeepEvidence makes a divergence outlast the node and says where it is kept.
+	// KeepEvidence stores a divergence durably and returns its location.
 	KeepEvidence(*Evidence) (string, error)
 }
 
-// Parts are everything between a replica and the world. The replica puts its own guards above them, and closes the machine,
-// the network, the checkpoints and at last the parts themselves.
+// Parts are the external dependencies of a replica. When the replica stops, it closes Network, Machine and Checkpoints, and then calls Close.
 type Parts struct {
-	// Logs is the log, on top of CheckedLog where it lies on a disk; Stable is the term and the vote, on top of CheckedStable.
+	// Logs holds the log, and Stable the term and the vote. Stores on disk should be wrapped in raftguard.CheckedLog and raftguard.CheckedStable.
 	Logs   raft.LogStore
 	Stable raft.StableStore
-	// Checkpoints must have been opened by OpenCheckpoints or a layer around what that gave.
+	// Checkpoints must come from OpenCheckpoints, and may be wrapped.
 	Checkpoints Checkpoints
 	Network     Network
 	Machine     Machine
-	// Audit is Audit of the *fsm.Machine below Machine's layers; nil if there is none.
+	// Audit is the Audit method of the underlying *fsm.Machine, or nil.
 	Audit func(context.Context) (fsm.AuditResult, error)
-	// Marker remembers that the ground was new.
+	// Marker records durably whether the replica is still joining.
 	Marker raftguard.Marker
-	// Greeter goes with Network. nil: replicas do not compare who they are, and each founds the cluster by itself.
+	// Greeter performs the handshakes of Network. If it is nil, identities are not compared, and each replica bootstraps without asking the others.
 	Greeter Greeter
-	// Damaged, if not nil, gets a value after a checkpoint was set aside. It holds one at least.
+	// Damaged, if not nil, receives a value after a checkpoint was quarantined. It must be buffered.
 	Damaged <-chan struct{}
-	// Now is the clock that a leader's rounds are given. Required.
+	// Now is the wall clock from which a leader takes the time of rounds. Required.
 	Now func() time.Time
-	// Chance fills a slice with random bytes, for the identity of a new cluster. nil is the system's source.
+	// Chance fills a slice with random bytes, for the identity of a new cluster. nil means crypto/rand.
 	Chance func([]byte)
-	// Check finds out whether what the parts stand on is still there; an error ends the replica. It is called now and then, and
-	// nil means that there is nothing to check.
+	// Check, if not nil, is called periodically to verify that the storage still exists. An error stops the replica.
 	Check func() error
-	// Close gives back what Logs and Stable hold.
+	// Close closes Logs and Stable.
 	Close func() error
 }
 
-// Checkpoints is where checkpoints are kept: a *snapshot.Store, or a layer around one.
+// Checkpoints is a checkpoint store: a *snapshot.Store, or a wrapper of one.
 type Checkpoints interface {
 	raft.SnapshotStore
-	// BeginTransfer begins to receive a checkpoint of which parts may be here.
+	// BeginTransfer starts to receive a checkpoint, reusing the pages that are already stored.
 	BeginTransfer() (*snapshot.Transfer, error)
-	// Close gives up what is being written or merged, while Raft still runs. It is called again in the end.
+	// Close aborts writes and merges. It is called twice: before and after Raft shuts down.
 	Close() error
 }
 
 // Network carries Raft's messages between replicas, whose addresses are their IDs.
 type Network = raftguard.Transport
 
-// Machine is the replicated state machine: an *fsm.Machine, or a layer around one.
+// Machine is the replicated state machine: an *fsm.Machine, or a wrapper of one.
 type Machine interface {
 	raft.FSM
 	raft.ConfigurationStore
@@ -89,7 +85,7 @@ type Machine interface {
 	Close() error
 }
 
-// close closes what is there, but for a machine that is to be kept.
+// close closes all parts that are set, except the machine kept.
 func (p *Parts) close(kept Machine) error {
 	var errs []error
 	if p.Network != nil {
@@ -104,8 +100,7 @@ func (p *Parts) close(kept Machine) error {
 	return errors.Join(append(errs, p.Close())...)
 }
 
-// OpenCheckpoints opens a folder of checkpoints and verifies of the newest sound one what restoring it reads, before Raft
-// commits itself to it. Those that are damaged are set aside. The rest is verified when it is used.
+// OpenCheckpoints opens a checkpoint store. Starting with the newest checkpoint, it verifies the data that a restore reads, and quarantines corrupt checkpoints until it finds a valid one. All other data is verified on use.
 func OpenCheckpoints(c snapshot.Config) (*snapshot.Store, error) {
 	store, err := snapshot.OpenStore(c)
 	if err != nil {
@@ -130,7 +125,7 @@ func OpenCheckpoints(c snapshot.Config) (*snapshot.Store, error) {
 	}
 }
 
-// checkCheckpoint gives an error that matches IsDamage for a checkpoint that the store has set aside.
+// checkCheckpoint verifies a checkpoint. If the error matches snapshot.IsDamage, the store has quarantined it.
 func checkCheckpoint(store *snapshot.Store, id string) error {
 	c, err := store.OpenCheckpoint(id)
 	if err != nil {
@@ -139,13 +134,11 @@ func checkCheckpoint(store *snapshot.Store, id string) error {
 	return errors.Join(fsm.CheckCheckpoint(c), c.Close())
 }
 
-// SyncNetwork is a Network that carries checkpoints on connections of their own, so that only what a follower lacks is sent. On
-// another Network Raft sends them whole.
+// SyncNetwork is a Network with separate connections for checkpoints, over which only missing pages are sent. On any other Network, Raft sends whole checkpoints.
 type SyncNetwork interface {
 	Network
 	// OpenSync connects to a node for one checkpoint.
 	OpenSync(to raft.ServerAddress) (net.Conn, error)
-	// TakeSync names who serves the connections of others' OpenSync, each on a goroutine of its own; one ends when take returns.
-	// Close of the network breaks them all.
+	// TakeSync sets the handler for connections that peers open with OpenSync. Each call runs on its own goroutine. The connection is closed when take returns or the network is closed.
 	TakeSync(take func(from string, conn net.Conn))
 }

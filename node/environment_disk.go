@@ -19,7 +19,7 @@ import (
 	"github.com/lockstep-raft/lockstep/snapshot"
 )
 
-// diskEnvironment is the ground of a real node: a data folder, TCP and the wall clock.
+// diskEnvironment is the Ground that Start uses: a data directory, TCP and the wall clock.
 type diskEnvironment struct {
 	*resources
 	dir *datadir.Dir
@@ -28,10 +28,10 @@ type diskEnvironment struct {
 }
 
 // Open implements Ground.
-func (g *diskEnvironment) Open(stop func(error)) (*Parts, error) {
-	p := &Parts{Marker: g.dir, Now: time.Now, Close: func() error { return nil }}
+func (env *diskEnvironment) Open(stop func(error)) (*Parts, error) {
+	p := &Parts{Marker: env.dir, Now: time.Now, Close: func() error { return nil }}
 	for _, step := range []func(*Parts) error{
-		func(p *Parts) error { return g.openMachine(p, stop) }, g.openCheckpoints, g.openLog, g.checkMembers, g.openNetwork,
+		func(p *Parts) error { return env.openMachine(p, stop) }, env.openCheckpoints, env.openLog, env.checkMembers, env.openNetwork,
 	} {
 		if err := step(p); err != nil {
 			return nil, errors.Join(err, p.close(nil))
@@ -53,23 +53,23 @@ func (m *enginedMachine) Close() error {
 	return err
 }
 
-func (g *diskEnvironment) openMachine(p *Parts, stop func(error)) error {
-	engine, err := canister.NewEngine(canister.EngineConfig{CacheDir: cmp.Or(g.cfg.ModuleCache, g.dir.File(datadir.ModulesDir)), OptLevel: g.cfg.OptLevel})
+func (env *diskEnvironment) openMachine(p *Parts, stop func(error)) error {
+	engine, err := canister.NewEngine(canister.EngineConfig{CacheDir: cmp.Or(env.cfg.ModuleCache, env.dir.File(datadir.ModulesDir)), OptLevel: env.cfg.OptLevel})
 	if err != nil {
 		return fmt.Errorf("open engine: %w", err)
 	}
-	tracker := tracking(g.cfg.Tracker, g.logger)
-	if g.cfg.Wrap.Tracking != nil {
-		tracker = g.cfg.Wrap.Tracking(tracker)
+	tracker := tracking(env.cfg.Tracker, env.logger)
+	if env.cfg.Wrap.Tracking != nil {
+		tracker = env.cfg.Wrap.Tracking(tracker)
 	}
-	machine, err := fsm.New(fsm.Config{Engine: engine, Tracker: tracker, Workers: g.cfg.Workers, OnStop: stop, ProveRestored: true,
+	machine, err := fsm.New(fsm.Config{Engine: engine, Tracker: tracker, Workers: env.cfg.Workers, OnStop: stop, ProveRestored: true,
 		OnModule: func(round fsm.RoundNumber, c fsm.CanisterStatus) {
-			g.logger.Info("module installed", "canister", c.Name, "principal", canister.PrincipalText(canister.Principal(uint64(c.ID))),
+			env.logger.Info("module installed", "canister", c.Name, "principal", canister.PrincipalText(canister.Principal(uint64(c.ID))),
 				"module", fmt.Sprintf("%.12s", c.Module), "round", uint64(round))
 		},
 		CanisterLog: func(id fsm.CanisterID, text string) {
-			g.logBuffer.Add(LogLine{Time: time.Now(), Canister: uint64(id), Level: slog.LevelInfo.String(), Text: text})
-			g.logger.Debug(text, "canister", uint64(id))
+			env.logBuffer.Add(LogLine{Time: time.Now(), Canister: uint64(id), Level: slog.LevelInfo.String(), Text: text})
+			env.logger.Debug(text, "canister", uint64(id))
 		}})
 	if err != nil {
 		engine.Close()
@@ -77,17 +77,17 @@ func (g *diskEnvironment) openMachine(p *Parts, stop func(error)) error {
 	}
 	p.Machine = &enginedMachine{machine, engine}
 	p.Audit = machine.Audit
-	if g.cfg.Wrap.Machine != nil {
-		p.Machine = g.cfg.Wrap.Machine(p.Machine)
+	if env.cfg.Wrap.Machine != nil {
+		p.Machine = env.cfg.Wrap.Machine(p.Machine)
 	}
 	return nil
 }
 
-func (g *diskEnvironment) openCheckpoints(p *Parts) error {
+func (env *diskEnvironment) openCheckpoints(p *Parts) error {
 	damaged := make(chan struct{}, 1)
-	store, err := OpenCheckpoints(snapshot.Config{Dir: g.dir.File(datadir.CheckpointsDir), Cluster: g.cfg.ClusterID, Keep: g.cfg.CheckpointsKept, MaxBytes: uint64(g.cfg.CheckpointBytes),
-		Hashing: fsm.Hashing(), VerifyOnOpen: snapshot.VerifyOnUse, Admit: g.dir.AdmitCheckpoint, OnDamage: func(id string, err error) {
-			g.logger.Error("checkpoint is damaged and was set aside", "checkpoint", id, "err", err)
+	store, err := OpenCheckpoints(snapshot.Config{Dir: env.dir.File(datadir.CheckpointsDir), Cluster: env.cfg.ClusterID, Keep: env.cfg.CheckpointsKept, MaxBytes: uint64(env.cfg.CheckpointBytes),
+		Hashing: fsm.Hashing(), VerifyOnOpen: snapshot.VerifyOnUse, Admit: env.dir.AdmitCheckpoint, OnDamage: func(id string, err error) {
+			env.logger.Error("checkpoint is damaged and was set aside", "checkpoint", id, "err", err)
 			select {
 			case damaged <- struct{}{}:
 			default:
@@ -100,52 +100,54 @@ func (g *diskEnvironment) openCheckpoints(p *Parts) error {
 	return nil
 }
 
-func (g *diskEnvironment) openLog(p *Parts) error {
-	disk, err := g.dir.OpenLog(logstore.Kind(g.cfg.LogStore))
+func (env *diskEnvironment) openLog(p *Parts) error {
+	disk, err := env.dir.OpenLog(logstore.Kind(env.cfg.LogStore))
 	if err != nil {
 		return err
 	}
-	p.Logs, p.Stable, p.Close = g.dir.WrapLog(raftguard.CheckedLog(disk)), raftguard.CheckedStable(disk), disk.Close
-	check, err := datadir.NewFileCheck(g.dir.Path, g.dir.File(datadir.RaftFile), g.dir.File(datadir.CheckpointsDir))
+	p.Logs, p.Stable, p.Close = env.dir.WrapLog(raftguard.CheckedLog(disk)), raftguard.CheckedStable(disk), disk.Close
+	check, err := datadir.NewFileCheck(env.dir.Path, env.dir.File(datadir.RaftFile), env.dir.File(datadir.CheckpointsDir))
 	if err != nil {
 		return fmt.Errorf("look at the data folder: %w", err)
 	}
 	p.Check = check.Check
-	if g.cfg.Wrap.Logs != nil {
-		p.Logs = g.cfg.Wrap.Logs(p.Logs)
+	if env.cfg.Wrap.Logs != nil {
+		p.Logs = env.cfg.Wrap.Logs(p.Logs)
 	}
-	if g.cfg.Wrap.Stable != nil {
-		p.Stable = g.cfg.Wrap.Stable(p.Stable)
+	if env.cfg.Wrap.Stable != nil {
+		p.Stable = env.cfg.Wrap.Stable(p.Stable)
 	}
 	return nil
 }
 
-func (g *diskEnvironment) openNetwork(p *Parts) error {
-	listener, err := net.FileListener(g.socket)
+func (env *diskEnvironment) openNetwork(p *Parts) error {
+	listener, err := net.FileListener(env.socket)
 	if err != nil {
 		return fmt.Errorf("listen on the Raft port: %w", err)
 	}
-	network := g.newNetwork(listener)
+	network := env.newNetwork(listener)
 	p.Network, p.Greeter = network, network
 	return nil
 }
 
 // FindEvidence implements Ground.
-func (g *diskEnvironment) FindEvidence() (*KnownDivergenceError, error) { return g.dir.FindEvidence() }
+func (env *diskEnvironment) FindEvidence() (*KnownDivergenceError, error) {
+	return env.dir.FindEvidence()
+}
 
 // KeepEvidence implements Ground.
-func (g *diskEnvironment) KeepEvidence(e *Evidence) (string, error) {
-	e.CheckpointDir, e.Log = g.dir.File(datadir.CheckpointsDir), g.dir.File(datadir.RaftFile)
-	return g.dir.KeepEvidence(e)
+func (env *diskEnvironment) KeepEvidence(e *Evidence) (string, error) {
+	e.CheckpointDir, e.Log = env.dir.File(datadir.CheckpointsDir), env.dir.File(datadir.RaftFile)
+	return env.dir.KeepEvidence(e)
 }
 
-// SetAside implements asider.
-func (g *diskEnvironment) SetAside() (string, error) {
-	return g.dir.Quarantine(logstore.Kind(g.cfg.LogStore))
+// SetAside implements quarantiner.
+func (env *diskEnvironment) SetAside() (string, error) {
+	return env.dir.Quarantine(logstore.Kind(env.cfg.LogStore))
 }
 
-func (g *diskEnvironment) checkMembers(p *Parts) error {
-	return g.dir.CheckMembers(g.cfg.Peers, p.Logs, p.Checkpoints)
+func (env *diskEnvironment) checkMembers(p *Parts) error {
+	return env.dir.CheckMembers(env.cfg.Peers, p.Logs, p.Checkpoints)
 }
 
 func (res *resources) newNetwork(listener net.Listener) *tcpnet.Transport {

@@ -11,7 +11,7 @@ import (
 	"github.com/lockstep-raft/lockstep/node/internal/telemetry"
 )
 
-// countedMachine is the state machine, and tells others what it has done.
+// countedMachine wraps the state machine to update metrics and notify the other parts of the replica.
 type countedMachine struct {
 	Machine
 	metrics *telemetry.Metrics
@@ -36,9 +36,9 @@ var (
 
 // machineHooks are called on raft's goroutine for the state machine.
 type machineHooks struct {
-	// onRound is told every round that was applied.
+	// onRound is called with each applied round.
 	onRound func(*raft.Log)
-	// configured is told every configuration that is committed.
+	// configured is called with each committed configuration.
 	configured func(index uint64, c raft.Configuration)
 }
 
@@ -75,7 +75,7 @@ type chunked interface {
 	Chunked(*fsm.Message) (code fsm.Code, needed bool)
 }
 
-// CodeOf gives the code that a message will need compiled.
+// CodeOf returns the code that must be compiled before a message runs.
 func (c *countedMachine) CodeOf(msg *fsm.Message) (fsm.Code, bool) {
 	code, needed := fsm.CodeOf(msg, c.Limits())
 	if m, ok := c.Machine.(chunked); ok && !needed {
@@ -84,7 +84,7 @@ func (c *countedMachine) CodeOf(msg *fsm.Message) (fsm.Code, bool) {
 	return code, needed
 }
 
-// StoreConfiguration implements raft.ConfigurationStore. Whoever has waited for the machine's index finds the members of that index.
+// StoreConfiguration implements raft.ConfigurationStore. It updates the roster first, so that a caller of WaitIndex sees the members of that index.
 func (c *countedMachine) StoreConfiguration(index uint64, members raft.Configuration) {
 	c.configured(index, members)
 	c.Machine.StoreConfiguration(index, members)

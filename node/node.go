@@ -38,13 +38,13 @@ func (res *resources) loadMembers(marker raftguard.Marker) error {
 	return nil
 }
 
-// Node is one running replica of a cluster with its client port.
+// Node is one running member of a cluster. Its methods are safe for concurrent use.
 type Node struct {
 	*resources
 	env     Ground
 	started time.Time
 
-	// These are nil in a node that stands on no data folder.
+	// These are nil in a node from StartOn.
 	dir    *datadir.Dir
 	socket *os.File // the Raft port, listening as long as the node lives
 	server *httpapi.Server
@@ -62,14 +62,13 @@ type Node struct {
 	state       State
 	reason      error
 	replica     *replica
-	ended       *replica // that diverged or failed; closed but for its machine, which is kept for status and roots
+	ended       *replica // diverged or failed; only its machine stays open, for status and roots
 	restarts    int
-	quarantined string       // where a log that could not be used is kept, and why
-	extent      FolderReport // how far the folder of a replica that has ended goes
+	quarantined string       // path and reason of a quarantine
+	extent      FolderReport // last readable entry after the replica has ended
 }
 
-// Start opens the data folder, joins the cluster and serves the client port. It returns when the node runs; a leader may not
-// be known yet. Errors name the field, folder or port at fault.
+// Start opens the data directory, listens on both ports and starts the replica. It does not wait for a leader.
 func Start(cfg Config) (*Node, error) {
 	cfg = cfg.WithDefaults()
 	if err := cfg.Validate(); err != nil {
@@ -88,16 +87,15 @@ func Start(cfg Config) (*Node, error) {
 	return started, err
 }
 
-// StartOn starts a node on another ground than a data folder and TCP. It has no client port: Submit, Query and QueryStale take
-// its place. Of the configuration, DataDir and all addresses mean nothing.
-func StartOn(cfg Config, ground Ground) (*Node, error) {
+// StartOn starts a node in a custom environment. The node has no client port: use Submit, Query and QueryStale. DataDir and the addresses in cfg are ignored.
+func StartOn(cfg Config, env Ground) (*Node, error) {
 	cfg = cfg.WithDefaults()
 	errs := problems{}
 	if cfg.validateReplica(&errs); len(errs) > 0 {
 		return nil, fmt.Errorf("configuration of node %q: %w", cfg.ID, errors.Join(errs...))
 	}
 	n := newNode(cfg)
-	n.env = ground
+	n.env = env
 	return n.start()
 }
 
@@ -110,7 +108,7 @@ func newNode(cfg Config) *Node {
 	}
 }
 
-// start takes the steps before the replica is opened, opens it and goes on beside the caller.
+// start runs the setup steps, opens the replica and starts the supervisor.
 func (n *Node) start(steps ...func() error) (*Node, error) {
 	for _, step := range append(steps, n.openFirst) {
 		if err := step(); err != nil {
@@ -130,14 +128,14 @@ func (n *Node) openDir() (err error) {
 	return err
 }
 
-// listen takes both ports, so that one in use is known before anything else happens.
+// listen binds both ports before the replica opens, so that a port in use is reported early.
 func (n *Node) listen() error {
 	listener, err := net.Listen("tcp", n.cfg.RaftAddr)
 	if err != nil {
 		return fmt.Errorf("listen on the Raft port: %w", err)
 	}
 	n.warnOfOpenPort(listener.Addr())
-	// Each replica of this node gets a descriptor of its own for the port, so that it stays ours in between.
+	// Each replica duplicates this descriptor, so the port stays bound across restarts.
 	n.socket, err = listener.(*net.TCPListener).File()
 	if err := errors.Join(err, listener.Close()); err != nil {
 		return fmt.Errorf("listen on the Raft port: %w", err)
@@ -171,7 +169,7 @@ func (n *Node) openFirst() error {
 	return nil
 }
 
-// run makes a replica the node's.
+// run makes r the current replica.
 func (n *Node) run(r *replica) {
 	n.mu.Lock()
 	n.replica = r
@@ -189,14 +187,14 @@ func (n *Node) setState(s State, reason error) {
 	n.metrics.SetState(n.peers.VisibleState(s))
 }
 
-// current gives the replica, nil when none runs.
+// current returns the open replica, or nil.
 func (n *Node) current() *replica {
 	n.mu.Lock()
 	defer n.mu.Unlock()
 	return n.replica
 }
 
-// machine gives the state machine that can be asked for its status and roots, nil when there is none.
+// machine returns the state machine of the current or the failed replica, or nil.
 func (n *Node) machine() *countedMachine {
 	n.mu.Lock()
 	defer n.mu.Unlock()
@@ -209,7 +207,7 @@ func (n *Node) machine() *countedMachine {
 	return nil
 }
 
-// serving gives the replica to serve with, or why there is none.
+// serving returns the replica, or the reason why the node accepts no calls.
 func (n *Node) serving() (*replica, error) {
 	n.mu.Lock()
 	defer n.mu.Unlock()
@@ -225,8 +223,7 @@ func (n *Node) serving() (*replica, error) {
 	return nil, fmt.Errorf("node %s is %s: %w", n.cfg.ID, n.state, n.reason)
 }
 
-// Stop ends the node: calls that wait are told, files and ports are closed, and no goroutine is left. It takes no checkpoint.
-// Later calls return what the first returned.
+// Stop shuts the node down. It fails waiting calls, closes files and ports, and waits for the node's goroutines. It takes no checkpoint. Later calls return the same result.
 func (n *Node) Stop() error {
 	n.stopOnce.Do(func() {
 		n.logger.Info("stopping")
@@ -237,7 +234,7 @@ func (n *Node) Stop() error {
 	return n.stopErr
 }
 
-// release gives back what Start took. The replica is closed already.
+// release closes the ports and the data directory. The replica must be closed.
 func (n *Node) release() error {
 	var errs []error
 	if n.server != nil {
@@ -253,7 +250,7 @@ func (n *Node) release() error {
 	return errors.Join(errs...)
 }
 
-// closeSocket gives up the Raft port, so that the other nodes are refused at once.
+// closeSocket closes the Raft port, so that peers fail fast.
 func (n *Node) closeSocket() error {
 	if n.socket == nil {
 		return nil
@@ -263,12 +260,10 @@ func (n *Node) closeSocket() error {
 	return err
 }
 
-// Done is closed when the replica has ended for good: stopped, diverged or failed. After the last two the client port still
-// answers /v1/status until Stop.
+// Done returns a channel that is closed when the node has stopped, diverged or failed. In the last two cases it still serves /v1/status until Stop.
 func (n *Node) Done() <-chan struct{} { return n.done }
 
-// Err says why the replica has ended: a *fsm.DivergedError, a *raftguard.StorageError or another failure; nil while it runs or after a
-// mere Stop.
+// Err returns why the node diverged or failed, such as a *fsm.DivergedError or a *raftguard.StorageError. It returns nil while the node runs and after a normal Stop.
 func (n *Node) Err() error {
 	n.mu.Lock()
 	defer n.mu.Unlock()
@@ -278,5 +273,5 @@ func (n *Node) Err() error {
 	return nil
 }
 
-// HTTPAddr is the address on which the client port listens. The node must have one.
+// HTTPAddr returns the address of the client port. It panics for a node from StartOn.
 func (n *Node) HTTPAddr() string { return n.server.Addr() }

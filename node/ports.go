@@ -11,20 +11,16 @@ import (
 	"syscall"
 )
 
-// Reservation keeps a free TCP port of this machine for a node that starts later, in this process or another one. Nobody
-// listens on it, so connections are refused as by a node that is down; the system gives it to nobody who asks for any port;
-// and a node can listen on it, stop and listen again as long as the reservation is held.
+// Reservation holds a TCP port for a node that starts later, in any process. The kernel does not assign the port to other sockets, but a node can listen on it repeatedly. While none does, connections are refused.
 type Reservation struct {
 	// Addr is the port's address, host:port.
 	Addr   string
 	socket *os.File
 }
 
-// Reserve takes a free port of 127.0.0.1 below the range from which the system hands out ports for outgoing connections: so it stays
-// free when the reservation is given up and its node is down for a while.
+// Reserve reserves a free port of 127.0.0.1. The port is below the ephemeral range, so outgoing connections do not take it even after the reservation is closed.
 //
-// It binds a socket that never listens. First without SO_REUSEADDR, at which the system refuses a port that anybody has, then with it, so
-// that a node can listen beside it: see socket(7) and inet_csk_bind_conflict in Linux.
+// It binds a socket that never listens. Binding without SO_REUSEADDR ensures that the port is unused; setting the option afterwards lets a node bind it too. See socket(7) and inet_csk_bind_conflict in Linux.
 func Reserve() (*Reservation, error) {
 	fd, err := syscall.Socket(syscall.AF_INET, syscall.SOCK_STREAM|syscall.SOCK_CLOEXEC, 0)
 	if err != nil {
@@ -56,7 +52,7 @@ func bindFreePort(fd int) (port int, err error) {
 	return 0, fmt.Errorf("no free port between %d and %d: %w", low, high, os.NewSyscallError("bind", err))
 }
 
-// portRange is [low, high): from 10000 up to the system's range for outgoing connections, or what is usual for it.
+// portRange returns [low, high): from 10000 to the start of the ephemeral range.
 func portRange() (low, high int) {
 	const usual = 32768
 	low, high = 10000, usual
@@ -71,5 +67,5 @@ func portRange() (low, high int) {
 	return low, min(first, 65536)
 }
 
-// Close gives the port back. A node that listens on it keeps it.
+// Close releases the reservation. A node that listens on the port is not affected.
 func (r *Reservation) Close() error { return r.socket.Close() }

@@ -9,48 +9,44 @@ import (
 	"github.com/lockstep-raft/lockstep/raftguard"
 )
 
-// unusable reports whether an opening failed because of what is on the disk, in a way that no other opening can do better.
+// unusable reports whether err means corrupt or lost data, which reopening cannot fix.
 func unusable(err error) bool {
 	var damage *logfile.DamageError
 	return errors.As(err, &damage) || raftguard.IsLoss(err)
 }
 
-// corruptEntry reports whether a replica ended because its log holds an entry, or a value beside it, that was damaged where it lies. It
-// would end again whenever that is read, however often it is started: as a leader, as soon as a follower lags.
+// corruptEntry reports whether a replica stopped on a corrupt log entry or stable value. After a plain restart it would fail again on the next read.
 func corruptEntry(reason error) bool {
 	var entry *raftguard.EntryError
 	var value *raftguard.StableError
 	return errors.As(reason, &entry) || errors.As(reason, &value)
 }
 
-// errNoneRestored marks a failed opening that found damage in every checkpoint that the log joins on to, and has set them aside. The
-// next opening sees the others, if there are any.
+// errNoneRestored means that every checkpoint that the log connects to was corrupt and has been quarantined. The next attempt sees the remaining ones.
 var errNoneRestored = errors.New("no checkpoint that the log joins on to can be restored")
 
-// quarantiner is a Ground that can put away what a replica cannot use. The next Open then finds only the term, if that
-// was readable, and the replica is joining, strictly (joiner).
+// quarantiner is a Ground that can quarantine its data. The next Open then finds only the term, if that was readable, and a marker that says that the replica is joining strictly.
 type quarantiner interface {
-	// SetAside says where it has put the log and the checkpoints. Nothing of the ground may be open.
+	// SetAside moves the log and the checkpoints, which must be closed, and returns their new location.
 	SetAside() (string, error)
 }
 
-// openOrQuarantine opens a ground. If its log is damaged, or does not join its checkpoints, and other members can send what is
-// lost, both are put aside, and the replica starts with nothing.
-func openOrQuarantine(res *resources, ground Ground, after error) (*replica, error) {
-	r, err := openReplica(res, ground, after)
-	for errors.Is(err, errNoneRestored) { // each time there are fewer
+// openOrQuarantine opens a replica. If its log is corrupt or does not connect to a checkpoint, and peers can send the state, it quarantines the data and starts empty.
+func openOrQuarantine(res *resources, env Ground, after error) (*replica, error) {
+	r, err := openReplica(res, env, after)
+	for errors.Is(err, errNoneRestored) { // each attempt removes a checkpoint
 		res.logger.Warn("no checkpoint could be restored; opening without", "err", err)
-		r, err = openReplica(res, ground, after)
+		r, err = openReplica(res, env, after)
 	}
 	if !unusable(err) {
 		return r, err
 	}
-	return quarantineAndOpen(res, ground, err)
+	return quarantineAndOpen(res, env, err)
 }
 
-// quarantineAndOpen puts log and checkpoints aside, for a reason, and opens the ground with nothing.
-func quarantineAndOpen(res *resources, ground Ground, reason error) (*replica, error) {
-	a, able := ground.(quarantiner)
+// quarantineAndOpen quarantines the log and the checkpoints, and opens an empty replica.
+func quarantineAndOpen(res *resources, env Ground, reason error) (*replica, error) {
+	a, able := env.(quarantiner)
 	if !able || res.peers.Alone() {
 		return nil, fmt.Errorf("%w; %s", reason, datadir.SingleReplicaAdvice(res.cfg.DataDir, res.cfg.ClusterID, res.cfg.ID))
 	}
@@ -60,7 +56,7 @@ func quarantineAndOpen(res *resources, ground Ground, reason error) (*replica, e
 	}
 	res.logger.Error("log and checkpoints cannot be used and were set aside: this replica votes for nobody until a leader has sent it the state",
 		"kept", where, "err", reason)
-	r, err := openReplica(res, ground, nil)
+	r, err := openReplica(res, env, nil)
 	if err == nil {
 		r.quarantined = fmt.Sprintf("%s: %v", where, reason)
 	}

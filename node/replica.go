@@ -21,8 +21,7 @@ import (
 	"github.com/lockstep-raft/lockstep/raftguard"
 )
 
-// replica is the running part of a node between one opening of its ground and the next: stores, state machine, raft,
-// and what feeds raft. A node has one at a time, and several one after the other when its log must be cut.
+// replica is one run of Raft with its stores and state machine. A node has one at a time, and opens a new one for each repair.
 type replica struct {
 	*resources
 
@@ -46,25 +45,25 @@ type replica struct {
 	keepMachine bool
 	// installedAt is the index of the newest checkpoint that a leader sent.
 	installedAt atomic.Uint64
-	// quarantined is where a log that could not be used is kept, and why; empty when there was none.
+	// quarantined is the path and the reason of a quarantine, or empty.
 	quarantined string
-	// leftover finds what was set aside and can still be used, once.
+	// leftover caches datadir.BestQuarantined.
 	leftover func() *FolderReport
 }
 
-// openReplica opens a ground and starts raft. after is why the replica before this one has ended, nil for none.
-func openReplica(res *resources, ground Ground, after error) (*replica, error) {
+// openReplica opens the environment and starts Raft. after is the error that stopped the previous replica, or nil.
+func openReplica(res *resources, env Ground, after error) (*replica, error) {
 	r := &replica{resources: res, fence: raftguard.NewFence(),
 		leftover: sync.OnceValue(func() *FolderReport { return datadir.BestQuarantined(res.cfg.DataDir) })}
 	var err error
-	if r.parts, err = ground.Open(r.fence.Stop); err != nil {
+	if r.parts, err = env.Open(r.fence.Stop); err != nil {
 		return nil, err
 	}
 	r.checkpoints = r.parts.Checkpoints
 	r.clocks = propose.NewClocks(r.parts.Now, len(res.cfg.Peers), r.logger)
 	for _, step := range []func() error{r.openMachine, func() error { return r.openGuards(after) }, r.startRaft} {
 		if err := step(); err != nil {
-			if reason := r.fence.Err(); reason != nil { // whatever failed did so because of that
+			if reason := r.fence.Err(); reason != nil { // the root cause
 				err = reason
 			}
 			return nil, errors.Join(err, r.close(wire.ErrStopping))
@@ -73,10 +72,10 @@ func openReplica(res *resources, ground Ground, after error) (*replica, error) {
 	if err := r.fence.Err(); unusable(err) {
 		return nil, errors.Join(err, r.close(wire.ErrStopping))
 	}
-	return r, nil // one that has ended is for who runs it
+	return r, nil // it may have stopped already; Node.supervise handles that
 }
 
-// openMachine puts between raft and the state machine what listens to it.
+// openMachine creates the membership manager and connects it to the state machine.
 func (r *replica) openMachine() (err error) {
 	if err := r.loadMembers(r.parts.Marker); err != nil {
 		return err
@@ -122,7 +121,7 @@ func (r *replica) openGuards(after error) error {
 	return err
 }
 
-// untilWork tells when this replica is to propose a round without messages: at once for queues, or when a timer is due.
+// untilWork returns the time until an empty round is needed, for queued calls or a timer.
 func (r *replica) untilWork() time.Duration {
 	if r.fence.Err() != nil || r.raft.State() != raft.Leader {
 		return propose.RetryInterval
@@ -197,7 +196,7 @@ func (r *replica) raftConfig() *raft.Config {
 	return conf
 }
 
-// installed is told that a checkpoint from the leader is here.
+// installed is called after a checkpoint from the leader was installed.
 func (r *replica) installed(index uint64) {
 	r.installedAt.Store(index)
 	r.members.Installed()
@@ -209,18 +208,16 @@ func (r *replica) installed(index uint64) {
 // closeTimeout bounds the wait of close for parts that may hang with their disk. It is a variable for tests.
 var closeTimeout = 30 * time.Second
 
-// UnfinishedError says that a node has stopped, but for a message that runs for long, such as an installation. Nothing is lost: the
-// message is in the log and runs again after the next start. What the replica had open stays open until the process ends.
+// UnfinishedError is returned by Stop if a long message, such as an installation, is still running. Nothing is lost: the message is in the log and runs again after the next start. The replica's files stay open until the process exits.
 type UnfinishedError struct{ Index uint64 }
 
 func (e *UnfinishedError) Error() string {
 	return fmt.Sprintf("a message of log entry %d still runs; it runs again after the next start", e.Index)
 }
 
-// close ends everything that the replica runs and closes its files. Requests still waiting are told reason.
+// close stops the replica and closes its files. Waiting requests fail with reason.
 //
-// The order matters: rounds and proofs under way are waited for while raft still runs, because raft answers none of them
-// after its shutdown. A leader that reaches no majority steps down within its lease and so answers them.
+// Rounds and reads in flight are awaited before Raft shuts down, since it completes none afterwards. A leader without a majority steps down within its lease, which completes them.
 func (r *replica) close(reason error) error {
 	ctx, cancel := context.WithTimeout(context.Background(), closeTimeout)
 	defer cancel()

@@ -12,7 +12,7 @@ import (
 	"github.com/lockstep-raft/lockstep/fsm"
 )
 
-// Status describes the node now, in every state.
+// Status returns the node's current status. It works in every state.
 func (n *Node) Status() StatusReport {
 	n.mu.Lock()
 	r, state, reason, restarts, setAside, held := n.replica, n.state, n.reason, n.restarts, n.quarantined, n.extent

@@ -12,7 +12,7 @@ import (
 	"github.com/lockstep-raft/lockstep/snapshot"
 )
 
-// supervise waits for the replica's end or the node's.
+// supervise repairs the replica whenever it stops, until that is impossible or the node is stopped.
 func (n *Node) supervise() {
 	defer close(n.done)
 	for {
@@ -50,7 +50,7 @@ func (n *Node) leave(r *replica, reason error) error {
 	return r.close(reason)
 }
 
-// end closes a replica that must not serve any more, and leaves the node up to say so.
+// end closes a diverged or failed replica. The node stays up to report the cause.
 func (n *Node) end(r *replica, reason error) {
 	state := StateFailed
 	var diverged *fsm.DivergedError
@@ -79,17 +79,14 @@ func (n *Node) end(r *replica, reason error) {
 		"attested", diverged.Attested.String(), "term", term, "evidence", dir)
 }
 
-// replaceable reports whether a replica whose log has a damaged entry can begin anew, which needs others; a second time, what is written
-// to its disk does not stay there.
+// replaceable reports whether a corrupt log entry can be repaired by a quarantine. That needs peers, and is done only once: repeated corruption indicates a bad disk.
 func (n *Node) replaceable(reason error) bool {
 	n.mu.Lock()
 	defer n.mu.Unlock()
 	return corruptEntry(reason) && !n.peers.Alone() && n.quarantined == ""
 }
 
-// repair opens the replica again: with again it goes on with what it has, but for a log that is cut where it contradicts a checkpoint; after a damaged
-// log entry it begins with nothing; otherwise the checkpoint that it was restored from was found damaged on use, has been set
-// aside, and another one takes its place.
+// repair reopens the replica. If again is set it keeps its data, except for a log tail that contradicts a checkpoint. After a corrupt log entry it starts empty. Otherwise its checkpoint was found corrupt on use and quarantined, and it restores another.
 func (n *Node) repair(r *replica, reason error, again *raftguard.ReopenError) error {
 	open := func() (*replica, error) { return openOrQuarantine(n.resources, n.env, reason) }
 	switch {
@@ -118,7 +115,7 @@ func (n *Node) repair(r *replica, reason error, again *raftguard.ReopenError) er
 	return nil
 }
 
-// recordExtent notes how far the folder goes of a replica that has ended: it may have what no other one has.
+// recordExtent records the last readable entry of an ended replica, which may hold data that no peer has.
 func (n *Node) recordExtent() {
 	if n.dir == nil {
 		return

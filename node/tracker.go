@@ -7,7 +7,7 @@ import (
 	"github.com/lockstep-raft/lockstep/memstore"
 )
 
-// logTracker logs how this node finds written pages, and what the machine lacks for the fastest way.
+// logTracker logs the dirty-page tracker, and warns if the host does not support the fastest one.
 func logTracker(t memstore.Tracker, log *slog.Logger) {
 	if best := memstore.Probe(); best.Missing != "" && t == best.Tracker {
 		log.Warn("canisters run slower than this machine could: "+best.Missing, "tracker", string(t))
@@ -16,7 +16,7 @@ func logTracker(t memstore.Tracker, log *slog.Logger) {
 	log.Info("the tracker finds the pages that messages write", "tracker", string(t))
 }
 
-// tracking is the tracker, and logs the first memory that met a limit of the machine.
+// tracking wraps t to log the first fallback that a host limit causes.
 func tracking(t memstore.Tracker, log *slog.Logger) memstore.Tracking {
 	var once sync.Once
 	return t.Telling(func(err error) {

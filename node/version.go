@@ -25,7 +25,7 @@ func versions() map[string]string {
 	return out
 }
 
-// programVersion is this program's version, or the commit that it was built from.
+// programVersion returns this program's version, or the commit that it was built from.
 func programVersion() string {
 	if info, ok := debug.ReadBuildInfo(); ok && info.Main.Version != "" && info.Main.Version != "(devel)" {
 		return info.Main.Version

@@ -16,8 +16,7 @@ import (
 // ErrAuditMismatch is matched by the error of Client.Audit if the replica has found a difference, then or earlier.
 var ErrAuditMismatch = errors.New("live memory differs from the page trie")
 
-// Audit has the node at addr compare all live memory with its state, within ClientConfig.Timeout. The error is nil only
-// if the audit was complete and found no difference; see ErrAuditMismatch.
+// Audit makes the node at addr compare all live memory with its state, within Config.Timeout. The error is nil only if the audit completed and found no difference; see [ErrAuditMismatch].
 func (c *Client) Audit(ctx context.Context, addr string) (AuditReport, error) {
 	var out AuditReport
 	err := c.try(ctx, addr, call{path: "/v1/audit"}, &out)
@@ -27,13 +26,13 @@ func (c *Client) Audit(ctx context.Context, addr string) (AuditReport, error) {
 	return out, err
 }
 
-// Backup is the state of a cluster on its way to a client.
+// Backup is a checkpoint that is being downloaded.
 type Backup struct {
-	// Manifest says of which round and root it is.
+	// Manifest identifies the checkpoint's round and root.
 	*snapshot.Manifest
-	// Size is that of the stream in bytes.
+	// Size is the length of the stream in bytes.
 	Size int64
-	// Reader gives the stream: snapshot.Unpack takes it.
+	// Reader is the stream, in the format that snapshot.Unpack reads.
 	io.Reader
 	body io.Closer
 }
@@ -41,8 +40,7 @@ type Backup struct {
 // Close ends the transfer.
 func (b *Backup) Close() error { return b.body.Close() }
 
-// Backup asks a node for the state of its cluster, with everything that was acknowledged before; with stale for the node's own, whatever that is. It
-// ends with ctx. The caller closes it.
+// Backup downloads a checkpoint that includes all acknowledged messages. If stale is set, it downloads the state of the node at addr instead, which needs no leader. Canceling ctx aborts the download. The caller must close the result.
 func (c *Client) Backup(ctx context.Context, addr string, stale bool) (*Backup, error) {
 	path := "http://" + addr + "/v1/backup"
 	if stale {
@@ -69,25 +67,25 @@ func (c *Client) Backup(ctx context.Context, addr string, stale bool) (*Backup, 
 	return &Backup{Manifest: m, Size: response.ContentLength, Reader: stream, body: response.Body}, nil
 }
 
-// Logs asks one node for the lines of its log from a number on. With wait it answers when there is one, or after that time.
+// Logs returns a node's log lines, starting at line number from. If there are none, it waits up to wait for one.
 func (c *Client) Logs(ctx context.Context, addr string, from uint64, wait time.Duration) (LogReport, error) {
 	var out LogReport
 	path := fmt.Sprintf("/v1/logs?from=%d&wait=%v", from, wait)
 	return out, c.try(ctx, addr, call{method: http.MethodGet, path: path}, &out)
 }
 
-// Members asks for the members, as of everything that was acknowledged before.
+// Members returns the membership. The read is linearizable.
 func (c *Client) Members(ctx context.Context) (out MembersReport, err error) {
 	err = c.exchange(ctx, call{method: http.MethodGet, path: "/v1/members", repeatable: true, reads: true}, &out)
 	return out, err
 }
 
-// ChangeMembers begins a change of the members, as Node.ChangeMembers does. It is tried again until ctx ends. Members tells when it is carried out.
+// ChangeMembers starts a membership change, retrying until ctx is done. Poll [Client.Members] to see when it is complete.
 func (c *Client) ChangeMembers(ctx context.Context, change MemberChange) (out MembersReport, err error) {
 	if err := wire.ValidateChange(change); err != nil {
 		return out, err
 	}
-	body, _ := json.Marshal(change) // it has only texts
+	body, _ := json.Marshal(change) // strings always encode
 	err = c.exchange(ctx, call{path: "/v1/members", body: body, repeatable: true}, &out)
 	return out, err
 }

@@ -16,15 +16,15 @@ import (
 	"github.com/lockstep-raft/lockstep/node/internal/wire"
 )
 
-// Config is what a client is made of.
+// Config configures a Client.
 type Config struct {
 	// Addresses are the client ports of the cluster's nodes, host:port. At least one.
 	Addresses []string
-	// Timeout bounds one try on one node; 0 means 10 s.
+	// Timeout bounds one attempt on one node; 0 means 10 s.
 	Timeout time.Duration
 	// Caller is the principal that canisters see as the caller, at most fsm.MaxCallerBytes; empty is anonymous.
 	Caller []byte
-	// OnRetry is told each failed try that another one follows; nil tells nobody.
+	// OnRetry, if not nil, is called with each failed attempt before it is retried.
 	OnRetry func(*CallError)
 	// SingleRequests makes every call an HTTP request of its own. Otherwise a busy client sends its updates and queries in one stream.
 	SingleRequests bool
@@ -34,13 +34,12 @@ type Config struct {
 	Token string
 }
 
-// Client calls a cluster over its client ports. It keeps its connections, and remembers who the leader is. Its methods may be
-// called from several goroutines.
+// Client calls a cluster over HTTP. It reuses connections and prefers the node that last succeeded. It is safe for concurrent use.
 type Client struct {
 	cfg  Config
 	http *http.Client
 
-	// mu guards preferred, the address to try first, answered, when it and others last gave an answer, and lanes.
+	// mu guards the address to try first, the time of each node's last response, and endpoints.
 	mu        sync.Mutex
 	preferred string
 	answered  map[string]time.Time
@@ -67,7 +66,7 @@ func (e *CallError) Error() string {
 	return fmt.Sprintf("%s (outcome %s, node at %s)", e.Reason, e.Outcome, e.Address)
 }
 
-// Unwrap gives the cause.
+// Unwrap returns the cause.
 func (e *CallError) Unwrap() error { return e.Err }
 
 // permanent reports whether the same call would fail again anywhere.
@@ -75,7 +74,7 @@ func (e *CallError) permanent() bool {
 	return e.Outcome == OutcomeRefused && e.Code >= 400 && e.Code < 500 && e.Code != http.StatusTooManyRequests && e.Code != http.StatusRequestTimeout
 }
 
-// New gives a client. Close frees its connections.
+// New returns a client. It does not connect until the first call.
 func New(cfg Config) (*Client, error) {
 	if len(cfg.Addresses) == 0 {
 		return nil, errors.New("client: no addresses of nodes are given")
@@ -98,7 +97,7 @@ func New(cfg Config) (*Client, error) {
 
 type callerKey struct{}
 
-// WithCaller makes calls with the context come from a principal in place of the client's own; from the client's if it is nil.
+// WithCaller returns a context whose calls use caller instead of Config.Caller. If caller is nil, it returns ctx.
 func WithCaller(ctx context.Context, caller []byte) context.Context {
 	if caller == nil {
 		return ctx
@@ -106,7 +105,7 @@ func WithCaller(ctx context.Context, caller []byte) context.Context {
 	return context.WithValue(ctx, callerKey{}, caller)
 }
 
-// callerOf is the caller of a context's calls.
+// callerOf returns the caller that WithCaller set, or otherwise.
 func callerOf(ctx context.Context, otherwise []byte) []byte {
 	if caller, ok := ctx.Value(callerKey{}).([]byte); ok {
 		return caller
@@ -114,7 +113,7 @@ func callerOf(ctx context.Context, otherwise []byte) []byte {
 	return otherwise
 }
 
-// Close frees the connections that are not in use.
+// Close closes idle connections. Calls in progress continue.
 func (c *Client) Close() {
 	c.http.CloseIdleConnections()
 	c.mu.Lock()
@@ -126,33 +125,29 @@ func (c *Client) Close() {
 	}
 }
 
-// Update calls an update method outside any session. It is tried again while it was certainly refused for now; an unknown
-// outcome stays unknown, as a *CallError.
+// Update calls an update method outside a session. It retries temporary refusals, but returns a *CallError if the outcome is unknown.
 func (c *Client) Update(ctx context.Context, canister, method string, arg []byte) (Response, error) {
 	return c.write(ctx, call{path: canisterPath(canister, "update", method), canister: canister, name: method, body: arg})
 }
 
-// Query calls a query method and sees everything that was acknowledged before. It is tried again until ctx ends.
+// Query runs a linearizable query. It retries temporary failures until ctx is done.
 func (c *Client) Query(ctx context.Context, canister, method string, arg []byte) (Response, error) {
 	return c.write(ctx, call{path: canisterPath(canister, "query", method), canister: canister, name: method, body: arg, repeatable: true, reads: true})
 }
 
-// QueryStale calls a query method on one node, on whatever state that node has. The query's Caller is not used; the client has
-// its own.
+// QueryStale runs a query on the current state of the node at addr. It ignores q.Caller; see [WithCaller].
 func (c *Client) QueryStale(ctx context.Context, addr string, q fsm.Query) (Response, error) {
 	var out Response
 	err := c.try(ctx, addr, call{path: canisterPath(q.Canister, "query", q.Method) + "?consistency=" + wire.ConsistencyStale, body: q.Arg}, &out)
 	return out, err
 }
 
-// Install creates a canister from a Wasm binary or WAT text. An unknown outcome stays unknown.
+// Install creates a canister from a Wasm binary or WAT text. It does not retry after an unknown outcome.
 func (c *Client) Install(ctx context.Context, name string, module, arg []byte) (Response, error) {
 	return c.Change(ctx, name, fsm.Message{Kind: fsm.KindInstall, Module: module, Arg: arg})
 }
 
-// Change changes the life of a canister, or with KindLimits limits, of the cluster if name is empty: the message's Kind says how,
-// Module, Arg and the ways of an upgrade are used where the kind has them; the rest of the message is not. An unknown outcome
-// stays unknown.
+// Change installs, upgrades, reinstalls, stops, starts or deletes the named canister, or sets its limits, as m.Kind selects. With fsm.KindLimits, an empty name means the cluster. The only other fields of m that it uses are Module, Arg, SkipPreUpgrade and Memory. It does not retry after an unknown outcome.
 func (c *Client) Change(ctx context.Context, name string, m fsm.Message) (Response, error) {
 	change, err := changeOf(name, m)
 	if err != nil {
@@ -161,7 +156,7 @@ func (c *Client) Change(ctx context.Context, name string, m fsm.Message) (Respon
 	return c.write(ctx, change)
 }
 
-// changeOf is the request for a change.
+// changeOf builds the request for Change.
 func changeOf(name string, m fsm.Message) (call, error) {
 	out := call{path: "/v1/canisters/" + url.PathEscape(name)}
 	switch m.Kind {
@@ -192,29 +187,28 @@ func changeOf(name string, m fsm.Message) (call, error) {
 	return out, nil
 }
 
-// Limits asks for the limits of the cluster, by name, as of everything that was acknowledged before.
+// Limits returns the cluster's limits by name. The read is linearizable.
 func (c *Client) Limits(ctx context.Context) (map[string]uint64, error) {
 	var out map[string]uint64
 	err := c.exchange(ctx, call{method: http.MethodGet, path: "/v1/limits", repeatable: true, reads: true}, &out)
 	return out, err
 }
 
-// Interface asks for the description of a canister's methods in Candid, as of everything that was acknowledged before; empty if
-// the canister carries none or is not there.
+// Interface returns a canister's Candid interface, or "" if it has none or does not exist. The read is linearizable.
 func (c *Client) Interface(ctx context.Context, name string) (string, error) {
 	var out wire.InterfaceAnswer
 	err := c.exchange(ctx, call{method: http.MethodGet, path: "/v1/canisters/" + url.PathEscape(name) + "/interface", repeatable: true, reads: true}, &out)
 	return out.Candid, err
 }
 
-// Status asks one node what it is doing.
+// Status returns the status of the node at addr.
 func (c *Client) Status(ctx context.Context, addr string) (StatusReport, error) {
 	var out StatusReport
 	err := c.try(ctx, addr, call{method: http.MethodGet, path: "/v1/status"}, &out)
 	return out, err
 }
 
-// Roots asks one node for the roots of its rounds from a round on, at most limit of them.
+// Roots returns up to limit state roots of the node at addr, starting at round from.
 func (c *Client) Roots(ctx context.Context, addr string, from uint64, limit int) (RootsReport, error) {
 	var out RootsReport
 	err := c.try(ctx, addr, call{method: http.MethodGet, path: fmt.Sprintf("/v1/roots?from=%d&max=%d", from, limit)}, &out)

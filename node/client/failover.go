@@ -10,17 +10,17 @@ import (
 	"github.com/lockstep-raft/lockstep/node/internal/wire"
 )
 
-// route is a call's way over the nodes.
+// route is the failover state of one call.
 type route struct {
 	at string // the node that is tried
-	// hinted is set once a node has named a leader to go on with: nodes that name each other must not keep the client spinning.
+	// hinted is set once a leader hint was followed. Later hints wait for the backoff, since nodes may name each other.
 	hinted bool
-	// silent are the nodes that gave no answer. Once all have, each is given twice the patience, since they may be slow.
+	// silent lists the unresponsive nodes. Once it holds all, probeTimeout doubles, since they may only be slow.
 	silent       []string
 	probeTimeout time.Duration
 }
 
-// next goes on after a failed try: to the leader that the node named, or to the next address. at once says that no pause is due.
+// next selects the node for the next attempt: the hinted leader, or else the next address. It reports whether to skip the backoff.
 func (r *route) next(failed *CallError, addresses []string) (atOnce bool) {
 	from := r.at
 	if errors.Is(failed, wire.ErrSilent) {
@@ -41,14 +41,12 @@ func (r *route) next(failed *CallError, addresses []string) (atOnce bool) {
 	return false
 }
 
-// badHint tells whether a node that was named as the leader, but not by the user, refuses the client: by that name it may know no client,
-// or its list of tokens is older.
+// badHint reports whether a hinted leader outside the configured addresses denied access. It may not accept that host name, or its token list may be older, so the error is not final.
 func (r *route) badHint(failed *CallError, addresses []string) bool {
 	return (failed.Code == http.StatusForbidden || failed.Code == http.StatusUnauthorized) && !slices.Contains(addresses, r.at)
 }
 
-// tryProbing is try for a node that may be frozen, where there is another one to ask. A call that must not run twice is not sent before the
-// node has shown that it answers. Any other is given up when the node does not, and its error is wire.ErrSilent.
+// tryProbing is like try, but detects a frozen node if there is another to fail over to. A call that is not repeatable is sent only after the node has responded. Any other call is canceled with wire.ErrSilent if a probe times out.
 func (c *Client) tryProbing(ctx context.Context, r route, call call, out any) error {
 	if len(c.cfg.Addresses) == 1 && r.at == c.cfg.Addresses[0] {
 		return c.try(ctx, r.at, call, out)
@@ -74,7 +72,7 @@ func (c *Client) tryProbing(ctx context.Context, r route, call call, out any) er
 	return err
 }
 
-// ensureResponsive makes sure that a node answers, unless it has just done so.
+// ensureResponsive probes a node unless it has responded within wire.QuietTime.
 func (c *Client) ensureResponsive(ctx context.Context, addr string, ask func(context.Context) error) error {
 	c.mu.Lock()
 	last := c.answered[addr]

@@ -16,17 +16,16 @@ type HeldState struct {
 	StateReport
 	client *Client
 	addr   string
-	// Trips counts the requests, Read the bytes of their answers as they are in memory: hashes and pages.
+	// Trips counts the requests, and Read the decoded bytes of the hashes and pages received.
 	Trips, Read uint64
-	// NodesRead and PagesRead count the nodes of page tries and the pages in those.
+	// NodesRead and PagesRead count the trie nodes and pages received.
 	NodesRead, PagesRead uint64
 }
 
-// NewestRound stands for a node's newest round, in HoldState.
+// NewestRound makes HoldState select the node's newest round.
 const NewestRound = uint64(fsm.NewestRound)
 
-// HoldState has a node hold its state after a round. A round to come is waited for a few seconds; one that the
-// node has left behind is a *CallError with the HTTP status 409.
+// HoldState makes the node at addr retain its state after the given round. The node waits a few seconds for a future round. A round that it no longer has yields a *CallError with Code 409.
 func (c *Client) HoldState(ctx context.Context, addr string, round uint64) (*HeldState, error) {
 	path := "/v1/states"
 	if round != NewestRound {
@@ -36,7 +35,7 @@ func (c *Client) HoldState(ctx context.Context, addr string, round uint64) (*Hel
 	return h, c.try(ctx, addr, call{path: path}, &h.StateReport)
 }
 
-// Drop lets the node give the state up.
+// Drop releases the state.
 func (h *HeldState) Drop(ctx context.Context) error {
 	return h.client.try(ctx, h.addr, call{method: http.MethodDelete, path: fmt.Sprintf("/v1/states/%d", h.ID)}, &struct{}{})
 }
@@ -63,7 +62,7 @@ func (h *HeldState) ReadState(ctx context.Context, request ReadRequest) (*ReadRe
 	return reply, nil
 }
 
-// Pages reads pages of a memory, at most 64; one that is all zero is empty.
+// Pages reads up to 64 pages of a memory. A zero page is returned as an empty slice.
 func (h *HeldState) Pages(ctx context.Context, memory string, pages []uint64) ([][]byte, error) {
 	reply, err := h.ReadState(ctx, ReadRequest{Memory: memory, Pages: pages})
 	if err != nil {
@@ -82,7 +81,7 @@ func (h *HeldState) Pages(ctx context.Context, memory string, pages []uint64) ([
 
 const pageBytes = 4096
 
-// Map is a memory of the state for pagetrie's walks over hashes. It is used with ctx.
+// Map returns a memory of the state as a pagetrie.Remote, whose requests use ctx.
 func (h *HeldState) Map(ctx context.Context, m MemoryReport) (pagetrie.Remote, error) {
 	root, err := parseHash(m.Root)
 	if err != nil {
@@ -119,7 +118,7 @@ func (m *heldMap) Nodes(refs []pagetrie.Ref) ([]pagetrie.View, error) {
 	return views, nil
 }
 
-// trieView is the node as it was sent; pagetrie checks it.
+// trieView decodes a trie node. Package pagetrie validates the result.
 func trieView(n *TrieNode) (pagetrie.View, error) {
 	v := pagetrie.View{Kind: n.Kind, Base: n.Base, Shift: n.Shift, Used: n.Used, Keys: n.Keys}
 	if len(n.Hashes)%len(pagetrie.Hash{}) != 0 {

@@ -24,24 +24,23 @@ type call struct {
 	session, sequence uint64
 	// canister and name, which is its method, are set for a call that a stream can carry.
 	canister, name string
-	// repeatable: to run it twice is as good as once, so that an unknown outcome may be tried again. reads: it changes nothing at all.
+	// A repeatable call is idempotent, so it may be retried after an unknown outcome. reads marks a read-only call.
 	repeatable, reads bool
 }
 
-// Bounds of the pause between two tries.
+// Bounds of the backoff between attempts.
 const (
 	minPause = 10 * time.Millisecond
 	maxPause = 500 * time.Millisecond
 )
 
-// write is exchange for what has a Response.
+// write calls exchange and returns the Response.
 func (c *Client) write(ctx context.Context, call call) (out Response, err error) {
 	err = c.exchange(ctx, call, &out)
 	return out, err
 }
 
-// exchange tries a call on one node after the other until it has a result, fails for good, or ctx ends. out is untouched unless
-// there is a result.
+// exchange tries one node after another until the call succeeds, fails permanently, or ctx is done. It decodes the result into out.
 func (c *Client) exchange(ctx context.Context, call call, out any) error {
 	var seen *CallError // the worst outcome of the tries so far
 	var refusals tlsFailures
@@ -57,7 +56,7 @@ func (c *Client) exchange(ctx context.Context, call call, out any) error {
 			return err
 		}
 		if seen == nil || seen.Outcome == OutcomeRefused && (failed.Outcome == OutcomeUnknown || ctx.Err() == nil) {
-			seen = failed // but not the end of ctx in place of what kept the tries from their end
+			seen = failed // a mere timeout does not replace an earlier cause
 		}
 		if failed.permanent() && !route.badHint(failed, c.cfg.Addresses) {
 			failed.Outcome = seen.Outcome // an earlier try may have run, but this one says why the call is wrong
@@ -106,7 +105,7 @@ func (c *Client) try(ctx context.Context, addr string, call call, out any) error
 	return err
 }
 
-// trySingly is try with a request of its own.
+// trySingly sends a call as an HTTP request of its own.
 func (c *Client) trySingly(ctx context.Context, addr string, call call, out any) error {
 	method := call.method
 	if method == "" {
@@ -138,11 +137,11 @@ func (c *Client) trySingly(ctx context.Context, addr string, call call, out any)
 	return c.failed(addr, code, answer)
 }
 
-// failed is what a node has said of a call without a result.
+// failed decodes an error response.
 func (c *Client) failed(addr string, code int, answer []byte) *CallError {
-	var told wire.Failure
-	if err := json.Unmarshal(answer, &told); err != nil || told.Outcome == 0 {
+	var reply wire.Failure
+	if err := json.Unmarshal(answer, &reply); err != nil || reply.Outcome == 0 {
 		return &CallError{Outcome: OutcomeUnknown, Code: code, Address: addr, Reason: fmt.Sprintf("answer with HTTP status %d is not a node's", code)}
 	}
-	return &CallError{Outcome: told.Outcome, Code: code, Address: addr, Reason: told.Error, leader: told.LeaderHTTP}
+	return &CallError{Outcome: reply.Outcome, Code: code, Address: addr, Reason: reply.Error, leader: reply.LeaderHTTP}
 }

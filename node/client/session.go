@@ -9,8 +9,7 @@ import (
 	"github.com/lockstep-raft/lockstep/node/internal/wire"
 )
 
-// Session is a numbered row of messages, each of which runs at most once however often it is sent. Calls wait for each other:
-// the numbers that run only grow.
+// Session is a sequence of numbered messages, each of which runs at most once however often it is sent. Concurrent calls are serialized, since sequence numbers must increase.
 type Session struct {
 	client *Client
 	id     uint64
@@ -20,16 +19,15 @@ type Session struct {
 	sequence uint64
 }
 
-// ID is the session's number in the cluster.
+// ID returns the session's number in the cluster.
 func (s *Session) ID() uint64 { return s.id }
 
-// Update numbers a message and sends it, with the same number, until one node gives its result or ctx ends. On an error with
-// an unknown outcome the message may still run, once; the session goes on with the next number.
+// Update calls an update method, retrying with the same sequence number until it has a result, fails permanently, or ctx is done. After an unknown outcome the message may still run, once. The session remains usable.
 func (s *Session) Update(ctx context.Context, canister, method string, arg []byte) (Response, error) {
 	return s.write(ctx, call{path: canisterPath(canister, "update", method), canister: canister, name: method, body: arg})
 }
 
-// Change is Client.Change as a message of the session, which runs at most once like Update's.
+// Change is like [Client.Change], with the retries of [Session.Update].
 func (s *Session) Change(ctx context.Context, name string, m fsm.Message) (Response, error) {
 	change, err := changeOf(name, m)
 	if err != nil {
@@ -46,7 +44,7 @@ func (s *Session) write(ctx context.Context, call call) (Response, error) {
 	return s.client.write(ctx, call)
 }
 
-// TraceNext makes the replicas log each step of the session's next message. It returns the message's ID, and the members that could not be told.
+// TraceNext makes the replicas log each step of the session's next message. It returns the message's ID, and the members that will not trace it.
 func (s *Session) TraceNext(ctx context.Context) (id string, missing []string, err error) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
@@ -55,7 +53,7 @@ func (s *Session) TraceNext(ctx context.Context) (id string, missing []string, e
 	return out.ID, out.Missing, err
 }
 
-// OpenSession opens a session. A try whose outcome is unknown may leave a session behind that nobody uses.
+// OpenSession opens a session. A retry may leave an unused session behind.
 func (c *Client) OpenSession(ctx context.Context) (*Session, error) {
 	r, err := c.write(ctx, call{path: "/v1/sessions", repeatable: true})
 	if err != nil {

@@ -20,8 +20,7 @@ import (
 	"github.com/lockstep-raft/lockstep/node/internal/wire"
 )
 
-// A client opens a stream to a node that has answered streamAfter calls in quick succession, and gives it up after wire.QuietTime without an
-// answer. Until the stream is open, calls are single requests. So they stay with an older node, or behind a proxy that holds bodies back.
+// A client opens a stream to a node after streamAfter calls in quick succession, and retires it after wire.QuietTime without a response. Calls use single requests until the stream is open, which never happens with an older node or a buffering proxy.
 const (
 	streamAfter = 16
 	// streamAgain is how many more calls pass before a stream that could not be opened is tried again.
@@ -33,7 +32,7 @@ const (
 // errNotTaken says that a stream has certainly not run a message.
 var errNotTaken = errors.New("the stream did not take the message")
 
-// endpoint is a client's way to one node.
+// endpoint is the streaming state for one node.
 type endpoint struct {
 	// mu guards the fields below.
 	mu sync.Mutex
@@ -86,7 +85,7 @@ func (c *Client) answeredSingly(addr string) {
 	})
 }
 
-// tryStream is try in the stream to a node. Its errors are errNotTaken or a *CallError.
+// tryStream sends a call over the node's stream. It fails with errNotTaken or a *CallError.
 func (c *Client) tryStream(ctx context.Context, addr string, call call, out *Response) error {
 	s := c.endpoint(addr).current()
 	if s == nil || ctx.Err() != nil {
@@ -97,17 +96,17 @@ func (c *Client) tryStream(ctx context.Context, addr string, call call, out *Res
 	if caller := callerOf(ctx, c.cfg.Caller); len(caller) > 0 {
 		line.Caller = canister.PrincipalText(caller)
 	}
-	told, err := s.call(ctx, line)
+	reply, err := s.call(ctx, line)
 	if errors.Is(err, errNotTaken) {
 		return err
 	} else if err != nil {
 		return &CallError{Outcome: OutcomeUnknown, Address: addr, Reason: "wait for the outcome: " + err.Error(), Err: err}
 	}
 	c.markResponsive(addr)
-	if told.Response == nil {
-		return &CallError{Outcome: cmp.Or(told.Outcome, OutcomeUnknown), Code: told.Code, Address: addr, Reason: told.Error}
+	if reply.Response == nil {
+		return &CallError{Outcome: cmp.Or(reply.Outcome, OutcomeUnknown), Code: reply.Code, Address: addr, Reason: reply.Error}
 	}
-	*out = *told.Response
+	*out = *reply.Response
 	return nil
 }
 
@@ -120,9 +119,9 @@ type clientStream struct {
 	mu      sync.Mutex
 	lines   *outbox.Box // nil until the stream is open
 	waiting map[uint64]chan wire.OutcomeLine
-	// retired: it takes no more messages, and is closed when nobody waits.
+	// A retired stream accepts no more messages, and closes when no call is waiting.
 	retired bool
-	// ended is set before the channels of those who still wait are closed.
+	// ended is set before the channels in waiting are closed.
 	ended error
 }
 
@@ -154,21 +153,21 @@ func (s *clientStream) run(ctx context.Context, client *http.Client, addr string
 	}
 }
 
-// receive hands each outcome to its caller. Its error is for those who get none.
+// receive delivers each outcome to its caller. It returns the error for the calls that remain.
 func (s *clientStream) receive(lines *bufio.Scanner, quiet *time.Timer) error {
 	for quiet.Reset(wire.QuietTime); lines.Scan(); quiet.Reset(wire.QuietTime) {
-		var told struct {
+		var reply struct {
 			wire.OutcomeLine
 			wire.EndLine
 		}
-		if err := json.Unmarshal(lines.Bytes(), &told); err != nil {
+		if err := json.Unmarshal(lines.Bytes(), &reply); err != nil {
 			return cmp.Or(lines.Err(), fmt.Errorf("an answer is not readable: %w", err))
 		}
-		if told.End != "" {
+		if reply.End != "" {
 			return errNotTaken
 		}
-		if done := s.forget(told.ID); done != nil {
-			done <- told.OutcomeLine
+		if done := s.forget(reply.ID); done != nil {
+			done <- reply.OutcomeLine
 		}
 	}
 	return cmp.Or(lines.Err(), io.ErrUnexpectedEOF)
@@ -181,11 +180,11 @@ func (s *clientStream) call(ctx context.Context, line *wire.MessageLine) (wire.O
 		return wire.OutcomeLine{}, errNotTaken
 	}
 	select {
-	case told, answered := <-done:
+	case reply, answered := <-done:
 		if !answered {
-			return told, s.ended
+			return reply, s.ended
 		}
-		return told, nil
+		return reply, nil
 	case <-ctx.Done():
 		s.forget(line.ID)
 		return wire.OutcomeLine{}, context.Cause(ctx)
@@ -202,7 +201,7 @@ func (s *clientStream) send(id uint64, line []byte, done chan wire.OutcomeLine) 
 	return true
 }
 
-// forget gives the channel of a message's caller, nil if that has left.
+// forget removes and returns the channel of a waiting call, or nil if the call was canceled.
 func (s *clientStream) forget(id uint64) chan wire.OutcomeLine {
 	s.mu.Lock()
 	defer s.mu.Unlock()

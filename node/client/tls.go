@@ -9,7 +9,7 @@ import (
 	"github.com/lockstep-raft/lockstep/node/internal/wire"
 )
 
-// secure applies ClientConfig.TLS and Token.
+// secure applies Config.TLS and Config.Token.
 func (c *Client) secure() error {
 	switch {
 	case strings.ContainsFunc(c.cfg.Token, func(r rune) bool { return r <= ' ' || r > '~' }):
@@ -24,14 +24,14 @@ func (c *Client) secure() error {
 	return nil
 }
 
-// tlsFailures finds out that TLS keeps a call from the whole cluster. One node with a bad certificate must not end the call.
+// tlsFailures detects that TLS fails with the whole cluster. One node with a bad certificate must not end the call.
 type tlsFailures struct {
 	last     *CallError
 	tried    map[string]bool
 	answered bool
 }
 
-// final is told each failed try. It returns the last refusal once all addresses were tried and no node has answered; nil otherwise.
+// final records a failed attempt. It returns the last TLS error once all addresses were tried without a response, and nil otherwise.
 func (r *tlsFailures) final(failed *CallError, addresses []string) *CallError {
 	if _, ok := errors.AsType[*access.Refusal](failed); ok {
 		r.last = failed

@@ -8,7 +8,7 @@ import (
 	"time"
 )
 
-// Sleep pauses; false means that ctx ended.
+// Sleep waits for d. It returns false if ctx is done first.
 func Sleep(ctx context.Context, d time.Duration) bool {
 	timer := time.NewTimer(d)
 	defer timer.Stop()
@@ -20,7 +20,7 @@ func Sleep(ctx context.Context, d time.Duration) bool {
 	}
 }
 
-// Group waits for a group until ctx ends.
+// Group waits for group, or until ctx is done. The error then mentions what.
 func Group(ctx context.Context, group *sync.WaitGroup, what string) error {
 	done := make(chan struct{})
 	go func() {

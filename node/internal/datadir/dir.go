@@ -13,16 +13,16 @@ import (
 	"github.com/lockstep-raft/lockstep/node/link"
 )
 
-// The layout of a data folder:
+// The layout of a data directory:
 //
-//	node.json     who the folder belongs to (identity)
-//	lock          flock(2) held while a process uses the folder
-//	joining       there until the replica of a new folder has caught up (joiner), for people: node.json says it too, and counts
-//	raft.db       log, term and vote (package logstore), with a checksum in each entry and value (CheckedLog, CheckedStable)
-//	checkpoints/  snapshot.Store
-//	modules/      compiled modules (canister.Engine), may be deleted
-//	set-aside/    log and checkpoints that did not join, kept as evidence (folderGround.SetAside)
-//	evidence/     round-N/report.json for each divergence that was found
+//	node.json     metadata: owner, format, cluster identity, members
+//	lock          locked with flock(2) while a process uses the directory
+//	joining       exists until a new replica has caught up; node.json records this too
+//	raft.db       log, term and vote, with checksums (packages logstore and raftguard)
+//	checkpoints/  a snapshot.Store
+//	modules/      cache of compiled modules; may be deleted
+//	set-aside/    quarantined logs and checkpoints
+//	evidence/     round-N/report.json for each divergence
 const (
 	MetaFile       = "node.json"
 	lockFile       = "lock"
@@ -33,28 +33,28 @@ const (
 	JoiningFile    = "joining"
 	QuarantineDir  = "set-aside"
 
-	// joiningNew is what node.json says of a new folder, joiningStrictly what it and JoiningFile say after a log was set aside.
+	// Values of Meta.Joining, for a new directory and after a quarantine. JoiningFile holds the latter too.
 	joiningNew      = "new"
 	joiningStrictly = "set aside\n"
 )
 
-// Meta is node.json.
+// Meta is the content of node.json.
 type Meta struct {
 	Format  int    `json:"format"`
 	Cluster string `json:"cluster"`
 	Node    string `json:"node"`
 
-	// Identity is the cluster's, once this replica knows for certain that it belongs to it. It stays when the log is set aside.
+	// Identity is the cluster identity, once it is settled. It survives a quarantine.
 	Identity link.Identity `json:"identity,omitzero"`
-	// Members are the names in the log; empty as long as the folder was not started with a log.
+	// Members are the initial members. They are recorded at the first start with an existing log.
 	Members []string `json:"members,omitempty"`
-	// Roster has the members once they were changed (roster.Book). It stays when the log is set aside.
+	// Roster is the encoded roster.Book after a membership change. It survives a quarantine.
 	Roster json.RawMessage `json:"roster,omitempty"`
 	// Joining is joiningNew or joiningStrictly as long as the replica is joining.
 	Joining string `json:"joining,omitempty"`
 }
 
-// DataDirError reports a data folder that this node must not use.
+// DataDirError reports a data directory that this node must not use.
 type DataDirError struct {
 	Dir    string
 	Reason string
@@ -62,17 +62,17 @@ type DataDirError struct {
 
 func (e *DataDirError) Error() string { return fmt.Sprintf("data folder %s %s", e.Dir, e.Reason) }
 
-// Dir is a data folder that this process has locked.
+// Dir is a data directory that this process has locked.
 type Dir struct {
 	Path string
 	lock *os.File
 
-	// mu guards own, which is what node.json says.
+	// mu guards meta.
 	mu   sync.Mutex
 	meta Meta
 }
 
-// update changes what node.json says. What it said stays if that fails.
+// update modifies node.json. The cached metadata changes only if the write succeeds.
 func (d *Dir) update(change func(*Meta)) error {
 	d.mu.Lock()
 	defer d.mu.Unlock()
@@ -97,10 +97,10 @@ func (d *Dir) metadata() Meta {
 	return d.meta
 }
 
-// errLocked is what lockFolder finds: another process uses the folder.
+// errLocked means that another process holds the lock.
 var errLocked = errors.New("the folder is locked")
 
-// Open locks the folder and checks that it belongs to this node, or makes it this node's.
+// Open locks a directory and checks that it belongs to the node in want. It initializes a missing or empty directory.
 func Open(path string, want Meta) (*Dir, error) {
 	abs, err := filepath.Abs(path)
 	if err != nil {
@@ -141,7 +141,7 @@ func (d *Dir) claim(want Meta) error {
 	return d.compare(text, want)
 }
 
-// initialize makes an empty folder this node's.
+// initialize writes the first metadata into an empty directory.
 func (d *Dir) initialize(want Meta) error {
 	entries, err := os.ReadDir(d.Path)
 	if err != nil {
@@ -172,7 +172,7 @@ func (d *Dir) compare(text []byte, want Meta) error {
 	d.meta = have
 	switch {
 	case have.Node == want.Node && have.Cluster != want.Cluster && have.Joining == joiningNew && !have.Identity.Known():
-		// It was never of a cluster, and holds no message: the name was mistyped.
+		// The replica never joined a cluster and holds no message, so a mistyped name may be corrected.
 		return d.update(func(i *Meta) { i.Cluster = want.Cluster })
 	case have.Cluster != want.Cluster:
 		return &DataDirError{d.Path, fmt.Sprintf("belongs to cluster %q, this node is of cluster %q: start it as one of cluster %q if you want these data, or name another folder", have.Cluster, want.Cluster, have.Cluster)}
@@ -182,11 +182,12 @@ func (d *Dir) compare(text []byte, want Meta) error {
 	return nil
 }
 
+// File returns a path inside the directory.
 func (d *Dir) File(elem ...string) string {
 	return filepath.Join(append([]string{d.Path}, elem...)...)
 }
 
-// Joining implements Marker. A folder of release 5eaa3a7 says it by the file alone.
+// Joining implements raftguard.Marker. Release 5eaa3a7 recorded it only in JoiningFile.
 func (d *Dir) Joining() (bool, error) {
 	_, err := os.Stat(d.File(JoiningFile))
 	if err != nil && !errors.Is(err, fs.ErrNotExist) {
@@ -195,7 +196,7 @@ func (d *Dir) Joining() (bool, error) {
 	return err == nil || d.metadata().Joining != "", nil
 }
 
-// Strictly implements strictMarker.
+// Strictly reports whether JoinStrictly was called since the replica last joined.
 func (d *Dir) Strictly() (bool, error) {
 	text, err := os.ReadFile(d.File(JoiningFile))
 	if err != nil && !errors.Is(err, fs.ErrNotExist) {
@@ -204,7 +205,7 @@ func (d *Dir) Strictly() (bool, error) {
 	return len(text) > 0 || d.metadata().Joining == joiningStrictly, nil
 }
 
-// JoinStrictly notes that the folder is, or was, of a cluster with a history.
+// JoinStrictly records that the replica is joining a cluster that already has data.
 func (d *Dir) JoinStrictly() error {
 	if err := d.update(func(i *Meta) { i.Joining = joiningStrictly }); err != nil {
 		return err
@@ -212,7 +213,7 @@ func (d *Dir) JoinStrictly() error {
 	return WriteFileSynced(d.File(JoiningFile), []byte(joiningStrictly))
 }
 
-// Joined implements Marker.
+// Joined implements raftguard.Marker.
 func (d *Dir) Joined() error {
 	if err := os.Remove(d.File(JoiningFile)); err != nil && !errors.Is(err, fs.ErrNotExist) {
 		return err
@@ -220,29 +221,29 @@ func (d *Dir) Joined() error {
 	return d.update(func(i *Meta) { i.Joining = "" })
 }
 
-// Identity implements membership.identityStore.
+// Identity returns the stored cluster identity.
 func (d *Dir) Identity() (link.Identity, error) { return d.metadata().Identity, nil }
 
-// Belong implements membership.identityStore.
+// Belong stores the cluster identity.
 func (d *Dir) Belong(to link.Identity) error {
 	return d.update(func(i *Meta) { i.Identity = to })
 }
 
-// Roster implements membership.rosterStore.
+// Roster returns the stored roster, or nil.
 func (d *Dir) Roster() []byte { return d.metadata().Roster }
 
-// KeepRoster implements membership.rosterStore.
+// KeepRoster stores the roster.
 func (d *Dir) KeepRoster(text []byte) error {
 	return d.update(func(i *Meta) { i.Roster, i.Format = text, max(i.Format, Format) })
 }
 
-// String implements Marker.
+// String implements raftguard.Marker.
 func (d *Dir) String() string { return d.File(JoiningFile) }
 
-// Close unlocks the folder.
+// Close unlocks the directory.
 func (d *Dir) Close() error { return d.lock.Close() }
 
-// WriteFileSynced makes a file appear under its name only when it is whole and on disk.
+// WriteFileSynced replaces a file atomically and durably.
 func WriteFileSynced(path string, content []byte) error {
 	f, err := os.OpenFile(path+".new", os.O_WRONLY|os.O_CREATE|os.O_TRUNC, 0o644)
 	if err != nil {
@@ -258,7 +259,7 @@ func WriteFileSynced(path string, content []byte) error {
 	return syncDir(filepath.Dir(path))
 }
 
-// syncDir makes what was renamed in a folder outlast a crash.
+// syncDir makes renames in a directory durable.
 func syncDir(path string) error {
 	dir, err := os.Open(path)
 	if err != nil {

@@ -17,14 +17,12 @@ import (
 // EvidenceFormat is the version of report.json.
 const EvidenceFormat = 1
 
-// Evidence is report.json: what a replica knew when it found that its state was not the attested one. The checkpoints and the
-// log that it names are left as they are.
+// Evidence is the content of report.json, which a replica writes when its root differs from the attested one. The checkpoints and the log are left unchanged.
 type Evidence struct {
 	Format  int    `json:"format"`
 	Cluster string `json:"cluster"`
 	Node    string `json:"node"`
-	// Round is the round after which the states differ for the first time that was compared; FoundAt is the round that
-	// carried the attestation.
+	// Round is the first compared round whose roots differ; FoundAt is the round that carried the attestation.
 	Round   uint64 `json:"round"`
 	FoundAt uint64 `json:"found_at"`
 	// Own and Attested are the two roots.
@@ -34,17 +32,17 @@ type Evidence struct {
 	Term     uint64    `json:"term"`
 	// Roots are this replica's roots of the rounds around Round.
 	Roots []wire.RootReport `json:"roots"`
-	// Tracker, OptLevel and Versions are what may have made the difference.
+	// Tracker, OptLevel and Versions are possible causes of the difference.
 	Tracker  string            `json:"tracker"`
 	OptLevel string            `json:"opt_level"`
 	Versions map[string]string `json:"versions"`
-	// Checkpoints describes the checkpoints; CheckpointDir and Log are where they and the log lie.
+	// Checkpoints describes the checkpoints; CheckpointDir and Log are paths.
 	Checkpoints   wire.CheckpointStatus `json:"checkpoints"`
 	CheckpointDir string                `json:"checkpoint_dir"`
 	Log           string                `json:"log"`
 }
 
-// KeepEvidence writes the report and gives its folder.
+// KeepEvidence writes the report and returns its directory.
 func (d *Dir) KeepEvidence(e *Evidence) (string, error) {
 	folder := d.File(EvidenceDir, fmt.Sprintf("round-%d", e.Round))
 	if err := os.MkdirAll(folder, 0o755); err != nil {
@@ -70,10 +68,10 @@ func (e *KnownDivergenceError) Error() string {
 		e.DivergedError.Error(), e.Report)
 }
 
-// Unwrap makes the error a *fsm.DivergedError.
+// Unwrap returns the *fsm.DivergedError.
 func (e *KnownDivergenceError) Unwrap() error { return e.DivergedError }
 
-// FindEvidence looks for the report of an earlier divergence.
+// FindEvidence returns an earlier divergence, or nil.
 func (d *Dir) FindEvidence() (*KnownDivergenceError, error) {
 	folders, err := os.ReadDir(d.File(EvidenceDir))
 	if errors.Is(err, fs.ErrNotExist) {

@@ -11,9 +11,9 @@ import (
 	"github.com/lockstep-raft/lockstep/snapshot"
 )
 
-// BestQuarantined finds what a replica has set aside that goes furthest, by Raft's order; nil if nothing of it can be used.
+// BestQuarantined returns the most up-to-date quarantined data in dir, by term and index, or nil if none is readable.
 func BestQuarantined(dir string) *wire.FolderReport {
-	folders, _ := filepath.Glob(filepath.Join(dir, QuarantineDir, "*")) // the pattern is sound, if the path is
+	folders, _ := filepath.Glob(filepath.Join(dir, QuarantineDir, "*")) // a bad pattern matches nothing
 	var furthest *wire.FolderReport
 	for _, folder := range folders {
 		r := Extent(folder)
@@ -24,14 +24,14 @@ func BestQuarantined(dir string) *wire.FolderReport {
 	return furthest
 }
 
-// Extent is how far checkpoints and log of a folder go together, up to the first entry that cannot be read. Nothing is written.
+// Extent returns the last entry that a directory's checkpoints and log reach without a gap or corruption. It writes nothing.
 func Extent(folder string) wire.FolderReport {
 	r := wire.FolderReport{Folder: folder}
 	checkpoints, _ := filepath.Glob(filepath.Join(folder, CheckpointsDir, "checkpoint-*")) // as above
 	for _, path := range checkpoints {
 		c, err := snapshot.OpenDir(path)
 		if err != nil {
-			continue // import passes it over, too
+			continue // an import skips it too
 		}
 		if at := (wire.FolderReport{Folder: folder, Term: c.Term, Index: c.Index}); at.Compare(r) > 0 {
 			r = at

@@ -20,13 +20,13 @@ import (
 // importedTerm is the term of a checkpoint that a cluster begins with.
 const importedTerm = 1
 
-// ImportConfig says whose data folder Import makes.
+// ImportConfig describes the replica whose data directory Import creates.
 type ImportConfig struct {
-	// DataDir is a folder that does not exist, or is empty.
+	// DataDir must be missing or empty.
 	DataDir string
-	// ClusterID is the name of the new cluster. One that still has replicas elsewhere should not be given again.
+	// ClusterID names the new cluster. Do not reuse the name of a cluster that still has replicas.
 	ClusterID string
-	// ID is this replica, Members are the names of all, in any order.
+	// ID names this replica, and Members all replicas, in any order.
 	ID      string
 	Members []string
 }
@@ -54,10 +54,7 @@ func (f *ImportConfig) validate() error {
 	return errors.Join(errs...)
 }
 
-// Import makes a replica's data folder that begins with a checkpoint from anywhere, every byte of which is verified: how a cluster
-// is rebuilt from one folder, on as many replicas as are wanted, or a state is carried to another cluster. Each replica of the new
-// cluster must begin with the same checkpoint and the same members. Files are copied. The folder
-// appears when it is complete, and the replica that is started with it votes from the beginning.
+// Import creates a data directory from a verified copy of a checkpoint. The directory becomes usable only when it is complete, and its replica votes from the start. See node.Import.
 func Import(f ImportConfig, checkpoint string) error {
 	if err := f.validate(); err != nil {
 		return fmt.Errorf("import checkpoint %s: %w", checkpoint, err)
@@ -87,8 +84,7 @@ func Import(f ImportConfig, checkpoint string) error {
 	return syncDir(parent)
 }
 
-// fillInPlace is for an empty folder. It cannot be replaced: it may be a mount point, or lie in a folder that only root writes to. The identity
-// comes last, since it makes the folder a replica's.
+// fillInPlace imports into an existing empty directory, which may be a mount point or have a read-only parent. The metadata comes last, since it marks the directory as complete.
 func (f *ImportConfig) fillInPlace(dir, checkpoint string) error {
 	made, err := os.MkdirTemp(dir, "importing-")
 	if err != nil {
@@ -103,7 +99,7 @@ func (f *ImportConfig) fillInPlace(dir, checkpoint string) error {
 	return errors.Join(err, os.RemoveAll(made))
 }
 
-// fill puts the checkpoint and the replica's identity into a folder.
+// fill writes the checkpoint and the metadata into dir.
 func (f *ImportConfig) fill(dir, checkpoint string) error {
 	c, err := snapshot.OpenDir(checkpoint)
 	if err != nil {
@@ -132,8 +128,7 @@ func (f *ImportConfig) fill(dir, checkpoint string) error {
 	return WriteFileSynced(filepath.Join(dir, MetaFile), append(text, '\n'))
 }
 
-// identity is that of the new cluster, which its members know before they first meet. Each of them is made by itself, so it depends on nothing but what all
-// are told. The old cluster has another one, also if name and members are the same.
+// identity derives the new cluster's identity. Members are imported independently, so it depends only on their common inputs. It differs from the old cluster's even if name and members are the same.
 func (f *ImportConfig) identity(c *snapshot.Checkpoint) link.Identity {
 	text := fmt.Appendf(nil, "lockstep/imported/1 %q %q %d %d %x", f.ClusterID, slices.Sorted(slices.Values(f.Members)), c.Index, c.Round, c.Root)
 	sum := sha256.Sum256(text)

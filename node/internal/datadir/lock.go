@@ -8,7 +8,7 @@ import (
 	"syscall"
 )
 
-// lockFolder takes the lock of a data folder. errLocked says that another process has it.
+// lockFolder locks a data directory, or returns errLocked.
 func lockFolder(lock *os.File) error {
 	err := syscall.Flock(int(lock.Fd()), syscall.LOCK_EX|syscall.LOCK_NB)
 	if errors.Is(err, syscall.EWOULDBLOCK) {

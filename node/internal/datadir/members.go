@@ -10,40 +10,39 @@ import (
 	"github.com/lockstep-raft/lockstep/node/internal/wire"
 )
 
-// CheckMembers refuses to start a replica that is told of other members than those in its log: it would take part in elections of a cluster that its data
-// is not of. Addresses may differ. Once the members were changed, the stored ones count, whatever it is told.
+// CheckMembers returns an error if the configured peers differ by name from the stored members: the replica would vote in a cluster that its data does not belong to. After a membership change the stored roster applies, and peers are not checked.
 func (d *Dir) CheckMembers(peers []wire.Peer, logs raft.LogStore, checkpoints raft.SnapshotStore) error {
 	if d.Roster() != nil {
 		return nil
 	}
-	told := make([]string, 0, len(peers))
+	configured := make([]string, 0, len(peers))
 	for _, peer := range peers {
-		told = append(told, peer.ID)
+		configured = append(configured, peer.ID)
 	}
-	slices.Sort(told)
+	slices.Sort(configured)
 	stored := d.metadata().Members
 	if stored == nil {
 		stored = storedMembers(logs, checkpoints)
 	}
 	switch {
-	case len(stored) == 0: // the folder is new, or what it holds cannot be read, which others find out
+	case len(stored) == 0: // new, or unreadable, which is reported later
 		return nil
-	case slices.Equal(stored, told):
+	case slices.Equal(stored, configured):
 		return d.update(func(i *Meta) { i.Members = stored })
 	}
 	reason := fmt.Sprintf("is of a cluster with the members %s, and this node was told of %s: start it with the --peer names of the first list",
-		strings.Join(stored, ", "), strings.Join(told, ", "))
+		strings.Join(stored, ", "), strings.Join(configured, ", "))
 	if !hasRounds(logs, checkpoints) {
 		return &DataDirError{d.Path, reason + ", or remove the folder, which holds no data yet"}
 	}
 	reason += ". Members change with cluster member while the cluster runs. If it cannot run, stop them all, make a new folder for each where it runs, and start them with those:"
-	for _, id := range told {
-		reason += "\n  " + Rescue(d.Path, d.Path+"-"+id, d.metadata().Cluster, id, told)
+	for _, id := range configured {
+		reason += "\n  " + Rescue(d.Path, d.Path+"-"+id, d.metadata().Cluster, id, configured)
 	}
 	return &DataDirError{d.Path, reason}
 }
 
-// storedMembers are those of the newest membership in the log, or else in the newest checkpoint, ascending; none if there is none, or if it is not the first.
+// storedMembers returns the sorted initial members from the log or the newest checkpoint. It returns nil if there are none, or if the membership has changed.
 func storedMembers(logs raft.LogStore, checkpoints raft.SnapshotStore) []string {
 	var newest raft.Configuration
 	from := uint64(1)
@@ -53,7 +52,7 @@ func storedMembers(logs raft.LogStore, checkpoints raft.SnapshotStore) []string 
 		}
 		newest, from = metas[0].Configuration, metas[0].Index+1
 	}
-	first, _ := logs.FirstIndex() // whoever uses the log deals with its errors
+	first, _ := logs.FirstIndex() // opening the guards reports errors of the log
 	last, _ := logs.LastIndex()
 	for at := last; at >= max(from, first, 1); at-- {
 		var entry raft.Log

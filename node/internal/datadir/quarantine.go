@@ -11,8 +11,7 @@ import (
 	"github.com/lockstep-raft/lockstep/raftguard"
 )
 
-// Quarantine moves the log and the checkpoints away. A crash in between leaves a folder that is set aside again at the next start: the marker comes
-// first, and the log, which shows the gap, last.
+// Quarantine moves the log and the checkpoints into a new directory below QuarantineDir, and returns its path. It sets the joining marker first and moves the log last, so that the next start repeats an interrupted quarantine.
 func (d *Dir) Quarantine(kind logstore.Kind) (string, error) {
 	where := d.File(QuarantineDir, time.Now().UTC().Format("20060102T150405.000000000Z"))
 	if err := os.MkdirAll(where, 0o755); err != nil {

@@ -9,8 +9,7 @@ import (
 	"github.com/lockstep-raft/lockstep/internal/logstore"
 )
 
-// Rescue is the command that makes a replica's new folder of what another folder still holds: its newest sound checkpoint, and the log behind that. It
-// is typed once for each member, with the same source.
+// Rescue returns the command that imports the newest valid checkpoint of source, and the log after it, into folder.
 func Rescue(source, folder, cluster, id string, members []string) string {
 	text := fmt.Sprintf("cluster import %s --data %s --cluster-id %s --id %s", quoted(source), quoted(folder), cluster, id)
 	for _, m := range members {
@@ -21,7 +20,7 @@ func Rescue(source, folder, cluster, id string, members []string) string {
 	return text
 }
 
-// quoted is a path as a shell takes it.
+// quoted quotes a path for the shell.
 func quoted(path string) string {
 	plain := func(r rune) bool {
 		return unicode.IsLetter(r) || unicode.IsDigit(r) || strings.ContainsRune("/._-+:@%,=", r)
@@ -32,7 +31,7 @@ func quoted(path string) string {
 	return "'" + strings.ReplaceAll(path, "'", `'\''`) + "'"
 }
 
-// SingleReplicaAdvice says what can be done for a single replica whose folder it cannot go on with.
+// SingleReplicaAdvice explains how to recover an unusable directory when no peer can send the state.
 func SingleReplicaAdvice(dir, cluster, id string) string {
 	const copied = "no other replica can send it: put a sound copy of the data folder in its place"
 	if !rescuable(dir) {
@@ -57,7 +56,7 @@ func rescuable(dir string) bool {
 	return logs.Close() == nil && err == nil && first == 1
 }
 
-// LostError refuses to begin a single replica anew that belonged to a cluster.
+// LostError returns the error for a single replica that has lost all its data. It must not silently start empty.
 func LostError(dir, cluster, id string) error {
 	return &DataDirError{dir, "has lost its log and its checkpoints, and is not new: " + SingleReplicaAdvice(dir, cluster, id) +
 		"; to begin with nothing, name an empty folder"}

@@ -19,15 +19,15 @@ import (
 	"github.com/lockstep-raft/lockstep/snapshot"
 )
 
-// A folder keeps its format until it holds what a program of that format does not read.
+// A directory keeps its format until it stores something that needs a newer one.
 const (
-	// bootstrapFormat may hold a charter.
+	// bootstrapFormat allows a bootstrap entry (fsm.Charter).
 	bootstrapFormat = 4
-	// Format is that of new folders. Its log may be of package wal, and its members may have been changed.
+	// Format is the format of new directories. It allows a log of package wal, and changed members.
 	Format = 5
 )
 
-// What release 5eaa3a7 reads: versions of data folder, round and state table.
+// The versions of data directory, round and state table that release 5eaa3a7 reads.
 const (
 	releasedFormat = 3
 	releasedRound  = 2
@@ -53,12 +53,9 @@ type otherFormat struct {
 
 func (e *otherFormat) Unwrap() []error { return []error{e.DataDirError, e.version} }
 
-// CheckVersions refuses a replica's data folder if something in it is of a version that this program does not read: the folder itself, a
-// round of its log, or a checkpoint. The error is a *snapshot.VersionError. Nothing in the folder is changed. What is missing or damaged
-// is left to those who open the folder.
+// CheckVersions returns a *snapshot.VersionError if the directory, a round in its log or a checkpoint has an unknown version. It changes nothing, and ignores missing and corrupt files.
 //
-// A number that was changed by itself is damage, as long as something of the same kind has a number that is known. If none has, it is
-// taken for a version: so much is never set aside for a number.
+// An unknown version without a valid checksum counts as corruption if another item of its kind has a known version. Otherwise it counts as a version, so that version numbers alone never cause everything to be quarantined.
 func CheckVersions(dir string) error {
 	var have struct{ Format int }
 	text, err := os.ReadFile(filepath.Join(dir, MetaFile))
@@ -73,10 +70,10 @@ func CheckVersions(dir string) error {
 	return checkLogVersions(filepath.Join(dir, RaftFile))
 }
 
-// tally is of the versions of things of one kind.
+// tally counts the versions of items of one kind.
 type tally struct {
 	known int
-	other error // of the first that is not known, though its checksum does not cover the number
+	other error // an unknown version that no checksum confirms
 }
 
 func (v *tally) verdict() error {
@@ -109,7 +106,7 @@ func checkCheckpointVersions(dir string) error {
 	return seen.verdict()
 }
 
-// openVersioned opens a checkpoint, with its table, for the error alone.
+// openVersioned returns the error of opening a checkpoint and reading its table.
 func openVersioned(folder string) error {
 	c, err := snapshot.OpenDir(folder)
 	if err != nil {
@@ -144,7 +141,7 @@ func checkLogVersions(path string) error {
 		return &snapshot.VersionError{What: path, Version: uint64(other.Version), Known: fmt.Sprintf("version %d", wal.Version)}
 	}
 	if err != nil || len(others) == 0 {
-		return nil // damage, or no log
+		return nil // corrupt or missing, or all versions are known
 	}
 	log, err := logstore.Read(path)
 	if err != nil {
@@ -161,7 +158,7 @@ func checkLogVersions(path string) error {
 	return seen.verdict()
 }
 
-// raiseFormat notes that the folder holds what needs a format. It must be called before the folder does.
+// raiseFormat raises the format in node.json. Call it before storing data that needs the format.
 func (d *Dir) raiseFormat(format int) error {
 	if d.metadata().Format >= format {
 		return nil
@@ -169,7 +166,7 @@ func (d *Dir) raiseFormat(format int) error {
 	return d.update(func(i *Meta) { i.Format = max(i.Format, format) })
 }
 
-// OpenLog opens log, term and vote, without checksums. A missing file is made of the given kind.
+// OpenLog opens the store of log, term and vote, without checksums. kind applies only if the file is created.
 func (d *Dir) OpenLog(kind logstore.Kind) (logstore.Store, error) {
 	if _, err := os.Stat(d.File(RaftFile)); errors.Is(err, fs.ErrNotExist) && kind == logstore.WAL {
 		if err := d.raiseFormat(Format); err != nil {
@@ -179,7 +176,7 @@ func (d *Dir) OpenLog(kind logstore.Kind) (logstore.Store, error) {
 	return logstore.Open(d.File(RaftFile), kind)
 }
 
-// AdmitCheckpoint is called before a checkpoint is published in the folder.
+// AdmitCheckpoint raises the format if a checkpoint needs it. Call it before the checkpoint is published.
 func (d *Dir) AdmitCheckpoint(folder string) error {
 	version, err := fsm.TableVersion(folder)
 	if err != nil || version <= releasedTable {

@@ -11,16 +11,17 @@ import (
 	"github.com/lockstep-raft/lockstep/raftguard"
 )
 
-// errGone is what a Ground's Check finds when its files are no longer where their names lead.
+// errGone reports a file that was deleted or replaced while it was open.
 var errGone = errors.New("deleted or replaced while the node ran: what it writes there nobody can read again; " +
 	"stop the node and start it again: with an empty folder it is sent the state")
 
-// FileCheck remembers which files a data folder had, and finds out whether its names still lead to them.
+// FileCheck detects that files were deleted or replaced.
 type FileCheck struct {
 	names []string
 	files []os.FileInfo
 }
 
+// NewFileCheck records which files the given paths name now.
 func NewFileCheck(names ...string) (*FileCheck, error) {
 	c := &FileCheck{names: names}
 	for _, name := range names {
@@ -33,7 +34,7 @@ func NewFileCheck(names ...string) (*FileCheck, error) {
 	return c, nil
 }
 
-// Check implements Parts.Check. What cannot be looked at for another reason than its absence is not held to be gone.
+// Check returns an error if a path is missing or names a different file. It ignores other errors of os.Stat.
 func (c *FileCheck) Check() error {
 	for i, name := range c.names {
 		info, err := os.Stat(name)
@@ -44,10 +45,10 @@ func (c *FileCheck) Check() error {
 	return nil
 }
 
-// watchInterval is the pause between two looks at the ground.
+// watchInterval is the time between two checks.
 const watchInterval = 500 * time.Millisecond
 
-// Watcher ends a replica whose ground is gone from under it: files that were deleted take writes as before.
+// Watcher stops a replica whose files are gone. It has to poll, since writes to a deleted file still succeed.
 type Watcher struct {
 	check func() error
 	stop  func(error)
@@ -56,7 +57,7 @@ type Watcher struct {
 	loop  sync.WaitGroup
 }
 
-// NewWatcher starts to watch, unless there is nothing to check.
+// NewWatcher calls check periodically, and passes its errors to stop. A nil check disables the watcher.
 func NewWatcher(check func() error, stop func(error)) *Watcher {
 	w := &Watcher{check: check, stop: stop, quit: make(chan struct{})}
 	if check != nil {
@@ -78,7 +79,7 @@ func (w *Watcher) run() {
 	}
 }
 
-// CheckNow ends the replica if its ground is gone.
+// CheckNow runs the check immediately.
 func (w *Watcher) CheckNow() {
 	if w.check == nil {
 		return
@@ -88,6 +89,7 @@ func (w *Watcher) CheckNow() {
 	}
 }
 
+// Close stops the periodic check and waits for it.
 func (w *Watcher) Close() {
 	w.once.Do(func() { close(w.quit) })
 	w.loop.Wait()

@@ -13,7 +13,7 @@ import (
 	"github.com/lockstep-raft/lockstep/node/internal/wire"
 )
 
-// audit is POST /v1/audit. It is never forwarded.
+// audit handles POST /v1/audit. It is never forwarded.
 func (s *Server) audit(w http.ResponseWriter, r *http.Request) {
 	report, err := s.backend.Audit(r.Context())
 	switch mismatch, found := errors.AsType[*fsm.AuditError](err); {
@@ -26,7 +26,7 @@ func (s *Server) audit(w http.ResponseWriter, r *http.Request) {
 	}
 }
 
-// logs is GET /v1/logs?from=NUMBER: with wait=TIME it is answered when there is a line, or after that time.
+// logs handles GET /v1/logs?from=NUMBER. With wait=TIME it waits that long for a line.
 func (s *Server) logs(w http.ResponseWriter, r *http.Request) {
 	from, err := queryNumber(r, "from", numbers{absent: 1, low: 1, high: 1 << 63})
 	var wait time.Duration
@@ -57,7 +57,7 @@ func (s *Server) logs(w http.ResponseWriter, r *http.Request) {
 	writeJSON(w, http.StatusOK, report)
 }
 
-// nameCanisters gives the canisters that are still there their names.
+// nameCanisters fills in the names of the canisters that still exist.
 func (s *Server) nameCanisters(lines []wire.LogLine) {
 	m := s.backend.Machine()
 	if m == nil {
@@ -72,7 +72,7 @@ func (s *Server) nameCanisters(lines []wire.LogLine) {
 	}
 }
 
-// members is GET /v1/members: as of everything that was acknowledged before.
+// members handles GET /v1/members as a linearizable read.
 func (s *Server) members(w http.ResponseWriter, r *http.Request) {
 	rep, err := s.backend.Serving()
 	if err != nil {
@@ -82,7 +82,7 @@ func (s *Server) members(w http.ResponseWriter, r *http.Request) {
 	s.readLinearizable(w, r, "members", func(Machine) any { return rep.Members() })
 }
 
-// changeMembers is POST /v1/members.
+// changeMembers handles POST /v1/members.
 func (s *Server) changeMembers(w http.ResponseWriter, r *http.Request) {
 	body, release, err := s.body(w, r, wire.MaxChangeBytes)
 	if err != nil {

@@ -10,8 +10,7 @@ import (
 	"github.com/lockstep-raft/lockstep/node/internal/wire"
 )
 
-// admit decides on the leader whether a message may enter a round. It finds the canister's name, and asks the canister whether it wants
-// an update.
+// admit decides on the leader whether a message may be proposed. It resolves the canister's name, and lets the canister inspect an update.
 func admit(ctx context.Context, rep Replica, msg *fsm.Message) (err error) {
 	if err := rep.AwaitBootstrap(ctx); err != nil {
 		return err
@@ -29,8 +28,7 @@ func admit(ctx context.Context, rep Replica, msg *fsm.Message) (err error) {
 	return nil
 }
 
-// canisterName turns a canister's principal into its name, which is how messages and queries address it. Every other text stays as it is, and
-// so does a principal that is itself a canister's name. settled is false where a newer state could give another answer for a principal.
+// canisterName resolves a canister's principal to its name. Other text, including a principal that is itself a canister's name, is returned unchanged. settled is false if a newer state could change the result.
 func canisterName(m Machine, text string) (name string, settled bool) {
 	if len(text) != principalLength {
 		return text, true
@@ -52,10 +50,10 @@ func canisterName(m Machine, text string) (name string, settled bool) {
 	return name, false
 }
 
-// principalLength is the same for all canisters. Most names are told from a principal by it alone.
+// principalLength is the length of every canister principal. It rules out most names cheaply.
 var principalLength = len(systemapi.PrincipalText(systemapi.Principal(1)))
 
-// resolve is canisterName on the leader, as of everything that was acknowledged before: a new leader may not have applied all of that yet.
+// resolve is a linearizable canisterName. A new leader may not have applied all acknowledged messages yet.
 func resolve(ctx context.Context, rep Replica, text string) (string, error) {
 	if name, settled := canisterName(rep.Machine(), text); settled {
 		return name, nil

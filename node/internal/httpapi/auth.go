@@ -81,7 +81,7 @@ func (s *Server) dialPeer(ctx context.Context, network, addr string) (net.Conn, 
 
 var errPlainRequest = errors.New("this port needs TLS: use https://, and name the cluster's ca.crt with --ca or LOCKSTEP_CA (curl: --cacert)")
 
-// authorize returns what the sender of a request may do. It takes the token out of the request, since a canister's web site sees all headers.
+// authorize returns the sender's role. It removes the token from the request, since a canister's web site sees all headers.
 func (s *Server) authorize(r *http.Request) (access.Role, *wire.StatusError) {
 	cfg := &s.cfg
 	if cfg.Keys == nil {
@@ -91,7 +91,7 @@ func (s *Server) authorize(r *http.Request) (access.Role, *wire.StatusError) {
 	if !conn.Secure() {
 		return "", &wire.StatusError{Code: http.StatusBadRequest, Err: errPlainRequest}
 	}
-	// A replica has checked the role of what it passes on. If it is refused, 503 sends its client to another replica.
+	// A forwarding replica has already checked the role. If the replica is rejected, 503 makes its client fail over.
 	if id, err := conn.Replica(); err != nil {
 		return "", &wire.StatusError{Code: http.StatusServiceUnavailable, Err: err}
 	} else if id != "" {
@@ -110,7 +110,7 @@ func (s *Server) authorize(r *http.Request) (access.Role, *wire.StatusError) {
 	return role, nil
 }
 
-// tokenOf is a request's bearer token, or the password that a browser has asked its user for.
+// tokenOf returns a request's bearer token or basic-auth password.
 func tokenOf(r *http.Request) string {
 	scheme, token, _ := strings.Cut(r.Header.Get("Authorization"), " ")
 	if !strings.EqualFold(scheme, "Bearer") {
@@ -119,7 +119,7 @@ func tokenOf(r *http.Request) string {
 	return strings.TrimSpace(token)
 }
 
-// deny answers a request without waiting for its body, and ends the connection. The answer tells nothing about the cluster.
+// deny rejects a request without waiting for its body, and closes the connection. It reveals nothing about the cluster.
 func deny(w http.ResponseWriter, why *wire.StatusError) {
 	_ = http.NewResponseController(w).SetReadDeadline(time.Now().Add(time.Second)) // a web site's inner request has no connection
 	w.Header().Set("Connection", "close")
@@ -129,7 +129,7 @@ func deny(w http.ResponseWriter, why *wire.StatusError) {
 	writeJSON(w, why.Code, wire.Failure{Error: why.Error(), Outcome: wire.OutcomeRefused})
 }
 
-// readOnly lets through the readRoutes of a client protocol.
+// readOnly allows only readRoutes.
 func readOnly(routes *http.ServeMux, next http.Handler) http.Handler {
 	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		if _, pattern := routes.Handler(r); !readRoutes[pattern] {

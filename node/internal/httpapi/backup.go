@@ -12,12 +12,11 @@ import (
 	"github.com/lockstep-raft/lockstep/node/internal/wire"
 )
 
-// backup is GET /v1/backup: the stream of a checkpoint that is taken now, with everything that was acknowledged before. With consistency=stale it is
-// this replica's own state, whatever that is: the way out when there is no leader.
+// backup handles GET /v1/backup. It takes and streams a checkpoint that includes all acknowledged messages. With consistency=stale it uses the local state, which needs no leader.
 func (s *Server) backup(w http.ResponseWriter, r *http.Request) {
 	switch r.Header.Get("Sec-Fetch-Site") {
 	case "", "none", "same-origin":
-	default: // it could not read the answer, but have checkpoints taken without end
+	default: // another site cannot read the response, but could trigger checkpoints without limit
 		s.fail(w, http.StatusForbidden, wire.Refused(errors.New("a web page of another site asks for a backup: use a program such as curl or cluster backup")))
 		return
 	}
@@ -52,15 +51,15 @@ func (s *Server) backup(w http.ResponseWriter, r *http.Request) {
 	s.stream(w, r, stream)
 }
 
-// stream sends what may take long: each piece has its own time.
+// stream copies a long response, with a new write deadline for each chunk.
 func (s *Server) stream(w http.ResponseWriter, r *http.Request, from io.Reader) {
 	connection := http.NewResponseController(w)
 	buf := make([]byte, 1<<20)
 	for {
 		n, err := from.Read(buf)
-		_ = connection.SetWriteDeadline(time.Now().Add(stallTimeout)) // a test's recorder has none
+		_ = connection.SetWriteDeadline(time.Now().Add(stallTimeout)) // not every ResponseWriter has deadlines
 		if _, sent := w.Write(buf[:n]); sent != nil || errors.Is(err, io.EOF) || errors.Is(r.Context().Err(), context.Canceled) {
-			return // a client that has left is told nothing; one that is left sees that the answer is cut short
+			return // a client that is still connected detects truncation by the length
 		}
 		if err != nil {
 			s.cfg.Logger.Error("backup broken off", "err", err)
@@ -69,7 +68,7 @@ func (s *Server) stream(w http.ResponseWriter, r *http.Request, from io.Reader) 
 	}
 }
 
-// forwardDownload hands a request without a body on to the leader, and its answer back as it comes.
+// forwardDownload forwards a request without a body to the leader, and streams the response back.
 func (s *Server) forwardDownload(w http.ResponseWriter, r *http.Request) {
 	peer, err := s.leaderFor(r)
 	if err != nil {
@@ -81,7 +80,7 @@ func (s *Server) forwardDownload(w http.ResponseWriter, r *http.Request) {
 		s.failCall(w, wire.Refused(err))
 		return
 	}
-	ctx, leave := context.WithCancel(context.WithoutCancel(r.Context())) // the request's time is over when the answer begins
+	ctx, leave := context.WithCancel(context.WithoutCancel(r.Context())) // the timeout applies only until the response starts
 	defer leave()
 	stop := context.AfterFunc(r.Context(), leave)
 	defer stop()

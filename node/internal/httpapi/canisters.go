@@ -7,7 +7,7 @@ import (
 	"github.com/lockstep-raft/lockstep/node/internal/wire"
 )
 
-// install is POST /v1/canisters/{canister}, with ?mode=upgrade or reinstall for a canister that is there.
+// install handles POST /v1/canisters/{canister}, with ?mode=upgrade or reinstall for an existing canister.
 func (s *Server) install(w http.ResponseWriter, r *http.Request) {
 	modes := map[string]fsm.Kind{"": fsm.KindInstall, "install": fsm.KindInstall, "upgrade": fsm.KindUpgrade, "reinstall": fsm.KindReinstall}
 	mode := r.URL.Query().Get("mode")
@@ -19,33 +19,33 @@ func (s *Server) install(w http.ResponseWriter, r *http.Request) {
 	s.change(w, r, kind, kind.String())
 }
 
-// stopCanister is POST /v1/canisters/{canister}/stop. It is answered when the canister has stopped.
+// stopCanister handles POST /v1/canisters/{canister}/stop. It is answered when the canister has stopped.
 func (s *Server) stopCanister(w http.ResponseWriter, r *http.Request) {
 	s.change(w, r, fsm.KindStop, "stop")
 }
 
-// startCanister is POST /v1/canisters/{canister}/start.
+// startCanister handles POST /v1/canisters/{canister}/start.
 func (s *Server) startCanister(w http.ResponseWriter, r *http.Request) {
 	s.change(w, r, fsm.KindStart, "start")
 }
 
-// deleteCanister is DELETE /v1/canisters/{canister}.
+// deleteCanister handles DELETE /v1/canisters/{canister}.
 func (s *Server) deleteCanister(w http.ResponseWriter, r *http.Request) {
 	s.change(w, r, fsm.KindDelete, "delete")
 }
 
-// setLimits is POST /v1/limits and /v1/canisters/{canister}/limits: the body is NAME=NUMBER, separated by spaces.
+// setLimits handles POST /v1/limits and /v1/canisters/{canister}/limits: the body is NAME=NUMBER, separated by spaces.
 func (s *Server) setLimits(w http.ResponseWriter, r *http.Request) {
 	s.change(w, r, fsm.KindLimits, "limits")
 }
 
-// manage is POST /v1/canisters/aaaaa-aa/update/{method}: the management canister changes other canisters.
+// manage handles POST /v1/canisters/aaaaa-aa/update/{method}: the management canister changes other canisters.
 func (s *Server) manage(w http.ResponseWriter, r *http.Request) {
 	r.SetPathValue("canister", fsm.ManagementCanister)
 	s.change(w, r, fsm.KindUpdate, "update")
 }
 
-// change takes a message that changes a canister or the limits. It goes the way of an update, and its code is compiled before its round.
+// change handles a message that changes a canister or the limits. It is like update, but first compiles the code.
 func (s *Server) change(w http.ResponseWriter, r *http.Request, kind fsm.Kind, name string) {
 	msg, in := s.accept(w, r, kind, name)
 	if in == nil {
@@ -71,7 +71,7 @@ func (s *Server) change(w http.ResponseWriter, r *http.Request, kind fsm.Kind, n
 	in.answer(response, err)
 }
 
-// warning says what is odd about a canister's new module.
+// warning returns a warning about a canister's new module, or "".
 func warning(m Machine, name string) string {
 	for _, c := range m.Status().Canisters {
 		if c.Name == name && c.Methods == 0 {

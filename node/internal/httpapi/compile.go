@@ -15,9 +15,7 @@ import (
 	"github.com/lockstep-raft/lockstep/node/internal/wire"
 )
 
-// Compiling a module takes seconds, and a round that brings one would hold up those behind it for as long, also those of
-// other canisters. So the leader asks every node to compile a module before it puts it into a round, which then finds the code
-// ready. Nothing depends on that but time: a node that was not asked, or not in time, compiles when the round comes.
+// Compiling a module takes seconds, and inside a round it would block all later rounds. The leader therefore asks every node to compile the module before proposing it. This is only an optimization: a node that missed the request compiles when it applies the round.
 
 // precompile reads the module of a message, and has all nodes compile the code that its round will need.
 func (s *Server) precompile(ctx context.Context, rep Replica, msg *fsm.Message) (err error) {
@@ -37,8 +35,7 @@ type modulesAnswer struct {
 	Module string `json:"module"`
 }
 
-// compile is POST /v1/modules: this node compiles a Wasm binary, or finds that it has, and keeps the code: for ?canister=NAME under
-// that one's limits, and with &limits=CHANGES under those that it will have; without a body it is the canister's own.
+// compile handles POST /v1/modules, which compiles a Wasm binary into this node's cache. ?canister=NAME selects that canister's limits, and &limits=CHANGES modifies them. With limits and no body, it compiles the canister's current module.
 func (s *Server) compile(w http.ResponseWriter, r *http.Request) {
 	rep, err := s.backend.Serving()
 	if err != nil {
@@ -68,7 +65,7 @@ func (s *Server) compile(w http.ResponseWriter, r *http.Request) {
 	writeJSON(w, http.StatusOK, modulesAnswer{Module: hash})
 }
 
-// compile compiles a module on this node, on a goroutine of its own that goes on when ctx ends.
+// compile compiles a module on this node. If ctx is done first, the compilation continues in the background.
 func compile(ctx context.Context, rep Replica, code fsm.Code) (hash string, err error) {
 	type end struct {
 		hash string
@@ -92,12 +89,10 @@ func compile(ctx context.Context, rep Replica, code fsm.Code) (hash string, err 
 	}
 }
 
-// stragglerTimeout is how long the slowest minority of the nodes is waited for at least once a majority has compiled a module. They
-// are given as long again as the majority took.
+// stragglerTimeout is the least time to wait for the other nodes once a majority has compiled a module. If the majority took longer, they get that long.
 const stragglerTimeout = 2 * time.Second
 
-// compileEverywhere has code compiled by this node, which must succeed, and by the others, as far as they answer. What is no
-// module is refused before anybody is asked.
+// compileEverywhere compiles code on this node, which must succeed, and on the peers as a best effort. An invalid module is refused before any peer is asked.
 func (s *Server) compileEverywhere(ctx context.Context, rep Replica, code fsm.Code) error {
 	if refusal := rep.Machine().Refusal(code); refusal != "" {
 		return wire.BadRequest("module: %s", refusal)
@@ -136,7 +131,7 @@ func (s *Server) compileEverywhere(ctx context.Context, rep Replica, code fsm.Co
 	return nil
 }
 
-// askToCompile asks another node; false means that it will not have the code ready, for whatever reason.
+// askToCompile reports whether a peer compiled the code.
 func (s *Server) askToCompile(ctx context.Context, peer wire.Peer, code fsm.Code) bool {
 	values := url.Values{"canister": {code.Canister}, "limits": {code.Limits}}
 	request, err := requestTo(ctx, peer, http.MethodPost, "/v1/modules?"+values.Encode(), code.Module)

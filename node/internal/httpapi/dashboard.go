@@ -13,7 +13,7 @@ import (
 	"github.com/lockstep-raft/lockstep/node/internal/wire"
 )
 
-// The dashboard is one page that needs nothing from elsewhere.
+// The dashboard is one self-contained page.
 var (
 	//go:embed dashboard/page.html
 	dashboardPage string
@@ -25,7 +25,7 @@ var (
 	dashboard = template.Must(template.New("dashboard").Parse(dashboardPage))
 )
 
-// home is GET /: the dashboard for a browser, and how to use the API for everybody else.
+// home handles GET /. Browsers get the dashboard, other clients the help text.
 func (s *Server) home(w http.ResponseWriter, r *http.Request) {
 	w.Header().Set("Vary", "Accept")
 	if !strings.Contains(r.Header.Get("Accept"), "text/html") {
@@ -34,10 +34,10 @@ func (s *Server) home(w http.ResponseWriter, r *http.Request) {
 	}
 	w.Header().Set("Content-Type", "text/html; charset=utf-8")
 	w.Header().Set("Content-Security-Policy", "default-src 'none'; script-src 'unsafe-inline'; style-src 'unsafe-inline'; img-src data:; connect-src 'self'; frame-ancestors 'none'; base-uri 'none'")
-	_ = dashboard.Execute(w, map[string]any{"Style": template.CSS(dashboardStyle), "Script": template.JS(dashboardScript)}) // a reader that has left is told nothing
+	_ = dashboard.Execute(w, map[string]any{"Style": template.CSS(dashboardStyle), "Script": template.JS(dashboardScript)}) // the client may have disconnected
 }
 
-// cluster is GET /v1/cluster. A replica that is silent holds the answer up for wire.ProbeTime at most.
+// cluster handles GET /v1/cluster. It waits at most wire.ProbeTime for the peers.
 func (s *Server) cluster(w http.ResponseWriter, r *http.Request) {
 	members := s.backend.Peers()
 	report := wire.ClusterReport{Cluster: s.cfg.ClusterID, Time: time.Now(), Replicas: make([]wire.ReplicaReport, len(members))}
@@ -52,7 +52,7 @@ func (s *Server) cluster(w http.ResponseWriter, r *http.Request) {
 	writeJSON(w, http.StatusOK, report)
 }
 
-// describe asks one replica.
+// describe fetches the status of one replica.
 func (s *Server) describe(ctx context.Context, p wire.Peer, to *wire.ReplicaReport) {
 	if p.ID == s.cfg.ID {
 		own := s.backend.Status()

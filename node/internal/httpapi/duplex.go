@@ -13,9 +13,9 @@ import (
 	"github.com/lockstep-raft/lockstep/node/internal/wire"
 )
 
-// duplex is the client of a stream: its request's body is read while the answer is written.
+// duplex reads a request's body while the response is being written.
 type duplex struct {
-	ctx        context.Context // its end ends a read
+	ctx        context.Context // cancels reads
 	w          io.Writer
 	r          *http.Request
 	connection *http.ResponseController
@@ -24,10 +24,10 @@ type duplex struct {
 	closed bool
 }
 
-// newDuplex sends the head of the answer. The handler must call close, and must not return while somebody reads.
+// newDuplex sends the response header. The handler must call close, and must not return during a Read.
 func newDuplex(ctx context.Context, w http.ResponseWriter, r *http.Request) *duplex {
 	d := &duplex{ctx: ctx, w: w, r: r, connection: http.NewResponseController(w)}
-	_ = d.connection.EnableFullDuplex() // HTTP/1 has it
+	_ = d.connection.EnableFullDuplex() // always supported with HTTP/1
 	if r.Header.Get("Expect") != "" {   // curl sends no body without this
 		w.WriteHeader(http.StatusContinue)
 	}
@@ -54,15 +54,14 @@ func (d *duplex) Read(p []byte) (int, error) {
 	return n, err
 }
 
-// Write sends at once. A client that takes nothing for stallTimeout is given up.
+// Write writes and flushes p. It fails if that takes longer than stallTimeout.
 func (d *duplex) Write(p []byte) (int, error) {
 	_ = d.connection.SetWriteDeadline(time.Now().Add(stallTimeout))
 	n, err := d.w.Write(p)
 	return n, errors.Join(err, d.connection.Flush())
 }
 
-// linger reads and drops what the client still sends, for a moment. A connection that is closed with unread bytes is reset, and the client
-// might lose the last lines. The reader must have ended.
+// linger briefly discards further input. Closing a connection with unread bytes resets it, and the client might lose the last lines. No other Read may be in progress.
 func (d *duplex) linger() {
 	defer time.AfterFunc(wire.QuietTime, d.close).Stop()
 	_, _ = io.Copy(io.Discard, d)

@@ -11,7 +11,7 @@ import (
 	"github.com/lockstep-raft/lockstep/node/internal/wire"
 )
 
-// forwardRequest hands a request, whose body has been read, on to the leader, once, and its answer back.
+// forwardRequest sends a request, whose body has been read, to the leader and relays the response. It does not retry.
 func (s *Server) forwardRequest(w http.ResponseWriter, r *http.Request, name string, body []byte) {
 	peer, err := s.leaderFor(r)
 	if err != nil {
@@ -38,7 +38,7 @@ func (s *Server) forwardRequest(w http.ResponseWriter, r *http.Request, name str
 		if cause := context.Cause(ctx); r.Context().Err() == nil && cause != nil {
 			err = fmt.Errorf("another node leads now: %w", cause)
 		}
-		if r.Method == http.MethodGet || name == queryName { // it changes nothing
+		if r.Method == http.MethodGet || name == queryName { // read-only
 			outcome = wire.OutcomeRefused
 		}
 		s.end(w, name, nil, &wire.OutcomeError{Outcome: outcome, Err: fmt.Errorf("forward to the leader, node %s at %s: %w", peer.ID, peer.HTTP, err)})
@@ -46,11 +46,10 @@ func (s *Server) forwardRequest(w http.ResponseWriter, r *http.Request, name str
 	}
 	w.Header().Set("Content-Type", "application/json")
 	w.WriteHeader(code)
-	_, _ = w.Write(answer) // a client that has left is told nothing
+	_, _ = w.Write(answer) // the client may have disconnected
 }
 
-// leaderFor is the node that a request is to be passed on to. One that has been silent must first say that it answers: what a frozen node
-// is sent has an unknown outcome, and without that it is refused for sure.
+// leaderFor returns the leader to forward r to. It first probes a leader that has not been heard lately, so that a frozen leader causes a refusal instead of an unknown outcome.
 func (s *Server) leaderFor(r *http.Request) (wire.Peer, error) {
 	rep := s.backend.Current()
 	if rep == nil {
@@ -73,8 +72,7 @@ func (s *Server) leaderFor(r *http.Request) (wire.Peer, error) {
 	return peer, nil
 }
 
-// whileLeading gives a context for what is sent to a leader. It ends early when another node leads and this one answers nothing any more.
-// A leader that was merely replaced says itself what became of the request.
+// whileLeading returns a context that is canceled when leader is both replaced and unresponsive. A replaced leader that still responds reports the outcome itself.
 func (s *Server) whileLeading(ctx context.Context, leader wire.Peer) (context.Context, context.CancelFunc) {
 	ctx, cancel := context.WithCancelCause(ctx)
 	stop := wire.Watch(ctx, cancel, func() bool { return s.replaced(leader) },
@@ -85,7 +83,7 @@ func (s *Server) whileLeading(ctx context.Context, leader wire.Peer) (context.Co
 	}
 }
 
-// replaced tells whether a node other than leader is known to lead.
+// replaced reports whether a different node is known to be the leader.
 func (s *Server) replaced(leader wire.Peer) bool {
 	rep := s.backend.Current()
 	if rep == nil {
@@ -95,7 +93,7 @@ func (s *Server) replaced(leader wire.Peer) bool {
 	return now != "" && now != leader.ID
 }
 
-// requestTo makes a request to another node, which is told how long this one waits.
+// requestTo builds a request to a peer that carries the remaining time of ctx.
 func requestTo(ctx context.Context, peer wire.Peer, method, path string, body []byte) (*http.Request, error) {
 	request, err := http.NewRequestWithContext(ctx, method, "http://"+peer.HTTP+path, bytes.NewReader(body))
 	if err != nil {

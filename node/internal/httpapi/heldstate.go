@@ -18,7 +18,7 @@ const (
 	MaxHeldStates = 4
 	heldIdle      = 15 * time.Second
 	heldMost      = 2 * time.Minute
-	// heldWait bounds the wait for a round to come.
+	// heldWait bounds the wait for a future round.
 	heldWait = 5 * time.Second
 	// MaxPartsRead bounds the canisters, parts of the session table or pages in one answer.
 	MaxPartsRead = 64
@@ -33,7 +33,7 @@ type holds struct {
 	held   map[uint64]*hold
 }
 
-// hold is one held state; it ends when it is not used for a while, and after heldMost whatever happens.
+// hold is one held state. It expires after heldIdle without use, or heldMost in total.
 type hold struct {
 	view  *fsm.StateView
 	end   time.Time
@@ -44,7 +44,7 @@ type hold struct {
 
 var errTooManyHeld = errors.New("too many states are held for reading at once")
 
-// add takes a view over.
+// add takes ownership of v, even if it fails, and returns its ID.
 func (h *holds) add(v *fsm.StateView) (uint64, error) {
 	h.mu.Lock()
 	defer h.mu.Unlock()
@@ -60,7 +60,7 @@ func (h *holds) add(v *fsm.StateView) (uint64, error) {
 	return id, nil
 }
 
-// use gives a held state to a request; done ends the use.
+// use returns a held state, which stays valid until done is called.
 func (h *holds) use(id uint64) (v *fsm.StateView, done func(), found bool) {
 	h.mu.Lock()
 	defer h.mu.Unlock()
@@ -78,7 +78,7 @@ func (h *holds) use(id uint64) (v *fsm.StateView, done func(), found bool) {
 	}, true
 }
 
-// drop ends a hold, once the requests that read it are done; false if there is none.
+// drop releases a state after its current readers are done. It reports whether the state was held.
 func (h *holds) drop(id uint64) bool {
 	h.mu.Lock()
 	defer h.mu.Unlock()
@@ -95,11 +95,11 @@ func (h *holds) drop(id uint64) bool {
 
 func (h *hold) release() {
 	if h.ended && h.users == 0 {
-		_ = h.view.Release() // the machine stops by itself with what this finds
+		_ = h.view.Release() // the machine stops itself on such an error
 	}
 }
 
-// close ends all holds; requests have ended.
+// close releases all states. All requests must have finished.
 func (h *holds) close() {
 	h.mu.Lock()
 	h.closed = true
@@ -113,7 +113,7 @@ func (h *holds) close() {
 	}
 }
 
-// holdState is POST /v1/states?round=N: it holds the state after a round, and describes it.
+// holdState handles POST /v1/states?round=N: it holds the state after a round, and describes it.
 func (s *Server) holdState(w http.ResponseWriter, r *http.Request) {
 	round, err := queryNumber(r, "round", numbers{absent: uint64(fsm.NewestRound), high: 1 << 63})
 	if err != nil {
@@ -148,7 +148,7 @@ func (s *Server) holdState(w http.ResponseWriter, r *http.Request) {
 	writeJSON(w, http.StatusOK, report)
 }
 
-// dropState is DELETE /v1/states/{state}.
+// dropState handles DELETE /v1/states/{state}.
 func (s *Server) dropState(w http.ResponseWriter, r *http.Request) {
 	id, _ := strconv.ParseUint(r.PathValue("state"), 10, 64)
 	if !s.holds.drop(id) {

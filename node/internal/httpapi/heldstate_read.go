@@ -33,7 +33,7 @@ func validateRead(r *wire.ReadRequest) error {
 	return nil
 }
 
-// readState is POST /v1/states/{state}/read.
+// readState handles POST /v1/states/{state}/read.
 func (s *Server) readState(w http.ResponseWriter, r *http.Request) {
 	body, release, err := s.body(w, r, wire.MaxReadBody)
 	if err != nil {

@@ -56,7 +56,7 @@ rejected, trapped, out-of-fuel, a refusal such as a canister that is not there, 
 that there is no result, and "outcome" says what is known: "refused" certainly did not happen, "unknown" may have happened.
 `
 
-// help is GET /help, and GET / where no browser asks.
+// help handles GET /help, and GET / for clients other than browsers.
 func (s *Server) help(w http.ResponseWriter, r *http.Request) {
 	status := s.backend.Status()
 	text := strings.NewReplacer("{node}", status.Node, "{cluster}", status.Cluster, "{state}", status.State.String(), "{role}", status.Role,

@@ -6,15 +6,14 @@ import (
 	"sync"
 )
 
-// unusedConns are the connections of the client port that have brought no request yet. Browsers and Go's client open such ones ahead.
-// http.Server.Shutdown waits five seconds for them, although it would serve none of their requests.
+// unusedConns tracks connections that have not sent a request yet. Browsers and Go's client open them in advance, and http.Server.Shutdown would wait five seconds for them.
 type unusedConns struct {
 	mu     sync.Mutex
 	conns  map[net.Conn]bool
 	closed bool
 }
 
-// closeUnusedAtShutdown makes a server's Shutdown close them at once.
+// closeUnusedAtShutdown makes Shutdown close unused connections immediately.
 func closeUnusedAtShutdown(s *http.Server) {
 	u := &unusedConns{conns: map[net.Conn]bool{}}
 	s.ConnState = u.changed

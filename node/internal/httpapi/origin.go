@@ -12,18 +12,16 @@ import (
 	"github.com/lockstep-raft/lockstep/node/internal/wire"
 )
 
-// Without tokens, whoever reaches the client port can change the state, and a web page reaches what its reader's browser reaches. Two checks keep pages
-// out. A browser names the page's origin with a request that may change something: another origin is refused. A page can also have a name
-// of its own resolve to this node's address, and is then of the same origin: but its requests carry that name in the header Host.
+// Without tokens, any web page in a browser that reaches the client port could change the state. Two checks prevent this. Cross-origin requests that may change something are refused. So are requests with an unknown Host header, since DNS rebinding can make a page same-origin.
 
-// hostBetweenNodes is the header Host of a node's requests to another, which may not know the name that its peers have for it.
+// hostBetweenNodes is the Host header of requests to peers. A node may not know the name by which its peers reach it.
 const hostBetweenNodes = "localhost"
 
-// originGuard refuses the requests that other sites' web pages make.
+// originGuard refuses requests from the web pages of other sites.
 type originGuard struct {
 	origins http.CrossOriginProtection
-	hosts   map[string]bool // names of this cluster's nodes, in small letters
-	keys    *access.Keys    // the names of their certificate are the node's too; nil without TLS
+	hosts   map[string]bool // allowed names, in lower case
+	keys    *access.Keys    // the certificate's names are allowed too; nil without TLS
 }
 
 func newOriginGuard(cfg *Config) *originGuard {
@@ -38,7 +36,7 @@ func newOriginGuard(cfg *Config) *originGuard {
 	return g
 }
 
-// hostName takes the port, the brackets of an IPv6 address and the final dot from a host, and makes its letters small.
+// hostName returns host in lower case, without port, IPv6 brackets or trailing dot.
 func hostName(host string) string {
 	if name, _, err := net.SplitHostPort(host); err == nil {
 		host = name
@@ -46,11 +44,11 @@ func hostName(host string) string {
 	return strings.ToLower(strings.TrimSuffix(strings.Trim(host, "[]"), "."))
 }
 
-// check says why a request is refused, and what to do.
+// check returns an error if the request's host or origin is not allowed.
 func (g *originGuard) check(r *http.Request) error {
 	name := hostName(r.Host)
 	_, notIP := netip.ParseAddr(name)
-	// Only HTTP/1.0 has no host. No browser speaks that, but some that look after servers do.
+	// Only HTTP/1.0 omits the host. Browsers do not use it, but some health checkers do.
 	if notIP != nil && r.Host != "" && name != "localhost" && !strings.HasSuffix(name, ".localhost") && !g.hosts[name] && (g.keys == nil || !g.keys.Covers(name)) {
 		return fmt.Errorf("this node does not know itself by the name %q (header Host), which a web page could have given it: use its IP address, or start it with --allow-host %s",
 			name, name)
@@ -62,7 +60,7 @@ func (g *originGuard) check(r *http.Request) error {
 	return nil
 }
 
-// guarded lets through what no other site's web page has sent, and what its sender's role allows (gate.go).
+// guarded checks a request's role, host and origin, and routes it to api or to a canister's web site.
 func (s *Server) guarded(api http.Handler) http.Handler {
 	guard := newOriginGuard(&s.cfg)
 	reading := readOnly(s.routes(), api)
@@ -89,7 +87,7 @@ func (s *Server) guarded(api http.Handler) http.Handler {
 	})
 }
 
-// ValidateHost checks a name that Config.AllowHosts gives.
+// ValidateHost checks an entry of Config.AllowHosts.
 func ValidateHost(name string) error {
 	if name == "" || strings.ContainsAny(name, ":/[]*, ") {
 		return fmt.Errorf("%q must be the name of a host, without a port", name)

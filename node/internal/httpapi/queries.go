@@ -9,10 +9,10 @@ import (
 	"github.com/lockstep-raft/lockstep/node/internal/wire"
 )
 
-// queryName is what queries are counted as.
+// queryName is the metric label of queries.
 const queryName = "query"
 
-// query is GET or POST /v1/canisters/{canister}/query/{method}.
+// query handles GET or POST /v1/canisters/{canister}/query/{method}.
 func (s *Server) query(w http.ResponseWriter, r *http.Request) {
 	const name = queryName
 	ctx := r.Context()
@@ -59,12 +59,12 @@ func (s *Server) query(w http.ResponseWriter, r *http.Request) {
 	s.end(w, name, newResponse(s.cfg.ID, a), nil)
 }
 
-// limits is GET /v1/limits: the replicated configuration, as of everything that was acknowledged before.
+// limits handles GET /v1/limits as a linearizable read.
 func (s *Server) limits(w http.ResponseWriter, r *http.Request) {
 	s.readLinearizable(w, r, "limits", func(m Machine) any { return m.Limits().Named() })
 }
 
-// canisterInterface is GET /v1/canisters/{canister}/interface.
+// canisterInterface handles GET /v1/canisters/{canister}/interface.
 func (s *Server) canisterInterface(w http.ResponseWriter, r *http.Request) {
 	s.readLinearizable(w, r, "interface", func(m Machine) any {
 		name, _ := canisterName(m, r.PathValue("canister"))
@@ -73,7 +73,7 @@ func (s *Server) canisterInterface(w http.ResponseWriter, r *http.Request) {
 	})
 }
 
-// readLinearizable answers with what the leader's state machine says once it has applied everything that was acknowledged before.
+// readLinearizable responds with the result of answer, evaluated on the leader after all acknowledged messages are applied.
 func (s *Server) readLinearizable(w http.ResponseWriter, r *http.Request, name string, answer func(Machine) any) {
 	ctx := r.Context()
 	rep, err := s.backend.Serving()
@@ -92,7 +92,7 @@ func (s *Server) readLinearizable(w http.ResponseWriter, r *http.Request, name s
 	writeJSON(w, http.StatusOK, answer(rep.Machine()))
 }
 
-// read runs one query, when fewer than the most that may run do.
+// read runs a query within the concurrency limit.
 func (s *Server) read(ctx context.Context, rep Replica, q fsm.Query) (wire.Answer, error) {
 	select {
 	case s.queries <- struct{}{}:

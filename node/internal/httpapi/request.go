@@ -16,7 +16,7 @@ import (
 	"github.com/lockstep-raft/lockstep/node/internal/wire"
 )
 
-// hasModule reports whether a message of a kind brings a module.
+// hasModule reports whether messages of this kind carry a module.
 func hasModule(kind fsm.Kind) bool {
 	return kind == fsm.KindInstall || kind == fsm.KindUpgrade || kind == fsm.KindReinstall
 }
@@ -73,7 +73,7 @@ func parseUpgrade(r *http.Request, msg *fsm.Message) error {
 	return nil
 }
 
-// headerPrincipal is the principal that the client says it is; nil where it says nothing.
+// headerPrincipal returns the caller that the request claims, or nil.
 func headerPrincipal(r *http.Request) ([]byte, error) {
 	text := r.Header.Get(wire.HeaderCaller)
 	if text == "" {
@@ -98,7 +98,7 @@ func headerNumber(r *http.Request, name string) (uint64, error) {
 	return n, nil
 }
 
-// argument is an argument that does not come as the body.
+// argument returns the argument from the query string or the header.
 func argument(r *http.Request) []byte {
 	if arg := r.URL.Query().Get("arg"); arg != "" {
 		return []byte(arg)
@@ -107,19 +107,19 @@ func argument(r *http.Request) []byte {
 }
 
 const (
-	// stallTimeout is how long the next byte of a request's body is waited for.
+	// stallTimeout bounds one read or write of a body.
 	stallTimeout = 10 * time.Second
-	// InitialBodyBytes is the memory for a body of which nothing has come.
+	// InitialBodyBytes is the initial size of a body's buffer.
 	InitialBodyBytes = 4 << 10
 )
 
-// upload is a request's body in memory. It takes from the server's budget what it holds, not what its sender announces.
+// upload is a request body in memory. The server's budget is charged for its buffer, not its announced length.
 type upload struct {
 	server *Server
 	data   []byte
 }
 
-// body reads a request's body of at most limit bytes. release gives its memory back to the budget of the server.
+// body reads a request body of at most limit bytes. The caller must call release to return it to the budget.
 func (s *Server) body(w http.ResponseWriter, r *http.Request, limit uint64) (data []byte, release func(), err error) {
 	if err := plainBody(r); err != nil {
 		return nil, nil, err
@@ -135,7 +135,7 @@ func (s *Server) body(w http.ResponseWriter, r *http.Request, limit uint64) (dat
 	return u.data, u.release, nil
 }
 
-// plainBody refuses a body that is packed.
+// plainBody refuses a compressed body.
 func plainBody(r *http.Request) error {
 	if e := r.Header.Get("Content-Encoding"); e != "" && e != "identity" {
 		return &wire.StatusError{Code: http.StatusUnsupportedMediaType, Err: fmt.Errorf("the body has the Content-Encoding %q: send it as it is", e)}
@@ -146,7 +146,7 @@ func plainBody(r *http.Request) error {
 // BytesHeld returns the size of the request bodies in memory.
 func (s *Server) BytesHeld() int64 { return s.held.Load() }
 
-// Hold takes bytes from the budget for requests in memory.
+// Hold charges bytes to the budget for request bodies, Config.QueueBytes. It fails with status 429 if they do not fit.
 func (s *Server) Hold(bytes int) error {
 	if held := s.held.Add(int64(bytes)); held > int64(s.cfg.QueueBytes) {
 		return &wire.StatusError{Code: http.StatusTooManyRequests, Err: fmt.Errorf("%w: requests of %d bytes are being read", wire.ErrBusy, s.held.Add(-int64(bytes)))}
@@ -157,9 +157,9 @@ func (s *Server) Hold(bytes int) error {
 // Free returns bytes to the budget.
 func (s *Server) Free(bytes int) { s.held.Add(-int64(bytes)) }
 
-// receive reads to the end of the body. Each of its reads has stallTimeout, and all together have the request's time.
+// receive reads the whole body before the request's deadline. Each read is also bounded by stallTimeout.
 func (u *upload) receive(w http.ResponseWriter, r *http.Request, limit uint64) error {
-	most := int(limit) + 1 // room for one byte more shows the end
+	most := int(limit) + 1 // one spare byte to detect EOF
 	if r.ContentLength >= 0 {
 		most = int(r.ContentLength) + 1
 	}
@@ -187,7 +187,7 @@ func (u *upload) receive(w http.ResponseWriter, r *http.Request, limit uint64) e
 	}
 }
 
-// grow makes room for more, up to most bytes, where there is none.
+// grow enlarges a full buffer, up to most bytes.
 func (u *upload) grow(most int) error {
 	have := cap(u.data)
 	if len(u.data) < have {
@@ -203,12 +203,12 @@ func (u *upload) grow(most int) error {
 
 func (u *upload) release() { u.server.Free(cap(u.data)) }
 
-// bodyError says why a body could not be read.
+// bodyError adds an HTTP status to an error from reading a body.
 func bodyError(err error, limit uint64) error {
-	var told *wire.StatusError
+	var public *wire.StatusError
 	var long *http.MaxBytesError
 	switch {
-	case errors.As(err, &told):
+	case errors.As(err, &public):
 		return err
 	case errors.As(err, &long):
 		return &wire.StatusError{Code: http.StatusRequestEntityTooLarge, Err: fmt.Errorf("body has more than %d bytes, which is what is allowed", limit)}
@@ -218,8 +218,7 @@ func bodyError(err error, limit uint64) error {
 	return &wire.StatusError{Code: http.StatusBadRequest, Err: fmt.Errorf("read body: %w", err)}
 }
 
-// plainLimits writes NAME=NUMBER for changes of limits such as MemoryBytes=1GiB. Replicas agree on plain numbers; what is none is left to them
-// to refuse.
+// plainLimits expands units, as in MemoryBytes=1GiB, since the state machine accepts only plain numbers. It leaves invalid values for the state machine to refuse.
 func plainLimits(changes []byte) ([]byte, error) {
 	text, err := plaintext.Decode(changes)
 	if err != nil {
@@ -228,10 +227,10 @@ func plainLimits(changes []byte) ([]byte, error) {
 	return []byte(fsm.ExpandUnits(string(text))), nil
 }
 
-// timed bounds each request by the time that its client has for it, which the header Lockstep-Timeout says, or by Config.RequestTimeout.
+// timed sets each request's deadline from the header Lockstep-Timeout, or else from Config.RequestTimeout.
 func (s *Server) timed(next http.Handler) http.Handler {
 	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
-		if r.URL.Path == wire.StreamPath && r.Method == http.MethodPost { // each of its messages has a time of its own
+		if r.URL.Path == wire.StreamPath && r.Method == http.MethodPost { // each message has its own timeout
 			next.ServeHTTP(w, r)
 			return
 		}
@@ -245,7 +244,7 @@ func (s *Server) timed(next http.Handler) http.Handler {
 		defer cancel()
 		connection := http.NewResponseController(w)
 		if r.ContentLength != 0 {
-			_ = connection.SetReadDeadline(start.Add(stallTimeout)) // a test's recorder has none
+			_ = connection.SetReadDeadline(start.Add(stallTimeout)) // not every ResponseWriter has deadlines
 		}
 		_ = connection.SetWriteDeadline(start.Add(2*limit + wire.HeadTimeout))
 		next.ServeHTTP(w, r.WithContext(ctx))

@@ -22,7 +22,7 @@ func (s *Server) end(w http.ResponseWriter, name string, response *wire.Response
 	writeJSON(w, http.StatusOK, response)
 }
 
-// count notes how a request has ended.
+// count records a request's outcome in the metrics.
 func (s *Server) count(name string, err error) {
 	how := "done"
 	if err != nil {
@@ -32,7 +32,7 @@ func (s *Server) count(name string, err error) {
 	s.cfg.Metrics.Requests.WithLabelValues(name, how).Inc()
 }
 
-// fail answers a call that has no result. Where a leader is known it is named.
+// fail writes an error response. With status 429 or 503 it includes a leader hint.
 func (s *Server) fail(w http.ResponseWriter, code int, err error) {
 	answer := wire.Failure{Error: hostlimit.Explain(err).Error(), Outcome: wire.OutcomeOf(err)}
 	if code == http.StatusServiceUnavailable || code == http.StatusTooManyRequests {
@@ -46,14 +46,14 @@ func (s *Server) fail(w http.ResponseWriter, code int, err error) {
 	writeJSON(w, code, answer)
 }
 
-// failCall answers a failed call.
+// failCall writes an error response with the status that explain selects.
 func (s *Server) failCall(w http.ResponseWriter, err error) {
 	code, err := explain(err)
 	s.fail(w, code, err)
 }
 
-// explain gives the HTTP status that a failed call's reason asks for, and the error as the client is told it.
-func explain(err error) (code int, told error) {
+// explain returns the HTTP status and the client-facing error for a failed call.
+func explain(err error) (code int, public error) {
 	var body *wire.StatusError
 	switch {
 	case errors.As(err, &body):
@@ -69,7 +69,7 @@ func explain(err error) (code int, told error) {
 func writeJSON(w http.ResponseWriter, code int, body any) {
 	w.Header().Set("Content-Type", "application/json")
 	w.WriteHeader(code)
-	_ = json.NewEncoder(w).Encode(body) // a client that has left is told nothing
+	_ = json.NewEncoder(w).Encode(body) // the client may have disconnected
 }
 
 func newResponse(node string, a wire.Answer) *wire.Response {

@@ -25,7 +25,7 @@ import (
 	"github.com/lockstep-raft/lockstep/node/internal/wire"
 )
 
-// Limits of the client port that no configuration changes.
+// Fixed limits of the client port.
 const (
 	maxHeaderBytes    = 64 << 10
 	drainTimeout      = 5 * time.Second
@@ -50,7 +50,7 @@ type Config struct {
 	Metrics *telemetry.Metrics
 }
 
-// Server is the client port.
+// Server serves the HTTP API on a node's client port.
 type Server struct {
 	cfg        Config
 	backend    Backend
@@ -58,7 +58,7 @@ type Server struct {
 	http       *http.Server
 	peerClient *http.Client
 	serving    sync.WaitGroup
-	// stop ends life, and with it the context of every request.
+	// stop cancels lifetime, the parent of every request's context.
 	lifetime context.Context
 	stop     context.CancelFunc
 	// queries holds a token for each query that may run at a time.
@@ -69,6 +69,7 @@ type Server struct {
 	holds holds
 }
 
+// Listen binds the client port. Requests are served after Start.
 func Listen(cfg Config, backend Backend) (*Server, error) {
 	host, port, err := net.SplitHostPort(cfg.HTTPAddr)
 	if err != nil {
@@ -86,13 +87,14 @@ func Listen(cfg Config, backend Backend) (*Server, error) {
 		peerClient: &http.Client{Transport: &http.Transport{MaxIdleConnsPerHost: 256, IdleConnTimeout: wire.IdleTimeout,
 			DialContext: (&net.Dialer{Timeout: cfg.PeerTimeout}).DialContext}}}
 	s.http = &http.Server{BaseContext: func(net.Listener) context.Context { return ctx }, Handler: s.guarded(s.timed(s.routes())), MaxHeaderBytes: maxHeaderBytes, ReadHeaderTimeout: wire.HeadTimeout,
-		IdleTimeout: wire.IdleTimeout, WriteTimeout: wire.HeadTimeout, // timed gives each request its own
+		IdleTimeout: wire.IdleTimeout, WriteTimeout: wire.HeadTimeout, // timed overrides it for each request
 		ErrorLog: log.New(httpLog{cfg.Logger}, "", 0)}
 	closeUnusedAtShutdown(s.http)
 	s.secure(ctx)
 	return s, nil
 }
 
+// Start serves requests in the background until Close.
 func (s *Server) Start() {
 	s.serving.Go(func() {
 		if err := s.http.Serve(s.listener); !errors.Is(err, http.ErrServerClosed) {
@@ -101,9 +103,10 @@ func (s *Server) Start() {
 	})
 }
 
+// Addr returns the address of the client port.
 func (s *Server) Addr() string { return s.listener.Addr().String() }
 
-// Close ends the requests under way, whose messages have all been answered, and waits until they have told their clients.
+// Close cancels the requests in progress, and waits briefly for their responses to be written. Close the replica first, so that all messages have an outcome.
 func (s *Server) Close() error {
 	ctx, cancel := context.WithTimeout(context.Background(), min(drainTimeout, cmp.Or(s.cfg.StopGrace, drainTimeout)))
 	defer cancel()
@@ -119,8 +122,7 @@ func (s *Server) Close() error {
 	return err
 }
 
-// routes is the client protocol. A path that is asked with a wrong method, and a path that is not there, get an answer that
-// says what is.
+// routes returns the API's routes. Responses to a wrong method or path point to the valid ones.
 func (s *Server) routes() *http.ServeMux {
 	mux := http.NewServeMux()
 	add := func(path string, methods map[string]http.HandlerFunc) {
@@ -195,7 +197,7 @@ func (s *Server) roots(w http.ResponseWriter, r *http.Request) {
 	writeJSON(w, http.StatusOK, wire.RootsReport{Node: s.cfg.ID, State: state, Roots: wire.RootReports(m.Roots(fsm.RoundNumber(from), int(limit)))})
 }
 
-// numbers are what a parameter may be, and what it is when it is absent.
+// numbers holds the default and the range of a numeric parameter.
 type numbers struct{ absent, low, high uint64 }
 
 func queryNumber(r *http.Request, name string, may numbers) (uint64, error) {

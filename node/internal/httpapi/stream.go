@@ -30,11 +30,11 @@ type stream struct {
 	*Server
 	ctx context.Context // ends when the client is gone, or the node stops
 	out *outbox.Box
-	// caller and usual are what the request's headers say, for lines that say nothing.
+	// caller and defaultTimeout come from the request's headers. Each line may override them.
 	caller         string
 	defaultTimeout time.Duration
 
-	// Each message is waited for by a worker. There are at most wire.StreamWindow, and they stay for later messages: their stacks have grown.
+	// One worker waits for each message, up to wire.StreamWindow. Workers are reused, since their stacks have grown.
 	jobs    chan func()
 	workers sync.WaitGroup
 	started int
@@ -42,14 +42,14 @@ type stream struct {
 	// encoding holds a token while a large reply waits for the outbox. Its line is several times as large.
 	encoding chan struct{}
 
-	// bytes are those of the messages without an outcome. freed holds a token when they have become fewer.
+	// bytes is the size of the unanswered messages. freed is signaled when it falls.
 	bytes atomic.Int64
 	freed chan struct{}
 
 	replies *replyWindow
 }
 
-// messages is POST /v1/messages.
+// messages handles POST /v1/messages.
 func (s *Server) messages(w http.ResponseWriter, r *http.Request) {
 	w.Header().Set("Connection", "close") // or a refusal would wait for the end of the body
 	usual, err := requestTime(r, s.cfg.RequestTimeout)
@@ -73,7 +73,7 @@ func (s *Server) messages(w http.ResponseWriter, r *http.Request) {
 		jobs:    make(chan func()), reading: make(chan struct{}, streamQueries), encoding: make(chan struct{}, 1), freed: make(chan struct{}, 1)}
 	var reader sync.WaitGroup
 	reader.Go(func() { st.serve(client, cancel) })
-	if _, err := io.Copy(client, st.out); err == nil { // a client that has left is told nothing
+	if _, err := io.Copy(client, st.out); err == nil { // otherwise the client has disconnected
 		client.linger()
 	}
 	cancel()
@@ -81,7 +81,7 @@ func (s *Server) messages(w http.ResponseWriter, r *http.Request) {
 	reader.Wait()
 }
 
-// sessionless refuses headers that can name one message only.
+// sessionless refuses session headers, which can identify only one message.
 func sessionless(r *http.Request) error {
 	if r.Header.Get(wire.HeaderSession)+r.Header.Get(wire.HeaderSequence) != "" {
 		return wire.BadRequest("a stream takes session and sequence in each line, not as headers")
@@ -89,7 +89,7 @@ func sessionless(r *http.Request) error {
 	return nil
 }
 
-// serve takes lines until there are no more, or none may be taken. It closes the outbox behind the last outcome.
+// serve processes lines until EOF or an error, and closes the outbox after the last outcome.
 func (st *stream) serve(client io.Reader, giveUp func()) {
 	defer st.out.Close()
 	err := st.takeAll(client)
@@ -134,7 +134,7 @@ func (st *stream) takeAll(client io.Reader) error {
 	return lines.Err()
 }
 
-// take starts a message. Without an error, a worker answers it.
+// take starts a message. If it returns nil, a worker writes the outcome.
 func (st *stream) take(rep Replica, line *wire.MessageLine) error {
 	msg, limit, err := line.Message(st.defaultTimeout, rep.Machine().Limits().ArgBytes)
 	if err != nil {
@@ -249,5 +249,5 @@ func (st *stream) answer(line *wire.MessageLine, a wire.Answer, err error) {
 		out.Code, err = explain(err)
 		out.Error, out.Outcome = hostlimit.Explain(err).Error(), wire.OutcomeOf(err)
 	}
-	_, _ = st.out.Write(wire.JSONLine(&out)) // a client that has left is told nothing
+	_, _ = st.out.Write(wire.JSONLine(&out)) // the client may have disconnected
 }

@@ -41,7 +41,7 @@ func (s *Server) forwardStream(ctx context.Context, w http.ResponseWriter, r *ht
 	})
 	ended, err := s.copyOutcomes(client, outcomes)
 	if err == nil && !ended && len(stopped) > 0 {
-		if why := <-stopped; why != nil { // the leader has taken it for the client's own end
+		if why := <-stopped; why != nil { // the leader saw a normal EOF
 			_, err = client.Write(wire.JSONLine(wire.EndLine{End: why.Error()}))
 		}
 	}
@@ -51,7 +51,7 @@ func (s *Server) forwardStream(ctx context.Context, w http.ResponseWriter, r *ht
 	defer time.AfterFunc(wire.QuietTime, client.close).Stop()
 	sender.Wait()
 	if err != nil {
-		panic(http.ErrAbortHandler) // the client must not take the answer for complete
+		panic(http.ErrAbortHandler) // the response must not look complete
 	}
 }
 
@@ -67,7 +67,7 @@ func (s *Server) streamTo(ctx context.Context, leader wire.Peer, r *http.Request
 	return wire.OpenStream(s.peerClient, request)
 }
 
-// copyOutcomes copies the leader's lines and counts them. ended says that the last one was an wire.EndLine.
+// copyOutcomes copies and counts the leader's lines. ended reports whether the last was a wire.EndLine.
 func (s *Server) copyOutcomes(client io.Writer, outcomes io.Reader) (ended bool, err error) {
 	from, to := bufio.NewReaderSize(outcomes, wire.StreamBuffer), bufio.NewWriterSize(client, wire.StreamBuffer)
 	for {

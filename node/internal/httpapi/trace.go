@@ -11,7 +11,7 @@ import (
 	"github.com/lockstep-raft/lockstep/node/internal/wire"
 )
 
-// trace is POST /v1/traces/{id}: all members follow the message SESSION.SEQUENCE, which is yet to be sent.
+// trace handles POST /v1/traces/{id}, which makes all members trace the future message SESSION.SEQUENCE.
 func (s *Server) trace(w http.ResponseWriter, r *http.Request) {
 	var id telemetry.MessageID
 	answer := wire.TraceAnswer{ID: r.PathValue("id"), Missing: []string{}}
@@ -29,7 +29,7 @@ func (s *Server) trace(w http.ResponseWriter, r *http.Request) {
 	writeJSON(w, http.StatusOK, answer)
 }
 
-// traceOnOthers passes the request on to the other members, and returns those that did not agree within wire.ProbeTime.
+// traceOnOthers forwards the request to all peers, and returns those that did not confirm it within wire.ProbeTime.
 func (s *Server) traceOnOthers(r *http.Request) []string {
 	ctx, cancel := context.WithTimeout(r.Context(), wire.ProbeTime)
 	defer cancel()

@@ -10,7 +10,7 @@ import (
 	"github.com/lockstep-raft/lockstep/node/internal/wire"
 )
 
-// update is POST /v1/canisters/{canister}/update/{method}. The port accepts the message, the canister admits it, and the batcher puts
+// update handles POST /v1/canisters/{canister}/update/{method}. The port accepts the message, the canister admits it, and the batcher puts
 // it into a round.
 func (s *Server) update(w http.ResponseWriter, r *http.Request) {
 	msg, in := s.accept(w, r, fsm.KindUpdate, "update")
@@ -27,7 +27,7 @@ func (s *Server) update(w http.ResponseWriter, r *http.Request) {
 	in.answer(newResponse(s.cfg.ID, a), err)
 }
 
-// openSession is POST /v1/sessions.
+// openSession handles POST /v1/sessions.
 func (s *Server) openSession(w http.ResponseWriter, r *http.Request) {
 	msg, in := s.accept(w, r, fsm.KindOpenSession, "session")
 	if in == nil {
@@ -53,11 +53,11 @@ type accepted struct {
 	replica Replica
 	id      telemetry.MessageID
 	client  http.ResponseWriter
-	name    string // what the metrics count it as
-	release func() // gives the body's memory back
+	name    string // metric label
+	release func() // returns the body to the budget
 }
 
-// accept reads the message of a request. in is nil if the request has had its answer: it was wrong, or was passed on to the leader.
+// accept parses a request's message. It returns a nil in if it has already responded, with an error or by forwarding.
 func (s *Server) accept(w http.ResponseWriter, r *http.Request, kind fsm.Kind, name string) (msg fsm.Message, in *accepted) {
 	rep, err := s.backend.Serving()
 	if err != nil {
@@ -89,7 +89,7 @@ func (s *Server) accept(w http.ResponseWriter, r *http.Request, kind fsm.Kind, n
 	return msg, &accepted{server: s, replica: rep, id: telemetry.MessageID{Session: msg.Session, Sequence: msg.Sequence}, client: w, name: name, release: release}
 }
 
-// answer ends the request with the error, or without one with the response.
+// answer writes err, or response if err is nil.
 func (in *accepted) answer(response *wire.Response, err error) {
 	in.server.cfg.Metrics.Tracer.Answered(in.id, fsm.RoundNumber(response.Round), err)
 	in.server.end(in.client, in.name, response, err)

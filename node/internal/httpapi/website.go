@@ -20,9 +20,7 @@ import (
 	"github.com/lockstep-raft/lockstep/node/internal/wire"
 )
 
-// A canister is a web site of its own at http://NAME.localhost:PORT, since browsers take every name below localhost for this machine. Its pages
-// must not reach the client protocol: what they send goes to the canister's http_request, whatever the path. With TLS the site is at
-// https://NAME.canister.localhost:PORT.
+// Each canister has a web site at http://NAME.localhost:PORT, which browsers resolve to loopback. With TLS it is https://NAME.canister.localhost:PORT. Its pages must not reach the API, so every path goes to the canister's http_request.
 
 //go:embed page.did
 var pageInterface string
@@ -30,18 +28,18 @@ var pageInterface string
 var pageRequest = func() []*candid.Type {
 	d, err := candid.Parse(pageInterface)
 	if err != nil {
-		panic(err) // a test reads it
+		panic(err) // the file is embedded
 	}
 	return d.Methods["http_request"].Args
 }()
 
-// maxPageParts bounds the parts in which a canister gives a long answer, maxPageHeaders its headers.
+// Limits on the chunks and the headers of a canister's response.
 const (
 	maxPageParts   = 4096
 	maxPageHeaders = 1000
 )
 
-// site is the canister whose web site a host is; false if it is this node's own name.
+// site returns the canister that the request's host names, if any.
 func (g *originGuard) site(r *http.Request) (name string, found bool) {
 	host := hostName(r.Host)
 	if name, found = strings.CutSuffix(host, access.SiteSuffix); !found || g.keys == nil {
@@ -82,11 +80,11 @@ func (s *Server) webPage(api http.Handler, name string, w http.ResponseWriter, r
 		w.Header().Add(h[0], h[1])
 	}
 	w.WriteHeader(page.status)
-	_, _ = w.Write(page.body) // a browser that has left is told nothing
+	_, _ = w.Write(page.body) // the client may have disconnected
 	method := page.next
 	for n := 0; method != "" && page.token != nil; n++ {
 		if n == maxPageParts {
-			panic(http.ErrAbortHandler) // the browser must not take a part for the whole
+			panic(http.ErrAbortHandler) // the response must not look complete
 		}
 		if page, err = site.ask("query/"+url.PathEscape(method), page.token, true); err != nil {
 			panic(http.ErrAbortHandler)
@@ -95,7 +93,7 @@ func (s *Server) webPage(api http.Handler, name string, w http.ResponseWriter, r
 	}
 }
 
-// pageRequestText is the argument of http_request.
+// pageRequestText returns the argument of http_request in Candid text.
 func pageRequestText(r *http.Request, body []byte) string {
 	var b strings.Builder
 	fmt.Fprintf(&b, "(record { method = %s; url = %s; headers = vec {", candidText(r.Method), candidText(r.URL.RequestURI()))
@@ -109,7 +107,7 @@ func pageRequestText(r *http.Request, body []byte) string {
 	return b.String()
 }
 
-// candidText is a text in Candid, without what no text can have.
+// candidText quotes text for Candid, replacing invalid UTF-8.
 func candidText(text string) string { return candid.Quote([]byte(strings.ToValidUTF8(text, "\uFFFD"))) }
 
 // site asks one canister on behalf of a browser.
@@ -119,7 +117,7 @@ type site struct {
 	request *http.Request
 }
 
-// page is what a canister answers. next is the method that gives more of the body for token.
+// page is a canister's HTTP response. Calling the method next with token returns the next chunk.
 type page struct {
 	status  int
 	upgrade bool
@@ -129,7 +127,7 @@ type page struct {
 	token   []byte
 }
 
-// ask sends one call through the client protocol, as any client would, so that a follower passes it on.
+// ask calls the canister through the API handler, so that a follower forwards the call.
 func (s site) ask(call string, arg []byte, more bool) (page, error) {
 	path := "/v1/canisters/" + url.PathEscape(s.name) + "/" + call
 	r, err := http.NewRequestWithContext(s.request.Context(), http.MethodPost, "http://"+hostBetweenNodes+path, bytes.NewReader(arg))
@@ -158,7 +156,7 @@ func (s site) ask(call string, arg []byte, more bool) (page, error) {
 	return p, nil
 }
 
-// responseBuffer keeps an answer of the client protocol.
+// responseBuffer is an http.ResponseWriter that records the response.
 type responseBuffer struct {
 	code   int
 	header http.Header
@@ -171,7 +169,7 @@ func (k *responseBuffer) WriteHeader(code int) { k.code = code }
 
 func (k *responseBuffer) Write(b []byte) (int, error) { return k.body.Write(b) }
 
-// recordReader reads a record field by field, until there is a fault.
+// recordReader reads the fields of a record, and stops at the first error.
 type recordReader struct {
 	record candid.Raw
 	err    error
@@ -190,7 +188,7 @@ func (p *recordReader) read(name string, part func(candid.Raw) error) {
 	}
 }
 
-// readPage reads the reply of http_request, or that of the method which gives more of a body: its record has a token itself.
+// readPage decodes the reply of http_request or, if more is set, of the streaming callback.
 func readPage(reply []byte, more bool) (page page, err error) {
 	args, err := candid.Args(reply)
 	if err == nil && len(args) != 1 {
@@ -240,7 +238,7 @@ func (p *page) readHeaders(f candid.Raw) error {
 		if err != nil {
 			return err
 		}
-		if !slices.Contains(lengthHeaders, strings.ToLower(pair[0])) { // the server says itself how long the body is
+		if !slices.Contains(lengthHeaders, strings.ToLower(pair[0])) { // net/http sets the framing
 			p.headers = append(p.headers, pair)
 		}
 	}

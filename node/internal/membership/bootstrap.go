@@ -14,139 +14,136 @@ import (
 	"github.com/lockstep-raft/lockstep/node/link"
 )
 
-// bootstrapper begins a cluster, or finds the one that there is, for a replica with a new folder.
+// bootstrapper decides whether a new replica starts a cluster or joins an existing one.
 //
-// It asks all members what they have. The replica writes the first membership when a majority, itself included, has no rounds and was told of
-// the same members, none that answers was told of others, and none has rounds. Each replica decides this for itself; the membership that they write is the same.
-// If a member has rounds, or lost them, there is a cluster: the replica joins it, as one does that has set its log aside, and never founds another.
+// It handshakes with all configured members. It writes the initial configuration when a majority, itself included, has the same member list, no member reports a different list, and none has rounds. Each replica decides independently, and all write the same configuration. If a member has or had rounds, the cluster exists: the replica joins it as after a quarantine, and never bootstraps.
 //
-// Of two groups that were told of different members and can reach each other, one at most begins: a replica answers before it asks, so the later of two hears the other. That is why
-// it waits long for an answer, unless nobody is there to give one. A member's other list counts until that member names the same one, also while it is silent.
+// Of two connected groups with different lists, at most one bootstraps. A replica answers handshakes before it sends any, so the later of two always hears the earlier. This is why the timeout is long. A conflicting list counts until its member reports the same list, even while that member is down.
 type bootstrapper struct {
 	members    []string // ascending
 	self       string
-	wait       time.Duration // for an answer
-	pause      time.Duration // between two questions
+	wait       time.Duration // timeout of a handshake
+	pause      time.Duration // between two polls
 	handshaker Handshaker
 	known      *link.Acquaintances
-	// join notes that there is a cluster which the replica joins.
+	// join records that the replica is joining an existing cluster.
 	join   func() error
 	logger *slog.Logger
-	// enter looks for a cluster whose members were changed (standings.enter).
+	// enter is view.enter.
 	enter func() (bool, error)
-	// bootstrap writes the first membership.
+	// bootstrap writes the initial configuration.
 	bootstrap func() error
 
 	quit chan struct{}
 	loop sync.WaitGroup
 
-	// mu guards waits: for what the replica waits; "" if it does not.
+	// mu guards waits, the reason for waiting, or "".
 	mu    sync.Mutex
 	waits string
 }
 
-// handshakeResult is what a member has answered: both are nil if it has not.
+// handshakeResult is a member's reply. Both fields are nil if it did not respond.
 type handshakeResult struct {
 	hello *link.Hello
 	err   *link.RefusedError
 }
 
-func (f *bootstrapper) start() { f.loop.Go(f.run) }
+func (b *bootstrapper) start() { b.loop.Go(b.run) }
 
-// stop lets it ask no more. What is being asked ends with the network; nil does nothing.
-func (f *bootstrapper) stop() {
-	if f != nil {
-		close(f.quit)
+// stop ends polling. Handshakes in progress end with the network. The receiver may be nil.
+func (b *bootstrapper) stop() {
+	if b != nil {
+		close(b.quit)
 	}
 }
 
-// ended waits until it has ended.
-func (f *bootstrapper) ended() {
-	if f != nil {
-		f.loop.Wait()
+// ended waits for the goroutine to exit. The receiver may be nil.
+func (b *bootstrapper) ended() {
+	if b != nil {
+		b.loop.Wait()
 	}
 }
 
-// waitsFor says for what a new replica waits; "" if it does not.
-func (f *bootstrapper) waitsFor() string {
-	f.mu.Lock()
-	defer f.mu.Unlock()
-	return f.waits
+// waitsFor returns the reason for waiting, or "".
+func (b *bootstrapper) waitsFor() string {
+	b.mu.Lock()
+	defer b.mu.Unlock()
+	return b.waits
 }
 
-func (f *bootstrapper) setWaiting(waits string) {
-	f.mu.Lock()
-	defer f.mu.Unlock()
-	if waits != "" && waits != f.waits {
-		f.logger.Info("waits before it is of a cluster", "reason", waits)
+func (b *bootstrapper) setWaiting(waits string) {
+	b.mu.Lock()
+	defer b.mu.Unlock()
+	if waits != "" && waits != b.waits {
+		b.logger.Info("waits before it is of a cluster", "reason", waits)
 	}
-	f.waits = waits
+	b.waits = waits
 }
 
-func (f *bootstrapper) run() {
-	defer f.setWaiting("")
+func (b *bootstrapper) run() {
+	defer b.setWaiting("")
 	pause := time.NewTimer(0)
 	defer pause.Stop()
 	for {
 		select {
 		case <-pause.C:
-		case <-f.quit:
+		case <-b.quit:
 			return
 		}
-		if f.known.Own().Holding != link.HoldsNothing { // a leader came first
+		if b.known.Own().Holding != link.HoldsNothing { // a leader has already sent entries
 			return
 		}
-		step, waits := f.poll()
+		step, waits := b.poll()
 		select {
-		case <-f.quit:
+		case <-b.quit:
 			return
 		default:
 		}
 		switch step {
 		case stepBootstrap:
-			err := f.bootstrap()
+			err := b.bootstrap()
 			if err == nil {
-				f.logger.Info("founded the cluster", "members", strings.Join(f.members, ", "))
+				b.logger.Info("founded the cluster", "members", strings.Join(b.members, ", "))
 				return
 			}
 			waits = fmt.Sprintf("the first membership could not be written: %v", err)
 		case stepJoin:
-			if err := f.join(); err != nil {
+			if err := b.join(); err != nil {
 				waits = fmt.Sprintf("%s; that could not be noted: %v", waits, err)
 				break
 			}
-			f.logger.Info("joins the cluster that there is", "reason", waits)
+			b.logger.Info("joins the cluster that there is", "reason", waits)
 			return
 		}
-		f.setWaiting(waits)
-		pause.Reset(f.pause)
+		b.setWaiting(waits)
+		pause.Reset(b.pause)
 	}
 }
 
-// poll asks the others, and says what to do and why.
-func (f *bootstrapper) poll() (bootstrapStep, string) {
-	entered, err := f.enter()
+// poll contacts the other members, and returns the next step with its reason.
+func (b *bootstrapper) poll() (bootstrapStep, string) {
+	entered, err := b.enter()
 	if err != nil {
 		return stepWait, err.Error()
 	}
-	answers := f.ask() // also ends the mismatch with those that heard of this replica before it was added
-	if entered || f.known.Own().Settled {
+	answers := b.ask() // also clears mismatches from before this replica was added
+	if entered || b.known.Own().Settled {
 		return stepJoin, "it is a member"
 	}
-	return f.decide(answers)
+	return b.decide(answers)
 }
 
-// ask asks all other members at once.
-func (f *bootstrapper) ask() map[string]handshakeResult {
+// ask handshakes with all other members concurrently.
+func (b *bootstrapper) ask() map[string]handshakeResult {
 	var mu sync.Mutex
 	var asking sync.WaitGroup
 	answers := map[string]handshakeResult{}
-	for _, id := range f.members {
-		if id == f.self {
+	for _, id := range b.members {
+		if id == b.self {
 			continue
 		}
 		asking.Go(func() {
-			hello, err := f.handshaker.Ask(raft.ServerAddress(id), f.wait)
+			hello, err := b.handshaker.Ask(raft.ServerAddress(id), b.wait)
 			var refused *link.RefusedError
 			errors.As(err, &refused)
 			mu.Lock()
@@ -166,19 +163,19 @@ const (
 	stepJoin      bootstrapStep = 2
 )
 
-// decide says what to do with these answers, and why nothing else.
-func (f *bootstrapper) decide(answers map[string]handshakeResult) (step bootstrapStep, why string) {
+// decide returns the next step with its reason.
+func (b *bootstrapper) decide(answers map[string]handshakeResult) (step bootstrapStep, why string) {
 	agree, begun, silent, joins, other := 1, false, []string{}, "", ""
-	for _, id := range f.members {
-		a, last := answers[id], f.known.Heard(id)
+	for _, id := range b.members {
+		a, last := answers[id], b.known.Heard(id)
 		switch {
-		case id == f.self:
-		case a.hello != nil && a.hello.Cluster == f.known.Own().Cluster && !slices.Equal(a.hello.Members, f.members):
+		case id == b.self:
+		case a.hello != nil && a.hello.Cluster == b.known.Own().Cluster && !slices.Equal(a.hello.Members, b.members):
 			other = a.err.Error()
-			if a.hello.Settled && !slices.Contains(a.hello.Members, f.self) {
+			if a.hello.Settled && !slices.Contains(a.hello.Members, b.self) {
 				other += ", or add this replica with cluster member add"
 			}
-		case a.hello == nil && last != nil && !slices.Equal(last.Members, f.members):
+		case a.hello == nil && last != nil && !slices.Equal(last.Members, b.members):
 			other = fmt.Sprintf("node %s was told of the members %s, and does not answer now: start it with the same --peer names, "+
 				"or restart this replica to begin without it", id, strings.Join(last.Members, ", "))
 		case a.err != nil:
@@ -195,24 +192,23 @@ func (f *bootstrapper) decide(answers map[string]handshakeResult) (step bootstra
 	switch {
 	case joins != "":
 		return stepJoin, joins
-	case agree > len(f.members)/2 && (other == "" || begun && !f.rivalHasBegun()): // what has begun needs this replica
+	case agree > len(b.members)/2 && (other == "" || begun && !b.rivalHasBegun()): // a bootstrap in progress needs this replica
 		return stepBootstrap, ""
 	case other != "":
 		return stepWait, other
 	}
-	return stepWait, fmt.Sprintf("no answer from %s: the cluster begins when a majority of %s is there", strings.Join(silent, ", "), strings.Join(f.members, ", "))
+	return stepWait, fmt.Sprintf("no answer from %s: the cluster begins when a majority of %s is there", strings.Join(silent, ", "), strings.Join(b.members, ", "))
 }
 
 // rivalHasBegun reports whether a member with another list held a cluster when it was last heard.
-func (f *bootstrapper) rivalHasBegun() bool {
-	return slices.ContainsFunc(f.members, func(id string) bool {
-		last := f.known.Heard(id)
-		return last != nil && last.Holding != link.HoldsNothing && !slices.Equal(last.Members, f.members)
+func (b *bootstrapper) rivalHasBegun() bool {
+	return slices.ContainsFunc(b.members, func(id string) bool {
+		last := b.known.Heard(id)
+		return last != nil && last.Holding != link.HoldsNothing && !slices.Equal(last.Members, b.members)
 	})
 }
 
-// PrepareBootstrap prepares a replica without a log to found a cluster. One that is a cluster by itself, or whose network cannot ask others, founds it
-// here. What is left of a replica that belonged to a cluster founds none.
+// PrepareBootstrap enables handshakes, and prepares an empty replica to bootstrap after Start. A single replica, or one without a Handshaker, bootstraps immediately. A replica that has lost its data never does.
 func (m *Manager) PrepareBootstrap(conf *raft.Config) error {
 	if m.cfg.Handshaker != nil {
 		m.cfg.Handshaker.Introduce(m.identity.known)
@@ -235,7 +231,7 @@ func (m *Manager) PrepareBootstrap(conf *raft.Config) error {
 	return nil
 }
 
-// firstMembership is the first entry of a cluster's log. It is the same on every replica.
+// firstMembership returns the initial Raft configuration, which is the same on every replica.
 func (m *Manager) firstMembership() (first raft.Configuration) {
 	for _, id := range m.identity.known.Own().Members {
 		first.Servers = append(first.Servers, raft.Server{Suffrage: raft.Voter, ID: raft.ServerID(id), Address: raft.ServerAddress(id)})
@@ -243,8 +239,7 @@ func (m *Manager) firstMembership() (first raft.Configuration) {
 	return first
 }
 
-// bootstrap writes the first membership into the log of a replica that runs, and lets it vote. One that has heard of a leader's term, and got nothing
-// from that leader, cannot write any more, but it can vote for a replica that has.
+// bootstrap writes the initial configuration on a running replica, and enables voting. Raft refuses the write once it has seen a term; the replica can then still vote for a peer that has the configuration.
 func (m *Manager) bootstrap(first raft.Configuration) error {
 	if err := m.raft.BootstrapCluster(first).Error(); err != nil && !errors.Is(err, raft.ErrCantBootstrap) {
 		return err

@@ -14,15 +14,14 @@ import (
 	"github.com/lockstep-raft/lockstep/node/link"
 )
 
-// BootstrapEntry is the message that this replica must propose before all others, now that it leads; false if there is none. It waits until
-// the state machine has applied what leaders before it have committed: a charter may be among that.
+// BootstrapEntry returns the message that this leader must propose before all others, if any. It first waits until the entries of earlier leaders are applied, since they may include one.
 func (m *Manager) BootstrapEntry(ctx context.Context) (fsm.Message, bool) {
-	for proved := false; !proved; {
+	for confirmed := false; !confirmed; {
 		if _, needed := m.nextRules(); !needed {
 			return fsm.Message{}, false
 		}
 		err := m.cfg.WaitLinearizable(ctx)
-		if proved = err == nil; !proved && (ctx.Err() != nil || m.raft.State() != raft.Leader) {
+		if confirmed = err == nil; !confirmed && (ctx.Err() != nil || m.raft.State() != raft.Leader) {
 			m.cfg.Logger.Debug("proposed no charter", "err", err)
 			return fsm.Message{}, false
 		}
@@ -36,8 +35,7 @@ func (m *Manager) BootstrapEntry(ctx context.Context) (fsm.Message, bool) {
 	return c.Message(), true
 }
 
-// nextRules gives the rules of the charter that the cluster needs, false if it needs none. It needs one if it has no identity, or if all its replicas know
-// newer rules than it has. A new cluster does not wait for absent members; a state machine that knows no rules needs none.
+// nextRules returns the rule set for a bootstrap entry, and whether one is needed: the cluster has no identity, or all members support newer rules. A new cluster does not wait for absent members. A state machine without rule sets needs no entry.
 func (m *Manager) nextRules() (fsm.Rules, bool) {
 	s := m.cfg.Machine.Status()
 	unheard := s.Rules
@@ -48,7 +46,7 @@ func (m *Manager) nextRules() (fsm.Rules, bool) {
 	return rules, s.Rules != 0 && (s.Cluster == (fsm.ClusterIdentity{}) || rules > s.Rules)
 }
 
-// UpgradeDue reports whether the cluster can move to newer rules now. Once it has the newest nothing is asked any more.
+// UpgradeDue reports whether this leader should propose another bootstrap entry, to move to newer rules.
 func (m *Manager) UpgradeDue() bool {
 	if m.newestRules.Load() || m.cfg.Fence.Err() != nil || m.raft.State() != raft.Leader {
 		return false
@@ -61,12 +59,12 @@ func (m *Manager) UpgradeDue() bool {
 	return needed
 }
 
-// Bootstrapping reports whether the cluster's charter is still to be applied here, before which no client's message has a place in the log.
+// Bootstrapping reports whether the first bootstrap entry is still to be applied. No client message may precede it.
 func (m *Manager) Bootstrapping() bool {
 	return m.cfg.Machine.Latest().Round == 0 && m.cfg.Machine.Status().Rules != 0
 }
 
-// AwaitBootstrap waits until the charter of a cluster that begins has been applied here: modules are judged by its rules.
+// AwaitBootstrap waits until the first bootstrap entry is applied, since its rules decide which modules are valid.
 func (m *Manager) AwaitBootstrap(ctx context.Context) error {
 	for m.Bootstrapping() {
 		if err := m.cfg.Fence.Err(); err != nil || !ctxwait.Sleep(ctx, 10*time.Millisecond) {
@@ -76,15 +74,15 @@ func (m *Manager) AwaitBootstrap(ctx context.Context) error {
 	return nil
 }
 
-// newIdentity draws the identity of a cluster that has none.
+// newIdentity returns the settled cluster identity, or generates one.
 func (m *Manager) newIdentity() (id fsm.ClusterIdentity) {
-	draw := m.cfg.Random
-	if draw == nil {
-		draw = func(b []byte) { _, _ = rand.Read(b) } // it never fails
+	random := m.cfg.Random
+	if random == nil {
+		random = func(b []byte) { _, _ = rand.Read(b) } // it never fails
 	}
-	if own := m.identity.known.Own(); own.Settled { // its members know it from the import
+	if own := m.identity.known.Own(); own.Settled { // for example by an import
 		return fsm.ClusterIdentity(own.Identity)
 	}
-	draw(id[:])
+	random(id[:])
 	return fsm.ClusterIdentity(link.Identity(id).Of(m.cfg.Machine.Status().Round > 0))
 }

@@ -15,103 +15,99 @@ import (
 	"github.com/lockstep-raft/lockstep/raftguard"
 )
 
-// Handshaker is how replicas learn of each other before they exchange a message of Raft. Every message that arrives is from a replica that
-// the Acquaintances have admitted as it is now.
+// Handshaker identifies replicas to each other before they exchange Raft messages. The network must deliver messages only from peers whose current handshake the link.Acquaintances accepted.
 type Handshaker interface {
-	// Introduce gives what this replica says of itself. Nobody is answered before.
+	// Introduce supplies this replica's handshake and peer table. No peer is answered before it is called.
 	Introduce(*link.Acquaintances)
-	// Ask asks a replica what it says of itself. Of one that does not fit, that is there beside the error.
+	// Ask returns a peer's handshake. On a mismatch it returns both the handshake and an error.
 	Ask(to raft.ServerAddress, timeout time.Duration) (*link.Hello, error)
-	// Renew makes all replicas greet again.
+	// Renew makes all peers repeat the handshake.
 	Renew()
 }
 
-// identityStore is a Marker that keeps the cluster's identity, whatever becomes of log and checkpoints.
+// identityStore is a Marker that stores the cluster identity independently of log and checkpoints.
 type identityStore interface {
 	Identity() (link.Identity, error)
 	Belong(to link.Identity) error
 }
 
-// clusterIdentity is what a replica knows of the cluster that it belongs to.
+// clusterIdentity tracks which cluster a replica belongs to.
 //
-// A charter in the log gives a cluster its identity (fsm.Charter). The replica has settled on it, for ever, when it has applied the charter, or
-// when a leader that has settled sends it something. A leader settles, and makes all others greet it again, before it takes the first message of
-// a client. So no replica holds a client's message without knowing for which cluster, and from then on it hears no leader and no candidate of another:
-// replicas that lost their disks may found a cluster of their own, but not change what is here.
+// The bootstrap entry (fsm.Charter) defines the identity. A replica settles on it permanently when it applies that entry, or hears from a settled leader. A leader settles and renews all handshakes before it accepts a client's message. So a replica that stores such a message knows its cluster, and ignores the leaders and candidates of others. Replicas that lost their disks may bootstrap a new cluster, but cannot overwrite this one.
 type clusterIdentity struct {
-	store      identityStore // nil keeps nothing
-	handshaker Handshaker    // nil: nobody is compared
+	store      identityStore // may be nil
+	handshaker Handshaker    // may be nil
 	known      *link.Acquaintances
 	state      func() fsm.MachineStatus
 	logger     *slog.Logger
 	stop       func(error)
 
-	// mu is held while the replica settles, and guards charter: where the log has the charter that the replica has not settled on, 0 for nowhere.
+	// mu serializes settling and guards bootstrapIndex, the log index of an unsettled bootstrap entry, or 0.
 	mu             sync.Mutex
 	bootstrapIndex uint64
 }
 
-// newClusterIdentity knows what the marker keeps; look must be called before raft is started.
+// newClusterIdentity reads the identity from the marker. Call load before Raft starts.
 func newClusterIdentity(cfg *Config) (*clusterIdentity, error) {
 	own := link.Hello{Cluster: cfg.ClusterID, From: cfg.ID, Rules: uint64(fsm.NewestRules), Engine: canister.EngineCompatibility()}
 	own.Members = cfg.Peers.book.Founders()
-	keeper, _ := cfg.Marker.(identityStore)
+	store, _ := cfg.Marker.(identityStore)
 	var err error
-	if keeper != nil {
-		own.Identity, err = keeper.Identity()
+	if store != nil {
+		own.Identity, err = store.Identity()
 		own.Settled = own.Identity.Known()
 	}
 	known := link.NewAcquaintances(own, func(m link.Mismatch) {
 		cfg.Logger.Error("no connection with another replica", "peer", m.Peer, "reason", m.Reason)
 	})
-	return &clusterIdentity{store: keeper, handshaker: cfg.Handshaker, known: known, state: cfg.Machine.Status, logger: cfg.Logger, stop: cfg.Fence.Stop}, err
+	return &clusterIdentity{store: store, handshaker: cfg.Handshaker, known: known, state: cfg.Machine.Status, logger: cfg.Logger, stop: cfg.Fence.Stop}, err
 }
 
-// load finds out what the replica has. A replica that belonged to a cluster, and has nothing of it any more, votes for nobody.
-func (b *clusterIdentity) load(guards *raftguard.Guards, checkpoints raft.SnapshotStore) error {
+// load inspects the log and the checkpoints. A replica that has lost all its data abstains from voting.
+func (ci *clusterIdentity) load(guards *raftguard.Guards, checkpoints raft.SnapshotStore) error {
 	metas, err := checkpoints.List()
 	if err != nil {
 		return err
 	}
 	if len(metas) > 0 {
-		b.setHolding(link.HoldsRounds)
+		ci.setHolding(link.HoldsRounds)
 	}
-	if err := b.read(guards.Log()); err != nil {
+	if err := ci.read(guards.Log()); err != nil {
 		return err
 	}
 	_, strictly := guards.Joining()
-	if own := b.known.Own(); own.Holding == link.HoldsNothing && (own.Settled || strictly) {
+	if own := ci.known.Own(); own.Holding == link.HoldsNothing && (own.Settled || strictly) {
 		guards.Abstain(true)
-		b.setHolding(link.LostRounds)
+		ci.setHolding(link.LostRounds)
 	}
 	return nil
 }
 
-// read looks for rounds in the log, and for its charter.
-func (b *clusterIdentity) read(log raft.LogStore) error {
+// read scans the log for rounds and for the bootstrap entry.
+func (ci *clusterIdentity) read(log raft.LogStore) error {
 	first, err := log.FirstIndex()
 	last, lastErr := log.LastIndex()
 	if err := errors.Join(err, lastErr); err != nil || last == 0 {
 		return err
 	}
-	for at := first; at <= last && !b.complete(); at++ {
+	for at := first; at <= last && !ci.complete(); at++ {
 		entry := new(raft.Log)
 		if err := log.GetLog(at, entry); errors.Is(err, raft.ErrLogNotFound) {
 			continue
 		} else if err != nil {
 			return fmt.Errorf("look for the charter: %w", err)
 		}
-		b.stored([]*raft.Log{entry})
+		ci.stored([]*raft.Log{entry})
 	}
 	return nil
 }
 
 // commonRules returns the newest rule set that all members know, by their handshakes. A member that has not been heard
 // is assumed to know the rule set unheard.
-func (b *clusterIdentity) commonRules(members []string, unheard fsm.Rules) fsm.Rules {
-	rules, self := fsm.NewestRules, b.known.Own().From
+func (ci *clusterIdentity) commonRules(members []string, unheard fsm.Rules) fsm.Rules {
+	rules, self := fsm.NewestRules, ci.known.Own().From
 	for _, id := range members {
-		if h := b.known.Heard(id); h != nil {
+		if h := ci.known.Heard(id); h != nil {
 			rules = min(rules, fsm.Rules(h.Rules))
 		} else if id != self {
 			rules = min(rules, unheard)
@@ -120,25 +116,25 @@ func (b *clusterIdentity) commonRules(members []string, unheard fsm.Rules) fsm.R
 	return rules
 }
 
-// complete reports whether nothing in the log can change what the replica says of itself.
-func (b *clusterIdentity) complete() bool {
-	own := b.known.Own()
+// complete reports whether further log entries can no longer change the handshake.
+func (ci *clusterIdentity) complete() bool {
+	own := ci.known.Own()
 	return own.Holding == link.HoldsRounds && own.Identity.Known()
 }
 
-// setHolding makes the replica say that it has this.
-func (b *clusterIdentity) setHolding(what link.Holding) {
-	b.known.Change(func(h *link.Hello) { h.Holding = what })
+// setHolding sets which data the handshake advertises.
+func (ci *clusterIdentity) setHolding(what link.Holding) {
+	ci.known.Change(func(h *link.Hello) { h.Holding = what })
 }
 
-// stored is told the entries that go into the log.
-func (b *clusterIdentity) stored(entries []*raft.Log) {
-	if b.complete() {
+// stored updates the handshake for newly stored entries.
+func (ci *clusterIdentity) stored(entries []*raft.Log) {
+	if ci.complete() {
 		return
 	}
-	b.mu.Lock()
-	defer b.mu.Unlock()
-	next := *b.known.Own()
+	ci.mu.Lock()
+	defer ci.mu.Unlock()
+	next := *ci.known.Own()
 	for _, e := range entries {
 		if next.Holding != link.HoldsRounds {
 			next.Holding = link.HoldsMembers
@@ -148,71 +144,71 @@ func (b *clusterIdentity) stored(entries []*raft.Log) {
 		}
 		next.Holding = link.HoldsRounds
 		if c, ok := fsm.CharterIn(e.Data); ok && !next.Identity.Known() {
-			next.Identity, b.bootstrapIndex = link.Identity(c.Cluster), e.Index
+			next.Identity, ci.bootstrapIndex = link.Identity(c.Cluster), e.Index
 		}
 	}
-	b.known.Change(func(h *link.Hello) { h.Holding, h.Identity = next.Holding, next.Identity })
+	ci.known.Change(func(h *link.Hello) { h.Holding, h.Identity = next.Holding, next.Identity })
 }
 
-// truncated is told that the log has lost its entries from an index on.
-func (b *clusterIdentity) truncated(from uint64) {
-	b.mu.Lock()
-	defer b.mu.Unlock()
-	if b.bootstrapIndex == 0 || b.bootstrapIndex < from || b.known.Own().Settled {
+// truncated forgets an unsettled identity if its entry was deleted with the log's tail.
+func (ci *clusterIdentity) truncated(from uint64) {
+	ci.mu.Lock()
+	defer ci.mu.Unlock()
+	if ci.bootstrapIndex == 0 || ci.bootstrapIndex < from || ci.known.Own().Settled {
 		return
 	}
-	b.bootstrapIndex = 0
-	b.known.Change(func(h *link.Hello) { h.Identity = link.Identity{} })
+	ci.bootstrapIndex = 0
+	ci.known.Change(func(h *link.Hello) { h.Identity = link.Identity{} })
 }
 
-// applied is told every round that was applied.
-func (b *clusterIdentity) applied(entry *raft.Log) {
-	if b.known.Own().Settled {
+// applied settles the identity when the bootstrap entry is applied.
+func (ci *clusterIdentity) applied(entry *raft.Log) {
+	if ci.known.Own().Settled {
 		return
 	}
 	if _, ok := fsm.CharterIn(entry.Data); ok {
-		b.restored()
+		ci.restored()
 	}
 }
 
-// restored looks for the identity in the replicated state.
-func (b *clusterIdentity) restored() {
-	if id := link.Identity(b.state().Cluster); id.Known() && !b.known.Own().Settled {
-		b.settle(id)
+// restored settles on the identity in the replicated state, if there is one.
+func (ci *clusterIdentity) restored() {
+	if id := link.Identity(ci.state().Cluster); id.Known() && !ci.known.Own().Settled {
+		ci.settle(id)
 	}
 }
 
-// led is told that a leader sends something, before that reaches raft.
-func (b *clusterIdentity) led(leader raft.ServerID) {
-	if b.known.Own().Settled {
+// led adopts a settled leader's identity. It is called before the leader's request reaches Raft.
+func (ci *clusterIdentity) led(leader raft.ServerID) {
+	if ci.known.Own().Settled {
 		return
 	}
-	if h := b.known.Heard(string(leader)); h != nil && h.Settled {
-		b.settle(h.Identity)
+	if h := ci.known.Heard(string(leader)); h != nil && h.Settled {
+		ci.settle(h.Identity)
 	}
 }
 
-// settle makes an identity this replica's for ever.
-func (b *clusterIdentity) settle(id link.Identity) {
-	b.mu.Lock()
-	defer b.mu.Unlock()
-	if b.known.Own().Settled {
+// settle stores the identity permanently.
+func (ci *clusterIdentity) settle(id link.Identity) {
+	ci.mu.Lock()
+	defer ci.mu.Unlock()
+	if ci.known.Own().Settled {
 		return
 	}
-	if b.store != nil {
-		if err := b.store.Belong(id); err != nil {
-			b.stop(&raftguard.StorageError{Op: "keep the cluster's identity", Err: err})
+	if ci.store != nil {
+		if err := ci.store.Belong(id); err != nil {
+			ci.stop(&raftguard.StorageError{Op: "keep the cluster's identity", Err: err})
 			return
 		}
 	}
-	b.known.Change(func(h *link.Hello) { h.Identity, h.Settled = id, true })
-	b.logger.Info("belongs to the cluster", "identity", id.String())
-	if b.handshaker != nil {
-		b.handshaker.Renew()
+	ci.known.Change(func(h *link.Hello) { h.Identity, h.Settled = id, true })
+	ci.logger.Info("belongs to the cluster", "identity", id.String())
+	if ci.handshaker != nil {
+		ci.handshaker.Renew()
 	}
 }
 
-// observedLog tells belonging what the log holds.
+// observedLog reports appends and truncations to a clusterIdentity.
 type observedLog struct {
 	raft.LogStore
 	identity *clusterIdentity
@@ -230,7 +226,7 @@ func (l *observedLog) StoreLogs(entries []*raft.Log) error {
 	return err
 }
 
-// DeleteRange implements raft.LogStore. What is deleted at the beginning is committed.
+// DeleteRange implements raft.LogStore. Deleting a prefix is compaction, and does not affect the identity.
 func (l *observedLog) DeleteRange(low, high uint64) error {
 	first, err := l.FirstIndex()
 	if err == nil {

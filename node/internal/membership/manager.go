@@ -148,7 +148,7 @@ func (m *Manager) Describe(s *wire.StatusReport) {
 	}
 }
 
-// Report is what this replica knows.
+// Report returns the membership as this replica knows it.
 func (m *Manager) Report() wire.MembersReport {
 	_, leader := m.raft.LeaderWithID()
 	report, book := wire.MembersReport{Cluster: m.cfg.ClusterID, Leader: string(leader)}, m.view.book

@@ -9,7 +9,7 @@ import (
 	"github.com/lockstep-raft/lockstep/raftguard"
 )
 
-// rosterStore is a Marker that keeps the members once they were changed, whatever becomes of log and checkpoints.
+// rosterStore is a Marker that stores a changed roster independently of log and checkpoints.
 type rosterStore interface {
 	Roster() []byte
 	KeepRoster([]byte) error
@@ -45,7 +45,7 @@ func (t *PeerTable) Roster() roster.Roster { return t.book.Roster() }
 // RaftAddr returns the address at which to dial a replica.
 func (t *PeerTable) RaftAddr(id string) string { return t.book.Dial(id) }
 
-// Members are those of now, with and without a vote.
+// Members returns the current voters and non-voters.
 func (t *PeerTable) Members() (all []wire.Peer) {
 	for _, id := range t.book.Roster().Names() {
 		if p, ok := t.Peer(id); ok {
@@ -55,7 +55,7 @@ func (t *PeerTable) Members() (all []wire.Peer) {
 	return all
 }
 
-// Peer finds a member of now.
+// Peer looks up a current member.
 func (t *PeerTable) Peer(id string) (wire.Peer, bool) {
 	book := t.book
 	if !book.Roster().Has(id) {
@@ -65,18 +65,18 @@ func (t *PeerTable) Peer(id string) (wire.Peer, bool) {
 	return wire.Peer{ID: id, Raft: at.Raft, HTTP: at.HTTP}, true
 }
 
-// Self is this node as it was started.
+// Self returns this node with its configured addresses.
 func (t *PeerTable) Self() wire.Peer {
 	at := t.book.Place(t.id)
 	return wire.Peer{ID: t.id, Raft: at.Raft, HTTP: at.HTTP}
 }
 
-// Alone reports whether the replica knows of no other one that could send it the state.
+// Alone reports whether no known peer could send this replica the state.
 func (t *PeerTable) Alone() bool {
 	return t.configured == 1 && len(t.Members()) == 1 && t.Removal() == nil
 }
 
-// Removal says that the replica is no member any more; nil if it is one.
+// Removal returns an error if this replica is no longer a member.
 func (t *PeerTable) Removal() error {
 	now := t.book.Roster()
 	if now.Has(t.id) {
@@ -86,7 +86,7 @@ func (t *PeerTable) Removal() error {
 		strings.Join(now.Names(), ", "), now.Index, t.id, t.book.Place(t.id))
 }
 
-// VisibleState is a node's state as operators see it. The replica of a removed node runs on, so that it can be added again.
+// VisibleState returns StateRemoved for a running node that is no member, and s otherwise. A removed replica keeps running so that it can be added again.
 func (t *PeerTable) VisibleState(s wire.State) wire.State {
 	if s == wire.StateRunning && t.Removal() != nil {
 		return wire.StateRemoved

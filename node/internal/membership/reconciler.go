@@ -17,8 +17,7 @@ import (
 	"github.com/lockstep-raft/lockstep/node/link"
 )
 
-// reconciler changes the members while its replica leads, as package roster decides. It remembers nothing that the next leader needs. While the replica hears
-// no leader, the steward asks the other members why.
+// reconciler carries out membership changes on the leader, in the steps that package roster selects. It holds no state that the next leader needs. On a replica without a leader, it surveys the other members.
 type reconciler struct {
 	m *Manager
 	// requests are run by the loop, one at a time.
@@ -26,90 +25,90 @@ type reconciler struct {
 	ctx      context.Context
 	cancel   context.CancelFunc
 	loop     sync.WaitGroup
-	// waits is the string that says what the change under way waits for.
+	// waits holds a string: the reason why the current change is blocked.
 	waits atomic.Value
-	// goal is the commit index at the last look. The loop owns it.
+	// goal is the commit index at the previous pass. Only the loop uses it.
 	goal uint64
 }
 
-// reconcileRate is how often in an election time-out a leader looks at a change that waits.
+// reconcileRate is the number of attempts at a blocked change in one election timeout.
 const reconcileRate = 5
 
 func newReconciler(m *Manager) *reconciler {
-	s := &reconciler{m: m, requests: make(chan func())}
-	s.ctx, s.cancel = context.WithCancel(context.Background())
-	s.waits.Store("")
-	return s
+	rc := &reconciler{m: m, requests: make(chan func())}
+	rc.ctx, rc.cancel = context.WithCancel(context.Background())
+	rc.waits.Store("")
+	return rc
 }
 
-func (s *reconciler) start() {
-	if s.m.view.network != nil {
-		s.loop.Go(s.run)
+func (rc *reconciler) start() {
+	if rc.m.view.network != nil {
+		rc.loop.Go(rc.run)
 	}
 }
 
-// close must be called while raft runs, which answers nothing after its shutdown.
-func (s *reconciler) close(ctx context.Context) error {
-	s.cancel()
-	return ctxwait.Group(ctx, &s.loop, "a change of members")
+// close must be called before Raft shuts down, after which futures may never complete.
+func (rc *reconciler) close(ctx context.Context) error {
+	rc.cancel()
+	return ctxwait.Group(ctx, &rc.loop, "a change of members")
 }
 
-func (s *reconciler) run() {
-	for pause := s.m.cfg.ElectionTimeout; ; pause = s.reconcile() {
+func (rc *reconciler) run() {
+	for pause := rc.m.cfg.ElectionTimeout; ; pause = rc.reconcile() {
 		select {
-		case request := <-s.requests:
+		case request := <-rc.requests:
 			request()
 		case <-time.After(pause):
-		case <-s.ctx.Done():
+		case <-rc.ctx.Done():
 			return
 		}
 	}
 }
 
-// reconcile does what is due, and says when to look again.
-func (s *reconciler) reconcile() time.Duration {
-	election, standings := s.m.cfg.ElectionTimeout, s.m.view
-	_, busy := standings.book.Roster().Changing()
-	if !busy || s.m.raft.State() != raft.Leader {
-		s.goal = 0
-		s.waits.Store("")
-		if standings.sinceLeader() >= surveyAfter*election {
-			standings.survey(s.ctx)
+// reconcile takes the next step, if any, and returns the delay until the next pass.
+func (rc *reconciler) reconcile() time.Duration {
+	election, view := rc.m.cfg.ElectionTimeout, rc.m.view
+	_, busy := view.book.Roster().Changing()
+	if !busy || rc.m.raft.State() != raft.Leader {
+		rc.goal = 0
+		rc.waits.Store("")
+		if view.sinceLeader() >= surveyAfter*election {
+			view.survey(rc.ctx)
 		}
 		return election
 	}
-	goal := s.goal
-	if s.goal = s.m.raft.CommitIndex(); goal == 0 {
-		goal = s.goal
+	goal := rc.goal
+	if rc.goal = rc.m.raft.CommitIndex(); goal == 0 {
+		goal = rc.goal
 	}
-	survey := standings.survey(s.ctx)
+	survey := view.survey(rc.ctx)
 	survey.Goal = goal
 	step, err := survey.Next()
 	if err == nil {
-		err = s.apply(step, survey.Index)
+		err = rc.apply(step, survey.Index)
 	}
 	if err != nil {
-		s.waits.Store(err.Error())
+		rc.waits.Store(err.Error())
 		return election / reconcileRate
 	}
-	s.waits.Store("")
+	rc.waits.Store("")
 	if step.Op == roster.HandOn {
-		return 2 * election // raft gives it up after one
+		return 2 * election // Raft abandons a transfer after one timeout
 	}
 	return 0
 }
 
-// apply takes a step, unless the log has a newer roster than the one at an index.
-func (s *reconciler) apply(step roster.Step, index uint64) error {
-	r, id, address, wait := s.m.raft, raft.ServerID(step.Member.ID), step.Member.Address(), s.m.cfg.ElectionTimeout
+// apply executes a step. A configuration change fails if the log has a newer one than that at index.
+func (rc *reconciler) apply(step roster.Step, index uint64) error {
+	r, id, address, wait := rc.m.raft, raft.ServerID(step.Member.ID), step.Member.Address(), rc.m.cfg.ElectionTimeout
 	switch step.Op {
 	case roster.HandOn:
-		s.m.cfg.Logger.Info("hands leadership on before it is taken out", "to", step.Member.ID)
-		r.LeadershipTransferToServer(id, address) // its future may never end; the next look shows what came of it
+		rc.m.cfg.Logger.Info("hands leadership on before it is taken out", "to", step.Member.ID)
+		r.LeadershipTransferToServer(id, address) // the future may never complete; the next pass sees the result
 	case roster.TakeVote:
 		return r.DemoteVoter(id, index, wait).Error()
 	case roster.Drop:
-		return s.drop(step.Member.ID, index)
+		return rc.drop(step.Member.ID, index)
 	case roster.Store:
 		if step.Member.Voter {
 			return r.AddVoter(id, address, index, wait).Error()
@@ -119,27 +118,27 @@ func (s *reconciler) apply(step roster.Step, index uint64) error {
 	return nil
 }
 
-// drop removes a member and tells it so. If it does not hear that, it asks later.
-func (s *reconciler) drop(id string, index uint64) error {
-	standings := s.m.view
-	was := standings.book.Place(id)
-	if err := s.m.raft.RemoveServer(raft.ServerID(id), index, s.m.cfg.ElectionTimeout).Error(); err != nil {
+// drop removes a member and notifies it. If that fails, the member finds out by its own survey.
+func (rc *reconciler) drop(id string, index uint64) error {
+	view := rc.m.view
+	was := view.book.Place(id)
+	if err := rc.m.raft.RemoveServer(raft.ServerID(id), index, rc.m.cfg.ElectionTimeout).Error(); err != nil {
 		return err
 	}
-	standings.book.Recall(id, was)
-	standings.asking.Go(func() { _, _ = standings.swap(id) })
+	view.book.Recall(id, was)
+	view.asking.Go(func() { _, _ = view.swap(id) })
 	return nil
 }
 
-// request has the loop begin a change.
-func (s *reconciler) request(ctx context.Context, r roster.Request) error {
-	if s.m.view.network == nil {
+// request starts a change on the loop's goroutine, and waits until its intent is committed.
+func (rc *reconciler) request(ctx context.Context, r roster.Request) error {
+	if rc.m.view.network == nil {
 		return conflict(errors.New("members cannot change on this node's network"))
 	}
 	done := make(chan error, 1)
 	select {
-	case s.requests <- func() { done <- s.begin(r) }:
-	case <-s.ctx.Done():
+	case rc.requests <- func() { done <- rc.begin(r) }:
+	case <-rc.ctx.Done():
 		return wire.Refused(wire.ErrStopping)
 	case <-ctx.Done():
 		return wire.Refused(context.Cause(ctx))
@@ -152,9 +151,9 @@ func (s *reconciler) request(ctx context.Context, r roster.Request) error {
 	}
 }
 
-func (s *reconciler) begin(r roster.Request) error {
-	survey := s.m.view.survey(s.ctx)
-	if s.ctx.Err() != nil {
+func (rc *reconciler) begin(r roster.Request) error {
+	survey := rc.m.view.survey(rc.ctx)
+	if rc.ctx.Err() != nil {
 		return wire.Refused(wire.ErrStopping)
 	}
 	for _, id := range survey.Names() {
@@ -162,7 +161,7 @@ func (s *reconciler) begin(r roster.Request) error {
 			return conflict(fmt.Errorf("upgrade %s first: %w", id, link.ErrNoNotes))
 		}
 	}
-	survey.Goal = s.m.raft.CommitIndex()
+	survey.Goal = rc.m.raft.CommitIndex()
 	m, err := survey.Begin(r)
 	if err != nil {
 		return conflict(err)
@@ -170,14 +169,14 @@ func (s *reconciler) begin(r roster.Request) error {
 	if now, _ := survey.Find(m.ID); now == m {
 		return nil
 	}
-	if err := s.apply(roster.Step{Op: roster.Store, Member: m}, survey.Index); err != nil {
+	if err := rc.apply(roster.Step{Op: roster.Store, Member: m}, survey.Index); err != nil {
 		return wire.Classify(err)
 	}
-	s.waits.Store("")
+	rc.waits.Store("")
 	return nil
 }
 
-// conflict refuses a change that the cluster is not in a state for.
+// conflict refuses a change that the cluster's current state does not allow.
 func conflict(err error) error {
 	return &wire.StatusError{Code: http.StatusConflict, Err: wire.Refused(err)}
 }

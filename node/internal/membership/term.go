@@ -10,8 +10,8 @@ import (
 )
 
 // voters implements raftguard.Config.Voters.
-func (s *view) voters() (servers []raft.Server) {
-	for _, id := range s.book.Roster().Voters() {
+func (v *view) voters() (servers []raft.Server) {
+	for _, id := range v.book.Roster().Voters() {
 		servers = append(servers, raft.Server{ID: raft.ServerID(id), Address: raft.ServerAddress(id)})
 	}
 	return servers

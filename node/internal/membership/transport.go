@@ -9,7 +9,7 @@ import (
 	"github.com/lockstep-raft/lockstep/raftguard"
 )
 
-// namedNetwork calls replicas by their IDs, as a Network wants it. The addresses that Raft stores say more (roster.Member).
+// namedNetwork addresses peers by ID, as the transport expects. Raft's stored addresses encode a whole roster.Member.
 type namedNetwork struct {
 	raftguard.Transport
 	book *roster.Book

@@ -20,20 +20,18 @@ import (
 	"github.com/lockstep-raft/lockstep/raftguard"
 )
 
-// noteExchanger is a Greeter that carries notes. Members can change only on such a network.
+// noteExchanger is a Handshaker that also carries notes. Membership changes require it.
 type noteExchanger interface {
 	Swap(to raft.ServerAddress, text []byte, timeout time.Duration) (link.Note, error)
 	TakeNotes(answer func(link.Note) []byte)
 	HangUp(to raft.ServerAddress)
 }
 
-// view keep what a replica knows of the members up to date: from its log, its checkpoints, and what other replicas say (roster.Standing).
-// A committed roster is a fact, so it may be taken from any replica of the cluster. That reaches those to which no leader sends: a removed
-// replica, one that has moved, and a new one that greets with other names.
+// view keeps a replica's roster current, from its log, its checkpoints and the notes of peers (roster.Standing). A committed roster may be taken from any replica of the cluster. This reaches replicas that no leader contacts: removed ones, moved ones, and new ones with a different member list.
 type view struct {
 	m       *Manager
 	book    *roster.Book
-	network noteExchanger // nil carries no notes
+	network noteExchanger // nil if the network carries no notes
 	began   time.Time
 	started atomic.Bool // raft runs, so notes can be swapped
 	asking  sync.WaitGroup
@@ -44,7 +42,7 @@ type view struct {
 
 	// mu guards the fields below.
 	mu sync.Mutex
-	// invitation is the newest word of a changed cluster to a replica that is of none yet.
+	// invitation is the newest changed roster that was received while this replica had no cluster identity.
 	invitation *invitation
 	misplaced  map[string]misplacement // by member
 }
@@ -59,9 +57,9 @@ type misplacement struct {
 	found time.Time
 }
 
-// Times, in election time-outs.
+// Durations, in election timeouts.
 const (
-	// surveyAfter is for how long a replica hears no leader before it asks the others why.
+	// surveyAfter is how long a replica goes without a leader before it surveys its peers.
 	surveyAfter = 2
 	// leaderlessAfter is longer than elections take.
 	leaderlessAfter = 10
@@ -74,56 +72,56 @@ func newView(m *Manager) *view {
 	return &view{m: m, book: m.cfg.Peers.book, network: network, began: time.Now(), misplaced: map[string]misplacement{}}
 }
 
-// start begins to answer others. Raft must run.
-func (s *view) start() {
-	s.m.cfg.OnVoters(s.book.Roster().Voters())
-	if s.network == nil {
+// start begins to answer notes. Raft must be running.
+func (v *view) start() {
+	v.m.cfg.OnVoters(v.book.Roster().Voters())
+	if v.network == nil {
 		return
 	}
-	s.restored()
-	s.started.Store(true)
-	s.network.TakeNotes(func(n link.Note) []byte {
-		_, _ = s.receive(n) // the other side finds the same
-		return s.text()
+	v.restored()
+	v.started.Store(true)
+	v.network.TakeNotes(func(n link.Note) []byte {
+		_, _ = v.receive(n) // the peer detects the same error
+		return v.text()
 	})
 }
 
-// close stores nothing any more, and waits for the questions under way, which end with the network.
-func (s *view) close() {
-	s.learning.Lock()
-	s.closed = true
-	s.learning.Unlock()
-	s.asking.Wait()
+// close stops storing rosters, and waits for outstanding requests, which end with the network.
+func (v *view) close() {
+	v.learning.Lock()
+	v.closed = true
+	v.learning.Unlock()
+	v.asking.Wait()
 }
 
-// sinceLeader is for how long the replica has heard no leader.
-func (s *view) sinceLeader() time.Duration {
-	if s.m.raft.State() == raft.Leader {
+// sinceLeader returns the time since the last contact with a leader.
+func (v *view) sinceLeader() time.Duration {
+	if v.m.raft.State() == raft.Leader {
 		return 0
 	}
-	return min(time.Since(s.began), time.Since(s.m.raft.LastContact()))
+	return min(time.Since(v.began), time.Since(v.m.raft.LastContact()))
 }
 
-func (s *view) own() roster.Standing {
-	joining, _ := s.m.guards.Joining()
-	return roster.Standing{Roster: s.book.Roster(), Places: s.book.Places(), Life: strconv.FormatInt(s.began.UnixNano(), 36), Joining: joining,
-		Leads: s.m.raft.State() == raft.Leader, Committed: s.m.raft.AppliedIndex(), Applied: s.m.cfg.Machine.Status().Index, Unled: s.sinceLeader()}
+func (v *view) own() roster.Standing {
+	joining, _ := v.m.guards.Joining()
+	return roster.Standing{Roster: v.book.Roster(), Places: v.book.Places(), Life: strconv.FormatInt(v.began.UnixNano(), 36), Joining: joining,
+		Leads: v.m.raft.State() == raft.Leader, Committed: v.m.raft.AppliedIndex(), Applied: v.m.cfg.Machine.Status().Index, Unled: v.sinceLeader()}
 }
 
-func (s *view) text() []byte {
-	text, _ := json.Marshal(s.own()) // it has only texts and numbers
+func (v *view) text() []byte {
+	text, _ := json.Marshal(v.own()) // strings and numbers always encode
 	return text
 }
 
-// survey swaps standings with all other members at once.
-func (s *view) survey(ctx context.Context) *roster.Survey {
-	self, own := s.m.cfg.ID, s.own()
+// survey exchanges notes with all other members concurrently.
+func (v *view) survey(ctx context.Context) *roster.Survey {
+	self, own := v.m.cfg.ID, v.own()
 	found := &roster.Survey{Roster: own.Roster, Leader: self, Heard: map[string]roster.Standing{self: own}, Silent: map[string]error{}}
 	others := slices.DeleteFunc(found.Names(), func(id string) bool { return id == self })
 	answers := make(chan func(), len(others))
 	for _, id := range others {
-		s.asking.Go(func() {
-			if standing, err := s.swap(id); err != nil {
+		v.asking.Go(func() {
+			if standing, err := v.swap(id); err != nil {
 				answers <- func() { found.Silent[id] = err }
 			} else {
 				answers <- func() { found.Heard[id] = standing }
@@ -140,39 +138,39 @@ func (s *view) survey(ctx context.Context) *roster.Survey {
 	return found
 }
 
-func (s *view) swap(id string) (roster.Standing, error) {
-	note, err := s.network.Swap(raft.ServerAddress(id), s.text(), min(s.m.cfg.PeerTimeout, max(3*time.Second, s.m.cfg.ElectionTimeout)))
+func (v *view) swap(id string) (roster.Standing, error) {
+	note, err := v.network.Swap(raft.ServerAddress(id), v.text(), min(v.m.cfg.PeerTimeout, max(3*time.Second, v.m.cfg.ElectionTimeout)))
 	if err != nil {
 		return roster.Standing{}, err
 	}
-	return s.receive(note)
+	return v.receive(note)
 }
 
-// receive takes what another replica says. An error says that it is of no use to this cluster.
-func (s *view) receive(n link.Note) (other roster.Standing, err error) {
+// receive processes a peer's note. It returns an error if the peer cannot serve in this cluster.
+func (v *view) receive(n link.Note) (other roster.Standing, err error) {
 	if err := json.Unmarshal(n.Text, &other); err != nil || len(other.Roster.Voters()) == 0 {
 		return other, errors.Join(errors.New("its note names no voters"), err)
 	}
-	own, news := s.m.identity.known.Own(), roster.News{Roster: other.Roster, Founders: n.From.Members, Places: other.Places}
+	own, news := v.m.identity.known.Own(), roster.News{Roster: other.Roster, Founders: n.From.Members, Places: other.Places}
 	switch {
 	case own.Settled && n.From.Settled && own.Identity != n.From.Identity:
 		return other, errors.New("its folder holds another cluster: start it with an empty one, and with --peer")
 	case own.Engine != n.From.Engine:
 		return other, fmt.Errorf("it runs %s, not %s", n.From.Engine, own.Engine)
 	case own.Settled && n.From.Settled:
-		s.learn(news)
+		v.learn(news)
 	case n.From.Settled && other.Roster.Changed() && other.Roster.Has(n.From.From):
-		s.invite(&invitation{news, n.From.Identity})
+		v.invite(&invitation{news, n.From.Identity})
 	}
-	mine := s.own()
-	s.comparePlaces(own.From, mine, other)
-	s.comparePlaces(n.From.From, other, mine)
+	mine := v.own()
+	v.comparePlaces(own.From, mine, other)
+	v.comparePlaces(n.From.From, other, mine)
 	return other, nil
 }
 
-// comparePlaces finds out whether a replica, which says one of itself, hears no leader because a seeker looks for it elsewhere.
-func (s *view) comparePlaces(id string, one, seeker roster.Standing) {
-	is, sought, election := one.Places[id], seeker.Places[id], s.m.cfg.ElectionTimeout
+// comparePlaces warns if replica id, whose status is one, has no leader because seeker dials it at a different address.
+func (v *view) comparePlaces(id string, one, seeker roster.Standing) {
+	is, sought, election := one.Places[id], seeker.Places[id], v.m.cfg.ElectionTimeout
 	if !seeker.Roster.Has(id) || is.Raft == sought.Raft || one.Unled < surveyAfter*election || !seeker.Leads && seeker.Unled < leaderlessAfter*election {
 		return
 	}
@@ -181,106 +179,106 @@ func (s *view) comparePlaces(id string, one, seeker roster.Standing) {
 		advice = "say so with cluster member move"
 	}
 	text := fmt.Sprintf("%s is at %s and hears no leader: it is looked for at %s. If it has moved, %s %s=%s", id, is.Raft, sought.Raft, advice, id, is)
-	s.mu.Lock()
-	defer s.mu.Unlock()
-	if s.misplaced[id].text != text {
-		s.m.cfg.Logger.Warn(text)
+	v.mu.Lock()
+	defer v.mu.Unlock()
+	if v.misplaced[id].text != text {
+		v.m.cfg.Logger.Warn(text)
 	}
-	s.misplaced[id] = misplacement{text, time.Now()}
+	v.misplaced[id] = misplacement{text, time.Now()}
 }
 
-// misplacements are those that were found lately.
-func (s *view) misplacements() (texts []string) {
-	s.mu.Lock()
-	defer s.mu.Unlock()
-	for _, id := range slices.Sorted(maps.Keys(s.misplaced)) {
-		if m := s.misplaced[id]; time.Since(m.found) < misplacedFor*s.m.cfg.ElectionTimeout {
+// misplacements returns the recent warnings about wrong addresses.
+func (v *view) misplacements() (texts []string) {
+	v.mu.Lock()
+	defer v.mu.Unlock()
+	for _, id := range slices.Sorted(maps.Keys(v.misplaced)) {
+		if m := v.misplaced[id]; time.Since(m.found) < misplacedFor*v.m.cfg.ElectionTimeout {
 			texts = append(texts, m.text)
 		}
 	}
 	return texts
 }
 
-func (s *view) invite(to *invitation) {
-	s.mu.Lock()
-	defer s.mu.Unlock()
-	if s.invitation == nil || s.invitation.Roster.Index < to.Roster.Index {
-		s.invitation = to
+func (v *view) invite(to *invitation) {
+	v.mu.Lock()
+	defer v.mu.Unlock()
+	if v.invitation == nil || v.invitation.Roster.Index < to.Roster.Index {
+		v.invitation = to
 	}
 }
 
-// enter makes a replica with a new folder one of a cluster whose members were changed, if there is one. An error says that the replica is not among them.
-func (s *view) enter() (entered bool, err error) {
-	if s.network == nil {
+// enter makes a new replica join a cluster whose membership has changed, if it finds one. It returns an error if the replica is not among the members.
+func (v *view) enter() (entered bool, err error) {
+	if v.network == nil {
 		return false, nil
 	}
-	s.survey(context.Background()) // it ends with the network
-	s.mu.Lock()
-	to, self := s.invitation, s.m.cfg.ID
-	s.invitation = nil
-	s.mu.Unlock()
+	v.survey(context.Background()) // it ends with the network
+	v.mu.Lock()
+	to, self := v.invitation, v.m.cfg.ID
+	v.invitation = nil
+	v.mu.Unlock()
 	if to == nil {
 		return false, nil
 	}
 	if !to.Roster.Has(self) {
-		return false, fmt.Errorf("the cluster's members are %s: add this one with cluster member add %s=%s", strings.Join(to.Roster.Names(), ", "), self, s.book.Place(self))
+		return false, fmt.Errorf("the cluster's members are %s: add this one with cluster member add %s=%s", strings.Join(to.Roster.Names(), ", "), self, v.book.Place(self))
 	}
-	s.m.identity.settle(to.identity) // first: with the identity, a replica that crashes here learns the rest from anybody
-	s.learn(to.News)
+	v.m.identity.settle(to.identity) // first, so that after a crash any peer can supply the roster
+	v.learn(to.News)
 	return true, nil
 }
 
-// configured is told each configuration that is committed.
-func (s *view) configured(index uint64, c raft.Configuration) {
-	s.learn(roster.News{Roster: roster.Of(index, c)})
+// configured adopts a committed configuration.
+func (v *view) configured(index uint64, c raft.Configuration) {
+	v.learn(roster.News{Roster: roster.Of(index, c)})
 }
 
-// restored takes the configuration of the newest checkpoint.
-func (s *view) restored() {
-	if s.network == nil {
+// restored adopts the configuration of the newest checkpoint.
+func (v *view) restored() {
+	if v.network == nil {
 		return
 	}
-	if metas, err := s.m.cfg.Checkpoints.List(); err != nil {
-		s.m.cfg.Logger.Warn("the members of the newest checkpoint are not known", "err", err)
+	if metas, err := v.m.cfg.Checkpoints.List(); err != nil {
+		v.m.cfg.Logger.Warn("the members of the newest checkpoint are not known", "err", err)
 	} else if len(metas) > 0 {
-		s.configured(metas[0].ConfigurationIndex, metas[0].Configuration)
+		v.configured(metas[0].ConfigurationIndex, metas[0].Configuration)
 	}
 }
 
-func (s *view) learn(news roster.News) {
-	s.learning.Lock()
-	defer s.learning.Unlock()
-	if s.closed {
+func (v *view) learn(news roster.News) {
+	v.learning.Lock()
+	defer v.learning.Unlock()
+	if v.closed {
 		return
 	}
-	before, keep := s.book.Places(), func([]byte) error { return nil }
-	if keeper, ok := s.m.cfg.Marker.(rosterStore); ok {
+	before, keep := v.book.Places(), func([]byte) error { return nil }
+	if keeper, ok := v.m.cfg.Marker.(rosterStore); ok {
 		keep = keeper.KeepRoster
 	}
-	if changed, err := s.book.Learn(news, keep); err != nil {
-		s.m.cfg.Fence.Stop(&raftguard.StorageError{Op: "keep the cluster's members", Err: err})
+	if changed, err := v.book.Learn(news, keep); err != nil {
+		v.m.cfg.Fence.Stop(&raftguard.StorageError{Op: "keep the cluster's members", Err: err})
 	} else if changed {
-		s.changed(before)
+		v.changed(before)
 	}
 }
 
-// changed tells all parts of a new roster. before are the places under the old one.
-func (s *view) changed(before map[string]roster.Place) {
-	m, now := s.m, s.book.Roster()
-	m.identity.known.Change(func(h *link.Hello) { h.Members = s.book.Founders() })
+// changed propagates a new roster. before holds the previous addresses.
+func (v *view) changed(before map[string]roster.Place) {
+	m, now := v.m, v.book.Roster()
+	m.identity.known.Change(func(h *link.Hello) { h.Members = v.book.Founders() })
 	m.cfg.OnVoters(now.Voters())
 	m.cfg.OnChange()
-	s.mu.Lock()
-	clear(s.misplaced)
-	s.mu.Unlock()
+	v.mu.Lock()
+	clear(v.misplaced)
+	v.mu.Unlock()
 	if err := m.cfg.Peers.Removal(); err != nil {
 		m.cfg.Logger.Warn("this replica was removed from the cluster: " + err.Error())
 	} else {
 		m.cfg.Logger.Info("members changed", "members", strings.Join(now.Names(), ","), "voters", strings.Join(now.Voters(), ","), "index", now.Index)
 	}
 	for id, at := range before {
-		if s.network != nil && (!now.Has(id) || s.book.Place(id).Raft != at.Raft) {
-			s.network.HangUp(raft.ServerAddress(id)) // no connection may lead to a process that had a member's name before
+		if v.network != nil && (!now.Has(id) || v.book.Place(id).Raft != at.Raft) {
+			v.network.HangUp(raft.ServerAddress(id)) // the connection may lead to the ID's previous owner
 		}
 	}
 }

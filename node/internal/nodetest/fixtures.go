@@ -49,14 +49,15 @@ func (l *Log) String() string {
 	return l.buf.String()
 }
 
+// ErrBroken is an injected I/O error.
 var ErrBroken = errors.New("input/output error")
 
-// NoListener is a listener of one that only dials.
+// NoListener is the listener of a link.Layer that only dials.
 type NoListener struct{ net.Listener }
 
 func (NoListener) Close() error { return nil }
 
-// ZeroLog makes a log file zeros behind its head.
+// ZeroLog overwrites a log file with zeros, except for its header.
 func ZeroLog(t *testing.T, path string) {
 	t.Helper()
 	content, err := os.ReadFile(path)
@@ -70,6 +71,7 @@ func ZeroLog(t *testing.T, path string) {
 	}
 }
 
+// Count decodes a reply of CounterWAT, or returns 0.
 func Count(r wire.Response) uint64 {
 	if len(r.Reply) != 8 {
 		return 0

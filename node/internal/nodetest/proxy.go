@@ -8,14 +8,14 @@ import (
 	"testing"
 )
 
-// Proxy is a link that counts bytes, and cuts or damages connections.
+// Proxy is a TCP proxy that counts bytes, and cuts or corrupts connections.
 type Proxy struct {
 	listener net.Listener
 	target   string
 	running  sync.WaitGroup
-	// Forth and back count the bytes from and to who dials.
+	// Forth and Back count the bytes from and to the dialer.
 	Forth, Back atomic.Int64
-	// CutAt ends the connection after so many bytes forth in it; 0: never. FlipAt flips a bit of the byte there.
+	// CutAt closes a connection after that many bytes from the dialer, and FlipAt flips a bit there. 0 disables them.
 	CutAt, FlipAt atomic.Int64
 
 	mu    sync.Mutex
@@ -23,6 +23,7 @@ type Proxy struct {
 	ended bool // no connection may begin any more
 }
 
+// NewProxy starts a proxy to target, which runs until the test ends.
 func NewProxy(t *testing.T, target string) *Proxy {
 	t.Helper()
 	l, err := net.Listen("tcp", "127.0.0.1:0")
@@ -44,6 +45,7 @@ func NewProxy(t *testing.T, target string) *Proxy {
 	return w
 }
 
+// Addr returns the address to dial.
 func (w *Proxy) Addr() string { return w.listener.Addr().String() }
 
 func (w *Proxy) accept() {
@@ -65,7 +67,7 @@ func (w *Proxy) accept() {
 	}
 }
 
-// keep notes a connection, so that it ends with the wire. One that comes later ends at once.
+// keep registers connections for cleanup. After the cleanup, it closes them and returns false.
 func (w *Proxy) keep(in, out net.Conn) bool {
 	w.mu.Lock()
 	defer w.mu.Unlock()

@@ -21,10 +21,10 @@ type Proposal struct {
 	batcher *Batcher // set when the proposal is queued
 	message fsm.Message
 	size    int
-	done    chan proposalResult // holds one
+	done    chan proposalResult // capacity 1
 	// ordered proposals, which come over streams, do not overtake each other.
 	ordered bool
-	// left is set under the batcher's lock when the proposal has left the queue: into a round, or given up.
+	// left is set, under the batcher's lock, once the proposal is in a round or withdrawn.
 	left bool
 }
 
@@ -37,7 +37,7 @@ type proposalResult struct {
 	err    error
 }
 
-// proposer is the part of raft that takes rounds.
+// proposer is the part of *raft.Raft that a Batcher uses.
 type proposer interface {
 	Apply(cmd []byte, timeout time.Duration) raft.ApplyFuture
 }
@@ -49,43 +49,39 @@ type Config struct {
 	RequestTimeout                            time.Duration
 }
 
-// Hooks are what a batcher asks and tells others. But for attest, each may be nil.
+// Hooks connect a Batcher to its replica. All but Attest are optional.
 type Hooks struct {
 	Attest func() fsm.Attestation
-	// Now gives a round its time; nil is time.Now.
+	// Now returns the time for a new round; nil means time.Now.
 	Now func() time.Time
-	// Ended is told each round that has ended; nil tells nobody.
+	// Ended is called with the future of each finished round.
 	Ended func(raft.ApplyFuture)
-	// Await waits for a message that is pending, work tells how long it is until a round without messages has something to do, 0 if it has
-	// now; nil for neither.
+	// Await waits for the result of a pending message. Work returns the time until an empty round is needed, or 0 if one is needed now.
 	Await func(context.Context, fsm.Ref) (fsm.Answer, error)
 	Work  func() time.Duration
-	// Leads tells when this replica begins to lead and when it ends: only a leader looks for work by itself. nil: it always leads.
+	// Leads delivers leadership changes. Only a leader polls for work; nil means always leading.
 	Leads <-chan bool
-	// First gives the message that must leave before all others when this replica begins to lead, alone in its round; false for none. It is asked
-	// FirstDue when that round has ended. Messages wait meanwhile. nil: there never is one.
+	// First returns a message that a new leader must propose before all others, in a round of its own. It is called again after that round, until it returns false. Other messages wait meanwhile.
 	First func(context.Context) (fsm.Message, bool)
-	// again reports whether first has something to say later on; nil: it has not.
+	// FirstDue reports whether First should be called again during the same leadership.
 	FirstDue func() bool
-	// Bootstrapping reports whether the cluster has had no first round yet; nil: it has.
+	// Bootstrapping reports whether the cluster's first round is still missing. Messages wait while it is.
 	Bootstrapping func() bool
 	// ApplyTime returns how long the newest round took to apply.
 	ApplyTime func() time.Duration
 }
 
-// Batcher gathers messages into rounds. A round leaves as soon as fewer than Config.RoundsInFlight are on their way, and
-// takes all that waits, up to the limits and roundBudget: alone, a message leaves at once; under load the rounds grow, and may wait a moment for more (package gather).
-// While no message waits but the state machine has work, a round without messages leaves whenever none is on its way.
+// Batcher groups messages into rounds. It proposes a round whenever fewer than Config.RoundsInFlight are in flight, with all queued messages that fit the limits and roundBudget. A lone message is proposed at once. Under load rounds grow, and may wait briefly for more messages (package gather). If the queue is empty but the state machine has work, it proposes empty rounds, one at a time.
 type Batcher struct {
 	hooks   Hooks
 	cfg     Config
 	raft    proposer
 	metrics *telemetry.Metrics
 
-	wake   chan struct{} // holds one
+	wake   chan struct{} // capacity 1
 	quit   chan struct{}
 	ctx    context.Context
-	cancel context.CancelFunc // of life, together with quit
+	cancel context.CancelFunc // called when quit is closed
 	rounds sync.WaitGroup     // the loop and the rounds in flight
 
 	// mu guards the fields below.
@@ -94,13 +90,14 @@ type Batcher struct {
 	waiting  int
 	bytes    int
 	inFlight int
-	held     int // calls of first that have not ended
+	held     int // goroutines that are consulting Hooks.First
 	closed   error
 	pace     gather.Pace
 	costs    methodCosts
 	wasSlow  bool // the newest round had a message that exceeds roundBudget
 }
 
+// NewBatcher returns a Batcher that proposes to r after Start.
 func NewBatcher(cfg Config, r proposer, m *telemetry.Metrics, hooks Hooks) *Batcher {
 	if hooks.Now == nil {
 		hooks.Now = time.Now
@@ -114,6 +111,7 @@ func NewBatcher(cfg Config, r proposer, m *telemetry.Metrics, hooks Hooks) *Batc
 	return b
 }
 
+// Start starts the loop that proposes rounds.
 func (b *Batcher) Start() { b.rounds.Go(b.run) }
 
 // Submit puts a message into a round and waits for its result. Every error has an outcome.
@@ -125,14 +123,14 @@ func (b *Batcher) Submit(ctx context.Context, message fsm.Message) (wire.Answer,
 	return p.Wait(ctx)
 }
 
-// SubmitOrdered queues a message, which will run after all messages that entered before it.
+// SubmitOrdered queues a message without waiting. It runs after all messages that SubmitOrdered queued before.
 func (b *Batcher) SubmitOrdered(message fsm.Message) (*Proposal, error) {
 	p := newProposal(message)
 	p.ordered = true
 	return p, b.enqueue(p)
 }
 
-// Wait waits for the result of a message that has entered.
+// Wait returns the message's result. If ctx is done first, a message that is still queued is withdrawn.
 func (p *Proposal) Wait(ctx context.Context) (wire.Answer, error) {
 	b := p.batcher
 	select {
@@ -144,14 +142,14 @@ func (p *Proposal) Wait(ctx context.Context) (wire.Answer, error) {
 		return wire.Answer{}, wire.Refused(fmt.Errorf("gave up before the message left in a round: %w", context.Cause(ctx)))
 	}
 	select {
-	case r := <-p.done: // it came at the same time
+	case r := <-p.done: // the result arrived just in time
 		return b.finalAnswer(ctx, r)
 	default:
 		return wire.Answer{}, wire.Unknown(fmt.Errorf("gave up while the message was on its way to the other replicas: %w", context.Cause(ctx)))
 	}
 }
 
-// finalAnswer waits for the end of a message whose canister waits for others.
+// finalAnswer waits for the result of a message that is pending on other canisters.
 func (b *Batcher) finalAnswer(ctx context.Context, r proposalResult) (wire.Answer, error) {
 	if r.err != nil || r.answer.Status != fsm.StatusPending || b.hooks.Await == nil {
 		return r.answer, r.err
@@ -189,7 +187,7 @@ func (b *Batcher) enqueue(p *Proposal) error {
 	return nil
 }
 
-// withdraw takes a proposal out of the queue; false means that it has left in a round.
+// withdraw removes a proposal from the queue. It returns false if the proposal has already left it.
 func (b *Batcher) withdraw(p *Proposal) bool {
 	b.mu.Lock()
 	defer b.mu.Unlock()
@@ -213,8 +211,7 @@ func (b *Batcher) poke() {
 	}
 }
 
-// A leader's batcher looks by itself whether there is work: when the next timer is due, at the latest after PollInterval, as clocks
-// are set and work is left over from leaders before, and after RetryInterval while a round is on its way or was refused.
+// A leader polls for work when the next timer is due, and at least every PollInterval, since clocks jump and earlier leaders leave work behind. It uses RetryInterval while a round is in flight or after a refusal.
 const (
 	PollInterval  = 100 * time.Millisecond
 	RetryInterval = 20 * time.Millisecond
@@ -248,7 +245,7 @@ func (b *Batcher) run() {
 	}
 }
 
-// begin holds all messages back until the first one of this leader has been applied, or has failed: then it leads no more.
+// begin holds back the queue until Hooks.First has no more messages.
 func (b *Batcher) begin() {
 	b.mu.Lock()
 	b.held++
@@ -276,15 +273,14 @@ func (b *Batcher) Queued() int {
 	return b.waiting
 }
 
-// isHeld reports whether first is being asked.
+// isHeld reports whether begin is holding back the queue.
 func (b *Batcher) isHeld() bool {
 	b.mu.Lock()
 	defer b.mu.Unlock()
 	return b.held > 0
 }
 
-// nextBatch takes the next round's messages; wait is when to look again, while enough rounds are in flight or there is nothing to do, and 0 if
-// the round is to leave.
+// nextBatch returns the next round's messages and 0, or the time to wait if no round is due.
 func (b *Batcher) nextBatch() (batch []*Proposal, wait time.Duration) {
 	b.mu.Lock()
 	defer b.mu.Unlock()
@@ -335,7 +331,7 @@ func (b *Batcher) takeLocked(allowSlow bool) (batch []*Proposal, size int) {
 	return batch, size
 }
 
-// propose hands the round to raft, which may keep it waiting while it writes, and leaves the rest to await.
+// propose submits a round to Raft, which may block, and waits for the result on a new goroutine.
 func (b *Batcher) propose(batch []*Proposal) {
 	round := fsm.Round{Time: b.hooks.Now().UnixNano(), Attested: b.hooks.Attest(), Messages: make([]fsm.Message, len(batch))}
 	for i, p := range batch {
@@ -375,7 +371,7 @@ func awaitRound(future raft.ApplyFuture) (*fsm.RoundResult, error) {
 	}
 }
 
-// finish tells every sender its own result and makes place for the next round.
+// finish delivers each sender's result and frees the round's slot.
 func (b *Batcher) finish(batch []*Proposal, result *fsm.RoundResult, err error) {
 	if err == nil && len(result.Results) != len(batch) {
 		panic(fmt.Sprintf("round of %d messages has %d results", len(batch), len(result.Results)))
@@ -397,13 +393,12 @@ func (b *Batcher) finish(batch []*Proposal, result *fsm.RoundResult, err error) 
 	b.inFlight--
 	b.mu.Unlock()
 	if err != nil && len(batch) == 0 {
-		return // a leader that hands over takes no round: the next look comes soon enough
+		return // do not spin while a leadership transfer refuses rounds
 	}
 	b.poke()
 }
 
-// Close refuses all that waits and everything after it, and waits until the rounds in flight have ended: raft answers them
-// while it runs, and may never do so once it is shut down. It gives up when ctx ends.
+// Close refuses queued and future messages with reason, and waits for the rounds in flight or until ctx is done. Raft must still be running.
 func (b *Batcher) Close(ctx context.Context, reason error) error {
 	b.mu.Lock()
 	if b.closed == nil {
@@ -422,8 +417,7 @@ func (b *Batcher) Close(ctx context.Context, reason error) error {
 	return ctxwait.Group(ctx, &b.rounds, "rounds in flight")
 }
 
-// EndsPending waits for the proposal's round, and reports whether the message is still pending after it. It leaves the
-// result for batcher.wait.
+// EndsPending waits for the proposal's round, and reports whether the message is still pending after it. It leaves the result for Wait.
 func (p *Proposal) EndsPending(ctx context.Context) bool {
 	select {
 	case r := <-p.done:

@@ -16,10 +16,9 @@ import (
 // clockBound is how far a leader's clock may be from the majority's before its rounds get the majority's time.
 const clockBound = 5 * time.Second
 
-// Clocks are this replica's wall clock and what it knows of the others', and with them the time that its rounds get while it leads.
+// Clocks chooses the time of rounds from the local wall clock and those of the peers.
 //
-// Replicas tell their clock when they answer a heartbeat or a candidate, so an elected leader knows the clocks of a majority. A reading goes
-// on with the monotonic clock of this process, and stays right when the wall clock here is set.
+// Replicas include their clock in responses to heartbeats and vote requests, so an elected leader knows the clocks of a majority. Readings advance with the monotonic clock, so setting the local wall clock does not affect them.
 type Clocks struct {
 	now    func() time.Time // the wall clock
 	logger *slog.Logger
@@ -28,23 +27,24 @@ type Clocks struct {
 	mu       sync.Mutex
 	members  int
 	readings map[raft.ServerID]reading
-	off      time.Duration // how far the clock here is from the majority's while that decides, else 0
+	off      time.Duration // offset from the majority while the local clock is overruled, else 0
 
 	// ahead is how far the newest round's time is ahead of the clock here, if that is over clockBound, else 0.
 	ahead atomic.Int64
 }
 
-// reading is a wall clock as it was at a moment of this process.
+// reading is a peer's wall clock, with the local time at which it was received.
 type reading struct {
 	wall int64
 	at   time.Time
 }
 
+// NewClocks returns the Clocks for a cluster with the given number of voters.
 func NewClocks(now func() time.Time, members int, logger *slog.Logger) *Clocks {
 	return &Clocks{now: now, members: members, logger: logger, readings: map[raft.ServerID]reading{}}
 }
 
-// SetVoters is told the voters. The clock of a replica that has left counts no more.
+// SetVoters sets the number of voters, and drops the readings of all other replicas.
 func (c *Clocks) SetVoters(voters []string) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
@@ -52,8 +52,7 @@ func (c *Clocks) SetVoters(voters []string) {
 	maps.DeleteFunc(c.readings, func(id raft.ServerID, _ reading) bool { return !slices.Contains(voters, string(id)) })
 }
 
-// RoundTime is the time of a round that leaves now: this replica's clock, unless it is further than clockBound from the median of
-// the clocks of a majority. Of an even number of clocks the earlier of the middle ones counts, since a time that was too late can't be taken back.
+// RoundTime returns the time for a new round: the local clock, or the median of a majority if the two differ by more than clockBound. With an even number of clocks it uses the lower median, since round time can never go back.
 func (c *Clocks) RoundTime() time.Time {
 	own := c.now()
 	c.mu.Lock()
@@ -73,7 +72,7 @@ func (c *Clocks) RoundTime() time.Time {
 	return time.Unix(0, median)
 }
 
-// overruleLocked notes how far the clock here is off, and logs the beginning and the end.
+// overruleLocked records the local clock's offset, and logs when overruling starts and ends.
 func (c *Clocks) overruleLocked(off time.Duration) {
 	switch {
 	case off != 0 && c.off == 0:
@@ -84,7 +83,7 @@ func (c *Clocks) overruleLocked(off time.Duration) {
 	c.off = off
 }
 
-// Applied compares the time of an applied round with the clock here.
+// Applied logs when the time of rounds gets ahead of the local clock, and when the clock catches up.
 func (c *Clocks) Applied(round int64) {
 	ahead := time.Duration(round - c.now().UnixNano())
 	if ahead <= clockBound {
@@ -101,7 +100,7 @@ func (c *Clocks) Applied(round int64) {
 		"ahead", roughly(ahead))
 }
 
-// Warning says for the status what is wrong with the clocks. round is the newest round's time.
+// Warning describes a clock problem for the status report. round is the newest round's time.
 func (c *Clocks) Warning(round int64) (ahead time.Duration, text string) {
 	c.mu.Lock()
 	off := c.off
@@ -115,18 +114,18 @@ func (c *Clocks) Warning(round int64) (ahead time.Duration, text string) {
 	return 0, text
 }
 
-// roughly leaves the fraction of a second away.
+// roughly rounds d to seconds.
 func roughly(d time.Duration) time.Duration { return d.Round(time.Second) }
 
-// clockMark begins the address in the header of an answer that tells a clock. Raft reads the address of a request only.
+// clockMark prefixes a clock in the Addr field of a response header. Raft reads that field only in requests.
 const clockMark = "clock\x00"
 
-// Stamp puts the clock here into the header of an answer.
+// Stamp writes the local clock into a response header.
 func (c *Clocks) Stamp(h *raft.RPCHeader) {
 	h.Addr = binary.LittleEndian.AppendUint64([]byte(clockMark), uint64(c.now().UnixNano()))
 }
 
-// Observe takes the clock that the header of an answer tells. An answer that took long says too little.
+// Observe records the clock in a peer's response header. It ignores slow responses as too imprecise.
 func (c *Clocks) Observe(id raft.ServerID, h raft.RPCHeader, asked time.Time) {
 	if len(h.Addr) != len(clockMark)+8 || string(h.Addr[:len(clockMark)]) != clockMark || time.Since(asked) > clockBound/5 {
 		return

@@ -13,15 +13,15 @@ import (
 	"github.com/lockstep-raft/lockstep/node/internal/wire"
 )
 
-// Reader gives the log index up to which the state machine must have applied for a linearizable query. Queries that wait share one proof.
+// Reader obtains the log index that must be applied before a linearizable query runs. Waiting queries share one confirmation of leadership.
 type Reader struct {
 	// readIndex is raftguard.Guards.ReadIndex.
 	readIndex func(context.Context) (uint64, error)
 	timeout   time.Duration
 
-	wake   chan struct{} // holds one
+	wake   chan struct{} // capacity 1
 	loop   sync.WaitGroup
-	ctx    context.Context // ends with close
+	ctx    context.Context // canceled by Close
 	cancel context.CancelFunc
 
 	// mu guards the fields below.
@@ -35,15 +35,17 @@ type readIndex struct {
 	err   error
 }
 
+// NewReader returns a Reader that confirms leadership with proof, each time within timeout.
 func NewReader(proof func(context.Context) (uint64, error), timeout time.Duration) *Reader {
 	r := &Reader{readIndex: proof, timeout: timeout, wake: make(chan struct{}, 1)}
 	r.ctx, r.cancel = context.WithCancel(context.Background())
 	return r
 }
 
+// Start starts the loop that serves Index.
 func (r *Reader) Start() { r.loop.Go(r.run) }
 
-// Index gives the read index of a query that arrives now. A query changes nothing: every error is a refusal.
+// Index returns the read index for a query that arrives now. Every error has the outcome refused.
 func (r *Reader) Index(ctx context.Context) (uint64, error) {
 	ticket := make(chan readIndex, 1)
 	r.mu.Lock()
@@ -106,7 +108,7 @@ func readRefusal(err error) error {
 	return wire.Refused(fmt.Errorf("prove leadership: %w", err))
 }
 
-// Close refuses all that waits and everything after it, and waits for the proof under way.
+// Close refuses waiting and future queries with reason, and waits for the loop to exit.
 func (r *Reader) Close(ctx context.Context, reason error) error {
 	r.mu.Lock()
 	if r.closed == nil {

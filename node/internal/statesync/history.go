@@ -19,12 +19,12 @@ const (
 	TransferDone    = "done"
 	transferFailed  = "failed"
 
-	// transfersKept bounds the transfers that are remembered, transferEvery the pause between two lines about one.
+	// transfersKept bounds the history. transferEvery is the interval of progress messages in the log.
 	transfersKept = 16
 	transferEvery = 5 * time.Second
 )
 
-// History remembers the newest transfers of a node.
+// History records a node's recent transfers for the status, the log and the metrics.
 type History struct {
 	logger  *slog.Logger
 	metrics *telemetry.Metrics
@@ -39,33 +39,33 @@ func NewHistory(logger *slog.Logger, m *telemetry.Metrics) *History {
 	return &History{logger: logger, metrics: m}
 }
 
-// transfer is one of them. Its methods may be called from any goroutine.
+// transfer is an entry of a History. It is safe for concurrent use.
 type transfer struct {
 	history *History
 	conn    *syncConn
 	report  wire.TransferReport
-	logged  time.Time // the last line about it
+	logged  time.Time // time of the last progress message
 }
 
-func (b *History) begin(direction, peer string, index uint64, conn *syncConn) *transfer {
+func (h *History) begin(direction, peer string, index uint64, conn *syncConn) *transfer {
 	now := time.Now()
-	t := &transfer{history: b, conn: conn, logged: now,
+	t := &transfer{history: h, conn: conn, logged: now,
 		report: wire.TransferReport{Direction: direction, Peer: peer, Index: index, State: transferRunning, Started: now}}
-	b.mu.Lock()
-	defer b.mu.Unlock()
-	b.all = append(b.all, t)
-	if len(b.all) > transfersKept {
-		b.all = append([]*transfer(nil), b.all[len(b.all)-transfersKept:]...)
+	h.mu.Lock()
+	defer h.mu.Unlock()
+	h.all = append(h.all, t)
+	if len(h.all) > transfersKept {
+		h.all = append([]*transfer(nil), h.all[len(h.all)-transfersKept:]...)
 	}
 	return t
 }
 
 // Reports describes the transfers, the newest last.
-func (b *History) Reports() []wire.TransferReport {
-	b.mu.Lock()
-	defer b.mu.Unlock()
-	out := make([]wire.TransferReport, len(b.all))
-	for i, t := range b.all {
+func (h *History) Reports() []wire.TransferReport {
+	h.mu.Lock()
+	defer h.mu.Unlock()
+	out := make([]wire.TransferReport, len(h.all))
+	for i, t := range h.all {
 		if t.report.State == transferRunning {
 			t.measure()
 		}
@@ -74,7 +74,7 @@ func (b *History) Reports() []wire.TransferReport {
 	return out
 }
 
-// measure brings the report up to now.
+// measure updates the report's duration and rates.
 func (t *transfer) measure() {
 	r := &t.report
 	r.Carried = t.conn.carried.Load()
@@ -87,18 +87,18 @@ func (t *transfer) measure() {
 	}
 }
 
-// sized is told what a delta is made of.
+// sized records the size of the delta.
 func (t *transfer) sized(d snapshot.DeltaReport) {
 	t.change(func(r *wire.TransferReport) { r.Total, r.Known = d.Bytes, d.Known })
 	t.history.logger.Info("sending a checkpoint", "peer", t.report.Peer, "index", t.report.Index, "bytes", d.Bytes, "pages", d.Pages, "known", d.Known)
 }
 
-// moved is told that n more bytes of the delta are on their way.
+// moved records that n more bytes were sent.
 func (t *transfer) moved(n int) { t.change(func(r *wire.TransferReport) { r.Bytes += uint64(n) }) }
 
 func (t *transfer) movedPages(n uint64) { t.change(func(r *wire.TransferReport) { r.Pages = n }) }
 
-// received is told how far a follower is.
+// received records the receiver's progress.
 func (t *transfer) received(p snapshot.Progress) {
 	t.change(func(r *wire.TransferReport) { r.Bytes, r.Total, r.Pages = p.Bytes, p.Total, p.Pages })
 }
@@ -106,20 +106,20 @@ func (t *transfer) received(p snapshot.Progress) {
 func (t *transfer) change(f func(*wire.TransferReport)) {
 	t.history.mu.Lock()
 	f(&t.report)
-	tell := time.Since(t.logged) >= transferEvery
-	if tell {
+	due := time.Since(t.logged) >= transferEvery
+	if due {
 		t.logged = time.Now()
 		t.measure()
 	}
 	r := t.report
 	t.history.mu.Unlock()
-	if tell {
+	if due {
 		t.history.logger.Info(r.Direction+" a checkpoint", "peer", r.Peer, "index", r.Index, "bytes", r.Bytes, "total", r.Total,
 			"rate", uint64(r.Rate), "remaining", time.Duration(r.Remaining*float64(time.Second)).Round(time.Second))
 	}
 }
 
-// end is told what became of it.
+// end records the result.
 func (t *transfer) end(err error) {
 	t.history.mu.Lock()
 	t.measure()

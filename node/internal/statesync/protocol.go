@@ -16,24 +16,16 @@ import (
 	"github.com/lockstep-raft/lockstep/node/link"
 )
 
-// A connection of purpose 2 moves one checkpoint. Messages on it, integers little-endian:
+// A checkpoint connection (purpose 2 in package link) carries one transfer. Integers are little-endian. A message is a kind (1 byte), the length of the body (4 bytes), and the body:
 //
-//	size  field    meaning
-//	1     kind     below
-//	4     length   of the body
-//	n     body
+//	kind       from      body
+//	1 offer    leader    protocol version (1), term (8), checkpoint index (8) and term (8), limit for "have" (8)
+//	2 have     follower  a snapshot.Have
+//	3 chunk    leader    method (1), uncompressed length (4), the next piece of a delta (snapshot/delta.go)
+//	4 alive    follower  empty; keeps the leader waiting
+//	5 answer   follower  term (8), success (1), error text
 //
-//	kind          from      body
-//	1  offer      leader    version of this protocol (1), term (8), the checkpoint's index (8) and term (8), the most bytes that
-//	                        may be said in kind 2 (8)
-//	2  have       follower  what it has (snapshot.Have)
-//	3  chunk      leader    method (1), length of the contents (4), contents: the next piece of a delta (snapshot/delta.go)
-//	4  alive      follower  nothing; so that the leader goes on waiting
-//	5  answer     follower  term (8), success (1), an error's text
-//
-// The leader offers, the follower says what it has, the leader sends chunks, and the follower answers what Raft's
-// InstallSnapshot would be answered. It may answer at any time, and nothing more comes then. A chunk's method is 0 for plain
-// contents and 1 for an S2 block.
+// The answer is the response to Raft's InstallSnapshot. The follower may send it at any time, which ends the transfer. A chunk's method is 0 for plain contents and 1 for an S2 block.
 const (
 	syncVersion = 1
 
@@ -48,19 +40,18 @@ const (
 	answerHeadBytes    = 9
 	maxSyncAnswerBytes = 4 << 10
 
-	maxDrainBytes = 16 << 20 // more than an honest leader has under way
+	maxDrainBytes = 16 << 20 // more than a correct leader has in flight
 
-	chunkBytes     = 256 << 10 // of contents, at most
+	chunkBytes     = 256 << 10 // maximum uncompressed size
 	chunkHeadBytes = 5
 	methodPlain    = 0
 	methodS2       = 1
 )
 
-// errSyncProtocol marks what is no message of this protocol.
+// errSyncProtocol marks a protocol violation.
 var errSyncProtocol = errors.New("not the protocol in which checkpoints are sent")
 
-// syncConn is a connection of purpose 2. Every exchange with the other side must move within the timeout, however long the
-// whole takes.
+// syncConn is a checkpoint connection. The timeout applies to each read and write, not to the whole transfer.
 type syncConn struct {
 	net.Conn
 	timeout time.Duration
@@ -134,7 +125,7 @@ func (c *syncConn) receive(most int64, space []byte) (kind byte, body []byte, er
 	return head[0], body, nil
 }
 
-// offer is how a leader begins.
+// offer is the leader's first message.
 type offer struct {
 	term        uint64 // of the leader
 	index       uint64 // of the checkpoint's last entry
@@ -161,7 +152,7 @@ func deCodeOffer(kind byte, b []byte) (offer, error) {
 	return offer{term: le.Uint64(b[1:]), index: le.Uint64(b[9:]), entryTerm: le.Uint64(b[17:]), maxHaveSize: int64(min(le.Uint64(b[25:]), math.MaxInt64))}, nil
 }
 
-// syncAnswer is what a follower says in the end.
+// syncAnswer is the follower's last message.
 type syncAnswer struct {
 	term    uint64
 	success bool
@@ -190,7 +181,7 @@ type chunkWriter struct {
 	conn   *syncConn
 	buf    []byte
 	packed []byte
-	// wrote is told how much of the stream is out.
+	// wrote is called with the uncompressed size of each chunk sent.
 	wrote func(n int)
 }
 
@@ -213,7 +204,7 @@ func (w *chunkWriter) Write(p []byte) (written int, err error) {
 	return written, nil
 }
 
-// flush sends what has not filled a chunk.
+// flush sends the buffered bytes as a chunk.
 func (w *chunkWriter) flush() error {
 	if len(w.buf) == 0 {
 		return nil
@@ -231,10 +222,10 @@ func (w *chunkWriter) flush() error {
 	return nil
 }
 
-// chunkReader puts the chunks together again. A chunk never becomes more than chunkBytes.
+// chunkReader reassembles the stream. No chunk may expand beyond chunkBytes.
 type chunkReader struct {
 	conn *syncConn
-	// check is asked before each chunk whether to go on.
+	// check is called before each chunk. An error aborts the transfer.
 	check  func() error
 	left   []byte
 	packed []byte

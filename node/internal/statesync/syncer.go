@@ -16,15 +16,14 @@ import (
 	"github.com/lockstep-raft/lockstep/snapshot"
 )
 
-// Syncer moves checkpoints between replicas in place of raft's transport. Raft sees an InstallSnapshot as ever: on the leader
-// it takes as long as the transfer, on the follower it comes when everything has come and was verified.
+// Syncer sends and receives checkpoints. Raft sees an ordinary InstallSnapshot: on the leader it lasts as long as the transfer, and on the follower it arrives once the checkpoint is complete and verified.
 type Syncer struct {
 	logger      *slog.Logger
 	network     Network
 	timeout     time.Duration
 	checkpoints Store
 	transfers   *History
-	raft        Installer // what is received is for it
+	raft        Installer // set by Serve
 
 	active sync.WaitGroup // calls of send and receive
 
@@ -35,7 +34,7 @@ type Syncer struct {
 	current *receiving
 }
 
-// Installer is raft behind its guards (raftguard.Guards).
+// Installer passes received checkpoints to Raft. *raftguard.Guards implements it.
 type Installer interface {
 	Term() uint64
 	Decide(term, index uint64) (decided bool, answer *raft.InstallSnapshotResponse, err error)
@@ -58,7 +57,7 @@ func New(network Network, checkpoints Store, t *History, timeout time.Duration) 
 	return &Syncer{logger: t.logger, network: network, timeout: timeout, checkpoints: checkpoints, transfers: t, conns: map[net.Conn]struct{}{}}
 }
 
-// Serve begins to receive what leaders send.
+// Serve starts to accept checkpoints, and installs them through r.
 func (s *Syncer) Serve(r Installer) {
 	s.raft = r
 	s.network.TakeSync(s.receive)
@@ -78,15 +77,14 @@ func (n *syncedNetwork) InstallSnapshot(_ raft.ServerID, to raft.ServerAddress, 
 	return n.sync.Send(to, req, resp, data)
 }
 
-// receiving is the one transfer to this replica.
+// receiving is the current incoming transfer.
 type receiving struct {
 	term uint64
 	conn *syncConn
 	done chan struct{}
 }
 
-// preempt ends the transfer in favour of another one. What has arrived already may be taken first: its sender has given up, or is
-// about to.
+// preempt ends the transfer in favor of another. It first lets the transfer consume data that is still arriving, for at most the timeout.
 func (r *receiving) preempt() {
 	step := r.conn.timeout / 20
 	tick := time.NewTicker(step)
@@ -100,11 +98,11 @@ func (r *receiving) preempt() {
 			last, now = now, r.conn.carried.Load()
 		}
 	}
-	_ = r.conn.Close() // a connection that is already broken is as good as closed
+	_ = r.conn.Close() // it may already be broken
 	<-r.done
 }
 
-// enter makes a connection end with cut; false means that it is too late.
+// enter registers a connection for Abort. It returns false if Abort was already called.
 func (s *Syncer) enter(conn net.Conn) bool {
 	s.mu.Lock()
 	defer s.mu.Unlock()
@@ -123,17 +121,17 @@ func (s *Syncer) leave(conn net.Conn) {
 	s.active.Done()
 }
 
-// Abort breaks all transfers and lets no new ones begin. It waits for nobody.
+// Abort breaks all transfers and refuses new ones. It does not wait.
 func (s *Syncer) Abort() {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	s.closed = true
 	for conn := range s.conns {
-		_ = conn.Close() // a connection that is already broken is as good as closed
+		_ = conn.Close() // it may already be broken
 	}
 }
 
-// Close is cut, and waits for the transfers' end.
+// Close calls Abort and waits for the transfers to end.
 func (s *Syncer) Close() {
 	s.Abort()
 	s.active.Wait()
@@ -166,7 +164,7 @@ func (s *Syncer) Send(to raft.ServerAddress, req *raft.InstallSnapshotRequest, r
 	return nil
 }
 
-// sendOn is send on an open connection.
+// sendOn runs the sender's side of the protocol.
 func (s *Syncer) sendOn(conn *syncConn, to string, req *raft.InstallSnapshotRequest, reader *snapshot.Reader) (syncAnswer, error) {
 	o := offer{term: req.Term, index: req.LastLogIndex, entryTerm: req.LastLogTerm, maxHaveSize: reader.MaxHave()}
 	if err := conn.send(kindOffer, o.encode()); err != nil {
@@ -192,7 +190,7 @@ func (s *Syncer) sendOn(conn *syncConn, to string, req *raft.InstallSnapshotRequ
 	return answer, err
 }
 
-// sendDelta sends what is missing. The follower may answer at any time.
+// sendDelta sends the missing pages. The follower may answer at any time.
 func (s *Syncer) sendDelta(conn *syncConn, have *snapshot.Have, reader *snapshot.Reader, t *transfer) (answer syncAnswer, err error) {
 	answered := make(chan error, 1)
 	go func() {
@@ -204,7 +202,7 @@ func (s *Syncer) sendDelta(conn *syncConn, have *snapshot.Have, reader *snapshot
 			answer, err = decodeSyncAnswer(body)
 		}
 		answered <- err
-		_ = conn.Close() // whatever is still being sent is not wanted
+		_ = conn.Close() // interrupts the sender
 	}()
 	w := &chunkWriter{conn: conn, wrote: t.moved}
 	report, err := reader.WriteDelta(w, have, t.sized)
@@ -239,7 +237,7 @@ func (s *Syncer) receive(from string, stream net.Conn) {
 	}
 	if err != nil {
 		s.logger.Warn("refused a checkpoint", "peer", from, "err", err)
-		_ = conn.send(kindAnswer, syncAnswer{err: err.Error()}.encode()) // one of another version may understand it
+		_ = conn.send(kindAnswer, syncAnswer{err: err.Error()}.encode()) // best effort, for a peer of another version
 		return
 	}
 	quiet := conn.keepAlive()
@@ -271,7 +269,7 @@ func (s *Syncer) take(from string, conn *syncConn, o offer) (answer syncAnswer, 
 	return answerOf(response), ok
 }
 
-// answerOf is raft's answer as the leader is told it.
+// answerOf converts Raft's response to a protocol message.
 func answerOf(r raft.RPCResponse) syncAnswer {
 	var a syncAnswer
 	if response, ok := r.Response.(*raft.InstallSnapshotResponse); ok && response != nil {
@@ -283,8 +281,7 @@ func answerOf(r raft.RPCResponse) syncAnswer {
 	return a
 }
 
-// acquire makes a transfer the only one to this replica. One under way is cut unless it is of a newer leader: what it has received
-// is kept, and this one goes on from there.
+// acquire makes conn the only incoming transfer. It preempts the current one unless that has a newer term. Pages already received are reused.
 func (s *Syncer) acquire(conn *syncConn, term uint64) (done func(), err error) {
 	mine := &receiving{term: term, conn: conn, done: make(chan struct{})}
 	s.mu.Lock()
@@ -307,7 +304,7 @@ func (s *Syncer) acquire(conn *syncConn, term uint64) (done func(), err error) {
 	}, nil
 }
 
-// assemble receives what is missing, and hands raft a ticket for the whole.
+// assemble receives the missing pages, and passes Raft a ticket for the complete checkpoint.
 func (s *Syncer) assemble(from string, conn *syncConn, o offer, incoming *snapshot.Transfer) (raft.RPCResponse, bool) {
 	have, err := incoming.Have(o.maxHaveSize)
 	if err == nil {
@@ -340,7 +337,7 @@ func (s *Syncer) assemble(from string, conn *syncConn, o offer, incoming *snapsh
 	return response, ok
 }
 
-// stillWanted ends a transfer whose leader is one no more.
+// stillWanted returns an error if the sender's term is outdated.
 func (s *Syncer) stillWanted(term uint64) error {
 	if now := s.raft.Term(); now > term {
 		return fmt.Errorf("the leader of term %d is followed by that of term %d", term, now)
@@ -348,8 +345,7 @@ func (s *Syncer) stillWanted(term uint64) error {
 	return nil
 }
 
-// installRequest is what the leader's raft has asked for, told from the checkpoint itself: nothing that a peer has encoded for
-// raft is decoded.
+// installRequest rebuilds the leader's request from the manifest, so that Raft decodes no bytes that a peer encoded.
 func installRequest(from string, term uint64, m *snapshot.Manifest, size int64) *raft.InstallSnapshotRequest {
 	return &raft.InstallSnapshotRequest{
 		RPCHeader:       raft.RPCHeader{ProtocolVersion: raft.ProtocolVersionMax, ID: []byte(from), Addr: []byte(from)},
@@ -358,7 +354,7 @@ func installRequest(from string, term uint64, m *snapshot.Manifest, size int64) 
 	}
 }
 
-// asError is the answer as an error, nil for success.
+// asError returns nil for success, and the reason otherwise.
 func (a syncAnswer) asError() error {
 	switch {
 	case a.success:
@@ -369,7 +365,7 @@ func (a syncAnswer) asError() error {
 	return fmt.Errorf("refused in term %d", a.term)
 }
 
-// await reads the next message that says more than that the other side is alive.
+// await returns the next message that is not a keep-alive.
 func (c *syncConn) await(most int64) (kind byte, body []byte, err error) {
 	for {
 		if kind, body, err = c.receive(most, nil); err != nil || kind != kindAlive {
@@ -378,7 +374,7 @@ func (c *syncConn) await(most int64) (kind byte, body []byte, err error) {
 	}
 }
 
-// keepAlive lets the other side wait until quiet is called.
+// keepAlive sends keep-alives until quiet is called.
 func (c *syncConn) keepAlive() (quiet func()) {
 	stop, ended := make(chan struct{}), make(chan struct{})
 	go func() {
@@ -388,7 +384,7 @@ func (c *syncConn) keepAlive() (quiet func()) {
 		for {
 			select {
 			case <-tick.C:
-				_ = c.send(kindAlive) // who reads will notice
+				_ = c.send(kindAlive) // the reader detects a broken connection
 			case <-stop:
 				return
 			}
@@ -400,7 +396,7 @@ func (c *syncConn) keepAlive() (quiet func()) {
 	}
 }
 
-// drain takes what was on its way when the answer was sent, so that the answer is not lost with the connection.
+// drain discards data that is still in flight, so that closing the connection does not lose the answer.
 func (c *syncConn) drain() {
 	_ = c.SetReadDeadline(time.Now().Add(c.timeout))
 	_, _ = io.CopyN(io.Discard, c.Conn, maxDrainBytes) // until the leader closes, at most the timeout

@@ -12,12 +12,12 @@ import (
 	"github.com/lockstep-raft/lockstep/node/link"
 )
 
-// Transport is raft's network transport, and beside it what carries checkpoints, as a SyncNetwork.
+// Transport implements node.SyncNetwork and node.Greeter over TCP.
 type Transport struct {
 	*raft.NetworkTransport
 	layer *link.Layer
 
-	// known is there once introduced is closed.
+	// known is set before introduced is closed.
 	known            *link.Acquaintances
 	introduced, gone chan struct{}
 	once             sync.Once // closes gone
@@ -33,7 +33,7 @@ func New(cfg link.Config, logger *slog.Logger, listener net.Listener) *Transport
 	return n
 }
 
-// acquaintances waits for Introduce; nil says that the network is closed.
+// acquaintances waits for Introduce. It returns nil if the transport is closed first.
 func (n *Transport) acquaintances() *link.Acquaintances {
 	select {
 	case <-n.introduced:
@@ -43,29 +43,29 @@ func (n *Transport) acquaintances() *link.Acquaintances {
 	}
 }
 
-// Introduce implements Greeter.
+// Introduce implements node.Greeter.
 func (n *Transport) Introduce(known *link.Acquaintances) {
 	n.known = known
 	close(n.introduced)
 }
 
-// Ask implements Greeter.
+// Ask implements node.Greeter.
 func (n *Transport) Ask(to raft.ServerAddress, timeout time.Duration) (*link.Hello, error) {
 	return n.layer.Ask(to, timeout)
 }
 
-// Swap implements swapper.
+// Swap sends a note to a peer and returns the peer's note.
 func (n *Transport) Swap(to raft.ServerAddress, text []byte, timeout time.Duration) (link.Note, error) {
 	return n.layer.Swap(to, text, timeout)
 }
 
-// TakeNotes implements swapper.
+// TakeNotes sets the handler for incoming notes.
 func (n *Transport) TakeNotes(answer func(link.Note) []byte) { n.layer.TakeNotes(answer) }
 
-// HangUp implements swapper.
+// HangUp closes the connections to a peer.
 func (n *Transport) HangUp(to raft.ServerAddress) { n.layer.HangUp(to) }
 
-// Renew implements Greeter.
+// Renew implements node.Greeter.
 func (n *Transport) Renew() { n.layer.Renew() }
 
 // Close implements raft.WithClose.
@@ -74,12 +74,12 @@ func (n *Transport) Close() error {
 	return n.NetworkTransport.Close()
 }
 
-// OpenSync implements SyncNetwork.
+// OpenSync implements node.SyncNetwork.
 func (n *Transport) OpenSync(to raft.ServerAddress) (net.Conn, error) {
 	return n.layer.DialCheckpoint(to)
 }
 
-// TakeSync implements SyncNetwork.
+// TakeSync implements node.SyncNetwork.
 func (n *Transport) TakeSync(take func(from string, conn net.Conn)) { n.layer.TakeCheckpoints(take) }
 
 // raftConnections is the number of idle connections kept for each peer.

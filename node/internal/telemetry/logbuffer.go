@@ -13,7 +13,7 @@ import (
 	"github.com/lockstep-raft/lockstep/node/internal/wire"
 )
 
-// Bounds of what a node keeps of its log in memory, for cluster logs.
+// Limits of the log buffer, which `cluster logs` reads.
 const (
 	maxLogLines = 10_000
 	maxLogBytes = 4 << 20
@@ -21,7 +21,7 @@ const (
 	MaxLogWait  = 20 * time.Second
 )
 
-// LogBuffer keeps the newest lines.
+// LogBuffer holds a node's most recent log lines.
 type LogBuffer struct {
 	// mu guards the fields below.
 	mu    sync.Mutex
@@ -32,9 +32,10 @@ type LogBuffer struct {
 	changed chan struct{}
 }
 
+// NewLogBuffer returns an empty buffer.
 func NewLogBuffer() *LogBuffer { return &LogBuffer{changed: make(chan struct{})} }
 
-// Add keeps a line. What canisters print may be long, and come often.
+// Add appends a line, truncating its text and evicting old lines as needed.
 func (b *LogBuffer) Add(l wire.LogLine) {
 	l.Text = systemapi.CleanText(l.Text, maxLogText)
 	b.mu.Lock()
@@ -54,13 +55,13 @@ func (b *LogBuffer) Add(l wire.LogLine) {
 	b.changed = make(chan struct{})
 }
 
-// From gives the lines from a number on, and what is closed when there are more.
+// From returns the lines starting at number, and a channel that is closed when another is added.
 func (b *LogBuffer) From(number uint64) (report wire.LogReport, changed <-chan struct{}) {
 	b.mu.Lock()
 	defer b.mu.Unlock()
 	report.Next, report.Lines = b.last+1, []wire.LogLine{}
 	first := b.last + 1 - uint64(len(b.lines))
-	if number > b.last+1 { // of an earlier process
+	if number > b.last+1 { // the number is from before a restart
 		number = first
 	}
 	if number < first {
@@ -69,7 +70,7 @@ func (b *LogBuffer) From(number uint64) (report wire.LogReport, changed <-chan s
 	return wire.LogReport{Next: report.Next, Lost: report.Lost, Lines: append(report.Lines, b.lines[number-first:]...)}, b.changed
 }
 
-// teeHandler is a logger's handler that keeps what is worth it in a logbook, too.
+// teeHandler also copies records of level Info and above to a LogBuffer.
 type teeHandler struct {
 	slog.Handler
 	buffer *LogBuffer
@@ -78,12 +79,13 @@ type teeHandler struct {
 	write slog.Handler
 }
 
-// attributes is what a text handler writes, one record after the other.
+// attributes is the scratch buffer for formatting a record's attributes.
 type attributes struct {
 	mu sync.Mutex
 	bytes.Buffer
 }
 
+// Tee returns a logger that writes to both the given logger and b.
 func (b *LogBuffer) Tee(to *slog.Logger) *slog.Logger {
 	text := &attributes{}
 	known := func(groups []string, a slog.Attr) slog.Attr {

@@ -9,7 +9,7 @@ import (
 	"github.com/lockstep-raft/lockstep/node/internal/wire"
 )
 
-// Metrics are what a node counts, in a registry of its own. Their names are part of the interface.
+// Metrics holds a node's metrics in a registry of its own.
 type Metrics struct {
 	Registry *prometheus.Registry
 
@@ -30,14 +30,15 @@ type Metrics struct {
 	state             *prometheus.GaugeVec
 	Transferred       *prometheus.CounterVec
 
-	// These are the counters above of the same meaning, as numbers for the status.
+	// These mirror counters above, for the status report.
 	MessagesRun                                                 atomic.Uint64
 	CheckpointsTaken, CheckpointsNotTaken, CheckpointsInstalled atomic.Uint64
 
-	// Tracer are the messages whose steps are logged.
+	// Tracer logs the steps of selected messages.
 	Tracer *Tracer
 }
 
+// NewMetrics registers the metrics of a node. Traces go to logger.
 func NewMetrics(node string, logger *slog.Logger) *Metrics {
 	m := &Metrics{Registry: prometheus.NewRegistry(), Tracer: newTracer(logger)}
 	to := prometheus.WrapRegistererWith(prometheus.Labels{"node": node}, m.Registry)
@@ -77,6 +78,7 @@ func NewMetrics(node string, logger *slog.Logger) *Metrics {
 	return m
 }
 
+// SetState updates the gauge of the node's state.
 func (m *Metrics) SetState(s wire.State) {
 	for _, known := range wire.States {
 		value := 0.0

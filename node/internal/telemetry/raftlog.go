@@ -16,14 +16,14 @@ import (
 	"github.com/lockstep-raft/lockstep/node/link"
 )
 
-// NewRaftLogger gives raft a logger whose only sink is the node's own.
+// NewRaftLogger returns a logger for Raft that writes to the node's logger.
 func NewRaftLogger(to *slog.Logger) hclog.Logger {
 	l := hclog.NewInterceptLogger(&hclog.LoggerOptions{Level: hclog.Off, Output: io.Discard})
 	l.RegisterSink(&raftSink{to: to.With("part", "raft")})
 	return l
 }
 
-// raftSink hands raft's log lines on. Raft's chatter (Info) is Debug here: its changes of role are the node's to tell.
+// raftSink forwards Raft's log lines, each at a lower level, since Raft is verbose.
 type raftSink struct{ to *slog.Logger }
 
 var raftLevels = map[hclog.Level]slog.Level{
@@ -34,7 +34,7 @@ var raftLevels = map[hclog.Level]slog.Level{
 	hclog.Error: slog.LevelWarn,
 }
 
-// raftKeys are raft's names for what has a fixed key in this program's log.
+// raftKeys maps Raft's attribute keys to those of this program.
 var raftKeys = map[string]string{
 	"error": "err", "last-index": "index", "previous-index": "index", "latest-index": "index",
 	"last-term": "term",
@@ -61,14 +61,14 @@ func (s *raftSink) Accept(_ string, level hclog.Level, msg string, args ...any) 
 	s.to.LogAttrs(ctx, to, msg, attrs...)
 }
 
-// closedByUs recognises the end of connections that the node itself has closed, or refuses and has told why.
+// closedByUs reports whether arg is the error of a connection that this node closed, or of a refused handshake, which is logged elsewhere.
 func closedByUs(arg any) bool {
 	err, ok := arg.(error)
 	var refused *link.RefusedError
 	return ok && (errors.Is(err, net.ErrClosed) || errors.Is(err, raft.ErrTransportShutdown) || errors.As(err, &refused))
 }
 
-// plain resolves hclog's lazily formatted values, and calls replicas by their names.
+// plain resolves hclog's lazily formatted values, and replaces server addresses with IDs.
 func plain(v any) any {
 	switch peer := v.(type) {
 	case raft.Server:

@@ -14,8 +14,7 @@ import (
 	"github.com/lockstep-raft/lockstep/node/internal/wire"
 )
 
-// A message's ID is its session and sequence number, which every round carries anyway. Replicas are asked to follow an ID before the
-// message is sent (trace_route.go). Each then logs what it does with the message. While no ID is followed, each step costs an atomic load.
+// Limits of a Tracer.
 
 const (
 	maxTraces = 256
@@ -24,6 +23,7 @@ const (
 	traceLinger = 10 * time.Second
 )
 
+// MessageID identifies a message by its session and sequence number.
 type MessageID struct {
 	Session  fsm.SessionID
 	Sequence uint64
@@ -31,7 +31,7 @@ type MessageID struct {
 
 func (id MessageID) String() string { return fmt.Sprintf("%d.%d", id.Session, id.Sequence) }
 
-// Tracer are the messages that a node follows.
+// Tracer logs each step of selected messages. A message must be selected with Follow before it is sent. While none is, each step costs one atomic load.
 type Tracer struct {
 	logger *slog.Logger
 	active atomic.Bool // followed is not empty
@@ -51,6 +51,7 @@ func newTracer(logger *slog.Logger) *Tracer {
 	return &Tracer{logger: logger, followed: map[MessageID]*followed{}}
 }
 
+// Follow selects a message for tracing, for a limited time.
 func (t *Tracer) Follow(id MessageID) error {
 	t.mu.Lock()
 	defer t.mu.Unlock()
@@ -85,14 +86,14 @@ func (t *Tracer) log(id MessageID, step string, args ...any) {
 	t.logger.Info(fmt.Sprintf("trace %s %s", id, step), args...)
 }
 
-// Received is told a message that came to the client port, and who sent it.
+// Received logs that a message arrived at the client port.
 func (t *Tracer) Received(m *fsm.Message, from string) {
 	if id := (MessageID{m.Session, m.Sequence}); t.follows(id) {
 		t.log(id, "received", "from", from, "kind", m.Kind, "canister", m.Canister, "method", m.Method, "bytes", len(m.Arg))
 	}
 }
 
-// Answered is told how the leader has ended a request for a message.
+// Answered logs the leader's response to a message.
 func (t *Tracer) Answered(id MessageID, round fsm.RoundNumber, err error) {
 	switch {
 	case !t.follows(id):
@@ -121,7 +122,7 @@ func (t *Tracer) each(entry *raft.Log, found func(id MessageID, place int)) {
 	}
 }
 
-// Applied is told every round with this replica's own results.
+// Applied logs this replica's results for the traced messages of a round.
 func (t *Tracer) Applied(entry *raft.Log, round *fsm.RoundResult) {
 	if !t.active.Load() {
 		return
@@ -144,7 +145,7 @@ func (t *Tracer) Applied(entry *raft.Log, round *fsm.RoundResult) {
 	}
 }
 
-// resultLocked logs a result. Of a reply it logs the hash, since logs travel further than the state.
+// resultLocked logs a result. It logs only the hash of the reply, since logs are less protected than the state.
 func (t *Tracer) resultLocked(id MessageID, step string, round *fsm.RoundResult, r *fsm.Result) {
 	t.log(id, step, "round", uint64(round.Round), "status", r.Status, "fuel", r.Fuel,
 		"reply", fmt.Sprintf("%.4x", sha256.Sum256(r.Reply)), "root", fmt.Sprintf("%.6x", round.Root[:]))
@@ -154,7 +155,7 @@ func (t *Tracer) resultLocked(id MessageID, step string, round *fsm.RoundResult,
 	}
 }
 
-// tracedLog tells of followed messages that reach the log.
+// tracedLog logs when traced messages are stored.
 type tracedLog struct {
 	raft.LogStore
 	traces *Tracer

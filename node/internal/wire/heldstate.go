@@ -17,7 +17,7 @@ type StateReport struct {
 	NextSession  uint64     `json:"next_session"`
 	NextCanister uint64     `json:"next_canister"`
 	Limits       fsm.Limits `json:"limits"`
-	// Rules are the number of the rule set, Identity tells the cluster from others. See fsm.Charter.
+	// Rules is the number of the rule set, and Identity the cluster identity. See fsm.Charter.
 	Rules    fsm.Rules           `json:"rules"`
 	Identity fsm.ClusterIdentity `json:"identity"`
 	// Sessions are the parts of the session table that are not empty, Canisters all canisters, both ascending.
@@ -25,7 +25,7 @@ type StateReport struct {
 	Canisters []PartReport `json:"canisters"`
 }
 
-// PartReport is a part of a state: one of 4096 of the session table, or a canister.
+// PartReport identifies a canister, or one of the 4096 shards of the session table.
 type PartReport struct {
 	Number uint64 `json:"number"`
 	Name   string `json:"name,omitempty"`
@@ -37,7 +37,7 @@ type PartReport struct {
 type ReadRequest struct {
 	Canisters []uint64 `json:"canisters,omitempty"`
 	Sessions  []uint64 `json:"sessions,omitempty"`
-	// Memory is the name of a memory, as checkpoints have it; Nodes and Pages are of it.
+	// Memory names the memory that Nodes and Pages refer to, as in checkpoints.
 	Memory string    `json:"memory,omitempty"`
 	Nodes  []NodeRef `json:"nodes,omitempty"`
 	Pages  []uint64  `json:"pages,omitempty"`
@@ -49,7 +49,7 @@ type NodeRef struct {
 	Depth uint8  `json:"depth"`
 }
 
-// ReadReply answers a ReadRequest, in its order. A canister that is not there is absent; a page that is all zero is empty.
+// ReadReply holds the requested parts in order. Unknown canisters are omitted, and zero pages are empty.
 type ReadReply struct {
 	Canisters []CanisterState       `json:"canisters,omitempty"`
 	Sessions  []fsm.SessionContents `json:"sessions,omitempty"`
@@ -64,7 +64,7 @@ type CanisterState struct {
 	Memories []MemoryReport `json:"memories"`
 }
 
-// MemoryReport is a memory: its size, the pages in it that are not zero, and the root over those.
+// MemoryReport holds a memory's size, its number of non-zero pages, and their root.
 type MemoryReport struct {
 	Name  string `json:"name"`
 	Size  uint64 `json:"size_pages"`
@@ -72,7 +72,7 @@ type MemoryReport struct {
 	Root  string `json:"root"`
 }
 
-// TrieNode is a pagetrie.View; Hashes are 32 bytes each, one behind the other.
+// TrieNode is the JSON form of a pagetrie.View. Hashes concatenates hashes of 32 bytes.
 type TrieNode struct {
 	Kind   pagetrie.Kind `json:"kind"`
 	Base   uint64        `json:"base"`

@@ -11,7 +11,7 @@ import (
 	"github.com/lockstep-raft/lockstep/node/link"
 )
 
-// Peer is one replica of the cluster as all replicas know it.
+// Peer holds the ID and the addresses of a replica.
 type Peer struct {
 	// ID names the replica: 1 to link.MaxIDBytes of a-z, A-Z, 0-9, '-', '_' and '.'. It is also its Raft server address.
 	ID string
@@ -27,7 +27,7 @@ type MemberChange struct {
 	Action string `json:"action"`
 	// ID names the member; with replace the new one.
 	ID string `json:"id"`
-	// Raft and HTTP are where the others reach it from now on, for add, replace and move. Empty leaves a member where it is.
+	// Raft and HTTP are the member's new addresses, for add, replace and move. If empty, it keeps its addresses.
 	Raft string `json:"raft,omitempty"`
 	HTTP string `json:"http,omitempty"`
 	// Old is the member that is replaced; empty means ID itself, which gets a new disk.
@@ -39,7 +39,7 @@ type MembersReport struct {
 	Cluster string         `json:"cluster"`
 	Leader  string         `json:"leader"`
 	Members []MemberReport `json:"members"`
-	// Waits says what the change that is under way waits for.
+	// Waits is the reason why the current change is blocked.
 	Waits string `json:"waits,omitempty"`
 }
 
@@ -88,7 +88,7 @@ func ValidateChange(c MemberChange) error {
 
 var plainHost = regexp.MustCompile(`^[\w.-]+$`)
 
-// validateReachable refuses what another machine cannot dial.
+// validateReachable checks that another host could dial address.
 func validateReachable(address string) error {
 	if len(address) > maxAddressBytes {
 		return fmt.Errorf("an address has %d bytes, at most %d are possible", len(address), maxAddressBytes)
@@ -103,7 +103,7 @@ func validateReachable(address string) error {
 	return nil
 }
 
-// ValidateAddress refuses what is no host:port, and ports below the least or above the highest one.
+// ValidateAddress checks that address is host:port, with a port from least to 65535.
 func ValidateAddress(address string, least int) error {
 	_, port, err := net.SplitHostPort(address)
 	if err != nil {

@@ -2,7 +2,7 @@ package wire
 
 import "fmt"
 
-// State is what a node is doing.
+// State is the lifecycle state of a node.
 type State uint8
 
 // The states of a node. Only a running one takes calls and queries; all of them answer /v1/status.
@@ -11,22 +11,22 @@ const (
 	StateStarting State = 1
 	// StateRunning: the replica runs.
 	StateRunning State = 2
-	// StateRepairing: the replica restarts, to cut a log that contradicts a checkpoint from the leader, to leave behind what is damaged, or to end
-	// a transfer of leadership that does not end.
+	// StateRepairing: the replica is restarting, to truncate a log that contradicts the leader's checkpoint, to quarantine corrupt data, or to end a stuck leadership transfer.
 	StateRepairing State = 3
 	// StateDiverged: the replica's state was not the one that a leader attested; the evidence is kept.
 	StateDiverged State = 4
-	// StateFailed: the disk or another part of the world failed.
+	// StateFailed: the disk or the host failed.
 	StateFailed State = 5
 	// StateStopped: Stop was called.
 	StateStopped State = 6
-	// StateRemoved: the replica is no member any more. It runs again when it is added again.
+	// StateRemoved: the replica is no longer a member. It resumes if it is added again.
 	StateRemoved State = 7
 )
 
+// States lists all states.
 var States = [...]State{StateStarting, StateRunning, StateRepairing, StateDiverged, StateFailed, StateStopped, StateRemoved}
 
-// String is the word in the client protocol.
+// String returns the state's name in the HTTP API.
 func (s State) String() string {
 	names := [...]string{StateStarting: "starting", StateRunning: "running", StateRepairing: "repairing",
 		StateDiverged: "diverged", StateFailed: "failed", StateStopped: "stopped", StateRemoved: "removed"}
@@ -36,10 +36,10 @@ func (s State) String() string {
 	return fmt.Sprintf("state(%d)", uint8(s))
 }
 
-// MarshalText makes the state a word in JSON.
+// MarshalText implements encoding.TextMarshaler.
 func (s State) MarshalText() ([]byte, error) { return []byte(s.String()), nil }
 
-// UnmarshalText reads the word that MarshalText writes.
+// UnmarshalText implements encoding.TextUnmarshaler.
 func (s *State) UnmarshalText(text []byte) error {
 	for _, known := range States {
 		if known.String() == string(text) {

@@ -8,7 +8,7 @@ import (
 	"github.com/hashicorp/raft"
 )
 
-// Outcome says what a failed request has done. A request that did not fail has a result instead.
+// Outcome says whether a failed request may have taken effect.
 type Outcome uint8
 
 const (
@@ -18,7 +18,7 @@ const (
 	OutcomeUnknown Outcome = 2
 )
 
-// String is the word in the client protocol.
+// String returns the outcome's name in the HTTP API.
 func (o Outcome) String() string {
 	switch o {
 	case OutcomeRefused:
@@ -29,10 +29,10 @@ func (o Outcome) String() string {
 	return fmt.Sprintf("outcome(%d)", uint8(o))
 }
 
-// MarshalText makes the outcome a word in JSON.
+// MarshalText implements encoding.TextMarshaler.
 func (o Outcome) MarshalText() ([]byte, error) { return []byte(o.String()), nil }
 
-// UnmarshalText reads the word that MarshalText writes.
+// UnmarshalText implements encoding.TextUnmarshaler.
 func (o *Outcome) UnmarshalText(text []byte) error {
 	for _, known := range [...]Outcome{OutcomeRefused, OutcomeUnknown} {
 		if known.String() == string(text) {
@@ -43,7 +43,7 @@ func (o *Outcome) UnmarshalText(text []byte) error {
 	return fmt.Errorf("unknown outcome %q", text)
 }
 
-// OutcomeError is a failed request inside the node: its outcome with the reason.
+// OutcomeError attaches an outcome to an error.
 type OutcomeError struct {
 	Outcome Outcome
 	Err     error
@@ -53,11 +53,13 @@ func (e *OutcomeError) Error() string { return e.Err.Error() }
 
 func (e *OutcomeError) Unwrap() error { return e.Err }
 
+// Refused marks err as the failure of a request that did not take effect.
 func Refused(err error) error { return &OutcomeError{OutcomeRefused, err} }
 
+// Unknown marks err as the failure of a request that may have taken effect.
 func Unknown(err error) error { return &OutcomeError{OutcomeUnknown, err} }
 
-// OutcomeOf gives the outcome of a failed request; one that nobody classified may have happened.
+// OutcomeOf returns the outcome attached to err, or OutcomeUnknown if there is none.
 func OutcomeOf(err error) Outcome {
 	var call *OutcomeError
 	if errors.As(err, &call) {
@@ -70,7 +72,7 @@ func OutcomeOf(err error) Outcome {
 var (
 	// ErrNotLeader: only the leader takes updates and linearizable queries.
 	ErrNotLeader = errors.New("this node is not the leader")
-	// errTransferring: a leader that hands leadership on takes no round.
+	// errTransferring: a leader accepts no rounds during a leadership transfer.
 	errTransferring = fmt.Errorf("%w any more: it is handing leadership on", ErrNotLeader)
 	// ErrBusy: the queue of messages is full; wait before sending more.
 	ErrBusy = errors.New("too many messages wait on this node: send slower")
@@ -95,14 +97,15 @@ func Classify(err error) error {
 	return Unknown(err)
 }
 
-// errBadRequest marks a request that is wrong in itself: sending it again is of no use.
+// errBadRequest marks an invalid request, which no retry can fix.
 var errBadRequest = errors.New("bad request")
 
+// BadRequest returns a refusal with HTTP status 400.
 func BadRequest(format string, args ...any) error {
 	return &StatusError{http.StatusBadRequest, fmt.Errorf("%w: %w", errBadRequest, fmt.Errorf(format, args...))}
 }
 
-// StatusError marks a request body that could not be taken; code is the HTTP status.
+// StatusError is a refusal with a specific HTTP status.
 type StatusError struct {
 	Code int
 	Err  error

@@ -10,22 +10,21 @@ import (
 	"github.com/lockstep-raft/lockstep/node/internal/ctxwait"
 )
 
-// A frozen process accepts connections and answers nothing, and so does a machine behind a cut cable. Nobody can tell it from a slow one
-// by waiting for the answer to a long call. So who waits asks the same node a quick question beside it.
+// A frozen or partitioned node looks like one that is busy with a long call. To distinguish them, a waiting caller concurrently sends it a cheap request: a probe.
 
 const (
-	// QuietTime is how long an answer is waited for before the node is asked whether it answers at all.
+	// QuietTime is how long a caller waits before it probes.
 	QuietTime = 500 * time.Millisecond
-	// ProbeTime is how long it has to say so.
+	// ProbeTime is the timeout of a probe.
 	ProbeTime = time.Second
-	// MaxProbeTime bounds the longer times that a client gives when all nodes were too slow.
+	// MaxProbeTime bounds that timeout when a client raises it because all nodes were too slow.
 	MaxProbeTime = 16 * time.Second
 )
 
-// ErrSilent marks a node that takes connections and answers nothing.
+// ErrSilent marks a node that accepts connections but does not respond.
 var ErrSilent = errors.New("it takes connections and gives no answer")
 
-// Probe asks a node a quick question. The error is ErrSilent, or says why the node cannot be reached; any HTTP status is an answer.
+// Probe returns nil if the node responds with any HTTP status, ErrSilent after a timeout, or the connection error.
 func Probe(ctx context.Context, client *http.Client, addr string, within time.Duration) error {
 	ctx, cancel := context.WithTimeoutCause(ctx, within, ErrSilent)
 	defer cancel()
@@ -40,8 +39,7 @@ func Probe(ctx context.Context, client *http.Client, addr string, within time.Du
 	return err
 }
 
-// Watch ends what waits for a node's answer, by cancel, once ask finds that the node answers nothing. It begins after QuietTime, and asks
-// again and again, but only while there is doubt. stop ends the watch.
+// Watch probes with ask, starting after QuietTime and only while doubt returns true. It calls cancel when a probe fails. To end the watch, call stop and cancel ctx.
 func Watch(ctx context.Context, cancel context.CancelCauseFunc, doubt func() bool, ask func(context.Context) error) (stop func()) {
 	timer := time.AfterFunc(QuietTime, func() {
 		for pause := QuietTime / 5; ctxwait.Sleep(ctx, pause); {

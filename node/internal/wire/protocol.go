@@ -7,8 +7,7 @@ import (
 	"github.com/lockstep-raft/lockstep/pagetrie"
 )
 
-// The client protocol: paths, headers and JSON shapes. The server and the client of this package, and every curl line in the
-// documentation, speak it.
+// Headers and parameter values of the HTTP API.
 const (
 	HeaderSession   = "Lockstep-Session"
 	HeaderSequence  = "Lockstep-Sequence"
@@ -22,7 +21,7 @@ const (
 	ConsistencyLinearizable = "linearizable"
 )
 
-// Response is the body of a call that has a result, whatever the result is.
+// Response is the result of a call that reached the state machine, including rejects and traps.
 type Response struct {
 	Status fsm.Status `json:"status"`
 	// Reply is the canister's answer; ReplyText the same where it is printable text.
@@ -32,7 +31,7 @@ type Response struct {
 	// Text is the message of a reject or a trap, or the reason of a refusal by the state machine.
 	Text string `json:"text"`
 	Fuel uint64 `json:"fuel"`
-	// Round is the round in which the message was answered (of a repeated message: the first time), or whose state a query read.
+	// Round is the round that first answered the message, or whose state the query read.
 	Round uint64 `json:"round"`
 	// Index is the log index of the round that answered, Root the state root after it and Time its time in nanoseconds since
 	// 1970.
@@ -43,7 +42,7 @@ type Response struct {
 	Node string `json:"node"`
 	// Session is the number of a new session; 0 otherwise.
 	Session uint64 `json:"session,omitempty"`
-	// Warning says what is odd about a module that was installed; "" if nothing is.
+	// Warning describes a likely mistake in an installed module, or is empty.
 	Warning string `json:"warning,omitempty"`
 }
 
@@ -61,7 +60,7 @@ type InterfaceAnswer struct {
 	Candid string `json:"candid"`
 }
 
-// Answer is what a caller is told: its own result, and of which round.
+// Answer is a message's result, with the round that produced it.
 type Answer struct {
 	fsm.Result
 	// Index is the log index of the round that answered, Time and Root its time and the state's root after it.
@@ -76,7 +75,7 @@ type TraceAnswer struct {
 	Missing []string `json:"missing"`
 }
 
-// MaxAnswerBytes bounds an answer that one node or client takes from another: a reply in base64 and what is around it.
+// MaxAnswerBytes bounds a response body: a reply in base64, plus the other fields.
 const MaxAnswerBytes = 160 << 20
 
 // Limits that clients and servers share.

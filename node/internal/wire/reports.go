@@ -13,6 +13,7 @@ type RootReport struct {
 	Root  string `json:"root"`
 }
 
+// RootReports converts attestations to their JSON form.
 func RootReports(roots []fsm.Attestation) []RootReport {
 	out := make([]RootReport, len(roots))
 	for i, a := range roots {
@@ -34,14 +35,14 @@ type AuditReport struct {
 	fsm.AuditResult
 }
 
-// ClusterReport is the body of /v1/cluster: what each replica says of itself.
+// ClusterReport is the body of /v1/cluster: the status of every replica.
 type ClusterReport struct {
 	Cluster  string          `json:"cluster"`
 	Time     time.Time       `json:"time"`
 	Replicas []ReplicaReport `json:"replicas"`
 }
 
-// ReplicaReport is one replica's status, or why it gives none.
+// ReplicaReport is one replica's status, or the reason why it is unavailable.
 type ReplicaReport struct {
 	ID     string        `json:"id"`
 	HTTP   string        `json:"http"`
@@ -54,7 +55,7 @@ type LogLine struct {
 	// Number counts the lines of a node's process, from 1.
 	Number uint64    `json:"number"`
 	Time   time.Time `json:"time"`
-	// Canister is the number of the canister that has printed the text, 0 for the node itself; Name its name, if it is still there.
+	// Canister is the ID of the canister that printed the text, or 0 for the node. Name is set if the canister still exists.
 	Canister uint64 `json:"canister,omitempty"`
 	Name     string `json:"name,omitempty"`
 	Level    string `json:"level"`
@@ -66,7 +67,7 @@ type LogReport struct {
 	Node string `json:"node"`
 	// Leads is set for the leader, which has run everything that was acknowledged.
 	Leads bool `json:"leads,omitempty"`
-	// Next is the number to ask for next; Lost counts lines from the number asked for on that are not kept any more.
+	// Next is the line number for the next request. Lost counts requested lines that were already evicted.
 	Next  uint64    `json:"next"`
 	Lost  uint64    `json:"lost,omitempty"`
 	Lines []LogLine `json:"lines"`

@@ -14,19 +14,19 @@ type StatusReport struct {
 	Reason string `json:"reason,omitempty"`
 	// Divergence is set in the state diverged.
 	Divergence *DivergenceReport `json:"divergence,omitempty"`
-	// Identity tells the cluster from every other one; empty until this node knows it.
+	// Identity is the cluster identity; empty until it is settled.
 	Identity string `json:"identity,omitempty"`
-	// Rules is the number of the rule set by which the cluster's outcomes go.
+	// Rules is the number of the active rule set.
 	Rules uint64 `json:"rules,omitempty"`
-	// Founding says for what a node with a new folder waits before it is of a cluster; empty if it does not.
+	// Founding is the reason why a new node has not yet bootstrapped or joined a cluster, or empty.
 	Founding string `json:"founding,omitempty"`
-	// Mismatches are the replicas with which this one has no connection, since they do not fit together.
+	// Mismatches lists the peers whose handshake fails.
 	Mismatches []MismatchReport `json:"mismatches,omitempty"`
 	Role       string           `json:"role"`
 	Term       uint64           `json:"term"`
 	// Joining: the data folder is new, and this node does not vote until a leader has brought it up to date.
 	Joining bool `json:"joining"`
-	// JoiningFile is the marker of that; it is set while Joining is.
+	// JoiningFile is the path of the marker file while Joining is set.
 	JoiningFile string `json:"joining_file,omitempty"`
 	// TermWait explains why a joining node that does not know the Raft term acknowledges nothing yet.
 	TermWait string `json:"term_wait,omitempty"`
@@ -41,38 +41,36 @@ type StatusReport struct {
 	Time  int64  `json:"time"`
 	// Busy is set while canister code holds up the next round.
 	Busy *BusyReport `json:"busy,omitempty"`
-	// RootsBegan is the round of the checkpoint that the list of roots began with, at a start or an installation; 0 for none.
+	// RootsBegan is the round of the restored checkpoint at which the list of roots starts, or 0.
 	RootsBegan uint64 `json:"roots_began,omitempty"`
-	// ClockWarning says what is wrong with this replica's clock or the time of rounds; empty when nothing is. TimeAhead is how far that
-	// time is ahead of the clock while it stands still until the clock has caught up.
+	// ClockWarning describes a problem with the local clock or the time of rounds. TimeAhead is how many seconds the time of rounds is ahead; it stands still until the clock catches up.
 	ClockWarning string  `json:"clock_warning,omitempty"`
 	TimeAhead    float64 `json:"time_ahead_seconds,omitempty"`
 	Sessions     uint64  `json:"sessions"`
-	// Messages counts those that this process has run.
+	// Messages counts the messages that this process has applied.
 	Messages    uint64           `json:"messages"`
 	Canisters   []CanisterReport `json:"canisters"`
 	Checkpoints CheckpointStatus `json:"checkpoints"`
 	// CheckpointsTaken counts the checkpoints that this process has taken, Installed those that it was sent by a leader.
 	CheckpointsTaken uint64 `json:"checkpoints_taken"`
 	Installed        uint64 `json:"installed"`
-	// Transfers are the newest checkpoints that went to or from this node, or are on their way, the newest last.
+	// Transfers lists recent and running checkpoint transfers, oldest first.
 	Transfers []TransferReport `json:"transfers,omitempty"`
-	// LeftBehind is what a joining node has set aside, and can still be used: the folder that goes furthest.
+	// LeftBehind is the most up-to-date quarantined data of a joining node.
 	LeftBehind *FolderReport `json:"left_behind,omitempty"`
-	// SetAside says where a log is kept that this process could not use, and why; empty when there was none.
+	// SetAside gives the path and the reason if this process quarantined a log.
 	SetAside string       `json:"set_aside,omitempty"`
 	Peers    []PeerReport `json:"peers"`
-	// MembersIndex is the log entry that made Peers the members. NonVoter and Change say of this node what a MemberReport does.
+	// MembersIndex is the log index of the configuration in Peers. NonVoter and Change describe this node; see MemberReport.
 	MembersIndex uint64 `json:"members_index,omitempty"`
 	NonVoter     bool   `json:"non_voter,omitempty"`
 	Change       string `json:"change,omitempty"`
-	// ChangeWaits is what a leader's change of members waits for. Misplaced says which replicas are looked for where they are not.
+	// ChangeWaits is the reason why the leader's membership change is blocked. Misplaced lists replicas that are dialed at a wrong address.
 	ChangeWaits string   `json:"change_waits,omitempty"`
 	Misplaced   []string `json:"misplaced,omitempty"`
 	// Program is the version of the program.
 	Program string `json:"program,omitempty"`
-	// Started is when the process started the node; Restarts counts the replica's restarts inside it.
-	// PID is the process.
+	// PID is the process ID, and Started the node's start time. Restarts counts the replica's restarts since then.
 	PID      int       `json:"pid"`
 	Started  time.Time `json:"started"`
 	Uptime   float64   `json:"uptime_seconds"`
@@ -80,13 +78,13 @@ type StatusReport struct {
 	Tracker  string    `json:"tracker"`
 	OptLevel string    `json:"opt_level"`
 	DataDir  string    `json:"data_dir"`
-	// CertificateExpires is the end of the node's certificate; zero without TLS.
+	// CertificateExpires is when the node's certificate expires; zero without TLS.
 	CertificateExpires time.Time `json:"certificate_expires,omitzero"`
-	// AccessWarnings tell of a Raft port without TLS, a certificate near its end, and files of keys that cannot be used.
+	// AccessWarnings reports a Raft port without TLS, an expiring certificate, and unusable key files.
 	AccessWarnings []string `json:"access_warnings,omitempty"`
 }
 
-// MismatchReport says why a node and a peer, by the name that it gives itself, are not of one cluster.
+// MismatchReport says why the handshake with a peer fails. Peer is the ID that it claims.
 type MismatchReport struct {
 	Peer   string `json:"peer"`
 	Reason string `json:"reason"`
@@ -99,7 +97,7 @@ type FolderReport struct {
 	Index  uint64 `json:"index"`
 }
 
-// Compare says which of two folders goes further: positive for f.
+// Compare orders reports by term, then index. The result is positive if f is more up to date.
 func (f FolderReport) Compare(other FolderReport) int {
 	return cmp.Or(cmp.Compare(f.Term, other.Term), cmp.Compare(f.Index, other.Index))
 }
@@ -156,23 +154,22 @@ type BusyReport struct {
 type CheckpointStatus struct {
 	// Count is the number of complete checkpoints on disk.
 	Count int `json:"count"`
-	// Index and Round are of the newest one: its last log entry and the state's round. Round is 0 when this process has
-	// neither taken nor restored it.
+	// Index and Round identify the newest checkpoint. Round is 0 if this process has neither taken nor restored it.
 	Index uint64 `json:"index"`
 	Round uint64 `json:"round"`
-	// Bytes is what sending it to a follower that has nothing would take.
+	// Bytes is the size of a full transfer of the newest checkpoint.
 	Bytes int64 `json:"bytes"`
 	// Taken is when this process finished the newest one that it took; zero if it took none.
 	Taken time.Time `json:"taken,omitzero"`
-	// Every is the number of rounds between two.
+	// Every is the number of rounds between checkpoints.
 	Every uint64 `json:"every"`
-	// Failure is why the last try failed; empty when it did not.
+	// Failure is the error of the last attempt, or empty.
 	Failure string `json:"failure,omitempty"`
-	// Failed counts the tries of this process that failed.
+	// Failed counts this process's failed attempts.
 	Failed uint64 `json:"failed"`
 }
 
-// TransferReport describes one checkpoint on its way to or from this node.
+// TransferReport describes a checkpoint transfer to or from this node.
 type TransferReport struct {
 	// Direction is sending or receiving, Peer the other node.
 	Direction string `json:"direction"`
@@ -182,15 +179,14 @@ type TransferReport struct {
 	// State is running, done or failed; Reason says why it failed.
 	State  string `json:"state"`
 	Reason string `json:"reason,omitempty"`
-	// Bytes of Total have moved: of what the follower lacks, before compression. Carried is what all messages took, in both
-	// directions, after it.
+	// Bytes and Total are the progress and the size of the uncompressed delta. Carried is the traffic in both directions, after compression.
 	Bytes   uint64 `json:"bytes"`
 	Total   uint64 `json:"total"`
 	Carried uint64 `json:"carried"`
-	// Pages have moved. Known counts, on the sending side, the pages that the follower had.
+	// Pages counts the transferred pages. Known, on the sender, counts those that the follower already had.
 	Pages uint64 `json:"pages"`
 	Known uint64 `json:"known"`
-	// Rate is the mean of Bytes a second, Remaining the seconds that the rest takes at that rate.
+	// Rate is the mean in bytes per second, and Remaining the estimated seconds left.
 	Rate      float64   `json:"rate"`
 	Remaining float64   `json:"remaining"`
 	Started   time.Time `json:"started"`

@@ -17,7 +17,7 @@ import (
 	"github.com/lockstep-raft/lockstep/internal/outbox"
 )
 
-// POST /v1/messages carries lines of JSON both ways at once: messages in, and their outcomes out, in the order in which they end.
+// POST /v1/messages is a full-duplex stream of JSON lines: messages in, and outcomes out in order of completion.
 const (
 	StreamPath = "/v1/messages"
 	StreamType = "application/x-ndjson"
@@ -32,7 +32,7 @@ const (
 
 // MessageLine is an update or a query in a stream.
 type MessageLine struct {
-	// ID comes back with the outcome. Without one, the line's number does.
+	// ID is echoed in the outcome. It defaults to the line number.
 	ID       uint64 `json:"id"`
 	Canister string `json:"canister"`
 	Method   string `json:"method"`
@@ -40,7 +40,7 @@ type MessageLine struct {
 	Arg   []byte `json:"arg,omitempty"`
 	Text  string `json:"text,omitempty"`
 	Query bool   `json:"query,omitempty"`
-	// The other fields say what the headers of a single request say.
+	// These fields correspond to the headers of a single request.
 	Session  uint64 `json:"session,omitempty"`
 	Sequence uint64 `json:"sequence,omitempty"`
 	Caller   string `json:"caller,omitempty"`
@@ -61,7 +61,7 @@ type EndLine struct {
 	End string `json:"end"`
 }
 
-// JSONLine encodes one of the three.
+// JSONLine encodes a MessageLine, OutcomeLine or EndLine, with a newline.
 func JSONLine(line any) []byte {
 	text, _ := json.Marshal(line) // their fields can be encoded
 	return append(text, '\n')
@@ -106,7 +106,7 @@ func (m *MessageLine) Decode(line []byte) error {
 	return nil
 }
 
-// Message gives the line as an update, and how long its sender waits.
+// Message returns the line as an update, with its timeout.
 func (m *MessageLine) Message(usual time.Duration, argBytes uint64) (msg fsm.Message, limit time.Duration, err error) {
 	msg = fsm.Message{Kind: fsm.KindUpdate, Canister: m.Canister, Method: m.Method, Arg: append(m.Arg, m.Text...),
 		Session: fsm.SessionID(m.Session), Sequence: m.Sequence}
@@ -125,11 +125,11 @@ func (m *MessageLine) Message(usual time.Duration, argBytes uint64) (msg fsm.Mes
 	return msg, limit, err
 }
 
-// OpenStream sends the head of a request to StreamPath, and waits for the head of the answer. The end of the request's context ends the stream.
+// OpenStream sends the header of a request to StreamPath, and waits for the response header. Canceling the request's context closes the stream.
 func OpenStream(client *http.Client, r *http.Request) (lines *outbox.Box, outcomes io.ReadCloser, err error) {
 	box := outbox.New()
 	context.AfterFunc(r.Context(), func() { _ = box.Close() })
-	late := time.AfterFunc(HeadTimeout, func() { _ = box.Close() }) // net/http tells of a broken connection only when the body has ended
+	late := time.AfterFunc(HeadTimeout, func() { _ = box.Close() }) // net/http reports a broken connection only after the body ends
 	defer late.Stop()
 	r.Body, r.GetBody, r.ContentLength, r.Close = box, nil, -1, true
 	r.Header.Set("Content-Type", StreamType)

@@ -7,10 +7,10 @@ import (
 	"time"
 )
 
-// MaxTimeout bounds the time that a client can give a request.
+// MaxTimeout bounds the timeout that a client may request.
 const MaxTimeout = time.Hour
 
-// ParseTimeout reads how long a client waits. where names the text's place for an error.
+// ParseTimeout parses a client's timeout, or returns usual if text is empty. where names the field in errors.
 func ParseTimeout(where, text string, usual time.Duration) (time.Duration, error) {
 	if text == "" {
 		return usual, nil
@@ -22,14 +22,14 @@ func ParseTimeout(where, text string, usual time.Duration) (time.Duration, error
 	return min(limit, MaxTimeout), nil
 }
 
-// SetTimeout tells the receiver of a request how much time it has.
+// SetTimeout sets HeaderTimeout from the deadline of the request's context.
 func SetTimeout(r *http.Request) {
 	if left := TimeLeft(r.Context()); left != "" {
 		r.Header.Set(HeaderTimeout, left)
 	}
 }
 
-// TimeLeft is a little less than a sender waits, so that the answer comes in time; "" if it waits for ever.
+// TimeLeft formats slightly less than the time until the deadline of ctx, so that the response arrives in time. It returns "" if there is no deadline.
 func TimeLeft(ctx context.Context) string {
 	end, set := ctx.Deadline()
 	if !set {

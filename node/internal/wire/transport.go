@@ -19,14 +19,14 @@ type httpsTransport struct {
 	authorization []string // nil without a token
 }
 
-// SecureClient makes a client use TLS and a token, and returns its transport for the details.
+// SecureClient makes a client use TLS and a token, and returns its transport for further configuration.
 func SecureClient(client *http.Client, token string) *http.Transport {
 	t := &httpsTransport{Transport: client.Transport.(*http.Transport)}
 	if token != "" {
 		t.authorization = []string{"Bearer " + token}
 	}
 	client.Transport = t
-	client.CheckRedirect = func(*http.Request, []*http.Request) error { return http.ErrUseLastResponse } // the token would follow
+	client.CheckRedirect = func(*http.Request, []*http.Request) error { return http.ErrUseLastResponse } // a redirect would leak the token
 	return t.Transport
 }
 
@@ -53,8 +53,7 @@ func SendRequest(client *http.Client, r *http.Request) (*http.Response, error) {
 	return response, err
 }
 
-// Exchange sends a request and reads the whole answer. An error is classified: before the first byte was sent nothing can
-// have happened, after that anything.
+// Exchange sends a request and reads the whole response. The outcome of an error is refused if nothing was sent, and unknown otherwise.
 func Exchange(client *http.Client, r *http.Request) (code int, answer []byte, err error) {
 	var sent atomic.Bool
 	trace := &httptrace.ClientTrace{WroteHeaders: func() { sent.Store(true) }, WroteRequest: func(httptrace.WroteRequestInfo) { sent.Store(true) }}
