@@ -79,7 +79,8 @@ func (a *issuer) visit(n *Node, token, request string) string {
 	if r.Host = host; token != "" {
 		r.SetBasicAuth("anybody", token)
 	}
-	answer, err := (&http.Transport{TLSClientConfig: &tls.Config{RootCAs: a.tls.RootCAs, ServerName: host}, DisableKeepAlives: true}).RoundTrip(r)
+	answer, err := (&http.Transport{TLSClientConfig: &tls.Config{RootCAs: a.tls.RootCAs, ServerName: host},
+		DisableKeepAlives: true}).RoundTrip(r)
 	a.check(err)
 	defer answer.Body.Close()
 	body, err := io.ReadAll(answer.Body)
@@ -87,21 +88,25 @@ func (a *issuer) visit(n *Node, token, request string) string {
 	return fmt.Sprint(answer.Status, answer.Header, string(body))
 }
 
-// A follower checks the role before it passes a request on. A canister's page is no way around that, and never sees the token.
+// A follower checks the role before it passes a request on. A canister's page is no way around that, and never sees
+// the token.
 func TestRolesOnAFollower(t *testing.T) {
 	a := newIssuer(t)
 	c := startCluster(t, 3, a.equip)
 	writer := a.client(c, a.write)
 	c.install(writer, "counter")
 	c.site(writer, "plain", `(record { status_code = 200 : nat16; headers = vec {}; body = blob "hello" })`)
-	c.site(writer, "asks", `(record { status_code = 200 : nat16; headers = vec {}; body = blob ""; upgrade = opt true })`,
+	c.site(writer, "asks",
+		`(record { status_code = 200 : nat16; headers = vec {}; body = blob ""; upgrade = opt true })`,
 		`(record { status_code = 200 : nat16; headers = vec {}; body = blob "updated" })`)
 	n := c.nodes[c.follower()]
 	for request, needsWrite := range map[string]bool{
-		"GET /": false, "GET /metrics": false, "GET db.test/v1/cluster": false, "GET /v1/backup": false, "GET /v1/limits": false,
+		"GET /": false, "GET /metrics": false, "GET db.test/v1/cluster": false, "GET /v1/backup": false,
+		"GET /v1/limits":                       false,
 		"POST /v1/canisters/counter/query/get": false, "GET plain.canister.localhost/": false,
-		"POST /v1/canisters/counter/update/add": true, "POST /v1/sessions": true, "POST /v1/canisters/counter/start": true,
-		"GET asks.canister.localhost/": true,
+		"POST /v1/canisters/counter/update/add": true, "POST /v1/sessions": true,
+		"POST /v1/canisters/counter/start": true,
+		"GET asks.canister.localhost/":     true,
 	} {
 		wanted := map[string]string{"": "401", "mistyped": "401", a.read: "200", a.write: "200"}
 		if needsWrite {
@@ -109,13 +114,18 @@ func TestRolesOnAFollower(t *testing.T) {
 		}
 		for token, want := range wanted {
 			var got string
-			c.eventually("an answer outside elections", func() bool { got = a.visit(n, token, request); return got[0] != '5' })
+			c.eventually("an answer outside elections", func() bool {
+				got = a.visit(n, token, request)
+				return got[0] != '5'
+			})
 			if !strings.HasPrefix(got, want) || want == "401" && !strings.Contains(got, "Basic realm") {
 				t.Errorf("%s with token %q: want %s, got %.400s", request, token, want, got)
 			}
 		}
 	}
-	c.eventually("the dashboard has all replicas", func() bool { return strings.Count(a.visit(n, a.read, "GET /v1/cluster"), `"certificate_expires"`) == 3 })
+	c.eventually("the dashboard has all replicas", func() bool {
+		return strings.Count(a.visit(n, a.read, "GET /v1/cluster"), `"certificate_expires"`) == 3
+	})
 	c.agree()
 	var log []byte
 	for index := uint64(1); index <= n.Status().Index; index++ {
@@ -143,7 +153,8 @@ func TestAReplicaWithWrongKeys(t *testing.T) {
 	refusedWith := func(want string) {
 		c.start(2)
 		c.eventually(want, func() bool {
-			return strings.Contains(fmt.Sprint(c.nodes[c.leader()].Status().Mismatches), want) && strings.Contains(fmt.Sprint(c.nodes[2].Status().Mismatches), want)
+			return strings.Contains(fmt.Sprint(c.nodes[c.leader()].Status().Mismatches), want) &&
+				strings.Contains(fmt.Sprint(c.nodes[2].Status().Mismatches), want)
 		})
 		c.add(a.client(c, a.write, 2, 0, 1), "counter", 1)
 	}
@@ -152,7 +163,10 @@ func TestAReplicaWithWrongKeys(t *testing.T) {
 	c.stop(2)
 	other.equip(&c.cfgs[2])
 	refusedWith("unknown authority")
-	c.eventually("the logs are cut", func() bool { c.add(client, "counter", 1); return min(c.logBegins(0), c.logBegins(1)) > left+1 })
+	c.eventually("the logs are cut", func() bool {
+		c.add(client, "counter", 1)
+		return min(c.logBegins(0), c.logBegins(1)) > left+1
+	})
 	a.check(errors.Join(os.RemoveAll(c.cfgs[2].CertsDir), os.Rename(filepath.Join(a.dir, "n3"), c.cfgs[2].CertsDir)))
 	c.eventually("a checkpoint arrives", func() bool { return c.nodes[2].Status().Installed > 0 })
 	c.agree()
@@ -182,8 +196,11 @@ func TestACertificateOfNoMember(t *testing.T) {
 	if body, _ := io.ReadAll(answer.Body); !strings.Contains(string(body), "does not know node n9 as a member") {
 		t.Errorf("client port: %s", body)
 	}
-	layer := link.NewLayer(link.Config{Self: "n2", Cluster: "test", Peers: map[string]string{"n1": n1.Raft}, Keys: former.keys}, nil)
-	if hello, err := layer.Ask("n1", testTimeout); hello != nil || !strings.Contains(fmt.Sprint(err), "no certificate with its name") {
+	layer := link.NewLayer(link.Config{
+		Self: "n2", Cluster: "test", Peers: map[string]string{"n1": n1.Raft}, Keys: former.keys,
+	}, nil)
+	if hello, err := layer.Ask("n1", testTimeout); hello != nil ||
+		!strings.Contains(fmt.Sprint(err), "no certificate with its name") {
 		t.Errorf("Raft port: %v, %v", hello, err)
 	}
 }
@@ -199,7 +216,8 @@ func TestAnOpenRaftPortIsWarnedOf(t *testing.T) {
 	}
 }
 
-// A stream is one long request. It goes both ways through a follower with TLS, needs the role write, and ends when its token is revoked.
+// A stream is one long request. It goes both ways through a follower with TLS, needs the role write, and ends when
+// its token is revoked.
 func TestAStreamEndsWithItsToken(t *testing.T) {
 	a := newIssuer(t)
 	c := startCluster(t, 2, func(cfg *Config) { a.equip(cfg); steady(cfg) })
@@ -207,7 +225,8 @@ func TestAStreamEndsWithItsToken(t *testing.T) {
 	var send io.Writer
 	var outcomes io.ReadCloser
 	open := func(token string) error {
-		r, err := http.NewRequestWithContext(t.Context(), http.MethodPost, "https://"+c.nodes[c.follower()].HTTPAddr()+wire.StreamPath, nil)
+		r, err := http.NewRequestWithContext(t.Context(), http.MethodPost,
+			"https://"+c.nodes[c.follower()].HTTPAddr()+wire.StreamPath, nil)
 		a.check(err)
 		send, outcomes, err = wire.OpenStream(a.httpClient(token), r)
 		return err

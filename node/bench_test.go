@@ -15,12 +15,14 @@ import (
 	"github.com/lockstep-raft/lockstep/node/internal/nodetest"
 )
 
-// BenchmarkUpdates sends updates of 256 bytes through the client port of three nodes in this process, on disk, and checks the
-// count at the end.
+// BenchmarkUpdates sends updates of 256 bytes through the client port of three nodes in this process, on disk, and
+// checks the count at the end.
 func BenchmarkUpdates(b *testing.B) {
 	for _, callers := range []int{1, 16, 256} {
 		for _, inFlight := range []int{1, 4, 16} {
-			b.Run(fmt.Sprintf("callers=%d/inflight=%d", callers, inFlight), func(b *testing.B) { benchmarkUpdates(b, callers, inFlight) })
+			b.Run(fmt.Sprintf("callers=%d/inflight=%d", callers, inFlight), func(b *testing.B) {
+				benchmarkUpdates(b, callers, inFlight)
+			})
 		}
 	}
 }

@@ -28,7 +28,8 @@ func told(cfg *Config, ids ...string) {
 	cfg.Peers = peers
 }
 
-// A cluster of one is not continued as one of three: its replica is refused with both lists, and its data stays. The other two begin a cluster of their own.
+// A cluster of one is not continued as one of three: its replica is refused with both lists, and its data stays. The
+// other two begin a cluster of their own.
 func TestReplicaIsRefusedWithOtherMembers(t *testing.T) {
 	c := newCluster(t, 3, nil)
 	all := c.cfgs[0].Peers
@@ -43,7 +44,8 @@ func TestReplicaIsRefusedWithOtherMembers(t *testing.T) {
 	for _, times := range []string{"first", "second"} { // it is known from the log, and then from node.json
 		n, err := Start(c.cfgs[0])
 		var refusal *DataDirError
-		if !errors.As(err, &refusal) || !strings.Contains(err.Error(), "members n1, and this node was told of n1, n2, n3") ||
+		if !errors.As(err, &refusal) ||
+			!strings.Contains(err.Error(), "members n1, and this node was told of n1, n2, n3") ||
 			!strings.Contains(err.Error(), "--id n2 --member n1 --member n3") {
 			t.Fatalf("the %s time: %v, %v", times, n, err)
 		}
@@ -63,7 +65,8 @@ func TestReplicaIsRefusedWithOtherMembers(t *testing.T) {
 
 // Two replicas are told of three members, and three of five. One group at most begins: there are never two leaders.
 func TestTwoListsMakeOneCluster(t *testing.T) {
-	for name, order := range map[string][]int{"three first": {0, 1, 2, 3, 4}, "five first": {2, 3, 4, 0, 1}, "mixed": {0, 2, 3, 1, 4}} {
+	for name, order := range map[string][]int{"three first": {0, 1, 2, 3, 4}, "five first": {2, 3, 4, 0, 1},
+		"mixed": {0, 2, 3, 1, 4}} {
 		t.Run(name, func(t *testing.T) {
 			c := newCluster(t, 5, nil)
 			told(&c.cfgs[0], "n1", "n2", "n3")
@@ -91,7 +94,8 @@ func TestTwoListsMakeOneCluster(t *testing.T) {
 	}
 }
 
-// Two of three replicas lose their disks while the third is down, and begin a new cluster. The third keeps what it has, and both sides say why.
+// Two of three replicas lose their disks while the third is down, and begin a new cluster. The third keeps what it
+// has, and both sides say why.
 func TestMajorityWithoutDisksChangesNothing(t *testing.T) {
 	c, client := startCounting(t, 3, 5, nil)
 	c.agree()
@@ -199,7 +203,8 @@ func (c *cluster) charters(i int) (rounds []int) {
 		}
 		round++
 		var decoded *fsm.Round
-		if decoded, err = fsm.DecodeRound(entry.Data); err == nil && len(decoded.Messages) > 0 && decoded.Messages[0].Kind == fsm.KindCharter {
+		decoded, err = fsm.DecodeRound(entry.Data)
+		if err == nil && len(decoded.Messages) > 0 && decoded.Messages[0].Kind == fsm.KindCharter {
 			rounds = append(rounds, round)
 		}
 	}

@@ -13,7 +13,8 @@ import (
 	"github.com/lockstep-raft/lockstep/node/internal/wire"
 )
 
-// Submit proposes a message and waits for its result. It fails unless this node is the leader. After an error, [OutcomeOf] reports whether the message may have run.
+// Submit proposes a message and waits for its result. It fails unless this node is the leader. After an error,
+// [OutcomeOf] reports whether the message may have run.
 func (n *Node) Submit(ctx context.Context, m fsm.Message) (Answer, error) {
 	r, err := n.leading()
 	if err != nil {
@@ -104,7 +105,9 @@ func (n *Node) Audit(ctx context.Context) (AuditReport, error) {
 	return AuditReport{Node: n.cfg.ID, AuditResult: result}, err
 }
 
-// ChangeMembers starts a membership change. It fails unless this node is the leader. On success the intent is committed, and the current or a later leader completes it. After an error, [OutcomeOf] reports whether the change may have started.
+// ChangeMembers starts a membership change. It fails unless this node is the leader. On success the intent is
+// committed, and the current or a later leader completes it. After an error, [OutcomeOf] reports whether the change
+// may have started.
 func (n *Node) ChangeMembers(ctx context.Context, c MemberChange) (MembersReport, error) {
 	if err := wire.ValidateChange(c); err != nil {
 		return MembersReport{}, wire.Refused(wire.BadRequest("%w", err))
@@ -119,9 +122,13 @@ func (n *Node) ChangeMembers(ctx context.Context, c MemberChange) (MembersReport
 	if !r.members.Hello().Settled && r.machine.Status().Rules != 0 {
 		return MembersReport{}, wire.Refused(errors.New("the cluster has no identity yet: try again"))
 	}
-	request := roster.Request{Action: c.Action, ID: c.ID, Place: roster.Place{Raft: c.Raft, HTTP: c.HTTP}, Old: cmp.Or(c.Old, c.ID)}
-	if _, known := n.peers.Peer(c.ID); !known && (c.Action == roster.Add || request.Old != c.ID) && c.Raft == "" && n.server != nil {
-		return MembersReport{}, wire.Refused(wire.BadRequest("%s is new and needs its addresses: %s=RAFTHOST:PORT,HTTPHOST:PORT", c.ID, c.ID))
+	request := roster.Request{
+		Action: c.Action, ID: c.ID, Place: roster.Place{Raft: c.Raft, HTTP: c.HTTP}, Old: cmp.Or(c.Old, c.ID),
+	}
+	_, known := n.peers.Peer(c.ID)
+	if !known && (c.Action == roster.Add || request.Old != c.ID) && c.Raft == "" && n.server != nil {
+		err := wire.BadRequest("%s is new and needs its addresses: %s=RAFTHOST:PORT,HTTPHOST:PORT", c.ID, c.ID)
+		return MembersReport{}, wire.Refused(err)
 	}
 	if err := r.members.Change(ctx, request); err != nil {
 		return MembersReport{}, err

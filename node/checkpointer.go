@@ -48,9 +48,20 @@ type checkpointer struct {
 }
 
 func newCheckpointer(every uint64, r *replica) *checkpointer {
-	return &checkpointer{every: every, machine: r.machine, raft: r.raft, store: r.checkpoints, logger: r.logger,
+	return &checkpointer{
+		every:   every,
+		machine: r.machine,
+		raft:    r.raft,
+		store:   r.checkpoints,
+		logger:  r.logger,
 		budget:  newLogBudget(&r.cfg, r.checkpoints),
-		metrics: r.metrics, corrupt: r.parts.Damaged, stop: r.fence.Stop, failed: r.watcher.CheckNow, asked: make(chan chan struct{}), quit: make(chan struct{})}
+		metrics: r.metrics,
+		corrupt: r.parts.Damaged,
+		stop:    r.fence.Stop,
+		failed:  r.watcher.CheckNow,
+		asked:   make(chan chan struct{}),
+		quit:    make(chan struct{}),
+	}
 }
 
 func (c *checkpointer) start() { c.loop.Go(c.run) }
@@ -135,13 +146,19 @@ func (c *checkpointer) now(ctx context.Context) error {
 	return nil
 }
 
-// replaceCorrupt takes a checkpoint after one was quarantined, so that there is one to send to followers. It first verifies all checkpoints, since they may share the corrupt file and would pass it on. If the new checkpoint is corrupt too, so are the pages in memory that were mapped from that file, and the replica stops.
+// replaceCorrupt takes a checkpoint after one was quarantined, so that there is one to send to followers. It first
+// verifies all checkpoints, since they may share the corrupt file and would pass it on. If the new checkpoint is
+// corrupt too, so are the pages in memory that were mapped from that file, and the replica stops.
 func (c *checkpointer) replaceCorrupt() (round uint64, ok bool) {
-	c.logger.Info("reading all checkpoints, and taking one in place of the damaged one", "round", uint64(c.machine.Latest().Round))
+	c.logger.Info("reading all checkpoints, and taking one in place of the damaged one",
+		"round", uint64(c.machine.Latest().Round))
 	_ = c.readAll() // quarantines the corrupt ones
 	if round, ok = c.take(); ok {
 		if err := c.readAll(); snapshot.IsDamage(err) {
-			c.stop(&raftguard.StorageError{Op: "take a checkpoint in place of a damaged one", Err: fmt.Errorf("the state in memory is damaged as well, start the node again: %w", err)})
+			c.stop(&raftguard.StorageError{
+				Op:  "take a checkpoint in place of a damaged one",
+				Err: fmt.Errorf("the state in memory is damaged as well, start the node again: %w", err),
+			})
 		}
 	}
 	select {
@@ -205,7 +222,8 @@ func (c *checkpointer) take() (round uint64, ok bool) {
 		return round, false
 	}
 	if err != nil && c.quitting() {
-		c.logger.Info("checkpoint given up, since the replica stops; its log has all that the checkpoint would have", "round", round, "why", err)
+		c.logger.Info("checkpoint given up, since the replica stops; its log has all that the checkpoint would have",
+			"round", round, "why", err)
 		return round, false
 	}
 	took := time.Since(start)
@@ -232,8 +250,13 @@ func (c *checkpointer) take() (round uint64, ok bool) {
 func (c *checkpointer) status() CheckpointStatus {
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	s := CheckpointStatus{Round: max(c.saved, c.machine.restored.Load()), Taken: c.taken, Failure: c.failure, Every: c.every,
-		Failed: c.metrics.CheckpointsNotTaken.Load()}
+	s := CheckpointStatus{
+		Round:   max(c.saved, c.machine.restored.Load()),
+		Taken:   c.taken,
+		Failure: c.failure,
+		Every:   c.every,
+		Failed:  c.metrics.CheckpointsNotTaken.Load(),
+	}
 	metas, err := c.store.List()
 	if err != nil {
 		s.Failure = hostlimit.Explain(err).Error()

@@ -24,8 +24,10 @@ func inBrowser(t *testing.T, url string, more ...string) string {
 		t.Skip("no Chromium is installed")
 	}
 	// The rule about names keeps the browser from everything but this machine.
-	args := []string{"--headless", "--disable-gpu", "--disable-quic", "--disable-background-networking", "--disable-component-update", "--disable-sync", "--no-first-run",
-		"--user-data-dir=" + t.TempDir(), "--host-resolver-rules=MAP * ~NOTFOUND , EXCLUDE *.localhost , EXCLUDE 127.0.0.1", "--dump-dom"}
+	args := []string{"--headless", "--disable-gpu", "--disable-quic", "--disable-background-networking",
+		"--disable-component-update", "--disable-sync", "--no-first-run",
+		"--user-data-dir=" + t.TempDir(),
+		"--host-resolver-rules=MAP * ~NOTFOUND , EXCLUDE *.localhost , EXCLUDE 127.0.0.1", "--dump-dom"}
 	if os.Getuid() == 0 {
 		args = append(args, "--no-sandbox") // it does not start as root otherwise
 	}
@@ -44,8 +46,11 @@ func inBrowser(t *testing.T, url string, more ...string) string {
 // TestAPageOpensInABrowser: a canister's page runs in a browser. What it asks for below /v1 reaches the canister too.
 func TestAPageOpensInABrowser(t *testing.T) {
 	c, client := startCounting(t, 1, 0, nil)
-	c.site(client, "page", `(record { status_code = 201 : nat16; headers = vec { record { "Content-Type"; "text/html" } }; body = blob "<body><script>
-		const ask = new XMLHttpRequest(); ask.open('GET', '/v1/status', false); ask.send(); document.body.append(location.hostname + ' ' + ask.status)</script>" })`)
+	c.site(client, "page",
+		`(record { status_code = 201 : nat16; headers = vec { record { "Content-Type"; "text/html" } };
+		body = blob "<body><script>
+		const ask = new XMLHttpRequest(); ask.open('GET', '/v1/status', false); ask.send();
+		document.body.append(location.hostname + ' ' + ask.status)</script>" })`)
 	_, port, _ := strings.Cut(c.nodes[0].HTTPAddr(), ":")
 	if page := inBrowser(t, "http://page.localhost:"+port+"/"); !strings.Contains(page, "page.localhost 201") {
 		t.Errorf("%s", page)
@@ -53,17 +58,20 @@ func TestAPageOpensInABrowser(t *testing.T) {
 }
 
 // talker prints what would be markup.
-const talker = `(module (import "ic0" "debug_print" (func $print (param i32 i32))) (memory 1) (data (i32.const 0) "<b>markup</b>")
+const talker = `(module (import "ic0" "debug_print" (func $print (param i32 i32))) (memory 1)
+  (data (i32.const 0) "<b>markup</b>")
 	(func (export "canister_init") (call $print (i32.const 0) (i32.const 13))))`
 
 // TestDashboardInABrowser: the page shows the replicas, the canisters and what they print, as text.
 func TestDashboardInABrowser(t *testing.T) {
 	c, client := startCounting(t, 1, 0, nil)
-	if r, err := client.Install(t.Context(), "talker", []byte(talker), nil); err != nil || r.Status != fsm.StatusReplied {
+	if r, err := client.Install(t.Context(), "talker", []byte(talker), nil); err != nil ||
+		r.Status != fsm.StatusReplied {
 		t.Fatalf("%+v, %v", r, err)
 	}
 	page := inBrowser(t, "http://"+c.nodes[0].HTTPAddr()+"/", "--virtual-time-budget=3000")
-	for _, part := range []string{"The one replica runs.", "<td>leader</td>", "<td>talker</td>", "<b>talker</b> &lt;b&gt;markup&lt;/b&gt;"} {
+	for _, part := range []string{"The one replica runs.", "<td>leader</td>", "<td>talker</td>",
+		"<b>talker</b> &lt;b&gt;markup&lt;/b&gt;"} {
 		if !strings.Contains(page, part) {
 			t.Errorf("%q is not in the page:\n%s", part, page)
 		}

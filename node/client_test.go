@@ -83,7 +83,8 @@ func TestUpdateWithoutSessionStaysUnknown(t *testing.T) {
 	}
 	defer client.Close()
 	var failed *CallError
-	if _, err := client.Update(c.ctx, "counter", "add", []byte{1}); !errors.As(err, &failed) || failed.Outcome != OutcomeUnknown {
+	if _, err := client.Update(c.ctx, "counter", "add", []byte{1}); !errors.As(err, &failed) ||
+		failed.Outcome != OutcomeUnknown {
 		t.Errorf("lost answer: %v", err)
 	}
 	if r, err := c.client().Query(c.ctx, "counter", "get", nil); err != nil || nodetest.Count(r) != 1 {
@@ -99,17 +100,20 @@ func TestClientOutcomes(t *testing.T) {
 	}
 	defer client.Close()
 	var failed *CallError
-	if _, err := client.Status(context.Background(), refusing); !errors.As(err, &failed) || failed.Outcome != OutcomeRefused {
+	if _, err := client.Status(context.Background(), refusing); !errors.As(err, &failed) ||
+		failed.Outcome != OutcomeRefused {
 		t.Errorf("nobody listens: %v", err)
 	}
 	ctx, cancel := context.WithTimeout(context.Background(), 50*time.Millisecond)
 	defer cancel()
-	if _, err := client.Update(ctx, "c", "m", nil); !errors.As(err, &failed) || failed.Outcome != OutcomeRefused || !errors.Is(err, syscall.ECONNREFUSED) {
+	if _, err := client.Update(ctx, "c", "m", nil); !errors.As(err, &failed) || failed.Outcome != OutcomeRefused ||
+		!errors.Is(err, syscall.ECONNREFUSED) {
 		t.Errorf("nobody listens until the context ends: %v", err)
 	}
 	stranger := httptest.NewServer(http.NotFoundHandler())
 	defer stranger.Close()
-	if _, err := client.Status(context.Background(), stranger.Listener.Addr().String()); !errors.As(err, &failed) || failed.Outcome != OutcomeUnknown {
+	if _, err := client.Status(context.Background(), stranger.Listener.Addr().String()); !errors.As(err, &failed) ||
+		failed.Outcome != OutcomeUnknown {
 		t.Errorf("a server that is no node: %v", err)
 	}
 	if _, err := NewClient(ClientConfig{}); err == nil {

@@ -74,7 +74,8 @@ func newCluster(t *testing.T, n int, change func(*Config)) *cluster {
 	}
 	logger := slog.New(slog.NewTextHandler(c.log, &slog.HandlerOptions{Level: slog.LevelDebug}))
 	for i := range n {
-		cfg := Config{ID: peers[i].ID, ClusterID: "test", DataDir: filepath.Join(t.TempDir(), peers[i].ID), Peers: peers,
+		cfg := Config{ID: peers[i].ID, ClusterID: "test", DataDir: filepath.Join(t.TempDir(), peers[i].ID),
+			Peers:   peers,
 			Tracker: memstore.TrackerCompare, ElectionTimeout: 250 * time.Millisecond, PeerTimeout: 10 * time.Second,
 			RequestTimeout: time.Minute, Logger: logger}
 		if i%2 == 1 { // every cluster test covers both stores
@@ -146,7 +147,9 @@ func (c *cluster) shareCompiled(i int) {
 	if _, err := os.Lstat(link); err == nil {
 		return
 	}
-	dir, err := datadir.Open(c.cfgs[i].DataDir, datadir.Meta{Format: datadir.Format, Cluster: c.cfgs[i].ClusterID, Node: c.cfgs[i].ID})
+	dir, err := datadir.Open(c.cfgs[i].DataDir, datadir.Meta{
+		Format: datadir.Format, Cluster: c.cfgs[i].ClusterID, Node: c.cfgs[i].ID,
+	})
 	if err == nil {
 		err = dir.Close()
 	}
@@ -233,7 +236,8 @@ func (c *cluster) describe() string {
 			continue
 		}
 		s := n.Status()
-		out = append(out, fmt.Sprintf("%s is %s, %s of term %d, at round %d, raft %+v, checkpoints %+v, set aside %q, reason %q",
+		out = append(out, fmt.Sprintf("%s is %s, %s of term %d, at round %d, raft %+v, checkpoints %+v, "+
+			"set aside %q, reason %q",
 			s.Node, s.State, s.Role, s.Term, s.Round, s.Raft, s.Checkpoints, s.SetAside, s.Reason))
 	}
 	return strings.Join(out, "; ")
@@ -252,8 +256,8 @@ func (c *cluster) ended(i int) {
 	})
 }
 
-// addUntil adds 1 until ok holds: how many rounds that takes is a matter of speed, since checkpoints are taken beside rounds. It
-// gives how often it has added.
+// addUntil adds 1 until ok holds: how many rounds that takes is a matter of speed, since checkpoints are taken beside
+// rounds. It gives how often it has added.
 func (c *cluster) addUntil(client *Client, name string, ok func() bool) (added int) {
 	c.t.Helper()
 	for ; !ok(); added++ {
@@ -293,8 +297,8 @@ func (c *cluster) rest(i int) {
 	})
 }
 
-// rely adds until a node at rest cannot start without a sound checkpoint: its log begins at the older one, not at entry 1. It gives
-// how often it has added.
+// rely adds until a node at rest cannot start without a sound checkpoint: its log begins at the older one, not at
+// entry 1. It gives how often it has added.
 func (c *cluster) rely(client *Client, name string, i int) (added int) {
 	c.t.Helper()
 	return c.addUntil(client, name, func() bool {
@@ -353,7 +357,8 @@ func (c *cluster) agree() {
 		}
 		for _, a := range wire.RootReports(theirs) {
 			if root, known := mine[a.Round]; known && root != a.Root {
-				c.t.Fatalf("round %d: %s has root %s, %s has %s", a.Round, c.cfgs[leader].ID, root, c.cfgs[i].ID, a.Root)
+				c.t.Fatalf("round %d: %s has root %s, %s has %s",
+					a.Round, c.cfgs[leader].ID, root, c.cfgs[i].ID, a.Root)
 			}
 		}
 	}

@@ -20,11 +20,13 @@ import (
 	"github.com/lockstep-raft/lockstep/node/link"
 )
 
-// Config configures a node. The zero value of an optional field selects the documented default. No field influences the replicated state.
+// Config configures a node. The zero value of an optional field selects the documented default. No field influences
+// the replicated state.
 type Config struct {
 	// ID is this node's name; it must be one of Peers. Required.
 	ID string
-	// ClusterID names the cluster. A node refuses the data directories and connections of other clusters. It has the syntax of Peer.ID. Required.
+	// ClusterID names the cluster. A node refuses the data directories and connections of other clusters. It has the
+	// syntax of Peer.ID. Required.
 	ClusterID string
 	// DataDir is the directory for all persistent data. It is created if it is missing. Required.
 	DataDir string
@@ -32,18 +34,21 @@ type Config struct {
 	// An existing log keeps its store.
 	LogStore string
 
-	// RaftAddr and HTTPAddr are the host:port to listen on; "" takes them from Peers. An HTTPAddr without a host listens
-	// on loopback only.
+	// RaftAddr and HTTPAddr are the host:port to listen on; "" takes them from Peers. An HTTPAddr without a host
+	// listens on loopback only.
 	RaftAddr string
 	HTTPAddr string
-	// Peers are the 1 to 9 initial members, including this node, and must be the same on every node. After a membership change the stored members take precedence, and a new node needs to list only itself and one member. Required.
+	// Peers are the 1 to 9 initial members, including this node, and must be the same on every node. After a
+	// membership change the stored members take precedence, and a new node needs to list only itself and one member.
+	// Required.
 	Peers []Peer
 
 	// Tracker selects how dirty pages are found; "" is memstore.TrackerAuto, which picks the fastest available.
 	Tracker memstore.Tracker
 	// OptLevel is the Wasm compiler's optimization level; "" is canister.OptSpeed.
 	OptLevel canister.OptLevel
-	// ModuleCache is the directory of compiled modules; "" puts it in DataDir. Replicas on one host may share it, and then compile each module once. It holds executable code, so it must not be writable by others.
+	// ModuleCache is the directory of compiled modules; "" puts it in DataDir. Replicas on one host may share it, and
+	// then compile each module once. It holds executable code, so it must not be writable by others.
 	ModuleCache string
 	// Workers bounds the canisters that run concurrently in a round; 0 means one for each CPU. 0 to 1024.
 	Workers int
@@ -53,9 +58,12 @@ type Config struct {
 	// CheckpointByBytes also takes a checkpoint when the rounds since the last one are as large as that checkpoint, and
 	// at least 32 MiB. A CheckpointEvery of 0 implies it.
 	CheckpointByBytes bool
-	// CheckpointsKept is the number of checkpoints to retain; 0 means 2. 2 to 64. The log is kept back to the oldest, so corruption of a newer one loses nothing. Package snapshot documents the disk usage.
+	// CheckpointsKept is the number of checkpoints to retain; 0 means 2. 2 to 64. The log is kept back to the oldest,
+	// so corruption of a newer one loses nothing. Package snapshot documents the disk usage.
 	CheckpointsKept int
-	// TrailingLogs is the number of entries that log compaction retains. A follower that lags by less catches up from the log instead of a checkpoint. 1 to 1<<32. 0 means 10240, or fewer if they would exceed both 32 MiB and the size of the newest checkpoint.
+	// TrailingLogs is the number of entries that log compaction retains. A follower that lags by less catches up from
+	// the log instead of a checkpoint. 1 to 1<<32. 0 means 10240, or fewer if they would exceed both 32 MiB and the
+	// size of the newest checkpoint.
 	TrailingLogs uint64
 	// trailingUnset records that TrailingLogs was 0.
 	trailingUnset bool
@@ -65,13 +73,14 @@ type Config struct {
 	// RoundBytes bounds the bytes of one round's messages; 0 means 1 MiB. 1 to fsm.MaxRoundBytes. One larger message
 	// makes a round of its own.
 	RoundBytes int
-	// CheckpointBytes bounds the size of a checkpoint received from a leader; 0 means 64 GiB. 1 MiB to 1 TiB. A transfer uses up to three times as much disk space, and a hundredth as much memory.
+	// CheckpointBytes bounds the size of a checkpoint received from a leader; 0 means 64 GiB. 1 MiB to 1 TiB. A
+	// transfer uses up to three times as much disk space, and a hundredth as much memory.
 	CheckpointBytes int64
-	// RoundsInFlight bounds the rounds that the leader has proposed and that are not applied; 0 means 1. 1 to 64. More rounds are
-	// smaller and cost more syncs, but hide the delay between distant replicas.
+	// RoundsInFlight bounds the rounds that the leader has proposed and that are not applied; 0 means 1. 1 to 64.
+	// More rounds are smaller and cost more syncs, but hide the delay between distant replicas.
 	RoundsInFlight int
-	// AppendEntries bounds the log entries of one message to a follower, and with it the batch that the state machine is given
-	// at a time; 0 means 32. 1 to 1024.
+	// AppendEntries bounds the log entries of one message to a follower, and with it the batch that the state machine
+	// is given at a time; 0 means 32. 1 to 1024.
 	AppendEntries int
 	// QueueMessages bounds the messages that wait for a round; 0 means 16384. 1 to 1<<20. More are refused.
 	QueueMessages int
@@ -81,11 +90,14 @@ type Config struct {
 	// ElectionTimeout is how long a follower waits for its leader before it stands for election; 0 means 1 s. 20 ms to
 	// 1 min. A leader that hears no majority for as long steps down.
 	ElectionTimeout time.Duration
-	// AllowHosts lists host names, without ports, that requests may use in addition to IP addresses, localhost and the hosts of Peers. Other names are refused to prevent DNS rebinding.
+	// AllowHosts lists host names, without ports, that requests may use in addition to IP addresses, localhost and
+	// the hosts of Peers. Other names are refused to prevent DNS rebinding.
 	AllowHosts []string
-	// CertsDir is a directory with ca.crt, tls.crt and tls.key, as `cluster certs` creates it. Both ports then require TLS 1.3; "" disables TLS.
+	// CertsDir is a directory with ca.crt, tls.crt and tls.key, as `cluster certs` creates it. Both ports then
+	// require TLS 1.3; "" disables TLS.
 	CertsDir string
-	// TokensFile lists the accepted client tokens; "" gives every client full access. It requires CertsDir. A running node reloads both when they change.
+	// TokensFile lists the accepted client tokens; "" gives every client full access. It requires CertsDir. A running
+	// node reloads both when they change.
 	TokensFile string
 
 	// RequestTimeout bounds a request that sets no timeout itself; 0 means 30 s. 1 ms to 1 h.
@@ -93,8 +105,8 @@ type Config struct {
 	// StopGrace is how long Stop waits for a running message before it returns an *UnfinishedError; 0 means 30 s, which
 	// is also the maximum. The data folder then stays open, so a short time is for a process that exits after Stop.
 	StopGrace time.Duration
-	// PeerTimeout bounds one exchange between replicas: to dial, shake hands, and carry one request; 0 means 10 s. 10 ms
-	// to 1 h. Carrying a checkpoint may take this long for each 256 KiB.
+	// PeerTimeout bounds one exchange between replicas: to dial, shake hands, and carry one request; 0 means 10 s. 10
+	// ms to 1 h. Carrying a checkpoint may take this long for each 256 KiB.
 	PeerTimeout time.Duration
 
 	// Logger receives the node's log; nil discards it.
@@ -104,7 +116,8 @@ type Config struct {
 	Wrap Wrap
 }
 
-// Wrap holds middleware for injecting faults and checks. Each function may be nil. The node's guards sit above the middleware, so an injected fault looks like a real one.
+// Wrap holds middleware for injecting faults and checks. Each function may be nil. The node's guards sit above the
+// middleware, so an injected fault looks like a real one.
 type Wrap struct {
 	// Logs wraps the log store. It must not modify a leader's entries, which are sent while they are being stored.
 	Logs func(raft.LogStore) raft.LogStore

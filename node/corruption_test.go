@@ -18,8 +18,8 @@ import (
 	"github.com/lockstep-raft/lockstep/snapshot"
 )
 
-// A leader finds its only checkpoints damaged when it is to send one. No round comes after which it would take another: it must do
-// so at once, or the replica that needs one starves.
+// A leader finds its only checkpoints damaged when it is to send one. No round comes after which it would take
+// another: it must do so at once, or the replica that needs one starves.
 func TestDamagedCheckpointsAreReplaced(t *testing.T) {
 	c, client := startCounting(t, 3, 23, smallLogs)
 	c.agree()
@@ -53,7 +53,8 @@ func TestDamagedCheckpointsAreReplaced(t *testing.T) {
 	if err != nil || len(metas) == 0 {
 		t.Fatal(metas, err)
 	}
-	if _, err := snapshot.Verify(filepath.Join(c.cfgs[from].DataDir, datadir.CheckpointsDir, metas[0].ID), fsm.Hashing()); err != nil {
+	if _, err := snapshot.Verify(filepath.Join(c.cfgs[from].DataDir, datadir.CheckpointsDir, metas[0].ID),
+		fsm.Hashing()); err != nil {
 		t.Error(err)
 	}
 }
@@ -118,8 +119,8 @@ func (u unreadCheckpoints) Open(id string) (*raft.SnapshotMeta, io.ReadCloser, e
 	return u.Checkpoints.Open(id)
 }
 
-// A disk that fails to give the newest checkpoint says nothing about it: the replica goes on from the one before, to which its log
-// reaches back, and the newest stays for the next start.
+// A disk that fails to give the newest checkpoint says nothing about it: the replica goes on from the one before, to
+// which its log reaches back, and the newest stays for the next start.
 func TestUnreadCheckpointIsPassedOverAndStays(t *testing.T) {
 	c, client := startCounting(t, 1, 12, smallLogs)
 	added := 12 + c.rely(client, "counter", 0)
@@ -162,6 +163,7 @@ func TestUnreadCheckpointIsPassedOverAndStays(t *testing.T) {
 	}
 	c.start(0)
 	if restored := c.nodes[0].current().machine.restored.Load(); restored < newest {
-		t.Errorf("then it began with the checkpoint of round %d, want that of round %d or a newer one", restored, newest)
+		t.Errorf("then it began with the checkpoint of round %d, want that of round %d or a newer one",
+			restored, newest)
 	}
 }

@@ -14,13 +14,17 @@ type (
 	KnownDivergenceError = datadir.KnownDivergenceError
 )
 
-// Import creates a replica's data directory from a copy of a checkpoint, which it verifies in full. Use it to rebuild a cluster or to move a state to a new one. Every replica of the new cluster must be imported from the same checkpoint with the same members.
+// Import creates a replica's data directory from a copy of a checkpoint, which it verifies in full. Use it to rebuild
+// a cluster or to move a state to a new one. Every replica of the new cluster must be imported from the same
+// checkpoint with the same members.
 func Import(f Founding, checkpoint string) error { return datadir.Import(f, checkpoint) }
 
-// CheckVersions returns a *snapshot.VersionError if the data directory, its log or a checkpoint has a version that this program cannot read. It changes nothing, and ignores missing and corrupt files.
+// CheckVersions returns a *snapshot.VersionError if the data directory, its log or a checkpoint has a version that
+// this program cannot read. It changes nothing, and ignores missing and corrupt files.
 func CheckVersions(dir string) error { return datadir.CheckVersions(dir) }
 
-// Rescue returns the shell command that imports the readable contents of source into a new data directory for replica id. The operator runs it once for each member, with the same source.
+// Rescue returns the shell command that imports the readable contents of source into a new data directory for replica
+// id. The operator runs it once for each member, with the same source.
 func Rescue(source, folder, cluster, id string, members []string) string {
 	return datadir.Rescue(source, folder, cluster, id, members)
 }

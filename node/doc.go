@@ -1,6 +1,9 @@
-// Package node runs one replica of a Lockstep cluster. It combines the state machine of package fsm with hashicorp/raft, a log, checkpoints, a peer transport and an HTTP API.
+// Package node runs one replica of a Lockstep cluster. It combines the state machine of package fsm with
+// hashicorp/raft, a log, checkpoints, a peer transport and an HTTP API.
 //
-// [Start] runs a node on a data directory and TCP. [StartOn] runs one in any other environment, such as a simulation. Call it in process with [Node.Submit] and [Node.Query], or over HTTP with package client. [Config.Wrap] is the place to inject faults.
+// [Start] runs a node on a data directory and TCP. [StartOn] runs one in any other environment, such as a simulation.
+// Call it in process with [Node.Submit] and [Node.Query], or over HTTP with package client. [Config.Wrap] is the
+// place to inject faults.
 //
 // # The path of a message
 //
@@ -12,9 +15,11 @@
 //	                               ▼
 //	                          checkpointer ► snapshot.Store ► statesync, to followers that lag
 //
-// A linearizable query waits until a majority has confirmed the leader, and all entries that were committed before it arrived are applied. A stale query is answered at once, on any replica.
+// A linearizable query waits until a majority has confirmed the leader, and all entries that were committed before it
+// arrived are applied. A stale query is answered at once, on any replica.
 //
-// A failed call is either refused (it did not take effect) or unknown (it may have); see [OutcomeOf]. Only a message in a session is safe to resend after an unknown outcome.
+// A failed call is either refused (it did not take effect) or unknown (it may have); see [OutcomeOf]. Only a message
+// in a session is safe to resend after an unknown outcome.
 //
 // # Packages
 //
@@ -35,7 +40,8 @@
 //
 // # Supervision
 //
-// A Node has one replica at a time: one run of Raft on one opening of the environment. When the replica fails, raftguard.Fence first disconnects it from its peers and its state machine. The node then acts on the cause:
+// A Node has one replica at a time: one run of Raft on one opening of the environment. When the replica fails,
+// raftguard.Fence first disconnects it from its peers and its state machine. The node then acts on the cause:
 //
 //	the root differs from the leader's           state diverged; evidence is written; never restarted
 //	the disk or the state machine fails          state failed; fix the cause and start the node again
@@ -44,9 +50,11 @@
 //	a leadership transfer is stuck               the replica is reopened after three election timeouts
 //	the log is corrupt, or has a gap before it   log and checkpoints are quarantined; the replica is reopened
 //
-// After a quarantine the replica does not vote until a leader has sent it the state. A single replica has no such leader, so it refuses to start instead.
+// After a quarantine the replica does not vote until a leader has sent it the state. A single replica has no such
+// leader, so it refuses to start instead.
 //
-// A diverged or failed node still serves /v1/status, /v1/roots and /v1/states until Stop. A node that was removed from the cluster refuses calls until it is added again.
+// A diverged or failed node still serves /v1/status, /v1/roots and /v1/states until Stop. A node that was removed
+// from the cluster refuses calls until it is added again.
 //
 // # Invariants
 //
@@ -58,9 +66,11 @@
 //
 // # Goroutines
 //
-// A node runs one supervisor, and a replica one checkpointer. The other packages document their own. Stop ends them all, unless the disk hangs or it returns an [*UnfinishedError].
+// A node runs one supervisor, and a replica one checkpointer. The other packages document their own. Stop ends them
+// all, unless the disk hangs or it returns an [*UnfinishedError].
 //
 // # Sources
 //
-// Ongaro, "Consensus: Bridging Theory and Practice" §3 (Raft), §5.1 (compaction), §6.4 (read index). docs/raft-defects.md lists the defects of hashicorp/raft.
+// Ongaro, "Consensus: Bridging Theory and Practice" §3 (Raft), §5.1 (compaction), §6.4 (read index).
+// docs/raft-defects.md lists the defects of hashicorp/raft.
 package node

@@ -15,9 +15,11 @@ import (
 	"github.com/lockstep-raft/lockstep/snapshot"
 )
 
-// Ground is a node's environment. It supplies storage, network, clock and state machine each time the node opens a replica. [Start] uses a data directory and TCP; [StartOn] accepts any implementation.
+// Ground is a node's environment. It supplies storage, network, clock and state machine each time the node opens a
+// replica. [Start] uses a data directory and TCP; [StartOn] accepts any implementation.
 type Ground interface {
-	// Open returns the parts of a new replica, and leaves nothing open if it fails. Calling stop ends that replica with an error. stop does not block, and may be called repeatedly from any goroutine.
+	// Open returns the parts of a new replica, and leaves nothing open if it fails. Calling stop ends that replica
+	// with an error. stop does not block, and may be called repeatedly from any goroutine.
 	Open(stop func(error)) (*Parts, error)
 	// FindEvidence returns the divergence that KeepEvidence stored, or nil.
 	FindEvidence() (*KnownDivergenceError, error)
@@ -25,9 +27,11 @@ type Ground interface {
 	KeepEvidence(*Evidence) (string, error)
 }
 
-// Parts are the external dependencies of a replica. When the replica stops, it closes Network, Machine and Checkpoints, and then calls Close.
+// Parts are the external dependencies of a replica. When the replica stops, it closes Network, Machine and
+// Checkpoints, and then calls Close.
 type Parts struct {
-	// Logs holds the log, and Stable the term and the vote. Stores on disk should be wrapped in raftguard.CheckedLog and raftguard.CheckedStable.
+	// Logs holds the log, and Stable the term and the vote. Stores on disk should be wrapped in raftguard.CheckedLog
+	// and raftguard.CheckedStable.
 	Logs   raft.LogStore
 	Stable raft.StableStore
 	// Checkpoints must come from OpenCheckpoints, and may be wrapped.
@@ -38,7 +42,8 @@ type Parts struct {
 	Audit func(context.Context) (fsm.AuditResult, error)
 	// Marker records durably whether the replica is still joining.
 	Marker raftguard.Marker
-	// Greeter performs the handshakes of Network. If it is nil, identities are not compared, and each replica bootstraps without asking the others.
+	// Greeter performs the handshakes of Network. If it is nil, identities are not compared, and each replica
+	// bootstraps without asking the others.
 	Greeter Greeter
 	// Damaged, if not nil, receives a value after a checkpoint was quarantined. It must be buffered.
 	Damaged <-chan struct{}
@@ -100,7 +105,8 @@ func (p *Parts) close(kept Machine) error {
 	return errors.Join(append(errs, p.Close())...)
 }
 
-// OpenCheckpoints opens a checkpoint store. Starting with the newest checkpoint, it verifies the data that a restore reads, and quarantines corrupt checkpoints until it finds a valid one. All other data is verified on use.
+// OpenCheckpoints opens a checkpoint store. Starting with the newest checkpoint, it verifies the data that a restore
+// reads, and quarantines corrupt checkpoints until it finds a valid one. All other data is verified on use.
 func OpenCheckpoints(c snapshot.Config) (*snapshot.Store, error) {
 	store, err := snapshot.OpenStore(c)
 	if err != nil {
@@ -134,11 +140,13 @@ func checkCheckpoint(store *snapshot.Store, id string) error {
 	return errors.Join(fsm.CheckCheckpoint(c), c.Close())
 }
 
-// SyncNetwork is a Network with separate connections for checkpoints, over which only missing pages are sent. On any other Network, Raft sends whole checkpoints.
+// SyncNetwork is a Network with separate connections for checkpoints, over which only missing pages are sent. On any
+// other Network, Raft sends whole checkpoints.
 type SyncNetwork interface {
 	Network
 	// OpenSync connects to a node for one checkpoint.
 	OpenSync(to raft.ServerAddress) (net.Conn, error)
-	// TakeSync sets the handler for connections that peers open with OpenSync. Each call runs on its own goroutine. The connection is closed when take returns or the network is closed.
+	// TakeSync sets the handler for connections that peers open with OpenSync. Each call runs on its own goroutine.
+	// The connection is closed when take returns or the network is closed.
 	TakeSync(take func(from string, conn net.Conn))
 }

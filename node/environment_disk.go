@@ -31,7 +31,8 @@ type diskEnvironment struct {
 func (env *diskEnvironment) Open(stop func(error)) (*Parts, error) {
 	p := &Parts{Marker: env.dir, Now: time.Now, Close: func() error { return nil }}
 	for _, step := range []func(*Parts) error{
-		func(p *Parts) error { return env.openMachine(p, stop) }, env.openCheckpoints, env.openLog, env.checkMembers, env.openNetwork,
+		func(p *Parts) error { return env.openMachine(p, stop) },
+		env.openCheckpoints, env.openLog, env.checkMembers, env.openNetwork,
 	} {
 		if err := step(p); err != nil {
 			return nil, errors.Join(err, p.close(nil))
@@ -54,7 +55,9 @@ func (m *enginedMachine) Close() error {
 }
 
 func (env *diskEnvironment) openMachine(p *Parts, stop func(error)) error {
-	engine, err := canister.NewEngine(canister.EngineConfig{CacheDir: cmp.Or(env.cfg.ModuleCache, env.dir.File(datadir.ModulesDir)), OptLevel: env.cfg.OptLevel})
+	engine, err := canister.NewEngine(canister.EngineConfig{
+		CacheDir: cmp.Or(env.cfg.ModuleCache, env.dir.File(datadir.ModulesDir)), OptLevel: env.cfg.OptLevel,
+	})
 	if err != nil {
 		return fmt.Errorf("open engine: %w", err)
 	}
@@ -62,15 +65,24 @@ func (env *diskEnvironment) openMachine(p *Parts, stop func(error)) error {
 	if env.cfg.Wrap.Tracking != nil {
 		tracker = env.cfg.Wrap.Tracking(tracker)
 	}
-	machine, err := fsm.New(fsm.Config{Engine: engine, Tracker: tracker, Workers: env.cfg.Workers, OnStop: stop, ProveRestored: true,
+	machine, err := fsm.New(fsm.Config{
+		Engine:        engine,
+		Tracker:       tracker,
+		Workers:       env.cfg.Workers,
+		OnStop:        stop,
+		ProveRestored: true,
 		OnModule: func(round fsm.RoundNumber, c fsm.CanisterStatus) {
-			env.logger.Info("module installed", "canister", c.Name, "principal", canister.PrincipalText(canister.Principal(uint64(c.ID))),
+			env.logger.Info("module installed", "canister", c.Name,
+				"principal", canister.PrincipalText(canister.Principal(uint64(c.ID))),
 				"module", fmt.Sprintf("%.12s", c.Module), "round", uint64(round))
 		},
 		CanisterLog: func(id fsm.CanisterID, text string) {
-			env.logBuffer.Add(LogLine{Time: time.Now(), Canister: uint64(id), Level: slog.LevelInfo.String(), Text: text})
+			env.logBuffer.Add(LogLine{
+				Time: time.Now(), Canister: uint64(id), Level: slog.LevelInfo.String(), Text: text,
+			})
 			env.logger.Debug(text, "canister", uint64(id))
-		}})
+		},
+	})
 	if err != nil {
 		engine.Close()
 		return fmt.Errorf("open state machine: %w", err)
@@ -85,14 +97,22 @@ func (env *diskEnvironment) openMachine(p *Parts, stop func(error)) error {
 
 func (env *diskEnvironment) openCheckpoints(p *Parts) error {
 	damaged := make(chan struct{}, 1)
-	store, err := OpenCheckpoints(snapshot.Config{Dir: env.dir.File(datadir.CheckpointsDir), Cluster: env.cfg.ClusterID, Keep: env.cfg.CheckpointsKept, MaxBytes: uint64(env.cfg.CheckpointBytes),
-		Hashing: fsm.Hashing(), VerifyOnOpen: snapshot.VerifyOnUse, Admit: env.dir.AdmitCheckpoint, OnDamage: func(id string, err error) {
+	store, err := OpenCheckpoints(snapshot.Config{
+		Dir:          env.dir.File(datadir.CheckpointsDir),
+		Cluster:      env.cfg.ClusterID,
+		Keep:         env.cfg.CheckpointsKept,
+		MaxBytes:     uint64(env.cfg.CheckpointBytes),
+		Hashing:      fsm.Hashing(),
+		VerifyOnOpen: snapshot.VerifyOnUse,
+		Admit:        env.dir.AdmitCheckpoint,
+		OnDamage: func(id string, err error) {
 			env.logger.Error("checkpoint is damaged and was set aside", "checkpoint", id, "err", err)
 			select {
 			case damaged <- struct{}{}:
 			default:
 			}
-		}})
+		},
+	})
 	if err != nil {
 		return err
 	}
@@ -106,7 +126,8 @@ func (env *diskEnvironment) openLog(p *Parts) error {
 		return err
 	}
 	p.Logs, p.Stable, p.Close = env.dir.WrapLog(raftguard.CheckedLog(disk)), raftguard.CheckedStable(disk), disk.Close
-	check, err := datadir.NewFileCheck(env.dir.Path, env.dir.File(datadir.RaftFile), env.dir.File(datadir.CheckpointsDir))
+	check, err := datadir.NewFileCheck(env.dir.Path, env.dir.File(datadir.RaftFile),
+		env.dir.File(datadir.CheckpointsDir))
 	if err != nil {
 		return fmt.Errorf("look at the data folder: %w", err)
 	}

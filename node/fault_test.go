@@ -75,7 +75,9 @@ func TestDivergenceIsFoundAndKept(t *testing.T) {
 	faulty[c.cfgs[victim].ID].armed.Store(true)
 	c.add(client, "counter", 1)
 	wrong := c.nodes[c.leader()].Status().Round
-	c.eventually("the victim has applied what it altered", func() bool { return c.nodes[victim].Status().Round >= wrong })
+	c.eventually("the victim has applied what it altered", func() bool {
+		return c.nodes[victim].Status().Round >= wrong
+	})
 	faulty[c.cfgs[victim].ID].armed.Store(false)
 	c.add(client, "counter", 2)
 	c.ended(victim)
@@ -95,7 +97,10 @@ func TestDivergenceIsFoundAndKept(t *testing.T) {
 		t.Errorf("roots of a diverged node: %+v, %v", roots, err)
 	}
 	has := uint64(0) // entries: whoever looks for the most data must see them
-	c.eventually("the victim has looked at its folder", func() bool { has = c.nodes[victim].Status().Raft.Last; return has > 0 })
+	c.eventually("the victim has looked at its folder", func() bool {
+		has = c.nodes[victim].Status().Raft.Last
+		return has > 0
+	})
 	if has < uint64(diverged.FoundAt) {
 		t.Errorf("it says that its log ends at %d, and found the divergence at %d", has, diverged.FoundAt)
 	}
@@ -104,7 +109,9 @@ func TestDivergenceIsFoundAndKept(t *testing.T) {
 
 	c.stop(victim)
 	c.start(victim) // its state is not trusted again
-	if status, err = client.Status(c.ctx, addr); err != nil || status.State != StateDiverged || status.Round != 0 || status.Raft.Last != has || status.Raft.LastTerm == 0 {
+	status, err = client.Status(c.ctx, addr)
+	if err != nil || status.State != StateDiverged || status.Round != 0 || status.Raft.Last != has ||
+		status.Raft.LastTerm == 0 {
 		t.Errorf("after a restart: %+v, %v", status, err)
 	}
 	refusedBy(t, c, addr, "start with an empty one")
@@ -120,7 +127,8 @@ func refusedBy(t *testing.T, c *cluster, addr, reason string) {
 	for _, path := range []string{"update/add", "query/get", "query/get?consistency=stale"} {
 		var failed *CallError
 		err := c.postOnce(addr, "/v1/canisters/counter/"+path, nil)
-		if !errors.As(err, &failed) || failed.Code != 503 || failed.Outcome != OutcomeRefused || !strings.Contains(failed.Reason, reason) {
+		if !errors.As(err, &failed) || failed.Code != 503 || failed.Outcome != OutcomeRefused ||
+			!strings.Contains(failed.Reason, reason) {
 			t.Errorf("%s: %v, want a refusal with %q", path, err, reason)
 		}
 	}
@@ -140,7 +148,8 @@ func checkEvidence(t *testing.T, dir string, want *fsm.DivergedError) {
 	if err := json.Unmarshal(text, &e); err != nil {
 		t.Fatal(err)
 	}
-	if e.Round != uint64(want.Round) || e.Own != want.Own.String() || e.Attested != want.Attested.String() || len(e.Roots) == 0 || e.Tracker == "" {
+	if e.Round != uint64(want.Round) || e.Own != want.Own.String() || e.Attested != want.Attested.String() ||
+		len(e.Roots) == 0 || e.Tracker == "" {
 		t.Errorf("evidence %s", text)
 	}
 	for _, kept := range []string{e.Log, e.CheckpointDir} {
@@ -168,11 +177,13 @@ func TestFullDiskStopsTheNode(t *testing.T) {
 		}
 		c.ended(victim)
 		var storage *raftguard.StorageError
-		if err := c.nodes[victim].Err(); !errors.As(err, &storage) || !errors.Is(err, syscall.ENOSPC) || !strings.Contains(err.Error(), "free space") {
+		if err := c.nodes[victim].Err(); !errors.As(err, &storage) || !errors.Is(err, syscall.ENOSPC) ||
+			!strings.Contains(err.Error(), "free space") {
 			t.Fatalf("reason: %v", err)
 		}
 		addr := c.cfgs[victim].Peers[victim].HTTP
-		if status, err := client.Status(c.ctx, addr); err != nil || status.State != StateFailed || !strings.Contains(status.Reason, "disk is full") {
+		if status, err := client.Status(c.ctx, addr); err != nil || status.State != StateFailed ||
+			!strings.Contains(status.Reason, "disk is full") {
 			t.Errorf("status: %+v, %v", status, err)
 		}
 		refusedBy(t, c, addr, "disk is full")
@@ -225,7 +236,8 @@ func TestTermThatCannotBeWritten(t *testing.T) {
 	faulty[c.cfgs[victim].ID].armed.Store(true)
 	c.stop(leader) // the others must elect one, or the victim must follow another's term
 	c.ended(victim)
-	if err := c.nodes[victim].Err(); !errors.Is(err, nodetest.ErrBroken) || !strings.Contains(err.Error(), "storage failed: write") {
+	if err := c.nodes[victim].Err(); !errors.Is(err, nodetest.ErrBroken) ||
+		!strings.Contains(err.Error(), "storage failed: write") {
 		t.Errorf("reason: %v", err)
 	}
 	c.stop(victim)
@@ -263,7 +275,8 @@ func TestBackPressure(t *testing.T) {
 	c.eventually("two messages wait", func() bool { return b.Queued() == 2 })
 	err := c.postOnce(c.cfgs[0].Peers[0].HTTP, "/v1/canisters/counter/update/add", []byte{1})
 	var failed *CallError
-	if !errors.As(err, &failed) || failed.Code != 429 || failed.Outcome != OutcomeRefused || !strings.Contains(failed.Reason, "at most 2") {
+	if !errors.As(err, &failed) || failed.Code != 429 || failed.Outcome != OutcomeRefused ||
+		!strings.Contains(failed.Reason, "at most 2") {
 		t.Errorf("over the bound: %v", err)
 	}
 	faulty["n1"].armed.Store(false)

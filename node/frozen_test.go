@@ -44,7 +44,8 @@ type nowhere struct{}
 
 func (nowhere) Write(p []byte) (int, error) { return len(p), nil }
 
-// The first node of a client's list is frozen. Each call goes on to the next, and one that must not run twice is never sent to the first.
+// The first node of a client's list is frozen. Each call goes on to the next, and one that must not run twice is
+// never sent to the first.
 func TestClientPassesAFrozenNode(t *testing.T) {
 	c, _ := startCounting(t, 1, 0, nil)
 	asked := make(chan string, 1000)
@@ -72,13 +73,14 @@ func TestClientPassesAFrozenNode(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	if r, err := session.Change(c.ctx, "counter", fsm.Message{Kind: fsm.KindStop}); err != nil || r.Status != fsm.StatusReplied && r.Status != fsm.StatusNoReply {
+	if r, err := session.Change(c.ctx, "counter", fsm.Message{Kind: fsm.KindStop}); err != nil ||
+		r.Status != fsm.StatusReplied && r.Status != fsm.StatusNoReply {
 		t.Errorf("stop in a session: %+v, %v", r, err)
 	}
 }
 
-// The leader freezes with a request that a follower has passed on. The follower ends it when another node leads, though its client has an
-// hour: a query is refused, and a message may have run.
+// The leader freezes with a request that a follower has passed on. The follower ends it when another node leads,
+// though its client has an hour: a query is refused, and a message may have run.
 func TestForwardedRequestEndsWithItsLeader(t *testing.T) {
 	c := newCluster(t, 3, func(cfg *Config) { cfg.ElectionTimeout = time.Second })
 	addresses, arrived := make([]string, 3), make(chan string, 1000)
@@ -103,7 +105,8 @@ func TestForwardedRequestEndsWithItsLeader(t *testing.T) {
 		for {
 			err := c.postOnce(addresses[follower], path, nil)
 			var failed *CallError
-			if !errors.As(err, &failed) || failed.Outcome == OutcomeUnknown || strings.Contains(failed.Reason, "another node leads now") {
+			if !errors.As(err, &failed) || failed.Outcome == OutcomeUnknown ||
+				strings.Contains(failed.Reason, "another node leads now") {
 				ends <- err
 				return
 			}
@@ -156,7 +159,9 @@ func TestTimeOfAClientIsKeptOnTheWay(t *testing.T) {
 		cfg.Wrap.Machine = func(m Machine) Machine { return &deadlines{m, left} }
 	})
 	c.leader()
-	client, err := NewClient(ClientConfig{Addresses: []string{c.nodes[c.follower()].HTTPAddr()}, Timeout: 30 * time.Minute})
+	client, err := NewClient(ClientConfig{
+		Addresses: []string{c.nodes[c.follower()].HTTPAddr()}, Timeout: 30 * time.Minute,
+	})
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -17,9 +17,11 @@ func (gauges) Describe(chan<- *prometheus.Desc) {}
 // Collect implements prometheus.Collector.
 func (g gauges) Collect(to chan<- prometheus.Metric) {
 	gauge := func(name, help string, value float64) {
-		to <- prometheus.MustNewConstMetric(prometheus.NewDesc(name, help, nil, prometheus.Labels{"node": g.node.cfg.ID}), prometheus.GaugeValue, value)
+		desc := prometheus.NewDesc(name, help, nil, prometheus.Labels{"node": g.node.cfg.ID})
+		to <- prometheus.MustNewConstMetric(desc, prometheus.GaugeValue, value)
 	}
-	gauge("lockstep_clock_seconds", "The node's wall clock, in seconds since 1970.", float64(time.Now().UnixMilli())/1000)
+	gauge("lockstep_clock_seconds", "The node's wall clock, in seconds since 1970.",
+		float64(time.Now().UnixMilli())/1000)
 	s, leads := g.node.Status(), 0.0
 	if s.Role == "leader" {
 		leads = 1
@@ -27,12 +29,15 @@ func (g gauges) Collect(to chan<- prometheus.Metric) {
 	gauge("lockstep_leader", "1 if the node is the leader.", leads)
 	gauge("lockstep_raft_term", "The node's Raft term.", float64(s.Term))
 	gauge("lockstep_round", "The newest round that the node has applied.", float64(s.Round))
-	gauge("lockstep_round_time_ahead_seconds", "How far the time of rounds is ahead of the clock, if that is over 5 s.", s.TimeAhead)
+	gauge("lockstep_round_time_ahead_seconds",
+		"How far the time of rounds is ahead of the clock, if that is over 5 s.", s.TimeAhead)
 	if !s.CertificateExpires.IsZero() {
-		gauge("lockstep_certificate_expiry_timestamp_seconds", "The end of the node's certificate, in seconds since 1970.", float64(s.CertificateExpires.Unix()))
+		gauge("lockstep_certificate_expiry_timestamp_seconds",
+			"The end of the node's certificate, in seconds since 1970.", float64(s.CertificateExpires.Unix()))
 	}
 	if free, size, known := datadir.DiskSpace(s.DataDir); known {
-		gauge("lockstep_disk_free_bytes", "Space that the node may still use on the file system of its data folder.", free)
+		gauge("lockstep_disk_free_bytes",
+			"Space that the node may still use on the file system of its data folder.", free)
 		gauge("lockstep_disk_size_bytes", "Size of the file system of the data folder.", size)
 	}
 }

@@ -13,8 +13,8 @@ import (
 	"github.com/lockstep-raft/lockstep/node/link"
 )
 
-// mostForPeers bounds what promises cost: 16 connections, for each of which Raft's transport and the frames buffer half a MiB, and
-// as much as the work beside them takes.
+// mostForPeers bounds what promises cost: 16 connections, for each of which Raft's transport and the frames buffer
+// half a MiB, and as much as the work beside them takes.
 const mostForPeers = 48 << 20
 
 // heapGrowth is how much memory Go has taken from the system while f ran: it never falls, so that a peak is not missed.
@@ -29,8 +29,8 @@ func heapGrowth(f func()) uint64 {
 	return has - min(had, has) // stacks shrink
 }
 
-// hostileMessages are beginnings of messages of Raft's protocol that promise much more than they hold: the kind of a call, and
-// MessagePack (https://github.com/msgpack/msgpack/blob/master/spec.md).
+// hostileMessages are beginnings of messages of Raft's protocol that promise much more than they hold: the kind of a
+// call, and MessagePack (https://github.com/msgpack/msgpack/blob/master/spec.md).
 var hostileMessages = func() map[string][]byte {
 	field := func(call byte, name string, value ...byte) []byte {
 		return append(append([]byte{call, 0x81, 0xa0 | byte(len(name))}, name...), value...)
@@ -64,7 +64,8 @@ func repeated(call byte, part string, n int) []byte {
 	return b
 }
 
-// What a peer promises and does not send costs no memory, on however many connections, and however slowly it sends; the others go on.
+// What a peer promises and does not send costs no memory, on however many connections, and however slowly it sends;
+// the others go on.
 func TestHostilePeersCostNoMemory(t *testing.T) {
 	c := newCluster(t, 3, nil) // the third is the hostile one
 	c.start(0)
@@ -72,8 +73,10 @@ func TestHostilePeersCostNoMemory(t *testing.T) {
 	client := c.client()
 	c.install(client, "counter")
 	c.add(client, "counter", 3)
-	layer := link.NewLayer(link.Config{Self: "n3", Cluster: "test", Timeout: 5 * time.Second, Acquaintances: posing("n3", c.nodes[0]),
-		Peers: map[string]string{"n1": c.cfgs[0].Peers[0].Raft, "n2": c.cfgs[0].Peers[1].Raft}}, nodetest.NoListener{})
+	layer := link.NewLayer(link.Config{Self: "n3", Cluster: "test", Timeout: 5 * time.Second,
+		Acquaintances: posing("n3", c.nodes[0]),
+		Peers:         map[string]string{"n1": c.cfgs[0].Peers[0].Raft, "n2": c.cfgs[0].Peers[1].Raft}},
+		nodetest.NoListener{})
 	defer layer.Close()
 	for name, message := range hostileMessages {
 		var open []net.Conn
@@ -113,7 +116,8 @@ func TestHostilePeersCostNoMemory(t *testing.T) {
 func TestEndlessMessageIsCut(t *testing.T) {
 	c := newCluster(t, 2, nil) // the second is the hostile one
 	c.start(0)
-	layer := link.NewLayer(link.Config{Self: "n2", Cluster: "test", Timeout: 5 * time.Second, Peers: map[string]string{"n1": c.cfgs[0].Peers[0].Raft},
+	layer := link.NewLayer(link.Config{Self: "n2", Cluster: "test", Timeout: 5 * time.Second,
+		Peers:         map[string]string{"n1": c.cfgs[0].Peers[0].Raft},
 		Acquaintances: posing("n2", c.nodes[0])}, nodetest.NoListener{})
 	defer layer.Close()
 	conn, err := layer.Dial("n1", 5*time.Second)

@@ -47,19 +47,28 @@ func TestClientPortAnswers(t *testing.T) {
 		{"POST", "/v1/canisters/counter/update/add", "abc", "", want{200, `"status":"replied"`}},
 		{"POST", "/v1/canisters/counter/update/add", "abc", "Lockstep-Session: many", want{400, "must be a number"}},
 		{"POST", "/v1/canisters/counter/update/add", "abc", "Lockstep-Session: 3", want{400, "numbered from 1"}},
-		{"POST", "/v1/canisters/counter/update/add", "abc", "Lockstep-Sequence: 3", want{400, "without Lockstep-Session"}},
-		{"POST", "/v1/canisters/counter/update/add", "abc", "Lockstep-Caller: " + strings.Repeat("x", 65), want{400, "is not a principal: a caller is a principal in its text form"}},
-		{"POST", "/v1/canisters/counter/update/add", "abc", "Lockstep-Caller: aaaaa-aa", want{400, "nobody calls as the management canister"}},
-		{"POST", "/v1/canisters/counter/update/add", "abc", "Lockstep-Caller: 2vxsx-fae", want{200, `"status":"replied"`}},
-		{"GET", "/v1/canisters/counter/query/get", "", "Lockstep-Caller: 2vxsx-faf", want{400, "checksum does not fit"}},
-		{"POST", "/v1/canisters/counter/update/add", "abc", "Lockstep-Session: 99\nLockstep-Sequence: 1", want{200, `"status":"session-expired"`}},
-		{"POST", "/v1/canisters/counter/update/add", strings.Repeat("x", 2<<20+1), "", want{413, "at most 2097152 are allowed"}},
-		{"POST", "/v1/canisters/counter/update/" + strings.Repeat("m", 257), "", "", want{400, "method name is 257 bytes long"}},
+		{"POST", "/v1/canisters/counter/update/add", "abc", "Lockstep-Sequence: 3",
+			want{400, "without Lockstep-Session"}},
+		{"POST", "/v1/canisters/counter/update/add", "abc", "Lockstep-Caller: " + strings.Repeat("x", 65),
+			want{400, "is not a principal: a caller is a principal in its text form"}},
+		{"POST", "/v1/canisters/counter/update/add", "abc", "Lockstep-Caller: aaaaa-aa",
+			want{400, "nobody calls as the management canister"}},
+		{"POST", "/v1/canisters/counter/update/add", "abc", "Lockstep-Caller: 2vxsx-fae",
+			want{200, `"status":"replied"`}},
+		{"GET", "/v1/canisters/counter/query/get", "", "Lockstep-Caller: 2vxsx-faf",
+			want{400, "checksum does not fit"}},
+		{"POST", "/v1/canisters/counter/update/add", "abc", "Lockstep-Session: 99\nLockstep-Sequence: 1",
+			want{200, `"status":"session-expired"`}},
+		{"POST", "/v1/canisters/counter/update/add", strings.Repeat("x", 2<<20+1), "",
+			want{413, "at most 2097152 are allowed"}},
+		{"POST", "/v1/canisters/counter/update/" + strings.Repeat("m", 257), "", "",
+			want{400, "method name is 257 bytes long"}},
 		{"POST", "/v1/canisters/nobody/update/add", "abc", "", want{200, `"status":"refused"`}},
 		{"POST", "/v1/canisters/counter/update/echo", "printable", "", want{200, `"reply_text":"printable"`}},
 		{"GET", "/v1/canisters/counter/query/get", "", "", want{200, `"status":"replied"`}},
 		{"GET", "/v1/canisters/counter/query/get?consistency=stale&arg=1", "", "", want{200, `"node":"n1"`}},
-		{"GET", "/v1/canisters/counter/query/get?consistency=eventual", "", "", want{400, "must be linearizable or stale"}},
+		{"GET", "/v1/canisters/counter/query/get?consistency=eventual", "", "",
+			want{400, "must be linearizable or stale"}},
 		{"POST", "/v1/canisters/Bad%20Name", nodetest.CounterWAT, "", want{400, "is not allowed"}},
 		{"POST", "/v1/canisters/other", "", "", want{400, "module is empty"}},
 		{"POST", "/v1/canisters/other", "hello", "", want{400, "WebAssembly text, line 1, column 1"}},
@@ -69,9 +78,12 @@ func TestClientPortAnswers(t *testing.T) {
 		{"POST", "/v1/canisters/other", `(module (import "moon" "beam" (func)))`, "", want{400, "moon"}},
 		{"POST", "/v1/canisters/packed", gzipped(t, "kv"), "", want{200, `"status":"replied"`}},
 		{"POST", "/v1/canisters/marked", "\ufeff(module)", "", want{200, `"status":"replied"`}},
-		{"POST", "/v1/canisters/wide", "\xff\xfe(\x00m\x00o\x00d\x00u\x00l\x00e\x00)\x00", "", want{200, `"status":"replied"`}},
-		{"POST", "/v1/canisters/counter/limits", "\ufeffMemoryBytes=1GiB StableBytes=2 GiB\r\n", "", want{200, `"status":"replied"`}},
-		{"POST", "/v1/canisters/counter/limits", "Fuel=1GiB", "", want{200, `limit Fuel is to be \"1GiB\": write NAME=NUMBER`}},
+		{"POST", "/v1/canisters/wide", "\xff\xfe(\x00m\x00o\x00d\x00u\x00l\x00e\x00)\x00", "",
+			want{200, `"status":"replied"`}},
+		{"POST", "/v1/canisters/counter/limits", "\ufeffMemoryBytes=1GiB StableBytes=2 GiB\r\n", "",
+			want{200, `"status":"replied"`}},
+		{"POST", "/v1/canisters/counter/limits", "Fuel=1GiB", "",
+			want{200, `limit Fuel is to be \"1GiB\": write NAME=NUMBER`}},
 		{"POST", "/v1/limits", "Sessions=5\xfc", "", want{400, "line 1 is not UTF-8 text"}},
 		{"POST", "/v1/sessions", "", "", want{200, `"session":`}},
 	} {
@@ -90,10 +102,12 @@ func TestClientPortAnswers(t *testing.T) {
 		text, err := io.ReadAll(response.Body)
 		_ = response.Body.Close()
 		if err != nil || response.StatusCode != tc.want.code || !strings.Contains(string(text), tc.want.text) {
-			t.Errorf("%s %.60s %q: %d %.300s, %v\nwant %d with %s", tc.method, tc.path, tc.headers, response.StatusCode, text, err, tc.want.code, tc.want.text)
+			t.Errorf("%s %.60s %q: %d %.300s, %v\nwant %d with %s",
+				tc.method, tc.path, tc.headers, response.StatusCode, text, err, tc.want.code, tc.want.text)
 		}
 		var told wire.Failure
-		if tc.want.code >= 400 && (json.Unmarshal(text, &told) != nil || told.Outcome != OutcomeRefused || told.Error == "") {
+		if tc.want.code >= 400 &&
+			(json.Unmarshal(text, &told) != nil || told.Outcome != OutcomeRefused || told.Error == "") {
 			t.Errorf("%s %s: the refusal is not precise: %s", tc.method, tc.path, text)
 		}
 	}
@@ -140,7 +154,8 @@ func TestBodyLimits(t *testing.T) {
 		text, _ := io.ReadAll(response.Body)
 		return response.StatusCode, string(text)
 	}
-	if code, text := post(io.LimitReader(zeros{}, 3<<20)); code != 413 || !strings.Contains(text, "more than 2097152 bytes") {
+	if code, text := post(io.LimitReader(zeros{}, 3<<20)); code != 413 ||
+		!strings.Contains(text, "more than 2097152 bytes") {
 		t.Errorf("endless body: %d %s", code, text)
 	}
 	encoding = "gzip"

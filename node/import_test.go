@@ -57,7 +57,8 @@ func TestImport(t *testing.T) {
 		if err := Import(founding, checkpoint); err != nil {
 			t.Fatal(err)
 		}
-		if err := Import(founding, checkpoint); err == nil || !strings.Contains(err.Error(), "name a new or an empty one") {
+		if err := Import(founding, checkpoint); err == nil ||
+			!strings.Contains(err.Error(), "name a new or an empty one") {
 			t.Errorf("a second time: %v", err)
 		}
 		c.start(i)
@@ -73,7 +74,8 @@ func TestImport(t *testing.T) {
 	}
 	c.add(client, "counter", 3)
 	c.agree()
-	if after, err := client.Query(c.ctx, "counter", "get", nil); err != nil || nodetest.Count(after) != nodetest.Count(before)+3 || nodetest.Count(before) == 0 {
+	if after, err := client.Query(c.ctx, "counter", "get", nil); err != nil ||
+		nodetest.Count(after) != nodetest.Count(before)+3 || nodetest.Count(before) == 0 {
 		t.Errorf("count %d and then %d: %v", nodetest.Count(before), nodetest.Count(after), err)
 	}
 }

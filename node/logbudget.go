@@ -31,12 +31,17 @@ func newLogBudget(cfg *Config, store Checkpoints) *logBudget {
 		return metas[0].Index, uint64(metas[0].Size)
 	}
 	start, _ := newest()
-	return &logBudget{triggers: cfg.CheckpointByBytes, trims: cfg.trailingUnset && cfg.TrailingLogs == defaultTrailing,
-		trailing: cfg.TrailingLogs, budget: minLogBudget, marks: []logMark{{index: start}},
+	return &logBudget{
+		triggers: cfg.CheckpointByBytes,
+		trims:    cfg.trailingUnset && cfg.TrailingLogs == defaultTrailing,
+		trailing: cfg.TrailingLogs,
+		budget:   minLogBudget,
+		marks:    []logMark{{index: start}},
 		stateBytes: func() uint64 {
 			_, size := newest()
 			return size
-		}}
+		},
+	}
 }
 
 // due reports whether the bytes applied since the last attempt call for a checkpoint.

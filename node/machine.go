@@ -42,8 +42,12 @@ type machineHooks struct {
 	configured func(index uint64, c raft.Configuration)
 }
 
-func newCountedMachine(m Machine, metrics *telemetry.Metrics, clocks *propose.Clocks, hooks machineHooks) *countedMachine {
-	return &countedMachine{Machine: m, metrics: metrics, clocks: clocks, machineHooks: hooks, applied: make(chan struct{}, 1)}
+func newCountedMachine(
+	m Machine, metrics *telemetry.Metrics, clocks *propose.Clocks, hooks machineHooks,
+) *countedMachine {
+	return &countedMachine{
+		Machine: m, metrics: metrics, clocks: clocks, machineHooks: hooks, applied: make(chan struct{}, 1),
+	}
 }
 
 // Apply implements raft.FSM.
@@ -84,7 +88,8 @@ func (c *countedMachine) CodeOf(msg *fsm.Message) (fsm.Code, bool) {
 	return code, needed
 }
 
-// StoreConfiguration implements raft.ConfigurationStore. It updates the roster first, so that a caller of WaitIndex sees the members of that index.
+// StoreConfiguration implements raft.ConfigurationStore. It updates the roster first, so that a caller of WaitIndex
+// sees the members of that index.
 func (c *countedMachine) StoreConfiguration(index uint64, members raft.Configuration) {
 	c.configured(index, members)
 	c.Machine.StoreConfiguration(index, members)

@@ -26,7 +26,8 @@ func (c *cluster) newcomer(knows int) (int, MemberChange) {
 func (c *cluster) change(client *Client, change MemberChange) {
 	c.t.Helper()
 	var failed *CallError
-	if _, err := client.ChangeMembers(c.ctx, change); err != nil && !(errors.As(err, &failed) && failed.Outcome == OutcomeUnknown) {
+	if _, err := client.ChangeMembers(c.ctx, change); err != nil &&
+		!(errors.As(err, &failed) && failed.Outcome == OutcomeUnknown) {
 		c.t.Fatal(err)
 	}
 }
@@ -34,7 +35,8 @@ func (c *cluster) change(client *Client, change MemberChange) {
 func (c *cluster) refuses(client *Client, change MemberChange, reason string) {
 	c.t.Helper()
 	var failed *CallError
-	if _, err := client.ChangeMembers(c.ctx, change); !errors.As(err, &failed) || failed.Code != http.StatusConflict || !strings.Contains(failed.Reason, reason) {
+	if _, err := client.ChangeMembers(c.ctx, change); !errors.As(err, &failed) || failed.Code != http.StatusConflict ||
+		!strings.Contains(failed.Reason, reason) {
 		c.t.Fatalf("%+v: %v, want a refusal with %q", change, err, reason)
 	}
 }
@@ -66,12 +68,14 @@ func (c *cluster) countsAt(i int, want uint64) {
 		c.t.Fatal(err)
 	}
 	defer client.Close()
-	if r, err := client.Query(c.ctx, "counter", "get", nil); err != nil || len(r.Reply) != 8 || binary.LittleEndian.Uint64(r.Reply) != want {
+	if r, err := client.Query(c.ctx, "counter", "get", nil); err != nil || len(r.Reply) != 8 ||
+		binary.LittleEndian.Uint64(r.Reply) != want {
 		c.t.Fatalf("the counter is %v, %v; want %d", r.Reply, err, want)
 	}
 }
 
-// The leader that took the request is gone before the new replica starts, and the log is cut. Then all start with their old flags, and a majority needs the new one.
+// The leader that took the request is gone before the new replica starts, and the log is cut. Then all start with
+// their old flags, and a majority needs the new one.
 func TestAddedMemberOutlastsLeaderAndFlags(t *testing.T) {
 	t.Parallel()
 	c, client := startCounting(t, 3, 12, func(cfg *Config) { cfg.CheckpointEvery, cfg.TrailingLogs = 4, 2 })
@@ -103,7 +107,8 @@ func TestAddedMemberOutlastsLeaderAndFlags(t *testing.T) {
 	c.agree()
 }
 
-// A replica that was down learns of its removal from the others, a leader hands on, and both know it after a restart without anybody.
+// A replica that was down learns of its removal from the others, a leader hands on, and both know it after a restart
+// without anybody.
 func TestRemovedMembersAreTold(t *testing.T) {
 	t.Parallel()
 	c, client := startCounting(t, 3, 3, nil)
@@ -188,7 +193,9 @@ func TestAllFoundersAreReplaced(t *testing.T) {
 	c.stop(0)
 	n3, add := c.newcomer(n2)
 	c.start(n3)
-	c.eventually("n3 says what to do", func() bool { return strings.Contains(c.nodes[n3].Status().Founding, "cluster member add n3="+add.Raft) })
+	c.eventually("n3 says what to do", func() bool {
+		return strings.Contains(c.nodes[n3].Status().Founding, "cluster member add n3="+add.Raft)
+	})
 	if _, err := c.nodes[n2].ChangeMembers(c.ctx, add); err != nil {
 		t.Fatal(err)
 	}
@@ -196,7 +203,8 @@ func TestAllFoundersAreReplaced(t *testing.T) {
 	c.countsAt(n3, 5)
 }
 
-// Both the replica and the leader say why it does not get in. After the move the others find it, in spite of their flags.
+// Both the replica and the leader say why it does not get in. After the move the others find it, in spite of their
+// flags.
 func TestMovedMemberIsToldAndGetsIn(t *testing.T) {
 	t.Parallel()
 	c, client := startCounting(t, 3, 1, nil)
@@ -208,7 +216,8 @@ func TestMovedMemberIsToldAndGetsIn(t *testing.T) {
 	c.cfgs[2].Peers = append(slices.Clone(c.cfgs[2].Peers[:2]), Peer{ID: "n3", Raft: move.Raft, HTTP: move.HTTP})
 	c.start(2)
 	told := func(i int) bool {
-		return strings.Contains(fmt.Sprint(c.nodes[i].Status().Misplaced), "cluster member move n3="+move.Raft+","+move.HTTP)
+		return strings.Contains(fmt.Sprint(c.nodes[i].Status().Misplaced),
+			"cluster member move n3="+move.Raft+","+move.HTTP)
 	}
 	c.eventually("both are told", func() bool { return told(2) && told(c.leader()) })
 	c.change(client, move)

@@ -73,8 +73,8 @@ func startSlow(t *testing.T, n int) (*cluster, []*slowGround) {
 	return c, grounds
 }
 
-// applied waits until every node has applied what the leader has, and at least the charter: a module that is asked for before is compiled
-// under the rules before it, and once more in its round.
+// applied waits until every node has applied what the leader has, and at least the charter: a module that is asked
+// for before is compiled under the rules before it, and once more in its round.
 func applied(c *cluster) {
 	reached := max(1, c.nodes[c.leader()].Status().Round)
 	for _, n := range c.nodes {
@@ -82,8 +82,8 @@ func applied(c *cluster) {
 	}
 }
 
-// While every node compiles a module, rounds of other canisters are applied everywhere; when it is installed, no node compiles
-// in the round, and none has compiled it twice.
+// While every node compiles a module, rounds of other canisters are applied everywhere; when it is installed, no node
+// compiles in the round, and none has compiled it twice.
 func TestRoundsGoOnWhileAModuleCompiles(t *testing.T) {
 	c, grounds := startSlow(t, 3)
 	client := c.client()
@@ -111,7 +111,9 @@ func TestRoundsGoOnWhileAModuleCompiles(t *testing.T) {
 	for i := range c.nodes {
 		// The node has applied what the leader has: nothing waits for the compiler.
 		reached := c.nodes[c.leader()].Status().Round
-		c.eventually("the rounds are applied on every node", func() bool { return c.nodes[i].Status().Round >= reached })
+		c.eventually("the rounds are applied on every node", func() bool {
+			return c.nodes[i].Status().Round >= reached
+		})
 		if got := grounds[i].engine.Load().Compiled(); got != compiled[i] {
 			t.Errorf("node %d has compiled %d modules, want %d", i+1, got, compiled[i])
 		}
@@ -133,14 +135,17 @@ func TestRoundsGoOnWhileAModuleCompiles(t *testing.T) {
 	}
 	reached := c.nodes[c.leader()].Status().Round
 	for i, g := range grounds {
-		c.eventually("the installation is applied on every node", func() bool { return c.nodes[i].Status().Round >= reached })
+		c.eventually("the installation is applied on every node", func() bool {
+			return c.nodes[i].Status().Round >= reached
+		})
 		if got := g.engine.Load().Compiled(); got != compiled[i]+1 {
 			t.Errorf("node %d has compiled %d modules, want %d", i+1, got-compiled[i], 1)
 		}
 	}
 }
 
-// A canister's code under other limits, and a new module under the limits that it has then, are compiled before their rounds too.
+// A canister's code under other limits, and a new module under the limits that it has then, are compiled before their
+// rounds too.
 func TestLimitsOfACanisterCompileBeforeTheRound(t *testing.T) {
 	c, grounds := startSlow(t, 3)
 	client := c.client()
@@ -153,13 +158,16 @@ func TestLimitsOfACanisterCompileBeforeTheRound(t *testing.T) {
 	module := []byte(`(module (memory 1) (func (export "canister_update x")))`)
 	for i, change := range []func() (Response, error){
 		func() (Response, error) {
-			return client.Change(c.ctx, "counter", fsm.Message{Kind: fsm.KindLimits, Arg: []byte("MemoryBytes=1048576 StackUnits=9000")})
+			return client.Change(c.ctx, "counter", fsm.Message{
+				Kind: fsm.KindLimits, Arg: []byte("MemoryBytes=1048576 StackUnits=9000"),
+			})
 		},
 		func() (Response, error) {
 			return client.Change(c.ctx, "counter", fsm.Message{Kind: fsm.KindUpgrade, Module: module})
 		},
 		func() (Response, error) { // the management canister's way to change a limit
-			arg, err := candid.Encode(`(record { canister_id = principal "`+canister.PrincipalText(canister.Principal(1))+
+			arg, err := candid.Encode(`(record { canister_id = principal "`+
+				canister.PrincipalText(canister.Principal(1))+
 				`"; settings = record { wasm_memory_limit = opt (2097152 : nat) } })`, nil)
 			if err != nil {
 				return Response{}, err
@@ -197,7 +205,9 @@ func TestLimitsOfACanisterCompileBeforeTheRound(t *testing.T) {
 		}
 		reached := c.nodes[c.leader()].Status().Round
 		for n, g := range grounds {
-			c.eventually("the change is applied on every node", func() bool { return c.nodes[n].Status().Round >= reached })
+			c.eventually("the change is applied on every node", func() bool {
+				return c.nodes[n].Status().Round >= reached
+			})
 			if got := g.engine.Load().Compiled(); got != compiled[n]+1 {
 				t.Errorf("change %d: node %d has compiled %d modules, want 1", i, n+1, got-compiled[n])
 			}
@@ -219,7 +229,9 @@ func TestInstallationWithoutAllNodes(t *testing.T) {
 	c.install(client, "counter")
 	c.add(client, "counter", 3)
 	reached := c.nodes[leader].Status().Round
-	c.eventually("the node that was not asked in time has installed it too", func() bool { return c.nodes[last].Status().Round >= reached })
+	c.eventually("the node that was not asked in time has installed it too", func() bool {
+		return c.nodes[last].Status().Round >= reached
+	})
 	grounds[last].open()
 }
 
@@ -237,7 +249,8 @@ func TestBadModulesAreRefusedBeforeARound(t *testing.T) {
 		"\x00asm\x01\x00\x00\x00" + "\x01\x04\x01\x60\x00\x00" + "\x03\x02\x01\x00" + "\x0a\x05\x01\x03\x00\x1a\x0b",
 	} {
 		_, err := client.Install(c.ctx, "bad", []byte(module), nil)
-		if failed, ok := err.(*CallError); !ok || failed.Code != http.StatusBadRequest || failed.Outcome != OutcomeRefused {
+		if failed, ok := err.(*CallError); !ok || failed.Code != http.StatusBadRequest ||
+			failed.Outcome != OutcomeRefused {
 			t.Errorf("%q: %v", module, err)
 		}
 	}
@@ -257,11 +270,15 @@ func TestInstallWarns(t *testing.T) {
 	c := startCluster(t, 2, nil)
 	for i, name := range []string{"one", "two"} {
 		client := c.client(i)
-		r, err := client.Change(t.Context(), name, fsm.Message{Kind: fsm.KindInstall, Module: []byte(`(module (func (export "add")))`)})
+		r, err := client.Change(t.Context(), name, fsm.Message{
+			Kind: fsm.KindInstall, Module: []byte(`(module (func (export "add")))`),
+		})
 		if err != nil || r.Status != fsm.StatusReplied || r.Warning != fsm.NoMethods {
 			t.Errorf("%+v, error %v", r, err)
 		}
-		r, err = client.Change(t.Context(), name, fsm.Message{Kind: fsm.KindUpgrade, Module: []byte(`(module (func (export "canister_update add")))`)})
+		r, err = client.Change(t.Context(), name, fsm.Message{
+			Kind: fsm.KindUpgrade, Module: []byte(`(module (func (export "canister_update add")))`),
+		})
 		if err != nil || r.Status != fsm.StatusReplied || r.Warning != "" {
 			t.Errorf("%+v, error %v", r, err)
 		}

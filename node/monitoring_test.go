@@ -20,8 +20,9 @@ func monitoringFile(t *testing.T, name string) string {
 	return string(text)
 }
 
-// The board shows every metric, and neither board nor alerts name any other. Where Prometheus is installed it scrapes a cluster with TLS
-// by the example's settings: every panel has data, and a replica that stops raises its alert. `make monitoring-check` brings Prometheus.
+// The board shows every metric, and neither board nor alerts name any other. Where Prometheus is installed it scrapes
+// a cluster with TLS by the example's settings: every panel has data, and a replica that stops raises its alert.
+// `make monitoring-check` brings Prometheus.
 func TestMonitoring(t *testing.T) {
 	a := newIssuer(t)
 	c := startCluster(t, 3, func(cfg *Config) { a.equip(cfg); cfg.CheckpointEvery = 4 })
@@ -55,7 +56,10 @@ func TestMonitoring(t *testing.T) {
 	variables := strings.NewReplacer("$job", "lockstep", "$__rate_interval", "1m")
 	for _, panel := range parsed.Panels {
 		for _, target := range panel.Targets {
-			c.eventually(target.Expr, func() bool { c.add(client, "counter", 1); return hasData(variables.Replace(target.Expr)) })
+			c.eventually(target.Expr, func() bool {
+				c.add(client, "counter", 1)
+				return hasData(variables.Replace(target.Expr))
+			})
 			queries++
 		}
 	}
@@ -65,20 +69,24 @@ func TestMonitoring(t *testing.T) {
 	})
 	c.stop(0)
 	c.stop(1)
-	c.eventually("alerts", func() bool { return hasData(`count(ALERTS{alertname=~"LockstepDown|LockstepNoLeader"}) == 3`) })
+	c.eventually("alerts", func() bool {
+		return hasData(`count(ALERTS{alertname=~"LockstepDown|LockstepNoLeader"}) == 3`)
+	})
 }
 
 // startPrometheus returns a function that tells whether a query gives a number.
 func startPrometheus(a *issuer, c *cluster) func(query string) bool {
 	peers, address, config := c.cfgs[0].Peers, reserve(c.t), filepath.Join(a.dir, "prometheus.yml")
-	here := strings.NewReplacer("15s", "1s", "10.0.0.1:8000", peers[0].HTTP, "10.0.0.2:8000", peers[1].HTTP, "10.0.0.3:8000", peers[2].HTTP)
+	here := strings.NewReplacer("15s", "1s", "10.0.0.1:8000", peers[0].HTTP, "10.0.0.2:8000", peers[1].HTTP,
+		"10.0.0.3:8000", peers[2].HTTP)
 	text := here.Replace(monitoringFile(c.t, "prometheus.yml"))
 	if strings.Count(text, `"127.`) != len(peers) {
 		c.t.Fatal("the example has other targets than the test replaces")
 	}
 	a.check(os.WriteFile(config, []byte(text), 0o600))
 	a.check(os.WriteFile(filepath.Join(a.dir, "alerts.yml"), []byte(monitoringFile(c.t, "alerts.yml")), 0o600))
-	server := exec.CommandContext(c.t.Context(), "prometheus", "--config.file", config, "--storage.tsdb.path", c.t.TempDir(), "--web.listen-address", address)
+	server := exec.CommandContext(c.t.Context(), "prometheus", "--config.file", config, "--storage.tsdb.path",
+		c.t.TempDir(), "--web.listen-address", address)
 	server.Stderr = c.log
 	a.check(server.Start())
 	c.t.Cleanup(func() { _ = server.Wait() }) // the end of the test kills it

@@ -33,7 +33,10 @@ type resources struct {
 // loadMembers replaces the configured peers with the stored roster, if there is one.
 func (res *resources) loadMembers(marker raftguard.Marker) error {
 	if err := res.peers.Load(marker); err != nil {
-		return &DataDirError{Dir: res.cfg.DataDir, Reason: fmt.Sprintf("has a damaged roster in %s (%v): restore that file or start with an empty folder", datadir.MetaFile, err)}
+		return &DataDirError{
+			Dir: res.cfg.DataDir, Reason: fmt.Sprintf("has a damaged roster in %s (%v): "+
+				"restore that file or start with an empty folder", datadir.MetaFile, err),
+		}
 	}
 	return nil
 }
@@ -81,13 +84,15 @@ func Start(cfg Config) (*Node, error) {
 	logTracker(cfg.Tracker, n.logger)
 	started, err := n.start(n.loadKeys, n.openDir, n.listen)
 	if err == nil {
-		n.logger.Info("started", "program", programVersion(), "clients", n.HTTPAddr(), "raft", n.peers.Self().Raft, "data", cfg.DataDir,
+		n.logger.Info("started", "program", programVersion(), "clients", n.HTTPAddr(), "raft", n.peers.Self().Raft,
+			"data", cfg.DataDir,
 			"tls", cfg.CertsDir != "", "tokens", cfg.TokensFile != "")
 	}
 	return started, err
 }
 
-// StartOn starts a node in a custom environment. The node has no client port: use Submit, Query and QueryStale. DataDir and the addresses in cfg are ignored.
+// StartOn starts a node in a custom environment. The node has no client port: use Submit, Query and QueryStale.
+// DataDir and the addresses in cfg are ignored.
 func StartOn(cfg Config, env Ground) (*Node, error) {
 	cfg = cfg.WithDefaults()
 	errs := problems{}
@@ -103,8 +108,10 @@ func newNode(cfg Config) *Node {
 	logger := cfg.Logger.With("node", cfg.ID)
 	m := telemetry.NewMetrics(cfg.ID, logger)
 	return &Node{
-		resources: &resources{cfg: cfg, logger: logger, metrics: m, transfers: statesync.NewHistory(logger, m), peers: cfg.initialPeers()},
-		started:   time.Now(), quit: make(chan struct{}), done: make(chan struct{}), state: StateStarting,
+		resources: &resources{
+			cfg: cfg, logger: logger, metrics: m, transfers: statesync.NewHistory(logger, m), peers: cfg.initialPeers(),
+		},
+		started: time.Now(), quit: make(chan struct{}), done: make(chan struct{}), state: StateStarting,
 	}
 }
 
@@ -120,7 +127,9 @@ func (n *Node) start(steps ...func() error) (*Node, error) {
 }
 
 func (n *Node) openDir() (err error) {
-	n.dir, err = datadir.Open(n.cfg.DataDir, datadir.Meta{Format: datadir.Format, Cluster: n.cfg.ClusterID, Node: n.cfg.ID})
+	n.dir, err = datadir.Open(n.cfg.DataDir, datadir.Meta{
+		Format: datadir.Format, Cluster: n.cfg.ClusterID, Node: n.cfg.ID,
+	})
 	if err == nil {
 		n.cfg.DataDir = n.dir.Path
 		err = n.loadMembers(n.dir) // also for a node whose replica does not open
@@ -154,7 +163,8 @@ func (n *Node) listen() error {
 func (n *Node) openFirst() error {
 	if found, err := n.env.FindEvidence(); err != nil || found != nil {
 		if err == nil {
-			n.logger.Error("this folder's replica has diverged before and is not started", "round", found.Round, "err", found)
+			n.logger.Error("this folder's replica has diverged before and is not started", "round", found.Round,
+				"err", found)
 			n.setState(StateDiverged, found)
 			n.recordExtent()
 			err = n.closeSocket()
@@ -223,7 +233,8 @@ func (n *Node) serving() (*replica, error) {
 	return nil, fmt.Errorf("node %s is %s: %w", n.cfg.ID, n.state, n.reason)
 }
 
-// Stop shuts the node down. It fails waiting calls, closes files and ports, and waits for the node's goroutines. It takes no checkpoint. Later calls return the same result.
+// Stop shuts the node down. It fails waiting calls, closes files and ports, and waits for the node's goroutines. It
+// takes no checkpoint. Later calls return the same result.
 func (n *Node) Stop() error {
 	n.stopOnce.Do(func() {
 		n.logger.Info("stopping")
@@ -260,10 +271,12 @@ func (n *Node) closeSocket() error {
 	return err
 }
 
-// Done returns a channel that is closed when the node has stopped, diverged or failed. In the last two cases it still serves /v1/status until Stop.
+// Done returns a channel that is closed when the node has stopped, diverged or failed. In the last two cases it still
+// serves /v1/status until Stop.
 func (n *Node) Done() <-chan struct{} { return n.done }
 
-// Err returns why the node diverged or failed, such as a *fsm.DivergedError or a *raftguard.StorageError. It returns nil while the node runs and after a normal Stop.
+// Err returns why the node diverged or failed, such as a *fsm.DivergedError or a *raftguard.StorageError. It returns
+// nil while the node runs and after a normal Stop.
 func (n *Node) Err() error {
 	n.mu.Lock()
 	defer n.mu.Unlock()

@@ -169,7 +169,8 @@ func TestNoLeaderRefuses(t *testing.T) {
 	c.eventually("no leader", func() bool { s := c.nodes[0].Status(); return s.Leader == "" && s.Role != "leader" })
 	err := c.postOnce(c.cfgs[0].Peers[0].HTTP, "/v1/canisters/counter/update/add", []byte{1})
 	var failed *CallError
-	if !errors.As(err, &failed) || failed.Outcome != OutcomeRefused || failed.Code != 503 || !strings.Contains(failed.Reason, "try again") {
+	if !errors.As(err, &failed) || failed.Outcome != OutcomeRefused || failed.Code != 503 ||
+		!strings.Contains(failed.Reason, "try again") {
 		t.Errorf("update without a leader: %v", err)
 	}
 	out, err := client.QueryStale(c.ctx, c.cfgs[0].Peers[0].HTTP, fsm.Query{Canister: "counter", Method: "get"})
@@ -187,13 +188,15 @@ func TestFollowerForwards(t *testing.T) {
 	if err != nil || nodetest.Count(r) != 3 || r.Node != c.cfgs[c.leader()].ID {
 		t.Errorf("query through a follower: %+v, %v", r, err)
 	}
-	request, err := http.NewRequestWithContext(c.ctx, "POST", "http://"+c.nodes[c.follower()].HTTPAddr()+"/v1/canisters/counter/update/add", nil)
+	request, err := http.NewRequestWithContext(c.ctx,
+		"POST", "http://"+c.nodes[c.follower()].HTTPAddr()+"/v1/canisters/counter/update/add", nil)
 	if err != nil {
 		t.Fatal(err)
 	}
 	request.Header.Set(wire.HeaderForwarded, "n9")
 	code, body, err := wire.Exchange(c.http, request)
-	if err != nil || code != 503 || !strings.Contains(string(body), "node n9 took it for one") || !strings.Contains(string(body), `"leader_http"`) {
+	if err != nil || code != 503 || !strings.Contains(string(body), "node n9 took it for one") ||
+		!strings.Contains(string(body), `"leader_http"`) {
 		t.Errorf("a request that was forwarded to a follower: %d %s, %v", code, body, err)
 	}
 }
@@ -223,7 +226,9 @@ func TestLimitsAreReadAsAcknowledged(t *testing.T) {
 	client := c.client()
 	change := func(want uint64) {
 		t.Helper()
-		r, err := client.Change(c.ctx, "", fsm.Message{Kind: fsm.KindLimits, Arg: fmt.Appendf(nil, "Sessions=%d", want)})
+		r, err := client.Change(c.ctx, "", fsm.Message{
+			Kind: fsm.KindLimits, Arg: fmt.Appendf(nil, "Sessions=%d", want),
+		})
 		if err != nil || r.Status != fsm.StatusReplied {
 			t.Fatalf("%+v, %v", r, err)
 		}
@@ -249,14 +254,18 @@ func TestLimitsAreReadAsAcknowledged(t *testing.T) {
 }
 
 func TestConfigReportsAllFaults(t *testing.T) {
-	cfg := Config{ID: "a b", ClusterID: "", Workers: -1, RoundsInFlight: 65, Tracker: "psychic", OptLevel: "most", ElectionTimeout: 1,
-		CheckpointsKept: 1, Peers: []Peer{{ID: "x", Raft: "1.2.3.4:1", HTTP: "1.2.3.4:1"}, {ID: "x", Raft: "nowhere", HTTP: ":65536"}}}.WithDefaults()
+	cfg := Config{ID: "a b", ClusterID: "", Workers: -1, RoundsInFlight: 65, Tracker: "psychic", OptLevel: "most",
+		ElectionTimeout: 1,
+		CheckpointsKept: 1, Peers: []Peer{{ID: "x", Raft: "1.2.3.4:1", HTTP: "1.2.3.4:1"},
+			{ID: "x", Raft: "nowhere", HTTP: ":65536"}}}.WithDefaults()
 	err := cfg.Validate()
 	if err == nil {
 		t.Fatal("valid")
 	}
-	for _, want := range []string{"ID: name", "ClusterID", "DataDir", "Workers", "RoundsInFlight", "psychic", "most", "ElectionTimeout",
-		"CheckpointsKept", "not one of the Peers", "ID x of x is also", "address 1.2.3.4:1", "must be host:port", `":65536" has port "65536": use 0 to 65535`} {
+	for _, want := range []string{"ID: name",
+		"ClusterID", "DataDir", "Workers", "RoundsInFlight", "psychic", "most", "ElectionTimeout",
+		"CheckpointsKept", "not one of the Peers", "ID x of x is also", "address 1.2.3.4:1", "must be host:port",
+		`":65536" has port "65536": use 0 to 65535`} {
 		if !strings.Contains(err.Error(), want) {
 			t.Errorf("fault %q is not reported in:\n%v", want, err)
 		}
@@ -266,8 +275,9 @@ func TestConfigReportsAllFaults(t *testing.T) {
 	}
 }
 
-// resend has the leader send once more what follows the checkpoint that a follower's log begins behind, as it does when the answer
-// of the first time was lost: raft must find it as right as the first time, or the follower is sent the checkpoint again without end.
+// resend has the leader send once more what follows the checkpoint that a follower's log begins behind, as it does
+// when the answer of the first time was lost: raft must find it as right as the first time, or the follower is sent
+// the checkpoint again without end.
 func (c *cluster) resend(to int) {
 	c.t.Helper()
 	c.eventually("the follower knows a leader", func() bool { return c.nodes[to].Status().Leader != "" })
@@ -290,14 +300,16 @@ func (c *cluster) resend(to int) {
 		c.t.Helper()
 		var response raft.AppendEntriesResponse
 		err := network.AppendEntries("", raft.ServerAddress(c.cfgs[to].ID), &raft.AppendEntriesRequest{
-			RPCHeader: raft.RPCHeader{ProtocolVersion: raft.ProtocolVersionMax, ID: leader, Addr: leader}, Term: status.Term,
+			RPCHeader:    raft.RPCHeader{ProtocolVersion: raft.ProtocolVersionMax, ID: leader, Addr: leader},
+			Term:         status.Term,
 			PrevLogEntry: prev, PrevLogTerm: at.Term, Entries: entries}, &response)
 		if err != nil || !response.Success {
 			c.t.Errorf("what follows entry %d of term %d, sent again: %+v, %v", prev, at.Term, response, err)
 		}
 	}
 	sent(at.Index)
-	sent(at.Index-1, &raft.Log{Index: at.Index, Term: at.Term, Type: raft.LogNoop}) // by a leader that knows of an older checkpoint only
+	// By a leader that knows of an older checkpoint only.
+	sent(at.Index-1, &raft.Log{Index: at.Index, Term: at.Term, Type: raft.LogNoop})
 	if err := r.guards.Log().GetLog(at.Index-1, new(raft.Log)); !errors.Is(err, raft.ErrLogNotFound) {
 		c.t.Errorf("the entry before the checkpoint's last: %v", err)
 	}

@@ -11,16 +11,19 @@ import (
 	"syscall"
 )
 
-// Reservation holds a TCP port for a node that starts later, in any process. The kernel does not assign the port to other sockets, but a node can listen on it repeatedly. While none does, connections are refused.
+// Reservation holds a TCP port for a node that starts later, in any process. The kernel does not assign the port to
+// other sockets, but a node can listen on it repeatedly. While none does, connections are refused.
 type Reservation struct {
 	// Addr is the port's address, host:port.
 	Addr   string
 	socket *os.File
 }
 
-// Reserve reserves a free port of 127.0.0.1. The port is below the ephemeral range, so outgoing connections do not take it even after the reservation is closed.
+// Reserve reserves a free port of 127.0.0.1. The port is below the ephemeral range, so outgoing connections do not
+// take it even after the reservation is closed.
 //
-// It binds a socket that never listens. Binding without SO_REUSEADDR ensures that the port is unused; setting the option afterwards lets a node bind it too. See socket(7) and inet_csk_bind_conflict in Linux.
+// It binds a socket that never listens. Binding without SO_REUSEADDR ensures that the port is unused; setting the
+// option afterwards lets a node bind it too. See socket(7) and inet_csk_bind_conflict in Linux.
 func Reserve() (*Reservation, error) {
 	fd, err := syscall.Socket(syscall.AF_INET, syscall.SOCK_STREAM|syscall.SOCK_CLOEXEC, 0)
 	if err != nil {

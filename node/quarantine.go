@@ -15,23 +15,27 @@ func unusable(err error) bool {
 	return errors.As(err, &damage) || raftguard.IsLoss(err)
 }
 
-// corruptEntry reports whether a replica stopped on a corrupt log entry or stable value. After a plain restart it would fail again on the next read.
+// corruptEntry reports whether a replica stopped on a corrupt log entry or stable value. After a plain restart it
+// would fail again on the next read.
 func corruptEntry(reason error) bool {
 	var entry *raftguard.EntryError
 	var value *raftguard.StableError
 	return errors.As(reason, &entry) || errors.As(reason, &value)
 }
 
-// errNoneRestored means that every checkpoint that the log connects to was corrupt and has been quarantined. The next attempt sees the remaining ones.
+// errNoneRestored means that every checkpoint that the log connects to was corrupt and has been quarantined. The next
+// attempt sees the remaining ones.
 var errNoneRestored = errors.New("no checkpoint that the log joins on to can be restored")
 
-// quarantiner is a Ground that can quarantine its data. The next Open then finds only the term, if that was readable, and a marker that says that the replica is joining strictly.
+// quarantiner is a Ground that can quarantine its data. The next Open then finds only the term, if that was readable,
+// and a marker that says that the replica is joining strictly.
 type quarantiner interface {
 	// SetAside moves the log and the checkpoints, which must be closed, and returns their new location.
 	SetAside() (string, error)
 }
 
-// openOrQuarantine opens a replica. If its log is corrupt or does not connect to a checkpoint, and peers can send the state, it quarantines the data and starts empty.
+// openOrQuarantine opens a replica. If its log is corrupt or does not connect to a checkpoint, and peers can send the
+// state, it quarantines the data and starts empty.
 func openOrQuarantine(res *resources, env Ground, after error) (*replica, error) {
 	r, err := openReplica(res, env, after)
 	for errors.Is(err, errNoneRestored) { // each attempt removes a checkpoint
@@ -48,13 +52,15 @@ func openOrQuarantine(res *resources, env Ground, after error) (*replica, error)
 func quarantineAndOpen(res *resources, env Ground, reason error) (*replica, error) {
 	a, able := env.(quarantiner)
 	if !able || res.peers.Alone() {
-		return nil, fmt.Errorf("%w; %s", reason, datadir.SingleReplicaAdvice(res.cfg.DataDir, res.cfg.ClusterID, res.cfg.ID))
+		return nil, fmt.Errorf("%w; %s",
+			reason, datadir.SingleReplicaAdvice(res.cfg.DataDir, res.cfg.ClusterID, res.cfg.ID))
 	}
 	where, err := a.SetAside()
 	if err != nil {
 		return nil, errors.Join(reason, fmt.Errorf("set log and checkpoints aside: %w", err))
 	}
-	res.logger.Error("log and checkpoints cannot be used and were set aside: this replica votes for nobody until a leader has sent it the state",
+	res.logger.Error("log and checkpoints cannot be used and were set aside: "+
+		"this replica votes for nobody until a leader has sent it the state",
 		"kept", where, "err", reason)
 	r, err := openReplica(res, env, nil)
 	if err == nil {

@@ -24,8 +24,8 @@ func damagePages(t *testing.T, dir string) {
 	damageFiles(t, dir, "*.pages", func(size int) int { return size / 2 })
 }
 
-// damageFiles changes the byte at an offset in every file of a node's checkpoints whose name matches. The node may run: each file is
-// replaced in one step, and one that the node has put away meanwhile stays as it is.
+// damageFiles changes the byte at an offset in every file of a node's checkpoints whose name matches. The node may
+// run: each file is replaced in one step, and one that the node has put away meanwhile stays as it is.
 func damageFiles(t *testing.T, dir, pattern string, offset func(size int) int) {
 	t.Helper()
 	files, err := filepath.Glob(filepath.Join(dir, datadir.CheckpointsDir, "checkpoint-*", pattern))
@@ -58,11 +58,13 @@ func TestUnusableLogIsSetAside(t *testing.T) {
 	c.add(client, "counter", 5)
 	c.comeBack(victim, client)
 	s := c.nodes[victim].Status()
-	if s.State != StateRunning || !strings.Contains(s.SetAside, "no readable checkpoint") || !strings.Contains(s.SetAside, dir) {
+	if s.State != StateRunning || !strings.Contains(s.SetAside, "no readable checkpoint") ||
+		!strings.Contains(s.SetAside, dir) {
 		t.Errorf("status: %s, set aside %q", s.State, s.SetAside)
 	}
 	for _, name := range []string{datadir.RaftFile, datadir.CheckpointsDir} {
-		if kept, err := filepath.Glob(filepath.Join(dir, datadir.QuarantineDir, "*", name)); err != nil || len(kept) != 1 {
+		if kept, err := filepath.Glob(filepath.Join(dir, datadir.QuarantineDir, "*", name)); err != nil ||
+			len(kept) != 1 {
 			t.Errorf("%s is not kept: %v, %v", name, kept, err)
 		}
 	}
@@ -75,8 +77,8 @@ func TestUnusableLogIsSetAside(t *testing.T) {
 	}
 }
 
-// checkpointFaults are places in a checkpoint's files, by when a start finds damage there: by opening, by restoring, or behind
-// that.
+// checkpointFaults are places in a checkpoint's files, by when a start finds damage there: by opening, by restoring,
+// or behind that.
 var checkpointFaults = []struct {
 	name, pattern string
 	offset        func(size int) int
@@ -114,8 +116,8 @@ func TestReplicaOutlivesTheDamageOfAllCheckpoints(t *testing.T) {
 	}
 }
 
-// A single replica whose log does not reach back to the beginning refuses to start, or ends when the damage is found behind the start, and
-// says what to do.
+// A single replica whose log does not reach back to the beginning refuses to start, or ends when the damage is found
+// behind the start, and says what to do.
 func TestSingleReplicaWithoutASoundCheckpoint(t *testing.T) {
 	for _, f := range checkpointFaults {
 		t.Run(f.name, func(t *testing.T) {
@@ -132,7 +134,8 @@ func TestSingleReplicaWithoutASoundCheckpoint(t *testing.T) {
 				}
 				err = n.Err()
 			}
-			for _, want := range []string{"no readable checkpoint", "no other replica can send it", "put a sound copy of the data folder in its place"} {
+			for _, want := range []string{"no readable checkpoint", "no other replica can send it",
+				"put a sound copy of the data folder in its place"} {
 				if err == nil || !strings.Contains(err.Error(), want) {
 					t.Errorf("got %v, want %q", err, want)
 				}
@@ -200,7 +203,8 @@ func damagedLogIsSetAside(t *testing.T, store string) {
 	nodetest.ZeroLog(t, filepath.Join(dir, datadir.RaftFile))
 	c.add(client, "counter", 5)
 	c.comeBack(victim, client)
-	if s := c.nodes[victim].Status(); s.State != StateRunning || !strings.Contains(s.SetAside, "raft.db is damaged: page") {
+	if s := c.nodes[victim].Status(); s.State != StateRunning ||
+		!strings.Contains(s.SetAside, "raft.db is damaged: page") {
 		t.Errorf("status: %s, set aside %q", s.State, s.SetAside)
 	}
 	c.eventually("the replica has joined", func() bool { return !c.nodes[victim].Status().Joining })
@@ -238,8 +242,8 @@ func damageEntries(t *testing.T, dir string, kind raft.LogType, from uint64, cha
 	}
 }
 
-// A replica with damaged rounds in the part of its log that a start reads is sent the state by the others, wherever the first
-// of them lies; one that has no others says which entry it is.
+// A replica with damaged rounds in the part of its log that a start reads is sent the state by the others, wherever
+// the first of them lies; one that has no others says which entry it is.
 func TestDamagedEntriesAreSetAside(t *testing.T) {
 	flip := func(entry *raft.Log) { entry.Data[len(entry.Data)-1] ^= 1 }
 	for _, nodes := range []int{3, 1} {
@@ -259,7 +263,8 @@ func TestDamagedEntriesAreSetAside(t *testing.T) {
 				damageEntries(t, dir, raft.LogCommand, from, flip)
 				if nodes == 1 {
 					n, err := Start(c.cfgs[victim])
-					for _, want := range []string{"log entry ", "is damaged", "checksum", "put a sound copy of the data folder in its place"} {
+					for _, want := range []string{"log entry ", "is damaged",
+						"checksum", "put a sound copy of the data folder in its place"} {
 						if err == nil || !strings.Contains(err.Error(), want) {
 							t.Errorf("got %v, %v, want %q", n, err, want)
 						}
@@ -267,7 +272,8 @@ func TestDamagedEntriesAreSetAside(t *testing.T) {
 					return
 				}
 				c.comeBack(victim, client)
-				if s := c.nodes[victim].Status(); s.State != StateRunning || !strings.Contains(s.SetAside, "is damaged: its checksum is not that of") {
+				if s := c.nodes[victim].Status(); s.State != StateRunning ||
+					!strings.Contains(s.SetAside, "is damaged: its checksum is not that of") {
 					t.Errorf("status: %s, set aside %q", s.State, s.SetAside)
 				}
 			})
@@ -275,8 +281,8 @@ func TestDamagedEntriesAreSetAside(t *testing.T) {
 	}
 }
 
-// Damage of any part of an entry is found when the replica starts, before raft believes it: a configuration that cannot be decoded is
-// a panic of raft's, and one that can another membership. Package raftguard tests every part.
+// Damage of any part of an entry is found when the replica starts, before raft believes it: a configuration that
+// cannot be decoded is a panic of raft's, and one that can another membership. Package raftguard tests every part.
 func TestDamagedPartsAreSetAside(t *testing.T) {
 	c, client := startCounting(t, 3, 5, func(cfg *Config) { cfg.CheckpointEvery = 1 << 20 })
 	for _, kind := range []raft.LogType{raft.LogConfiguration, raft.LogCommand} {
@@ -289,7 +295,8 @@ func TestDamagedPartsAreSetAside(t *testing.T) {
 			c.stop(victim)
 			damageEntries(t, c.cfgs[victim].DataDir, kind, 1, flip)
 			c.comeBack(victim, client)
-			if s := c.nodes[victim].Status(); s.State != StateRunning || !strings.Contains(s.SetAside, "is damaged: "+want) {
+			if s := c.nodes[victim].Status(); s.State != StateRunning ||
+				!strings.Contains(s.SetAside, "is damaged: "+want) {
 				t.Errorf("a %v, %s: %s, set aside %q", kind, want, s.State, s.SetAside)
 			}
 		}
@@ -328,13 +335,17 @@ func TestEntriesThatAreNone(t *testing.T) {
 	}
 }
 
-// A replica that reads a damaged entry while it runs may begin anew where others can send it the state, and once: if it comes to
-// another one, its disk does not keep what is written.
+// A replica that reads a damaged entry while it runs may begin anew where others can send it the state, and once: if
+// it comes to another one, its disk does not keep what is written.
 func TestDamagedEntryIsReplacedOnce(t *testing.T) {
 	c := startCluster(t, 3, nil)
-	reason := &raftguard.StorageError{Op: "read log entry 3", Err: &raftguard.EntryError{Index: 3, Err: errors.New("flipped")}}
+	reason := &raftguard.StorageError{
+		Op: "read log entry 3", Err: &raftguard.EntryError{Index: 3, Err: errors.New("flipped")},
+	}
 	n := c.nodes[0]
-	if !n.replaceable(reason) || n.replaceable(&raftguard.StorageError{Op: "read log entry 3", Err: errors.New("input/output error")}) {
+	if !n.replaceable(reason) || n.replaceable(&raftguard.StorageError{
+		Op: "read log entry 3", Err: errors.New("input/output error"),
+	}) {
 		t.Error("of damage and a failing disk, the first alone can be replaced")
 	}
 	n.quarantined = "once before"
@@ -355,7 +366,8 @@ func TestDamagedLogOfASingleReplicaIsRefused(t *testing.T) {
 	dir := c.cfgs[0].DataDir
 	nodetest.ZeroLog(t, filepath.Join(dir, datadir.RaftFile))
 	n, err := Start(c.cfgs[0])
-	if err == nil || !strings.Contains(err.Error(), "raft.db is damaged: page") || !strings.Contains(err.Error(), "put a sound copy of the data folder in its place") {
+	if err == nil || !strings.Contains(err.Error(), "raft.db is damaged: page") ||
+		!strings.Contains(err.Error(), "put a sound copy of the data folder in its place") {
 		t.Errorf("got %v, %v", n, err)
 	}
 	if _, err := os.Stat(filepath.Join(dir, datadir.RaftFile)); err != nil {
@@ -366,9 +378,11 @@ func TestDamagedLogOfASingleReplicaIsRefused(t *testing.T) {
 // What is written into deleted files is acknowledged and lost: the replica must end.
 func TestDeletedFolderEndsTheReplica(t *testing.T) {
 	for name, remove := range map[string]func(dir string) error{
-		"the folder":  os.RemoveAll,
-		"the log":     func(dir string) error { return os.Remove(filepath.Join(dir, datadir.RaftFile)) },
-		"another log": func(dir string) error { return datadir.WriteFileSynced(filepath.Join(dir, datadir.RaftFile), nil) },
+		"the folder": os.RemoveAll,
+		"the log":    func(dir string) error { return os.Remove(filepath.Join(dir, datadir.RaftFile)) },
+		"another log": func(dir string) error {
+			return datadir.WriteFileSynced(filepath.Join(dir, datadir.RaftFile), nil)
+		},
 	} {
 		t.Run(name, func(t *testing.T) {
 			c, client := startCounting(t, 3, 0, nil)
@@ -378,7 +392,8 @@ func TestDeletedFolderEndsTheReplica(t *testing.T) {
 				t.Fatal(err)
 			}
 			c.ended(victim)
-			if s := c.nodes[victim].Status(); s.State != StateFailed || !strings.Contains(s.Reason, "deleted or replaced while the node ran") {
+			if s := c.nodes[victim].Status(); s.State != StateFailed ||
+				!strings.Contains(s.Reason, "deleted or replaced while the node ran") {
 				t.Errorf("status: %s: %s", s.State, s.Reason)
 			}
 			c.add(client, "counter", 3)
@@ -403,7 +418,8 @@ func TestCheckpointLooksAtTheGround(t *testing.T) {
 		}
 	}
 	c.ended(0)
-	if s := c.nodes[0].Status(); s.State != StateFailed || !strings.Contains(s.Reason, datadir.CheckpointsDir+": it was deleted") {
+	if s := c.nodes[0].Status(); s.State != StateFailed ||
+		!strings.Contains(s.Reason, datadir.CheckpointsDir+": it was deleted") {
 		t.Errorf("status: %s: %s", s.State, s.Reason)
 	}
 }
@@ -471,7 +487,8 @@ func TestFailedCheckpointsAreTold(t *testing.T) {
 	c.install(client, "counter")
 	c.add(client, "counter", 6)
 	c.eventually("a failure", func() bool { return n.Status().Checkpoints.Failed > 0 })
-	if s := n.Status(); s.State != StateRunning || !strings.Contains(s.Checkpoints.Failure, nodetest.ErrBroken.Error()) || s.CheckpointsTaken != 0 {
+	if s := n.Status(); s.State != StateRunning ||
+		!strings.Contains(s.Checkpoints.Failure, nodetest.ErrBroken.Error()) || s.CheckpointsTaken != 0 {
 		t.Errorf("status: %+v", s)
 	}
 	close(healed)
@@ -482,8 +499,8 @@ func TestFailedCheckpointsAreTold(t *testing.T) {
 	}
 }
 
-// A replica was sent a checkpoint and keeps an older one of its own. The newer is damaged: from the older one it would forget what it
-// had acknowledged, whether entries follow the checkpoint in its log or none.
+// A replica was sent a checkpoint and keeps an older one of its own. The newer is damaged: from the older one it
+// would forget what it had acknowledged, whether entries follow the checkpoint in its log or none.
 func TestNothingIsForgottenWithAnInstalledCheckpoint(t *testing.T) {
 	for _, follows := range []bool{true, false} {
 		for _, place := range []string{"manifest", "table", "*.pages"} {
@@ -510,7 +527,8 @@ func TestNothingIsForgottenWithAnInstalledCheckpoint(t *testing.T) {
 				if err != nil || len(kept) < 2 {
 					t.Fatalf("checkpoints %q, %v: an older one must be there", kept, err)
 				}
-				files, err := filepath.Glob(filepath.Join(dir, datadir.CheckpointsDir, fmt.Sprintf("checkpoint-%d-*", installed), place))
+				files, err := filepath.Glob(filepath.Join(dir, datadir.CheckpointsDir,
+					fmt.Sprintf("checkpoint-%d-*", installed), place))
 				if err != nil || len(files) == 0 {
 					t.Fatal(files, err)
 				}
@@ -554,7 +572,8 @@ func flipByte(t *testing.T, name string) {
 	}
 }
 
-// A replica whose vote was damaged or lost votes for nobody until it was sent the state; one that has no others refuses to start.
+// A replica whose vote was damaged or lost votes for nobody until it was sent the state; one that has no others
+// refuses to start.
 func TestDamagedVoteIsSetAside(t *testing.T) {
 	damages := map[string]func(conf *bbolt.Bucket) error{
 		"its checksum is another one": func(conf *bbolt.Bucket) error {
@@ -579,7 +598,8 @@ func TestDamagedVoteIsSetAside(t *testing.T) {
 			damageStable(t, c.cfgs[victim].DataDir, damage)
 			if nodes == 1 {
 				n, err := Start(c.cfgs[victim])
-				if err == nil || !strings.Contains(err.Error(), want) || !strings.Contains(err.Error(), "put a sound copy of the data folder in its place") {
+				if err == nil || !strings.Contains(err.Error(), want) ||
+					!strings.Contains(err.Error(), "put a sound copy of the data folder in its place") {
 					t.Errorf("got %v, %v, want %q", n, err, want)
 				}
 				continue

@@ -20,8 +20,9 @@ import (
 	"github.com/lockstep-raft/lockstep/raftguard"
 )
 
-// A leader that was cut off with entries that it never committed comes back after the others have cut their logs beyond the
-// place where the logs part. hashicorp/raft would be sent the same checkpoint for ever (upstream issue 697).
+// A leader that was cut off with entries that it never committed comes back after the others have cut their logs
+// beyond the place where the logs part. hashicorp/raft would be sent the same checkpoint for ever (upstream issue
+// 697).
 func TestDeposedLeaderCutsItsLog(t *testing.T) {
 	c, client := startCounting(t, 3, 3, smallLogs)
 	old := c.leader()
@@ -32,7 +33,9 @@ func TestDeposedLeaderCutsItsLog(t *testing.T) {
 	c.add(client, "counter", 33)
 	c.addUntil(client, "counter", func() bool { return c.cutBehind(20) }) // what the old leader needs is gone
 	c.start(old)
-	c.eventually("the log cut", func() bool { return c.nodes[old].Status().Restarts == 1 && c.nodes[old].Status().State == StateRunning })
+	c.eventually("the log cut", func() bool {
+		return c.nodes[old].Status().Restarts == 1 && c.nodes[old].Status().State == StateRunning
+	})
 	c.add(client, "counter", 1)
 	c.agree()
 	if n := c.nodes[old].Status().Restarts; n != 1 {
@@ -58,7 +61,9 @@ func appendUncommitted(t *testing.T, path string, term uint64, n int) {
 	}
 	var entries []*raft.Log
 	for i := range n {
-		entries = append(entries, &raft.Log{Index: last + 1 + uint64(i), Term: term, Type: raft.LogCommand, Data: round})
+		entries = append(entries, &raft.Log{
+			Index: last + 1 + uint64(i), Term: term, Type: raft.LogCommand, Data: round,
+		})
 	}
 	if err := errors.Join(raftguard.CheckedLog(disk).StoreLogs(entries), disk.Close()); err != nil {
 		t.Fatal(err)
@@ -87,13 +92,19 @@ func TestLateCheckpointChangesNothing(t *testing.T) {
 	network := c.posingAs(leader)
 	defer network.Close()
 	sender := statesync.New(network, nil, &statesync.History{}, c.cfgs[leader].PeerTimeout)
-	request := &raft.InstallSnapshotRequest{SnapshotVersion: meta.Version, Term: before.Term, LastLogIndex: meta.Index, LastLogTerm: meta.Term, Size: meta.Size}
+	request := &raft.InstallSnapshotRequest{
+		SnapshotVersion: meta.Version, Term: before.Term, LastLogIndex: meta.Index, LastLogTerm: meta.Term,
+		Size: meta.Size,
+	}
 	var response raft.InstallSnapshotResponse
-	if err := sender.Send(raft.ServerAddress(c.cfgs[victim].ID), request, &response, reader); err != nil || !response.Success {
+	if err := sender.Send(raft.ServerAddress(c.cfgs[victim].ID), request, &response, reader); err != nil ||
+		!response.Success {
 		t.Fatalf("late checkpoint: %+v, %v", response, err)
 	}
-	if after := c.nodes[victim].Status(); after.Round < before.Round || after.Index < before.Index || after.State != StateRunning {
-		t.Errorf("the late checkpoint took the replica from round %d to %d (%s)", before.Round, after.Round, after.State)
+	if after := c.nodes[victim].Status(); after.Round < before.Round || after.Index < before.Index ||
+		after.State != StateRunning {
+		t.Errorf("the late checkpoint took the replica from round %d to %d (%s)",
+			before.Round, after.Round, after.State)
 	}
 	c.add(client, "counter", 1)
 	c.agree()
@@ -114,8 +125,9 @@ func TestJoiningReplicaDoesNotStand(t *testing.T) {
 	})
 }
 
-// loseFolder harms one of the two replicas that hold what was acknowledged, and starts it beside the third while the other is down: it says why
-// neither leads. When that one is back nothing is lost, and the harmed one takes part in elections again.
+// loseFolder harms one of the two replicas that hold what was acknowledged, and starts it beside the third while the
+// other is down: it says why neither leads. When that one is back nothing is lost, and the harmed one takes part in
+// elections again.
 func loseFolder(t *testing.T, says string, harm func(c *cluster, lost int)) {
 	t.Helper()
 	c, client := startCounting(t, 3, 1, nil)

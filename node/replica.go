@@ -21,7 +21,8 @@ import (
 	"github.com/lockstep-raft/lockstep/raftguard"
 )
 
-// replica is one run of Raft with its stores and state machine. A node has one at a time, and opens a new one for each repair.
+// replica is one run of Raft with its stores and state machine. A node has one at a time, and opens a new one for
+// each repair.
 type replica struct {
 	*resources
 
@@ -53,8 +54,11 @@ type replica struct {
 
 // openReplica opens the environment and starts Raft. after is the error that stopped the previous replica, or nil.
 func openReplica(res *resources, env Ground, after error) (*replica, error) {
-	r := &replica{resources: res, fence: raftguard.NewFence(),
-		leftover: sync.OnceValue(func() *FolderReport { return datadir.BestQuarantined(res.cfg.DataDir) })}
+	r := &replica{
+		resources: res,
+		fence:     raftguard.NewFence(),
+		leftover:  sync.OnceValue(func() *FolderReport { return datadir.BestQuarantined(res.cfg.DataDir) }),
+	}
 	var err error
 	if r.parts, err = env.Open(r.fence.Stop); err != nil {
 		return nil, err
@@ -159,7 +163,8 @@ func (r *replica) startRaft() error {
 		return err
 	}
 	if r.raft, err = r.guards.Start(conf); err != nil {
-		if after, listErr := r.checkpoints.List(); listErr == nil && len(after) < len(before) && (len(after) == 0 || after[0].Index < before[0].Index) {
+		if after, listErr := r.checkpoints.List(); listErr == nil && len(after) < len(before) &&
+			(len(after) == 0 || after[0].Index < before[0].Index) {
 			err = fmt.Errorf("%w: %w", errNoneRestored, err)
 		}
 		return err
@@ -208,7 +213,9 @@ func (r *replica) installed(index uint64) {
 // closeTimeout bounds the wait of close for parts that may hang with their disk. It is a variable for tests.
 var closeTimeout = 30 * time.Second
 
-// UnfinishedError is returned by Stop if a long message, such as an installation, is still running. Nothing is lost: the message is in the log and runs again after the next start. The replica's files stay open until the process exits.
+// UnfinishedError is returned by Stop if a long message, such as an installation, is still running. Nothing is lost:
+// the message is in the log and runs again after the next start. The replica's files stay open until the process
+// exits.
 type UnfinishedError struct{ Index uint64 }
 
 func (e *UnfinishedError) Error() string {
@@ -217,7 +224,8 @@ func (e *UnfinishedError) Error() string {
 
 // close stops the replica and closes its files. Waiting requests fail with reason.
 //
-// Rounds and reads in flight are awaited before Raft shuts down, since it completes none afterwards. A leader without a majority steps down within its lease, which completes them.
+// Rounds and reads in flight are awaited before Raft shuts down, since it completes none afterwards. A leader without
+// a majority steps down within its lease, which completes them.
 func (r *replica) close(reason error) error {
 	ctx, cancel := context.WithTimeout(context.Background(), closeTimeout)
 	defer cancel()

@@ -21,8 +21,8 @@ import (
 	"github.com/lockstep-raft/lockstep/testdata"
 )
 
-// TestStatesAreHeldWithinLimits: few states are held, each is read until it is given up, and nothing that is asked makes the node
-// do more than a bounded piece of work.
+// TestStatesAreHeldWithinLimits: few states are held, each is read until it is given up, and nothing that is asked
+// makes the node do more than a bounded piece of work.
 func TestStatesAreHeldWithinLimits(t *testing.T) {
 	c, client := startCounting(t, 1, 0, nil)
 	for range 30 {
@@ -76,7 +76,8 @@ func TestStatesAreHeldWithinLimits(t *testing.T) {
 	wantRefusal(err, http.StatusNotFound, "is not held")
 	wantRefusal(h.Drop(c.ctx), http.StatusNotFound, "is not held")
 
-	for path, body := range map[string]string{"/v1/states?round=x": "", "/v1/states/2/read": "{", "/v1/states/3/read": `{"nonsense":1}`,
+	for path, body := range map[string]string{"/v1/states?round=x": "", "/v1/states/2/read": "{",
+		"/v1/states/3/read": `{"nonsense":1}`,
 		"/v1/states/4/read": `{"pages":[` + strings.Repeat("0,", wire.MaxReadBody/2) + `0]}`} {
 		response, err := http.Post(fmt.Sprintf("http://%s%s", addr, path), "application/json", strings.NewReader(body))
 		if err != nil {
@@ -91,8 +92,8 @@ func TestStatesAreHeldWithinLimits(t *testing.T) {
 	http.DefaultClient.CloseIdleConnections()
 }
 
-// TestDamagedStateIsNotGiven: a page of a held state that is not what its checkpoint says is an error that names node, memory, page and
-// file, and no panic of the handler.
+// TestDamagedStateIsNotGiven: a page of a held state that is not what its checkpoint says is an error that names
+// node, memory, page and file, and no panic of the handler.
 func TestDamagedStateIsNotGiven(t *testing.T) {
 	c := startCluster(t, 1, func(cfg *Config) { cfg.CheckpointEvery = 1 })
 	client := c.client()
@@ -103,7 +104,8 @@ func TestDamagedStateIsNotGiven(t *testing.T) {
 	if r, err := client.Install(c.ctx, "memory", code, nil); err != nil || r.Status != fsm.StatusReplied {
 		t.Fatal(r, err)
 	}
-	if r, err := client.Update(c.ctx, "memory", "fill", []byte("area=1500 pages=1500")); err != nil || r.Status != fsm.StatusReplied {
+	if r, err := client.Update(c.ctx, "memory", "fill", []byte("area=1500 pages=1500")); err != nil ||
+		r.Status != fsm.StatusReplied {
 		t.Fatal(r, err)
 	}
 	dir := t.TempDir()
@@ -132,7 +134,8 @@ func TestDamagedStateIsNotGiven(t *testing.T) {
 	if !errors.As(err, &failed) || failed.Code != http.StatusServiceUnavailable {
 		t.Fatalf("a damaged page: %v", err)
 	}
-	for _, want := range []string{"node n1 can't read the state: memory canister-1, page ", ".pages is damaged at offset "} {
+	for _, want := range []string{"node n1 can't read the state: memory canister-1, page ",
+		".pages is damaged at offset "} {
 		if !strings.Contains(failed.Reason, want) {
 			t.Errorf("%q does not say %q", failed.Reason, want)
 		}
@@ -170,7 +173,9 @@ func damageMemory(t *testing.T, dir, memory string) {
 // restoredView is the state of the newest of some checkpoints, of which nothing is verified before it is read.
 func restoredView(t *testing.T, dir string) *fsm.StateView {
 	t.Helper()
-	store, err := snapshot.OpenStore(snapshot.Config{Dir: dir, Hashing: fsm.Hashing(), VerifyOnOpen: snapshot.VerifyOnUse})
+	store, err := snapshot.OpenStore(snapshot.Config{
+		Dir: dir, Hashing: fsm.Hashing(), VerifyOnOpen: snapshot.VerifyOnUse,
+	})
 	if err != nil {
 		t.Fatal(err)
 	}

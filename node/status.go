@@ -17,10 +17,25 @@ func (n *Node) Status() StatusReport {
 	n.mu.Lock()
 	r, state, reason, restarts, setAside, held := n.replica, n.state, n.reason, n.restarts, n.quarantined, n.extent
 	n.mu.Unlock()
-	s := StatusReport{Node: n.cfg.ID, Cluster: n.cfg.ClusterID, State: state, Role: "stopped", Canisters: []CanisterReport{},
-		Started: n.started, Uptime: time.Since(n.started).Seconds(), Restarts: restarts,
-		PID: os.Getpid(), Messages: n.metrics.MessagesRun.Load(), CheckpointsTaken: n.metrics.CheckpointsTaken.Load(), Installed: n.metrics.CheckpointsInstalled.Load(),
-		SetAside: setAside, Transfers: n.transfers.Reports(), Tracker: string(n.cfg.Tracker), OptLevel: string(n.cfg.OptLevel), DataDir: n.cfg.DataDir}
+	s := StatusReport{
+		Node:             n.cfg.ID,
+		Cluster:          n.cfg.ClusterID,
+		State:            state,
+		Role:             "stopped",
+		Canisters:        []CanisterReport{},
+		Started:          n.started,
+		Uptime:           time.Since(n.started).Seconds(),
+		Restarts:         restarts,
+		PID:              os.Getpid(),
+		Messages:         n.metrics.MessagesRun.Load(),
+		CheckpointsTaken: n.metrics.CheckpointsTaken.Load(),
+		Installed:        n.metrics.CheckpointsInstalled.Load(),
+		SetAside:         setAside,
+		Transfers:        n.transfers.Reports(),
+		Tracker:          string(n.cfg.Tracker),
+		OptLevel:         string(n.cfg.OptLevel),
+		DataDir:          n.cfg.DataDir,
+	}
 	s.Program = ownVersion()
 	self, _ := n.peers.Roster().Find(n.cfg.ID)
 	s.NonVoter, s.Change, s.MembersIndex = !self.Voter, self.Doing(), n.peers.Roster().Index
@@ -36,8 +51,12 @@ func (n *Node) Status() StatusReport {
 	}
 	var diverged *fsm.DivergedError
 	if errors.As(reason, &diverged) {
-		s.Divergence = &DivergenceReport{Round: uint64(diverged.Round), FoundAt: uint64(diverged.FoundAt),
-			Own: diverged.Own.String(), Attested: diverged.Attested.String()}
+		s.Divergence = &DivergenceReport{
+			Round:    uint64(diverged.Round),
+			FoundAt:  uint64(diverged.FoundAt),
+			Own:      diverged.Own.String(),
+			Attested: diverged.Attested.String(),
+		}
 	}
 	if m := n.machine(); m != nil {
 		status := m.Status()
@@ -56,9 +75,17 @@ func describeMachine(s *StatusReport, m fsm.MachineStatus) {
 	s.Round, s.Root, s.Index = uint64(m.Round), hex.EncodeToString(m.Root[:]), m.Index
 	s.Time, s.Sessions, s.RootsBegan, s.Rules = m.Time, m.Sessions, uint64(m.RootsBegan), uint64(m.Rules)
 	for _, c := range m.Canisters {
-		s.Canisters = append(s.Canisters, CanisterReport{ID: uint64(c.ID), Name: c.Name,
-			Module: hex.EncodeToString(c.Module[:]), MemoryBytes: c.MemoryBytes, PagesUsed: c.PagesUsed,
-			Life: c.Life.String(), Version: c.Version, Queued: c.Queued, Outstanding: c.Outstanding})
+		s.Canisters = append(s.Canisters, CanisterReport{
+			ID:          uint64(c.ID),
+			Name:        c.Name,
+			Module:      hex.EncodeToString(c.Module[:]),
+			MemoryBytes: c.MemoryBytes,
+			PagesUsed:   c.PagesUsed,
+			Life:        c.Life.String(),
+			Version:     c.Version,
+			Queued:      c.Queued,
+			Outstanding: c.Outstanding,
+		})
 	}
 }
 

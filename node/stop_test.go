@@ -39,7 +39,8 @@ func (s slowCheckpoints) Persist(sink raft.SnapshotSink) error {
 			}
 		}
 	}}
-	err := sink.(interface{ WriteState(snapshot.State) error }).WriteState(snapshot.State{Round: 1, Memories: []snapshot.Memory{memory}})
+	err := sink.(interface{ WriteState(snapshot.State) error }).WriteState(snapshot.State{Round: 1,
+		Memories: []snapshot.Memory{memory}})
 	_ = sink.Cancel()
 	return err
 }
@@ -47,7 +48,8 @@ func (s slowCheckpoints) Persist(sink raft.SnapshotSink) error {
 // Release implements raft.FSMSnapshot.
 func (slowCheckpoints) Release() {}
 
-// A node that is told to stop while it writes a long checkpoint gives the checkpoint up: that is no failure, and loses nothing.
+// A node that is told to stop while it writes a long checkpoint gives the checkpoint up: that is no failure, and
+// loses nothing.
 func TestStopGivesUpCheckpoint(t *testing.T) {
 	slow := slowCheckpoints{begun: make(chan struct{})}
 	c, client := startCounting(t, 1, 0, func(cfg *Config) {
@@ -67,7 +69,8 @@ func TestStopGivesUpCheckpoint(t *testing.T) {
 	if err != nil || len(left) > 0 {
 		t.Errorf("left behind: %v, error %v", left, err)
 	}
-	if log := c.log.String(); !strings.Contains(log, "checkpoint given up") || strings.Contains(log, "checkpoint failed") {
+	if log := c.log.String(); !strings.Contains(log, "checkpoint given up") ||
+		strings.Contains(log, "checkpoint failed") {
 		t.Errorf("the log does not say that the checkpoint was given up, or says that it failed")
 	}
 	c.cfgs[0].Wrap, c.cfgs[0].CheckpointEvery = Wrap{}, 1000
@@ -93,7 +96,8 @@ func (l *longMessages) Apply(entry *raft.Log) any {
 	return l.Machine.Apply(entry)
 }
 
-// A node that is told to stop while a message runs for longer than it waits says so: that is no failure of a disk, and loses nothing.
+// A node that is told to stop while a message runs for longer than it waits says so: that is no failure of a disk,
+// and loses nothing.
 func TestStopLeavesALongMessage(t *testing.T) {
 	long := &longMessages{begun: make(chan struct{}), goOn: make(chan struct{})}
 	c, client := startCounting(t, 1, 3, func(cfg *Config) {

@@ -10,10 +10,12 @@ import (
 	"github.com/hashicorp/raft"
 )
 
-// A file of large lines waits in the connection. It must not use up the node's budget, and have lines refused in its middle.
+// A file of large lines waits in the connection. It must not use up the node's budget, and have lines refused in its
+// middle.
 func TestLargeLinesWait(t *testing.T) {
 	const lines, free = 20, 6 << 20
-	faulty, wrap := wrapLogs(func([]*raft.Log) error { time.Sleep(200 * time.Millisecond); return nil }) // a disk that is slower than the client
+	// A disk that is slower than the client.
+	faulty, wrap := wrapLogs(func([]*raft.Log) error { time.Sleep(200 * time.Millisecond); return nil })
 	c, _ := startCounting(t, 1, 0, func(cfg *Config) { steady(cfg); wrap(cfg); cfg.RoundBytes = 4 << 20 })
 	faulty["n1"].armed.Store(true)
 	if err := c.nodes[0].server.Hold(c.nodes[0].cfg.QueueBytes - free); err != nil {

@@ -55,7 +55,8 @@ func TestStream(t *testing.T) {
 			}
 		}
 		checkLines(t, addr)
-		for body, want := range map[string]string{"{\x00}\x00\n\x00": "UTF-16", strings.Repeat("x", 3*wire.MaxLineBytes) + "\n" + addLine: "a request of its own"} {
+		for body, want := range map[string]string{"{\x00}\x00\n\x00": "UTF-16",
+			strings.Repeat("x", 3*wire.MaxLineBytes) + "\n" + addLine: "a request of its own"} {
 			if outcomes, end := postLines(t, addr, body); len(outcomes) > 0 || !strings.Contains(end, want) {
 				t.Errorf("%d outcomes and the end %q, want none and %q", len(outcomes), end, want)
 			}

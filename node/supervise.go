@@ -79,19 +79,23 @@ func (n *Node) end(r *replica, reason error) {
 		"attested", diverged.Attested.String(), "term", term, "evidence", dir)
 }
 
-// replaceable reports whether a corrupt log entry can be repaired by a quarantine. That needs peers, and is done only once: repeated corruption indicates a bad disk.
+// replaceable reports whether a corrupt log entry can be repaired by a quarantine. That needs peers, and is done only
+// once: repeated corruption indicates a bad disk.
 func (n *Node) replaceable(reason error) bool {
 	n.mu.Lock()
 	defer n.mu.Unlock()
 	return corruptEntry(reason) && !n.peers.Alone() && n.quarantined == ""
 }
 
-// repair reopens the replica. If again is set it keeps its data, except for a log tail that contradicts a checkpoint. After a corrupt log entry it starts empty. Otherwise its checkpoint was found corrupt on use and quarantined, and it restores another.
+// repair reopens the replica. If again is set it keeps its data, except for a log tail that contradicts a checkpoint.
+// After a corrupt log entry it starts empty. Otherwise its checkpoint was found corrupt on use and quarantined, and
+// it restores another.
 func (n *Node) repair(r *replica, reason error, again *raftguard.ReopenError) error {
 	open := func() (*replica, error) { return openOrQuarantine(n.resources, n.env, reason) }
 	switch {
 	case again != nil && again.Index > 0:
-		n.logger.Warn("cutting the end of the log, which was never committed, to take the leader's checkpoint", "index", again.Index, "term", again.Term)
+		n.logger.Warn("cutting the end of the log, which was never committed, to take the leader's checkpoint",
+			"index", again.Index, "term", again.Term)
 	case again != nil:
 		n.logger.Warn("starting the replica again, to hand leadership on", "err", reason)
 	case corruptEntry(reason):
@@ -131,10 +135,22 @@ func (n *Node) evidence(d *fsm.DivergedError, term uint64, checkpoints Checkpoin
 	if d.Round > rootsInEvidence/2 {
 		from = d.Round - rootsInEvidence/2
 	}
-	return &Evidence{Format: datadir.EvidenceFormat, Cluster: n.cfg.ClusterID, Node: n.cfg.ID,
-		Round: uint64(d.Round), FoundAt: uint64(d.FoundAt), Own: d.Own.String(), Attested: d.Attested.String(),
-		Found: time.Now(), Term: term, Roots: wire.RootReports(n.machine().Roots(from, rootsInEvidence)),
-		Tracker: string(n.cfg.Tracker), OptLevel: string(n.cfg.OptLevel), Versions: versions(), Checkpoints: checkpoints}
+	return &Evidence{
+		Format:      datadir.EvidenceFormat,
+		Cluster:     n.cfg.ClusterID,
+		Node:        n.cfg.ID,
+		Round:       uint64(d.Round),
+		FoundAt:     uint64(d.FoundAt),
+		Own:         d.Own.String(),
+		Attested:    d.Attested.String(),
+		Found:       time.Now(),
+		Term:        term,
+		Roots:       wire.RootReports(n.machine().Roots(from, rootsInEvidence)),
+		Tracker:     string(n.cfg.Tracker),
+		OptLevel:    string(n.cfg.OptLevel),
+		Versions:    versions(),
+		Checkpoints: checkpoints,
+	}
 }
 
 // rootsInEvidence is the number of own roots kept in a report, up to the round in question and after it.

@@ -18,7 +18,8 @@ func (n *Node) loadKeys() (err error) {
 // warnOfOpenPort notes a Raft port without TLS that other machines can reach.
 func (n *Node) warnOfOpenPort(port net.Addr) {
 	if n.keys == nil && !port.(*net.TCPAddr).IP.IsLoopback() {
-		n.openPort = fmt.Sprintf("the Raft port %s has no TLS, so whoever reaches it can read and change the state: see cluster certs --help", n.cfg.RaftAddr)
+		n.openPort = fmt.Sprintf("the Raft port %s has no TLS, "+
+			"so whoever reaches it can read and change the state: see cluster certs --help", n.cfg.RaftAddr)
 		n.logger.Warn(n.openPort)
 	}
 }

@@ -12,7 +12,8 @@ import (
 	"github.com/lockstep-raft/lockstep/node/internal/wire"
 )
 
-// A message that waits for a call is followed on every replica up to its result, and so is its repetition. Its neighbours leave no line.
+// A message that waits for a call is followed on every replica up to its result, and so is its repetition. Its
+// neighbours leave no line.
 func TestAMessageIsFollowed(t *testing.T) {
 	a := newIssuer(t)
 	c := startCluster(t, 3, a.equip)
@@ -54,7 +55,9 @@ func TestAMessageIsFollowed(t *testing.T) {
 			fmt.Sprintf("completed%s round=%d status=replied fuel=%d ", on, first.Round, first.Fuel))
 	}
 	for _, want := range wanted {
-		c.eventually(want, func() bool { return regexp.MustCompile("trace " + id + " " + want).MatchString(c.log.String()) })
+		c.eventually(want, func() bool {
+			return regexp.MustCompile("trace " + id + " " + want).MatchString(c.log.String())
+		})
 	}
 	if log := c.log.String(); strings.Count(log, `"trace `) != strings.Count(log, `"trace `+id+" ") {
 		t.Error("another message was followed")

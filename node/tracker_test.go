@@ -19,7 +19,8 @@ func TestTrackerIsAuto(t *testing.T) {
 	}
 	var log bytes.Buffer
 	logTracker(want.Tracker, slog.New(slog.NewTextHandler(&log, nil)))
-	if text := log.String(); strings.Count(text, "\n") != 1 || !strings.Contains(text, "tracker="+string(want.Tracker)) {
+	if text := log.String(); strings.Count(text, "\n") != 1 ||
+		!strings.Contains(text, "tracker="+string(want.Tracker)) {
 		t.Errorf("the log has %q, want one line with the tracker", text)
 	}
 }

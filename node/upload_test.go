@@ -21,7 +21,9 @@ func (c *cluster) beginUpload(announced int, headers, body string) net.Conn {
 		c.t.Fatal(err)
 	}
 	c.t.Cleanup(func() { _ = connection.Close() })
-	if _, err := fmt.Fprintf(connection, "POST /v1/canisters/big HTTP/1.1\r\nHost: localhost\r\nContent-Length: %d\r\n%s\r\n%s", announced, headers, body); err != nil {
+	if _, err := fmt.Fprintf(connection,
+		"POST /v1/canisters/big HTTP/1.1\r\nHost: localhost\r\nContent-Length: %d\r\n%s\r\n%s",
+		announced, headers, body); err != nil {
 		c.t.Fatal(err)
 	}
 	return connection
@@ -54,7 +56,8 @@ func TestStalledUploadEnds(t *testing.T) {
 		t.Fatal(err)
 	}
 	defer response.Body.Close()
-	if text, err := io.ReadAll(response.Body); err != nil || response.StatusCode != http.StatusRequestTimeout || !strings.Contains(string(text), "send it again") {
+	if text, err := io.ReadAll(response.Body); err != nil || response.StatusCode != http.StatusRequestTimeout ||
+		!strings.Contains(string(text), "send it again") {
 		t.Errorf("%d %s, %v", response.StatusCode, text, err)
 	}
 	c.eventually("the budget given back", func() bool { return c.nodes[0].server.BytesHeld() == 0 })

@@ -108,7 +108,8 @@ func TestAStartWithAnotherVersionIsRefused(t *testing.T) {
 				}
 			})
 		}},
-		{"one round of a newer program", "the round has version 9, this program reads versions 2 and 3", appendNewerRound},
+		{"one round of a newer program", "the round has version 9, this program reads versions 2 and 3",
+			appendNewerRound},
 	} {
 		t.Run(test.what, func(t *testing.T) {
 			c, client := startCounting(t, 1, 0, func(cfg *Config) {
@@ -162,7 +163,8 @@ func appendNewerRound(t *testing.T, dir string) {
 		t.Fatal(err)
 	}
 	data[4] = 9
-	if err := errors.Join(raftguard.CheckedLog(logs).StoreLog(&raft.Log{Index: last + 1, Term: 9, Type: raft.LogCommand, Data: data, AppendedAt: time.Now()}), logs.Close()); err != nil {
+	if err := errors.Join(raftguard.CheckedLog(logs).StoreLog(&raft.Log{Index: last + 1, Term: 9, Type: raft.LogCommand,
+		Data: data, AppendedAt: time.Now()}), logs.Close()); err != nil {
 		t.Fatal(err)
 	}
 }

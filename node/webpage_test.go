@@ -12,7 +12,8 @@ import (
 	"github.com/lockstep-raft/lockstep/fsm"
 )
 
-// siteWAT answers http_request with %[1]s, http_request_update with its argument's method in a header-less page %[2]s, and more with %[3]s.
+// siteWAT answers http_request with %[1]s, http_request_update with its argument's method in a header-less page
+// %[2]s, and more with %[3]s.
 const siteWAT = `(module
   (import "ic0" "msg_reply" (func $reply))
   (import "ic0" "msg_reply_data_append" (func $append (param i32 i32)))
@@ -40,25 +41,33 @@ func (c *cluster) site(client *Client, name string, answers ...string) {
 	if err != nil {
 		c.t.Fatal(err)
 	}
-	if r, err := client.Change(c.ctx, name, fsm.Message{Kind: fsm.KindInstall, Module: module}); err != nil || r.Status != fsm.StatusReplied {
+	if r, err := client.Change(c.ctx, name, fsm.Message{Kind: fsm.KindInstall, Module: module}); err != nil ||
+		r.Status != fsm.StatusReplied {
 		c.t.Fatal(r, err)
 	}
 }
 
-// A canister's site is below localhost, on every replica. An update runs where the canister asks for one, a long body comes in parts, and no
-// path leads to the client protocol.
+// A canister's site is below localhost, on every replica. An update runs where the canister asks for one, a long body
+// comes in parts, and no path leads to the client protocol.
 func TestCanistersAreWebSites(t *testing.T) {
 	c, client := startCounting(t, 3, 0, nil)
-	c.site(client, "plain", `(record { status_code = 201 : nat16; headers = vec { record { "Content-Type"; "text/html" }; record { "content-length"; "1" } }; body = blob "<p>hello" })`)
-	c.site(client, "asks", `(record { status_code = 200 : nat16; headers = vec {}; body = blob ""; upgrade = opt true })`,
+	c.site(client, "plain",
+		`(record { status_code = 201 : nat16;
+		headers = vec { record { "Content-Type"; "text/html" }; record { "content-length"; "1" } };
+		body = blob "<p>hello" })`)
+	c.site(client, "asks",
+		`(record { status_code = 200 : nat16; headers = vec {}; body = blob ""; upgrade = opt true })`,
 		`(record { status_code = 200 : nat16; headers = vec {}; body = blob "updated" })`)
-	c.site(client, "long", fmt.Sprintf(`(record { status_code = 200 : nat16; headers = vec {}; body = blob "first "; streaming_strategy = opt variant {
-		Callback = record { callback = func %q.more; token = record { key = "a"; index = 1 : nat } } } })`, canister.PrincipalText(canister.Principal(4))), "",
+	c.site(client, "long", fmt.Sprintf(`(record { status_code = 200 : nat16; headers = vec {}; body = blob "first ";
+		streaming_strategy = opt variant {
+		Callback = record { callback = func %q.more; token = record { key = "a"; index = 1 : nat } } } })`,
+		canister.PrincipalText(canister.Principal(4))), "",
 		`(record { body = blob "second"; token = null })`)
 	c.agree()
 	get := func(replica int, host, path, method string) (*http.Response, string) {
 		t.Helper()
-		request, err := http.NewRequestWithContext(c.ctx, method, "http://"+c.nodes[replica].HTTPAddr()+path, strings.NewReader("x"))
+		request, err := http.NewRequestWithContext(c.ctx, method, "http://"+c.nodes[replica].HTTPAddr()+path,
+			strings.NewReader("x"))
 		if err != nil {
 			t.Fatal(err)
 		}
@@ -88,10 +97,12 @@ func TestCanistersAreWebSites(t *testing.T) {
 			t.Errorf("replica %d, in parts: %q", i, body)
 		}
 	}
-	if answer, body := get(0, "nobody.localhost", "/", http.MethodGet); answer.StatusCode != http.StatusBadGateway || !strings.Contains(body, "nobody") {
+	if answer, body := get(0, "nobody.localhost", "/", http.MethodGet); answer.StatusCode != http.StatusBadGateway ||
+		!strings.Contains(body, "nobody") {
 		t.Errorf("no canister: %s %s", answer.Status, body)
 	}
-	if answer, body := get(0, "counter.localhost", "/", http.MethodGet); answer.StatusCode != http.StatusBadGateway || !strings.Contains(body, "http_request") {
+	if answer, body := get(0, "counter.localhost", "/", http.MethodGet); answer.StatusCode != http.StatusBadGateway ||
+		!strings.Contains(body, "http_request") {
 		t.Errorf("a canister without pages: %s %s", answer.Status, body)
 	}
 }

@@ -16,7 +16,8 @@ import (
 // ErrAuditMismatch is matched by the error of Client.Audit if the replica has found a difference, then or earlier.
 var ErrAuditMismatch = errors.New("live memory differs from the page trie")
 
-// Audit makes the node at addr compare all live memory with its state, within Config.Timeout. The error is nil only if the audit completed and found no difference; see [ErrAuditMismatch].
+// Audit makes the node at addr compare all live memory with its state, within Config.Timeout. The error is nil only
+// if the audit completed and found no difference; see [ErrAuditMismatch].
 func (c *Client) Audit(ctx context.Context, addr string) (AuditReport, error) {
 	var out AuditReport
 	err := c.try(ctx, addr, call{path: "/v1/audit"}, &out)
@@ -40,7 +41,9 @@ type Backup struct {
 // Close ends the transfer.
 func (b *Backup) Close() error { return b.body.Close() }
 
-// Backup downloads a checkpoint that includes all acknowledged messages. If stale is set, it downloads the state of the node at addr instead, which needs no leader. Canceling ctx aborts the download. The caller must close the result.
+// Backup downloads a checkpoint that includes all acknowledged messages. If stale is set, it downloads the state of
+// the node at addr instead, which needs no leader. Canceling ctx aborts the download. The caller must close the
+// result.
 func (c *Client) Backup(ctx context.Context, addr string, stale bool) (*Backup, error) {
 	path := "http://" + addr + "/v1/backup"
 	if stale {
@@ -80,7 +83,8 @@ func (c *Client) Members(ctx context.Context) (out MembersReport, err error) {
 	return out, err
 }
 
-// ChangeMembers starts a membership change, retrying until ctx is done. Poll [Client.Members] to see when it is complete.
+// ChangeMembers starts a membership change, retrying until ctx is done. Poll [Client.Members] to see when it is
+// complete.
 func (c *Client) ChangeMembers(ctx context.Context, change MemberChange) (out MembersReport, err error) {
 	if err := wire.ValidateChange(change); err != nil {
 		return out, err

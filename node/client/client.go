@@ -26,7 +26,8 @@ type Config struct {
 	Caller []byte
 	// OnRetry, if not nil, is called with each failed attempt before it is retried.
 	OnRetry func(*CallError)
-	// SingleRequests makes every call an HTTP request of its own. Otherwise a busy client sends its updates and queries in one stream.
+	// SingleRequests makes every call an HTTP request of its own. Otherwise a busy client sends its updates and
+	// queries in one stream.
 	SingleRequests bool
 	// TLS makes the client use TLS 1.3; its RootCAs hold the cluster's ca.crt. nil means plain HTTP.
 	TLS *tls.Config
@@ -34,7 +35,8 @@ type Config struct {
 	Token string
 }
 
-// Client calls a cluster over HTTP. It reuses connections and prefers the node that last succeeded. It is safe for concurrent use.
+// Client calls a cluster over HTTP. It reuses connections and prefers the node that last succeeded. It is safe for
+// concurrent use.
 type Client struct {
 	cfg  Config
 	http *http.Client
@@ -71,7 +73,8 @@ func (e *CallError) Unwrap() error { return e.Err }
 
 // permanent reports whether the same call would fail again anywhere.
 func (e *CallError) permanent() bool {
-	return e.Outcome == OutcomeRefused && e.Code >= 400 && e.Code < 500 && e.Code != http.StatusTooManyRequests && e.Code != http.StatusRequestTimeout
+	return e.Outcome == OutcomeRefused && e.Code >= 400 && e.Code < 500 && e.Code != http.StatusTooManyRequests &&
+		e.Code != http.StatusRequestTimeout
 }
 
 // New returns a client. It does not connect until the first call.
@@ -87,8 +90,19 @@ func New(cfg Config) (*Client, error) {
 	if cfg.Timeout == 0 {
 		cfg.Timeout = 10 * time.Second
 	}
-	c := &Client{cfg: cfg, preferred: cfg.Addresses[0], answered: map[string]time.Time{}, endpoints: map[string]*endpoint{}, http: &http.Client{Transport: &http.Transport{
-		MaxIdleConnsPerHost: 256, IdleConnTimeout: wire.IdleTimeout, DialContext: (&net.Dialer{Timeout: cfg.Timeout}).DialContext}}}
+	c := &Client{
+		cfg:       cfg,
+		preferred: cfg.Addresses[0],
+		answered:  map[string]time.Time{},
+		endpoints: map[string]*endpoint{},
+		http: &http.Client{
+			Transport: &http.Transport{
+				MaxIdleConnsPerHost: 256,
+				IdleConnTimeout:     wire.IdleTimeout,
+				DialContext:         (&net.Dialer{Timeout: cfg.Timeout}).DialContext,
+			},
+		},
+	}
 	if err := c.secure(); err != nil {
 		return nil, err
 	}
@@ -125,20 +139,27 @@ func (c *Client) Close() {
 	}
 }
 
-// Update calls an update method outside a session. It retries temporary refusals, but returns a *CallError if the outcome is unknown.
+// Update calls an update method outside a session. It retries temporary refusals, but returns a *CallError if the
+// outcome is unknown.
 func (c *Client) Update(ctx context.Context, canister, method string, arg []byte) (Response, error) {
-	return c.write(ctx, call{path: canisterPath(canister, "update", method), canister: canister, name: method, body: arg})
+	return c.write(ctx, call{
+		path: canisterPath(canister, "update", method), canister: canister, name: method, body: arg,
+	})
 }
 
 // Query runs a linearizable query. It retries temporary failures until ctx is done.
 func (c *Client) Query(ctx context.Context, canister, method string, arg []byte) (Response, error) {
-	return c.write(ctx, call{path: canisterPath(canister, "query", method), canister: canister, name: method, body: arg, repeatable: true, reads: true})
+	return c.write(ctx, call{
+		path: canisterPath(canister, "query", method), canister: canister, name: method, body: arg,
+		repeatable: true, reads: true,
+	})
 }
 
 // QueryStale runs a query on the current state of the node at addr. It ignores q.Caller; see [WithCaller].
 func (c *Client) QueryStale(ctx context.Context, addr string, q fsm.Query) (Response, error) {
 	var out Response
-	err := c.try(ctx, addr, call{path: canisterPath(q.Canister, "query", q.Method) + "?consistency=" + wire.ConsistencyStale, body: q.Arg}, &out)
+	path := canisterPath(q.Canister, "query", q.Method) + "?consistency=" + wire.ConsistencyStale
+	err := c.try(ctx, addr, call{path: path, body: q.Arg}, &out)
 	return out, err
 }
 
@@ -147,7 +168,9 @@ func (c *Client) Install(ctx context.Context, name string, module, arg []byte) (
 	return c.Change(ctx, name, fsm.Message{Kind: fsm.KindInstall, Module: module, Arg: arg})
 }
 
-// Change installs, upgrades, reinstalls, stops, starts or deletes the named canister, or sets its limits, as m.Kind selects. With fsm.KindLimits, an empty name means the cluster. The only other fields of m that it uses are Module, Arg, SkipPreUpgrade and Memory. It does not retry after an unknown outcome.
+// Change installs, upgrades, reinstalls, stops, starts or deletes the named canister, or sets its limits, as m.Kind
+// selects. With fsm.KindLimits, an empty name means the cluster. The only other fields of m that it uses are Module,
+// Arg, SkipPreUpgrade and Memory. It does not retry after an unknown outcome.
 func (c *Client) Change(ctx context.Context, name string, m fsm.Message) (Response, error) {
 	change, err := changeOf(name, m)
 	if err != nil {
@@ -197,7 +220,12 @@ func (c *Client) Limits(ctx context.Context) (map[string]uint64, error) {
 // Interface returns a canister's Candid interface, or "" if it has none or does not exist. The read is linearizable.
 func (c *Client) Interface(ctx context.Context, name string) (string, error) {
 	var out wire.InterfaceAnswer
-	err := c.exchange(ctx, call{method: http.MethodGet, path: "/v1/canisters/" + url.PathEscape(name) + "/interface", repeatable: true, reads: true}, &out)
+	err := c.exchange(ctx, call{
+		method:     http.MethodGet,
+		path:       "/v1/canisters/" + url.PathEscape(name) + "/interface",
+		repeatable: true,
+		reads:      true,
+	}, &out)
 	return out.Candid, err
 }
 
@@ -211,7 +239,8 @@ func (c *Client) Status(ctx context.Context, addr string) (StatusReport, error) 
 // Roots returns up to limit state roots of the node at addr, starting at round from.
 func (c *Client) Roots(ctx context.Context, addr string, from uint64, limit int) (RootsReport, error) {
 	var out RootsReport
-	err := c.try(ctx, addr, call{method: http.MethodGet, path: fmt.Sprintf("/v1/roots?from=%d&max=%d", from, limit)}, &out)
+	err := c.try(ctx, addr,
+		call{method: http.MethodGet, path: fmt.Sprintf("/v1/roots?from=%d&max=%d", from, limit)}, &out)
 	return out, err
 }
 

@@ -97,7 +97,10 @@ func TestStreamsOutliveTheLeader(t *testing.T) {
 	install := fsm.Message{Kind: fsm.KindInstall, Module: []byte(nodetest.CounterWAT)}
 	installed := must(must(asker.OpenSession(ctx)).Change(ctx, "counter", install))
 	for _, n := range c.nodes {
-		eventually("all agree", func() bool { s := n.Status(); return !s.Joining && s.Root == c.nodes[0].Status().Root })
+		eventually("all agree", func() bool {
+			s := n.Status()
+			return !s.Joining && s.Root == c.nodes[0].Status().Root
+		})
 	}
 	leader := slices.IndexFunc(c.nodes, func(n *node.Node) bool { return n.Status().Node == installed.Node })
 	follower := (leader + 1) % 3

@@ -20,7 +20,8 @@ type route struct {
 	probeTimeout time.Duration
 }
 
-// next selects the node for the next attempt: the hinted leader, or else the next address. It reports whether to skip the backoff.
+// next selects the node for the next attempt: the hinted leader, or else the next address. It reports whether to skip
+// the backoff.
 func (r *route) next(failed *CallError, addresses []string) (atOnce bool) {
 	from := r.at
 	if errors.Is(failed, wire.ErrSilent) {
@@ -41,12 +42,16 @@ func (r *route) next(failed *CallError, addresses []string) (atOnce bool) {
 	return false
 }
 
-// badHint reports whether a hinted leader outside the configured addresses denied access. It may not accept that host name, or its token list may be older, so the error is not final.
+// badHint reports whether a hinted leader outside the configured addresses denied access. It may not accept that host
+// name, or its token list may be older, so the error is not final.
 func (r *route) badHint(failed *CallError, addresses []string) bool {
-	return (failed.Code == http.StatusForbidden || failed.Code == http.StatusUnauthorized) && !slices.Contains(addresses, r.at)
+	return (failed.Code == http.StatusForbidden || failed.Code == http.StatusUnauthorized) &&
+		!slices.Contains(addresses, r.at)
 }
 
-// tryProbing is like try, but detects a frozen node if there is another to fail over to. A call that is not repeatable is sent only after the node has responded. Any other call is canceled with wire.ErrSilent if a probe times out.
+// tryProbing is like try, but detects a frozen node if there is another to fail over to. A call that is not
+// repeatable is sent only after the node has responded. Any other call is canceled with wire.ErrSilent if a probe
+// times out.
 func (c *Client) tryProbing(ctx context.Context, r route, call call, out any) error {
 	if len(c.cfg.Addresses) == 1 && r.at == c.cfg.Addresses[0] {
 		return c.try(ctx, r.at, call, out)

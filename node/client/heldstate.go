@@ -25,7 +25,8 @@ type HeldState struct {
 // NewestRound makes HoldState select the node's newest round.
 const NewestRound = uint64(fsm.NewestRound)
 
-// HoldState makes the node at addr retain its state after the given round. The node waits a few seconds for a future round. A round that it no longer has yields a *CallError with Code 409.
+// HoldState makes the node at addr retain its state after the given round. The node waits a few seconds for a future
+// round. A round that it no longer has yields a *CallError with Code 409.
 func (c *Client) HoldState(ctx context.Context, addr string, round uint64) (*HeldState, error) {
 	path := "/v1/states"
 	if round != NewestRound {
@@ -37,7 +38,8 @@ func (c *Client) HoldState(ctx context.Context, addr string, round uint64) (*Hel
 
 // Drop releases the state.
 func (h *HeldState) Drop(ctx context.Context) error {
-	return h.client.try(ctx, h.addr, call{method: http.MethodDelete, path: fmt.Sprintf("/v1/states/%d", h.ID)}, &struct{}{})
+	return h.client.try(ctx, h.addr,
+		call{method: http.MethodDelete, path: fmt.Sprintf("/v1/states/%d", h.ID)}, &struct{}{})
 }
 
 // ReadState reads parts of the state in one request.
@@ -48,7 +50,8 @@ func (h *HeldState) ReadState(ctx context.Context, request ReadRequest) (*ReadRe
 	}
 	h.Trips++
 	reply := &ReadReply{}
-	if err := h.client.try(ctx, h.addr, call{path: fmt.Sprintf("/v1/states/%d/read", h.ID), body: body}, reply); err != nil {
+	path := fmt.Sprintf("/v1/states/%d/read", h.ID)
+	if err := h.client.try(ctx, h.addr, call{path: path, body: body}, reply); err != nil {
 		return nil, err
 	}
 	for i := range reply.Nodes {

@@ -40,7 +40,8 @@ func (c *Client) write(ctx context.Context, call call) (out Response, err error)
 	return out, err
 }
 
-// exchange tries one node after another until the call succeeds, fails permanently, or ctx is done. It decodes the result into out.
+// exchange tries one node after another until the call succeeds, fails permanently, or ctx is done. It decodes the
+// result into out.
 func (c *Client) exchange(ctx context.Context, call call, out any) error {
 	var seen *CallError // the worst outcome of the tries so far
 	var refusals tlsFailures
@@ -113,7 +114,9 @@ func (c *Client) trySingly(ctx context.Context, addr string, call call, out any)
 	}
 	request, err := http.NewRequestWithContext(ctx, method, "http://"+addr+call.path, bytes.NewReader(call.body))
 	if err != nil {
-		return &CallError{Outcome: OutcomeRefused, Code: http.StatusBadRequest, Address: addr, Reason: err.Error(), Err: err}
+		return &CallError{
+			Outcome: OutcomeRefused, Code: http.StatusBadRequest, Address: addr, Reason: err.Error(), Err: err,
+		}
 	}
 	if call.session != 0 {
 		request.Header.Set(wire.HeaderSession, strconv.FormatUint(call.session, 10))
@@ -130,7 +133,10 @@ func (c *Client) trySingly(ctx context.Context, addr string, call call, out any)
 	c.markResponsive(addr)
 	if code == http.StatusOK {
 		if err := json.Unmarshal(answer, out); err != nil {
-			return &CallError{Outcome: OutcomeUnknown, Code: code, Address: addr, Reason: "answer is not readable: " + err.Error(), Err: err}
+			return &CallError{
+				Outcome: OutcomeUnknown, Code: code, Address: addr,
+				Reason: "answer is not readable: " + err.Error(), Err: err,
+			}
 		}
 		return nil
 	}
@@ -141,7 +147,10 @@ func (c *Client) trySingly(ctx context.Context, addr string, call call, out any)
 func (c *Client) failed(addr string, code int, answer []byte) *CallError {
 	var reply wire.Failure
 	if err := json.Unmarshal(answer, &reply); err != nil || reply.Outcome == 0 {
-		return &CallError{Outcome: OutcomeUnknown, Code: code, Address: addr, Reason: fmt.Sprintf("answer with HTTP status %d is not a node's", code)}
+		return &CallError{
+			Outcome: OutcomeUnknown, Code: code, Address: addr,
+			Reason: fmt.Sprintf("answer with HTTP status %d is not a node's", code),
+		}
 	}
 	return &CallError{Outcome: reply.Outcome, Code: code, Address: addr, Reason: reply.Error, leader: reply.LeaderHTTP}
 }

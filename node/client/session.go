@@ -9,7 +9,8 @@ import (
 	"github.com/lockstep-raft/lockstep/node/internal/wire"
 )
 
-// Session is a sequence of numbered messages, each of which runs at most once however often it is sent. Concurrent calls are serialized, since sequence numbers must increase.
+// Session is a sequence of numbered messages, each of which runs at most once however often it is sent. Concurrent
+// calls are serialized, since sequence numbers must increase.
 type Session struct {
 	client *Client
 	id     uint64
@@ -22,9 +23,12 @@ type Session struct {
 // ID returns the session's number in the cluster.
 func (s *Session) ID() uint64 { return s.id }
 
-// Update calls an update method, retrying with the same sequence number until it has a result, fails permanently, or ctx is done. After an unknown outcome the message may still run, once. The session remains usable.
+// Update calls an update method, retrying with the same sequence number until it has a result, fails permanently, or
+// ctx is done. After an unknown outcome the message may still run, once. The session remains usable.
 func (s *Session) Update(ctx context.Context, canister, method string, arg []byte) (Response, error) {
-	return s.write(ctx, call{path: canisterPath(canister, "update", method), canister: canister, name: method, body: arg})
+	return s.write(ctx, call{
+		path: canisterPath(canister, "update", method), canister: canister, name: method, body: arg,
+	})
 }
 
 // Change is like [Client.Change], with the retries of [Session.Update].
@@ -44,12 +48,14 @@ func (s *Session) write(ctx context.Context, call call) (Response, error) {
 	return s.client.write(ctx, call)
 }
 
-// TraceNext makes the replicas log each step of the session's next message. It returns the message's ID, and the members that will not trace it.
+// TraceNext makes the replicas log each step of the session's next message. It returns the message's ID, and the
+// members that will not trace it.
 func (s *Session) TraceNext(ctx context.Context) (id string, missing []string, err error) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	var out wire.TraceAnswer
-	err = s.client.exchange(ctx, call{path: fmt.Sprintf("/v1/traces/%d.%d", s.id, s.sequence+1), repeatable: true}, &out)
+	err = s.client.exchange(ctx,
+		call{path: fmt.Sprintf("/v1/traces/%d.%d", s.id, s.sequence+1), repeatable: true}, &out)
 	return out.ID, out.Missing, err
 }
 

@@ -20,7 +20,9 @@ import (
 	"github.com/lockstep-raft/lockstep/node/internal/wire"
 )
 
-// A client opens a stream to a node after streamAfter calls in quick succession, and retires it after wire.QuietTime without a response. Calls use single requests until the stream is open, which never happens with an older node or a buffering proxy.
+// A client opens a stream to a node after streamAfter calls in quick succession, and retires it after wire.QuietTime
+// without a response. Calls use single requests until the stream is open, which never happens with an older node or a
+// buffering proxy.
 const (
 	streamAfter = 16
 	// streamAgain is how many more calls pass before a stream that could not be opened is tried again.
@@ -57,7 +59,8 @@ func (l *endpoint) current() *clientStream {
 	return l.stream
 }
 
-// streams reports whether a call may go in a stream. The management canister may compile, which would hold up the lines behind.
+// streams reports whether a call may go in a stream. The management canister may compile, which would hold up the
+// lines behind.
 func (c *Client) streams(call call) bool {
 	return !c.cfg.SingleRequests && call.canister != "" && call.name != "" && call.canister != fsm.ManagementCanister &&
 		utf8.ValidString(call.canister) && utf8.ValidString(call.name) && len(call.path)+len(call.body) <= streamedBytes
@@ -91,8 +94,15 @@ func (c *Client) tryStream(ctx context.Context, addr string, call call, out *Res
 	if s == nil || ctx.Err() != nil {
 		return errNotTaken
 	}
-	line := &wire.MessageLine{Canister: call.canister, Method: call.name, Arg: call.body, Query: call.reads,
-		Session: call.session, Sequence: call.sequence, Timeout: wire.TimeLeft(ctx)}
+	line := &wire.MessageLine{
+		Canister: call.canister,
+		Method:   call.name,
+		Arg:      call.body,
+		Query:    call.reads,
+		Session:  call.session,
+		Sequence: call.sequence,
+		Timeout:  wire.TimeLeft(ctx),
+	}
 	if caller := callerOf(ctx, c.cfg.Caller); len(caller) > 0 {
 		line.Caller = canister.PrincipalText(caller)
 	}
@@ -100,11 +110,15 @@ func (c *Client) tryStream(ctx context.Context, addr string, call call, out *Res
 	if errors.Is(err, errNotTaken) {
 		return err
 	} else if err != nil {
-		return &CallError{Outcome: OutcomeUnknown, Address: addr, Reason: "wait for the outcome: " + err.Error(), Err: err}
+		return &CallError{
+			Outcome: OutcomeUnknown, Address: addr, Reason: "wait for the outcome: " + err.Error(), Err: err,
+		}
 	}
 	c.markResponsive(addr)
 	if reply.Response == nil {
-		return &CallError{Outcome: cmp.Or(reply.Outcome, OutcomeUnknown), Code: reply.Code, Address: addr, Reason: reply.Error}
+		return &CallError{
+			Outcome: cmp.Or(reply.Outcome, OutcomeUnknown), Code: reply.Code, Address: addr, Reason: reply.Error,
+		}
 	}
 	*out = *reply.Response
 	return nil

@@ -31,7 +31,8 @@ type tlsFailures struct {
 	answered bool
 }
 
-// final records a failed attempt. It returns the last TLS error once all addresses were tried without a response, and nil otherwise.
+// final records a failed attempt. It returns the last TLS error once all addresses were tried without a response, and
+// nil otherwise.
 func (r *tlsFailures) final(failed *CallError, addresses []string) *CallError {
 	if _, ok := errors.AsType[*access.Refusal](failed); ok {
 		r.last = failed

@@ -151,7 +151,8 @@ func (d *Dir) initialize(want Meta) error {
 		switch e.Name() {
 		case lockFile, JoiningFile, JoiningFile + ".new", MetaFile + ".new":
 		default:
-			return &DataDirError{d.Path, fmt.Sprintf("holds %s and no %s: it is no node's folder; name an empty one", e.Name(), MetaFile)}
+			return &DataDirError{d.Path,
+				fmt.Sprintf("holds %s and no %s: it is no node's folder; name an empty one", e.Name(), MetaFile)}
 		}
 	}
 	if err := WriteFileSynced(d.File(JoiningFile), nil); err != nil {
@@ -164,7 +165,8 @@ func (d *Dir) initialize(want Meta) error {
 func (d *Dir) compare(text []byte, want Meta) error {
 	var have Meta
 	if err := json.Unmarshal(text, &have); err != nil {
-		return &DataDirError{d.Path, fmt.Sprintf("has a damaged %s (%v): restore that file or start with an empty folder", MetaFile, err)}
+		return &DataDirError{d.Path,
+			fmt.Sprintf("has a damaged %s (%v): restore that file or start with an empty folder", MetaFile, err)}
 	}
 	if err := checkFormat(d.Path, have.Format); err != nil {
 		return err
@@ -175,9 +177,13 @@ func (d *Dir) compare(text []byte, want Meta) error {
 		// The replica never joined a cluster and holds no message, so a mistyped name may be corrected.
 		return d.update(func(i *Meta) { i.Cluster = want.Cluster })
 	case have.Cluster != want.Cluster:
-		return &DataDirError{d.Path, fmt.Sprintf("belongs to cluster %q, this node is of cluster %q: start it as one of cluster %q if you want these data, or name another folder", have.Cluster, want.Cluster, have.Cluster)}
+		return &DataDirError{d.Path,
+			fmt.Sprintf("belongs to cluster %q, this node is of cluster %q: "+
+				"start it as one of cluster %q if you want these data, or name another folder",
+				have.Cluster, want.Cluster, have.Cluster)}
 	case have.Node != want.Node:
-		return &DataDirError{d.Path, fmt.Sprintf("belongs to node %q, this is node %q: name another folder", have.Node, want.Node)}
+		return &DataDirError{d.Path,
+			fmt.Sprintf("belongs to node %q, this is node %q: name another folder", have.Node, want.Node)}
 	}
 	return nil
 }

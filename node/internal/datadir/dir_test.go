@@ -21,7 +21,8 @@ func TestLeftoverGoesFurthest(t *testing.T) {
 	if found := BestQuarantined(dir); found != nil {
 		t.Errorf("found %+v where nothing was set aside", found)
 	}
-	for name, log := range map[string]struct{ term, first, last, damaged uint64 }{"long": {1, 1, 30, 0}, "new": {2, 1, 20, 9}, "late": {3, 2, 20, 0}} {
+	for name, log := range map[string]struct{ term, first, last, damaged uint64 }{"long": {1, 1, 30, 0},
+		"new": {2, 1, 20, 9}, "late": {3, 2, 20, 0}} {
 		folder := filepath.Join(dir, QuarantineDir, name)
 		if err := os.MkdirAll(folder, 0o755); err != nil {
 			t.Fatal(err)

@@ -1,4 +1,5 @@
-// Package datadir manages a replica's data directory: its lock, metadata and format version, the quarantine of unusable data, evidence of a divergence, and the import of checkpoints. dir.go shows the layout.
+// Package datadir manages a replica's data directory: its lock, metadata and format version, the quarantine of
+// unusable data, evidence of a divergence, and the import of checkpoints. dir.go shows the layout.
 //
 // # Invariants
 //

@@ -17,7 +17,8 @@ import (
 // EvidenceFormat is the version of report.json.
 const EvidenceFormat = 1
 
-// Evidence is the content of report.json, which a replica writes when its root differs from the attested one. The checkpoints and the log are left unchanged.
+// Evidence is the content of report.json, which a replica writes when its root differs from the attested one. The
+// checkpoints and the log are left unchanged.
 type Evidence struct {
 	Format  int    `json:"format"`
 	Cluster string `json:"cluster"`
@@ -55,8 +56,8 @@ func (d *Dir) KeepEvidence(e *Evidence) (string, error) {
 	return folder, WriteFileSynced(filepath.Join(folder, "report.json"), append(text, '\n'))
 }
 
-// KnownDivergenceError reports that a data folder holds the evidence of an earlier divergence: its state is not to be trusted,
-// so the replica is not started.
+// KnownDivergenceError reports that a data folder holds the evidence of an earlier divergence: its state is not to be
+// trusted, so the replica is not started.
 type KnownDivergenceError struct {
 	*fsm.DivergedError
 	// Report is the path of the evidence.
@@ -64,7 +65,8 @@ type KnownDivergenceError struct {
 }
 
 func (e *KnownDivergenceError) Error() string {
-	return fmt.Sprintf("%s; the evidence is in %s: to rejoin the cluster, move the data folder away and start with an empty one",
+	return fmt.Sprintf("%s; the evidence is in %s: to rejoin the cluster, "+
+		"move the data folder away and start with an empty one",
 		e.DivergedError.Error(), e.Report)
 }
 
@@ -111,5 +113,7 @@ func readEvidence(text []byte) (*fsm.DivergedError, error) {
 	if err != nil {
 		return nil, err
 	}
-	return &fsm.DivergedError{Round: fsm.RoundNumber(e.Round), Own: own, Attested: attested, FoundAt: fsm.RoundNumber(e.FoundAt)}, nil
+	return &fsm.DivergedError{
+		Round: fsm.RoundNumber(e.Round), Own: own, Attested: attested, FoundAt: fsm.RoundNumber(e.FoundAt),
+	}, nil
 }

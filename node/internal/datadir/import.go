@@ -49,12 +49,14 @@ func (f *ImportConfig) validate() error {
 	case err != nil:
 		errs = append(errs, err)
 	case len(entries) > 0:
-		errs = append(errs, &DataDirError{f.DataDir, fmt.Sprintf("holds %s: name a new or an empty one", entries[0].Name())})
+		errs = append(errs, &DataDirError{f.DataDir,
+			fmt.Sprintf("holds %s: name a new or an empty one", entries[0].Name())})
 	}
 	return errors.Join(errs...)
 }
 
-// Import creates a data directory from a verified copy of a checkpoint. The directory becomes usable only when it is complete, and its replica votes from the start. See node.Import.
+// Import creates a data directory from a verified copy of a checkpoint. The directory becomes usable only when it is
+// complete, and its replica votes from the start. See node.Import.
 func Import(f ImportConfig, checkpoint string) error {
 	if err := f.validate(); err != nil {
 		return fmt.Errorf("import checkpoint %s: %w", checkpoint, err)
@@ -84,7 +86,8 @@ func Import(f ImportConfig, checkpoint string) error {
 	return syncDir(parent)
 }
 
-// fillInPlace imports into an existing empty directory, which may be a mount point or have a read-only parent. The metadata comes last, since it marks the directory as complete.
+// fillInPlace imports into an existing empty directory, which may be a mount point or have a read-only parent. The
+// metadata comes last, since it marks the directory as complete.
 func (f *ImportConfig) fillInPlace(dir, checkpoint string) error {
 	made, err := os.MkdirTemp(dir, "importing-")
 	if err != nil {
@@ -113,7 +116,10 @@ func (f *ImportConfig) fill(dir, checkpoint string) error {
 		at.Configuration.Servers = append(at.Configuration.Servers,
 			raft.Server{Suffrage: raft.Voter, ID: raft.ServerID(id), Address: raft.ServerAddress(id)})
 	}
-	store, err := snapshot.OpenStore(snapshot.Config{Dir: filepath.Join(dir, CheckpointsDir), Cluster: f.ClusterID, Hashing: fsm.Hashing(), Merge: snapshot.MergeWhenAsked})
+	store, err := snapshot.OpenStore(snapshot.Config{
+		Dir: filepath.Join(dir, CheckpointsDir), Cluster: f.ClusterID, Hashing: fsm.Hashing(),
+		Merge: snapshot.MergeWhenAsked,
+	})
 	if err != nil {
 		return err
 	}
@@ -121,16 +127,21 @@ func (f *ImportConfig) fill(dir, checkpoint string) error {
 	if err := errors.Join(err, store.Close()); err != nil {
 		return err
 	}
-	text, err := json.Marshal(Meta{Format: Format, Cluster: f.ClusterID, Node: f.ID, Identity: f.identity(c), Members: slices.Sorted(slices.Values(f.Members))})
+	text, err := json.Marshal(Meta{
+		Format: Format, Cluster: f.ClusterID, Node: f.ID, Identity: f.identity(c),
+		Members: slices.Sorted(slices.Values(f.Members)),
+	})
 	if err != nil {
 		return err
 	}
 	return WriteFileSynced(filepath.Join(dir, MetaFile), append(text, '\n'))
 }
 
-// identity derives the new cluster's identity. Members are imported independently, so it depends only on their common inputs. It differs from the old cluster's even if name and members are the same.
+// identity derives the new cluster's identity. Members are imported independently, so it depends only on their common
+// inputs. It differs from the old cluster's even if name and members are the same.
 func (f *ImportConfig) identity(c *snapshot.Checkpoint) link.Identity {
-	text := fmt.Appendf(nil, "lockstep/imported/1 %q %q %d %d %x", f.ClusterID, slices.Sorted(slices.Values(f.Members)), c.Index, c.Round, c.Root)
+	text := fmt.Appendf(nil, "lockstep/imported/1 %q %q %d %d %x",
+		f.ClusterID, slices.Sorted(slices.Values(f.Members)), c.Index, c.Round, c.Root)
 	sum := sha256.Sum256(text)
 	return link.Identity(sum[:len(link.Identity{})]).Of(false)
 }

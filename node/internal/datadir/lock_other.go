@@ -8,5 +8,6 @@ import (
 )
 
 func lockFolder(*os.File) error {
-	return errors.New("this system locks no files, as a data folder needs: start the replica on another ground (StartOn)")
+	return errors.New("this system locks no files, as a data folder needs: " +
+		"start the replica on another ground (StartOn)")
 }

@@ -10,7 +10,9 @@ import (
 	"github.com/lockstep-raft/lockstep/node/internal/wire"
 )
 
-// CheckMembers returns an error if the configured peers differ by name from the stored members: the replica would vote in a cluster that its data does not belong to. After a membership change the stored roster applies, and peers are not checked.
+// CheckMembers returns an error if the configured peers differ by name from the stored members: the replica would
+// vote in a cluster that its data does not belong to. After a membership change the stored roster applies, and peers
+// are not checked.
 func (d *Dir) CheckMembers(peers []wire.Peer, logs raft.LogStore, checkpoints raft.SnapshotStore) error {
 	if d.Roster() != nil {
 		return nil
@@ -30,19 +32,22 @@ func (d *Dir) CheckMembers(peers []wire.Peer, logs raft.LogStore, checkpoints ra
 	case slices.Equal(stored, configured):
 		return d.update(func(i *Meta) { i.Members = stored })
 	}
-	reason := fmt.Sprintf("is of a cluster with the members %s, and this node was told of %s: start it with the --peer names of the first list",
+	reason := fmt.Sprintf("is of a cluster with the members %s, and this node was told of %s: "+
+		"start it with the --peer names of the first list",
 		strings.Join(stored, ", "), strings.Join(configured, ", "))
 	if !hasRounds(logs, checkpoints) {
 		return &DataDirError{d.Path, reason + ", or remove the folder, which holds no data yet"}
 	}
-	reason += ". Members change with cluster member while the cluster runs. If it cannot run, stop them all, make a new folder for each where it runs, and start them with those:"
+	reason += ". Members change with cluster member while the cluster runs. If it cannot run, stop them all, " +
+		"make a new folder for each where it runs, and start them with those:"
 	for _, id := range configured {
 		reason += "\n  " + Rescue(d.Path, d.Path+"-"+id, d.metadata().Cluster, id, configured)
 	}
 	return &DataDirError{d.Path, reason}
 }
 
-// storedMembers returns the sorted initial members from the log or the newest checkpoint. It returns nil if there are none, or if the membership has changed.
+// storedMembers returns the sorted initial members from the log or the newest checkpoint. It returns nil if there are
+// none, or if the membership has changed.
 func storedMembers(logs raft.LogStore, checkpoints raft.SnapshotStore) []string {
 	var newest raft.Configuration
 	from := uint64(1)

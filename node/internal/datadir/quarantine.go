@@ -11,7 +11,8 @@ import (
 	"github.com/lockstep-raft/lockstep/raftguard"
 )
 
-// Quarantine moves the log and the checkpoints into a new directory below QuarantineDir, and returns its path. It sets the joining marker first and moves the log last, so that the next start repeats an interrupted quarantine.
+// Quarantine moves the log and the checkpoints into a new directory below QuarantineDir, and returns its path. It
+// sets the joining marker first and moves the log last, so that the next start repeats an interrupted quarantine.
 func (d *Dir) Quarantine(kind logstore.Kind) (string, error) {
 	where := d.File(QuarantineDir, time.Now().UTC().Format("20060102T150405.000000000Z"))
 	if err := os.MkdirAll(where, 0o755); err != nil {

@@ -11,7 +11,8 @@ import (
 
 // Rescue returns the command that imports the newest valid checkpoint of source, and the log after it, into folder.
 func Rescue(source, folder, cluster, id string, members []string) string {
-	text := fmt.Sprintf("cluster import %s --data %s --cluster-id %s --id %s", quoted(source), quoted(folder), cluster, id)
+	text := fmt.Sprintf("cluster import %s --data %s --cluster-id %s --id %s",
+		quoted(source), quoted(folder), cluster, id)
 	for _, m := range members {
 		if m != id {
 			text += " --member " + m
@@ -25,7 +26,8 @@ func quoted(path string) string {
 	plain := func(r rune) bool {
 		return unicode.IsLetter(r) || unicode.IsDigit(r) || strings.ContainsRune("/._-+:@%,=", r)
 	}
-	if path != "" && strings.TrimFunc(path, plain) == "" && strings.IndexFunc(path, func(r rune) bool { return !plain(r) }) < 0 {
+	if path != "" && strings.TrimFunc(path, plain) == "" &&
+		strings.IndexFunc(path, func(r rune) bool { return !plain(r) }) < 0 {
 		return path
 	}
 	return "'" + strings.ReplaceAll(path, "'", `'\''`) + "'"
@@ -38,7 +40,8 @@ func SingleReplicaAdvice(dir, cluster, id string) string {
 		return copied + "; nothing in this one can be read any more"
 	}
 	folder := dir + "-rescued"
-	return fmt.Sprintf("%s, or keep all that can still be read in this one with\n  %s\nand start the node with --data %s", copied,
+	return fmt.Sprintf("%s, or keep all that can still be read in this one with\n  %s\nand start the node "+
+		"with --data %s", copied,
 		Rescue(dir, folder, cluster, id, nil), quoted(folder))
 }
 
@@ -58,6 +61,7 @@ func rescuable(dir string) bool {
 
 // LostError returns the error for a single replica that has lost all its data. It must not silently start empty.
 func LostError(dir, cluster, id string) error {
-	return &DataDirError{dir, "has lost its log and its checkpoints, and is not new: " + SingleReplicaAdvice(dir, cluster, id) +
-		"; to begin with nothing, name an empty folder"}
+	return &DataDirError{dir,
+		"has lost its log and its checkpoints, and is not new: " + SingleReplicaAdvice(dir, cluster, id) +
+			"; to begin with nothing, name an empty folder"}
 }

@@ -41,7 +41,8 @@ func checkFormat(dir string, format int) error {
 	}
 	known := fmt.Sprintf("formats %d to %d", releasedFormat, Format)
 	return &otherFormat{
-		&DataDirError{dir, fmt.Sprintf("has format %d, this program reads %s: nothing was changed; use the release that wrote it, or a newer one", format, known)},
+		&DataDirError{dir, fmt.Sprintf("has format %d, this program reads %s: nothing was changed; "+
+			"use the release that wrote it, or a newer one", format, known)},
 		&snapshot.VersionError{What: dir, Version: uint64(format), Known: known}}
 }
 
@@ -53,9 +54,11 @@ type otherFormat struct {
 
 func (e *otherFormat) Unwrap() []error { return []error{e.DataDirError, e.version} }
 
-// CheckVersions returns a *snapshot.VersionError if the directory, a round in its log or a checkpoint has an unknown version. It changes nothing, and ignores missing and corrupt files.
+// CheckVersions returns a *snapshot.VersionError if the directory, a round in its log or a checkpoint has an unknown
+// version. It changes nothing, and ignores missing and corrupt files.
 //
-// An unknown version without a valid checksum counts as corruption if another item of its kind has a known version. Otherwise it counts as a version, so that version numbers alone never cause everything to be quarantined.
+// An unknown version without a valid checksum counts as corruption if another item of its kind has a known version.
+// Otherwise it counts as a version, so that version numbers alone never cause everything to be quarantined.
 func CheckVersions(dir string) error {
 	var have struct{ Format int }
 	text, err := os.ReadFile(filepath.Join(dir, MetaFile))
@@ -138,7 +141,9 @@ func checkLogVersions(path string) error {
 		return nil
 	})
 	if other, found := errors.AsType[*wal.VersionError](err); found {
-		return &snapshot.VersionError{What: path, Version: uint64(other.Version), Known: fmt.Sprintf("version %d", wal.Version)}
+		return &snapshot.VersionError{
+			What: path, Version: uint64(other.Version), Known: fmt.Sprintf("version %d", wal.Version),
+		}
 	}
 	if err != nil || len(others) == 0 {
 		return nil // corrupt or missing, or all versions are known

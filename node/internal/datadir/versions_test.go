@@ -26,7 +26,8 @@ func TestANewLogRaisesTheFormat(t *testing.T) {
 	}
 }
 
-// A folder is of format 3 until it holds a charter, or a checkpoint that has one: release 5eaa3a7 can go on with it so long.
+// A folder is of format 3 until it holds a charter, or a checkpoint that has one: release 5eaa3a7 can go on with it
+// so long.
 func TestAFolderKeepsItsFormatUntilItHoldsACharter(t *testing.T) {
 	want := Meta{Format: releasedFormat, Cluster: "c", Node: "n"}
 	d, err := Open(t.TempDir(), want)
@@ -57,7 +58,8 @@ func TestAFolderKeepsItsFormatUntilItHoldsACharter(t *testing.T) {
 	if got := store(1, fsm.Message{Kind: fsm.KindOpenSession}); got != releasedFormat {
 		t.Errorf("format %d after an ordinary round", got)
 	}
-	if got := store(2, fsm.Charter{Cluster: fsm.ClusterIdentity{1}, Rules: fsm.Rules2}.Message()); got != bootstrapFormat {
+	if got := store(2, fsm.Charter{Cluster: fsm.ClusterIdentity{1},
+		Rules: fsm.Rules2}.Message()); got != bootstrapFormat {
 		t.Errorf("format %d after a charter", got)
 	}
 }

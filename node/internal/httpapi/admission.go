@@ -10,7 +10,8 @@ import (
 	"github.com/lockstep-raft/lockstep/node/internal/wire"
 )
 
-// admit decides on the leader whether a message may be proposed. It resolves the canister's name, and lets the canister inspect an update.
+// admit decides on the leader whether a message may be proposed. It resolves the canister's name, and lets the
+// canister inspect an update.
 func admit(ctx context.Context, rep Replica, msg *fsm.Message) (err error) {
 	if err := rep.AwaitBootstrap(ctx); err != nil {
 		return err
@@ -28,7 +29,8 @@ func admit(ctx context.Context, rep Replica, msg *fsm.Message) (err error) {
 	return nil
 }
 
-// canisterName resolves a canister's principal to its name. Other text, including a principal that is itself a canister's name, is returned unchanged. settled is false if a newer state could change the result.
+// canisterName resolves a canister's principal to its name. Other text, including a principal that is itself a
+// canister's name, is returned unchanged. settled is false if a newer state could change the result.
 func canisterName(m Machine, text string) (name string, settled bool) {
 	if len(text) != principalLength {
 		return text, true

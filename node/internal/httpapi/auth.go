@@ -50,14 +50,17 @@ func (l securedListener) Accept() (net.Conn, error) {
 // connKey is the key of a request's *access.Conn in its context.
 type connKey struct{}
 
-// secure makes the client port and the requests to other nodes use the node's keys, if it has any. It watches their files until ctx ends.
+// secure makes the client port and the requests to other nodes use the node's keys, if it has any. It watches their
+// files until ctx ends.
 func (s *Server) secure(ctx context.Context) {
 	keys := s.cfg.Keys
 	if keys == nil {
 		return
 	}
 	s.listener = securedListener{s.listener, keys}
-	s.http.ConnContext = func(ctx context.Context, c net.Conn) context.Context { return context.WithValue(ctx, connKey{}, c) }
+	s.http.ConnContext = func(ctx context.Context, c net.Conn) context.Context {
+		return context.WithValue(ctx, connKey{}, c)
+	}
 	wire.SecureClient(s.peerClient, "").DialTLSContext = s.dialPeer
 	s.serving.Go(func() { keys.Watch(ctx, s.cfg.Logger) })
 }
@@ -79,9 +82,11 @@ func (s *Server) dialPeer(ctx context.Context, network, addr string) (net.Conn, 
 	return nil, fmt.Errorf("no member has its client port at %s", addr)
 }
 
-var errPlainRequest = errors.New("this port needs TLS: use https://, and name the cluster's ca.crt with --ca or LOCKSTEP_CA (curl: --cacert)")
+var errPlainRequest = errors.New("this port needs TLS: use https://, " +
+	"and name the cluster's ca.crt with --ca or LOCKSTEP_CA (curl: --cacert)")
 
-// authorize returns the sender's role. It removes the token from the request, since a canister's web site sees all headers.
+// authorize returns the sender's role. It removes the token from the request, since a canister's web site sees all
+// headers.
 func (s *Server) authorize(r *http.Request) (access.Role, *wire.StatusError) {
 	cfg := &s.cfg
 	if cfg.Keys == nil {
@@ -96,7 +101,10 @@ func (s *Server) authorize(r *http.Request) (access.Role, *wire.StatusError) {
 		return "", &wire.StatusError{Code: http.StatusServiceUnavailable, Err: err}
 	} else if id != "" {
 		if _, member := s.backend.Peer(id); !member {
-			return "", &wire.StatusError{Code: http.StatusServiceUnavailable, Err: fmt.Errorf("node %s does not know node %s as a member: ask another replica", cfg.ID, id)}
+			return "", &wire.StatusError{
+				Code: http.StatusServiceUnavailable,
+				Err:  fmt.Errorf("node %s does not know node %s as a member: ask another replica", cfg.ID, id),
+			}
 		}
 		return access.Write, nil
 	}
@@ -121,10 +129,12 @@ func tokenOf(r *http.Request) string {
 
 // deny rejects a request without waiting for its body, and closes the connection. It reveals nothing about the cluster.
 func deny(w http.ResponseWriter, why *wire.StatusError) {
-	_ = http.NewResponseController(w).SetReadDeadline(time.Now().Add(time.Second)) // a web site's inner request has no connection
+	// A web site's inner request has no connection.
+	_ = http.NewResponseController(w).SetReadDeadline(time.Now().Add(time.Second))
 	w.Header().Set("Connection", "close")
 	if why.Code == http.StatusUnauthorized {
-		w.Header()["Www-Authenticate"] = []string{`Basic realm="Lockstep: the token is the password"`, `Bearer realm="Lockstep"`}
+		w.Header()["Www-Authenticate"] = []string{`Basic realm="Lockstep: the token is the password"`,
+			`Bearer realm="Lockstep"`}
 	}
 	writeJSON(w, why.Code, wire.Failure{Error: why.Error(), Outcome: wire.OutcomeRefused})
 }
@@ -133,7 +143,11 @@ func deny(w http.ResponseWriter, why *wire.StatusError) {
 func readOnly(routes *http.ServeMux, next http.Handler) http.Handler {
 	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		if _, pattern := routes.Handler(r); !readRoutes[pattern] {
-			deny(w, &wire.StatusError{Code: http.StatusForbidden, Err: fmt.Errorf("the token has the role read, which does not allow %s %s: use a token with the role write", r.Method, r.URL.Path)})
+			deny(w, &wire.StatusError{
+				Code: http.StatusForbidden,
+				Err: fmt.Errorf("the token has the role read, which does not allow %s %s: "+
+					"use a token with the role write", r.Method, r.URL.Path),
+			})
 			return
 		}
 		next.ServeHTTP(w, r)

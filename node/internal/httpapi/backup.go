@@ -12,12 +12,15 @@ import (
 	"github.com/lockstep-raft/lockstep/node/internal/wire"
 )
 
-// backup handles GET /v1/backup. It takes and streams a checkpoint that includes all acknowledged messages. With consistency=stale it uses the local state, which needs no leader.
+// backup handles GET /v1/backup. It takes and streams a checkpoint that includes all acknowledged messages. With
+// consistency=stale it uses the local state, which needs no leader.
 func (s *Server) backup(w http.ResponseWriter, r *http.Request) {
 	switch r.Header.Get("Sec-Fetch-Site") {
 	case "", "none", "same-origin":
 	default: // another site cannot read the response, but could trigger checkpoints without limit
-		s.fail(w, http.StatusForbidden, wire.Refused(errors.New("a web page of another site asks for a backup: use a program such as curl or cluster backup")))
+		s.fail(w, http.StatusForbidden,
+			wire.Refused(errors.New("a web page of another site asks for a backup: "+
+				"use a program such as curl or cluster backup")))
 		return
 	}
 	rep, err := s.backend.Serving()
@@ -34,7 +37,8 @@ func (s *Server) backup(w http.ResponseWriter, r *http.Request) {
 		err = rep.WaitLinearizable(r.Context())
 	case wire.ConsistencyStale:
 	default:
-		err = wire.BadRequest("consistency is %q, must be %s or %s", consistency, wire.ConsistencyLinearizable, wire.ConsistencyStale)
+		err = wire.BadRequest("consistency is %q, must be %s or %s",
+			consistency, wire.ConsistencyLinearizable, wire.ConsistencyStale)
 	}
 	if err != nil {
 		s.failCall(w, err)
@@ -58,7 +62,8 @@ func (s *Server) stream(w http.ResponseWriter, r *http.Request, from io.Reader) 
 	for {
 		n, err := from.Read(buf)
 		_ = connection.SetWriteDeadline(time.Now().Add(stallTimeout)) // not every ResponseWriter has deadlines
-		if _, sent := w.Write(buf[:n]); sent != nil || errors.Is(err, io.EOF) || errors.Is(r.Context().Err(), context.Canceled) {
+		if _, sent := w.Write(buf[:n]); sent != nil || errors.Is(err, io.EOF) ||
+			errors.Is(r.Context().Err(), context.Canceled) {
 			return // a client that is still connected detects truncation by the length
 		}
 		if err != nil {
@@ -80,7 +85,8 @@ func (s *Server) forwardDownload(w http.ResponseWriter, r *http.Request) {
 		s.failCall(w, wire.Refused(err))
 		return
 	}
-	ctx, leave := context.WithCancel(context.WithoutCancel(r.Context())) // the timeout applies only until the response starts
+	// The timeout applies only until the response starts.
+	ctx, leave := context.WithCancel(context.WithoutCancel(r.Context()))
 	defer leave()
 	stop := context.AfterFunc(r.Context(), leave)
 	defer stop()

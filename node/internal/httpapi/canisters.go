@@ -9,7 +9,12 @@ import (
 
 // install handles POST /v1/canisters/{canister}, with ?mode=upgrade or reinstall for an existing canister.
 func (s *Server) install(w http.ResponseWriter, r *http.Request) {
-	modes := map[string]fsm.Kind{"": fsm.KindInstall, "install": fsm.KindInstall, "upgrade": fsm.KindUpgrade, "reinstall": fsm.KindReinstall}
+	modes := map[string]fsm.Kind{
+		"":          fsm.KindInstall,
+		"install":   fsm.KindInstall,
+		"upgrade":   fsm.KindUpgrade,
+		"reinstall": fsm.KindReinstall,
+	}
 	mode := r.URL.Query().Get("mode")
 	kind, known := modes[mode]
 	if !known {
@@ -63,7 +68,8 @@ func (s *Server) change(w http.ResponseWriter, r *http.Request, kind fsm.Kind, n
 	}
 	response := newResponse(s.cfg.ID, a)
 	if err == nil && kind != fsm.KindUpdate {
-		s.cfg.Logger.Info("changed by a client", "what", kind, "canister", msg.Canister, "round", uint64(a.Round), "status", a.Status)
+		s.cfg.Logger.Info("changed by a client", "what", kind, "canister", msg.Canister, "round", uint64(a.Round),
+			"status", a.Status)
 	}
 	if err == nil && hasModule(kind) && (a.Status == fsm.StatusReplied || a.Status == fsm.StatusNoReply) {
 		response.Warning = warning(in.replica.Machine(), msg.Canister)

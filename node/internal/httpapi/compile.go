@@ -15,7 +15,9 @@ import (
 	"github.com/lockstep-raft/lockstep/node/internal/wire"
 )
 
-// Compiling a module takes seconds, and inside a round it would block all later rounds. The leader therefore asks every node to compile the module before proposing it. This is only an optimization: a node that missed the request compiles when it applies the round.
+// Compiling a module takes seconds, and inside a round it would block all later rounds. The leader therefore asks
+// every node to compile the module before proposing it. This is only an optimization: a node that missed the request
+// compiles when it applies the round.
 
 // precompile reads the module of a message, and has all nodes compile the code that its round will need.
 func (s *Server) precompile(ctx context.Context, rep Replica, msg *fsm.Message) (err error) {
@@ -35,7 +37,9 @@ type modulesAnswer struct {
 	Module string `json:"module"`
 }
 
-// compile handles POST /v1/modules, which compiles a Wasm binary into this node's cache. ?canister=NAME selects that canister's limits, and &limits=CHANGES modifies them. With limits and no body, it compiles the canister's current module.
+// compile handles POST /v1/modules, which compiles a Wasm binary into this node's cache. ?canister=NAME selects that
+// canister's limits, and &limits=CHANGES modifies them. With limits and no body, it compiles the canister's current
+// module.
 func (s *Server) compile(w http.ResponseWriter, r *http.Request) {
 	rep, err := s.backend.Serving()
 	if err != nil {
@@ -85,14 +89,17 @@ func compile(ctx context.Context, rep Replica, code fsm.Code) (hash string, err 
 	case e := <-ended:
 		return e.hash, e.err
 	case <-ctx.Done():
-		return "", wire.Refused(fmt.Errorf("the module is still being compiled, try again later: %w", context.Cause(ctx)))
+		return "", wire.Refused(fmt.Errorf("the module is still being compiled, try again later: %w",
+			context.Cause(ctx)))
 	}
 }
 
-// stragglerTimeout is the least time to wait for the other nodes once a majority has compiled a module. If the majority took longer, they get that long.
+// stragglerTimeout is the least time to wait for the other nodes once a majority has compiled a module. If the
+// majority took longer, they get that long.
 const stragglerTimeout = 2 * time.Second
 
-// compileEverywhere compiles code on this node, which must succeed, and on the peers as a best effort. An invalid module is refused before any peer is asked.
+// compileEverywhere compiles code on this node, which must succeed, and on the peers as a best effort. An invalid
+// module is refused before any peer is asked.
 func (s *Server) compileEverywhere(ctx context.Context, rep Replica, code fsm.Code) error {
 	if refusal := rep.Machine().Refusal(code); refusal != "" {
 		return wire.BadRequest("module: %s", refusal)
@@ -125,7 +132,8 @@ func (s *Server) compileEverywhere(ctx context.Context, rep Replica, code fsm.Co
 		case <-late:
 			return nil
 		case <-ctx.Done():
-			return wire.Refused(fmt.Errorf("other nodes still compile the module, try again later: %w", context.Cause(ctx)))
+			return wire.Refused(fmt.Errorf("other nodes still compile the module, try again later: %w",
+				context.Cause(ctx)))
 		}
 	}
 	return nil

@@ -33,14 +33,20 @@ func (s *Server) home(w http.ResponseWriter, r *http.Request) {
 		return
 	}
 	w.Header().Set("Content-Type", "text/html; charset=utf-8")
-	w.Header().Set("Content-Security-Policy", "default-src 'none'; script-src 'unsafe-inline'; style-src 'unsafe-inline'; img-src data:; connect-src 'self'; frame-ancestors 'none'; base-uri 'none'")
-	_ = dashboard.Execute(w, map[string]any{"Style": template.CSS(dashboardStyle), "Script": template.JS(dashboardScript)}) // the client may have disconnected
+	w.Header().Set("Content-Security-Policy",
+		"default-src 'none'; script-src 'unsafe-inline'; style-src 'unsafe-inline'; img-src data:; "+
+			"connect-src 'self'; frame-ancestors 'none'; base-uri 'none'")
+	// The client may have disconnected.
+	_ = dashboard.Execute(w,
+		map[string]any{"Style": template.CSS(dashboardStyle), "Script": template.JS(dashboardScript)})
 }
 
 // cluster handles GET /v1/cluster. It waits at most wire.ProbeTime for the peers.
 func (s *Server) cluster(w http.ResponseWriter, r *http.Request) {
 	members := s.backend.Peers()
-	report := wire.ClusterReport{Cluster: s.cfg.ClusterID, Time: time.Now(), Replicas: make([]wire.ReplicaReport, len(members))}
+	report := wire.ClusterReport{
+		Cluster: s.cfg.ClusterID, Time: time.Now(), Replicas: make([]wire.ReplicaReport, len(members)),
+	}
 	ctx, cancel := context.WithTimeoutCause(r.Context(), wire.ProbeTime, wire.ErrSilent)
 	defer cancel()
 	var asked sync.WaitGroup

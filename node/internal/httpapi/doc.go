@@ -1,4 +1,5 @@
-// Package httpapi serves a node's client port. It reaches the node only through [Backend]. docs/http-api.md describes the routes.
+// Package httpapi serves a node's client port. It reaches the node only through [Backend]. docs/http-api.md describes
+// the routes.
 //
 //	request ► token (auth.go) ► host and origin (origin.go) ► timeout, body (request.go) ► handler
 //	    on a follower:  forwarded once to the leader (forward.go)
@@ -6,21 +7,31 @@
 //
 // # Limits
 //
-// The header Lockstep-Timeout sets a request's time limit, an hour at most; the default is Config.RequestTimeout. A follower forwards the remaining time. A body counts against Config.QueueBytes as it arrives, whatever length it announces. A body that stalls for 10 s is refused.
+// The header Lockstep-Timeout sets a request's time limit, an hour at most; the default is Config.RequestTimeout. A
+// follower forwards the remaining time. A body counts against Config.QueueBytes as it arrives, whatever length it
+// announces. A body that stalls for 10 s is refused.
 //
-// A follower cancels a forwarded request when another node leads and the old leader is unresponsive. The outcome of an update is then unknown, and a query is refused.
+// A follower cancels a forwarded request when another node leads and the old leader is unresponsive. The outcome of
+// an update is then unknown, and a query is refused.
 //
 // # Browsers
 //
-// A cross-origin request that may change something gets 403, as does any request with an unknown Host. Known hosts are IP addresses, localhost, the hosts of Config.Peers, the names in the certificate and Config.AllowHosts. A name below localhost is a canister's web site (website.go).
+// A cross-origin request that may change something gets 403, as does any request with an unknown Host. Known hosts
+// are IP addresses, localhost, the hosts of Config.Peers, the names in the certificate and Config.AllowHosts. A name
+// below localhost is a canister's web site (website.go).
 //
 // # Held states
 //
-// Clients compare two live replicas by descending the hashes of their states (heldstate.go). POST /v1/states?round=N holds the state after round N, and waits up to 5 s for a future round. The newest 17 rounds are available, or fewer if they retain over 16 MiB of replaced pages; an older round gets 409. POST /v1/states/ID/read returns canisters, sessions, pages and trie nodes.
+// Clients compare two live replicas by descending the hashes of their states (heldstate.go). POST /v1/states?round=N
+// holds the state after round N, and waits up to 5 s for a future round. The newest 17 rounds are available, or fewer
+// if they retain over 16 MiB of replaced pages; an older round gets 409. POST /v1/states/ID/read returns canisters,
+// sessions, pages and trie nodes.
 //
-// A state is released by DELETE, after 15 s without use, or after 2 minutes. At most 4 are held, since their pages stay in memory.
+// A state is released by DELETE, after 15 s without use, or after 2 minutes. At most 4 are held, since their pages
+// stay in memory.
 //
 // # Goroutines
 //
-// Server.Close ends the accept loop, the watcher of key files and all requests. Handlers wait for the goroutines that serve a stream or call peers. Only a compilation outlives its request; closing the engine waits for it.
+// Server.Close ends the accept loop, the watcher of key files and all requests. Handlers wait for the goroutines that
+// serve a stream or call peers. Only a compilation outlives its request; closing the engine waits for it.
 package httpapi

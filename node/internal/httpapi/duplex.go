@@ -61,7 +61,8 @@ func (d *duplex) Write(p []byte) (int, error) {
 	return n, errors.Join(err, d.connection.Flush())
 }
 
-// linger briefly discards further input. Closing a connection with unread bytes resets it, and the client might lose the last lines. No other Read may be in progress.
+// linger briefly discards further input. Closing a connection with unread bytes resets it, and the client might lose
+// the last lines. No other Read may be in progress.
 func (d *duplex) linger() {
 	defer time.AfterFunc(wire.QuietTime, d.close).Stop()
 	_, _ = io.Copy(io.Discard, d)

@@ -136,8 +136,9 @@ func serve(t *testing.T, f *fakeNode) *Server {
 	t.Helper()
 	logger := slog.New(slog.DiscardHandler)
 	s, err := Listen(Config{
-		ID: f.id, HTTPAddr: "127.0.0.1:0", QueueBytes: 1 << 20, RequestTimeout: time.Minute, ElectionTimeout: time.Minute,
-		Logger: logger, Logs: telemetry.NewLogBuffer(), Metrics: telemetry.NewMetrics(f.id, logger),
+		ID: f.id, HTTPAddr: "127.0.0.1:0", QueueBytes: 1 << 20, RequestTimeout: time.Minute,
+		ElectionTimeout: time.Minute,
+		Logger:          logger, Logs: telemetry.NewLogBuffer(), Metrics: telemetry.NewMetrics(f.id, logger),
 	}, f)
 	if err != nil {
 		t.Fatal(err)

@@ -41,7 +41,9 @@ func (s *Server) forwardRequest(w http.ResponseWriter, r *http.Request, name str
 		if r.Method == http.MethodGet || name == queryName { // read-only
 			outcome = wire.OutcomeRefused
 		}
-		s.end(w, name, nil, &wire.OutcomeError{Outcome: outcome, Err: fmt.Errorf("forward to the leader, node %s at %s: %w", peer.ID, peer.HTTP, err)})
+		s.end(w, name, nil, &wire.OutcomeError{
+			Outcome: outcome, Err: fmt.Errorf("forward to the leader, node %s at %s: %w", peer.ID, peer.HTTP, err),
+		})
 		return
 	}
 	w.Header().Set("Content-Type", "application/json")
@@ -49,7 +51,8 @@ func (s *Server) forwardRequest(w http.ResponseWriter, r *http.Request, name str
 	_, _ = w.Write(answer) // the client may have disconnected
 }
 
-// leaderFor returns the leader to forward r to. It first probes a leader that has not been heard lately, so that a frozen leader causes a refusal instead of an unknown outcome.
+// leaderFor returns the leader to forward r to. It first probes a leader that has not been heard lately, so that a
+// frozen leader causes a refusal instead of an unknown outcome.
 func (s *Server) leaderFor(r *http.Request) (wire.Peer, error) {
 	rep := s.backend.Current()
 	if rep == nil {
@@ -62,7 +65,8 @@ func (s *Server) leaderFor(r *http.Request) (wire.Peer, error) {
 	case from != "":
 		return peer, fmt.Errorf("%w, though node %s took it for one: try again", wire.ErrNotLeader, from)
 	case !known || peer.ID == s.cfg.ID:
-		return peer, fmt.Errorf("%w and knows none: an election is under way, or no majority of the nodes can be reached; try again", wire.ErrNotLeader)
+		return peer, fmt.Errorf("%w and knows none: an election is under way, "+
+			"or no majority of the nodes can be reached; try again", wire.ErrNotLeader)
 	}
 	if time.Since(rep.LastContact()) > s.cfg.ElectionTimeout/2 {
 		if err := wire.Probe(r.Context(), s.peerClient, peer.HTTP, wire.ProbeTime); err != nil {
@@ -72,7 +76,8 @@ func (s *Server) leaderFor(r *http.Request) (wire.Peer, error) {
 	return peer, nil
 }
 
-// whileLeading returns a context that is canceled when leader is both replaced and unresponsive. A replaced leader that still responds reports the outcome itself.
+// whileLeading returns a context that is canceled when leader is both replaced and unresponsive. A replaced leader
+// that still responds reports the outcome itself.
 func (s *Server) whileLeading(ctx context.Context, leader wire.Peer) (context.Context, context.CancelFunc) {
 	ctx, cancel := context.WithCancelCause(ctx)
 	stop := wire.Watch(ctx, cancel, func() bool { return s.replaced(leader) },

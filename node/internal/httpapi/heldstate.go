@@ -49,7 +49,8 @@ func (h *holds) add(v *fsm.StateView) (uint64, error) {
 	h.mu.Lock()
 	defer h.mu.Unlock()
 	if h.closed || len(h.held) >= MaxHeldStates {
-		return 0, errors.Join(fmt.Errorf("%w: %d, each for at most %v", errTooManyHeld, len(h.held), heldMost), v.Release())
+		return 0, errors.Join(fmt.Errorf("%w: %d, each for at most %v",
+			errTooManyHeld, len(h.held), heldMost), v.Release())
 	}
 	if h.held == nil {
 		h.held = map[uint64]*hold{}
@@ -159,6 +160,8 @@ func (s *Server) dropState(w http.ResponseWriter, r *http.Request) {
 }
 
 func (s *Server) noState(w http.ResponseWriter, r *http.Request) {
-	s.fail(w, http.StatusNotFound, wire.Refused(fmt.Errorf("state %q is not held: it was given up after %v without use or %v in all, or never was; POST /v1/states holds one",
-		r.PathValue("state"), heldIdle, heldMost)))
+	s.fail(w, http.StatusNotFound,
+		wire.Refused(fmt.Errorf("state %q is not held: it was given up after %v without use or %v in all, "+
+			"or never was; POST /v1/states holds one",
+			r.PathValue("state"), heldIdle, heldMost)))
 }

@@ -14,21 +14,35 @@ import (
 )
 
 func newStateReport(h fsm.StateHead) *wire.StateReport {
-	out := &wire.StateReport{Round: uint64(h.Round), Root: h.Root.String(), Index: h.Index, Time: h.Time, NextSession: uint64(h.NextSession),
-		NextCanister: uint64(h.NextCanister), Limits: h.Limits, Rules: h.Rules, Identity: h.Cluster}
+	out := &wire.StateReport{
+		Round:        uint64(h.Round),
+		Root:         h.Root.String(),
+		Index:        h.Index,
+		Time:         h.Time,
+		NextSession:  uint64(h.NextSession),
+		NextCanister: uint64(h.NextCanister),
+		Limits:       h.Limits,
+		Rules:        h.Rules,
+		Identity:     h.Cluster,
+	}
 	for _, p := range h.Sessions {
 		out.Sessions = append(out.Sessions, wire.PartReport{Number: uint64(p.Number), Hash: p.Hash.String()})
 	}
 	for _, c := range h.Canisters {
-		out.Canisters = append(out.Canisters, wire.PartReport{Number: uint64(c.ID), Name: c.Name, Hash: c.Hash.String()})
+		out.Canisters = append(out.Canisters, wire.PartReport{
+			Number: uint64(c.ID), Name: c.Name, Hash: c.Hash.String(),
+		})
 	}
 	return out
 }
 
 func validateRead(r *wire.ReadRequest) error {
-	if len(r.Canisters) > MaxPartsRead || len(r.Sessions) > MaxPartsRead || len(r.Pages) > MaxPartsRead || len(r.Nodes) > pagetrie.MaxRefs {
-		return fmt.Errorf("%d canisters, %d parts of sessions, %d pages and %d nodes are asked for; at most %d, %d, %d and %d are given at once",
-			len(r.Canisters), len(r.Sessions), len(r.Pages), len(r.Nodes), MaxPartsRead, MaxPartsRead, MaxPartsRead, pagetrie.MaxRefs)
+	if len(r.Canisters) > MaxPartsRead || len(r.Sessions) > MaxPartsRead || len(r.Pages) > MaxPartsRead ||
+		len(r.Nodes) > pagetrie.MaxRefs {
+		return fmt.Errorf("%d canisters, %d parts of sessions, %d pages and %d nodes are asked for; at most %d, "+
+			"%d, %d and %d are given at once",
+			len(r.Canisters), len(r.Sessions), len(r.Pages), len(r.Nodes), MaxPartsRead, MaxPartsRead, MaxPartsRead,
+			pagetrie.MaxRefs)
 	}
 	return nil
 }
@@ -63,7 +77,8 @@ func (s *Server) readState(w http.ResponseWriter, r *http.Request) {
 	defer done()
 	reply, err := readView(view, &request)
 	if damage := new(pagetrie.Unreadable); errors.As(err, &damage) {
-		s.fail(w, http.StatusServiceUnavailable, wire.Refused(fmt.Errorf("node %s can't read the state: %w", s.cfg.ID, err)))
+		s.fail(w, http.StatusServiceUnavailable,
+			wire.Refused(fmt.Errorf("node %s can't read the state: %w", s.cfg.ID, err)))
 		return
 	}
 	if err != nil {
@@ -115,7 +130,9 @@ func newCanisterState(v *fsm.StateView, c fsm.CanisterContents) wire.CanisterSta
 	out := wire.CanisterState{Contents: c}
 	for _, name := range []string{c.Memory, c.Stable, c.Code} {
 		m, _ := v.Memory(name)
-		out.Memories = append(out.Memories, wire.MemoryReport{Name: name, Size: uint64(m.Size), Pages: uint64(m.Pages.Len()), Root: v.Root(m).String()})
+		out.Memories = append(out.Memories, wire.MemoryReport{
+			Name: name, Size: uint64(m.Size), Pages: uint64(m.Pages.Len()), Root: v.Root(m).String(),
+		})
 	}
 	return out
 }

@@ -6,7 +6,8 @@ import (
 	"sync"
 )
 
-// unusedConns tracks connections that have not sent a request yet. Browsers and Go's client open them in advance, and http.Server.Shutdown would wait five seconds for them.
+// unusedConns tracks connections that have not sent a request yet. Browsers and Go's client open them in advance, and
+// http.Server.Shutdown would wait five seconds for them.
 type unusedConns struct {
 	mu     sync.Mutex
 	conns  map[net.Conn]bool

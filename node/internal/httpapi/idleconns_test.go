@@ -34,7 +34,9 @@ func (l pipeListener) dial() net.Conn {
 // A stop waits for the request under way, and not for a connection that has brought none. The clock is virtual.
 func TestStopWaitsOnlyForRequests(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		s := &http.Server{Handler: http.HandlerFunc(func(http.ResponseWriter, *http.Request) { time.Sleep(time.Second) })}
+		s := &http.Server{
+			Handler: http.HandlerFunc(func(http.ResponseWriter, *http.Request) { time.Sleep(time.Second) }),
+		}
 		closeUnusedAtShutdown(s)
 		listener := make(pipeListener)
 		go s.Serve(listener)

@@ -12,7 +12,9 @@ import (
 	"github.com/lockstep-raft/lockstep/node/internal/wire"
 )
 
-// Without tokens, any web page in a browser that reaches the client port could change the state. Two checks prevent this. Cross-origin requests that may change something are refused. So are requests with an unknown Host header, since DNS rebinding can make a page same-origin.
+// Without tokens, any web page in a browser that reaches the client port could change the state. Two checks prevent
+// this. Cross-origin requests that may change something are refused. So are requests with an unknown Host header,
+// since DNS rebinding can make a page same-origin.
 
 // hostBetweenNodes is the Host header of requests to peers. A node may not know the name by which its peers reach it.
 const hostBetweenNodes = "localhost"
@@ -49,12 +51,15 @@ func (g *originGuard) check(r *http.Request) error {
 	name := hostName(r.Host)
 	_, notIP := netip.ParseAddr(name)
 	// Only HTTP/1.0 omits the host. Browsers do not use it, but some health checkers do.
-	if notIP != nil && r.Host != "" && name != "localhost" && !strings.HasSuffix(name, ".localhost") && !g.hosts[name] && (g.keys == nil || !g.keys.Covers(name)) {
-		return fmt.Errorf("this node does not know itself by the name %q (header Host), which a web page could have given it: use its IP address, or start it with --allow-host %s",
+	if notIP != nil && r.Host != "" && name != "localhost" && !strings.HasSuffix(name, ".localhost") &&
+		!g.hosts[name] && (g.keys == nil || !g.keys.Covers(name)) {
+		return fmt.Errorf("this node does not know itself by the name %q (header Host), "+
+			"which a web page could have given it: use its IP address, or start it with --allow-host %s",
 			name, name)
 	}
 	if g.origins.Check(r) != nil {
-		return errors.New("a web page of another site asks to change something (headers Origin and Sec-Fetch-Site): use a program such as curl or cluster call, " +
+		return errors.New("a web page of another site asks to change something (headers Origin and " +
+			"Sec-Fetch-Site): use a program such as curl or cluster call, " +
 			"or serve the page and this node under one host and port")
 	}
 	return nil
@@ -80,7 +85,9 @@ func (s *Server) guarded(api http.Handler) http.Handler {
 			return
 		}
 		if name, found := guard.site(r); found {
-			s.timed(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) { s.webPage(next, name, w, r) })).ServeHTTP(w, r)
+			s.timed(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+				s.webPage(next, name, w, r)
+			})).ServeHTTP(w, r)
 			return
 		}
 		next.ServeHTTP(w, r)

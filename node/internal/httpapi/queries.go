@@ -45,7 +45,8 @@ func (s *Server) query(w http.ResponseWriter, r *http.Request) {
 		err = rep.WaitLinearizable(ctx)
 	case wire.ConsistencyStale:
 	default:
-		err = wire.BadRequest("consistency is %q, must be %s or %s", consistency, wire.ConsistencyLinearizable, wire.ConsistencyStale)
+		err = wire.BadRequest("consistency is %q, must be %s or %s",
+			consistency, wire.ConsistencyLinearizable, wire.ConsistencyStale)
 	}
 	if err != nil {
 		s.end(w, name, nil, err)
@@ -73,7 +74,8 @@ func (s *Server) canisterInterface(w http.ResponseWriter, r *http.Request) {
 	})
 }
 
-// readLinearizable responds with the result of answer, evaluated on the leader after all acknowledged messages are applied.
+// readLinearizable responds with the result of answer, evaluated on the leader after all acknowledged messages are
+// applied.
 func (s *Server) readLinearizable(w http.ResponseWriter, r *http.Request, name string, answer func(Machine) any) {
 	ctx := r.Context()
 	rep, err := s.backend.Serving()

@@ -125,7 +125,10 @@ func (s *Server) body(w http.ResponseWriter, r *http.Request, limit uint64) (dat
 		return nil, nil, err
 	}
 	if r.ContentLength > int64(limit) {
-		return nil, nil, &wire.StatusError{Code: http.StatusRequestEntityTooLarge, Err: fmt.Errorf("body has %d bytes, at most %d are allowed", r.ContentLength, limit)}
+		return nil, nil, &wire.StatusError{
+			Code: http.StatusRequestEntityTooLarge,
+			Err:  fmt.Errorf("body has %d bytes, at most %d are allowed", r.ContentLength, limit),
+		}
 	}
 	u := &upload{server: s}
 	if err := u.receive(w, r, limit); err != nil {
@@ -138,7 +141,10 @@ func (s *Server) body(w http.ResponseWriter, r *http.Request, limit uint64) (dat
 // plainBody refuses a compressed body.
 func plainBody(r *http.Request) error {
 	if e := r.Header.Get("Content-Encoding"); e != "" && e != "identity" {
-		return &wire.StatusError{Code: http.StatusUnsupportedMediaType, Err: fmt.Errorf("the body has the Content-Encoding %q: send it as it is", e)}
+		return &wire.StatusError{
+			Code: http.StatusUnsupportedMediaType,
+			Err:  fmt.Errorf("the body has the Content-Encoding %q: send it as it is", e),
+		}
 	}
 	return nil
 }
@@ -149,7 +155,10 @@ func (s *Server) BytesHeld() int64 { return s.held.Load() }
 // Hold charges bytes to the budget for request bodies, Config.QueueBytes. It fails with status 429 if they do not fit.
 func (s *Server) Hold(bytes int) error {
 	if held := s.held.Add(int64(bytes)); held > int64(s.cfg.QueueBytes) {
-		return &wire.StatusError{Code: http.StatusTooManyRequests, Err: fmt.Errorf("%w: requests of %d bytes are being read", wire.ErrBusy, s.held.Add(-int64(bytes)))}
+		return &wire.StatusError{
+			Code: http.StatusTooManyRequests,
+			Err:  fmt.Errorf("%w: requests of %d bytes are being read", wire.ErrBusy, s.held.Add(-int64(bytes))),
+		}
 	}
 	return nil
 }
@@ -211,14 +220,22 @@ func bodyError(err error, limit uint64) error {
 	case errors.As(err, &public):
 		return err
 	case errors.As(err, &long):
-		return &wire.StatusError{Code: http.StatusRequestEntityTooLarge, Err: fmt.Errorf("body has more than %d bytes, which is what is allowed", limit)}
+		return &wire.StatusError{
+			Code: http.StatusRequestEntityTooLarge,
+			Err:  fmt.Errorf("body has more than %d bytes, which is what is allowed", limit),
+		}
 	case errors.Is(err, os.ErrDeadlineExceeded):
-		return &wire.StatusError{Code: http.StatusRequestTimeout, Err: fmt.Errorf("the body did not come in time: no byte for %v, or not all within the request's time: send it again", stallTimeout)}
+		return &wire.StatusError{
+			Code: http.StatusRequestTimeout,
+			Err: fmt.Errorf("the body did not come in time: no byte for %v, or not all within the request's time: "+
+				"send it again", stallTimeout),
+		}
 	}
 	return &wire.StatusError{Code: http.StatusBadRequest, Err: fmt.Errorf("read body: %w", err)}
 }
 
-// plainLimits expands units, as in MemoryBytes=1GiB, since the state machine accepts only plain numbers. It leaves invalid values for the state machine to refuse.
+// plainLimits expands units, as in MemoryBytes=1GiB, since the state machine accepts only plain numbers. It leaves
+// invalid values for the state machine to refuse.
 func plainLimits(changes []byte) ([]byte, error) {
 	text, err := plaintext.Decode(changes)
 	if err != nil {

@@ -59,7 +59,9 @@ func explain(err error) (code int, public error) {
 	case errors.As(err, &body):
 		return body.Code, wire.Refused(err)
 	case wire.OutcomeOf(err) == wire.OutcomeUnknown:
-		return http.StatusGatewayTimeout, fmt.Errorf("%w; the message may have run or may still run: send it again in a session with the same sequence number to find out", err)
+		return http.StatusGatewayTimeout,
+			fmt.Errorf("%w; the message may have run or may still run: "+
+				"send it again in a session with the same sequence number to find out", err)
 	case errors.Is(err, wire.ErrBusy):
 		return http.StatusTooManyRequests, err
 	}
@@ -73,8 +75,18 @@ func writeJSON(w http.ResponseWriter, code int, body any) {
 }
 
 func newResponse(node string, a wire.Answer) *wire.Response {
-	r := &wire.Response{Status: a.Status, Reply: a.Reply, RejectCode: a.RejectCode, Text: a.Text, Fuel: a.Fuel,
-		Round: uint64(a.Round), Index: a.Index, Root: hex.EncodeToString(a.Root[:]), Time: a.Time, Node: node}
+	r := &wire.Response{
+		Status:     a.Status,
+		Reply:      a.Reply,
+		RejectCode: a.RejectCode,
+		Text:       a.Text,
+		Fuel:       a.Fuel,
+		Round:      uint64(a.Round),
+		Index:      a.Index,
+		Root:       hex.EncodeToString(a.Root[:]),
+		Time:       a.Time,
+		Node:       node,
+	}
 	if r.Reply == nil {
 		r.Reply = []byte{}
 	}

@@ -47,7 +47,8 @@ func TestNewRoutesNeedTheRoleWrite(t *testing.T) {
 	}
 	routes.HandleFunc("GET /v1/new", func(http.ResponseWriter, *http.Request) {})
 	answer := httptest.NewRecorder()
-	if readOnly(routes, routes).ServeHTTP(answer, httptest.NewRequest("GET", "/v1/new", nil)); answer.Code != http.StatusForbidden {
+	if readOnly(routes, routes).ServeHTTP(answer,
+		httptest.NewRequest("GET", "/v1/new", nil)); answer.Code != http.StatusForbidden {
 		t.Errorf("status %d", answer.Code)
 	}
 }

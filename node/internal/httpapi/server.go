@@ -83,12 +83,30 @@ func Listen(cfg Config, backend Backend) (*Server, error) {
 		return nil, err
 	}
 	ctx, stop := context.WithCancel(context.Background())
-	s := &Server{cfg: cfg, backend: backend, listener: listener, lifetime: ctx, stop: stop, queries: make(chan struct{}, 4*runtime.GOMAXPROCS(0)),
-		peerClient: &http.Client{Transport: &http.Transport{MaxIdleConnsPerHost: 256, IdleConnTimeout: wire.IdleTimeout,
-			DialContext: (&net.Dialer{Timeout: cfg.PeerTimeout}).DialContext}}}
-	s.http = &http.Server{BaseContext: func(net.Listener) context.Context { return ctx }, Handler: s.guarded(s.timed(s.routes())), MaxHeaderBytes: maxHeaderBytes, ReadHeaderTimeout: wire.HeadTimeout,
-		IdleTimeout: wire.IdleTimeout, WriteTimeout: wire.HeadTimeout, // timed overrides it for each request
-		ErrorLog: log.New(httpLog{cfg.Logger}, "", 0)}
+	s := &Server{
+		cfg:      cfg,
+		backend:  backend,
+		listener: listener,
+		lifetime: ctx,
+		stop:     stop,
+		queries:  make(chan struct{}, 4*runtime.GOMAXPROCS(0)),
+		peerClient: &http.Client{
+			Transport: &http.Transport{
+				MaxIdleConnsPerHost: 256,
+				IdleConnTimeout:     wire.IdleTimeout,
+				DialContext:         (&net.Dialer{Timeout: cfg.PeerTimeout}).DialContext,
+			},
+		},
+	}
+	s.http = &http.Server{
+		BaseContext:       func(net.Listener) context.Context { return ctx },
+		Handler:           s.guarded(s.timed(s.routes())),
+		MaxHeaderBytes:    maxHeaderBytes,
+		ReadHeaderTimeout: wire.HeadTimeout,
+		IdleTimeout:       wire.IdleTimeout,
+		WriteTimeout:      wire.HeadTimeout, // timed overrides it for each request
+		ErrorLog:          log.New(httpLog{cfg.Logger}, "", 0),
+	}
 	closeUnusedAtShutdown(s.http)
 	s.secure(ctx)
 	return s, nil
@@ -106,7 +124,8 @@ func (s *Server) Start() {
 // Addr returns the address of the client port.
 func (s *Server) Addr() string { return s.listener.Addr().String() }
 
-// Close cancels the requests in progress, and waits briefly for their responses to be written. Close the replica first, so that all messages have an outcome.
+// Close cancels the requests in progress, and waits briefly for their responses to be written. Close the replica
+// first, so that all messages have an outcome.
 func (s *Server) Close() error {
 	ctx, cancel := context.WithTimeout(context.Background(), min(drainTimeout, cmp.Or(s.cfg.StopGrace, drainTimeout)))
 	defer cancel()
@@ -159,12 +178,14 @@ func (s *Server) routes() *http.ServeMux {
 	add("/v1/logs", map[string]http.HandlerFunc{"GET": s.logs})
 	add("/v1/traces/{id}", map[string]http.HandlerFunc{"POST": s.trace})
 	add("/v1/backup", map[string]http.HandlerFunc{"GET": s.backup})
-	add("/metrics", map[string]http.HandlerFunc{"GET": promhttp.HandlerFor(s.cfg.Metrics.Registry, promhttp.HandlerOpts{}).ServeHTTP})
+	metrics := promhttp.HandlerFor(s.cfg.Metrics.Registry, promhttp.HandlerOpts{})
+	add("/metrics", map[string]http.HandlerFunc{"GET": metrics.ServeHTTP})
 	add("/v1/cluster", map[string]http.HandlerFunc{"GET": s.cluster})
 	add("/help", map[string]http.HandlerFunc{"GET": s.help})
 	add("/{$}", map[string]http.HandlerFunc{"GET": s.home})
 	mux.HandleFunc("/", func(w http.ResponseWriter, r *http.Request) {
-		s.fail(w, http.StatusNotFound, wire.Refused(fmt.Errorf("there is nothing at %s: GET / lists what there is", r.URL.Path)))
+		s.fail(w, http.StatusNotFound,
+			wire.Refused(fmt.Errorf("there is nothing at %s: GET / lists what there is", r.URL.Path)))
 	})
 	return mux
 }
@@ -172,7 +193,9 @@ func (s *Server) routes() *http.ServeMux {
 func (s *Server) wrongMethod(allowed string) http.HandlerFunc {
 	return func(w http.ResponseWriter, r *http.Request) {
 		w.Header().Set("Allow", allowed)
-		s.fail(w, http.StatusMethodNotAllowed, wire.Refused(fmt.Errorf("%s does not take %s: use %s; GET / lists what there is", r.URL.Path, r.Method, allowed)))
+		s.fail(w, http.StatusMethodNotAllowed,
+			wire.Refused(fmt.Errorf("%s does not take %s: use %s; GET / lists what there is",
+				r.URL.Path, r.Method, allowed)))
 	}
 }
 
@@ -194,7 +217,9 @@ func (s *Server) roots(w http.ResponseWriter, r *http.Request) {
 		return
 	}
 	state := s.backend.State()
-	writeJSON(w, http.StatusOK, wire.RootsReport{Node: s.cfg.ID, State: state, Roots: wire.RootReports(m.Roots(fsm.RoundNumber(from), int(limit)))})
+	writeJSON(w, http.StatusOK, wire.RootsReport{
+		Node: s.cfg.ID, State: state, Roots: wire.RootReports(m.Roots(fsm.RoundNumber(from), int(limit))),
+	})
 }
 
 // numbers holds the default and the range of a numeric parameter.

@@ -68,9 +68,18 @@ func (s *Server) messages(w http.ResponseWriter, r *http.Request) {
 	}
 	client := newDuplex(ctx, w, r)
 	defer client.close()
-	st := &stream{Server: s, ctx: ctx, out: outbox.New(), caller: r.Header.Get(wire.HeaderCaller), defaultTimeout: usual,
-		replies: newReplyWindow(),
-		jobs:    make(chan func()), reading: make(chan struct{}, streamQueries), encoding: make(chan struct{}, 1), freed: make(chan struct{}, 1)}
+	st := &stream{
+		Server:         s,
+		ctx:            ctx,
+		out:            outbox.New(),
+		caller:         r.Header.Get(wire.HeaderCaller),
+		defaultTimeout: usual,
+		replies:        newReplyWindow(),
+		jobs:           make(chan func()),
+		reading:        make(chan struct{}, streamQueries),
+		encoding:       make(chan struct{}, 1),
+		freed:          make(chan struct{}, 1),
+	}
 	var reader sync.WaitGroup
 	reader.Go(func() { st.serve(client, cancel) })
 	if _, err := io.Copy(client, st.out); err == nil { // otherwise the client has disconnected
@@ -99,7 +108,8 @@ func (st *stream) serve(client io.Reader, giveUp func()) {
 	close(st.jobs)
 	st.workers.Wait()
 	if errors.Is(err, bufio.ErrTooLong) {
-		err = fmt.Errorf("a line has more than %d bytes: send such a message as a request of its own", wire.MaxLineBytes)
+		err = fmt.Errorf("a line has more than %d bytes: send such a message as a request of its own",
+			wire.MaxLineBytes)
 	}
 	if err != nil {
 		_, _ = st.out.Write(wire.JSONLine(wire.EndLine{End: err.Error()}))
@@ -168,7 +178,8 @@ func (st *stream) take(rep Replica, line *wire.MessageLine) error {
 		case err != nil:
 			answer(wire.Answer{}, err)
 		case line.Query:
-			st.query(ctx, rep, fsm.Query{Canister: msg.Canister, Method: msg.Method, Arg: msg.Arg, Caller: msg.Caller}, answer)
+			q := fsm.Query{Canister: msg.Canister, Method: msg.Method, Arg: msg.Arg, Caller: msg.Caller}
+			st.query(ctx, rep, q, answer)
 		default:
 			if p.EndsPending(ctx) { // its canister may be waiting for a later line
 				share.release()
@@ -242,7 +253,8 @@ func (st *stream) answer(line *wire.MessageLine, a wire.Answer, err error) {
 	if line.Query {
 		name = queryName
 	}
-	st.cfg.Metrics.Tracer.Answered(telemetry.MessageID{Session: fsm.SessionID(line.Session), Sequence: line.Sequence}, a.Round, err)
+	st.cfg.Metrics.Tracer.Answered(telemetry.MessageID{Session: fsm.SessionID(line.Session), Sequence: line.Sequence},
+		a.Round, err)
 	if st.count(name, err); err == nil {
 		out.Response = newResponse(st.cfg.ID, a)
 	} else {

@@ -15,7 +15,8 @@ import (
 	"github.com/lockstep-raft/lockstep/node/internal/wire"
 )
 
-// forwardStream connects a client's stream to the leader, byte for byte. If the leader's side breaks, so does the client's.
+// forwardStream connects a client's stream to the leader, byte for byte. If the leader's side breaks, so does the
+// client's.
 func (s *Server) forwardStream(ctx context.Context, w http.ResponseWriter, r *http.Request) {
 	peer, err := s.leaderFor(r)
 	if err != nil {

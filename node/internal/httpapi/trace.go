@@ -15,7 +15,8 @@ import (
 func (s *Server) trace(w http.ResponseWriter, r *http.Request) {
 	var id telemetry.MessageID
 	answer := wire.TraceAnswer{ID: r.PathValue("id"), Missing: []string{}}
-	if _, err := fmt.Sscanf(answer.ID, "%d.%d", &id.Session, &id.Sequence); err != nil || id.Session == 0 || id.String() != answer.ID {
+	if _, err := fmt.Sscanf(answer.ID, "%d.%d", &id.Session, &id.Sequence); err != nil || id.Session == 0 ||
+		id.String() != answer.ID {
 		s.failCall(w, wire.BadRequest("the ID of a message is SESSION.SEQUENCE, such as 7.1, not %q", answer.ID))
 		return
 	}

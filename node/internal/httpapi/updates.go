@@ -10,8 +10,8 @@ import (
 	"github.com/lockstep-raft/lockstep/node/internal/wire"
 )
 
-// update handles POST /v1/canisters/{canister}/update/{method}. The port accepts the message, the canister admits it, and the batcher puts
-// it into a round.
+// update handles POST /v1/canisters/{canister}/update/{method}. The port accepts the message, the canister admits it,
+// and the batcher puts it into a round.
 func (s *Server) update(w http.ResponseWriter, r *http.Request) {
 	msg, in := s.accept(w, r, fsm.KindUpdate, "update")
 	if in == nil {
@@ -58,7 +58,9 @@ type accepted struct {
 }
 
 // accept parses a request's message. It returns a nil in if it has already responded, with an error or by forwarding.
-func (s *Server) accept(w http.ResponseWriter, r *http.Request, kind fsm.Kind, name string) (msg fsm.Message, in *accepted) {
+func (s *Server) accept(
+	w http.ResponseWriter, r *http.Request, kind fsm.Kind, name string,
+) (msg fsm.Message, in *accepted) {
 	rep, err := s.backend.Serving()
 	if err != nil {
 		s.end(w, name, nil, wire.Refused(err))
@@ -86,7 +88,10 @@ func (s *Server) accept(w http.ResponseWriter, r *http.Request, kind fsm.Kind, n
 		s.forwardRequest(w, r, name, body)
 		return msg, nil
 	}
-	return msg, &accepted{server: s, replica: rep, id: telemetry.MessageID{Session: msg.Session, Sequence: msg.Sequence}, client: w, name: name, release: release}
+	return msg, &accepted{
+		server: s, replica: rep, id: telemetry.MessageID{Session: msg.Session, Sequence: msg.Sequence}, client: w,
+		name: name, release: release,
+	}
 }
 
 // answer writes err, or response if err is nil.

@@ -20,7 +20,9 @@ import (
 	"github.com/lockstep-raft/lockstep/node/internal/wire"
 )
 
-// Each canister has a web site at http://NAME.localhost:PORT, which browsers resolve to loopback. With TLS it is https://NAME.canister.localhost:PORT. Its pages must not reach the API, so every path goes to the canister's http_request.
+// Each canister has a web site at http://NAME.localhost:PORT, which browsers resolve to loopback. With TLS it is
+// https://NAME.canister.localhost:PORT. Its pages must not reach the API, so every path goes to the canister's
+// http_request.
 
 //go:embed page.did
 var pageInterface string
@@ -96,7 +98,8 @@ func (s *Server) webPage(api http.Handler, name string, w http.ResponseWriter, r
 // pageRequestText returns the argument of http_request in Candid text.
 func pageRequestText(r *http.Request, body []byte) string {
 	var b strings.Builder
-	fmt.Fprintf(&b, "(record { method = %s; url = %s; headers = vec {", candidText(r.Method), candidText(r.URL.RequestURI()))
+	fmt.Fprintf(&b, "(record { method = %s; url = %s; headers = vec {",
+		candidText(r.Method), candidText(r.URL.RequestURI()))
 	r.Header.Set("Host", r.Host)
 	for _, name := range slices.Sorted(maps.Keys(r.Header)) {
 		for _, value := range r.Header[name] {
@@ -130,7 +133,8 @@ type page struct {
 // ask calls the canister through the API handler, so that a follower forwards the call.
 func (s site) ask(call string, arg []byte, more bool) (page, error) {
 	path := "/v1/canisters/" + url.PathEscape(s.name) + "/" + call
-	r, err := http.NewRequestWithContext(s.request.Context(), http.MethodPost, "http://"+hostBetweenNodes+path, bytes.NewReader(arg))
+	r, err := http.NewRequestWithContext(s.request.Context(), http.MethodPost, "http://"+hostBetweenNodes+path,
+		bytes.NewReader(arg))
 	if err != nil {
 		return page{}, err
 	}

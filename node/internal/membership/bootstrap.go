@@ -16,9 +16,14 @@ import (
 
 // bootstrapper decides whether a new replica starts a cluster or joins an existing one.
 //
-// It handshakes with all configured members. It writes the initial configuration when a majority, itself included, has the same member list, no member reports a different list, and none has rounds. Each replica decides independently, and all write the same configuration. If a member has or had rounds, the cluster exists: the replica joins it as after a quarantine, and never bootstraps.
+// It handshakes with all configured members. It writes the initial configuration when a majority, itself included,
+// has the same member list, no member reports a different list, and none has rounds. Each replica decides
+// independently, and all write the same configuration. If a member has or had rounds, the cluster exists: the replica
+// joins it as after a quarantine, and never bootstraps.
 //
-// Of two connected groups with different lists, at most one bootstraps. A replica answers handshakes before it sends any, so the later of two always hears the earlier. This is why the timeout is long. A conflicting list counts until its member reports the same list, even while that member is down.
+// Of two connected groups with different lists, at most one bootstraps. A replica answers handshakes before it sends
+// any, so the later of two always hears the earlier. This is why the timeout is long. A conflicting list counts until
+// its member reports the same list, even while that member is down.
 type bootstrapper struct {
 	members    []string // ascending
 	self       string
@@ -176,7 +181,8 @@ func (b *bootstrapper) decide(answers map[string]handshakeResult) (step bootstra
 				other += ", or add this replica with cluster member add"
 			}
 		case a.hello == nil && last != nil && !slices.Equal(last.Members, b.members):
-			other = fmt.Sprintf("node %s was told of the members %s, and does not answer now: start it with the same --peer names, "+
+			other = fmt.Sprintf("node %s was told of the members %s, and does not answer now: "+
+				"start it with the same --peer names, "+
 				"or restart this replica to begin without it", id, strings.Join(last.Members, ", "))
 		case a.err != nil:
 			silent = append(silent, fmt.Sprintf("%s (%s)", id, a.err.Reason))
@@ -192,12 +198,14 @@ func (b *bootstrapper) decide(answers map[string]handshakeResult) (step bootstra
 	switch {
 	case joins != "":
 		return stepJoin, joins
-	case agree > len(b.members)/2 && (other == "" || begun && !b.rivalHasBegun()): // a bootstrap in progress needs this replica
+	case agree > len(b.members)/2 && (other == "" || begun && !b.rivalHasBegun()):
+		// A bootstrap in progress needs this replica.
 		return stepBootstrap, ""
 	case other != "":
 		return stepWait, other
 	}
-	return stepWait, fmt.Sprintf("no answer from %s: the cluster begins when a majority of %s is there", strings.Join(silent, ", "), strings.Join(b.members, ", "))
+	return stepWait, fmt.Sprintf("no answer from %s: the cluster begins when a majority of %s is there",
+		strings.Join(silent, ", "), strings.Join(b.members, ", "))
 }
 
 // rivalHasBegun reports whether a member with another list held a cluster when it was last heard.
@@ -208,7 +216,8 @@ func (b *bootstrapper) rivalHasBegun() bool {
 	})
 }
 
-// PrepareBootstrap enables handshakes, and prepares an empty replica to bootstrap after Start. A single replica, or one without a Handshaker, bootstraps immediately. A replica that has lost its data never does.
+// PrepareBootstrap enables handshakes, and prepares an empty replica to bootstrap after Start. A single replica, or
+// one without a Handshaker, bootstraps immediately. A replica that has lost its data never does.
 func (m *Manager) PrepareBootstrap(conf *raft.Config) error {
 	if m.cfg.Handshaker != nil {
 		m.cfg.Handshaker.Introduce(m.identity.known)
@@ -226,20 +235,34 @@ func (m *Manager) PrepareBootstrap(conf *raft.Config) error {
 		return nil
 	}
 	m.guards.Abstain(true)
-	m.bootstrapper = &bootstrapper{members: m.identity.known.Own().Members, self: m.cfg.ID, wait: m.cfg.PeerTimeout, pause: m.cfg.ElectionTimeout / 20, handshaker: m.cfg.Handshaker,
-		known: m.identity.known, join: m.guards.Join, enter: m.view.enter, logger: m.cfg.Logger, bootstrap: func() error { return m.bootstrap(first) }, quit: make(chan struct{})}
+	m.bootstrapper = &bootstrapper{
+		members:    m.identity.known.Own().Members,
+		self:       m.cfg.ID,
+		wait:       m.cfg.PeerTimeout,
+		pause:      m.cfg.ElectionTimeout / 20,
+		handshaker: m.cfg.Handshaker,
+		known:      m.identity.known,
+		join:       m.guards.Join,
+		enter:      m.view.enter,
+		logger:     m.cfg.Logger,
+		bootstrap:  func() error { return m.bootstrap(first) },
+		quit:       make(chan struct{}),
+	}
 	return nil
 }
 
 // firstMembership returns the initial Raft configuration, which is the same on every replica.
 func (m *Manager) firstMembership() (first raft.Configuration) {
 	for _, id := range m.identity.known.Own().Members {
-		first.Servers = append(first.Servers, raft.Server{Suffrage: raft.Voter, ID: raft.ServerID(id), Address: raft.ServerAddress(id)})
+		first.Servers = append(first.Servers, raft.Server{
+			Suffrage: raft.Voter, ID: raft.ServerID(id), Address: raft.ServerAddress(id),
+		})
 	}
 	return first
 }
 
-// bootstrap writes the initial configuration on a running replica, and enables voting. Raft refuses the write once it has seen a term; the replica can then still vote for a peer that has the configuration.
+// bootstrap writes the initial configuration on a running replica, and enables voting. Raft refuses the write once it
+// has seen a term; the replica can then still vote for a peer that has the configuration.
 func (m *Manager) bootstrap(first raft.Configuration) error {
 	if err := m.raft.BootstrapCluster(first).Error(); err != nil && !errors.Is(err, raft.ErrCantBootstrap) {
 		return err

@@ -14,7 +14,8 @@ import (
 	"github.com/lockstep-raft/lockstep/node/link"
 )
 
-// BootstrapEntry returns the message that this leader must propose before all others, if any. It first waits until the entries of earlier leaders are applied, since they may include one.
+// BootstrapEntry returns the message that this leader must propose before all others, if any. It first waits until
+// the entries of earlier leaders are applied, since they may include one.
 func (m *Manager) BootstrapEntry(ctx context.Context) (fsm.Message, bool) {
 	for confirmed := false; !confirmed; {
 		if _, needed := m.nextRules(); !needed {
@@ -35,7 +36,9 @@ func (m *Manager) BootstrapEntry(ctx context.Context) (fsm.Message, bool) {
 	return c.Message(), true
 }
 
-// nextRules returns the rule set for a bootstrap entry, and whether one is needed: the cluster has no identity, or all members support newer rules. A new cluster does not wait for absent members. A state machine without rule sets needs no entry.
+// nextRules returns the rule set for a bootstrap entry, and whether one is needed: the cluster has no identity, or
+// all members support newer rules. A new cluster does not wait for absent members. A state machine without rule sets
+// needs no entry.
 func (m *Manager) nextRules() (fsm.Rules, bool) {
 	s := m.cfg.Machine.Status()
 	unheard := s.Rules

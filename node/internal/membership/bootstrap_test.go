@@ -32,18 +32,33 @@ func TestFounderDecides(t *testing.T) {
 		want   bootstrapStep
 		why    string
 	}{
-		"nobody answers":    {want: stepWait, why: "no answer from n2, n3: the cluster begins when a majority of n1, n2, n3 is there"},
+		"nobody answers": {
+			want: stepWait, why: "no answer from n2, n3: the cluster begins when a majority of n1, n2, n3 is there",
+		},
 		"a majority is new": {n2: fresh, want: stepBootstrap},
 		"all are new":       {n2: fresh, n3: fresh, want: stepBootstrap},
 		"one has founded":   {n2: hello(func(h *link.Hello) { h.Holding = link.HoldsMembers }), want: stepBootstrap},
-		"one has rounds":    {n2: fresh, n3: hello(func(h *link.Hello) { h.Holding = link.HoldsRounds }), want: stepJoin, why: "node n3"},
-		"one had rounds":    {n2: fresh, n3: hello(func(h *link.Hello) { h.Holding = link.LostRounds }), want: stepJoin, why: "node n3"},
-		"another list":      {n2: fresh, n3: refused(hello(func(h *link.Hello) { h.Members = []string{"n1", "n3"} }), "lists"), want: stepWait, why: "lists"},
-		"another program":   {n2: refused(hello(func(h *link.Hello) { h.Engine = "x" }), "engines"), want: stepWait, why: "n2 (engines)"},
-		"another cluster":   {n2: fresh, n3: refused(hello(func(h *link.Hello) { h.Cluster, h.Members = "d", nil }), "names"), want: stepBootstrap},
-		"an older program":  {n2: refused(handshakeResult{}, "version"), want: stepWait, why: "n2 (version)"},
+		"one has rounds": {n2: fresh, n3: hello(func(h *link.Hello) {
+			h.Holding = link.HoldsRounds
+		}), want: stepJoin, why: "node n3"},
+		"one had rounds": {n2: fresh, n3: hello(func(h *link.Hello) {
+			h.Holding = link.LostRounds
+		}), want: stepJoin, why: "node n3"},
+		"another list": {n2: fresh, n3: refused(hello(func(h *link.Hello) {
+			h.Members = []string{"n1", "n3"}
+		}), "lists"), want: stepWait, why: "lists"},
+		"another program": {
+			n2: refused(hello(func(h *link.Hello) { h.Engine = "x" }), "engines"), want: stepWait, why: "n2 (engines)",
+		},
+		"another cluster": {n2: fresh, n3: refused(hello(func(h *link.Hello) {
+			h.Cluster, h.Members = "d", nil
+		}), "names"), want: stepBootstrap},
+		"an older program": {n2: refused(handshakeResult{}, "version"), want: stepWait, why: "n2 (version)"},
 	} {
-		f := &bootstrapper{members: own.Members, self: "n1", known: link.NewAcquaintances(own, nil), logger: slog.New(slog.DiscardHandler)}
+		f := &bootstrapper{
+			members: own.Members, self: "n1", known: link.NewAcquaintances(own, nil),
+			logger: slog.New(slog.DiscardHandler),
+		}
 		step, why := f.decide(map[string]handshakeResult{"n2": tc.n2, "n3": tc.n3})
 		if step != tc.want || !strings.Contains(why, tc.why) {
 			t.Errorf("%s: %d, %q", name, step, why)
@@ -51,7 +66,8 @@ func TestFounderDecides(t *testing.T) {
 	}
 }
 
-// A member that was told of other members may have begun their cluster. Its silence afterwards, as in a restart, does not undo that.
+// A member that was told of other members may have begun their cluster. Its silence afterwards, as in a restart, does
+// not undo that.
 func TestFounderRemembersAnotherList(t *testing.T) {
 	three := []string{"n1", "n2", "n3"}
 	known := link.NewAcquaintances(link.Hello{Cluster: "c", From: "n1", Members: three}, func(link.Mismatch) {})
@@ -59,12 +75,16 @@ func TestFounderRemembersAnotherList(t *testing.T) {
 	onlyN2 := map[string]handshakeResult{"n2": {hello: &link.Hello{Cluster: "c", From: "n2", Members: three}}}
 
 	known.Judge(&link.Hello{Cluster: "c", From: "n3", Members: []string{"n1", "n2", "n3", "n4", "n5"}})
-	if step, why := f.decide(onlyN2); step != stepWait || !strings.Contains(why, "node n3 was told of the members n1, n2, n3, n4, n5") {
+	if step, why := f.decide(onlyN2); step != stepWait ||
+		!strings.Contains(why, "node n3 was told of the members n1, n2, n3, n4, n5") {
 		t.Errorf("n3 is silent after another list: step %d, %q", step, why)
 	}
 	// n2 has never heard n3, and has begun. It gets no majority if n3 has begun too.
-	begun := map[string]handshakeResult{"n2": {hello: &link.Hello{Cluster: "c", From: "n2", Members: three, Holding: link.HoldsMembers}}}
-	for holding, want := range map[link.Holding]bootstrapStep{link.HoldsNothing: stepBootstrap, link.HoldsMembers: stepWait, link.HoldsRounds: stepWait} {
+	begun := map[string]handshakeResult{"n2": {
+		hello: &link.Hello{Cluster: "c", From: "n2", Members: three, Holding: link.HoldsMembers},
+	}}
+	for holding, want := range map[link.Holding]bootstrapStep{link.HoldsNothing: stepBootstrap,
+		link.HoldsMembers: stepWait, link.HoldsRounds: stepWait} {
 		known.Judge(&link.Hello{Cluster: "c", From: "n3", Members: []string{"n3", "n4"}, Holding: holding})
 		if step, why := f.decide(begun); step != want {
 			t.Errorf("n2 has begun, and n3 holds %d: step %d, %q", holding, step, why)

@@ -1,4 +1,5 @@
-// Package membership decides which cluster a replica belongs to, and tracks and changes that cluster's members. Package roster holds the rules for a change; this package applies them to Raft. A [Manager] owns these parts:
+// Package membership decides which cluster a replica belongs to, and tracks and changes that cluster's members.
+// Package roster holds the rules for a change; this package applies them to Raft. A [Manager] owns these parts:
 //
 //	identity.go          the cluster identity, which handshakes compare
 //	bootstrap.go         whether a new replica starts a cluster or joins one
@@ -13,11 +14,13 @@
 //
 // # Invariants
 //
-//   - A replica that stores a client's message knows its cluster identity permanently, and ignores leaders and candidates without it.
+//   - A replica that stores a client's message knows its cluster identity permanently, and ignores leaders and
+//     candidates without it.
 //   - A replica that knows that it has lost its data never bootstraps a cluster.
 //   - The intent of a change is in the log, so any leader can complete it.
 //
 // # Goroutines
 //
-// The reconciler runs until StopReconciler, and the bootstrap until the replica has a cluster or StopBootstrap. Their requests to peers end with the network; Close waits for them.
+// The reconciler runs until StopReconciler, and the bootstrap until the replica has a cluster or StopBootstrap. Their
+// requests to peers end with the network; Close waits for them.
 package membership

@@ -15,7 +15,8 @@ import (
 	"github.com/lockstep-raft/lockstep/raftguard"
 )
 
-// Handshaker identifies replicas to each other before they exchange Raft messages. The network must deliver messages only from peers whose current handshake the link.Acquaintances accepted.
+// Handshaker identifies replicas to each other before they exchange Raft messages. The network must deliver messages
+// only from peers whose current handshake the link.Acquaintances accepted.
 type Handshaker interface {
 	// Introduce supplies this replica's handshake and peer table. No peer is answered before it is called.
 	Introduce(*link.Acquaintances)
@@ -33,7 +34,10 @@ type identityStore interface {
 
 // clusterIdentity tracks which cluster a replica belongs to.
 //
-// The bootstrap entry (fsm.Charter) defines the identity. A replica settles on it permanently when it applies that entry, or hears from a settled leader. A leader settles and renews all handshakes before it accepts a client's message. So a replica that stores such a message knows its cluster, and ignores the leaders and candidates of others. Replicas that lost their disks may bootstrap a new cluster, but cannot overwrite this one.
+// The bootstrap entry (fsm.Charter) defines the identity. A replica settles on it permanently when it applies that
+// entry, or hears from a settled leader. A leader settles and renews all handshakes before it accepts a client's
+// message. So a replica that stores such a message knows its cluster, and ignores the leaders and candidates of
+// others. Replicas that lost their disks may bootstrap a new cluster, but cannot overwrite this one.
 type clusterIdentity struct {
 	store      identityStore // may be nil
 	handshaker Handshaker    // may be nil
@@ -49,7 +53,9 @@ type clusterIdentity struct {
 
 // newClusterIdentity reads the identity from the marker. Call load before Raft starts.
 func newClusterIdentity(cfg *Config) (*clusterIdentity, error) {
-	own := link.Hello{Cluster: cfg.ClusterID, From: cfg.ID, Rules: uint64(fsm.NewestRules), Engine: canister.EngineCompatibility()}
+	own := link.Hello{
+		Cluster: cfg.ClusterID, From: cfg.ID, Rules: uint64(fsm.NewestRules), Engine: canister.EngineCompatibility(),
+	}
 	own.Members = cfg.Peers.book.Founders()
 	store, _ := cfg.Marker.(identityStore)
 	var err error
@@ -60,7 +66,10 @@ func newClusterIdentity(cfg *Config) (*clusterIdentity, error) {
 	known := link.NewAcquaintances(own, func(m link.Mismatch) {
 		cfg.Logger.Error("no connection with another replica", "peer", m.Peer, "reason", m.Reason)
 	})
-	return &clusterIdentity{store: store, handshaker: cfg.Handshaker, known: known, state: cfg.Machine.Status, logger: cfg.Logger, stop: cfg.Fence.Stop}, err
+	return &clusterIdentity{
+		store: store, handshaker: cfg.Handshaker, known: known, state: cfg.Machine.Status, logger: cfg.Logger,
+		stop: cfg.Fence.Stop,
+	}, err
 }
 
 // load inspects the log and the checkpoints. A replica that has lost all its data abstains from voting.

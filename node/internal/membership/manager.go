@@ -154,7 +154,10 @@ func (m *Manager) Report() wire.MembersReport {
 	report, book := wire.MembersReport{Cluster: m.cfg.ClusterID, Leader: string(leader)}, m.view.book
 	for _, member := range book.Roster().Members {
 		at := book.Place(member.ID)
-		report.Members = append(report.Members, wire.MemberReport{PeerReport: wire.PeerReport{ID: member.ID, Raft: at.Raft, HTTP: at.HTTP}, Voter: member.Voter, Change: member.Doing(), Replaces: member.Replaces})
+		report.Members = append(report.Members, wire.MemberReport{
+			PeerReport: wire.PeerReport{ID: member.ID, Raft: at.Raft, HTTP: at.HTTP}, Voter: member.Voter,
+			Change: member.Doing(), Replaces: member.Replaces,
+		})
 		if member.Doing() != "" {
 			report.Waits = m.reconciler.waits.Load().(string)
 		}

@@ -15,7 +15,8 @@ type rosterStore interface {
 	KeepRoster([]byte) error
 }
 
-// PeerTable holds the current members and their addresses. It outlives restarts of the replica, and is safe for concurrent use.
+// PeerTable holds the current members and their addresses. It outlives restarts of the replica, and is safe for
+// concurrent use.
 type PeerTable struct {
 	id         string
 	configured int // number of peers in the node's configuration
@@ -82,11 +83,13 @@ func (t *PeerTable) Removal() error {
 	if now.Has(t.id) {
 		return nil
 	}
-	return fmt.Errorf("the members are %s since log entry %d: stop this replica, or bring it back with cluster member add %s=%s",
+	return fmt.Errorf("the members are %s since log entry %d: stop this replica, "+
+		"or bring it back with cluster member add %s=%s",
 		strings.Join(now.Names(), ", "), now.Index, t.id, t.book.Place(t.id))
 }
 
-// VisibleState returns StateRemoved for a running node that is no member, and s otherwise. A removed replica keeps running so that it can be added again.
+// VisibleState returns StateRemoved for a running node that is no member, and s otherwise. A removed replica keeps
+// running so that it can be added again.
 func (t *PeerTable) VisibleState(s wire.State) wire.State {
 	if s == wire.StateRunning && t.Removal() != nil {
 		return wire.StateRemoved

@@ -17,7 +17,8 @@ import (
 	"github.com/lockstep-raft/lockstep/node/link"
 )
 
-// reconciler carries out membership changes on the leader, in the steps that package roster selects. It holds no state that the next leader needs. On a replica without a leader, it surveys the other members.
+// reconciler carries out membership changes on the leader, in the steps that package roster selects. It holds no
+// state that the next leader needs. On a replica without a leader, it surveys the other members.
 type reconciler struct {
 	m *Manager
 	// requests are run by the loop, one at a time.

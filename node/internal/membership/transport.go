@@ -26,26 +26,37 @@ func (n *namedNetwork) AppendEntriesPipeline(id raft.ServerID, target raft.Serve
 }
 
 // AppendEntries implements raft.Transport.
-func (n *namedNetwork) AppendEntries(id raft.ServerID, target raft.ServerAddress, req *raft.AppendEntriesRequest, resp *raft.AppendEntriesResponse) error {
+func (n *namedNetwork) AppendEntries(
+	id raft.ServerID, target raft.ServerAddress, req *raft.AppendEntriesRequest, resp *raft.AppendEntriesResponse,
+) error {
 	return n.Transport.AppendEntries(id, n.name(id, target), req, resp)
 }
 
 // RequestVote implements raft.Transport.
-func (n *namedNetwork) RequestVote(id raft.ServerID, target raft.ServerAddress, req *raft.RequestVoteRequest, resp *raft.RequestVoteResponse) error {
+func (n *namedNetwork) RequestVote(
+	id raft.ServerID, target raft.ServerAddress, req *raft.RequestVoteRequest, resp *raft.RequestVoteResponse,
+) error {
 	return n.Transport.RequestVote(id, n.name(id, target), req, resp)
 }
 
 // RequestPreVote implements raft.WithPreVote.
-func (n *namedNetwork) RequestPreVote(id raft.ServerID, target raft.ServerAddress, req *raft.RequestPreVoteRequest, resp *raft.RequestPreVoteResponse) error {
+func (n *namedNetwork) RequestPreVote(
+	id raft.ServerID, target raft.ServerAddress, req *raft.RequestPreVoteRequest, resp *raft.RequestPreVoteResponse,
+) error {
 	return n.Transport.RequestPreVote(id, n.name(id, target), req, resp)
 }
 
 // TimeoutNow implements raft.Transport.
-func (n *namedNetwork) TimeoutNow(id raft.ServerID, target raft.ServerAddress, req *raft.TimeoutNowRequest, resp *raft.TimeoutNowResponse) error {
+func (n *namedNetwork) TimeoutNow(
+	id raft.ServerID, target raft.ServerAddress, req *raft.TimeoutNowRequest, resp *raft.TimeoutNowResponse,
+) error {
 	return n.Transport.TimeoutNow(id, n.name(id, target), req, resp)
 }
 
 // InstallSnapshot implements raft.Transport.
-func (n *namedNetwork) InstallSnapshot(id raft.ServerID, target raft.ServerAddress, req *raft.InstallSnapshotRequest, resp *raft.InstallSnapshotResponse, data io.Reader) error {
+func (n *namedNetwork) InstallSnapshot(
+	id raft.ServerID, target raft.ServerAddress, req *raft.InstallSnapshotRequest, resp *raft.InstallSnapshotResponse,
+	data io.Reader,
+) error {
 	return n.Transport.InstallSnapshot(id, n.name(id, target), req, resp, data)
 }

@@ -27,7 +27,9 @@ type noteExchanger interface {
 	HangUp(to raft.ServerAddress)
 }
 
-// view keeps a replica's roster current, from its log, its checkpoints and the notes of peers (roster.Standing). A committed roster may be taken from any replica of the cluster. This reaches replicas that no leader contacts: removed ones, moved ones, and new ones with a different member list.
+// view keeps a replica's roster current, from its log, its checkpoints and the notes of peers (roster.Standing). A
+// committed roster may be taken from any replica of the cluster. This reaches replicas that no leader contacts:
+// removed ones, moved ones, and new ones with a different member list.
 type view struct {
 	m       *Manager
 	book    *roster.Book
@@ -69,7 +71,9 @@ const (
 
 func newView(m *Manager) *view {
 	network, _ := m.cfg.Handshaker.(noteExchanger)
-	return &view{m: m, book: m.cfg.Peers.book, network: network, began: time.Now(), misplaced: map[string]misplacement{}}
+	return &view{
+		m: m, book: m.cfg.Peers.book, network: network, began: time.Now(), misplaced: map[string]misplacement{},
+	}
 }
 
 // start begins to answer notes. Raft must be running.
@@ -104,8 +108,16 @@ func (v *view) sinceLeader() time.Duration {
 
 func (v *view) own() roster.Standing {
 	joining, _ := v.m.guards.Joining()
-	return roster.Standing{Roster: v.book.Roster(), Places: v.book.Places(), Life: strconv.FormatInt(v.began.UnixNano(), 36), Joining: joining,
-		Leads: v.m.raft.State() == raft.Leader, Committed: v.m.raft.AppliedIndex(), Applied: v.m.cfg.Machine.Status().Index, Unled: v.sinceLeader()}
+	return roster.Standing{
+		Roster:    v.book.Roster(),
+		Places:    v.book.Places(),
+		Life:      strconv.FormatInt(v.began.UnixNano(), 36),
+		Joining:   joining,
+		Leads:     v.m.raft.State() == raft.Leader,
+		Committed: v.m.raft.AppliedIndex(),
+		Applied:   v.m.cfg.Machine.Status().Index,
+		Unled:     v.sinceLeader(),
+	}
 }
 
 func (v *view) text() []byte {
@@ -116,7 +128,9 @@ func (v *view) text() []byte {
 // survey exchanges notes with all other members concurrently.
 func (v *view) survey(ctx context.Context) *roster.Survey {
 	self, own := v.m.cfg.ID, v.own()
-	found := &roster.Survey{Roster: own.Roster, Leader: self, Heard: map[string]roster.Standing{self: own}, Silent: map[string]error{}}
+	found := &roster.Survey{
+		Roster: own.Roster, Leader: self, Heard: map[string]roster.Standing{self: own}, Silent: map[string]error{},
+	}
 	others := slices.DeleteFunc(found.Names(), func(id string) bool { return id == self })
 	answers := make(chan func(), len(others))
 	for _, id := range others {
@@ -139,7 +153,8 @@ func (v *view) survey(ctx context.Context) *roster.Survey {
 }
 
 func (v *view) swap(id string) (roster.Standing, error) {
-	note, err := v.network.Swap(raft.ServerAddress(id), v.text(), min(v.m.cfg.PeerTimeout, max(3*time.Second, v.m.cfg.ElectionTimeout)))
+	note, err := v.network.Swap(raft.ServerAddress(id), v.text(),
+		min(v.m.cfg.PeerTimeout, max(3*time.Second, v.m.cfg.ElectionTimeout)))
 	if err != nil {
 		return roster.Standing{}, err
 	}
@@ -151,7 +166,8 @@ func (v *view) receive(n link.Note) (other roster.Standing, err error) {
 	if err := json.Unmarshal(n.Text, &other); err != nil || len(other.Roster.Voters()) == 0 {
 		return other, errors.Join(errors.New("its note names no voters"), err)
 	}
-	own, news := v.m.identity.known.Own(), roster.News{Roster: other.Roster, Founders: n.From.Members, Places: other.Places}
+	own := v.m.identity.known.Own()
+	news := roster.News{Roster: other.Roster, Founders: n.From.Members, Places: other.Places}
 	switch {
 	case own.Settled && n.From.Settled && own.Identity != n.From.Identity:
 		return other, errors.New("its folder holds another cluster: start it with an empty one, and with --peer")
@@ -171,14 +187,16 @@ func (v *view) receive(n link.Note) (other roster.Standing, err error) {
 // comparePlaces warns if replica id, whose status is one, has no leader because seeker dials it at a different address.
 func (v *view) comparePlaces(id string, one, seeker roster.Standing) {
 	is, sought, election := one.Places[id], seeker.Places[id], v.m.cfg.ElectionTimeout
-	if !seeker.Roster.Has(id) || is.Raft == sought.Raft || one.Unled < surveyAfter*election || !seeker.Leads && seeker.Unled < leaderlessAfter*election {
+	if !seeker.Roster.Has(id) || is.Raft == sought.Raft || one.Unled < surveyAfter*election ||
+		!seeker.Leads && seeker.Unled < leaderlessAfter*election {
 		return
 	}
 	advice := "start the others with --peer"
 	if seeker.Leads {
 		advice = "say so with cluster member move"
 	}
-	text := fmt.Sprintf("%s is at %s and hears no leader: it is looked for at %s. If it has moved, %s %s=%s", id, is.Raft, sought.Raft, advice, id, is)
+	text := fmt.Sprintf("%s is at %s and hears no leader: it is looked for at %s. If it has moved, %s %s=%s",
+		id, is.Raft, sought.Raft, advice, id, is)
 	v.mu.Lock()
 	defer v.mu.Unlock()
 	if v.misplaced[id].text != text {
@@ -207,7 +225,8 @@ func (v *view) invite(to *invitation) {
 	}
 }
 
-// enter makes a new replica join a cluster whose membership has changed, if it finds one. It returns an error if the replica is not among the members.
+// enter makes a new replica join a cluster whose membership has changed, if it finds one. It returns an error if the
+// replica is not among the members.
 func (v *view) enter() (entered bool, err error) {
 	if v.network == nil {
 		return false, nil
@@ -221,7 +240,8 @@ func (v *view) enter() (entered bool, err error) {
 		return false, nil
 	}
 	if !to.Roster.Has(self) {
-		return false, fmt.Errorf("the cluster's members are %s: add this one with cluster member add %s=%s", strings.Join(to.Roster.Names(), ", "), self, v.book.Place(self))
+		return false, fmt.Errorf("the cluster's members are %s: add this one with cluster member add %s=%s",
+			strings.Join(to.Roster.Names(), ", "), self, v.book.Place(self))
 	}
 	v.m.identity.settle(to.identity) // first, so that after a crash any peer can supply the roster
 	v.learn(to.News)
@@ -274,7 +294,8 @@ func (v *view) changed(before map[string]roster.Place) {
 	if err := m.cfg.Peers.Removal(); err != nil {
 		m.cfg.Logger.Warn("this replica was removed from the cluster: " + err.Error())
 	} else {
-		m.cfg.Logger.Info("members changed", "members", strings.Join(now.Names(), ","), "voters", strings.Join(now.Voters(), ","), "index", now.Index)
+		m.cfg.Logger.Info("members changed", "members", strings.Join(now.Names(), ","),
+			"voters", strings.Join(now.Voters(), ","), "index", now.Index)
 	}
 	for id, at := range before {
 		if v.network != nil && (!now.Has(id) || v.book.Place(id).Raft != at.Raft) {

@@ -13,8 +13,8 @@ import (
 	"github.com/lockstep-raft/lockstep/node/internal/wire"
 )
 
-// CounterWAT counts in its memory. "add" adds its argument's length and replies with the new count as 8 bytes; "get" reads it;
-// "echo" replies with its argument; "trap" traps.
+// CounterWAT counts in its memory. "add" adds its argument's length and replies with the new count as 8 bytes; "get"
+// reads it; "echo" replies with its argument; "trap" traps.
 const CounterWAT = `(module
   (import "ic0" "msg_arg_data_size" (func $size (result i32)))
   (import "ic0" "msg_arg_data_copy" (func $copy (param i32 i32 i32)))

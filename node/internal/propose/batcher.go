@@ -56,12 +56,14 @@ type Hooks struct {
 	Now func() time.Time
 	// Ended is called with the future of each finished round.
 	Ended func(raft.ApplyFuture)
-	// Await waits for the result of a pending message. Work returns the time until an empty round is needed, or 0 if one is needed now.
+	// Await waits for the result of a pending message. Work returns the time until an empty round is needed, or 0 if
+	// one is needed now.
 	Await func(context.Context, fsm.Ref) (fsm.Answer, error)
 	Work  func() time.Duration
 	// Leads delivers leadership changes. Only a leader polls for work; nil means always leading.
 	Leads <-chan bool
-	// First returns a message that a new leader must propose before all others, in a round of its own. It is called again after that round, until it returns false. Other messages wait meanwhile.
+	// First returns a message that a new leader must propose before all others, in a round of its own. It is called
+	// again after that round, until it returns false. Other messages wait meanwhile.
 	First func(context.Context) (fsm.Message, bool)
 	// FirstDue reports whether First should be called again during the same leadership.
 	FirstDue func() bool
@@ -71,7 +73,10 @@ type Hooks struct {
 	ApplyTime func() time.Duration
 }
 
-// Batcher groups messages into rounds. It proposes a round whenever fewer than Config.RoundsInFlight are in flight, with all queued messages that fit the limits and roundBudget. A lone message is proposed at once. Under load rounds grow, and may wait briefly for more messages (package gather). If the queue is empty but the state machine has work, it proposes empty rounds, one at a time.
+// Batcher groups messages into rounds. It proposes a round whenever fewer than Config.RoundsInFlight are in flight,
+// with all queued messages that fit the limits and roundBudget. A lone message is proposed at once. Under load rounds
+// grow, and may wait briefly for more messages (package gather). If the queue is empty but the state machine has
+// work, it proposes empty rounds, one at a time.
 type Batcher struct {
 	hooks   Hooks
 	cfg     Config
@@ -139,13 +144,15 @@ func (p *Proposal) Wait(ctx context.Context) (wire.Answer, error) {
 	case <-ctx.Done():
 	}
 	if b.withdraw(p) {
-		return wire.Answer{}, wire.Refused(fmt.Errorf("gave up before the message left in a round: %w", context.Cause(ctx)))
+		return wire.Answer{}, wire.Refused(fmt.Errorf("gave up before the message left in a round: %w",
+			context.Cause(ctx)))
 	}
 	select {
 	case r := <-p.done: // the result arrived just in time
 		return b.finalAnswer(ctx, r)
 	default:
-		return wire.Answer{}, wire.Unknown(fmt.Errorf("gave up while the message was on its way to the other replicas: %w", context.Cause(ctx)))
+		return wire.Answer{}, wire.Unknown(fmt.Errorf("gave up while the message was on its way to the other "+
+			"replicas: %w", context.Cause(ctx)))
 	}
 }
 
@@ -157,7 +164,8 @@ func (b *Batcher) finalAnswer(ctx context.Context, r proposalResult) (wire.Answe
 	b.poke()
 	answer, err := b.hooks.Await(ctx, r.answer.Ref)
 	if err != nil {
-		return wire.Answer{}, wire.Unknown(fmt.Errorf("the message ran in round %d and its canister waits for others: %w", r.answer.Ref.Round, err))
+		return wire.Answer{}, wire.Unknown(fmt.Errorf("the message ran in round %d and its canister waits "+
+			"for others: %w", r.answer.Ref.Round, err))
 	}
 	return wire.Answer{Result: answer.Result, Index: answer.Index, Time: answer.Time, Root: answer.Root}, nil
 }
@@ -211,7 +219,8 @@ func (b *Batcher) poke() {
 	}
 }
 
-// A leader polls for work when the next timer is due, and at least every PollInterval, since clocks jump and earlier leaders leave work behind. It uses RetryInterval while a round is in flight or after a refusal.
+// A leader polls for work when the next timer is due, and at least every PollInterval, since clocks jump and earlier
+// leaders leave work behind. It uses RetryInterval while a round is in flight or after a refusal.
 const (
 	PollInterval  = 100 * time.Millisecond
 	RetryInterval = 20 * time.Millisecond
@@ -285,7 +294,8 @@ func (b *Batcher) nextBatch() (batch []*Proposal, wait time.Duration) {
 	b.mu.Lock()
 	defer b.mu.Unlock()
 	switch {
-	case b.closed != nil || b.held > 0 || b.inFlight >= b.cfg.RoundsInFlight || b.hooks.Bootstrapping != nil && b.hooks.Bootstrapping():
+	case b.closed != nil || b.held > 0 || b.inFlight >= b.cfg.RoundsInFlight ||
+		b.hooks.Bootstrapping != nil && b.hooks.Bootstrapping():
 		return nil, RetryInterval
 	case b.waiting == 0:
 		if b.inFlight > 0 || b.hooks.Work == nil {
@@ -333,7 +343,9 @@ func (b *Batcher) takeLocked(allowSlow bool) (batch []*Proposal, size int) {
 
 // propose submits a round to Raft, which may block, and waits for the result on a new goroutine.
 func (b *Batcher) propose(batch []*Proposal) {
-	round := fsm.Round{Time: b.hooks.Now().UnixNano(), Attested: b.hooks.Attest(), Messages: make([]fsm.Message, len(batch))}
+	round := fsm.Round{
+		Time: b.hooks.Now().UnixNano(), Attested: b.hooks.Attest(), Messages: make([]fsm.Message, len(batch)),
+	}
 	for i, p := range batch {
 		round.Messages[i] = p.message
 	}
@@ -387,7 +399,9 @@ func (b *Batcher) finish(batch []*Proposal, result *fsm.RoundResult, err error) 
 			p.done <- proposalResult{err: err}
 			continue
 		}
-		p.done <- proposalResult{answer: wire.Answer{Result: result.Results[i], Index: result.Index, Time: result.Time, Root: result.Root}}
+		p.done <- proposalResult{
+			answer: wire.Answer{Result: result.Results[i], Index: result.Index, Time: result.Time, Root: result.Root},
+		}
 	}
 	b.mu.Lock()
 	b.inFlight--
@@ -398,7 +412,8 @@ func (b *Batcher) finish(batch []*Proposal, result *fsm.RoundResult, err error) 
 	b.poke()
 }
 
-// Close refuses queued and future messages with reason, and waits for the rounds in flight or until ctx is done. Raft must still be running.
+// Close refuses queued and future messages with reason, and waits for the rounds in flight or until ctx is done. Raft
+// must still be running.
 func (b *Batcher) Close(ctx context.Context, reason error) error {
 	b.mu.Lock()
 	if b.closed == nil {
@@ -417,7 +432,8 @@ func (b *Batcher) Close(ctx context.Context, reason error) error {
 	return ctxwait.Group(ctx, &b.rounds, "rounds in flight")
 }
 
-// EndsPending waits for the proposal's round, and reports whether the message is still pending after it. It leaves the result for Wait.
+// EndsPending waits for the proposal's round, and reports whether the message is still pending after it. It leaves
+// the result for Wait.
 func (p *Proposal) EndsPending(ctx context.Context) bool {
 	select {
 	case r := <-p.done:

@@ -114,7 +114,8 @@ func TestBatcherRounds(t *testing.T) {
 	first := <-r.proposed
 	send("b")
 	second := <-r.proposed
-	if len(first.round.Messages) != 1 || len(second.round.Messages) != 1 || first.round.Attested.Round != 7 || first.round.Time == 0 {
+	if len(first.round.Messages) != 1 || len(second.round.Messages) != 1 || first.round.Attested.Round != 7 ||
+		first.round.Time == 0 {
 		t.Fatalf("rounds %+v %+v", first.round, second.round)
 	}
 	for i := range 4 { // two rounds are in flight: these wait
@@ -145,7 +146,8 @@ func TestBatcherByteLimit(t *testing.T) {
 	}
 	send(1)
 	round := <-r.proposed
-	for i, size := range []int{1000, 150, 150, 150} { // one too large for any round, then two that fit and one that does not
+	for i, size := range []int{1000, 150, 150, 150} {
+		// One too large for any round, then two that fit and one that does not.
 		send(size)
 		queued(b, i+1)
 	}
@@ -236,7 +238,8 @@ func TestBatcherGivingUp(t *testing.T) {
 	if err := b.Close(context.Background(), wire.ErrStopping); err != nil {
 		t.Fatal(err)
 	}
-	if _, err := b.Submit(context.Background(), message("late")); wire.OutcomeOf(err) != wire.OutcomeRefused || !errors.Is(err, wire.ErrStopping) {
+	if _, err := b.Submit(context.Background(), message("late")); wire.OutcomeOf(err) != wire.OutcomeRefused ||
+		!errors.Is(err, wire.ErrStopping) {
 		t.Errorf("after close: %v", err)
 	}
 	select {
@@ -246,7 +249,8 @@ func TestBatcherGivingUp(t *testing.T) {
 	}
 }
 
-// A replica that does not lead sleeps until a message comes; one that leads looks when a timer is due, and now and then.
+// A replica that does not lead sleeps until a message comes; one that leads looks when a timer is due, and now and
+// then.
 func TestOnlyALeaderLooksForWork(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		looked, leads := 0, make(chan bool)
@@ -259,7 +263,8 @@ func TestOnlyALeaderLooksForWork(t *testing.T) {
 			leader      bool
 			until       time.Duration
 			least, most int
-		}{{false, time.Hour, 0, 1}, {true, time.Hour, 9, 10}, {true, 30 * time.Millisecond, 33, 34}, {false, time.Millisecond, 0, 1}} {
+		}{{false, time.Hour, 0, 1}, {true, time.Hour, 9, 10}, {true, 30 * time.Millisecond, 33, 34},
+			{false, time.Millisecond, 0, 1}} {
 			until = is.until
 			leads <- is.leader
 			before := looked
@@ -329,8 +334,8 @@ func TestTheFirstMessageOfALeader(t *testing.T) {
 	}
 }
 
-// While there is work and nothing waits, one round without messages is on its way at a time; a message that is pending is
-// answered with its end.
+// While there is work and nothing waits, one round without messages is on its way at a time; a message that is
+// pending is answered with its end.
 func TestBatcherDrivesWork(t *testing.T) {
 	var work atomic.Bool
 	b, r := testBatcher(t, func(_ *Config, hooks *Hooks) {
@@ -361,8 +366,8 @@ func TestBatcherDrivesWork(t *testing.T) {
 	}
 }
 
-// A round without messages that raft refuses, as a leader does that is handing over, is not tried again at once: every look of the
-// batcher makes one.
+// A round without messages that raft refuses, as a leader does that is handing over, is not tried again at once:
+// every look of the batcher makes one.
 func TestBatcherRefusedWorkWaits(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		var work atomic.Bool

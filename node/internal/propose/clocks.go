@@ -18,7 +18,8 @@ const clockBound = 5 * time.Second
 
 // Clocks chooses the time of rounds from the local wall clock and those of the peers.
 //
-// Replicas include their clock in responses to heartbeats and vote requests, so an elected leader knows the clocks of a majority. Readings advance with the monotonic clock, so setting the local wall clock does not affect them.
+// Replicas include their clock in responses to heartbeats and vote requests, so an elected leader knows the clocks of
+// a majority. Readings advance with the monotonic clock, so setting the local wall clock does not affect them.
 type Clocks struct {
 	now    func() time.Time // the wall clock
 	logger *slog.Logger
@@ -52,7 +53,8 @@ func (c *Clocks) SetVoters(voters []string) {
 	maps.DeleteFunc(c.readings, func(id raft.ServerID, _ reading) bool { return !slices.Contains(voters, string(id)) })
 }
 
-// RoundTime returns the time for a new round: the local clock, or the median of a majority if the two differ by more than clockBound. With an even number of clocks it uses the lower median, since round time can never go back.
+// RoundTime returns the time for a new round: the local clock, or the median of a majority if the two differ by more
+// than clockBound. With an even number of clocks it uses the lower median, since round time can never go back.
 func (c *Clocks) RoundTime() time.Time {
 	own := c.now()
 	c.mu.Lock()
@@ -76,7 +78,8 @@ func (c *Clocks) RoundTime() time.Time {
 func (c *Clocks) overruleLocked(off time.Duration) {
 	switch {
 	case off != 0 && c.off == 0:
-		c.logger.Warn("this leader's clock is far from the majority's, whose time its rounds get: set the clock right", "off", roughly(off))
+		c.logger.Warn("this leader's clock is far from the majority's, whose time its rounds get: set the clock right",
+			"off", roughly(off))
 	case off == 0 && c.off != 0:
 		c.logger.Info("this leader's clock agrees with the majority's again")
 	}
@@ -96,7 +99,8 @@ func (c *Clocks) Applied(round int64) {
 		c.logger.Info("the clock has caught up with the time of rounds: timers are on time again")
 		return
 	}
-	c.logger.Warn("the time of rounds is ahead of the clock and stands still until the clock has caught up: no timer set from now on fires before",
+	c.logger.Warn("the time of rounds is ahead of the clock and stands still until the clock has caught up: "+
+		"no timer set from now on fires before",
 		"ahead", roughly(ahead))
 }
 
@@ -106,10 +110,12 @@ func (c *Clocks) Warning(round int64) (ahead time.Duration, text string) {
 	off := c.off
 	c.mu.Unlock()
 	if off != 0 {
-		text = fmt.Sprintf("the clock is %s off the majority's, which sets the time of rounds: set the clock right", roughly(off))
+		text = fmt.Sprintf("the clock is %s off the majority's, which sets the time of rounds: set the clock right",
+			roughly(off))
 	}
 	if ahead = time.Duration(round - c.now().UnixNano()); ahead > clockBound {
-		return ahead, fmt.Sprintf("the time of rounds is %s ahead of the clock and stands still until the clock has caught up: timers wait", roughly(ahead))
+		return ahead, fmt.Sprintf("the time of rounds is %s ahead of the clock and stands still until the clock "+
+			"has caught up: timers wait", roughly(ahead))
 	}
 	return 0, text
 }
@@ -127,7 +133,8 @@ func (c *Clocks) Stamp(h *raft.RPCHeader) {
 
 // Observe records the clock in a peer's response header. It ignores slow responses as too imprecise.
 func (c *Clocks) Observe(id raft.ServerID, h raft.RPCHeader, asked time.Time) {
-	if len(h.Addr) != len(clockMark)+8 || string(h.Addr[:len(clockMark)]) != clockMark || time.Since(asked) > clockBound/5 {
+	if len(h.Addr) != len(clockMark)+8 || string(h.Addr[:len(clockMark)]) != clockMark ||
+		time.Since(asked) > clockBound/5 {
 		return
 	}
 	c.mu.Lock()

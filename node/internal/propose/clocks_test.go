@@ -35,7 +35,9 @@ func TestRoundTime(t *testing.T) {
 		t.Run(c.name, func(t *testing.T) {
 			synctest.Test(t, func(t *testing.T) {
 				clocksAt := func(off time.Duration) *Clocks {
-					return NewClocks(func() time.Time { return time.Now().Add(off) }, c.members, slog.New(slog.DiscardHandler))
+					return NewClocks(func() time.Time {
+						return time.Now().Add(off)
+					}, c.members, slog.New(slog.DiscardHandler))
 				}
 				own := clocksAt(c.own)
 				for i, off := range c.others {
@@ -64,7 +66,8 @@ func TestTimeOfRoundsStandsStill(t *testing.T) {
 		c.Applied(time.Now().UnixNano())
 		c.Applied(ahead)
 		c.Applied(ahead + 1)
-		if by, text := c.Warning(ahead + 1); by.Round(time.Second) != time.Hour || !strings.Contains(text, "1h0m0s ahead of the clock") {
+		if by, text := c.Warning(ahead + 1); by.Round(time.Second) != time.Hour ||
+			!strings.Contains(text, "1h0m0s ahead of the clock") {
 			t.Errorf("%v: %s", by, text)
 		}
 		time.Sleep(time.Hour)
@@ -72,7 +75,8 @@ func TestTimeOfRoundsStandsStill(t *testing.T) {
 		if by, text := c.Warning(ahead + 2); by != 0 || text != "" {
 			t.Errorf("%v: %s", by, text)
 		}
-		if got := log.String(); strings.Count(got, "stands still") != 1 || strings.Count(got, "caught up with the time") != 1 {
+		if got := log.String(); strings.Count(got, "stands still") != 1 ||
+			strings.Count(got, "caught up with the time") != 1 {
 			t.Errorf("the log says:\n%s", got)
 		}
 	})

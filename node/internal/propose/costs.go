@@ -36,7 +36,8 @@ func (c methodCosts) estimate(m *fsm.Message) time.Duration {
 }
 
 // learn updates the estimates from a round that took the given time to apply. Fuel alone would miss methods that dirty
-// many pages, so the time is shared out in proportion to fuel. An estimate rises at once and falls by an eighth a round.
+// many pages, so the time is shared out in proportion to fuel. An estimate rises at once and falls by an eighth a
+// round.
 func (c methodCosts) learn(batch []*Proposal, result *fsm.RoundResult, took time.Duration) {
 	type usage struct{ calls, fuel uint64 }
 	used := map[methodKey]usage{}
@@ -48,7 +49,8 @@ func (c methodCosts) learn(batch []*Proposal, result *fsm.RoundResult, took time
 				return k.canister == m.Canister && cost < unknownCost
 			})
 			took = 0 // mostly this message's
-		case m.Kind == fsm.KindUpdate && r.Round == result.Round: // a retry that was answered from its session did not run
+		case m.Kind == fsm.KindUpdate && r.Round == result.Round:
+			// A retry that was answered from its session did not run.
 			key := methodKey{m.Canister, m.Method}
 			u := used[key]
 			used[key] = usage{u.calls + 1, u.fuel + r.Fuel}
@@ -78,7 +80,8 @@ type roundFilter struct {
 // admit reports whether p goes into the round.
 func (f *roundFilter) admit(p *Proposal) bool {
 	session := p.message.Session
-	if waits := p.ordered && f.streamsWait || f.sessionsWait[session]; !waits && f.charge(f.costs.estimate(&p.message)) {
+	waits := p.ordered && f.streamsWait || f.sessionsWait[session]
+	if !waits && f.charge(f.costs.estimate(&p.message)) {
 		return true
 	}
 	f.streamsWait = f.streamsWait || p.ordered

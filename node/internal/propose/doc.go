@@ -1,4 +1,5 @@
-// Package propose is the leader's path into Raft. A [Batcher] groups messages into rounds, [Clocks] chooses the time of each round, and a [Reader] obtains the read index for linearizable queries.
+// Package propose is the leader's path into Raft. A [Batcher] groups messages into rounds, [Clocks] chooses the time
+// of each round, and a [Reader] obtains the read index for linearizable queries.
 //
 //	Submit ► queue ► round, within size and cost limits ► raft.Apply ► each sender's result
 //
@@ -10,5 +11,6 @@
 //
 // # Goroutines
 //
-// A Batcher runs one loop, one goroutine for each round in flight, and one while it consults Hooks.First. A Reader runs one loop. Close both before Raft shuts down, since Raft may never complete a future afterwards.
+// A Batcher runs one loop, one goroutine for each round in flight, and one while it consults Hooks.First. A Reader
+// runs one loop. Close both before Raft shuts down, since Raft may never complete a future afterwards.
 package propose

@@ -13,7 +13,8 @@ import (
 	"github.com/lockstep-raft/lockstep/node/internal/wire"
 )
 
-// Reader obtains the log index that must be applied before a linearizable query runs. Waiting queries share one confirmation of leadership.
+// Reader obtains the log index that must be applied before a linearizable query runs. Waiting queries share one
+// confirmation of leadership.
 type Reader struct {
 	// readIndex is raftguard.Guards.ReadIndex.
 	readIndex func(context.Context) (uint64, error)
@@ -102,7 +103,8 @@ func (r *Reader) confirm() (uint64, error) {
 }
 
 func readRefusal(err error) error {
-	if errors.Is(err, raft.ErrNotLeader) || errors.Is(err, raft.ErrLeadershipLost) || errors.Is(err, raft.ErrLeadershipTransferInProgress) {
+	if errors.Is(err, raft.ErrNotLeader) || errors.Is(err, raft.ErrLeadershipLost) ||
+		errors.Is(err, raft.ErrLeadershipTransferInProgress) {
 		return wire.Refused(wire.ErrNotLeader)
 	}
 	return wire.Refused(fmt.Errorf("prove leadership: %w", err))

@@ -14,7 +14,8 @@ import (
 
 // Whatever keeps a proof from being given refuses the query, which has changed nothing.
 func TestReaderRefuses(t *testing.T) {
-	for given, want := range map[error]error{nil: nil, raft.ErrNotLeader: wire.ErrNotLeader, raft.ErrLeadershipLost: wire.ErrNotLeader,
+	for given, want := range map[error]error{nil: nil, raft.ErrNotLeader: wire.ErrNotLeader,
+		raft.ErrLeadershipLost:               wire.ErrNotLeader,
 		raft.ErrLeadershipTransferInProgress: wire.ErrNotLeader, nodetest.ErrBroken: nodetest.ErrBroken} {
 		r := NewReader(func(context.Context) (uint64, error) { return 4, given }, time.Second)
 		r.Start()

@@ -24,7 +24,8 @@ func sendTo(t *testing.T, leader *syncEnd, receive func(c *syncConn)) error {
 	if err != nil {
 		t.Fatal(err)
 	}
-	layer := link.NewLayer(link.Config{Self: "n3", Cluster: "test", Peers: map[string]string{leader.id: ""}, Timeout: 30 * time.Second,
+	layer := link.NewLayer(link.Config{Self: "n3", Cluster: "test", Peers: map[string]string{leader.id: ""},
+		Timeout:       30 * time.Second,
 		Acquaintances: acquainted("n3")}, listener)
 	defer layer.Close()
 	layer.TakeCheckpoints(func(_ string, conn net.Conn) { receive(newSyncConn(conn, 30*time.Second)) })
@@ -78,8 +79,8 @@ func hadAll(n uint64) []byte {
 	return append(b, make([]byte, 8*n)...)
 }
 
-// A receiver that is broken or means harm is given up with a reason. It costs the leader memory that its checkpoint bounds, and the
-// next honest replica is served.
+// A receiver that is broken or means harm is given up with a reason. It costs the leader memory that its checkpoint
+// bounds, and the next honest replica is served.
 func TestSyncHostileReceivers(t *testing.T) {
 	p := newSyncPair(t)
 	state := newPages(512, 1)
@@ -163,18 +164,21 @@ func TestSyncHostileReceivers(t *testing.T) {
 	p.same(t)
 }
 
-// Senders that stop in the middle, wherever that is, and never go on: each holds the one place for a transfer until the next comes,
-// and what the last has left is no hindrance for an honest one of the same term.
+// Senders that stop in the middle, wherever that is, and never go on: each holds the one place for a transfer until
+// the next comes, and what the last has left is no hindrance for an honest one of the same term.
 func TestSyncStalledSenders(t *testing.T) {
 	p := newSyncPair(t)
 	p.leader.checkpoint(9, newPages(256, 1))
 	honest := recordDelta(t, p.leader)
 	stalls := map[string]func(h *hostile){
-		"behind the greeting":    func(*hostile) {},
-		"within the offer":       func(h *hostile) { _, _ = h.conn.Conn.Write([]byte{kindOffer, offerBytes, 0}) },
-		"behind the offer":       func(h *hostile) { h.begin() },
-		"within a head":          func(h *hostile) { h.begin(); _, _ = h.conn.Conn.Write([]byte{kindChunk, 9}) },
-		"within a chunk":         func(h *hostile) { h.begin(); _, _ = h.conn.Conn.Write([]byte{kindChunk, 9, 0, 0, 0, 1, 2}) },
+		"behind the greeting": func(*hostile) {},
+		"within the offer":    func(h *hostile) { _, _ = h.conn.Conn.Write([]byte{kindOffer, offerBytes, 0}) },
+		"behind the offer":    func(h *hostile) { h.begin() },
+		"within a head":       func(h *hostile) { h.begin(); _, _ = h.conn.Conn.Write([]byte{kindChunk, 9}) },
+		"within a chunk": func(h *hostile) {
+			h.begin()
+			_, _ = h.conn.Conn.Write([]byte{kindChunk, 9, 0, 0, 0, 1, 2})
+		},
 		"within the manifest":    func(h *hostile) { h.begin(); h.plain(honest[:60]) },
 		"in the middle of pages": func(h *hostile) { h.begin(); h.plain(honest[:200<<10]) },
 	}

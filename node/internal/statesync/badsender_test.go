@@ -51,7 +51,8 @@ type hostile struct {
 
 func dialSync(t *testing.T, to *syncEnd) *hostile {
 	t.Helper()
-	layer := link.NewLayer(link.Config{Self: "n3", Cluster: "test", Peers: map[string]string{to.id: to.addr}, Timeout: 30 * time.Second,
+	layer := link.NewLayer(link.Config{Self: "n3", Cluster: "test", Peers: map[string]string{to.id: to.addr},
+		Timeout:       30 * time.Second,
 		Acquaintances: acquainted("n3")}, nodetest.NoListener{})
 	conn, err := layer.DialCheckpoint(raft.ServerAddress(to.id))
 	if err != nil {
@@ -63,7 +64,8 @@ func dialSync(t *testing.T, to *syncEnd) *hostile {
 
 func (h *hostile) offer(term, index uint64) {
 	h.t.Helper()
-	if err := h.conn.send(kindOffer, offer{term: term, index: index, entryTerm: 2, maxHaveSize: 1 << 20}.encode()); err != nil {
+	if err := h.conn.send(kindOffer,
+		offer{term: term, index: index, entryTerm: 2, maxHaveSize: 1 << 20}.encode()); err != nil {
 		h.t.Fatal(err)
 	}
 }
@@ -112,7 +114,8 @@ func manifestHead(n uint32) []byte {
 	return binary.LittleEndian.AppendUint32(b, n)
 }
 
-// A sender that is broken or means harm is refused in words, costs its bandwidth, and leaves the way free for an honest one.
+// A sender that is broken or means harm is refused in words, costs its bandwidth, and leaves the way free for an
+// honest one.
 func TestSyncHostileSenders(t *testing.T) {
 	p := newSyncPair(t)
 	p.leader.checkpoint(9, newPages(64, 1))
@@ -127,16 +130,39 @@ func TestSyncHostileSenders(t *testing.T) {
 			b[0] = 7
 			_ = h.conn.send(kindOffer, b)
 		}, "version 7, this program speaks version 1"},
-		"no offer":          {func(h *hostile) { _ = h.conn.send(kindChunk, []byte("hello")) }, "begins with a message of kind 3"},
-		"an absurd message": {func(h *hostile) { h.begin(); _, _ = h.conn.Conn.Write([]byte{kindChunk, 0xff, 0xff, 0xff, 0xff}) }, "4294967295 bytes"},
-		"no chunk":          {func(h *hostile) { h.begin(); _ = h.conn.send(kindHave, []byte("what?")) }, "in place of a chunk"},
-		"unknown method":    {func(h *hostile) { h.begin(); _ = h.chunk(9, 5, []byte("hello")) }, "method 9"},
-		"wrong length":      {func(h *hostile) { h.begin(); _ = h.chunk(methodPlain, 1<<31, []byte("hello")) }, "5 bytes for 2147483648"},
-		"a bomb":            {func(h *hostile) { h.begin(); _ = h.chunk(methodS2, chunkBytes, big[:min(len(big), chunkBytes)]) }, "unpacks to others"},
-		"garbage packed":    {func(h *hostile) { h.begin(); _ = h.chunk(methodS2, 4, []byte{4, 0xff, 0xff}) }, "unpack chunk"},
-		"no delta":          {func(h *hostile) { h.begin(); _ = h.chunk(methodPlain, chunkBytes, zeros) }, "no checkpoint delta"},
-		"absurd manifest":   {func(h *hostile) { h.begin(); h.plain(manifestHead(1 << 31)) }, "wrong magic or length"},
-		"damaged manifest":  {func(h *hostile) { h.begin(); h.plain(append(manifestHead(500), make([]byte, 500)...)) }, "bad at offset"},
+		"no offer": {func(h *hostile) {
+			_ = h.conn.send(kindChunk, []byte("hello"))
+		}, "begins with a message of kind 3"},
+		"an absurd message": {func(h *hostile) {
+			h.begin()
+			_, _ = h.conn.Conn.Write([]byte{kindChunk, 0xff, 0xff, 0xff, 0xff})
+		}, "4294967295 bytes"},
+		"no chunk": {func(h *hostile) {
+			h.begin()
+			_ = h.conn.send(kindHave, []byte("what?"))
+		}, "in place of a chunk"},
+		"unknown method": {func(h *hostile) { h.begin(); _ = h.chunk(9, 5, []byte("hello")) }, "method 9"},
+		"wrong length": {func(h *hostile) {
+			h.begin()
+			_ = h.chunk(methodPlain, 1<<31, []byte("hello"))
+		}, "5 bytes for 2147483648"},
+		"a bomb": {func(h *hostile) {
+			h.begin()
+			_ = h.chunk(methodS2, chunkBytes, big[:min(len(big), chunkBytes)])
+		}, "unpacks to others"},
+		"garbage packed": {func(h *hostile) {
+			h.begin()
+			_ = h.chunk(methodS2, 4, []byte{4, 0xff, 0xff})
+		}, "unpack chunk"},
+		"no delta": {func(h *hostile) {
+			h.begin()
+			_ = h.chunk(methodPlain, chunkBytes, zeros)
+		}, "no checkpoint delta"},
+		"absurd manifest": {func(h *hostile) { h.begin(); h.plain(manifestHead(1 << 31)) }, "wrong magic or length"},
+		"damaged manifest": {func(h *hostile) {
+			h.begin()
+			h.plain(append(manifestHead(500), make([]byte, 500)...))
+		}, "bad at offset"},
 		"an endless stream": {func(h *hostile) {
 			h.begin()
 			h.plain(manifestHead(60 << 20))
@@ -173,8 +199,8 @@ func (h *hostile) begin() {
 
 func (h *hostile) plain(b []byte) { _ = h.chunk(methodPlain, uint32(len(b)), b) }
 
-// Whatever byte of an honest transfer is changed by the sender itself, where no checksum of the link can see it: nothing else
-// than the announced checkpoint is ever installed.
+// Whatever byte of an honest transfer is changed by the sender itself, where no checksum of the link can see it:
+// nothing else than the announced checkpoint is ever installed.
 func TestSyncForgedDeltas(t *testing.T) {
 	p := newSyncPair(t)
 	state := newPages(24, 1)

@@ -8,8 +8,8 @@ import (
 	"github.com/lockstep-raft/lockstep/snapshot"
 )
 
-// BenchmarkSync is one checkpoint of n pages that do not compress, to a follower that lacks some of them, over loopback, from the
-// offer to the answer.
+// BenchmarkSync is one checkpoint of n pages that do not compress, to a follower that lacks some of them, over
+// loopback, from the offer to the answer.
 func BenchmarkSync(b *testing.B) {
 	const n = 16384 // 64 MiB
 	for _, missing := range []int{16, 1024, n} {

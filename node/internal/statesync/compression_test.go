@@ -16,8 +16,8 @@ import (
 	"github.com/lockstep-raft/lockstep/testdata"
 )
 
-// BenchmarkCompression packs the memories of demo canisters in chunks, as they are sent. ratio is packed over plain; 100MB/s and
-// 1GB/s are the seconds that packing, sending and unpacking 1 GB takes on one processor over such a link.
+// BenchmarkCompression packs the memories of demo canisters in chunks, as they are sent. ratio is packed over plain;
+// 100MB/s and 1GB/s are the seconds that packing, sending and unpacking 1 GB takes on one processor over such a link.
 func BenchmarkCompression(b *testing.B) {
 	fast, err := zstd.NewWriter(nil, zstd.WithEncoderLevel(zstd.SpeedFastest), zstd.WithEncoderConcurrency(1))
 	if err != nil {
@@ -34,9 +34,17 @@ func BenchmarkCompression(b *testing.B) {
 		name         string
 		pack, unpack func([]byte) []byte
 	}{
-		{"plain", func(p []byte) []byte { return room[:copy(room, p)] }, func(p []byte) []byte { return back[:copy(back, p)] }},
-		{"s2", func(p []byte) []byte { return s2.Encode(room, p) }, func(p []byte) []byte { out, _ := s2.Decode(back, p); return out }},
-		{"zstd", func(p []byte) []byte { return fast.EncodeAll(p, room[:0]) }, func(p []byte) []byte { out, _ := unpack.DecodeAll(p, back[:0]); return out }},
+		{"plain", func(p []byte) []byte {
+			return room[:copy(room, p)]
+		}, func(p []byte) []byte { return back[:copy(back, p)] }},
+		{"s2", func(p []byte) []byte { return s2.Encode(room, p) }, func(p []byte) []byte {
+			out, _ := s2.Decode(back, p)
+			return out
+		}},
+		{"zstd", func(p []byte) []byte { return fast.EncodeAll(p, room[:0]) }, func(p []byte) []byte {
+			out, _ := unpack.DecodeAll(p, back[:0])
+			return out
+		}},
 	}
 	for name, memory := range guestMemories(b) {
 		for _, m := range methods {
@@ -104,12 +112,17 @@ func guestMemories(b *testing.B) map[string][]byte {
 		var puts []fsm.Message
 		for j := range 100 {
 			puts = append(puts, fsm.Message{Kind: fsm.KindUpdate, Canister: "kv", Method: "put",
-				Arg: fmt.Appendf(nil, "key-%d=%s", i*7919%20011+j*20011, strings.Repeat(fmt.Sprintf("value %d of %d, ", j, i*i), 1+(i+j)%30))})
+				Arg: fmt.Appendf(nil, "key-%d=%s",
+					i*7919%20011+j*20011, strings.Repeat(fmt.Sprintf("value %d of %d, ", j, i*i), 1+(i+j)%30))})
 		}
 		apply(puts...)
 	}
-	apply(fsm.Message{Kind: fsm.KindUpdate, Canister: "memory", Method: "sequential", Arg: []byte("pages=2048 seed=3 bytes=4096")})
-	store, err := snapshot.OpenStore(snapshot.Config{Dir: b.TempDir(), Hashing: fsm.Hashing(), Merge: snapshot.MergeWhenAsked})
+	apply(fsm.Message{
+		Kind: fsm.KindUpdate, Canister: "memory", Method: "sequential", Arg: []byte("pages=2048 seed=3 bytes=4096"),
+	})
+	store, err := snapshot.OpenStore(snapshot.Config{
+		Dir: b.TempDir(), Hashing: fsm.Hashing(), Merge: snapshot.MergeWhenAsked,
+	})
 	if err != nil {
 		b.Fatal(err)
 	}

@@ -1,4 +1,5 @@
-// Package statesync transfers checkpoints between replicas, sending only the pages that the follower lacks. It replaces the transport's InstallSnapshot.
+// Package statesync transfers checkpoints between replicas, sending only the pages that the follower lacks. It
+// replaces the transport's InstallSnapshot.
 //
 //	leader (Syncer.Send)                                     follower (Syncer.Serve)
 //	    ── offer ──────────────────────────────────────────►
@@ -16,5 +17,6 @@
 //
 // # Goroutines
 //
-// A transfer runs on its caller's goroutine. The sender starts one more to read the answer, and the receiver one for keep-alives. All end with the connection; Syncer.Close waits for the transfers.
+// A transfer runs on its caller's goroutine. The sender starts one more to read the answer, and the receiver one for
+// keep-alives. All end with the connection; Syncer.Close waits for the transfers.
 package statesync

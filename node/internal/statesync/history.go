@@ -49,8 +49,14 @@ type transfer struct {
 
 func (h *History) begin(direction, peer string, index uint64, conn *syncConn) *transfer {
 	now := time.Now()
-	t := &transfer{history: h, conn: conn, logged: now,
-		report: wire.TransferReport{Direction: direction, Peer: peer, Index: index, State: transferRunning, Started: now}}
+	t := &transfer{
+		history: h,
+		conn:    conn,
+		logged:  now,
+		report: wire.TransferReport{
+			Direction: direction, Peer: peer, Index: index, State: transferRunning, Started: now,
+		},
+	}
 	h.mu.Lock()
 	defer h.mu.Unlock()
 	h.all = append(h.all, t)
@@ -90,7 +96,8 @@ func (t *transfer) measure() {
 // sized records the size of the delta.
 func (t *transfer) sized(d snapshot.DeltaReport) {
 	t.change(func(r *wire.TransferReport) { r.Total, r.Known = d.Bytes, d.Known })
-	t.history.logger.Info("sending a checkpoint", "peer", t.report.Peer, "index", t.report.Index, "bytes", d.Bytes, "pages", d.Pages, "known", d.Known)
+	t.history.logger.Info("sending a checkpoint", "peer", t.report.Peer, "index", t.report.Index, "bytes", d.Bytes,
+		"pages", d.Pages, "known", d.Known)
 }
 
 // moved records that n more bytes were sent.
@@ -114,7 +121,8 @@ func (t *transfer) change(f func(*wire.TransferReport)) {
 	r := t.report
 	t.history.mu.Unlock()
 	if due {
-		t.history.logger.Info(r.Direction+" a checkpoint", "peer", r.Peer, "index", r.Index, "bytes", r.Bytes, "total", r.Total,
+		t.history.logger.Info(r.Direction+" a checkpoint", "peer", r.Peer, "index", r.Index, "bytes", r.Bytes,
+			"total", r.Total,
 			"rate", uint64(r.Rate), "remaining", time.Duration(r.Remaining*float64(time.Second)).Round(time.Second))
 	}
 }
@@ -130,10 +138,12 @@ func (t *transfer) end(err error) {
 	r := t.report
 	t.history.mu.Unlock()
 	t.history.metrics.Transferred.WithLabelValues(r.Direction).Add(float64(r.Carried))
-	fields := []any{"peer", r.Peer, "index", r.Index, "bytes", r.Bytes, "total", r.Total, "carried", r.Carried, "pages", r.Pages,
+	fields := []any{"peer", r.Peer, "index", r.Index, "bytes", r.Bytes, "total", r.Total, "carried", r.Carried,
+		"pages", r.Pages,
 		"took", time.Duration(r.Seconds * float64(time.Second)).Round(time.Millisecond)}
 	if err != nil {
-		t.history.logger.Warn(r.Direction+" a checkpoint ended early; what has come is kept for the next attempt", append(fields, "err", err)...)
+		t.history.logger.Warn(r.Direction+" a checkpoint ended early; what has come is kept for the next attempt",
+			append(fields, "err", err)...)
 		return
 	}
 	t.history.logger.Info(r.Direction+" a checkpoint is done", fields...)

@@ -77,9 +77,12 @@ func (p pages) state(round uint64) snapshot.State {
 		Memories: []snapshot.Memory{{Name: "m", Size: size, Root: root, Pages: all}}}
 }
 
-var testConfiguration = raft.Configuration{Servers: []raft.Server{{ID: "n1", Address: "n1"}, {ID: "n2", Address: "n2"}, {ID: "n3", Address: "n3"}}}
+var testConfiguration = raft.Configuration{
+	Servers: []raft.Server{{ID: "n1", Address: "n1"}, {ID: "n2", Address: "n2"}, {ID: "n3", Address: "n3"}},
+}
 
-// syncEnd is a replica that is no more than its checkpoints, its transport on TCP, and a raft that installs what it is sent.
+// syncEnd is a replica that is no more than its checkpoints, its transport on TCP, and a raft that installs what it
+// is sent.
 type syncEnd struct {
 	t       testing.TB
 	id, dir string
@@ -99,7 +102,8 @@ type syncEnd struct {
 
 // acquainted is what a node says of itself that is one of three, and of no cluster yet.
 func acquainted(id string) func() *link.Acquaintances {
-	known := link.NewAcquaintances(link.Hello{Cluster: "test", From: id, Members: []string{"n1", "n2", "n3"}}, func(link.Mismatch) {})
+	known := link.NewAcquaintances(link.Hello{Cluster: "test", From: id, Members: []string{"n1", "n2", "n3"}},
+		func(link.Mismatch) {})
 	return func() *link.Acquaintances { return known }
 }
 
@@ -120,7 +124,8 @@ func introduced(cfg *endConfig, listener net.Listener) *tcpnet.Transport {
 // newSyncEnd makes a replica; routes says where it reaches others.
 func newSyncEnd(t testing.TB, id string, routes ...wire.Peer) *syncEnd {
 	e := &syncEnd{t: t, id: id, dir: filepath.Join(t.TempDir(), id), log: &nodetest.Log{}}
-	e.cfg = endConfig{ID: id, ClusterID: "test", Peers: append([]wire.Peer{{ID: "n1"}, {ID: "n2"}, {ID: "n3"}}, routes...), PeerTimeout: 5 * time.Second,
+	e.cfg = endConfig{ID: id, ClusterID: "test",
+		Peers: append([]wire.Peer{{ID: "n1"}, {ID: "n2"}, {ID: "n3"}}, routes...), PeerTimeout: 5 * time.Second,
 		Logger: slog.New(slog.NewTextHandler(e.log, nil))}
 	e.term.Store(3)
 	e.open("127.0.0.1:0")
@@ -136,7 +141,8 @@ func newSyncEnd(t testing.TB, id string, routes ...wire.Peer) *syncEnd {
 func (e *syncEnd) open(addr string) {
 	e.t.Helper()
 	var err error
-	if e.store, err = snapshot.OpenStore(snapshot.Config{Dir: e.dir, Hashing: snapshot.Hashing{Page: hashPage, Pair: hashPair}, Merge: snapshot.MergeWhenAsked,
+	if e.store, err = snapshot.OpenStore(snapshot.Config{Dir: e.dir,
+		Hashing: snapshot.Hashing{Page: hashPage, Pair: hashPair}, Merge: snapshot.MergeWhenAsked,
 		VerifyOnOpen: snapshot.VerifyIndexes, MaxBytes: 1 << 30, FS: e.fs}); err != nil {
 		e.t.Fatal(err)
 	}
@@ -156,7 +162,9 @@ func (e *syncEnd) Term() uint64 { return e.term.Load() }
 
 // Decide implements installer, as raftguard.Guards does.
 func (e *syncEnd) Decide(term, index uint64) (decided bool, answer *raft.InstallSnapshotResponse, err error) {
-	answer = &raft.InstallSnapshotResponse{Term: e.term.Load(), Success: term >= e.term.Load() && index <= e.applied.Load()}
+	answer = &raft.InstallSnapshotResponse{
+		Term: e.term.Load(), Success: term >= e.term.Load() && index <= e.applied.Load(),
+	}
 	return term < answer.Term || answer.Success, answer, nil
 }
 
@@ -172,11 +180,14 @@ func (e *syncEnd) Install(rpc raft.RPC) (raft.RPCResponse, bool) {
 	if err == nil {
 		e.applied.Store(req.LastLogIndex)
 	}
-	return raft.RPCResponse{Response: &raft.InstallSnapshotResponse{Term: e.term.Load(), Success: err == nil}, Error: err}, true
+	return raft.RPCResponse{
+		Response: &raft.InstallSnapshotResponse{Term: e.term.Load(), Success: err == nil}, Error: err,
+	}, true
 }
 
 func (e *syncEnd) write(rpc raft.RPC, req *raft.InstallSnapshotRequest) error {
-	sink, err := e.store.Create(raft.SnapshotVersionMax, req.LastLogIndex, req.LastLogTerm, raft.DecodeConfiguration(req.Configuration),
+	sink, err := e.store.Create(raft.SnapshotVersionMax, req.LastLogIndex, req.LastLogTerm,
+		raft.DecodeConfiguration(req.Configuration),
 		req.ConfigurationIndex, nil)
 	if err != nil {
 		return err
@@ -240,7 +251,8 @@ func (e *syncEnd) send(to string) (raft.InstallSnapshotResponse, error) {
 	defer reader.Close()
 	var resp raft.InstallSnapshotResponse
 	err = e.sync.Send(raft.ServerAddress(to), &raft.InstallSnapshotRequest{Term: e.term.Load(),
-		LastLogIndex: meta.Index, LastLogTerm: meta.Term, Size: meta.Size, Configuration: raft.EncodeConfiguration(meta.Configuration),
+		LastLogIndex: meta.Index, LastLogTerm: meta.Term, Size: meta.Size,
+		Configuration:      raft.EncodeConfiguration(meta.Configuration),
 		ConfigurationIndex: meta.ConfigurationIndex}, &resp, reader)
 	return resp, err
 }
@@ -332,7 +344,8 @@ func (p *syncPair) same(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	if _, err := snapshot.Verify(filepath.Join(p.follower.dir, metas[0].ID), snapshot.Hashing{Page: hashPage, Pair: hashPair}); err != nil {
+	if _, err := snapshot.Verify(filepath.Join(p.follower.dir, metas[0].ID),
+		snapshot.Hashing{Page: hashPage, Pair: hashPair}); err != nil {
 		t.Error(err)
 	}
 	if left := p.follower.leftovers(); len(left) > 0 {

@@ -16,7 +16,8 @@ import (
 	"github.com/lockstep-raft/lockstep/node/link"
 )
 
-// A checkpoint connection (purpose 2 in package link) carries one transfer. Integers are little-endian. A message is a kind (1 byte), the length of the body (4 bytes), and the body:
+// A checkpoint connection (purpose 2 in package link) carries one transfer. Integers are little-endian. A message is
+// a kind (1 byte), the length of the body (4 bytes), and the body:
 //
 //	kind       from      body
 //	1 offer    leader    protocol version (1), term (8), checkpoint index (8) and term (8), limit for "have" (8)
@@ -25,7 +26,8 @@ import (
 //	4 alive    follower  empty; keeps the leader waiting
 //	5 answer   follower  term (8), success (1), error text
 //
-// The answer is the response to Raft's InstallSnapshot. The follower may send it at any time, which ends the transfer. A chunk's method is 0 for plain contents and 1 for an S2 block.
+// The answer is the response to Raft's InstallSnapshot. The follower may send it at any time, which ends the
+// transfer. A chunk's method is 0 for plain contents and 1 for an S2 block.
 const (
 	syncVersion = 1
 
@@ -110,7 +112,8 @@ func (c *syncConn) receive(most int64, space []byte) (kind byte, body []byte, er
 	}
 	n := int64(binary.LittleEndian.Uint32(head[1:]))
 	if n > most {
-		return 0, nil, fmt.Errorf("%w: message of kind %d with %d bytes, at most %d are expected", errSyncProtocol, head[0], n, most)
+		return 0, nil, fmt.Errorf("%w: message of kind %d with %d bytes, at most %d are expected",
+			errSyncProtocol, head[0], n, most)
 	}
 	if int64(cap(space)) < n {
 		space = make([]byte, n)
@@ -144,12 +147,17 @@ func (o offer) encode() []byte {
 func deCodeOffer(kind byte, b []byte) (offer, error) {
 	if kind != kindOffer || len(b) != offerBytes || b[0] != syncVersion {
 		if kind == kindOffer && len(b) > 0 && b[0] != syncVersion {
-			return offer{}, fmt.Errorf("%w: version %d, this program speaks version %d", errSyncProtocol, b[0], syncVersion)
+			return offer{}, fmt.Errorf("%w: version %d, this program speaks version %d",
+				errSyncProtocol, b[0], syncVersion)
 		}
-		return offer{}, fmt.Errorf("%w: it begins with a message of kind %d with %d bytes", errSyncProtocol, kind, len(b))
+		return offer{}, fmt.Errorf("%w: it begins with a message of kind %d with %d bytes",
+			errSyncProtocol, kind, len(b))
 	}
 	le := binary.LittleEndian
-	return offer{term: le.Uint64(b[1:]), index: le.Uint64(b[9:]), entryTerm: le.Uint64(b[17:]), maxHaveSize: int64(min(le.Uint64(b[25:]), math.MaxInt64))}, nil
+	return offer{
+		term: le.Uint64(b[1:]), index: le.Uint64(b[9:]), entryTerm: le.Uint64(b[17:]),
+		maxHaveSize: int64(min(le.Uint64(b[25:]), math.MaxInt64)),
+	}, nil
 }
 
 // syncAnswer is the follower's last message.

@@ -16,7 +16,8 @@ import (
 	"github.com/lockstep-raft/lockstep/snapshot"
 )
 
-// Syncer sends and receives checkpoints. Raft sees an ordinary InstallSnapshot: on the leader it lasts as long as the transfer, and on the follower it arrives once the checkpoint is complete and verified.
+// Syncer sends and receives checkpoints. Raft sees an ordinary InstallSnapshot: on the leader it lasts as long as the
+// transfer, and on the follower it arrives once the checkpoint is complete and verified.
 type Syncer struct {
 	logger      *slog.Logger
 	network     Network
@@ -54,7 +55,10 @@ type Store interface {
 
 // New returns a Syncer that records its transfers in t. A transfer fails if it makes no progress for timeout.
 func New(network Network, checkpoints Store, t *History, timeout time.Duration) *Syncer {
-	return &Syncer{logger: t.logger, network: network, timeout: timeout, checkpoints: checkpoints, transfers: t, conns: map[net.Conn]struct{}{}}
+	return &Syncer{
+		logger: t.logger, network: network, timeout: timeout, checkpoints: checkpoints, transfers: t,
+		conns: map[net.Conn]struct{}{},
+	}
 }
 
 // Serve starts to accept checkpoints, and installs them through r.
@@ -73,7 +77,10 @@ type syncedNetwork struct {
 func (s *Syncer) Wrap(t raftguard.Transport) raftguard.Transport { return &syncedNetwork{t, s} }
 
 // InstallSnapshot implements raft.Transport.
-func (n *syncedNetwork) InstallSnapshot(_ raft.ServerID, to raft.ServerAddress, req *raft.InstallSnapshotRequest, resp *raft.InstallSnapshotResponse, data io.Reader) error {
+func (n *syncedNetwork) InstallSnapshot(
+	_ raft.ServerID, to raft.ServerAddress, req *raft.InstallSnapshotRequest, resp *raft.InstallSnapshotResponse,
+	data io.Reader,
+) error {
 	return n.sync.Send(to, req, resp, data)
 }
 
@@ -84,7 +91,8 @@ type receiving struct {
 	done chan struct{}
 }
 
-// preempt ends the transfer in favor of another. It first lets the transfer consume data that is still arriving, for at most the timeout.
+// preempt ends the transfer in favor of another. It first lets the transfer consume data that is still arriving, for
+// at most the timeout.
 func (r *receiving) preempt() {
 	step := r.conn.timeout / 20
 	tick := time.NewTicker(step)
@@ -138,7 +146,9 @@ func (s *Syncer) Close() {
 }
 
 // Send sends a checkpoint, and waits until it is installed.
-func (s *Syncer) Send(to raft.ServerAddress, req *raft.InstallSnapshotRequest, resp *raft.InstallSnapshotResponse, data io.Reader) error {
+func (s *Syncer) Send(
+	to raft.ServerAddress, req *raft.InstallSnapshotRequest, resp *raft.InstallSnapshotResponse, data io.Reader,
+) error {
 	reader, err := snapshot.ReaderBehind(data)
 	if err != nil {
 		return fmt.Errorf("send checkpoint to node %s: %w", to, err)
@@ -157,7 +167,8 @@ func (s *Syncer) Send(to raft.ServerAddress, req *raft.InstallSnapshotRequest, r
 	if err != nil {
 		return fmt.Errorf("send checkpoint to node %s: %w", to, err)
 	}
-	resp.RPCHeader, resp.Term, resp.Success = raft.RPCHeader{ProtocolVersion: raft.ProtocolVersionMax}, answer.term, answer.success
+	resp.RPCHeader = raft.RPCHeader{ProtocolVersion: raft.ProtocolVersionMax}
+	resp.Term, resp.Success = answer.term, answer.success
 	if answer.err != "" {
 		return errors.New(answer.err)
 	}
@@ -165,7 +176,9 @@ func (s *Syncer) Send(to raft.ServerAddress, req *raft.InstallSnapshotRequest, r
 }
 
 // sendOn runs the sender's side of the protocol.
-func (s *Syncer) sendOn(conn *syncConn, to string, req *raft.InstallSnapshotRequest, reader *snapshot.Reader) (syncAnswer, error) {
+func (s *Syncer) sendOn(
+	conn *syncConn, to string, req *raft.InstallSnapshotRequest, reader *snapshot.Reader,
+) (syncAnswer, error) {
 	o := offer{term: req.Term, index: req.LastLogIndex, entryTerm: req.LastLogTerm, maxHaveSize: reader.MaxHave()}
 	if err := conn.send(kindOffer, o.encode()); err != nil {
 		return syncAnswer{}, err
@@ -178,7 +191,8 @@ func (s *Syncer) sendOn(conn *syncConn, to string, req *raft.InstallSnapshotRequ
 		return decodeSyncAnswer(body)
 	}
 	if kind != kindHave {
-		return syncAnswer{}, fmt.Errorf("%w: message of kind %d in place of what the follower has", errSyncProtocol, kind)
+		return syncAnswer{}, fmt.Errorf("%w: message of kind %d in place of what the follower has",
+			errSyncProtocol, kind)
 	}
 	have, err := snapshot.DecodeHave(body)
 	if err != nil {
@@ -191,7 +205,9 @@ func (s *Syncer) sendOn(conn *syncConn, to string, req *raft.InstallSnapshotRequ
 }
 
 // sendDelta sends the missing pages. The follower may answer at any time.
-func (s *Syncer) sendDelta(conn *syncConn, have *snapshot.Have, reader *snapshot.Reader, t *transfer) (answer syncAnswer, err error) {
+func (s *Syncer) sendDelta(
+	conn *syncConn, have *snapshot.Have, reader *snapshot.Reader, t *transfer,
+) (answer syncAnswer, err error) {
 	answered := make(chan error, 1)
 	go func() {
 		kind, body, err := conn.await(maxSyncAnswerBytes)
@@ -281,7 +297,8 @@ func answerOf(r raft.RPCResponse) syncAnswer {
 	return a
 }
 
-// acquire makes conn the only incoming transfer. It preempts the current one unless that has a newer term. Pages already received are reused.
+// acquire makes conn the only incoming transfer. It preempts the current one unless that has a newer term. Pages
+// already received are reused.
 func (s *Syncer) acquire(conn *syncConn, term uint64) (done func(), err error) {
 	mine := &receiving{term: term, conn: conn, done: make(chan struct{})}
 	s.mu.Lock()
@@ -289,7 +306,8 @@ func (s *Syncer) acquire(conn *syncConn, term uint64) (done func(), err error) {
 	for s.current != nil {
 		other := s.current
 		if other.term > term {
-			return nil, fmt.Errorf("a checkpoint of the leader of term %d is being received, this one is of term %d", other.term, term)
+			return nil, fmt.Errorf("a checkpoint of the leader of term %d is being received, this one is of term %d",
+				other.term, term)
 		}
 		s.mu.Unlock()
 		other.preempt()
@@ -319,7 +337,8 @@ func (s *Syncer) assemble(from string, conn *syncConn, o offer, incoming *snapsh
 	err = incoming.Receive(chunks, func(m *snapshot.Manifest) error {
 		manifest = m
 		if m.Index != o.index || m.Term != o.entryTerm {
-			return fmt.Errorf("it is of index %d and term %d; %d and %d were offered", m.Index, m.Term, o.index, o.entryTerm)
+			return fmt.Errorf("it is of index %d and term %d; %d and %d were offered",
+				m.Index, m.Term, o.index, o.entryTerm)
 		}
 		return nil
 	}, t.received)
@@ -349,7 +368,8 @@ func (s *Syncer) stillWanted(term uint64) error {
 func installRequest(from string, term uint64, m *snapshot.Manifest, size int64) *raft.InstallSnapshotRequest {
 	return &raft.InstallSnapshotRequest{
 		RPCHeader:       raft.RPCHeader{ProtocolVersion: raft.ProtocolVersionMax, ID: []byte(from), Addr: []byte(from)},
-		SnapshotVersion: raft.SnapshotVersionMax, Term: term, Leader: []byte(from), LastLogIndex: m.Index, LastLogTerm: m.Term,
+		SnapshotVersion: raft.SnapshotVersionMax, Term: term, Leader: []byte(from), LastLogIndex: m.Index,
+		LastLogTerm:   m.Term,
 		Configuration: raft.EncodeConfiguration(m.Configuration), ConfigurationIndex: m.ConfigurationIndex, Size: size,
 	}
 }

@@ -35,15 +35,19 @@ func TestSyncSendsWhatIsMissing(t *testing.T) {
 			if missing == total {
 				limit = int64(missing)*snapshot.PageSize*102/100 + 256<<10
 			}
-			t.Logf("%d pages missing: %d bytes to the follower, %d in both directions, at most %d", missing, forth, both, limit)
+			t.Logf("%d pages missing: %d bytes to the follower, %d in both directions, at most %d",
+				missing, forth, both, limit)
 			if both > limit {
-				t.Errorf("%d bytes crossed the link for %d missing pages, at most %d are promised", both, missing, limit)
+				t.Errorf("%d bytes crossed the link for %d missing pages, at most %d are promised",
+					both, missing, limit)
 			}
 			sent, got := p.leader.last(), p.follower.last()
-			if sent.State != TransferDone || sent.Pages != uint64(missing) || sent.Known != uint64(total-missing) || sent.Bytes != sent.Total || sent.Bytes == 0 {
+			if sent.State != TransferDone || sent.Pages != uint64(missing) || sent.Known != uint64(total-missing) ||
+				sent.Bytes != sent.Total || sent.Bytes == 0 {
 				t.Errorf("sending: %+v", sent)
 			}
-			if got.State != TransferDone || got.Pages != uint64(missing) || got.Bytes != sent.Bytes || got.Total != sent.Total || got.Carried > uint64(both) {
+			if got.State != TransferDone || got.Pages != uint64(missing) || got.Bytes != sent.Bytes ||
+				got.Total != sent.Total || got.Carried > uint64(both) {
 				t.Errorf("receiving: %+v", got)
 			}
 		})
@@ -101,7 +105,8 @@ func TestSyncResumesAfterCuts(t *testing.T) {
 		first := p.wire.Forth.Swap(0)
 		p.leader.mustSend("n2")
 		p.same(t)
-		// At most one chunk is lost with the connection, and one that was not kept yet; the indexes of what is missing come again.
+		// At most one chunk is lost with the connection, and one that was not kept yet; the indexes of what is
+		// missing come again.
 		if again := p.wire.Forth.Load(); first+again > length+2*chunkBytes+64*1024 {
 			t.Errorf("cut at %d: %d bytes before and %d after, %d without the cut", cut, first, again, length)
 		}
@@ -268,10 +273,11 @@ func (f *fullFile) WriteAt(p []byte, off int64) (int, error) {
 	return f.File.WriteAt(p, off)
 }
 
-// A follower whose disk fills up while it is sent a checkpoint says so to its leader, in words, and in its own report; it keeps what
-// it has, and with room again it is sent the rest.
+// A follower whose disk fills up while it is sent a checkpoint says so to its leader, in words, and in its own
+// report; it keeps what it has, and with room again it is sent the rest.
 func TestSyncOnAFullDisk(t *testing.T) {
-	for _, room := range []int64{0, 10 << 10, 1 << 20, 2<<20 + 100<<10, 3 << 20} { // the state takes 2 MiB, and another 2 while it is assembled
+	for _, room := range []int64{0, 10 << 10, 1 << 20, 2<<20 + 100<<10, 3 << 20} {
+		// The state takes 2 MiB, and another 2 while it is assembled.
 		p := newSyncPair(t)
 		state := newPages(512, 1)
 		p.follower.checkpoint(5, pages{7: state[7]})
@@ -321,7 +327,8 @@ func TestSyncOfRottenCheckpoint(t *testing.T) {
 	}
 }
 
-// A link that flips a bit breaks the connection with a clear reason, and nothing that came over it is used; the next attempt goes on.
+// A link that flips a bit breaks the connection with a clear reason, and nothing that came over it is used; the next
+// attempt goes on.
 func TestSyncOverCorruptLink(t *testing.T) {
 	p := newSyncPair(t)
 	p.leader.checkpoint(9, newPages(256, 1))
@@ -335,7 +342,8 @@ func TestSyncOverCorruptLink(t *testing.T) {
 	}
 	p.leader.mustSend("n2")
 	p.same(t)
-	if log := p.follower.log.String(); !strings.Contains(log, "connection with node n1 is corrupt at frame") || !strings.Contains(log, "its checksum is") {
+	if log := p.follower.log.String(); !strings.Contains(log, "connection with node n1 is corrupt at frame") ||
+		!strings.Contains(log, "its checksum is") {
 		t.Error("the follower's log does not say that the link is corrupt")
 	}
 	if strings.Contains(p.follower.log.String(), "unknown rpc type") {

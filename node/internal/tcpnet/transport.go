@@ -28,8 +28,12 @@ func New(cfg link.Config, logger *slog.Logger, listener net.Listener) *Transport
 	n := &Transport{introduced: make(chan struct{}), gone: make(chan struct{})}
 	cfg.Acquaintances = n.acquaintances
 	n.layer = link.NewLayer(cfg, listener)
-	n.NetworkTransport = raft.NewNetworkTransportWithConfig(&raft.NetworkTransportConfig{Stream: n.layer, MaxPool: raftConnections,
-		Timeout: cfg.Timeout, Logger: telemetry.NewRaftLogger(logger)})
+	n.NetworkTransport = raft.NewNetworkTransportWithConfig(&raft.NetworkTransportConfig{
+		Stream:  n.layer,
+		MaxPool: raftConnections,
+		Timeout: cfg.Timeout,
+		Logger:  telemetry.NewRaftLogger(logger),
+	})
 	return n
 }
 

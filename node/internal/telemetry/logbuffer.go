@@ -67,7 +67,11 @@ func (b *LogBuffer) From(number uint64) (report wire.LogReport, changed <-chan s
 	if number < first {
 		report.Lost, number = first-max(number, 1), first
 	}
-	return wire.LogReport{Next: report.Next, Lost: report.Lost, Lines: append(report.Lines, b.lines[number-first:]...)}, b.changed
+	return wire.LogReport{
+		Next:  report.Next,
+		Lost:  report.Lost,
+		Lines: append(report.Lines, b.lines[number-first:]...),
+	}, b.changed
 }
 
 // teeHandler also copies records of level Info and above to a LogBuffer.
@@ -89,12 +93,14 @@ type attributes struct {
 func (b *LogBuffer) Tee(to *slog.Logger) *slog.Logger {
 	text := &attributes{}
 	known := func(groups []string, a slog.Attr) slog.Attr {
-		if len(groups) == 0 && (a.Key == slog.TimeKey || a.Key == slog.LevelKey || a.Key == slog.MessageKey || a.Key == "node") {
+		if len(groups) == 0 && (a.Key == slog.TimeKey || a.Key == slog.LevelKey || a.Key == slog.MessageKey ||
+			a.Key == "node") {
 			return slog.Attr{}
 		}
 		return a
 	}
-	return slog.New(&teeHandler{to.Handler(), b, text, slog.NewTextHandler(text, &slog.HandlerOptions{ReplaceAttr: known})})
+	return slog.New(&teeHandler{to.Handler(), b, text,
+		slog.NewTextHandler(text, &slog.HandlerOptions{ReplaceAttr: known})})
 }
 
 // Enabled implements slog.Handler.

@@ -24,7 +24,8 @@ func TestLogbookKeepsTheNewestLines(t *testing.T) {
 		b.Add(wire.LogLine{Text: long})
 	}
 	r, changed := b.From(1)
-	if kept := len(r.Lines) * maxLogText; kept > maxLogBytes || kept < maxLogBytes/2 || len(r.Lines[0].Text) != maxLogText {
+	if kept := len(r.Lines) * maxLogText; kept > maxLogBytes || kept < maxLogBytes/2 ||
+		len(r.Lines[0].Text) != maxLogText {
 		t.Errorf("%d lines of %d bytes are kept", len(r.Lines), len(r.Lines[0].Text))
 	}
 	if again, _ := b.From(r.Next); len(again.Lines) != 0 || again.Lost != 0 {
@@ -44,7 +45,8 @@ func TestLogbookKeepsTheNewestLines(t *testing.T) {
 // TestLogbookTakesWhatTheOperatorIsNotShown: the lines are the same whatever level the node's own log has.
 func TestLogbookTakesWhatTheOperatorIsNotShown(t *testing.T) {
 	b := NewLogBuffer()
-	logger := b.Tee(slog.New(slog.NewTextHandler(io.Discard, &slog.HandlerOptions{Level: slog.LevelError}))).With("node", "n1", "part", "raft")
+	logger := b.Tee(slog.New(slog.NewTextHandler(io.Discard,
+		&slog.HandlerOptions{Level: slog.LevelError}))).With("node", "n1", "part", "raft")
 	logger.Info("role changed", "role", "the leader")
 	logger.Debug("chatter")
 	r, _ := b.From(1)

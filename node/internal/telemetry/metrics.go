@@ -53,25 +53,44 @@ func NewMetrics(node string, logger *slog.Logger) *Metrics {
 		return h
 	}
 	seconds := prometheus.ExponentialBuckets(0.00025, 2, 16)
-	m.Rounds = counter("lockstep_rounds_applied_total", "Rounds applied by the state machine since the node started, replayed ones included.")
+	m.Rounds = counter("lockstep_rounds_applied_total",
+		"Rounds applied by the state machine since the node started, replayed ones included.")
 	m.Messages = counter("lockstep_messages_applied_total", "Messages in the applied rounds.")
 	m.ApplySeconds = histogram("lockstep_round_apply_seconds", "Time to apply one round.", seconds)
-	m.CommitSeconds = histogram("lockstep_round_commit_seconds", "Time from proposing a round to its result, on the leader.", seconds)
-	m.RoundMessages = histogram("lockstep_round_messages", "Messages of a proposed round.", prometheus.ExponentialBuckets(1, 2, 17))
-	m.RoundBytes = histogram("lockstep_round_bytes", "Bytes of the messages of a proposed round.", prometheus.ExponentialBuckets(64, 4, 12))
-	m.CheckpointSeconds = histogram("lockstep_checkpoint_seconds", "Time to write one checkpoint.", prometheus.ExponentialBuckets(0.001, 2, 18))
-	m.CheckpointBytes = prometheus.NewGauge(prometheus.GaugeOpts{Name: "lockstep_checkpoint_bytes", Help: "Size of the newest checkpoint as it would be sent."})
+	m.CommitSeconds = histogram("lockstep_round_commit_seconds",
+		"Time from proposing a round to its result, on the leader.", seconds)
+	m.RoundMessages = histogram("lockstep_round_messages", "Messages of a proposed round.",
+		prometheus.ExponentialBuckets(1, 2, 17))
+	m.RoundBytes = histogram("lockstep_round_bytes", "Bytes of the messages of a proposed round.",
+		prometheus.ExponentialBuckets(64, 4, 12))
+	m.CheckpointSeconds = histogram("lockstep_checkpoint_seconds", "Time to write one checkpoint.",
+		prometheus.ExponentialBuckets(0.001, 2, 18))
+	m.CheckpointBytes = prometheus.NewGauge(prometheus.GaugeOpts{
+		Name: "lockstep_checkpoint_bytes", Help: "Size of the newest checkpoint as it would be sent.",
+	})
 	to.MustRegister(m.CheckpointBytes)
 	m.CheckpointsFailed = counter("lockstep_checkpoints_failed_total", "Checkpoints that could not be written.")
 	m.Installed = counter("lockstep_checkpoints_installed_total", "Checkpoints installed from a leader.")
-	m.Restarts = counter("lockstep_replica_restarts_total", "Restarts of the replica inside the node: to cut a log that a leader's checkpoint contradicts, to leave behind what is damaged, to end a transfer of leadership.")
+	m.Restarts = counter("lockstep_replica_restarts_total",
+		"Restarts of the replica inside the node: to cut a log that a leader's checkpoint contradicts, "+
+			"to leave behind what is damaged, to end a transfer of leadership.")
 	m.Forwarded = counter("lockstep_requests_forwarded_total", "Requests passed on to the leader.")
-	m.Denied = counter("lockstep_requests_denied_total", "Requests without TLS, a valid token or a member's certificate, where the node needs them.")
-	m.Requests = prometheus.NewCounterVec(prometheus.CounterOpts{Name: "lockstep_requests_total",
-		Help: "Client requests by kind (update, query, install, session) and outcome (done, refused, unknown)."}, []string{"kind", "outcome"})
-	m.state = prometheus.NewGaugeVec(prometheus.GaugeOpts{Name: "lockstep_node_state", Help: "1 for the state that the node is in."}, []string{"state"})
-	m.Transferred = prometheus.NewCounterVec(prometheus.CounterOpts{Name: "lockstep_checkpoint_transfer_bytes_total",
-		Help: "Bytes that transfers of checkpoints took, in both directions, by direction (sending, receiving)."}, []string{"direction"})
+	m.Denied = counter("lockstep_requests_denied_total",
+		"Requests without TLS, a valid token or a member's certificate, where the node needs them.")
+	m.Requests = prometheus.NewCounterVec(prometheus.CounterOpts{
+		Name: "lockstep_requests_total",
+		Help: "Client requests by kind (update, query, install, session) and outcome (done, refused, unknown).",
+	},
+		[]string{"kind", "outcome"})
+	m.state = prometheus.NewGaugeVec(prometheus.GaugeOpts{
+		Name: "lockstep_node_state",
+		Help: "1 for the state that the node is in.",
+	}, []string{"state"})
+	m.Transferred = prometheus.NewCounterVec(prometheus.CounterOpts{
+		Name: "lockstep_checkpoint_transfer_bytes_total",
+		Help: "Bytes that transfers of checkpoints took, in both directions, by direction (sending, receiving).",
+	},
+		[]string{"direction"})
 	to.MustRegister(m.Requests, m.state, m.Transferred)
 	m.Transferred.WithLabelValues("sending") // a rate needs the zero before the first transfer
 	m.Transferred.WithLabelValues("receiving")

@@ -61,11 +61,13 @@ func (s *raftSink) Accept(_ string, level hclog.Level, msg string, args ...any) 
 	s.to.LogAttrs(ctx, to, msg, attrs...)
 }
 
-// closedByUs reports whether arg is the error of a connection that this node closed, or of a refused handshake, which is logged elsewhere.
+// closedByUs reports whether arg is the error of a connection that this node closed, or of a refused handshake, which
+// is logged elsewhere.
 func closedByUs(arg any) bool {
 	err, ok := arg.(error)
 	var refused *link.RefusedError
-	return ok && (errors.Is(err, net.ErrClosed) || errors.Is(err, raft.ErrTransportShutdown) || errors.As(err, &refused))
+	return ok && (errors.Is(err, net.ErrClosed) || errors.Is(err, raft.ErrTransportShutdown) ||
+		errors.As(err, &refused))
 }
 
 // plain resolves hclog's lazily formatted values, and replaces server addresses with IDs.

@@ -18,7 +18,8 @@ import (
 
 const (
 	maxTraces = 256
-	// traceTime is how long a replica waits for a message's result. After the result, traceLinger is left for the answer and for repeats.
+	// traceTime is how long a replica waits for a message's result. After the result, traceLinger is left for the
+	// answer and for repeats.
 	traceTime   = 5 * time.Minute
 	traceLinger = 10 * time.Second
 )
@@ -31,7 +32,8 @@ type MessageID struct {
 
 func (id MessageID) String() string { return fmt.Sprintf("%d.%d", id.Session, id.Sequence) }
 
-// Tracer logs each step of selected messages. A message must be selected with Follow before it is sent. While none is, each step costs one atomic load.
+// Tracer logs each step of selected messages. A message must be selected with Follow before it is sent. While none
+// is, each step costs one atomic load.
 type Tracer struct {
 	logger *slog.Logger
 	active atomic.Bool // followed is not empty
@@ -63,12 +65,14 @@ func (t *Tracer) Follow(id MessageID) error {
 		return wire.Refused(fmt.Errorf("%w: %d messages are being traced", wire.ErrBusy, maxTraces))
 	}
 	t.active.Store(true)
-	t.followed[id] = &followed{end: time.AfterFunc(traceTime, func() {
-		t.mu.Lock()
-		defer t.mu.Unlock()
-		delete(t.followed, id)
-		t.active.Store(len(t.followed) > 0)
-	})}
+	t.followed[id] = &followed{
+		end: time.AfterFunc(traceTime, func() {
+			t.mu.Lock()
+			defer t.mu.Unlock()
+			delete(t.followed, id)
+			t.active.Store(len(t.followed) > 0)
+		}),
+	}
 	return nil
 }
 
@@ -89,7 +93,8 @@ func (t *Tracer) log(id MessageID, step string, args ...any) {
 // Received logs that a message arrived at the client port.
 func (t *Tracer) Received(m *fsm.Message, from string) {
 	if id := (MessageID{m.Session, m.Sequence}); t.follows(id) {
-		t.log(id, "received", "from", from, "kind", m.Kind, "canister", m.Canister, "method", m.Method, "bytes", len(m.Arg))
+		t.log(id, "received", "from", from, "kind", m.Kind, "canister", m.Canister, "method", m.Method,
+			"bytes", len(m.Arg))
 	}
 }
 

@@ -29,7 +29,8 @@ func TestTracesEnd(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	entries, log, result := []*raft.Log{{Index: 1, Data: data}}, &tracedLog{raft.NewInmemStore(), all}, &fsm.RoundResult{Results: make([]fsm.Result, 1)}
+	entries, log, result := []*raft.Log{{Index: 1, Data: data}}, &tracedLog{raft.NewInmemStore(), all},
+		&fsm.RoundResult{Results: make([]fsm.Result, 1)}
 	if n := testing.AllocsPerRun(100, func() {
 		all.Received(&msg, "client")
 		_ = log.StoreLogs(entries)

@@ -32,8 +32,8 @@ type PartReport struct {
 	Hash   string `json:"hash"`
 }
 
-// ReadRequest is the body of POST /v1/states/ID/read: which parts of the held state to answer with. Each list has at most 64
-// entries, Nodes at most pagetrie.MaxRefs.
+// ReadRequest is the body of POST /v1/states/ID/read: which parts of the held state to answer with. Each list has at
+// most 64 entries, Nodes at most pagetrie.MaxRefs.
 type ReadRequest struct {
 	Canisters []uint64 `json:"canisters,omitempty"`
 	Sessions  []uint64 `json:"sessions,omitempty"`

@@ -13,7 +13,8 @@ import (
 
 // Peer holds the ID and the addresses of a replica.
 type Peer struct {
-	// ID names the replica: 1 to link.MaxIDBytes of a-z, A-Z, 0-9, '-', '_' and '.'. It is also its Raft server address.
+	// ID names the replica: 1 to link.MaxIDBytes of a-z, A-Z, 0-9, '-', '_' and '.'. It is also its Raft server
+	// address.
 	ID string
 	// Raft is the host:port where its Raft port is reached.
 	Raft string
@@ -47,7 +48,8 @@ type MembersReport struct {
 type MemberReport struct {
 	PeerReport
 	Voter bool `json:"voter"`
-	// Change is joining, leaving, resigning or replacing while that is under way. Replaces is the member that leaves for this one.
+	// Change is joining, leaving, resigning or replacing while that is under way. Replaces is the member that leaves
+	// for this one.
 	Change   string `json:"change,omitempty"`
 	Replaces string `json:"replaces,omitempty"`
 }
@@ -97,7 +99,8 @@ func validateReachable(address string) error {
 		return fmt.Errorf("address %w", err)
 	}
 	host, _, _ := net.SplitHostPort(address)
-	if ip, err := netip.ParseAddr(host); ip.IsUnspecified() || ip.Zone() != "" || err != nil && !plainHost.MatchString(host) {
+	if ip, err := netip.ParseAddr(host); ip.IsUnspecified() || ip.Zone() != "" ||
+		err != nil && !plainHost.MatchString(host) {
 		return fmt.Errorf("address %q: name the host at which the other replicas reach it", address)
 	}
 	return nil

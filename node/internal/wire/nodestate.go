@@ -11,7 +11,8 @@ const (
 	StateStarting State = 1
 	// StateRunning: the replica runs.
 	StateRunning State = 2
-	// StateRepairing: the replica is restarting, to truncate a log that contradicts the leader's checkpoint, to quarantine corrupt data, or to end a stuck leadership transfer.
+	// StateRepairing: the replica is restarting, to truncate a log that contradicts the leader's checkpoint, to
+	// quarantine corrupt data, or to end a stuck leadership transfer.
 	StateRepairing State = 3
 	// StateDiverged: the replica's state was not the one that a leader attested; the evidence is kept.
 	StateDiverged State = 4
@@ -24,12 +25,20 @@ const (
 )
 
 // States lists all states.
-var States = [...]State{StateStarting, StateRunning, StateRepairing, StateDiverged, StateFailed, StateStopped, StateRemoved}
+var States = [...]State{StateStarting, StateRunning, StateRepairing, StateDiverged, StateFailed, StateStopped,
+	StateRemoved}
 
 // String returns the state's name in the HTTP API.
 func (s State) String() string {
-	names := [...]string{StateStarting: "starting", StateRunning: "running", StateRepairing: "repairing",
-		StateDiverged: "diverged", StateFailed: "failed", StateStopped: "stopped", StateRemoved: "removed"}
+	names := [...]string{
+		StateStarting:  "starting",
+		StateRunning:   "running",
+		StateRepairing: "repairing",
+		StateDiverged:  "diverged",
+		StateFailed:    "failed",
+		StateStopped:   "stopped",
+		StateRemoved:   "removed",
+	}
 	if int(s) < len(names) && names[s] != "" {
 		return names[s]
 	}

@@ -10,7 +10,8 @@ import (
 	"github.com/lockstep-raft/lockstep/node/internal/ctxwait"
 )
 
-// A frozen or partitioned node looks like one that is busy with a long call. To distinguish them, a waiting caller concurrently sends it a cheap request: a probe.
+// A frozen or partitioned node looks like one that is busy with a long call. To distinguish them, a waiting caller
+// concurrently sends it a cheap request: a probe.
 
 const (
 	// QuietTime is how long a caller waits before it probes.
@@ -39,8 +40,11 @@ func Probe(ctx context.Context, client *http.Client, addr string, within time.Du
 	return err
 }
 
-// Watch probes with ask, starting after QuietTime and only while doubt returns true. It calls cancel when a probe fails. To end the watch, call stop and cancel ctx.
-func Watch(ctx context.Context, cancel context.CancelCauseFunc, doubt func() bool, ask func(context.Context) error) (stop func()) {
+// Watch probes with ask, starting after QuietTime and only while doubt returns true. It calls cancel when a probe
+// fails. To end the watch, call stop and cancel ctx.
+func Watch(
+	ctx context.Context, cancel context.CancelCauseFunc, doubt func() bool, ask func(context.Context) error,
+) (stop func()) {
 	timer := time.AfterFunc(QuietTime, func() {
 		for pause := QuietTime / 5; ctxwait.Sleep(ctx, pause); {
 			if !doubt() {

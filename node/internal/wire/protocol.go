@@ -33,8 +33,8 @@ type Response struct {
 	Fuel uint64 `json:"fuel"`
 	// Round is the round that first answered the message, or whose state the query read.
 	Round uint64 `json:"round"`
-	// Index is the log index of the round that answered, Root the state root after it and Time its time in nanoseconds since
-	// 1970.
+	// Index is the log index of the round that answered, Root the state root after it and Time its time in
+	// nanoseconds since 1970.
 	Index uint64 `json:"index"`
 	Root  string `json:"root"`
 	Time  int64  `json:"time"`
@@ -80,7 +80,7 @@ const MaxAnswerBytes = 160 << 20
 
 // Limits that clients and servers share.
 const (
-	HeadTimeout = 10 * time.Second
-	IdleTimeout = 2 * time.Minute
-	MaxReadBody = 64 << 10
+	HeadTimeout = 10 * time.Second // to read the header of a request or of a stream response
+	IdleTimeout = 2 * time.Minute  // of an unused connection
+	MaxReadBody = 64 << 10         // bytes of a ReadRequest, or of the error response to a backup
 )

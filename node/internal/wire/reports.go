@@ -55,7 +55,8 @@ type LogLine struct {
 	// Number counts the lines of a node's process, from 1.
 	Number uint64    `json:"number"`
 	Time   time.Time `json:"time"`
-	// Canister is the ID of the canister that printed the text, or 0 for the node. Name is set if the canister still exists.
+	// Canister is the ID of the canister that printed the text, or 0 for the node. Name is set if the canister still
+	// exists.
 	Canister uint64 `json:"canister,omitempty"`
 	Name     string `json:"name,omitempty"`
 	Level    string `json:"level"`

@@ -43,7 +43,8 @@ type StatusReport struct {
 	Busy *BusyReport `json:"busy,omitempty"`
 	// RootsBegan is the round of the restored checkpoint at which the list of roots starts, or 0.
 	RootsBegan uint64 `json:"roots_began,omitempty"`
-	// ClockWarning describes a problem with the local clock or the time of rounds. TimeAhead is how many seconds the time of rounds is ahead; it stands still until the clock catches up.
+	// ClockWarning describes a problem with the local clock or the time of rounds. TimeAhead is how many seconds the
+	// time of rounds is ahead; it stands still until the clock catches up.
 	ClockWarning string  `json:"clock_warning,omitempty"`
 	TimeAhead    float64 `json:"time_ahead_seconds,omitempty"`
 	Sessions     uint64  `json:"sessions"`
@@ -51,7 +52,8 @@ type StatusReport struct {
 	Messages    uint64           `json:"messages"`
 	Canisters   []CanisterReport `json:"canisters"`
 	Checkpoints CheckpointStatus `json:"checkpoints"`
-	// CheckpointsTaken counts the checkpoints that this process has taken, Installed those that it was sent by a leader.
+	// CheckpointsTaken counts the checkpoints that this process has taken, Installed those that it was sent by a
+	// leader.
 	CheckpointsTaken uint64 `json:"checkpoints_taken"`
 	Installed        uint64 `json:"installed"`
 	// Transfers lists recent and running checkpoint transfers, oldest first.
@@ -61,11 +63,13 @@ type StatusReport struct {
 	// SetAside gives the path and the reason if this process quarantined a log.
 	SetAside string       `json:"set_aside,omitempty"`
 	Peers    []PeerReport `json:"peers"`
-	// MembersIndex is the log index of the configuration in Peers. NonVoter and Change describe this node; see MemberReport.
+	// MembersIndex is the log index of the configuration in Peers. NonVoter and Change describe this node; see
+	// MemberReport.
 	MembersIndex uint64 `json:"members_index,omitempty"`
 	NonVoter     bool   `json:"non_voter,omitempty"`
 	Change       string `json:"change,omitempty"`
-	// ChangeWaits is the reason why the leader's membership change is blocked. Misplaced lists replicas that are dialed at a wrong address.
+	// ChangeWaits is the reason why the leader's membership change is blocked. Misplaced lists replicas that are
+	// dialed at a wrong address.
 	ChangeWaits string   `json:"change_waits,omitempty"`
 	Misplaced   []string `json:"misplaced,omitempty"`
 	// Program is the version of the program.
@@ -102,8 +106,8 @@ func (f FolderReport) Compare(other FolderReport) int {
 	return cmp.Or(cmp.Compare(f.Term, other.Term), cmp.Compare(f.Index, other.Index))
 }
 
-// RaftIndexes are Raft's own positions in the log. Applied is what Raft has handed to the state machine, which may not have
-// finished it. LastTerm is the term of the last entry.
+// RaftIndexes are Raft's own positions in the log. Applied is what Raft has handed to the state machine, which may
+// not have finished it. LastTerm is the term of the last entry.
 type RaftIndexes struct {
 	Last     uint64 `json:"last"`
 	LastTerm uint64 `json:"last_term,omitempty"`
@@ -179,7 +183,8 @@ type TransferReport struct {
 	// State is running, done or failed; Reason says why it failed.
 	State  string `json:"state"`
 	Reason string `json:"reason,omitempty"`
-	// Bytes and Total are the progress and the size of the uncompressed delta. Carried is the traffic in both directions, after compression.
+	// Bytes and Total are the progress and the size of the uncompressed delta. Carried is the traffic in both
+	// directions, after compression.
 	Bytes   uint64 `json:"bytes"`
 	Total   uint64 `json:"total"`
 	Carried uint64 `json:"carried"`

@@ -23,7 +23,8 @@ const (
 	StreamType = "application/x-ndjson"
 	// MaxLineBytes bounds a message's line.
 	MaxLineBytes = 1 << 20
-	// StreamWindow and StreamWindowBytes bound the messages of a stream that have no outcome yet. Further lines wait in the connection.
+	// StreamWindow and StreamWindowBytes bound the messages of a stream that have no outcome yet. Further lines wait
+	// in the connection.
 	StreamWindow      = 1024
 	StreamWindowBytes = 4 << 20
 	// StreamBuffer is how much of a stream is read at a time.
@@ -56,7 +57,8 @@ type OutcomeLine struct {
 	Outcome Outcome `json:"outcome,omitempty"`
 }
 
-// EndLine is the last line of a stream that the node has ended before its client did. No line without an outcome has run.
+// EndLine is the last line of a stream that the node has ended before its client did. No line without an outcome has
+// run.
 type EndLine struct {
 	End string `json:"end"`
 }
@@ -83,7 +85,8 @@ func ScanLines(r io.Reader, limit int) *bufio.Scanner {
 	return lines
 }
 
-var ErrWideLines = errors.New("the lines hold zero bytes, as text in UTF-16 does: send them in UTF-8, or begin with a byte-order mark")
+var ErrWideLines = errors.New("the lines hold zero bytes, as text in UTF-16 does: send them in UTF-8, " +
+	"or begin with a byte-order mark")
 
 // Decode reads a line. Fields that it lacks keep their values.
 func (m *MessageLine) Decode(line []byte) error {
@@ -98,7 +101,8 @@ func (m *MessageLine) Decode(line []byte) error {
 		return BadRequest("the line goes on behind its message: give each message a line")
 	case m.Text != "" && len(m.Arg) > 0:
 		return BadRequest("the line has both arg and text: use one")
-	case strings.ContainsRune(m.Text, utf8.RuneError): // the decoder puts it in place of bad UTF-8 and half a surrogate pair
+	case strings.ContainsRune(m.Text, utf8.RuneError):
+		// The decoder puts it in place of bad UTF-8 and half a surrogate pair.
 		return BadRequest("text is not UTF-8, or holds U+FFFD: send such bytes as arg, in base64")
 	case m.Session == 0 && m.Sequence != 0:
 		return BadRequest("sequence is set without session")
@@ -108,10 +112,17 @@ func (m *MessageLine) Decode(line []byte) error {
 
 // Message returns the line as an update, with its timeout.
 func (m *MessageLine) Message(usual time.Duration, argBytes uint64) (msg fsm.Message, limit time.Duration, err error) {
-	msg = fsm.Message{Kind: fsm.KindUpdate, Canister: m.Canister, Method: m.Method, Arg: append(m.Arg, m.Text...),
-		Session: fsm.SessionID(m.Session), Sequence: m.Sequence}
+	msg = fsm.Message{
+		Kind:     fsm.KindUpdate,
+		Canister: m.Canister,
+		Method:   m.Method,
+		Arg:      append(m.Arg, m.Text...),
+		Session:  fsm.SessionID(m.Session),
+		Sequence: m.Sequence,
+	}
 	if uint64(len(msg.Arg)) > argBytes {
-		return msg, 0, &StatusError{http.StatusRequestEntityTooLarge, fmt.Errorf("the argument has %d bytes, at most %d are allowed", len(msg.Arg), argBytes)}
+		return msg, 0, &StatusError{http.StatusRequestEntityTooLarge,
+			fmt.Errorf("the argument has %d bytes, at most %d are allowed", len(msg.Arg), argBytes)}
 	}
 	if m.Caller != "" {
 		if msg.Caller, err = fsm.ParseCaller(m.Caller); err != nil {
@@ -125,11 +136,13 @@ func (m *MessageLine) Message(usual time.Duration, argBytes uint64) (msg fsm.Mes
 	return msg, limit, err
 }
 
-// OpenStream sends the header of a request to StreamPath, and waits for the response header. Canceling the request's context closes the stream.
+// OpenStream sends the header of a request to StreamPath, and waits for the response header. Canceling the request's
+// context closes the stream.
 func OpenStream(client *http.Client, r *http.Request) (lines *outbox.Box, outcomes io.ReadCloser, err error) {
 	box := outbox.New()
 	context.AfterFunc(r.Context(), func() { _ = box.Close() })
-	late := time.AfterFunc(HeadTimeout, func() { _ = box.Close() }) // net/http reports a broken connection only after the body ends
+	// net/http reports a broken connection only after the body ends.
+	late := time.AfterFunc(HeadTimeout, func() { _ = box.Close() })
 	defer late.Stop()
 	r.Body, r.GetBody, r.ContentLength, r.Close = box, nil, -1, true
 	r.Header.Set("Content-Type", StreamType)

@@ -11,7 +11,8 @@ import (
 func FuzzLines(f *testing.F) {
 	f.Add(`{"canister":"counter","method":"add","text":"x"}` + "\r\n \r" + `{"arg":"=","query":true}` + "\nnull\n[")
 	f.Fuzz(func(t *testing.T, body string) {
-		whole, slow := ScanLines(strings.NewReader(body), MaxLineBytes), ScanLines(iotest.OneByteReader(strings.NewReader(body)), MaxLineBytes)
+		whole, slow := ScanLines(strings.NewReader(body), MaxLineBytes),
+			ScanLines(iotest.OneByteReader(strings.NewReader(body)), MaxLineBytes)
 		for whole.Scan() {
 			if !slow.Scan() || slow.Text() != whole.Text() {
 				t.Fatalf("%q and %q", whole.Text(), slow.Text())

@@ -29,7 +29,8 @@ func SetTimeout(r *http.Request) {
 	}
 }
 
-// TimeLeft formats slightly less than the time until the deadline of ctx, so that the response arrives in time. It returns "" if there is no deadline.
+// TimeLeft formats slightly less than the time until the deadline of ctx, so that the response arrives in time. It
+// returns "" if there is no deadline.
 func TimeLeft(ctx context.Context) string {
 	end, set := ctx.Deadline()
 	if !set {

@@ -13,7 +13,8 @@ import (
 	"github.com/lockstep-raft/lockstep/internal/access"
 )
 
-// httpsTransport sends every request with TLS, whatever the scheme of its URL. So no caller can forget TLS or the token.
+// httpsTransport sends every request with TLS, whatever the scheme of its URL. So no caller can forget TLS or the
+// token.
 type httpsTransport struct {
 	*http.Transport
 	authorization []string // nil without a token
@@ -26,7 +27,8 @@ func SecureClient(client *http.Client, token string) *http.Transport {
 		t.authorization = []string{"Bearer " + token}
 	}
 	client.Transport = t
-	client.CheckRedirect = func(*http.Request, []*http.Request) error { return http.ErrUseLastResponse } // a redirect would leak the token
+	// A redirect would leak the token.
+	client.CheckRedirect = func(*http.Request, []*http.Request) error { return http.ErrUseLastResponse }
 	return t.Transport
 }
 
@@ -53,10 +55,13 @@ func SendRequest(client *http.Client, r *http.Request) (*http.Response, error) {
 	return response, err
 }
 
-// Exchange sends a request and reads the whole response. The outcome of an error is refused if nothing was sent, and unknown otherwise.
+// Exchange sends a request and reads the whole response. The outcome of an error is refused if nothing was sent, and
+// unknown otherwise.
 func Exchange(client *http.Client, r *http.Request) (code int, answer []byte, err error) {
 	var sent atomic.Bool
-	trace := &httptrace.ClientTrace{WroteHeaders: func() { sent.Store(true) }, WroteRequest: func(httptrace.WroteRequestInfo) { sent.Store(true) }}
+	trace := &httptrace.ClientTrace{
+		WroteHeaders: func() { sent.Store(true) }, WroteRequest: func(httptrace.WroteRequestInfo) { sent.Store(true) },
+	}
 	response, err := SendRequest(client, r.WithContext(httptrace.WithClientTrace(r.Context(), trace)))
 	if err != nil {
 		if sent.Load() {
