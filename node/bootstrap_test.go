@@ -165,7 +165,7 @@ func strictlyJoining(n *Node) bool {
 	return on && strictly
 }
 
-// The charter is the first round of a new cluster, and the only one: a restart and another leader keep it.
+// A new cluster's first round is its bootstrap entry. A restart or a new leader adds no second one.
 func TestANewClusterBeginsWithItsCharter(t *testing.T) {
 	c, client := startCounting(t, 3, 1, nil)
 	c.agree()
@@ -191,7 +191,7 @@ func TestANewClusterBeginsWithItsCharter(t *testing.T) {
 	}
 }
 
-// charters are the rounds of a node's log that have a charter.
+// charters returns the rounds of a node's log that hold a bootstrap entry.
 func (c *cluster) charters(i int) (rounds []int) {
 	log := c.nodes[i].current().guards.Log()
 	last, err := log.LastIndex()
@@ -214,7 +214,7 @@ func (c *cluster) charters(i int) (rounds []int) {
 	return rounds
 }
 
-// Clients cannot give a cluster its charter.
+// Clients cannot propose a bootstrap entry.
 func TestClientsSendNoCharter(t *testing.T) {
 	c := startCluster(t, 1, nil)
 	c.leader()

@@ -93,7 +93,7 @@ func TestLogReachesBackToTheOldestCheckpoint(t *testing.T) {
 	c.agree()
 }
 
-// unreadable is a ground whose disk does not give the newest checkpoint, or none at all.
+// unreadable is an environment whose disk does not give the newest checkpoint, or none at all.
 type unreadable struct {
 	Ground
 	all bool

@@ -181,7 +181,7 @@ func TestNoReplacementWhileADiskIsNew(t *testing.T) {
 	c.agree()
 }
 
-// In the end no founder is left. The last newcomer is started before it is added.
+// In the end no initial member is left. The last newcomer is started before it is added.
 func TestAllFoundersAreReplaced(t *testing.T) {
 	t.Parallel()
 	c, client := startCounting(t, 1, 5, nil)

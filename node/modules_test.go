@@ -11,7 +11,7 @@ import (
 	"github.com/lockstep-raft/lockstep/fsm"
 )
 
-// slowGround is a ground whose state machine begins to compile and does not go on until gate is closed.
+// slowGround is an environment whose state machine begins to compile and does not go on until gate is closed.
 type slowGround struct {
 	Ground
 	gate  atomic.Pointer[chan struct{}]
@@ -73,8 +73,8 @@ func startSlow(t *testing.T, n int) (*cluster, []*slowGround) {
 	return c, grounds
 }
 
-// applied waits until every node has applied what the leader has, and at least the charter: a module that is asked
-// for before is compiled under the rules before it, and once more in its round.
+// applied waits until every node has applied what the leader has, and at least the bootstrap entry: a module that is
+// asked for before is compiled under the rules before it, and once more in its round.
 func applied(c *cluster) {
 	reached := max(1, c.nodes[c.leader()].Status().Round)
 	for _, n := range c.nodes {

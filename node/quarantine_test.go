@@ -442,7 +442,7 @@ func TestNewClusterHasNothingToJoin(t *testing.T) {
 	}
 }
 
-// noCheckpoints is a ground whose machine cannot be captured until healed is closed.
+// noCheckpoints is an environment whose machine cannot be captured until healed is closed.
 type noCheckpoints struct {
 	Ground
 	healed chan struct{}

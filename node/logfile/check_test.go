@@ -135,6 +135,9 @@ func TestDamageIsNamed(t *testing.T) {
 // A file that passes can be opened and every index looked up; one that bbolt would panic over does not pass. (A panic would end this
 // test: bbolt's are on a goroutine of its own.)
 func TestWhatPassesCanBeUsed(t *testing.T) {
+	if testing.Short() {
+		t.Skip("checks many corrupted files")
+	}
 	path, sound := written(t)
 	r := rand.New(rand.NewPCG(1, 2))
 	refused, pageSize := 0, os.Getpagesize()

@@ -26,8 +26,8 @@ func TestANewLogRaisesTheFormat(t *testing.T) {
 	}
 }
 
-// A folder is of format 3 until it holds a charter, or a checkpoint that has one: release 5eaa3a7 can go on with it
-// so long.
+// A folder is of format 3 until it holds a bootstrap entry, or a checkpoint that has one: release 5eaa3a7 can go on
+// with it so long.
 func TestAFolderKeepsItsFormatUntilItHoldsACharter(t *testing.T) {
 	want := Meta{Format: releasedFormat, Cluster: "c", Node: "n"}
 	d, err := Open(t.TempDir(), want)

@@ -15,7 +15,7 @@ import (
 	"github.com/lockstep-raft/lockstep/raftguard"
 )
 
-func TestFounderDecides(t *testing.T) {
+func TestBootstrapperDecides(t *testing.T) {
 	own := link.Hello{Cluster: "c", From: "n1", Members: []string{"n1", "n2", "n3"}}
 	hello := func(change func(*link.Hello)) handshakeResult {
 		h := own
@@ -68,7 +68,7 @@ func TestFounderDecides(t *testing.T) {
 
 // A member that was told of other members may have begun their cluster. Its silence afterwards, as in a restart, does
 // not undo that.
-func TestFounderRemembersAnotherList(t *testing.T) {
+func TestBootstrapperRemembersAnotherList(t *testing.T) {
 	three := []string{"n1", "n2", "n3"}
 	known := link.NewAcquaintances(link.Hello{Cluster: "c", From: "n1", Members: three}, func(link.Mismatch) {})
 	f := &bootstrapper{members: three, self: "n1", known: known}
@@ -96,7 +96,7 @@ func TestFounderRemembersAnotherList(t *testing.T) {
 	}
 }
 
-// beginning is a state machine that applies its charter late.
+// beginning is a state machine that applies its bootstrap entry late.
 type beginning struct {
 	round atomic.Uint64
 }

@@ -167,6 +167,7 @@ func TestSyncHostileReceivers(t *testing.T) {
 // Senders that stop in the middle, wherever that is, and never go on: each holds the one place for a transfer until
 // the next comes, and what the last has left is no hindrance for an honest one of the same term.
 func TestSyncStalledSenders(t *testing.T) {
+	skipSlow(t)
 	p := newSyncPair(t)
 	p.leader.checkpoint(9, newPages(256, 1))
 	honest := recordDelta(t, p.leader)

@@ -202,6 +202,7 @@ func (h *hostile) plain(b []byte) { _ = h.chunk(methodPlain, uint32(len(b)), b) 
 // Whatever byte of an honest transfer is changed by the sender itself, where no checksum of the link can see it:
 // nothing else than the announced checkpoint is ever installed.
 func TestSyncForgedDeltas(t *testing.T) {
+	skipSlow(t)
 	p := newSyncPair(t)
 	state := newPages(24, 1)
 	p.leader.checkpoint(9, state)

@@ -15,6 +15,7 @@ import (
 
 // Every byte that crosses the link is counted, in both directions: greeting, frames, descriptions, indexes, pages.
 func TestSyncSendsWhatIsMissing(t *testing.T) {
+	skipSlow(t)
 	const total = 8192 // pages, 32 MiB
 	for _, missing := range []int{0, 1, 37, 1000, total} {
 		t.Run(fmt.Sprintf("missing=%d", missing), func(t *testing.T) {
@@ -73,6 +74,7 @@ func TestSyncCompresses(t *testing.T) {
 
 // A transfer that is cut anywhere goes on where it was, whoever is restarted in between.
 func TestSyncResumesAfterCuts(t *testing.T) {
+	skipSlow(t)
 	whole := newSyncPair(t)
 	state := newPages(1024, 1)
 	whole.leader.checkpoint(9, state)
@@ -115,6 +117,7 @@ func TestSyncResumesAfterCuts(t *testing.T) {
 
 // Any number of cuts in a row loses nothing of what came.
 func TestSyncSurvivesManyCuts(t *testing.T) {
+	skipSlow(t)
 	p := newSyncPair(t)
 	p.leader.checkpoint(9, newPages(8192, 1))
 	p.wire.CutAt.Store(1 << 20)

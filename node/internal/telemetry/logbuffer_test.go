@@ -9,8 +9,8 @@ import (
 	"github.com/lockstep-raft/lockstep/node/internal/wire"
 )
 
-// TestLogbookKeepsTheNewestLines: what is kept is bounded by lines and by bytes, and who asks is told what is gone.
-func TestLogbookKeepsTheNewestLines(t *testing.T) {
+// TestLogBufferKeepsTheNewestLines: what is kept is bounded by lines and by bytes, and who asks is told what is gone.
+func TestLogBufferKeepsTheNewestLines(t *testing.T) {
 	b := NewLogBuffer()
 	for range maxLogLines + 5 {
 		b.Add(wire.LogLine{Text: "a"})
@@ -42,8 +42,8 @@ func TestLogbookKeepsTheNewestLines(t *testing.T) {
 	}
 }
 
-// TestLogbookTakesWhatTheOperatorIsNotShown: the lines are the same whatever level the node's own log has.
-func TestLogbookTakesWhatTheOperatorIsNotShown(t *testing.T) {
+// TestLogBufferTakesWhatTheOperatorIsNotShown: the lines are the same whatever level the node's own log has.
+func TestLogBufferTakesWhatTheOperatorIsNotShown(t *testing.T) {
 	b := NewLogBuffer()
 	logger := b.Tee(slog.New(slog.NewTextHandler(io.Discard,
 		&slog.HandlerOptions{Level: slog.LevelError}))).With("node", "n1", "part", "raft")
