@@ -6,6 +6,7 @@ import (
 
 	"github.com/spf13/cobra"
 
+	"github.com/lockstep-raft/lockstep/cmd/cluster/internal/serve"
 	"github.com/lockstep-raft/lockstep/memstore"
 )
 
@@ -14,16 +15,16 @@ func mainOrPlanted() {
 	if os.Getenv("PLANT") != "blind-tracker" || os.Args[1] != "node" {
 		main()
 	}
-	var o nodeOptions
+	var o serve.NodeOptions
 	c := &cobra.Command{SilenceUsage: true, SilenceErrors: true, RunE: func(c *cobra.Command, _ []string) error {
-		config, err := o.config(os.Stderr)
+		config, err := o.Config(os.Stderr)
 		if err != nil {
 			return err
 		}
 		config.Wrap.Tracking = func(under memstore.Tracking) memstore.Tracking { return blindTracker{under} }
-		return runNode(c.Context(), config, os.Stdin, os.NewFile(3, "events"))
+		return serve.RunNode(c.Context(), config, os.Stdin, os.NewFile(3, "events"))
 	}}
-	o.register(c)
+	o.Register(c)
 	c.SetArgs(os.Args[2:])
 	if err := c.Execute(); err != nil {
 		fmt.Fprintln(os.Stderr, "error:", err)

@@ -10,6 +10,8 @@ import (
 	"testing"
 
 	"github.com/spf13/cobra"
+
+	"github.com/lockstep-raft/lockstep/cmd/cluster/internal/ctl"
 )
 
 var (
@@ -82,7 +84,7 @@ func TestExamplesRun(t *testing.T) {
 	if err := os.Symlink(testdata, filepath.Join(dir, "testdata")); err != nil {
 		t.Fatal(err)
 	}
-	defer endLeftOver(filepath.Join(dir, "lockstep", localName))
+	defer endLeftOver(filepath.Join(dir, "lockstep", ctl.LocalName))
 	shell := exec.Command("sh", "-exc", script)
 	shell.Dir, shell.Env = dir, []string{"PATH=" + os.Getenv("PATH"), "HOME=" + dir, "XDG_RUNTIME_DIR=" + dir}
 	if out, err := shell.CombinedOutput(); err != nil {

@@ -10,6 +10,8 @@ import (
 
 	"github.com/rogpeppe/go-internal/testscript"
 
+	"github.com/lockstep-raft/lockstep/cmd/cluster/internal/cli"
+	"github.com/lockstep-raft/lockstep/cmd/cluster/internal/ctl"
 	"github.com/lockstep-raft/lockstep/internal/starter"
 )
 
@@ -22,7 +24,7 @@ func TestStarters(t *testing.T) {
 		t.Run(l.Name, func(t *testing.T) {
 			dir := filepath.Join(t.TempDir(), "it's mine")
 			var out bytes.Buffer
-			if code := execute(t.Context(), streams{out: &out, err: &out}, []string{"init", "--lang", l.Name, dir}); code != exitGood {
+			if code := cli.Execute(t.Context(), newRootCommand(), cli.Streams{Out: &out, Err: &out}, []string{"init", "--lang", l.Name, dir}); code != cli.ExitOK {
 				t.Fatalf("exit code %d: %s", code, &out)
 			}
 			if os.Getenv("LOCKSTEP_STARTERS") == "" && l.Name != "go" && (l.Name != "c" || noClang != nil || noLinker != nil) {
@@ -39,7 +41,7 @@ func TestStarters(t *testing.T) {
 			testscript.Run(t, testscript.Params{Files: []string{"testdata/starter.txtar"}, Setup: func(env *testscript.Env) error {
 				env.Setenv("MODULE", filepath.Join(dir, starter.Module))
 				env.Setenv("FIVE", strings.Trim(l.Five, "'"))
-				env.Defer(func() { endLeftOver(filepath.Join(env.WorkDir, "run", "lockstep", localName)) })
+				env.Defer(func() { endLeftOver(filepath.Join(env.WorkDir, "run", "lockstep", ctl.LocalName)) })
 				return nil
 			}})
 		})

@@ -10,6 +10,8 @@ import (
 	"testing"
 
 	"github.com/spf13/cobra"
+
+	"github.com/lockstep-raft/lockstep/cmd/cluster/internal/ctl"
 )
 
 // withoutFacts are the commands that need no --json, each with its reason.
@@ -35,7 +37,7 @@ func TestEveryCommandHasJSON(t *testing.T) {
 func TestJSONIsAllThatIsPrinted(t *testing.T) {
 	t.Parallel()
 	dir := t.TempDir()
-	t.Cleanup(func() { endLeftOver(filepath.Join(dir, "lockstep", localName)) })
+	t.Cleanup(func() { endLeftOver(filepath.Join(dir, "lockstep", ctl.LocalName)) })
 	module, err := filepath.Abs("../../testdata/canister/counter/counter.wat")
 	if err != nil {
 		t.Fatal(err)
@@ -52,7 +54,7 @@ func TestJSONIsAllThatIsPrinted(t *testing.T) {
 		var said bytes.Buffer
 		c := exec.CommandContext(t.Context(), "cluster", args...)
 		c.Dir, c.Stderr = dir, &said
-		c.Env = append(c.Environ(), "XDG_RUNTIME_DIR="+dir, nodesVariable+"=")
+		c.Env = append(c.Environ(), "XDG_RUNTIME_DIR="+dir, ctl.NodesVariable+"=")
 		out, err := c.Output()
 		for values := json.NewDecoder(bytes.NewReader(out)); err == nil; {
 			err = values.Decode(new(any))

@@ -1,7 +1,8 @@
 // Command cluster runs, drives and inspects clusters of replicated WebAssembly canisters.
 //
-// Each command is one file: a constructor newXCommand in the list of root.go, its flags, and what it prints. The work is
-// done by the packages beneath.
+// root.go lists the commands. They are implemented below internal, one package per group: serve (node, up, init), ctl
+// (clients of a running cluster), offline (stored data), certs, chaoscmd (run, chaos, drill) and benchcmd. Package cli
+// holds the code that they share. The tests in this directory run the whole program.
 package main
 
 import (
@@ -10,11 +11,12 @@ import (
 
 	"github.com/lockstep-raft/lockstep/chaos/sim"
 	"github.com/lockstep-raft/lockstep/chaos/sim/plant"
+	"github.com/lockstep-raft/lockstep/cmd/cluster/internal/cli"
 )
 
 func main() {
 	if sim.IsChild() { // one simulation of cluster chaos --sim
 		sim.Serve(plant.Find)
 	}
-	os.Exit(execute(context.Background(), streams{in: os.Stdin, out: os.Stdout, err: os.Stderr}, os.Args[1:]))
+	os.Exit(cli.Execute(context.Background(), newRootCommand(), cli.Streams{In: os.Stdin, Out: os.Stdout, Err: os.Stderr}, os.Args[1:]))
 }

@@ -6,6 +6,8 @@ import (
 
 	"github.com/spf13/cobra"
 	"github.com/spf13/cobra/doc"
+
+	"github.com/lockstep-raft/lockstep/cmd/cluster/internal/cli"
 )
 
 // newManualCommand writes a manual page for each command: packages have them.
@@ -14,7 +16,7 @@ func newManualCommand() *cobra.Command {
 		Use:    "manual DIR",
 		Short:  "Write manual pages",
 		Hidden: true,
-		Args:   arguments(1, 1),
+		Args:   cli.Arguments(1, 1),
 		RunE: func(c *cobra.Command, args []string) error {
 			if err := os.MkdirAll(args[0], 0o755); err != nil {
 				return err

@@ -19,6 +19,8 @@ import (
 	"github.com/rogpeppe/go-internal/testscript"
 
 	"github.com/lockstep-raft/lockstep/chaos/sim"
+	"github.com/lockstep-raft/lockstep/cmd/cluster/internal/ctl"
+	"github.com/lockstep-raft/lockstep/node"
 )
 
 func TestMain(m *testing.M) {
@@ -40,7 +42,7 @@ func scriptParams(t *testing.T, folder string) testscript.Params {
 	return testscript.Params{
 		Setup: func(env *testscript.Env) error {
 			env.Setenv("KV", kv)
-			env.Defer(func() { endLeftOver(filepath.Join(env.WorkDir, "run", "lockstep", localName)) })
+			env.Defer(func() { endLeftOver(filepath.Join(env.WorkDir, "run", "lockstep", ctl.LocalName)) })
 			return nil
 		},
 		Dir: filepath.Join("testdata", folder),
@@ -55,7 +57,7 @@ func scriptParams(t *testing.T, folder string) testscript.Params {
 
 // endLeftOver ends the cluster that a script has started with --detach and not ended, since it failed.
 func endLeftOver(file string) {
-	var known localCluster
+	var known ctl.LocalCluster
 	if text, err := os.ReadFile(file); err == nil && json.Unmarshal(text, &known) == nil && known.PID > 0 {
 		_ = syscall.Kill(known.PID, syscall.SIGTERM) // it may have ended meanwhile
 	}
@@ -176,13 +178,14 @@ func processesWith(text string) []string {
 	return found
 }
 
-// scriptFreePorts is "freeports NAME…": sets each variable to a loopback address on which nobody listens.
+// scriptFreePorts is "freeports NAME…": it sets each variable to a loopback address without a listener. The ports stay
+// reserved until the script ends, so that parallel scripts and outgoing connections cannot take them.
 func scriptFreePorts(ts *testscript.TestScript, neg bool, args []string) {
 	for _, name := range args {
-		l, err := net.Listen("tcp", "127.0.0.1:0")
+		r, err := node.Reserve()
 		ts.Check(err)
-		defer l.Close()
-		ts.Setenv(name, l.Addr().String())
+		ts.Defer(func() { r.Close() })
+		ts.Setenv(name, r.Addr)
 	}
 }
 

@@ -16,6 +16,7 @@ import (
 
 	"github.com/rogpeppe/go-internal/testscript"
 
+	"github.com/lockstep-raft/lockstep/cmd/cluster/internal/ctl"
 	"github.com/lockstep-raft/lockstep/fsm"
 	"github.com/lockstep-raft/lockstep/node"
 )
@@ -52,7 +53,7 @@ func storedCommands() map[string]func(*testscript.TestScript, bool, []string) {
 
 // unpackStored puts the files of an archive into the script's folder, and what is expected of them into its variables.
 func unpackStored(env *testscript.Env, archive string) error {
-	env.Defer(func() { endLeftOver(filepath.Join(env.WorkDir, "lockstep", localName)) })
+	env.Defer(func() { endLeftOver(filepath.Join(env.WorkDir, "lockstep", ctl.LocalName)) })
 	expected, err := os.ReadFile(filepath.Join(filepath.Dir(archive), "expect"))
 	if err != nil {
 		return err
@@ -126,7 +127,7 @@ func scriptOneRoot(ts *testscript.TestScript, neg bool, args []string) {
 	}
 	until(ts, args[0]+" replicas run and have one root", func() bool {
 		running, roots := 0, map[string]bool{}
-		for address := range strings.SplitSeq(ts.Getenv(nodesVariable), ",") {
+		for address := range strings.SplitSeq(ts.Getenv(ctl.NodesVariable), ",") {
 			response, err := http.Get("http://" + address + "/v1/status")
 			if err != nil {
 				return false

@@ -5,11 +5,15 @@ import (
 	"testing"
 
 	"github.com/spf13/cobra"
+
+	"github.com/lockstep-raft/lockstep/cmd/cluster/internal/chaoscmd"
+	"github.com/lockstep-raft/lockstep/cmd/cluster/internal/offline"
+	"github.com/lockstep-raft/lockstep/cmd/cluster/internal/serve"
 )
 
 // Every command that runs canisters says in its help that it takes the tracker auto.
 func TestTrackerIsAuto(t *testing.T) {
-	for _, c := range []*cobra.Command{newNodeCommand(), newRunCommand(), newReplayCommand()} {
+	for _, c := range []*cobra.Command{serve.NewNodeCommand(), chaoscmd.NewRunCommand(), offline.NewReplayCommand()} {
 		for line := range strings.Lines(c.UsageString()) {
 			if strings.HasPrefix(strings.TrimSpace(line), "--tracker ") && !strings.Contains(line, `(default "auto")`) {
 				t.Errorf("%s: %s", c.Name(), line)

@@ -1,0 +1,100 @@
+package benchcmd
+
+import (
+	"cmp"
+	"context"
+	"encoding/json"
+	"fmt"
+	"os"
+	"os/exec"
+	"os/signal"
+	"syscall"
+	"time"
+
+	"github.com/spf13/cobra"
+
+	"github.com/lockstep-raft/lockstep/chaos/bench/rounds"
+	"github.com/lockstep-raft/lockstep/cmd/cluster/internal/cli"
+	"github.com/lockstep-raft/lockstep/cmd/cluster/internal/serve"
+)
+
+// bareCommand is what `cluster bench rounds` starts beside `cluster node`: a replica of bare hashicorp/raft.
+const bareCommand = "bare-replica"
+
+func newBareReplicaCommand() *cobra.Command {
+	var o serve.NodeOptions
+	c := &cobra.Command{
+		Use:    bareCommand,
+		Hidden: true,
+		Args:   cli.Arguments(0, 0),
+		RunE: func(c *cobra.Command, _ []string) error {
+			config, err := o.Config(c.ErrOrStderr())
+			if err != nil {
+				return err
+			}
+			return rounds.ServeBare(config)
+		},
+	}
+	o.Register(c)
+	return c
+}
+
+// benchRounds is what `cluster bench rounds` was told.
+type benchRounds struct {
+	json   bool
+	config rounds.Config
+}
+
+func newBenchRoundsCommand() *cobra.Command {
+	var b benchRounds
+	c := &cobra.Command{
+		Use:   "rounds",
+		Short: "Measure writes and reads of three replicas, beside bare hashicorp/raft and etcd",
+		Long: `Starts three replicas of Lockstep, three of bare hashicorp/raft, and three of etcd if it is installed. Clients write and read
+values of 256 bytes, and each waits for its answer. The systems take turns, and each figure is the median of its slices.
+It takes about three minutes and 3 GiB of disk.
+
+Exit code 0 when it could measure, whatever it measured; 3 when it could not.`,
+		Example: "  cluster bench rounds\n  cluster bench rounds --clients 16 --slices 3 --log-store wal --json",
+		Args:    cli.Arguments(0, 0),
+		RunE:    func(c *cobra.Command, _ []string) error { return b.run(c) },
+	}
+	f := c.Flags()
+	f.BoolVar(&b.json, "json", false, "print JSON")
+	f.IntSliceVar(&b.config.Clients, "clients", []int{1, 16, 256}, "`numbers` of clients, each at most 1024")
+	f.IntVar(&b.config.Keys, "keys", 10_240, "number of keys")
+	f.IntVar(&b.config.Slices, "slices", 5, "how often each row is measured")
+	f.DurationVar(&b.config.Slice, "slice", time.Second, "length of one measurement")
+	f.StringVar(&b.config.LogStore, "log-store", "bolt", "log store of Lockstep and of bare raft: wal or bolt")
+	f.StringVar(&b.config.Etcd, "etcd", "etcd", "`program` of etcd; empty leaves it out")
+	f.StringVar(&b.config.Dir, "dir", "", "`folder` to make files in; the disk under it is what is measured (default the system's for temporary files)")
+	return c
+}
+
+func (b *benchRounds) run(c *cobra.Command) error {
+	if err := b.config.Validate(); err != nil {
+		return cli.UsageError(c, err)
+	}
+	if _, err := exec.LookPath(b.config.Etcd); err != nil && b.config.Etcd != "" {
+		if c.Flags().Changed("etcd") {
+			return cli.UsageError(c, fmt.Errorf("--etcd: %w", err))
+		}
+		b.config.Etcd = ""
+	}
+	self, err := os.Executable()
+	if err != nil {
+		return fmt.Errorf("measure rounds: %w", err)
+	}
+	b.config.Node, b.config.Bare = []string{self, "node"}, []string{self, "bench", bareCommand}
+	b.config.Progress = func(what string) { fmt.Fprintln(c.ErrOrStderr(), what) }
+	ctx, forget := signal.NotifyContext(c.Context(), syscall.SIGINT, syscall.SIGTERM)
+	defer forget()
+	result, err := rounds.Run(ctx, b.config)
+	if err != nil {
+		return fmt.Errorf("measure rounds: %w", cmp.Or(context.Cause(ctx), err))
+	}
+	if b.json {
+		return json.NewEncoder(c.OutOrStdout()).Encode(result)
+	}
+	return result.WriteText(c.OutOrStdout())
+}

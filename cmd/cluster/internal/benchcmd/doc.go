@@ -1,0 +1,2 @@
+// Package benchcmd implements "cluster bench". Its chaos subcommand is in package chaoscmd.
+package benchcmd

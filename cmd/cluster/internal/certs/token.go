@@ -1,0 +1,70 @@
+package certs
+
+import (
+	"fmt"
+	"path/filepath"
+
+	"github.com/spf13/cobra"
+
+	"github.com/lockstep-raft/lockstep/cmd/cluster/internal/cli"
+	"github.com/lockstep-raft/lockstep/internal/access"
+)
+
+func NewTokenCommand() *cobra.Command {
+	c := &cobra.Command{
+		Use:     "token",
+		Short:   "Make and revoke the tokens of clients",
+		GroupID: cli.GroupRun,
+		Long: `Changes the list of tokens in DIR, the folder of cluster certs. cluster certs list shows it.
+
+The role read allows queries, status, logs, metrics and backups. The role write allows everything.
+A change counts on a replica within two seconds after the list is copied there.`,
+		Example: `  cluster token add certs prometheus --role read
+  cluster token revoke certs prometheus`,
+		Args: cli.Arguments(0, 0),
+		RunE: func(c *cobra.Command, _ []string) error { return c.Help() },
+	}
+	c.AddCommand(newTokenAddCommand(), newTokenRevokeCommand())
+	return c
+}
+
+func newTokenAddCommand() *cobra.Command {
+	c := &cobra.Command{Use: "add DIR NAME --role read|write", Short: "Make a token, in the file DIR/NAME.token", Args: cli.Arguments(2, 2)}
+	role := c.Flags().String("role", "", "read or write")
+	asJSON := c.Flags().Bool("json", false, "print JSON")
+	c.RunE = func(c *cobra.Command, args []string) error {
+		if err := cli.MissingFlags(c, "role"); err != nil {
+			return err
+		}
+		return withAuthority(args[0], func(a *access.Authority) error {
+			path, err := a.AddToken(args[1], access.Role(*role))
+			if err != nil {
+				return err
+			}
+			list := filepath.Join(args[0], access.TokensFile)
+			if *asJSON {
+				return cli.PrintJSON(c, map[string]string{"name": args[1], "role": *role, "file": path, "list": list})
+			}
+			_, err = fmt.Fprintf(c.OutOrStdout(), "The token is in %s. Copy %s to every replica's machine.\n", path, list)
+			return err
+		})
+	}
+	return c
+}
+
+func newTokenRevokeCommand() *cobra.Command {
+	c := &cobra.Command{Use: "revoke DIR NAME", Short: "Take a token off the list", Args: cli.Arguments(2, 2)}
+	asJSON := c.Flags().Bool("json", false, "print JSON")
+	c.RunE = func(c *cobra.Command, args []string) error {
+		if err := withAuthority(args[0], func(a *access.Authority) error { return a.RevokeToken(args[1]) }); err != nil {
+			return err
+		}
+		list := filepath.Join(args[0], access.TokensFile)
+		if *asJSON {
+			return cli.PrintJSON(c, map[string]string{"name": args[1], "list": list})
+		}
+		_, err := fmt.Fprintf(c.OutOrStdout(), "Copy %s to every replica's machine. A replica accepts the token until it has that file.\n", list)
+		return err
+	}
+	return c
+}

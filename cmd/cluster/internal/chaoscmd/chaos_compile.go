@@ -1,0 +1,45 @@
+package chaoscmd
+
+import (
+	"context"
+	"fmt"
+	"os"
+	"path/filepath"
+
+	"github.com/lockstep-raft/lockstep/chaos/plan"
+	"github.com/lockstep-raft/lockstep/chaos/tempdir"
+)
+
+// shareCompiled gives all runs of the command one cache for the user's modules. The caller must call done.
+func (o *ownOptions) shareCompiled(say func(string), stop <-chan struct{}) (done func(), err error) {
+	done = func() {}
+	switch {
+	case o.cache != "":
+		if o.cache, err = filepath.Abs(o.cache); err == nil {
+			err = os.MkdirAll(o.cache, 0o700)
+		}
+		if err != nil {
+			return nil, fmt.Errorf("--module-cache: %w", err)
+		}
+	case len(o.read) > 0:
+		dir, err := tempdir.Make("", "lockstep-modules-")
+		if err != nil {
+			return nil, fmt.Errorf("make a folder for compiled modules: %w", err)
+		}
+		o.cache, done = dir.Path, func() { _ = dir.Remove() } // the next command removes what stays
+	}
+	o.compiler = &compiler{cache: o.cache, modules: o.read, say: say, stop: stop}
+	return done, nil
+}
+
+// compileFor compiles the user's modules at each level of optimisation that a plan has. Replicas differ in it on purpose: that finds
+// faults of the compiler.
+func (o *ownOptions) compileFor(ctx context.Context, p *plan.Plan) {
+	if o.compiler == nil {
+		return
+	}
+	o.compiler.compile(ctx, "") // for the machines that repeat the log
+	for _, r := range p.Replicas {
+		o.compiler.compile(ctx, r.Opt)
+	}
+}

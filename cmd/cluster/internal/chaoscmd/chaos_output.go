@@ -1,0 +1,241 @@
+package chaoscmd
+
+import (
+	"encoding/json"
+	"fmt"
+	"io"
+	"strings"
+	"sync"
+	"time"
+
+	"github.com/lockstep-raft/lockstep/chaos"
+	"github.com/lockstep-raft/lockstep/chaos/check"
+	"github.com/lockstep-raft/lockstep/chaos/history"
+	"github.com/lockstep-raft/lockstep/chaos/plan"
+	"github.com/lockstep-raft/lockstep/chaos/real"
+	"github.com/lockstep-raft/lockstep/cmd/cluster/internal/cli"
+)
+
+// chaosOutput is what `cluster chaos` prints, for people or as JSON Lines. Any goroutine may use it.
+type chaosOutput struct {
+	json   bool
+	mu     sync.Mutex // guards what is printed
+	w      io.Writer
+	screen *cli.Screen
+}
+
+func newChaosOutput(w io.Writer, asJSON bool) *chaosOutput {
+	return &chaosOutput{json: asJSON, w: w, screen: cli.NewScreen(w)}
+}
+
+// object prints a line of JSON.
+func (t *chaosOutput) object(event string, fields map[string]any) {
+	fields["event"] = event
+	t.mu.Lock()
+	defer t.mu.Unlock()
+	_ = json.NewEncoder(t.w).Encode(fields) // output that is gone sends SIGPIPE
+}
+
+func (t *chaosOutput) say(text string) {
+	if t.json {
+		t.object("note", map[string]any{"text": text})
+		return
+	}
+	t.mu.Lock()
+	defer t.mu.Unlock()
+	t.screen.Settle()
+	fmt.Fprintln(t.w, text)
+}
+
+// plan prints all that a run is made of.
+func (t *chaosOutput) plan(p *plan.Plan, layer string) {
+	if t.json {
+		t.object("plan", map[string]any{"layer": strings.TrimPrefix(layer, "--"), "seed": p.Seed, "plan": p.String()})
+		return
+	}
+	t.mu.Lock()
+	defer t.mu.Unlock()
+	fmt.Fprintf(t.w, "%s\n", p)
+	if b := p.Budget(); b.MayLose || b.MayStall {
+		for _, reason := range b.Reasons {
+			fmt.Fprintf(t.w, "# beyond what the cluster must survive: %s\n", reason)
+		}
+		fmt.Fprintln(t.w)
+	}
+}
+
+// progress prints how a real run is.
+func (t *chaosOutput) progress(p real.Progress) {
+	if t.json {
+		t.object("progress", map[string]any{"elapsed_ns": p.Elapsed, "phase": p.Phase, "round": p.Round, "leader": p.Leader, "up": p.Up,
+			"faults": p.Begun, "verified": p.Verified})
+		return
+	}
+	t.mu.Lock()
+	defer t.mu.Unlock()
+	leader := "none"
+	if p.Leader != 0 {
+		leader = fmt.Sprintf("n%d", p.Leader)
+	}
+	t.screen.Show([]string{fmt.Sprintf("%7s  %-6s  round %-6d  %d up, leader %-4s  %d faults, %d verified",
+		p.Elapsed.Round(100*time.Millisecond), p.Phase, p.Round, p.Up, leader, p.Begun, p.Verified)})
+}
+
+// verdict prints what a run has come to.
+func (t *chaosOutput) verdict(r chaosRun) {
+	if t.json {
+		t.object("verdict", r.fields())
+		return
+	}
+	t.mu.Lock()
+	defer t.mu.Unlock()
+	t.screen.Settle()
+	_ = cli.Paint(t.w, "\n"+r.verdict.Sentence+"\n")
+	if r.figures != "" {
+		fmt.Fprintf(t.w, "%s\n", r.figures)
+	}
+	if r.verdict.Judgement == check.Violated {
+		t.explain(&r)
+	} else {
+		fmt.Fprint(t.w, chaos.MethodTable(r.verdict.Calls))
+	}
+	for _, d := range r.causes {
+		fmt.Fprintf(t.w, "\nbecause  of %s\n", d.Words())
+	}
+	if r.verdict.Certain != nil {
+		fmt.Fprintf(t.w, "\ncertain  %s\n", r.verdict.Certain)
+	}
+	if page := r.page(); page != "" {
+		fmt.Fprintf(t.w, "\nreport   %s\n", page)
+	}
+	for i := range r.states {
+		fmt.Fprintf(t.w, "state    %s\n", stateWords(&r.states[i]))
+	}
+	for _, path := range r.shown {
+		fmt.Fprintf(t.w, "shown    %s\n", path)
+	}
+	if r.inexact != "" {
+		fmt.Fprintf(t.w, "(another run may end in another way, and --runs 20 runs it until it fails: %s)\n", r.inexact)
+	}
+	if r.rerun != "" {
+		if shrink := shrinkCommand(r.rerun); shrink != "" && r.verdict.Judgement == check.Violated {
+			fmt.Fprintf(t.w, "shrink   %s\n", shrink)
+		}
+		fmt.Fprintf(t.w, "again    %s\n", r.rerun)
+	}
+}
+
+// explain prints what is known about a violation: the evidence, what was found in the logs, and the faults before it.
+func (t *chaosOutput) explain(r *chaosRun) {
+	for _, f := range r.verdict.Findings {
+		v := f.Violation
+		if v == nil || f.State != check.Broken {
+			continue
+		}
+		fmt.Fprintf(t.w, "\n%s\n", v)
+		for _, root := range v.Roots {
+			fmt.Fprintf(t.w, "  root of %-22s %s\n", root.Who, root.Text)
+		}
+		if len(v.Where) > 0 {
+			fmt.Fprintf(t.w, "  where it differs, found in %.2f s\n", v.Searched.Seconds())
+			for _, line := range v.Where {
+				fmt.Fprintf(t.w, "    %s\n", line)
+			}
+		}
+		t.events("evidence", v.Evidence)
+		t.events("before it", v.Before)
+	}
+}
+
+func (t *chaosOutput) events(title string, events []history.Event) {
+	if len(events) == 0 {
+		return
+	}
+	fmt.Fprintf(t.w, "  %s\n", title)
+	for i := range events {
+		fmt.Fprintf(t.w, "    %s  %s\n", history.Clock(events[i].At), events[i].Words())
+	}
+}
+
+func (r *chaosRun) fields() map[string]any {
+	m := map[string]any{"judgement": r.verdict.Judgement, "sentence": r.verdict.Sentence, "verdict": r.verdict, "took_ns": r.took,
+		"figures": r.figures, "struck": r.struck, "verified": r.verified}
+	if page := r.page(); page != "" {
+		m["report"] = page
+	}
+	if len(r.states) > 0 {
+		m["states"] = r.states
+	}
+	if len(r.shown) > 0 {
+		m["shown"] = r.shown
+	}
+	if len(r.causes) > 0 {
+		m["causes"] = r.causes
+	}
+	if r.inexact != "" {
+		m["inexact"] = r.inexact
+	}
+	if r.differs != "" {
+		m["differs"] = r.differs
+	}
+	if r.rerun != "" {
+		m["rerun"] = r.rerun
+	}
+	if shrink := shrinkCommand(r.rerun); r.rerun != "" && shrink != "" && r.verdict.Judgement == check.Violated {
+		m["shrink"] = shrink
+	}
+	return m
+}
+
+// line prints one run of a batch.
+func (t *chaosOutput) line(seed uint64, r chaosRun) {
+	if t.json {
+		m := r.fields()
+		delete(m, "verdict")
+		m["seed"], m["marks"] = seed, r.verdict.Marks
+		t.object("run", m)
+		return
+	}
+	t.mu.Lock()
+	defer t.mu.Unlock()
+	fmt.Fprintf(t.w, "seed %-8d %-13s %6d rounds  %3d of %-3d faults struck  %6s\n", seed, r.verdict.Judgement, r.verdict.Totals.Rounds,
+		r.struck, len(r.verdict.Faults), r.took.Round(10*time.Millisecond))
+	if r.differs != "" {
+		fmt.Fprintf(t.w, "    two runs of it differ: %s\n", r.differs)
+	}
+	if r.verdict.Judgement == check.Agreed {
+		if warnings := r.verdict.WarningText(); warnings != "" {
+			fmt.Fprintf(t.w, "   %s\n", warnings)
+		}
+		return
+	}
+	for _, d := range r.causes {
+		fmt.Fprintf(t.w, "    because of %s\n", d.Words())
+	}
+	fmt.Fprintf(t.w, "    %s\n", r.verdict.Sentence)
+	if page := r.page(); page != "" {
+		fmt.Fprintf(t.w, "    report   %s\n", page)
+	}
+	if shrink := shrinkCommand(r.rerun); shrink != "" && r.verdict.Judgement == check.Violated {
+		fmt.Fprintf(t.w, "    shrink   %s\n", shrink)
+	}
+	fmt.Fprintf(t.w, "    again    %s\n", r.rerun)
+}
+
+// summary prints what a batch has come to. interruption says how far it was when it was ended, "" if it was over.
+func (t *chaosOutput) summary(b *check.Batch, wanted []history.MarkName, found *chaosFound, figures, interruption string) {
+	if t.json {
+		t.object("summary", map[string]any{"sentence": b.Sentence(wanted), "runs": b.Runs, "marks": b.Marks, "missing": b.Missing(wanted),
+			"idle": b.Idle(), "rounds": b.Rounds, "calls": b.Calls, "figures": figures, "interruption": interruption,
+			"checks": found.checks, "causes": found.causes, "twice": found.twice, "differ": found.differ})
+		return
+	}
+	t.mu.Lock()
+	defer t.mu.Unlock()
+	fmt.Fprintln(t.w)
+	if interruption != "" {
+		fmt.Fprintf(t.w, "%s. ", strings.ToUpper(interruption[:1])+interruption[1:])
+	}
+	_ = cli.Paint(t.w, b.Sentence(wanted)+"\n"+figures+"\n")
+	found.print(t.w)
+}

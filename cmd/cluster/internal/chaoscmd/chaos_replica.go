@@ -1,0 +1,28 @@
+package chaoscmd
+
+import (
+	"os"
+
+	"github.com/spf13/cobra"
+
+	"github.com/lockstep-raft/lockstep/chaos/real"
+	"github.com/lockstep-raft/lockstep/cmd/cluster/internal/cli"
+)
+
+// replicaCommand is what `cluster chaos --real` starts: one replica that tells what it does on descriptor 3.
+const replicaCommand = "chaos-replica"
+
+func NewChaosReplicaCommand() *cobra.Command {
+	return &cobra.Command{
+		Use:    replicaCommand + " CONFIGURATION",
+		Hidden: true,
+		Args:   cli.Arguments(1, 1),
+		RunE: func(c *cobra.Command, args []string) error {
+			events := os.NewFile(3, "events")
+			if code := real.Serve(args[0], c.InOrStdin(), events, c.ErrOrStderr()); code != 0 {
+				return &cli.ExitError{Code: code}
+			}
+			return nil
+		},
+	}
+}

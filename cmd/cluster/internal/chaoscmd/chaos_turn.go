@@ -1,0 +1,83 @@
+package chaoscmd
+
+import (
+	"errors"
+	"fmt"
+	"time"
+
+	"github.com/spf13/cobra"
+
+	"github.com/lockstep-raft/lockstep/chaos/plan"
+	"github.com/lockstep-raft/lockstep/chaos/sim"
+)
+
+// turnOptions say where a simulated run ends, or from where it goes on another way.
+type turnOptions struct {
+	until time.Duration
+	seed  uint64
+	calm  bool
+}
+
+// statesFolder is the folder of what the replicas had, in that of a report.
+const statesFolder = "states"
+
+func (t *turnOptions) register(c *cobra.Command) {
+	f := c.Flags()
+	f.DurationVar(&t.until, "until", 0, "end one simulated run at this moment of virtual time, and keep a checkpoint of each replica: for cluster inspect and cluster diff")
+	f.Uint64Var(&t.seed, "then-seed", 0, "go on after --until, but with other delays, random numbers and order: each number is another run")
+	f.BoolVar(&t.calm, "then-calm", false, "go on after --until without any further fault, and with no message but what shows that the cluster works")
+}
+
+// check refuses what has no effect or no meaning. alone says whether one simulated plan is run.
+func (t *turnOptions) check(alone bool) error {
+	switch {
+	case t.until == 0 && t.seed == 0 && !t.calm:
+		return nil
+	case t.until == 0:
+		return errors.New("--then-seed and --then-calm go on from a moment: name it with --until")
+	case t.until < 0 || t.until > plan.MaxTime:
+		return fmt.Errorf("--until %v: use a moment after the start, up to %v", t.until, plan.MaxTime)
+	case !alone:
+		return errors.New("--until is for one simulated plan: --seed or --plan")
+	}
+	return nil
+}
+
+// turn is that of a run. One that goes on calmly and has no seed of its own goes on with the first.
+func (t *turnOptions) turn() sim.Turn {
+	turn := sim.Turn{At: t.until, Seed: t.seed, Calm: t.calm}
+	if t.calm && t.seed == 0 {
+		turn.Seed = 1
+	}
+	return turn
+}
+
+// flags are those that repeat it.
+func (t *turnOptions) flags() string {
+	return turnFlags(sim.Turn{At: t.until, Seed: t.seed, Calm: t.calm})
+}
+
+func turnFlags(t sim.Turn) string {
+	text := ""
+	if t.At != 0 {
+		text += fmt.Sprintf(" --until %v", t.At)
+	}
+	if t.Seed != 0 {
+		text += fmt.Sprintf(" --then-seed %d", t.Seed)
+	}
+	if t.Calm {
+		text += " --then-calm"
+	}
+	return text
+}
+
+// stateWords tell what was kept of a replica.
+func stateWords(s *sim.State) string {
+	switch {
+	case s.Path == "":
+		return fmt.Sprintf("n%d is down, and has no checkpoint", s.Node)
+	case s.Down:
+		return fmt.Sprintf("%s  n%d is down: the newest checkpoint on its disk, of log entry %d", s.Path, s.Node, s.Index)
+	}
+	return fmt.Sprintf("%s  round %d", s.Path, s.Round)
+}

@@ -1,0 +1,81 @@
+package chaoscmd
+
+import (
+	"cmp"
+	"context"
+	"fmt"
+	"sync"
+	"time"
+
+	"github.com/lockstep-raft/lockstep/canister"
+	"github.com/lockstep-raft/lockstep/chaos/workload"
+	"github.com/lockstep-raft/lockstep/fsm"
+)
+
+// largeModule is the size from which people notice the wait for the compiler.
+const largeModule = 256 << 10
+
+// compiler compiles large modules into the cache that the replicas of a command share, and says what the user waits for. No time-out of
+// a replica or a simulation runs meanwhile. A failure ends nothing: the installation meets the same one.
+type compiler struct {
+	cache   string
+	modules []workload.Module
+	say     func(string)
+	stop    <-chan struct{} // ends the waiting; nil never does
+
+	levels sync.Map // a *sync.Once for each canister.OptLevel
+}
+
+// compile returns when the modules are compiled at a level of optimisation; "" is the default level.
+func (c *compiler) compile(ctx context.Context, opt string) {
+	level := cmp.Or(canister.OptLevel(opt), canister.OptSpeed)
+	once, _ := c.levels.LoadOrStore(level, new(sync.Once))
+	once.(*sync.Once).Do(func() {
+		for _, m := range c.modules {
+			if len(m.Wasm) >= largeModule && !c.stopped(ctx) {
+				c.await(ctx, m, level)
+			}
+		}
+	})
+}
+
+func (c *compiler) await(ctx context.Context, m workload.Module, level canister.OptLevel) {
+	c.say(fmt.Sprintf("compiling %s (%.1f MB) at opt-level %s, once for all replicas", m.Name, float64(len(m.Wasm))/1e6, level))
+	ended := make(chan string, 1)
+	go func() { ended <- c.compileOne(m.Wasm, level) }() // the engine can't be interrupted: it ends with the process then
+	select {
+	case how := <-ended:
+		c.say(m.Name + " " + how)
+	case <-c.stop:
+	case <-ctx.Done():
+	}
+}
+
+func (c *compiler) stopped(ctx context.Context) bool {
+	select {
+	case <-c.stop:
+		return true
+	default:
+		return ctx.Err() != nil
+	}
+}
+
+// compileOne compiles a module as a new cluster would, and says how that ended.
+func (c *compiler) compileOne(wasm []byte, level canister.OptLevel) string {
+	began := time.Now()
+	engine, err := canister.NewEngine(canister.EngineConfig{CacheDir: c.cache, OptLevel: level})
+	if err == nil {
+		defer engine.Close()
+		var p *canister.Program
+		if p, err = (canister.Config{Limits: fsm.NewestLimits().Canister, Rules: fsm.NewestRules}).Prepare(wasm); err == nil {
+			_, err = engine.Compile(p)
+		}
+	}
+	switch {
+	case err != nil:
+		return "is not compiled: " + err.Error()
+	case engine.Compiled() == 0:
+		return "was compiled before"
+	}
+	return fmt.Sprintf("is compiled after %v", time.Since(began).Round(100*time.Millisecond))
+}

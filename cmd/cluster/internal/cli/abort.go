@@ -1,0 +1,109 @@
+package cli
+
+import (
+	"context"
+	"fmt"
+	"os"
+	"os/signal"
+	"slices"
+	"sync"
+	"syscall"
+	"time"
+
+	"github.com/spf13/cobra"
+)
+
+// aborts holds what must happen before a signal ends the process. Its lock is never released once a signal has come.
+var aborts struct {
+	sync.Mutex
+	undo    []*func()
+	signals chan os.Signal
+}
+
+// OnAbort is for work that cannot be cancelled. Until done is called, a signal runs undo beside that work, and then ends the process as it
+// would have without. Calls may nest; the newest undo runs first.
+func OnAbort(c *cobra.Command, undo func()) (done func()) {
+	aborts.Lock()
+	defer aborts.Unlock()
+	if len(aborts.undo) == 0 {
+		aborts.signals = make(chan os.Signal, 1)
+		for _, s := range []os.Signal{syscall.SIGINT, syscall.SIGTERM, syscall.SIGHUP} {
+			if !signal.Ignored(s) { // by nohup, for instance
+				signal.Notify(aborts.signals, s)
+			}
+		}
+		go abort(c, aborts.signals)
+	}
+	aborts.undo = append(aborts.undo, &undo)
+	return func() {
+		aborts.Lock()
+		defer aborts.Unlock()
+		if aborts.undo = slices.DeleteFunc(aborts.undo, func(f *func()) bool { return f == &undo }); len(aborts.undo) == 0 {
+			signal.Stop(aborts.signals)
+			close(aborts.signals)
+		}
+	}
+}
+
+func abort(c *cobra.Command, signals <-chan os.Signal) {
+	s, came := <-signals
+	if !came {
+		return
+	}
+	aborts.Lock()
+	said := make(chan struct{})
+	go func() {
+		defer close(said)
+		SetStep(c, "")
+		fmt.Fprintln(c.ErrOrStderr(), "interrupted")
+	}()
+	select {
+	case <-said:
+	case <-time.After(together): // output waits for a reader, such as a pager
+	}
+	for _, undo := range slices.Backward(aborts.undo) {
+		(*undo)()
+	}
+	signal.Reset(s)
+	_ = syscall.Kill(os.Getpid(), s.(syscall.Signal)) // a process may always signal itself
+	time.Sleep(time.Second)
+	os.Exit(ExitUndecided) // the signal was ignored when the process began
+}
+
+// RemoveBusy removes a file or folder that another goroutine still writes to.
+func RemoveBusy(path string) {
+	const tries = 10
+	for try := 0; try < tries && os.RemoveAll(path) != nil; try++ {
+	}
+}
+
+// WithScratch gives do a new temporary folder. The folder is gone afterwards, also after Ctrl-C.
+func WithScratch(c *cobra.Command, do func(dir string) error) error {
+	dir, err := os.MkdirTemp("", "lockstep-"+c.Name()+"-")
+	if err != nil {
+		return err
+	}
+	defer OnAbort(c, func() { RemoveBusy(dir) })()
+	if err := do(dir); err != nil {
+		RemoveBusy(dir)
+		return err
+	}
+	return os.RemoveAll(dir)
+}
+
+// CancelledBySignal is for work that takes a while to cancel. The first signal is answered at once and ends the context. The second ends the process.
+func CancelledBySignal(c *cobra.Command, answer string) (_ context.Context, forget func()) {
+	stop, twice, forgetSignals := Interrupts(c.Context(), func() { fmt.Fprintf(c.ErrOrStderr(), "interrupted: %s; again to end at once\n", answer) })
+	ctx, cancel := context.WithCancel(twice)
+	go func() {
+		select {
+		case <-stop:
+			cancel()
+		case <-twice.Done():
+		}
+		if <-twice.Done(); context.Cause(twice) == ErrInterruptedTwice {
+			os.Exit(ExitUndecided)
+		}
+	}()
+	return ctx, func() { cancel(); forgetSignals() }
+}

@@ -1,0 +1,47 @@
+package cli
+
+import (
+	"fmt"
+	"strings"
+
+	"github.com/spf13/cobra"
+	"github.com/spf13/pflag"
+
+	"github.com/lockstep-raft/lockstep/canister"
+	"github.com/lockstep-raft/lockstep/memstore"
+	"github.com/lockstep-raft/lockstep/node"
+)
+
+// Alias lets a command take another name for a flag.
+func Alias(c *cobra.Command, other, flag string) {
+	c.Flags().SetNormalizeFunc(func(_ *pflag.FlagSet, name string) pflag.NormalizedName {
+		if name == other {
+			name = flag
+		}
+		return pflag.NormalizedName(name)
+	})
+}
+
+// Trackers lists the names of the trackers; auto takes the fastest that the machine allows.
+func Trackers() string {
+	names := []string{string(memstore.TrackerAuto)}
+	for _, t := range memstore.Trackers() {
+		names = append(names, string(t))
+	}
+	return strings.Join(names, ", ")
+}
+
+// OptLevels lists the levels of optimisation.
+func OptLevels() string {
+	return fmt.Sprintf("%s, %s, %s", canister.OptNone, canister.OptSpeed, canister.OptSpeedAndSize)
+}
+
+// ParsePeer reads ID=RAFT,HTTP.
+func ParsePeer(text string) (node.Peer, error) {
+	id, addresses, ok := strings.Cut(text, "=")
+	raft, http, both := strings.Cut(addresses, ",")
+	if !ok || !both || id == "" {
+		return node.Peer{}, fmt.Errorf("--peer %q: it must be ID=RAFTHOST:PORT,HTTPHOST:PORT", text)
+	}
+	return node.Peer{ID: id, Raft: raft, HTTP: http}, nil
+}

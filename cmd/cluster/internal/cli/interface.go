@@ -1,0 +1,46 @@
+package cli
+
+import (
+	"errors"
+	"fmt"
+	"path/filepath"
+
+	"github.com/spf13/cobra"
+
+	"github.com/lockstep-raft/lockstep/canister/candid"
+	"github.com/lockstep-raft/lockstep/fsm"
+	"github.com/lockstep-raft/lockstep/internal/plaintext"
+)
+
+// ReadInterface reads the file of --did.
+func ReadInterface(c *cobra.Command, path string) (*candid.Description, error) {
+	file, err := ReadLimited(c, path, fsm.MaxModuleBytes)
+	if err != nil {
+		return nil, err
+	}
+	if file, err = plaintext.Decode(file); err != nil {
+		return nil, fmt.Errorf("--did %s: %w", path, err)
+	}
+	d, err := candid.ParseFile(string(file), beside(c, path))
+	switch {
+	case err != nil:
+		return nil, fmt.Errorf("--did %s: %w", path, err)
+	case !d.Service:
+		return nil, fmt.Errorf("--did %s: the file describes no service: it needs one, such as service : { get : () -> (nat) query }", path)
+	}
+	return d, nil
+}
+
+// beside reads files by their names in another one.
+func beside(c *cobra.Command, path string) func(string) ([]byte, error) {
+	return func(name string) ([]byte, error) {
+		if !filepath.IsLocal(name) {
+			return nil, errors.New("it must lie beside the file that imports it, or below")
+		}
+		file, err := ReadLimited(c, filepath.Join(filepath.Dir(path), name), fsm.MaxModuleBytes)
+		if err != nil {
+			return nil, err
+		}
+		return plaintext.Decode(file)
+	}
+}

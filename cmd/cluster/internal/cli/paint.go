@@ -1,0 +1,31 @@
+package cli
+
+import (
+	"io"
+	"os"
+	"regexp"
+)
+
+// Colours of the terminal.
+const (
+	green  = "\x1b[32m"
+	red    = "\x1b[31m"
+	yellow = "\x1b[33m"
+	plain  = "\x1b[0m"
+)
+
+// verdictColours are those of the word with which a line begins.
+var (
+	verdictWord    = regexp.MustCompile(`(?m)^(AGREED|DISAGREED|VIOLATION|UNDECIDED|error)\b`)
+	verdictColours = map[string]string{"AGREED": green, "DISAGREED": red, "VIOLATION": red, "UNDECIDED": yellow, "error": red}
+)
+
+// Paint writes text with its escape codes as text. On a terminal it colours verdicts and errors, unless NO_COLOR is set.
+func Paint(w io.Writer, text string) error {
+	text = Escape(text, "\n\t")
+	if os.Getenv("NO_COLOR") == "" && NewScreen(w).Terminal {
+		text = verdictWord.ReplaceAllStringFunc(text, func(word string) string { return verdictColours[word] + word + plain })
+	}
+	_, err := io.WriteString(Unescaped(w), text)
+	return err
+}

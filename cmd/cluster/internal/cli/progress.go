@@ -1,0 +1,159 @@
+package cli
+
+import (
+	"bytes"
+	"context"
+	"fmt"
+	"io"
+	"os"
+	"sync"
+	"time"
+
+	"github.com/spf13/cobra"
+	"golang.org/x/sys/unix"
+)
+
+// A command that has printed nothing for progressAfter gets a line that says what it does. The line is redrawn every progressEvery.
+const (
+	progressAfter = 800 * time.Millisecond
+	progressEvery = 200 * time.Millisecond
+)
+
+// progress is that line. It stands on standard error, only if that is a terminal, and is erased before any other output. Every command has it
+// without asking; doing gives it a better text than the command's name.
+type progress struct {
+	terminal io.Writer
+	began    time.Time
+
+	// mu guards the fields below, and all output.
+	mu      sync.Mutex
+	step    string    // "" shows no line
+	printed time.Time // the command's last output
+	midLine bool      // which did not end its line
+	reading bool      // somebody may be typing
+	drawn   bool
+}
+
+type progressKey struct{}
+
+// showProgress puts the line between a command and its streams, until end is called.
+func showProgress(ctx context.Context, s Streams) (_ context.Context, _ Streams, end func()) {
+	if !NewScreen(s.Err).Terminal {
+		return ctx, s, func() {}
+	}
+	p := &progress{terminal: s.Err, began: time.Now(), printed: time.Now()}
+	ended := make(chan struct{})
+	go func() {
+		for tick := time.Tick(progressEvery); ; {
+			select {
+			case now := <-tick:
+				if inForeground(s.Err.(*os.File)) {
+					p.draw(now)
+				}
+			case <-ended:
+				return
+			}
+		}
+	}()
+	around := Streams{&progressReader{s.In, p}, &progressWriter{s.Out, p}, &progressWriter{s.Err, p}}
+	return context.WithValue(ctx, progressKey{}, p), around, func() { close(ended); p.set("") }
+}
+
+// inForeground is false for a shell's background job, whose line would overwrite the prompt.
+func inForeground(terminal *os.File) bool {
+	group, err := unix.IoctlGetInt(int(terminal.Fd()), unix.TIOCGPGRP)
+	return err != nil || group == unix.Getpgrp()
+}
+
+// SetStep says what a command does from now on. A command that shows its own progress, or runs until it is told to end, says "".
+func SetStep(c *cobra.Command, step string) {
+	if p, ok := c.Context().Value(progressKey{}).(*progress); ok {
+		p.set(step)
+	}
+}
+
+// FirstStep is what a command does until it says otherwise.
+func FirstStep(c *cobra.Command, _ []string) {
+	if !c.Hidden && c.Name() != "node" && c.Name() != "run" {
+		SetStep(c, c.CommandPath()+" is at work")
+	}
+}
+
+func (p *progress) set(step string) {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	if p.step = step; step == "" {
+		p.erase()
+	}
+}
+
+func (p *progress) draw(now time.Time) {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	if p.step == "" || p.midLine || p.reading || now.Sub(p.printed) < progressAfter {
+		return
+	}
+	fmt.Fprintf(p.terminal, "\r%s%v  %s%s%s", wrapOff, now.Sub(p.began).Round(time.Second), Escape(p.step, ""), clearLine, wrapOn)
+	p.drawn = true
+}
+
+// erase needs mu.
+func (p *progress) erase() {
+	if p.drawn {
+		fmt.Fprint(p.terminal, "\r"+clearLine)
+		p.drawn = false
+	}
+}
+
+// progressWriter erases the line before it writes.
+type progressWriter struct {
+	io.Writer
+	line *progress
+}
+
+func (w *progressWriter) Write(b []byte) (int, error) {
+	p := w.line
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	p.erase()
+	if text := bytes.TrimSuffix(b, []byte(wrapOn)); len(text) > 0 {
+		p.printed, p.midLine = time.Now(), text[len(text)-1] != '\n'
+	}
+	return w.Writer.Write(b)
+}
+
+// progressReader keeps the line away while it reads.
+type progressReader struct {
+	io.Reader
+	line *progress
+}
+
+func (r *progressReader) Read(b []byte) (int, error) {
+	r.line.setReading(true)
+	defer r.line.setReading(false)
+	return r.Reader.Read(b)
+}
+
+func (p *progress) setReading(reading bool) {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	p.erase()
+	p.reading = reading
+}
+
+// CountedReader tells as a command's step how many of its bytes were read.
+type CountedReader struct {
+	io.Reader
+	Command    *cobra.Command
+	Step       string
+	read, Size int64
+}
+
+func (r *CountedReader) Read(b []byte) (int, error) {
+	n, err := r.Reader.Read(b)
+	before := r.read
+	if r.read += int64(n); before == 0 || before>>20 != r.read>>20 {
+		SetStep(r.Command, fmt.Sprintf("%s: %s of %s", r.Step, BytesText(uint64(r.read)), BytesText(uint64(r.Size))))
+	}
+	return n, err
+}

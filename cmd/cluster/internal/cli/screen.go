@@ -1,0 +1,64 @@
+package cli
+
+import (
+	"fmt"
+	"io"
+	"os"
+	"strings"
+
+	"golang.org/x/sys/unix"
+)
+
+// Screen prints lines that describe the present moment. On a terminal they are written over each other; anywhere else
+// each moment is one line.
+type Screen struct {
+	w        io.Writer
+	Terminal bool
+	drawn    int // lines of the present moment on the terminal
+}
+
+// NewScreen finds out whether w is a terminal that can move its cursor.
+func NewScreen(w io.Writer) *Screen {
+	w = Unescaped(w)
+	s := &Screen{w: w}
+	if around, ok := w.(*progressWriter); ok {
+		w = around.Writer
+	}
+	if file, ok := w.(*os.File); ok && os.Getenv("TERM") != "dumb" {
+		_, err := unix.IoctlGetTermios(int(file.Fd()), unix.TCGETS)
+		s.Terminal = err == nil
+	}
+	return s
+}
+
+// Codes of the terminal: up a line, clear to the end of the line, and switches for wrapping long lines.
+const (
+	cursorUp  = "\x1b[A"
+	clearLine = "\x1b[K"
+	wrapOff   = "\x1b[?7l"
+	wrapOn    = "\x1b[?7h"
+)
+
+// Show replaces what was shown before.
+func (s *Screen) Show(lines []string) {
+	if !s.Terminal {
+		fmt.Fprintln(s.w, Escape(strings.Join(lines, "  |  "), ""))
+		return
+	}
+	var b strings.Builder
+	b.WriteString(wrapOff + strings.Repeat(cursorUp, s.drawn))
+	height := max(len(lines), s.drawn)
+	for i := range height {
+		b.WriteString("\r")
+		if i < len(lines) {
+			b.WriteString(Escape(lines[i], ""))
+		}
+		b.WriteString(clearLine + "\n")
+	}
+	b.WriteString(wrapOn)
+	io.WriteString(s.w, b.String()) // a terminal that is gone sends SIGHUP
+	s.drawn = height
+}
+
+// Settle leaves what is shown where it is: what comes next goes below.
+func (s *Screen) Settle() { s.drawn = 0 }

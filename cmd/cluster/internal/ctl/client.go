@@ -1,0 +1,204 @@
+package ctl
+
+import (
+	"context"
+	"encoding/hex"
+	"errors"
+	"fmt"
+	"os"
+	"slices"
+	"strings"
+	"syscall"
+	"time"
+	"unicode"
+	"unicode/utf8"
+
+	"github.com/spf13/cobra"
+
+	"github.com/lockstep-raft/lockstep/cmd/cluster/internal/cli"
+	"github.com/lockstep-raft/lockstep/fsm"
+	"github.com/lockstep-raft/lockstep/node"
+)
+
+// NodesVariable names the replicas when --node does not.
+const NodesVariable = "LOCKSTEP_NODES"
+
+// ClientOptions are the flags of the commands that talk to a running cluster.
+type ClientOptions struct {
+	nodes   []string
+	timeout time.Duration
+	JSON    bool
+	caller  string
+	Credentials
+}
+
+func (o *ClientOptions) Register(c *cobra.Command) {
+	f := c.Flags()
+	f.StringSliceVar(&o.nodes, "node", nil, "client ports of the cluster, host:port[,host:port]… (default: $"+NodesVariable+", or the cluster of cluster up)")
+	f.DurationVar(&o.timeout, "timeout", 30*time.Second, "how long to try")
+	f.BoolVar(&o.JSON, "json", false, "print JSON")
+	o.RegisterCredentials(c)
+}
+
+// registerCaller adds the flags of the commands that canisters see a caller of.
+func (o *ClientOptions) registerCaller(c *cobra.Command) {
+	o.Register(c)
+	c.Flags().StringVar(&o.caller, "caller", "", "call as this principal, in its text form; it is believed (default: 2vxsx-fae, the anonymous one)")
+}
+
+// Addresses is where to ask.
+func (o *ClientOptions) Addresses(c *cobra.Command) ([]string, error) {
+	list := strings.Join(o.nodes, ",")
+	if len(o.nodes) == 0 {
+		list = os.Getenv(NodesVariable)
+	}
+	nodes := strings.FieldsFunc(list, func(r rune) bool { return strings.ContainsRune(",;\"\ufeff", r) || unicode.IsSpace(r) })
+	if len(nodes) == 0 {
+		local, err := FindLocal()
+		if err != nil && !errors.Is(err, ErrNoLocal) {
+			return nil, err
+		}
+		nodes, o.plain = local.Nodes, true
+	}
+	for i, n := range nodes {
+		nodes[i] = o.HostPort(n)
+		if strings.HasSuffix(nodes[i], ":") {
+			return nil, cli.UsageError(c, fmt.Errorf("--node %q has no port", n))
+		}
+	}
+	if len(nodes) == 0 {
+		return nil, cli.UsageError(c, fmt.Errorf("no replica to ask: name one or more with --node host:port or in %s, or start a cluster with cluster up", NodesVariable))
+	}
+	return nodes, nil
+}
+
+// client connects to the cluster. The caller must close it.
+func (o *ClientOptions) client(c *cobra.Command) (*node.Client, error) {
+	addresses, err := o.Addresses(c)
+	if err != nil {
+		return nil, err
+	}
+	var caller []byte
+	if o.caller != "" {
+		if caller, err = fsm.ParseCaller(o.caller); err != nil {
+			return nil, cli.UsageError(c, fmt.Errorf("--caller: %w", err))
+		}
+	}
+	config := node.ClientConfig{Addresses: addresses, Timeout: o.timeout, Caller: caller, OnRetry: o.tellRefused(c, addresses)}
+	if err := o.Secure(&config); err != nil {
+		return nil, cli.UsageError(c, err)
+	}
+	client, err := node.NewClient(config)
+	if err != nil {
+		return nil, cli.UsageError(c, fmt.Errorf("--node: %w", err))
+	}
+	return client, nil
+}
+
+// tellRefused gives a function that says so once, when no replica takes connections: a cluster that is being started soon will.
+func (o *ClientOptions) tellRefused(c *cobra.Command, addresses []string) func(*node.CallError) {
+	left := slices.Clone(addresses)
+	return func(failed *node.CallError) {
+		if !errors.Is(failed, syscall.ECONNREFUSED) || len(left) == 0 {
+			return
+		}
+		left = slices.DeleteFunc(left, func(a string) bool { return a == failed.Address })
+		if len(left) == 0 {
+			fmt.Fprintf(c.ErrOrStderr(), "%s: connection refused: no replica runs there. Trying again for up to %v (--timeout)\n", strings.Join(addresses, ", "), o.timeout)
+		}
+	}
+}
+
+// Within bounds a command's calls by its --timeout.
+func (o *ClientOptions) Within(c *cobra.Command) (context.Context, context.CancelFunc) {
+	return context.WithTimeoutCause(c.Context(), o.timeout, fmt.Errorf("no answer within %v", o.timeout))
+}
+
+// WithClient does something that talks to the cluster, within --timeout.
+func (o *ClientOptions) WithClient(c *cobra.Command, do func(context.Context, *node.Client) error) error {
+	client, err := o.client(c)
+	if err != nil {
+		return err
+	}
+	defer client.Close()
+	ctx, cancel := o.Within(c)
+	defer cancel()
+	cli.SetStep(c, fmt.Sprintf("waiting for the cluster, up to %v (--timeout)", o.timeout))
+	return do(ctx, client)
+}
+
+// outcome is what became of a call.
+type outcome struct {
+	what     string
+	canister string
+	kind     fsm.Kind // of a change; 0 for a call
+	response node.Response
+	err      error
+	// show makes text of a reply.
+	show func([]byte) string
+	// hint follows what the canister said when it turned the call down.
+	hint string
+}
+
+// finish prints what became of a call and gives the exit code: 0 it was answered, 1 the canister or the state machine
+// turned it down, 2 nobody knows whether it happened, 3 it certainly did not happen.
+func (o *ClientOptions) finish(c *cobra.Command, end outcome) error {
+	if end.err != nil {
+		return callFailed(end.what, fmt.Errorf("%w%s", end.err, o.limitAdvice(end, end.err.Error())))
+	}
+	r := end.response
+	if o.JSON {
+		shown := struct {
+			node.Response
+			Shown string `json:"shown,omitempty"`
+		}{r, end.show(r.Reply)}
+		if err := cli.PrintJSON(c, shown); err != nil {
+			return err
+		}
+	}
+	switch r.Status {
+	case fsm.StatusReplied:
+		if !o.JSON && len(r.Reply) == 0 {
+			fmt.Fprintln(c.ErrOrStderr(), "(an empty reply)")
+		} else if !o.JSON {
+			fmt.Fprintln(c.OutOrStdout(), end.show(r.Reply))
+		}
+		return nil
+	case fsm.StatusNoReply:
+		if !o.JSON {
+			fmt.Fprintln(c.ErrOrStderr(), "(no reply)")
+		}
+		return nil
+	}
+	if o.JSON {
+		return &cli.ExitError{Code: cli.ExitBad}
+	}
+	text := cli.Escape(r.Text, "")
+	if r.Status == fsm.StatusRejected {
+		text = fmt.Sprintf("code %d: %s", r.RejectCode, text)
+	}
+	if (r.Status == fsm.StatusTrapped || r.Status == fsm.StatusRejected) && blamesArgument(r.Text) {
+		text += end.hint
+	}
+	text += o.limitAdvice(end, r.Text)
+	return &cli.ExitError{Code: cli.ExitBad, Err: fmt.Errorf("%s: %s in round %d: %s", end.what, r.Status, r.Round, text)}
+}
+
+// callFailed says whether a call without a result may have happened.
+func callFailed(what string, err error) error {
+	var call *node.CallError
+	if errors.As(err, &call) && call.Outcome == node.OutcomeUnknown {
+		return &cli.ExitError{Code: cli.ExitUndecided, Err: fmt.Errorf("%s: whether it happened is not known: %w", what, err)}
+	}
+	return &cli.ExitError{Code: cli.ExitFault, Err: fmt.Errorf("%s: it did not happen: %w", what, err)}
+}
+
+// showBytes gives printable text as it is and everything else in hexadecimal, with 0x before it.
+func showBytes(b []byte) string {
+	if utf8.Valid(b) && !strings.ContainsFunc(string(b), func(r rune) bool {
+		return !unicode.IsPrint(r) && r != '\n' && r != '\t'
+	}) {
+		return string(b)
+	}
+	return "0x" + hex.EncodeToString(b)
+}

@@ -1,0 +1,96 @@
+package ctl
+
+import (
+	"cmp"
+	"crypto/tls"
+	"errors"
+	"fmt"
+	"net/http"
+	"os"
+	"slices"
+	"strings"
+
+	"github.com/spf13/cobra"
+
+	"github.com/lockstep-raft/lockstep/internal/access"
+	"github.com/lockstep-raft/lockstep/node"
+)
+
+// The variables that stand in for --ca and --token-file. No flag takes a token itself: other users can read a command line.
+const (
+	caVariable        = "LOCKSTEP_CA"
+	tokenFileVariable = "LOCKSTEP_TOKEN_FILE"
+	tokenVariable     = "LOCKSTEP_TOKEN"
+)
+
+// Credentials are the flags with which a command reaches a cluster with TLS.
+type Credentials struct {
+	ca, tokenFile string
+	// plain and https say that an address asks for that scheme. The variables do not count for plain addresses.
+	plain, https bool
+}
+
+func (o *Credentials) RegisterCredentials(c *cobra.Command) {
+	c.Flags().StringVar(&o.ca, "ca", "", "use TLS, and trust this ca.crt (default: $"+caVariable+")")
+	c.Flags().StringVar(&o.tokenFile, "token-file", "", "file with the token (default: $"+tokenFileVariable+", or the token in $"+tokenVariable+")")
+}
+
+// HostPort takes the scheme off an address, and notes it.
+func (o *Credentials) HostPort(address string) string {
+	address, plain := strings.CutPrefix(address, "http://")
+	address, https := strings.CutPrefix(address, "https://")
+	o.plain, o.https = o.plain || plain, o.https || https
+	return strings.TrimSuffix(address, "/")
+}
+
+// Secure adds TLS and the token to a client's configuration.
+func (o *Credentials) Secure(config *node.ClientConfig) (err error) {
+	if o.plain {
+		if o.https || o.ca != "" || o.tokenFile != "" {
+			return errors.New("an http:// address, like the cluster of cluster up, has no TLS: it goes with neither https://, --ca nor --token-file")
+		}
+		return nil
+	}
+	config.Token = strings.TrimSpace(os.Getenv(tokenVariable))
+	if path := cmp.Or(o.tokenFile, os.Getenv(tokenFileVariable)); path != "" {
+		if config.Token, err = access.ReadToken(path); err != nil {
+			return fmt.Errorf("--token-file or %s: %w", tokenFileVariable, err)
+		}
+	}
+	ca := cmp.Or(o.ca, os.Getenv(caVariable))
+	if ca != "" || o.https || config.Token != "" {
+		config.TLS = &tls.Config{} // trusts the system's authorities
+	}
+	if ca != "" {
+		if config.TLS.RootCAs, err = access.ReadAuthorities(ca); err != nil {
+			return fmt.Errorf("--ca or %s: %w", caVariable, err)
+		}
+	}
+	return nil
+}
+
+// denied reports whether a request for status or logs has failed because of TLS or the token. Waiting does not mend that.
+// A port with TLS answers a plain request with 400.
+func denied(err error) bool {
+	_, handshake := errors.AsType[*access.Refusal](err)
+	failed, ok := errors.AsType[*node.CallError](err)
+	return handshake || ok && (failed.Code == http.StatusUnauthorized || failed.Code == http.StatusBadRequest)
+}
+
+// lockedOut reports whether no replica has given its status, and one has denied it.
+func (s clusterStatus) lockedOut() bool {
+	return !slices.ContainsFunc(s, func(r replicaStatus) bool { return r.Status != nil }) && slices.ContainsFunc(s, func(r replicaStatus) bool { return r.denied })
+}
+
+// accessTroubles says which replicas have an open Raft port, or certificates that need care.
+func (s clusterStatus) accessTroubles() (lines []string) {
+	for _, r := range s {
+		if r.Status == nil {
+			continue
+		}
+		for _, warning := range r.Status.AccessWarnings {
+			lines = append(lines, "warning: "+r.ID+": "+warning)
+		}
+	}
+	return lines
+}

@@ -1,0 +1,33 @@
+package ctl
+
+import (
+	"strings"
+
+	"github.com/lockstep-raft/lockstep/cmd/cluster/internal/cli"
+	"github.com/lockstep-raft/lockstep/fsm"
+	"github.com/lockstep-raft/lockstep/internal/limithint"
+)
+
+// limitAdvice returns a further line for the error of a call that a limit ended, and "" for any other call.
+func (o *ClientOptions) limitAdvice(end outcome, text string) string {
+	installing := end.kind == fsm.KindInstall || end.kind == fsm.KindUpgrade || end.kind == fsm.KindReinstall
+	hint, found := limithint.Find(text, installing)
+	if !found {
+		return ""
+	}
+	command := "cluster limits"
+	if len(o.nodes) > 0 {
+		command += " --node " + cli.QuoteArg(strings.Join(o.nodes, ","))
+	}
+	switch {
+	case !hint.PerCanister || end.kind == fsm.KindInstall: // a new canister gets the cluster's limits
+	case end.response.Status == fsm.StatusRejected: // the text is that of another canister, which this one called
+		command += " --canister CALLEE"
+	default:
+		command += " --canister " + cli.QuoteArg(end.canister)
+	}
+	if o.caller != "" {
+		command += " --caller " + o.caller
+	}
+	return "\n" + hint.Advice(command)
+}

@@ -1,0 +1,73 @@
+package ctl
+
+import (
+	"context"
+	"fmt"
+	"text/tabwriter"
+
+	"github.com/spf13/cobra"
+
+	"github.com/lockstep-raft/lockstep/canister"
+	"github.com/lockstep-raft/lockstep/cmd/cluster/internal/cli"
+	"github.com/lockstep-raft/lockstep/node"
+)
+
+// listedCanister is a line of `cluster list`.
+type listedCanister struct {
+	Name        string `json:"name"`
+	Principal   string `json:"principal"`
+	State       string `json:"state"`
+	Module      string `json:"module"`
+	MemoryBytes uint64 `json:"memory_bytes"`
+}
+
+func NewListCommand() *cobra.Command {
+	var o ClientOptions
+	c := &cobra.Command{
+		Use:     "list",
+		Short:   "List the canisters of a running cluster",
+		GroupID: cli.GroupUse,
+		Long: `Lists the canisters that the leader has, or the first replica that answers if there is none: name, principal, state, the module's hash,
+memory.
+
+Exit codes: 0 listed, 3 no replica answered, or wrong use.`,
+		Args: cli.Arguments(0, 0),
+		RunE: func(c *cobra.Command, _ []string) error {
+			return o.WithClient(c, func(ctx context.Context, client *node.Client) error {
+				addresses, _ := o.Addresses(c) // they are good: there is a client
+				s, err := client.Status(ctx, FirstReachable(ctx, client, addresses))
+				if err != nil {
+					return err
+				}
+				if s.Role != "leader" && s.LeaderHTTP != "" {
+					if leads, err := client.Status(ctx, s.LeaderHTTP); err == nil {
+						s = leads
+					}
+				}
+				return o.printCanisters(c, s.Canisters)
+			})
+		},
+	}
+	o.Register(c)
+	return c
+}
+
+func (o *ClientOptions) printCanisters(c *cobra.Command, found []node.CanisterReport) error {
+	all := []listedCanister{}
+	for _, f := range found {
+		all = append(all, listedCanister{f.Name, canister.PrincipalText(canister.Principal(f.ID)), f.Life, f.Module, f.MemoryBytes})
+	}
+	if o.JSON {
+		return cli.PrintJSON(c, all)
+	}
+	if len(all) == 0 {
+		fmt.Fprintln(c.OutOrStdout(), "no canisters: cluster install NAME FILE.wasm installs one")
+		return nil
+	}
+	t := tabwriter.NewWriter(c.OutOrStdout(), 0, 8, 2, ' ', 0)
+	fmt.Fprintln(t, "NAME\tPRINCIPAL\tSTATE\tMODULE\tMEMORY")
+	for _, l := range all {
+		fmt.Fprintf(t, "%s\t%s\t%s\t%.12s\t%s\n", l.Name, l.Principal, l.State, l.Module, cli.BytesText(l.MemoryBytes))
+	}
+	return t.Flush()
+}

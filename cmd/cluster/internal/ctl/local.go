@@ -1,0 +1,143 @@
+package ctl
+
+import (
+	"encoding/json"
+	"errors"
+	"fmt"
+	"io"
+	"io/fs"
+	"os"
+	"path/filepath"
+	"strconv"
+	"syscall"
+	"time"
+)
+
+// LocalCluster is what other commands know of the cluster that `cluster up` runs for this user. It is a file below the user's runtime folder,
+// which is locked as long as the cluster runs: one that nobody holds is left over.
+type LocalCluster struct {
+	PID   int      `json:"pid"`
+	Data  string   `json:"data"`
+	Nodes []string `json:"nodes"` // client ports
+	// Dashboard is the page of the first replica that was a member at the start.
+	Dashboard string `json:"dashboard,omitempty"`
+}
+
+const LocalName = "cluster.json"
+
+// localFolder is where the file lies. Only the user may use it: whoever could write there would be asked instead of the cluster.
+func localFolder(create bool) (string, error) {
+	dir := filepath.Join(os.TempDir(), "lockstep-"+strconv.Itoa(os.Getuid()))
+	if runtime := os.Getenv("XDG_RUNTIME_DIR"); runtime != "" {
+		dir = filepath.Join(runtime, "lockstep")
+	}
+	if create {
+		if err := os.MkdirAll(dir, 0o700); err != nil {
+			return "", err
+		}
+	}
+	info, err := os.Lstat(dir)
+	if err != nil {
+		return "", err
+	}
+	if owner, ok := info.Sys().(*syscall.Stat_t); !info.IsDir() || info.Mode().Perm()&0o022 != 0 || ok && int(owner.Uid) != os.Getuid() {
+		return "", fmt.Errorf("others can write to %s: remove it, or set XDG_RUNTIME_DIR", dir)
+	}
+	return dir, nil
+}
+
+// ErrNoLocal says that `cluster up` runs no cluster for this user.
+var ErrNoLocal = errors.New("no cluster runs here: start one with cluster up")
+
+// ErrStarting says that the user's cluster is not ready yet. FindLocal may know its process all the same.
+var ErrStarting = errors.New("the cluster that runs here is starting")
+
+// RunsAlready refuses a second cluster beside the user's.
+func RunsAlready(c LocalCluster) error {
+	return fmt.Errorf("a cluster runs already, with the folder %s: cluster down ends it", c.Data)
+}
+
+// FindLocal gives the user's running cluster, or ErrNoLocal.
+func FindLocal() (LocalCluster, error) {
+	var found LocalCluster
+	dir, err := localFolder(false)
+	if errors.Is(err, fs.ErrNotExist) {
+		return found, ErrNoLocal
+	} else if err != nil {
+		return found, err
+	}
+	file, err := os.Open(filepath.Join(dir, LocalName))
+	if errors.Is(err, fs.ErrNotExist) {
+		return found, ErrNoLocal
+	} else if err != nil {
+		return found, err
+	}
+	defer file.Close()
+	if syscall.Flock(int(file.Fd()), syscall.LOCK_SH|syscall.LOCK_NB) == nil {
+		return found, ErrNoLocal
+	}
+	const most = 1 << 16
+	if err := json.NewDecoder(io.LimitReader(file, most)).Decode(&found); err != nil || found.PID <= 0 || len(found.Nodes) == 0 {
+		return found, ErrStarting
+	}
+	return found, nil
+}
+
+// ClaimLocal makes this process the one that runs the user's cluster, until release is called or it ends.
+func ClaimLocal() (tell func(LocalCluster) error, release func(), err error) {
+	dir, err := localFolder(true)
+	if err != nil {
+		return nil, nil, err
+	}
+	path := filepath.Join(dir, LocalName)
+	file, err := lockLocal(path)
+	if err != nil {
+		return nil, nil, err
+	}
+	tell = func(c LocalCluster) error {
+		text, err := json.Marshal(c)
+		if err == nil {
+			_, err = file.WriteAt(text, 0)
+		}
+		return err
+	}
+	return tell, func() {
+		_, _ = os.Remove(path), os.Remove(dir) // what stays does no harm: it is not locked
+		file.Close()
+	}, nil
+}
+
+// lockLocal makes and locks the file. Somebody who looks at it holds it for a moment, and somebody who ends removes it.
+func lockLocal(path string) (*os.File, error) {
+	const tries = 50
+	for try := 1; ; try++ {
+		file, err := os.OpenFile(path, os.O_RDWR|os.O_CREATE, 0o600)
+		if err != nil {
+			return nil, err
+		}
+		locked := syscall.Flock(int(file.Fd()), syscall.LOCK_EX|syscall.LOCK_NB) == nil
+		mine, err := file.Stat()
+		there, gone := os.Stat(path)
+		if locked && err == nil && gone == nil && os.SameFile(mine, there) {
+			return file, file.Truncate(0)
+		}
+		file.Close()
+		if other, err := FindLocal(); err == nil {
+			return nil, RunsAlready(other)
+		}
+		if try == tries {
+			return nil, errors.New("a cluster is starting or ending already")
+		}
+		time.Sleep(20 * time.Millisecond)
+	}
+}
+
+// LocalEnds waits until the user's cluster has ended. It says whether it has.
+func LocalEnds(within time.Duration) bool {
+	for deadline := time.Now().Add(within); time.Now().Before(deadline); time.Sleep(20 * time.Millisecond) {
+		if _, err := FindLocal(); errors.Is(err, ErrNoLocal) {
+			return true
+		}
+	}
+	return false
+}

@@ -1,0 +1,221 @@
+package ctl
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"io"
+	"os/signal"
+	"regexp"
+	"slices"
+	"strings"
+	"syscall"
+	"time"
+
+	"github.com/ianlancetaylor/demangle"
+	"github.com/spf13/cobra"
+
+	"github.com/lockstep-raft/lockstep/canister"
+	"github.com/lockstep-raft/lockstep/cmd/cluster/internal/cli"
+	"github.com/lockstep-raft/lockstep/node"
+)
+
+func NewLogsCommand() *cobra.Command {
+	var o ClientOptions
+	var follow bool
+	c := &cobra.Command{
+		Use:     "logs [CANISTER]",
+		Short:   "Show what canisters print, and what happens on the replicas",
+		GroupID: cli.GroupUse,
+		Long: `Shows what canisters have printed, how their messages trapped, and what happened on the replicas: starts, changes, leadership, checkpoints. With
+CANISTER, a name or principal, only what that one has printed. Below a trap stands its stack, the innermost call first.
+
+All replicas run the same messages, so a canister's lines are those of one replica. Each keeps its newest 10 000 lines in memory. After a start it
+runs the newest rounds again, and their lines come again.
+
+Exit codes: 0 shown, or ended by Ctrl-C, 3 no replica answered, no such canister, or wrong use.`,
+		Example: `  cluster logs
+  cluster logs counter --follow`,
+		Args: cli.Arguments(0, 1),
+		RunE: func(c *cobra.Command, args []string) error {
+			client, err := o.client(c)
+			if err != nil {
+				return err
+			}
+			defer client.Close()
+			ctx, forget := signal.NotifyContext(c.Context(), syscall.SIGINT, syscall.SIGTERM, syscall.SIGHUP)
+			defer forget()
+			l := logReader{options: &o, client: client, out: c.OutOrStdout(), notes: c.ErrOrStderr(), places: map[string]logPlace{}}
+			l.addresses, _ = o.Addresses(c) // they are good: there is a client
+			if len(args) > 0 {
+				l.only = args[0]
+			}
+			return l.run(ctx, c, follow)
+		},
+	}
+	o.Register(c)
+	c.Flags().BoolVarP(&follow, "follow", "f", false, "go on with what comes")
+	return c
+}
+
+// logReader merges the lines of all replicas.
+type logReader struct {
+	options    *ClientOptions
+	client     *node.Client
+	out, notes io.Writer
+	addresses  []string
+	// speaker is the replica whose canisters are listened to, "" for none yet.
+	speaker string
+	places  map[string]logPlace
+	only    string
+}
+
+// logPlace is how far a replica's log was read: the number to ask for next, 0 for all, and the time of the last line.
+type logPlace struct {
+	next uint64
+	time time.Time
+}
+
+// shownLine is a line with its replica.
+type shownLine struct {
+	Node string `json:"node"`
+	node.LogLine
+}
+
+const followEvery = 300 * time.Millisecond
+
+func (l *logReader) run(ctx context.Context, c *cobra.Command, follow bool) error {
+	for first, waiting := true, false; ; first = false {
+		lines, err := l.read(ctx)
+		if ctx.Err() != nil {
+			return nil
+		}
+		if first && err == nil && len(lines) == 0 {
+			err = l.checkCanister(ctx)
+		}
+		if err != nil && (!follow || denied(err)) {
+			return err
+		} else if err != nil && !waiting {
+			fmt.Fprintf(l.notes, "%v; waiting\n", err)
+		}
+		waiting = err != nil
+		cli.SetStep(c, "")
+		for i := range lines {
+			if err := l.print(c, &lines[i]); err != nil {
+				return nil // a reader that has left is told nothing
+			}
+		}
+		if !follow {
+			return nil
+		}
+		select {
+		case <-ctx.Done():
+			return nil
+		case <-time.After(followEvery):
+		}
+	}
+}
+
+// read asks every replica for its new lines, and gives them in the order of time. An error means that none has answered.
+func (l *logReader) read(ctx context.Context) ([]shownLine, error) {
+	var lines []shownLine
+	var errs []error
+	reports := map[string]node.LogReport{}
+	for _, address := range l.addresses {
+		report, err := l.readOne(ctx, address)
+		if err != nil {
+			errs = append(errs, err)
+			continue
+		}
+		reports[address] = report
+	}
+	if len(reports) == 0 {
+		if i := slices.IndexFunc(errs, denied); i >= 0 {
+			return nil, errs[i]
+		}
+		return nil, errors.Join(errs...)
+	}
+	for address, report := range reports { // the leader, since queries run there; any of them, if none leads
+		if now, speaks := reports[l.speaker]; !speaks || report.Leads && !now.Leads {
+			l.speaker = address
+		}
+	}
+	if report := reports[l.speaker]; report.Lost > 0 {
+		fmt.Fprintf(l.notes, "(%s no longer has %d earlier lines)\n", cli.Escape(report.Node, ""), report.Lost)
+	}
+	for address, report := range reports {
+		for _, line := range report.Lines {
+			if line.Canister == 0 && l.only == "" || line.Canister != 0 && address == l.speaker && l.wants(&line) {
+				lines = append(lines, shownLine{report.Node, line})
+			}
+		}
+	}
+	slices.SortStableFunc(lines, func(a, b shownLine) int {
+		return cmp.Or(a.Time.Compare(b.Time), strings.Compare(a.Node, b.Node), cmp.Compare(a.Number, b.Number))
+	})
+	return lines, nil
+}
+
+// readOne asks a replica for its new lines. After a silence it may be a new process, which counts from 1: then the time tells what is new.
+func (l *logReader) readOne(ctx context.Context, address string) (node.LogReport, error) {
+	ctx, cancel := context.WithTimeout(ctx, silentAfter)
+	defer cancel()
+	place := l.places[address]
+	report, err := l.client.Logs(ctx, address, max(place.next, 1), 0)
+	if err != nil {
+		l.places[address] = logPlace{time: place.time}
+		return report, err
+	}
+	if place.next == 0 {
+		report.Lines = slices.DeleteFunc(report.Lines, func(line node.LogLine) bool { return !line.Time.After(place.time) })
+	}
+	if n := len(report.Lines); n > 0 {
+		place.time = report.Lines[n-1].Time
+	}
+	l.places[address] = logPlace{report.Next, place.time}
+	return report, nil
+}
+
+// checkCanister tells a mistyped name from a canister that has printed nothing.
+func (l *logReader) checkCanister(ctx context.Context) error {
+	if l.only == "" {
+		return nil
+	}
+	s, err := l.client.Status(ctx, l.speaker)
+	if err == nil && !slices.ContainsFunc(s.Canisters, func(c node.CanisterReport) bool { return l.wants(&node.LogLine{Canister: c.ID, Name: c.Name}) }) {
+		err = fmt.Errorf("there is no canister %q: cluster list names them", l.only)
+	}
+	return err
+}
+
+// mangledFrame is a line of a stack with a name as the compilers of Rust and C++ write it.
+var mangledFrame = regexp.MustCompile(`\nat _[ZR]\S+`)
+
+// demangled writes such names as they stand in the source.
+func demangled(text string) string {
+	const at, longest = "\nat ", 10 // 1 << 10 bytes
+	return mangledFrame.ReplaceAllStringFunc(text, func(line string) string {
+		return at + demangle.Filter(line[len(at):], demangle.MaxLength(longest))
+	})
+}
+
+func (l *logReader) wants(line *node.LogLine) bool {
+	return l.only == "" || l.only == line.Name || l.only == canister.PrincipalText(canister.Principal(line.Canister))
+}
+
+func (l *logReader) print(c *cobra.Command, line *shownLine) error {
+	if l.options.JSON {
+		return cli.PrintJSON(c, line)
+	}
+	who := line.Node
+	if line.Canister != 0 {
+		who = cmp.Or(line.Name, canister.PrincipalText(canister.Principal(line.Canister)))
+	}
+	if line.Level != "INFO" {
+		who += " " + line.Level
+	}
+	text := strings.ReplaceAll(cli.Escape(strings.TrimRight(demangled(line.Text), "\n"), "\n\t"), "\n", "\n    ")
+	_, err := fmt.Fprintf(l.out, "%s  %s  %s\n", line.Time.Local().Format("2006-01-02 15:04:05.000"), who, text)
+	return err
+}

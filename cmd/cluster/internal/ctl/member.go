@@ -1,0 +1,221 @@
+package ctl
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"io"
+	"slices"
+	"strings"
+	"text/tabwriter"
+	"time"
+
+	"github.com/spf13/cobra"
+
+	"github.com/lockstep-raft/lockstep/cmd/cluster/internal/cli"
+	"github.com/lockstep-raft/lockstep/node"
+)
+
+func NewMemberCommand() *cobra.Command {
+	c := &cobra.Command{
+		Use:     "member",
+		Aliases: []string{"members"},
+		Short:   "List, add, remove and replace the replicas of a running cluster",
+		GroupID: cli.GroupUse,
+		Long: `Members change one at a time, while the cluster runs. The cluster stores a change and carries it out by itself, also under another leader.
+From the first change on the stored members count, and replicas can keep their old --peer flags.
+
+No voter is taken out while another one is joining, or if those that answer would be no majority without it.`,
+		Args: cli.Arguments(0, 0),
+		RunE: func(c *cobra.Command, _ []string) error { return c.Help() },
+	}
+	c.AddCommand(newMemberListCommand())
+	for _, a := range memberActions {
+		c.AddCommand(a.command())
+	}
+	return c
+}
+
+func newMemberListCommand() *cobra.Command {
+	var o ClientOptions
+	c := &cobra.Command{Use: "list", Short: "Show the members, and the change that is under way", Example: "  cluster member list", Args: cli.Arguments(0, 0),
+		Long: "Asks the leader for the members. Without a leader, cluster status shows what each replica knows.",
+		RunE: func(c *cobra.Command, _ []string) error {
+			return o.WithClient(c, func(ctx context.Context, client *node.Client) error {
+				report, err := client.Members(ctx)
+				if err != nil {
+					return memberFailed("list members", err)
+				}
+				return printMembers(c, report, o.JSON)
+			})
+		}}
+	o.Register(c)
+	return c
+}
+
+// memberAction is a command that changes the members.
+type memberAction struct {
+	name, args, short, long, example string
+	// starts says that the operator has a replica to start before the change can end.
+	starts bool
+}
+
+var memberActions = []memberAction{
+	{"add", "ID[=RAFT,HTTP]", "Add a replica: it is sent the state, then it votes",
+		"Prints the command that starts the new replica. For a replica that is a member, add gives up its change and gives its vote back.",
+		"n4=10.0.0.4:7000,10.0.0.4:8000", true},
+	{"remove", "ID", "Take a replica out of the cluster",
+		"A leader hands leadership on first. The replica is told, serves no more, and can be stopped. Its folder stays as it is.", "n3", false},
+	{"replace", "OLD [NEW=RAFT,HTTP]", "Give a replica a new disk, or put another replica in its place",
+		"With one name, the replica has no vote until it was started anew and has caught up. With another name, the new replica joins, then the old one is removed.",
+		"n2\n  cluster member replace n2 n5=10.0.0.5:7000,10.0.0.5:8000", true},
+	{"move", "ID=RAFT,HTTP", "Tell the cluster a replica's new addresses", "Stop the replica at its old addresses first.", "n2=10.0.0.12:7000,10.0.0.12:8000", false},
+	{"demote", "ID", "Take a replica's vote away", "The replica goes on to run every round. cluster member add gives the vote back.", "n4", false},
+}
+
+func (a memberAction) command() *cobra.Command {
+	var o ClientOptions
+	c := &cobra.Command{Use: a.name + " " + a.args, Short: a.short, Example: "  cluster member " + a.name + " " + a.example, Args: cli.Arguments(1, len(strings.Fields(a.args))),
+		Long: a.short + ".\n" + a.long + "\n\nExit codes: 0 done, or begun and waiting for the replica; 2 not finished within --timeout, or not known; 3 refused, or wrong use.",
+		RunE: func(c *cobra.Command, args []string) error {
+			change, err := a.parse(args)
+			if err != nil {
+				return cli.UsageError(c, err)
+			}
+			var report node.MembersReport
+			if err := o.WithClient(c, func(ctx context.Context, client *node.Client) error {
+				report, err = beginChange(ctx, client, change)
+				return err
+			}); err != nil {
+				return err
+			}
+			if report, err = awaitChange(c, o, change, report); err != nil {
+				return err
+			}
+			if err := printMembers(c, report, o.JSON); err != nil || o.JSON || !a.starts {
+				return err
+			}
+			return printStart(c.OutOrStdout(), report, change)
+		}}
+	o.Register(c)
+	return c
+}
+
+func (a memberAction) parse(args []string) (node.MemberChange, error) {
+	change := node.MemberChange{Action: a.name, ID: args[len(args)-1]}
+	if strings.Contains(change.ID, "=") || a.name == "move" {
+		p, err := cli.ParsePeer(change.ID)
+		if err != nil {
+			return change, errors.New(strings.TrimPrefix(err.Error(), "--peer "))
+		}
+		change.ID, change.Raft, change.HTTP = p.ID, p.Raft, p.HTTP
+	}
+	if len(args) == 2 && args[0] != change.ID {
+		change.Old = args[0]
+	}
+	return change, nil
+}
+
+// beginChange asks for a change. A try whose answer was lost may have removed a member, which the next try then does not find.
+func beginChange(ctx context.Context, client *node.Client, change node.MemberChange) (node.MembersReport, error) {
+	report, err := client.ChangeMembers(ctx, change)
+	var failed *node.CallError
+	if errors.As(err, &failed) && failed.Outcome == node.OutcomeUnknown && change.Action == "remove" {
+		if now, err := client.Members(ctx); err == nil && findMember(now, change.ID).ID == "" {
+			return now, nil
+		}
+	}
+	if err != nil {
+		return report, memberFailed(change.Action+" "+change.ID, err)
+	}
+	return report, nil
+}
+
+func memberFailed(what string, err error) error {
+	var failed *node.CallError
+	if errors.As(err, &failed) && failed.Code == 404 {
+		err = fmt.Errorf("upgrade all replicas first: the one at %s, or its leader, runs a program without cluster member", failed.Address)
+	}
+	return callFailed(what, err)
+}
+
+// findMember gives the zero value for a replica that is no member.
+func findMember(report node.MembersReport, id string) node.MemberReport {
+	if i := slices.IndexFunc(report.Members, func(m node.MemberReport) bool { return m.ID == id }); i >= 0 {
+		return report.Members[i]
+	}
+	return node.MemberReport{}
+}
+
+// awaitChange waits until the cluster has done all that it can without the operator. It asks the other members too: the one that it was told of may be the one that leaves.
+func awaitChange(c *cobra.Command, o ClientOptions, change node.MemberChange, report node.MembersReport) (node.MembersReport, error) {
+	pending := func() bool {
+		m := findMember(report, change.ID)
+		return change.Action != "move" && (m.Change == "leaving" || m.Change != "" && m.Voter)
+	}
+	o.nodes, _ = o.Addresses(c) // they were good for the first call
+	for _, m := range report.Members {
+		if !slices.Contains(o.nodes, m.HTTP) && m.HTTP != "" {
+			o.nodes = append(o.nodes, m.HTTP)
+		}
+	}
+	err := o.WithClient(c, func(ctx context.Context, client *node.Client) error {
+		for said := time.Now(); pending(); {
+			if time.Sleep(50 * time.Millisecond); time.Since(said) > time.Second {
+				fmt.Fprintln(c.ErrOrStderr(), strings.TrimSuffix(fmt.Sprintf("%s is %s: %s", change.ID, findMember(report, change.ID).Change, report.Waits), ": "))
+				said = time.Now().Add(4 * time.Second)
+			}
+			now, err := client.Members(ctx)
+			if err != nil {
+				return &cli.ExitError{Code: cli.ExitUndecided, Err: fmt.Errorf("%s %s has begun, and the cluster goes on with it: see cluster member list: %w", change.Action, change.ID, err)}
+			}
+			report = now
+		}
+		if m := findMember(report, change.ID); change.Action == "remove" && m.ID != "" || change.Action == "demote" && m.Voter {
+			return fmt.Errorf("%s %s was given up by another command", change.Action, change.ID)
+		}
+		return nil
+	})
+	return report, err
+}
+
+func printMembers(c *cobra.Command, report node.MembersReport, asJSON bool) error {
+	if asJSON {
+		return cli.PrintJSON(c, report)
+	}
+	t := tabwriter.NewWriter(c.OutOrStdout(), 0, 0, 2, ' ', 0)
+	fmt.Fprintln(t, "MEMBER\tRAFT\tHTTP\tROLE\tCHANGE")
+	for _, m := range report.Members {
+		role := "non-voter"
+		if m.ID == report.Leader {
+			role = "leader"
+		} else if m.Voter {
+			role = "voter"
+		}
+		fmt.Fprintf(t, "%s\t%s\t%s\t%s\t%s\n", m.ID, cli.OrDash(m.Raft), cli.OrDash(m.HTTP), role, cli.OrDash(strings.TrimSuffix(m.Change+":"+m.Replaces, ":")))
+	}
+	if report.Waits != "" {
+		fmt.Fprintf(t, "The change waits: %s.\n", report.Waits)
+	}
+	return t.Flush()
+}
+
+// printStart says how the replica that joins is started.
+func printStart(w io.Writer, report node.MembersReport, change node.MemberChange) error {
+	m := findMember(report, change.ID)
+	if m.Change != "joining" {
+		return nil
+	}
+	text := "Start " + m.ID + " unless it runs"
+	if change.Action == "replace" && change.Old == "" {
+		text = "Stop " + m.ID + ", and start it with an empty folder"
+	}
+	text += fmt.Sprintf(". Add --certs and --tokens, or --expose, if the others have them:\n  cluster node --id %s --cluster-id %s --data DIR --raft %s --http %s", m.ID, report.Cluster, m.Raft, m.HTTP)
+	for _, p := range report.Members {
+		if p.ID != m.ID && (p.ID != m.Replaces || len(report.Members) == 2) {
+			text += fmt.Sprintf(" --peer %s=%s,%s", p.ID, p.Raft, p.HTTP)
+		}
+	}
+	_, err := fmt.Fprintf(w, "\n%s\nIt votes when it has caught up: cluster status --wait\n", text)
+	return err
+}

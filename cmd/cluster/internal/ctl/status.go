@@ -1,0 +1,303 @@
+package ctl
+
+import (
+	"cmp"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"io"
+	"slices"
+	"strings"
+	"sync"
+	"text/tabwriter"
+	"time"
+
+	"github.com/spf13/cobra"
+
+	"github.com/lockstep-raft/lockstep/cmd/cluster/internal/cli"
+	"github.com/lockstep-raft/lockstep/node"
+)
+
+func NewStatusCommand() *cobra.Command {
+	var o ClientOptions
+	var wait time.Duration
+	c := &cobra.Command{
+		Use:     "status",
+		Short:   "Show every replica of a running cluster",
+		GroupID: cli.GroupUse,
+		Long: `Asks every replica that it is told of, and their peers, and prints one line for each. With --wait it does so when all of them are up to date:
+between two restarts, for instance.
+
+Exit codes: 0 every replica runs, 1 one has diverged, or two have different roots after the same round, 2 one does not run,
+does not answer, is not of one cluster with the others, or is not up to date when --wait is over, 3 wrong use. A replica that was removed does not count
+beside the members.`,
+		Example: `  cluster status --node 127.0.0.1:8001
+  LOCKSTEP_NODES=127.0.0.1:8001,127.0.0.1:8002 cluster status --json`,
+		Args: func(c *cobra.Command, args []string) error {
+			if _, err := time.ParseDuration(strings.Join(args, " ")); err == nil && wait == waitForEver {
+				return cli.UsageError(c, fmt.Errorf("write --wait=%s, with the equals sign", args[0]))
+			}
+			return cli.Arguments(0, 0)(c, args)
+		},
+		RunE: func(c *cobra.Command, _ []string) error {
+			addresses, err := o.Addresses(c)
+			if err != nil {
+				return err
+			}
+			client, err := o.client(c)
+			if err != nil {
+				return err
+			}
+			defer client.Close()
+			if !c.Flags().Changed("wait") {
+				s := askAll(c, &o, client, addresses)
+				return cmp.Or(s.print(c.OutOrStdout(), o.JSON), s.judge())
+			}
+			s, upToDate := awaitUpToDate(wait, func() clusterStatus { return askAll(c, &o, client, addresses) }, func() bool {
+				ctx, cancel := o.Within(c)
+				defer cancel()
+				_, err := client.Limits(ctx)
+				return err == nil
+			}, c.ErrOrStderr())
+			if err := s.print(c.OutOrStdout(), o.JSON); err != nil {
+				return err
+			}
+			if err := s.judge(); err != nil || upToDate {
+				return err
+			}
+			return &cli.ExitError{Code: cli.ExitUndecided, Err: fmt.Errorf("not all replicas are up to date after %v", wait)}
+		},
+	}
+	o.Register(c)
+	c.Flags().DurationVar(&wait, "wait", 0, "wait until all replicas are up to date; --wait=5m for so long at most")
+	c.Flags().Lookup("wait").NoOptDefVal = waitForEver.String()
+	timeout := c.Flags().Lookup("timeout")
+	timeout.Usage = "how long to wait for a replica's answer"
+	o.timeout, timeout.DefValue = silentAfter, silentAfter.String()
+	return c
+}
+
+// silentAfter is how long status waits for a replica, if it is not told how long.
+const silentAfter = 3 * time.Second
+
+// clusterStatus is what the replicas of a cluster say, in the order of their names.
+type clusterStatus []replicaStatus
+
+// replicaStatus is what one replica says, or why it says nothing.
+type replicaStatus struct {
+	Address string             `json:"address"`
+	ID      string             `json:"id"`
+	Status  *node.StatusReport `json:"status,omitempty"`
+	Error   string             `json:"error,omitempty"`
+	denied  bool
+}
+
+// askAll asks the replicas at the addresses, then those that they call their peers and that were not asked yet.
+func askAll(c *cobra.Command, o *ClientOptions, client *node.Client, addresses []string) clusterStatus {
+	all := ask(c, o, client, addresses)
+	names := map[string]string{} // by address
+	for _, r := range all {
+		if r.Status == nil || all.outdated(r.Status) {
+			continue
+		}
+		for _, p := range r.Status.Peers {
+			names[p.HTTP] = p.ID
+		}
+	}
+	var others []string
+	for address := range names {
+		if !slices.ContainsFunc(all, func(r replicaStatus) bool { return r.Address == address || r.ID == names[address] }) {
+			others = append(others, address)
+		}
+	}
+	all = append(all, ask(c, o, client, others)...)
+	for i := range all {
+		if all[i].ID == "" {
+			all[i].ID = names[all[i].Address]
+		}
+	}
+	slices.SortFunc(all, func(a, b replicaStatus) int { return strings.Compare(a.ID+" "+a.Address, b.ID+" "+b.Address) })
+	return all
+}
+
+// ask asks several replicas at once.
+func ask(c *cobra.Command, o *ClientOptions, client *node.Client, addresses []string) clusterStatus {
+	ctx, cancel := o.Within(c)
+	defer cancel()
+	answers := make(clusterStatus, len(addresses))
+	var asking sync.WaitGroup
+	for i, address := range addresses {
+		asking.Go(func() {
+			answers[i].Address = address
+			s, err := client.Status(ctx, address)
+			if err != nil {
+				answers[i].Error, answers[i].denied = err.Error(), denied(err)
+				return
+			}
+			answers[i].ID, answers[i].Status = s.Node, &s
+		})
+	}
+	asking.Wait()
+	return answers
+}
+
+func (s clusterStatus) print(w io.Writer, asJSON bool) error {
+	if asJSON {
+		return json.NewEncoder(w).Encode(map[string]any{"replicas": s})
+	}
+	newest := s.newest()
+	t := tabwriter.NewWriter(w, 0, 0, 2, ' ', 0)
+	fmt.Fprintln(t, "REPLICA\tADDRESS\tSTATE\tROLE\tTERM\tROUND\tLAG\tROOT\tCHECKPOINT\tTRACKER\tVOTE\tPROGRESS\tPROGRAM")
+	for _, r := range s {
+		if r.Status == nil {
+			fmt.Fprintf(t, "%s\t%s\tno answer\t\t\t\t\t\t\t\t\t\t\n", cli.OrDash(r.ID), r.Address)
+			continue
+		}
+		x := r.Status
+		role, checkpoint := x.Role, "-"
+		if x.Joining {
+			role += " (joining)"
+		}
+		if x.Checkpoints.Round > 0 {
+			checkpoint = fmt.Sprint(x.Checkpoints.Round)
+		}
+		if x.Checkpoints.Failure != "" {
+			checkpoint += " (failing)"
+		}
+		fmt.Fprintf(t, "%s\t%s\t%s\t%s\t%d\t%d\t%d\t%s\t%s\t%s\t%s\t%s\t%s\n", r.ID, r.Address, x.State, role, x.Term,
+			x.Round, newest-x.Round, cli.OrDash(x.Root[:min(16, len(x.Root))]), checkpoint, cli.OrDash(x.Tracker), vote(x), s.progress(x), cli.OrDash(shortProgram(x.Program)))
+	}
+	if err := t.Flush(); err != nil {
+		return err
+	}
+	for _, line := range s.troubles() {
+		if _, err := fmt.Fprintln(w, line); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+// troubles says in words what is wrong, the worst first.
+func (s clusterStatus) troubles() []string {
+	var lines []string
+	for _, r := range s {
+		if r.Status != nil && r.Status.Divergence != nil {
+			d := r.Status.Divergence
+			lines = append(lines, fmt.Sprintf("%s HAS DIVERGED at round %d: its root is %s, the leader attests %s. It serves nothing; the evidence is in %s.",
+				r.ID, d.Round, d.Own, d.Attested, r.Status.DataDir))
+		}
+	}
+	if a, b, ok := s.differ(); ok {
+		lines = append(lines, fmt.Sprintf("%s and %s DISAGREE after round %d: %s and %s.", a.ID, b.ID, a.Status.Round, a.Status.Root, b.Status.Root))
+	}
+	lines = append(lines, s.misfits()...)
+	answered := false
+	for _, r := range s {
+		answered = answered || r.Status != nil
+		switch {
+		case r.Status == nil:
+			lines = append(lines, fmt.Sprintf("%s does not answer: %s", strings.TrimPrefix(r.ID+" at "+r.Address, " at "), r.Error))
+		case r.Status.State != node.StateRunning && r.Status.Divergence == nil:
+			lines = append(lines, strings.TrimSuffix(fmt.Sprintf("%s is %s: %s", r.ID, r.Status.State, r.Status.Reason), ": "))
+		}
+	}
+	if answered && !s.led() {
+		lines = append(lines, "No replica that answers is the leader: updates wait.")
+	}
+	return slices.Concat(lines, s.wayOut(), s.changes(), s.clockTroubles(), s.diskTroubles(), s.accessTroubles(), s.transfers())
+}
+
+// led reports whether one of them is the leader.
+func (s clusterStatus) led() bool {
+	return slices.ContainsFunc(s, func(r replicaStatus) bool { return r.Status != nil && r.Status.Role == "leader" })
+}
+
+// clockTroubles says whose clock is wrong, and when the time of rounds stands still.
+func (s clusterStatus) clockTroubles() (lines []string) {
+	for _, r := range s {
+		if r.Status != nil && r.Status.ClockWarning != "" {
+			lines = append(lines, r.ID+": "+r.Status.ClockWarning+".")
+		}
+	}
+	return lines
+}
+
+// transfers says which replicas are being sent a checkpoint, and how far that is.
+func (s clusterStatus) transfers() []string {
+	var lines []string
+	for _, r := range s {
+		if r.Status == nil {
+			continue
+		}
+		for _, t := range r.Status.Transfers {
+			if t.State != "running" || t.Direction != "receiving" {
+				continue
+			}
+			lines = append(lines, fmt.Sprintf("%s is being sent the checkpoint at index %d by %s: %s of %s, %s/s, about %s to go.",
+				r.ID, t.Index, t.Peer, cli.BytesText(t.Bytes), cli.BytesText(t.Total), cli.BytesText(uint64(t.Rate)),
+				time.Duration(t.Remaining*float64(time.Second)).Round(100*time.Millisecond)))
+		}
+	}
+	return lines
+}
+
+// diskTroubles says which replicas could not use their disk as they should, and go on all the same.
+func (s clusterStatus) diskTroubles() []string {
+	var lines []string
+	for _, r := range s {
+		if r.Status == nil {
+			continue
+		}
+		if c := r.Status.Checkpoints; c.Failure != "" {
+			lines = append(lines, fmt.Sprintf("%s CANNOT TAKE CHECKPOINTS (%d failed), and its log grows until it can: %s", r.ID, c.Failed, c.Failure))
+		}
+		if r.Status.SetAside != "" {
+			lines = append(lines, fmt.Sprintf("%s could not use its log and its checkpoints, and is sent the state by the leader. They are kept in %s", r.ID, r.Status.SetAside))
+		}
+	}
+	return lines
+}
+
+// differ finds two replicas of one cluster with different roots after the same round.
+func (s clusterStatus) differ() (a, b replicaStatus, found bool) {
+	for i, x := range s {
+		for _, y := range s[:i] {
+			if x.Status != nil && y.Status != nil && x.Status.Round == y.Status.Round && x.Status.Round > 0 && x.Status.Root != y.Status.Root &&
+				x.Status.State != node.StateStarting && y.Status.State != node.StateStarting && sameCluster(x.Status, y.Status) {
+				return y, x, true
+			}
+		}
+	}
+	return a, b, false
+}
+
+// sameCluster reports whether nothing is known that tells the clusters of two replicas apart.
+func sameCluster(a, b *node.StatusReport) bool {
+	return a.Cluster == b.Cluster && (a.Identity == b.Identity || a.Identity == "" || b.Identity == "")
+}
+
+// diverged reports whether the states of replicas differ, which no waiting mends.
+func (s clusterStatus) diverged() bool {
+	_, _, differ := s.differ()
+	return differ || slices.ContainsFunc(s, func(r replicaStatus) bool { return r.Status != nil && r.Status.State == node.StateDiverged })
+}
+
+// judge gives the exit code. What there is to say has been printed.
+func (s clusterStatus) judge() error {
+	bad := s.diverged()
+	s = s.members()
+	undecided := len(s.misfits()) > 0 || len(s.wayOut()) > 0
+	for _, r := range s {
+		undecided = undecided || r.Status == nil || r.Status.State != node.StateRunning
+	}
+	switch {
+	case bad:
+		return &cli.ExitError{Code: cli.ExitBad}
+	case undecided:
+		return &cli.ExitError{Code: cli.ExitUndecided}
+	case len(s) == 0:
+		return errors.New("no replica was asked")
+	}
+	return nil
+}

@@ -1,0 +1,164 @@
+package ctl
+
+import (
+	"cmp"
+	"fmt"
+	"path/filepath"
+	"slices"
+	"strings"
+
+	"github.com/lockstep-raft/lockstep/node"
+)
+
+// misfits says which replicas are of no cluster yet, and which are not of one cluster though they were told so.
+func (s clusterStatus) misfits() []string {
+	var lines []string
+	identities := map[string][]string{} // names by cluster and identity
+	for _, r := range s {
+		if r.Status == nil {
+			continue
+		}
+		if r.Status.Founding != "" {
+			lines = append(lines, fmt.Sprintf("%s is of no cluster yet: %s.", r.ID, r.Status.Founding))
+		}
+		for _, m := range r.Status.Mismatches {
+			if line := fmt.Sprintf("NOT OF ONE CLUSTER: %s.", m.Reason); !slices.Contains(lines, line) { // both sides say the same
+				lines = append(lines, line)
+			}
+		}
+		for _, text := range r.Status.Misplaced {
+			if !slices.Contains(lines, text) {
+				lines = append(lines, text)
+			}
+		}
+		if id := r.Status.Identity; id != "" {
+			identities[id] = append(identities[id], r.ID)
+		}
+	}
+	if len(identities) > 1 {
+		var groups []string
+		for id, names := range identities {
+			groups = append(groups, fmt.Sprintf("%s (identity %.8s…)", strings.Join(names, ", "), id))
+		}
+		slices.Sort(groups)
+		lines = append(lines, "THESE ARE SEVERAL CLUSTERS, each with data of its own: "+strings.Join(groups, "; ")+".")
+	}
+	return lines
+}
+
+// wayOut says what can be done when replicas without data keep the cluster from having a leader, when too many have diverged, or when there are several
+// clusters.
+func (s clusterStatus) wayOut() []string {
+	var joining []string
+	s = s.members()
+	diverged, silent, identities := 0, 0, map[string]bool{}
+	for _, r := range s {
+		if r.Status != nil && r.Status.Identity != "" {
+			identities[r.Status.Identity] = true
+		}
+		switch {
+		case r.Status == nil:
+			silent++
+		case r.Status.State == node.StateDiverged:
+			diverged++
+		case r.Status.Joining && !r.Status.NonVoter && r.Status.Founding == "":
+			joining = append(joining, r.ID)
+		}
+	}
+	var lines []string
+	switch {
+	case 2*(diverged+silent) >= len(s) && diverged > 0 && !s.led():
+		lines = []string{fmt.Sprintf("%d of %d replicas have diverged, and the others that answer are too few to elect a leader. After an upgrade that means that this program "+
+			"computes other results than the one that wrote the log. An import computes them anew.", diverged, len(s))}
+	case len(joining) > 0 && !s.led() && s.unused():
+		return []string{"The cluster is new, and elects its first leader."}
+	case len(joining) > 0 && !s.led():
+		lines = []string{fmt.Sprintf("Without data, and without a vote until a leader has sent the state: %s. Start the replicas that still have their data. "+
+			"If too few of them can come back, go on with the most that is left.",
+			strings.Join(joining, ", "))}
+	case len(identities) < 2:
+		return nil
+	}
+	return append(lines, s.rescue()...)
+}
+
+// unused reports whether a majority has just founded the cluster, and no replica that answers shows a sign of earlier data.
+func (s clusterStatus) unused() bool {
+	founders := 0
+	for _, r := range s {
+		x := cmp.Or(r.Status, &node.StatusReport{})
+		if x.Identity != "" || x.Raft.Last > 1 || x.SetAside != "" || x.LeftBehind != nil {
+			return false
+		}
+		if x.Raft.Last == 1 {
+			founders++
+		}
+	}
+	return 2*founders > len(s)
+}
+
+// rescue gives the commands that begin a new cluster with the most data that is left.
+func (s clusterStatus) rescue() []string {
+	var silent []string
+	for _, r := range s {
+		if r.Status != nil && r.Status.State == node.StateStarting {
+			return nil // what it has is not known yet
+		}
+		if r.Status == nil || r.Status.State == node.StateFailed {
+			silent = append(silent, cmp.Or(r.ID, r.Address))
+		}
+	}
+	most, of := s.mostData()
+	if of == nil {
+		return nil
+	}
+	var lines []string
+	if len(silent) > 0 {
+		lines = append(lines, fmt.Sprintf("%s may have more data than those that answer: look there before you go on.", strings.Join(silent, ", ")))
+	}
+	lines = append(lines, fmt.Sprintf("The most is in %s of %s, up to log entry %d. To go on with it, stop all replicas, make new folders from it, "+
+		"each where its replica runs, and start the replicas with them:", most.Folder, of.Node, most.Index))
+	var members []string
+	for _, p := range of.Peers {
+		members = append(members, p.ID)
+	}
+	for _, id := range members {
+		folder := filepath.Join(filepath.Dir(of.DataDir), id)
+		for _, r := range s {
+			if r.ID == id && r.Status != nil {
+				folder = r.Status.DataDir
+			}
+		}
+		lines = append(lines, "  "+node.Rescue(most.Folder, folder+"-rescued", of.Cluster, id, members))
+	}
+	return lines
+}
+
+// mostData gives the folder that goes furthest, and whose it is: a replica's own, or what one has set aside. Of several clusters the one with the most
+// rounds counts.
+func (s clusterStatus) mostData() (most node.FolderReport, of *node.StatusReport) {
+	for _, r := range s {
+		if r.Status == nil {
+			continue
+		}
+		held := node.FolderReport{Folder: r.Status.DataDir, Term: r.Status.Raft.LastTerm, Index: r.Status.Raft.Last}
+		if d := r.Status.Divergence; d != nil {
+			held.Index = max(held.Index, r.Status.Index, d.FoundAt)
+		}
+		if left := r.Status.LeftBehind; left != nil && left.Compare(held) > 0 {
+			held = *left
+		}
+		if held.Index > 0 && (of == nil || further(held, r.Status, most, of)) {
+			most, of = held, r.Status
+		}
+	}
+	return most, of
+}
+
+// further reports whether a holds more than b. Terms of two clusters cannot be compared.
+func further(a node.FolderReport, ofA *node.StatusReport, b node.FolderReport, ofB *node.StatusReport) bool {
+	if !sameCluster(ofA, ofB) {
+		return a.Index > b.Index
+	}
+	return a.Compare(b) > 0
+}

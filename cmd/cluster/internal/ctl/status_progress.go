@@ -1,0 +1,93 @@
+package ctl
+
+import (
+	"cmp"
+	"fmt"
+	"regexp"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/lockstep-raft/lockstep/cmd/cluster/internal/cli"
+	"github.com/lockstep-raft/lockstep/node"
+)
+
+// members leaves out the replicas that were removed, unless there are no others.
+func (s clusterStatus) members() clusterStatus {
+	left := slices.DeleteFunc(slices.Clone(s), func(r replicaStatus) bool {
+		return r.Status != nil && r.Status.State == node.StateRemoved && !s.listed(r.ID)
+	})
+	if len(left) == 0 {
+		return s
+	}
+	return left
+}
+
+// listed reports whether a replica is among the newest members that any replica knows.
+func (s clusterStatus) listed(id string) bool {
+	return slices.ContainsFunc(s, func(r replicaStatus) bool {
+		return r.Status != nil && !s.outdated(r.Status) && slices.ContainsFunc(r.Status.Peers, func(p node.PeerReport) bool { return p.ID == id })
+	})
+}
+
+// outdated reports whether another replica knows of a later change of members. Older programs do not say that theirs are of the first log entry.
+func (s clusterStatus) outdated(x *node.StatusReport) bool {
+	return slices.ContainsFunc(s, func(r replicaStatus) bool {
+		return r.Status != nil && sameCluster(r.Status, x) && r.Status.MembersIndex > max(x.MembersIndex, 1)
+	})
+}
+
+// catchingUp reports whether a replica lacks more than the rounds of the last second, which are on their way in any busy cluster.
+func (s clusterStatus) catchingUp(x *node.StatusReport) bool {
+	return x.State == node.StateRunning && x.Leader != "" && (x.Joining || slices.ContainsFunc(s, func(r replicaStatus) bool {
+		return r.Status != nil && r.Status.Round > x.Round && time.Duration(r.Status.Time-x.Time) > time.Second
+	}))
+}
+
+// progress says in one word how far a replica is.
+func (s clusterStatus) progress(x *node.StatusReport) string {
+	switch {
+	case x.State != node.StateRunning:
+		return "-"
+	case x.Leader == "":
+		return "no-leader"
+	case s.catchingUp(x):
+		return fmt.Sprint("catching-up:", s.newest()-x.Round)
+	}
+	return "up-to-date"
+}
+
+func vote(x *node.StatusReport) string {
+	if x.NonVoter || x.Joining || x.State != node.StateRunning {
+		return "no"
+	}
+	return "yes"
+}
+
+var commitInVersion = regexp.MustCompile(`^(?:.*[-.]\d{14}-)?([0-9a-f]{12})[0-9a-f]*`)
+
+// shortProgram is a release's name, or else the beginning of its commit.
+func shortProgram(version string) string { return commitInVersion.ReplaceAllString(version, "$1") }
+
+// changes says who is catching up, and what a change of members waits for.
+func (s clusterStatus) changes() (lines []string) {
+	for _, r := range s {
+		x := cmp.Or(r.Status, &node.StatusReport{})
+		if s.catchingUp(x) {
+			lines = append(lines, fmt.Sprintf("%s is catching up; rounds left: %d.", r.ID, s.newest()-x.Round))
+		}
+		if x.TermWait != "" {
+			lines = append(lines, r.ID+" does not know the Raft term, and acknowledges nothing: "+x.TermWait+".")
+		} else if x.State == node.StateRunning && x.Leader == "" && x.Founding == "" && s.led() {
+			lines = append(lines, r.ID+" does not hear the leader.")
+		}
+		if x.Busy != nil {
+			lines = append(lines, fmt.Sprintf("%s is busy: round %d has run for %.1f s, and is in %s.",
+				r.ID, x.Round+1, x.Busy.Seconds, cli.Escape(strings.Join(x.Busy.Methods, ", "), "")))
+		}
+		if x.ChangeWaits != "" {
+			lines = append(lines, "A change of members waits: "+x.ChangeWaits+".")
+		}
+	}
+	return lines
+}

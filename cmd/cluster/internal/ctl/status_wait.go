@@ -1,0 +1,54 @@
+package ctl
+
+import (
+	"fmt"
+	"io"
+	"strings"
+	"time"
+)
+
+// waitForEver is what --wait without a time stands for.
+const waitForEver = 100 * 365 * 24 * time.Hour
+
+// awaitUpToDate looks again and again until all members run, follow one leader, and have everything that was acknowledged before; or until the
+// time is over. It gives the last look, and tells now and then what it waits for.
+//
+// What was acknowledged shows only after a linearizable read: replicas that have all just started agree on the round of their checkpoints.
+func awaitUpToDate(within time.Duration, look func() clusterStatus, read func() bool, progress io.Writer) (last clusterStatus, ok bool) {
+	began, tell := time.Now(), time.Second
+	for goal, known := uint64(0), false; ; time.Sleep(100 * time.Millisecond) {
+		if last = look(); !known && last.led() && read() {
+			last = look()
+			goal, known = last.newest(), last.led()
+		}
+		waited := time.Since(began)
+		if ok = known && last.reached(goal); ok || waited > within || last.diverged() || last.lockedOut() {
+			return last, ok
+		}
+		if lines := last.troubles(); waited > tell && len(lines) > 0 {
+			fmt.Fprintln(progress, "waiting:", strings.Join(lines, "\n         "))
+			tell = waited + 5*time.Second
+		}
+	}
+}
+
+// newest is the last round of any replica.
+func (s clusterStatus) newest() (round uint64) {
+	for _, r := range s {
+		if r.Status != nil {
+			round = max(round, r.Status.Round)
+		}
+	}
+	return round
+}
+
+// reached says whether nothing is wrong, and every replica has all up to a round. The table then shows none as catching up.
+func (s clusterStatus) reached(round uint64) bool {
+	s = s.members()
+	for _, r := range s {
+		if r.Status == nil || r.Status.Joining || s.catchingUp(r.Status) || r.Status.Round < round || r.Status.Change != "" || r.Status.Leader != s[0].Status.Leader || s.outdated(r.Status) {
+			return false
+		}
+	}
+	return s.led() && s.judge() == nil
+}

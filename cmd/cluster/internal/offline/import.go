@@ -1,0 +1,212 @@
+package offline
+
+import (
+	"errors"
+	"fmt"
+	"os"
+	"path/filepath"
+	"regexp"
+	"strings"
+
+	"github.com/spf13/cobra"
+
+	"github.com/lockstep-raft/lockstep/chaos"
+	"github.com/lockstep-raft/lockstep/chaos/replay"
+	"github.com/lockstep-raft/lockstep/cmd/cluster/internal/cli"
+	"github.com/lockstep-raft/lockstep/node"
+	"github.com/lockstep-raft/lockstep/snapshot"
+)
+
+// importOptions are the flags of `cluster import`.
+type importOptions struct {
+	data          string
+	nodes         int
+	id, clusterID string
+	members       []string
+	asJSON        bool
+}
+
+func NewImportCommand() *cobra.Command {
+	var o importOptions
+	c := &cobra.Command{
+		Use:     "import FOLDER --data DIR",
+		Short:   "Begin a cluster with the state of another: after a loss, on other machines, or as a second cluster",
+		GroupID: cli.GroupDisk,
+		Long: `Makes data folders whose replicas all begin with one state, and no log. FOLDER is a stopped replica's data folder, a stopped run's, a
+checkpoint, or a file of cluster backup. Of a replica's folder the newest sound checkpoint is taken, with all rounds that follow it in the log. Of a run's, the replica whose log goes
+furthest counts. Every byte is verified and copied: no two replicas share a file. FOLDER is not changed.
+
+A checkpoint can be copied with cp -r from any replica's checkpoints, also while that replica runs. Of a replica that runs, only the newest
+checkpoint is taken.
+
+With --nodes the folder is that of a local cluster, which cluster up --data and cluster run --data go on with. With --id it is that of one replica,
+for cluster node: repeat it for each member, with the same FOLDER, --cluster-id and members, before any of them is started.
+The new cluster has an identity of its own: replicas of the old one that come back are refused, and keep what they have.
+
+Exit codes: 0 made, 1 the checkpoint is damaged, 3 there is none, or the folder could not be made.`,
+		Example: `  cluster import ./demo/n1 --data ./rebuilt --nodes 5
+  cluster up --data ./rebuilt
+  cluster import ./checkpoint-2048-2-0 --data /var/lib/lockstep --cluster-id demo --id n1 --member n2 --member n3`,
+		Args: cli.Arguments(1, 1),
+		RunE: func(c *cobra.Command, args []string) error {
+			if err := o.check(c); err != nil {
+				return cli.UsageError(c, err)
+			}
+			return damageExit(o.run(c, args[0]))
+		},
+	}
+	o.register(c)
+	return c
+}
+
+func (o *importOptions) register(c *cobra.Command) {
+	f := c.Flags()
+	f.SortFlags = false
+	f.StringVar(&o.data, "data", "", "folder to make; it may exist if it is empty")
+	f.IntVar(&o.nodes, "nodes", chaos.DefaultNodes, "number of replicas of a local cluster")
+	f.StringVar(&o.id, "id", "", "name of the one replica whose folder is made")
+	f.StringVar(&o.clusterID, "cluster-id", "", "with --id: name of the cluster")
+	f.StringArrayVar(&o.members, "member", nil, "with --id: name of another replica; once for each")
+	f.BoolVar(&o.asJSON, "json", false, "print JSON")
+}
+
+func (o *importOptions) check(c *cobra.Command) error {
+	var errs []error
+	if o.data == "" {
+		errs = append(errs, errors.New("--data is missing: name the folder to make"))
+	}
+	if o.id == "" && (o.clusterID != "" || len(o.members) > 0) {
+		errs = append(errs, errors.New("--cluster-id and --member go with --id"))
+	}
+	if o.id != "" && c.Flags().Changed("nodes") {
+		errs = append(errs, errors.New("--nodes makes a local cluster, --id the folder of one replica: use one of them"))
+	}
+	if o.id != "" && o.clusterID == "" {
+		errs = append(errs, errors.New("--cluster-id is missing"))
+	}
+	if o.nodes < 1 || o.nodes > chaos.MaxNodes || len(o.members)+1 > chaos.MaxNodes {
+		errs = append(errs, fmt.Errorf("a cluster has 1 to %d replicas", chaos.MaxNodes))
+	}
+	return errors.Join(errs...)
+}
+
+// imported is what `cluster import` and `cluster restore` print.
+type imported struct {
+	Data string `json:"data"`
+	From string `json:"from"`
+	// LogRounds is how many rounds came from the log behind the checkpoint.
+	LogRounds uint64 `json:"log_rounds"`
+	Round     uint64 `json:"round"`
+	Root      string `json:"root"`
+}
+
+func (o *importOptions) run(c *cobra.Command, from string) error {
+	return cli.WithScratch(c, func(scratch string) error {
+		cli.SetStep(c, "reading "+from)
+		source, err := findSource(c, from, scratch)
+		if err != nil {
+			return err
+		}
+		state, err := snapshot.OpenDir(source.Checkpoint)
+		if err != nil {
+			return err
+		}
+		done := imported{o.data, source.From, uint64(source.Rounds), state.Round, state.Root.String()}
+		if err := state.Close(); err != nil {
+			return err
+		}
+		if err := o.fill(c, source.Checkpoint); err != nil {
+			return err
+		}
+		return o.print(c, done)
+	})
+}
+
+// fill makes the data folder. Ctrl-C leaves no half of it, so the same command can be given again.
+func (o *importOptions) fill(c *cobra.Command, checkpoint string) error {
+	cli.SetStep(c, "verifying the state and copying it to "+o.data)
+	dir, err := filepath.Abs(o.data)
+	if err != nil {
+		return err
+	}
+	if o.id != "" {
+		defer cli.OnAbort(c, removeNew(filepath.Dir(dir), regexp.QuoteMeta(filepath.Base(dir))+`\.importing-\d+`))()
+		defer cli.OnAbort(c, removeNew(dir, `importing-\d+`))()
+		return node.Import(node.Founding{DataDir: o.data, ClusterID: o.clusterID, ID: o.id, Members: append([]string{o.id}, o.members...)}, checkpoint)
+	}
+	defer cli.OnAbort(c, removeNew(dir, `n\d(\.importing-\d+)?|cluster\.json|logs`))()
+	_, err = chaos.ImportCluster(checkpoint, o.data, o.nodes)
+	return err
+}
+
+// removeNew returns a function that removes those entries of a folder which match a pattern and are not there now.
+func removeNew(dir, pattern string) func() {
+	before, err := os.ReadDir(dir)
+	if err != nil && !errors.Is(err, os.ErrNotExist) {
+		return func() {}
+	}
+	ours := regexp.MustCompile("^(" + strings.ToValidUTF8(pattern, ".") + ")$")
+	return func() {
+		for range 2 { // a folder may get its final name meanwhile
+			entries, _ := os.ReadDir(dir) // it may not have been made yet
+			for _, e := range entries {
+				if ours.MatchString(e.Name()) && !has(before, e.Name()) {
+					cli.RemoveBusy(filepath.Join(dir, e.Name()))
+				}
+			}
+		}
+	}
+}
+
+func (o *importOptions) print(c *cobra.Command, done imported) error {
+	if o.asJSON {
+		return cli.PrintJSON(c, done)
+	}
+	w, behind := c.OutOrStdout(), ""
+	if done.LogRounds > 0 {
+		behind = fmt.Sprintf(" and %d rounds behind it in the log", done.LogRounds)
+	}
+	fmt.Fprintf(w, "%s begins with %s%s: round %d, root %s\n", o.data, done.From, behind, done.Round, done.Root)
+	if o.id == "" {
+		fmt.Fprintf(w, "%d replicas; go on with: cluster up --data %s\n", o.nodes, cli.QuoteArg(o.data))
+	}
+	return nil
+}
+
+// findSource finds the newest state that a folder is or holds: of a stopped replica with what follows its newest checkpoint in the log. What cannot be
+// read is noted.
+func findSource(c *cobra.Command, from, scratch string) (replay.Rescued, error) {
+	notes := c.ErrOrStderr()
+	if isBackup(from) {
+		path, err := unpackBackup(c, from, scratch)
+		return replay.Rescued{Checkpoint: path, From: from}, err
+	}
+	if err := chaos.CheckManifest(from); err != nil {
+		return replay.Rescued{}, err
+	}
+	if folder := replay.Furthest(from); folder != "" {
+		r, err := replay.Rescue(folder, scratch)
+		if err == nil {
+			if r.Lost != "" {
+				fmt.Fprintf(notes, "not in it: %s\n", r.Lost)
+			}
+			if r.Differs > 0 {
+				fmt.Fprintf(notes, "computed anew: the results from round %d on, which differ from those that the cluster had\n", r.Differs)
+			}
+			if r.From == replay.FromEmpty {
+				r.From = folder
+			}
+			return r, nil
+		}
+		var version *snapshot.VersionError
+		if errors.As(err, &version) {
+			return r, fmt.Errorf("%w: to take a checkpoint without the log behind it, name one of %s", err, filepath.Join(folder, "checkpoints"))
+		}
+		if !errors.Is(err, replay.ErrInUse) {
+			return r, err
+		}
+		fmt.Fprintf(notes, "taken without what follows the checkpoint in the log: %v\n", err)
+	}
+	path, err := newestCheckpoint(notes, from)
+	return replay.Rescued{Checkpoint: path, From: path}, err
+}

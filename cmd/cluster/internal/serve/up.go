@@ -1,0 +1,282 @@
+package serve
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"io"
+	"log/slog"
+	"os"
+	"os/exec"
+	"strconv"
+	"strings"
+	"syscall"
+	"time"
+
+	"github.com/spf13/cobra"
+
+	"github.com/lockstep-raft/lockstep/chaos"
+	"github.com/lockstep-raft/lockstep/cmd/cluster/internal/cli"
+	"github.com/lockstep-raft/lockstep/cmd/cluster/internal/ctl"
+	"github.com/lockstep-raft/lockstep/node"
+)
+
+type upOptions struct {
+	data     string
+	nodes    int
+	detach   bool
+	asJSON   bool
+	logLevel string
+}
+
+// Times that starting and ending take at most.
+const (
+	upWithin   = 60 * time.Second
+	downWithin = 30 * time.Second
+)
+
+func NewUpCommand() *cobra.Command {
+	var o upOptions
+	c := &cobra.Command{
+		Use:     "up",
+		Short:   "Start a cluster on this machine and keep it until cluster down",
+		GroupID: cli.GroupRun,
+		Long: `Starts replicas on this machine, without canisters and without load. They run until Ctrl-C or cluster down. Meanwhile all other
+commands find them by themselves, unless --node or ` + ctl.NodesVariable + ` names others.
+
+With --data the cluster's folder stays, and the next start goes on with it. Each user has one such cluster at a time.
+
+Exit codes: 0 it ended when it was asked to, or runs in the background, 3 it could not start.`,
+		Example: `  cluster up --data ./mine --detach
+  cluster install counter ./counter.wasm
+  cluster down`,
+		Args: cli.Arguments(0, 0),
+		RunE: func(c *cobra.Command, _ []string) error {
+			if c.Flags().Changed("nodes") && (o.nodes < 1 || o.nodes > chaos.MaxNodes) {
+				return cli.UsageError(c, fmt.Errorf("--nodes %d: a cluster has 1 to %d replicas", o.nodes, chaos.MaxNodes))
+			}
+			if !c.Flags().Changed("nodes") {
+				o.nodes = 0 // as many as the folder has
+			}
+			cli.SetStep(c, "starting the replicas and waiting for a leader")
+			if o.detach {
+				return o.startDetached(c)
+			}
+			return o.run(c)
+		},
+	}
+	f := c.Flags()
+	f.SortFlags = false
+	f.StringVar(&o.data, "data", "", "folder of the cluster: made if missing, continued otherwise (default: a temporary one, removed in the end)")
+	f.IntVar(&o.nodes, "nodes", chaos.DefaultNodes, "number of replicas; a folder that is continued has its own")
+	f.BoolVar(&o.detach, "detach", false, "return when the cluster is ready, and leave it running")
+	f.StringVar(&o.logLevel, "log-level", "info", "of the replicas' logs: debug, info, warn or error")
+	f.BoolVar(&o.asJSON, "json", false, "print JSON")
+	return c
+}
+
+// run keeps a cluster until somebody ends it.
+func (o *upOptions) run(c *cobra.Command) error {
+	tell, release, err := ctl.ClaimLocal()
+	if err != nil {
+		return err
+	}
+	defer release()
+	program, err := os.Executable()
+	if err != nil {
+		return fmt.Errorf("find this program to start replicas of it: %w", err)
+	}
+	stop, ctx, forget := cli.Interrupts(c.Context(), func() {
+		fmt.Fprintln(c.ErrOrStderr(), "stopping the replicas")
+		cli.SetStep(c, "waiting for the replicas to end; Ctrl-C kills them")
+	})
+	defer forget()
+	if err := tell(ctl.LocalCluster{PID: os.Getpid()}); err != nil { // cluster down ends a start, too
+		return err
+	}
+	cluster, err := chaos.StartCluster(chaos.ClusterConfig{Program: program, Args: []string{"cluster", "node"}, Extra: []string{"--log-level", o.logLevel},
+		ShareModules: true, Nodes: o.nodes, Dir: o.data, Log: slog.New(slog.NewTextHandler(c.ErrOrStderr(), nil))})
+	if err != nil {
+		return err
+	}
+	known := ctl.LocalCluster{PID: os.Getpid(), Data: cluster.Path()}
+	for _, m := range cluster.Members() {
+		known.Nodes = append(known.Nodes, m.HTTP)
+	}
+	member, err := awaitLeader(ctx, stop, cluster, known.Nodes)
+	if err == nil {
+		known.Dashboard = "http://" + member + "/"
+		err = tell(known)
+	}
+	if err == nil {
+		err = o.print(c, known)
+	}
+	if err == nil {
+		select {
+		case <-stop:
+		case <-ctx.Done():
+		}
+	}
+	if errors.Is(err, chaos.ErrInterrupted) {
+		err = nil
+	}
+	ending, cancel := context.WithTimeout(ctx, downWithin)
+	defer cancel()
+	return errors.Join(err, cluster.Stop(ending), cluster.Close())
+}
+
+// awaitLeader waits until all replicas answer and the members among them follow one leader. The leader may be a replica
+// that was added by hand. It returns the address of the first member.
+func awaitLeader(ctx context.Context, stop <-chan struct{}, cluster *chaos.Cluster, nodes []string) (member string, err error) {
+	ctx, cancel := context.WithTimeoutCause(ctx, upWithin, fmt.Errorf("no leader within %v: if replicas were added with cluster member add, start them first", upWithin))
+	defer cancel()
+	ctx, interrupt := context.WithCancelCause(ctx)
+	defer interrupt(nil)
+	go func() {
+		select {
+		case <-stop:
+			interrupt(chaos.ErrInterrupted)
+		case <-ctx.Done():
+		}
+	}()
+	client, err := node.NewClient(node.ClientConfig{Addresses: nodes, Timeout: time.Second})
+	if err != nil {
+		return "", err
+	}
+	defer client.Close()
+	err = cluster.WaitReady(ctx, func() bool {
+		leader := ""
+		member = ""
+		for _, address := range nodes {
+			s, err := client.Status(ctx, address)
+			if err == nil && s.State == node.StateRemoved {
+				continue
+			}
+			leader, member = cmp.Or(leader, s.Leader), cmp.Or(member, address)
+			if err != nil || s.Leader == "" || s.Leader != leader {
+				return false
+			}
+		}
+		return true
+	})
+	return cmp.Or(member, nodes[0]), err
+}
+
+// print says that the cluster is ready.
+func (o *upOptions) print(c *cobra.Command, known ctl.LocalCluster) error {
+	cli.SetStep(c, "")
+	temporary := o.data == ""
+	if o.asJSON {
+		return cli.PrintJSON(c, struct {
+			ctl.LocalCluster
+			Temporary bool `json:"temporary"`
+		}{known, temporary})
+	}
+	w := c.OutOrStdout()
+	for i, address := range known.Nodes {
+		fmt.Fprintf(w, "n%-3d http://%s\n", i+1, address)
+	}
+	note := ""
+	if temporary {
+		note = ", removed in the end: --data names one that stays"
+	}
+	fmt.Fprintf(w, "data %s%s\n\nThe cluster is ready. Look at it in a browser: %s\nTry cluster status, and cluster install NAME FILE.wasm; cluster down ends it.\n", known.Data, note, known.Dashboard)
+	return nil
+}
+
+// startDetached starts this command once more in a session of its own, and waits until it is ready.
+func (o *upOptions) startDetached(c *cobra.Command) error {
+	if known, err := ctl.FindLocal(); err == nil {
+		return ctl.RunsAlready(known)
+	}
+	program, err := os.Executable()
+	if err != nil {
+		return err
+	}
+	log, err := os.CreateTemp("", "lockstep-up-")
+	if err != nil {
+		return err
+	}
+	defer log.Close()
+	if err := os.Remove(log.Name()); err != nil { // it goes with its last reader
+		return err
+	}
+	args := []string{"up", "--data", o.data, "--log-level", o.logLevel}
+	if o.nodes != 0 {
+		args = append(args, "--nodes", strconv.Itoa(o.nodes))
+	}
+	command := exec.Command(program, args...)
+	command.Stdout, command.Stderr, command.SysProcAttr = log, log, &syscall.SysProcAttr{Setsid: true}
+	if err := command.Start(); err != nil {
+		return err
+	}
+	ended := make(chan error, 1)
+	go func() { ended <- command.Wait() }()
+	ctx, forget := cli.CancelledBySignal(c, "stopping the replicas")
+	defer forget()
+	tick := time.NewTicker(20 * time.Millisecond)
+	defer tick.Stop()
+	for {
+		select {
+		case <-ended:
+			said, _ := io.ReadAll(io.NewSectionReader(log, 0, 1<<20))
+			return fmt.Errorf("the cluster did not start: %s", strings.TrimPrefix(strings.TrimSpace(string(said)), "error: "))
+		case <-ctx.Done():
+			_ = command.Process.Signal(syscall.SIGTERM) // it may have ended
+			<-ended
+			return &cli.ExitError{Code: cli.ExitUndecided, Err: errors.New("interrupted: the cluster was ended again")}
+		case <-tick.C:
+			if known, err := ctl.FindLocal(); err == nil && known.PID == command.Process.Pid {
+				return o.print(c, known)
+			}
+		}
+	}
+}
+
+func NewDownCommand() *cobra.Command {
+	var asJSON bool
+	c := &cobra.Command{
+		Use:     "down",
+		Short:   "End the cluster that cluster up started",
+		GroupID: cli.GroupRun,
+		Long: `Ends the replicas in order and waits for them. What they have acknowledged is on disk.
+
+Exit codes: 0 none runs any more, 3 it does not end.`,
+		Args: cli.Arguments(0, 0),
+		RunE: func(c *cobra.Command, _ []string) error {
+			cli.SetStep(c, "waiting for the replicas to end")
+			known, err := endLocal()
+			switch {
+			case err != nil:
+				return err
+			case asJSON:
+				return cli.PrintJSON(c, map[string]any{"ended": known.PID != 0, "data": known.Data})
+			case known.PID == 0:
+				fmt.Fprintln(c.OutOrStdout(), "no cluster runs here")
+			default:
+				fmt.Fprintf(c.OutOrStdout(), "the cluster has ended: %s\n", cmp.Or(known.Data, "it was still starting"))
+			}
+			return nil
+		},
+	}
+	c.Flags().BoolVar(&asJSON, "json", false, "print JSON")
+	return c
+}
+
+// endLocal ends the user's cluster and returns what it was; the zero value if none ran.
+func endLocal() (ctl.LocalCluster, error) {
+	known, err := ctl.FindLocal()
+	if errors.Is(err, ctl.ErrNoLocal) {
+		return ctl.LocalCluster{}, nil
+	} else if err != nil && (!errors.Is(err, ctl.ErrStarting) || known.PID <= 0) {
+		return known, err
+	}
+	if err := syscall.Kill(known.PID, syscall.SIGTERM); err != nil && !errors.Is(err, syscall.ESRCH) {
+		return known, fmt.Errorf("end process %d: %w", known.PID, err)
+	}
+	if !ctl.LocalEnds(downWithin + 5*time.Second) {
+		return known, fmt.Errorf("process %d has not ended", known.PID)
+	}
+	return known, nil
+}

@@ -1,0 +1,73 @@
+package main
+
+import (
+	"errors"
+	"fmt"
+	"io"
+	"os"
+	"os/exec"
+	"path/filepath"
+	"strings"
+	"syscall"
+	"testing"
+	"time"
+
+	"golang.org/x/sys/unix"
+
+	"github.com/lockstep-raft/lockstep/cmd/cluster/internal/offline"
+)
+
+// openTerminal returns both sides of a new pseudoterminal.
+func openTerminal(t *testing.T) (user, program *os.File) {
+	t.Helper()
+	fd, err := unix.Open("/dev/ptmx", unix.O_RDWR|unix.O_NOCTTY|unix.O_NONBLOCK|unix.O_CLOEXEC, 0)
+	if err != nil {
+		t.Skipf("no terminals here: %v", err)
+	}
+	user = os.NewFile(uintptr(fd), "terminal")
+	t.Cleanup(func() { user.Close() })
+	number, err := unix.IoctlGetUint32(fd, unix.TIOCGPTN)
+	if err = errors.Join(err, unix.IoctlSetPointerInt(fd, unix.TIOCSPTLCK, 0), user.SetDeadline(time.Now().Add(patience))); err != nil {
+		t.Fatal(err)
+	}
+	if program, err = os.OpenFile(fmt.Sprint("/dev/pts/", number), os.O_RDWR|unix.O_NOCTTY, 0); err != nil {
+		t.Fatal(err)
+	}
+	t.Cleanup(func() { program.Close() })
+	return user, program
+}
+
+// An import that never ends, since its source is a pipe, says what it does. A signal ends it, and no file stays.
+func TestSlowCommandOnATerminal(t *testing.T) {
+	t.Parallel()
+	source, temporary := t.TempDir(), t.TempDir()
+	if err := syscall.Mkfifo(filepath.Join(source, offline.RunManifest), 0o600); err != nil {
+		t.Fatal(err)
+	}
+	user, terminal := openTerminal(t)
+	c := exec.CommandContext(t.Context(), "cluster", "import", source, "--data", filepath.Join(temporary, "new"))
+	c.Env = append(c.Environ(), "TERM=xterm", "TMPDIR="+temporary)
+	c.Stdin, c.Stdout, c.Stderr, c.SysProcAttr = terminal, terminal, terminal, &syscall.SysProcAttr{Setsid: true, Setctty: true}
+	if err := errors.Join(c.Start(), terminal.Close()); err != nil {
+		t.Fatal(err)
+	}
+	var shown strings.Builder
+	await := func(text string) {
+		for !strings.Contains(shown.String(), text) {
+			if _, err := io.CopyN(&shown, user, 1); err != nil {
+				t.Fatalf("no %q in %q: %v", text, &shown, err)
+			}
+		}
+	}
+	await("s  reading " + source)
+	if err := c.Process.Signal(syscall.SIGTERM); err != nil { // tests that run in the background hand SIGINT down as ignored
+		t.Fatal(err)
+	}
+	await("\r\x1b[Kinterrupted")
+	if err := c.Wait(); c.ProcessState.Sys().(syscall.WaitStatus).Signal() != syscall.SIGTERM {
+		t.Errorf("not ended by the signal: %v", err)
+	}
+	if left, err := os.ReadDir(temporary); err != nil || len(left) > 0 {
+		t.Errorf("left behind: %v, %v", left, err)
+	}
+}
