@@ -1,6 +1,9 @@
 package main
 
 import (
+	"fmt"
+	"strings"
+
 	"github.com/lockstep-raft/lockstep/cmd/cluster/internal/benchcmd"
 	"github.com/lockstep-raft/lockstep/cmd/cluster/internal/certs"
 	"github.com/lockstep-raft/lockstep/cmd/cluster/internal/chaoscmd"
@@ -12,21 +15,30 @@ import (
 
 import "github.com/spf13/cobra"
 
-// newRootCommand makes the command with all its subcommands. A new one is a file with its constructor, and a line here.
+//go:generate go test -run TestCommandReference -update .
+
+// helpWidth is the maximum width of help, in columns. Flag descriptions are wrapped to it; other texts are written to
+// fit.
+const helpWidth = 100
+
+// newRootCommand returns the root command with all its subcommands.
 func newRootCommand() *cobra.Command {
 	root := &cobra.Command{
 		Use:   "cluster",
 		Short: "Run a cluster of replicated WebAssembly canisters and see whether its replicas agree",
-		Long: `Lockstep runs WebAssembly programs (canisters) on several replicas and compares the hash of their whole state
-(the root) after every round of messages.
+		Long: `Lockstep runs WebAssembly programs (canisters) on several replicas and compares the hash of their
+whole state (the root) after every round of messages.
 
 Start here:   cluster run`,
 		Version:       cli.BuildVersion().String(),
 		SilenceErrors: true,
 		SilenceUsage:  true,
 	}
-	root.AddGroup(&cobra.Group{ID: cli.GroupRun, Title: "Run:"}, &cobra.Group{ID: cli.GroupUse, Title: "Use a running cluster:"},
-		&cobra.Group{ID: cli.GroupDisk, Title: "Look at what is on disk:"})
+	root.AddGroup(&cobra.Group{ID: cli.GroupRun, Title: "Run:"},
+		&cobra.Group{ID: cli.GroupUse, Title: "Use a running cluster:"},
+		&cobra.Group{ID: cli.GroupDisk, Title: "Work with stored data:"})
+	wrapped := fmt.Sprintf(".FlagUsagesWrapped %d", helpWidth)
+	root.SetUsageTemplate(strings.ReplaceAll(root.UsageTemplate(), ".FlagUsages", wrapped))
 	root.SetVersionTemplate("{{.Version}}")
 	root.CompletionOptions.HiddenDefaultCmd = true
 	root.PersistentPreRun = cli.FirstStep

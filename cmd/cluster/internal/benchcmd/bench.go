@@ -16,8 +16,8 @@ import (
 func NewBenchCommand() *cobra.Command {
 	c := &cobra.Command{
 		Use:     "bench",
-		Short:   "Measure this machine",
-		GroupID: cli.GroupDisk,
+		Short:   "Run benchmarks on this machine",
+		GroupID: cli.GroupRun,
 		Args:    cli.Arguments(0, 0),
 		RunE: func(c *cobra.Command, _ []string) error {
 			return cli.UsageError(c, fmt.Errorf("say what to measure: memory, checkpoint, chaos or rounds"))
@@ -51,20 +51,23 @@ func newBenchMemoryCommand() *cobra.Command {
 	var b benchMemory
 	c := &cobra.Command{
 		Use:   "memory",
-		Short: "Compare the ways of finding which pages a message wrote",
-		Long: `Runs real Wasm messages under every tracker, in one process and interleaved, and prints what a message costs: over the
-matrix of {update, query} x {read, write, read then write} x access patterns x {from a checkpoint, from changed pages, fresh
-memory}, for a mixed workload, and for the figures that the project holds itself to. Costs are processor time, so that other
-work on the machine matters little. It takes up to three minutes.
+		Short: "Compare the dirty page trackers",
+		Long: `Runs Wasm messages under every tracker, interleaved in one process, and prints the cost per message.
+It measures a mixed workload, the project's performance targets, and a matrix of {update, query} x
+{read, write, read then write} x access patterns x {checkpoint pages, dirty pages, fresh memory}.
+Costs are CPU time, so other load on the machine has little effect. It takes up to three minutes.
 
-Exit code 0 when it could measure, whatever it measured; 3 when it could not.`,
-		Example: "  cluster bench memory\n  cluster bench memory --json > result.json\n  cluster bench memory --svg picture.svg",
-		Args:    cli.Arguments(0, 0),
-		RunE:    func(c *cobra.Command, _ []string) error { return b.run(c) },
+Exit code 0 if the benchmark ran, whatever its results; 3 if it could not run.`,
+		Example: `  cluster bench memory
+  cluster bench memory --json > result.json
+  cluster bench memory --svg picture.svg`,
+		Args: cli.Arguments(0, 0),
+		RunE: func(c *cobra.Command, _ []string) error { return b.run(c) },
 	}
 	c.Flags().BoolVar(&b.json, "json", false, "print JSON")
-	c.Flags().StringVar(&b.svg, "svg", "", "also draw the mixed workload into this `file`")
-	c.Flags().DurationVar(&b.budget, "budget", 0, "time for the matrix; 0 is what is left of three minutes; cells that do not fit are left out and said to be")
+	c.Flags().StringVar(&b.svg, "svg", "", "also write a chart of the mixed workload to this `file`")
+	c.Flags().DurationVar(&b.budget, "budget", 0,
+		"time limit for the matrix; skipped cells are reported (0: the rest of the three minutes)")
 	return c
 }
 

@@ -40,23 +40,35 @@ func newBenchCheckpointCommand() *cobra.Command {
 	var b benchCheckpoint
 	c := &cobra.Command{
 		Use:   "checkpoint",
-		Short: "Measure checkpoints: bytes, merges, disk, speed, transfers, restores, and the rounds beside them",
-		Long: `Measures what checkpoints cost, against the figures that the project holds itself to: bytes written after few pages have
-changed, write amplification of merges and the most that is on disk over a long random run, writing and verifying a whole state
-against plain files and plain hashing, bytes sent to followers, what compressing would bring, the time of rounds that run beside
-checkpoints, checkpoints of many changed canisters, and restoring states of several sizes in a process of its own. It takes up to
-four minutes, 3 GiB of disk and 2 GiB of memory.
+		Short: "Measure the cost of writing, transferring and restoring checkpoints",
+		Long: `Measures checkpoints against the project's performance targets:
 
-Exit code 0 when it could measure, whatever it measured; 3 when it could not.`,
-		Example: "  cluster bench checkpoint\n  cluster bench checkpoint --json > result.json\n  cluster bench checkpoint --only restore --restore 64,1024,4096 --dir /data/tmp",
-		Args:    cli.Arguments(0, 0),
-		RunE:    func(c *cobra.Command, _ []string) error { return b.run(c) },
+  - bytes written when few pages are dirty
+  - write amplification of merges and peak disk use over a long random run
+  - writing and verifying a full state, compared with plain files and plain hashing
+  - bytes sent to followers, and the possible gain from compression
+  - round latency while a checkpoint is being written
+  - checkpoints of many modified canisters
+  - restoring states of several sizes in a separate process
+
+It takes up to four minutes, 3 GiB of disk and 2 GiB of memory.
+
+Exit code 0 if the benchmark ran, whatever its results; 3 if it could not run.`,
+		Example: `  cluster bench checkpoint
+  cluster bench checkpoint --json > result.json
+  cluster bench checkpoint --only restore --restore 64,1024,4096 --dir /data/tmp`,
+		Args: cli.Arguments(0, 0),
+		RunE: func(c *cobra.Command, _ []string) error { return b.run(c) },
 	}
 	c.Flags().BoolVar(&b.json, "json", false, "print JSON")
-	c.Flags().StringVar(&b.config.Dir, "dir", "", "`folder` to make files in; the disk under it is what is measured (default the system's for temporary files)")
-	c.Flags().StringSliceVar(&b.config.Only, "only", nil, "measure only these `parts`: "+strings.Join(bench.Parts(), ", "))
-	c.Flags().IntSliceVar(&b.config.Restore, "restore", []int{64, 1024}, "sizes of the states to restore, in `MiB`, at most 4096; 4096 takes a minute and 10 GiB of disk more")
-	c.Flags().IntVar(&b.config.Canisters, "canisters", 10_000, "how many canisters the part canisters changes before each checkpoint")
+	c.Flags().StringVar(&b.config.Dir, "dir", "",
+		"`directory` on the disk to measure (default: the system's temporary directory)")
+	c.Flags().StringSliceVar(&b.config.Only, "only", nil,
+		"measure only these `parts`: "+strings.Join(bench.Parts(), ", "))
+	c.Flags().IntSliceVar(&b.config.Restore, "restore", []int{64, 1024},
+		"state sizes to restore, in `MiB`, at most 4096 (which adds a minute and 10 GiB of disk)")
+	c.Flags().IntVar(&b.config.Canisters, "canisters", 10_000,
+		"number of canisters modified before each checkpoint in the canisters part")
 	return c
 }
 

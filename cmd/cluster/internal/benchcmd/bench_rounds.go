@@ -49,12 +49,12 @@ func newBenchRoundsCommand() *cobra.Command {
 	var b benchRounds
 	c := &cobra.Command{
 		Use:   "rounds",
-		Short: "Measure writes and reads of three replicas, beside bare hashicorp/raft and etcd",
-		Long: `Starts three replicas of Lockstep, three of bare hashicorp/raft, and three of etcd if it is installed. Clients write and read
-values of 256 bytes, and each waits for its answer. The systems take turns, and each figure is the median of its slices.
-It takes about three minutes and 3 GiB of disk.
+		Short: "Compare write and read performance with plain hashicorp/raft and etcd",
+		Long: `Starts three replicas each of Lockstep, plain hashicorp/raft and, if it is installed, etcd. Clients
+write and read 256-byte values, one request at a time each. The systems are measured in turn, and
+each result is the median of several time slices. It takes about three minutes and 3 GiB of disk.
 
-Exit code 0 when it could measure, whatever it measured; 3 when it could not.`,
+Exit code 0 if the benchmark ran, whatever its results; 3 if it could not run.`,
 		Example: "  cluster bench rounds\n  cluster bench rounds --clients 16 --slices 3 --log-store wal --json",
 		Args:    cli.Arguments(0, 0),
 		RunE:    func(c *cobra.Command, _ []string) error { return b.run(c) },
@@ -63,11 +63,12 @@ Exit code 0 when it could measure, whatever it measured; 3 when it could not.`,
 	f.BoolVar(&b.json, "json", false, "print JSON")
 	f.IntSliceVar(&b.config.Clients, "clients", []int{1, 16, 256}, "`numbers` of clients, each at most 1024")
 	f.IntVar(&b.config.Keys, "keys", 10_240, "number of keys")
-	f.IntVar(&b.config.Slices, "slices", 5, "how often each row is measured")
+	f.IntVar(&b.config.Slices, "slices", 5, "number of measurements per row")
 	f.DurationVar(&b.config.Slice, "slice", time.Second, "length of one measurement")
 	f.StringVar(&b.config.LogStore, "log-store", "bolt", "log store of Lockstep and of bare raft: wal or bolt")
-	f.StringVar(&b.config.Etcd, "etcd", "etcd", "`program` of etcd; empty leaves it out")
-	f.StringVar(&b.config.Dir, "dir", "", "`folder` to make files in; the disk under it is what is measured (default the system's for temporary files)")
+	f.StringVar(&b.config.Etcd, "etcd", "etcd", "etcd `program` to run; empty skips etcd")
+	f.StringVar(&b.config.Dir, "dir", "",
+		"`directory` on the disk to measure (default: the system's temporary directory)")
 	return c
 }
 

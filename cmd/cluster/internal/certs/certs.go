@@ -19,13 +19,14 @@ import (
 func NewCertsCommand() *cobra.Command {
 	c := &cobra.Command{
 		Use:     "certs",
-		Short:   "Make and renew the certificates for TLS",
+		Short:   "Create and renew TLS certificates",
 		GroupID: cli.GroupRun,
-		Long: `Keeps a certificate authority in a folder DIR. Each replica gets a folder DIR/ID, which you copy to its machine.
-DIR/ca.key signs the certificates: keep it off the replicas' machines. Clients need DIR/ca.crt and a token.
+		Long: `Manages a certificate authority in the directory DIR. Each replica gets a directory DIR/ID, which
+you copy to its machine. DIR/ca.key signs the certificates: keep it off the replicas' machines.
+Clients need DIR/ca.crt and a token.
 
-A HOST is a name or an IP address by which clients call the replica. Loopback is always included.
-A running replica uses changed files within two seconds.`,
+A HOST is a host name or IP address that clients use to reach the replica. Loopback is always
+included. A running replica reloads changed files within two seconds.`,
 		Example: `  cluster certs init certs n1=10.0.0.1 n2=10.0.0.2 n3=10.0.0.3,db3.example.org
   cluster node --id n1 … --certs certs/n1 --tokens certs/n1/tokens
   cluster status --node 10.0.0.1:8000 --ca certs/ca.crt --token-file certs/read.token`,
@@ -34,11 +35,11 @@ A running replica uses changed files within two seconds.`,
 	}
 	c.AddCommand(
 		issuingCommand(&cobra.Command{Use: "init DIR ID[=HOST,…]…", Args: cli.Arguments(2, math.MaxInt),
-			Short: "Make an authority, a certificate for each replica, and a token for each role"}, access.Create, (*issue).first),
+			Short: "Create a CA, a certificate for each replica, and a token for each role"}, access.Create, (*issue).first),
 		issuingCommand(&cobra.Command{Use: "add DIR ID[=HOST,…]…", Args: cli.Arguments(2, math.MaxInt),
-			Short: "Make the certificate of a new replica"}, access.Open, (*issue).add),
+			Short: "Create the certificate of a new replica"}, access.Open, (*issue).add),
 		issuingCommand(&cobra.Command{Use: "renew DIR [ID[=HOST,…]]…", Args: cli.Arguments(1, math.MaxInt),
-			Short: "Make new keys and certificates, for all replicas if none is named"}, access.Open, (*issue).renew),
+			Short: "Renew the keys and certificates of the named replicas (default: all)"}, access.Open, (*issue).renew),
 		newCertsListCommand())
 	return c
 }

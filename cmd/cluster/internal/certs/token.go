@@ -13,12 +13,13 @@ import (
 func NewTokenCommand() *cobra.Command {
 	c := &cobra.Command{
 		Use:     "token",
-		Short:   "Make and revoke the tokens of clients",
+		Short:   "Create and revoke client tokens",
 		GroupID: cli.GroupRun,
-		Long: `Changes the list of tokens in DIR, the folder of cluster certs. cluster certs list shows it.
+		Long: `Edits the token list in DIR, the directory created by "cluster certs init". Use "cluster certs list"
+to show it.
 
-The role read allows queries, status, logs, metrics and backups. The role write allows everything.
-A change counts on a replica within two seconds after the list is copied there.`,
+The read role allows queries, status, logs, metrics and backups. The write role allows everything. A
+replica applies a change within two seconds after you copy the list to it.`,
 		Example: `  cluster token add certs prometheus --role read
   cluster token revoke certs prometheus`,
 		Args: cli.Arguments(0, 0),
@@ -29,7 +30,7 @@ A change counts on a replica within two seconds after the list is copied there.`
 }
 
 func newTokenAddCommand() *cobra.Command {
-	c := &cobra.Command{Use: "add DIR NAME --role read|write", Short: "Make a token, in the file DIR/NAME.token", Args: cli.Arguments(2, 2)}
+	c := &cobra.Command{Use: "add DIR NAME --role read|write", Short: "Create a token and write it to DIR/NAME.token", Args: cli.Arguments(2, 2)}
 	role := c.Flags().String("role", "", "read or write")
 	asJSON := c.Flags().Bool("json", false, "print JSON")
 	c.RunE = func(c *cobra.Command, args []string) error {
@@ -53,7 +54,7 @@ func newTokenAddCommand() *cobra.Command {
 }
 
 func newTokenRevokeCommand() *cobra.Command {
-	c := &cobra.Command{Use: "revoke DIR NAME", Short: "Take a token off the list", Args: cli.Arguments(2, 2)}
+	c := &cobra.Command{Use: "revoke DIR NAME", Short: "Remove a token from the list", Args: cli.Arguments(2, 2)}
 	asJSON := c.Flags().Bool("json", false, "print JSON")
 	c.RunE = func(c *cobra.Command, args []string) error {
 		if err := withAuthority(args[0], func(a *access.Authority) error { return a.RevokeToken(args[1]) }); err != nil {

@@ -29,23 +29,33 @@ func NewBenchChaosCommand() *cobra.Command {
 	var b benchChaos
 	c := &cobra.Command{
 		Use:   "chaos",
-		Short: "Measure chaos runs: how fast they are, and how fast they find what is wrong",
-		Long: `Measures chaos runs against the figures that the project holds itself to: simulated time and verified faults for each unit of
-processor time, of drawn plans as cluster chaos runs them and of quiet clusters; planted bugs and the known defects of raft, until each
-is caught by its own plan, and the latter by drawn ones, and whether a node survives these; finding the bytes in which states of 1 GiB differ; and linearizability of a
-million calls. It takes four to five minutes, 3 GiB of disk and 3 GiB of memory. With --module it also measures simulated runs of that module.
+		Short: "Measure how fast chaos runs execute and find bugs",
+		Long: `Measures chaos runs against the project's performance targets:
 
-Exit code 0 when it could measure, whatever it measured; 3 when it could not.`,
-		Example: "  cluster bench chaos\n  cluster bench chaos --only speed,drawn\n  cluster bench chaos --only module --module my.wasm --seeds 10\n  cluster bench chaos --json > result.json",
-		Args:    cli.Arguments(0, 0),
-		RunE:    func(c *cobra.Command, _ []string) error { return b.run(c) },
+  - simulated time and verified faults per CPU second, for generated plans and quiet clusters
+  - the time to catch each injected bug and known raft defect with its own plan
+  - whether generated plans find the raft defects, and whether a replica survives them
+  - the time to locate the differing bytes in two 1 GiB states
+  - the time to check a million calls for linearizability
+
+It takes four to five minutes, 3 GiB of disk and 3 GiB of memory. With --module, it also measures
+simulated runs of that module.
+
+Exit code 0 if the benchmark ran, whatever its results; 3 if it could not run.`,
+		Example: `  cluster bench chaos
+  cluster bench chaos --only speed,drawn
+  cluster bench chaos --only module --module my.wasm --seeds 10
+  cluster bench chaos --json > result.json`,
+		Args: cli.Arguments(0, 0),
+		RunE: func(c *cobra.Command, _ []string) error { return b.run(c) },
 	}
 	f := c.Flags()
 	f.BoolVar(&b.json, "json", false, "print JSON")
-	f.StringVar(&b.config.Dir, "dir", "", "`folder` for the checkpoints of large states (default the system's for temporary files)")
+	f.StringVar(&b.config.Dir, "dir", "",
+		"`directory` for large checkpoints (default: the system's temporary directory)")
 	f.StringSliceVar(&b.config.Only, "only", nil, "measure only these `parts`: "+strings.Join(bench.Parts(), ", "))
-	f.Uint64Var(&b.config.Seeds, "seeds", 0, "drawn plans to simulate (default 60)")
-	f.Uint64Var(&b.config.RealSeeds, "real-seeds", 0, "drawn plans to run on real processes (default 6)")
+	f.Uint64Var(&b.config.Seeds, "seeds", 0, "number of generated plans to simulate (default 60)")
+	f.Uint64Var(&b.config.RealSeeds, "real-seeds", 0, "number of generated plans to run on real processes (default 6)")
 	b.own.register(c)
 	return c
 }

@@ -49,30 +49,34 @@ func NewChaosCommand() *cobra.Command {
 	var o chaosOptions
 	c := &cobra.Command{
 		Use:     "chaos",
-		Short:   "Break a cluster by a plan and see whether its replicas still agree",
+		Short:   "Inject faults into a cluster and check that its replicas still agree",
 		GroupID: cli.GroupRun,
-		Long: `Draws a plan of faults from a seed, or takes one from a file, runs a cluster under it, records everything that happens and
-judges it: roots after every round, log matching, one leader a term, nothing committed lost, exactly once, linearizability,
-checkpoints, progress after healing.
+		Long: `Generates a fault plan from a seed, or reads one from a file, and runs a cluster under it. The
+recorded history is checked for equal roots after every round, log matching, one leader per term,
+durability of committed entries, exactly-once execution, linearizability, correct checkpoints, and
+progress after the faults end.
 
---sim runs the cluster in one process in virtual time, tens to hundreds of times faster than real time. --real runs one process a
-replica with TCP between them: kill -9, SIGSTOP, cut, slow and corrupting links, failing and full disks, damaged and wiped
-folders. Without either, a plan is simulated if it can be.
+--sim runs the cluster in one process in virtual time, tens to hundreds of times faster than real
+time. --real runs one process per replica over TCP, with kill -9, SIGSTOP, broken, slow and
+corrupting links, failing and full disks, and corrupted or wiped data directories. By default, a
+plan is simulated if possible.
 
---plant bare-raft plants no bug: it runs hashicorp/raft without what node guards it by, under drawn plans. A batch of those tells
-which checks found something and which known defects of raft are behind it.
+--plant bare-raft injects no bug: it runs generated plans on hashicorp/raft without Lockstep's
+guards. With --seeds, it reports which checks failed and which known raft defects caused that.
 
-With --module it runs modules of yours. Clients send the calls of --call and --query, each as often as its weight says, or what a
---workload says; without any, every method that the module exports. ARG is written as for cluster call; without one it is made up for
-each message where an interface says of what types, and else no bytes. What a canister means by its replies is judged for those that
-come with Lockstep alone; everything else holds for any module.
+--module runs your own modules. Clients send the --call and --query calls in proportion to their
+weights, or follow a --workload file. By default they call every exported method. ARG has the same
+syntax as in "cluster call". Without ARG, arguments are generated from the Candid interface, or are
+empty if there is none. Application-level checks run only for the built-in canisters; all other
+checks apply to any module.
 
-cluster chaos explain says what faults, checks and rare paths are meant by the names in plans and verdicts.
+"cluster chaos explain" describes the faults, checks and rare paths named in plans and verdicts.
 
-Ctrl-C ends what runs. A real run heals first and is judged as far as it went, unless a second Ctrl-C ends that too; a simulated one is
-judged when it is over or not at all. What is not done then leaves the command undecided.
+On Ctrl-C, a real run ends its faults and checks the history so far; a second Ctrl-C aborts it. An
+interrupted simulation is not checked. Unfinished work makes the result undecided.
 
-Exit codes: 0 everything that must hold held, 1 a violation, 2 undecided, 3 wrong use or the run could not be made.`,
+Exit codes: 0 all required checks passed, 1 a violation, 2 undecided, 3 usage error or the run could
+not be executed.`,
 		Example: `  cluster chaos
   cluster chaos --real --seed 42 --time 1m --out ./report
   cluster chaos --sim --seeds 1-500 --jobs 2
@@ -82,7 +86,8 @@ Exit codes: 0 everything that must hold held, 1 a violation, 2 undecided, 3 wron
   cluster chaos --seed 42 --until 12.5s --out ./moment
   cluster chaos --rejudge ./report
   cluster chaos --real --module my.wasm
-  cluster chaos --seeds 1-50 --module my.wasm --call '3 inc ()' --call 'put ("k", 5)' --query 'get ()'`,
+  cluster chaos --seeds 1-50 --module my.wasm \
+    --call '3 inc ()' --call 'put ("k", 5)' --query 'get ()'`,
 		Args: cli.Arguments(0, 0),
 		RunE: func(c *cobra.Command, _ []string) error { return o.run(c) },
 	}
@@ -90,26 +95,34 @@ Exit codes: 0 everything that must hold held, 1 a violation, 2 undecided, 3 wron
 	f := c.Flags()
 	f.SortFlags = false
 	f.BoolVar(&o.sim, "sim", false, "simulate the cluster in virtual time")
-	f.BoolVar(&o.real, "real", false, "run one process a replica")
-	f.Uint64Var(&o.seed, "seed", 0, "draw the plan from this seed (0: from a random one)")
-	f.StringVar(&o.seeds, "seeds", "", "draw and run a plan for each of these seeds: FIRST-LAST")
+	f.BoolVar(&o.real, "real", false, "run one process per replica")
+	f.Uint64Var(&o.seed, "seed", 0, "generate the plan from this seed (0: a random seed)")
+	f.StringVar(&o.seeds, "seeds", "", "generate and run a plan for each seed in the range FIRST-LAST")
 	f.StringVar(&o.planFile, "plan", "", "file with a plan to run (- for standard input)")
-	f.DurationVar(&o.time, "time", 0, "how long faults go on in each run (default: 5s with --real, else drawn)")
-	f.IntVar(&o.nodes, "nodes", 0, "number of replicas of drawn plans (default: 3 with --real, else 3 or 5)")
-	f.StringVar(&o.out, "out", "", "folder for the report (default: a temporary one; of several runs only the bad ones keep theirs)")
-	f.IntVar(&o.jobs, "jobs", 0, "runs of --seeds or --planted at the same time (default: one a processor with --sim, 1 with --real)")
-	f.IntVar(&o.runs, "runs", 0, "run one plan up to so often, until a run does not agree (default: once; with --shrink 20 times, 5 with --real); each simulated run has another --order")
-	f.Uint64Var(&o.order, "order", 0, "simulate one plan in another order of what happens at the same time; each number is another run")
-	f.StringSliceVar(&o.show, "show", nil, "simulate the same run and keep more of it in the report's folder: logs, messages or canister=NAME; may be repeated")
+	f.DurationVar(&o.time, "time", 0,
+		"duration of the fault phase of each run (default: 5s with --real, otherwise random)")
+	f.IntVar(&o.nodes, "nodes", 0, "number of replicas in generated plans (default: 3 with --real, otherwise 3 or 5)")
+	f.StringVar(&o.out, "out", "",
+		"report directory (default: a temporary one; a batch keeps only runs that did not agree)")
+	f.IntVar(&o.jobs, "jobs", 0,
+		"number of parallel runs for --seeds or --planted (default: one per CPU, or 1 with --real)")
+	f.IntVar(&o.runs, "runs", 0,
+		"repeat the plan up to this many times, until a run does not agree; each simulation uses "+
+			"a different --order (default: 1; with --shrink 20, or 5 with --real)")
+	f.Uint64Var(&o.order, "order", 0, "select a different ordering of concurrent events in the simulation")
+	f.StringSliceVar(&o.show, "show", nil,
+		"add simulation details to the report: logs, messages or canister=NAME (repeatable)")
 	o.turn.register(c)
-	f.BoolVar(&o.certain, "certain", true, "if one simulated plan fails, find the moment from which it could only fail, by some twenty runs")
-	f.BoolVar(&o.planted, "planted", false, "plant bugs, one after the other, and see which check finds each")
-	f.StringVar(&o.plant, "plant", "", "plant this bug: under the plan of --plan, the drawn ones of --seeds, else the one that provokes it")
-	f.BoolVar(&o.shrink, "shrink", false, "look for the least plan that still fails")
-	f.StringVar(&o.rejudge, "rejudge", "", "judge the report in this folder again; nothing is run")
-	f.BoolVar(&o.asJSON, "json", false, "print one JSON object a line")
+	f.BoolVar(&o.certain, "certain", true,
+		"bisect a failed simulation to find when the failure became inevitable (about 20 runs)")
+	f.BoolVar(&o.planted, "planted", false, "inject each built-in bug in turn and report which check finds it")
+	f.StringVar(&o.plant, "plant", "",
+		"inject this bug, under the plans of --plan or --seeds, or else under a plan that triggers it")
+	f.BoolVar(&o.shrink, "shrink", false, "search for the smallest plan that still fails")
+	f.StringVar(&o.rejudge, "rejudge", "", "recheck the report in this directory without running a cluster")
+	f.BoolVar(&o.asJSON, "json", false, "print one JSON object per line")
 	o.own.register(c)
-	f.BoolVar(&o.lie, "lie", false, "plant a bug: one replica gets a message with another argument than the others")
+	f.BoolVar(&o.lie, "lie", false, "inject a bug: change a message's argument on one replica")
 	if err := f.MarkHidden("lie"); err != nil {
 		panic(err) // it is there
 	}

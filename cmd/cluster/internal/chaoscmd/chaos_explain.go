@@ -20,9 +20,11 @@ func newChaosExplainCommand() *cobra.Command {
 	var asJSON bool
 	c := &cobra.Command{
 		Use:   "explain [NAME...]",
-		Short: "Say what kinds of faults, checks, rare paths and planted bugs there are, or what one of them is",
-		Example: "  cluster chaos explain\n  cluster chaos explain partition\n  cluster chaos explain linearizability liveness\n" +
-			"  cluster chaos explain missed-write",
+		Short: "List or describe fault kinds, checks, rare paths and injectable bugs",
+		Example: `  cluster chaos explain
+  cluster chaos explain partition
+  cluster chaos explain linearizability liveness
+  cluster chaos explain missed-write`,
 		RunE: func(c *cobra.Command, names []string) error {
 			if len(names) == 0 && asJSON {
 				names = explainable()

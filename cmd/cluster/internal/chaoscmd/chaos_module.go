@@ -37,22 +37,28 @@ type ownOptions struct {
 
 func (o *ownOptions) register(c *cobra.Command) {
 	f := c.Flags()
-	f.StringArrayVar(&o.modules, "module", nil, "run [NAME=]FILE.wasm or .wat in place of the canisters that come with Lockstep; once for each")
+	f.StringArrayVar(&o.modules, "module", nil,
+		"run [NAME=]FILE.wasm or .wat instead of the built-in canisters (repeatable)")
 	o.registerArguments(c)
-	f.StringVar(&o.workload, "workload", "", "file of messages and generators that clients send to --module, one JSON object a line")
-	f.StringVar(&o.tracker, "tracker", "", "all replicas that run --module find changed pages with this tracker; auto is the fastest (default: as the plan says)")
-	f.StringVar(&o.cache, "module-cache", "", "keep compiled modules in this `folder` for the next command; nobody else may write to it (default: a temporary one)")
+	f.StringVar(&o.workload, "workload", "", "JSON Lines file of messages and generators that clients send to --module")
+	f.StringVar(&o.tracker, "tracker", "",
+		"dirty page tracker of all replicas with --module; auto picks the fastest (default: from the plan)")
+	f.StringVar(&o.cache, "module-cache", "",
+		"cache compiled modules in this `directory`, writable only by you (default: a temporary one)")
 }
 
 // registerArguments adds the flags that say how modules are installed and called.
 func (o *ownOptions) registerArguments(c *cobra.Command) {
 	f := c.Flags()
-	f.StringVar(&o.did, "did", "", "a .did file with the interface of --module, in place of its own")
-	f.StringVar(&o.init, "init", "", "argument that --module is installed with (default: made up by its interface); --arg is the same")
-	f.StringVar(&o.caller, "caller", "", "install --module and call it as this principal, in its text form (default: 2vxsx-fae, the anonymous one)")
-	f.StringSliceVar(&o.limits, "limits", nil, "limits of --module once it is installed, such as Fuel=20000000,MemoryBytes=1GiB")
-	f.StringArrayVar(&o.calls, "call", nil, "clients call an update: '[WEIGHT] [NAME.]METHOD [ARG]', such as 'inc ()'; once for each")
-	f.StringArrayVar(&o.queries, "query", nil, "clients call a query, written in the same way; once for each")
+	f.StringVar(&o.did, "did", "", "a .did file that overrides the embedded interface of --module")
+	f.StringVar(&o.init, "init", "",
+		"install argument of --module (default: generated from its interface); alias: --arg")
+	f.StringVar(&o.caller, "caller", "", "principal that installs and calls --module (default: 2vxsx-fae, anonymous)")
+	f.StringSliceVar(&o.limits, "limits", nil,
+		"limits of --module once it is installed, such as Fuel=20000000,MemoryBytes=1GiB")
+	f.StringArrayVar(&o.calls, "call", nil,
+		"update for clients to call: '[WEIGHT] [NAME.]METHOD [ARG]', such as 'inc ()' (repeatable)")
+	f.StringArrayVar(&o.queries, "query", nil, "query for clients to call, in the syntax of --call (repeatable)")
 	cli.Alias(c, "arg", "init")
 }
 

@@ -23,9 +23,11 @@ const statesFolder = "states"
 
 func (t *turnOptions) register(c *cobra.Command) {
 	f := c.Flags()
-	f.DurationVar(&t.until, "until", 0, "end one simulated run at this moment of virtual time, and keep a checkpoint of each replica: for cluster inspect and cluster diff")
-	f.Uint64Var(&t.seed, "then-seed", 0, "go on after --until, but with other delays, random numbers and order: each number is another run")
-	f.BoolVar(&t.calm, "then-calm", false, "go on after --until without any further fault, and with no message but what shows that the cluster works")
+	f.DurationVar(&t.until, "until", 0,
+		"stop the simulation at this virtual time and checkpoint each replica, for cluster inspect and diff")
+	f.Uint64Var(&t.seed, "then-seed", 0,
+		"continue after --until with delays, random numbers and event order from this seed")
+	f.BoolVar(&t.calm, "then-calm", false, "continue after --until with no more faults, sending only liveness probes")
 }
 
 // check refuses what has no effect or no meaning. alone says whether one simulated plan is run.

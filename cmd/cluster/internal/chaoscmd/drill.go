@@ -34,18 +34,23 @@ func NewDrillCommand() *cobra.Command {
 	var o drillOptions
 	c := &cobra.Command{
 		Use:     "drill [NAME…]",
-		Short:   "Rehearse disasters on a cluster of its own and prove that nothing came of them",
+		Short:   "Rehearse disaster recovery on a temporary cluster and verify the result",
 		GroupID: cli.GroupRun,
-		Long: `Each drill starts a cluster of processes on this machine, lets it work, brings about a disaster, repairs it as an
-operator would, and lets it work again. It passes only if all replicas then have one root at one round, not before any round that
-was reported earlier, and if an undisturbed replay of the log of the first replica, which is spared, gives every root that any
-replica reported on the way. The disaster must be seen to have happened. Each verdict says how many roots were compared. With --data each drill works on a copy of a stopped
-cluster's folder. The folder of a drill that did not end well is kept and named; nothing else stays behind.
+		Long: `Each drill starts a local cluster, runs a workload, causes a disaster, repairs it as an operator
+would, and runs the workload again. A drill passes only if:
 
-With --quick the drills run without processes and without Raft: state machines and stores of checkpoints in this one.
+  - the disaster was observed to happen;
+  - all replicas end with the same root at the same round, no older than any reported round;
+  - replaying the log of the first replica, which is spared, reproduces every reported root.
 
-Exit codes: 0 all passed (or were skipped, with the reason), 1 a root differed, 2 undecided: a disaster could not be
-brought about, or the end was not seen, 3 wrong use, or a drill could not do its work.`,
+The verdict reports how many roots were compared. With --data, each drill uses a copy of a stopped
+cluster's directory. A failed drill keeps its directory and prints the path; all other files are
+removed.
+
+With --quick, the drills run state machines and checkpoint stores in this process, without Raft.
+
+Exit codes: 0 all passed or were skipped with a reason, 1 a root differed, 2 undecided (the disaster
+could not be caused or the outcome was not observed), 3 usage error or a drill could not run.`,
 		Example: `  cluster drill --list
   cluster drill wipe corrupt-leader
   cluster drill --all --size 64
@@ -55,15 +60,15 @@ brought about, or the end was not seen, 3 wrong use, or a drill could not do its
 	}
 	f := c.Flags()
 	f.SortFlags = false
-	f.BoolVar(&o.list, "list", false, "say what each drill does")
+	f.BoolVar(&o.list, "list", false, "describe each drill")
 	f.BoolVar(&o.all, "all", false, "run every drill")
-	f.IntVar(&o.nodes, "nodes", chaos.DefaultNodes, "number of replicas, where a drill does not need more")
-	f.IntVar(&o.size, "size", 4, "MiB that the canisters' memories hold, about")
-	f.StringVar(&o.data, "data", "", "folder of a stopped cluster (cluster run --data); each drill works on a copy")
-	f.Uint64Var(&o.seed, "seed", 0, "makes the same messages and delays again; 0 draws one")
-	f.BoolVar(&o.quick, "quick", false, "in one process, without Raft: many drills a second")
-	f.IntVar(&o.count, "count", 12, "with --quick: how many drills, in turn")
-	f.BoolVar(&o.verbose, "verbose", false, "say what happens as it happens")
+	f.IntVar(&o.nodes, "nodes", chaos.DefaultNodes, "number of replicas, unless a drill needs more")
+	f.IntVar(&o.size, "size", 4, "approximate size of the canisters' memories in MiB")
+	f.StringVar(&o.data, "data", "", "directory of a stopped cluster (cluster run --data); each drill uses a copy")
+	f.Uint64Var(&o.seed, "seed", 0, "seed for messages and delays (0: a random seed)")
+	f.BoolVar(&o.quick, "quick", false, "run in one process without Raft, at many drills per second")
+	f.IntVar(&o.count, "count", 12, "number of drills to run with --quick")
+	f.BoolVar(&o.verbose, "verbose", false, "print each step as it happens")
 	f.BoolVar(&o.asJSON, "json", false, "print one JSON object for each drill")
 	return c
 }

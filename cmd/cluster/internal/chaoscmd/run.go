@@ -44,46 +44,53 @@ func NewRunCommand() *cobra.Command {
 	var o runOptions
 	c := &cobra.Command{
 		Use:     "run",
-		Short:   "Start a local cluster, let clients work on it, and see whether all replicas agree after every round",
+		Short:   "Run a workload on a local cluster and check that all replicas agree",
 		GroupID: cli.GroupRun,
-		Long: `Starts replicas on this machine, one process each, installs canisters, lets several clients send messages, and compares
-the replicas' roots after every round. Ends with a verdict. Ctrl-C ends it early, still with a verdict; a second Ctrl-C
-ends it at once. While it runs it can be used from elsewhere: curl, cluster call, cluster status.
+		Long: `Starts one process per replica on this machine, installs canisters, sends messages from several
+clients, and compares the replicas' roots after every round. It ends with a verdict. Ctrl-C stops
+the run early, still with a verdict; a second Ctrl-C aborts it. While it runs, you can use the
+cluster with curl, "cluster call" or "cluster status".
 
-Without --module and --workload it runs a demonstration. With --module alone, every method that the modules export is
-called, with small random arguments. A workload's canisters are those that come with Lockstep, or those of --module.
+Without --module and --workload, it runs a demo. With only --module, it calls every exported method
+with small random arguments. A workload uses the built-in canisters or those from --module.
 
-Exit codes: 0 all replicas had the same root after every round, 1 they disagreed, 2 undecided (a replica was lost or stood
-still, no update succeeded, --rounds saw no round for 30 s, or not everything could be compared), 3 wrong use or the run
-could not be made.`,
+Exit codes: 0 all replicas had the same root after every round, 1 they disagreed, 2 undecided (a
+replica was lost or stalled, no update succeeded, --rounds saw no round for 30 s, or some rounds
+could not be compared), 3 usage error or the run could not be executed.`,
 		Example: `  cluster run
   cluster run --nodes 5 --duration 1m --data ./demo
   cluster run --module ./game.wasm
-  cluster run --module ./token.wasm --init '(record { name = "T" })' --call '3 mint (5)' --query 'total ()'
+  cluster run --module ./token.wasm --init '(record { name = "T" })' \
+    --call '3 mint (5)' --query 'total ()'
   cluster run --module game=./build/out.wasm --workload ./game.jsonl --rounds 5000`,
 		Args: cli.Arguments(0, 0),
 		RunE: func(c *cobra.Command, _ []string) error { return o.run(c) },
 	}
 	f := c.Flags()
 	f.SortFlags = false
-	f.IntVar(&o.nodes, "nodes", chaos.DefaultNodes, "number of replicas; a folder that is continued has its own")
-	f.StringArrayVar(&o.modules, "module", nil, "[NAME=]FILE.wasm or .wat to install; once for each")
+	f.IntVar(&o.nodes, "nodes", chaos.DefaultNodes,
+		"number of replicas; an existing --data directory keeps its own number")
+	f.StringArrayVar(&o.modules, "module", nil, "[NAME=]FILE.wasm or .wat to install (repeatable)")
 	o.own.registerArguments(c)
-	f.StringVar(&o.workload, "workload", "", "file of messages and generators to send, one JSON object a line")
-	f.DurationVar(&o.duration, "duration", 10*time.Second, "how long the clients run; 0 until Ctrl-C")
-	f.Uint64Var(&o.rounds, "rounds", 0, "end when at least so many rounds have been run; those under way are finished (then --duration holds only if it is given too)")
-	f.IntVar(&o.clients, "clients", 8, "concurrent clients, each with a session of its own")
-	f.Uint64Var(&o.seed, "seed", 0, "makes the same messages again; 0 draws one")
+	f.StringVar(&o.workload, "workload", "", "JSON Lines file of messages and generators to send")
+	f.DurationVar(&o.duration, "duration", 10*time.Second, "how long the clients run (0: until Ctrl-C)")
+	f.Uint64Var(&o.rounds, "rounds", 0,
+		"stop after at least this many rounds; --duration then applies only if it is set explicitly")
+	f.IntVar(&o.clients, "clients", 8, "number of concurrent clients, each with its own session")
+	f.Uint64Var(&o.seed, "seed", 0, "seed for the messages (0: a random seed)")
 	f.Uint64Var(&o.checkpointEvery, "checkpoint-every", 1000,
 		"rounds between two checkpoints; without this flag, large rounds cause one sooner")
-	f.Uint64Var(&o.trailingLogs, "trailing-logs", 0, "log entries kept behind a checkpoint; who lags more is sent the checkpoint (0: the node's default)")
-	f.StringVar(&o.tracker, "tracker", string(memstore.TrackerAuto), "how changed pages are found: "+cli.Trackers())
+	f.Uint64Var(&o.trailingLogs, "trailing-logs", 0,
+		"log entries kept before a checkpoint; followers further behind get the checkpoint (0: the default)")
+	f.StringVar(&o.tracker, "tracker", string(memstore.TrackerAuto),
+		"dirty page tracker (auto picks the fastest available): "+cli.Trackers())
 	f.StringVar(&o.optLevel, "opt-level", "", "optimisation of the WebAssembly compiler: "+cli.OptLevels())
-	f.StringVar(&o.data, "data", "", "folder of the cluster: made if missing, continued otherwise, kept in the end")
-	f.StringVar(&o.report, "report", "", "new folder for a report as chaos runs have one, with the whole history: several hundred bytes a message")
-	f.BoolVar(&o.keep, "keep", false, "keep the temporary folder")
-	f.StringVar(&o.logLevel, "log-level", "info", "of the replicas' logs: debug, info, warn or error")
-	f.BoolVar(&o.asJSON, "json", false, "print one JSON object a line: start, progress, verdict")
+	f.StringVar(&o.data, "data", "", "data directory of the cluster; created if missing, and kept after the run")
+	f.StringVar(&o.report, "report", "",
+		"write a report with the full history to this new directory (several hundred bytes per message)")
+	f.BoolVar(&o.keep, "keep", false, "keep the temporary data directory")
+	f.StringVar(&o.logLevel, "log-level", "info", "log level of the replicas: debug, info, warn or error")
+	f.BoolVar(&o.asJSON, "json", false, "print one JSON object per line: start, progress, verdict")
 	return c
 }
 

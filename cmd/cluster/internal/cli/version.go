@@ -17,7 +17,7 @@ func NewVersionCommand() *cobra.Command {
 	var asJSON bool
 	c := &cobra.Command{
 		Use:     "version",
-		Short:   "Print what this program was built from",
+		Short:   "Print version and build information",
 		Example: "  cluster version --json",
 		Args:    Arguments(0, 0),
 		RunE: func(c *cobra.Command, _ []string) error {

@@ -29,12 +29,13 @@ type argOptions struct {
 
 func (o *argOptions) register(c *cobra.Command) {
 	f := c.Flags()
-	f.BoolVar(&o.text, "text", false, "ARG is the text itself, and the reply no Candid")
-	f.BoolVar(&o.hex, "hex", false, "ARG is hexadecimal, and the reply no Candid")
+	f.BoolVar(&o.text, "text", false, "send ARG as plain text, and do not decode the reply as Candid")
+	f.BoolVar(&o.hex, "hex", false, "read ARG as hexadecimal, and do not decode the reply as Candid")
 	f.BoolVar(&o.base64, "base64", false, "ARG is base64, and the reply no Candid")
-	f.BoolVar(&o.candid, "candid", false, "ARG is Candid text, also if nothing tells the method's types")
-	f.StringVar(&o.file, "file", "", "read the argument's bytes from a file, - for standard input; with --candid its text")
-	f.StringVar(&o.did, "did", "", "a .did file with the canister's interface, in place of its own")
+	f.BoolVar(&o.candid, "candid", false, "read ARG as Candid text, even if the method's types are unknown")
+	f.StringVar(&o.file, "file", "",
+		"read the argument from a file (- for standard input): raw bytes, or text with --candid")
+	f.StringVar(&o.did, "did", "", "a .did file that overrides the canister's embedded interface")
 	for _, other := range []string{"candid", "file", "did"} {
 		c.MarkFlagsMutuallyExclusive("text", "hex", "base64", other)
 	}

@@ -13,15 +13,17 @@ import (
 )
 
 const callExits = `
-Exit codes: 0 answered, 1 turned down (rejected, trapped, out of fuel, no such canister …), 2 nobody knows whether it
-happened, 3 it certainly did not happen, or wrong use.`
+Exit codes: 0 success, 1 failure (rejected, trapped, out of fuel, no such canister …), 2 the outcome
+is unknown, 3 the request was not executed or usage error.`
 
 const callArguments = `
-Where the canister carries its interface (the metadata candid:service), or --did names it, ARG is Candid text such as
-'(5, "text", record { name = "x" })' and the reply is printed as that; without ARG it is (). Elsewhere ARG is Candid if it is in
-parentheses and can be read as that, its integers being of type int unless it says (5 : nat), and else the text itself; without ARG no
-bytes at all are sent. The reply is printed as Candid if it is that, as it is if it is printable text, and else as 0x and hexadecimal
-digits. Flags say otherwise.
+If the canister embeds its interface (candid:service metadata) or --did supplies it, ARG and the
+reply are Candid text, such as '(5, "text", record { name = "x" })'. ARG defaults to ().
+
+Otherwise ARG is sent as Candid if it is in parentheses and parses as Candid, and as plain text if
+not. Integers have type int unless annotated, as in (5 : nat). Without ARG, the argument is empty.
+The reply is printed as Candid, as text or in hexadecimal, whichever fits first. The flags --text,
+--hex and --candid override this detection.
 `
 
 func NewCallCommand() *cobra.Command {
@@ -30,10 +32,10 @@ func NewCallCommand() *cobra.Command {
 	var trace bool
 	c := &cobra.Command{
 		Use:     "call NAME METHOD [ARG]",
-		Short:   "Call an update method: it runs on every replica, and its changes stay",
+		Short:   "Call an update method, which runs on every replica and can change state",
 		GroupID: cli.GroupUse,
-		Long: `Calls an update method of a canister and prints the reply. The call has a session of its own, so that it runs at most once however
-often it has to be sent.
+		Long: `Calls an update method of a canister and prints the reply. The call uses its own session, so it
+executes at most once even if it is retried.
 ` + callArguments + callExits,
 		Example: `  cluster call --node 127.0.0.1:8001 kv put colour=green
   cluster call --node 127.0.0.1:8001 --hex kv put 6b3d76
@@ -62,7 +64,7 @@ often it has to be sent.
 			})
 		},
 	}
-	c.Flags().BoolVar(&trace, "trace", false, "have all replicas log the steps of this message, for cluster trace")
+	c.Flags().BoolVar(&trace, "trace", false, "make all replicas log this message's steps, for cluster trace")
 	a.register(c)
 	o.registerCaller(c)
 	return c
@@ -76,8 +78,9 @@ func NewQueryCommand() *cobra.Command {
 		Use:     "query NAME METHOD [ARG]",
 		Short:   "Call a query method: it reads one replica's state and changes nothing",
 		GroupID: cli.GroupUse,
-		Long: `Calls a query method of a canister and prints the reply, as call does. The answer takes everything into account that was
-acknowledged before, unless --stale asks the first replica that answers for what it has.
+		Long: `Calls a query method of a canister and prints the reply. The read is linearizable: it reflects every
+write acknowledged before it. With --stale, it reads the local state of the first replica that
+responds.
 ` + callArguments + callExits,
 		Example: `  cluster query --node 127.0.0.1:8001 kv get colour`,
 		Args:    cli.Arguments(2, 3),
@@ -99,7 +102,8 @@ acknowledged before, unless --stale asks the first replica that answers for what
 			})
 		},
 	}
-	c.Flags().BoolVar(&stale, "stale", false, "take the own state of the first replica that answers, however old")
+	c.Flags().BoolVar(&stale, "stale", false,
+		"read from the first replica that responds, even if its state is out of date")
 	a.register(c)
 	o.registerCaller(c)
 	return c

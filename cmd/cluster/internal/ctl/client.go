@@ -34,8 +34,9 @@ type ClientOptions struct {
 
 func (o *ClientOptions) Register(c *cobra.Command) {
 	f := c.Flags()
-	f.StringSliceVar(&o.nodes, "node", nil, "client ports of the cluster, host:port[,host:port]… (default: $"+NodesVariable+", or the cluster of cluster up)")
-	f.DurationVar(&o.timeout, "timeout", 30*time.Second, "how long to try")
+	f.StringSliceVar(&o.nodes, "node", nil,
+		"client addresses, host:port[,host:port]… (default: $"+NodesVariable+", or the local cluster)")
+	f.DurationVar(&o.timeout, "timeout", 30*time.Second, "time limit, including retries")
 	f.BoolVar(&o.JSON, "json", false, "print JSON")
 	o.RegisterCredentials(c)
 }
@@ -43,7 +44,8 @@ func (o *ClientOptions) Register(c *cobra.Command) {
 // registerCaller adds the flags of the commands that canisters see a caller of.
 func (o *ClientOptions) registerCaller(c *cobra.Command) {
 	o.Register(c)
-	c.Flags().StringVar(&o.caller, "caller", "", "call as this principal, in its text form; it is believed (default: 2vxsx-fae, the anonymous one)")
+	c.Flags().StringVar(&o.caller, "caller", "",
+		"call as this principal, which is not authenticated (default: 2vxsx-fae, anonymous)")
 }
 
 // Addresses is where to ask.

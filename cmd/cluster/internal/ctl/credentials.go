@@ -32,7 +32,8 @@ type Credentials struct {
 
 func (o *Credentials) RegisterCredentials(c *cobra.Command) {
 	c.Flags().StringVar(&o.ca, "ca", "", "use TLS, and trust this ca.crt (default: $"+caVariable+")")
-	c.Flags().StringVar(&o.tokenFile, "token-file", "", "file with the token (default: $"+tokenFileVariable+", or the token in $"+tokenVariable+")")
+	c.Flags().StringVar(&o.tokenFile, "token-file", "",
+		"file with the token (default: $"+tokenFileVariable+", or the token in $"+tokenVariable+")")
 }
 
 // HostPort takes the scheme off an address, and notes it.

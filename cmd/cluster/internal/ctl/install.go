@@ -23,12 +23,12 @@ func NewInstallCommand() *cobra.Command {
 		Use:     "install NAME FILE",
 		Short:   "Install a WebAssembly module as a canister",
 		GroupID: cli.GroupUse,
-		Long: `Installs a module (a WebAssembly binary or text) on every replica under a name: 1 to 64 of a-z, 0-9, '-', '_' and '.'.
-The module is checked here first; what is wrong with it is said before anything is sent. Every replica compiles it before it is
-installed, while the other canisters go on.
+		Long: `Installs a WebAssembly module (binary or text) on every replica. The name has 1 to 64 characters
+from a-z, 0-9, '-', '_' and '.'. The module is validated locally before it is sent. Every replica
+compiles it before installing it, while other canisters keep running.
 
-With --mode reinstall a canister that is there starts over with nothing but its name; whoever waits for an answer of the old one
-is told. --mode upgrade is what cluster upgrade does.
+--mode reinstall replaces an existing canister and discards its state; pending calls to it fail.
+--mode upgrade is the same as "cluster upgrade".
 ` + callExits,
 		Example: `  cluster install --node 127.0.0.1:8001 game ./game.wasm --arg "board 8x8"
   cluster install --node 127.0.0.1:8001 token ./token.wasm --arg '(record { name = "T" })'`,
@@ -53,11 +53,11 @@ func NewUpgradeCommand() *cobra.Command {
 	var memory string
 	c := &cobra.Command{
 		Use:     "upgrade NAME FILE",
-		Short:   "Give a canister a new module and keep its state",
+		Short:   "Replace a canister's module and keep its state",
 		GroupID: cli.GroupUse,
-		Long: `Runs canister_pre_upgrade of the old module and canister_post_upgrade of the new one; stable memory is kept, and the heap where
-both modules ask for it or --wasm-memory says so. If anything fails, the canister is as it was. A canister that waits for answers to
-calls of its own is not upgraded: stop it first.
+		Long: `Runs the old module's canister_pre_upgrade and the new module's canister_post_upgrade. Stable memory
+is kept. The heap is kept if both modules request it, or with --wasm-memory keep. If any step fails,
+the canister is unchanged. A canister with outstanding calls cannot be upgraded: stop it first.
 ` + callExits,
 		Example: `  cluster upgrade --node 127.0.0.1:8001 game ./game-2.wasm
   cluster upgrade --node 127.0.0.1:8001 game ./game-2.wasm --skip-pre-upgrade --wasm-memory replace`,
@@ -70,8 +70,8 @@ calls of its own is not upgraded: stop it first.
 			return o.send(c, args, fsm.Message{Kind: fsm.KindUpgrade, SkipPreUpgrade: skip, Memory: persistence})
 		},
 	}
-	c.Flags().BoolVar(&skip, "skip-pre-upgrade", false, "leave canister_pre_upgrade out: what it would have saved is lost")
-	c.Flags().StringVar(&memory, "wasm-memory", "", "keep or replace the heap, whatever the modules ask for")
+	c.Flags().BoolVar(&skip, "skip-pre-upgrade", false, "skip canister_pre_upgrade, losing any data that it would save")
+	c.Flags().StringVar(&memory, "wasm-memory", "", "keep or replace the heap, overriding the modules' request")
 	o.register(c)
 	return c
 }
@@ -83,7 +83,8 @@ type moduleOptions struct {
 }
 
 func (o *moduleOptions) register(c *cobra.Command) {
-	c.Flags().StringVar(&o.arg, "arg", "", "argument of canister_init, or of canister_post_upgrade: Candid in parentheses, or text; --init is the same")
+	c.Flags().StringVar(&o.arg, "arg", "",
+		"argument of canister_init or canister_post_upgrade: Candid in parentheses, or text; alias: --init")
 	cli.Alias(c, "init", "arg")
 	o.registerCaller(c)
 }

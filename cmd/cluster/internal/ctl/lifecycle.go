@@ -16,22 +16,23 @@ import (
 )
 
 func NewStopCommand() *cobra.Command {
-	return newLifeCommand(fsm.KindStop, "Stop a canister: it takes no more messages",
-		`Refuses new messages to the canister and waits until the calls that it has made are answered and their callbacks have run.`)
+	return newLifecycleCommand(fsm.KindStop, "Stop a canister: it rejects new messages",
+		`Rejects new messages to the canister, and waits until its outstanding calls have returned and their
+callbacks have run.`)
 }
 
 func NewStartCommand() *cobra.Command {
-	return newLifeCommand(fsm.KindStart, "Start a stopped canister again",
-		`Lets the canister take messages again. Whoever waits for it to have stopped is told that it has not.`)
+	return newLifecycleCommand(fsm.KindStart, "Start a stopped canister again",
+		`Lets the canister accept messages again. Pending stop requests fail.`)
 }
 
 func NewDeleteCommand() *cobra.Command {
-	return newLifeCommand(fsm.KindDelete, "Delete a stopped canister for good",
-		`Takes the canister with all of its state out of the cluster. It must have been stopped. Its number is never used again.`)
+	return newLifecycleCommand(fsm.KindDelete, "Delete a stopped canister permanently",
+		`Deletes the canister and all its state. It must be stopped first. Its number is never reused.`)
 }
 
-// newLifeCommand is a command that needs nothing but a canister's name.
-func newLifeCommand(kind fsm.Kind, short, long string) *cobra.Command {
+// newLifecycleCommand returns a command whose only argument is a canister's name.
+func newLifecycleCommand(kind fsm.Kind, short, long string) *cobra.Command {
 	var o ClientOptions
 	c := &cobra.Command{
 		Use:     kind.String() + " NAME",
@@ -53,11 +54,14 @@ func NewLimitsCommand() *cobra.Command {
 	var name string
 	c := &cobra.Command{
 		Use:     "limits [NAME=NUMBER]...",
-		Short:   "Show or change the limits that replicas agree on",
+		Short:   "Show or change the replicated resource limits",
 		GroupID: cli.GroupUse,
-		Long: `Without arguments it lists the limits of the cluster. With them it changes these limits, or with --canister those of one canister,
-in a round, so on every replica at once. A canister begins with what the cluster's MemoryBytes, StableBytes, Fuel, InstallFuel, ReplyBytes
-and StackUnits are when it is installed, and keeps that until it is told otherwise. What a canister has must be within its limits.
+		Long: `Without arguments, lists the cluster's limits. With arguments, changes the cluster's limits, or one
+canister's with --canister. A change takes effect in the same round on every replica.
+
+A canister inherits the cluster's MemoryBytes, StableBytes, Fuel, InstallFuel, ReplyBytes and
+StackUnits when it is installed, and keeps them until you change them with --canister. Its limits
+cannot be set below its current usage.
 ` + callExits,
 		Example: `  cluster limits --node 127.0.0.1:8001
   cluster limits --node 127.0.0.1:8001 Sessions=100 ArgBytes=1048576

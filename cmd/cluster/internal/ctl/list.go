@@ -27,10 +27,10 @@ func NewListCommand() *cobra.Command {
 		Use:     "list",
 		Short:   "List the canisters of a running cluster",
 		GroupID: cli.GroupUse,
-		Long: `Lists the canisters that the leader has, or the first replica that answers if there is none: name, principal, state, the module's hash,
-memory.
+		Long: `Lists each canister's name, principal, state, module hash and memory size. It asks the leader or, if
+there is none, the first replica that responds.
 
-Exit codes: 0 listed, 3 no replica answered, or wrong use.`,
+Exit codes: 0 listed, 3 no replica responded or usage error.`,
 		Args: cli.Arguments(0, 0),
 		RunE: func(c *cobra.Command, _ []string) error {
 			return o.WithClient(c, func(ctx context.Context, client *node.Client) error {

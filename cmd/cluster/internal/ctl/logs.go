@@ -26,15 +26,18 @@ func NewLogsCommand() *cobra.Command {
 	var follow bool
 	c := &cobra.Command{
 		Use:     "logs [CANISTER]",
-		Short:   "Show what canisters print, and what happens on the replicas",
+		Short:   "Show canister output and replica events",
 		GroupID: cli.GroupUse,
-		Long: `Shows what canisters have printed, how their messages trapped, and what happened on the replicas: starts, changes, leadership, checkpoints. With
-CANISTER, a name or principal, only what that one has printed. Below a trap stands its stack, the innermost call first.
+		Long: `Shows canister output, traps and replica events such as starts, leader changes and checkpoints. With
+CANISTER (a name or principal), it shows only that canister's output. A trap is followed by its
+stack trace, innermost call first.
 
-All replicas run the same messages, so a canister's lines are those of one replica. Each keeps its newest 10 000 lines in memory. After a start it
-runs the newest rounds again, and their lines come again.
+All replicas execute the same messages, so canister output is read from one replica. Each replica
+keeps its last 10,000 lines in memory. After a restart it replays recent rounds, and their lines
+appear again.
 
-Exit codes: 0 shown, or ended by Ctrl-C, 3 no replica answered, no such canister, or wrong use.`,
+Exit codes: 0 shown or stopped with Ctrl-C, 3 no replica responded, no such canister, or usage
+error.`,
 		Example: `  cluster logs
   cluster logs counter --follow`,
 		Args: cli.Arguments(0, 1),
@@ -55,7 +58,7 @@ Exit codes: 0 shown, or ended by Ctrl-C, 3 no replica answered, no such canister
 		},
 	}
 	o.Register(c)
-	c.Flags().BoolVarP(&follow, "follow", "f", false, "go on with what comes")
+	c.Flags().BoolVarP(&follow, "follow", "f", false, "keep printing new lines as they arrive")
 	return c
 }
 

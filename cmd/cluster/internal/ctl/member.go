@@ -22,10 +22,12 @@ func NewMemberCommand() *cobra.Command {
 		Aliases: []string{"members"},
 		Short:   "List, add, remove and replace the replicas of a running cluster",
 		GroupID: cli.GroupUse,
-		Long: `Members change one at a time, while the cluster runs. The cluster stores a change and carries it out by itself, also under another leader.
-From the first change on the stored members count, and replicas can keep their old --peer flags.
+		Long: `Changes the membership of a running cluster, one change at a time. The cluster stores each change
+and completes it automatically, even if the leader changes. After the first change, the stored
+membership overrides the --peer flags, so you need not update them.
 
-No voter is taken out while another one is joining, or if those that answer would be no majority without it.`,
+A voter is not removed while another is joining, or if the remaining reachable voters would not form
+a quorum.`,
 		Args: cli.Arguments(0, 0),
 		RunE: func(c *cobra.Command, _ []string) error { return c.Help() },
 	}
@@ -38,8 +40,9 @@ No voter is taken out while another one is joining, or if those that answer woul
 
 func newMemberListCommand() *cobra.Command {
 	var o ClientOptions
-	c := &cobra.Command{Use: "list", Short: "Show the members, and the change that is under way", Example: "  cluster member list", Args: cli.Arguments(0, 0),
-		Long: "Asks the leader for the members. Without a leader, cluster status shows what each replica knows.",
+	c := &cobra.Command{Use: "list", Short: "Show the members and any change in progress",
+		Example: "  cluster member list", Args: cli.Arguments(0, 0),
+		Long: "Asks the leader for the members. Without a leader, cluster status shows each replica's view.",
 		RunE: func(c *cobra.Command, _ []string) error {
 			return o.WithClient(c, func(ctx context.Context, client *node.Client) error {
 				report, err := client.Members(ctx)
@@ -61,22 +64,29 @@ type memberAction struct {
 }
 
 var memberActions = []memberAction{
-	{"add", "ID[=RAFT,HTTP]", "Add a replica: it is sent the state, then it votes",
-		"Prints the command that starts the new replica. For a replica that is a member, add gives up its change and gives its vote back.",
+	{"add", "ID[=RAFT,HTTP]", "Add a replica, which becomes a voter once it has caught up",
+		"Prints the command that starts the new replica. For an existing member, it cancels the\n" +
+			"pending change and makes the member a voter again.",
 		"n4=10.0.0.4:7000,10.0.0.4:8000", true},
-	{"remove", "ID", "Take a replica out of the cluster",
-		"A leader hands leadership on first. The replica is told, serves no more, and can be stopped. Its folder stays as it is.", "n3", false},
+	{"remove", "ID", "Remove a replica from the cluster",
+		"A leader transfers leadership first. The removed replica stops serving and can be shut down.\n" +
+			"Its data directory is kept.", "n3", false},
 	{"replace", "OLD [NEW=RAFT,HTTP]", "Give a replica a new disk, or put another replica in its place",
-		"With one name, the replica has no vote until it was started anew and has caught up. With another name, the new replica joins, then the old one is removed.",
+		"With one name, the replica is a non-voter until it has restarted and caught up.\n" +
+			"With two, the new replica joins and then the old one is removed.",
 		"n2\n  cluster member replace n2 n5=10.0.0.5:7000,10.0.0.5:8000", true},
-	{"move", "ID=RAFT,HTTP", "Tell the cluster a replica's new addresses", "Stop the replica at its old addresses first.", "n2=10.0.0.12:7000,10.0.0.12:8000", false},
-	{"demote", "ID", "Take a replica's vote away", "The replica goes on to run every round. cluster member add gives the vote back.", "n4", false},
+	{"move", "ID=RAFT,HTTP", "Change a replica's addresses",
+		"Stop the replica at its old addresses first.", "n2=10.0.0.12:7000,10.0.0.12:8000", false},
+	{"demote", "ID", "Make a replica a non-voter",
+		"The replica still executes every round. Use cluster member add to make it a voter again.", "n4", false},
 }
 
 func (a memberAction) command() *cobra.Command {
 	var o ClientOptions
-	c := &cobra.Command{Use: a.name + " " + a.args, Short: a.short, Example: "  cluster member " + a.name + " " + a.example, Args: cli.Arguments(1, len(strings.Fields(a.args))),
-		Long: a.short + ".\n" + a.long + "\n\nExit codes: 0 done, or begun and waiting for the replica; 2 not finished within --timeout, or not known; 3 refused, or wrong use.",
+	c := &cobra.Command{Use: a.name + " " + a.args, Short: a.short,
+		Example: "  cluster member " + a.name + " " + a.example, Args: cli.Arguments(1, len(strings.Fields(a.args))),
+		Long: a.short + ".\n" + a.long + "\n\nExit codes: 0 done, or started and waiting for the replica;\n" +
+			"2 not finished within --timeout, or outcome unknown; 3 refused or usage error.",
 		RunE: func(c *cobra.Command, args []string) error {
 			change, err := a.parse(args)
 			if err != nil {

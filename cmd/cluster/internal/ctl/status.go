@@ -25,12 +25,13 @@ func NewStatusCommand() *cobra.Command {
 		Use:     "status",
 		Short:   "Show every replica of a running cluster",
 		GroupID: cli.GroupUse,
-		Long: `Asks every replica that it is told of, and their peers, and prints one line for each. With --wait it does so when all of them are up to date:
-between two restarts, for instance.
+		Long: `Queries the given replicas and their peers, and prints one line for each. With --wait, it first
+waits until all of them are up to date, which is useful during a rolling restart. Removed replicas
+do not affect the members' result.
 
-Exit codes: 0 every replica runs, 1 one has diverged, or two have different roots after the same round, 2 one does not run,
-does not answer, is not of one cluster with the others, or is not up to date when --wait is over, 3 wrong use. A replica that was removed does not count
-beside the members.`,
+Exit codes: 0 every replica is running, 1 a replica has diverged or two have different roots for the
+same round, 2 a replica is not running, does not respond, belongs to another cluster, or is still
+behind when --wait expires, 3 usage error.`,
 		Example: `  cluster status --node 127.0.0.1:8001
   LOCKSTEP_NODES=127.0.0.1:8001,127.0.0.1:8002 cluster status --json`,
 		Args: func(c *cobra.Command, args []string) error {
@@ -69,8 +70,8 @@ beside the members.`,
 		},
 	}
 	o.Register(c)
-	c.Flags().DurationVar(&wait, "wait", 0, "wait until all replicas are up to date; --wait=5m for so long at most")
-	c.Flags().Lookup("wait").NoOptDefVal = waitForEver.String()
+	c.Flags().Var((*waitValue)(&wait), "wait", "wait until all replicas are up to date; --wait=5m sets a time limit")
+	c.Flags().Lookup("wait").NoOptDefVal = "forever"
 	timeout := c.Flags().Lookup("timeout")
 	timeout.Usage = "how long to wait for a replica's answer"
 	o.timeout, timeout.DefValue = silentAfter, silentAfter.String()

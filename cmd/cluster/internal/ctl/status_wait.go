@@ -10,6 +10,27 @@ import (
 // waitForEver is what --wait without a time stands for.
 const waitForEver = 100 * 365 * 24 * time.Hour
 
+// waitValue is the value of --wait: a duration or "forever".
+type waitValue time.Duration
+
+func (*waitValue) Type() string { return "duration" }
+
+func (w *waitValue) String() string {
+	if *w == 0 {
+		return "0" // pflag omits this default from the help
+	}
+	return time.Duration(*w).String()
+}
+
+func (w *waitValue) Set(text string) (err error) {
+	d := waitForEver
+	if text != "forever" {
+		d, err = time.ParseDuration(text)
+	}
+	*w = waitValue(d)
+	return err
+}
+
 // awaitUpToDate looks again and again until all members run, follow one leader, and have everything that was acknowledged before; or until the
 // time is over. It gives the last look, and tells now and then what it waits for.
 //

@@ -19,12 +19,12 @@ func NewTraceCommand() *cobra.Command {
 	var o ClientOptions
 	c := &cobra.Command{
 		Use:     "trace ID",
-		Short:   "Show the way of one message through all replicas",
+		Short:   "Trace one message through all replicas",
 		GroupID: cli.GroupUse,
-		Long: `Collects what all replicas have logged of a message that was sent with cluster call --trace. ID is SESSION.SEQUENCE.
-Each line has the time of its own replica's clock, counted from the first line.
+		Long: `Collects every replica's log lines for a message sent with "cluster call --trace". ID is
+SESSION.SEQUENCE. Times come from each replica's own clock and are relative to the first line.
 
-Exit codes: 0 shown, 3 no replica has a line of the message, or wrong use.`,
+Exit codes: 0 shown, 3 no replica logged the message or usage error.`,
 		Example: `  cluster call --trace kv put colour=green
   cluster trace 7.1`,
 		Args: cli.Arguments(1, 1),

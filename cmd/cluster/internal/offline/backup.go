@@ -38,12 +38,15 @@ func NewBackupCommand() *cobra.Command {
 		Use:     "backup FILE",
 		Short:   "Write the state of a running cluster to one file",
 		GroupID: cli.GroupUse,
-		Long: `Writes a checkpoint that is taken now to a new file: all canisters, sessions and limits, with everything that was acknowledged before.
-The cluster goes on meanwhile. FILE may be - for standard output, and may be packed with gzip afterwards. cluster restore begins a cluster with it.
+		Long: `Takes a checkpoint and writes it to a new file. It holds all canisters, sessions and limits, and
+includes every write acknowledged so far. The cluster keeps running. Use - as FILE for standard
+output. "cluster restore" creates a cluster from the file, even if you compress it with gzip.
 
-With --stale the first replica that answers gives what it has: the way out when no majority of the replicas is left.
+With --stale, the state comes from the first replica that responds. Use this when the cluster has
+lost its quorum.
 
-Exit codes: 0 written, 3 no replica gave its state, or the file could not be written; nothing is left of it then.`,
+Exit codes: 0 written, 3 no replica sent its state or the file could not be written (no partial file
+is left).`,
 		Example: `  cluster backup monday.backup
   cluster restore monday.backup --data ./again`,
 		Args: cli.Arguments(1, 1),
@@ -52,7 +55,7 @@ Exit codes: 0 written, 3 no replica gave its state, or the file could not be wri
 		},
 	}
 	o.Register(c)
-	c.Flags().BoolVar(&stale, "stale", false, "take what one replica has, without asking the leader")
+	c.Flags().BoolVar(&stale, "stale", false, "use one replica's local state without contacting the leader")
 	return c
 }
 
@@ -181,15 +184,19 @@ func NewRestoreCommand() *cobra.Command {
 	var o importOptions
 	c := &cobra.Command{
 		Use:     "restore FILE --data DIR",
-		Short:   "Begin a cluster with a file of cluster backup",
+		Short:   "Create a cluster from a backup file",
 		GroupID: cli.GroupDisk,
-		Long: `Makes data folders whose replicas all begin with the state of a backup. Every byte is verified, and FILE is not changed.
+		Long: `Creates data directories whose replicas all start from the state in a backup. Every byte is
+verified, and FILE is not modified.
 
-With --nodes the folder is that of a local cluster, which cluster up --data goes on with. With --id it is that of one replica, for cluster node: repeat
-it for each member, with the same FILE, --cluster-id and members, before any of them is started. The new cluster has an identity of its own: replicas
-of the old one that come back are refused, and keep what they have.
+With --nodes, it creates the directory of a local cluster for "cluster up --data". With --id, it
+creates the directory of one replica for "cluster node": run it for every member, with the same
+FILE, --cluster-id and members, before starting any of them.
 
-Exit codes: 0 made, 1 the file is damaged or cut, 3 there is none, or the folder could not be made.`,
+The new cluster has a new identity. It rejects replicas of the old cluster, which keep their data.
+
+Exit codes: 0 created, 1 the file is corrupt or truncated, 3 the file is missing or the directory
+could not be created.`,
 		Example: `  cluster restore monday.backup --data ./again
   cluster up --data ./again`,
 		Args: cli.Arguments(1, 1),

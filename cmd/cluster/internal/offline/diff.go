@@ -24,16 +24,18 @@ func NewDiffCommand() *cobra.Command {
 		Use:     "diff A B",
 		Short:   "Compare two checkpoints, or two live replicas: canisters, globals, pages, bytes",
 		GroupID: cli.GroupDisk,
-		Long: `Compares the states of two checkpoints. What differs is found by hashes: memories with equal roots are not looked into, page
-hashes are compared in the others, and only pages that are shown are read. The last line says how many.
-Of a folder with several checkpoints (a replica's data folder) the newest is taken; the round and the log index may differ.
+		Long: `Compares the states in two checkpoints. Differences are located by hash: memories with equal roots
+are skipped, page hashes are compared in the rest, and only the pages shown are read. The last line
+reports how many. If a directory holds several checkpoints, as a replica's does, the newest is used.
+The two may differ in round and log index.
 
-A and B may instead be client ports (host:port) of two live replicas, also of one that has diverged. Both then hold the state of
-one round that they have in common for a moment, while rounds go on, and only hashes and what differs are read. Replicas keep the
-states of their newest 16 rounds or so: one that stopped longer ago has no round in common with the others, and is compared at
-another round than they with --across-rounds.
+A and B can also be the client addresses (host:port) of two live replicas, including a diverged one.
+Both briefly pin the state of a common round while they keep running, and only hashes and
+differences are transferred. A replica retains the states of up to 17 recent rounds. If it stopped
+earlier than that, it has no round in common with the others: use --across-rounds.
 
-Exit codes: 0 equal, 1 different, 2 undecided (live replicas had no round in common), 3 one could not be read.`,
+Exit codes: 0 equal, 1 different, 2 undecided (the live replicas had no round in common), 3 a state
+could not be read.`,
 		Example: `  cluster diff ./demo/n1 ./demo/n2
   cluster diff a/checkpoint-100-2-0 a/checkpoint-200-2-0
   cluster diff 127.0.0.1:8001 127.0.0.1:8002`,
@@ -48,8 +50,9 @@ Exit codes: 0 equal, 1 different, 2 undecided (live replicas had no round in com
 			return diffFolders(c, [2]string{args[0], args[1]}, show, asJSON)
 		},
 	}
-	c.Flags().IntVar(&show, "pages", 16, "pages of each canister whose bytes are shown")
-	c.Flags().BoolVar(&across, "across-rounds", false, "compare live replicas at different rounds when they have none in common")
+	c.Flags().IntVar(&show, "pages", 16, "number of differing pages to show per canister")
+	c.Flags().BoolVar(&across, "across-rounds", false,
+		"compare live replicas at different rounds when they have none in common")
 	c.Flags().BoolVar(&asJSON, "json", false, "print JSON")
 	with.RegisterCredentials(c)
 	return c

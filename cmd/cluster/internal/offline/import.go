@@ -30,23 +30,29 @@ func NewImportCommand() *cobra.Command {
 	var o importOptions
 	c := &cobra.Command{
 		Use:     "import FOLDER --data DIR",
-		Short:   "Begin a cluster with the state of another: after a loss, on other machines, or as a second cluster",
+		Short:   "Create a cluster from another's state, to recover, migrate or clone it",
 		GroupID: cli.GroupDisk,
-		Long: `Makes data folders whose replicas all begin with one state, and no log. FOLDER is a stopped replica's data folder, a stopped run's, a
-checkpoint, or a file of cluster backup. Of a replica's folder the newest sound checkpoint is taken, with all rounds that follow it in the log. Of a run's, the replica whose log goes
-furthest counts. Every byte is verified and copied: no two replicas share a file. FOLDER is not changed.
+		Long: `Creates data directories whose replicas all start from the same state, with an empty log. Every byte
+is verified and copied, so replicas share no files. FOLDER is not modified. It can be:
 
-A checkpoint can be copied with cp -r from any replica's checkpoints, also while that replica runs. Of a replica that runs, only the newest
-checkpoint is taken.
+  - a stopped replica's directory: its newest valid checkpoint and all later rounds are used
+  - a stopped cluster's directory: the replica whose log reaches furthest is used
+  - a running replica's directory: only its newest checkpoint is used
+  - a checkpoint, which you can copy with cp -r even while its replica runs
+  - a backup file
 
-With --nodes the folder is that of a local cluster, which cluster up --data and cluster run --data go on with. With --id it is that of one replica,
-for cluster node: repeat it for each member, with the same FOLDER, --cluster-id and members, before any of them is started.
-The new cluster has an identity of its own: replicas of the old one that come back are refused, and keep what they have.
+With --nodes, it creates the directory of a local cluster for "cluster up --data" or "cluster run
+--data". With --id, it creates the directory of one replica for "cluster node": run it for every
+member, with the same FOLDER, --cluster-id and members, before starting any of them.
 
-Exit codes: 0 made, 1 the checkpoint is damaged, 3 there is none, or the folder could not be made.`,
+The new cluster has a new identity. It rejects replicas of the old cluster, which keep their data.
+
+Exit codes: 0 created, 1 the checkpoint is corrupt, 3 there is no checkpoint or the directory could
+not be created.`,
 		Example: `  cluster import ./demo/n1 --data ./rebuilt --nodes 5
   cluster up --data ./rebuilt
-  cluster import ./checkpoint-2048-2-0 --data /var/lib/lockstep --cluster-id demo --id n1 --member n2 --member n3`,
+  cluster import ./checkpoint-2048-2-0 --data /var/lib/lockstep \
+    --cluster-id demo --id n1 --member n2 --member n3`,
 		Args: cli.Arguments(1, 1),
 		RunE: func(c *cobra.Command, args []string) error {
 			if err := o.check(c); err != nil {
@@ -62,11 +68,11 @@ Exit codes: 0 made, 1 the checkpoint is damaged, 3 there is none, or the folder 
 func (o *importOptions) register(c *cobra.Command) {
 	f := c.Flags()
 	f.SortFlags = false
-	f.StringVar(&o.data, "data", "", "folder to make; it may exist if it is empty")
+	f.StringVar(&o.data, "data", "", "directory to create; an existing one must be empty")
 	f.IntVar(&o.nodes, "nodes", chaos.DefaultNodes, "number of replicas of a local cluster")
-	f.StringVar(&o.id, "id", "", "name of the one replica whose folder is made")
+	f.StringVar(&o.id, "id", "", "create only the directory of the replica with this name")
 	f.StringVar(&o.clusterID, "cluster-id", "", "with --id: name of the cluster")
-	f.StringArrayVar(&o.members, "member", nil, "with --id: name of another replica; once for each")
+	f.StringArrayVar(&o.members, "member", nil, "with --id: name of another replica (repeatable)")
 	f.BoolVar(&o.asJSON, "json", false, "print JSON")
 }
 

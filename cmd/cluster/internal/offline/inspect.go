@@ -20,12 +20,13 @@ func NewInspectCommand() *cobra.Command {
 	var asJSON bool
 	c := &cobra.Command{
 		Use:     "inspect DIR",
-		Short:   "Show what is in a checkpoint: canisters, pages, files, sessions, limits",
+		Short:   "Show the contents of a checkpoint: canisters, pages, files, sessions, limits",
 		GroupID: cli.GroupDisk,
-		Long: `Shows what is in a checkpoint. Of a folder with several (a replica's data folder, a run's) the newest is shown. DIR may be a file of cluster backup too.
-The manifest, the table and the indexes are checked on the way, the pages are not: see cluster verify.
+		Long: `Shows the contents of a checkpoint or a backup file. If DIR holds several checkpoints, as a
+replica's or a cluster's directory does, the newest is shown. The manifest, table and indexes are
+verified; use "cluster verify" to check the pages too.
 
-Exit codes: 0 shown, 1 the checkpoint is damaged, 3 there is none, or it could not be read.`,
+Exit codes: 0 shown, 1 the checkpoint is corrupt, 3 it is missing or could not be read.`,
 		Example: "  cluster inspect ./demo/n1",
 		Args:    cli.Arguments(1, 1),
 		RunE: func(c *cobra.Command, args []string) error {

@@ -35,20 +35,23 @@ func NewReplayCommand() *cobra.Command {
 	var o replayOptions
 	c := &cobra.Command{
 		Use:     "replay DIR",
-		Short:   "Repeat a stopped replica's log on a fresh state machine and compare every root on the way",
+		Short:   "Replay a stopped replica's log on a fresh state machine and check every root",
 		GroupID: cli.GroupDisk,
-		Long: `Repeats the log in a replica's data folder and compares the root after every round with what later rounds attest and with
-the replica's checkpoints. Of a run's folder every replica's log is repeated, one after the other. Other trackers, levels of optimisation and numbers of workers must not
-change a root. A difference is taken apart: round, message, canister, page, bytes. Nothing in the folder is written, and
-a folder in use is refused.
+		Long: `Replays the log in a replica's data directory. After every round, it compares the root with the
+roots recorded in later rounds and in the replica's checkpoints. For a cluster's directory, it
+replays each replica's log in turn. The tracker, optimisation level and number of workers must not
+affect any root. A mismatch is traced to its round, message, canister, page and bytes. The directory
+is not modified, and is refused if it is in use.
 
-Rounds at the end of the log that no later round attests are repeated too; they may not have been committed.
+Rounds at the end of the log whose roots no later round records are replayed too, although they may
+be uncommitted.
 
-Release 5eaa3a7 miscompiles some expressions, most of them at --opt-level none. Results in a log that its replicas wrote
-so may be wrong, and then differ here. A note says so where a second, plain machine agrees with the replay.
+Release 0.1.0 miscompiles some expressions, mostly at --opt-level none, so its logs may hold wrong
+results that differ on replay. A note points this out if a second, reference state machine agrees
+with the replay.
 
-Exit codes: 0 every root agrees, 1 one differs or the log is damaged, 2 nothing could be compared or the log ends before --to,
-3 it could not be done.`,
+Exit codes: 0 all roots match, 1 a root differs or the log is corrupt, 2 nothing could be compared
+or the log ends before --to, 3 the replay could not run.`,
 		Example: `  cluster replay ./demo
   cluster replay ./demo/n1
   cluster replay ./demo/n1 --tracker compare --opt-level none --workers 1
@@ -63,12 +66,15 @@ Exit codes: 0 every root agrees, 1 one differs or the log is damaged, 2 nothing 
 	}
 	f := c.Flags()
 	f.SortFlags = false
-	f.StringVar(&o.from, "from", "", `where to begin: "empty", or a checkpoint (by default the oldest of these that the log reaches)`)
-	f.Uint64Var(&o.to, "to", 0, "the last round to repeat (0: all)")
-	f.StringVar(&o.tracker, "tracker", string(memstore.TrackerAuto), "how changed pages are found: "+cli.Trackers())
+	f.StringVar(&o.from, "from", "",
+		`starting state: "empty" or a checkpoint (default: the oldest that the log continues from)`)
+	f.Uint64Var(&o.to, "to", 0, "last round to replay (0: all)")
+	f.StringVar(&o.tracker, "tracker", string(memstore.TrackerAuto),
+		"dirty page tracker (auto picks the fastest available): "+cli.Trackers())
 	f.StringVar(&o.optLevel, "opt-level", "", "optimisation of the WebAssembly compiler: "+cli.OptLevels())
-	f.IntVar(&o.workers, "workers", 0, "canisters of a round that run at the same time (0: one a processor)")
-	f.StringVar(&o.scratch, "scratch", "", "folder for the states that a search for a difference writes (default: the system's temporary one)")
+	f.IntVar(&o.workers, "workers", 0, "number of canisters executed in parallel within a round (0: one per CPU)")
+	f.StringVar(&o.scratch, "scratch", "",
+		"directory for states written while locating a mismatch (default: the system's temporary directory)")
 	f.BoolVar(&o.asJSON, "json", false, "print one JSON object for each replica")
 	return c
 }

@@ -23,13 +23,15 @@ func NewVerifyCommand() *cobra.Command {
 	var asJSON bool
 	c := &cobra.Command{
 		Use:     "verify DIR…",
-		Short:   "Check every byte of the checkpoints in a folder",
+		Short:   "Verify every byte of the checkpoints in a directory",
 		GroupID: cli.GroupDisk,
-		Long: `Checks every byte of checkpoints: manifest, table, indexes, every page against its hash, every memory's root. A folder is
-a checkpoint, a folder of checkpoints, the data folder of a replica, or that of a run. A file of cluster backup is checked too. The first fault of each is named
-with its file and offset. Checkpoints that a replica has set aside as damaged are listed, not checked.
+		Long: `Verifies every byte of each checkpoint: the manifest, table and indexes, every page against its
+hash, and every memory's root. The argument is a checkpoint, a directory of checkpoints, a replica's
+or a cluster's data directory, or a backup file. The first error in each checkpoint is reported with
+its file and offset. Quarantined checkpoints are listed but not verified.
 
-Exit codes: 0 all are sound, 1 one is damaged, 3 there is nothing to check, or it could not be read.`,
+Exit codes: 0 all are valid, 1 a checkpoint is corrupt, 3 there is nothing to verify or it could not
+be read.`,
 		Example: `  cluster verify ./demo
   cluster verify ./demo/n1/checkpoints/checkpoint-2048-2-0`,
 		Args: cli.Arguments(1, 1000),

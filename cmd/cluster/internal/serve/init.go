@@ -31,10 +31,11 @@ func NewInitCommand() *cobra.Command {
 	}
 	c := &cobra.Command{
 		Use:     "init --lang " + strings.Join(names, "|") + " DIR",
-		Short:   "Begin a canister of your own: a small source file and its build script",
+		Short:   "Create a canister project: a small source file and its build script",
 		GroupID: cli.GroupRun,
-		Long: `Writes a counter and its build.sh to DIR, which is made if it is missing. No file is replaced. The counter reads an argument, replies,
-prints, traps, and keeps its count over an upgrade. build.sh needs:
+		Long: `Writes a counter canister and its build.sh to DIR, creating DIR if needed. Existing files are never
+overwritten. The counter shows how to read an argument, reply, print, trap and keep state across an
+upgrade. build.sh needs:
 
 ` + needs + `
 Exit codes: 0 written, 3 nothing was written.`,

@@ -50,18 +50,18 @@ func NewNodeCommand() *cobra.Command {
 		Use:     "node --id ID --cluster-id NAME --data DIR --raft HOST:PORT --http HOST:PORT [--peer ID=RAFT,HTTP]…",
 		Short:   "Run one replica with explicit addresses, so that a cluster can span machines",
 		GroupID: cli.GroupRun,
-		Long: `Runs one replica until it is told to end (SIGINT or SIGTERM). Every replica of a cluster is given the same members:
-itself by --raft and --http, every other by --peer.
+		Long: `Runs one replica until it receives SIGINT or SIGTERM. Give every replica the same membership: its
+own addresses with --raft and --http, and each other replica with --peer.
 
---certs puts TLS on both ports, and --tokens makes clients show a token: see cluster certs. A client port that other machines can reach
-needs both, or --expose for an open port. Such a Raft port starts without TLS, with a warning.
+--certs enables TLS on both ports, and --tokens requires a token from clients: see "cluster certs".
+A client port that is reachable from other machines needs both flags, or --expose to leave it
+unprotected. A reachable Raft port without TLS only causes a warning.
 
-The client port refuses
-what web pages of other sites send, and requests by a name that could be such a page's: clients use an IP address, localhost, a host of
---http or --peer, or a name that --allow-host gives.
+The client port rejects cross-origin browser requests and unknown host names. Clients must use an IP
+address, localhost, or a host named in --http, --peer or --allow-host.
 
-Exit codes: 0 stopped, 1 the replica diverged or failed its memory audit, 2 the disk or another part of the world
-failed, 3 it could not start.`,
+Exit codes: 0 stopped, 1 the replica diverged or failed its memory audit, 2 a disk or other system
+failure, 3 it could not start.`,
 		Example: `  cluster node --id n1 --cluster-id demo --data ./n1 --raft 127.0.0.1:7001 --http 127.0.0.1:8001 \
     --peer n2=127.0.0.1:7002,127.0.0.1:8002 --peer n3=127.0.0.1:7003,127.0.0.1:8003`,
 		Args: cli.Arguments(0, 0),
@@ -94,28 +94,33 @@ func (o *NodeOptions) Register(c *cobra.Command) {
 	f.SortFlags = false
 	f.StringVar(&o.id, "id", "", "name of this replica")
 	f.StringVar(&o.clusterID, "cluster-id", "", "name of the cluster, the same on every replica")
-	f.StringVar(&o.data, "data", "", "folder for this replica's data; made if missing, continued otherwise")
-	f.StringVar(&o.raft, "raft", "", "host:port of this replica for the others")
-	f.StringVar(&o.http, "http", "", "host:port of this replica's client port")
-	f.StringArrayVar(&o.peers, "peer", nil, "another replica, as ID=RAFTHOST:PORT,HTTPHOST:PORT; once for each")
-	f.StringVar(&o.certs, "certs", "", "this replica's folder from cluster certs: TLS on both ports")
-	f.StringVar(&o.tokens, "tokens", "", "the list of tokens in that folder: clients need a token")
-	f.StringArrayVar(&o.allowHosts, "allow-host", nil, "a name by which clients call this replica, without a port; once for each")
-	f.StringVar(&o.tracker, "tracker", string(memstore.TrackerAuto), "how changed pages are found: "+cli.Trackers())
-	f.Uint64Var(&o.checkpointEvery, "checkpoint-every", 0, "rounds between two checkpoints (0: the node's default)")
-	f.Int64Var(&o.checkpointMiB, "checkpoint-mib", 0, "MiB that a checkpoint may have which a leader sends (0: 65536)")
+	f.StringVar(&o.data, "data", "", "data directory of this replica; created if missing")
+	f.StringVar(&o.raft, "raft", "", "host:port on which this replica serves its peers")
+	f.StringVar(&o.http, "http", "", "host:port on which this replica serves clients")
+	f.StringArrayVar(&o.peers, "peer", nil, "another replica, as ID=RAFTHOST:PORT,HTTPHOST:PORT (repeatable)")
+	f.StringVar(&o.certs, "certs", "", "this replica's directory from cluster certs; enables TLS on both ports")
+	f.StringVar(&o.tokens, "tokens", "", "token list in the --certs directory; clients must then present a token")
+	f.StringArrayVar(&o.allowHosts, "allow-host", nil,
+		"host name, without a port, that clients may use for this replica (repeatable)")
+	f.StringVar(&o.tracker, "tracker", string(memstore.TrackerAuto),
+		"dirty page tracker (auto picks the fastest available): "+cli.Trackers())
+	f.Uint64Var(&o.checkpointEvery, "checkpoint-every", 0, "rounds between checkpoints (0: the default)")
+	f.Int64Var(&o.checkpointMiB, "checkpoint-mib", 0, "largest checkpoint accepted from a leader, in MiB (0: 65536)")
 	f.BoolVar(&o.checkpointByBytes, "checkpoint-by-bytes", false,
 		"with --checkpoint-every: still take a checkpoint early when the log outgrows the state and 32 MiB")
-	f.Uint64Var(&o.trailingLogs, "trailing-logs", 0, "log entries kept behind a checkpoint; who lags more is sent the checkpoint (0: the node's default)")
+	f.Uint64Var(&o.trailingLogs, "trailing-logs", 0,
+		"log entries kept before a checkpoint; followers further behind get the checkpoint (0: the default)")
 	f.StringVar(&o.logStore, "log-store", "bolt",
 		"store of a new Raft log: bolt for raft-boltdb, or wal; an existing log keeps its store")
 	f.StringVar(&o.optLevel, "opt-level", "", "optimisation of the WebAssembly compiler: "+cli.OptLevels())
-	f.StringVar(&o.moduleCache, "module-cache", "", "`folder` of compiled modules, which replicas of one machine may share; nobody else may write to it (default: in --data)")
-	f.IntVar(&o.workers, "workers", 0, "canisters of a round that run at the same time (0: one a processor)")
+	f.StringVar(&o.moduleCache, "module-cache", "",
+		"`directory` of compiled modules, writable only by you; replicas on one machine can share "+
+			"it (default: inside --data)")
+	f.IntVar(&o.workers, "workers", 0, "number of canisters executed in parallel within a round (0: one per CPU)")
 	f.StringVar(&o.logLevel, "log-level", "info", "debug, info, warn or error; the log goes to standard error")
 	f.BoolVar(&o.expose, "expose", false, "allow a client port that other machines can reach without TLS or tokens")
 	f.BoolVar(&o.stopWithStdin, "stop-with-stdin", false, "stop when standard input ends")
-	f.BoolVar(&o.tellParent, "tell-parent", false, "write what the replica does to descriptor 3, as a history")
+	f.BoolVar(&o.tellParent, "tell-parent", false, "write history events to file descriptor 3")
 	_ = f.MarkHidden("tell-parent") // of cluster run; it is there
 }
 

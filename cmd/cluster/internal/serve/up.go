@@ -40,14 +40,15 @@ func NewUpCommand() *cobra.Command {
 	var o upOptions
 	c := &cobra.Command{
 		Use:     "up",
-		Short:   "Start a cluster on this machine and keep it until cluster down",
+		Short:   "Start a local cluster that runs until cluster down",
 		GroupID: cli.GroupRun,
-		Long: `Starts replicas on this machine, without canisters and without load. They run until Ctrl-C or cluster down. Meanwhile all other
-commands find them by themselves, unless --node or ` + ctl.NodesVariable + ` names others.
+		Long: `Starts replicas on this machine, with no canisters and no load. They run until Ctrl-C or
+"cluster down". Other commands use this cluster unless --node or ` + ctl.NodesVariable + ` is set.
 
-With --data the cluster's folder stays, and the next start goes on with it. Each user has one such cluster at a time.
+With --data, the cluster's directory is kept and the next start resumes from it. Each user can run
+one such cluster at a time.
 
-Exit codes: 0 it ended when it was asked to, or runs in the background, 3 it could not start.`,
+Exit codes: 0 stopped on request or running in the background, 3 it could not start.`,
 		Example: `  cluster up --data ./mine --detach
   cluster install counter ./counter.wasm
   cluster down`,
@@ -68,10 +69,12 @@ Exit codes: 0 it ended when it was asked to, or runs in the background, 3 it cou
 	}
 	f := c.Flags()
 	f.SortFlags = false
-	f.StringVar(&o.data, "data", "", "folder of the cluster: made if missing, continued otherwise (default: a temporary one, removed in the end)")
-	f.IntVar(&o.nodes, "nodes", chaos.DefaultNodes, "number of replicas; a folder that is continued has its own")
+	f.StringVar(&o.data, "data", "",
+		"data directory of the cluster; created if missing (default: a temporary one, removed on exit)")
+	f.IntVar(&o.nodes, "nodes", chaos.DefaultNodes,
+		"number of replicas; an existing --data directory keeps its own number")
 	f.BoolVar(&o.detach, "detach", false, "return when the cluster is ready, and leave it running")
-	f.StringVar(&o.logLevel, "log-level", "info", "of the replicas' logs: debug, info, warn or error")
+	f.StringVar(&o.logLevel, "log-level", "info", "log level of the replicas: debug, info, warn or error")
 	f.BoolVar(&o.asJSON, "json", false, "print JSON")
 	return c
 }
@@ -238,11 +241,11 @@ func NewDownCommand() *cobra.Command {
 	var asJSON bool
 	c := &cobra.Command{
 		Use:     "down",
-		Short:   "End the cluster that cluster up started",
+		Short:   "Stop the cluster that cluster up started",
 		GroupID: cli.GroupRun,
-		Long: `Ends the replicas in order and waits for them. What they have acknowledged is on disk.
+		Long: `Shuts the replicas down gracefully and waits for them. All acknowledged writes are on disk.
 
-Exit codes: 0 none runs any more, 3 it does not end.`,
+Exit codes: 0 no cluster is running any more, 3 the cluster did not stop.`,
 		Args: cli.Arguments(0, 0),
 		RunE: func(c *cobra.Command, _ []string) error {
 			cli.SetStep(c, "waiting for the replicas to end")
