@@ -71,3 +71,40 @@ func TestSlowCommandOnATerminal(t *testing.T) {
 		t.Errorf("left behind: %v, %v", left, err)
 	}
 }
+
+// On a terminal, a chaos run fits 80 by 24. With --verbose or --json it prints the whole plan.
+func TestChaosOnATerminal(t *testing.T) {
+	t.Parallel()
+	for _, tc := range []struct {
+		flags string
+		brief bool
+		want  []string
+	}{
+		{"--seed 3 --time 2s", true, []string{"\nfaults ", "\nchecks ", "\nAGREED", "\nreport ", "\nagain "}},
+		{"--seed 3 --time 2s --verbose", false, []string{"lockstep-plan", "\nAGREED", "\nMETHOD"}},
+		{"--seed 3 --time 2s --json", false, []string{`"event":"plan"`, `"event":"verdict"`}},
+	} {
+		user, terminal := openTerminal(t)
+		c := exec.CommandContext(t.Context(), "cluster", strings.Fields("chaos "+tc.flags)...)
+		c.Env, c.Stdout = append(c.Environ(), "TERM=xterm", "NO_COLOR=1", "TMPDIR="+t.TempDir()), terminal
+		if err := errors.Join(c.Start(), terminal.Close()); err != nil {
+			t.Fatal(err)
+		}
+		out, _ := io.ReadAll(user) // ends with EIO when the program exits
+		if err := c.Wait(); err != nil {
+			t.Fatalf("%s: %v\n%s", tc.flags, err, out)
+		}
+		rows := 0
+		for line := range strings.SplitSeq(string(out), "\r\n") {
+			rows += 1 + (len(line)-1)/80
+		}
+		if tc.brief && rows > 24 {
+			t.Errorf("%s: %d rows:\n%s", tc.flags, rows, out)
+		}
+		for _, want := range tc.want {
+			if !strings.Contains(string(out), want) {
+				t.Errorf("%s: no %q in:\n%s", tc.flags, want, out)
+			}
+		}
+	}
+}

@@ -31,6 +31,7 @@ type chaosOptions struct {
 	shrink    bool
 	rejudge   string
 	asJSON    bool
+	verbose   bool
 	lie       bool
 	own       ownOptions
 	show      []string
@@ -69,6 +70,9 @@ weights, or follow a --workload file. By default they call every exported method
 syntax as in "cluster call". Without ARG, arguments are generated from the Candid interface, or are
 empty if there is none. Application-level checks run only for the built-in canisters; all other
 checks apply to any module.
+
+On a terminal, a single run prints a one-screen summary. With --verbose or in a pipe, it prints the
+whole plan, the outcomes of calls and the evidence for violations.
 
 "cluster chaos explain" describes the faults, checks and rare paths named in plans and verdicts.
 
@@ -121,6 +125,7 @@ not be executed.`,
 	f.BoolVar(&o.shrink, "shrink", false, "search for the smallest plan that still fails")
 	f.StringVar(&o.rejudge, "rejudge", "", "recheck the report in this directory without running a cluster")
 	f.BoolVar(&o.asJSON, "json", false, "print one JSON object per line")
+	f.BoolVar(&o.verbose, "verbose", false, "print the plan, calls and evidence on a terminal too")
 	o.own.register(c)
 	f.BoolVar(&o.lie, "lie", false, "inject a bug: change a message's argument on one replica")
 	if err := f.MarkHidden("lie"); err != nil {
@@ -141,7 +146,7 @@ func (o *chaosOptions) run(c *cobra.Command) error {
 	if o.rejudge != "" {
 		return o.judgeAgain(c)
 	}
-	out := newChaosOutput(c.OutOrStdout(), o.asJSON)
+	out := o.output(c)
 	ctx, forget := o.interrupts(c.Context(), out)
 	defer forget()
 	if err := o.own.open(c); err != nil {

@@ -10,7 +10,8 @@ import (
 )
 
 // chaosFlags are the flags of the command, in the order of its help.
-var chaosFlags = []string{"sim", "real", "seed", "seeds", "plan", "time", "nodes", "out", "jobs", "runs", "order", "show", "until", "then-seed", "then-calm", "certain", "planted", "plant", "shrink", "rejudge", "json",
+var chaosFlags = []string{"sim", "real", "seed", "seeds", "plan", "time", "nodes", "out", "jobs", "runs", "order",
+	"show", "until", "then-seed", "then-calm", "certain", "planted", "plant", "shrink", "rejudge", "json", "verbose",
 	"module", "did", "init", "caller", "limits", "call", "query", "workload", "tracker", "module-cache", "lie"}
 
 // given are the names of the flags that the user gave.
@@ -32,11 +33,11 @@ func (o *chaosOptions) checkAlone(given []string) error {
 	case o.turn.seed == 0 && slices.Contains(given, "then-seed"):
 		return errors.New("--then-seed 0: use a seed from 1 on")
 	case o.rejudge != "":
-		return onlyWith(given, "rejudge", "it judges a report and runs nothing", "json")
+		return onlyWith(given, "rejudge", "it judges a report and runs nothing", "json", "verbose")
 	case o.planted && o.real:
-		return onlyWith(given, "planted", "it has one plan, and keeps no report", "real", "nodes", "time", "json")
+		return onlyWith(given, "planted", "it has one plan, and keeps no report", "real", "nodes", "time", "json", "verbose")
 	case o.planted:
-		return onlyWith(given, "planted", "it has plans of its own and keeps no reports", "sim", "jobs", "json")
+		return onlyWith(given, "planted", "it has plans of its own and keeps no reports", "sim", "jobs", "json", "verbose")
 	case o.jobs != 0 && o.seeds == "":
 		return fmt.Errorf("--jobs is for --seeds and --planted: runs of one plan are made one after the other")
 	}

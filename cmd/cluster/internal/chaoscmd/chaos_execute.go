@@ -67,7 +67,7 @@ func (o *chaosOptions) runOne(ctx context.Context, out *chaosOutput, p *plan.Pla
 			return &cli.ExitError{Code: cli.ExitFault, Err: err}
 		}
 		if n == 1 {
-			out.plan(p, o.layer())
+			out.start(p, o.layer())
 		} else if o.exact {
 			o.order++
 		}
@@ -156,7 +156,7 @@ func (o *chaosOptions) judgeAgain(c *cobra.Command) error {
 	if err != nil {
 		return &cli.ExitError{Code: cli.ExitFault, Err: fmt.Errorf("--rejudge %s: %w", o.rejudge, err)}
 	}
-	newChaosOutput(c.OutOrStdout(), o.asJSON).verdict(chaosRun{verdict: v, dir: o.rejudge, kept: true, rerun: rerunOf(o.rejudge)})
+	o.output(c).verdict(chaosRun{verdict: v, dir: o.rejudge, kept: true, rerun: rerunOf(o.rejudge)})
 	return o.exit(v.Judgement, nil)
 }
 

@@ -19,6 +19,7 @@ import (
 // chaosOutput is what `cluster chaos` prints, for people or as JSON Lines. Any goroutine may use it.
 type chaosOutput struct {
 	json   bool
+	brief  bool       // summarize a single run on one screen
 	mu     sync.Mutex // guards what is printed
 	w      io.Writer
 	screen *cli.Screen
@@ -90,14 +91,10 @@ func (t *chaosOutput) verdict(r chaosRun) {
 	t.mu.Lock()
 	defer t.mu.Unlock()
 	t.screen.Settle()
-	_ = cli.Paint(t.w, "\n"+r.verdict.Sentence+"\n")
-	if r.figures != "" {
-		fmt.Fprintf(t.w, "%s\n", r.figures)
-	}
-	if r.verdict.Judgement == check.Violated {
-		t.explain(&r)
+	if t.brief {
+		t.briefVerdict(&r)
 	} else {
-		fmt.Fprint(t.w, chaos.MethodTable(r.verdict.Calls))
+		t.fullVerdict(&r)
 	}
 	for _, d := range r.causes {
 		fmt.Fprintf(t.w, "\nbecause  of %s\n", d.Words())
@@ -122,6 +119,19 @@ func (t *chaosOutput) verdict(r chaosRun) {
 			fmt.Fprintf(t.w, "shrink   %s\n", shrink)
 		}
 		fmt.Fprintf(t.w, "again    %s\n", r.rerun)
+	}
+}
+
+// fullVerdict prints the verdict, then the evidence for a violation or else the outcomes of the calls.
+func (t *chaosOutput) fullVerdict(r *chaosRun) {
+	_ = cli.Paint(t.w, "\n"+r.verdict.Sentence+"\n")
+	if r.figures != "" {
+		fmt.Fprintf(t.w, "%s\n", r.figures)
+	}
+	if r.verdict.Judgement == check.Violated {
+		t.explain(r)
+	} else {
+		fmt.Fprint(t.w, chaos.MethodTable(r.verdict.Calls))
 	}
 }
 

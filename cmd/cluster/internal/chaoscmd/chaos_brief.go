@@ -1,0 +1,136 @@
+package chaoscmd
+
+import (
+	"cmp"
+	"fmt"
+	"maps"
+	"slices"
+	"strings"
+
+	"github.com/spf13/cobra"
+
+	"github.com/lockstep-raft/lockstep/chaos/check"
+	"github.com/lockstep-raft/lockstep/chaos/plan"
+	"github.com/lockstep-raft/lockstep/cmd/cluster/internal/cli"
+)
+
+// Bounds of the one-screen summary.
+const (
+	briefWidth  = 80
+	briefIndent = "         " // the width of a row's label
+	briefWhere  = 5           // lines that locate a violation
+)
+
+// output returns the printer that suits the flags and the command's standard output.
+func (o *chaosOptions) output(c *cobra.Command) *chaosOutput {
+	out := newChaosOutput(c.OutOrStdout(), o.asJSON)
+	out.brief = out.screen.Terminal && !o.verbose && !o.asJSON
+	return out
+}
+
+// start announces a single run, with its whole plan unless the output is brief.
+func (t *chaosOutput) start(p *plan.Plan, layer string) {
+	if !t.brief {
+		t.plan(p, layer)
+		return
+	}
+	text := fmt.Sprintf("seed %d, cluster of %d, %v, %s (--verbose prints details)",
+		p.Seed, len(p.Replicas), p.Time.Run, layer)
+	if b := p.Budget(); b.MayLose || b.MayStall {
+		text += "; its faults exceed what a cluster must survive"
+	}
+	t.say(briefRow("plan", strings.Fields(text)))
+}
+
+// briefVerdict prints the faults by kind, the checks and the verdict. The verdict and its warnings are never shortened.
+func (t *chaosOutput) briefVerdict(r *chaosRun) {
+	v := &r.verdict
+	if len(v.Findings) > 0 {
+		fmt.Fprintln(t.w, briefRow("faults", faultsByKind(v.Faults)))
+		fmt.Fprintln(t.w, briefRow("checks", strings.Fields(checksByState(v.Findings))))
+	}
+	for line := range strings.Lines(r.figures) {
+		fmt.Fprintln(t.w, briefRow("run", strings.Fields(line)))
+	}
+	_ = cli.Paint(t.w, "\n"+wrap("", "  ", strings.Fields(v.Sentence))+"\n")
+	for _, f := range v.Findings {
+		if f.State != check.Broken || f.Violation == nil || len(f.Violation.Where) == 0 {
+			continue
+		}
+		where := f.Violation.Where
+		for _, line := range where[:min(len(where), briefWhere)] {
+			fmt.Fprintln(t.w, "  "+line)
+		}
+		if len(where) > briefWhere {
+			fmt.Fprintln(t.w, "  (continued in the report)")
+		}
+		break
+	}
+}
+
+// faultsByKind counts the faults that had an effect, most frequent kind first. It returns words for wrap.
+func faultsByKind(faults []check.FaultCount) []string {
+	counts, struck := map[string]int{}, 0
+	for _, f := range faults {
+		if f.Struck > 0 {
+			counts[faultKind(f.Text)]++
+			struck++
+		}
+	}
+	kinds := slices.SortedFunc(maps.Keys(counts), func(a, b string) int {
+		return cmp.Or(counts[b]-counts[a], cmp.Compare(a, b))
+	})
+	words, separator := []string{fmt.Sprintf("%d of %d had an effect", struck, len(faults))}, ":"
+	for _, kind := range kinds {
+		words[len(words)-1] += separator
+		words, separator = append(words, fmt.Sprintf("%d %s", counts[kind], kind)), ","
+	}
+	return words
+}
+
+// faultKind returns KIND of the plan line "at TIME [for TIME] KIND …".
+func faultKind(line string) string {
+	words := strings.Fields(line)
+	for i := 0; i < len(words); i += 2 {
+		if words[i] != "at" && words[i] != "for" {
+			return words[i]
+		}
+	}
+	return "unknown"
+}
+
+// checksByState counts the checks that held and names all others.
+func checksByState(findings []check.Finding) string {
+	names := map[check.State][]string{}
+	for _, f := range findings {
+		names[f.State] = append(names[f.State], f.Checker)
+	}
+	text := fmt.Sprintf("%d held", len(names[check.Held]))
+	for _, state := range []check.State{check.Broken, check.Open, check.Excused, check.Unseen} {
+		if len(names[state]) > 0 {
+			text += fmt.Sprintf("; %s: %s", state, strings.Join(names[state], ", "))
+		}
+	}
+	return text
+}
+
+func briefRow(label string, words []string) string {
+	return wrap(label+briefIndent[len(label):], briefIndent, words)
+}
+
+// wrap fills lines of briefWidth with words. The first line starts with prefix, the others with indent.
+func wrap(prefix, indent string, words []string) string {
+	var lines []string
+	line := prefix
+	for i, word := range words {
+		switch {
+		case i == 0:
+			line += word
+		case len(line)+1+len(word) > briefWidth:
+			lines, line = append(lines, line), indent+word
+		default:
+			line += " " + word
+		}
+	}
+	return strings.Join(append(lines, line), "\n")
+}
