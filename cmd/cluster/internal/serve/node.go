@@ -47,7 +47,7 @@ type NodeOptions struct {
 func NewNodeCommand() *cobra.Command {
 	var o NodeOptions
 	c := &cobra.Command{
-		Use:     "node --id ID --cluster-id NAME --data DIR --raft HOST:PORT --http HOST:PORT [--peer ID=RAFT,HTTP]…",
+		Use:     "node --id ID --cluster-id NAME --data DIR --raft HOST:PORT --http HOST:PORT",
 		Short:   "Run one replica with explicit addresses, so that a cluster can span machines",
 		GroupID: cli.GroupRun,
 		Long: `Runs one replica until it receives SIGINT or SIGTERM. Give every replica the same membership: its
