@@ -18,7 +18,7 @@ import (
 const (
 	briefWidth  = 80
 	briefIndent = "         " // the width of a row's label
-	briefWhere  = 5           // lines that locate a violation
+	briefWhere  = 3           // lines that locate a violation
 )
 
 // output returns the printer that suits the flags and the command's standard output.
@@ -99,17 +99,20 @@ func faultKind(line string) string {
 	return "unknown"
 }
 
-// checksByState counts the checks that held and names all others.
+// checksByState counts the checks that held or had no data, and names all others.
 func checksByState(findings []check.Finding) string {
 	names := map[check.State][]string{}
 	for _, f := range findings {
 		names[f.State] = append(names[f.State], f.Checker)
 	}
 	text := fmt.Sprintf("%d held", len(names[check.Held]))
-	for _, state := range []check.State{check.Broken, check.Open, check.Excused, check.Unseen} {
+	for _, state := range []check.State{check.Broken, check.Open, check.Excused} {
 		if len(names[state]) > 0 {
 			text += fmt.Sprintf("; %s: %s", state, strings.Join(names[state], ", "))
 		}
+	}
+	if n := len(names[check.Unseen]); n > 0 {
+		text += fmt.Sprintf("; %d had no data", n)
 	}
 	return text
 }
