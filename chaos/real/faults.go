@@ -34,18 +34,40 @@ var injectors = map[plan.Kind]func(*strike){
 	plan.CorruptCkpt: (*strike).damage, plan.CorruptLog: (*strike).damage, plan.Wipe: (*strike).wipe,
 }
 
+// A schedule starts the plan's faults as goroutines of the group, and returns when the fault phase is over. The caller
+// then cancels ctx and waits for the group.
+type schedule func(r *run, ctx context.Context, faults *sync.WaitGroup)
+
+// onTime is the schedule that follows the plan's times on the wall clock.
+func (r *run) onTime(ctx context.Context, faults *sync.WaitGroup) {
+	for i := range r.plan.Faults {
+		faults.Go(func() { r.fault(ctx, i+1) })
+	}
+	select {
+	case <-time.After(time.Until(r.start.Add(r.plan.Time.Run))):
+	case <-r.alarm:
+	case <-ctx.Done():
+	}
+}
+
 // fault waits for a fault's beginning, injects it and undoes it. ctx ends when the time of faults is over.
 func (r *run) fault(ctx context.Context, id int) {
 	f := &r.plan.Faults[id-1]
 	if !wait(ctx, time.Until(r.start.Add(f.At))) {
 		return
 	}
-	inner, cancel := context.WithDeadline(ctx, r.start.Add(max(f.End(), f.At+time.Millisecond)))
-	defer cancel()
-	s := &strike{run: r, id: id, fault: f, ctx: inner}
-	if f.For == 0 { // momentary: it takes the time that it takes
-		s.ctx = ctx
+	if f.For != 0 { // a momentary fault has no deadline
+		var cancel context.CancelFunc
+		ctx, cancel = context.WithDeadline(ctx, r.start.Add(max(f.End(), f.At+time.Millisecond)))
+		defer cancel()
 	}
+	r.inject(ctx, id)
+}
+
+// inject starts a fault now and undoes it when ctx ends. A momentary fault returns as soon as it is done.
+func (r *run) inject(ctx context.Context, id int) {
+	f := &r.plan.Faults[id-1]
+	s := &strike{run: r, id: id, fault: f, ctx: ctx}
 	for _, n := range s.resolve(f.Nodes, nil) {
 		s.nodes = append(s.nodes, r.members[n-1])
 	}

@@ -64,6 +64,17 @@ func (n *network) set(fault int, pairs []pair, c condition) {
 	}
 }
 
+// hits returns how often a fault has had an effect so far, on any link.
+func (n *network) hits(fault int) (total uint64) {
+	for _, l := range n.links {
+		l.mu.Lock()
+		total += l.struck[fault]
+		l.mu.Unlock()
+	}
+	return total
+}
+
+// clear removes a fault from the links and returns how often it had an effect on them.
 func (n *network) clear(fault int, pairs []pair) uint64 {
 	struck := uint64(0)
 	for _, p := range pairs {

@@ -68,12 +68,16 @@ type run struct {
 // Run runs a plan and judges it. The error is for runs that could not be made; a run that was made has a verdict, and a report in
 // Options.Dir. When ctx ends, the run ends at once: its history breaks off, and what that leaves open is undecided.
 func Run(ctx context.Context, p *plan.Plan, o Options) (Result, error) {
+	return runScheduled(ctx, p, o, (*run).onTime)
+}
+
+func runScheduled(ctx context.Context, p *plan.Plan, o Options, inject schedule) (Result, error) {
 	if err := errors.Join(p.Validate(), Supports(p)); err != nil {
 		return Result{}, err
 	}
 	r := &run{Options: o, plan: p, cluster: "chaos-" + random(), alarm: make(chan struct{}), struck: map[uint32]uint64{},
 		known: map[uint64]history.Event{}}
-	result, err := r.do(ctx)
+	result, err := r.do(ctx, inject)
 	return result, errors.Join(err, r.clean())
 }
 
@@ -83,7 +87,7 @@ func random() string {
 	return hex.EncodeToString(b[:])
 }
 
-func (r *run) do(ctx context.Context) (Result, error) {
+func (r *run) do(ctx context.Context, inject schedule) (Result, error) {
 	if err := r.prepare(); err != nil {
 		return Result{}, err
 	}
@@ -95,7 +99,7 @@ func (r *run) do(ctx context.Context) (Result, error) {
 		}
 		return Result{}, r.harnessError(err)
 	}
-	return r.drive(ctx, early)
+	return r.drive(ctx, early, inject)
 }
 
 // harnessError leaves a report of what there is.
@@ -207,7 +211,7 @@ func (r *run) boot(ctx context.Context) error {
 }
 
 // drive is the plan's time, or less if early ends before, and the quiet ending.
-func (r *run) drive(ctx, early context.Context) (Result, error) {
+func (r *run) drive(ctx, early context.Context, inject schedule) (Result, error) {
 	r.start = time.Now()
 	lying, stopLying := context.WithCancel(ctx)
 	defer stopLying()
@@ -218,14 +222,7 @@ func (r *run) drive(ctx, early context.Context) (Result, error) {
 	faulty, cancel := context.WithCancel(early)
 	stopTelling := r.tell()
 	var faults sync.WaitGroup
-	for i := range r.plan.Faults {
-		faults.Go(func() { r.fault(faulty, i+1) })
-	}
-	select {
-	case <-time.After(time.Until(r.start.Add(r.plan.Time.Run))):
-	case <-r.alarm:
-	case <-early.Done():
-	}
+	inject(r, faulty, &faults)
 	interrupted := early.Err() != nil
 	why := fmt.Sprintf("interrupted after %v of %v", time.Since(r.start).Round(100*time.Millisecond), r.plan.Time.Run)
 	cancel()

@@ -35,6 +35,29 @@ func run(t *testing.T, o real.Options, faults ...string) (real.Result, *history.
 // runText runs a plan.
 func runText(t *testing.T, o real.Options, text string) (real.Result, *history.Log) {
 	t.Helper()
+	return runWith(t, o, text, func(p *plan.Plan, o real.Options) (real.Result, error) {
+		return real.Run(t.Context(), p, o)
+	})
+}
+
+// runStruck runs a plan under a real.Stepper, and requires that every fault struck.
+func runStruck(t *testing.T, text string, last func(real.Stepper)) (real.Result, *history.Log) {
+	t.Helper()
+	planned := 0
+	result, l := runWith(t, real.Options{}, text, func(p *plan.Plan, o real.Options) (real.Result, error) {
+		planned = len(p.Faults)
+		return real.RunStepped(t, p, o, last)
+	})
+	if planned == 0 || result.Struck != planned {
+		t.Errorf("%d of %d faults struck: %+v", result.Struck, planned, result.Verdict.Faults)
+	}
+	return result, l
+}
+
+type runner func(*plan.Plan, real.Options) (real.Result, error)
+
+func runWith(t *testing.T, o real.Options, text string, run runner) (real.Result, *history.Log) {
+	t.Helper()
 	p, err := plan.Parse(strings.NewReader(text), "plan")
 	if err != nil {
 		t.Fatal(err)
@@ -46,7 +69,7 @@ func runText(t *testing.T, o real.Options, text string) (real.Result, *history.L
 		o.Args = []string{asReplica}
 	}
 	o.Args, o.Dir, o.Scratch = append([]string{o.Program}, o.Args...), filepath.Join(t.TempDir(), "report"), t.TempDir()
-	result, err := real.Run(t.Context(), p, o)
+	result, err := run(p, o)
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -71,23 +94,21 @@ func count(l *history.Log, k history.Kind) int {
 }
 
 func TestRunSurvivesFaults(t *testing.T) {
-	// On a busy machine it takes the others a while to be equal, which the damage waits for: for a window at most.
 	text := strings.Replace(shortPlan, "run=2.6s quiet=20s window=100ms", "run=6s quiet=20s window=3s", 1)
-	result, l := runText(t, real.Options{}, text+`at 200ms for 50ms kill nodes=follower
+	result, l := runStruck(t, text+`at 200ms for 50ms kill nodes=follower
 at 600ms for 300ms fsync-error nodes=2
 at 1.1s for 300ms cut nodes=3 to=others mode=half-open
 at 1.6s for 200ms pause nodes=follower
 at 2.6s corrupt-checkpoint nodes=1 mode=flip
-`)
+`, nil)
 	if result.Verdict.Judgement != check.Agreed {
 		t.Fatalf("%s", result.Verdict.Sentence)
 	}
-	if result.Faults != 5 || result.Struck < 4 || result.Verified < 4 || result.Converged == 0 {
+	if result.Faults != 5 || result.Struck != 5 || result.Verified != 5 || result.Converged == 0 {
 		t.Errorf("%d faults, %d with an effect, %d verified, equal after %v", result.Faults, result.Struck, result.Verified, result.Converged)
 	}
-	damaged := int(min(result.Verdict.Faults[4].Struck, 1)) // it is not done while the others are too far behind
 	for kind, least := range map[history.Kind]int{history.Started: 5, history.Crashed: 2, history.Appended: 60, history.Published: 3,
-		history.Voted: 2, history.RoleChanged: 3, history.Damaged: damaged, history.Gauge: 3} {
+		history.Voted: 2, history.RoleChanged: 3, history.Damaged: 1, history.Gauge: 3} {
 		if n := count(l, kind); n < least {
 			t.Errorf("%d events %s, at least %d should be there", n, kind, least)
 		}
@@ -101,13 +122,16 @@ at 2.6s corrupt-checkpoint nodes=1 mode=flip
 
 // A replica can end a moment after the fault that broke its disk. It is started again at once, not in the quiet ending.
 func TestReplicaEndsAfterItsFault(t *testing.T) {
-	text := strings.Replace(shortPlan, "run=2.6s", "run=8s", 1) // an orderly end can take seconds
+	text := shortPlan
 	for _, at := range []string{"500ms", "1s", "1.5s", "2s"} {
 		text += "at " + at + " for 15ms fsync-error nodes=2\n"
 	}
-	result, l := runText(t, real.Options{}, text)
+	result, l := runStruck(t, text, func(s real.Stepper) { s.FailAfterFault(2, 4) })
 	if result.Verdict.Judgement != check.Agreed {
 		t.Fatalf("%s", result.Verdict.Sentence)
+	}
+	if n := count(l, history.Stopped); n < 5 {
+		t.Errorf("%d stops, want one for each of the 5 failed syncs", n)
 	}
 	var told []string // of replica 2
 	down := false
@@ -245,23 +269,19 @@ func TestKeptPlans(t *testing.T) {
 		if err != nil {
 			t.Fatal(err)
 		}
-		p, err := plan.Parse(strings.NewReader(string(text)), file)
-		if err != nil {
+		if _, err := plan.Parse(strings.NewReader(string(text)), file); err != nil {
 			t.Error(err)
 			continue
 		}
 		if name := filepath.Base(file); name != "kills.plan" && !strings.HasPrefix(name, "real-") {
 			continue
 		}
-		program, err := os.Executable()
-		if err != nil {
-			t.Fatal(err)
-		}
-		result, err := real.Run(t.Context(), p, real.Options{Program: program, Args: []string{program, asReplica},
-			Dir: filepath.Join(t.TempDir(), "report"), Scratch: t.TempDir()})
-		if err != nil || result.Verdict.Judgement != check.Agreed {
-			t.Errorf("%s: %s, %v", file, result.Verdict.Sentence, err)
-		}
-		t.Logf("%s: %.0f verified faults a minute", file, result.PerMinute())
+		t.Run(filepath.Base(file), func(t *testing.T) {
+			result, _ := runStruck(t, string(text), nil)
+			if result.Verdict.Judgement != check.Agreed {
+				t.Error(result.Verdict.Sentence)
+			}
+			t.Logf("%.0f verified faults a minute", result.PerMinute())
+		})
 	}
 }

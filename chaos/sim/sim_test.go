@@ -15,6 +15,7 @@ import (
 
 	"github.com/lockstep-raft/lockstep/chaos/check"
 	"github.com/lockstep-raft/lockstep/chaos/history"
+	"github.com/lockstep-raft/lockstep/chaos/internal/exacttest"
 	"github.com/lockstep-raft/lockstep/chaos/plan"
 	"github.com/lockstep-raft/lockstep/chaos/workload"
 	"github.com/lockstep-raft/lockstep/internal/testcache"
@@ -152,18 +153,19 @@ func seeds(t *testing.T, first, last uint64) (from, to uint64) {
 
 // A short slice of seeds, of which the first ten run twice; LOCKSTEP_SEEDS=100-200 runs others.
 func TestSeeds(t *testing.T) {
+	exact := exacttest.Available(t, Exact())
 	from, to := seeds(t, 1, 20)
 	var batch check.Batch
 	var cpu time.Duration
 	var struck uint64
 	testPool(t).RunAll(t.Context(), func(yield func(Job) bool) {
-		for seed := from; seed <= to && yield(Job{Plan: plan.Generate(seed, shape()), Twice: seed-from < 10 && Exact() == nil}); seed++ {
+		for seed := from; seed <= to && yield(Job{Plan: plan.Generate(seed, shape()), Twice: seed-from < 10 && exact}); seed++ {
 		}
 	}, func(o Outcome) bool {
 		batch.Add(o.Result.Verdict)
 		cpu, struck = cpu+o.Result.CPU, struck+o.Result.Struck
 		agree(t, o)
-		if o.Differs != "" || o.Inexact != "" && Exact() == nil {
+		if o.Differs != "" || o.Inexact != "" && exact {
 			t.Errorf("seed %d: %s %s", o.Plan.Seed, o.Differs, o.Inexact)
 		}
 		return true

@@ -5,6 +5,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/lockstep-raft/lockstep/chaos/internal/exacttest"
 	"github.com/lockstep-raft/lockstep/chaos/plan"
 )
 
@@ -21,9 +22,7 @@ func anyShape() plan.Shape {
 
 func exactly(t *testing.T) {
 	t.Helper()
-	if err := Exact(); err != nil {
-		t.Skip(err)
-	}
+	exacttest.Require(t, Exact())
 }
 
 // The same plan has the same history and the same result each time, with any tracker and level. LOCKSTEP_SEEDS=100-200 runs other pairs, and

@@ -9,6 +9,7 @@ import (
 
 	"github.com/lockstep-raft/lockstep/chaos/check"
 	"github.com/lockstep-raft/lockstep/chaos/history"
+	"github.com/lockstep-raft/lockstep/chaos/internal/exacttest"
 	"github.com/lockstep-raft/lockstep/chaos/sim"
 )
 
@@ -17,9 +18,7 @@ const certainSlice = "missed-write raft-hung-store"
 
 // The moment from which a run could only fail is that of the planted bug. LOCKSTEP_CERTAIN=all looks at all plants, a list of names at those.
 func TestCertain(t *testing.T) {
-	if err := sim.Exact(); err != nil {
-		t.Skip(err)
-	}
+	exacttest.Require(t, sim.Exact())
 	wanted := os.Getenv("LOCKSTEP_CERTAIN")
 	if wanted == "" {
 		wanted = certainSlice

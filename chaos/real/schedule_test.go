@@ -1,0 +1,153 @@
+package real
+
+import (
+	"cmp"
+	"context"
+	"slices"
+	"sync"
+	"testing"
+	"time"
+
+	"github.com/lockstep-raft/lockstep/chaos/plan"
+)
+
+// stepTimeout only keeps a broken test from hanging.
+const stepTimeout = time.Minute
+
+// Stepper is a schedule under which every fault strikes, however slow the machine is. It keeps the order of the plan's
+// starts and ends and the gaps between them, but delays a start until the fault can strike and an end until it has.
+type Stepper struct {
+	t *testing.T
+	*run
+}
+
+// RunStepped is Run under a Stepper. It calls last, if not nil, after the last fault and before the quiet ending.
+func RunStepped(t *testing.T, p *plan.Plan, o Options, last func(Stepper)) (Result, error) {
+	return runScheduled(t.Context(), p, o, func(r *run, ctx context.Context, faults *sync.WaitGroup) {
+		// Corruption waits one window at most for the other replicas. The checks keep the plan's own window.
+		defer func(window time.Duration) { p.Time.Window = window }(p.Time.Window)
+		p.Time.Window = stepTimeout
+		s := Stepper{t, r}
+		s.walk(ctx, faults)
+		if last != nil {
+			last(s)
+		}
+	})
+}
+
+func (s Stepper) walk(ctx context.Context, faults *sync.WaitGroup) {
+	type step struct {
+		at time.Duration
+		do func()
+	}
+	var steps []step
+	for i, f := range s.plan.Faults {
+		var end func()
+		steps = append(steps, step{f.At, func() { end = s.begin(ctx, faults, i+1) }}, step{f.End(), func() { end() }})
+	}
+	slices.SortStableFunc(steps, func(a, b step) int { return cmp.Compare(a.at, b.at) })
+	var now time.Duration
+	for _, next := range steps {
+		wait(ctx, next.at-now)
+		now = next.at
+		next.do()
+	}
+	wait(ctx, s.plan.Time.Run-now)
+}
+
+// begin injects a fault once it can strike. The returned function ends the fault once it has struck.
+func (s Stepper) begin(ctx context.Context, faults *sync.WaitGroup, id int) (end func()) {
+	f := &s.plan.Faults[id-1]
+	probe := &strike{run: s.run, id: id}
+	var target *member
+	s.await(f.String()+" can strike", func() bool {
+		nodes := probe.resolve(f.Nodes, nil)
+		if len(nodes) == 0 {
+			return false
+		}
+		target = s.members[nodes[0]-1]
+		return s.canStrike(f, target)
+	})
+	if target == nil {
+		return func() {}
+	}
+	before, done := target.running(), make(chan struct{})
+	ctx, cancel := context.WithCancel(ctx)
+	faults.Go(func() { defer close(done); s.inject(ctx, id) })
+	if f.Kind == plan.Pause {
+		s.await("a replica is paused", func() bool { return slices.ContainsFunc(s.members, (*member).isPaused) })
+	}
+	return func() {
+		switch f.Kind {
+		case plan.CorruptLog, plan.CorruptCkpt:
+			<-done
+		case plan.Kill, plan.Restart, plan.Pause: // they strike even if ctx has ended
+		default:
+			s.await(f.String()+" has struck", func() bool { return probe.struckYet() || s.net.hits(id) > 0 })
+		}
+		cancel()
+		<-done
+		if f.Kind == plan.FsyncError {
+			s.awaitRestart(target, before)
+		}
+	}
+}
+
+func (s Stepper) canStrike(f *plan.Fault, m *member) bool {
+	switch f.Kind {
+	case plan.CorruptCkpt:
+		path, _ := newestPages(m.dir)
+		return path != ""
+	case plan.CorruptLog: // a replica that is starting may be replacing its log
+		return s.isUp(m) || m.running() == nil
+	case plan.FsyncError, plan.SlowDisk:
+		return s.isUp(m)
+	}
+	return f.Nodes.Who != plan.Leader || s.track.view().leader != 0
+}
+
+// FailAfterFault makes a replica exit from a disk fault only after that fault has ended, and waits for its restart.
+func (s Stepper) FailAfterFault(replica, fault int) {
+	m := s.members[replica-1]
+	before := m.running()
+	m.breakDisk(fault, 0, "slow 0")
+	if err := m.mendDisk(fault); err != nil {
+		s.t.Error(err)
+	}
+	m.command("%d sync once 0", fault)
+	s.awaitRestart(m, before)
+}
+
+func (s Stepper) awaitRestart(m *member, before *life) {
+	s.await(m.String()+" has exited and restarted", func() bool {
+		now := m.running()
+		return now != nil && now != before && s.isUp(m)
+	})
+}
+
+// await polls a condition. Once the test has failed it no longer waits, so that the run can clean up.
+func (s Stepper) await(what string, holds func() bool) {
+	for deadline := time.Now().Add(stepTimeout); !holds() && !s.t.Failed(); time.Sleep(5 * time.Millisecond) {
+		if time.Now().After(deadline) {
+			s.t.Errorf("timed out waiting until %s", what)
+		}
+	}
+}
+
+func (s Stepper) isUp(m *member) bool { return s.track.view().nodes[m.number-1].up }
+
+// running returns the replica's process, or nil if it has exited.
+func (m *member) running() *life {
+	m.mu.Lock()
+	defer m.mu.Unlock()
+	if !m.alive() {
+		return nil
+	}
+	return m.proc
+}
+
+func (m *member) isPaused() bool {
+	m.mu.Lock()
+	defer m.mu.Unlock()
+	return m.paused > 0
+}
