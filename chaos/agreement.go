@@ -5,12 +5,13 @@ import (
 	"strings"
 
 	"github.com/lockstep-raft/lockstep/chaos/internal/ledger"
+	"github.com/lockstep-raft/lockstep/chaos/internal/localcluster"
 	"github.com/lockstep-raft/lockstep/fsm"
 	"github.com/lockstep-raft/lockstep/pagetrie"
 )
 
 // MaxReplicas bounds the replicas of one cluster: a round's witnesses are kept as bits of one word.
-const MaxReplicas = 64
+const MaxReplicas = localcluster.MaxReplicas
 
 // AgreementConfig is what an Agreement starts from.
 type AgreementConfig struct {

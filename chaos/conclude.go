@@ -9,6 +9,7 @@ import (
 
 	"github.com/lockstep-raft/lockstep/chaos/check"
 	"github.com/lockstep-raft/lockstep/chaos/history"
+	"github.com/lockstep-raft/lockstep/chaos/internal/localcluster"
 	"github.com/lockstep-raft/lockstep/fsm"
 )
 
@@ -31,7 +32,7 @@ func (r *run) judge(elapsed time.Duration, settled bool, goal fsm.RoundNumber) (
 		return nil, err
 	}
 	if v.Judgement == Disagreed || r.lost() {
-		return &v, r.cluster.folder.Keep()
+		return &v, localcluster.KeepFolder(r.cluster)
 	}
 	return &v, nil
 }

@@ -23,16 +23,14 @@
 //     root for it (agreement.go). A run in which something could not be seen is undecided, not agreed (verdict.go).
 //   - A call ends with an outcome, with a certain refusal, or as unknown. An unknown call stays unknown (driver.go).
 //   - A replica's process can't outlive the run, whatever kills the run (chaos/internal/child). A temporary folder goes away with
-//     the run, or with the next one if the run was killed (folder.go). A folder that isn't a cluster's is never written to.
+//     the run, or with the next one if the run was killed (chaos/tempdir). A folder that isn't a cluster's is never written to.
 //   - A replica that was killed is started again. A replica that diverged or failed is not: its folder is evidence.
 //
 // # Goroutines
 //
-//   - process.run, one a replica, and child.Process, on a thread of its own: from startProcess until the process has ended for good
-//     (Cluster.Stop, Cluster.Close).
+//   - Those of chaos/internal/localcluster, which supervise the processes: until Cluster.Stop or Cluster.Close.
 //   - Driver.client, one a client: until Driver.Stop.
 //   - watcher.watch, one a replica: until Observer.Stop.
-//   - record.listen, one a replica's process: reads its events until it ends.
 //   - run.watchStart, and a goroutine that waits for RunConfig.Stop: until the clients can start.
 //   - Run waits for all of them before it returns.
 //

@@ -209,3 +209,15 @@ func eventuallyDisagreed(t *testing.T, o *Observer) {
 		}
 	})
 }
+
+// eventually waits until a condition holds, and fails the test if it does not within a generous time.
+func eventually(t *testing.T, what string, holds func() bool) {
+	t.Helper()
+	deadline := time.Now().Add(2 * time.Minute)
+	for !holds() {
+		if time.Now().After(deadline) {
+			t.Fatalf("still not: %s", what)
+		}
+		time.Sleep(5 * time.Millisecond)
+	}
+}

@@ -1,9 +1,7 @@
 package chaos
 
 import (
-	"fmt"
 	"math"
-	"os"
 	"slices"
 	"sync"
 	"sync/atomic"
@@ -100,16 +98,4 @@ func (r *record) end(last history.Event) {
 	defer r.mu.Unlock()
 	last.At, r.over = time.Since(r.began), true
 	r.recorder.Add(last)
-}
-
-// listen records what a replica's process tells until it ends.
-func (r *record) listen(node int, name string, events *os.File) {
-	defer events.Close()
-	s := history.NewScanner(events, name, endless)
-	for s.Next() {
-		r.add(*s.Event())
-	}
-	if err := s.Err(); err != nil {
-		r.add(history.Event{Kind: history.Note, Node: uint8(node), Text: fmt.Sprintf("what %s tells is not readable: %v", name, err)})
-	}
 }

@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"github.com/lockstep-raft/lockstep/chaos/history"
+	"github.com/lockstep-raft/lockstep/chaos/internal/localcluster"
 	"github.com/lockstep-raft/lockstep/fsm"
 )
 
@@ -28,16 +29,15 @@ func (r *run) start(ctx context.Context) error {
 
 func (r *run) startOnce(ctx context.Context) error {
 	var err error
-	config := r.Cluster
-	config.record = func(replicas int) (*record, error) {
+	newRecorder := func(replicas int) (localcluster.Recorder, error) {
 		if r.record != nil { // of an earlier try
-			return r.record, nil
+			return r.record.add, nil
 		}
 		var err error
 		r.record, err = newRecord(history.Header{Replicas: replicas, Program: r.Version, Canisters: r.canisters()}, r.plan(replicas), r.Report)
-		return r.record, err
+		return r.record.add, err
 	}
-	if r.cluster, err = StartCluster(config); err != nil {
+	if r.cluster, err = localcluster.StartRecorded(r.Cluster, newRecorder); err != nil {
 		return err
 	}
 	if r.Started != nil {
@@ -120,7 +120,7 @@ func (r *run) watchStart(ctx context.Context, cancel context.CancelCauseFunc) {
 func (r *run) failures(ctx context.Context) error {
 	var errs failedReplicas
 	for i, replica := range r.remote.replicas {
-		if err := r.cluster.nodes[i].failure(); err != nil {
+		if err := localcluster.Failure(r.cluster, i); err != nil {
 			errs = append(errs, fmt.Errorf("replica %s: %w", r.remote.names[i], err))
 			continue
 		}

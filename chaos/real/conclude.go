@@ -9,6 +9,7 @@ import (
 
 	"github.com/lockstep-raft/lockstep/chaos/check"
 	"github.com/lockstep-raft/lockstep/chaos/history"
+	"github.com/lockstep-raft/lockstep/chaos/internal/agent"
 	"github.com/lockstep-raft/lockstep/chaos/plan"
 )
 
@@ -54,7 +55,7 @@ func (r *run) clean() error {
 		m.close()
 	}
 	if r.net != nil {
-		r.net.close()
+		r.net.Close()
 	}
 	if r.caller != nil {
 		r.caller.close()
@@ -76,7 +77,7 @@ func parameters(p *plan.Plan) []history.Parameter {
 		{Name: "time", Value: fmt.Sprintf("%v with faults, up to %v quiet", p.Time.Run, p.Time.Quiet)},
 	}
 	for i, o := range p.Replicas {
-		text := optionsText(o.Tracker, o.Opt, o.Checkpoint)
+		text := agent.OptionsText(o.Tracker, o.Opt, o.Checkpoint)
 		if text == "" {
 			text = "defaults"
 		}

@@ -32,9 +32,7 @@
 //   - run.tell reports progress, run.early waits for an interrupt, and strike.returned for a wiped replica: end with the run at the latest.
 //   - run.plantLie, if Lie is set: ends with the run at the latest. strike.kill starts one for each victim and waits for them.
 //   - child.Process on a thread of its own and member.listen, one each a replica's process: end when it has ended.
-//   - proxy.accept, one a pair, and five a connection: end with network.close.
-//   - In a replica's process, reporter.run and storeFaults.listen end with the process. storeFaults.handOver, one for each
-//     transfer of leadership, ends when raft has answered.
+//   - Packages chaos/internal/proxy (the links) and chaos/internal/agent (a replica's process) list their own.
 //
 // # Sources
 //

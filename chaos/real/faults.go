@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"github.com/lockstep-raft/lockstep/chaos/history"
+	"github.com/lockstep-raft/lockstep/chaos/internal/agent"
 	"github.com/lockstep-raft/lockstep/chaos/plan"
 )
 
@@ -125,13 +126,13 @@ func (s *strike) note(node int, err error) {
 // links lays a condition on links for the fault's time.
 func (s *strike) links() {
 	pairs, c := s.pairs(), s.condition()
-	s.net.set(s.id, pairs, c)
+	s.net.Set(s.id, pairs, c)
 	if s.fault.Until == plan.Compacted {
 		s.untilCompacted()
 	} else {
 		<-s.ctx.Done()
 	}
-	s.hits += s.net.clear(s.id, pairs)
+	s.hits += s.net.Clear(s.id, pairs)
 	if s.hits == 0 {
 		return
 	}
@@ -254,7 +255,7 @@ func (s *strike) transfer() {
 	}
 	target := ""
 	if to := s.resolve(s.fault.To, nil); len(to) > 0 && to[0] != leader {
-		target = name(to[0])
+		target = agent.ReplicaName(to[0])
 	}
 	s.members[leader-1].command("%d transfer %s", s.id, target)
 	for until := time.Now().Add(2 * s.election()); !s.struckYet() && time.Now().Before(until) && wait(s.ctx, transferPoll); {

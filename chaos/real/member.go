@@ -12,7 +12,9 @@ import (
 	"time"
 
 	"github.com/lockstep-raft/lockstep/chaos/history"
+	"github.com/lockstep-raft/lockstep/chaos/internal/agent"
 	"github.com/lockstep-raft/lockstep/chaos/internal/child"
+	"github.com/lockstep-raft/lockstep/chaos/internal/proxy"
 	"github.com/lockstep-raft/lockstep/chaos/plan"
 	"github.com/lockstep-raft/lockstep/node"
 )
@@ -40,7 +42,7 @@ type member struct {
 }
 
 func newMember(r *run, number int) (*member, error) {
-	m := &member{run: r, number: number, dir: filepath.Join(r.data, name(number)), log: r.report.LogPath(number),
+	m := &member{run: r, number: number, dir: filepath.Join(r.data, agent.ReplicaName(number)), log: r.report.LogPath(number),
 		options: r.plan.Replicas[number-1]}
 	var err error
 	if m.raft, err = node.Reserve(); err != nil {
@@ -53,12 +55,12 @@ func newMember(r *run, number int) (*member, error) {
 // config is what the process is told.
 func (m *member) config() ([]byte, error) {
 	r := m.run
-	c := ReplicaConfig{Number: m.number, Replicas: len(r.members), Cluster: r.cluster, Dir: m.dir, Options: m.options,
+	c := agent.ReplicaConfig{Number: m.number, Replicas: len(r.members), Cluster: r.cluster, Dir: m.dir, Options: m.options,
 		Election: r.plan.Cluster.Election, Timeout: peerTimeout, ModuleCache: r.ModuleCache}
 	for _, other := range r.members {
-		p := node.Peer{ID: name(other.number), Raft: other.raft.Addr, HTTP: other.http.Addr}
+		p := node.Peer{ID: agent.ReplicaName(other.number), Raft: other.raft.Addr, HTTP: other.http.Addr}
 		if other != m {
-			p.Raft = r.net.address(pair{m.number, other.number})
+			p.Raft = r.net.Address(proxy.Pair{From: m.number, To: other.number})
 		}
 		c.Peers = append(c.Peers, p)
 	}
@@ -265,7 +267,7 @@ func (m *member) close() {
 // listen records what a process tells until it ends, and why it ended if nobody wanted it to.
 func (m *member) listen(p *life, read chan<- struct{}) {
 	defer close(read)
-	s := history.NewScanner(p.events, name(m.number), 0)
+	s := history.NewScanner(p.events, agent.ReplicaName(m.number), 0)
 	for s.Next() {
 		m.run.heard(m, *s.Event())
 	}
@@ -289,7 +291,7 @@ func (m *member) autopsy(p *life) {
 		e.Kind, e.Fault, e.Text = history.Crashed, uint32(m.crashing.Load()), "killed itself at the step"
 	case words.Panic != "":
 		e.Kind, e.Text = history.Panicked, words.Panic
-	case code == exitDiverged, code == exitFailed && words.Error == "":
+	case code == agent.ExitDiverged, code == agent.ExitFailed && words.Error == "":
 		return // it has said so itself
 	case words.Error != "":
 		e.Text = words.Error

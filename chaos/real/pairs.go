@@ -4,32 +4,33 @@ import (
 	"math/rand/v2"
 	"slices"
 
+	"github.com/lockstep-raft/lockstep/chaos/internal/proxy"
 	"github.com/lockstep-raft/lockstep/chaos/plan"
 )
 
 // pairs are the links that a fault lies on.
-func (s *strike) pairs() []pair {
-	var pairs []pair
+func (s *strike) pairs() []proxy.Pair {
+	var pairs []proxy.Pair
 	in := s.numbers()
 	all := len(s.members)
-	s.net.each(func(p pair) {
-		from, to := slices.Contains(in, p.from), slices.Contains(in, p.to)
+	s.net.Each(func(p proxy.Pair) {
+		from, to := slices.Contains(in, p.From), slices.Contains(in, p.To)
 		on := false
 		switch s.fault.Kind {
 		case plan.Partition:
 			mode := s.fault.Variant()
 			on = from && !to && mode != plan.In || to && !from && mode != plan.Out
 		case plan.Ring:
-			apart := (p.from - p.to + all) % all
+			apart := (p.From - p.To + all) % all
 			on = apart != 1 && apart != all-1
 		case plan.Bridge:
-			on = !from && !to && s.half(p.from) != s.half(p.to)
+			on = !from && !to && s.half(p.From) != s.half(p.To)
 		case plan.TruncatedInstall, plan.SlowInstall:
 			on = to
 		case plan.Swizzle:
 			on = from || to
 		default:
-			on = from && slices.Contains(s.resolve(s.fault.To, in), p.to)
+			on = from && slices.Contains(s.resolve(s.fault.To, in), p.To)
 		}
 		if on {
 			pairs = append(pairs, p)
@@ -50,23 +51,23 @@ func (s *strike) half(number int) bool {
 }
 
 // condition is what the fault does to each link.
-func (s *strike) condition() condition {
+func (s *strike) condition() proxy.Condition {
 	f := s.fault
 	switch f.Kind {
 	case plan.Delay:
-		return condition{Delay: f.Delay, Jitter: f.Jitter}
+		return proxy.Condition{Delay: f.Delay, Jitter: f.Jitter}
 	case plan.SlowLink:
-		return condition{Rate: f.Bytes}
+		return proxy.Condition{Rate: f.Bytes}
 	case plan.CorruptLink:
-		return condition{Corrupt: f.Rate}
+		return proxy.Condition{Corrupt: f.Rate}
 	case plan.TruncatedInstall:
-		return condition{Burst: max(f.Bytes, 1)}
+		return proxy.Condition{Burst: max(f.Bytes, 1)}
 	case plan.SlowInstall:
-		return condition{BurstRate: f.Bytes}
+		return proxy.Condition{BurstRate: f.Bytes}
 	case plan.Cut:
-		return condition{Drop: f.Variant() == plan.Drop, Reset: f.Variant() == plan.Reset, Hold: f.Variant() == plan.HalfOpen}
+		return proxy.Condition{Drop: f.Variant() == plan.Drop, Reset: f.Variant() == plan.Reset, Hold: f.Variant() == plan.HalfOpen}
 	}
-	return condition{Drop: true}
+	return proxy.Condition{Drop: true}
 }
 
 // swizzle stops links one by one and lets them go on in another order.
@@ -76,12 +77,12 @@ func (s *strike) swizzle() {
 	shuffle := func() { random.Shuffle(len(pairs), func(i, j int) { pairs[i], pairs[j] = pairs[j], pairs[i] }) }
 	shuffle()
 	for i := range pairs {
-		s.net.set(s.id, pairs[i:i+1], condition{Hold: true})
+		s.net.Set(s.id, pairs[i:i+1], proxy.Condition{Hold: true})
 		wait(s.ctx, s.fault.Gap)
 	}
 	shuffle()
 	for i := range pairs {
-		s.hits += s.net.clear(s.id, pairs[i:i+1])
+		s.hits += s.net.Clear(s.id, pairs[i:i+1])
 		wait(s.ctx, s.fault.Gap)
 	}
 	<-s.ctx.Done()

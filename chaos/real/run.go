@@ -14,7 +14,9 @@ import (
 
 	"github.com/lockstep-raft/lockstep/chaos/check"
 	"github.com/lockstep-raft/lockstep/chaos/history"
+	"github.com/lockstep-raft/lockstep/chaos/internal/agent"
 	"github.com/lockstep-raft/lockstep/chaos/internal/busy"
+	"github.com/lockstep-raft/lockstep/chaos/internal/proxy"
 	"github.com/lockstep-raft/lockstep/chaos/internal/sender"
 	"github.com/lockstep-raft/lockstep/chaos/internal/setup"
 	"github.com/lockstep-raft/lockstep/chaos/plan"
@@ -43,7 +45,7 @@ type run struct {
 	report  *report.Run
 	suite   *check.Suite
 	track   *tracker
-	net     *network
+	net     *proxy.Network
 	members []*member
 	work    *sender.Work
 	caller  *caller
@@ -149,7 +151,7 @@ func (r *run) wire() error {
 	}
 	r.caller = newCaller(clients)
 	var err error
-	r.net, err = newNetwork(targets, r.plan.Seed)
+	r.net, err = proxy.New(targets, r.plan.Seed)
 	return err
 }
 
@@ -321,7 +323,7 @@ func (r *run) record(e history.Event) {
 
 // heard takes what a replica's process tells.
 func (r *run) heard(m *member, e history.Event) {
-	if e.Kind != history.Note || e.Text != struckNote {
+	if e.Kind != history.Note || e.Text != agent.StruckNote {
 		r.record(e)
 		return
 	}

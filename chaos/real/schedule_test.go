@@ -83,7 +83,7 @@ func (s Stepper) begin(ctx context.Context, faults *sync.WaitGroup, id int) (end
 			<-done
 		case plan.Kill, plan.Restart, plan.Pause: // they strike even if ctx has ended
 		default:
-			s.await(f.String()+" has struck", func() bool { return probe.struckYet() || s.net.hits(id) > 0 })
+			s.await(f.String()+" has struck", func() bool { return probe.struckYet() || s.net.Hits(id) > 0 })
 		}
 		cancel()
 		<-done

@@ -2,12 +2,8 @@ package sim
 
 import (
 	"fmt"
-	"maps"
 	"math/rand/v2"
-	"os"
 	"path/filepath"
-	"slices"
-	"strings"
 
 	"github.com/hashicorp/raft"
 
@@ -34,7 +30,7 @@ func (c *cluster) corruptCheckpoints(f *plan.Fault, nodes []int, number int) *ru
 		}
 		var index uint64
 		var file, what string
-		m.dice.with(func(r *randomSource) { index, file, what = files.damageNewest(f.Variant(), r) })
+		m.dice.with(func(r *randomSource) { index, file, what = files.CorruptNewest(f.Variant(), r) })
 		if index != 0 {
 			hits++
 			if filepath.Ext(file) == ".tree" {
@@ -47,57 +43,6 @@ func (c *cluster) corruptCheckpoints(f *plan.Fault, nodes []int, number int) *ru
 	return &running{end: func() uint64 { return hits }}
 }
 
-// damageNewest damages a file of the newest checkpoint and gives the checkpoint's index and the file's name.
-func (f *files) damageNewest(mode plan.Mode, r *rand.Rand) (index uint64, name, what string) {
-	f.mu.Lock()
-	defer f.mu.Unlock()
-	newest := ""
-	for name = range f.dirs["."].now {
-		var i uint64
-		if _, err := fmt.Sscanf(name, "checkpoint-%d-", &i); err == nil && i >= index && strings.HasPrefix(name, "checkpoint-") {
-			newest, index = name, i
-		}
-	}
-	d := f.dirs[newest]
-	if d == nil {
-		return 0, "", ""
-	}
-	var names []string
-	for name := range d.now {
-		names = append(names, name)
-	}
-	slices.Sort(names)
-	name = names[r.IntN(len(names))]
-	node := d.now[name]
-	data, err := os.ReadFile(node.path)
-	if err != nil || len(data) == 0 {
-		return 0, "", ""
-	}
-	data, what = damageBytes(data, mode, r)
-	if what == "" || f.replaceLocked(node, data) != nil {
-		return 0, "", ""
-	}
-	return index, name, fmt.Sprintf("%s of %s: %s", name, newest, what)
-}
-
-// newestCheckpoints gives the index of the newest checkpoint that no fault has damaged, and of the newest that one has: 0 for none.
-func (f *files) newestCheckpoints() (sound, damaged uint64) {
-	f.mu.Lock()
-	defer f.mu.Unlock()
-	for name, node := range f.dirs["."].now {
-		var index uint64
-		if _, err := fmt.Sscanf(name, "checkpoint-%d-", &index); err != nil || node.folder == nil {
-			continue
-		}
-		if slices.ContainsFunc(slices.Collect(maps.Values(node.folder.now)), func(n *inode) bool { return n.damaged }) {
-			damaged = max(damaged, index)
-		} else {
-			sound = max(sound, index)
-		}
-	}
-	return sound, damaged
-}
-
 // restorableLocked reports whether a replica can start from what it has, now and later. If its log does not join on to a sound checkpoint, it
 // sets both aside as soon as it finds out, and votes for nobody until it has joined again. A sound checkpoint before a damaged one does not
 // last: the next ones share the damaged file, and take its place.
@@ -105,7 +50,7 @@ func (m *member) restorableLocked() bool {
 	if m.device.files == nil {
 		return true
 	}
-	sound, damaged := m.device.files.newestCheckpoints()
+	sound, damaged := m.device.files.NewestCheckpoints()
 	if damaged == 0 {
 		return true
 	}
@@ -117,57 +62,6 @@ func (m *member) restorableLocked() bool {
 		look(&m.device.image)
 	}
 	return joins
-}
-
-// replaceLocked gives every name of a file other contents.
-func (f *files) replaceLocked(node *inode, data []byte) error {
-	f.next++
-	home := filepath.Join(f.home, "inodes", fmt.Sprint(f.next))
-	if err := os.WriteFile(home, data, 0o644); err != nil {
-		return err
-	}
-	node.path, node.size, node.synced, node.damaged = home, int64(len(data)), int64(len(data)), true
-	for dir, d := range f.dirs {
-		for name, n := range d.now {
-			if n != node {
-				continue
-			}
-			path := filepath.Join(f.tree(), dir, name)
-			if err := joinErrors(os.Remove(path), os.Link(home, path)); err != nil {
-				return err
-			}
-		}
-	}
-	return nil
-}
-
-// damageBytes damages a file's contents; "" says that nothing changed.
-func damageBytes(data []byte, mode plan.Mode, r *rand.Rand) ([]byte, string) {
-	at := r.IntN(len(data))
-	switch mode {
-	case plan.Truncate:
-		return data[:at], fmt.Sprintf("cut at %d", at)
-	case plan.Extend:
-		return append(data, 1, 2, 3), "three bytes longer"
-	case plan.Zero:
-		end := min(at+512, len(data))
-		if len(strings.Trim(string(data[at:end]), "\x00")) == 0 {
-			data[at] ^= 1
-			return data, fmt.Sprintf("bit flipped at %d", at)
-		}
-		clear(data[at:end])
-		return data, fmt.Sprintf("zeros from %d to %d", at, end)
-	case plan.Swap, plan.Stale:
-		if len(data) < 1024 || string(data[:512]) == string(data[512:1024]) {
-			break
-		}
-		first := append([]byte(nil), data[:512]...)
-		copy(data, data[512:1024])
-		copy(data[512:], first)
-		return data, "two sectors swapped"
-	}
-	data[at] ^= 1 << r.IntN(8)
-	return data, fmt.Sprintf("bit flipped at %d", at)
 }
 
 // flipEntry flips a bit of one part of a log entry, each as likely as the others, and names the part.

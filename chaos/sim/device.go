@@ -6,6 +6,7 @@ import (
 	"path/filepath"
 
 	"github.com/lockstep-raft/lockstep/chaos/ground"
+	"github.com/lockstep-raft/lockstep/chaos/internal/crashfs"
 	"github.com/lockstep-raft/lockstep/chaos/plan"
 	"github.com/lockstep-raft/lockstep/node"
 	"github.com/lockstep-raft/lockstep/node/link"
@@ -17,7 +18,7 @@ type device struct {
 	lives int
 
 	image ground.Image
-	files *files
+	files *crashfs.FS
 	// joining is the replica's marker: it is set on a device that is new. strictly is set when the log was set aside.
 	joining, strictly bool
 	// identity is the cluster's, once the replica knows it. It outlasts the log.
@@ -43,15 +44,15 @@ func (d *device) folder() string {
 }
 
 // plug gives the disk and the files for a new life.
-func (d *device) plug(f *diskFaults, g *ground.Gate, dead chan struct{}) (*ground.Disk, *files, error) {
+func (d *device) plug(f *diskFaults, g *ground.Gate, dead chan struct{}) (*ground.Disk, *crashfs.FS, error) {
 	if d.files == nil {
-		fresh, err := newFiles(d.folder(), f, dead)
+		fresh, err := crashfs.New(d.folder(), f.DiskFaults, dead)
 		if err != nil {
 			return nil, nil, err
 		}
 		d.files = fresh
 	}
-	d.files.faults, d.files.dead = f, dead
+	d.files.Attach(f.DiskFaults, dead)
 	return ground.NewDisk(d.image, f, g, dead), d.files, nil
 }
 
@@ -62,7 +63,7 @@ type left struct{ lost, torn int }
 func (d *device) unplug(from *ground.Disk, power plan.Power, r *rand.Rand) (left, error) {
 	var l left
 	d.image, l.lost, l.torn = from.After(ground.Power(power), r)
-	files, lost, torn, err := d.files.after(d.folder(), power, r)
+	files, lost, torn, err := d.files.AfterCrash(d.folder(), power, r)
 	if err != nil {
 		return l, fmt.Errorf("carry checkpoints over a crash: %w", err)
 	}

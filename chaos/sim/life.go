@@ -12,6 +12,7 @@ import (
 
 	"github.com/lockstep-raft/lockstep/chaos/ground"
 	"github.com/lockstep-raft/lockstep/chaos/history"
+	"github.com/lockstep-raft/lockstep/chaos/internal/crashfs"
 	"github.com/lockstep-raft/lockstep/chaos/plan"
 	"github.com/lockstep-raft/lockstep/fsm"
 	"github.com/lockstep-raft/lockstep/memstore"
@@ -36,7 +37,7 @@ type life struct {
 	m       *member
 	options plan.Options
 	disk    *ground.Disk
-	files   *files
+	files   *crashfs.FS
 	// dead is closed when the power is off; ctx ends then, quit is closed when the replica is to stop in order.
 	dead, quit chan struct{}
 	ctx        context.Context
@@ -84,7 +85,7 @@ func newLife(m *member) (*life, error) {
 	if l.disk, l.files, err = m.device.plug(&m.faults, &m.gate, l.dead); err != nil {
 		return nil, err
 	}
-	l.disk.Reached, l.files.reached = func(s ground.Step, parts int) { l.reached(plan.Mode(s), parts) }, l.reached
+	l.disk.Reached, l.files.Reached = func(s ground.Step, parts int) { l.reached(plan.Mode(s), parts) }, l.reached
 	return l, nil
 }
 
@@ -161,7 +162,7 @@ const rootsKept = 4096
 
 func (l *life) openCheckpoints() (node.Checkpoints, error) {
 	s := l.m.c.seams
-	config := snapshot.Config{Dir: l.files.tree(), Keep: l.options.Kept, Hashing: fsm.Hashing(), VerifyOnOpen: snapshot.VerifyOnUse,
+	config := snapshot.Config{Dir: l.files.Tree(), Keep: l.options.Kept, Hashing: fsm.Hashing(), VerifyOnOpen: snapshot.VerifyOnUse,
 		FS: l.files, OnDamage: l.damaged}
 	if s.Files != nil {
 		config.FS = s.Files(l.m.number, config.FS)
@@ -231,7 +232,7 @@ func (l *life) clearDevice() error {
 	if l.m.life != l {
 		return ground.ErrDead
 	}
-	if err := l.files.clear(); err != nil {
+	if err := l.files.Clear(); err != nil {
 		return err
 	}
 	l.disk.Clear()

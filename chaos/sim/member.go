@@ -264,7 +264,7 @@ func (m *member) crash(l *life, power plan.Power, fault int) bool {
 	}
 	l.powerOff()
 	m.life = nil
-	old := m.device.files.home
+	old := m.device.files.Home
 	var lost left
 	var err error
 	m.dice.with(func(r *randomSource) { lost, err = m.device.unplug(l.disk, power, r) })

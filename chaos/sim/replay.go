@@ -114,7 +114,7 @@ func (c *cluster) replayCheckpoint(ctx context.Context, visit func(check.Replaye
 		if found != nil && found.Index <= meta.Index {
 			continue
 		}
-		if _, err := snapshot.Verify(filepath.Join(l.files.tree(), meta.ID), fsm.Hashing()); snapshot.IsDamage(err) {
+		if _, err := snapshot.Verify(filepath.Join(l.files.Tree(), meta.ID), fsm.Hashing()); snapshot.IsDamage(err) {
 			continue // a fault of the plan
 		}
 		oldest, found = store, meta

@@ -3,6 +3,8 @@ package sim
 import (
 	"errors"
 	"io"
+	"math/rand/v2"
+	"path/filepath"
 	"testing"
 	"testing/synctest"
 	"time"
@@ -11,6 +13,7 @@ import (
 	"github.com/hashicorp/raft"
 
 	"github.com/lockstep-raft/lockstep/chaos/ground"
+	"github.com/lockstep-raft/lockstep/chaos/internal/crashfs"
 	"github.com/lockstep-raft/lockstep/chaos/plan"
 	"github.com/lockstep-raft/lockstep/node"
 )
@@ -110,10 +113,10 @@ func TestWholeReplica(t *testing.T) {
 		"it is down":                 {func(m *member) { m.life = nil }, false, true},
 		"it is joining":              {func(m *member) { m.device.joining = true }, false, true},
 		"it is no member":            {func(m *member) { m.leaves(true) }, false, true},
-		"damage that it will find":   {damageLonely, false, false},
-		"damage that will be shared": {damageBeside("checkpoint-8-1-1"), false, false},
-		"damage that is outdated":    {damageBeside("checkpoint-12-1-1"), true, true},
-		"a new one that was damaged": {func(m *member) { m.leaves(true); damageLonely(m) }, false, true},
+		"damage that it will find":   {func(m *member) { damageLonely(t, m) }, false, false},
+		"damage that will be shared": {damageBeside(t, "checkpoint-8-1-1"), false, false},
+		"damage that is outdated":    {damageBeside(t, "checkpoint-12-1-1"), true, true},
+		"a new one that was damaged": {func(m *member) { m.leaves(true); damageLonely(t, m) }, false, true},
 	} {
 		cl := clusterOf(t, all, all, all)
 		c.spoil(cl.members[1])
@@ -129,18 +132,39 @@ func TestWholeReplica(t *testing.T) {
 }
 
 // damageBeside damages checkpoint 9 of a replica that could start from a sound one and its log.
-func damageBeside(sound string) func(*member) {
+func damageBeside(t *testing.T, sound string) func(*member) {
 	return func(m *member) {
-		damageLonely(m)
-		m.device.files.dirs["."].now[sound] = &inode{folder: &folder{}}
+		damageLonely(t, m)
+		if err := m.device.files.Mkdir(filepath.Join(m.device.files.Tree(), sound)); err != nil {
+			t.Fatal(err)
+		}
 		m.life.disk = ground.NewDisk(ground.Image{First: 9, Log: []*raft.Log{{Index: 9}, {Index: 10}}}, nil, nil, nil)
 	}
 }
 
 // damageLonely damages the only checkpoint of a replica whose log does not reach back to the beginning.
-func damageLonely(m *member) {
-	inside := &folder{now: map[string]*inode{"table": {damaged: true}}}
-	m.device.files = &files{dirs: map[string]*folder{".": {now: map[string]*inode{"checkpoint-9-1-1": {folder: inside}}}}}
+func damageLonely(t *testing.T, m *member) {
+	random := rand.New(rand.NewPCG(1, 1))
+	disk, err := crashfs.New(t.TempDir(), ground.NewDiskFaults(random, func(plan.Kind) {}), nil)
+	if err != nil {
+		t.Fatal(err)
+	}
+	dir := filepath.Join(disk.Tree(), "checkpoint-9-1-1")
+	if err := disk.Mkdir(dir); err != nil {
+		t.Fatal(err)
+	}
+	table, err := disk.Create(filepath.Join(dir, "table"))
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer table.Close()
+	if _, err := table.WriteAt([]byte("table"), 0); err != nil {
+		t.Fatal(err)
+	}
+	if index, _, _ := disk.CorruptNewest(plan.Extend, random); index != 9 {
+		t.Fatalf("corrupted checkpoint %d, want 9", index)
+	}
+	m.device.files = disk
 	m.life.disk = ground.NewDisk(ground.Image{First: 10}, nil, nil, nil)
 }
 

@@ -357,7 +357,7 @@ func (c *cluster) gauges() {
 		entries := 0
 		l.disk.Look(func(m *ground.Image) { entries = len(m.Log) })
 		l.record(history.Event{Kind: history.Gauge, Text: "log-entries", Count: uint64(entries)})
-		if names, err := os.ReadDir(l.files.tree()); err == nil {
+		if names, err := os.ReadDir(l.files.Tree()); err == nil {
 			l.record(history.Event{Kind: history.Gauge, Text: "checkpoints", Count: uint64(len(names))})
 		}
 	}

@@ -91,7 +91,7 @@ func (l *life) witness(round uint64) *witness {
 
 // checkpointWitness copies a checkpoint that the replica has just published.
 func (l *life) checkpointWitness(e *history.Event) (*witness, error) {
-	paths, err := replay.ListCheckpoints(l.files.tree())
+	paths, err := replay.ListCheckpoints(l.files.Tree())
 	if err != nil {
 		return nil, err
 	}
@@ -119,7 +119,7 @@ func (c *cluster) keptCheckpoints() (map[uint64][]*witness, error) {
 		if files == nil {
 			continue
 		}
-		paths, err := replay.ListCheckpoints(files.tree())
+		paths, err := replay.ListCheckpoints(files.Tree())
 		if err != nil {
 			return nil, err
 		}

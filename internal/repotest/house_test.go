@@ -86,6 +86,12 @@ var importPolicy = []struct {
 	{"chaos/bench", []string{"figure", "pagetrie", "canister", "fsm", "chaos", "testdata"}, []string{"github.com/hashicorp/raft"}},
 	{"chaos/workload", []string{"internal/plaintext", "canister", "fsm", "testdata"}, nil},
 	{"chaos/plan", nil, nil}, // fsmtest has a copy
+	{"chaos/internal/proxy", nil, nil},
+	{"chaos/internal/crashfs", []string{"snapshot", "chaos/ground", "chaos/plan"}, nil},
+	{"chaos/internal/localcluster",
+		[]string{"snapshot", "node", "chaos/history", "chaos/tempdir", "chaos/internal/child"}, nil},
+	{"chaos/internal/agent", []string{"pagetrie", "memstore", "canister", "snapshot", "fsm", "node", "chaos/history",
+		"chaos/plan", "chaos/replay", "chaos/internal/answer"}, []string{"github.com/hashicorp/raft"}},
 	{"chaos/history", []string{"pagetrie"}, nil},
 	{"internal/limithint", nil, nil},
 	{"chaos/check", []string{"internal/plaintext", "internal/limithint", "pagetrie", "chaos/plan", "chaos/history", "chaos/internal/ledger"}, []string{"github.com/anishathalye/porcupine"}},

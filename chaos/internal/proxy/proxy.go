@@ -1,4 +1,4 @@
-package real
+package proxy
 
 import (
 	"errors"
@@ -10,62 +10,62 @@ import (
 	"time"
 )
 
-// network is the links between all replicas: a proxy for each that dials and each that is dialled.
-type network struct {
+// Network is the links between all replicas: a proxy for each that dials and each that is dialled.
+type Network struct {
 	replicas int
-	links    map[pair]*link
-	proxies  map[pair]*proxy
+	links    map[Pair]*link
+	proxies  map[Pair]*proxy
 	running  sync.WaitGroup
 }
 
-// pair is a direction: from one replica to another one.
-type pair struct{ from, to int }
+// Pair is a direction: from one replica to another one.
+type Pair struct{ From, To int }
 
-// newNetwork opens the proxies; targets are the replicas' Raft ports.
-func newNetwork(targets []string, seed uint64) (*network, error) {
-	n := &network{replicas: len(targets), links: map[pair]*link{}, proxies: map[pair]*proxy{}}
-	n.each(func(p pair) { n.links[p] = newLink(seed ^ uint64(p.from)<<8 ^ uint64(p.to)) })
+// New opens the proxies; targets are the replicas' Raft ports.
+func New(targets []string, seed uint64) (*Network, error) {
+	n := &Network{replicas: len(targets), links: map[Pair]*link{}, proxies: map[Pair]*proxy{}}
+	n.Each(func(p Pair) { n.links[p] = newLink(seed ^ uint64(p.From)<<8 ^ uint64(p.To)) })
 	var errs []error
-	n.each(func(p pair) {
+	n.Each(func(p Pair) {
 		l, err := net.Listen("tcp", "127.0.0.1:0")
 		if err != nil {
-			errs = append(errs, fmt.Errorf("proxy from replica %d to replica %d: %w", p.from, p.to, err))
+			errs = append(errs, fmt.Errorf("proxy from replica %d to replica %d: %w", p.From, p.To, err))
 			return
 		}
-		x := &proxy{network: n, target: targets[p.to-1], listener: l, forth: n.links[p], back: n.links[pair{p.to, p.from}], conns: map[*carrier]struct{}{}}
+		x := &proxy{network: n, target: targets[p.To-1], listener: l, forth: n.links[p], back: n.links[Pair{p.To, p.From}], conns: map[*carrier]struct{}{}}
 		n.proxies[p] = x
 		n.running.Go(x.accept)
 	})
 	if err := errors.Join(errs...); err != nil {
-		n.close()
+		n.Close()
 		return nil, err
 	}
 	return n, nil
 }
 
-// each visits every direction.
-func (n *network) each(visit func(pair)) {
+// Each visits every direction.
+func (n *Network) Each(visit func(Pair)) {
 	for from := 1; from <= n.replicas; from++ {
 		for to := 1; to <= n.replicas; to++ {
 			if from != to {
-				visit(pair{from, to})
+				visit(Pair{from, to})
 			}
 		}
 	}
 }
 
-// address is where a replica reaches another one.
-func (n *network) address(p pair) string { return n.proxies[p].listener.Addr().String() }
+// Address is where a replica reaches another one.
+func (n *Network) Address(p Pair) string { return n.proxies[p].listener.Addr().String() }
 
-// set lays a condition on links, and clear takes it off and adds up the effects.
-func (n *network) set(fault int, pairs []pair, c condition) {
+// Set lays a condition on links, and clear takes it off and adds up the effects.
+func (n *Network) Set(fault int, pairs []Pair, c Condition) {
 	for _, p := range pairs {
 		n.links[p].set(fault, c)
 	}
 }
 
-// hits returns how often a fault has had an effect so far, on any link.
-func (n *network) hits(fault int) (total uint64) {
+// Hits returns how often a fault has had an effect so far, on any link.
+func (n *Network) Hits(fault int) (total uint64) {
 	for _, l := range n.links {
 		l.mu.Lock()
 		total += l.struck[fault]
@@ -74,8 +74,8 @@ func (n *network) hits(fault int) (total uint64) {
 	return total
 }
 
-// clear removes a fault from the links and returns how often it had an effect on them.
-func (n *network) clear(fault int, pairs []pair) uint64 {
+// Clear removes a fault from the links and returns how often it had an effect on them.
+func (n *Network) Clear(fault int, pairs []Pair) uint64 {
 	struck := uint64(0)
 	for _, p := range pairs {
 		struck += n.links[p].clear(fault)
@@ -83,8 +83,8 @@ func (n *network) clear(fault int, pairs []pair) uint64 {
 	return struck
 }
 
-// close ends every connection and waits for all goroutines.
-func (n *network) close() {
+// Close ends every connection and waits for all goroutines.
+func (n *Network) Close() {
 	for _, p := range n.proxies {
 		p.close()
 	}
@@ -93,7 +93,7 @@ func (n *network) close() {
 
 // proxy carries the connections that one replica dials to another one.
 type proxy struct {
-	network     *network
+	network     *Network
 	target      string
 	listener    net.Listener
 	forth, back *link

@@ -1,4 +1,4 @@
-package real
+package agent
 
 import (
 	"bufio"
@@ -71,7 +71,7 @@ func newStoreFaults(dir string, emit func(history.Event)) *storeFaults {
 // listen obeys until the input ends.
 func (f *storeFaults) listen(in io.Reader) {
 	for lines := bufio.NewScanner(in); lines.Scan(); {
-		if err := f.obey(strings.Fields(lines.Text())); err != nil {
+		if err := f.execute(strings.Fields(lines.Text())); err != nil {
 			fmt.Fprintf(os.Stderr, "command %q: %v\n", lines.Text(), err)
 		}
 	}
@@ -79,7 +79,7 @@ func (f *storeFaults) listen(in io.Reader) {
 
 var errCommand = errors.New("not a command")
 
-func (f *storeFaults) obey(words []string) error {
+func (f *storeFaults) execute(words []string) error {
 	if len(words) < 2 {
 		return errCommand
 	}
@@ -118,7 +118,7 @@ func (f *storeFaults) handOver(id int, to string) {
 		fmt.Fprintf(os.Stderr, "hand the leadership over: %v\n", err)
 		return
 	}
-	f.emit(history.Event{Kind: history.Note, Fault: uint32(id), Text: struckNote})
+	f.emit(history.Event{Kind: history.Note, Fault: uint32(id), Text: StruckNote})
 }
 
 func parseStoreFault(words []string) (*storeFault, error) {
@@ -169,12 +169,12 @@ func (f *storeFaults) end(id int) {
 func (f *storeFaults) strike(id int, fault *storeFault) {
 	fault.struck++
 	if fault.struck == 1 || fault.struck%64 == 0 {
-		f.emit(history.Event{Kind: history.Note, Fault: uint32(id), Text: struckNote})
+		f.emit(history.Event{Kind: history.Note, Fault: uint32(id), Text: StruckNote})
 	}
 }
 
-// struckNote is the text of a note that a fault has had an effect.
-const struckNote = "struck"
+// StruckNote is the text of a note that a fault has had an effect.
+const StruckNote = "struck"
 
 // before is called before a disk operation.
 func (f *storeFaults) before(op string) error {

@@ -1,4 +1,4 @@
-package sim
+package crashfs
 
 import "os"
 
@@ -27,7 +27,7 @@ type inode struct {
 }
 
 // note records a change of a folder's names, before it is made.
-func (f *files) noteLocked(dir, name string, node *inode) {
+func (f *FS) noteLocked(dir, name string, node *inode) {
 	d := f.dirs[dir]
 	d.pending = append(d.pending, change{name, d.now[name]})
 	if node == nil {
@@ -39,7 +39,7 @@ func (f *files) noteLocked(dir, name string, node *inode) {
 }
 
 // forget lets go of an inode that a name can no longer get back; the last one frees it.
-func (f *files) forget(node *inode) {
+func (f *FS) forget(node *inode) {
 	if node == nil {
 		return
 	}
@@ -61,7 +61,7 @@ func (f *files) forget(node *inode) {
 // openFile is a file being written.
 type openFile struct {
 	*os.File
-	files *files
+	files *FS
 	node  *inode
 }
 

@@ -1,4 +1,4 @@
-package real
+package proxy
 
 import (
 	"math/rand/v2"
@@ -7,7 +7,7 @@ import (
 )
 
 // A condition is what is wrong with a directed link. The zero value is nothing.
-type condition struct {
+type Condition struct {
 	// Drop loses what is sent, and the connection with it once the fault is over. Hold keeps what is sent until it is over.
 	// Reset closes connections.
 	Drop, Hold, Reset bool
@@ -26,9 +26,9 @@ type condition struct {
 type link struct {
 	mu     sync.Mutex
 	change *sync.Cond
-	lying  map[int]condition // by fault
+	active map[int]Condition // by fault
 	struck map[int]uint64
-	now    condition
+	now    Condition
 	// epoch counts the times at which a condition went away that connections do not survive.
 	epoch  uint64
 	random *rand.Rand
@@ -36,16 +36,16 @@ type link struct {
 }
 
 func newLink(seed uint64) *link {
-	l := &link{lying: map[int]condition{}, struck: map[int]uint64{}, random: rand.New(rand.NewPCG(seed, 0x6c696e6b)), conns: map[*carrier]struct{}{}}
+	l := &link{active: map[int]Condition{}, struck: map[int]uint64{}, random: rand.New(rand.NewPCG(seed, 0x6c696e6b)), conns: map[*carrier]struct{}{}}
 	l.change = sync.NewCond(&l.mu)
 	return l
 }
 
 // set lays a condition on the link.
-func (l *link) set(fault int, c condition) {
+func (l *link) set(fault int, c Condition) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
-	l.lying[fault] = c
+	l.active[fault] = c
 	l.combine()
 	if l.now.Reset {
 		l.cutAll()
@@ -60,10 +60,10 @@ func (l *link) set(fault int, c condition) {
 func (l *link) clear(fault int) uint64 {
 	l.mu.Lock()
 	defer l.mu.Unlock()
-	if l.lying[fault].Drop {
+	if l.active[fault].Drop {
 		l.epoch++
 	}
-	delete(l.lying, fault)
+	delete(l.active, fault)
 	l.combine()
 	l.change.Broadcast()
 	return l.struck[fault]
@@ -71,14 +71,14 @@ func (l *link) clear(fault int) uint64 {
 
 // combine makes one condition of all: the worst of each.
 func (l *link) combine() {
-	var now condition
+	var now Condition
 	least := func(a, b int) int {
 		if a == 0 || b != 0 && b < a {
 			return b
 		}
 		return a
 	}
-	for _, c := range l.lying {
+	for _, c := range l.active {
 		now.Drop, now.Hold, now.Reset = now.Drop || c.Drop, now.Hold || c.Hold, now.Reset || c.Reset
 		now.Delay, now.Jitter = now.Delay+c.Delay, now.Jitter+c.Jitter
 		now.Corrupt = max(now.Corrupt, c.Corrupt)
@@ -111,7 +111,7 @@ func (l *link) judge(c *carrier, bytes, burst int) (v verdict, ok bool) {
 	defer l.mu.Unlock()
 	v.flip = -1
 	for l.now.Hold && !l.now.Drop && !l.now.Reset && !c.over() {
-		l.note(func(c condition) bool { return c.Hold })
+		l.note(func(c Condition) bool { return c.Hold })
 		l.change.Wait()
 	}
 	now := l.now
@@ -119,23 +119,23 @@ func (l *link) judge(c *carrier, bytes, burst int) (v verdict, ok bool) {
 	case c.over():
 		return v, false
 	case now.Reset:
-		l.note(func(c condition) bool { return c.Reset })
+		l.note(func(c Condition) bool { return c.Reset })
 		return v, false
 	case now.Drop:
-		l.note(func(c condition) bool { return c.Drop })
+		l.note(func(c Condition) bool { return c.Drop })
 		v.lost = true
 		return v, true
 	case now.Burst > 0 && burst > burstFree+now.Burst:
-		l.note(func(c condition) bool { return c.Burst > 0 })
+		l.note(func(c Condition) bool { return c.Burst > 0 })
 		return v, false
 	}
 	v.due = time.Now()
 	if now.Delay+now.Jitter > 0 {
-		l.note(func(c condition) bool { return c.Delay+c.Jitter > 0 })
+		l.note(func(c Condition) bool { return c.Delay+c.Jitter > 0 })
 		v.due = v.due.Add(now.Delay + time.Duration(l.random.Float64()*float64(now.Jitter)))
 	}
 	if now.Corrupt > 0 && l.random.Float64() < now.Corrupt {
-		l.note(func(c condition) bool { return c.Corrupt > 0 })
+		l.note(func(c Condition) bool { return c.Corrupt > 0 })
 		v.flip = l.random.IntN(bytes * 8)
 	}
 	return v, true
@@ -147,10 +147,10 @@ func (l *link) pace(bytes, burst int) time.Duration {
 	defer l.mu.Unlock()
 	rate := l.now.Rate
 	if rate > 0 {
-		l.note(func(c condition) bool { return c.Rate > 0 })
+		l.note(func(c Condition) bool { return c.Rate > 0 })
 	}
 	if r := l.now.BurstRate; r > 0 && burst > burstFree && (rate == 0 || r < rate) {
-		l.note(func(c condition) bool { return c.BurstRate > 0 })
+		l.note(func(c Condition) bool { return c.BurstRate > 0 })
 		rate = r
 	}
 	if rate == 0 {
@@ -160,8 +160,8 @@ func (l *link) pace(bytes, burst int) time.Duration {
 }
 
 // note counts an effect of the faults that have it.
-func (l *link) note(has func(condition) bool) {
-	for fault, c := range l.lying {
+func (l *link) note(has func(Condition) bool) {
+	for fault, c := range l.active {
 		if has(c) {
 			l.struck[fault]++
 		}
@@ -173,7 +173,7 @@ func (l *link) join(c *carrier) (epoch uint64, ok bool) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	if l.now.Reset {
-		l.note(func(c condition) bool { return c.Reset })
+		l.note(func(c Condition) bool { return c.Reset })
 		return 0, false
 	}
 	l.conns[c] = struct{}{}

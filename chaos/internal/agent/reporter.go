@@ -1,4 +1,4 @@
-package real
+package agent
 
 import (
 	"context"
@@ -106,7 +106,7 @@ func (r *reporter) begin() bool {
 		return false
 	}
 	o := r.config.Options
-	e := history.Event{Kind: history.Started, Text: optionsText(o.Tracker, o.Opt, o.Checkpoint)}
+	e := history.Event{Kind: history.Started, Text: OptionsText(o.Tracker, o.Opt, o.Checkpoint)}
 	r.next = 1
 	if len(report.Roots) > 0 && report.Roots[0].Round > 0 {
 		if m, ok := r.manifest(report.Roots[0].Round); ok {
@@ -119,7 +119,7 @@ func (r *reporter) begin() bool {
 	return true
 }
 
-func optionsText(tracker, opt string, checkpoint int) string {
+func OptionsText(tracker, opt string, checkpoint int) string {
 	words := []string{}
 	for _, w := range []string{tracker, opt} {
 		if w != "" {
@@ -242,7 +242,7 @@ func (r *reporter) newCheckpoints(last uint64) {
 		c.Close()
 		r.journal.faults.reached(step)
 	}
-	for _, path := range setAside(r.config.Dir) {
+	for _, path := range quarantined(r.config.Dir) {
 		if r.known[path] {
 			continue
 		}
@@ -255,8 +255,8 @@ func (r *reporter) newCheckpoints(last uint64) {
 	}
 }
 
-// setAside lists the damaged checkpoints that a node has set aside.
-func setAside(dir string) []string {
+// quarantined lists the damaged checkpoints that a node has set aside.
+func quarantined(dir string) []string {
 	damaged, _ := filepath.Glob(filepath.Join(dir, "checkpoints", "damaged-*")) // the pattern is a good one
 	return damaged
 }
@@ -270,21 +270,21 @@ func (r *reporter) ignore(paths []string) {
 
 // gauges reports sizes.
 func (r *reporter) gauges(entries uint64) {
-	tell := func(name string, n uint64) { r.emit(history.Event{Kind: history.Gauge, Text: name, Count: n}) }
-	tell("goroutines", uint64(runtime.NumGoroutine()))
-	tell("checkpoints", uint64(len(r.checkpoints())))
-	tell("log-entries", entries)
+	gauge := func(name string, n uint64) { r.emit(history.Event{Kind: history.Gauge, Text: name, Count: n}) }
+	gauge("goroutines", uint64(runtime.NumGoroutine()))
+	gauge("checkpoints", uint64(len(r.checkpoints())))
+	gauge("log-entries", entries)
 	if files, err := os.ReadDir("/proc/self/fd"); err == nil {
-		tell("descriptors", uint64(len(files)))
+		gauge("descriptors", uint64(len(files)))
 	}
 	if text, err := os.ReadFile("/proc/self/statm"); err == nil {
 		if words := strings.Fields(string(text)); len(words) > 1 {
 			if pages, err := strconv.ParseUint(words[1], 10, 64); err == nil {
-				tell("memory-bytes", pages*uint64(os.Getpagesize()))
+				gauge("memory-bytes", pages*uint64(os.Getpagesize()))
 			}
 		}
 	}
 	if left, err := filepath.Glob(filepath.Join(r.config.Dir, "checkpoints", "*.tmp")); err == nil {
-		tell("leftovers", uint64(len(left)))
+		gauge("leftovers", uint64(len(left)))
 	}
 }

@@ -1,4 +1,4 @@
-package real
+package agent
 
 import (
 	"encoding/json"
@@ -41,14 +41,14 @@ type ReplicaConfig struct {
 
 // Exit codes of a replica's process.
 const (
-	exitStopped  = 0
-	exitDiverged = 1
-	exitFailed   = 2
-	exitUnusable = 3
+	ExitStopped  = 0
+	ExitDiverged = 1
+	ExitFailed   = 2
+	ExitUnusable = 3
 )
 
-// name is a replica's name in its cluster.
-func name(number int) string { return fmt.Sprintf("n%d", number) }
+// ReplicaName is a replica's name in its cluster.
+func ReplicaName(number int) string { return fmt.Sprintf("n%d", number) }
 
 // Serve is a replica's process: it runs a node until in ends, or until the node has ended by itself. Lines of in are
 // commands for its disk (storeFaults). What happens is written to events as a history. It returns the exit code.
@@ -59,9 +59,9 @@ func Serve(config string, in io.Reader, events, log io.Writer) int {
 		if errors.As(err, &code) {
 			return int(code)
 		}
-		return exitUnusable
+		return ExitUnusable
 	}
-	return exitStopped
+	return ExitStopped
 }
 
 // exitCode is an error that knows its exit code.
@@ -77,7 +77,7 @@ func serve(config string, in io.Reader, events, log io.Writer) error {
 	if c.Options.Procs > 0 {
 		runtime.GOMAXPROCS(c.Options.Procs)
 	}
-	t, err := NewTeller(c, events)
+	t, err := New(c, events)
 	if err != nil {
 		return err
 	}
@@ -124,7 +124,7 @@ func transfer(r *raft.Raft, to string) error {
 func (c *ReplicaConfig) node(log io.Writer, w node.Wrap) node.Config {
 	o := c.Options
 	return node.Config{
-		ID: name(c.Number), ClusterID: c.Cluster, DataDir: c.Dir, ModuleCache: c.ModuleCache, Peers: c.Peers,
+		ID: ReplicaName(c.Number), ClusterID: c.Cluster, DataDir: c.Dir, ModuleCache: c.ModuleCache, Peers: c.Peers,
 		Tracker: memstore.Tracker(o.Tracker), OptLevel: canister.OptLevel(o.Opt), Workers: o.Workers,
 		CheckpointEvery: uint64(o.Checkpoint), CheckpointsKept: o.Kept, TrailingLogs: uint64(o.Trailing),
 		RoundMessages: o.Messages, RoundBytes: o.Bytes, RoundsInFlight: o.Inflight, AppendEntries: o.Append,
@@ -141,9 +141,9 @@ func ending(n *node.Node) error {
 	var diverged *fsm.DivergedError
 	switch {
 	case errors.As(reason, &diverged), errors.As(reason, new(*fsm.AuditError)):
-		return fmt.Errorf("%w: %w", reason, exitCode(exitDiverged))
+		return fmt.Errorf("%w: %w", reason, exitCode(ExitDiverged))
 	case errors.Join(reason, stopErr) != nil:
-		return fmt.Errorf("%w: %w", errors.Join(reason, stopErr), exitCode(exitFailed))
+		return fmt.Errorf("%w: %w", errors.Join(reason, stopErr), exitCode(ExitFailed))
 	}
 	return nil
 }

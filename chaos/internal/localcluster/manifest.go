@@ -1,4 +1,4 @@
-package chaos
+package localcluster
 
 import (
 	"bytes"
@@ -12,6 +12,9 @@ import (
 	"github.com/lockstep-raft/lockstep/node"
 	"github.com/lockstep-raft/lockstep/snapshot"
 )
+
+// MaxReplicas is the largest number of replicas that a manifest may list.
+const MaxReplicas = 64
 
 // Manifest is the contents of cluster.json: what must stay the same for as long as the folder is used.
 type Manifest struct {

@@ -1,6 +1,7 @@
-package sim
+package crashfs
 
 import (
+	"errors"
 	"fmt"
 	"io/fs"
 	"os"
@@ -14,47 +15,50 @@ import (
 	"github.com/lockstep-raft/lockstep/snapshot"
 )
 
-// files is a folder on a disk that forgets what was not synced: it implements snapshot.FS over real files, which state machines
+// FS is a folder on a disk that forgets what was not synced: it implements snapshot.FS over real files, which state machines
 // map, and keeps a journal of what a loss of power may undo. It never syncs the real files: that costs time and says nothing about
 // a simulated machine.
 //
 // A file's bytes live in an inode of its own under inodes/, with a hard link for each name; so a name whose removal was not synced
 // can come back.
-type files struct {
-	home   string // the real folder: inodes/ and tree/
-	faults *diskFaults
+type FS struct {
+	Home   string // the real folder: inodes/ and tree/
+	faults *ground.DiskFaults
 	dead   chan struct{}
 
 	mu   sync.Mutex
 	dirs map[string]*folder // by path relative to tree; "." is the root
 	next int
-	// reached is told of each step that a crash may fall behind, and of how many parts it is.
-	reached func(step plan.Mode, parts int)
+	// Reached is told of each step that a crash may fall behind, and of how many parts it is.
+	Reached func(step plan.Mode, parts int)
 }
 
-func newFiles(home string, f *diskFaults, dead chan struct{}) (*files, error) {
+func New(home string, f *ground.DiskFaults, dead chan struct{}) (*FS, error) {
 	for _, dir := range []string{"inodes", "tree"} {
 		if err := os.MkdirAll(filepath.Join(home, dir), 0o755); err != nil {
 			return nil, err
 		}
 	}
-	return &files{home: home, faults: f, dead: dead, reached: func(plan.Mode, int) {}, dirs: map[string]*folder{".": {now: map[string]*inode{}}}}, nil
+	return &FS{Home: home, faults: f, dead: dead, Reached: func(plan.Mode, int) {}, dirs: map[string]*folder{".": {now: map[string]*inode{}}}}, nil
 }
 
-// tree is the path that the checkpoint store is given.
-func (f *files) tree() string { return filepath.Join(f.home, "tree") }
+// Attach connects the file system to a new incarnation of its replica. Operations fail once dead is closed.
+func (f *FS) Attach(faults *ground.DiskFaults, dead chan struct{}) { f.faults, f.dead = faults, dead }
+
+// Tree is the path that the checkpoint store is given.
+func (f *FS) Tree() string { return filepath.Join(f.Home, "tree") }
 
 // rel splits a path into its folder and its name there.
-func (f *files) rel(path string) (dir, name string) {
-	r, err := filepath.Rel(f.tree(), path)
+func (f *FS) rel(path string) (dir, name string) {
+	r, err := filepath.Rel(f.Tree(), path)
 	if err != nil || strings.HasPrefix(r, "..") {
-		panic(fmt.Sprintf("sim: path %s is outside %s", path, f.tree()))
+		panic(fmt.Sprintf("sim: path %s is outside %s", path, f.Tree()))
 	}
 	return filepath.Dir(r), filepath.Base(r)
 }
 
 // step begins an operation: a dead machine does nothing more, a bad disk fails.
-func (f *files) step(size int, sync bool) error {
+func (f *FS) step(size int, sync bool) error {
 	select {
 	case <-f.dead:
 		return ground.ErrDead
@@ -64,7 +68,7 @@ func (f *files) step(size int, sync bool) error {
 }
 
 // Mkdir implements snapshot.FS.
-func (f *files) Mkdir(path string) error {
+func (f *FS) Mkdir(path string) error {
 	if err := f.step(1, false); err != nil {
 		return err
 	}
@@ -81,14 +85,14 @@ func (f *files) Mkdir(path string) error {
 }
 
 // Create implements snapshot.FS.
-func (f *files) Create(path string) (snapshot.File, error) {
+func (f *FS) Create(path string) (snapshot.File, error) {
 	if err := f.step(1, false); err != nil {
 		return nil, err
 	}
 	f.mu.Lock()
 	defer f.mu.Unlock()
 	f.next++
-	home := filepath.Join(f.home, "inodes", fmt.Sprint(f.next))
+	home := filepath.Join(f.Home, "inodes", fmt.Sprint(f.next))
 	file, err := openPlain(home, os.O_CREATE|os.O_EXCL|os.O_RDWR)
 	if err != nil {
 		return nil, err
@@ -105,7 +109,7 @@ func (f *files) Create(path string) (snapshot.File, error) {
 }
 
 // Open implements snapshot.FS. What it gives is the system's own file: state machines map it.
-func (f *files) Open(path string) (snapshot.File, error) {
+func (f *FS) Open(path string) (snapshot.File, error) {
 	if err := f.step(0, false); err != nil {
 		return nil, err
 	}
@@ -122,7 +126,7 @@ func openPlain(path string, flags int) (*os.File, error) {
 }
 
 // Link implements snapshot.FS.
-func (f *files) Link(from, to string) error {
+func (f *FS) Link(from, to string) error {
 	if err := f.step(1, false); err != nil {
 		return err
 	}
@@ -138,7 +142,7 @@ func (f *files) Link(from, to string) error {
 }
 
 // Rename implements snapshot.FS.
-func (f *files) Rename(from, to string) error {
+func (f *FS) Rename(from, to string) error {
 	if err := f.step(1, false); err != nil {
 		return err
 	}
@@ -158,13 +162,13 @@ func (f *files) Rename(from, to string) error {
 	}
 	f.mu.Unlock()
 	if strings.HasPrefix(name, "checkpoint-") {
-		f.reached(plan.InPublish, 1)
+		f.Reached(plan.InPublish, 1)
 	}
 	return nil
 }
 
 // Remove implements snapshot.FS.
-func (f *files) Remove(path string) error {
+func (f *FS) Remove(path string) error {
 	if err := f.step(0, false); err != nil {
 		return err
 	}
@@ -182,7 +186,7 @@ func (f *files) Remove(path string) error {
 }
 
 // List implements snapshot.FS.
-func (f *files) List(path string) ([]string, error) {
+func (f *FS) List(path string) ([]string, error) {
 	if err := f.step(0, false); err != nil {
 		return nil, err
 	}
@@ -190,7 +194,7 @@ func (f *files) List(path string) ([]string, error) {
 }
 
 // SyncDir implements snapshot.FS.
-func (f *files) SyncDir(path string) error {
+func (f *FS) SyncDir(path string) error {
 	if err := f.step(0, true); err != nil {
 		return err
 	}
@@ -211,13 +215,13 @@ func (f *files) SyncDir(path string) error {
 	return nil
 }
 
-// clear takes all files away, for good.
-func (f *files) clear() error {
+// Clear takes all files away, for good.
+func (f *FS) Clear() error {
 	f.mu.Lock()
 	defer f.mu.Unlock()
 	for _, dir := range []string{"inodes", "tree"} {
-		path := filepath.Join(f.home, dir)
-		if err := joinErrors(os.RemoveAll(path), os.Mkdir(path, 0o755)); err != nil {
+		path := filepath.Join(f.Home, dir)
+		if err := errors.Join(os.RemoveAll(path), os.Mkdir(path, 0o755)); err != nil {
 			return err
 		}
 	}

@@ -1,4 +1,4 @@
-package sim
+package crashfs
 
 import (
 	"fmt"
@@ -10,11 +10,11 @@ import (
 	"github.com/lockstep-raft/lockstep/chaos/plan"
 )
 
-// after makes a new folder of what a crash leaves, and says how much it lost and how much it kept in part.
-func (f *files) after(home string, power plan.Power, r *rand.Rand) (left *files, lost, torn int, err error) {
+// AfterCrash makes a new folder of what a crash leaves, and says how much it lost and how much it kept in part.
+func (f *FS) AfterCrash(home string, power plan.Power, r *rand.Rand) (left *FS, lost, torn int, err error) {
 	f.mu.Lock()
 	defer f.mu.Unlock()
-	left, err = newFiles(home, f.faults, nil)
+	left, err = New(home, f.faults, nil)
 	if err != nil {
 		return nil, 0, 0, err
 	}
@@ -25,7 +25,7 @@ func (f *files) after(home string, power plan.Power, r *rand.Rand) (left *files,
 
 // cloning carries what survives into a new folder.
 type cloning struct {
-	to         *files
+	to         *FS
 	power      plan.Power
 	rng        *rand.Rand
 	done       map[*inode]*inode
@@ -69,7 +69,7 @@ func (c *cloning) folder(d *folder, path string) (*folder, error) {
 }
 
 func (c *cloning) node(node *inode, path string) (*inode, error) {
-	real := filepath.Join(c.to.tree(), path)
+	real := filepath.Join(c.to.Tree(), path)
 	if node.folder != nil {
 		if err := os.Mkdir(real, 0o755); err != nil {
 			return nil, err
@@ -95,7 +95,7 @@ func (c *cloning) node(node *inode, path string) (*inode, error) {
 // file carries a file over: as it is if it was synced, otherwise as the crash leaves it.
 func (c *cloning) file(node *inode) (*inode, error) {
 	c.to.next++
-	made := &inode{path: filepath.Join(c.to.home, "inodes", fmt.Sprint(c.to.next)), synced: node.size, size: node.size,
+	made := &inode{path: filepath.Join(c.to.Home, "inodes", fmt.Sprint(c.to.next)), synced: node.size, size: node.size,
 		damaged: node.damaged}
 	if node.synced == node.size {
 		return made, os.Link(node.path, made.path)

@@ -1,9 +1,10 @@
-package chaos
+package localcluster
 
 import (
 	"errors"
 	"fmt"
 	"log/slog"
+	"math"
 	"os"
 	"slices"
 	"strings"
@@ -85,7 +86,7 @@ type processConfig struct {
 	logPath string
 	log     *slog.Logger
 	// record is told what the replica does, which has this number; nil for a process that tells nothing.
-	record *record
+	record Recorder
 	number int
 }
 
@@ -93,7 +94,7 @@ type processConfig struct {
 // lives from startProcess until the process has ended for good.
 type process struct {
 	processConfig
-	told     chan struct{} // closed when all that the running process told is recorded
+	drained  chan struct{} // closed when all that the running process told is recorded
 	stopping chan struct{} // closed by stop
 	done     chan struct{} // closed by run when it ends
 
@@ -210,11 +211,11 @@ func (p *process) launch() (*child.Process, error) {
 	if err != nil {
 		return nil, errors.Join(err, events.Close())
 	}
-	told := make(chan struct{})
-	p.told = told
+	drained := make(chan struct{})
+	p.drained = drained
 	go func() { // ends with the process
-		defer close(told)
-		p.record.listen(p.number, p.name, events)
+		defer close(drained)
+		p.listen(events)
 	}()
 	return life, nil
 }
@@ -223,12 +224,12 @@ func (p *process) launch() (*child.Process, error) {
 func (p *process) outcome(life *child.Process) (ProcessState, string) {
 	state, exit := judgeExit(life)
 	if p.record != nil {
-		<-p.told
+		<-p.drained
 		e := history.Event{Kind: history.Stopped, Node: uint8(p.number), Text: exit}
 		if words := life.Words(); words.Panic != "" {
 			e.Kind, e.Text = history.Panicked, words.Panic
 		}
-		p.record.add(e)
+		p.record(e)
 	}
 	return state, exit
 }
@@ -296,4 +297,17 @@ func (p *process) stop(s syscall.Signal) error {
 	}
 	p.mu.Unlock()
 	return p.signal(s)
+}
+
+// listen records what a replica's process tells until it ends.
+func (p *process) listen(events *os.File) {
+	defer events.Close()
+	s := history.NewScanner(events, p.name, math.MaxInt)
+	for s.Next() {
+		p.record(*s.Event())
+	}
+	if err := s.Err(); err != nil {
+		p.record(history.Event{Kind: history.Note, Node: uint8(p.number),
+			Text: fmt.Sprintf("what %s tells is not readable: %v", p.name, err)})
+	}
 }

@@ -1,4 +1,4 @@
-package real
+package agent
 
 import (
 	"context"
@@ -11,9 +11,9 @@ import (
 	"github.com/lockstep-raft/lockstep/node"
 )
 
-// Teller tells the parent of a replica's process what the replica does, as events of a history: its log and votes, what its state machine
+// Agent tells the parent of a replica's process what the replica does, as events of a history: its log and votes, what its state machine
 // answers to each message, and the roots of its rounds.
-type Teller struct {
+type Agent struct {
 	config  *ReplicaConfig
 	out     *emitter
 	faults  *storeFaults
@@ -22,29 +22,29 @@ type Teller struct {
 	ignored []string
 }
 
-// NewTeller writes to a pipe that the parent reads. Of the configuration it needs Number, Replicas, Dir and Peers, in the order of their
+// New writes to a pipe that the parent reads. Of the configuration it needs Number, Replicas, Dir and Peers, in the order of their
 // numbers. It must be made before the node is started.
-func NewTeller(c ReplicaConfig, to io.Writer) (*Teller, error) {
+func New(c ReplicaConfig, to io.Writer) (*Agent, error) {
 	out, err := newEmitter(to, c)
 	if err != nil {
 		return nil, err
 	}
-	t := &Teller{config: &c, out: out, faults: newStoreFaults(c.Dir, out.emit), ignored: setAside(c.Dir)}
-	t.journal = newJournal(&c, t.faults, out.emit)
-	return t, nil
+	a := &Agent{config: &c, out: out, faults: newStoreFaults(c.Dir, out.emit), ignored: quarantined(c.Dir)}
+	a.journal = newJournal(&c, a.faults, out.emit)
+	return a, nil
 }
 
 // Wrap is what the node must be given.
-func (t *Teller) Wrap() node.Wrap {
-	return node.Wrap{Logs: t.journal.wrapLogs, Stable: t.journal.wrapStable, Machine: t.journal.wrapMachine}
+func (a *Agent) Wrap() node.Wrap {
+	return node.Wrap{Logs: a.journal.wrapLogs, Stable: a.journal.wrapStable, Machine: a.journal.wrapMachine}
 }
 
 // Follow reports what the node shows until the function that it gives is called, before the node is stopped: that tells the newest rounds and,
 // if the node has ended by itself, why.
-func (t *Teller) Follow(n *node.Node) (finish func()) {
+func (a *Agent) Follow(n *node.Node) (finish func()) {
 	ctx, stop := context.WithCancel(context.Background())
-	r := newReporter(n, t.config, t.journal, t.out.emit)
-	r.ignore(t.ignored)
+	r := newReporter(n, a.config, a.journal, a.out.emit)
+	r.ignore(a.ignored)
 	ended := make(chan struct{})
 	go func() { defer close(ended); r.run(ctx) }()
 	return func() {

@@ -1,4 +1,4 @@
-package real
+package agent
 
 import (
 	"encoding/binary"

@@ -1,4 +1,4 @@
-package chaos
+package localcluster
 
 import (
 	"context"
@@ -10,6 +10,8 @@ import (
 	"path/filepath"
 	"syscall"
 	"time"
+
+	"github.com/lockstep-raft/lockstep/chaos/history"
 )
 
 // ClusterConfig says what cluster to start.
@@ -30,9 +32,10 @@ type ClusterConfig struct {
 	ShareModules bool
 	// Log takes what happens to the replicas' processes.
 	Log *slog.Logger
-	// record is told what the replicas do; its maker gets their number.
-	record func(replicas int) (*record, error)
 }
+
+// A Recorder receives the replicas' history events. It must be safe for concurrent use.
+type Recorder func(history.Event)
 
 // DefaultNodes is the number of replicas of a new cluster if none is given; MaxNodes is the most that a node accepts.
 const (
@@ -55,7 +58,11 @@ var ErrPortInUse = errors.New("port in use")
 
 // StartCluster starts the replicas. It returns as soon as the processes run: WaitReady waits until they answer. On an
 // error nothing stays behind but a folder named in Dir. The caller must call Close.
-func StartCluster(c ClusterConfig) (*Cluster, error) {
+func StartCluster(c ClusterConfig) (*Cluster, error) { return StartRecorded(c, nil) }
+
+// StartRecorded is like StartCluster, and also collects the replicas' events. It calls newRecorder, if not nil, once
+// the number of replicas is known and before any of them starts.
+func StartRecorded(c ClusterConfig, newRecorder func(replicas int) (Recorder, error)) (*Cluster, error) {
 	folder, err := OpenFolder(c.Dir)
 	if err != nil {
 		return nil, err
@@ -77,15 +84,15 @@ func StartCluster(c ClusterConfig) (*Cluster, error) {
 	if c.ShareModules {
 		c.Extra = append([]string{"--module-cache", cl.ModuleCache()}, c.Extra...)
 	}
-	var told *record
-	if c.record != nil {
-		if told, err = c.record(len(cl.members)); err != nil {
+	var record Recorder
+	if newRecorder != nil {
+		if record, err = newRecorder(len(cl.members)); err != nil {
 			return nil, errors.Join(err, cl.Close())
 		}
 	}
 	for i, m := range cl.members {
 		p, err := startProcess(processConfig{
-			record: told, number: i + 1,
+			record: record, number: i + 1,
 			name: m.ID, program: c.Program,
 			argv:    append(append(append([]string(nil), c.Args...), nodeFlags(folder, m.ID)...), c.Extra...),
 			logPath: folder.LogPath(m.ID), log: c.Log,
@@ -206,6 +213,13 @@ func (c *Cluster) WaitReady(ctx context.Context, ready func() bool) error {
 	}
 	return nil
 }
+
+// Failure returns the reason why a replica exited permanently without being asked to, or nil. Like KeepFolder, it is a
+// function because the methods of Cluster are part of package chaos's API.
+func Failure(c *Cluster, replica int) error { return c.nodes[replica].failure() }
+
+// KeepFolder prevents Close from removing a temporary directory.
+func KeepFolder(c *Cluster) error { return c.folder.Keep() }
 
 // failure is why a process ended for good without being asked to, or nil.
 func (p *process) failure() error {

@@ -1,4 +1,4 @@
-package real
+package proxy
 
 import (
 	"bytes"
@@ -12,7 +12,7 @@ import (
 
 // rig is two replicas' ports with the links between them; the second one's is an echo.
 type rig struct {
-	*network
+	*Network
 	t *testing.T
 }
 
@@ -35,22 +35,22 @@ func newRig(t *testing.T) *rig {
 			}()
 		}
 	}()
-	n, err := newNetwork([]string{echo.Addr().String(), echo.Addr().String()}, 1)
+	n, err := New([]string{echo.Addr().String(), echo.Addr().String()}, 1)
 	if err != nil {
 		t.Fatal(err)
 	}
-	t.Cleanup(n.close)
+	t.Cleanup(n.Close)
 	return &rig{n, t}
 }
 
 var (
-	forth = []pair{{1, 2}}
-	back  = []pair{{2, 1}}
+	forth = []Pair{{1, 2}}
+	back  = []Pair{{2, 1}}
 )
 
 func (r *rig) dial() net.Conn {
 	r.t.Helper()
-	conn, err := net.Dial("tcp", r.address(forth[0]))
+	conn, err := net.Dial("tcp", r.Address(forth[0]))
 	if err != nil {
 		r.t.Fatal(err)
 	}
@@ -108,14 +108,14 @@ func TestLinkCarries(t *testing.T) {
 }
 
 func TestHalfOpenLinkHoldsAndGoesOn(t *testing.T) {
-	for _, direction := range [][]pair{forth, back} {
+	for _, direction := range [][]Pair{forth, back} {
 		r := newRig(t)
 		conn := r.dial()
 		r.wantEcho(conn, "before")
-		r.set(1, direction, condition{Hold: true})
+		r.Set(1, direction, Condition{Hold: true})
 		r.write(conn, "held")
 		r.wantSilence(conn)
-		if struck := r.clear(1, direction); struck == 0 {
+		if struck := r.Clear(1, direction); struck == 0 {
 			t.Errorf("%v: no effect was counted", direction)
 		}
 		if got, err := read(conn, 4, enough); err != nil || string(got) != "held" {
@@ -128,10 +128,10 @@ func TestDroppingLinkLosesTheConnection(t *testing.T) {
 	r := newRig(t)
 	conn := r.dial()
 	r.wantEcho(conn, "before")
-	r.set(1, forth, condition{Drop: true})
+	r.Set(1, forth, Condition{Drop: true})
 	r.write(conn, "lost")
 	r.wantSilence(conn)
-	if r.clear(1, forth) == 0 {
+	if r.Clear(1, forth) == 0 {
 		t.Error("no effect was counted")
 	}
 	r.wantClosed(conn)
@@ -142,10 +142,10 @@ func TestResettingLinkClosesAndRefuses(t *testing.T) {
 	r := newRig(t)
 	conn := r.dial()
 	r.wantEcho(conn, "before")
-	r.set(1, back, condition{Reset: true})
+	r.Set(1, back, Condition{Reset: true})
 	r.wantClosed(conn)
 	r.wantClosed(r.dial())
-	r.clear(1, back)
+	r.Clear(1, back)
 	r.wantEcho(r.dial(), "after")
 }
 
@@ -154,13 +154,13 @@ func TestDelayIsAddedToEachWay(t *testing.T) {
 	conn := r.dial()
 	r.wantEcho(conn, "before")
 	const delay = 150 * time.Millisecond
-	r.set(1, forth, condition{Delay: delay})
+	r.Set(1, forth, Condition{Delay: delay})
 	began := time.Now()
 	r.wantEcho(conn, "later")
 	if took := time.Since(began); took < delay { // never earlier, however loaded the machine is
 		t.Errorf("it took %v, the delay is %v", took, delay)
 	}
-	if r.clear(1, forth) == 0 {
+	if r.Clear(1, forth) == 0 {
 		t.Error("no effect was counted")
 	}
 }
@@ -168,7 +168,7 @@ func TestDelayIsAddedToEachWay(t *testing.T) {
 func TestCorruptingLinkFlipsOneBitOfAPiece(t *testing.T) {
 	r := newRig(t)
 	conn := r.dial()
-	r.set(1, forth, condition{Corrupt: 1})
+	r.Set(1, forth, Condition{Corrupt: 1})
 	sent := bytes.Repeat([]byte{0}, 100)
 	r.write(conn, string(sent))
 	got, err := read(conn, len(sent), enough)
@@ -181,7 +181,7 @@ func TestCorruptingLinkFlipsOneBitOfAPiece(t *testing.T) {
 			set++
 		}
 	}
-	if struck := r.clear(1, forth); set == 0 || uint64(set) != struck {
+	if struck := r.Clear(1, forth); set == 0 || uint64(set) != struck {
 		t.Errorf("%d bits are flipped, %d effects counted", set, struck)
 	}
 }
@@ -189,12 +189,12 @@ func TestCorruptingLinkFlipsOneBitOfAPiece(t *testing.T) {
 func TestLongStreamIsCutShort(t *testing.T) {
 	r := newRig(t)
 	conn := r.dial()
-	r.set(1, forth, condition{Burst: 1})
+	r.Set(1, forth, Condition{Burst: 1})
 	r.wantEcho(conn, "a short message passes")
-	r.set(2, back, condition{Hold: true})                   // no answer between
+	r.Set(2, back, Condition{Hold: true})                   // no answer between
 	_, _ = conn.Write(make([]byte, burstFree+2*pieceBytes)) // it may be closed while this is written
 	r.wantClosed(conn)
-	if r.clear(1, forth) == 0 {
+	if r.Clear(1, forth) == 0 {
 		t.Error("no effect was counted")
 	}
 }
@@ -203,12 +203,12 @@ func TestOverlappingFaultsEndByThemselves(t *testing.T) {
 	r := newRig(t)
 	conn := r.dial()
 	r.wantEcho(conn, "before")
-	r.set(1, forth, condition{Hold: true})
-	r.set(2, forth, condition{Hold: true})
-	r.clear(1, forth)
+	r.Set(1, forth, Condition{Hold: true})
+	r.Set(2, forth, Condition{Hold: true})
+	r.Clear(1, forth)
 	r.write(conn, "held")
 	r.wantSilence(conn)
-	r.clear(2, forth)
+	r.Clear(2, forth)
 	if got, err := read(conn, 4, enough); err != nil || string(got) != "held" {
 		t.Errorf("read %q, %v after both ended", got, err)
 	}
