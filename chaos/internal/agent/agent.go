@@ -11,19 +11,18 @@ import (
 	"github.com/lockstep-raft/lockstep/node"
 )
 
-// Agent tells the parent of a replica's process what the replica does, as events of a history: its log and votes, what its state machine
-// answers to each message, and the roots of its rounds.
+// Agent reports a replica's log writes, votes, replies and roots to the parent process as history events.
 type Agent struct {
 	config  *ReplicaConfig
 	out     *emitter
 	faults  *storeFaults
 	journal *journal
-	// ignored are checkpoints that an earlier life has set aside.
+	// ignored lists the checkpoints that were quarantined before this process started.
 	ignored []string
 }
 
-// New writes to a pipe that the parent reads. Of the configuration it needs Number, Replicas, Dir and Peers, in the order of their
-// numbers. It must be made before the node is started.
+// New returns an Agent that writes to a pipe read by the parent. It needs c.Number, c.Replicas, c.Dir and c.Peers,
+// ordered by replica number. Call it before starting the node.
 func New(c ReplicaConfig, to io.Writer) (*Agent, error) {
 	out, err := newEmitter(to, c)
 	if err != nil {
@@ -34,13 +33,13 @@ func New(c ReplicaConfig, to io.Writer) (*Agent, error) {
 	return a, nil
 }
 
-// Wrap is what the node must be given.
+// Wrap returns the hooks for node.Config.Wrap.
 func (a *Agent) Wrap() node.Wrap {
 	return node.Wrap{Logs: a.journal.wrapLogs, Stable: a.journal.wrapStable, Machine: a.journal.wrapMachine}
 }
 
-// Follow reports what the node shows until the function that it gives is called, before the node is stopped: that tells the newest rounds and,
-// if the node has ended by itself, why.
+// Follow starts reporting the node's state. Call finish before stopping the node: it reports the last rounds and the
+// node's failure, if any.
 func (a *Agent) Follow(n *node.Node) (finish func()) {
 	ctx, stop := context.WithCancel(context.Background())
 	r := newReporter(n, a.config, a.journal, a.out.emit)
@@ -54,12 +53,12 @@ func (a *Agent) Follow(n *node.Node) (finish func()) {
 	}
 }
 
-// last tells the node's end.
+// last reports the final rounds and the reason why the node stopped.
 func (r *reporter) last(n *node.Node) {
 	reason := n.Err()
 	if n.Status().State != node.StateStopped {
 		r.asked = time.Time{}
-		r.poll() // what it applied last
+		r.poll() // the last rounds
 	}
 	var diverged *fsm.DivergedError
 	var mismatch *fsm.AuditError
@@ -67,7 +66,8 @@ func (r *reporter) last(n *node.Node) {
 	case errors.As(reason, &mismatch):
 		r.emit(history.Event{Kind: history.Diverged, Round: uint64(mismatch.Round), Text: mismatch.Error()})
 	case errors.As(reason, &diverged):
-		r.emit(history.Event{Kind: history.Diverged, Round: uint64(diverged.Round), Root: diverged.Own, Text: diverged.Error()})
+		r.emit(history.Event{Kind: history.Diverged, Round: uint64(diverged.Round), Root: diverged.Own,
+			Text: diverged.Error()})
 	case reason != nil:
 		r.emit(history.Event{Kind: history.Stopped, Text: reason.Error()})
 	}

@@ -16,7 +16,7 @@ import (
 	"github.com/lockstep-raft/lockstep/snapshot"
 )
 
-// journal tells what goes to a replica's log and knows which entry is which round: round k is the k-th command of the log.
+// journal reports writes to a replica's log and maps entries to rounds: round k is the log's k-th command.
 type journal struct {
 	config *ReplicaConfig
 	faults *storeFaults
@@ -29,7 +29,7 @@ type journal struct {
 	first   uint64
 	last    uint64
 	vote    uint64 // term of the vote under way
-	// leads is set while the replica leads; truth are the digests of entries that the planted bug has changed.
+	// leads is set while the replica is the leader. truth holds the original digests of entries changed by lie.
 	leads atomic.Bool
 	truth map[uint64]history.Digest
 	// applied is the newest round that the state machine has executed in this process.
@@ -59,11 +59,11 @@ func (j *journal) wrapLogs(under raft.LogStore) raft.LogStore {
 	return &journalLog{j: j, under: under}
 }
 
-// learn numbers the entries that are there: from the newest checkpoint on, or from the beginning.
+// learn assigns rounds to the existing entries, starting at the newest checkpoint or else at the first entry.
 func (j *journal) learn(under raft.LogStore) {
 	index, round := j.checkpoint()
 	if index+1 < j.first {
-		return // nothing says which round the log begins with
+		return // the log's first round is unknown
 	}
 	j.entries[index] = entry{round: round}
 	for i := index + 1; i <= j.last; i++ {
@@ -75,7 +75,7 @@ func (j *journal) learn(under raft.LogStore) {
 	}
 }
 
-// checkpoint is the index and round of the newest checkpoint on disk, zeros for none.
+// checkpoint returns the index and round of the newest checkpoint on disk, or zeros.
 func (j *journal) checkpoint() (index, round uint64) {
 	paths, err := replay.ListCheckpoints(filepath.Join(j.config.Dir, "checkpoints"))
 	if err != nil || len(paths) == 0 {
@@ -89,7 +89,7 @@ func (j *journal) checkpoint() (index, round uint64) {
 	return c.Index, c.Round
 }
 
-// number takes an entry behind the ones that are known.
+// number assigns a round to an entry that follows the known ones.
 func (j *journal) number(l *raft.Log) entry {
 	before, known := j.entries[l.Index-1]
 	if !known && l.Index > 1 {
@@ -113,7 +113,7 @@ func (j *journal) number(l *raft.Log) entry {
 	return e
 }
 
-// digestOf is that of an entry's type and bytes.
+// digestOf returns the digest of an entry's type and data.
 func digestOf(l *raft.Log) history.Digest {
 	return history.DigestOfParts(byte(l.Type), l.Data, nil)
 }
@@ -126,7 +126,7 @@ func (j *journal) at(round uint64) (uint64, entry, bool) {
 	return index, j.entries[index], ok
 }
 
-// size is the number of entries in the log, and last the newest one's index.
+// size returns the number of log entries, the last index, and how often the log was opened.
 func (j *journal) size() (size, last uint64, lives int) {
 	j.mu.Lock()
 	defer j.mu.Unlock()
@@ -136,7 +136,7 @@ func (j *journal) size() (size, last uint64, lives int) {
 	return size, j.last, j.lives
 }
 
-// started tells that the replica has started, and how far its log goes at that point of the history: entries may have been told already.
+// started emits the start event with the log's current last index. Appends may have been reported before it.
 func (j *journal) started(e history.Event) {
 	j.mu.Lock()
 	defer j.mu.Unlock()
@@ -178,7 +178,7 @@ func (j *journal) deleted(low, high uint64) {
 	} else {
 		j.first = max(j.first, high+1)
 		j.forget(high)
-		if high >= j.last { // nothing is left: the log goes on behind a checkpoint
+		if high >= j.last { // the log is empty and resumes after a checkpoint
 			j.first, j.last = 0, 0
 		}
 	}
@@ -188,7 +188,7 @@ func (j *journal) deleted(low, high uint64) {
 // keptBehind is how many compacted entries stay known: their rounds may not have been reported yet.
 const keptBehind = 4096
 
-// forget drops what is known of entries long before one that was compacted, so that a replica that runs for weeks does not grow.
+// forget drops entries far behind the compaction point, to bound memory use.
 func (j *journal) forget(compacted uint64) {
 	if len(j.entries) < 2*keptBehind {
 		return
@@ -203,15 +203,16 @@ func (j *journal) forget(compacted uint64) {
 	}
 }
 
-// lie is a planted bug: one message reaches this replica, its log and its state machine, with another argument than everybody
-// else. The journal goes on telling what the leader has sent.
+// lie injects a bug: it changes one message's argument in this replica's log and state machine. The journal still
+// reports the digest of the leader's entry.
 func (j *journal) lie(entries []*raft.Log) {
 	for _, l := range entries {
 		round, err := fsm.DecodeRound(l.Data)
 		if l.Type != raft.LogCommand || err != nil {
 			continue
 		}
-		for i := len(round.Messages) - 1; i >= 0; i-- { // the last put: a later one could overwrite the lie before the round has its root
+		// Change the last put: a later one could overwrite the change within the round.
+		for i := len(round.Messages) - 1; i >= 0; i-- {
 			m := &round.Messages[i]
 			if m.Kind != fsm.KindUpdate || m.Method != "put" || len(m.Arg) == 0 {
 				continue
@@ -231,7 +232,7 @@ func (j *journal) lie(entries []*raft.Log) {
 	}
 }
 
-// journalLog is the log with the journal before it.
+// journalLog wraps the log store to report writes and inject faults.
 type journalLog struct {
 	j     *journal
 	under raft.LogStore
@@ -268,7 +269,7 @@ func (l *journalLog) StoreLogs(entries []*raft.Log) error {
 	return f.after(opAppend)
 }
 
-// sizeOf is the bytes of entries.
+// sizeOf returns the total size of the entries' data.
 func sizeOf(entries []*raft.Log) int {
 	bytes := 0
 	for _, e := range entries {
@@ -295,13 +296,13 @@ func (j *journal) wrapStable(under raft.StableStore) raft.StableStore {
 	return &journalStable{j: j, StableStore: under}
 }
 
-// Names of what hashicorp/raft keeps of a vote.
+// Keys under which hashicorp/raft stores a vote.
 const (
 	keyVoteTerm      = "LastVoteTerm"
 	keyVoteCandidate = "LastVoteCand"
 )
 
-// journalStable is the term and the vote with the journal before them.
+// journalStable wraps the stable store to report votes and inject faults.
 type journalStable struct {
 	raft.StableStore
 	j *journal
@@ -328,7 +329,7 @@ func (s *journalStable) write(key string, value []byte, write func() error) erro
 	case keyVoteTerm:
 		s.j.vote = binary.BigEndian.Uint64(value)
 	case keyVoteCandidate:
-		if len(value) == 0 { // a new replica's first value: nobody
+		if len(value) == 0 { // a new replica has not voted
 			break
 		}
 		peer := 1 + slices.IndexFunc(s.j.config.Peers, func(p node.Peer) bool { return p.ID == string(value) })

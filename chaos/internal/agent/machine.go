@@ -19,13 +19,14 @@ func (j *journal) wrapMachine(under node.Machine) node.Machine {
 // messageID is a message of a session.
 type messageID struct{ session, sequence uint64 }
 
-// journalMachine is the state machine, with what it answers to each message of a session told before anybody else hears of it: so that a
-// client who is told something else was lied to, although the states agree.
+// journalMachine wraps the state machine and reports each session message's result before the client gets it. A wrong
+// reply can thus be detected even when the states agree.
 type journalMachine struct {
 	node.Machine
 	emit    func(history.Event)
 	applied *atomic.Uint64 // the newest round
-	// pending are messages whose canister waits for others, as far as this process has seen them come. Raft applies one entry at a time.
+	// pending holds the messages seen by this process that await inter-canister calls. It needs no lock, since raft
+	// applies one entry at a time.
 	pending map[fsm.Ref]messageID
 }
 
@@ -56,23 +57,24 @@ func (m *journalMachine) Apply(entry *raft.Log) any {
 	return response
 }
 
-// executed tells of a message that was answered. One whose canister waited for others counts as run in the round that answered it.
+// executed reports a completed message. A message that awaited calls counts in the round that completed it.
 func (m *journalMachine) executed(round *fsm.RoundResult, slot uint32, id messageID, r *fsm.Result) {
 	if id.session == 0 || !answer.Ran(r.Status) {
 		return
 	}
-	m.emit(history.Event{Kind: history.Executed, Index: round.Index, Round: uint64(round.Round), Slot: slot, Session: id.session,
-		Sequence: id.sequence, Ran: uint64(r.Round), Digest: history.DigestOfParts(byte(r.Status), r.Reply, []byte(r.Text))})
+	m.emit(history.Event{Kind: history.Executed, Index: round.Index, Round: uint64(round.Round), Slot: slot,
+		Session: id.session, Sequence: id.sequence, Ran: uint64(r.Round),
+		Digest: history.DigestOfParts(byte(r.Status), r.Reply, []byte(r.Text))})
 }
 
-// sessionMessages names the messages of an entry in their order; none if it is no round.
+// sessionMessages returns the IDs of an entry's messages in order, or nil if the entry is not a round.
 func sessionMessages(entry *raft.Log) []messageID {
 	if entry.Type != raft.LogCommand {
 		return nil
 	}
 	round, err := fsm.DecodeRound(entry.Data)
 	if err != nil {
-		return nil // the machine says so
+		return nil // the state machine reports the error
 	}
 	ids := make([]messageID, len(round.Messages))
 	for i := range round.Messages {

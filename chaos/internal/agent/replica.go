@@ -22,20 +22,20 @@ import (
 	"github.com/lockstep-raft/lockstep/node"
 )
 
-// ReplicaConfig is what a replica's process is told, as JSON in its only argument.
+// ReplicaConfig configures a replica's process, which receives it as JSON in its last argument.
 type ReplicaConfig struct {
-	// Number is the replica's, from 1, of Replicas.
+	// Number identifies the replica, from 1 to Replicas.
 	Number   int
 	Replicas int
 	Cluster  string
 	Dir      string
 	// ModuleCache is as in node.Config.
 	ModuleCache string
-	// Peers are all replicas as this one reaches them: the others through their proxies.
+	// Peers lists all replicas. The Raft addresses of the others are those of their proxies.
 	Peers    []node.Peer
 	Options  plan.Options
 	Election time.Duration
-	// Timeout bounds an exchange between replicas; a client is answered within half of it.
+	// Timeout is the peer timeout. Client requests time out after half of it.
 	Timeout time.Duration
 }
 
@@ -47,11 +47,11 @@ const (
 	ExitUnusable = 3
 )
 
-// ReplicaName is a replica's name in its cluster.
+// ReplicaName returns the node ID for a replica number.
 func ReplicaName(number int) string { return fmt.Sprintf("n%d", number) }
 
-// Serve is a replica's process: it runs a node until in ends, or until the node has ended by itself. Lines of in are
-// commands for its disk (storeFaults). What happens is written to events as a history. It returns the exit code.
+// Serve runs a node until in is closed or the node stops. It reads fault commands (see storeFaults) from in, writes a
+// history to events, and returns the exit code.
 func Serve(config string, in io.Reader, events, log io.Writer) int {
 	if err := serve(config, in, events, log); err != nil {
 		fmt.Fprintf(log, "error: %v\n", err)
@@ -100,7 +100,7 @@ func serve(config string, in io.Reader, events, log io.Writer) error {
 	return ending(n)
 }
 
-// transfer hands leadership to a replica, to any one if none is named.
+// transfer transfers leadership to the named replica, or to any replica if to is empty.
 func transfer(r *raft.Raft, to string) error {
 	if r == nil {
 		return errors.New("the cluster is being founded: there is no leadership yet")
@@ -120,7 +120,7 @@ func transfer(r *raft.Raft, to string) error {
 	return fmt.Errorf("replica %s is no member", to)
 }
 
-// node is the node's configuration.
+// node returns the node's configuration.
 func (c *ReplicaConfig) node(log io.Writer, w node.Wrap) node.Config {
 	o := c.Options
 	return node.Config{
@@ -134,7 +134,7 @@ func (c *ReplicaConfig) node(log io.Writer, w node.Wrap) node.Config {
 	}
 }
 
-// ending stops the node and gives the reason of its end with the exit code.
+// ending stops the node and returns its failure, if any, wrapped with the exit code.
 func ending(n *node.Node) error {
 	reason := n.Err()
 	stopErr := n.Stop()
@@ -148,25 +148,27 @@ func ending(n *node.Node) error {
 	return nil
 }
 
-// emitter writes events to the parent, each at once.
+// emitter writes events to the parent without buffering.
 type emitter struct {
 	recorder *history.Recorder
 	node     uint8
 }
 
 func newEmitter(to io.Writer, c ReplicaConfig) (*emitter, error) {
-	r, err := history.NewRecorder(history.RecorderConfig{Out: to, MaxEvents: math.MaxInt, Header: history.Header{Replicas: c.Replicas, Layer: "real"}})
+	r, err := history.NewRecorder(history.RecorderConfig{Out: to, MaxEvents: math.MaxInt,
+		Header: history.Header{Replicas: c.Replicas, Layer: "real"}})
 	if err != nil {
 		return nil, err
 	}
 	return &emitter{recorder: r, node: uint8(c.Number)}, r.Flush()
 }
 
-// emit tells the parent. A parent that is gone is told nothing: this process is about to end too.
+// emit sends an event. A closed pipe is ignored: the parent has exited, so this process is about to exit too.
 func (e *emitter) emit(v history.Event) {
 	v.Node = e.node
 	e.recorder.Add(v)
 	if err := e.recorder.Flush(); err != nil && !errors.Is(err, os.ErrClosed) && !errors.Is(err, syscall.EPIPE) {
-		panic(fmt.Sprintf("chaos/real: event %s of index %d, round %d can't be told: %v", v.Kind, v.Index, v.Round, err))
+		panic(fmt.Sprintf("chaos/real: event %s of index %d, round %d can't be told: %v", v.Kind, v.Index,
+			v.Round, err))
 	}
 }

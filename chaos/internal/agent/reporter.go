@@ -18,7 +18,8 @@ import (
 	"github.com/lockstep-raft/lockstep/snapshot"
 )
 
-// reporter tells the parent what its node shows: roots as anybody can ask for them, roles, checkpoints, sizes.
+// reporter polls the node and reports its roots, roles, checkpoints and resource use. It reads roots through the client
+// API.
 type reporter struct {
 	config  *ReplicaConfig
 	node    *node.Node
@@ -36,10 +37,10 @@ type reporter struct {
 	measure time.Time
 }
 
-// Times of a reporter.
+// Polling intervals and limits.
 const (
 	pollEvery    = 10 * time.Millisecond
-	askEvery     = 100 * time.Millisecond // for roots of rounds that the replica was sent instead of applying them
+	askEvery     = 100 * time.Millisecond // for roots that arrive with a checkpoint
 	measureEvery = 250 * time.Millisecond
 	askWithin    = 2 * time.Second
 	rootsAtOnce  = 1000
@@ -48,7 +49,8 @@ const (
 func newReporter(n *node.Node, c *ReplicaConfig, j *journal, emit func(history.Event)) *reporter {
 	r := &reporter{config: c, node: n, address: n.HTTPAddr(), journal: j, emit: emit, known: map[string]bool{},
 		folder: watchedFolder{path: filepath.Join(c.Dir, "checkpoints")}}
-	r.client, _ = node.NewClient(node.ClientConfig{Addresses: []string{r.address}, Timeout: askWithin}) // one good address is given
+	// one good address is given
+	r.client, _ = node.NewClient(node.ClientConfig{Addresses: []string{r.address}, Timeout: askWithin})
 	for _, c := range r.checkpoints() {
 		r.known[c] = true
 	}
@@ -70,7 +72,7 @@ func (r *reporter) run(ctx context.Context) {
 	}
 }
 
-// poll reports once what is new.
+// poll reports the changes since the last poll.
 func (r *reporter) poll() {
 	size, last, life := r.journal.size()
 	if life != r.life {
@@ -97,7 +99,8 @@ func (r *reporter) poll() {
 	}
 }
 
-// begin reports with what the replica has begun: its first root is that of a checkpoint, or there is none.
+// begin reports the replica's start, with the checkpoint that it restored, if any. It returns false if the node does
+// not respond yet.
 func (r *reporter) begin() bool {
 	ctx, cancel := context.WithTimeout(context.Background(), askWithin)
 	defer cancel()
@@ -119,6 +122,7 @@ func (r *reporter) begin() bool {
 	return true
 }
 
+// OptionsText describes a replica's options for the history.
 func OptionsText(tracker, opt string, checkpoint int) string {
 	words := []string{}
 	for _, w := range []string{tracker, opt} {
@@ -132,7 +136,7 @@ func OptionsText(tracker, opt string, checkpoint int) string {
 	return strings.Join(words, ", ")
 }
 
-// watch reports changes of role from inside raft, where the term belongs to the role.
+// watch reports role changes from a raft observer, where the term is consistent with the role.
 func (r *reporter) watch() {
 	now := r.node.Raft()
 	if now == r.raft || now == nil {
@@ -184,13 +188,14 @@ func (r *reporter) roots() bool {
 		index, e, logged := r.journal.at(line.Round)
 		var m snapshot.Manifest
 		installed := false
-		if !logged || line.Round > r.next { // it is not what follows the round before: it may be a checkpoint's
+		if !logged || line.Round > r.next { // a gap: the root may come from a checkpoint
 			m, installed = r.manifest(line.Round)
 		}
 		if installed {
 			r.emit(history.Event{Kind: history.Installed, Index: m.Index, Term: m.Term, Round: m.Round, Root: root})
 		} else if logged {
-			r.emit(history.Event{Kind: history.Applied, Index: index, Term: e.term, Digest: e.digest, Round: line.Round, Root: root})
+			r.emit(history.Event{Kind: history.Applied, Index: index, Term: e.term, Digest: e.digest,
+				Round: line.Round, Root: root})
 		}
 		r.next = line.Round + 1
 	}
@@ -206,7 +211,7 @@ func (r *reporter) checkpoints() []string {
 	return paths
 }
 
-// manifest finds the checkpoint of a round, which must be the newest at it.
+// manifest returns the manifest of the newest checkpoint taken at round.
 func (r *reporter) manifest(round uint64) (snapshot.Manifest, bool) {
 	paths := r.checkpoints()
 	for i := len(paths) - 1; i >= 0; i-- {
@@ -222,7 +227,7 @@ func (r *reporter) manifest(round uint64) (snapshot.Manifest, bool) {
 	return snapshot.Manifest{}, false
 }
 
-// newCheckpoints reports checkpoints that have become visible, and those that were set aside.
+// newCheckpoints reports newly published and newly quarantined checkpoints.
 func (r *reporter) newCheckpoints(last uint64) {
 	for _, path := range r.checkpoints() {
 		if r.known[path] {
@@ -255,13 +260,13 @@ func (r *reporter) newCheckpoints(last uint64) {
 	}
 }
 
-// quarantined lists the damaged checkpoints that a node has set aside.
+// quarantined lists the corrupt checkpoints that a node has quarantined.
 func quarantined(dir string) []string {
-	damaged, _ := filepath.Glob(filepath.Join(dir, "checkpoints", "damaged-*")) // the pattern is a good one
+	damaged, _ := filepath.Glob(filepath.Join(dir, "checkpoints", "damaged-*")) // the pattern is valid
 	return damaged
 }
 
-// ignore keeps quiet about checkpoints of earlier lives.
+// ignore suppresses reports about the given checkpoints.
 func (r *reporter) ignore(paths []string) {
 	for _, path := range paths {
 		r.known[path] = true

@@ -12,8 +12,8 @@ import (
 	"github.com/lockstep-raft/lockstep/node"
 )
 
-// TestStartTellsHowFarTheLogGoes: entries that reach the log while the node is asked for its first root are told before its start is. They were
-// taken to be gone, and a leader with all of them to lack what is committed.
+// TestStartTellsHowFarTheLogGoes: entries that reach the log while the node is asked for its first root are told before
+// its start is. They were taken to be gone, and a leader with all of them to lack what is committed.
 func TestStartTellsHowFarTheLogGoes(t *testing.T) {
 	var told []history.Event
 	j := newJournal(&ReplicaConfig{Dir: t.TempDir()}, nil, func(e history.Event) { told = append(told, e) })
@@ -39,6 +39,7 @@ func TestStartTellsHowFarTheLogGoes(t *testing.T) {
 		t.Fatal("the node did not answer")
 	}
 	if last := told[len(told)-1]; last.Kind != history.Started || last.To != 2 {
-		t.Errorf("the last of %d events is %s of a log up to entry %d, want started and 2", len(told), last.Kind, last.To)
+		t.Errorf("the last of %d events is %s of a log up to entry %d, want started and 2", len(told), last.Kind,
+			last.To)
 	}
 }

@@ -16,16 +16,16 @@ import (
 	"github.com/lockstep-raft/lockstep/chaos/history"
 )
 
-// Commands to a replica's process, one a line of its standard input. The number names the fault, so that "end" finds it.
+// The parent sends one command per line of standard input. N identifies the fault, for "end".
 //
 //	N fail OP MODE AFTER    an operation fails; MODE once or always, or dropped
 //	N sync MODE AFTER       a sync fails: what was written is on disk, or with dropped it is not
 //	N slow MICROSECONDS     each operation takes longer
 //	N hang                  operations do not return
-//	N full BYTES            the log takes no more than so many bytes, and no file becomes larger than that makes the log's
+//	N full BYTES            the log accepts only BYTES more, and no file may outgrow the log
 //	N crash STEP AFTER      the process kills itself at a step
 //	N transfer REPLICA      a leader hands its leadership to a replica, or to any one if none is named
-//	N lie                   a planted bug: the next message that puts something is another one here
+//	N lie                   an injected bug: the argument of the next put is changed
 //	N end
 const (
 	opAppend   = "append"
@@ -41,11 +41,11 @@ const (
 	crashRestore = "restore"
 )
 
-// storeFaults is what is wrong with a replica's disk, inside its process.
+// storeFaults holds the active disk faults of this replica.
 type storeFaults struct {
 	dir  string
 	emit func(history.Event)
-	// transfer hands leadership over; the replica's process sets it when it has a node.
+	// transfer transfers leadership to the named replica, or to any replica if to is empty.
 	transfer func(to string) error
 
 	mu     sync.Mutex
@@ -68,7 +68,7 @@ func newStoreFaults(dir string, emit func(history.Event)) *storeFaults {
 	return f
 }
 
-// listen obeys until the input ends.
+// listen executes commands until the input ends.
 func (f *storeFaults) listen(in io.Reader) {
 	for lines := bufio.NewScanner(in); lines.Scan(); {
 		if err := f.execute(strings.Fields(lines.Text())); err != nil {
@@ -112,7 +112,7 @@ func (f *storeFaults) execute(words []string) error {
 	return nil
 }
 
-// handOver hands leadership over and tells the parent if that worked. It ends when raft has answered, which an election timeout bounds.
+// handOver transfers leadership and reports success to the parent. Raft responds within an election timeout.
 func (f *storeFaults) handOver(id int, to string) {
 	if err := f.transfer(to); err != nil {
 		fmt.Fprintf(os.Stderr, "hand the leadership over: %v\n", err)
@@ -150,7 +150,7 @@ func parseStoreFault(words []string) (*storeFault, error) {
 	return f, nil
 }
 
-// end undoes a fault and tells how often it had an effect.
+// end removes a fault.
 func (f *storeFaults) end(id int) {
 	f.mu.Lock()
 	fault := f.faults[id]
@@ -161,11 +161,11 @@ func (f *storeFaults) end(id int) {
 		return
 	}
 	if fault.what == "full" {
-		_ = setFileLimit(^uint64(0)) // what was allowed before is allowed again
+		_ = setFileLimit(^uint64(0)) // restoring the limit is always permitted
 	}
 }
 
-// strike counts an effect and tells the parent at once: this process may not live long.
+// strike counts a hit. The first is reported immediately, since the process may be about to exit.
 func (f *storeFaults) strike(id int, fault *storeFault) {
 	fault.struck++
 	if fault.struck == 1 || fault.struck%64 == 0 {
@@ -225,8 +225,8 @@ func (s *storeFault) due() bool {
 	return s.mode == "always" || s.struck == 0
 }
 
-// room is asked before so many bytes go to the log. The log's file has free pages inside, so that its size alone would not show for
-// long that nothing may be added to it.
+// room returns ENOSPC if an append exceeds a full-disk fault's allowance. The file size limit alone would strike late,
+// because the log file has free pages.
 func (f *storeFaults) room(bytes int) error {
 	f.mu.Lock()
 	defer f.mu.Unlock()
@@ -242,7 +242,7 @@ func (f *storeFaults) room(bytes int) error {
 	return nil
 }
 
-// full turns the error of a file that may not grow into that of a full disk.
+// full converts EFBIG from the file size limit to ENOSPC.
 func (f *storeFaults) full(err error) error {
 	f.mu.Lock()
 	defer f.mu.Unlock()
@@ -255,7 +255,7 @@ func (f *storeFaults) full(err error) error {
 	return err
 }
 
-// limit keeps files from growing: the log's by so many bytes, others beyond the same size.
+// limit caps the size of every file at the log's current size plus bytes.
 func (f *storeFaults) limit(bytes uint64) error {
 	info, err := os.Stat(filepath.Join(f.dir, "raft.db"))
 	if err != nil {
@@ -286,7 +286,7 @@ func (f *storeFaults) reached(step string) {
 	}
 }
 
-// wants reports whether there is such a fault, and done takes it away.
+// wants reports whether a fault of this kind is active.
 func (f *storeFaults) wants(what string) bool {
 	f.mu.Lock()
 	defer f.mu.Unlock()

@@ -5,14 +5,14 @@ import (
 	"time"
 )
 
-// watchedFolder tells whether the entries of a folder may have changed since it was last asked. That costs a small part of reading them.
+// watchedFolder detects changes to a directory by its modification time, which is cheaper than listing it.
 type watchedFolder struct {
 	path     string
 	modified time.Time // the folder's time when it was last asked
 	looked   time.Time
 }
 
-// coarse is more than the step of a file system's clock. Two changes within a step leave the same time.
+// coarse exceeds the timestamp granularity of file systems. Changes closer together may share a timestamp.
 const coarse = 100 * time.Millisecond
 
 func (f *watchedFolder) mayHaveChanged() bool {
@@ -28,5 +28,5 @@ func (f *watchedFolder) mayHaveChanged() bool {
 	return true
 }
 
-// forget makes the next answer yes.
+// forget makes the next mayHaveChanged return true.
 func (f *watchedFolder) forget() { f.modified = time.Time{} }

@@ -13,14 +13,16 @@ import (
 	"github.com/lockstep-raft/lockstep/chaos/plan"
 )
 
-// CorruptNewest damages a file of the newest checkpoint and gives the checkpoint's index and the file's name.
+// CorruptNewest corrupts a random file of the newest checkpoint. It returns the checkpoint's index, the file's name and
+// a description. The index is 0 if nothing was corrupted.
 func (f *FS) CorruptNewest(mode plan.Mode, r *rand.Rand) (index uint64, name, what string) {
 	f.mu.Lock()
 	defer f.mu.Unlock()
 	newest := ""
 	for name = range f.dirs["."].now {
 		var i uint64
-		if _, err := fmt.Sscanf(name, "checkpoint-%d-", &i); err == nil && i >= index && strings.HasPrefix(name, "checkpoint-") {
+		if _, err := fmt.Sscanf(name, "checkpoint-%d-", &i); err == nil && i >= index &&
+			strings.HasPrefix(name, "checkpoint-") {
 			newest, index = name, i
 		}
 	}
@@ -46,7 +48,7 @@ func (f *FS) CorruptNewest(mode plan.Mode, r *rand.Rand) (index uint64, name, wh
 	return index, name, fmt.Sprintf("%s of %s: %s", name, newest, what)
 }
 
-// NewestCheckpoints gives the index of the newest checkpoint that no fault has damaged, and of the newest that one has: 0 for none.
+// NewestCheckpoints returns the indexes of the newest valid and the newest corrupted checkpoint, or 0 for none.
 func (f *FS) NewestCheckpoints() (sound, damaged uint64) {
 	f.mu.Lock()
 	defer f.mu.Unlock()
@@ -64,7 +66,7 @@ func (f *FS) NewestCheckpoints() (sound, damaged uint64) {
 	return sound, damaged
 }
 
-// replaceLocked gives every name of a file other contents.
+// replaceLocked replaces a file's contents under all its names. Existing mappings keep the old contents.
 func (f *FS) replaceLocked(node *inode, data []byte) error {
 	f.next++
 	home := filepath.Join(f.Home, "inodes", fmt.Sprint(f.next))
@@ -86,7 +88,7 @@ func (f *FS) replaceLocked(node *inode, data []byte) error {
 	return nil
 }
 
-// damageBytes damages a file's contents; "" says that nothing changed.
+// damageBytes corrupts data, and returns the result and a description.
 func damageBytes(data []byte, mode plan.Mode, r *rand.Rand) ([]byte, string) {
 	at := r.IntN(len(data))
 	switch mode {

@@ -10,7 +10,8 @@ import (
 	"github.com/lockstep-raft/lockstep/chaos/plan"
 )
 
-// AfterCrash makes a new folder of what a crash leaves, and says how much it lost and how much it kept in part.
+// AfterCrash returns a new file system in home with the data that survives a crash, and the numbers of lost and torn
+// changes.
 func (f *FS) AfterCrash(home string, power plan.Power, r *rand.Rand) (left *FS, lost, torn int, err error) {
 	f.mu.Lock()
 	defer f.mu.Unlock()
@@ -23,7 +24,7 @@ func (f *FS) AfterCrash(home string, power plan.Power, r *rand.Rand) (left *FS, 
 	return left, c.lost, c.torn, err
 }
 
-// cloning carries what survives into a new folder.
+// cloning copies the data that survives a crash to a new file system.
 type cloning struct {
 	to         *FS
 	power      plan.Power
@@ -56,7 +57,7 @@ func (c *cloning) folder(d *folder, path string) (*folder, error) {
 	for name := range names {
 		sorted = append(sorted, name)
 	}
-	slices.Sort(sorted) // the random choices are drawn in this order
+	slices.Sort(sorted) // keeps the random choices deterministic
 	for _, name := range sorted {
 		node, err := c.node(names[name], filepath.Join(path, name))
 		if err != nil {
@@ -92,7 +93,7 @@ func (c *cloning) node(node *inode, path string) (*inode, error) {
 	return made, os.Link(made.path, real)
 }
 
-// file carries a file over: as it is if it was synced, otherwise as the crash leaves it.
+// file copies a file, applying the power loss to its unsynced part.
 func (c *cloning) file(node *inode) (*inode, error) {
 	c.to.next++
 	made := &inode{path: filepath.Join(c.to.Home, "inodes", fmt.Sprint(c.to.next)), synced: node.size, size: node.size,
@@ -116,7 +117,7 @@ func (c *cloning) file(node *inode) (*inode, error) {
 	return made, os.WriteFile(made.path, data, 0o644)
 }
 
-// tear keeps some sectors of what was not synced.
+// tear zeroes random unsynced sectors, and may truncate the unsynced part.
 func tear(data []byte, synced int64, r *rand.Rand) []byte {
 	const sector = 512
 	for at := synced; at < int64(len(data)); at += sector {

@@ -15,12 +15,10 @@ import (
 	"github.com/lockstep-raft/lockstep/snapshot"
 )
 
-// FS is a folder on a disk that forgets what was not synced: it implements snapshot.FS over real files, which state machines
-// map, and keeps a journal of what a loss of power may undo. It never syncs the real files: that costs time and says nothing about
-// a simulated machine.
+// FS implements snapshot.FS on real files, which state machines can map, and journals the changes that a power loss may
+// undo. It never syncs the real files, since durability is simulated.
 //
-// A file's bytes live in an inode of its own under inodes/, with a hard link for each name; so a name whose removal was not synced
-// can come back.
+// File contents live under inodes/, with one hard link per name, so that an unsynced removal can be undone.
 type FS struct {
 	Home   string // the real folder: inodes/ and tree/
 	faults *ground.DiskFaults
@@ -29,23 +27,25 @@ type FS struct {
 	mu   sync.Mutex
 	dirs map[string]*folder // by path relative to tree; "." is the root
 	next int
-	// Reached is told of each step that a crash may fall behind, and of how many parts it is.
+	// Reached is called after each step at which a crash can be injected, with the step's number of parts.
 	Reached func(step plan.Mode, parts int)
 }
 
+// New returns an empty file system in the directory home. Its operations fail once dead is closed.
 func New(home string, f *ground.DiskFaults, dead chan struct{}) (*FS, error) {
 	for _, dir := range []string{"inodes", "tree"} {
 		if err := os.MkdirAll(filepath.Join(home, dir), 0o755); err != nil {
 			return nil, err
 		}
 	}
-	return &FS{Home: home, faults: f, dead: dead, Reached: func(plan.Mode, int) {}, dirs: map[string]*folder{".": {now: map[string]*inode{}}}}, nil
+	return &FS{Home: home, faults: f, dead: dead, Reached: func(plan.Mode, int) {},
+		dirs: map[string]*folder{".": {now: map[string]*inode{}}}}, nil
 }
 
 // Attach connects the file system to a new incarnation of its replica. Operations fail once dead is closed.
 func (f *FS) Attach(faults *ground.DiskFaults, dead chan struct{}) { f.faults, f.dead = faults, dead }
 
-// Tree is the path that the checkpoint store is given.
+// Tree returns the root directory for the checkpoint store.
 func (f *FS) Tree() string { return filepath.Join(f.Home, "tree") }
 
 // rel splits a path into its folder and its name there.
@@ -57,7 +57,7 @@ func (f *FS) rel(path string) (dir, name string) {
 	return filepath.Dir(r), filepath.Base(r)
 }
 
-// step begins an operation: a dead machine does nothing more, a bad disk fails.
+// step starts an operation. It fails if the replica has crashed or a disk fault strikes.
 func (f *FS) step(size int, sync bool) error {
 	select {
 	case <-f.dead:
@@ -108,7 +108,7 @@ func (f *FS) Create(path string) (snapshot.File, error) {
 	return &openFile{File: file, files: f, node: node}, nil
 }
 
-// Open implements snapshot.FS. What it gives is the system's own file: state machines map it.
+// Open implements snapshot.FS. It returns an *os.File, so that state machines can map it.
 func (f *FS) Open(path string) (snapshot.File, error) {
 	if err := f.step(0, false); err != nil {
 		return nil, err
@@ -120,7 +120,8 @@ func (f *FS) Open(path string) (snapshot.File, error) {
 	return file, nil
 }
 
-// openPlain opens a regular file. O_NONBLOCK means nothing to one, and spares the four calls by which package os sets it and takes it back.
+// openPlain opens a regular file. O_NONBLOCK has no effect on it, but saves the four system calls with which package os
+// would set and clear the flag.
 func openPlain(path string, flags int) (*os.File, error) {
 	return os.OpenFile(path, flags|syscall.O_NONBLOCK, 0o644)
 }
@@ -215,7 +216,7 @@ func (f *FS) SyncDir(path string) error {
 	return nil
 }
 
-// Clear takes all files away, for good.
+// Clear durably removes all files.
 func (f *FS) Clear() error {
 	f.mu.Lock()
 	defer f.mu.Unlock()

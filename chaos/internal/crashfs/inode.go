@@ -2,7 +2,7 @@ package crashfs
 
 import "os"
 
-// folder is what a folder holds now and what it held when it was last synced. pending are the changes between, in order.
+// folder is a directory: its current entries, and the changes since its last sync in order.
 type folder struct {
 	now     map[string]*inode
 	pending []change
@@ -18,15 +18,15 @@ type change struct {
 type inode struct {
 	path   string
 	folder *folder
-	// synced is the size up to which contents are safe; size how far it was written.
+	// synced is the durable size, and size the written size.
 	synced, size int64
-	// refs counts the names that it has, and those that it may get back.
+	// refs counts the current names and those that a crash could restore.
 	refs int
-	// damaged says that a fault has changed the contents.
+	// damaged is set if a fault has corrupted the contents.
 	damaged bool
 }
 
-// note records a change of a folder's names, before it is made.
+// noteLocked changes a directory entry and journals the change. A nil node removes the entry.
 func (f *FS) noteLocked(dir, name string, node *inode) {
 	d := f.dirs[dir]
 	d.pending = append(d.pending, change{name, d.now[name]})
@@ -38,7 +38,7 @@ func (f *FS) noteLocked(dir, name string, node *inode) {
 	}
 }
 
-// forget lets go of an inode that a name can no longer get back; the last one frees it.
+// forget drops a reference to an inode, and frees the inode with the last one.
 func (f *FS) forget(node *inode) {
 	if node == nil {
 		return

@@ -14,23 +14,23 @@ import (
 	"github.com/lockstep-raft/lockstep/chaos/history"
 )
 
-// ClusterConfig says what cluster to start.
+// ClusterConfig configures StartCluster.
 type ClusterConfig struct {
-	// Program is the file that is executed for each replica, and Args its arguments with argv[0] and everything else that
-	// goes before the flags of a replica (see nodeFlags), such as {"cluster", "node"}.
+	// Program is the executable of each replica. Args are the arguments before the replica's flags, including argv[0],
+	// such as {"cluster", "node"}.
 	Program string
 	Args    []string
-	// Extra are flags for every replica, put behind those that StartCluster gives itself.
+	// Extra flags are appended to every replica's command line.
 	Extra []string
-	// Nodes is the number of replicas, 1 to MaxNodes. 0 means what Dir says, or else DefaultNodes.
+	// Nodes is the number of replicas, 1 to MaxNodes. 0 means the number in Dir, or DefaultNodes for a new cluster.
 	Nodes int
-	// Dir is the cluster's folder; its contents are continued. "" means a temporary one.
+	// Dir is the cluster's directory; an existing cluster is resumed. "" means a temporary directory.
 	Dir string
 	// Keep leaves a temporary folder in place.
 	Keep bool
 	// ShareModules gives all replicas the flag --module-cache with one folder, so that a module is compiled once.
 	ShareModules bool
-	// Log takes what happens to the replicas' processes.
+	// Log receives supervision events such as restarts.
 	Log *slog.Logger
 }
 
@@ -43,8 +43,7 @@ const (
 	MaxNodes     = 9
 )
 
-// Cluster is a running cluster: its folder and one supervised process a replica. Its methods are safe for concurrent
-// use.
+// Cluster is a running cluster: a directory and one supervised process per replica. It is safe for concurrent use.
 type Cluster struct {
 	folder  *Folder
 	members []Member
@@ -56,8 +55,8 @@ type Cluster struct {
 // ErrPortInUse marks a replica that could not listen.
 var ErrPortInUse = errors.New("port in use")
 
-// StartCluster starts the replicas. It returns as soon as the processes run: WaitReady waits until they answer. On an
-// error nothing stays behind but a folder named in Dir. The caller must call Close.
+// StartCluster starts the replicas' processes; use WaitReady to wait until they respond. On error it cleans up
+// everything except c.Dir. The caller must call Close.
 func StartCluster(c ClusterConfig) (*Cluster, error) { return StartRecorded(c, nil) }
 
 // StartRecorded is like StartCluster, and also collects the replicas' events. It calls newRecorder, if not nil, once
@@ -105,11 +104,11 @@ func StartRecorded(c ClusterConfig, newRecorder func(replicas int) (Recorder, er
 	return cl, nil
 }
 
-// ModuleCache is the folder of ClusterConfig.ShareModules.
+// ModuleCache returns the directory used by ClusterConfig.ShareModules.
 func (c *Cluster) ModuleCache() string { return filepath.Join(c.folder.Path, "modules") }
 
-// prepareFolder makes a new folder that of a cluster, or checks that an old one has the shape that is asked for. An old
-// cluster whose ports somebody else has taken moves to others.
+// prepareFolder writes the manifest of a new cluster, or checks the size of an existing one. An existing cluster gets
+// new ports if its ports are taken.
 func prepareFolder(f *Folder, nodes int) error {
 	if nodes < 0 || nodes > MaxNodes {
 		return fmt.Errorf("%d nodes: a cluster has 1 to %d", nodes, MaxNodes)
@@ -118,7 +117,8 @@ func prepareFolder(f *Folder, nodes int) error {
 	if m == nil {
 		m = newManifest(nodes)
 	} else if have := len(m.Nodes); nodes != 0 && nodes != have {
-		return fmt.Errorf("%w %s: its cluster has %d nodes, %d were asked for: leave the number away, or name another folder",
+		return fmt.Errorf("%w %s: its cluster has %d nodes, %d were asked for: "+
+			"leave the number away, or name another folder",
 			ErrFolder, f.name, have, nodes)
 	}
 	if f.Manifest != nil && m.portsFree() {
@@ -142,7 +142,7 @@ func newManifest(nodes int) *Manifest {
 	return m
 }
 
-// portsFree reports whether nobody listens on the cluster's ports.
+// portsFree reports whether all the cluster's ports are free.
 func (m *Manifest) portsFree() bool {
 	for _, n := range m.Nodes {
 		for _, address := range []string{n.Raft, n.HTTP} {
@@ -156,7 +156,7 @@ func (m *Manifest) portsFree() bool {
 	return true
 }
 
-// nodeFlags are the flags of `cluster node` that tell a replica who and where it is.
+// nodeFlags returns the flags of "cluster node" for a replica's identity, addresses and peers.
 func nodeFlags(f *Folder, id string) []string {
 	flags := []string{"--cluster-id", f.Manifest.ClusterID, "--data", f.DataPath(id), "--stop-with-stdin"}
 	for _, m := range f.Manifest.Nodes {
@@ -169,10 +169,10 @@ func nodeFlags(f *Folder, id string) []string {
 	return flags
 }
 
-// Path is the cluster's folder.
+// Path returns the cluster's directory.
 func (c *Cluster) Path() string { return c.folder.Path }
 
-// ID is the cluster's identity.
+// ID returns the cluster ID.
 func (c *Cluster) ID() string { return c.folder.Manifest.ClusterID }
 
 // Temporary reports whether Close removes the folder.
@@ -181,21 +181,21 @@ func (c *Cluster) Temporary() bool { return c.folder.Temporary() }
 // Fresh reports whether the cluster's folder was new: no replica has run before.
 func (c *Cluster) Fresh() bool { return c.fresh }
 
-// Members lists the replicas in the order by which the other methods number them. It must not be changed.
+// Members returns the replicas, indexed as in the other methods. The caller must not modify the slice.
 func (c *Cluster) Members() []Member { return c.members }
 
-// LogPath is the file of what a replica prints.
+// LogPath returns the file that receives a replica's standard output and error.
 func (c *Cluster) LogPath(replica int) string { return c.folder.LogPath(c.members[replica].ID) }
 
-// Process is the state of a replica's process.
+// Process returns the status of a replica's process.
 func (c *Cluster) Process(replica int) ProcessStatus { return c.nodes[replica].Status() }
 
 // Signal sends a signal to a replica's process; if none runs at the moment, nothing happens. A replica that is killed
 // is started again.
 func (c *Cluster) Signal(replica int, s syscall.Signal) error { return c.nodes[replica].signal(s) }
 
-// WaitReady waits until ready says so. It gives up when ctx ends, or when a replica ended for good: the error then says
-// which and why, and wraps ErrPortInUse if that was the reason.
+// WaitReady polls ready until it returns true. It fails if ctx ends or a replica exits permanently. The error then
+// names the replica, and wraps ErrPortInUse if its port was taken.
 func (c *Cluster) WaitReady(ctx context.Context, ready func() bool) error {
 	tick := time.NewTicker(20 * time.Millisecond)
 	defer tick.Stop()
@@ -221,7 +221,7 @@ func Failure(c *Cluster, replica int) error { return c.nodes[replica].failure() 
 // KeepFolder prevents Close from removing a temporary directory.
 func KeepFolder(c *Cluster) error { return c.folder.Keep() }
 
-// failure is why a process ended for good without being asked to, or nil.
+// failure returns the reason for an unrequested, permanent exit, or nil.
 func (p *process) failure() error {
 	s := p.Status()
 	if !s.Final() || s.State == ProcessStopped {
@@ -252,7 +252,7 @@ func (c *Cluster) Stop(ctx context.Context) error {
 	return errors.Join(errs...)
 }
 
-// Close kills what still runs, removes the folder if it is temporary and unlocks it. It may be called twice.
+// Close kills any remaining processes, unlocks the directory and removes it if it is temporary. It is idempotent.
 func (c *Cluster) Close() error {
 	var errs []error
 	for _, p := range c.nodes {

@@ -133,7 +133,8 @@ func TestClusterDoesNotRestartWhatFailed(t *testing.T) {
 	for mode, want := range map[string]ProcessStatus{
 		"diverge": {State: ProcessDiverged, Starts: 1, Exit: "diverged at round 7"},
 		"panic":   {State: ProcessFailed, Starts: 1, Exit: "panic: planted"},
-		"busy":    {State: ProcessUnusable, Starts: 1 + busyTries, Exit: "listen on 127.0.0.1:1: address already in use"},
+		"busy": {State: ProcessUnusable, Starts: 1 + busyTries,
+			Exit: "listen on 127.0.0.1:1: address already in use"},
 	} {
 		t.Run(mode, func(t *testing.T) {
 			c := fakeCluster(t, mode, "")
@@ -145,7 +146,8 @@ func TestClusterDoesNotRestartWhatFailed(t *testing.T) {
 				t.Errorf("got %+v, want %+v", got, want)
 			}
 			err := c.WaitReady(t.Context(), func() bool { return false })
-			if err == nil || !strings.Contains(err.Error(), want.Exit) || errors.Is(err, ErrPortInUse) != (mode == "busy") {
+			if err == nil || !strings.Contains(err.Error(), want.Exit) ||
+				errors.Is(err, ErrPortInUse) != (mode == "busy") {
 				t.Errorf("WaitReady says %v", err)
 			}
 		})

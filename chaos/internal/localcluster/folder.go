@@ -17,11 +17,11 @@ import (
 
 // A cluster's folder:
 //
-//	cluster.json   what the cluster is: Manifest
+//	cluster.json   the Manifest
 //	lock           locked while a run uses the folder; holds the process id of that run
-//	TEMPORARY      only in temporary folders (chaos/tempdir), locked as well: who finds it unlocked may remove the folder
+//	TEMPORARY      marks a temporary folder (chaos/tempdir), which may be removed once this file is unlocked
 //	n1/ n2/ …      the data of each replica
-//	logs/n1.log …  what each replica wrote to its standard output and error
+//	logs/n1.log …  each replica's standard output and error
 const (
 	manifestName = "cluster.json"
 	lockName     = "lock"
@@ -32,23 +32,23 @@ const (
 	temporaryPrefix = "lockstep-run-"
 )
 
-// ErrFolder marks a folder that cannot be used for a cluster: not ours, in use, or of another shape.
+// ErrFolder is wrapped by errors about a directory that holds other files, is in use, or has a different cluster size.
 var ErrFolder = errors.New("data folder")
 
 // Folder is a cluster's folder, locked for this process from OpenFolder to Close.
 type Folder struct {
-	// Path is absolute; name is what OpenFolder was given, for errors.
+	// Path is absolute. name is the path passed to OpenFolder, for error messages.
 	Path string
 	name string
-	// Manifest is nil in a folder that is new; SetManifest makes it one of a cluster.
+	// Manifest is nil in a new directory until SetManifest is called.
 	Manifest  *Manifest
-	temporary *tempdir.Dir // nil for one that stays
+	temporary *tempdir.Dir // nil unless the directory is temporary
 	closed    bool
 	locks     []*os.File
 }
 
-// OpenFolder opens a cluster's folder and locks it; "" makes a temporary one. A folder that does not exist is made, an
-// empty one is taken. Anything else must hold a readable cluster.json. Errors wrap ErrFolder.
+// OpenFolder opens or creates a cluster's directory and locks it; "" creates a temporary one. A directory that is not
+// empty must hold a valid cluster.json. Errors wrap ErrFolder.
 func OpenFolder(path string) (*Folder, error) {
 	if path == "" {
 		return newTemporaryFolder()
@@ -108,7 +108,7 @@ func (f *Folder) checkOurs() error {
 	return nil
 }
 
-// lock takes an exclusive lock on a file of the folder, which the system drops when this process ends, however it ends.
+// lock locks a file in the directory exclusively. The kernel releases the lock when this process exits.
 func (f *Folder) lock(name string) error {
 	path := filepath.Join(f.Path, name)
 	file, err := os.OpenFile(path, os.O_RDWR|os.O_CREATE, 0o644)
@@ -134,16 +134,16 @@ func (f *Folder) lock(name string) error {
 	return err
 }
 
-// HasCluster reports whether a path is the folder of a cluster. That it can be used is another matter.
+// HasCluster reports whether path contains a cluster.json, valid or not.
 func HasCluster(path string) bool {
 	_, err := os.Stat(filepath.Join(path, manifestName))
 	return path != "" && err == nil
 }
 
-// Temporary reports whether Remove is what should happen to the folder in the end.
+// Temporary reports whether Close removes the directory.
 func (f *Folder) Temporary() bool { return f.temporary != nil }
 
-// Keep makes a temporary folder one that stays.
+// Keep prevents a temporary directory from being removed.
 func (f *Folder) Keep() error {
 	if f.temporary == nil {
 		return nil
@@ -153,10 +153,10 @@ func (f *Folder) Keep() error {
 	return err
 }
 
-// DataPath is the folder of one replica's data; LogPath is the file of what it printed.
+// DataPath returns a replica's data directory.
 func (f *Folder) DataPath(id string) string { return filepath.Join(f.Path, id) }
 
-// LogPath is the file that takes a replica's standard output and error.
+// LogPath returns the file that receives a replica's standard output and error.
 func (f *Folder) LogPath(id string) string { return filepath.Join(f.Path, logsName, id+".log") }
 
 // Close unlocks the folder, after removing it if it is temporary.
@@ -188,7 +188,7 @@ func newTemporaryFolder() (*Folder, error) {
 	return f, nil
 }
 
-// newClusterID draws a name for a new cluster.
+// newClusterID generates a random cluster ID.
 func newClusterID() string {
 	var b [8]byte
 	rand.Read(b[:]) // never fails

@@ -24,14 +24,19 @@ func TestOpenFolderRefuses(t *testing.T) {
 		{"somebody else's", write("thesis.tex", "x"), "not a cluster's folder"},
 		{"garbage", write(manifestName, "\x00\x01"), "damaged or not ours"},
 		{"cut off", write(manifestName, `{"format":1,"cluster_id":"c","nodes":[{"id":"n1"`), "damaged or not ours"},
-		{"a later version", write(manifestName, `{"format":2,"nodes":7}`), "has version 2, this program reads version 1"},
+		{"a later version", write(manifestName, `{"format":2,"nodes":7}`),
+			"has version 2, this program reads version 1"},
 		{"no nodes", write(manifestName, `{"format":1,"cluster_id":"c"}`), "0 nodes"},
-		{"a name that climbs", write(manifestName, `{"format":1,"cluster_id":"c","nodes":[{"id":"../x","raft":"a","http":"b"}]}`), "../x"},
-		{"a port twice", write(manifestName, `{"format":1,"cluster_id":"c","nodes":[{"id":"n1","raft":"a","http":"a"}]}`), "used twice"},
+		{"a name that climbs",
+			write(manifestName, `{"format":1,"cluster_id":"c","nodes":[{"id":"../x","raft":"a","http":"b"}]}`), "../x"},
+		{"a port twice",
+			write(manifestName, `{"format":1,"cluster_id":"c","nodes":[{"id":"n1","raft":"a","http":"a"}]}`),
+			"used twice"},
 		{"very large", func(dir string) error {
 			return errors.Join(write(manifestName, "")(dir), os.Truncate(filepath.Join(dir, manifestName), 1<<30))
 		}, "damaged"},
-		{"a folder for a file", func(dir string) error { return os.Mkdir(filepath.Join(dir, manifestName), 0o755) }, manifestName},
+		{"a folder for a file",
+			func(dir string) error { return os.Mkdir(filepath.Join(dir, manifestName), 0o755) }, manifestName},
 	} {
 		t.Run(c.name, func(t *testing.T) {
 			dir := t.TempDir()
@@ -43,10 +48,12 @@ func TestOpenFolderRefuses(t *testing.T) {
 				f.Close()
 				t.Fatal("it was opened")
 			}
-			if !errors.Is(err, ErrFolder) || !strings.Contains(err.Error(), c.want) || !strings.Contains(err.Error(), dir) {
+			if !errors.Is(err, ErrFolder) || !strings.Contains(err.Error(), c.want) ||
+				!strings.Contains(err.Error(), dir) {
 				t.Errorf("got %v, want the folder's name and %q", err, c.want)
 			}
-			if _, err := os.Stat(filepath.Join(dir, lockName)); (c.name == "somebody else's" || c.name == "a later version") && err == nil {
+			_, statErr := os.Stat(filepath.Join(dir, lockName))
+			if (c.name == "somebody else's" || c.name == "a later version") && statErr == nil {
 				t.Error("a lock was left in a folder that is not ours, or not of our version")
 			}
 		})

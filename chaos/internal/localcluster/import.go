@@ -8,8 +8,8 @@ import (
 	"github.com/lockstep-raft/lockstep/node"
 )
 
-// ImportCluster makes a cluster's folder, new or empty, of replicas that all begin with a checkpoint: StartCluster goes on from
-// there. What was made is removed on an error, and the folder is one of a cluster when it is complete.
+// ImportCluster creates a cluster in a new or empty directory, with all replicas starting from the checkpoint. The
+// manifest is written last, and partial results are removed on error.
 func ImportCluster(checkpoint, dir string, nodes int) (members []Member, err error) {
 	if nodes < 1 || nodes > MaxNodes {
 		return nil, fmt.Errorf("%d nodes: a cluster has 1 to %d", nodes, MaxNodes)

@@ -69,14 +69,16 @@ func untilEnded(terminated <-chan os.Signal) {
 	}
 }
 
-// fakeParent runs a cluster until it is killed. It prints the process ids of the replicas when all have left their mark.
+// fakeParent runs a cluster until it is killed. It prints the process ids of the replicas when all have left their
+// mark.
 func fakeParent(mode, dir string) int {
 	program, err := os.Executable()
 	if err != nil {
 		return 1
 	}
 	c, err := StartCluster(ClusterConfig{
-		Program: program, Args: []string{"replica", fakeReplicaFlag + mode}, Dir: dir, Log: slog.New(slog.DiscardHandler),
+		Program: program, Args: []string{"replica", fakeReplicaFlag + mode}, Dir: dir,
+		Log: slog.New(slog.DiscardHandler),
 	})
 	if err != nil {
 		fmt.Println(err)

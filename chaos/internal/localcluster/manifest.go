@@ -16,7 +16,7 @@ import (
 // MaxReplicas is the largest number of replicas that a manifest may list.
 const MaxReplicas = 64
 
-// Manifest is the contents of cluster.json: what must stay the same for as long as the folder is used.
+// Manifest is the content of cluster.json: the cluster's identity and members.
 type Manifest struct {
 	// Format is the version of the folder's layout.
 	Format int `json:"format"`
@@ -36,7 +36,8 @@ type Member struct {
 func (m Manifest) Validate() error {
 	var errs []error
 	if m.Format != manifestFormat {
-		return &snapshot.VersionError{What: manifestName, Version: uint64(m.Format), Known: fmt.Sprintf("version %d", manifestFormat)}
+		return &snapshot.VersionError{What: manifestName, Version: uint64(m.Format),
+			Known: fmt.Sprintf("version %d", manifestFormat)}
 	}
 	if m.ClusterID == "" {
 		errs = append(errs, errors.New("cluster_id is empty"))
@@ -73,7 +74,7 @@ func readManifest(path string) (*Manifest, error) {
 		return nil, err
 	}
 	m := new(Manifest)
-	var head struct{ Format int } // what follows may be another thing in another version
+	var head struct{ Format int } // other versions may have different fields
 	err = json.NewDecoder(bytes.NewReader(data)).Decode(&head)
 	if err == nil && head.Format != manifestFormat {
 		m.Format = head.Format
@@ -91,15 +92,15 @@ func readManifest(path string) (*Manifest, error) {
 	return m, nil
 }
 
-// CheckVersions refuses a cluster's folder if something in it is of a version that this program does not read: cluster.json, or what a replica
-// has stored (node.CheckVersions). The error is a *snapshot.VersionError. Nothing in the folder is changed.
+// CheckVersions returns a *snapshot.VersionError if cluster.json or a replica's data has an unsupported version. It
+// does not modify the directory.
 func CheckVersions(dir string) error {
 	m, err := readManifest(filepath.Join(dir, manifestName))
 	if snapshot.IsOtherVersion(err) {
 		return err
 	}
 	if err != nil {
-		return nil // which is told by who opens the folder
+		return nil // OpenFolder reports other errors
 	}
 	for _, n := range m.Nodes {
 		if err := node.CheckVersions(filepath.Join(dir, n.ID)); err != nil {
@@ -109,7 +110,7 @@ func CheckVersions(dir string) error {
 	return nil
 }
 
-// CheckManifest refuses a cluster's folder if its cluster.json is of a version that this program does not read.
+// CheckManifest is like CheckVersions, but checks only cluster.json.
 func CheckManifest(dir string) error {
 	if _, err := readManifest(filepath.Join(dir, manifestName)); snapshot.IsOtherVersion(err) {
 		return err
@@ -117,7 +118,7 @@ func CheckManifest(dir string) error {
 	return nil
 }
 
-// SetManifest makes the folder that of a cluster: after it returns nil, cluster.json is on disk.
+// SetManifest validates m and durably writes it to cluster.json.
 func (f *Folder) SetManifest(m Manifest) error {
 	if err := m.Validate(); err != nil {
 		return fmt.Errorf("%w %s: %w", ErrFolder, f.name, err)

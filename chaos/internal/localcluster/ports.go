@@ -6,8 +6,8 @@ import (
 	"github.com/lockstep-raft/lockstep/node"
 )
 
-// AssignPorts gives the members addresses on which nobody listens. Nothing holds them until the replicas listen: who loses the race must
-// assign again.
+// AssignPorts assigns free loopback ports to the members. The ports do not stay reserved: if another process takes one
+// first, the caller must assign again.
 func (m *Manifest) AssignPorts() error {
 	var held []*node.Reservation
 	var errs []error

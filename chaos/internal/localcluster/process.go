@@ -16,19 +16,19 @@ import (
 	"github.com/lockstep-raft/lockstep/chaos/internal/child"
 )
 
-// Exit codes by which a replica's process says why it ended. A Go panic ends with 2 as well.
+// Exit codes of a replica's process. A Go panic also exits with 2.
 const (
 	// ExitStopped: it was asked to stop.
 	ExitStopped = 0
 	// ExitDiverged: its state is not the one that the leader attests.
 	ExitDiverged = 1
-	// ExitFailed: the world failed (disk, mapping, engine …), or it panicked.
+	// ExitFailed: a system failure (disk, mapping, engine) or a panic.
 	ExitFailed = 2
 	// ExitUnusable: it could not start: wrong flags, port in use, a data folder of another cluster.
 	ExitUnusable = 3
 )
 
-// ProcessState says what a replica's process is doing.
+// ProcessState is the state of a replica's process.
 type ProcessState string
 
 // The states of a process. The last four are final.
@@ -48,11 +48,11 @@ type ProcessStatus struct {
 	PID int `json:"pid"`
 	// Starts counts how often the process was started; restarts are one less.
 	Starts int `json:"starts"`
-	// Exit says how the last process ended, and its last words. Empty before the first end.
+	// Exit describes the last exit, with its error message. It is empty before the first exit.
 	Exit string `json:"exit,omitempty"`
 }
 
-// Restarts is how often the process was started again.
+// Restarts returns the number of restarts.
 func (s ProcessStatus) Restarts() int { return max(0, s.Starts-1) }
 
 // Final reports whether the process ended and will not be started again.
@@ -64,14 +64,14 @@ func (s ProcessStatus) Final() bool {
 const (
 	backoffFirst = 100 * time.Millisecond
 	backoffMost  = 5 * time.Second
-	// backoffReset is how long a process must have lived for the back-off to begin anew.
+	// backoffReset is the uptime after which the back-off is reset.
 	backoffReset = 10 * time.Second
-	// busyTries is how often a process is started again because its port was taken: the one that listened there may be
-	// about to end, as after a run that was killed.
+	// busyTries limits the restarts after a port conflict. The port's owner may be about to exit, for example after a
+	// killed run.
 	busyTries = 4
 )
 
-// portTaken reports whether a process ended because somebody else listens on its port.
+// portTaken reports whether a process exited because its port was in use.
 func portTaken(state ProcessState, exit string) bool {
 	return state == ProcessUnusable && strings.Contains(exit, syscall.EADDRINUSE.Error())
 }
@@ -85,7 +85,7 @@ type processConfig struct {
 	// logPath is the file to which its output is appended.
 	logPath string
 	log     *slog.Logger
-	// record is told what the replica does, which has this number; nil for a process that tells nothing.
+	// record receives the events of the replica with this number. If it is nil, the replica reports none.
 	record Recorder
 	number int
 }
@@ -94,7 +94,7 @@ type processConfig struct {
 // lives from startProcess until the process has ended for good.
 type process struct {
 	processConfig
-	drained  chan struct{} // closed when all that the running process told is recorded
+	drained  chan struct{} // closed when all events of the current process are recorded
 	stopping chan struct{} // closed by stop
 	done     chan struct{} // closed by run when it ends
 
@@ -116,7 +116,7 @@ func startProcess(c processConfig) (*process, error) {
 	return p, nil
 }
 
-// run starts the process again and again until it ends for good.
+// run starts the process, and restarts it until it reaches a final state.
 func (p *process) run(first chan<- error) {
 	defer close(p.done)
 	backoff, busy := backoffFirst, 0
@@ -155,8 +155,8 @@ func (p *process) run(first chan<- error) {
 	}
 }
 
-// final is the state in which a process is left that ended in another one: whatever ends while it is being stopped was
-// stopped, unless it had a reason of its own.
+// final returns the state to record for an exit. During shutdown, any exit other than a divergence or a failure counts
+// as stopped.
 func (p *process) final(state ProcessState) ProcessState {
 	if p.isStopping() && state != ProcessDiverged && state != ProcessFailed {
 		return ProcessStopped
@@ -164,7 +164,7 @@ func (p *process) final(state ProcessState) ProcessState {
 	return state
 }
 
-// endUnstarted books that a process could not be started.
+// endUnstarted records that a process could not be started.
 func (p *process) endUnstarted(err error) {
 	if errors.Is(err, errStopping) {
 		p.end(ProcessStopped, p.Status().Exit)
@@ -176,7 +176,7 @@ func (p *process) endUnstarted(err error) {
 
 var errStopping = errors.New("it is being stopped")
 
-// spawn starts and books one incarnation in one step, so that stop either prevents it or finds it.
+// spawn starts and registers a process atomically, so that stop either prevents it or sees it.
 func (p *process) spawn() (*child.Process, error) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
@@ -192,10 +192,10 @@ func (p *process) spawn() (*child.Process, error) {
 	return life, nil
 }
 
-// tellFlag makes a replica tell what it does through its descriptor 3.
+// tellFlag makes a replica write history events to file descriptor 3.
 const tellFlag = "--tell-parent"
 
-// launch starts an incarnation, and listens to it if there is a record.
+// launch starts a process, and reads its events if there is a recorder.
 func (p *process) launch() (*child.Process, error) {
 	c := child.Config{Program: p.program, Args: p.argv, Log: p.logPath}
 	if p.record == nil {
@@ -220,7 +220,7 @@ func (p *process) launch() (*child.Process, error) {
 	return life, nil
 }
 
-// outcome waits for the end of an incarnation and says what should follow from it: ProcessRestarting means another start.
+// outcome waits for a process to exit, and returns the next state and a description of the exit.
 func (p *process) outcome(life *child.Process) (ProcessState, string) {
 	state, exit := judgeExit(life)
 	if p.record != nil {
@@ -254,7 +254,7 @@ func judgeExit(life *child.Process) (ProcessState, string) {
 	return ProcessFailed, exit
 }
 
-// end books the end of an incarnation.
+// end records the exit of a process.
 func (p *process) end(state ProcessState, exit string) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
@@ -268,7 +268,7 @@ func (p *process) isStopping() bool {
 	return p.asked
 }
 
-// Status is the process now.
+// Status returns the current status.
 func (p *process) Status() ProcessStatus {
 	p.mu.Lock()
 	defer p.mu.Unlock()
@@ -299,7 +299,7 @@ func (p *process) stop(s syscall.Signal) error {
 	return p.signal(s)
 }
 
-// listen records what a replica's process tells until it ends.
+// listen records the events of a process until it exits.
 func (p *process) listen(events *os.File) {
 	defer events.Close()
 	s := history.NewScanner(events, p.name, math.MaxInt)

@@ -6,42 +6,43 @@ import (
 	"time"
 )
 
-// A condition is what is wrong with a directed link. The zero value is nothing.
+// A Condition describes the faults of a directed link. The zero value is a healthy link.
 type Condition struct {
-	// Drop loses what is sent, and the connection with it once the fault is over. Hold keeps what is sent until it is over.
-	// Reset closes connections.
+	// Drop discards data, and closes the affected connections when the fault ends. Hold delays data until the fault
+	// ends. Reset closes connections.
 	Drop, Hold, Reset bool
 	// Delay is added to each piece, with up to Jitter more, in order.
 	Delay, Jitter time.Duration
-	// Corrupt is the probability of each piece to have a bit flipped.
+	// Corrupt is the probability that a piece has one bit flipped.
 	Corrupt float64
-	// Rate is the bytes a second; 0 is no limit.
+	// Rate limits the bytes per second; 0 means no limit.
 	Rate int
-	// Burst and BurstRate are as Rate, and an end after so many bytes, for what is sent in one go without an answer: the stream
-	// of a checkpoint. 0 is none.
+	// Burst and BurstRate apply to long streams without a reply, that is, to checkpoint transfers. Burst closes the
+	// connection after that many bytes, and BurstRate limits the bytes per second. 0 means no limit.
 	Burst, BurstRate int
 }
 
-// link is one direction between two replicas. Several faults may lie on it, each with its own condition.
+// link is one direction between two replicas. Several faults can be active on it at once.
 type link struct {
 	mu     sync.Mutex
 	change *sync.Cond
 	active map[int]Condition // by fault
 	struck map[int]uint64
 	now    Condition
-	// epoch counts the times at which a condition went away that connections do not survive.
+	// epoch is incremented when a Drop fault ends, which closes the connections that lost data.
 	epoch  uint64
 	random *rand.Rand
 	conns  map[*carrier]struct{}
 }
 
 func newLink(seed uint64) *link {
-	l := &link{active: map[int]Condition{}, struck: map[int]uint64{}, random: rand.New(rand.NewPCG(seed, 0x6c696e6b)), conns: map[*carrier]struct{}{}}
+	l := &link{active: map[int]Condition{}, struck: map[int]uint64{},
+		random: rand.New(rand.NewPCG(seed, 0x6c696e6b)), conns: map[*carrier]struct{}{}}
 	l.change = sync.NewCond(&l.mu)
 	return l
 }
 
-// set lays a condition on the link.
+// set applies a fault's condition to the link.
 func (l *link) set(fault int, c Condition) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
@@ -56,7 +57,7 @@ func (l *link) set(fault int, c Condition) {
 	l.change.Broadcast()
 }
 
-// clear takes it away and says how often it had an effect.
+// clear removes a fault and returns how often it had an effect.
 func (l *link) clear(fault int) uint64 {
 	l.mu.Lock()
 	defer l.mu.Unlock()
@@ -69,7 +70,7 @@ func (l *link) clear(fault int) uint64 {
 	return l.struck[fault]
 }
 
-// combine makes one condition of all: the worst of each.
+// combine merges the active conditions: delays add up, and otherwise the worst value wins.
 func (l *link) combine() {
 	var now Condition
 	least := func(a, b int) int {
@@ -82,7 +83,8 @@ func (l *link) combine() {
 		now.Drop, now.Hold, now.Reset = now.Drop || c.Drop, now.Hold || c.Hold, now.Reset || c.Reset
 		now.Delay, now.Jitter = now.Delay+c.Delay, now.Jitter+c.Jitter
 		now.Corrupt = max(now.Corrupt, c.Corrupt)
-		now.Rate, now.Burst, now.BurstRate = least(now.Rate, c.Rate), least(now.Burst, c.Burst), least(now.BurstRate, c.BurstRate)
+		now.Rate, now.Burst, now.BurstRate = least(now.Rate, c.Rate), least(now.Burst, c.Burst),
+			least(now.BurstRate, c.BurstRate)
 	}
 	l.now = now
 }
@@ -94,18 +96,18 @@ func (l *link) cutAll() {
 	}
 }
 
-// verdict is what happens to one piece of a connection's bytes.
+// verdict is the effect of the active faults on one piece.
 type verdict struct {
 	lost bool
 	due  time.Time
 	flip int // the bit to flip, -1 for none
 }
 
-// burstFree is how much may go in one go before it counts as a checkpoint's stream.
+// burstFree is the number of bytes without a reply after which a stream counts as a checkpoint transfer.
 const burstFree = 16 << 10
 
-// judge decides on a piece of so many bytes; burst is how many went before it without an answer. It waits while the link holds.
-// ok is false when the connection must end.
+// judge applies the active faults to a piece; burst is the number of bytes sent since the last reply. It blocks during
+// a Hold. ok is false if the connection must close.
 func (l *link) judge(c *carrier, bytes, burst int) (v verdict, ok bool) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
@@ -141,7 +143,7 @@ func (l *link) judge(c *carrier, bytes, burst int) (v verdict, ok bool) {
 	return v, true
 }
 
-// pace is how long a piece of so many bytes takes.
+// pace returns the transmission time of a piece under the rate limits.
 func (l *link) pace(bytes, burst int) time.Duration {
 	l.mu.Lock()
 	defer l.mu.Unlock()
@@ -159,7 +161,7 @@ func (l *link) pace(bytes, burst int) time.Duration {
 	return time.Duration(float64(bytes) / float64(rate) * float64(time.Second))
 }
 
-// note counts an effect of the faults that have it.
+// note counts a hit for each active fault whose condition matches.
 func (l *link) note(has func(Condition) bool) {
 	for fault, c := range l.active {
 		if has(c) {
@@ -168,7 +170,7 @@ func (l *link) note(has func(Condition) bool) {
 	}
 }
 
-// join puts a connection on the link; false means that the link takes none.
+// join registers a connection. ok is false if the link refuses connections.
 func (l *link) join(c *carrier) (epoch uint64, ok bool) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
@@ -186,7 +188,7 @@ func (l *link) leave(c *carrier) {
 	delete(l.conns, c)
 }
 
-// wait waits until the epoch is over, for connections that have lost something, or the connection ends.
+// wait blocks a connection that lost data until the epoch ends or the connection closes.
 func (l *link) wait(c *carrier, epoch uint64) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
@@ -195,7 +197,7 @@ func (l *link) wait(c *carrier, epoch uint64) {
 	}
 }
 
-// wake lets everybody look again.
+// wake makes blocked goroutines recheck their conditions.
 func (l *link) wake() {
 	l.mu.Lock()
 	defer l.mu.Unlock()

@@ -10,7 +10,7 @@ import (
 	"time"
 )
 
-// Network is the links between all replicas: a proxy for each that dials and each that is dialled.
+// Network holds the links between all replicas, with one proxy per ordered pair.
 type Network struct {
 	replicas int
 	links    map[Pair]*link
@@ -18,7 +18,7 @@ type Network struct {
 	running  sync.WaitGroup
 }
 
-// Pair is a direction: from one replica to another one.
+// Pair identifies a directed link by replica numbers, which start at 1.
 type Pair struct{ From, To int }
 
 // New opens the proxies; targets are the replicas' Raft ports.
@@ -32,7 +32,8 @@ func New(targets []string, seed uint64) (*Network, error) {
 			errs = append(errs, fmt.Errorf("proxy from replica %d to replica %d: %w", p.From, p.To, err))
 			return
 		}
-		x := &proxy{network: n, target: targets[p.To-1], listener: l, forth: n.links[p], back: n.links[Pair{p.To, p.From}], conns: map[*carrier]struct{}{}}
+		x := &proxy{network: n, target: targets[p.To-1], listener: l, forth: n.links[p],
+			back: n.links[Pair{p.To, p.From}], conns: map[*carrier]struct{}{}}
 		n.proxies[p] = x
 		n.running.Go(x.accept)
 	})
@@ -43,7 +44,7 @@ func New(targets []string, seed uint64) (*Network, error) {
 	return n, nil
 }
 
-// Each visits every direction.
+// Each calls visit for every directed link.
 func (n *Network) Each(visit func(Pair)) {
 	for from := 1; from <= n.replicas; from++ {
 		for to := 1; to <= n.replicas; to++ {
@@ -54,10 +55,10 @@ func (n *Network) Each(visit func(Pair)) {
 	}
 }
 
-// Address is where a replica reaches another one.
+// Address returns the address that p.From dials to reach p.To.
 func (n *Network) Address(p Pair) string { return n.proxies[p].listener.Addr().String() }
 
-// Set lays a condition on links, and clear takes it off and adds up the effects.
+// Set applies a fault's condition to the links.
 func (n *Network) Set(fault int, pairs []Pair, c Condition) {
 	for _, p := range pairs {
 		n.links[p].set(fault, c)
@@ -91,7 +92,7 @@ func (n *Network) Close() {
 	n.running.Wait()
 }
 
-// proxy carries the connections that one replica dials to another one.
+// proxy forwards the connections from one replica to another.
 type proxy struct {
 	network     *Network
 	target      string
@@ -113,10 +114,10 @@ func (p *proxy) accept() {
 	}
 }
 
-// dialWithin bounds the way to a replica on this machine.
+// dialWithin is the timeout for connecting to a replica.
 const dialWithin = 2 * time.Second
 
-// carry carries one connection until it ends.
+// carry forwards one connection until it closes.
 func (p *proxy) carry(near net.Conn) {
 	far, err := net.DialTimeout("tcp", p.target, dialWithin)
 	if err != nil {
@@ -181,7 +182,7 @@ type carrier struct {
 	near, far net.Conn
 	links     []*link
 	ended     atomic.Bool
-	// sent and answered are the bytes in each direction since the other one last carried something.
+	// sent and answered count the bytes in each direction since the last traffic in the opposite one.
 	sent, answered atomic.Int64
 }
 
@@ -201,20 +202,20 @@ type direction struct {
 	epoch          uint64
 }
 
-// piece is what was read at once, on its way.
+// piece is the data of one read, queued for delivery.
 type piece struct {
 	data []byte
 	due  time.Time
 }
 
-// Bounds of what a direction holds: pieces, and bytes of each.
+// Queue limits per direction: the number of pieces and the size of each.
 const (
 	pieces     = 256
 	pieceBytes = 4 << 10
 )
 
-// pump carries bytes in one direction. What is read is decided on at once; a second goroutine writes it when it is due, so
-// that a delay does not make the link slower.
+// pump forwards bytes in one direction. Faults are applied as data is read. A second goroutine writes the data when it
+// is due, so that latency does not reduce throughput.
 func (c *carrier) pump(l *link, d direction) {
 	queue := make(chan piece, pieces)
 	var writing sync.WaitGroup
@@ -231,9 +232,9 @@ func (c *carrier) pump(l *link, d direction) {
 		if !ok {
 			break
 		}
-		d.answered.Store(0) // only now: an answer that the link holds back ends no stream
+		d.answered.Store(0) // not earlier: a reply that is held back does not end a burst
 		if lost = lost || v.lost; lost {
-			if !v.lost { // a stream with a hole in it goes nowhere
+			if !v.lost { // a TCP stream cannot continue after a gap
 				break
 			}
 			l.wait(c, d.epoch)
@@ -262,7 +263,7 @@ func (c *carrier) write(to io.Writer, queue <-chan piece) {
 			break
 		}
 	}
-	for range queue { // what cannot be written any more
+	for range queue { // discard the rest
 	}
 }
 
