@@ -57,7 +57,7 @@
 // engine's linear memories, and can shrink them (linear.c).
 //
 // Within Together, small executions share one transaction. Their outcomes are
-// those of single transactions (together.go).
+// those of single transactions (batch.go).
 //
 // The state machine routes and orders calls, and deals with unanswered calls.
 // This package runs one execution at a time and returns the calls that the

@@ -4,7 +4,7 @@
 //	Start ─► the program, stopped before its first instruction ─► prepare (image.go): chance from the seed, the clock on a page of ours
 //	                                                                   │
 //	watchdog ── stops a thread that makes no call ──►┐                 ▼
-//	                                                 baton (baton.go): one thread runs at a time
+//	                                                 baton (scheduler.go): one thread runs at a time
 //	                                                 │  ▲
 //	                             resume, with or     │  │ stops (stops.go): before a call that is heard (filter.go),
 //	                             without the call    ▼  │ at a signal, a new thread, a new program, an end
@@ -13,13 +13,13 @@
 // # What is chance in a program, and what removes it
 //
 //	order of maps and select, math/rand, keys of hashes   the bytes that a program starts with come from the seed (AT_RANDOM)
-//	random bytes                                          the vDSO's getrandom makes them from the seed (chance.go)
+//	random bytes                                          the vDSO's getrandom makes them from the seed (random.go)
 //	addresses                                             the same ones each time (fixAddresses)
 //	the time                                              a counter: each look at it takes 100 ns or more; when all wait, it jumps (clock.go)
 //	which thread goes on                                  the baton: futex, yield, sleep, poll are answered here (futex.go, poll.go)
 //	when Go takes the processor from a goroutine          its monitor gets turns when it is needed (monitor.go)
 //	                                                      and where the thread runs a goroutine (goroutine.go)
-//	where a goroutine is interrupted, with Orders         the seed chooses calls (orders.go) and source lines (snares.go, lines.go)
+//	where a goroutine is interrupted, with Orders         the seed chooses calls (orders.go) and source lines (breakpoints.go, lines.go)
 //	how long it then waits                                the seed chooses, within a budget (delays.go)
 //	ports                                                 the program sees numbers of ours (ports.go)
 //	child processes                                       they take part, with the same clock and baton (stops.go)
@@ -31,9 +31,9 @@
 //
 // # Invariants
 //
-//   - At most one thread runs, but for those that are away: they wait in a call that blocks, and stop at its end (away.go).
+//   - At most one thread runs, but for those that are away: they wait in a call that blocks, and stop at its end (blocked.go).
 //   - Whatever gets in line does so at a stop of the thread that has the baton. So the order does not depend on the machine.
-//   - What depends on it all the same is a doubt, and Run.Doubts tells it: see overheard.go, filetimes.go, bursts.go and neighbours.go.
+//   - What depends on it all the same is a doubt, and Run.Doubts tells it: see observed.go, filetimes.go, bursts.go and neighbours.go.
 //     A light run is not watched for the first three. Its program must keep such chance out of what it does.
 //   - Options.Journal sees each event. It is written outside the program, and so it does not change the run.
 //

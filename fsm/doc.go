@@ -20,7 +20,7 @@
 //	                               ▼
 //	        results into sessions; state root (root.go); published for queries and checkpoints (published.go)
 //
-// A message that changes a canister's life (life.go) waits for all earlier messages and runs alone. So does a message to the
+// A message that changes a canister's life (lifecycle.go) waits for all earlier messages and runs alone. So does a message to the
 // management canister (management.go). Calls from canisters to the management canister run one at a time, when the round's calls
 // are routed.
 //
@@ -63,7 +63,7 @@
 //
 //	state    = H("lockstep/state/2" ‖ round u64 ‖ time i64 ‖ limits ‖ next session u64 ‖ next canister u64 ‖
 //	             sessions root ‖ number of canisters u64 ‖ canister hash, ascending by ID)
-//	         = H("lockstep/state/3" ‖ rules u64 ‖ cluster 16 bytes ‖ as above), if the log has a charter (charter.go)
+//	         = H("lockstep/state/3" ‖ rules u64 ‖ cluster 16 bytes ‖ as above), if the log has a charter (bootstrap.go)
 //	limits   = H("lockstep/limits/2" ‖ limits as deterministic CBOR)
 //	canister = H("lockstep/canister-entry/2" ‖ head ‖ canister.State root ‖ contexts ‖ calls ‖ queue)
 //	head     = H("lockstep/canister-head/2" ‖ canisterHead as deterministic CBOR: ID, name, module hash, controllers, limits, …)
@@ -86,7 +86,7 @@
 //
 // Apply, Snapshot and Restore run on raft's FSM goroutine. A round starts at most Config.Workers goroutines and waits for them.
 // Compile, queries, Inspect, Await, HasWork, Status, Roots and a checkpoint's Persist run concurrently, on their callers'
-// goroutines. After Restore one goroutine verifies the restored files (proving.go); it ends soon after the machine is closed.
+// goroutines. After Restore one goroutine verifies the restored files (verify.go); it ends soon after the machine is closed.
 //
 // # Sources
 //

@@ -14,7 +14,7 @@ import (
 //   - canisterRecord.Rules are those of the round that installed the canister's module. What is decided inside the canister goes by
 //     them (canister.Config.Rules): its module is not compiled again when the cluster moves.
 //
-// A log without a charter has Rules1 for ever. A charter moves a cluster to newer rules (charter.go).
+// A log without a charter has Rules1 for ever. A charter moves a cluster to newer rules (bootstrap.go).
 type Rules = canister.Rules
 
 const (

@@ -29,9 +29,9 @@
 // A machine that passes then runs in simulated clusters of real rafts, in virtual time. Replicas lose their power, are cut off, and are sent snapshots.
 // Each replica must come to what the log alone gives. This part needs Go 1.25, and go test -short leaves it out.
 //
-//	story (story.go) ─► cluster (cluster.go, drive.go) ──► member, life (member.go): raft behind internal/raftguard
+//	story (scenario.go) ─► cluster (cluster.go, drive.go) ──► member, life (member.go): raft behind internal/raftguard
 //	                                                           │                └──► the machine (driven.go, writing.go)
-//	                                                           └──► internal/ground, shelf.go: network, log, snapshots
+//	                                                           └──► internal/ground, snapshots.go: network, log, snapshots
 //	verdict.go compares them with a machine that only applies the log. search.go leaves out the steps that a finding does not need.
 //
 // The faults are those of Lockstep's plan language: episode.go draws them, and faults.go begins and ends them.

@@ -28,10 +28,10 @@
 //  4. A replaced handle is freed only after every Pin from before the replacement is released.
 //  5. A tracker may report too many pages, never too few. The conformance suite compares each tracker with a flat model. Trackers
 //     with planted bugs test the suite.
-//  6. A page of a checkpoint file is checked against its hash before any result of its bytes leaves this package (proof.go). At
+//  6. A page of a checkpoint file is checked against its hash before any result of its bytes leaves this package (verify.go). At
 //     the end of a message, the page tables show which pages the guest may have read. Under memory pressure the kernel may evict
 //     a page before then. That page is missed until the whole file is verified.
-//  7. A tracker that meets a limit of the machine is replaced (enduring.go), and no dirty page is lost. A memory breaks only if
+//  7. A tracker that meets a limit of the machine is replaced (fallback.go), and no dirty page is lost. A memory breaks only if
 //     its bytes are lost. It then yields no more versions.
 //
 // # Audit
@@ -47,7 +47,7 @@
 // addresses of registered memories, and passes other signals on. With these three trackers, never pass an address in the memory
 // to a system call: the kernel returns EFAULT and raises no signal. Go and guest code may touch any page.
 //
-// Adaptive has a SIGTRAP handler (ahead.c) for its own perf events only. The handler runs on the guest's thread while a memory is
+// Adaptive has a SIGTRAP handler (prefault.c) for its own perf events only. The handler runs on the guest's thread while a memory is
 // cold (not yet write-protected). If the guest fills memory in order, the handler faults in huge pages ahead of it. Without perf
 // events (kernel.perf_event_paranoid above 2, seccomp) this is off. A thread's perf events end with the thread (thread.c).
 //

@@ -34,7 +34,7 @@ func (a *PageArea) name() string {
 // are attached to these pages map the file privately. The file is unmapped when none of its handles is live any more and no
 // memory maps it.
 //
-// If the area has hashes, a page is proven (proof.go) before anything that was made of its bytes leaves this package.
+// If the area has hashes, a page is proven (verify.go) before anything that was made of its bytes leaves this package.
 // Preconditions: the file has Pages*4096 bytes from Offset; no page is all zero.
 func (s *Store) AddFile(a PageArea) (first pagetrie.Value, err error) {
 	defer func() {

@@ -88,7 +88,7 @@
 //     the newest snapshot's entry, or begins after that entry and still reports its term (guardedLog.GetLog).
 //   - A snapshot from a leader never takes the state machine back (installGuard).
 //   - What is deleted from the log is covered by a snapshot or provably not committed.
-//   - No entry is committed before the leader has it on disk, also with Config.SendAhead (ahead.go).
+//   - No entry is committed before the leader has it on disk, also with Config.SendAhead (parallelappend.go).
 //   - Raft is handed one request at a time, and heartbeats among them.
 //   - A replica with new stores votes for no candidate with a history until it holds all that was committed (joiner).
 //   - A replica that has lost its term helps no leader to commit or to read until it has learned it (termGuard).

@@ -214,7 +214,7 @@
 //
 // Pages are hashed on up to GOMAXPROCS goroutines that end with the call; a merge uses one. The Close of a local checkpoint
 // starts at most one goroutine that merges; it ends with the merge. Store.Close abandons the merge and the checkpoint that is
-// being written. WriteState and Merge run on threads of low priority (beside.go), unless GOMAXPROCS is 1. They let other
+// being written. WriteState and Merge run on threads of low priority (background.go), unless GOMAXPROCS is 1. They let other
 // goroutines run after every 250 us of work: rounds go first. A sink syncs a full batch of page files in the background, and
 // waits for it before it writes the manifest. Many files are synced, or removed, by 16 goroutines at once.
 //

@@ -2,7 +2,7 @@ package memstore
 
 /*
 #include <stdlib.h>
-#include "ahead.h"
+#include "prefault.h"
 #include "thread.h"
 */
 import "C"
@@ -19,7 +19,7 @@ type aheadLimits struct {
 	total  uint32 // units of a memory, at most; each may cost a mapping
 }
 
-// ahead brings memory in before a guest that fills a cold memory in order; see ahead.c. It needs perf events; without
+// ahead brings memory in before a guest that fills a cold memory in order; see prefault.c. It needs perf events; without
 // them the guest takes a fault for every page, as without it.
 type ahead struct {
 	c    *C.ms_ahead

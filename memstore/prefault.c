@@ -9,7 +9,7 @@
 // Like handler.c it takes no lock, allocates nothing and leaves errno alone.
 
 #define _GNU_SOURCE
-#include "ahead.h"
+#include "prefault.h"
 
 #include <errno.h>
 #include <linux/perf_event.h>

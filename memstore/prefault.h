@@ -1,4 +1,4 @@
-// Bringing in memory ahead of a guest that fills it. See ahead.c.
+// Bringing in memory ahead of a guest that fills it. See prefault.c.
 #ifndef LOCKSTEP_MEMSTORE_AHEAD_H
 #define LOCKSTEP_MEMSTORE_AHEAD_H
 
