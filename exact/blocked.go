@@ -12,29 +12,29 @@ import (
 // gives the baton on then, and gets in line again as soon as it could go on.
 
 // run lets the holder go on until it stops, has ended, or waits in a call that blocks.
-func (b *baton) run(t *thread) (status int, ended, blocked bool) {
+func (sc *scheduler) run(t *thread) (status int, ended, blocked bool) {
 	if !t.polls {
-		b.moves++
+		sc.moves++
 	}
-	b.hideTime(t)
-	if !b.stepped { // a stop by the watchdog changes nothing
-		b.setAlarm(t)
+	sc.hideTime(t)
+	if !sc.stepped { // a stop by the watchdog changes nothing
+		sc.setAlarm(t)
 	}
-	b.stepped = false
+	sc.stepped = false
 	t.resume()
 	if t.blocks {
 		t.blocks = false
-		return b.observe(t)
+		return sc.observe(t)
 	}
-	b.turns.Add(1)
-	b.running.Store(t)
+	sc.turns.Add(1)
+	sc.running.Store(t)
 	_, status, err := stopped(oneThread, t.id, 0)
-	b.running.Store(nil)
+	sc.running.Store(nil)
 	return status, err != nil, false
 }
 
 // observe waits for a thread that makes a call that may block.
-func (b *baton) observe(t *thread) (status int, ended, blocked bool) {
+func (sc *scheduler) observe(t *thread) (status int, ended, blocked bool) {
 	for nap := time.Microsecond; ; nap = min(2*nap, time.Millisecond) {
 		sleeps := t.state() == 'S' // before we look for its end: it may end in between
 		id, status, err := stopped(oneThread, t.id, withoutWaiting)
@@ -49,35 +49,35 @@ func (b *baton) observe(t *thread) (status int, ended, blocked bool) {
 }
 
 // leave takes the baton from a thread that waits in a call.
-func (b *baton) leave(t *thread) {
-	b.journal.event(b, t, "away", 0)
-	b.away = append(b.away, t)
-	b.holder = nil
-	if b.readsInput(t) {
-		b.doubts.add(doubtOfWaiting)
+func (sc *scheduler) leave(t *thread) {
+	sc.journal.event(sc, t, "away", 0)
+	sc.blockedInCall = append(sc.blockedInCall, t)
+	sc.holder = nil
+	if sc.readsInput(t) {
+		sc.warnings.add(warnWaiting)
 	}
-	b.handOver(t)
+	sc.handOver(t)
 }
 
 // readsInput says whether a thread that is away waits for the program's standard input. That comes in real time.
-func (b *baton) readsInput(t *thread) bool {
-	return t.call() == syscall.SYS_READ && t.of.descriptor(t.argument(0)) == b.input
+func (sc *scheduler) readsInput(t *thread) bool {
+	return t.call() == syscall.SYS_READ && t.of.descriptor(t.argument(0)) == sc.input
 }
 
 // handOver has Go's monitor give the place of a goroutine that waits in a call to another one.
-func (b *baton) handOver(t *thread) { b.watch(t.of, 3, slice, true) }
+func (sc *scheduler) handOver(t *thread) { sc.watch(t.of, 3, slice, true) }
 
 // replace is handOver for a thread that waits in a call that is answered here. Go's scheduler makes most of these, and then no goroutine has a place.
-func (b *baton) replace(t *thread) {
+func (sc *scheduler) replace(t *thread) {
 	if g := t.goroutine(); g != 0 && !t.schedules() {
-		b.handOver(t)
+		sc.handOver(t)
 	}
 }
 
 // settle puts in line who has come back from such a call. It says whether there was one.
-func (b *baton) settle() bool {
+func (sc *scheduler) settle() bool {
 	back := false
-	for _, t := range slices.Clone(b.away) {
+	for _, t := range slices.Clone(sc.blockedInCall) {
 		id, status, err := stopped(oneThread, t.id, withoutWaiting)
 		if s := t.state(); err == nil && id == 0 && s != 'S' && s != 0 {
 			_, status, err = stopped(oneThread, t.id, 0)
@@ -85,11 +85,11 @@ func (b *baton) settle() bool {
 		}
 		switch {
 		case err != nil:
-			b.ended(t)
+			sc.ended(t)
 		case id != 0:
-			b.away = without(b.away, t)
-			b.returned(t, status)
-			b.ready = append(b.ready, t)
+			sc.blockedInCall = without(sc.blockedInCall, t)
+			sc.returned(t, status)
+			sc.ready = append(sc.ready, t)
 		default:
 			continue
 		}
@@ -99,10 +99,10 @@ func (b *baton) settle() bool {
 }
 
 // expect waits for the thread that a child process' end lets go on, if there is one: the system may take a moment to tell it.
-func (b *baton) expect() {
+func (sc *scheduler) expect() {
 	const looks = 50
 	for range looks {
-		if len(b.away) == 0 || b.settle() {
+		if len(sc.blockedInCall) == 0 || sc.settle() {
 			return
 		}
 		time.Sleep(100 * time.Microsecond)
@@ -110,7 +110,7 @@ func (b *baton) expect() {
 }
 
 // returned is for a thread whose call has ended, or that a signal takes out of it.
-func (b *baton) returned(t *thread, status int) {
+func (sc *scheduler) returned(t *thread, status int) {
 	after := t.after
 	t.toEnd, t.after = false, nil
 	switch {
@@ -123,17 +123,17 @@ func (b *baton) returned(t *thread, status int) {
 }
 
 // interrupted is for a thread that the watchdog has stopped: it computes for long, or waits in a call that we have not heard.
-func (b *baton) interrupted(t *thread) {
+func (sc *scheduler) interrupted(t *thread) {
 	_ = syscall.PtraceGetRegs(t.id, &t.regs)
-	b.journal.event(b, t, "interrupted", int(t.regs.Rip))
+	sc.journal.event(sc, t, "interrupted", int(t.regs.Rip))
 	if !t.inCall() {
-		b.stepped = true
-		b.computes(t)
+		sc.stepped = true
+		sc.computes(t)
 		return
 	}
 	blocks := func() { t.toEnd, t.blocks = true, true }
-	if hears(t.call()) || b.overhears(t) {
-		t.repeat(t.regs, func() { b.decide(t); blocks() })
+	if hears(t.call()) || sc.observesCall(t) {
+		t.repeat(t.regs, func() { sc.decide(t); blocks() })
 		return
 	}
 	t.repeat(t.regs, nil)

@@ -13,21 +13,21 @@ import (
 
 const lackOfLines = "interruptions between lines (the table of functions of Go 1.20 to 1.26)"
 
-// snare is the breakpoint at one line.
-type snare struct {
+// breakpoint is the breakpoint at one line.
+type breakpoint struct {
 	line
 	hits int // until it is lifted
 }
 
-// snares are those of one process.
-type snares struct {
-	at      map[uint64]*snare
-	lifted  []*snare // these may be laid again
-	holding int      // how many threads are held now
+// breakpoints are those of one process.
+type breakpoints struct {
+	at      map[uint64]*breakpoint
+	lifted  []*breakpoint // these may be laid again
+	holding int           // how many threads are held now
 }
 
-// snaring is how a seed uses snares.
-type snaring struct {
+// breakpointPolicy is how a seed uses snares.
+type breakpointPolicy struct {
 	sparse  int  // one in so many of the lines that synchronise has a snare; 0: none has
 	plain   int  // other lines have one so many times less often
 	rare    int  // one hit in so many interrupts
@@ -35,98 +35,98 @@ type snaring struct {
 	unknown bool // the lines of a Go program were not found
 }
 
-func newSnaring(dice *rand.Rand) snaring {
-	return snaring{sparse: 1 << dice.IntN(4), plain: 2 << dice.IntN(4), rare: 1 + dice.IntN(4), longest: 4 + dice.IntN(longestHold-3)}
+func newSnaring(dice *rand.Rand) breakpointPolicy {
+	return breakpointPolicy{sparse: 1 << dice.IntN(4), plain: 2 << dice.IntN(4), rare: 1 + dice.IntN(4), longest: 4 + dice.IntN(longestHold-3)}
 }
 
-// laySnares is for a program that has not begun.
-func (b *baton) laySnares(p *process) {
-	o := &b.orders
-	p.snares = snares{}
-	if !p.goes || o.snaring.sparse == 0 {
+// setBreakpoints is for a program that has not begun.
+func (sc *scheduler) setBreakpoints(p *process) {
+	o := &sc.orders
+	p.breakpoints = breakpoints{}
+	if !p.goes || o.breakpointPolicy.sparse == 0 {
 		return
 	}
 	table := p.functions()
 	if table == nil {
-		o.snaring.unknown = true
-		o.rare = max(o.rare, 2*o.snaring.rare) // calls are all that is left
+		o.breakpointPolicy.unknown = true
+		o.rare = max(o.rare, 2*o.breakpointPolicy.rare) // calls are all that is left
 		return
 	}
-	p.snares.at = map[uint64]*snare{}
+	p.breakpoints.at = map[uint64]*breakpoint{}
 	for l := range p.lines(table) {
-		odds := o.snaring.sparse
+		odds := o.breakpointPolicy.sparse
 		if !l.syncs {
-			odds *= o.snaring.plain
+			odds *= o.breakpointPolicy.plain
 		}
 		if o.dice.IntN(odds) == 0 {
-			s := &snare{line: l}
-			p.snares.at[l.at] = s
-			s.lay(p.id, o.dice)
+			s := &breakpoint{line: l}
+			p.breakpoints.at[l.at] = s
+			s.arm(p.id, o.dice)
 		}
 	}
 }
 
-// lay sets the breakpoint for 1 to 16 hits.
-func (s *snare) lay(id int, dice *rand.Rand) {
+// arm sets the breakpoint for 1 to 16 hits.
+func (s *breakpoint) arm(id int, dice *rand.Rand) {
 	s.hits = 1 << dice.IntN(5)
-	_ = poke(id, s.at, []byte{breakpoint}) // a process that has been killed needs none
+	_ = poke(id, s.at, []byte{int3}) // a process that has been killed needs none
 }
 
-// layAgain is for a thread that makes a call. Now and then a lifted snare comes back, so that a long run has some until its end. Calls
+// rearm is for a thread that makes a call. Now and then a lifted snare comes back, so that a long run has some until its end. Calls
 // during a hold do not count: snares must not feed on the calls that they cause.
-func (b *baton) layAgain(t *thread) {
+func (sc *scheduler) rearm(t *thread) {
 	const calls = 32 // for one snare
-	o, lifted := &b.orders, t.of.snares.lifted
-	if o.over() || len(lifted) == 0 || t.of.snares.holding > 0 || t == t.of.monitor.thread || o.dice.IntN(calls) != 0 {
+	o, lifted := &sc.orders, t.of.breakpoints.lifted
+	if o.over() || len(lifted) == 0 || t.of.breakpoints.holding > 0 || t == t.of.monitor.thread || o.dice.IntN(calls) != 0 {
 		return
 	}
 	i, last := o.dice.IntN(len(lifted)), len(lifted)-1
-	lifted[i].lay(t.id, o.dice)
+	lifted[i].arm(t.id, o.dice)
 	lifted[i] = lifted[last]
-	t.of.snares.lifted = lifted[:last]
+	t.of.breakpoints.lifted = lifted[:last]
 }
 
-// snared is for a thread that has come to a breakpoint. It says whether that was a snare.
-func (b *baton) snared(t *thread) bool {
-	if t.of.snares.at == nil || syscall.PtraceGetRegs(t.id, &t.regs) != nil {
+// hitLineBreakpoint is for a thread that has come to a breakpoint. It says whether that was a snare.
+func (sc *scheduler) hitLineBreakpoint(t *thread) bool {
+	if t.of.breakpoints.at == nil || syscall.PtraceGetRegs(t.id, &t.regs) != nil {
 		return false
 	}
-	s, o := t.of.snares.at[t.regs.Rip-1], &b.orders
+	s, o := t.of.breakpoints.at[t.regs.Rip-1], &sc.orders
 	if s == nil {
 		return false
 	}
 	t.regs.Rip, t.changed = s.at, true
-	b.journal.event(b, t, "snare", int(s.at-t.of.start))
+	sc.journal.event(sc, t, "snare", int(s.at-t.of.start))
 	again := t.caught == s
 	t.caught = nil
 	switch {
-	case again || o.over() || o.dice.IntN(o.snaring.rare) != 0:
-		b.stepped = b.pastSnare(t, s)
+	case again || o.over() || o.dice.IntN(o.breakpointPolicy.rare) != 0:
+		sc.stepped = sc.pastLineBreakpoint(t, s)
 	case o.dice.IntN(4) != 0:
 		t.caught = s
-		b.catch(t)
-	case b.pastSnare(t, s) && b.stride(t, o.dice.IntN(4)): // a race may lie within one line
-		b.catch(t)
+		sc.catch(t)
+	case sc.pastLineBreakpoint(t, s) && sc.stride(t, o.dice.IntN(4)): // a race may lie within one line
+		sc.catch(t)
 	}
 	return true
 }
 
-// pastSnare has the thread make the instruction under a snare. It says whether that was all.
-func (b *baton) pastSnare(t *thread, s *snare) bool {
+// pastLineBreakpoint has the thread make the instruction under a snare. It says whether that was all.
+func (sc *scheduler) pastLineBreakpoint(t *thread, s *breakpoint) bool {
 	_ = poke(t.id, s.at, []byte{s.code})
-	ok := b.pastBreakpoint(t)
+	ok := sc.pastBreakpoint(t)
 	if s.hits--; s.hits > 0 {
-		_ = poke(t.id, s.at, []byte{breakpoint})
+		_ = poke(t.id, s.at, []byte{int3})
 	} else if !s.head { // libraries for mocks write a jump there
-		t.of.snares.lifted = append(t.of.snares.lifted, s)
+		t.of.breakpoints.lifted = append(t.of.breakpoints.lifted, s)
 	}
 	return ok
 }
 
 // stride has the thread make so many instructions, or fewer. It says whether that was all.
-func (b *baton) stride(t *thread, steps int) bool {
+func (sc *scheduler) stride(t *thread, steps int) bool {
 	for ; steps > 0 && t.mayStep(); steps-- {
-		if !b.step(t) {
+		if !sc.step(t) {
 			return false
 		}
 	}
@@ -134,19 +134,19 @@ func (b *baton) stride(t *thread, steps int) bool {
 }
 
 // catch has others go on first. A held thread keeps its processor, so on the last free one Go's monitor must put the goroutine aside.
-func (b *baton) catch(t *thread) {
-	o := &b.orders
-	if t.of.snares.holding+1 >= o.processors {
-		b.disturb(t)
+func (sc *scheduler) catch(t *thread) {
+	o := &sc.orders
+	if t.of.breakpoints.holding+1 >= o.processors {
+		sc.disturb(t)
 		return
 	}
-	t.of.snares.holding++
+	t.of.breakpoints.holding++
 	t.first = func() {
-		t.of.snares.holding--
+		t.of.breakpoints.holding--
 		if o.seek && o.lost != 0 { // its goroutine goes on without passing the scheduler
 			o.seek = false
 			t.dump()
 		}
 	}
-	b.hold(t, o.snaring.longest)
+	sc.hold(t, o.breakpointPolicy.longest)
 }

@@ -17,7 +17,7 @@ const (
 	burstBytes  = 64 << 10
 )
 
-const doubtOfBursts = "it wrote much at once while it had a connection, and the system decides when TCP delivers that"
+const warnBursts = "it wrote much at once while it had a connection, and the system decides when TCP delivers that"
 
 // traffic is what a process has written, and its connections.
 type traffic struct {
@@ -36,12 +36,12 @@ func (p *process) connected(fd uint64) {
 }
 
 // lookForBurst is for a process that polls.
-func (b *baton) lookForBurst(p *process) {
-	if !b.curious || len(p.traffic.connections) == 0 || slices.Contains(b.doubts.texts, doubtOfBursts) {
+func (sc *scheduler) lookForBurst(p *process) {
+	if !sc.curious || len(p.traffic.connections) == 0 || slices.Contains(sc.warnings.texts, warnBursts) {
 		return
 	}
 	if p.wroteMuch() && (p.traffic.fresh || p.isConnected()) {
-		b.doubts.add(doubtOfBursts)
+		sc.warnings.add(warnBursts)
 	}
 	p.traffic.fresh = false
 }

@@ -8,77 +8,77 @@ import (
 )
 
 // decide is for a call that the holder is about to make: it is answered, or made, or the baton goes on.
-func (b *baton) decide(t *thread) {
+func (sc *scheduler) decide(t *thread) {
 	switch t.call() {
 	case syscall.SYS_FUTEX:
-		b.futex(t)
+		sc.futex(t)
 	case syscall.SYS_SCHED_YIELD:
-		b.yields(t)
+		sc.yields(t)
 	case syscall.SYS_NANOSLEEP:
-		span, _ := b.span(t, t.argument(0))
-		b.sleep(t, b.clock.now()+span)
+		span, _ := sc.span(t, t.argument(0))
+		sc.sleep(t, sc.clock.now()+span)
 	case syscall.SYS_CLOCK_NANOSLEEP:
 		const absolute = 1
-		until, _ := b.span(t, t.argument(2))
+		until, _ := sc.span(t, t.argument(2))
 		if t.argument(1)&absolute == 0 {
-			until += b.clock.now()
+			until += sc.clock.now()
 		}
-		b.sleep(t, until)
+		sc.sleep(t, until)
 	case syscall.SYS_EPOLL_WAIT, syscall.SYS_EPOLL_PWAIT, sysEpollPwait2, syscall.SYS_POLL, syscall.SYS_PPOLL:
-		b.poll(t)
+		sc.poll(t)
 	case syscall.SYS_TGKILL:
-		b.summon(t)
+		sc.noteSetxid(t)
 	case syscall.SYS_EXIT:
 		t.exits = true
 	case syscall.SYS_WAIT4, syscall.SYS_WAITID, syscall.SYS_FLOCK:
 		t.toEnd, t.blocks = true, true
 	case sysGetrandom:
-		b.random(t)
+		sc.random(t)
 	case syscall.SYS_BIND, syscall.SYS_CONNECT:
-		b.names(t, t.argument(1), t.argument(2))
+		sc.names(t, t.argument(1), t.argument(2))
 	case syscall.SYS_SENDTO:
-		b.names(t, t.argument(4), t.argument(5))
+		sc.names(t, t.argument(4), t.argument(5))
 	case syscall.SYS_ACCEPT, syscall.SYS_ACCEPT4, syscall.SYS_GETSOCKNAME, syscall.SYS_GETPEERNAME:
-		b.tells(t, t.argument(1))
+		sc.tells(t, t.argument(1))
 	case syscall.SYS_RECVFROM:
-		b.tells(t, t.argument(4))
+		sc.tells(t, t.argument(4))
 	case syscall.SYS_SCHED_GETAFFINITY:
-		b.processors(t)
+		sc.processors(t)
 	case syscall.SYS_READLINKAT:
 		t.hidePath()
 	case syscall.SYS_MMAP:
-		b.place(t)
+		sc.place(t)
 	case syscall.SYS_CLOCK_GETTIME, syscall.SYS_GETTIMEOFDAY, syscall.SYS_TIME:
-		b.time(t)
+		sc.time(t)
 	case syscall.SYS_SETPRIORITY:
 		t.answer(0) // all others wait for it: on a busy machine a nice thread would hold them up
 	}
 }
 
 // yields is for a thread that lets others go on, or that has read the clock when it had reached the alarm.
-func (b *baton) yields(t *thread) {
+func (sc *scheduler) yields(t *thread) {
 	t.answer(0)
-	b.overdue()
-	if len(b.ready) > 0 && t != t.of.monitor.thread {
-		b.yield()
+	sc.overdue()
+	if len(sc.ready) > 0 && t != t.of.monitor.thread {
+		sc.yield()
 	}
 }
 
 // sleep takes the baton until the clock says so.
-func (b *baton) sleep(t *thread, until uint64) {
+func (sc *scheduler) sleep(t *thread, until uint64) {
 	if t == t.of.monitor.thread {
-		b.doze(t)
+		sc.doze(t)
 		return
 	}
-	b.wait(until)
-	b.replace(t)
+	sc.wait(until)
+	sc.replace(t)
 }
 
 // random answers getrandom.
-func (b *baton) random(t *thread) {
+func (sc *scheduler) random(t *thread) {
 	const most = 1 << 16
 	data := make([]byte, min(t.argument(1), most))
-	b.clock.chance(data)
+	sc.clock.fillRandom(data)
 	if !writeMemory(t.of.id, t.argument(0), data) {
 		t.fail(syscall.EFAULT)
 		return
@@ -87,13 +87,13 @@ func (b *baton) random(t *thread) {
 }
 
 // processors answers how many there are: one, or up to eight if the seed says so.
-func (b *baton) processors(t *thread) {
+func (sc *scheduler) processors(t *thread) {
 	const size = 8
 	if t.argument(1) < size {
 		t.fail(syscall.EINVAL)
 		return
 	}
-	mask := byte(1<<max(b.orders.processors, 1) - 1)
+	mask := byte(1<<max(sc.orders.processors, 1) - 1)
 	if !writeMemory(t.of.id, t.argument(2), []byte{size - 1: 0, 0: mask}) {
 		t.fail(syscall.EFAULT)
 		return
@@ -102,9 +102,9 @@ func (b *baton) processors(t *thread) {
 }
 
 // time answers a program that asks the system for the time, and not the vDSO.
-func (b *baton) time(t *thread) {
-	b.clock.pass(readTakes)
-	seconds, rest := b.clock.now()/1e9, b.clock.now()%1e9
+func (sc *scheduler) time(t *thread) {
+	sc.clock.pass(readTakes)
+	seconds, rest := sc.clock.now()/1e9, sc.clock.now()%1e9
 	at, result := t.argument(1), int64(0)
 	var data []byte
 	switch t.call() {
@@ -125,14 +125,14 @@ func (b *baton) time(t *thread) {
 }
 
 // word reads a word of a program's memory.
-func (b *baton) word(t *thread, at uint64, size int) (uint64, bool) {
+func (sc *scheduler) word(t *thread, at uint64, size int) (uint64, bool) {
 	var word [8]byte
 	ok := readMemory(t.of.id, at, word[:size])
 	return binary.LittleEndian.Uint64(word[:]), ok
 }
 
 // span reads a struct timespec.
-func (b *baton) span(t *thread, at uint64) (ns uint64, ok bool) {
+func (sc *scheduler) span(t *thread, at uint64) (ns uint64, ok bool) {
 	var data [16]byte
 	ok = readMemory(t.of.id, at, data[:])
 	return binary.LittleEndian.Uint64(data[:])*1e9 + binary.LittleEndian.Uint64(data[8:]), ok

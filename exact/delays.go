@@ -45,9 +45,9 @@ func (d *delays) take(span time.Duration) {
 }
 
 // bookDelays brings the account up to date. It must be called before a hold begins or ends. Holds that overlap count once.
-func (b *baton) bookDelays() {
-	d, now := &b.orders.delays, b.clock.now()
-	for _, p := range b.processes {
+func (sc *scheduler) bookDelays() {
+	d, now := &sc.orders.delays, sc.clock.now()
+	for _, p := range sc.processes {
 		if p.monitor.before != 0 { // the program will not see the time since then
 			now = min(now, p.monitor.before)
 		}
@@ -56,7 +56,7 @@ func (b *baton) bookDelays() {
 		return
 	}
 	span := time.Duration(now - d.booked)
-	if slices.ContainsFunc(b.waiting, func(t *thread) bool { return t.held }) {
+	if slices.ContainsFunc(sc.waiting, func(t *thread) bool { return t.held }) {
 		d.take(span)
 		return
 	}
@@ -64,18 +64,18 @@ func (b *baton) bookDelays() {
 }
 
 // endBriefHold is for when no thread can go on: a brief hold has then changed the order as far as it can. It says whether it ended one.
-func (b *baton) endBriefHold() bool {
+func (sc *scheduler) endBriefHold() bool {
 	var first *thread
-	for _, t := range b.waiting {
+	for _, t := range sc.waiting {
 		switch {
-		case !t.held && t.until != 0 && t.until <= b.clock.now()+uint64(shortestHold):
+		case !t.held && t.until != 0 && t.until <= sc.clock.now()+uint64(shortestHold):
 			return false // Go sleeps for a moment before it steals a goroutine from a held thread
 		case t.held && t.briefly && (first == nil || t.until < first.until):
 			first = t
 		}
 	}
 	if first != nil {
-		b.expired(first)
+		sc.expired(first)
 	}
 	return first != nil
 }

@@ -30,7 +30,7 @@ func output(t *testing.T, name string, seed uint64) string {
 	if err := r.Wait(); err != nil {
 		t.Fatalf("%s: %v\n%s", name, err, out.Bytes())
 	}
-	if doubts := r.Doubts(); len(doubts) > 0 && (name != "children" || !slices.Equal(doubts, []string{doubtOfNumbers})) {
+	if warnings := r.Doubts(); len(warnings) > 0 && (name != "children" || !slices.Equal(warnings, []string{warnNumbers})) {
 		t.Errorf("%s: doubts: %q", name, r.Doubts())
 	}
 	return out.String()
@@ -219,7 +219,7 @@ func TestTheProgramMakesItsRandomBytes(t *testing.T) {
 	}
 	defer c.close()
 	const seed = 3
-	newBaton(c, Options{Seed: seed})
+	newScheduler(c, Options{Seed: seed})
 	var want, out, events bytes.Buffer
 	command := exec.Command(os.Args[0], "subject", "bytes")
 	command.Stdout, command.Stderr = &out, &out
@@ -235,12 +235,12 @@ func TestTheProgramMakesItsRandomBytes(t *testing.T) {
 		}
 		for _, call := range asked {
 			size, _ := strconv.ParseUint(call[1], 16, 16)
-			c.chance(make([]byte, size))
+			c.fillRandom(make([]byte, size))
 		}
 	}
 	for size := range 40 {
 		data := make([]byte, size)
-		c.chance(data)
+		c.fillRandom(data)
 		fmt.Fprintf(&want, "%x\n", data)
 	}
 	if ended != nil || out.String() != want.String() {

@@ -49,7 +49,7 @@ const (
 // If curious is true, so are those that are overheard, and the sending of summons.
 func filter(places, curious bool) []byte {
 	if curious {
-		return filterFor(slices.Concat(heard, overheard, []uint32{syscall.SYS_TGKILL}), tell, places)
+		return filterFor(slices.Concat(heard, observedCalls, []uint32{syscall.SYS_TGKILL}), tell, places)
 	}
 	return filterFor(heardLightly, tell, places)
 }
@@ -73,7 +73,7 @@ func filterFor(heard []uint32, tell uint32, places bool) []byte {
 	if slices.Contains(heard, syscall.SYS_TGKILL) {
 		add(jumpIfEqual, 0, 4, syscall.SYS_TGKILL)
 		add(load, 0, 0, third)
-		add(jumpIfEqual, 0, 1, summons)
+		add(jumpIfEqual, 0, 1, sigSetxid)
 		add(end, 0, 0, tell)
 		add(end, 0, 0, allow)
 	}

@@ -16,54 +16,54 @@ type idle struct {
 	nap     time.Duration
 }
 
-const doubtOfWaiting = "it waited for something outside, as another program, host, or its input"
+const warnWaiting = "it waited for something outside, as another program, host, or its input"
 
 const longestNap = 5 * time.Millisecond
 
 // rest waits a little for the world outside, but no longer than first does.
-func (b *baton) rest(first *thread) {
-	i := &b.idle
-	if i.began.IsZero() || i.moves != b.moves {
-		i.began, i.from, i.nap = time.Now(), b.clock.now(), 10*time.Microsecond
+func (sc *scheduler) rest(first *thread) {
+	i := &sc.idle
+	if i.began.IsZero() || i.moves != sc.moves {
+		i.began, i.from, i.nap = time.Now(), sc.clock.now(), 10*time.Microsecond
 	}
 	nap := i.nap
 	if first != nil { // no longer than it waits
-		nap = min(nap, time.Duration(first.until-min(first.until, b.clock.now())))
+		nap = min(nap, time.Duration(first.until-min(first.until, sc.clock.now())))
 	}
 	time.Sleep(nap)
 	i.nap = min(2*i.nap, longestNap)
-	b.clock.reach(i.from + uint64(time.Since(i.began)))
-	i.moves = b.moves
-	if first != nil && first.until <= b.clock.now() {
-		b.expired(first)
+	sc.clock.reach(i.from + uint64(time.Since(i.began)))
+	i.moves = sc.moves
+	if first != nil && first.until <= sc.clock.now() {
+		sc.expired(first)
 		return
 	}
 	if i.nap == longestNap {
-		b.doubts.add(doubtOfWaiting)
-		b.wakeForSignals()
+		sc.warnings.add(warnWaiting)
+		sc.wakeForSignals()
 	}
-	for _, t := range b.waiting {
+	for _, t := range sc.waiting {
 		if t.polls {
-			t.seen = b.moves - 1 // it looks again
+			t.seen = sc.moves - 1 // it looks again
 		}
 	}
 }
 
 // wakeForSignals has a thread go on if signals wait for the program, and finds out whether it has been killed.
-func (b *baton) wakeForSignals() {
-	root := b.root.threads[0]
-	if b.light != nil {
-		if n := b.hears(0); n != nil {
-			b.stranger(n)
+func (sc *scheduler) wakeForSignals() {
+	root := sc.root.threads[0]
+	if sc.light != nil {
+		if n := sc.hears(0); n != nil {
+			sc.stranger(n)
 		}
-	} else if !slices.Contains(b.away, root) { // settle looks after those, and needs their stops
+	} else if !slices.Contains(sc.blockedInCall, root) { // settle looks after those, and needs their stops
 		if _, _, err := stopped(oneThread, root.id, withoutWaiting); err != nil {
-			b.ended(root)
+			sc.ended(root)
 			return
 		}
 	}
-	for _, t := range b.waiting {
-		if t.of.pending() != 0 && b.rouse(t) {
+	for _, t := range sc.waiting {
+		if t.of.pending() != 0 && sc.rouse(t) {
 			return
 		}
 	}

@@ -12,14 +12,14 @@ type journal struct {
 	to io.Writer // nil: nobody reads it
 }
 
-func (j *journal) call(b *baton, t *thread) {
+func (j *journal) call(sc *scheduler, t *thread) {
 	if j.to != nil {
-		fmt.Fprintf(j.to, "%d thread %d call %d %x %x %x %x\n", b.clock.now()-began, t.number, t.call(), t.argument(0), t.argument(1), t.argument(2), t.argument(3))
+		fmt.Fprintf(j.to, "%d thread %d call %d %x %x %x %x\n", sc.clock.now()-began, t.number, t.call(), t.argument(0), t.argument(1), t.argument(2), t.argument(3))
 	}
 }
 
-func (j *journal) event(b *baton, t *thread, what string, n int) {
+func (j *journal) event(sc *scheduler, t *thread, what string, n int) {
 	if j.to != nil {
-		fmt.Fprintf(j.to, "%d thread %d %s %d\n", b.clock.now()-began, t.number, what, n)
+		fmt.Fprintf(j.to, "%d thread %d %s %d\n", sc.clock.now()-began, t.number, what, n)
 	}
 }

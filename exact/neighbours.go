@@ -15,17 +15,17 @@ import (
 // clock must not jump while the program waits for it.
 
 // meetNeighbour has time pass as in reality from now on.
-func (b *baton) meetNeighbour() {
-	b.idle.outside = true
-	b.doubts.add("it talked to a program that it did not start")
+func (sc *scheduler) meetNeighbour() {
+	sc.idle.outside = true
+	sc.warnings.add("it talked to a program that it did not start")
 }
 
 // neighbourAt says whether a neighbour listens at a port that the thread's call names. The system is asked once for each port.
-func (b *baton) neighbourAt(t *thread, port uint16) bool {
-	if _, chosen := b.ports.real[port]; chosen || b.ports.known[port] {
+func (sc *scheduler) neighbourAt(t *thread, port uint16) bool {
+	if _, chosen := sc.ports.real[port]; chosen || sc.ports.known[port] {
 		return false
 	}
-	b.ports.known[port] = true
+	sc.ports.known[port] = true
 	return t.call() != syscall.SYS_BIND && t.of.hasListener(port)
 }
 
@@ -45,7 +45,7 @@ func (p *process) hasListener(port uint16) bool {
 }
 
 // namesPath is for a call that names an address without a port. A Unix socket that the program has not made is a neighbour's.
-func (b *baton) namesPath(t *thread, at, size uint64) {
+func (sc *scheduler) namesPath(t *thread, at, size uint64) {
 	address := make([]byte, min(uint32(size), syscall.SizeofSockaddrUnix))
 	if len(address) <= 2 || !readMemory(t.of.id, at, address) || address[0] != syscall.AF_UNIX {
 		return
@@ -53,12 +53,12 @@ func (b *baton) namesPath(t *thread, at, size uint64) {
 	name, _, _ := bytes.Cut(bytes.TrimLeft(address[2:], "\x00"), []byte{0})
 	last := path.Base(string(name)) // several paths lead to one socket
 	if t.call() == syscall.SYS_BIND {
-		b.paths[last] = true
+		sc.paths[last] = true
 	}
-	if !b.paths[last] {
+	if !sc.paths[last] {
 		t.toEnd, t.after = true, func() {
 			if int64(t.regs.Rax) >= 0 {
-				b.meetNeighbour()
+				sc.meetNeighbour()
 			}
 		}
 	}

@@ -22,10 +22,10 @@ type orders struct {
 	seek bool       // that one is looked for
 	lost uint64     // where the goroutine is that has lost the processor
 
-	processors int // that the program sees: with several, others go on while a thread stands still
-	looks      int // how often the next stop at the clock was drawn
-	snaring    snaring
-	delays     delays
+	processors       int // that the program sees: with several, others go on while a thread stands still
+	looks            int // how often the next stop at the clock was drawn
+	breakpointPolicy breakpointPolicy
+	delays           delays
 }
 
 // newOrders draws how a seed interrupts: at calls, at snares, or at both. Either kind can hide what the other would find.
@@ -36,7 +36,7 @@ func newOrders(asked Options) orders {
 	if asked.Seed%4 == 1 { // in turn, so that a short search has all kinds
 		return o
 	}
-	o.snaring = newSnaring(dice)
+	o.breakpointPolicy = newSnaring(dice)
 	if asked.Seed%2 == 0 {
 		o.rare, o.processors = 0, 2<<dice.IntN(3)
 	}
@@ -86,14 +86,14 @@ func (o *orders) sooner(now, at uint64) uint64 {
 
 // shake takes the processor from the goroutine whose thread is about to make a call, if the dice say so. If the thread runs none, the next one
 // that it runs loses it. It says whether the call has to wait.
-func (b *baton) shake(t *thread) bool {
-	o := &b.orders
+func (sc *scheduler) shake(t *thread) bool {
+	o := &sc.orders
 	if o.over() || o.rare == 0 || o.dice.IntN(o.rare) != 0 || t == t.of.monitor.thread {
 		return false
 	}
 	if o.processors > 1 && o.dice.IntN(4) != 0 {
-		t.first = func() { b.decide(t) }
-		b.hold(t, longestHold)
+		t.first = func() { sc.decide(t) }
+		sc.hold(t, longestHold)
 		return true
 	}
 	if o.dice.IntN(2) == 0 && t.of.enters() != nil && t.schedules() {
@@ -101,8 +101,8 @@ func (b *baton) shake(t *thread) bool {
 		t.of.guard()
 		return false
 	}
-	t.first = func() { b.decide(t) }
-	b.disturb(t)
+	t.first = func() { sc.decide(t) }
+	sc.disturb(t)
 	return true
 }
 
@@ -110,35 +110,35 @@ func (b *baton) shake(t *thread) bool {
 const shortestHold, longestHold = 16 * time.Microsecond, 12 // doublings
 
 // hold has the system take the processor from a thread.
-func (b *baton) hold(t *thread, doublings int) {
-	b.orders.choose(t, nil)
-	if b.orders.quit && b.orders.over() { // it prints at once
-		b.ready, b.holder = slices.Insert(b.ready, 0, t), nil
+func (sc *scheduler) hold(t *thread, doublings int) {
+	sc.orders.choose(t, nil)
+	if sc.orders.quit && sc.orders.over() { // it prints at once
+		sc.ready, sc.holder = slices.Insert(sc.ready, 0, t), nil
 		return
 	}
-	b.bookDelays()
-	span := shortestHold << b.orders.dice.IntN(doublings)
-	t.held, t.briefly = true, !b.orders.delays.affords(span)
+	sc.bookDelays()
+	span := shortestHold << sc.orders.dice.IntN(doublings)
+	t.held, t.briefly = true, !sc.orders.delays.affords(span)
 	if t.briefly {
-		span = min(span, b.orders.delays.brief())
+		span = min(span, sc.orders.delays.brief())
 	}
-	b.wait(b.clock.now() + uint64(span))
+	sc.wait(sc.clock.now() + uint64(span))
 }
 
 // disturb takes the processor from the holder's goroutine. It loses it when it next calls a function, and others come first.
-func (b *baton) disturb(t *thread) {
-	b.orders.choose(t, nil)
-	b.ready = slices.Insert(b.ready, 0, t)
-	b.holder = nil
-	b.bookDelays()
-	o := &b.orders
+func (sc *scheduler) disturb(t *thread) {
+	sc.orders.choose(t, nil)
+	sc.ready = slices.Insert(sc.ready, 0, t)
+	sc.holder = nil
+	sc.bookDelays()
+	o := &sc.orders
 	turns := 2 + o.dice.IntN(2) // one turn sees who runs, the next one that it still does
 	span := time.Duration(turns) * slice
 	seen := o.dice.IntN(o.busy) == 0 && t.of.monitor.thread != nil && o.delays.affords(span)
 	if seen {
 		o.delays.take(span)
 	}
-	b.watch(t.of, turns, slice, !seen)
+	sc.watch(t.of, turns, slice, !seen)
 }
 
 // draw is the thread that goes on next.

@@ -11,13 +11,13 @@ import (
 // program does so itself in the vDSO's getrandom, since a stop for each use would take far longer. A system before Linux 6.11 has no such
 // function: then the call is heard, and answered from the same word.
 const (
-	chanceWord = clockPage + 16
+	randomWord = clockPage + 16
 	gamma      = 0x9e3779b97f4a7c15
 )
 
-// chance fills data with random bytes as the program itself does.
-func (c *clock) chance(data []byte) {
-	word := c.page[chanceWord-clockPage:]
+// fillRandom fills data with random bytes as the program itself does.
+func (c *clock) fillRandom(data []byte) {
+	word := c.page[randomWord-clockPage:]
 	for len(data) > 0 {
 		z := binary.LittleEndian.Uint64(word)
 		binary.LittleEndian.PutUint64(word, z+gamma)
@@ -25,9 +25,9 @@ func (c *clock) chance(data []byte) {
 	}
 }
 
-// chanceCode is the vDSO's getrandom. Asked for the state that it needs for each thread, it names the least: the program takes none for a
+// getrandomCode is the vDSO's getrandom. Asked for the state that it needs for each thread, it names the least: the program takes none for a
 // missing function.
-func chanceCode() []byte {
+func getrandomCode() []byte {
 	word := func(code []byte, n uint64) []byte { return binary.LittleEndian.AppendUint64(code, n) }
 	fold := func(by byte) []byte {
 		return []byte{0x48, 0x89, 0xc1, 0x48, 0xc1, 0xe9, by, 0x48, 0x31, 0xc8} // mov rcx, rax; shr rcx, by; xor rax, rcx
@@ -56,7 +56,7 @@ func chanceCode() []byte {
 		0x31, 0xc0, 0xc3, //                        xor eax, eax; ret
 		0x49, 0x89, 0xf1, //                  fill: mov r9, rsi
 	}
-	code = append(word(append(code, 0x49, 0xba), chanceWord),
+	code = append(word(append(code, 0x49, 0xba), randomWord),
 		0x4d, 0x85, 0xc9, //                 begin: test r9, r9
 		0x74, byte(len(next)+14)) //                jz out
 	code = append(code, next...)

@@ -17,13 +17,13 @@ func (r *Run) Signal(signal os.Signal) {
 		return
 	}
 	const soon = 100 * time.Millisecond
-	before := r.baton.delivered[s].Load()
+	before := r.scheduler.delivered[s].Load()
 	for began := time.Now(); time.Since(began) < soon; time.Sleep(time.Millisecond) {
-		if r.baton.root.pending()&(1<<(s-1)) != 0 || r.baton.delivered[s].Load() != before {
+		if r.scheduler.root.pending()&(1<<(s-1)) != 0 || r.scheduler.delivered[s].Load() != before {
 			return
 		}
 	}
-	_ = syscall.Kill(r.baton.root.id, s)
+	_ = syscall.Kill(r.scheduler.root.id, s)
 }
 
 // pending are the signals that wait for a process.

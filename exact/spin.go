@@ -39,21 +39,21 @@ func (s *spinner) forget() {
 
 // reads is for a thread that has made no call, but looked at the clock until the alarm. If it computes between its looks, it needs very many
 // of them until a time comes. So after its patience time passes as in reality, and that is a doubt.
-func (b *baton) reads(t *thread) {
-	s, spent := &b.spins, t.spent()
+func (sc *scheduler) reads(t *thread) {
+	s, spent := &sc.spins, t.spent()
 	switch {
 	case s.reader != t:
 		s.reader, s.from = t, spent
 	case spent-s.from >= patience:
-		b.doubts.add("a goroutine computed for long while others may have waited for it")
-		b.clock.pass(uint64(spent - s.last))
+		sc.warnings.add("a goroutine computed for long while others may have waited for it")
+		sc.clock.pass(uint64(spent - s.last))
 	}
 	s.began, s.last = 0, spent
 }
 
 // computes is for a thread that the watchdog has stopped in the middle of its work.
-func (b *baton) computes(t *thread) {
-	s := &b.spins
+func (sc *scheduler) computes(t *thread) {
+	s := &sc.spins
 	s.looks.Add(1)
 	spent := t.spent()
 	if s.began == 0 || s.thread != t {
@@ -63,7 +63,7 @@ func (b *baton) computes(t *thread) {
 	if s.usual == 0 {
 		s.usual = patience
 	}
-	loop, circles, stopped := b.circles(t)
+	loop, circles, stopped := sc.circles(t)
 	switch {
 	case !stopped: // it has made a call or ended
 	case circles:
@@ -72,36 +72,36 @@ func (b *baton) computes(t *thread) {
 		}
 		s.began = 0
 		s.looks.Store(0)
-		b.turnOver(t)
+		sc.turnOver(t)
 	case spent-s.began >= s.usual:
-		b.doubts.add("a goroutine computed for long while others may have waited for it")
+		sc.warnings.add("a goroutine computed for long while others may have waited for it")
 		s.began, s.usual, s.turns = spent, max(s.usual/2, slice), 0
-		b.turnOver(t)
+		sc.turnOver(t)
 	}
 }
 
 // turnOver takes the processor from a goroutine that makes no call. More time passes for all each time that it is the same loop: a test that
 // never ends comes to its deadline.
-func (b *baton) turnOver(t *thread) {
+func (sc *scheduler) turnOver(t *thread) {
 	const longest = 10 // doublings
-	b.clock.pass(uint64(time.Millisecond) << min(b.spins.turns, longest))
-	b.spins.turns++
-	b.journal.event(b, t, "turn over", b.spins.turns)
-	b.interrupt(t)
+	sc.clock.pass(uint64(time.Millisecond) << min(sc.spins.turns, longest))
+	sc.spins.turns++
+	sc.journal.event(sc, t, "turn over", sc.spins.turns)
+	sc.interrupt(t)
 }
 
 // circles says whether the thread comes back to the state in which it is, and leaves it at one instruction of that loop, which is always the
 // same. If the thread has made a call, or has been killed, stopped is false.
-func (b *baton) circles(t *thread) (loop uint64, found, stopped bool) {
+func (sc *scheduler) circles(t *thread) (loop uint64, found, stopped bool) {
 	states, code, stack := []uint64{fingerprint(&t.regs)}, []uint64{t.regs.Rip}, t.stackTop()
 	for len(states) <= loopSteps && t.mayStep() {
-		if !b.step(t) {
+		if !sc.step(t) {
 			return 0, false, false
 		}
 		now := fingerprint(&t.regs)
 		if now == states[0] && t.stackTop() == stack {
 			at := loopStart(code, states)
-			ok := b.stride(t, at)
+			ok := sc.stride(t, at)
 			return states[at], ok, ok
 		}
 		states, code = append(states, now), append(code, t.regs.Rip)
@@ -132,30 +132,30 @@ func loopStart(code, states []uint64) int {
 func (t *thread) mayStep() bool {
 	const call = 0x050f // the instruction syscall
 	code := t.of.pointer(t.regs.Rip)
-	return byte(code) != breakpoint && uint16(code) != call
+	return byte(code) != int3 && uint16(code) != call
 }
 
 // step has the thread make one instruction. It says whether that was all.
-func (b *baton) step(t *thread) bool {
+func (sc *scheduler) step(t *thread) bool {
 	_ = syscall.PtraceSingleStep(t.id)
 	_, status, err := stopped(oneThread, t.id, 0)
 	if err != nil {
-		b.ended(t)
+		sc.ended(t)
 		return false
 	}
 	if status == int(syscall.SIGSTOP) && t.kicked.Swap(false) { // the watchdog was late, and must not decide anything
-		return b.step(t)
+		return sc.step(t)
 	}
 	if status != int(syscall.SIGTRAP) {
-		b.stopped(t, status)
+		sc.stopped(t, status)
 		return false
 	}
 	_ = syscall.PtraceGetRegs(t.id, &t.regs)
 	if t.of.guarded && slices.Contains(t.of.entrance.at[:], t.regs.Rip-1) { // the instruction was a breakpoint
-		b.stopped(t, status)
+		sc.stopped(t, status)
 		return false
 	}
-	return !b.readsTime(t)
+	return !sc.readsTime(t)
 }
 
 // fingerprint is a number for the state of a thread's registers.

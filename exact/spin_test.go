@@ -14,16 +14,16 @@ func TestTimePassesForALoopThatReadsTheClock(t *testing.T) {
 		t.Fatal(err)
 	}
 	defer c.close()
-	b := newBaton(c, Options{})
+	b := newScheduler(c, Options{})
 	reader := &thread{id: os.Getpid(), of: &process{id: os.Getpid()}}
 	b.reads(reader)
 	b.reads(reader)
-	if b.clock.now() != began || len(b.doubts.texts) != 0 {
-		t.Errorf("at first %d ns passed, doubts: %q", b.clock.now()-began, b.doubts.texts)
+	if b.clock.now() != began || len(b.warnings.texts) != 0 {
+		t.Errorf("at first %d ns passed, doubts: %q", b.clock.now()-began, b.warnings.texts)
 	}
 	b.spins.from, b.spins.last = -patience, 0
-	if b.reads(reader); b.clock.now() == began || len(b.doubts.texts) != 1 {
-		t.Errorf("after its patience %d ns passed, doubts: %q", b.clock.now()-began, b.doubts.texts)
+	if b.reads(reader); b.clock.now() == began || len(b.warnings.texts) != 1 {
+		t.Errorf("after its patience %d ns passed, doubts: %q", b.clock.now()-began, b.warnings.texts)
 	}
 }
 

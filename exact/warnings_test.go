@@ -35,8 +35,8 @@ func pair(network, address string) net.Conn {
 
 // doubtful are programs, each with a part of its one doubt; "" for none.
 var doubtful = map[string]struct {
-	doubt string
-	run   func()
+	warning string
+	run     func()
 }{
 	"process":  {"number of a process", func() { os.Getpid() }},
 	"thread":   {"number of a process", func() { syscall.Gettid() }},
@@ -85,8 +85,8 @@ func init() {
 	}
 }
 
-// doubtsOf runs a subject in an empty folder.
-func doubtsOf(t *testing.T, input io.Reader, args ...string) (output string, doubts []string) {
+// warningsOf runs a subject in an empty folder.
+func warningsOf(t *testing.T, input io.Reader, args ...string) (output string, warnings []string) {
 	t.Helper()
 	var out bytes.Buffer
 	command := exec.Command(must(os.Executable()), append([]string{"subject"}, args...)...)
@@ -101,9 +101,9 @@ func doubtsOf(t *testing.T, input io.Reader, args ...string) (output string, dou
 // TestChanceThatStaysIsTold: a run has a doubt if the system's chance has reached the program, and only then.
 func TestChanceThatStaysIsTold(t *testing.T) {
 	for name, c := range doubtful {
-		_, doubts := doubtsOf(t, nil, "doubtful", name)
-		if all := strings.Join(doubts, "; "); !strings.Contains(all, c.doubt) || c.doubt == "" && all != "" {
-			t.Errorf("%s: doubts %q, want %q", name, doubts, c.doubt)
+		_, warnings := warningsOf(t, nil, "doubtful", name)
+		if all := strings.Join(warnings, "; "); !strings.Contains(all, c.warning) || c.warning == "" && all != "" {
+			t.Errorf("%s: doubts %q, want %q", name, warnings, c.warning)
 		}
 	}
 }
@@ -121,9 +121,9 @@ func TestNeighboursHaveTime(t *testing.T) {
 	for network, address := range map[string]string{"tcp": "127.0.0.1:0", "unix": filepath.Join(t.TempDir(), "s")} {
 		l := must(net.Listen(network, address))
 		go func() { answerLate(must(l.Accept()), 200*time.Millisecond); l.Close() }()
-		out, doubts := doubtsOf(t, nil, "impatient", network, l.Addr().String())
-		if out != "late" || !strings.Contains(fmt.Sprint(doubts), "did not start") {
-			t.Errorf("%s: %q, doubts %q", network, out, doubts)
+		out, warnings := warningsOf(t, nil, "impatient", network, l.Addr().String())
+		if out != "late" || !strings.Contains(fmt.Sprint(warnings), "did not start") {
+			t.Errorf("%s: %q, doubts %q", network, out, warnings)
 		}
 	}
 }
@@ -133,7 +133,7 @@ func TestInputHasTime(t *testing.T) {
 	t.Parallel()
 	input, to := io.Pipe()
 	go answerLate(to, 2*time.Second)
-	if out, _ := doubtsOf(t, input, "impatient"); out != "late" {
+	if out, _ := warningsOf(t, input, "impatient"); out != "late" {
 		t.Error(out)
 	}
 }

@@ -137,8 +137,8 @@ func rejection(call callID, code uint32, text string) *queued {
 	return &queued{Response: true, Call: call, Code: code, Text: text}
 }
 
-// traffic is a canister's part in calls. As a part of a record it is immutable.
-type traffic struct {
+// callState is a canister's part in calls. As a part of a record it is immutable.
+type callState struct {
 	NextContext contextID
 	NextCall    callID
 	Contexts    []*callContext // ascending by ID
@@ -151,28 +151,28 @@ type traffic struct {
 	requests   uint64 // of Queue that are calls
 }
 
-func newTraffic() traffic { return traffic{NextContext: 1, NextCall: 1} }
+func newCallState() callState { return callState{NextContext: 1, NextCall: 1} }
 
 // clone gives a copy that may be changed by the methods below.
-func (t traffic) clone() traffic {
+func (t callState) clone() callState {
 	t.Contexts, t.Calls, t.Queue, t.Stops = slices.Clone(t.Contexts), slices.Clone(t.Calls), slices.Clone(t.Queue), slices.Clone(t.Stops)
 	return t
 }
 
-func (t *traffic) push(q *queued) {
+func (t *callState) push(q *queued) {
 	q.hash = hashValue("lockstep/queued/1", q)
 	t.Queue = append(t.Queue, q)
 	t.count(q)
 }
 
-func (t *traffic) count(q *queued) {
+func (t *callState) count(q *queued) {
 	t.queueBytes += q.bytes()
 	if !q.Response {
 		t.requests++
 	}
 }
 
-func (t *traffic) pop() *queued {
+func (t *callState) pop() *queued {
 	q := t.Queue[0]
 	t.Queue[0] = nil
 	t.Queue = t.Queue[1:]
@@ -183,19 +183,19 @@ func (t *traffic) pop() *queued {
 	return q
 }
 
-func (t *traffic) addCall(c *outCall) {
+func (t *callState) addCall(c *outCall) {
 	c.hash = hashValue("lockstep/call/2", c)
 	t.Calls = append(t.Calls, c)
 }
 
 // dueCall reports whether a call's deadline has come.
-func (t *traffic) dueCall(time int64) bool {
+func (t *callState) dueCall(time int64) bool {
 	deadline := t.nextDeadline()
 	return deadline != 0 && deadline <= time
 }
 
 // nextDeadline is the earliest of the calls' deadlines, 0 if there is none.
-func (t *traffic) nextDeadline() int64 {
+func (t *callState) nextDeadline() int64 {
 	next := int64(0)
 	for _, c := range t.Calls {
 		if c.Deadline != 0 && (next == 0 || c.Deadline < next) {
@@ -207,7 +207,7 @@ func (t *traffic) nextDeadline() int64 {
 
 // expire gives the canister a response to each call whose deadline has come, unless one waits for it already. The callee's own,
 // if it comes, will be dropped.
-func (t *traffic) expire(time int64) {
+func (t *callState) expire(time int64) {
 	for i, c := range t.Calls {
 		if c.Deadline == 0 || c.Deadline > time {
 			continue
@@ -223,7 +223,7 @@ func (t *traffic) expire(time int64) {
 }
 
 // takeCall removes a call; nil if there is none.
-func (t *traffic) takeCall(id callID) *outCall {
+func (t *callState) takeCall(id callID) *outCall {
 	i, found := slices.BinarySearchFunc(t.Calls, id, func(c *outCall, id callID) int { return cmp.Compare(c.ID, id) })
 	if !found {
 		return nil
@@ -234,7 +234,7 @@ func (t *traffic) takeCall(id callID) *outCall {
 }
 
 // context gives a copy of an open context to work on; it must be there.
-func (t *traffic) context(id contextID) *callContext {
+func (t *callState) context(id contextID) *callContext {
 	i, found := t.searchContext(id)
 	if !found {
 		panic(fmt.Sprintf("fsm: call context %d is not in the table", id))
@@ -244,7 +244,7 @@ func (t *traffic) context(id contextID) *callContext {
 }
 
 // keepContext puts a context back, or in.
-func (t *traffic) keepContext(c *callContext) {
+func (t *callState) keepContext(c *callContext) {
 	c.hash = hashValue("lockstep/context/1", c)
 	i, found := t.searchContext(c.ID)
 	if found {
@@ -255,12 +255,12 @@ func (t *traffic) keepContext(c *callContext) {
 }
 
 // dropContext takes a context out if it is in.
-func (t *traffic) dropContext(id contextID) {
+func (t *callState) dropContext(id contextID) {
 	if i, found := t.searchContext(id); found {
 		t.Contexts = slices.Delete(t.Contexts, i, i+1)
 	}
 }
 
-func (t *traffic) searchContext(id contextID) (int, bool) {
+func (t *callState) searchContext(id contextID) (int, bool) {
 	return slices.BinarySearchFunc(t.Contexts, id, func(c *callContext, id contextID) int { return cmp.Compare(c.ID, id) })
 }

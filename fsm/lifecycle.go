@@ -119,7 +119,7 @@ func (w *roundWork) create(name string, controllers [][]byte, l canister.Limits,
 	if uint64(len(w.next.canisters)) >= w.next.Limits.Canisters {
 		return 0, w.refusal("the cluster has %d canisters, as many as it allows", len(w.next.canisters)), nil
 	}
-	record := canisterRecord{ID: id, Name: name, Controllers: controllers, Limits: l, Life: Running, traffic: newTraffic()}
+	record := canisterRecord{ID: id, Name: name, Controllers: controllers, Limits: l, Life: Running, callState: newCallState()}
 	live, outcome, r, err := w.newLive(&record, c)
 	if live == nil {
 		return 0, r, err

@@ -112,9 +112,9 @@ type world struct {
 	live  map[*canister.Canister]struct{}
 	names map[string]CanisterID
 	// checkpoint is what the world was restored from, and still reads from; nil if it was not.
-	checkpoint *snapshot.Checkpoint
-	files      []restoredFile
-	proving    *proving
+	checkpoint   *snapshot.Checkpoint
+	files        []restoredFile
+	verification *verification
 }
 
 func newWorld(state State, pages *memstore.Store) world {
@@ -137,7 +137,7 @@ func (w *world) close() error {
 	}
 	errs = append(errs, w.pages.Close())
 	if w.checkpoint != nil {
-		w.proving.stop.Store(true)
+		w.verification.stop.Store(true)
 		errs = append(errs, w.checkpoint.Close())
 	}
 	return errors.Join(errs...)
@@ -154,7 +154,7 @@ func (m *Machine) enter(w world, index uint64, root pagetrie.Hash) {
 	shared := &sharedWorld{world: w}
 	shared.wrote(&w.state)
 	m.publish(&published{state: w.state, root: root, world: shared}, index)
-	m.proveRestored(&w)
+	m.verifyRestored(&w)
 }
 
 func (m *Machine) canisterConfig(l canister.Limits, rules Rules) canister.Config {

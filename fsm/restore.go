@@ -33,7 +33,7 @@ func (m *Machine) load(c *snapshot.Checkpoint) (world, uint64, error) {
 	}
 	w := newWorld(table.state(), pages)
 	c.Hold()
-	w.checkpoint, w.proving = c, &proving{}
+	w.checkpoint, w.verification = c, &verification{}
 	if err := m.fill(&w, table, c); err != nil {
 		return world{}, 0, errors.Join(err, w.close())
 	}
@@ -154,7 +154,7 @@ func (m *Machine) restoreCanister(w *world, t *CanisterTable, memories map[strin
 func (t *CanisterTable) record() (*canisterRecord, error) {
 	h := &t.Head
 	c := &canisterRecord{ID: h.ID, Name: h.Name, Module: h.Module, CodeBytes: t.CodeBytes, Controllers: h.Controllers, Limits: h.Limits, Rules: t.Rules, Version: h.Version,
-		Life: h.Life, Timer: h.Timer, traffic: traffic{NextContext: h.NextContext, NextCall: h.NextCall, Stops: h.Stops}}
+		Life: h.Life, Timer: h.Timer, callState: callState{NextContext: h.NextContext, NextCall: h.NextCall, Stops: h.Stops}}
 	outstanding := map[contextID]uint64{}
 	last := callID(0)
 	for _, call := range t.Calls {

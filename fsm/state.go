@@ -87,7 +87,7 @@ type canisterRecord struct {
 	Life    Life
 	// Timer is the round time from which the global timer is due; 0 for none.
 	Timer uint64
-	traffic
+	callState
 
 	// live runs the canister: messages on the newest record, queries on any.
 	live *canister.Canister

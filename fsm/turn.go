@@ -46,7 +46,7 @@ func (w *roundWork) turn(id CanisterID) *turn {
 		return t
 	}
 	t := &turn{round: w, record: *w.next.canister(id)}
-	t.record.traffic = t.record.traffic.clone()
+	t.record.callState = t.record.callState.clone()
 	w.turns[id] = t
 	return t
 }

@@ -18,12 +18,12 @@ type restoredFile struct {
 	first  pagetrie.Value
 }
 
-// proving is the work of verifying, beside rounds, the tree files and page files that a state was restored from. Until it has come
+// verification is the work of verifying, beside rounds, the tree files and page files that a state was restored from. Until it has come
 // to a page, memstore proves it when it is used.
-type proving struct{ stop atomic.Bool }
+type verification struct{ stop atomic.Bool }
 
-// proveRestored starts it for the world that the machine has just entered.
-func (m *Machine) proveRestored(w *world) {
+// verifyRestored starts it for the world that the machine has just entered.
+func (m *Machine) verifyRestored(w *world) {
 	if !m.cfg.ProveRestored || w.checkpoint == nil {
 		return
 	}
@@ -31,13 +31,13 @@ func (m *Machine) proveRestored(w *world) {
 	go func(w world) { // it ends when it has read the files, or soon after the world is closed
 		defer w.checkpoint.Close()
 		err := w.checkpoint.ProveTrees()
-		for i := 0; err == nil && i < len(w.files) && !w.proving.stop.Load(); i++ {
+		for i := 0; err == nil && i < len(w.files) && !w.verification.stop.Load(); i++ {
 			f := w.files[i]
-			if err = f.memory.Prove(f.layer, Hashing(), w.proving.stop.Load); err == nil && !w.proving.stop.Load() {
+			if err = f.memory.Prove(f.layer, Hashing(), w.verification.stop.Load); err == nil && !w.verification.stop.Load() {
 				w.pages.Proven(f.first)
 			}
 		}
-		if err != nil && !w.proving.stop.Load() {
+		if err != nil && !w.verification.stop.Load() {
 			_ = m.stop(fmt.Errorf("verify restored state: %w", err))
 		}
 	}(*w)

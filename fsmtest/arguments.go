@@ -50,8 +50,8 @@ func takesValue(name string) bool {
 	return !ok || !value.IsBoolFlag()
 }
 
-func (g *game) childArguments(seed uint64) []string {
-	args := []string{"-test.run=" + pattern(g.t.Name()), "-test.count=1", fmt.Sprint("-test.short=", testing.Short()), fmt.Sprint("-fsmtest.seed=", seed)}
+func (rn *runner) childArguments(seed uint64) []string {
+	args := []string{"-test.run=" + pattern(rn.t.Name()), "-test.count=1", fmt.Sprint("-test.short=", testing.Short()), fmt.Sprint("-fsmtest.seed=", seed)}
 	return append(args, ownArguments()...)
 }
 
@@ -59,8 +59,8 @@ func (g *game) childArguments(seed uint64) []string {
 var bareWord = regexp.MustCompile(`^[\w=./,:-]+$`)
 
 // command repeats a seed.
-func (g *game) command(seed uint64) string {
-	line := fmt.Sprintf("go test -run '%s' -fsmtest.seed=%d", strings.ReplaceAll(pattern(g.t.Name()), "'", `\x27`), seed)
+func (rn *runner) command(seed uint64) string {
+	line := fmt.Sprintf("go test -run '%s' -fsmtest.seed=%d", strings.ReplaceAll(pattern(rn.t.Name()), "'", `\x27`), seed)
 	for i, word := range ownArguments() {
 		if i == 0 {
 			line += " -args"

@@ -14,7 +14,7 @@ import (
 )
 
 // asked judges what clients were answered.
-var asked = &way{
+var asked = &check{
 	name:     "clients",
 	headline: "in a simulated cluster, clients get answers that no order of their operations explains",
 	sides:    [2]string{"from the model", "from the cluster"},
@@ -23,8 +23,8 @@ var asked = &way{
 	explains: true,
 }
 
-// askPatience is how long a client waits for an answer: an Apply may never end where its replica has lost its power.
-const askPatience = time.Minute
+// askTimeout is how long a client waits for an answer: an Apply may never end where its replica has lost its power.
+const askTimeout = time.Minute
 
 // ask has a client do an operation, at the replica that the step names or else at the leader.
 func (c *cluster) ask(s step, at int) {
@@ -38,7 +38,7 @@ func (c *cluster) ask(s step, at int) {
 	if s.member > 0 {
 		named = c.members[s.member-1].ready()
 	}
-	for until := time.Now().Add(electionPatience); time.Now().Before(until) && !c.hasFailed(); {
+	for until := time.Now().Add(electionWait); time.Now().Before(until) && !c.hasFailed(); {
 		l, changed := named, c.news()
 		if named = nil; l == nil {
 			l = c.leader()
@@ -84,7 +84,7 @@ func (l *life) answer(operation []byte) (*image, error) {
 	select {
 	case r = <-replies:
 	case <-l.dead:
-	case <-time.After(askPatience):
+	case <-time.After(askTimeout):
 		return nil, errUnanswered
 	}
 	if l.isDead() {
@@ -133,15 +133,15 @@ func (l *life) do(operation []byte) (any, error) {
 }
 
 // reviewCalls looks for an order of the operations that explains all answers.
-func (g *game) reviewCalls(c *cluster, s script) *finding {
+func (rn *runner) reviewCalls(c *cluster, s script) *finding {
 	if len(c.calls) == 0 {
 		return nil
 	}
-	wrong := g.misfits(c.calls)
+	wrong := rn.misfits(c.calls)
 	if wrong == nil {
 		return nil
 	}
-	return &finding{way: asked, where: inAnswers, script: s, call: wrong.request, differences: g.awaited(differences(wrong.want, wrong.answer))}
+	return &finding{check: asked, where: inAnswers, script: s, call: wrong.request, differences: rn.awaited(differences(wrong.want, wrong.answer))}
 }
 
 // tellCall says what became of the operation of a step.

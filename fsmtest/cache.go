@@ -6,7 +6,7 @@ const probes = 32 // commands that may make a machine build its caches
 
 // caches learns which of some differences are in caches that a machine builds when it needs them. A restored machine lacks them, and one
 // command brings back the whole: more than a command can carry, and what the machine that was saved had all the time.
-func (g *game) caches(s script, found []difference, known noise) {
+func (rn *runner) caches(s script, found []difference, known noise) {
 	var suspects []difference
 	for _, d := range found {
 		if d.before != nil && d.after != nil && d.after.zero && !d.before.zero {
@@ -22,17 +22,17 @@ func (g *game) caches(s script, found []difference, known noise) {
 			continue
 		}
 		tried[string(e.data)] = true
-		suspects = g.probe(s.other, e, suspects, known)
+		suspects = rn.probe(s.other, e, suspects, known)
 	}
 }
 
 // probe applies one command before a snapshot and once more after it. It gives the suspects that are still none.
-func (g *game) probe(before []entry, e entry, suspects []difference, known noise) []difference {
+func (rn *runner) probe(before []entry, e entry, suspects []difference, known noise) []difference {
 	first, second := e, e
 	first.index = before[len(before)-1].index + 1
 	second.index = first.index + 1
 	s := script{entries: append(append([]entry(nil), before...), first, second), cut: len(before) + 1}
-	saved, next := g.play(s, restoring.base), g.play(s, restoring.other)
+	saved, next := rn.play(s, restoring.base), rn.play(s, restoring.other)
 	lost := differences(saved.cut, next.cut)
 	changed, missing := differences(saved.cut, saved.end), differences(saved.end, next.end)
 	back := func(d difference) bool { return !touches(changed, d.kind) && !touches(missing, d.kind) }

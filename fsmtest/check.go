@@ -6,73 +6,73 @@ import (
 	"github.com/hashicorp/raft"
 )
 
-// way is a treatment that must not matter, and what a report says if it does.
-type way struct {
+// check is a treatment that must not matter, and what a report says if it does.
+type check struct {
 	name      string
-	base      treatment // what it is compared with: no treatment, or that of restoring
-	other     treatment
+	base      variant // what it is compared with: no treatment, or that of restoring
+	other     variant
 	headline  string
 	sides     [2]string // what the two values of a difference are
 	reason    string
-	explains  bool        // the reason explains an error or a panic, too
-	pastime   bool        // only what answers and snapshots show is a failure: memory may well hold times and counts of this process
-	note      bool        // never a failure
-	snapshots bool        // the script's snapshot is a step of it
-	alike     []treatment // what must not differ between machines that are treated so; nil means base and other
+	explains  bool      // the reason explains an error or a panic, too
+	pastime   bool      // only what answers and snapshots show is a failure: memory may well hold times and counts of this process
+	note      bool      // never a failure
+	snapshots bool      // the script's snapshot is a step of it
+	alike     []variant // what must not differ between machines that are treated so; nil means base and other
 	fits      func(raft.FSM) bool
 }
 
 // late gives goroutines that Apply started time to end.
-var late = treatment{rest: 3 * time.Millisecond}
+var late = variant{rest: 3 * time.Millisecond}
 
-var waiting = &way{
+var waiting = &check{
 	name:     "late writes",
 	other:    late,
-	alike:    []treatment{late},
+	alike:    []variant{late},
 	headline: "the machine changes after Apply has returned",
 	sides:    [2]string{"at once", "a little later"},
 	reason:   "A goroutine that Apply started writes to the state. Apply must wait for it, or leave it to another command.",
 	pastime:  true,
 }
 
-var repeating = &way{
+var repeating = &check{
 	name:     "again",
-	alike:    []treatment{},
+	alike:    []variant{},
 	headline: "two machines that applied the same commands differ",
 	sides:    [2]string{"in one", "in the other"},
 	reason:   "Something besides the commands decides: a clock, the order of a map, a random number, an address, or a goroutine.",
 	pastime:  true,
 }
 
-var restoring = &way{
+var restoring = &check{
 	name:      "restore",
-	other:     treatment{atCut: restored},
+	other:     variant{atCut: restored},
 	headline:  "after Restore, the machine differs from the one that was saved",
 	sides:     [2]string{"before", "after"},
 	reason:    "Snapshot does not write this field, or Restore computes it anew.",
 	snapshots: true,
 }
 
-var overwriting = &way{
+var overwriting = &check{
 	name:      "overwrite",
-	base:      treatment{atCut: restored},
-	other:     treatment{atCut: overwritten},
+	base:      variant{atCut: restored},
+	other:     variant{atCut: overwritten},
 	headline:  "Restore leaves something of what the machine held before",
 	sides:     [2]string{"restored into a new machine", "into one that held something else"},
 	reason:    "Restore must discard everything that the machine held.",
 	snapshots: true,
 }
 
-// ways are in the order in which their reports are best read: what comes first explains more.
-var ways = []*way{
+// checks are in the order in which their reports are best read: what comes first explains more.
+var checks = []*check{
 	waiting,
 	repeating,
 	restoring,
 	overwriting,
 	{
 		name:      "small reads",
-		base:      treatment{atCut: restored},
-		other:     treatment{atCut: restored, smallReads: true},
+		base:      variant{atCut: restored},
+		other:     variant{atCut: restored, smallReads: true},
 		headline:  "Restore depends on how many bytes a Read returns",
 		sides:     [2]string{"read at once", "one byte at a time"},
 		reason:    "Read may return less than it is asked for: read with io.ReadFull, io.ReadAll or a decoder.",
@@ -81,8 +81,8 @@ var ways = []*way{
 	},
 	{
 		name:      "meanwhile",
-		base:      treatment{atCut: restored},
-		other:     treatment{atCut: meanwhile},
+		base:      variant{atCut: restored},
+		other:     variant{atCut: meanwhile},
 		headline:  "a snapshot is not of one moment: it holds what was applied after Snapshot had returned",
 		sides:     [2]string{"written at once", "written while commands were applied"},
 		reason:    "Persist runs beside Apply. Snapshot must copy whatever later commands change.",
@@ -90,7 +90,7 @@ var ways = []*way{
 	},
 	{
 		name:      "failed snapshot",
-		other:     treatment{atCut: failed},
+		other:     variant{atCut: failed},
 		headline:  "taking a snapshot changes the machine",
 		sides:     [2]string{"without snapshots", "after some that failed or were given up"},
 		reason:    "Snapshot, Persist and Release must leave the machine as it is, whether a snapshot succeeds or not.",
@@ -98,7 +98,7 @@ var ways = []*way{
 	},
 	{
 		name:     "reused bytes",
-		other:    treatment{reuse: true},
+		other:    variant{reuse: true},
 		headline: "the machine keeps Log.Data, and changes when those bytes are used for something else",
 		sides:    [2]string{"with the bytes left alone", "with the bytes overwritten"},
 		reason:   "After Apply, the bytes belong to raft and its log store. Copy what the machine keeps.",
@@ -106,7 +106,7 @@ var ways = []*way{
 	},
 	{
 		name:     "batches",
-		other:    treatment{batch: 64},
+		other:    variant{batch: 64},
 		headline: "the machine depends on how ApplyBatch gets its entries",
 		sides:    [2]string{"one at a time", "in batches"},
 		reason:   "Where batches end differs between replicas. Use each entry's own Index and Type: indexes have gaps, and not all entries are commands.",
@@ -115,7 +115,7 @@ var ways = []*way{
 	},
 	{
 		name:     "Apply and ApplyBatch",
-		other:    treatment{single: true},
+		other:    variant{single: true},
 		headline: "Apply and ApplyBatch do different things",
 		sides:    [2]string{"through ApplyBatch", "through Apply"},
 		reason:   "raft.RecoverCluster calls Apply even where a machine has an ApplyBatch.",
@@ -123,7 +123,7 @@ var ways = []*way{
 	},
 	{
 		name:     "AppendedAt",
-		other:    treatment{shift: 26 * time.Hour},
+		other:    variant{shift: 26 * time.Hour},
 		headline: "state comes from Log.AppendedAt",
 		sides:    [2]string{"appended one day", "appended another day"},
 		reason:   "All replicas see the same AppendedAt, but raft keeps it for operators only: it may jump, or be missing. A time in the command is safer.",

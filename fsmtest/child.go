@@ -11,8 +11,8 @@ import (
 	"time"
 )
 
-// ownErrand returns the errand of this process, if it is a child.
-func ownErrand() (e errand, ok bool) {
+// ownJob returns the errand of this process, if it is a child.
+func ownJob() (e childJob, ok bool) {
 	err := json.Unmarshal([]byte(os.Getenv(childVariable)), &e)
 	return e, err == nil
 }
@@ -23,7 +23,7 @@ const stallTime = 5 * time.Second
 const endedByUser = "New or the machine ended the test"
 
 // child does an errand and ends the process, whatever goroutines the machines have left.
-func (g *game) child(e errand) {
+func (rn *runner) child(e childJob) {
 	var mu sync.Mutex
 	var told verdict
 	verdict{Unfinished: endedByUser}.write(e.File) // the file shows that the set-up has passed
@@ -33,7 +33,7 @@ func (g *game) child(e errand) {
 		told.write(e.File)
 		os.Exit(0)
 	}
-	g.judged = func(t tally) {
+	rn.judged = func(t tally) {
 		mu.Lock()
 		defer mu.Unlock()
 		told.add(t)
@@ -51,10 +51,10 @@ func (g *game) child(e errand) {
 			end("a cluster stood still. Virtual time cannot pass while a goroutine of the machine spins, or waits for a socket or a mutex.")
 		}
 	})
-	work := map[string]func(errand, teller){clockPart: g.withPauses, clusterPart: g.inClusters}[e.Part]
+	work := map[string]func(childJob, teller){clockPart: rn.withPauses, clusterPart: rn.inClusters}[e.Part]
 	bubble(func() {
 		work(e, func(f *finding, seed uint64) {
-			text := g.report(f)
+			text := rn.report(f)
 			mu.Lock()
 			defer mu.Unlock()
 			if told.Text == "" {

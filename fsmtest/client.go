@@ -49,9 +49,9 @@ func (c *Client) validate(t testing.TB) {
 }
 
 // operation draws what a client asks for.
-func (g *game) operation(r *rand.Rand) []byte {
-	if g.Client.Operation == nil {
-		return g.Command(r)
+func (rn *runner) operation(r *rand.Rand) []byte {
+	if rn.Client.Operation == nil {
+		return rn.Command(r)
 	}
-	return g.Client.Operation(r)
+	return rn.Client.Operation(r)
 }

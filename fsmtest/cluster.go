@@ -22,7 +22,7 @@ import (
 // cluster is a few replicas of one machine: real rafts behind their guards, on a simulated network and simulated disks. Everything is in one
 // bubble of testing/synctest.
 type cluster struct {
-	g       *game
+	g       *runner
 	net     *ground.Network
 	members []*member            // n1 first
 	lives   []*life              // all that ever were; only the driver adds
@@ -49,15 +49,15 @@ type cluster struct {
 var errDone = errors.New("the run is over")
 
 const (
-	electionPatience = 12 * electionTime
-	restPatience     = 36 * electionTime
+	electionWait  = 12 * electionTime
+	settleTimeout = 36 * electionTime
 )
 
 // stage lets a cluster live through a story, and waits until it has come to rest.
-func (g *game) stage(told story) *cluster {
+func (rn *runner) stage(told scenario) *cluster {
 	seed := told.number
 	oldrand.Seed(int64(seed)) //lint:ignore SA1019 raft draws its time-outs there, and a seed must repeat them
-	c := &cluster{g: g, rng: rand.New(rand.NewPCG(seed, 0x73746167)), struck: map[*plan.Fault]bool{}, log: map[uint64]entry{}, acked: map[uint64][]byte{},
+	c := &cluster{g: rn, rng: rand.New(rand.NewPCG(seed, 0x73746167)), struck: map[*plan.Fault]bool{}, log: map[uint64]entry{}, acked: map[uint64][]byte{},
 		roles: make(chan bool), over: make(chan struct{}), changed: make(chan struct{})}
 	go c.hear()
 	c.net = ground.NewNetwork(rand.New(rand.NewPCG(seed, 0x6e6574)), 2*time.Second, &ground.Watchdog{Stuck: func(int, int, uint64, string) { c.isLate() }})
@@ -189,7 +189,7 @@ func (c *cluster) leader() (found *life) {
 
 // propose has the leader of the moment commit a command. Who is refused asks again.
 func (c *cluster) propose(data []byte) {
-	for until := time.Now().Add(electionPatience); time.Now().Before(until) && !c.hasFailed(); time.Sleep(20 * time.Millisecond) {
+	for until := time.Now().Add(electionWait); time.Now().Before(until) && !c.hasFailed(); time.Sleep(20 * time.Millisecond) {
 		l := c.leader()
 		if l == nil {
 			continue

@@ -62,8 +62,8 @@ func (s *staleWords) Snapshot() (raft.FSMSnapshot, error) {
 
 func newWords(testing.TB) raft.FSM { return new(words) }
 
-func wordsGame(t *testing.T, machine func(testing.TB) raft.FSM) *game {
-	return newGame(t, Options{New: machine,
+func wordsRunner(t *testing.T, machine func(testing.TB) raft.FSM) *runner {
+	return newRunner(t, Options{New: machine,
 		Command: func(r *rand.Rand) []byte { return fmt.Appendf(nil, "w%d", r.IntN(100)) }})
 }
 
@@ -76,10 +76,10 @@ var leftOut = map[plan.Kind]string{
 	plan.LyingDisk:   "raft itself may lose what it has acknowledged, whatever the machine does",
 }
 
-func TestStoriesHaveTheFaultsOfPlans(t *testing.T) {
-	g, drawn := wordsGame(t, newWords), map[plan.Kind]bool{}
-	for number := range uint64(defaultSeeds * storiesOfSeed) {
-		for _, s := range g.story(storiesOfSeed + number).steps {
+func TestScenariosHaveTheFaultsOfPlans(t *testing.T) {
+	g, drawn := wordsRunner(t, newWords), map[plan.Kind]bool{}
+	for number := range uint64(defaultSeeds * scenariosPerSeed) {
+		for _, s := range g.scenario(scenariosPerSeed + number).steps {
 			if s.do != disturb {
 				continue
 			}
@@ -107,19 +107,19 @@ func TestStoriesHaveTheFaultsOfPlans(t *testing.T) {
 
 // clustersOnly is the second part of Run.
 func clustersOnly(t *testing.T, machine func(testing.TB) raft.FSM, seeds uint64) (verdict, error) {
-	g := wordsGame(t, machine)
-	if e, ok := ownErrand(); ok {
+	g := wordsRunner(t, machine)
+	if e, ok := ownJob(); ok {
 		g.child(e)
 	}
-	return g.clusters(errand{Part: clusterPart, First: 1, Last: seeds, Rounds: 1})
+	return g.clusters(childJob{Part: clusterPart, First: 1, Last: seeds, Rounds: 1})
 }
 
 // Faults must have an effect, and clusters come to rest after them: otherwise no machine would ever fail in one.
 func TestEveryFaultStrikes(t *testing.T) {
 	const seeds = 15 // each kind has two turns
 	v, _ := clustersOnly(t, newWords, seeds)
-	if v.Clusters != seeds*storiesOfSeed || v.Text != "" {
-		t.Errorf("%d of %d clusters came to rest\n%s%s", v.Clusters, seeds*storiesOfSeed, v.Text, v.Unfinished)
+	if v.Clusters != seeds*scenariosPerSeed || v.Text != "" {
+		t.Errorf("%d of %d clusters came to rest\n%s%s", v.Clusters, seeds*scenariosPerSeed, v.Text, v.Unfinished)
 	}
 	for _, kind := range drawnKinds {
 		if v.Struck[string(kind)] == 0 {
@@ -145,7 +145,7 @@ func TestClusterKeepsItsWord(t *testing.T) {
 			c.lostNothing()
 		},
 	} {
-		c := &cluster{g: wordsGame(t, newWords), log: map[uint64]entry{}, acked: map[uint64][]byte{}}
+		c := &cluster{g: wordsRunner(t, newWords), log: map[uint64]entry{}, acked: map[uint64][]byte{}}
 		do(c, &life{m: &member{number: 1}})
 		if c.wrong == nil || !strings.Contains(c.wrong.text, what) {
 			t.Errorf("nobody says that something %s: %v", what, c.wrong)
@@ -163,32 +163,32 @@ func TestFindingIsToldBeforeItIsShort(t *testing.T) {
 		}
 		return needed, drawn
 	}
-	if needed, drawn := steps(v.Trace); needed != drawn || drawn < storySteps {
+	if needed, drawn := steps(v.Trace); needed != drawn || drawn < scenarioSteps {
 		t.Errorf("the first report is not of a whole story:\n%s", v.Trace)
 	}
 	if inexact != nil {
 		t.Skip("real time limits the shortening:", inexact)
 	}
-	if needed, _ := steps(v.Text); needed > storySteps/2 {
+	if needed, _ := steps(v.Text); needed > scenarioSteps/2 {
 		t.Errorf("the last report is not short:\n%s", v.Text)
 	}
 }
 
 // A leader may end while committed commands wait for its machine. Raft never answers them.
 func TestUnansweredCommandsHoldUpNoCluster(t *testing.T) {
-	g, leader := wordsGame(t, newWords), plan.Named(plan.Leader)
+	g, leader := wordsRunner(t, newWords), plan.Named(plan.Leader)
 	set := step{do: command, data: []byte("a"), gap: time.Second}
-	steps := []step{{do: wait, gap: electionPatience}, {do: disturb, fault: &plan.Fault{Kind: plan.Clock, Nodes: leader, Skew: clockJump}}}
+	steps := []step{{do: wait, gap: electionWait}, {do: disturb, fault: &plan.Fault{Kind: plan.Clock, Nodes: leader, Skew: clockJump}}}
 	steps = append(append(steps, slices.Repeat([]step{set}, 20)...), step{do: disturb, fault: &plan.Fault{Kind: plan.Restart, Nodes: leader}})
-	if e, ok := ownErrand(); ok { // goroutines wait for raft for ever, so the bubble needs a process of its own
+	if e, ok := ownJob(); ok { // goroutines wait for raft for ever, so the bubble needs a process of its own
 		bubble(func() {
 			began := time.Now()
-			c := g.stage(story{replicas: 3, steps: steps})
-			verdict{Text: fmt.Sprint(c.late, len(c.acked) < len(c.log), time.Since(began) < raftPatience)}.write(e.File)
+			c := g.stage(scenario{replicas: 3, steps: steps})
+			verdict{Text: fmt.Sprint(c.late, len(c.acked) < len(c.log), time.Since(began) < raftTimeout)}.write(e.File)
 			os.Exit(0)
 		})
 	}
-	if v := g.inVirtualTime(errand{Part: clusterPart}); v.Text != "false true true" {
+	if v := g.inVirtualTime(childJob{Part: clusterPart}); v.Text != "false true true" {
 		t.Errorf("late, some unanswered, soon over: %s%s", v.Text, v.Unfinished)
 	}
 }

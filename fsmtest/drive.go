@@ -31,8 +31,8 @@ func (c *cluster) do(s step, at int) {
 		time.Sleep(s.gap)
 	case disturb:
 		c.disturb(s.fault)
-	case mend:
-		c.mend(func(f *plan.Fault) bool { return f == s.fault })
+	case heal:
+		c.heal(func(f *plan.Fault) bool { return f == s.fault })
 	}
 }
 
@@ -54,14 +54,14 @@ func (c *cluster) waits(s step, ask func()) {
 
 // rest ends all faults, and waits until all members have applied the same log.
 func (c *cluster) rest() {
-	c.mend(func(f *plan.Fault) bool { return f.Kind != plan.Members && f.Kind != plan.Clock })
-	c.mend(func(f *plan.Fault) bool { return f.Kind == plan.Members }) // that needs a majority
+	c.heal(func(f *plan.Fault) bool { return f.Kind != plan.Members && f.Kind != plan.Clock })
+	c.heal(func(f *plan.Fault) bool { return f.Kind == plan.Members }) // that needs a majority
 	c.tend()
 	c.asking.Wait()
-	if !c.settles(restPatience) {
+	if !c.settles(settleTimeout) {
 		c.isLate()
 	}
-	c.mend(func(*plan.Fault) bool { return true })
+	c.heal(func(*plan.Fault) bool { return true })
 	var leap time.Duration
 	c.chance(func() { leap = time.Until(c.leapEnds) })
 	time.Sleep(leap)

@@ -35,7 +35,7 @@ func (a *author) episode(kind plan.Kind, n int) {
 	default:
 		a.add(step{do: disturb, fault: f})
 		a.provoke(f, n)
-		a.add(step{do: mend, fault: f})
+		a.add(step{do: heal, fault: f})
 	}
 }
 
@@ -114,7 +114,7 @@ func (a *author) jump(f *plan.Fault, n int) {
 	}
 	a.jumped = true
 	kill := a.fault(plan.Kill, n) // what Restore does with the time shows then
-	a.add(step{do: wait, gap: electionTime / 4}, step{do: snapshot, member: n}, step{do: disturb, fault: kill}, step{do: mend, fault: kill})
+	a.add(step{do: wait, gap: electionTime / 4}, step{do: snapshot, member: n}, step{do: disturb, fault: kill}, step{do: heal, fault: kill})
 	a.commands(2)
 	a.add(step{do: disturb, fault: f})
 	a.commands(4)
@@ -133,7 +133,7 @@ func (a *author) behind(n int) {
 	if a.r.IntN(3) > 0 {
 		slow := a.fault(plan.SlowDisk, n)
 		a.add(step{do: disturb, fault: slow}, step{do: snapshot, member: n})
-		defer a.add(step{do: mend, fault: slow})
+		defer a.add(step{do: heal, fault: slow})
 		a.commands(6)
 	} else {
 		a.add(step{do: snapshot, member: n})
@@ -148,5 +148,5 @@ func (a *author) behind(n int) {
 			}
 		}
 	}
-	a.add(step{do: mend, fault: cut})
+	a.add(step{do: heal, fault: cut})
 }

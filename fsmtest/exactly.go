@@ -20,14 +20,14 @@ import (
 // All that the process is given is part of its run, even the length of a path: what differs between two calls of go test is kept out.
 
 // clusters does an errand in exact processes. From the first one that is not exact, one ordinary process does the rest.
-func (g *game) clusters(e errand) (all verdict, inexact error) {
+func (rn *runner) clusters(e childJob) (all verdict, inexact error) {
 	began := time.Now()
 	for round := range e.Rounds {
 		for seed := e.First; seed <= e.Last && (e.Most == 0 || time.Since(began) < e.Most); seed++ {
-			v, err := g.exactSeed(errand{Run: e.Run, Part: clusterPart, First: seed, Last: seed, Rounds: 1, Order: round, hurried: e.Most > 0})
+			v, err := rn.exactSeed(childJob{Run: e.Run, Part: clusterPart, First: seed, Last: seed, Rounds: 1, Order: round, hurried: e.Most > 0})
 			if err != nil && v.Text == "" {
 				e.First = seed
-				v = g.inVirtualTime(e)
+				v = rn.inVirtualTime(e)
 			}
 			v.add(all.tally)
 			if all = v; err != nil || v.Text != "" {
@@ -39,9 +39,9 @@ func (g *game) clusters(e errand) (all verdict, inexact error) {
 }
 
 // exactSeed looks at one seed. A second process shortens a finding, and must come to it by the same run. An error says why the verdict is not exact.
-func (g *game) exactSeed(e errand) (verdict, error) {
+func (rn *runner) exactSeed(e childJob) (verdict, error) {
 	e.Manner = exactSearch
-	found, err := g.send(e, runExactly)
+	found, err := rn.send(e, runExactly)
 	if found.Text == "" {
 		if err == nil && found.Unfinished != "" {
 			err = errors.New(found.Unfinished)
@@ -49,7 +49,7 @@ func (g *game) exactSeed(e errand) (verdict, error) {
 		return found, err
 	}
 	e.Manner = exactShrink
-	short, later := g.send(e, runExactly)
+	short, later := rn.send(e, runExactly)
 	if err = cmp.Or(err, later); err == nil && short.Trace != found.Trace {
 		err = errors.New("two processes of one seed ran differently")
 	}
@@ -61,7 +61,7 @@ func (g *game) exactSeed(e errand) (verdict, error) {
 var passing = []string{"_", "SHLVL", "OLDPWD", "MAKEFLAGS", "MAKELEVEL", "MFLAGS", "GOCOVERDIR"}
 
 // runExactly is a runner. Its error may be a doubt about a process that has done its errand.
-func runExactly(child *exec.Cmd, e errand, dir string) error {
+func runExactly(child *exec.Cmd, e childJob, dir string) error {
 	folder, err := os.Open(dir)
 	if err != nil {
 		return err

@@ -61,12 +61,12 @@ func (c *cluster) disturb(f *plan.Fault) {
 	}
 	if f.For > 0 {
 		time.Sleep(f.For)
-		c.mend(func(other *plan.Fault) bool { return other == f })
+		c.heal(func(other *plan.Fault) bool { return other == f })
 	}
 }
 
-// mend ends some faults, and counts those that have struck.
-func (c *cluster) mend(which func(*plan.Fault) bool) {
+// heal ends some faults, and counts those that have struck.
+func (c *cluster) heal(which func(*plan.Fault) bool) {
 	for _, r := range c.faults {
 		if which(r.fault) && r.end() > 0 {
 			c.struck[r.fault] = true

@@ -43,22 +43,22 @@ var (
 )
 
 const (
-	defaultCommands = 1300
-	defaultSeeds    = 12
-	defaultTime     = 3 * time.Second
-	shrinkTime      = 2 * time.Second
-	clockTime       = 4 * time.Second // for the part with pauses
-	clusterTime     = 3 * time.Second // then no more clusters are begun
-	storyShrinkTime = 6 * time.Second
-	childGrace      = time.Minute // for a child process to start, to end its last seed, and to shrink a finding
+	defaultCommands    = 1300
+	defaultSeeds       = 12
+	defaultTime        = 3 * time.Second
+	shrinkTime         = 2 * time.Second
+	clockTime          = 4 * time.Second // for the part with pauses
+	clusterTime        = 3 * time.Second // then no more clusters are begun
+	scenarioShrinkTime = 6 * time.Second
+	childGrace         = time.Minute // for a child process to start, to end its last seed, and to shrink a finding
 )
 
 // Run tests the contract of [raft.FSM], and of [raft.BatchingFSM] and [raft.ConfigurationStore] where the machine implements them.
 func Run(t testing.TB, o Options) {
 	t.Helper()
-	g, began := newGame(t, o), time.Now()
+	g, began := newRunner(t, o), time.Now()
 	call := g.identify()
-	if e, ok := ownErrand(); ok {
+	if e, ok := ownJob(); ok {
 		if e.Run == call {
 			g.child(e)
 		}
@@ -79,7 +79,7 @@ func Run(t testing.TB, o Options) {
 	}
 	paused := make(chan verdict, 1)
 	go func() {
-		paused <- g.inVirtualTime(errand{Run: call, Part: clockPart, First: first, Last: min(last, first+3)})
+		paused <- g.inVirtualTime(childJob{Run: call, Part: clockPart, First: first, Last: min(last, first+3)})
 	}()
 	lists := g.lists(first, last, until)
 	v := <-paused
@@ -93,7 +93,7 @@ func Run(t testing.TB, o Options) {
 	if g.failed || v.unreached || testing.Short() || !g.hasVirtualTime() {
 		return
 	}
-	e := errand{Run: call, Part: clusterPart, First: first, Last: last, Rounds: 1, Most: clusterTime}
+	e := childJob{Run: call, Part: clusterPart, First: first, Last: last, Rounds: 1, Most: clusterTime}
 	if until.IsZero() {
 		e.Most = 0
 	}
@@ -107,46 +107,46 @@ func Run(t testing.TB, o Options) {
 const repeats = 16
 
 // testClusters reports what simulated clusters show, and whether their runs were exact.
-func (g *game) testClusters(e errand) {
-	g.t.Helper()
+func (rn *runner) testClusters(e childJob) {
+	rn.t.Helper()
 	began := time.Now()
-	v, inexact := g.clusters(e)
+	v, inexact := rn.clusters(e)
 	if v.Clusters == 0 && v.Unfinished == "" {
 		v.Unfinished = "no cluster came to rest"
 	}
-	g.relay(v, "in simulated clusters")
+	rn.relay(v, "in simulated clusters")
 	if v.Clusters > 0 {
-		g.t.Logf("tested %s in %.2f s; faults that struck: %s", count(v.Clusters, "simulated cluster", "simulated clusters"), time.Since(began).Seconds(), v.faults())
+		rn.t.Logf("tested %s in %.2f s; faults that struck: %s", count(v.Clusters, "simulated cluster", "simulated clusters"), time.Since(began).Seconds(), v.faults())
 	}
 	if inexact != nil {
-		g.t.Logf("the clusters' runs were not exact, so a seed may run differently next time: %v", inexact)
+		rn.t.Logf("the clusters' runs were not exact, so a seed may run differently next time: %v", inexact)
 	} else {
-		g.t.Log("the clusters' runs were exact")
+		rn.t.Log("the clusters' runs were exact")
 	}
 }
 
 // lists examines the list of each seed until one fails. It skips lists that would end after until, unless that is zero.
-func (g *game) lists(first, last uint64, until time.Time) (examined int) {
-	g.t.Helper()
-	left := g.labelling(func() {
-		g.t.Helper()
+func (rn *runner) lists(first, last uint64, until time.Time) (examined int) {
+	rn.t.Helper()
+	left := rn.labelling(func() {
+		rn.t.Helper()
 		var pace time.Duration // for one command
-		for seed := first; seed <= last && !g.failed; seed++ {
+		for seed := first; seed <= last && !rn.failed; seed++ {
 			began := time.Now()
-			if n := g.length(seed); !until.IsZero() && seed > first && began.Add(pace*time.Duration(n)).After(until) {
+			if n := rn.length(seed); !until.IsZero() && seed > first && began.Add(pace*time.Duration(n)).After(until) {
 				continue // a slow machine gets short lists only
 			}
-			g.again = g.command(seed)
-			g.examine(g.draw(seed))
+			rn.again = rn.command(seed)
+			rn.examine(rn.draw(seed))
 			if *seedFlag != 0 {
-				g.repeat(seed, until)
+				rn.repeat(seed, until)
 			}
 			examined++
-			pace = time.Since(began) / time.Duration(g.length(seed))
+			pace = time.Since(began) / time.Duration(rn.length(seed))
 		}
 	})
 	if len(left) > 0 {
-		g.t.Logf("note: goroutines of %d machines are left over. End them in t.Cleanup, inside New:\n    %s", g.made, strings.Join(left, "\n    "))
+		rn.t.Logf("note: goroutines of %d machines are left over. End them in t.Cleanup, inside New:\n    %s", rn.made, strings.Join(left, "\n    "))
 	}
 	return examined
 }

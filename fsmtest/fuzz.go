@@ -33,7 +33,7 @@ func Fuzz(f *testing.F, o Options) {
 	if !isGiven("test.fuzzminimizetime") {
 		_ = flag.Set("test.fuzzminimizetime", "0x") // a Go without this flag keeps its own way
 	}
-	z := &fuzzer{o: o, hurried: isGiven("test.fuzzworker"), noted: map[*way]bool{}}
+	z := &fuzzer{o: o, hurried: isGiven("test.fuzzworker"), noted: map[*check]bool{}}
 	f.Fuzz(z.try)
 }
 
@@ -45,14 +45,14 @@ func isGiven(name string) (given bool) {
 // fuzzer is what one process keeps from input to input.
 type fuzzer struct {
 	o       Options
-	hurried bool          // it is a worker; a stored input that go test runs has no limit
-	noted   map[*way]bool // each note is worked out once
-	longest int           // list that was examined in time
+	hurried bool            // it is a worker; a stored input that go test runs has no limit
+	noted   map[*check]bool // each note is worked out once
+	longest int             // list that was examined in time
 }
 
 // try examines the list of an input.
 func (z *fuzzer) try(t *testing.T, data []byte) {
-	began, g := time.Now(), newGame(t, z.o)
+	began, g := time.Now(), newRunner(t, z.o)
 	g.noted = z.noted
 	from := &fuzzed{data, rand.NewPCG(uint64(crc32.ChecksumIEEE(data)), 0)}
 	r := rand.New(from)
@@ -76,14 +76,14 @@ func (z *fuzzer) try(t *testing.T, data []byte) {
 }
 
 // after returns the end of a piece of work that may take d.
-func (g *game) after(d time.Duration) time.Time {
-	if end := g.now().Add(d); g.deadline.IsZero() || end.Before(g.deadline) {
+func (rn *runner) after(d time.Duration) time.Time {
+	if end := rn.now().Add(d); rn.deadline.IsZero() || end.Before(rn.deadline) {
 		return end
 	}
-	return g.deadline
+	return rn.deadline
 }
 
-func (g *game) isOverdue() bool { return !g.deadline.IsZero() && time.Now().After(g.deadline) }
+func (rn *runner) isOverdue() bool { return !rn.deadline.IsZero() && time.Now().After(rn.deadline) }
 
 // fuzzed is a source of random numbers that the fuzzer chose. When they are used up it goes on with others: rand draws again after some
 // numbers, and would never end if all were zeros.

@@ -21,9 +21,9 @@ var runs = struct {
 }{of: map[identity]int{}}
 
 // identify counts this call of Run.
-func (g *game) identify() identity {
-	alike := identity{Test: fmt.Sprintf("%q", g.t.Name()), Machine: g.kind.String() + " " + runtime.FuncForPC(reflect.ValueOf(g.New).Pointer()).Name()}
-	g.t.Cleanup(func() { // go test -count=2 runs a test of this name again
+func (rn *runner) identify() identity {
+	alike := identity{Test: fmt.Sprintf("%q", rn.t.Name()), Machine: rn.kind.String() + " " + runtime.FuncForPC(reflect.ValueOf(rn.New).Pointer()).Name()}
+	rn.t.Cleanup(func() { // go test -count=2 runs a test of this name again
 		runs.Lock()
 		defer runs.Unlock()
 		delete(runs.of, alike)

@@ -9,7 +9,7 @@ import (
 
 // finding is what a report tells.
 type finding struct {
-	way         *way
+	check       *check
 	where       where
 	entry       int // that was answered differently
 	differences []difference
@@ -18,7 +18,7 @@ type finding struct {
 	script      script
 	drawn       int          // entries of the script that it was found with
 	dropped     []difference // that only the script before shrinking shows
-	story       []string     // what was done to the cluster that it was found in
+	scenario    []string     // what was done to the cluster that it was found in
 	call        *request     // of a client, that was answered wrongly
 }
 
@@ -55,14 +55,14 @@ func (n noise) clean(where string, found []difference) []difference {
 }
 
 // try plays a script in a way and in the way that it is compared with.
-func (g *game) try(w *way, s script, known noise) *finding {
-	return g.judge(w, s, g.play(s, w.base), g.play(s, w.other), known)
+func (rn *runner) try(w *check, s script, known noise) *finding {
+	return rn.judge(w, s, rn.play(s, w.base), rn.play(s, w.other), known)
 }
 
 // judge says what differs between two outcomes of one script, the most telling thing first.
-func (g *game) judge(w *way, s script, base, other *outcome, known noise) *finding {
+func (rn *runner) judge(w *check, s script, base, other *outcome, known noise) *finding {
 	found := func(at where, d []difference) *finding {
-		return &finding{way: w, where: at, differences: d, script: s, note: w.note || at == inBytes && !g.SameBytes}
+		return &finding{check: w, where: at, differences: d, script: s, note: w.note || at == inBytes && !rn.SameBytes}
 	}
 	if other.trouble != nil || base.trouble != nil {
 		f := found(inAnswers, nil)
@@ -72,7 +72,7 @@ func (g *game) judge(w *way, s script, base, other *outcome, known noise) *findi
 		}
 		return f
 	}
-	memory := g.visible(known.clean("", differences(base.cut, other.cut)))
+	memory := rn.visible(known.clean("", differences(base.cut, other.cut)))
 	if len(memory) > 0 && !w.pastime {
 		return found(inMemory, memory)
 	}
@@ -80,17 +80,17 @@ func (g *game) judge(w *way, s script, base, other *outcome, known noise) *findi
 		if s.entries[i].membership {
 			continue
 		}
-		if d := g.awaited(known.clean("answer", differences(base.answers[i], other.answers[i]))); len(d) > 0 {
+		if d := rn.awaited(known.clean("answer", differences(base.answers[i], other.answers[i]))); len(d) > 0 {
 			f := found(inAnswers, d)
 			f.entry = i
 			return f
 		}
 	}
-	end := g.visible(known.clean("", differences(base.end, other.end)))
+	end := rn.visible(known.clean("", differences(base.end, other.end)))
 	if len(end) > 0 && !w.pastime {
 		return found(afterwards, end)
 	}
-	if f := g.judgeSnapshots(w, base, other, known, found); f != nil && (!f.note || len(memory)+len(end) == 0) {
+	if f := rn.judgeSnapshots(w, base, other, known, found); f != nil && (!f.note || len(memory)+len(end) == 0) {
 		return f
 	}
 	if memory = append(memory, end...); len(memory) > 0 {
@@ -102,12 +102,12 @@ func (g *game) judge(w *way, s script, base, other *outcome, known noise) *findi
 }
 
 // judgeSnapshots compares what snapshots hold, if their bytes differ: by what they restore.
-func (g *game) judgeSnapshots(w *way, base, other *outcome, known noise, found func(where, []difference) *finding) *finding {
+func (rn *runner) judgeSnapshots(w *check, base, other *outcome, known noise, found func(where, []difference) *finding) *finding {
 	if bytes.Equal(base.last, other.last) {
 		return nil
 	}
-	a, b := g.contents(base.last), g.contents(other.last)
-	if d := g.visible(known.clean("", differences(a, b))); len(d) > 0 {
+	a, b := rn.contents(base.last), rn.contents(other.last)
+	if d := rn.visible(known.clean("", differences(a, b))); len(d) > 0 {
 		return found(inSnapshot, d)
 	}
 	if w.name != "again" {
@@ -117,25 +117,25 @@ func (g *game) judgeSnapshots(w *way, base, other *outcome, known noise, found f
 }
 
 // contents restores a snapshot and looks at the machine.
-func (g *game) contents(saved []byte) *image {
-	t := newHost(g.t)
+func (rn *runner) contents(saved []byte) *image {
+	t := newHost(rn.t)
 	defer t.close()
-	r := g.replica(t, treatment{}, 0)
+	r := rn.replica(t, variant{}, 0)
 	r.restore(saved)
 	return r.look()
 }
 
 // visible leaves out what the user ignores.
-func (g *game) visible(found []difference) []difference {
+func (rn *runner) visible(found []difference) []difference {
 	return slices.DeleteFunc(found, func(d difference) bool {
-		return slices.ContainsFunc(g.Ignore, func(ignored string) bool { return below(d.path, ignored) || below(d.kind, ignored) })
+		return slices.ContainsFunc(rn.Ignore, func(ignored string) bool { return below(d.path, ignored) || below(d.kind, ignored) })
 	})
 }
 
 // awaited leaves out the parts of answers that the user ignores.
-func (g *game) awaited(found []difference) []difference {
+func (rn *runner) awaited(found []difference) []difference {
 	return slices.DeleteFunc(found, func(d difference) bool {
-		return slices.ContainsFunc(g.Ignore, func(ignored string) bool { return below("answer"+d.kind, ignored) })
+		return slices.ContainsFunc(rn.Ignore, func(ignored string) bool { return below("answer"+d.kind, ignored) })
 	})
 }
 
@@ -147,18 +147,18 @@ func below(path, place string) bool {
 
 // listen learns where machines differ that were treated alike, what changes by itself, and what a treatment does to a machine that has
 // applied nothing.
-func (g *game) listen(w *way, s script) noise {
+func (rn *runner) listen(w *check, s script) noise {
 	known := noise{}
 	alike := w.alike
 	if alike == nil {
-		alike = []treatment{w.base, w.other}
+		alike = []variant{w.base, w.other}
 	}
 	for _, how := range alike {
-		known.learn(g.play(s, how), g.play(s, how))
+		known.learn(rn.play(s, how), rn.play(s, how))
 	}
-	young, old := g.play(script{}, treatment{}), g.play(script{}, treatment{rest: age})
+	young, old := rn.play(script{}, variant{}), rn.play(script{}, variant{rest: age})
 	known.add("", differences(young.end, old.end))
-	for _, d := range differences(g.play(script{}, w.base).end, g.play(script{}, w.other).end) {
+	for _, d := range differences(rn.play(script{}, w.base).end, rn.play(script{}, w.other).end) {
 		if d.before == nil || d.before.zero { // a count of restores; a limit that Restore forgets is no noise
 			known[d.kind] = true
 		}

@@ -19,14 +19,14 @@ var labelled atomic.Int64
 const goodbye = time.Second // for goroutines that have been told to end
 
 // labelling runs f, and gives the places where goroutines stand that its machines have left over.
-func (g *game) labelling(f func()) []string {
-	g.t.Helper()
+func (rn *runner) labelling(f func()) []string {
+	rn.t.Helper()
 	id := strconv.FormatInt(labelled.Add(1), 10)
 	pprof.SetGoroutineLabels(pprof.WithLabels(context.Background(), pprof.Labels(label, id))) // pprof.Do would hide the test's line from reports
 	f()
 	pprof.SetGoroutineLabels(context.Background())
 	for wait, until := time.Millisecond, time.Now().Add(goodbye); ; wait *= 2 {
-		left := leftOver(id, g.made)
+		left := leftOver(id, rn.made)
 		if len(left) == 0 || time.Now().After(until) {
 			return left
 		}

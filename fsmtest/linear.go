@@ -28,7 +28,7 @@ type misfit struct {
 // ("Testing and Verifying Concurrent Objects", 1993), and passes over what it has seen: the same calls done, with the same state after them (Lowe,
 // "Testing for linearizability", 2017).
 type sorter struct {
-	g     *game
+	g     *runner
 	calls []*request // those with an answer first: the others are tried where nothing else fits
 	done  []bool
 	order []*request // those that are done
@@ -42,10 +42,10 @@ type sorter struct {
 const sorterTries = 20_000
 
 // misfits gives nil if there is such an order.
-func (g *game) misfits(calls []*request) *misfit {
+func (rn *runner) misfits(calls []*request) *misfit {
 	calls = slices.Clone(calls)
 	slices.SortStableFunc(calls, func(a, b *request) int { return cmp.Compare(a.ended/never, b.ended/never) })
-	s := &sorter{g: g, calls: calls, done: make([]bool, len(calls)), seen: map[[2]uint64]bool{}, tries: sorterTries, best: -1}
+	s := &sorter{g: rn, calls: calls, done: make([]bool, len(calls)), seen: map[[2]uint64]bool{}, tries: sorterTries, best: -1}
 	if s.sort(0, nil) {
 		return nil
 	}
@@ -108,4 +108,4 @@ func (s *sorter) replay() Model {
 	return model
 }
 
-func (g *game) stateOf(m Model) uint64 { return imageOf(m, g.home).sum }
+func (rn *runner) stateOf(m Model) uint64 { return imageOf(m, rn.home).sum }

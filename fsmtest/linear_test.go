@@ -63,7 +63,7 @@ func history(r *rand.Rand) []*request {
 
 // TestMisfitsAgreesWithAllOrders compares the search with one that tries everything.
 func TestMisfitsAgreesWithAllOrders(t *testing.T) {
-	g := &game{Options: Options{Client: &Client{Model: func() Model { return new(register) }}}}
+	g := &runner{Options: Options{Client: &Client{Model: func() Model { return new(register) }}}}
 	r, wrong := rand.New(rand.NewPCG(1, 2)), 0
 	const histories = 5000
 	for range histories {

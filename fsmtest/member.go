@@ -30,11 +30,11 @@ type member struct {
 	sent   atomic.Pointer[install] // the last snapshot that it was sent
 
 	// Only the driver uses these.
-	shelf   *shelf
-	marker  *marker
-	founded bool // it has had its first life
-	held    int  // faults that keep it from being started
-	shift   int  // of its place in batchSizes
+	snapshotStore *snapshotStore
+	marker        *marker
+	founded       bool // it has had its first life
+	held          int  // faults that keep it from being started
+	shift         int  // of its place in batchSizes
 
 	mu    sync.Mutex
 	image ground.Image
@@ -44,7 +44,7 @@ type member struct {
 }
 
 func newMember(c *cluster, number int) *member {
-	return &member{c: c, number: number, image: ground.NewImage(), shelf: new(shelf), marker: new(marker),
+	return &member{c: c, number: number, image: ground.NewImage(), snapshotStore: new(snapshotStore), marker: new(marker),
 		faults: ground.NewDiskFaults(rand.New(rand.NewPCG(c.rng.Uint64(), 0)), func(plan.Kind) {})}
 }
 
@@ -85,7 +85,7 @@ func (m *member) begin() error {
 	m.mu.Unlock()
 	m.c.lives = append(m.c.lives, l)
 	var err error
-	l.guards, err = raftguard.Open(raftguard.Config{FSM: l.given(), Logs: l.disk, Stable: l.disk, Snapshots: openShelf{m.shelf, l},
+	l.guards, err = raftguard.Open(raftguard.Config{FSM: l.given(), Logs: l.disk, Stable: l.disk, Snapshots: openSnapshotStore{m.snapshotStore, l},
 		Transport: l.net, Marker: m.marker, Fence: l.fence, After: after})
 	if err != nil {
 		return err
@@ -163,7 +163,7 @@ func (l *life) stop() {
 		return
 	}
 	defer close(l.stopped)
-	ctx, cancel := context.WithTimeout(context.Background(), raftPatience)
+	ctx, cancel := context.WithTimeout(context.Background(), raftTimeout)
 	defer cancel()
 	if l.guards != nil && l.guards.Shutdown(ctx) == nil {
 		_ = l.guards.Close()
@@ -177,8 +177,8 @@ func (l *life) bury() {
 	l.host.close()
 }
 
-// raftPatience is how long raft may take to answer: its disk may hang until the story ends.
-const raftPatience = 2 * clockJump
+// raftTimeout is how long raft may take to answer: its disk may hang until the story ends.
+const raftTimeout = 2 * clockJump
 
 // await waits for an answer of raft, or until the life has ended. A raft that shuts down never answers what waited for its machine.
 func (l *life) await(answer func() error) error {
@@ -188,7 +188,7 @@ func (l *life) await(answer func() error) error {
 	case err := <-answered:
 		return err
 	case <-l.dead:
-	case <-time.After(raftPatience):
+	case <-time.After(raftTimeout):
 	}
 	select {
 	case err := <-answered: // a success in the last moment must hold too

@@ -36,7 +36,7 @@ func (m *member) leave(how plan.Mode) ending {
 
 // change has the leader change the members.
 func (c *cluster) change(how func(*raft.Raft) raft.IndexFuture) bool {
-	for until := time.Now().Add(electionPatience); time.Now().Before(until) && !c.hasFailed(); time.Sleep(50 * time.Millisecond) {
+	for until := time.Now().Add(electionWait); time.Now().Before(until) && !c.hasFailed(); time.Sleep(50 * time.Millisecond) {
 		c.tend()
 		if l := c.leader(); l != nil && l.await(how(l.raft).Error) == nil {
 			return true
@@ -47,7 +47,7 @@ func (c *cluster) change(how func(*raft.Raft) raft.IndexFuture) bool {
 
 // isWhole reports whether the cluster can do without any one member: all have the whole log, and may vote.
 func (c *cluster) isWhole() bool {
-	return c.settles(electionPatience) && !slices.ContainsFunc(c.members, func(m *member) bool { return m.marker.wiped.Load() })
+	return c.settles(electionWait) && !slices.ContainsFunc(c.members, func(m *member) bool { return m.marker.wiped.Load() })
 }
 
 func (m *member) wipeCarefully() ending {
@@ -63,7 +63,7 @@ func (m *member) wipe() {
 	m.off(nil, ground.Kept, nil)
 	m.mu.Lock()
 	defer m.mu.Unlock()
-	m.image, m.shelf, m.marker, m.after = ground.NewImage(), new(shelf), new(marker), nil
+	m.image, m.snapshotStore, m.marker, m.after = ground.NewImage(), new(snapshotStore), new(marker), nil
 	m.marker.wiped.Store(true)
 }
 

@@ -6,6 +6,6 @@ const virtualTime = false
 
 func bubble(func()) {}
 
-func (g *game) inClusters(errand, teller) {}
+func (rn *runner) inClusters(childJob, teller) {}
 
-func (g *game) clusters(errand) (verdict, error) { return verdict{}, nil }
+func (rn *runner) clusters(childJob) (verdict, error) { return verdict{}, nil }

@@ -10,39 +10,39 @@ import (
 // A map of two keys has its other order once in eight times. Such chance falls into any comparison, and looks like the work of that
 // comparison's treatment. So a shrunk script is played many times without a treatment before a report names a cause.
 const (
-	chancePlays = 128
-	latePlays   = 12
-	chanceTime  = 2 * time.Second  // for a slow machine
-	seedRepeats = 50               // of the list that -fsmtest.seed names
-	repeatTime  = 20 * time.Second // for those, where Options.Seeds lifts the default limit
+	baselinePlays = 128
+	latePlays     = 12
+	baselineTime  = 2 * time.Second  // for a slow machine
+	seedRepeats   = 50               // of the list that -fsmtest.seed names
+	repeatTime    = 20 * time.Second // for those, where Options.Seeds lifts the default limit
 )
 
 // byCause returns a finding under the way that explains it, or nil if that way has been told.
-func (g *game) byCause(f *finding) *finding {
+func (rn *runner) byCause(f *finding) *finding {
 	if f == nil || len(f.differences) == 0 {
 		return f
 	}
-	if f.way != repeating {
-		f = g.orChance(f)
+	if f.check != repeating {
+		f = rn.orNondeterminism(f)
 	}
-	if f.way == repeating && !f.note && !g.isOverdue() { // a goroutine that Apply has left behind looks like chance
-		if later := g.changesLater(f.script); later != nil {
+	if f.check == repeating && !f.note && !rn.isOverdue() { // a goroutine that Apply has left behind looks like chance
+		if later := rn.changesLater(f.script); later != nil {
 			later.drawn, f = f.drawn, later
 		}
 	}
-	if g.told[f.way] || f.note && g.noted[f.way] {
+	if rn.told[f.check] || f.note && rn.noted[f.check] {
 		return nil
 	}
 	return f
 }
 
-// orChance returns the finding, unless untreated machines differ in the same places. Then it returns their difference.
-func (g *game) orChance(f *finding) *finding {
+// orNondeterminism returns the finding, unless untreated machines differ in the same places. Then it returns their difference.
+func (rn *runner) orNondeterminism(f *finding) *finding {
 	var chance *finding
-	known, first := maps.Clone(g.heard[f.way]), g.play(f.script, treatment{})
-	for n, until := 0, g.after(chanceTime); n < chancePlays && time.Now().Before(until); n++ {
-		next := g.play(f.script, treatment{})
-		if d := g.judge(repeating, f.script, first, next, g.heard[f.way]); d != nil && len(d.differences) > 0 {
+	known, first := maps.Clone(rn.heard[f.check]), rn.play(f.script, variant{})
+	for n, until := 0, rn.after(baselineTime); n < baselinePlays && time.Now().Before(until); n++ {
+		next := rn.play(f.script, variant{})
+		if d := rn.judge(repeating, f.script, first, next, rn.heard[f.check]); d != nil && len(d.differences) > 0 {
 			known.learn(first, next)
 			if chance == nil || chance.note {
 				chance = d
@@ -53,22 +53,22 @@ func (g *game) orChance(f *finding) *finding {
 	if f.where == inAnswers {
 		where = "answer"
 	}
-	if chance == nil || len(known.clean(where, slices.Clone(f.differences))) > 0 && g.try(f.way, f.script, known) != nil {
+	if chance == nil || len(known.clean(where, slices.Clone(f.differences))) > 0 && rn.try(f.check, f.script, known) != nil {
 		return f
 	}
-	chance = g.shrink(chance, g.heard[f.way], g.after(shrinkTime))
+	chance = rn.shrink(chance, rn.heard[f.check], rn.after(shrinkTime))
 	chance.drawn = f.drawn
 	return chance
 }
 
 // changesLater returns a finding if the snapshots of one machine are seen to change after a command. It tries the beginnings of a script, too.
-func (g *game) changesLater(s script) *finding {
-	idle := g.listen(repeating, s)
-	for n, until := 1, g.after(chanceTime); n <= latePlays && time.Now().Before(until); n++ {
+func (rn *runner) changesLater(s script) *finding {
+	idle := rn.listen(repeating, s)
+	for n, until := 1, rn.after(baselineTime); n <= latePlays && time.Now().Before(until); n++ {
 		begin := script{entries: s.entries[:min(n, len(s.entries))]}
 		begin.cut = len(begin.entries)
 		var before, after []byte
-		out := g.play(begin, treatment{rest: late.rest, atCut: func(r *replica, _ *host, _ script) *replica {
+		out := rn.play(begin, variant{rest: late.rest, atCut: func(r *replica, _ *host, _ script) *replica {
 			before = r.save()
 			time.Sleep(late.rest)
 			after = r.save()
@@ -77,22 +77,22 @@ func (g *game) changesLater(s script) *finding {
 		if out.trouble != nil || bytes.Equal(before, after) {
 			continue
 		}
-		known, rested := maps.Clone(idle), g.contents(after)
-		known.add("", differences(rested, g.contents(out.last))) // what each snapshot has anew, such as its time
-		if d := g.visible(known.clean("", differences(g.contents(before), rested))); len(d) > 0 {
-			return &finding{way: waiting, where: inSnapshot, differences: d, script: begin}
+		known, rested := maps.Clone(idle), rn.contents(after)
+		known.add("", differences(rested, rn.contents(out.last))) // what each snapshot has anew, such as its time
+		if d := rn.visible(known.clean("", differences(rn.contents(before), rested))); len(d) > 0 {
+			return &finding{check: waiting, where: inSnapshot, differences: d, script: begin}
 		}
 	}
 	return nil
 }
 
 // repeat examines the list of -fsmtest.seed until it fails, since no seed decides the order of a map.
-func (g *game) repeat(seed uint64, until time.Time) {
-	g.t.Helper()
+func (rn *runner) repeat(seed uint64, until time.Time) {
+	rn.t.Helper()
 	if until.IsZero() {
 		until = time.Now().Add(repeatTime)
 	}
-	for n := 1; n < seedRepeats && !g.failed && time.Now().Before(until); n++ {
-		g.examine(g.draw(seed))
+	for n := 1; n < seedRepeats && !rn.failed && time.Now().Before(until); n++ {
+		rn.examine(rn.draw(seed))
 	}
 }

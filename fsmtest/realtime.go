@@ -17,8 +17,8 @@ func keepRealTime(look func(now time.Duration)) {
 }
 
 // now is the time that limits a piece of work. Virtual pauses between commands do not count.
-func (g *game) now() time.Time {
-	if g.pausing {
+func (rn *runner) now() time.Time {
+	if rn.pausing {
 		return time.Unix(0, realTime.Load())
 	}
 	return time.Now()

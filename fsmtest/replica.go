@@ -13,8 +13,8 @@ import (
 
 // replica drives one machine as raft does, and notes what it answers.
 type replica struct {
-	g       *game
-	how     treatment
+	g       *runner
+	how     variant
 	fsm     raft.FSM
 	outcome *outcome
 }
@@ -41,8 +41,8 @@ func (t *trouble) same(other *trouble) bool {
 	return t.during == other.during && t.text == other.text && t.stack == other.stack
 }
 
-func (g *game) replica(t *host, how treatment, entries int) *replica {
-	return &replica{g: g, how: how, fsm: g.machine(t), outcome: &outcome{answers: make([]*image, entries)}}
+func (rn *runner) replica(t *host, how variant, entries int) *replica {
+	return &replica{g: rn, how: how, fsm: rn.machine(t), outcome: &outcome{answers: make([]*image, entries)}}
 }
 
 // guarded calls a method of the machine, unless it has failed already, and turns a panic into trouble.
@@ -179,7 +179,9 @@ func refusesSnapshot(machine raft.FSM) bool {
 }
 
 // saves reports whether a machine must take a snapshot after these entries. Before its first command it may refuse: raft tries again later.
-func (g *game) saves(applied []entry) bool { return !g.wary || script{entries: applied}.commands() > 0 }
+func (rn *runner) saves(applied []entry) bool {
+	return !rn.wary || script{entries: applied}.commands() > 0
+}
 
 // save takes a snapshot and writes it at once.
 func (r *replica) save() []byte {

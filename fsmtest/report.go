@@ -16,9 +16,9 @@ const (
 )
 
 // report tells a finding to the owner of the machine.
-func (g *game) report(f *finding) string {
+func (rn *runner) report(f *finding) string {
 	var b strings.Builder
-	b.WriteString(g.headline(f))
+	b.WriteString(rn.headline(f))
 	if len(f.differences) > 0 {
 		b.WriteString(":")
 	}
@@ -37,13 +37,13 @@ func (g *game) report(f *finding) string {
 		default:
 			place = "the value"
 		}
-		if len(f.way.sides[0])+len(f.way.sides[1])+len(before)+len(after) < 60 {
-			fmt.Fprintf(&b, "    %s:  %s %s,  %s %s\n", place, before, f.way.sides[0], after, f.way.sides[1])
+		if len(f.check.sides[0])+len(f.check.sides[1])+len(before)+len(after) < 60 {
+			fmt.Fprintf(&b, "    %s:  %s %s,  %s %s\n", place, before, f.check.sides[0], after, f.check.sides[1])
 		} else {
-			fmt.Fprintf(&b, "    %s:\n        %s:  %s\n        %s:  %s\n", place, f.way.sides[0], before, f.way.sides[1], after)
+			fmt.Fprintf(&b, "    %s:\n        %s:  %s\n        %s:  %s\n", place, f.check.sides[0], before, f.check.sides[1], after)
 		}
 	}
-	g.commands(&b, f)
+	rn.commands(&b, f)
 	if len(f.dropped) > 0 {
 		fmt.Fprintf(&b, "With all commands, this differs too: %s", strings.TrimPrefix(f.dropped[0].path, "."))
 		if len(f.dropped) > 1 {
@@ -57,7 +57,7 @@ func (g *game) report(f *finding) string {
 	return b.String()
 }
 
-func (g *game) headline(f *finding) string {
+func (rn *runner) headline(f *finding) string {
 	switch {
 	case f.trouble != nil && f.trouble.entry >= 0:
 		text := fmt.Sprintf("%s failed at the last command below: %s", f.trouble.during, f.trouble.text)
@@ -74,38 +74,38 @@ func (g *game) headline(f *finding) string {
 	case f.where == inBytes:
 		return "snapshots of equal machines have different bytes, and restore the same state"
 	case f.call != nil:
-		return fmt.Sprintf("%s; one is %q, on n%d", f.way.headline, g.describe(entry{data: f.call.operation}), f.call.replica)
-	case f.where == inAnswers && f.story != nil:
-		return fmt.Sprintf("%s; Apply answers %q with another result", f.way.headline, g.describe(f.script.entries[f.entry]))
+		return fmt.Sprintf("%s; one is %q, on n%d", f.check.headline, rn.describe(entry{data: f.call.operation}), f.call.replica)
+	case f.where == inAnswers && f.scenario != nil:
+		return fmt.Sprintf("%s; Apply answers %q with another result", f.check.headline, rn.describe(f.script.entries[f.entry]))
 	case f.where == inAnswers:
-		return f.way.headline + "; Apply answers command " + strconv.Itoa(f.line()) + " with another result"
-	case f.where == inSnapshot && f.story != nil:
-		return f.way.headline
+		return f.check.headline + "; Apply answers command " + strconv.Itoa(f.line()) + " with another result"
+	case f.where == inSnapshot && f.scenario != nil:
+		return f.check.headline
 	case f.where == inSnapshot:
-		return f.way.headline + ", and so does what their snapshots restore"
-	case f.where == afterwards && f.way.pastime:
-		return f.way.headline + " in memory; neither answers nor snapshots show it"
-	case f.where == afterwards && f.way.snapshots:
-		return f.way.headline + ", and some commands later there is this"
+		return f.check.headline + ", and so does what their snapshots restore"
+	case f.where == afterwards && f.check.pastime:
+		return f.check.headline + " in memory; neither answers nor snapshots show it"
+	case f.where == afterwards && f.check.snapshots:
+		return f.check.headline + ", and some commands later there is this"
 	}
-	return f.way.headline
+	return f.check.headline
 }
 
 func (f *finding) reason() string {
-	if f.trouble != nil && !f.way.explains {
+	if f.trouble != nil && !f.check.explains {
 		return ""
 	}
 	if f.where == inBytes {
 		return "That is allowed. It is often the order of a map in an encoder, and makes snapshots hard to compare: Options.SameBytes forbids it."
 	}
-	if f.way.name == "again" {
+	if f.check.name == "again" {
 		for _, d := range f.differences {
 			if text := suspect(d); text != "" {
 				return text
 			}
 		}
 	}
-	text := f.way.reason
+	text := f.check.reason
 	return text + f.ignoring()
 }
 
@@ -122,9 +122,9 @@ func (f *finding) ignoring() string {
 }
 
 // commands lists the entries that show a finding, with the snapshot where it was taken.
-func (g *game) commands(b *strings.Builder, f *finding) {
-	if f.story != nil {
-		f.tellStory(b)
+func (rn *runner) commands(b *strings.Builder, f *finding) {
+	if f.scenario != nil {
+		f.writeScenario(b)
 		return
 	}
 	n, line := f.script.commands(), 0
@@ -140,34 +140,34 @@ func (g *game) commands(b *strings.Builder, f *finding) {
 		}
 	}
 	for i := range len(f.script.entries) + 1 {
-		if i == f.script.cut && f.way.snapshots {
-			step(f.way.step())
+		if i == f.script.cut && f.check.snapshots {
+			step(f.check.step())
 		}
 		if i < len(f.script.entries) {
-			step(g.describe(f.script.entries[i]))
+			step(rn.describe(f.script.entries[i]))
 		}
 	}
 	if line > shownCommands {
 		fmt.Fprintf(b, "        and %d more\n", line-shownCommands)
 	}
-	if g.Describe == nil && slices.ContainsFunc(f.script.entries, func(e entry) bool { return !e.membership && !readable(e.data) }) {
+	if rn.Describe == nil && slices.ContainsFunc(f.script.entries, func(e entry) bool { return !e.membership && !readable(e.data) }) {
 		b.WriteString("        (Options.Describe can say commands in words)\n")
 	}
 }
 
-// tellStory lists what was done to a cluster.
-func (f *finding) tellStory(b *strings.Builder) {
-	fmt.Fprintf(b, "what shows it (%d of %s were enough):\n", len(f.story), count(f.drawn, "step", "steps"))
-	for i, text := range f.story {
+// writeScenario lists what was done to a cluster.
+func (f *finding) writeScenario(b *strings.Builder) {
+	fmt.Fprintf(b, "what shows it (%d of %s were enough):\n", len(f.scenario), count(f.drawn, "step", "steps"))
+	for i, text := range f.scenario {
 		if i == 2*shownCommands {
-			fmt.Fprintf(b, "        and %d more\n", len(f.story)-i)
+			fmt.Fprintf(b, "        and %d more\n", len(f.scenario)-i)
 			break
 		}
 		fmt.Fprintf(b, "    %2d  %s\n", i+1, text)
 	}
 }
 
-func (w *way) step() string {
+func (w *check) step() string {
 	switch w.name {
 	case "failed snapshot":
 		return "(snapshots, failed or given up)"
@@ -179,20 +179,20 @@ func (w *way) step() string {
 
 // line returns the number under which a report lists the entry that was answered differently.
 func (f *finding) line() int {
-	if f.way.snapshots && f.entry >= f.script.cut {
+	if f.check.snapshots && f.entry >= f.script.cut {
 		return f.entry + 2
 	}
 	return f.entry + 1
 }
 
-func (g *game) describe(e entry) string {
+func (rn *runner) describe(e entry) string {
 	if e.membership {
 		return "(a change of the cluster's members)"
 	}
 	text := ""
 	switch {
-	case g.Describe != nil:
-		text = g.Describe(e.data)
+	case rn.Describe != nil:
+		text = rn.Describe(e.data)
 	case readable(e.data):
 		text = string(e.data)
 	default:

@@ -12,27 +12,27 @@ import (
 	"github.com/hashicorp/raft"
 )
 
-// game is one call of Run.
-type game struct {
+// runner is one call of Run.
+type runner struct {
 	Options
 	t        testing.TB
-	kind     reflect.Type    // of the machine
-	home     string          // the machine's module
-	made     int             // machines
-	heard    map[*way]noise  // what is no finding
-	told     map[*way]bool   // as a failure
-	noted    map[*way]bool   // in any way
-	places   map[string]bool // that were told, by kind
-	troubles []*trouble      // that were told
-	wary     bool            // the machine refuses a snapshot before its first command
-	again    string          // the command that repeats a failure
+	kind     reflect.Type     // of the machine
+	home     string           // the machine's module
+	made     int              // machines
+	heard    map[*check]noise // what is no finding
+	told     map[*check]bool  // as a failure
+	noted    map[*check]bool  // in any way
+	places   map[string]bool  // that were told, by kind
+	troubles []*trouble       // that were told
+	wary     bool             // the machine refuses a snapshot before its first command
+	again    string           // the command that repeats a failure
 	failed   bool
 	pausing  bool        // hours of virtual time pass between commands
 	deadline time.Time   // of the fuzzer for this list; zero: none
 	judged   func(tally) // hears of each cluster, in a child process
 }
 
-func newGame(t testing.TB, o Options) *game {
+func newRunner(t testing.TB, o Options) *runner {
 	t.Helper()
 	if o.New == nil || o.Command == nil {
 		t.Fatal("fsmtest: Options need New, which makes a machine, and Command, which draws a command for it")
@@ -44,7 +44,7 @@ func newGame(t testing.TB, o Options) *game {
 	if o.Commands == 0 {
 		o.Commands = defaultCommands
 	}
-	g := &game{Options: o, t: t, told: map[*way]bool{}, noted: map[*way]bool{}, heard: map[*way]noise{}, places: map[string]bool{}}
+	g := &runner{Options: o, t: t, told: map[*check]bool{}, noted: map[*check]bool{}, heard: map[*check]noise{}, places: map[string]bool{}}
 	h := newHost(t)
 	defer h.close()
 	machine := o.New(h)
@@ -67,16 +67,16 @@ func homeOf(t reflect.Type) string {
 }
 
 // length gives the number of commands that a seed has. The first lists are short: what they show needs little shrinking.
-func (g *game) length(seed uint64) int { return max(1, g.Commands/[]int{4, 64, 16, 1}[seed%4]) }
+func (rn *runner) length(seed uint64) int { return max(1, rn.Commands/[]int{4, 64, 16, 1}[seed%4]) }
 
 // draw makes the script of a seed.
-func (g *game) draw(seed uint64) script {
+func (rn *runner) draw(seed uint64) script {
 	r := rand.New(rand.NewPCG(seed, 0))
-	commands := make([][]byte, g.length(seed))
+	commands := make([][]byte, rn.length(seed))
 	for i := range commands {
-		commands[i] = g.Command(r)
+		commands[i] = rn.Command(r)
 	}
-	s := g.script(r, commands)
+	s := rn.script(r, commands)
 	if seed%8 == 3 { // every other long list goes on for four fifths behind its snapshot: over a thousand commands, by default
 		earlier := max(0, s.cut-(len(s.entries)+4)/5)
 		s.cut, s.late = s.cut-earlier, s.late-earlier
@@ -85,7 +85,7 @@ func (g *game) draw(seed uint64) script {
 }
 
 // script gives commands their indexes, and draws where a snapshot is taken and written.
-func (g *game) script(r *rand.Rand, commands [][]byte) script {
+func (rn *runner) script(r *rand.Rand, commands [][]byte) script {
 	s := script{entries: number(r, commands, 0)}
 	s.cut = len(s.entries)/4 + r.IntN(1+len(s.entries)/2)
 	if r.IntN(4) == 0 {
@@ -95,24 +95,24 @@ func (g *game) script(r *rand.Rand, commands [][]byte) script {
 	s.late = min(len(s.entries), s.cut+1+r.IntN(20))
 	var other [][]byte
 	for range 20 {
-		other = append(other, g.Command(r))
+		other = append(other, rn.Command(r))
 	}
 	s.other = number(r, other, 5)
 	return s
 }
 
 // examine feeds machines one script in all ways, and reports what must not be.
-func (g *game) examine(s script) {
-	g.t.Helper()
-	defer refuseTooLarge(g.t)
-	plain := g.play(s, treatment{})
+func (rn *runner) examine(s script) {
+	rn.t.Helper()
+	defer refuseTooLarge(rn.t)
+	plain := rn.play(s, variant{})
 	if plain.trouble != nil {
-		g.tell(g.troubled(s, plain))
+		rn.tell(rn.troubled(s, plain))
 		return
 	}
-	machine, fromSnapshot := g.sample(), g.play(s, restoring.other)
-	for _, w := range ways {
-		if g.told[w] || g.isOverdue() || w.fits != nil && !w.fits(machine) {
+	machine, fromSnapshot := rn.sample(), rn.play(s, restoring.other)
+	for _, w := range checks {
+		if rn.told[w] || rn.isOverdue() || w.fits != nil && !w.fits(machine) {
 			continue
 		}
 		base, other := plain, fromSnapshot // the ways share these two outcomes; a difference is then confirmed with new machines
@@ -120,108 +120,110 @@ func (g *game) examine(s script) {
 			base = fromSnapshot
 		}
 		if w != restoring {
-			other = g.play(s, w.other)
+			other = rn.play(s, w.other)
 		}
-		f := g.byCause(g.confirm(w, s, g.judge(w, s, base, other, g.heard[w])))
-		if f != nil && f.way == overwriting && !g.told[restoring] { // what a snapshot lacks, Restore cannot overwrite
-			if lacks := g.find(restoring, script{entries: s.other, cut: len(s.other)}); lacks != nil {
-				g.told[restoring] = true
-				g.tell(lacks)
+		f := rn.byCause(rn.confirm(w, s, rn.judge(w, s, base, other, rn.heard[w])))
+		if f != nil && f.check == overwriting && !rn.told[restoring] { // what a snapshot lacks, Restore cannot overwrite
+			if lacks := rn.find(restoring, script{entries: s.other, cut: len(s.other)}); lacks != nil {
+				rn.told[restoring] = true
+				rn.tell(lacks)
 			}
 		}
-		if f != nil && !g.covers(f) {
-			g.told[f.way], g.noted[f.way] = !f.note, true
-			g.tell(f)
+		if f != nil && !rn.covers(f) {
+			rn.told[f.check], rn.noted[f.check] = !f.note, true
+			rn.tell(f)
 		}
 	}
 }
 
 // covers reports whether a finding's trouble, or all its places, have been told already.
-func (g *game) covers(f *finding) bool {
+func (rn *runner) covers(f *finding) bool {
 	if f.trouble != nil {
-		return slices.ContainsFunc(g.troubles, f.trouble.same)
+		return slices.ContainsFunc(rn.troubles, f.trouble.same)
 	}
-	return len(f.differences) > 0 && f.where != inAnswers && !slices.ContainsFunc(f.differences, func(d difference) bool { return !g.places[d.kind] })
+	return len(f.differences) > 0 && f.where != inAnswers && !slices.ContainsFunc(f.differences, func(d difference) bool { return !rn.places[d.kind] })
 }
 
-func (g *game) sample() raft.FSM {
-	t := newHost(g.t)
+func (rn *runner) sample() raft.FSM {
+	t := newHost(rn.t)
 	defer t.close()
-	return g.machine(t)
+	return rn.machine(t)
 }
 
-func (g *game) machine(t *host) raft.FSM {
-	g.made++
-	return g.New(t)
+func (rn *runner) machine(t *host) raft.FSM {
+	rn.made++
+	return rn.New(t)
 }
 
 // troubled shrinks a script that already fails when entries come one by one.
-func (g *game) troubled(s script, out *outcome) *finding {
+func (rn *runner) troubled(s script, out *outcome) *finding {
 	if out.trouble.entry >= 0 {
 		s = s.without(out.trouble.entry+1, len(s.entries))
 	}
-	return g.shrink(&finding{way: &way{}, trouble: out.trouble, script: s}, nil, g.after(shrinkTime))
+	return rn.shrink(&finding{check: &check{}, trouble: out.trouble, script: s}, nil, rn.after(shrinkTime))
 }
 
 // find plays a script in one way.
-func (g *game) find(w *way, s script) *finding { return g.confirm(w, s, g.try(w, s, g.heard[w])) }
+func (rn *runner) find(w *check, s script) *finding {
+	return rn.confirm(w, s, rn.try(w, s, rn.heard[w]))
+}
 
 // confirm returns a finding that counts, with its fewest commands.
-func (g *game) confirm(w *way, s script, f *finding) *finding {
-	if f = g.recurring(w, s, f); f == nil {
+func (rn *runner) confirm(w *check, s script, f *finding) *finding {
+	if f = rn.recurring(w, s, f); f == nil {
 		return nil
 	}
-	return g.shrink(f, g.heard[w], g.after(shrinkTime))
+	return rn.shrink(f, rn.heard[w], rn.after(shrinkTime))
 }
 
 // recurring lets a difference count if machines that are treated alike do not have it, and if it comes again.
-func (g *game) recurring(w *way, s script, f *finding) *finding {
+func (rn *runner) recurring(w *check, s script, f *finding) *finding {
 	if f == nil {
 		return nil
 	}
-	known := g.listen(w, s)
-	maps.Copy(known, g.heard[w])
-	g.heard[w] = known
+	known := rn.listen(w, s)
+	maps.Copy(known, rn.heard[w])
+	rn.heard[w] = known
 	if w == restoring {
-		g.caches(s, f.differences, known)
+		rn.caches(s, f.differences, known)
 	}
 	for found, played := 0, 0; found < 2; played++ {
-		switch next := g.try(w, s, known); {
+		switch next := rn.try(w, s, known); {
 		case next != nil:
 			f = next
 			found++
-		case played == g.tries(w)*2, g.isOverdue():
+		case played == rn.tries(w)*2, rn.isOverdue():
 			return nil
 		}
 	}
-	if f.note && g.noted[w] {
+	if f.note && rn.noted[w] {
 		return nil
 	}
 	return f
 }
 
-func (g *game) tell(f *finding) {
-	g.t.Helper()
+func (rn *runner) tell(f *finding) {
+	rn.t.Helper()
 	for _, d := range f.differences {
-		if f.where != inAnswers && f.way != overwriting { // no other way restores into a machine that holds something
-			g.places[d.kind] = true
+		if f.where != inAnswers && f.check != overwriting { // no other way restores into a machine that holds something
+			rn.places[d.kind] = true
 		}
 	}
 	if f.trouble != nil && !f.note {
-		g.troubles = append(g.troubles, f.trouble)
+		rn.troubles = append(rn.troubles, f.trouble)
 	}
-	g.say(g.report(f), f.note)
+	rn.say(rn.report(f), f.note)
 }
 
-func (g *game) say(text string, note bool) {
-	g.t.Helper()
+func (rn *runner) say(text string, note bool) {
+	rn.t.Helper()
 	if note {
-		g.t.Log("note: " + text)
+		rn.t.Log("note: " + text)
 		return
 	}
-	if g.again != "" {
-		text += "to repeat it: " + g.again
+	if rn.again != "" {
+		text += "to repeat it: " + rn.again
 	}
-	g.failed = true
-	g.t.Error(text)
+	rn.failed = true
+	rn.t.Error(text)
 }

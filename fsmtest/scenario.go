@@ -11,37 +11,37 @@ import (
 	"github.com/lockstep-raft/lockstep/fsmtest/internal/plan"
 )
 
-// story is all that is done to one cluster.
-type story struct {
+// scenario is all that is done to one cluster.
+type scenario struct {
 	number   uint64 // also seeds network, disks and raft's time-outs
 	replicas int
 	steps    []step
 }
 
 // without leaves out some steps, and the ends of the faults that they begin.
-func (s story) without(from, to int) story {
+func (s scenario) without(from, to int) scenario {
 	gone := s.steps[from:to]
 	s.steps = slices.DeleteFunc(slices.Concat(s.steps[:from], s.steps[to:]), func(end step) bool {
-		return end.do == mend && slices.ContainsFunc(gone, func(begin step) bool { return begin.fault == end.fault })
+		return end.do == heal && slices.ContainsFunc(gone, func(begin step) bool { return begin.fault == end.fault })
 	})
 	return s
 }
 
 const (
-	storySteps = 30               // a story has at least so many
-	answerTime = 3 * electionTime // most commands may take so long before the next step: an election and more
-	nightTime  = 2 * time.Hour    // longer than most time-outs
-	clockJump  = 61 * time.Second // longer than many time-outs; the others send heartbeats for as long
+	scenarioSteps = 30               // a story has at least so many
+	answerTime    = 3 * electionTime // most commands may take so long before the next step: an election and more
+	nightTime     = 2 * time.Hour    // longer than most time-outs
+	clockJump     = 61 * time.Second // longer than many time-outs; the others send heartbeats for as long
 )
 
 // drawnKinds take turns: each story has the next one. So the default seeds have them all.
 var drawnKinds = slices.Sorted(maps.Keys(faultWords))
 
-// story draws the story of a number. One fault follows the other, so that a majority goes on.
-func (g *game) story(number uint64) story {
-	a := &author{story: story{number: number, replicas: 3}, g: g, r: rand.New(rand.NewPCG(number, 0x636c7573746572)), clients: g.Client != nil && number%2 == 1}
+// scenario draws the story of a number. One fault follows the other, so that a majority goes on.
+func (rn *runner) scenario(number uint64) scenario {
+	a := &author{scenario: scenario{number: number, replicas: 3}, g: rn, r: rand.New(rand.NewPCG(number, 0x636c7573746572)), clients: rn.Client != nil && number%2 == 1}
 	turn := number
-	if g.Client != nil {
+	if rn.Client != nil {
 		turn /= 2
 	}
 	kind := drawnKinds[turn%uint64(len(drawnKinds))]
@@ -52,20 +52,20 @@ func (g *game) story(number uint64) story {
 	a.usual(a.member())
 	a.commands(8)
 	a.episode(kind, a.member())
-	for a.commands(8); len(a.steps) < storySteps; a.commands(12) {
+	for a.commands(8); len(a.steps) < scenarioSteps; a.commands(12) {
 		a.usual(a.member())
 	}
 	a.behind(a.member()) // no command hides what the last snapshot does
 	if a.clients {
 		a.commands(12) // what was lost is seen by who asks for it
 	}
-	return a.story
+	return a.scenario
 }
 
 // author writes a story.
 type author struct {
-	story
-	g       *game
+	scenario
+	g       *runner
 	r       *rand.Rand
 	jumped  bool // a clock has
 	clients bool // all commands come from Options.Client

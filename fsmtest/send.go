@@ -14,10 +14,10 @@ import (
 	"time"
 )
 
-// runner starts a child process and waits for its end. dir is an empty folder for its temporary files and its verdict.
-type runner func(child *exec.Cmd, e errand, dir string) error
+// launcher starts a child process and waits for its end. dir is an empty folder for its temporary files and its verdict.
+type launcher func(child *exec.Cmd, e childJob, dir string) error
 
-func runOrdinarily(child *exec.Cmd, e errand, dir string) error {
+func runOrdinarily(child *exec.Cmd, e childJob, dir string) error {
 	child.Env = e.environment(slices.Clone(firstEnvironment), dir)
 	return child.Run()
 }
@@ -25,7 +25,7 @@ func runOrdinarily(child *exec.Cmd, e errand, dir string) error {
 const verdictFile = "verdict"
 
 // environment adds the errand and the child's settings to some variables.
-func (e errand) environment(variables []string, dir string) []string {
+func (e childJob) environment(variables []string, dir string) []string {
 	e.File = filepath.Join(dir, verdictFile)
 	task, _ := json.Marshal(e) // numbers and strings cannot fail
 	variables = append(variables, childVariable+"="+string(task),
@@ -38,7 +38,7 @@ func (e errand) environment(variables []string, dir string) []string {
 }
 
 // send waits for a child process. The verdict holds what the child has told, also beside an error.
-func (g *game) send(e errand, run runner) (v verdict, err error) {
+func (rn *runner) send(e childJob, run launcher) (v verdict, err error) {
 	program, err := os.Executable()
 	if err != nil {
 		return v, err
@@ -53,7 +53,7 @@ func (g *game) send(e errand, run runner) (v verdict, err error) {
 	defer os.RemoveAll(dir)
 	ctx, cancel := context.WithTimeout(context.Background(), e.limit())
 	defer cancel()
-	child := exec.CommandContext(ctx, program, g.childArguments(e.First)...)
+	child := exec.CommandContext(ctx, program, rn.childArguments(e.First)...)
 	child.Dir = firstFolder
 	var last lastWords
 	child.Stdout, child.Stderr, child.WaitDelay = &last, &last, time.Second

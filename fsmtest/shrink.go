@@ -7,24 +7,24 @@ import (
 
 // shrink leaves out all entries that a finding does not need. What is found once must be found again: a script that shows something
 // only now and then, such as the order of a map, is played several times before an entry counts as needed.
-func (g *game) shrink(f *finding, known noise, until time.Time) *finding {
+func (rn *runner) shrink(f *finding, known noise, until time.Time) *finding {
 	f.drawn = f.script.commands()
 	first := f
 	again := func(s script) *finding {
-		for range g.tries(f.way) {
-			if next := g.try(f.way, s, known); next != nil && f.like(next) {
+		for range rn.tries(f.check) {
+			if next := rn.try(f.check, s, known); next != nil && f.like(next) {
 				next.drawn = f.drawn
 				return next
 			}
-			if g.isOverdue() {
+			if rn.isOverdue() {
 				break
 			}
 		}
 		return nil
 	}
-	for size := (len(f.script.entries) + 1) / 2; size > 0 && g.now().Before(until); {
+	for size := (len(f.script.entries) + 1) / 2; size > 0 && rn.now().Before(until); {
 		smaller := false
-		for from := len(f.script.entries) - size; from > -size && g.now().Before(until); from -= size {
+		for from := len(f.script.entries) - size; from > -size && rn.now().Before(until); from -= size {
 			start := max(from, 0)
 			if next := again(f.script.without(start, min(from+size, len(f.script.entries)))); next != nil {
 				f, smaller = next, true
@@ -52,7 +52,7 @@ func (f *finding) like(other *finding) bool {
 }
 
 // tries is how often a script is played before it counts as showing nothing. Where chance decides, it may need several.
-func (g *game) tries(w *way) int {
+func (rn *runner) tries(w *check) int {
 	if w.pastime {
 		return 6
 	}

@@ -14,8 +14,8 @@ import (
 	"github.com/lockstep-raft/lockstep/fsmtest/internal/plan"
 )
 
-// shelf has the snapshots of one member through all its lives. One that was not closed is lost with the power.
-type shelf struct {
+// snapshotStore has the snapshots of one member through all its lives. One that was not closed is lost with the power.
+type snapshotStore struct {
 	mu   sync.Mutex
 	kept []*saved // the newest first
 	made int
@@ -27,27 +27,27 @@ type saved struct {
 	data []byte
 }
 
-// shelfKept is how many snapshots a member keeps: the log reaches back to the older one.
-const shelfKept = 2
+// snapshotsKept is how many snapshots a member keeps: the log reaches back to the older one.
+const snapshotsKept = 2
 
-// openShelf is a shelf as one life sees it. It implements raft.SnapshotStore.
-type openShelf struct {
-	*shelf
+// openSnapshotStore is a shelf as one life sees it. It implements raft.SnapshotStore.
+type openSnapshotStore struct {
+	*snapshotStore
 	l *life
 }
 
 // Create implements raft.SnapshotStore.
-func (s openShelf) Create(version raft.SnapshotVersion, index, term uint64, members raft.Configuration, membersIndex uint64, _ raft.Transport) (raft.SnapshotSink, error) {
+func (s openSnapshotStore) Create(version raft.SnapshotVersion, index, term uint64, members raft.Configuration, membersIndex uint64, _ raft.Transport) (raft.SnapshotSink, error) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	s.made++
 	meta := raft.SnapshotMeta{Version: version, ID: fmt.Sprintf("%d-%d-%d", term, index, s.made), Index: index, Term: term,
 		Configuration: members, ConfigurationIndex: membersIndex}
-	return &shelfSink{sink: sink{room: -1}, shelf: s, meta: meta, step: plan.InInstall}, nil
+	return &storeSink{sink: sink{room: -1}, snapshotStore: s, meta: meta, step: plan.InInstall}, nil
 }
 
 // List implements raft.SnapshotStore.
-func (s openShelf) List() ([]*raft.SnapshotMeta, error) {
+func (s openSnapshotStore) List() ([]*raft.SnapshotMeta, error) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	var out []*raft.SnapshotMeta
@@ -59,7 +59,7 @@ func (s openShelf) List() ([]*raft.SnapshotMeta, error) {
 }
 
 // Open implements raft.SnapshotStore.
-func (s openShelf) Open(id string) (*raft.SnapshotMeta, io.ReadCloser, error) {
+func (s openSnapshotStore) Open(id string) (*raft.SnapshotMeta, io.ReadCloser, error) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	for _, k := range s.kept {
@@ -71,31 +71,31 @@ func (s openShelf) Open(id string) (*raft.SnapshotMeta, io.ReadCloser, error) {
 	return nil, nil, fmt.Errorf("there is no snapshot %s", id)
 }
 
-// shelfSink is a snapshot that is being written. It takes no virtual time: the machine may hold a lock.
-type shelfSink struct {
+// storeSink is a snapshot that is being written. It takes no virtual time: the machine may hold a lock.
+type storeSink struct {
 	sink
-	shelf openShelf
-	meta  raft.SnapshotMeta
-	step  plan.Mode // that its Close is for a crash: the snapshot is a leader's, or the machine's own
-	err   error
+	snapshotStore openSnapshotStore
+	meta          raft.SnapshotMeta
+	step          plan.Mode // that its Close is for a crash: the snapshot is a leader's, or the machine's own
+	err           error
 }
 
 // ID implements raft.SnapshotSink.
-func (s *shelfSink) ID() string { return s.meta.ID }
+func (s *storeSink) ID() string { return s.meta.ID }
 
 // fails returns the disk's error for a write or a sync. After one error, all fail.
-func (s *shelfSink) fails(size int, sync bool) error {
-	if s.err == nil && s.shelf.l.isDead() {
+func (s *storeSink) fails(size int, sync bool) error {
+	if s.err == nil && s.snapshotStore.l.isDead() {
 		s.err = ground.ErrDead
 	}
 	if s.err == nil {
-		s.err = s.shelf.l.m.faults.File(size, sync)
+		s.err = s.snapshotStore.l.m.faults.File(size, sync)
 	}
 	return s.err
 }
 
 // Write implements io.Writer.
-func (s *shelfSink) Write(p []byte) (int, error) {
+func (s *storeSink) Write(p []byte) (int, error) {
 	if err := s.fails(len(p), false); err != nil {
 		return 0, err
 	}
@@ -103,32 +103,32 @@ func (s *shelfSink) Write(p []byte) (int, error) {
 }
 
 // Close puts the snapshot on the shelf.
-func (s *shelfSink) Close() error {
+func (s *storeSink) Close() error {
 	if s.closed {
 		return s.err
 	}
 	if err := s.publish(); err != nil {
 		return err
 	}
-	s.shelf.l.reaches(s.step, 1)
+	s.snapshotStore.l.reaches(s.step, 1)
 	return nil
 }
 
-func (s *shelfSink) publish() error {
-	s.shelf.mu.Lock()
-	defer s.shelf.mu.Unlock()
+func (s *storeSink) publish() error {
+	s.snapshotStore.mu.Lock()
+	defer s.snapshotStore.mu.Unlock()
 	if err := s.fails(0, true); err != nil {
 		return err
 	}
 	s.closed = true
 	s.meta.Size = int64(len(s.data))
-	s.shelf.kept = append(s.shelf.kept, &saved{s.meta, s.data})
-	slices.SortFunc(s.shelf.kept, func(a, b *saved) int {
+	s.snapshotStore.kept = append(s.snapshotStore.kept, &saved{s.meta, s.data})
+	slices.SortFunc(s.snapshotStore.kept, func(a, b *saved) int {
 		if a.meta.Term != b.meta.Term {
 			return int(b.meta.Term) - int(a.meta.Term)
 		}
 		return int(b.meta.Index) - int(a.meta.Index)
 	})
-	s.shelf.kept = s.shelf.kept[:min(len(s.shelf.kept), shelfKept)]
+	s.snapshotStore.kept = s.snapshotStore.kept[:min(len(s.snapshotStore.kept), snapshotsKept)]
 	return nil
 }

@@ -27,7 +27,7 @@ const (
 	snapshot       // the member takes one
 	wait           // the gap passes
 	disturb        // the fault begins; with a time of its own (Fault.For) it also ends within this step
-	mend           // the fault ends
+	heal           // the fault ends
 )
 
 // faultWords are the kinds of faults that stories have, each in plain words. NODES stands for its replicas.
@@ -64,7 +64,7 @@ var faultWords = map[plan.Kind]string{
 }
 
 // tellStep says a step in words. A fault is also written as in a plan.
-func (g *game) tellStep(s step) string {
+func (rn *runner) tellStep(s step) string {
 	switch s.do {
 	case snapshot:
 		return fmt.Sprintf("(n%d takes a snapshot)", s.member)
@@ -76,10 +76,10 @@ func (g *game) tellStep(s step) string {
 			nodes = "n" + s.fault.Nodes.String()
 		}
 		return fmt.Sprintf("(%s: %s)", strings.ReplaceAll(faultWords[s.fault.Kind], "NODES", nodes), planLine(s.fault))
-	case mend:
+	case heal:
 		return fmt.Sprintf("(end of %s)", planLine(&plan.Fault{Kind: s.fault.Kind, Nodes: s.fault.Nodes}))
 	}
-	return g.describe(entry{data: s.data})
+	return rn.describe(entry{data: s.data})
 }
 
 // planLine is a fault's line without its moment: its place among the steps says that.

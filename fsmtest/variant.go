@@ -6,8 +6,8 @@ import (
 	"github.com/hashicorp/raft"
 )
 
-// treatment is one of the ways in which raft may bring a machine the same entries.
-type treatment struct {
+// variant is one of the ways in which raft may bring a machine the same entries.
+type variant struct {
 	single     bool          // through Apply even if there is an ApplyBatch, as raft.RecoverCluster does
 	batch      int           // up to so many entries at a time
 	shift      time.Duration // of AppendedAt
@@ -19,12 +19,12 @@ type treatment struct {
 }
 
 // play feeds a new machine the script.
-func (g *game) play(s script, how treatment) *outcome {
-	t := newHost(g.t)
+func (rn *runner) play(s script, how variant) *outcome {
+	t := newHost(rn.t)
 	defer t.close()
-	r := g.replica(t, how, len(s.entries))
+	r := rn.replica(t, how, len(s.entries))
 	r.feed(s.entries, 0, s.cut)
-	if how.atCut != nil && g.saves(s.entries[:s.cut]) {
+	if how.atCut != nil && rn.saves(s.entries[:s.cut]) {
 		r = how.atCut(r, t, s)
 	}
 	time.Sleep(how.rest)
@@ -32,7 +32,7 @@ func (g *game) play(s script, how treatment) *outcome {
 	r.feed(s.entries, s.cut, len(s.entries))
 	time.Sleep(how.rest)
 	r.outcome.end = r.look()
-	if g.saves(s.entries) {
+	if rn.saves(s.entries) {
 		r.outcome.last = r.save()
 	}
 	return r.outcome

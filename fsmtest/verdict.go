@@ -8,10 +8,10 @@ import (
 )
 
 // clustered compares replicas of a cluster with a machine that is given the same log, entry by entry.
-var clustered = &way{
+var clustered = &check{
 	name:     "cluster",
-	base:     treatment{},
-	other:    treatment{atCut: restored},
+	base:     variant{},
+	other:    variant{atCut: restored},
 	headline: "in a simulated cluster, a replica comes to another state than a machine that only applies the same log",
 	sides:    [2]string{"from the log alone", "on the replica"},
 	reason:   "The replica was started again, sent a snapshot, wrote one meanwhile, or its clock jumped. None of these may matter.",
@@ -20,7 +20,7 @@ var clustered = &way{
 }
 
 // shelved compares the snapshots that a cluster has kept.
-var shelved = &way{
+var shelved = &check{
 	name:     "shelf",
 	headline: "in a simulated cluster, a snapshot holds another state than the machine had when it was taken",
 	sides:    [2]string{"when it was taken", "in the snapshot"},
@@ -29,30 +29,30 @@ var shelved = &way{
 }
 
 // live has a cluster live through a story and judges it. It gives nil where all is well, or where the cluster did not come to rest.
-func (g *game) live(told story) *finding {
-	c := g.stage(told)
+func (rn *runner) live(told scenario) *finding {
+	c := rn.stage(told)
 	defer c.end()
 	s := c.script()
-	f := g.review(c, s)
+	f := rn.review(c, s)
 	if f == nil {
 		return nil
 	}
 	f.script = s
-	if f.way == clustered && !slices.ContainsFunc(told.steps, func(s step) bool { return s.do == disturb || s.do == snapshot }) {
+	if f.check == clustered && !slices.ContainsFunc(told.steps, func(s step) bool { return s.do == disturb || s.do == snapshot }) {
 		undisturbed := *clustered
 		undisturbed.reason = "No fault is needed. " + repeating.reason
-		f.way = &undisturbed
+		f.check = &undisturbed
 	}
 	for i, s := range told.steps {
-		f.story = append(f.story, g.tellStep(s)+c.tellCall(i))
+		f.scenario = append(f.scenario, rn.tellStep(s)+c.tellCall(i))
 	}
 	return f
 }
 
 // review compares every life of every member with a machine that does nothing but apply the log.
-func (g *game) review(c *cluster, s script) *finding {
+func (rn *runner) review(c *cluster, s script) *finding {
 	if c.wrong != nil {
-		return &finding{way: clustered, trouble: c.wrong}
+		return &finding{check: clustered, trouble: c.wrong}
 	}
 	if c.late {
 		return nil
@@ -62,40 +62,40 @@ func (g *game) review(c *cluster, s script) *finding {
 	for f := range c.struck {
 		struck[string(f.Kind)]++
 	}
-	g.judged(tally{1, struck})
-	base := g.play(s, treatment{})
+	rn.judged(tally{1, struck})
+	base := rn.play(s, variant{})
 	if base.trouble != nil {
-		return &finding{way: clustered, trouble: base.trouble}
+		return &finding{check: clustered, trouble: base.trouble}
 	}
 	for _, l := range c.lives {
 		out := l.outcome(s, base)
-		if f := g.judge(clustered, s, &outcome{answers: base.answers, last: base.last}, out, g.heard[clustered]); f != nil && !f.note {
+		if f := rn.judge(clustered, s, &outcome{answers: base.answers, last: base.last}, out, rn.heard[clustered]); f != nil && !f.note {
 			return f
 		}
 	}
-	if f := g.reviewShelves(c, s); f != nil {
+	if f := rn.reviewSnapshots(c, s); f != nil {
 		return f
 	}
-	return g.reviewCalls(c, s)
+	return rn.reviewCalls(c, s)
 }
 
-// reviewShelves compares the snapshots that members have kept with those of a machine that had applied as much and wrote them at once.
-func (g *game) reviewShelves(c *cluster, s script) *finding {
+// reviewSnapshots compares the snapshots that members have kept with those of a machine that had applied as much and wrote them at once.
+func (rn *runner) reviewSnapshots(c *cluster, s script) *finding {
 	var kept []*saved
 	for _, m := range c.members {
-		kept = append(kept, m.shelf.kept...)
+		kept = append(kept, m.snapshotStore.kept...)
 	}
 	slices.SortFunc(kept, func(a, b *saved) int { return cmp.Compare(a.meta.Index, b.meta.Index) })
-	t := newHost(g.t)
+	t := newHost(rn.t)
 	defer t.close()
-	r, fed := g.replica(t, treatment{}, len(s.entries)), 0
+	r, fed := rn.replica(t, variant{}, len(s.entries)), 0
 	for _, k := range kept {
 		from := fed
 		for fed < len(s.entries) && s.entries[fed].index <= k.meta.Index {
 			fed++
 		}
 		r.feed(s.entries, from, fed)
-		if f := g.judge(shelved, s, &outcome{last: r.save()}, &outcome{last: k.data}, g.heard[clustered]); f != nil && !f.note {
+		if f := rn.judge(shelved, s, &outcome{last: r.save()}, &outcome{last: k.data}, rn.heard[clustered]); f != nil && !f.note {
 			return f
 		}
 	}

@@ -7,9 +7,9 @@ import (
 )
 
 // clock is the way that needs virtual time: a while passes between two commands, or none.
-var clock = way{
+var clock = check{
 	name:     "clock",
-	alike:    []treatment{{}},
+	alike:    []variant{{}},
 	headline: "the machine depends on the time that passes between commands",
 	sides:    [2]string{"at once", "with pauses"},
 	reason:   "Each replica applies a command at another time, and some do years later. A time or a time-out belongs into a command of the leader.",
@@ -19,8 +19,8 @@ var clock = way{
 // childVariable holds the errand of a child process.
 const childVariable = "FSMTEST_CHILD"
 
-// errand is what a child process is to do, in virtual time.
-type errand struct {
+// childJob is what a child process is to do, in virtual time.
+type childJob struct {
 	Run         identity      // the call that it is for
 	Part        string        // clock or cluster
 	First, Last uint64        // seeds
@@ -43,7 +43,7 @@ const (
 )
 
 // limit is the time after which the process is killed.
-func (e errand) limit() time.Duration {
+func (e childJob) limit() time.Duration {
 	switch {
 	case e.Part == clockPart:
 		return clockTime + childGrace
@@ -79,31 +79,31 @@ type verdict struct {
 
 // inVirtualTime runs the same test in a process of its own, where time is virtual (testing/synctest). A machine may use what such a
 // bubble forbids, and the runtime ends the process at that: this is no failure of the machine.
-func (g *game) inVirtualTime(e errand) verdict {
-	if !g.hasVirtualTime() {
+func (rn *runner) inVirtualTime(e childJob) verdict {
+	if !rn.hasVirtualTime() {
 		return verdict{}
 	}
-	v, err := g.send(e, runOrdinarily)
+	v, err := rn.send(e, runOrdinarily)
 	if err != nil {
 		v.Unfinished = err.Error()
 	}
 	return v
 }
 
-func (g *game) hasVirtualTime() bool { return virtualTime && strings.HasPrefix(g.t.Name(), "Test") }
+func (rn *runner) hasVirtualTime() bool { return virtualTime && strings.HasPrefix(rn.t.Name(), "Test") }
 
 // relay reports a child's finding. If the child ended early without one, a note says so: silence would mean that the machine has passed.
-func (g *game) relay(v verdict, part string) {
-	g.t.Helper()
+func (rn *runner) relay(v verdict, part string) {
+	rn.t.Helper()
 	switch {
 	case v.Text != "":
-		g.again = g.command(v.Seed)
-		g.say(v.Text, v.Note)
+		rn.again = rn.command(v.Seed)
+		rn.say(v.Text, v.Note)
 	case v.unreached:
-		g.say(fmt.Sprintf("the tests in virtual time need a second process, which did not get through the set-up: %s\n"+
+		rn.say(fmt.Sprintf("the tests in virtual time need a second process, which did not get through the set-up: %s\n"+
 			"TestMain and the test run again there, with %s set. Leave out locks and fixed ports in that process.", v.Unfinished, childVariable), true)
 	case v.Unfinished != "":
-		g.say(fmt.Sprintf("the test %s did not run to its end: %s", part, v.Unfinished), true)
+		rn.say(fmt.Sprintf("the test %s did not run to its end: %s", part, v.Unfinished), true)
 	}
 }
 
@@ -112,17 +112,17 @@ type teller func(f *finding, seed uint64)
 
 // withPauses looks for what the time between two commands changes. The first list gets every pause. The others get the shortest one:
 // they are longer, and hold the commands that are drawn seldom.
-func (g *game) withPauses(e errand, tell teller) {
-	g.pausing = true
+func (rn *runner) withPauses(e childJob, tell teller) {
+	rn.pausing = true
 	for seed, tried := e.First, pauses; seed <= e.Last; seed, tried = seed+1, pauses[:1] {
 		for _, pause := range tried {
 			w := clock
 			w.other.sleep = pause
-			s := g.draw(seed)
-			if f := g.recurring(&w, s, g.try(&w, s, nil)); f != nil {
+			s := rn.draw(seed)
+			if f := rn.recurring(&w, s, rn.try(&w, s, nil)); f != nil {
 				f.drawn = s.commands()
 				tell(f, seed) // at once: the process's time may end while the list is shortened
-				tell(g.shrink(f, g.heard[&w], g.after(shrinkTime)), seed)
+				tell(rn.shrink(f, rn.heard[&w], rn.after(shrinkTime)), seed)
 				return
 			}
 		}

@@ -78,7 +78,7 @@ func (s *drivenSnapshot) Persist(to raft.SnapshotSink) (err error) {
 	if !s.begin() {
 		return errors.New("the snapshot was given up")
 	}
-	to.(*shelfSink).step = plan.InPublish
+	to.(*storeSink).step = plan.InPublish
 	if s.l.m.slow.Load() > 0 {
 		s.l.dawdle(slowSnapshot)
 	}

@@ -34,13 +34,13 @@ import (
 //
 // The faults' addresses also say in which line a page was written first; comparisons look there first.
 type adaptive struct {
-	m      *Memory
-	warm   bool
-	rent   time.Duration // what being cold has cost
-	cow    copying
-	ahead  *ahead    // while cold; nil where nothing can be brought in
-	own    []PageRun // while cold: the pages that the last walk found written
-	limits adaptiveLimits
+	m          *Memory
+	warm       bool
+	rent       time.Duration // what being cold has cost
+	cow        copying
+	prefaulter *prefaulter // while cold; nil where nothing can be brought in
+	own        []PageRun   // while cold: the pages that the last walk found written
+	limits     adaptiveLimits
 
 	kinds   map[uint64]*kind
 	kind    *kind     // of the running message
@@ -69,14 +69,14 @@ type adaptiveLimits struct {
 	walkPages   int           // pages that a walk passes in the time it takes to look at one page by itself
 	sampleSize  PageCount     // memories smaller than this are not worth sampling
 	rememberMax int           // dirty pages remembered of a message
-	ahead       aheadLimits
+	prefault    prefaultLimits
 }
 
 func defaultLimits() adaptiveLimits {
 	return adaptiveLimits{
 		armPage: 40 * time.Nanosecond, hotPages: 1 << 17, hotShared: 64, hotIdle: 3, denseOpen: chunkPages / 4, denseClose: chunkPages / 8,
 		walkPages: 700, sampleSize: 1024, rememberMax: 1 << 17,
-		ahead: aheadLimits{unit: chunkPages, period: 32, steps: 2, total: 512},
+		prefault: prefaultLimits{unit: chunkPages, period: 32, steps: 2, total: 512},
 	}
 }
 
@@ -130,7 +130,7 @@ func (t *adaptive) begin() error {
 	runtime.LockOSThread()
 	t.locked = true
 	if !t.warm {
-		t.watchAhead()
+		t.beginPrefault()
 		t.faults = threadFaults()
 		return nil
 	}
@@ -164,7 +164,7 @@ func (t *adaptive) startFaults() {
 
 // endFaults gives the number of faults since begin, and their addresses in t.addrs if known is true.
 func (t *adaptive) endFaults() (n uint64, known bool, err error) {
-	err = t.endAhead()
+	err = t.endPrefault()
 	t.addrs = t.addrs[:0]
 	if t.sampler != nil && t.sampler == threadSampler() { // else the thread that began has ended, and its sampler with it
 		t.addrs, known = t.sampler.read(t.addrs)
@@ -190,7 +190,7 @@ func (t *adaptive) endFaults() (n uint64, known bool, err error) {
 
 func (t *adaptive) unlock() {
 	if t.locked {
-		_ = t.endAhead()
+		_ = t.endPrefault()
 		runtime.UnlockOSThread()
 		t.locked = false
 	}

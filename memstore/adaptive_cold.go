@@ -8,32 +8,32 @@ import (
 	"golang.org/x/sys/unix"
 )
 
-// watchAhead lets memory be brought in ahead of the guest, while the memory is cold and large enough.
-func (t *adaptive) watchAhead() {
-	l := t.limits.ahead
+// beginPrefault lets memory be brought in ahead of the guest, while the memory is cold and large enough.
+func (t *adaptive) beginPrefault() {
+	l := t.limits.prefault
 	if t.m.tracked < PageCount(4*l.unit) {
 		return
 	}
-	if t.ahead == nil {
-		t.ahead = newAhead(t.m, l)
+	if t.prefaulter == nil {
+		t.prefaulter = newPrefaulter(t.m, l)
 	}
-	if t.ahead != nil {
-		t.ahead.begin(t.m.tracked)
+	if t.prefaulter != nil {
+		t.prefaulter.begin(t.m.tracked)
 	}
 }
 
-// endAhead ends that; its error is one of bringing in.
-func (t *adaptive) endAhead() error {
-	if t.ahead == nil {
+// endPrefault ends that; its error is one of bringing in.
+func (t *adaptive) endPrefault() error {
+	if t.prefaulter == nil {
 		return nil
 	}
-	return t.ahead.end(&t.m.stats)
+	return t.prefaulter.end(&t.m.stats)
 }
 
-func (t *adaptive) freeAhead() {
-	if t.ahead != nil {
-		t.ahead.free()
-		t.ahead = nil
+func (t *adaptive) freePrefaulter() {
+	if t.prefaulter != nil {
+		t.prefaulter.free()
+		t.prefaulter = nil
 	}
 }
 
@@ -89,7 +89,7 @@ func (t *adaptive) heat() error {
 		t.owns(r)
 	}
 	t.warm = true
-	t.freeAhead()
+	t.freePrefaulter()
 	t.audits = t.m.stats.Messages + 2
 	return t.watchFrom(0)
 }

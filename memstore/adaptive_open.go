@@ -221,7 +221,7 @@ func (t *adaptive) abandon() { t.unlock() }
 
 func (t *adaptive) detach() error {
 	t.unlock()
-	t.freeAhead()
+	t.freePrefaulter()
 	t.bring.release()
 	if !t.warm {
 		return nil

@@ -88,7 +88,7 @@ func TestConformance(t *testing.T) {
 
 // atWork is the mechanism below what makes it endure.
 func atWork(t Mechanism) Mechanism {
-	if e, ok := t.(*enduring); ok {
+	if e, ok := t.(*fallbackTracker); ok {
 		return e.Mechanism
 	}
 	return t
@@ -103,7 +103,7 @@ func eager(m *Memory) Mechanism {
 		t.limits = adaptiveLimits{
 			armPage: time.Microsecond, hotPages: 6, hotShared: 2, hotIdle: 2, denseOpen: 8, denseClose: 4,
 			walkPages: 12, sampleSize: 64, rememberMax: 16,
-			ahead: aheadLimits{unit: 8, period: 1, steps: 1, total: 20},
+			prefault: prefaultLimits{unit: 8, period: 1, steps: 1, total: 20},
 		}
 	}
 	return m.tracker
@@ -186,11 +186,11 @@ func (s *saboteur) Collect(runs []PageRun) ([]PageRun, error) {
 			}
 		}
 	case "forgets what was brought in":
-		if a, ok := atWork(s.Mechanism).(*adaptive); ok && a.ahead != nil {
+		if a, ok := atWork(s.Mechanism).(*adaptive); ok && a.prefaulter != nil {
 			var kept []PageRun
 			for _, r := range runs {
 				for i := r.Start; i < r.End; i++ {
-					if !a.ahead.has(i) {
+					if !a.prefaulter.has(i) {
 						kept = appendRun(kept, i, i+1)
 					}
 				}

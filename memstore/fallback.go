@@ -4,11 +4,11 @@ package memstore
 
 import "errors"
 
-// enduring is a tracker that no limit of the machine ends. Where the kernel refuses something to the mechanism at work, the memory goes
+// fallbackTracker is a tracker that no limit of the machine ends. Where the kernel refuses something to the mechanism at work, the memory goes
 // on with copying, in the middle of a message too. copying finds every page that was written since the memory was laid, whoever
 // tracked it, and needs nothing that can be refused: no protection, no descriptor, no mapping. The memory gets its first tracker again
 // when it is attached again.
-type enduring struct {
+type fallbackTracker struct {
 	Mechanism // at work
 	m         *Memory
 	tell      func(error) // of the change; or nil
@@ -19,7 +19,7 @@ type enduring struct {
 func hopeless(err error) bool { return errors.Is(err, errUnaccounted) || errors.Is(err, errLost) }
 
 // change puts copying in the place of a mechanism that met a limit.
-func (t *enduring) change(why error) {
+func (t *fallbackTracker) change(why error) {
 	_ = t.Mechanism.detach() // what it still holds goes with the range
 	t.Mechanism = newCopying(t.m)
 	if t.tell != nil {
@@ -29,7 +29,7 @@ func (t *enduring) change(why error) {
 
 // after changes the mechanism if err is a limit. Between messages the bytes of the memory are those of its version, so that it can be
 // laid afresh.
-func (t *enduring) after(err error) error {
+func (t *fallbackTracker) after(err error) error {
 	if err == nil || hopeless(err) {
 		return err
 	}
@@ -37,15 +37,15 @@ func (t *enduring) after(err error) error {
 	return t.Mechanism.Attach()
 }
 
-func (t *enduring) Attach() error {
+func (t *fallbackTracker) Attach() error {
 	t.m.between = t
 	return t.after(t.Mechanism.Attach())
 }
 
-func (t *enduring) begin() error { return t.after(t.Mechanism.begin()) }
+func (t *fallbackTracker) begin() error { return t.after(t.Mechanism.begin()) }
 
 // Collect keeps what the guest wrote: a mechanism that meets a limit leaves the memory readable and writable, with its bytes.
-func (t *enduring) Collect(runs []PageRun) ([]PageRun, error) {
+func (t *fallbackTracker) Collect(runs []PageRun) ([]PageRun, error) {
 	found, err := t.Mechanism.Collect(runs)
 	if err == nil || hopeless(err) {
 		return found, err
@@ -55,7 +55,7 @@ func (t *enduring) Collect(runs []PageRun) ([]PageRun, error) {
 	return t.Mechanism.Collect(runs)
 }
 
-func (t *enduring) committed(changed []PageIndex, grown PageCount) error {
+func (t *fallbackTracker) committed(changed []PageIndex, grown PageCount) error {
 	if t.patched {
 		t.patched = false
 		return t.Mechanism.Attach()
@@ -63,13 +63,15 @@ func (t *enduring) committed(changed []PageIndex, grown PageCount) error {
 	return t.after(t.Mechanism.committed(changed, grown))
 }
 
-func (t *enduring) resized(grown PageCount) error {
+func (t *fallbackTracker) resized(grown PageCount) error {
 	return t.after(t.Mechanism.(idleMechanism).resized(grown))
 }
 
-func (t *enduring) Rollback() error { return t.after(t.Mechanism.Rollback()) }
+func (t *fallbackTracker) Rollback() error { return t.after(t.Mechanism.Rollback()) }
 
-func (t *enduring) advance(pages []PageIndex) error { return t.after(t.Mechanism.advance(pages)) }
+func (t *fallbackTracker) advance(pages []PageIndex) error {
+	return t.after(t.Mechanism.advance(pages))
+}
 
 // telling is a Tracker that tells of memories that met a limit.
 type telling struct {
@@ -84,14 +86,14 @@ func (t Tracker) Telling(limit func(error)) Tracking { return telling{t, limit} 
 // Track implements Tracking.
 func (t telling) Track(m *Memory, c MemoryConfig) (Mechanism, error) {
 	made, err := t.Tracker.Track(m, c)
-	if e, ok := made.(*enduring); ok {
+	if e, ok := made.(*fallbackTracker); ok {
 		e.tell = t.limit
 	}
 	return made, err
 }
 
 // copyIn implements copier.
-func (t *enduring) copyIn() (more bool, err error) {
+func (t *fallbackTracker) copyIn() (more bool, err error) {
 	c, ok := t.Mechanism.(copier)
 	if !ok {
 		return false, nil

@@ -73,7 +73,7 @@ func TestLimitsAnywhere(t *testing.T) {
 			for seed := range uint64(programs(t, 10)) {
 				chance := rand.New(rand.NewPCG(seed, 1))
 				_, err := conform(t.TempDir(), name, newSeeded(seed, 30), func(m *Memory) Mechanism {
-					e := m.tracker.(*enduring)
+					e := m.tracker.(*fallbackTracker)
 					e.tell = func(error) { met++ }
 					eager(m)
 					e.Mechanism = &refusing{e.Mechanism, chance, new(int)}

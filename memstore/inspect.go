@@ -12,7 +12,7 @@ func (t *copying) inspect(r PageRun, read func(PageRun)) error { return t.m.insp
 
 func (t *marking) inspect(r PageRun, read func(PageRun)) error { return t.m.inspectArmed(r, read) }
 
-func (t *enduring) inspect(r PageRun, read func(PageRun)) error {
+func (t *fallbackTracker) inspect(r PageRun, read func(PageRun)) error {
 	return t.after(t.Mechanism.(idleMechanism).inspect(r, read))
 }
 

@@ -67,7 +67,7 @@ func (t Tracker) Track(m *Memory, _ MemoryConfig) (Mechanism, error) {
 		t = Fastest()
 	}
 	if mechanism := mechanisms[t]; mechanism != nil {
-		return &enduring{Mechanism: mechanism(m), m: m}, nil
+		return &fallbackTracker{Mechanism: mechanism(m), m: m}, nil
 	}
 	_, err := ParseTracker(string(t))
 	return nil, err

@@ -34,12 +34,12 @@ static struct sigaction before;
 static int installed;
 static pthread_mutex_t install_lock = PTHREAD_MUTEX_INITIALIZER;
 
-static __thread ms_ahead *watched;
+static __thread ms_prefault *watched;
 
-static int has(ms_ahead *a, uint32_t unit) { return a->brought[unit >> 6] >> (unit & 63) & 1; }
+static int has(ms_prefault *a, uint32_t unit) { return a->brought[unit >> 6] >> (unit & 63) & 1; }
 
 // written says that a page is the memory's own: not a file's, not the kernel's page of zeroes.
-static int written(ms_ahead *a, uint32_t page) {
+static int written(ms_prefault *a, uint32_t page) {
 	const uint64_t present = 1ull << 63, file = 1ull << 61, exclusive = 1ull << 56;
 	uint64_t entry;
 	a->syscalls++;
@@ -50,7 +50,7 @@ static int written(ms_ahead *a, uint32_t page) {
 }
 
 // scratch is an address range of one unit, at a border of huge pages.
-static void *scratch(ms_ahead *a) {
+static void *scratch(ms_prefault *a) {
 	if (a->scratch)
 		return a->scratch;
 	size_t length = ((size_t)a->unit << SHIFT) + HUGE;
@@ -68,7 +68,7 @@ static void *scratch(ms_ahead *a) {
 }
 
 // replace puts huge pages with the same bytes under a unit.
-static int replace(ms_ahead *a, uint32_t unit) {
+static int replace(ms_prefault *a, uint32_t unit) {
 	size_t length = (size_t)a->unit << SHIFT;
 	void *at = (void *)(a->base + unit * length);
 	void *fresh = scratch(a);
@@ -101,16 +101,16 @@ static int replace(ms_ahead *a, uint32_t unit) {
 }
 
 // trap_after sets how many faults from now on the thread is trapped.
-static void trap_after(ms_ahead *a, uint64_t faults) {
+static void trap_after(ms_prefault *a, uint64_t faults) {
 	a->syscalls++;
 	ioctl(a->fd, PERF_EVENT_IOC_PERIOD, &faults);
 	a->near = faults == 1;
 }
 
 // bring replaces the unit of a page, and has the next fault trap: it tells whether the run goes on.
-static int bring(ms_ahead *a, uint32_t page) {
+static int bring(ms_prefault *a, uint32_t page) {
 	uint32_t unit = page / a->unit, units = a->pages / a->unit;
-	if (!a->left || unit >= units || unit >= MS_AHEAD_UNITS || has(a, unit) || !written(a, page))
+	if (!a->left || unit >= units || unit >= MS_PREFAULT_UNITS || has(a, unit) || !written(a, page))
 		return 0;
 	a->syscalls += 2;
 	ioctl(a->fd, PERF_EVENT_IOC_DISABLE, 0); // the copy's own faults must not trap
@@ -124,7 +124,7 @@ static int bring(ms_ahead *a, uint32_t page) {
 	return 1;
 }
 
-static void fault(ms_ahead *a, uintptr_t addr) {
+static void fault(ms_prefault *a, uintptr_t addr) {
 	if (addr >= a->base && (addr - a->base) >> SHIFT < a->pages) {
 		uint32_t page = (addr - a->base) >> SHIFT;
 		a->signals++;
@@ -159,7 +159,7 @@ static void on_trap(int sig, siginfo_t *info, void *context) {
 		before.sa_handler(sig);
 }
 
-int ms_ahead_install(void) {
+int ms_prefault_install(void) {
 	int err = 0;
 	pthread_mutex_lock(&install_lock);
 	if (!installed) {
@@ -177,7 +177,7 @@ int ms_ahead_install(void) {
 	return err;
 }
 
-int ms_ahead_open(void) {
+int ms_prefault_open(void) {
 	struct perf_event_attr attr;
 	memset(&attr, 0, sizeof attr);
 	attr.size = sizeof attr;
@@ -190,7 +190,7 @@ int ms_ahead_open(void) {
 	return syscall(SYS_perf_event_open, &attr, 0, -1, -1, PERF_FLAG_FD_CLOEXEC);
 }
 
-int ms_ahead_begin(ms_ahead *a, int fd, uint32_t *period) {
+int ms_prefault_begin(ms_prefault *a, int fd, uint32_t *period) {
 	a->run = 0;
 	a->direction = 0;
 	a->last = ~(uint32_t)0;
@@ -206,7 +206,7 @@ int ms_ahead_begin(ms_ahead *a, int fd, uint32_t *period) {
 	return 0;
 }
 
-void ms_ahead_end(ms_ahead *a) {
+void ms_prefault_end(ms_prefault *a) {
 	if (watched != a)
 		return; // the thread that began has ended, and its trap with it
 	a->syscalls++;
@@ -216,7 +216,7 @@ void ms_ahead_end(ms_ahead *a) {
 		trap_after(a, a->period);
 }
 
-void ms_ahead_free(ms_ahead *a) {
+void ms_prefault_free(ms_prefault *a) {
 	if (a->range)
 		munmap(a->range, a->range_len);
 	free(a);

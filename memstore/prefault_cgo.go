@@ -11,18 +11,18 @@ import (
 	"syscall"
 )
 
-// aheadLimits say when memory is brought in ahead of a guest that fills it, and how much.
-type aheadLimits struct {
+// prefaultLimits say when memory is brought in ahead of a guest that fills it, and how much.
+type prefaultLimits struct {
 	unit   uint32 // pages brought in at a time; a huge page
 	period uint32 // page faults from one look to the next
 	steps  uint32 // looks in a row that found the guest going on
 	total  uint32 // units of a memory, at most; each may cost a mapping
 }
 
-// ahead brings memory in before a guest that fills a cold memory in order; see prefault.c. It needs perf events; without
+// prefaulter brings memory in before a guest that fills a cold memory in order; see prefault.c. It needs perf events; without
 // them the guest takes a fault for every page, as without it.
-type ahead struct {
-	c    *C.ms_ahead
+type prefaulter struct {
+	c    *C.ms_prefault
 	trap *C.ms_thread // of the running message, its trap switched on; or nil
 }
 
@@ -33,8 +33,8 @@ func threadTrap() *C.ms_thread {
 		return nil
 	}
 	if t.trap == C.MS_NOT_TRIED {
-		if t.trap = -1; C.ms_ahead_install() == 0 {
-			t.trap, t.period = C.ms_ahead_open(), 1
+		if t.trap = -1; C.ms_prefault_install() == 0 {
+			t.trap, t.period = C.ms_prefault_open(), 1
 		}
 	}
 	if t.trap < 0 {
@@ -43,8 +43,8 @@ func threadTrap() *C.ms_thread {
 	return t
 }
 
-// newAhead is nil where nothing can be brought in.
-func newAhead(m *Memory, l aheadLimits) *ahead {
+// newPrefaulter is nil where nothing can be brought in.
+func newPrefaulter(m *Memory, l prefaultLimits) *prefaulter {
 	unit := uintptr(l.unit) << pageShift
 	if unit%slabBytes == 0 && m.base%slabBytes != 0 {
 		return nil // no huge page fits
@@ -53,7 +53,7 @@ func newAhead(m *Memory, l aheadLimits) *ahead {
 	if err != nil {
 		return nil
 	}
-	a := &ahead{c: (*C.ms_ahead)(C.calloc(1, C.sizeof_ms_ahead))}
+	a := &prefaulter{c: (*C.ms_prefault)(C.calloc(1, C.sizeof_ms_prefault))}
 	a.c.base = C.uintptr_t(m.base)
 	a.c.unit, a.c.period, a.c.steps = C.uint32_t(l.unit), C.uint32_t(l.period), C.uint32_t(l.steps)
 	a.c.left = C.uint32_t(l.total)
@@ -62,22 +62,22 @@ func newAhead(m *Memory, l aheadLimits) *ahead {
 }
 
 // begin watches the calling thread's first writes to the memory's first pages.
-func (a *ahead) begin(pages PageCount) {
+func (a *prefaulter) begin(pages PageCount) {
 	if a.trap = threadTrap(); a.trap == nil {
 		return
 	}
 	a.c.pages = C.uint32_t(pages)
-	if C.ms_ahead_begin(a.c, a.trap.trap, &a.trap.period) == 0 {
+	if C.ms_prefault_begin(a.c, a.trap.trap, &a.trap.period) == 0 {
 		a.trap = nil
 	}
 }
 
 // end stops watching, and moves the counters into s.
-func (a *ahead) end(s *Stats) error {
+func (a *prefaulter) end(s *Stats) error {
 	if a.trap == nil {
 		return nil
 	}
-	C.ms_ahead_end(a.c)
+	C.ms_prefault_end(a.c)
 	a.trap = nil
 	s.Signals += uint64(a.c.signals)
 	s.Syscalls += uint64(a.c.syscalls)
@@ -89,10 +89,10 @@ func (a *ahead) end(s *Stats) error {
 	return nil
 }
 
-func (a *ahead) free() { C.ms_ahead_free(a.c) }
+func (a *prefaulter) free() { C.ms_prefault_free(a.c) }
 
 // has says whether a page was brought in.
-func (a *ahead) has(page uint32) bool {
+func (a *prefaulter) has(page uint32) bool {
 	u := page / uint32(a.c.unit)
-	return u < C.MS_AHEAD_UNITS && a.c.brought[u/64]>>(u%64)&1 != 0
+	return u < C.MS_PREFAULT_UNITS && a.c.brought[u/64]>>(u%64)&1 != 0
 }

@@ -103,7 +103,7 @@
 //	drainedPipeline.run      one a follower that raft sends to; its Close, which raft calls
 //	transport.poll           one a follower that is asked for a read, until it answers; Close
 //	termSurvey.ask           one a voter that is asked for its term, until it reports one; Close
-//	aheadLog.StoreLogs       one a write that a leader has sent ahead of; Shutdown
+//	parallelLog.StoreLogs       one a write that a leader has sent ahead of; Shutdown
 //	roleWatcher.run          Shutdown
 //	a transfer of leadership that does not end (handover.go) outlives its raft: one goroutine of raft's each
 package raftguard

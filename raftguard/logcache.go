@@ -13,7 +13,7 @@ const (
 )
 
 // logCache keeps the newest entries in memory. Unlike raft.LogCache it bounds their bytes. It always holds the newest
-// write, however large: a leader sends those entries while it is still storing them (aheadLog).
+// write, however large: a leader sends those entries while it is still storing them (parallelLog).
 type logCache struct {
 	raft.LogStore
 

@@ -46,8 +46,8 @@ func (a *ahead) stored(req *raft.AppendEntriesRequest, quit <-chan struct{}) boo
 	}
 }
 
-// aheadLog lies under raft's cache, which serves the entries that are being written. A write that fails has ended the replica (guardedLog).
-type aheadLog struct {
+// parallelLog lies under raft's cache, which serves the entries that are being written. A write that fails has ended the replica (guardedLog).
+type parallelLog struct {
 	under raft.LogStore
 	*ahead
 	// may says whether raft may go on before these entries are stored.
@@ -55,10 +55,10 @@ type aheadLog struct {
 }
 
 // StoreLog implements raft.LogStore.
-func (l *aheadLog) StoreLog(entry *raft.Log) error { return l.StoreLogs([]*raft.Log{entry}) }
+func (l *parallelLog) StoreLog(entry *raft.Log) error { return l.StoreLogs([]*raft.Log{entry}) }
 
 // StoreLogs implements raft.LogStore.
-func (l *aheadLog) StoreLogs(entries []*raft.Log) error {
+func (l *parallelLog) StoreLogs(entries []*raft.Log) error {
 	if err := l.wait(); err != nil {
 		return err
 	}
@@ -75,16 +75,16 @@ func (l *aheadLog) StoreLogs(entries []*raft.Log) error {
 }
 
 // FirstIndex implements raft.LogStore. A leader's log is not empty, so its write does not change this.
-func (l *aheadLog) FirstIndex() (uint64, error) { return l.under.FirstIndex() }
+func (l *parallelLog) FirstIndex() (uint64, error) { return l.under.FirstIndex() }
 
 // LastIndex implements raft.LogStore.
-func (l *aheadLog) LastIndex() (uint64, error) {
+func (l *parallelLog) LastIndex() (uint64, error) {
 	_ = l.wait() // what is there can be read
 	return l.under.LastIndex()
 }
 
 // GetLog implements raft.LogStore.
-func (l *aheadLog) GetLog(index uint64, entry *raft.Log) error {
+func (l *parallelLog) GetLog(index uint64, entry *raft.Log) error {
 	if w := l.newest.Load(); w != nil && index >= w.first {
 		<-w.done
 	}
@@ -92,21 +92,21 @@ func (l *aheadLog) GetLog(index uint64, entry *raft.Log) error {
 }
 
 // DeleteRange implements raft.LogStore.
-func (l *aheadLog) DeleteRange(low, high uint64) error {
+func (l *parallelLog) DeleteRange(low, high uint64) error {
 	if err := l.wait(); err != nil {
 		return err
 	}
 	return l.under.DeleteRange(low, high)
 }
 
-// aheadStable stores a term only behind the leader's write.
-type aheadStable struct {
+// parallelStable stores a term only behind the leader's write.
+type parallelStable struct {
 	raft.StableStore
 	*ahead
 }
 
 // SetUint64 implements raft.StableStore.
-func (s aheadStable) SetUint64(key []byte, value uint64) error {
+func (s parallelStable) SetUint64(key []byte, value uint64) error {
 	if err := s.wait(); err != nil {
 		return err
 	}

@@ -7,8 +7,8 @@ import (
 	"time"
 )
 
-// stallPatience is for how many election time-outs a write of the log may take before the replica no longer says that it leads.
-const stallPatience = 3
+// stallTimeouts is for how many election time-outs a write of the log may take before the replica no longer says that it leads.
+const stallTimeouts = 3
 
 // errStalled is what raft gets in place of a request that would keep the others from an election.
 var errStalled = errors.New("this replica's disk has not written the log for too long: it does not say that it leads")

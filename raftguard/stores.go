@@ -16,8 +16,8 @@ func (g *Guards) openLog() error {
 	}
 	g.disk = &guardedLog{under: logs, fence: g.cfg.Fence, keepFrom: g.keepFrom}
 	g.disk.stall.logger = g.cfg.Logger
-	g.stable = &guardedStable{under: aheadStable{g.cfg.Stable, &g.ahead}, fence: g.cfg.Fence}
-	g.log = &logCache{LogStore: &aheadLog{g.disk, &g.ahead, g.maySendAhead}}
+	g.stable = &guardedStable{under: parallelStable{g.cfg.Stable, &g.ahead}, fence: g.cfg.Fence}
+	g.log = &logCache{LogStore: &parallelLog{g.disk, &g.ahead, g.maySendAhead}}
 	metas, err := g.cfg.Snapshots.List()
 	if err != nil {
 		return err

@@ -7,15 +7,15 @@ import (
 	"github.com/lockstep-raft/lockstep/pagetrie"
 )
 
-// besideNice is the niceness of a thread that writes or merges checkpoints, see setpriority(2): a round that wants a processor gets
+// backgroundNice is the niceness of a thread that writes or merges checkpoints, see setpriority(2): a round that wants a processor gets
 // it from that thread at once, and not when the scheduler's slice of some milliseconds is over.
-const besideNice = 15
+const backgroundNice = 15
 
-// beside runs f on a thread of its own with a low priority, and waits for it. The thread ends with f. What f reads of a stored map or
+// inBackground runs f on a thread of its own with a low priority, and waits for it. The thread ends with f. What f reads of a stored map or
 // of a mapped page and is not what was stored, is its error.
 //
 // If Go has one processor, f gets no such thread. It would keep that processor from the rounds while the system serves other programs.
-func beside[T any](f func() (T, error)) (out T, err error) {
+func inBackground[T any](f func() (T, error)) (out T, err error) {
 	done := make(chan struct{})
 	go func() {
 		defer close(done)

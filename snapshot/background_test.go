@@ -23,15 +23,15 @@ func TestBesideIsNice(t *testing.T) {
 		return 20 - n
 	}
 	before, reason := nice(), errors.New("reason")
-	inside, err := beside(func() (int, error) { return nice(), reason })
-	if inside < besideNice || !errors.Is(err, reason) {
-		t.Errorf("niceness %d, want %d at least; error %v", inside, besideNice, err)
+	inside, err := inBackground(func() (int, error) { return nice(), reason })
+	if inside < backgroundNice || !errors.Is(err, reason) {
+		t.Errorf("niceness %d, want %d at least; error %v", inside, backgroundNice, err)
 	}
 	if after := nice(); after != before {
 		t.Errorf("niceness of the caller is %d, was %d", after, before)
 	}
 	runtime.GOMAXPROCS(1)
-	if alone, _ := beside(func() (int, error) { return nice(), nil }); alone != before {
+	if alone, _ := inBackground(func() (int, error) { return nice(), nil }); alone != before {
 		t.Errorf("niceness with one processor is %d, want %d", alone, before)
 	}
 }
@@ -39,7 +39,7 @@ func TestBesideIsNice(t *testing.T) {
 // TestBesideReadsDamage: what can't be read beside rounds is an error and does not end the process.
 func TestBesideReadsDamage(t *testing.T) {
 	reason := errors.New("a damaged page")
-	if _, err := beside(func() (int, error) { panic(&pagetrie.Unreadable{Err: reason}) }); !errors.Is(err, reason) {
+	if _, err := inBackground(func() (int, error) { panic(&pagetrie.Unreadable{Err: reason}) }); !errors.Is(err, reason) {
 		t.Errorf("error %v", err)
 	}
 }

@@ -49,7 +49,7 @@ func beginWriteout(f File, off, n int64) {
 }
 
 // yieldToOthers gives the calling thread a low priority.
-func yieldToOthers() { _ = unix.Setpriority(unix.PRIO_PROCESS, 0, besideNice) }
+func yieldToOthers() { _ = unix.Setpriority(unix.PRIO_PROCESS, 0, backgroundNice) }
 
 // mapFile returns the contents of f. They stay readable after f is closed, until unmapFile.
 func mapFile(f *os.File, size int64) ([]byte, error) {

@@ -75,7 +75,7 @@ func (m *MemoryFile) planMerge() int {
 
 // Merge does the merging that the newest checkpoint needs, if any: it publishes the same state with fewer files in place of
 // it. Every page that is merged is verified on the way. It may run beside everything else; only local checkpoints wait for it.
-func (s *Store) Merge() (MergeReport, error) { return beside(s.merge) }
+func (s *Store) Merge() (MergeReport, error) { return inBackground(s.merge) }
 
 func (s *Store) merge() (MergeReport, error) {
 	s.writing.Lock()

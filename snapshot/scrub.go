@@ -5,14 +5,14 @@ import "crypto/sha256"
 // Prove verifies every byte of a layer, in pieces and without keeping any of it, as does nothing else that is called beside
 // rounds. It ends early, without an error, when stop says so. A checkpoint that it finds damaged is set aside.
 func (m *MemoryFile) Prove(l *PageFile, h Hashing, stop func() bool) error {
-	return m.in.blamed(l.prove(h, stop))
+	return m.in.blamed(l.scrub(h, stop))
 }
 
 // ProveTrees verifies every byte of the tree files, which are small: 48 bytes for each 4 MiB. A checkpoint that it finds damaged is
 // set aside.
-func (c *Checkpoint) ProveTrees() error { return c.blamed(c.proveTrees()) }
+func (c *Checkpoint) ProveTrees() error { return c.blamed(c.scrubTrees()) }
 
-func (c *Checkpoint) proveTrees() error {
+func (c *Checkpoint) scrubTrees() error {
 	proven := map[TreeFile]bool{}
 	for _, m := range c.Memories {
 		for _, l := range m.Layers {
@@ -27,7 +27,7 @@ func (c *Checkpoint) proveTrees() error {
 	return nil
 }
 
-func (p *PageFile) prove(h Hashing, stop func() bool) error {
+func (p *PageFile) scrub(h Hashing, stop func() bool) error {
 	start := int64(p.Entry.Pages * PageSize)
 	hashes := int64(p.Entry.Pages * hashBytes)
 	ranges := int64(p.Entry.indexBytes()) - footerBytes - hashes

@@ -53,7 +53,7 @@ func (r *Reader) Read(p []byte) (int, error) {
 		return 0, errors.New("read checkpoint: the reader is closed")
 	}
 	if r.stream == nil {
-		if err := errors.Join(r.checkpoint.load(), r.checkpoint.proveTrees()); err != nil {
+		if err := errors.Join(r.checkpoint.load(), r.checkpoint.scrubTrees()); err != nil {
 			return 0, r.store.blame(r.checkpoint.ID, err)
 		}
 		stream, size := r.checkpoint.newStream(r.store.config.Hashing)

@@ -154,5 +154,5 @@ func clockCode() (code []byte, entries map[string]int) {
 		0xc3) // ret
 
 	entries["__vdso_getrandom"] = len(code)
-	return append(code, chanceCode()...), entries
+	return append(code, getrandomCode()...), entries
 }

@@ -14,7 +14,7 @@ import (
 // Files get their times from the system's clock. Nearly every program asks the system about files that it has written, as os.ReadFile does, and
 // few look at the times in the answer. So the doubt comes only when a Go program goes on to call a method that returns them.
 
-const doubtOfFileTimes = "it looked at the time of a new file, which comes from the system's clock"
+const warnFileTimes = "it looked at the time of a new file, which comes from the system's clock"
 
 // timeReaders are the methods of fs.FileInfo that return a file's times.
 var timeReaders = []string{"os.(*fileStat).ModTime", "os.(*fileStat).Sys"}
@@ -26,7 +26,7 @@ type fileTimes struct {
 }
 
 // described is for a call of the stat family that has ended.
-func (b *baton) described(t *thread) {
+func (sc *scheduler) described(t *thread) {
 	at, mode, changed := t.argument(1), 24, 88 // struct stat: st_mode, st_mtim
 	switch t.call() {
 	case syscall.SYS_NEWFSTATAT:
@@ -41,7 +41,7 @@ func (b *baton) described(t *thread) {
 	const coarse = 10 * time.Millisecond // the clock of files lags by so much at most
 	kind := binary.LittleEndian.Uint16(info[mode:]) & syscall.S_IFMT
 	when := time.Unix(int64(binary.LittleEndian.Uint64(info[changed:])), int64(binary.LittleEndian.Uint32(info[changed+8:])))
-	fresh := when.After(b.started.Add(-coarse)) && when.Before(time.Now())
+	fresh := when.After(sc.started.Add(-coarse)) && when.Before(time.Now())
 	if !fresh || kind != syscall.S_IFREG && kind != syscall.S_IFDIR && kind != syscall.S_IFLNK {
 		return
 	}
@@ -50,7 +50,7 @@ func (b *baton) described(t *thread) {
 	}
 	t.of.times.handed = true
 	if !t.guardTimeReaders() {
-		b.doubts.add(doubtOfFileTimes)
+		sc.warnings.add(warnFileTimes)
 	}
 }
 
@@ -70,14 +70,14 @@ func (t *thread) guardTimeReaders() bool {
 	for _, name := range timeReaders {
 		if f, found := table.named(name); found { // the linker leaves out a method that nobody calls
 			p.times.before[f.entry] = byte(p.pointer(f.entry))
-			_ = poke(t.id, f.entry, []byte{breakpoint}) // a process that has been killed needs none
+			_ = poke(t.id, f.entry, []byte{int3}) // a process that has been killed needs none
 		}
 	}
 	return true
 }
 
 // readsTime says whether the thread has come to one of these breakpoints. Then they are removed.
-func (b *baton) readsTime(t *thread) bool {
+func (sc *scheduler) readsTime(t *thread) bool {
 	times := &t.of.times
 	if len(times.before) == 0 || syscall.PtraceGetRegs(t.id, &t.regs) != nil {
 		return false
@@ -90,7 +90,7 @@ func (b *baton) readsTime(t *thread) bool {
 	}
 	times.before = nil
 	t.regs.Rip--
-	t.changed, b.stepped = true, true
-	b.doubts.add(doubtOfFileTimes)
+	t.changed, sc.stepped = true, true
+	sc.warnings.add(warnFileTimes)
 	return true
 }

@@ -15,27 +15,27 @@ const (
 )
 
 // futex is how threads wait for one another.
-func (b *baton) futex(t *thread) {
+func (sc *scheduler) futex(t *thread) {
 	at, count := t.argument(0), int64(int32(t.argument(2)))
 	switch operation := t.argument(1) & futexOperation; operation {
 	case futexWait, futexWaitBits:
-		b.waitAt(t, at, operation)
+		sc.waitAt(t, at, operation)
 	case futexWake, futexWakeBits:
-		t.answer(b.wake(t.of, at, count, everyBit))
+		t.answer(sc.wake(t.of, at, count, everyBit))
 	case futexCompareRequeue, futexRequeue:
-		if word, _ := b.word(t, at, 4); operation == futexCompareRequeue && uint32(word) != uint32(t.argument(5)) {
+		if word, _ := sc.word(t, at, 4); operation == futexCompareRequeue && uint32(word) != uint32(t.argument(5)) {
 			t.fail(syscall.EAGAIN)
 			return
 		}
-		n := b.wake(t.of, at, count, everyBit)
-		t.answer(n + b.move(t.of, at, t.argument(4), int64(int32(t.argument(3)))))
+		n := sc.wake(t.of, at, count, everyBit)
+		t.answer(n + sc.move(t.of, at, t.argument(4), int64(int32(t.argument(3)))))
 	default:
 		t.toEnd, t.blocks = true, true
 	}
 }
 
-func (b *baton) waitAt(t *thread, at, operation uint64) {
-	word, ok := b.word(t, at, 4)
+func (sc *scheduler) waitAt(t *thread, at, operation uint64) {
+	word, ok := sc.word(t, at, 4)
 	if !ok {
 		t.fail(syscall.EFAULT)
 		return
@@ -46,9 +46,9 @@ func (b *baton) waitAt(t *thread, at, operation uint64) {
 	}
 	var until uint64
 	if t.argument(3) != 0 {
-		until, _ = b.span(t, t.argument(3))
+		until, _ = sc.span(t, t.argument(3))
 		if operation == futexWait {
-			until += b.clock.now()
+			until += sc.clock.now()
 		}
 		until = max(until, 1)
 	}
@@ -57,29 +57,29 @@ func (b *baton) waitAt(t *thread, at, operation uint64) {
 		until = 0 // it is woken when it is needed, and never makes time pass
 		t.of.monitor.dozes = true
 	}
-	b.wait(until)
+	sc.wait(until)
 }
 
 // wake ends the waits of so many threads at an address. Threads of other processes that share the memory are not found.
-func (b *baton) wake(p *process, at uint64, count int64, _ uint32) int64 {
+func (sc *scheduler) wake(p *process, at uint64, count int64, _ uint32) int64 {
 	n := int64(0)
-	for i := 0; i < len(b.waiting) && n < count; {
-		w := b.waiting[i]
+	for i := 0; i < len(sc.waiting) && n < count; {
+		w := sc.waiting[i]
 		if w.futex != at || w.of != p {
 			i++
 			continue
 		}
 		n++
 		w.answer(0)
-		b.woken(w)
+		sc.woken(w)
 	}
 	return n
 }
 
 // move has so many threads wait at another address.
-func (b *baton) move(p *process, from, to uint64, count int64) int64 {
+func (sc *scheduler) move(p *process, from, to uint64, count int64) int64 {
 	n := int64(0)
-	for _, w := range b.waiting {
+	for _, w := range sc.waiting {
 		if w.futex == from && w.of == p && n < count {
 			w.futex = to
 			n++

@@ -73,15 +73,15 @@ func findEntrance(id int, start uint64) (*entrance, error) {
 	return nil, fmt.Errorf("process %d has another scheduler", id)
 }
 
-// breakpoint is the instruction int3.
-const breakpoint = 0xcc
+// int3 is the instruction int3.
+const int3 = 0xcc
 
 // guard sets the breakpoints, or removes them.
 func (e *entrance) guard(id int, set bool) {
 	for i, at := range e.at {
 		code := e.before[i]
 		if set {
-			code = breakpoint
+			code = int3
 		}
 		_ = poke(id, at, []byte{code}) // a process that has been killed needs none
 	}
@@ -129,13 +129,13 @@ func (p *process) pointer(at uint64) uint64 {
 }
 
 // timeOver takes the processor from the holder's goroutine. If its thread runs none, the next one that it runs loses it.
-func (b *baton) timeOver(t *thread) {
+func (sc *scheduler) timeOver(t *thread) {
 	switch {
 	case t.of.guarded:
 	case t.of.enters() != nil && t.schedules():
 		t.of.guard()
 	default: // the monitor may see no goroutine, if the scheduler is another one than we know
-		b.interrupt(t)
+		sc.interrupt(t)
 	}
 }
 
@@ -177,7 +177,7 @@ func (t *thread) inspects() bool {
 }
 
 // entered is for a thread that has come to a breakpoint. It says whether there was one.
-func (b *baton) entered(t *thread) bool {
+func (sc *scheduler) entered(t *thread) bool {
 	p := t.of
 	if p.entrance == nil {
 		return false
@@ -188,29 +188,29 @@ func (b *baton) entered(t *thread) bool {
 			t.regs.Rip, t.changed = at, true
 			p.guarded = false
 			p.entrance.guard(t.id, false)
-			b.journal.event(b, t, "entered", int(at))
+			sc.journal.event(sc, t, "entered", int(at))
 			switch {
-			case b.orders.seek && b.orders.lost == 0 && i != 0: // the runtime has worked for this one
-				b.orders.seek = false
-				if b.leavesRuntime(t) {
+			case sc.orders.seek && sc.orders.lost == 0 && i != 0: // the runtime has worked for this one
+				sc.orders.seek = false
+				if sc.leavesRuntime(t) {
 					t.send(syscall.SIGQUIT)
 				}
-			case b.orders.seek && (i != 0 || t.regs.R14 == b.orders.lost || b.orders.lost != 0 && t.entersHelper()): // none that is sought
-				if b.pastBreakpoint(t) {
+			case sc.orders.seek && (i != 0 || t.regs.R14 == sc.orders.lost || sc.orders.lost != 0 && t.entersHelper()): // none that is sought
+				if sc.pastBreakpoint(t) {
 					p.guard()
 				}
-			case b.orders.seek:
-				b.orders.seek = false
-				if b.pastBreakpoint(t) { // or the list would end at the scheduler's code
+			case sc.orders.seek:
+				sc.orders.seek = false
+				if sc.pastBreakpoint(t) { // or the list would end at the scheduler's code
 					t.send(syscall.SIGQUIT)
 				}
-			case b.orders.next:
-				b.orders.next = false
-				if o := &b.orders; !o.tell || o.made+1 != o.most || b.pastBreakpoint(t) {
-					b.disturb(t)
+			case sc.orders.next:
+				sc.orders.next = false
+				if o := &sc.orders; !o.tell || o.made+1 != o.most || sc.pastBreakpoint(t) {
+					sc.disturb(t)
 				}
-			case b.clock.now() >= t.since+uint64(slice):
-				b.interrupt(t)
+			case sc.clock.now() >= t.since+uint64(slice):
+				sc.interrupt(t)
 			}
 			return true
 		}
@@ -234,15 +234,15 @@ func (t *thread) entersHelper() bool {
 }
 
 // leavesRuntime has a thread go on to the end of systemstack: only then it is on its goroutine's stack again.
-func (b *baton) leavesRuntime(t *thread) bool {
+func (sc *scheduler) leavesRuntime(t *thread) bool {
 	const most, returns = 20, 0xc3 // instructions; the last one
-	ok := b.pastBreakpoint(t)
+	ok := sc.pastBreakpoint(t)
 	for range most {
 		var code [1]byte
 		if !ok || !readMemory(t.of.id, t.regs.Rip, code[:]) {
 			return false
 		}
-		ok = b.step(t)
+		ok = sc.step(t)
 		if code[0] == returns {
 			return ok
 		}
@@ -251,8 +251,8 @@ func (b *baton) leavesRuntime(t *thread) bool {
 }
 
 // pastBreakpoint has a thread make the instruction at which it has stopped, so that it does not stop there again.
-func (b *baton) pastBreakpoint(t *thread) bool {
+func (sc *scheduler) pastBreakpoint(t *thread) bool {
 	_ = syscall.PtraceSetRegs(t.id, &t.regs)
 	t.changed = false
-	return b.step(t)
+	return sc.step(t)
 }

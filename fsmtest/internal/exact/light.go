@@ -31,75 +31,75 @@ var births = []uint32{sysRseq, syscall.SYS_SET_ROBUST_LIST, syscall.SYS_GETTID}
 var makers = []uint32{syscall.SYS_CLONE, sysClone3, syscall.SYS_FORK, syscall.SYS_VFORK}
 
 // passLightly is pass for a light run.
-func (b *baton) passLightly() {
-	defer func() { _ = syscall.Close(int(b.light.notices)) }()
-	_ = syscall.PtraceDetach(b.root.id) // if it has been killed, the first notice tells
-	for !b.over {
-		t := b.holder
+func (sc *scheduler) passLightly() {
+	defer func() { _ = syscall.Close(int(sc.light.notices)) }()
+	_ = syscall.PtraceDetach(sc.root.id) // if it has been killed, the first notice tells
+	for !sc.over {
+		t := sc.holder
 		if t == nil {
-			b.next()
+			sc.next()
 			continue
 		}
 		if !t.polls {
-			b.moves++
+			sc.moves++
 		}
-		b.setAlarm(t)
-		b.goOn(t)
-		if b.over || b.holder != t {
+		sc.setAlarm(t)
+		sc.goOn(t)
+		if sc.over || sc.holder != t {
 			continue
 		}
-		b.calls++
-		b.clock.pass(callTakes)
-		b.clock.called()
-		b.journal.call(b, t)
-		b.decideLightly(t)
-		b.overdue()
-		if t == b.holder && b.clock.now() >= t.since+uint64(slice) && t.idles() {
-			b.interrupt(t)
+		sc.calls++
+		sc.clock.pass(callTakes)
+		sc.clock.called()
+		sc.journal.call(sc, t)
+		sc.decideLightly(t)
+		sc.overdue()
+		if t == sc.holder && sc.clock.now() >= t.since+uint64(slice) && t.idles() {
+			sc.interrupt(t)
 		}
 	}
 }
 
 // goOn answers the holder's call and waits for its next one.
-func (b *baton) goOn(t *thread) {
-	l := b.light
+func (sc *scheduler) goOn(t *thread) {
+	l := sc.light
 	made := !t.changed // by the system
 	bears := t.notice != 0 && made && slices.Contains(makers, uint32(t.call()))
 	var flags, cleared uint64
 	if bears {
-		flags, cleared = b.cloneFlags(t)
+		flags, cleared = sc.cloneFlags(t)
 	}
 	if t.notice != 0 {
 		l.notices.answer(t.notice, int64(t.regs.Rax), made)
 	}
 	t.changed, t.notice = false, 0
 	if t.exits {
-		b.leaves(t)
+		sc.leaves(t)
 		return
 	}
 	if bears {
-		b.birth(t, flags, cleared)
+		sc.birth(t, flags, cleared)
 	}
-	for !b.over {
+	for !sc.over {
 		n := l.early
 		l.early = nil
 		if n == nil {
-			n = b.hears(-1)
+			n = sc.hears(-1)
 		}
 		if n != nil && int(n.thread) == t.id {
 			t.hear(n)
 			return
 		}
 		if n != nil {
-			b.stranger(n)
+			sc.stranger(n)
 		}
 	}
 }
 
 // hears is the next call of any thread; nil if there is none within the time, or the program has ended.
-func (b *baton) hears(within time.Duration) *notice {
-	n, ok, over := b.light.notices.next(within)
-	b.over = b.over || over
+func (sc *scheduler) hears(within time.Duration) *notice {
+	n, ok, over := sc.light.notices.next(within)
+	sc.over = sc.over || over
 	if !ok {
 		return nil
 	}
@@ -107,9 +107,9 @@ func (b *baton) hears(within time.Duration) *notice {
 }
 
 // stranger lets another process go on, which the program has started.
-func (b *baton) stranger(n *notice) {
-	b.doubts.add("it started another program")
-	b.light.notices.answer(n.id, 0, true)
+func (sc *scheduler) stranger(n *notice) {
+	sc.warnings.add("it started another program")
+	sc.light.notices.answer(n.id, 0, true)
 }
 
 // hear takes a call as if the thread was traced.
@@ -120,32 +120,32 @@ func (t *thread) hear(n *notice) {
 }
 
 // birth waits for the first call of the thread that t has just made. It may come after t's own next one, and late on a busy machine.
-func (b *baton) birth(t *thread, flags, cleared uint64) {
-	n := b.hears(-1)
+func (sc *scheduler) birth(t *thread, flags, cleared uint64) {
+	n := sc.hears(-1)
 	if n != nil && int(n.thread) == t.id {
-		b.light.early = n
+		sc.light.early = n
 		if !t.of.hasOthers() {
 			return // the call has failed
 		}
-		n = b.hears(-1)
+		n = sc.hears(-1)
 	}
 	if n == nil {
 		return
 	}
 	const sameProcess, clears = 0x10000, 0x200000 // CLONE_THREAD, CLONE_CHILD_CLEARTID
 	if flags&sameProcess == 0 {
-		b.stranger(n)
+		sc.stranger(n)
 		return
 	}
-	b.threads++
-	born := &thread{id: int(n.thread), of: t.of, number: b.threads}
+	sc.threads++
+	born := &thread{id: int(n.thread), of: t.of, number: sc.threads}
 	if flags&clears != 0 {
 		born.cleared = cleared
 	}
 	born.hear(n)
 	t.of.add(born)
 	t.of.monitor.find(born)
-	b.ready = append(b.ready, born)
+	sc.ready = append(sc.ready, born)
 }
 
 // hasOthers says whether the process has a thread that we do not know.
@@ -157,30 +157,30 @@ func (p *process) hasOthers() bool {
 }
 
 // leaves waits for the end of a thread that exits.
-func (b *baton) leaves(t *thread) {
+func (sc *scheduler) leaves(t *thread) {
 	for nap := time.Microsecond; ; nap = min(2*nap, time.Millisecond) {
 		if s := t.state(); s == 0 || s == 'Z' || s == 'X' {
 			break
 		}
 		time.Sleep(nap)
 	}
-	b.ended(t)
+	sc.ended(t)
 }
 
 // decideLightly is decide for calls that can be answered or made, and not changed.
-func (b *baton) decideLightly(t *thread) {
+func (sc *scheduler) decideLightly(t *thread) {
 	switch call := t.call(); call {
 	case syscall.SYS_EPOLL_WAIT, syscall.SYS_EPOLL_PWAIT, sysEpollPwait2:
-		b.clock.pass(pollTakes)
-		t.until = b.pollEnds(t)
-		b.lookNow(t)
+		sc.clock.pass(pollTakes)
+		t.until = sc.pollEnds(t)
+		sc.lookNow(t)
 	case syscall.SYS_FUTEX, syscall.SYS_SCHED_YIELD, syscall.SYS_NANOSLEEP, syscall.SYS_CLOCK_NANOSLEEP, syscall.SYS_EXIT, sysGetrandom,
 		syscall.SYS_SCHED_GETAFFINITY, syscall.SYS_CLOCK_GETTIME, syscall.SYS_GETTIMEOFDAY, syscall.SYS_TIME, syscall.SYS_SETPRIORITY,
 		syscall.SYS_READLINKAT:
-		b.decide(t)
+		sc.decide(t)
 		t.toEnd, t.blocks = false, false
 	case syscall.SYS_BIND, syscall.SYS_CONNECT, syscall.SYS_ACCEPT, syscall.SYS_ACCEPT4, syscall.SYS_SENDTO, syscall.SYS_RECVFROM:
-		b.doubts.add("it used the network")
+		sc.warnings.add("it used the network")
 	}
 }
 
@@ -194,18 +194,18 @@ func (t *thread) hidePath() {
 }
 
 // lookNow ends a wait for descriptors if there is something, or its time is over.
-func (b *baton) lookNow(t *thread) {
+func (sc *scheduler) lookNow(t *thread) {
 	n, err := pollNow(t.of.id, int(t.argument(0)), t.argument(1), int(t.argument(2)))
 	if e := syscall.Errno(0); errors.As(err, &e) && e != syscall.EINTR {
 		n = -int64(e)
 	}
-	if n != 0 || t.until != 0 && t.until <= b.clock.now() {
+	if n != 0 || t.until != 0 && t.until <= sc.clock.now() {
 		t.until, t.polls = 0, false
 		t.answer(n)
 		return
 	}
-	t.polls, t.seen = true, b.moves
-	b.wait(t.until)
+	t.polls, t.seen = true, sc.moves
+	sc.wait(t.until)
 }
 
 // listenLightly has the system tell of calls without tracing. It returns nil where it cannot.

@@ -41,7 +41,7 @@ func (p *process) lines(table *functions) iter.Seq[line] {
 			for s := range f.stretches(linesWord) {
 				text := code[s.from-f.entry : s.to-f.entry]
 				syncs := synchronises(text, s.from, entries) || s.from == f.entry && strings.Contains(f.name(), ".func")
-				if text[0] != breakpoint && !yield(line{s.from, text[0], syncs || before, s.from < f.entry+head}) {
+				if text[0] != int3 && !yield(line{s.from, text[0], syncs || before, s.from < f.entry+head}) {
 					return
 				}
 				before = syncs

@@ -31,10 +31,10 @@ func (m *monitor) find(t *thread) {
 }
 
 // interrupt takes the processor from the holder's goroutine, and the baton from its thread. Only the monitor sees the time that this takes.
-func (b *baton) interrupt(t *thread) {
-	b.ready = append(b.ready, t)
-	b.holder = nil
-	b.watch(t.of, 2, slice, true)
+func (sc *scheduler) interrupt(t *thread) {
+	sc.ready = append(sc.ready, t)
+	sc.holder = nil
+	sc.watch(t.of, 2, slice, true)
 }
 
 // idles says whether the thread could lose the processor now: it is not in the middle of a call, and not the monitor.
@@ -44,7 +44,7 @@ func (t *thread) idles() bool {
 
 // watch gives the monitor of p the next turns. It says whether there is one that stands still. One that the program itself has woken takes
 // them as soon as it would doze again.
-func (b *baton) watch(p *process, turns int, step time.Duration, hidden bool) bool {
+func (sc *scheduler) watch(p *process, turns int, step time.Duration, hidden bool) bool {
 	m := &p.monitor
 	if m.thread == nil {
 		return false
@@ -53,19 +53,19 @@ func (b *baton) watch(p *process, turns int, step time.Duration, hidden bool) bo
 	if !m.dozes {
 		return false
 	}
-	b.waiting = without(b.waiting, m.thread)
-	b.look(m)
-	b.ready = slices.Insert(b.ready, 0, m.thread)
+	sc.waiting = without(sc.waiting, m.thread)
+	sc.look(m)
+	sc.ready = slices.Insert(sc.ready, 0, m.thread)
 	return true
 }
 
 // look begins a turn of the monitor.
-func (b *baton) look(m *monitor) {
+func (sc *scheduler) look(m *monitor) {
 	m.turns--
 	if m.hides && m.before == 0 {
-		m.before = b.clock.now()
+		m.before = sc.clock.now()
 	}
-	b.clock.pass(m.step)
+	sc.clock.pass(m.step)
 	if m.thread.futex != 0 {
 		m.thread.fail(syscall.ETIMEDOUT)
 	} else {
@@ -76,30 +76,30 @@ func (b *baton) look(m *monitor) {
 }
 
 // doze ends a turn of the monitor.
-func (b *baton) doze(t *thread) {
+func (sc *scheduler) doze(t *thread) {
 	m := &t.of.monitor
 	if m.turns > 0 {
-		b.look(m)
+		sc.look(m)
 		return
 	}
-	b.rewind(m)
+	sc.rewind(m)
 	m.dozes = true
-	b.holder = nil
+	sc.holder = nil
 }
 
 // hideTime is for a thread that is about to go on: it may do so between two turns of the monitor, which waits for a lock then.
-func (b *baton) hideTime(t *thread) {
-	for _, p := range b.processes {
+func (sc *scheduler) hideTime(t *thread) {
+	for _, p := range sc.processes {
 		if p.monitor.thread != t {
-			b.rewind(&p.monitor)
+			sc.rewind(&p.monitor)
 		}
 	}
 }
 
 // rewind hides the time that the monitor saw.
-func (b *baton) rewind(m *monitor) {
+func (sc *scheduler) rewind(m *monitor) {
 	if m.before != 0 {
-		b.clock.set(m.before)
+		sc.clock.set(m.before)
 		m.before = 0
 	}
 }

@@ -21,54 +21,54 @@ const (
 	// nobodysPID is above Linux's PID_MAX_LIMIT, so a signal for it reaches nobody.
 	nobodysPID = 1<<22 + 1
 
-	// mostOverheard calls in a row take no time. Further ones count as heard, or a loop that waits for a file would never end.
-	mostOverheard = 1000
+	// maxObserved calls in a row take no time. Further ones count as heard, or a loop that waits for a file would never end.
+	maxObserved = 1000
 )
 
-const doubtOfNumbers = "it got the number of a process or thread, which the system chooses"
+const warnNumbers = "it got the number of a process or thread, which the system chooses"
 
-var overheard = []uint32{
+var observedCalls = []uint32{
 	syscall.SYS_GETPID, syscall.SYS_GETPPID, syscall.SYS_GETTID,
 	syscall.SYS_GETRUSAGE, syscall.SYS_TIMES, syscall.SYS_SYSINFO, syscall.SYS_OPENAT,
 	syscall.SYS_SETITIMER, syscall.SYS_ALARM, syscall.SYS_TIMER_SETTIME, syscall.SYS_TIMERFD_SETTIME,
 	syscall.SYS_STAT, syscall.SYS_LSTAT, syscall.SYS_FSTAT, syscall.SYS_NEWFSTATAT, sysStatx,
 }
 
-// overhears says whether the thread stands before such a call.
-func (b *baton) overhears(t *thread) bool {
-	return b.curious && slices.Contains(overheard, uint32(t.call()))
+// observesCall says whether the thread stands before such a call.
+func (sc *scheduler) observesCall(t *thread) bool {
+	return sc.curious && slices.Contains(observedCalls, uint32(t.call()))
 }
 
-// overhear looks at the holder's call. It says whether that is all: then the stop changes nothing in the run.
-func (b *baton) overhear(t *thread) bool {
-	if !b.overhears(t) || t.again != nil {
-		b.inARow = 0
+// observeCall looks at the holder's call. It says whether that is all: then the stop changes nothing in the run.
+func (sc *scheduler) observeCall(t *thread) bool {
+	if !sc.observesCall(t) || t.again != nil {
+		sc.inARow = 0
 		return false
 	}
 	switch t.call() {
 	case syscall.SYS_GETPID, syscall.SYS_GETPPID, syscall.SYS_GETTID:
 		switch {
 		case t.callsForRuntime():
-		case b.fakePID && t.of == b.root && t.call() == syscall.SYS_GETPID:
+		case sc.fakePID && t.of == sc.root && t.call() == syscall.SYS_GETPID:
 			t.answer(nobodysPID)
 		default:
-			b.doubts.add(doubtOfNumbers)
+			sc.warnings.add(warnNumbers)
 		}
 	case syscall.SYS_GETRUSAGE, syscall.SYS_TIMES, syscall.SYS_SYSINFO:
-		b.doubts.add("it asked how much processor time or memory is used")
+		sc.warnings.add("it asked how much processor time or memory is used")
 	case syscall.SYS_SETITIMER, syscall.SYS_ALARM, syscall.SYS_TIMER_SETTIME, syscall.SYS_TIMERFD_SETTIME:
-		b.doubts.add("it set a timer of the system, as a CPU profile does")
+		sc.warnings.add("it set a timer of the system, as a CPU profile does")
 	case syscall.SYS_OPENAT:
 		if name := t.of.text(t.argument(1)); changesByItself(name) {
-			b.doubts.add("it opened " + name + ", whose contents change by themselves")
+			sc.warnings.add("it opened " + name + ", whose contents change by themselves")
 		}
 	default:
 		if !t.of.times.handed {
-			t.toEnd, t.after = true, func() { b.described(t); b.stepped = true }
+			t.toEnd, t.after = true, func() { sc.described(t); sc.stepped = true }
 		}
 	}
-	b.inARow++
-	return b.inARow <= mostOverheard || t.of.monitor.thread == t
+	sc.inARow++
+	return sc.inARow <= maxObserved || t.of.monitor.thread == t
 }
 
 // callsForRuntime says whether Go's runtime or the C library makes a Go program's call, to send signals. Their code names the call's

@@ -12,7 +12,7 @@ const (
 )
 
 // place has a call of mmap take the next place, if that is free.
-func (b *baton) place(t *thread) {
+func (sc *scheduler) place(t *thread) {
 	before := t.regs
 	size := (t.argument(1) + pageSize - 1) &^ (pageSize - 1)
 	t.regs.Rdi, t.changed = firstPlace+t.of.mapped, true

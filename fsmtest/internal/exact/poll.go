@@ -7,22 +7,22 @@ package exact
 import "syscall"
 
 // poll is for a thread that waits for descriptors.
-func (b *baton) poll(t *thread) {
-	b.lookForBurst(t.of)
-	b.clock.pass(pollTakes)
-	t.until = b.pollEnds(t)
-	if t.until == b.clock.now() && t.inspects() { // Go looks for work so when it has stopped the world, most often to collect garbage
-		b.clock.pass(collectTakes + t.of.grown()*collectGrows)
+func (sc *scheduler) poll(t *thread) {
+	sc.lookForBurst(t.of)
+	sc.clock.pass(pollTakes)
+	t.until = sc.pollEnds(t)
+	if t.until == sc.clock.now() && t.inspects() { // Go looks for work so when it has stopped the world, most often to collect garbage
+		sc.clock.pass(collectTakes + t.of.grown()*collectGrows)
 		return
 	}
-	if t.until > b.clock.now() || t.until == 0 {
-		b.probe(t)
+	if t.until > sc.clock.now() || t.until == 0 {
+		sc.probe(t)
 	}
 }
 
 // pollEnds is until when it would wait; 0: for ever.
-func (b *baton) pollEnds(t *thread) uint64 {
-	now := b.clock.now()
+func (sc *scheduler) pollEnds(t *thread) uint64 {
+	now := sc.clock.now()
 	milliseconds := func(n uint64) uint64 {
 		if int32(n) < 0 {
 			return 0
@@ -33,7 +33,7 @@ func (b *baton) pollEnds(t *thread) uint64 {
 		if at == 0 {
 			return 0
 		}
-		span, _ := b.span(t, at)
+		span, _ := sc.span(t, at)
 		return now + span
 	}
 	switch t.call() {
@@ -49,7 +49,7 @@ func (b *baton) pollEnds(t *thread) uint64 {
 }
 
 // probe has the thread ask without waiting. If there is nothing, the baton goes on.
-func (b *baton) probe(t *thread) {
+func (sc *scheduler) probe(t *thread) {
 	before, first := t.regs, !t.polls
 	switch t.call() {
 	case syscall.SYS_POLL:
@@ -70,22 +70,22 @@ func (b *baton) probe(t *thread) {
 			t.answer(n)
 			return
 		}
-		t.seen = b.moves
-		b.wait(t.until)
+		t.seen = sc.moves
+		sc.wait(t.until)
 		if first {
-			b.replace(t)
+			sc.replace(t)
 		}
 	}
 }
 
 // ask has a thread that waits for descriptors look again.
-func (b *baton) ask(t *thread) {
-	b.waiting = without(b.waiting, t)
-	if b.light != nil {
-		b.holder = t
-		b.lookNow(t)
+func (sc *scheduler) ask(t *thread) {
+	sc.waiting = without(sc.waiting, t)
+	if sc.light != nil {
+		sc.holder = t
+		sc.lookNow(t)
 		return
 	}
-	t.repeat(t.regs, func() { b.probe(t) })
-	b.holder = t
+	t.repeat(t.regs, func() { sc.probe(t) })
+	sc.holder = t
 }

@@ -70,31 +70,31 @@ func (p *portNumbers) find(seen uint16) uint16 {
 }
 
 // names is for a call that names an address.
-func (b *baton) names(t *thread, at, size uint64) {
-	port, here, ok := b.portAt(t, at)
+func (sc *scheduler) names(t *thread, at, size uint64) {
+	port, here, ok := sc.portAt(t, at)
 	if !ok {
-		b.namesPath(t, at, size)
+		sc.namesPath(t, at, size)
 		return
 	}
 	call := t.call()
 	if port != 0 {
-		if (here || call == syscall.SYS_BIND) && b.neighbourAt(t, port) {
-			b.meetNeighbour()
+		if (here || call == syscall.SYS_BIND) && sc.neighbourAt(t, port) {
+			sc.meetNeighbour()
 		}
-		b.setPort(t, at, b.ports.find(port))
+		sc.setPort(t, at, sc.ports.find(port))
 	}
-	abroad, outside := call != syscall.SYS_BIND && !here, b.idle.outside
-	b.idle.outside = outside || abroad
+	abroad, outside := call != syscall.SYS_BIND && !here, sc.idle.outside
+	sc.idle.outside = outside || abroad
 	t.toEnd, t.after = true, func() {
-		b.setPort(t, at, port)
+		sc.setPort(t, at, port)
 		switch {
 		case abroad && unreachable(-int64(t.regs.Rax)):
-			b.idle.outside = outside
+			sc.idle.outside = outside
 		case abroad:
-			b.doubts.add("it talked to another host")
+			sc.warnings.add("it talked to another host")
 		}
 		if call == syscall.SYS_CONNECT || call == syscall.SYS_BIND && port == 0 {
-			b.learn(t)
+			sc.learn(t)
 		}
 	}
 }
@@ -105,7 +105,7 @@ func unreachable(e int64) bool {
 }
 
 // learn gives the port that the system has chosen for a socket in bind or connect its number.
-func (b *baton) learn(t *thread) {
+func (sc *scheduler) learn(t *thread) {
 	result, owner, binds := t.regs, socket{t.of.id, int(t.argument(0))}, t.call() == syscall.SYS_BIND
 	if int64(result.Rax) < 0 && syscall.Errno(-result.Rax) != syscall.EINPROGRESS {
 		return
@@ -120,12 +120,12 @@ func (b *baton) learn(t *thread) {
 	t.repeat(ask, func() {
 		t.toEnd = true
 		t.after = func() {
-			if port, _, ok := b.portAt(t, scratchArea); ok && (binds || b.ports.owner[port] != owner) {
-				delete(b.ports.owner, port)
+			if port, _, ok := sc.portAt(t, scratchArea); ok && (binds || sc.ports.owner[port] != owner) {
+				delete(sc.ports.owner, port)
 				if binds {
-					b.ports.owner[port] = owner
+					sc.ports.owner[port] = owner
 				}
-				b.ports.choose(port)
+				sc.ports.choose(port)
 			}
 			t.regs = result
 			t.answer(int64(result.Rax))
@@ -134,7 +134,7 @@ func (b *baton) learn(t *thread) {
 }
 
 // tells is for a call that returns an address.
-func (b *baton) tells(t *thread, at uint64) {
+func (sc *scheduler) tells(t *thread, at uint64) {
 	if at == 0 {
 		return
 	}
@@ -143,25 +143,25 @@ func (b *baton) tells(t *thread, at uint64) {
 		if int64(t.regs.Rax) < 0 {
 			return
 		}
-		if port, _, ok := b.portAt(t, at); ok {
+		if port, _, ok := sc.portAt(t, at); ok {
 			if t.call() == syscall.SYS_ACCEPT || t.call() == syscall.SYS_ACCEPT4 {
-				b.accepted(t, port)
+				sc.accepted(t, port)
 			}
-			b.setPort(t, at, b.ports.show(port))
+			sc.setPort(t, at, sc.ports.show(port))
 		}
 	}
 }
 
 // accepted is for a connection that has come from a port.
-func (b *baton) accepted(t *thread, port uint16) {
+func (sc *scheduler) accepted(t *thread, port uint16) {
 	t.of.connected(t.regs.Rax)
-	if _, ours := b.ports.seen[port]; !ours && !b.ports.demanded[port] {
-		b.meetNeighbour()
+	if _, ours := sc.ports.seen[port]; !ours && !sc.ports.demanded[port] {
+		sc.meetNeighbour()
 	}
 }
 
 // portAt reads the port from an address, and says whether that is on this machine. It is not ok if the address has no port.
-func (b *baton) portAt(t *thread, at uint64) (port uint16, here, ok bool) {
+func (sc *scheduler) portAt(t *thread, at uint64) (port uint16, here, ok bool) {
 	var address [28]byte // struct sockaddr_in6
 	if !readMemory(t.of.id, at, address[:2]) {
 		return 0, false, false
@@ -178,7 +178,7 @@ func (b *baton) portAt(t *thread, at uint64) (port uint16, here, ok bool) {
 	return binary.BigEndian.Uint16(address[2:]), loopback(address[:]), ok
 }
 
-func (b *baton) setPort(t *thread, at uint64, port uint16) {
+func (sc *scheduler) setPort(t *thread, at uint64, port uint16) {
 	_ = writeMemory(t.of.id, at+2, binary.BigEndian.AppendUint16(nil, port)) // where the program may not write, it has a number of its own
 }
 

@@ -12,34 +12,34 @@ import (
 	"time"
 )
 
-// baton lets one thread of the program run at a time. It goes on until it waits for another one; then comes the one that could have run
+// scheduler lets one thread of the program run at a time. It goes on until it waits for another one; then comes the one that could have run
 // for longest. So the order depends on nothing but what the threads do.
-type baton struct {
-	clock     *clock
-	seed      uint64
-	root      *process
-	processes []*process
-	holder    *thread
-	ready     []*thread // in the order in which they could go on
-	waiting   []*thread // in the order in which they began to
-	away      []*thread // in calls that block, until another thread or the world ends them
-	summoned  []*thread // have yet to get the signal summons
-	moves     uint64    // how often threads went on
-	idle      idle
-	ports     portNumbers
-	places    bool   // the system does not fix addresses
-	starts    uint64 // of programs
-	over      bool
-	threads   int // that were made
-	journal   journal
-	calls     int64
-	doubts    doubts
-	stepped   bool                   // the holder has stopped for the watchdog alone
-	running   atomic.Pointer[thread] // for the watchdog: who has the baton, nil while it is decided
-	turns     atomic.Uint64          // how often that changed
-	spins     spinner
-	orders    orders
-	delivered [65]atomic.Uint32 // signals, by number
+type scheduler struct {
+	clock         *clock
+	seed          uint64
+	root          *process
+	processes     []*process
+	holder        *thread
+	ready         []*thread // in the order in which they could go on
+	waiting       []*thread // in the order in which they began to
+	blockedInCall []*thread // in calls that block, until another thread or the world ends them
+	setxidPending []*thread // have yet to get the signal summons
+	moves         uint64    // how often threads went on
+	idle          idle
+	ports         portNumbers
+	places        bool   // the system does not fix addresses
+	starts        uint64 // of programs
+	over          bool
+	threads       int // that were made
+	journal       journal
+	calls         int64
+	warnings      warnings
+	stepped       bool                   // the holder has stopped for the watchdog alone
+	running       atomic.Pointer[thread] // for the watchdog: who has the baton, nil while it is decided
+	turns         atomic.Uint64          // how often that changed
+	spins         spinner
+	orders        orders
+	delivered     [65]atomic.Uint32 // signals, by number
 
 	light      *light // nil: the program is traced
 	wantsLight bool
@@ -52,10 +52,10 @@ type baton struct {
 	input   string          // where its standard input leads
 }
 
-func newBaton(c *clock, o Options) *baton {
+func newScheduler(c *clock, o Options) *scheduler {
 	seed := o.Seed
-	binary.LittleEndian.PutUint64(c.page[chanceWord-clockPage:], mix(seed+gamma))
-	b := &baton{clock: c, seed: seed, ports: newPortNumbers(seed), journal: journal{o.Journal}, wantsLight: o.Light && !o.Orders}
+	binary.LittleEndian.PutUint64(c.page[randomWord-clockPage:], mix(seed+gamma))
+	b := &scheduler{clock: c, seed: seed, ports: newPortNumbers(seed), journal: journal{o.Journal}, wantsLight: o.Light && !o.Orders}
 	b.fakePID = o.FakePID
 	b.curious, b.started, b.paths = !b.wantsLight, time.Now(), map[string]bool{}
 	c.pace = usualPace
@@ -70,51 +70,51 @@ func newBaton(c *clock, o Options) *baton {
 }
 
 // pass lets the threads run until the program has ended.
-func (b *baton) pass() {
-	for !b.over {
-		b.summoned = slices.DeleteFunc(b.summoned, b.rouse)
-		if b.holder == nil {
-			b.next()
+func (sc *scheduler) pass() {
+	for !sc.over {
+		sc.setxidPending = slices.DeleteFunc(sc.setxidPending, sc.rouse)
+		if sc.holder == nil {
+			sc.next()
 			continue
 		}
-		t := b.holder
-		status, ended, blocked := b.run(t)
+		t := sc.holder
+		status, ended, blocked := sc.run(t)
 		switch {
 		case ended:
-			b.ended(t)
+			sc.ended(t)
 		case blocked:
-			b.leave(t)
+			sc.leave(t)
 		default:
-			b.stopped(t, status)
+			sc.stopped(t, status)
 		}
-		if len(b.away) > 0 && !b.over {
-			b.settle()
+		if len(sc.blockedInCall) > 0 && !sc.over {
+			sc.settle()
 		}
-		if status == int(syscall.SIGSTOP) && b.stepped && t == b.holder {
+		if status == int(syscall.SIGSTOP) && sc.stepped && t == sc.holder {
 			continue // the watchdog comes in real time, so its stop must end neither a wait nor a slice
 		}
-		b.overdue()
-		if t == b.holder && b.clock.now() >= t.since+uint64(slice) && t.idles() {
-			b.timeOver(t)
+		sc.overdue()
+		if t == sc.holder && sc.clock.now() >= t.since+uint64(slice) && t.idles() {
+			sc.timeOver(t)
 		}
 	}
-	for _, p := range b.processes {
-		if p != b.root {
+	for _, p := range sc.processes {
+		if p != sc.root {
 			_ = syscall.Kill(p.id, syscall.SIGKILL)
 		}
 	}
 }
 
 // next gives the baton to the first thread that can go on.
-func (b *baton) next() {
-	if len(b.ready) == 0 {
-		b.expire()
+func (sc *scheduler) next() {
+	if len(sc.ready) == 0 {
+		sc.expire()
 		return
 	}
-	i := b.orders.draw(b.ready)
-	t := b.ready[i]
-	b.ready = slices.Delete(b.ready, i, i+1)
-	b.holder, t.since, b.stepped = t, b.clock.now(), false
+	i := sc.orders.draw(sc.ready)
+	t := sc.ready[i]
+	sc.ready = slices.Delete(sc.ready, i, i+1)
+	sc.holder, t.since, sc.stepped = t, sc.clock.now(), false
 	if first := t.first; first != nil {
 		t.first = nil
 		first()
@@ -122,24 +122,24 @@ func (b *baton) next() {
 }
 
 // yield takes the baton from its holder, which can go on at any time.
-func (b *baton) yield() {
-	b.ready = append(b.ready, b.holder)
-	b.holder = nil
+func (sc *scheduler) yield() {
+	sc.ready = append(sc.ready, sc.holder)
+	sc.holder = nil
 }
 
 // wait takes the baton from its holder until another thread or the clock ends its wait.
-func (b *baton) wait(until uint64) {
-	t := b.holder
+func (sc *scheduler) wait(until uint64) {
+	t := sc.holder
 	t.until = until
-	b.waiting = append(b.waiting, t)
-	b.holder = nil
+	sc.waiting = append(sc.waiting, t)
+	sc.holder = nil
 }
 
 // woken is for a thread whose wait is over.
-func (b *baton) woken(t *thread) {
-	b.waiting = without(b.waiting, t)
+func (sc *scheduler) woken(t *thread) {
+	sc.waiting = without(sc.waiting, t)
 	t.until, t.futex, t.polls = 0, 0, false
-	b.ready = append(b.ready, t)
+	sc.ready = append(sc.ready, t)
 	if m := &t.of.monitor; m.thread == t {
 		m.dozes = false // or it could get in line twice
 	}
@@ -150,33 +150,33 @@ func without(from []*thread, t *thread) []*thread {
 }
 
 // overdue ends the waits whose time has come while others were busy.
-func (b *baton) overdue() {
+func (sc *scheduler) overdue() {
 	for {
-		t := b.first()
-		if t == nil || t.until > b.clock.now() {
+		t := sc.first()
+		if t == nil || t.until > sc.clock.now() {
 			return
 		}
-		b.expired(t)
+		sc.expired(t)
 	}
 }
 
 // setAlarm has the holder tell us, when it reads the clock, that others may have to go on.
-func (b *baton) setAlarm(t *thread) {
+func (sc *scheduler) setAlarm(t *thread) {
 	const short = 20_000 // for threads that could go on at once
 	at := t.since + uint64(slice)
-	if len(b.ready) > 0 {
-		at = b.clock.now() + short
+	if len(sc.ready) > 0 {
+		at = sc.clock.now() + short
 	}
-	if first := b.first(); first != nil {
+	if first := sc.first(); first != nil {
 		at = min(at, first.until)
 	}
-	b.clock.alarm(b.orders.sooner(b.clock.now(), at))
+	sc.clock.alarm(sc.orders.sooner(sc.clock.now(), at))
 }
 
 // first is the waiting thread whose time comes first.
-func (b *baton) first() *thread {
+func (sc *scheduler) first() *thread {
 	var first *thread
-	for _, t := range b.waiting {
+	for _, t := range sc.waiting {
 		if t.until != 0 && (first == nil || t.until < first.until) {
 			first = t
 		}
@@ -185,37 +185,37 @@ func (b *baton) first() *thread {
 }
 
 // expired ends the wait of a thread by the clock.
-func (b *baton) expired(t *thread) {
+func (sc *scheduler) expired(t *thread) {
 	if t.held {
-		b.bookDelays()
+		sc.bookDelays()
 		t.held = false // it has no call to be answered
 	} else if t.futex != 0 {
 		t.fail(syscall.ETIMEDOUT)
 	} else {
 		t.answer(0)
 	}
-	b.woken(t)
+	sc.woken(t)
 }
 
 // expire is for when no thread can go on: then time passes at once.
-func (b *baton) expire() {
-	if b.settle() {
+func (sc *scheduler) expire() {
+	if sc.settle() {
 		return
 	}
-	for _, t := range b.waiting {
-		if t.polls && t.seen != b.moves {
-			b.ask(t)
+	for _, t := range sc.waiting {
+		if t.polls && t.seen != sc.moves {
+			sc.ask(t)
 			return
 		}
 	}
-	if b.endBriefHold() {
+	if sc.endBriefHold() {
 		return
 	}
-	t := b.first()
-	if t == nil || b.idle.outside || slices.ContainsFunc(b.away, b.readsInput) {
-		b.rest(t)
+	t := sc.first()
+	if t == nil || sc.idle.outside || slices.ContainsFunc(sc.blockedInCall, sc.readsInput) {
+		sc.rest(t)
 		return
 	}
-	b.clock.reach(t.until)
-	b.expired(t)
+	sc.clock.reach(t.until)
+	sc.expired(t)
 }

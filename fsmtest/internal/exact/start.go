@@ -29,10 +29,10 @@ type Options struct {
 
 // Run is a program that has been started.
 type Run struct {
-	cmd   *exec.Cmd
-	baton *baton
-	ended chan struct{}
-	calm  bool
+	cmd       *exec.Cmd
+	scheduler *scheduler
+	ended     chan struct{}
+	calm      bool
 }
 
 // Start starts cmd as cmd.Start does. What is chance in it comes from seed.
@@ -41,7 +41,7 @@ func Start(cmd *exec.Cmd, o Options) (*Run, error) {
 	if err != nil {
 		return nil, err
 	}
-	r := &Run{cmd: cmd, baton: newBaton(c, o), ended: make(chan struct{}), calm: o.Calm}
+	r := &Run{cmd: cmd, scheduler: newScheduler(c, o), ended: make(chan struct{}), calm: o.Calm}
 	started := make(chan error)
 	go func() {
 		runtime.LockOSThread() // only this thread may trace the program; it ends with the goroutine, and then nothing is left that it traced
@@ -67,7 +67,7 @@ func Start(cmd *exec.Cmd, o Options) (*Run, error) {
 func (r *Run) start() error {
 	quietStops()
 	back, fixed := fixAddresses()
-	r.baton.places = !fixed
+	r.scheduler.places = !fixed
 	defer back()
 	if r.cmd.SysProcAttr == nil {
 		r.cmd.SysProcAttr = new(syscall.SysProcAttr)
@@ -88,23 +88,23 @@ func (r *Run) start() error {
 	p := &process{id: id}
 	first := &thread{id: id, of: p}
 	p.add(first)
-	r.baton.root, r.baton.processes, r.baton.holder = p, []*process{p}, first
-	r.baton.input = p.descriptor(0)
-	return r.baton.prepare(p)
+	r.scheduler.root, r.scheduler.processes, r.scheduler.holder = p, []*process{p}, first
+	r.scheduler.input = p.descriptor(0)
+	return r.scheduler.prepare(p)
 }
 
 func (r *Run) trace() {
-	if r.baton.light != nil {
-		r.baton.passLightly()
+	if r.scheduler.light != nil {
+		r.scheduler.passLightly()
 		return
 	}
 	quit, done := make(chan struct{}), make(chan struct{})
-	w := &watchdog{b: r.baton, stdio: r.baton.root.stdio(), glance: glance, quick: quick}
+	w := &watchdog{b: r.scheduler, stdio: r.scheduler.root.stdio(), glance: glance, quick: quick}
 	if r.calm {
 		w.glance, w.quick = longest/4, longest
 	}
 	go func() { w.watch(quit); close(done) }()
-	r.baton.pass()
+	r.scheduler.pass()
 	close(quit)
 	<-done
 }
@@ -128,26 +128,26 @@ func (r *Run) Wait() error {
 }
 
 // Choices is how often the seed chose another order than the usual one. It may be asked for after Wait.
-func (r *Run) Choices() int { return r.baton.orders.made }
+func (r *Run) Choices() int { return r.scheduler.orders.made }
 
 // Delay is for how long, by the program's clock, the seed held back at least one goroutine. It may be asked for after Wait.
-func (r *Run) Delay() time.Duration { return r.baton.orders.delays.total }
+func (r *Run) Delay() time.Duration { return r.scheduler.orders.delays.total }
 
 // Lacks names what the system or the program did not grant the run. Such a run is exact too, but the same seed may give another run where
 // it is granted. With Options.Orders it may be asked for after Wait.
 func (r *Run) Lacks() []string {
 	var lacks []string
-	switch b := r.baton; {
+	switch b := r.scheduler; {
 	case b.places:
 		lacks = append(lacks, "fixed addresses (personality)")
 	case b.wantsLight && b.light == nil:
 		lacks = append(lacks, "notices of calls (seccomp of Linux 5.19, pidfd_getfd)")
 	}
-	if r.baton.orders.snaring.unknown {
+	if r.scheduler.orders.breakpointPolicy.unknown {
 		lacks = append(lacks, lackOfLines)
 	}
 	return lacks
 }
 
 // Doubts are the reasons for which another run of the same seed may differ. There are none for an exact run. They may be asked for after Wait.
-func (r *Run) Doubts() []string { return r.baton.doubts.texts }
+func (r *Run) Doubts() []string { return r.scheduler.warnings.texts }

@@ -33,7 +33,7 @@ type thread struct {
 	seen    uint64             // how often threads had gone on when it last asked for them
 	held    bool               // it waits for a processor
 	briefly bool               // it is held only while others can go on
-	caught  *snare             // it was interrupted there, and passes when it goes on
+	caught  *breakpoint        // it was interrupted there, and passes when it goes on
 	exits   bool               // it has called exit
 	cleared uint64             // the system sets this word to zero when the thread has ended, and wakes who waits there
 	blocks  bool               // its call may wait for another thread
@@ -43,20 +43,20 @@ type thread struct {
 
 // process is one of the program's processes.
 type process struct {
-	id       int
-	threads  []*thread
-	goes     bool    // it runs a Go program
-	parent   *thread // stands still until this process has begun another program or ended (vfork)
-	monitor  monitor
-	mapped   uint64 // how much memory it has been given a place for
-	start    uint64 // where its program begins
-	entrance *entrance
-	times    fileTimes
-	snares   snares
-	traffic  traffic
-	memory   uint64 // pages that it could write when it was first asked how it had grown
-	sought   bool   // entrance has been looked for
-	guarded  bool   // a thread that comes to run a goroutine stops
+	id          int
+	threads     []*thread
+	goes        bool    // it runs a Go program
+	parent      *thread // stands still until this process has begun another program or ended (vfork)
+	monitor     monitor
+	mapped      uint64 // how much memory it has been given a place for
+	start       uint64 // where its program begins
+	entrance    *entrance
+	times       fileTimes
+	breakpoints breakpoints
+	traffic     traffic
+	memory      uint64 // pages that it could write when it was first asked how it had grown
+	sought      bool   // entrance has been looked for
+	guarded     bool   // a thread that comes to run a goroutine stops
 }
 
 // call and argument are what a thread that stands before a call is about to do.

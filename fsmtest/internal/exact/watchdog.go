@@ -21,7 +21,7 @@ const (
 // watchdog stops the thread that has the baton if it makes no call for a while. Only the thread that traces may decide what comes next; so
 // the signal is all that it does.
 type watchdog struct {
-	b             *baton
+	b             *scheduler
 	stdio         []string // the program's own input and output, if they lead out of it
 	glance, quick time.Duration
 	turn          uint64

@@ -144,10 +144,10 @@ func (g *Guards) Start(conf *raft.Config) (*raft.Raft, error) {
 	if err != nil {
 		return nil, fmt.Errorf("start Raft: %w", err)
 	}
-	g.disk.stall.limit.Store(int64(stallPatience * conf.ElectionTimeout))
+	g.disk.stall.limit.Store(int64(stallTimeouts * conf.ElectionTimeout))
 	snapshots.started.Store(true)
 	g.install.attach(g.raft)
-	g.handover = &handover{limit: handoverPatience * conf.ElectionTimeout, term: g.raft.CurrentTerm, now: time.Now, fence: g.cfg.Fence}
+	g.handover = &handover{limit: handoverTimeouts * conf.ElectionTimeout, term: g.raft.CurrentTerm, now: time.Now, fence: g.cfg.Fence}
 	g.reads = &reads{raft: &leadership{g.raft, conf.LocalID, &g.transport.contacts}, log: g.log,
 		poll: func(term uint64) { g.transport.poll(term, g.raft.GetConfiguration().Configuration().Servers) }}
 	g.roles = newRoleWatcher(g.raft, g.joiner, g.cfg.Logger)

@@ -13,9 +13,9 @@ import (
 	"github.com/hashicorp/raft"
 )
 
-// handoverPatience is for how many election time-outs a leader may refuse rounds because it hands on. raft gives a transfer one, and then waits
+// handoverTimeouts is for how many election time-outs a leader may refuse rounds because it hands on. raft gives a transfer one, and then waits
 // for the request under way.
-const handoverPatience = 3
+const handoverTimeouts = 3
 
 // handover ends a replica that leads and takes no round because a transfer of leadership does not end. In hashicorp/raft 1.7.3 a second
 // transfer to a peer whose replication stood still since the first, and has ended then, waits for ever for somebody to take what it sends
