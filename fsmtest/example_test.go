@@ -6,34 +6,10 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/hashicorp/raft"
-
 	"github.com/lockstep-raft/lockstep/fsmtest"
 )
 
-// In a project, this is TestFSM in the machine's own package.
-func ExampleRun() {
-	TestFSM := func(t *testing.T) {
-		fsmtest.Run(t, fsmtest.Options{
-			New:     func(t testing.TB) raft.FSM { return newToy() },
-			Command: func(r *rand.Rand) []byte { return fmt.Appendf(nil, "set k%d v%d", r.IntN(8), r.IntN(100)) },
-		})
-	}
-	_ = TestFSM
-}
-
-// The fuzzer draws the commands: go test -fuzz FuzzFSM.
-func ExampleFuzz() {
-	FuzzFSM := func(f *testing.F) {
-		fsmtest.Fuzz(f, fsmtest.Options{
-			New:     func(t testing.TB) raft.FSM { return newToy() },
-			Command: toyCommand,
-		})
-	}
-	_ = FuzzFSM
-}
-
-// What a counter that the snapshot lacks is reported as.
+// This machine leaves a counter out of its snapshots. Run reports the field and the commands that expose it.
 func ExampleRun_report() {
 	heard := &recorder{TB: named{}}
 	fsmtest.Run(heard, fsmtest.Options{
@@ -58,3 +34,7 @@ type named struct{ testing.TB }
 func (named) Name() string   { return "TestFSM" }
 func (named) Cleanup(func()) {}
 func (named) Log(...any)     {}
+
+// ExampleRun and ExampleFuzz need a *testing.T and a *testing.F, so these two run their code.
+func TestExampleRun(t *testing.T) { testFSM(t) }
+func FuzzExample(f *testing.F)    { fuzzFSM(f) }
