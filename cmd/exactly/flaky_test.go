@@ -19,6 +19,15 @@ import (
 // limit is how long each way may look for a failure.
 const limit = 90 * time.Second
 
+// knownMisses are the tests whose published failure exactly does not find within limit.
+var knownMisses = map[string]bool{
+	"TestScheduler_LongRunningJobs": true,
+	"TestLongRunningQPS":            true,
+	"TestRaft_LiveBootstrap":        true,
+	"TestGoCollectorGC":             true,
+	"TestClientUnsupportedKex":      true,
+}
+
 // flaky is a line of testdata/flaky.txt.
 type flaky struct {
 	source, test string
@@ -27,7 +36,8 @@ type flaky struct {
 	folder       string // has a module that requires source, and the test binaries
 }
 
-// TestPublishedFlakyTests measures the table of docs/exactly.md: make flaky. It fails if a failure does not repeat from the printed command.
+// TestPublishedFlakyTests measures the table of docs/exactly.md: make flaky. It fails if exactly misses
+// a failure that is not in knownMisses, or if the printed command does not repeat a failure.
 func TestPublishedFlakyTests(t *testing.T) {
 	folder := os.Getenv("LOCKSTEP_FLAKY")
 	if folder == "" {
@@ -98,7 +108,7 @@ func (f flaky) search(t *testing.T, binary string) {
 			"-test.run=^"+f.test+"$", fmt.Sprint("-test.count=", f.count))
 		if !seedFails.MatchString(errs) {
 			t.Logf("none in %d runs", (first-1+number(t, noneFailed, errs))*f.count)
-			return
+			break
 		}
 		seed := number(t, seedFails, errs)
 		if first = seed + 1; !strings.Contains(out, f.symptom) {
@@ -112,6 +122,9 @@ func (f flaky) search(t *testing.T, binary string) {
 			t.Errorf("%sdoes not repeat it:\n%s", printed, ending(again))
 		}
 		return
+	}
+	if !knownMisses[f.test] {
+		t.Errorf("no seed reproduced the published failure within %v", limit)
 	}
 }
 
