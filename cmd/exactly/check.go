@@ -38,7 +38,7 @@ func check(o *order) int {
 		fmt.Fprintf(os.Stderr, "exactly: the runs differ at line %d:\n  first:  %s\n  second: %s\n", line, first, second)
 		return exitDiffer
 	}
-	fmt.Fprintf(os.Stderr, "exactly: two runs of seed %d wrote the same\n", o.seed)
+	fmt.Fprintf(os.Stderr, "exactly: two runs of seed %d wrote the same output\n", o.seed)
 	return outs[0].code
 }
 

@@ -39,7 +39,7 @@ func emptyFolder(o *order, seed uint64) (*folder, error) {
 		}
 		return &folder{path, lock, i > 0}, os.Mkdir(path, 0o700)
 	}
-	return nil, fmt.Errorf("%d runs of this program go on at the same time below %s", most, all)
+	return nil, fmt.Errorf("%d runs of this program are already active in %s", most, all)
 }
 
 // lockFile makes a file and locks it. Who had it before may remove it, and its folder, in between.

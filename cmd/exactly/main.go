@@ -1,4 +1,5 @@
-// Command exactly runs a program so that the same seed gives the same run: exactly -h says how, package exact says why.
+// Command exactly runs a program so that the same seed gives the same run: see exactly -h for usage
+// and package exact for the design.
 package main
 
 import (
@@ -29,7 +30,7 @@ const help = `exactly runs a Go program so that the same seed gives the same run
   exactly -seeds FIRST-LAST PROGRAM [ARGUMENT ...]
   go test -exec 'exactly -seed 7' ./...
 
-A test binary comes from go test -c. Time is the program's own: a sleep costs nothing.
+Build a test binary with go test -c. The program runs in virtual time, so sleeps cost nothing.
 
 `
 
@@ -74,19 +75,20 @@ func parse(args []string, to io.Writer) (*order, error) {
 		fmt.Fprint(to, help)
 		f.PrintDefaults()
 	}
-	f.Uint64Var(&o.seed, "seed", 1, "`number` that decides all that is chance")
-	f.StringVar(&seeds, "seeds", "", "run all seeds of a `range` as 1-500, on all processors, until one fails; each has an order of its own")
-	f.BoolVar(&o.orders, "orders", false, "the seed also chooses which goroutine goes on, and where one is interrupted")
+	f.Uint64Var(&o.seed, "seed", 1, "`number` from which all randomness is derived")
+	f.StringVar(&seeds, "seeds", "", "try a `range` of seeds, such as 1-500, in parallel until one fails; implies -orders")
+	f.BoolVar(&o.orders, "orders", false, "let the seed also choose goroutine order and preemption points")
 	f.BoolVar(&o.check, "check", false, "run twice and show the first difference")
-	f.BoolVar(&o.why, "why", false, "for a seed that fails with -orders: find the choice that decides it, and print all goroutines then")
-	f.StringVar(&o.journal, "journal", "", "write what the program's threads do to a `file`")
+	f.BoolVar(&o.why, "why", false,
+		"find the scheduling choice that makes a seed fail with -orders, and print its stacks")
+	f.StringVar(&o.journal, "journal", "", "log the scheduling events of all threads to a `file`")
 	if err := f.Parse(args); err != nil {
 		return nil, err
 	}
 	o.program = f.Args()
 	err := o.complete(seeds)
 	if err != nil {
-		fmt.Fprintf(to, "exactly: %v (exactly -h shows how)\n", err)
+		fmt.Fprintf(to, "exactly: %v (see exactly -h)\n", err)
 	}
 	return o, err
 }
@@ -102,7 +104,7 @@ func (o *order) complete(seeds string) error {
 		return nil
 	}
 	if o.check || o.why {
-		return errors.New("-seeds goes together neither with -check nor with -why: give one seed with -seed")
+		return errors.New("-seeds cannot be combined with -check or -why: choose one seed with -seed")
 	}
 	from, to, ok := strings.Cut(seeds, "-")
 	if !ok {
@@ -112,7 +114,7 @@ func (o *order) complete(seeds string) error {
 	o.first, errs[0] = strconv.ParseUint(from, 10, 64)
 	o.last, errs[1] = strconv.ParseUint(to, 10, 64)
 	if errors.Join(errs[:]...) != nil || o.last < o.first || o.last == 0 {
-		return fmt.Errorf("-seeds %q is no range as 1-500", seeds)
+		return fmt.Errorf("invalid -seeds %q: want FIRST-LAST, such as 1-500", seeds)
 	}
 	o.orders = true
 	return nil

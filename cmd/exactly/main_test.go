@@ -157,8 +157,8 @@ func TestCheckShowsTheFirstDifference(t *testing.T) {
 func TestBadInputIsNamed(t *testing.T) {
 	for want, args := range map[string][]string{
 		"no program to run":             {"-seed", "1"},
-		"-seeds \"9-1\" is no range":    {"-seeds", "9-1", "x"},
-		"goes together neither":         {"-seeds", "1-9", "-check", "x"},
+		"invalid -seeds \"9-1\"":        {"-seeds", "9-1", "x"},
+		"cannot be combined with":       {"-seeds", "1-9", "-check", "x"},
 		"no such file or directory":     {"/does/not/exist"},
 		"flag provided but not defined": {"-nothing"},
 	} {

@@ -15,11 +15,11 @@ func why(o *order) int {
 		return fail.code
 	}
 	if fail.code == 0 {
-		fmt.Fprintf(os.Stderr, "exactly: seed %d does not fail: -seeds finds one that does\n", o.seed)
+		fmt.Fprintf(os.Stderr, "exactly: seed %d does not fail: use -seeds to find one that does\n", o.seed)
 		return exitUsage
 	}
 	if usual, _ := trial(o.until(-1)); usual.code != 0 {
-		fmt.Fprintf(os.Stderr, "exactly: seed %d fails in the usual order too: no choice of the order decides it\n", o.seed)
+		fmt.Fprintf(os.Stderr, "exactly: seed %d also fails in the default order: no scheduling choice causes it\n", o.seed)
 		return exitUsage
 	}
 	passes, fails, runs := 0, fail.chosen, 2
