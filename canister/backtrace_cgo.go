@@ -19,8 +19,8 @@ func framesOf(t *C.lockstep_trace) []uint32 {
 
 func (c *thinCall) frames() []uint32 { return framesOf(&c.run.trace) }
 
-// frames goes to the C interface, since the binding has no frames for a call that a host function stopped. Its Trap and Error begin with
-// the pointer that they wrap.
+// frames goes to the C interface, since the binding has no frames for a call that a host function stopped. Its Trap and
+// Error begin with the pointer that they wrap.
 func (c *stockCall) frames() []uint32 {
 	var trace C.lockstep_trace
 	switch end := c.ended.(type) {

@@ -7,8 +7,9 @@ import (
 	"fmt"
 )
 
-// Finding and saving changed pages costs more than a small message does. So the small executions of a round share one transaction. If one
-// of them traps, the transaction is rolled back, and those before it run again. Execution is deterministic, so they end as they did.
+// Finding and saving changed pages costs more than a small message does. So the small executions of a round share one
+// transaction. If one of them traps, the transaction is rolled back, and those before it run again. Execution is
+// deterministic, so they end as they did.
 const (
 	// sharedFuel bounds the work that may have to run again.
 	sharedFuel = 200_000
@@ -32,8 +33,9 @@ type keptExecution struct {
 	fuel uint64
 }
 
-// Together calls run, whose calls of Execute may share a transaction. Outcomes and the final State are what they would be without it.
-// Until Together returns, State may lag, the inputs must stay unchanged, and no outcome may leave the replica. Only the calling goroutine may Execute.
+// Together batches executions: the Execute calls that run makes may share one transaction. Outcomes and the final State
+// are the same as without batching. Until Together returns, State may lag, the inputs must stay unchanged, and no
+// outcome may leave the replica. Only the calling goroutine may Execute.
 func (c *Canister) Together(run func() error) error {
 	c.shared.on = true
 	err := run()
@@ -45,8 +47,8 @@ func (c *Canister) Together(run func() error) error {
 	return cmp.Or(err, c.broken)
 }
 
-// share leaves the transaction open behind an execution that has ended well; false if it must be committed. The price of stable memory goes by
-// the pages that one execution writes, and callers read the memory's size from State.
+// share leaves the transaction open behind an execution that has ended well; false if it must be committed. The price
+// of stable memory goes by the pages that one execution writes, and callers read the memory's size from State.
 func (c *Canister) share(e keptExecution) bool {
 	s, before, stable := &c.shared, c.state.Load(), c.live.stable
 	s.wary = max(s.wary-1, 0)

@@ -31,10 +31,9 @@ type compilation struct {
 	err    error
 }
 
-// Compile compiles a program, or takes it from the cache. A program that the
-// engine finds invalid gives a *program.Refusal; other errors are the world's.
-// Calls for one program wait for one compilation, across processes too if they
-// share a cache.
+// Compile compiles a program or loads it from the cache. It returns a *program.Refusal for an invalid program; other
+// errors are host failures. Concurrent calls for one program share one compilation, even across processes that share a
+// cache.
 func (e *Engine) Compile(p *Program) (*Module, error) {
 	if m := e.moduleOf(p); m != nil {
 		return m, nil
@@ -70,7 +69,8 @@ func (e *Engine) Compile(p *Program) (*Module, error) {
 	return c.module, c.err
 }
 
-// moduleOf finds a program that was compiled here, without hashing it again; nil if it was not, or the engine is closed.
+// moduleOf finds a program that was compiled here, without hashing it again; nil if it was not, or the engine is
+// closed.
 func (e *Engine) moduleOf(p *Program) *Module {
 	e.mu.Lock()
 	defer e.mu.Unlock()
@@ -80,8 +80,7 @@ func (e *Engine) moduleOf(p *Program) *Module {
 	return e.programs[p]
 }
 
-// Compiled is the number of modules that the engine has compiled itself, those
-// not counted that it took from its cache.
+// Compiled returns the number of modules that the engine has compiled, not counting cache hits.
 func (e *Engine) Compiled() uint64 { return e.compiled.Load() }
 
 func (e *Engine) cacheKey(p *Program) cacheKey {
@@ -133,7 +132,7 @@ func (e *Engine) load(key cacheKey, p *Program) (*wasmtime.Module, error) {
 	return m, nil
 }
 
-// Validate gives the *program.Refusal that Compile would give, nil if there is none. It costs a small part of what Compile does.
+// Validate returns the *program.Refusal that Compile would return, or nil. It is much cheaper than Compile.
 func (e *Engine) Validate(p *Program) error {
 	_, err := e.validCode(p)
 	return err
@@ -166,8 +165,8 @@ func (e *Engine) validate(wasm []byte) error {
 	return &program.Refusal{Offset: -1, Reason: reason}
 }
 
-// settledTexts gives words of the engine's validator that its versions choose differently the form that stored rounds have: a
-// refusal is part of an outcome.
+// settledTexts gives words of the engine's validator that its versions choose differently the form that stored rounds
+// have: a refusal is part of an outcome.
 var settledTexts = strings.NewReplacer("invalid memop alignment: ", "malformed memop alignment: ")
 
 func (e *Engine) compile(p *Program) (*wasmtime.Module, error) {
@@ -195,7 +194,7 @@ const (
 	cacheHeader = len(cacheMagic) + 2*sha256.Size
 )
 
-// fromCache gives nil for a file that is missing, damaged, or made by an
+// fromCache returns nil for a file that is missing, damaged, or made by an
 // engine that this one does not understand: it will be replaced.
 func (e *Engine) fromCache(key cacheKey, path string) (*wasmtime.Module, error) {
 	data, err := mapFile(path)
@@ -221,7 +220,8 @@ func (e *Engine) fromCache(key cacheKey, path string) (*wasmtime.Module, error) 
 	return m, nil
 }
 
-// mapFile maps a file; nil for an empty one. Compiled code stays out of Go's heap: its length depends on the processor, and a simulated run must not.
+// mapFile maps a file; nil for an empty one. Compiled code stays out of Go's heap: its length depends on the processor,
+// and a simulated run must not.
 func mapFile(path string) ([]byte, error) {
 	f, err := os.Open(path)
 	if err != nil {

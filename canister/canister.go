@@ -27,11 +27,9 @@ func (c Config) check(m *Module) error {
 	return nil
 }
 
-// Canister is a program with its state, live: one instance stays over its
-// memory between messages.
+// Canister is a running program with its state. Its Wasm instance is reused between messages.
 //
-// Update and Close are for one goroutine; Query and State may be called at the
-// same time as Update.
+// Call Update and Close from one goroutine. Query and State may run concurrently with Update.
 type Canister struct {
 	config  Config
 	module  *Module
@@ -42,10 +40,9 @@ type Canister struct {
 	shared  sharing
 }
 
-// Install makes a canister out of a module: fresh memory, data segments, start
-// function, _initialize, canister_init with the argument. The outcome is
-// Replied with no bytes if all went well; otherwise there is no canister.
-// Fuel is bounded by Limits.InstallFuel for all of it together.
+// Install creates a canister. It initialises a fresh memory from the data segments, then runs the start function,
+// _initialize and canister_init with arg. On success the outcome is Replied with an empty reply; otherwise the canister
+// is nil. Limits.InstallFuel bounds the total fuel.
 func Install(c Config, m *Module, env Env, arg []byte) (*Canister, Outcome, error) {
 	if err := c.check(m); err != nil {
 		return nil, Outcome{}, err
@@ -102,7 +99,7 @@ type phase struct {
 	arg      []byte
 }
 
-// run gives Replied, or how the first one ended that failed.
+// run returns Replied, or how the first one ended that failed.
 func (s *setUp) run(in *instance, phases []phase) (Outcome, error) {
 	for _, st := range phases {
 		if !in.module.Program.Has(st.export) {
@@ -123,9 +120,8 @@ func (s *setUp) run(in *instance, phases []phase) (Outcome, error) {
 	return Outcome{Status: Replied, Fuel: s.spent, Timer: s.timer}, nil
 }
 
-// Restore makes a canister of a state: nothing of the module runs and no
-// segment is written. The pages of the state must be pinned, or the newest of
-// their memory.
+// Restore creates a canister from a saved state, without running code or writing data segments. The pages of the state
+// must be pinned, or the newest of their memory.
 func Restore(c Config, m *Module, s State) (*Canister, error) {
 	if err := c.check(m); err != nil {
 		return nil, err
@@ -148,10 +144,10 @@ func newCanister(c Config, in *instance, s State) *Canister {
 	return can
 }
 
-// Module is what the canister runs.
+// Module returns the canister's module.
 func (c *Canister) Module() *Module { return c.module }
 
-// State is the canister's state after the newest message. O(1).
+// State returns the canister's state after the newest message. O(1).
 func (c *Canister) State() State { return *c.state.Load() }
 
 // Update runs one message: Execute with EntryUpdate.
@@ -159,10 +155,9 @@ func (c *Canister) Update(env Env, msg Message) (Outcome, error) {
 	return c.Execute(env, Input{Method: msg.Method, Arg: msg.Arg})
 }
 
-// Execute enters the canister once. A query method may be called as an update,
-// too: its changes are discarded. Unless the outcome's status says Committed,
-// the state is what it was. After an error the canister runs nothing more, as
-// its replica must not.
+// Execute runs one entry point. A query method may be called as an update, but its changes are discarded. The state
+// changes only if the outcome's status is Committed. After an error the canister is unusable, and its replica must
+// stop.
 func (c *Canister) Execute(env Env, in Input) (Outcome, error) {
 	if c.broken != nil {
 		return Outcome{}, c.broken
@@ -234,8 +229,7 @@ func (c *Canister) Audit(from memstore.PageIndex, n memstore.PageCount) error {
 	return c.broken
 }
 
-// Close frees what the canister holds; its states stay in the Store. Queries
-// must have ended.
+// Close frees the canister's instances; its states stay in the Store. Queries must have ended.
 func (c *Canister) Close() error {
 	err := c.queries.close()
 	if c.live != nil {

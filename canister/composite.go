@@ -9,15 +9,13 @@ import (
 	"github.com/lockstep-raft/lockstep/canister/systemapi"
 )
 
-// CompositeQuery runs a composite query on a state of this canister, or a query
-// like Query. Each call that it makes is given to ask, one after the other, and
-// the answer to the callback, which sees what the query did to memory before;
-// once the query has answered, no more calls are made. In the end all effects
-// are discarded. Limits.Fuel bounds the query, its callbacks and the answers
-// together. A callback that traps ends the query: its cleanup callback is not
-// run, since nothing that it does could be seen.
+// CompositeQuery runs a composite query, or a plain query, on a state of this canister. It passes each outgoing call to
+// ask, in order, and runs the callback with the response. Callbacks see the query's earlier writes. No calls are made
+// after the query has replied, and all effects are then discarded. Limits.Fuel bounds the total for the query, its
+// callbacks and its callees. A trap in a callback ends the query without running the cleanup callback, which could have
+// no visible effect.
 //
-// Preconditions: those of Query. ask may query this canister, too.
+// The preconditions are those of Query. ask may query this canister too.
 func (c *Canister) CompositeQuery(env Env, s State, msg Message, ask func(Call) (Outcome, error)) (Outcome, error) {
 	kind, export := c.module.Program.Method(msg.Method)
 	if kind != program.CompositeQuery {

@@ -7,7 +7,7 @@ import (
 	"github.com/lockstep-raft/lockstep/memstore"
 )
 
-// OptLevel is how hard the compiler tries. Results do not depend on it.
+// OptLevel is the compiler's optimisation level. Results do not depend on it.
 type OptLevel string
 
 // The levels of optimisation; the empty one is OptSpeed.
@@ -29,9 +29,8 @@ const (
 
 // EngineConfig configures an Engine. None of it may change what canisters do.
 type EngineConfig struct {
-	// CacheDir holds compiled modules; it is made if missing. Empty: compiled
-	// modules are kept in this process only. What is in it is trusted as far
-	// as its checksums go: it must be writable by the replica alone.
+	// CacheDir holds compiled modules; it is made if missing. Empty: compiled modules are kept in this process only.
+	// Cached code is protected only by checksums, so only the replica may have write access.
 	CacheDir string
 	// OptLevel is empty for OptSpeed.
 	OptLevel OptLevel
@@ -39,7 +38,7 @@ type EngineConfig struct {
 	CallPath CallPath
 }
 
-// Validate reports every fault.
+// Validate reports all invalid fields.
 func (c EngineConfig) Validate() error {
 	var errs []error
 	switch c.OptLevel {
@@ -55,7 +54,7 @@ func (c EngineConfig) Validate() error {
 	return errors.Join(errs...)
 }
 
-// Config is what canisters run with.
+// Config holds the engine, page store and limits that a canister runs with.
 type Config struct {
 	Engine  *Engine           // required
 	Store   *memstore.Store   // holds the pages of their memories; required
@@ -64,7 +63,7 @@ type Config struct {
 	Rules   Rules             // replicated; what programs were prepared with
 }
 
-// Validate reports every fault.
+// Validate reports all invalid fields.
 func (c Config) Validate() error {
 	var errs []error
 	if c.Engine == nil {

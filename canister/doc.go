@@ -1,7 +1,7 @@
-// Package canister runs one program and keeps its state. It prepares and compiles
-// a module, and supplies its imports. It runs messages as transactions over a
-// tracked memory, and defines what persists between them. It knows nothing of
-// rounds or Raft, and opens no files but its own cache.
+// Package canister runs a canister: a WebAssembly program whose state persists between messages, as on the Internet
+// Computer. It prepares and compiles a module, and supplies its imports. It runs messages as transactions over a
+// tracked memory, and defines what persists between them. It knows nothing of rounds or Raft, and opens no files but
+// its own cache.
 //
 //	module bytes ──Prepare──▶ Program ──Engine.Compile──▶ Module
 //	               (package program)      (cache.go)        │
@@ -42,33 +42,31 @@
 // function of the first table by index, with one argument as wide as the memory's
 // addresses.
 //
-// # What an execution leaves behind
+// # Effects that an execution keeps
 //
 //	Replied, Rejected   the changes to memory, globals, stable memory and
 //	                    certified data; calls and the global timer take effect
-//	NoReply             the same: returning without an answer is no failure
+//	NoReply             the same: returning without an answer is not a failure
 //	Trapped, OutOfFuel  nothing: all is as before
 //	MethodNotFound      nothing
 //
-// A query leaves nothing, nor does a query method that is called as an update,
-// nor canister_inspect_message.
+// Queries, query methods called as updates, and canister_inspect_message keep no effects.
 //
 // A rollback keeps its instance, also after memory.grow: this package maps the
 // engine's linear memories, and can shrink them (linear.c).
 //
-// Within Together, small executions share one transaction. Their outcomes are
-// those of single transactions (batch.go).
+// [Canister.Together] batches small executions into one transaction, without changing their outcomes (batch.go).
 //
 // The state machine routes and orders calls, and deals with unanswered calls.
 // This package runs one execution at a time and returns the calls that the
-// execution requests. A callback that traps leaves nothing; its cleanup callback
+// execution requests. A callback that traps is rolled back; its cleanup callback
 // is an execution of its own.
 //
 // # Stable memory
 //
 // Stable memory is a second memory that survives upgrades. Its pages are in the
 // memstore.Store too. Executions reach it only through host functions, so it
-// needs no tracker. Written pages, at most 512 MiB, stay in the heap. They are
+// needs no tracker. Dirty pages, at most 512 MiB, stay in the heap. They are
 // compared with the version when the execution ends. Time and fuel grow with the
 // pages touched.
 //
@@ -77,11 +75,10 @@
 //   - State is all that persists. An instance restored from a State behaves
 //     exactly like the instance that ran the messages. Tracker, level of
 //     optimisation and processor make no difference.
-//   - Nothing of an Outcome depends on the machine: no addresses, no host
-//     errors, no text of the engine's.
-//   - An error says that the world failed and that replicas may now differ. Traps
+//   - An Outcome does not depend on the host. It contains no addresses, host errors or engine messages.
+//   - An error means that the host failed and that replicas may now differ. Traps
 //     are never errors and errors are never traps. Reaching the engine's limit on
-//     native stack is an error. So is a growth that the machine cannot satisfy.
+//     native stack is an error. So is a memory.grow that the host cannot satisfy.
 //   - An upgrade replaces a canister or leaves it as it was.
 //   - Host functions check every address against the memory as it is now. They
 //     charge fuel for the call and for work that grows with a length.
@@ -95,7 +92,7 @@
 //
 // # Goroutines
 //
-// The package starts none. Compiling uses threads of the engine's own.
+// The package starts none. Compiling uses the engine's own threads.
 //
 // # Sources
 //

@@ -21,14 +21,14 @@ func EngineVersion() string { return engineVersion }
 // cluster can move to a newer engine one replica at a time. It is empty without cgo.
 func EngineCompatibility() string { return "wasmtime-44.0.0" }
 
-// Engine compiles and runs modules. One serves a whole replica; its methods
-// may be called at the same time.
+// Engine compiles and runs modules. A replica needs only one. It is safe for concurrent use.
 type Engine struct {
 	config EngineConfig
 	engine *wasmtime.Engine
 	linker *wasmtime.Linker // for modules with a 32-bit memory, or none
 
-	// mu guards wide, programs and modules, which is nil once the engine is closed; compiling are the calls of Compile under way.
+	// mu guards wide, programs and modules, which is nil once the engine is closed; compiling are the calls of Compile
+	// under way.
 	mu        sync.Mutex
 	wide      *wasmtime.Linker // for modules with a 64-bit memory; nil until one runs
 	modules   map[cacheKey]*compilation
@@ -104,8 +104,7 @@ func (c EngineConfig) wasmtime() *wasmtime.Config {
 	return cfg
 }
 
-// Close frees the engine and the modules it compiled, when those that are being
-// compiled are. Canisters that run on it must have been closed.
+// Close waits for running compilations, then frees the engine and its modules. Close its canisters first.
 func (e *Engine) Close() {
 	e.mu.Lock()
 	modules, wide := e.modules, e.wide
@@ -124,7 +123,7 @@ func (e *Engine) Close() {
 	e.engine.Close()
 }
 
-// ParseWAT turns the text format into the binary one.
+// ParseWAT converts WebAssembly text to the binary format.
 func ParseWAT(text []byte) ([]byte, error) {
 	wasm, err := wasmtime.Wat2Wasm(string(text))
 	if err != nil {

@@ -8,8 +8,7 @@ import (
 	"github.com/lockstep-raft/lockstep/canister/systemapi"
 )
 
-// Entry is a way into a canister. Installing and upgrading have functions of
-// their own.
+// Entry is a kind of entry point for Execute. See also Install and Upgrade.
 type Entry uint8
 
 // The entries.
@@ -33,14 +32,13 @@ var entryExports = map[Entry]string{
 	EntryHeartbeat: program.HeartbeatExport, EntryTimer: program.TimerExport, EntryInspect: program.InspectExport,
 }
 
-// Callback is a function of a canister that awaits an answer.
+// Callback identifies the canister function that handles a call's response.
 type Callback = systemapi.Callback
 
-// Call is a call of a method that an execution asked for.
+// Call is an outgoing call that an execution requested.
 type Call = systemapi.Call
 
-// Input is what an entry is entered with. Byte slices are read only while the
-// execution runs.
+// Input holds the arguments of Execute. Byte slices are read only while the execution runs.
 type Input struct {
 	Entry  Entry
 	Method string // of EntryUpdate, or that EntryInspect is asked about
@@ -61,8 +59,7 @@ type Input struct {
 	Deadline int64
 }
 
-// Has tells whether a module can be entered so: whether it exports the entry
-// point, has a table for callbacks, or methods.
+// Has reports whether the module supports e: whether it has the export, callback table or methods that e needs.
 func (m *Module) Has(e Entry) bool {
 	p := m.Program
 	switch e {
@@ -115,13 +112,13 @@ func (in *Input) execution(env Env, o systemapi.Occasion, fuel uint64) systemapi
 		RejectText: in.RejectText, Answered: in.Answered, Deadline: in.Deadline, Spent: in.Spent, Fuel: fuel}
 }
 
-// Principal is the principal of a canister: 10 bytes.
+// Principal returns the 10-byte principal of a canister.
 func Principal(id uint64) []byte { return systemapi.Principal(id) }
 
-// CanisterOf is the canister whose principal this is, false if it is none.
+// CanisterOf returns the ID of the canister with this principal, or false if it is not a canister's principal.
 func CanisterOf(principal []byte) (id uint64, ok bool) { return systemapi.CanisterOf(principal) }
 
-// PrincipalText is a principal's text form: base32 with a checksum, in groups.
+// PrincipalText returns a principal's text form: base32 with a checksum, in groups.
 func PrincipalText(principal []byte) string { return systemapi.PrincipalText(principal) }
 
 // ParsePrincipal reads the text form of a principal.

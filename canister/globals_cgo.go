@@ -57,7 +57,7 @@ func newGlobalSet(store *wasmtime.Store, globals []*wasmtime.Global, kinds []pro
 	return s
 }
 
-// read gives the values now.
+// read returns the values now.
 func (s *globalSet) read() []Global {
 	if len(s.refs) == 0 {
 		return nil

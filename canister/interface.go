@@ -8,12 +8,12 @@ import (
 	"github.com/lockstep-raft/lockstep/memstore"
 )
 
-// InterfaceMethod is the query method by which a canister without metadata tells its interface, in Candid. Rust's
-// ic_cdk::export_candid makes it.
+// InterfaceMethod is the query method by which a canister without metadata reports its interface, in Candid. Rust's
+// ic_cdk::export_candid generates it.
 const InterfaceMethod = "__get_candid_interface_tmp_hack"
 
-// Interface is the description of a module's methods in Candid: its metadata, or else what InterfaceMethod says in a throwaway
-// canister. nil if there is none that can be read.
+// Interface returns a module's Candid interface, from its metadata or else by calling InterfaceMethod on a temporary
+// canister. It returns nil if there is no readable interface.
 func Interface(p *Program) *candid.Description {
 	did, found := p.Metadata("candid:service")
 	if !found {
@@ -34,8 +34,8 @@ func Interface(p *Program) *candid.Description {
 	return d
 }
 
-// asked calls InterfaceMethod of a module; "" if it has none, or fails. canister_init may want an argument that nobody knows yet, so it
-// is left out: the export gets another name.
+// asked calls a module's InterfaceMethod, and returns "" if it is missing or fails. canister_init may need an unknown
+// argument, so it is skipped by renaming its export.
 func asked(p *Program) string {
 	if kind, _ := p.Method(InterfaceMethod); kind != program.Query {
 		return ""
@@ -76,7 +76,7 @@ func (c Config) ask(binary []byte) []byte {
 	return out.Reply
 }
 
-// InterfaceReply is the text that InterfaceMethod replied; "" if it is none.
+// InterfaceReply decodes the text in a reply of InterfaceMethod. It returns "" if the reply is not a text.
 func InterfaceReply(reply []byte) string {
 	args, err := candid.Args(reply)
 	if err != nil || len(args) != 1 {

@@ -8,8 +8,8 @@ import (
 	"github.com/lockstep-raft/lockstep/memstore"
 )
 
-// Limits is the part of the replicated configuration that bounds a canister.
-// Every field must be set; DefaultLimits gives values to start from.
+// Limits is the part of the replicated configuration that bounds a canister. Every field must be set; DefaultLimits
+// returns values to start from.
 type Limits struct {
 	// MemoryBytes bounds linear memory: a multiple of 64 KiB, at most 4 GiB.
 	MemoryBytes uint64
@@ -33,13 +33,10 @@ const (
 	maxStableBytes = 64 << 30
 )
 
-// DefaultLimits allows what the Internet Computer allows, with amounts of fuel
-// that take seconds to burn: a round waits for the longest execution in it, so
-// an endless canister_init holds up a cluster for 2 to 4 s. Of real programs
-// a canister in TypeScript needs the most to be installed, 940 million units
-// for its interpreter; Motoko and Go need less than 5 million. An upgrade that
-// writes a heap of hundreds of megabytes to stable memory may need more than
-// the default: raise InstallFuel for it.
+// DefaultLimits returns the Internet Computer's size limits, with fuel for a few seconds of execution. A round waits
+// for its longest execution, so an endless canister_init stalls a cluster for 2 to 4 s. Installing a TypeScript
+// canister takes 940 million units; Motoko and Go need under 5 million. Raise InstallFuel for an upgrade that writes
+// hundreds of megabytes to stable memory.
 func DefaultLimits() Limits {
 	return Limits{
 		MemoryBytes: 4 << 30,

@@ -6,7 +6,7 @@ import (
 	"github.com/lockstep-raft/lockstep/canister/systemapi"
 )
 
-// Env is the world as an execution sees it.
+// Env is the environment that an execution can observe.
 type Env = systemapi.Env
 
 // Message is one call of a method.
@@ -15,7 +15,7 @@ type Message struct {
 	Arg    []byte // read only while the message runs
 }
 
-// Status tells how a message ended.
+// Status describes how a message ended.
 type Status uint8
 
 // The ends a message can come to. The first three keep the canister's changes
@@ -42,7 +42,7 @@ func (s Status) String() string {
 	return statusNames[s]
 }
 
-// Committed tells whether an update that ended so keeps its changes.
+// Committed reports whether an update with this status keeps its changes.
 func (s Status) Committed() bool { return s == Replied || s == Rejected || s == NoReply }
 
 // Reject codes, as the Internet Computer numbers them.
@@ -51,7 +51,7 @@ const (
 	rejectError      = 5
 )
 
-// Outcome is how a message ended, equal on every replica in every field.
+// Outcome is the result of a message. Every field is the same on all replicas.
 type Outcome struct {
 	Status     Status
 	Reply      []byte // if Replied; the caller's own

@@ -10,8 +10,8 @@ import (
 	"github.com/lockstep-raft/lockstep/internal/plaintext"
 )
 
-// ReadModule gives the binary that a module's file holds: WebAssembly or its text format, gzipped or not. No more than a number of bytes are
-// unpacked. Text may be saved in every way that package plaintext knows.
+// ReadModule returns the Wasm binary for the contents of a module file: binary or text, optionally gzipped. It
+// decompresses no more than most bytes. Text may use any encoding that package plaintext supports.
 func ReadModule(file []byte, most int) ([]byte, error) {
 	file, err := program.Gunzip(file, most)
 	if err != nil {

@@ -11,50 +11,50 @@ import (
 // errNoEngine is what all that would run a module gives in a program that was built without cgo.
 var errNoEngine = errors.New("this program was built without cgo and has no engine that runs canisters: build it with CGO_ENABLED=1 and a C compiler")
 
-// EngineVersion is empty: there is no engine.
+// EngineVersion returns "": there is no engine without cgo.
 func EngineVersion() string { return "" }
 
-// EngineCompatibility is empty: there is no engine.
+// EngineCompatibility returns "": there is no engine without cgo.
 func EngineCompatibility() string { return "" }
 
-// Engine runs nothing: the engine is a C library.
+// Engine is a placeholder: the real engine needs cgo.
 type Engine struct{}
 
-// NewEngine gives an error.
+// NewEngine returns an error: it needs cgo.
 func NewEngine(EngineConfig) (*Engine, error) { return nil, errNoEngine }
 
-// Compile gives an error, which is the world's.
+// Compile returns a host error: it needs cgo.
 func (*Engine) Compile(*Program) (*Module, error) { return nil, errNoEngine }
 
-// Validate gives an error.
+// Validate returns an error: it needs cgo.
 func (*Engine) Validate(*Program) error { return errNoEngine }
 
-// Compiled is 0.
+// Compiled returns 0.
 func (*Engine) Compiled() uint64 { return 0 }
 
 // Close does nothing.
 func (*Engine) Close() {}
 
-// ParseWAT gives an error: the parser of the text format is the engine's.
+// ParseWAT returns an error: it needs cgo.
 func ParseWAT([]byte) ([]byte, error) { return nil, errNoEngine }
 
-// Module is a compiled program. There are none.
+// Module is a compiled program. None can be created without cgo.
 type Module struct{ Program *Program }
 
-// Canister is a live program. There are none: nothing below gives one.
+// Canister is a running program. None can be created without cgo.
 type Canister struct{}
 
-// Install gives an error.
+// Install returns an error: it needs cgo.
 func Install(Config, *Module, Env, []byte) (*Canister, Outcome, error) {
 	return nil, Outcome{}, errNoEngine
 }
 
-// Upgrade gives an error.
+// Upgrade returns an error: it needs cgo.
 func Upgrade(Config, *Canister, *Module, Env, []byte, UpgradeOptions) (*Canister, Outcome, error) {
 	return nil, Outcome{}, errNoEngine
 }
 
-// Restore gives an error.
+// Restore returns an error: it needs cgo.
 func Restore(Config, *Module, State) (*Canister, error) { return nil, errNoEngine }
 
 func (*Canister) Module() *Module                              { return nil }

@@ -6,16 +6,15 @@ import (
 	"github.com/lockstep-raft/lockstep/canister/program"
 )
 
-// UpgradeOptions say how an upgrade is done.
+// UpgradeOptions configures Upgrade.
 type UpgradeOptions struct {
-	// SkipPreUpgrade leaves canister_pre_upgrade out: for one that always traps.
+	// SkipPreUpgrade skips canister_pre_upgrade, to rescue a canister in which it always traps.
 	SkipPreUpgrade bool
-	// Memory says whether the new module goes on with the memory of the old one.
+	// Memory selects whether the new module keeps the old linear memory.
 	Memory MemoryPersistence
 }
 
-// MemoryPersistence says what becomes of linear memory in an upgrade. Its
-// numbers are part of the log format.
+// MemoryPersistence selects whether an upgrade keeps linear memory. Its numbers are part of the log format.
 type MemoryPersistence uint8
 
 // The choices.
@@ -25,7 +24,7 @@ const (
 	MemoryReplace   MemoryPersistence = 2
 )
 
-// ParseMemoryPersistence reads keep, replace, or nothing.
+// ParseMemoryPersistence parses "keep", "replace" or "".
 func ParseMemoryPersistence(text string) (MemoryPersistence, error) {
 	switch text {
 	case "":
@@ -42,7 +41,7 @@ func (p MemoryPersistence) String() string {
 	return [...]string{"", "keep", "replace"}[min(p, MemoryReplace)]
 }
 
-// keeps tells whether the memory goes on.
+// keeps reports whether the memory goes on.
 func (p MemoryPersistence) keeps(from, to *program.Program) bool {
 	return p == MemoryKeep || p == MemoryByModules && from.KeepMemory && to.KeepMemory
 }

@@ -12,10 +12,9 @@ import (
 	"github.com/lockstep-raft/lockstep/canister/systemapi"
 )
 
-// Prepare checks and rewrites a module; see package program. Every error is a
-// *program.Refusal, but for limits that are out of bounds. A module that is in
-// use under the same limits and rules, by whichever canister, is not prepared again. The
-// bytes are the program's from then on and must not change.
+// Prepare validates and instruments a module; see package program. Every error is a *program.Refusal, unless the limits
+// are invalid. If the module is already in use under the same limits and rules, its Program is reused. The Program
+// retains wasm, which must not be modified afterwards.
 func Prepare(wasm []byte, l Limits) (*Program, error) { return prepare(wasm, Config{Limits: l}) }
 
 func prepare(wasm []byte, c Config) (*Program, error) {
@@ -40,8 +39,8 @@ func prepare(wasm []byte, c Config) (*Program, error) {
 	return p, nil
 }
 
-// preparation is what a program is made from. The checksum only finds a candidate, whose bytes are then compared: that is several times
-// faster than a hash.
+// preparation is what a program is made from. The checksum only finds a candidate, whose bytes are then compared: that
+// is several times faster than a hash.
 type preparation struct {
 	checksum    uint32
 	memoryPages uint64

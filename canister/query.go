@@ -28,12 +28,11 @@ func newQueryPool(c *Canister) *queryPool {
 	return &queryPool{canister: c, slots: make(chan struct{}, max(2, runtime.GOMAXPROCS(0)))}
 }
 
-// Query runs a query method on a state of this canister and discards its
-// effects. It may be called from several goroutines, and beside Update; more
-// queries than processors wait for each other.
+// Query runs a query method on a state of this canister and discards its effects. It may be called from several
+// goroutines, and concurrently with Update. At most one query per CPU runs at a time.
 //
-// Preconditions: the pages of the state are held by a memstore.Pin that was
-// taken before the state was read, or no Update runs meanwhile.
+// Preconditions: the pages of the state are held by a memstore.Pin that was taken before the state was read, or no
+// Update runs meanwhile.
 func (c *Canister) Query(env Env, s State, msg Message) (Outcome, error) {
 	kind, export := c.module.Program.Method(msg.Method)
 	if kind != program.Query {
@@ -43,8 +42,8 @@ func (c *Canister) Query(env Env, s State, msg Message) (Outcome, error) {
 	return c.onState(env.Canister, s, func(in *instance) (Outcome, error) { return in.run(target{export: export}, x) })
 }
 
-// Inspect asks canister_inspect_message about an update on a state, as Query
-// asks a method: Outcome.Accepted. A canister without it accepts everything.
+// Inspect runs canister_inspect_message for an update, as a query on state s. Outcome.Accepted holds the decision. A
+// canister without that export accepts everything.
 func (c *Canister) Inspect(env Env, s State, msg Message) (Outcome, error) {
 	input := Input{Entry: EntryInspect, Method: msg.Method, Arg: msg.Arg}
 	t, occasion, _, out := input.lookup(c.module.Program)
@@ -83,7 +82,7 @@ func (q *queryPool) enter() { q.slots <- struct{}{} }
 
 func (q *queryPool) leave() { <-q.slots }
 
-// take gives an instance at the state: an idle one brought there, or a new one.
+// take returns an instance at the state: an idle one brought there, or a new one.
 func (q *queryPool) take(s State) (*instance, error) {
 	c := q.canister
 	for {

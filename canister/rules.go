@@ -1,10 +1,12 @@
 package canister
 
-// Rules numbers the rule set that a canister runs under. Package fsm says what each rule set changes. The zero value stands for 1.
+// Rules numbers the rule set that a canister runs under. Package fsm says what each rule set changes. The zero value
+// stands for 1.
 type Rules uint64
 
-// Moving bytes costs the same under rules 2 whoever moves them: a unit of fuel for 4 bytes, as with the cheapest loop of ordinary
-// instructions, which loads and stores 16 bytes in 4. Under other rules one unit moves 25 bytes in the canister and 16 in host functions.
+// Moving bytes costs the same under rules 2 in the guest and in the host: a unit of fuel for 4 bytes, as with the
+// cheapest loop of ordinary instructions, which loads and stores 16 bytes in 4. Under other rules one unit moves 25
+// bytes in the canister and 16 in host functions.
 const copyingRules Rules = 2
 
 const (
@@ -38,5 +40,5 @@ func (r Rules) writtenPageCost() uint64 {
 	return writtenPageCost
 }
 
-// Prepare is Prepare under the limits and rules of c. Its other fields are not looked at.
+// Prepare is like the function Prepare, using c.Limits and c.Rules. It ignores the other fields.
 func (c Config) Prepare(wasm []byte) (*Program, error) { return prepare(wasm, c) }

@@ -48,8 +48,8 @@ func checkNativeStack() error {
 	return nil
 }
 
-// setNativeStack sets the engine's limit on native stack. The engine wants the stacks of asynchronous calls to be as large,
-// though there are no such calls and so no such stacks.
+// setNativeStack sets the engine's limit on native stack. The engine wants the stacks of asynchronous calls to be as
+// large, though there are no such calls and so no such stacks.
 func setNativeStack(cfg *wasmtime.Config) {
 	C.wasmtime_config_async_stack_size_set(*(*unsafe.Pointer)(unsafe.Pointer(cfg)), program.NativeStackBytes) // the binding's Config is this pointer
 	runtime.KeepAlive(cfg)

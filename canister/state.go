@@ -24,8 +24,7 @@ type State struct {
 	Memory  memstore.Version
 	Globals []Global // every mutable global, in order of index
 	Stable  memstore.Version
-	// CertifiedData is what the canister has certified, at most 32 bytes. It
-	// must not be changed.
+	// CertifiedData is the data set by ic0.certified_data_set, at most 32 bytes. It must not be changed.
 	CertifiedData []byte
 }
 
@@ -50,7 +49,7 @@ func (s State) Root(h pagetrie.Hasher) pagetrie.Hash {
 	return sha256x2.Sum(append(b, s.CertifiedData...))
 }
 
-// fits tells whether a state can be one of this program's.
+// fits reports whether a state can be one of this program's.
 func (s State) fits(p *program.Program) bool {
 	if len(s.Globals) != len(p.Globals) {
 		return false

@@ -12,20 +12,16 @@ import (
 	"github.com/lockstep-raft/lockstep/memstore"
 )
 
-// Upgrade replaces a canister's module. In order: canister_pre_upgrade of the
-// old module; the new one over a fresh memory with its data segments, or over
-// the old memory as it is now, if it is kept; its start function; _initialize;
-// canister_post_upgrade with the argument. Stable memory and certified data go
-// on, globals start anew, and the global timer is off unless the new module
-// sets it: Outcome.Timer is never nil. Limits.InstallFuel bounds all of it
-// together. The new module sees a version one higher than env's.
+// Upgrade replaces a canister's module. It runs the old module's canister_pre_upgrade and instantiates the new module,
+// on a fresh memory with its data segments or on the kept memory. It then runs the start function, _initialize and
+// canister_post_upgrade with arg. Stable memory and certified data are preserved, and globals are reset. The global
+// timer is cleared unless the new module sets it, so Outcome.Timer is never nil. Limits.InstallFuel bounds the total
+// fuel. The new module sees a version one higher than env's.
 //
-// If all went well the outcome is Replied with no bytes; the new canister takes
-// the place of the old one, whose pages are retired, and of which only queries
-// on pinned states and Close are left. Otherwise there is no new canister and
-// the old one is as it was.
+// On success the outcome is Replied with an empty reply. The old canister's pages are retired, and it supports only
+// Close and queries on pinned states. On failure the new canister is nil and the old one is unchanged.
 //
-// Keeping memory costs a comparison of all of it.
+// Keeping the memory costs a full comparison of it.
 func Upgrade(c Config, old *Canister, m *Module, env Env, arg []byte, o UpgradeOptions) (*Canister, Outcome, error) {
 	if err := c.check(m); err != nil {
 		return nil, Outcome{}, err

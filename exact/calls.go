@@ -7,7 +7,7 @@ import (
 	"syscall"
 )
 
-// decide is for a call that the holder is about to make: it is answered, or made, or the baton goes on.
+// decide handles the running thread's next system call: it emulates the call, lets it through, or switches threads.
 func (sc *scheduler) decide(t *thread) {
 	switch t.call() {
 	case syscall.SYS_FUTEX:
@@ -55,7 +55,7 @@ func (sc *scheduler) decide(t *thread) {
 	}
 }
 
-// yields is for a thread that lets others go on, or that has read the clock when it had reached the alarm.
+// yields handles a thread that yields, or that read the clock after the alarm was due.
 func (sc *scheduler) yields(t *thread) {
 	t.answer(0)
 	sc.overdue()
@@ -64,7 +64,7 @@ func (sc *scheduler) yields(t *thread) {
 	}
 }
 
-// sleep takes the baton until the clock says so.
+// sleep deschedules the thread until a virtual deadline.
 func (sc *scheduler) sleep(t *thread, until uint64) {
 	if t == t.of.monitor.thread {
 		sc.doze(t)

@@ -10,8 +10,9 @@ import (
 	"iter"
 )
 
-// functions is the table by which a Go program prints its stacks, pclntab. Stripped programs have it too. Package debug/gosym reads it, but
-// does not list where lines begin. The layout is that of pcHeader and _func in Go's runtime, since Go 1.20.
+// functions is the table by which a Go program prints its stacks, pclntab. Stripped programs have it too. Package
+// debug/gosym reads it, but does not list where lines begin. The layout is that of pcHeader and _func in Go's runtime,
+// since Go 1.20.
 type functions struct {
 	count                               int
 	names, units, files, values, listed part
@@ -72,7 +73,7 @@ func (p *process) functions() *functions {
 	return table
 }
 
-// locate sets base by gogo, whose end is known. It says whether the table then agrees with a second known address.
+// locate sets base by gogo, whose end is known. It reports whether the table then agrees with a second known address.
 func (fs *functions) locate(e *entrance) bool {
 	const aligned, jump = 32, 2 // bytes: where functions begin, and gogo's last instruction
 	gogo, found := fs.named("gogo")

@@ -60,7 +60,8 @@ func (fs *functions) beginningWith(prefixes []string) map[uint64]bool {
 	return entries
 }
 
-// own are the functions in Go that are not the standard library's. Those that initialise packages are left out: they run alone.
+// own are the functions in Go that are not the standard library's. Those that initialise packages are left out: they
+// run alone.
 func (fs *functions) own() []function {
 	main, found := fs.named("runtime.main")
 	if !found {
@@ -81,15 +82,16 @@ var library = strings.Fields(`archive bufio bytes cmp compress container context
 	hash html image index internal io iter log maps math mime net os path plugin reflect regexp runtime slices sort strconv strings sync syscall
 	testing text time unicode unique vendor weak`)
 
-// standard says whether a file is the standard library's, or was written by the go command. With -trimpath the library's root is "".
+// standard reports whether a file is the standard library's, or was written by the go command. With -trimpath the
+// library's root is "".
 func standard(file, root string) bool {
 	below, found := strings.CutPrefix(file, root)
 	top, _, _ := strings.Cut(below, "/")
 	return found && (root != "" || slices.Contains(library, top)) || strings.HasPrefix(path.Base(file), "_")
 }
 
-// synchronises says whether code seems to have an atomic instruction, or a call of one of the entries. It decodes no instructions: a
-// mistake only changes how often the line is chosen.
+// synchronises reports whether code seems to have an atomic instruction, or a call of one of the entries. It decodes no
+// instructions: a mistake only changes how often the line is chosen.
 func synchronises(code []byte, at uint64, entries map[uint64]bool) bool {
 	const call, lock, exchangeByte, exchange, twoBytes, rex = 0xe8, 0xf0, 0x86, 0x87, 0x0f, 0x40
 	for i, c := range code {

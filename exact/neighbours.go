@@ -11,8 +11,8 @@ import (
 	"syscall"
 )
 
-// A neighbour is a program on this machine that takes no part in the run, as a database that a test uses. It answers in real time. So the
-// clock must not jump while the program waits for it.
+// A neighbour is a program on this machine that takes no part in the run, as a database that a test uses. It answers in
+// real time. So the clock must not jump while the program waits for it.
 
 // meetNeighbour has time pass as in reality from now on.
 func (sc *scheduler) meetNeighbour() {
@@ -20,7 +20,8 @@ func (sc *scheduler) meetNeighbour() {
 	sc.warnings.add("it talked to a program that it did not start")
 }
 
-// neighbourAt says whether a neighbour listens at a port that the thread's call names. The system is asked once for each port.
+// neighbourAt reports whether a neighbour listens at a port that the thread's call names. The system is asked once for
+// each port.
 func (sc *scheduler) neighbourAt(t *thread, port uint16) bool {
 	if _, chosen := sc.ports.real[port]; chosen || sc.ports.known[port] {
 		return false
@@ -29,7 +30,7 @@ func (sc *scheduler) neighbourAt(t *thread, port uint16) bool {
 	return t.call() != syscall.SYS_BIND && t.of.hasListener(port)
 }
 
-// hasListener says whether a socket in the process' network waits for connections or datagrams at a port.
+// hasListener reports whether a socket in the process' network waits for connections or datagrams at a port.
 func (p *process) hasListener(port uint16) bool {
 	const listens, unconnected = "0A", "07" // states of sockets: TCP_LISTEN, TCP_CLOSE
 	suffix := fmt.Sprintf(":%04X", port)
@@ -44,7 +45,8 @@ func (p *process) hasListener(port uint16) bool {
 	return false
 }
 
-// namesPath is for a call that names an address without a port. A Unix socket that the program has not made is a neighbour's.
+// namesPath handles a call with a socket address that has no port. A Unix socket that the program did not create
+// belongs to an outside process.
 func (sc *scheduler) namesPath(t *thread, at, size uint64) {
 	address := make([]byte, min(uint32(size), syscall.SizeofSockaddrUnix))
 	if len(address) <= 2 || !readMemory(t.of.id, at, address) || address[0] != syscall.AF_UNIX {

@@ -4,7 +4,7 @@ package exact
 
 import "syscall"
 
-// poll is for a thread that waits for descriptors.
+// poll handles a thread that waits for descriptors.
 func (sc *scheduler) poll(t *thread) {
 	sc.lookForBurst(t.of)
 	sc.clock.pass(pollTakes)
@@ -46,7 +46,7 @@ func (sc *scheduler) pollEnds(t *thread) uint64 {
 	}
 }
 
-// probe has the thread ask without waiting. If there is nothing, the baton goes on.
+// probe makes the thread poll without blocking. If no descriptor is ready, another thread runs.
 func (sc *scheduler) probe(t *thread) {
 	before, first := t.regs, !t.polls
 	switch t.call() {

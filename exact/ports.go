@@ -8,8 +8,8 @@ import (
 	"syscall"
 )
 
-// The system takes ports by chance for sockets that want any, and a run must not find those taken that the last one has just left. So the
-// program sees other numbers than the system does: each port that the system chooses gets the next one.
+// The kernel picks ephemeral ports at random, and the previous run's ports may still be in use. So the program sees
+// virtual port numbers, assigned in sequence and mapped to the real ones.
 const (
 	firstPort = 20000 // the system chooses from 32768 on
 	lastPort  = 31999
@@ -67,7 +67,7 @@ func (p *portNumbers) find(seen uint16) uint16 {
 	return seen
 }
 
-// names is for a call that names an address.
+// names handles a call that takes a socket address.
 func (sc *scheduler) names(t *thread, at, size uint64) {
 	port, here, ok := sc.portAt(t, at)
 	if !ok {
@@ -97,7 +97,7 @@ func (sc *scheduler) names(t *thread, at, size uint64) {
 	}
 }
 
-// unreachable says whether connect or sendto has failed with nobody asked outside this machine.
+// unreachable reports whether connect or sendto failed locally, without contacting another host.
 func unreachable(e int64) bool {
 	return slices.Contains([]syscall.Errno{syscall.ENETUNREACH, syscall.EADDRNOTAVAIL, syscall.EAFNOSUPPORT, syscall.EINVAL, syscall.EACCES, syscall.EPERM}, syscall.Errno(e))
 }
@@ -131,7 +131,7 @@ func (sc *scheduler) learn(t *thread) {
 	})
 }
 
-// tells is for a call that returns an address.
+// tells handles a call that returns a socket address.
 func (sc *scheduler) tells(t *thread, at uint64) {
 	if at == 0 {
 		return
@@ -150,7 +150,7 @@ func (sc *scheduler) tells(t *thread, at uint64) {
 	}
 }
 
-// accepted is for a connection that has come from a port.
+// accepted handles a connection accepted from a port.
 func (sc *scheduler) accepted(t *thread, port uint16) {
 	t.of.connected(t.regs.Rax)
 	if _, ours := sc.ports.seen[port]; !ours && !sc.ports.demanded[port] {
@@ -158,7 +158,8 @@ func (sc *scheduler) accepted(t *thread, port uint16) {
 	}
 }
 
-// portAt reads the port from an address, and says whether that is on this machine. It is not ok if the address has no port.
+// portAt reads the port from an address, and says whether that is on this machine. It is not ok if the address has no
+// port.
 func (sc *scheduler) portAt(t *thread, at uint64) (port uint16, here, ok bool) {
 	var address [28]byte // struct sockaddr_in6
 	if !readMemory(t.of.id, at, address[:2]) {
@@ -180,7 +181,7 @@ func (sc *scheduler) setPort(t *thread, at uint64, port uint16) {
 	_ = writeMemory(t.of.id, at+2, binary.BigEndian.AppendUint16(nil, port)) // where the program may not write, it has a number of its own
 }
 
-// loopback says whether an address is on this machine only.
+// loopback reports whether an address is on this machine only.
 func loopback(address []byte) bool {
 	if binary.LittleEndian.Uint16(address) == syscall.AF_INET {
 		return address[4] == 127 || [4]byte(address[4:8]) == [4]byte{}

@@ -7,9 +7,9 @@ import (
 	"slices"
 )
 
-// The program's random bytes come from a word on the clock's page. Each use of the word adds gamma to it, and mix makes eight bytes of it. The
-// program does so itself in the vDSO's getrandom, since a stop for each use would take far longer. A system before Linux 6.11 has no such
-// function: then the call is heard, and answered from the same word.
+// The program's random bytes come from a word on the clock's page. Each use of the word adds gamma to it, and mix makes
+// eight bytes of it. The program does so itself in the vDSO's getrandom, since a stop for each use would take far
+// longer. A system before Linux 6.11 has no such function: then the call is heard, and answered from the same word.
 const (
 	randomWord = clockPage + 16
 	gamma      = 0x9e3779b97f4a7c15
@@ -25,8 +25,8 @@ func (c *clock) fillRandom(data []byte) {
 	}
 }
 
-// getrandomCode is the vDSO's getrandom. Asked for the state that it needs for each thread, it names the least: the program takes none for a
-// missing function.
+// getrandomCode is the vDSO's getrandom. Asked for the state that it needs for each thread, it names the least: the
+// program takes none for a missing function.
 func getrandomCode() []byte {
 	word := func(code []byte, n uint64) []byte { return binary.LittleEndian.AppendUint64(code, n) }
 	fold := func(by byte) []byte {

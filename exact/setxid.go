@@ -7,11 +7,11 @@ import (
 	"syscall"
 )
 
-// sigSetxid is the signal with which Go and the C library have each thread make a call, as setgid. The sender waits until all have done so.
-// A thread that waits here stands still and gets no signal, so its wait must end.
+// sigSetxid is the signal with which Go and the C library have each thread make a call, as setgid. The sender waits
+// until all have done so. A thread that waits here stands still and gets no signal, so its wait must end.
 const sigSetxid = 33
 
-// noteSetxid is for a thread that is about to send that signal.
+// noteSetxid handles a thread that is about to send sigSetxid.
 func (sc *scheduler) noteSetxid(t *thread) {
 	id := int(t.argument(1))
 	t.toEnd, t.after = true, func() {
@@ -21,7 +21,7 @@ func (sc *scheduler) noteSetxid(t *thread) {
 	}
 }
 
-// rouse ends the wait of a thread for which a signal is pending. It says whether there was such a wait.
+// rouse ends the wait of a thread for which a signal is pending. It reports whether there was such a wait.
 func (sc *scheduler) rouse(t *thread) bool {
 	m := &t.of.monitor
 	waits := !t.held && slices.Contains(sc.waiting, t) || m.thread == t && m.dozes

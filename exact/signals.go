@@ -10,7 +10,8 @@ import (
 	"time"
 )
 
-// Signal hands the program a signal, unless it has it already: what a terminal sends goes to all programs in the foreground.
+// Signal forwards a signal to the program, unless the program has already received it: a terminal signals the whole
+// foreground process group.
 func (r *Run) Signal(signal os.Signal) {
 	s, ok := signal.(syscall.Signal)
 	if !ok {

@@ -10,9 +10,10 @@ import (
 	"time"
 )
 
-// A goroutine may compute for long, or wait in a loop for another one that gets no turn. So the watchdog stops a thread that makes no call,
-// and it goes on step by step for a while. A loop that only waits comes back to the same state: then its turn is over, at the same
-// instruction each time. Any other thread loses the processor after its patience, and that is a doubt: it depends on the machine's speed.
+// A goroutine may compute for a long time, or spin while it waits for another. So the watchdog stops a thread that
+// makes no system call, and the scheduler single-steps it for a while. A spin loop returns to the same state, and is
+// preempted at the same instruction in every run. Any other thread is preempted after a timeout. That depends on the
+// host's speed, so it raises a warning.
 
 const (
 	patience  = 5 * time.Second // of processor time
@@ -32,13 +33,13 @@ type spinner struct {
 	looks  atomic.Int32  // how often threads were stopped since one was found waiting: it takes time, so it becomes rare
 }
 
-// forget is for a thread that has made a call.
+// forget resets spin detection after a thread has made a system call.
 func (s *spinner) forget() {
 	s.began, s.reader = 0, nil
 }
 
-// reads is for a thread that has made no call, but looked at the clock until the alarm. If it computes between its looks, it needs very many
-// of them until a time comes. So after its patience time passes as in reality, and that is a doubt.
+// reads handles a thread that polled the clock until the alarm without making a system call. If it computes between
+// reads, virtual time advances very slowly. So after a timeout the clock follows real time, which raises a warning.
 func (sc *scheduler) reads(t *thread) {
 	s, spent := &sc.spins, t.spent()
 	switch {
@@ -51,7 +52,7 @@ func (sc *scheduler) reads(t *thread) {
 	s.began, s.last = 0, spent
 }
 
-// computes is for a thread that the watchdog has stopped in the middle of its work.
+// computes handles a thread that the watchdog has stopped in the middle of its work.
 func (sc *scheduler) computes(t *thread) {
 	s := &sc.spins
 	s.looks.Add(1)
@@ -80,8 +81,8 @@ func (sc *scheduler) computes(t *thread) {
 	}
 }
 
-// turnOver takes the processor from a goroutine that makes no call. More time passes for all each time that it is the same loop: a test that
-// never ends comes to its deadline.
+// turnOver takes the processor from a goroutine that makes no call. More time passes for all each time that it is the
+// same loop: a test that never ends comes to its deadline.
 func (sc *scheduler) turnOver(t *thread) {
 	const longest = 10 // doublings
 	sc.clock.pass(uint64(time.Millisecond) << min(sc.spins.turns, longest))
@@ -90,8 +91,8 @@ func (sc *scheduler) turnOver(t *thread) {
 	sc.interrupt(t)
 }
 
-// circles says whether the thread comes back to the state in which it is, and leaves it at one instruction of that loop, which is always the
-// same. If the thread has made a call, or has been killed, stopped is false.
+// circles reports whether the thread comes back to the state in which it is, and leaves it at one instruction of that
+// loop, which is always the same. If the thread has made a call, or has been killed, stopped is false.
 func (sc *scheduler) circles(t *thread) (loop uint64, found, stopped bool) {
 	states, code, stack := []uint64{fingerprint(&t.regs)}, []uint64{t.regs.Rip}, t.stackTop()
 	for len(states) <= loopSteps && t.mayStep() {
@@ -109,14 +110,15 @@ func (sc *scheduler) circles(t *thread) (loop uint64, found, stopped bool) {
 	return 0, false, true
 }
 
-// stackTop is the thread's last frames. A function may have the same registers for two callers, or while its caller counts.
+// stackTop is the thread's last frames. A function may have the same registers for two callers, or while its caller
+// counts.
 func (t *thread) stackTop() (top [1024]byte) {
 	_ = readMemory(t.of.id, t.regs.Rsp, top[:]) // what lies before the end of a mapping is copied
 	return top
 }
 
-// loopStart picks the same step of a loop wherever its record begins. The addresses of the code decide first, since a register may hold a
-// leftover that differs from run to run, as the number of a thread.
+// loopStart picks the same step of a loop wherever its record begins. The addresses of the code decide first, since a
+// register may hold a leftover that differs from run to run, as the number of a thread.
 func loopStart(code, states []uint64) int {
 	twice, n, start := slices.Concat(code, code), len(code), 0
 	for i := range code {
@@ -127,15 +129,15 @@ func loopStart(code, states []uint64) int {
 	return start
 }
 
-// mayStep says whether the thread's next instruction is neither a breakpoint nor a call. A call may block, and the watchdog does not look
-// after a step.
+// mayStep reports whether the thread's next instruction is neither a breakpoint nor a call. A call may block, and the
+// watchdog does not look after a step.
 func (t *thread) mayStep() bool {
 	const call = 0x050f // the instruction syscall
 	code := t.of.pointer(t.regs.Rip)
 	return byte(code) != int3 && uint16(code) != call
 }
 
-// step has the thread make one instruction. It says whether that was all.
+// step has the thread make one instruction. It reports whether that was all.
 func (sc *scheduler) step(t *thread) bool {
 	_ = syscall.PtraceSingleStep(t.id)
 	_, status, err := stopped(oneThread, t.id, 0)

@@ -12,17 +12,30 @@ import (
 	"time"
 )
 
-// Options say how a program runs. The zero value is a run with seed 0.
+// Options configures a run. The zero value runs with seed 0.
 type Options struct {
-	Seed    uint64    // decides all that is chance
-	Orders  bool      // the seed also chooses which goroutine goes on, and where one is interrupted
-	Choices int       // it does so only this many times, and then lets them go on in their usual order; 0: there is no limit; below: it never does
-	Quit    bool      // at the last of Choices who then loses the processor gets SIGQUIT: a Go program prints its goroutines, that one first
-	Next    bool      // who goes on in its place gets SIGQUIT
-	Light   bool      // the program starts no others and uses no network: then signals and page faults cost what they always do
-	Calm    bool      // the program seldom blocks in a call or waits in a loop: the run is cheaper, and such a wait takes longer to be seen
-	FakePID bool      // os.Getpid returns a fixed number that no process has: for a program that only names things by it
-	Journal io.Writer // if not nil, it is told of each event that the order of threads depends on
+	// Seed is the source of all randomness.
+	Seed uint64
+	// Orders lets the seed also choose goroutine order and preemption points.
+	Orders bool
+	// Choices limits the number of such choices; the default order applies afterwards. 0 means no limit, and a negative
+	// value means no choices.
+	Choices int
+	// Quit sends SIGQUIT to the goroutine preempted by the last of Choices. A Go program then prints all stacks,
+	// starting with that goroutine's.
+	Quit bool
+	// Next sends SIGQUIT to the goroutine that runs in its place.
+	Next bool
+	// Light makes signals and page faults run at native speed. The program must not start other programs or use the
+	// network.
+	Light bool
+	// Calm makes the run cheaper for a program that seldom blocks in a system call or spins. Such waits then take
+	// longer to detect.
+	Calm bool
+	// FakePID makes os.Getpid return a fixed, unused number. It suits programs that use the PID only in names.
+	FakePID bool
+	// Journal, if not nil, receives every event that affects the order of threads.
+	Journal io.Writer
 }
 
 // Run is a program that has been started.
@@ -33,7 +46,7 @@ type Run struct {
 	calm      bool
 }
 
-// Start starts cmd as cmd.Start does. What is chance in it comes from seed.
+// Start starts cmd, like cmd.Start, under a deterministic scheduler. All randomness is derived from o.Seed.
 func Start(cmd *exec.Cmd, o Options) (*Run, error) {
 	c, err := newClock()
 	if err != nil {
@@ -119,20 +132,20 @@ func fixAddresses() (back func(), fixed bool) {
 	return func() { _, _, _ = syscall.RawSyscall(syscall.SYS_PERSONALITY, before, 0, 0) }, e == 0
 }
 
-// Wait is cmd.Wait.
+// Wait waits for the program to exit and returns the result of exec.Cmd.Wait.
 func (r *Run) Wait() error {
 	<-r.ended
 	return r.cmd.Wait()
 }
 
-// Choices is how often the seed chose another order than the usual one. It may be asked for after Wait.
+// Choices returns how many times the seed departed from the default schedule. Call it after Wait.
 func (r *Run) Choices() int { return r.scheduler.orders.made }
 
-// Delay is for how long, by the program's clock, the seed held back at least one goroutine. It may be asked for after Wait.
+// Delay returns the virtual time during which the seed delayed at least one goroutine. Call it after Wait.
 func (r *Run) Delay() time.Duration { return r.scheduler.orders.delays.total }
 
-// Lacks names what the system or the program did not grant the run. Such a run is exact too, but the same seed may give another run where
-// it is granted. With Options.Orders it may be asked for after Wait.
+// Lacks lists the features that the system or the program did not support. The run is still deterministic, but the same
+// seed may run differently where they are available. With Options.Orders, call it after Wait.
 func (r *Run) Lacks() []string {
 	var lacks []string
 	switch b := r.scheduler; {
@@ -147,5 +160,6 @@ func (r *Run) Lacks() []string {
 	return lacks
 }
 
-// Doubts are the reasons for which another run of the same seed may differ. There are none for an exact run. They may be asked for after Wait.
+// Doubts returns nondeterminism warnings: reasons why another run of the same seed may differ. A deterministic run has
+// none. Call it after Wait.
 func (r *Run) Doubts() []string { return r.scheduler.warnings.texts }

@@ -11,7 +11,7 @@ import (
 	"time"
 )
 
-// Options say how a program runs. The zero value is a run with seed 0.
+// Options configures a run. The zero value runs with seed 0.
 type Options struct {
 	Seed    uint64
 	Orders  bool
@@ -27,25 +27,25 @@ type Options struct {
 // Run is a program that has been started. There is none on this system.
 type Run struct{}
 
-// Start returns an error: runs are exact on Linux with an amd64 processor only.
+// Start returns an error: deterministic runs need linux/amd64.
 func Start(*exec.Cmd, Options) (*Run, error) {
 	return nil, fmt.Errorf("exact runs need Linux on amd64, and this is %s on %s", runtime.GOOS, runtime.GOARCH)
 }
 
-// Wait is exec.Cmd.Wait.
+// Wait waits for the program to exit.
 func (*Run) Wait() error { return nil }
 
-// Choices is how often the seed chose another order than the usual one.
+// Choices returns how many times the seed departed from the default schedule.
 func (*Run) Choices() int { return 0 }
 
-// Delay is for how long the seed held back at least one goroutine.
+// Delay returns the virtual time during which the seed delayed at least one goroutine.
 func (*Run) Delay() time.Duration { return 0 }
 
-// Lacks names what the system did not grant the run.
+// Lacks lists the features that the system did not support.
 func (*Run) Lacks() []string { return nil }
 
-// Doubts are the reasons for which another run of the same seed may differ.
+// Doubts returns the reasons why another run of the same seed may differ.
 func (*Run) Doubts() []string { return nil }
 
-// Signal hands the program a signal.
+// Signal forwards a signal to the program.
 func (*Run) Signal(os.Signal) {}

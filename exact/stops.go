@@ -78,7 +78,7 @@ func (sc *scheduler) stopped(t *thread, status int) {
 	}
 }
 
-// bear is for a new thread or process. It stops at once, before it does anything.
+// bear handles a new thread or process. It stops at once, before it does anything.
 func (sc *scheduler) bear(t *thread, event int) {
 	id, err := syscall.PtraceGetEventMsg(t.id)
 	if err != nil {
@@ -141,7 +141,7 @@ func (sc *scheduler) release(p *process) {
 	}
 }
 
-// ended is for a thread that is no more, alone or with its whole process.
+// ended handles the exit of a thread or of its whole process.
 func (sc *scheduler) ended(t *thread) {
 	p := t.of
 	if t.exits && len(p.threads) > 1 {
@@ -195,7 +195,7 @@ func reap(id int) {
 	}
 }
 
-// begin is for a process that has begun a program.
+// begin handles a process that has just called exec.
 func (sc *scheduler) begin(t *thread) {
 	if err := sc.prepare(t.of); err != nil {
 		sc.warnings.add("a child process has a clock and chance of its own: " + err.Error())
@@ -204,7 +204,7 @@ func (sc *scheduler) begin(t *thread) {
 	sc.release(t.of)
 }
 
-// prepare removes what is chance in a program that has not begun.
+// prepare removes the sources of nondeterminism from a program before it starts.
 func (sc *scheduler) prepare(p *process) error {
 	sc.starts++
 	p.goes, p.monitor, p.mapped, p.entrance, p.sought, p.guarded, p.memory = isGo(p.id), monitor{}, 0, nil, false, false, 0

@@ -20,7 +20,7 @@ const (
 	auditStepPages = 32 * memstore.AuditSlice
 )
 
-// AuditError reports that a canister's live memory is not what the state holds. It stops the machine.
+// AuditError reports that a canister's live memory differs from the committed state. It stops the machine.
 type AuditError struct {
 	Canister string
 	// Round is the last round that was applied. The difference may be older.

@@ -9,17 +9,17 @@ import (
 	"github.com/lockstep-raft/lockstep/pagetrie"
 )
 
-// Answer is the end of a message that was pending.
+// Answer is the final result of a pending message.
 type Answer struct {
 	Result
-	// Index, Time and Root are of the round in which it was answered.
+	// Index, Time and Root describe the round in which it was answered.
 	Index uint64
 	Time  int64
 	Root  pagetrie.Hash
 }
 
-// ErrNotPending is given for a message that does not wait for an answer here: it never did, or it was answered so long ago
-// that the answer is only in its session, if it had one.
+// ErrNotPending is returned for a message that was never pending, or whose answer is too old to be kept outside its
+// session.
 var ErrNotPending = errors.New("message is not pending")
 
 // Bounds on the answers that are kept for those who ask late.
@@ -28,8 +28,8 @@ const (
 	maxRecentBytes = 64 << 20
 )
 
-// pendingTable knows which messages are pending, and what became of the newest that were. It is derived from the state and
-// guarded by Machine.mu.
+// pendingTable knows which messages are pending, and what became of the newest that were. It is derived from the state
+// and guarded by Machine.mu.
 type pendingTable struct {
 	waiting map[Ref]chan struct{} // closed when the message is not pending any more
 	recent  map[Ref]Answer
@@ -88,8 +88,8 @@ func (p *pendingTable) keep(ref Ref, a Answer) {
 	}
 }
 
-// Await waits until a pending message is answered. It gives ErrNotPending for one that it knows nothing of, and the reason
-// why the machine has stopped if it stops.
+// Await waits for the answer to a pending message. It returns ErrNotPending for an unknown message. If the machine
+// stops, it returns the reason.
 func (m *Machine) Await(ctx context.Context, ref Ref) (Answer, error) {
 	for {
 		m.mu.RLock()
@@ -114,7 +114,7 @@ func (m *Machine) Await(ctx context.Context, ref Ref) (Answer, error) {
 }
 
 // HasWork reports whether a round without messages would do something now: a queue is not empty, or a timer is due. A
-// leader proposes such rounds while there is work. Heartbeats are no work; they come with whatever rounds there are.
+// leader proposes such rounds while there is work. Heartbeats do not count: they run only in rounds that happen anyway.
 func (m *Machine) HasWork() bool {
 	m.mu.RLock()
 	defer m.mu.RUnlock()
@@ -130,8 +130,7 @@ func (m *Machine) HasWork() bool {
 	return false
 }
 
-// NextTimer gives the earliest time for which a canister has set its timer, or from which it waits no longer for a response. A
-// round of that time or a later one is work.
+// NextTimer returns the earliest canister timer or call deadline. A round at or after that time has work to do.
 func (m *Machine) NextTimer() (time int64, set bool) {
 	m.mu.RLock()
 	defer m.mu.RUnlock()

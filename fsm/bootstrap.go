@@ -6,17 +6,16 @@ import (
 	"fmt"
 )
 
-// ClusterIdentity tells a cluster from every other one, also from one of the same name. The zero value is that of a cluster whose log
-// has never given it one.
+// ClusterIdentity distinguishes clusters, even those with the same name. It is zero until a Charter sets it.
 type ClusterIdentity [16]byte
 
-// String is the identity in hexadecimal.
+// String returns the identity in hexadecimal.
 func (c ClusterIdentity) String() string { return hex.EncodeToString(c[:]) }
 
-// MarshalText gives the identity in hexadecimal.
+// MarshalText returns the identity in hexadecimal.
 func (c ClusterIdentity) MarshalText() ([]byte, error) { return []byte(c.String()), nil }
 
-// UnmarshalText reads what MarshalText gave.
+// UnmarshalText parses the output of MarshalText.
 func (c *ClusterIdentity) UnmarshalText(text []byte) error {
 	if len(text) != 2*len(c) {
 		return fmt.Errorf("cluster identity %q has %d digits, not %d", text, len(text), 2*len(c))
@@ -25,14 +24,17 @@ func (c *ClusterIdentity) UnmarshalText(text []byte) error {
 	return err
 }
 
-// Charter is what a leader proposes in a round of its own: who the cluster is, and the rules that hold from this round on.
+// Charter is the bootstrap entry: it sets the cluster's identity, and the rule set from this round on. A leader
+// proposes it in a round of its own.
 //
-//   - The first identity wins. Later charters change nothing of it.
-//   - The rules only grow. A charter with older ones changes nothing of them.
-//   - In the first round of a cluster it also sets the default limits of its rules. A cluster with a history keeps its limits.
+//   - The first identity wins. Later charters do not change it.
+//   - The rule set only advances. An older one is ignored.
+//   - In the first round of a cluster it also sets the default limits of its rules. A cluster with a history keeps its
+//     limits.
 //   - A replica that does not know the rules stops, with a *snapshot.VersionError.
 //
-// A state with a charter has root version 3 and table version 4. Release 5eaa3a7 reads neither, nor a round with a charter.
+// A state with a charter has root version 3 and table version 4. Release 5eaa3a7 reads neither, nor a round with a
+// charter.
 type Charter struct {
 	_ struct{} `cbor:",toarray"`
 
@@ -40,7 +42,7 @@ type Charter struct {
 	Rules   Rules
 }
 
-// Message is the message that a leader proposes. Clients cannot send it.
+// Message returns the message with which a leader proposes the charter. Clients cannot send it.
 func (c Charter) Message() Message {
 	arg, err := encMode.Marshal(c)
 	if err != nil {
@@ -49,7 +51,7 @@ func (c Charter) Message() Message {
 	return Message{Kind: KindCharter, Arg: arg}
 }
 
-// CharterIn gives the charter in a log entry's encoded round, false if it has none.
+// CharterIn returns the charter in an encoded round, or false if there is none.
 func CharterIn(data []byte) (Charter, bool) {
 	if len(data) < roundHeaderBytes || data[4] != charterRound { // most have none
 		return Charter{}, false

@@ -6,7 +6,7 @@ import (
 	"github.com/lockstep-raft/lockstep/canister"
 )
 
-// ParseCaller reads the text form of a principal that a client may call as: anybody's but the management canister's.
+// ParseCaller parses the text form of a client's principal. It rejects the management canister's principal.
 func ParseCaller(text string) ([]byte, error) {
 	caller, err := canister.ParsePrincipal(text)
 	if err == nil && len(caller) == 0 {

@@ -9,7 +9,7 @@ import (
 	"github.com/lockstep-raft/lockstep/pagetrie"
 )
 
-// Ref names a message of a round: what a pending message is waited for by.
+// Ref identifies a message by round and position. Await takes the Ref of a pending message.
 type Ref struct {
 	_ struct{} `cbor:",toarray"`
 
@@ -17,7 +17,7 @@ type Ref struct {
 	Position uint64      `json:"position"`
 }
 
-// String is for people.
+// String returns a text such as "message 2 of round 7".
 func (r Ref) String() string { return fmt.Sprintf("message %d of round %d", r.Position, r.Round) }
 
 // contextID numbers the call contexts of one canister, callID its calls, both from 1. A number is never used twice, not
@@ -50,7 +50,7 @@ type originKind uint8
 const (
 	fromClient   originKind = 1
 	fromCanister originKind = 2
-	// fromTask is the global timer or the heartbeat: nobody waits for an answer.
+	// fromTask is the global timer or the heartbeat: no caller waits for an answer.
 	fromTask originKind = 3
 )
 
@@ -61,7 +61,7 @@ type callContext struct {
 
 	ID     contextID
 	Origin origin
-	// Answered is set by the first reply or reject, and from the beginning where nobody waits.
+	// Answered is set by the first reply or reject, and from the start if there is no caller.
 	Answered bool
 	// Outstanding counts the calls without a response; 0 only while the context's first execution runs.
 	Outstanding uint64
@@ -153,7 +153,7 @@ type callState struct {
 
 func newCallState() callState { return callState{NextContext: 1, NextCall: 1} }
 
-// clone gives a copy that may be changed by the methods below.
+// clone returns a copy that may be changed by the methods below.
 func (t callState) clone() callState {
 	t.Contexts, t.Calls, t.Queue, t.Stops = slices.Clone(t.Contexts), slices.Clone(t.Calls), slices.Clone(t.Queue), slices.Clone(t.Stops)
 	return t
@@ -205,8 +205,8 @@ func (t *callState) nextDeadline() int64 {
 	return next
 }
 
-// expire gives the canister a response to each call whose deadline has come, unless one waits for it already. The callee's own,
-// if it comes, will be dropped.
+// expire gives the canister a response to each call whose deadline has come, unless one waits for it already. The
+// callee's own, if it comes, will be dropped.
 func (t *callState) expire(time int64) {
 	for i, c := range t.Calls {
 		if c.Deadline == 0 || c.Deadline > time {
@@ -233,7 +233,7 @@ func (t *callState) takeCall(id callID) *outCall {
 	return c
 }
 
-// context gives a copy of an open context to work on; it must be there.
+// context returns a copy of an open context to work on; it must be there.
 func (t *callState) context(id contextID) *callContext {
 	i, found := t.searchContext(id)
 	if !found {

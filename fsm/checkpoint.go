@@ -9,10 +9,11 @@ import (
 	"github.com/lockstep-raft/lockstep/snapshot"
 )
 
-// A checkpoint's state table holds everything but pages, as deterministic CBOR; the pages are the checkpoint's memories:
-// "canister-<id>" the linear memory, "stable-<id>" the stable memory, "module-<id>" the module's code, "chunks-<id>" the chunks that it keeps, if any.
+// A checkpoint's state table holds everything but pages, as deterministic CBOR; the pages are the checkpoint's
+// memories: "canister-<id>" the linear memory, "stable-<id>" the stable memory, "module-<id>" the module's code,
+// "chunks-<id>" the chunks that it keeps, if any.
 
-// StateTable is a checkpoint's table (table.go says in which versions it is stored).
+// StateTable is the part of a checkpoint that is not stored as pages. table.go lists its format versions.
 type StateTable struct {
 	_ struct{} `cbor:",toarray"`
 
@@ -30,7 +31,7 @@ type StateTable struct {
 	Cluster ClusterIdentity `cbor:"-"`
 }
 
-// CanisterTable is a canister's part of it.
+// CanisterTable is one canister's part of a StateTable.
 type CanisterTable struct {
 	_ struct{} `cbor:",toarray"`
 
@@ -68,7 +69,7 @@ func (c *canisterRecord) head() canisterHead {
 		Timer: c.Timer, NextContext: c.NextContext, NextCall: c.NextCall, Stops: c.Stops}
 }
 
-// Hashing is how checkpoints hash what they hold of a state: what snapshot.Config wants to know.
+// Hashing returns the state machine's hash functions, for snapshot.Config.
 func Hashing() snapshot.Hashing {
 	return snapshot.Hashing{Page: memstore.HashPage, Pair: memstore.HashPagePair}
 }

@@ -10,8 +10,8 @@ import (
 	"github.com/lockstep-raft/lockstep/pagetrie"
 )
 
-// A module that is too long for one message is sent in chunks, which a canister keeps until they are put together. Each chunk has a slot of
-// its own in a memory of the canister, in the order of their arrival.
+// A module that is too long for one message is sent in chunks, which a canister keeps until they are put together. Each
+// chunk has a slot of its own in a memory of the canister, in the order of their arrival.
 
 const (
 	// chunkBytes bounds a chunk, maxChunks those of a canister: as on the Internet Computer.
@@ -52,7 +52,7 @@ func (s *chunkStore) hash(pages pagetrie.Hasher) pagetrie.Hash {
 	return hashList("lockstep/chunks/1", []pagetrie.Hash{hashValue("lockstep/chunk-list/1", s.list), s.pages.Pages.Root(pages)})
 }
 
-// with gives the store with one more chunk.
+// with returns the store with one more chunk.
 func (s *chunkStore) with(pages *memstore.Store, data []byte) (chunkStore, error) {
 	part, err := storePages(pages, data)
 	if err != nil {
@@ -69,7 +69,7 @@ func (s *chunkStore) with(pages *memstore.Store, data []byte) (chunkStore, error
 	}, nil
 }
 
-// read gives the bytes of a chunk. An error says that they are not what was kept.
+// read returns the bytes of a chunk. An error says that they are not what was kept.
 func (s *chunkStore) read(pages *memstore.Store, i int) (data []byte, err error) {
 	defer pagetrie.CatchUnreadable(&err)
 	data = make([]byte, chunkBytes)

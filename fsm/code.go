@@ -7,18 +7,18 @@ import (
 	"github.com/lockstep-raft/lockstep/canister/candid"
 )
 
-// Code is what a message will need compiled: a module for a canister, or the canister's own under limits that are to change.
+// Code identifies the compilation that a message needs: a new module, or a canister's current module under new limits.
 type Code struct {
-	// Canister is its name, or its principal's text; that of one that is to be made is of no use and no harm.
+	// Canister is the canister's name or principal. It is ignored if the canister does not exist yet.
 	Canister string
-	// Module is nil for the canister's own. It must not be changed.
+	// Module is the new module, or nil for the current one. It must not be modified.
 	Module []byte
-	// Limits are changes of the canister's, as in "MemoryBytes=65536 StackUnits=1000"; "" for none.
+	// Limits lists changes to the canister's limits, such as "MemoryBytes=65536 StackUnits=1000". It may be empty.
 	Limits string
 }
 
-// CodeOf gives the code that a client's message will need, false if it needs none that is not there: that of a message which
-// brings a module or changes a canister's limits, also as the argument of the management canister's methods.
+// CodeOf returns the code that a client's message needs compiled, or false if there is none. A message needs code if it
+// carries a module or changes a canister's limits, directly or through the management canister.
 func CodeOf(m *Message, cluster Limits) (Code, bool) {
 	switch {
 	case m.Kind == KindInstall || m.Kind == KindUpgrade || m.Kind == KindReinstall:

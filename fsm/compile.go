@@ -8,10 +8,9 @@ import (
 	"github.com/lockstep-raft/lockstep/canister/program"
 )
 
-// Compile makes code ready to run before the message that needs it is put into a round, so that the round need not wait for
-// the compiler: the engine keeps what it has compiled. It runs beside rounds, on its caller's goroutine, and can't change any
-// outcome: a machine that was not asked to compiles when the round comes. refusal says what is wrong with a module; changes of
-// limits that are wrong are left to the round to refuse.
+// Compile fills the engine's cache before a message is proposed, so that its round need not wait for the compiler. It
+// runs on the caller's goroutine, concurrently with rounds. It cannot change an outcome: without it, the round compiles
+// the code. refusal explains why a module is invalid. Invalid limits are left for the round to refuse.
 func (m *Machine) Compile(c Code) (hash canister.ModuleHash, refusal string, err error) {
 	cluster, config, known := m.configOf(&c)
 	if !known {
@@ -24,7 +23,8 @@ func (m *Machine) Compile(c Code) (hash canister.ModuleHash, refusal string, err
 	return hash, refusal, err
 }
 
-// configOf gives the limits and rules under which code will run, and the code its module; known is false if only the round can tell.
+// configOf returns the limits and rules under which code will run, and the code its module; known is false if only the
+// round can tell.
 func (m *Machine) configOf(c *Code) (cluster Limits, config canister.Config, known bool) {
 	s, record := m.compiledFor(c.Canister)
 	config.Limits, config.Rules = s.Limits.Canister, s.Rules
@@ -42,8 +42,7 @@ func (m *Machine) configOf(c *Code) (cluster Limits, config canister.Config, kno
 	return s.Limits, config, true
 }
 
-// Refusal says what is wrong with a module, as Compile would, "" if nothing is. It takes a few passes over the module and
-// compiles nothing.
+// Refusal returns the refusal that Compile would return, or "" for a valid module. It does not compile the module.
 func (m *Machine) Refusal(c Code) string {
 	cluster, config, known := m.configOf(&c)
 	if !known {
@@ -59,7 +58,8 @@ func (m *Machine) Refusal(c Code) string {
 	return ""
 }
 
-// compiledFor gives the newest state, in which a canister's code is compiled, or will be, and the canister if it is there.
+// compiledFor returns the newest state, in which a canister's code is compiled, or will be, and the canister if it is
+// there.
 func (m *Machine) compiledFor(name string) (s State, record *canisterRecord) {
 	m.mu.RLock()
 	defer m.mu.RUnlock()
@@ -87,8 +87,8 @@ func prepare(wasm []byte, cluster Limits, c canister.Config) (p *canister.Progra
 	return p, ""
 }
 
-// compile prepares and compiles a module for a canister with the limits and rules of c. refusal says what is wrong with the module;
-// an error, that the world failed.
+// compile prepares and compiles a module for a canister with the limits and rules of c. refusal says what is wrong with
+// the module; an error, that the world failed.
 func (m *Machine) compile(wasm []byte, cluster Limits, c canister.Config) (module *canister.Module, refusal string, err error) {
 	prepared, refusal := prepare(wasm, cluster, c)
 	if prepared == nil {

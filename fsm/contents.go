@@ -6,7 +6,7 @@ import (
 	"github.com/lockstep-raft/lockstep/snapshot"
 )
 
-// Contents is what a checkpoint's state table says, for tools. It is a copy: changing it changes nothing.
+// Contents is a decoded copy of a checkpoint's state table, for tools.
 type Contents struct {
 	Round        RoundNumber
 	Time         int64
@@ -19,7 +19,7 @@ type Contents struct {
 	Canisters    []CanisterContents
 }
 
-// SessionContents is one session: its newest message and how that ended.
+// SessionContents is one session: its newest message and that message's result.
 type SessionContents struct {
 	ID           SessionID
 	LastUse      uint64
@@ -37,9 +37,9 @@ type CanisterContents struct {
 	Globals   []canister.Global
 	// Rules are those under which its module was installed.
 	Rules Rules
-	// CertifiedData is what the canister has certified.
+	// CertifiedData is the data set by ic0.certified_data_set.
 	CertifiedData []byte
-	// Controllers may change its life.
+	// Controllers are the principals that may manage the canister.
 	Controllers [][]byte
 	Version     uint64
 	Life        Life
@@ -48,15 +48,16 @@ type CanisterContents struct {
 	NextContext, NextCall uint64
 	// Stopping counts the requests that wait for it to stop.
 	Stopping int
-	// Queued, Outstanding and Contexts count what waits: items of the input queue, calls without a response, call contexts.
-	// Traffic covers all of it, and the requests that wait for the canister to stop.
+	// Queued, Outstanding and Contexts count the input queue's items, unanswered calls and open call contexts. Traffic
+	// covers all three and the pending stop requests.
 	Queued, Outstanding, Contexts int
 	Traffic                       pagetrie.Hash
-	// Memory, Stable and Code name the checkpoint's memories that hold its linear memory, its stable memory and its module.
+	// Memory, Stable and Code name the checkpoint's memories that hold its linear memory, its stable memory and its
+	// module.
 	Memory, Stable, Code string
 }
 
-// ReadContents reads the state table of a checkpoint. The pages are not looked at.
+// ReadContents reads the state table of a checkpoint. It reads no pages.
 func ReadContents(c *snapshot.Checkpoint) (*Contents, error) {
 	table, err := tableOf(c)
 	if err != nil {

@@ -1,5 +1,8 @@
-// Package fsm is the replicated state machine: it applies rounds to the canisters of a cluster and computes the state root of
-// every round. It knows nothing of networks and clocks. A round carries its own time. The caller supplies the engine, the
+// Package fsm is the replicated state machine: it applies rounds to the canisters of a cluster and computes the state
+// root of every round. A round is one Raft log entry, holding a batch of messages. A canister is a WebAssembly program
+// with its state. The root is a hash of all replicated state.
+//
+// The package uses no network and no clock. A round carries its own time. The caller supplies the engine, the
 // pages and the checkpoint files. Only TableVersion opens a file directly (table.go).
 //
 // # One round
@@ -11,55 +14,58 @@
 //	                               │
 //	            ┌──────────────────┼──────────────────┐
 //	            ▼                  ▼                  ▼          in parallel, each (turn.go):
-//	        canister a         canister b         canister c       1. what waits in its queue, within limits
+//	        canister a         canister b         canister c       1. its queued messages, within limits
 //	            │                  │                  │            2. timer, heartbeat
 //	            │                  │                  │            3. the round's messages, in log order
 //	            └──────────────────┼──────────────────┘
 //	                               ▼
-//	        what was sent is routed into queues, by canister and order of issue (route.go)
+//	        outgoing calls are routed into queues, by canister and order of issue (route.go)
 //	                               ▼
 //	        results into sessions; state root (root.go); published for queries and checkpoints (published.go)
 //
-// A message that changes a canister's life (lifecycle.go) waits for all earlier messages and runs alone. So does a message to the
-// management canister (management.go). Calls from canisters to the management canister run one at a time, when the round's calls
-// are routed.
+// A message that changes a canister's lifecycle state (lifecycle.go) waits for all earlier messages and runs alone. So
+// does a message to the management canister (management.go). Calls from canisters to the management canister run one at
+// a time, when the round's calls are routed.
 //
-// Compile (compile.go) compiles a module before its round, while other rounds run. The round then finds the code in the engine.
-// This also covers a change of a canister's MemoryBytes or StackUnits. Code that a canister requests through the management
-// canister is compiled in the round.
+// Compile (compile.go) compiles a module before its round, while other rounds run. The round then finds the code in the
+// engine. This also covers a change of a canister's MemoryBytes or StackUnits. Code that a canister requests through
+// the management canister is compiled in the round.
 //
 // # Calls
 //
-// A message opens a call context (context.go), which lives while calls made on its behalf have no response. A call made in round
-// n waits in the callee's queue from the end of round n, and runs in n+1 or later. Its response runs the caller's callback at
-// least one round after that. A client's message is pending if its own round does not answer it. Its Result says so and names the
-// message by round and position (Ref). A later RoundResult completes the message. The session holds the pending result, then the
-// final result, for which Await waits (await.go). While HasWork, the leader proposes rounds without messages. A best-effort call
-// whose deadline comes first is answered with code 6 (SYS_UNKNOWN); the callee's own response is dropped when it comes.
+// A message opens a call context (context.go), which lives while calls made on its behalf have no response. A call made
+// in round n waits in the callee's queue from the end of round n, and runs in n+1 or later. Its response runs the
+// caller's callback at least one round after that. A client's message is pending if its own round does not answer it.
+// Its Result says so and names the message by round and position (Ref). A later RoundResult completes the message. The
+// session holds the pending result, then the final result, for which Await waits (await.go). While HasWork, the leader
+// proposes rounds without messages. A best-effort call whose deadline comes first is answered with code 6
+// (SYS_UNKNOWN); the callee's own response is dropped when it comes.
 //
-// A sequence number names one message of its session. A second message under the newest number gets the first message's result
-// and does not run, even if its content differs. A message under an older number is stale.
+// A sequence number names one message of its session. A second message under the newest number gets the first message's
+// result and does not run, even if its content differs. A message under an older number is stale.
 //
 // # Invariants
 //
 //   - The state after a round is a pure function of the state before it and the round's bytes. Worker count, tracker,
 //     Raft batch boundaries, restarts and checkpoint intervals cannot change it.
-//   - Everything that messages can change is in the State: what is hashed is what is checkpointed.
-//   - A failure of the world stops the machine for good: every later call returns that error, and no later round changes
-//     anything. The failure never becomes a result, since the other replicas would not see it.
-//   - A published State is immutable, and its pages stay until the last query or checkpoint that holds it lets go.
-//   - Outcomes follow the state's rule set (rules.go). A log without a charter has the first rule set for ever.
-//   - The attestation in a round is compared and forgotten; it never reaches the state.
-//   - Every call gets exactly one response that runs a callback, unless its canister is installed anew before. A response is never
-//     refused.
-//   - A canister runs under its own limits, copied from the cluster's at installation. A later change of the cluster's Limits
-//     does not affect the canister.
-//   - A context is in the table if and only if a call of it is outstanding; a canister is stopped only without contexts.
+//   - Everything that messages can change is in the State: the root and checkpoints cover the same data.
+//   - A host failure, such as an I/O error, stops the machine permanently: every later call returns that error, and no
+//     later round changes anything. The failure never becomes a result, since the other replicas would not see it.
+//   - A published State is immutable, and its pages stay until the last query or checkpoint releases it.
+//   - Outcomes follow the state's rule set (rules.go). A log without a bootstrap entry ([Charter]) has the first rule
+//     set for ever.
+//   - A round's attestation, the leader's root of an earlier round, is only compared; it never reaches the state.
+//   - Every call gets exactly one response that runs a callback, unless its canister is reinstalled first. A response
+//     is never refused.
+//   - A canister runs under its own limits, copied from the cluster's at installation. A later change of the cluster's
+//     Limits does not affect the canister.
+//   - A context is in the table if and only if a call of it is outstanding; a canister is stopped only without
+//     contexts.
 //   - A live canister is closed when no published state that names it has users.
 //
 // # State root
 //
-// All integers are big endian, H is SHA-256, and every hashed text begins with a domain of its own:
+// All integers are big endian, H is SHA-256, and every hashed text begins with its own domain tag:
 //
 //	state    = H("lockstep/state/2" ‖ round u64 ‖ time i64 ‖ limits ‖ next session u64 ‖ next canister u64 ‖
 //	             sessions root ‖ number of canisters u64 ‖ canister hash, ascending by ID)
@@ -79,18 +85,19 @@
 //	           bucket = H("lockstep/session-bucket/1" ‖ session hash, ascending by number)
 //	           session = H("lockstep/session/2" ‖ session as deterministic CBOR)
 //
-// An empty bucket, group or tree, and an empty list of contexts, calls or items, hashes to 32 zero bytes. Raft's index and term are not in the root: a state carried to
-// another cluster keeps it.
+// An empty bucket, group or tree, and an empty list of contexts, calls or items, hashes to 32 zero bytes. Raft's index
+// and term are not in the root: a state carried to another cluster keeps it.
 //
 // # Goroutines
 //
-// Apply, Snapshot and Restore run on raft's FSM goroutine. A round starts at most Config.Workers goroutines and waits for them.
-// Compile, queries, Inspect, Await, HasWork, Status, Roots and a checkpoint's Persist run concurrently, on their callers'
-// goroutines. After Restore one goroutine verifies the restored files (verify.go); it ends soon after the machine is closed.
+// Apply, Snapshot and Restore run on raft's FSM goroutine. A round starts at most Config.Workers goroutines and waits
+// for them. Compile, queries, Inspect, Await, HasWork, Status, Roots and a checkpoint's Persist run concurrently, on
+// their callers' goroutines. After Restore one goroutine verifies the restored files (verify.go); it ends soon after
+// the machine is closed.
 //
 // # Sources
 //
-// Schneider, "Implementing Fault-Tolerant Services Using the State Machine Approach" (1990). Ongaro, "Consensus: Bridging Theory
-// and Practice" §6.3 (sessions). The FSM contract of hashicorp/raft. The Internet Computer's interface specification (call
-// contexts, reject codes, canister life cycle). docs/canisters.md lists the differences.
+// Schneider, "Implementing Fault-Tolerant Services Using the State Machine Approach" (1990). Ongaro, "Consensus:
+// Bridging Theory and Practice" §6.3 (sessions). The FSM contract of hashicorp/raft. The Internet Computer's interface
+// specification (call contexts, reject codes, canister life cycle). docs/canisters.md lists the differences.
 package fsm

@@ -45,7 +45,8 @@ func (w *roundWork) readBack() error {
 	return err
 }
 
-// beside calls do for all items, several at a time. A page that can't be read is its error. One item, or one worker, takes no goroutine.
+// beside calls do for all items, several at a time. A page that can't be read is its error. One item, or one worker,
+// takes no goroutine.
 func beside[T any](workers int, items []T, do func(T) error) error {
 	one := func(item T) (err error) {
 		defer pagetrie.CatchUnreadable(&err)

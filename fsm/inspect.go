@@ -6,10 +6,10 @@ import (
 	"github.com/lockstep-raft/lockstep/canister"
 )
 
-// Inspect asks a canister, on the newest published state, whether it would take an update: refusal is empty if so. A node asks
-// before it puts a message into a round, to keep those out that a canister does not want; it is no part of the replicated
-// state, and no protection: another node may let the message in. A canister that has nothing to inspect with, or that
-// is not there, refuses nothing: the round will tell. Nor is a message refused that its session knows already.
+// Inspect runs canister_inspect_message on the newest published state. refusal is empty if the canister accepts the
+// update. A node calls Inspect before it proposes a message. The check is not replicated and is no security boundary:
+// another node may admit the message. Inspect accepts a message if the canister or its hook is missing, or if the
+// session has already seen the message.
 func (m *Machine) Inspect(msg *Message) (refusal string, err error) {
 	p, err := m.acquire()
 	if err != nil {

@@ -1,6 +1,6 @@
 package fsm
 
-// tellModules calls Config.OnModule for each canister that has been given a module since an earlier state, other than the one that it had.
+// tellModules calls Config.OnModule for each canister whose module has changed since an earlier state.
 func (m *Machine) tellModules(before *State) {
 	if m.cfg.OnModule == nil {
 		return

@@ -9,10 +9,10 @@ import (
 	"github.com/lockstep-raft/lockstep/memstore"
 )
 
-// The life of a canister is changed by clients' messages, which wait for everything before them in the round and run alone, and
-// by calls to the management canister, which are done when the round's executions are (management.go).
+// The life of a canister is changed by clients' messages, which wait for everything before them in the round and run
+// alone, and by calls to the management canister, which are done when the round's executions are (management.go).
 
-// command is a change of a canister's life that somebody wants.
+// command is a request to change a canister's lifecycle state.
 type command struct {
 	kind Kind
 	// from is who wants it and is told how it ended.
@@ -50,7 +50,8 @@ func (w *roundWork) change(i int) error {
 	return w.answer(c.from, r)
 }
 
-// command carries a command out on a canister that is there. A result of status 0 says that the answer was given, or will be.
+// command carries a command out on a canister that is there. A result of status 0 says that the answer was given, or
+// will be.
 func (w *roundWork) command(t *turn, c *command) (r Result, err error) {
 	if !t.record.controlledBy(c.from.Caller) {
 		return w.refusal("the caller %s is not a controller of canister %q", canister.PrincipalText(c.from.Caller), t.record.Name), nil
@@ -106,7 +107,8 @@ var emptyModule = []byte("\x00asm\x01\x00\x00\x00")
 // empty reports whether a canister has no code.
 func (c *canisterRecord) empty() bool { return c.CodeBytes == uint64(len(emptyModule)) }
 
-// create makes a canister of a module, under a name or under its principal's text. There is none if the result is no reply.
+// create makes a canister of a module, under a name or under its principal's text. There is none if the result is no
+// reply.
 func (w *roundWork) create(name string, controllers [][]byte, l canister.Limits, c *command) (CanisterID, Result, error) {
 	m := w.machine
 	id := w.next.NextCanister
@@ -214,8 +216,8 @@ func (w *roundWork) upgrade(t *turn, c *command) (Result, error) {
 	return r, w.enterModule(record, c.module, live, outcome)
 }
 
-// reinstall installs a module over nothing under the name and number of a canister, or changes nothing. Whoever waits for
-// the old canister is told, and responses to its calls will be dropped.
+// reinstall atomically replaces a canister with a fresh installation under the same name and ID. Callers waiting for
+// the old canister are answered, and responses to its calls will be dropped.
 func (w *roundWork) reinstall(t *turn, c *command) (Result, error) {
 	record := &t.record
 	live, outcome, r, err := w.newLive(record, c)
@@ -247,7 +249,8 @@ func (w *roundWork) retire(c *canisterRecord, memories bool) {
 	w.machine.retire(c.live, w.next.Round, versions)
 }
 
-// done is how a stop or a start ends well: with the reply that the management canister gives to it, no values in Candid.
+// done is how a stop or a start ends well: with the reply that the management canister gives to it, no values in
+// Candid.
 var done = Result{Status: StatusReplied, Reply: noValues}
 
 // noValues are no values in Candid.

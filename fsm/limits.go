@@ -7,8 +7,8 @@ import (
 	"github.com/lockstep-raft/lockstep/canister"
 )
 
-// Limits is the replicated configuration: what bounds messages and state. It is part of the state root, so that two
-// replicas with other limits can't agree by accident. A node's flags never change it.
+// Limits is the replicated configuration that bounds messages and state. It is part of the state root, so that two
+// replicas with different limits cannot agree by accident. A node's flags never change it.
 type Limits struct {
 	_ struct{} `cbor:",toarray"`
 
@@ -20,22 +20,22 @@ type Limits struct {
 	ModuleBytes uint64
 	// Canisters bounds the number of canisters of the cluster.
 	Canisters uint64
-	// Sessions bounds the number of open sessions; the one unused for longest is evicted.
+	// Sessions bounds the number of open sessions; the least recently used one is evicted.
 	Sessions uint64
 	// SessionReplyBytes bounds the reply that a session keeps for a retry. A longer one is answered once; a retry is
 	// told that the message ran and that its reply is gone.
 	SessionReplyBytes uint64
-	// QueueMessages bounds the calls of other canisters that wait at one canister; a call beyond it is rejected with code 2.
+	// QueueMessages bounds the calls of other canisters that wait at one canister; a call beyond it is rejected with
+	// code 2.
 	QueueMessages uint64
-	// Calls bounds the calls of one canister that have no response yet. A canister that has as many is given no new
-	// messages, and what it calls nevertheless is rejected with code 2.
+	// Calls bounds the calls of one canister that have no response yet. At the limit, the canister receives no new
+	// messages and its further calls are rejected with code 2.
 	Calls uint64
-	// CallBytes bounds the arguments that wait at all canisters together; a call beyond it is rejected with code 2. As
-	// much again is kept for responses. A response always arrives, but beyond that without its contents, as a reject with
-	// code 1.
+	// CallBytes bounds the total size of queued call arguments; a call beyond it is rejected with code 2. Responses
+	// have a separate budget of the same size; a response beyond it is replaced by a reject with code 1.
 	CallBytes uint64
-	// TurnMessages and TurnFuel bound what a canister takes from its queue in one round: no more than so many items, and
-	// none once so much fuel is used. From Rules2 on, the pages that a message can have touched count as fuel, too.
+	// TurnMessages and TurnFuel limit how much of its queue a canister processes in one round. Its turn ends when
+	// either is reached. From Rules2 on, the pages that a message may have touched also count as fuel.
 	TurnMessages uint64
 	TurnFuel     uint64
 	// HeartbeatRounds is the number of rounds from one heartbeat to the next; 0 for no heartbeats.

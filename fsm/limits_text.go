@@ -12,8 +12,8 @@ var units = map[string]uint64{
 	"KiB": 1 << 10, "MiB": 1 << 20, "GiB": 1 << 30, "TiB": 1 << 40, "kB": 1e3, "MB": 1e6, "GB": 1e9, "TB": 1e12,
 }
 
-// ExpandUnits rewrites changes such as MemoryBytes=1GiB with plain numbers, as a KindLimits message needs them. It leaves
-// invalid changes as they are.
+// ExpandUnits rewrites changes such as MemoryBytes=1GiB with plain numbers, as a KindLimits message needs them. It
+// leaves invalid changes as they are.
 func ExpandUnits(changes string) string {
 	var fields []string
 	for _, field := range strings.Fields(changes) {

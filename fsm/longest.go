@@ -1,9 +1,8 @@
 package fsm
 
-// What bounds the longest round. A unit of fuel is about one instruction, and one that waits for memory takes a hundred times as long as
-// another. A page that is touched for the first time costs a fault, a comparison, a copy and a hash, whatever fuel touching it took. How
-// many pages are touched depends on the tracker, so that no count of faults can decide. These are what all replicas know: fuel and the
-// size of memory.
+// This file bounds the duration of a round. A unit of fuel is about one instruction, but a cache miss takes a hundred
+// times longer. The first touch of a page costs a fault, a comparison, a copy and a hash, regardless of fuel. Fault
+// counts depend on the tracker, so the bound uses only replicated values: fuel and memory size.
 
 // boundLimits sets the default limits of Rules2, under which no update holds a round for more than about 2 s.
 func boundLimits(l *Limits) {
@@ -12,14 +11,15 @@ func boundLimits(l *Limits) {
 	l.TurnFuel = l.Canister.Fuel
 }
 
-// What a page costs a turn, in units of fuel, and the fewest units with which a canister touches one: an address, a load and what becomes
-// of it.
+// What a page costs a turn, in units of fuel, and the fewest units with which a canister touches one: an address, a
+// load and what becomes of it.
 const (
 	pageFuel  = 512
 	touchFuel = 3
 )
 
-// weight is what an execution counts for in Limits.TurnFuel: its fuel, and from Rules2 on as many pages as it can have touched with that.
+// weight is what an execution counts for in Limits.TurnFuel: its fuel, and from Rules2 on as many pages as it can have
+// touched with that.
 func (t *turn) weight(fuel uint64) uint64 {
 	if t.round.next.Rules < Rules2 || t.record.live == nil {
 		return fuel

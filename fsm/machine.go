@@ -13,33 +13,33 @@ import (
 	"github.com/lockstep-raft/lockstep/snapshot"
 )
 
-// Config is what a machine is made of. Nothing in it may influence the replicated state.
+// Config configures a Machine. Nothing in it may influence the replicated state.
 type Config struct {
-	// Engine compiles and runs modules; one per replica. nil for a machine that is never given one: it has sessions, checkpoints and the
-	// management canister.
+	// Engine compiles and runs modules; one per replica. It may be nil if no module is ever installed: the machine
+	// still has sessions, checkpoints and the management canister.
 	Engine *canister.Engine
-	// Tracker finds the pages that messages change; nil or "" is memstore's default.
+	// Tracker finds dirty pages; nil or "" is memstore's default.
 	Tracker memstore.Tracking
-	// Workers bounds the canisters of a round that run beside each other; 0 means GOMAXPROCS.
+	// Workers bounds the canisters of a round that run in parallel; 0 means GOMAXPROCS.
 	Workers int
 	// RootsKept is the number of recent rounds whose roots are kept for Roots and for attestations; 0 means 65536.
 	RootsKept int
-	// StatesKept bounds the states before the newest that View can give; 0 means 16, and a negative number none.
+	// StatesKept bounds the older states that View can return; 0 means 16, and a negative number none.
 	StatesKept int
-	// CanisterLog receives what canisters print; nil drops it. It is called from several goroutines.
+	// CanisterLog receives canisters' debug output; nil drops it. It is called from several goroutines.
 	CanisterLog func(id CanisterID, text string)
-	// OnModule is told of each canister that a round has given a new module. It runs on raft's FSM goroutine and must be quick;
+	// OnModule is called for each canister that gets a new module. It runs on raft's FSM goroutine and must be quick;
 	// nil ignores it.
 	OnModule func(RoundNumber, CanisterStatus)
 	// OnHeavy is called after each update, task or query that used at least HeavyFuel, from several goroutines. It must
 	// be quick; nil ignores it.
 	OnHeavy func(HeavyExecution)
-	// OnStop is called once, on the goroutine that finds the reason, when the machine stops for good: with a *DivergedError,
-	// an *AuditError, the failure of the world, or with damage to the checkpoint that the state was restored from (snapshot.IsDamage).
-	// It must not wait for raft. nil ignores it.
+	// OnStop, if not nil, is called once when the machine stops permanently, on the goroutine that found the cause. The
+	// error is a *DivergedError, an *AuditError, a host failure, or corruption of the restored checkpoint
+	// (snapshot.IsDamage). OnStop must not wait for raft.
 	OnStop func(error)
-	// ProveRestored verifies, beside rounds, every byte of the files that a state was restored from. Without it what is read
-	// of them is verified all the same, but at the cost of looking, after every message, at which pages were touched.
+	// ProveRestored verifies all files of a restored checkpoint in the background. Without it, pages are still verified
+	// on use, at the cost of finding the touched pages after every message.
 	ProveRestored bool
 }
 
@@ -76,7 +76,7 @@ type Machine struct {
 	window   window
 }
 
-// New gives a machine with the empty state of a new cluster.
+// New returns a machine with the empty state of a new cluster.
 func New(cfg Config) (*Machine, error) {
 	if cfg.Workers == 0 {
 		cfg.Workers = runtime.GOMAXPROCS(0)
@@ -161,7 +161,7 @@ func (m *Machine) canisterConfig(l canister.Limits, rules Rules) canister.Config
 	return canister.Config{Engine: m.cfg.Engine, Store: m.pages, Tracker: m.cfg.Tracker, Limits: l, Rules: rules}
 }
 
-// logOf is where a canister prints to; nil if nobody listens.
+// logOf returns the destination of a canister's debug output, or nil if it is discarded.
 func (m *Machine) logOf(id CanisterID) func(string) {
 	if m.cfg.CanisterLog == nil {
 		return nil
@@ -169,8 +169,8 @@ func (m *Machine) logOf(id CanisterID) func(string) {
 	return func(text string) { m.cfg.CanisterLog(id, text) }
 }
 
-// ApplyRound applies one round. It runs on raft's FSM goroutine, or alone when a log is replayed. An error means that the
-// machine has stopped for good, now or earlier.
+// ApplyRound applies one round. It runs on raft's FSM goroutine, or alone when a log is replayed. An error means that
+// the machine has stopped permanently, now or earlier.
 func (m *Machine) ApplyRound(index uint64, round *Round) (*RoundResult, error) {
 	m.instances <- struct{}{}
 	defer func() { <-m.instances }()
@@ -240,14 +240,14 @@ func (m *Machine) stop(err error) error {
 	return err
 }
 
-// Stopped gives the reason why the machine has stopped, nil while it runs.
+// Stopped returns the error that stopped the machine, or nil while it runs.
 func (m *Machine) Stopped() error {
 	m.mu.RLock()
 	defer m.mu.RUnlock()
 	return m.stopped
 }
 
-// ErrClosed is the reason of a machine that was closed.
+// ErrClosed is returned by a closed machine.
 var ErrClosed = errors.New("state machine is closed")
 
 // Close stops the machine and frees its memory once the last query and checkpoint have ended. Raft must be shut down.
@@ -265,8 +265,8 @@ func (m *Machine) Close() error {
 	return errors.Join(m.window.shrink(m, 0), m.releaseLocked(current))
 }
 
-// WaitIndex waits until the machine has itself applied the log up to index, as far as that holds commands and
-// configurations: the other entries never reach it.
+// WaitIndex waits until the machine has applied the log up to index. Only commands and configurations advance its
+// index: raft passes it no other entries.
 func (m *Machine) WaitIndex(ctx context.Context, index uint64) error {
 	for {
 		m.mu.RLock()

@@ -12,8 +12,8 @@ import (
 	"github.com/lockstep-raft/lockstep/canister/program"
 )
 
-// ManagementCanister is the name, and the principal's text, of the canister that is none: who calls it speaks to the state
-// machine. Its interface is ManagementInterface.
+// ManagementCanister is the name and principal of the management canister, which the state machine itself implements.
+// Its interface is ManagementInterface.
 const ManagementCanister = "aaaaa-aa"
 
 // ManagementInterface describes the management canister in Candid.
@@ -46,7 +46,8 @@ type request struct {
 	arg    candid.Raw
 }
 
-// managementMethods are what the management canister can do. A result of status 0 says that the answer was given, or will be.
+// managementMethods are what the management canister can do. A result of status 0 says that the answer was given, or
+// will be.
 var managementMethods = map[string]func(*request) (Result, error){
 	"create_canister": (*request).createCanister, "provisional_create_canister_with_cycles": (*request).createCanister,
 	"update_settings": (*request).updateSettings, "install_code": (*request).installCode, "uninstall_code": (*request).uninstallCode,
@@ -62,8 +63,8 @@ var managementMethods2 = map[string]func(*request) (Result, error){
 
 type absentMethod struct{ prefix, why string }
 
-// absentMethods are methods of the Internet Computer's management canister that can't be had here, by the beginnings of their
-// names, and why.
+// absentMethods are methods of the Internet Computer's management canister that can't be had here, by the beginnings of
+// their names, and why.
 var absentMethods = []absentMethod{
 	{"deposit_cycles", "there are no cycles"}, {"provisional_top_up", "there are no cycles"},
 	{"ecdsa_", "there are no threshold keys"}, {"sign_with_", "there are no threshold keys"}, {"schnorr_", "there are no threshold keys"},
@@ -156,7 +157,7 @@ func (q *request) reply(text string) Result {
 	return Result{Status: StatusReplied, Reply: data}
 }
 
-// rawRand gives 32 bytes that nobody knew before the state before this round.
+// rawRand returns 32 bytes that cannot be predicted without the state before this round.
 func (w *roundWork) rawRand(from origin) Result {
 	call := uint64(from.Call)
 	if from.Kind == fromClient {
@@ -171,7 +172,8 @@ func blobText(b []byte) string { return "blob " + candid.Quote(b) }
 
 func principalText(p []byte) string { return fmt.Sprintf("principal %q", canister.PrincipalText(p)) }
 
-// target finds the canister that the argument names; its caller must be one of the controllers, or itself where self allows it.
+// target finds the canister that the argument names; its caller must be one of the controllers, or itself where self
+// allows it.
 func (q *request) target(self bool) (*turn, Result) {
 	principal, err := principalField(q.arg, "canister_id")
 	if err != nil {
@@ -278,7 +280,7 @@ func (q *request) updateSettings() (Result, error) {
 	return q.reply("()"), nil
 }
 
-// canisterMetadata gives a custom section of a module: a public one to everybody, a private one to controllers.
+// canisterMetadata returns a custom section of a module: a public one to everybody, a private one to controllers.
 func (q *request) canisterMetadata() (Result, error) {
 	field, err := q.arg.Field("canister_id")
 	var principal []byte

@@ -132,7 +132,8 @@ func storeCanister(arg candid.Raw) (principal []byte, given bool, err error) {
 	return principal, given, err
 }
 
-// assemble puts the module of install_chunked_code together. refusal says what is wrong with the argument; err, that the world failed.
+// assemble puts the module of install_chunked_code together. refusal says what is wrong with the argument; err, that
+// the world failed.
 func assemble(arg candid.Raw, from *chunkStore, pages *memstore.Store, limit uint64) (module []byte, refusal, err error) {
 	field, refusal := arg.Field("chunk_hashes_list")
 	var list []candid.Raw
@@ -175,8 +176,8 @@ func assemble(arg candid.Raw, from *chunkStore, pages *memstore.Store, limit uin
 	return module, nil, nil
 }
 
-// Chunked gives the code that a client's install_chunked_code will need, put together from what the canister keeps now; false if that can't be
-// told, or the message is another one.
+// Chunked assembles the code for a client's install_chunked_code from the chunks stored now. It returns false for other
+// messages, or if the code cannot be assembled.
 func (m *Machine) Chunked(msg *Message) (code Code, needed bool) {
 	if msg.Kind != KindUpdate || msg.Canister != ManagementCanister || msg.Method != "install_chunked_code" {
 		return Code{}, false

@@ -43,8 +43,8 @@ func (c *canisterRecord) status(state canister.State) string {
 		l.ReplyBytes, memory, stable, globals, code, chunks)
 }
 
-// queryManagement answers a query of the management canister out of a published state. canister_status is the only one that is served; asker
-// is the canister that asks in a composite query, 0 for a client.
+// queryManagement answers a query of the management canister out of a published state. canister_status is the only one
+// that is served; asker is the canister that asks in a composite query, 0 for a client.
 func (s *State) queryManagement(q Query, asker CanisterID) Result {
 	_, update := managementMethods[q.Method]
 	_, later := managementMethods2[q.Method]

@@ -8,7 +8,7 @@ import (
 	"github.com/lockstep-raft/lockstep/canister"
 )
 
-// Kind says what a message asks of the state machine.
+// Kind is the type of a message.
 type Kind uint8
 
 // The kinds of messages. Their numbers are part of the log format.
@@ -23,23 +23,23 @@ const (
 	KindUpgrade Kind = 4
 	// KindReinstall changes a canister's module and keeps nothing but its name, its number and its controllers.
 	KindReinstall Kind = 5
-	// KindStop makes a canister take no more messages; it is answered when nothing of the canister is outstanding.
+	// KindStop makes a canister refuse new messages. It is answered once the canister has no outstanding calls.
 	KindStop Kind = 6
-	// KindStart makes it take messages again.
+	// KindStart makes a stopped canister accept messages again.
 	KindStart Kind = 7
-	// KindDelete takes a stopped canister out of the cluster.
+	// KindDelete deletes a stopped canister.
 	KindDelete Kind = 8
-	// KindLimits changes limits of a canister, or of the cluster if it names none. Its argument is text: NAME=NUMBER, separated by
-	// spaces.
+	// KindLimits changes limits of a canister, or of the cluster if it names none. Its argument is text: NAME=NUMBER,
+	// separated by spaces.
 	KindLimits Kind = 9
-	// KindCharter says who the cluster is and which rules hold (Charter). Only leaders propose it.
+	// KindCharter sets the cluster's identity and rule set (Charter). Only leaders propose it.
 	KindCharter Kind = 10
 )
 
 var kindNames = [...]string{KindUpdate: "update", KindOpenSession: "open-session", KindInstall: "install", KindUpgrade: "upgrade",
 	KindReinstall: "reinstall", KindStop: "stop", KindStart: "start", KindDelete: "delete", KindLimits: "limits", KindCharter: "charter"}
 
-// String names the kind as it is shown to people.
+// String returns the name of the kind.
 func (k Kind) String() string {
 	if int(k) < len(kindNames) && k != 0 {
 		return kindNames[k]
@@ -56,26 +56,27 @@ type Message struct {
 	_ struct{} `cbor:",toarray"`
 
 	Kind Kind
-	// Session and Sequence suppress duplicates: of one session, each sequence number runs at most once, and the
-	// numbers that run only grow. Session 0 runs the message whenever it arrives.
+	// Session and Sequence suppress duplicates. Within a session, sequence numbers run in increasing order, each at
+	// most once. With Session 0 the message runs every time it arrives.
 	Session  SessionID
 	Sequence uint64
-	// Caller is handed to the canister as the caller's identity, at most MaxCallerBytes; an empty one as the anonymous principal.
+	// Caller is the principal that the canister sees, at most MaxCallerBytes. Empty means the anonymous principal.
 	Caller []byte
-	// Canister is the canister's name: of the one to call, to install, or to change.
+	// Canister is the name of the canister to call, install or change.
 	Canister string
 	// Method is the update method to call; empty for other kinds.
 	Method string
-	// Arg is the argument of the method, of canister_init or of canister_post_upgrade; of KindLimits the limits.
+	// Arg is the argument of the method, of canister_init or of canister_post_upgrade. For KindLimits it holds the
+	// changes.
 	Arg []byte
-	// Module is the Wasm binary to install, also of an upgrade; empty for other kinds.
+	// Module is the Wasm binary to install or upgrade to; empty for other kinds.
 	Module []byte
-	// SkipPreUpgrade and Memory say how an upgrade is done; zero for other kinds.
+	// SkipPreUpgrade and Memory are the options of an upgrade; zero for other kinds.
 	SkipPreUpgrade bool
 	Memory         canister.MemoryPersistence
 }
 
-// Size is the number of bytes that the message counts for against the limits of a round.
+// Size returns the number of bytes that the message counts against a round's limit.
 func (m *Message) Size() int {
 	return messageOverhead + len(m.Caller) + len(m.Canister) + len(m.Method) + len(m.Arg) + len(m.Module)
 }
@@ -92,8 +93,7 @@ const (
 	MaxModuleBytes       = 64 << 20
 )
 
-// Validate reports everything about the message that no state machine would accept, before it is put into a round.
-// It does not look at any state.
+// Validate reports all problems of the message that do not depend on the state. Call it before proposing the message.
 func (m *Message) Validate() error {
 	var errs []error
 	fail := func(format string, args ...any) { errs = append(errs, fmt.Errorf(format, args...)) }
@@ -183,8 +183,8 @@ func ValidateCanisterName(name string) error {
 	return nil
 }
 
-// callerOf is the principal that canisters see for what a client gave as its caller. The empty principal is the management
-// canister's, which no client is.
+// callerOf is the principal that canisters see for what a client gave as its caller. The empty principal is the
+// management canister's, which no client is.
 func callerOf(given []byte) []byte {
 	if len(given) == 0 {
 		return []byte{0x04} // anonymous

@@ -7,9 +7,9 @@ import (
 	"github.com/lockstep-raft/lockstep/pagetrie"
 )
 
-// A round is applied in steps. Planning walks the messages in log order and decides for each whether it runs; it needs no
-// canister to run for that. What may run in parallel is collected as the canisters' turns; a message that changes a canister's
-// life waits for all that was planned before it.
+// A round is applied in steps. Planning walks the messages in log order and decides for each whether it runs; it needs
+// no canister to run for that. What may run in parallel is collected as the canisters' turns; a message that changes a
+// canister's life waits for all that was planned before it.
 
 // roundWork is the state of one round while it is applied.
 type roundWork struct {
@@ -19,7 +19,7 @@ type roundWork struct {
 	results []Result
 	// completed are earlier rounds' messages that were answered in this one.
 	completed []Completion
-	// seed is the round's randomness: nobody knows it before the state before the round is known.
+	// seed is the round's randomness. It cannot be predicted without the state before the round.
 	seed pagetrie.Hash
 
 	// newest is, for each session that has run a message in this round, the position of the newest.

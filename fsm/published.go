@@ -10,8 +10,8 @@ import (
 	"github.com/lockstep-raft/lockstep/pagetrie"
 )
 
-// published is the state after a round as queries and checkpoints see it. Its pages stay while it has users; the machine
-// itself is one until it publishes the next.
+// published is the state after a round as queries and checkpoints see it. Its pages stay while it has users; the
+// machine itself is one until it publishes the next.
 type published struct {
 	state State
 	root  pagetrie.Hash
@@ -47,7 +47,8 @@ func (m *Machine) own(live *canister.Canister) {
 	m.current.world.live[live] = struct{}{}
 }
 
-// retire gives a live canister up: it is closed, and its memories are dropped, when no published state before a round has users.
+// retire gives a live canister up: it is closed, and its memories are dropped, when no published state before a round
+// has users.
 func (m *Machine) retire(live *canister.Canister, since RoundNumber, versions []memstore.Version) {
 	m.mu.Lock()
 	defer m.mu.Unlock()
@@ -99,7 +100,7 @@ func (m *Machine) publish(p *published, index uint64) {
 	}
 }
 
-// acquire gives the newest published state; the caller must release it. It fails when the machine has stopped.
+// acquire returns the newest published state; the caller must release it. It fails when the machine has stopped.
 func (m *Machine) acquire() (*published, error) {
 	m.mu.Lock()
 	defer m.mu.Unlock()
@@ -120,7 +121,7 @@ func (m *Machine) release(p *published) error {
 	return err
 }
 
-// releaseLocked is release for whoever holds m.mu: at the end of a round, for states that nobody else has used for long.
+// releaseLocked is like release, with m.mu held. It runs at the end of a round, for states that have long been unused.
 func (m *Machine) releaseLocked(p *published) error {
 	last, err := m.leaveLocked(p)
 	if last {

@@ -26,8 +26,8 @@ type QueryResult struct {
 	Root pagetrie.Hash
 }
 
-// Query runs a query on the newest published state, beside rounds and other queries. An error means that the replica can't
-// answer: the machine has stopped, or the world failed for this query alone.
+// Query runs a query on the newest published state, concurrently with rounds and other queries. An error means that the
+// replica can't answer: the machine has stopped, or a host failure affected this query.
 func (m *Machine) Query(q Query) (QueryResult, error) {
 	p, err := m.acquire()
 	if err != nil {
@@ -78,8 +78,8 @@ func (m *Machine) query(p *published, q Query) (result QueryResult, err error) {
 	return out, nil
 }
 
-// Interface is the description of a canister's methods in Candid, empty if the canister carries none; found is false if there
-// is no such canister.
+// Interface returns the description of a canister's methods in Candid, empty if the canister carries none; found is
+// false if there is no such canister.
 func (m *Machine) Interface(name string) (did string, found bool) {
 	if name == ManagementCanister {
 		return ManagementInterface, true
@@ -114,7 +114,7 @@ func (m *Machine) programOf(name string) (p *canister.Program, known bool) {
 	return c.live.Module().Program, true
 }
 
-// NoMethods warns of a module that can be installed and not be called.
+// NoMethods is the warning for a valid module that exports no callable method.
 const NoMethods = "no method can be called: the module exports no canister_update NAME and no canister_query NAME"
 
 // CanisterStatus is one line of the canister table.
@@ -127,21 +127,22 @@ type CanisterStatus struct {
 	PagesUsed   int    `json:"pages_used"`
 	Life        Life   `json:"life"`
 	Version     uint64 `json:"version"`
-	// Queued is the number of calls and responses that wait for the canister, Outstanding of its own calls without a response.
+	// Queued is the number of calls and responses that wait for the canister, Outstanding of its own calls without a
+	// response.
 	Queued      int `json:"queued"`
 	Outstanding int `json:"outstanding"`
 	// Methods is how many methods can be called, by clients and other canisters.
 	Methods int `json:"methods"`
 }
 
-// MachineStatus is what a replica tells of its state machine.
+// MachineStatus describes a replica's state machine.
 type MachineStatus struct {
 	Attestation
 	Index     uint64
 	Time      int64
 	Sessions  uint64
 	Canisters []CanisterStatus
-	// RootsBegan is the round of the state that the list of roots began with: of a checkpoint, or 0.
+	// RootsBegan is the round at which the root history began: that of the restored checkpoint, or 0.
 	RootsBegan RoundNumber
 	// Rules and Cluster are the state's: a machine without a charter has Rules1 and no identity.
 	Rules   Rules
@@ -170,7 +171,7 @@ func (m *Machine) Status() MachineStatus {
 	return status
 }
 
-// Limits gives the replicated configuration of the newest published state.
+// Limits returns the replicated configuration of the newest published state.
 func (m *Machine) Limits() Limits {
 	m.mu.RLock()
 	defer m.mu.RUnlock()

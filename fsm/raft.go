@@ -36,8 +36,8 @@ func (m *Machine) Apply(entry *raft.Log) any {
 	return result
 }
 
-// StoreConfiguration is told of a committed membership change. The state doesn't hold the membership; only the index moves
-// on, without which raft could not take a checkpoint whose last entry is a membership change.
+// StoreConfiguration implements raft.ConfigurationStore. Membership is not part of the state, so only the applied index
+// advances. Raft needs that to take a checkpoint that ends with a membership change.
 func (m *Machine) StoreConfiguration(index uint64, _ raft.Configuration) {
 	m.mu.Lock()
 	defer m.mu.Unlock()
@@ -45,8 +45,8 @@ func (m *Machine) StoreConfiguration(index uint64, _ raft.Configuration) {
 	m.wakeLocked()
 }
 
-// Snapshot captures the newest state for a checkpoint, in constant time; raft calls it on its FSM goroutine. A state that rests
-// on a checkpoint in which damage was found is not captured: the machine is about to stop, and no other checkpoint is made of it.
+// Snapshot captures the newest state for a checkpoint, in constant time; raft calls it on its FSM goroutine. It fails
+// if the state is backed by a checkpoint known to be corrupt, so that the corruption cannot spread.
 func (m *Machine) Snapshot() (raft.FSMSnapshot, error) {
 	p, err := m.acquire()
 	if err != nil {
@@ -102,8 +102,8 @@ func (c *capture) Release() {
 	}
 }
 
-// Restore replaces the whole state by a checkpoint's. The new state is built aside and verified by its root; only then does
-// the machine enter it; on an error it stays as it was.
+// Restore replaces the whole state with a checkpoint's. It builds the new state and verifies its root before switching,
+// so an error leaves the old state in place.
 func (m *Machine) Restore(reader io.ReadCloser) error {
 	if err := m.Stopped(); err != nil {
 		return errors.Join(err, reader.Close())

@@ -149,8 +149,8 @@ func (m *Machine) restoreCanister(w *world, t *CanisterTable, memories map[strin
 	return nil
 }
 
-// record is the table's entry without memories and live canister. What no machine could have written is refused: a machine
-// must not go on from it, whatever the root says.
+// record is the table's entry without memories and live canister. What no machine could have written is refused: a
+// machine must not go on from it, whatever the root says.
 func (t *CanisterTable) record() (*canisterRecord, error) {
 	h := &t.Head
 	c := &canisterRecord{ID: h.ID, Name: h.Name, Module: h.Module, CodeBytes: t.CodeBytes, Controllers: h.Controllers, Limits: h.Limits, Rules: t.Rules, Version: h.Version,

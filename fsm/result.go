@@ -33,7 +33,7 @@ const (
 	lastStatus = StatusPending
 )
 
-// String names the status as it is shown to people and used in the client protocol.
+// String returns the name of the status, as used in the client protocol.
 func (s Status) String() string {
 	names := [...]string{StatusReplied: "replied", StatusRejected: "rejected", StatusNoReply: "no-reply",
 		StatusTrapped: "trapped", StatusOutOfFuel: "out-of-fuel", StatusRefused: "refused",
@@ -44,7 +44,7 @@ func (s Status) String() string {
 	return fmt.Sprintf("status(%d)", uint8(s))
 }
 
-// MarshalText makes the status a word in JSON.
+// MarshalText returns the name of the status.
 func (s Status) MarshalText() ([]byte, error) { return []byte(s.String()), nil }
 
 // UnmarshalText reads the word that MarshalText writes.
@@ -69,7 +69,7 @@ type Result struct {
 	RejectCode uint32
 	// Text is the reject's or the trap's message, or the reason of a refusal.
 	Text string
-	// Fuel is what the message used, in all its executions.
+	// Fuel is the fuel that the message used in all its executions.
 	Fuel uint64
 	// Round is the round in which the message was answered or became pending: for a duplicate, the earlier one.
 	Round RoundNumber
@@ -77,7 +77,7 @@ type Result struct {
 	Ref Ref
 }
 
-// RoundResult is what applying one round gives.
+// RoundResult is the result of applying one round.
 type RoundResult struct {
 	Round RoundNumber
 	// Index is the round's Raft log index.
@@ -93,7 +93,7 @@ type RoundResult struct {
 	Fuel uint64
 }
 
-// Completion is the end of a pending message.
+// Completion is the final result of a pending message.
 type Completion struct {
 	Ref    Ref
 	Result Result

@@ -41,7 +41,7 @@ func (r *rootRing) get(round RoundNumber) (pagetrie.Hash, bool) {
 	return r.at(round).Root, true
 }
 
-// Roots lists the roots that are kept of rounds from the given one on, ascending, at most limit of them.
+// Roots returns up to limit retained roots in ascending order, starting at round from.
 func (m *Machine) Roots(from RoundNumber, limit int) []Attestation {
 	m.mu.RLock()
 	defer m.mu.RUnlock()
@@ -52,7 +52,7 @@ func (m *Machine) Roots(from RoundNumber, limit int) []Attestation {
 	return out
 }
 
-// Latest gives the newest applied round and its root.
+// Latest returns the newest applied round and its root.
 func (m *Machine) Latest() Attestation {
 	m.mu.RLock()
 	defer m.mu.RUnlock()

@@ -20,8 +20,8 @@ type RoundNumber uint64
 type Round struct {
 	_ struct{} `cbor:",toarray"`
 
-	// Time is what the leader takes for the time, in nanoseconds since the Unix epoch. The state machine makes it strictly increasing: a
-	// round whose time is not later than the last one's gets one nanosecond more than that.
+	// Time is the leader's clock, in nanoseconds since the Unix epoch. The state machine makes it strictly increasing:
+	// a round whose time is not later than the last one's gets one nanosecond more than that.
 	Time int64
 	// Attested is the newest round that the leader had applied, and the root it found. Every replica compares it with
 	// its own; it never reaches the state.
@@ -29,7 +29,7 @@ type Round struct {
 	Messages []Message
 }
 
-// Attestation is a replica's word that the state after a round has a root. The zero value attests nothing.
+// Attestation is a replica's report of its state root after a round. The zero value attests nothing.
 type Attestation struct {
 	_ struct{} `cbor:",toarray"`
 
@@ -50,7 +50,8 @@ const (
 	roundMagic       = "LSRD"
 	roundHeaderBytes = 9
 
-	// plainRound is what release 5eaa3a7 reads. That release must stop at a charter, so a round with one is a charterRound.
+	// plainRound is what release 5eaa3a7 reads. That release must stop at a charter, so a round with one is a
+	// charterRound.
 	plainRound   = 2
 	charterRound = 3
 )
@@ -93,7 +94,7 @@ func mustDecMode() cbor.DecMode {
 	return mode
 }
 
-// Encode gives the bytes of the log entry.
+// Encode returns the bytes of the log entry.
 func (r *Round) Encode() ([]byte, error) {
 	payload, err := encMode.Marshal(r)
 	if err != nil {
@@ -120,7 +121,7 @@ func otherRound(version byte) error {
 	return &snapshot.VersionError{What: "the round", Version: uint64(version), Known: fmt.Sprintf("versions %d and %d", plainRound, charterRound)}
 }
 
-// RoundVersion tells the version of the format of a log entry that is a round. An error means that this program does not read it.
+// RoundVersion returns the format version of an encoded round, and an error if this release cannot read it.
 func RoundVersion(data []byte) (version byte, err error) {
 	if len(data) < roundHeaderBytes || string(data[:4]) != roundMagic {
 		return 0, fmt.Errorf("%w: it does not begin with %q", ErrBadRound, roundMagic)
@@ -131,11 +132,12 @@ func RoundVersion(data []byte) (version byte, err error) {
 	return version, nil
 }
 
-// ErrBadRound marks a log entry that is no round: damaged on disk, or written by another program or version. Of another version, it is a
-// *snapshot.VersionError too.
+// ErrBadRound marks a log entry that is not a valid round: it is corrupt, or was written by another program or release.
+// For an unsupported version, the error is also a *snapshot.VersionError.
 var ErrBadRound = errors.New("log entry is not a readable round")
 
-// checkRound tells a log entry that was damaged by its header and checksum, without reading the messages. Errors wrap ErrBadRound.
+// checkRound tells a log entry that was damaged by its header and checksum, without reading the messages. Errors wrap
+// ErrBadRound.
 func checkRound(data []byte) error {
 	switch {
 	case len(data) < roundHeaderBytes:

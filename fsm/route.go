@@ -7,8 +7,8 @@ import (
 	"github.com/lockstep-raft/lockstep/canister"
 )
 
-// When a round's executions are done, what they have sent is routed into queues: canister by canister, ascending, in the
-// order in which it was made. Calls of the management canister are carried out here, one after the other.
+// When a round's executions are done, what they have sent is routed into queues: canister by canister, ascending, in
+// the order in which it was made. Calls of the management canister are carried out here, one after the other.
 
 func (w *roundWork) route() error {
 	for senders := w.senders(); len(senders) > 0; senders = w.senders() { // the management canister makes some send again

@@ -7,12 +7,12 @@ import (
 	"github.com/lockstep-raft/lockstep/snapshot"
 )
 
-// Rules numbers a rule set: what this program decides about outcomes and a later one may decide otherwise. Outcomes are stored data.
-// So a changed status, text, price or default limit belongs to a new rule set, and the code asks which one holds:
+// Rules is the version of the execution semantics. Old rounds must replay to the same outcomes, so any change to a
+// status, text, price or default limit needs a new rule set. The rule set is recorded in two places:
 //
-//   - State.Rules are the cluster's. What is decided outside a canister goes by them.
-//   - canisterRecord.Rules are those of the round that installed the canister's module. What is decided inside the canister goes by
-//     them (canister.Config.Rules): its module is not compiled again when the cluster moves.
+//   - State.Rules are the cluster's. They govern everything outside canisters.
+//   - canisterRecord.Rules are those of the round that installed the canister's module. They govern its execution
+//     (canister.Config.Rules): its module is not compiled again when the cluster moves.
 //
 // A log without a charter has Rules1 for ever. A charter moves a cluster to newer rules (bootstrap.go).
 type Rules = canister.Rules
@@ -42,7 +42,7 @@ const (
 	NewestRules = Rules3
 )
 
-// NewestLimits are the limits of a cluster that this program founds.
+// NewestLimits returns the default limits of a cluster bootstrapped under NewestRules.
 func NewestLimits() Limits { return defaultLimits(NewestRules) }
 
 // defaultLimits are the limits of a cluster that begins under rules.
@@ -57,7 +57,8 @@ func defaultLimits(rules Rules) Limits {
 	return l
 }
 
-// checkRules refuses rules that no cluster has, and with a *snapshot.VersionError those that are newer than this program.
+// checkRules refuses rules that no cluster has, and with a *snapshot.VersionError those that are newer than this
+// program.
 func checkRules(rules Rules) error {
 	switch {
 	case rules == 0:

@@ -166,8 +166,8 @@ func (g *sessionGroup) root() pagetrie.Hash {
 	return present.sum()
 }
 
-// fanHash hashes the children of a node: which of the sessionFan places are taken, as bits, and the hashes there. A node with few
-// children costs little.
+// fanHash hashes the children of a node: which of the sessionFan places are taken, as bits, and the hashes there. A
+// node with few children costs little.
 type fanHash struct {
 	text [32 + 8 + sessionFan*len(pagetrie.Hash{})]byte // domain, bits, hashes
 	head int                                            // bytes of the domain

@@ -10,11 +10,12 @@ import (
 	"github.com/lockstep-raft/lockstep/pagetrie"
 )
 
-// CanisterID numbers the canisters of a cluster from 1 in the order of their installation. A number is never used twice.
+// CanisterID numbers the canisters of a cluster from 1 in the order of their installation. A number is never used
+// twice.
 type CanisterID uint64
 
-// State is everything that is replicated, as a value: a copy is a snapshot. What it points to is never changed once the
-// state is published.
+// State is everything that is replicated, as a value: a copy is a snapshot. The data that it points to is never changed
+// once the state is published.
 type State struct {
 	Round        RoundNumber
 	Time         int64
@@ -29,7 +30,7 @@ type State struct {
 	canisters []*canisterRecord // ascending by ID
 }
 
-// Life says whether a canister takes messages. Its numbers are those of ic0.canister_status.
+// Life is a canister's lifecycle state. Its numbers are those of ic0.canister_status.
 type Life uint8
 
 const (
@@ -37,11 +38,11 @@ const (
 	Running Life = 1
 	// Stopping canisters refuse messages and wait for the responses to their calls.
 	Stopping Life = 2
-	// Stopped canisters wait for nothing.
+	// Stopped canisters refuse messages and have no outstanding calls.
 	Stopped Life = 3
 )
 
-// String names the life as it is shown to people.
+// String returns the name of the lifecycle state.
 func (l Life) String() string {
 	names := [...]string{Running: "running", Stopping: "stopping", Stopped: "stopped"}
 	if int(l) < len(names) && l != 0 {
@@ -50,7 +51,7 @@ func (l Life) String() string {
 	return fmt.Sprintf("life(%d)", uint8(l))
 }
 
-// MarshalText makes it a word in JSON.
+// MarshalText returns the name of the lifecycle state.
 func (l Life) MarshalText() ([]byte, error) { return []byte(l.String()), nil }
 
 // UnmarshalText reads the word that MarshalText writes.
@@ -94,8 +95,8 @@ type canisterRecord struct {
 	hash pagetrie.Hash
 }
 
-// timerDue reports whether the global timer goes off in a round of that time. While the canister waits for as many responses as
-// the limits allow, the timer waits too.
+// timerDue reports whether the global timer goes off in a round of that time. While the canister waits for as many
+// responses as the limits allow, the timer waits too.
 func (c *canisterRecord) timerDue(time int64, l *Limits) bool {
 	return c.timerRuns(l) && c.Timer <= uint64(max(time, 0))
 }

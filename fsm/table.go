@@ -31,7 +31,7 @@ type tableWithCharter struct {
 	Table          StateTable
 }
 
-// Encode gives the table's one encoding.
+// Encode returns the table's canonical encoding.
 func (t *StateTable) Encode() ([]byte, error) {
 	plain := *t
 	plain.Version = plainTable
@@ -51,8 +51,8 @@ func (t *StateTable) Encode() ([]byte, error) {
 	return encoded, nil
 }
 
-// DecodeTable reads what Encode gave. Whether it is a state that a machine can have is found out when it is restored. A table of another
-// version, or under rules that this program does not know, is a *snapshot.VersionError.
+// DecodeTable parses the output of Encode. The state's consistency is checked later, on restore. For an unsupported
+// version or rule set it returns a *snapshot.VersionError.
 func DecodeTable(encoded []byte) (*StateTable, error) {
 	table, err := decodeTable(encoded)
 	if err != nil {
@@ -119,8 +119,8 @@ func (t *StateTable) enter(c Charter, canisters []Rules) error {
 	return nil
 }
 
-// TableVersion reads the version of the state table in a checkpoint folder, and nothing else of it. For one that this program does not read
-// it gives a *snapshot.VersionError too.
+// TableVersion returns the format version of the state table in a checkpoint directory. For an unsupported version it
+// also returns a *snapshot.VersionError.
 func TableVersion(folder string) (uint64, error) {
 	path := filepath.Join(folder, "table")
 	f, err := os.Open(path)

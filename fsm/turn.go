@@ -7,8 +7,8 @@ import (
 	"github.com/lockstep-raft/lockstep/canister"
 )
 
-// turn is one canister's part of a round. Turns of different canisters run beside each other: a turn changes nothing but
-// itself, its live canister, and the results of its own messages.
+// turn is one canister's part of a round. Turns of different canisters run beside each other: a turn changes nothing
+// but itself, its live canister, and the results of its own messages.
 type turn struct {
 	round *roundWork
 	// record becomes the canister's entry when the round ends.
@@ -40,7 +40,7 @@ type clientAnswer struct {
 	result Result
 }
 
-// turn gives the canister's turn in this round, a new one if it has none yet. The canister must exist.
+// turn returns the canister's turn in this round, a new one if it has none yet. The canister must exist.
 func (w *roundWork) turn(id CanisterID) *turn {
 	if t := w.turns[id]; t != nil {
 		return t
@@ -64,7 +64,8 @@ func (w *roundWork) heartbeat(c *canisterRecord) bool {
 	return c.Life == Running && every > 0 && uint64(w.next.Round)%every == 0 && c.live.Module().Has(canister.EntryHeartbeat)
 }
 
-// run runs what is to run. It is called at the end of the round, and before each message that changes a canister's life.
+// run runs what is to run. It is called at the end of the round, and before each message that changes a canister's
+// life.
 func (t *turn) run() error {
 	steps := []func() error{t.takeQueue, t.runTimer, t.runHeartbeat}
 	if t.begun {

@@ -18,8 +18,8 @@ type restoredFile struct {
 	first  pagetrie.Value
 }
 
-// verification is the work of verifying, beside rounds, the tree files and page files that a state was restored from. Until it has come
-// to a page, memstore proves it when it is used.
+// verification is the work of verifying, beside rounds, the tree files and page files that a state was restored from.
+// Until it has come to a page, memstore proves it when it is used.
 type verification struct{ stop atomic.Bool }
 
 // verifyRestored starts it for the world that the machine has just entered.
@@ -43,8 +43,8 @@ func (m *Machine) verifyRestored(w *world) {
 	}(*w)
 }
 
-// CheckCheckpoint verifies what restoring a checkpoint reads of it: table, modules and the roots of memories. What it does not
-// read is verified when it is used.
+// CheckCheckpoint verifies the parts of a checkpoint that Restore reads: the table, the modules and the memory roots.
+// The rest is verified on use.
 func CheckCheckpoint(c *snapshot.Checkpoint) (err error) {
 	defer pagetrie.CatchUnreadable(&err)
 	if _, err := tableOf(c); err != nil {

@@ -13,19 +13,19 @@ import (
 	"github.com/lockstep-raft/lockstep/pagetrie"
 )
 
-// StateView is the whole state after one round, held for reading beside rounds: what two replicas are compared by. Its pages stay
-// in memory until Release. Several goroutines may use it.
+// StateView is a read-only view of the state after one round, used to compare replicas while rounds continue. Its pages
+// stay in memory until Release. It is safe for concurrent use.
 type StateView struct {
 	machine *Machine
 	p       *published
 }
 
-// StateGoneError says that a machine does not have the state after a round.
+// StateGoneError reports that a machine does not have the state after a round.
 type StateGoneError struct {
 	Round RoundNumber
-	// Oldest and Newest are the rounds whose states it has.
+	// Oldest and Newest bound the rounds whose states are available.
 	Oldest, Newest RoundNumber
-	// Stopped is why the machine will not reach the round; nil if it has left the round behind.
+	// Stopped is why the machine will not reach the round; nil if it has already passed the round.
 	Stopped error
 }
 
@@ -36,14 +36,14 @@ func (e *StateGoneError) Error() string {
 	return fmt.Sprintf("the state after round %d is not kept any more: rounds %d to %d are", e.Round, e.Oldest, e.Newest)
 }
 
-// Unwrap gives the reason of a stop.
+// Unwrap returns the error that stopped the machine, if any.
 func (e *StateGoneError) Unwrap() error { return e.Stopped }
 
-// NewestRound stands for the newest round there is, in View.
+// NewestRound makes View select the newest applied round.
 const NewestRound RoundNumber = 1<<64 - 1
 
-// View holds the state after a round, or the newest, which a machine that has stopped still has. A round to come is waited
-// for until ctx ends. One that is not kept is a *StateGoneError.
+// View returns the state after a round. The newest state is available even after the machine has stopped. View waits
+// for a future round until ctx ends, and returns a *StateGoneError for a state that is not retained.
 func (m *Machine) View(ctx context.Context, round RoundNumber) (*StateView, error) {
 	for {
 		p, advanced, err := m.find(round)
@@ -58,7 +58,7 @@ func (m *Machine) View(ctx context.Context, round RoundNumber) (*StateView, erro
 	}
 }
 
-// find gives a state that is kept, or what to wait for.
+// find returns a state that is kept, or what to wait for.
 func (m *Machine) find(round RoundNumber) (*published, <-chan struct{}, error) {
 	m.mu.Lock()
 	defer m.mu.Unlock()
@@ -81,10 +81,10 @@ func (m *Machine) find(round RoundNumber) (*published, <-chan struct{}, error) {
 	return nil, nil, &StateGoneError{Round: round, Oldest: m.window.kept[0].state.Round, Newest: newest}
 }
 
-// Release lets the state go.
+// Release unpins the state. The view must not be used afterwards.
 func (v *StateView) Release() error { return v.machine.release(v.p) }
 
-// Persist writes the state as a checkpoint and ends the sink, which must be one of snapshot.Store.
+// Persist writes the state as a checkpoint and finishes the sink, which must come from a snapshot.Store.
 func (v *StateView) Persist(sink raft.SnapshotSink) error {
 	if err := v.p.persist(sink); err != nil {
 		return errors.Join(err, sink.Cancel())
@@ -92,7 +92,7 @@ func (v *StateView) Persist(sink raft.SnapshotSink) error {
 	return sink.Close()
 }
 
-// StateHead is what a state says of itself: all that it takes to see which parts of two states differ.
+// StateHead summarises a state, in enough detail to find which parts of two states differ.
 type StateHead struct {
 	Attestation
 	Index        uint64 // of the round's log entry
@@ -114,7 +114,7 @@ type SessionPart struct {
 	Hash   pagetrie.Hash
 }
 
-// CanisterPart is a canister with the hash of everything that is replicated of it but its module's bytes, whose hash it covers.
+// CanisterPart identifies a canister and holds the hash of its replicated state, which includes its module hash.
 type CanisterPart struct {
 	ID   CanisterID
 	Name string
@@ -139,7 +139,7 @@ func (v *StateView) Head() StateHead {
 	return h
 }
 
-// Sessions are those of a part of the session table.
+// Sessions returns the sessions in one part of the session table.
 func (v *StateView) Sessions(part int) (out []SessionContents) {
 	group := v.p.state.sessions.groups[part>>sessionFanBits&(sessionFan-1)]
 	if group == nil || group.buckets[part&(sessionFan-1)] == nil {
@@ -151,7 +151,7 @@ func (v *StateView) Sessions(part int) (out []SessionContents) {
 	return out
 }
 
-// Canister describes one canister; false if there is none of that number.
+// Canister describes one canister. It returns false if the ID is unknown.
 func (v *StateView) Canister(id CanisterID) (CanisterContents, bool) {
 	record := v.p.state.canister(id)
 	if record == nil {
@@ -161,8 +161,7 @@ func (v *StateView) Canister(id CanisterID) (CanisterContents, bool) {
 	return table.contents(), true
 }
 
-// Memory is the size of a memory and a map of its pages, by the name that it has in checkpoints (CanisterContents); false if there
-// is none of that name.
+// Memory returns the size and page map of a memory, or false if the name is unknown. CanisterContents lists the names.
 func (v *StateView) Memory(name string) (memstore.Version, bool) {
 	_, number, _ := strings.Cut(name, "-")
 	id, err := strconv.ParseUint(number, 10, 64)
@@ -181,11 +180,11 @@ func (v *StateView) Memory(name string) (memstore.Version, bool) {
 	return memstore.Version{}, false
 }
 
-// Root is the root of a memory's pages.
+// Root returns the root of a memory's pages.
 func (v *StateView) Root(m memstore.Version) pagetrie.Hash { return m.Pages.Root(v.p.world.pages) }
 
-// Nodes are views of nodes of a memory's map. A node of a restored state that is not what its checkpoint says is a *pagetrie.Unreadable,
-// and ends the machine.
+// Nodes returns views of nodes of a memory's page map. If a node from a restored checkpoint is corrupt, it returns a
+// *pagetrie.Unreadable and the machine stops.
 func (v *StateView) Nodes(m memstore.Version, refs []pagetrie.Ref) (views []pagetrie.View, err error) {
 	err = v.read(func() (err error) {
 		views, err = m.Pages.Nodes(v.p.world.pages, refs)
@@ -194,7 +193,7 @@ func (v *StateView) Nodes(m memstore.Version, refs []pagetrie.Ref) (views []page
 	return views, err
 }
 
-// Page is a copy of a page of a memory; nil for one that is all zero. The error is as that of Nodes and names the page too.
+// Page returns a copy of a page, or nil if the page is all zero. It fails like Nodes, and the error names the page.
 func (v *StateView) Page(m memstore.Version, page uint64) (bytes []byte, err error) {
 	err = v.read(func() error {
 		if handle, ok := m.Pages.Get(page); ok {
@@ -208,7 +207,8 @@ func (v *StateView) Page(m memstore.Version, page uint64) (bytes []byte, err err
 	return bytes, nil
 }
 
-// read calls f, which reads the state. Damage that it meets ends the machine: it is the state that is in question, not f alone.
+// read calls f, which reads the state. Damage that it meets ends the machine: it is the state that is in question, not
+// f alone.
 func (v *StateView) read(f func() error) error {
 	caught := func() (err error) {
 		defer pagetrie.CatchUnreadable(&err)

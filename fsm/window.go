@@ -5,8 +5,9 @@ import "errors"
 // windowPages bounds the replaced pages that stay because earlier states are kept, 16 MiB of them.
 const windowPages = 4096
 
-// window keeps the states of the newest rounds readable, so that two replicas that are a few rounds apart can be held against each
-// other (StateView). It gives them up, oldest first, when there are too many of them or their pages too many.
+// window keeps the states of the newest rounds readable, so that two replicas that are a few rounds apart can be held
+// against each other (StateView). It gives them up, oldest first, when there are too many of them or their pages too
+// many.
 type window struct {
 	kept []*published // oldest first; each is used by the window
 }
@@ -38,7 +39,7 @@ func (w *window) shrink(m *Machine, n int) error {
 	return errors.Join(errs...)
 }
 
-// find gives the state after a round, nil if it is not kept. m.mu is held.
+// find returns the state after a round, nil if it is not kept. m.mu is held.
 func (w *window) find(round RoundNumber) *published {
 	for _, p := range w.kept {
 		if p.state.Round == round {

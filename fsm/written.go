@@ -29,9 +29,9 @@ func (w *world) memories(s *State) []namedMemory {
 	return out
 }
 
-// wrote remembers the memories of the newest checkpoint that was written from this world, or that it was restored from. What the
-// next one has to write is then the difference of two tries that share what did not change. Tries are kept, no pages: a
-// handle of a page that is gone is never given out again, so it only says "another page".
+// wrote remembers the memories of the newest checkpoint that was written from this world, or that it was restored from.
+// What the next one has to write is then the difference of two tries that share what did not change. Tries are kept, no
+// pages: a handle of a page that is gone is never given out again, so it only says "another page".
 func (w *sharedWorld) wrote(s *State) {
 	names := map[string]namedMemory{}
 	for _, m := range w.memories(s) {

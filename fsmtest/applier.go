@@ -2,8 +2,9 @@ package fsmtest
 
 import "time"
 
-// applier applies entries on a goroutine of its own while a snapshot is written: some before the first write, and one at each write.
-// With the race detector it waits for nobody, so that the detector sees what Apply and Persist share.
+// applier applies entries on a goroutine of its own while a snapshot is written: some before the first write, and one
+// at each write. With the race detector it does not synchronise with the writer, so that the detector sees what Apply
+// and Persist share.
 type applier struct {
 	replica *replica
 	script  script
@@ -15,7 +16,8 @@ type applier struct {
 	alone   bool // nobody answers: Apply waits for the snapshot
 }
 
-// patience is how long a write waits for a command. Apply may have to wait for the end of the snapshot, as in a database that has to grow.
+// patience is how long a write waits for a command. Apply may have to wait for the end of the snapshot, as in a
+// database that has to grow.
 const patience = 20 * time.Millisecond
 
 func newApplier(r *replica, s script) *applier {

@@ -22,7 +22,8 @@ func pattern(test string) string {
 	return "^" + strings.ReplaceAll(regexp.QuoteMeta(test), "/", "$/^") + "$"
 }
 
-// ownArguments returns the arguments that belong neither to go test nor to this package. They are as typed: not every flag can print its value.
+// ownArguments returns the arguments that belong neither to go test nor to this package. They are as typed: not every
+// flag can print its value.
 func ownArguments() (own []string) {
 	for rest := firstArguments; len(rest) > 0; {
 		name, _, hasValue := strings.Cut(strings.TrimLeft(rest[0], "-"), "=")

@@ -75,7 +75,7 @@ type reply struct {
 	err    error
 }
 
-// answer has one replica do an operation. An answer that comes when it has lost its power reaches nobody.
+// answer performs an operation on one replica. The response is dropped if the replica has crashed meanwhile.
 func (l *life) answer(operation []byte) (*image, error) {
 	role, term := l.raft.State(), l.raft.CurrentTerm()
 	replies := make(chan reply, 1)

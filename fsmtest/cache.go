@@ -4,8 +4,9 @@ import "strings"
 
 const probes = 32 // commands that may make a machine build its caches
 
-// caches learns which of some differences are in caches that a machine builds when it needs them. A restored machine lacks them, and one
-// command brings back the whole: more than a command can carry, and what the machine that was saved had all the time.
+// caches learns which of some differences are in caches that a machine builds when it needs them. A restored machine
+// lacks them, and one command brings back the whole: more than a command can carry, and what the machine that was saved
+// had all the time.
 func (rn *runner) caches(s script, found []difference, known noise) {
 	var suspects []difference
 	for _, d := range found {

@@ -6,10 +6,10 @@ import (
 	"github.com/hashicorp/raft"
 )
 
-// check is a treatment that must not matter, and what a report says if it does.
+// check pairs a variant that must not change the state with the text to report if it does.
 type check struct {
 	name      string
-	base      variant // what it is compared with: no treatment, or that of restoring
+	base      variant // the baseline: plain application, or a restore
 	other     variant
 	headline  string
 	sides     [2]string // what the two values of a difference are

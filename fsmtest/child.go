@@ -11,7 +11,7 @@ import (
 	"time"
 )
 
-// ownJob returns the errand of this process, if it is a child.
+// ownJob returns the job of this process, if it is a child.
 func ownJob() (e childJob, ok bool) {
 	err := json.Unmarshal([]byte(os.Getenv(childVariable)), &e)
 	return e, err == nil
@@ -22,7 +22,7 @@ const stallTime = 5 * time.Second
 
 const endedByUser = "New or the machine ended the test"
 
-// child does an errand and ends the process, whatever goroutines the machines have left.
+// child runs a job and ends the process, whatever goroutines the machines have left.
 func (rn *runner) child(e childJob) {
 	var mu sync.Mutex
 	var told verdict

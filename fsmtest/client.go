@@ -8,26 +8,26 @@ import (
 	"github.com/hashicorp/raft"
 )
 
-// Client says what the users of a server ask of it, and what they should be answered. In simulated clusters, several clients ask at once. Their
-// answers must be linearizable: there must be one order of all operations in which the model gives the same answers. An operation that began
-// after another one had been answered comes after it.
+// Client describes a server's requests and their expected responses. In simulated clusters, several clients send
+// requests concurrently. The history must be linearizable: the model must return the same responses in some order of
+// all operations. In that order, an operation follows all those that completed before it began.
 type Client struct {
-	// Model makes a new model. It is needed.
+	// Model returns a new model. Required.
 	Model func() Model
 
-	// Operation draws what a client asks for, such as "get k3". Reads belong here too, also those that never reach the log.
-	// nil means Options.Command.
+	// Operation generates a request, such as "get k3". Include reads, even those that bypass the log. If nil,
+	// Options.Command is used.
 	Operation func(r *rand.Rand) []byte
 
-	// Do has one replica do an operation, as the server's handler does. An error says that it may have been done or not; whatever a client is to
-	// be told, such as "no such key", is an answer. Do may be called by several goroutines, on any replica.
-	// nil means raft.Apply: the answer is that of the machine.
+	// Do performs an operation on one replica, as the server's handler would. An error means that the outcome is
+	// unknown, so return application errors such as "no such key" as the response. Do may be called concurrently, on
+	// any replica. If nil, the operation goes through raft.Apply and the response is the state machine's.
 	Do func(r *raft.Raft, machine raft.FSM, operation []byte) (answer any, err error)
 }
 
-// Model is a machine that is simple enough to be right: one map will often do. Its state is in its fields.
+// Model is a simple reference implementation of the server, often a single map. It must keep all state in its fields.
 type Model interface {
-	// Do does one operation, and gives the answer that a client should get.
+	// Do performs one operation and returns the response that a client should get.
 	Do(operation []byte) (answer any)
 }
 

@@ -19,8 +19,8 @@ import (
 	"github.com/lockstep-raft/lockstep/fsmtest/internal/plan"
 )
 
-// cluster is a few replicas of one machine: real rafts behind their guards, on a simulated network and simulated disks. Everything is in one
-// bubble of testing/synctest.
+// cluster is a few replicas of one machine: real rafts behind their guards, on a simulated network and simulated disks.
+// Everything is in one bubble of testing/synctest.
 type cluster struct {
 	g       *runner
 	net     *ground.Network
@@ -53,7 +53,7 @@ const (
 	settleTimeout = 36 * electionTime
 )
 
-// stage lets a cluster live through a story, and waits until it has come to rest.
+// stage runs a scenario on a cluster and waits until the cluster has settled.
 func (rn *runner) stage(told scenario) *cluster {
 	seed := told.number
 	oldrand.Seed(int64(seed)) //lint:ignore SA1019 raft draws its time-outs there, and a seed must repeat them
@@ -100,7 +100,7 @@ func (c *cluster) hear() {
 	}
 }
 
-// news is closed when somebody begins or ceases to lead.
+// news is closed when leadership changes.
 func (c *cluster) news() (changed <-chan struct{}) {
 	c.chance(func() { changed = c.changed })
 	return changed
@@ -114,7 +114,7 @@ func (c *cluster) founding() (out raft.Configuration) {
 	return out
 }
 
-// chance lends the random numbers of the run.
+// chance provides access to the run's random number generator.
 func (c *cluster) chance(f func()) {
 	c.mu.Lock()
 	defer c.mu.Unlock()

@@ -6,8 +6,8 @@ import (
 	"strings"
 )
 
-// container takes the image of a container of another module, such as a B-tree: how its nodes lie depends on the order in which they
-// came, and what it holds does not. It gives nil for what is none.
+// container takes the image of a container of another module, such as a B-tree: how its nodes lie depends on the order
+// in which they came, and what it holds does not. It gives nil for what is none.
 func (w *walker) container(v reflect.Value) *image {
 	from := v.Type().PkgPath()
 	if from == w.home || strings.HasPrefix(from, w.home+"/") {
@@ -79,7 +79,8 @@ func (w *walker) visit(each reflect.Value, stopAt bool) *image {
 	return join(list, elements)
 }
 
-// memdb takes the image of a go-memdb database: a radix tree for each index of each table. One reading transaction sees all of it.
+// memdb takes the image of a go-memdb database: a radix tree for each index of each table. One reading transaction sees
+// all of it.
 func (w *walker) memdb(db reflect.Value) *image {
 	txn := db.MethodByName("Txn").Call([]reflect.Value{reflect.ValueOf(false)})[0]
 	return w.walk(open(txn.Elem().FieldByName("rootTxn")))

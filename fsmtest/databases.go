@@ -11,7 +11,8 @@ import (
 	"time"
 )
 
-// bolt takes the image of a bbolt database: what its buckets hold, and not how its pages lie. The package is not imported for it.
+// bolt takes the image of a bbolt database: what its buckets hold, and not how its pages lie. The package is not
+// imported for it.
 func bolt(w *walker, v reflect.Value) *image {
 	out := newLeaf(leaf, "a closed database", false)
 	view := v.Addr().MethodByName("View")
@@ -54,7 +55,8 @@ func call(t reflect.Type, f func([]reflect.Value)) reflect.Value {
 
 const queryTime = 2 * time.Second // a machine may keep its only connection
 
-// tables takes the image of an SQLite database: its schema, and all rows. Of others, and of a closed one, nothing is known.
+// tables takes the image of an SQLite database: its schema, and all rows. Of others, and of a closed one, nothing is
+// known.
 func tables(w *walker, v reflect.Value) *image {
 	ctx, cancel := context.WithTimeout(context.Background(), queryTime)
 	defer cancel()

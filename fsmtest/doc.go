@@ -1,7 +1,8 @@
-// Package fsmtest tests any state machine of hashicorp/raft.
+// Package fsmtest checks that a hashicorp/raft state machine is deterministic and that its snapshots are complete.
 //
-// Every replica applies the same commands, so every replica must reach the same state. That also holds after a restart, and after restoring
-// another replica's snapshot. [Run] takes a machine and looks for whatever breaks that. It needs no assertion and no server:
+// Every replica applies the same commands, so every replica must reach the same state. That also holds after a restart,
+// and after restoring another replica's snapshot. [Run] searches for violations of this contract. It needs no
+// assertions and no server:
 //
 //	func TestFSM(t *testing.T) {
 //		fsmtest.Run(t, fsmtest.Options{
@@ -12,8 +13,8 @@
 //
 // # What it does
 //
-// Run draws a list of commands and feeds it to several machines, each in another way that raft has. Then it compares what Apply
-// answered, what snapshots restore, and the memory of the machines:
+// Run generates commands and delivers them to several machines, in each of the ways that raft may use. It then compares
+// the results of Apply, the restored snapshots and the machines' memory:
 //
 //	           ┌─ one by one ──────────────────────────┐
 //	           ├─ the same again, and hours apart ─────┤
@@ -21,45 +22,51 @@
 //	           ├─ snapshot while commands are applied ─┤
 //	           └─ in batches, with bytes reused, … ────┘
 //
-// The walk through memory needs no help. It follows unexported fields, pointers, containers and cycles. So it also finds a field that no
-// snapshot has, where two snapshots would look alike. Functions, channels, locks, loggers, files and connections are passed over.
+// Memory is compared by reflection, through unexported fields, pointers, containers and cycles. This finds fields that
+// the snapshot omits, which a comparison of snapshots would miss. Functions, channels, locks, loggers, files and
+// connections are skipped.
 //
 // # In a cluster
 //
-// A machine that passes then runs in simulated clusters of real rafts, in virtual time. Replicas lose their power, are cut off, and are sent snapshots.
-// Each replica must come to what the log alone gives. This part needs Go 1.25, and go test -short leaves it out.
+// A machine that passes then runs in simulated clusters with real raft instances, in virtual time. Replicas lose power,
+// are partitioned and receive snapshots. Each must reach the same state as a machine that only applies the log. This
+// part needs Go 1.25, and go test -short skips it.
 //
-//	story (scenario.go) ─► cluster (cluster.go, drive.go) ──► member, life (member.go): raft behind internal/raftguard
-//	                                                           │                └──► the machine (driven.go, writing.go)
-//	                                                           └──► internal/ground, snapshots.go: network, log, snapshots
-//	verdict.go compares them with a machine that only applies the log. search.go leaves out the steps that a finding does not need.
+//	scenario ─► cluster (cluster.go, drive.go) ─► member (member.go): raft behind internal/raftguard
+//	                                                ├─► the machine (driven.go, writing.go)
+//	                                                └─► internal/ground, snapshots.go: network, log, snapshots
 //
-// The faults are those of Lockstep's plan language: episode.go draws them, and faults.go begins and ends them.
+// verdict.go compares the replicas, and search.go shrinks a failing scenario.
+//
+// The faults are those of Lockstep's plan language: episode.go generates them, and faults.go injects and heals them.
 // On Linux with amd64, a seed's clusters run the same way each time (exactly.go). The log says whether they did.
 //
-// With [Options.Client], clients ask the replicas of every other cluster (ask.go). Their answers must be linearizable (linear.go).
+// With [Options.Client], every second cluster also serves concurrent clients (ask.go). Their history must be
+// linearizable (linear.go).
 //
-// # What is a failure, and what a note
+// # Failures and notes
 //
-// A failure says what differs, and lists the fewest commands that show it. Its last line repeats it.
-// A note is for the owner to judge; go test -v shows it. Notes report:
+// A failure names the difference and lists a minimal set of commands that causes it. Its last line is the command that
+// reproduces it. A note does not fail the test; go test -v shows it. Notes report:
 //
 //   - snapshots whose bytes differ though they restore the same state;
 //   - state that comes from Log.AppendedAt;
 //   - memory that differs where neither answers nor snapshots do;
-//   - goroutines that are left over;
+//   - leaked goroutines;
 //   - a part in virtual time that did not run to its end.
 //
-// Machines that are treated alike show what differs by itself: a folder, a start time, a count of this process. That is no finding.
+// Values that differ even between identically treated machines, such as a directory name, a start time or a
+// process-wide counter, are not reported.
 //
 // # Flags
 //
-// -fsmtest.seed=3 runs one seed. -fsmtest.seeds=1000 runs so many.
+// -fsmtest.seed=3 runs one seed. -fsmtest.seeds=1000 runs 1000 seeds.
 //
 // # Goroutines
 //
-// Run calls the machine from one goroutine, as raft does. Only Persist has its own, beside Apply. While Run looks at memory it holds the
-// machine's mutexes, so background goroutines and the race detector are no trouble. The parts in virtual time are processes of their own: the
-// test's binary, started again with this test only. So TestMain and the test's set-up run again, once for each seed of exact clusters.
-// In those processes, replicas, requests and a real-time watchdog have their own goroutines.
+// Run calls the machine from one goroutine, as raft does. Only Persist runs concurrently with Apply. Run holds the
+// machine's mutexes while it reads memory, so it works with background goroutines and the race detector. The parts in
+// virtual time run in child processes, which execute the test binary with only this test. So TestMain and the test's
+// set-up run again, once for each seed of exact clusters. In those processes, replicas, requests and a real-time
+// watchdog have their own goroutines.
 package fsmtest

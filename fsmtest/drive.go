@@ -14,7 +14,7 @@ import (
 	"github.com/lockstep-raft/lockstep/fsmtest/internal/plan"
 )
 
-// do takes one step of a story.
+// do runs one step of a scenario.
 func (c *cluster) do(s step, at int) {
 	movedAt.Store(realTime.Load())
 	switch s.do {

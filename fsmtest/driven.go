@@ -16,7 +16,7 @@ import (
 // driven is a machine as the raft of a life sees it. It notes what the machine is given and what it answers.
 type driven struct{ *life }
 
-// given gives the machine with the optional methods that it has.
+// given returns the machine with the optional methods that it has.
 func (l *life) given() raft.FSM {
 	batching, batches := l.machine.(raft.BatchingFSM)
 	keeper, keeps := l.machine.(raft.ConfigurationStore)

@@ -36,8 +36,8 @@ type script struct {
 // epoch is when the first entry of every script was appended.
 var epoch = time.Date(2024, 2, 29, 23, 59, 0, 0, time.UTC)
 
-// number gives drawn commands the indexes and terms that they might have. Empty entries of new leaders and barriers take indexes, and
-// reach no machine.
+// number gives drawn commands the indexes and terms that they might have. Empty entries of new leaders and barriers
+// take indexes, and reach no machine.
 func number(r *rand.Rand, commands [][]byte, index uint64) []entry {
 	var out []entry
 	term, at := uint64(2), epoch

@@ -107,7 +107,7 @@ func (a *author) provoke(f *plan.Fault, n int) {
 	a.commands(4)
 }
 
-// jump adds the story's only jump of a clock: each costs a minute of heartbeats.
+// jump adds the scenario's only clock jump: each costs a minute of heartbeats.
 func (a *author) jump(f *plan.Fault, n int) {
 	if a.jumped {
 		return
@@ -127,8 +127,8 @@ func (a *author) installs(n int) {
 	a.add(step{do: wait, gap: 2 * electionTime})
 }
 
-// behind keeps a member from hearing of commands until the others have them in snapshots only: it is sent one then. It may be busy with a
-// snapshot of its own.
+// behind keeps a member from hearing of commands until the others have them in snapshots only: it is sent one then. It
+// may be busy with a snapshot of its own.
 func (a *author) behind(n int) {
 	if a.r.IntN(3) > 0 {
 		slow := a.fault(plan.SlowDisk, n)

@@ -16,10 +16,12 @@ import (
 	"github.com/lockstep-raft/lockstep/fsmtest/internal/exact"
 )
 
-// Each seed's clusters have a process of their own, which package exact starts. So a seed runs alike among other seeds and alone.
-// All that the process is given is part of its run, even the length of a path: what differs between two calls of go test is kept out.
+// Each seed's clusters have a process of their own, which package exact starts. So a seed runs alike among other seeds
+// and alone. All that the process is given is part of its run, even the length of a path: what differs between two
+// calls of go test is kept out.
 
-// clusters does an errand in exact processes. From the first one that is not exact, one ordinary process does the rest.
+// clusters runs a job in deterministic child processes. Once a child turns out to be nondeterministic, one ordinary
+// process does the rest.
 func (rn *runner) clusters(e childJob) (all verdict, inexact error) {
 	began := time.Now()
 	for round := range e.Rounds {
@@ -38,7 +40,8 @@ func (rn *runner) clusters(e childJob) (all verdict, inexact error) {
 	return all, nil
 }
 
-// exactSeed looks at one seed. A second process shortens a finding, and must come to it by the same run. An error says why the verdict is not exact.
+// exactSeed looks at one seed. A second process shortens a finding, and must come to it by the same run. An error says
+// why the verdict is not exact.
 func (rn *runner) exactSeed(e childJob) (verdict, error) {
 	e.Manner = exactSearch
 	found, err := rn.send(e, runExactly)
@@ -60,14 +63,16 @@ func (rn *runner) exactSeed(e childJob) (verdict, error) {
 // passing are the variables that shells, make and go test set anew each time.
 var passing = []string{"_", "SHLVL", "OLDPWD", "MAKEFLAGS", "MAKELEVEL", "MFLAGS", "GOCOVERDIR"}
 
-// runExactly is a runner. Its error may be a doubt about a process that has done its errand.
+// runExactly is a launcher that uses package exact. Its error may be only a nondeterminism warning about a finished
+// job.
 func runExactly(child *exec.Cmd, e childJob, dir string) error {
 	folder, err := os.Open(dir)
 	if err != nil {
 		return err
 	}
 	defer folder.Close()
-	// go test builds in a folder with a random name. Where no link can be made, the program still finds a fixed name in os.Args.
+	// go test builds in a folder with a random name. Where no link can be made, the program still finds a fixed name in
+	// os.Args.
 	if link := filepath.Join(dir, filepath.Base(child.Path)); os.Link(child.Path, link) == nil {
 		child.Path, child.Args[0] = link, filepath.Join(inherited, filepath.Base(link))
 	} else {

@@ -170,7 +170,8 @@ func (l *life) reaches(at plan.Mode, parts int) {
 	}
 }
 
-// leap lets the time pass by which the clock jumps. For the machine it is the same, and nobody else waits for it.
+// leap simulates a clock jump by letting that much time pass. The state machine cannot tell the difference, and nothing
+// else waits for it.
 func (l *life) leap() {
 	if skew := time.Duration(l.m.skew.Swap(0)); skew > 0 {
 		l.m.c.chance(func() { l.m.c.leapEnds = time.Now().Add(skew) })

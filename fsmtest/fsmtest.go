@@ -10,13 +10,14 @@ import (
 	"github.com/hashicorp/raft"
 )
 
-// Options say how to make a machine and what to feed it. New and Command are needed; the zero value of every other field is a good one.
+// Options describes the state machine under test and its commands. New and Command are required.
 type Options struct {
-	// New makes an empty machine. Whatever it starts, such as a goroutine or a database, it ends in t.Cleanup; t.TempDir gives folders.
+	// New returns an empty state machine. Use t.Cleanup to stop its goroutines and close its databases, and t.TempDir
+	// for its files.
 	New func(t testing.TB) raft.FSM
 
-	// Command draws the Data of one log entry. It uses no other source of random numbers, so that a seed repeats a run.
-	// A few keys and values are better than many: commands should meet each other's traces.
+	// Command generates the Data of one log entry. It must use no other source of randomness, so that a seed repeats a
+	// run. Prefer few keys and values, so that commands interact.
 	Command func(r *rand.Rand) []byte
 
 	Commands int                      // of the longest list; 0 means 1 300
@@ -24,13 +25,15 @@ type Options struct {
 	Describe func(data []byte) string // a command, for reports; nil means its text, or its bytes in hexadecimal
 
 	// Ignore names fields that replicas need not agree on, as reports name them: "stats.applied", "sessions[*].conn".
-	// What Apply answers begins with "answer": "answer.took".
+	// Paths into Apply's result begin with "answer": "answer.took".
 	Ignore []string
 
-	// State gives what replicas must agree on, such as a hash or a dump of a database. nil means all memory that the machine leads to.
+	// State returns the value that replicas must agree on, such as a hash or a database dump. If nil, all memory
+	// reachable from the state machine is compared.
 	State func(machine raft.FSM) any
 
-	// Client has simulated clusters answer several clients at once, and checks the answers with a model. nil checks commands only.
+	// Client adds concurrent clients to the simulated clusters and checks their responses against a model. If nil, only
+	// commands are checked.
 	Client *Client
 
 	// SameBytes demands that equal machines write equal snapshots, byte for byte.
@@ -53,7 +56,8 @@ const (
 	childGrace         = time.Minute // for a child process to start, to end its last seed, and to shrink a finding
 )
 
-// Run tests the contract of [raft.FSM], and of [raft.BatchingFSM] and [raft.ConfigurationStore] where the machine implements them.
+// Run tests the contract of [raft.FSM], and of [raft.BatchingFSM] and [raft.ConfigurationStore] where the machine
+// implements them.
 func Run(t testing.TB, o Options) {
 	t.Helper()
 	g, began := newRunner(t, o), time.Now()
@@ -103,7 +107,8 @@ func Run(t testing.TB, o Options) {
 	g.testClusters(e)
 }
 
-// repeats is how often the clusters of -fsmtest.seed run while they pass. The failure may be from another binary, or from a run that was not exact.
+// repeats is how often the clusters of -fsmtest.seed run while they pass. The failure may be from another binary, or
+// from a run that was not exact.
 const repeats = 16
 
 // testClusters reports what simulated clusters show, and whether their runs were exact.

@@ -15,10 +15,11 @@ const inputTime = 3 * time.Second
 // firstInputs is the size of the inputs that the fuzzer begins with, in bytes.
 const firstInputs = 256
 
-// freshCommands follow those that an input spells out. They differ for each input: a mutation alone changes only one or two commands.
+// freshCommands follow those that an input spells out. They differ for each input: a mutation alone changes only one or
+// two commands.
 const freshCommands = 16
 
-// Fuzz lets Go's fuzzer draw the commands: it looks for lists that reach new code of the machine. It runs no clusters.
+// Fuzz is like Run, but Go's coverage-guided fuzzer generates the commands. It runs no clusters.
 func Fuzz(f *testing.F, o Options) {
 	f.Helper()
 	for seed := range uint64(4) {
@@ -29,7 +30,8 @@ func Fuzz(f *testing.F, o Options) {
 		}
 		f.Add(data)
 	}
-	// Go would spend a minute on shortening each input that reaches new code, and try no other one meanwhile. Reports are shortened here.
+	// Go would spend a minute on shortening each input that reaches new code, and try no other one meanwhile. Reports
+	// are shortened here.
 	if !isGiven("test.fuzzminimizetime") {
 		_ = flag.Set("test.fuzzminimizetime", "0x") // a Go without this flag keeps its own way
 	}
@@ -85,8 +87,8 @@ func (rn *runner) after(d time.Duration) time.Time {
 
 func (rn *runner) isOverdue() bool { return !rn.deadline.IsZero() && time.Now().After(rn.deadline) }
 
-// fuzzed is a source of random numbers that the fuzzer chose. When they are used up it goes on with others: rand draws again after some
-// numbers, and would never end if all were zeros.
+// fuzzed is a source of random numbers that the fuzzer chose. When they are used up it goes on with others: rand draws
+// again after some numbers, and would never end if all were zeros.
 type fuzzed struct {
 	left []byte
 	then *rand.PCG

@@ -7,7 +7,8 @@ import (
 	"testing"
 )
 
-// host is the test that New sees. What it cleans up is cleaned up as soon as its machines have been compared: a test makes thousands.
+// host is the test that New sees. What it cleans up is cleaned up as soon as its machines have been compared: a test
+// makes thousands.
 type host struct {
 	testing.TB
 	ctx    context.Context

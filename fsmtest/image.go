@@ -45,7 +45,8 @@ func newLeaf(f form, text string, zero bool) *image {
 	return &image{form: f, text: text, zero: zero, sum: maphash.String(hashSeed, text)}
 }
 
-// join makes an image of its parts. Zero fields count nothing, so that a nil map and an empty one, or a missing element and none, are alike.
+// join makes an image of its parts. Zero fields count nothing, so that a nil map and an empty one, or a missing element
+// and none, are alike.
 func join(f form, parts []part) *image {
 	out := &image{form: f, parts: parts, zero: f == record || len(parts) == 0}
 	for i, p := range parts {

@@ -32,7 +32,8 @@ const (
 	inBytes                 // of those snapshots only
 )
 
-// noise are the places, by kind of path, where machines differ that were treated alike: folders, start times, counts of a process.
+// noise are the places, by kind of path, where machines differ that were treated alike: folders, start times, counts of
+// a process.
 type noise map[string]bool
 
 func (n noise) add(where string, found []difference) {
@@ -54,7 +55,7 @@ func (n noise) clean(where string, found []difference) []difference {
 	return slices.DeleteFunc(found, func(d difference) bool { return n[where+d.kind] })
 }
 
-// try plays a script in a way and in the way that it is compared with.
+// try plays a script under a check's variant and under its baseline.
 func (rn *runner) try(w *check, s script, known noise) *finding {
 	return rn.judge(w, s, rn.play(s, w.base), rn.play(s, w.other), known)
 }
@@ -145,8 +146,8 @@ func below(path, place string) bool {
 	return ok && (after == "" || after[0] == '.' || after[0] == '[')
 }
 
-// listen learns where machines differ that were treated alike, what changes by itself, and what a treatment does to a machine that has
-// applied nothing.
+// listen learns which differences are noise: those between identically treated machines, those that appear with time,
+// and those that a variant causes in an empty machine.
 func (rn *runner) listen(w *check, s script) noise {
 	known := noise{}
 	alike := w.alike

@@ -79,8 +79,8 @@ func tells(t reflect.Type, seen map[reflect.Type]bool) bool {
 	return true
 }
 
-// privatePackages have types that belong to one process: loggers, connections, files, meters, and engines of which only the contents
-// count. Three dots stand for all packages below.
+// privatePackages have types that belong to one process: loggers, connections, files, meters, and engines of which only
+// the contents count. Three dots stand for all packages below.
 var privatePackages = strings.Fields(`
 context crypto/tls database/sql... expvar html/template internal... io log... net net/http... os... plugin reflect runtime...
 sync... syscall testing... text/template time unique

@@ -11,7 +11,8 @@ import (
 	"time"
 )
 
-// Goroutines inherit the profiler's labels of the one that starts them. So those of a machine are known beside the goroutines of other tests.
+// Goroutines inherit their parent's profiler labels. This distinguishes a machine's goroutines from those of other
+// tests.
 const label = "fsmtest"
 
 var labelled atomic.Int64
@@ -55,7 +56,7 @@ func leftOver(id string, machines int) []string {
 	return out
 }
 
-// standing gives the function at which a goroutine's own code stands, and its file.
+// standing returns the function at which a goroutine's own code stands, and its file.
 func standing(stack string) string {
 	place := ""
 	for _, line := range strings.Split(stack, "\n") {

@@ -12,7 +12,7 @@ type request struct {
 	operation    []byte
 	began, ended int    // moments, counted; ended is never where nobody knows whether it was done
 	answer       *image // nil: there was none
-	step         int    // of the story
+	step         int    // of the scenario
 	replica      int    // that answered
 }
 
@@ -24,9 +24,9 @@ type misfit struct {
 	want *image
 }
 
-// sorter looks for one order of all calls in which a model gives the same answers. It tries them one after the other, as Wing and Gong do
-// ("Testing and Verifying Concurrent Objects", 1993), and passes over what it has seen: the same calls done, with the same state after them (Lowe,
-// "Testing for linearizability", 2017).
+// sorter looks for one order of all calls in which a model gives the same answers. It tries them one after the other,
+// as Wing and Gong do ("Testing and Verifying Concurrent Objects", 1993), and passes over what it has seen: the same
+// calls done, with the same state after them (Lowe, "Testing for linearizability", 2017).
 type sorter struct {
 	g     *runner
 	calls []*request // those with an answer first: the others are tried where nothing else fits
@@ -41,7 +41,7 @@ type sorter struct {
 // sorterTries keeps a search short. A history that needs more counts as right.
 const sorterTries = 20_000
 
-// misfits gives nil if there is such an order.
+// misfits returns nil if there is such an order.
 func (rn *runner) misfits(calls []*request) *misfit {
 	calls = slices.Clone(calls)
 	slices.SortStableFunc(calls, func(a, b *request) int { return cmp.Compare(a.ended/never, b.ended/never) })

@@ -6,15 +6,15 @@ import (
 	"time"
 )
 
-// locks are the mutexes that a walk has taken. A machine may have goroutines that write while no command is applied; whoever reads
-// beside them must hold what they hold.
+// locks are the mutexes that a walk has taken. A machine may have goroutines that write while no command is applied;
+// the walk must hold their locks to read safely.
 type locks struct {
 	ignore bool
 	held   map[any]bool
 	undo   []func()
 }
 
-// busy ends a walk whose next lock somebody holds, perhaps while waiting for one that the walk has.
+// busy aborts a walk whose next lock is taken. The owner may be waiting for a lock that the walk holds.
 type busy struct{}
 
 const (
@@ -57,7 +57,8 @@ func (l *locks) release() {
 	l.undo, l.held = nil, nil
 }
 
-// attempts calls walk until it gets all locks. A lock that is held for good, perhaps after a panic, is passed over in the end.
+// attempts calls walk until it gets all locks. A lock that is held for good, perhaps after a panic, is passed over in
+// the end.
 func attempts(walk func(ignoreLocks bool)) {
 	for n := range lockTries {
 		if !interrupted(func() { walk(n == lockTries-1) }) {

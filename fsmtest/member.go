@@ -133,7 +133,8 @@ func (m *member) watch(l *life) {
 	}
 }
 
-// off takes the power away from a life; nil is the one that runs. It waits for nobody, and raft's own goroutines may call it.
+// off cuts the power of an incarnation; nil means the current one. It does not block, so raft's own goroutines may call
+// it.
 func (m *member) off(l *life, power ground.Power, why error) (ran bool) {
 	m.mu.Lock()
 	defer m.mu.Unlock()
@@ -177,10 +178,11 @@ func (l *life) bury() {
 	l.host.close()
 }
 
-// raftTimeout is how long raft may take to answer: its disk may hang until the story ends.
+// raftTimeout is how long raft may take to answer: its disk may hang until the scenario ends.
 const raftTimeout = 2 * clockJump
 
-// await waits for an answer of raft, or until the life has ended. A raft that shuts down never answers what waited for its machine.
+// await waits for an answer of raft, or until the life has ended. A raft that shuts down never answers what waited for
+// its machine.
 func (l *life) await(answer func() error) error {
 	answered := make(chan error, 1)
 	go func() { answered <- answer() }()
@@ -206,7 +208,7 @@ func (l *life) committed(future raft.ApplyFuture) error {
 	})
 }
 
-// ready gives the life that runs, if its raft has started and does not stand still.
+// ready returns the life that runs, if its raft has started and does not stand still.
 func (m *member) ready() *life {
 	m.mu.Lock()
 	defer m.mu.Unlock()

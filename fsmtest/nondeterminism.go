@@ -7,8 +7,8 @@ import (
 	"time"
 )
 
-// A map of two keys has its other order once in eight times. Such chance falls into any comparison, and looks like the work of that
-// comparison's treatment. So a shrunk script is played many times without a treatment before a report names a cause.
+// A map of two keys iterates in the other order one time in eight. Such nondeterminism can show up in any check and be
+// blamed on its variant. So a shrunk script is played many times without a variant before a report names a cause.
 const (
 	baselinePlays = 128
 	latePlays     = 12
@@ -17,7 +17,7 @@ const (
 	repeatTime    = 20 * time.Second // for those, where Options.Seeds lifts the default limit
 )
 
-// byCause returns a finding under the way that explains it, or nil if that way has been told.
+// byCause attributes a finding to the check that explains it. It returns nil if that check has already been reported.
 func (rn *runner) byCause(f *finding) *finding {
 	if f == nil || len(f.differences) == 0 {
 		return f
@@ -36,7 +36,8 @@ func (rn *runner) byCause(f *finding) *finding {
 	return f
 }
 
-// orNondeterminism returns the finding, unless untreated machines differ in the same places. Then it returns their difference.
+// orNondeterminism returns the finding, unless untreated machines differ in the same places. Then it returns their
+// difference.
 func (rn *runner) orNondeterminism(f *finding) *finding {
 	var chance *finding
 	known, first := maps.Clone(rn.heard[f.check]), rn.play(f.script, variant{})
@@ -61,7 +62,8 @@ func (rn *runner) orNondeterminism(f *finding) *finding {
 	return chance
 }
 
-// changesLater returns a finding if the snapshots of one machine are seen to change after a command. It tries the beginnings of a script, too.
+// changesLater returns a finding if the snapshots of one machine are seen to change after a command. It tries the
+// beginnings of a script, too.
 func (rn *runner) changesLater(s script) *finding {
 	idle := rn.listen(repeating, s)
 	for n, until := 1, rn.after(baselineTime); n <= latePlays && time.Now().Before(until); n++ {

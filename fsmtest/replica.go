@@ -178,7 +178,8 @@ func refusesSnapshot(machine raft.FSM) bool {
 	return err != nil
 }
 
-// saves reports whether a machine must take a snapshot after these entries. Before its first command it may refuse: raft tries again later.
+// saves reports whether a machine must take a snapshot after these entries. Before its first command it may refuse:
+// raft tries again later.
 func (rn *runner) saves(applied []entry) bool {
 	return !rn.wary || script{entries: applied}.commands() > 0
 }

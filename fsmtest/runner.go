@@ -21,7 +21,7 @@ type runner struct {
 	made     int              // machines
 	heard    map[*check]noise // what is no finding
 	told     map[*check]bool  // as a failure
-	noted    map[*check]bool  // in any way
+	noted    map[*check]bool  // checks that have produced a note
 	places   map[string]bool  // that were told, by kind
 	troubles []*trouble       // that were told
 	wary     bool             // the machine refuses a snapshot before its first command
@@ -57,7 +57,7 @@ func newRunner(t testing.TB, o Options) *runner {
 	return g
 }
 
-// homeOf gives the module that a type is from, as far as its path tells: host, owner and name.
+// homeOf returns the module that a type is from, as far as its path tells: host, owner and name.
 func homeOf(t reflect.Type) string {
 	for t.Kind() == reflect.Pointer {
 		t = t.Elem()
@@ -66,7 +66,8 @@ func homeOf(t reflect.Type) string {
 	return strings.Join(path[:min(3, len(path))], "/")
 }
 
-// length gives the number of commands that a seed has. The first lists are short: what they show needs little shrinking.
+// length returns the number of commands that a seed has. The first lists are short: what they show needs little
+// shrinking.
 func (rn *runner) length(seed uint64) int { return max(1, rn.Commands/[]int{4, 64, 16, 1}[seed%4]) }
 
 // draw makes the script of a seed.
@@ -101,7 +102,7 @@ func (rn *runner) script(r *rand.Rand, commands [][]byte) script {
 	return s
 }
 
-// examine feeds machines one script in all ways, and reports what must not be.
+// examine runs all checks on one script and reports the violations.
 func (rn *runner) examine(s script) {
 	rn.t.Helper()
 	defer refuseTooLarge(rn.t)
@@ -163,7 +164,7 @@ func (rn *runner) troubled(s script, out *outcome) *finding {
 	return rn.shrink(&finding{check: &check{}, trouble: out.trouble, script: s}, nil, rn.after(shrinkTime))
 }
 
-// find plays a script in one way.
+// find runs one check on a script.
 func (rn *runner) find(w *check, s script) *finding {
 	return rn.confirm(w, s, rn.try(w, s, rn.heard[w]))
 }
@@ -205,7 +206,7 @@ func (rn *runner) recurring(w *check, s script, f *finding) *finding {
 func (rn *runner) tell(f *finding) {
 	rn.t.Helper()
 	for _, d := range f.differences {
-		if f.where != inAnswers && f.check != overwriting { // no other way restores into a machine that holds something
+		if f.where != inAnswers && f.check != overwriting { // no other check restores into a used machine
 			rn.places[d.kind] = true
 		}
 	}

@@ -28,16 +28,16 @@ func (s scenario) without(from, to int) scenario {
 }
 
 const (
-	scenarioSteps = 30               // a story has at least so many
+	scenarioSteps = 30               // minimum number of steps
 	answerTime    = 3 * electionTime // most commands may take so long before the next step: an election and more
 	nightTime     = 2 * time.Hour    // longer than most time-outs
 	clockJump     = 61 * time.Second // longer than many time-outs; the others send heartbeats for as long
 )
 
-// drawnKinds take turns: each story has the next one. So the default seeds have them all.
+// drawnKinds are used in rotation, one per scenario, so the default seeds cover them all.
 var drawnKinds = slices.Sorted(maps.Keys(faultWords))
 
-// scenario draws the story of a number. One fault follows the other, so that a majority goes on.
+// scenario generates the scenario with the given number. Faults follow one another, so a majority stays available.
 func (rn *runner) scenario(number uint64) scenario {
 	a := &author{scenario: scenario{number: number, replicas: 3}, g: rn, r: rand.New(rand.NewPCG(number, 0x636c7573746572)), clients: rn.Client != nil && number%2 == 1}
 	turn := number
@@ -62,7 +62,7 @@ func (rn *runner) scenario(number uint64) scenario {
 	return a.scenario
 }
 
-// author writes a story.
+// author builds a scenario.
 type author struct {
 	scenario
 	g       *runner

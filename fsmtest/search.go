@@ -9,7 +9,7 @@ import (
 
 const (
 	scenariosPerSeed = 4
-	scenarioTries    = 4   // how often a story is lived through before it counts as showing nothing
+	scenarioTries    = 4   // runs of a scenario before it counts as passing
 	shrinkRuns       = 300 // of an exact process, which must not decide by real time
 )
 
@@ -25,7 +25,7 @@ func (rn *runner) inClusters(e childJob, tell teller) {
 				f.drawn = len(s.steps)
 				tell(f, seed)
 			}
-			shown(f) // at once: the machine may hang while the story is shortened
+			shown(f) // at once: the machine may hang while the scenario is shrunk
 			if e.Manner != exactSearch {
 				rn.shortener(e.Manner, shown).shorten(s, f)
 			}
@@ -34,7 +34,8 @@ func (rn *runner) inClusters(e childJob, tell teller) {
 	}
 }
 
-// failingScenario returns the first story of a seed in which the machine fails. What is found must be found again to count.
+// failingScenario returns the first scenario of a seed in which the machine fails. A failure counts only if it can be
+// reproduced.
 func (rn *runner) failingScenario(seed uint64) (scenario, *finding) {
 	scenarios := uint64(scenariosPerSeed)
 	if rn.Client != nil {
@@ -61,7 +62,7 @@ func (rn *runner) failingScenario(seed uint64) (scenario, *finding) {
 	return scenario{}, nil
 }
 
-// relive returns a finding of the same kind, if the story leads to one.
+// relive reruns a scenario and returns a finding of the same kind, if there is one.
 func (rn *runner) relive(s scenario, f *finding, tries int) *finding {
 	for range tries {
 		if next := rn.live(s); next != nil && f.like(next) {
@@ -88,7 +89,8 @@ func (rn *runner) shortener(m manner, shown func(*finding)) shortener {
 	return shortener{rn, scenarioTries, func() bool { return realTime.Load() < until }, shown}
 }
 
-// shorten tries to leave out halves, quarters and so on, until a whole pass gains nothing. It shows each shorter story that fails.
+// shorten tries to leave out halves, quarters and so on, until a whole pass gains nothing. It reports each shorter
+// scenario that fails.
 func (h shortener) shorten(s scenario, f *finding) {
 	for before := 0; before != len(s.steps); {
 		before = len(s.steps)

@@ -14,7 +14,8 @@ import (
 	"time"
 )
 
-// launcher starts a child process and waits for its end. dir is an empty folder for its temporary files and its verdict.
+// launcher starts a child process and waits for its end. dir is an empty folder for its temporary files and its
+// verdict.
 type launcher func(child *exec.Cmd, e childJob, dir string) error
 
 func runOrdinarily(child *exec.Cmd, e childJob, dir string) error {
@@ -24,7 +25,7 @@ func runOrdinarily(child *exec.Cmd, e childJob, dir string) error {
 
 const verdictFile = "verdict"
 
-// environment adds the errand and the child's settings to some variables.
+// environment adds the job and the child's settings to a list of environment variables.
 func (e childJob) environment(variables []string, dir string) []string {
 	e.File = filepath.Join(dir, verdictFile)
 	task, _ := json.Marshal(e) // numbers and strings cannot fail

@@ -5,8 +5,9 @@ import (
 	"time"
 )
 
-// shrink leaves out all entries that a finding does not need. What is found once must be found again: a script that shows something
-// only now and then, such as the order of a map, is played several times before an entry counts as needed.
+// shrink leaves out all entries that a finding does not need. What is found once must be found again: a script that
+// shows something only now and then, such as the order of a map, is played several times before an entry counts as
+// needed.
 func (rn *runner) shrink(f *finding, known noise, until time.Time) *finding {
 	f.drawn = f.script.commands()
 	first := f
@@ -51,7 +52,7 @@ func (f *finding) like(other *finding) bool {
 	return f.note == other.note && (f.trouble == nil) == (other.trouble == nil) && (f.where == inBytes) == (other.where == inBytes) && (f.call == nil) == (other.call == nil)
 }
 
-// tries is how often a script is played before it counts as showing nothing. Where chance decides, it may need several.
+// tries is how many times a script must pass to count as passing. A nondeterministic failure may need several plays.
 func (rn *runner) tries(w *check) int {
 	if w.pastime {
 		return 6

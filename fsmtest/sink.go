@@ -61,7 +61,8 @@ func (s *sink) Cancel() error {
 	return nil
 }
 
-// persist writes a snapshot as raft does. Where raft then has a broken snapshot and takes it for complete, it gives errLost.
+// persist writes a snapshot as raft does. Where raft then has a broken snapshot and takes it for complete, it gives
+// errLost.
 func persist(snapshot raft.FSMSnapshot, s *sink) error {
 	if err := snapshot.Persist(s); err != nil {
 		_ = s.Cancel()

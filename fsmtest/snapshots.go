@@ -14,7 +14,8 @@ import (
 	"github.com/lockstep-raft/lockstep/fsmtest/internal/plan"
 )
 
-// snapshotStore has the snapshots of one member through all its lives. One that was not closed is lost with the power.
+// snapshotStore holds one member's snapshots across restarts. A power failure loses any snapshot whose sink is still
+// open.
 type snapshotStore struct {
 	mu   sync.Mutex
 	kept []*saved // the newest first
@@ -30,7 +31,7 @@ type saved struct {
 // snapshotsKept is how many snapshots a member keeps: the log reaches back to the older one.
 const snapshotsKept = 2
 
-// openSnapshotStore is a shelf as one life sees it. It implements raft.SnapshotStore.
+// openSnapshotStore is one incarnation's view of a snapshotStore. It implements raft.SnapshotStore.
 type openSnapshotStore struct {
 	*snapshotStore
 	l *life
@@ -102,7 +103,7 @@ func (s *storeSink) Write(p []byte) (int, error) {
 	return s.sink.Write(p)
 }
 
-// Close puts the snapshot on the shelf.
+// Close publishes the snapshot.
 func (s *storeSink) Close() error {
 	if s.closed {
 		return s.err

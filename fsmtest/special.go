@@ -23,7 +23,7 @@ var texts = []reflect.Type{
 	reflect.TypeFor[net.IP](), reflect.TypeFor[net.IPNet](),
 }
 
-// specialOf gives the way to look into types whose memory is not their value.
+// specialOf returns the reader for a type whose memory layout does not represent its value.
 func specialOf(t reflect.Type) func(*walker, reflect.Value) *image {
 	switch {
 	case t == reflect.TypeFor[time.Time]():

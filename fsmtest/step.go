@@ -30,7 +30,7 @@ const (
 	heal           // the fault ends
 )
 
-// faultWords are the kinds of faults that stories have, each in plain words. NODES stands for its replicas.
+// faultWords describes each kind of fault in a scenario in plain words. NODES stands for its replicas.
 var faultWords = map[plan.Kind]string{
 	plan.Delay:            "messages take longer",
 	plan.Loss:             "some messages are lost",

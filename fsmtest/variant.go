@@ -6,7 +6,7 @@ import (
 	"github.com/hashicorp/raft"
 )
 
-// variant is one of the ways in which raft may bring a machine the same entries.
+// variant is one of the ways in which raft may deliver the same entries to a machine.
 type variant struct {
 	single     bool          // through Apply even if there is an ApplyBatch, as raft.RecoverCluster does
 	batch      int           // up to so many entries at a time
@@ -83,7 +83,8 @@ func failed(r *replica, _ *host, _ script) *replica {
 	return r
 }
 
-// meanwhile takes a snapshot, applies more entries before and while it is written, and goes on from it with a new machine.
+// meanwhile takes a snapshot, applies more entries before and while it is written, and goes on from it with a new
+// machine.
 func meanwhile(r *replica, t *host, s script) *replica {
 	saved, applying := &sink{room: -1}, newApplier(r, s)
 	r.snapshot(func(snapshot raft.FSMSnapshot) error {

@@ -28,7 +28,8 @@ var shelved = &check{
 	pastime:  true,
 }
 
-// live has a cluster live through a story and judges it. It gives nil where all is well, or where the cluster did not come to rest.
+// live runs a scenario on a cluster and checks the result. It returns nil if the checks pass or the cluster did not
+// settle.
 func (rn *runner) live(told scenario) *finding {
 	c := rn.stage(told)
 	defer c.end()
@@ -79,7 +80,8 @@ func (rn *runner) review(c *cluster, s script) *finding {
 	return rn.reviewCalls(c, s)
 }
 
-// reviewSnapshots compares the snapshots that members have kept with those of a machine that had applied as much and wrote them at once.
+// reviewSnapshots compares the snapshots that members have kept with those of a machine that had applied as much and
+// wrote them at once.
 func (rn *runner) reviewSnapshots(c *cluster, s script) *finding {
 	var kept []*saved
 	for _, m := range c.members {

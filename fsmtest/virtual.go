@@ -6,7 +6,7 @@ import (
 	"time"
 )
 
-// clock is the way that needs virtual time: a while passes between two commands, or none.
+// clock checks that delays between commands do not change the state. It needs virtual time.
 var clock = check{
 	name:     "clock",
 	alike:    []variant{{}},
@@ -16,7 +16,7 @@ var clock = check{
 	pastime:  true,
 }
 
-// childVariable holds the errand of a child process.
+// childVariable is the environment variable that holds a child process's job.
 const childVariable = "FSMTEST_CHILD"
 
 // childJob is what a child process is to do, in virtual time.
@@ -33,7 +33,8 @@ type childJob struct {
 	hurried bool // the test has its default limits in time; an exact process must not know that
 }
 
-// manner says how a child process runs. It is one digit in an errand, so both exact manners take the same course until a finding.
+// manner selects how a child process runs. It is encoded as one digit of the job, so both deterministic manners behave
+// identically until a finding.
 type manner uint8
 
 const (
@@ -61,8 +62,8 @@ const (
 	clusterPart = "cluster"
 )
 
-// pauses between commands. The longer ones make sure that midnight passes. A machine whose goroutines wake up all the time makes them
-// slow: the shorter ones come first, and the process ends where its time is up.
+// pauses between commands. The longer ones make sure that midnight passes. A machine whose goroutines wake up all the
+// time makes them slow: the shorter ones come first, and the process ends where its time is up.
 var pauses = []time.Duration{61 * time.Second, 90 * time.Minute}
 
 // verdict is what the child process tells.
@@ -72,13 +73,13 @@ type verdict struct {
 	Note       bool
 	Seed       uint64
 	Trace      string // the first report, with its virtual time and the runtime's next random number: only equal runs share it
-	Unfinished string // why the errand was not done to its end
+	Unfinished string // why the job did not finish
 
 	unreached bool // the process started, but did not come to its call of Run
 }
 
-// inVirtualTime runs the same test in a process of its own, where time is virtual (testing/synctest). A machine may use what such a
-// bubble forbids, and the runtime ends the process at that: this is no failure of the machine.
+// inVirtualTime runs the same test in a process of its own, where time is virtual (testing/synctest). A machine may use
+// what such a bubble forbids, and the runtime ends the process at that: this is no failure of the machine.
 func (rn *runner) inVirtualTime(e childJob) verdict {
 	if !rn.hasVirtualTime() {
 		return verdict{}
@@ -92,7 +93,8 @@ func (rn *runner) inVirtualTime(e childJob) verdict {
 
 func (rn *runner) hasVirtualTime() bool { return virtualTime && strings.HasPrefix(rn.t.Name(), "Test") }
 
-// relay reports a child's finding. If the child ended early without one, a note says so: silence would mean that the machine has passed.
+// relay reports a child's finding. If the child ended early without one, a note says so: silence would mean that the
+// machine has passed.
 func (rn *runner) relay(v verdict, part string) {
 	rn.t.Helper()
 	switch {
@@ -110,8 +112,8 @@ func (rn *runner) relay(v verdict, part string) {
 // teller is given what a seed shows. It may be told more than once: the last time counts.
 type teller func(f *finding, seed uint64)
 
-// withPauses looks for what the time between two commands changes. The first list gets every pause. The others get the shortest one:
-// they are longer, and hold the commands that are drawn seldom.
+// withPauses looks for what the time between two commands changes. The first list gets every pause. The others get the
+// shortest one: they are longer, and hold the commands that are drawn seldom.
 func (rn *runner) withPauses(e childJob, tell teller) {
 	rn.pausing = true
 	for seed, tried := e.First, pauses; seed <= e.Last; seed, tried = seed+1, pauses[:1] {

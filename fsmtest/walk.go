@@ -11,8 +11,8 @@ import (
 	"time"
 )
 
-// walker makes one image. It follows unexported fields, pointers and cycles, and passes over what is a process's own: functions,
-// channels, locks, loggers, connections.
+// walker makes one image. It follows unexported fields, pointers and cycles, and passes over what is a process's own:
+// functions, channels, locks, loggers, connections.
 type walker struct {
 	home  string // the module of the machine: containers of others are asked for their contents (containers.go)
 	seen  map[place]*image
@@ -120,7 +120,8 @@ func (w *walker) value(v reflect.Value) *image {
 	panic(fmt.Sprintf("fsmtest: cannot look into a %s", v.Type()))
 }
 
-// held takes the image of what an interface holds. An error is its text: errors carry stack traces, and nobody restores those.
+// held captures the value in an interface. Errors are compared by text, since they may carry stack traces that
+// snapshots do not restore.
 func (w *walker) held(v reflect.Value) *image {
 	if v.Type().Implements(reflect.TypeFor[error]()) && !(v.Kind() == reflect.Pointer && v.IsNil()) {
 		return newLeaf(leaf, "error "+strconv.Quote(v.Interface().(error).Error()), false)
@@ -157,7 +158,8 @@ func (w *walker) pointed(v reflect.Value) *image {
 	return out
 }
 
-// acyclic looks into a map or a slice, unless the walk is inside it already: both can hold themselves without a pointer.
+// acyclic looks into a map or a slice, unless the walk is inside it already: both can hold themselves without a
+// pointer.
 func (w *walker) acyclic(v reflect.Value, look func(reflect.Value) *image) *image {
 	switch v.Type().Elem().Kind() {
 	case reflect.Interface, reflect.Map, reflect.Slice, reflect.Struct, reflect.Array:

@@ -15,9 +15,9 @@ import (
 	"github.com/lockstep-raft/lockstep/fsmtest/internal/plan"
 )
 
-// Virtual time stands still while a goroutine waits for a mutex. A machine may hold one from Snapshot to Release, and so keep Apply and Restore waiting, as
-// databases do. Nothing here may need time then: so the machine is given nothing more until its snapshot is being written, and the snapshot is released
-// as soon as it is.
+// Virtual time stands still while a goroutine waits for a mutex. A machine may hold one from Snapshot to Release, and
+// so keep Apply and Restore waiting, as databases do. Nothing here may need time then: so the machine is given nothing
+// more until its snapshot is being written, and the snapshot is released as soon as it is.
 
 // slowSnapshot is how late a slow disk writes a snapshot.
 const slowSnapshot = 10 * time.Second
@@ -48,7 +48,8 @@ func (s *drivenSnapshot) begin() (first bool) {
 	return first
 }
 
-// awaitWriting waits until the newest snapshot is being written. Raft may need the machine for that: then it returns the snapshot after a while.
+// awaitWriting waits until the newest snapshot is being written. Raft may need the machine for that: then it returns
+// the snapshot after a while.
 func (l *life) awaitWriting() (unwritten *drivenSnapshot) {
 	l.mu.Lock()
 	taken := l.taken
@@ -65,8 +66,8 @@ func (l *life) awaitWriting() (unwritten *drivenSnapshot) {
 	return taken
 }
 
-// giveWay gives up an unwritten snapshot if the machine waits for it. Raft would wait for ever: takeSnapshot asks the main loop for the
-// configuration before Persist, while installSnapshot keeps that loop waiting for the machine.
+// giveWay gives up an unwritten snapshot if the machine waits for it. Raft would wait for ever: takeSnapshot asks the
+// main loop for the configuration before Persist, while installSnapshot keeps that loop waiting for the machine.
 func (s *drivenSnapshot) giveWay() {
 	if s.l.isBlocked() && s.begin() {
 		s.release()
@@ -117,12 +118,12 @@ func (l *life) isBusy() bool {
 	return l.busy
 }
 
-// idleTurns is how often all other goroutines go on until a machine that has not returned counts as waiting for a lock. Real time would tell the same,
-// and would make a busy computer's runs unlike those of an idle one.
+// idleTurns is how often all other goroutines go on until a machine that has not returned counts as waiting for a lock.
+// Real time would tell the same, and would make a busy computer's runs unlike those of an idle one.
 const idleTurns = 1000
 
-// dawdle waits in virtual time, which stands still while the machine waits for a lock. A snapshot may hold that lock until it is written, so it does not
-// wait any longer then.
+// dawdle waits in virtual time, which stands still while the machine waits for a lock. A snapshot may hold that lock
+// until it is written, so it does not wait any longer then.
 func (l *life) dawdle(d time.Duration) {
 	over := time.NewTimer(d)
 	defer over.Stop()

@@ -11,9 +11,9 @@ import (
 
 // adaptive makes the cost of a message follow the pages that it dirties.
 //
-// While a memory is cold nothing is protected and written pages are told by copy-on-write, as copying does. When that has
-// cost as much as arming the memory would, it is armed: the kernel then marks written pages, each at the price of one
-// page fault of the writing thread. After a message the faults say where to look:
+// While a memory is cold nothing is protected and written pages are told by copy-on-write, as copying does. When that
+// has cost as much as arming the memory would, it is armed: the kernel then marks written pages, each at the price of
+// one page fault of the writing thread. After a message the faults say where to look:
 //
 //	no fault since Begin                  nothing but open pages can have been written
 //	the sampler has every fault's address those pages
@@ -85,9 +85,9 @@ type kind struct {
 	last  []uint32 // pages found written by the last one, and the hot ones that change; ascending; empty for too many
 	count int      // how many were found
 	same  bool     // most of them were those of the message before
-	// astray says that the last one wrote to other lines of its pages than comparisons would have looked at first: for some
-	// thousand pages it pays to record the faults only for that, a tenth of a microsecond for each, where searching a page
-	// takes three times as much.
+	// astray says that the last one wrote to other lines of its pages than comparisons would have looked at first: for
+	// some thousand pages it pays to record the faults only for that, a tenth of a microsecond for each, where
+	// searching a page takes three times as much.
 	astray bool
 	once   bitset // chunks that the last one wrote densely
 	dense  bitset // chunks to be open while one runs
@@ -162,7 +162,7 @@ func (t *adaptive) startFaults() {
 	}
 }
 
-// endFaults gives the number of faults since begin, and their addresses in t.addrs if known is true.
+// endFaults returns the number of faults since begin, and their addresses in t.addrs if known is true.
 func (t *adaptive) endFaults() (n uint64, known bool, err error) {
 	err = t.endPrefault()
 	t.addrs = t.addrs[:0]

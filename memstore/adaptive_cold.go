@@ -37,9 +37,10 @@ func (t *adaptive) freePrefaulter() {
 	}
 }
 
-// collectCold gives the pages that are the memory's own. It looks at every message's end, though the guest's thread may have had no
-// fault: a page can become the memory's own without one, and the guest then writes to it without one. Reading does that where the
-// kernel has no shared page of zeroes, and the kernel's making of huge pages does it everywhere.
+// collectCold returns the pages that are the memory's own. It looks at every message's end, though the guest's thread
+// may have had no fault: a page can become the memory's own without one, and the guest then writes to it without one.
+// Reading does that where the kernel has no shared page of zeroes, and the kernel's making of huge pages does it
+// everywhere.
 func (t *adaptive) collectCold(runs []PageRun) ([]PageRun, error) {
 	start := time.Now()
 	t.m.stats.FullScans++
@@ -94,7 +95,8 @@ func (t *adaptive) heat() error {
 	return t.watchFrom(0)
 }
 
-// populate maps the file pages of chunks that were used at all: once a range is watched the kernel maps one page a fault.
+// populate maps the file pages of chunks that were used at all: once a range is watched the kernel maps one page a
+// fault.
 func (t *adaptive) populate() error {
 	m := t.m
 	for _, e := range m.layout.extents {

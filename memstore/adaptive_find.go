@@ -7,7 +7,7 @@ import (
 	"slices"
 )
 
-// find gives the written pages outside open ones, ascending, and arms them again or makes them hot.
+// find returns the written pages outside open ones, ascending, and arms them again or makes them hot.
 func (t *adaptive) find(found []uint32, faults uint64, known bool) ([]uint32, error) {
 	if faults == 0 {
 		return found, nil
@@ -72,7 +72,7 @@ func (t *adaptive) settle(found []uint32) error {
 // rearmGap is how many pages a walk may pass over for nothing rather than cost another system call.
 const rearmGap = 128
 
-// opensBetween says whether a walk over [from, to), a short range, would arm an open page.
+// opensBetween reports whether a walk over [from, to), a short range, would arm an open page.
 func (t *adaptive) opensBetween(from, to uint32) bool {
 	if len(t.hot) > 0 {
 		for p := from; p < to; p++ {
@@ -84,8 +84,8 @@ func (t *adaptive) opensBetween(from, to uint32) bool {
 	return t.nDense > 0 && from < to && (t.dense.has(from>>chunkShift) || t.dense.has((to-1)>>chunkShift))
 }
 
-// findPredicted looks at the pages that the last message of this kind wrote, and is done if as many are written as there
-// were faults.
+// findPredicted looks at the pages that the last message of this kind wrote, and is done if as many are written as
+// there were faults.
 func (t *adaptive) findPredicted(found []uint32, faults uint64) (_ []uint32, done bool, err error) {
 	last := t.kind.last
 	if len(last) == 0 || uint64(len(last)) < faults || !t.few(len(last)) {

@@ -59,7 +59,7 @@ func (t *adaptive) closeHot() error {
 	return t.rearmAll(again)
 }
 
-// denseBetween says whether a short range touches a dense chunk.
+// denseBetween reports whether a short range touches a dense chunk.
 func (t *adaptive) denseBetween(from, to uint32) bool {
 	return t.nDense > 0 && (t.dense.has(from>>chunkShift) || t.dense.has(to>>chunkShift))
 }

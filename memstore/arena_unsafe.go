@@ -83,9 +83,9 @@ func (a *arena) close() error {
 	return nil
 }
 
-// adviseHuge asks for huge pages from a slab on, for a state of more than one: a smaller one would pay for 2 MiB, and the files of checkpoints are
-// mapped before. They make the first touch of a slab and every comparison cheaper; where the kernel has none nothing is lost, so its
-// answer does not matter.
+// adviseHuge asks for huge pages from a slab on, for a state of more than one: a smaller one would pay for 2 MiB, and
+// the files of checkpoints are mapped before. They make the first touch of a slab and every comparison cheaper; where
+// the kernel has none nothing is lost, so its answer does not matter.
 func (a *arena) adviseHuge(from uint32) {
 	if !a.huge {
 		a.huge = true

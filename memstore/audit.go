@@ -13,7 +13,7 @@ import (
 )
 
 // Audit compares n pages of the live memory, starting at from, with the version's trie, byte for byte. Pages beyond the
-// memory's end are ignored. No mark of the kernel decides which pages are read. Pages that only the audit has mapped
+// memory's end are ignored. The audit does not rely on the kernel's dirty bits. Pages that only the audit has mapped
 // are unmapped again, provided that from and n are multiples of AuditSlice.
 //
 // A difference is a *MismatchError, a corrupt checkpoint file a *pagetrie.Unreadable. Both break the Memory.

@@ -11,13 +11,15 @@ import (
 
 func pageEqual(a, b []byte) bool { return bytes.Equal(a, b) }
 
-// Commit is the outcome of a message that is kept.
+// Commit is the result of Memory.Commit.
 type Commit struct {
 	// Version is the memory's new value.
 	Version Version
-	// Changed are the pages whose bytes differ from the version before, ascending; pages that became zero are among them.
+	// Changed lists the dirty pages in ascending order: those whose bytes differ from the previous version, including
+	// pages that became zero.
 	Changed []PageIndex
-	// Handles are the new contents of Changed, in the same order; 0 for a page that became zero. Store.HashAll takes them.
+	// Handles are the new contents of Changed, in the same order; 0 for a page that became zero. Store.HashAll takes
+	// them.
 	Handles []pagetrie.Value
 }
 
@@ -25,8 +27,8 @@ type Commit struct {
 const parallelGrain = 1024
 
 // Commit ends the running message and keeps its effects. size is the memory's size now. It compares the tracker's
-// candidates with the old version, copies every page that differs into the Store once and merges them into the trie. The
-// replaced pages are retired: Pins taken before keep them.
+// candidates with the old version, copies every page that differs into the Store once and merges them into the trie.
+// The replaced pages are retired: Pins taken before keep them.
 func (m *Memory) Commit(size PageCount) (Commit, error) {
 	m.hold()
 	defer m.letGo()
@@ -99,7 +101,7 @@ func clip(runs []PageRun, end uint32) []PageRun {
 	return runs
 }
 
-// compare gives the pages of runs that differ from the version, ascending.
+// compare returns the pages of runs that differ from the version, ascending.
 func (m *Memory) compare(runs []PageRun) []PageIndex {
 	n := countPages(runs)
 	m.stats.Candidate += uint64(n)

@@ -18,8 +18,8 @@ const (
 	copyInLongest = 16 * time.Millisecond // from one look for a pause to the next
 )
 
-// copyInPages counts what all memories of the process were brought in, copyInLimit bounds it: an eighth of the machine's
-// memory.
+// copyInPages counts what all memories of the process were brought in, copyInLimit bounds it: an eighth of the
+// machine's memory.
 var (
 	copyInPages atomic.Int64
 	copyInLimit = sync.OnceValue(func() int64 {
@@ -31,8 +31,8 @@ var (
 	})
 )
 
-// copyQueue is the memories of a Store that have earned pages, and the worker that brings them in. The worker is a
-// goroutine that ends when nobody is left in the queue.
+// copyQueue lists the memories of a Store that have pages to copy in. Its worker goroutine exits when the queue is
+// empty.
 type copyQueue struct {
 	mu      sync.Mutex
 	waiting []*Memory
@@ -79,9 +79,9 @@ func (q *copyQueue) putOff(m *Memory) {
 	q.waiting = append(q.waiting, m)
 }
 
-// copyInWorker works slice by slice while no memory of the Store has a message running, and rests as long as it works, so
-// that it takes no more than half of a processor. It keeps out of the way of messages of other memories, too: what a message
-// unmaps or protects the processor on which the worker runs would have to be told.
+// copyInWorker works slice by slice while no memory of the Store has a message running, and rests as long as it works,
+// so that it takes no more than half of a processor. It keeps out of the way of messages of other memories, too: what a
+// message unmaps or protects the processor on which the worker runs would have to be told.
 func (s *Store) copyInWorker() {
 	start, wait := time.Now(), copyInTurn
 	for m := s.copying.next(); m != nil; m = s.copying.next() {
@@ -101,9 +101,9 @@ func (s *Store) copyInWorker() {
 	}
 }
 
-// CopyIn brings in what the Store's memories have earned, until it is done or the time is over, and says how long it took.
-// It is for stores whose configuration says Manual.
-// Preconditions: the caller has no message running; it waits for those of others.
+// CopyIn does the pending copy-in work (see CopyInConfig) until it is finished or limit has passed, and returns the
+// time spent. Use it with CopyInConfig.Manual. The caller must have no message running; CopyIn waits for the messages
+// of other goroutines.
 func (s *Store) CopyIn(limit time.Duration) time.Duration {
 	start := time.Now()
 	for time.Since(start) < limit {
@@ -157,7 +157,7 @@ type bringer struct {
 	off    bool     // the kernel refused
 }
 
-// brings says whether pages of this memory are brought in at all.
+// brings reports whether pages of this memory are brought in at all.
 func (t *adaptive) brings() bool {
 	c := &t.m.store.copyIn
 	return c.PerWrite >= 0 && uint64(t.m.tracked)*PageSize >= c.LeastBytes && !t.m.query && !t.bring.off
@@ -202,15 +202,15 @@ func (t *adaptive) earn(changed []PageIndex) {
 	}
 }
 
-// mayCopyIn says whether there is something to bring in. While a memory is cold, its own pages are its candidates, so that
-// to bring in others would have them compared. While a checkpoint file is being proven, the pages that are mapped are held
-// against their hashes by the next message, so that to bring in others would have it hash them.
+// mayCopyIn reports whether there is something to bring in. While a memory is cold, its own pages are its candidates,
+// so that to bring in others would have them compared. While a checkpoint file is being proven, the pages that are
+// mapped are held against their hashes by the next message, so that to bring in others would have it hash them.
 func (t *adaptive) mayCopyIn() bool {
 	return t.warm && t.bring.earned > 0 && t.m.store.unproven.Load() == 0
 }
 
-// copyIn brings in a few pages and arms them. Their bytes stay as they are, and nobody writes to them meanwhile: the memory
-// is locked and no message is running.
+// copyIn makes a few pages private and write-protects them. Their bytes cannot change meanwhile: the memory is locked
+// and no message is running.
 func (t *adaptive) copyIn() (more bool, err error) {
 	if !t.mayCopyIn() {
 		return false, nil
@@ -259,7 +259,8 @@ func (t *adaptive) nextIn() PageRun {
 	return PageRun{}
 }
 
-// missing is the first run of pages from start to end that are not the memory's own, at most a slice of what was earned.
+// missing is the first run of pages from start to end that are not the memory's own, at most a slice of what was
+// earned.
 func (b *bringer) missing(start, end uint32) PageRun {
 	for start < end && b.own.has(start) {
 		start++

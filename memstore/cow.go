@@ -9,10 +9,10 @@ import (
 	"golang.org/x/sys/unix"
 )
 
-// copying is the tracker that protects nothing: a page of a private file mapping that became anonymous was written, since
-// the kernel copies it at the first write. Pages stay anonymous, so everything written since the mapping was made is
-// compared after every message; when that costs more than it finds, the written chunks are moved to an image file and
-// mapped from there, clean. No privilege, no signal handler, no userfaultfd.
+// copying is the tracker that protects nothing: a page of a private file mapping that became anonymous was written,
+// since the kernel copies it at the first write. Pages stay anonymous, so everything written since the mapping was made
+// is compared after every message; when that costs more than it finds, the written chunks are moved to an image file
+// and mapped from there, clean. No privilege, no signal handler, no userfaultfd.
 type copying struct {
 	m      *Memory
 	image  *os.File // the moved chunks, at their places; nil before the first

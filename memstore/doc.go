@@ -1,37 +1,39 @@
-// Package memstore keeps the linear memories of one replica. It holds their bytes, the pages that a message changed, and every
-// version that is still in use.
+// Package memstore makes the Wasm linear memories of one replica transactional. It tracks each message's dirty pages,
+// commits or rolls them back, and keeps every version that is still in use.
 //
-// It knows nothing of Wasm engines and nothing of Raft. An engine reserves an address range. Memstore fills the range and tracks
-// writes to it. After a message, memstore makes a new immutable Version or puts the old bytes back.
+// It knows nothing of Wasm engines and nothing of Raft. An engine reserves an address range. Memstore fills the range
+// and tracks writes to it. After a message, memstore makes a new immutable Version or puts the old bytes back.
 //
 //	 checkpoint files          Store: immutable 4 KiB pages, named by handle          Memory: one live linear memory
 //	+----------------+        +---------------------------------------------+        +---------------------------+
 //	| page area      |--map-->| arena [slot][slot][slot] ...  hash, gen     |--lay-->| base                      |
 //	+----------------+        +---------------------------------------------+        |  guest reads and writes   |
-//	                                 ^ copy each changed page once                   |  tracker: what was written|
+//	                                 ^ copy each dirty page once                     |  tracker: what was written|
 //	                                 |                                               +---------------------------+
 //	                          Version{Size, Pages: page index -> handle} <---Commit---- compare by bytes
 //
 // # A message
 //
-// Begin arms tracking. The guest runs. The tracker reports candidates: pages that may be dirty. Commit compares them by bytes
-// with the old version, copies the changed pages into the Store and returns the new Version. Rollback puts the old bytes back.
-// Begin and Commit may also enclose several messages. If a message traps, the caller rolls back to Begin and runs the earlier
-// messages again. Execution is deterministic, so they end as before.
+// Begin arms tracking. The guest runs. The tracker reports candidates: pages that may be dirty. Commit compares them by
+// bytes with the old version, copies the dirty pages into the Store and returns the new Version. Rollback puts the old
+// bytes back. Begin and Commit may also enclose several messages. If a message traps, the caller rolls back to Begin
+// and runs the earlier messages again. Execution is deterministic, so they end as before.
 //
 // # Invariants
 //
-//  1. Only Stats reveals how pages were found. A Version is a function of the old version and of the bytes in the memory.
-//  2. An absent page and an all-zero page are one thing; no handle ever names an all-zero page of the Store's own making.
-//  3. A page behind a handle never changes while the handle lives. A handle is never reused: its upper half is the generation of
-//     its slot. Every access checks the generation, so a stale handle panics instead of reading other bytes.
+//  1. Only Stats reveals how pages were found. A Version is a function of the old version and of the bytes in the
+//     memory.
+//  2. An absent page and an all-zero page are equivalent. The Store never creates a handle for an all-zero page.
+//  3. A page behind a handle never changes while the handle lives. A handle is never reused: its upper half is the
+//     generation of its slot. Every access checks the generation, so a stale handle panics instead of reading other
+//     bytes.
 //  4. A replaced handle is freed only after every Pin from before the replacement is released.
-//  5. A tracker may report too many pages, never too few. The conformance suite compares each tracker with a flat model. Trackers
-//     with planted bugs test the suite.
-//  6. A page of a checkpoint file is checked against its hash before any result of its bytes leaves this package (verify.go). At
-//     the end of a message, the page tables show which pages the guest may have read. Under memory pressure the kernel may evict
-//     a page before then. That page is missed until the whole file is verified.
-//  7. A tracker that meets a limit of the machine is replaced (fallback.go), and no dirty page is lost. A memory breaks only if
+//  5. A tracker may report too many pages, never too few. The conformance suite compares each tracker with a flat
+//     model. Trackers with injected bugs test the suite.
+//  6. A page of a checkpoint file is checked against its hash before anything derived from its bytes leaves this
+//     package (verify.go). At the end of a message, the page tables show which pages the guest may have read. Under
+//     memory pressure the kernel may evict a page before then. That page is missed until the whole file is verified.
+//  7. A tracker that hits a host limit is replaced (fallback.go), and no dirty page is lost. A memory breaks only if
 //     its bytes are lost. It then yields no more versions.
 //
 // # Audit
@@ -41,52 +43,58 @@
 //
 // # Trackers
 //
-// See Tracker. Trackers differ in cost and in the kernel features that they need. A memory accepts any Tracking. A Tracker makes
-// the Mechanism of its name, and another package can wrap that Mechanism. Naive, prefetch and wholepage need a signal handler in
-// C (handler.c). Attaching a memory installs this handler on top of the engine's. The handler takes no lock, serves only
-// addresses of registered memories, and passes other signals on. With these three trackers, never pass an address in the memory
-// to a system call: the kernel returns EFAULT and raises no signal. Go and guest code may touch any page.
+// See Tracker. Trackers differ in cost and in the kernel features that they need. A memory accepts any Tracking. A
+// Tracker makes the Mechanism of its name, and another package can wrap that Mechanism. Naive, prefetch and wholepage
+// need a signal handler in C (handler.c). Attaching a memory installs this handler on top of the engine's. The handler
+// takes no lock, serves only addresses of registered memories, and passes other signals on. With these three trackers,
+// never pass an address in the memory to a system call: the kernel returns EFAULT and raises no signal. Go and guest
+// code may touch any page.
 //
-// Adaptive has a SIGTRAP handler (prefault.c) for its own perf events only. The handler runs on the guest's thread while a memory is
-// cold (not yet write-protected). If the guest fills memory in order, the handler faults in huge pages ahead of it. Without perf
-// events (kernel.perf_event_paranoid above 2, seccomp) this is off. A thread's perf events end with the thread (thread.c).
+// Adaptive has a SIGTRAP handler (prefault.c) for its own perf events only. The handler runs on the guest's thread
+// while a memory is cold (not yet write-protected). If the guest fills memory in order, the handler prefaults huge
+// pages. Without perf events (kernel.perf_event_paranoid above 2, seccomp) this is off. A thread's perf events end with
+// the thread (thread.c).
 //
-// Adaptive later arms (write-protects) a memory. For each first write to a page, a worker of the Store then copies in 64 other
-// pages: it makes them private and arms them. Their bytes do not change. The worker runs between messages and begins near the
-// first writes (copyin.go). A message that arrives meanwhile waits for 64 pages, about 100 us. The worker pauses while any memory
-// of the Store runs a message, or a checkpoint file is being verified. Queries, memories that are only read, and memories under 1
-// MiB cost nothing. The copies take at most 512 MiB per memory (CopyInConfig), and an eighth of the machine's memory per process.
-// Detach frees them.
+// Adaptive later arms (write-protects) a memory. For each first write to a page, a worker of the Store then copies in
+// 64 other pages: it makes them private and arms them. Their bytes do not change. The worker runs between messages and
+// begins near the first writes (copyin.go). A message that arrives meanwhile waits for 64 pages, about 100 us. The
+// worker pauses while any memory of the Store runs a message, or a checkpoint file is being verified. Queries, memories
+// that are only read, and memories under 1 MiB cost nothing. The copies take at most 512 MiB per memory (CopyInConfig),
+// and an eighth of the machine's memory per process. Detach frees them.
 //
-// Candidates are compared in batches (compare_unsafe.go). A first pass compares one 64-byte line of each page: the line of its
-// last difference or of its fault. Pages that are equal there are then compared in full. Package internal/pagecmp compares.
+// Candidates are compared in batches (compare_unsafe.go). A first pass compares one 64-byte line of each page: the line
+// of its last difference or of its fault. Pages that are equal there are then compared in full. Package
+// internal/pagecmp compares.
 //
-// A version has one history: of the memories attached to it at most one commits. Others are queries (MemoryConfig.Query).
+// History is linear: at most one of the memories attached to a version commits. Others are queries
+// (MemoryConfig.Query).
 //
 // # Without cgo
 //
-// A build without cgo has the Store, its versions and checkpoint files. Pages lie in the Go heap, and files are read instead of
-// mapped (nocgo.go). There are no live memories, so no guest runs. This build serves simulations of a cluster without C.
+// A build without cgo has the Store, its versions and checkpoint files. Pages lie in the Go heap, and files are read
+// instead of mapped (nocgo.go). There are no live memories, so no guest runs. This build serves simulations of a
+// cluster without C.
 //
 // # Goroutines
 //
-// At most two goroutines of a Store outlive a call. A commit starts the first, which faults in the next slabs and then ends
-// (warm.go). Close waits for it. The second is the copy-in worker (copyin.go). It ends when no memory has pages to copy in, at
-// the latest after the last Detach. A Memory's lock is held during every message and call; the worker takes the lock in between.
+// At most two goroutines of a Store outlive a call. A commit starts the first, which faults in the next slabs and then
+// ends (warm.go). Close waits for it. The second is the copy-in worker (copyin.go). It ends when no memory has pages to
+// copy in, at the latest after the last Detach. A Memory's lock is held during every message and call; the worker takes
+// the lock in between.
 //
-// Commit, Rollback and Store.HashAll use short-lived workers for large sets, and wait for the workers that have begun. A worker
-// that starts too late ends at once and touches nothing. One goroutine at a time may use a Memory. The adaptive tracker locks
-// that goroutine to its thread from Begin to Commit or Rollback. The guest must run on that thread. Hashes of many pages are
-// computed on all processors, two at a time on each (HashValues).
+// Commit, Rollback and Store.HashAll use short-lived workers for large sets, and wait for the workers that have begun.
+// A worker that starts too late ends at once and touches nothing. One goroutine at a time may use a Memory. The
+// adaptive tracker locks that goroutine to its thread from Begin to Commit or Rollback. The guest must run on that
+// thread. Hashes of many pages are computed on all processors, two at a time on each (HashValues).
 //
 // # Race detector
 //
-// go test -race runs the whole package. Add -short, because the detector makes signals slow. The detector checks only the
-// bookkeeping: the arena and linear memories are not Go memory.
+// go test -race runs the whole package. Add -short, because the detector makes signals slow. The detector checks only
+// the bookkeeping: the arena and linear memories are not Go memory.
 //
 // # Sources
 //
-// mprotect(2), sigaction(2), userfaultfd(2), ioctl_userfaultfd(2), PAGEMAP_SCAN (Documentation/admin-guide/mm/pagemap.rst),
-// perf_event_open(2), getrusage(2). The algorithms of naive, prefetch and wholepage follow the Internet Computer's
-// replica as published; see docs/memory-tracking.md.
+// mprotect(2), sigaction(2), userfaultfd(2), ioctl_userfaultfd(2), PAGEMAP_SCAN
+// (Documentation/admin-guide/mm/pagemap.rst), perf_event_open(2), getrusage(2). The algorithms of naive, prefetch and
+// wholepage follow the Internet Computer's replica as published; see docs/memory-tracking.md.
 package memstore

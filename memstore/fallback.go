@@ -4,10 +4,9 @@ package memstore
 
 import "errors"
 
-// fallbackTracker is a tracker that no limit of the machine ends. Where the kernel refuses something to the mechanism at work, the memory goes
-// on with copying, in the middle of a message too. copying finds every page that was written since the memory was laid, whoever
-// tracked it, and needs nothing that can be refused: no protection, no descriptor, no mapping. The memory gets its first tracker again
-// when it is attached again.
+// fallbackTracker wraps a mechanism so that it survives host limits. If the kernel refuses a resource, the memory
+// switches to the copy-on-write tracker, even during a message. That tracker finds every page written since the memory
+// was mapped, and needs no new protection, descriptor or mapping. The next Attach uses the original tracker again.
 type fallbackTracker struct {
 	Mechanism // at work
 	m         *Memory
@@ -27,8 +26,8 @@ func (t *fallbackTracker) change(why error) {
 	}
 }
 
-// after changes the mechanism if err is a limit. Between messages the bytes of the memory are those of its version, so that it can be
-// laid afresh.
+// after changes the mechanism if err is a limit. Between messages the bytes of the memory are those of its version, so
+// that it can be laid afresh.
 func (t *fallbackTracker) after(err error) error {
 	if err == nil || hopeless(err) {
 		return err
@@ -44,7 +43,8 @@ func (t *fallbackTracker) Attach() error {
 
 func (t *fallbackTracker) begin() error { return t.after(t.Mechanism.begin()) }
 
-// Collect keeps what the guest wrote: a mechanism that meets a limit leaves the memory readable and writable, with its bytes.
+// Collect keeps what the guest wrote: a mechanism that meets a limit leaves the memory readable and writable, with its
+// bytes.
 func (t *fallbackTracker) Collect(runs []PageRun) ([]PageRun, error) {
 	found, err := t.Mechanism.Collect(runs)
 	if err == nil || hopeless(err) {
@@ -79,8 +79,8 @@ type telling struct {
 	limit func(error)
 }
 
-// Telling is t, and calls limit whenever a memory met a limit of the machine and goes on with TrackerCow. limit is called in
-// the middle of messages, from any goroutine: it must be quick, and can't change what they do.
+// Telling returns a Tracking like t that calls limit whenever a memory hits a host limit and falls back to TrackerCow.
+// limit is called during messages, from any goroutine. It must be quick and cannot affect their outcome.
 func (t Tracker) Telling(limit func(error)) Tracking { return telling{t, limit} }
 
 // Track implements Tracking.

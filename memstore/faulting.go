@@ -73,8 +73,8 @@ func (t *faulting) reset() error {
 	return t.region.register(uintptr(t.m.tracked.Bytes()))
 }
 
-// fence maps zeroes that allow no access. The range is kept apart from the engine's guards, which allow none either: the
-// kernel would join them, and to open the range again would then need new mappings, which a limit may forbid.
+// fence maps zeroes that allow no access. The range is kept apart from the engine's guards, which allow none either:
+// the kernel would join them, and to open the range again would then need new mappings, which a limit may forbid.
 func (t *faulting) fence() error {
 	m := t.m
 	if err := m.mapZeroes(); err != nil {

@@ -14,10 +14,11 @@ type PageArea struct {
 	File   *os.File // may be closed once it is added; must not change or shrink
 	Offset int64    // of the first page, a multiple of 4096
 	Pages  PageCount
-	// Hash gives the hash of page i as the checkpoint knows it. It must stay callable, from any goroutine, as long as a page
-	// is live. nil means that the bytes are believed, and hashes computed when asked for.
+	// Hash returns the checkpoint's hash of page i. It must remain callable from any goroutine while a page is live. If
+	// nil, the bytes are trusted and hashed on demand.
 	Hash func(i PageCount) pagetrie.Hash
-	// Damaged makes the error to report when page i has not that hash; nil for one that names file and offset.
+	// Damaged returns the error to report when page i does not match its hash. If nil, the error names the file and
+	// offset.
 	Damaged func(i PageCount) error
 	// Contents is read instead if File is nil. The pages are then copied, and need no descriptor or mapping.
 	Contents io.ReaderAt
@@ -30,12 +31,12 @@ func (a *PageArea) name() string {
 	return a.File.Name()
 }
 
-// AddFile maps a page area read-only into the Store. Page i gets the handle first+i; nothing is copied, and memories that
-// are attached to these pages map the file privately. The file is unmapped when none of its handles is live any more and no
-// memory maps it.
+// AddFile maps a page area read-only into the Store. Page i gets the handle first+i; nothing is copied, and memories
+// that are attached to these pages map the file privately. The file is unmapped when none of its handles is live any
+// more and no memory maps it.
 //
-// If the area has hashes, a page is proven (verify.go) before anything that was made of its bytes leaves this package.
-// Preconditions: the file has Pages*4096 bytes from Offset; no page is all zero.
+// If the area has hashes, a page is verified before anything derived from its bytes leaves this package. Preconditions:
+// the file has Pages*4096 bytes from Offset; no page is all zero.
 func (s *Store) AddFile(a PageArea) (first pagetrie.Value, err error) {
 	defer func() {
 		if err != nil {

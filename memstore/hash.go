@@ -7,9 +7,8 @@ import (
 	"github.com/lockstep-raft/lockstep/pagetrie/sha256x2"
 )
 
-// HashPage is the hash of one page's contents: SHA-256 over the 4096 bytes followed by a domain tag. The tag sits behind
-// the page because there it fits into SHA-256's last padding block and costs nothing.
-// Preconditions: len(page) == PageSize.
+// HashPage returns the hash of one page's contents: SHA-256 over the 4096 bytes followed by a domain tag. The tag comes
+// last because there it fits into SHA-256's last padding block and costs nothing. Preconditions: len(page) == PageSize.
 func HashPage(page []byte) pagetrie.Hash {
 	var b [PageSize + len(pageHashDomain)]byte
 	if copy(b[:], page) != PageSize {
@@ -22,8 +21,8 @@ func HashPage(page []byte) pagetrie.Hash {
 // hashGrain is how many pages one worker hashes at a time.
 const hashGrain = 64
 
-// HashPagePair is HashPage of two pages, in little more than the time of one where the processor allows.
-// Preconditions: each is a page.
+// HashPagePair returns HashPage of two pages, in little more than the time of one if the CPU allows. Both must be
+// PageSize bytes long.
 func HashPagePair(a, b []byte) (x, y pagetrie.Hash) {
 	if len(a) != PageSize || len(b) != PageSize {
 		panic("memstore: HashPagePair: not a page")
@@ -31,7 +30,7 @@ func HashPagePair(a, b []byte) (x, y pagetrie.Hash) {
 	return sha256x2.SumSuffix2(a, b, []byte(pageHashDomain))
 }
 
-// HashValue is HashPage of the page behind h, computed at most once per page and kept beside it.
+// HashValue returns HashPage of the page behind h. The result is cached.
 func (s *Store) HashValue(h pagetrie.Value) pagetrie.Hash {
 	slot := s.check(h)
 	if sum, ok := s.hashed(h, slot); ok {
@@ -42,9 +41,8 @@ func (s *Store) HashValue(h pagetrie.Value) pagetrie.Hash {
 	return sum
 }
 
-// HashValues is HashValue of values[i] in hashes[i], for all i. Pages that have no hash yet are hashed two at a time, and
-// many on all processors. It makes the Store a pagetrie.BatchHasher, so that a root after a round asks for the pages that
-// changed in one call.
+// HashValues sets hashes[i] to HashValue(values[i]) for all i. It hashes uncached pages two at a time, and large
+// batches on all CPUs. It implements pagetrie.BatchHasher.
 func (s *Store) HashValues(values []pagetrie.Value, hashes []pagetrie.Hash) {
 	parallel(len(values), hashGrain, func(lo, hi int) { s.hashPairs(values[lo:hi], hashes[lo:hi]) })
 }
@@ -103,7 +101,7 @@ func (s *Store) hashed(h pagetrie.Value, slot uint32) (sum pagetrie.Hash, ok boo
 	return sum, true
 }
 
-// keepHash publishes a page's hash unless somebody else is at it.
+// keepHash publishes a page's hash unless another goroutine is doing so.
 func (s *Store) keepHash(h pagetrie.Value, slot uint32, sum pagetrie.Hash) {
 	state := &s.arena.hashed[slot]
 	if old := atomic.LoadUint32(state); old != uint32(h>>32) && old != hashBusy && atomic.CompareAndSwapUint32(state, old, hashBusy) {

@@ -11,8 +11,8 @@ import (
 	"github.com/lockstep-raft/lockstep/pagetrie"
 )
 
-// layout is how a version is laid over a memory: runs of pages that lie in a row in a checkpoint file are mapped from it,
-// the others are copied. It is immutable, and shared by the memories of one canister.
+// layout is how a version is laid over a memory: runs of pages that lie in a row in a checkpoint file are mapped from
+// it, the others are copied. It is immutable, and shared by the memories of one canister.
 type layout struct {
 	pages   pagetrie.Map // what it was made for
 	extents []extent

@@ -10,9 +10,9 @@ import (
 	"sync/atomic"
 )
 
-// mostMappings is how many mappings the kernel gives a process: vm.max_map_count. The engine, the runtime and the page store need some,
-// and without them the process ends. So the trackers' signal handler takes at most half of them, and extents of checkpoint
-// files a quarter.
+// mostMappings is how many mappings the kernel gives a process: vm.max_map_count. The engine, the runtime and the page
+// store need some, and without them the process ends. So the trackers' signal handler takes at most half of them, and
+// extents of checkpoint files a quarter.
 var mostMappings = sync.OnceValue(func() int64 {
 	const usual = 65530
 	b, err := os.ReadFile("/proc/sys/vm/max_map_count")
@@ -32,7 +32,7 @@ type mappingBudget struct{ used atomic.Int64 }
 // extentMappings is that of the extents of checkpoint files.
 var extentMappings mappingBudget
 
-// take gives n, or 0 where so many are not left.
+// take returns n, or 0 where so many are not left.
 func (b *mappingBudget) take(n int) int {
 	if b.used.Add(int64(n)) > mostMappings()/4 {
 		b.used.Add(-int64(n))

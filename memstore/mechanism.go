@@ -2,26 +2,27 @@
 
 package memstore
 
-// Tracking gives each memory that is attached the mechanism that tracks it. A Tracker is one, by its name.
+// Tracking creates the dirty-page tracking mechanism of each attached memory. Tracker implements it.
 type Tracking interface {
-	// Track makes the mechanism of m, which is about to be attached as c says.
+	// Track returns the mechanism for m, which is about to be attached with configuration c.
 	Track(m *Memory, c MemoryConfig) (Mechanism, error)
 }
 
-// Mechanism is a tracker at work on one Memory. Its methods are called by the Memory, on the goroutine that uses it. Every error
-// is a failure of the world and breaks the Memory, but for limits of the machine: see enduring. All are made here; another package can put a layer around one by embedding it. Under a
-// layer nothing is brought in between messages.
+// Mechanism tracks the dirty pages of one Memory, which calls it on the goroutine that uses the Memory. An error breaks
+// the Memory, except that a host limit causes a fallback to TrackerCow. Only this package implements Mechanism, but
+// another package can wrap one by embedding it. Wrapping disables copy-in between messages.
 type Mechanism interface {
-	// Attach lays the memory's version over its range and starts tracking.
+	// Attach loads the memory's version into its address range and starts tracking.
 	Attach() error
 	// begin arms tracking for a message.
 	begin() error
-	// Collect appends, in ascending order, runs of pages below the memory's size that cover every page written since begin.
+	// Collect appends, in ascending order, runs of pages below the memory's size that cover every page written since
+	// begin.
 	Collect(runs []PageRun) ([]PageRun, error)
 	// committed follows Collect when the message's changes are in m.version. Pages from grown on are new to the
 	// tracker. changed are the pages that differ from the version before.
 	committed(changed []PageIndex, grown PageCount) error
-	// Rollback puts back the bytes of every page written since begin. Collect was not called.
+	// Rollback restores the bytes of every page written since begin. Collect was not called.
 	Rollback() error
 	// abandon ends a message that is neither kept nor put back; only detach follows.
 	abandon()

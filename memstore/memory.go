@@ -12,7 +12,7 @@ import (
 	"github.com/lockstep-raft/lockstep/pagetrie"
 )
 
-// MemoryConfig says what a Memory is laid over.
+// MemoryConfig describes the address range and initial contents of a Memory.
 type MemoryConfig struct {
 	Store   *Store   // holds the version's pages; required
 	Tracker Tracking // required; a Tracker, or a layer around one
@@ -20,21 +20,22 @@ type MemoryConfig struct {
 	Base uintptr
 	// Reserved is how far the memory can grow in place, in bytes: the engine's reservation without its guards.
 	Reserved uint64
-	// Size is the engine's memory now, in bytes, all of it accessible. At least Version.Size.
+	// Size is the current size of the engine's memory in bytes. All of it must be accessible, and it must cover
+	// Version.Size.
 	Size uint64
-	// Version is laid over the memory. Where the engine's memory is longer, the rest is made zero, and becomes part of the
+	// Version is the initial contents. Where the engine's memory is longer, the rest is zeroed and becomes part of the
 	// version at the first Commit. Its pages must be live during Attach: held by a Pin, or the newest of their memory.
 	Version Version
-	// Adopt keeps the bytes that the engine's memory has, instead of laying Version, which must be the zero Version: they
-	// count as written by the first message. It is for a new instance whose data segments the engine has placed.
+	// Adopt keeps the current bytes of the engine's memory and treats them as written by the first message. Version
+	// must be zero. Use it for a new instance whose data segments the engine has already written.
 	Adopt bool
 	// Query makes a memory whose effects are always thrown away: Rollback only, no Commit. Its caller must hold a Pin
 	// that covers Version (or the version given to Advance) from Begin to Rollback.
 	Query bool
-	// Clock measures the times in Stats; nil means the monotonic clock. A benchmark may want processor time.
+	// Clock measures the times in Stats; nil means the monotonic clock. A benchmark may want CPU time.
 	Clock func() time.Duration
-	// Like is another memory of the same canister, or nil. Attach then costs as much as the versions differ, instead of a
-	// walk over all pages. It may be in use by another goroutine, or detached.
+	// Like is another memory of the same canister, or nil. Attach then visits only the pages in which the versions
+	// differ. It may be in use by another goroutine, or detached.
 	Like *Memory
 }
 
@@ -74,7 +75,8 @@ const (
 
 // Memory is one live linear memory with its newest version. One goroutine uses it at a time.
 type Memory struct {
-	// mu is held from Begin to Commit or Rollback, and during every other call; the Store's worker takes it between them.
+	// mu is held from Begin to Commit or Rollback, and during every other call; the Store's worker takes it between
+	// them.
 	mu     sync.Mutex
 	held   bool        // by the goroutine that uses the memory, which alone reads and writes this
 	wanted atomic.Bool // that goroutine waits for mu
@@ -95,16 +97,16 @@ type Memory struct {
 	layout   *layout
 	extents  int // of the layout, that the memory maps: all, or none where mappings are short
 
-	// handles mirrors version.Pages as a flat table, chunk by chunk as it is needed: 0 for absent. In a chunk that is not
-	// filled a few pages may be there too.
+	// handles mirrors version.Pages as a flat table, chunk by chunk as it is needed: 0 for absent. In a chunk that is
+	// not filled a few pages may be there too.
 	handles       []pagetrie.Value
 	handlesInHeap bool // there was no mapping left for them
 	filled        []bool
 	misses        []uint8 // lookups in chunks that are not filled
 
-	// lines says in which 64-byte line a page probably differs from the version, if it does: where it did last, or where
-	// the fault was. Comparisons look there first. It is indexed by the page's lowest bits: while it is short, pages share
-	// entries, which costs time only.
+	// lines says in which 64-byte line a page probably differs from the version, if it does: where it did last, or
+	// where the fault was. Comparisons look there first. It is indexed by the page's lowest bits: while it is short,
+	// pages share entries, which costs time only.
 	lines    []uint8
 	searched atomic.Int64 // pages that the last comparison had to search for their difference
 
@@ -119,7 +121,7 @@ type Memory struct {
 	stats Stats
 }
 
-// Stats counts what a Memory did since Attach. It depends on the machine and on chance; nothing replicated may use it.
+// Stats counts a Memory's work since Attach. It is nondeterministic and must not influence replicated state.
 type Stats struct {
 	Messages  uint64
 	Signals   uint64 // faults that reached the signal handler
@@ -133,14 +135,14 @@ type Stats struct {
 	Audited   uint64 // pages read by audits
 	BroughtIn uint64 // pages made private between messages
 
-	// Time spent in parts of Commit, of all messages: finding candidates and arming again; comparing; copying into the
-	// Store and merging into the trie.
+	// Total time spent in each phase of Commit: finding candidates and re-arming, comparing, and copying into the Store
+	// and the trie.
 	Find, Compare, Save time.Duration
 	// Background is the time spent between messages, by the Store's worker or Store.CopyIn; always monotonic.
 	Background time.Duration
 }
 
-// Attach lays a version over an engine's memory and returns the Memory that tracks it.
+// Attach loads a version into an engine's memory and returns the Memory that tracks it.
 func Attach(c MemoryConfig) (*Memory, error) {
 	if err := c.Validate(); err != nil {
 		return nil, fmt.Errorf("attach memory: %w", err)
@@ -178,10 +180,10 @@ func Attach(c MemoryConfig) (*Memory, error) {
 	return m, nil
 }
 
-// Version is the memory's newest version. During a message it is the one that the message began with.
+// Version returns the memory's newest version. During a message it is the one that the message began with.
 func (m *Memory) Version() Version { return m.version }
 
-// Stats is what the Memory did since Attach.
+// Stats returns the Memory's counters since Attach.
 func (m *Memory) Stats() Stats {
 	m.hold()
 	defer m.letGo()
@@ -222,8 +224,8 @@ func (m *Memory) letGo() {
 // Preconditions: no message is running.
 func (m *Memory) Begin() error { return m.BeginKind(0) }
 
-// BeginKind is Begin for a message that is expected to write about the pages that the last one of the same kind wrote: a
-// kind is a number of the caller's choice, such as a hash of the method's name. A wrong guess costs time only.
+// BeginKind is like Begin, with a hint: the message will probably dirty the same pages as the last message of this
+// kind. The caller chooses the number, for example a hash of the method name. A wrong hint costs only time.
 func (m *Memory) BeginKind(kind uint64) error {
 	m.hold()
 	defer m.letGo()
@@ -239,9 +241,9 @@ func (m *Memory) BeginKind(kind uint64) error {
 	return nil
 }
 
-// Rollback undoes the running message: every byte is what it was at Begin. size is the memory's size now; if it grew,
-// nothing is put back and the answer is ErrGrown: the caller rebuilds the instance. After it only Detach is left.
-// A caller that can shrink the engine's memory does so first, and passes the size at Begin.
+// Rollback undoes the running message, restoring every byte to its value at Begin. size is the memory's current size.
+// If the memory grew, Rollback restores nothing and returns ErrGrown; the caller must Detach and rebuild the instance.
+// To avoid that, shrink the engine's memory first and pass the size at Begin.
 func (m *Memory) Rollback(size PageCount) error {
 	m.hold()
 	defer m.letGo()
@@ -263,11 +265,11 @@ func (m *Memory) Rollback(size PageCount) error {
 	return nil
 }
 
-// ErrSize is what Advance answers when the engine's memory has not the version's size. Where the version is longer, grow
-// the engine's memory and say so with Resize; where it is shorter, rebuild the instance.
+// ErrSize is returned by Advance when the engine's memory and the version differ in size. If the version is larger,
+// grow the memory and call Resize. If it is smaller, rebuild the instance.
 var ErrSize = errors.New("the engine's memory has another size than the version")
 
-// Resize tells that the engine's memory grew to size between messages; the new pages are zero.
+// Resize records that the engine's memory grew to size between messages; the new pages are zero.
 func (m *Memory) Resize(size PageCount) error {
 	m.hold()
 	defer m.letGo()
@@ -285,8 +287,8 @@ func (m *Memory) Resize(size PageCount) error {
 	return nil
 }
 
-// Advance brings the memory to another version of the same canister, in either direction of time. It costs as much as
-// the two differ. The version's pages must be live during the call. The replaced version's pages are not retired.
+// Advance moves the memory to a newer or older version of the same canister. The cost is proportional to their
+// difference. The version's pages must be live during the call. The replaced version's pages are not retired.
 func (m *Memory) Advance(v Version) error {
 	m.hold()
 	defer m.letGo()
@@ -308,8 +310,8 @@ func (m *Memory) Advance(v Version) error {
 	return nil
 }
 
-// Detach stops tracking and frees what the Memory holds; the version stays in the Store. Call it before the engine frees
-// the range, also after an error. The range's contents are undefined afterwards. Detaching twice does nothing.
+// Detach stops tracking and frees what the Memory holds; the version stays in the Store. Call it before the engine
+// frees the range, also after an error. The range's contents are undefined afterwards. Detaching twice does nothing.
 func (m *Memory) Detach() error {
 	m.hold()
 	defer m.letGo()

@@ -7,12 +7,12 @@ import (
 	"os"
 )
 
-// Tracking is how memories find what was written; without cgo there are none.
+// Tracking selects how dirty pages are found. Without cgo there are no live memories to track.
 type Tracking interface{ tracks() }
 
 func (Tracker) tracks() {}
 
-// Telling is t: there are no memories that could meet a limit.
+// Telling returns t: without cgo there are no live memories.
 func (t Tracker) Telling(func(error)) Tracking { return t }
 
 // heapSlots is how many pages a Store without cgo can hold at most: 256 MiB. The tables beside them are made at once.
@@ -49,7 +49,7 @@ func (a *arena) touchSlab(slab uint32) {
 	}
 }
 
-// drainSlab keeps the memory: whoever takes the slab again has it open already.
+// drainSlab keeps the memory, so the slab's next user finds it ready.
 func (a *arena) drainSlab(uint32) {}
 
 // mapFile reads a file's pages into its slabs.
@@ -81,10 +81,10 @@ func ownFile(*os.File) (*os.File, error) { return nil, nil }
 // copyQueue is empty: there are no live memories.
 type copyQueue struct{}
 
-// Probe says that there is no choice.
+// Probe reports that there is no choice of trackers without cgo.
 func Probe() Choice {
 	return Choice{Tracker: TrackerCompare, Why: "built without cgo: there are no live memories whose pages could be tracked"}
 }
 
-// Fastest is the tracker that Probe chooses.
+// Fastest returns the tracker that Probe chooses.
 func Fastest() Tracker { return Probe().Tracker }

@@ -6,7 +6,7 @@ import (
 	"syscall"
 )
 
-// MapError says that the kernel refused a mapping operation.
+// MapError reports that the kernel refused a mapping operation.
 type MapError struct {
 	Op     string        // the call, such as "mprotect"
 	Addr   uintptr       // start of the range
@@ -19,7 +19,7 @@ func (e *MapError) Error() string {
 	return fmt.Sprintf("%s %#x+%#x: %v (errno %d); %s", e.Op, e.Addr, e.Length, e.Errno, int(e.Errno), e.remedy())
 }
 
-// Unwrap gives the errno, for errors.Is.
+// Unwrap returns the errno, for errors.Is.
 func (e *MapError) Unwrap() error { return e.Errno }
 
 func (e *MapError) remedy() string {
@@ -51,10 +51,10 @@ func mapError(op string, addr, length uintptr, err error) error {
 }
 
 var (
-	// ErrGrown is what Rollback answers when the memory grew since Begin. A linear memory cannot shrink: the caller
-	// frees the instance, makes a new one and attaches the old version to it. Nothing was put back.
+	// ErrGrown is returned by Rollback when the memory grew since Begin. A linear memory cannot shrink: the caller
+	// frees the instance, makes a new one and attaches the old version to it. Nothing was restored.
 	ErrGrown = errors.New("the memory grew since the message began: rebuild the instance")
-	// ErrClosed is what a closed Store answers.
+	// ErrClosed is returned by a closed Store.
 	ErrClosed = errors.New("the page store is closed")
 	// ErrStoreFull means that the Store's reserved address range is used up; see StoreConfig.ReserveBytes.
 	ErrStoreFull = errors.New("the page store's reserved range is full")

@@ -37,7 +37,8 @@ type scanRegion struct{ start, end, categories uint64 }
 // restart point, so that going on from it reports ranges twice.
 const scanVector = 512
 
-// scanVectors lie in the heap, which never moves. The kernel is given their address as a number, and a moving stack would leave that behind.
+// scanVectors lie in the heap, which never moves. The kernel is given their address as a number, and a moving stack
+// would leave that behind.
 var scanVectors = sync.Pool{New: func() any { return new([scanVector]scanRegion) }}
 
 // pagemapFD is a descriptor of /proc/self/pagemap, the process's only one.
@@ -49,8 +50,8 @@ var pagemapFD = opened(func() (uintptr, error) {
 	return uintptr(fd), nil
 })
 
-// opened keeps the first descriptor that open gives, for as long as the process lives. It keeps no refusal: too many files may be open
-// now and fewer later.
+// opened keeps the first descriptor that open gives, for as long as the process lives. It keeps no refusal: too many
+// files may be open now and fewer later.
 func opened(open func() (uintptr, error)) func() (uintptr, error) {
 	var mu sync.Mutex
 	var kept atomic.Uintptr // the descriptor and one
@@ -164,8 +165,8 @@ func populatedOrAll(m *Memory, runs []PageRun, r PageRun) []PageRun {
 // missing says that the kernel has no PAGEMAP_SCAN.
 func missing(err error) bool { return errors.Is(err, unix.ENOTTY) || errors.Is(err, unix.EINVAL) }
 
-// readPagemap is the slower way, for kernels before 6.7: one 64-bit entry a page. Bit 63 is present, 62 swapped, 61 file
-// or shared.
+// readPagemap is the slower way, for kernels before 6.7: one 64-bit entry a page. Bit 63 is present, 62 swapped, 61
+// file or shared.
 func (m *Memory) readPagemap(runs []PageRun, r PageRun, want func(entry uint64) bool) ([]PageRun, error) {
 	f, err := pagemapFD()
 	if err != nil {

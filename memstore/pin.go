@@ -6,8 +6,8 @@ import (
 	"github.com/lockstep-raft/lockstep/pagetrie"
 )
 
-// Pin keeps pages. Every page of every version that was the newest of its memory when the Pin was taken, or became so
-// later, stays readable until Release.
+// Pin prevents pages from being freed. Every page of every version that was the newest of its memory when the Pin was
+// taken, or became so later, stays readable until Release.
 //
 // Take the Pin first and read the version afterwards: a version read before the Pin may have been replaced in between.
 type Pin struct {
@@ -29,7 +29,7 @@ type retirement struct {
 	handles []pagetrie.Value
 }
 
-// Pin starts keeping pages. O(1).
+// Pin returns a new Pin, in constant time.
 func (s *Store) Pin() *Pin {
 	s.mu.Lock()
 	defer s.mu.Unlock()
@@ -44,7 +44,7 @@ func (s *Store) Pin() *Pin {
 	return p
 }
 
-// Release frees what only this Pin kept. Releasing twice does nothing.
+// Release frees the pages that only this Pin kept. Releasing twice does nothing.
 func (p *Pin) Release() {
 	p.store.forget(p)
 	p.store.sweep()
@@ -87,11 +87,11 @@ func (s *Store) retire(handles []pagetrie.Value) {
 	s.sweep()
 }
 
-// sweepPages is how many pages are freed at a time: a commit that wants the Store's lock waits for no more, however many pages a
-// Pin has kept.
+// sweepPages is how many pages are freed at a time: a commit that wants the Store's lock waits for no more, however
+// many pages a Pin has kept.
 const sweepPages = 256
 
-// sweep frees the retirements that are no younger than the oldest Pin, unless somebody else is at it.
+// sweep frees the retirements that are no younger than the oldest Pin, unless another goroutine is sweeping.
 func (s *Store) sweep() {
 	s.mu.Lock()
 	defer s.mu.Unlock()

@@ -19,14 +19,14 @@ type prefaultLimits struct {
 	total  uint32 // units of a memory, at most; each may cost a mapping
 }
 
-// prefaulter brings memory in before a guest that fills a cold memory in order; see prefault.c. It needs perf events; without
-// them the guest takes a fault for every page, as without it.
+// prefaulter brings memory in before a guest that fills a cold memory in order; see prefault.c. It needs perf events;
+// without them the guest takes a fault for every page, as without it.
 type prefaulter struct {
 	c    *C.ms_prefault
 	trap *C.ms_thread // of the running message, its trap switched on; or nil
 }
 
-// threadTrap gives the calling thread's events if a trap is among them, else nil.
+// threadTrap returns the calling thread's events if a trap is among them, else nil.
 func threadTrap() *C.ms_thread {
 	t := C.ms_thread_self()
 	if t == nil {
@@ -91,7 +91,7 @@ func (a *prefaulter) end(s *Stats) error {
 
 func (a *prefaulter) free() { C.ms_prefault_free(a.c) }
 
-// has says whether a page was brought in.
+// has reports whether a page was brought in.
 func (a *prefaulter) has(page uint32) bool {
 	u := page / uint32(a.c.unit)
 	return u < C.MS_PREFAULT_UNITS && a.c.brought[u/64]>>(u%64)&1 != 0

@@ -11,15 +11,16 @@ import (
 	"golang.org/x/sys/unix"
 )
 
-// Probe finds the fastest tracker that the machine allows, by trying: the mechanisms are run on a small mapping and their
-// answers checked. It is done once in a process. Trackers that need a mapping for every scattered page are never chosen.
+// Probe returns the fastest tracker that works on this host. It runs the mechanisms on a small mapping and checks their
+// results, once per process. It never chooses a tracker that needs a mapping for every scattered page.
 func Probe() Choice {
 	c := probed()
 	c.Facts = append(surroundings(), c.Facts...)
 	return c
 }
 
-// Fastest is the tracker that Probe chooses. It reads nothing else about the machine, whose texts would change a simulated run by their lengths.
+// Fastest returns the tracker that Probe chooses. It skips Probe's description of the host, whose length could perturb
+// a simulated run.
 func Fastest() Tracker { return probed().Tracker }
 
 var probed = sync.OnceValue(func() Choice {
@@ -42,7 +43,7 @@ var probed = sync.OnceValue(func() Choice {
 	return c
 })
 
-// findings are what came of trying the kernel's mechanisms; nil for one that works.
+// findings holds the result of probing each kernel mechanism: nil if it works.
 type findings struct{ marks, private, faults error }
 
 // choose takes the fastest tracker that the findings allow, and says what the machine lacks.

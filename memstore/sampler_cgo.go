@@ -13,8 +13,8 @@ import (
 	"golang.org/x/sys/unix"
 )
 
-// sampler records the addresses of one thread's page faults: a software perf event with period 1, perf_event_open(2). It
-// belongs to its thread and ends with it; see thread.c.
+// sampler records the addresses of one thread's page faults: a software perf event with period 1, perf_event_open(2).
+// It belongs to its thread and ends with it; see thread.c.
 type sampler C.ms_thread
 
 const (

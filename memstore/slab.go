@@ -20,9 +20,9 @@ type slab struct {
 // slabRange is a run of slabs that were part of an unmapped checkpoint file.
 type slabRange struct{ first, count uint32 }
 
-// keepEmpty is how many fully free slabs keep their memory for the next message, at least; after a commit of many pages as
-// many as that took, up to keepMost, and ever fewer with the commits that follow. Where the machine is a guest that gave
-// free memory back, the first touch of a new slab costs ten times what copying the pages does.
+// keepEmpty is how many fully free slabs keep their memory for the next message, at least; after a commit of many pages
+// as many as that took, up to keepMost, and ever fewer with the commits that follow. Where the machine is a guest that
+// gave free memory back, the first touch of a new slab costs ten times what copying the pages does.
 const (
 	keepEmpty = 64
 	keepMost  = 256
@@ -87,7 +87,8 @@ func (s *Store) takeLocked() (uint32, error) {
 	panic("memstore: slab counts free slots that it does not have")
 }
 
-// nextSlabLocked makes a slab with free slots the current one: a partly used one, or a new one. It may have to be called again.
+// nextSlabLocked makes a slab with free slots the current one: a partly used one, or a new one. It may have to be
+// called again.
 func (s *Store) nextSlabLocked() error {
 	begun := s.current >= 0
 	if n := len(s.partial); n > 0 {
@@ -167,7 +168,7 @@ func (s *Store) release(slots []uint32) {
 	s.freeLocked(slots)
 }
 
-// freeLocked makes slots free for use. Whoever still has a handle of their old generation finds it dead.
+// freeLocked frees slots for reuse, which invalidates the handles of their old generation.
 func (s *Store) freeLocked(slots []uint32) {
 	for _, slot := range slots {
 		i := slot >> chunkShift

@@ -15,21 +15,22 @@ type StoreConfig struct {
 	// ReserveBytes is the address space set aside for pages, checkpoint mappings included. 0 means 256 GiB; at most
 	// 16 TiB. It is a reservation only: memory is used as pages are added.
 	ReserveBytes uint64
-	// CopyIn is the work done between messages.
+	// CopyIn configures the background work between messages.
 	CopyIn CopyInConfig
 }
 
-// CopyInConfig says how much of the memories that are written is made private between messages, so that the first write to
-// a page need not wait for the kernel's copy of it. Only the adaptive tracker does it, and never for queries. It changes
-// costs, not results. The zero value is usable.
+// CopyInConfig configures copy-in: making private copies of pages between messages, so that a later first write need
+// not wait for copy-on-write. Only the adaptive tracker does this, and never for queries. It affects speed, not
+// results. The zero value is usable.
 type CopyInConfig struct {
-	// PerWrite is how many pages the first write to a page earns. 0 means 64; negative means that nothing is brought in.
+	// PerWrite is the number of pages to copy in for each first write to a page. 0 means 64; a negative value disables
+	// copy-in.
 	PerWrite int
-	// LeastBytes is the size from which on a memory is worth the work. 0 means 1 MiB: 256 first writes are soon done.
+	// LeastBytes is the size of the smallest memory that gets copy-in. 0 means 1 MiB.
 	LeastBytes uint64
-	// MemoryBytes bounds what is brought in for one memory. 0 means 512 MiB.
+	// MemoryBytes bounds the bytes copied in for one memory. 0 means 512 MiB.
 	MemoryBytes uint64
-	// Manual leaves the work to calls of Store.CopyIn, for owners who know better when the machine is idle.
+	// Manual disables the background worker. The caller then calls Store.CopyIn when the host is idle.
 	Manual bool
 }
 
@@ -42,7 +43,7 @@ const (
 	copyInMemory   = 512 << 20
 )
 
-// Validate reports a reservation that cannot be.
+// Validate returns an error if the reservation is out of range.
 func (c StoreConfig) Validate() error {
 	if c.ReserveBytes > maxReserve {
 		return fmt.Errorf("ReserveBytes %d: at most %d", c.ReserveBytes, uint64(maxReserve))
@@ -142,10 +143,10 @@ func (s *Store) check(h pagetrie.Value) uint32 {
 	return slot
 }
 
-// Page is the 4096 bytes behind a handle. The slice is read-only and valid while the handle is live: as long as the
-// newest version of its memory names it, or a Pin from that time is held. A freed handle panics.
+// Page returns the 4096 bytes behind a handle. The slice is read-only and valid while the handle is live: as long as
+// the newest version of its memory names it, or a Pin from that time is held. A freed handle panics.
 //
-// A page of a checkpoint file that is not the one that the checkpoint says is a panic of *pagetrie.Unreadable.
+// If a page of a checkpoint file does not match its hash, Page panics with a *pagetrie.Unreadable.
 func (s *Store) Page(h pagetrie.Value) []byte {
 	slot := s.check(h)
 	if s.unproven.Load() != 0 {
@@ -156,8 +157,8 @@ func (s *Store) Page(h pagetrie.Value) []byte {
 	return s.arena.slotBytes(slot)
 }
 
-// parallel calls f on parts of [0, n) of about the given grain, on as many goroutines as there are processors, and waits.
-// The parts do not overlap. A panic of *pagetrie.Unreadable becomes the caller's, after the wait.
+// parallel calls f on parts of [0, n) of about the given grain, on as many goroutines as there are processors, and
+// waits. The parts do not overlap. A panic of *pagetrie.Unreadable becomes the caller's, after the wait.
 func parallel(n, grain int, f func(lo, hi int)) {
 	helpers := min(runtime.GOMAXPROCS(0), n/grain) - 1
 	if helpers <= 0 {
@@ -173,8 +174,8 @@ type parts struct {
 	f        func(lo, hi int)
 }
 
-// share has the caller and helpers do parts. The caller waits for no helper that has not begun when nothing is left: one that has to
-// wait for a processor, behind a system call or a collection of garbage, delays nobody, and ends at once when it gets one.
+// share divides the parts between the caller and worker goroutines. The caller does not wait for workers that have not
+// started when the work runs out. Such a worker exits as soon as it gets a CPU.
 func share(p parts, helpers int, start func(help func())) {
 	var next atomic.Int64
 	work := func() (err error) {
@@ -220,8 +221,8 @@ func share(p parts, helpers int, start func(help func())) {
 	}
 }
 
-// Add copies a page into the Store.
-// Preconditions: len(page) == PageSize; it is not all zero (absent is how zero is said), else Add panics.
+// Add copies a page into the Store and returns its handle. It panics if the page is not PageSize bytes long or is all
+// zero: zero pages are represented by their absence.
 func (s *Store) Add(page []byte) (pagetrie.Value, error) {
 	if len(page) != PageSize || isZero(page) {
 		panic("memstore: Add wants a page of 4096 bytes that is not all zero")
@@ -243,8 +244,8 @@ func (s *Store) fill(slot uint32, page []byte) pagetrie.Value {
 	return makeValue(s.arena.gen(slot), slot)
 }
 
-// Drop retires every page of a version that will not be continued: an uninstalled canister's last one, or the one that a
-// restored checkpoint replaces. Pages stay readable for Pins that are held. No Memory may be attached to it.
+// Drop retires every page of a version that will not be continued: an uninstalled canister's last one, or the one that
+// a restored checkpoint replaces. Pages stay readable for Pins that are held. No Memory may be attached to it.
 func (s *Store) Drop(v Version) {
 	var handles []pagetrie.Value
 	for _, h := range v.Pages.All() {
@@ -253,9 +254,9 @@ func (s *Store) Drop(v Version) {
 	s.retire(handles)
 }
 
-// Supersede retires the handles of old that next does not have in the same place. It is for a version made outside a
-// Memory that takes the place of old, such as the same contents named by a new checkpoint's handles; bring Memories to
-// next by Advance first. Costs as much as the two differ.
+// Supersede retires the handles of old that next does not have at the same index. Use it when a version built outside a
+// Memory replaces old, such as the same contents mapped from a new checkpoint. Advance all Memories to next first. The
+// cost is proportional to the difference.
 func (s *Store) Supersede(old, next Version) {
 	var handles []pagetrie.Value
 	for c := range pagetrie.Diff(old.Pages, next.Pages) {
@@ -266,7 +267,7 @@ func (s *Store) Supersede(old, next Version) {
 	s.retire(handles)
 }
 
-// StoreStats says what a Store holds, in pages.
+// StoreStats counts the pages of a Store.
 type StoreStats struct {
 	Live    uint64 // readable pages, waiting ones included
 	Files   uint64 // those of them that are in checkpoint files
@@ -275,7 +276,7 @@ type StoreStats struct {
 	Pins    int
 }
 
-// Stats is a snapshot of the Store's books.
+// Stats returns the Store's current page counts.
 func (s *Store) Stats() StoreStats {
 	s.mu.Lock()
 	defer s.mu.Unlock()

@@ -6,32 +6,35 @@ import (
 	"strings"
 )
 
-// Tracker names a mechanism that finds the pages a message wrote. All give the same versions; they differ in cost and
-// in what they ask of the kernel.
+// Tracker names a mechanism for finding a message's dirty pages. All trackers produce the same versions. They differ in
+// cost and in the kernel features that they need.
 type Tracker string
 
 const (
-	// TrackerNaive protects everything at the start of every message and takes a signal for the first read (copy in) and
-	// the first write of each page. It is the baseline. It needs a mapping per scattered page.
+	// TrackerNaive protects everything at the start of every message and takes a signal for the first read (copy in)
+	// and the first write of each page. It is the baseline. It needs a mapping per scattered page.
 	TrackerNaive Tracker = "naive"
-	// TrackerPrefetch is naive with three optimisations: checkpoint files mapped instead of copied, the fault's own
-	// read/write bit used and queries not tracked, and amortised prefetching by the run of pages beside the fault.
+	// TrackerPrefetch is TrackerNaive with three optimisations. It maps checkpoint files instead of copying them. It
+	// uses the fault's read/write bit and does not track queries. It prefetches in proportion to the run of pages next
+	// to the fault.
 	TrackerPrefetch Tracker = "prefetch"
-	// TrackerWholePage marks in 64 KiB Wasm pages, so that what is marked does not depend on the order of faults: what the
-	// Internet Computer runs since 2026.
+	// TrackerWholePage tracks whole 64 KiB Wasm pages, so the marked set does not depend on the order of faults. The
+	// Internet Computer has used this method since 2026.
 	TrackerWholePage Tracker = "wholepage"
-	// TrackerCow takes the pages of a private mapping that the kernel copied at their first write. It asks for nothing but
+	// TrackerCow finds the pages of a private mapping that the kernel has copied on write. It needs only
 	// /proc/self/pagemap.
 	TrackerCow Tracker = "cow"
 	// TrackerUffd has the kernel mark writes (userfaultfd WP_ASYNC) and reads the marks of the whole memory after every
 	// message. Linux 6.7.
 	TrackerUffd Tracker = "uffd"
-	// TrackerAdaptive combines them: cow while a memory is cold; then write marks, of which it reads only those that the
-	// thread's page faults point to; pages and chunks that are written again and again are left open and compared.
+	// TrackerAdaptive starts like TrackerCow and switches to write marks once a memory is warm. It reads only the marks
+	// that the thread's page faults point to. Frequently written pages and chunks stay unprotected and are compared
+	// instead.
 	TrackerAdaptive Tracker = "adaptive"
 	// TrackerAuto is the fastest of the others that the machine allows; Probe says which, and why.
 	TrackerAuto Tracker = "auto"
-	// TrackerCompare does not track: it compares the whole memory with the last version. The oracle.
+	// TrackerCompare does not track: it compares the whole memory with the last version. It is the reference for the
+	// other trackers.
 	TrackerCompare Tracker = "compare"
 )
 
@@ -42,13 +45,14 @@ const (
 	trackerPrefetchAhead Tracker = "prefetch-ahead"
 )
 
-// Choice is what auto takes on this machine, and why.
+// Choice describes which tracker TrackerAuto selects on this host, and why.
 type Choice struct {
 	Tracker Tracker
 	Why     string
-	// Missing says what the machine lacks for the fastest tracker, and what that costs; "" for nothing.
+	// Missing names the feature that the fastest tracker needs and the host lacks, and the resulting cost. It is empty
+	// if nothing is missing.
 	Missing string
-	// Facts are what was found, one line each: the kernel, what it allows, what was tried and what came of it.
+	// Facts lists the probe's findings, one per line: the kernel, its settings and the result of each trial.
 	Facts []string
 }
 

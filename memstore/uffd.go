@@ -3,7 +3,7 @@
 package memstore
 
 // marking is the tracker that has the kernel mark written pages, and reads the marks by walking all page tables after
-// every message. No signals, no fault is served by anybody but the kernel.
+// every message. It uses no signals: the kernel handles every fault.
 type marking struct{ m *Memory }
 
 func (t *marking) Attach() error {

@@ -30,7 +30,7 @@ const (
 type uffdioArg struct{ a, b, c, d uint64 }
 
 // uffd is the process's one userfaultfd. Write protection through it is asynchronous: the kernel lets the writer go on
-// and leaves a mark, so nobody ever reads from the descriptor.
+// and leaves a mark, so the descriptor is never read.
 var uffd = opened(func() (uintptr, error) {
 	fd, _, e := unix.Syscall(unix.SYS_USERFAULTFD, unix.O_CLOEXEC|unix.O_NONBLOCK|uffdUserModeOnly, 0, 0)
 	if e != 0 {
@@ -85,8 +85,8 @@ func (m *Memory) open(r PageRun) error {
 }
 
 var (
-	// queryWritten finds pages written since they were armed. It selects by one category alone, for which the kernel has
-	// a fast path.
+	// queryWritten finds pages written since they were armed. It selects by one category alone, for which the kernel
+	// has a fast path.
 	queryWritten = scanQuery{mask: pageIsWritten}
 	// queryFaulted finds the written pages that certainly took a fault. Some kernels from 6.12 on drop the protection
 	// when they put the zero page in place of a part of a huge page, which then looks written. Writing it still faults.

@@ -6,10 +6,10 @@ import (
 	"github.com/lockstep-raft/lockstep/pagetrie"
 )
 
-// The pages of a checkpoint file are mapped without being read, so their bytes are held against their hashes when they are
-// used: by Store.Page before it gives them out, and, where a guest has read them in its memory, at the end of the message,
-// before anything that the message did is known to anybody. Which pages a guest can have read the page tables tell: the
-// kernel maps what is touched, and a few pages beside it. Store.Proven ends all this for a file that was verified as a whole.
+// Pages of a checkpoint file are mapped without being read, so they are verified on use. Store.Page verifies a page
+// before returning it. Pages that a guest may have read are verified at the end of the message, before its effects are
+// visible. The page tables identify them: the kernel maps each touched page and a few neighbours. Store.Proven turns
+// these checks off for a fully verified file.
 
 // prove holds the page behind a handle against its hash, the first time. The error is a *pagetrie.Unreadable.
 func (s *Store) prove(h pagetrie.Value) error {
@@ -37,7 +37,7 @@ func (b *backing) damage(i PageCount) error {
 	return fmt.Errorf("page at offset %d of %s is not the one that was stored; restore from another checkpoint", b.off+int64(i.Bytes()), b.name)
 }
 
-// Proven tells that all pages of a file, whose first has this handle, have been verified.
+// Proven marks all pages of a file as verified. first is the handle that AddFile returned.
 func (s *Store) Proven(first pagetrie.Value) {
 	s.mu.Lock()
 	defer s.mu.Unlock()

@@ -27,13 +27,13 @@ type PageIndex uint64
 // PageCount counts 4 KiB pages.
 type PageCount uint64
 
-// Bytes is the length of n pages in bytes.
+// Bytes returns the length of n pages in bytes.
 func (n PageCount) Bytes() uint64 { return uint64(n) * PageSize }
 
 // ByteOffset is a position in a memory, in bytes.
 type ByteOffset uint64
 
-// Page is the page that holds the offset.
+// Page returns the page that holds the offset.
 func (o ByteOffset) Page() PageIndex { return PageIndex(o >> pageShift) }
 
 // Version is an immutable value of a linear memory. The zero Version is a memory of no pages.
@@ -49,7 +49,7 @@ type Version struct {
 	rows *rows // of Pages, where they are known without looking at it
 }
 
-// Row is a run of pages that have a run of handles.
+// Row is a range of consecutive pages with consecutive handles.
 type Row struct {
 	Start PageIndex
 	Count PageCount
@@ -62,8 +62,8 @@ type rows struct {
 	each  func(yield func(Row) bool)
 }
 
-// Known is v with its rows, ascending and all that v.Pages has: a Memory that is attached to v then looks at the rows, of
-// which a checkpoint has few, and not at the map.
+// Known returns v annotated with its rows, which must ascend and cover all of v.Pages. Attach then reads the rows
+// instead of walking the map. This is faster for a checkpoint, which has few rows.
 func (v Version) Known(each func(yield func(Row) bool)) Version {
 	v.rows = &rows{v.Pages, each}
 	return v
@@ -82,8 +82,8 @@ func (v Version) eachRow(yield func(Row) bool) {
 	}
 }
 
-// Root is the hash of the memory: its size and all its pages. Two versions have the same root exactly when their sizes
-// and bytes are the same. Costs as much as the trie nodes and pages that were not hashed before.
+// Root returns the hash of the memory: its size and all its pages. Two versions have the same root exactly when their
+// sizes and bytes are the same. Only new trie nodes and pages are hashed.
 func (v Version) Root(h pagetrie.Hasher) pagetrie.Hash {
 	trie := v.Pages.Root(h)
 	var b [len(versionHashHead) + 8 + len(trie)]byte
@@ -93,7 +93,7 @@ func (v Version) Root(h pagetrie.Hasher) pagetrie.Hash {
 	return sha256x2.Sum(b[:])
 }
 
-// PageRun is a run of pages: those from Start on, below End.
+// PageRun is the range of pages [Start, End).
 type PageRun struct{ Start, End uint32 }
 
 func (r PageRun) pages() int { return int(r.End - r.Start) }

@@ -1,12 +1,12 @@
 package memstore
 
-// warmSlabs is how many slabs of free slots are kept brought in at most; a store of fewer than eight times as many has an eighth of
-// its slabs.
+// warmSlabs is how many slabs of free slots are kept brought in at most; a store of fewer than eight times as many has
+// an eighth of its slabs.
 const warmSlabs = 4
 
-// warmLocked has the memory of the slabs that are taken next brought in on a goroutine of its own, so that a commit does not wait
-// for it: a slab that was never used, or whose memory was given back, is 2 MiB for the kernel to find and clear, and where the
-// machine is a guest its host too. A commit of many pages takes slabs as they come.
+// warmLocked has the memory of the slabs that are taken next brought in on a goroutine of its own, so that a commit
+// does not wait for it: a slab that was never used, or whose memory was given back, is 2 MiB for the kernel to find and
+// clear, and where the machine is a guest its host too. A commit of many pages takes slabs as they come.
 func (s *Store) warmLocked() {
 	if s.warming || s.closed {
 		return
@@ -17,8 +17,8 @@ func (s *Store) warmLocked() {
 	}
 }
 
-// coldLocked reports whether too few of the slots that are taken next are in memory, and where in the list the cold slab is that is
-// taken first: -1 if it is yet to be made.
+// coldLocked reports whether too few of the slots that are taken next are in memory, and where in the list the cold
+// slab is that is taken first: -1 if it is yet to be made.
 func (s *Store) coldLocked() (at int, cold bool) {
 	want := chunkPages * min(max(len(s.slabs)/8, 1), warmSlabs)
 	for at = len(s.partial) - 1; at >= 0 && want > 0; at-- {
@@ -44,7 +44,8 @@ func (s *Store) warm() {
 	s.warmed.Broadcast()
 }
 
-// warmOneLocked brings in one slab and puts it where it is taken next. The lock is free meanwhile, and the slab in no list.
+// warmOneLocked brings in one slab and puts it where it is taken next. The lock is free meanwhile, and the slab in no
+// list.
 func (s *Store) warmOneLocked(at int) bool {
 	var i uint32
 	var err error

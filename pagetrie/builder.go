@@ -9,9 +9,9 @@ import (
 // that is stored or hashed depends on it.
 var lastToken atomic.Uint64
 
-// Builder is a transient map: it changes in place the nodes that it made itself, and copies those of the map it began
-// with. The zero Builder is an empty one. It is for one goroutine. Between the first edit and [Builder.Map] it must not be
-// copied: a copy would change the nodes of the other, so using one panics.
+// Builder is a mutable map for batches of edits. It copies a shared node on the first write and then updates the copy
+// in place. The zero Builder is empty. A Builder is not safe for concurrent use. Do not copy it between the first edit
+// and [Builder.Map]: using the copy panics.
 type Builder struct {
 	root  node
 	token uint64   // 0: every node may be shared
@@ -37,13 +37,13 @@ func (b *Builder) begin() {
 	}
 }
 
-// Insert puts v under key, in place of what was there.
+// Insert sets the value of key to v.
 func (b *Builder) Insert(key uint64, v Value) {
 	b.begin()
 	b.root, _ = insert(b.root, Entry{key, v}, b.token)
 }
 
-// Remove takes key out, if it is there.
+// Remove deletes key, if present.
 func (b *Builder) Remove(key uint64) {
 	b.begin()
 	b.root, _ = remove(b.root, key, b.token)
@@ -61,7 +61,7 @@ func (b *Builder) Len() int {
 	return Map{b.root}.Len()
 }
 
-// Map returns the entries as an immutable map. The Builder may be used on; the map stays as it is.
+// Map returns the entries as an immutable map. Later edits to the Builder do not affect it.
 //
 // Cost: constant.
 func (b *Builder) Map() Map {

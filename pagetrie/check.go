@@ -5,8 +5,8 @@ import (
 	"sync/atomic"
 )
 
-// Check walks the whole map and returns the first broken invariant, naming the node: the shape is the one of the
-// contents, counts are exact, keys are where lookups go.
+// Check returns an error that names the first node that breaks an invariant. The shape must be canonical, counts must
+// be exact, and lookups must reach every key.
 //
 // Cost: linear.
 func (m Map) Check() error {
@@ -16,7 +16,7 @@ func (m Map) Check() error {
 	return checkNode(m.root)
 }
 
-// CheckHashes is Check, and computes again every digest that a node remembers.
+// CheckHashes is like Check, but also verifies every cached digest.
 func (m Map) CheckHashes(h Hasher) error {
 	if err := m.Check(); err != nil {
 		return err

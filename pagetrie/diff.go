@@ -11,8 +11,7 @@ type Change struct {
 
 // Diff iterates over the keys at which old and new differ, ascending. Values differ if their handles do.
 //
-// Cost: subtrees that the two maps share are not looked at, so the difference between a version and a later one costs
-// the nodes copied in between.
+// Cost: proportional to the nodes that the maps do not share.
 func Diff(old, new Map) iter.Seq[Change] {
 	return func(yield func(Change) bool) {
 		d := differ{yield: yield}
@@ -20,10 +19,10 @@ func Diff(old, new Map) iter.Seq[Change] {
 	}
 }
 
-// DiffHashed is Diff for maps that came about apart from each other: values differ if their hashes do, and subtrees of
-// equal hash are not looked at.
+// DiffHashed is like Diff for maps that were built independently. It compares values by hash and skips subtrees with
+// equal hashes.
 //
-// Cost: the hashes of both maps, as far as no [Map.Root] has left them in the nodes, and the nodes that differ.
+// Cost: the nodes that differ, plus any hashes that [Map.Root] has not cached.
 func DiffHashed(old, new Map, h Hasher) iter.Seq[Change] {
 	return func(yield func(Change) bool) {
 		d := differ{yield: yield, hashes: &digester{hasher: h}}

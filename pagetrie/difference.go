@@ -1,14 +1,14 @@
 package pagetrie
 
-// Difference returns the entries of left whose keys right does not have.
+// Difference returns the entries of left whose keys are not in right.
 //
-// Cost: the nodes that both sides have keys in; a subtree that both share goes as a whole.
+// Cost: the nodes in which the maps overlap. A shared subtree is dropped without being visited.
 func Difference(left, right Map) Map {
 	d := difference{token: lastToken.Add(1)}
 	return Map{d.nodes(left.root, right.root)}
 }
 
-// Intersection returns the entries of left whose keys right has too.
+// Intersection returns the entries of left whose keys are also in right.
 //
 // Cost: as [Difference], twice.
 func Intersection(left, right Map) Map {

@@ -1,14 +1,14 @@
-// Package pagetrie is a persistent, mergeable, Merkle-hashed map from uint64 to small handles. Every version of a memory
-// uses such a map from page index to page.
+// Package pagetrie is a persistent, mergeable, Merkle-hashed map from uint64 to small handles. Every version of a
+// memory uses such a map from page index to page.
 //
 // It is the big-endian Patricia trie of Okasaki & Gill, "Fast Mergeable Integer Maps" (1998), with their vocabulary
 // (prefix, branching, join, merge), and these changes:
 //
-//   - a branch decides 5 bits and not one, and keeps only the kids that it has;
+//   - a branch decides 5 bits and not one, and keeps only its non-empty children;
 //   - a block of 32 adjacent keys with at least 16 present is one leaf, values by slot;
 //   - a subtree of at most 29 entries without such a block is one bucket, a sorted array;
-//   - an edit token says which nodes a [Builder], or one [Union], made itself and may change in place;
-//   - nodes remember their hash, group by group of 8 slots, and branches the hashes of their kids; copies inherit both.
+//   - an edit token says which nodes a [Builder], or one [Union], owns and may change in place;
+//   - nodes cache a hash per group of 8 slots, and branches their children's hashes; copies inherit both.
 //
 // A memory with pages 0 to 95 and 200:
 //
@@ -20,29 +20,28 @@
 //
 // # Invariants
 //
-// The shape is a function of the contents: [FromSorted] defines it, and FORMAT.md describes it. So equal maps have equal
-// roots, and operations can compare shared subtrees by pointer. [Map.Check] verifies the whole structure.
+// The shape is a function of the contents: [FromSorted] defines it, and FORMAT.md describes it. So equal maps have
+// equal roots, and operations can compare shared subtrees by pointer. [Map.Check] verifies the whole structure.
 //
-// A node never changes once a [Map] has it, except for its cached hashes. Values are handles without pointers. The garbage
-// collector skips buckets and scans one word of a leaf.
+// A node never changes once it is part of a [Map], except for its cached hashes. Values are handles without pointers.
+// The garbage collector skips buckets and scans one word of a leaf.
 //
 // Users of this package never insert a page of zeros: an absent key stands for it.
 //
 // # Hash
 //
-// The root is SHA-256 over the shape, see FORMAT.md. It is computed on demand, and only for nodes that are new since the
-// last time. A changed entry costs two SHA-256 messages per level, of at most 8 and 4 hashes. Independent nodes are hashed
-// together, so their cache misses overlap. Package sha256x2 hashes two in little more than the time of one. [DiffRemotes]
-// compares two remote maps, with one round trip per level. [RemoteDiff] compares a remote map with a local map. [Map.Prove]
-// makes proofs of presence and absence. Remote data must have both the right digests and the shape that its contents
-// demand.
+// The root is SHA-256 over the shape, see FORMAT.md. It is computed on demand, and only for nodes that are new since
+// the last time. A changed entry costs two SHA-256 messages per level, of at most 8 and 4 hashes. Independent nodes are
+// hashed together, so their cache misses overlap. Package sha256x2 hashes two in little more than the time of one.
+// [DiffRemotes] compares two remote maps, with one round trip per level. [RemoteDiff] compares a remote map with a
+// local map. [Map.Prove] makes proofs of presence and absence. Remote data must have both the right digests and the
+// canonical shape.
 //
 // # Stored maps
 //
-// A map can lie in a file and be used without being built ([Stored]). A branch that is not in memory is known by prefix,
-// number of entries and digest. It is read from a [Source] when a key below it is needed. The branch is then rebuilt, and
-// used only if it matches the digest. Otherwise the operation panics with *[Unreadable], so callers defer
-// [CatchUnreadable].
+// A map can be loaded from a file on demand ([Stored]). A branch that is not in memory is known by prefix, number of
+// entries and digest. It is read from a [Source] when a key below it is needed. The branch is then rebuilt, and used
+// only if it matches the digest. Otherwise the operation panics with *[Unreadable], so callers defer [CatchUnreadable].
 //
 // # Goroutines
 //

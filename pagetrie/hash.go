@@ -23,19 +23,19 @@ func ParseHash(s string) (Hash, error) {
 	return h, nil
 }
 
-// Value is an opaque handle chosen by the user of the map. What it stands for never changes. Handles hold no
-// pointers, so the garbage collector does not look at them.
+// Value is an opaque handle chosen by the user of the map. The contents behind a handle must never change. Handles hold
+// no pointers, so the garbage collector does not scan them.
 type Value uint64
 
-// Hasher gives the hash of what a handle stands for.
+// Hasher hashes the contents behind a handle.
 type Hasher interface {
-	// HashValue is a pure function of the contents behind v: two handles of equal contents have equal hashes. It is
-	// called by any goroutine that asks for a root, and more than once for one handle, so it should remember.
+	// HashValue returns the hash of the contents behind v. Equal contents must have equal hashes. It is called
+	// concurrently and repeatedly for one handle, so it should cache its results.
 	HashValue(v Value) Hash
 }
 
-// BatchHasher is a [Hasher] that is asked for many hashes at once: in one loop its cache misses overlap, and contents that
-// have no hash yet can be hashed two at a time.
+// BatchHasher is a [Hasher] that hashes many values in one call. This lets it overlap cache misses and compute two
+// hashes at a time.
 type BatchHasher interface {
 	Hasher
 	// HashValues puts the hash of values[i] into hashes[i], for all i. It keeps neither slice.

@@ -7,10 +7,10 @@ type Map struct {
 	root node
 }
 
-// FromSorted returns the map of entries, which must be strictly ascending by key: it panics where they are not. The
-// slice is not kept.
+// FromSorted returns the map of entries, which must be strictly ascending by key: it panics otherwise. The slice is not
+// kept.
 //
-// Cost: linear in the entries, with no other garbage than the map.
+// Cost: linear in the entries, and only the map is allocated.
 func FromSorted(entries []Entry) Map {
 	for i := 1; i < len(entries); i++ {
 		if entries[i-1].Key >= entries[i].Key {
@@ -72,10 +72,10 @@ func (m Map) Len() int {
 	return m.root.entries()
 }
 
-// Insert returns m with v under key, in place of what was there. It is m itself if v was there already. For more than
-// one key use a [Builder] or [Union].
+// Insert returns a map like m with key set to v, or m itself if nothing changes. To set several keys, use a [Builder]
+// or [Union].
 //
-// Cost: copies one node for each digit in which keys differ.
+// Cost: copies the nodes on the path to key.
 func (m Map) Insert(key uint64, v Value) Map {
 	n, _ := insert(m.root, Entry{key, v}, 0)
 	return Map{n}

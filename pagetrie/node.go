@@ -5,7 +5,8 @@ import (
 	"sync/atomic"
 )
 
-// The numbers that fix the shape, and so the root, of every map. Changing one changes the format: FORMAT.md has the table.
+// The numbers that fix the shape, and so the root, of every map. Changing one changes the format: FORMAT.md has the
+// table.
 const (
 	fanBits    = 5            // key bits that one branch decides
 	fanOut     = 1 << fanBits // slots of a branch, and keys of a block
@@ -51,8 +52,8 @@ func groupsOf(b bitmap) uint32 {
 }
 
 // node is a *bucket, a *leaf or a *inner; nil is the empty subtree. Entries are light, and go in a bucket, if there are
-// at most bucketMax and no block has crowd of them. A leaf or inner node is heavy: its entries are not light, and it lies
-// within one slot of every branch above it.
+// at most bucketMax and no block has crowd of them. A leaf or inner node is heavy: its entries are not light, and it
+// lies within one slot of every branch above it.
 type node interface {
 	entries() int   // entries below, exact
 	anchor() uint64 // bucket: lowest key; leaf, inner: the prefix, zeros below it
@@ -68,8 +69,8 @@ type bucket struct {
 	room   [bucketMax]Entry
 }
 
-// The states of a bucket's digest. Whoever brings it from unknown to written writes the digest; others may read it once
-// it is known.
+// The states of a bucket's digest. The goroutine that moves it from unknown to written writes the digest; others may
+// read it once it is known.
 const (
 	unknown = iota
 	written

@@ -14,8 +14,8 @@ func newOpened(v *View) *opened {
 	return &opened{base: v.Base, shift: v.Shift, starts: bitmap(v.Used)}
 }
 
-// place is where a node lies that is known by its digest alone: it is the kid that starts at that slot. The place of the
-// topmost node has no branch.
+// place is where a node lies that is known by its digest alone: it is the kid that starts at that slot. The place of
+// the topmost node has no branch.
 type place struct {
 	in   *opened
 	slot uint
@@ -40,8 +40,8 @@ func (p place) last() uint64 {
 	return place{p.in, (p.in.starts &^ upTo(p.slot)).lowest()}.first() - 1
 }
 
-// admit checks that a node, of which hashes need not be known and which has passed [View.check], can lie there in a map of
-// the one shape: it starts in the slot; a leaf or branch has no other slot; a bucket reaches over no kid beside it.
+// admit checks that a node, of which hashes need not be known and which has passed [View.check], can lie there in a map
+// of the one shape: it starts in the slot; a leaf or branch has no other slot; a bucket reaches over no kid beside it.
 func (p place) admit(v *View) error {
 	if p.in == nil {
 		return nil
@@ -148,8 +148,8 @@ func (f *foreignMap) fetch(places []place, depth int) ([]View, error) {
 	return views, nil
 }
 
-// take holds the view of the node at p against the digest that the branch above has for it, or, of the topmost node, against
-// the root, and against the shape. It returns the node's digest.
+// take holds the view of the node at p against the digest that the branch above has for it, or, of the topmost node,
+// against the root, and against the shape. It returns the node's digest.
 func (f *foreignMap) take(p place, v *View, want Hash) (Hash, error) {
 	digest := f.foreign(v)
 	if p.in == nil && f.seal(f.entries, digest) != f.root || p.in != nil && digest != want {

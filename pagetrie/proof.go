@@ -5,26 +5,26 @@ import (
 	"fmt"
 )
 
-// ErrProof is that a proof does not belong to the root it was held against.
+// ErrProof is returned when a proof does not match the root.
 var ErrProof = errors.New("proof does not lead to the root")
 
-// Proof shows what a map with a known root has under one key, or that it has nothing there, to somebody who does not
-// have the map. It takes about 0.5 KiB a node on the way.
+// Proof is a Merkle proof of one key's value or absence. Verifying it needs only the map's root. It takes about 0.5 KiB
+// per node on the path to the key.
 type Proof struct {
 	Entries uint64 // of the whole map
 	Path    []Step // from the topmost node on; none for the empty map
 }
 
-// Step is one node of a proof. Of a leaf or branch, Hashes are only those in the group of 8 slots that the key leads to
-// (none if it leads nowhere).
+// Step is one node of a proof. For a leaf or branch, Hashes covers only the group of 8 slots on the key's path. It is
+// empty if there is no such group.
 type Step struct {
 	View
 	Groups []Hash // leaf, branch: digests of the groups with a slot used
 }
 
-// Prove returns the proof for key.
+// Prove returns the Merkle proof for key.
 //
-// Cost: what of the root is not computed yet, and the nodes on the way to key.
+// Cost: the nodes on the path to key, plus any hashes that are not cached.
 func (m Map) Prove(key uint64, h Hasher) Proof {
 	d := digester{hasher: h}
 	p := Proof{Entries: uint64(m.Len())}
@@ -76,9 +76,8 @@ func groupMask(used bitmap, slot uint) bitmap {
 	return used.group(int(slot >> groupBits))
 }
 
-// Verify checks p against the root of a map and returns what that map has under key: the hash of the value, if there
-// is one. A root and a key have one proof: whatever else is in it, even where it would not matter, is an error. The error is
-// ErrProof, or says how the proof is malformed.
+// Verify checks p against a map's root and returns the hash of key's value, if the key is present. Proofs are
+// canonical, so even irrelevant extra data is rejected. The error is ErrProof or describes a malformed proof.
 func (p *Proof) Verify(root Hash, key uint64) (value Hash, present bool, err error) {
 	var d digester
 	if p.Entries == 0 || len(p.Path) == 0 {

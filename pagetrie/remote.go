@@ -6,26 +6,28 @@ import (
 	"slices"
 )
 
-// Ref names a node: the one at Depth on the way to Key. The topmost node has depth 0.
+// Ref identifies the node at Depth on the path to Key. The top node has depth 0.
 type Ref struct {
 	Key   uint64
 	Depth uint8
 }
 
-// Remote is one version of a map on another machine. Who implements it sends the refs there and calls [Map.Nodes].
+// Remote is one version of a map on another machine. An implementation sends the refs there and calls [Map.Nodes].
 type Remote interface {
-	// Head is the number of entries and the root of the map. Both stay the same for the life of a Remote. Everything else is
-	// checked against them, and nothing checks them: to learn how a map differs that others have agreed on, give their root,
-	// not the one that the machine asked for nodes tells.
+	// Head returns the map's number of entries and its root, which must never change. They are trusted, and all nodes
+	// are verified against them. To compare with an agreed map, return the agreed root rather than the root that the
+	// peer reports.
 	Head() (entries uint64, root Hash)
-	// Nodes returns a view of each of the refs, at most MaxRefs, in their order: one round trip. The answer need not be trusted.
+	// Nodes returns a view of each of the refs, at most MaxRefs, in their order: one round trip. The answer need not be
+	// trusted.
 	Nodes(refs []Ref) ([]View, error)
 }
 
-// MaxRefs is how many nodes are asked for in one round trip: 1 MiB of hashes at most.
+// MaxRefs is the maximum number of nodes requested in one round trip: at most 1 MiB of hashes.
 const MaxRefs = 1024
 
-// Nodes returns the views of the nodes that refs name; an error if there is no such node, or if there are more than MaxRefs.
+// Nodes returns the views of the nodes that refs name; an error if there is no such node, or if there are more than
+// MaxRefs.
 func (m Map) Nodes(h Hasher, refs []Ref) ([]View, error) {
 	if len(refs) > MaxRefs {
 		return nil, fmt.Errorf("%d nodes asked for at once, at most %d are given", len(refs), MaxRefs)
@@ -57,13 +59,13 @@ type RemoteChange struct {
 	HasLocal, HasRemote bool
 }
 
-// RemoteDiff returns the keys at which local differs from a map on another machine, ascending. Every node received is
-// checked: its digest against the root that [Remote.Head] gives, and its place, so that no key is told twice or at a place where
-// a lookup would not find it. A node that local has as well is not asked for. An answer that does not fit is an error that
-// names the node; so is a map of which more than 2^22 nodes differ.
+// RemoteDiff returns the keys at which local differs from a remote map, in ascending order. It fetches only nodes that
+// local lacks. Each node's digest is verified against the root from [Remote.Head]. Its position is verified too, so no
+// key is reported twice or where a lookup would miss it. An invalid node is an error that names the node. More than
+// 2^22 differing nodes are also an error.
 //
-// Cost: one round trip for each level of the remote map (and for each MaxRefs nodes of it that differ), carrying the
-// nodes on the way to the keys that differ.
+// Cost: one round trip per level of the remote map and per MaxRefs differing nodes. Only nodes on the paths to
+// differing keys are transferred.
 func RemoteDiff(local Map, h Hasher, remote Remote) ([]RemoteChange, error) {
 	w := walk{local: local, foreignMap: newForeignMap(remote)}
 	w.hasher = h

@@ -6,12 +6,12 @@ import (
 	"slices"
 )
 
-// DiffRemotes returns the keys at which two maps on two other machines differ, ascending; what a has is Local in the changes,
-// what b has Remote. Every node received is checked as in [RemoteDiff], against the root of its own side. What lies below a
-// node that both sides name is equal, and not looked at.
+// DiffRemotes returns the keys at which two remote maps differ, in ascending order. In each change, Local describes a
+// and Remote describes b. Nodes are verified as in [RemoteDiff], each against its own side's root. Equal subtrees are
+// skipped.
 //
-// Cost: round trips as in [RemoteDiff], on both sides. A node that both sides have is looked into only if one of them shows it
-// a level later than the other, as maps of different height do, and then for one level.
+// Cost: the round trips of [RemoteDiff], on both sides. If the maps differ in height, one level of a common subtree may
+// be fetched too.
 func DiffRemotes(a, b Remote) ([]RemoteChange, error) {
 	sides := [2]*farSide{newFarSide(a), newFarSide(b)}
 	if sides[0].root == sides[1].root && sides[0].entries == sides[1].entries {
@@ -128,8 +128,8 @@ func (s *farSide) enter(n *farNode, v *View, other *farSide) error {
 	return nil
 }
 
-// meet notes a node, and whether both sides have it. A digest covers keys: a map has it once, and two maps have it at places
-// with keys in common.
+// meet notes a node, and whether both sides have it. A digest covers keys: a map has it once, and two maps have it at
+// places with keys in common.
 func (s *farSide) meet(n *farNode, other *farSide) error {
 	if twin := s.known[n.digest]; twin != nil {
 		return fmt.Errorf("remote map has node %v twice, for keys %#x and %#x", n.digest, twin.first(), n.first())

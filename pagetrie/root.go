@@ -6,13 +6,13 @@ import (
 	"github.com/lockstep-raft/lockstep/pagetrie/sha256x2"
 )
 
-// Root returns the hash of the whole map: a function of the entries alone, where a value counts by h.HashValue. All
-// calls for maps that share nodes must be given the same h, or ones that agree, since digests stay in the nodes.
-// Concurrent calls are safe and at worst do the same work twice.
+// Root returns the Merkle root of the map. It depends only on the keys and on h's hashes of the values. Nodes cache
+// their digests, so maps that share nodes must use equivalent hashers. Concurrent calls are safe and at worst repeat
+// work.
 //
-// Cost: for each node that is new since it was last part of a root one SHA-256 message, and, unless it is a bucket, one for each
-// group of 8 of its slots in which something changed; one for the root. One HashValue for each value
-// in a group of 8 slots, or in a bucket, that changed. Where the processor can, two nodes are hashed at a time.
+// Cost: one SHA-256 message for the root, for each node without a cached digest, and for each changed group of 8 slots
+// in a leaf or branch. HashValue is called for each value in a changed group or bucket. Two nodes are hashed at a time
+// if the CPU allows.
 func (m Map) Root(h Hasher) Hash {
 	d := digester{hasher: h}
 	return d.root(m.root)

@@ -4,8 +4,8 @@ package pagetrie
 // read to be still in the nearest cache when it is copied.
 const batch = 64
 
-// scattered returns n as a branch whose kids are buckets, if it is one, lies within the range of into and is much smaller.
-// Then there is nothing in it to share, and its entries are poured.
+// scattered returns n as a branch whose kids are buckets, if it is one, lies within the range of into and is much
+// smaller. Then there is nothing in it to share, and its entries are poured.
 func scattered(n, into node) (*inner, bool) {
 	x, ok := n.(*inner)
 	if !ok || x.kids.leaves != nil || x.size > into.entries()/4 {

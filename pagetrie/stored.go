@@ -5,7 +5,7 @@ import (
 	"sync/atomic"
 )
 
-// Region is an aligned run of keys: the 32^Level from First on. Level is at least 2, First a multiple of 32^Level.
+// Region is an aligned range of 32^Level keys that starts at First. Level is at least 2, First a multiple of 32^Level.
 type Region struct {
 	First uint64
 	Level uint8
@@ -16,16 +16,16 @@ const TopLevel = 6
 
 const leastLevel = 2 // of a region that may be stored
 
-// RegionOf is the region of a level that key lies in.
+// RegionOf returns the region of the given level that contains key.
 func RegionOf(key uint64, level uint8) Region {
 	return Region{First: key &^ (1<<(level*fanBits) - 1), Level: level}
 }
 
-// Last is the region's highest key.
+// Last returns the region's highest key.
 func (r Region) Last() uint64 { return r.First | (1<<(r.Level*fanBits) - 1) }
 
-// Summary says what a map has in a region. What is in there in few entries is given by them; anything else is a subtree of
-// its own, which is known by its digest.
+// Summary describes the contents of one region of a map. A region that forms a branch is represented by its digest, any
+// other by its entries.
 type Summary struct {
 	Region
 	Count  int    // entries in the region
@@ -35,33 +35,32 @@ type Summary struct {
 	Digest Hash
 }
 
-// Source gives the parts of a stored map. Its methods are called by any goroutine that uses the map, and more than once
-// for one part. What Part gives is believed only after its digest was computed.
+// Source loads the parts of a stored map. Its methods may be called concurrently, and repeatedly for one part. Each
+// part is verified against its digest before use.
 type Source interface {
 	Hasher
-	// Part returns what the region has, as far as it is stored: a Summary for each of the 32 regions of the level below
-	// that has entries, ascending. Those without Branch, and regions of level 2, which have no Summaries below them, are
-	// given by their entries.
+	// Part returns a Summary for each non-empty one of the region's 32 subregions, in ascending order. For subregions
+	// without Branch it returns the entries. A region of level 2 has no subregions, only entries.
 	Part(r Region) (Part, error)
-	// Damaged is told that a part is not the one that its digest belongs to. It returns the error to report.
+	// Damaged is called when a part does not match its digest. It returns the error to report.
 	Damaged(r Region) error
 }
 
-// Part is what a Source has of a region.
+// Part is the stored contents of one region.
 type Part struct {
 	Kids    []Summary
 	Entries []Entry // ascending: of the whole region, but not of the Kids that are branches
 }
 
-// Unreadable is the value of the panic with which any operation on a stored map ends when a part of it can't be read or is
-// not what was stored. Maps have no errors to return, and there is nothing to go on with. See [CatchUnreadable].
+// Unreadable is the panic value of an operation on a stored map that meets an unreadable or corrupt part. Map
+// operations return no errors, so use [CatchUnreadable] to recover.
 type Unreadable struct{ Err error }
 
 func (u *Unreadable) Error() string { return u.Err.Error() }
 func (u *Unreadable) Unwrap() error { return u.Err }
 
-// CatchUnreadable is deferred where work on stored maps begins, and makes the error of an [Unreadable] panic *err. Other
-// panics go on.
+// CatchUnreadable recovers an [Unreadable] panic and stores the error in *err. Other panics continue. Defer it in
+// functions that use stored maps.
 func CatchUnreadable(err *error) {
 	switch r := recover().(type) {
 	case nil:
@@ -72,8 +71,8 @@ func CatchUnreadable(err *error) {
 	}
 }
 
-// stored is a branch that is not in memory. Everything about it is known but its kids; they are read, and checked against
-// the digest, when a key below it matters.
+// stored is a branch that is not in memory. Everything about it is known but its kids; they are read, and checked
+// against the digest, when a key below it matters.
 type stored struct {
 	Summary
 	source Source
@@ -83,8 +82,8 @@ type stored struct {
 func (s *stored) entries() int   { return s.Count }
 func (s *stored) anchor() uint64 { return s.Base }
 
-// Stored returns the map of which source has the parts; top is all of it, whose entries are given if it is no branch.
-// Nothing is read. The map is the one that the entries make; [Map.Root] of it is known at once.
+// Stored returns a map that loads its nodes from source on demand. top summarises the whole map; if it is not a branch,
+// entries must hold the contents. Neither Stored nor [Map.Root] of the result reads from source.
 func Stored(source Source, top Summary, entries []Entry) (Map, error) {
 	if top.Branch {
 		if err := top.check(); err != nil {
@@ -124,7 +123,7 @@ func open(n node) node {
 	return n
 }
 
-// open reads the branch unless somebody has. Two goroutines may do so at once; the first one's is kept.
+// open reads the branch unless it is already loaded. Two goroutines may do so at once; the first result is kept.
 func (s *stored) open() *inner {
 	if x := s.real.Load(); x != nil {
 		return x
@@ -163,7 +162,7 @@ func peek(n node) node {
 // alike reports whether two subtrees are known to be one.
 func alike(a, b node) bool { return a == b || peek(a) == peek(b) }
 
-// region is the smallest one that the branch fits in.
+// region returns the smallest region that contains the branch.
 func (s *stored) region() Region { return Region{s.Base, s.Shift/fanBits + 1} }
 
 func (s *stored) read() (*inner, error) {
@@ -238,9 +237,9 @@ func countUpTo(ents []Entry, last uint64) int {
 	return n
 }
 
-// Summary returns what m has in a region.
+// Summary describes the contents of m in a region.
 //
-// Cost: the nodes on the way, and what of the digest is not computed yet.
+// Cost: the nodes on the path, plus any hashes that are not cached.
 func (m Map) Summary(r Region, h Hasher) Summary {
 	s := Summary{Region: r}
 	n := m.root
@@ -277,13 +276,14 @@ func (m Map) Summary(r Region, h Hasher) Summary {
 	return s
 }
 
-// Seal is the root of a map of which a Summary says all.
+// Seal returns the root of a map, given a Summary that covers the whole map.
 func (s *Summary) Seal() Hash {
 	var d digester
 	return d.seal(uint64(s.Count), s.Digest)
 }
 
-// Reading counts, for tests and benchmarks, the stored branches of a map that are in memory and those known but not read.
+// Reading returns how many stored branches are loaded, and how many are known but not loaded yet. It is for tests and
+// benchmarks.
 func (m Map) Reading() (read, left int) {
 	var walk func(node)
 	walk = func(n node) {

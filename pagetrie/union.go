@@ -1,9 +1,9 @@
 package pagetrie
 
-// Union returns the map with the entries of both; where both have a key, left's value counts. Subtrees that only one
-// side has, or that win as a whole, are shared and not copied: Okasaki & Gill's merge.
+// Union returns the map with the entries of both; where both have a key, left's value wins. Subtrees that only one side
+// has, or that win as a whole, are shared and not copied: Okasaki & Gill's merge.
 //
-// Cost: the nodes that both sides have keys in, so a small delta on the left costs the delta, not the map.
+// Cost: the nodes in which the maps overlap, so a small delta on the left costs the delta, not the map.
 func Union(left, right Map) Map {
 	switch {
 	case left.root == nil:

@@ -2,7 +2,7 @@ package pagetrie
 
 import "fmt"
 
-// Kind says what a node is.
+// Kind is the type of a node.
 type Kind uint8
 
 // The kinds of node. Their numbers are part of the format.

@@ -9,8 +9,8 @@ import (
 	"github.com/hashicorp/raft"
 )
 
-// Each entry on a disk has a checksum of its own in raft.Log.Extensions, which Raft leaves to the application. It stays on that
-// disk: above CheckedLog and on the way to other replicas an entry has none.
+// Each entry on a disk has a checksum of its own in raft.Log.Extensions, which Raft leaves to the application. It stays
+// on that disk: above CheckedLog and on the way to other replicas an entry has none.
 //
 //	bytes  value
 //	1      entryFormat
@@ -24,10 +24,10 @@ const (
 
 var castagnoli = crc32.MakeTable(crc32.Castagnoli)
 
-// EntryError reports a log entry that is not what was written.
+// EntryError reports a corrupt log entry.
 type EntryError struct {
 	Index uint64
-	// Err says what is wrong with it.
+	// Err describes the corruption.
 	Err error
 }
 
@@ -35,15 +35,15 @@ func (e *EntryError) Error() string {
 	return fmt.Sprintf("log entry %d is damaged: %v", e.Index, e.Err)
 }
 
-// Unwrap gives the cause.
+// Unwrap returns the cause.
 func (e *EntryError) Unwrap() error { return e.Err }
 
 // checkedLog is what CheckedLog gives.
 type checkedLog struct{ raft.LogStore }
 
-// CheckedLog gives every entry a checksum when it is stored in a log, and finds out with it when it is read whether its index, its
-// term, its type or its data were damaged where it lay: raft would panic over a configuration, cut off what is committed for a wrong
-// term, and send a damaged round to others. Of such an entry, and of one without a checksum, GetLog gives an *EntryError.
+// CheckedLog wraps a log store with a checksum over each entry's index, term, type and data. GetLog returns an
+// *EntryError if the checksum is wrong or missing. Without this check, raft would panic on a corrupt configuration,
+// truncate committed entries because of a wrong term, or replicate a corrupt command.
 func CheckedLog(under raft.LogStore) raft.LogStore { return checkedLog{under} }
 
 // GetLog implements raft.LogStore.

@@ -126,7 +126,7 @@ func TestDamagedTermCutsNothingOff(t *testing.T) {
 	if err := store.StoreLog(&raw); err != nil {
 		t.Fatal(err)
 	}
-	if _, err := mendLog(log, raft.SnapshotMeta{Index: 5, Term: 3}); !IsLoss(err) {
+	if _, err := reconcileLog(log, raft.SnapshotMeta{Index: 5, Term: 3}); !IsLoss(err) {
 		t.Errorf("fit to the checkpoint: %v", err)
 	}
 	if err := cutAfter(conflict(5, 3), log); !IsLoss(err) {

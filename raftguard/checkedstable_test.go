@@ -20,7 +20,7 @@ func TestCheckedStableFindsDamage(t *testing.T) {
 			t.Fatal(err)
 		}
 	}
-	if err := foundStable(stable, true); err != nil {
+	if err := initStable(stable, true); err != nil {
 		t.Fatal(err)
 	}
 	if term, err := stable.GetUint64(termKey); err != nil || term != 9 {
@@ -54,7 +54,7 @@ func TestCheckedStableFindsDamage(t *testing.T) {
 			if _, err := stable.Get([]byte(key)); !errors.As(err, &damage) || damage.Key != key {
 				t.Errorf("%s as %x: %v", key, d, err)
 			}
-			if err := foundStable(stable, true); !IsLoss(err) {
+			if err := initStable(stable, true); !IsLoss(err) {
 				t.Errorf("%s as %x: a replica starts: %v", key, d, err)
 			}
 		}
@@ -69,7 +69,7 @@ func TestCheckedStableFindsDamage(t *testing.T) {
 				_ = CheckedStable(left).Set([]byte(key), value)
 			}
 		}
-		if err := foundStable(CheckedStable(left), true); !IsLoss(err) || !strings.Contains(err.Error(), gone+" beside the log is damaged: it is gone") {
+		if err := initStable(CheckedStable(left), true); !IsLoss(err) || !strings.Contains(err.Error(), gone+" beside the log is damaged: it is gone") {
 			t.Errorf("without %s: %v", gone, err)
 		}
 	}
@@ -83,7 +83,7 @@ func TestFirstValuesBesideTheLog(t *testing.T) {
 		t.Fatal(err)
 	}
 	for range 2 {
-		if err := foundStable(stable, false); err != nil {
+		if err := initStable(stable, false); err != nil {
 			t.Fatal(err)
 		}
 	}
@@ -96,7 +96,7 @@ func TestFirstValuesBesideTheLog(t *testing.T) {
 	if _, err := stable.GetUint64(termKey); !isMissing(err) {
 		t.Errorf("a term: %v", err)
 	}
-	if err := foundStable(stable, true); !IsLoss(err) {
+	if err := initStable(stable, true); !IsLoss(err) {
 		t.Errorf("a log without a term: %v", err)
 	}
 }

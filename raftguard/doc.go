@@ -1,5 +1,6 @@
-// Package raftguard keeps hashicorp/raft from its known defects. It stands between raft, which stays unmodified, and the stores, the transport and
-// the state machine that a program gives to raft. It needs hashicorp/raft and the standard library, and no cgo.
+// Package raftguard works around known defects of hashicorp/raft without modifying it. It wraps the stores, the
+// transport and the state machine that a program passes to raft. It needs only hashicorp/raft and the standard library,
+// and no cgo.
 //
 //	others ──► Transport ──► transport ─────────────► raft ──► fence ──► Config.FSM
 //	                         turn, heartbeats,         │ │
@@ -10,7 +11,8 @@
 //
 // # Defects
 //
-// These are the defects of hashicorp/raft 1.7.3. Numbers are issues of github.com/hashicorp/raft. Plans and plants are run by Lockstep's command cluster.
+// These are the defects of hashicorp/raft 1.7.3. Numbers are issues of github.com/hashicorp/raft.
+// The reproductions are run by Lockstep's command cluster.
 //
 //	A damaged newest checkpoint makes raft panic at the start, since the log entries before it are deleted.
 //		guard: Raft starts only from a checkpoint that the log continues without a gap. The log reaches back to the oldest one.
@@ -65,45 +67,51 @@
 //
 // # How to adopt it
 //
-//  1. Put CheckedLog and CheckedStable around your stores, below everything else. They find what a disk has damaged. They refuse what was stored
-//     without them. Begin each replica with empty stores, one replica at a time, and let the leader send it the state.
-//  2. Write a Marker, such as a file beside the stores. It must say Joining before the empty stores are made. It keeps a replica that has lost its
-//     disk from electing a leader that lacks what was acknowledged. Without a Marker, never start a replica of a cluster with empty stores.
-//     Set Config.Voters too. When you replace corrupt stores, carry the term over with KnownTerm and RestoreTerm.
-//  3. Call Open with the stores, the transport and the state machine. Put nothing between Open and raft: layers of your own go below.
-//     The snapshot store must have a snapshot on disk before it lists it (#744 above).
-//  4. In the place of raft.BootstrapCluster call Guards.Bootstrap, and in the place of raft.NewRaft call Guards.Start.
-//  5. Give each future of raft.Apply to Guards.Applied when it has ended.
-//  6. Before a linearizable read from the leader's state, wait until the state machine has applied the entry that Guards.ReadIndex names.
-//  7. Wait for Fence.Stopped. Then call Guards.Shutdown and Guards.Close, close the stores, and look at Fence.Err. After a *ReopenError open the replica again,
-//     with that error as Config.After. After an error that IsLoss recognises, begin with empty stores and a strict Marker. Otherwise somebody must
-//     mend the disk first.
+//  1. Put CheckedLog and CheckedStable around your stores, below everything else. They detect corruption, and refuse
+//     data that was stored without them. Begin each replica with empty stores, one replica at a time, and let the
+//     leader send it the state.
+//  2. Write a Marker, such as a file beside the stores. It must report Joining before the empty stores are created. It
+//     keeps a replica that has lost its disk from electing a leader that lacks acknowledged entries. Without a Marker,
+//     never start a replica of a cluster with empty stores. Set Config.Voters too. When you replace corrupt stores,
+//     carry the term over with KnownTerm and RestoreTerm.
+//  3. Call Open with the stores, the transport and the state machine. Put nothing between Open and raft: layers of your
+//     own go below. The snapshot store must have a snapshot on disk before it lists it (#744 above).
+//  4. Call Guards.Bootstrap instead of raft.BootstrapCluster, and Guards.Start instead of raft.NewRaft.
+//  5. Pass each future from raft.Apply to Guards.Applied once it has completed.
+//  6. Before a linearizable read from the leader's state, wait until the state machine has applied the entry that
+//     Guards.ReadIndex names.
+//  7. Wait for Fence.Stopped. Then call Guards.Shutdown and Guards.Close, close the stores, and check Fence.Err. After
+//     a *ReopenError open the replica again, with that error as Config.After. After an error that IsLoss recognises,
+//     begin with empty stores and a strict Marker. Otherwise an operator must fix the disk first.
 //
 // The guards send only raft's own messages: replicas with and without them can be in one cluster.
 //
 // # Invariants
 //
 //   - After the first error of a store, no connection carries a byte and nothing reaches the state machine (Fence).
-//   - The log has no gap, and nothing in it contradicts the newest snapshot. It reaches back to the oldest snapshot kept. It holds
-//     the newest snapshot's entry, or begins after that entry and still reports its term (guardedLog.GetLog).
+//   - The log has no gap, and nothing in it contradicts the newest snapshot. It reaches back to the oldest snapshot
+//     kept. It holds the newest snapshot's entry, or begins after that entry and still reports its term
+//     (guardedLog.GetLog).
 //   - A snapshot from a leader never takes the state machine back (installGuard).
-//   - What is deleted from the log is covered by a snapshot or provably not committed.
+//   - Every entry deleted from the log is covered by a snapshot or provably not committed.
 //   - No entry is committed before the leader has it on disk, also with Config.SendAhead (parallelappend.go).
-//   - Raft is handed one request at a time, and heartbeats among them.
-//   - A replica with new stores votes for no candidate with a history until it holds all that was committed (joiner).
+//   - Raft is handed one request at a time, including heartbeats.
+//   - A replica with new stores votes for no candidate with a history until it holds all committed entries (joiner).
 //   - A replica that has lost its term helps no leader to commit or to read until it has learned it (termGuard).
 //
 // # Goroutines
 //
-//	transport.start          hears what others send; Close
-//	transport.beat           one a heartbeat that raft is to answer, until it is heard; Close
-//	transport.telling        one a vote that raft is to give, until it has; Close
-//	transport.refuse         one a refused snapshot, until its stream is read; Close
-//	Guards.Shutdown          one that waits for raft to end; it outlives the call while a disk hangs
-//	drainedPipeline.run      one a follower that raft sends to; its Close, which raft calls
-//	transport.poll           one a follower that is asked for a read, until it answers; Close
-//	termSurvey.ask           one a voter that is asked for its term, until it reports one; Close
-//	parallelLog.StoreLogs       one a write that a leader has sent ahead of; Shutdown
-//	roleWatcher.run          Shutdown
-//	a transfer of leadership that does not end (handover.go) outlives its raft: one goroutine of raft's each
+//	goroutine             purpose                                           ended by
+//	transport.start       receives requests                                 Close
+//	transport.beat        one per heartbeat that waits for raft             Close
+//	transport.telling     one per vote request that waits for raft          Close
+//	transport.refuse      one per refused snapshot, to drain its stream     Close
+//	transport.poll        one per follower that is polled for a read        Close
+//	termSurvey.ask        one per voter that is asked for its term          Close
+//	drainedPipeline.run   one per follower that raft replicates to          raft closing the pipeline
+//	parallelLog.StoreLogs one per log write concurrent with replication     Shutdown
+//	roleWatcher.run       watches for changes of role                       Shutdown
+//	Guards.Shutdown       waits for raft; outlives the call on a hung disk  raft stopping
+//
+// Each stuck leadership transfer (handover.go) leaks one of raft's goroutines.
 package raftguard

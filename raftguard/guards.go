@@ -10,49 +10,52 @@ import (
 	"github.com/hashicorp/raft"
 )
 
-// Transport is a transport of hashicorp/raft, such as *raft.NetworkTransport or *raft.InmemTransport. Close must wait for nobody, and may be called
-// more than once.
+// Transport is a transport of hashicorp/raft, such as *raft.NetworkTransport or *raft.InmemTransport. Close must not
+// block, and may be called more than once.
 type Transport interface {
 	raft.Transport
 	raft.WithPreVote
 	raft.WithClose
 }
 
-// Config is what the guards stand between.
+// Config holds the stores, transport and state machine to guard.
 type Config struct {
-	// FSM is the state machine. Its optional interfaces, raft.BatchingFSM and raft.ConfigurationStore, are used if it has them.
+	// FSM is the state machine. Its optional interfaces, raft.BatchingFSM and raft.ConfigurationStore, are used if it
+	// has them.
 	FSM raft.FSM
-	// Logs and Stable are the log, and what raft keeps beside it. On a disk they must be the ones that CheckedLog and CheckedStable give.
+	// Logs and Stable are raft's log store and stable store. Wrap on-disk stores with CheckedLog and CheckedStable.
 	Logs   raft.LogStore
 	Stable raft.StableStore
-	// Snapshots must list a snapshot only when it is whole and on disk.
+	// Snapshots must list a snapshot only when it is complete and durable.
 	Snapshots raft.SnapshotStore
 	Transport Transport
-	// Marker remembers that the stores were new. nil: this replica never had other stores, and never will.
+	// Marker records that the replica started with empty stores. It may be nil only if the stores are never replaced.
 	Marker Marker
 	// Voters returns the cluster's current voters, which a replica with new stores asks for the term. Any goroutine may
 	// call it, and it must not block. If it is nil, the replica finds the voters in the leader's log: until it has the
 	// term, it then acknowledges only entries and snapshots that are already committed.
 	Voters func() []raft.Server
-	// Fence ends the replica. nil makes a new one.
+	// Fence stops the replica. If nil, Open creates one.
 	Fence *Fence
-	// After is why the replica before this one, on the same stores, has ended; nil for none. See ReopenError.
+	// After is the error that stopped the previous instance on these stores, if any. See ReopenError.
 	After error
-	// Logger gets what operators should know. nil logs nothing.
+	// Logger receives messages for operators. If nil, they are discarded.
 	Logger *slog.Logger
 
-	// SendAhead says whether a leader may now send commands while it still writes them. Nothing is committed before that write has ended.
-	// Raft's own goroutine asks before each write. nil: never.
+	// SendAhead reports whether the leader may replicate commands in parallel with its own log write. Nothing is
+	// committed before that write completes. Raft's main goroutine calls it before each write. nil means never.
 	SendAhead func() bool
 
-	// SnapshotsBeside says that snapshots reach this replica by Install alone. One that comes with the transport is refused.
+	// SnapshotsBeside declares that snapshots arrive out of band, through Guards.Install. Snapshots that arrive on the
+	// transport are then refused.
 	SnapshotsBeside bool
-	// Installed is told the index of each snapshot that a leader has sent, before that leader is. nil tells nobody.
+	// Installed, if not nil, is called with the index of each snapshot installed from a leader, before the leader gets
+	// its response.
 	Installed func(index uint64)
-	// Led is told who leads whenever a leader sends something, before raft is. nil tells nobody.
+	// Led, if not nil, is called with the sender of each request from a leader, before raft sees the request.
 	Led func(leader raft.ServerID)
-	// Tell may put something into the address field of the header of an answer, which raft does not read. Told is given the header of each answer, with
-	// the time at which it was asked for. Both are nil or neither.
+	// Tell may store data in the address field of a response header, which raft does not read. Told receives each
+	// response header and the time at which the request was sent. Set both or neither.
 	Tell func(*raft.RPCHeader)
 	Told func(from raft.ServerID, header raft.RPCHeader, asked time.Time)
 }
@@ -77,8 +80,8 @@ func (c Config) withDefaults() Config {
 	return c
 }
 
-// Guards stand between one life of a replica's raft and its stores, its transport and its state machine. Open makes them, Start starts raft
-// behind them, and Shutdown and Close end both.
+// Guards sits between one raft instance and its stores, transport and state machine. Create it with Open, start raft
+// with Start, and stop with Shutdown and Close.
 type Guards struct {
 	cfg       Config
 	disk      *guardedLog
@@ -98,8 +101,8 @@ type Guards struct {
 	roles    *roleWatcher
 }
 
-// Open makes the log fit the newest snapshot, and puts the guards in place. Raft must not be started on the stores by anybody else. For an error that
-// IsLoss recognises, the stores cannot be used any more.
+// Open reconciles the log with the newest snapshot and installs the guards. Start raft on these stores only through
+// Guards.Start. If IsLoss is true for the error, the stores are no longer usable.
 func Open(cfg Config) (*Guards, error) {
 	g := &Guards{cfg: cfg.withDefaults()}
 	if err := g.openLog(); err != nil {
@@ -120,15 +123,16 @@ func Open(cfg Config) (*Guards, error) {
 	return g, nil
 }
 
-// Log is the log behind its guards, for those who read it beside raft.
+// Log returns the guarded log store, for reading while raft runs.
 func (g *Guards) Log() raft.LogStore { return g.log }
 
-// Bootstrap is raft.BootstrapCluster behind the guards. It must be called before Start, and gives raft.ErrCantBootstrap if there is something already.
+// Bootstrap calls raft.BootstrapCluster on the guarded stores. Call it before Start. It returns raft.ErrCantBootstrap
+// if the stores already hold state.
 func (g *Guards) Bootstrap(conf *raft.Config, first raft.Configuration) error {
 	return raft.BootstrapCluster(conf, g.log, g.stable, g.cfg.Snapshots, g.transport, first)
 }
 
-// Start is raft.NewRaft behind the guards. It is called once.
+// Start calls raft.NewRaft with the guards in place. Call it once.
 func (g *Guards) Start(conf *raft.Config) (*raft.Raft, error) {
 	snapshots, err := newStartSnapshots(g.cfg.Snapshots, g.log)
 	if err != nil {
@@ -151,7 +155,7 @@ func (g *Guards) Start(conf *raft.Config) (*raft.Raft, error) {
 	return g.raft, nil
 }
 
-// Applied must be told every future that raft.Apply has given, when it has ended.
+// Applied must be called with every future from raft.Apply, once the future has completed.
 func (g *Guards) Applied(f raft.ApplyFuture) {
 	err := f.Error()
 	if err == nil {
@@ -160,42 +164,47 @@ func (g *Guards) Applied(f raft.ApplyFuture) {
 	g.handover.ended(err)
 }
 
-// ReadIndex gives the log index up to which this leader's state machine must have applied before it answers a read that has begun: then the read sees all
-// that was committed when it began. Errors are raft's, such as raft.ErrNotLeader, or say that no majority has answered before ctx ended.
+// ReadIndex returns the log index that the leader's state machine must apply before it serves a linearizable read. The
+// read then sees everything committed before the call. It fails with a raft error such as raft.ErrNotLeader, or if no
+// majority responds before ctx ends.
 func (g *Guards) ReadIndex(ctx context.Context) (uint64, error) { return g.reads.index(ctx) }
 
-// Joining reports whether the replica has new stores and does not know yet what the cluster has committed; strictly says that it certainly had others.
+// Joining reports whether the replica started with empty stores and has not caught up yet. strictly reports that it is
+// known to have had stores before.
 func (g *Guards) Joining() (on, strictly bool) { return g.joiner.on.Load(), g.joiner.strict.Load() }
 
-// Join notes, for good, that there is a cluster which a replica with new stores joins: until it has, it votes for nobody.
+// Join durably records that a replica with empty stores is joining an existing cluster. It grants no votes until it has
+// caught up.
 func (g *Guards) Join() error { return g.joiner.joins() }
 
-// Joined ends the joining of a replica that is a cluster by itself: it has nobody to join.
+// Joined ends the joining state. Use it for the only member of a cluster, which has no leader to catch up with.
 func (g *Guards) Joined() {
 	if g.joiner.on.Load() {
 		g.joiner.joined("replicas", 1)
 	}
 }
 
-// Abstain keeps a replica that is joining from any vote, or lets it vote again for those that are as new as itself.
+// Abstain sets whether a joining replica refuses all votes. Otherwise it may vote for candidates that have no history
+// either.
 func (g *Guards) Abstain(from bool) { g.joiner.abstaining.Store(from) }
 
-// Term is the replica's current term, 0 before raft is started.
+// Term returns the replica's current term, 0 before raft is started.
 func (g *Guards) Term() uint64 { return g.install.term() }
 
-// Decide answers a leader of a term that is about to send a snapshot beside the transport, if raft must not be given it: it may be too old, or
-// the leader may be. Its last entry is at index.
+// Decide screens an out-of-band snapshot before it is transferred. index is the snapshot's last entry. If the snapshot
+// or the leader's term is stale, raft must not see it, and Decide returns the response for the leader.
 func (g *Guards) Decide(term, index uint64) (decided bool, answer *raft.InstallSnapshotResponse, err error) {
 	return g.transport.decide(term, index)
 }
 
-// Install hands raft a *raft.InstallSnapshotRequest that came beside the transport, with the snapshot, and waits until it is installed. False means that
-// the transport is closed.
+// Install passes raft an out-of-band *raft.InstallSnapshotRequest with its snapshot, and waits for the installation. It
+// returns false if the transport is closed.
 func (g *Guards) Install(rpc raft.RPC) (answer raft.RPCResponse, ok bool) {
 	return g.transport.install(rpc, rpc.Command.(*raft.InstallSnapshotRequest))
 }
 
-// Shutdown ends raft. An error says that raft has not ended, as happens when a disk hangs: the stores must stay open then.
+// Shutdown stops raft. An error means that raft is still running, for example on a hung disk. The stores must then stay
+// open.
 func (g *Guards) Shutdown(ctx context.Context) error {
 	if g.raft == nil {
 		return nil

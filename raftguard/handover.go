@@ -9,14 +9,14 @@ import (
 	"github.com/hashicorp/raft"
 )
 
-// handoverTimeouts is for how many election time-outs a leader may refuse rounds because it hands on. raft gives a transfer one, and then waits
-// for the request under way.
+// handoverTimeouts is for how many election time-outs a leader may refuse rounds because it hands on. raft gives a
+// transfer one, and then waits for the request under way.
 const handoverTimeouts = 3
 
-// handover ends a replica that leads and takes no round because a transfer of leadership does not end. In hashicorp/raft 1.7.3 a second
-// transfer to a peer whose replication stood still since the first, and has ended then, waits for ever for somebody to take what it sends
-// (leadershipTransfer, triggerDeferErrorCh), and nothing but a new start ends it: in later terms too, raft refuses all rounds and all changes of
-// the membership. A leader that only could not hand on twice, and took no round in between, starts again as well: another one leads then.
+// handover restarts a leader that is stuck in a leadership transfer. In hashicorp/raft 1.7.3, a second transfer to a
+// peer whose replication stalled and then ended blocks for ever on a channel send (leadershipTransfer,
+// triggerDeferErrorCh). Raft then refuses all commands and membership changes until it restarts, even in later terms. A
+// leader whose transfer merely failed twice, with no command in between, is restarted too; another replica then leads.
 type handover struct {
 	limit time.Duration
 	term  func() uint64

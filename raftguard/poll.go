@@ -9,8 +9,9 @@ import (
 	"github.com/hashicorp/raft"
 )
 
-// raft.VerifyLeader asks every follower, though a majority is enough. A poll repeats raft's newest heartbeat to the quickest followers alone.
-// A network may repeat any message, so this does no harm. The answers count as all contacts do; if they are late, raft is asked after all.
+// raft.VerifyLeader asks every follower, though a majority is enough. A poll repeats raft's newest heartbeat to the
+// quickest followers alone. A network may repeat any message, so this does no harm. The answers count as all contacts
+// do; if they are late, raft is asked after all.
 
 // A follower is waited for pollSlack longer than twice its last answer took, and maxPoll at most.
 const (
@@ -25,7 +26,8 @@ type echo struct {
 	took    time.Duration
 }
 
-// echoes are the newest ones, by follower. A poll takes those that it repeats, so a silent follower is not polled a second time.
+// echoes are the newest ones, by follower. A poll takes those that it repeats, so a silent follower is not polled a
+// second time.
 type echoes struct {
 	mu   sync.Mutex
 	last map[raft.ServerID]echo
@@ -44,7 +46,8 @@ func (e *echoes) note(answered echo) {
 	e.last[answered.to.ID] = answered
 }
 
-// take gives the quickest followers of a term that make a majority with their leader, the slowest last; nil if there are too few.
+// take returns the quickest followers of a term that make a majority with their leader, the slowest last; nil if there
+// are too few.
 func (e *echoes) take(term uint64, members []raft.Server) []echo {
 	e.mu.Lock()
 	defer e.mu.Unlock()

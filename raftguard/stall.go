@@ -7,17 +7,19 @@ import (
 	"time"
 )
 
-// stallTimeouts is for how many election time-outs a write of the log may take before the replica no longer says that it leads.
+// stallTimeouts is for how many election time-outs a write of the log may take before the replica no longer says that
+// it leads.
 const stallTimeouts = 3
 
 // errStalled is what raft gets in place of a request that would keep the others from an election.
 var errStalled = errors.New("this replica's disk has not written the log for too long: it does not say that it leads")
 
-// stall keeps a leader whose disk hangs from leading on. In hashicorp/raft 1.7.3 heartbeats go on while the log is being written, so that nobody
-// else is elected, and nothing is written any more. Here the leader falls silent. When the disk writes again, it follows whoever leads then.
+// stall silences a leader whose disk hangs. In hashicorp/raft 1.7.3 heartbeats continue during a log write, so no other
+// leader is elected and the cluster makes no progress. When the disk recovers, the replica follows the new leader.
 type stall struct {
 	logger *slog.Logger
-	// limit is how long a write may take, 0 before raft is started. began is when the write under way began, in nanoseconds; 0 if there is none.
+	// limit is how long a write may take, 0 before raft is started. began is when the write under way began, in
+	// nanoseconds; 0 if there is none.
 	limit, began atomic.Int64
 	told         atomic.Int64 // the write of which the log has been told
 }

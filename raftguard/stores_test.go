@@ -36,7 +36,7 @@ func TestMendLog(t *testing.T) {
 				t.Fatal(err)
 			}
 		}
-		_, err := mendLog(store, tc.checkpoint)
+		_, err := reconcileLog(store, tc.checkpoint)
 		if (err != nil) != tc.wantErr {
 			t.Errorf("%s: %v", name, err)
 		}

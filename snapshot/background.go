@@ -7,14 +7,15 @@ import (
 	"github.com/lockstep-raft/lockstep/pagetrie"
 )
 
-// backgroundNice is the niceness of a thread that writes or merges checkpoints, see setpriority(2): a round that wants a processor gets
-// it from that thread at once, and not when the scheduler's slice of some milliseconds is over.
+// backgroundNice is the niceness of a thread that writes or merges checkpoints, see setpriority(2): a round that wants
+// a processor gets it from that thread at once, and not when the scheduler's slice of some milliseconds is over.
 const backgroundNice = 15
 
-// inBackground runs f on a thread of its own with a low priority, and waits for it. The thread ends with f. What f reads of a stored map or
-// of a mapped page and is not what was stored, is its error.
+// inBackground runs f on a thread of its own with a low priority, and waits for it. The thread ends with f. What f
+// reads of a stored map or of a mapped page and is not what was stored, is its error.
 //
-// If Go has one processor, f gets no such thread. It would keep that processor from the rounds while the system serves other programs.
+// If Go has one processor, f gets no such thread. It would keep that processor from the rounds while the system serves
+// other programs.
 func inBackground[T any](f func() (T, error)) (out T, err error) {
 	done := make(chan struct{})
 	go func() {
@@ -30,9 +31,9 @@ func inBackground[T any](f func() (T, error)) (out T, err error) {
 	return out, err
 }
 
-// restAfter is how long a goroutine that hashes or copies pages works before it lets others run: rounds, which may have to wait
-// for a processor otherwise until the scheduler takes it away, 10 ms later. It is a time and not a number of pages because
-// on a thread of its own a goroutine pays for it with two switches of threads.
+// restAfter is how long a goroutine that hashes or copies pages works before it lets others run: rounds, which may have
+// to wait for a processor otherwise until the scheduler takes it away, 10 ms later. It is a time and not a number of
+// pages because on a thread of its own a goroutine pays for it with two switches of threads.
 const restAfter = 250 * time.Microsecond
 
 // rest remembers when one goroutine last let others run. Its zero value is usable.

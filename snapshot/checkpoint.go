@@ -11,8 +11,8 @@ import (
 	"github.com/lockstep-raft/lockstep/pagetrie"
 )
 
-// Checkpoint is an opened checkpoint folder. Its manifest and table are verified, and which pages its files name; whether
-// their hashes and bytes are depends on who opened it. It stays usable when the folder is removed, until Close.
+// Checkpoint is an open checkpoint directory. Its manifest, table and page ranges are verified. Whether page hashes and
+// contents are verified depends on how it was opened. It stays usable until Close, even if the directory is removed.
 type Checkpoint struct {
 	Manifest
 	ID       string // name of the folder
@@ -37,19 +37,19 @@ type MemoryFile struct {
 	extents []extent    // where each page that is not zero comes from, ascending
 }
 
-// PageRef says where a page lies: at a position of a layer.
+// PageRef locates a page by layer and position.
 type PageRef struct {
 	Layer    int
 	Position uint64
 }
 
-// Len is the number of pages that are not zero.
+// Len returns the number of pages that are not zero.
 func (m *MemoryFile) Len() uint64 {
 	n, _ := flatSize(m.extents)
 	return n
 }
 
-// Pages yields every page that is not zero, ascending, with its place.
+// Pages yields every page that is not zero, ascending, with its location.
 func (m *MemoryFile) Pages() iter.Seq2[uint64, PageRef] {
 	return func(yield func(uint64, PageRef) bool) {
 		for _, e := range m.extents {
@@ -62,7 +62,7 @@ func (m *MemoryFile) Pages() iter.Seq2[uint64, PageRef] {
 	}
 }
 
-// Find returns the place of a page; false means that the page is zero. Cost: logarithmic in the runs of pages.
+// Find returns the location of a page; false means that the page is zero. Cost: logarithmic in the runs of pages.
 func (m *MemoryFile) Find(page uint64) (PageRef, bool) {
 	i := sort.Search(len(m.extents), func(i int) bool { return m.extents[i].end() > page })
 	if i == len(m.extents) || page < m.extents[i].first {
@@ -72,16 +72,16 @@ func (m *MemoryFile) Find(page uint64) (PageRef, bool) {
 	return PageRef{e.layer, e.position + page - e.first}, true
 }
 
-// Hash returns the hash of the page at a place.
+// Hash returns the hash of the page at a location.
 func (m *MemoryFile) Hash(r PageRef) pagetrie.Hash { return m.Layers[r.Layer].Hash(r.Position) }
 
-// ReadPage reads the page at a place. The bytes are not verified.
+// ReadPage reads the page at a location. The bytes are not verified.
 func (m *MemoryFile) ReadPage(r PageRef, buf []byte) error {
 	return m.Layers[r.Layer].ReadPage(r.Position, buf)
 }
 
-// Map returns the memory as a map from page to handle, when the page at position i of layer l has handle first[l]+i: the
-// handles that memstore gives for mapped page files.
+// Map returns the memory as a map from page index to handle. The page at position i of layer l gets the handle
+// first[l]+i, matching memstore's handles for mapped files.
 func (m *MemoryFile) Map(first []pagetrie.Value) pagetrie.Map {
 	b := pagetrie.Map{}.Edit()
 	for page, ref := range m.Pages() {
@@ -129,14 +129,15 @@ func (h layerHasher) HashValue(v pagetrie.Value) pagetrie.Hash {
 	return h.layers[i].Hash(uint64(v - h.first[i]))
 }
 
-// Hold makes one more user of the checkpoint: Close is to be called once more. What [MemoryFile.Stored] gives is a user.
+// Hold adds a reference to the checkpoint, which needs one more Close. Hold one while a map from [MemoryFile.Stored] is
+// in use.
 func (c *Checkpoint) Hold() { c.users.Add(1) }
 
-// Damaged reports whether damage was found in it by one who used it: what was read of it before may rest on bytes that are not
-// those that were written. It is true before the store sets the checkpoint aside.
+// Damaged reports whether corruption was found in the checkpoint. If so, data read from it earlier may be wrong too. It
+// becomes true before the store quarantines the checkpoint.
 func (c *Checkpoint) Damaged() bool { return c.damaged.Load() }
 
-// Close releases the files, when the last user calls it. Mappings made from them stay.
+// Close drops a reference, and closes the files with the last one. Existing mappings stay valid.
 func (c *Checkpoint) Close() error {
 	if c.users.Add(-1) >= 0 {
 		return nil
@@ -162,18 +163,18 @@ func (c *Checkpoint) Memory(name string) *MemoryFile {
 	return c.Memories[i]
 }
 
-// OpenDir opens a checkpoint folder outside any store: everything but the pages is verified.
-// An error that matches IsDamage says that the folder is damaged, and where.
+// OpenDir opens a checkpoint directory outside any store and verifies everything but the page contents. If it is
+// corrupt, the error matches IsDamage and names the location.
 func OpenDir(dir string) (*Checkpoint, error) { return OpenDirIn(OS{}, dir) }
 
-// OpenDirIn is OpenDir on another file layer.
+// OpenDirIn is like OpenDir, but uses fsys.
 func OpenDirIn(fsys FS, dir string) (*Checkpoint, error) { return openFolder(fsys, dir) }
 
-// OpenDirLazily is OpenDir as a store with VerifyOnUse opens its own: page hashes and trees are read, and verified, when they are
-// used. Cost: the manifest, the table and the runs of pages.
+// OpenDirLazily is like OpenDir, but reads and verifies page hashes and trees on use, as with VerifyOnUse. It reads
+// only the manifest, the table and the page ranges.
 func OpenDirLazily(dir string) (*Checkpoint, error) { return OpenDirLazilyIn(OS{}, dir) }
 
-// OpenDirLazilyIn is OpenDirLazily on another file layer.
+// OpenDirLazilyIn is like OpenDirLazily, but uses fsys.
 func OpenDirLazilyIn(fsys FS, dir string) (*Checkpoint, error) { return openLazily(fsys, dir) }
 
 // openFolder opens a folder and verifies everything but the pages.
@@ -203,8 +204,7 @@ func openLayer(fsys FS, dir string, hashes bool) layerOpener {
 	}
 }
 
-// load verifies the page indexes and keeps their hashes in memory.
-// Preconditions: nobody else uses the checkpoint.
+// load verifies the page indexes and keeps their hashes in memory. The caller must be the checkpoint's only user.
 func (c *Checkpoint) load() error {
 	for _, m := range c.Memories {
 		if err := m.readIndexes(); err != nil {

@@ -5,9 +5,9 @@ import "fmt"
 // errStoreClosed ends a checkpoint or merge that was under way when the store was closed.
 var errStoreClosed = fmt.Errorf("given up, the store was closed: %w", ErrClosed)
 
-// Close gives up what is being written from the local state and what is being merged: both end soon, with an error that matches
-// ErrClosed, and leave nothing behind. Close waits for the merge in the background, and may be called again. A checkpoint that is
-// published stays readable, so that whoever uses the store can end after it.
+// Close aborts any local checkpoint and merge in progress. They fail with ErrClosed and leave no files. Close waits for
+// the background merge and may be called repeatedly. Published checkpoints stay readable, so the store's users can shut
+// down later.
 func (s *Store) Close() error {
 	s.mu.Lock() // no merge begins after it
 	s.closed.Store(true)
@@ -16,7 +16,7 @@ func (s *Store) Close() error {
 	return nil
 }
 
-// halted gives an error once the store is closed. Whatever writes for long asks it now and then.
+// halted returns an error once the store is closed. Whatever writes for long asks it now and then.
 func (s *Store) halted() error {
 	if s.closed.Load() {
 		return errStoreClosed

@@ -2,9 +2,9 @@ package snapshot
 
 import "fmt"
 
-// pageCopy copies pages of a memory's layers into a new page file, a batch at a time: pages that lie apart are read into one buffer,
-// verified in pairs and written in one piece. It works on one goroutine: a merge is in no hurry, and rounds want the other
-// processors.
+// pageCopy copies pages of a memory's layers into a new page file, a batch at a time: pages that lie apart are read
+// into one buffer, verified in pairs and written in one piece. It works on one goroutine: a merge is in no hurry, and
+// rounds want the other processors.
 type pageCopy struct {
 	from  *MemoryFile
 	to    *pageFileWriter

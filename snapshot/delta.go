@@ -17,22 +17,23 @@ import (
 //	              table
 //	              memories            in the order of the manifest
 //
-// A memory: length of its index (8), index as in a page file, the pages it stores. The index names the pages that the receiver
-// lacks and, as zero, those that it has too many.
+// A memory: length of its index (8), index as in a page file, the pages it stores. The index names the pages that the
+// receiver lacks and, as zero, those that it has too many.
 const (
 	deltaMagic     = "LSDELTA\x01"
 	deltaHeadBytes = 20
 )
 
-// DeltaReport says what a delta is made of.
+// DeltaReport describes the contents of a delta.
 type DeltaReport struct {
 	Bytes uint64 // to send
 	Pages uint64 // to send
 	Known uint64 // pages that the receiver has
 }
 
-// WriteDelta sends the checkpoint to a peer that has some of its pages. Every page is verified as it leaves; damage is an
-// error that matches IsDamage, and sets the checkpoint aside. sized, if not nil, is told what will be sent before anything is.
+// WriteDelta sends the checkpoint to a peer, omitting pages that the peer has. Every page sent is verified; corruption
+// quarantines the checkpoint and returns an error that matches IsDamage. sized, if not nil, is called with the delta's
+// size before anything is sent.
 func (r *Reader) WriteDelta(w io.Writer, have *Have, sized func(DeltaReport)) (DeltaReport, error) {
 	report, err := writeDelta(w, r.checkpoint, have, r.store.config.Hashing, sized)
 	if err != nil {

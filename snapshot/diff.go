@@ -5,14 +5,15 @@ import (
 	"iter"
 )
 
-// Difference is how two checkpoints differ. It is found from hashes; pages are read only by MemoryDifference.Bytes.
+// Difference describes how two checkpoints differ. It is found from hashes; pages are read only by
+// MemoryDifference.Bytes.
 type Difference struct {
 	A, B     *Checkpoint
 	Table    []ByteRange        // differing ranges of the tables
 	Memories []MemoryDifference // only those that differ, ascending by name
 }
 
-// MemoryDifference is how a memory differs.
+// MemoryDifference describes how a memory differs.
 type MemoryDifference struct {
 	Name  string
 	A, B  *MemoryFile // nil: that checkpoint has no such memory
@@ -25,8 +26,8 @@ type ByteRange struct {
 	A, B   []byte
 }
 
-// Diff compares two checkpoints. Memories with equal roots and sizes are not looked into. The checkpoints must stay open
-// while the difference is used.
+// Diff compares two checkpoints. Memories with equal roots and sizes are skipped. The checkpoints must stay open while
+// the difference is used.
 func Diff(a, b *Checkpoint) Difference {
 	d := Difference{A: a, B: b, Table: DiffBytes(a.Table, b.Table)}
 	i, j := 0, 0
@@ -117,8 +118,8 @@ func (m *MemoryFile) readPage(page uint64) ([]byte, error) {
 	return buf, m.ReadPage(ref, buf)
 }
 
-// DiffBytes returns the ranges in which two byte strings differ. Ranges less than eight bytes apart are joined: people read
-// them, and values lie together.
+// DiffBytes returns the ranges in which two byte strings differ. Ranges less than eight bytes apart are joined, for
+// readability.
 func DiffBytes(a, b []byte) (ranges []ByteRange) {
 	const join = 8
 	if bytes.Equal(a, b) {

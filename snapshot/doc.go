@@ -1,12 +1,12 @@
-// Package snapshot writes, verifies, shares and serves checkpoints: folders of files with the whole replicated state at one
-// raft log index. To raft it is a SnapshotStore.
+// Package snapshot writes, verifies, shares and serves checkpoints: folders of files with the whole replicated state at
+// one raft log index. To raft it is a SnapshotStore.
 //
 //	state machine ── State ──▶ Sink.WriteState ─┐                    ┌─▶ OpenCheckpoint, FromReader ─▶ files to map
 //	                                            ├─▶ temporary folder │
 //	peer ── stream ──▶ Sink.Write (verified) ───┤   synced, renamed ─┤
 //	peer ── delta ──▶ Transfer ── ticket ───────┘                    └─▶ Reader ── stream, delta ──▶ peer
 //
-// It knows pages, hashes and files; not Wasm, not rounds, and not how the state root is made. Config.Hashing supplies the state
+// It deals only with pages, hashes and files. Config.Hashing supplies the state
 // machine's hash functions.
 //
 // # Files
@@ -14,37 +14,39 @@
 //	format            limits, version, manifest, manifest_decode, pageindex, pagefile, blocks, tree
 //	a folder, opened  checkpoint, survey, layers, stored, fault, fs, refer
 //	the store         store, sink, retain, import
-//	writing           state, incremental, merge, copy, unsynced, batch, beside, close
-//	verifying         verify, prove, diff, inspect
+//	writing           state, incremental, merge, copy, unsynced, batch, background, close
+//	verifying         verify, scrub, diff, inspect
 //	between replicas  whole: stream, receive, unpack; only missing pages: have, delta, transfer, transfer_*, pagelog
 //
 // # Store
 //
 // A store is one folder, used by one process at a time:
 //
-//	checkpoint-INDEX-TERM-N     a complete checkpoint, N tells apart those of one log entry; only the highest N counts
-//	damaged-checkpoint-...      set aside as evidence, with a file REASON; Config.KeepDamaged of them
-//	transfer-INDEX-N            verified pages of transfers that were cut, of the checkpoint at INDEX
+//	checkpoint-INDEX-TERM-N     a complete checkpoint, of which only the highest N per log entry is used
+//	damaged-checkpoint-...      quarantined, with a file REASON; at most Config.KeepDamaged
+//	transfer-INDEX-N            verified pages of interrupted transfers of the checkpoint at INDEX
 //	tmp-...                     being written or removed; deleted by OpenStore
 //
-// A checkpoint folder holds the manifest, the table, page files and tree files. No file is written again once the folder has its
-// name. Page files and tree files are named by their digests. Checkpoints share unchanged files by hard link.
+// A checkpoint folder holds the manifest, the table, page files and tree files. No file is written again once the
+// folder has its name. Page files and tree files are named by their digests. Checkpoints share unchanged files by hard
+// link.
 //
-// A store of temporary checkpoints may build on a checkpoint elsewhere. The file layer References makes and follows the symbolic
-// links for that. To every other reader a link in place of a file is damage.
+// A store of temporary checkpoints may build on a checkpoint elsewhere. The file layer References makes and follows the
+// symbolic links for that. To every other reader a link in place of a file is corruption.
 //
 // # Invariants
 //
-//   - A folder called checkpoint-... is complete and durable, whatever operation a crash falls into. Contents are synced, then
-//     the names in the folder, then the folder is renamed, then its parent is synced. Removing goes the other way round: the
-//     folder loses its name for good before it loses a file.
-//   - Every length is bounded before use, by limits.go and by its file or stream. Every page is checked against its hash before
-//     it is sent to a peer or accepted from a peer.
+//   - A folder called checkpoint-... is complete and durable, even after a crash. Contents are synced, then the names
+//     in the folder, then the folder is renamed, then its parent is synced. Removal is the reverse: the folder is
+//     durably renamed before any file is deleted.
+//   - Every length is bounded before use, by limits.go and by its file or stream. Every page is checked against its
+//     hash before it is sent to a peer or accepted from a peer.
 //   - All-zero pages are not stored. A page that no layer of a memory names is zero.
-//   - List never offers a checkpoint again that was found damaged.
-//   - A checkpoint of another cluster is not used, wherever it comes from. Import makes a copy under this cluster's name.
-//   - A received checkpoint matches raft's announcement (index, term, configuration) and is not older than the newest local
-//     checkpoint. No checkpoint contradicts another of the same log entry.
+//   - List never returns a checkpoint that was found corrupt.
+//   - A checkpoint of another cluster is not used, wherever it comes from. Import makes a copy under this cluster's
+//     name.
+//   - A received checkpoint matches raft's announcement (index, term, configuration) and is not older than the newest
+//     local checkpoint. No checkpoint contradicts another of the same log entry.
 //
 // # Opening and verifying
 //
@@ -59,44 +61,49 @@
 //	Receive       SHA-256           CRC-32C       CRC-32C and SHA-256   are made        each, twice    each                 also of files it had before
 //	Merge         SHA-256           CRC-32C       CRC-32C               are made anew   those copied   of merged memories
 //
-// With VerifyOnUse the state machine receives each memory as a stored map (MemoryFile.Stored). The map's root comes from one
-// record and is checked against the manifest. A branch is read when a key below it is needed, and must match the digest in its
-// parent. The lowest stored branches are 1024 pages wide: their pages are listed from the ranges and their page hashes are part
-// of the digest. So every hash that is used was verified by SHA-256 from the manifest down. Page bytes are mapped without being
-// read; memstore checks them against these hashes before any result is visible. Damage found then sets the checkpoint aside and
-// ends the operation with a *pagetrie.Unreadable. MemoryFile.Prove verifies a whole file concurrently, and Checkpoint.ProveTrees
-// the tree files.
+// With VerifyOnUse the state machine receives each memory as a stored map (MemoryFile.Stored). The map's root comes
+// from one record and is checked against the manifest. A branch is read when a key below it is needed, and must match
+// the digest in its parent. The lowest stored branches are 1024 pages wide: their pages are listed from the ranges and
+// their page hashes are part of the digest. So every hash that is used was verified by SHA-256 from the manifest down.
+// Page bytes are mapped without being read; memstore checks them against these hashes before any result is visible.
+// Corruption found then quarantines the checkpoint and ends the operation with a *pagetrie.Unreadable. MemoryFile.Prove
+// verifies a whole file concurrently, and Checkpoint.ProveTrees the tree files.
 //
-// The ranges are trusted by CRC-32C until a map is read. They say which file pages a memory maps. A page that is touched is
-// looked up in the map.
+// The ranges are trusted by CRC-32C until a map is read. They say which file pages a memory maps. A page that is
+// touched is looked up in the map.
 //
-// On restore, the state machine checks the state root against the table and the memories. It calls Store.SetAside on a mismatch.
+// On restore, the state machine checks the state root against the table and the memories. It calls Store.SetAside on a
+// mismatch.
 //
-// A hard-linked file that is damaged is damaged in every checkpoint that shares it. The next older checkpoint helps against
-// a damaged manifest, table or newest overlay; against a damaged base a peer helps.
+// A corrupt hard-linked file affects every checkpoint that shares it. If the manifest, the table or the newest overlay
+// is corrupt, the previous checkpoint can be used. A corrupt base must be fetched from a peer.
 //
 // # Incremental checkpoints
 //
-// The first checkpoint of a memory is one base file. Later ones add an overlay with the pages that changed, found from
-// Memory.Changes if the state machine supplies them, by comparing page hashes otherwise. A memory is written as a base again if
-// nearly all of it changed, or if it is very small.
+// The first checkpoint of a memory is one base file. Later ones add an overlay with the dirty pages, found from
+// Memory.Changes if the state machine supplies them, by comparing page hashes otherwise. A memory is written as a base
+// again if nearly all of it changed, or if it is very small.
 //
-// Merging keeps a size pyramid. After a local checkpoint, a memory gets a new base if its overlays together exceed 45 % of the
-// base. It also does if they have reached a third, and another overlay like the newest would exceed 45 %. Otherwise, a memory
-// with MaxOverlays overlays has the newest of them merged. The result is the same state under the next N, published like any
-// checkpoint. Bounds, counted by TestPyramid, TestDiskStaysWithinBound and TestCheckpointCostsWhatChanged:
+// Merging keeps a size pyramid. After a local checkpoint, a memory gets a new base if its overlays together exceed 45 %
+// of the base. It also does if they have reached a third, and another overlay like the newest would exceed 45 %.
+// Otherwise, a memory with MaxOverlays overlays has the newest of them merged. The result is the same state under the
+// next N, published like any checkpoint. Bounds, counted by TestPyramid, TestDiskStaysWithinBound and
+// TestCheckpointCostsWhatChanged:
 //
 //   - files: at most MaxOverlays + 1 for a memory after a merge, never more than MaxLayers;
-//   - bytes written by a checkpoint: changed pages x 4 KiB x 1.05 + 64 KiB + table. Each layer adds 80 bytes of manifest, which
-//     count once they exceed 12 KiB together. Tree records are 48 bytes for each 4 MiB with changes, and few above;
-//   - bytes written by merges: at most 3 times the pages changed, for memories up to 2000 times larger than one change set;
-//   - disk: at most 2.5 times the state, including indexes and all files present while a merge publishes. This assumes Keep 2 and
-//     similar change sets of up to a ninth of the state. For any change sets the factor is 2.45 + c, where the largest is c times
-//     the state.
+//   - bytes written by a checkpoint: dirty pages x 4 KiB x 1.05 + 64 KiB + table. Each layer adds 80 bytes of manifest,
+//     which count once they exceed 12 KiB together. Tree records are 48 bytes for each 4 MiB with changes, and few
+//     above;
+//   - bytes written by merges: at most 3 times the pages changed, for memories up to 2000 times larger than one change
+//     set;
+//   - disk: at most 2.5 times the state, including indexes and all files present while a merge publishes. This assumes
+//     Keep 2 and similar change sets of up to a ninth of the state. For any change sets the factor is 2.45 + c, where
+//     the largest is c times the state.
 //
-// Larger change sets cannot keep both bounds. During a merge the old base, its overlays and the new base are on disk together. So the
-// bound on disk needs overlays of at most half a state. The bound on writes needs a third of a state on average. One change set of over a
-// sixth can jump past that range. Dropping the older checkpoint first frees nothing, since the newer one shares its files.
+// Larger change sets cannot keep both bounds. During a merge the old base, its overlays and the new base are on disk
+// together. So the bound on disk needs overlays of at most half a state. The bound on writes needs a third of a state
+// on average. One change set of over a sixth can jump past that range. Dropping the older checkpoint first frees
+// nothing, since the newer one shares its files.
 //
 // # Manifest
 //
@@ -166,14 +173,16 @@
 //	  + 8         8      zero pages   declared zero by ranges of kind 1
 //	  + 8         8      ranges       R
 //
-// A range: first page (8), count (4), kind (4): 0 stored, 1 zero. Ranges ascend, do not overlap, and neighbours of one kind
-// are joined, so that one set of pages has one encoding. Kind 1 hides a page of an older layer; the oldest layer has none.
+// A range: first page (8), count (4), kind (4): 0 stored, 1 zero. Ranges ascend, do not overlap, and neighbours of one
+// kind are joined, so that one set of pages has one encoding. Kind 1 hides a page of an older layer; the oldest layer
+// has none.
 //
 // # Tree file
 //
-// A layer has a record for every region of 32^2 to 32^6 pages in which it names pages. The record describes the region as it was
-// when that layer was the newest. For a region, the record of the newest layer that names pages of it decides. A checkpoint
-// writes at most one tree file, for its new layers; a merge makes the records of the merged layer anew.
+// A layer has a record for every region of 32^2 to 32^6 pages in which it names pages. The record describes the region
+// as it was when that layer was the newest. For a region, the record of the newest layer that names pages of it
+// decides. A checkpoint writes at most one tree file, for its new layers; a merge makes the records of the merged layer
+// anew.
 //
 //	offset  size  field               meaning
 //	0       8     magic               "LSTREE\x00\x01"
@@ -205,23 +214,24 @@
 //	              table
 //	              page files          in the order of the manifest: index, then pages
 //
-// Two checkpoints of one state at one log entry have the same stream, whatever their layers. Transfer relies on this. A follower
-// says which pages it has (Have) and receives the others (WriteDelta; format in delta.go). It then assembles a folder with the
-// same stream as the leader's. A ticket hands that folder to a Sink (transfer_ticket.go). Pages of an interrupted transfer wait
-// in the store's transfer-... files (format in pagelog.go).
+// Two checkpoints of one state at one log entry have the same stream, whatever their layers. Transfer relies on this. A
+// follower says which pages it has (Have) and receives the others (WriteDelta; format in delta.go). It then assembles a
+// folder with the same stream as the leader's. A ticket hands that folder to a Sink (transfer_ticket.go). Pages of an
+// interrupted transfer wait in the store's transfer-... files (format in pagelog.go).
 //
 // # Goroutines
 //
-// Pages are hashed on up to GOMAXPROCS goroutines that end with the call; a merge uses one. The Close of a local checkpoint
-// starts at most one goroutine that merges; it ends with the merge. Store.Close abandons the merge and the checkpoint that is
-// being written. WriteState and Merge run on threads of low priority (background.go), unless GOMAXPROCS is 1. They let other
-// goroutines run after every 250 us of work: rounds go first. A sink syncs a full batch of page files in the background, and
-// waits for it before it writes the manifest. Many files are synced, or removed, by 16 goroutines at once.
+// Pages are hashed on up to GOMAXPROCS goroutines that end with the call; a merge uses one. The Close of a local
+// checkpoint starts at most one goroutine that merges; it ends with the merge. Store.Close abandons the merge and the
+// checkpoint that is being written. WriteState and Merge run on threads of low priority (background.go), unless
+// GOMAXPROCS is 1. They let other goroutines run after every 250 us of work: rounds go first. A sink syncs a full batch
+// of page files in the background, and waits for it before it writes the manifest. Many files are synced, or removed,
+// by 16 goroutines at once.
 //
 // # Sources
 //
 // The layered page files and the pyramid follow the Internet Computer's overlay files (dfinity/ic, rs/state_layout and
-// rs/replicated_state/src/page_map/storage.rs) and O'Neil et al., "The log-structured merge-tree", 1996. The order of syncs
-// follows Pillai et al., "All File Systems Are Not Created Equal", OSDI 2014. Raft's demands are those of hashicorp/raft 1.7.3,
-// snapshot.go and replication.go.
+// rs/replicated_state/src/page_map/storage.rs) and O'Neil et al., "The log-structured merge-tree", 1996. The order of
+// syncs follows Pillai et al., "All File Systems Are Not Created Equal", OSDI 2014. Raft's requirements are those of
+// hashicorp/raft 1.7.3, snapshot.go and replication.go.
 package snapshot

@@ -10,8 +10,8 @@ import (
 	"github.com/lockstep-raft/lockstep/internal/hostlimit"
 )
 
-// Damage says that a file of a checkpoint is not what was written: the checkpoint must not be used. It is told apart from
-// other errors (no permission, too many open files), which say nothing about the checkpoint.
+// Damage reports a corrupt checkpoint file. The checkpoint must not be used. Host errors, such as a denied permission
+// or too many open files, are not Damage.
 type Damage struct {
 	File   string // path
 	Offset int64  // of the first byte that is wrong or, if only a larger piece is known to be wrong, of its start
@@ -22,7 +22,7 @@ func (d *Damage) Error() string {
 	return fmt.Sprintf("%s is damaged at offset %d: %s; use another checkpoint, or fetch this one from a peer", d.File, d.Offset, d.Fault)
 }
 
-// StreamFault says that a stream received from a peer is not a checkpoint. Nothing of it is published.
+// StreamFault reports that a stream received from a peer is not a valid checkpoint. Nothing of it is published.
 type StreamFault struct {
 	Offset int64  // in the stream
 	Part   string // what the offset lies in
@@ -42,7 +42,7 @@ var ErrNoCheckpoint = errors.New("no such checkpoint")
 // ErrForeignReader is returned by FromReader for a reader that does not come from a Store of this package.
 var ErrForeignReader = errors.New("reader does not come from a checkpoint store")
 
-// IsDamage reports whether err means that a checkpoint on disk is damaged.
+// IsDamage reports whether err means that a checkpoint on disk is corrupt.
 func IsDamage(err error) bool {
 	var d *Damage
 	return errors.As(err, &d)

@@ -12,23 +12,22 @@ import (
 	"syscall"
 )
 
-// FS is the file layer under a Store: the handful of operations that make a checkpoint durable. Production uses OS.
-// Tests implement it to record a trace, to lose what was not synced, to fill the disk.
+// FS is the file system under a Store. Production uses OS. Tests implement it to trace operations, lose unsynced writes
+// or fill the disk.
 //
-// Paths are what filepath.Join makes of Config.Dir and names of this package. Every method is called from several
-// goroutines.
+// Paths are built from Config.Dir with filepath.Join. All methods must be safe for concurrent use.
 type FS interface {
 	// Mkdir makes one folder; an existing one is an error that matches fs.ErrExist.
 	Mkdir(path string) error
-	// Create makes a new file, open for reading and writing; an existing one is an error that matches fs.ErrExist.
-	// The file's own mode is read-only: what a checkpoint holds is never written again.
+	// Create makes a new file, open for reading and writing; an existing one is an error that matches fs.ErrExist. The
+	// file's own mode is read-only: checkpoint files are immutable.
 	Create(path string) (File, error)
-	// Open opens a file for reading; a missing one is an error that matches fs.ErrNotExist, and what is no file one that matches
-	// errNoFile.
+	// Open opens a regular file for reading. The error matches fs.ErrNotExist if the path is missing, and errNoFile if
+	// it is not a regular file.
 	Open(path string) (File, error)
-	// Link gives an existing file a second name.
+	// Link creates a hard link.
 	Link(from, to string) error
-	// Rename moves a file over a file or a folder to a free name, atomically.
+	// Rename atomically renames a file, replacing any file at the target, or renames a directory to an unused name.
 	Rename(from, to string) error
 	// Remove removes a file or an empty folder.
 	Remove(path string) error
@@ -59,7 +58,8 @@ func (OS) Create(path string) (File, error) {
 	return fileOrError(os.OpenFile(path, os.O_CREATE|os.O_EXCL|os.O_RDWR, 0o444))
 }
 
-// Open follows no link and waits for no other end of a pipe: of what is in a folder that came from elsewhere, only files are read.
+// Open opens only regular files. It neither follows symbolic links nor blocks on a pipe, since the directory may be
+// untrusted.
 func (OS) Open(path string) (File, error) {
 	return openRegular(path, noFollow|noWait)
 }
@@ -119,8 +119,8 @@ func fileOrError(f *os.File, err error) (File, error) {
 	return f, nil
 }
 
-// writeGathered writes parts one behind the other: straight from where they lie if the file is the operating system's, in one piece
-// otherwise. The slice of parts is used up.
+// writeGathered writes parts one behind the other: straight from where they lie if the file is the operating system's,
+// in one piece otherwise. The slice of parts is used up.
 func writeGathered(f File, parts [][]byte, off int64) error {
 	o, ok := f.(*os.File)
 	if !ok {
@@ -151,8 +151,8 @@ func removeAll(fsys FS, dir string) error {
 	return ignoreMissing(fsys.Remove(dir))
 }
 
-// overlapped calls an operation that waits for the disk on each item, and returns the first error. A few items are taken in order.
-// Many are shared among goroutines, so that their waits overlap.
+// overlapped calls an operation that waits for the disk on each item, and returns the first error. A few items are
+// taken in order. Many are shared among goroutines, so that their waits overlap.
 func overlapped[T any](items []T, operation func(T) error) error {
 	const few, goroutines = 64, 16
 	inOrder := func(items []T) error {

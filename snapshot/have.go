@@ -10,8 +10,8 @@ import (
 	"github.com/lockstep-raft/lockstep/pagetrie"
 )
 
-// Have says which pages a replica has, so that a peer sends it only the others: for every page eight bytes of its hash. That
-// is a hint and no proof: what is assembled from it is verified against the full hashes.
+// Have lists a replica's pages, each by eight bytes of its hash, so that a peer can omit them from a transfer. It is
+// only a hint: the assembled checkpoint is verified against the full hashes.
 type Have struct {
 	memories map[string]*haveMemory
 }
@@ -61,8 +61,9 @@ func (h *Have) bytes() int64 {
 	return n
 }
 
-// Encode gives the description: magic (8), memories (4), and for each of them, by name, the length of its name (2), the name, the
-// number of ranges (4), the ranges with first page (8) and count (8), and the tags.
+// Encode returns the wire format, with sizes in bytes: magic (8), memories (4), and for each of them, by name, the
+// length of its name (2), the name, the number of ranges (4), the ranges with first page (8) and count (8), and the
+// tags.
 func (h *Have) Encode() []byte {
 	le := binary.LittleEndian
 	b := append(make([]byte, 0, h.bytes()), haveMagic...)
@@ -80,8 +81,8 @@ func (h *Have) Encode() []byte {
 	return b
 }
 
-// DecodeHave reads a description. It comes from a peer: its lengths are bounded by its own, and a wrong one costs the peer bytes
-// that it did not want or an assembly that fails, nothing else.
+// DecodeHave parses the output of Encode. The input is untrusted, so every length is checked against its size. A false
+// list can only cause its sender a larger or failed transfer.
 func DecodeHave(b []byte) (*Have, error) {
 	h, fault := decodeHave(b)
 	if fault != nil {

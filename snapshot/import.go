@@ -6,12 +6,12 @@ import (
 	"github.com/hashicorp/raft"
 )
 
-// Import takes a checkpoint folder from anywhere, verifies every byte of it, and puts the same state into the store as the
-// checkpoint of another log entry and configuration: how a cluster is rebuilt from one folder, on other nodes than before, or a
-// state is carried to another cluster, whose name (Config.Cluster) it gets. Only Index, Term, Configuration and ConfigurationIndex of at are used. Every file is copied,
-// the layers of a memory into one: replicas that shared files would lose them together.
+// Import fully verifies a checkpoint directory and copies its state into the store, under a new log entry and
+// configuration and under the name Config.Cluster. Use it to rebuild a cluster on new nodes or to move a state to
+// another cluster. Only Index, Term, Configuration and ConfigurationIndex of at are used. Each memory's layers are
+// merged into one. Files are copied, not linked, so that one corrupt file cannot affect several replicas.
 //
-// Every node of the new cluster must import the same folder at the same entry, before its raft is started.
+// Every node of the new cluster must import the same directory at the same entry before it starts raft.
 func (s *Store) Import(dir string, at raft.SnapshotMeta) (id string, err error) {
 	s.writing.Lock()
 	defer s.writing.Unlock()

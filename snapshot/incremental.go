@@ -7,12 +7,12 @@ import (
 	"iter"
 )
 
-// sparePages is how many unchanged pages a checkpoint may write again, over all memories, to keep small ones in one file:
-// most of the 64 KiB that a checkpoint may cost beyond what changed.
+// sparePages is how many unchanged pages a checkpoint may write again, over all memories, to keep small ones in one
+// file: most of the 64 KiB that a checkpoint may cost beyond what changed.
 const sparePages = 12
 
-// base surveys the checkpoint that the next one builds on, the newest, and keeps it from being removed. Nil: there is none,
-// or none that is sound.
+// base surveys the checkpoint that the next one builds on, the newest, and keeps it from being removed. Nil: there is
+// none, or none that is sound.
 func (s *Store) base() *Checkpoint {
 	s.mu.Lock()
 	defer s.mu.Unlock()

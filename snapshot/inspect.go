@@ -2,7 +2,7 @@ package snapshot
 
 import "github.com/lockstep-raft/lockstep/pagetrie"
 
-// Info says what is in a checkpoint, for people.
+// Info summarises a checkpoint for display.
 type Info struct {
 	ID                 string
 	Index, Term, Round uint64
@@ -14,7 +14,7 @@ type Info struct {
 	Memories           []MemoryInfo
 }
 
-// MemoryInfo says what is stored for a memory.
+// MemoryInfo summarises one stored memory.
 type MemoryInfo struct {
 	Name   string
 	Size   uint64 // pages
@@ -23,7 +23,7 @@ type MemoryInfo struct {
 	Layers []LayerInfo // oldest first
 }
 
-// LayerInfo says what a page file holds.
+// LayerInfo summarises one page file.
 type LayerInfo struct {
 	Name    string
 	Pages   uint64 // stored
@@ -33,7 +33,7 @@ type LayerInfo struct {
 	Born    uint64 // raft index of the checkpoint that wrote it
 }
 
-// Inspect returns what is in the checkpoint. Cost: runs of pages, not pages.
+// Inspect returns a summary of the checkpoint. The cost is proportional to the number of page ranges.
 func (c *Checkpoint) Inspect() Info {
 	info := Info{
 		ID: c.ID, Index: c.Index, Term: c.Term, Round: c.Round, Root: c.Root, Servers: len(c.Configuration.Servers),

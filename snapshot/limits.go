@@ -1,7 +1,7 @@
 package snapshot
 
-// Hard limits of the format. Every length that is read from a disk or from a peer is compared with one of these, and with
-// the length of the file or stream it stands in, before anything is allocated or read by it.
+// Hard limits of the format. Every length from a disk or a peer is checked against one of these, and against the size
+// of its file or stream, before it is used.
 const (
 	// PageSize is the size of a stored page in bytes. It equals memstore.PageSize; the two are compared by fsm's tests.
 	PageSize = 4096

@@ -16,8 +16,8 @@ type Digest [sha256.Size]byte
 
 func (d Digest) String() string { return hex.EncodeToString(d[:]) }
 
-// Manifest says what a checkpoint holds: it is the one file that everything else is checked against. It is written last
-// and read first.
+// Manifest lists the contents of a checkpoint. All other files are verified against it. It is written last and read
+// first.
 type Manifest struct {
 	Cluster            string // that the state is of; empty for none
 	Index, Term        uint64 // of the last raft log entry in the state
@@ -30,8 +30,8 @@ type Manifest struct {
 	Memories           []MemoryEntry // ascending by name, names unique
 }
 
-// MemoryEntry is one memory of a checkpoint. Its contents are its layers laid over each other: for a page, the newest layer
-// that names it decides; a page that no layer names is zero.
+// MemoryEntry is one memory of a checkpoint. Each page comes from the newest layer that names it; a page that no layer
+// names is zero.
 type MemoryEntry struct {
 	Name   string
 	Size   uint64        // pages; every page named by a layer lies below the size, unless the layer says that it is zero
@@ -50,8 +50,8 @@ type FileEntry struct {
 	Tree   TreePart
 }
 
-// TreePart is where a checkpoint's tree files have the records of a layer: what the memory had, when the layer was its
-// newest, in every region that the layer names pages of. None in a stream.
+// TreePart locates a layer's records in the tree files. The records describe each region that the layer touches, as of
+// the time when the layer was written. Streams have no tree records.
 type TreePart struct {
 	File  TreeFile
 	First uint32 // record in the file
@@ -64,14 +64,14 @@ type TreeFile struct {
 	Digest  Digest // of the file
 }
 
-// Name is the file's name in a checkpoint folder.
+// Name returns the file's name in a checkpoint folder.
 func (t TreeFile) Name() string { return t.Digest.String() + treeFileSuffix }
 
-// Length is the file's length in bytes.
+// Length returns the file's length in bytes.
 func (t TreeFile) Length() uint64 { return treeHeadBytes + uint64(t.Records)*treeRecordBytes }
 
-// Name is the file's name in a checkpoint folder. Equal contents have equal names: that is what makes a file shareable
-// between checkpoints and between memories.
+// Name returns the file's name in a checkpoint directory. Names are content-addressed, so checkpoints and memories can
+// share files.
 func (e FileEntry) Name() string { return e.Digest.String() + pageFileSuffix }
 
 // indexBytes is the length of what follows the pages in the file.

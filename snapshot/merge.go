@@ -5,21 +5,21 @@ import (
 	"fmt"
 )
 
-// MergeMode says who merges overlays.
+// MergeMode selects when overlays are merged.
 type MergeMode int
 
 const (
-	// MergeInBackground merges on a goroutine that the Close of a local checkpoint starts and that ends with the work.
+	// MergeInBackground merges on a goroutine that starts when a local checkpoint is published.
 	MergeInBackground MergeMode = iota
-	// MergeWhenAsked leaves it to calls of Store.Merge.
+	// MergeWhenAsked merges only in Store.Merge.
 	MergeWhenAsked
 )
 
-// The size pyramid. Overlays stay until they are overlayPercent of the base together, or too many files; docs/decisions.md
-// says why these values.
+// The size pyramid. Overlays stay until they are overlayPercent of the base together, or too many files;
+// docs/decisions.md says why these values.
 const (
-	// overlayPercent keeps the old base, its overlays and the new base, which are on disk together while a base is merged, within
-	// 2.5 states with their indexes.
+	// overlayPercent keeps the old base, its overlays and the new base, which are on disk together while a base is
+	// merged, within 2.5 states with their indexes.
 	overlayPercent = 45
 	// MaxOverlays is the number of overlays of a memory at which some are merged.
 	MaxOverlays = 56
@@ -27,7 +27,7 @@ const (
 	mergeRun = 32
 )
 
-// MergeReport says what a merge did.
+// MergeReport describes a completed merge.
 type MergeReport struct {
 	ID       string // of the checkpoint that has the merged files in place of the old ones; empty: there was nothing to merge
 	Memories int    // with merged files
@@ -35,8 +35,8 @@ type MergeReport struct {
 	Pages    uint64 // written
 }
 
-// planMerge says how many of the newest layers of a memory to merge into one: none, some, or all. Sizes are pages named,
-// oldest layer first.
+// planMerge says how many of the newest layers of a memory to merge into one: none, some, or all. Sizes are pages
+// named, oldest layer first.
 func planMerge(sizes []uint64) int {
 	n := len(sizes)
 	if n < 2 {
@@ -73,8 +73,8 @@ func (m *MemoryFile) planMerge() int {
 	return planMerge(sizes)
 }
 
-// Merge does the merging that the newest checkpoint needs, if any: it publishes the same state with fewer files in place of
-// it. Every page that is merged is verified on the way. It may run beside everything else; only local checkpoints wait for it.
+// Merge compacts the newest checkpoint if needed, replacing it with the same state in fewer files. Every merged page is
+// verified. Merge may run concurrently with other calls; only local checkpoints wait for it.
 func (s *Store) Merge() (MergeReport, error) { return inBackground(s.merge) }
 
 func (s *Store) merge() (MergeReport, error) {
@@ -106,8 +106,8 @@ func (s *Store) retainAfter(c *Checkpoint) {
 	_ = s.retainLocked() // what stays is tried again with the next checkpoint
 }
 
-// blameBase sets the base aside if it is the one that is damaged. A base that was set aside during the merge lacks all its files:
-// its evidence stays as it is.
+// blameBase quarantines the base checkpoint if the corruption is in its files. If the base was already quarantined
+// during the merge, its files are missing, and the earlier evidence is kept.
 func (s *Store) blameBase(c *Checkpoint, err error) error {
 	s.mu.Lock()
 	defer s.mu.Unlock()
@@ -201,7 +201,7 @@ func (k *Sink) mergeLayers(mem *MemoryFile, from int) ([]FileEntry, error) {
 	return []FileEntry{f}, err
 }
 
-// mergeInBackground starts the goroutine that merges; one that runs looks again when it is through.
+// mergeInBackground starts the merge goroutine. If it is already running, it checks for more work when it finishes.
 func (s *Store) mergeInBackground() {
 	s.mu.Lock()
 	defer s.mu.Unlock()

@@ -8,9 +8,9 @@ import (
 	"github.com/lockstep-raft/lockstep/pagetrie"
 )
 
-// PageFile is an opened page file: one layer of a memory. Which pages it names is verified and in memory; their hashes are
-// too, or are read when they are asked for (see Checkpoint); its pages are read or mapped from File. It is immutable and may
-// be used by several goroutines.
+// PageFile is an open page file: one layer of a memory. Its page ranges are verified and in memory. Its hashes may be
+// loaded on demand (see Checkpoint), and its pages are read or mapped from File. It is immutable and safe for
+// concurrent use.
 type PageFile struct {
 	Entry      FileEntry
 	File       *os.File // owned by the Checkpoint; nil if descriptors are scarce or the FS is not OS: use Contents
@@ -23,11 +23,11 @@ type PageFile struct {
 	tree   *blocks    // the layer's tree records; nil if they are not opened
 }
 
-// Len is the number of stored pages.
+// Len returns the number of stored pages.
 func (p *PageFile) Len() uint64 { return p.index.pages }
 
-// Hash returns the hash of the stored page at a position, 0 <= position < Len. It panics with a *pagetrie.Unreadable if the
-// file can't be read: that may happen where the hashes are not in memory.
+// Hash returns the hash of the stored page at a position, 0 <= position < Len. It panics with a *pagetrie.Unreadable if
+// the file can't be read: that may happen where the hashes are not in memory.
 func (p *PageFile) Hash(position uint64) (h pagetrie.Hash) {
 	if p.index.hashes != nil {
 		return p.index.hash(position)
@@ -59,7 +59,8 @@ func (p *PageFile) hashesFrom(position uint64, hashes []pagetrie.Hash) {
 	}
 }
 
-// PageIndex returns the number, in its memory, of the stored page at a position. Cost: logarithmic in the runs of pages.
+// PageIndex returns the number, in its memory, of the stored page at a position. Cost: logarithmic in the runs of
+// pages.
 func (p *PageFile) PageIndex(position uint64) uint64 { return p.index.page(position) }
 
 // ReadPage reads the stored page at a position. The bytes are not verified.
@@ -169,8 +170,8 @@ func newPageFileWriter(k *Sink) (*pageFileWriter, error) {
 	return &pageFileWriter{sink: k, file: f}, nil
 }
 
-// writeoutBytes is after how much the disk is set to work, so that it writes while the rest is still being copied, and the final
-// sync waits for little.
+// writeoutBytes is after how much the disk is set to work, so that it writes while the rest is still being copied, and
+// the final sync waits for little.
 const writeoutBytes = 4 << 20
 
 // add stores the next page. Its bytes must stay until they are written: until finish at the latest.

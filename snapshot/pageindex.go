@@ -75,7 +75,8 @@ func (x *pageIndex) hash(position uint64) (h pagetrie.Hash) {
 
 // page returns the number of the stored page at a position.
 func (x *pageIndex) page(position uint64) uint64 {
-	// A zero range has the position of the stored range behind it, so the last range at or below the position stores it.
+	// A zero range has the position of the stored range behind it, so the last range at or below the position stores
+	// it.
 	i := sort.Search(len(x.ranges), func(i int) bool { return x.ranges[i].position > position }) - 1
 	return x.ranges[i].first + position - x.ranges[i].position
 }

@@ -10,9 +10,9 @@ import (
 	"github.com/lockstep-raft/lockstep/pagetrie"
 )
 
-// pageLog keeps pages of unfinished transfers on disk, in files transfer-INDEX-N of the store's folder; INDEX is that of the
-// checkpoint they were sent for. It needs no syncs and no order: every record proves itself by the hash of its page, and what
-// does not is ignored. A record:
+// pageLog keeps pages of unfinished transfers on disk, in files transfer-INDEX-N of the store's folder; INDEX is that
+// of the checkpoint they were sent for. It needs no syncs and no order: every record proves itself by the hash of its
+// page, and what does not is ignored. A record:
 //
 //	offset  size  field        meaning
 //	0       8     magic        "LSRECORD"
@@ -197,8 +197,8 @@ func (l *pageLog) read(name string, page uint64) (Page, error) {
 	return Page{Hash: p.hash, Bytes: b}, readFull(l.files[p.file], l.files[p.file].name, b, p.off)
 }
 
-// retain prepares the log for an attempt to get a checkpoint: pages that it cannot need are dropped, and what is left is
-// written anew if the files are many or hold more that was dropped than that is in use.
+// retain prepares the log for an attempt to get a checkpoint: pages that it cannot need are dropped, and what is left
+// is written anew if the files are many or hold more that was dropped than that is in use.
 func (l *pageLog) retain(m *Manifest) error {
 	l.index = m.Index
 	sizes := map[string]uint64{}

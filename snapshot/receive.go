@@ -13,11 +13,11 @@ import (
 	"github.com/lockstep-raft/lockstep/pagetrie"
 )
 
-// receiver takes a checkpoint stream apart as it comes and writes it into a sink's folder. Every part is verified before the
-// next one is looked at.
+// receiver takes a checkpoint stream apart as it comes and writes it into a sink's folder. Every part is verified
+// before the next one is looked at.
 //
-// The stream is a row of sections whose lengths are known once the manifest is: header, manifest, table, and for every page
-// file its index and then its pages. A section either collects its bytes or takes them as they come.
+// The stream is a row of sections whose lengths are known once the manifest is: header, manifest, table, and for every
+// page file its index and then its pages. A section either collects its bytes or takes them as they come.
 type receiver struct {
 	sink     *Sink
 	manifest *Manifest
@@ -113,7 +113,7 @@ func (r *receiver) header(b []byte) error {
 	return nil
 }
 
-// streamHead gives the length of a stream's manifest.
+// streamHead returns the length of a stream's manifest.
 func streamHead(b []byte) (length uint32, err error) {
 	version, length := binary.LittleEndian.Uint32(b[8:]), binary.LittleEndian.Uint32(b[12:])
 	fault := &StreamFault{Offset: streamHeadBytes, Part: "header"}

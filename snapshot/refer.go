@@ -6,23 +6,23 @@ import (
 	"path/filepath"
 )
 
-// References is OS for stores of passing checkpoints that build on one elsewhere: on another file system, of another owner, or in a folder
-// in which nothing may be written. Refer puts that one into the store without writing a byte of its files, Open follows the
-// links that Refer makes, and what the store writes behind it holds only what changed. OpenDir refuses those links: such checkpoints are
-// opened by OpenDirIn, and last no longer than the one that they refer to.
+// References is an FS for temporary checkpoints that build on a base checkpoint that cannot be hard-linked: one on
+// another file system, of another owner, or in a read-only directory. Refer adds the base by symbolic links, Open
+// follows them, and later checkpoints store only changes. Open these checkpoints with OpenDirIn, since OpenDir refuses
+// symbolic links. They are valid only while the base exists.
 //
-// It is for folders that nobody but this process writes into: in any other a link is damage.
+// Use it only for directories private to this process. Elsewhere a symbolic link counts as corruption.
 type References struct{ OS }
 
 var _ FS = References{}
 
-// Open opens a file, or the file that a link leads to.
+// Open opens a file, following symbolic links.
 func (References) Open(path string) (File, error) { return openRegular(path, noWait) }
 
-// Refer puts a checkpoint folder from elsewhere, whatever its name there, into the folder of a store that is opened later, by symbolic
-// links to its files. A hard link of one, which is what a store makes of files that did not change, leads to the same file.
+// Refer adds an external checkpoint to a store's directory, by symbolic links to its files. Call it before opening the
+// store. The store's hard links to these links resolve to the same files.
 //
-// Preconditions: the checkpoint was opened before, so that each of its files is one.
+// The caller must have opened the checkpoint before, which checks that its files are regular files.
 func (r References) Refer(from, store string) error {
 	if err := r.refer(from, store); err != nil {
 		return fmt.Errorf("refer to checkpoint %s: %w", from, err)

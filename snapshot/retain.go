@@ -7,8 +7,8 @@ import (
 	"strings"
 )
 
-// SetAside takes a checkpoint out of the list and keeps its folder as evidence, with the reason beside its files. It is
-// called by the store when it finds damage; a state machine calls it when a checkpoint does not give the root it promises.
+// SetAside quarantines a checkpoint: List no longer returns it, and its directory is kept as evidence, with the reason.
+// The store calls it on corruption. A state machine calls it when the restored state has the wrong root.
 func (s *Store) SetAside(id string, reason error) error {
 	s.mu.Lock()
 	defer s.mu.Unlock()
@@ -31,7 +31,8 @@ func (s *Store) setAsideLocked(id string, reason error) error {
 	return s.dropDamagedLocked()
 }
 
-// writeReason leaves a note for people. The evidence is as good without it, so a disk that refuses it is no further error.
+// writeReason leaves a note for people. The evidence is as good without it, so a disk that refuses it is no further
+// error.
 func (s *Store) writeReason(dir string, reason error) {
 	f, err := s.fs.Create(join(dir, reasonName))
 	if err != nil {
@@ -61,8 +62,8 @@ func (s *Store) dropDamagedLocked() error {
 	return errors.Join(errs...)
 }
 
-// admits refuses a checkpoint from elsewhere that is of another cluster, older than the newest one here, or contradicts one of the
-// same entry.
+// admits refuses a checkpoint from elsewhere that is of another cluster, older than the newest one here, or contradicts
+// one of the same entry.
 func (s *Store) admits(m *Manifest) error {
 	if reason := s.foreign(m); reason != "" {
 		return errors.New(reason)
@@ -83,7 +84,7 @@ func (s *Store) agrees(m *Manifest) error {
 	return s.agreesLocked(m)
 }
 
-// agreesLocked refuses a checkpoint that says something else about a log entry than one that is here.
+// agreesLocked refuses a checkpoint that conflicts with a local checkpoint of the same log entry.
 func (s *Store) agreesLocked(m *Manifest) error {
 	for id, p := range s.published {
 		if p.name.index == m.Index && (p.name.term != m.Term || p.root != m.Root) {
@@ -93,8 +94,8 @@ func (s *Store) agreesLocked(m *Manifest) error {
 	return nil
 }
 
-// retainLocked removes all but the newest checkpoints, and those that a merge has replaced. One that is being read as a
-// base stays until the next time. The folders are out of sight for good before the first of their files is removed.
+// retainLocked removes all but the newest checkpoints, and those that a merge has replaced. A checkpoint in use as a
+// base stays until the next time. The folders are durably renamed before the first of their files is removed.
 func (s *Store) retainLocked() error {
 	var temps []string
 	kept, last := 0, name{}

@@ -2,14 +2,14 @@ package snapshot
 
 import "crypto/sha256"
 
-// Prove verifies every byte of a layer, in pieces and without keeping any of it, as does nothing else that is called beside
-// rounds. It ends early, without an error, when stop says so. A checkpoint that it finds damaged is set aside.
+// Prove verifies every byte of a layer. It reads in chunks and caches nothing. It returns nil early if stop returns
+// true. A corrupt checkpoint is quarantined.
 func (m *MemoryFile) Prove(l *PageFile, h Hashing, stop func() bool) error {
 	return m.in.blamed(l.scrub(h, stop))
 }
 
-// ProveTrees verifies every byte of the tree files, which are small: 48 bytes for each 4 MiB. A checkpoint that it finds damaged is
-// set aside.
+// ProveTrees verifies every byte of the tree files, which are small: 48 bytes for each 4 MiB. A corrupt checkpoint is
+// quarantined.
 func (c *Checkpoint) ProveTrees() error { return c.blamed(c.scrubTrees()) }
 
 func (c *Checkpoint) scrubTrees() error {

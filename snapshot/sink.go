@@ -10,9 +10,9 @@ import (
 	"github.com/lockstep-raft/lockstep/pagetrie"
 )
 
-// Sink is a checkpoint on its way into a Store, written either by WriteState from the local state or by Write from a stream
-// that a peer sends. Close publishes it; nothing of it is visible before, and nothing of it stays after Cancel or an error.
-// A Sink is used by one goroutine at a time; Close and Cancel may be called more than once.
+// Sink is a checkpoint being written to a Store, either by WriteState from the local state or by Write from a stream
+// that a peer sends. Close publishes it; nothing of it is visible before, and nothing of it stays after Cancel or an
+// error. A Sink is used by one goroutine at a time; Close and Cancel may be called more than once.
 type Sink struct {
 	store *Store
 	name  name
@@ -88,11 +88,11 @@ func (s *Store) release(k *Sink) {
 	delete(s.taken, k.name.String())
 }
 
-// ID is the identifier that the checkpoint has once it is published. It implements raft.SnapshotSink.
+// ID returns the identifier that the checkpoint has once it is published. It implements raft.SnapshotSink.
 func (k *Sink) ID() string { return k.name.String() }
 
-// WriteState writes the whole checkpoint from the local state. It reads st while rounds go on; st must not change.
-// Close is still needed.
+// WriteState writes the whole checkpoint from the local state. It reads st concurrently with rounds; st must not
+// change. Close is still needed.
 func (k *Sink) WriteState(st State) error {
 	k.mu.Lock()
 	defer k.mu.Unlock()
@@ -109,8 +109,8 @@ func (k *Sink) WriteState(st State) error {
 	return nil
 }
 
-// Write takes the next bytes of a checkpoint stream, as a Reader gives them, and verifies them as it goes. It implements
-// raft.SnapshotSink.
+// Write takes the next bytes of a checkpoint stream, as produced by a Reader, and verifies them as it goes. It
+// implements raft.SnapshotSink.
 func (k *Sink) Write(p []byte) (int, error) {
 	k.mu.Lock()
 	defer k.mu.Unlock()
@@ -141,8 +141,8 @@ func (k *Sink) fail(err error) error {
 	return k.failed
 }
 
-// Close publishes the checkpoint if all of it was written and none of it was bad, and removes it otherwise. Later calls
-// return what the first returned. It implements raft.SnapshotSink.
+// Close publishes the checkpoint if it is complete and valid, and removes it otherwise. Later calls return what the
+// first returned. It implements raft.SnapshotSink.
 func (k *Sink) Close() error {
 	k.mu.Lock()
 	defer k.mu.Unlock()

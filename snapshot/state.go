@@ -10,8 +10,7 @@ import (
 	"github.com/lockstep-raft/lockstep/pagetrie"
 )
 
-// State is what the state machine hands over to be written: a value that does not change while it is read, and that is
-// read beside rounds.
+// State is the input to Sink.WriteState. It is read concurrently with rounds and must not change.
 type State struct {
 	Round    uint64
 	Root     pagetrie.Hash // of the whole replicated state
@@ -26,15 +25,15 @@ type Memory struct {
 	Root pagetrie.Hash // of the memory, see Hashing.Memory
 	// Pages yields every page that is not zero, ascending. It may be ranged over more than once.
 	Pages iter.Seq2[uint64, Page]
-	// Changes, if not nil, yields what changed since the memory's root was SinceRoot, ascending: pages, and for a page that
-	// is now zero a Page without Bytes. It spares comparing all of Pages with the checkpoint before when that one has the
-	// memory at SinceRoot, and is not looked at otherwise. It may be ranged over more than once, and may name unchanged pages.
+	// Changes, if not nil, yields the pages dirtied since the memory's root was SinceRoot, in ascending order. A page
+	// that became zero has no Bytes. If the previous checkpoint has the memory at SinceRoot, this saves a scan of
+	// Pages; otherwise it is ignored. It may be iterated more than once and may include unchanged pages.
 	SinceRoot pagetrie.Hash
 	Changes   iter.Seq2[uint64, Page]
 }
 
-// Page is one page of a Memory. Bytes are PageSize bytes, not all zero. They are only read, must not change until WriteState
-// returns, since they are written from where they lie, and are not kept beyond.
+// Page is one page of a Memory. Bytes has PageSize bytes, not all zero. WriteState does not copy, modify or retain
+// them, and they must not change until it returns.
 type Page struct {
 	Hash  pagetrie.Hash
 	Bytes []byte
@@ -79,7 +78,8 @@ func (k *Sink) keepFile(f File, from, to string) error {
 	return k.unsynced.add(f)
 }
 
-// writeManifest completes the folder: with the trees of what is new in it, and with the manifest. All contents are durable then.
+// writeManifest completes the folder: with the trees of what is new in it, and with the manifest. All contents are
+// durable then.
 func (k *Sink) writeManifest(m *Manifest) error {
 	if err := m.validate(); err != nil {
 		return err

@@ -17,14 +17,14 @@ import (
 	"github.com/hashicorp/raft"
 )
 
-// Hashing is how the state machine hashes, given to this package so that it can check what it stores and receives. The
-// functions are pure and are called from several goroutines.
+// Hashing holds the state machine's hash functions, with which checkpoints are verified. They must be pure and safe for
+// concurrent use.
 type Hashing struct {
 	// Page hashes a page, as the trie of a memory does (memstore.HashPage). Required.
 	Page func(page []byte) pagetrie.Hash
 	// Pair, if not nil, hashes two pages at once, as Page hashes each.
 	Pair func(a, b []byte) (x, y pagetrie.Hash)
-	// Memory makes a memory's root of its size in pages and the root of its trie. Nil: a memory's root is its trie's.
+	// Memory computes a memory's root from its size in pages and its trie's root. If nil, the trie's root is used.
 	Memory func(size uint64, pages pagetrie.Hash) pagetrie.Hash
 }
 
@@ -36,8 +36,8 @@ const (
 	VerifyPages VerifyLevel = iota
 	// VerifyIndexes verifies everything but the pages. Cost: reading about a hundredth of the state.
 	VerifyIndexes
-	// VerifyOnUse verifies manifest and table, and the rest when it is used: see MemoryFile.Stored. Cost: reading the runs
-	// of pages, whatever their number.
+	// VerifyOnUse verifies manifest and table, and the rest when it is used: see MemoryFile.Stored. Cost: reading the
+	// page ranges, regardless of how many pages they cover.
 	VerifyOnUse
 )
 
@@ -45,34 +45,35 @@ const (
 type Config struct {
 	// Dir is the store's folder; it is made if it is missing. One Store at a time uses it.
 	Dir string
-	// Cluster is the name of the cluster whose checkpoints these are. One of another cluster, or of none, is set aside where it is
-	// found and refused where it is sent; Import alone takes it. Empty: those of any, and what is written here is of none.
+	// Cluster is the cluster's name. A checkpoint with another name, or none, is quarantined if found on disk and
+	// refused if received; only Import accepts it. If Cluster is empty, all checkpoints are accepted and new ones carry
+	// no name.
 	Cluster string
-	// Keep is the number of newest checkpoints kept. Zero: 2, so that a damaged one has a predecessor.
+	// Keep is the number of newest checkpoints kept. Zero: 2, so that a corrupt one has a predecessor.
 	Keep int
-	// KeepDamaged is the number of damaged checkpoints kept as evidence. Zero: 2. Negative: none.
+	// KeepDamaged is the number of quarantined checkpoints kept as evidence. Zero: 2. Negative: none.
 	KeepDamaged int
 	// Hashing is required.
 	Hashing Hashing
-	// VerifyOnOpen applies to Open, OpenCheckpoint: the way to a local restart. What arrives from a peer, and what is sent to
-	// one, is verified in full whatever it says. Zero: VerifyPages.
+	// VerifyOnOpen applies to Open and OpenCheckpoint, and so to local restarts. Checkpoints sent to or received from a
+	// peer are always verified in full. Zero: VerifyPages.
 	VerifyOnOpen VerifyLevel
 	// FS is the file layer. Nil: OS.
 	FS FS
-	// MaxBytes is the most that a received checkpoint may have. Zero: MaxStreamBytes.
+	// MaxBytes bounds the size of a received checkpoint. Zero: MaxStreamBytes.
 	MaxBytes uint64
-	// Merge says who merges overlays. Zero: a goroutine that a local checkpoint starts when it is needed.
+	// Merge selects when overlays are merged. Zero: MergeInBackground.
 	Merge MergeMode
-	// Admit, if not nil, is called with the folder of a complete checkpoint before it is published. An error refuses it. It must not call
-	// the Store.
+	// Admit, if not nil, is called with the folder of a complete checkpoint before it is published. An error refuses
+	// it. It must not call the Store.
 	Admit func(folder string) error
 	// OnMerge, if not nil, is called after each merge in the background. It must not call the Store.
 	OnMerge func(MergeReport, error)
-	// OnDamage, if not nil, is called after a checkpoint was set aside, with the reason. It must not call the Store.
+	// OnDamage, if not nil, is called after a checkpoint was quarantined, with the reason. It must not call the Store.
 	OnDamage func(id string, err error)
 }
 
-// Validate reports every fault of the configuration at once.
+// Validate reports all problems of the configuration.
 func (c Config) Validate() error {
 	var errs []error
 	if c.Dir == "" {
@@ -141,8 +142,8 @@ type published struct {
 
 var _ raft.SnapshotStore = (*Store)(nil)
 
-// OpenStore opens a folder of checkpoints: it makes it if need be, removes what an interrupted write left behind, and sets
-// aside what is damaged. If a checkpoint is of another version, it changes nothing and gives a *VersionError.
+// OpenStore opens or creates a directory of checkpoints. It removes the remains of interrupted writes and quarantines
+// corrupt checkpoints. If a checkpoint has an unsupported version, it changes nothing and returns a *VersionError.
 func OpenStore(c Config) (*Store, error) {
 	if err := c.Validate(); err != nil {
 		return nil, err
@@ -261,8 +262,8 @@ func (s *Store) newestFirstLocked() []*published {
 	return all
 }
 
-// Open returns a checkpoint's meta and a reader of exactly meta.Size bytes; FromReader finds the folder behind it. A damaged
-// checkpoint is set aside. It implements raft.SnapshotStore.
+// Open returns a checkpoint's meta and a reader of exactly meta.Size bytes; FromReader finds the folder behind it. A
+// corrupt checkpoint is quarantined. It implements raft.SnapshotStore.
 func (s *Store) Open(id string) (*raft.SnapshotMeta, io.ReadCloser, error) {
 	c, err := s.OpenCheckpoint(id)
 	if err != nil {
@@ -272,8 +273,8 @@ func (s *Store) Open(id string) (*raft.SnapshotMeta, io.ReadCloser, error) {
 	return &meta, &Reader{checkpoint: c, store: s, size: meta.Size}, nil
 }
 
-// OpenCheckpoint opens a checkpoint of the store and verifies it as Config.VerifyOnOpen says. A damaged one is set aside.
-// The caller closes it.
+// OpenCheckpoint opens a checkpoint of the store and verifies it as Config.VerifyOnOpen says. A corrupt checkpoint is
+// quarantined. The caller closes it.
 func (s *Store) OpenCheckpoint(id string) (*Checkpoint, error) {
 	c, err := s.openPublished(id)
 	if err != nil {

@@ -8,8 +8,8 @@ import (
 	"github.com/lockstep-raft/lockstep/pagetrie"
 )
 
-// storedMap is a memory as the source of a stored map: of what the checkpoint was opened with only the runs of pages are in
-// memory, and digests and hashes are read when a page of their region is asked for.
+// storedMap is a memory as the source of a stored map: of what the checkpoint was opened with only the runs of pages
+// are in memory, and digests and hashes are read when a page of their region is asked for.
 type storedMap struct {
 	memory *MemoryFile
 	layers []handles // ascending by first handle
@@ -27,13 +27,11 @@ var (
 	_ pagetrie.BatchHasher = (*storedMap)(nil)
 )
 
-// Stored returns the memory as a map from page to handle, when the page at position i of layer l has handle first[l]+i: the
-// handles that memstore gives for mapped page files. Nothing is read but the root. A branch of the map is read when a key
-// below it matters, and is checked against the digest that the branch above has for it, the topmost one against the memory's
-// root in the manifest. What can't be read or is damaged ends the operation on the map with a panic of
-// *pagetrie.Unreadable, which matches IsDamage in the second case; the checkpoint has been set aside by then.
+// Stored is like Map, but reads only the root and loads branches on demand. Each branch is verified against the digest
+// in its parent, and the top one against the manifest. If a branch is unreadable or corrupt, the map operation panics
+// with a *pagetrie.Unreadable. For corruption, that error matches IsDamage and the checkpoint is already quarantined.
 //
-// The map, and the Hash methods of the layers, use the checkpoint's files: Hold it as long as either is in use.
+// The map and the layers' Hash methods read the checkpoint's files, so Hold the checkpoint while they are in use.
 func (m *MemoryFile) Stored(first []pagetrie.Value) (pagetrie.Map, error) {
 	if len(m.Layers) == 0 {
 		return pagetrie.Map{}, nil
@@ -63,7 +61,7 @@ func (m *MemoryFile) Stored(first []pagetrie.Value) (pagetrie.Map, error) {
 	return pages, nil
 }
 
-// Check verifies what Stored reads at once: the root.
+// Check verifies the memory's root, the only part that Stored reads eagerly.
 func (m *MemoryFile) Check(h Hashing) (err error) {
 	defer pagetrie.CatchUnreadable(&err)
 	hasher := m.hasher()
@@ -74,7 +72,8 @@ func (m *MemoryFile) Check(h Hashing) (err error) {
 	return m.CheckRoot(m.rootOf(pages.Root(hasher), h))
 }
 
-// CheckRoot says that the memory is damaged if root, computed by the state machine from what Stored gave, is not its own.
+// CheckRoot returns a corruption error if root, which the caller computed from the result of Stored, is not the
+// recorded root.
 func (m *MemoryFile) CheckRoot(root pagetrie.Hash) error {
 	if root == m.Root {
 		return nil
@@ -82,7 +81,7 @@ func (m *MemoryFile) CheckRoot(root pagetrie.Hash) error {
 	return m.in.blamed(m.damage(pagetrie.RegionOf(0, pagetrie.TopLevel), fmt.Sprintf("they have root %v, the manifest says %v", root, m.Root)))
 }
 
-// DamagedPage is the error for a page of a layer, by position, whose bytes have not its hash. The checkpoint is set aside.
+// DamagedPage quarantines the checkpoint and returns the error for a page that does not match its hash.
 func (m *MemoryFile) DamagedPage(l *PageFile, position uint64) error {
 	return m.in.blamed(&Damage{File: l.path, Offset: l.offset(position), Fault: fmt.Sprintf("page %d has not the hash that its index says", l.PageIndex(position))})
 }
@@ -179,8 +178,8 @@ func (c *Checkpoint) blamed(err error) error {
 	return c.blame(err)
 }
 
-// Extents yields the runs of pages that lie in a row in a layer, ascending: the first page, its place, and how many.
-// Cost: runs, not pages.
+// Extents yields the ranges of pages that are contiguous in one layer, in ascending order: first page, location and
+// length. The cost is proportional to the number of ranges.
 func (m *MemoryFile) Extents(yield func(page uint64, at PageRef, count uint64) bool) {
 	for _, e := range m.extents {
 		if !yield(e.first, PageRef{e.layer, e.position}, e.count) {

@@ -17,8 +17,8 @@ const (
 	batchPages = 256
 )
 
-// Reader streams a checkpoint to a peer: every memory as one file without what newer layers hide, each page verified as it
-// leaves. Behind it stands the folder, see FromReader. One goroutine uses it.
+// Reader streams a checkpoint to a peer. It flattens each memory's layers into one file and verifies each page.
+// FromReader returns the underlying checkpoint. A Reader is not safe for concurrent use.
 type Reader struct {
 	checkpoint *Checkpoint
 	store      *Store
@@ -28,8 +28,8 @@ type Reader struct {
 	closed     bool
 }
 
-// FromReader returns the checkpoint behind a reader that a Store's Open gave, also if raft has wrapped it. Nothing is read.
-// The checkpoint is the caller's to close; the reader gives no more bytes.
+// FromReader returns the checkpoint behind a reader from Store.Open, even if raft has wrapped it. It reads nothing. The
+// caller must close the checkpoint, and the reader yields no more bytes.
 func FromReader(r io.ReadCloser) (*Checkpoint, error) {
 	for {
 		switch v := r.(type) {
@@ -47,7 +47,7 @@ func FromReader(r io.ReadCloser) (*Checkpoint, error) {
 	}
 }
 
-// Read implements io.Reader. Damage that it meets sets the checkpoint aside.
+// Read implements io.Reader. If it finds corruption, it quarantines the checkpoint.
 func (r *Reader) Read(p []byte) (int, error) {
 	if r.closed || r.taken {
 		return 0, errors.New("read checkpoint: the reader is closed")

@@ -9,14 +9,14 @@ import (
 	"slices"
 )
 
-// Transfer brings a checkpoint from a peer with as few bytes as possible: it uses what the newest checkpoint here and earlier
-// attempts have. Raft's contract does not know it. A transport that carries raft's InstallSnapshot fetches what is missing
-// and hands raft a ticket in place of the stream: a Sink that is written the ticket holds the checkpoint.
+// Transfer fetches a checkpoint from a peer incrementally, reusing pages of the newest local checkpoint and of earlier
+// attempts. Raft is unaware of it. The transport fetches the missing pages and passes raft a ticket in place of the
+// InstallSnapshot stream. Writing the ticket to a Sink hands it the checkpoint.
 //
 //	BeginTransfer ─▶ Have ── to the peer ──▶ WriteDelta ── from the peer ──▶ Receive ─▶ Ticket ── raft ──▶ Sink ─▶ Close
 //
-// Pages received are kept in a log that survives a restart of the process, so that a later attempt goes on. A Transfer is used
-// by one goroutine; a Store has at most one that is open.
+// Pages received are kept in a log that survives a restart of the process, so that a later attempt can resume. A
+// Transfer is used by one goroutine; a Store has at most one that is open.
 type Transfer struct {
 	store  *Store
 	base   *Checkpoint // nil: there is none, or it is not used
@@ -27,13 +27,13 @@ type Transfer struct {
 	taken  *Sink       // the sink that was written the ticket; guarded by store.mu
 }
 
-// Progress says how far Receive is.
+// Progress reports the progress of Receive.
 type Progress struct {
 	Bytes, Total uint64 // as the peer announced; for people
 	Pages        uint64 // received and verified
 }
 
-// BeginTransfer opens what the store has. Close is needed.
+// BeginTransfer starts a transfer that reuses the store's existing pages. The caller must close it.
 func (s *Store) BeginTransfer() (*Transfer, error) {
 	s.mu.Lock()
 	busy := s.receiving
@@ -56,7 +56,8 @@ func (s *Store) endTransfer() {
 	s.receiving = false
 }
 
-// Have describes what is there, in at most limit bytes. What takes more is not used: the peer will send everything.
+// Have describes the locally available pages in at most limit bytes. If the description does not fit, the peer sends
+// all pages.
 func (t *Transfer) Have(limit int64) (*Have, error) {
 	h := t.have()
 	if h.bytes() <= limit {
@@ -119,12 +120,12 @@ func (t *Transfer) combine(name string, delta *pageIndex) *MemoryFile {
 	return m
 }
 
-// Receive reads a delta that a peer made for Have and assembles the checkpoint. Each page is verified before it is kept; every
-// byte of the checkpoint, also of what was here before, is verified before Receive returns. admit is asked about the manifest
-// before anything else is read: it is where the caller holds index, term and root against what it knows. progress may be nil.
+// Receive reads the peer's delta and assembles the checkpoint. Each page is verified before it is kept, and the whole
+// checkpoint, including reused pages, before Receive returns. admit is called first with the manifest, so that the
+// caller can check its index, term and root. progress may be nil.
 //
-// After an error the pages received stay for the next attempt. If what was here before is damaged, the checkpoint that it
-// belongs to is set aside, and the next attempt does without.
+// After an error, received pages are kept for the next attempt. If a reused page is corrupt, its checkpoint is
+// quarantined and the next attempt does not use it.
 func (t *Transfer) Receive(r io.Reader, admit func(*Manifest) error, progress func(Progress)) error {
 	if t.sink != nil {
 		return errors.New("receive checkpoint: the transfer has been used")
@@ -182,8 +183,8 @@ func (t *Transfer) blameBase(err error) error {
 	return err
 }
 
-// newTransferSink makes the folder in which a transfer assembles. It has no name yet: that is the business of the sink that
-// takes the ticket.
+// newTransferSink makes the folder in which a transfer assembles. It has no name yet: that is the business of the sink
+// that takes the ticket.
 func (s *Store) newTransferSink(m *Manifest) (*Sink, error) {
 	k := &Sink{store: s, temp: join(s.config.Dir, tempPrefix+"transfer"), raft: *m, linked: map[string]bool{}, surveyed: surveyed{}}
 	if err := removeAll(s.fs, k.temp); err != nil {
@@ -345,7 +346,8 @@ func (x *pageIndex) zeroOnly() *pageIndex {
 	return z
 }
 
-// Close ends the transfer. If the checkpoint was published the pages kept for it go; otherwise they stay for another attempt.
+// Close ends the transfer. It deletes the received pages if the checkpoint was published, and otherwise keeps them for
+// another attempt.
 func (t *Transfer) Close() error {
 	var errs []error
 	if t.result != nil {

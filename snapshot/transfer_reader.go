@@ -69,8 +69,8 @@ func (d *deltaReader) manifest() (*Manifest, error) {
 	return m, nil
 }
 
-// index reads what the peer sends of a memory of which known pages are here. It names at most all pages that the memory shall
-// have, and as zero at most those that are here.
+// index reads what the peer sends of a memory of which known pages are here. It names at most all pages that the memory
+// shall have, and as zero at most those that are here.
 func (d *deltaReader) index(e MemoryEntry, known uint64) (*pageIndex, error) {
 	b, err := d.bytes(8, fmt.Sprintf("page index of memory %q", e.Name))
 	if err != nil {

@@ -6,8 +6,7 @@ import (
 	"github.com/hashicorp/raft"
 )
 
-// ReaderBehind finds the reader that a Store's Open gave, also if others have wrapped it as raft does. Raft gives it to a
-// transport to send it.
+// ReaderBehind unwraps the reader that raft passes to a transport, and returns the Reader from Store.Open.
 func ReaderBehind(r io.Reader) (*Reader, error) {
 	for {
 		switch v := r.(type) {
@@ -21,7 +20,7 @@ func ReaderBehind(r io.Reader) (*Reader, error) {
 	}
 }
 
-// MaxHave is the most that a peer may say about what it has: enough to name twice as many pages as the checkpoint has.
+// MaxHave returns the size limit for a peer's encoded Have: enough for twice the checkpoint's pages.
 func (r *Reader) MaxHave() int64 {
 	n := uint64(64 << 10)
 	for _, m := range r.checkpoint.Memories {

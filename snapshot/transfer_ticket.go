@@ -6,16 +6,16 @@ import (
 )
 
 // A ticket stands for a checkpoint that a Transfer of this process has assembled and verified. Raft carries it from
-// InstallSnapshot to the Sink, which takes over the assembled folder, so that nothing is copied or hashed twice. The number is
-// random and good for one Sink: no peer can name a ticket.
+// InstallSnapshot to the Sink, which takes over the assembled folder, so that nothing is copied or hashed twice. The
+// number is random and good for one Sink: no peer can name a ticket.
 //
 //	offset  size  field   meaning
 //	0       8     magic   "LSTICKET"
 //	8       8     number
 const ticketMagic = "LSTICKET"
 
-// Ticket gives what a Sink of this store takes in place of the received checkpoint's stream.
-// Preconditions: Receive has succeeded.
+// Ticket returns a token to write to a Sink of this store in place of the checkpoint's stream. Receive must have
+// succeeded.
 func (t *Transfer) Ticket() []byte {
 	if t.result == nil {
 		panic("snapshot: Ticket of a transfer that has received nothing")

@@ -12,9 +12,9 @@ import (
 	"github.com/lockstep-raft/lockstep/pagetrie"
 )
 
-// A tree file has, for layers of memories, the digests with which a memory's trie is restored without being built: a record
-// for every region of pagetrie of the levels 2 to 6 that a layer names pages of. A memory's tree is read like its pages: for
-// a region, the newest layer that names pages of it decides. doc.go has the table.
+// A tree file has, for layers of memories, the digests with which a memory's trie is restored without being built: a
+// record for every region of pagetrie of the levels 2 to 6 that a layer names pages of. A memory's tree is read like
+// its pages: for a region, the newest layer that names pages of it decides. doc.go has the table.
 const (
 	treeMagic       = "LSTREE\x00\x01"
 	treeHeadBytes   = 16

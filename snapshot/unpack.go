@@ -8,8 +8,8 @@ import (
 	"path/filepath"
 )
 
-// StreamManifest reads the manifest at the head of a checkpoint stream. whole gives the stream from its beginning, and reads on where the manifest
-// ends. Only Unpack verifies what follows.
+// StreamManifest reads the manifest at the start of a checkpoint stream. whole yields the entire stream, including the
+// manifest. The rest of the stream is not verified; see Unpack.
 func StreamManifest(r io.Reader) (m *Manifest, whole io.Reader, err error) {
 	head := make([]byte, streamHeadBytes)
 	n, err := io.ReadFull(r, head)
@@ -37,8 +37,8 @@ func StreamManifest(r io.Reader) (m *Manifest, whole io.Reader, err error) {
 	return m, io.MultiReader(bytes.NewReader(append(head, text...)), r), nil
 }
 
-// Unpack writes the checkpoint of a stream into a new folder below dir, and gives that. Every byte is verified; nothing stays of a stream that is cut
-// or damaged.
+// Unpack writes a checkpoint stream to a new directory in dir and returns its path. It verifies every byte. A truncated
+// or corrupt stream leaves no files.
 func Unpack(r io.Reader, dir string, h Hashing) (string, error) {
 	m, whole, err := StreamManifest(r)
 	if err != nil {

@@ -14,7 +14,7 @@ import (
 	"github.com/lockstep-raft/lockstep/pagetrie"
 )
 
-// Report says what Verify read.
+// Report counts the data that Verify read.
 type Report struct {
 	ID                 string
 	Index, Term, Round uint64
@@ -25,12 +25,11 @@ type Report struct {
 }
 
 // Verify checks every byte of a checkpoint folder: manifest, table, page indexes, every page against its hash, every
-// memory's root, and that nothing else lies in the folder. A folder with the name that a store gives, checkpoint-INDEX-TERM-N, must
-// be that checkpoint; any other name says nothing. The error names the file and the offset of the first fault; it
-// matches IsDamage unless the folder could not be read at all.
+// memory's root, and that there are no other files. A folder named checkpoint-INDEX-TERM-N must match its name. The
+// error names the file and the offset of the first fault; it matches IsDamage unless the folder could not be read at
+// all.
 //
-// What it cannot know is whether the state root is that of the table and the memories: the state machine, which knows how it
-// is made, checks that when it restores.
+// Verify cannot check the state root against the table and the memories. The state machine does that on restore.
 func Verify(dir string, h Hashing) (Report, error) {
 	c, err := openFolder(OS{}, dir)
 	if err != nil {

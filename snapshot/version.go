@@ -8,8 +8,8 @@ import (
 	"strings"
 )
 
-// VersionError says that something is of a version that this program does not read. It is no damage: another release of the
-// program reads it. So whoever meets it stops, and changes, moves and makes no file.
+// VersionError reports a format version that this release cannot read. The data is not corrupt, so the caller must stop
+// without creating, changing or moving any file.
 type VersionError struct {
 	What    string // with its path, if it has one
 	Version uint64 // that it has
@@ -20,7 +20,7 @@ func (e *VersionError) Error() string {
 	return fmt.Sprintf("%s has version %d, this program reads %s: nothing was changed; use the release that wrote it, or a newer one", e.What, e.Version, e.Known)
 }
 
-// IsOtherVersion reports whether err means that something is of another version. Such an error is never damage.
+// IsOtherVersion reports whether err is about an unsupported format version. Such an error never matches IsDamage.
 func IsOtherVersion(err error) bool {
 	var v *VersionError
 	return errors.As(err, &v)
@@ -29,9 +29,9 @@ func IsOtherVersion(err error) bool {
 // maxVersion is more than any format will reach: each release adds one at most.
 const maxVersion = 1000
 
-// otherVersion is the fault of a number of a version that is not the known one, in a text whose checksum covers it. If the checksum is
-// that of the known version, nothing but the number was changed: that is damage. So is a number that no version will have. Any other
-// is believed, since a newer version may have another checksum.
+// otherVersion is the fault of a number of a version that is not the known one, in a text whose checksum covers it. If
+// the checksum is that of the known version, nothing but the number was changed: that is damage. So is a number that no
+// version will have. Any other is believed, since a newer version may have another checksum.
 func otherVersion(text []byte, at int, known uint32, sound func(text []byte) bool) *decodeError {
 	found := binary.LittleEndian.Uint32(text[at:])
 	fault := &decodeError{offset: int64(at), fault: fmt.Sprintf("format version %d, this program reads version %d", found, known), version: found, known: known}
@@ -63,8 +63,8 @@ func unknownVersion(what string, found, known uint32) error {
 	return &VersionError{What: what, Version: uint64(found), Known: fmt.Sprintf("version %d", known)}
 }
 
-// CheckVersions looks at the numbers of versions in a checkpoint folder, and at nothing else: no checksum is held against them. It gives a
-// *VersionError for the first that this program does not read. What is missing or cut is left to those who open the checkpoint.
+// CheckVersions returns a *VersionError for the first unsupported format version in a checkpoint directory. It verifies
+// no checksums and ignores missing or truncated files.
 func CheckVersions(dir string) error {
 	names, err := OS{}.List(dir)
 	if err != nil {

@@ -81,7 +81,7 @@ func (t *Transport) Pause(d time.Duration, err error) error {
 	}
 }
 
-// late delivers a message whose answer nobody waits for.
+// late delivers a message whose response is discarded.
 func (t *Transport) late(peer *Transport, command any, body *Body, f Fate, after time.Duration) {
 	go func() {
 		timer := time.NewTimer(after)

@@ -27,7 +27,7 @@ func (g *Gate) Reopen() {
 	}
 }
 
-// Open reports whether nobody would wait.
+// Open reports whether a caller would pass the gate without waiting.
 func (g *Gate) Open() bool {
 	g.mu.Lock()
 	defer g.mu.Unlock()

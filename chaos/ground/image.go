@@ -7,8 +7,8 @@ import (
 	"github.com/hashicorp/raft"
 )
 
-// Image is what a log device holds: a contiguous log, and the small values of the stable store. The entries themselves are
-// never changed.
+// Image is what a log device holds: a contiguous log, and the small values of the stable store. The entries themselves
+// are never changed.
 type Image struct {
 	First uint64 // of entries[0]; 1 if there are none and never were
 	Log   []*raft.Log

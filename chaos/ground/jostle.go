@@ -7,8 +7,9 @@ import (
 	"time"
 )
 
-// Goroutines that could go on in any order mostly keep one, since Go's queues do. A run of another order (Job.Order) searches among the orders that
-// a busy machine could bring about: now and then, a replica's goroutine that touches the world waits there while others go on.
+// Goroutines that could go on in any order mostly keep one, since Go's queues do. A run of another order (Job.Order)
+// searches among the orders that a busy machine could bring about: now and then, a replica's goroutine that touches the
+// world waits there while others go on.
 
 // jostling is one touch in so many; 0: none. It is drawn for each run.
 var jostling atomic.Uint64
@@ -21,7 +22,8 @@ func StartJostling() {
 	}
 }
 
-// jostle lets others go on first, if chance has it: those that are ready, or all that are within some time. Nobody may hold a lock.
+// jostle randomly yields to other goroutines: the runnable ones, or all that become runnable within a short time. The
+// caller must hold no locks.
 func jostle() {
 	const longest = 12 // doublings of a microsecond
 	if often := jostling.Load(); often == 0 || rand.Uint64N(often) != 0 {

@@ -11,13 +11,13 @@ import (
 	"github.com/hashicorp/raft"
 )
 
-// Network carries messages between replicas: each is a message of its own with its own fate, decided by the rules of the faults
-// that are on.
+// Network carries messages between replicas: each is a message of its own with its own fate, decided by the rules of
+// the faults that are on.
 type Network struct {
 	// Base is what a message takes on an undisturbed link, Timeout how long its sender waits for the answer.
 	Base, Timeout time.Duration
 	Watch         *Watchdog
-	// Told hears of every message; nil is nobody.
+	// Told, if not nil, is notified of every message.
 	Told Listener
 
 	mu    sync.Mutex
@@ -28,7 +28,7 @@ type Network struct {
 	timers sync.Pool // of *time.Timer, stopped
 }
 
-// NewNetwork makes a network whose chance is rng's. A sender waits for an answer until timeout.
+// NewNetwork returns a network that takes its randomness from rng. A sender waits for an answer until timeout.
 func NewNetwork(rng *rand.Rand, timeout time.Duration, w *Watchdog) *Network {
 	return &Network{Base: 500 * time.Microsecond, Timeout: timeout, Watch: w, Told: nobody{}, rng: rng, ends: map[int]*Transport{}}
 }
@@ -46,7 +46,7 @@ type nobody struct{}
 func (nobody) Sends(int, int, any, *Fate)        {}
 func (nobody) Answers(int, int, any, any, error) {}
 
-// timer gives one that fires after d; the caller gives it back by done. A message waits three times.
+// timer returns a timer that fires after d; release it with done. Each message waits three times.
 func (n *Network) timer(d time.Duration) *time.Timer {
 	if t, ok := n.timers.Get().(*time.Timer); ok {
 		t.Reset(d)
@@ -141,14 +141,14 @@ func (n *Network) Decide(from, to, size int, install bool) Fate {
 	return f
 }
 
-// End gives the transport that answers for a replica now, nil if none does.
+// End returns the transport that answers for a replica now, nil if none does.
 func (n *Network) End(replica int) *Transport {
 	n.mu.Lock()
 	defer n.mu.Unlock()
 	return n.ends[replica]
 }
 
-// Attach makes t the one that answers for its replica.
+// Attach makes t the current transport of its replica.
 func (n *Network) Attach(t *Transport) {
 	n.mu.Lock()
 	defer n.mu.Unlock()

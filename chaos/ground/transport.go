@@ -47,7 +47,7 @@ type Porter interface {
 // notAdmitted is what a porter has said.
 type notAdmitted struct{ error }
 
-// admits judges the sender of a message that arrives; nil is one that is down by now.
+// admits checks the sender of an arriving message. A nil sender has crashed since it sent the message.
 func (t *Transport) admits(from *Transport) error {
 	if from == nil || from.Porter == nil || t.Porter == nil {
 		return nil
@@ -199,7 +199,7 @@ func errorText(err error) string {
 	return err.Error()
 }
 
-// beats gives the handler of heartbeats if the message is one: raft's own transport knows them by their zeros.
+// beats returns the handler of heartbeats if the message is one: raft's own transport knows them by their zeros.
 func (t *Transport) beats(command any) func(raft.RPC) {
 	req, ok := command.(*raft.AppendEntriesRequest)
 	if !ok || req.Term == 0 || len(req.Addr) == 0 || req.PrevLogEntry != 0 || req.PrevLogTerm != 0 ||

@@ -9,7 +9,8 @@ type Trap struct {
 	passed int
 }
 
-// Springs reports whether the replica crashes at a step of so many parts. A crash that is to tear an append waits for one of several entries.
+// Springs reports whether the replica crashes at a step of so many parts. A crash that is to tear an append waits for
+// one of several entries.
 func (t *Trap) Springs(step plan.Mode, parts int) bool {
 	if t.Sprung || step != t.Fault.Variant() || step == plan.InAppend && t.Fault.Left() == plan.Torn && parts < 2 {
 		return false

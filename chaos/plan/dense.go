@@ -5,11 +5,11 @@ import (
 	"time"
 )
 
-// Dense plans are for runs whose seconds are real ones: every fault is drawn so that there is something for it to hit, and episodes are
-// filled up with faults that always hit something (Shape.Dense).
+// Dense plans are for runs whose seconds are real ones: every fault is drawn so that there is something for it to hit,
+// and episodes are filled up with faults that always hit something (Shape.Dense).
 
-// sure are the kinds that have an effect almost whenever they happen to a replica that runs. The first ones do so within the budget
-// beside everything else.
+// sure are the kinds that have an effect almost whenever they happen to a replica that runs. The first ones do so
+// within the budget beside everything else.
 var sure = []Kind{Starve, SlowDisk, Kill, Restart, Pause, Partition}
 
 // mild is how many of sure are within the budget beside harm.
@@ -33,7 +33,8 @@ const (
 
 func (d *drawer) dense() bool { return d.shape.Dense > 0 }
 
-// surely adds kinds to those that are on until there are enough that always have an effect, in the order of the catalogue.
+// surely adds kinds to those that are on until there are enough that always have an effect, in the order of the
+// catalogue.
 func (d *drawer) surely(on, candidates []Kind) []Kind {
 	if !d.dense() {
 		return on
@@ -62,7 +63,7 @@ func (d *drawer) surely(on, candidates []Kind) []Kind {
 	return on
 }
 
-// sharpen makes a fault one that can hit something between two times.
+// sharpen adjusts a fault so that it can have an effect between two times.
 func (d *drawer) sharpen(f *Fault, from, to time.Duration) {
 	if !d.dense() {
 		return
@@ -108,8 +109,8 @@ func (d *drawer) sharpen(f *Fault, from, to time.Duration) {
 // stops are the kinds that need a process which runs, or take it away.
 var stops = []Kind{Kill, Restart, Rolling, Pause, Wipe, Transfer}
 
-// masked reports whether another fault leaves nothing for a new one to hit: one of the same kind at the same time on the same replicas, or
-// one that stops them.
+// masked reports whether another fault leaves nothing for a new one to hit: one of the same kind at the same time on
+// the same replicas, or one that stops them.
 func (d *drawer) masked(p *Plan, f *Fault) bool {
 	if !d.dense() {
 		return false
@@ -139,8 +140,8 @@ func (f *Fault) over() time.Duration {
 	return f.End()
 }
 
-// fill adds faults of kinds that always have an effect to an episode, until as many effects are to be expected as its time must have,
-// with the window behind it.
+// fill adds faults of kinds that always have an effect to an episode, until as many effects are to be expected as its
+// time must have, with the window behind it.
 func (d *drawer) fill(p *Plan, from, to time.Duration) {
 	if !d.dense() {
 		return

@@ -1,4 +1,4 @@
-// Package plan is the text that a chaos run is made from: which replicas with which options, which messages, which faults when.
+// Package plan defines the text format that describes a chaos run: its replicas, workload and fault schedule.
 //
 //	lockstep-plan 1
 //	seed 42
@@ -11,27 +11,28 @@
 //	at 3.25s for 4s partition nodes=leader mode=out
 //	at 12s for 1.5s crash nodes=2 power=torn
 //
-// A plan is drawn from a seed (Generate), written by a person, or cut down from a failing plan (Shrink). The runner treats all
-// alike. Its text is complete: nothing that changes a run is drawn later. What a runner still has to choose by
-// chance (which messages a lossy link loses) it chooses from the plan's seed.
+// A plan is generated from a seed (Generate), written by hand, or shrunk from a failing plan (Shrink). The text is
+// complete: the runner derives its remaining random choices, such as which messages a lossy link drops, from the plan's
+// seed.
 //
 //	seed ──Generate──► Plan ◄──Parse / String──► text in testdata, in reports, in bug reports
 //	                    │
-//	                    ├── Steps    what begins and ends when
-//	                    ├── Budget   what a correct cluster must survive of it
-//	                    └── Shrink   the least plan that still fails
+//	                    ├── Steps    the start and end of each fault, in order
+//	                    ├── Budget   whether a correct cluster must survive the faults
+//	                    └── Shrink   the smallest plan that still fails
 //
 // Invariants:
 //
 //   - Parse(p.String()) equals p, and the text of a parsed plan is the same for all spellings of it.
 //   - Every fault ends by Time.Run; after that comes Time.Quiet with none, which is no shorter than LeastQuiet.
 //   - A plan's faults may exceed what a cluster of its size must survive. Its "allow" line then
-//     has the words that Budget finds, and the verdict takes them into account.
-//   - Most drawn plans of simulated runs begin with a recipe (rare.go): a few faults that lead to a rare path of the code.
-//     A recipe does not depend on the kinds that are drawn. A batch of 300 plans must reach every such path.
+//     lists the excesses that Budget finds, and the verdict takes them into account.
+//   - Most generated plans of simulated runs begin with a recipe (rare.go): a few faults that lead to a rare path of
+//     the code. A recipe does not depend on the kinds that the seed selects. A batch of 300 plans must reach every such
+//     path.
 //   - A kind of fault is described in one place, specs; parser, printer, generator, shrinker and help follow it.
 //
-// Sources: swarm testing (Groce et al., ISSTA 2012) leaves kinds of faults out at random instead of using all of them mildly. Shrink uses
-// delta debugging (Zeller & Hildebrandt, TSE 2002). The idea of a budget that knows which replicas can repair what is
-// TigerBeetle's.
+// Sources: swarm testing (Groce et al., ISSTA 2012) leaves kinds of faults out at random instead of using all of them
+// mildly. Shrink uses delta debugging (Zeller & Hildebrandt, TSE 2002). The idea of a budget that knows which replicas
+// can repair what is TigerBeetle's.
 package plan

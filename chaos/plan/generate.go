@@ -13,8 +13,8 @@ type Shape struct {
 	Layer Layer
 	// Replicas is their number; 0 draws 3 or 5.
 	Replicas int
-	// Time is the runs' shape; a zero member means: Run drawn from 10 s to 40 s, Quiet 20 s, Window three election timeouts, but
-	// at least 1 s. Quiet becomes longer if the drawn faults want that.
+	// Time is the runs' shape; a zero member means: Run drawn from 10 s to 40 s, Quiet 20 s, Window three election
+	// timeouts, but at least 1 s. Quiet becomes longer if the drawn faults want that.
 	Time Time
 	// Cluster's zero Election is drawn from 300 ms to 1 s: the shorter, the more faults a run has.
 	Cluster Cluster
@@ -29,10 +29,11 @@ type Shape struct {
 	Same bool
 	// Exceed lets faults go beyond the budget.
 	Exceed bool
-	// Dense is how many faults a second are to be expected to have an effect, at the least, for runs whose time is dear: faults are
-	// drawn so that there is something for them to hit, and more of those that always do are added. 0 leaves all that to chance.
+	// Dense is the minimum expected number of effective faults per second, for runs in which time is expensive. Faults
+	// are then generated to have a target, and faults that always strike are added. 0 disables this.
 	Dense float64
-	// Adapt changes a drawn fault to one that the runner can inject; false means that there is none. nil takes every fault.
+	// Adapt changes a generated fault to one that the runner can inject; false means that there is none. nil accepts
+	// every fault.
 	Adapt func(*Fault) bool
 }
 
@@ -250,7 +251,8 @@ func (d *drawer) addFault(p *Plan, kinds []Kind, from, to time.Duration) {
 // restartTakes is how long a replica is down that is restarted to make it read its log.
 const restartTakes = 300 * time.Millisecond
 
-// addInstall makes an episode one in which a replica is sent a checkpoint, since it is cut off for long, and lets a fault wait for that.
+// addInstall makes an episode one in which a replica is sent a checkpoint, since it is cut off for long, and lets a
+// fault wait for that.
 func (d *drawer) addInstall(p *Plan, from, to time.Duration) {
 	var waiting []Kind
 	for _, k := range p.Drawn.Kinds {
@@ -281,8 +283,8 @@ func (d *drawer) addInstall(p *Plan, from, to time.Duration) {
 	}
 }
 
-// whyInstall is a fault after which a replica is sent a checkpoint: it was cut off for long or, where there is no time for that, has lost
-// its disk. False: none of these is on.
+// whyInstall is a fault after which a replica is sent a checkpoint: it was cut off for long or, where there is no time
+// for that, has lost its disk. False: none of these is on.
 func (d *drawer) whyInstall(p *Plan, one Target, from, to time.Duration) (Fault, bool) {
 	long := Fault{Kind: Partition, At: from, For: to - from, Nodes: one, Until: Compacted}
 	if d.dense() && slices.Contains(p.Drawn.Kinds, Wipe) && d.chance(0.7) {

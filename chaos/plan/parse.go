@@ -13,8 +13,8 @@ import (
 // maxErrors is how many errors of one text are told before the reading stops.
 const maxErrors = 10
 
-// Parse reads a plan. Empty lines and lines that begin with # are skipped. Every error begins with the name and the line's
-// number; up to ten are told, a line each, and then no plan is returned. The plan has passed Validate.
+// Parse reads a plan. Empty lines and lines that begin with # are skipped. Every error begins with the name and the
+// line's number; up to ten are told, a line each, and then no plan is returned. The plan has passed Validate.
 func Parse(r io.Reader, name string) (*Plan, error) {
 	text, err := io.ReadAll(io.LimitReader(r, MaxBytes+1))
 	if err != nil {

@@ -26,7 +26,7 @@ type Attempt struct {
 	Failed bool
 }
 
-// ShrinkAttempts bounds the plans that are tried where nobody says how many.
+// ShrinkAttempts is the default limit on the number of plans that Shrink tries.
 const ShrinkAttempts = 200
 
 // Shrunk is what Shrink found.
@@ -42,13 +42,13 @@ type Shrunk struct {
 // errAttempts ends a search.
 var errAttempts = errors.New("no attempts left")
 
-// Shrink looks for a smaller plan for which fails still says true: first with fewer faults (delta debugging), then with simpler
-// ones, then with a smaller workload, faults closer to each other and to the beginning, a shorter run and a plainer cluster, and again
-// until nothing changes. The plan itself is taken to fail and is not changed. A plan is never made to exceed a budget that it kept: then another failure would be found than the one
-// that is looked for.
+// Shrink looks for a smaller plan for which fails still returns true: first with fewer faults (delta debugging), then
+// with simpler ones, then with a smaller workload, faults closer to each other and to the beginning, a shorter run and
+// a plainer cluster, and again until nothing changes. The plan itself is assumed to fail and is not changed. A plan
+// within its fault budget stays within it, since exceeding it would cause a different failure.
 //
-// fails must be able to fail: if a run depends on chance it should run each plan a few times. An error of fails, or the end of ctx, ends the
-// search and is returned with what was found until then.
+// If runs are nondeterministic, fails should run each plan a few times. An error of fails, or the end of ctx, ends the
+// search and is returned with the best result so far.
 func Shrink(ctx context.Context, p *Plan, fails func(context.Context, *Plan) (bool, error), l ShrinkLimits) (Shrunk, error) {
 	if l.Attempts == 0 {
 		l.Attempts = ShrinkAttempts
@@ -200,7 +200,8 @@ func (s *shrinker) smallerWorkload() error {
 		})
 }
 
-// earlierFaults takes time out before faults: all of it, or half of it as often as that helps. Those behind come earlier too.
+// earlierFaults takes time out before faults: all of it, or half of it as often as that helps. Those behind come
+// earlier too.
 func (s *shrinker) earlierFaults() error {
 	for i := range s.best.Faults {
 		for _, share := range []time.Duration{1, 2} {
@@ -231,8 +232,8 @@ func (p *Plan) advance(fault int, share time.Duration) {
 	p.Time.Run -= min(by, p.Time.Run-time.Millisecond)
 }
 
-// shorterTime ends the run soon after the last fault. The quiet ending stays: it ends by itself when the cluster gets on, and in a
-// shorter one another failure would be found than the one that is looked for.
+// shorterTime ends the run soon after the last fault. It keeps the quiet period, which ends early once the cluster
+// recovers. A shorter period would cause a different failure.
 func (s *shrinker) shorterTime() error {
 	end := func(p *Plan) (end time.Duration) {
 		for i := range p.Faults {
@@ -245,8 +246,8 @@ func (s *shrinker) shorterTime() error {
 		func(p *Plan) { p.Time.Run = max(end(p), p.Time.Run/2).Round(time.Millisecond) })
 }
 
-// leastReplicas is the smallest cluster that a larger one is made: with fewer, one replica is the whole cluster or each is needed, and
-// another failure would be found than the one that is looked for.
+// leastReplicas is the smallest size to which a cluster is shrunk. A smaller cluster tolerates no fault, so it would
+// fail for a different reason.
 const leastReplicas = 3
 
 // plainReplicas takes options back to their defaults, and leaves out replicas that no fault names.

@@ -2,7 +2,8 @@ package plan
 
 import "time"
 
-// specs is the catalogue. A kind that lasts has its effect from At to End and none after; one that is momentary happens at At.
+// specs is the catalogue. A kind that lasts has its effect from At to End and none after; one that is momentary happens
+// at At.
 var specs = []Spec{
 	{Kind: Delay, Lasting: Lasts, Layers: Sim | Real, Needs: []Key{"nodes", "to", "delay"}, May: []Key{"jitter"},
 		Doc: "messages of the links take longer, each by its own time, in order"},

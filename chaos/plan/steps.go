@@ -14,8 +14,8 @@ type Step struct {
 	Begin bool
 }
 
-// Steps is what a runner walks through: ordered by time; at one time ends come before beginnings, then by number. A momentary
-// fault has no end.
+// Steps is what a runner walks through: ordered by time; at one time ends come before beginnings, then by number. A
+// momentary fault has no end.
 func (p *Plan) Steps() []Step {
 	var steps []Step
 	for i := range p.Faults {
@@ -40,7 +40,8 @@ func (p *Plan) Steps() []Step {
 	return steps
 }
 
-// Variant is the fault's mode: the one that is written, or else the first of its kind's; "" for kinds without modes.
+// Variant returns the fault's mode, which defaults to the first mode of its kind. It returns "" for kinds without
+// modes.
 func (f *Fault) Variant() Mode {
 	if f.Mode != "" {
 		return f.Mode

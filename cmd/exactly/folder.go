@@ -18,7 +18,8 @@ type folder struct {
 	spare bool // another run has the usual name
 }
 
-// emptyFolder makes the folder of a run. A run that goes on at the same time with the same seed and program keeps its own.
+// emptyFolder makes the folder of a run. A run that goes on at the same time with the same seed and program keeps its
+// own.
 func emptyFolder(o *order, seed uint64) (*folder, error) {
 	here, _ := os.Getwd()
 	h := fnv.New64a()

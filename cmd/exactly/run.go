@@ -78,7 +78,8 @@ func run(o *order, seed uint64, command *exec.Cmd) outcome {
 	return out
 }
 
-// endings are the signals that ask for an end. Under nohup SIGHUP is none: a handler here would keep the program from ignoring it.
+// endings are the signals that ask for an end. Under nohup SIGHUP is none: a handler here would keep the program from
+// ignoring it.
 var endings = func() []os.Signal {
 	if signal.Ignored(syscall.SIGHUP) {
 		return []os.Signal{syscall.SIGINT, syscall.SIGTERM}
@@ -86,7 +87,7 @@ var endings = func() []os.Signal {
 	return []os.Signal{syscall.SIGINT, syscall.SIGTERM, syscall.SIGHUP}
 }()
 
-// forward hands the program the signals that end or stop others. stop returns the last one that asks for an end.
+// forward relays termination and stop signals to the program. stop returns the last termination signal received.
 func forward(r *exact.Run) (stop func() syscall.Signal) {
 	signals := make(chan os.Signal, 8)
 	signal.Notify(signals, endings...)
@@ -105,7 +106,8 @@ func forward(r *exact.Run) (stop func() syscall.Signal) {
 	return func() syscall.Signal { signal.Stop(signals); close(signals); return <-last }
 }
 
-// environment leaves out what differs from shell to shell: what a program allocates for it decides when its stacks grow.
+// environment leaves out what differs from shell to shell: what a program allocates for it decides when its stacks
+// grow.
 func environment(from []string, folder string) []string {
 	env := slices.DeleteFunc(slices.Clone(from), func(s string) bool {
 		name, _, _ := strings.Cut(s, "=")
@@ -127,7 +129,8 @@ func once(o *order) int {
 	return out.code
 }
 
-// tellDelay says, after a failure, how much time the seed took from the program: the failure may be no more than a tight deadline.
+// tellDelay says, after a failure, how much time the seed took from the program: the failure may be no more than a
+// tight deadline.
 func (o *outcome) tellDelay(to io.Writer) {
 	if o.code != 0 && o.interrupt == 0 && o.delay > 0 {
 		fmt.Fprintf(to, "exactly: this seed held goroutines back for %v in all, as a busy machine might. If a shorter deadline was missed, raise it and search again.\n",
@@ -135,7 +138,8 @@ func (o *outcome) tellDelay(to io.Writer) {
 	}
 }
 
-// explain says, after a test binary has failed, what was otherwise than in a plain run. Any other program may mean its exit code.
+// explain says, after a test binary has failed, what was otherwise than in a plain run. Any other program may mean its
+// exit code.
 func (o *outcome) explain(to io.Writer, asked *order) {
 	if o.code == 0 || o.code >= exitFailed || asked.orders || !strings.HasSuffix(asked.program[0], ".test") {
 		return
@@ -147,7 +151,8 @@ func (o *outcome) explain(to io.Writer, asked *order) {
 `, asked.seed)
 }
 
-// sameInput gives one of several runs the standard input from its beginning, if that is a file. A pipe or a terminal can be read only once.
+// sameInput gives one of several runs the standard input from its beginning, if that is a file. A pipe or a terminal
+// can be read only once.
 func sameInput(command *exec.Cmd) (done func()) {
 	if info, err := os.Stdin.Stat(); err == nil && info.Mode().IsRegular() {
 		if f, err := os.Open("/proc/self/fd/0"); err == nil {

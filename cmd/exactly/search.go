@@ -70,7 +70,8 @@ func (h *hunt) stop() {
 	close(h.told)
 }
 
-// await is for a program that a signal has ended. If it was sent to all programs in the foreground, it may come here a moment later.
+// await is for a program that a signal has ended. If it was sent to all programs in the foreground, it may come here a
+// moment later.
 func (h *hunt) await(code int) {
 	const soon = 100 * time.Millisecond
 	if slices.Contains(endings, os.Signal(syscall.Signal(code-exitSignal))) {

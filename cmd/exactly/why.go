@@ -6,8 +6,8 @@ import (
 	"strings"
 )
 
-// why finds the last choice of the order that decides whether the program fails: with it the program fails, and with one choice fewer it does
-// not. Then it prints all goroutines at that moment.
+// why finds the last choice of the order that decides whether the program fails: with it the program fails, and with
+// one choice fewer it does not. Then it prints all goroutines at that moment.
 func why(o *order) int {
 	fail, _ := trial(o)
 	fail.tell(os.Stderr)

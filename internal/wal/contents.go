@@ -22,7 +22,8 @@ func (c *contents) find(index uint64) (int, bool) {
 	return slices.BinarySearchFunc(c.places, index, func(p place, index uint64) int { return cmp.Compare(p.index, index) })
 }
 
-// apply makes a record's change, when it is written and when the file is opened. False says that the table makes no sense.
+// apply makes a record's change, when it is written and when the file is opened. False says that the table makes no
+// sense.
 func (c *contents) apply(r record) bool {
 	at, table := r.body(), r.table
 	for len(table) >= rowBytes {

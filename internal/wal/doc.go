@@ -1,8 +1,8 @@
 // Package wal keeps Raft's log, term and vote in one file, with one fdatasync for each change.
 //
-// Each change is a record. Records follow each other in a stream that only grows. The stream is cut into extents of 64 KiB, which lie in
-// any slot of the file. A slot is used again when the log has been compacted past its extent. So an append seldom changes the file's size,
-// and the file system has no metadata to sync.
+// Each change is a record. Records follow each other in a stream that only grows. The stream is cut into extents of 64
+// KiB, which lie in any slot of the file. A slot is used again when the log has been compacted past its extent. So an
+// append seldom changes the file's size, and the file system has no metadata to sync.
 //
 //	file    | head | slot 0: extent 7 | slot 1: extent 8 | slot 2: free | slot 3: extent 6 |
 //	stream         … compacted | record | record | record | record | perhaps a torn one
@@ -20,23 +20,25 @@
 //	         1 entry: index, length in the body    2 deletion: first and last index    3 value: length of key and of value; both follow
 //	entry    index (8), term (8), type (1), time in ns or 0 (8), length of the extensions (4), extensions, data
 //
-// # Torn or damaged
+// # Torn writes and corruption
 //
-// After a record's fdatasync, the head is written with the record's end as durable. The head reaches the disk with the next sync, or when the
-// kernel writes it back. A bad record before durable is damage: it was acknowledged. A bad record after durable was torn by a crash, and is dropped.
+// After a record's fdatasync, the head is written with the record's end as durable. The head reaches the disk with the
+// next sync, or when the kernel writes it back. A bad record before durable is corruption: it was acknowledged. A bad
+// record after durable was torn by a crash, and is dropped.
 //
-// Two faults together are mistaken: the power fails before the head is on disk, and the disk also damages the newest record. That record
-// counts as torn. A killed process leaves the head in the page cache, so this needs a crash of the machine.
-// Only a second sync could tell the two cases apart.
+// One double fault is misclassified: the power fails before the head is on disk, and the disk also corrupts the newest
+// record. That record counts as torn. A killed process leaves the head in the page cache, so this needs a crash of the
+// machine. Only a second sync could tell the two cases apart.
 //
 // Open and Read refuse a corrupt head. Salvage recovers the salt from the slots, and searches them for records.
 //
-// The bodies of durable records are not judged here. Entries have checksums of their own (raftguard.CheckedLog), so one bad entry does not
-// hide the others from a rescue. The salt is random and stays in the file, so a client's data cannot pass for a record.
+// The bodies of durable records are not verified here. Entries have checksums of their own (raftguard.CheckedLog), so
+// one bad entry does not hide the others from a rescue. The salt is random and stays in the file, so a client's data
+// cannot pass for a record.
 //
 // # Assumptions
 //
-// A sector of 512 bytes is written whole or not at all. A write does not harm the bytes beside it.
+// A sector of 512 bytes is written whole or not at all. A write does not harm adjacent bytes.
 //
 // # Invariants
 //
@@ -46,5 +48,6 @@
 //
 // # Goroutines
 //
-// The package has none. All methods may be called at once. Reads do not wait for a sync. The caller keeps other processes from the file.
+// The package has none. All methods are safe for concurrent use. Reads do not wait for a sync. The caller must lock
+// other processes out of the file.
 package wal

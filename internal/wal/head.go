@@ -69,7 +69,8 @@ func (h head) write(file io.WriterAt) error {
 	return err
 }
 
-// readHead takes an unknown version for a version, whatever the checksum says: another version may have its checksum elsewhere.
+// readHead takes an unknown version for a version, whatever the checksum says: another version may have its checksum
+// elsewhere.
 func readHead(file io.ReaderAt) (head, error) {
 	var b [headBytes]byte
 	_, err := file.ReadAt(b[:], 0)

@@ -29,7 +29,8 @@ type Log struct {
 	buffer  []byte
 	failed  error
 
-	// mu guards contents, which change under both locks. A reader holds it until it has its bytes, so their slot is not used again meanwhile.
+	// mu guards contents, which change under both locks. A reader holds it until it has its bytes, so their slot is not
+	// used again meanwhile.
 	mu       sync.RWMutex
 	contents contents
 }

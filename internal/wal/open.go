@@ -107,8 +107,9 @@ func (l *Log) damagedAt(p position, what string) error {
 	return damaged(offset, "has %s that is not what was written", what)
 }
 
-// settle makes durable what load has found. The records behind the head's mark may be in the page cache alone. After a failed sync the
-// kernel even takes their pages for clean, so they are written again. So is the head, before any slot that it has freed is used.
+// settle makes durable what load has found. The records behind the head's mark may be in the page cache alone. After a
+// failed sync the kernel even takes their pages for clean, so they are written again. So is the head, before any slot
+// that it has freed is used.
 func (l *Log) settle() error {
 	tail, err := l.stream.read(l.head.durable, uint64(l.end-l.head.durable))
 	if err != nil {

@@ -101,7 +101,7 @@ func appendEntry(b []byte, e *raft.Log) []byte {
 	return append(append(b, e.Extensions...), e.Data...)
 }
 
-// decodeEntry gives an entry that shares the bytes; false if they are none.
+// decodeEntry returns an entry that shares the bytes; false if they are none.
 func decodeEntry(b []byte) (raft.Log, bool) {
 	if len(b) < entryHeadBytes || uint64(be.Uint32(b[25:])) > uint64(len(b)-entryHeadBytes) {
 		return raft.Log{}, false

@@ -18,7 +18,8 @@ const (
 // errNoExtent says that a part of the stream is in no slot.
 var errNoExtent = errors.New("no slot holds this part of the log")
 
-// stream maps the stream of records to the slots of a file. One goroutine at a time writes or releases; others may read meanwhile.
+// stream maps the stream of records to the slots of a file. One goroutine at a time writes or releases; others may read
+// meanwhile.
 type stream struct {
 	disk  disk
 	salt  uint64
@@ -31,7 +32,8 @@ type stream struct {
 
 func slotOffset(slot uint64) int64 { return firstSlot + int64(slot)*slotBytes }
 
-// openStream reads the label of every slot. An extent behind the last record keeps its slot, so that no number is in two slots.
+// openStream reads the label of every slot. An extent behind the last record keeps its slot, so that no number is in
+// two slots.
 func openStream(d disk, size int64, h head) (*stream, error) {
 	s := &stream{disk: d, salt: h.salt, slots: uint64(max(size-firstSlot, 0) / slotBytes), extents: map[uint64]int64{}}
 	if s.slots < h.slots {
@@ -59,7 +61,7 @@ func openStream(d disk, size int64, h head) (*stream, error) {
 // extent is the number of the extent that holds a position. The first one is 1, so that zeros are no label.
 func (p position) extent() uint64 { return uint64(p)/extentBytes + 1 }
 
-// locate gives the offset of a position in the file, and how many bytes of the stream follow there.
+// locate returns the offset of a position in the file, and how many bytes of the stream follow there.
 func (s *stream) locate(p position) (offset int64, room int, found bool) {
 	s.mu.RLock()
 	defer s.mu.RUnlock()
@@ -132,7 +134,8 @@ func (s *stream) begin(number uint64) error {
 
 var emptySlot [slotBytes]byte
 
-// grow adds slots if none is free. It writes zeros: with fallocate, the first write to each block would still change metadata.
+// grow adds slots if none is free. It writes zeros: with fallocate, the first write to each block would still change
+// metadata.
 func (s *stream) grow() error {
 	if len(s.free) > 0 {
 		return nil

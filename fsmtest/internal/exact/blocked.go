@@ -10,8 +10,8 @@ import (
 	"time"
 )
 
-// A thread may wait in a call for something that no other call tells us of: data in a pipe, the end of a child process, a lock on a file. It
-// gives the baton on then, and gets in line again as soon as it could go on.
+// A system call may block on an event that the scheduler cannot see: data in a pipe, a child's exit, a file lock.
+// Another thread then runs, and the blocked one rejoins the run queue when its call can return.
 
 // run lets the holder go on until it stops, has ended, or waits in a call that blocks.
 func (sc *scheduler) run(t *thread) (status int, ended, blocked bool) {
@@ -50,7 +50,7 @@ func (sc *scheduler) observe(t *thread) (status int, ended, blocked bool) {
 	}
 }
 
-// leave takes the baton from a thread that waits in a call.
+// leave deschedules a thread that is blocked in a system call.
 func (sc *scheduler) leave(t *thread) {
 	sc.journal.event(sc, t, "away", 0)
 	sc.blockedInCall = append(sc.blockedInCall, t)
@@ -61,7 +61,7 @@ func (sc *scheduler) leave(t *thread) {
 	sc.handOver(t)
 }
 
-// readsInput says whether a thread that is away waits for the program's standard input. That comes in real time.
+// readsInput reports whether a thread that is away waits for the program's standard input. That comes in real time.
 func (sc *scheduler) readsInput(t *thread) bool {
 	return t.call() == syscall.SYS_READ && t.of.descriptor(t.argument(0)) == sc.input
 }
@@ -69,14 +69,15 @@ func (sc *scheduler) readsInput(t *thread) bool {
 // handOver has Go's monitor give the place of a goroutine that waits in a call to another one.
 func (sc *scheduler) handOver(t *thread) { sc.watch(t.of, 3, slice, true) }
 
-// replace is handOver for a thread that waits in a call that is answered here. Go's scheduler makes most of these, and then no goroutine has a place.
+// replace is handOver for a thread that waits in a call that is answered here. Go's scheduler makes most of these, and
+// then no goroutine has a place.
 func (sc *scheduler) replace(t *thread) {
 	if g := t.goroutine(); g != 0 && !t.schedules() {
 		sc.handOver(t)
 	}
 }
 
-// settle puts in line who has come back from such a call. It says whether there was one.
+// settle puts in line who has come back from such a call. It reports whether there was one.
 func (sc *scheduler) settle() bool {
 	back := false
 	for _, t := range slices.Clone(sc.blockedInCall) {
@@ -100,7 +101,8 @@ func (sc *scheduler) settle() bool {
 	return back
 }
 
-// expect waits for the thread that a child process' end lets go on, if there is one: the system may take a moment to tell it.
+// expect waits for the thread that a child process' end lets go on, if there is one: the system may take a moment to
+// tell it.
 func (sc *scheduler) expect() {
 	const looks = 50
 	for range looks {
@@ -111,7 +113,7 @@ func (sc *scheduler) expect() {
 	}
 }
 
-// returned is for a thread whose call has ended, or that a signal takes out of it.
+// returned handles a thread whose system call has returned or was interrupted by a signal.
 func (sc *scheduler) returned(t *thread, status int) {
 	after := t.after
 	t.toEnd, t.after = false, nil
@@ -124,7 +126,8 @@ func (sc *scheduler) returned(t *thread, status int) {
 	}
 }
 
-// interrupted is for a thread that the watchdog has stopped: it computes for long, or waits in a call that we have not heard.
+// interrupted handles a thread that the watchdog stopped. It is in a long computation, or blocked in a system call that
+// is not intercepted.
 func (sc *scheduler) interrupted(t *thread) {
 	_ = syscall.PtraceGetRegs(t.id, &t.regs)
 	sc.journal.event(sc, t, "interrupted", int(t.regs.Rip))
@@ -142,7 +145,7 @@ func (sc *scheduler) interrupted(t *thread) {
 	t.toEnd, t.after = true, blocks // it also stops when the call begins
 }
 
-// inCall says whether a signal has taken the thread out of a call.
+// inCall reports whether a signal has taken the thread out of a call.
 func (t *thread) inCall() bool {
 	const first, last = 512, 516 // ERESTARTSYS and the like: the call is to be made again
 	e := -int64(t.regs.Rax)

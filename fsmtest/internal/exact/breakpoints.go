@@ -9,9 +9,10 @@ import (
 	"syscall"
 )
 
-// Many races lie between two lines that make no call, as an Unlock and the next Lock. So the seed lays snares: breakpoints at some lines of
-// the program's own code. A snare may hold back the thread that comes to it. The system can do so at any instruction, so a correct program
-// stays correct. A snare is lifted after a few hits, and a hot loop then runs at full speed.
+// Many races lie between two lines that make no system call, such as an Unlock and the next Lock. So the seed sets
+// breakpoints on some lines of the program's own code, and a thread that hits one may be delayed. The kernel can
+// preempt at any instruction, so a correct program stays correct. A breakpoint is removed after a few hits, so hot
+// loops run at full speed.
 
 const lackOfLines = "interruptions between lines (the table of functions of Go 1.20 to 1.26)"
 
@@ -28,9 +29,9 @@ type breakpoints struct {
 	holding int           // how many threads are held now
 }
 
-// breakpointPolicy is how a seed uses snares.
+// breakpointPolicy describes how a seed uses breakpoints.
 type breakpointPolicy struct {
-	sparse  int  // one in so many of the lines that synchronise has a snare; 0: none has
+	sparse  int  // one in so many of the lines that synchronise has a breakpoint; 0 means none
 	plain   int  // other lines have one so many times less often
 	rare    int  // one hit in so many interrupts
 	longest int  // doublings of the time for which a thread is held
@@ -41,7 +42,7 @@ func newSnaring(dice *rand.Rand) breakpointPolicy {
 	return breakpointPolicy{sparse: 1 << dice.IntN(4), plain: 2 << dice.IntN(4), rare: 1 + dice.IntN(4), longest: 4 + dice.IntN(longestHold-3)}
 }
 
-// setBreakpoints is for a program that has not begun.
+// setBreakpoints sets the initial breakpoints, before the program starts.
 func (sc *scheduler) setBreakpoints(p *process) {
 	o := &sc.orders
 	p.breakpoints = breakpoints{}
@@ -74,10 +75,10 @@ func (s *breakpoint) arm(id int, dice *rand.Rand) {
 	_ = poke(id, s.at, []byte{int3}) // a process that has been killed needs none
 }
 
-// rearm is for a thread that makes a call. Now and then a lifted snare comes back, so that a long run has some until its end. Calls
-// during a hold do not count: snares must not feed on the calls that they cause.
+// rearm runs at each system call. It occasionally restores a removed breakpoint, so that a long run always has some.
+// Calls during a delay do not count, since the breakpoints themselves cause them.
 func (sc *scheduler) rearm(t *thread) {
-	const calls = 32 // for one snare
+	const calls = 32 // per restored breakpoint
 	o, lifted := &sc.orders, t.of.breakpoints.lifted
 	if o.over() || len(lifted) == 0 || t.of.breakpoints.holding > 0 || t == t.of.monitor.thread || o.dice.IntN(calls) != 0 {
 		return
@@ -88,7 +89,7 @@ func (sc *scheduler) rearm(t *thread) {
 	t.of.breakpoints.lifted = lifted[:last]
 }
 
-// hitLineBreakpoint is for a thread that has come to a breakpoint. It says whether that was a snare.
+// hitLineBreakpoint handles a thread that hit an int3, and reports whether it was a line breakpoint.
 func (sc *scheduler) hitLineBreakpoint(t *thread) bool {
 	if t.of.breakpoints.at == nil || syscall.PtraceGetRegs(t.id, &t.regs) != nil {
 		return false
@@ -113,7 +114,8 @@ func (sc *scheduler) hitLineBreakpoint(t *thread) bool {
 	return true
 }
 
-// pastLineBreakpoint has the thread make the instruction under a snare. It says whether that was all.
+// pastLineBreakpoint single-steps the instruction under a line breakpoint. It reports whether the step ended without
+// another event.
 func (sc *scheduler) pastLineBreakpoint(t *thread, s *breakpoint) bool {
 	_ = poke(t.id, s.at, []byte{s.code})
 	ok := sc.pastBreakpoint(t)
@@ -125,7 +127,7 @@ func (sc *scheduler) pastLineBreakpoint(t *thread, s *breakpoint) bool {
 	return ok
 }
 
-// stride has the thread make so many instructions, or fewer. It says whether that was all.
+// stride has the thread make so many instructions, or fewer. It reports whether that was all.
 func (sc *scheduler) stride(t *thread, steps int) bool {
 	for ; steps > 0 && t.mayStep(); steps-- {
 		if !sc.step(t) {
@@ -135,7 +137,8 @@ func (sc *scheduler) stride(t *thread, steps int) bool {
 	return true
 }
 
-// catch has others go on first. A held thread keeps its processor, so on the last free one Go's monitor must put the goroutine aside.
+// catch has others go on first. A held thread keeps its processor, so on the last free one Go's monitor must put the
+// goroutine aside.
 func (sc *scheduler) catch(t *thread) {
 	o := &sc.orders
 	if t.of.breakpoints.holding+1 >= o.processors {

@@ -10,8 +10,9 @@ import (
 	"slices"
 )
 
-// TCP on loopback delivers a little data within the call that writes it. More waits for windows and acknowledgements, which the system times
-// by its own clock. A stop at each write would cost more than the write. So the system's counters are read whenever the process polls.
+// TCP on loopback delivers a little data within the call that writes it. More waits for windows and acknowledgements,
+// which the system times by its own clock. A stop at each write would cost more than the write. So the system's
+// counters are read whenever the process polls.
 
 // What a process may write between two polls, to any descriptors, while it has a connection.
 const (
@@ -37,7 +38,7 @@ func (p *process) connected(fd uint64) {
 	p.traffic.connections[fd], p.traffic.fresh = p.descriptor(fd), true
 }
 
-// lookForBurst is for a process that polls.
+// lookForBurst is called when a process polls.
 func (sc *scheduler) lookForBurst(p *process) {
 	if !sc.curious || len(p.traffic.connections) == 0 || slices.Contains(sc.warnings.texts, warnBursts) {
 		return
@@ -48,7 +49,8 @@ func (sc *scheduler) lookForBurst(p *process) {
 	p.traffic.fresh = false
 }
 
-// wroteMuch says whether there was a burst since it was last asked. If the system does not count, there may have been one.
+// wroteMuch reports whether there was a burst since it was last asked. If the system does not count, there may have
+// been one.
 func (p *process) wroteMuch() bool {
 	counters, _ := os.ReadFile(fmt.Sprintf("/proc/%d/io", p.id))
 	before, now, skip := p.traffic, &p.traffic, uint64(0)
@@ -56,7 +58,7 @@ func (p *process) wroteMuch() bool {
 	return err != nil || now.bytes-before.bytes > burstBytes || now.writes-before.writes > burstWrites
 }
 
-// isConnected says whether a connection is still open, and forgets closed ones on the way.
+// isConnected reports whether a connection is still open, and forgets closed ones on the way.
 func (p *process) isConnected() bool {
 	for fd, socket := range p.traffic.connections {
 		if p.descriptor(fd) == socket {

@@ -20,24 +20,27 @@ const (
 	pageSize    = 4096
 )
 
-// began is what the clock says at the start of every run. It is a date in the past: files that the program makes get their times from the
-// system, and must not look older than the program.
+// began is what the clock says at the start of every run. It is a date in the past: files that the program makes get
+// their times from the system, and must not look older than the program.
 var began = uint64(time.Date(2026, 1, 1, 0, 0, 0, 0, time.UTC).UnixNano())
 
-// clock is the time as the program sees it: nanoseconds since 1970. Each look at it takes readTakes, or more by its pace.
+// clock is the time as the program sees it: nanoseconds since 1970. Each look at it takes readTakes, or more by its
+// pace.
 type clock struct {
 	fd   int
 	page []byte
 	pace pace
 }
 
-// pace is how looks at the clock become slower while no call comes in between. Then the program computes, perhaps until a deadline.
+// pace is how looks at the clock become slower while no call comes in between. Then the program computes, perhaps until
+// a deadline.
 type pace struct {
 	level int32 // so many looks take readTakes
 	grows int32 // each further one takes so many ns more than the one before
 }
 
-// Both paces fill a slice with about 4,500 looks. Tests may expect a thousand calls of time.Now, of two looks each, to take under a millisecond.
+// Both paces fill a slice with about 4,500 looks. Tests may expect a thousand calls of time.Now, of two looks each, to
+// take under a millisecond.
 var usualPace, lightPace = pace{level: 2500, grows: 4}, pace{grows: 1}
 
 // What takes how long by the program's clock, in ns. A loop that makes calls until time is over must come to its end.
@@ -82,8 +85,8 @@ func (c *clock) close() {
 	_ = syscall.Close(c.fd)
 }
 
-// tick is the argument of a call of sched_yield that a thread makes when it reads the clock and that has reached the alarm, the page's second
-// word. Others may have to go on.
+// tick is the argument of a call of sched_yield that a thread makes when it reads the clock and that has reached the
+// alarm, the page's second word. Others may have to go on.
 const tick = 0x7e1cc10c
 
 // clockCode is what the functions of the vDSO are replaced by, each with the place where it begins in the code.

@@ -9,7 +9,8 @@ import (
 	"time"
 )
 
-// delays bounds the time that a seed takes from the program. Without a bound, short waits add up until a correct program misses any deadline.
+// delays bounds the time that a seed takes from the program. Without a bound, short waits add up until a correct
+// program misses any deadline.
 type delays struct {
 	budget time.Duration // the most that is taken in one go; it comes back within refill
 	spent  time.Duration // of the budget
@@ -20,7 +21,8 @@ type delays struct {
 // refill is measured in the program's own time, during which no thread is held.
 const refill = 100 * time.Millisecond
 
-// newDelays makes the first seeds and most others gentle. The periods are odd, so that each budget meets each kind of seed in newOrders.
+// newDelays makes the first seeds and most others gentle. The periods are odd, so that each budget meets each kind of
+// seed in newOrders.
 func newDelays(seed uint64) delays {
 	d := delays{budget: 16 * time.Millisecond, booked: began}
 	switch {
@@ -33,7 +35,8 @@ func newDelays(seed uint64) delays {
 	return d
 }
 
-// affords says whether a wait may last its full time. Half of the budget is kept for brief holds, so that the order can still change.
+// affords reports whether a wait may last its full time. Half of the budget is kept for brief holds, so that the order
+// can still change.
 func (d *delays) affords(span time.Duration) bool { return d.spent+span <= d.budget/2 }
 
 // brief is the longest time that a brief hold may last.
@@ -46,7 +49,8 @@ func (d *delays) take(span time.Duration) {
 	d.booked += uint64(span)
 }
 
-// bookDelays brings the account up to date. It must be called before a hold begins or ends. Holds that overlap count once.
+// bookDelays brings the account up to date. It must be called before a hold begins or ends. Holds that overlap count
+// once.
 func (sc *scheduler) bookDelays() {
 	d, now := &sc.orders.delays, sc.clock.now()
 	for _, p := range sc.processes {
@@ -65,7 +69,8 @@ func (sc *scheduler) bookDelays() {
 	d.spent, d.booked = max(d.spent-min(span, refill)*d.budget/refill, 0), now
 }
 
-// endBriefHold is for when no thread can go on: a brief hold has then changed the order as far as it can. It says whether it ended one.
+// endBriefHold is for when no thread can go on: a brief hold has then changed the order as far as it can. It reports
+// whether it ended one.
 func (sc *scheduler) endBriefHold() bool {
 	var first *thread
 	for _, t := range sc.waiting {

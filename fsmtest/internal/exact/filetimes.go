@@ -11,8 +11,8 @@ import (
 	"time"
 )
 
-// Files get their times from the system's clock. Nearly every program asks the system about files that it has written, as os.ReadFile does, and
-// few look at the times in the answer. So the doubt comes only when a Go program goes on to call a method that returns them.
+// File times come from the real clock. Nearly every program stats files that it wrote, as os.ReadFile does, but few use
+// the times. So the warning is raised only when a Go program then calls a method that returns them.
 
 const warnFileTimes = "it looked at the time of a new file, which comes from the system's clock"
 
@@ -25,7 +25,7 @@ type fileTimes struct {
 	before map[uint64]byte // the code under the breakpoints in timeReaders, by address
 }
 
-// described is for a call of the stat family that has ended.
+// described handles a completed call of the stat family.
 func (sc *scheduler) described(t *thread) {
 	at, mode, changed := t.argument(1), 24, 88 // struct stat: st_mode, st_mtim
 	switch t.call() {
@@ -54,12 +54,13 @@ func (sc *scheduler) described(t *thread) {
 	}
 }
 
-// describesProc says whether the call was for an open file below /proc. These are always new, and the C library reads one when a program starts.
+// describesProc reports whether the call was for an open file below /proc. These are always new, and the C library
+// reads one when a program starts.
 func (t *thread) describesProc() bool {
 	return strings.HasPrefix(t.of.descriptor(t.argument(0)), "/proc/")
 }
 
-// guardTimeReaders sets the breakpoints. It says whether the program's functions are known.
+// guardTimeReaders sets the breakpoints. It reports whether the program's functions are known.
 func (t *thread) guardTimeReaders() bool {
 	p := t.of
 	table := p.functions()
@@ -76,7 +77,7 @@ func (t *thread) guardTimeReaders() bool {
 	return true
 }
 
-// readsTime says whether the thread has come to one of these breakpoints. Then they are removed.
+// readsTime reports whether the thread has come to one of these breakpoints. Then they are removed.
 func (sc *scheduler) readsTime(t *thread) bool {
 	times := &t.of.times
 	if len(times.before) == 0 || syscall.PtraceGetRegs(t.id, &t.regs) != nil {

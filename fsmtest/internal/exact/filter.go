@@ -19,8 +19,8 @@ const (
 	sysEpollPwait2 = 441
 )
 
-// heard are the calls before which a thread stops for us: those in which it begins, ends, waits for another one, wakes it, or asks for
-// something that is chance.
+// heard lists the intercepted system calls: those that start, end, block or wake a thread, or that return
+// nondeterministic data.
 var heard = []uint32{
 	syscall.SYS_FUTEX, syscall.SYS_SCHED_YIELD, syscall.SYS_NANOSLEEP, syscall.SYS_CLOCK_NANOSLEEP,
 	syscall.SYS_EPOLL_WAIT, syscall.SYS_EPOLL_PWAIT, sysEpollPwait2, syscall.SYS_POLL, syscall.SYS_PPOLL,
@@ -33,7 +33,8 @@ var heard = []uint32{
 // heardLightly are those of a program with Options.Light, traced or not.
 var heardLightly = append(slices.Clip(heard), syscall.SYS_READLINKAT)
 
-// addressed are calls that are heard if their fifth argument is a pointer: they send to an address, or ask where data came from.
+// addressed are calls that are heard if their fifth argument is a pointer: they send to an address, or ask where data
+// came from.
 var addressed = []uint32{syscall.SYS_SENDTO, syscall.SYS_RECVFROM}
 
 func hears(call uint64) bool {
@@ -46,9 +47,9 @@ const (
 	tell, notify, allow    = 0x7ff00000, 0x7fc00000, 0x7fff0000 // SECCOMP_RET_TRACE, SECCOMP_RET_USER_NOTIF, SECCOMP_RET_ALLOW
 )
 
-// filter is a program for seccomp: struct sock_filter, eight bytes each.
-// If places is true, calls that leave a place in memory to the system are heard too.
-// If curious is true, so are those that are overheard, and the sending of summons.
+// filter returns a seccomp program, as struct sock_filter entries of eight bytes. If places is true, it also intercepts
+// calls that let the kernel choose an address. If curious is true, it also intercepts observed calls and the sending of
+// sigSetxid.
 func filter(places, curious bool) []byte {
 	if curious {
 		return filterFor(slices.Concat(heard, observedCalls, []uint32{syscall.SYS_TGKILL}), tell, places)

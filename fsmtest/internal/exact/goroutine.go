@@ -15,9 +15,9 @@ import (
 	"syscall"
 )
 
-// Go's monitor takes the processor only from a goroutine. Most calls are made by the scheduler or while the collector has stopped the world,
-// when no goroutine runs: a program that does nothing else would keep its first goroutine for ever. So a thread whose time is over goes on
-// until it next runs one. It stops there at a breakpoint in Go's runtime.
+// Go's monitor takes the processor only from a goroutine. Most calls are made by the scheduler or while the collector
+// has stopped the world, when no goroutine runs: a program that does nothing else would keep its first goroutine for
+// ever. So a thread whose time is over goes on until it next runs one. It stops there at a breakpoint in Go's runtime.
 
 // Where Go's runtime has what we look for, in bytes. Its assembler code depends on the same places.
 const (
@@ -106,14 +106,14 @@ func (t *thread) goroutine() uint64 {
 	return 0
 }
 
-// schedules says whether the thread runs the scheduler, and no goroutine.
+// schedules reports whether the thread runs the scheduler, and no goroutine.
 func (t *thread) schedules() bool {
 	g := t.goroutine()
 	return g != 0 && t.of.pointer(t.of.pointer(g+threadOfGoroutine)+schedulerOfThread) == g
 }
 
-// dump has a Go program print all goroutines, that of this thread first. If the thread has just come to it, the list begins in its code, and
-// not in the scheduler's.
+// dump has a Go program print all goroutines, that of this thread first. If the thread has just come to it, the list
+// begins in its code, and not in the scheduler's.
 func (t *thread) dump() {
 	if e := t.of.entrance; e != nil && t.changed && t.regs.Rip == e.at[0] {
 		t.regs.Rip = t.regs.Rbx // what the instruction there does
@@ -128,7 +128,7 @@ func (p *process) pointer(at uint64) uint64 {
 	return binary.LittleEndian.Uint64(word[:])
 }
 
-// timeOver takes the processor from the holder's goroutine. If its thread runs none, the next one that it runs loses it.
+// timeOver preempts the running thread's goroutine, or its next goroutine if it has none now.
 func (sc *scheduler) timeOver(t *thread) {
 	switch {
 	case t.of.guarded:
@@ -156,7 +156,7 @@ func (p *process) enters() *entrance {
 	return p.entrance
 }
 
-// inspects says whether the thread works for a goroutine that the runtime has stopped together with all others.
+// inspects reports whether the thread works for a goroutine that the runtime has stopped together with all others.
 func (t *thread) inspects() bool {
 	const deepest = 12
 	e, frame := t.of.enters(), t.regs.Rbp
@@ -176,7 +176,7 @@ func (t *thread) inspects() bool {
 	return false
 }
 
-// entered is for a thread that has come to a breakpoint. It says whether there was one.
+// entered handles a thread that may have hit a breakpoint, and reports whether it did.
 func (sc *scheduler) entered(t *thread) bool {
 	p := t.of
 	if p.entrance == nil {
@@ -218,7 +218,8 @@ func (sc *scheduler) entered(t *thread) bool {
 	return false
 }
 
-// entersHelper says whether a thread at the end of gogo comes to a goroutine that has only the runtime's code on its stack.
+// entersHelper reports whether a thread at the end of gogo comes to a goroutine that has only the runtime's code on its
+// stack.
 func (t *thread) entersHelper() bool {
 	p := t.of
 	table := p.functions()

@@ -126,7 +126,7 @@ func (m *image) symbols() ([]elf.Symbol, error) {
 	return f.DynamicSymbols()
 }
 
-// isGo says whether a process runs a Go program: its first thread but one is the runtime's monitor then.
+// isGo reports whether a process runs a Go program: its first thread but one is the runtime's monitor then.
 func isGo(id int) bool {
 	f, err := elf.Open(fmt.Sprintf("/proc/%d/exe", id))
 	if err != nil {

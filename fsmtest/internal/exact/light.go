@@ -14,11 +14,11 @@ import (
 	"time"
 )
 
-// A program that is traced stops at each signal, and one that tracks its memory by page faults gets very many. So a light run is traced only
-// until it begins. Then the system tells of its calls (seccomp's notices), and a thread waits in its call for the baton. New threads are seen at
-// their first call. Nobody can interrupt a thread that makes no call.
+// A traced program stops at each signal, which is too slow if it tracks memory by page faults. So a light run is traced
+// only until it starts. After that, seccomp notifications report its system calls, and each thread waits in its call
+// until it is scheduled. A new thread is discovered at its first call. A thread that makes no call cannot be preempted.
 
-// light is what a baton needs for that.
+// light is the scheduler's state for a light run.
 type light struct {
 	notices notices
 	early   *notice // of the holder, while another thread is born
@@ -119,7 +119,8 @@ func (t *thread) hear(n *notice) {
 	t.notice = n.id
 }
 
-// birth waits for the first call of the thread that t has just made. It may come after t's own next one, and late on a busy machine.
+// birth waits for the first call of the thread that t has just made. It may come after t's own next one, and late on a
+// busy machine.
 func (sc *scheduler) birth(t *thread, flags, cleared uint64) {
 	n := sc.hears(-1)
 	if n != nil && int(n.thread) == t.id {
@@ -148,7 +149,7 @@ func (sc *scheduler) birth(t *thread, flags, cleared uint64) {
 	sc.ready = append(sc.ready, born)
 }
 
-// hasOthers says whether the process has a thread that we do not know.
+// hasOthers reports whether the process has a thread that we do not know.
 func (p *process) hasOthers() bool {
 	tasks, _ := os.ReadDir(fmt.Sprintf("/proc/%d/task", p.id)) // of a killed process there is none
 	return slices.ContainsFunc(tasks, func(task os.DirEntry) bool {
@@ -184,8 +185,9 @@ func (sc *scheduler) decideLightly(t *thread) {
 	}
 }
 
-// hidePath answers a program that asks where it lies with a path that is the same everywhere. Libraries ask when they start, as protobuf does,
-// and the length of the answer moves all that is allocated later. The path holds only in this process, so only light runs get it.
+// hidePath answers a program that asks where it lies with a path that is the same everywhere. Libraries ask when they
+// start, as protobuf does, and the length of the answer moves all that is allocated later. The path holds only in this
+// process, so only light runs get it.
 func (t *thread) hidePath() {
 	const self = "/proc/self/exe"
 	if t.of.text(t.argument(1)) == self && t.argument(3) >= uint64(len(self)) && writeMemory(t.of.id, t.argument(2), []byte(self)) {

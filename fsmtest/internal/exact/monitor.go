@@ -10,8 +10,8 @@ import (
 	"time"
 )
 
-// monitor is a thread of Go's runtime, sysmon: it takes the processor from goroutines that compute for long, and from those in calls that
-// block. It does so by the real clock. So it stands still here, and gets turns when it is needed.
+// monitor is a thread of Go's runtime, sysmon: it takes the processor from goroutines that compute for long, and from
+// those in calls that block. It does so by the real clock. So it stands still here, and gets turns when it is needed.
 type monitor struct {
 	thread *thread // the second thread that a Go program has
 	dozes  bool    // it stands still
@@ -30,20 +30,21 @@ func (m *monitor) find(t *thread) {
 	}
 }
 
-// interrupt takes the processor from the holder's goroutine, and the baton from its thread. Only the monitor sees the time that this takes.
+// interrupt preempts the running goroutine and deschedules its thread. Only the monitor sees the time that this takes.
 func (sc *scheduler) interrupt(t *thread) {
 	sc.ready = append(sc.ready, t)
 	sc.holder = nil
 	sc.watch(t.of, 2, slice, true)
 }
 
-// idles says whether the thread could lose the processor now: it is not in the middle of a call, and not the monitor.
+// idles reports whether the thread could lose the processor now: it is not in the middle of a call, and not the
+// monitor.
 func (t *thread) idles() bool {
 	return !t.toEnd && t.again == nil && !t.exits && t != t.of.monitor.thread
 }
 
-// watch gives the monitor of p the next turns. It says whether there is one that stands still. One that the program itself has woken takes
-// them as soon as it would doze again.
+// watch schedules the monitor of p next, and reports whether p has a parked monitor. If the program has already woken
+// the monitor, its turns begin when it would next sleep.
 func (sc *scheduler) watch(p *process, turns int, step time.Duration, hidden bool) bool {
 	m := &p.monitor
 	if m.thread == nil {
@@ -87,7 +88,8 @@ func (sc *scheduler) doze(t *thread) {
 	sc.holder = nil
 }
 
-// hideTime is for a thread that is about to go on: it may do so between two turns of the monitor, which waits for a lock then.
+// hideTime is called before a thread resumes. That can happen between two turns of the monitor, while the monitor waits
+// for a lock.
 func (sc *scheduler) hideTime(t *thread) {
 	for _, p := range sc.processes {
 		if p.monitor.thread != t {

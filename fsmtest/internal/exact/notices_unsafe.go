@@ -17,7 +17,8 @@ const (
 	sysRseq                     = 334
 )
 
-// notices is the descriptor on which the system tells of calls that are heard. A thread waits in its call until it is answered.
+// notices is the descriptor on which the system tells of calls that are heard. A thread waits in its call until it is
+// answered.
 type notices int
 
 // notice is struct seccomp_notif.
@@ -51,7 +52,8 @@ func takeDescriptor(process, fd int) (int, error) {
 	return int(n), nil
 }
 
-// next waits for the next call. If none comes within the time, ok is false; over says that the program has ended. A negative time is for ever.
+// next waits for the next call. If none comes within the time, ok is false; over says that the program has ended. A
+// negative time is for ever.
 func (n notices) next(within time.Duration) (call notice, ok, over bool) {
 	const request, readable, ended = 0xc0502100, 1, 0x10 // SECCOMP_IOCTL_NOTIF_RECV, POLLIN, POLLHUP
 	for {

@@ -12,16 +12,17 @@ import (
 	"syscall"
 )
 
-// Some calls bring chance into a program that cannot be removed. They are overheard: the system makes them as they are, no time passes, and
-// the run gets a doubt.
+// Some system calls introduce nondeterminism that cannot be removed. They are only observed: the kernel runs them
+// unchanged, no virtual time passes, and the run gets a warning.
 
 const (
 	sysStatx = 332
 
-	// nobodysPID is above Linux's PID_MAX_LIMIT, so a signal for it reaches nobody.
-	nobodysPID = 1<<22 + 1
+	// unusedPID is above Linux's PID_MAX_LIMIT, so a signal for it reaches no process.
+	unusedPID = 1<<22 + 1
 
-	// maxObserved calls in a row take no time. Further ones count as heard, or a loop that waits for a file would never end.
+	// maxObserved calls in a row take no time. Further ones count as heard, or a loop that waits for a file would never
+	// end.
 	maxObserved = 1000
 )
 
@@ -34,12 +35,12 @@ var observedCalls = []uint32{
 	syscall.SYS_STAT, syscall.SYS_LSTAT, syscall.SYS_FSTAT, syscall.SYS_NEWFSTATAT, sysStatx,
 }
 
-// observesCall says whether the thread stands before such a call.
+// observesCall reports whether the thread stands before such a call.
 func (sc *scheduler) observesCall(t *thread) bool {
 	return sc.curious && slices.Contains(observedCalls, uint32(t.call()))
 }
 
-// observeCall looks at the holder's call. It says whether that is all: then the stop changes nothing in the run.
+// observeCall looks at the holder's call. It reports whether that is all: then the stop changes nothing in the run.
 func (sc *scheduler) observeCall(t *thread) bool {
 	if !sc.observesCall(t) || t.again != nil {
 		sc.inARow = 0
@@ -50,7 +51,7 @@ func (sc *scheduler) observeCall(t *thread) bool {
 		switch {
 		case t.callsForRuntime():
 		case sc.fakePID && t.of == sc.root && t.call() == syscall.SYS_GETPID:
-			t.answer(nobodysPID)
+			t.answer(unusedPID)
 		default:
 			sc.warnings.add(warnNumbers)
 		}
@@ -71,15 +72,15 @@ func (sc *scheduler) observeCall(t *thread) bool {
 	return sc.inARow <= maxObserved || t.of.monitor.thread == t
 }
 
-// callsForRuntime says whether Go's runtime or the C library makes a Go program's call, to send signals. Their code names the call's
-// number in the instruction before. Package syscall takes the number from an argument.
+// callsForRuntime reports whether Go's runtime or the C library makes a Go program's call, to send signals. Their code
+// names the call's number in the instruction before. Package syscall takes the number from an argument.
 func (t *thread) callsForRuntime() bool {
 	var code [7]byte
 	return t.of.goes && readMemory(t.of.id, t.regs.Rip-uint64(len(code)), code[:]) &&
 		code == [7]byte{0xb8, byte(t.call()), 0, 0, 0, 0x0f, 0x05} // mov eax, number; syscall
 }
 
-// changesByItself says whether a file has random bytes or the machine's counters.
+// changesByItself reports whether a file has random bytes or the machine's counters.
 func changesByItself(name string) bool {
 	last := path.Base(name)
 	switch {

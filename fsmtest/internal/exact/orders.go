@@ -10,7 +10,8 @@ import (
 	"time"
 )
 
-// orders has the seed choose among the orders that a busy machine could bring about. Seeds alone change little: Go's queues keep theirs.
+// orders has the seed choose among the orders that a busy machine could bring about. Seeds alone change little: Go's
+// queues keep theirs.
 type orders struct {
 	dice *rand.Rand // nil: the order is always the plain one
 	rare int        // one call in so many interrupts its goroutine; 0: none does
@@ -30,7 +31,8 @@ type orders struct {
 	delays           delays
 }
 
-// newOrders draws how a seed interrupts: at calls, at snares, or at both. Either kind can hide what the other would find.
+// newOrders chooses where a seed preempts: at system calls, at breakpoints, or at both. Either kind can hide bugs that
+// the other finds.
 func newOrders(asked Options) orders {
 	dice := rand.New(rand.NewPCG(asked.Seed, mix(asked.Seed)))
 	o := orders{dice: dice, rare: 2 << dice.IntN(4), busy: 2 << dice.IntN(4), near: 1 + dice.IntN(12), processors: 1 + min(dice.IntN(4), 1),
@@ -45,11 +47,11 @@ func newOrders(asked Options) orders {
 	return o
 }
 
-// over says whether all choices have been made.
+// over reports whether all choices have been made.
 func (o *orders) over() bool { return o.dice == nil || o.most != 0 && o.made >= o.most }
 
-// choose counts a choice. If it is the last one, a goroutine may have to print all others: the one of the thread that loses the processor, or
-// the one that goes on, which is not known yet if its thread is nil.
+// choose counts a scheduling choice. At the last choice it may request a stack dump, from the preempted goroutine or
+// from its successor. A nil thread means that the successor is not known yet.
 func (o *orders) choose(loses, goes *thread) {
 	o.made++
 	switch {
@@ -70,8 +72,8 @@ func (o *orders) choose(loses, goes *thread) {
 	}
 }
 
-// denseLooks is how many stops at the clock may follow each other closely. After that only half do: a loop that reads the clock until a deadline
-// would stop every few microseconds of it.
+// denseLooks is how many stops at the clock may follow each other closely. After that only half do: a loop that reads
+// the clock until a deadline would stop every few microseconds of it.
 const denseLooks = 1 << 12
 
 // sooner is when the holder is to stop at a look at the clock: that is one more place to interrupt it.
@@ -86,8 +88,8 @@ func (o *orders) sooner(now, at uint64) uint64 {
 	return min(at, now+soonest<<o.dice.IntN(o.near))
 }
 
-// shake takes the processor from the goroutine whose thread is about to make a call, if the dice say so. If the thread runs none, the next one
-// that it runs loses it. It says whether the call has to wait.
+// shake randomly preempts the goroutine of a thread that is about to make a system call, or its next goroutine if it
+// has none now. It reports whether the call must wait.
 func (sc *scheduler) shake(t *thread) bool {
 	o := &sc.orders
 	if o.over() || o.rare == 0 || o.dice.IntN(o.rare) != 0 || t == t.of.monitor.thread {
@@ -127,7 +129,8 @@ func (sc *scheduler) hold(t *thread, doublings int) {
 	sc.wait(sc.clock.now() + uint64(span))
 }
 
-// disturb takes the processor from the holder's goroutine. It loses it when it next calls a function, and others come first.
+// disturb takes the processor from the holder's goroutine. It loses it when it next calls a function, and others come
+// first.
 func (sc *scheduler) disturb(t *thread) {
 	sc.orders.choose(t, nil)
 	sc.ready = slices.Insert(sc.ready, 0, t)

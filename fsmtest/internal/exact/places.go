@@ -4,8 +4,8 @@
 
 package exact
 
-// Where the system does not fix addresses, it maps memory where chance will have it. So a program that leaves the place to the system is given
-// one after the other.
+// If address randomisation cannot be disabled, the kernel places mappings at random. Mappings without a requested
+// address are then assigned consecutive addresses here.
 const (
 	firstPlace = 0x7000_0000_0000 // above what Go asks for, and far below what the system takes
 	guard      = 1 << 20          // between two places

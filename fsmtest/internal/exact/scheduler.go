@@ -12,8 +12,8 @@ import (
 	"time"
 )
 
-// scheduler lets one thread of the program run at a time. It goes on until it waits for another one; then comes the one that could have run
-// for longest. So the order depends on nothing but what the threads do.
+// scheduler runs one thread of the program at a time, called the holder. When the holder blocks, the thread that has
+// been runnable longest runs next. So the order depends only on the threads' own actions.
 type scheduler struct {
 	clock         *clock
 	seed          uint64
@@ -23,7 +23,7 @@ type scheduler struct {
 	ready         []*thread // in the order in which they could go on
 	waiting       []*thread // in the order in which they began to
 	blockedInCall []*thread // in calls that block, until another thread or the world ends them
-	setxidPending []*thread // have yet to get the signal summons
+	setxidPending []*thread // have yet to receive sigSetxid
 	moves         uint64    // how often threads went on
 	idle          idle
 	ports         portNumbers
@@ -35,7 +35,7 @@ type scheduler struct {
 	calls         int64
 	warnings      warnings
 	stepped       bool                   // the holder has stopped for the watchdog alone
-	running       atomic.Pointer[thread] // for the watchdog: who has the baton, nil while it is decided
+	running       atomic.Pointer[thread] // for the watchdog: the holder, or nil while one is chosen
 	turns         atomic.Uint64          // how often that changed
 	spins         spinner
 	orders        orders
@@ -45,7 +45,7 @@ type scheduler struct {
 	wantsLight bool
 
 	fakePID bool
-	curious bool            // calls are overheard
+	curious bool            // observe the calls of observed.go
 	inARow  int             // how many were since the last call that was heard
 	started time.Time       // by the system's clock
 	paths   map[string]bool // the names of the program's Unix sockets
@@ -105,7 +105,7 @@ func (sc *scheduler) pass() {
 	}
 }
 
-// next gives the baton to the first thread that can go on.
+// next schedules the first runnable thread.
 func (sc *scheduler) next() {
 	if len(sc.ready) == 0 {
 		sc.expire()
@@ -121,13 +121,13 @@ func (sc *scheduler) next() {
 	}
 }
 
-// yield takes the baton from its holder, which can go on at any time.
+// yield deschedules the holder, which stays runnable.
 func (sc *scheduler) yield() {
 	sc.ready = append(sc.ready, sc.holder)
 	sc.holder = nil
 }
 
-// wait takes the baton from its holder until another thread or the clock ends its wait.
+// wait deschedules the holder until another thread or the clock wakes it.
 func (sc *scheduler) wait(until uint64) {
 	t := sc.holder
 	t.until = until
@@ -135,7 +135,7 @@ func (sc *scheduler) wait(until uint64) {
 	sc.holder = nil
 }
 
-// woken is for a thread whose wait is over.
+// woken handles a thread whose wait is over.
 func (sc *scheduler) woken(t *thread) {
 	sc.waiting = without(sc.waiting, t)
 	t.until, t.futex, t.polls = 0, 0, false

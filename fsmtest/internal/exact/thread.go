@@ -14,7 +14,7 @@ import (
 	"time"
 )
 
-// thread is a thread of the program. It stands still unless it has the baton, or is away in a call that blocks.
+// thread is a thread of the program. It is stopped unless it is the scheduler's holder or is blocked in a system call.
 type thread struct {
 	id      int
 	number  int // in the order in which threads were made
@@ -26,7 +26,7 @@ type thread struct {
 	after   func()             // runs then
 	again   func()             // runs when the thread makes its next call, which is the last one once more
 	first   func()             // runs before the thread goes on
-	since   uint64             // when it got the baton, by the program's clock
+	since   uint64             // when it was scheduled, in virtual time
 	until   uint64             // when its wait is over, by the program's clock; 0: never
 	futex   uint64             // the address that it waits at
 	polls   bool               // it waits for descriptors
@@ -119,7 +119,8 @@ func (t *thread) spent() time.Duration {
 	return time.Duration(ns)
 }
 
-// grown is by how many MiB the process' memory has grown since this was first asked. It does not depend on which of it the system keeps.
+// grown is by how many MiB the process' memory has grown since this was first asked. It does not depend on which of it
+// the system keeps.
 func (p *process) grown() uint64 {
 	s, _ := os.ReadFile(fmt.Sprintf("/proc/%d/statm", p.id))
 	var skip, pages uint64

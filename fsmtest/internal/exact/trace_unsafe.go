@@ -24,8 +24,8 @@ const (
 	wantStops            = 2 | 0x40000000 | 0x20000000 // WSTOPPED, __WALL, __WNOTHREAD
 )
 
-// stopped waits for the next stop of a traced thread, and returns which one stopped and how. The thread is 0 if flags forbid to wait and
-// there is none. ECHILD means that the thread has ended.
+// stopped waits for the next stop of a traced thread, and returns which one stopped and how. The thread is 0 if flags
+// forbid to wait and there is none. ECHILD means that the thread has ended.
 func stopped(kind, id, flags int) (thread, status int, err error) {
 	var info [32]int32 // siginfo_t: the fifth word is the thread, the seventh its status
 	for {
@@ -40,7 +40,8 @@ func stopped(kind, id, flags int) (thread, status int, err error) {
 	}
 }
 
-// readMemory and writeMemory copy to and from a process that need not be stopped; they say whether all of it was copied.
+// readMemory and writeMemory copy to and from a process that need not be stopped; they say whether all of it was
+// copied.
 func readMemory(pid int, at uint64, data []byte) bool {
 	return copyMemory(sysProcessVMReadv, pid, at, data)
 }
@@ -73,8 +74,8 @@ func sharedMemory(size int64) (fd int, err error) {
 	return int(n), nil
 }
 
-// quietStops has the system not signal this process when a traced thread stops: whoever waits for the stop hears of it anyway, and the signal
-// would wake another thread of this process each time.
+// quietStops disables SIGCHLD for stops of traced threads. The tracer learns of them by waiting, and each signal would
+// needlessly wake another thread.
 func quietStops() {
 	const noChildStops, maskSize = 1, 8 // SA_NOCLDSTOP
 	var action [4]uint64                // struct sigaction of the kernel: handler, flags, restorer, mask

@@ -18,8 +18,8 @@ const (
 	longest = 100 * time.Millisecond // and this is the most, when none was found waiting in a loop for a while
 )
 
-// watchdog stops the thread that has the baton if it makes no call for a while. Only the thread that traces may decide what comes next; so
-// the signal is all that it does.
+// watchdog signals the running thread if it makes no system call for a while. All scheduling decisions stay with the
+// tracing thread.
 type watchdog struct {
 	b             *scheduler
 	stdio         []string // the program's own input and output, if they lead out of it
@@ -75,8 +75,9 @@ func (w *watchdog) kick(t *thread, turn uint64) {
 	t.send(syscall.SIGSTOP)
 }
 
-// served says whether a thread waits for the one who reads the program's output or writes its input. These are outside, and no time passes
-// for the program meanwhile: so it does not matter how quick they are. Input may never come, so others get their turn in the end.
+// served reports whether a thread waits for the one who reads the program's output or writes its input. These are
+// outside, and no time passes for the program meanwhile: so it does not matter how quick they are. Input may never
+// come, so others get their turn in the end.
 func (w *watchdog) served(t *thread) bool {
 	const inputComes = 200 // glances
 	s, err := os.ReadFile(fmt.Sprintf("/proc/%d/task/%d/syscall", t.of.id, t.id))

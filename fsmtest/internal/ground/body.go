@@ -35,7 +35,8 @@ func (t *Transport) stream(body *Body, f Fate) *BodyReader {
 	return s
 }
 
-// Body is what follows an InstallSnapshot, nil for other messages: a checkpoint as its sender read it, and the number of that reading.
+// Body is what follows an InstallSnapshot, nil for other messages: a checkpoint as its sender read it, and the number
+// of that reading.
 type Body struct {
 	Number uint64
 	Data   []byte

@@ -17,8 +17,8 @@ import (
 	"github.com/hashicorp/raft"
 )
 
-// Disk is the log device of one life of a replica. It implements raft.LogStore and raft.StableStore. What was written and not
-// synced is kept apart in undo, so that a crash can lose it.
+// Disk is the log device of one life of a replica. It implements raft.LogStore and raft.StableStore. What was written
+// and not synced is kept apart in undo, so that a crash can lose it.
 type Disk struct {
 	faults Faults
 	gate   *Gate
@@ -73,7 +73,8 @@ func Sleep(d time.Duration, dead <-chan struct{}) bool {
 	}
 }
 
-// begin waits as long as the disk makes an operation wait before it does something, and says how it fails; rest is what the sync takes.
+// begin waits as long as the disk makes an operation wait before it does something, and says how it fails; rest is what
+// the sync takes.
 func (d *Disk) begin(op Op, size int) (rest time.Duration, err error) {
 	if !d.gate.Pass(d.Dead) {
 		return 0, ErrDead
@@ -81,7 +82,8 @@ func (d *Disk) begin(op Op, size int) (rest time.Duration, err error) {
 	return d.faults.Begin(op, size, d.Dead)
 }
 
-// finish is the sync at the end of a writing operation. Power that fails while it lasts finds what was written and not synced.
+// finish is the sync at the end of a writing operation. Power that fails while it lasts finds what was written and not
+// synced.
 func (d *Disk) finish(rest time.Duration) error {
 	if !Sleep(rest, d.Dead) {
 		return ErrDead

@@ -27,7 +27,8 @@ type DiskFaults struct {
 	rules []*diskRule
 }
 
-// NewDiskFaults returns a disk's faults with none on. failed is told the kind of each fault that makes an operation fail.
+// NewDiskFaults returns a disk's faults with none on. failed is told the kind of each fault that makes an operation
+// fail.
 func NewDiskFaults(rng *rand.Rand, failed func(plan.Kind)) *DiskFaults {
 	return &DiskFaults{rng: rng, failed: failed}
 }
@@ -73,7 +74,8 @@ var ErrIO = errors.New("input/output error")
 
 var errFull = fmt.Errorf("write log: %w", syscall.ENOSPC)
 
-// Begin decides an operation: how long it waits, and whether it fails. dead ends the wait. Half of a write's time is left for its sync.
+// Begin decides an operation: how long it waits, and whether it fails. dead ends the wait. Half of a write's time is
+// left for its sync.
 func (f *DiskFaults) Begin(op Op, size int, dead <-chan struct{}) (rest time.Duration, err error) {
 	wait, hung, err := f.decide(plan.Op(op), size)
 	if op != OpRead {
@@ -200,7 +202,7 @@ func (f *DiskFaults) Lying() bool {
 	return false
 }
 
-// Stall waits as long as a slow or hung disk makes an operation wait that nobody holds locks for.
+// Stall waits for the delay of a slow or hung disk. The caller must hold no locks.
 func (f *DiskFaults) Stall(dead <-chan struct{}) error {
 	wait, hung, _ := f.decide(plan.OpCheckpoint+"-wait", 0)
 	if hung != nil {

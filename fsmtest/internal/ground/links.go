@@ -99,7 +99,8 @@ func bothWays(a, b []int) links {
 	return out
 }
 
-// Swizzle stops the links of a fault's replicas one by one, and brings them back in another order. end returns how many messages were lost.
+// Swizzle stops the links of a fault's replicas one by one, and brings them back in another order. end returns how many
+// messages were lost.
 func (n *Network) Swizzle(f *plan.Fault, roles plan.Roles, rng *rand.Rand) (end func() uint64) {
 	var rules []*Rule
 	for _, node := range f.Nodes.Resolve(roles) {

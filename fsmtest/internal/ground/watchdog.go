@@ -20,8 +20,8 @@ const (
 	maxInstalls = 60
 )
 
-// Watchdog ends a run that works without getting on: virtual time stands still while anybody works, so a livelock would last for
-// ever.
+// Watchdog ends a run that is busy without making progress. Virtual time stands still while any goroutine runs, so a
+// livelock would last for ever.
 type Watchdog struct {
 	// Stuck is told once: which replicas, and what they do.
 	Stuck func(node, peer int, count uint64, what string)

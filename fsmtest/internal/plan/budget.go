@@ -24,18 +24,18 @@ type Budget struct {
 
 // Budget works out what a correct cluster must survive. It errs to the careful side.
 //
-// Faults are put into episodes, which a time of at least Time.Window without faults separates; in that time replicas repair
-// each other. With f = replicas − quorum:
+// Faults are put into episodes, which a time of at least Time.Window without faults separates; in that time replicas
+// repair each other. With f = replicas − quorum:
 //
-//   - Faults that only stop, cut off or slow down replicas, or lose what was not synced, are always within the budget: they
-//     end, and the quiet ending is for everybody.
-//   - A replica is harmed when it may miss something that it has acknowledged. Abrupt wipes, silent loss in a log, and a crash
-//     that loses writes on a disk that lies about syncs harm without a warning: the only other replicas with a message may
-//     be the ones that lag. That may lose messages in any cluster.
-//   - Careful wipes, members that are replaced, and damage that a checksum shows harm with a warning. That is within the budget while the harmed replicas
-//     of an episode and the others that it impairs are at most f.
-//   - A replica whose log is damaged, or whose newest checkpoint is damaged twice in an episode, need not come back unless it
-//     is wiped later. If there are more than f of those, the cluster may stall.
+//   - Faults that only stop, cut off or slow down replicas, or lose what was not synced, are always within the budget:
+//     they end, and the quiet ending is for everybody.
+//   - A replica is harmed when it may miss something that it has acknowledged. Abrupt wipes, silent loss in a log, and
+//     a crash that loses writes on a disk that lies about syncs harm without a warning: the only other replicas with a
+//     message may be the ones that lag. That may lose messages in any cluster.
+//   - Careful wipes, members that are replaced, and damage that a checksum shows harm with a warning. That is within
+//     the budget while the harmed replicas of an episode and the others that it impairs are at most f.
+//   - A replica whose log is damaged, or whose newest checkpoint is damaged twice in an episode, need not come back
+//     unless it is wiped later. If there are more than f of those, the cluster may stall.
 func (p *Plan) Budget() Budget {
 	b := budget{plan: p, spare: len(p.Replicas) - Quorum(len(p.Replicas)), broken: map[int]bool{}}
 	for _, e := range p.episodes(0) {

@@ -136,8 +136,8 @@ func (d *drawer) possible(k Kind) bool {
 // onInstalls are the faults of links that need a checkpoint on its way.
 var onInstalls = []Kind{StaleInstall, DuplicateInstall, TruncatedInstall, SlowInstall}
 
-// seldom is how much less often than others a fault is drawn that needs a checkpoint on its way: episodes that send one have one
-// of these of their own, and a stale one needs only that one was sent.
+// seldom is how much less often than others a fault is drawn that needs a checkpoint on its way: episodes that send one
+// have one of these of their own, and a stale one needs only that one was sent.
 func (d *drawer) seldom(k Kind) float64 {
 	switch {
 	case d.installs && k == StaleInstall:
@@ -234,7 +234,7 @@ func (d *drawer) field(f *Fault, spec Spec, k Key) {
 	}
 }
 
-// tame keeps a fault from being one that is over the budget by itself, or that is nothing.
+// tame adjusts a fault that would exceed the budget by itself, or would have no effect.
 func (d *drawer) tame(f *Fault) {
 	switch f.Kind {
 	case Rolling:

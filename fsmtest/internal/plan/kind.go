@@ -115,9 +115,9 @@ type Until string
 const (
 	// Compacted: the other side has cut its log behind what the nodes have, so that they need a checkpoint.
 	Compacted Until = "compacted"
-	// Diverged: another replica leads, and has cut its log behind where that of a node parts from it, but not behind what the node has:
-	// the node needs a checkpoint of entries in whose place it has others. Messages are refused meanwhile, not lost: who waits for an
-	// answer that was lost comes too late.
+	// Diverged: another replica leads, and has cut its log behind where that of a node parts from it, but not behind
+	// what the node has: the node needs a checkpoint of entries in whose place it has others. Messages are refused
+	// meanwhile, not lost: who waits for an answer that was lost comes too late.
 	Diverged Until = "diverged"
 )
 
@@ -162,7 +162,7 @@ type Spec struct {
 // Specs lists all kinds in the order in which they are explained to people. The result must not be changed.
 func Specs() []Spec { return specs }
 
-// SpecOf gives a kind's Spec, or false.
+// SpecOf returns a kind's Spec, or false.
 func SpecOf(k Kind) (Spec, bool) {
 	i := slices.IndexFunc(specs, func(s Spec) bool { return s.Kind == k })
 	if i < 0 {

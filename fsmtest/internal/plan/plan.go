@@ -10,11 +10,11 @@ import (
 	"time"
 )
 
-// Plan is everything that a run is made of. Two runs of equal plans are given the same faults, options and messages; only what
-// the operating system or Go's scheduler decide may differ.
+// Plan is everything that a run is made of. Two runs of equal plans are given the same faults, options and messages;
+// only what the operating system or Go's scheduler decide may differ.
 type Plan struct {
-	// Seed is what the plan was drawn from, and what a runner seeds its own choices with (which message of a lossy link is
-	// lost, which pages a torn write keeps).
+	// Seed is what the plan was drawn from, and what a runner seeds its own choices with (which message of a lossy link
+	// is lost, which pages a torn write keeps).
 	Seed uint64
 	// Drawn says how Generate chose; it changes nothing in a run.
 	Drawn Drawn
@@ -25,7 +25,8 @@ type Plan struct {
 	// Replicas are the options of replica 1, 2, …; 1 to MaxReplicas.
 	Replicas []Options
 	Workload Workload
-	// Allow is what the plan admits that its faults can do to a correct cluster. Validate wants it to be what Budget says.
+	// Allow is what the plan admits that its faults can do to a correct cluster. Validate wants it to be what Budget
+	// says.
 	Allow Allow
 	// Faults are in the order of their beginnings. A fault's number in a history is its place in this list, from 1.
 	Faults []Fault
@@ -55,8 +56,8 @@ type Drawn struct {
 type Time struct {
 	// Run is how long clients send and faults happen. Every fault ends by then.
 	Run time.Duration
-	// Quiet is the ending without faults in which the cluster must converge. It is over as soon as it has; LeastQuiet is what a
-	// correct cluster may take.
+	// Quiet is the ending without faults in which the cluster must converge. It is over as soon as it has; LeastQuiet
+	// is what a correct cluster may take.
 	Quiet time.Duration
 	// Window is the least time without any fault but weather between two episodes of faults.
 	Window time.Duration
@@ -68,8 +69,8 @@ type Cluster struct {
 	Election time.Duration
 }
 
-// Options are one replica's own. Nothing in them may change the replicated state: that is what the run is to show. The zero
-// value of a field means the node's default.
+// Options are one replica's own. Nothing in them may change the replicated state: that is what the run is to show. The
+// zero value of a field means the node's default.
 type Options struct {
 	// Tracker and Opt are the names of memstore's trackers and of canister's optimisation levels.
 	Tracker, Opt string
@@ -97,8 +98,8 @@ type Workload struct {
 	Operations int
 	// Rate is the messages a second of all clients together; 0 means as fast as they are answered.
 	Rate float64
-	// Queries is the share of linearizable queries, Stale that of untracked ones, Duplicates that of messages that are sent
-	// twice with the same sequence number.
+	// Queries is the share of linearizable queries, Stale that of untracked ones, Duplicates that of messages that are
+	// sent twice with the same sequence number.
 	Queries, Stale, Duplicates float64
 }
 
@@ -112,8 +113,8 @@ type Allow struct {
 
 // Fault is one fault. Which fields a kind uses is in its Spec; the others are zero.
 type Fault struct {
-	// At is when it begins and For how long it lasts, 0 for one that is over at once. For crash and its like, For is the time
-	// until the replica is started again.
+	// At is when it begins and For how long it lasts, 0 for one that is over at once. For crash and its like, For is
+	// the time until the replica is started again.
 	At, For time.Duration
 	Kind    Kind
 	// Nodes are the replicas that it hits; for the faults of links the senders, with To the receivers.
@@ -143,17 +144,17 @@ const DefaultElection = time.Second
 
 // What a correct cluster may take to get on.
 const (
-	// elections are the election timeouts in which there is a leader whom all follow, split votes and stale candidates included;
-	// retried those that follow when a replica that was away is tried again.
+	// elections are the election timeouts in which there is a leader whom all follow, split votes and stale candidates
+	// included; retried those that follow when a replica that was away is tried again.
 	elections = 8
 	retried   = 4
-	// maxRetry is how long hashicorp/raft may wait before it tries a follower again that did not answer: the longer it was away
-	// the longer, up to 10 ms << 10.
+	// maxRetry is how long hashicorp/raft may wait before it tries a follower again that did not answer: the longer it
+	// was away the longer, up to 10 ms << 10.
 	maxRetry = 10240 * time.Millisecond
 )
 
-// LeastQuiet is the shortest quiet ending in which a correct cluster converges: a leader is found, or has stayed and tries replicas that
-// were away again, after a time that grows with their absence.
+// LeastQuiet is the shortest quiet ending in which a correct cluster converges: a leader is found, or has stayed and
+// tries replicas that were away again, after a time that grows with their absence.
 func (p *Plan) LeastQuiet() time.Duration {
 	longest := time.Duration(0)
 	for i := range p.Faults {

@@ -9,19 +9,22 @@ import (
 	"time"
 )
 
-// recipe leads a cluster to a rare path that faults drawn one by one seldom reach. It gives the faults of an episode of its own.
+// recipe leads a cluster to a rare path that faults drawn one by one seldom reach. It gives the faults of an episode of
+// its own.
 type recipe struct {
 	kinds []Kind
 	// installs says that checkpoints are to be sent: logs are compacted early.
 	installs bool
 	// appends says that entries are to be sent several at a time.
 	appends bool
-	// diverges says that a leader is to be left behind with entries of its own: many clients, next to nothing kept of logs.
+	// diverges says that a leader is to be left behind with entries of its own: many clients, next to nothing kept of
+	// logs.
 	diverges bool
 	faults   func(d *drawer, from, to time.Duration) []Fault
 }
 
-// recipes are as likely as each other. Batches of a hundred plans are to reach every mark: what a batch has missed it has proved nothing about.
+// recipes are as likely as each other. Batches of a hundred plans are to reach every mark: what a batch has missed it
+// has proved nothing about.
 var recipes = []recipe{
 	{kinds: []Kind{Partition, CrashIn}, appends: true, faults: tornAppend},
 	{kinds: []Kind{CrashIn}, faults: lostAppend},
@@ -40,7 +43,8 @@ const (
 	rareShare = 0.95
 )
 
-// chooseRare draws the recipe that a plan begins with; nil for none, as in runs that are too short, dense ones and those on processes.
+// chooseRare draws the recipe that a plan begins with; nil for none, as in runs that are too short, dense ones and
+// those on processes.
 func (d *drawer) chooseRare() *recipe {
 	if d.shape.Layer != Sim || d.dense() || d.shape.Time.Run < 3*rareTakes || !d.chance(rareShare) {
 		return nil
@@ -60,7 +64,8 @@ func (d *drawer) addRare(p *Plan, from time.Duration) (to time.Duration) {
 	return to
 }
 
-// tornAppend cuts a replica off, and then lets it lose power in the append of what it has missed, which may come in the quiet window.
+// tornAppend cuts a replica off, and then lets it lose power in the append of what it has missed, which may come in the
+// quiet window.
 func tornAppend(d *drawer, from, to time.Duration) []Fault {
 	one := d.listed(1)
 	return []Fault{{Kind: Partition, At: from, For: (to - from) / 3, Nodes: one},
@@ -86,7 +91,7 @@ func cutInstall(d *drawer, from, to time.Duration) []Fault {
 		{Kind: TruncatedInstall, At: from, For: to + d.shape.Time.Window - from, Nodes: one, Bytes: d.size(1, 1<<14)}}
 }
 
-// pausedLeader lets a leader stand still for longer than its lease and the others' patience.
+// pausedLeader pauses a leader for longer than its lease and the followers' election timeout.
 func pausedLeader(d *drawer, from, to time.Duration) []Fault {
 	return []Fault{{Kind: Pause, At: from, For: to - from, Nodes: Named(Leader)}}
 }
@@ -103,12 +108,14 @@ func damagedLog(d *drawer, from, _ time.Duration) []Fault {
 		{Kind: Restart, At: from, For: restartTakes, Nodes: one}}
 }
 
-// deposedLeader cuts a leader off until what the others have chosen in place of its last entries is in a checkpoint only.
+// deposedLeader cuts a leader off until what the others have chosen in place of its last entries is in a checkpoint
+// only.
 func deposedLeader(_ *drawer, from, to time.Duration) []Fault {
 	return []Fault{{Kind: Partition, At: from, For: 2 * (to - from), Nodes: Named(Leader), Until: Diverged}}
 }
 
-// failedReplace cuts a leader off for long enough that others choose entries in place of its last ones, and then lets its disk refuse these.
+// failedReplace cuts a leader off for long enough that others choose entries in place of its last ones, and then lets
+// its disk refuse these.
 func failedReplace(d *drawer, from, to time.Duration) []Fault {
 	return []Fault{{Kind: Partition, At: from, For: to - from, Nodes: Named(Leader)},
 		{Kind: DiskError, At: from, For: to + d.shape.Time.Window - from, Nodes: Named(Leader), Op: OpReplace, Mode: Once}}

@@ -9,8 +9,8 @@ import (
 	"time"
 )
 
-// settled is what a drawer knows of the faults that are over: new ones have nothing to do with them. Without it the time to draw a plan
-// grows with the square of its length.
+// settled is what a drawer knows of the faults that are over: new ones have nothing to do with them. Without it the
+// time to draw a plan grows with the square of its length.
 type settled struct {
 	// faults is how many of the plan's faults are over; those that follow may not be.
 	faults int

@@ -91,7 +91,7 @@ type Roles struct {
 	Besides []int
 }
 
-// Resolve gives the numbers of the replicas, ascending. Numbers beyond the cluster are left out.
+// Resolve returns the numbers of the replicas, ascending. Numbers beyond the cluster are left out.
 func (t Target) Resolve(r Roles) []int {
 	leader := max(r.Leader, 1)
 	var nodes []int

@@ -36,11 +36,11 @@ var (
 	voteKey     = []byte("LastVoteCand")
 )
 
-// StableError reports a value beside the log, such as the term or the vote, that is not what was written. A replica that went on with
-// it could vote a second time in a term.
+// StableError reports a corrupt value in the stable store, such as the term or the vote. A replica that used it could
+// vote twice in one term.
 type StableError struct {
 	Key string
-	// Err says what is wrong with it.
+	// Err describes the corruption.
 	Err error
 }
 
@@ -48,14 +48,14 @@ func (e *StableError) Error() string {
 	return fmt.Sprintf("value %s beside the log is damaged: %v", e.Key, e.Err)
 }
 
-// Unwrap gives the cause.
+// Unwrap returns the cause.
 func (e *StableError) Unwrap() error { return e.Err }
 
 // checkedStable is what CheckedStable gives.
 type checkedStable struct{ under raft.StableStore }
 
-// CheckedStable gives every value a checksum when it is stored, and finds out with it when it is read whether it was damaged where it
-// lay. Of such a value Get and GetUint64 give a *StableError. Only under's Set and Get are called.
+// CheckedStable wraps a stable store with a checksum for each value. Get and GetUint64 return a *StableError for a
+// corrupt value. Only under's Set and Get are called.
 func CheckedStable(under raft.StableStore) raft.StableStore { return checkedStable{under} }
 
 // Set implements raft.StableStore.
@@ -105,9 +105,9 @@ func stableChecksum(key, value []byte) uint32 {
 // isMissing reports whether a stable store has no such value. Raft too knows it by the text.
 func isMissing(err error) bool { return err != nil && err.Error() == "not found" }
 
-// foundStable writes the first values of a replica that never had a term: nobody, and numbers that are 0. If it had a term, as lived says or the term
-// itself, a value that is missing is a *StableError. The term is written last.
-func foundStable(stable raft.StableStore, lived bool) error {
+// initStable initialises the stable store of a replica that never had a term: no vote, and zero terms. If it had a
+// term, according to lived or the store, a missing value is a *StableError. The term is written last.
+func initStable(stable raft.StableStore, lived bool) error {
 	term, err := stable.GetUint64(termKey)
 	if err != nil && !isMissing(err) {
 		return err

@@ -11,7 +11,8 @@ import (
 	"github.com/hashicorp/raft"
 )
 
-// contacts are what other replicas have answered last, in this replica's own term: each followed it at some time after that was sent.
+// contacts are what other replicas have answered last, in this replica's own term: each followed it at some time after
+// that was sent.
 type contacts struct {
 	echoes echoes
 

@@ -16,8 +16,8 @@ import (
 // errEnded is what raft gets from a replica that has ended.
 var errEnded = errors.New("this replica has ended")
 
-// Fence ends a replica at its first failure. Once Stop has returned, no connection carries a byte, and raft reaches the state machine no more.
-// Whatever raft still does in memory reaches nobody.
+// Fence isolates a replica at its first failure. Once Stop has returned, raft can reach neither the network nor the
+// state machine.
 type Fence struct {
 	once   sync.Once
 	reason atomic.Pointer[error]
@@ -28,10 +28,11 @@ type Fence struct {
 	cut func()
 }
 
-// NewFence makes the fence of a replica that is about to be opened.
+// NewFence returns a fence for a replica that is about to be opened.
 func NewFence() *Fence { return &Fence{done: make(chan struct{})} }
 
-// Stop ends the replica with a reason. Only the first call does something. Any goroutine may call it, raft's own too: it waits for nobody.
+// Stop fences the replica and records the reason. Later calls do nothing. It does not block, so any goroutine may call
+// it, including raft's.
 func (f *Fence) Stop(reason error) {
 	f.once.Do(func() {
 		f.reason.Store(&reason)
@@ -45,10 +46,10 @@ func (f *Fence) Stop(reason error) {
 	})
 }
 
-// Stopped is closed when the replica has ended.
+// Stopped returns a channel that is closed when the replica is fenced.
 func (f *Fence) Stopped() <-chan struct{} { return f.done }
 
-// Err is the reason that Stop was given first, nil before.
+// Err returns the reason passed to the first Stop, or nil before that.
 func (f *Fence) Err() error {
 	if reason := f.reason.Load(); reason != nil {
 		return *reason
@@ -66,7 +67,7 @@ func (f *Fence) cuts(cut func()) {
 	}
 }
 
-// fenced gives the state machine as raft may see it. It has the optional methods that the state machine has.
+// fenced returns the state machine as raft may see it. It has the optional methods that the state machine has.
 func fenced(machine raft.FSM, fence *Fence) raft.FSM {
 	base := &fencedFSM{machine, fence}
 	batching, batches := machine.(raft.BatchingFSM)

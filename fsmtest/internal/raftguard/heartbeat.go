@@ -6,16 +6,16 @@ package raftguard
 
 import "github.com/hashicorp/raft"
 
-// SetHeartbeatHandler implements raft.Transport, and keeps raft's handler from the network. It is called beside raft's own goroutine, as
-// appendEntries must not be: in hashicorp/raft 1.7.3 a heartbeat that finds the replica a candidate writes the heartbeat's term, and if
-// that takes long, over the term of a candidate that the replica has voted for meanwhile. It votes a second time in that term then, and takes
-// entries of the leader before. And one that finds it a follower that has just given its leader up makes it a candidate that knows a
-// leader, which refuses everybody its vote.
+// SetHeartbeatHandler implements raft.Transport, but withholds raft's handler from the network. The handler would run
+// appendEntries concurrently with raft's main goroutine, which is unsafe in hashicorp/raft 1.7.3. On a candidate, a
+// slow write of the heartbeat's term can overwrite a newer term in which the replica has voted. It may then vote twice
+// and accept entries from the old leader. On a follower that has just timed out, a heartbeat leaves a candidate with a
+// known leader, which refuses all votes.
 func (t *transport) SetHeartbeatHandler(func(raft.RPC)) { t.Transport.SetHeartbeatHandler(t.beat) }
 
-// beat answers a heartbeat of the term in which the replica follows at once, as raft's handler is there to do: a leader is to keep its
-// lease while the disks of others are slow. It says no more than that no other term has begun here. That the leader was heard of, and
-// everything about any other heartbeat, is raft's to find out in its own time.
+// beat answers a heartbeat of the term in which the replica follows at once, as raft's handler is there to do: a leader
+// is to keep its lease while the disks of others are slow. It says no more than that no other term has begun here. That
+// the leader was heard of, and everything about any other heartbeat, is raft's to find out in its own time.
 func (t *transport) beat(rpc raft.RPC) {
 	req, ok := rpc.Command.(*raft.AppendEntriesRequest)
 	r := t.guard.attached()

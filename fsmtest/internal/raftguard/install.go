@@ -27,7 +27,8 @@ type runningRaft interface {
 type installGuard struct {
 	logger *slog.Logger
 	log    raft.LogStore // through raft's cache
-	// onConflict is told that our log must be cut before the checkpoint can be installed; the replica restarts for that.
+	// onConflict is told that our log must be cut before the checkpoint can be installed; the replica restarts for
+	// that.
 	onConflict func(error)
 	// onInstalled is told the last entry of an installed checkpoint before the leader is.
 	onInstalled func(index, term uint64) error
@@ -65,8 +66,8 @@ var (
 	errNotAttached  = errors.New("replica is starting")
 )
 
-// decide judges the checkpoints that raft must not see. One at or below what raft has handed to the state machine is committed
-// and durable here: the honest answer is "done", and nothing is touched.
+// decide judges the checkpoints that raft must not see. One at or below what raft has handed to the state machine is
+// committed and durable here: the honest answer is "done", and nothing is touched.
 func (g *installGuard) decide(term, index uint64) (decided bool, response *raft.InstallSnapshotResponse, err error) {
 	response = &raft.InstallSnapshotResponse{RPCHeader: rpcHeader()}
 	r := g.attached()
@@ -82,10 +83,9 @@ func (g *installGuard) decide(term, index uint64) (decided bool, response *raft.
 	return true, response, nil
 }
 
-// onward makes of a leader's request that begins before the checkpoint that the log begins behind one that begins with it: what the
-// checkpoint ends with is committed, and so the same in the log of every leader. Raft would look for the entry before, or for
-// the log's first, reject the request for want of it, and be sent the same or an older checkpoint, without end: by a leader which does not
-// know that another one has sent the newer.
+// onward trims an AppendEntries request that starts before the checkpoint at the head of the log. This is safe because
+// the checkpoint's last entry is committed, and so is in every leader's log. Otherwise raft would reject the request
+// for lack of the previous entry. A leader unaware of the newer checkpoint would then resend its own for ever.
 func (g *installGuard) onward(req *raft.AppendEntriesRequest) *raft.AppendEntriesRequest {
 	base := g.base()
 	if base == nil || req.PrevLogEntry >= base.index || req.Term < g.term() {
@@ -141,8 +141,8 @@ func (g *installGuard) installed(answer raft.RPCResponse, req *raft.InstallSnaps
 	return answer
 }
 
-// lastLook calls look before the first byte is read. When look objects, one Read fails with its error; later ones drain the
-// stream as raft wants it.
+// lastLook calls look before the first byte is read. When look objects, one Read fails with its error; later ones drain
+// the stream as raft wants it.
 type lastLook struct {
 	io.Reader
 	look   func() error

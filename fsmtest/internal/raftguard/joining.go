@@ -13,20 +13,20 @@ import (
 	"github.com/hashicorp/raft"
 )
 
-// joiner keeps a replica with a new, empty folder from voting, and from being voted for, until it knows what the cluster has committed.
+// joiner keeps a replica with empty stores out of elections until it holds all committed entries.
 //
-// The folder may replace one that was lost. What that one had acknowledged is gone, and a majority may have counted on it: a
-// vote for a candidate that lacks those entries would lose them for good. So a joining replica votes only for candidates that
-// are as new as itself, as when a cluster begins, and stands for election only as long as it is as new: with a part of what it had
-// acknowledged, it could be elected by a voter that has still less. It has joined when it holds an entry of the current leader's own
-// term that is committed, in its log or as the last one of a checkpoint: it has everything committed before then. A marker keeps this
-// through restarts.
+// The stores may replace lost ones, whose acknowledgements counted towards a majority. A vote for a candidate that
+// lacks those entries would lose them permanently. So a joining replica votes only for candidates without history, as
+// during bootstrap. It also campaigns only while it has no history: with a partial log, it could be elected by a voter
+// that has even less. It has joined once it holds a committed entry of the current leader's term, in its log or at the
+// end of a checkpoint. A Marker keeps this state across restarts.
 //
-// A cluster of one has nobody to join. A larger one that begins is not to hang if its first leader ends before it could tell what is committed. When a replica that is new
-// is elected, everybody in its majority is, so nothing is committed: who has voted for it, or is it, has joined with that.
+// The only member of a cluster need not join. A larger cluster must not hang if its first leader dies before announcing
+// a commit. If a candidate without history wins, its whole majority has none, so nothing was committed. The winner and
+// its voters have then joined.
 //
-// A replica that has set its log aside is joining strictly: it certainly belonged to a cluster with a history, so it votes for
-// nobody, and never for itself.
+// A replica that has quarantined its log joins strictly: its cluster is known to have a history, so it grants no votes,
+// even to itself.
 type joiner struct {
 	marker Marker
 	logger *slog.Logger
@@ -34,9 +34,11 @@ type joiner struct {
 	// checkpoints are this replica's.
 	checkpoints checkpointLister
 	on          atomic.Bool
-	// strict: the replica belonged to a cluster with a history, or to one that there is. abstaining: it is told to vote for nobody for now.
+	// strict: the replica's cluster is known to exist or to have a history. abstaining: the caller has suspended
+	// voting.
 	strict, abstaining atomic.Bool
-	// voted and stood are the newest terms in which the replica, new itself, has voted for another that is new, and has asked for votes.
+	// voted and stood are the newest terms in which the replica, new itself, has voted for another that is new, and has
+	// asked for votes.
 	voted, stood atomic.Uint64
 	// founded is the term in which this replica leads a cluster that begins.
 	founded atomic.Uint64
@@ -46,21 +48,22 @@ type joiner struct {
 	marking sync.Mutex
 }
 
-// Marker remembers whether the replica is joining: whether its stores were new and it has not caught up yet. One that also has the methods
+// Marker durably records whether the replica is joining: it started with empty stores and has not caught up yet. A
+// Marker that also has the methods
 //
 //	Strictly() (bool, error)
 //	JoinStrictly() error
 //
-// remembers, beyond a restart, that there is a cluster which it joins.
+// also records, across restarts, that the cluster is known to exist.
 type Marker interface {
 	Joining() (bool, error)
-	// Joined ends it for good.
+	// Joined durably records that the replica has caught up.
 	Joined() error
-	// String says where it is, for operators.
+	// String returns the marker's location, for messages to operators.
 	String() string
 }
 
-// strictMarker is a Marker that tells a folder whose log was set aside from one that is new.
+// strictMarker is a Marker that distinguishes a replica with a quarantined log from a new replica.
 type strictMarker interface{ Strictly() (bool, error) }
 
 // checkpointLister is the part of a raft.SnapshotStore that says what is there.
@@ -116,8 +119,9 @@ func (j *joiner) stands(last uint64) bool {
 	return false
 }
 
-// leads reports whether the replica, nil before there is one, may add an entry of a term to its log. One whose membership, as far as it has got it back, is of
-// itself alone needs no vote to lead, and would commit entries in the place of those that it has lost.
+// leads reports whether the replica, nil before there is one, may add an entry of a term to its log. One whose
+// membership, as far as it has got it back, is of itself alone needs no vote to lead, and would commit entries in the
+// place of those that it has lost.
 func (j *joiner) leads(r runningRaft, entry *raft.Log) bool {
 	if r == nil {
 		return false
@@ -138,8 +142,8 @@ func (j *joiner) leads(r runningRaft, entry *raft.Log) bool {
 	return true
 }
 
-// joiningLog is the log of a replica that may be joining: entries that it would add as a leader of its own making are refused, at
-// which raft steps down.
+// joiningLog is the log of a replica that may be joining: entries that it would add as a leader of its own making are
+// refused, at which raft steps down.
 type joiningLog struct {
 	raft.LogStore
 	joiner *joiner
@@ -200,16 +204,16 @@ func (j *joiner) note(in *atomic.Uint64, last, term uint64) {
 	}
 }
 
-// elected is told the term in which another replica leads, with in voted, or this one, with stood. For another one it must be told
-// before that one's first entry is in the log.
+// elected is told the term in which another replica leads, with in voted, or this one, with stood. For another one it
+// must be told before that one's first entry is in the log.
 func (j *joiner) elected(in *atomic.Uint64, term uint64) {
 	if j.on.Load() && in.Load() == term {
 		j.joined("term", term)
 	}
 }
 
-// committed is told a log index that a leader of a term says is committed, and ends the joining when the entry there shows
-// that nothing committed before is missing. A marker that can't be removed keeps the replica joining.
+// committed is told a log index that a leader of a term says is committed, and ends the joining when the entry there
+// shows that nothing committed before is missing. A marker that can't be removed keeps the replica joining.
 func (j *joiner) committed(index, term uint64) {
 	if !j.on.Load() || index == 0 {
 		return
@@ -238,8 +242,8 @@ func (j *joiner) joined(by ...any) {
 	}
 }
 
-// termAt gives the term of an entry in the log, or of the last entry in a checkpoint: a checkpoint that was sent may hold all that is
-// committed, and in a cluster at rest nothing follows it into the log.
+// termAt returns the term of an entry in the log, or of the last entry in a checkpoint: a checkpoint that was sent may
+// hold all that is committed, and in a cluster at rest nothing follows it into the log.
 func (j *joiner) termAt(index uint64) (uint64, error) {
 	var entry raft.Log
 	err := j.log.GetLog(index, &entry)

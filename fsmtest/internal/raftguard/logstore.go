@@ -13,10 +13,10 @@ import (
 	"github.com/hashicorp/raft"
 )
 
-// StorageError reports that the log on disk failed. The node stops at the first one: hashicorp/raft would go on with a log
-// that is not what it believes, or panic.
+// StorageError reports that the log on disk failed. The node stops at the first one: hashicorp/raft would continue with
+// a wrong view of its log, or panic.
 type StorageError struct {
-	// Op is what was tried.
+	// Op is the operation that failed.
 	Op  string
 	Err error
 }
@@ -36,8 +36,8 @@ func (e *StorageError) Unwrap() error { return e.Err }
 type guardedLog struct {
 	under raft.LogStore
 	fence *Fence
-	// keepFrom tells from which index on the log must be kept: entries below may be compacted. newest is the index of the
-	// newest snapshot: raft compacts nothing above it and truncates nothing at or below it.
+	// keepFrom tells from which index on the log must be kept: entries below may be compacted. newest is the index of
+	// the newest snapshot: raft compacts nothing above it and truncates nothing at or below it.
 	keepFrom func() (keep, newest uint64, err error)
 	// base is the last entry of the checkpoint that the log begins behind; nil when the log holds it, or begins at 1.
 	base atomic.Pointer[logBase]
@@ -72,14 +72,13 @@ func (g *guardedLog) LastIndex() (uint64, error) {
 	return index, nil
 }
 
-// GetLog implements raft.LogStore. A missing entry is raft's ordinary question. Any other failure gives raft an empty entry
-// in place of a panic: the replica has ended, and the state machine never sees the entry. One that was damaged where it lay
-// (CheckedLog) is such a failure.
+// GetLog implements raft.LogStore. A missing entry is normal. Any other failure, including corruption (CheckedLog),
+// fences the replica and returns an empty entry so that raft does not panic. The state machine never sees that entry.
 //
-// The entry that the log begins behind is answered with its term, which is all that is asked of it: a leader that sends once
-// more what follows the checkpoint is compared with it. Raft itself does so only while nothing follows, and otherwise rejects
-// what the leader sends until it has sent the checkpoint again, without end. Nobody is sent that answer in place of the
-// entry: to be sent an entry, a follower must have the one before it, which is not here.
+// For the entry just before the log's first, GetLog returns only the term. Raft needs it when a leader resends the
+// entries after a checkpoint. Raft itself uses the checkpoint's term only while no entry follows, and would otherwise
+// reject the leader for ever. This placeholder is never replicated: sending it would need the entry before it, which is
+// missing.
 func (g *guardedLog) GetLog(index uint64, entry *raft.Log) error {
 	err := g.under.GetLog(index, entry)
 	if base := g.base.Load(); base != nil && base.index == index && errors.Is(err, raft.ErrLogNotFound) {
@@ -106,9 +105,9 @@ func (g *guardedLog) StoreLogs(entries []*raft.Log) error {
 	return nil
 }
 
-// DeleteRange implements raft.LogStore. Truncating a conflicting suffix is done as asked. Compaction spares what the oldest
-// snapshot kept needs, and always the entry at the newest snapshot: without it a follower whose log is longer than its
-// checkpoint rejects everything that follows the checkpoint, and is sent it again without end.
+// DeleteRange implements raft.LogStore. Truncating a conflicting suffix is done as asked. Compaction spares what the
+// oldest snapshot kept needs, and always the entry at the newest snapshot: without it a follower whose log is longer
+// than its checkpoint rejects everything that follows the checkpoint, and is sent it again without end.
 func (g *guardedLog) DeleteRange(low, high uint64) error {
 	keep, newest, err := g.keepFrom()
 	if err != nil {
@@ -133,8 +132,8 @@ func (g *guardedLog) deleteRange(low, high uint64) error {
 	return nil
 }
 
-// guardedStable is the term and the vote. Raft panics when the term cannot be written; here the replica has ended by the time
-// that raft is told a comforting lie.
+// guardedStable is the term and the vote. Raft panics when the term cannot be written; here the replica has ended by
+// the time that raft is told a comforting lie.
 type guardedStable struct {
 	under raft.StableStore
 	fence *Fence
@@ -189,10 +188,10 @@ func wholeLog(log raft.LogStore) error {
 	return err
 }
 
-// mendLog makes the log fit the newest snapshot before raft opens both. What it deletes is either covered by the
-// checkpoint or provably not committed: the checkpoint is of committed entries, so an entry of another term at its index
-// is not committed, nor is any entry after that one.
-func mendLog(log raft.LogStore, checkpoint raft.SnapshotMeta) (deleted string, err error) {
+// reconcileLog reconciles the log with the newest snapshot before raft opens both. Every entry that it deletes is
+// either covered by the checkpoint or provably not committed: the checkpoint is of committed entries, so an entry of
+// another term at its index is not committed, nor is any entry after that one.
+func reconcileLog(log raft.LogStore, checkpoint raft.SnapshotMeta) (deleted string, err error) {
 	first, err := log.FirstIndex()
 	if err != nil {
 		return "", err

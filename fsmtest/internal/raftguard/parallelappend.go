@@ -10,11 +10,14 @@ import (
 	"github.com/hashicorp/raft"
 )
 
-// hashicorp/raft sends an entry when the leader has stored it, so a commit waits for two syncs in a row. A leader may write while it sends
-// (Ongaro §10.2.1), but raft counts the leader as soon as StoreLogs returns. So two things wait for the leader's write here:
+// hashicorp/raft sends an entry when the leader has stored it, so a commit waits for two syncs in a row. A leader may
+// write while it sends (Ongaro §10.2.1), but raft counts the leader as soon as StoreLogs returns. So two things wait
+// for the leader's write here:
 //
-//   - Each follower's answer to these entries. Raft cannot commit without one, so it never counts a copy that is not on disk.
-//   - Every other write. A leader stores a newer term before it follows or votes, so it never vouches for a copy that is not on disk.
+//   - Each follower's answer to these entries. Raft cannot commit without one, so it never counts a copy that is not on
+//     disk.
+//   - Every other write. A leader stores a newer term before it follows or votes, so it never vouches for a copy that
+//     is not on disk.
 
 // ownWrite is a leader's write that raft believes to have ended.
 type ownWrite struct {
@@ -36,7 +39,8 @@ func (a *ahead) wait() error {
 	return w.err
 }
 
-// stored waits until the entries of a request are on this replica's disk. False says that they never will be, or that quit was closed.
+// stored waits until the entries of a request are on this replica's disk. False says that they never will be, or that
+// quit was closed.
 func (a *ahead) stored(req *raft.AppendEntriesRequest, quit <-chan struct{}) bool {
 	w := a.newest.Load()
 	if w == nil || len(req.Entries) == 0 || req.Entries[len(req.Entries)-1].Index < w.first {
@@ -50,7 +54,8 @@ func (a *ahead) stored(req *raft.AppendEntriesRequest, quit <-chan struct{}) boo
 	}
 }
 
-// parallelLog lies under raft's cache, which serves the entries that are being written. A write that fails has ended the replica (guardedLog).
+// parallelLog lies under raft's cache, which serves the entries that are being written. A write that fails has ended
+// the replica (guardedLog).
 type parallelLog struct {
 	under raft.LogStore
 	*ahead

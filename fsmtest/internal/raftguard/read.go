@@ -24,15 +24,16 @@ type verifier interface {
 	followedSince(term uint64, start time.Time) bool
 }
 
-// reads gives the log index up to which a state machine must have applied for a linearizable read: the commit index when
-// the read came, proved by a majority to be the leader's (Ongaro §6.4, read index).
+// reads gives the log index up to which a state machine must have applied for a linearizable read: the commit index
+// when the read came, proved by a majority to be the leader's (Ongaro §6.4, read index).
 type reads struct {
 	raft verifier
 	log  raft.LogStore
 	// poll asks a majority more cheaply than raft does; nil for no such way.
 	poll func(term uint64)
 
-	// mu is held during a proof. It guards term, the newest one in which an entry of this leader is known to be committed.
+	// mu is held during a proof. It guards term, the newest one in which an entry of this leader is known to be
+	// committed.
 	mu   sync.Mutex
 	term uint64
 }
@@ -53,8 +54,8 @@ func (r *reads) index(ctx context.Context) (uint64, error) {
 	return r.applicable(committed)
 }
 
-// beginTerm makes sure that an entry of this leader's term is committed: before that, its commit index may lag behind what
-// an earlier leader has committed.
+// beginTerm makes sure that an entry of this leader's term is committed: before that, its commit index may lag behind
+// what an earlier leader has committed.
 func (r *reads) beginTerm(ctx context.Context) error {
 	term := r.raft.CurrentTerm()
 	if term == r.term {
@@ -71,9 +72,10 @@ func (r *reads) beginTerm(ctx context.Context) error {
 	return nil
 }
 
-// verify makes sure that this was the leader of its term at a time after start. Raft counts answers to what it had sent before then, too: those that
-// gave them may have elected another leader since, and it may have committed more, if their way back is slow. This replica may have voted for
-// another one itself, and lead again: its term is looked at last.
+// verify makes sure that this was the leader of its term at a time after start. Raft counts answers to what it had sent
+// before then, too: those that gave them may have elected another leader since, and it may have committed more, if
+// their way back is slow. This replica may have voted for another one itself, and lead again: its term is looked at
+// last.
 func (r *reads) verify(ctx context.Context, start time.Time) error {
 	if r.poll != nil {
 		r.poll(r.term)

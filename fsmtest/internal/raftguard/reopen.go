@@ -11,12 +11,12 @@ import (
 	"github.com/hashicorp/raft"
 )
 
-// ReopenError ends a replica that lacks nothing: it must be opened again on its stores, with this error as Config.After.
+// ReopenError stops a replica that has lost no data. Open it again on the same stores, with this error as Config.After.
 type ReopenError struct {
-	// Why says what has happened.
+	// Why describes the cause.
 	Why string
-	// Index is the first log entry that contradicts a snapshot from the leader, whose last entry is of Term there. This entry and all after it were
-	// never committed, and are cut off. 0: nothing is cut off.
+	// Index is the first log entry that conflicts with a leader's snapshot, and Term is the snapshot's term there.
+	// Entries from Index on were never committed and are truncated. If Index is 0, nothing is truncated.
 	Index, Term uint64
 }
 
@@ -47,8 +47,8 @@ func cutAfter(reason error, log raft.LogStore) error {
 	return log.DeleteRange(e.Index, last)
 }
 
-// gapError reports a log that no readable snapshot reaches: nobody can tell the state before the log's first entry, or the one
-// that this replica had acknowledged.
+// gapError reports a gap between the readable snapshots and the log. The state before the log's first entry, and so the
+// acknowledged state, cannot be rebuilt.
 type gapError struct {
 	first uint64 // of the log, 0 if it is empty
 	at    uint64 // index of the newest readable snapshot, 0 for none
@@ -66,8 +66,8 @@ func (e *gapError) Error() string {
 	return fmt.Sprintf("the log begins at index %d, after the newest readable checkpoint at index %d: the entries between are lost", e.first, e.at)
 }
 
-// IsLoss reports whether a replica has ended, or could not be opened, because something that it had acknowledged is damaged or gone. It must begin
-// again with empty stores and a Marker that says JoinStrictly, and is sent the state by the others.
+// IsLoss reports whether err means that acknowledged data is corrupt or missing. The replica must then restart with
+// empty stores and a strict Marker (JoinStrictly), and receives the state from the leader.
 func IsLoss(err error) bool {
 	var gap *gapError
 	var entry *EntryError

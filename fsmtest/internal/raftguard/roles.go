@@ -13,12 +13,12 @@ import (
 	"github.com/hashicorp/raft"
 )
 
-// joinEvery is how often a leader that is joining looks whether an entry of its own term is committed: its first one is, soon
-// after its election, in a cluster that has just begun.
+// joinEvery is how often a leader that is joining looks whether an entry of its own term is committed: its first one
+// is, soon after its election, in a cluster that has just begun.
 const joinEvery = 20 * time.Millisecond
 
-// roleWatcher tells the log when this node's role or its leader changes, and ends the joining of a leader, whom nobody tells
-// what is committed.
+// roleWatcher logs changes of this node's role and leader. It also ends the joining state of a leader, which receives
+// no commit index from others.
 type roleWatcher struct {
 	raft     *raft.Raft
 	joiner   *joiner

@@ -31,7 +31,7 @@ func (g *Guards) openLog() error {
 		return err
 	}
 	// A snapshot of the first term may be what a cluster was begun with.
-	if err := foundStable(g.stable, last > 0 || len(metas) > 0 && metas[0].Term > 1); err != nil {
+	if err := initStable(g.stable, last > 0 || len(metas) > 0 && metas[0].Term > 1); err != nil {
 		return err
 	}
 	if err := g.reachesInstalled(metas, last); err != nil {
@@ -40,19 +40,21 @@ func (g *Guards) openLog() error {
 	if len(metas) == 0 {
 		return wholeLog(logs)
 	}
-	deleted, err := mendLog(logs, *metas[0])
+	deleted, err := reconcileLog(logs, *metas[0])
 	if err != nil {
 		return fmt.Errorf("fit the log to checkpoint %s: %w", metas[0].ID, err)
 	}
 	if deleted != "" {
 		g.cfg.Logger.Warn("log was cut to fit the newest checkpoint", "index", metas[0].Index, "deleted", deleted)
 	}
-	// What was not there to begin with is not there either after the log was made to fit: then the log begins behind it.
+	// What was not there to begin with is not there either after the log was made to fit: then the log begins behind
+	// it.
 	g.disk.base.Store(&logBase{metas[0].Index, metas[0].Term})
 	return nil
 }
 
-// reachesInstalled refuses what ends before a snapshot that was acknowledged: to go on from an older one would be to forget.
+// reachesInstalled refuses what ends before a snapshot that was acknowledged: to go on from an older one would be to
+// forget.
 func (g *Guards) reachesInstalled(metas []*raft.SnapshotMeta, last uint64) error {
 	installed, err := g.stable.GetUint64(installedKey)
 	if err != nil {
@@ -68,8 +70,8 @@ func (g *Guards) reachesInstalled(metas []*raft.SnapshotMeta, last uint64) error
 	return nil
 }
 
-// keepFrom implements guardedLog.keepFrom: the log reaches back to the oldest snapshot kept, so that each of them is one to
-// fall back to, or to the one that a leader sent.
+// keepFrom implements guardedLog.keepFrom: the log reaches back to the oldest snapshot kept, so that each of them is
+// one to fall back to, or to the one that a leader sent.
 func (g *Guards) keepFrom() (keep, newest uint64, err error) {
 	metas, err := g.cfg.Snapshots.List()
 	if err != nil || len(metas) == 0 {
@@ -100,8 +102,8 @@ func (g *Guards) installed(index, term uint64) error {
 	return err
 }
 
-// startSnapshots is what raft sees of the snapshots while it starts: the newest, and those that the log joins on to. From any
-// other the replica would go on without the entries between.
+// startSnapshots is what raft sees of the snapshots while it starts: the newest, and those that the log joins on to.
+// From any other the replica would go on without the entries between.
 type startSnapshots struct {
 	raft.SnapshotStore
 	first, last uint64 // of the log

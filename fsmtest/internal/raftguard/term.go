@@ -39,7 +39,7 @@ func RestoreTerm(stable raft.StableStore, term uint64) error {
 	if term == 0 {
 		return nil
 	}
-	if err := foundStable(stable, false); err != nil {
+	if err := initStable(stable, false); err != nil {
 		return err
 	}
 	return stable.SetUint64(termKey, term)

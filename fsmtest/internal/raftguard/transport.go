@@ -13,8 +13,8 @@ import (
 	"github.com/hashicorp/raft"
 )
 
-// transport is a Transport with a guard before raft's ear: hashicorp/raft installs any snapshot of the current
-// term that it is sent, also one older than its own state, and cannot go on after one that its log contradicts.
+// transport screens incoming requests before raft sees them. hashicorp/raft installs any snapshot of the current term,
+// even one older than its state, and gets stuck after a snapshot that conflicts with its log.
 type transport struct {
 	Transport
 	cfg    *Config // with every function set
@@ -62,7 +62,7 @@ func (t *transport) Close() error {
 	return err
 }
 
-// silence cuts every connection without waiting for anybody. It may be called from any goroutine of raft.
+// silence cuts every connection without blocking. It may be called from any goroutine of raft.
 func (t *transport) silence() {
 	t.once.Do(func() { close(t.closed) })
 	_ = t.Transport.Close() // what it could say, Close says again
@@ -150,9 +150,10 @@ func (t *transport) hearVote(rpc raft.RPC, req *raft.RequestVoteRequest) {
 	}
 }
 
-// unfollow makes a candidate that knows a leader one of nobody's followers, before somebody asks it for its vote: it would refuse everybody for
-// good if that leader is not heard of again. In hashicorp/raft 1.7.3 a replica that asks whether it may stand becomes such a candidate when
-// it is sent a checkpoint, since it does so in the leader's own term, and one that leadership was handed to by any message of another leader of its term.
+// unfollow turns a candidate with a known leader into a follower without one, before it handles a vote request.
+// Otherwise it would refuse all votes for ever if that leader is gone. In hashicorp/raft 1.7.3 this state arises when a
+// replica receives a checkpoint during pre-vote, or when the target of a leadership transfer hears from another leader
+// of its term.
 func (t *transport) unfollow() {
 	r := t.guard.attached()
 	if r == nil || r.State() != raft.Candidate {
@@ -195,7 +196,8 @@ func (t *transport) hearInstall(rpc raft.RPC, req *raft.InstallSnapshotRequest) 
 	}
 }
 
-// refuse answers when it has read the checkpoint's stream to its end, since the next request stands behind that. It does not wait.
+// refuse answers when it has read the checkpoint's stream to its end, since the next request stands behind that. It
+// does not wait.
 func (t *transport) refuse(rpc raft.RPC, answer raft.RPCResponse) {
 	t.pump.Go(func() {
 		if _, broken := io.Copy(io.Discard, rpc.Reader); answer.Error == nil {
@@ -205,8 +207,8 @@ func (t *transport) refuse(rpc raft.RPC, answer raft.RPCResponse) {
 	})
 }
 
-// install hands a checkpoint to raft, under the guard's eyes, and waits for the end: raft hears nothing else meanwhile anyway.
-// False means that the transport is closed.
+// install hands a checkpoint to raft, under the guard's eyes, and waits for the end: raft hears nothing else meanwhile
+// anyway. False means that the transport is closed.
 func (t *transport) install(rpc raft.RPC, req *raft.InstallSnapshotRequest) (raft.RPCResponse, bool) {
 	t.turn.Lock()
 	defer t.turn.Unlock()
@@ -243,8 +245,8 @@ func (t *transport) RequestPreVote(id raft.ServerID, target raft.ServerAddress, 
 	return t.Transport.RequestPreVote(id, target, req, resp)
 }
 
-// ask hands a request to raft and waits for the answer, which does not go to the sender yet; false means that the transport
-// is closed.
+// ask hands a request to raft and waits for the answer, which does not go to the sender yet; false means that the
+// transport is closed.
 func (t *transport) ask(rpc raft.RPC) (raft.RPCResponse, bool) {
 	done := make(chan raft.RPCResponse, 1)
 	rpc.RespChan = done
