@@ -13,19 +13,13 @@ import (
 	"golang.org/x/sys/unix"
 )
 
-// perfEvents counts the descriptors of perf events that the process has.
-func perfEvents(t *testing.T) (n int) {
-	t.Helper()
-	files, err := os.ReadDir("/proc/self/fd")
-	if err != nil {
-		t.Fatal(err)
+// perfEventID returns the kernel's unique ID of the perf event behind fd, or false if fd is not a perf event.
+func perfEventID(fd int) (uint64, bool) {
+	if to, _ := os.Readlink(fmt.Sprint("/proc/self/fd/", fd)); to != "anon_inode:[perf_event]" {
+		return 0, false
 	}
-	for _, f := range files {
-		if to, _ := os.Readlink("/proc/self/fd/" + f.Name()); to == "anon_inode:[perf_event]" {
-			n++
-		}
-	}
-	return n
+	id, err := unix.IoctlGetInt(fd, unix.PERF_EVENT_IOC_ID)
+	return uint64(id), err == nil
 }
 
 // TestEventsEndWithTheirThread runs threads that sample faults and end. The kernel gives their numbers to new threads, whose events must be
@@ -34,7 +28,6 @@ func TestEventsEndWithTheirThread(t *testing.T) {
 	if err := trySampler(); err != nil {
 		t.Skipf("the kernel records no faults: %v", err)
 	}
-	before := perfEvents(t)
 	page, err := unix.Mmap(-1, 0, WasmPageSize, unix.PROT_READ|unix.PROT_WRITE, unix.MAP_PRIVATE|unix.MAP_ANON)
 	if err != nil {
 		t.Fatal(err)
@@ -42,22 +35,28 @@ func TestEventsEndWithTheirThread(t *testing.T) {
 	defer unix.Munmap(page)
 	for range 20 {
 		thread := make(chan int)
+		events := map[int]uint64{} // the thread's events by descriptor
 		go func() {
 			runtime.LockOSThread() // and never unlocked: the thread ends with the goroutine
 			s := threadSampler()
 			s.turn(true)
-			recorded := false
-			for try := 0; try < 1000 && !recorded; try++ { // the kernel drops samples while the machine is busy
-				s.start()
-				_ = unix.Madvise(page, unix.MADV_DONTNEED)
-				page[0]++
-				addrs, ok := s.read(nil)
-				recorded = ok && slices.Contains(addrs, addrOf(page))
+			s.start()
+			_ = unix.Madvise(page, unix.MADV_DONTNEED)
+			page[0]++
+			if addrs, ok := s.read(nil); !ok || !slices.Contains(addrs, addrOf(page)) {
+				t.Errorf("a new thread's sampler missed the fault at %#x: got %#x, complete: %v", addrOf(page), addrs, ok)
 			}
-			if !recorded {
-				t.Error("a new thread's sampler records nothing")
+			fds := []int{int(s.sampler)}
+			if threadTrap() != nil {
+				fds = append(fds, int(s.trap))
 			}
-			threadTrap()
+			for _, fd := range fds {
+				id, ok := perfEventID(fd)
+				if !ok {
+					t.Errorf("descriptor %d is not a perf event", fd)
+				}
+				events[fd] = id
+			}
 			thread <- unix.Gettid()
 		}()
 		number := <-thread
@@ -73,8 +72,10 @@ func TestEventsEndWithTheirThread(t *testing.T) {
 				t.Fatal("the thread of a goroutine that ended lives on")
 			}
 		}
-	}
-	if after := perfEvents(t); after > before+10 { // others of the process may have begun to run guests
-		t.Errorf("%d perf events are open, before 20 threads came and went %d", after, before)
+		for fd, id := range events {
+			if now, ok := perfEventID(fd); ok && now == id {
+				t.Errorf("perf event %d is still open after its thread ended", id)
+			}
+		}
 	}
 }
