@@ -84,6 +84,8 @@ func (r *replica) waitLinearizable(ctx context.Context) error {
 
 // read runs one query.
 func (r *replica) read(q fsm.Query) (Answer, error) {
+	r.machine.queries.begin(&q)
+	defer r.machine.queries.end(&q)
 	result, err := r.machine.Query(q)
 	if err != nil {
 		return Answer{}, wire.Refused(err)

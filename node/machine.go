@@ -27,6 +27,7 @@ type countedMachine struct {
 	// running is the index of the entry that is being applied, 0 for none.
 	running atomic.Uint64
 	timer   applyTimer
+	queries queryTimer
 }
 
 var (

@@ -61,7 +61,7 @@ func (n *Node) Status() StatusReport {
 	if m := n.machine(); m != nil {
 		status := m.Status()
 		describeMachine(&s, status)
-		s.Busy = m.timer.busy(status.Running)
+		s.Busy, s.SlowQueries = m.timer.busy(status.Running), m.queries.slow()
 	}
 	if r != nil {
 		describeReplica(&s, r)

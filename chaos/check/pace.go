@@ -39,7 +39,9 @@ func (p *pace) learn(e *history.Event) {
 		p.healed, p.atHeal = *e, p.newest
 	case history.Note:
 		if methods, ok := e.Busy(); ok {
-			p.nodes[e.Node-1].waiting = e.At
+			if !strings.HasSuffix(methods, history.QuerySuffix) {
+				p.nodes[e.Node-1].waiting = e.At
+			}
 			for method := range strings.SplitSeq(methods, ", ") {
 				if !ofLife(method) { // installations compile, and are expected to take long
 					p.slow[method]++

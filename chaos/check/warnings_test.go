@@ -34,12 +34,12 @@ func TestWarnings_MethodStopsReplying(t *testing.T) {
 
 // A replica that is behind and has applied nothing for long is left behind, unless it runs canister code.
 func TestLiveness_BusyReplica(t *testing.T) {
-	for _, busy := range []bool{false, true} {
+	for method, busy := range map[string]bool{"": false, "c:heartbeat": true, "c.get" + history.QuerySuffix: false} {
 		events := []history.Event{{Kind: history.Healed},
 			{Kind: history.Applied, Node: 1, Round: 1}, {Kind: history.Applied, Node: 2, Round: 1},
 			{Kind: history.Applied, Node: 1, Round: 2}}
-		if busy {
-			note := history.BusyNote(2, []string{"c:heartbeat"})
+		if method != "" {
+			note := history.BusyNote(2, []string{method})
 			note.At = time.Minute
 			events = append(events, note)
 		}
@@ -48,7 +48,7 @@ func TestLiveness_BusyReplica(t *testing.T) {
 			p.learn(&e)
 		}
 		if v := standstill(&p); (v == nil) != busy {
-			t.Errorf("busy %v: violation %v", busy, v)
+			t.Errorf("busy with %q: violation %v", method, v)
 		}
 	}
 }

@@ -7,6 +7,9 @@ import (
 
 const busyPrefix = "busy with "
 
+// QuerySuffix marks the method of a BusyNote as a query. A query holds up no round, so it excuses no lack of progress.
+const QuerySuffix = " (query)"
+
 // BusyNote returns the note that a replica was seen running canister methods for long.
 func BusyNote(node int, methods []string) Event {
 	quoted := strconv.Quote(strings.Join(methods, ", "))

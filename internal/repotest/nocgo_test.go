@@ -18,7 +18,7 @@ func TestTheClusterNeedsNoCgo(t *testing.T) {
 	for _, args := range []string{
 		"test -vet=off -count=1 ./memstore",
 		"test -vet=off -count=1 -run=WithoutAnEngine ./chaos/sim",
-		"vet ./chaos/sim/... ./node ./fsm ./memstore",
+		"vet ./chaos/sim/... ./node/... ./fsm ./memstore",
 	} {
 		t.Run("go "+args, func(t *testing.T) {
 			ctx, cancel := context.WithTimeout(t.Context(), 5*time.Minute)

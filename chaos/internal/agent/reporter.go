@@ -93,7 +93,11 @@ func (r *reporter) poll() {
 	if time.Since(r.measure) > measureEvery {
 		r.measure = time.Now()
 		r.gauges(size)
-		if busy := r.node.Status().Busy; busy != nil {
+		status := r.node.Status()
+		for _, method := range status.SlowQueries {
+			r.emit(history.BusyNote(r.config.Number, []string{method + history.QuerySuffix}))
+		}
+		if busy := status.Busy; busy != nil {
 			r.emit(history.BusyNote(r.config.Number, busy.Methods))
 		}
 	}

@@ -36,6 +36,9 @@ func (w *Watch) Observe(e *history.Event) {
 	if methods, ok := e.Busy(); ok {
 		w.mu.Lock()
 		defer w.mu.Unlock()
+		if strings.HasSuffix(methods, history.QuerySuffix) && w.interrupted.IsZero() {
+			return // a query extends no timeout, but an interrupted run must not wait for it
+		}
 		w.at, w.text = time.Now(), fmt.Sprintf("replica %d was still running %s", e.Node, methods)
 		if !strings.HasSuffix(methods, ":install") {
 			w.inMessage = w.at

@@ -41,6 +41,8 @@ type StatusReport struct {
 	Time  int64  `json:"time"`
 	// Busy is set while canister code holds up the next round.
 	Busy *BusyReport `json:"busy,omitempty"`
+	// SlowQueries are the methods of queries that have been running for half a second. They hold up no round.
+	SlowQueries []string `json:"slow_queries,omitempty"`
 	// RootsBegan is the round of the restored checkpoint at which the list of roots starts, or 0.
 	RootsBegan uint64 `json:"roots_began,omitempty"`
 	// ClockWarning describes a problem with the local clock or the time of rounds. TimeAhead is how many seconds the

@@ -15,6 +15,9 @@ func (o *ClientOptions) limitAdvice(end outcome, text string) string {
 	if !found {
 		return ""
 	}
+	if end.kind == fsm.KindLimits && hint.Limit == "ArgBytes" && hint.Value < fsm.MinLimitsBytes {
+		return "\nUp to release 0.2.0, ArgBytes also bounds this command: upgrade all members, then repeat it"
+	}
 	command := "cluster limits"
 	if len(o.nodes) > 0 {
 		command += " --node " + cli.QuoteArg(strings.Join(o.nodes, ","))

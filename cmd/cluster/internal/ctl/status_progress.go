@@ -81,6 +81,9 @@ func (s clusterStatus) changes() (lines []string) {
 		} else if x.State == node.StateRunning && x.Leader == "" && x.Founding == "" && s.led() {
 			lines = append(lines, r.ID+" does not hear the leader.")
 		}
+		if len(x.SlowQueries) > 0 {
+			lines = append(lines, r.ID+" is running slow queries: "+cli.Escape(strings.Join(x.SlowQueries, ", "), "")+".")
+		}
 		if x.Busy != nil {
 			lines = append(lines, fmt.Sprintf("%s is busy: round %d has run for %.1f s, and is in %s.",
 				r.ID, x.Round+1, x.Busy.Seconds, cli.Escape(strings.Join(x.Busy.Methods, ", "), "")))
