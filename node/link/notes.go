@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"io"
 	"net"
+	"syscall"
 	"time"
 
 	"github.com/hashicorp/raft"
@@ -29,8 +30,21 @@ type Note struct {
 // TakeNotes says who answers the notes of others. Without a taker they get no answer.
 func (s *Layer) TakeNotes(answer func(Note) []byte) { s.answerNote.Store(&answer) }
 
-// Swap sends a note to a peer and gives the peer's.
+// Swap sends a note to a peer and returns the peer's.
+//
+// A node closes its connections once, when it learns its cluster's identity (see Renew). It must not count as silent
+// then, since a leader would miss that it is joining. So an exchange that was cut is made once more.
 func (s *Layer) Swap(id raft.ServerAddress, text []byte, timeout time.Duration) (Note, error) {
+	note, err := s.swap(id, text, timeout)
+	for _, cut := range []error{io.EOF, io.ErrUnexpectedEOF, net.ErrClosed, syscall.ECONNRESET, syscall.EPIPE} {
+		if errors.Is(err, cut) {
+			return s.swap(id, text, timeout)
+		}
+	}
+	return note, err
+}
+
+func (s *Layer) swap(id raft.ServerAddress, text []byte, timeout time.Duration) (Note, error) {
 	conn, hello, err := s.greet(id, purposeNote, timeout)
 	if err != nil {
 		return Note{}, err
