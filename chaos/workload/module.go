@@ -37,6 +37,8 @@ type Module struct {
 	Caller []byte
 	// Limits are set after the installation, as the text of a fsm.KindLimits message; "" keeps the defaults.
 	Limits string `json:",omitempty"`
+	// Installed reports that the canister is part of the state that the run starts from, so the run does not install it.
+	Installed bool `json:",omitempty"`
 }
 
 // MaxModuleBytes bounds a module's file; the state machine has the same bound for the binary.
@@ -52,7 +54,20 @@ func ParseModule(name string, file []byte) (Module, error) {
 	if err != nil {
 		return Module{}, err
 	}
-	p, err := canister.Config{Limits: canister.DefaultLimits(), Rules: fsm.NewestRules}.Prepare(wasm)
+	return prepareModule(name, wasm, canister.Config{Limits: canister.DefaultLimits(), Rules: fsm.NewestRules})
+}
+
+// InstalledModule returns the module of a canister in a stored state, read under the rules of its installation.
+func InstalledModule(c fsm.CanisterContents, wasm []byte) (Module, error) {
+	limits := canister.DefaultLimits()
+	limits.MemoryBytes, limits.StackUnits = 4<<30, program.MaxStackUnits // the canister's own may have been raised
+	m, err := prepareModule(c.Name, wasm, canister.Config{Limits: limits, Rules: c.Rules})
+	m.Installed = true
+	return m, err
+}
+
+func prepareModule(name string, wasm []byte, config canister.Config) (Module, error) {
+	p, err := config.Prepare(wasm)
 	if err != nil {
 		return Module{}, err
 	}

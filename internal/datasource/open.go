@@ -1,0 +1,121 @@
+package datasource
+
+import (
+	"bufio"
+	"compress/flate"
+	"compress/gzip"
+	"context"
+	"errors"
+	"fmt"
+	"io"
+	"os"
+	"path/filepath"
+
+	"github.com/lockstep-raft/lockstep/fsm"
+	"github.com/lockstep-raft/lockstep/node/logfile"
+	"github.com/lockstep-raft/lockstep/snapshot"
+)
+
+// Options configure Open.
+type Options struct {
+	// Scratch is an existing folder outside the source. Open makes a subfolder in it, which the caller removes.
+	Scratch string
+	// Progress receives a line such as "reading monday.backup: 12 of 400 MiB", a few times a second. It may be nil.
+	Progress func(step string)
+}
+
+// opener is one call of Open.
+type opener struct {
+	ctx      context.Context
+	dir      string // below Options.Scratch
+	progress func(string)
+	state    State
+}
+
+// Open reads the newest state in source: a backup file, a checkpoint, or the folder of a replica or of a local cluster.
+// For a stopped replica that includes the rounds in its log, also those that may not have been committed.
+//
+// Reading a backup file ends when ctx does. For a folder, ctx is checked between the steps. After an error, nothing
+// is left in the scratch folder.
+func Open(ctx context.Context, source string, o Options) (*State, error) {
+	info, err := os.Stat(source)
+	if err != nil {
+		return nil, err
+	}
+	if !info.IsDir() && !info.Mode().IsRegular() {
+		return nil, fmt.Errorf("%s is neither a backup file nor a folder", source)
+	}
+	p := &opener{ctx: ctx, progress: o.Progress, state: State{Source: source}}
+	if p.progress == nil {
+		p.progress = func(string) {}
+	}
+	scratch, err := filepath.Abs(o.Scratch)
+	if err != nil {
+		return nil, err
+	}
+	if p.dir, err = os.MkdirTemp(scratch, "state-"); err != nil {
+		return nil, err
+	}
+	if info.IsDir() {
+		p.state.Kind, err = Folder, p.readFolder()
+	} else {
+		p.state.Kind, err = Backup, p.readBackup(info.Size())
+	}
+	if err == nil {
+		err = p.state.describe()
+	}
+	if err != nil {
+		return nil, errors.Join(err, os.RemoveAll(p.dir))
+	}
+	return &p.state, nil
+}
+
+// IsCorrupt reports whether an error of Open means that the source is corrupt or truncated. Other errors mean that it
+// is missing, of a newer version, or could not be read or copied.
+func IsCorrupt(err error) bool {
+	return snapshot.IsDamage(err) || errors.As(err, new(*corruptError)) || errors.As(err, new(*logfile.DamageError))
+}
+
+// corruptError reports a backup file that is not whole.
+type corruptError struct{ text string }
+
+func (e *corruptError) Error() string { return e.text }
+
+func (p *opener) readBackup(size int64) error {
+	path := p.state.Source
+	file, err := os.Open(path)
+	if err != nil {
+		return err
+	}
+	defer file.Close()
+	buffered := bufio.NewReader(&progressReader{Reader: file, opener: p, size: size})
+	var from io.Reader = buffered
+	if head, _ := buffered.Peek(2); string(head) == "\x1f\x8b" { // a read error comes again
+		if from, err = gzip.NewReader(buffered); err != nil {
+			return backupError(path, err)
+		}
+	}
+	if p.state.Checkpoint, err = snapshot.Unpack(from, p.dir, fsm.Hashing()); err != nil {
+		if p.ctx.Err() != nil {
+			return p.ctx.Err()
+		}
+		return backupError(path, err)
+	}
+	return nil
+}
+
+// backupError names the file, and marks the errors that are the file's fault.
+func backupError(path string, err error) error {
+	fault, isFault := errors.AsType[*snapshot.StreamFault](err)
+	switch {
+	case isFault && fault.Part == "header":
+		return &corruptError{path + " is not a backup file"}
+	case isFault:
+		return &corruptError{fmt.Sprintf("%s is corrupt or truncated: at offset %d, in %s: %s",
+			path, fault.Offset, fault.Part, fault.Fault)}
+	case errors.Is(err, gzip.ErrChecksum), errors.Is(err, gzip.ErrHeader), errors.Is(err, io.ErrUnexpectedEOF),
+		errors.As(err, new(flate.CorruptInputError)):
+		return &corruptError{fmt.Sprintf("%s is corrupt or truncated: %v", path, err)}
+	}
+	return fmt.Errorf("%s: %w", path, err)
+}
