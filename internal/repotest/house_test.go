@@ -102,6 +102,7 @@ var importPolicy = []struct {
 	{"testdata", nil, nil},
 	{"internal/access", []string{"internal/plaintext"}, nil},
 	{"internal/plaintext", nil, nil},
+	{"internal/property", []string{"canister", "fsm"}, nil},
 	{"internal/starter", nil, nil},
 	{"internal/copies", nil, nil},
 	{"internal/repotest", nil, nil},
