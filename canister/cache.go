@@ -18,6 +18,7 @@ import (
 	"github.com/bytecodealliance/wasmtime-go/v48"
 
 	"github.com/lockstep-raft/lockstep/canister/program"
+	"github.com/lockstep-raft/lockstep/internal/fsutil"
 	"github.com/lockstep-raft/lockstep/pagetrie/sha256x2"
 )
 
@@ -110,11 +111,11 @@ func (e *Engine) load(key cacheKey, p *Program) (*wasmtime.Module, error) {
 	if m, err := e.fromCache(key, path); m != nil || err != nil {
 		return m, err // files appear whole: nobody needs to wait for the lock
 	}
-	unlock, err := lockFile(path + ".lock")
+	lock, err := fsutil.WaitLock(path+".lock", 0o644)
 	if err != nil {
 		return nil, fmt.Errorf("cache of compiled modules: %w", err)
 	}
-	defer unlock()
+	defer lock.Close()
 	if m, err := e.fromCache(key, path); m != nil || err != nil {
 		return m, err
 	}
@@ -239,38 +240,12 @@ func cacheHead(key cacheKey, sum [sha256.Size]byte) []byte {
 	return append(append([]byte(cacheMagic), key[:]...), sum[:]...)
 }
 
-// writeCacheFile makes the file appear whole. It is not synced: a crash may
-// lose or damage it, and the checksum tells.
 func writeCacheFile(path string, key cacheKey, code []byte) error {
-	f, err := os.CreateTemp(filepath.Dir(path), filepath.Base(path)+".tmp*")
-	if err != nil {
-		return err
-	}
-	defer os.Remove(f.Name()) // gone after the rename
-	_, err = f.Write(cacheHead(key, sha256.Sum256(code)))
-	if err == nil {
-		_, err = f.Write(code)
-	}
-	if err = errors.Join(err, f.Close()); err != nil {
-		return err
-	}
-	return os.Rename(f.Name(), path)
-}
-
-// lockFile waits for the lock on a file. The file stays; it is empty.
-func lockFile(path string) (unlock func(), err error) {
-	f, err := os.OpenFile(path, os.O_CREATE|os.O_RDWR, 0o644)
-	if err != nil {
-		return nil, err
-	}
-	for {
-		if err = syscall.Flock(int(f.Fd()), syscall.LOCK_EX); err != syscall.EINTR {
-			break
+	return fsutil.Replace(path, 0o600, func(f *os.File) error {
+		if _, err := f.Write(cacheHead(key, sha256.Sum256(code))); err != nil {
+			return err
 		}
-	}
-	if err != nil {
-		f.Close()
-		return nil, fmt.Errorf("flock %s: %w", path, err)
-	}
-	return func() { f.Close() }, nil
+		_, err := f.Write(code)
+		return err
+	})
 }

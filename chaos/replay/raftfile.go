@@ -6,32 +6,26 @@ import (
 	"errors"
 	"fmt"
 	"io/fs"
-	"os"
 	"path/filepath"
-	"syscall"
 
+	"github.com/lockstep-raft/lockstep/internal/fsutil"
 	"github.com/lockstep-raft/lockstep/internal/logstore"
 	"github.com/lockstep-raft/lockstep/node/logfile"
 	"github.com/lockstep-raft/lockstep/raftguard"
 )
 
-// lock shares the lock that a running replica holds alone. A folder that was copied without it has nobody to keep out.
+// lock takes a shared lock on the file that a running replica locks exclusively. A copied directory may lack the file.
 func (f *Folder) lock() error {
-	file, err := os.Open(filepath.Join(f.Path, lockFile))
-	if errors.Is(err, fs.ErrNotExist) {
+	lock, err := fsutil.TryLockShared(filepath.Join(f.Path, lockFile))
+	switch {
+	case errors.Is(err, fs.ErrNotExist):
 		return nil
-	}
-	if err != nil {
-		return fmt.Errorf("lock %s: %w", f.Path, err)
-	}
-	f.closers = append(f.closers, file.Close)
-	err = syscall.Flock(int(file.Fd()), syscall.LOCK_SH|syscall.LOCK_NB)
-	if errors.Is(err, syscall.EWOULDBLOCK) {
+	case errors.Is(err, fsutil.ErrLocked):
 		return fmt.Errorf("%s %w", f.Path, ErrInUse)
-	}
-	if err != nil {
+	case err != nil:
 		return fmt.Errorf("lock %s: %w", f.Path, err)
 	}
+	f.closers = append(f.closers, lock.Close)
 	return nil
 }
 

@@ -13,6 +13,7 @@ import (
 
 	"github.com/lockstep-raft/lockstep/chaos/check"
 	"github.com/lockstep-raft/lockstep/chaos/history"
+	"github.com/lockstep-raft/lockstep/internal/fsutil"
 )
 
 // The names in a run's folder.
@@ -175,18 +176,13 @@ func Complete(dir, plan string, v check.Verdict) error {
 	return writeAll(dir, Page{Plan: plan, Log: l, Verdict: v})
 }
 
-// write writes a file under another name and renames it when it is whole.
+// write replaces a file of the run's directory atomically.
 func write(dir, name string, content func(io.Writer) error) error {
-	f, err := os.CreateTemp(dir, name+".*")
+	err := fsutil.Replace(filepath.Join(dir, name), 0o644, func(f *os.File) error {
+		return errors.Join(content(f), f.Chmod(0o644))
+	})
 	if err != nil {
 		return fmt.Errorf("write %s: %w", name, err)
-	}
-	err = errors.Join(content(f), f.Chmod(0o644), f.Close())
-	if err == nil {
-		err = os.Rename(f.Name(), filepath.Join(dir, name))
-	}
-	if err != nil {
-		return fmt.Errorf("write %s: %w", name, errors.Join(err, os.Remove(f.Name())))
 	}
 	return nil
 }

@@ -11,6 +11,8 @@ import (
 	"path/filepath"
 	"strconv"
 	"sync"
+
+	"github.com/lockstep-raft/lockstep/internal/fsutil"
 )
 
 // mark is the file that makes a folder a temporary one. It holds the process id.
@@ -20,7 +22,7 @@ const mark = "TEMPORARY"
 type Dir struct {
 	// Path is absolute if the parent is.
 	Path string
-	mark *os.File
+	mark *fsutil.Lock
 }
 
 // living holds the folders of this process: the lock of one that nobody refers to any more must not be dropped by the collector of garbage,
@@ -50,13 +52,10 @@ func Make(parent, prefix string) (*Dir, error) {
 func (d *Dir) lock() error {
 	unnamed := filepath.Join(d.Path, mark+".new")
 	var err error
-	if d.mark, err = os.OpenFile(unnamed, os.O_RDWR|os.O_CREATE|os.O_EXCL, 0o644); err != nil {
+	if d.mark, err = fsutil.TryLock(unnamed, 0o644); err != nil {
 		return err
 	}
-	if err := lockFile(d.mark); err != nil {
-		return err
-	}
-	if _, err := d.mark.WriteString(strconv.Itoa(os.Getpid()) + "\n"); err != nil {
+	if err := os.WriteFile(unnamed, []byte(strconv.Itoa(os.Getpid())+"\n"), 0o644); err != nil {
 		return err
 	}
 	return os.Rename(unnamed, filepath.Join(d.Path, mark))
@@ -94,13 +93,9 @@ func sweep(parent, prefix string) {
 		return
 	}
 	for _, name := range marks {
-		file, err := os.OpenFile(name, os.O_RDWR, 0)
-		if err != nil {
-			continue
-		}
-		if lockFile(file) == nil {
+		if lock, err := fsutil.TryLockExisting(name); err == nil {
 			os.RemoveAll(filepath.Dir(name))
+			lock.Close()
 		}
-		file.Close()
 	}
 }

@@ -8,13 +8,14 @@ import (
 	"os"
 	"path/filepath"
 	"strings"
-	"syscall"
+
+	"github.com/lockstep-raft/lockstep/internal/fsutil"
 )
 
 // folder is where a run has its temporary files. It is empty at first, and has the same name each time.
 type folder struct {
 	path  string
-	lock  *os.File
+	lock  *fsutil.Lock
 	spare bool // another run has the usual name
 }
 
@@ -29,7 +30,7 @@ func emptyFolder(o *order, seed uint64) (*folder, error) {
 	for i := uint64(0); i < most; i++ { // names are short: a socket's path may have 107 bytes
 		path := filepath.Join(all, fmt.Sprintf("%08x", uint32(h.Sum64()>>32+i)))
 		lock, err := lockFile(path + ".lock")
-		if errors.Is(err, syscall.EWOULDBLOCK) {
+		if errors.Is(err, fsutil.ErrLocked) {
 			continue
 		}
 		if err != nil {
@@ -43,28 +44,20 @@ func emptyFolder(o *order, seed uint64) (*folder, error) {
 	return nil, fmt.Errorf("%d runs of this program are already active in %s", most, all)
 }
 
-// lockFile makes a file and locks it. Who had it before may remove it, and its folder, in between.
-func lockFile(path string) (*os.File, error) {
+// lockFile creates and locks a file. The previous holder may remove the file and its directory at any time.
+func lockFile(path string) (*fsutil.Lock, error) {
 	for {
 		if err := os.MkdirAll(filepath.Dir(path), 0o700); err != nil {
 			return nil, err
 		}
-		f, err := os.OpenFile(path, os.O_CREATE|os.O_RDWR, 0o600)
+		lock, err := fsutil.TryLock(path, 0o600)
 		if errors.Is(err, fs.ErrNotExist) {
 			continue
 		}
-		if err != nil {
-			return nil, err
+		if err != nil || lock.Current() {
+			return lock, err
 		}
-		if err := syscall.Flock(int(f.Fd()), syscall.LOCK_EX|syscall.LOCK_NB); err != nil {
-			_ = f.Close()
-			return nil, err
-		}
-		ours, _ := f.Stat()
-		if there, err := os.Stat(path); err == nil && os.SameFile(ours, there) {
-			return f, nil
-		}
-		_ = f.Close()
+		_ = lock.Close()
 	}
 }
 

@@ -15,6 +15,8 @@ import (
 	"os"
 	"path/filepath"
 	"time"
+
+	"github.com/lockstep-raft/lockstep/internal/fsutil"
 )
 
 const (
@@ -28,7 +30,7 @@ const (
 // Only one process has it open at a time.
 type Authority struct {
 	dir  string
-	lock *os.File
+	lock *fsutil.Lock
 	key  crypto.Signer
 	// trusted are the certificates of ca.crt. The first belongs to key.
 	trusted []*x509.Certificate
@@ -52,22 +54,19 @@ func Open(dir string) (*Authority, error) {
 }
 
 func locked(dir string, begin func(*Authority) error) (*Authority, error) {
-	lock, err := os.Open(dir)
+	lock, err := fsutil.WaitLockDir(dir)
 	if err != nil {
 		return nil, err
 	}
 	a := &Authority{dir: dir, lock: lock}
-	if err = awaitLock(lock); err == nil {
-		err = begin(a)
-	}
-	if err != nil {
+	if err := begin(a); err != nil {
 		return nil, errors.Join(err, lock.Close())
 	}
 	return a, nil
 }
 
 // Close lets the next process in.
-func (a *Authority) Close() error { return errors.Join(a.lock.Sync(), a.lock.Close()) }
+func (a *Authority) Close() error { return errors.Join(fsutil.SyncDir(a.dir), a.lock.Close()) }
 
 func (a *Authority) path(names ...string) string {
 	return filepath.Join(a.dir, filepath.Join(names...))

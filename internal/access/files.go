@@ -7,8 +7,8 @@ import (
 	"fmt"
 	"io"
 	"os"
-	"path/filepath"
 
+	"github.com/lockstep-raft/lockstep/internal/fsutil"
 	"github.com/lockstep-raft/lockstep/internal/plaintext"
 )
 
@@ -49,20 +49,12 @@ func readText(path string) ([]byte, error) {
 	return text, nil
 }
 
-// replace writes a file so that a reader sees all of the old content or all of the new.
+// replace writes a file atomically, with exactly the given mode.
 func replace(path string, content []byte, mode os.FileMode) error {
-	file, err := os.CreateTemp(filepath.Dir(path), ".new-*")
-	if err != nil {
-		return err
-	}
-	_, err = file.Write(content)
-	if err = errors.Join(err, file.Chmod(mode), file.Sync(), file.Close()); err == nil {
-		err = os.Rename(file.Name(), path)
-	}
-	if err != nil {
-		return errors.Join(err, os.Remove(file.Name()))
-	}
-	return nil
+	return fsutil.Replace(path, mode, func(f *os.File) error {
+		_, err := f.Write(content)
+		return errors.Join(err, f.Chmod(mode))
+	})
 }
 
 // readCertificates reads a PEM file with at least one certificate.

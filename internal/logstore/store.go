@@ -15,6 +15,7 @@ import (
 	"go.etcd.io/bbolt"
 	bbolterrors "go.etcd.io/bbolt/errors"
 
+	"github.com/lockstep-raft/lockstep/internal/fsutil"
 	"github.com/lockstep-raft/lockstep/internal/wal"
 	"github.com/lockstep-raft/lockstep/node/logfile"
 	"github.com/lockstep-raft/lockstep/raftguard"
@@ -56,11 +57,7 @@ func create(path string, kind Kind) error {
 	if err := os.Rename(temp, path); err != nil {
 		return err
 	}
-	dir, err := os.Open(filepath.Dir(path))
-	if err != nil {
-		return err
-	}
-	return errors.Join(dir.Sync(), dir.Close())
+	return fsutil.SyncDir(filepath.Dir(path))
 }
 
 // Read opens a log file of either kind to be read. Nothing is written. Damage is a *logfile.DamageError.

@@ -5,7 +5,8 @@ import (
 	"errors"
 	"io"
 	"os"
-	"path/filepath"
+
+	"github.com/lockstep-raft/lockstep/internal/fsutil"
 )
 
 // disk is the file of a log.
@@ -24,21 +25,7 @@ type dataFile struct{ *os.File }
 func Create(path string) error {
 	var salt [8]byte
 	_, _ = rand.Read(salt[:]) // it never fails
-	file, err := os.OpenFile(path+".new", os.O_WRONLY|os.O_CREATE|os.O_TRUNC, 0o600)
-	if err != nil {
-		return err
-	}
-	if err := errors.Join(head{salt: be.Uint64(salt[:])}.write(file), file.Sync(), file.Close()); err != nil {
-		return err
-	}
-	if err := os.Rename(file.Name(), path); err != nil {
-		return err
-	}
-	dir, err := os.Open(filepath.Dir(path))
-	if err != nil {
-		return err
-	}
-	return errors.Join(dir.Sync(), dir.Close())
+	return fsutil.Replace(path, 0o600, func(f *os.File) error { return head{salt: be.Uint64(salt[:])}.write(f) })
 }
 
 // Open opens a log to be written. An error may be a *DamageError or a *VersionError; the file is untouched then.

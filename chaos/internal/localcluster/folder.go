@@ -10,9 +10,9 @@ import (
 	"path/filepath"
 	"strconv"
 	"strings"
-	"syscall"
 
 	"github.com/lockstep-raft/lockstep/chaos/tempdir"
+	"github.com/lockstep-raft/lockstep/internal/fsutil"
 )
 
 // A cluster's folder:
@@ -44,7 +44,7 @@ type Folder struct {
 	Manifest  *Manifest
 	temporary *tempdir.Dir // nil unless the directory is temporary
 	closed    bool
-	locks     []*os.File
+	locks     []*fsutil.Lock
 }
 
 // OpenFolder opens or creates a cluster's directory and locks it; "" creates a temporary one. A directory that is not
@@ -96,9 +96,11 @@ func (f *Folder) checkOurs() error {
 		switch e.Name() {
 		case manifestName:
 			return nil
-		case lockName, manifestName + ".tmp":
+		case lockName, manifestName + ".tmp": // the temporary name of 0.2.0
 		default:
-			foreign = e.Name()
+			if !fsutil.IsTemp(e.Name(), manifestName) {
+				foreign = e.Name()
+			}
 		}
 	}
 	if foreign != "" {
@@ -111,27 +113,19 @@ func (f *Folder) checkOurs() error {
 // lock locks a file in the directory exclusively. The kernel releases the lock when this process exits.
 func (f *Folder) lock(name string) error {
 	path := filepath.Join(f.Path, name)
-	file, err := os.OpenFile(path, os.O_RDWR|os.O_CREATE, 0o644)
-	if err != nil {
-		return err
-	}
-	if err := syscall.Flock(int(file.Fd()), syscall.LOCK_EX|syscall.LOCK_NB); err != nil {
+	lock, err := fsutil.TryLock(path, 0o644)
+	if errors.Is(err, fsutil.ErrLocked) {
 		holder := "another process"
 		if pid, readErr := os.ReadFile(path); readErr == nil && len(pid) > 0 && len(pid) < 16 {
 			holder = "process " + strings.TrimSpace(string(pid))
 		}
-		file.Close()
-		if errors.Is(err, syscall.EWOULDBLOCK) {
-			return fmt.Errorf("it is in use by %s: stop that run first, or name another folder", holder)
-		}
+		return fmt.Errorf("it is in use by %s: stop that run first, or name another folder", holder)
+	}
+	if err != nil {
 		return fmt.Errorf("lock %s: %w", name, err)
 	}
-	f.locks = append(f.locks, file)
-	if err := file.Truncate(0); err != nil {
-		return err
-	}
-	_, err = file.WriteAt([]byte(strconv.Itoa(os.Getpid())+"\n"), 0)
-	return err
+	f.locks = append(f.locks, lock)
+	return os.WriteFile(path, []byte(strconv.Itoa(os.Getpid())+"\n"), 0o644)
 }
 
 // HasCluster reports whether path contains a cluster.json, valid or not.

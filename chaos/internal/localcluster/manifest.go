@@ -9,6 +9,7 @@ import (
 	"path/filepath"
 	"strings"
 
+	"github.com/lockstep-raft/lockstep/internal/fsutil"
 	"github.com/lockstep-raft/lockstep/node"
 	"github.com/lockstep-raft/lockstep/snapshot"
 )
@@ -125,35 +126,11 @@ func (f *Folder) SetManifest(m Manifest) error {
 	}
 	data, err := json.MarshalIndent(m, "", "  ")
 	if err == nil {
-		err = writeFileSync(filepath.Join(f.Path, manifestName), append(data, '\n'))
+		err = fsutil.WriteFile(filepath.Join(f.Path, manifestName), append(data, '\n'), 0o666)
 	}
 	if err != nil {
 		return fmt.Errorf("%w %s: %w", ErrFolder, f.name, err)
 	}
 	f.Manifest = &m
 	return nil
-}
-
-// writeFileSync replaces a file so that a crash leaves the old or the new one.
-func writeFileSync(path string, data []byte) error {
-	tmp, err := os.Create(path + ".tmp")
-	if err != nil {
-		return err
-	}
-	defer tmp.Close()
-	if _, err := tmp.Write(data); err != nil {
-		return err
-	}
-	if err := tmp.Sync(); err != nil {
-		return err
-	}
-	if err := os.Rename(tmp.Name(), path); err != nil {
-		return err
-	}
-	dir, err := os.Open(filepath.Dir(path))
-	if err != nil {
-		return err
-	}
-	defer dir.Close()
-	return dir.Sync()
 }

@@ -10,6 +10,7 @@ import (
 	"reflect"
 	"sync"
 
+	"github.com/lockstep-raft/lockstep/internal/fsutil"
 	"github.com/lockstep-raft/lockstep/node/link"
 )
 
@@ -65,7 +66,7 @@ func (e *DataDirError) Error() string { return fmt.Sprintf("data folder %s %s", 
 // Dir is a data directory that this process has locked.
 type Dir struct {
 	Path string
-	lock *os.File
+	lock *fsutil.Lock
 
 	// mu guards meta.
 	mu   sync.Mutex
@@ -97,9 +98,6 @@ func (d *Dir) metadata() Meta {
 	return d.meta
 }
 
-// errLocked means that another process holds the lock.
-var errLocked = errors.New("the folder is locked")
-
 // Open locks a directory and checks that it belongs to the node in want. It initializes a missing or empty directory.
 func Open(path string, want Meta) (*Dir, error) {
 	abs, err := filepath.Abs(path)
@@ -112,7 +110,10 @@ func Open(path string, want Meta) (*Dir, error) {
 	if err := os.MkdirAll(abs, 0o755); err != nil {
 		return nil, fmt.Errorf("create data folder: %w", err)
 	}
-	lock, err := os.OpenFile(filepath.Join(abs, lockFile), os.O_RDWR|os.O_CREATE, 0o644)
+	lock, err := fsutil.TryLock(filepath.Join(abs, lockFile), 0o644)
+	if errors.Is(err, fsutil.ErrLocked) {
+		return nil, &DataDirError{abs, "is in use by another process: stop that node, or name another folder"}
+	}
 	if err != nil {
 		return nil, fmt.Errorf("lock data folder: %w", err)
 	}
@@ -124,13 +125,6 @@ func Open(path string, want Meta) (*Dir, error) {
 }
 
 func (d *Dir) claim(want Meta) error {
-	err := lockFolder(d.lock)
-	if err == errLocked {
-		return &DataDirError{d.Path, "is in use by another process: stop that node, or name another folder"}
-	}
-	if err != nil {
-		return fmt.Errorf("lock data folder %s: %w", d.Path, err)
-	}
 	text, err := os.ReadFile(d.File(MetaFile))
 	if errors.Is(err, fs.ErrNotExist) {
 		return d.initialize(want)
@@ -148,9 +142,7 @@ func (d *Dir) initialize(want Meta) error {
 		return fmt.Errorf("read data folder: %w", err)
 	}
 	for _, e := range entries {
-		switch e.Name() {
-		case lockFile, JoiningFile, JoiningFile + ".new", MetaFile + ".new":
-		default:
+		if !leftByInitialize(e.Name()) {
 			return &DataDirError{d.Path,
 				fmt.Sprintf("holds %s and no %s: it is no node's folder; name an empty one", e.Name(), MetaFile)}
 		}
@@ -160,6 +152,16 @@ func (d *Dir) initialize(want Meta) error {
 	}
 	want.Joining = joiningNew
 	return d.update(func(i *Meta) { *i = want })
+}
+
+// leftByInitialize reports whether an interrupted initialize can have left the file. Release 0.2.0 used the suffix
+// ".new" for temporary files.
+func leftByInitialize(name string) bool {
+	switch name {
+	case lockFile, JoiningFile, JoiningFile + ".new", MetaFile + ".new":
+		return true
+	}
+	return fsutil.IsTemp(name, JoiningFile) || fsutil.IsTemp(name, MetaFile)
 }
 
 func (d *Dir) compare(text []byte, want Meta) error {
@@ -249,27 +251,7 @@ func (d *Dir) String() string { return d.File(JoiningFile) }
 // Close unlocks the directory.
 func (d *Dir) Close() error { return d.lock.Close() }
 
-// WriteFileSynced replaces a file atomically and durably.
+// WriteFileSynced replaces a file of a data directory atomically and durably.
 func WriteFileSynced(path string, content []byte) error {
-	f, err := os.OpenFile(path+".new", os.O_WRONLY|os.O_CREATE|os.O_TRUNC, 0o644)
-	if err != nil {
-		return err
-	}
-	_, err = f.Write(content)
-	if err := errors.Join(err, f.Sync(), f.Close()); err != nil {
-		return fmt.Errorf("write %s: %w", path, err)
-	}
-	if err := os.Rename(path+".new", path); err != nil {
-		return err
-	}
-	return syncDir(filepath.Dir(path))
-}
-
-// syncDir makes renames in a directory durable.
-func syncDir(path string) error {
-	dir, err := os.Open(path)
-	if err != nil {
-		return err
-	}
-	return errors.Join(dir.Sync(), dir.Close())
+	return fsutil.WriteFile(path, content, 0o644)
 }

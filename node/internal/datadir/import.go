@@ -13,6 +13,7 @@ import (
 	"github.com/hashicorp/raft"
 
 	"github.com/lockstep-raft/lockstep/fsm"
+	"github.com/lockstep-raft/lockstep/internal/fsutil"
 	"github.com/lockstep-raft/lockstep/node/link"
 	"github.com/lockstep-raft/lockstep/snapshot"
 )
@@ -83,7 +84,7 @@ func Import(f ImportConfig, checkpoint string) error {
 	if err != nil {
 		return errors.Join(err, os.RemoveAll(made))
 	}
-	return syncDir(parent)
+	return fsutil.SyncDir(parent)
 }
 
 // fillInPlace imports into an existing empty directory, which may be a mount point or have a read-only parent. The
@@ -96,7 +97,7 @@ func (f *ImportConfig) fillInPlace(dir, checkpoint string) error {
 	err = f.fill(made, checkpoint)
 	for _, name := range []string{CheckpointsDir, MetaFile} {
 		if err == nil {
-			err = errors.Join(os.Rename(filepath.Join(made, name), filepath.Join(dir, name)), syncDir(dir))
+			err = errors.Join(os.Rename(filepath.Join(made, name), filepath.Join(dir, name)), fsutil.SyncDir(dir))
 		}
 	}
 	return errors.Join(err, os.RemoveAll(made))

@@ -7,6 +7,7 @@ import (
 	"path/filepath"
 	"time"
 
+	"github.com/lockstep-raft/lockstep/internal/fsutil"
 	"github.com/lockstep-raft/lockstep/internal/logstore"
 	"github.com/lockstep-raft/lockstep/raftguard"
 )
@@ -50,13 +51,13 @@ func (d *Dir) quarantineLog(where string, kind logstore.Kind) error {
 			return err
 		}
 	}
-	if err := errors.Join(syncDir(where), syncDir(filepath.Dir(where))); err != nil {
+	if err := errors.Join(fsutil.SyncDir(where), fsutil.SyncDir(filepath.Dir(where))); err != nil {
 		return err
 	}
 	if err := os.Rename(next, path); err != nil {
 		return err
 	}
-	return syncDir(d.Path)
+	return fsutil.SyncDir(d.Path)
 }
 
 // readableTerm returns the term in a log file, or 0. A file with a corrupt structure has none: a term that can still be
@@ -86,5 +87,5 @@ func (d *Dir) moveTo(folder, name string) error {
 	if err := os.Rename(d.File(name), filepath.Join(folder, name)); err != nil && !errors.Is(err, fs.ErrNotExist) {
 		return err
 	}
-	return syncDir(d.Path)
+	return fsutil.SyncDir(d.Path)
 }

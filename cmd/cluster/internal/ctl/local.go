@@ -11,6 +11,8 @@ import (
 	"strconv"
 	"syscall"
 	"time"
+
+	"github.com/lockstep-raft/lockstep/internal/fsutil"
 )
 
 // LocalCluster is what other commands know of the cluster that `cluster up` runs for this user. It is a file below the user's runtime folder,
@@ -73,7 +75,11 @@ func FindLocal() (LocalCluster, error) {
 		return found, err
 	}
 	defer file.Close()
-	if syscall.Flock(int(file.Fd()), syscall.LOCK_SH|syscall.LOCK_NB) == nil {
+	switch lock, err := fsutil.TryLockShared(file.Name()); {
+	case err == nil:
+		lock.Close()
+		return found, ErrNoLocal
+	case errors.Is(err, fs.ErrNotExist):
 		return found, ErrNoLocal
 	}
 	const most = 1 << 16
@@ -90,38 +96,47 @@ func ClaimLocal() (tell func(LocalCluster) error, release func(), err error) {
 		return nil, nil, err
 	}
 	path := filepath.Join(dir, LocalName)
-	file, err := lockLocal(path)
+	lock, err := lockLocal(path)
 	if err != nil {
 		return nil, nil, err
 	}
 	tell = func(c LocalCluster) error {
 		text, err := json.Marshal(c)
 		if err == nil {
-			_, err = file.WriteAt(text, 0)
+			err = overwrite(path, text)
 		}
 		return err
 	}
 	return tell, func() {
 		_, _ = os.Remove(path), os.Remove(dir) // what stays does no harm: it is not locked
-		file.Close()
+		lock.Close()
 	}, nil
 }
 
-// lockLocal makes and locks the file. Somebody who looks at it holds it for a moment, and somebody who ends removes it.
-func lockLocal(path string) (*os.File, error) {
+// overwrite writes text over the start of a file. It does not truncate, so a concurrent reader never finds it empty.
+func overwrite(path string, text []byte) error {
+	file, err := os.OpenFile(path, os.O_WRONLY, 0)
+	if err != nil {
+		return err
+	}
+	_, err = file.Write(text)
+	return errors.Join(err, file.Close())
+}
+
+// lockLocal creates and locks the file. It retries, because FindLocal locks the file briefly and a cluster that stops
+// removes it.
+func lockLocal(path string) (*fsutil.Lock, error) {
 	const tries = 50
 	for try := 1; ; try++ {
-		file, err := os.OpenFile(path, os.O_RDWR|os.O_CREATE, 0o600)
-		if err != nil {
+		lock, err := fsutil.TryLock(path, 0o600)
+		switch {
+		case err == nil && lock.Current():
+			return lock, os.Truncate(path, 0)
+		case err == nil:
+			lock.Close()
+		case !errors.Is(err, fsutil.ErrLocked):
 			return nil, err
 		}
-		locked := syscall.Flock(int(file.Fd()), syscall.LOCK_EX|syscall.LOCK_NB) == nil
-		mine, err := file.Stat()
-		there, gone := os.Stat(path)
-		if locked && err == nil && gone == nil && os.SameFile(mine, there) {
-			return file, file.Truncate(0)
-		}
-		file.Close()
 		if other, err := FindLocal(); err == nil {
 			return nil, RunsAlready(other)
 		}
