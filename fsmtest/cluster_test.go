@@ -3,12 +3,15 @@
 package fsmtest
 
 import (
+	"errors"
 	"fmt"
 	"io"
 	"math/rand/v2"
 	"os"
+	"runtime"
 	"slices"
 	"strings"
+	"syscall"
 	"testing"
 	"time"
 
@@ -114,6 +117,19 @@ func clustersOnly(t *testing.T, machine func(testing.TB) raft.FSM, seeds uint64)
 	return g.clusters(childJob{Part: clusterPart, First: 1, Last: seeds, Rounds: 1})
 }
 
+// requireExact skips the test if the platform has no tracer or denies tracing. Any other reason for an inexact run
+// fails the test.
+func requireExact(t *testing.T, inexact error) {
+	t.Helper()
+	switch {
+	case inexact == nil:
+	case runtime.GOOS != "linux" || runtime.GOARCH != "amd64" || errors.Is(inexact, syscall.EPERM):
+		t.Skip("shrinking needs exact runs:", inexact)
+	default:
+		t.Fatal("the run was not exact:", inexact)
+	}
+}
+
 // Faults must have an effect, and clusters come to rest after them: otherwise no machine would ever fail in one.
 func TestEveryFaultStrikes(t *testing.T) {
 	const seeds = 15 // each kind has two turns
@@ -166,9 +182,7 @@ func TestFindingIsToldBeforeItIsShort(t *testing.T) {
 	if needed, drawn := steps(v.Trace); needed != drawn || drawn < scenarioSteps {
 		t.Errorf("the first report is not of a whole story:\n%s", v.Trace)
 	}
-	if inexact != nil {
-		t.Skip("real time limits the shortening:", inexact)
-	}
+	requireExact(t, inexact)
 	if needed, _ := steps(v.Text); needed > scenarioSteps/2 {
 		t.Errorf("the last report is not short:\n%s", v.Text)
 	}
@@ -202,7 +216,9 @@ func (m *freshWords) Apply(l *raft.Log) any {
 }
 
 func TestFindingWithoutAFaultBlamesNone(t *testing.T) {
-	if v, inexact := clustersOnly(t, func(testing.TB) raft.FSM { return new(freshWords) }, 1); inexact == nil && !strings.Contains(v.Text, "No fault is needed") {
+	v, inexact := clustersOnly(t, func(testing.TB) raft.FSM { return new(freshWords) }, 1)
+	requireExact(t, inexact)
+	if !strings.Contains(v.Text, "No fault is needed") {
 		t.Errorf("the report blames a fault:\n%s", v.Text)
 	}
 }

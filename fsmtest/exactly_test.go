@@ -3,6 +3,7 @@
 package fsmtest_test
 
 import (
+	"errors"
 	"fmt"
 	"math/rand/v2"
 	"os"
@@ -11,6 +12,7 @@ import (
 	"regexp"
 	"slices"
 	"strings"
+	"syscall"
 	"testing"
 	"time"
 
@@ -25,8 +27,10 @@ func needExactRuns(t *testing.T) {
 		t.Skip("needs clusters")
 	}
 	run, err := exact.Start(exec.Command(os.Args[0], "-test.run=^$"), exact.Options{})
-	if err != nil {
+	if errors.Is(err, syscall.EPERM) {
 		t.Skip(err)
+	} else if err != nil {
+		t.Fatal("exact runs fail although tracing was not denied:", err)
 	}
 	if err := run.Wait(); err != nil {
 		t.Fatal(err)

@@ -126,8 +126,8 @@ func (m *member) hold(fault int, gently bool) bool {
 	return true
 }
 
-// stopWithin bounds an orderly stop: of a replica whose disk hangs, for one. Other faults of the replica wait for it.
-const stopWithin = 1500 * time.Millisecond
+// defaultStopTimeout bounds an orderly stop, which a hung disk can block. Other faults of the replica wait for it.
+const defaultStopTimeout = 1500 * time.Millisecond
 
 func (m *member) endLocked(fault int, gently bool) {
 	if m.proc == nil {
@@ -141,8 +141,8 @@ func (m *member) endLocked(fault int, gently bool) {
 		m.signalLocked(syscall.SIGCONT) // one that stands still could not stop: supervisors do the same
 		select {
 		case <-m.proc.Done():
-		case <-time.After(stopWithin):
-			e.Text = "asked to, and killed after " + stopWithin.String()
+		case <-time.After(m.run.stopTimeout):
+			e.Text = "asked to, and killed after " + m.run.stopTimeout.String()
 		}
 	}
 	m.signalLocked(syscall.SIGKILL)

@@ -57,6 +57,8 @@ type run struct {
 	alarm   chan struct{} // closed at the first violation
 	once    sync.Once
 	begun   atomic.Int64
+	// stopTimeout is how long a replica may take to stop before it is killed.
+	stopTimeout time.Duration
 	// searched counts the states that were made to explain a difference.
 	searched atomic.Int64
 
@@ -77,7 +79,8 @@ func runScheduled(ctx context.Context, p *plan.Plan, o Options, inject schedule)
 	if err := errors.Join(p.Validate(), Supports(p)); err != nil {
 		return Result{}, err
 	}
-	r := &run{Options: o, plan: p, cluster: "chaos-" + random(), alarm: make(chan struct{}), struck: map[uint32]uint64{},
+	r := &run{Options: o, plan: p, cluster: "chaos-" + random(), stopTimeout: defaultStopTimeout,
+		alarm: make(chan struct{}), struck: map[uint32]uint64{},
 		known: map[uint64]history.Event{}}
 	result, err := r.do(ctx, inject)
 	return result, errors.Join(err, r.clean())

@@ -7,7 +7,6 @@ import (
 	"slices"
 	"strings"
 	"testing"
-	"time"
 
 	"github.com/lockstep-raft/lockstep/chaos/check"
 	"github.com/lockstep-raft/lockstep/chaos/history"
@@ -58,6 +57,9 @@ type runner func(*plan.Plan, real.Options) (real.Result, error)
 
 func runWith(t *testing.T, o real.Options, text string, run runner) (real.Result, *history.Log) {
 	t.Helper()
+	if testing.Short() {
+		t.Skip("starts a cluster of processes")
+	}
 	p, err := plan.Parse(strings.NewReader(text), "plan")
 	if err != nil {
 		t.Fatal(err)
@@ -157,9 +159,11 @@ func TestRunOfQueriesAgrees(t *testing.T) {
 	}
 }
 
-// A replica that stands still when it is asked to stop is woken up, and stops in order.
+// A paused replica that is asked to stop is resumed, and stops cleanly. The pause ends only after the stop.
 func TestStopOfAPausedReplica(t *testing.T) {
-	result, l := run(t, real.Options{}, "at 200ms for 900ms pause nodes=leader", "at 500ms for 100ms restart nodes=1,2,3")
+	result, l := runStruck(t, shortPlan+`at 200ms for 900ms pause nodes=leader
+at 500ms for 100ms restart nodes=1,2,3
+`, nil)
 	if result.Verdict.Judgement != check.Agreed {
 		t.Fatalf("%s", result.Verdict.Sentence)
 	}
@@ -177,29 +181,21 @@ func TestStopOfAPausedReplica(t *testing.T) {
 	}
 }
 
-// Raft hands the leadership over, a full disk takes no entry and messages run out of fuel: each is seen to have happened. A busy machine is given
-// more time for it.
+// The run records a leadership transfer, an append to a full disk and a message that runs out of fuel.
 func TestRarePathsAreReached(t *testing.T) {
-	var missed []string
-	for slower := time.Duration(1); slower <= 8; slower *= 2 {
-		text := strings.NewReplacer("name=demo", "name=fuel", "run=2.6s", "run="+(slower*2600*time.Millisecond).String()).Replace(shortPlan)
-		text += fmt.Sprintf("at %v transfer to=follower\nat %v for %v full-disk nodes=2 bytes=1\n", slower*300*time.Millisecond, slower*1200*time.Millisecond, slower*300*time.Millisecond)
-		result, _ := runText(t, real.Options{}, text)
-		if result.Verdict.Judgement != check.Agreed {
-			t.Fatal(result.Verdict.Sentence)
-		}
-		missed = nil
-		for _, m := range []history.MarkName{history.MarkTransfer, history.MarkDiskFull, history.MarkOutOfFuel} {
-			if result.Verdict.Marks[m] == 0 {
-				missed = append(missed, string(m))
-			}
-		}
-		if result.Struck == 2 && result.Verified == 2 && len(missed) == 0 {
-			return
-		}
-		missed = append(missed, fmt.Sprintf("%d faults had an effect, %d are verified: %s", result.Struck, result.Verified, result.Verdict.Sentence))
+	// Raft gives up a transfer after one election timeout.
+	text := strings.NewReplacer("name=demo", "name=fuel", "election=300ms", "election=2s").Replace(shortPlan)
+	result, _ := runStruck(t, text+`at 300ms transfer to=follower
+at 1.2s for 300ms full-disk nodes=2 bytes=1
+`, func(s real.Stepper) { s.AwaitRound(50) })
+	if result.Verdict.Judgement != check.Agreed || result.Verified != 2 {
+		t.Errorf("%d of 2 faults are verified: %s", result.Verified, result.Verdict.Sentence)
 	}
-	t.Errorf("did not happen: %s", strings.Join(missed, ", "))
+	for _, m := range []history.MarkName{history.MarkTransfer, history.MarkDiskFull, history.MarkOutOfFuel} {
+		if result.Verdict.Marks[m] == 0 {
+			t.Errorf("no mark %q", m)
+		}
+	}
 }
 
 func TestLyingReplicaIsFound(t *testing.T) {
@@ -257,9 +253,6 @@ func TestSupportsRefusesWhatNeedsASimulation(t *testing.T) {
 
 // TestKeptPlans runs what failed on real processes once, and one plan of many faults; the others run simulated.
 func TestKeptPlans(t *testing.T) {
-	if testing.Short() {
-		t.Skip("takes some seconds")
-	}
 	files, err := filepath.Glob(filepath.Join("..", "..", "testdata", "plan", "*.plan"))
 	if err != nil || len(files) == 0 {
 		t.Fatalf("no kept plans: %v", err)

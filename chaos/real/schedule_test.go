@@ -27,6 +27,7 @@ func RunStepped(t *testing.T, p *plan.Plan, o Options, last func(Stepper)) (Resu
 		// Corruption waits one window at most for the other replicas. The checks keep the plan's own window.
 		defer func(window time.Duration) { p.Time.Window = window }(p.Time.Window)
 		p.Time.Window = stepTimeout
+		r.stopTimeout = stepTimeout
 		s := Stepper{t, r}
 		s.walk(ctx, faults)
 		if last != nil {
@@ -62,6 +63,9 @@ func (s Stepper) begin(ctx context.Context, faults *sync.WaitGroup, id int) (end
 	var target *member
 	s.await(f.String()+" can strike", func() bool {
 		nodes := probe.resolve(f.Nodes, nil)
+		if f.Kind == plan.Transfer {
+			nodes = probe.resolve(plan.Target{Who: plan.Leader}, nil)
+		}
 		if len(nodes) == 0 {
 			return false
 		}
@@ -100,8 +104,11 @@ func (s Stepper) canStrike(f *plan.Fault, m *member) bool {
 		return path != ""
 	case plan.CorruptLog: // a replica that is starting may be replacing its log
 		return s.isUp(m) || m.running() == nil
-	case plan.FsyncError, plan.SlowDisk:
+	case plan.FsyncError, plan.SlowDisk, plan.FullDisk:
 		return s.isUp(m)
+	case plan.Transfer:
+		v := s.track.view()
+		return v.leader != 0 && v.least > 0
 	}
 	return f.Nodes.Who != plan.Leader || s.track.view().leader != 0
 }
@@ -116,6 +123,11 @@ func (s Stepper) FailAfterFault(replica, fault int) {
 	}
 	m.command("%d sync once 0", fault)
 	s.awaitRestart(m, before)
+}
+
+// AwaitRound waits until a replica has applied the round.
+func (s Stepper) AwaitRound(round uint64) {
+	s.await("enough rounds are applied", func() bool { return s.track.view().newest >= round })
 }
 
 func (s Stepper) awaitRestart(m *member, before *life) {

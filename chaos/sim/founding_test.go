@@ -6,7 +6,6 @@ import (
 	"log/slog"
 	"math/rand/v2"
 	"os"
-	"strconv"
 	"testing"
 	"testing/synctest"
 	"time"
@@ -20,18 +19,16 @@ import (
 	"github.com/lockstep-raft/lockstep/pagetrie"
 )
 
-// Faults strike while a cluster is founded: links are cut, replicas start late, lose their power at any step, and up to a minority loses its disk. No client was
-// told of a round that is nowhere afterwards, and replicas that lost no disk are of one cluster. LOCKSTEP_SEEDS is how many seeds are tried.
+// Faults strike during bootstrap: links are cut, replicas start late or lose power, and a minority loses its disks. No
+// acknowledged round may be lost, and replicas that kept their disks must be in one cluster. LOCKSTEP_SEEDS=100-200
+// runs other seeds.
 func TestFoundingUnderFaults(t *testing.T) {
-	seeds := 12
-	if n, err := strconv.Atoi(os.Getenv("LOCKSTEP_SEEDS")); err == nil {
-		seeds = n
-	}
-	for seed := range uint64(seeds) {
-		t.Run(fmt.Sprint("seed ", seed+1), func(t *testing.T) {
+	from, to := seeds(t, 1, 12)
+	for seed := from; seed <= to; seed++ {
+		t.Run(fmt.Sprint("seed ", seed), func(t *testing.T) {
 			dir := t.TempDir()
 			synctest.Test(t, func(t *testing.T) {
-				f := newFoundingRun(t, seed+1, dir)
+				f := newFoundingRun(t, seed, dir)
 				f.disturb()
 				f.judge()
 				f.end()

@@ -46,7 +46,7 @@ func TestCertain(t *testing.T) {
 	t.Logf("the bug's own event is named for %d of %d: %d at the moment, %d as its consequence or origin; a wrong moment passes for %d",
 		all-count[missed], all, count[direct], count[linked], early)
 	if all == 0 || (all-count[missed])*47 < all*40 {
-		t.Error("that is fewer than 40 of 47")
+		t.Errorf("want at least %d of %d, which is 85 %%", (all*40+46)/47, all)
 	}
 	if wanted == "all" && early*5 > all {
 		t.Error("the judge lets more than a fifth of the wrong moments pass")

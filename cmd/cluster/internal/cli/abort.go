@@ -59,7 +59,7 @@ func abort(c *cobra.Command, signals <-chan os.Signal) {
 	}()
 	select {
 	case <-said:
-	case <-time.After(together): // output waits for a reader, such as a pager
+	case <-time.After(debounce): // output waits for a reader, such as a pager
 	}
 	for _, undo := range slices.Backward(aborts.undo) {
 		(*undo)()

@@ -14,7 +14,7 @@ import (
 // ErrInterruptedTwice is the cause of a context that ended because of a second signal.
 var ErrInterruptedTwice = errors.New("interrupted twice: everything was killed, there is no verdict")
 
-// outputBroken tells whether nobody reads standard output or standard error any more.
+// outputBroken reports whether standard output or standard error has lost its reader.
 func outputBroken() bool {
 	streams := []unix.PollFd{{Fd: int32(os.Stdout.Fd())}, {Fd: int32(os.Stderr.Fd())}}
 	if _, err := unix.Poll(streams, 0); err != nil {
@@ -23,15 +23,27 @@ func outputBroken() bool {
 	return (streams[0].Revents|streams[1].Revents)&unix.POLLERR != 0
 }
 
-// together is within what time two signals count as one: timeout sends one to the program, and one to its group.
-const together = 100 * time.Millisecond
+// debounce is the interval within which two signals count as one: timeout(1) signals both the program and its group.
+const debounce = 100 * time.Millisecond
 
-// Interrupts gives a channel that is closed by the first signal to end, and a context that ends with the second. forget
-// gives the signals back their usual meaning. Output into a closed pipe counts as a signal, so that it ends a run as cleanly as
-// Ctrl-C; a connection that a killed replica broke raises the same signal and doesn't count.
-func Interrupts(parent context.Context, told func()) (stop <-chan struct{}, ctx context.Context, forget func()) {
+// Interrupts returns a channel that the first termination signal closes, and a context that the second one cancels.
+// It calls notify after the first. forget restores the default handling of signals.
+//
+// A write to a closed output pipe counts as a first signal, so that it ends a run as cleanly as Ctrl-C. A broken
+// connection raises SIGPIPE too, and is ignored.
+func Interrupts(parent context.Context, notify func()) (stop <-chan struct{}, ctx context.Context, forget func()) {
 	signals := make(chan os.Signal, 2)
 	signal.Notify(signals, syscall.SIGINT, syscall.SIGTERM, syscall.SIGHUP, syscall.SIGPIPE)
+	stop, ctx, unwatch := watchSignals(parent, signals, notify)
+	return stop, ctx, func() {
+		signal.Stop(signals)
+		unwatch()
+	}
+}
+
+// watchSignals implements Interrupts for a channel of signals.
+func watchSignals(parent context.Context, signals <-chan os.Signal, notify func()) (
+	stop <-chan struct{}, ctx context.Context, unwatch func()) {
 	first := make(chan struct{})
 	ctx, cancel := context.WithCancelCause(parent)
 	done := make(chan struct{})
@@ -42,15 +54,15 @@ func Interrupts(parent context.Context, told func()) (stop <-chan struct{}, ctx 
 		for n := 0; ; {
 			select {
 			case s := <-signals:
-				if s == syscall.SIGPIPE && !outputBroken() || time.Since(before) < together {
+				if s == syscall.SIGPIPE && !outputBroken() || time.Since(before) < debounce {
 					continue
 				}
 				if n++; n == 1 {
 					close(first)
 					if s != syscall.SIGPIPE {
-						told()
+						notify()
 					}
-					before = time.Now() // telling may take a while, and the twin signal waits meanwhile
+					before = time.Now() // notify may block while the duplicate signal waits
 				} else if s != syscall.SIGPIPE {
 					cancel(ErrInterruptedTwice)
 				}
@@ -60,7 +72,6 @@ func Interrupts(parent context.Context, told func()) (stop <-chan struct{}, ctx 
 		}
 	}()
 	return first, ctx, func() {
-		signal.Stop(signals)
 		close(done)
 		<-ended
 		cancel(nil)

@@ -1,11 +1,12 @@
 package cli
 
 import (
+	"context"
 	"net"
 	"os"
-	"os/signal"
 	"syscall"
 	"testing"
+	"testing/synctest"
 	"time"
 )
 
@@ -51,31 +52,22 @@ func TestABrokenConnectionIsNoInterrupt(t *testing.T) {
 	}
 }
 
-// timeout sends a signal to the program and one to its group. Together they are one interrupt, and a later one is the second.
+// timeout(1) signals both the program and its group. That is one interrupt, and a later signal is the second.
 func TestTwoSignalsAtOnceAreOne(t *testing.T) {
-	told := make(chan struct{})
-	stop, ctx, forget := Interrupts(t.Context(), func() { <-told }) // output is slow
-	defer forget()
-	signals := make(chan os.Signal, 3) // each has come when it is here too
-	signal.Notify(signals, syscall.SIGHUP)
-	defer signal.Stop(signals)
-	send := func() {
-		if err := syscall.Kill(os.Getpid(), syscall.SIGHUP); err != nil {
-			t.Fatal(err)
+	synctest.Test(t, func(t *testing.T) {
+		signals := make(chan os.Signal, 2)
+		stop, ctx, unwatch := watchSignals(t.Context(), signals, func() { time.Sleep(2 * debounce) }) // slow output
+		defer unwatch()
+		signals <- syscall.SIGTERM
+		signals <- syscall.SIGTERM
+		<-stop
+		time.Sleep(3 * debounce)
+		if ctx.Err() != nil {
+			t.Fatal("two signals at once cancelled the context")
 		}
-		<-signals
-	}
-	send()
-	<-stop
-	send()
-	time.Sleep(2 * together)
-	close(told)
-	time.Sleep(2 * together)
-	if ctx.Err() != nil {
-		t.Fatal("two signals at once ended everything")
-	}
-	for ctx.Err() == nil {
-		send()
-		time.Sleep(together)
-	}
+		signals <- syscall.SIGTERM
+		if synctest.Wait(); context.Cause(ctx) != ErrInterruptedTwice {
+			t.Errorf("after a later signal: %v, want %v", context.Cause(ctx), ErrInterruptedTwice)
+		}
+	})
 }
