@@ -5,6 +5,8 @@ import (
 	"runtime/debug"
 	"strings"
 	"sync"
+
+	"github.com/lockstep-raft/lockstep/internal/release"
 )
 
 // versions lists the Go release and the modules of this program.
@@ -25,12 +27,12 @@ func versions() map[string]string {
 	return out
 }
 
-// programVersion returns this program's version, or the commit that it was built from.
+// programVersion returns this program's module version, or else its commit, or else the release number.
 func programVersion() string {
 	if info, ok := debug.ReadBuildInfo(); ok && info.Main.Version != "" && info.Main.Version != "(devel)" {
 		return info.Main.Version
 	}
-	return cmp.Or(versions()["vcs.revision"], "unknown")
+	return cmp.Or(versions()["vcs.revision"], release.Number)
 }
 
 var ownVersion = sync.OnceValue(programVersion)

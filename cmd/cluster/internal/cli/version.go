@@ -5,14 +5,16 @@ import (
 	"encoding/json"
 	"fmt"
 	"io"
-	"path"
 	"runtime"
 	"runtime/debug"
 	"strings"
 
 	"github.com/spf13/cobra"
+
+	"github.com/lockstep-raft/lockstep/internal/release"
 )
 
+// NewVersionCommand returns the command "cluster version".
 func NewVersionCommand() *cobra.Command {
 	var asJSON bool
 	c := &cobra.Command{
@@ -28,9 +30,10 @@ func NewVersionCommand() *cobra.Command {
 	return c
 }
 
-// version is what the build recorded about itself; fields that it did not are empty.
+// version describes this build. Fields that the build did not record are empty.
 type version struct {
 	Module   string `json:"module"`
+	Release  string `json:"release"`
 	Version  string `json:"version"`
 	Revision string `json:"revision"`
 	Modified bool   `json:"modified"`
@@ -40,8 +43,9 @@ type version struct {
 	Wasmtime string `json:"wasmtime"`
 }
 
+// BuildVersion returns the version of the running program.
 func BuildVersion() version {
-	v := version{Go: runtime.Version(), Platform: runtime.GOOS + "/" + runtime.GOARCH}
+	v := version{Release: release.Number, Go: runtime.Version(), Platform: runtime.GOOS + "/" + runtime.GOARCH}
 	info, ok := debug.ReadBuildInfo()
 	if !ok {
 		return v
@@ -66,8 +70,16 @@ func BuildVersion() version {
 	return v
 }
 
-// Program names what runs in the report of a run: the commit or, of a program that was installed by its module's version, that.
-func (v version) Program() string { return cmp.Or(v.Revision, v.Version) }
+// moduleVersion returns the module's version, or "" if the build recorded none.
+func (v version) moduleVersion() string {
+	if v.Version == "(devel)" {
+		return ""
+	}
+	return v.Version
+}
+
+// Program identifies the build in the report of a run: by its commit, its module version, or its release.
+func (v version) Program() string { return cmp.Or(v.Revision, v.moduleVersion(), v.Release) }
 
 func (v version) print(w io.Writer, asJSON bool) error {
 	if asJSON {
@@ -77,11 +89,11 @@ func (v version) print(w io.Writer, asJSON bool) error {
 	return err
 }
 
-// String is what people read.
+// String returns the output of --version.
 func (v version) String() string {
-	revision := v.Revision
+	build := strings.TrimSpace(v.Release + " " + cmp.Or(v.Revision, v.moduleVersion()))
 	if v.Modified {
-		revision += " (modified)"
+		build += " (modified)"
 	}
-	return fmt.Sprintf("%s %s %s\n%s %s, raft %s, wasmtime-go %s\n", path.Base(v.Module), v.Version, revision, v.Go, v.Platform, v.Raft, v.Wasmtime)
+	return fmt.Sprintf("lockstep %s\n%s %s, raft %s, wasmtime-go %s\n", build, v.Go, v.Platform, v.Raft, v.Wasmtime)
 }

@@ -1,0 +1,20 @@
+package repotest
+
+import (
+	"os"
+	"regexp"
+	"testing"
+
+	"github.com/lockstep-raft/lockstep/internal/release"
+)
+
+func TestReleaseNumber_MatchesChangelog(t *testing.T) {
+	text, err := os.ReadFile("CHANGELOG.md")
+	if err != nil {
+		t.Fatal(err)
+	}
+	heading := string(regexp.MustCompile(`(?m)^## .*`).Find(text))
+	if got := regexp.MustCompile(`\d+\.\d+\.\d+(-dev)?`).FindString(heading); got != release.Number {
+		t.Errorf("release.Number is %s, but the changelog begins with %q", release.Number, heading)
+	}
+}
