@@ -1,73 +1,98 @@
-# What a newcomer runs is `make check`; continuous integration runs the same.
+# Three tiers of tests: `make test`, `make check` and `make check-all`. CONTRIBUTING.md describes them.
 
 GO ?= go
 
-# Each test binary holds the engine. gold links it in half the time that GNU ld takes, and without tables for debuggers in a third less.
+# Each test binary contains the engine. gold links it in half the time of GNU ld, and omitting debug tables saves a third.
 LINK := '-ldflags=-s -w $(if $(shell command -v ld.gold),-extldflags=-fuse-ld=gold)'
 
-.PHONY: arm64 soak check check-here pairs flaky test test-long test-main test-fsmtest vet race campaign certain orders seeds canisters starters platforms public package package-check story upgrade-check members-campaign monitoring-check
+# At most two test binaries run at a time, because real clusters have election timeouts of a few hundred milliseconds.
+GOTEST := $(GO) test -vet=off -p 2 -timeout 30m
+.NOTPARALLEL:
 
-# The tests' heaps are small and short-lived: collecting less often, and keeping freed pages, saves processor time and page faults.
-vet test-long test-main test-fsmtest race seeds platforms: export GOGC ?= 400
-test-long test-main race: export GODEBUG ?= madvdontneed=0
+.PHONY: test check check-all check-here vet test-long race installs platforms
+.PHONY: arm64 soak pairs flaky campaign certain orders seeds canisters starters public package package-check story
+.PHONY: upgrade-check members-campaign monitoring-check
+
+# The tests' heaps are small and short-lived: collecting less often and keeping freed pages saves CPU time.
+vet test test-long race installs seeds platforms: export GOGC ?= 400
+test test-long race: export GODEBUG ?= madvdontneed=0
+# GOFLAGS also reaches the builds that tests start.
+test test-long race installs: export GOFLAGS := $(strip $(shell $(GO) env GOFLAGS) $(LINK))
+
+# packages lists the directories with tests that match the patterns $(1). The spec's directory is outside ./... .
+packages = $(patsubst $(shell $(GO) list -m)/%,./%,$(shell $(GO) list -e -f '$(HAS_TESTS)' $(1)))
+HAS_TESTS := {{if or .TestGoFiles .XTestGoFiles .Error}}{{.ImportPath}}{{end}}
+ALL := ./... ./testdata/conformance/spec
+
+# Unit tests, simulated clusters and one real cluster.
+test:
+	$(GOTEST) -short ./...
+	cd fsmtest && $(GOTEST) -short ./...
 
 check:
 	@.ci/tracked $(MAKE) --no-print-directory check-here
 
-# vet fills the build cache. The tests then run side by side, so that one computes while another waits.
-check-here: vet platforms
-	@echo "2 of 2: tests, some with the race detector too; a line for each package when it has passed"
-	@$(MAKE) --no-print-directory -j3 race test
+# TEST_AS is a command that runs `make test` as another user; see .ci/run.
+check-here:
+	@echo "1 of 4: make test"
+	@$(TEST_AS) $(MAKE) --no-print-directory test
+	@echo "2 of 4: gofmt, vet and staticcheck"
+	@$(MAKE) --no-print-directory vet
+	@echo "3 of 4: the tests that make test skips or shortens"
+	@$(MAKE) --no-print-directory test-long
+	@echo "4 of 4: the race detector"
+	@$(MAKE) --no-print-directory race
 	@echo "all checks passed"
 
+# Some of these need root, Debian's packages or 12 GB of memory: see each target. `make -k` goes on after a failure.
+check-all: check platforms installs arm64 starters upgrade-check package-check story monitoring-check public \
+	campaign members-campaign pairs orders certain seeds flaky soak
+
 vet:
-	@echo "1 of 2: format, vet, staticcheck; fsmtest for six platforms"
 	@test -z "$$(gofmt -l $$(git ls-files '*.go'))" || { echo "not gofmt-ed:"; gofmt -l $$(git ls-files '*.go'); exit 1; }
-	$(GO) vet ./... ./testdata/conformance/spec
+	$(GO) vet $(ALL)
 	$(GO) tool staticcheck ./...
 	cd fsmtest && $(GO) vet ./... && $$(cd .. && $(GO) tool -n staticcheck) ./...
 
-test-long test-main test-fsmtest race: export GOFLAGS := $(strip $(shell $(GO) env GOFLAGS) $(LINK)) # for the builds that tests make, too
-test: test-long test-main test-fsmtest
+# The race target runs all tests of these packages, so test-long leaves them out.
+RACE := ./node/... ./raftguard ./internal/wal
 
-# go test reports packages in the order given. Those that take long or mostly wait have their own command. So they start first, hold back
-# no other line, and leave no processor idle at the end.
-LONG := ./chaos/real ./chaos/sim ./node ./cmd/cluster ./snapshot ./chaos ./raftguard ./testdata/conformance/spec
-TESTED := -f '{{if or .TestGoFiles .XTestGoFiles}}{{.ImportPath}}{{end}}'
 test-long:
-	$(GO) test -vet=off -timeout 20m -p 4 $(LONG)
+	@tests=$$($(GO) run ./internal/longtests $(filter-out $(call packages,$(RACE)),$(call packages,$(ALL)))) && \
+		$(GOTEST) $$tests
+	cd fsmtest && $(GOTEST) ./...
 
-test-main:
-	@LOCKSTEP_INSTALL=1 $(GO) test -vet=off -timeout 20m -p 2 $(filter-out $(shell $(GO) list $(LONG)),$(shell $(GO) list $(TESTED) ./...))
-
-test-fsmtest:
-	cd fsmtest && $(GO) test -vet=off ./...
-
-# The race detector cannot see memory that the engine and the page faults change; memstore/doc.go says what it covers.
+# The race detector cannot see memory that the engine and page faults change; memstore/doc.go says what it covers.
 race:
-	$(GO) test -vet=off -race -short -timeout 20m ./pagetrie ./fsm ./snapshot
+	$(GOTEST) -race -short ./pagetrie ./fsm ./snapshot
+	$(GOTEST) -race $(RACE)
+
+# Installs the commands from a git URL, and builds programs that import the module by its new and its old path.
+installs:
+	LOCKSTEP_INSTALL=1 $(GOTEST) -count=1 ./internal/repotest
 
 # A million messages, 200 MB of state, upgrades and kills for each of five guests, with default settings. Needs 12 GB of memory.
 soak:
 	LOCKSTEP_SOAK=1 $(GO) test -v -count=1 -timeout 3h -run TestSoak ./cmd/cluster
 
-# 1 000 drawn seeds run twice, and each pair must be equal: half an hour of processor time.
+# Runs 1 000 seeds twice; each pair must be equal. Half an hour of CPU time.
 pairs:
 	LOCKSTEP_SEEDS=30001-31000 $(GO) test -v -count=1 -timeout 3h -run TestSameSeedSameRun ./chaos/sim
 
-# Every planted bug, shrunk too: half an hour.
+# Finds and shrinks every planted bug. Half an hour.
 campaign:
 	LOCKSTEP_PLANTS=all $(GO) test -timeout 2h ./chaos/sim/...
 
-# For how many planted bugs the moment of no return names the bug's own event: about 5 minutes of processor time.
+# Counts the planted bugs whose own event the failure bisection (--certain) names. About 5 minutes of CPU time.
 certain:
 	LOCKSTEP_CERTAIN=all $(GO) test -v -count=1 -timeout 2h -run 'TestCertain$$' ./chaos/sim/plant
 
-# What other orders of a plan find, and hashicorp/raft #695 without and with its guard: about 5 minutes of processor time.
+# Counts the bugs that other schedules (--order) find, and runs hashicorp/raft #695 with and without its guard.
+# About 5 minutes of CPU time.
 orders:
 	LOCKSTEP_ORDERS=1 $(GO) test -v -count=1 -timeout 2h -run TestOrders ./chaos/sim/plant
 
-# fsmtest accuses no correct machine in 1 000 seeds each: about 20 minutes of processor time.
+# fsmtest must report no failure for correct machines, in 1 000 seeds each. About 20 minutes of CPU time.
 seeds:
 	cd fsmtest && $(GO) test -v -timeout 2h -run TestNoCorrectMachineIsAccused . -fsmtest.seeds=1000
 	cd fsmtest/public && $(GO) test -v -timeout 2h -run TestDatabasesAndContainers . -fsmtest.seeds=1000
@@ -114,7 +139,7 @@ package-check:
 monitoring-check:
 	packaging/monitoring/check.sh
 
-# Types docs/running.md on five fresh Debian roots, with an upgrade from the package of the commit FROM. Needs root and debootstrap; takes some minutes.
+# Runs the commands of docs/running.md on five fresh Debian roots, with an upgrade from the package of the commit FROM. Needs root and debootstrap; takes some minutes.
 story:
 	packaging/story-debian.sh $(FROM)
 
@@ -122,7 +147,7 @@ story:
 upgrade-check:
 	LOCKSTEP_RELEASES="$(CURDIR)/dist" $(GO) test -count 1 -timeout 30m -run TestUpgrades ./cmd/cluster
 
-# Drawn plans with changes of members.
+# Generated plans with changes of members.
 members-campaign:
 	LOCKSTEP_SEEDS=1-1000 $(GO) test -v -timeout 2h -run TestMembersUnderFaults ./chaos/sim
 

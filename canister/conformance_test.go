@@ -27,6 +27,9 @@ const conformanceDir = "../testdata/conformance"
 // README tells the format. Rules that need what this package does not have yet
 // are listed in waiting.txt, which may only get shorter.
 func TestConformance(t *testing.T) {
+	if testing.Short() {
+		t.Skip("compiles many or large modules")
+	}
 	waiting := make(map[string]string)
 	err := filepath.WalkDir(conformanceDir, func(path string, _ fs.DirEntry, err error) error {
 		name, isRule := strings.CutSuffix(path, ".wat")

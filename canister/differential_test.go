@@ -15,6 +15,9 @@ import (
 // TestLevelsAgree runs random modules at every level of optimisation. Replies, traps, fuel and the state after each message must be equal.
 // LOCKSTEP_PROGRAMS is how many modules are run, LOCKSTEP_SEED the first.
 func TestLevelsAgree(t *testing.T) {
+	if testing.Short() {
+		t.Skip("compiles many or large modules")
+	}
 	programs, seed := 100, uint64(1)
 	if n, err := strconv.Atoi(os.Getenv("LOCKSTEP_PROGRAMS")); err == nil {
 		programs = n

@@ -34,6 +34,9 @@ var (
 // compiler and call path, and from the middle on a third one that was restored.
 // Replies are those of the story, roots those that were recorded.
 func TestGuests(t *testing.T) {
+	if testing.Short() {
+		t.Skip("compiles many or large modules")
+	}
 	if *givenGuest != "" {
 		t.Run("given", func(t *testing.T) {
 			wasm, err := os.ReadFile(*givenGuest)

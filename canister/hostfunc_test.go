@@ -55,6 +55,9 @@ func le32(v uint32) string {
 // TestHostFunctions has one small module a rule. The environment is that of
 // rig.env for the second message; the argument is "argument".
 func TestHostFunctions(t *testing.T) {
+	if testing.Short() {
+		t.Skip("compiles many or large modules")
+	}
 	for _, c := range []struct {
 		name, body string
 		status     Status

@@ -145,6 +145,9 @@ func (fixedCall) Next() workload.Message {
 
 func runConfig(t *testing.T, mode string) RunConfig {
 	t.Helper()
+	if testing.Short() {
+		t.Skip("starts a cluster of processes")
+	}
 	program, err := os.Executable()
 	if err != nil {
 		t.Fatal(err)

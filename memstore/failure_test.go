@@ -9,6 +9,9 @@ import (
 // TestTooManyMappings has a message write every second page of a memory that has more of them than the kernel gives mappings. Trackers
 // that protect single pages must hand the memory on, with everything that was written.
 func TestTooManyMappings(t *testing.T) {
+	if testing.Short() {
+		t.Skip("exhausts limits of the host")
+	}
 	if mostMappings() > 200_000 {
 		t.Skip("vm.max_map_count is large")
 	}

@@ -65,6 +65,9 @@ func (r *refusing) Collect(runs []PageRun) (found []PageRun, err error) {
 // TestLimitsAnywhere has memories meet limits at any call of their tracker, and the signal handler run out of mappings in the
 // middle of messages. No program may notice.
 func TestLimitsAnywhere(t *testing.T) {
+	if testing.Short() {
+		t.Skip("exhausts limits of the host")
+	}
 	defer func(f func() int64) { mostMappings = f }(mostMappings)
 	mostMappings = func() int64 { return 24 }
 	for _, name := range Trackers() {
@@ -92,6 +95,9 @@ func TestLimitsAnywhere(t *testing.T) {
 
 // TestRealLimits runs every tracker in a process of its own that has no mapping left, or may open no more files.
 func TestRealLimits(t *testing.T) {
+	if testing.Short() {
+		t.Skip("exhausts limits of the host")
+	}
 	if limit, name, ok := strings.Cut(os.Getenv("LOCKSTEP_LIMIT"), "/"); ok {
 		if err := underLimit(t.TempDir(), Tracker(name), limit); err != nil {
 			t.Fatal(err)

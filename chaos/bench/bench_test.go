@@ -21,6 +21,9 @@ func TestMain(m *testing.M) {
 
 // Small states, few calls and short plans are measured as large ones are; whether goals are met is not for a test.
 func TestMeasure(t *testing.T) {
+	if testing.Short() {
+		t.Skip("runs the benchmarks")
+	}
 	pool, remove, err := sim.TempPool()
 	if err != nil {
 		t.Fatal(err)

@@ -8,6 +8,9 @@ import (
 // A leader whose clock jumps far ahead gives its rounds the majority's time, also when it is elected with such a clock. If the
 // clocks of a majority jump, the time of rounds goes with them.
 func TestClockOfOneReplica(t *testing.T) {
+	if testing.Short() {
+		t.Skip("simulates many or long runs")
+	}
 	const head = "lockstep-plan 1\nseed 1\ntime run=20s quiet=10s\nworkload name=demo seed=1 clients=4 rate=20\nreplica 1\nreplica 2\nreplica 3\n"
 	for _, c := range []struct {
 		faults string

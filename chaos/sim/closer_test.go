@@ -13,6 +13,9 @@ const closerPlan = "lockstep-plan 1\nseed 5\ntime run=3s quiet=8s\nworkload name
 
 // Whoever looks closer at a run sees the same run.
 func TestLookingCloserChangesNothing(t *testing.T) {
+	if testing.Short() {
+		t.Skip("simulates many or long runs")
+	}
 	exactly(t)
 	pool, dir := testPool(t), t.TempDir()
 	run := func(name string, j Job) []byte {

@@ -51,6 +51,9 @@ func TestWhatASimulationThatDiedHadRecorded(t *testing.T) {
 
 // A run that takes too long is ended, and the error names the limit and what can be done; the limit grows with the plan.
 func TestASimulationHasALimit(t *testing.T) {
+	if testing.Short() {
+		t.Skip("simulates many or long runs")
+	}
 	pool := hastyPool(t)
 	o := pool.Run(t.Context(), Job{Plan: parse(t, "lockstep-plan 1\nseed 1\ntime run=6h quiet=10s\nworkload name=demo seed=1 clients=1\nreplica 1\n")})
 	if o.Err == nil || o.Result.Verdict.Judgement != check.HarnessError {

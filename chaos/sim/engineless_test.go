@@ -44,6 +44,9 @@ func TestWithoutAnEngine(t *testing.T) {
 
 // A plan that is drawn for real canisters agrees without them.
 func TestSeedsWithoutAnEngine(t *testing.T) {
+	if testing.Short() {
+		t.Skip("simulates many or long runs")
+	}
 	for seed := uint64(1); seed <= 5; seed++ {
 		agree(t, testPool(t).Run(t.Context(), Job{Plant: engineless, Load: enginelessLoad(), Plan: plan.Generate(seed, shape())}))
 	}

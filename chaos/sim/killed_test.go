@@ -37,6 +37,9 @@ func beHarness() {
 
 // Whoever kills the harness of a simulation ends that too, and leaves nothing for ever: the next pool removes the folder.
 func TestKilledHarnessLeavesNothing(t *testing.T) {
+	if testing.Short() {
+		t.Skip("simulates many or long runs")
+	}
 	harness := exec.Command(os.Args[0], asHarness)
 	told, err := harness.StdoutPipe()
 	if err != nil {
@@ -106,6 +109,9 @@ func stillRuns(pid string) bool {
 
 // An interrupted simulation has no verdict and is no failure either, and those that are over are told.
 func TestInterruptedSimulations(t *testing.T) {
+	if testing.Short() {
+		t.Skip("simulates many or long runs")
+	}
 	ctx, cancel := context.WithCancel(t.Context())
 	defer cancel()
 	pool := testPool(t)

@@ -73,6 +73,9 @@ func withChanges(p *plan.Plan) *plan.Plan {
 
 // Members change by the code behind cluster member, amid all other faults. LOCKSTEP_SEEDS=100-200 runs other seeds.
 func TestMembersUnderFaults(t *testing.T) {
+	if testing.Short() {
+		t.Skip("simulates many or long runs")
+	}
 	from, to := seeds(t, 1, 3)
 	changed := uint64(0)
 	testPool(t).RunAll(t.Context(), func(yield func(Job) bool) {

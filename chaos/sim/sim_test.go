@@ -107,6 +107,9 @@ func TestQuietCluster(t *testing.T) {
 
 // A message that uses up its fuel is rolled back, and answered alike, by every tracker at every level of optimisation.
 func TestMessagesRunOutOfFuel(t *testing.T) {
+	if testing.Short() {
+		t.Skip("simulates many or long runs")
+	}
 	o := testPool(t).Run(t.Context(), Job{Plan: parse(t, "lockstep-plan 1\nseed 1\ntime run=20s quiet=10s\n"+
 		"workload name=fuel seed=1 clients=4 rate=20 queries=0.1 duplicates=0.1\n"+
 		"replica 1 tracker=prefetch opt=speed checkpoint=50\nreplica 2 tracker=cow opt=none checkpoint=60\nreplica 3 tracker=compare\n"+
@@ -119,6 +122,9 @@ func TestMessagesRunOutOfFuel(t *testing.T) {
 
 // A cluster to which nothing happens agrees, however little its clients send: somebody asks for rounds in the quiet ending.
 func TestIdleClustersAgree(t *testing.T) {
+	if testing.Short() {
+		t.Skip("simulates many or long runs")
+	}
 	for _, workload := range []string{"clients=4 operations=10 rate=40", "clients=1 operations=1 rate=60", "clients=2 rate=0.01", "clients=2 rate=20 queries=1",
 		"clients=2 rate=20 stale=1"} {
 		agree(t, testPool(t).Run(t.Context(), Job{Plan: parse(t, "lockstep-plan 1\nseed 1\ntime run=2s quiet=8s\nworkload name=demo seed=1 "+workload+
@@ -155,6 +161,9 @@ func seeds(t *testing.T, first, last uint64) (from, to uint64) {
 func TestSeeds(t *testing.T) {
 	exact := exacttest.Available(t, Exact())
 	from, to := seeds(t, 1, 20)
+	if testing.Short() {
+		to = min(to, from+1)
+	}
 	var batch check.Batch
 	var cpu time.Duration
 	var struck uint64
@@ -175,6 +184,9 @@ func TestSeeds(t *testing.T) {
 
 // All kept plans that can be simulated run again.
 func TestKeptPlans(t *testing.T) {
+	if testing.Short() {
+		t.Skip("simulates many or long runs")
+	}
 	names, err := filepath.Glob("../../testdata/plan/*.plan")
 	if err != nil || len(names) == 0 {
 		t.Fatalf("no kept plans: %v", err)

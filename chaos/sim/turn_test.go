@@ -13,6 +13,9 @@ import (
 
 // A run that takes a turn is the same up to it, to the byte, and another one behind it. Where it ends, each replica's state is kept.
 func TestTurns(t *testing.T) {
+	if testing.Short() {
+		t.Skip("simulates many or long runs")
+	}
 	exactly(t)
 	pool, dir := testPool(t), t.TempDir()
 	run := func(name string, turn Turn) (Outcome, []byte) {

@@ -28,6 +28,9 @@ func exactly(t *testing.T) {
 // The same plan has the same history and the same result each time, with any tracker and level. LOCKSTEP_SEEDS=100-200 runs other pairs, and
 // longer ones.
 func TestSameSeedSameRun(t *testing.T) {
+	if testing.Short() {
+		t.Skip("simulates many or long runs")
+	}
 	exactly(t)
 	from, to := seeds(t, 3001, 3020)
 	pairs, differ := 0, 0
@@ -49,6 +52,9 @@ func TestSameSeedSameRun(t *testing.T) {
 
 // A run that its limit has ended is no run that differs.
 func TestOverdueRunsAreNotCompared(t *testing.T) {
+	if testing.Short() {
+		t.Skip("simulates many or long runs")
+	}
 	exactly(t)
 	pool := hastyPool(t)
 	o := pool.Run(t.Context(), Job{Twice: true, Plan: parse(t, "lockstep-plan 1\nseed 1\ntime run=6h quiet=10s\nworkload name=demo seed=1 clients=1\nreplica 1\n")})

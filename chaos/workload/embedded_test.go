@@ -11,6 +11,9 @@ import (
 // The workloads that come with Lockstep ask only for what the canisters can do: every message is replied to, but for those to the
 // canister that traps. That of the banks, whose messages fail on purpose, has a test of its own.
 func TestEmbeddedWorkloadsRun(t *testing.T) {
+	if testing.Short() {
+		t.Skip("runs many messages through real canisters")
+	}
 	const most = 3000 // messages of each workload
 	canisters := map[string]compiled{}
 	for _, name := range []string{"kv", "memory", "faulty"} {

@@ -67,6 +67,9 @@ func disarm(c *cobra.Command) {
 
 // The examples that use a local cluster run as they are written, between the cluster up and the cluster down of the first page.
 func TestExamplesRun(t *testing.T) {
+	if testing.Short() {
+		t.Skip("starts a cluster of processes")
+	}
 	t.Parallel()
 	block := func(page, with string) string {
 		for _, b := range shellExamples(t, "../../docs/"+page) {

@@ -18,6 +18,9 @@ import (
 // TestStarters builds what cluster init writes, and uses it on a cluster. Go is always built, C where its compiler is. make starters
 // installs the other compilers and sets LOCKSTEP_STARTERS.
 func TestStarters(t *testing.T) {
+	if testing.Short() {
+		t.Skip("starts a cluster of processes")
+	}
 	_, noClang := exec.LookPath("clang")
 	_, noLinker := exec.LookPath("wasm-ld")
 	for _, l := range starter.Languages() {

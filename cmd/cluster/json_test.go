@@ -35,6 +35,9 @@ func TestEveryCommandHasJSON(t *testing.T) {
 
 // A flag can be taken and then forgotten. With --json, standard output must hold JSON and nothing else.
 func TestJSONIsAllThatIsPrinted(t *testing.T) {
+	if testing.Short() {
+		t.Skip("starts a cluster of processes")
+	}
 	t.Parallel()
 	dir := t.TempDir()
 	t.Cleanup(func() { endLeftOver(filepath.Join(dir, "lockstep", ctl.LocalName)) })

@@ -30,8 +30,16 @@ func TestMain(m *testing.M) {
 	testscript.Main(m, map[string]func(){"cluster": mainOrPlanted})
 }
 
-// TestScripts runs testdata/script: the command as people use it.
-func TestScripts(t *testing.T) { testscript.Run(t, scriptParams(t, "script")) }
+// TestScripts runs the scripts in testdata/script, which test the command line.
+func TestScripts(t *testing.T) {
+	if testing.Short() {
+		t.Skip("starts a cluster of processes")
+	}
+	testscript.Run(t, scriptParams(t, "script"))
+}
+
+// TestEndToEnd runs one real cluster, with -short too.
+func TestEndToEnd(t *testing.T) { testscript.Run(t, scriptParams(t, "endtoend")) }
 
 // scriptParams runs the scripts of a folder in testdata.
 func scriptParams(t *testing.T, folder string) testscript.Params {

@@ -33,6 +33,9 @@ const (
 // With LOCKSTEP_SOAK=1, as in make soak, each guest takes a million messages and holds 205 MB of values. Otherwise one
 // Motoko guest takes a few thousand, and then makes 80 MB of garbage.
 func TestSoak(t *testing.T) {
+	if testing.Short() {
+		t.Skip("starts a cluster of processes")
+	}
 	guests, messages := []string{"motoko-enhanced"}, 2_500
 	if os.Getenv("LOCKSTEP_SOAK") != "" {
 		guests, messages = []string{"motoko-enhanced", "motoko-classic", "rust", "go", "assemblyscript"}, 1_000_000

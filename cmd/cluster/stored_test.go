@@ -26,6 +26,9 @@ const storedDir = "../../testdata/released"
 // TestStoredDataOpens runs testdata/released/check.txtar over what each release has stored. A release with a
 // check.txtar of its own gets that one.
 func TestStoredDataOpens(t *testing.T) {
+	if testing.Short() {
+		t.Skip("starts a cluster of processes")
+	}
 	for _, archive := range storedArchives(t) {
 		t.Run(filepath.Base(filepath.Dir(archive)), func(t *testing.T) {
 			script := filepath.Join(filepath.Dir(archive), "check.txtar")

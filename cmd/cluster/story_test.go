@@ -14,6 +14,9 @@ import (
 
 // TestStory types docs/running.md on five machines, which are network namespaces.
 func TestStory(t *testing.T) {
+	if testing.Short() {
+		t.Skip("starts a cluster of processes")
+	}
 	t.Parallel()
 	const script = "../../packaging/story.sh"
 	for _, name := range []string{script, "../../docs/running.md"} {

@@ -39,6 +39,9 @@ func openTerminal(t *testing.T) (user, program *os.File) {
 
 // An import that never ends, since its source is a pipe, says what it does. A signal ends it, and no file stays.
 func TestSlowCommandOnATerminal(t *testing.T) {
+	if testing.Short() {
+		t.Skip("starts a cluster of processes")
+	}
 	t.Parallel()
 	source, temporary := t.TempDir(), t.TempDir()
 	if err := syscall.Mkfifo(filepath.Join(source, offline.RunManifest), 0o600); err != nil {
@@ -74,6 +77,9 @@ func TestSlowCommandOnATerminal(t *testing.T) {
 
 // On a terminal, a chaos run fits 80 by 24. With --verbose or --json it prints the whole plan.
 func TestChaosOnATerminal(t *testing.T) {
+	if testing.Short() {
+		t.Skip("starts a cluster of processes")
+	}
 	t.Parallel()
 	for _, tc := range []struct {
 		flags string

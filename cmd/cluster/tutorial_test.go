@@ -8,6 +8,9 @@ import (
 
 // TestTutorial runs the commands of docs/tutorial.md as they are written.
 func TestTutorial(t *testing.T) {
+	if testing.Short() {
+		t.Skip("starts a cluster of processes")
+	}
 	want := []string{"VIOLATION: ", "small/shrunk-1.plan", "VIOLATION: ", "AGREED: "}
 	dir, steps := t.TempDir(), shellExamples(t, "../../docs/tutorial.md")
 	if len(steps) != len(want) {

@@ -57,6 +57,9 @@ func find(t *testing.T, program, race string, from int) int {
 }
 
 func TestRacesBetweenLinesAreFound(t *testing.T) {
+	if testing.Short() {
+		t.Skip("builds programs and runs many seeds")
+	}
 	program := buildRaces(t)
 	for _, race := range []string{"lost-update", "check-then-act", "close-send", "late-add", "load-store", "one-line", "lock-order", "warm"} {
 		command(t, 0, program, race)
@@ -66,6 +69,9 @@ func TestRacesBetweenLinesAreFound(t *testing.T) {
 
 // TestRacesAreFoundInEveryKindOfBuild: the last two compile the standard library anew, so only make flaky has them.
 func TestRacesAreFoundInEveryKindOfBuild(t *testing.T) {
+	if testing.Short() {
+		t.Skip("builds programs and runs many seeds")
+	}
 	flags := []string{"-race", "-cover", "-gcflags=-N -l"}
 	if os.Getenv("LOCKSTEP_FLAKY") != "" {
 		flags = append(flags, "-buildmode=pie", "-trimpath")
@@ -76,6 +82,9 @@ func TestRacesAreFoundInEveryKindOfBuild(t *testing.T) {
 }
 
 func TestACorrectProgramPassesAndRepeats(t *testing.T) {
+	if testing.Short() {
+		t.Skip("builds programs and runs many seeds")
+	}
 	program := buildRaces(t)
 	for seed := range 8 {
 		command(t, 0, "-check", "-orders", "-seed", fmt.Sprint(seed), program, "correct")
@@ -83,10 +92,16 @@ func TestACorrectProgramPassesAndRepeats(t *testing.T) {
 }
 
 func TestWaitsDoNotAddUpToAFalseAlarm(t *testing.T) {
+	if testing.Short() {
+		t.Skip("builds programs and runs many seeds")
+	}
 	command(t, 0, "-seeds", "1-50", buildRaces(t), "pipeline")
 }
 
 func TestAFailureTellsItsDelay(t *testing.T) {
+	if testing.Short() {
+		t.Skip("builds programs and runs many seeds")
+	}
 	program, told := buildRaces(t), regexp.MustCompile(`held goroutines back for [1-9]\S+`)
 	_, search := command(t, 1, "-seeds", "1-2000", program, "lost-update")
 	_, alone := command(t, 1, "-orders", "-seed", fmt.Sprint(number(t, seedFails, search)), program, "lost-update")
@@ -97,6 +112,9 @@ func TestAFailureTellsItsDelay(t *testing.T) {
 
 // TestACallForAllThreadsReturns: with -race the C library sends the signals, and otherwise Go's runtime does.
 func TestACallForAllThreadsReturns(t *testing.T) {
+	if testing.Short() {
+		t.Skip("builds programs and runs many seeds")
+	}
 	for _, program := range []string{buildRaces(t), buildRaces(t, "-race")} {
 		command(t, 0, "-check", program, "setgid")
 		command(t, 0, "-seeds", "1-8", program, "setgid")
@@ -105,6 +123,9 @@ func TestACallForAllThreadsReturns(t *testing.T) {
 
 // TestWhyNamesTheLineOfARace: a failure may need two choices, and the last one may lie elsewhere. So a few seeds are tried.
 func TestWhyNamesTheLineOfARace(t *testing.T) {
+	if testing.Short() {
+		t.Skip("builds programs and runs many seeds")
+	}
 	source, err := os.ReadFile("testdata/races/main.go")
 	if err != nil {
 		t.Fatal(err)
@@ -126,6 +147,9 @@ func TestWhyNamesTheLineOfARace(t *testing.T) {
 
 // TestWhyPassesOverTheRuntime: its goroutines, as the one for finalizers, often come first and explain nothing.
 func TestWhyPassesOverTheRuntime(t *testing.T) {
+	if testing.Short() {
+		t.Skip("builds programs and runs many seeds")
+	}
 	program, seed := filepath.Join(t.TempDir(), "finalizer"), 0
 	goCommand(t, "testdata/finalizer", "build", "-o", program)
 	for range 6 {
@@ -140,6 +164,9 @@ func TestWhyPassesOverTheRuntime(t *testing.T) {
 
 // TestAnUnknownTableIsNamed: the search goes on without it. Here the section's header points to other bytes, which the program does not notice.
 func TestAnUnknownTableIsNamed(t *testing.T) {
+	if testing.Short() {
+		t.Skip("builds programs and runs many seeds")
+	}
 	program := buildRaces(t)
 	data, err := os.ReadFile(program)
 	if err != nil {

@@ -11,6 +11,9 @@ import (
 
 // TestOnly: only the parts that are named are measured, and a name that is none of them is refused with those that are.
 func TestOnly(t *testing.T) {
+	if testing.Short() {
+		t.Skip("runs a benchmark")
+	}
 	r, err := Run(context.Background(), Config{Dir: t.TempDir(), Only: []string{"bytes"}})
 	if err != nil {
 		t.Fatal(err)

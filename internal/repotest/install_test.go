@@ -22,7 +22,7 @@ type outside struct {
 func newOutside(t *testing.T) *outside {
 	t.Helper()
 	if os.Getenv("LOCKSTEP_INSTALL") == "" {
-		t.Skip("builds the command outside the checkout, as make check has it do: set LOCKSTEP_INSTALL=1")
+		t.Skip("builds the command outside the checkout: make installs")
 	}
 	return &outside{t: t, dir: t.TempDir(), env: append(os.Environ(), "GOFLAGS=-modcacherw "+os.Getenv("GOFLAGS"), "GOSUMDB=off", "GOWORK=off")}
 }

@@ -22,6 +22,9 @@ func TestMain(m *testing.M) {
 
 func testPool(t *testing.T) *sim.Pool {
 	t.Helper()
+	if testing.Short() {
+		t.Skip("simulates many runs")
+	}
 	p, remove, err := sim.TempPool()
 	if err != nil {
 		t.Fatal(err)
