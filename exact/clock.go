@@ -18,8 +18,8 @@ const (
 	pageSize    = 4096
 )
 
-// began is what the clock says at the start of every run. It is a date in the past: files that the program makes get
-// their times from the system, and must not look older than the program.
+// began is the virtual time at the start of every run. It is in the past, because files get their times from the system
+// and must not look older than the program.
 var began = uint64(time.Date(2026, 1, 1, 0, 0, 0, 0, time.UTC).UnixNano())
 
 // clock is the time as the program sees it: nanoseconds since 1970. Each look at it takes readTakes, or more by its
@@ -87,7 +87,7 @@ func (c *clock) close() {
 // alarm, the page's second word. Others may have to go on.
 const tick = 0x7e1cc10c
 
-// clockCode is what the functions of the vDSO are replaced by, each with the place where it begins in the code.
+// clockCode is the code that replaces the vDSO's functions, with the offset of each.
 func clockCode() (code []byte, entries map[string]int) {
 	entries = map[string]int{}
 	read := binary.LittleEndian.AppendUint64([]byte{0x48, 0xb8}, clockPage) // movabs rax, clockPage

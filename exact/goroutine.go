@@ -85,7 +85,7 @@ func (e *entrance) guard(id int, set bool) {
 	}
 }
 
-// goroutine is what the thread runs; 0 if that is not known. Each thread keeps it in a word below its own memory.
+// goroutine returns the thread's current goroutine, or 0 if it is unknown. Go keeps it in thread-local storage.
 func (t *thread) goroutine() uint64 {
 	p := t.of
 	var words [goroutinesWithin]byte

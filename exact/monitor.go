@@ -19,7 +19,7 @@ type monitor struct {
 	before uint64  // the clock is set back to this when another thread goes on; 0: it is not
 }
 
-// slice is what Go's monitor grants a goroutine.
+// slice is the time slice that Go's sysmon grants a goroutine.
 const slice = 10 * time.Millisecond
 
 func (m *monitor) find(t *thread) {

@@ -15,8 +15,8 @@ const (
 	sysRseq                     = 334
 )
 
-// notices is the descriptor on which the system tells of calls that are heard. A thread waits in its call until it is
-// answered.
+// notices is the seccomp descriptor that reports observed system calls. A thread blocks in its call until it gets a
+// response.
 type notices int
 
 // notice is struct seccomp_notif.

@@ -144,7 +144,7 @@ func (sc *scheduler) disturb(t *thread) {
 	sc.watch(t.of, turns, slice, !seen)
 }
 
-// draw is the thread that goes on next.
+// draw returns the index of the thread that runs next.
 func (o *orders) draw(ready []*thread) int {
 	if o.over() || len(ready) == 1 || ready[0].of.monitor.thread == ready[0] {
 		return 0

@@ -116,7 +116,7 @@ func (sc *scheduler) bear(t *thread, event int) {
 	sc.ready = slices.Insert(sc.ready, 0, n)
 }
 
-// cloneFlags is what a thread that makes another one asked for.
+// cloneFlags returns the flags of a thread's clone call.
 func (sc *scheduler) cloneFlags(t *thread) (flags, cleared uint64) {
 	if t.call() == sysClone3 {
 		flags, _ = sc.word(t, t.argument(0), 8)

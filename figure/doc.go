@@ -1,3 +1,3 @@
-// Package figure formats measurements against the project's targets. Each figure says what was done, the
-// target, the result, and whether the target is met. `cluster bench` prints them.
+// Package figure formats the results of `cluster bench`. Each figure has a description, a target and a result, and
+// reports whether the target is met.
 package figure

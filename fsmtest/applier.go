@@ -16,8 +16,8 @@ type applier struct {
 	alone   bool // nobody answers: Apply waits for the snapshot
 }
 
-// patience is how long a write waits for a command. Apply may have to wait for the end of the snapshot, as in a
-// database that has to grow.
+// patience is how long a snapshot write waits for a command. Apply may block until the snapshot ends, as in a database
+// that must grow its file.
 const patience = 20 * time.Millisecond
 
 func newApplier(r *replica, s script) *applier {

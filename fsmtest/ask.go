@@ -69,7 +69,7 @@ var (
 	errUnanswered = errors.New("nobody knows whether it was done")
 )
 
-// reply is what became of an operation.
+// reply is the outcome of an operation.
 type reply struct {
 	answer *image
 	err    error

@@ -4,9 +4,8 @@ import "strings"
 
 const probes = 32 // commands that may make a machine build its caches
 
-// caches learns which of some differences are in caches that a machine builds when it needs them. A restored machine
-// lacks them, and one command brings back the whole: more than a command can carry, and what the machine that was saved
-// had all the time.
+// caches finds the differences that are due to lazily built caches. A restored machine lacks such a cache, and one
+// command rebuilds all of it: more data than the command carries, and equal to the saved machine's.
 func (rn *runner) caches(s script, found []difference, known noise) {
 	var suspects []difference
 	for _, d := range found {

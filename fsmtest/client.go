@@ -48,7 +48,7 @@ func (c *Client) validate(t testing.TB) {
 	}
 }
 
-// operation draws what a client asks for.
+// operation generates a client's next request.
 func (rn *runner) operation(r *rand.Rand) []byte {
 	if rn.Client.Operation == nil {
 		return rn.Command(r)

@@ -45,7 +45,7 @@ type cluster struct {
 	late     bool // the cluster has not come to rest
 }
 
-// errDone is what raft gets from a machine of a run that has failed.
+// errDone is the error that a machine returns to raft once the run has failed.
 var errDone = errors.New("the run is over")
 
 const (
@@ -75,7 +75,7 @@ func (rn *runner) stage(told scenario) *cluster {
 	return c
 }
 
-// end takes the power from everybody.
+// end powers off all members.
 func (c *cluster) end() {
 	for _, m := range c.members {
 		m.off(nil, ground.Kept, nil)
@@ -85,7 +85,8 @@ func (c *cluster) end() {
 	close(c.over)
 }
 
-// hear tells all clients at once of a new leader: its first moments are the ones in which it knows least.
+// hear notifies all clients of a new leader at once, because a leader is most likely to be stale right after its
+// election.
 func (c *cluster) hear() {
 	for {
 		select {
@@ -147,7 +148,7 @@ func (c *cluster) fails(l *life, during string, e *raft.Log, err error, stack st
 	c.wrong = &trouble{during: during, entry: -1, text: text, stack: stack}
 }
 
-// committed notes what a machine was given. before is what it was given before that.
+// committed records an entry that a machine received. before is the entry that it received previously.
 func (c *cluster) committed(l *life, before uint64, e entry) {
 	c.mu.Lock()
 	known, ok := c.log[e.index]

@@ -6,8 +6,8 @@ import (
 	"strings"
 )
 
-// container takes the image of a container of another module, such as a B-tree: how its nodes lie depends on the order
-// in which they came, and what it holds does not. It gives nil for what is none.
+// container returns the image of a third-party container, such as a B-tree, whose layout depends on insertion order
+// while its contents do not. It returns nil for other values.
 func (w *walker) container(v reflect.Value) *image {
 	from := v.Type().PkgPath()
 	if from == w.home || strings.HasPrefix(from, w.home+"/") {

@@ -97,7 +97,7 @@ func (c *cluster) agree(index uint64) bool {
 	return true
 }
 
-// lostNothing looks for commands whose success was told and that no machine has seen.
+// lostNothing looks for acknowledged commands that no machine has applied.
 func (c *cluster) lostNothing() {
 	for index, data := range c.acked {
 		if e, ok := c.log[index]; !ok || !bytes.Equal(e.data, data) {

@@ -13,7 +13,7 @@ import (
 	"github.com/lockstep-raft/lockstep/fsmtest/internal/plan"
 )
 
-// driven is a machine as the raft of a life sees it. It notes what the machine is given and what it answers.
+// driven wraps a machine for the raft of one incarnation. It records the machine's inputs and responses.
 type driven struct{ *life }
 
 // given returns the machine with the optional methods that it has.
@@ -134,7 +134,7 @@ func (d drivenMembers) StoreConfiguration(index uint64, members raft.Configurati
 	})
 }
 
-// receives notes what the machine is given.
+// receives records an input of the machine.
 func (l *life) receives(entries ...*raft.Log) {
 	l.mu.Lock()
 	before := l.applied
@@ -146,7 +146,7 @@ func (l *life) receives(entries ...*raft.Log) {
 	}
 }
 
-// says notes what the machine has answered.
+// says records a response of the machine.
 func (l *life) says(e *raft.Log, answer any) {
 	seen := imageOf(answer, l.m.c.g.home)
 	l.mu.Lock()

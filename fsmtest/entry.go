@@ -25,7 +25,7 @@ func (e entry) log() *raft.Log {
 	return l
 }
 
-// script is what machines are fed: entries, and the moment of a snapshot among them.
+// script is the input of a machine: log entries, and the position of a snapshot among them.
 type script struct {
 	entries []entry
 	cut     int // so many entries are applied before the snapshot is taken
@@ -36,8 +36,8 @@ type script struct {
 // epoch is when the first entry of every script was appended.
 var epoch = time.Date(2024, 2, 29, 23, 59, 0, 0, time.UTC)
 
-// number gives drawn commands the indexes and terms that they might have. Empty entries of new leaders and barriers
-// take indexes, and reach no machine.
+// number assigns plausible indexes and terms to generated commands. It leaves gaps for the no-op entries of new leaders
+// and for barriers, which never reach a machine.
 func number(r *rand.Rand, commands [][]byte, index uint64) []entry {
 	var out []entry
 	term, at := uint64(2), epoch

@@ -39,7 +39,7 @@ func (a *author) episode(kind plan.Kind, n int) {
 	}
 }
 
-// fault draws the fields of a fault of a member. Faults of links hit all of them.
+// fault generates the fields of a member's fault. Network faults affect all its links.
 func (a *author) fault(kind plan.Kind, n int) *plan.Fault {
 	f, all := &plan.Fault{Kind: kind, Nodes: plan.Listed(n)}, plan.Named(plan.All)
 	if spec, _ := plan.SpecOf(kind); len(spec.Modes) > 0 {

@@ -159,7 +159,7 @@ func (m *member) arm(f *plan.Fault) ending {
 	}
 }
 
-// reaches takes the power from a life if a crash waits for this step.
+// reaches powers off the incarnation if a crash is armed for this step.
 func (l *life) reaches(at plan.Mode, parts int) {
 	l.m.mu.Lock()
 	trap := l.m.trap

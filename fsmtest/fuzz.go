@@ -44,7 +44,7 @@ func isGiven(name string) (given bool) {
 	return given
 }
 
-// fuzzer is what one process keeps from input to input.
+// fuzzer is the state that a process keeps between inputs.
 type fuzzer struct {
 	o       Options
 	hurried bool            // it is a worker; a stored input that go test runs has no limit
@@ -87,8 +87,8 @@ func (rn *runner) after(d time.Duration) time.Time {
 
 func (rn *runner) isOverdue() bool { return !rn.deadline.IsZero() && time.Now().After(rn.deadline) }
 
-// fuzzed is a source of random numbers that the fuzzer chose. When they are used up it goes on with others: rand draws
-// again after some numbers, and would never end if all were zeros.
+// fuzzed is a random source whose numbers come from the fuzzer. When they run out it continues with pseudo-random ones:
+// rand rejects some values, and would loop forever on zeros.
 type fuzzed struct {
 	left []byte
 	then *rand.PCG

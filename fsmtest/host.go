@@ -7,8 +7,8 @@ import (
 	"testing"
 )
 
-// host is the test that New sees. What it cleans up is cleaned up as soon as its machines have been compared: a test
-// makes thousands.
+// host is the testing.TB that New receives. Its cleanups run as soon as its machines have been compared, because a test
+// creates thousands.
 type host struct {
 	testing.TB
 	ctx    context.Context

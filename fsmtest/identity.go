@@ -7,7 +7,7 @@ import (
 	"sync"
 )
 
-// identity tells a call of Run from the others that a child process may come to first.
+// identity distinguishes a call of Run from the others that a child process may reach first.
 type identity struct {
 	Test    string // quoted, so that JSON keeps each byte
 	Machine string // its type, and the function that makes it

@@ -9,7 +9,7 @@ import (
 	"strings"
 )
 
-// image is what a value held at one moment, without addresses, capacities and all else that replicas need not share.
+// image is a deep copy of a value, without addresses, capacities and other details in which replicas may differ.
 type image struct {
 	form  form
 	typ   reflect.Type // of what an interface held; nil elsewhere

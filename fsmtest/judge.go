@@ -7,7 +7,7 @@ import (
 	"time"
 )
 
-// finding is what a report tells.
+// finding is the subject of a report.
 type finding struct {
 	check       *check
 	where       where
@@ -102,7 +102,7 @@ func (rn *runner) judge(w *check, s script, base, other *outcome, known noise) *
 	return nil
 }
 
-// judgeSnapshots compares what snapshots hold, if their bytes differ: by what they restore.
+// judgeSnapshots compares snapshots whose bytes differ by the states that they restore.
 func (rn *runner) judgeSnapshots(w *check, base, other *outcome, known noise, found func(where, []difference) *finding) *finding {
 	if bytes.Equal(base.last, other.last) {
 		return nil
@@ -126,7 +126,7 @@ func (rn *runner) contents(saved []byte) *image {
 	return r.look()
 }
 
-// visible leaves out what the user ignores.
+// visible removes the paths that the user ignores.
 func (rn *runner) visible(found []difference) []difference {
 	return slices.DeleteFunc(found, func(d difference) bool {
 		return slices.ContainsFunc(rn.Ignore, func(ignored string) bool { return below(d.path, ignored) || below(d.kind, ignored) })

@@ -49,7 +49,7 @@ func passedOver(f reflect.StructField) bool {
 	return f.Name == "_" || f.Name == "sizeCache" || strings.HasSuffix(f.Name, "_sizecache") || strings.HasSuffix(f.Name, "_NoUnkeyedLiteral")
 }
 
-// tells reports whether a value of type t can hold something that replicas share.
+// tells reports whether a value of type t can hold replicated state.
 func tells(t reflect.Type, seen map[reflect.Type]bool) bool {
 	if seen[t] {
 		return false

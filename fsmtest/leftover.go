@@ -35,7 +35,7 @@ func (rn *runner) labelling(f func()) []string {
 	}
 }
 
-// leftOver reads Go's goroutine profile. What was started once, and not for each machine, belongs to a library.
+// leftOver reads Go's goroutine profile. A goroutine that was started once, and not per machine, belongs to a library.
 func leftOver(id string, machines int) []string {
 	var profile bytes.Buffer
 	if err := pprof.Lookup("goroutine").WriteTo(&profile, 1); err != nil {

@@ -24,9 +24,9 @@ type misfit struct {
 	want *image
 }
 
-// sorter looks for one order of all calls in which a model gives the same answers. It tries them one after the other,
-// as Wing and Gong do ("Testing and Verifying Concurrent Objects", 1993), and passes over what it has seen: the same
-// calls done, with the same state after them (Lowe, "Testing for linearizability", 2017).
+// sorter searches for a linearization: an order of all calls in which a model returns the same answers. It backtracks
+// as Wing and Gong do ("Testing and Verifying Concurrent Objects", 1993), and skips configurations that it has seen:
+// the same set of calls with the same resulting state (Lowe, "Testing for linearizability", 2017).
 type sorter struct {
 	g     *runner
 	calls []*request // those with an answer first: the others are tried where nothing else fits
@@ -99,7 +99,7 @@ func (s *sorter) sort(sum uint64, model Model) bool {
 	return false
 }
 
-// replay makes a model that has done what is done.
+// replay returns a new model with the calls linearized so far applied.
 func (s *sorter) replay() Model {
 	model := s.g.Client.Model()
 	for _, c := range s.order {

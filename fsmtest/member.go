@@ -19,7 +19,7 @@ import (
 	"github.com/lockstep-raft/lockstep/fsmtest/internal/raftguard"
 )
 
-// member is one replica of a cluster through all its lives: what outlasts its power.
+// member is one replica of a cluster. It holds the state that survives a power loss.
 type member struct {
 	c      *cluster
 	number int
@@ -48,7 +48,7 @@ func newMember(c *cluster, number int) *member {
 		faults: ground.NewDiskFaults(rand.New(rand.NewPCG(c.rng.Uint64(), 0)), func(plan.Kind) {})}
 }
 
-// life is a member between power on and power off.
+// life is one incarnation of a member, from power on to power off.
 type life struct {
 	m       *member
 	dead    chan struct{}
@@ -124,7 +124,7 @@ func (m *member) config() *raft.Config {
 	return conf
 }
 
-// watch ends a life whose guards have ended it. It starts again with what it has.
+// watch ends an incarnation that its guards have stopped. The member restarts with its data.
 func (m *member) watch(l *life) {
 	select {
 	case <-l.fence.Stopped():
@@ -150,7 +150,7 @@ func (m *member) off(l *life, power ground.Power, why error) (ran bool) {
 	return true
 }
 
-// shutDown ends a member's raft in order, and then its life. It reports whether there was one.
+// shutDown stops a member's raft cleanly and ends its incarnation. It reports whether the member was running.
 func (m *member) shutDown() bool {
 	if l := m.ready(); l != nil {
 		l.stop()
@@ -171,7 +171,7 @@ func (l *life) stop() {
 	}
 }
 
-// bury ends the raft of a dead life, and then its machine.
+// bury stops the raft of a crashed incarnation, and then its machine.
 func (l *life) bury() {
 	l.stop()
 	<-l.stopped
@@ -181,8 +181,8 @@ func (l *life) bury() {
 // raftTimeout is how long raft may take to answer: its disk may hang until the scenario ends.
 const raftTimeout = 2 * clockJump
 
-// await waits for an answer of raft, or until the life has ended. A raft that shuts down never answers what waited for
-// its machine.
+// await waits for a raft future, or until the incarnation ends. A raft that shuts down never resolves the futures that
+// wait for its machine.
 func (l *life) await(answer func() error) error {
 	answered := make(chan error, 1)
 	go func() { answered <- answer() }()
@@ -200,7 +200,7 @@ func (l *life) await(answer func() error) error {
 	}
 }
 
-// committed waits for a command or a barrier, and tells the guards of it.
+// committed waits for a command or a barrier, and reports it to the guards.
 func (l *life) committed(future raft.ApplyFuture) error {
 	return l.await(func() error {
 		defer l.guards.Applied(future)
@@ -208,7 +208,7 @@ func (l *life) committed(future raft.ApplyFuture) error {
 	})
 }
 
-// ready returns the life that runs, if its raft has started and does not stand still.
+// ready returns the current incarnation, if its raft has started and is not paused.
 func (m *member) ready() *life {
 	m.mu.Lock()
 	defer m.mu.Unlock()

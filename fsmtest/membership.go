@@ -58,7 +58,7 @@ func (m *member) wipeCarefully() ending {
 	return m.hold(over(true))
 }
 
-// wipe ends a member's life, and takes its log and its snapshots.
+// wipe powers off a member and deletes its log and snapshots.
 func (m *member) wipe() {
 	m.off(nil, ground.Kept, nil)
 	m.mu.Lock()

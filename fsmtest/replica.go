@@ -11,7 +11,7 @@ import (
 	"github.com/hashicorp/raft"
 )
 
-// replica drives one machine as raft does, and notes what it answers.
+// replica drives one machine as raft does, and records its responses.
 type replica struct {
 	g       *runner
 	how     variant
@@ -157,7 +157,7 @@ func (r *replica) afterwards(entries []entry, logs []*raft.Log, at int) {
 	}
 }
 
-// look takes an image of the machine's memory, or of what the user says is its state.
+// look takes an image of the machine's memory, or of the value that Options.State returns.
 func (r *replica) look() *image {
 	if r.outcome.trouble != nil {
 		return nil

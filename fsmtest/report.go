@@ -15,7 +15,7 @@ const (
 	shownCommands    = 20
 )
 
-// report tells a finding to the owner of the machine.
+// report describes a finding to the user.
 func (rn *runner) report(f *finding) string {
 	var b strings.Builder
 	b.WriteString(rn.headline(f))
@@ -155,7 +155,7 @@ func (rn *runner) commands(b *strings.Builder, f *finding) {
 	}
 }
 
-// writeScenario lists what was done to a cluster.
+// writeScenario lists the steps of a cluster's scenario.
 func (f *finding) writeScenario(b *strings.Builder) {
 	fmt.Fprintf(b, "what shows it (%d of %s were enough):\n", len(f.scenario), count(f.drawn, "step", "steps"))
 	for i, text := range f.scenario {

@@ -57,7 +57,7 @@ func newRunner(t testing.TB, o Options) *runner {
 	return g
 }
 
-// homeOf returns the module that a type is from, as far as its path tells: host, owner and name.
+// homeOf guesses a type's module from its import path: host, owner and name.
 func homeOf(t reflect.Type) string {
 	for t.Kind() == reflect.Pointer {
 		t = t.Elem()
@@ -66,11 +66,11 @@ func homeOf(t reflect.Type) string {
 	return strings.Join(path[:min(3, len(path))], "/")
 }
 
-// length returns the number of commands that a seed has. The first lists are short: what they show needs little
+// length returns the number of commands for a seed. The first lists are short, so that their failures need little
 // shrinking.
 func (rn *runner) length(seed uint64) int { return max(1, rn.Commands/[]int{4, 64, 16, 1}[seed%4]) }
 
-// draw makes the script of a seed.
+// draw generates the script of a seed.
 func (rn *runner) draw(seed uint64) script {
 	r := rand.New(rand.NewPCG(seed, 0))
 	commands := make([][]byte, rn.length(seed))
@@ -85,7 +85,7 @@ func (rn *runner) draw(seed uint64) script {
 	return s
 }
 
-// script gives commands their indexes, and draws where a snapshot is taken and written.
+// script assigns indexes to commands, and chooses where a snapshot is taken and written.
 func (rn *runner) script(r *rand.Rand, commands [][]byte) script {
 	s := script{entries: number(r, commands, 0)}
 	s.cut = len(s.entries)/4 + r.IntN(1+len(s.entries)/2)
@@ -137,7 +137,7 @@ func (rn *runner) examine(s script) {
 	}
 }
 
-// covers reports whether a finding's trouble, or all its places, have been told already.
+// covers reports whether a finding's problem, or all its paths, have been reported already.
 func (rn *runner) covers(f *finding) bool {
 	if f.trouble != nil {
 		return slices.ContainsFunc(rn.troubles, f.trouble.same)

@@ -38,7 +38,7 @@ func (e childJob) environment(variables []string, dir string) []string {
 	return variables
 }
 
-// send waits for a child process. The verdict holds what the child has told, also beside an error.
+// send runs a job in a child process. The verdict holds the child's report, even if there is an error.
 func (rn *runner) send(e childJob, run launcher) (v verdict, err error) {
 	program, err := os.Executable()
 	if err != nil {

@@ -5,9 +5,8 @@ import (
 	"time"
 )
 
-// shrink leaves out all entries that a finding does not need. What is found once must be found again: a script that
-// shows something only now and then, such as the order of a map, is played several times before an entry counts as
-// needed.
+// shrink removes all entries that a finding does not need. A script that fails only sometimes, for example because of
+// map order, runs several times before an entry counts as needed.
 func (rn *runner) shrink(f *finding, known noise, until time.Time) *finding {
 	f.drawn = f.script.commands()
 	first := f

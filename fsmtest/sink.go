@@ -15,7 +15,7 @@ var (
 	errClosed = errors.New("the snapshot is closed already")
 )
 
-// sink receives a snapshot as raft's file store does: an error of Close is told once, and then the sink is closed.
+// sink receives a snapshot as raft's file store does: Close returns its error once, and the sink is then closed.
 type sink struct {
 	data    []byte
 	room    int    // so many bytes can be written; -1: all

@@ -86,7 +86,7 @@ func atomically(w *walker, v reflect.Value) *image {
 	return w.inside(v.Addr().MethodByName("Load").Call(nil)[0])
 }
 
-// holder takes the image of what a container of the standard library holds as any.
+// holder takes the image of a value that a standard library container stores as any.
 func (w *walker) holder(value any) *image {
 	return w.walk(reflect.ValueOf(&value).Elem())
 }

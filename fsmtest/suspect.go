@@ -11,7 +11,7 @@ import (
 
 var address = regexp.MustCompile(`0x[0-9a-f]{6,}`)
 
-// suspect guesses from two values why machines differ that did the same. It gives "" where it cannot tell.
+// suspect guesses from two values why machines with the same input differ. It returns "" if it has no guess.
 func suspect(d difference) string {
 	if d.before == nil || d.after == nil {
 		return ""

@@ -50,7 +50,7 @@ func (rn *runner) live(told scenario) *finding {
 	return f
 }
 
-// review compares every life of every member with a machine that does nothing but apply the log.
+// review compares every incarnation of every member with a machine that only applies the log.
 func (rn *runner) review(c *cluster, s script) *finding {
 	if c.wrong != nil {
 		return &finding{check: clustered, trouble: c.wrong}
@@ -104,7 +104,7 @@ func (rn *runner) reviewSnapshots(c *cluster, s script) *finding {
 	return nil
 }
 
-// outcome is what a life has come to. What it has not done is as in base.
+// outcome returns the results of an incarnation. Results that it did not produce are taken from base.
 func (l *life) outcome(s script, base *outcome) *outcome {
 	out := &outcome{answers: make([]*image, len(s.entries)), last: base.last}
 	l.mu.Lock()

@@ -19,7 +19,7 @@ var clock = check{
 // childVariable is the environment variable that holds a child process's job.
 const childVariable = "FSMTEST_CHILD"
 
-// childJob is what a child process is to do, in virtual time.
+// childJob is the task that a child process runs in virtual time.
 type childJob struct {
 	Run         identity      // the call that it is for
 	Part        string        // clock or cluster
@@ -66,7 +66,7 @@ const (
 // time makes them slow: the shorter ones come first, and the process ends where its time is up.
 var pauses = []time.Duration{61 * time.Second, 90 * time.Minute}
 
-// verdict is what the child process tells.
+// verdict is the result that a child process reports.
 type verdict struct {
 	tally
 	Text       string // the report; "" if nothing was found
@@ -109,11 +109,11 @@ func (rn *runner) relay(v verdict, part string) {
 	}
 }
 
-// teller is given what a seed shows. It may be told more than once: the last time counts.
+// teller receives the result of a seed. It may be called more than once; the last call counts.
 type teller func(f *finding, seed uint64)
 
-// withPauses looks for what the time between two commands changes. The first list gets every pause. The others get the
-// shortest one: they are longer, and hold the commands that are drawn seldom.
+// withPauses checks whether the time between two commands changes the state. The first list runs with every pause. The
+// others run only with the shortest: they are longer, and contain the rare commands.
 func (rn *runner) withPauses(e childJob, tell teller) {
 	rn.pausing = true
 	for seed, tried := e.First, pauses; seed <= e.Last; seed, tried = seed+1, pauses[:1] {

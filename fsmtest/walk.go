@@ -11,8 +11,8 @@ import (
 	"time"
 )
 
-// walker makes one image. It follows unexported fields, pointers and cycles, and passes over what is a process's own:
-// functions, channels, locks, loggers, connections.
+// walker builds one image. It follows unexported fields, pointers and cycles, and skips process-local values:
+// functions, channels, locks, loggers and connections.
 type walker struct {
 	home  string // the module of the machine: containers of others are asked for their contents (containers.go)
 	seen  map[place]*image
@@ -143,7 +143,7 @@ func (w *walker) inside(v reflect.Value) *image {
 	return w.walk(v)
 }
 
-// pointed takes the image of what a pointer leads to, once. A pointer back to where the walk comes from ends there.
+// pointed takes the image of a pointer's target, once. A cycle ends at the pointer that closes it.
 func (w *walker) pointed(v reflect.Value) *image {
 	if v.IsNil() {
 		return newLeaf(leaf, "nil", true)

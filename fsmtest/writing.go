@@ -118,8 +118,8 @@ func (l *life) isBusy() bool {
 	return l.busy
 }
 
-// idleTurns is how often all other goroutines go on until a machine that has not returned counts as waiting for a lock.
-// Real time would tell the same, and would make a busy computer's runs unlike those of an idle one.
+// idleTurns is how often the other goroutines are scheduled before a machine that has not returned counts as blocked on
+// a lock. A real timeout would make runs depend on the computer's load.
 const idleTurns = 1000
 
 // dawdle waits in virtual time, which stands still while the machine waits for a lock. A snapshot may hold that lock

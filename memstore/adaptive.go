@@ -80,7 +80,7 @@ func defaultLimits() adaptiveLimits {
 	}
 }
 
-// kind is what is known about messages that were begun alike.
+// kind holds the statistics of one kind of message.
 type kind struct {
 	last  []uint32 // pages found written by the last one, and the hot ones that change; ascending; empty for too many
 	count int      // how many were found

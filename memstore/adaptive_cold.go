@@ -72,7 +72,7 @@ func (t *adaptive) rollbackCold() error {
 	return t.heat()
 }
 
-// learn is remember for a cold memory, where what changed is known and what was written is not.
+// learn is remember for a cold memory, whose changed pages are known but whose written pages are not.
 func (t *adaptive) learn(changed []PageIndex) {
 	t.pages = t.pages[:0]
 	for _, i := range changed {

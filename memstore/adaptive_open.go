@@ -8,7 +8,7 @@ import (
 	"time"
 )
 
-// compareWaste is about what it costs to compare a page that did not change.
+// compareWaste is the approximate cost of comparing a page that did not change.
 const compareWaste = 300 * time.Nanosecond
 
 func (t *adaptive) committed(changed []PageIndex, grown PageCount) error {
@@ -51,7 +51,7 @@ func (t *adaptive) watchFrom(from PageCount) error {
 	return t.m.arm(r)
 }
 
-// remember keeps what the next message of this kind is expected to write.
+// remember records the pages that the next message of this kind is expected to write.
 func (t *adaptive) remember(found []uint32) {
 	k := t.kind
 	k.count = len(found)

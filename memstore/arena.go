@@ -2,7 +2,7 @@ package memstore
 
 import "sync/atomic"
 
-// books are the tables beside an arena's slots.
+// books are the metadata tables of an arena's slots.
 type books struct {
 	slots  uint32
 	gens   []uint32   // how often the slot was freed; atomic

@@ -11,9 +11,8 @@ import (
 	"golang.org/x/sys/unix"
 )
 
-// arena is the Store's reserved address range and the tables beside it. All of it is mapped outside the Go heap and
-// touched lazily, so that a large reservation costs address space only, and nothing in it is ever scanned by the
-// garbage collector.
+// arena is the Store's reserved address range and its metadata tables. Both are mapped outside the Go heap and touched
+// lazily, so a large reservation costs only address space, and the garbage collector never scans it.
 type arena struct {
 	books
 	reserved []byte // the whole mapping

@@ -79,9 +79,9 @@ func (q *copyQueue) putOff(m *Memory) {
 	q.waiting = append(q.waiting, m)
 }
 
-// copyInWorker works slice by slice while no memory of the Store has a message running, and rests as long as it works,
-// so that it takes no more than half of a processor. It keeps out of the way of messages of other memories, too: what a
-// message unmaps or protects the processor on which the worker runs would have to be told.
+// copyInWorker prefaults slice by slice while no memory of the Store has a message running. It sleeps as long as it
+// works, so it uses at most half a CPU. It avoids the messages of other memories too, because each of their mapping
+// changes would need a TLB shootdown on the worker's CPU.
 func (s *Store) copyInWorker() {
 	start, wait := time.Now(), copyInTurn
 	for m := s.copying.next(); m != nil; m = s.copying.next() {
@@ -272,7 +272,7 @@ func (b *bringer) missing(start, end uint32) PageRun {
 	return r
 }
 
-// release gives back what the memory held of the process's share.
+// release returns the memory's part of the process-wide budget.
 func (b *bringer) release() {
 	copyInPages.Add(-int64(b.held))
 	b.held, b.earned = 0, 0

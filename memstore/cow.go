@@ -136,7 +136,7 @@ func (t *copying) writeChunk(chunk PageRun) error {
 	return nil
 }
 
-// write copies pages to the image; what is zero there already stays a hole.
+// write copies pages to the image. Pages that are already zero there stay holes.
 func (t *copying) write(r PageRun) error {
 	b := t.m.mem[uint64(r.Start)<<pageShift : uint64(r.End)<<pageShift]
 	t.m.stats.Syscalls++

@@ -43,8 +43,8 @@ func (t *fallbackTracker) Attach() error {
 
 func (t *fallbackTracker) begin() error { return t.after(t.Mechanism.begin()) }
 
-// Collect keeps what the guest wrote: a mechanism that meets a limit leaves the memory readable and writable, with its
-// bytes.
+// Collect keeps the guest's writes: a mechanism that reaches a limit leaves the memory readable, writable and
+// unchanged.
 func (t *fallbackTracker) Collect(runs []PageRun) ([]PageRun, error) {
 	found, err := t.Mechanism.Collect(runs)
 	if err == nil || hopeless(err) {
@@ -73,7 +73,7 @@ func (t *fallbackTracker) advance(pages []PageIndex) error {
 	return t.after(t.Mechanism.advance(pages))
 }
 
-// telling is a Tracker that tells of memories that met a limit.
+// telling is a Tracker that reports memories that reached a limit.
 type telling struct {
 	Tracker
 	limit func(error)

@@ -8,7 +8,7 @@ import (
 	"golang.org/x/sys/unix"
 )
 
-// faultingOptions are what the signal-driven trackers differ in.
+// faultingOptions are the differences between the signal-driven trackers.
 type faultingOptions struct {
 	mapFiles     bool // map checkpoint files under the memory instead of copying their pages
 	readWriteBit bool // tell reads from writes by the fault itself, and leave queries untracked

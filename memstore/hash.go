@@ -87,7 +87,7 @@ func (s *Store) hashPairs(values []pagetrie.Value, hashes []pagetrie.Hash) {
 	}
 }
 
-// hashed is the hash of a live page if it is known: kept beside it, or in its checkpoint.
+// hashed returns the hash of a live page if it is cached or stored in the page's checkpoint.
 func (s *Store) hashed(h pagetrie.Value, slot uint32) (sum pagetrie.Hash, ok bool) {
 	if atomic.LoadUint32(&s.arena.hashed[slot]) == uint32(h>>32) {
 		return s.arena.hashes[slot], true

@@ -194,7 +194,7 @@ func (m *Memory) putBytes(i uint32, old []byte) bool {
 	return true
 }
 
-// handle is what the file has at page i.
+// handle returns the handle of the file's page i.
 func (e extent) handle(i uint32) pagetrie.Value { return e.first + pagetrie.Value(i-e.start) }
 
 // find is the extent that page i lies in.

@@ -44,7 +44,7 @@ type idleMechanism interface {
 
 var _ = []idleMechanism{(*faulting)(nil), (*copying)(nil), (*marking)(nil), (*adaptive)(nil), (*comparing)(nil)}
 
-// mechanisms are what the trackers' names stand for.
+// mechanisms maps tracker names to their implementations.
 var mechanisms = map[Tracker]func(*Memory) Mechanism{
 	TrackerNaive: func(m *Memory) Mechanism { return newFaulting(m, faultingOptions{}) },
 	TrackerPrefetch: func(m *Memory) Mechanism {

@@ -50,8 +50,8 @@ var pagemapFD = opened(func() (uintptr, error) {
 	return uintptr(fd), nil
 })
 
-// opened keeps the first descriptor that open gives, for as long as the process lives. It keeps no refusal: too many
-// files may be open now and fewer later.
+// opened caches the first descriptor that open returns, for the lifetime of the process. It does not cache errors,
+// because the limit on open files may be reached only temporarily.
 func opened(open func() (uintptr, error)) func() (uintptr, error) {
 	var mu sync.Mutex
 	var kept atomic.Uintptr // the descriptor and one

@@ -72,7 +72,7 @@ func (s *Store) forget(p *Pin) {
 	s.pins.len--
 }
 
-// retire ends the life of handles as soon as no Pin that could reach them is held. It takes ownership of the slice.
+// retire frees handles as soon as no Pin that could reach them is held. It takes ownership of the slice.
 func (s *Store) retire(handles []pagetrie.Value) {
 	if len(handles) == 0 {
 		return

@@ -46,7 +46,7 @@ var probed = sync.OnceValue(func() Choice {
 // findings holds the result of probing each kernel mechanism: nil if it works.
 type findings struct{ marks, private, faults error }
 
-// choose takes the fastest tracker that the findings allow, and says what the machine lacks.
+// choose returns the fastest tracker that the probes allow, and names the kernel features that are missing.
 func (f findings) choose() Choice {
 	switch {
 	case f.private != nil:

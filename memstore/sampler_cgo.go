@@ -60,7 +60,7 @@ func (s *sampler) turn(on bool) {
 	}
 }
 
-// start forgets what was recorded before.
+// start discards earlier samples.
 func (s *sampler) start() {
 	c := s.control()
 	s.tail = C.uint64_t(atomic.LoadUint64(&c.Data_head))

@@ -198,7 +198,7 @@ func (s *Store) emptiedLocked(i uint32) {
 	s.drainLocked(i)
 }
 
-// freeHandlesLocked ends the life of named pages, whether they are in slots or in a file.
+// freeHandlesLocked frees the pages behind handles, whether they are in slots or in a file.
 func (s *Store) freeHandlesLocked(handles []pagetrie.Value) {
 	var one [1]uint32
 	for _, h := range handles {

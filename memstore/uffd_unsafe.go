@@ -73,8 +73,8 @@ func (m *Memory) unwatch(r PageRun) error {
 	return m.uffdCall(uffdioUnregister, "UFFDIO_UNREGISTER", r, 0)
 }
 
-// arm marks pages as not written, also those that were never touched. Dear where many pages are populated; to arm again
-// what was written use rearm.
+// arm marks pages as clean, including untouched ones. It is expensive if many pages are populated; use rearm for the
+// written pages alone.
 func (m *Memory) arm(r PageRun) error {
 	return m.uffdCall(uffdioWriteProtect, "UFFDIO_WRITEPROTECT", r, uffdWriteProtectOn)
 }

@@ -33,7 +33,7 @@ func (m Map) CheckHashes(h Hasher) error {
 	return nil
 }
 
-// checkRemembered checks what the branches from n on, all of them with digests, remember of their kids.
+// checkRemembered verifies the data that n and the branches below it, which all have digests, cache about their kids.
 func checkRemembered(n node) error {
 	x, ok := open(n).(*inner)
 	if !ok {

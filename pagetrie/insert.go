@@ -1,6 +1,6 @@
 package pagetrie
 
-// effect is what an edit did to a subtree.
+// effect describes how an edit changed a subtree.
 type effect uint8
 
 const (

@@ -21,7 +21,7 @@ const (
 	laneAtFirst = 4 << 10
 )
 
-// begin makes room for one message, which the caller appends to what it returns and hands to end.
+// begin makes room for one message. The caller appends the message to the result and passes that to end.
 func (q *lanes) begin() []byte {
 	if cap(q.buf)-len(q.buf) < laneRoom {
 		q.makeRoom()
@@ -45,7 +45,7 @@ func (q *lanes) end(message []byte, digest *Hash) {
 	q.queue = append(q.queue, queued{from, to, digest})
 }
 
-// run hashes what is in the queue.
+// run hashes the queued messages.
 func (q *lanes) run() {
 	all := q.queue
 	for ; len(all) > 1; all = all[2:] {

@@ -2,7 +2,7 @@ package pagetrie
 
 import "fmt"
 
-// opened is a branch of a map elsewhere, of which only views are known, and what has been seen of its kids.
+// opened is a branch of a remote map, known only through views, with the kids seen so far.
 type opened struct {
 	base   uint64
 	shift  uint8

@@ -132,7 +132,7 @@ func (w *walk) descend(front []wanted, depth int) (next []wanted, err error) {
 	return next, nil
 }
 
-// visit compares v with what the local map has in its place, and appends the kids of v that have to be looked at.
+// visit compares v with the same range of the local map, and appends the kids of v that must be visited.
 func (w *walk) visit(next []wanted, at wanted, v *View) ([]wanted, error) {
 	if v.Kind != Branch {
 		w.compare(at, v.keys(), v.Hashes)
@@ -170,7 +170,7 @@ func (v *View) keys() []uint64 {
 	return keys
 }
 
-// compare holds what the local map has in a range against all that the remote map has there.
+// compare compares the local entries in a range with all remote entries in it.
 func (w *walk) compare(at wanted, keys []uint64, hashes []Hash) {
 	eachWithin(w.local.root, at.first, at.last, func(k uint64, v Value) bool {
 		for len(keys) > 0 && keys[0] < k {

@@ -18,7 +18,7 @@ func (m Map) Root(h Hasher) Hash {
 	return d.root(m.root)
 }
 
-// digester computes digests and counts what it does.
+// digester computes digests and counts its work.
 type digester struct {
 	hasher Hasher
 	buf    []byte

@@ -29,7 +29,7 @@ type stages struct {
 	touched     byte
 }
 
-// collect puts n and what is below it into the stages, unless their digests are known, and returns n's height.
+// collect adds n and its descendants to the stages, unless their digests are known, and returns n's height.
 func (d *digester) collect(n node) int {
 	switch x := n.(type) {
 	case *bucket:

@@ -11,11 +11,9 @@ import (
 // a processor gets it from that thread at once, and not when the scheduler's slice of some milliseconds is over.
 const backgroundNice = 15
 
-// inBackground runs f on a thread of its own with a low priority, and waits for it. The thread ends with f. What f
-// reads of a stored map or of a mapped page and is not what was stored, is its error.
-//
-// If Go has one processor, f gets no such thread. It would keep that processor from the rounds while the system serves
-// other programs.
+// inBackground runs f on its own low-priority thread and waits for it. Corruption that f finds in a stored map or a
+// mapped page is returned as an error. With GOMAXPROCS=1, f gets no such thread: it would hold the only P, and stall
+// the rounds, while the kernel runs other programs.
 func inBackground[T any](f func() (T, error)) (out T, err error) {
 	done := make(chan struct{})
 	go func() {

@@ -2,8 +2,8 @@ package snapshot
 
 import "sync"
 
-// blocks reads a part of a file piece by piece, as it is asked for, and keeps what it has read: what was verified is
-// what is used afterwards. Several goroutines may use it.
+// blocks reads part of a file on demand and caches it, so that the bytes in use are the bytes that were verified. It is
+// safe for concurrent use.
 type blocks struct {
 	file        File
 	path        string

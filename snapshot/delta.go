@@ -74,7 +74,7 @@ func writeDelta(w io.Writer, c *Checkpoint, have *Have, h Hashing, sized func(De
 	return r, nil
 }
 
-// missing is the index of what a peer lacks, and where its pages come from.
+// missing is the index of the pages that a peer lacks, with their sources.
 func (m *MemoryFile) missing(have *haveMemory) (*pageIndex, []extent) {
 	if have == nil {
 		have = &haveMemory{}
@@ -100,7 +100,7 @@ func (m *MemoryFile) missing(have *haveMemory) (*pageIndex, []extent) {
 	return x, extents
 }
 
-// surplus declares zero what the peer has of lo <= page < hi.
+// surplus marks the peer's pages in [lo, hi) as zero.
 func (m *haveMemory) surplus(x *pageIndex, lo, hi uint64) {
 	if lo == hi {
 		return

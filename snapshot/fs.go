@@ -82,7 +82,7 @@ func openRegular(path string, flags int) (File, error) {
 	return f, nil
 }
 
-// errNoFile is what Open finds in place of a file: a folder, a link, a pipe, a device.
+// errNoFile means that Open found a directory, link, pipe or device instead of a regular file.
 var errNoFile = errors.New("it is no regular file")
 
 func (OS) Link(from, to string) error { return os.Link(from, to) }
@@ -139,7 +139,7 @@ func writeGathered(f File, parts [][]byte, off int64) error {
 // gathered holds buffers of writes that are made in one piece.
 var gathered = sync.Pool{New: func() any { return new([]byte) }}
 
-// removeAll removes a folder of plain files. What is already gone is no error: two cleanings may meet.
+// removeAll removes a directory of regular files. It ignores missing files, because two cleanups may run concurrently.
 func removeAll(fsys FS, dir string) error {
 	names, err := fsys.List(dir)
 	if err != nil {

@@ -41,8 +41,8 @@ func writeVector(o *os.File, parts [][]byte, off int64) error {
 	return nil
 }
 
-// beginWriteout has the disk write a part of a file without waiting for it. It promises nothing: what is to last is
-// synced.
+// beginWriteout starts writeback of part of a file without waiting. It does not make the data durable: that takes a
+// sync.
 func beginWriteout(f File, off, n int64) {
 	if o, ok := f.(*os.File); ok {
 		_ = unix.SyncFileRange(int(o.Fd()), off, n, unix.SYNC_FILE_RANGE_WRITE)

@@ -4,7 +4,7 @@ package snapshot
 
 import "os"
 
-// noFollow and noWait are empty: here links are followed, and what they lead to is verified like all else.
+// noFollow and noWait are empty on these systems: links are followed, and their targets are verified like any file.
 const noFollow, noWait = 0, 0
 
 // writeVector writes parts one behind the other.

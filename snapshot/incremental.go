@@ -11,8 +11,8 @@ import (
 // file: most of the 64 KiB that a checkpoint may cost beyond what changed.
 const sparePages = 12
 
-// base surveys the checkpoint that the next one builds on, the newest, and keeps it from being removed. Nil: there is
-// none, or none that is sound.
+// base surveys the newest checkpoint, which the next one builds on, and protects it from removal. It returns nil if
+// there is no valid one.
 func (s *Store) base() *Checkpoint {
 	s.mu.Lock()
 	defer s.mu.Unlock()
@@ -43,7 +43,7 @@ func (s *Store) unpin(c *Checkpoint) {
 	_ = c.Close() // only read from
 }
 
-// writeMemory writes what is new in a memory since the checkpoint before, links the rest, and returns the layers.
+// writeMemory writes a memory's changes since the previous checkpoint, links the other files, and returns the layers.
 func (k *Sink) writeMemory(mem Memory, before *Checkpoint) ([]FileEntry, error) {
 	var old *MemoryFile
 	if before != nil {

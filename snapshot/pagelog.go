@@ -197,8 +197,8 @@ func (l *pageLog) read(name string, page uint64) (Page, error) {
 	return Page{Hash: p.hash, Bytes: b}, readFull(l.files[p.file], l.files[p.file].name, b, p.off)
 }
 
-// retain prepares the log for an attempt to get a checkpoint: pages that it cannot need are dropped, and what is left
-// is written anew if the files are many or hold more that was dropped than that is in use.
+// retain prepares the log for a transfer. It drops the pages that the transfer cannot need, and rewrites the rest if
+// there are many files or they hold more dropped pages than live ones.
 func (l *pageLog) retain(m *Manifest) error {
 	l.index = m.Index
 	sizes := map[string]uint64{}
@@ -285,7 +285,8 @@ func (l *pageLog) close() error {
 	return errors.Join(errs...)
 }
 
-// dropLogsLocked removes what was kept of transfers of checkpoints up to an index: a newer one is here now.
+// dropLogsLocked removes the partial transfers of checkpoints up to an index, which a newer checkpoint has made
+// obsolete.
 func (s *Store) dropLogsLocked(index uint64) error {
 	if s.receiving {
 		return nil // its Close does it

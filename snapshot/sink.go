@@ -194,7 +194,7 @@ func (k *Sink) Cancel() error {
 	return k.finish(true)
 }
 
-// finish ends the sink's life.
+// finish releases the sink.
 func (k *Sink) finish(remove bool) error {
 	k.done = true
 	k.unsynced.drop()

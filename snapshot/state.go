@@ -78,8 +78,8 @@ func (k *Sink) keepFile(f File, from, to string) error {
 	return k.unsynced.add(f)
 }
 
-// writeManifest completes the folder: with the trees of what is new in it, and with the manifest. All contents are
-// durable then.
+// writeManifest completes the directory with the trees of its new files and the manifest. All contents are then
+// durable.
 func (k *Sink) writeManifest(m *Manifest) error {
 	if err := m.validate(); err != nil {
 		return err

@@ -183,7 +183,7 @@ func (s *Store) readable(names []string) error {
 	return nil
 }
 
-// adoptLocked takes one name found in the folder for what it is.
+// adoptLocked classifies and registers one entry of the store's directory.
 func (s *Store) adoptLocked(entry string) error {
 	if strings.HasPrefix(entry, tempPrefix) {
 		return removeAll(s.fs, join(s.config.Dir, entry))
@@ -336,7 +336,7 @@ func (s *Store) blame(id string, err error) error {
 	return err
 }
 
-// meta is what raft is told about the checkpoint.
+// meta returns the checkpoint's metadata for raft.
 func (c *Checkpoint) meta() raft.SnapshotMeta {
 	return raft.SnapshotMeta{
 		Version:            raft.SnapshotVersionMax,

@@ -8,8 +8,8 @@ import (
 	"github.com/lockstep-raft/lockstep/pagetrie"
 )
 
-// storedMap is a memory as the source of a stored map: of what the checkpoint was opened with only the runs of pages
-// are in memory, and digests and hashes are read when a page of their region is asked for.
+// storedMap adapts a checkpoint's memory as the source of a stored map. Only its runs of pages are held in memory;
+// digests and hashes are read when a page of their region is requested.
 type storedMap struct {
 	memory *MemoryFile
 	layers []handles // ascending by first handle
@@ -86,7 +86,7 @@ func (m *MemoryFile) DamagedPage(l *PageFile, position uint64) error {
 	return m.in.blamed(&Damage{File: l.path, Offset: l.offset(position), Fault: fmt.Sprintf("page %d has not the hash that its index says", l.PageIndex(position))})
 }
 
-// summary is what the memory has in a region, by the record of the layer that decides.
+// summary returns the memory's summary of a region, from the layer that determines it.
 func (m *MemoryFile) summary(r pagetrie.Region) (pagetrie.Summary, error) {
 	if l := m.deciding(r); l != nil {
 		return l.record(r)
@@ -167,7 +167,7 @@ func (m *MemoryFile) damage(r pagetrie.Region, fault string) error {
 	return &Damage{File: join(m.in.Dir, manifestName), Fault: fmt.Sprintf("memory %q, pages %d to %d: %s", m.Name, r.First, r.Last(), fault)}
 }
 
-// blamed tells the store of a checkpoint, if it has one, what was found in it.
+// blamed reports corruption in a checkpoint to its store, if it has one.
 func (c *Checkpoint) blamed(err error) error {
 	if IsDamage(err) {
 		c.damaged.Store(true)

@@ -17,7 +17,7 @@ func surveyLazily(fsys FS, dir string) (*Checkpoint, error) {
 // surveyed are page files that were checked already, by fileOf. Canisters of one module share its file.
 type surveyed map[FileEntry]*PageFile
 
-// fileOf is what an entry says about the file's bytes.
+// fileOf returns an entry's description of the file's contents.
 func fileOf(e FileEntry) FileEntry {
 	e.Born, e.Tree = 0, TreePart{}
 	return e

@@ -105,7 +105,7 @@ func (t *Transfer) baseLayers(name string) []*PageFile {
 	return m.Layers
 }
 
-// combine lays over each other what the base, the log and, if not nil, an index from the peer say about a memory.
+// combine overlays a memory's pages from the base, the log and, if it is not nil, the peer's index.
 func (t *Transfer) combine(name string, delta *pageIndex) *MemoryFile {
 	m := &MemoryFile{Name: name, Layers: slices.Clone(t.baseLayers(name))}
 	m.Layers = append(m.Layers, &PageFile{index: t.pages.indexOf(name)})
@@ -154,7 +154,7 @@ func (t *Transfer) Receive(r io.Reader, admit func(*Manifest) error, progress fu
 	return nil
 }
 
-// verify opens what was assembled and reads all of it.
+// verify opens the assembled checkpoint and reads all of it.
 func (t *Transfer) verify() error {
 	c, err := openFolder(t.store.fs, t.sink.temp)
 	if err != nil {
@@ -279,7 +279,7 @@ func (t *Transfer) memory(d *deltaReader, e MemoryEntry) ([]FileEntry, error) {
 	return t.layers(e, delta)
 }
 
-// layers writes what the base lacks as one file.
+// layers writes the pages that the base lacks as one file.
 func (t *Transfer) layers(e MemoryEntry, delta *pageIndex) ([]FileEntry, error) {
 	var entries []FileEntry
 	var err error
@@ -335,7 +335,7 @@ func (t *Transfer) copyTop(w *pageFileWriter, name string, x extent) error {
 	return nil
 }
 
-// zeroOnly is the index with only what it declares zero.
+// zeroOnly returns the index with only its zero ranges.
 func (x *pageIndex) zeroOnly() *pageIndex {
 	z := &pageIndex{zeros: x.zeros}
 	for _, r := range x.ranges {

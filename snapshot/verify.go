@@ -44,7 +44,7 @@ func Verify(dir string, h Hashing) (Report, error) {
 	return verify(OS{}, c, h)
 }
 
-// folderName is the last element of a folder's whole path; "" if that can't be told.
+// folderName returns the last element of a directory's absolute path, or "" if that is unknown.
 func folderName(dir string) string {
 	whole, err := filepath.Abs(dir)
 	if err != nil {

@@ -51,7 +51,7 @@ func (e *decodeError) in(path string, at int64) error {
 	return e.or(path, &Damage{File: path, Offset: at + e.offset, Fault: e.fault})
 }
 
-// or is a *VersionError for what is of another version, and damage otherwise.
+// or returns a *VersionError for data of another version, and a corruption error otherwise.
 func (e *decodeError) or(what string, damage error) error {
 	if e.version != e.known {
 		return unknownVersion(what, e.version, e.known)

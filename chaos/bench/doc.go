@@ -1,11 +1,11 @@
-// Package bench measures chaos runs: their speed, which bugs they catch and how soon, and the cost of judging them.
-// It compares the results with the project's targets. It is what `cluster bench chaos` prints.
+// Package bench implements `cluster bench chaos`. It measures the speed of chaos runs, how quickly they find planted
+// bugs, and the cost of checking, and compares the results with the project's targets.
 //
-//	speed.go     simulated time and faults for each unit of processor time; faults of real runs
+//	speed.go     simulated time and faults per unit of CPU time; faults of real runs
 //	module.go    simulated time with the user's module
-//	planted.go   planted bugs, and the known defects of hashicorp/raft: caught, and survived by node
-//	localise.go  finding the bytes in which two states differ, down to the message
+//	planted.go   planted bugs must be found; node must survive the known defects of hashicorp/raft
+//	localise.go  finding the message and the bytes in which two states differ
 //	linear.go    linearizability of a long history
 //
-// Speeds are of one processor: what counts is processor time, not the time that a busy machine gives to others.
+// Speeds are per CPU second, so other load on the machine has little effect.
 package bench

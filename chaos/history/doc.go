@@ -1,4 +1,4 @@
-// Package history is what a chaos run has recorded: everything that checkers judge and reports show.
+// Package history records the events of a chaos run. Checkers and reports work from this record alone.
 //
 //	{"format":1,"replicas":3,"seed":42,"plan":"9f0c…","layer":"sim"}
 //	{"at":1000000,"kind":"started","node":1}
@@ -7,20 +7,21 @@
 //	{"at":4100000,"kind":"applied","node":1,"term":2,"index":5,"round":1,"root":"ab…"}
 //	{"at":4200000,"kind":"returned","outcome":"ok","op":1,"index":5,"round":1,"ran":1,"text":"replied"}
 //
-// A history is JSON Lines: a header, then one event a line, in the order in which they were recorded. It is only ever added to,
-// so that what a killed run has left can still be read. Recording and judging are separate. A run hands its events to a
-// Recorder, which writes them and tells an online checker. A Scanner reads the events back, so a newer checker can judge an old run.
+// A history is a JSON Lines file: a header, then one event per line. It is append-only, so the history of a killed run
+// is still readable. A run passes its events to a Recorder, which writes them and forwards them to an online checker. A
+// Scanner reads them back, so a newer checker can verify an old run.
 //
 //	runner ──Add──► Recorder ──► history.jsonl, faults.jsonl ──Scanner──► checkers, report
 //	                   └──Observe──► checkers, online
 //
-// Invariants:
+// # Invariants
 //
-//   - What a kind of event has and has not is in one table, kindSpecs; Recorder and Scanner both refuse what does not fit.
-//   - Times come in events, as durations since the run began. Nothing here reads a clock.
-//   - The order of the lines is the order in which the recorder was told. The events of one node or client appear in the
-//     order in which they happened. At orders all others, as accurately as the runner's clock allows.
-//   - A call has three outcomes, and one that never returned is unknown. Unknown is never turned into refused.
+//   - The table kindSpecs defines the fields of each kind of event. Recorder and Scanner reject events that do not
+//     match.
+//   - Events carry their own time, as a duration since the start of the run. The package never reads a clock.
+//   - Lines are in the order in which the recorder received them. Events of one node or client are in the order in
+//     which they happened. At orders all others, as accurately as the runner's clock allows.
+//   - A call succeeds, is refused, or has an unknown outcome. A call that never returned is unknown, never refused.
 //
-// The only goroutines are the callers'. The idea of one recorded history that is judged apart is porcupine's and etcd's.
+// The package starts no goroutines. Separating recording from checking follows porcupine and etcd's robustness tests.
 package history

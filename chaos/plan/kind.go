@@ -65,7 +65,7 @@ const (
 	Zero      Mode = "zero"      // a block is zeros
 	Swap      Mode = "swap"      // two blocks have changed places
 	Extend    Mode = "extend"    // there is something behind the end
-	Stale     Mode = "stale"     // a block has older contents
+	Stale     Mode = "stale"     // a block holds the contents of another one
 	Careful   Mode = "careful"   // only once the others can do without it, and lose nothing themselves
 	Abrupt    Mode = "abrupt"    // at once
 	Jump      Mode = "jump"      // once

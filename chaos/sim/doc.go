@@ -1,86 +1,92 @@
-// Package sim runs a whole cluster in one process under virtual time. Raft, batching, the state machine, Wasm, tracked memory,
-// checkpoint files, sessions and clients are real. A replica is a node.Node on a simulated node.Ground (node.StartOn): only the parts
-// below node's guards are simulated. Seams.Bare runs plain raft instead (bare.go). Package ground has the network and the log's disk.
+// Package sim runs a whole cluster in one process, in virtual time. Raft, batching, the state machine, Wasm, tracked
+// memory, checkpoint files, sessions and clients are the production code. Each replica is a node.Node in a simulated
+// environment (node.Ground, node.StartOn): only the layers below node's guards are simulated. Seams.Bare runs plain
+// raft instead (bare.go). Package ground provides the network and the log's disk.
 //
-//	plan ──► cluster (sim.go) ── walk (faults.go, links.go, membership.go, damage.go): each fault at its time
+//	plan ──► cluster (sim.go) ── injects each fault at its time (faults.go, links.go, membership.go, damage.go)
 //	            │                        │
 //	            │ clients (clients.go)   ▼
-//	            │      │        ┌── member (member.go): one replica through all its lives ──┐
-//	            │      └──────► │   life (life.go): a node.Node between power on and off    │
-//	            │               │     gate       stands still while it is paused            │
-//	            │               │     transport  messages, each with its own fate           │──► ground.Network
-//	            │               │     disk       log and votes, synced and not              │
-//	            │               │     files      checkpoints' real files, journalled        │
-//	            │               │   device (device.go): what outlasts a life                │
+//	            │      │        ┌── member (member.go): one replica, across restarts ───────┐
+//	            │      └──────► │   life (life.go): one incarnation of its node.Node        │
+//	            │               │     gate       blocks it while it is paused               │
+//	            │               │     transport  delays, drops and duplicates messages      │──► ground.Network
+//	            │               │     disk       log and votes, synced and unsynced         │
+//	            │               │     files      real checkpoint files, journaled           │
+//	            │               │   device (device.go): the storage that survives a crash   │
 //	            │               └───────────────────────────────────────────────────────────┘
-//	            ▼ watched layers (watched.go, observe.go)
+//	            ▼ instrumented layers (watched.go, observe.go)
 //	     history.Recorder ──► check.Suite, online; replays of the log at the end (replay.go) ──► Verdict
 //	                              │ violation                                                     ▲
-//	                              └──► states held (witness.go) ──► search for what differs (explain.go, chaos/replay)
+//	                              └──► captured states (witness.go) ──► search for the difference (explain.go)
 //
-// Pool (pool.go) runs each plan in a child process, this program started again (child.go): a panic ends one run and is its result.
+// Pool (pool.go) runs each plan in a child process of the same executable (child.go), so a panic ends only that run and
+// becomes its result.
 //
 // # Time
 //
-// All goroutines of a run are in one bubble of testing/synctest: time goes on when all of them wait. Wasm, hashing and files take no
-// virtual time; messages, log writes, pauses and clients' waits do. Time stands still while any goroutine runs or waits for a
-// sync.Mutex. So no code here sleeps where a lock may be held, and the file layer never sleeps. A slow or hung disk makes checkpoints
-// wait before and after the store is called.
+// All goroutines of a run are in one testing/synctest bubble: time advances when all of them are blocked. Wasm, hashing
+// and file operations take no virtual time; messages, log writes, pauses and client waits do. Time stands still while
+// any goroutine runs or waits for a sync.Mutex. Therefore no code here sleeps where a lock may be held, and the file
+// layer never sleeps. A slow or hung disk delays checkpoints before and after the call into the store.
 //
 // # Crash
 //
-// A life is a replica's time from power on to power off. life.powerOff first stops all its recording, sending and writing, so its later
-// actions are invisible. Then the device is taken out as it is at that instant. Unsynced data is kept, lost or torn, as the fault says.
-// The old life's goroutines work on a copy that nobody sees again, and are stopped and waited for (bury).
+// A life is one incarnation of a replica, from power on to power off. life.powerOff first stops its recording, sending
+// and writing, so that its later actions are invisible. It then takes an image of the device. Unsynced data is kept,
+// lost or torn, as the fault specifies. The old goroutines continue on a private copy until bury has stopped them.
 //
-//	log        a list of undoable operations since the last sync; lost takes all back, torn some, and a part of one append
-//	files      for each file the size that is synced, for each folder the changes of names since it was synced
+//	log     the undoable operations since the last sync; "lost" undoes all, "torn" some and part of one append
+//	files   each file's synced size, and each directory's unsynced name changes
 //
 // # Invariants
 //
-//   - Replicas share no memory but compiled code: what crosses the network or is written is copied (ground.CopyEntry, ground.CopyCommand).
-//   - An event is recorded at the moment that it becomes true for its replica, and never after its power is off.
-//   - A refused call has certainly not happened; whatever else went wrong leaves a call unknown.
-//   - Bugs are planted through Seams only (seams.go, package plant); nothing here or in production code asks whether a bug is planted.
+//   - Replicas share no memory except compiled code. Data that is sent or written is copied (ground.CopyEntry,
+//     ground.CopyCommand).
+//   - An event is recorded at the moment it becomes true for its replica, and never after the replica's power is off.
+//   - A refused call has certainly not taken effect. After any other failure its outcome is unknown.
+//   - Bugs are planted only through Seams (seams.go, package plant). No other code checks whether a bug is planted.
 //
-// # The same seed, the same run
+// # Determinism
 //
-// Pool runs each child under package exact, where the system permits (exactly.go). All randomness then comes from the plan's seed and
-// Job.Order. For that, a child runs in its own folder with its files open (workplace.go), and finds its modules compiled (prepare.go).
-// It always writes its history and detailed traces (closer.go), even if nobody keeps them. Job.Twice checks that a run repeats
-// (twice.go). Job.Order also reorders goroutines where a replica touches the world (package ground). A run may end at a chosen moment,
-// or continue differently from there (turn.go). A search uses this to find the moment from which a failed run could only fail
-// (certain.go). The run's incidents add details that the history lacks, such as a failed write or a lost request (incidents.go).
+// Pool runs each child under package exact if the system permits it (exactly.go). All randomness then derives from the
+// plan's seed and Job.Order. To keep its environment constant, a child runs in its own directory with its files already
+// open (workplace.go) and its modules already compiled (prepare.go). It always writes its history and detailed traces
+// (closer.go), even if they are discarded. Job.Twice verifies that a run repeats (twice.go). Job.Order also reorders
+// goroutines at a replica's I/O operations (package ground).
 //
-// # What is not as in the world
+// A run can stop at a chosen time, or branch there and continue differently (turn.go). A bisection uses this to find
+// the moment after which a failed run could only fail (certain.go). Incidents add details that the history lacks, such
+// as a failed write or a lost request (incidents.go).
 //
-//   - A paused replica's goroutines go on until they touch the world: its network, disk, state machine, clients.
-//   - The log is package ground's, not a file of internal/wal. Clients call the node in the process: there is no HTTP, stream or TLS.
-//   - A flipped bit on a link breaks the connection. Only a checkpoint's stream arrives with the flipped bit.
-//   - A checkpoint travels whole, with Raft's InstallSnapshot: the network is not a node.SyncNetwork. Transfers of missing pages, and
-//     their interruptions, are tested over TCP (package node), by drills and in real runs.
-//   - A damaged checkpoint file takes the place of the old one, so that what is mapped stays whole.
-//   - A replica with a diverged state is not started again unless it is wiped.
+// # Differences from a real cluster
+//
+//   - A paused replica's goroutines continue until they reach its network, disk, state machine or clients.
+//   - The log is package ground's, not a file. Clients call the node directly: there is no HTTP, stream or TLS.
+//   - A flipped bit on a link breaks the connection. Only a checkpoint stream is delivered with the flipped bit.
+//   - A checkpoint is sent whole, with Raft's InstallSnapshot, because the network is not a node.SyncNetwork.
+//     Incremental transfers and their interruptions are tested over TCP (package node), in drills and in real runs.
+//   - A corrupted checkpoint file replaces the old one, so existing mappings stay intact.
+//   - A replica whose state has diverged is not restarted unless it is wiped.
 //
 // # Goroutines
 //
-//	member.keep, live, run      one a replica: the cluster's end
-//	bury                        one for each crash: ends when the old life is gone
-//	sender.Client.Run           one a client, and client.probe after the last fault: clients.settle
-//	ground's pipeline.run       one a follower that raft sends to: Close
-//	ground's late, Receive      messages that nobody waits for: when they have arrived
-//	those of faults             rolling, wipe, wipeCarefully, staleInstall, transfer, membership, partedUntil, ground's Swizzle:
-//	                            with the fault, or the run
-//	seize                       one, at the first violation: when it holds the replicas' states
-//	limit                       outside the bubble: ends the process that takes too long
+//	member.keep, live, run   one per replica, until the cluster stops
+//	bury                     one per crash, until the old incarnation has stopped
+//	sender.Client.Run        one per client, and client.probe after the last fault, until clients.settle
+//	ground's pipeline.run    one per follower that raft replicates to, until Close
+//	ground's late, Receive   one per asynchronous message, until it is delivered
+//	faults                   rolling, wipe, wipeCarefully, staleInstall, transfer, membership, partedUntil and
+//	                         ground's Swizzle, until the fault or the run ends
+//	seize                    one, from the first violation until the replicas' states are captured
+//	limit                    outside the bubble; ends a process that takes too long
 //
-// A replica without guards also runs bare.checkpoints, and one goroutine for each call that waits for raft (bare.go).
-// In the parent process, Pool.RunAll and search.escapes start workers and wait for them.
-// A child process ends with its result; nothing outlives it.
+// A replica without guards also runs bare.checkpoints, and one goroutine per call that waits for raft (bare.go). In the
+// parent process, Pool.RunAll and search.escapes start workers and wait for them. A child process exits when it has its
+// result.
 //
 // # Sources
 //
-// Power loss follows Pillai et al., "All File Systems Are Not Created Equal" (OSDI 2014) and Pebble's strict in-memory file system. The
-// catalogue of faults follows TigerBeetle's and FoundationDB's simulators and etcd's robustness tests. ground.Transport imitates the
-// network transport of hashicorp/raft 1.7.3.
+// Power loss follows Pillai et al., "All File Systems Are Not Created Equal" (OSDI 2014) and Pebble's strict in-memory
+// file system. The catalog of faults follows the simulators of TigerBeetle and FoundationDB, and etcd's robustness
+// tests. ground.Transport imitates the network transport of hashicorp/raft 1.7.3.
 package sim

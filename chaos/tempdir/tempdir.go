@@ -1,7 +1,8 @@
-// Package tempdir makes folders that go away with the process that made them, however that ends.
+// Package tempdir creates temporary directories that are cleaned up even if their process is killed.
 //
-// Each has a file TEMPORARY that its process holds a lock on. A process that is killed cannot remove its folder, but the system drops the
-// lock: whoever makes a folder with the same parent and prefix next finds the mark unlocked and removes the folder.
+// The owning process holds a lock on the file TEMPORARY in each directory. The kernel releases the lock when the
+// process exits. The next call of Make with the same parent and prefix finds the file unlocked and removes the
+// directory.
 package tempdir
 
 import (

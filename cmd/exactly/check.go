@@ -10,7 +10,7 @@ import (
 	"slices"
 )
 
-// check runs the program twice and compares what it writes. The first run's output is shown.
+// check runs the program twice and compares the output. It prints the first run's.
 func check(o *order) int {
 	var texts [2]bytes.Buffer
 	var outs [2]outcome

@@ -34,7 +34,7 @@ Build a test binary with go test -c. The program runs in virtual time, so sleeps
 
 `
 
-// order is what the command line asks for.
+// order is the parsed command line.
 type order struct {
 	seed        uint64
 	first, last uint64 // of the seeds to run; last is 0 if there is one

@@ -16,7 +16,7 @@ import (
 	"github.com/lockstep-raft/lockstep/exact"
 )
 
-// outcome is what came of a run.
+// outcome is the result of a run.
 type outcome struct {
 	code      int
 	doubts    []string
@@ -106,8 +106,7 @@ func forward(r *exact.Run) (stop func() syscall.Signal) {
 	return func() syscall.Signal { signal.Stop(signals); close(signals); return <-last }
 }
 
-// environment leaves out what differs from shell to shell: what a program allocates for it decides when its stacks
-// grow.
+// environment omits the variables that differ between shells: their size changes when the program's stacks grow.
 func environment(from []string, folder string) []string {
 	env := slices.DeleteFunc(slices.Clone(from), func(s string) bool {
 		name, _, _ := strings.Cut(s, "=")
@@ -138,8 +137,8 @@ func (o *outcome) tellDelay(to io.Writer) {
 	}
 }
 
-// explain says, after a test binary has failed, what was otherwise than in a plain run. Any other program may mean its
-// exit code.
+// explain lists, after a test binary has failed, how the run differed from a plain one. Other programs may exit
+// non-zero on purpose.
 func (o *outcome) explain(to io.Writer, asked *order) {
 	if o.code == 0 || o.code >= exitFailed || asked.orders || !strings.HasSuffix(asked.program[0], ".test") {
 		return
@@ -170,7 +169,7 @@ func (o *outcome) exitIfInterrupted() {
 	}
 }
 
-// tell says what keeps a run from being exact.
+// tell prints the reasons why a run was not exact.
 func (o *outcome) tell(to io.Writer) {
 	if o.err != nil {
 		fmt.Fprintln(to, "exactly:", o.err)

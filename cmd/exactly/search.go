@@ -127,7 +127,7 @@ func (h *hunt) work() {
 	}
 }
 
-// capture runs the program and keeps what it writes.
+// capture runs the program and keeps its output.
 func capture(o *order, seed uint64) (outcome, []byte) {
 	var output bytes.Buffer
 	command := exec.Command(o.program[0], o.program[1:]...)
@@ -135,7 +135,7 @@ func capture(o *order, seed uint64) (outcome, []byte) {
 	return run(o, seed, command), output.Bytes()
 }
 
-// show tells how far it is, on a terminal each second, else now and then.
+// show prints the progress: every second on a terminal, and less often otherwise.
 func (h *hunt) show(quit <-chan struct{}) {
 	every, end := 10*time.Second, "\n"
 	if info, err := os.Stderr.Stat(); err == nil && info.Mode()&os.ModeCharDevice != 0 {

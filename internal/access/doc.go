@@ -1,17 +1,23 @@
-// Package access decides who may talk to a replica: TLS 1.3, a certificate authority, and tokens with roles.
+// Package access authenticates the peers and clients of a replica, with TLS 1.3, a certificate authority, and tokens
+// with roles.
 //
-//	the authority's folder (Authority)          a replica (Keys)
+//	the authority's directory (Authority)       a replica (Keys)
 //	  ca.key  ca.crt  tokens  NAME.token
-//	  n1/ ca.crt tls.crt tls.key tokens  ─copy─►  reads them again while it runs ──► Conn
+//	  n1/ ca.crt tls.crt tls.key tokens  ─copy─►  reloads them while it runs ──► Conn
 //
-// A replica proves its ID by the common name of its certificate, so it may move to another address. A client checks a replica's
-// host name as any HTTPS client does, and proves its role by a token. A replica knows only the SHA-256 of each token.
+// A replica's ID is the common name of its certificate, so it may move to another address. A client verifies a
+// replica's host name as any HTTPS client does, and presents a token for its role. A replica stores only the SHA-256 of
+// each token.
 //
-// Invariants:
-//   - Conn.Replica names a replica only if the authority has signed its certificate. An accepted Conn may be without TLS, or have a
-//     certificate that is refused. Its user must ask, and can then refuse in words that the other side understands.
-//   - Files that cannot be used never replace those in use.
-//   - A connection ends when its token is revoked or its authority is no longer trusted. It outlives its certificate.
+// # Invariants
 //
-// The package starts no goroutine. One goroutine runs Keys.Watch; any goroutine may call the other methods of Keys.
+//   - Conn.Replica names a replica only if the authority has signed its certificate. An accepted Conn may have no TLS
+//     or an invalid certificate. The caller must check this, and can then reply with an error that the peer
+//     understands.
+//   - Invalid files never replace the loaded ones.
+//   - A connection is closed when its token is revoked or its authority is no longer trusted, but not when its
+//     certificate expires.
+//
+// The package starts no goroutines. The caller runs Keys.Watch in one goroutine; the other methods of Keys are safe for
+// concurrent use.
 package access

@@ -1,4 +1,5 @@
-// Package api lists what a release offers to others, a line for each name, so that a test fails when a later one lacks it.
+// Package api lists the public surface of a release, one line per name, so that a test fails if a later version lacks
+// one.
 //
 //	pkg fsm, func New(Config) (*Machine, error)      exported Go names, with their types and JSON names
 //	json outcome string                              fields of JSON texts whose types are not exported
@@ -6,6 +7,6 @@
 //	exactly -seed number                             flags and exit codes of exactly
 //	route POST /v1/sessions                          HTTP routes
 //
-// The lists stand in the folder api, one file for each release with the lines that it added. None may go or change. A
-// name that moves leaves an alias, a forwarding function or a constant at its old place. Go counts the name as present, and so do the lists.
+// The directory api has one file per release, with the lines that the release added. No line may be removed or changed.
+// A name that moves must leave an alias, a forwarding function or a constant in its old place.
 package api

@@ -1,7 +1,8 @@
-// Package gather decides how long a round waits for the senders that the round before has just answered.
+// Package gather decides how long a new round waits for the clients that the previous round has just answered.
 //
-// Clients that wait for their answers fall into two groups: one is in a round while the other queues. If the queue leaves at once, it stays so, and every
-// message waits for two rounds. A short wait makes one group of them. A lone sender never waits.
+// Clients with one request in flight tend to split into two groups: one is in the current round while the other queues.
+// If the queue is proposed at once, the split persists and every message waits for two rounds. A short delay merges the
+// groups. A single client is never delayed.
 //
 //	at once     [A A] [B B] [A A] [B B]
 //	gathered    [A A]  [B B A A]  [B B A A]

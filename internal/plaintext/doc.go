@@ -1,9 +1,9 @@
-// Package plaintext reads text files as people save them: workloads, plans, modules, interfaces, arguments and limits.
+// Package plaintext decodes users' text files: workloads, plans, modules, interfaces, arguments and limits.
 //
 //	file ──► byte-order mark, UTF-16, lone carriage returns ──► UTF-8 with line feeds
 //
-// The result means what the file shows in an editor, or there is an error that names the cause. Nothing is guessed: text in an older code page is
-// refused, since nobody can tell which one it is.
+// The result is the text that an editor shows, or an error that names the cause. Text in a legacy code page is
+// rejected, because the code page cannot be detected reliably.
 //
-// In the other direction, Escape and Writer keep such text from controlling a terminal.
+// For output, Escape and Writer neutralize terminal control codes.
 package plaintext

@@ -1,7 +1,8 @@
-// Package starter writes the small canister that cluster init begins a project with.
+// Package starter writes the example project of `cluster init`.
 //
-// Every language has the same counter: it reads an argument, replies, prints, traps, and keeps its count over an upgrade. Its build.sh makes
-// counter.wasm and keeps the names of functions, for the stacks in cluster logs.
+// Every language has the same counter canister: it reads an argument, replies, prints, traps, and keeps its count
+// across an upgrade. Its build.sh builds counter.wasm and keeps function names for the stack traces in `cluster logs`.
 //
-// The folder files has a folder for each language. Go's files end in .txt there, so that they are no part of this module.
+// The directory files has one subdirectory per language. The Go files there end in .txt, so that they are not part of
+// this module.
 package starter

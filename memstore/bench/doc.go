@@ -1,16 +1,16 @@
-// Package bench measures page tracking with real Wasm: every tracker over a matrix of access patterns, and the figures that
-// this project holds itself to.
+// Package bench measures dirty-page tracking with real Wasm. It runs every tracker over a matrix of access patterns,
+// and compares the results with the project's targets.
 //
-//	guest.go --> rig: one wasmtime instance, its memory in one of three modes --> samples --> Result --> Text, JSON, SVG
+//	guest.go --> rig: one wasmtime instance, in one of three modes --> samples --> Result --> Text, JSON, SVG
 //
-//	tracked     under a memstore tracker
-//	untracked   a fresh private mapping of the checkpoint file for every message, no tracking: what a restored program pays
-//	resident    plain memory that is already there: the limit
+//	tracked     memory under a memstore tracker
+//	untracked   a fresh private mapping of the checkpoint file for each message, as after a restore
+//	resident    ordinary resident memory, the lower bound
 //
-// Costs are processor time of the process, so that other work on the machine matters little; wall time is kept beside
-// them. The cost of a message is that of arming, running, finding, comparing and arming again. Copying the changed pages
-// into the store and merging them into the trie is the same for all trackers and reported on its own. All series of a cell
-// are interleaved, and medians are reported with the quartiles.
+// Costs are the CPU time of the process, so other load has little effect; wall time is recorded too. The cost of a
+// message covers arming the tracker, execution, finding and comparing dirty pages, and rearming. Copying dirty pages
+// into the store and merging them into the trie is the same for all trackers, and is reported separately. The series of
+// a cell are interleaved, and medians are reported with quartiles.
 //
 // Run starts no goroutine that outlives it.
 package bench

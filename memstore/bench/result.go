@@ -9,7 +9,7 @@ import (
 	"github.com/lockstep-raft/lockstep/memstore"
 )
 
-// Result is everything that one run measured. Times are nanoseconds of processor time unless a name says wall.
+// Result is everything that one run measured. Times are nanoseconds of CPU time unless a name says wall.
 type Result struct {
 	Machine Machine
 	Cells   []Cell

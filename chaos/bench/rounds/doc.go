@@ -1,5 +1,5 @@
-// Package rounds measures writes and reads of three replicas on this machine: Lockstep, bare hashicorp/raft, and etcd where it is installed.
-// It is `cluster bench rounds`.
+// Package rounds implements `cluster bench rounds`. It measures writes and reads on three local replicas of Lockstep,
+// of bare hashicorp/raft, and of etcd if it is installed.
 //
 //	            ┌─ requests, stream ─► 3 × cluster node, canister kv
 //	N clients ──┼─ requests ─────────► 3 × hashicorp/raft on the same log store, with rounds as entries, applied to a Go map
@@ -7,18 +7,19 @@
 //
 // # Method
 //
-// Each client waits for an answer before it sends again, and keeps its connection to the leader. Values have 256 bytes.
-// A write is answered when a majority has it on disk. Reads are linearizable.
+// Each client has one request in flight and keeps its connection to the leader. Values have 256 bytes. A write is
+// acknowledged when a majority has it on disk. Reads are linearizable.
 //
-// The systems take turns in short slices, so that a noisy machine disturbs all alike. A figure is the median of its slices. Processor time
-// is that of the three server processes, without the clients. Every read is compared with the last acknowledged write of its key. In the
-// end all keys are read.
+// The systems run alternately in short slices, so that noise affects them equally. Each figure is the median of its
+// slices. CPU time is that of the three servers, without the clients. Every read is compared with the last acknowledged
+// write of its key, and all keys are read at the end.
 //
-// Bare raft stands behind HTTP and gathers rounds by Lockstep's rule, so both sides of that ratio include HTTP and the clients. Its rounds
-// may come out smaller or larger; the table shows their size. Its leader writes before it sends, while Lockstep's does both at once.
+// Bare raft is served over HTTP and batches requests by Lockstep's rule, so both sides of that ratio include HTTP and
+// the clients. Its rounds may be smaller or larger; the table shows their size. Its leader appends before it
+// replicates, while Lockstep's does both in parallel.
 //
 // # Goroutines
 //
-// One for each client during a slice, and two for the gRPC connection. One waits for each etcd process to
-// end. ServeBare starts one that proposes rounds. No process or folder outlives Run.
+// There is one per client during a slice, two for the gRPC connection, and one per etcd process. ServeBare starts one
+// that proposes rounds. No process or directory outlives Run.
 package rounds

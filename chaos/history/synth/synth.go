@@ -1,8 +1,9 @@
-// Package synth makes up histories of clusters that never ran: good ones, which every checker must accept, for the tests of
-// checkers and reports. What a cluster does here is a caricature; only the histories are consistent.
+// Package synth generates synthetic histories for the tests of checkers and reports. They are valid, so every checker
+// must accept them, but they model a cluster only roughly.
 //
-// A run has one round a tick. Outages take replicas away for a time; one that is back is brought up to date from the log or, if it is
-// far behind, by a checkpoint. The leader of the moment is the first replica that is there. The same Config gives the same history.
+// A run has one round per tick. An outage takes a replica down for a time. It then catches up from the log or, if it is
+// far behind, from a checkpoint. The leader is always the first replica that is up. The same Config produces the same
+// history.
 package synth
 
 import (

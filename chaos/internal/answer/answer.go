@@ -1,4 +1,4 @@
-// Package answer tells a history what a client was answered over a client port.
+// Package answer converts the responses of a client port into history events.
 package answer
 
 import (

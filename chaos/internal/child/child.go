@@ -1,7 +1,8 @@
-// Package child runs a replica's process that cannot outlive this one, whatever ends this one.
+// Package child runs a replica's process so that it cannot outlive its parent, however the parent exits.
 //
-// Two things see to that. The process's standard input is a pipe that the kernel closes with this process, and replicas stop on its
-// end. And the kernel sends it SIGKILL when the thread that started it ends (PR_SET_PDEATHSIG, prctl(2)): so that thread waits for it.
+// Two mechanisms ensure this. The child's standard input is a pipe from the parent, and replicas stop at its EOF. The
+// kernel also sends SIGKILL to the child when the thread that started it exits (PR_SET_PDEATHSIG; see prctl(2)), so
+// that thread stays to wait for the child.
 package child
 
 import (

@@ -1,5 +1,5 @@
-// Package sender is the client of a chaos run, real or simulated. It decides what is sent and when, keeps the session, and sends a message again
-// until it has a result. A Line carries its calls to the cluster.
+// Package sender is the client of a real or simulated chaos run. It chooses and paces the messages, keeps the session,
+// and retries a message until it has a result. A Line carries its calls to the cluster.
 package sender
 
 import (

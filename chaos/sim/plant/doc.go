@@ -1,33 +1,31 @@
-// Package plant holds bugs that are planted into a simulated cluster, to see that the checkers find them. A checker that has never
-// been seen to fail has shown nothing.
+// Package plant injects known bugs into a simulated cluster, to verify that the checkers find them. A Plant is one such
+// bug, with a description and the checkers that should report it.
 //
-//	sim.Options.Seams ◄── Plant.Seams: layers around the log, the votes, the files, the state machine, the network,
-//	                            │      and the trackers of memories
+//	sim.Options.Seams ◄── Plant.Seams: wrappers of the log, votes, files, state machine, network and trackers
 //	                            │
-//	   plan that provokes it ───┴──► run ──► verdict ──► is the violation one that the plant expects?
+//	   plan that triggers it ───┴──► run ──► verdict ──► is the violation the expected one?
 //
-// Plants are filed by what they break:
+// The files group the bugs by what they break:
 //
 //   - machine.go: applying rounds.
-//   - memory.go: finding, merging and laying out pages.
+//   - memory.go: finding, merging and mapping pages.
 //   - checkpoint.go: writing a state.
 //   - log.go, network.go: storing and sending.
-//   - bank.go: behaviour that all replicas share.
+//   - bank.go: application behavior, identically on all replicas.
 //   - recorder.go: the checkers' input.
-//   - upstream.go: hashicorp/raft, by its own defects. defect.go names them, and unread.go puts a mended defect back.
+//   - upstream.go: hashicorp/raft, through its own defects. defect.go names them, and unread.go reintroduces a fixed
+//     one.
 //
-// Each plant notes where and when it acts (act.go).
+// Each bug records where and when it acts (act.go). Production code has no hooks for them: each wraps a public
+// interface. There are four special kinds:
 //
-// Nothing in production code knows of plants: each is a layer around a public interface. A plant says in a sentence what is wrong
-// and which checkers are to find it. Four kinds besides the ordinary ones:
-//
-//   - Bare plants take node's guards away: a known defect of hashicorp/raft then shows. With Guarded the same plan runs on node
-//     and must be survived.
-//   - BareRaft is raft without the guards and no plan of its own: drawn plans show what is wrong with it. A witness tells which known defect
-//     caused a violation (witness.go, Causes).
-//   - Blind plants are mutants of what the checkers see: an ordinary bug that must then go unnoticed by the checker that it is about.
-//     One that is found all the same shows that the mutant changes nothing.
-//   - canary always fails: it shows that the alarm rings.
+//   - Bare plants remove node's guards, which exposes a known defect of hashicorp/raft. With Guarded, the same plan
+//     runs on node, which must survive it.
+//   - BareRaft is raft without the guards, under generated plans. Causes attributes a violation to a known defect
+//     (witness.go).
+//   - Blind plants combine an ordinary bug with a mutation of the checkers' input. The checker must then miss the bug;
+//     otherwise the mutation has no effect.
+//   - canary always fails, which tests the reporting of failures.
 //
 // The only goroutines are those of late (log.go), which end with their writes.
 package plant

@@ -101,8 +101,8 @@ func (sc *scheduler) settle() bool {
 	return back
 }
 
-// expect waits for the thread that a child process' end lets go on, if there is one: the system may take a moment to
-// tell it.
+// expect waits for the thread that a child process's exit unblocks, if there is one. The kernel may wake it with a
+// delay.
 func (sc *scheduler) expect() {
 	const looks = 50
 	for range looks {

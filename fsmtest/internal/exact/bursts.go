@@ -14,7 +14,7 @@ import (
 // which the system times by its own clock. A stop at each write would cost more than the write. So the system's
 // counters are read whenever the process polls.
 
-// What a process may write between two polls, to any descriptors, while it has a connection.
+// Limits on a process's writes between two polls, to any descriptors, while it has a connection.
 const (
 	burstWrites = 32
 	burstBytes  = 64 << 10
@@ -22,7 +22,7 @@ const (
 
 const warnBursts = "it wrote much at once while it had a connection, and the system decides when TCP delivers that"
 
-// traffic is what a process has written, and its connections.
+// traffic tracks a process's writes and connections.
 type traffic struct {
 	connections   map[uint64]string // where descriptors led when they were connected
 	fresh         bool              // one was connected since the last poll

@@ -19,7 +19,7 @@ const warnFileTimes = "it looked at the time of a new file, which comes from the
 // timeReaders are the methods of fs.FileInfo that return a file's times.
 var timeReaders = []string{"os.(*fileStat).ModTime", "os.(*fileStat).Sys"}
 
-// fileTimes is what is known of one process' interest in them.
+// fileTimes tracks whether a process reads file times.
 type fileTimes struct {
 	handed bool            // the system has told it the times of a file that changed during the run
 	before map[uint64]byte // the code under the breakpoints in timeReaders, by address

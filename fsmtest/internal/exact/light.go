@@ -210,7 +210,7 @@ func (sc *scheduler) lookNow(t *thread) {
 	sc.wait(t.until)
 }
 
-// listenLightly has the system tell of calls without tracing. It returns nil where it cannot.
+// listenLightly asks the kernel to report system calls without ptrace. It returns nil if that is not supported.
 func (m *image) listenLightly() (*light, error) {
 	const setFilter, newListener, onlyKilled = 1, 1 << 3, 1 << 5 // signals do not end the waiting
 	input, err := takeDescriptor(m.in.id, 0)                     // tried first, since a filter cannot be taken back

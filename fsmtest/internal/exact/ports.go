@@ -49,7 +49,7 @@ func (p *portNumbers) choose(real uint16) uint16 {
 	return p.next
 }
 
-// show is what the program sees for a port of the system.
+// show returns the port number that the program sees for a real port.
 func (p *portNumbers) show(real uint16) uint16 {
 	if seen, ok := p.seen[real]; ok {
 		return seen

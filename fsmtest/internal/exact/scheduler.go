@@ -160,7 +160,7 @@ func (sc *scheduler) overdue() {
 	}
 }
 
-// setAlarm has the holder tell us, when it reads the clock, that others may have to go on.
+// setAlarm makes the running thread stop at a clock read when other threads may be due to run.
 func (sc *scheduler) setAlarm(t *thread) {
 	const short = 20_000 // for threads that could go on at once
 	at := t.since + uint64(slice)

@@ -22,7 +22,7 @@ const (
 	loopSteps = 400             // instructions, for a loop that waits
 )
 
-// spinner is what is known of the thread that computes.
+// spinner is the state of spin detection for the running thread.
 type spinner struct {
 	thread *thread
 	began  time.Duration // what the thread had spent when it was first stopped; 0: it was not

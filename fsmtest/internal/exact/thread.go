@@ -59,14 +59,14 @@ type process struct {
 	guarded     bool   // a thread that comes to run a goroutine stops
 }
 
-// call and argument are what a thread that stands before a call is about to do.
+// call and argument return the system call that a stopped thread is about to make, and its arguments.
 func (t *thread) call() uint64 { return t.regs.Orig_rax }
 
 func (t *thread) argument(i int) uint64 {
 	return [...]uint64{t.regs.Rdi, t.regs.Rsi, t.regs.Rdx, t.regs.R10, t.regs.R8, t.regs.R9}[i]
 }
 
-// answer is what the call returns. If it has not been made, it never is.
+// answer sets the call's return value. A call that has not been made yet is skipped.
 func (t *thread) answer(value int64) {
 	t.regs.Orig_rax, t.regs.Rax, t.changed = ^uint64(0), uint64(value), true
 }
@@ -102,7 +102,7 @@ func (t *thread) send(s syscall.Signal) {
 	_, _, _ = syscall.RawSyscall(syscall.SYS_TGKILL, uintptr(t.of.id), uintptr(t.id), uintptr(s))
 }
 
-// state is R for a thread that runs, S for one that waits in a call, t for one that has stopped, and 0 for none.
+// state returns R for a running thread, S for one blocked in a call, t for a stopped one, and 0 if it does not exist.
 func (t *thread) state() byte {
 	s, _ := os.ReadFile(fmt.Sprintf("/proc/%d/task/%d/stat", t.of.id, t.id))
 	if i := bytes.LastIndexByte(s, ')'); i >= 0 && i+2 < len(s) {

@@ -42,6 +42,6 @@ const (
 type Faults interface {
 	// Begin waits before an operation and says how it fails. rest is how long its sync takes.
 	Begin(op Op, size int, dead <-chan struct{}) (rest time.Duration, err error)
-	// Sync says whether what was written is safe, and what the disk says about it.
+	// Sync reports whether what was written is safe, and what the disk says about it.
 	Sync(dead <-chan struct{}) (synced bool, err error)
 }

@@ -1,5 +1,5 @@
-// Package patricia is the paper's own tree, as plainly as it can be written: big-endian Patricia tries of Okasaki &
-// Gill, "Fast Mergeable Integer Maps" (1998), §3 and §4. It is what pagetrie is tested against and measured beside.
+// Package patricia is a direct implementation of the big-endian Patricia tries of Okasaki & Gill, "Fast Mergeable
+// Integer Maps" (1998), §3 and §4. It is the reference for pagetrie's tests and benchmarks.
 package patricia
 
 import "math/bits"
