@@ -1,0 +1,36 @@
+import Map "mo:core/Map";
+import Option "mo:core/Option";
+import Principal "mo:core/Principal";
+
+// A shop that holds its customers' deposits and refunds them through a bank.
+persistent actor Shop {
+  // The first canister of a cluster has this principal. Modules are installed in the order of their names.
+  transient let bank : actor { pay : (Principal, Nat) -> async () } = actor "rrkah-fqaaa-aaaaa-aaaaq-cai";
+  let credits = Map.empty<Principal, Nat>();
+  var received = 0;
+  var refunded = 0;
+
+  func credit(customer : Principal) : Nat = Option.get(Map.get(credits, Principal.compare, customer), 0);
+
+  public shared ({ caller }) func deposit(amount : Nat) : async () {
+    Map.add(credits, Principal.compare, caller, credit(caller) + amount);
+    received += amount;
+  };
+
+  public shared ({ caller }) func refund() : async () {
+    let amount = credit(caller);
+    if (amount == 0) return;
+    // Other messages run during the await, so take the credit away first.
+    Map.remove(credits, Principal.compare, caller);
+    refunded += amount;
+    try {
+      await bank.pay(caller, amount);
+    } catch error {
+      Map.add(credits, Principal.compare, caller, credit(caller) + amount);
+      refunded -= amount;
+      throw error;
+    };
+  };
+
+  public query func invariant_refunds_are_covered() : async Bool { refunded <= received };
+}
