@@ -22,6 +22,41 @@ func perfEventID(fd int) (uint64, bool) {
 	return uint64(id), err == nil
 }
 
+// sampleFault causes one fault on page and returns the samples.
+func sampleFault(s *sampler, page []byte) (addrs []uintptr, complete bool) {
+	s.start()
+	_ = unix.Madvise(page, unix.MADV_DONTNEED)
+	page[0]++
+	return s.read(nil)
+}
+
+// After an overflow, the kernel writes a lost-samples record before the next sample. That spoils exactly one read.
+func TestSampler_RecoversFromOverflow(t *testing.T) {
+	runtime.LockOSThread()
+	defer runtime.UnlockOSThread()
+	if err := trySampler(); err != nil {
+		t.Skipf("the kernel records no faults: %v", err)
+	}
+	page, err := unix.Mmap(-1, 0, PageSize, unix.PROT_READ|unix.PROT_WRITE, unix.MAP_PRIVATE|unix.MAP_ANON)
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer unix.Munmap(page)
+	s := threadSampler()
+	s.turn(true)
+	defer s.turn(false)
+	for range 2 * samplerMost {
+		_ = unix.Madvise(page, unix.MADV_DONTNEED)
+		page[0]++
+	}
+	if _, complete := sampleFault(s, page); complete {
+		t.Error("the first read after an overflow is complete")
+	}
+	if addrs, complete := sampleFault(s, page); !complete || !slices.Contains(addrs, addrOf(page)) {
+		t.Errorf("the second read has %#x, complete: %v; want %#x", addrs, complete, addrOf(page))
+	}
+}
+
 // TestEventsEndWithTheirThread runs threads that sample faults and end. The kernel gives their numbers to new threads, whose events must be
 // their own.
 func TestEventsEndWithTheirThread(t *testing.T) {
@@ -40,10 +75,8 @@ func TestEventsEndWithTheirThread(t *testing.T) {
 			runtime.LockOSThread() // and never unlocked: the thread ends with the goroutine
 			s := threadSampler()
 			s.turn(true)
-			s.start()
-			_ = unix.Madvise(page, unix.MADV_DONTNEED)
-			page[0]++
-			if addrs, ok := s.read(nil); !ok || !slices.Contains(addrs, addrOf(page)) {
+			sampleFault(s, page) // an earlier test may have overflowed this thread's ring
+			if addrs, ok := sampleFault(s, page); !ok || !slices.Contains(addrs, addrOf(page)) {
 				t.Errorf("a new thread's sampler missed the fault at %#x: got %#x, complete: %v", addrOf(page), addrs, ok)
 			}
 			fds := []int{int(s.sampler)}
