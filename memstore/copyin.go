@@ -160,7 +160,8 @@ type bringer struct {
 // brings reports whether pages of this memory are brought in at all.
 func (t *adaptive) brings() bool {
 	c := &t.m.store.copyIn
-	return c.PerWrite >= 0 && uint64(t.m.tracked)*PageSize >= c.LeastBytes && !t.m.query && !t.bring.off
+	return c.PerWrite >= 0 && uint64(t.m.tracked)*PageSize >= c.LeastBytes && !t.m.query && !t.bring.off &&
+		!t.m.store.branching.Load()
 }
 
 // owns notes pages that are the memory's own without having earned anything.

@@ -67,7 +67,7 @@
 // internal/pagecmp compares.
 //
 // History is linear: at most one of the memories attached to a version commits. Others are queries
-// (MemoryConfig.Query).
+// (MemoryConfig.Query). After Store.Branch the versions may form a tree, and Store.Collect frees pages instead of Pins.
 //
 // # Without cgo
 //

@@ -74,7 +74,7 @@ func (s *Store) forget(p *Pin) {
 
 // retire frees handles as soon as no Pin that could reach them is held. It takes ownership of the slice.
 func (s *Store) retire(handles []pagetrie.Value) {
-	if len(handles) == 0 {
+	if len(handles) == 0 || s.branching.Load() {
 		return
 	}
 	s.mu.Lock()

@@ -58,6 +58,7 @@ func (s *Store) allocate(dst []uint32) error {
 		dst[i] = slot
 	}
 	s.live += uint64(len(dst))
+	s.noteBranchedLocked(dst)
 	s.keepLocked(len(dst))
 	return nil
 }
@@ -178,6 +179,9 @@ func (s *Store) freeLocked(slots []uint32) {
 			panic("memstore: page slot freed twice")
 		}
 		b.free[in>>6] |= 1 << (in & 63)
+		if int(slot>>6) < len(s.branched) {
+			s.branched.clear(slot)
+		}
 		b.nfree++
 		if !b.listed && int(i) != s.current {
 			b.listed = true

@@ -72,6 +72,9 @@ type Store struct {
 	copyIn   CopyInConfig
 	copying  copyQueue
 	running  atomic.Int32 // messages
+	// branching is set by Branch. branched are the slots in use that were allocated since; mu guards it.
+	branching atomic.Bool
+	branched  bitset
 
 	mu       sync.Mutex
 	closed   bool
