@@ -54,7 +54,8 @@ func (e *Engine) Compile(p *Program) (*Module, error) {
 	}
 	e.mu.Unlock()
 	c.once.Do(func() {
-		compiled, err := e.load(key, p)
+		probed, probes := e.probed(p)
+		compiled, err := e.load(key, p, probed)
 		if err != nil {
 			c.err = err
 			e.mu.Lock()
@@ -62,7 +63,7 @@ func (e *Engine) Compile(p *Program) (*Module, error) {
 			e.mu.Unlock()
 			return
 		}
-		c.module = &Module{Program: p, compiled: compiled}
+		c.module = &Module{Program: p, compiled: compiled, Probes: probes}
 		e.mu.Lock()
 		e.programs[p] = c.module
 		e.mu.Unlock()
@@ -94,15 +95,19 @@ func (e *Engine) cacheKey(p *Program) cacheKey {
 	// Program says which.
 	fmt.Fprintf(h, "lockstep/compiled/4\n%s %d\n%s\n%s\n%d %d %d\n", engineVersion, program.MeterVersion, level, p.Hash,
 		p.Config.MemoryPages, p.Config.StackUnits, p.Config.BulkUnits)
+	if e.config.Probes {
+		fmt.Fprintf(h, "probes %d\n", program.ProbeVersion)
+	}
 	code := sha256x2.Sum(p.Wasm)
 	h.Write(code[:])
 	return cacheKey(h.Sum(nil))
 }
 
-// load takes the module from the cache folder or compiles it and puts it there.
-func (e *Engine) load(key cacheKey, p *Program) (*wasmtime.Module, error) {
+// load takes the module from the cache folder or compiles it and puts it there. probed is the code to compile in
+// place of the metered module, or nil.
+func (e *Engine) load(key cacheKey, p *Program, probed []byte) (*wasmtime.Module, error) {
 	if e.config.CacheDir == "" {
-		return e.compile(p)
+		return e.compile(p, probed)
 	}
 	if err := os.MkdirAll(e.config.CacheDir, 0o755); err != nil {
 		return nil, fmt.Errorf("cache of compiled modules: %w", err)
@@ -119,7 +124,7 @@ func (e *Engine) load(key cacheKey, p *Program) (*wasmtime.Module, error) {
 	if m, err := e.fromCache(key, path); m != nil || err != nil {
 		return m, err
 	}
-	m, err := e.compile(p)
+	m, err := e.compile(p, probed)
 	if err != nil {
 		return nil, err
 	}
@@ -170,10 +175,26 @@ func (e *Engine) validate(wasm []byte) error {
 // have: a refusal is part of an outcome.
 var settledTexts = strings.NewReplacer("invalid memop alignment: ", "malformed memop alignment: ")
 
-func (e *Engine) compile(p *Program) (*wasmtime.Module, error) {
+// probed returns a program's code with probes. It returns nil if the engine wants none, the program is invalid, or
+// the probes take it over a limit of the engine.
+func (e *Engine) probed(p *Program) ([]byte, *program.Probes) {
+	if !e.config.Probes || !p.HasMemory || e.validate(p.Wasm) != nil {
+		return nil, nil
+	}
+	code, probes := p.Probed()
+	if e.validate(code) != nil {
+		return nil, nil
+	}
+	return code, probes
+}
+
+func (e *Engine) compile(p *Program, probed []byte) (*wasmtime.Module, error) {
 	code, err := e.validCode(p)
 	if err != nil {
 		return nil, err
+	}
+	if probed != nil {
+		code = probed
 	}
 	m, err := wasmtime.NewModule(e.engine, code)
 	if err != nil {

@@ -36,6 +36,8 @@ type EngineConfig struct {
 	OptLevel OptLevel
 	// CallPath is empty for CallThin.
 	CallPath CallPath
+	// Probes compiles modules with probes for coverage and comparisons, which Config.Observer receives.
+	Probes bool
 }
 
 // Validate reports all invalid fields.
@@ -61,6 +63,8 @@ type Config struct {
 	Tracker memstore.Tracking // how changed pages are found; required
 	Limits  Limits            // replicated; what programs were prepared with
 	Rules   Rules             // replicated; what programs were prepared with
+	// Observer, if not nil, receives what the probes of each execution have recorded: see EngineConfig.Probes.
+	Observer Observer
 }
 
 // Validate reports all invalid fields.

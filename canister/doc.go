@@ -57,6 +57,8 @@
 //
 // [Canister.Together] batches small executions into one transaction, without changing their outcomes (batch.go).
 //
+// For searches, [Canister.Reset] returns to an earlier state, and an [Observer] receives coverage (search.go).
+//
 // The state machine routes and orders calls, and deals with unanswered calls.
 // This package runs one execution at a time and returns the calls that the
 // execution requests. A callback that traps is rolled back; its cleanup callback

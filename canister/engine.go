@@ -8,6 +8,8 @@ import (
 	"sync/atomic"
 
 	"github.com/bytecodealliance/wasmtime-go/v48"
+
+	"github.com/lockstep-raft/lockstep/canister/program"
 )
 
 // engineVersion names the engine that compiled modules belong to.
@@ -83,7 +85,7 @@ func (c EngineConfig) wasmtime() *wasmtime.Config {
 	cfg.SetWasmMultiValue(true)
 	cfg.SetWasmReferenceTypes(true)
 	cfg.SetWasmTailCall(true)
-	cfg.SetWasmMultiMemory(false)
+	cfg.SetWasmMultiMemory(c.Probes) // Prepare refuses modules that use it themselves
 	cfg.SetWasmMemory64(true)
 	cfg.SetWasmFunctionReferences(false)
 	cfg.SetWasmGC(false)
@@ -137,6 +139,8 @@ func ParseWAT(text []byte) ([]byte, error) {
 type Module struct {
 	Program  *Program
 	compiled *wasmtime.Module
+	// Probes describes the module's probes; nil if it has none.
+	Probes *program.Probes
 
 	named sync.Once
 	names []string // of its functions, for backtraces

@@ -75,9 +75,15 @@ func (in *instance) run(t target, x systemapi.Execution) (Outcome, error) {
 	if err := in.forgetRefusals(); err != nil {
 		return Outcome{}, err
 	}
+	if x.Env.MaxFuel != 0 {
+		x.Fuel = min(x.Fuel, x.Env.MaxFuel)
+	}
 	in.host.Start(x, in.certified)
 	end, err := in.path.call(f, t.args, x.Fuel)
 	in.host.FlushLog()
+	if in.probed != nil && in.config.Observer != nil {
+		in.config.Observer.Observe(in.module, in.module.Probes.Read(in.probed))
+	}
 	if err != nil {
 		return Outcome{}, fmt.Errorf("run canister: %w", err)
 	}

@@ -33,6 +33,7 @@ type instance struct {
 
 	lastGrow  *globalSet // program.GrowExport
 	certified []byte     // data that the canister has certified
+	probed    []byte     // the memory of the module's probes; nil if it has none
 }
 
 // errTrapAtInstantiation is given by newInstance when the module's element
@@ -93,6 +94,9 @@ func (in *instance) bind() {
 	}
 	if p.MemoryMax > 0 {
 		in.mem = in.inst.GetExport(in.store, program.MemoryExport).Memory()
+	}
+	if in.module.Probes != nil {
+		in.probed = in.inst.GetExport(in.store, program.ProbeExport).Memory().UnsafeData(in.store)
 	}
 	if in.config.Engine.config.CallPath == CallStock {
 		in.path = &stockCall{store: in.store, mem: in.mem, meter: in.meter, host: in.host}

@@ -5,6 +5,7 @@ package canister
 import (
 	"errors"
 
+	"github.com/lockstep-raft/lockstep/canister/program"
 	"github.com/lockstep-raft/lockstep/memstore"
 )
 
@@ -39,7 +40,10 @@ func (*Engine) Close() {}
 func ParseWAT([]byte) ([]byte, error) { return nil, errNoEngine }
 
 // Module is a compiled program. None can be created without cgo.
-type Module struct{ Program *Program }
+type Module struct {
+	Program *Program
+	Probes  *program.Probes
+}
 
 // Canister is a running program. None can be created without cgo.
 type Canister struct{}
@@ -67,5 +71,8 @@ func (*Canister) Close() error                                 { return nil }
 func (*Canister) CompositeQuery(Env, State, Message, func(Call) (Outcome, error)) (Outcome, error) {
 	return Outcome{}, errNoEngine
 }
+
+func (*Canister) Reset(State) error                       { return errNoEngine }
+func (*Canister) QueryLive(Env, Message) (Outcome, error) { return Outcome{}, errNoEngine }
 
 func (*Canister) Audit(memstore.PageIndex, memstore.PageCount) error { return errNoEngine }

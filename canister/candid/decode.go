@@ -59,6 +59,9 @@ type decoder struct {
 	values int  // that may still come
 	depth  int
 	err    error
+
+	parts  *[]Part // where skip records values; nil if it does not
+	parent int     // the innermost open one
 }
 
 func (d *decoder) fail(format string, args ...any) {

@@ -50,10 +50,8 @@ func encode(args []value, types []*Type) ([]byte, error) {
 	if len(args) > len(types) {
 		return nil, fmt.Errorf("%d arguments, the method takes %d", len(args), len(types))
 	}
-	e := encoder{index: make(map[*Type]int64)}
-	var refs []byte
+	var e encoder
 	for i, t := range types {
-		refs = appendInt(refs, big.NewInt(e.ref(t)))
 		v := value{}
 		if i < len(args) {
 			v = args[i]
@@ -64,10 +62,7 @@ func encode(args []value, types []*Type) ([]byte, error) {
 			return nil, fmt.Errorf("argument %d: %w", i+1, err)
 		}
 	}
-	out := binary.AppendUvarint([]byte(magic), uint64(len(e.table)))
-	out = append(out, slices.Concat(e.table...)...)
-	out = binary.AppendUvarint(out, uint64(len(types)))
-	return append(append(out, refs...), e.out...), nil
+	return append(Header(types), e.out...), nil
 }
 
 func nullable(t *Type) bool {

@@ -5,7 +5,6 @@ import (
 	"errors"
 	"fmt"
 	"math/big"
-	"slices"
 
 	"github.com/lockstep-raft/lockstep/canister/systemapi"
 )
@@ -41,6 +40,9 @@ func (d *decoder) skip(t *Type) {
 	defer d.leave()
 	if !d.enter() {
 		return
+	}
+	if d.parts != nil {
+		defer d.closePart(d.openPart(t))
 	}
 	switch t.Kind {
 	case Text:
@@ -213,9 +215,5 @@ func (r Raw) Message() []byte {
 	if t == nil {
 		t = &Type{Kind: Null}
 	}
-	e := encoder{index: make(map[*Type]int64)}
-	ref := appendInt(nil, big.NewInt(e.ref(t)))
-	out := binary.AppendUvarint([]byte(magic), uint64(len(e.table)))
-	out = append(append(out, slices.Concat(e.table...)...), 1)
-	return append(append(out, ref...), r.data...)
+	return append(Header([]*Type{t}), r.data...)
 }

@@ -100,6 +100,15 @@ func (k Kind) bits() int {
 
 func (k Kind) signed() bool { return k == Int || k <= Int8 && k >= Int64 }
 
+// Resolved returns the type that t stands for: t itself, unless t is a name.
+func (t *Type) Resolved() *Type { return t.resolved() }
+
+// Bits returns the width of an integer of fixed size, and 0 for other kinds.
+func (k Kind) Bits() int { return k.bits() }
+
+// Signed reports whether k is Int or a signed integer of fixed size.
+func (k Kind) Signed() bool { return k.signed() }
+
 // resolved follows names.
 func (t *Type) resolved() *Type {
 	for t.ref != nil {

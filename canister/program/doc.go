@@ -39,7 +39,8 @@
 //     (icp:public, icp:private) are kept beside the module.
 //
 // Program.Metered then adds the fuel counter (meter_func.go has its rules), so
-// that no outcome depends on how an engine counts.
+// that no outcome depends on how an engine counts. Program.Probed also adds
+// probes for coverage and comparisons, which cost no fuel (probe.go).
 //
 // A refusal has a reason and a place. It quotes and shortens the module's own
 // names. Prepare refuses:

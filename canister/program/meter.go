@@ -24,8 +24,11 @@ const (
 
 // Metered returns the module that the engine runs: p.Wasm with a fuel counter and flattened element segments. Only
 // compilation needs it, so it is not kept. The result is unspecified unless p.Wasm is valid.
-func (p *Program) Metered() []byte {
-	m := &meter{rewriter: rewriter{module: &module{}, p: p, added: make(map[string]uint32)}}
+func (p *Program) Metered() []byte { return p.metered(nil) }
+
+// metered is Metered, with probes unless pr is nil.
+func (p *Program) metered(pr *prober) []byte {
+	m := &meter{rewriter: rewriter{module: &module{}, p: p, added: make(map[string]uint32)}, prober: pr}
 	var order []sectionID
 	var contents [len(sections)][]byte
 	for r := (&reader{data: p.Wasm, pos: len(magic), end: len(p.Wasm)}); r.left() > 0; {
@@ -33,6 +36,9 @@ func (p *Program) Metered() []byte {
 		order, contents[id] = append(order, sectionID(id)), m.section(sectionID(id), &s)
 	}
 	contents[typeSection] = m.typeSection() // the code section has added block types
+	if pr != nil {
+		pr.extend(&contents)
+	}
 	out := slices.Clone(magic)
 	for _, id := range order {
 		out = appendSection(out, id, contents[id])
@@ -55,6 +61,8 @@ type meter struct {
 	fuel  variable // the exported global
 	grown variable // the global of GrowExport
 	spare variable // a global for the running count of a function that has no room for another local
+
+	prober *prober // nil without probes
 }
 
 // section returns the new contents of a section. Sections must come in the module's order.
@@ -101,10 +109,14 @@ func (m *meter) section(id sectionID, s *reader) []byte {
 // code returns the code section for the bodies at s.
 func (m *meter) code(s *reader) []byte {
 	out := appendU32(make([]byte, 0, 2*len(s.data)), uint32(len(m.funcTypes)))
+	if m.prober != nil {
+		m.prober.begin(m)
+	}
 	var buffer []byte
-	for _, typ := range m.funcTypes {
+	for i, typ := range m.funcTypes {
 		code := s.take(uint64(s.u32()))
 		f := meteredFunc{meter: m, r: reader{data: code, end: len(code)}, out: buffer[:0]}
+		f.probes = m.prober.function(len(m.imports) + i)
 		buffer = f.write(m.types[typ])
 		out = append(appendU32(out, uint32(len(buffer))), buffer...)
 	}

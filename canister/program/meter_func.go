@@ -39,11 +39,16 @@ type meteredFunc struct {
 	owed   int64    // cost of the instructions since count was updated
 	labels uint32   // blocks open within the target of failed checks
 	dead   bool     // nothing is reachable before the next else or end
+
+	probes *probedFunc // nil without probes
 }
 
 // write returns the function's locals and instructions.
 func (f *meteredFunc) write(typ FuncType) []byte {
 	f.declareCount(len(typ.Params))
+	if f.probes != nil {
+		f.out = f.probes.enter(f.out)
+	}
 	f.out = append(f.out, opBlock, blockVoid)
 	f.load()
 	f.owed = 1
@@ -58,6 +63,9 @@ func (f *meteredFunc) write(typ FuncType) []byte {
 		var in instruction
 		f.meter.next(&f.r, &in)
 		f.before(&in)
+		if f.probes != nil && !f.dead {
+			f.out = f.probes.before(f.out, &in, f.r.data)
+		}
 		f.out = append(f.out, f.r.data[in.start:in.end]...)
 		f.after(&in)
 	}
@@ -76,12 +84,19 @@ func (f *meteredFunc) declareCount(params int) {
 		locals += f.r.u32()
 		f.r.valType()
 	}
+	if locals+1+probeLocals > maxLocals {
+		f.probes = nil
+	}
 	if locals >= maxLocals {
 		f.count, f.out = f.meter.spare, append(f.out, f.r.data[:f.r.pos]...)
 		return
 	}
 	f.count = variable{opLocalGet, opLocalSet, locals}
-	f.out = append(append(appendU32(f.out, groups+1), f.r.data[start:f.r.pos]...), 1, byte(I64))
+	added := []byte{1, byte(I64)}
+	if f.probes != nil {
+		added, f.probes.locals = append(added, probeLocalGroups...), locals+1
+	}
+	f.out = append(append(appendU32(f.out, groups+uint32(len(added)/2)), f.r.data[start:f.r.pos]...), added...)
 }
 
 // before charges for an instruction and writes the code that precedes it.

@@ -102,6 +102,9 @@ func (h *Host) callPerform([]uint64) (uint64, error) {
 	if uint64(len(h.effects.Calls)) >= min(maxCalls, h.x.Env.CallsLeft) || h.callBytes+size > maxCallsBytes {
 		return cannotQueue, nil
 	}
+	if full := h.x.Env.QueueFull; full != nil && full(call) {
+		return cannotQueue, nil
+	}
 	h.callBytes += size
 	h.effects.Calls = append(h.effects.Calls, *call)
 	return 0, nil

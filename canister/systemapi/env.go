@@ -17,6 +17,11 @@ type Env struct {
 	Timer       uint64   // when the global timer is due, 0 if it is not set
 	CallsLeft   uint64   // that the execution may make: call_perform answers that it cannot for more
 
+	// MaxFuel and QueueFull steer a search, and are zero on a replica. MaxFuel lowers the fuel of each entry into the
+	// module. QueueFull reports whether call_perform is to refuse a call.
+	MaxFuel   uint64
+	QueueFull func(*Call) bool
+
 	// Seed adds to the source of randomness; with Canister, Round and Message
 	// it determines every random number of the execution.
 	Seed [32]byte

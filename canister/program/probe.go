@@ -1,0 +1,242 @@
+package program
+
+import (
+	"encoding/binary"
+	"slices"
+)
+
+// Probes are added together with the fuel counter, after its prices are fixed. So they cost no fuel. They write only to
+// a second memory, which the module's own code cannot name:
+//
+//	offset                  contents
+//	0                       u32: bytes of the log in use
+//	logOffset               the log: the first maxComparisons comparisons, as a u64, b u64, site u32, padding
+//	counterOffset           one byte for each edge: how often it was taken, modulo 256
+//
+// An edge is the entry of a function, or one outcome of an if, a br_if or a br_table.
+const (
+	// ProbeExport names the memory of the probes.
+	ProbeExport = reservedPrefix + "probes"
+	// ProbeVersion changes whenever Probed returns other bytes for the same metered module.
+	ProbeVersion = 1
+
+	maxComparisons  = 16384
+	comparisonBytes = 24
+	logOffset       = 64
+	counterOffset   = logOffset + maxComparisons*comparisonBytes
+
+	// maxTableEdges bounds the edges of one br_table. Further targets share the last edge.
+	maxTableEdges = 256
+	// smallConstant bounds the constants whose comparisons are not logged: most test tags and lengths, and a search
+	// finds such values anyway.
+	smallConstant = 16
+	// maxConstants bounds Probes.Constants.
+	maxConstants = 1 << 14
+
+	// A probed function has two more locals of each integer type.
+	probeLocals = 4
+)
+
+var probeLocalGroups = []byte{2, byte(I32), 2, byte(I64)}
+
+// Opcodes that only probes need.
+const (
+	opI32Load8U = 0x2d
+	opI32Store  = 0x36
+	opI64Store  = 0x37
+	opI32Store8 = 0x3a
+	opI32LtU    = 0x49
+	opI32GeU    = 0x4f
+	opI64GeU    = 0x5a
+)
+
+// Probes describes the probes of a module.
+type Probes struct {
+	// Edges is the number of edges.
+	Edges int
+	// FirstEdge has an element for each function of FunctionNames, and one more. Function i has the edges from
+	// FirstEdge[i] up to FirstEdge[i+1]. The first is its entry. Imports have none.
+	FirstEdge []int
+	// Constants are the integer constants in the code, except small ones, in order of first use.
+	Constants []int64
+}
+
+// Trace is what the probes have recorded.
+type Trace struct {
+	// Counters has a byte for each edge: how often it was taken, modulo 256. The reader clears it.
+	Counters []byte
+	log      []byte
+}
+
+// Comparison is one executed comparison of two integers.
+type Comparison struct {
+	A, B uint64
+	// Site numbers the comparisons in the code.
+	Site uint32
+	Wide bool // of 64 bits instead of 32
+}
+
+// Read returns the trace in the memory of ProbeExport, and starts a new log.
+func (p *Probes) Read(memory []byte) Trace {
+	used := binary.LittleEndian.Uint32(memory)
+	clear(memory[:4])
+	return Trace{Counters: memory[counterOffset:][:p.Edges], log: memory[logOffset:][:used]}
+}
+
+// AppendComparisons appends the logged comparisons in the order of their execution.
+func (t Trace) AppendComparisons(to []Comparison) []Comparison {
+	for entry := range slices.Chunk(t.log, comparisonBytes) {
+		site := binary.LittleEndian.Uint32(entry[16:])
+		to = append(to, Comparison{A: binary.LittleEndian.Uint64(entry), B: binary.LittleEndian.Uint64(entry[8:]),
+			Site: site >> 1, Wide: site&1 != 0})
+	}
+	return to
+}
+
+// Probed is like Metered, and adds probes for edge coverage and comparison operands. The result needs an engine that
+// allows two memories. It has the same outcomes and spends the same fuel. The program must have a memory.
+func (p *Program) Probed() ([]byte, *Probes) {
+	original, err := decode(p.Binary)
+	if err != nil {
+		return nil, nil // not from Prepare
+	}
+	pr := &prober{depth: uint32(len(original.globals)), seen: map[int64]bool{}}
+	pr.FirstEdge = make([]int, original.funcCount()+1)
+	code := p.metered(pr)
+	return code, &pr.Probes
+}
+
+// prober adds the probes of one module.
+type prober struct {
+	Probes
+	depth   uint32 // index of the depth global
+	logFunc uint32 // index of the function that logs a comparison
+	logType uint32
+	sites   uint32
+	seen    map[int64]bool // Constants
+}
+
+// begin is called before the first function.
+func (pr *prober) begin(m *meter) {
+	pr.logFunc = uint32(m.funcCount())
+	pr.logType = m.typeOf(FuncType{Params: []ValType{I64, I64, I32}})
+}
+
+// function starts the function with an index. It returns nil if pr is nil, or preparation has added the function.
+func (pr *prober) function(index int) *probedFunc {
+	if pr == nil || index >= len(pr.FirstEdge) {
+		return nil
+	}
+	pr.FirstEdge[index] = pr.Edges
+	if index == len(pr.FirstEdge)-1 {
+		return nil
+	}
+	return &probedFunc{prober: pr}
+}
+
+// extend adds the memory of the probes, its export and the logging function to the sections.
+func (pr *prober) extend(contents *[len(sections)][]byte) {
+	add := func(id sectionID, item []byte) {
+		r := reader{data: contents[id], end: len(contents[id])}
+		count := r.u32()
+		contents[id] = slices.Concat(appendU32(nil, count+1), r.data[r.pos:], item)
+	}
+	pages := uint32((counterOffset+pr.Edges)>>16 + 1)
+	add(memorySection, appendU32(appendU32([]byte{1}, pages), pages))
+	add(exportSection, append(appendName(nil, ProbeExport), byte(exportMemory), 1))
+	add(functionSection, appendU32(nil, pr.logType))
+	body := logBody()
+	add(codeSection, append(appendU32(nil, uint32(len(body))), body...))
+}
+
+// appendProbeAccess appends a load or store in the memory of the probes.
+func appendProbeAccess(out []byte, op byte, offset int) []byte {
+	const explicitMemory = 0x40
+	return appendU32(append(out, op, explicitMemory, 1), uint32(offset))
+}
+
+// logBody returns the function that logs a comparison while the log has room.
+func logBody() []byte {
+	const a, b, site, used = 0, 1, 2, 3
+	out := appendProbeAccess([]byte{1, 1, byte(I32), opI32Const, 0}, opI32Load, 0)
+	out = appendS32(append(out, opLocalTee, used, opI32Const), maxComparisons*comparisonBytes)
+	out = append(out, opI32GeU, opBrIf, 0)
+	out = appendProbeAccess(append(out, opLocalGet, used, opLocalGet, a), opI64Store, logOffset)
+	out = appendProbeAccess(append(out, opLocalGet, used, opLocalGet, b), opI64Store, logOffset+8)
+	out = appendProbeAccess(append(out, opLocalGet, used, opLocalGet, site), opI32Store, logOffset+16)
+	out = append(out, opI32Const, 0, opLocalGet, used, opI32Const, comparisonBytes, opI32Add)
+	return append(appendProbeAccess(out, opI32Store, 0), opEnd)
+}
+
+// probedFunc adds the probes of one function.
+type probedFunc struct {
+	*prober
+	locals uint32 // index of the first of its probeLocals
+	small  bool   // the last instruction was a small constant
+	// exempt counts the next instructions that belong to preparation's check of the stack depth.
+	exempt int
+}
+
+func (f *probedFunc) local(out []byte, op byte, i uint32) []byte {
+	return appendU32(append(out, op), f.locals+i)
+}
+
+// enter appends the probe of the function's entry.
+func (f *probedFunc) enter(out []byte) []byte { return f.count(append(out, opI32Const, 0), 1) }
+
+// count appends code that takes a number below edges from the stack, and counts that edge of a new group.
+func (f *probedFunc) count(out []byte, edges int) []byte {
+	offset := counterOffset + f.Edges
+	f.Edges += edges
+	out = appendProbeAccess(f.local(f.local(out, opLocalTee, 1), opLocalGet, 1), opI32Load8U, offset)
+	return appendProbeAccess(append(out, opI32Const, 1, opI32Add), opI32Store8, offset)
+}
+
+// before appends the probe that precedes an instruction of code. It leaves the stack as it is.
+func (f *probedFunc) before(out []byte, in *instruction, code []byte) []byte {
+	small := f.small
+	f.small = false
+	switch op := in.op; {
+	case op == opGlobalGet && in.index == f.depth:
+		f.exempt = 3 // a constant, then an addition or a comparison, then a global.set or an if
+	case f.exempt > 0:
+		f.exempt--
+	case op == opI32Const || op == opI64Const:
+		f.constant((&reader{data: code, pos: in.start + 1, end: in.end}).sleb(64))
+	case op == opIf || op == opBrIf:
+		return f.local(f.count(append(f.local(out, opLocalTee, 0), opI32Eqz), 2), opLocalGet, 0)
+	case op == opBrTable:
+		last := int32(min(in.targets, maxTableEdges) - 1)
+		out = appendS32(append(f.local(out, opLocalTee, 0), opI32Const), last)
+		out = appendS32(append(f.local(out, opLocalGet, 0), opI32Const), last)
+		return f.local(f.count(append(out, opI32LtU, opSelect), int(last)+1), opLocalGet, 0)
+	case op >= opI32Eq && op <= opI32GeU && !small:
+		return f.log(out, false)
+	case op >= opI64Eq && op <= opI64GeU && !small:
+		return f.log(out, true)
+	}
+	return out
+}
+
+func (f *probedFunc) constant(c int64) {
+	f.small = c >= -smallConstant && c <= smallConstant
+	if !f.small && !f.seen[c] && len(f.Constants) < maxConstants {
+		f.seen[c], f.Constants = true, append(f.Constants, c)
+	}
+}
+
+// log appends code that logs the two operands on the stack.
+func (f *probedFunc) log(out []byte, wide bool) []byte {
+	a, b, site := uint32(0), uint32(1), f.sites<<1
+	if f.sites++; wide {
+		a, b, site = 2, 3, site|1
+	}
+	out = f.local(f.local(out, opLocalSet, b), opLocalSet, a)
+	for _, operand := range []uint32{a, b} {
+		if out = f.local(out, opLocalGet, operand); !wide {
+			out = append(out, opI64ExtendU)
+		}
+	}
+	out = appendU32(append(appendS32(append(out, opI32Const), int32(site)), opCall), f.logFunc)
+	return f.local(f.local(out, opLocalGet, a), opLocalGet, b)
+}

@@ -1,0 +1,61 @@
+//go:build cgo
+
+package canister
+
+import (
+	"errors"
+	"fmt"
+
+	"github.com/lockstep-raft/lockstep/canister/program"
+	"github.com/lockstep-raft/lockstep/canister/systemapi"
+)
+
+// Reset moves the canister to any other state of its module, usually an earlier one. The Store must allow branches
+// (memstore.Store.Branch). The cost is proportional to the difference, unless the memory has to shrink.
+func (c *Canister) Reset(s State) error {
+	if c.broken != nil {
+		return c.broken
+	}
+	if !s.fits(c.module.Program) {
+		return fmt.Errorf("reset: the state is not one of module %s", c.module.Program.Hash)
+	}
+	if err := c.live.reset(s); err != nil {
+		c.broken = fmt.Errorf("reset canister: %w", err)
+		return c.broken
+	}
+	c.state.Store(&s)
+	return nil
+}
+
+// reset is like advance, and can also shrink the memory. Trackers cannot, so tracking then starts again.
+func (in *instance) reset(s State) error {
+	if in.tracked == nil || in.size() <= s.Memory.Size {
+		return in.advance(s)
+	}
+	if err := errors.Join(in.tracked.Detach(), in.shrinkTo(s.Memory.Size)); err != nil {
+		return err
+	}
+	return in.lay(instanceConfig{Config: in.config, module: in.module, state: &s})
+}
+
+// QueryLive is like Query on the newest state, but saves the cost of keeping a second instance at that state. It must
+// not run concurrently with Execute, nor within Together.
+func (c *Canister) QueryLive(env Env, msg Message) (Outcome, error) {
+	kind, export := c.module.Program.Method(msg.Method)
+	if c.broken != nil || kind != program.Query {
+		return methodNotFound("query", msg.Method), c.broken
+	}
+	var out Outcome
+	err := c.live.beginKind(c.State(), Input{Method: msg.Method}.kind())
+	if err == nil {
+		x := systemapi.Execution{Env: env, Occasion: systemapi.InQuery, Arg: msg.Arg, Fuel: c.config.Limits.Fuel}
+		out, err = c.live.run(target{export: export}, x)
+	}
+	if err == nil {
+		err = c.rollback()
+	}
+	if err != nil {
+		c.broken = fmt.Errorf("query of canister %d: %w", env.Canister, err)
+	}
+	return out, c.broken
+}
