@@ -205,6 +205,8 @@ func (t *callState) nextDeadline() int64 {
 	return next
 }
 
+const textTimedOut = "no response came within the time that the caller gave; whether the call was carried out is not known"
+
 // expire gives the canister a response to each call whose deadline has come, unless one waits for it already. The
 // callee's own, if it comes, will be dropped.
 func (t *callState) expire(time int64) {
@@ -217,7 +219,7 @@ func (t *callState) expire(time int64) {
 		late.hash = hashValue("lockstep/call/2", &late)
 		t.Calls[i] = &late
 		if !slices.ContainsFunc(t.Queue, func(q *queued) bool { return q.Response && q.Call == c.ID }) {
-			t.push(rejection(c.ID, codeUnknown, "no response came within the time that the caller gave; whether the call was carried out is not known"))
+			t.push(rejection(c.ID, codeUnknown, textTimedOut))
 		}
 	}
 }

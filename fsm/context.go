@@ -62,7 +62,7 @@ func (t *turn) execute(c *callContext, in canister.Input, number uint64) (canist
 	m, at := t.round.machine, siteOf(t.record.Name, &in)
 	m.activity.begin(at)
 	defer m.activity.end(at)
-	outcome, err := t.record.live.Execute(env, in)
+	outcome, err := t.round.step.execute(&t.record, env, in)
 	if err != nil {
 		return outcome, t.record.auditError(t.round.next.Round-1, fmt.Errorf("context %d: %w", c.ID, err))
 	}

@@ -44,6 +44,11 @@
 // A sequence number names one message of its session. A second message under the newest number gets the first message's
 // result and does not run, even if its content differs. A message under an older number is stale.
 //
+// # Searching
+//
+// An [Explorer] runs the same turns one execution at a time, in any order that the Internet Computer allows, and
+// returns to saved states (explorer.go). It computes no roots.
+//
 // # Invariants
 //
 //   - The state after a round is a pure function of the state before it and the round's bytes. Worker count, tracker,

@@ -41,6 +41,8 @@ type Config struct {
 	// ProveRestored verifies all files of a restored checkpoint in the background. Without it, pages are still verified
 	// on use, at the cost of finding the touched pages after every message.
 	ProveRestored bool
+	// Observer receives the coverage of each execution if the Engine compiles with probes; nil ignores it.
+	Observer canister.Observer
 }
 
 // Machine is the replicated state machine of one replica. It implements raft.FSM and raft.ConfigurationStore (raft.go).
@@ -158,7 +160,8 @@ func (m *Machine) enter(w world, index uint64, root pagetrie.Hash) {
 }
 
 func (m *Machine) canisterConfig(l canister.Limits, rules Rules) canister.Config {
-	return canister.Config{Engine: m.cfg.Engine, Store: m.pages, Tracker: m.cfg.Tracker, Limits: l, Rules: rules}
+	return canister.Config{Engine: m.cfg.Engine, Store: m.pages, Tracker: m.cfg.Tracker, Limits: l, Rules: rules,
+		Observer: m.cfg.Observer}
 }
 
 // logOf returns the destination of a canister's debug output, or nil if it is discarded.

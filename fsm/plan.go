@@ -32,6 +32,8 @@ type roundWork struct {
 	// queueBytes is what waits in all queues, once weighed.
 	queueBytes uint64
 	weighed    bool
+	// step is the Explorer's step that this round is; nil on a replica.
+	step *exploring
 }
 
 func (m *Machine) newRoundWork(round *Round) *roundWork {

@@ -122,7 +122,8 @@ func (m *Machine) restoreCanister(w *world, t *CanisterTable, memories map[strin
 		return errors.New("the canister table is not in order")
 	}
 	bytes := loadPages(w.pages, code, t.CodeBytes)
-	config := canister.Config{Engine: m.cfg.Engine, Store: w.pages, Tracker: m.cfg.Tracker, Limits: record.Limits, Rules: record.Rules}
+	config := m.canisterConfig(record.Limits, record.Rules)
+	config.Store = w.pages
 	program, err := config.Prepare(bytes)
 	if err != nil || program.Hash != record.Module {
 		if sum := canister.ModuleHash(sha256x2.Sum(bytes)); sum != record.Module {

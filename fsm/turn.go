@@ -198,6 +198,9 @@ func (t *turn) env(caller []byte, number uint64) canister.Env {
 func (w *roundWork) env(c *canisterRecord, caller []byte, number uint64) canister.Env {
 	env := c.env(&w.next, caller)
 	env.Message, env.Seed, env.Log = number, w.seed, w.machine.logOf(c.ID)
+	if w.step != nil {
+		env.MaxFuel, env.QueueFull = w.step.MaxFuel, w.step.QueueFull
+	}
 	return env
 }
 

@@ -1,0 +1,202 @@
+package fsm
+
+import (
+	"errors"
+	"fmt"
+	"slices"
+
+	"github.com/lockstep-raft/lockstep/canister"
+	"github.com/lockstep-raft/lockstep/memstore"
+)
+
+// Explorer drives a Machine through a search. Each step runs the turns of a round for one chosen message, and computes
+// no root. Time passes only in Wait. A state can be saved and restored any number of times.
+//
+// One goroutine uses an Explorer. After an error other than ErrMaxFuel, only the machine's Close may be called.
+type Explorer struct {
+	m     *Machine
+	first State
+	// held are the calls to the management canister that have not run, oldest first. The slice is immutable.
+	held []*queued
+	step exploring
+}
+
+// NewExplorer takes over a machine. From then on the machine applies no rounds, and its queries see no steps.
+func NewExplorer(m *Machine) *Explorer {
+	m.pages.Branch()
+	return &Explorer{m: m, first: m.state}
+}
+
+// SavedState is a state of an Explorer. It shares its pages with the states before and after it.
+type SavedState struct {
+	state State
+	held  []*queued
+}
+
+// Save returns the current state, in constant time. It stays valid while every Collect keeps it.
+func (e *Explorer) Save() SavedState { return SavedState{e.m.state, e.held} }
+
+// Restore returns to a saved state. The cost is proportional to the pages that differ, unless a memory has to shrink
+// or a canister has another module.
+func (e *Explorer) Restore(s SavedState) error {
+	m, now := e.m, e.m.state.canisters
+	m.state, e.held = s.state, s.held
+	m.state.canisters = slices.Clone(s.state.canisters)
+	clear(m.names)
+	for i, saved := range s.state.canisters {
+		m.names[saved.Name] = saved.ID
+		at := slices.IndexFunc(now, func(c *canisterRecord) bool { return c.ID == saved.ID })
+		if at >= 0 && now[at] == saved {
+			continue
+		}
+		record := *saved
+		var err error
+		if at >= 0 && now[at].runsLike(saved) {
+			record.live, err = now[at].live, now[at].live.Reset(saved.State)
+		} else {
+			record.live, err = e.revive(saved)
+		}
+		if err != nil {
+			return fmt.Errorf("restore canister %s: %w", saved.Name, err)
+		}
+		m.state.canisters[i] = &record
+	}
+	return e.closeUnused()
+}
+
+// runsLike reports whether the live canister of c can stand in for that of other.
+func (c *canisterRecord) runsLike(other *canisterRecord) bool {
+	return c.live.Module() == other.live.Module() && c.Limits == other.Limits && c.Rules == other.Rules
+}
+
+// revive returns a new live canister at a record's state.
+func (e *Explorer) revive(c *canisterRecord) (*canister.Canister, error) {
+	live, err := canister.Restore(e.m.canisterConfig(c.Limits, c.Rules), c.live.Module(), c.State)
+	if err == nil {
+		e.m.own(live)
+	}
+	return live, err
+}
+
+// closeUnused closes the live canisters that the current state does not name. Saved states need only their modules.
+func (e *Explorer) closeUnused() error {
+	w := e.m.current.world
+	w.retired = nil
+	if len(w.live) == len(e.m.state.canisters) {
+		return nil
+	}
+	var errs []error
+	for live := range w.live {
+		if !slices.ContainsFunc(e.m.state.canisters, func(c *canisterRecord) bool { return c.live == live }) {
+			errs = append(errs, live.Close())
+			delete(w.live, live)
+		}
+	}
+	return errors.Join(errs...)
+}
+
+// Pages returns the number of 4 KiB pages in memory that all states hold together.
+func (e *Explorer) Pages() uint64 {
+	stats := e.m.pages.Stats()
+	return stats.Live - stats.Files
+}
+
+// Collect frees the pages that belong neither to the first state, nor to the current one, nor to one of keep. Other
+// saved states must not be restored afterwards.
+func (e *Explorer) Collect(keep []SavedState) {
+	e.m.pages.Collect(func(yield func(like, v memstore.Version) bool) {
+		for _, s := range append(slices.Clip(keep), e.Save()) {
+			for _, c := range s.state.canisters {
+				like := e.first.canister(c.ID)
+				if like == nil {
+					like = &canisterRecord{}
+				}
+				if !yield(like.State.Memory, c.State.Memory) || !yield(like.State.Stable, c.State.Stable) ||
+					!yield(like.Code, c.Code) || !yield(like.chunks.pages, c.chunks.pages) {
+					return
+				}
+			}
+		}
+	})
+}
+
+// Time returns the current time, in nanoseconds since 1970.
+func (e *Explorer) Time() int64 { return e.m.state.Time }
+
+// Wait lets time pass. Timers that become due run only in RunTask.
+func (e *Explorer) Wait(nanoseconds int64) { e.m.state.Time += nanoseconds }
+
+// ExploredCanister describes a canister in an Explorer's current state.
+type ExploredCanister struct {
+	ID   CanisterID
+	Name string
+	// Module is the installed module. Version grows with every execution that is kept.
+	Module  *canister.Module
+	Version uint64
+	Life    Life
+	// Timer is the time from which the global timer is due, or 0.
+	Timer uint64
+	// Outstanding is the number of its calls that have no response yet.
+	Outstanding int
+	// MemoryBytes and StableBytes are the sizes of its two memories.
+	MemoryBytes, StableBytes uint64
+	Controllers              [][]byte
+	// Fuel and InstallFuel are its limits.
+	Fuel, InstallFuel uint64
+}
+
+// Canisters appends the canisters in ascending order of ID.
+func (e *Explorer) Canisters(to []ExploredCanister) []ExploredCanister {
+	for _, c := range e.m.state.canisters {
+		to = append(to, ExploredCanister{ID: c.ID, Name: c.Name, Module: c.live.Module(), Version: c.Version,
+			Life:  c.Life,
+			Timer: c.Timer, Outstanding: len(c.Calls), MemoryBytes: c.State.Memory.Size.Bytes(),
+			StableBytes: c.State.Stable.Size.Bytes(), Controllers: c.Controllers, Fuel: c.Limits.Fuel,
+			InstallFuel: c.Limits.InstallFuel})
+	}
+	return to
+}
+
+// Query runs a query on the current state, with at most maxFuel unless that is 0. If that is less than the query
+// needs and than its limit, the error is ErrMaxFuel.
+func (e *Explorer) Query(q Query, maxFuel uint64) (Result, error) {
+	s := &e.m.state
+	c := s.canister(e.m.names[q.Canister])
+	if c == nil || c.empty() || c.Life != Running {
+		return Result{Status: StatusRefused, Text: fmt.Sprintf("canister %q is not running", q.Canister)}, nil
+	}
+	env := c.env(s, callerOf(q.Caller))
+	env.Log, env.MaxFuel = e.m.logOf(c.ID), maxFuel
+	message := canister.Message{Method: q.Method, Arg: q.Arg}
+	var outcome canister.Outcome
+	var err error
+	if isComposite(c, q.Method) {
+		run := &compositeQuery{machine: e.m, state: &published{state: *s}, atWork: map[CanisterID]int{}}
+		outcome, err = run.on(c, env, message)
+	} else {
+		outcome, err = c.live.QueryLive(env, message)
+	}
+	if err != nil {
+		return Result{}, fmt.Errorf("query %s of canister %s: %w", q.Method, q.Canister, err)
+	}
+	if outcome.Status == canister.OutOfFuel && maxFuel != 0 && maxFuel < c.Limits.Fuel {
+		return Result{}, ErrMaxFuel
+	}
+	return resultOf(outcome, s.Round), nil
+}
+
+// Inspect is like Machine.Inspect on the current state, and also returns the fuel used. maxFuel is as in Query.
+func (e *Explorer) Inspect(msg *Message, maxFuel uint64) (accepted bool, fuel uint64, err error) {
+	s := &e.m.state
+	c := s.canister(e.m.names[msg.Canister])
+	if c == nil || c.Life != Running || !c.live.Module().Has(canister.EntryInspect) {
+		return true, 0, nil
+	}
+	env := c.env(s, callerOf(msg.Caller))
+	env.Log, env.MaxFuel = e.m.logOf(c.ID), maxFuel
+	outcome, err := c.live.Inspect(env, c.State, canister.Message{Method: msg.Method, Arg: msg.Arg})
+	if err == nil && outcome.Status == canister.OutOfFuel && maxFuel != 0 && maxFuel < c.Limits.Fuel {
+		err = ErrMaxFuel
+	}
+	return outcome.Accepted, outcome.Fuel, err
+}
