@@ -46,7 +46,7 @@ check-here:
 
 # Some of these need root, Debian's packages or 12 GB of memory: see each target. `make -k` goes on after a failure.
 check-all: check platforms installs arm64 starters upgrade-check package-check story monitoring-check public \
-	campaign members-campaign pairs orders certain seeds flaky soak
+	campaign members-campaign fuzz-campaign pairs orders certain seeds flaky soak
 
 vet:
 	@test -z "$$(gofmt -l $$(git ls-files '*.go'))" || { echo "not gofmt-ed:"; gofmt -l $$(git ls-files '*.go'); exit 1; }
@@ -74,6 +74,11 @@ installs:
 # A million messages, 200 MB of state, upgrades and kills for each of five guests, with default settings. Needs 12 GB of memory.
 soak:
 	LOCKSTEP_SOAK=1 $(GO) test -v -count=1 -timeout 3h -run TestSoak ./cmd/cluster
+
+# Searches the 24 applications of testdata/apps: each buggy one with five seeds, and each fixed one for two minutes. An hour.
+.PHONY: fuzz-campaign
+fuzz-campaign:
+	LOCKSTEP_FUZZ=1 $(GO) test -v -count=1 -timeout 3h -run TestFuzzCampaign ./cmd/cluster
 
 # Runs 1 000 seeds twice; each pair must be equal. Half an hour of CPU time.
 pairs:

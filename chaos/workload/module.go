@@ -12,6 +12,7 @@ import (
 	"github.com/lockstep-raft/lockstep/canister/candid"
 	"github.com/lockstep-raft/lockstep/canister/program"
 	"github.com/lockstep-raft/lockstep/fsm"
+	"github.com/lockstep-raft/lockstep/internal/property"
 	"github.com/lockstep-raft/lockstep/testdata"
 )
 
@@ -37,6 +38,8 @@ type Module struct {
 	Caller []byte
 	// Limits are set after the installation, as the text of a fsm.KindLimits message; "" keeps the defaults.
 	Limits string `json:",omitempty"`
+	// Properties are the queries by which runs judge the canister.
+	Properties property.Set `json:",omitzero"`
 	// Installed reports that the canister is part of the state that the run starts from, so the run does not install it.
 	Installed bool `json:",omitempty"`
 }
@@ -76,6 +79,7 @@ func prepareModule(name string, wasm []byte, config canister.Config) (Module, er
 	if p.Callable() == 0 {
 		m.Warning = fsm.NoMethods
 	}
+	m.findProperties()
 	if d := canister.Interface(p); d != nil {
 		m.Describe(d)
 	}
@@ -85,6 +89,12 @@ func prepareModule(name string, wasm []byte, config canister.Config) (Module, er
 // Describe gives a module an interface, and makes up an argument by it to install the module with.
 func (m *Module) Describe(d *candid.Description) {
 	m.Interface, m.Arg = d, madeUp(d.Init, rand.New(rand.NewPCG(0, 0)))
+	m.findProperties()
+}
+
+func (m *Module) findProperties() {
+	exports := property.Exports{Updates: m.Updates, Queries: slices.Concat(m.Queries, m.composites)}
+	m.Properties = property.Find(exports, m.Interface)
 }
 
 // noValues is () in Candid.

@@ -16,8 +16,9 @@ const (
 
 // verdictColours are those of the word with which a line begins.
 var (
-	verdictWord    = regexp.MustCompile(`(?m)^(AGREED|DISAGREED|VIOLATION|UNDECIDED|error)\b`)
-	verdictColours = map[string]string{"AGREED": green, "DISAGREED": red, "VIOLATION": red, "UNDECIDED": yellow, "error": red}
+	verdictWord    = regexp.MustCompile(`(?m)^(AGREED|HELD|DISAGREED|VIOLATION|UNDECIDED|error)\b`)
+	verdictColours = map[string]string{"AGREED": green, "HELD": green, "DISAGREED": red, "VIOLATION": red,
+		"UNDECIDED": yellow, "error": red}
 )
 
 // Paint writes text with its escape codes as text. On a terminal it colours verdicts and errors, unless NO_COLOR is set.

@@ -7,17 +7,16 @@ import (
 	"fmt"
 	"io"
 	"os/signal"
-	"regexp"
 	"slices"
 	"strings"
 	"syscall"
 	"time"
 
-	"github.com/ianlancetaylor/demangle"
 	"github.com/spf13/cobra"
 
 	"github.com/lockstep-raft/lockstep/canister"
 	"github.com/lockstep-raft/lockstep/cmd/cluster/internal/cli"
+	"github.com/lockstep-raft/lockstep/internal/symbol"
 	"github.com/lockstep-raft/lockstep/node"
 )
 
@@ -192,17 +191,6 @@ func (l *logReader) checkCanister(ctx context.Context) error {
 	return err
 }
 
-// mangledFrame is a line of a stack with a name as the compilers of Rust and C++ write it.
-var mangledFrame = regexp.MustCompile(`\nat _[ZR]\S+`)
-
-// demangled writes such names as they stand in the source.
-func demangled(text string) string {
-	const at, longest = "\nat ", 10 // 1 << 10 bytes
-	return mangledFrame.ReplaceAllStringFunc(text, func(line string) string {
-		return at + demangle.Filter(line[len(at):], demangle.MaxLength(longest))
-	})
-}
-
 func (l *logReader) wants(line *node.LogLine) bool {
 	return l.only == "" || l.only == line.Name || l.only == canister.PrincipalText(canister.Principal(line.Canister))
 }
@@ -218,7 +206,7 @@ func (l *logReader) print(c *cobra.Command, line *shownLine) error {
 	if line.Level != "INFO" {
 		who += " " + line.Level
 	}
-	text := strings.ReplaceAll(cli.Escape(strings.TrimRight(demangled(line.Text), "\n"), "\n\t"), "\n", "\n    ")
+	text := strings.ReplaceAll(cli.Escape(strings.TrimRight(symbol.Stack(line.Text), "\n"), "\n\t"), "\n", "\n    ")
 	_, err := fmt.Fprintf(l.out, "%s  %s  %s\n", line.Time.Local().Format("2006-01-02 15:04:05.000"), who, text)
 	return err
 }

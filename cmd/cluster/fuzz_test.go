@@ -1,0 +1,150 @@
+package main
+
+import (
+	"encoding/json"
+	"os"
+	"os/exec"
+	"path/filepath"
+	"slices"
+	"strconv"
+	"strings"
+	"testing"
+
+	"github.com/lockstep-raft/lockstep/internal/fuzz"
+	"github.com/lockstep-raft/lockstep/internal/testcache"
+)
+
+// knownApp is a line of testdata/apps/apps.txt.
+type knownApp struct {
+	name, violation string
+	args            []string
+}
+
+const appsDir = "../../testdata/apps"
+
+func knownApps(t *testing.T) (apps []knownApp) {
+	text, err := os.ReadFile(filepath.Join(appsDir, "apps.txt"))
+	if err != nil {
+		t.Fatal(err)
+	}
+	for line := range strings.Lines(string(text)) {
+		if fields := strings.Fields(line); len(fields) > 4 && fields[0] != "#" {
+			apps = append(apps, knownApp{fields[0], fields[3], fields[4:]})
+		}
+	}
+	return apps
+}
+
+// fuzz runs cluster fuzz on a variant of the application.
+func (a knownApp) fuzz(t *testing.T, variant string, flags ...string) *fuzz.Result {
+	t.Helper()
+	args := []string{"fuzz", "--json", "--out", t.TempDir(), "--module-cache", testcache.Modules()}
+	for _, arg := range a.args {
+		args = append(args, strings.ReplaceAll(arg, "VARIANT", variant))
+	}
+	var stderr strings.Builder
+	command := exec.Command("cluster", append(args, flags...)...)
+	command.Dir, command.Stderr = appsDir, &stderr
+	out, runErr := command.Output()
+	var r fuzz.Result
+	if err := json.Unmarshal(out, &r); err != nil {
+		t.Fatalf("%s: %v\n%s%s", command, runErr, out, &stderr)
+	}
+	return &r
+}
+
+// checkFix checks that a violation is the application's, and that its saved sequence tells the variants apart.
+func (a knownApp) checkFix(t *testing.T, v *fuzz.Failure) {
+	t.Helper()
+	if name, _, _ := strings.Cut(a.violation, "."); a.violation == "upgrade" != (v.Problem == fuzz.ProblemUpgrade) ||
+		a.violation != "upgrade" && v.Canister != name {
+		t.Errorf("found %s, want %s", v.Sentence(), a.violation)
+	}
+	if r := a.fuzz(t, "fixed", "--replay", v.File); r.Verdict != fuzz.Held {
+		t.Errorf("the fixed variant fails the saved sequence: %s", r.Summary)
+	}
+}
+
+// A slice of the campaign: a magic value in each language, a timeout, an older release and a lost timer.
+func TestFuzzFindsKnownBugs(t *testing.T) {
+	if testing.Short() {
+		t.Skip("compiles many modules")
+	}
+	slice := []string{"promo-code", "tombstone-key", "test-device", "paid-twice", "missed-migration", "lost-timer"}
+	for _, a := range knownApps(t) {
+		if !slices.Contains(slice, a.name) {
+			continue
+		}
+		t.Run(a.name, func(t *testing.T) {
+			r := a.fuzz(t, "buggy", "--seed", "1", "--jobs", "1", "--steps", "200000")
+			if r.Verdict != fuzz.Violation {
+				t.Fatal(r.Summary)
+			}
+			a.checkFix(t, r.Violations[0])
+			if r := a.fuzz(t, "fixed", "--seed", "1", "--jobs", "1", "--steps", "5000"); r.Verdict != fuzz.Held {
+				t.Errorf("the fixed variant: %s", r.Summary)
+			}
+		})
+	}
+}
+
+// TestFuzzCampaign searches each buggy application with five seeds and default flags, and each fixed one for two
+// minutes. LOCKSTEP_FUZZ_FLAGS adds flags to the searches, such as --without=guidance.
+func TestFuzzCampaign(t *testing.T) {
+	if os.Getenv("LOCKSTEP_FUZZ") == "" {
+		t.Skip("an hour: make fuzz-campaign")
+	}
+	flags := strings.Fields(os.Getenv("LOCKSTEP_FUZZ_FLAGS"))
+	for seed := 1; seed <= 5; seed++ {
+		t.Run("buggy/seed"+strconv.Itoa(seed), func(t *testing.T) {
+			var missed []string
+			for _, a := range knownApps(t) {
+				r := a.fuzz(t, "buggy", append([]string{"--seed", strconv.Itoa(seed)}, flags...)...)
+				if r.Verdict != fuzz.Violation || r.Violations[0].FoundAfter > 30 {
+					missed = append(missed, a.name)
+				}
+				if r.Verdict == fuzz.Violation {
+					t.Logf("%-17s %5.1f s %8d steps", a.name, r.Violations[0].FoundAfter, r.Steps)
+					a.checkFix(t, r.Violations[0])
+				}
+			}
+			if t.Logf("not found within 30 s: %v", missed); len(missed) > 1 {
+				t.Fail()
+			}
+		})
+	}
+	for _, a := range knownApps(t) {
+		t.Run("fixed/"+a.name, func(t *testing.T) {
+			r := a.fuzz(t, "fixed", append([]string{"--seed", "1", "--duration", "2m"}, flags...)...)
+			if t.Log(r.Summary); r.Verdict != fuzz.Held {
+				t.Fail()
+			}
+		})
+	}
+}
+
+// TestFuzzTutorial runs the commands of docs/fuzz-tutorial.md as they are written, and the README's search.
+func TestFuzzTutorial(t *testing.T) {
+	if testing.Short() {
+		t.Skip("compiles many modules")
+	}
+	dir := t.TempDir()
+	if err := os.CopyFS(filepath.Join(dir, "examples"), os.DirFS("../../examples")); err != nil {
+		t.Fatal(err)
+	}
+	const found = "VIOLATION: shop.invariant_refunds_are_covered is false after "
+	want := []string{found, found, "HELD: 1 property held in 1 replayed sequence",
+		"HELD: 1 property held in 20,000 steps"}
+	steps := shellExamples(t, "../../docs/fuzz-tutorial.md")
+	readme := strings.Join(shellExamples(t, "../../README.md"), "")
+	if len(steps) != len(want) || !strings.Contains(readme, strings.TrimSpace(steps[0])) {
+		t.Fatalf("%d steps, want %d, of which the README has the first", len(steps), len(want))
+	}
+	for i, step := range steps {
+		shell := exec.Command("sh", "-c", `cluster() { command cluster "$@" --module-cache "$CACHE"; }; `+step)
+		shell.Dir, shell.Env = dir, append(os.Environ(), "CACHE="+testcache.Modules())
+		if out, err := shell.CombinedOutput(); !strings.Contains(string(out), want[i]) {
+			t.Fatalf("%s: want %q (%v):\n%s", step, want[i], err, out)
+		}
+	}
+}

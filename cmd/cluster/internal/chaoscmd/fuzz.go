@@ -1,0 +1,194 @@
+package chaoscmd
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"math/rand/v2"
+	"os"
+	"runtime"
+	"runtime/debug"
+	"time"
+
+	"github.com/spf13/cobra"
+
+	"github.com/lockstep-raft/lockstep/cmd/cluster/internal/cli"
+	"github.com/lockstep-raft/lockstep/internal/fuzz"
+)
+
+// fuzzOptions are the flags of cluster fuzz.
+type fuzzOptions struct {
+	fuzzApplication
+	off, failOn, without []string
+	selfCalls, keepGoing bool
+	seed, steps          uint64
+	duration             time.Duration
+	jobs                 int
+	corpus, cache, out   string
+	replays              []string
+	json                 bool
+}
+
+const maxFuzzJobs = 256
+
+// NewFuzzCommand returns the command cluster fuzz.
+func NewFuzzCommand() *cobra.Command {
+	o := &fuzzOptions{}
+	c := &cobra.Command{
+		Use:     "fuzz --module [NAME=]FILE...",
+		GroupID: cli.GroupRun,
+		Short:   "Search for calls, delivery orders and faults that break an application",
+		Long: `Searches for a sequence of calls, delivery orders and faults that breaks an application, shrinks it,
+and saves it as a text file. It runs the state machine in this process, without Raft.
+
+The application states its rules as Boolean queries without arguments:
+  invariant_*   must be true after every step
+  at_rest_*     must be true once no call is outstanding and timers have had their chance
+An upgrade that traps or runs out of fuel is a violation too.
+
+The users are user1, user2, user3, owner (who installs the modules) and anonymous. In the argument
+of --init and --upgrade-arg, ${NAME} stands for the principal of a user or a module.
+
+Exit code: 0 if everything held, 1 for a violation, 2 if undecided, 3 for wrong use.`,
+		Example: `  cluster fuzz --module app.wasm
+  cluster fuzz --module bank.wasm --module shop.wasm --init 'shop=(principal "${bank}")'
+  cluster fuzz --module app=new.wasm --upgrade-from app=old.wasm
+  cluster fuzz --module app.wasm --replay fuzz/`,
+		Args: cli.Arguments(0, 0),
+		RunE: func(c *cobra.Command, _ []string) error { return o.run(c) },
+	}
+	o.register(c)
+	f := c.Flags()
+	f.StringSliceVar(&o.off, "no", nil,
+		"`faults` to switch off: all, or some of "+fuzz.Set[fuzz.Fault](fuzz.Faults).String())
+	f.BoolVar(&o.selfCalls, "self-calls", false, "also inject faults into a canister's calls to itself")
+	f.StringSliceVar(&o.failOn, "fail-on", nil,
+		"`warnings` that count as violations: all, or some of "+fuzz.Set[fuzz.Problem](fuzz.Warnings).String())
+	f.BoolVar(&o.keepGoing, "keep-going", false, "continue after a violation, and list each distinct one")
+	f.Uint64Var(&o.seed, "seed", 0, "seed of the search; with --steps and --jobs it repeats (default: random)")
+	f.Uint64Var(&o.steps, "steps", 0, "end after this many steps, instead of after --duration")
+	f.DurationVar(&o.duration, "duration", 30*time.Second, "how long to search; 0 for no limit")
+	f.IntVar(&o.jobs, "jobs", 0, "number of parallel searches (default: one for each processor)")
+	f.StringVar(&o.corpus, "corpus", "", "`directory` that keeps sequences with new coverage for later searches")
+	f.StringArrayVar(&o.replays, "replay", nil,
+		"replay this saved sequence, or all in a directory, instead of searching (repeatable)")
+	f.StringVar(&o.out, "out", "fuzz", "`directory` for saved sequences and report.html")
+	f.StringVar(&o.cache, "module-cache", "", "cache compiled modules in this `directory`, writable only by you")
+	f.BoolVar(&o.json, "json", false, "print the result as JSON")
+	f.StringSliceVar(&o.without, "without", nil,
+		"`parts` of the search to leave out, for measurements: guidance,states")
+	return c
+}
+
+// config returns the search's part of the configuration.
+func (o *fuzzOptions) config(c *cobra.Command) (cfg fuzz.Config, err error) {
+	changed := c.Flags().Changed
+	for _, flag := range []string{"no", "keep-going", "seed", "steps", "duration", "jobs", "corpus", "without"} {
+		if len(o.replays) > 0 && changed(flag) {
+			return cfg, fmt.Errorf("--%s is for a search, not for --replay", flag)
+		}
+	}
+	cfg = fuzz.Config{SelfCalls: o.selfCalls, Seed: o.seed, Steps: o.steps, Duration: o.duration, Jobs: o.jobs,
+		KeepGoing: o.keepGoing, Corpus: o.corpus, Cache: o.cache}
+	switch {
+	case o.duration < 0:
+		return cfg, fmt.Errorf("invalid --duration %v: want 0 or more", o.duration)
+	case changed("steps") && o.steps == 0:
+		return cfg, errors.New("invalid --steps 0: want 1 or more")
+	case changed("jobs") && (o.jobs < 1 || o.jobs > maxFuzzJobs):
+		return cfg, fmt.Errorf("invalid --jobs %d: want 1 to %d", o.jobs, maxFuzzJobs)
+	case o.out == "":
+		return cfg, errors.New("invalid --out: want a directory")
+	}
+	if !changed("seed") {
+		cfg.Seed = 1 + rand.Uint64N(1_000_000)
+	}
+	if !changed("jobs") {
+		cfg.Jobs = runtime.GOMAXPROCS(0)
+	}
+	if changed("steps") && !changed("duration") {
+		cfg.Duration = 0
+	}
+	if cfg.Off, err = fuzz.ParseSet(o.off, fuzz.Faults); err != nil {
+		return cfg, fmt.Errorf("--no: %w", err)
+	}
+	if cfg.FailOn, err = fuzz.ParseSet(o.failOn, fuzz.Warnings); err != nil {
+		return cfg, fmt.Errorf("--fail-on: %w", err)
+	}
+	techniques := []fuzz.Technique{fuzz.TechniqueGuidance, fuzz.TechniqueStates}
+	if cfg.Without, err = fuzz.ParseSet(o.without, techniques); err != nil {
+		return cfg, fmt.Errorf("--without: %w", err)
+	}
+	return cfg, nil
+}
+
+func (o *fuzzOptions) run(c *cobra.Command) error {
+	cfg, err := o.config(c)
+	if err == nil {
+		err = o.check()
+	}
+	if err != nil {
+		return cli.UsageError(c, err)
+	}
+	if o.data == "" {
+		return o.runIn(c, cfg, "")
+	}
+	return cli.WithScratch(c, func(dir string) error { return o.runIn(c, cfg, dir) })
+}
+
+// runIn runs the command with a scratch folder for --data.
+func (o *fuzzOptions) runIn(c *cobra.Command, cfg fuzz.Config, scratch string) error {
+	if err := o.open(c, &cfg, scratch); err != nil {
+		return err
+	}
+	target, err := fuzz.NewTarget(cfg)
+	if err != nil {
+		return err
+	}
+	sequences, err := o.readReplays(target)
+	if err != nil {
+		return err
+	}
+	out := newFuzzOutput(c, o, &cfg)
+	if err := out.begin(); err != nil {
+		return err
+	}
+	if os.Getenv("GOGC") == "" {
+		defer debug.SetGCPercent(debug.SetGCPercent(400)) // the heap is small, and each step allocates
+	}
+	ctx, forget := cli.CancelledBySignal(c, "ending the search")
+	defer forget()
+	var result *fuzz.Result
+	if len(sequences) > 0 {
+		result, err = target.Replay(ctx, sequences)
+	} else {
+		result, err = target.Search(ctx, fuzz.Listener{Phase: out.phase, Progress: out.progress, Found: out.found})
+	}
+	if errors.Is(err, context.Canceled) {
+		return &cli.ExitError{Code: cli.ExitUndecided, Err: errors.New("interrupted: there is no verdict")}
+	}
+	if err != nil {
+		return err
+	}
+	return out.end(result)
+}
+
+func (o *fuzzOptions) readReplays(t *fuzz.Target) (sequences []*fuzz.Sequence, err error) {
+	for _, path := range o.replays {
+		files := []string{path}
+		if info, statErr := os.Stat(path); statErr == nil && info.IsDir() {
+			if files, err = fuzz.SequenceFiles(path); err == nil && len(files) == 0 {
+				err = fmt.Errorf("%s has no .txt file", path)
+			}
+		}
+		for i := 0; i < len(files) && err == nil; i++ {
+			var s *fuzz.Sequence
+			s, err = t.ReadSequence(files[i])
+			sequences = append(sequences, s)
+		}
+		if err != nil {
+			return nil, fmt.Errorf("--replay: %w", err)
+		}
+	}
+	return sequences, nil
+}

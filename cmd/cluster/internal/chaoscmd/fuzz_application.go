@@ -1,0 +1,299 @@
+package chaoscmd
+
+import (
+	"bytes"
+	"errors"
+	"fmt"
+	"maps"
+	"slices"
+	"strings"
+
+	"github.com/spf13/cobra"
+
+	"github.com/lockstep-raft/lockstep/canister"
+	"github.com/lockstep-raft/lockstep/canister/candid"
+	"github.com/lockstep-raft/lockstep/chaos/workload"
+	"github.com/lockstep-raft/lockstep/cmd/cluster/internal/cli"
+	"github.com/lockstep-raft/lockstep/fsm"
+	"github.com/lockstep-raft/lockstep/internal/datasource"
+	"github.com/lockstep-raft/lockstep/internal/fuzz"
+	"github.com/lockstep-raft/lockstep/internal/property"
+	"github.com/lockstep-raft/lockstep/snapshot"
+)
+
+// fuzzApplication are the flags of cluster fuzz that describe the application.
+type fuzzApplication struct {
+	modules, dids, inits   []string
+	olds, upgradeArgs      []string
+	limits, calls, queries []string
+	caller, data, workload string
+
+	canisters []fuzz.Canister
+	// notes are those of --data.
+	notes []string
+}
+
+func (o *fuzzApplication) register(c *cobra.Command) {
+	f := c.Flags()
+	f.StringArrayVar(&o.modules, "module", nil, "a module to test: [NAME=]FILE.wasm or .wat (repeatable)")
+	f.StringArrayVar(&o.dids, "did", nil, "[NAME=]FILE.did that overrides a module's embedded interface (repeatable)")
+	f.StringArrayVar(&o.inits, "init", nil,
+		"[NAME=]ARG to install a module with (repeatable; default: generated); alias: --arg")
+	f.StringArrayVar(&o.olds, "upgrade-from", nil,
+		"[NAME=]OLD.wasm to install first; upgrades lead to --module (repeatable)")
+	f.StringArrayVar(&o.upgradeArgs, "upgrade-arg", nil, "[NAME=]ARG of upgrades (repeatable; default: that of --init)")
+	f.StringVar(&o.data, "data", "",
+		"begin with this backup or data folder; a --module of the same name is then an upgrade")
+	f.StringVar(&o.caller, "caller", "", "principal of the user owner, who installs the modules")
+	f.StringSliceVar(&o.limits, "limits", nil, "limits of each --module, such as Fuel=20000000,InstallFuel=1000000000")
+	f.StringArrayVar(&o.calls, "call", nil,
+		"call only such updates: '[WEIGHT] [NAME.]METHOD [ARG]'; no ARG means generated (repeatable)")
+	f.StringArrayVar(&o.queries, "query", nil, "call only such queries, in the syntax of --call (repeatable)")
+	f.StringVar(&o.workload, "workload", "", "JSON Lines file whose first messages seed the search")
+	cli.Alias(c, "arg", "init")
+}
+
+func (o *fuzzApplication) check() error {
+	if len(o.modules) == 0 && o.data == "" {
+		return errors.New("there is nothing to test: give --module FILE.wasm, or --data")
+	}
+	return nil
+}
+
+// flags returns the flags that a replay needs.
+func (o *fuzzApplication) flags() string {
+	return flagText("data", o.data) + flagText("module", o.modules...) + flagText("did", o.dids...) +
+		flagText("init", o.inits...) + flagText("upgrade-from", o.olds...) + flagText("upgrade-arg", o.upgradeArgs...) +
+		flagText("caller", o.caller) + flagText("limits", o.limits...)
+}
+
+// open reads what the flags name into cfg.
+func (o *fuzzApplication) open(c *cobra.Command, cfg *fuzz.Config, scratch string) (err error) {
+	if o.caller != "" {
+		if cfg.Owner, err = fsm.ParseCaller(o.caller); err != nil {
+			return fmt.Errorf("--caller: %w", err)
+		}
+	}
+	next := fsm.CanisterID(1)
+	if o.data != "" {
+		if next, err = o.openData(c, cfg, scratch); err != nil {
+			return err
+		}
+	}
+	if err := o.openModules(c, next); err != nil {
+		return err
+	}
+	if err := o.describe(c, cfg.Owner); err != nil {
+		return err
+	}
+	cfg.Canisters = o.canisters
+	return o.openCalls(c, cfg)
+}
+
+// openData adds the canisters of --data, and returns the number of the next canister.
+func (o *fuzzApplication) openData(c *cobra.Command, cfg *fuzz.Config, scratch string) (fsm.CanisterID, error) {
+	progress := func(step string) { cli.SetStep(c, step) }
+	state, err := datasource.Open(c.Context(), o.data, datasource.Options{Scratch: scratch, Progress: progress})
+	if err != nil {
+		return 0, fmt.Errorf("--data: %w", err)
+	}
+	modules, err := state.Modules()
+	if err != nil {
+		return 0, fmt.Errorf("--data: %w", err)
+	}
+	for i, m := range modules {
+		o.canisters = append(o.canisters, fuzz.Canister{Module: m, ID: state.Contents.Canisters[i].ID, Restored: true})
+	}
+	o.notes = state.Notes
+	cfg.Restore = func(m *fsm.Machine) error {
+		checkpoint, err := snapshot.OpenDirLazily(state.Checkpoint)
+		if err != nil {
+			return err
+		}
+		return errors.Join(m.RestoreCheckpoint(checkpoint), checkpoint.Close())
+	}
+	return state.Contents.NextCanister, nil
+}
+
+func (o *fuzzApplication) canister(name string) *fuzz.Canister {
+	if i := slices.IndexFunc(o.canisters, func(c fuzz.Canister) bool { return c.Name == name }); i >= 0 {
+		return &o.canisters[i]
+	}
+	return nil
+}
+
+// openModules adds the canisters of --module in the order of their names, as run and chaos install them.
+func (o *fuzzApplication) openModules(c *cobra.Command, next fsm.CanisterID) error {
+	var modules []workload.Module
+	for _, text := range o.modules {
+		m, err := readModule(c, text)
+		if err != nil {
+			return err
+		}
+		modules = append(modules, m)
+	}
+	modules, err := workload.CompleteModules(modules, nil)
+	if err != nil {
+		return err
+	}
+	limits := fsm.ExpandUnits(strings.Join(o.limits, " "))
+	if err := fsm.CheckCanisterLimits(limits); limits != "" && err != nil {
+		return fmt.Errorf("--limits: %w", err)
+	}
+	for _, m := range modules {
+		if restored := o.canister(m.Name); restored != nil {
+			restored.Old, restored.Module = new(restored.Module), m
+		} else {
+			o.canisters, next = append(o.canisters, fuzz.Canister{Module: m, ID: next}), next+1
+		}
+	}
+	for i := range o.canisters {
+		o.canisters[i].Limits = limits
+	}
+	return nil
+}
+
+// perCanister calls do for each canister that a repeatable flag has a value for. With one canister, NAME= is optional.
+func (o *fuzzApplication) perCanister(flag string, values []string, do func(*fuzz.Canister, string) error) error {
+	var names []string
+	for _, c := range o.canisters {
+		names = append(names, c.Name)
+	}
+	assigned, err := property.ByModule(values, names)
+	for _, name := range slices.Sorted(maps.Keys(assigned)) {
+		if value := assigned[name]; err == nil && len(names) == 1 {
+			err = do(o.canister(name), strings.TrimPrefix(value, name+"="))
+		} else if err == nil {
+			err = do(o.canister(name), value)
+		}
+	}
+	if err != nil {
+		return fmt.Errorf("--%s: %w", flag, err)
+	}
+	return nil
+}
+
+// describe applies the flags that belong to single canisters.
+func (o *fuzzApplication) describe(c *cobra.Command, owner []byte) error {
+	principals := fuzz.Users(owner)
+	for _, c := range o.canisters {
+		principals[c.Name] = canister.PrincipalText(canister.Principal(uint64(c.ID)))
+	}
+	return errors.Join(
+		o.perCanister("did", o.dids, func(k *fuzz.Canister, path string) error {
+			d, err := cli.ReadInterface(c, path)
+			if err == nil {
+				k.Describe(d)
+			}
+			return err
+		}),
+		o.perCanister("upgrade-from", o.olds, func(k *fuzz.Canister, path string) error {
+			if k.Restored {
+				return fmt.Errorf("canister %s begins with its module in --data", k.Name)
+			}
+			old, err := readModule(c, k.Name+"="+path)
+			if k.Old = &old; err == nil && old.Interface == nil && k.Interface != nil {
+				old.Describe(k.Interface)
+			}
+			return err
+		}),
+		o.perCanister("init", o.inits, func(k *fuzz.Canister, text string) (err error) {
+			if k.Restored {
+				return fmt.Errorf("canister %s is installed already, in --data: use --upgrade-arg", k.Name)
+			}
+			if k.Old == nil {
+				k.Arg, err = initArgument(&k.Module, text, principals)
+			} else if k.Old.Arg, err = initArgument(k.Old, text, principals); err == nil {
+				if k.Arg, err = initArgument(&k.Module, text, principals); err != nil && len(o.upgradeArgs) > 0 {
+					err = nil // the new release may take another argument
+				}
+			}
+			return err
+		}),
+		o.perCanister("upgrade-arg", o.upgradeArgs, func(k *fuzz.Canister, text string) (err error) {
+			if k.UpgradeArg, err = initArgument(&k.Module, text, principals); err != nil {
+				k.UpgradeArg, err = untypedArgument(text, principals, err)
+			}
+			return err
+		}))
+}
+
+// withPrincipals replaces each ${NAME} in an argument's text.
+func withPrincipals(text string, principals map[string]string) string {
+	for name, principal := range principals {
+		text = strings.ReplaceAll(text, "${"+name+"}", principal)
+	}
+	return text
+}
+
+// initArgument encodes the argument of an installation.
+func initArgument(m *workload.Module, text string, principals map[string]string) ([]byte, error) {
+	var types []*candid.Type
+	if m.Interface != nil {
+		types = append([]*candid.Type{}, m.Interface.Init...)
+	}
+	return argument(withPrincipals(text, principals), types, m.Interface != nil)
+}
+
+// untypedArgument encodes an upgrade's argument that does not fit the installation's types, with the error why not.
+// Candid does not describe upgrades, so the text's own types decide. It must then name the type of each number.
+func untypedArgument(text string, principals map[string]string, typed error) ([]byte, error) {
+	arg, err := candid.Encode(withPrincipals(text, principals), nil)
+	if err != nil {
+		return nil, typed
+	}
+	parts, _ := candid.Parts(nil, arg)
+	if !strings.Contains(text, ":") && slices.ContainsFunc(parts,
+		func(p candid.Part) bool { return p.Type.Kind == candid.Int }) {
+		return nil, fmt.Errorf("%w; if upgrades take other types than installations, write them: (5 : nat)", typed)
+	}
+	return arg, nil
+}
+
+// workloadSeeds is how many messages of --workload seed the search.
+const workloadSeeds = 1000
+
+// openCalls reads --call, --query and --workload.
+func (o *fuzzApplication) openCalls(c *cobra.Command, cfg *fuzz.Config) (err error) {
+	var modules []workload.Module
+	for _, c := range o.canisters {
+		modules = append(modules, c.Module)
+	}
+	if len(modules) == 0 {
+		return fmt.Errorf("--data %s has no canister", o.data)
+	}
+	if cfg.Calls, err = (&ownOptions{calls: o.calls, queries: o.queries}).parse(modules); err != nil ||
+		o.workload == "" {
+		return err
+	}
+	text, err := cli.ReadLimited(c, o.workload, workload.MaxBytes)
+	if err != nil {
+		return fmt.Errorf("--workload: %w", err)
+	}
+	w, err := workload.Parse(bytes.NewReader(text), o.workload)
+	if err == nil {
+		w, err = w.For(modules)
+	}
+	if err != nil {
+		return err
+	}
+	for _, name := range w.Canisters() {
+		if o.canister(name) == nil {
+			return fmt.Errorf("--workload calls canister %s, which is no --module", name)
+		}
+	}
+	for i := range min(w.Len(), workloadSeeds) {
+		cfg.Messages = append(cfg.Messages, w.Message(cfg.Seed, i))
+	}
+	return nil
+}
+
+// flagText returns a flag with each of its values that is not empty, as a command has them.
+func flagText(flag string, values ...string) (text string) {
+	for _, v := range values {
+		if v != "" {
+			text += " --" + flag + " " + cli.QuoteArg(v)
+		}
+	}
+	return text
+}

@@ -1,0 +1,245 @@
+package chaoscmd
+
+import (
+	"bytes"
+	"errors"
+	"fmt"
+	"io/fs"
+	"os"
+	"path/filepath"
+	"strconv"
+	"strings"
+
+	"github.com/spf13/cobra"
+
+	"github.com/lockstep-raft/lockstep/canister"
+	"github.com/lockstep-raft/lockstep/cmd/cluster/internal/cli"
+	"github.com/lockstep-raft/lockstep/internal/fsutil"
+	"github.com/lockstep-raft/lockstep/internal/fuzz"
+	"github.com/lockstep-raft/lockstep/internal/fuzz/page"
+)
+
+// fuzzOutput prints the progress of cluster fuzz to standard error, and its result to standard output.
+type fuzzOutput struct {
+	c      *cobra.Command
+	o      *fuzzOptions
+	cfg    *fuzz.Config
+	screen *cli.Screen
+	// shown is the time of the last progress line that went into a pipe, in seconds.
+	shown float64
+}
+
+// pipeProgressSeconds is the time between progress lines if standard error is no terminal.
+const pipeProgressSeconds = 10
+
+func newFuzzOutput(c *cobra.Command, o *fuzzOptions, cfg *fuzz.Config) *fuzzOutput {
+	return &fuzzOutput{c: c, o: o, cfg: cfg, screen: cli.NewScreen(c.ErrOrStderr())}
+}
+
+// saves reports whether the command writes files. A replay does only if it is told where.
+func (f *fuzzOutput) saves() bool { return len(f.o.replays) == 0 || f.c.Flags().Changed("out") }
+
+// begin checks that the result can be saved, and lists the canisters.
+func (f *fuzzOutput) begin() error {
+	if f.saves() {
+		if err := checkWritable(f.o.out); err != nil {
+			return fmt.Errorf("--out: %w", err)
+		}
+	}
+	cli.SetStep(f.c, "")
+	w := f.c.ErrOrStderr()
+	for _, note := range f.o.notes {
+		fmt.Fprintln(w, "warning:", note)
+	}
+	width := 0
+	for _, k := range f.cfg.Canisters {
+		width = max(width, len(k.Name))
+	}
+	for _, k := range f.cfg.Canisters {
+		fmt.Fprintf(w, "%-*s  %s  %s\n", width, k.Name, canister.PrincipalText(canister.Principal(uint64(k.ID))),
+			fuzz.Count(uint64(k.Properties.Len()), "property"))
+	}
+	return nil
+}
+
+// checkWritable returns an error unless files can be made in dir, or dir can be made. It leaves nothing behind.
+func checkWritable(dir string) error {
+	for {
+		_, err := os.Stat(dir)
+		if !errors.Is(err, fs.ErrNotExist) || dir == filepath.Dir(dir) {
+			break
+		}
+		dir = filepath.Dir(dir)
+	}
+	probe, err := os.MkdirTemp(dir, ".fuzz")
+	if failed, ok := errors.AsType[*fs.PathError](err); ok {
+		return fmt.Errorf("cannot write in %s: %w", dir, failed.Err)
+	}
+	if err != nil {
+		return err
+	}
+	return os.Remove(probe)
+}
+
+func (f *fuzzOutput) phase(name string) {
+	if name == "searching" {
+		fmt.Fprintf(f.c.ErrOrStderr(), "searching with seed %d and %s\n", f.cfg.Seed,
+			fuzz.Count(uint64(f.cfg.Jobs), "job"))
+	}
+	f.screen.Settle()
+	if cli.SetStep(f.c, name); name == "searching" {
+		cli.SetStep(f.c, "")
+	}
+}
+
+func (f *fuzzOutput) progress(p fuzz.Progress) {
+	if !f.screen.Terminal && p.Seconds < f.shown+pipeProgressSeconds {
+		return
+	}
+	f.shown = p.Seconds
+	line := fmt.Sprintf("%3.0f s  %s  %s a second  %s  %d in the corpus", p.Seconds, fuzz.Count(p.Steps, "step"),
+		fuzz.Count(uint64(float64(p.Steps)/max(p.Seconds, 0.001)), ""), fuzz.Count(uint64(p.Edges), "edge"), p.Corpus)
+	if f.cfg.Duration > 0 && p.Seconds > f.cfg.Duration.Seconds()+1 {
+		line += "  waiting for a slow execution"
+	}
+	f.screen.Show([]string{line})
+}
+
+func (f *fuzzOutput) found(v *fuzz.Failure) {
+	f.screen.Settle()
+	fmt.Fprintf(f.c.ErrOrStderr(), "found after %.1f s: %s\n", v.FoundAfter, v.Sentence())
+}
+
+// end saves and prints the result, and returns the exit code as an error. A result that cannot be saved is printed too.
+func (f *fuzzOutput) end(r *fuzz.Result) error {
+	cli.SetStep(f.c, "")
+	report, saveErr := f.save(r)
+	var err error
+	if f.o.json {
+		err = cli.PrintJSON(f.c, struct {
+			*fuzz.Result
+			Report string `json:"report,omitempty"`
+		}{r, report})
+	} else {
+		err = cli.Paint(f.c.OutOrStdout(), fuzzText(r, report))
+	}
+	code := map[fuzz.Verdict]int{fuzz.Violation: cli.ExitBad, fuzz.Undecided: cli.ExitUndecided}[r.Verdict]
+	if err = errors.Join(err, saveErr); code == cli.ExitOK {
+		return err
+	}
+	return &cli.ExitError{Code: code, Err: err}
+}
+
+// save writes the sequences and the report, and returns the report's path.
+func (f *fuzzOutput) save(r *fuzz.Result) (report string, err error) {
+	again := func(v *fuzz.Failure) { v.Again = "cluster fuzz" + f.o.flags() + flagText("replay", v.File) }
+	for _, v := range r.Violations {
+		if v.File == "" && err == nil {
+			v.File, err = saveSequence(f.o.out, v)
+		}
+		again(v)
+	}
+	if !f.saves() || err != nil {
+		return "", err
+	}
+	if err := os.MkdirAll(f.o.out, 0o777); err != nil {
+		return "", err
+	}
+	var html bytes.Buffer
+	if err := page.Write(&html, r); err != nil {
+		return "", err
+	}
+	report = filepath.Join(f.o.out, "report.html")
+	return report, fsutil.WriteFile(report, html.Bytes(), 0o666)
+}
+
+// saveSequence writes a failure's sequence under a name that no other sequence has, and returns its path.
+func saveSequence(dir string, v *fuzz.Failure) (string, error) {
+	if err := os.MkdirAll(dir, 0o777); err != nil {
+		return "", err
+	}
+	for n, name := 1, v.Name; ; n, name = n+1, v.Name+"-"+strconv.Itoa(n+1) {
+		path := filepath.Join(dir, name+".txt")
+		old, err := os.ReadFile(path)
+		if errors.Is(err, fs.ErrNotExist) {
+			return path, fsutil.WriteFile(path, v.Text, 0o666)
+		}
+		if err != nil || bytes.Equal(old, v.Text) {
+			return path, err
+		}
+	}
+}
+
+// The most warnings, and lines of each one's example, that the terminal gets. The report has the others.
+const (
+	shownWarnings     = 6
+	shownWarningLines = 4
+)
+
+// fuzzText returns the result for people. The verdict comes last, with its sequences.
+func fuzzText(r *fuzz.Result, report string) string {
+	var b strings.Builder
+	line := func(format string, args ...any) { fmt.Fprintf(&b, format+"\n", args...) }
+	for i, w := range r.Warnings {
+		if i == shownWarnings || len(r.Violations) > 0 {
+			line("warning: the report has %s", fuzz.Count(uint64(len(r.Warnings)-i), "warning"))
+			break
+		}
+		line("warning: %s %s", w.Subject, w.Reason)
+		for _, step := range fuzz.Abridged(w.Lines, shownWarningLines) {
+			line("    %s", cli.Escape(fuzz.Shortened(step), ""))
+		}
+	}
+	if never := r.NeverSucceeded(); len(never) > 0 && len(r.Violations) == 0 && r.Replays == nil {
+		line("warning: never succeeded: %s", strings.Join(fuzz.Abridged(never, 12), ", "))
+	}
+	for _, p := range r.Replays {
+		if !p.Failed {
+			line("%s: %s", p.File, replayText(&p))
+		}
+	}
+	for _, note := range r.Notes {
+		line("%s", note)
+	}
+	if r.Verdict != fuzz.Violation {
+		line("\n%s: %s", strings.ToUpper(string(r.Verdict)), r.Summary)
+	}
+	for _, v := range r.Violations {
+		b.WriteString(violationText(v))
+	}
+	if report != "" {
+		line("report %s", report)
+	}
+	return b.String()
+}
+
+func replayText(p *fuzz.Replay) string {
+	text := fuzz.Count(uint64(p.Steps), "step")
+	if p.Skipped > 0 {
+		text += fmt.Sprintf(", of which %d did not apply", p.Skipped)
+	}
+	if p.Unfinished {
+		text += "; the application's calls did not end"
+	}
+	return text
+}
+
+func violationText(v *fuzz.Failure) string {
+	var b strings.Builder
+	if v.Confirmed {
+		fmt.Fprintf(&b, "\nVIOLATION: %s\n", v.Sentence())
+	}
+	for _, line := range v.Story() {
+		fmt.Fprintf(&b, "  %s\n", line)
+	}
+	if v.ShrinkingCut {
+		b.WriteString("note   shrinking ended early, so a shorter sequence may exist\n")
+	}
+	if v.Problem == fuzz.ProblemUpgrade && v.Steps == 1 {
+		b.WriteString("note   if upgrades take another argument than the installation, give it with --upgrade-arg\n")
+	}
+	if v.File != "" {
+		fmt.Fprintf(&b, "again  %s\n", v.Again)
+	}
+	return b.String()
+}

@@ -1,0 +1,133 @@
+package fuzz
+
+import (
+	"slices"
+	"strings"
+	"testing"
+)
+
+func limited(c Canister, limits string) Canister {
+	c.Limits = limits
+	return c
+}
+
+func TestVerdicts(t *testing.T) {
+	property := func(body string) string { return `(func (export "canister_query invariant_p") ` + body + `)` }
+	const trapsAfterInc = `(if (global.get $x) (then unreachable))`
+	for _, tc := range []struct {
+		name    string
+		parts   []string
+		verdict Verdict
+		text    string
+	}{
+		{"holds", []string{increment, alwaysTrue}, Held, "1 property held in 4,000 steps"},
+		{"false", []string{increment, xIsZero}, Violation, "app.invariant_zero is false after 1 step"},
+		{"false at once", []string{increment, property(`(call $answer (i32.const 0))`)}, Violation,
+			"in the first state"},
+		{"traps", []string{increment, property(trapsAfterInc + `(call $answer (i32.const 1))`)}, Violation, "trapped"},
+		{"no Boolean", []string{increment, property(`(call $answer (i32.const 7))`)}, Violation,
+			"neither a Candid bool"},
+		{"never answers", []string{increment, property(endless)}, Undecided, "invariant_p seldom or never answered"},
+		{"no update succeeds", []string{`(func (export "canister_update f") unreachable)`, alwaysTrue}, Undecided,
+			"no update succeeded"},
+		{"no property", []string{increment}, Held, "The application was not judged"},
+		{"upgrade traps", []string{increment, `(func (export "canister_pre_upgrade") ` + trapsAfterInc + `)`},
+			Violation,
+			"the upgrade of app traps after 2 steps"},
+		{"upgrade never ends", []string{increment, `(func (export "canister_post_upgrade") ` + endless + `)`},
+			Violation,
+			"the upgrade of app runs out of fuel after 1 step"},
+		{"calls never end", []string{pong, allSettled, caller("1", "", `(drop (call $call (i32.const 1))) return`, ""),
+			`(func (export "canister_init") (drop (call $timer (i64.const 1))))
+			 (func (export "canister_post_upgrade") (drop (call $timer (i64.const 1))))
+			 (func (export "canister_global_timer") (drop (call $call (i32.const 1))))`}, Undecided, ""},
+	} {
+		t.Run(tc.name, func(t *testing.T) {
+			app := limited(watModule(t, "app", tc.parts...), "Fuel=30000000 InstallFuel=30000000")
+			wantVerdict(t, searched(t, Config{}, app), tc.verdict, tc.text)
+		})
+	}
+}
+
+func TestNothingJudgedIsUndecided(t *testing.T) {
+	wantVerdict(t, searched(t, Config{Off: Faults}, watModule(t, "app", increment)), Undecided, "nothing was judged")
+}
+
+// lock takes a lock that a timer frees after a year. The timer ticks every second.
+const lock = `(global $until (mut i64) (i64.const 0))
+	(func $tick (drop (call $timer (i64.add (call $time) (i64.const 1000000000)))))
+	(func (export "canister_update lock")
+		(global.set $y (i32.const 1)) (global.set $until (i64.add (call $time) (i64.const 31536000000000000)))
+		(call $tick) (call $ok))
+	(func (export "canister_global_timer")
+		(if (i64.gt_u (call $time) (global.get $until)) (then FREE) (else (call $tick))))`
+
+func TestTimersGetTheirChance(t *testing.T) {
+	for free, want := range map[string]Verdict{"(global.set $y (i32.const 0))": Held, "": Violation,
+		"(call $tick)": Violation} {
+		app := watModule(t, "app", strings.Replace(lock, "FREE", free, 1), allSettled)
+		wantVerdict(t, replayedText(t, newTestTarget(t, Config{}, app), "user1 calls app.lock"), want, "")
+	}
+}
+
+func TestStoppedCanisterIsJudgedWhenItStarts(t *testing.T) {
+	app := watModule(t, "app", caller("2", "", "(call $inc)", ""), xIsZero)
+	r := replayedText(t, newTestTarget(t, Config{}, app, watModule(t, "peer", pong)),
+		"1 user1 calls app.ping", "stop app", "run peer.pong of 1", "return peer.pong of 1", "wait 1s", "start app",
+		"wait 1s")
+	wantVerdict(t, r, Violation, "is false after 6 steps")
+}
+
+func TestWarnings(t *testing.T) {
+	if testing.Short() {
+		t.Skip("long searches")
+	}
+	for problem, body := range map[Problem]string{
+		ProblemTrap: `(if (i32.gt_u (call $size) (i32.const 2)) (then unreachable))`,
+		ProblemFuel: `(if (i32.gt_u (call $size) (i32.const 2)) (then ` + endless + `))`,
+		ProblemMemory: `(call $inc) (if (i32.eqz (i32.and (global.get $x) (i32.const 63)))
+			(then (drop (memory.grow (i32.const 1)))))`,
+	} {
+		t.Run(string(problem), func(t *testing.T) {
+			app := limited(watModule(t, "app", `(func (export "canister_update f") `+body+` (call $ok))`, increment,
+				alwaysTrue),
+				"Fuel=30000000")
+			r := searched(t, Config{Steps: 30_000}, app)
+			wantVerdict(t, r, Held, "")
+			if len(r.Warnings) != 1 || r.Warnings[0].Problem != problem || len(r.Warnings[0].Lines) > 2 {
+				t.Fatalf("warnings %+v, want one of kind %s with a short example", r.Warnings, problem)
+			}
+			r = searched(t, Config{Steps: 30_000, FailOn: Set[Problem]{problem}}, app)
+			wantVerdict(t, r, Violation, "app")
+			_, text, _ := strings.Cut(string(r.Violations[0].Text), "\n")
+			wantVerdict(t, replayedText(t, newTestTarget(t, Config{}, app), text), Violation, "app")
+		})
+	}
+}
+
+func TestKeepGoingListsEachFailure(t *testing.T) {
+	app := watModule(t, "app", increment, xIsZero,
+		`(func (export "canister_pre_upgrade") (if (global.get $x) (then unreachable)))`,
+		`(func (export "canister_query invariant_few") (call $answer (i32.lt_u (global.get $x) (i32.const 5))))`)
+	var got []string
+	for _, v := range searched(t, Config{KeepGoing: true, Jobs: 2}, app).Violations {
+		sentence, _, _ := strings.Cut(v.Sentence(), " (shrunk")
+		got = append(got, strings.TrimSuffix(sentence, ": unreachable"))
+	}
+	slices.Sort(got)
+	want := []string{"app.invariant_few is false after 5 steps", "app.invariant_zero is false after 1 step",
+		"the upgrade of app traps after 2 steps"}
+	if !slices.Equal(got, want) {
+		t.Errorf("violations %q, want %q", got, want)
+	}
+}
+
+func TestOnlyTheNewReleaseIsJudged(t *testing.T) {
+	app, old := watModule(t, "app", pong, alwaysTrue), watModule(t, "app", increment, xIsZero)
+	app.Old = &old.Module
+	r := searched(t, Config{}, app)
+	if wantVerdict(t, r, Held, "1 property held"); r.Canisters[0].Upgrades.Succeeded == 0 {
+		t.Error("no upgrade has run")
+	}
+	wantVerdict(t, searched(t, Config{Off: Faults}, app), Undecided, "")
+}

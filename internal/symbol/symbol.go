@@ -1,0 +1,21 @@
+package symbol
+
+import (
+	"regexp"
+
+	"github.com/ianlancetaylor/demangle"
+)
+
+// Demangle returns a function's name as the source has it. Other names are returned unchanged.
+func Demangle(name string) string {
+	const longest = 10 // 1 << 10 bytes
+	return demangle.Filter(name, demangle.MaxLength(longest))
+}
+
+var mangledFrame = regexp.MustCompile(`\nat _[ZR]\S+`)
+
+// Stack demangles the frames in the text of a trap's stack.
+func Stack(text string) string {
+	const at = "\nat "
+	return mangledFrame.ReplaceAllStringFunc(text, func(line string) string { return at + Demangle(line[len(at):]) })
+}
