@@ -18,6 +18,8 @@ func (m *Machine) RestoreCheckpoint(c *snapshot.Checkpoint) error {
 		return fmt.Errorf("restore checkpoint of round %d: %w", c.Round, err)
 	}
 	m.enter(w, index, c.Root)
+	// The table has the index of the last round. A membership change may follow it, and reads wait for that too.
+	m.StoreConfiguration(min(c.ConfigurationIndex, c.Index), c.Configuration)
 	return nil
 }
 
