@@ -1,6 +1,7 @@
 package fsm
 
 import (
+	"encoding/binary"
 	"encoding/hex"
 	"errors"
 	"fmt"
@@ -24,10 +25,13 @@ func (c *ClusterIdentity) UnmarshalText(text []byte) error {
 	return err
 }
 
+// origin returns the part of the identity that all restores of one backup onto the same members have in common.
+func (c ClusterIdentity) origin() [8]byte { return [8]byte(c[8:]) }
+
 // Charter is the bootstrap entry: it sets the cluster's identity, and the rule set from this round on. A leader
 // proposes it in a round of its own.
 //
-//   - The first identity wins. Later charters do not change it.
+//   - The first identity wins. Later charters do not change it, except that of a restore.
 //   - The rule set only advances. An older one is ignored.
 //   - In the first round of a cluster it also sets the default limits of its rules. A cluster with a history keeps its
 //     limits.
@@ -51,9 +55,25 @@ func (c Charter) Message() Message {
 	return Message{Kind: KindCharter, Arg: arg}
 }
 
+// RestoreMessage returns the message with which the first leader of a restored cluster proposes the charter. It
+// replaces the identity that came with the state, unless an earlier leader has done so: the last 8 bytes of the two
+// identities are then equal.
+//
+// It also skips session numbers. The old cluster went on after the backup, and its clients may still use the numbers
+// that it issued. The gap depends on the identity, so two restores of one backup issue different numbers too.
+func (c Charter) RestoreMessage() Message {
+	m := c.Message()
+	m.Kind = KindRestore
+	return m
+}
+
+// A restore skips between one and two times sessionGap numbers. So they stay below 2^53, where JSON numbers are exact,
+// for 4096 successive restores.
+const sessionGap = 1 << 40
+
 // CharterIn returns the charter in an encoded round, or false if there is none.
 func CharterIn(data []byte) (Charter, bool) {
-	if len(data) < roundHeaderBytes || data[4] != charterRound { // most have none
+	if len(data) < roundHeaderBytes || data[4] == plainRound { // most have none
 		return Charter{}, false
 	}
 	round, err := DecodeRound(data)
@@ -61,7 +81,7 @@ func CharterIn(data []byte) (Charter, bool) {
 		return Charter{}, false
 	}
 	for i := range round.Messages {
-		if m := &round.Messages[i]; m.Kind == KindCharter {
+		if m := &round.Messages[i]; m.Kind == KindCharter || m.Kind == KindRestore {
 			if c, err := decodeCharter(m.Arg); err == nil {
 				return c, true
 			}
@@ -98,7 +118,10 @@ func (w *roundWork) charter(i int) error {
 		s.Limits = defaultLimits(c.Rules)
 	}
 	s.Rules = max(s.Rules, c.Rules)
-	if !s.chartered() {
+	if w.round.Messages[i].Kind == KindRestore && s.Cluster.origin() != c.Cluster.origin() {
+		s.Cluster = c.Cluster
+		s.NextSession += SessionID(sessionGap + binary.BigEndian.Uint64(c.Cluster[:])%sessionGap)
+	} else if !s.chartered() {
 		s.Cluster = c.Cluster
 	}
 	w.results[i] = Result{Status: StatusReplied, Round: s.Round}

@@ -34,10 +34,13 @@ const (
 	KindLimits Kind = 9
 	// KindCharter sets the cluster's identity and rule set (Charter). Only leaders propose it.
 	KindCharter Kind = 10
+	// KindRestore is the charter of a cluster that was restored from another one's state. Only leaders propose it.
+	KindRestore Kind = 11
 )
 
 var kindNames = [...]string{KindUpdate: "update", KindOpenSession: "open-session", KindInstall: "install", KindUpgrade: "upgrade",
-	KindReinstall: "reinstall", KindStop: "stop", KindStart: "start", KindDelete: "delete", KindLimits: "limits", KindCharter: "charter"}
+	KindReinstall: "reinstall", KindStop: "stop", KindStart: "start", KindDelete: "delete", KindLimits: "limits", KindCharter: "charter",
+	KindRestore: "restore"}
 
 // String returns the name of the kind.
 func (k Kind) String() string {
@@ -48,7 +51,8 @@ func (k Kind) String() string {
 }
 
 // SessionID names a client session. Sessions are numbered by the state machine from 1 in the order in which they are
-// opened and a number is never used twice. 0 means "no session": no duplicate suppression.
+// opened and a number is never used twice. A restore skips numbers (Charter.RestoreMessage). 0 means "no session": no
+// duplicate suppression.
 type SessionID uint64
 
 // Message is one request in a round.
@@ -139,7 +143,7 @@ func (m *Message) Validate() error {
 		if m.Session != 0 {
 			fail("a session cannot be opened inside session %d", m.Session)
 		}
-	case KindCharter:
+	case KindCharter, KindRestore:
 		if _, err := decodeCharter(m.Arg); err != nil {
 			errs = append(errs, err)
 		}

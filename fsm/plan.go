@@ -88,7 +88,7 @@ func (w *roundWork) plan(i int) error {
 	switch msg.Kind {
 	case KindOpenSession:
 		return w.openSession(i)
-	case KindCharter:
+	case KindCharter, KindRestore:
 		return w.charter(i)
 	}
 	if msg.Session != 0 && !w.admit(i) {

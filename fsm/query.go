@@ -147,6 +147,8 @@ type MachineStatus struct {
 	// Rules and Cluster are the state's: a machine without a charter has Rules1 and no identity.
 	Rules   Rules
 	Cluster ClusterIdentity
+	// Restored reports whether the state has passed through a restore (Charter.RestoreMessage).
+	Restored bool
 	// Stopped is why the machine has stopped; nil while it runs.
 	Stopped error
 	// Running lists the canister code that the next round is executing now, such as "kv.put" or "kv:heartbeat".
@@ -164,7 +166,7 @@ func (m *Machine) Status() MachineStatus {
 	state := &m.current.state
 	status.Attestation = Attestation{Round: state.Round, Root: m.current.root}
 	status.Time, status.Sessions = state.Time, state.sessions.count
-	status.Rules, status.Cluster = state.Rules, state.Cluster
+	status.Rules, status.Cluster, status.Restored = state.Rules, state.Cluster, state.NextSession > sessionGap
 	for _, c := range state.canisters {
 		status.Canisters = append(status.Canisters, c.summary())
 	}

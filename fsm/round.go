@@ -5,7 +5,6 @@ import (
 	"errors"
 	"fmt"
 	"hash/crc32"
-	"slices"
 
 	"github.com/fxamacker/cbor/v2"
 
@@ -41,7 +40,7 @@ type Attestation struct {
 //
 //	offset  size  field     meaning
 //	0       4     magic     "LSRD"
-//	4       1     version   plainRound, or charterRound if a message is a charter
+//	4       1     version   plainRound; charterRound or restoreRound if a message is of that kind
 //	5       4     checksum  CRC-32C of the payload, little endian
 //	9       …     payload   the Round as deterministic CBOR (RFC 8949 §4.2), structs as arrays
 //
@@ -54,6 +53,8 @@ const (
 	// charterRound.
 	plainRound   = 2
 	charterRound = 3
+	// restoreRound holds a KindRestore message, at which release 77f368f must stop.
+	restoreRound = 4
 )
 
 // Limits of one encoded round.
@@ -111,14 +112,22 @@ func (r *Round) Encode() ([]byte, error) {
 }
 
 func (r *Round) version() byte {
-	if slices.ContainsFunc(r.Messages, func(m Message) bool { return m.Kind == KindCharter }) {
-		return charterRound
+	version := byte(plainRound)
+	for i := range r.Messages {
+		switch r.Messages[i].Kind {
+		case KindRestore:
+			return restoreRound
+		case KindCharter:
+			version = charterRound
+		}
 	}
-	return plainRound
+	return version
 }
 
+func knownRound(version byte) bool { return version >= plainRound && version <= restoreRound }
+
 func otherRound(version byte) error {
-	return &snapshot.VersionError{What: "the round", Version: uint64(version), Known: fmt.Sprintf("versions %d and %d", plainRound, charterRound)}
+	return &snapshot.VersionError{What: "the round", Version: uint64(version), Known: fmt.Sprintf("versions %d to %d", plainRound, restoreRound)}
 }
 
 // RoundVersion returns the format version of an encoded round, and an error if this release cannot read it.
@@ -126,7 +135,7 @@ func RoundVersion(data []byte) (version byte, err error) {
 	if len(data) < roundHeaderBytes || string(data[:4]) != roundMagic {
 		return 0, fmt.Errorf("%w: it does not begin with %q", ErrBadRound, roundMagic)
 	}
-	if version = data[4]; version != plainRound && version != charterRound {
+	if version = data[4]; !knownRound(version) {
 		return version, otherRound(version)
 	}
 	return version, nil
@@ -146,7 +155,7 @@ func checkRound(data []byte) error {
 		return fmt.Errorf("%w: %d bytes, at most %d are allowed", ErrBadRound, len(data), MaxRoundBytes)
 	case string(data[:4]) != roundMagic:
 		return fmt.Errorf("%w: begins with %x, not with %q", ErrBadRound, data[:4], roundMagic)
-	case data[4] != plainRound && data[4] != charterRound:
+	case !knownRound(data[4]):
 		return fmt.Errorf("%w: %w", ErrBadRound, otherRound(data[4]))
 	}
 	want, got := binary.LittleEndian.Uint32(data[5:]), crc32.Checksum(data[roundHeaderBytes:], castagnoli)
