@@ -97,6 +97,7 @@
 //   - No entry is committed before the leader has it on disk, also with Config.SendAhead (parallelappend.go).
 //   - Raft is handed one request at a time, including heartbeats.
 //   - A replica with new stores votes for no candidate with a history until it holds all committed entries (joiner).
+//   - With Config.Commits, no entry that is known to be committed is replaced by another one (commitGuard).
 //   - A replica that has lost its term helps no leader to commit or to read until it has learned it (termGuard).
 //
 // # Goroutines

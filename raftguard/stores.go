@@ -84,6 +84,7 @@ func (g *Guards) keepFrom() (keep, newest uint64, err error) {
 // committed, and raft would later send them to others. The snapshot counts as installed when that is done.
 func (g *Guards) installed(index, term uint64) error {
 	g.installedAt.Store(index)
+	g.commits.advance(Position{index, term})
 	g.disk.base.Store(&logBase{index, term})
 	if err := g.stable.SetUint64(installedKey, index); err != nil {
 		return err

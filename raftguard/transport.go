@@ -28,6 +28,7 @@ type transport struct {
 
 	contacts contacts
 	term     termGuard
+	commits  *commitGuard
 
 	// turn is held while raft is handed a request: nothing else is heard while a snapshot is installed.
 	turn sync.Mutex
@@ -107,6 +108,10 @@ func (t *transport) hearAppend(rpc raft.RPC, req *raft.AppendEntriesRequest) {
 	t.turn.Lock()
 	defer t.turn.Unlock()
 	t.cfg.Led(raft.ServerID(req.ID))
+	if err := t.keepsCommitted(leaderLogOf(req)); err != nil {
+		rpc.Respond(&raft.AppendEntriesResponse{RPCHeader: rpcHeader()}, err)
+		return
+	}
 	req = t.guard.onward(req)
 	rpc.Command = capCommit(req)
 	t.joiner.elected(&t.joiner.voted, req.Term)
@@ -209,6 +214,10 @@ func (t *transport) install(rpc raft.RPC, req *raft.InstallSnapshotRequest) (raf
 	t.turn.Lock()
 	defer t.turn.Unlock()
 	t.cfg.Led(raft.ServerID(req.ID))
+	last := Position{req.LastLogIndex, req.LastLogTerm}
+	if t.keepsCommitted(leaderLog{id: raft.ServerID(req.ID), term: req.Term, previous: last}) != nil {
+		return raft.RPCResponse{}, false // the fence has closed the transport
+	}
 	rpc.Reader = t.guard.watch(rpc.Reader, req)
 	answer, ok := t.ask(rpc)
 	if !ok {

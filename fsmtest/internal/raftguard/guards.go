@@ -35,10 +35,16 @@ type Config struct {
 	Transport Transport
 	// Marker records that the replica started with empty stores. It may be nil only if the stores are never replaced.
 	Marker Marker
+	// InitialIndex is the index of the snapshot that every initial member was given, if the cluster began with one.
+	// Such a member is joining like one with empty stores: a log that ends there has no history.
+	InitialIndex uint64
 	// Voters returns the cluster's current voters, which a replica with new stores asks for the term. Any goroutine may
 	// call it, and it must not block. If it is nil, the replica finds the voters in the leader's log: until it has the
 	// term, it then acknowledges only entries and snapshots that are already committed.
 	Voters func() []raft.Server
+	// Commits, if not nil, makes the replica stop with a *LostCommitError instead of overwriting entries that it knew
+	// to be committed. The state machine must call Guards.Committed.
+	Commits CommitHint
 	// Fence stops the replica. If nil, Open creates one.
 	Fence *Fence
 	// After is the error that stopped the previous instance on these stores, if any. See ReopenError.
@@ -95,6 +101,7 @@ type Guards struct {
 	joiner    *joiner
 	install   *installGuard
 	transport *transport
+	commits   *commitGuard // nil without Config.Commits
 	// installedAt is the index of the newest snapshot that a leader sent: the log begins there.
 	installedAt atomic.Uint64
 
@@ -119,6 +126,9 @@ func Open(cfg Config) (*Guards, error) {
 	g.install = &installGuard{logger: g.cfg.Logger, log: g.log, onInstalled: g.installed, onConflict: g.cfg.Fence.Stop, base: g.disk.base.Load}
 	g.transport = newTransport(&g.cfg, g.install, g.joiner)
 	g.transport.stall, g.transport.ahead = &g.disk.stall, &g.ahead
+	g.commits = newCommitGuard(&g.cfg, g.log, g.disk.base.Load())
+	g.transport.commits = g.commits
+	g.joiner.initial = g.cfg.InitialIndex
 	g.joiner.onJoined = g.transport.term.found
 	if err := g.transport.term.open(g.stable, g.joiner.on.Load()); err != nil {
 		return nil, err

@@ -42,6 +42,8 @@ type joiner struct {
 	voted, stood atomic.Uint64
 	// founded is the term in which this replica leads a cluster that begins.
 	founded atomic.Uint64
+	// initial is Config.InitialIndex.
+	initial uint64
 	// onJoined, if not nil, is called when the joining has ended.
 	onJoined func()
 	// marking is held while the marker is changed.
@@ -105,9 +107,12 @@ func (j *joiner) joins() error {
 	return nil
 }
 
+// hasHistory reports whether a replica with this last log index holds more than the cluster began with.
+func (j *joiner) hasHistory(last uint64) bool { return last > max(newestOfNew, j.initial) }
+
 // abstains reports whether the replica gives no vote to a candidate with this last log index, which may be itself.
 func (j *joiner) abstains(last uint64) bool {
-	return j.on.Load() && (last > newestOfNew || j.strict.Load() || j.abstaining.Load())
+	return j.on.Load() && (j.hasHistory(last) || j.strict.Load() || j.abstaining.Load())
 }
 
 // stands reports whether the replica may ask others for their votes, with this last log index.
@@ -199,7 +204,7 @@ func rpcHeader() raft.RPCHeader { return raft.RPCHeader{ProtocolVersion: raft.Pr
 
 // note remembers a term in which a candidate with this last log index had the replica's vote: in voted or stood.
 func (j *joiner) note(in *atomic.Uint64, last, term uint64) {
-	if j.on.Load() && last <= newestOfNew {
+	if j.on.Load() && !j.hasHistory(last) {
 		in.Store(term)
 	}
 }

@@ -1,0 +1,158 @@
+package raftguard
+
+import (
+	"bytes"
+	"fmt"
+	"sync/atomic"
+
+	"github.com/hashicorp/raft"
+)
+
+// Raft assumes that a replica never forgets an entry that it has acknowledged. A replica whose files were replaced by
+// an older copy does, and nothing shows it. It can then help to elect a leader that lacks committed entries. That
+// cannot be prevented, but the replicas that still have those entries can notice it before they overwrite them.
+
+// Position identifies a log entry.
+type Position struct{ Index, Term uint64 }
+
+// CommitHint remembers a committed entry across restarts. It need not be durable: an older hint only detects less.
+type CommitHint interface {
+	// Load returns the last position stored, or the zero value.
+	Load() Position
+	// Store is called by Guards.Committed, and must be quick.
+	Store(Position)
+}
+
+// LostCommitError stops a replica whose leader lacks entries that were committed. The stores may hold the last copy of
+// acknowledged writes: keep them, and start the replica with empty ones and a strict Marker.
+type LostCommitError struct {
+	Leader raft.ServerID
+	// Index is an entry on which the two logs differ, and Committed the newest that the replica knew to be committed.
+	Index, Committed uint64
+}
+
+func (e *LostCommitError) Error() string {
+	return fmt.Sprintf("the log was committed up to entry %d, but leader %s differs at entry %d",
+		e.Committed, e.Leader, e.Index)
+}
+
+// commitGuard compares a leader's log with the entries that are known to be committed.
+type commitGuard struct {
+	hint   CommitHint
+	log    raft.LogStore
+	newest atomic.Pointer[Position]
+	// atStart is the first value of newest. Every request was made after it had been committed.
+	atStart Position
+}
+
+// newCommitGuard returns nil without a hint. The methods of a nil guard do nothing.
+func newCommitGuard(cfg *Config, log raft.LogStore, snapshot *logBase) *commitGuard {
+	if cfg.Commits == nil {
+		return nil
+	}
+	g := &commitGuard{hint: cfg.Commits, log: log}
+	newest := g.hint.Load()
+	if snapshot != nil && snapshot.index > newest.Index {
+		newest = Position{snapshot.index, snapshot.term}
+	}
+	g.atStart = newest
+	g.newest.Store(&newest)
+	return g
+}
+
+// Committed records an entry for Config.Commits. Call it from the state machine's Apply.
+func (g *Guards) Committed(entry *raft.Log) { g.commits.advance(Position{entry.Index, entry.Term}) }
+
+// CommittedAtStart returns the newest entry that was known to be committed at Open; zero without Config.Commits.
+func (g *Guards) CommittedAtStart() Position {
+	if g.commits == nil {
+		return Position{}
+	}
+	return g.commits.atStart
+}
+
+func (g *commitGuard) advance(to Position) {
+	if g == nil {
+		return
+	}
+	for old := g.newest.Load(); to.Index > old.Index; old = g.newest.Load() {
+		if g.newest.CompareAndSwap(old, &to) {
+			g.hint.Store(to)
+		}
+	}
+}
+
+// contradicts reports whether a log with the entry at p cannot contain the committed one.
+func (g *commitGuard) contradicts(p, committed Position) bool {
+	switch {
+	case p.Index == 0 || p == committed:
+		return false
+	case p.Index > committed.Index:
+		return p.Term < committed.Term
+	case p.Index == committed.Index || p.Term > committed.Term:
+		return true
+	}
+	var own raft.Log
+	return g.log.GetLog(p.Index, &own) == nil && own.Term != 0 && own.Term != p.Term // 0: unreadable, see guardedLog
+}
+
+// differs reports whether the log has other contents under the entry's index and term. Replicas that have forgotten a
+// term can elect a second leader for it.
+func (g *commitGuard) differs(e *raft.Log) bool {
+	var own raft.Log
+	return e.Type == raft.LogCommand && g.log.GetLog(e.Index, &own) == nil && own.Term == e.Term &&
+		own.Type == raft.LogCommand && !bytes.Equal(own.Data, e.Data)
+}
+
+// firstLost returns the index of an entry that contradicts the committed one, or 0.
+func (g *commitGuard) firstLost(leader leaderLog, committed Position) uint64 {
+	previous := leader.previous
+	if g.contradicts(previous, committed) {
+		return previous.Index
+	}
+	if leader.ends && leader.term == g.atStart.Term && previous.Index < g.atStart.Index {
+		return previous.Index + 1 // a second leader of this term, which has written nothing yet
+	}
+	for _, e := range leader.entries {
+		if g.contradicts(Position{e.Index, e.Term}, committed) || e.Index <= committed.Index && g.differs(e) {
+			return e.Index
+		}
+	}
+	return 0
+}
+
+// leaderLog is what a leader's request shows of its log.
+type leaderLog struct {
+	id       raft.ServerID
+	term     uint64
+	previous Position
+	entries  []*raft.Log
+	// ends: the leader has no entry after previous.
+	ends bool
+}
+
+func leaderLogOf(req *raft.AppendEntriesRequest) leaderLog {
+	return leaderLog{
+		id: raft.ServerID(req.ID), term: req.Term, previous: Position{req.PrevLogEntry, req.PrevLogTerm},
+		entries: req.Entries, ends: req.PrevLogEntry > 0 && len(req.Entries) == 0,
+	}
+}
+
+// keepsCommitted returns an error, and stops the replica, if a leader's log lacks a committed entry. A deposed leader
+// may lack one, so a replica that has lost its term cannot judge.
+func (t *transport) keepsCommitted(leader leaderLog) error {
+	if t.commits == nil || t.term.lost.Load() || t.guard.attached() == nil {
+		return nil
+	}
+	committed := *t.commits.newest.Load() // before the term, which is at least that of the commit
+	if leader.term < max(t.guard.term(), committed.Term) {
+		return nil
+	}
+	index := t.commits.firstLost(leader, committed)
+	if index == 0 {
+		return nil
+	}
+	err := &LostCommitError{Leader: leader.id, Index: index, Committed: committed.Index}
+	t.cfg.Fence.Stop(err)
+	return err
+}
