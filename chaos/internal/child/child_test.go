@@ -16,7 +16,7 @@ func TestLastWordsOnAFullDisk(t *testing.T) {
 	}
 	defer full.Close()
 	o := &output{log: full}
-	for _, text := range []string{strings.Repeat("chatter\n", 3*tailMost/8), "error: no space", " left\n", "goodbye\n"} {
+	for _, text := range []string{strings.Repeat("chatter\n", 3*tailMost/8), "error: no space", " left\n", "time=1 msg=goodbye\n"} {
 		if n, err := o.Write([]byte(text)); n != len(text) || err != nil {
 			t.Errorf("wrote %d of %d: %v", n, len(text), err)
 		}
@@ -68,5 +68,13 @@ func TestProcess(t *testing.T) {
 func TestStartOfNothing(t *testing.T) {
 	if _, err := Start(Config{Program: "/nowhere/at/all", Log: filepath.Join(t.TempDir(), "log")}); err == nil {
 		t.Error("it started")
+	}
+}
+
+// A replica's error may end with the command that rescues its data.
+func TestErrorOfSeveralLines(t *testing.T) {
+	const want = "the log is corrupt: keep the rest with\n  cluster import a --data b\nand start the node with --data b"
+	if got := lastWords([]byte("error: earlier\nchatter\nerror: " + want + "\n")).Reason(); got != want {
+		t.Errorf("got %q, want %q", got, want)
 	}
 }

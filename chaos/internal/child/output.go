@@ -18,6 +18,9 @@ type output struct {
 // tailMost bounds what is kept. Go prints the stacks of all goroutines behind the line that says why it panicked.
 const tailMost = 256 << 10
 
+// errorMost is the length from which no more lines are added to Words.Error.
+const errorMost = 16 << 10
+
 // Write implements io.Writer. It never fails: what the disk does not take must not keep the process from printing.
 func (o *output) Write(p []byte) (int, error) {
 	_, _ = o.log.Write(p)
@@ -32,7 +35,7 @@ func (o *output) Write(p []byte) (int, error) {
 type Words struct {
 	// Panic is the first line that begins with "panic: " or "fatal error: ".
 	Panic string
-	// Error is the last line that begins with "error: ", without that.
+	// Error is the last message that begins with "error: ", without that. It runs to the next log record.
 	Error string
 	// Last is the last line.
 	Last string
@@ -50,6 +53,7 @@ func (w Words) Reason() string {
 
 func lastWords(printed []byte) Words {
 	var w Words
+	inError := false
 	for line := range bytes.Lines(printed) {
 		text := strings.TrimSpace(string(line))
 		reason, isError := strings.CutPrefix(text, "error: ")
@@ -57,9 +61,13 @@ func lastWords(printed []byte) Words {
 		case text == "":
 			continue
 		case isError:
-			w.Error = reason
+			w.Error, inError = reason, true
 		case w.Panic == "" && (strings.HasPrefix(text, "panic: ") || strings.HasPrefix(text, "fatal error: ")):
-			w.Panic = text
+			w.Panic, inError = text, false
+		case inError && !strings.HasPrefix(text, "time=") && len(w.Error) < errorMost:
+			w.Error += "\n" + strings.TrimRight(string(line), "\r\n")
+		default:
+			inError = false
 		}
 		w.Last = text
 	}
