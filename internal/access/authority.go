@@ -14,6 +14,7 @@ import (
 	"io/fs"
 	"os"
 	"path/filepath"
+	"slices"
 	"time"
 
 	"github.com/lockstep-raft/lockstep/internal/fsutil"
@@ -77,7 +78,7 @@ func (a *Authority) create() error {
 	if err != nil {
 		return err
 	}
-	if len(entries) > 0 {
+	if slices.ContainsFunc(entries, func(e os.DirEntry) bool { return !fsutil.IsClutter(e.Name()) }) {
 		return fmt.Errorf("%s is not empty: name a new folder, or use cluster certs add or cluster certs renew", a.dir)
 	}
 	var text []byte

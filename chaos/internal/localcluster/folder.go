@@ -98,7 +98,7 @@ func (f *Folder) checkOurs() error {
 			return nil
 		case lockName, manifestName + ".tmp": // the temporary name of 0.2.0
 		default:
-			if !fsutil.IsTemp(e.Name(), manifestName) {
+			if !fsutil.IsTemp(e.Name(), manifestName) && !fsutil.IsClutter(e.Name()) {
 				foreign = e.Name()
 			}
 		}

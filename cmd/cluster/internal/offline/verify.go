@@ -16,6 +16,7 @@ import (
 
 	"github.com/lockstep-raft/lockstep/cmd/cluster/internal/cli"
 	"github.com/lockstep-raft/lockstep/fsm"
+	"github.com/lockstep-raft/lockstep/internal/fsutil"
 	"github.com/lockstep-raft/lockstep/snapshot"
 )
 
@@ -81,7 +82,7 @@ func findCheckpoints(dir string) (found, aside []string, err error) {
 		return found, aside, nil
 	}
 	for _, e := range entries {
-		if !e.IsDir() || e.Name() != checkpointsFolder && !has(entries, RunManifest) {
+		if !e.IsDir() || fsutil.IsClutter(e.Name()) || e.Name() != checkpointsFolder && !has(entries, RunManifest) {
 			continue
 		}
 		f, a, err := findCheckpoints(filepath.Join(dir, e.Name()))
