@@ -42,6 +42,8 @@ type (
 	DivergenceReport = wire.DivergenceReport
 	// FolderReport says up to which log entry a directory is readable.
 	FolderReport = wire.FolderReport
+	// LostCommitReport names a quarantined log with committed entries that the cluster no longer has.
+	LostCommitReport = wire.LostCommitReport
 	// MismatchReport says why the handshake with a peer fails.
 	MismatchReport = wire.MismatchReport
 	// PeerReport holds the ID and the addresses of a member.

@@ -23,7 +23,7 @@ func (n *Node) Submit(ctx context.Context, m fsm.Message) (Answer, error) {
 	if err := m.Validate(); err != nil {
 		return Answer{}, wire.Refused(err)
 	}
-	if m.Kind == fsm.KindCharter {
+	if m.Kind == fsm.KindCharter || m.Kind == fsm.KindRestore {
 		return Answer{}, wire.Refused(errors.New("a charter is proposed by leaders, not by clients"))
 	}
 	return r.batcher.Submit(ctx, m)

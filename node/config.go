@@ -1,9 +1,11 @@
 package node
 
 import (
+	"context"
 	"errors"
 	"fmt"
 	"log/slog"
+	"net"
 	"time"
 
 	"github.com/hashicorp/raft"
@@ -112,8 +114,18 @@ type Config struct {
 	// Logger receives the node's log; nil discards it.
 	Logger *slog.Logger
 
+	// Sockets replaces TCP on both ports, for example by a network in memory; nil means TCP. It excludes CertsDir.
+	Sockets Sockets
+
 	// Wrap holds optional middleware for the stores and the state machine.
 	Wrap Wrap
+}
+
+// Sockets opens the connections of a node. Addresses are host:port. Any goroutine may call the methods.
+type Sockets interface {
+	// Listen may be called again for an address once its listener is closed.
+	Listen(address string) (net.Listener, error)
+	DialContext(ctx context.Context, network, address string) (net.Conn, error)
 }
 
 // Wrap holds middleware for injecting faults and checks. Each function may be nil. The node's guards sit above the
@@ -208,6 +220,9 @@ func (c *Config) Validate() error {
 	c.validateAddresses(&errs)
 	if c.TokensFile != "" && c.CertsDir == "" {
 		errs.add("TokensFile (--tokens) needs CertsDir (--certs): without TLS others could read a token on its way")
+	}
+	if c.Sockets != nil && c.CertsDir != "" {
+		errs.add("Sockets and CertsDir exclude each other: TLS needs TCP")
 	}
 	return errors.Join(errs...)
 }

@@ -42,6 +42,8 @@ type Parts struct {
 	Audit func(context.Context) (fsm.AuditResult, error)
 	// Marker records durably whether the replica is still joining.
 	Marker raftguard.Marker
+	// Commits, if not nil, remembers what is committed. A log that a leader contradicts there is quarantined.
+	Commits raftguard.CommitHint
 	// Greeter performs the handshakes of Network. If it is nil, identities are not compared, and each replica
 	// bootstraps without asking the others.
 	Greeter Greeter
@@ -53,7 +55,7 @@ type Parts struct {
 	Chance func([]byte)
 	// Check, if not nil, is called periodically to verify that the storage still exists. An error stops the replica.
 	Check func() error
-	// Close closes Logs and Stable.
+	// Close closes Logs, Stable and Commits.
 	Close func() error
 }
 

@@ -23,7 +23,7 @@ import (
 type diskEnvironment struct {
 	*resources
 	dir *datadir.Dir
-	// socket is the Raft port, which is listening already.
+	// socket is the Raft port, which is listening already; nil with Config.Sockets.
 	socket *os.File
 }
 
@@ -32,7 +32,7 @@ func (env *diskEnvironment) Open(stop func(error)) (*Parts, error) {
 	p := &Parts{Marker: env.dir, Now: time.Now, Close: func() error { return nil }}
 	for _, step := range []func(*Parts) error{
 		func(p *Parts) error { return env.openMachine(p, stop) },
-		env.openCheckpoints, env.openLog, env.checkMembers, env.openNetwork,
+		env.openCheckpoints, env.openLog, env.openCommitHint, env.checkMembers, env.openNetwork,
 	} {
 		if err := step(p); err != nil {
 			return nil, errors.Join(err, p.close(nil))
@@ -141,8 +141,25 @@ func (env *diskEnvironment) openLog(p *Parts) error {
 	return nil
 }
 
+func (env *diskEnvironment) openCommitHint(p *Parts) error {
+	hint, err := env.dir.OpenCommitHint()
+	if err != nil {
+		return err
+	}
+	closeLog := p.Close
+	p.Commits, p.Close = hint, func() error { return errors.Join(closeLog(), hint.Close()) }
+	return nil
+}
+
+func (env *diskEnvironment) listen() (net.Listener, error) {
+	if env.cfg.Sockets != nil {
+		return env.cfg.Sockets.Listen(env.cfg.RaftAddr)
+	}
+	return net.FileListener(env.socket)
+}
+
 func (env *diskEnvironment) openNetwork(p *Parts) error {
-	listener, err := net.FileListener(env.socket)
+	listener, err := env.listen()
 	if err != nil {
 		return fmt.Errorf("listen on the Raft port: %w", err)
 	}
@@ -162,9 +179,9 @@ func (env *diskEnvironment) KeepEvidence(e *Evidence) (string, error) {
 	return env.dir.KeepEvidence(e)
 }
 
-// SetAside implements quarantiner.
-func (env *diskEnvironment) SetAside() (string, error) {
-	return env.dir.Quarantine(logstore.Kind(env.cfg.LogStore))
+// quarantine is quarantiner.SetAside, but also records the reason.
+func (env *diskEnvironment) quarantine(reason error) (string, error) {
+	return env.dir.Quarantine(logstore.Kind(env.cfg.LogStore), reason)
 }
 
 func (env *diskEnvironment) checkMembers(p *Parts) error {
@@ -174,6 +191,6 @@ func (env *diskEnvironment) checkMembers(p *Parts) error {
 func (res *resources) newNetwork(listener net.Listener) *tcpnet.Transport {
 	return tcpnet.New(link.Config{
 		Self: res.cfg.ID, Cluster: res.cfg.ClusterID, Address: res.peers.RaftAddr, Timeout: res.cfg.PeerTimeout,
-		MessageBytes: messageBytes, Keys: res.keys,
+		MessageBytes: messageBytes, Keys: res.keys, Dialer: res.cfg.Sockets,
 	}, res.logger, listener)
 }

@@ -3,6 +3,7 @@ package node
 import (
 	"context"
 	"errors"
+	"fmt"
 	"io"
 	"time"
 
@@ -19,7 +20,7 @@ func (n *Node) serverConfig() httpapi.Config {
 		ID: c.ID, ClusterID: c.ClusterID, HTTPAddr: c.HTTPAddr, Peers: c.Peers, AllowHosts: c.AllowHosts,
 		TokensFile: c.TokensFile, QueueBytes: c.QueueBytes, ElectionTimeout: c.ElectionTimeout,
 		RequestTimeout: c.RequestTimeout, PeerTimeout: c.PeerTimeout, StopGrace: c.StopGrace,
-		Keys: n.keys, Logger: n.logger, Logs: n.logBuffer, Metrics: n.metrics,
+		Sockets: c.Sockets, Keys: n.keys, Logger: n.logger, Logs: n.logBuffer, Metrics: n.metrics,
 	}
 }
 
@@ -102,4 +103,25 @@ func (r apiReplica) Checkpoint(ctx context.Context) (io.ReadCloser, int64, error
 		return nil, 0, wire.Refused(err)
 	}
 	return stream, meta.Size, nil
+}
+
+func (r apiReplica) Rounds(after uint64, each func(wire.LogRound) error) error {
+	log := r.guards.Log()
+	var before raft.Log
+	for index, last := after+1, r.raft.LastIndex(); index <= last; index++ {
+		var entry, again raft.Log
+		err := log.GetLog(index, &entry)
+		if err == nil && before.Index > 0 && (log.GetLog(before.Index, &again) != nil || again.Term != before.Term) {
+			err = errors.New("the log has changed meanwhile") // by a new leader, or by compaction
+		}
+		if err = errors.Join(r.fence.Err(), err); err != nil { // a corrupt entry shows only in the fence
+			return fmt.Errorf("read log entry %d: %w", index, err)
+		}
+		if before = entry; entry.Type == raft.LogCommand {
+			if err := each(wire.LogRound{Index: index, Data: entry.Data}); err != nil {
+				return err
+			}
+		}
+	}
+	return nil
 }

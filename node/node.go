@@ -138,16 +138,11 @@ func (n *Node) openDir() (err error) {
 }
 
 // listen binds both ports before the replica opens, so that a port in use is reported early.
-func (n *Node) listen() error {
-	listener, err := net.Listen("tcp", n.cfg.RaftAddr)
-	if err != nil {
-		return fmt.Errorf("listen on the Raft port: %w", err)
-	}
-	n.warnOfOpenPort(listener.Addr())
-	// Each replica duplicates this descriptor, so the port stays bound across restarts.
-	n.socket, err = listener.(*net.TCPListener).File()
-	if err := errors.Join(err, listener.Close()); err != nil {
-		return fmt.Errorf("listen on the Raft port: %w", err)
+func (n *Node) listen() (err error) {
+	if n.cfg.Sockets == nil {
+		if err := n.bindRaftPort(); err != nil {
+			return fmt.Errorf("listen on the Raft port: %w", err)
+		}
 	}
 	n.server, err = httpapi.Listen(n.serverConfig(), apiBackend{n})
 	if err != nil {
@@ -157,6 +152,17 @@ func (n *Node) listen() error {
 	n.server.Start()
 	n.env = &diskEnvironment{resources: n.resources, dir: n.dir, socket: n.socket}
 	return nil
+}
+
+// bindRaftPort sets n.socket. Each replica duplicates that descriptor, so the port stays bound across restarts.
+func (n *Node) bindRaftPort() error {
+	listener, err := net.Listen("tcp", n.cfg.RaftAddr)
+	if err != nil {
+		return err
+	}
+	n.warnOfOpenPort(listener.Addr())
+	n.socket, err = listener.(*net.TCPListener).File()
+	return errors.Join(err, listener.Close())
 }
 
 // openFirst opens the replica, unless an earlier divergence has not been dealt with.

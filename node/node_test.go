@@ -130,7 +130,7 @@ func TestStartRefusesFolder(t *testing.T) {
 		}
 	}
 	damage(`{"format":1,"cluster":"test","node":"n1"}`)
-	refuse("other format", "has format 1, this program reads formats 3 to 5", func(*Config) {})
+	refuse("other format", "has format 1, this program reads formats 3 to 6", func(*Config) {})
 	damage(`{"format`)
 	refuse("damaged", "damaged node.json", func(*Config) {})
 }
@@ -307,7 +307,11 @@ func (c *cluster) resend(to int) {
 			c.t.Errorf("what follows entry %d of term %d, sent again: %+v, %v", prev, at.Term, response, err)
 		}
 	}
-	sent(at.Index)
+	next := new(raft.Log)
+	if err := r.guards.Log().GetLog(at.Index+1, next); err != nil {
+		c.t.Fatal(err)
+	}
+	sent(at.Index, next)
 	// By a leader that knows of an older checkpoint only.
 	sent(at.Index-1, &raft.Log{Index: at.Index, Term: at.Term, Type: raft.LogNoop})
 	if err := r.guards.Log().GetLog(at.Index-1, new(raft.Log)); !errors.Is(err, raft.ErrLogNotFound) {

@@ -23,6 +23,9 @@ func corruptEntry(reason error) bool {
 	return errors.As(reason, &entry) || errors.As(reason, &value)
 }
 
+// lostCommit reports whether a replica stopped because the leader lacks committed entries.
+func lostCommit(reason error) bool { return errors.As(reason, new(*raftguard.LostCommitError)) }
+
 // errNoneRestored means that every checkpoint that the log connects to was corrupt and has been quarantined. The next
 // attempt sees the remaining ones.
 var errNoneRestored = errors.New("no checkpoint that the log joins on to can be restored")
@@ -32,6 +35,17 @@ var errNoneRestored = errors.New("no checkpoint that the log joins on to can be 
 type quarantiner interface {
 	// SetAside moves the log and the checkpoints, which must be closed, and returns their new location.
 	SetAside() (string, error)
+}
+
+// quarantineOf returns the function that quarantines the data of env, or nil if it cannot.
+func quarantineOf(env Ground) func(reason error) (string, error) {
+	switch env := env.(type) {
+	case *diskEnvironment:
+		return env.quarantine
+	case quarantiner:
+		return func(error) (string, error) { return env.SetAside() }
+	}
+	return nil
 }
 
 // openOrQuarantine opens a replica. If its log is corrupt or does not connect to a checkpoint, and peers can send the
@@ -50,12 +64,12 @@ func openOrQuarantine(res *resources, env Ground, after error) (*replica, error)
 
 // quarantineAndOpen quarantines the log and the checkpoints, and opens an empty replica.
 func quarantineAndOpen(res *resources, env Ground, reason error) (*replica, error) {
-	a, able := env.(quarantiner)
-	if !able || res.peers.Alone() {
+	quarantine := quarantineOf(env)
+	if quarantine == nil || res.peers.Alone() {
 		return nil, fmt.Errorf("%w; %s",
 			reason, datadir.SingleReplicaAdvice(res.cfg.DataDir, res.cfg.ClusterID, res.cfg.ID))
 	}
-	where, err := a.SetAside()
+	where, err := quarantine(reason)
 	if err != nil {
 		return nil, errors.Join(reason, fmt.Errorf("set log and checkpoints aside: %w", err))
 	}
@@ -63,7 +77,7 @@ func quarantineAndOpen(res *resources, env Ground, reason error) (*replica, erro
 		"this replica votes for nobody until a leader has sent it the state",
 		"kept", where, "err", reason)
 	r, err := openReplica(res, env, nil)
-	if err == nil {
+	if err == nil && !lostCommit(reason) { // Status reports that from the folder
 		r.quarantined = fmt.Sprintf("%s: %v", where, reason)
 	}
 	return r, err

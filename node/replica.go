@@ -95,9 +95,15 @@ func (r *replica) openMachine() (err error) {
 	if err != nil {
 		return err
 	}
-	hooks := machineHooks{onRound: r.members.Applied, configured: r.members.Configured}
+	hooks := machineHooks{onRound: r.applied, configured: r.members.Configured}
 	r.machine = newCountedMachine(p.Machine, r.metrics, r.clocks, hooks)
 	return nil
+}
+
+// applied is called with each applied round, before its clients are answered.
+func (r *replica) applied(entry *raft.Log) {
+	r.guards.Committed(entry)
+	r.members.Applied(entry)
 }
 
 // membersChanged updates the state metric: the node may have been removed, or added again.
@@ -118,6 +124,7 @@ func (r *replica) openGuards(after error) error {
 		FSM: r.machine, Logs: r.metrics.Tracer.WrapLog(r.parts.Logs), Stable: r.parts.Stable, Snapshots: r.checkpoints,
 		Transport: network, Marker: r.parts.Marker, Fence: r.fence, After: after, Logger: r.logger,
 		SnapshotsBeside: r.sync != nil, Installed: r.installed, Tell: r.clocks.Stamp, Told: r.clocks.Observe,
+		Commits: r.parts.Commits,
 	}
 	r.members.Intercept(&conf)
 	var err error

@@ -10,6 +10,7 @@ import (
 	"github.com/hashicorp/raft"
 
 	"github.com/lockstep-raft/lockstep/fsm"
+	"github.com/lockstep-raft/lockstep/node/internal/datadir"
 )
 
 // Status returns the node's current status. It works in every state.
@@ -46,6 +47,9 @@ func (n *Node) Status() StatusReport {
 		s.Peers = append(s.Peers, PeerReport(p))
 	}
 	describeAccess(&s, n)
+	if n.dir != nil {
+		s.LostCommits = datadir.LostCommits(n.dir.Path)
+	}
 	if reason != nil {
 		s.Reason = reason.Error()
 	}
@@ -95,7 +99,7 @@ func describeReplica(s *StatusReport, r *replica) {
 	s.Role, s.Term = roleName(r.raft.State()), r.raft.CurrentTerm()
 	s.Leader, s.LeaderHTTP = string(leader), peer.HTTP
 	s.Raft = RaftIndexes{Last: r.raft.LastIndex(), Commit: r.raft.CommitIndex(), Applied: r.raft.AppliedIndex()}
-	s.Raft.LastTerm = lastTerm(r.raft.Stats())
+	s.Raft.LastTerm, s.Raft.CommitAtStart = lastTerm(r.raft.Stats()), r.guards.CommittedAtStart().Index
 	ahead, warning := r.clocks.Warning(s.Time)
 	s.ClockWarning, s.TimeAhead = warning, ahead.Seconds()
 	s.Checkpoints = r.checkpointer.status()

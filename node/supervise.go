@@ -80,25 +80,25 @@ func (n *Node) end(r *replica, reason error) {
 }
 
 // replaceable reports whether a corrupt log entry can be repaired by a quarantine. That needs peers, and is done only
-// once: repeated corruption indicates a bad disk.
+// once: repeated corruption indicates a bad disk. A log that the leader contradicts is always quarantined.
 func (n *Node) replaceable(reason error) bool {
 	n.mu.Lock()
 	defer n.mu.Unlock()
-	return corruptEntry(reason) && !n.peers.Alone() && n.quarantined == ""
+	return lostCommit(reason) || corruptEntry(reason) && !n.peers.Alone() && n.quarantined == ""
 }
 
 // repair reopens the replica. If again is set it keeps its data, except for a log tail that contradicts a checkpoint.
-// After a corrupt log entry it starts empty. Otherwise its checkpoint was found corrupt on use and quarantined, and
-// it restores another.
+// After a corrupt or contradicted log entry it starts empty. Otherwise its checkpoint was found corrupt on use and
+// quarantined, and it restores another.
 func (n *Node) repair(r *replica, reason error, again *raftguard.ReopenError) error {
 	open := func() (*replica, error) { return openOrQuarantine(n.resources, n.env, reason) }
 	switch {
 	case again != nil && again.Index > 0:
-		n.logger.Warn("cutting the end of the log, which was never committed, to take the leader's checkpoint",
-			"index", again.Index, "term", again.Term)
+		n.logger.Warn("cutting the end of the log, which was never committed",
+			"index", again.Index, "term", again.Term, "err", reason)
 	case again != nil:
 		n.logger.Warn("starting the replica again, to hand leadership on", "err", reason)
-	case corruptEntry(reason):
+	case corruptEntry(reason), lostCommit(reason):
 		open = func() (*replica, error) { return quarantineAndOpen(n.resources, n.env, reason) }
 	default:
 		n.logger.Warn("the state was restored from a checkpoint that is damaged; starting from another", "err", reason)

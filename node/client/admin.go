@@ -45,23 +45,13 @@ func (b *Backup) Close() error { return b.body.Close() }
 // the node at addr instead, which needs no leader. Canceling ctx aborts the download. The caller must close the
 // result.
 func (c *Client) Backup(ctx context.Context, addr string, stale bool) (*Backup, error) {
-	path := "http://" + addr + "/v1/backup"
+	path := "/v1/backup"
 	if stale {
 		path += "?consistency=" + wire.ConsistencyStale
 	}
-	request, err := http.NewRequestWithContext(ctx, http.MethodGet, path, nil)
+	response, err := c.download(ctx, http.MethodGet, addr, path)
 	if err != nil {
 		return nil, err
-	}
-	request.Header.Set(wire.HeaderTimeout, c.cfg.Timeout.String())
-	response, err := wire.SendRequest(c.http, request)
-	if err != nil {
-		return nil, &CallError{Outcome: OutcomeRefused, Address: addr, Reason: err.Error(), Err: err}
-	}
-	if response.StatusCode != http.StatusOK {
-		defer response.Body.Close()
-		answer, err := io.ReadAll(io.LimitReader(response.Body, wire.MaxReadBody))
-		return nil, errors.Join(c.failed(addr, response.StatusCode, answer), err)
 	}
 	m, stream, err := snapshot.StreamManifest(response.Body)
 	if err != nil {

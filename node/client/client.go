@@ -33,6 +33,8 @@ type Config struct {
 	TLS *tls.Config
 	// Token is sent with every request; "" sends none. It needs TLS.
 	Token string
+	// Dial opens connections; nil uses TCP.
+	Dial func(ctx context.Context, network, address string) (net.Conn, error)
 }
 
 // Client calls a cluster over HTTP. It reuses connections and prefers the node that last succeeded. It is safe for
@@ -90,6 +92,9 @@ func New(cfg Config) (*Client, error) {
 	if cfg.Timeout == 0 {
 		cfg.Timeout = 10 * time.Second
 	}
+	if cfg.Dial == nil {
+		cfg.Dial = (&net.Dialer{Timeout: cfg.Timeout}).DialContext
+	}
 	c := &Client{
 		cfg:       cfg,
 		preferred: cfg.Addresses[0],
@@ -99,7 +104,7 @@ func New(cfg Config) (*Client, error) {
 			Transport: &http.Transport{
 				MaxIdleConnsPerHost: 256,
 				IdleConnTimeout:     wire.IdleTimeout,
-				DialContext:         (&net.Dialer{Timeout: cfg.Timeout}).DialContext,
+				DialContext:         cfg.Dial,
 			},
 		},
 	}

@@ -46,6 +46,32 @@ func (i Identity) Of(hadRounds bool) Identity {
 	return i
 }
 
+// The members of a restored cluster are created independently, so they cannot agree on a random identity in advance.
+// They share only its last 8 bytes, the origin, which is a hash of the backup and the names. The first leader generates
+// the rest. Until that is committed, a replica presents a provisional identity: one whose first byte is even.
+
+// originAt is the offset of the origin in an identity.
+const originAt = 8
+
+// Origin returns the provisional identity of a restored replica whose log has no bootstrap entry yet.
+func (i Identity) Origin() Identity {
+	clear(i[:originAt])
+	return i
+}
+
+// Provisional returns the identity as a restored replica presents it while it is not known to be committed.
+func (i Identity) Provisional() Identity {
+	i[0] &^= 1
+	return i
+}
+
+// Complete returns the identity with the origin of i, and otherwise the bytes of random.
+func (i Identity) Complete(random Identity) Identity {
+	copy(i[:originAt], random[:])
+	i[0] |= 1
+	return i
+}
+
 // String is the identity in hexadecimal, "" for none.
 func (i Identity) String() string {
 	if !i.Known() {
@@ -93,6 +119,9 @@ type Hello struct {
 	// Members are the names that the cluster began with, as far as the replica knows, ascending.
 	Members []string
 }
+
+// Provisional reports whether the replica was restored, and does not know its cluster's identity yet.
+func (h *Hello) Provisional() bool { return !h.Settled && h.Identity.Known() && h.Identity[0]&1 == 0 }
 
 func (h *Hello) append(out []byte) []byte {
 	out = append(appendText(appendText(out, h.Cluster), h.From), byte(h.Holding), 0)
@@ -176,10 +205,19 @@ func (h *Hello) mismatch(other *Hello) string {
 	case h.Settled && other.Settled && h.Identity != other.Identity:
 		return fmt.Sprintf("node %s and node %s hold two clusters of the name %q, with the identities %s and %s: neither changes the other's data",
 			h.From, other.From, h.Cluster, h.Identity, other.Identity)
+	case h.OtherOrigin(other), other.OtherOrigin(h):
+		return fmt.Sprintf("node %s and node %s hold two clusters of the name %q, which were not restored from "+
+			"the same state: neither changes the other's data", h.From, other.From, h.Cluster)
 	case h.older(other), other.older(h):
 		return fmt.Sprintf("node %s and node %s hold two clusters of the name %q, which began apart: neither changes the other's data", h.From, other.From, h.Cluster)
 	}
 	return ""
+}
+
+// OtherOrigin reports whether h is provisional, and other has data that does not come from the same restore.
+func (h *Hello) OtherOrigin(other *Hello) bool {
+	hasData := other.Settled || other.Holding == HoldsRounds || other.Provisional()
+	return h.Provisional() && hasData && h.Identity.Origin() != other.Identity.Origin()
 }
 
 // older reports whether h has rounds from before there were identities, and other belongs to a cluster that began with one.
@@ -189,4 +227,15 @@ func (h *Hello) older(other *Hello) bool {
 
 // behind reports whether a replica that dials must not be heard yet: h knows its cluster for certain, and the other one has no sign of it in its log.
 // It cannot lead that cluster, and could lead another one. The leader brings it up to date on connections of its own.
-func (h *Hello) behind(other *Hello) bool { return h.Settled && h.Identity != other.Identity }
+func (h *Hello) behind(other *Hello) bool {
+	if other.Provisional() {
+		return h.Settled && h.Identity.Provisional() != other.Identity
+	}
+	return h.Settled && h.Identity != other.Identity || h.apart(other)
+}
+
+// apart reports whether h is provisional and other is new. They exchange no Raft message until h has settled: the new
+// replica would take the old cluster's identity from the checkpoint.
+func (h *Hello) apart(other *Hello) bool {
+	return h.Provisional() && h.Identity.Origin() != other.Identity.Origin()
+}

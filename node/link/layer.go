@@ -1,6 +1,7 @@
 package link
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -34,6 +35,13 @@ type Config struct {
 	Acquaintances func() *Acquaintances
 	// Keys put TLS on every connection; nil for none. Package node makes them from its Config.CertsDir.
 	Keys *access.Keys
+	// Dialer opens connections; nil uses TCP.
+	Dialer Dialer
+}
+
+// Dialer opens connections, as *net.Dialer does.
+type Dialer interface {
+	DialContext(ctx context.Context, network, address string) (net.Conn, error)
 }
 
 // names are the acquaintances of a node that says no more than names.
@@ -182,7 +190,7 @@ func (s *Layer) greet(id raft.ServerAddress, use purpose, timeout time.Duration)
 	if !ok {
 		return nil, nil, fmt.Errorf("node %q is not a peer", id)
 	}
-	conn, err := (&net.Dialer{Timeout: timeout}).DialContext(s.life, "tcp", addr)
+	conn, err := cmp.Or[Dialer](s.cfg.Dialer, &net.Dialer{Timeout: timeout}).DialContext(s.life, "tcp", addr)
 	if err != nil {
 		return nil, nil, fmt.Errorf("dial node %s: %w", id, err)
 	}
@@ -198,11 +206,15 @@ func (s *Layer) greet(id raft.ServerAddress, use purpose, timeout time.Duration)
 	if known == nil {
 		return nil, nil, errors.Join(net.ErrClosed, tracked.Close())
 	}
-	said, err := greet(tracked, greeting{purpose: use, to: string(id), Hello: *known.Own()}, timeout)
+	own := known.Own()
+	said, err := greet(tracked, greeting{purpose: use, to: string(id), Hello: *own}, timeout)
 	if err == nil && use == purposeNote {
 		err = answeredNote(string(id), said)
 	} else if err == nil {
 		err = answered(known, string(id), said)
+	}
+	if err == nil && (use == purposeRaft || use == purposeCheckpoint) && own.apart(said.hello) {
+		err = &RefusedError{Peer: string(id), Reason: "it is new, and this restored cluster has no identity yet"}
 	}
 	if err != nil {
 		return nil, said.hello, errors.Join(err, tracked.Close())

@@ -20,14 +20,17 @@ import (
 //	lock          locked with flock(2) while a process uses the directory
 //	joining       exists until a new replica has caught up; node.json records this too
 //	raft.db       log, term and vote, with checksums (packages logstore and raftguard)
+//	commit        the newest entry known to be committed; a hint that may be deleted
 //	checkpoints/  a snapshot.Store
 //	modules/      cache of compiled modules; may be deleted
-//	set-aside/    quarantined logs and checkpoints
+//	set-aside/    quarantined logs and checkpoints; a file LOST-COMMITS marks those that the cluster lacks
 //	evidence/     round-N/report.json for each divergence
 const (
 	MetaFile       = "node.json"
 	lockFile       = "lock"
 	RaftFile       = "raft.db"
+	CommitFile     = "commit"
+	lostCommitFile = "LOST-COMMITS"
 	CheckpointsDir = "checkpoints"
 	ModulesDir     = "modules"
 	EvidenceDir    = "evidence"
@@ -53,6 +56,19 @@ type Meta struct {
 	Roster json.RawMessage `json:"roster,omitempty"`
 	// Joining is joiningNew or joiningStrictly as long as the replica is joining.
 	Joining string `json:"joining,omitempty"`
+	// Imported is set in a directory that Import created.
+	Imported Imported `json:"imported,omitzero"`
+	// Unopened marks a directory that an earlier release imported, until its log is created. Only the missing lock
+	// file tells such a directory from one whose log was deleted.
+	Unopened bool `json:"unopened,omitempty"`
+}
+
+// Imported describes the state that a restored cluster began with. It is the same for all initial members.
+type Imported struct {
+	// Origin is the provisional cluster identity.
+	Origin link.Identity `json:"origin"`
+	// Index is the log index of the checkpoint.
+	Index uint64 `json:"index"`
 }
 
 // DataDirError reports a data directory that this node must not use.
@@ -110,6 +126,7 @@ func Open(path string, want Meta) (*Dir, error) {
 	if err := os.MkdirAll(abs, 0o755); err != nil {
 		return nil, fmt.Errorf("create data folder: %w", err)
 	}
+	untouched := isMissing(filepath.Join(abs, lockFile)) && isMissing(filepath.Join(abs, RaftFile))
 	lock, err := fsutil.TryLock(filepath.Join(abs, lockFile), 0o644)
 	if errors.Is(err, fsutil.ErrLocked) {
 		return nil, &DataDirError{abs, "is in use by another process: stop that node, or name another folder"}
@@ -118,10 +135,22 @@ func Open(path string, want Meta) (*Dir, error) {
 		return nil, fmt.Errorf("lock data folder: %w", err)
 	}
 	d := &Dir{Path: abs, lock: lock}
-	if err := d.claim(want); err != nil {
+	err = d.claim(want)
+	if meta := d.meta; err == nil && untouched && meta.Joining == "" && meta.Imported == (Imported{}) {
+		err = d.update(func(i *Meta) { i.Unopened = true })
+	}
+	if err != nil {
+		if untouched {
+			_ = os.Remove(d.File(lockFile)) // the next start would take it for the sign of a deleted log
+		}
 		return nil, errors.Join(err, lock.Close())
 	}
 	return d, nil
+}
+
+func isMissing(path string) bool {
+	_, err := os.Stat(path)
+	return errors.Is(err, fs.ErrNotExist)
 }
 
 func (d *Dir) claim(want Meta) error {
@@ -142,10 +171,13 @@ func (d *Dir) initialize(want Meta) error {
 		return fmt.Errorf("read data folder: %w", err)
 	}
 	for _, e := range entries {
-		if !leftByInitialize(e.Name()) {
+		if !leftByInitialize(e.Name()) && !fsutil.IsClutter(e.Name()) && e.Name() != CommitFile {
 			return &DataDirError{d.Path,
 				fmt.Sprintf("holds %s and no %s: it is no node's folder; name an empty one", e.Name(), MetaFile)}
 		}
+	}
+	if err := os.RemoveAll(d.File(CommitFile)); err != nil { // it may be another cluster's
+		return err
 	}
 	if err := WriteFileSynced(d.File(JoiningFile), nil); err != nil {
 		return err
@@ -175,7 +207,8 @@ func (d *Dir) compare(text []byte, want Meta) error {
 	}
 	d.meta = have
 	switch {
-	case have.Node == want.Node && have.Cluster != want.Cluster && have.Joining == joiningNew && !have.Identity.Known():
+	case have.Node == want.Node && have.Cluster != want.Cluster && have.Joining == joiningNew &&
+		!have.Identity.Known() && have.Imported == Imported{}:
 		// The replica never joined a cluster and holds no message, so a mistyped name may be corrected.
 		return d.update(func(i *Meta) { i.Cluster = want.Cluster })
 	case have.Cluster != want.Cluster:
@@ -231,6 +264,12 @@ func (d *Dir) Joined() error {
 
 // Identity returns the stored cluster identity.
 func (d *Dir) Identity() (link.Identity, error) { return d.metadata().Identity, nil }
+
+// Origin returns the provisional identity and the checkpoint's index if the directory was imported, or zero values.
+func (d *Dir) Origin() (link.Identity, uint64) {
+	imported := d.metadata().Imported
+	return imported.Origin, imported.Index
+}
 
 // Belong stores the cluster identity.
 func (d *Dir) Belong(to link.Identity) error {

@@ -89,7 +89,7 @@ func TestQuarantineKeepsAReadableTerm(t *testing.T) {
 			if want == 0 {
 				nodetest.ZeroLog(t, path)
 			}
-			where, err := d.Quarantine(kind)
+			where, err := d.Quarantine(kind, nil)
 			_, missing := os.Stat(filepath.Join(where, RaftFile))
 			if got := readableTerm(path); err != nil || missing != nil || got != want {
 				t.Errorf("%s: term %d, want %d; errors %v, %v", kind, got, want, err, missing)

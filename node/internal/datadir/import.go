@@ -5,10 +5,11 @@ import (
 	"encoding/json"
 	"errors"
 	"fmt"
-	"io/fs"
 	"os"
 	"path/filepath"
 	"slices"
+	"strconv"
+	"strings"
 
 	"github.com/hashicorp/raft"
 
@@ -44,20 +45,47 @@ func (f *ImportConfig) validate() error {
 	if len(slices.Compact(sorted)) != len(f.Members) {
 		errs = append(errs, fmt.Errorf("a member is named twice: %q", f.Members))
 	}
-	entries, err := os.ReadDir(f.DataDir)
-	switch {
-	case errors.Is(err, fs.ErrNotExist):
-	case err != nil:
-		errs = append(errs, err)
-	case len(entries) > 0:
-		errs = append(errs, &DataDirError{f.DataDir,
-			fmt.Sprintf("holds %s: name a new or an empty one", entries[0].Name())})
-	}
 	return errors.Join(errs...)
 }
 
+// importingPrefix begins the name of the temporary directory of an import in place.
+const importingPrefix = "importing-"
+
+// claimEmpty refuses a directory that is not empty, and removes what a killed import has left. The caller has locked
+// it, so no other import runs.
+func (f *ImportConfig) claimEmpty(dir string) error {
+	entries, err := os.ReadDir(dir)
+	if err != nil {
+		return err
+	}
+	var left []string
+	moved := false // an import was killed between its two renames
+	for _, e := range entries {
+		number, ok := strings.CutPrefix(e.Name(), importingPrefix)
+		if _, err := strconv.ParseUint(number, 10, 64); ok && err == nil && e.IsDir() {
+			left = append(left, e.Name())
+			moved = moved || !isMissing(filepath.Join(dir, e.Name(), MetaFile)) &&
+				isMissing(filepath.Join(dir, e.Name(), CheckpointsDir))
+		}
+	}
+	if moved {
+		left = slices.Insert(left, 0, CheckpointsDir)
+	}
+	for _, e := range entries {
+		if !slices.Contains(left, e.Name()) && !fsutil.IsClutter(e.Name()) {
+			return &DataDirError{f.DataDir, fmt.Sprintf("holds %s: name a new or an empty one", e.Name())}
+		}
+	}
+	for _, name := range left {
+		if err := os.RemoveAll(filepath.Join(dir, name)); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
 // Import creates a data directory from a verified copy of a checkpoint. The directory becomes usable only when it is
-// complete, and its replica votes from the start. See node.Import.
+// complete. Its replica is joining like a new one, since the directory may replace a lost one. See node.Import.
 func Import(f ImportConfig, checkpoint string) error {
 	if err := f.validate(); err != nil {
 		return fmt.Errorf("import checkpoint %s: %w", checkpoint, err)
@@ -90,7 +118,18 @@ func Import(f ImportConfig, checkpoint string) error {
 // fillInPlace imports into an existing empty directory, which may be a mount point or have a read-only parent. The
 // metadata comes last, since it marks the directory as complete.
 func (f *ImportConfig) fillInPlace(dir, checkpoint string) error {
-	made, err := os.MkdirTemp(dir, "importing-")
+	if info, err := os.Stat(dir); err == nil && !info.IsDir() {
+		return &DataDirError{f.DataDir, "is a file: name a new or an empty folder"}
+	}
+	lock, err := fsutil.WaitLockDir(dir)
+	if err != nil {
+		return fmt.Errorf("import checkpoint: %w", err)
+	}
+	defer lock.Close()
+	if err := f.claimEmpty(dir); err != nil {
+		return fmt.Errorf("import checkpoint %s: %w", checkpoint, err)
+	}
+	made, err := os.MkdirTemp(dir, importingPrefix)
 	if err != nil {
 		return fmt.Errorf("import checkpoint: %w", err)
 	}
@@ -129,8 +168,8 @@ func (f *ImportConfig) fill(dir, checkpoint string) error {
 		return err
 	}
 	text, err := json.Marshal(Meta{
-		Format: Format, Cluster: f.ClusterID, Node: f.ID, Identity: f.identity(c),
-		Members: slices.Sorted(slices.Values(f.Members)),
+		Format: restoredFormat, Cluster: f.ClusterID, Node: f.ID, Members: slices.Sorted(slices.Values(f.Members)),
+		Joining: joiningNew, Imported: Imported{Origin: f.origin(c), Index: c.Index},
 	})
 	if err != nil {
 		return err
@@ -138,11 +177,11 @@ func (f *ImportConfig) fill(dir, checkpoint string) error {
 	return WriteFileSynced(filepath.Join(dir, MetaFile), append(text, '\n'))
 }
 
-// identity derives the new cluster's identity. Members are imported independently, so it depends only on their common
-// inputs. It differs from the old cluster's even if name and members are the same.
-func (f *ImportConfig) identity(c *snapshot.Checkpoint) link.Identity {
+// origin derives the new cluster's provisional identity from the inputs that all its members share. Earlier releases
+// used the whole hash as the identity, so a member can still be added to a cluster that they restored.
+func (f *ImportConfig) origin(c *snapshot.Checkpoint) link.Identity {
 	text := fmt.Appendf(nil, "lockstep/imported/1 %q %q %d %d %x",
 		f.ClusterID, slices.Sorted(slices.Values(f.Members)), c.Index, c.Round, c.Root)
 	sum := sha256.Sum256(text)
-	return link.Identity(sum[:len(link.Identity{})]).Of(false)
+	return link.Identity(sum[:len(link.Identity{})]).Of(false).Origin()
 }

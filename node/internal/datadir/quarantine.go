@@ -14,10 +14,16 @@ import (
 
 // Quarantine moves the log and the checkpoints into a new directory below QuarantineDir, and returns its path. It
 // sets the joining marker first and moves the log last, so that the next start repeats an interrupted quarantine.
-func (d *Dir) Quarantine(kind logstore.Kind) (string, error) {
+// If reason is a *raftguard.LostCommitError, LostCommits reports the new directory.
+func (d *Dir) Quarantine(kind logstore.Kind, reason error) (string, error) {
 	where := d.File(QuarantineDir, time.Now().UTC().Format("20060102T150405.000000000Z"))
 	if err := os.MkdirAll(where, 0o755); err != nil {
 		return "", err
+	}
+	if lost, ok := errors.AsType[*raftguard.LostCommitError](reason); ok {
+		if err := WriteFileSynced(filepath.Join(where, lostCommitFile), []byte(lost.Error()+"\n")); err != nil {
+			return "", err
+		}
 	}
 	if err := d.JoinStrictly(); err != nil {
 		return "", err
@@ -25,7 +31,10 @@ func (d *Dir) Quarantine(kind logstore.Kind) (string, error) {
 	if err := d.moveTo(where, CheckpointsDir); err != nil {
 		return "", err
 	}
-	return where, d.quarantineLog(where, kind)
+	if err := d.quarantineLog(where, kind); err != nil {
+		return "", err
+	}
+	return where, d.moveTo(where, CommitFile)
 }
 
 // quarantineLog moves the log file to a folder. If its term is readable, an empty log with that term replaces it in one

@@ -5,7 +5,6 @@ import (
 	"encoding/json"
 	"errors"
 	"fmt"
-	"io/fs"
 	"os"
 	"path/filepath"
 
@@ -25,6 +24,8 @@ const (
 	bootstrapFormat = 4
 	// Format is the format of new directories. It allows a log of package wal, and changed members.
 	Format = 5
+	// restoredFormat allows a provisional identity, and the bootstrap entry of a restore.
+	restoredFormat = 6
 )
 
 // The versions of data directory, round and state table that release 5eaa3a7 reads.
@@ -34,12 +35,15 @@ const (
 	releasedTable  = 3
 )
 
+// restoreRound is the version of a round that needs restoredFormat.
+const restoreRound = 4
+
 // checkFormat refuses a data folder of a format that this program does not read.
 func checkFormat(dir string, format int) error {
-	if format >= releasedFormat && format <= Format {
+	if format >= releasedFormat && format <= restoredFormat {
 		return nil
 	}
-	known := fmt.Sprintf("formats %d to %d", releasedFormat, Format)
+	known := fmt.Sprintf("formats %d to %d", releasedFormat, restoredFormat)
 	return &otherFormat{
 		&DataDirError{dir, fmt.Sprintf("has format %d, this program reads %s: nothing was changed; "+
 			"use the release that wrote it, or a newer one", format, known)},
@@ -171,16 +175,6 @@ func (d *Dir) raiseFormat(format int) error {
 	return d.update(func(i *Meta) { i.Format = max(i.Format, format) })
 }
 
-// OpenLog opens the store of log, term and vote, without checksums. kind applies only if the file is created.
-func (d *Dir) OpenLog(kind logstore.Kind) (logstore.Store, error) {
-	if _, err := os.Stat(d.File(RaftFile)); errors.Is(err, fs.ErrNotExist) && kind == logstore.WAL {
-		if err := d.raiseFormat(Format); err != nil {
-			return nil, err
-		}
-	}
-	return logstore.Open(d.File(RaftFile), kind)
-}
-
 // AdmitCheckpoint raises the format if a checkpoint needs it. Call it before the checkpoint is published.
 func (d *Dir) AdmitCheckpoint(folder string) error {
 	version, err := fsm.TableVersion(folder)
@@ -202,10 +196,14 @@ func (r *raisingLog) StoreLog(entry *raft.Log) error { return r.StoreLogs([]*raf
 // StoreLogs implements raft.LogStore.
 func (r *raisingLog) StoreLogs(entries []*raft.Log) error {
 	for _, e := range entries {
-		if version, _ := fsm.RoundVersion(e.Data); version <= releasedRound {
+		format := bootstrapFormat
+		switch version, _ := fsm.RoundVersion(e.Data); {
+		case version <= releasedRound:
 			continue
+		case version >= restoreRound:
+			format = restoredFormat
 		}
-		if err := r.dir.raiseFormat(bootstrapFormat); err != nil {
+		if err := r.dir.raiseFormat(format); err != nil {
 			return fmt.Errorf("raise the format of the data folder: %w", err)
 		}
 	}

@@ -28,6 +28,7 @@ var readRoutes = map[string]bool{
 	"DELETE /v1/states/{state}":                    true,
 	"GET /v1/logs":                                 true,
 	"GET /v1/backup":                               true,
+	"GET /v1/backup/log":                           true,
 	"GET /metrics":                                 true,
 	"GET /help":                                    true,
 	"GET /{$}":                                     true,

@@ -57,6 +57,8 @@ type Replica interface {
 	Query(fsm.Query) (wire.Answer, error)
 	// Checkpoint takes a checkpoint and opens it as a stream of size bytes.
 	Checkpoint(context.Context) (stream io.ReadCloser, size int64, err error)
+	// Rounds calls each with the rounds of the log after an index, committed or not, and stops at its first error.
+	Rounds(after uint64, each func(wire.LogRound) error) error
 }
 
 // Ticket stands for an enqueued message.

@@ -15,19 +15,11 @@ import (
 // backup handles GET /v1/backup. It takes and streams a checkpoint that includes all acknowledged messages. With
 // consistency=stale it uses the local state, which needs no leader.
 func (s *Server) backup(w http.ResponseWriter, r *http.Request) {
-	switch r.Header.Get("Sec-Fetch-Site") {
-	case "", "none", "same-origin":
-	default: // another site cannot read the response, but could trigger checkpoints without limit
-		s.fail(w, http.StatusForbidden,
-			wire.Refused(errors.New("a web page of another site asks for a backup: "+
-				"use a program such as curl or cluster backup")))
+	rep := s.backupSource(w, r)
+	if rep == nil {
 		return
 	}
-	rep, err := s.backend.Serving()
-	if err != nil {
-		s.failCall(w, wire.Refused(err))
-		return
-	}
+	var err error
 	switch consistency := r.URL.Query().Get("consistency"); consistency {
 	case "", wire.ConsistencyLinearizable:
 		if !rep.IsLeader() {
@@ -53,6 +45,56 @@ func (s *Server) backup(w http.ResponseWriter, r *http.Request) {
 	w.Header().Set("Content-Type", "application/octet-stream")
 	w.Header().Set("Content-Length", strconv.FormatInt(size, 10))
 	s.stream(w, r, stream)
+}
+
+// backupSource returns the replica, or responds with an error and returns nil.
+func (s *Server) backupSource(w http.ResponseWriter, r *http.Request) Replica {
+	switch r.Header.Get("Sec-Fetch-Site") {
+	case "", "none", "same-origin":
+	default: // another site cannot read the response, but could trigger checkpoints without limit
+		s.fail(w, http.StatusForbidden,
+			wire.Refused(errors.New("a web page of another site asks for a backup: "+
+				"use a program such as curl or cluster backup")))
+		return nil
+	}
+	rep, err := s.backend.Serving()
+	if err != nil {
+		s.failCall(w, wire.Refused(err))
+		return nil
+	}
+	return rep
+}
+
+// backupLog handles wire.LogPath. It is never forwarded.
+func (s *Server) backupLog(w http.ResponseWriter, r *http.Request) {
+	rep := s.backupSource(w, r)
+	if rep == nil {
+		return
+	}
+	after, err := queryNumber(r, "after", numbers{high: 1 << 63})
+	if err != nil {
+		s.fail(w, http.StatusBadRequest, wire.Refused(err))
+		return
+	}
+	w.Header().Set("Content-Type", "application/octet-stream")
+	count, head, connection := 0, r.Method == http.MethodHead, http.NewResponseController(w)
+	err = rep.Rounds(after, func(round wire.LogRound) error {
+		if count++; head {
+			return r.Context().Err()
+		}
+		_ = connection.SetWriteDeadline(time.Now().Add(stallTimeout)) // not every ResponseWriter has deadlines
+		return wire.WriteLogRound(w, round)
+	})
+	switch {
+	case err != nil && (head || count == 0):
+		s.failCall(w, wire.Refused(err))
+	case err != nil:
+		s.cfg.Logger.Error("backup of the log broken off", "err", err) // the client misses the last record
+	case head:
+		w.Header().Set(wire.HeaderRounds, strconv.Itoa(count))
+	default:
+		_ = wire.WriteLogRound(w, wire.LogRound{}) // as above
+	}
 }
 
 // stream copies a long response, with a new write deadline for each chunk.

@@ -158,3 +158,5 @@ func dialLoopback(ctx context.Context, network, addr string) (net.Conn, error) {
 	_, port, _ := strings.Cut(addr, ":")
 	return new(net.Dialer).DialContext(ctx, network, "127.0.0.1:"+port)
 }
+
+func (fakeReplica) Rounds(uint64, func(wire.LogRound) error) error { return nil }

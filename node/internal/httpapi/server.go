@@ -44,11 +44,22 @@ type Config struct {
 	QueueBytes                                              int
 	ElectionTimeout, RequestTimeout, PeerTimeout, StopGrace time.Duration
 
+	Sockets Sockets      // nil for TCP
 	Keys    *access.Keys // nil without TLS
 	Logger  *slog.Logger
 	Logs    *telemetry.LogBuffer
 	Metrics *telemetry.Metrics
 }
+
+// Sockets is node.Sockets.
+type Sockets interface {
+	Listen(address string) (net.Listener, error)
+	DialContext(ctx context.Context, network, address string) (net.Conn, error)
+}
+
+type tcpSockets struct{ net.Dialer }
+
+func (*tcpSockets) Listen(address string) (net.Listener, error) { return net.Listen("tcp", address) }
 
 // Server serves the HTTP API on a node's client port.
 type Server struct {
@@ -78,7 +89,8 @@ func Listen(cfg Config, backend Backend) (*Server, error) {
 	if host == "" {
 		host = "127.0.0.1"
 	}
-	listener, err := net.Listen("tcp", net.JoinHostPort(host, port))
+	sockets := cmp.Or[Sockets](cfg.Sockets, &tcpSockets{net.Dialer{Timeout: cfg.PeerTimeout}})
+	listener, err := sockets.Listen(net.JoinHostPort(host, port))
 	if err != nil {
 		return nil, err
 	}
@@ -94,7 +106,7 @@ func Listen(cfg Config, backend Backend) (*Server, error) {
 			Transport: &http.Transport{
 				MaxIdleConnsPerHost: 256,
 				IdleConnTimeout:     wire.IdleTimeout,
-				DialContext:         (&net.Dialer{Timeout: cfg.PeerTimeout}).DialContext,
+				DialContext:         sockets.DialContext,
 			},
 		},
 	}
@@ -178,6 +190,7 @@ func (s *Server) routes() *http.ServeMux {
 	add("/v1/logs", map[string]http.HandlerFunc{"GET": s.logs})
 	add("/v1/traces/{id}", map[string]http.HandlerFunc{"POST": s.trace})
 	add("/v1/backup", map[string]http.HandlerFunc{"GET": s.backup})
+	add(wire.LogPath, map[string]http.HandlerFunc{"GET": s.backupLog})
 	metrics := promhttp.HandlerFor(s.cfg.Metrics.Registry, promhttp.HandlerOpts{})
 	add("/metrics", map[string]http.HandlerFunc{"GET": metrics.ServeHTTP})
 	add("/v1/cluster", map[string]http.HandlerFunc{"GET": s.cluster})

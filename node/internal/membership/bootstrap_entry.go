@@ -18,7 +18,7 @@ import (
 // the entries of earlier leaders are applied, since they may include one.
 func (m *Manager) BootstrapEntry(ctx context.Context) (fsm.Message, bool) {
 	for confirmed := false; !confirmed; {
-		if _, needed := m.nextRules(); !needed {
+		if !m.nextEntry().needed {
 			return fsm.Message{}, false
 		}
 		err := m.cfg.WaitLinearizable(ctx)
@@ -27,44 +27,73 @@ func (m *Manager) BootstrapEntry(ctx context.Context) (fsm.Message, bool) {
 			return fsm.Message{}, false
 		}
 	}
-	rules, needed := m.nextRules()
-	if !needed {
+	next := m.nextEntry()
+	if !next.needed {
 		return fsm.Message{}, false
 	}
-	c := fsm.Charter{Cluster: m.newIdentity(), Rules: rules}
+	c := fsm.Charter{Cluster: m.newIdentity(), Rules: next.rules}
 	m.cfg.Logger.Info("gives the cluster its charter", "cluster", c.Cluster.String(), "rules", uint64(c.Rules))
+	if next.restore {
+		return c.RestoreMessage(), true
+	}
+	if m.Hello().Provisional() {
+		m.cfg.Logger.Warn("a member runs an older program: until it is upgraded, session numbers that the old " +
+			"cluster issued after the backup may be issued again")
+	}
 	return c.Message(), true
 }
 
-// nextRules returns the rule set for a bootstrap entry, and whether one is needed: the cluster has no identity, or
-// all members support newer rules. A new cluster does not wait for absent members. A state machine without rule sets
-// needs no entry.
-func (m *Manager) nextRules() (fsm.Rules, bool) {
-	s := m.cfg.Machine.Status()
+// restoreRules is the newest rule set of the first program that reads fsm.KindRestore.
+const restoreRules = fsm.Rules3
+
+// bootstrapEntry describes the next bootstrap entry.
+type bootstrapEntry struct {
+	needed, restore bool
+	rules           fsm.Rules
+}
+
+// nextEntry returns the bootstrap entry that is due. One is needed if the cluster has no identity, if all members
+// support newer rules, or if all can read the entry of a restore and the state still lacks it. A new or restored
+// cluster does not wait for absent members. A state machine without rule sets needs no entry.
+func (m *Manager) nextEntry() bootstrapEntry {
+	s, members, provisional := m.cfg.Machine.Status(), m.view.book.Roster().Names(), m.Hello().Provisional()
 	unheard := s.Rules
 	if s.Round == 0 {
 		unheard = fsm.NewestRules
 	}
-	rules := max(s.Rules, m.identity.commonRules(m.view.book.Roster().Names(), unheard))
-	return rules, s.Rules != 0 && (s.Cluster == (fsm.ClusterIdentity{}) || rules > s.Rules)
+	next := bootstrapEntry{rules: max(s.Rules, m.identity.commonRules(members, unheard))}
+	if provisional {
+		next.restore = m.identity.commonRules(members, fsm.NewestRules) >= restoreRules
+	} else {
+		next.restore = m.inherited(s) && next.rules >= restoreRules
+	}
+	next.needed = s.Rules != 0 &&
+		(s.Cluster == (fsm.ClusterIdentity{}) || next.rules > s.Rules || provisional || next.restore)
+	return next
 }
 
-// UpgradeDue reports whether this leader should propose another bootstrap entry, to move to newer rules.
+// inherited reports whether the state still has the identity of the cluster that it was restored from.
+func (m *Manager) inherited(s fsm.MachineStatus) bool {
+	own, state := m.Hello(), link.Identity(s.Cluster)
+	return own.Provisional() || own.Settled && state.Known() && state.Origin() != own.Identity.Origin()
+}
+
+// UpgradeDue reports whether this leader should propose another bootstrap entry.
 func (m *Manager) UpgradeDue() bool {
 	if m.newestRules.Load() || m.cfg.Fence.Err() != nil || m.raft.State() != raft.Leader {
 		return false
 	}
-	if s := m.cfg.Machine.Status(); s.Cluster != (fsm.ClusterIdentity{}) && s.Rules >= fsm.NewestRules || s.Rules == 0 {
+	s := m.cfg.Machine.Status()
+	if s.Cluster != (fsm.ClusterIdentity{}) && s.Rules >= fsm.NewestRules && !m.inherited(s) || s.Rules == 0 {
 		m.newestRules.Store(true)
 		return false
 	}
-	_, needed := m.nextRules()
-	return needed
+	return m.nextEntry().needed
 }
 
 // Bootstrapping reports whether the first bootstrap entry is still to be applied. No client message may precede it.
 func (m *Manager) Bootstrapping() bool {
-	return m.cfg.Machine.Latest().Round == 0 && m.cfg.Machine.Status().Rules != 0
+	return m.Hello().Provisional() || m.cfg.Machine.Latest().Round == 0 && m.cfg.Machine.Status().Rules != 0
 }
 
 // AwaitBootstrap waits until the first bootstrap entry is applied, since its rules decide which modules are valid.
@@ -83,9 +112,13 @@ func (m *Manager) newIdentity() (id fsm.ClusterIdentity) {
 	if random == nil {
 		random = func(b []byte) { _, _ = rand.Read(b) } // it never fails
 	}
-	if own := m.identity.known.Own(); own.Settled { // for example by an import
+	own := m.Hello()
+	if own.Settled {
 		return fsm.ClusterIdentity(own.Identity)
 	}
 	random(id[:])
+	if own.Provisional() {
+		return fsm.ClusterIdentity(own.Identity.Complete(link.Identity(id)))
+	}
 	return fsm.ClusterIdentity(link.Identity(id).Of(m.cfg.Machine.Status().Round > 0))
 }

@@ -112,6 +112,7 @@ func TestModulesWaitForTheCharter(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		m := &beginning{}
 		r := &Manager{cfg: Config{Machine: m, Fence: raftguard.NewFence()}}
+		r.identity = &clusterIdentity{known: link.NewAcquaintances(link.Hello{}, nil)}
 		ctx, cancel := context.WithTimeout(t.Context(), time.Second)
 		defer cancel()
 		if err := r.AwaitBootstrap(ctx); wire.OutcomeOf(err) != wire.OutcomeRefused {

@@ -17,6 +17,7 @@
 //   - A replica that stores a client's message knows its cluster identity permanently, and ignores leaders and
 //     candidates without it.
 //   - A replica that knows that it has lost its data never bootstraps a cluster.
+//   - Two restores of one backup become two clusters: each first leader commits a random identity.
 //   - The intent of a change is in the log, so any leader can complete it.
 //
 // # Goroutines

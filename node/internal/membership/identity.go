@@ -32,13 +32,33 @@ type identityStore interface {
 	Belong(to link.Identity) error
 }
 
+// originStore is a Marker that knows whether the replica was restored from a backup.
+type originStore interface {
+	// Origin returns the provisional identity and the log index of the backup, or zero values.
+	Origin() (link.Identity, uint64)
+}
+
+// originOf returns what the marker knows of a restore.
+func originOf(marker raftguard.Marker) (link.Identity, uint64) {
+	if store, ok := marker.(originStore); ok {
+		return store.Origin()
+	}
+	return link.Identity{}, 0
+}
+
 // clusterIdentity tracks which cluster a replica belongs to.
 //
 // The bootstrap entry (fsm.Charter) defines the identity. A replica settles on it permanently when it applies that
 // entry, or hears from a settled leader. A leader settles and renews all handshakes before it accepts a client's
 // message. So a replica that stores such a message knows its cluster, and ignores the leaders and candidates of
 // others. Replicas that lost their disks may bootstrap a new cluster, but cannot overwrite this one.
+//
+// The state of a restored replica has the old cluster's identity, which it ignores. Its own is provisional until it
+// applies a bootstrap entry with the same origin, or hears from a settled leader of that origin.
 type clusterIdentity struct {
+	origin     link.Identity // zero unless the replica was restored
+	marker     raftguard.Marker
+	join       func() error  // set by load
 	store      identityStore // may be nil
 	handshaker Handshaker    // may be nil
 	known      *link.Acquaintances
@@ -63,17 +83,22 @@ func newClusterIdentity(cfg *Config) (*clusterIdentity, error) {
 		own.Identity, err = store.Identity()
 		own.Settled = own.Identity.Known()
 	}
+	origin, _ := originOf(cfg.Marker)
+	if !own.Settled {
+		own.Identity = origin
+	}
 	known := link.NewAcquaintances(own, func(m link.Mismatch) {
 		cfg.Logger.Error("no connection with another replica", "peer", m.Peer, "reason", m.Reason)
 	})
 	return &clusterIdentity{
 		store: store, handshaker: cfg.Handshaker, known: known, state: cfg.Machine.Status, logger: cfg.Logger,
-		stop: cfg.Fence.Stop,
+		stop: cfg.Fence.Stop, origin: origin, marker: cfg.Marker,
 	}, err
 }
 
 // load inspects the log and the checkpoints. A replica that has lost all its data abstains from voting.
 func (ci *clusterIdentity) load(guards *raftguard.Guards, checkpoints raft.SnapshotStore) error {
+	ci.join = guards.Join
 	metas, err := checkpoints.List()
 	if err != nil {
 		return err
@@ -128,7 +153,7 @@ func (ci *clusterIdentity) commonRules(members []string, unheard fsm.Rules) fsm.
 // complete reports whether further log entries can no longer change the handshake.
 func (ci *clusterIdentity) complete() bool {
 	own := ci.known.Own()
-	return own.Holding == link.HoldsRounds && own.Identity.Known()
+	return own.Holding == link.HoldsRounds && own.Identity != ci.origin
 }
 
 // setHolding sets which data the handshake advertises.
@@ -152,8 +177,11 @@ func (ci *clusterIdentity) stored(entries []*raft.Log) {
 			continue
 		}
 		next.Holding = link.HoldsRounds
-		if c, ok := fsm.CharterIn(e.Data); ok && !next.Identity.Known() {
+		if c, ok := fsm.CharterIn(e.Data); ok && next.Identity == ci.origin && !next.Settled {
 			next.Identity, ci.bootstrapIndex = link.Identity(c.Cluster), e.Index
+			if ci.origin.Known() {
+				next.Identity = next.Identity.Provisional()
+			}
 		}
 	}
 	ci.known.Change(func(h *link.Hello) { h.Holding, h.Identity = next.Holding, next.Identity })
@@ -167,7 +195,7 @@ func (ci *clusterIdentity) truncated(from uint64) {
 		return
 	}
 	ci.bootstrapIndex = 0
-	ci.known.Change(func(h *link.Hello) { h.Identity = link.Identity{} })
+	ci.known.Change(func(h *link.Hello) { h.Identity = ci.origin })
 }
 
 // applied settles the identity when the bootstrap entry is applied.
@@ -175,14 +203,16 @@ func (ci *clusterIdentity) applied(entry *raft.Log) {
 	if ci.known.Own().Settled {
 		return
 	}
-	if _, ok := fsm.CharterIn(entry.Data); ok {
+	if c, ok := fsm.CharterIn(entry.Data); ok && ci.origin.Known() {
+		ci.settle(link.Identity(c.Cluster))
+	} else if ok {
 		ci.restored()
 	}
 }
 
 // restored settles on the identity in the replicated state, if there is one.
 func (ci *clusterIdentity) restored() {
-	if id := link.Identity(ci.state().Cluster); id.Known() && !ci.known.Own().Settled {
+	if id := link.Identity(ci.state().Cluster); id.Known() && !ci.origin.Known() {
 		ci.settle(id)
 	}
 }
@@ -192,9 +222,39 @@ func (ci *clusterIdentity) led(leader raft.ServerID) {
 	if ci.known.Own().Settled {
 		return
 	}
-	if h := ci.known.Heard(string(leader)); h != nil && h.Settled {
-		ci.settle(h.Identity)
+	h := ci.known.Heard(string(leader))
+	if h == nil || !h.Settled {
+		return
 	}
+	if ci.origin.Known() {
+		if err := ci.enterRestored(h.Identity); err != nil {
+			ci.stop(err)
+			return
+		}
+	}
+	ci.settle(h.Identity)
+}
+
+// enterRestored prepares a provisional replica for a cluster that began without it. From now on it must not help to
+// elect a first leader.
+//
+// A bootstrap entry with another identity may come from an earlier restore of the same backup, with an index and a term
+// that Raft cannot tell from the leader's. The returned error then makes the replica truncate it and join again.
+func (ci *clusterIdentity) enterRestored(id link.Identity) error {
+	ci.mu.Lock()
+	index, own := ci.bootstrapIndex, ci.known.Own().Identity
+	ci.mu.Unlock()
+	join, reopen := ci.join, error(nil)
+	if index != 0 && own.Provisional() != id.Provisional() {
+		reopen = &raftguard.ReopenError{Why: "the cluster has committed another identity", Index: index}
+		if marker, ok := ci.marker.(strictMarker); ok {
+			join = marker.JoinStrictly
+		}
+	}
+	if err := join(); err != nil {
+		return &raftguard.StorageError{Op: "record that the replica is joining", Err: err}
+	}
+	return reopen
 }
 
 // settle stores the identity permanently.

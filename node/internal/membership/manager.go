@@ -84,6 +84,7 @@ func (m *Manager) Intercept(c *raftguard.Config) {
 	c.Logs = &observedLog{c.Logs, m.identity}
 	c.Transport = &namedNetwork{&surveyNetwork{c.Transport, m.view}, m.view.book}
 	c.Voters, c.Led = m.view.voters, m.identity.led
+	_, c.InitialIndex = originOf(m.cfg.Marker)
 	c.SendAhead = m.newestRules.Load // a bootstrap entry must be stored here before it is sent
 }
 
@@ -138,6 +139,10 @@ func (m *Manager) Change(ctx context.Context, r roster.Request) error {
 func (m *Manager) Describe(s *wire.StatusReport) {
 	if own := m.Hello(); own.Settled {
 		s.Identity = own.Identity.String()
+		state := m.cfg.Machine.Status()
+		s.Restored = state.Restored || m.inherited(state)
+	} else if own.Provisional() {
+		s.Origin, s.Restored = own.Identity.Origin().String(), true
 	}
 	for _, mismatch := range m.identity.known.Mismatches() {
 		s.Mismatches = append(s.Mismatches, wire.MismatchReport(mismatch))

@@ -40,10 +40,13 @@ func (n *surveyNetwork) RequestPreVote(id raft.ServerID, target raft.ServerAddre
 	return nil
 }
 
+// strictMarker is a Marker that can make a replica join again.
+type strictMarker interface{ JoinStrictly() error }
+
 // markEmptiedFolder makes a replica join again if it belongs to a cluster, but its log file and its checkpoints were
 // deleted. It has lost as much as a replica with a new folder.
 func (m *Manager) markEmptiedFolder() error {
-	marker, ok := m.cfg.Marker.(interface{ JoinStrictly() error })
+	marker, ok := m.cfg.Marker.(strictMarker)
 	if !ok || !m.identity.known.Own().Settled || m.cfg.Peers.Alone() {
 		return nil
 	}

@@ -169,7 +169,8 @@ func (v *view) receive(n link.Note) (other roster.Standing, err error) {
 	own := v.m.identity.known.Own()
 	news := roster.News{Roster: other.Roster, Founders: n.From.Members, Places: other.Places}
 	switch {
-	case own.Settled && n.From.Settled && own.Identity != n.From.Identity:
+	case own.Settled && n.From.Settled && own.Identity != n.From.Identity,
+		own.OtherOrigin(n.From), n.From.OtherOrigin(own):
 		return other, errors.New("its folder holds another cluster: start it with an empty one, and with --peer")
 	case own.Engine != n.From.Engine:
 		return other, fmt.Errorf("it runs %s, not %s", n.From.Engine, own.Engine)

@@ -16,6 +16,11 @@ type StatusReport struct {
 	Divergence *DivergenceReport `json:"divergence,omitempty"`
 	// Identity is the cluster identity; empty until it is settled.
 	Identity string `json:"identity,omitempty"`
+	// Origin is the provisional identity of a restored replica, until Identity is settled. Its second half is that of
+	// the later Identity.
+	Origin string `json:"origin,omitempty"`
+	// Restored reports whether the cluster began with a restore or an import.
+	Restored bool `json:"restored,omitempty"`
 	// Rules is the number of the active rule set.
 	Rules uint64 `json:"rules,omitempty"`
 	// Founding is the reason why a new node has not yet bootstrapped or joined a cluster, or empty.
@@ -62,6 +67,9 @@ type StatusReport struct {
 	Transfers []TransferReport `json:"transfers,omitempty"`
 	// LeftBehind is the most up-to-date quarantined data of a joining node.
 	LeftBehind *FolderReport `json:"left_behind,omitempty"`
+	// LostCommits lists the quarantined logs with committed entries that the cluster no longer has. Each is reported
+	// until its folder is removed.
+	LostCommits []LostCommitReport `json:"lost_commits,omitempty"`
 	// SetAside gives the path and the reason if this process quarantined a log.
 	SetAside string       `json:"set_aside,omitempty"`
 	Peers    []PeerReport `json:"peers"`
@@ -96,6 +104,14 @@ type MismatchReport struct {
 	Reason string `json:"reason"`
 }
 
+// LostCommitReport describes a log that was quarantined because a leader contradicted its committed entries.
+type LostCommitReport struct {
+	// Folder holds the log and its checkpoints.
+	Folder string `json:"folder"`
+	// Reason names the leader and the entries.
+	Reason string `json:"reason"`
+}
+
 // FolderReport is a folder with checkpoints and a log, and the last entry up to which they can be read.
 type FolderReport struct {
 	Folder string `json:"folder"`
@@ -115,6 +131,9 @@ type RaftIndexes struct {
 	LastTerm uint64 `json:"last_term,omitempty"`
 	Commit   uint64 `json:"commit"`
 	Applied  uint64 `json:"applied"`
+	// CommitAtStart is the newest entry that the replica knew to be committed when it started. Until Commit has
+	// reached it, no leader has shown that it has that entry.
+	CommitAtStart uint64 `json:"commit_at_start,omitempty"`
 }
 
 // DivergenceReport is a *fsm.DivergedError in JSON.

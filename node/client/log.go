@@ -1,0 +1,63 @@
+package client
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"io"
+	"net/http"
+	"strconv"
+
+	"github.com/lockstep-raft/lockstep/node/internal/wire"
+)
+
+// CountRounds returns how many rounds the log of the node at addr has after a log index, committed or not.
+func (c *Client) CountRounds(ctx context.Context, addr string, after uint64) (uint64, error) {
+	response, err := c.download(ctx, http.MethodHead, addr, fmt.Sprintf("%s?after=%d", wire.LogPath, after))
+	if err != nil {
+		return 0, err
+	}
+	defer response.Body.Close()
+	return strconv.ParseUint(response.Header.Get(wire.HeaderRounds), 10, 64)
+}
+
+// Rounds downloads the rounds that CountRounds counts. It calls each with their log index and encoding
+// (fsm.DecodeRound), and stops at its first error. The node gives up if each takes long.
+func (c *Client) Rounds(ctx context.Context, addr string, after uint64, each func(uint64, []byte) error) error {
+	response, err := c.download(ctx, http.MethodGet, addr, fmt.Sprintf("%s?after=%d", wire.LogPath, after))
+	if err != nil {
+		return err
+	}
+	defer response.Body.Close()
+	for {
+		round, err := wire.ReadLogRound(response.Body)
+		if errors.Is(err, io.EOF) {
+			return nil
+		}
+		if err != nil {
+			return fmt.Errorf("receive the log of %s: %w", addr, err)
+		}
+		if err := each(round.Index, round.Data); err != nil {
+			return err
+		}
+	}
+}
+
+// download sends a request whose response may be long. The caller must close its body.
+func (c *Client) download(ctx context.Context, method, addr, path string) (*http.Response, error) {
+	request, err := http.NewRequestWithContext(ctx, method, "http://"+addr+path, nil)
+	if err != nil {
+		return nil, err
+	}
+	request.Header.Set(wire.HeaderTimeout, c.cfg.Timeout.String())
+	response, err := wire.SendRequest(c.http, request)
+	if err != nil {
+		return nil, &CallError{Outcome: OutcomeRefused, Address: addr, Reason: err.Error(), Err: err}
+	}
+	if response.StatusCode != http.StatusOK {
+		defer response.Body.Close()
+		answer, err := io.ReadAll(io.LimitReader(response.Body, wire.MaxReadBody))
+		return nil, errors.Join(c.failed(addr, response.StatusCode, answer), err)
+	}
+	return response, nil
+}

@@ -1,0 +1,74 @@
+package datadir
+
+import (
+	"encoding/binary"
+	"hash/crc32"
+	"os"
+	"path/filepath"
+	"strings"
+
+	"github.com/lockstep-raft/lockstep/node/internal/wire"
+	"github.com/lockstep-raft/lockstep/raftguard"
+)
+
+// The file of a CommitHint, with big-endian numbers:
+//
+//	size  field
+//	4     magic "LSC1"
+//	8     index
+//	8     term
+//	4     CRC-32 of the above
+const (
+	commitMagic = "LSC1"
+	commitBytes = 24
+)
+
+// CommitHint implements raftguard.CommitHint with a file that is overwritten in place and never synced. It survives
+// the end of the process; after a power failure it may be older. A missing or corrupt file is no hint.
+type CommitHint struct{ file *os.File }
+
+// OpenCommitHint opens or creates the directory's hint.
+func (d *Dir) OpenCommitHint() (*CommitHint, error) {
+	file, err := os.OpenFile(d.File(CommitFile), os.O_RDWR|os.O_CREATE, 0o644)
+	if err != nil {
+		return nil, err
+	}
+	return &CommitHint{file: file}, nil
+}
+
+func encodeCommit(p raftguard.Position) []byte {
+	b := append(make([]byte, 0, commitBytes), commitMagic...)
+	b = binary.BigEndian.AppendUint64(binary.BigEndian.AppendUint64(b, p.Index), p.Term)
+	return binary.BigEndian.AppendUint32(b, crc32.ChecksumIEEE(b))
+}
+
+// Load implements raftguard.CommitHint.
+func (h *CommitHint) Load() raftguard.Position {
+	var b [commitBytes]byte
+	_, err := h.file.ReadAt(b[:], 0)
+	p := raftguard.Position{Index: binary.BigEndian.Uint64(b[4:]), Term: binary.BigEndian.Uint64(b[12:])}
+	if err != nil || [commitBytes]byte(encodeCommit(p)) != b {
+		return raftguard.Position{}
+	}
+	return p
+}
+
+// Store implements raftguard.CommitHint. Write errors are ignored: the log reports a failing disk.
+func (h *CommitHint) Store(p raftguard.Position) {
+	_, _ = h.file.WriteAt(encodeCommit(p), 0)
+}
+
+// Close closes the file.
+func (h *CommitHint) Close() error { return h.file.Close() }
+
+// LostCommits returns the quarantined logs in dir that hold committed entries which the cluster has lost.
+func LostCommits(dir string) (lost []wire.LostCommitReport) {
+	entries, _ := os.ReadDir(filepath.Join(dir, QuarantineDir)) // usually there is none
+	for _, e := range entries {
+		folder := filepath.Join(dir, QuarantineDir, e.Name())
+		if reason, err := os.ReadFile(filepath.Join(folder, lostCommitFile)); err == nil {
+			lost = append(lost, wire.LostCommitReport{Folder: folder, Reason: strings.TrimSpace(string(reason))})
+		}
+	}
+	return lost
+}

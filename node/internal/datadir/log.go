@@ -1,0 +1,51 @@
+package datadir
+
+import (
+	"errors"
+	"fmt"
+	"os"
+	"slices"
+	"strings"
+
+	"github.com/lockstep-raft/lockstep/internal/logstore"
+	"github.com/lockstep-raft/lockstep/raftguard"
+)
+
+// OpenLog opens the store of log, term and vote, without checksums. kind applies only if the file is created. If the
+// file was deleted, the error matches raftguard.IsLoss.
+func (d *Dir) OpenLog(kind logstore.Kind) (logstore.Store, error) {
+	if isMissing(d.File(RaftFile)) {
+		if err := d.mayCreateLog(kind); err != nil {
+			return nil, err
+		}
+	}
+	log, err := logstore.Open(d.File(RaftFile), kind)
+	if err != nil {
+		return nil, err
+	}
+	if err := d.update(func(i *Meta) { i.Unopened = false }); err != nil {
+		return nil, errors.Join(err, log.Close())
+	}
+	return log, nil
+}
+
+// mayCreateLog refuses a new log beside the checkpoints of a replica that has had one. Package raftguard cannot tell:
+// in a restored cluster the directory then looks as if it had just been imported.
+func (d *Dir) mayCreateLog(kind logstore.Kind) error {
+	joining, err := d.Joining()
+	if err != nil {
+		return err
+	}
+	if !joining && !d.metadata().Unopened && d.hasCheckpoint() {
+		return &raftguard.StableError{Key: "CurrentTerm", Err: fmt.Errorf("it is gone, with %s", RaftFile)}
+	}
+	if kind == logstore.WAL {
+		return d.raiseFormat(Format)
+	}
+	return nil
+}
+
+func (d *Dir) hasCheckpoint() bool {
+	entries, _ := os.ReadDir(d.File(CheckpointsDir)) // opening the store has reported any error
+	return slices.ContainsFunc(entries, func(e os.DirEntry) bool { return strings.HasPrefix(e.Name(), "checkpoint-") })
+}
