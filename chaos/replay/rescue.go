@@ -1,6 +1,7 @@
 package replay
 
 import (
+	"cmp"
 	"errors"
 	"fmt"
 	"io/fs"
@@ -32,11 +33,15 @@ type Rescued struct {
 // Rescue repeats the log behind the newest sound checkpoint in a replica's folder, as far as it can be read, and writes a checkpoint of that state
 // below scratch. Rounds at the end of the log may not have been committed: they are repeated too, since a client may have been told of them. Nothing
 // in the folder is written. An error that matches ErrInUse or ErrNoReplica says why there is no log to read.
-func Rescue(folder, scratch string) (r Rescued, err error) {
+func Rescue(folder, scratch string) (r Rescued, err error) { return RescueTo(folder, scratch, 0) }
+
+// RescueTo is like Rescue, but returns the state after round to, unless that is 0. It fails if the folder's checkpoints
+// and log do not reach that round.
+func RescueTo(folder, scratch string, to fsm.RoundNumber) (r Rescued, err error) {
 	f, err := OpenFolder(folder)
 	var damage *logfile.DamageError
 	if errors.As(err, &damage) {
-		if f, err = openFolder(folder, logstore.Salvage); errors.As(err, &damage) {
+		if f, err = openFolder(folder, logstore.Salvage); errors.As(err, &damage) && to == 0 {
 			return withoutLog(folder, err)
 		}
 	}
@@ -44,11 +49,14 @@ func Rescue(folder, scratch string) (r Rescued, err error) {
 		return r, err
 	}
 	defer func() { err = errors.Join(err, f.Close()) }()
-	s, err := openSource(&Config{Log: f.Log, Checkpoints: f.Checkpoints})
+	s, err := openSource(&Config{Log: f.Log, Checkpoints: f.Checkpoints, To: to})
 	if err != nil {
 		return r, err
 	}
 	defer s.close()
+	if to > 0 {
+		return s.rescueRound(scratch)
+	}
 	at := s.newest()
 	r = Rescued{Checkpoint: at.path, From: at.name}
 	if damage != nil {
@@ -67,6 +75,40 @@ func Rescue(folder, scratch string) (r Rescued, err error) {
 		err = fmt.Errorf("%w: %s holds no round", ErrStart, folder)
 	}
 	return r, err
+}
+
+// rescueRound returns the state after round Config.To.
+func (s *source) rescueRound(scratch string) (Rescued, error) {
+	to, at, round := uint64(s.cfg.To), start{name: FromEmpty}, uint64(0)
+	for _, c := range s.checkpoints {
+		if c.err == nil && c.Round <= to {
+			at, round = start{name: c.path, path: c.path, index: c.Index}, c.Round
+		}
+	}
+	r := Rescued{Checkpoint: at.path, From: at.name}
+	if round < to && s.first > at.index+1 {
+		return r, fmt.Errorf("round %d is no longer kept%s", to, s.oldestKept())
+	}
+	if round < to {
+		if err := r.repeat(s, at, scratch); err != nil {
+			return r, err
+		}
+	}
+	if round += r.Rounds; round < to {
+		return r, fmt.Errorf("round %d was not reached: %s", to,
+			cmp.Or(r.Lost, fmt.Sprintf("the log ends with round %d", round)))
+	}
+	return r, nil
+}
+
+// oldestKept names the oldest round that the log continues from, if there is one.
+func (s *source) oldestKept() string {
+	for _, c := range s.checkpoints {
+		if c.err == nil && s.first <= c.Index+1 {
+			return fmt.Sprintf(": the log goes on from round %d", c.Round)
+		}
+	}
+	return ""
 }
 
 // withoutLog takes the newest sound checkpoint of a folder whose log file is damaged.
@@ -125,7 +167,9 @@ func (r *Rescued) repeat(s *source, at start, scratch string) (err error) {
 		}
 		roots[result.Round] = result.Root
 		last = index
-		r.Rounds++
+		if r.Rounds++; result.Round == s.cfg.To {
+			break
+		}
 	}
 	if r.Rounds == 0 {
 		return nil

@@ -47,7 +47,7 @@ func TestUpgrades(t *testing.T) {
 	params := scriptParams(t, "upgrade")
 	setup := params.Setup
 	params.Setup = func(env *testscript.Env) error {
-		commit := strings.TrimPrefix(filepath.Base(env.WorkDir), "script-")
+		commit, _, _ := strings.Cut(strings.TrimPrefix(filepath.Base(env.WorkDir), "script-"), "-")
 		old := filepath.Join(dir, "cluster-"+commit)
 		env.Setenv("OLD", old)
 		build := exec.Command("sh", "-ec", `[ -x "$1" ] && exit; git -C ../.. archive "$0" | tar -xC "$2"; go build -C "$2" -o "$1" ./cmd/cluster`, commit, old, t.TempDir())

@@ -153,7 +153,11 @@ func (r *CountedReader) Read(b []byte) (int, error) {
 	n, err := r.Reader.Read(b)
 	before := r.read
 	if r.read += int64(n); before == 0 || before>>20 != r.read>>20 {
-		SetStep(r.Command, fmt.Sprintf("%s: %s of %s", r.Step, BytesText(uint64(r.read)), BytesText(uint64(r.Size))))
+		step := r.Step + ": " + BytesText(uint64(r.read))
+		if r.Size > 0 {
+			step += " of " + BytesText(uint64(r.Size))
+		}
+		SetStep(r.Command, step)
 	}
 	return n, err
 }

@@ -74,6 +74,13 @@ func (o *ClientOptions) Addresses(c *cobra.Command) ([]string, error) {
 	return nodes, nil
 }
 
+type socketsKey struct{}
+
+// WithSockets returns a context in which commands reach replicas through sockets instead of TCP.
+func WithSockets(ctx context.Context, sockets node.Sockets) context.Context {
+	return context.WithValue(ctx, socketsKey{}, sockets)
+}
+
 // client connects to the cluster. The caller must close it.
 func (o *ClientOptions) client(c *cobra.Command) (*node.Client, error) {
 	addresses, err := o.Addresses(c)
@@ -87,6 +94,9 @@ func (o *ClientOptions) client(c *cobra.Command) (*node.Client, error) {
 		}
 	}
 	config := node.ClientConfig{Addresses: addresses, Timeout: o.timeout, Caller: caller, OnRetry: o.tellRefused(c, addresses)}
+	if sockets, ok := c.Context().Value(socketsKey{}).(node.Sockets); ok {
+		config.Dial = sockets.DialContext
+	}
 	if err := o.Secure(&config); err != nil {
 		return nil, cli.UsageError(c, err)
 	}

@@ -29,9 +29,9 @@ func NewStatusCommand() *cobra.Command {
 waits until all of them are up to date, which is useful during a rolling restart. Removed replicas
 do not affect the members' result.
 
-Exit codes: 0 every replica is running, 1 a replica has diverged or two have different roots for the
-same round, 2 a replica is not running, does not respond, belongs to another cluster, or is still
-behind when --wait expires, 3 usage error.`,
+Exit codes: 0 every replica is running, 1 a replica has diverged, two have different roots for the
+same round, or committed entries were lost, 2 a replica is not running, does not respond, belongs to
+another cluster, or is still behind when --wait expires, 3 usage error.`,
 		Example: `  cluster status --node 127.0.0.1:8001
   LOCKSTEP_NODES=127.0.0.1:8001,127.0.0.1:8002 cluster status --json`,
 		Args: func(c *cobra.Command, args []string) error {
@@ -192,7 +192,7 @@ func (s clusterStatus) troubles() []string {
 	if a, b, ok := s.differ(); ok {
 		lines = append(lines, fmt.Sprintf("%s and %s DISAGREE after round %d: %s and %s.", a.ID, b.ID, a.Status.Round, a.Status.Root, b.Status.Root))
 	}
-	lines = append(lines, s.misfits()...)
+	lines = slices.Concat(lines, s.lostCommits(), s.shortLeader(), s.misfits())
 	answered := false
 	for _, r := range s {
 		answered = answered || r.Status != nil
@@ -275,7 +275,11 @@ func (s clusterStatus) differ() (a, b replicaStatus, found bool) {
 
 // sameCluster reports whether nothing is known that tells the clusters of two replicas apart.
 func sameCluster(a, b *node.StatusReport) bool {
-	return a.Cluster == b.Cluster && (a.Identity == b.Identity || a.Identity == "" || b.Identity == "")
+	x, y := cmp.Or(a.Identity, a.Origin), cmp.Or(b.Identity, b.Origin)
+	if a.Origin != "" || b.Origin != "" {
+		x, y = x[len(x)/2:], y[len(y)/2:]
+	}
+	return a.Cluster == b.Cluster && (x == y || x == "" || y == "")
 }
 
 // diverged reports whether the states of replicas differ, which no waiting mends.
@@ -286,9 +290,9 @@ func (s clusterStatus) diverged() bool {
 
 // judge gives the exit code. What there is to say has been printed.
 func (s clusterStatus) judge() error {
-	bad := s.diverged()
+	bad := s.diverged() || len(s.lostCommits()) > 0
 	s = s.members()
-	undecided := len(s.misfits()) > 0 || len(s.wayOut()) > 0
+	undecided := len(s.misfits()) > 0 || len(s.wayOut()) > 0 || len(s.shortLeader()) > 0
 	for _, r := range s {
 		undecided = undecided || r.Status == nil || r.Status.State != node.StateRunning
 	}

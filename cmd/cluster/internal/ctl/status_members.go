@@ -51,6 +51,9 @@ func (s clusterStatus) misfits() []string {
 func (s clusterStatus) wayOut() []string {
 	var joining []string
 	s = s.members()
+	if lines := s.replacements(); lines != nil {
+		return lines
+	}
 	diverged, silent, identities := 0, 0, map[string]bool{}
 	for _, r := range s {
 		if r.Status != nil && r.Status.Identity != "" {
@@ -72,6 +75,9 @@ func (s clusterStatus) wayOut() []string {
 			"computes other results than the one that wrote the log. An import computes them anew.", diverged, len(s))}
 	case len(joining) > 0 && !s.led() && s.unused():
 		return []string{"The cluster is new, and elects its first leader."}
+	case len(joining) > 0 && !s.led() && s.justRestored():
+		return []string{"The cluster was restored. It elects its first leader when a majority of its members " +
+			"runs with a folder from the same backup."}
 	case len(joining) > 0 && !s.led():
 		lines = []string{fmt.Sprintf("Without data, and without a vote until a leader has sent the state: %s. Start the replicas that still have their data. "+
 			"If too few of them can come back, go on with the most that is left.",
@@ -79,7 +85,7 @@ func (s clusterStatus) wayOut() []string {
 	case len(identities) < 2:
 		return nil
 	}
-	return append(lines, s.rescue()...)
+	return append(lines, s.rescue(nil)...)
 }
 
 // unused reports whether a majority has just founded the cluster, and no replica that answers shows a sign of earlier data.
@@ -97,8 +103,9 @@ func (s clusterStatus) unused() bool {
 	return 2*founders > len(s)
 }
 
-// rescue gives the commands that begin a new cluster with the most data that is left.
-func (s clusterStatus) rescue() []string {
+// rescue gives the commands that begin a new cluster with the most data that is left. Of several clusters only the
+// operator knows the right one, so each gets its commands, except that of member if that is not nil.
+func (s clusterStatus) rescue(member *node.StatusReport) []string {
 	var silent []string
 	for _, r := range s {
 		if r.Status != nil && r.Status.State == node.StateStarting {
@@ -108,16 +115,35 @@ func (s clusterStatus) rescue() []string {
 			silent = append(silent, cmp.Or(r.ID, r.Address))
 		}
 	}
-	most, of := s.mostData()
-	if of == nil {
-		return nil
-	}
 	var lines []string
-	if len(silent) > 0 {
-		lines = append(lines, fmt.Sprintf("%s may have more data than those that answer: look there before you go on.", strings.Join(silent, ", ")))
+	rest, several := s.without(member), member != nil
+	for most, of := rest.mostData(); of != nil; most, of = rest.mostData() {
+		rest = rest.without(of)
+		if _, next := rest.mostData(); next != nil || several {
+			several = true
+			lines = append(lines, fmt.Sprintf("To keep the cluster of %s, without the writes of the others:", of.Node))
+		}
+		lines = append(lines, s.rescueFrom(most, of)...)
 	}
-	lines = append(lines, fmt.Sprintf("The most is in %s of %s, up to log entry %d. To go on with it, stop all replicas, make new folders from it, "+
-		"each where its replica runs, and start the replicas with them:", most.Folder, of.Node, most.Index))
+	if len(silent) > 0 && len(lines) > 0 {
+		lines = slices.Insert(lines, 0, fmt.Sprintf(
+			"%s may have more data than those that answer: look there before you go on.", strings.Join(silent, ", ")))
+	}
+	return lines
+}
+
+// without leaves out the replicas of member's cluster, and those that have none. A nil member leaves out nothing.
+func (s clusterStatus) without(member *node.StatusReport) clusterStatus {
+	return slices.DeleteFunc(slices.Clone(s), func(r replicaStatus) bool {
+		return member != nil && (r.Status == nil || !apart(member, r.Status))
+	})
+}
+
+// rescueFrom gives the commands that begin a new cluster with a folder of a replica.
+func (s clusterStatus) rescueFrom(most node.FolderReport, of *node.StatusReport) []string {
+	lines := []string{fmt.Sprintf("The most is in %s of %s, up to log entry %d. To go on with it, stop all replicas, "+
+		"make new folders from it, each where its replica runs, and start the replicas with them:",
+		most.Folder, of.Node, most.Index)}
 	var members []string
 	for _, p := range of.Peers {
 		members = append(members, p.ID)

@@ -58,6 +58,12 @@ func TestStatusSaysWhatIsWrong(t *testing.T) {
 	other := running("n2", 7, "b")
 	leader.Status.Identity, other.Status.Identity = "aaaaaaaaaaaa", "bbbbbbbbbbbb"
 	other.Status.Mismatches = []node.MismatchReport{{Peer: "n1", Reason: "two clusters"}}
+	ahead, unconfirmed := running("n2", 7, "a"), running("n1", 7, "a")
+	ahead.Status.Raft.CommitAtStart, unconfirmed.Status.Role, unconfirmed.Status.Raft.Last = 12, "leader", 9
+	accident, survivor := running("n2", 90, "b"), running("n1", 9, "a")
+	*accident.Status, *survivor.Status = *whole.Status, *whole.Status
+	accident.Status.Node, accident.Status.Role, accident.Status.Raft.Last = "n2", "leader", 95
+	accident.Status.Identity, survivor.Status.Identity = "bbbb", "aaaa"
 	for _, c := range []struct {
 		name string
 		all  clusterStatus
@@ -96,6 +102,11 @@ func TestStatusSaysWhatIsWrong(t *testing.T) {
 		{"it has not begun", clusterStatus{founding}, cli.ExitUndecided, []string{"n2 is of no cluster yet: no answer from n1."}},
 		{"two clusters", clusterStatus{leader, other}, cli.ExitUndecided, []string{"NOT OF ONE CLUSTER: two clusters.",
 			"THESE ARE SEVERAL CLUSTERS, each with data of its own: n1 (identity aaaaaaaa…); n2 (identity bbbbbbbb…)."}},
+		{"the leader lacks committed entries", clusterStatus{unconfirmed, ahead}, cli.ExitUndecided,
+			[]string{"n2 knows the log as committed up to entry 12, but that of leader n1 ends with entry 9."}},
+		{"two empty folders began a cluster", clusterStatus{survivor, accident}, cli.ExitUndecided, []string{
+			"If it is the one that you want to keep:\nReplace n1: stop it",
+			"To keep the cluster of n1, without the writes of the others:\nThe most is in /my data/n1 of n1"}},
 		{"nobody", nil, cli.ExitOK, nil},
 	} {
 		t.Run(c.name, func(t *testing.T) {

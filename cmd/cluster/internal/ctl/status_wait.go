@@ -43,7 +43,8 @@ func awaitUpToDate(within time.Duration, look func() clusterStatus, read func() 
 			goal, known = last.newest(), last.led()
 		}
 		waited := time.Since(began)
-		if ok = known && last.reached(goal); ok || waited > within || last.diverged() || last.lockedOut() {
+		if ok = known && last.reached(goal); ok || waited > within || last.diverged() || last.lockedOut() ||
+			len(last.lostCommits()) > 0 {
 			return last, ok
 		}
 		if lines := last.troubles(); waited > tell && len(lines) > 0 {
@@ -67,7 +68,8 @@ func (s clusterStatus) newest() (round uint64) {
 func (s clusterStatus) reached(round uint64) bool {
 	s = s.members()
 	for _, r := range s {
-		if r.Status == nil || r.Status.Joining || s.catchingUp(r.Status) || r.Status.Round < round || r.Status.Change != "" || r.Status.Leader != s[0].Status.Leader || s.outdated(r.Status) {
+		if r.Status == nil || r.Status.Joining || s.catchingUp(r.Status) || r.Status.Round < round || r.Status.Change != "" || r.Status.Leader != s[0].Status.Leader || s.outdated(r.Status) ||
+			r.Status.Raft.Commit < r.Status.Raft.CommitAtStart {
 			return false
 		}
 	}

@@ -1,23 +1,22 @@
 package offline
 
 import (
-	"bufio"
-	"compress/gzip"
 	"context"
 	"errors"
 	"fmt"
 	"io"
 	"io/fs"
+	"net"
 	"net/http"
 	"os"
 	"path/filepath"
+	"syscall"
 	"time"
 
 	"github.com/spf13/cobra"
 
 	"github.com/lockstep-raft/lockstep/cmd/cluster/internal/cli"
 	"github.com/lockstep-raft/lockstep/cmd/cluster/internal/ctl"
-	"github.com/lockstep-raft/lockstep/fsm"
 	"github.com/lockstep-raft/lockstep/node"
 	"github.com/lockstep-raft/lockstep/snapshot"
 )
@@ -29,11 +28,19 @@ type backedUp struct {
 	Round   uint64 `json:"round"`
 	Root    string `json:"root"`
 	Bytes   int64  `json:"bytes"`
+	// LeftOut counts the rounds of the replica's log that a stale backup lacks, and LogRounds those that it includes.
+	LeftOut   uint64 `json:"rounds_left_out,omitempty"`
+	LogRounds uint64 `json:"log_rounds,omitempty"`
+}
+
+// backupOptions are the flags of `cluster backup`.
+type backupOptions struct {
+	ctl.ClientOptions
+	stale, withLog bool
 }
 
 func NewBackupCommand() *cobra.Command {
-	var o ctl.ClientOptions
-	var stale bool
+	var o backupOptions
 	c := &cobra.Command{
 		Use:     "backup FILE",
 		Short:   "Write the state of a running cluster to one file",
@@ -42,177 +49,168 @@ func NewBackupCommand() *cobra.Command {
 includes every write acknowledged so far. The cluster keeps running. Use - as FILE for standard
 output. "cluster restore" creates a cluster from the file, even if you compress it with gzip.
 
+The command waits up to --timeout for a replica that restarts, or for a leader. The transfer itself
+may take longer.
+
 With --stale, the state comes from the first replica that responds. Use this when the cluster has
-lost its quorum.
+lost its quorum. That state may lack acknowledged writes which are only in the replica's log, and a
+warning counts those rounds. --with-log applies them to a temporary copy on this machine, and so
+includes them. The last ones may not have been committed.
 
 Exit codes: 0 written, 3 no replica sent its state or the file could not be written (no partial file
 is left).`,
 		Example: `  cluster backup monday.backup
-  cluster restore monday.backup --data ./again`,
+  cluster restore monday.backup --data ./again
+  cluster backup --stale --with-log last.backup`,
 		Args: cli.Arguments(1, 1),
 		RunE: func(c *cobra.Command, args []string) error {
-			return o.WithClient(c, func(ctx context.Context, client *node.Client) error { return backup(c, &o, client, args[0], stale) })
+			if o.withLog && !o.stale {
+				return cli.UsageError(c, errors.New("--with-log goes with --stale"))
+			}
+			return o.WithClient(c, func(ctx context.Context, client *node.Client) error {
+				return (&backup{backupOptions: &o, c: c, client: client, path: args[0]}).run(ctx)
+			})
 		},
 	}
 	o.Register(c)
-	c.Flags().BoolVar(&stale, "stale", false, "use one replica's local state without contacting the leader")
+	c.Flags().BoolVar(&o.stale, "stale", false, "use one replica's local state without contacting the leader")
+	c.Flags().BoolVar(&o.withLog, "with-log", false, "with --stale: include the rounds in that replica's log")
 	return c
 }
 
-func backup(c *cobra.Command, o *ctl.ClientOptions, client *node.Client, path string, stale bool) error {
-	if path != "-" {
-		if _, err := os.Lstat(path); err == nil {
-			return fmt.Errorf("%s exists already: name a new file", path)
-		}
-	}
-	cli.SetStep(c, "the replica takes a checkpoint")
-	b, err := askBackup(c, o, client, stale)
-	if err != nil {
-		return err
-	}
-	defer b.Close()
-	if path == "-" {
-		return copyBackup(c, cli.Unescaped(c.OutOrStdout()), b)
-	}
-	if err := writeBackup(c, path, b); err != nil {
-		return err
-	}
-	done := backedUp{File: path, Cluster: b.Cluster, Round: b.Round, Root: b.Root.String(), Bytes: b.Size}
-	if o.JSON {
-		return cli.PrintJSON(c, done)
-	}
-	fmt.Fprintf(c.OutOrStdout(), "%s: round %d, root %s, %s\ngo on from it with: cluster restore %s --data DIR\n", path, done.Round, done.Root, cli.BytesText(uint64(done.Bytes)), cli.QuoteArg(path))
-	return nil
+// backup is one run of `cluster backup`.
+type backup struct {
+	*backupOptions
+	c      *cobra.Command
+	client *node.Client
+	path   string
+
+	done backedUp
+	// began is set once standard output has received a part, after which no attempt can follow.
+	began bool
 }
 
-// askBackup tries until --timeout while replicas are unavailable, as they are during an election. The transfer may take longer.
-func askBackup(c *cobra.Command, o *ctl.ClientOptions, client *node.Client, stale bool) (*node.Backup, error) {
-	addresses, _ := o.Addresses(c) // they are good: there is a client
-	trying, cancel := o.Within(c)
-	defer cancel()
-	for {
-		b, err := client.Backup(c.Context(), ctl.FirstReachable(c.Context(), client, addresses), stale)
-		if failed, ok := errors.AsType[*node.CallError](err); !ok || stale || failed.Code != http.StatusServiceUnavailable {
-			return b, err
+// backupRetry is the pause between two attempts.
+const backupRetry = 500 * time.Millisecond
+
+// run tries until ctx ends while replicas are unavailable.
+func (b *backup) run(ctx context.Context) error {
+	if _, err := os.Lstat(b.path); err == nil && b.path != standardStream {
+		return fmt.Errorf("%s exists already: name a new file", b.path)
+	}
+	addresses, _ := b.Addresses(b.c) // they are valid: there is a client
+	for told := false; ; told = true {
+		err := b.attempt(ctx, ctl.FirstReachable(ctx, b.client, addresses))
+		if err == nil {
+			return b.print()
+		}
+		if b.began || !transient(err) {
+			return err
+		}
+		if !b.stale { // the first replica may be cut off, or belong to an earlier cluster
+			addresses = append(addresses[1:], addresses[0])
+		}
+		if !told && ctx.Err() == nil {
+			fmt.Fprintf(b.c.ErrOrStderr(), "trying again until --timeout: %v\n", err)
 		}
 		select {
-		case <-trying.Done():
-			return nil, err
-		case <-time.After(time.Second):
+		case <-ctx.Done():
+			return err
+		case <-time.After(backupRetry):
 		}
 	}
 }
 
-// copyBackup copies a backup whole.
-func copyBackup(c *cobra.Command, w io.Writer, b *node.Backup) error {
-	n, err := io.Copy(w, &cli.CountedReader{Reader: b, Command: c, Step: "receiving the backup", Size: b.Size})
-	if err == nil && n != b.Size {
-		err = io.ErrUnexpectedEOF
+// transient reports whether err is that of a replica which is down, restarting or without a leader.
+func transient(err error) bool {
+	if failed, ok := errors.AsType[*node.CallError](err); ok && failed.Code != 0 {
+		return failed.Code == http.StatusServiceUnavailable
 	}
-	if err != nil {
-		return fmt.Errorf("%d of %d bytes came: %w", n, b.Size, err)
+	for _, cause := range []error{io.EOF, io.ErrUnexpectedEOF, syscall.ECONNREFUSED, syscall.ECONNRESET,
+		syscall.EHOSTUNREACH, syscall.ENETUNREACH} {
+		if errors.Is(err, cause) {
+			return true
+		}
 	}
-	return nil
+	return errors.As(err, new(*net.DNSError)) // a container's name vanishes while it restarts
 }
 
-// writeBackup makes the file when everything has come and is on disk.
-func writeBackup(c *cobra.Command, path string, b *node.Backup) error {
+// attempt asks one replica. Its response must begin before ctx ends.
+func (b *backup) attempt(ctx context.Context, address string) error {
+	if b.stale {
+		return b.attemptStale(ctx, address)
+	}
+	return b.download(ctx, address, func(from *node.Backup) error { return b.write(from, from.Size) })
+}
+
+// download passes a replica's checkpoint to use.
+func (b *backup) download(ctx context.Context, address string, use func(*node.Backup) error) error {
+	cli.SetStep(b.c, "the replica takes a checkpoint")
+	transfer, cancel := context.WithCancelCause(b.c.Context())
+	defer cancel(nil)
+	stop := context.AfterFunc(ctx, func() { cancel(context.Cause(ctx)) })
+	from, err := b.client.Backup(transfer, address, b.stale)
+	if stop(); err != nil {
+		return err
+	}
+	defer from.Close()
+	return use(from)
+}
+
+// write writes a checkpoint stream to the destination, and fills in b.done.
+func (b *backup) write(from io.Reader, size int64) error {
+	m, from, err := snapshot.StreamManifest(from)
+	if err != nil {
+		return err
+	}
+	b.done = backedUp{File: b.path, Cluster: m.Cluster, Round: m.Round, Root: m.Root.String(), Bytes: size}
+	copyTo := func(w io.Writer) error {
+		n, err := io.Copy(w, &cli.CountedReader{Reader: from, Command: b.c, Step: "writing the backup", Size: size})
+		if err == nil && n != size {
+			err = io.ErrUnexpectedEOF
+		}
+		if err != nil {
+			return fmt.Errorf("%d of %d bytes came: %w", n, size, err)
+		}
+		return nil
+	}
+	if b.began = b.path == standardStream; b.began {
+		return copyTo(cli.Unescaped(b.c.OutOrStdout()))
+	}
+	return createWhole(b.c, b.path, copyTo)
+}
+
+func (b *backup) print() error {
+	done := b.done
+	switch {
+	case b.path == standardStream:
+		return nil
+	case b.JSON:
+		return cli.PrintJSON(b.c, done)
+	}
+	_, err := fmt.Fprintf(b.c.OutOrStdout(),
+		"%s: round %d, root %s, %s\ngo on from it with: cluster restore %s --data DIR\n",
+		b.path, done.Round, done.Root, cli.BytesText(uint64(done.Bytes)), cli.QuoteArg(b.path))
+	return err
+}
+
+// createWhole creates a file once write has succeeded and all is on disk.
+func createWhole(c *cobra.Command, path string, write func(io.Writer) error) error {
 	file, err := os.CreateTemp(filepath.Dir(path), filepath.Base(path)+".part-")
 	if err != nil {
 		return err
 	}
 	defer cli.OnAbort(c, func() { cli.RemoveBusy(file.Name()) })()
 	defer os.Remove(file.Name())
-	if err := errors.Join(copyBackup(c, file, b), file.Sync(), file.Close()); err != nil {
+	if err := errors.Join(write(file), file.Sync(), file.Close()); err != nil {
 		return err
 	}
-	err = os.Link(file.Name(), path) // which, unlike a new name, replaces nobody's file
+	err = os.Link(file.Name(), path) // unlike a rename, it replaces no file
 	if err != nil && !errors.Is(err, fs.ErrExist) {
-		return os.Rename(file.Name(), path) // a disk without links
+		err = os.Rename(file.Name(), path) // a disk without links
+	}
+	if dir, err := os.Open(filepath.Dir(path)); err == nil {
+		_, _ = dir.Sync(), dir.Close() // some network file systems cannot sync a directory
 	}
 	return err
-}
-
-// unpackBackup writes a file of `cluster backup` into a folder as a checkpoint, verified.
-func unpackBackup(c *cobra.Command, path, dir string) (string, error) {
-	file, err := os.Open(path)
-	if err != nil {
-		return "", err
-	}
-	defer file.Close()
-	info, err := file.Stat()
-	if err != nil {
-		return "", err
-	}
-	var from io.Reader = bufio.NewReader(&cli.CountedReader{Reader: file, Command: c, Step: "reading " + path, Size: info.Size()})
-	if head, err := from.(*bufio.Reader).Peek(2); err == nil && head[0] == 0x1f && head[1] == 0x8b {
-		if from, err = gzip.NewReader(from); err != nil {
-			return "", fmt.Errorf("%s: %w", path, err)
-		}
-	}
-	unpacked, err := snapshot.Unpack(from, dir, fsm.Hashing())
-	var fault *snapshot.StreamFault
-	switch {
-	case errors.As(err, &fault) && fault.Part == "header":
-		return "", &cli.ExitError{Code: cli.ExitBad, Err: fmt.Errorf("%s is no file of cluster backup", path)}
-	case errors.As(err, &fault):
-		return "", &cli.ExitError{Code: cli.ExitBad, Err: fmt.Errorf("%s is no whole backup: at offset %d, in %s: %s", path, fault.Offset, fault.Part, fault.Fault)}
-	case err != nil:
-		return "", fmt.Errorf("%s: %w", path, err)
-	}
-	return unpacked, nil
-}
-
-// readBackup gives a backup to do as a checkpoint's folder, which is gone afterwards.
-func readBackup(c *cobra.Command, path string, do func(folder string) error) error {
-	return cli.WithScratch(c, func(scratch string) error {
-		folder, err := unpackBackup(c, path, scratch)
-		if err != nil {
-			return err
-		}
-		return do(folder)
-	})
-}
-
-// isBackup reports whether a path is a file.
-func isBackup(path string) bool {
-	info, err := os.Stat(path)
-	return err == nil && info.Mode().IsRegular()
-}
-
-func NewRestoreCommand() *cobra.Command {
-	var o importOptions
-	c := &cobra.Command{
-		Use:     "restore FILE --data DIR",
-		Short:   "Create a cluster from a backup file",
-		GroupID: cli.GroupDisk,
-		Long: `Creates data directories whose replicas all start from the state in a backup. Every byte is
-verified, and FILE is not modified.
-
-With --nodes, it creates the directory of a local cluster for "cluster up --data". With --id, it
-creates the directory of one replica for "cluster node": run it for every member, with the same
-FILE, --cluster-id and members, before starting any of them.
-
-The new cluster has a new identity. It rejects replicas of the old cluster, which keep their data.
-
-Exit codes: 0 created, 1 the file is corrupt or truncated, 3 the file is missing or the directory
-could not be created.`,
-		Example: `  cluster restore monday.backup --data ./again
-  cluster up --data ./again`,
-		Args: cli.Arguments(1, 1),
-		RunE: func(c *cobra.Command, args []string) error {
-			if err := o.check(c); err != nil {
-				return cli.UsageError(c, err)
-			}
-			if _, err := os.Stat(args[0]); err != nil {
-				return err
-			}
-			if !isBackup(args[0]) {
-				return fmt.Errorf("%s is no file of cluster backup: cluster import begins with a folder", args[0])
-			}
-			return damageExit(o.run(c, args[0]))
-		},
-	}
-	o.register(c)
-	return c
 }

@@ -13,6 +13,7 @@ import (
 	"github.com/lockstep-raft/lockstep/chaos"
 	"github.com/lockstep-raft/lockstep/chaos/replay"
 	"github.com/lockstep-raft/lockstep/cmd/cluster/internal/cli"
+	"github.com/lockstep-raft/lockstep/fsm"
 	"github.com/lockstep-raft/lockstep/node"
 	"github.com/lockstep-raft/lockstep/snapshot"
 )
@@ -23,6 +24,7 @@ type importOptions struct {
 	nodes         int
 	id, clusterID string
 	members       []string
+	to            uint64
 	asJSON        bool
 }
 
@@ -39,18 +41,23 @@ is verified and copied, so replicas share no files. FOLDER is not modified. It c
   - a stopped cluster's directory: the replica whose log reaches furthest is used
   - a running replica's directory: only its newest checkpoint is used
   - a checkpoint, which you can copy with cp -r even while its replica runs
-  - a backup file
+  - a backup file, or - for standard input
+
+With --to, the state is that after the given round, for example the last one before a bad message.
+FOLDER must be stopped, and its checkpoints and log must still reach that round.
 
 With --nodes, it creates the directory of a local cluster for "cluster up --data" or "cluster run
 --data". With --id, it creates the directory of one replica for "cluster node": run it for every
-member, with the same FOLDER, --cluster-id and members, before starting any of them.
+member, with the same FOLDER, --cluster-id and members. The cluster begins when a majority runs.
 
-The new cluster has a new identity. It rejects replicas of the old cluster, which keep their data.
+The new cluster has a new identity. It rejects replicas of the old cluster and of other imports,
+which keep their data.
 
-Exit codes: 0 created, 1 the checkpoint is corrupt, 3 there is no checkpoint or the directory could
-not be created.`,
+Exit codes: 0 created, 1 the checkpoint is corrupt, 3 there is no checkpoint, the round of --to is
+not kept, or the directory could not be created.`,
 		Example: `  cluster import ./demo/n1 --data ./rebuilt --nodes 5
   cluster up --data ./rebuilt
+  cluster import ./demo --to 4711 --data ./before
   cluster import ./checkpoint-2048-2-0 --data /var/lib/lockstep \
     --cluster-id demo --id n1 --member n2 --member n3`,
 		Args: cli.Arguments(1, 1),
@@ -62,6 +69,7 @@ not be created.`,
 		},
 	}
 	o.register(c)
+	c.Flags().Uint64Var(&o.to, "to", 0, "last `round` to include (default: all)")
 	return c
 }
 
@@ -80,6 +88,9 @@ func (o *importOptions) check(c *cobra.Command) error {
 	var errs []error
 	if o.data == "" {
 		errs = append(errs, errors.New("--data is missing: name the folder to make"))
+	}
+	if c.Flags().Changed("to") && o.to == 0 {
+		errs = append(errs, errors.New("invalid --to 0: rounds are numbered from 1"))
 	}
 	if o.id == "" && (o.clusterID != "" || len(o.members) > 0) {
 		errs = append(errs, errors.New("--cluster-id and --member go with --id"))
@@ -109,7 +120,7 @@ type imported struct {
 func (o *importOptions) run(c *cobra.Command, from string) error {
 	return cli.WithScratch(c, func(scratch string) error {
 		cli.SetStep(c, "reading "+from)
-		source, err := findSource(c, from, scratch)
+		source, err := o.findSource(c, from, scratch)
 		if err != nil {
 			return err
 		}
@@ -120,6 +131,9 @@ func (o *importOptions) run(c *cobra.Command, from string) error {
 		done := imported{o.data, source.From, uint64(source.Rounds), state.Round, state.Root.String()}
 		if err := state.Close(); err != nil {
 			return err
+		}
+		if o.to > 0 && done.Round != o.to {
+			return fmt.Errorf("%s holds only round %d: --to needs the directory of a stopped replica", from, done.Round)
 		}
 		if err := o.fill(c, source.Checkpoint); err != nil {
 			return err
@@ -181,7 +195,7 @@ func (o *importOptions) print(c *cobra.Command, done imported) error {
 
 // findSource finds the newest state that a folder is or holds: of a stopped replica with what follows its newest checkpoint in the log. What cannot be
 // read is noted.
-func findSource(c *cobra.Command, from, scratch string) (replay.Rescued, error) {
+func (o *importOptions) findSource(c *cobra.Command, from, scratch string) (replay.Rescued, error) {
 	notes := c.ErrOrStderr()
 	if isBackup(from) {
 		path, err := unpackBackup(c, from, scratch)
@@ -191,7 +205,7 @@ func findSource(c *cobra.Command, from, scratch string) (replay.Rescued, error) 
 		return replay.Rescued{}, err
 	}
 	if folder := replay.Furthest(from); folder != "" {
-		r, err := replay.Rescue(folder, scratch)
+		r, err := replay.RescueTo(folder, scratch, fsm.RoundNumber(o.to))
 		if err == nil {
 			if r.Lost != "" {
 				fmt.Fprintf(notes, "not in it: %s\n", r.Lost)
@@ -208,7 +222,7 @@ func findSource(c *cobra.Command, from, scratch string) (replay.Rescued, error) 
 		if errors.As(err, &version) {
 			return r, fmt.Errorf("%w: to take a checkpoint without the log behind it, name one of %s", err, filepath.Join(folder, "checkpoints"))
 		}
-		if !errors.Is(err, replay.ErrInUse) {
+		if !errors.Is(err, replay.ErrInUse) || o.to > 0 {
 			return r, err
 		}
 		fmt.Fprintf(notes, "taken without what follows the checkpoint in the log: %v\n", err)

@@ -158,7 +158,7 @@ func inspectCheckpoint(path string) (i *inspection, err error) {
 func (i *inspection) print(w io.Writer) error {
 	fmt.Fprintf(w, "%s\n", i.Path)
 	fmt.Fprintf(w, "cluster %q, round %d, index %d, term %d, root %s\n", i.Cluster, i.Round, i.Index, i.Term, i.Root)
-	fmt.Fprintf(w, "time %s, %d servers, %d sessions (%d opened so far)\n", time.Unix(0, i.Time).UTC().Format(time.RFC3339Nano), i.Servers, i.Sessions, i.NextSession-1)
+	fmt.Fprintf(w, "time %s, %d servers, %d sessions (the last was number %d)\n", time.Unix(0, i.Time).UTC().Format(time.RFC3339Nano), i.Servers, i.Sessions, i.NextSession-1)
 	fmt.Fprintf(w, "%s on disk, table %s, sent to a new replica as %s\n\n", cli.BytesText(i.Bytes), cli.BytesText(i.TableBytes), cli.BytesText(uint64(i.StreamBytes)))
 	t := tabwriter.NewWriter(w, 0, 8, 2, ' ', 0)
 	fmt.Fprintln(t, "CANISTER\tMODULE\tMEMORY\tPAGES\tSTABLE\tPAGES\tGLOBALS\tFILES")

@@ -1,0 +1,153 @@
+package ctl
+
+import (
+	"context"
+	"fmt"
+	"iter"
+	"slices"
+	"strings"
+
+	"github.com/spf13/cobra"
+
+	"github.com/lockstep-raft/lockstep/cmd/cluster/internal/cli"
+	"github.com/lockstep-raft/lockstep/node"
+)
+
+// answers returns the status of each replica that has responded.
+func (s clusterStatus) answers() (all []*node.StatusReport) {
+	for _, r := range s {
+		if r.Status != nil {
+			all = append(all, r.Status)
+		}
+	}
+	return all
+}
+
+// lostCommits reports the logs that were quarantined because the leader lacked their committed entries.
+func (s clusterStatus) lostCommits() (lines []string) {
+	for _, x := range s.answers() {
+		for _, lost := range x.LostCommits {
+			lines = append(lines, fmt.Sprintf("COMMITTED ENTRIES WERE LOST, with acknowledged writes: on %s, %s. "+
+				"This happens when a member's folder is replaced by an older copy. The entries are kept in %s\n"+
+				"To look at them, use cluster import %s --data DIR. To accept the loss, move that folder away.",
+				x.Node, lost.Reason, lost.Folder, cli.QuoteArg(lost.Folder)))
+		}
+	}
+	return lines
+}
+
+// shortLeader reports the replicas that knew of more committed entries than their leader has. They quarantine those
+// when the leader first sends its log, which can take ten seconds.
+func (s clusterStatus) shortLeader() (lines []string) {
+	for _, leader := range s.answers() {
+		for _, x := range s.answers() {
+			if leader.Role == "leader" && sameCluster(leader, x) && leader.Raft.Last < x.Raft.CommitAtStart {
+				lines = append(lines, fmt.Sprintf("%s knows the log as committed up to entry %d, but that of "+
+					"leader %s ends with entry %d.", x.Node, x.Raft.CommitAtStart, leader.Node, leader.Raft.Last))
+			}
+		}
+	}
+	return lines
+}
+
+// justRestored reports whether the replicas hold one backup, and nothing else.
+func (s clusterStatus) justRestored() bool {
+	var first *node.StatusReport
+	for _, x := range s.answers() {
+		if x.Raft.Last == 0 && x.Identity == "" && x.LeftBehind == nil {
+			continue // an empty folder
+		}
+		if first == nil {
+			first = x
+		}
+		if x.Origin == "" || x.Origin != first.Origin || x.Raft.Last != x.Checkpoints.Index || x.LeftBehind != nil {
+			return false
+		}
+	}
+	return first != nil
+}
+
+// apart reports whether x has data of another cluster than that of member. Release 0.1.0 stored no identity.
+func apart(member, x *node.StatusReport) bool {
+	refused := slices.ContainsFunc(x.Mismatches, func(m node.MismatchReport) bool { return m.Peer == member.Node })
+	return member.Cluster == x.Cluster &&
+		(!sameCluster(member, x) || member.Restored && refused && x.Identity+x.Origin == "" && x.Round > 0)
+}
+
+// working returns a member of the cluster that can serve: the leader, or one of a restored majority that is about to
+// elect one. A restored cluster comes first, since an operator has asked for it. It returns nil if there is none.
+func (s clusterStatus) working() (member *node.StatusReport) {
+	for _, x := range s.answers() {
+		if x.Identity+x.Origin == "" || x.Role != "leader" && !(x.Restored && s.canElect(x)) {
+			continue
+		}
+		if member == nil || x.Restored && !member.Restored ||
+			x.Restored == member.Restored && x.Role == "leader" && (member.Role != "leader" || x.Time > member.Time) {
+			member = x
+		}
+	}
+	return member
+}
+
+// canElect reports whether a majority of the members of x's cluster runs, and may vote for the same candidate.
+func (s clusterStatus) canElect(x *node.StatusReport) bool {
+	voters := 0
+	for _, y := range s.answers() {
+		same := y.Cluster == x.Cluster && y.Identity == x.Identity && y.Origin == x.Origin
+		if same && y.State == node.StateRunning && !y.NonVoter && (!y.Joining || y.Origin != "") {
+			voters++
+		}
+	}
+	return 2*voters > len(x.Peers)
+}
+
+// replacements advises replacing the replicas that do not belong to a working cluster. If that cluster may have begun
+// by accident, because a majority lost its disks, the advice to rebuild from the others follows.
+func (s clusterStatus) replacements() (lines []string) {
+	member := s.working()
+	if member == nil {
+		return nil
+	}
+	var names []string
+	doubt := false
+	for _, x := range s.answers() {
+		if !apart(member, x) {
+			names = append(names, x.Node)
+			continue
+		}
+		doubt = doubt || !member.Restored && x.Origin == ""
+		if slices.ContainsFunc(member.Peers, func(p node.PeerReport) bool { return p.ID == x.Node }) {
+			lines = append(lines, fmt.Sprintf("Replace %s: stop it, move %s away, and start it with an empty folder. "+
+				"Keep the old one if you need its writes, which this cluster lacks.", x.Node, x.DataDir))
+		} else {
+			lines = append(lines, fmt.Sprintf("Stop %s: it is no member of this cluster.", x.Node))
+		}
+	}
+	if lines == nil {
+		return nil
+	}
+	head := "The cluster of " + strings.Join(names, ", ") + " has a majority."
+	if !doubt {
+		return append([]string{head}, lines...)
+	}
+	return slices.Concat([]string{head + " If it is the one that you want to keep:"}, lines,
+		[]string{"It may also have begun by accident, when a majority lost its folders."}, s.rescue(member))
+}
+
+// Further yields the address and the name of each peer of x whose log is more up to date than that of x.
+func Further(c *cobra.Command, client *node.Client, x *node.StatusReport) iter.Seq2[string, string] {
+	end := func(x *node.StatusReport) node.FolderReport {
+		return node.FolderReport{Term: x.Raft.LastTerm, Index: x.Raft.Last}
+	}
+	return func(yield func(string, string) bool) {
+		for _, p := range x.Peers {
+			ctx, cancel := context.WithTimeout(c.Context(), silentAfter/2)
+			y, err := client.Status(ctx, p.HTTP)
+			cancel()
+			if err == nil && y.Node != x.Node && sameCluster(x, &y) && end(&y).Compare(end(x)) > 0 &&
+				!yield(p.HTTP, y.Node) {
+				return
+			}
+		}
+	}
+}
