@@ -11,7 +11,7 @@ GOTEST := $(GO) test -vet=off -p 2 -timeout 30m
 
 .PHONY: test check check-all check-here vet test-long race installs platforms
 .PHONY: arm64 soak pairs flaky campaign certain orders seeds canisters starters public package package-check story
-.PHONY: upgrade-check members-campaign monitoring-check
+.PHONY: upgrade-check members-campaign restore-campaign monitoring-check
 
 # The tests' heaps are small and short-lived: collecting less often and keeping freed pages saves CPU time.
 vet test test-long race installs seeds platforms: export GOGC ?= 400
@@ -46,7 +46,7 @@ check-here:
 
 # Some of these need root, Debian's packages or 12 GB of memory: see each target. `make -k` goes on after a failure.
 check-all: check platforms installs arm64 starters upgrade-check package-check story monitoring-check public \
-	campaign members-campaign fuzz-campaign pairs orders certain seeds flaky soak
+	campaign members-campaign restore-campaign fuzz-campaign pairs orders certain seeds flaky soak
 
 vet:
 	@test -z "$$(gofmt -l $$(git ls-files '*.go'))" || { echo "not gofmt-ed:"; gofmt -l $$(git ls-files '*.go'); exit 1; }
@@ -151,6 +151,10 @@ story:
 # Builds earlier commits into dist/, and upgrades their clusters under load.
 upgrade-check:
 	LOCKSTEP_RELEASES="$(CURDIR)/dist" $(GO) test -count 1 -timeout 30m -run TestUpgrades ./cmd/cluster
+
+# An operator's backups, restores and lost disks against a ledger of acknowledged writes, then with four planted bugs: about 6 minutes of CPU time.
+restore-campaign:
+	LOCKSTEP_SEEDS=1-500 LOCKSTEP_PLANTS=all $(GO) test -v -count=1 -timeout 2h -run TestOperatorModel ./cmd/cluster/internal/offline
 
 # Generated plans with changes of members.
 members-campaign:
