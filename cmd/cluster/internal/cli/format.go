@@ -4,16 +4,37 @@ import (
 	"encoding/json"
 	"fmt"
 	"strings"
+	"unicode/utf8"
 
 	"github.com/spf13/cobra"
 )
 
 // QuoteArg quotes a word for a shell, if it needs that.
 func QuoteArg(word string) string {
+	if !utf8.ValidString(word) || Escape(word, "\n\t") != word {
+		return quoteBytes(word)
+	}
 	if word != "" && !strings.ContainsAny(word, " \t\n'\"()$`\\;&|<>*?[]{}!#~") {
 		return word
 	}
 	return "'" + strings.ReplaceAll(word, "'", `'\''`) + "'"
+}
+
+// quoteBytes returns word in the shell's $'...' form. Raw control codes would be escaped on their way to the terminal,
+// and the shell would then read another word.
+func quoteBytes(word string) string {
+	out := []byte("$'")
+	for _, b := range []byte(word) {
+		switch {
+		case b == '\'' || b == '\\':
+			out = append(out, '\\', b)
+		case b < ' ' || b > '~':
+			out = fmt.Appendf(out, `\%03o`, b)
+		default:
+			out = append(out, b)
+		}
+	}
+	return string(out) + "'"
 }
 
 func PrintJSON(c *cobra.Command, v any) error { return json.NewEncoder(c.OutOrStdout()).Encode(v) }
