@@ -87,6 +87,10 @@ func (o *ClientOptions) client(c *cobra.Command) (*node.Client, error) {
 	if err != nil {
 		return nil, err
 	}
+	return o.clientOf(c, addresses)
+}
+
+func (o *ClientOptions) clientOf(c *cobra.Command, addresses []string) (_ *node.Client, err error) {
 	var caller []byte
 	if o.caller != "" {
 		if caller, err = fsm.ParseCaller(o.caller); err != nil {
@@ -128,7 +132,11 @@ func (o *ClientOptions) Within(c *cobra.Command) (context.Context, context.Cance
 
 // WithClient does something that talks to the cluster, within --timeout.
 func (o *ClientOptions) WithClient(c *cobra.Command, do func(context.Context, *node.Client) error) error {
-	client, err := o.client(c)
+	addresses, err := o.Addresses(c)
+	if err != nil {
+		return err
+	}
+	client, err := o.clientOf(c, addresses)
 	if err != nil {
 		return err
 	}
@@ -136,7 +144,13 @@ func (o *ClientOptions) WithClient(c *cobra.Command, do func(context.Context, *n
 	ctx, cancel := o.Within(c)
 	defer cancel()
 	cli.SetStep(c, fmt.Sprintf("waiting for the cluster, up to %v (--timeout)", o.timeout))
-	return do(ctx, client)
+	stopWatching := watchBusy(ctx, client, addresses)
+	err = do(ctx, client)
+	timedOut := errors.Is(err, context.DeadlineExceeded) || errors.Is(ctx.Err(), context.DeadlineExceeded)
+	if busy := stopWatching(); err != nil && timedOut && busy != nil {
+		return withBusyAdvice(err, busy)
+	}
+	return err
 }
 
 // outcome is what became of a call.

@@ -1,0 +1,60 @@
+package ctl
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"strings"
+	"sync"
+	"sync/atomic"
+	"time"
+
+	"github.com/lockstep-raft/lockstep/cmd/cluster/internal/cli"
+	"github.com/lockstep-raft/lockstep/node"
+)
+
+// busyPollEvery is how often a waiting command asks for slow methods. It asks while it waits, because a request after
+// the timeout would make the command exceed it.
+const busyPollEvery = time.Second
+
+// watchBusy polls the replicas until stop is called, which returns the newest report of a busy replica, or nil.
+func watchBusy(ctx context.Context, client *node.Client, addresses []string) (stop func() *node.StatusReport) {
+	var (
+		newest  atomic.Pointer[node.StatusReport]
+		pollers sync.WaitGroup
+	)
+	ctx, cancel := context.WithCancel(ctx)
+	for _, address := range addresses {
+		pollers.Go(func() {
+			for {
+				select {
+				case <-ctx.Done():
+					return
+				case <-time.After(busyPollEvery):
+				}
+				if status, err := client.Status(ctx, address); err == nil && status.Busy != nil {
+					newest.Store(&status)
+				}
+			}
+		})
+	}
+	return func() *node.StatusReport {
+		cancel()
+		pollers.Wait()
+		return newest.Load()
+	}
+}
+
+// withBusyAdvice adds the methods that held up rounds to the error of a command that timed out. It keeps the exit code.
+func withBusyAdvice(err error, status *node.StatusReport) error {
+	advice := fmt.Sprintf("%s was busy running %s. To wait for slow rounds, give a longer --timeout",
+		status.Node, cli.Escape(strings.Join(status.Busy.Methods, ", "), ""))
+	exit, ok := errors.AsType[*cli.ExitError](err)
+	switch {
+	case !ok:
+		return fmt.Errorf("%w\n%s", err, advice)
+	case exit.Err == nil:
+		return err
+	}
+	return &cli.ExitError{Code: exit.Code, Err: fmt.Errorf("%w\n%s", err, advice)}
+}
