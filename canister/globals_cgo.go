@@ -35,7 +35,7 @@ import (
 
 // globalSet reaches the mutable globals of one instance.
 type globalSet struct {
-	store  *wasmtime.Store
+	store  unsafe.Pointer // its context
 	kinds  []program.ValType
 	refs   []C.lockstep_global
 	values []C.lockstep_val
@@ -48,7 +48,7 @@ var globalKinds = map[program.ValType]C.uint8_t{
 
 // newGlobalSet keeps references to globals, which belong to the store.
 func newGlobalSet(store *wasmtime.Store, globals []*wasmtime.Global, kinds []program.ValType) *globalSet {
-	s := &globalSet{store: store, kinds: kinds}
+	s := &globalSet{store: unsafe.Pointer(store.Context()), kinds: kinds}
 	s.refs = make([]C.lockstep_global, len(globals))
 	s.values = make([]C.lockstep_val, len(globals))
 	for i, g := range globals {
@@ -62,7 +62,7 @@ func (s *globalSet) read() []Global {
 	if len(s.refs) == 0 {
 		return nil
 	}
-	C.lockstep_globals_get(unsafe.Pointer(s.store.Context()), &s.refs[0], &s.values[0], C.size_t(len(s.refs)))
+	C.lockstep_globals_get(s.store, &s.refs[0], &s.values[0], C.size_t(len(s.refs)))
 	out := make([]Global, len(s.refs))
 	for i, k := range s.kinds {
 		out[i] = Global{Type: byte(k), Lo: uint64(s.values[i].of.lo), Hi: uint64(s.values[i].of.hi)}
@@ -85,7 +85,7 @@ func (s *globalSet) write(values []Global) error {
 		s.values[i].kind = globalKinds[s.kinds[i]]
 		s.values[i].of.lo, s.values[i].of.hi = C.uint64_t(v.Lo), C.uint64_t(v.Hi)
 	}
-	n := C.lockstep_globals_set(unsafe.Pointer(s.store.Context()), &s.refs[0], &s.values[0], C.size_t(len(s.refs)))
+	n := C.lockstep_globals_set(s.store, &s.refs[0], &s.values[0], C.size_t(len(s.refs)))
 	if int(n) != len(s.refs) {
 		return fmt.Errorf("the engine refuses to set global %d of %d", int(n), len(s.refs))
 	}

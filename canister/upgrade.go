@@ -10,6 +10,7 @@ import (
 	"github.com/lockstep-raft/lockstep/canister/program"
 	"github.com/lockstep-raft/lockstep/canister/systemapi"
 	"github.com/lockstep-raft/lockstep/memstore"
+	"github.com/lockstep-raft/lockstep/pagetrie"
 )
 
 // Upgrade replaces a canister's module. It runs the old module's canister_pre_upgrade and instantiates the new module,
@@ -119,24 +120,30 @@ func (u *upgrade) enter() error {
 		return err
 	}
 	if u.kept {
-		u.live.copyMemory(from)
+		err = u.live.copyMemory(from, u.before.Memory)
 	} else {
 		u.live.writeSegments()
 	}
 	u.live.stable.takeOver(from.stable)
 	u.live.certified = from.certified
-	return nil
+	return err
 }
 
-// copyMemory makes the memory equal to a shorter or equally long one.
-func (in *instance) copyMemory(from *instance) {
+// copyMemory makes the memory, which holds version v, equal to a shorter or equally long one. It compares with the
+// version, since reading a new mapping would cost a fault for every page.
+func (in *instance) copyMemory(from *instance, v memstore.Version) (err error) {
+	defer pagetrie.CatchUnreadable(&err)
 	dst, src := in.memory(), from.memory()
-	for len(src) > 0 {
-		if !bytes.Equal(dst[:memstore.PageSize], src[:memstore.PageSize]) {
-			copy(dst, src[:memstore.PageSize])
+	for at := 0; at < len(src); at += memstore.PageSize {
+		old := zeroPage[:]
+		if h, ok := v.Pages.Get(uint64(at / memstore.PageSize)); ok {
+			old = in.config.Store.Page(h)
 		}
-		dst, src = dst[memstore.PageSize:], src[memstore.PageSize:]
+		if page := src[at:][:memstore.PageSize]; !bytes.Equal(old, page) {
+			copy(dst[at:], page)
+		}
 	}
+	return nil
 }
 
 // finish lets the old instance go and keeps what the new one did.

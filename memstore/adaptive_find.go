@@ -51,7 +51,8 @@ func (t *adaptive) settle(found []uint32) error {
 		for len(last) > 0 && last[0] < p {
 			last = last[1:]
 		}
-		if len(last) > 0 && last[0] == p && t.heatUp(p) {
+		searching := t.m.store.branching.Load() && len(t.hot) < t.limits.hotShared/2
+		if (searching || len(last) > 0 && last[0] == p) && t.heatUp(p) {
 			continue
 		}
 		if n := len(again); n > 0 && p < again[n-1].End+rearmGap && !t.opensBetween(again[n-1].End, p) {

@@ -73,9 +73,16 @@ func (t *adaptive) rearmAll(runs []PageRun) error {
 	return nil
 }
 
+// searchIdle replaces hotIdle in a search. It alternates between methods and queries, and returns to the same states,
+// so it writes the same few pages again after longer pauses.
+const searchIdle = 48
+
 // coolHot arms hot pages again that have not changed for a while; all of them where most have not.
 func (t *adaptive) coolHot(changed []PageIndex) error {
-	stale, unchanged := 0, 0
+	stale, unchanged, idle := 0, 0, t.limits.hotIdle
+	if t.m.store.branching.Load() {
+		idle = searchIdle
+	}
 	for k := range t.hot {
 		h := &t.hot[k]
 		for len(changed) > 0 && changed[0] < PageIndex(h.page) {
@@ -85,7 +92,7 @@ func (t *adaptive) coolHot(changed []PageIndex) error {
 			h.idle = 0
 		} else {
 			unchanged++
-			if h.idle++; h.idle >= t.limits.hotIdle {
+			if h.idle++; h.idle >= idle {
 				stale++
 			}
 		}
@@ -98,7 +105,7 @@ func (t *adaptive) coolHot(changed []PageIndex) error {
 	}
 	keep := t.hot[:0]
 	for _, h := range t.hot {
-		if h.idle < t.limits.hotIdle {
+		if h.idle < idle {
 			keep = append(keep, h)
 			continue
 		}

@@ -22,7 +22,7 @@ func cpuTime(b *testing.B) time.Duration {
 // BenchmarkSteps compares a search of two Motoko canisters with rounds of one message, each followed by the query of
 // the property. It reports both rates for a second of CPU time.
 func BenchmarkSteps(b *testing.B) {
-	const steps, rounds = 100_000, 20_000
+	const steps, rounds = 60_000, 8000
 	target := newTestTarget(b, Config{Steps: steps}, appModule(b, "a", "lost-on-reject/peer"),
 		appModule(b, "app", "lost-on-reject/fixed"))
 	var searching, applying time.Duration

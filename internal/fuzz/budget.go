@@ -10,15 +10,17 @@ import (
 const (
 	stepWork    = 60_000    // of an execution, beside its fuel
 	pageWork    = 3_000     // of a page that is committed
-	upgradeWork = 4_000_000 // of an upgrade, beside its fuel
+	upgradeWork = 1_000_000 // of an upgrade, beside its fuel and its memory
 	restoreWork = 200_000   // of a return to a saved state
 
 	// A center's executions get leastFuel at first. Its allowance grows to twice what one has needed, up to mostFuel.
 	leastFuel = 10_000_000
 	mostFuel  = 300_000_000
 	// Work of one execution beyond usualWork is excess. A center pauses while that is over 1/excessShare of other work.
-	usualWork   = 500_000
-	excessShare = 4
+	usualWork    = 500_000
+	excessShare  = 4
+	upgradeShare = 24 // for each canister's upgrades
+	leastExcess  = 100_000_000
 	// An execution that needs more than its allowance runs again with the canister's real limit. Such runs take
 	// 1/creditShare of the other work, once the first has been paid off.
 	creditShare = 2
@@ -45,9 +47,11 @@ type budget struct {
 type center struct{ allowance, excess uint64 }
 
 // paused reports whether a center has had more than its share.
-func (b *budget) paused(i int) bool {
+func (b *budget) paused(i int) bool { return b.exceeds(i, excessShare) }
+
+func (b *budget) exceeds(i int, share uint64) bool {
 	excess := b.centers[i].excess
-	return b.bounded && excess > leastFuel && excess*excessShare > b.work-excess
+	return b.bounded && excess > leastExcess && excess*share > b.work-excess
 }
 
 // run runs an execution for a center. do gets the most fuel to use, or 0, and returns what it has used. It returns

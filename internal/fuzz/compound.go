@@ -160,7 +160,7 @@ func (r *runner) stopAndUpgrade(a *app) (result fsm.Result, err error) {
 		c := r.named(a.Name)
 		size := c.MemoryBytes // an upgrade reads all of it
 		result, err = r.command(c, msg, maxFuel)
-		return result.Fuel + size/4, err
+		return result.Fuel + size, err
 	})
 	if err != nil && !errors.Is(err, errCutShort) {
 		return result, err

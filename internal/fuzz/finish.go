@@ -44,7 +44,8 @@ func (s *search) finish(ctx context.Context, result *Result) error {
 		s.phase("shrinking the examples of warnings")
 		if f.trace.size() > 1 && f.fuel < heavyFuel {
 			var err error
-			if f, _, err = shrink(r, f, warningWork, stop); err != nil {
+			work := warningWork + min(4*stepWork*uint64(f.trace.size()), violationWork/8) // a few runs of a long one
+			if f, _, err = shrink(r, f, work, stop); err != nil {
 				return err
 			}
 		}

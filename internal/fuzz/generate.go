@@ -310,7 +310,7 @@ func (g *generator) stop() step {
 
 func (g *generator) upgrade() step {
 	a := pick(&g.valuer, g.r.apps)
-	if c := g.r.named(a.Name); c != nil && g.r.upgraded(a, c) && !g.r.paused(a.upgrades) {
+	if c := g.r.named(a.Name); c != nil && g.r.upgraded(a, c) && !g.r.exceeds(a.upgrades, upgradeShare) {
 		return step{action: actUpgrade, canister: a.Name}
 	}
 	return step{}

@@ -136,11 +136,18 @@ type functionGroup struct {
 	List  []fuzz.FunctionCoverage
 }
 
-// functions groups a module's functions by how much of them has run. Those that lack most edges come first.
-func functions(all []fuzz.FunctionCoverage) []functionGroup {
+// functions groups a module's functions by how much of them has run. Those named after a method come first, as
+// most others are the language's runtime. Then come those that lack most edges.
+func functions(c fuzz.CanisterResult) []functionGroup {
+	named, methods := map[string]int{}, slices.Concat(c.Methods, c.Properties)
+	for _, f := range c.Functions {
+		if slices.ContainsFunc(methods, func(m fuzz.NamedCounts) bool { return strings.HasSuffix(f.Name, m.Name) }) {
+			named[f.Name] = 1
+		}
+	}
 	groups := []functionGroup{{Title: "ran in part"}, {Title: "never ran"}, {Title: "ran in full"}}
-	all = slices.SortedStableFunc(slices.Values(all), func(a, b fuzz.FunctionCoverage) int {
-		return cmp.Compare(b.Edges-b.Taken, a.Edges-a.Taken)
+	all := slices.SortedStableFunc(slices.Values(c.Functions), func(a, b fuzz.FunctionCoverage) int {
+		return cmp.Or(named[b.Name]-named[a.Name], cmp.Compare(b.Edges-b.Taken, a.Edges-a.Taken))
 	})
 	for _, f := range all {
 		g := &groups[0]
