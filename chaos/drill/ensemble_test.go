@@ -9,6 +9,9 @@ import (
 )
 
 func TestEnsembleDrills(t *testing.T) {
+	if testing.Short() {
+		t.Skip("runs ten drills")
+	}
 	e, err := NewEnsemble(EnsembleConfig{Dir: t.TempDir(), SizeMiB: 1, Seed: 5})
 	if err != nil {
 		t.Fatal(err)

@@ -18,6 +18,9 @@ import (
 // runLong begins the short plan with a time that nobody waits for and tells its progress.
 func runLong(t *testing.T, ctx context.Context, interrupt <-chan struct{}, told func(real.Progress)) (real.Result, *report.Loaded) {
 	t.Helper()
+	if testing.Short() {
+		t.Skip("starts a cluster of processes")
+	}
 	text := strings.Replace(shortPlan, "run=2.6s", "run=1h", 1) + "at 200ms for 50m pause nodes=follower\n"
 	p, err := plan.Parse(strings.NewReader(text), "plan")
 	if err != nil {

@@ -72,6 +72,9 @@ func TestCanistersMatchTheManifest(t *testing.T) {
 }
 
 func TestCanistersBuildAgain(t *testing.T) {
+	if testing.Short() {
+		t.Skip("compiles the canisters")
+	}
 	for _, tool := range []string{"clang", "wasm-ld"} {
 		if _, err := exec.LookPath(tool); err != nil {
 			t.Skipf("%s is not installed", tool)
