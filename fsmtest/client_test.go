@@ -155,6 +155,9 @@ var clients = []struct {
 func TestServer(t *testing.T) { testServer(t) }
 
 func TestClients(t *testing.T) {
+	if testing.Short() {
+		t.Skip("needs clusters")
+	}
 	for _, c := range clients {
 		t.Run(c.name, func(t *testing.T) {
 			t.Parallel()

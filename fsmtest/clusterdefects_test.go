@@ -187,6 +187,9 @@ func (m *graceMachine) Restore(from io.ReadCloser) error {
 }
 
 func TestDefectsThatOnlyAClusterShows(t *testing.T) {
+	if testing.Short() {
+		t.Skip("needs clusters")
+	}
 	for name, p := range map[string]struct {
 		machine func(testing.TB) raft.FSM
 		says    string
