@@ -15,7 +15,6 @@ import (
 	"github.com/lockstep-raft/lockstep/chaos/check"
 	"github.com/lockstep-raft/lockstep/chaos/replay"
 	"github.com/lockstep-raft/lockstep/fsm"
-	"github.com/lockstep-raft/lockstep/memstore"
 )
 
 // explainWithin bounds the search for a divergence's cause; pagesShown are the pages of a canister of which bytes are told.
@@ -26,7 +25,7 @@ const (
 
 // replays repeat the log of a replica when the run is over, on another tracker.
 func (r *run) replays() []check.Replay {
-	return []check.Replay{{Name: "the log of a replica, tracker=compare", Run: r.replay}}
+	return []check.Replay{{Name: "the log of a replica, tracker=" + string(r.plainTracker()), Run: r.replay}}
 }
 
 // replay repeats the log of the first replica whose folder can be read.
@@ -49,7 +48,7 @@ func (r *run) replay(ctx context.Context, visit func(check.Replayed) error) erro
 }
 
 func (m *member) replayOptions() replay.Options {
-	return replay.Options{Tracker: memstore.TrackerCompare, ModuleCache: cmp.Or(m.run.ModuleCache, filepath.Join(m.dir, "modules"))}
+	return replay.Options{Tracker: m.run.plainTracker(), ModuleCache: cmp.Or(m.run.ModuleCache, filepath.Join(m.dir, "modules"))}
 }
 
 // explain says what is known about a difference between two replicas: it compares their logs, then repeats both up to the round and
@@ -171,7 +170,7 @@ func (r *run) stateAt(ctx context.Context, m *member, f *replay.Folder, round ui
 	_, err = replay.Replay(ctx, replay.Config{Log: f.Log, Checkpoints: f.Checkpoints, Scratch: r.data, To: fsm.RoundNumber(round),
 		Open: func() (replay.Machine, error) {
 			var err error
-			machine, err = fsm.New(fsm.Config{Engine: engine, Tracker: memstore.TrackerCompare})
+			machine, err = fsm.New(fsm.Config{Engine: engine, Tracker: r.plainTracker()})
 			return machine, err
 		},
 		Visit: func(res *fsm.RoundResult) error {

@@ -160,7 +160,7 @@ func (r *run) wire() error {
 
 // install installs a canister. Requests of a run end soon, and compiling may take longer: it is asked for until it is there.
 func install(ctx context.Context, client *node.Client, m workload.Module) error {
-	for {
+	for !m.Installed {
 		a, err := client.Install(node.WithCaller(ctx, m.Caller), m.Name, m.Wasm, m.Arg)
 		switch {
 		case err == nil && a.Status == fsm.StatusRefused && strings.Contains(a.Text, "there is a canister"):
@@ -178,16 +178,24 @@ func install(ctx context.Context, client *node.Client, m workload.Module) error 
 		case <-time.After(progressEvery):
 		}
 	}
+	return nil
 }
 
 // boot starts the replicas and installs the workload's canisters.
 func (r *run) boot(ctx context.Context) error {
+	if err := r.importState(ctx); err != nil {
+		return err
+	}
 	for _, m := range r.members {
 		if err := m.start(); err != nil {
 			return err
 		}
 	}
-	if !r.track.wait(readyWithin, ctx.Done(), func(v view) bool {
+	ready := readyWithin
+	if s := r.Load.Start(); s != nil {
+		ready += installWithin + s.Allowance() // a replica compiles the state's modules before it is up
+	}
+	if !r.track.wait(ready, ctx.Done(), func(v view) bool {
 		for _, n := range v.nodes {
 			if !n.up {
 				return false
@@ -195,7 +203,7 @@ func (r *run) boot(ctx context.Context) error {
 		}
 		return v.leader != 0
 	}) {
-		return fmt.Errorf("the replicas did not start, or found no leader, within %v: see %s", readyWithin, filepath.Join(r.Dir, report.LogsFolder))
+		return fmt.Errorf("the replicas did not start, or found no leader, within %v: see %s", ready, filepath.Join(r.Dir, report.LogsFolder))
 	}
 	client, err := node.NewClient(node.ClientConfig{Addresses: r.caller.addresses, Timeout: installWithin})
 	if err != nil {

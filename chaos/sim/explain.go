@@ -100,7 +100,8 @@ func (x *explanation) run(ctx context.Context) ([]string, error) {
 	}
 	lines = append(lines, x.earlier()...)
 	w := wrong[0]
-	r, err := replay.Replay(ctx, replay.Config{Log: x.log, Checkpoints: []string{w.path}, From: replay.FromEmpty, Known: x.known,
+	from, _, _ := x.c.origin()
+	r, err := replay.Replay(ctx, replay.Config{Log: x.log, Checkpoints: []string{w.path}, From: from, Known: x.known,
 		Options: replay.Options{ModuleCache: x.c.opts.Modules}, Scratch: x.c.home})
 	if err != nil {
 		return lines, err
@@ -233,7 +234,7 @@ func (x *explanation) repeat(ctx context.Context, each func(index uint64, machin
 		return err
 	}
 	defer func() { err = joinErrors(err, machine.Close()) }()
-	for index := uint64(1); index <= x.log.last; index++ {
+	for _, _, index := x.c.origin(); index <= x.log.last; index++ {
 		if err := ctx.Err(); err != nil {
 			return err
 		}

@@ -6,7 +6,6 @@ import (
 
 	"github.com/lockstep-raft/lockstep/canister"
 	"github.com/lockstep-raft/lockstep/fsm"
-	"github.com/lockstep-raft/lockstep/memstore"
 	"github.com/lockstep-raft/lockstep/node"
 	"github.com/lockstep-raft/lockstep/snapshot"
 )
@@ -38,11 +37,14 @@ func (c *cluster) newMachine(replica int, opt string, cfg fsm.Config) (Machine, 
 
 // plain makes a machine that shares no tracker with the replicas that are examined.
 func (c *cluster) plain() (*fsm.Machine, error) {
-	machine, err := c.newMachine(0, "", fsm.Config{Tracker: memstore.TrackerCompare, Workers: 1, RootsKept: rootsKept})
+	machine, err := c.newMachine(0, "", fsm.Config{Tracker: c.plainTracker(), Workers: 1, RootsKept: rootsKept})
 	if err != nil {
 		return nil, err
 	}
 	if plain, ok := machine.(*fsm.Machine); ok {
+		if err := c.restoreOrigin(plain); err != nil {
+			return nil, joinErrors(err, plain.Close())
+		}
 		return plain, nil
 	}
 	return nil, joinErrors(errors.New("the states of this run's machines cannot be compared"), machine.Close())

@@ -181,7 +181,7 @@ func (p *Pool) RunAll(ctx context.Context, jobs func(yield func(Job) bool), each
 
 func (p *Pool) run(ctx context.Context, o *Outcome) (err error) {
 	if o.limit = p.Limit; o.limit == 0 {
-		o.limit = LimitOf(o.Plan)
+		o.limit = LimitOf(o.Plan) + time.Duration(len(o.Plan.Replicas)+len(o.Plan.Faults))*o.Load.Start().Allowance()
 	}
 	jostles := uint8(min(o.Order, 1))
 	w, err := p.newWorkplace(o, request{Jostles: jostles, Plan: o.Plan.String(), Plant: o.Plant, Load: o.Load, Limit: o.limit, Log: p.Log, Turn: o.Turn.encode(), Prepares: o.prepares})

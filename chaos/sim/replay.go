@@ -18,11 +18,12 @@ import (
 	"github.com/lockstep-raft/lockstep/snapshot"
 )
 
-// replays repeat the committed log when the run is over: from the empty state, and behind a checkpoint that the run wrote.
+// replays repeat the committed log when the run is over: from its origin, and behind a checkpoint that the run wrote.
 func (c *cluster) replays() []check.Replay {
+	_, origin, _ := c.origin()
 	return []check.Replay{
-		{Name: "the empty state, tracker=compare", Run: func(ctx context.Context, visit func(check.Replayed) error) error {
-			return c.replay(ctx, nil, memstore.TrackerCompare, visit)
+		{Name: origin + ", tracker=" + string(c.plainTracker()), Run: func(ctx context.Context, visit func(check.Replayed) error) error {
+			return c.replay(ctx, nil, c.plainTracker(), visit)
 		}},
 		{Name: "a checkpoint, tracker=cow", Run: c.replayCheckpoint},
 	}
@@ -58,6 +59,8 @@ func (c *cluster) replay(ctx context.Context, from *snapshot.Checkpoint, t memst
 			return err
 		}
 		after = from.Index
+	} else if err := c.restoreOrigin(machine); err != nil {
+		return err
 	}
 	var applying node.Machine = machine
 	if c.seams.Replays && c.seams.Machine != nil {

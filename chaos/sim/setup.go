@@ -17,7 +17,9 @@ import (
 func (c *cluster) setUp() bool {
 	err := c.firstRound()
 	for _, m := range c.work.Modules {
-		if err == nil {
+		if err == nil && m.Installed {
+			err = c.limit(m, time.Now().Add(time.Minute))
+		} else if err == nil {
 			err = c.install(m)
 		}
 	}
@@ -29,7 +31,7 @@ func (c *cluster) setUp() bool {
 
 // firstRound has a round applied where no canister's installation does.
 func (c *cluster) firstRound() error {
-	if len(c.work.Modules) > 0 {
+	if len(c.work.Modules) > 0 && c.opts.Load.Start() == nil {
 		return nil
 	}
 	deadline := time.Now().Add(time.Minute)
@@ -41,11 +43,18 @@ func (c *cluster) firstRound() error {
 		case err == nil:
 			return nil
 		case time.Now().After(deadline):
-			return fmt.Errorf("no leader after a minute: %w", err)
+			return fmt.Errorf("no leader after a minute: %w", joinErrors(err, c.startError()))
 		case !ground.Sleep(50*time.Millisecond, c.failed):
 			return errors.New("the run ended")
 		}
 	}
+}
+
+// startError returns the newest reason why a replica did not start, or nil.
+func (c *cluster) startError() error {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	return c.noStart
 }
 
 // limit sets a canister's limits, if it has any of its own.
@@ -90,9 +99,7 @@ func (c *cluster) install(m workload.Module) error {
 		case err == nil:
 			return m.NotInstalled(a.Status, a.Text)
 		case time.Now().After(deadline):
-			c.mu.Lock()
-			defer c.mu.Unlock()
-			return fmt.Errorf("install canister %s: no leader after a minute: %w", m.Name, joinErrors(err, c.noStart))
+			return fmt.Errorf("install canister %s: no leader after a minute: %w", m.Name, joinErrors(err, c.startError()))
 		}
 		if !ground.Sleep(50*time.Millisecond, c.failed) {
 			return errors.New("the run ended")

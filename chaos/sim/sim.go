@@ -125,6 +125,7 @@ type cluster struct {
 // Run runs a plan. It must be called in a bubble of testing/synctest, in a process of its own: Serve does both. done is given
 // the result, from whatever goroutine the run ended on; the process should exit then.
 func Run(ctx context.Context, p *plan.Plan, o Options, done func(Result, error)) {
+	advanceClock(o.Load.Start())
 	c, err := newCluster(p, o)
 	if err != nil {
 		done(Result{}, err)
@@ -195,7 +196,7 @@ func newCluster(p *plan.Plan, o Options) (*cluster, error) {
 	for i := range p.Replicas {
 		c.members = append(c.members, newMember(c, i+1, p.Replicas[i]))
 	}
-	return c, nil
+	return c, c.importState()
 }
 
 // headerOf is the header of the history of a plan's runs, whose clients send the load.

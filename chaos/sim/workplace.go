@@ -7,6 +7,7 @@ import (
 	"path/filepath"
 
 	"github.com/lockstep-raft/lockstep/chaos/history"
+	"github.com/lockstep-raft/lockstep/chaos/workload"
 )
 
 // workplace is what a child finds when it starts: a folder of its own, in which it runs, and its files, open already. So nothing that it is
@@ -22,6 +23,7 @@ type workplace struct {
 const (
 	here          = "." // its folder
 	modulesLink   = "modules"
+	stateLink     = "state"
 	answerFile    = 3
 	historyFile   = 4
 	faultsFile    = 5
@@ -56,6 +58,9 @@ func (p *Pool) newWorkplace(o *Outcome, r request) (w *workplace, err error) {
 		}
 		r.Modules = modulesLink
 	}
+	if r.Load, err = linkState(dir, r.Load); err != nil {
+		return w, err
+	}
 	for _, path := range []string{o.History, o.Faults, o.Logs, o.Messages, o.Canisters, filepath.Join(dir, incidentsName)} {
 		if path == "" {
 			path = os.DevNull // the run is the same whether somebody keeps its history or not
@@ -70,6 +75,20 @@ func (p *Pool) newWorkplace(o *Outcome, r request) (w *workplace, err error) {
 		return w, err
 	}
 	return w, w.ask(r)
+}
+
+// linkState returns a load whose stored state, if it has one, is named by a link in dir.
+func linkState(dir string, load *workload.Load) (*workload.Load, error) {
+	if load.Start() == nil {
+		return load, nil
+	}
+	linked, state := *load, *load.State
+	target, err := filepath.Abs(state.Checkpoint)
+	if err != nil {
+		return nil, err
+	}
+	linked.State, state.Checkpoint = &state, stateLink
+	return &linked, os.Symlink(target, filepath.Join(dir, stateLink))
 }
 
 // begin writes the first lines of a job's history and faults. Its child goes on behind them.

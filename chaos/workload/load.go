@@ -14,6 +14,8 @@ type Load struct {
 	Name    string
 	Text    []byte
 	Modules []Module
+	// State is the state that the run starts from; nil is the empty state.
+	State *State `json:",omitempty"`
 }
 
 // Open gives the messages and the modules of a load; those of the embedded workload of the name if there is no load.

@@ -114,6 +114,7 @@ func (p *opener) checkpoints(folders []string) (found []candidate, unusable erro
 		}
 		if _, gone := os.Stat(path); err != nil && !errors.Is(gone, fs.ErrNotExist) { // a running replica removes them
 			p.note("skipped a checkpoint: %v", err)
+			p.state.Corrupt = p.state.Corrupt || snapshot.IsDamage(err)
 			unusable = errors.Join(unusable, err)
 		}
 	}
@@ -138,6 +139,7 @@ func (p *opener) applyLog(replica string, found []candidate) (done bool, err err
 	}
 	if r.Lost != "" {
 		p.note("left out: %s", r.Lost)
+		p.state.Corrupt = true
 	}
 	if r.Differs > 0 {
 		p.note("from round %d on, applying the log gives other results than the cluster had", r.Differs)

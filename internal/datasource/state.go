@@ -33,8 +33,8 @@ type State struct {
 	Round, Index uint64
 	Root         pagetrie.Hash
 	Time         time.Time
-	// Bytes is the size of the checkpoint's files.
-	Bytes uint64
+	// Bytes is the size of the checkpoint's files, and MemoryBytes that of the memories with their zero pages.
+	Bytes, MemoryBytes uint64
 	// Voters is the number of voting members that the source recorded last, or 0 if it recorded none.
 	Voters int
 	// LogRounds is the number of rounds that were applied from a log, after the source's newest checkpoint.
@@ -43,6 +43,8 @@ type State struct {
 	Differs uint64
 	// Notes name the parts of the source that were skipped or could not be read. Show them to the user.
 	Notes []string
+	// Corrupt reports that some of those parts are corrupt.
+	Corrupt bool
 	// Contents is the state table: canisters, sessions and limits.
 	Contents *fsm.Contents
 }
@@ -59,10 +61,25 @@ func (s *State) describe() (err error) {
 	}
 	s.Round, s.Index, s.Root, s.Time = c.Round, c.Index, c.Root, time.Unix(0, s.Contents.Time).UTC()
 	s.Bytes = c.Inspect().Bytes
+	for _, m := range c.Memories {
+		s.MemoryBytes += m.Size * snapshot.PageSize
+	}
 	if s.Voters == 0 {
 		s.Voters = voters(c.Configuration)
 	}
 	return nil
+}
+
+// Start returns the state in the form in which drills and chaos runs take it.
+func (s *State) Start() *workload.State {
+	start := &workload.State{Checkpoint: s.Checkpoint, Round: s.Round, Index: s.Index, Root: s.Root, Time: s.Time,
+		Bytes: s.Bytes, MemoryBytes: s.MemoryBytes}
+	for _, k := range s.Contents.Canisters {
+		if k.Life != fsm.Running {
+			start.Stopped = append(start.Stopped, k.Name)
+		}
+	}
+	return start
 }
 
 func voters(c raft.Configuration) (n int) {

@@ -87,7 +87,7 @@ var importPolicy = []struct {
 	{"chaos/bench/rounds", []string{"internal/gather", "internal/logstore", "internal/outbox", "figure", "fsm", "node", "chaos", "testdata"},
 		[]string{"github.com/hashicorp/raft", "golang.org/x/net/http2", "golang.org/x/sync", "golang.org/x/sys", "google.golang.org/protobuf"}},
 	{"chaos/bench", []string{"figure", "pagetrie", "canister", "fsm", "chaos", "testdata"}, []string{"github.com/hashicorp/raft"}},
-	{"chaos/workload", []string{"internal/plaintext", "internal/property", "canister", "fsm", "testdata"}, nil},
+	{"chaos/workload", []string{"pagetrie", "internal/plaintext", "internal/property", "canister", "fsm", "testdata"}, nil},
 	{"chaos/plan", nil, nil}, // fsmtest has a copy
 	{"chaos/internal/proxy", nil, nil},
 	{"chaos/internal/crashfs", []string{"snapshot", "chaos/ground", "chaos/plan"}, nil},

@@ -3,6 +3,7 @@ package chaoscmd
 import (
 	"errors"
 	"fmt"
+	"slices"
 	"strconv"
 	"strings"
 	"time"
@@ -71,6 +72,10 @@ syntax as in "cluster call". Without ARG, arguments are generated from the Candi
 empty if there is none. Application-level checks run only for the built-in canisters; all other
 checks apply to any module.
 
+--data starts every run from a copy of your own state: a backup file, or the directory of a replica
+or cluster, of any release. Clients call its canisters as they call those of --module. A simulation
+takes up to 512 MiB of state.
+
 On a terminal, a single run prints a one-screen summary. With --verbose or in a pipe, it prints the
 whole plan, the outcomes of calls and the evidence for violations.
 
@@ -90,6 +95,7 @@ not be executed.`,
   cluster chaos --seed 42 --until 12.5s --out ./moment
   cluster chaos --rejudge ./report
   cluster chaos --real --module my.wasm
+  cluster chaos --seeds 1-20 --data monday.backup --call 'kv.put a=1'
   cluster chaos --seeds 1-50 --module my.wasm \
     --call '3 inc ()' --call 'put ("k", 5)' --query 'get ()'`,
 		Args: cli.Arguments(0, 0),
@@ -127,6 +133,7 @@ not be executed.`,
 	f.BoolVar(&o.asJSON, "json", false, "print one JSON object per line")
 	f.BoolVar(&o.verbose, "verbose", false, "print the plan, calls and evidence on a terminal too")
 	o.own.register(c)
+	f.StringVar(&o.own.data, "data", "", dataUsage)
 	f.BoolVar(&o.lie, "lie", false, "inject a bug: change a message's argument on one replica")
 	if err := f.MarkHidden("lie"); err != nil {
 		panic(err) // it is there
@@ -150,6 +157,11 @@ func (o *chaosOptions) run(c *cobra.Command) error {
 	ctx, forget := o.interrupts(c.Context(), out)
 	defer forget()
 	if err := o.own.open(c); err != nil {
+		return &cli.ExitError{Code: cli.ExitFault, Err: err}
+	}
+	removeData, err := o.openData(ctx, c, out)
+	defer removeData()
+	if err != nil {
 		return &cli.ExitError{Code: cli.ExitFault, Err: err}
 	}
 	unshare, err := o.own.shareCompiled(out.say, o.interrupt)
@@ -198,6 +210,9 @@ func (o *chaosOptions) check(given []string) (first, last uint64, err error) {
 	}
 	if len(o.own.modules) > 0 && (o.planted || o.plant != "" || o.rejudge != "") {
 		bad("--module is for runs without planted bugs")
+	}
+	if slices.Contains(given, "data") && (o.own.data == "" || o.planted || o.plant != "") {
+		bad("--data needs a backup file or a directory, and is for runs without planted bugs")
 	}
 	sources := 0
 	for _, given := range []bool{o.seed != 0, o.seeds != "", o.planFile != "", o.rejudge != "", o.planted} {

@@ -26,9 +26,11 @@ type ownOptions struct {
 	calls, queries []string
 	limits         []string
 	tracker        string
+	data           string // see data.go
 	cache          string // folder of compiled modules that all runs share; "": each has its own
 
-	read      []workload.Module // of modules
+	state     *workload.State   // of data
+	read      []workload.Module // of modules, or of the state
 	text      []byte            // of the workload
 	drawn     []workload.Call   // of calls and queries
 	compiler  *compiler         // fills the cache
@@ -72,6 +74,7 @@ func (o *ownOptions) flags() string {
 			}
 		}
 	}
+	add("data", o.data)
 	add("module", o.modules...)
 	add("did", o.did)
 	add("init", o.init)
@@ -90,6 +93,8 @@ func (o *ownOptions) check() error {
 		return fmt.Errorf("--tracker: %w", err)
 	}
 	switch {
+	case o.data != "":
+		return o.checkData()
 	case len(o.modules) == 0 && o.tracker != "":
 		return errors.New("--tracker is for --module: other runs test the trackers")
 	case len(o.modules) == 0 && len(o.limits) > 0:
@@ -143,6 +148,8 @@ func (o *ownOptions) open(c *cobra.Command) error {
 // load is what clients send in the run of a seed; nil for the embedded workload of its plan. It fails for every seed or for none.
 func (o *ownOptions) load(seed uint64) (*workload.Load, error) {
 	switch {
+	case o.state != nil:
+		return o.stateLoad(seed)
 	case len(o.read) == 0:
 		return nil, nil
 	case o.workload != "":
@@ -234,10 +241,15 @@ func parseCall(text string, modules []workload.Module, query bool) (call workloa
 		call.Weight = n
 		word, rest, _ = strings.Cut(strings.TrimSpace(rest), " ")
 	}
-	m := &modules[0]
+	m, named := &modules[0], false
 	if name, method, ok := strings.Cut(word, "."); ok {
 		if i := slices.IndexFunc(modules, func(m workload.Module) bool { return m.Name == name }); i >= 0 {
-			m, word = &modules[i], method
+			m, word, named = &modules[i], method, true
+		}
+	}
+	if !named && m.Installed {
+		if m, err = exporter(modules, word); err != nil {
+			return call, err
 		}
 	}
 	call.Canister, call.Method = m.Name, word
@@ -266,6 +278,7 @@ func parseCall(text string, modules []workload.Module, query bool) (call workloa
 // apply makes a plan one of the load.
 func (o *ownOptions) apply(p *plan.Plan) *plan.Plan {
 	if len(o.read) > 0 {
+		o.fitPlan(p)
 		p.Workload.Name = o.read[0].Name
 		for i := range p.Replicas {
 			p.Replicas[i].Tracker = cmp.Or(o.tracker, p.Replicas[i].Tracker)

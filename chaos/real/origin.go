@@ -1,0 +1,40 @@
+package real
+
+import (
+	"context"
+	"fmt"
+
+	"github.com/lockstep-raft/lockstep/chaos/internal/agent"
+	"github.com/lockstep-raft/lockstep/memstore"
+	"github.com/lockstep-raft/lockstep/node"
+)
+
+// importState gives every replica the state that the run starts from.
+func (r *run) importState(ctx context.Context) error {
+	s := r.Load.Start()
+	if s == nil {
+		return nil
+	}
+	var names []string
+	for _, m := range r.members {
+		names = append(names, agent.ReplicaName(m.number))
+	}
+	for i, m := range r.members {
+		if err := ctx.Err(); err != nil {
+			return err
+		}
+		founding := node.Founding{DataDir: m.dir, ClusterID: r.cluster, ID: names[i], Members: names}
+		if err := node.Import(founding, s.Checkpoint); err != nil {
+			return fmt.Errorf("%s: %w", m, err)
+		}
+	}
+	return nil
+}
+
+// plainTracker returns the tracker of the machines that repeat the log.
+func (r *run) plainTracker() memstore.Tracker {
+	if r.Load.Start().Large() {
+		return memstore.TrackerWholePage
+	}
+	return memstore.TrackerCompare
+}

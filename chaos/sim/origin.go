@@ -1,0 +1,96 @@
+package sim
+
+import (
+	"errors"
+	"fmt"
+	"time"
+
+	"github.com/hashicorp/raft"
+
+	"github.com/lockstep-raft/lockstep/chaos/ground"
+	"github.com/lockstep-raft/lockstep/chaos/internal/crashfs"
+	"github.com/lockstep-raft/lockstep/chaos/replay"
+	"github.com/lockstep-raft/lockstep/chaos/workload"
+	"github.com/lockstep-raft/lockstep/fsm"
+	"github.com/lockstep-raft/lockstep/memstore"
+	"github.com/lockstep-raft/lockstep/node/link"
+	"github.com/lockstep-raft/lockstep/snapshot"
+)
+
+// MaxStateBytes bounds the stored state that a simulation starts from: each checkpoint on its way to a replica is held
+// in memory.
+const MaxStateBytes = 512 << 20
+
+// advanceClock moves the virtual clock, which starts in the year 2000, to the time of a stored state. Otherwise the
+// time of rounds would stand still, and no timer would fire.
+func advanceClock(s *workload.State) {
+	if s != nil {
+		time.Sleep(time.Until(s.Time))
+	}
+}
+
+// importState gives every replica the state that the run starts from, as node.Import does for a data directory.
+func (c *cluster) importState() error {
+	s := c.opts.Load.Start()
+	if s == nil {
+		return nil
+	}
+	if s.Bytes > MaxStateBytes {
+		return fmt.Errorf("the state has %d MiB, and a simulation takes at most %d", s.Bytes>>20, MaxStateBytes>>20)
+	}
+	at := raft.SnapshotMeta{Index: s.Index, Term: 1, ConfigurationIndex: 1}
+	for _, m := range c.members {
+		id := ground.ServerID(m.number)
+		at.Configuration.Servers = append(at.Configuration.Servers, raft.Server{ID: id, Address: raft.ServerAddress(id)})
+	}
+	for _, m := range c.members {
+		if err := m.importState(s, at); err != nil {
+			return fmt.Errorf("replica %d: %w", m.number, err)
+		}
+	}
+	return nil
+}
+
+func (m *member) importState(s *workload.State, at raft.SnapshotMeta) (err error) {
+	d := m.device
+	if d.files, err = crashfs.New(d.folder(), m.faults.DiskFaults, nil); err != nil {
+		return err
+	}
+	store, err := snapshot.OpenStore(snapshot.Config{Dir: d.files.Tree(), FS: d.files, Hashing: fsm.Hashing(),
+		Merge: snapshot.MergeWhenAsked})
+	if err != nil {
+		return err
+	}
+	d.joining, d.identity = false, link.Identity(s.Root[:len(link.Identity{})]).Of(false)
+	_, err = store.Import(s.Checkpoint, at)
+	return errors.Join(err, store.Close())
+}
+
+// restoreOrigin brings a new machine to the state that the run started from.
+func (c *cluster) restoreOrigin(machine Machine) error {
+	s := c.opts.Load.Start()
+	if s == nil {
+		return nil
+	}
+	checkpoint, err := snapshot.OpenDirLazily(s.Checkpoint)
+	if err != nil {
+		return err
+	}
+	return errors.Join(machine.RestoreCheckpoint(checkpoint), checkpoint.Close())
+}
+
+// origin returns the start of the run's log: a replay.Config.From, its name for people, and the first log index.
+func (c *cluster) origin() (from, name string, index uint64) {
+	if s := c.opts.Load.Start(); s != nil {
+		return s.Checkpoint, "the stored state", max(s.Index, 1)
+	}
+	return replay.FromEmpty, "the empty state", 1
+}
+
+// plainTracker returns the tracker of the machines that replicas are compared with.
+func (c *cluster) plainTracker() memstore.Tracker {
+	if c.opts.Load.Start().Large() {
+		return memstore.TrackerWholePage
+	}
+	return memstore.TrackerCompare
+}

@@ -1,0 +1,173 @@
+package chaoscmd
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/spf13/cobra"
+
+	"github.com/lockstep-raft/lockstep/chaos/plan"
+	"github.com/lockstep-raft/lockstep/chaos/sim"
+	"github.com/lockstep-raft/lockstep/chaos/tempdir"
+	"github.com/lockstep-raft/lockstep/chaos/workload"
+	"github.com/lockstep-raft/lockstep/cmd/cluster/internal/cli"
+	"github.com/lockstep-raft/lockstep/fsm"
+	"github.com/lockstep-raft/lockstep/internal/datasource"
+	"github.com/lockstep-raft/lockstep/memstore"
+)
+
+// dataUsage is the help of --data.
+const dataUsage = "start from the state in this backup file, or replica's or cluster's directory; it is only read"
+
+// checkData reports the flags that do not go with --data.
+func (o *ownOptions) checkData() error {
+	switch {
+	case len(o.modules) > 0 || len(o.init) > 0:
+		return errors.New("--module and --init do not go with --data: its canisters are installed already")
+	case o.workload != "" && len(o.calls)+len(o.queries) > 0:
+		return errors.New("--workload and --call or --query: choose one")
+	}
+	return nil
+}
+
+// openData copies the state of --data to a temporary folder, and reads the messages for its canisters. The caller must
+// call remove, also after an error. Without --data it returns a nil state.
+func (o *ownOptions) openData(ctx context.Context, c *cobra.Command) (s *datasource.State, remove func(), err error) {
+	remove = func() {}
+	if o.data == "" {
+		return nil, remove, nil
+	}
+	dir, err := tempdir.Make("", "lockstep-state-")
+	if err != nil {
+		return nil, remove, err
+	}
+	remove = func() { _ = dir.Remove() } // the next command removes what stays
+	s, err = datasource.Open(ctx, o.data, datasource.Options{Scratch: dir.Path,
+		Progress: func(step string) { cli.SetStep(c, step) }})
+	if err != nil {
+		return nil, remove, fmt.Errorf("--data: %w", err)
+	}
+	for _, note := range s.Notes {
+		fmt.Fprintln(c.ErrOrStderr(), "warning:", note)
+	}
+	modules, err := s.Modules()
+	if err != nil {
+		return nil, remove, fmt.Errorf("--data: %w", err)
+	}
+	return s, remove, o.useState(c, s.Start(), modules)
+}
+
+// useState reads --call, --query and --workload for the canisters of a state.
+func (o *ownOptions) useState(c *cobra.Command, s *workload.State, modules []workload.Module) (err error) {
+	o.state, o.read = s, modules
+	switch {
+	case len(modules) == 0 && o.workload == "" && len(o.calls)+len(o.queries) == 0:
+		return nil
+	case len(modules) == 0:
+		return fmt.Errorf("%s has no canisters to call", o.data)
+	case o.did != "" && len(modules) > 1:
+		return fmt.Errorf("--did is for one canister, and %s has %s", o.data, moduleNames(modules))
+	}
+	if err := o.describe(c, modules); err != nil {
+		return err
+	}
+	if o.workload != "" {
+		o.text, err = cli.ReadLimited(c, o.workload, workload.MaxBytes)
+	} else {
+		o.drawn, err = o.parse(modules)
+	}
+	if err != nil {
+		return err
+	}
+	load, err := o.stateLoad(1)
+	if err != nil || load.Text == nil && o.workload == "" {
+		return err
+	}
+	return o.checkLoad(load)
+}
+
+// checkLoad refuses messages that the state's canisters cannot take.
+func (o *ownOptions) checkLoad(load *workload.Load) error {
+	w, err := workload.Parse(strings.NewReader(string(load.Text)), load.Name)
+	if err != nil {
+		return err
+	}
+	for _, name := range w.Canisters() {
+		if name != fsm.ManagementCanister && !slices.Contains(load.Canisters(), name) {
+			return fmt.Errorf("workload %s calls canister %s, and %s has %s", load.Name, name, o.data, moduleNames(o.read))
+		}
+	}
+	if w, err = w.For(o.read); err != nil {
+		return err
+	}
+	o.noQueries = len(w.Queries(1, 1)) == 0
+	return nil
+}
+
+// stateLoad returns the state and the messages for the run of a seed.
+func (o *ownOptions) stateLoad(seed uint64) (*workload.Load, error) {
+	if o.workload != "" {
+		return &workload.Load{Name: o.workload, Text: o.text, Modules: o.read, State: o.state}, nil
+	}
+	return o.state.Draw("calls", o.read, o.drawn, seed)
+}
+
+func moduleNames(modules []workload.Module) string {
+	return strings.Join((&workload.Load{Modules: modules}).Canisters(), ", ")
+}
+
+// exporter returns the only module that exports a method.
+func exporter(modules []workload.Module, method string) (*workload.Module, error) {
+	found := slices.DeleteFunc(slices.Clone(modules), func(m workload.Module) bool {
+		return !slices.Contains(m.Updates, method) && !slices.Contains(m.Queries, method)
+	})
+	switch {
+	case len(modules) == 1:
+		return &modules[0], nil // the caller lists its methods
+	case len(found) == 0:
+		return nil, fmt.Errorf("no canister exports the method %q; the canisters are %s", method, moduleNames(modules))
+	case len(found) > 1:
+		return nil, fmt.Errorf("%s export the method %q: write NAME.%s", moduleNames(found), method, method)
+	}
+	return &found[0], nil
+}
+
+// openData is ownOptions.openData for chaos runs, which need messages, and a small state if they are simulated.
+func (o *chaosOptions) openData(ctx context.Context, c *cobra.Command, out *chaosOutput) (remove func(), err error) {
+	s, remove, err := o.own.openData(ctx, c)
+	if s == nil || err != nil {
+		return remove, err
+	}
+	if load, err := o.own.stateLoad(1); err != nil || len(load.Text) == 0 {
+		return remove, errors.Join(err, fmt.Errorf("%s has no running canister with a method to call", s.Source))
+	}
+	if !o.real && s.Bytes > sim.MaxStateBytes {
+		return remove, fmt.Errorf("%s has %s of state, and a simulation takes at most %s: use --real",
+			s.Source, cli.BytesText(s.Bytes), cli.BytesText(sim.MaxStateBytes))
+	}
+	out.say(stateText(s))
+	return remove, nil
+}
+
+// stateText describes a state in one line.
+func stateText(s *datasource.State) string {
+	return fmt.Sprintf("starting from %s: round %d of %s, root %.12s…, %s", s.Source, s.Round,
+		s.Time.Format(time.RFC3339), s.Root, cli.BytesText(s.Bytes))
+}
+
+// fitPlan adapts a plan to a large state. Applying it twice changes nothing more.
+func (o *ownOptions) fitPlan(p *plan.Plan) {
+	if !o.state.Large() {
+		return
+	}
+	p.Time.Quiet = max(p.Time.Quiet, min(10*time.Second+o.state.Allowance(), plan.MaxTime))
+	for i := range p.Replicas {
+		if r := &p.Replicas[i]; r.Tracker == string(memstore.TrackerCompare) {
+			r.Tracker = string(memstore.TrackerWholePage)
+		}
+	}
+}
