@@ -11,7 +11,7 @@ GOTEST := $(GO) test -vet=off -p 2 -timeout 30m
 
 .PHONY: test check check-all check-here vet test-long race installs platforms
 .PHONY: arm64 soak pairs flaky campaign certain orders seeds canisters starters public package package-check story
-.PHONY: upgrade-check members-campaign restore-campaign monitoring-check
+.PHONY: upgrade-check members-campaign restore-campaign monitoring-check drills
 
 # The tests' heaps are small and short-lived: collecting less often and keeping freed pages saves CPU time.
 vet test test-long race installs seeds platforms: export GOGC ?= 400
@@ -46,7 +46,7 @@ check-here:
 
 # Some of these need root, Debian's packages or 12 GB of memory: see each target. `make -k` goes on after a failure.
 check-all: check platforms installs arm64 starters upgrade-check package-check story monitoring-check public \
-	campaign members-campaign restore-campaign fuzz-campaign pairs orders certain seeds flaky soak
+	campaign members-campaign restore-campaign fuzz-campaign pairs orders certain seeds flaky soak drills
 
 vet:
 	@test -z "$$(gofmt -l $$(git ls-files '*.go'))" || { echo "not gofmt-ed:"; gofmt -l $$(git ls-files '*.go'); exit 1; }
@@ -79,6 +79,10 @@ soak:
 .PHONY: fuzz-campaign
 fuzz-campaign:
 	LOCKSTEP_FUZZ=1 $(GO) test -v -count=1 -timeout 3h -run TestFuzzCampaign ./cmd/cluster
+
+# Runs all drills on the data that the releases have stored.
+drills:
+	LOCKSTEP_DRILLS=1 $(GO) test -v -count=1 -timeout 1h -run TestDrillsOnStoredData ./cmd/cluster
 
 # Runs 1 000 seeds twice; each pair must be equal. Half an hour of CPU time.
 pairs:

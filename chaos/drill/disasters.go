@@ -3,6 +3,7 @@ package drill
 import (
 	"errors"
 	"fmt"
+	"io"
 	"os"
 	"path/filepath"
 	"strings"
@@ -124,16 +125,33 @@ func damageLargest(dir string) (what string, err error) {
 			largest, size = filepath.Join(dir, e.Name()), info.Size()
 		}
 	}
-	// A file of its own: other checkpoints may share the old one by hard link.
-	content, err := os.ReadFile(largest)
+	return fmt.Sprintf("flipped a bit at offset %d of %s", size/2, largest), flipInCopy(largest, size/2)
+}
+
+// flipInCopy replaces a file by a copy with one bit flipped. Other checkpoints may share the old file by hard link.
+func flipInCopy(path string, offset int64) (err error) {
+	old, err := os.Open(path)
 	if err != nil {
-		return "", err
+		return err
 	}
-	content[len(content)/2] ^= 0x40
-	if err := os.Remove(largest); err != nil {
-		return "", err
+	defer old.Close()
+	if err := os.Remove(path); err != nil {
+		return err
 	}
-	return fmt.Sprintf("flipped a bit at offset %d of %s", len(content)/2, largest), os.WriteFile(largest, content, 0o444)
+	file, err := os.OpenFile(path, os.O_CREATE|os.O_EXCL|os.O_WRONLY, 0o444)
+	if err != nil {
+		return err
+	}
+	defer func() { err = errors.Join(err, file.Close()) }()
+	if _, err := io.Copy(file, old); err != nil {
+		return err
+	}
+	var b [1]byte
+	if _, err := old.ReadAt(b[:], offset); err != nil {
+		return err
+	}
+	_, err = file.WriteAt([]byte{b[0] ^ 0x40}, offset)
+	return err
 }
 
 // lastWords is the last error line that a replica printed.

@@ -34,8 +34,15 @@ func diskFull(r *rig) error {
 	if err != nil {
 		return err
 	}
-	// Enough for what is there, a checkpoint more and a merge.
-	script := fmt.Sprintf(`mount -t tmpfs -o size=%dm none "$0" && cp -a "$1/." "$0" && mount --bind "$0" "$1" && shift && exec "$@"`, 32+3*(room>>20))
+	mib := 32 + 3*(room>>20) // enough for the files that are there, one more checkpoint and a merge
+	var machine syscall.Sysinfo_t
+	if err := syscall.Sysinfo(&machine); err != nil {
+		return err
+	}
+	if memory := int64(machine.Totalram) * int64(machine.Unit) >> 20; mib > memory/4 {
+		return skipped("the small disk is in memory and would take %d MiB, over a quarter of the machine's %d", mib, memory)
+	}
+	script := fmt.Sprintf(`mount -t tmpfs -o size=%dm none "$0" && cp -a "$1/." "$0" && mount --bind "$0" "$1" && shift && exec "$@"`, mib)
 	r.wrap[v] = []string{"unshare", "-Urm", "sh", "-c", script, small, r.dir(v, "checkpoints")}
 	defer delete(r.wrap, v)
 	if err := r.start(v); err != nil {

@@ -5,8 +5,13 @@
 //	                                                                                │ stop
 //	n1's log, which is never cut ── replay.Replay from its start ───────────────────┴─▶ the same root after every round
 //
+// With a stored state (Config.Data or Config.Load), every replica is imported from it, and the replay starts there.
+// The user's canisters get messages (calls.go) in addition to the drill's own (data.go). Restore is the drill without
+// a disaster: it measures a restore, and RestoreResult.WritePage shows the result.
+//
 // # Invariants
 //
+//   - The user's data is only read (package datasource).
 //   - A drill passes only if every replica reached the same round with the same root. Every root reported on the way must equal
 //     the root from an undisturbed replay of the log. The disaster must have happened: a checkpoint was set aside, a kill hit a
 //     temporary folder, or the disk was full. A disaster that could not be brought about is undecided
@@ -19,6 +24,7 @@
 //
 //   - child.Process, one a replica that runs, on a thread of its own (PR_SET_PDEATHSIG); it ends with the process.
 //   - rig.work starts a few clients and waits for them.
+//   - rig.importState starts one goroutine a replica, and waits for them.
 //   - rig.killAt starts a goroutine that repeats rig.work until the kill, and waits for it.
 //
 // # Sources

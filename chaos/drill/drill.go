@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"github.com/lockstep-raft/lockstep/chaos/check"
+	"github.com/lockstep-raft/lockstep/chaos/workload"
 )
 
 // Drill is one rehearsed disaster.
@@ -46,14 +47,21 @@ type Config struct {
 	Args    []string
 	// Nodes is the number of replicas where a drill does not need a number of its own; 0 means 3. At least 3.
 	Nodes int
-	// Data is a stopped cluster's folder of which each drill uses a copy; "" is a new cluster.
+	// Data is a backup file, or a replica's or cluster's folder. Each drill starts from a copy of its newest state, and
+	// calls all methods of its canisters. "" is a new cluster.
 	Data string
-	// SizeMiB is about how much memory the canisters hold; 0 means 1.
+	// Load takes the place of Data: a state that was read already, and the messages for its canisters.
+	Load *workload.Load
+	// ModuleCache is a folder of compiled modules that all replicas share; "" gives each its own.
+	ModuleCache string
+	// SizeMiB is about how much memory the drill's own canisters hold; 0 means 1.
 	SizeMiB int
 	// Seed makes the same messages and delays again.
 	Seed uint64
 	// Step is told what a drill does; nil ignores it.
 	Step func(text string)
+	// Progress receives short-lived lines for a progress display, up to a few a second; nil ignores them.
+	Progress func(text string)
 }
 
 // Verdict is the word that a drill has for a check.Judgement, or Skipped.
@@ -92,6 +100,8 @@ type Result struct {
 	Recovery time.Duration `json:"recovery_ns"`
 	Elapsed  time.Duration `json:"elapsed_ns"`
 	Compared Comparison    `json:"compared"`
+	// Calls are the outcomes of the messages to a stored state's canisters.
+	Calls []check.CallCount `json:"calls,omitempty"`
 	// Folder is the evidence that was kept; "" if there is none.
 	Folder string `json:"folder,omitempty"`
 }
@@ -144,13 +154,24 @@ func skipped(format string, args ...any) error {
 // Run runs one drill. It leaves nothing behind but the folder of one that did not pass, which Result.Folder names.
 func Run(ctx context.Context, d Drill, c Config) Result {
 	began := time.Now()
-	r, err := newRig(ctx, d, c)
-	result := &Result{Name: d.Name}
-	if r != nil {
-		result = &r.result
+	r, err := openRig(ctx, d.Name, c)
+	if err == nil {
+		err = r.populate(d)
 	}
 	if err == nil {
 		err = r.rehearse(d)
+	}
+	result := r.conclude(ctx, d.Name, err)
+	result.Elapsed = time.Since(began)
+	return result
+}
+
+// conclude closes the rig, which may be nil, and returns the result of a drill that ended with err.
+func (r *rig) conclude(ctx context.Context, name string, err error) Result {
+	result := &Result{Name: name}
+	if r != nil {
+		result = &r.result
+		result.Calls = r.calls.list()
 	}
 	result.Verdict = Passed
 	var outcome *outcomeError
@@ -168,7 +189,6 @@ func Run(ctx context.Context, d Drill, c Config) Result {
 			result.Verdict, result.Reason = Broken, err.Error()
 		}
 	}
-	result.Elapsed = time.Since(began)
 	return *result
 }
 

@@ -78,7 +78,7 @@ func NewEnsemble(c EnsembleConfig) (*Ensemble, error) {
 
 func (e *Ensemble) fill() error {
 	var round fsm.Round
-	for _, name := range canisters {
+	for _, name := range []string{"kv", "memory"} {
 		code, _, err := testdata.Canister(name)
 		if err != nil {
 			return err

@@ -42,9 +42,9 @@ func (r *rig) killAt(v int, what string, appears func(names []string) bool) (hit
 
 // poll is wait with pauses that are shorter than a timer's: what is looked for may be there for less than a millisecond.
 func (r *rig) poll(what string, holds func() bool) error {
-	for deadline := time.Now().Add(patience); !holds(); {
+	for deadline := time.Now().Add(r.timeout); !holds(); {
 		if r.ctx.Err() != nil || time.Now().After(deadline) {
-			return undecided("within %v it was not seen: %s", patience, what)
+			return undecided("within %v it was not seen: %s", r.timeout, what)
 		}
 		_ = syscall.Nanosleep(&syscall.Timespec{Nsec: 50_000}, nil) // an interrupted pause is a shorter one
 	}

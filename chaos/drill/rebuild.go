@@ -8,8 +8,8 @@ import (
 
 	"github.com/lockstep-raft/lockstep/chaos"
 	"github.com/lockstep-raft/lockstep/chaos/replay"
+	"github.com/lockstep-raft/lockstep/chaos/workload"
 	"github.com/lockstep-raft/lockstep/fsm"
-	"github.com/lockstep-raft/lockstep/node"
 	"github.com/lockstep-raft/lockstep/snapshot"
 )
 
@@ -92,22 +92,19 @@ func (r *rig) rebuild(exported string, names []string) error {
 	if err != nil {
 		return err
 	}
-	round, root := fsm.RoundNumber(c.Round), c.Root
+	state := &workload.State{Checkpoint: exported, Round: c.Round, Root: c.Root, Bytes: c.Inspect().Bytes}
 	if err := c.Close(); err != nil {
 		return err
 	}
-	for i, name := range names {
+	for _, i := range r.all() {
 		if err := os.RemoveAll(r.dir(i)); err != nil {
 			return err
 		}
-		founding := node.Founding{DataDir: r.dir(i), ClusterID: r.folder.Manifest.ClusterID, ID: name, Members: names}
-		if err := node.Import(founding, exported); err != nil {
-			return err
-		}
 	}
-	// What came after the checkpoint is gone; other rounds take those numbers now.
-	r.roots, r.origin, r.result.Compared = newRoots(), exported, Comparison{}
-	r.roots.Report(0, uint64(round), root)
+	// The rounds after the checkpoint are gone; other rounds take those numbers now.
+	if err := r.importState(state); err != nil {
+		return err
+	}
 	if err := r.start(r.all()...); err != nil {
 		return err
 	}

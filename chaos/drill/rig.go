@@ -16,18 +16,23 @@ import (
 	"github.com/lockstep-raft/lockstep/chaos/internal/child"
 	"github.com/lockstep-raft/lockstep/chaos/internal/ledger"
 	"github.com/lockstep-raft/lockstep/chaos/replay"
+	"github.com/lockstep-raft/lockstep/chaos/workload"
 	"github.com/lockstep-raft/lockstep/node"
-	"github.com/lockstep-raft/lockstep/testdata"
 )
 
 // archive is the replica that keeps its whole log.
 const archive = 0
 
-// Rounds between two checkpoints, entries kept behind one, and how long anything may take.
+// Rounds between two checkpoints, and entries kept behind one.
 const (
 	checkpointEvery = 16
 	trailingLogs    = 4
-	patience        = 60 * time.Second
+)
+
+// Any step may take baseTimeout, and longer with a stored state: compilePerByte for its modules on a busy machine.
+const (
+	baseTimeout    = 60 * time.Second
+	compilePerByte = 60 * time.Microsecond
 )
 
 // rig is the cluster of one drill.
@@ -37,6 +42,13 @@ type rig struct {
 	folder    *chaos.Folder
 	processes []*child.Process // nil: not running
 	client    *node.Client
+	// timeout bounds each step.
+	timeout time.Duration
+	// defaults makes replicas take checkpoints as in production, instead of every few rounds.
+	defaults bool
+	// kv and memory name the drill's own canisters. calls go to the user's.
+	kv, memory string
+	calls      *calls
 	// drawing guards random.
 	drawing sync.Mutex
 	random  *rand.Rand
@@ -54,24 +66,44 @@ func newRoots() *ledger.Ledger[struct{}] {
 	return ledger.New(ledger.Config[struct{}]{Replicas: chaos.MaxReplicas})
 }
 
-// newRig makes the folder of a cluster. Nothing runs yet.
-func newRig(ctx context.Context, d Drill, c Config) (*rig, error) {
-	nodes := max(d.nodes, c.Nodes, 3)
+// openRig makes the folder of a drill. It has no members yet.
+func openRig(ctx context.Context, name string, c Config) (*rig, error) {
 	folder, err := chaos.OpenFolder("")
 	if err != nil {
 		return nil, err
 	}
 	r := &rig{cfg: c, ctx: ctx, folder: folder, random: rand.New(rand.NewPCG(c.Seed, 7)), wrap: map[int][]string{},
-		roots: newRoots(), origin: replay.FromEmpty, result: Result{Name: d.Name}}
-	if c.Data != "" {
-		err = r.adopt(c.Data)
-		if n := len(r.members()); err == nil && n < max(d.nodes, 3) {
-			err = skipped("the cluster has %d replicas, this drill needs %d", n, max(d.nodes, 3))
-		}
-	} else {
-		err = r.found(newNames(nodes))
+		roots: newRoots(), origin: replay.FromEmpty, result: Result{Name: name}, kv: "kv", memory: "memory"}
+	return r, r.useLoad(c.Load)
+}
+
+// useLoad sets the user's messages, and a timeout that allows for the user's state and modules.
+func (r *rig) useLoad(load *workload.Load) (err error) {
+	r.cfg.Load, r.timeout = load, baseTimeout+load.Start().Allowance()
+	r.calls, err = newCalls(load, r.cfg.Seed)
+	for _, m := range r.calls.modules {
+		r.timeout += time.Duration(len(m.Wasm)) * compilePerByte
 	}
-	return r, err
+	return err
+}
+
+// populate makes the folders of a drill's cluster. Nothing runs yet.
+func (r *rig) populate(d Drill) error {
+	if r.cfg.Data != "" && r.cfg.Load == nil {
+		if err := r.openData(); err != nil {
+			return err
+		}
+	}
+	if err := r.found(newNames(max(d.nodes, r.cfg.Nodes, 3))); err != nil {
+		return err
+	}
+	if s := r.cfg.Load.Start(); s != nil {
+		return r.importState(s)
+	}
+	if r.cfg.Load != nil {
+		return errors.New("the drill's Load has no State")
+	}
+	return nil
 }
 
 func newNames(n int) (names []string) {
@@ -109,51 +141,13 @@ func (r *rig) settle(m chaos.Manifest) error {
 	if r.client != nil {
 		r.client.Close()
 	}
+	attempt := 5 * time.Second
+	if r.cfg.Load != nil {
+		attempt = 30 * time.Second // the user's methods may be slow
+	}
 	var err error
-	r.client, err = node.NewClient(node.ClientConfig{Addresses: addresses, Timeout: 5 * time.Second})
+	r.client, err = node.NewClient(node.ClientConfig{Addresses: addresses, Timeout: attempt})
 	return err
-}
-
-// adopt copies a stopped cluster's folder, with other ports.
-func (r *rig) adopt(dir string) error {
-	if _, err := os.Stat(dir); err != nil {
-		return err
-	}
-	source, err := chaos.OpenFolder(dir)
-	if err != nil {
-		return err
-	}
-	defer source.Close()
-	if source.Manifest == nil {
-		return fmt.Errorf("%s is no cluster's folder: name one of cluster run --data", dir)
-	}
-	m := *source.Manifest
-	m.Nodes = append([]chaos.Member(nil), m.Nodes...)
-	if err := m.AssignPorts(); err != nil {
-		return err
-	}
-	for i := range m.Nodes {
-		if err := copyFolder(source.DataPath(m.Nodes[i].ID), r.folder.DataPath(m.Nodes[i].ID)); err != nil {
-			return err
-		}
-	}
-	if err := r.settle(m); err != nil {
-		return err
-	}
-	return r.keepOrigin()
-}
-
-// keepOrigin copies the oldest checkpoint from which the archive's log can be repeated, unless that is the empty state.
-func (r *rig) keepOrigin() error {
-	report, err := r.replayArchive("", 1)
-	if err != nil {
-		return fmt.Errorf("find the start of the log: %w", err)
-	}
-	if report.From == replay.FromEmpty {
-		return nil
-	}
-	r.origin = filepath.Join(r.folder.Path, "origin")
-	return copyFolder(report.From, r.origin)
 }
 
 // copyFolder copies a folder's files.
@@ -181,6 +175,12 @@ func (r *rig) step(format string, args ...any) {
 	}
 }
 
+func (r *rig) progress(text string) {
+	if r.cfg.Progress != nil {
+		r.cfg.Progress(text)
+	}
+}
+
 func (r *rig) fact(format string, args ...any) {
 	r.result.Facts = append(r.result.Facts, fmt.Sprintf(format, args...))
 	r.step(format, args...)
@@ -197,8 +197,14 @@ func (r *rig) start(replicas ...int) error {
 		argv := append(append([]string(nil), r.wrap[i]...), r.cfg.Program)
 		argv = append(argv, r.cfg.Args[1:]...)
 		argv = append(argv, "--cluster-id", r.folder.Manifest.ClusterID, "--data", r.dir(i), "--stop-with-stdin",
-			"--id", self.ID, "--raft", self.Raft, "--http", self.HTTP,
-			"--checkpoint-every", strconv.Itoa(checkpointEvery), "--trailing-logs", strconv.FormatUint(trailing, 10))
+			"--id", self.ID, "--raft", self.Raft, "--http", self.HTTP)
+		if !r.defaults {
+			argv = append(argv, "--checkpoint-every", strconv.Itoa(checkpointEvery),
+				"--trailing-logs", strconv.FormatUint(trailing, 10))
+		}
+		if r.cfg.ModuleCache != "" {
+			argv = append(argv, "--module-cache", r.cfg.ModuleCache)
+		}
 		for _, m := range r.members() {
 			if m.ID != self.ID {
 				argv = append(argv, "--peer", m.ID+"="+m.Raft+","+m.HTTP)
@@ -244,14 +250,15 @@ func (r *rig) wait(what string, holds func() bool) error {
 }
 
 func (r *rig) waitEvery(pause time.Duration, what string, holds func() bool) error {
-	ctx, cancel := context.WithTimeout(r.ctx, patience)
+	ctx, cancel := context.WithTimeout(r.ctx, r.timeout)
 	defer cancel()
+	r.progress("waiting for: " + what)
 	tick := time.NewTicker(pause)
 	defer tick.Stop()
 	for !holds() {
 		select {
 		case <-ctx.Done():
-			return undecided("within %v it was not seen: %s", patience, what)
+			return undecided("within %v it was not seen: %s", r.timeout, what)
 		case <-tick.C:
 		}
 	}
@@ -269,15 +276,13 @@ func (r *rig) close() error {
 	if r.client != nil {
 		r.client.Close()
 	}
-	if r.result.Verdict == Violation || r.result.Verdict == Undecided && r.ctx.Err() == nil {
+	failed := r.result.Verdict == Violation || r.result.Verdict == Undecided && r.ctx.Err() == nil
+	if failed && len(r.members()) > 0 {
 		r.result.Folder = r.folder.Path
 		errs = append(errs, r.folder.Keep())
 	}
 	return errors.Join(append(errs, r.folder.Close())...)
 }
-
-// canisters are what a new cluster is given.
-var canisters = []string{"kv", "memory"}
 
 // prepare starts the cluster and fills it.
 func (r *rig) prepare() error {
@@ -288,17 +293,8 @@ func (r *rig) prepare() error {
 	if _, err := r.leader(); err != nil {
 		return err
 	}
-	for _, name := range canisters {
-		code, _, err := testdata.Canister(name)
-		if err != nil {
-			return err
-		}
-		ctx, cancel := context.WithTimeout(r.ctx, patience)
-		_, err = r.client.Install(ctx, name, code, nil)
-		cancel()
-		if err != nil {
-			return undecided("install %s: %v", name, err)
-		}
+	if err := r.installOwn(); err != nil {
+		return err
 	}
 	if err := r.fill(); err != nil {
 		return err

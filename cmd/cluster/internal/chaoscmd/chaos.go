@@ -204,7 +204,7 @@ func (o *chaosOptions) check(given []string) (first, last uint64, err error) {
 	if o.sim && o.real {
 		bad("--sim and --real: choose one")
 	}
-	errs = append(errs, o.checkAlone(given))
+	errs = append(errs, o.checkAlone(given), o.own.checkOutside(o.out))
 	if err := o.own.check(); err != nil {
 		errs = append(errs, err)
 	}

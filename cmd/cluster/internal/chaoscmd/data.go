@@ -4,6 +4,8 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"os"
+	"path/filepath"
 	"slices"
 	"strings"
 	"time"
@@ -23,6 +25,35 @@ import (
 // dataUsage is the help of --data.
 const dataUsage = "start from the state in this backup file, or replica's or cluster's directory; it is only read"
 
+// registerData adds --data, and the flags that say how a drill calls its canisters.
+func (o *ownOptions) registerData(c *cobra.Command) {
+	f := c.Flags()
+	f.StringVar(&o.data, "data", "", dataUsage)
+	f.StringArrayVar(&o.calls, "call", nil,
+		"update to send to a canister of --data: '[WEIGHT] [NAME.]METHOD [ARG]' (repeatable)")
+	f.StringArrayVar(&o.queries, "query", nil, "query to send, in the syntax of --call (repeatable)")
+	f.StringVar(&o.workload, "workload", "", "JSON Lines file of messages and generators for the canisters of --data")
+	f.StringVar(&o.caller, "caller", "", "principal that sends these messages (default: 2vxsx-fae, anonymous)")
+	f.StringVar(&o.did, "did", "", "a .did file that overrides the interface of the only canister of --data")
+}
+
+// checkOutside refuses a report folder or a temporary folder inside --data, which must stay as it is.
+func (o *ownOptions) checkOutside(out string) error {
+	source, err := os.Stat(o.data)
+	if err != nil || !source.IsDir() {
+		return nil // opening it reports the error
+	}
+	for _, folder := range [][2]string{{"--out", out}, {"TMPDIR", os.TempDir()}} {
+		dir, err := filepath.Abs(folder[1])
+		for ; folder[1] != "" && err == nil && dir != filepath.Dir(dir); dir = filepath.Dir(dir) {
+			if info, err := os.Stat(dir); err == nil && os.SameFile(info, source) {
+				return fmt.Errorf("%s %s is inside --data, which is only read", folder[0], folder[1])
+			}
+		}
+	}
+	return nil
+}
+
 // checkData reports the flags that do not go with --data.
 func (o *ownOptions) checkData() error {
 	switch {
@@ -30,6 +61,8 @@ func (o *ownOptions) checkData() error {
 		return errors.New("--module and --init do not go with --data: its canisters are installed already")
 	case o.workload != "" && len(o.calls)+len(o.queries) > 0:
 		return errors.New("--workload and --call or --query: choose one")
+	case o.data == "" && o.flags() != "":
+		return errors.New("--call, --query, --workload, --caller, --did and --limits are for --data")
 	}
 	return nil
 }

@@ -2,6 +2,7 @@ package chaoscmd
 
 import (
 	"cmp"
+	"context"
 	"encoding/json"
 	"errors"
 	"fmt"
@@ -17,17 +18,21 @@ import (
 
 	"github.com/lockstep-raft/lockstep/chaos"
 	"github.com/lockstep-raft/lockstep/chaos/drill"
+	"github.com/lockstep-raft/lockstep/chaos/workload"
 	"github.com/lockstep-raft/lockstep/cmd/cluster/internal/cli"
+	"github.com/lockstep-raft/lockstep/internal/datasource"
 )
 
 // drillOptions are the flags of `cluster drill`.
 type drillOptions struct {
 	all, list, quick bool
 	nodes, size      int
-	data             string
+	own              ownOptions
 	seed             uint64
 	count            int
 	verbose, asJSON  bool
+	// load is the state of --data and its messages; nil without --data.
+	load *workload.Load
 }
 
 func NewDrillCommand() *cobra.Command {
@@ -43,9 +48,13 @@ would, and runs the workload again. A drill passes only if:
   - all replicas end with the same root at the same round, no older than any reported round;
   - replaying the log of the first replica, which is spared, reproduces every reported root.
 
-The verdict reports how many roots were compared. With --data, each drill uses a copy of a stopped
-cluster's directory. A failed drill keeps its directory and prints the path; all other files are
-removed.
+The verdict reports how many roots were compared. A failed drill keeps its directory and prints the
+path; all other files are removed.
+
+With --data, each drill starts from a copy of your own state: a backup file, or the directory of a
+replica or cluster, of any release. Its canisters get the --call and --query calls in proportion to
+their weights, or a --workload; by default every exported method is called. "cluster drill restore"
+checks and times the restore of a backup.
 
 With --quick, the drills run state machines and checkpoint stores in this process, without Raft.
 
@@ -54,17 +63,22 @@ could not be caused or the outcome was not observed), 3 usage error or a drill c
 		Example: `  cluster drill --list
   cluster drill wipe corrupt-leader
   cluster drill --all --size 64
+  cluster drill --all --data monday.backup --call 'kv.put a=1'
+  cluster drill restore --data monday.backup
   cluster drill --quick --count 60 --size 16`,
 		Args: cli.Arguments(0, 100),
 		RunE: func(c *cobra.Command, args []string) error { return o.run(c, args) },
 	}
+	c.AddCommand(newDrillRestoreCommand())
 	f := c.Flags()
 	f.SortFlags = false
 	f.BoolVar(&o.list, "list", false, "describe each drill")
 	f.BoolVar(&o.all, "all", false, "run every drill")
-	f.IntVar(&o.nodes, "nodes", chaos.DefaultNodes, "number of replicas, unless a drill needs more")
-	f.IntVar(&o.size, "size", 4, "approximate size of the canisters' memories in MiB")
-	f.StringVar(&o.data, "data", "", "directory of a stopped cluster (cluster run --data); each drill uses a copy")
+	f.IntVar(&o.nodes, "nodes", chaos.DefaultNodes,
+		"number of replicas, unless a drill needs more or --data had more voters")
+	f.IntVar(&o.size, "size", 4, "approximate size of the drill's own canisters in MiB")
+	o.own.registerData(c)
+	f.StringSliceVar(&o.own.limits, "limits", nil, "limits of the copied canisters of --data, such as Fuel=20000000")
 	f.Uint64Var(&o.seed, "seed", 0, "seed for messages and delays (0: a random seed)")
 	f.BoolVar(&o.quick, "quick", false, "run in one process without Raft, at many drills per second")
 	f.IntVar(&o.count, "count", 12, "number of drills to run with --quick")
@@ -92,19 +106,61 @@ func (o *drillOptions) run(c *cobra.Command, args []string) error {
 	if o.quick {
 		return o.runQuick(ctx, c)
 	}
+	s, remove, err := o.own.openData(ctx, c)
+	defer remove()
+	if err != nil {
+		return err
+	}
+	if s != nil {
+		unshare, err := o.prepareData(ctx, c, s)
+		if err != nil {
+			return err
+		}
+		defer unshare()
+	}
+	return o.runDrills(ctx, c, chosen)
+}
+
+// prepareData compiles the modules of --data once for all drills. The caller must call done.
+func (o *drillOptions) prepareData(ctx context.Context, c *cobra.Command, s *datasource.State) (done func(), err error) {
+	if !c.Flags().Changed("nodes") {
+		o.nodes = min(max(s.Voters, o.nodes), chaos.MaxNodes)
+	}
+	if o.load, err = o.own.stateLoad(o.seed); err != nil {
+		return nil, err
+	}
+	say := func(text string) { fmt.Fprintln(c.ErrOrStderr(), text) }
+	say(stateText(s))
+	if done, err = o.own.shareCompiled(say, nil); err == nil {
+		o.own.compiler.compile(ctx, "")
+	}
+	return done, err
+}
+
+// drillConfig returns a configuration that starts replicas of this program, and shows steps after a title.
+func drillConfig(c *cobra.Command, title string, verbose bool) (drill.Config, error) {
 	program, err := os.Executable()
 	if err != nil {
-		return fmt.Errorf("find this program to start replicas of it: %w", err)
+		return drill.Config{}, fmt.Errorf("find this program to start replicas of it: %w", err)
 	}
-	config := drill.Config{Program: program, Args: []string{"cluster", "node"}, Nodes: o.nodes, Data: o.data, SizeMiB: o.size, Seed: o.seed}
-	code := cli.ExitOK
-	for i, d := range chosen {
-		config.Step = func(text string) {
-			cli.SetStep(c, fmt.Sprintf("drill %d of %d, %s: %s", i+1, len(chosen), d.Name, text))
-			if o.verbose {
+	progress := func(text string) { cli.SetStep(c, title+text) }
+	return drill.Config{Program: program, Args: []string{"cluster", "node"}, Progress: progress,
+		Step: func(text string) {
+			if progress(text); verbose {
 				fmt.Fprintln(c.ErrOrStderr(), "   ", text)
 			}
+		}}, nil
+}
+
+func (o *drillOptions) runDrills(ctx context.Context, c *cobra.Command, chosen []drill.Drill) error {
+	code := cli.ExitOK
+	for i, d := range chosen {
+		config, err := drillConfig(c, fmt.Sprintf("drill %d of %d, %s: ", i+1, len(chosen), d.Name), o.verbose)
+		if err != nil {
+			return err
 		}
+		config.Nodes, config.SizeMiB, config.Seed = o.nodes, o.size, o.seed
+		config.Load, config.ModuleCache = o.load, o.own.cache
 		result := drill.Run(ctx, d, config)
 		if err := o.print(c.OutOrStdout(), &result); err != nil {
 			return err
@@ -136,10 +192,10 @@ func (o *drillOptions) check(c *cobra.Command, args []string) error {
 	wrong(o.quick && (set("data") || o.verbose), "--quick goes without --data and --verbose")
 	wrong(len(args) > 0 && (o.all || o.quick || o.list), "%s: --all, --quick and --list go without names", strings.Join(args, " "))
 	wrong(len(args) == 0 && !o.all && !o.quick && !o.list, "no drill is named: see cluster drill --list, or use --all")
-	wrong(o.data != "" && set("nodes"), "--nodes with --data: the folder's cluster has its own number of replicas")
-	wrong(set("data") && !chaos.HasCluster(o.data), "--data %q is no cluster's folder: name one of cluster run --data", o.data)
-	if len(errs) > 0 {
-		return cli.UsageError(c, errors.Join(errs...))
+	wrong(set("data") && o.own.data == "", "--data is empty: name a backup file or a directory")
+	wrong(slices.Contains(args, "restore"), "the restore drill runs alone: cluster drill restore --data FILE")
+	if err := errors.Join(append(errs, o.own.checkData(), o.own.checkOutside(""))...); err != nil {
+		return cli.UsageError(c, err)
 	}
 	return nil
 }
@@ -195,6 +251,12 @@ func (o *drillOptions) print(w io.Writer, r *drill.Result) error {
 	}
 	fmt.Fprintln(w)
 	lines := r.Facts
+	if replied, sent := r.Replied(); sent > 0 && replied == 0 {
+		lines = append(lines, fmt.Sprintf("WARNING: none of %d messages to the canisters of --data got a reply: %s %s: %s",
+			sent, r.Calls[0].Method, r.Calls[0].Ended, r.Calls[0].ShortReason()))
+	} else if sent > 0 {
+		lines = append(lines, fmt.Sprintf("%d of %d messages to the canisters of --data got a reply", replied, sent))
+	}
 	if r.Verdict == drill.Passed {
 		lines = append(lines, r.Compared.String())
 	}

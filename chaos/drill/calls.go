@@ -1,0 +1,110 @@
+package drill
+
+import (
+	"context"
+	"fmt"
+	"sync"
+
+	"github.com/lockstep-raft/lockstep/chaos/check"
+	"github.com/lockstep-raft/lockstep/chaos/workload"
+	"github.com/lockstep-raft/lockstep/fsm"
+	"github.com/lockstep-raft/lockstep/node"
+)
+
+// calls are the messages to the user's canisters, and their outcomes.
+type calls struct {
+	modules []workload.Module
+
+	// mu guards the fields below.
+	mu     sync.Mutex
+	stream *workload.Stream // nil if there are no messages
+	counts check.CallCounts
+	// exhausted are the methods that ran out of fuel. They are not called again, since each call may take seconds.
+	exhausted map[string]bool
+}
+
+func newCalls(load *workload.Load, seed uint64) (*calls, error) {
+	c := &calls{counts: check.CallCounts{}, exhausted: map[string]bool{}}
+	if load == nil {
+		return c, nil
+	}
+	if c.modules = load.Modules; len(load.Text) == 0 {
+		return c, nil
+	}
+	w, _, err := load.Open("")
+	if err == nil {
+		c.stream = w.Stream(seed, 0, 1)
+	}
+	return c, err
+}
+
+// next returns the next message, or false if there is none to send now.
+func (c *calls) next() (workload.Message, bool) {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	if c.stream == nil {
+		return workload.Message{}, false
+	}
+	m := c.stream.Next()
+	return m, !c.exhausted[m.Title()]
+}
+
+// count records the outcome of a message, and returns its name and reason.
+func (c *calls) count(m *workload.Message, response *node.Response, err error) (ended, reason string) {
+	ended, reason = response.Status.String(), response.Text
+	if err != nil {
+		ended, reason = "not-taken", err.Error()
+		if node.OutcomeOf(err) == node.OutcomeUnknown {
+			ended = "unknown"
+		}
+	}
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	c.counts.Add(check.CallCount{Method: m.Title(), Query: m.Query, Ended: ended, Reason: reason})
+	if err == nil && response.Status == fsm.StatusOutOfFuel {
+		c.exhausted[m.Title()] = true
+	}
+	return ended, reason
+}
+
+// list returns the outcomes by method.
+func (c *calls) list() []check.CallCount {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	return c.counts.List()
+}
+
+// Replied returns how many messages to the stored state's canisters got a reply, and how many were sent.
+func (r *Result) Replied() (replied, sent uint64) {
+	for _, c := range r.Calls {
+		if sent += c.Calls; c.Ended == fsm.StatusReplied.String() {
+			replied += c.Calls
+		}
+	}
+	return replied, sent
+}
+
+// callNext sends the next message to the user's canisters. Any outcome is fine: a canister may refuse a message.
+func (r *rig) callNext() {
+	if m, ok := r.calls.next(); ok {
+		response, err := r.send(&m)
+		r.calls.count(&m, &response, err)
+	}
+}
+
+// send sends a message outside any session.
+func (r *rig) send(m *workload.Message) (node.Response, error) {
+	ctx, cancel := context.WithTimeout(node.WithCaller(r.ctx, m.Caller), r.timeout)
+	defer cancel()
+	switch {
+	case m.Query:
+		return r.client.Query(ctx, m.Canister, m.Method, m.Arg)
+	case m.Change == 0:
+		return r.client.Update(ctx, m.Canister, m.Method, m.Arg)
+	}
+	change, err := m.Replicated(r.calls.modules)
+	if err != nil {
+		return node.Response{}, fmt.Errorf("%s: %w", m.Title(), err)
+	}
+	return r.client.Change(ctx, m.Canister, change)
+}

@@ -1,0 +1,157 @@
+package drill
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"maps"
+	"os"
+	"slices"
+	"strings"
+	"sync"
+	"syscall"
+
+	"github.com/lockstep-raft/lockstep/chaos"
+	"github.com/lockstep-raft/lockstep/chaos/internal/setup"
+	"github.com/lockstep-raft/lockstep/chaos/workload"
+	"github.com/lockstep-raft/lockstep/fsm"
+	"github.com/lockstep-raft/lockstep/internal/datasource"
+	"github.com/lockstep-raft/lockstep/node"
+	"github.com/lockstep-raft/lockstep/testdata"
+)
+
+// openData reads Config.Data into the drill's folder, and makes messages for all its methods.
+func (r *rig) openData() error {
+	s, err := datasource.Open(r.ctx, r.cfg.Data, datasource.Options{Scratch: r.folder.Path, Progress: r.progress})
+	if err != nil {
+		return err
+	}
+	for _, note := range s.Notes {
+		r.fact("%s", note)
+	}
+	modules, err := s.Modules()
+	if err != nil {
+		return err
+	}
+	load, err := s.Start().Draw("calls", modules, nil, r.cfg.Seed)
+	if err != nil {
+		return err
+	}
+	return r.useLoad(load)
+}
+
+// originWitness is the number under which the ledger has the root of an imported state. No replica has it.
+const originWitness = chaos.MaxReplicas - 1
+
+// importState creates the folders of all replicas from a state, concurrently, as their machines would. The state
+// becomes the origin of the archive's log.
+func (r *rig) importState(s *workload.State) error {
+	if err := r.checkSpace(s.Bytes * uint64(len(r.members()))); err != nil {
+		return err
+	}
+	var names []string
+	for _, m := range r.members() {
+		names = append(names, m.ID)
+	}
+	step := fmt.Sprintf("restoring %d replicas of %d MiB", len(names), s.Bytes>>20)
+	defer datasource.WatchWrites(r.folder.Path, step, r.progress)()
+	errs := make([]error, len(names))
+	var importing sync.WaitGroup
+	for i, name := range names {
+		founding := node.Founding{DataDir: r.dir(i), ClusterID: r.folder.Manifest.ClusterID, ID: name, Members: names}
+		importing.Go(func() { errs[i] = node.Import(founding, s.Checkpoint) })
+	}
+	importing.Wait()
+	r.roots, r.origin, r.result.Compared = newRoots(), s.Checkpoint, Comparison{}
+	r.roots.Report(originWitness, s.Round, s.Root)
+	return errors.Join(errs...)
+}
+
+// checkSpace fails early if the drill's folder has no room for so many bytes.
+func (r *rig) checkSpace(bytes uint64) error {
+	var disk syscall.Statfs_t
+	if err := syscall.Statfs(r.folder.Path, &disk); err != nil {
+		return &os.PathError{Op: "statfs", Path: r.folder.Path, Err: err}
+	}
+	if free := disk.Bavail * uint64(disk.Bsize); free < bytes {
+		return fmt.Errorf("%d replicas need %d MiB, and %s has %d MiB free: set TMPDIR to a folder on a larger disk",
+			len(r.members()), bytes>>20, os.TempDir(), free>>20)
+	}
+	return nil
+}
+
+// installOwn installs the drill's own canisters. Their writes cause the checkpoints and merges that the disasters
+// need, whatever the user's canisters do. In a stored state they get names that it does not use.
+func (r *rig) installOwn() error {
+	ctx, cancel := context.WithTimeout(r.ctx, r.timeout)
+	defer cancel()
+	lower, err := r.raiseLimits(ctx)
+	if err != nil {
+		return undecided("make room for the drill's canisters: %v", err)
+	}
+	for _, name := range []*string{&r.kv, &r.memory} {
+		code, _, err := testdata.Canister(*name)
+		if err != nil {
+			return err
+		}
+		for taken := r.cfg.Load != nil; taken; taken = slices.Contains(r.cfg.Load.Canisters(), *name) {
+			*name = "drill-" + *name
+		}
+		if err := replied(r.client.Install(ctx, *name, code, nil)); err != nil {
+			return undecided("install %s: %v", *name, err)
+		}
+	}
+	if err := r.setLimits(ctx, lower); err != nil {
+		return undecided("set the cluster's limits back: %v", err)
+	}
+	for _, m := range r.calls.modules {
+		if err := setup.Limits(ctx, r.client, m); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+// raiseLimits lifts those limits of a stored state that would keep the drill's canisters out, and returns their old
+// values. A canister keeps the limits of its installation, so the user's canisters are not affected.
+func (r *rig) raiseLimits(ctx context.Context) (old map[string]uint64, err error) {
+	if r.cfg.Load == nil {
+		return nil, nil
+	}
+	have, err := r.client.Limits(ctx)
+	if err != nil {
+		return nil, err
+	}
+	old, raised, want := map[string]uint64{}, map[string]uint64{}, fsm.NewestLimits().Named()
+	for _, name := range []string{"MemoryBytes", "Fuel", "InstallFuel", "ReplyBytes", "StackUnits", "ModuleBytes"} {
+		if have[name] < want[name] {
+			old[name], raised[name] = have[name], want[name]
+		}
+	}
+	// These two stay raised: the drill's canisters and messages need them to the end.
+	for name, least := range map[string]uint64{"Canisters": uint64(len(r.cfg.Load.Modules)) + 2, "ArgBytes": 64} {
+		if have[name] < least {
+			raised[name] = least
+		}
+	}
+	return old, r.setLimits(ctx, raised)
+}
+
+func (r *rig) setLimits(ctx context.Context, limits map[string]uint64) error {
+	if len(limits) == 0 {
+		return nil
+	}
+	var changes []string
+	for _, name := range slices.Sorted(maps.Keys(limits)) {
+		changes = append(changes, fmt.Sprintf("%s=%d", name, limits[name]))
+	}
+	return replied(r.client.Change(ctx, "", fsm.Message{Kind: fsm.KindLimits, Arg: []byte(strings.Join(changes, " "))}))
+}
+
+// replied returns an error unless a message was answered with a reply.
+func replied(response node.Response, err error) error {
+	if err == nil && response.Status != fsm.StatusReplied {
+		return fmt.Errorf("%s: %s", response.Status, response.Text)
+	}
+	return err
+}

@@ -1,0 +1,255 @@
+package drill
+
+import (
+	"bytes"
+	"context"
+	"errors"
+	"fmt"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/lockstep-raft/lockstep/chaos"
+	"github.com/lockstep-raft/lockstep/chaos/check"
+	"github.com/lockstep-raft/lockstep/chaos/workload"
+	"github.com/lockstep-raft/lockstep/fsm"
+	"github.com/lockstep-raft/lockstep/internal/datasource"
+	"github.com/lockstep-raft/lockstep/node"
+)
+
+// RestoreConfig configures Restore.
+type RestoreConfig struct {
+	// Config.Data is the backup file or folder. Config.Nodes may be 1 or more; 0 means as many replicas as the source
+	// had voters. Load and SizeMiB are not used.
+	Config
+	// Messages returns the messages to send to the restored canisters, in order. Each method among them must reply at
+	// least once. If it is nil or returns none, each query method is called once, and any outcome is accepted.
+	Messages func(*workload.State, []workload.Module) ([]workload.Message, error)
+	// MaxAge bounds RestoreResult.Age, and MaxTime bounds RestoreResult.FullRedundancy. 0 means no bound.
+	MaxAge, MaxTime time.Duration
+}
+
+// restoration is one call of Restore.
+type restoration struct {
+	*rig
+	config RestoreConfig
+	out    RestoreResult
+	state  *datasource.State
+	// messages are sent in order. required reports that the user chose them.
+	messages []workload.Message
+	required bool
+}
+
+// Restore rehearses the restore of a backup on a temporary cluster: it verifies the backup, restores and starts all
+// replicas, sends messages and compares roots. It leaves nothing behind but the folder that Result.Folder names.
+func Restore(ctx context.Context, c RestoreConfig) RestoreResult {
+	x := &restoration{config: c, out: RestoreResult{Source: c.Data, Started: time.Now(), MaxAge: c.MaxAge,
+		MaxTime: c.MaxTime}}
+	var err error
+	c.Load = nil
+	if x.rig, err = openRig(ctx, "restore", c.Config); err == nil {
+		err = x.run()
+	}
+	x.out.Result = x.conclude(ctx, "restore", err)
+	x.out.Elapsed = time.Since(x.out.Started)
+	if x.out.Verdict == Passed {
+		x.out.object(x.objections())
+	}
+	return x.out
+}
+
+func (x *restoration) run() error {
+	for _, p := range []struct {
+		name string
+		run  func() error
+	}{
+		{"verify", x.verify},
+		{"restore", x.restore},
+		{"start", x.firstAnswer},
+		{"replicate", x.replicate},
+		{"query", x.query},
+		{"compare", x.compare},
+	} {
+		x.step("%s", p.name)
+		began := time.Now()
+		err := p.run()
+		x.out.Phases = append(x.out.Phases, Phase{Name: p.name, Elapsed: time.Since(began), Done: err == nil})
+		if err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+// verify reads every byte of the source.
+func (x *restoration) verify() (err error) {
+	x.state, err = datasource.Open(x.ctx, x.cfg.Data, datasource.Options{Scratch: x.folder.Path, Progress: x.progress})
+	if datasource.IsCorrupt(err) {
+		return violation("%v", err)
+	} else if err != nil {
+		return err
+	}
+	x.out.describe(x.state)
+	modules, err := x.state.Modules()
+	if err != nil {
+		return err
+	}
+	start := x.state.Start()
+	if x.config.Messages != nil {
+		if x.messages, err = x.config.Messages(start, modules); err != nil {
+			return err
+		}
+	}
+	if x.required = len(x.messages) > 0; !x.required {
+		x.messages = start.Once(modules, nil, x.cfg.Seed)
+	}
+	return x.useLoad(&workload.Load{Modules: modules, State: start})
+}
+
+func (x *restoration) restore() error {
+	if x.out.Nodes = x.config.Nodes; x.out.Nodes == 0 {
+		x.out.Nodes = min(x.state.Voters, chaos.MaxNodes)
+	}
+	if x.out.Nodes == 0 {
+		x.out.Nodes = chaos.DefaultNodes
+	}
+	if err := x.found(newNames(x.out.Nodes)); err != nil {
+		return err
+	}
+	return x.importState(x.cfg.Load.State)
+}
+
+// firstAnswer starts the replicas and waits for the answer to the first query. Without one it opens a session.
+func (x *restoration) firstAnswer() error {
+	x.defaults = true
+	if err := x.start(x.all()...); err != nil {
+		return err
+	}
+	if _, err := x.leader(); err != nil {
+		return err
+	}
+	if len(x.messages) > 0 && x.messages[0].Query {
+		if err := x.ask(&x.messages[0]); err != nil {
+			return err
+		}
+		x.messages = x.messages[1:]
+	} else if err := x.write(); err != nil {
+		return err
+	}
+	if x.out.FirstAnswer == 0 {
+		x.out.FirstAnswer = time.Since(x.out.Started)
+	}
+	return nil
+}
+
+// write commits a round that changes no canister.
+func (x *restoration) write() error {
+	ctx, cancel := context.WithTimeout(x.ctx, x.timeout)
+	defer cancel()
+	if _, err := x.client.OpenSession(ctx); err != nil {
+		return errors.Join(x.died(), undecided("the restored cluster takes no writes: %v", err))
+	}
+	return nil
+}
+
+// replicate waits until every replica votes and has a new write, and checks that each began with the source's root.
+func (x *restoration) replicate() error {
+	if err := x.write(); err != nil {
+		return err
+	}
+	if err := x.agree(); err != nil {
+		return err
+	}
+	for i, m := range x.members() {
+		if !x.roots.At(x.state.Round).SeenBy(i) {
+			return undecided("%s does not report its root of round %d, which it was restored to", m.ID, x.state.Round)
+		}
+	}
+	x.out.FullRedundancy = time.Since(x.out.Started)
+	return nil
+}
+
+// query sends the remaining messages.
+func (x *restoration) query() error {
+	for i := range x.messages {
+		x.progress(fmt.Sprintf("message %d of %d, %s", i+1, len(x.messages), x.messages[i].Title()))
+		if err := x.ask(&x.messages[i]); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+// ask sends a message and records its answer. A query is repeated on every replica.
+func (x *restoration) ask(m *workload.Message) error {
+	response, err := x.send(m)
+	if err == nil && x.out.FirstAnswer == 0 {
+		x.out.FirstAnswer = time.Since(x.out.Started)
+	}
+	ended, reason := x.calls.count(m, &response, err)
+	x.out.keep(m, Answer{Ended: ended, Text: x.replyText(m, &response, reason)})
+	if died := x.died(); died != nil {
+		return died
+	}
+	if call, ok := errors.AsType[*node.CallError](err); err != nil && (!ok || call.Code < 400 || call.Code >= 500) {
+		return undecided("%s got no answer: %v", m.Title(), err)
+	}
+	if err != nil || !m.Query || response.Status != fsm.StatusReplied {
+		return nil
+	}
+	return x.askEach(m, &response)
+}
+
+// askEach compares a query's reply with that of each replica that is at the same round.
+func (x *restoration) askEach(m *workload.Message, want *node.Response) error {
+	ctx, cancel := context.WithTimeout(node.WithCaller(x.ctx, m.Caller), x.timeout)
+	defer cancel()
+	for _, replica := range x.members() {
+		if replica.ID == want.Node {
+			continue
+		}
+		got, err := x.client.QueryStale(ctx, replica.HTTP, fsm.Query{Canister: m.Canister, Method: m.Method, Arg: m.Arg})
+		if err != nil || got.Round != want.Round {
+			continue
+		}
+		if got.Status != want.Status || !bytes.Equal(got.Reply, want.Reply) {
+			return violation("%s and %s answer %s differently after round %d", want.Node, replica.ID, m.Title(), got.Round)
+		}
+		x.out.RepliesCompared++
+	}
+	return nil
+}
+
+// compare checks the roots of all rounds.
+func (x *restoration) compare() error {
+	if err := x.agree(); err != nil {
+		return err
+	}
+	return x.prove()
+}
+
+// unanswered returns the first method that never replied, with the reason, or "".
+func unanswered(result *Result) string {
+	for _, c := range result.Calls {
+		if !slices.ContainsFunc(result.Calls, func(other check.CallCount) bool {
+			return other.Method == c.Method && other.Ended == fsm.StatusReplied.String()
+		}) {
+			return strings.TrimSuffix(fmt.Sprintf("%s did not reply: %s: %s", c.Method, c.Ended, c.Reason), ": ")
+		}
+	}
+	return ""
+}
+
+// objections returns the reasons why a restore that worked does not pass.
+func (x *restoration) objections() (reasons []string) {
+	if x.state.Corrupt {
+		reasons = append(reasons, "parts of the source are corrupt, and only the rest was restored")
+	}
+	if x.state.Differs > 0 {
+		reasons = append(reasons, fmt.Sprintf("from round %d on, the restored state is not the cluster's", x.state.Differs))
+	}
+	if method := unanswered(&x.out.Result); x.required && method != "" {
+		reasons = append(reasons, method)
+	}
+	return append(reasons, x.out.missedBounds()...)
+}

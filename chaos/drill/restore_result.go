@@ -1,0 +1,173 @@
+package drill
+
+import (
+	"fmt"
+	"slices"
+	"strings"
+	"time"
+	"unicode/utf8"
+
+	"github.com/lockstep-raft/lockstep/canister/candid"
+	"github.com/lockstep-raft/lockstep/chaos/workload"
+	"github.com/lockstep-raft/lockstep/fsm"
+	"github.com/lockstep-raft/lockstep/internal/datasource"
+	"github.com/lockstep-raft/lockstep/node"
+)
+
+// RestoreResult is the outcome of Restore. Fields of phases that were not reached are zero.
+type RestoreResult struct {
+	Result
+	// Source is the backup file or folder, and Started the start of the drill.
+	Source  string    `json:"source"`
+	Started time.Time `json:"started"`
+	// Round is the source's newest round, Root the root after it and Time its time. Age is Started minus Time.
+	Round uint64        `json:"round,omitempty"`
+	Root  string        `json:"root,omitempty"`
+	Time  time.Time     `json:"time,omitzero"`
+	Age   time.Duration `json:"age_ns,omitempty"`
+	// Bytes is the size of the state on one replica's disk.
+	Bytes     uint64             `json:"bytes,omitempty"`
+	Canisters []RestoredCanister `json:"canisters,omitempty"`
+	// Notes name the parts of a folder that were left out.
+	Notes []string `json:"notes,omitempty"`
+	// Nodes is the number of restored replicas.
+	Nodes int `json:"nodes,omitempty"`
+	// FirstAnswer is the time from Started until the cluster answered a message. FullRedundancy is the time until
+	// every replica voted and had applied a new write, with equal roots.
+	FirstAnswer    time.Duration `json:"first_answer_ns,omitempty"`
+	FullRedundancy time.Duration `json:"full_redundancy_ns,omitempty"`
+	// MaxAge and MaxTime are those of the RestoreConfig.
+	MaxAge  time.Duration `json:"max_age_ns,omitempty"`
+	MaxTime time.Duration `json:"max_time_ns,omitempty"`
+	Phases  []Phase       `json:"phases"`
+	// Answers are those of the first 100 messages. Result.Calls counts all.
+	Answers []Answer `json:"answers,omitempty"`
+	// RepliesCompared counts the replies of other replicas that equalled the cluster's reply to a query.
+	RepliesCompared int `json:"replies_compared"`
+}
+
+// Phase is one step of Restore. Only the last one can have Done unset.
+type Phase struct {
+	Name    string        `json:"name"`
+	Elapsed time.Duration `json:"elapsed_ns"`
+	Done    bool          `json:"done"`
+}
+
+// RestoredCanister is a canister of the source.
+type RestoredCanister struct {
+	Name   string `json:"name"`
+	Module string `json:"module"`
+	State  string `json:"state"`
+}
+
+// Answer is the outcome of one message. Text is the start of the reply, or the reason why there is none.
+type Answer struct {
+	Method string `json:"method"`
+	Query  bool   `json:"query,omitempty"`
+	Ended  string `json:"ended"`
+	Text   string `json:"text"`
+}
+
+const (
+	keptAnswers = 100
+	answerRunes = 200
+	// clockSlack is how far the source's time may be ahead of this machine's clock.
+	clockSlack = time.Minute
+)
+
+func (r *RestoreResult) describe(s *datasource.State) {
+	r.Round, r.Root, r.Time, r.Age = s.Round, s.Root.String(), s.Time, r.Started.Sub(s.Time)
+	r.Bytes, r.Notes = s.Bytes, s.Notes
+	for _, c := range s.Contents.Canisters {
+		r.Canisters = append(r.Canisters, RestoredCanister{c.Name, c.Module.String(), c.Life.String()})
+	}
+}
+
+func (r *RestoreResult) keep(m *workload.Message, a Answer) {
+	if len(r.Answers) == keptAnswers {
+		return
+	}
+	if a.Method, a.Query = m.Title(), m.Query; utf8.RuneCountInString(a.Text) > answerRunes {
+		a.Text = fmt.Sprintf("%.*s…", answerRunes, a.Text)
+	}
+	r.Answers = append(r.Answers, a)
+}
+
+// replyText returns a reply on one line: as Candid, as text or in hexadecimal. Without a reply it returns reason.
+func (x *restoration) replyText(m *workload.Message, response *node.Response, reason string) string {
+	text := reason
+	if response.Status == fsm.StatusReplied {
+		text = response.ReplyText
+		if decoded, err := x.decode(m, response.Reply); err == nil {
+			text = decoded
+		} else if text == "" && len(response.Reply) > 0 {
+			text = fmt.Sprintf("0x%x", response.Reply[:min(len(response.Reply), answerRunes)])
+		}
+	}
+	return strings.Join(strings.Fields(text), " ")
+}
+
+func (x *restoration) decode(m *workload.Message, reply []byte) (string, error) {
+	var names map[uint32]string
+	i := slices.IndexFunc(x.calls.modules, func(module workload.Module) bool { return module.Name == m.Canister })
+	if i >= 0 && x.calls.modules[i].Interface != nil {
+		names = x.calls.modules[i].Interface.Names()
+	}
+	return candid.Decode(reply, names)
+}
+
+// missedBounds returns a sentence for MaxAge and for MaxTime, if they are not met.
+func (r *RestoreResult) missedBounds() (reasons []string) {
+	switch {
+	case r.MaxAge > 0 && r.Age > r.MaxAge:
+		reasons = append(reasons, fmt.Sprintf("the state is %s old, over the limit of %s", Span(r.Age), Span(r.MaxAge)))
+	case r.MaxAge > 0 && r.Age < -clockSlack:
+		reasons = append(reasons, fmt.Sprintf("the age is unknown: the state's time is %s ahead of this machine's clock",
+			Span(-r.Age)))
+	}
+	if r.MaxTime > 0 && r.FullRedundancy > r.MaxTime {
+		reasons = append(reasons, fmt.Sprintf("full redundancy took %s, over the limit of %s", Span(r.FullRedundancy),
+			Span(r.MaxTime)))
+	}
+	return reasons
+}
+
+// object turns a result into a violation, if there are reasons.
+func (r *RestoreResult) object(reasons []string) {
+	if len(reasons) > 0 {
+		r.Verdict, r.Reason = Violation, "it restores, but "+strings.Join(reasons, "; ")
+	}
+}
+
+// Sentence returns the verdict in words.
+func (r *RestoreResult) Sentence() string {
+	if r.Verdict != Passed {
+		return r.Reason
+	}
+	return fmt.Sprintf("%s restores: first answer after %s, full redundancy after %s; its state is %s",
+		r.Source, Span(r.FirstAnswer), Span(r.FullRedundancy), r.AgeText())
+}
+
+// AgeText returns the age in words, such as "3h 5m old".
+func (r *RestoreResult) AgeText() string {
+	if r.Age < -clockSlack {
+		return Span(-r.Age) + " ahead of this machine's clock"
+	}
+	return Span(max(r.Age, 0)) + " old"
+}
+
+// Span formats a duration with at most two units, such as "2d 3h" or "1.5s".
+func Span(d time.Duration) string {
+	const day = 24 * time.Hour
+	switch {
+	case d >= day:
+		return fmt.Sprintf("%dd %dh", d/day, d%day/time.Hour)
+	case d >= time.Hour:
+		return fmt.Sprintf("%dh %dm", d/time.Hour, d%time.Hour/time.Minute)
+	case d >= time.Minute:
+		return fmt.Sprintf("%dm %ds", d/time.Minute, d%time.Minute/time.Second)
+	case d >= time.Second:
+		return fmt.Sprintf("%.1fs", d.Seconds())
+	}
+	return fmt.Sprintf("%dms", d.Milliseconds())
+}

@@ -1,0 +1,243 @@
+package chaoscmd
+
+import (
+	"bytes"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"io"
+	"os"
+	"path/filepath"
+	"strings"
+	"text/tabwriter"
+	"time"
+
+	"github.com/spf13/cobra"
+
+	"github.com/lockstep-raft/lockstep/chaos"
+	"github.com/lockstep-raft/lockstep/chaos/drill"
+	"github.com/lockstep-raft/lockstep/chaos/report"
+	"github.com/lockstep-raft/lockstep/chaos/workload"
+	"github.com/lockstep-raft/lockstep/cmd/cluster/internal/cli"
+)
+
+// restoreOptions are the flags of `cluster drill restore`.
+type restoreOptions struct {
+	own             ownOptions
+	nodes           int
+	maxAge, maxTime time.Duration
+	out             string
+	seed            uint64
+	verbose, asJSON bool
+}
+
+const (
+	// restoreMessages bounds the messages of a --workload that are sent.
+	restoreMessages = 1000
+	// printedAnswers bounds the answers in the text output.
+	printedAnswers = 20
+)
+
+func newDrillRestoreCommand() *cobra.Command {
+	var o restoreOptions
+	c := &cobra.Command{
+		Use:   "restore --data FILE",
+		Short: "Check that a backup restores, how long that takes, and how old it is",
+		Long: `Restores a backup on a temporary local cluster. It verifies every byte, restores and starts all
+replicas, sends messages, and compares the roots of the replicas with the backup's and with a replay.
+It prints the age of the backup's newest round, the time to the first answer, and the time to full
+redundancy, when every replica votes and has applied a new write.
+
+--data is a backup file, or the directory of a replica or cluster, of any release. It is only read.
+The drill needs room in TMPDIR for one copy of the state per replica, and one more.
+
+By default each query method is called once, and any outcome is accepted. Each --query and then each
+--call is sent once. Of a --workload, one pass is sent, up to 1000 messages. A method that these
+flags name must reply at least once.
+
+Exit codes: 0 it restores; 1 it is corrupt, a root differs, a named method does not reply, or
+--max-age or --max-time is exceeded; 2 undecided; 3 usage error, the file is missing, or the drill
+could not run.`,
+		Example: `  cluster drill restore --data monday.backup
+  cluster drill restore --data monday.backup --query 'kv.get a' \
+    --max-age 26h --max-time 10m --out ./restore-report --json`,
+		Args: cli.Arguments(0, 0),
+		RunE: func(c *cobra.Command, _ []string) error { return o.run(c) },
+	}
+	f := c.Flags()
+	f.SortFlags = false
+	o.own.registerData(c)
+	f.IntVar(&o.nodes, "nodes", 0, "number of replicas (default: as many as the backup's cluster had voters)")
+	f.DurationVar(&o.maxAge, "max-age", 0, "fail if the backup's newest round is older than this")
+	f.DurationVar(&o.maxTime, "max-time", 0, "fail if full redundancy takes longer than this")
+	f.StringVar(&o.out, "out", "", "write report.html and restore.json to this `directory`, replacing earlier ones")
+	f.Uint64Var(&o.seed, "seed", 1, "seed for generated arguments")
+	f.BoolVar(&o.verbose, "verbose", false, "print each phase as it begins")
+	f.BoolVar(&o.asJSON, "json", false, "print one JSON object")
+	return c
+}
+
+func (o *restoreOptions) check(c *cobra.Command) error {
+	errs := []error{o.own.checkData()}
+	if o.own.data == "" {
+		errs = append(errs, errors.New("--data is missing: name a backup file"))
+	}
+	if c.Flags().Changed("nodes") && (o.nodes < 1 || o.nodes > chaos.MaxNodes) {
+		errs = append(errs, fmt.Errorf("--nodes %d: use 1 to %d", o.nodes, chaos.MaxNodes))
+	}
+	for flag, limit := range map[string]time.Duration{"max-age": o.maxAge, "max-time": o.maxTime} {
+		if c.Flags().Changed(flag) && limit <= 0 {
+			errs = append(errs, fmt.Errorf("--%s %v: use a positive duration", flag, limit))
+		}
+	}
+	return errors.Join(append(errs, o.own.checkOutside(o.out))...)
+}
+
+func (o *restoreOptions) run(c *cobra.Command) error {
+	if err := o.check(c); err != nil {
+		return cli.UsageError(c, err)
+	}
+	if err := o.clearReport(); err != nil {
+		return fmt.Errorf("--out: %w", err)
+	}
+	config, err := drillConfig(c, "", o.verbose)
+	if err != nil {
+		return err
+	}
+	config.Data, config.Nodes, config.Seed = o.own.data, o.nodes, o.seed
+	ctx, forget := cli.CancelledBySignal(c, "ending the drill")
+	defer forget()
+	r := drill.Restore(ctx, drill.RestoreConfig{Config: config, MaxAge: o.maxAge, MaxTime: o.maxTime,
+		Messages: func(s *workload.State, modules []workload.Module) ([]workload.Message, error) {
+			return o.messages(c, s, modules)
+		}})
+	written := o.writeReport(&r)
+	if o.asJSON {
+		err = json.NewEncoder(c.OutOrStdout()).Encode(&r)
+	} else {
+		err = o.print(c.OutOrStdout(), &r, written == nil)
+	}
+	code := r.Verdict.Judgement().ExitCode()
+	if err = errors.Join(err, written); err != nil {
+		code = worse(code, cli.ExitFault)
+	}
+	if code != cli.ExitOK {
+		return &cli.ExitError{Code: code, Err: err}
+	}
+	return nil
+}
+
+// messages returns those that the flags name.
+func (o *restoreOptions) messages(c *cobra.Command, s *workload.State, modules []workload.Module) (
+	messages []workload.Message, err error) {
+	if err := o.own.useState(c, s, modules); err != nil {
+		return nil, err
+	}
+	if len(o.own.drawn) > 0 {
+		return s.Once(modules, o.own.drawn, o.seed), nil
+	}
+	if o.own.workload == "" {
+		return nil, nil
+	}
+	load, err := o.own.stateLoad(o.seed)
+	if err != nil {
+		return nil, err
+	}
+	w, _, err := load.Open("")
+	if err != nil {
+		return nil, err
+	}
+	for i := range min(w.Len(), restoreMessages) {
+		messages = append(messages, w.Message(o.seed, i))
+	}
+	return messages, nil
+}
+
+// restoreJSON is the result's file in --out.
+const restoreJSON = "restore.json"
+
+// clearReport makes --out, and removes the report of an earlier drill: if this one is killed, an old verdict must not
+// pass for its own. It refuses the folder of a chaos run's report.
+func (o *restoreOptions) clearReport() error {
+	if o.out == "" {
+		return nil
+	}
+	if err := os.MkdirAll(o.out, 0o755); err != nil {
+		return err
+	}
+	page, result := filepath.Join(o.out, report.PageFile), filepath.Join(o.out, restoreJSON)
+	if _, err := os.Stat(result); err == nil {
+		return errors.Join(os.RemoveAll(page), os.Remove(result))
+	}
+	if _, err := os.Stat(page); err == nil {
+		return fmt.Errorf("%s is not the report of a restore drill: name another directory", page)
+	}
+	return nil
+}
+
+func (o *restoreOptions) writeReport(r *drill.RestoreResult) error {
+	if o.out == "" {
+		return nil
+	}
+	var page bytes.Buffer
+	text, err := json.MarshalIndent(r, "", "  ")
+	if err = errors.Join(err, r.WritePage(&page)); err == nil {
+		err = os.WriteFile(filepath.Join(o.out, restoreJSON), append(text, '\n'), 0o644)
+	}
+	if err == nil {
+		err = os.WriteFile(filepath.Join(o.out, report.PageFile), page.Bytes(), 0o644)
+	}
+	return err
+}
+
+func (o *restoreOptions) print(w io.Writer, r *drill.RestoreResult, withPage bool) error {
+	fmt.Fprintf(w, "%s: %s\n\n", r.Verdict, r.Sentence())
+	t := tabwriter.NewWriter(w, 0, 8, 2, ' ', 0)
+	if r.Root != "" {
+		fmt.Fprintf(t, "state\tround %d, root %.12s…, %s, canisters: %d\n", r.Round, r.Root, cli.BytesText(r.Bytes),
+			len(r.Canisters))
+		fmt.Fprintf(t, "age\t%s, of %s\n", r.AgeText(), r.Time.Format(time.RFC3339))
+	}
+	for _, note := range r.Notes {
+		fmt.Fprintf(t, "warning\t%s\n", note)
+	}
+	if r.FullRedundancy > 0 {
+		fmt.Fprintf(t, "first answer\t%s\nfull redundancy\t%s, replicas: %d\n", drill.Span(r.FirstAnswer),
+			drill.Span(r.FullRedundancy), r.Nodes)
+	}
+	var phases []string
+	for _, p := range r.Phases {
+		if phases = append(phases, p.Name+" "+drill.Span(p.Elapsed)); !p.Done {
+			phases[len(phases)-1] += " (failed)"
+		}
+	}
+	fmt.Fprintf(t, "phases\t%s\n", strings.Join(phases, ", "))
+	if r.Compared.Known > 0 {
+		fmt.Fprintf(t, "compared\teach replica's root with the source's, %d later roots with a replay, %d replies: equal\n",
+			r.Compared.Known, r.RepliesCompared)
+	}
+	if r.Folder != "" {
+		fmt.Fprintf(t, "evidence\t%s\n", r.Folder)
+	}
+	if o.out != "" && withPage {
+		fmt.Fprintf(t, "report\t%s\n", filepath.Join(o.out, report.PageFile))
+	}
+	printAnswers(t, r)
+	return t.Flush()
+}
+
+func printAnswers(w io.Writer, r *drill.RestoreResult) {
+	if len(r.Answers) == 0 {
+		return
+	}
+	fmt.Fprint(w, "\nMETHOD\tENDED\tREPLY OR REASON\n")
+	for _, a := range r.Answers[:min(len(r.Answers), printedAnswers)] {
+		if short := fmt.Sprintf("%.60s", a.Text); short != a.Text {
+			a.Text = short + "…"
+		}
+		fmt.Fprintf(w, "%s\t%s\t%s\n", a.Method, a.Ended, a.Text)
+	}
+	if replied, sent := r.Replied(); sent > printedAnswers {
+		fmt.Fprintf(w, "and %d more; %d of all %d replied\n", sent-printedAnswers, replied, sent)
+	}
+}
