@@ -48,5 +48,5 @@ func (r *RestoreResult) WritePage(w io.Writer) error {
 			100 * float64(p.Elapsed) / float64(total)})
 		at += p.Elapsed
 	}
-	return page.Execute(w, map[string]any{"R": r, "Bars": bars, "Style": report.Style()})
+	return page.Execute(w, map[string]any{"R": r, "Bars": bars, "Style": template.CSS(report.Style())})
 }

@@ -29,9 +29,6 @@ var pageHTML string
 //go:embed page.css
 var pageCSS string
 
-// Style returns the style sheet of the page, for other reports to look the same.
-func Style() template.CSS { return template.CSS(pageCSS) }
-
 //go:embed page.js
 var pageJS string
 

@@ -23,6 +23,9 @@ type device struct {
 	joining, strictly bool
 	// identity is the cluster's, once the replica knows it. It outlasts the log.
 	identity link.Identity
+	// origin and originIndex are the provisional identity and the log index of an imported state, or zero.
+	origin      link.Identity
+	originIndex uint64
 	// roster has the members once they were changed. It outlasts the log too.
 	roster []byte
 	// wipes counts how often the device was made new.
@@ -76,5 +79,6 @@ func (d *device) unplug(from *ground.Disk, power plan.Power, r *rand.Rand) (left
 func (d *device) wipe() {
 	d.image, d.files, d.joining, d.strictly, d.damagedLog, d.evidence = ground.NewImage(), nil, true, false, false, nil
 	d.identity, d.roster = link.Identity{}, nil
+	d.origin, d.originIndex = link.Identity{}, 0
 	d.wipes++
 }

@@ -61,9 +61,16 @@ func (m *member) importState(s *workload.State, at raft.SnapshotMeta) (err error
 	if err != nil {
 		return err
 	}
-	d.joining, d.identity = false, link.Identity(s.Root[:len(link.Identity{})]).Of(false)
+	d.origin, d.originIndex = link.Identity(s.Root[:len(link.Identity{})]).Of(false).Origin(), s.Index
 	_, err = store.Import(s.Checkpoint, at)
 	return errors.Join(err, store.Close())
+}
+
+// Origin is what node asks of a marker that knows whether its replica was restored.
+func (d deviceMarker) Origin() (link.Identity, uint64) {
+	d.m.mu.Lock()
+	defer d.m.mu.Unlock()
+	return d.m.device.origin, d.m.device.originIndex
 }
 
 // restoreOrigin brings a new machine to the state that the run started from.
