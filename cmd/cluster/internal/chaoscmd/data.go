@@ -178,7 +178,7 @@ func (o *chaosOptions) openData(ctx context.Context, c *cobra.Command, out *chao
 	if load, err := o.own.stateLoad(1); err != nil || len(load.Text) == 0 {
 		return remove, errors.Join(err, fmt.Errorf("%s has no running canister with a method to call", s.Source))
 	}
-	if !o.real && s.Bytes > sim.MaxStateBytes {
+	if (o.sim || !o.real && o.planFile == "") && s.Bytes > sim.MaxStateBytes {
 		return remove, fmt.Errorf("%s has %s of state, and a simulation takes at most %s: use --real",
 			s.Source, cli.BytesText(s.Bytes), cli.BytesText(sim.MaxStateBytes))
 	}

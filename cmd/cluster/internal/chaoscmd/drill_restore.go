@@ -44,7 +44,7 @@ func newDrillRestoreCommand() *cobra.Command {
 		Use:   "restore --data FILE",
 		Short: "Check that a backup restores, how long that takes, and how old it is",
 		Long: `Restores a backup on a temporary local cluster. It verifies every byte, restores and starts all
-replicas, sends messages, and compares the roots of the replicas with the backup's and with a replay.
+replicas, sends messages, and compares the replicas' roots with the backup's and with a replay.
 It prints the age of the backup's newest round, the time to the first answer, and the time to full
 redundancy, when every replica votes and has applied a new write.
 
