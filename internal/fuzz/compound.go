@@ -4,6 +4,7 @@ import (
 	"errors"
 	"fmt"
 	"slices"
+	"strings"
 	"time"
 
 	"github.com/lockstep-raft/lockstep/fsm"
@@ -126,6 +127,7 @@ func (r *runner) upgrade(s *step) error {
 	if c := r.named(a.Name); c == nil || len(c.Controllers) == 0 {
 		return nil
 	}
+	again := a.first != a.last && r.releaseOf(r.named(a.Name)) == a.last
 	result, err := r.stopAndUpgrade(a)
 	if err != nil {
 		return err
@@ -139,13 +141,22 @@ func (r *runner) upgrade(s *step) error {
 		if result.Status == fsm.StatusOutOfFuel {
 			f.reason = "runs out of fuel: " + result.Text
 		}
-		r.report(f)
+		if !again || !refusesMigration(result.Text) {
+			r.report(f)
+		}
 	} else if result.Fuel > c.InstallFuel/2 {
 		r.report(&failure{key: key{ProblemFuel, a.Name, "upgrade"}, subject: "the upgrade of " + a.Name,
 			reason: fmt.Sprintf("uses %d of its %d units of fuel", result.Fuel, c.InstallFuel), fuel: result.Fuel})
 	}
 	r.changed = append(r.changed, c.ID)
 	return r.stepped(s)
+}
+
+// refusesMigration reports whether a trap is Motoko's check of the stable variables, with enhanced or with classical
+// persistence. A release with a migration function fails it when it is upgraded to itself.
+func refusesMigration(trap string) bool {
+	return strings.Contains(trap, "Memory-incompatible program upgrade") ||
+		strings.Contains(trap, "stable variable") && strings.Contains(trap, "expected but not found")
 }
 
 func (r *runner) stopAndUpgrade(a *app) (result fsm.Result, err error) {

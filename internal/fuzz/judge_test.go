@@ -1,9 +1,13 @@
 package fuzz
 
 import (
+	"errors"
+	"fmt"
 	"slices"
 	"strings"
 	"testing"
+
+	"github.com/lockstep-raft/lockstep/chaos/workload"
 )
 
 func limited(c Canister, limits string) Canister {
@@ -129,5 +133,62 @@ func TestOnlyTheNewReleaseIsJudged(t *testing.T) {
 	if wantVerdict(t, r, Held, "1 property held"); r.Canisters[0].Upgrades.Succeeded == 0 {
 		t.Error("no upgrade has run")
 	}
-	wantVerdict(t, searched(t, Config{Off: Faults}, app), Undecided, "")
+	wantVerdict(t, searched(t, Config{Off: Faults}, app), Held, "1 property held")
+}
+
+// migration is a release whose upgrade traps with a text unless the stable memory is empty, and then grows it.
+func migration(t *testing.T, text string) Canister {
+	t.Helper()
+	source := strings.Replace(prelude, "(memory 1)", `
+		(import "ic0" "trap" (func $trap (param i32 i32)))
+		(import "ic0" "stable64_grow" (func $grow (param i64) (result i64)))
+		(memory 1)`, 1) + pong + alwaysTrue + fmt.Sprintf(`
+		(data (i32.const 200) %q)
+		(func (export "canister_post_upgrade")
+			(if (i64.ne (call $grow (i64.const 1)) (i64.const 0))
+				(then (call $trap (i32.const 200) (i32.const %d))))))`,
+		text, len(text))
+	m, err := workload.ParseModule("app", []byte(source))
+	if err != nil {
+		t.Fatal(err)
+	}
+	return Canister{Module: m}
+}
+
+func TestMigrationsRunOnce(t *testing.T) {
+	old := watModule(t, "app", increment)
+	for _, text := range []string{"RTS error: Memory-incompatible program upgrade",
+		"stable variable `jobs` of type `Nat` expected but not found"} {
+		app := migration(t, text)
+		r := searched(t, Config{}, app)
+		if wantVerdict(t, r, Violation, text); !strings.Contains(strings.Join(r.Notes, ""), "--upgrade-from") {
+			t.Errorf("notes %q do not name --upgrade-from", r.Notes)
+		}
+		app.Old = &old.Module
+		r = searched(t, Config{}, app)
+		if wantVerdict(t, r, Held, ""); !strings.Contains(strings.Join(r.Notes, ""), "cannot be upgraded to itself") {
+			t.Errorf("notes %q do not mention the second upgrade", r.Notes)
+		}
+	}
+	app := migration(t, "unknown layout")
+	app.Old = &old.Module
+	wantVerdict(t, searched(t, Config{}, app), Violation, "unknown layout")
+	wantVerdict(t, searched(t, Config{Off: Set[Fault]{FaultUpgrades}}, app), Held, "1 property held")
+}
+
+func TestShrinkingJoinsJumpsOfTime(t *testing.T) {
+	const hour = 3600_000_000_000
+	target := newTestTarget(t, Config{}, watModule(t, "app", pong, fmt.Sprintf(
+		`(func (export "canister_query invariant_early") (call $answer (i64.lt_u (call $time) (i64.const %d))))`,
+		startTime+hour)))
+	w := newTestWorker(t, target, false)
+	w.ended = nil
+	err := w.steps([]step{{action: actWait, number: hour / 12}, {action: actWait, number: hour - hour/12}})
+	f, failed := errors.AsType[*failure](err)
+	if !failed {
+		t.Fatalf("the two jumps gave %v", err)
+	}
+	if f, _, err = shrink(w.runner, f, violationWork, func() bool { return false }); err != nil || f.trace.len() != 1 {
+		t.Errorf("shrunk to %q: %v", target.lines(f.trace.steps()), err)
+	}
 }

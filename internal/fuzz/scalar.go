@@ -1,6 +1,7 @@
 package fuzz
 
 import (
+	"bytes"
 	"encoding/binary"
 	"math"
 	"math/big"
@@ -133,7 +134,7 @@ func (v *valuer) bytes(c class) []byte {
 	switch v.source() {
 	case fromEarlier:
 		if encoded, _ := v.earlier(c); encoded != nil {
-			return contents(c, encoded)
+			return v.similar(contents(c, encoded))
 		}
 	case fromRound:
 		if v.chance(40) {
@@ -159,6 +160,24 @@ func (v *valuer) bytes(c class) []byte {
 		return binary.LittleEndian.AppendUint64(nil, v.Uint64())
 	}
 	return []byte(pick(v, smallTexts))
+}
+
+// similar returns a text or blob as it is, or sometimes one that sloppy code takes for the same key.
+func (v *valuer) similar(b []byte) []byte {
+	if v.weights[fromBoundary] == 0 && !v.chance(25) {
+		return b
+	}
+	switch v.IntN(16) {
+	case 0:
+		return bytes.ToUpper(b)
+	case 1:
+		return bytes.ToLower(b)
+	case 2:
+		return slices.Concat([]byte{' '}, b)
+	case 3:
+		return slices.Concat(b, []byte{pick(v, []byte(" \n/\x00a"))})
+	}
+	return b
 }
 
 func (v *valuer) principal() []byte {

@@ -1,6 +1,9 @@
 package fuzz
 
-import "bytes"
+import (
+	"bytes"
+	"slices"
+)
 
 // simplifySteps removes faults, lowers counts and times, and uses fewer callers.
 func (s *shrinker) simplifySteps() {
@@ -17,6 +20,8 @@ func (s *shrinker) simplifySteps() {
 		switch st := s.steps[i]; {
 		case st.times > 0 && !edit(func(st *step) { st.times = 0 }):
 			bisect(int64(st.times), func(n int64) bool { return n > 0 && edit(func(st *step) { st.times = int(n) }) })
+		case st.action == actWait && i > 0 && s.steps[i-1].action == actWait && s.joinWaits(i):
+			i -= 2
 		case st.action == actWait:
 			for _, wait := range waits {
 				if int64(wait) >= st.number || edit(func(st *step) { st.number = int64(wait) }) {
@@ -30,6 +35,13 @@ func (s *shrinker) simplifySteps() {
 		}
 	}
 	s.simplifyCallers()
+}
+
+// joinWaits tries one jump of time in place of the steps i-1 and i.
+func (s *shrinker) joinWaits(i int) bool {
+	joined := s.steps[i]
+	joined.number = min(joined.number, lastTime/2) + min(s.steps[i-1].number, lastTime/2)
+	return s.try(slices.Concat(s.steps[:i-1], []step{joined}, s.steps[i+1:]))
 }
 
 // bisect calls try with ever smaller numbers below n, assuming that it succeeds down to some bound.

@@ -220,10 +220,11 @@ func (a *app) release(running *canister.Module) *release {
 func (r *release) properties() []*method { return slices.Concat(r.invariants, r.atRest) }
 
 // upgraded reports whether the search upgrades a canister. It spares a stand-in: a canister without properties and
-// without a way to keep its state, beside one that has properties.
+// without a way to keep its state, beside one that has properties. An older release is replaced even if
+// upgrades are off.
 func (t *Target) upgraded(a *app, c *fsm.ExploredCanister) bool {
 	p, judged := c.Module.Program, func(a *app) bool { return len(a.last.invariants)+len(a.last.atRest) > 0 }
-	if t.cfg.Off.Has(FaultUpgrades) || a.lacksUpgradeArg() {
+	if t.cfg.Off.Has(FaultUpgrades) && (a.first == a.last || a.release(c.Module) != a.first) || a.lacksUpgradeArg() {
 		return false
 	}
 	return judged(a) || !slices.ContainsFunc(t.apps, judged) || a.first != a.last || a.UpgradeArg != nil ||

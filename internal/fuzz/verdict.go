@@ -62,18 +62,26 @@ func (t *Target) addNotes(r *Result) {
 		for _, ignored := range c.Ignored {
 			note("%s.%s is not a property: %s.", c.Name, ignored.Method, ignored.Why)
 		}
+		a := t.apps[i]
+		if a.first == a.last && slices.ContainsFunc(r.Violations, func(f *Failure) bool {
+			return f.Problem == ProblemUpgrade && f.Canister == c.Name && refusesMigration(f.Reason)
+		}) {
+			note("%s was upgraded to itself. If it has a migration, give the older release with --upgrade-from.",
+				c.Name)
+		}
 		if len(r.Violations) > 0 || r.Replays != nil {
 			continue
 		}
-		a := t.apps[i]
 		switch u := c.Upgrades; {
-		case t.cfg.Off.Has(FaultUpgrades):
+		case t.cfg.Off.Has(FaultUpgrades) && a.first == a.last:
 		case u.Calls == 0 && a.lacksUpgradeArg():
 			note("%s was not upgraded: give its argument with --upgrade-arg.", c.Name)
 		case u.Calls == 0:
 			note("%s was not upgraded.", c.Name)
 		case u.Succeeded == 0:
 			note("No upgrade of %s succeeded: %s", c.Name, u.Why)
+		case u.Succeeded < u.Calls && refusesMigration(u.Why):
+			note("%s cannot be upgraded to itself, which is usual for a release with a migration.", c.Name)
 		}
 		if a.Interface == nil && len(a.last.methods) > 0 {
 			note("%s has no Candid interface, so its arguments were guessed. Give one with --did.", c.Name)

@@ -167,10 +167,10 @@ func (o *fuzzApplication) perCanister(flag string, values []string, do func(*fuz
 			err = do(o.canister(name), value)
 		}
 	}
-	if err != nil {
+	if err != nil && !strings.HasPrefix(err.Error(), "--"+flag) {
 		return fmt.Errorf("--%s: %w", flag, err)
 	}
-	return nil
+	return err
 }
 
 // describe applies the flags that belong to single canisters.
@@ -192,10 +192,13 @@ func (o *fuzzApplication) describe(c *cobra.Command, owner []byte) error {
 				return fmt.Errorf("canister %s begins with its module in --data", k.Name)
 			}
 			old, err := readModule(c, k.Name+"="+path)
-			if k.Old = &old; err == nil && old.Interface == nil && k.Interface != nil {
+			if err != nil {
+				return errors.New("--upgrade-from" + strings.TrimPrefix(err.Error(), "--module"))
+			}
+			if k.Old = &old; old.Interface == nil && k.Interface != nil {
 				old.Describe(k.Interface)
 			}
-			return err
+			return nil
 		}),
 		o.perCanister("init", o.inits, func(k *fuzz.Canister, text string) (err error) {
 			if k.Restored {
