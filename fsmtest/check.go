@@ -18,6 +18,7 @@ type check struct {
 	pastime   bool      // only what answers and snapshots show is a failure: memory may well hold times and counts of this process
 	note      bool      // never a failure
 	snapshots bool      // the script's snapshot is a step of it
+	restores  bool      // it also compares the snapshots that follow, for state that the walk does not see
 	alike     []variant // what must not differ between machines that are treated so; nil means base and other
 	fits      func(raft.FSM) bool
 }
@@ -50,6 +51,7 @@ var restoring = &check{
 	headline:  "after Restore, the machine differs from the one that was saved",
 	sides:     [2]string{"before", "after"},
 	reason:    "Snapshot does not write this field, or Restore computes it anew.",
+	restores:  true,
 	snapshots: true,
 }
 
@@ -60,6 +62,7 @@ var overwriting = &check{
 	headline:  "Restore leaves something of what the machine held before",
 	sides:     [2]string{"restored into a new machine", "into one that held something else"},
 	reason:    "Restore must discard everything that the machine held.",
+	restores:  true,
 	snapshots: true,
 }
 
@@ -86,6 +89,7 @@ var checks = []*check{
 		headline:  "a snapshot is not of one moment: it holds what was applied after Snapshot had returned",
 		sides:     [2]string{"written at once", "written while commands were applied"},
 		reason:    "Persist runs beside Apply. Snapshot must copy whatever later commands change.",
+		restores:  true,
 		snapshots: true,
 	},
 	{

@@ -24,7 +24,8 @@
 //
 // Memory is compared by reflection, through unexported fields, pointers, containers and cycles. This finds fields that
 // the snapshot omits, which a comparison of snapshots would miss. Functions, channels, locks, loggers, files and
-// connections are skipped.
+// connections are skipped. State in such places is compared through the snapshots that a machine writes after Restore
+// (unseen.go). With [Options.Open], machines also restart on their own disk (restart.go).
 //
 // # In a cluster
 //
@@ -53,6 +54,7 @@
 //   - state that comes from Log.AppendedAt;
 //   - memory that differs where neither answers nor snapshots do;
 //   - leaked goroutines;
+//   - patterns of [Options.Ignore] that match nothing, or hide everything;
 //   - a part in virtual time that did not run to its end.
 //
 // Values that differ even between identically treated machines, such as a directory name, a start time or a

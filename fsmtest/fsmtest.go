@@ -10,11 +10,15 @@ import (
 	"github.com/hashicorp/raft"
 )
 
-// Options describes the state machine under test and its commands. New and Command are required.
+// Options describes the state machine under test and its commands. Command is required, and so is New or Open.
 type Options struct {
 	// New returns an empty state machine. Use t.Cleanup to stop its goroutines and close its databases, and t.TempDir
 	// for its files.
 	New func(t testing.TB) raft.FSM
+
+	// Open replaces New for a machine that keeps its state on disk. It returns the machine in dir, which is empty at
+	// first. The test also restarts machines: it runs the clean-ups of t, and calls Open again with the same dir.
+	Open func(t testing.TB, dir string) raft.FSM
 
 	// Command generates the Data of one log entry. It must use no other source of randomness, so that a seed repeats a
 	// run. Prefer few keys and values, so that commands interact.
@@ -22,10 +26,10 @@ type Options struct {
 
 	Commands int                      // of the longest list; 0 means 1 300
 	Seeds    int                      // lists to draw; 0 means 12, or fewer if those take more than 3 s
-	Describe func(data []byte) string // a command, for reports; nil means its text, or its bytes in hexadecimal
+	Describe func(data []byte) string // a command, for reports; nil means its text, quoted if need be
 
-	// Ignore names fields that replicas need not agree on, as reports name them: "stats.applied", "sessions[*].conn".
-	// Paths into Apply's result begin with "answer": "answer.took".
+	// Ignore names fields that replicas need not agree on, as reports name them: "stats.applied", "sessions[*].conn",
+	// `tables["stats"][*]`. Paths into Apply's result begin with "answer": "answer.took".
 	Ignore []string
 
 	// State returns the value that replicas must agree on, such as a hash or a database dump. If nil, all memory
@@ -87,12 +91,16 @@ func Run(t testing.TB, o Options) {
 	}()
 	lists := g.lists(first, last, until)
 	v := <-paused
-	if !g.told[waiting] && !g.told[repeating] { // those say the same, and more
+	if !g.told[waiting] && !g.told[repeating] && !g.hasTold(v) { // those say the same, and more
 		g.relay(v, "with pauses between commands")
 	}
-	t.Logf("tested %s of commands in %.2f s", count(lists, "list", "lists"), time.Since(began).Seconds())
+	g.reviewSeen()
+	t.Log(g.summary(lists, int(last-first+1), time.Since(began).Seconds()))
 	if !virtualTime {
 		t.Log("pauses between commands and simulated clusters were not tested: they need Go 1.25")
+	}
+	if !g.failed && testing.Short() {
+		t.Log("skipped with -short: simulated clusters")
 	}
 	if g.failed || v.unreached || testing.Short() || !g.hasVirtualTime() {
 		return

@@ -16,6 +16,9 @@ type host struct {
 
 	mu       sync.Mutex
 	cleanups []func()
+	dirs     int // that TempDir has made
+
+	folder *folder // of the last machine that Options.Open has made
 }
 
 func newHost(t testing.TB) *host {
@@ -39,6 +42,9 @@ func (h *host) TempDir() string {
 		h.Fatalf("no temporary folder for a machine: %v", err)
 	}
 	h.Cleanup(func() { _ = os.RemoveAll(dir) })
+	h.mu.Lock()
+	defer h.mu.Unlock()
+	h.dirs++
 	return dir
 }
 

@@ -22,7 +22,12 @@ var runs = struct {
 
 // identify counts this call of Run.
 func (rn *runner) identify() identity {
-	alike := identity{Test: fmt.Sprintf("%q", rn.t.Name()), Machine: rn.kind.String() + " " + runtime.FuncForPC(reflect.ValueOf(rn.New).Pointer()).Name()}
+	maker := reflect.ValueOf(rn.New)
+	if rn.Open != nil {
+		maker = reflect.ValueOf(rn.Open)
+	}
+	alike := identity{Test: fmt.Sprintf("%q", rn.t.Name()),
+		Machine: rn.kind.String() + " " + runtime.FuncForPC(maker.Pointer()).Name()}
 	rn.t.Cleanup(func() { // go test -count=2 runs a test of this name again
 		runs.Lock()
 		defer runs.Unlock()

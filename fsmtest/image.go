@@ -76,9 +76,18 @@ func (m *image) String() string {
 	if m == nil {
 		return "absent"
 	}
-	text := m.plain(3)
-	if len(text) > 120 {
-		text = strings.ToValidUTF8(text[:117], "") + "..."
+	return excerpt(m.plain(3), 0)
+}
+
+const shownValue = 120 // bytes
+
+// excerpt returns a part of a long text that includes the byte at an offset.
+func excerpt(text string, at int) string {
+	if from := min(at-shownValue/3, len(text)-shownValue); from > 0 {
+		text = "..." + strings.ToValidUTF8(text[from:], "")
+	}
+	if len(text) > shownValue+len("...") {
+		text = strings.ToValidUTF8(text[:shownValue], "") + "..."
 	}
 	return text
 }
@@ -129,8 +138,15 @@ type difference struct {
 }
 
 func (d difference) sides() (before, after string) {
-	before, after = d.before.String(), d.after.String()
-	if d.before != nil && d.after != nil && d.before.typ != d.after.typ {
+	if d.before == nil || d.after == nil {
+		return d.before.String(), d.after.String()
+	}
+	before, after = d.before.plain(3), d.after.plain(3)
+	same := 0
+	for same < min(len(before), len(after)) && before[same] == after[same] {
+		same++
+	}
+	if before, after = excerpt(before, same), excerpt(after, same); d.before.typ != d.after.typ {
 		before, after = typed(d.before, before), typed(d.after, after)
 	}
 	return before, after

@@ -30,6 +30,7 @@ const (
 	afterwards              // in memory at the end
 	inSnapshot              // in what snapshots of the end restore
 	inBytes                 // of those snapshots only
+	unseen                  // in snapshots, from state that the walk does not see
 )
 
 // noise are the places, by kind of path, where machines differ that were treated alike: folders, start times, counts of
@@ -124,20 +125,6 @@ func (rn *runner) contents(saved []byte) *image {
 	r := rn.replica(t, variant{}, 0)
 	r.restore(saved)
 	return r.look()
-}
-
-// visible removes the paths that the user ignores.
-func (rn *runner) visible(found []difference) []difference {
-	return slices.DeleteFunc(found, func(d difference) bool {
-		return slices.ContainsFunc(rn.Ignore, func(ignored string) bool { return below(d.path, ignored) || below(d.kind, ignored) })
-	})
-}
-
-// awaited leaves out the parts of answers that the user ignores.
-func (rn *runner) awaited(found []difference) []difference {
-	return slices.DeleteFunc(found, func(d difference) bool {
-		return slices.ContainsFunc(rn.Ignore, func(ignored string) bool { return below("answer"+d.kind, ignored) })
-	})
 }
 
 // below reports whether a path leads to a named place or to something in it.

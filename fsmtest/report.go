@@ -1,7 +1,7 @@
 package fsmtest
 
 import (
-	"encoding/hex"
+	"bytes"
 	"fmt"
 	"slices"
 	"strconv"
@@ -13,6 +13,7 @@ import (
 const (
 	shownDifferences = 5
 	shownCommands    = 20
+	shownCommand     = 200 // bytes
 )
 
 // report describes a finding to the user.
@@ -23,11 +24,8 @@ func (rn *runner) report(f *finding) string {
 		b.WriteString(":")
 	}
 	b.WriteByte('\n')
-	for i, d := range f.differences {
-		if i == shownDifferences {
-			fmt.Fprintf(&b, "    and %s\n", count(len(f.differences)-i, "other place", "other places"))
-			break
-		}
+	shown := distinct(f.differences)
+	for _, d := range shown {
 		before, after := d.sides()
 		place := strings.TrimPrefix(d.path, ".")
 		switch {
@@ -43,6 +41,9 @@ func (rn *runner) report(f *finding) string {
 			fmt.Fprintf(&b, "    %s:\n        %s:  %s\n        %s:  %s\n", place, f.check.sides[0], before, f.check.sides[1], after)
 		}
 	}
+	if more := len(f.differences) - len(shown); more > 0 {
+		fmt.Fprintf(&b, "    and %s\n", count(more, "other place", "other places"))
+	}
 	rn.commands(&b, f)
 	if len(f.dropped) > 0 {
 		fmt.Fprintf(&b, "With all commands, this differs too: %s", strings.TrimPrefix(f.dropped[0].path, "."))
@@ -51,10 +52,24 @@ func (rn *runner) report(f *finding) string {
 		}
 		b.WriteByte('\n')
 	}
-	if text := f.reason(); text != "" {
+	if text := rn.reason(f); text != "" {
 		b.WriteString(text + "\n")
 	}
 	return b.String()
+}
+
+// distinct returns the first shownDifferences differences that do not repeat an earlier one under another key.
+func distinct(all []difference) (shown []difference) {
+	for _, d := range all {
+		before, after := d.sides()
+		if len(shown) < shownDifferences && !slices.ContainsFunc(shown, func(earlier difference) bool {
+			a, b := earlier.sides()
+			return earlier.kind == d.kind && a == before && b == after
+		}) {
+			shown = append(shown, d)
+		}
+	}
+	return shown
 }
 
 func (rn *runner) headline(f *finding) string {
@@ -91,7 +106,13 @@ func (rn *runner) headline(f *finding) string {
 	return f.check.headline
 }
 
-func (f *finding) reason() string {
+func (rn *runner) reason(f *finding) string {
+	if f.where == unseen && f.check == restoring {
+		return "Restore must recreate all that the snapshot holds. " + rn.unseenReason()
+	}
+	if f.where == unseen {
+		return f.check.reason + "\n" + rn.unseenReason()
+	}
 	if f.trouble != nil && !f.check.explains {
 		return ""
 	}
@@ -105,20 +126,24 @@ func (f *finding) reason() string {
 			}
 		}
 	}
-	text := f.check.reason
-	return text + f.ignoring()
+	return f.check.reason + rn.ignoring(f)
 }
 
 // ignoring says how to leave out the first difference, if it has a name.
-func (f *finding) ignoring() string {
+func (rn *runner) ignoring(f *finding) string {
 	if len(f.differences) == 0 || f.differences[0].kind == "" {
 		return ""
 	}
-	place := strings.TrimPrefix(f.differences[0].kind, ".")
+	root := ""
 	if f.where == inAnswers {
-		place = "answer" + f.differences[0].kind
+		root = answerRoot
 	}
-	return fmt.Sprintf("\nIf replicas need not agree on it: Options{Ignore: []string{%q}}.", place)
+	place := rn.narrowest(root, f.differences[0], f.script)
+	literal := strconv.Quote(place)
+	if strings.Contains(place, `"`) && strconv.CanBackquote(place) {
+		literal = "`" + place + "`"
+	}
+	return "\nIf replicas need not agree on it: Options{Ignore: []string{" + literal + "}}."
 }
 
 // commands lists the entries that show a finding, with the snapshot where it was taken.
@@ -129,6 +154,8 @@ func (rn *runner) commands(b *strings.Builder, f *finding) {
 	}
 	n, line := f.script.commands(), 0
 	switch {
+	case n == 0 && f.drawn > 0:
+		b.WriteString("no command is needed to show it\n")
 	case f.drawn > n:
 		fmt.Fprintf(b, "commands that show it (%d of %d were enough):\n", n, f.drawn)
 	case n > 0:
@@ -150,7 +177,7 @@ func (rn *runner) commands(b *strings.Builder, f *finding) {
 	if line > shownCommands {
 		fmt.Fprintf(b, "        and %d more\n", line-shownCommands)
 	}
-	if rn.Describe == nil && slices.ContainsFunc(f.script.entries, func(e entry) bool { return !e.membership && !readable(e.data) }) {
+	if rn.Describe == nil && slices.ContainsFunc(f.script.entries, func(e entry) bool { return !e.membership && !utf8.Valid(e.data) }) {
 		b.WriteString("        (Options.Describe can say commands in words)\n")
 	}
 }
@@ -171,6 +198,10 @@ func (w *check) step() string {
 	switch w.name {
 	case "failed snapshot":
 		return "(snapshots, failed or given up)"
+	case "restart":
+		return "(restart without a snapshot; the commands above are applied again)"
+	case "restart with a snapshot":
+		return "(snapshot; some of the next commands; restart, restore)"
 	case "meanwhile":
 		return "(snapshot; it is written while the next commands are applied, and then restored)"
 	}
@@ -189,21 +220,20 @@ func (rn *runner) describe(e entry) string {
 	if e.membership {
 		return "(a change of the cluster's members)"
 	}
-	text := ""
-	switch {
-	case rn.Describe != nil:
+	text := string(e.data)
+	if rn.Describe != nil {
 		text = rn.Describe(e.data)
-	case readable(e.data):
-		text = string(e.data)
-	default:
-		text = hex.EncodeToString(e.data)
 	}
-	if len(text) > 160 {
-		text = strings.ToValidUTF8(text[:157], "") + "..."
+	if text == "" || text != strings.TrimSpace(text) || !readable([]byte(text)) {
+		text = strconv.Quote(text)
 	}
-	return strings.ReplaceAll(text, "\n", " ")
+	if len(text) > shownCommand { // either end may hold the key
+		text = strings.ToValidUTF8(text[:shownCommand/2], "") + " ... " + strings.ToValidUTF8(text[len(text)-shownCommand/2:], "")
+	}
+	return text
 }
 
+// readable reports whether data can stand in one line as it is.
 func readable(data []byte) bool {
-	return utf8.Valid(data) && strings.IndexFunc(string(data), func(r rune) bool { return !unicode.IsPrint(r) && !unicode.IsSpace(r) }) < 0
+	return utf8.Valid(data) && !bytes.ContainsFunc(data, func(r rune) bool { return !unicode.IsPrint(r) })
 }

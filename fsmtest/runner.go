@@ -30,11 +30,16 @@ type runner struct {
 	pausing  bool        // hours of virtual time pass between commands
 	deadline time.Time   // of the fuzzer for this list; zero: none
 	judged   func(tally) // hears of each cluster, in a child process
+
+	empty     *image // of a new machine
+	survey    survey // of a machine that has applied commands
+	usesFiles bool   // a machine has a folder
+	seen      seen
 }
 
 func newRunner(t testing.TB, o Options) *runner {
 	t.Helper()
-	if o.New == nil || o.Command == nil {
+	if o.New == nil && o.Open == nil || o.Command == nil {
 		t.Fatal("fsmtest: Options need New, which makes a machine, and Command, which draws a command for it")
 	}
 	if o.Commands < 0 || o.Seeds < 0 || *seedsFlag < 0 {
@@ -47,12 +52,13 @@ func newRunner(t testing.TB, o Options) *runner {
 	g := &runner{Options: o, t: t, told: map[*check]bool{}, noted: map[*check]bool{}, heard: map[*check]noise{}, places: map[string]bool{}}
 	h := newHost(t)
 	defer h.close()
-	machine := o.New(h)
+	machine := g.machine(h)
 	if machine == nil {
 		t.Fatal("fsmtest: New returned nil instead of a machine")
 	}
 	g.kind = reflect.TypeOf(machine)
 	g.home = homeOf(g.kind)
+	g.seen.matched, g.usesFiles = map[string]bool{}, h.dirs > 0
 	g.wary = refusesSnapshot(machine)
 	return g
 }
@@ -111,8 +117,13 @@ func (rn *runner) examine(s script) {
 		rn.tell(rn.troubled(s, plain))
 		return
 	}
-	machine, fromSnapshot := rn.sample(), rn.play(s, restoring.other)
-	for _, w := range checks {
+	rn.see(s, plain)
+	machine, fromSnapshot := rn.sample(s), rn.play(s, restoring.other)
+	all := checks
+	if rn.Open != nil {
+		all = slices.Concat(checks, restarts)
+	}
+	for _, w := range all {
 		if rn.told[w] || rn.isOverdue() || w.fits != nil && !w.fits(machine) {
 			continue
 		}
@@ -130,6 +141,9 @@ func (rn *runner) examine(s script) {
 				rn.tell(lacks)
 			}
 		}
+		if f == nil && !rn.failed {
+			f = rn.findUnseen(w, s)
+		}
 		if f != nil && !rn.covers(f) {
 			rn.told[f.check], rn.noted[f.check] = !f.note, true
 			rn.tell(f)
@@ -145,15 +159,29 @@ func (rn *runner) covers(f *finding) bool {
 	return len(f.differences) > 0 && f.where != inAnswers && !slices.ContainsFunc(f.differences, func(d difference) bool { return !rn.places[d.kind] })
 }
 
-func (rn *runner) sample() raft.FSM {
+// sample returns a machine that is closed again. The first call also looks at what a machine is made of.
+func (rn *runner) sample(s script) raft.FSM {
 	t := newHost(rn.t)
 	defer t.close()
-	return rn.machine(t)
+	r := rn.replica(t, variant{}, len(s.entries))
+	if rn.empty == nil {
+		rn.empty = r.look()
+		if r.feed(s.entries, 0, min(len(s.entries), unseenEntries)); rn.State == nil {
+			rn.survey = surveyOf(r.fsm, rn.home)
+		}
+	}
+	return r.fsm
 }
 
+// machine returns an empty machine.
 func (rn *runner) machine(t *host) raft.FSM {
 	rn.made++
-	return rn.New(t)
+	if rn.Open == nil {
+		return rn.New(t)
+	}
+	t.folder = &folder{dir: t.TempDir()}
+	t.Cleanup(t.folder.close)
+	return t.folder.open(rn)
 }
 
 // troubled shrinks a script that already fails when entries come one by one.

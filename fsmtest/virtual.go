@@ -2,6 +2,7 @@ package fsmtest
 
 import (
 	"fmt"
+	"slices"
 	"strings"
 	"time"
 )
@@ -107,6 +108,13 @@ func (rn *runner) relay(v verdict, part string) {
 	case v.Unfinished != "":
 		rn.say(fmt.Sprintf("the test %s did not run to its end: %s", part, v.Unfinished), true)
 	}
+}
+
+// hasTold reports whether a child's finding is an error or a panic that this process has reported too.
+func (rn *runner) hasTold(v verdict) bool {
+	return slices.ContainsFunc(rn.troubles, func(t *trouble) bool {
+		return strings.HasPrefix(v.Text, t.during+" failed") && strings.Contains(v.Text, t.text)
+	})
 }
 
 // teller receives the result of a seed. It may be called more than once; the last call counts.

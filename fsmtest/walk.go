@@ -18,6 +18,8 @@ type walker struct {
 	seen  map[place]*image
 	locks locks
 	parts int
+	// survey, if not nil, is told the type of each value.
+	survey *survey
 }
 
 // place is an object in memory: a struct and its first field have one address, and two types.
@@ -71,6 +73,7 @@ func (w *walker) walk(v reflect.Value) *image {
 	if w.parts++; w.parts > maxParts {
 		panic(tooLarge{})
 	}
+	w.survey.meet(v.Type())
 	switch how := layoutOf(v.Type()); {
 	case how.blank:
 		return newLeaf(leaf, "", true)

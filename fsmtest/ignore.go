@@ -1,0 +1,176 @@
+package fsmtest
+
+import (
+	"bytes"
+	"fmt"
+	"slices"
+	"strconv"
+	"strings"
+)
+
+// answerRoot begins the paths into Apply's result.
+const answerRoot = "answer"
+
+// segments splits a path into its fields and keys: stats, ["a.b"], [3]. Fields lose their dot.
+func segments(path string) (list []string) {
+	for path = strings.TrimPrefix(path, "."); path != ""; path = strings.TrimPrefix(path, ".") {
+		end := strings.IndexAny(path, ".[")
+		if end == 0 && path[0] == '[' {
+			end = keyEnd(path)
+		}
+		if end <= 0 {
+			end = len(path)
+		}
+		list, path = append(list, path[:end]), path[end:]
+	}
+	return list
+}
+
+// keyEnd returns the length of the key in brackets with which a path begins.
+func keyEnd(path string) int {
+	depth := 0
+	for i := 0; i < len(path); i++ {
+		switch path[i] {
+		case '"':
+			if text, err := strconv.QuotedPrefix(path[i:]); err == nil {
+				i += len(text) - 1
+			}
+		case '[':
+			depth++
+		case ']':
+			if depth--; depth == 0 {
+				return len(path) - len(strings.TrimLeft(path[i+1:], "'"))
+			}
+		}
+	}
+	return len(path)
+}
+
+// agree reports whether a path and a pattern are equal as far as both go. [*] in the pattern stands for any key.
+func agree(path, pattern []string) bool {
+	for i := range min(len(path), len(pattern)) {
+		if path[i] != pattern[i] && (pattern[i] != "[*]" || path[i][0] != '[') {
+			return false
+		}
+	}
+	return true
+}
+
+// visible removes the differences in memory that the user ignores.
+func (rn *runner) visible(found []difference) []difference {
+	return slices.DeleteFunc(found, func(d difference) bool { return rn.ignores("", d) })
+}
+
+// awaited removes the differences in answers that the user ignores.
+func (rn *runner) awaited(found []difference) []difference {
+	return slices.DeleteFunc(found, func(d difference) bool { return rn.ignores(answerRoot, d) })
+}
+
+// ignores reports whether Options.Ignore covers a difference. One between an empty container and a filled one is
+// covered
+// if all its elements are.
+func (rn *runner) ignores(root string, d difference) bool {
+	if len(rn.Ignore) == 0 {
+		return false
+	}
+	path, deeper := segments(root+d.path), false
+	for _, text := range rn.Ignore {
+		if pattern := segments(text); len(pattern) > 0 && agree(path, pattern) {
+			if len(pattern) <= len(path) {
+				return true
+			}
+			deeper = true
+		}
+	}
+	if !deeper {
+		return false
+	}
+	inside := d.elements()
+	return len(inside) > 0 && !slices.ContainsFunc(inside, func(e difference) bool { return !rn.ignores(root, e) })
+}
+
+// elements returns a difference for each element of a container whose other side is empty or absent.
+func (d difference) elements() (inside []difference) {
+	filled, other := d.before, d.after
+	if filled == nil || len(filled.parts) == 0 {
+		filled, other = other, filled
+	}
+	if filled == nil || filled.form == record || other != nil && len(other.parts) > 0 {
+		return nil
+	}
+	for i, p := range filled.parts {
+		inside = append(inside, d.below(p.key(i), filled.form, p.image, nil))
+	}
+	return inside
+}
+
+// key returns the name of the i-th part in a path.
+func (p part) key(i int) string {
+	if p.name == "" {
+		return "[" + strconv.Itoa(i) + "]"
+	}
+	return p.name
+}
+
+// has reports whether an image has a place that a pattern names.
+func (m *image) has(pattern []string) bool {
+	if m == nil || len(pattern) == 0 {
+		return m != nil
+	}
+	for i, p := range m.parts {
+		if agree([]string{strings.TrimPrefix(p.key(i), ".")}, pattern[:1]) && p.has(pattern[1:]) {
+			return true
+		}
+	}
+	return false
+}
+
+// narrowest returns the narrowest pattern that hides a difference in all runs. A key stays if it belongs to the
+// program:
+// an empty machine has it, or it is a text that no command holds. Other keys vary with the commands.
+func (rn *runner) narrowest(root string, d difference, s script) string {
+	path, text := segments(d.path), root
+	for i, segment := range path {
+		if segment[0] != '[' {
+			text += "." + segment
+			continue
+		}
+		key, err := strconv.Unquote(strings.Trim(segment, "[]"))
+		constant := err == nil && !slices.ContainsFunc(slices.Concat(s.entries, s.other), func(e entry) bool {
+			return bytes.Contains(e.data, []byte(key)) || len(e.data) > 0 && strings.Contains(key, string(e.data))
+		})
+		if !constant && (err != nil || root != "" || !rn.empty.has(path[:i+1])) {
+			segment = "[*]"
+		}
+		text += segment
+	}
+	return strings.TrimPrefix(text, ".")
+}
+
+// matchPatterns notes which patterns of Options.Ignore name a place in an outcome.
+func (rn *runner) matchPatterns(out *outcome) {
+	for _, text := range rn.Ignore {
+		if rn.seen.matched[text] {
+			continue
+		}
+		pattern := segments(text)
+		inAnswer := func(a *image) bool { return len(pattern) > 0 && pattern[0] == answerRoot && a.has(pattern[1:]) }
+		rn.seen.matched[text] = len(pattern) > 0 &&
+			(out.cut.has(pattern) || out.end.has(pattern) || slices.ContainsFunc(out.answers, inAnswer))
+	}
+}
+
+// reviewPatterns reports patterns that hide nothing, or everything.
+func (rn *runner) reviewPatterns() {
+	rn.t.Helper()
+	for _, text := range rn.Ignore {
+		if !rn.seen.matched[text] {
+			rn.say(fmt.Sprintf("the pattern %q of Options.Ignore has matched nothing. Write a path as reports do, "+
+				"with [*] for any key.", text), true)
+		}
+	}
+	if rn.seen.ignoredChange && !rn.seen.memoryChange {
+		rn.say("Options.Ignore hides all that commands change in the machine's memory: nothing is left to compare "+
+			"there.", true)
+	}
+}

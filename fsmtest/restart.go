@@ -1,0 +1,75 @@
+package fsmtest
+
+import "github.com/hashicorp/raft"
+
+// folder is the disk of a machine that Options.Open has made.
+type folder struct {
+	dir string
+	// host holds the clean-ups of the machine that has the folder open.
+	host *host
+}
+
+// open closes the machine that uses the folder, if any, and opens another.
+func (f *folder) open(rn *runner) raft.FSM {
+	f.close()
+	f.host = newHost(rn.t)
+	return rn.Open(f.host, f.dir)
+}
+
+func (f *folder) close() {
+	if f.host != nil {
+		f.host.close()
+	}
+}
+
+// restarts are the checks that need Options.Open.
+var restarts = []*check{
+	{
+		name:     "restart",
+		other:    variant{atCut: restarted},
+		headline: "after a restart on its own disk, the machine differs from one that has kept running",
+		sides:    [2]string{"without a restart", "after it"},
+		reason: "Without a snapshot, raft applies the whole log again at each start. Store the index of the last " +
+			"entry with the state and skip entries up to it, or start empty.",
+		explains:  true,
+		snapshots: true,
+		restores:  true,
+	},
+	{
+		name:     "restart with a snapshot",
+		base:     variant{atCut: restored},
+		other:    variant{atCut: restartedWithSnapshot},
+		headline: "after a restart on its own disk, Restore does not bring the machine back to its snapshot",
+		sides:    [2]string{"restored into a new machine", "restored at a restart"},
+		reason: "At each start, raft restores the newest snapshot and applies the entries after it again. " +
+			"Restore must replace what the disk holds, the index of the last entry too.",
+		explains:  true,
+		snapshots: true,
+		restores:  true,
+	},
+}
+
+// reopen goes on with a machine that opens the folder of r.
+func (r *replica) reopen(t *host) *replica {
+	next := &replica{g: r.g, how: r.how, outcome: r.outcome}
+	r.guarded("Open", -1, func() error { next.fsm = t.folder.open(r.g); return nil })
+	return next
+}
+
+// restarted goes on after a restart without a snapshot. Answers to the entries that come again do not count.
+func restarted(r *replica, t *host, s script) *replica {
+	answers := append([]*image(nil), r.outcome.answers...)
+	next := r.reopen(t)
+	next.feed(s.entries, 0, s.cut)
+	next.outcome.answers = answers
+	return next
+}
+
+// restartedWithSnapshot takes a snapshot, applies more entries, and goes on after a restart from that snapshot.
+func restartedWithSnapshot(r *replica, t *host, s script) *replica {
+	saved := r.save()
+	r.feed(s.entries, s.cut, s.late)
+	next := r.reopen(t)
+	next.restore(saved)
+	return next
+}

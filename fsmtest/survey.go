@@ -1,0 +1,96 @@
+package fsmtest
+
+import (
+	"fmt"
+	"reflect"
+	"slices"
+	"strings"
+)
+
+// survey says what a walk through a machine's memory has met besides values.
+type survey struct {
+	// skipped are the types that can hold state, and that the walk does not enter.
+	skipped []string
+	// database reports whether it has read the contents of a database.
+	database bool
+}
+
+// surveyOf walks through a machine.
+func surveyOf(machine any, home string) (s survey) {
+	attempts(func(ignoreLocks bool) {
+		s = survey{}
+		w := walker{home: home, seen: map[place]*image{}, locks: locks{ignore: ignoreLocks}, survey: &s}
+		defer w.locks.release()
+		w.holder(machine)
+	})
+	slices.Sort(s.skipped)
+	s.skipped = slices.Compact(s.skipped)
+	return s
+}
+
+// meet takes note of a value's type, unless s is nil.
+func (s *survey) meet(t reflect.Type) {
+	if s == nil {
+		return
+	}
+	s.database = s.database || t.Name() == "DB" && layoutOf(t).special != nil
+	if layoutOf(t).blank {
+		s.skip(t, map[reflect.Type]bool{})
+	} else if t.Kind() == reflect.Struct && layoutOf(t).special == nil {
+		for i := range t.NumField() {
+			if f := t.Field(i); isBlank(f.Type) {
+				s.skip(f.Type, map[reflect.Type]bool{})
+			}
+		}
+	}
+}
+
+// storePackages are parts of the import paths of skipped types that store data.
+var storePackages = strings.Fields("badger bolt leveldb pebble sql")
+
+// skip records the files, stores and functions in a type that the walk does not enter.
+func (s *survey) skip(t reflect.Type, seen map[reflect.Type]bool) {
+	for t.Kind() == reflect.Pointer || t.Kind() == reflect.Slice || t.Kind() == reflect.Map {
+		if seen[t] {
+			return
+		}
+		seen[t], t = true, t.Elem()
+	}
+	path := t.PkgPath()
+	stores := slices.ContainsFunc(storePackages, func(part string) bool { return strings.Contains(path, part) })
+	switch {
+	case t.Kind() == reflect.Func:
+		s.skipped = append(s.skipped, "functions")
+	case isPrivate(t) && (stores || path == "os" || path == "io" || path == "bufio"):
+		s.skipped = append(s.skipped, t.String())
+	case t.Kind() == reflect.Struct && !isPrivate(t) && !seen[t]:
+		seen[t] = true
+		for i := range t.NumField() {
+			s.skip(t.Field(i).Type, seen)
+		}
+	}
+}
+
+// summary says how much the lists of commands have tested, and what they have left out.
+func (rn *runner) summary(lists, wanted int, seconds float64) string {
+	text := fmt.Sprintf("tested %s of commands in %.2f s: %s, snapshots of up to %s", count(lists, "list", "lists"),
+		seconds,
+		count(rn.seen.commands, "command", "commands"), count(rn.seen.largestSnapshot, "byte", "bytes"))
+	if rn.failed {
+		return text
+	}
+	if lists < wanted {
+		text += fmt.Sprintf("\nskipped for time: %d of %d lists; Options.Seeds lifts that limit", wanted-lists, wanted)
+	}
+	skipped := rn.survey.skipped
+	if rn.usesFiles && !rn.survey.database {
+		skipped = append(skipped[:len(skipped):len(skipped)], "files")
+	}
+	if len(skipped) > 0 && rn.State == nil {
+		text += "\nskipped in memory, and seen only through snapshots and answers: " + strings.Join(skipped, ", ")
+	}
+	if rn.usesFiles && rn.Open == nil {
+		text += "\nskipped: restarts on the machine's own disk, which need Options.Open"
+	}
+	return text
+}

@@ -1,0 +1,144 @@
+package fsmtest
+
+import (
+	"fmt"
+	"math"
+	"slices"
+	"time"
+)
+
+// The walk through memory does not see files, most storage engines, closures or other processes. What they hold shows
+// only in snapshots. So if memory shows no difference, snapshots are compared too. Their encoding may vary, as with
+// the order of a map, so a difference counts only if it is larger than any between machines that were treated alike.
+const (
+	unseenEntries = 200 // of a script
+	unseenSamples = 64  // of each side; a map of two keys has its rarer order one time in eight
+	unseenTime    = 2 * time.Second
+	lengthSlack   = 8 // bytes
+)
+
+// histogram counts the bytes of a snapshot, so that the order of its parts does not matter.
+type histogram [256]int
+
+func histogramOf(data []byte) (h histogram) {
+	for _, b := range data {
+		h[b]++
+	}
+	return h
+}
+
+// distance returns how far two snapshots are apart: by their bytes, and by their lengths alone. A time in each snapshot
+// blurs the first, but hardly the second.
+func (h *histogram) distance(other *histogram) (d [2]int) {
+	for i := range h {
+		d[0] += max(h[i]-other[i], other[i]-h[i])
+		d[1] += h[i] - other[i]
+	}
+	d[1] = max(d[1], -d[1])
+	return d
+}
+
+// findUnseen looks for state outside the machine's memory that a check's variant changes.
+func (rn *runner) findUnseen(w *check, s script) *finding {
+	if rn.State != nil || rn.survey.database || !w.restores {
+		return nil
+	}
+	if w.name != "meanwhile" { // later commands could repair the state
+		s = s.without(s.cut, len(s.entries))
+	}
+	if s = s.without(0, max(0, s.cut-unseenEntries)); !rn.saves(s.entries[:s.cut]) {
+		return nil
+	}
+	s = s.without(min(len(s.entries), s.late+1), len(s.entries))
+	base, other := rn.play(s, w.base), rn.play(s, w.other)
+	if base.trouble != nil || other.trouble != nil || histogramOf(base.last) == histogramOf(other.last) {
+		return nil
+	}
+	if rn.explained(base, other, rn.play(s, w.base)) || !rn.alwaysDiffer(w, s) {
+		return nil
+	}
+	next := difference{path: "the next snapshot", before: newLeaf(quoted, string(base.last), false),
+		after: newLeaf(quoted, string(other.last), false)}
+	return &finding{check: w, where: unseen, differences: []difference{next}, script: s}
+}
+
+// explained reports whether a difference in memory that does not count, such as a cache or an ignored field, can be the
+// reason why two snapshots differ. It cannot if a large part of what commands add to a snapshot is concerned.
+func (rn *runner) explained(base, other, alike *outcome) bool {
+	always := noise{}
+	always.add("", differences(base.end, alike.end))
+	if len(always.clean("", differences(base.end, other.end))) == 0 {
+		return false
+	}
+	added, changed := len(base.last)-len(rn.play(script{}, variant{}).last), len(base.last)-len(other.last)
+	return added <= 0 || 4*max(changed, -changed) <= added
+}
+
+// alwaysDiffer reports whether the snapshots under a check's two variants are further apart than those under one.
+func (rn *runner) alwaysDiffer(w *check, s script) bool {
+	var sides [2][]histogram
+	within, between := [2]int{}, [2]int{math.MaxInt, math.MaxInt}
+	for n, until := 0, rn.after(unseenTime); n < unseenSamples && (n < 4 || rn.now().Before(until)); n++ {
+		for side, how := range []variant{w.base, w.other} {
+			h := histogramOf(rn.play(s, how).last)
+			for i := range sides[side] {
+				d := h.distance(&sides[side][i])
+				within = [2]int{max(within[0], d[0]), max(within[1], d[1])}
+			}
+			for i := range sides[1-side] {
+				d := h.distance(&sides[1-side][i])
+				between = [2]int{min(between[0], d[0]), min(between[1], d[1])}
+			}
+			sides[side] = append(sides[side], h)
+		}
+		if between[0] <= 2*within[0] && between[1] <= 2*within[1]+lengthSlack || rn.isOverdue() {
+			return false
+		}
+	}
+	return true
+}
+
+// unseenReason is the end of the report of a finding in unseen state.
+func (rn *runner) unseenReason() string {
+	text := "The test sees no such difference in memory, so the state is in a place that it skips"
+	if len(rn.Ignore) > 0 {
+		text += ", or that Options.Ignore hides"
+	}
+	return text + ".\nIf the two snapshots hold the same state, let Options.State return that state."
+}
+
+// seen is what the lists of commands have covered.
+type seen struct {
+	commands, largestSnapshot int
+	// Commands have changed memory that is compared, memory that is ignored, and snapshots.
+	memoryChange, ignoredChange, snapshotChange bool
+	// matched has the patterns of Options.Ignore that name something.
+	matched map[string]bool
+}
+
+// see takes note of a script's plain outcome.
+func (rn *runner) see(s script, out *outcome) {
+	rn.seen.commands += s.commands()
+	rn.seen.largestSnapshot = max(rn.seen.largestSnapshot, len(out.last))
+	rn.matchPatterns(out)
+	if rn.seen.memoryChange {
+		return
+	}
+	a, b, always := rn.play(script{}, variant{}), rn.play(script{}, variant{}), noise{}
+	always.add("", differences(a.end, b.end))
+	changes := always.clean("", slices.Concat(differences(a.end, out.cut), differences(a.end, out.end)))
+	rn.seen.ignoredChange = rn.seen.ignoredChange || len(changes) > 0
+	rn.seen.memoryChange = len(rn.visible(changes)) > 0
+	rn.seen.snapshotChange = rn.seen.snapshotChange || histogramOf(a.last) != histogramOf(out.last)
+}
+
+// reviewSeen fails a test that has compared nothing.
+func (rn *runner) reviewSeen() {
+	rn.t.Helper()
+	rn.reviewPatterns()
+	if s := &rn.seen; !rn.failed && !s.memoryChange && !s.ignoredChange && !s.snapshotChange {
+		rn.say(fmt.Sprintf("%s changed neither the machine's memory nor its snapshots, so nothing was compared.\n"+
+			"Either Command makes no valid command, or Snapshot omits a state that the test cannot see: "+
+			"let Options.State return it.\n", count(s.commands, "command", "commands")), false)
+	}
+}
