@@ -156,7 +156,7 @@ story:
 upgrade-check:
 	LOCKSTEP_RELEASES="$(CURDIR)/dist" $(GO) test -count 1 -timeout 30m -run TestUpgrades ./cmd/cluster
 
-# An operator's backups, restores and lost disks against a ledger of acknowledged writes, then with four planted bugs: about 6 minutes of CPU time.
+# An operator's backups, restores and lost disks against a ledger of acknowledged writes, then four planted bugs.
 restore-campaign:
 	LOCKSTEP_SEEDS=1-500 LOCKSTEP_PLANTS=all $(GO) test -v -count=1 -timeout 2h -run TestOperatorModel ./cmd/cluster/internal/offline
 
