@@ -10,6 +10,7 @@ import (
 	"os/exec"
 	"path/filepath"
 	"regexp"
+	"slices"
 	"strconv"
 	"strings"
 	"syscall"
@@ -122,6 +123,7 @@ type runEvent struct {
 		ID, Name string
 		HTTP     string `json:"http"`
 		PID      int    `json:"pid"`
+		State    string `json:"state"`
 		Round    uint64 `json:"round"`
 	} `json:"replicas"`
 }
@@ -139,27 +141,45 @@ func lastEvent(ts *testscript.TestScript, file, kind string) (found runEvent, ok
 	return found, ok
 }
 
-// scriptKillReplica is "killreplica FILE NAME": kills a replica with SIGKILL by the process id in the progress that a run
-// prints to the file, and waits until the run shows it at work again, in another process and in a later round.
+// scriptKillReplica is "killreplica FILE NAME [DIR]". It kills a replica by the process ID in the progress that a run
+// prints to FILE, and waits until a new process has rejoined and applied a later round. If DIR is given, the replica
+// loses that directory as it dies.
 func scriptKillReplica(ts *testscript.TestScript, neg bool, args []string) {
-	if neg || len(args) != 2 {
-		ts.Fatalf("usage: killreplica FILE NAME")
+	if neg || len(args) != 2 && len(args) != 3 {
+		ts.Fatalf("usage: killreplica FILE NAME [DIR]")
 	}
-	now := func() (pid int, round uint64) {
+	// While a replica starts, the progress has the new process ID with the old process's last round.
+	working := func() (pid int, round uint64) {
 		e, _ := lastEvent(ts, args[0], "progress")
 		for _, r := range e.Replicas {
-			if r.Name == args[1] {
+			if r.Name == args[1] && (r.State == "leader" || r.State == "follower") {
 				return r.PID, r.Round
 			}
 		}
 		return 0, 0
 	}
-	until(ts, args[1]+" has a process", func() bool { pid, _ := now(); return pid != 0 })
-	killed, before := now()
+	var killed int
+	var before uint64
+	until(ts, args[1]+" works", func() bool { killed, before = working(); return killed != 0 })
+	if len(args) == 3 {
+		// A running replica would fail on the missing directory, or create parts of it again.
+		ts.Check(syscall.Kill(killed, syscall.SIGSTOP))
+		until(ts, args[1]+" is stopped", func() bool { return isStopped(killed) })
+		ts.Check(os.Rename(ts.MkAbs(args[2]), ts.MkAbs("lost-"+args[1])))
+	}
 	ts.Check(syscall.Kill(killed, syscall.SIGKILL))
-	until(ts, args[1]+" is at work again", func() bool {
-		pid, round := now()
+	until(ts, args[1]+" works again", func() bool {
+		pid, round := working()
 		return pid != 0 && pid != killed && round > before
+	})
+}
+
+// isStopped reports whether a signal has stopped all threads of a process.
+func isStopped(pid int) bool {
+	threads, _ := filepath.Glob(fmt.Sprintf("/proc/%d/task/*/status", pid))
+	return !slices.ContainsFunc(threads, func(file string) bool {
+		status, err := os.ReadFile(file)
+		return err == nil && !bytes.Contains(status, []byte("State:\tT"))
 	})
 }
 
