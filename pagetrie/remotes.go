@@ -64,7 +64,7 @@ func newFarSide(r Remote) *farSide {
 	return &farSide{foreignMap: newForeignMap(r), known: map[Hash]*farNode{}, front: []*farNode{{}}}
 }
 
-// descend reads the nodes of the front that the other side is not known to have, and makes their kids the front.
+// descend moves the frontier down one level. It fetches only the nodes that the other side is not known to have.
 func (s *farSide) descend(other *farSide) error {
 	if s.depth == 0 && s.entries == 0 {
 		s.front = nil

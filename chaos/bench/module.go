@@ -8,7 +8,8 @@ import (
 	"github.com/lockstep-raft/lockstep/figure"
 )
 
-// module measures simulated runs of the user's modules: a quiet cluster as in speeds, and drawn plans. Compiling is not counted.
+// module benchmarks simulated runs of the user's modules, without faults and under generated plans. Compilation time is
+// not counted.
 func (b *run) module() error {
 	if b.Own == nil {
 		return nil

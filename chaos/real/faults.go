@@ -306,7 +306,7 @@ func (s *strike) command() string {
 	return fmt.Sprintf("full %d", f.Bytes)
 }
 
-// markInside notes the rare path that a fault is which a replica's process has met.
+// markInside records the rare path for fault id, after the fault has struck inside the replica's process.
 func (r *run) markInside(m *member, id int) {
 	e := history.Event{Kind: history.Mark, Node: uint8(m.number)}
 	switch f := &r.plan.Faults[id-1]; f.Kind {

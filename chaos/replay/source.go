@@ -189,8 +189,8 @@ func (s *source) subject(at start) (Machine, error) {
 	return newMachine(fsm.Config{Engine: s.engine, Tracker: s.cfg.Options.Tracker, Workers: s.cfg.Options.Workers, RootsKept: rootsKept}, at)
 }
 
-// reference makes the plainest machine there is: pages compared by bytes, one canister after the other, unoptimised code. Where
-// comparing would take seconds a message, another kind of tracker than the subject's finds the pages.
+// reference returns the reference state machine: the compare tracker, one worker and unoptimised code. For a large
+// state, where comparing would take seconds per message, it uses a tracker unlike that of the machine under test.
 func (s *source) reference(at start) (Machine, error) {
 	if s.plain == nil {
 		var err error

@@ -151,7 +151,7 @@ func (cl *client) Duplicate(m fsm.Message) { cl.Update(m) }
 // probeEvery is the pause between two messages of a prober.
 const probeEvery = 100 * time.Millisecond
 
-// probe opens sessions, which every cluster can, until the clients end.
+// probe checks liveness until the clients stop. It opens sessions, because that needs no canister.
 func (cl *client) probe() {
 	for {
 		cl.OpenSession()

@@ -145,8 +145,8 @@ func (p *Pool) once(ctx context.Context, j Job) Outcome {
 	return o
 }
 
-// RunAll runs jobs, several at a time, and tells each as soon as it has an outcome; each is called by one goroutine at a time.
-// It stops taking jobs when each returns false or ctx ends; what was on its way then is ended, and not told.
+// RunAll runs jobs concurrently and passes every outcome to each, one call at a time. It stops when each returns false
+// or ctx ends. Jobs that are still running are then cancelled, and their outcomes are not reported.
 func (p *Pool) RunAll(ctx context.Context, jobs func(yield func(Job) bool), each func(Outcome) bool) {
 	ctx, cancel := context.WithCancel(ctx)
 	defer cancel()

@@ -197,7 +197,7 @@ func (f *jsonFields) flag(name string) bool {
 	return value
 }
 
-// unknown tells of members that nobody asked for. It comes last.
+// unknown reports an error for each field that was never looked up. Call it after reading all known fields.
 func (f *jsonFields) unknown(what string) {
 	for _, name := range slices.Sorted(maps.Keys(f.members)) {
 		if !slices.Contains(f.known, name) {

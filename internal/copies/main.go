@@ -26,7 +26,7 @@ func main() {
 	}
 }
 
-// write puts the copies in the place of those that are there.
+// write replaces the existing copies with fresh ones.
 func write(root string) error {
 	files, err := copies(root)
 	if err != nil {

@@ -36,7 +36,7 @@ func (i Identity) Known() bool { return i != Identity{} }
 // Began reports whether the cluster has had this identity from its first round on.
 func (i Identity) Began() bool { return i.Known() && i[len(i)-1]&1 == 0 }
 
-// Of gives the identity of these random bytes.
+// Of returns the identity of these random bytes.
 func (i Identity) Of(hadRounds bool) Identity {
 	i[len(i)-1] &^= 1
 	if hadRounds {

@@ -1,4 +1,4 @@
-// Package logfile tells a sound log file from a damaged one, before anything relies on it.
+// Package logfile checks a Raft log file for corruption before it is opened.
 //
 // A replica's log, term and vote are one file. Package internal/wal checks a file of its own format. The other kind is a bbolt file (raft-boltdb).
 // bbolt trusts its pages. A damaged page causes a panic, a memory fault or a missing entry. When the file is

@@ -36,7 +36,7 @@ func (p page) overflow() uint32 { return binary.NativeEndian.Uint32(p[12:]) }
 
 var errOutside = errors.New("has an element that reaches beyond it")
 
-// cut gives size bytes at an offset from the element at.
+// cut returns size bytes at an offset from the element at.
 func (p page) cut(at int, offset, size uint32) ([]byte, error) {
 	from := uint64(at) + uint64(offset)
 	if offset == 0 || from+uint64(size) > uint64(len(p)) {
@@ -45,7 +45,7 @@ func (p page) cut(at int, offset, size uint32) ([]byte, error) {
 	return p[from : from+uint64(size)], nil
 }
 
-// header gives the place of an element, if it is inside the page.
+// header returns the offset of an element, if it is inside the page.
 func (p page) header(i int) (at int, err error) {
 	if at = pageHeader + i*element; at+element > len(p) {
 		return 0, errOutside

@@ -34,7 +34,8 @@ type Config[Note any] struct {
 	Forget func(Note)
 }
 
-// sheetRounds is how many rounds are allocated and given up together. A round far ahead of all others costs one sheet.
+// sheetRounds is the number of rounds in a sheet, the unit of allocation. A round far ahead of all others costs only
+// one sheet.
 const sheetRounds = 32
 
 // Ledger holds the newest rounds. It is for one goroutine at a time.

@@ -24,7 +24,8 @@ type Request struct {
 	Old string
 }
 
-// Begin gives the record of the member that begins a change, or says why the change is refused. A request that is repeated gives the record that is there.
+// Begin returns the member record that starts a change, or an error if the change is refused. A repeated request
+// returns the existing record.
 func (s *Survey) Begin(r Request) (Member, error) {
 	m, known := s.Find(r.ID)
 	if other, busy := s.Changing(); busy && other.ID != r.ID && r.Action != Move {

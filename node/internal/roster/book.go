@@ -26,7 +26,7 @@ type Book struct {
 	left sync.Map
 }
 
-// page is what a replica stores. Nobody changes it.
+// page is what a replica stores. It is immutable.
 type page struct {
 	Roster
 	// Founders are the members that the cluster began with, ascending. Replicas greet each other with these names for ever.
@@ -71,7 +71,7 @@ func (b *Book) Roster() Roster { return b.page.Load().Roster }
 // Founders are the members that the cluster began with, ascending.
 func (b *Book) Founders() []string { return b.page.Load().Founders }
 
-// Place says where a replica is reached; it is empty if nobody has said so.
+// Place returns a replica's addresses, or the zero Place if they are unknown.
 func (b *Book) Place(id string) Place {
 	p, flag := b.page.Load(), b.flags[id]
 	if id == b.self {

@@ -22,7 +22,7 @@ type Step struct {
 	Member Member
 }
 
-// Next gives the next step of the change that is under way. An error says what the change waits for.
+// Next returns the next step of the change that is under way. An error says what the change waits for.
 func (s *Survey) Next() (Step, error) {
 	m, busy := s.Changing()
 	switch {
@@ -59,7 +59,7 @@ func (s *Survey) promote(m Member) (Step, error) {
 	return Step{Store, m}, nil
 }
 
-// takeOut gives a step that takes a member or its vote away, or the step that must come before.
+// takeOut returns the step that removes or demotes a member, or a step that must come first.
 func (s *Survey) takeOut(step Step) (Step, error) {
 	if !step.Member.Voter {
 		return step, nil

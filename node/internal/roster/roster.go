@@ -85,7 +85,7 @@ func (m Member) Doing() string {
 	return ""
 }
 
-// Roster is a committed Raft configuration. Nobody changes its slice.
+// Roster is a committed Raft configuration. Its slice must not be modified.
 type Roster struct {
 	// Index is its place in the log.
 	Index   uint64   `json:"index"`

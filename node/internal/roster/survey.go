@@ -52,7 +52,7 @@ func (s *Survey) behind(id string) error {
 	return fmt.Errorf("%s is catching up, at log entry %d of %d", id, s.Heard[id].Applied, max(s.Goal, s.Index))
 }
 
-// majority gives those of some voters that can be counted on, or says why they are too few.
+// majority returns the usable ones among the given voters, or an error if they are too few.
 func (s *Survey) majority(voters []string, applied uint64) (fit []string, err error) {
 	var reasons []string
 	for _, id := range voters {
@@ -78,7 +78,7 @@ func (s *Survey) othersJoined(leaving string) error {
 	return nil
 }
 
-// without gives the voters that carry the cluster without one of them, or says why they cannot.
+// without returns the usable voters that remain if one leaves, or an error if they would have no majority.
 func (s *Survey) without(leaving string, applied uint64) ([]string, error) {
 	voters := slices.DeleteFunc(s.Voters(), func(id string) bool { return id == leaving })
 	if len(voters) == 0 {
