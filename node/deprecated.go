@@ -14,8 +14,8 @@ func CheckedLog(under raft.LogStore) raft.LogStore { return raftguard.CheckedLog
 
 // CheckedStable adds a checksum to every value of a stable store.
 //
-// Deprecated: use raftguard.CheckedStable.
-func CheckedStable(under raft.StableStore) raft.StableStore { return raftguard.CheckedStable(under) }
+// Deprecated: use raftguard.StrictStable.
+func CheckedStable(under raft.StableStore) raft.StableStore { return raftguard.StrictStable(under) }
 
 // EntryError reports a corrupt log entry.
 //

@@ -31,7 +31,7 @@ type Ground interface {
 // Checkpoints, and then calls Close.
 type Parts struct {
 	// Logs holds the log, and Stable the term and the vote. Stores on disk should be wrapped in raftguard.CheckedLog
-	// and raftguard.CheckedStable.
+	// and raftguard.StrictStable.
 	Logs   raft.LogStore
 	Stable raft.StableStore
 	// Checkpoints must come from OpenCheckpoints, and may be wrapped.

@@ -125,7 +125,7 @@ func (env *diskEnvironment) openLog(p *Parts) error {
 	if err != nil {
 		return err
 	}
-	p.Logs, p.Stable, p.Close = env.dir.WrapLog(raftguard.CheckedLog(disk)), raftguard.CheckedStable(disk), disk.Close
+	p.Logs, p.Stable, p.Close = env.dir.WrapLog(raftguard.CheckedLog(disk)), raftguard.StrictStable(disk), disk.Close
 	check, err := datadir.NewFileCheck(env.dir.Path, env.dir.File(datadir.RaftFile),
 		env.dir.File(datadir.CheckpointsDir))
 	if err != nil {

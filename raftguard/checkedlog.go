@@ -9,17 +9,19 @@ import (
 	"github.com/hashicorp/raft"
 )
 
-// Each entry on a disk has a checksum of its own in raft.Log.Extensions, which Raft leaves to the application. It stays
-// on that disk: above CheckedLog and on the way to other replicas an entry has none.
+// A stored entry has its checksum in raft.Log.Extensions. Raft and other replicas never see it.
 //
 //	bytes  value
-//	1      entryFormat
-//	4      CRC-32C, big endian, of: entryFormat, index (8 bytes, big endian), term (8), type (1), data
+//	1      entryFormat, or extendedFormat if the entry has extensions of its own
+//	4      CRC-32C, big endian, of: the format, index (8 bytes, big endian), term (8), type (1), data, and in
+//	       extendedFormat the extensions and their length (8)
+//	       the extensions
 //
-// AppendedAt is not in it: nothing but a metric reads that.
+// AppendedAt is not covered: only a metric reads it.
 const (
-	entryFormat   = 1
-	entrySealSize = 5
+	entryFormat    = 1
+	extendedFormat = 2
+	entrySealSize  = 5
 )
 
 var castagnoli = crc32.MakeTable(crc32.Castagnoli)
@@ -41,7 +43,7 @@ func (e *EntryError) Unwrap() error { return e.Err }
 // checkedLog is what CheckedLog gives.
 type checkedLog struct{ raft.LogStore }
 
-// CheckedLog wraps a log store with a checksum over each entry's index, term, type and data. GetLog returns an
+// CheckedLog wraps a log store with a checksum over each entry's contents. GetLog returns an
 // *EntryError if the checksum is wrong or missing. Without this check, raft would panic on a corrupt configuration,
 // truncate committed entries because of a wrong term, or replicate a corrupt command.
 func CheckedLog(under raft.LogStore) raft.LogStore { return checkedLog{under} }
@@ -54,7 +56,7 @@ func (c checkedLog) GetLog(index uint64, entry *raft.Log) error {
 	if err := checkEntry(index, entry); err != nil {
 		return &EntryError{index, err}
 	}
-	entry.Extensions = nil
+	entry.Extensions = ownExtensions(entry)
 	return nil
 }
 
@@ -66,23 +68,42 @@ func (c checkedLog) StoreLogs(entries []*raft.Log) error {
 	sealed, seals := make([]raft.Log, len(entries)), make([]byte, 0, len(entries)*entrySealSize)
 	stored := make([]*raft.Log, len(entries))
 	for i, e := range entries {
-		if len(e.Extensions) != 0 {
-			return fmt.Errorf("entry %d carries %d bytes of extensions, which no entry of this program has", e.Index, len(e.Extensions))
-		}
-		seals = binary.BigEndian.AppendUint32(append(seals, entryFormat), entryChecksum(e))
+		start := len(seals)
+		seals = binary.BigEndian.AppendUint32(append(seals, formatFor(e.Extensions)), entryChecksum(e, e.Extensions))
+		seals = append(seals, e.Extensions...)
 		sealed[i], stored[i] = *e, &sealed[i]
-		sealed[i].Extensions = seals[len(seals)-entrySealSize : len(seals) : len(seals)]
+		sealed[i].Extensions = seals[start:len(seals):len(seals)]
 	}
 	return c.LogStore.StoreLogs(stored)
 }
 
-func entryChecksum(e *raft.Log) uint32 {
+func formatFor(extensions []byte) byte {
+	if len(extensions) > 0 {
+		return extendedFormat
+	}
+	return entryFormat
+}
+
+// ownExtensions returns the extensions that raft gave a stored entry.
+func ownExtensions(stored *raft.Log) []byte {
+	if len(stored.Extensions) <= entrySealSize {
+		return nil
+	}
+	return stored.Extensions[entrySealSize:]
+}
+
+func entryChecksum(e *raft.Log, extensions []byte) uint32 {
 	var head [18]byte
-	head[0] = entryFormat
+	head[0] = formatFor(extensions)
 	binary.BigEndian.PutUint64(head[1:], e.Index)
 	binary.BigEndian.PutUint64(head[9:], e.Term)
 	head[17] = byte(e.Type)
-	return crc32.Update(crc32.Checksum(head[:], castagnoli), castagnoli, e.Data)
+	sum := crc32.Update(crc32.Checksum(head[:], castagnoli), castagnoli, e.Data)
+	if len(extensions) == 0 {
+		return sum
+	}
+	sum = crc32.Update(sum, castagnoli, extensions)
+	return crc32.Update(sum, castagnoli, binary.BigEndian.AppendUint64(head[:0], uint64(len(extensions))))
 }
 
 // checkEntry says what is wrong with an entry as it lies on a disk.
@@ -90,9 +111,9 @@ func checkEntry(index uint64, e *raft.Log) error {
 	switch {
 	case e.Index != index:
 		return fmt.Errorf("it says that it is entry %d", e.Index)
-	case len(e.Extensions) != entrySealSize || e.Extensions[0] != entryFormat:
+	case len(e.Extensions) < entrySealSize || e.Extensions[0] != formatFor(ownExtensions(e)):
 		return errors.New("it has no checksum")
-	case binary.BigEndian.Uint32(e.Extensions[1:]) != entryChecksum(e):
+	case binary.BigEndian.Uint32(e.Extensions[1:]) != entryChecksum(e, ownExtensions(e)):
 		return errors.New("its checksum is not that of its term, type and data")
 	}
 	return nil

@@ -64,8 +64,29 @@ func TestCheckedLogNamesDamage(t *testing.T) {
 	if err := log.GetLog(8, new(raft.Log)); !errors.Is(err, raft.ErrLogNotFound) {
 		t.Errorf("an entry that is not there: %v", err)
 	}
-	if err := log.StoreLog(&raft.Log{Index: 8, Extensions: []byte("x")}); err == nil {
-		t.Error("extensions of somebody else were dropped without a word")
+}
+
+func TestCheckedLogKeepsExtensions(t *testing.T) {
+	disk := raft.NewInmemStore()
+	log, want := CheckedLog(disk), []string{"part 1", "", "the last part"}
+	var entries []*raft.Log
+	for i, text := range want {
+		entries = append(entries, &raft.Log{Index: uint64(i + 1), Data: []byte("x"), Extensions: []byte(text)})
+	}
+	must(t, log.StoreLogs(entries))
+	var e raft.Log
+	for i, text := range want {
+		if err := log.GetLog(uint64(i+1), &e); err != nil || string(e.Extensions) != text {
+			t.Errorf("entry %d has the extensions %q, want %q: %v", i+1, e.Extensions, text, err)
+		}
+	}
+	must(t, disk.GetLog(1, &e))
+	for i := range e.Extensions {
+		e.Extensions[i] ^= 1
+		if err := log.GetLog(1, new(raft.Log)); !IsLoss(err) {
+			t.Errorf("with byte %d changed: %v", i, err)
+		}
+		e.Extensions[i] ^= 1
 	}
 }
 

@@ -1,24 +1,28 @@
 package raftguard
 
 import (
+	"bytes"
 	"encoding/binary"
 	"errors"
 	"fmt"
 	"hash/crc32"
+	"slices"
 
 	"github.com/hashicorp/raft"
 )
 
-// Each value that Raft keeps beside its log lies on the disk behind a checksum:
+// A stored value has one of two formats. A number is 8 bytes, big endian.
 //
-//	bytes  value
-//	1      stableFormat
-//	4      CRC-32C, big endian, of: stableFormat, length of the key (1 byte), key, value
-//	       value; a number is 8 bytes, big endian
+//	strictFormat    the format (1 byte), checksum (4), value
+//	suffixFormat    value, checksum (4), the format (1)
 //
-// All of them are there before the log has its first entry, so that one that is lost is noticed too.
+// The checksum is the CRC-32C, big endian, of: the format, the length of the key (1 byte), key, value. In suffixFormat,
+// plain raft on raft-boltdb reads the right term.
+//
+// All values are written before the log has its first entry, so that a lost one is noticed too.
 const (
-	stableFormat   = 1
+	strictFormat   = 1
+	suffixFormat   = 2
 	stableSealSize = 5
 )
 
@@ -47,34 +51,69 @@ func (e *StableError) Error() string {
 // Unwrap returns the cause.
 func (e *StableError) Unwrap() error { return e.Err }
 
-// checkedStable is what CheckedStable gives.
-type checkedStable struct{ under raft.StableStore }
+// checkedStable reads both formats, and writes one.
+type checkedStable struct {
+	under  raft.StableStore
+	format byte
+}
 
 // CheckedStable wraps a stable store with a checksum for each value. Get and GetUint64 return a *StableError for a
-// corrupt value. Only under's Set and Get are called.
-func CheckedStable(under raft.StableStore) raft.StableStore { return checkedStable{under} }
+// corrupt value, and ErrNotAdopted for a term that plain raft has written.
+func CheckedStable(under raft.StableStore) raft.StableStore {
+	return checkedStable{under, suffixFormat}
+}
+
+// StrictStable is CheckedStable for a store that plain raft never uses. A term without a checksum is corrupt, and Open
+// adopts nothing. Release 0.2.0 can read what it writes. Only under's Set and Get are called.
+func StrictStable(under raft.StableStore) raft.StableStore { return checkedStable{under, strictFormat} }
 
 // Set implements raft.StableStore.
 func (c checkedStable) Set(key, value []byte) error {
-	sealed := binary.BigEndian.AppendUint32([]byte{stableFormat}, stableChecksum(key, value))
-	return c.under.Set(key, append(sealed, value...))
+	sum := binary.BigEndian.AppendUint32(nil, stableChecksum(c.format, key, value))
+	if c.format == strictFormat {
+		return c.under.Set(key, slices.Concat([]byte{strictFormat}, sum, value))
+	}
+	return c.under.Set(key, slices.Concat(value, sum, []byte{suffixFormat}))
 }
 
 // Get implements raft.StableStore.
 func (c checkedStable) Get(key []byte) ([]byte, error) {
-	sealed, err := c.under.Get(key)
-	if err != nil {
-		return nil, err
+	value, err := c.under.Get(key)
+	if err == nil {
+		value, err = unseal(key, value)
 	}
-	if len(sealed) < stableSealSize || sealed[0] != stableFormat {
-		return nil, &StableError{string(key), errors.New("it has no checksum")}
+	if err != nil && c.format == suffixFormat && bytes.Equal(key, termKey) {
+		if plain, _ := isPlain(c.under); plain { // any error is the one above
+			return nil, ErrNotAdopted
+		}
 	}
-	value := sealed[stableSealSize:]
-	if binary.BigEndian.Uint32(sealed[1:]) != stableChecksum(key, value) {
-		return nil, &StableError{string(key), errors.New("its checksum is another one")}
+	if isMissing(err) {
+		return nil, &missingError{err}
 	}
-	return value, nil
+	return value, err
 }
+
+// unseal returns a stored value without its checksum, or a *StableError.
+func unseal(key, stored []byte) ([]byte, error) {
+	n := len(stored) - stableSealSize
+	matches := func(format byte, sum, value []byte) bool {
+		return binary.BigEndian.Uint32(sum) == stableChecksum(format, key, value)
+	}
+	switch {
+	case n < 0 || stored[0] != strictFormat && stored[len(stored)-1] != suffixFormat:
+		return nil, &StableError{string(key), errors.New("it has no checksum")}
+	case stored[0] == strictFormat && matches(strictFormat, stored[1:], stored[stableSealSize:]):
+		return stored[stableSealSize:], nil
+	case stored[len(stored)-1] == suffixFormat && matches(suffixFormat, stored[n:], stored[:n]):
+		return stored[:n:n], nil
+	}
+	return nil, &StableError{string(key), errors.New("its checksum is another one")}
+}
+
+// missingError is a checked store's error for a missing key. It keeps the text, by which raft recognises it.
+type missingError struct{ error }
+
+func (e *missingError) Unwrap() error { return e.error }
 
 // SetUint64 implements raft.StableStore.
 func (c checkedStable) SetUint64(key []byte, value uint64) error {
@@ -93,8 +132,8 @@ func (c checkedStable) GetUint64(key []byte) (uint64, error) {
 	return binary.BigEndian.Uint64(value), nil
 }
 
-func stableChecksum(key, value []byte) uint32 {
-	head := append([]byte{stableFormat, byte(len(key))}, key...)
+func stableChecksum(format byte, key, value []byte) uint32 {
+	head := append([]byte{format, byte(len(key))}, key...)
 	return crc32.Update(crc32.Checksum(head, castagnoli), castagnoli, value)
 }
 
@@ -102,7 +141,8 @@ func stableChecksum(key, value []byte) uint32 {
 func isMissing(err error) bool { return err != nil && err.Error() == "not found" }
 
 // initStable initialises the stable store of a replica that never had a term: no vote, and zero terms. If it had a
-// term, according to lived or the store, a missing value is a *StableError. The term is written last.
+// term, according to lived or the store, a missing term is a *StableError, and so is any value that a checked store
+// lacks. The term is written last.
 func initStable(stable raft.StableStore, lived bool) error {
 	term, err := stable.GetUint64(termKey)
 	if err != nil && !isMissing(err) {
@@ -113,8 +153,9 @@ func initStable(stable raft.StableStore, lived bool) error {
 		return &StableError{string(termKey), errors.New("it is gone")}
 	}
 	found := func(key []byte, err error, set func() error) error {
+		var checked *missingError
 		switch {
-		case isMissing(err) && began:
+		case errors.As(err, &checked) && began:
 			return &StableError{string(key), errors.New("it is gone")}
 		case isMissing(err):
 			return set()

@@ -11,8 +11,13 @@ import (
 // Of the term, the vote, and what lies beside them, every flipped bit is found where the value is read, and every value that is gone,
 // or lies under another's name, when a replica starts.
 func TestCheckedStableFindsDamage(t *testing.T) {
+	t.Run("checked", func(t *testing.T) { testStableDamage(t, CheckedStable) })
+	t.Run("strict", func(t *testing.T) { testStableDamage(t, StrictStable) })
+}
+
+func testStableDamage(t *testing.T, checked func(raft.StableStore) raft.StableStore) {
 	disk := raft.NewInmemStore()
-	stable := CheckedStable(disk)
+	stable := checked(disk)
 	values := map[string][]byte{string(termKey): {0, 0, 0, 0, 0, 0, 0, 9}, string(voteTermKey): {0, 0, 0, 0, 0, 0, 0, 9},
 		string(voteKey): []byte("n2"), string(installedKey): {0, 0, 0, 0, 0, 0, 2, 0}}
 	for key, value := range values {
@@ -66,10 +71,10 @@ func TestCheckedStableFindsDamage(t *testing.T) {
 		left := raft.NewInmemStore()
 		for key, value := range values {
 			if key != gone {
-				_ = CheckedStable(left).Set([]byte(key), value)
+				_ = checked(left).Set([]byte(key), value)
 			}
 		}
-		if err := initStable(CheckedStable(left), true); !IsLoss(err) || !strings.Contains(err.Error(), gone+" beside the log is damaged: it is gone") {
+		if err := initStable(checked(left), true); !IsLoss(err) || !strings.Contains(err.Error(), gone+" beside the log is damaged: it is gone") {
 			t.Errorf("without %s: %v", gone, err)
 		}
 	}

@@ -1,6 +1,7 @@
 // Package raftguard works around known defects of hashicorp/raft without modifying it. It wraps the stores, the
 // transport and the state machine that a program passes to raft. It needs only hashicorp/raft and the standard library,
-// and no cgo.
+// and no cgo. It cannot see a defect of the state machine, corruption within a snapshot, or corruption from before the
+// adoption.
 //
 //	others ──► Transport ──► transport ─────────────► raft ──► fence ──► Config.FSM
 //	                         turn, heartbeats,         │ │
@@ -67,9 +68,14 @@
 //
 // # How to adopt it
 //
-//  1. Put CheckedLog and CheckedStable around your stores, below everything else. They detect corruption, and refuse
-//     data that was stored without them. Begin each replica with empty stores, one replica at a time, and let the
-//     leader send it the state.
+// Call NewRaft instead of raft.NewRaft, one replica at a time, with the stores that the replica has. To go back to plain
+// raft, stop a replica and call Release on its stores. Both rewrite the log once: see Adopt. After a replica has started
+// with empty stores, wait until Guards.Joining reports false before you empty the next one.
+//
+// A program that needs more control takes the steps of NewRaft itself:
+//
+//  1. Call Adopt. Then put CheckedLog and CheckedStable around your stores, below everything else. They detect
+//     corruption.
 //  2. Write a Marker, such as a file beside the stores. It must report Joining before the empty stores are created. It
 //     keeps a replica that has lost its disk from electing a leader that lacks acknowledged entries. Without a Marker,
 //     never start a replica of a cluster with empty stores. Set Config.Voters too. When you replace corrupt stores,

@@ -16,14 +16,14 @@ import (
 func Example() {
 	members := raft.Configuration{Servers: []raft.Server{{ID: "a", Address: "a"}, {ID: "b", Address: "b"}, {ID: "c", Address: "c"}}}
 	network := connected(members)
-	var replicas []*replica
+	var replicas []*raftguard.Raft
 	for _, s := range members.Servers {
 		r, err := start(s.ID, network[s.ID], members)
 		if err != nil {
 			fmt.Println(err)
 			return
 		}
-		defer r.stop()
+		defer r.Close(context.Background())
 		replicas = append(replicas, r)
 	}
 	for _, word := range []string{"one", "two", "three"} {
@@ -48,43 +48,19 @@ func connected(members raft.Configuration) map[raft.ServerID]*raft.InmemTranspor
 	return network
 }
 
-// replica is one raft and its guards.
-type replica struct {
-	guards *raftguard.Guards
-	raft   *raft.Raft
-}
-
-// start opens a replica. On a disk, stores would be raftguard.CheckedLog(store) and raftguard.CheckedStable(store).
-func start(id raft.ServerID, transport *raft.InmemTransport, members raft.Configuration) (*replica, error) {
-	stores := raft.NewInmemStore()
-	guards, err := raftguard.Open(raftguard.Config{FSM: new(words), Logs: stores, Stable: stores, Snapshots: raft.NewInmemSnapshotStore(), Transport: transport})
-	if err != nil {
-		return nil, err
-	}
-	conf := raft.DefaultConfig()
+// start opens a replica. On a disk, its stores would be those of raft-boltdb.
+func start(id raft.ServerID, transport *raft.InmemTransport, members raft.Configuration) (*raftguard.Raft, error) {
+	conf, stores := raft.DefaultConfig(), raft.NewInmemStore()
 	conf.LocalID, conf.Logger = id, hclog.NewNullLogger()
-	if err := guards.Bootstrap(conf, members); err != nil {
-		return nil, err
-	}
-	r, err := guards.Start(conf)
-	return &replica{guards, r}, err
-}
-
-func (r *replica) stop() {
-	ctx, cancel := context.WithTimeout(context.Background(), time.Minute)
-	defer cancel()
-	if r.guards.Shutdown(ctx) == nil {
-		_ = r.guards.Close()
-	}
+	return raftguard.NewRaft(conf, raftguard.Config{FSM: new(words), Logs: stores, Stable: stores,
+		Snapshots: raft.NewInmemSnapshotStore(), Transport: transport}, members.Servers...)
 }
 
 // say has whoever leads add a word, and gives the new text.
-func say(replicas []*replica, word string) any {
+func say(replicas []*raftguard.Raft, word string) any {
 	for {
 		for _, r := range replicas {
-			future := r.raft.Apply([]byte(word), time.Second)
-			r.guards.Applied(future) // waits for its end
-			if future.Error() == nil {
+			if future := r.Apply([]byte(word), time.Second); future.Error() == nil {
 				return future.Response()
 			}
 		}

@@ -100,6 +100,7 @@ type Guards struct {
 	commits   *commitGuard // nil without Config.Commits
 	// installedAt is the index of the newest snapshot that a leader sent: the log begins there.
 	installedAt atomic.Uint64
+	retention   retention
 
 	// These are there once raft is.
 	raft     *raft.Raft
@@ -109,7 +110,8 @@ type Guards struct {
 }
 
 // Open reconciles the log with the newest snapshot and installs the guards. Start raft on these stores only through
-// Guards.Start. If IsLoss is true for the error, the stores are no longer usable.
+// Guards.Start. If IsLoss is true for the error, the stores are no longer usable. Stores that are directly the results
+// of CheckedLog and CheckedStable are passed to Adopt first.
 func Open(cfg Config) (*Guards, error) {
 	g := &Guards{cfg: cfg.withDefaults()}
 	if err := g.openLog(); err != nil {
@@ -160,6 +162,7 @@ func (g *Guards) Start(conf *raft.Config) (*raft.Raft, error) {
 	g.handover = &handover{limit: handoverTimeouts * conf.ElectionTimeout, term: g.raft.CurrentTerm, now: time.Now, fence: g.cfg.Fence}
 	g.reads = &reads{raft: &leadership{g.raft, conf.LocalID, &g.transport.contacts}, log: g.log,
 		poll: func(term uint64) { g.transport.poll(term, g.raft.GetConfiguration().Configuration().Servers) }}
+	g.reads.commandsOnly = !takesConfigurations(g.cfg.FSM)
 	g.roles = newRoleWatcher(g.raft, g.joiner, g.cfg.Logger)
 	g.roles.start()
 	return g.raft, nil

@@ -1,6 +1,7 @@
 package raftguard_test
 
 import (
+	"context"
 	"errors"
 	"sync/atomic"
 	"testing"
@@ -36,8 +37,8 @@ func TestGuardedBesideBare(t *testing.T) {
 		if err != nil {
 			t.Fatal(err)
 		}
-		defer r.stop()
-		replicas[id] = r.raft
+		defer r.Close(context.Background())
+		replicas[id] = r.Raft
 	}
 	stores, snapshots := raft.NewInmemStore(), raft.NewInmemSnapshotStore()
 	conf := raft.DefaultConfig()

@@ -27,6 +27,8 @@ type reads struct {
 	log  raft.LogStore
 	// poll asks a majority more cheaply than raft does; nil for no such way.
 	poll func(term uint64)
+	// commandsOnly reports that configuration entries do not reach the state machine.
+	commandsOnly bool
 
 	// mu is held during a proof. It guards term, the newest one in which an entry of this leader is known to be
 	// committed.
@@ -109,11 +111,20 @@ func (r *reads) applicable(index uint64) (uint64, error) {
 		if err != nil {
 			return 0, err
 		}
-		if entry.Type == raft.LogCommand || entry.Type == raft.LogConfiguration {
+		if entry.Type == raft.LogCommand || entry.Type == raft.LogConfiguration && !r.commandsOnly {
 			return index, nil
 		}
 	}
 	return 0, nil
+}
+
+// takesConfigurations reports whether raft passes configuration entries to a state machine.
+func takesConfigurations(machine raft.FSM) bool {
+	switch machine.(type) {
+	case raft.ConfigurationStore, raft.BatchingFSM:
+		return true
+	}
+	return false
 }
 
 // leadership is raft, and who follows it.

@@ -2,6 +2,7 @@ package raftguard_test
 
 import (
 	"bytes"
+	"context"
 	"io"
 	"testing"
 	"time"
@@ -51,7 +52,7 @@ func TestSnapshotOfAnotherProtocol(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	defer (&replica{guards, r}).stop()
+	defer (&raftguard.Raft{Raft: r, Guards: guards}).Close(context.Background())
 	if err := send(guarded); err == nil || err.Error() != raft.ErrUnsupportedProtocol.Error() {
 		t.Errorf("behind the guards: %v", err)
 	}

@@ -113,7 +113,7 @@ func (l *life) Open(stop func(error)) (*node.Parts, error) {
 	l.mu.Lock()
 	l.began, l.base, l.received, l.stop = false, nil, map[string]bool{}, stop
 	l.mu.Unlock()
-	p := &node.Parts{Marker: l.m.marker(), Now: l.m.now, Chance: c.identity, Logs: raftguard.CheckedLog(l.disk), Stable: raftguard.CheckedStable(l.disk), Close: func() error { return nil }}
+	p := &node.Parts{Marker: l.m.marker(), Now: l.m.now, Chance: c.identity, Logs: raftguard.CheckedLog(l.disk), Stable: raftguard.StrictStable(l.disk), Close: func() error { return nil }}
 	if s.Bare { // raft's own stores check nothing
 		p.Logs, p.Stable = bareLog{l.disk}, bareStable{l.disk, l}
 	}
@@ -217,7 +217,7 @@ func (l *life) KeepEvidence(e *node.Evidence) (string, error) {
 // SetAside is what node asks of a ground on which log and checkpoints can be put away, as a data folder's can. They are gone at once
 // here, and for good: what an unfinished one leaves is the real folder's business.
 func (l *life) SetAside() (string, error) {
-	stable := raftguard.CheckedStable(l.disk)
+	stable := raftguard.StrictStable(l.disk)
 	term := raftguard.KnownTerm(stable)
 	if err := l.clearDevice(); err != nil {
 		return "", err

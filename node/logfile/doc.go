@@ -17,7 +17,7 @@
 //   - Every key and value lies inside its page; keys ascend, within the bounds that the branches above say.
 //   - Entries' keys are indexes without a gap.
 //
-// What entries, the term and the vote hold is not judged: they have checksums of their own (raftguard.CheckedLog, raftguard.CheckedStable).
+// What entries, the term and the vote hold is not judged: they have checksums of their own (raftguard.CheckedLog, raftguard.StrictStable).
 //
 // # Sources
 //

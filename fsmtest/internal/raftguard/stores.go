@@ -15,6 +15,9 @@ import (
 // openLog makes the log fit the newest snapshot and puts guard and cache above it.
 func (g *Guards) openLog() error {
 	logs := g.cfg.Logs
+	if err := adoptChecked(logs, g.cfg.Stable); err != nil {
+		return err
+	}
 	if err := cutAfter(g.cfg.After, logs); err != nil {
 		return fmt.Errorf("cut log: %w", err)
 	}
@@ -40,6 +43,7 @@ func (g *Guards) openLog() error {
 	if len(metas) == 0 {
 		return wholeLog(logs)
 	}
+	g.retention.observe(metas)
 	deleted, err := reconcileLog(logs, *metas[0])
 	if err != nil {
 		return fmt.Errorf("fit the log to checkpoint %s: %w", metas[0].ID, err)
@@ -78,10 +82,27 @@ func (g *Guards) keepFrom() (keep, newest uint64, err error) {
 		return 0, 0, err
 	}
 	keep = g.installedAt.Load()
-	if oldest := metas[len(metas)-1].Index; oldest < metas[0].Index {
+	keepsOne := g.retention.observe(metas)
+	if oldest := metas[len(metas)-1].Index; oldest < metas[0].Index || keepsOne {
 		keep = max(keep, oldest)
 	}
 	return keep, metas[0].Index, nil
+}
+
+// retention tells a store that retains one snapshot from a store that has only one so far. The whole log is the
+// fallback for a first snapshot, so it is not compacted then.
+type retention struct {
+	first   atomic.Uint64 // index of the newest snapshot in the first list
+	several atomic.Bool
+}
+
+// observe takes a list that is not empty, and reports whether the store has only ever replaced its snapshot.
+func (r *retention) observe(metas []*raft.SnapshotMeta) (keepsOne bool) {
+	if len(metas) > 1 {
+		r.several.Store(true)
+	}
+	r.first.CompareAndSwap(0, metas[0].Index)
+	return !r.several.Load() && metas[0].Index > r.first.Load()
 }
 
 // installed deletes the log below a snapshot that a leader sent: entries there may contradict what the cluster has

@@ -77,7 +77,7 @@ func readableTerm(path string) uint64 {
 		return 0
 	}
 	defer log.Close()
-	return raftguard.KnownTerm(raftguard.CheckedStable(log))
+	return raftguard.KnownTerm(raftguard.StrictStable(log))
 }
 
 func createLogWithTerm(path string, kind logstore.Kind, term uint64) error {
@@ -88,7 +88,7 @@ func createLogWithTerm(path string, kind logstore.Kind, term uint64) error {
 	if err != nil {
 		return err
 	}
-	return errors.Join(raftguard.RestoreTerm(raftguard.CheckedStable(log), term), log.Close())
+	return errors.Join(raftguard.RestoreTerm(raftguard.StrictStable(log), term), log.Close())
 }
 
 // moveTo moves a file of the data folder, if it exists, to another folder.

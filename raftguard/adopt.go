@@ -1,0 +1,213 @@
+package raftguard
+
+import (
+	"errors"
+	"fmt"
+
+	"github.com/hashicorp/raft"
+)
+
+// ErrNotAdopted reports stores that plain raft has written. They are no loss.
+var ErrNotAdopted = errors.New("the stores hold data of raft without checksums: call raftguard.Adopt on them")
+
+// One write of a conversion ends at one of these limits.
+const (
+	convertEntries = 1024
+	convertBytes   = 8 << 20
+)
+
+// Adopt adds checksums to stores that plain raft has written. It does nothing to empty stores, or to stores that have
+// them already: there, an entry without a checksum is corrupt. Pass the stores without CheckedLog and CheckedStable,
+// while raft is stopped. After a crash, call it again.
+//
+// It rewrites each entry in place, as raft-boltdb allows. A raft.MonotonicLogStore does not, and is refused unchanged.
+func Adopt(logs raft.LogStore, stable raft.StableStore) error {
+	plain, err := isPlain(stable)
+	if err != nil || !plain {
+		return err
+	}
+	if err := convertLog(logs, CheckedLog(logs), true); err != nil {
+		return fmt.Errorf("adopt the log: %w", err)
+	}
+	checked := CheckedStable(stable)
+	vote, err := plainValue(stable, voteKey)
+	if err == nil {
+		err = checked.Set(voteKey, vote)
+	}
+	for _, key := range [][]byte{installedKey, termLostKey, joiningKey, conflictKey} {
+		if err == nil {
+			err = checked.SetUint64(key, 0)
+		}
+	}
+	if err == nil {
+		err = convertNumbers(stable, checked, voteTermKey, termKey) // the term records the adoption
+	}
+	if err != nil {
+		return fmt.Errorf("adopt the term and the vote: %w", err)
+	}
+	return nil
+}
+
+// Release removes the checksums, so that plain raft finds the stores as it would have written them. It changes nothing
+// if an entry or value is corrupt. Its arguments and limits are those of Adopt.
+func Release(logs raft.LogStore, stable raft.StableStore) error {
+	plain, err := isPlain(stable)
+	if err == nil && !plain {
+		err = verifyStores(logs, stable)
+	}
+	if err != nil {
+		return err
+	}
+	// The term comes first: Adopt and Release can both continue from there.
+	if err := convertNumbers(stable, bareStable{stable}, termKey, voteTermKey); err != nil {
+		return fmt.Errorf("release the term: %w", err)
+	}
+	vote, err := plainValue(stable, voteKey)
+	if err == nil {
+		err = stable.Set(voteKey, vote)
+	}
+	if err != nil {
+		return fmt.Errorf("release the vote: %w", err)
+	}
+	if err := convertLog(logs, logs, false); err != nil {
+		return fmt.Errorf("release the log: %w", err)
+	}
+	return nil
+}
+
+// adoptChecked calls Adopt for the stores below CheckedLog and CheckedStable. It leaves any others alone.
+func adoptChecked(logs raft.LogStore, stable raft.StableStore) error {
+	l, checked := logs.(checkedLog)
+	if s, ok := stable.(checkedStable); checked && ok && s.format == suffixFormat {
+		return Adopt(l.LogStore, s.under)
+	}
+	return nil
+}
+
+// isPlain reports whether plain raft was the last to use a store. Raft writes the term whenever it starts.
+func isPlain(stable raft.StableStore) (bool, error) {
+	stored, err := stable.Get(termKey)
+	if !isMissing(err) {
+		return len(stored) == 8, err
+	}
+	term, err := stable.GetUint64(termKey) // raft.InmemStore keeps numbers apart
+	if isMissing(err) {
+		return false, nil
+	}
+	return term > 0, err
+}
+
+func checkRewritable(logs raft.LogStore) error {
+	if m, ok := logs.(raft.MonotonicLogStore); ok && m.IsMonotonic() {
+		return errors.New("the log store cannot rewrite entries: " +
+			"give the replica empty stores, and let the leader send it the state")
+	}
+	return nil
+}
+
+func verifyStores(logs raft.LogStore, stable raft.StableStore) error {
+	if err := checkRewritable(logs); err != nil {
+		return err
+	}
+	last, err := logs.LastIndex()
+	for _, key := range [][]byte{termKey, voteTermKey, voteKey} {
+		if err == nil {
+			if _, err = CheckedStable(stable).Get(key); isMissing(err) && last == 0 {
+				err = nil
+			} else if isMissing(err) {
+				err = &StableError{string(key), errors.New("it is gone")}
+			}
+		}
+	}
+	if err != nil {
+		return err
+	}
+	return eachEntry(CheckedLog(logs), func(*raft.Log) error { return nil })
+}
+
+// eachEntry calls do for each entry of a log. It skips gaps, which plain raft leaves after it installs a snapshot.
+func eachEntry(logs raft.LogStore, do func(*raft.Log) error) error {
+	first, err := logs.FirstIndex()
+	if err != nil {
+		return err
+	}
+	last, err := logs.LastIndex()
+	for index := max(first, 1); index <= last && err == nil; index++ {
+		e := new(raft.Log)
+		if err = logs.GetLog(index, e); err == nil {
+			err = do(e)
+		} else if errors.Is(err, raft.ErrLogNotFound) {
+			err = nil
+		}
+	}
+	return err
+}
+
+// convertLog writes entries of a log to a view of it: with seal those that lack a checksum, otherwise those that have
+// one, without it.
+func convertLog(logs, to raft.LogStore, seal bool) error {
+	if err := checkRewritable(logs); err != nil {
+		return err
+	}
+	var batch []*raft.Log
+	size := 0
+	err := eachEntry(logs, func(e *raft.Log) (err error) {
+		if sealed := checkEntry(e.Index, e) == nil; sealed == seal {
+			return nil
+		} else if sealed {
+			e.Extensions = ownExtensions(e)
+		}
+		batch, size = append(batch, e), size+len(e.Data)+len(e.Extensions)
+		if len(batch) == convertEntries || size >= convertBytes {
+			err, batch, size = to.StoreLogs(batch), nil, 0
+		}
+		return err
+	})
+	if err != nil || len(batch) == 0 {
+		return err
+	}
+	return to.StoreLogs(batch)
+}
+
+// plainValue returns a value without its checksum, if it has one. A missing value is empty.
+func plainValue(stable raft.StableStore, key []byte) ([]byte, error) {
+	stored, err := stable.Get(key)
+	if isMissing(err) {
+		return []byte{}, nil
+	}
+	if value, damage := unseal(key, stored); damage == nil {
+		return value, nil
+	}
+	return stored, err
+}
+
+// convertNumbers writes numbers of a store, with or without a checksum, to a view of it. A missing number is 0.
+func convertNumbers(stable, to raft.StableStore, keys ...[]byte) error {
+	for _, key := range keys {
+		n, err := StrictStable(stable).GetUint64(key)
+		if err != nil {
+			n, err = stable.GetUint64(key)
+		}
+		if err == nil || isMissing(err) {
+			err = to.SetUint64(key, n)
+		}
+		if err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+// bareStable writes numbers for plain raft. In a store that keeps numbers apart, it also replaces the checked value.
+type bareStable struct{ raft.StableStore }
+
+// SetUint64 implements raft.StableStore.
+func (b bareStable) SetUint64(key []byte, n uint64) error {
+	if err := b.StableStore.SetUint64(key, n); err != nil {
+		return err
+	}
+	if value, err := StrictStable(b.StableStore).Get(key); err == nil {
+		return b.Set(key, value)
+	}
+	return nil
+}
