@@ -34,8 +34,8 @@ func NewInitCommand() *cobra.Command {
 		Short:   "Create a canister project: a small source file and its build script",
 		GroupID: cli.GroupRun,
 		Long: `Writes a counter canister and its build.sh to DIR, creating DIR if needed. Existing files are never
-overwritten. The counter shows how to read an argument, reply, print, trap and keep state across an
-upgrade. build.sh needs:
+overwritten. The counter shows how to read an argument, reply, print, trap, keep state across an
+upgrade, and state a property that "cluster fuzz", "run" and "chaos" check. build.sh needs:
 
 ` + needs + `
 Exit codes: 0 written, 3 nothing was written.`,

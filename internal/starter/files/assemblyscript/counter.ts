@@ -7,6 +7,10 @@
 //   cluster logs counter
 //   cluster upgrade counter counter.wasm
 //
+// To search for calls and upgrades that break its property:
+//
+//   cluster fuzz --module counter.wasm
+//
 // Variables keep their values between messages. A message that traps changes nothing.
 
 // The part of the System API that this canister uses.
@@ -21,12 +25,15 @@
 @external("ic0", "stable_read") declare function stableRead(to: usize, offset: i32, size: i32): void;
 
 let count: i64 = 0;
+let added: i64 = 0;
+let subtracted: i64 = 0;
 
 export function canister_update_add(): void {
   const n = amount();
   if (n < 0) return;
   console.log(`adding ${n}`);
   count += n;
+  added += n;
   reply(count);
 }
 
@@ -35,6 +42,7 @@ export function canister_update_subtract(): void {
   if (n < 0) return;
   if (n > count) throw new Error("the count cannot go below zero");
   count -= n;
+  subtracted += n;
   reply(count);
 }
 
@@ -42,18 +50,30 @@ export function canister_query_get(): void {
   reply(count);
 }
 
+// A property: cluster fuzz, run and chaos fail if a query named invariant_* does not reply true, the byte 1.
+export function canister_query_invariant_count_adds_up(): void {
+  const holds = memory.data(1);
+  store<bool>(holds, count + subtracted == added);
+  msgReplyDataAppend(holds, 1);
+  msgReply();
+}
+
 // An upgrade keeps stable memory only.
-const saved = memory.data(8);
+const saved = memory.data(24);
 
 export function canister_pre_upgrade(): void {
   if (stableSize() == 0) stableGrow(1);
   store<i64>(saved, count);
-  stableWrite(0, saved, 8);
+  store<i64>(saved, added, 8);
+  store<i64>(saved, subtracted, 16);
+  stableWrite(0, saved, 24);
 }
 
 export function canister_post_upgrade(): void {
-  stableRead(saved, 0, 8);
+  stableRead(saved, 0, 24);
   count = load<i64>(saved);
+  added = load<i64>(saved, 8);
+  subtracted = load<i64>(saved, 16);
 }
 
 // Reads the argument as a decimal number. Rejects the message and returns -1 if it is none.

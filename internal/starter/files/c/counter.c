@@ -7,6 +7,10 @@
 //   cluster logs counter
 //   cluster upgrade counter counter.wasm
 //
+// To search for calls and upgrades that break its property:
+//
+//   cluster fuzz --module counter.wasm
+//
 // Variables keep their values between messages. A message that traps changes nothing.
 
 #include <stdbool.h>
@@ -29,7 +33,9 @@ int32_t IC0(stable_grow)(uint32_t pages);
 void IC0(stable_write)(uint32_t offset, const void *from, uint32_t size);
 void IC0(stable_read)(void *to, uint32_t offset, uint32_t size);
 
-static uint64_t count;
+static struct {
+    uint64_t count, added, subtracted;
+} state;
 
 // Reads the argument as a decimal number. Rejects the message if it is none.
 static bool amount(uint64_t *number) {
@@ -63,25 +69,34 @@ EXPORT("canister_update add") void add(void) {
     if (!amount(&n))
         return;
     ic0_debug_print(TEXT("adding"));
-    reply(count += n);
+    state.added += n;
+    reply(state.count += n);
 }
 
 EXPORT("canister_update subtract") void subtract(void) {
     uint64_t n;
     if (!amount(&n))
         return;
-    if (n > count)
+    if (n > state.count)
         ic0_trap(TEXT("the count cannot go below zero"));
-    reply(count -= n);
+    state.subtracted += n;
+    reply(state.count -= n);
 }
 
-EXPORT("canister_query get") void get(void) { reply(count); }
+EXPORT("canister_query get") void get(void) { reply(state.count); }
+
+// A property: cluster fuzz, run and chaos fail if a query named invariant_* does not reply true, the byte 1.
+EXPORT("canister_query invariant_count_adds_up") void invariant_count_adds_up(void) {
+    bool holds = state.count + state.subtracted == state.added;
+    ic0_msg_reply_data_append(&holds, 1);
+    ic0_msg_reply();
+}
 
 // An upgrade keeps stable memory only.
 EXPORT("canister_pre_upgrade") void save(void) {
     if (ic0_stable_size() == 0)
         ic0_stable_grow(1);
-    ic0_stable_write(0, &count, sizeof count);
+    ic0_stable_write(0, &state, sizeof state);
 }
 
-EXPORT("canister_post_upgrade") void load(void) { ic0_stable_read(&count, 0, sizeof count); }
+EXPORT("canister_post_upgrade") void load(void) { ic0_stable_read(&state, 0, sizeof state); }

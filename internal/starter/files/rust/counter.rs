@@ -7,9 +7,14 @@
 //   cluster logs counter
 //   cluster upgrade counter counter.wasm
 //
+// To search for calls and upgrades that break its property:
+//
+//   cluster fuzz --module counter.wasm
+//
 // Variables keep their values between messages. A message that traps changes nothing.
 
 use std::cell::Cell;
+use std::mem::size_of;
 
 // The part of the System API that this canister uses.
 #[link(wasm_import_module = "ic0")]
@@ -23,43 +28,64 @@ extern "C" {
     fn trap(text: *const u8, size: usize);
     fn stable_size() -> u32;
     fn stable_grow(pages: u32) -> i32;
-    fn stable_write(offset: u32, from: *const u8, size: usize);
-    fn stable_read(to: *mut u8, offset: u32, size: usize);
+    fn stable_write(offset: u32, from: *const State, size: usize);
+    fn stable_read(to: *mut State, offset: u32, size: usize);
+}
+
+#[derive(Clone, Copy, Default)]
+#[repr(C)]
+struct State {
+    count: u64,
+    added: u64,
+    subtracted: u64,
 }
 
 thread_local! {
-    static COUNT: Cell<u64> = Cell::new(0);
+    static STATE: Cell<State> = Cell::default();
 }
 
-fn count() -> u64 {
-    COUNT.with(Cell::get)
+fn state() -> State {
+    STATE.with(Cell::get)
 }
 
-fn set_count(number: u64) {
-    COUNT.with(|count| count.set(number));
+fn set_state(new: State) {
+    STATE.with(|state| state.set(new));
 }
 
 #[export_name = "canister_update add"]
 pub extern "C" fn add() {
     if let Some(n) = amount() {
         print(&format!("adding {n}"));
-        set_count(count() + n);
-        reply(count());
+        let old = state();
+        set_state(State { count: old.count + n, added: old.added + n, ..old });
+        reply(state().count);
     }
 }
 
 #[export_name = "canister_update subtract"]
 pub extern "C" fn subtract() {
     if let Some(n) = amount() {
-        assert!(n <= count(), "the count cannot go below zero");
-        set_count(count() - n);
-        reply(count());
+        let old = state();
+        assert!(n <= old.count, "the count cannot go below zero");
+        set_state(State { count: old.count - n, subtracted: old.subtracted + n, ..old });
+        reply(state().count);
     }
 }
 
 #[export_name = "canister_query get"]
 pub extern "C" fn get() {
-    reply(count());
+    reply(state().count);
+}
+
+/// A property: cluster fuzz, run and chaos fail if a query named invariant_* does not reply true, the byte 1.
+#[export_name = "canister_query invariant_count_adds_up"]
+pub extern "C" fn invariant_count_adds_up() {
+    let State { count, added, subtracted } = state();
+    let holds = u8::from(count + subtracted == added);
+    unsafe {
+        msg_reply_data_append(&holds, 1);
+        msg_reply();
+    }
 }
 
 /// Turns a panic into a trap with the panic's text.
@@ -74,21 +100,20 @@ pub extern "C" fn init() {
 /// An upgrade keeps stable memory only.
 #[export_name = "canister_pre_upgrade"]
 pub extern "C" fn save() {
-    let bytes = count().to_le_bytes();
     unsafe {
         if stable_size() == 0 {
             stable_grow(1);
         }
-        stable_write(0, bytes.as_ptr(), bytes.len());
+        stable_write(0, &state(), size_of::<State>());
     }
 }
 
 #[export_name = "canister_post_upgrade"]
 pub extern "C" fn load() {
     init();
-    let mut bytes = [0; 8];
-    unsafe { stable_read(bytes.as_mut_ptr(), 0, bytes.len()) }
-    set_count(u64::from_le_bytes(bytes));
+    let mut saved = State::default();
+    unsafe { stable_read(&mut saved, 0, size_of::<State>()) }
+    set_state(saved);
 }
 
 /// Reads the argument as a decimal number. Rejects the message if it is none.
