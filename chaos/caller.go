@@ -6,6 +6,7 @@ import (
 
 	"github.com/lockstep-raft/lockstep/chaos/history"
 	"github.com/lockstep-raft/lockstep/chaos/internal/answer"
+	"github.com/lockstep-raft/lockstep/chaos/internal/monitor"
 	"github.com/lockstep-raft/lockstep/chaos/workload"
 	"github.com/lockstep-raft/lockstep/fsm"
 	"github.com/lockstep-raft/lockstep/node"
@@ -18,6 +19,7 @@ type remoteCaller struct {
 	session *node.Session
 	modules []workload.Module
 	record  *record
+	monitor *monitor.Monitor
 	number  uint32
 	// sequence counts the session's updates, as the session does.
 	sequence uint64
@@ -46,6 +48,10 @@ func (c *remoteCaller) Call(ctx context.Context, m workload.Message) (fsm.Status
 	}
 	returned.Op, returned.Client = invoked.Op, c.number
 	c.record.add(returned)
+	if m.Query && err == nil {
+		q := fsm.Query{Canister: m.Canister, Method: m.Method, Arg: m.Arg, Caller: m.Caller}
+		c.monitor.Observe(q, monitor.ResultOf(&response))
+	}
 	if returned.Outcome == history.Refused {
 		return 0, fmt.Errorf("%w: %w", ErrRefused, err)
 	}

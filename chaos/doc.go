@@ -34,6 +34,7 @@
 //   - Those of chaos/internal/localcluster supervise the processes until Cluster.Stop or Cluster.Close.
 //   - Driver.client, one per client, runs until Driver.Stop.
 //   - watcher.watch, one per replica, runs until Observer.Stop.
+//   - Those of chaos/internal/monitor sample the invariants until the clients have ended.
 //   - run.watchStart, and a goroutine that waits for RunConfig.Stop, run until the clients can start.
 //   - Run waits for all of them before it returns.
 //

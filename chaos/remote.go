@@ -9,6 +9,7 @@ import (
 	"sync"
 	"time"
 
+	"github.com/lockstep-raft/lockstep/chaos/internal/monitor"
 	"github.com/lockstep-raft/lockstep/chaos/internal/setup"
 	"github.com/lockstep-raft/lockstep/chaos/workload"
 	"github.com/lockstep-raft/lockstep/fsm"
@@ -24,6 +25,7 @@ type remote struct {
 	client    *node.Client      // for everything that is no client's message
 	modules   []workload.Module // that were to be installed
 	record    *record           // is told of the driver's calls
+	monitor   *monitor.Monitor  // nil without properties
 
 	mu      sync.Mutex
 	clients map[int]*node.Client // of the driver's clients, by number
@@ -162,27 +164,14 @@ func (r *remote) complete(ctx context.Context, given []workload.Module, needed [
 	if err != nil {
 		return nil, err
 	}
-	missing := slices.DeleteFunc(slices.Clone(needed), func(name string) bool { return slices.Contains(there, name) })
+	missing := slices.DeleteFunc(slices.Clone(needed), func(name string) bool {
+		return slices.ContainsFunc(there, func(c node.CanisterReport) bool { return c.Name == name })
+	})
 	modules, err := workload.CompleteModules(given, missing)
 	if err != nil {
 		return nil, fmt.Errorf("the cluster has no such canister, and %w", err)
 	}
 	return modules, nil
-}
-
-// canisters lists the names of the canisters that any replica knows.
-func (r *remote) canisters(ctx context.Context) ([]string, error) {
-	var names []string
-	for i, address := range r.addresses {
-		status, err := r.client.Status(ctx, address)
-		if err != nil {
-			return nil, fmt.Errorf("ask %s for its canisters: %w", r.names[i], err)
-		}
-		for _, c := range status.Canisters {
-			names = append(names, c.Name)
-		}
-	}
-	return names, nil
 }
 
 // Equipment is what a cluster's replicas really use, where they were told to choose. "" is unknown.
@@ -209,7 +198,8 @@ func (r *remote) connect(ctx context.Context, number int) (Caller, error) {
 	if err != nil {
 		return nil, err
 	}
-	return &remoteCaller{client: client, session: session, modules: r.modules, record: r.record, number: uint32(number)}, nil
+	return &remoteCaller{client: client, session: session, modules: r.modules, record: r.record, monitor: r.monitor,
+		number: uint32(number)}, nil
 }
 
 func (r *remote) clientOf(number int) (*node.Client, error) {

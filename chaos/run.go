@@ -22,6 +22,12 @@ type RunConfig struct {
 	// Needed names canisters that the messages call and Modules need not have: if the cluster has one it stays as it is,
 	// otherwise the canister of that name that comes with Lockstep is installed.
 	Needed []string
+	// Arguments, if not nil, sets the install arguments of modules, given the principals that all canisters will have.
+	Arguments func(modules []workload.Module, principals map[string]string) error
+	// Installed, if not nil, is called with the cluster's canisters before Ready.
+	Installed func([]Canister)
+	// NoProperties turns the check of the canisters' properties off.
+	NoProperties bool
 	// Messages gives a client's messages; Clients is their number, at least 1.
 	Messages func(client int) workload.Messages
 	Clients  int
@@ -72,15 +78,16 @@ func Run(ctx context.Context, c RunConfig) (*Verdict, error) {
 // run is a Run on its way.
 type run struct {
 	RunConfig
-	ctx      context.Context
-	cluster  *Cluster
-	remote   *remote
-	observer *Observer
-	driver   *Driver
-	record   *record
-	audits   []MemoryAudit
-	began    time.Time // of the clients
-	before   reading
+	ctx       context.Context
+	cluster   *Cluster
+	remote    *remote
+	observer  *Observer
+	driver    *Driver
+	record    *record
+	audits    []MemoryAudit
+	installed []Canister
+	began     time.Time // of the clients
+	before    reading
 	// patience is how long the run waits for a new round, and for the replicas to settle.
 	patience time.Duration
 	// grown is when the number of rounds last grew. early says why the run gave up before it had its Rounds.
@@ -121,11 +128,17 @@ func (r *run) run() (*Verdict, error) {
 	if err != nil {
 		return nil, err
 	}
+	if r.Installed != nil {
+		r.Installed(r.installed)
+	}
 	if r.Ready != nil {
 		r.Ready(r.remote.equipment(ctx))
 	}
 	r.record.add(history.Event{Kind: history.Healed, Text: "there are no faults"})
-	elapsed := r.drive()
+	elapsed, err := r.driveAndWatch()
+	if err != nil {
+		return nil, err
+	}
 	goal := max(r.observer.Newest(), fsm.RoundNumber(r.record.newestRound()))
 	settled := r.settle(goal)
 	if settled {

@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"slices"
 	"strings"
 	"time"
 
@@ -82,7 +83,7 @@ func (r *run) equip(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
-	return r.remote.install(ctx, modules)
+	return r.installAll(ctx, slices.Clone(modules))
 }
 
 // waitLeader waits until all replicas answer and one of them leads.

@@ -19,12 +19,17 @@ const (
 	Agreed    Judgement = "agreed"
 	Disagreed Judgement = "disagreed"
 	Undecided Judgement = "undecided"
+	// Violated: the replicas agree, but a property of the application is false.
+	Violated Judgement = "violation"
 )
 
 var judgementWords = []Judgement{check.Agreed: Agreed, check.Violated: Disagreed, check.Undecided: Undecided}
 
 // Check is the judgement that the word stands for. It has the exit code.
 func (j Judgement) Check() check.Judgement {
+	if j == Violated {
+		return check.Violated
+	}
 	if i := slices.Index(judgementWords, j); i >= 0 {
 		return check.Judgement(i)
 	}
@@ -103,6 +108,7 @@ func Judge(e Evidence) Verdict {
 	if len(grounds.Open) == 0 {
 		grounds.Open = unaudited
 	}
+	application := false // only a property is broken
 	if e.Checks != nil {
 		v.Checks = e.Checks.Findings
 		if len(grounds.Open) == 0 {
@@ -111,10 +117,15 @@ func Judge(e Evidence) Verdict {
 		if len(grounds.Broken) == 0 && e.Checks.Judgement == check.Violated {
 			_, violation, _ := strings.Cut(e.Checks.Sentence, ": ")
 			grounds.Broken = []string{strings.TrimSuffix(violation, ".")}
+			application = !slices.ContainsFunc(v.Checks, func(f check.Finding) bool {
+				return f.State == check.Broken && f.Checker != check.Properties
+			}) && e.Checks.Leading == check.Properties
 		}
 	}
 	judgement, reasons := grounds.Judge()
-	v.Judgement = judgementWords[judgement]
+	if v.Judgement = judgementWords[judgement]; application {
+		v.Judgement = Violated
+	}
 	v.Sentence = strings.ToUpper(string(v.Judgement)) + ": " + reasons + "."
 	if judgement == check.Agreed {
 		v.Sentence = agreement(v, e.UnderWay) + check.NoneReplied(v.Traffic.Methods)

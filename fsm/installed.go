@@ -1,5 +1,7 @@
 package fsm
 
+import "github.com/lockstep-raft/lockstep/canister"
+
 // tellModules calls Config.OnModule for each canister whose module has changed since an earlier state.
 func (m *Machine) tellModules(before *State) {
 	if m.cfg.OnModule == nil {
@@ -19,5 +21,6 @@ func (c *canisterRecord) summary() CanisterStatus {
 	return CanisterStatus{ID: c.ID, Name: c.Name, Module: c.Module,
 		MemoryBytes: c.State.Memory.Size.Bytes(), PagesUsed: c.State.Memory.Pages.Len(),
 		Life: c.Life, Version: c.Version, Queued: len(c.Queue), Outstanding: len(c.Calls),
-		Methods: c.live.Module().Program.Callable()}
+		Methods: c.live.Module().Program.Callable(),
+		Timer:   c.Timer, Heartbeat: c.live.Module().Has(canister.EntryHeartbeat)}
 }

@@ -133,6 +133,9 @@ type CanisterStatus struct {
 	Outstanding int `json:"outstanding"`
 	// Methods is how many methods can be called, by clients and other canisters.
 	Methods int `json:"methods"`
+	// Timer is the round time at which the global timer is due, or 0. Heartbeat reports whether the module has one.
+	Timer     uint64 `json:"timer,omitempty"`
+	Heartbeat bool   `json:"heartbeat,omitempty"`
 }
 
 // MachineStatus describes a replica's state machine.

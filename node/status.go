@@ -89,6 +89,8 @@ func describeMachine(s *StatusReport, m fsm.MachineStatus) {
 			Version:     c.Version,
 			Queued:      c.Queued,
 			Outstanding: c.Outstanding,
+			Timer:       c.Timer,
+			Heartbeat:   c.Heartbeat,
 		})
 	}
 }

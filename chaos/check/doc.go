@@ -4,7 +4,8 @@
 //	                           │
 //	                    root-agreement   apply-order    log-matching    one-leader
 //	                    committed-kept   exactly-once   linearizability checkpoint-truth
-//	                    corruption-refused  no-panic    liveness        bounded-resources  faults-fired  conservation
+//	                    corruption-refused  no-panic    liveness        bounded-resources  faults-fired
+//	                    conservation     properties
 //	                           │
 //	                       Suite.Finish ──► second-opinion, replay-equivalence ──► Verdict, exit code
 //

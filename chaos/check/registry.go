@@ -25,6 +25,7 @@ var registry = []entry{
 	{"linearizability", linearDoc, true, true, false, startLinear},
 	{"second-opinion", opinionDoc, false, true, false, startOpinion},
 	{"conservation", conservationDoc, false, true, false, startConservation},
+	{Properties, propertiesDoc, false, false, false, startProperties},
 	{"checkpoint-truth", checkpointsDoc, false, true, false, startCheckpoints},
 	{"corruption-refused", corruptionDoc, false, true, false, startCorruption},
 	{"replay-equivalence", replayDoc, false, true, false, startReplayed},

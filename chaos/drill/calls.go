@@ -88,7 +88,9 @@ func (r *Result) Replied() (replied, sent uint64) {
 func (r *rig) callNext() {
 	if m, ok := r.calls.next(); ok {
 		response, err := r.send(&m)
-		r.calls.count(&m, &response, err)
+		if r.calls.count(&m, &response, err); err == nil {
+			r.sampleProperties()
+		}
 	}
 }
 

@@ -70,7 +70,7 @@ type Verdict string
 // The verdicts.
 const (
 	Passed    Verdict = "passed"
-	Violation Verdict = "violation" // a root differs, or something acknowledged was lost
+	Violation Verdict = "violation" // a root differs, something acknowledged was lost, or a property is false
 	Undecided Verdict = "undecided" // it was not seen to end well, or the disaster did not happen
 	Skipped   Verdict = "skipped"   // this machine does not allow the disaster
 	Broken    Verdict = "error"     // the drill itself could not do its work
@@ -102,6 +102,8 @@ type Result struct {
 	Compared Comparison    `json:"compared"`
 	// Calls are the outcomes of the messages to a stored state's canisters.
 	Calls []check.CallCount `json:"calls,omitempty"`
+	// Properties is the finding on the properties of a stored state's canisters; nil without such a state.
+	Properties *check.Finding `json:"properties,omitempty"`
 	// Folder is the evidence that was kept; "" if there is none.
 	Folder string `json:"folder,omitempty"`
 }
@@ -185,6 +187,7 @@ func (r *rig) conclude(ctx context.Context, name string, err error) Result {
 		result.Verdict, result.Reason = Broken, err.Error()
 	}
 	if r != nil {
+		r.app.conclude(ctx, result)
 		if err := r.close(); err != nil && result.Verdict == Passed {
 			result.Verdict, result.Reason = Broken, err.Error()
 		}
@@ -208,6 +211,9 @@ func (r *rig) rehearse(d Drill) error {
 		return err
 	}
 	r.result.Recovery = time.Since(disaster)
+	if err := r.judgeProperties(); err != nil {
+		return err
+	}
 	return r.prove()
 }
 

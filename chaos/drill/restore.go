@@ -169,15 +169,17 @@ func (x *restoration) replicate() error {
 	return nil
 }
 
-// query sends the remaining messages.
+// query sends the remaining messages, and judges the properties.
 func (x *restoration) query() error {
+	x.sampleProperties()
 	for i := range x.messages {
 		x.progress(fmt.Sprintf("message %d of %d, %s", i+1, len(x.messages), x.messages[i].Title()))
 		if err := x.ask(&x.messages[i]); err != nil {
 			return err
 		}
+		x.sampleProperties()
 	}
-	return nil
+	return x.judgeProperties()
 }
 
 // ask sends a message and records its answer. A query is repeated on every replica.

@@ -49,6 +49,7 @@ type rig struct {
 	// kv and memory name the drill's own canisters. calls go to the user's.
 	kv, memory string
 	calls      *calls
+	app        application
 	// drawing guards random.
 	drawing sync.Mutex
 	random  *rand.Rand
@@ -81,6 +82,9 @@ func openRig(ctx context.Context, name string, c Config) (*rig, error) {
 func (r *rig) useLoad(load *workload.Load) (err error) {
 	r.cfg.Load, r.timeout = load, baseTimeout+load.Start().Allowance()
 	r.calls, err = newCalls(load, r.cfg.Seed)
+	if load != nil {
+		r.app.watch(load.Modules)
+	}
 	for _, m := range r.calls.modules {
 		r.timeout += time.Duration(len(m.Wasm)) * compilePerByte
 	}

@@ -55,12 +55,24 @@ func (e *Event) runWords() string {
 		return fmt.Sprintf("%s: %s is %d", e.who(), e.Text, e.Count)
 	case Audited:
 		return fmt.Sprintf("audit after round %d: %s", e.Round, e.Text)
+	case Judged:
+		return e.judgedWords()
 	case Invoked:
 		return fmt.Sprintf("client %d calls %s (%s %d%s)", e.Client, e.Text, e.Class, e.Op, e.session())
 	case Returned:
 		return fmt.Sprintf("call %d is %s%s", e.Op, e.Outcome, e.answer())
 	}
 	return ""
+}
+
+func (e *Event) judgedWords() string {
+	switch e.Outcome {
+	case OK:
+		return fmt.Sprintf("%s was true %s", e.Text, times(e.Count))
+	case Refused:
+		return fmt.Sprintf("after round %d, %s", e.Round, e.Text)
+	}
+	return "undecided so far: " + e.Text
 }
 
 func (e *Event) session() string {

@@ -119,6 +119,11 @@ const (
 	// the message ran, the first time if it was repeated, or whose state a query read; Index is the log index of the round
 	// that answered, and Root the state's root after it.
 	Returned
+
+	// Judged is what is known of the application's property number Slot; it replaces earlier events of that slot. Text
+	// begins with the property's name. The Outcome is OK if it was true in all Count answers, Refused if it failed
+	// after Round, and Unknown if it is undecided.
+	Judged
 )
 
 // Role is a replica's part in Raft.

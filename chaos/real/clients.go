@@ -34,11 +34,14 @@ type clients struct {
 	ops    atomic.Uint64
 	left   atomic.Int64  // messages that may still be sent
 	newest atomic.Uint64 // round that was answered
+
+	stopWatching func() // ends the sampling of invariants
 }
 
 func startClients(r *run, w *sender.Work, c *caller) *clients {
 	cs := &clients{run: r, work: w, caller: c}
 	cs.ctx, cs.stop = context.WithCancel(context.Background())
+	cs.stopWatching = r.remote.Watch(cs.ctx, r.monitor)
 	cs.left.Store(int64(w.Spec.Operations))
 	if w.Spec.Operations == 0 {
 		cs.left.Store(1 << 62)
@@ -84,6 +87,7 @@ func (cs *clients) probe() {
 func (cs *clients) end() {
 	cs.stop()
 	cs.wait.Wait()
+	cs.stopWatching()
 }
 
 // client is the sender.Line of one client.
@@ -139,7 +143,12 @@ func (c *client) turn() { c.at = 1 + c.at%len(c.caller.addresses) }
 func (c *client) Query(m fsm.Query, class history.Class) {
 	q := &request{class: class, node: c.at, canister: m.Canister, method: m.Method, arg: m.Arg, caller: m.Caller}
 	before := c.run.track.view().newest
-	e, _ := c.call(q)
+	e, status := c.call(q)
+	if e.Outcome == history.OK {
+		_, reason := e.Answer()
+		result := fsm.Result{Status: status, Reply: q.reply, Text: reason, Round: fsm.RoundNumber(e.Round)}
+		c.run.monitor.Observe(m, result)
+	}
 	switch {
 	case e.Outcome != history.OK:
 		c.turn()

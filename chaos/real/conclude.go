@@ -57,6 +57,9 @@ func (r *run) clean() error {
 	if r.net != nil {
 		r.net.Close()
 	}
+	if r.remote != nil {
+		r.remote.Close()
+	}
 	if r.caller != nil {
 		r.caller.close()
 	}

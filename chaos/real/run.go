@@ -16,6 +16,7 @@ import (
 	"github.com/lockstep-raft/lockstep/chaos/history"
 	"github.com/lockstep-raft/lockstep/chaos/internal/agent"
 	"github.com/lockstep-raft/lockstep/chaos/internal/busy"
+	"github.com/lockstep-raft/lockstep/chaos/internal/monitor"
 	"github.com/lockstep-raft/lockstep/chaos/internal/proxy"
 	"github.com/lockstep-raft/lockstep/chaos/internal/sender"
 	"github.com/lockstep-raft/lockstep/chaos/internal/setup"
@@ -49,6 +50,8 @@ type run struct {
 	members []*member
 	work    *sender.Work
 	caller  *caller
+	monitor *monitor.Monitor // nil without properties
+	remote  *monitor.Remote
 	began   time.Time // of the history
 	start   time.Time // of the plan's time
 	readers sync.WaitGroup
@@ -154,6 +157,9 @@ func (r *run) wire() error {
 	}
 	r.caller = newCaller(clients)
 	var err error
+	if r.remote, err = monitor.Dial(clients); err != nil {
+		return err
+	}
 	r.net, err = proxy.New(targets, r.plan.Seed)
 	return err
 }
@@ -231,6 +237,7 @@ func (r *run) drive(ctx, early context.Context, inject schedule) (Result, error)
 	if r.Lie {
 		go r.plantLie(lying)
 	}
+	r.monitor = monitor.New(r.work.Modules, r.record)
 	clients := startClients(r, r.work, r.caller)
 	faulty, cancel := context.WithCancel(early)
 	stopTelling := r.tell()
@@ -294,6 +301,9 @@ func (r *run) settle(ctx context.Context, clients *clients) (converged time.Dura
 	}
 	clients.end()
 	r.audit(ctx, quiet)
+	judging := time.Now()
+	r.monitor.Finish(ctx, r.remote)
+	began = began.Add(time.Since(judging)) // waiting for the application is no part of converging
 	ctx, cancel = r.busy.WithTimeout(ctx, max(time.Until(began.Add(quiet)), reportWithin))
 	defer cancel()
 	last := r.lastRound(ctx)

@@ -216,6 +216,7 @@ func (cl *client) Query(q fsm.Query, class history.Class) {
 		cl.c.record(history.Event{Kind: history.Mark, Node: uint8(to), Text: string(history.MarkStaleRead), Round: uint64(a.Round)})
 	}
 	cl.c.audited(&q, &a, 0)
+	cl.c.monitor.Observe(q, a.Result)
 }
 
 // title is a message in a word.

@@ -28,8 +28,10 @@ func (c *cluster) contents(v *check.Violation) []string {
 			}
 		case history.Returned:
 			if e.Round > v.Round {
-				lines = append(lines, c.roundWords(e.Round)...)
+				lines = append(lines, c.roundWords(e.Round, "which was not seen")...)
 			}
+		case history.Judged:
+			lines = append(lines, c.roundWords(e.Round, "after which the property was asked")...)
 		}
 	}
 	return lines
@@ -103,10 +105,11 @@ func (m *member) logged(index uint64) (entry *raft.Log, compacted bool) {
 }
 
 // roundWords tells the messages of a round that was applied.
-func (c *cluster) roundWords(number uint64) []string {
+func (c *cluster) roundWords(number uint64, remark string) []string {
 	for _, r := range c.log {
 		if uint64(r.number) == number {
-			return append([]string{fmt.Sprintf("round %d (entry %d), which was not seen:", number, r.entry.Index)}, replay.RoundWords(r.entry.Data)...)
+			return append([]string{fmt.Sprintf("round %d (entry %d), %s:", number, r.entry.Index, remark)},
+				replay.RoundWords(r.entry.Data)...)
 		}
 	}
 	return nil

@@ -77,6 +77,7 @@
 //	ground's late, Receive   one per asynchronous message, until it is delivered
 //	faults                   rolling, wipe, wipeCarefully, staleInstall, transfer, membership, partedUntil and
 //	                         ground's Swizzle, until the fault or the run ends
+//	watchProperties          one, if the application has properties, until the clients have ended
 //	seize                    one, from the first violation until the replicas' states are captured
 //	limit                    outside the bubble; ends a process that takes too long
 //

@@ -15,6 +15,7 @@ import (
 	"github.com/lockstep-raft/lockstep/chaos/check"
 	"github.com/lockstep-raft/lockstep/chaos/ground"
 	"github.com/lockstep-raft/lockstep/chaos/history"
+	"github.com/lockstep-raft/lockstep/chaos/internal/monitor"
 	"github.com/lockstep-raft/lockstep/chaos/internal/sender"
 	"github.com/lockstep-raft/lockstep/chaos/plan"
 	"github.com/lockstep-raft/lockstep/chaos/workload"
@@ -85,6 +86,7 @@ type cluster struct {
 	suite   *check.Suite
 	work    *sender.Work
 	dice    *dice
+	monitor *monitor.Monitor // nil without properties
 	heavy   *heavyMethods
 
 	over   chan struct{} // closed when replicas shall end
@@ -295,12 +297,16 @@ func (c *cluster) run() {
 		c.converge()
 		return
 	}
+	c.monitor = monitor.New(c.work.Modules, c.record)
+	stopWatching := c.watchProperties()
 	clients := c.startClients()
 	c.walk()
 	c.heal()
 	clients.settle()
 	c.ahead = max(0, time.Until(c.newestTime()))
+	stopWatching()
 	c.audit()
+	c.judgeProperties()
 	c.converge()
 	c.record(history.Event{Kind: history.Ended})
 }

@@ -25,15 +25,15 @@ type Exports struct {
 
 // Set holds the properties of one module. Each list is sorted by name.
 type Set struct {
-	Invariants []string  `json:",omitempty"`
-	AtRest     []string  `json:",omitempty"`
-	Ignored    []Ignored `json:",omitempty"`
+	Invariants []string  `json:"invariants,omitempty"`
+	AtRest     []string  `json:"at_rest,omitempty"`
+	Ignored    []Ignored `json:"ignored,omitempty"`
 }
 
 // Ignored is a method that is named like a property but is not one.
 type Ignored struct {
-	Method string
-	Why    string // a clause such as "it takes arguments"
+	Method string `json:"method"`
+	Why    string `json:"why"` // a clause such as "it takes arguments"
 }
 
 // Len returns the number of properties, not counting ignored methods.

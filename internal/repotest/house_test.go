@@ -78,7 +78,7 @@ var importPolicy = []struct {
 	{"internal/gather", nil, nil},
 	{"internal/outbox", nil, nil},
 	{"internal/hostlimit", nil, nil},
-	{"chaos", []string{"internal/datasource", "internal/fsutil", "internal/hostlimit", "internal/logstore", "exact", "pagetrie", "memstore", "canister", "snapshot", "fsm", "raftguard", "node", "testdata"},
+	{"chaos", []string{"internal/property", "internal/datasource", "internal/fsutil", "internal/hostlimit", "internal/logstore", "exact", "pagetrie", "memstore", "canister", "snapshot", "fsm", "raftguard", "node", "testdata"},
 		[]string{"github.com/HdrHistogram/hdrhistogram-go", "github.com/anishathalye/porcupine", "github.com/hashicorp/raft", "github.com/hashicorp/go-hclog",
 			"golang.org/x/sys"}},
 	// reads a stopped replica's log as node wrote it, and the states that live ones hold

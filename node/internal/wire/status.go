@@ -157,6 +157,9 @@ type CanisterReport struct {
 	// Queued counts the calls and responses that wait for the canister, Outstanding its own calls without a response.
 	Queued      int `json:"queued"`
 	Outstanding int `json:"outstanding"`
+	// Timer is when the global timer is due, in nanoseconds since 1970. Heartbeat reports whether the module has one.
+	Timer     uint64 `json:"timer,omitempty"`
+	Heartbeat bool   `json:"heartbeat,omitempty"`
 }
 
 // PeerReport is one peer in a StatusReport.

@@ -69,8 +69,10 @@ guards. With --seeds, it reports which checks failed and which known raft defect
 --module runs your own modules. Clients send the --call and --query calls in proportion to their
 weights, or follow a --workload file. By default they call every exported method. ARG has the same
 syntax as in "cluster call". Without ARG, arguments are generated from the Candid interface, or are
-empty if there is none. Application-level checks run only for the built-in canisters; all other
-checks apply to any module.
+empty if there is none.
+
+The check "properties" judges your application: Boolean queries named invariant_* must be true
+throughout, and those named at_rest_* at the end, once calls and timers are done.
 
 --data starts every run from a copy of your own state: a backup file, or the directory of a replica
 or cluster, of any release. Clients call its canisters as they call those of --module. A simulation
@@ -134,6 +136,7 @@ not be executed.`,
 	f.BoolVar(&o.verbose, "verbose", false, "print the plan, calls and evidence on a terminal too")
 	o.own.register(c)
 	f.StringVar(&o.own.data, "data", "", dataUsage)
+	o.own.registerProperties(c)
 	f.BoolVar(&o.lie, "lie", false, "inject a bug: change a message's argument on one replica")
 	if err := f.MarkHidden("lie"); err != nil {
 		panic(err) // it is there
@@ -164,6 +167,7 @@ func (o *chaosOptions) run(c *cobra.Command) error {
 	if err != nil {
 		return &cli.ExitError{Code: cli.ExitFault, Err: err}
 	}
+	out.introduce(&o.own)
 	unshare, err := o.own.shareCompiled(out.say, o.interrupt)
 	if err != nil {
 		return &cli.ExitError{Code: cli.ExitFault, Err: err}

@@ -12,7 +12,8 @@ import (
 // chaosFlags are the flags of the command, in the order of its help.
 var chaosFlags = []string{"sim", "real", "seed", "seeds", "plan", "time", "nodes", "out", "jobs", "runs", "order",
 	"show", "until", "then-seed", "then-calm", "certain", "planted", "plant", "shrink", "rejudge", "json", "verbose",
-	"module", "did", "init", "caller", "limits", "call", "query", "workload", "tracker", "module-cache", "data", "lie"}
+	"module", "did", "init", "caller", "limits", "call", "query", "workload", "tracker", "module-cache",
+	"no-properties", "data", "lie"}
 
 // given are the names of the flags that the user gave.
 func given(c *cobra.Command) []string {

@@ -11,6 +11,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/lockstep-raft/lockstep/canister/candid"
+	"github.com/lockstep-raft/lockstep/chaos"
 	"github.com/lockstep-raft/lockstep/chaos/plan"
 	"github.com/lockstep-raft/lockstep/chaos/workload"
 	"github.com/lockstep-raft/lockstep/cmd/cluster/internal/cli"
@@ -20,20 +21,22 @@ import (
 
 // ownOptions are the flags by which somebody's own modules are run in place of those that come with Lockstep.
 type ownOptions struct {
-	modules        []string
-	did, workload  string
-	init, caller   string
-	calls, queries []string
-	limits         []string
-	tracker        string
-	data           string // see data.go
-	cache          string // folder of compiled modules that all runs share; "": each has its own
+	modules          []string
+	did, init        []string
+	workload, caller string
+	noProperties     bool
+	calls, queries   []string
+	limits           []string
+	tracker          string
+	data             string // see data.go
+	cache            string // folder of compiled modules that all runs share; "": each has its own
 
 	state     *workload.State   // of data
 	read      []workload.Module // of modules, or of the state
 	text      []byte            // of the workload
 	drawn     []workload.Call   // of calls and queries
 	compiler  *compiler         // fills the cache
+	canisters []chaos.Canister  // of a run with modules
 	noQueries bool              // there are none among the messages
 }
 
@@ -52,9 +55,11 @@ func (o *ownOptions) register(c *cobra.Command) {
 // registerArguments adds the flags that say how modules are installed and called.
 func (o *ownOptions) registerArguments(c *cobra.Command) {
 	f := c.Flags()
-	f.StringVar(&o.did, "did", "", "a .did file that overrides the embedded interface of --module")
-	f.StringVar(&o.init, "init", "",
-		"install argument of --module (default: generated from its interface); alias: --arg")
+	f.StringArrayVar(&o.did, "did", nil,
+		"a .did file that overrides the embedded interface of --module; NAME=FILE with several modules")
+	f.StringArrayVar(&o.init, "init", nil,
+		"install argument of --module; NAME=ARG with several modules; ${NAME} in it is a module's "+
+			"principal (default: generated from the interface); alias: --arg")
 	f.StringVar(&o.caller, "caller", "", "principal that installs and calls --module (default: 2vxsx-fae, anonymous)")
 	f.StringSliceVar(&o.limits, "limits", nil,
 		"limits of --module once it is installed, such as Fuel=20000000,MemoryBytes=1GiB")
@@ -76,14 +81,17 @@ func (o *ownOptions) flags() string {
 	}
 	add("data", o.data)
 	add("module", o.modules...)
-	add("did", o.did)
-	add("init", o.init)
+	add("did", o.did...)
+	add("init", o.init...)
 	add("caller", o.caller)
 	add("limits", o.limits...)
 	add("call", o.calls...)
 	add("query", o.queries...)
 	add("workload", o.workload)
 	add("tracker", o.tracker)
+	if o.noProperties && text != "" {
+		text += " --no-properties"
+	}
 	return text
 }
 
@@ -103,8 +111,6 @@ func (o *ownOptions) check() error {
 		return errors.New("--did, --init, --caller, --call, --query and --workload are for --module")
 	case o.workload != "" && len(o.calls)+len(o.queries) > 0:
 		return errors.New("--workload and --call or --query: choose one")
-	case (o.did != "" || o.init != "") && len(o.modules) != 1:
-		return errors.New("--did and --init are for one --module")
 	}
 	return nil
 }
@@ -137,12 +143,12 @@ func (o *ownOptions) open(c *cobra.Command) error {
 	if err != nil {
 		return err
 	}
-	w, _, err := load.Open("")
+	w, all, err := load.Open("")
 	if err != nil {
 		return err
 	}
 	o.noQueries = len(w.Queries(1, 1)) == 0
-	return nil
+	return o.wire(all)
 }
 
 // load is what clients send in the run of a seed; nil for the embedded workload of its plan. It fails for every seed or for none.
@@ -158,7 +164,7 @@ func (o *ownOptions) load(seed uint64) (*workload.Load, error) {
 	return workload.Draw(o.read[0].Name, o.read, o.drawn, seed)
 }
 
-// describe gives modules the caller and limits of the flags, and the first one the interface and the argument.
+// describe gives modules the caller, limits and interfaces of the flags.
 func (o *ownOptions) describe(c *cobra.Command, modules []workload.Module) error {
 	if o.caller != "" {
 		caller, err := fsm.ParseCaller(o.caller)
@@ -178,27 +184,7 @@ func (o *ownOptions) describe(c *cobra.Command, modules []workload.Module) error
 			modules[i].Limits = limits
 		}
 	}
-	m := &modules[0]
-	if o.did != "" {
-		d, err := cli.ReadInterface(c, o.did)
-		if err != nil {
-			return err
-		}
-		m.Describe(d)
-	}
-	if o.init == "" {
-		return nil
-	}
-	var types []*candid.Type
-	if m.Interface != nil {
-		types = append([]*candid.Type{}, m.Interface.Init...)
-	}
-	arg, err := argument(o.init, types, m.Interface != nil)
-	if err != nil {
-		return fmt.Errorf("--init: %w", err)
-	}
-	m.Arg = arg
-	return nil
+	return o.giveInterfaces(c, modules)
 }
 
 // argument reads one as cluster call does: Candid where there is an interface, else Candid in parentheses or the text itself.

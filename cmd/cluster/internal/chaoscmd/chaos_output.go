@@ -23,6 +23,8 @@ type chaosOutput struct {
 	mu     sync.Mutex // guards what is printed
 	w      io.Writer
 	screen *cli.Screen
+	// notJudged says why the application is not judged; "" if it is.
+	notJudged string
 }
 
 func newChaosOutput(w io.Writer, asJSON bool) *chaosOutput {
@@ -84,6 +86,7 @@ func (t *chaosOutput) progress(p real.Progress) {
 
 // verdict prints what a run has come to.
 func (t *chaosOutput) verdict(r chaosRun) {
+	t.sayNotJudged()
 	if t.json {
 		t.object("verdict", r.fields())
 		return
@@ -147,7 +150,9 @@ func (t *chaosOutput) explain(r *chaosRun) {
 			fmt.Fprintf(t.w, "  root of %-22s %s\n", root.Who, root.Text)
 		}
 		if len(v.Where) > 0 {
-			fmt.Fprintf(t.w, "  where it differs, found in %.2f s\n", v.Searched.Seconds())
+			if f.Checker != check.Properties {
+				fmt.Fprintf(t.w, "  where it differs, found in %.2f s\n", v.Searched.Seconds())
+			}
 			for _, line := range v.Where {
 				fmt.Fprintf(t.w, "    %s\n", line)
 			}
@@ -234,6 +239,7 @@ func (t *chaosOutput) line(seed uint64, r chaosRun) {
 
 // summary prints what a batch has come to. interruption says how far it was when it was ended, "" if it was over.
 func (t *chaosOutput) summary(b *check.Batch, wanted []history.MarkName, found *chaosFound, figures, interruption string) {
+	t.sayNotJudged()
 	if t.json {
 		t.object("summary", map[string]any{"sentence": b.Sentence(wanted), "runs": b.Runs, "marks": b.Marks, "missing": b.Missing(wanted),
 			"idle": b.Idle(), "rounds": b.Rounds, "calls": b.Calls, "figures": figures, "interruption": interruption,

@@ -34,7 +34,9 @@ func (o *ownOptions) registerData(c *cobra.Command) {
 	f.StringArrayVar(&o.queries, "query", nil, "query to send, in the syntax of --call (repeatable)")
 	f.StringVar(&o.workload, "workload", "", "JSON Lines file of messages and generators for the canisters of --data")
 	f.StringVar(&o.caller, "caller", "", "principal that sends these messages (default: 2vxsx-fae, anonymous)")
-	f.StringVar(&o.did, "did", "", "a .did file that overrides the interface of the only canister of --data")
+	f.StringArrayVar(&o.did, "did", nil,
+		"a .did file that overrides the interface of a canister of --data; NAME=FILE with several")
+	o.registerProperties(c)
 }
 
 // checkOutside refuses a report folder or a temporary folder inside --data, which must stay as it is.
@@ -91,7 +93,9 @@ func (o *ownOptions) openData(ctx context.Context, c *cobra.Command) (s *datasou
 	if err != nil {
 		return nil, remove, fmt.Errorf("--data: %w", err)
 	}
-	return s, remove, o.useState(c, s.Start(), modules)
+	err = o.useState(c, s.Start(), modules)
+	o.listStored(s.Contents)
+	return s, remove, err
 }
 
 // useState reads --call, --query and --workload for the canisters of a state.
@@ -102,8 +106,6 @@ func (o *ownOptions) useState(c *cobra.Command, s *workload.State, modules []wor
 		return nil
 	case len(modules) == 0:
 		return fmt.Errorf("%s has no canisters to call", o.data)
-	case o.did != "" && len(modules) > 1:
-		return fmt.Errorf("--did is for one canister, and %s has %s", o.data, moduleNames(modules))
 	}
 	if err := o.describe(c, modules); err != nil {
 		return err

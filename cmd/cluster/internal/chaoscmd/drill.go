@@ -54,12 +54,14 @@ path; all other files are removed.
 With --data, each drill starts from a copy of your own state: a backup file, or the directory of a
 replica or cluster, of any release. Its canisters get the --call and --query calls in proportion to
 their weights, or a --workload; by default every exported method is called. "cluster drill restore"
-checks and times the restore of a backup.
+checks and times the restore of a backup. Both judge the canisters' properties: Boolean queries
+named invariant_* after each message, and those named at_rest_* at the end.
 
 With --quick, the drills run state machines and checkpoint stores in this process, without Raft.
 
-Exit codes: 0 all passed or were skipped with a reason, 1 a root differed, 2 undecided (the disaster
-could not be caused or the outcome was not observed), 3 usage error or a drill could not run.`,
+Exit codes: 0 all passed or were skipped with a reason, 1 a root differed or a property is false, 2
+undecided (the disaster could not be caused or the outcome was not observed), 3 usage error or a
+drill could not run.`,
 		Example: `  cluster drill --list
   cluster drill wipe corrupt-leader
   cluster drill --all --size 64
@@ -131,6 +133,9 @@ func (o *drillOptions) prepareData(ctx context.Context, c *cobra.Command, s *dat
 	}
 	say := func(text string) { fmt.Fprintln(c.ErrOrStderr(), text) }
 	say(stateText(s))
+	for _, line := range canisterLines(o.own.canisters) {
+		say(line)
+	}
 	if done, err = o.own.shareCompiled(say, nil); err == nil {
 		o.own.compiler.compile(ctx, "")
 	}
@@ -256,6 +261,9 @@ func (o *drillOptions) print(w io.Writer, r *drill.Result) error {
 			sent, r.Calls[0].Method, r.Calls[0].Ended, r.Calls[0].ShortReason()))
 	} else if sent > 0 {
 		lines = append(lines, fmt.Sprintf("%d of %d messages to the canisters of --data got a reply", replied, sent))
+	}
+	if line := o.own.propertiesLine(r.Properties); line != "" {
+		lines = append(lines, line)
 	}
 	if r.Verdict == drill.Passed {
 		lines = append(lines, r.Compared.String())

@@ -55,9 +55,9 @@ By default each query method is called once, and any outcome is accepted. Each -
 --call is sent once. Of a --workload, one pass is sent, up to 1000 messages. A method that these
 flags name must reply at least once.
 
-Exit codes: 0 it restores; 1 it is corrupt, a root differs, a named method does not reply, or
---max-age or --max-time is exceeded; 2 undecided; 3 usage error, the file is missing, or the drill
-could not run.`,
+Exit codes: 0 it restores; 1 it is corrupt, a root differs, a named method does not reply, a
+property (invariant_*, at_rest_*) is false, or --max-age or --max-time is exceeded; 2 undecided; 3
+usage error, the file is missing, or the drill could not run.`,
 		Example: `  cluster drill restore --data monday.backup
   cluster drill restore --data monday.backup --query 'kv.get a' \
     --max-age 26h --max-time 10m --out ./restore-report --json`,
@@ -215,6 +215,9 @@ func (o *restoreOptions) print(w io.Writer, r *drill.RestoreResult, withPage boo
 	if r.Compared.Known > 0 {
 		fmt.Fprintf(t, "compared\teach replica's root with the source's, %d later roots with a replay, %d replies: equal\n",
 			r.Compared.Known, r.RepliesCompared)
+	}
+	if line := o.own.propertiesLine(r.Properties); line != "" {
+		fmt.Fprintf(t, "judged\t%s\n", line)
 	}
 	if r.Folder != "" {
 		fmt.Fprintf(t, "evidence\t%s\n", r.Folder)

@@ -54,9 +54,13 @@ cluster with curl, "cluster call" or "cluster status".
 Without --module and --workload, it runs a demo. With only --module, it calls every exported method
 with small random arguments. A workload uses the built-in canisters or those from --module.
 
-Exit codes: 0 all replicas had the same root after every round, 1 they disagreed, 2 undecided (a
-replica was lost or stalled, no update succeeded, --rounds saw no round for 30 s, or some rounds
-could not be compared), 3 usage error or the run could not be executed.`,
+The check "properties" judges your application: Boolean queries named invariant_* must be true
+throughout, and those named at_rest_* at the end, once calls and timers are done.
+
+Exit codes: 0 all replicas had the same root after every round, 1 they disagreed or a property is
+false, 2 undecided (a replica was lost or stalled, no update succeeded, --rounds saw no round for
+30 s, some rounds could not be compared, or a property got no answer), 3 usage error or the run
+could not be executed.`,
 		Example: `  cluster run
   cluster run --nodes 5 --duration 1m --data ./demo
   cluster run --module ./game.wasm
@@ -72,6 +76,7 @@ could not be compared), 3 usage error or the run could not be executed.`,
 		"number of replicas; an existing --data directory keeps its own number")
 	f.StringArrayVar(&o.modules, "module", nil, "[NAME=]FILE.wasm or .wat to install (repeatable)")
 	o.own.registerArguments(c)
+	o.own.registerProperties(c)
 	f.StringVar(&o.workload, "workload", "", "JSON Lines file of messages and generators to send")
 	f.DurationVar(&o.duration, "duration", 10*time.Second, "how long the clients run (0: until Ctrl-C)")
 	f.Uint64Var(&o.rounds, "rounds", 0,
@@ -121,6 +126,14 @@ func (o *runOptions) run(c *cobra.Command) error {
 		}
 	}
 	config.Ready, config.Progressed, config.Settling = out.ready, out.progressed, out.settling
+	notJudged := ""
+	config.Installed = func(canisters []chaos.Canister) {
+		own := slices.ContainsFunc(canisters, func(c chaos.Canister) bool { return !builtIn(c.Name) })
+		if own || len(o.modules) > 0 {
+			notJudged = o.own.notJudged(canisters)
+			out.installed(canisters)
+		}
+	}
 	verdict, err := chaos.Run(ctx, config)
 	if err != nil {
 		code := cli.ExitFault
@@ -128,6 +141,9 @@ func (o *runOptions) run(c *cobra.Command) error {
 			code = cli.ExitUndecided
 		}
 		return &cli.ExitError{Code: code, Err: err}
+	}
+	if notJudged != "" {
+		out.say(notJudged)
 	}
 	if err := out.verdict(verdict); err != nil {
 		return err
@@ -149,6 +165,10 @@ func (o *runOptions) config(c *cobra.Command) (chaos.RunConfig, error) {
 		return fail(fmt.Errorf("find this program to start replicas of it: %w", err))
 	}
 	work, err := o.work(c)
+	if err != nil {
+		return fail(err)
+	}
+	arguments, err := o.arguments(work.modules)
 	if err != nil {
 		return fail(err)
 	}
@@ -181,6 +201,7 @@ func (o *runOptions) config(c *cobra.Command) (chaos.RunConfig, error) {
 			Program: program, Args: []string{"cluster", "node"}, Extra: extra,
 			Nodes: nodes, Dir: o.data, Keep: o.keep, ShareModules: true, Log: log,
 		},
+		Arguments: arguments, NoProperties: o.own.noProperties,
 		Modules: work.modules, Needed: work.needed, Messages: work.messages, Clients: o.clients,
 		Duration: duration, Rounds: o.rounds, Log: log, Report: o.report, Seed: o.seed, Version: cli.BuildVersion().Program(),
 	}, nil
@@ -250,7 +271,7 @@ func (o *runOptions) work(c *cobra.Command) (runWork, error) {
 		}
 		given = append(given, m)
 	}
-	if len(given) > 0 {
+	if o.own.read = given; len(given) > 0 {
 		if err := o.own.describe(c, given); err != nil {
 			return runWork{}, err
 		}

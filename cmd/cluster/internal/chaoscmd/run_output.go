@@ -18,6 +18,7 @@ import (
 type runOutput interface {
 	started(*chaos.Cluster)
 	say(text string)
+	installed([]chaos.Canister)
 	ready(chaos.Equipment)
 	progressed(chaos.Progress)
 	ending(why string)
@@ -69,6 +70,10 @@ func (t *textOutput) say(text string) {
 	defer t.mu.Unlock()
 	t.screen.Settle()
 	fmt.Fprintln(t.w, text)
+}
+
+func (t *textOutput) installed(canisters []chaos.Canister) {
+	t.say(strings.Join(canisterLines(canisters), "\n"))
 }
 
 // parameters lists what the run was told or chose by itself.
@@ -201,6 +206,10 @@ func (j *jsonOutput) started(c *chaos.Cluster) {
 // ready tells what the replicas have chosen where they could.
 func (j *jsonOutput) ready(e chaos.Equipment) {
 	j.print(map[string]string{"event": "ready", "tracker": e.Tracker, "opt_level": e.OptLevel})
+}
+
+func (j *jsonOutput) installed(canisters []chaos.Canister) {
+	j.print(map[string]any{"event": "canisters", "canisters": canisters})
 }
 
 func (j *jsonOutput) say(text string) { j.print(map[string]string{"event": "note", "text": text}) }

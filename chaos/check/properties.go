@@ -1,0 +1,58 @@
+package check
+
+import (
+	"fmt"
+	"maps"
+	"slices"
+	"strings"
+
+	"github.com/lockstep-raft/lockstep/chaos/history"
+)
+
+// Properties is the name of the checker that judges the user's application.
+const Properties = "properties"
+
+const propertiesDoc = `The application's own properties are true. A Boolean query named invariant_* must be true in
+every state; it is sampled during the run and asked at the end. One named at_rest_* must be true at the end, when no
+call is outstanding and timers have had their chance. A trap counts as false. A property without an answer leaves the
+run undecided. Judged by the events "judged"; a run without properties, or with --no-properties, has none.`
+
+// maxUndecided bounds how many undecided properties a finding names.
+const maxUndecided = 3
+
+// properties keeps the newest event of each property, by its slot.
+type properties map[uint32]history.Event
+
+func startProperties(*Suite) checker { return properties{} }
+
+func (p properties) observe(e *history.Event) *Violation {
+	if e.Kind != history.Judged {
+		return nil
+	}
+	p[e.Slot] = *e
+	if e.Outcome == history.Refused {
+		return broken(e, "after round %d, %s", e.Round, e.Text)
+	}
+	return nil
+}
+
+func (p properties) finish() Finding {
+	if len(p) == 0 {
+		return Finding{State: Unseen, Of: "answers of properties", Reason: "the application was not judged"}
+	}
+	f := Finding{State: Held, Of: "answers of " + plural(uint64(len(p)), "property", "properties")}
+	var open []string
+	for _, slot := range slices.Sorted(maps.Keys(p)) {
+		e := p[slot]
+		if f.Checked += e.Count; e.Outcome != history.OK {
+			open = append(open, e.Text)
+		}
+	}
+	if more := len(open) - maxUndecided; more > 0 {
+		open = append(open[:maxUndecided], fmt.Sprintf("and %d more", more))
+	}
+	if len(open) > 0 {
+		f.State, f.Reason = Open, strings.Join(open, "; ")
+	}
+	return f
+}

@@ -1,0 +1,168 @@
+package monitor
+
+import (
+	"context"
+	"fmt"
+	"slices"
+	"time"
+
+	"github.com/lockstep-raft/lockstep/fsm"
+	"github.com/lockstep-raft/lockstep/internal/property"
+)
+
+const (
+	// Patience is how long Finish waits for an answer, for calls to end and for timers.
+	Patience = 10 * time.Second
+	// retryEvery is the pause between two tries of Finish.
+	retryEvery = 20 * time.Millisecond
+
+	// maxSkips bounds how often time is skipped to the next timer before a property at rest counts as false. After
+	// exactSkips, the skips double up to maxSkip, so that a short interval does not hide a distant deadline.
+	maxSkips   = 200
+	exactSkips = 32
+	maxSkip    = 30 * 24 * time.Hour
+	// horizon is the most time that is skipped to one timer. Round times end in the year 2262.
+	horizon = 365 * 24 * time.Hour
+)
+
+// Cluster is a cluster whose clients and faults have ended.
+type Cluster interface {
+	// Query runs a linearizable query.
+	Query(context.Context, fsm.Query) (fsm.Result, error)
+	// Step makes a round, in which due timers and heartbeats run, and returns the status after it or a later one.
+	Step(context.Context) (fsm.MachineStatus, error)
+	// Skip moves the cluster's clocks forward. It reports false if they are real.
+	Skip(time.Duration) bool
+}
+
+// Finish judges all properties on the final state, and records the outcome of each that has not failed before.
+func (m *Monitor) Finish(ctx context.Context, c Cluster) {
+	if m == nil {
+		return
+	}
+	deadline := time.Now().Add(Patience)
+	for _, p := range m.open(false) {
+		r, err := c.Query(ctx, p.query)
+		for err != nil && pause(ctx, deadline) {
+			r, err = c.Query(ctx, p.query)
+		}
+		if err != nil {
+			m.unknown(p, "got no answer at the end: "+err.Error())
+			continue
+		}
+		switch verdict, reason := m.note(p, r); {
+		case verdict == property.Fails:
+		case p.held > 0 && r.Status != fsm.StatusOutOfFuel: // a canister may end the run stopped
+			m.holds(p)
+		default:
+			m.unknown(p, reason)
+		}
+	}
+	if pending := m.open(true); len(pending) > 0 {
+		r := &rest{m: m, cluster: c, pending: pending, deadline: time.Now().Add(Patience), gap: time.Second}
+		r.judge(ctx)
+	}
+}
+
+// pause waits before another try, and reports whether there is time for one.
+func pause(ctx context.Context, deadline time.Time) bool {
+	select {
+	case <-ctx.Done():
+		return false
+	case <-time.After(retryEvery):
+		return time.Now().Before(deadline)
+	}
+}
+
+// rest judges the properties at rest.
+type rest struct {
+	m        *Monitor
+	cluster  Cluster
+	pending  []*tracked
+	deadline time.Time
+	why      string // why the pending properties are undecided
+
+	skips int
+	gap   time.Duration
+}
+
+func (r *rest) judge(ctx context.Context) {
+	for r.try(ctx) && len(r.pending) > 0 && pause(ctx, r.deadline) {
+	}
+	for _, p := range r.pending {
+		r.m.unknown(p, r.why)
+	}
+}
+
+// try judges the pending properties if the cluster is at rest. It reports whether another try may help.
+func (r *rest) try(ctx context.Context) bool {
+	status, err := r.cluster.Step(ctx)
+	if err != nil {
+		r.why = "got no answer at the end: " + err.Error()
+		return true
+	}
+	for _, c := range status.Canisters {
+		if c.Queued+c.Outstanding > 0 {
+			r.why = fmt.Sprintf("was not judged: canister %s still had calls under way after %v", c.Name, Patience)
+			return true
+		}
+	}
+	wait, task := nextTask(status)
+	waits := false
+	r.pending = slices.DeleteFunc(r.pending, func(p *tracked) bool {
+		result, err := r.cluster.Query(ctx, p.query)
+		if err != nil || result.Round != status.Round {
+			r.why = "was not judged: the cluster did not stay at rest for a query"
+			return false
+		}
+		if verdict, _ := property.Judge(result); verdict == property.Fails && task != "" && r.skips < maxSkips {
+			waits = true
+			return false
+		}
+		r.conclude(p, result)
+		return true
+	})
+	return !waits || r.await(wait, task)
+}
+
+func (r *rest) conclude(p *tracked, result fsm.Result) {
+	switch verdict, reason := r.m.note(p, result); verdict {
+	case property.Holds:
+		r.m.holds(p)
+	case property.Unknown:
+		r.m.unknown(p, reason)
+	}
+}
+
+// await gives a task that is due after wait its chance. It reports false if that would take too long.
+func (r *rest) await(wait time.Duration, task string) bool {
+	r.why = fmt.Sprintf("is not true yet, but %s may still change that; cluster fuzz can skip ahead in time", task)
+	skip := wait
+	if r.skips >= exactSkips {
+		skip = max(wait, r.gap)
+	}
+	if !r.cluster.Skip(skip) {
+		return wait < time.Until(r.deadline)
+	}
+	if r.skips++; r.skips > exactSkips {
+		r.gap = min(2*r.gap, maxSkip)
+	}
+	r.deadline = time.Now().Add(Patience)
+	return true
+}
+
+// nextTask returns the timer or heartbeat that runs next, in words, and the time until then. task is "" for none.
+func nextTask(s fsm.MachineStatus) (wait time.Duration, task string) {
+	now := uint64(s.Time)
+	for _, c := range s.Canisters {
+		until := time.Duration(min(max(c.Timer, now)-now, uint64(horizon)))
+		switch {
+		case c.Life != fsm.Running:
+		case c.Heartbeat:
+			return 0, "the heartbeat of " + c.Name
+		case c.Timer != 0 && (task == "" || until < wait):
+			wait, task = until, "the timer of "+c.Name
+		}
+	}
+	return wait, task
+}

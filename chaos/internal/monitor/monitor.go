@@ -1,0 +1,131 @@
+package monitor
+
+import (
+	"context"
+	"fmt"
+	"slices"
+	"sync"
+	"time"
+
+	"github.com/lockstep-raft/lockstep/chaos/history"
+	"github.com/lockstep-raft/lockstep/chaos/workload"
+	"github.com/lockstep-raft/lockstep/fsm"
+	"github.com/lockstep-raft/lockstep/internal/property"
+)
+
+// pausePerFuel is how long sampling spares an invariant for each unit of fuel that it used. It keeps costly invariants
+// to a few percent of a core.
+const pausePerFuel = 50 * time.Nanosecond
+
+// Querier runs a query. The result's Round is that of the state which it read.
+type Querier func(context.Context, fsm.Query) (fsm.Result, error)
+
+// Monitor follows the properties of one run.
+type Monitor struct {
+	record     func(history.Event)
+	properties []*tracked
+
+	mu sync.Mutex // guards the mutable fields of properties
+}
+
+// tracked is a property and what is known of it.
+type tracked struct {
+	slot   uint32
+	query  fsm.Query
+	atRest bool
+
+	held      uint64    // answers that were true
+	failed    bool      // recorded as false
+	exhausted bool      // ran out of fuel, so it is not sampled again
+	next      time.Time // of the next sample
+}
+
+func (p *tracked) name() string { return p.query.Canister + "." + p.query.Method }
+
+// New returns a monitor for the properties of modules, or nil if they have none. record adds an event to the history.
+func New(modules []workload.Module, record func(history.Event)) *Monitor {
+	m := &Monitor{record: record}
+	for _, module := range modules {
+		set := module.Properties
+		for i, method := range slices.Concat(set.Invariants, set.AtRest) {
+			q := fsm.Query{Canister: module.Name, Method: method, Arg: []byte(property.Arg), Caller: module.Caller}
+			p := &tracked{slot: uint32(len(m.properties)), query: q, atRest: i >= len(set.Invariants)}
+			m.properties = append(m.properties, p)
+			m.unknown(p, "was not judged before the run ended")
+		}
+	}
+	if len(m.properties) == 0 {
+		return nil
+	}
+	return m
+}
+
+// Sample queries the invariants that are due. It stops at the first error.
+func (m *Monitor) Sample(ctx context.Context, query Querier) {
+	if m == nil {
+		return
+	}
+	for _, p := range m.open(false) {
+		m.mu.Lock()
+		due := !p.exhausted && !time.Now().Before(p.next)
+		m.mu.Unlock()
+		if !due {
+			continue
+		}
+		r, err := query(ctx, p.query)
+		if err != nil {
+			return
+		}
+		m.note(p, r)
+	}
+}
+
+// Observe judges the result of a client's own query, if that was an invariant.
+func (m *Monitor) Observe(q fsm.Query, r fsm.Result) {
+	if m == nil {
+		return
+	}
+	for _, p := range m.properties {
+		own := p.query
+		if !p.atRest && own.Method == q.Method && own.Canister == q.Canister && string(q.Arg) == property.Arg &&
+			string(own.Caller) == string(q.Caller) {
+			m.note(p, r)
+		}
+	}
+}
+
+// open returns the invariants, or the properties at rest, that have not failed.
+func (m *Monitor) open(atRest bool) []*tracked {
+	m.mu.Lock()
+	defer m.mu.Unlock()
+	return slices.DeleteFunc(slices.Clone(m.properties), func(p *tracked) bool { return p.failed || p.atRest != atRest })
+}
+
+// note counts the answer of a property, and records its first failure.
+func (m *Monitor) note(p *tracked, r fsm.Result) (property.Verdict, string) {
+	verdict, reason := property.Judge(r)
+	m.mu.Lock()
+	first := verdict == property.Fails && !p.failed
+	p.failed = p.failed || first
+	p.exhausted = p.exhausted || r.Status == fsm.StatusOutOfFuel
+	p.next = time.Now().Add(time.Duration(r.Fuel) * pausePerFuel)
+	if verdict == property.Holds {
+		p.held++
+	}
+	m.mu.Unlock()
+	if first {
+		m.record(history.Event{Kind: history.Judged, Outcome: history.Refused, Slot: p.slot, Round: uint64(r.Round),
+			Text: fmt.Sprintf("%s %s", p.name(), reason)})
+	}
+	return verdict, reason
+}
+
+// holds records that a property was true whenever it answered.
+func (m *Monitor) holds(p *tracked) {
+	m.record(history.Event{Kind: history.Judged, Outcome: history.OK, Slot: p.slot, Count: p.held, Text: p.name()})
+}
+
+// unknown records why a property is undecided.
+func (m *Monitor) unknown(p *tracked, reason string) {
+	m.record(history.Event{Kind: history.Judged, Outcome: history.Unknown, Slot: p.slot, Text: p.name() + " " + reason})
+}

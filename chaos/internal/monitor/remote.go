@@ -1,0 +1,104 @@
+package monitor
+
+import (
+	"context"
+	"errors"
+	"sync"
+	"time"
+
+	"github.com/lockstep-raft/lockstep/fsm"
+	"github.com/lockstep-raft/lockstep/node"
+)
+
+const (
+	// sampleEvery is the pause between two samples of one replica.
+	sampleEvery = 20 * time.Millisecond
+	// requestTimeout leaves a query the time to use up the default fuel on a busy machine.
+	requestTimeout = time.Minute
+)
+
+// Remote is a Cluster of processes, reached over their client ports.
+type Remote struct {
+	client    *node.Client
+	addresses []string
+}
+
+// Dial returns the cluster with these client ports. The caller must close it.
+func Dial(addresses []string) (*Remote, error) {
+	client, err := node.NewClient(node.ClientConfig{Addresses: addresses, Timeout: requestTimeout})
+	return &Remote{client: client, addresses: addresses}, err
+}
+
+// Close frees the connections.
+func (r *Remote) Close() { r.client.Close() }
+
+// Watch samples the invariants until stop is called. Each replica is asked for its own state by its own goroutine, so
+// sampling goes on without a leader and while other replicas hang.
+func (r *Remote) Watch(ctx context.Context, m *Monitor) (stop func()) {
+	if m == nil {
+		return func() {}
+	}
+	ctx, cancel := context.WithCancel(ctx)
+	var samplers sync.WaitGroup
+	for _, address := range r.addresses {
+		query := func(ctx context.Context, q fsm.Query) (fsm.Result, error) {
+			response, err := r.client.QueryStale(node.WithCaller(ctx, q.Caller), address, q)
+			return ResultOf(&response), err
+		}
+		samplers.Go(func() {
+			for ctx.Err() == nil {
+				m.Sample(ctx, query)
+				select {
+				case <-ctx.Done():
+				case <-time.After(sampleEvery):
+				}
+			}
+		})
+	}
+	return func() { cancel(); samplers.Wait() }
+}
+
+// ResultOf returns the result in a response.
+func ResultOf(r *node.Response) fsm.Result {
+	return fsm.Result{Status: r.Status, Reply: r.Reply, Text: r.Text, Fuel: r.Fuel, Round: fsm.RoundNumber(r.Round)}
+}
+
+// Query implements Cluster.
+func (r *Remote) Query(ctx context.Context, q fsm.Query) (fsm.Result, error) {
+	ctx, cancel := context.WithTimeout(ctx, requestTimeout)
+	defer cancel()
+	response, err := r.client.Query(node.WithCaller(ctx, q.Caller), q.Canister, q.Method, q.Arg)
+	return ResultOf(&response), err
+}
+
+// Step implements Cluster. Its round opens a session, which every cluster can do.
+func (r *Remote) Step(ctx context.Context) (fsm.MachineStatus, error) {
+	ctx, cancel := context.WithTimeout(ctx, requestTimeout)
+	defer cancel()
+	if _, err := r.client.OpenSession(ctx); err != nil {
+		return fsm.MachineStatus{}, err
+	}
+	for _, address := range r.addresses {
+		if s, err := r.client.Status(ctx, address); err == nil && s.Role == "leader" {
+			return statusOf(&s), nil
+		}
+	}
+	return fsm.MachineStatus{}, errors.New("no replica leads")
+}
+
+// Skip implements Cluster.
+func (*Remote) Skip(time.Duration) bool { return false }
+
+// statusOf returns the parts of a report that tell whether a cluster is at rest.
+func statusOf(s *node.StatusReport) fsm.MachineStatus {
+	status := fsm.MachineStatus{Attestation: fsm.Attestation{Round: fsm.RoundNumber(s.Round)}, Time: s.Time}
+	for _, c := range s.Canisters {
+		life := fsm.Stopped
+		if c.Life == fsm.Running.String() {
+			life = fsm.Running
+		}
+		status.Canisters = append(status.Canisters, fsm.CanisterStatus{Name: c.Name, Life: life, Queued: c.Queued,
+			Outstanding: c.Outstanding, Timer: c.Timer, Heartbeat: c.Heartbeat})
+	}
+	return status
+}

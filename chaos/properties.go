@@ -1,0 +1,155 @@
+package chaos
+
+import (
+	"context"
+	"fmt"
+	"maps"
+	"slices"
+	"time"
+
+	"github.com/lockstep-raft/lockstep/canister"
+	"github.com/lockstep-raft/lockstep/canister/candid"
+	"github.com/lockstep-raft/lockstep/canister/systemapi"
+	"github.com/lockstep-raft/lockstep/chaos/internal/monitor"
+	"github.com/lockstep-raft/lockstep/chaos/workload"
+	"github.com/lockstep-raft/lockstep/internal/property"
+	"github.com/lockstep-raft/lockstep/node"
+)
+
+// Canister is a canister of a run's cluster.
+type Canister struct {
+	Name       string       `json:"name"`
+	Principal  string       `json:"principal"`
+	Properties property.Set `json:"properties"`
+}
+
+// installAll installs the modules that the cluster lacks, and finds the properties of all its canisters.
+func (r *run) installAll(ctx context.Context, modules []workload.Module) error {
+	expected, err := r.giveArguments(ctx, modules)
+	if err != nil {
+		return err
+	}
+	if err := r.remote.install(ctx, modules); err != nil {
+		return err
+	}
+	installed, err := r.remote.canisters(ctx)
+	if err != nil {
+		return err
+	}
+	var judged []workload.Module
+	for _, c := range installed {
+		principal := principalOf(c.ID)
+		if want, ok := expected[c.Name]; ok && want != principal {
+			return fmt.Errorf("canister %s became %s, not %s as --init assumed: use a new data folder",
+				c.Name, principal, want)
+		}
+		m, err := r.moduleOf(ctx, c.Name, modules)
+		if err != nil {
+			return err
+		}
+		judged = append(judged, m)
+		r.installed = append(r.installed, Canister{Name: c.Name, Principal: principal, Properties: m.Properties})
+	}
+	if !r.NoProperties {
+		r.remote.monitor = monitor.New(judged, r.record.add)
+	}
+	return nil
+}
+
+// giveArguments applies RunConfig.Arguments to modules. It returns the principals that were passed to it.
+func (r *run) giveArguments(ctx context.Context, modules []workload.Module) (map[string]string, error) {
+	if r.Arguments == nil {
+		return nil, nil
+	}
+	there, err := r.remote.canisters(ctx)
+	if err != nil {
+		return nil, err
+	}
+	principals, last := map[string]string{}, uint64(0)
+	for _, c := range there {
+		principals[c.Name], last = principalOf(c.ID), max(last, c.ID)
+	}
+	for _, m := range modules {
+		if principals[m.Name] == "" {
+			last++
+			principals[m.Name] = principalOf(last)
+		}
+	}
+	return principals, r.Arguments(modules, principals)
+}
+
+func principalOf(id uint64) string { return canister.PrincipalText(systemapi.Principal(id)) }
+
+// moduleOf returns the module of a canister. For one that an earlier run installed, it has only the name and the
+// properties that the canister's Candid interface shows.
+func (r *run) moduleOf(ctx context.Context, name string, modules []workload.Module) (workload.Module, error) {
+	if i := slices.IndexFunc(modules, func(m workload.Module) bool { return m.Name == name }); i >= 0 {
+		return modules[i], nil
+	}
+	m := workload.Module{Name: name}
+	did, err := r.remote.client.Interface(ctx, name)
+	if err != nil {
+		return m, fmt.Errorf("ask for the interface of canister %s: %w", name, err)
+	}
+	d, err := candid.Parse(did)
+	if err != nil {
+		return m, nil // as canister.Interface, which takes an unreadable interface for none
+	}
+	for method, signature := range d.Methods {
+		if slices.Contains(signature.Modes, "query") || slices.Contains(signature.Modes, "composite_query") {
+			m.Queries = append(m.Queries, method)
+		} else {
+			m.Updates = append(m.Updates, method)
+		}
+	}
+	m.Describe(d)
+	return m, nil
+}
+
+// canisters lists the canisters that any replica knows, in the order of their installation.
+func (r *remote) canisters(ctx context.Context) ([]node.CanisterReport, error) {
+	byID, answered := map[uint64]node.CanisterReport{}, false
+	var failure error
+	for i, address := range r.addresses {
+		status, err := r.client.Status(ctx, address)
+		if err != nil {
+			failure = fmt.Errorf("ask %s for its canisters: %w", r.names[i], err)
+			continue
+		}
+		answered = true
+		for _, c := range status.Canisters {
+			byID[c.ID] = c
+		}
+	}
+	if !answered {
+		return nil, failure
+	}
+	var all []node.CanisterReport
+	for _, id := range slices.Sorted(maps.Keys(byID)) {
+		all = append(all, byID[id])
+	}
+	return all, nil
+}
+
+// driveAndWatch is drive with the application's properties judged during it and at its end.
+func (r *run) driveAndWatch() (elapsed time.Duration, err error) {
+	cluster, err := monitor.Dial(r.remote.addresses)
+	if err != nil {
+		return 0, err
+	}
+	defer cluster.Close()
+	stop := cluster.Watch(r.ctx, r.remote.monitor)
+	elapsed = r.drive()
+	stop()
+	select {
+	case <-r.record.violated:
+	case <-r.observer.Disagreed():
+	default:
+		if !r.lost() {
+			ctx, release := r.record.busy.UntilInterrupted(r.ctx, r.Stop)
+			defer release()
+			r.remote.monitor.Finish(ctx, cluster)
+		}
+	}
+	return elapsed, nil
+}

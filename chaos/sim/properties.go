@@ -1,0 +1,99 @@
+package sim
+
+import (
+	"context"
+	"time"
+
+	"github.com/lockstep-raft/lockstep/chaos/ground"
+	"github.com/lockstep-raft/lockstep/fsm"
+	"github.com/lockstep-raft/lockstep/node"
+)
+
+// sampleEvery is the virtual time between two looks for a new round. Few rounds are shorter.
+const sampleEvery = time.Millisecond
+
+// watchProperties samples the invariants after each new round, until stop is called. Virtual time stands still during
+// a sample.
+func (c *cluster) watchProperties() (stop func()) {
+	if c.monitor == nil {
+		return func() {}
+	}
+	quit, ended := make(chan struct{}), make(chan struct{})
+	go func() {
+		defer close(ended)
+		var sampled fsm.RoundNumber
+		for ground.Sleep(sampleEvery, quit) {
+			if c.newestRound() <= sampled {
+				continue
+			}
+			if machine := c.newestMachine(); machine != nil && machine.Latest().Round > sampled {
+				sampled = machine.Latest().Round
+				c.monitor.Sample(context.Background(), func(_ context.Context, q fsm.Query) (fsm.Result, error) {
+					r, err := machine.Query(q)
+					return r.Result, err
+				})
+			}
+		}
+	}()
+	return func() { close(quit); <-ended }
+}
+
+// newestMachine returns the state machine of the running replica that has applied the most, or nil.
+func (c *cluster) newestMachine() (newest Machine) {
+	for _, m := range c.members {
+		l := m.current()
+		if l == nil || !l.ready() {
+			continue
+		}
+		l.mu.Lock()
+		machine := l.machine
+		l.mu.Unlock()
+		if machine != nil && (newest == nil || machine.Latest().Round > newest.Latest().Round) {
+			newest = machine
+		}
+	}
+	return newest
+}
+
+// judgeProperties judges the application on the final state, unless the run has failed already.
+func (c *cluster) judgeProperties() {
+	select {
+	case <-c.failed:
+	default:
+		c.monitor.Finish(context.Background(), healed{c})
+	}
+}
+
+// healed is the monitor.Cluster of a simulation whose faults have ended.
+type healed struct{ *cluster }
+
+func (h healed) Query(_ context.Context, q fsm.Query) (fsm.Result, error) {
+	a, err := h.call(max(h.leaderNow(), 1), func(ctx context.Context, p process) (node.Answer, error) {
+		return p.Query(ctx, q)
+	})
+	return a.Result, err
+}
+
+func (h healed) Step(context.Context) (fsm.MachineStatus, error) {
+	h.setClocks()
+	_, err := h.call(max(h.leaderNow(), 1), func(ctx context.Context, p process) (node.Answer, error) {
+		return p.Submit(ctx, fsm.Message{Kind: fsm.KindOpenSession})
+	})
+	if err != nil {
+		return fsm.MachineStatus{}, err
+	}
+	machine := h.newestMachine()
+	if machine == nil {
+		return fsm.MachineStatus{}, errDown
+	}
+	return machine.Status(), nil
+}
+
+func (h healed) Skip(d time.Duration) bool {
+	for _, m := range h.members {
+		m.mu.Lock()
+		m.skew += d
+		m.mu.Unlock()
+	}
+	return true
+}

@@ -1,0 +1,184 @@
+package chaoscmd
+
+import (
+	"fmt"
+	"slices"
+	"strings"
+
+	"github.com/spf13/cobra"
+
+	"github.com/lockstep-raft/lockstep/canister"
+	"github.com/lockstep-raft/lockstep/canister/candid"
+	"github.com/lockstep-raft/lockstep/canister/systemapi"
+	"github.com/lockstep-raft/lockstep/chaos"
+	"github.com/lockstep-raft/lockstep/chaos/check"
+	"github.com/lockstep-raft/lockstep/chaos/workload"
+	"github.com/lockstep-raft/lockstep/cmd/cluster/internal/cli"
+	"github.com/lockstep-raft/lockstep/fsm"
+	"github.com/lockstep-raft/lockstep/internal/property"
+	"github.com/lockstep-raft/lockstep/testdata"
+)
+
+// registerProperties adds the flag that turns the check of properties off.
+func (o *ownOptions) registerProperties(c *cobra.Command) {
+	c.Flags().BoolVar(&o.noProperties, "no-properties", false,
+		"do not judge the queries named invariant_* and at_rest_*")
+}
+
+func namesOf(modules []workload.Module) []string {
+	return (&workload.Load{Modules: modules}).Canisters()
+}
+
+// giveInterfaces applies --did to modules.
+func (o *ownOptions) giveInterfaces(c *cobra.Command, modules []workload.Module) error {
+	files, err := property.ByModule(o.did, namesOf(modules))
+	if err != nil {
+		return fmt.Errorf("--did: %w", err)
+	}
+	for i := range modules {
+		m := &modules[i]
+		if file := files[m.Name]; file != "" {
+			d, err := cli.ReadInterface(c, file)
+			if err != nil {
+				return err
+			}
+			m.Describe(d)
+		}
+		if o.noProperties {
+			m.Properties = property.Set{}
+		}
+	}
+	return nil
+}
+
+// giveArguments applies --init to modules. own names those of --module, and principals has every canister.
+func (o *ownOptions) giveArguments(modules []workload.Module, own []string, principals map[string]string) error {
+	texts, err := property.Inits(o.init, own, principals)
+	if err != nil {
+		return fmt.Errorf("--init: %w", err)
+	}
+	for i := range modules {
+		m := &modules[i]
+		text, given := texts[m.Name]
+		if !given {
+			continue
+		}
+		var types []*candid.Type
+		if m.Interface != nil {
+			types = append([]*candid.Type{}, m.Interface.Init...)
+		}
+		if m.Arg, err = argument(text, types, m.Interface != nil); err != nil {
+			if len(own) > 1 {
+				return fmt.Errorf("--init of %s: %w", m.Name, err)
+			}
+			return fmt.Errorf("--init: %w", err)
+		}
+	}
+	return nil
+}
+
+// wire applies --init to the modules of --module, for a new cluster on which all are installed.
+func (o *ownOptions) wire(all []workload.Module) error {
+	principals := property.Principals(namesOf(all))
+	for _, m := range all {
+		o.canisters = append(o.canisters,
+			chaos.Canister{Name: m.Name, Principal: principals[m.Name], Properties: m.Properties})
+	}
+	return o.giveArguments(o.read, namesOf(o.read), principals)
+}
+
+// canisterLines lists canisters with their principals, properties and ignored methods.
+func canisterLines(canisters []chaos.Canister) (lines []string) {
+	width := 0
+	for _, c := range canisters {
+		width = max(width, len(c.Name))
+	}
+	for _, c := range canisters {
+		line := fmt.Sprintf("canister    %-*s  %s  %s", width, c.Name, c.Principal,
+			strings.Join(slices.Concat(c.Properties.Invariants, c.Properties.AtRest), ", "))
+		lines = append(lines, strings.TrimSpace(line))
+		for _, ignored := range c.Properties.Ignored {
+			lines = append(lines,
+				fmt.Sprintf("ignored     %s.%s is not a property: %s", c.Name, ignored.Method, ignored.Why))
+		}
+	}
+	for i := range lines {
+		lines[i] = cli.Escape(lines[i], "")
+	}
+	return lines
+}
+
+// notJudged returns the line that says why a run does not judge the user's canisters, or "" if it does.
+func (o *ownOptions) notJudged(canisters []chaos.Canister) string {
+	judged := slices.ContainsFunc(canisters, func(c chaos.Canister) bool { return c.Properties.Len() > 0 })
+	if len(canisters) == 0 || judged && !o.noProperties {
+		return ""
+	}
+	return o.whyNotJudged()
+}
+
+func (o *ownOptions) whyNotJudged() string {
+	if o.noProperties {
+		return "The application was not judged: --no-properties turns that check off."
+	}
+	return "The application was not judged: it has no Boolean query named invariant_* or at_rest_*."
+}
+
+// introduce prints the user's canisters, and arranges for verdicts to say if they are not judged.
+func (t *chaosOutput) introduce(o *ownOptions) {
+	t.notJudged = o.notJudged(o.canisters)
+	if t.json && len(o.canisters) > 0 {
+		t.object("canisters", map[string]any{"canisters": o.canisters})
+		return
+	}
+	for _, line := range canisterLines(o.canisters) {
+		t.say(line)
+	}
+}
+
+// sayNotJudged precedes a verdict on an application without properties.
+func (t *chaosOutput) sayNotJudged() {
+	if t.notJudged != "" {
+		t.say(t.notJudged)
+	}
+}
+
+// arguments applies --init to the modules of a run. Principals in a cluster that is continued are known only once it
+// runs, so arguments that name some are left to the function that it returns.
+func (o *runOptions) arguments(modules []workload.Module) (func([]workload.Module, map[string]string) error, error) {
+	give := func(modules []workload.Module, principals map[string]string) error {
+		return o.own.giveArguments(modules, namesOf(o.own.read), principals)
+	}
+	if chaos.HasCluster(o.data) && strings.Contains(strings.Join(o.own.init, " "), "${") {
+		return give, nil
+	}
+	return nil, give(modules, property.Principals(namesOf(modules)))
+}
+
+// builtIn reports whether a canister has the name of one that comes with Lockstep.
+func builtIn(name string) bool {
+	_, _, err := testdata.Canister(name)
+	return err == nil
+}
+
+// listStored notes the canisters of --data, with the principals that they have there.
+func (o *ownOptions) listStored(contents *fsm.Contents) {
+	for _, k := range contents.Canisters {
+		if i := slices.IndexFunc(o.read, func(m workload.Module) bool { return m.Name == k.Name }); i >= 0 {
+			principal := canister.PrincipalText(systemapi.Principal(uint64(k.ID)))
+			o.canisters = append(o.canisters,
+				chaos.Canister{Name: k.Name, Principal: principal, Properties: o.read[i].Properties})
+		}
+	}
+}
+
+// propertiesLine returns what a drill found of the properties, or "" if its reason says that or it had no --data.
+func (o *ownOptions) propertiesLine(f *check.Finding) string {
+	switch {
+	case f != nil && f.State == check.Unseen:
+		return o.whyNotJudged()
+	case f != nil && f.State == check.Held:
+		return fmt.Sprintf("properties: all %d %s were true", f.Checked, f.Of)
+	}
+	return ""
+}
