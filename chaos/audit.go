@@ -7,6 +7,7 @@ import (
 	"sync"
 	"time"
 
+	"github.com/lockstep-raft/lockstep/chaos/internal/localcluster"
 	"github.com/lockstep-raft/lockstep/node"
 )
 
@@ -50,6 +51,33 @@ func (r *run) auditMemory(settled bool) ([]MemoryAudit, error) {
 	}
 	asked.Wait()
 	return audits, nil
+}
+
+// judgeFailedStart returns a disagreement if an audit has stopped a replica while modules were installed, and
+// otherwise the error of the start.
+func (r *run) judgeFailedStart(failure error) (*Verdict, error) {
+	if r.observer == nil {
+		return nil, failure
+	}
+	client, err := node.NewClient(node.ClientConfig{Addresses: r.remote.addresses, Timeout: lookWithin})
+	if err != nil {
+		return nil, errors.Join(failure, err)
+	}
+	defer client.Close()
+	v := &Verdict{Judgement: Disagreed, Replicas: []ReplicaVerdict{}}
+	for i, name := range r.remote.names {
+		a := MemoryAudit{Replica: name}
+		if a.note(client.Audit(r.ctx, r.remote.addresses[i])); a.Mismatch != "" {
+			v.Audits = append(v.Audits, a)
+			v.Replicas = append(v.Replicas, ReplicaVerdict{Name: name, State: stateStopped})
+		}
+	}
+	mismatches, _ := auditFindings(v.Audits)
+	if len(mismatches) == 0 {
+		return nil, failure
+	}
+	v.Sentence = "DISAGREED: before the clients started, " + strings.Join(mismatches, "; ") + "."
+	return v, localcluster.KeepFolder(r.cluster)
 }
 
 func (a *MemoryAudit) note(report node.AuditReport, err error) {

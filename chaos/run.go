@@ -126,7 +126,7 @@ func (r *run) run() (*Verdict, error) {
 		return nil, context.Cause(ctx)
 	}
 	if err != nil {
-		return nil, err
+		return r.judgeFailedStart(err)
 	}
 	if r.Installed != nil {
 		r.Installed(r.installed)
