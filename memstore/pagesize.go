@@ -9,8 +9,10 @@ import (
 
 // checkKernelPages refuses a kernel whose pages are not PageSize bytes. It would round mappings up, so that a file's
 // next bytes appear where zeros belong, and trackers would misread its page tables.
-func checkKernelPages() error {
-	if size := os.Getpagesize(); size != PageSize {
+func checkKernelPages() error { return checkPageSize(os.Getpagesize()) }
+
+func checkPageSize(size int) error {
+	if size != PageSize {
 		return fmt.Errorf("this kernel has pages of %d KiB (getconf PAGESIZE): Lockstep needs one with pages of %d KiB",
 			size>>10, PageSize>>10)
 	}

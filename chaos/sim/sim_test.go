@@ -174,12 +174,21 @@ func TestSeeds(t *testing.T) {
 		batch.Add(o.Result.Verdict)
 		cpu, struck = cpu+o.Result.CPU, struck+o.Result.Struck
 		agree(t, o)
+		wantStruck(t, o)
 		if o.Differs != "" || o.Inexact != "" && exact {
 			t.Errorf("seed %d: %s %s", o.Plan.Seed, o.Differs, o.Inexact)
 		}
 		return true
 	})
 	t.Logf("%s\n%v of processor time, %.0f faults a minute", batch.Sentence(nil), cpu, float64(struck)/cpu.Minutes())
+}
+
+// wantStruck fails if a plan has faults and none of them struck. Single faults may find no target.
+func wantStruck(t *testing.T, o Outcome) {
+	t.Helper()
+	if len(o.Plan.Faults) > 0 && o.Result.Struck == 0 {
+		t.Errorf("seed %d: none of %d faults struck", o.Plan.Seed, len(o.Plan.Faults))
+	}
 }
 
 // All kept plans that can be simulated run again.
@@ -205,6 +214,7 @@ func TestKeptPlans(t *testing.T) {
 	testPool(t).RunAll(t.Context(), slices.Values(jobs), func(o Outcome) bool {
 		ran++
 		agree(t, o)
+		wantStruck(t, o)
 		return true
 	})
 	if ran != len(jobs) {
