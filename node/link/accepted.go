@@ -2,23 +2,25 @@ package link
 
 import "slices"
 
-// Accepted connections are bounded, since each takes a goroutine and some hundred KiB of buffers here: those whose greeting is still to
-// come, and those of each peer. One too many ends the oldest, so that a peer that comes anew, or after many that say nothing, is
-// heard; a peer's own old connections are those that it has lost.
+// Each accepted connection costs a goroutine and a few hundred KiB of buffers, so there are limits on connections that
+// await their handshake and on connections per peer. Exceeding a limit closes the oldest connection. That lets a peer
+// in after it reconnects, or after many idle connections; a peer's oldest connections are ones that it has lost.
 const (
-	// MaxUngreeted is many times what peers that dial at once need: each has greeted after one way of the network.
+	// MaxUngreeted limits connections that await their handshake. It is far more than peers dialling at once need,
+	// since a handshake arrives after one network delay.
 	MaxUngreeted = 64
-	// MaxPerPeer is more than a replica has open to another: Raft's pool, its pipeline, its heartbeats and a checkpoint.
+	// MaxPerPeer limits connections per peer. It exceeds what a replica needs for Raft's pool, pipeline and heartbeats,
+	// and a checkpoint.
 	MaxPerPeer = 16
 )
 
-// acceptedConns are those of a layer, oldest first. The layer's mu guards them.
+// acceptedConns holds a Layer's accepted connections, oldest first. Layer.mu guards it.
 type acceptedConns struct {
 	ungreeted []*trackedConn
 	greeted   map[string][]*trackedConn // by peer
 }
 
-// push adds a connection to a list and gives the one that is too many, or nil.
+// push appends c to list. If the list then exceeds most, it removes and returns the oldest connection.
 func push(list *[]*trackedConn, c *trackedConn, most int) (surplus *trackedConn) {
 	*list = append(*list, c)
 	if len(*list) > most {
@@ -45,7 +47,7 @@ func (a *acceptedConns) remove(c *trackedConn) {
 	}
 }
 
-// admit takes an accepted connection whose greeting is to come.
+// admit registers an accepted connection that awaits its handshake.
 func (s *Layer) admit(c *trackedConn) {
 	s.mu.Lock()
 	surplus := push(&s.accepted.ungreeted, c, MaxUngreeted)
@@ -53,7 +55,7 @@ func (s *Layer) admit(c *trackedConn) {
 	surplus.end()
 }
 
-// welcomed takes note of whose an accepted connection is.
+// welcomed records which peer an accepted connection belongs to.
 func (s *Layer) welcomed(c *trackedConn, from string) {
 	s.mu.Lock()
 	s.accepted.remove(c)
@@ -65,9 +67,9 @@ func (s *Layer) welcomed(c *trackedConn, from string) {
 	surplus.end()
 }
 
-// end closes a connection whose user will notice.
+// end closes c, if it is not nil. The goroutine that uses c gets an error.
 func (c *trackedConn) end() {
 	if c != nil {
-		_ = c.Close() // one that is already broken is as good as closed
+		_ = c.Close() // an error means that it is already broken
 	}
 }

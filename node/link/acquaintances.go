@@ -9,24 +9,24 @@ import (
 	"time"
 )
 
-// Mismatch is why this replica and another one do not talk.
+// Mismatch describes why this replica and a peer refuse to communicate.
 type Mismatch struct {
-	// Peer is the other one's node ID, as it says, or as this one was told.
+	// Peer is the peer's node ID, as reported by the peer or as configured here.
 	Peer   string
 	Reason string
 }
 
 const (
-	// mismatchKept is how long a mismatch counts after it was last found. Who is there tries again within seconds.
+	// mismatchKept is how long a mismatch is reported after it was last seen. A live peer retries within seconds.
 	mismatchKept = 15 * time.Second
-	// maxMismatches bounds what strangers can leave here.
+	// maxMismatches limits the mismatches that unknown nodes can make this replica store.
 	maxMismatches = 16
-	// maxHeard bounds the names of members that came later.
+	// maxHeard limits the Hellos stored for nodes that are not initial members.
 	maxHeard = 1024
 )
 
-// Acquaintances are what a replica says of itself when it connects, and what it has heard of the others. They outlast its connections. Any
-// goroutine may call them.
+// Acquaintances holds the Hello that a replica sends in handshakes, and the Hellos that it has received. It outlives
+// connections and is safe for concurrent use.
 type Acquaintances struct {
 	own  atomic.Pointer[Hello]
 	tell func(Mismatch)
@@ -42,17 +42,18 @@ type found struct {
 	last   time.Time
 }
 
-// NewAcquaintances begins with what a replica says of itself. tell is called once for each mismatch that is new, and must be quick.
+// NewAcquaintances returns Acquaintances for a replica with the given Hello. tell is called once for each new mismatch,
+// and must be quick.
 func NewAcquaintances(own Hello, tell func(Mismatch)) *Acquaintances {
 	a := &Acquaintances{tell: tell, heard: map[string]*Hello{}, mismatches: map[string]found{}}
 	a.own.Store(&own)
 	return a
 }
 
-// Own is what the replica says of itself. It must not be changed.
+// Own returns the replica's own Hello. The caller must not modify it.
 func (a *Acquaintances) Own() *Hello { return a.own.Load() }
 
-// Change makes the replica say something else from now on.
+// Change updates the Hello that the replica sends in future handshakes.
 func (a *Acquaintances) Change(change func(*Hello)) {
 	a.mu.Lock()
 	defer a.mu.Unlock()
@@ -61,14 +62,14 @@ func (a *Acquaintances) Change(change func(*Hello)) {
 	a.own.Store(&next)
 }
 
-// Heard is what a member has said last, nil for nothing.
+// Heard returns the last Hello received from a member, or nil.
 func (a *Acquaintances) Heard(id string) *Hello {
 	a.mu.Lock()
 	defer a.mu.Unlock()
 	return a.heard[id]
 }
 
-// Judge hears what another replica says of itself, and says why this one does not talk to it; "" if it does.
+// Judge records a peer's Hello and returns the reason to refuse the peer, or "" if it is compatible.
 func (a *Acquaintances) Judge(other *Hello) string {
 	own := a.own.Load()
 	reason := own.mismatch(other)
@@ -82,7 +83,8 @@ func (a *Acquaintances) Judge(other *Hello) string {
 	return reason
 }
 
-// Admit judges a replica that has dialled to lead this one, or to be elected. A refusal that is no mismatch passes by itself.
+// Admit is Judge for a peer that has dialled as a leader or candidate. It also refuses, temporarily, a peer that is not
+// up to date on the cluster identity.
 func (a *Acquaintances) Admit(other *Hello) string {
 	if reason := a.Judge(other); reason != "" {
 		return reason
@@ -93,7 +95,7 @@ func (a *Acquaintances) Admit(other *Hello) string {
 	return ""
 }
 
-// note remembers why this replica and another one do not talk, or that they do.
+// note records a mismatch with a peer, or clears it if reason is empty.
 func (a *Acquaintances) note(peer, reason string) {
 	a.mu.Lock()
 	before, known := a.mismatches[peer]
@@ -109,7 +111,7 @@ func (a *Acquaintances) note(peer, reason string) {
 	}
 }
 
-// Mismatches are those that were found lately, by the other's name.
+// Mismatches returns the recent mismatches, sorted by peer.
 func (a *Acquaintances) Mismatches() []Mismatch {
 	a.mu.Lock()
 	defer a.mu.Unlock()

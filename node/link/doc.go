@@ -1,14 +1,16 @@
-// Package link carries the connections between replicas. It decides who may connect, checks that bytes arrive as
-// sent, and can close all connections at once. It knows nothing of what is said on them.
+// Package link manages the connections between replicas. It decides who may connect, checks that bytes arrive as sent,
+// and can close all connections at once. It does not interpret the payload.
 //
-// A dialled connection begins with a greeting (greeting.go): both nodes say what they are (hello.go), and whether they fit together
-// (acquaintances.go). If they do not, the connection ends with the reason on both sides. Frames with checksums follow in both directions (frames.go). Layer owns the listener
-// and every connection (layer.go); it is the StreamLayer of hashicorp/raft's network transport, and gives connections for a
-// checkpoint to their taker. How many connections others can hold open here is bounded (accepted.go), and what one may bring before it is
-// answered (Config.MessageBytes).
+// A connection begins with a handshake (greeting.go): each node describes itself (hello.go) and checks that the other
+// is compatible (acquaintances.go). If not, the connection is closed and both sides learn the reason. Checksummed
+// frames follow in both directions (frames.go). Layer owns the listener and every connection (layer.go); it is the
+// StreamLayer of hashicorp/raft's network transport, and passes checkpoint connections to a handler. The number of
+// accepted connections is limited (accepted.go), as are the bytes that a peer may send before it gets a reply
+// (Config.MessageBytes).
 //
-// With Config.Keys, TLS lies below the greeting, and each side's certificate must name its node (secure.go). Replicas that exchange no message
-// of Raft can still swap a note: so a new member learns of its cluster (notes.go).
+// With Config.Keys, the handshake runs over TLS, and each side's certificate must name its node (secure.go). Replicas
+// that exchange no Raft messages can still exchange a note, which is how a new member learns about its cluster
+// (notes.go).
 //
-// Layer starts no goroutine. A greeting is read by whoever reads first from an accepted connection.
+// Layer starts no goroutines. The first Read on an accepted connection performs the handshake.
 package link

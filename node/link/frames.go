@@ -10,15 +10,15 @@ import (
 	"sync/atomic"
 )
 
-// Behind its greeting, a connection between replicas carries frames in both directions:
+// After the handshake, a connection between replicas carries frames in both directions:
 //
 //	offset  size  field      meaning
 //	0       4     length     of the payload, 1 to MaxFrameBytes, little-endian
 //	4       4     checksum   CRC-32C of the frame's number in its direction (8 bytes, little-endian, from 0), length and payload
 //	8             payload
 //
-// TCP's own checksum lets some faults of a network through, and Raft's decoder takes what it is given. A frame that is damaged,
-// repeated or missing ends the connection before a byte of it is read.
+// TCP's checksum misses some network faults, and Raft's decoder does not validate its input. A corrupt, repeated or
+// missing frame ends the connection before any of its bytes reach the reader.
 const frameHeadBytes = 8
 
 // MaxFrameBytes is the longest payload of a frame. A longer Write becomes several.
@@ -46,14 +46,14 @@ type framedConn struct {
 	peer       string
 	r          *bufio.Reader
 	in, out    uint64 // frames read, written
-	left       []byte // read, not yet taken
+	left       []byte // payload not yet returned by Read
 	inbound    []byte
 	outbound   []byte
 	readFault  error
 	writeFault error
 
-	most       int64        // bytes that may be read before something is written; 0: any number
-	unanswered atomic.Int64 // read since
+	most       int64        // limit on bytes read between writes; 0 means no limit
+	unanswered atomic.Int64 // bytes read since the last write
 }
 
 func newFramedConn(conn net.Conn, peer string) *framedConn {
@@ -77,7 +77,7 @@ func (c *framedConn) Write(p []byte) (written int, err error) {
 		b = binary.LittleEndian.AppendUint32(b, checksum(c.out, p[:n]))
 		c.outbound = append(b, p[:n]...)
 		if _, c.writeFault = c.Conn.Write(c.outbound); c.writeFault != nil {
-			break // half a frame may be out: nothing can follow
+			break // a partial frame may have been sent, so no more can follow
 		}
 		c.out++
 		written += n

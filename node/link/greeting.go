@@ -9,20 +9,21 @@ import (
 	"io"
 )
 
-// A connection between replicas begins with a greeting of the side that dialled and an answer of the other:
+// A connection between replicas begins with a handshake: the dialler sends a greeting and the other side answers.
 //
 //	greeting                                         answer
 //	size  field                                      size  field
 //	4     magic "LSRP"                               4     magic "LSRP"
-//	1     version                                    1     0 = welcome, 1 = refused, 2 = refused by one who says its name
+//	1     version                                    1     0 = welcome, 1 = refused, 2 = refused, with a Hello
 //	1     purpose                                    1+n   reason of a refusal
 //	1+n   to, the node ID that it means to reach     4     checksum
-//	…     Hello of the dialler (hello.go)            …     Hello of the other side, but for 1
+//	…     Hello of the dialler (hello.go)            …     Hello of the other side, except after 1
 //	4     checksum                                   4     checksum of it
 //
-// A text is its length in one byte and its bytes. A checksum is the CRC-32C of all bytes before it, little-endian. A greeting
-// that cannot be read is answered with 1, which every version understands. Frames follow (frames.go): purpose 1 is hashicorp/raft's
-// own protocol, purpose 2 a checkpoint. Purpose 3 only asks for the answer, and the connection ends with it. Purpose 4 swaps two notes (notes.go).
+// A string is a length byte followed by its bytes. A checksum is the CRC-32C of all bytes before it, little-endian. An
+// unreadable greeting is answered with 1, which every version understands. Frames follow (frames.go): purpose 1 is
+// hashicorp/raft's protocol, purpose 2 a checkpoint. Purpose 3 only requests the answer, after which the connection is
+// closed. Purpose 4 exchanges two notes (notes.go).
 const (
 	greetingMagic   = "LSRP"
 	greetingVersion = 3
@@ -49,7 +50,7 @@ type greeting struct {
 // MaxIDBytes is the longest ID of a node or a cluster.
 const MaxIDBytes = 64
 
-// ValidateID says whether an ID can be that of a node or a cluster.
+// ValidateID returns an error if id is not a valid node or cluster ID.
 func ValidateID(id string) error {
 	if id == "" || len(id) > MaxIDBytes {
 		return fmt.Errorf("name %q has %d bytes, must have 1 to %d", id, len(id), MaxIDBytes)
@@ -64,7 +65,7 @@ func ValidateID(id string) error {
 	return nil
 }
 
-// errGreeting marks bytes that are no greeting of this program.
+// errGreeting indicates that the bytes received are not a valid handshake.
 var errGreeting = errors.New("not a greeting between replicas")
 
 func (g greeting) encode() []byte {
@@ -76,7 +77,7 @@ func appendSum(out []byte) []byte {
 	return binary.LittleEndian.AppendUint32(out, crc32.Checksum(out, castagnoli))
 }
 
-// summed reads and keeps what it reads for readSum.
+// summed is a reader that computes a running checksum for readSum.
 type summed struct {
 	io.Reader
 	sum uint32
@@ -88,7 +89,7 @@ func (s *summed) Read(p []byte) (int, error) {
 	return n, err
 }
 
-// readSum reads the checksum of everything before it.
+// readSum reads a checksum and verifies it against the bytes read so far.
 func (s *summed) readSum() error {
 	var b [4]byte
 	if _, err := io.ReadFull(s.Reader, b[:]); err != nil {
@@ -144,14 +145,15 @@ func readText(r io.Reader) (string, error) {
 	return string(text), err
 }
 
-// The first byte of an answer. A node of version 2 knows the first two, and sends no more than one text behind them.
+// Values of an answer's first byte. A version 2 node knows only the first two, and sends just one string after them.
 const (
 	welcomed       = 0
 	refusedUnnamed = 1 // without a Hello
 	refusedByName  = 2
 )
 
-// answer is what the side that was dialled says: why it refuses, "" if it does not, and who it is, nil if it did not say so.
+// answer is the reply to a greeting. refusal is empty if the connection is accepted; hello is nil if the peer did not
+// identify itself.
 type answer struct {
 	refusal string
 	hello   *Hello

@@ -10,33 +10,33 @@ import (
 	"strings"
 )
 
-// Holding says what a replica has on its disk.
+// Holding describes the data on a replica's disk.
 type Holding uint8
 
 const (
-	// HoldsNothing is a new folder.
+	// HoldsNothing means that the data directory is new.
 	HoldsNothing Holding = 0
-	// HoldsMembers is a log with the first membership, and no round.
+	// HoldsMembers means that the log has the initial membership, but no rounds.
 	HoldsMembers Holding = 1
-	// HoldsRounds is a log or a checkpoint with rounds.
+	// HoldsRounds means that the log or a checkpoint has rounds.
 	HoldsRounds Holding = 2
-	// LostRounds is a folder whose log was set aside: the replica belonged to a cluster with rounds.
+	// LostRounds means that the log was quarantined: the replica belonged to a cluster with rounds.
 	LostRounds Holding = 3
 
 	lastHolding = LostRounds
 )
 
-// Identity tells a cluster from every other one, also from one of the same name. The zero value is none. The lowest bit of the last byte is
-// set in an identity that a cluster was given which had rounds before.
+// Identity distinguishes a cluster from all others, even those of the same name. The zero value means no identity. The
+// lowest bit of the last byte is set if the cluster already had rounds when it got its identity.
 type Identity [16]byte
 
-// Known reports whether it is one.
+// Known reports whether i is not the zero Identity.
 func (i Identity) Known() bool { return i != Identity{} }
 
 // Began reports whether the cluster has had this identity from its first round on.
 func (i Identity) Began() bool { return i.Known() && i[len(i)-1]&1 == 0 }
 
-// Of returns the identity of these random bytes.
+// Of turns the random bytes in i into an identity that records hadRounds.
 func (i Identity) Of(hadRounds bool) Identity {
 	i[len(i)-1] &^= 1
 	if hadRounds {
@@ -72,7 +72,7 @@ func (i Identity) Complete(random Identity) Identity {
 	return i
 }
 
-// String is the identity in hexadecimal, "" for none.
+// String returns the identity in hexadecimal, or "" for the zero Identity.
 func (i Identity) String() string {
 	if !i.Known() {
 		return ""
@@ -96,7 +96,7 @@ func (i *Identity) UnmarshalText(text []byte) error {
 // maxMembers is how many names a Hello can have.
 const maxMembers = 64
 
-// Hello is what a replica says of itself when two connect:
+// Hello is a replica's description of itself in a handshake:
 //
 //	size  field
 //	1+n   cluster
@@ -111,12 +111,13 @@ const maxMembers = 64
 type Hello struct {
 	Cluster, From string
 	Holding       Holding
-	// Identity is the cluster's. Until it is Settled it is that of a charter in the log which may not be committed.
+	// Identity is the cluster identity. Until Settled is true, it comes from a bootstrap entry that may not be
+	// committed.
 	Identity Identity
 	Settled  bool
 	Rules    uint64
 	Engine   string
-	// Members are the names that the cluster began with, as far as the replica knows, ascending.
+	// Members are the IDs of the initial members, as far as the replica knows, in ascending order.
 	Members []string
 }
 
@@ -187,7 +188,7 @@ func readID(r io.Reader) (string, error) {
 	return id, ValidateID(id)
 }
 
-// mismatch says why two replicas cannot be of one cluster, "" if they can. Both sides find the same.
+// mismatch returns the reason why two replicas cannot be in one cluster, or "" if they can. It is symmetric.
 func (h *Hello) mismatch(other *Hello) string {
 	if h.From > other.From {
 		h, other = other, h
@@ -220,13 +221,14 @@ func (h *Hello) OtherOrigin(other *Hello) bool {
 	return h.Provisional() && hasData && h.Identity.Origin() != other.Identity.Origin()
 }
 
-// older reports whether h has rounds from before there were identities, and other belongs to a cluster that began with one.
+// older reports whether h has rounds that predate cluster identities, while other's cluster was bootstrapped with one.
 func (h *Hello) older(other *Hello) bool {
 	return h.Holding == HoldsRounds && !h.Identity.Known() && other.Settled && other.Identity.Began()
 }
 
-// behind reports whether a replica that dials must not be heard yet: h knows its cluster for certain, and the other one has no sign of it in its log.
-// It cannot lead that cluster, and could lead another one. The leader brings it up to date on connections of its own.
+// behind reports whether the dialling replica other must be refused for now: h's identity is settled, and other's log
+// does not have it. Such a replica cannot lead this cluster, and might lead another. The leader updates it over
+// connections that the leader dials.
 func (h *Hello) behind(other *Hello) bool {
 	if other.Provisional() {
 		return h.Settled && h.Identity.Provisional() != other.Identity

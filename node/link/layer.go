@@ -19,21 +19,22 @@ import (
 	"github.com/lockstep-raft/lockstep/internal/access"
 )
 
-// Config says who this node is and where the others are.
+// Config identifies this node and its peers.
 type Config struct {
 	Self, Cluster string
-	// Peers are the addresses (host:port) by node ID. Who is not among them is refused.
+	// Peers maps node IDs to addresses (host:port). Other nodes are refused.
 	Peers map[string]string
-	// Address, if not nil, is asked in the place of Peers at each dial; "" is no peer.
+	// Address, if not nil, is called on each dial instead of consulting Peers. It returns "" for an unknown node.
 	Address func(id string) string
-	// Timeout bounds the greeting of an accepted connection, and dialling and greeting for a checkpoint.
+	// Timeout limits the handshake of an accepted connection, and the dial and handshake of a checkpoint connection.
 	Timeout time.Duration
-	// MessageBytes bounds what a peer that has dialled for Raft may send before it is answered; more ends the connection. 0: no bound.
+	// MessageBytes limits how much a peer may send on a Raft connection before it gets a reply; exceeding it closes the
+	// connection. Zero means no limit.
 	MessageBytes int64
-	// Acquaintances gives what this node says of itself and hears of others, for each greeting. It may wait for that; nil ends the greeting. Without
-	// the function the node says its names.
+	// Acquaintances is called for each handshake to get this node's Hello and its record of peers. It may block; a nil
+	// result aborts the handshake. If the field is nil, the Hello has only the cluster, node and member names.
 	Acquaintances func() *Acquaintances
-	// Keys put TLS on every connection; nil for none. Package node makes them from its Config.CertsDir.
+	// Keys, if not nil, enables TLS on every connection. Package node loads them from its Config.CertsDir.
 	Keys *access.Keys
 	// Dialer opens connections; nil uses TCP.
 	Dialer Dialer
@@ -44,7 +45,7 @@ type Dialer interface {
 	DialContext(ctx context.Context, network, address string) (net.Conn, error)
 }
 
-// names are the acquaintances of a node that says no more than names.
+// names returns Acquaintances whose Hello has only the cluster, node and member names.
 func (c *Config) names() *Acquaintances {
 	members := append(slices.Collect(maps.Keys(c.Peers)), c.Self)
 	slices.Sort(members)
@@ -57,12 +58,12 @@ func (c *Config) names() *Acquaintances {
 type Layer struct {
 	cfg      Config
 	listener net.Listener
-	// take is given the connections for a checkpoint; nil before there is a taker.
+	// take handles checkpoint connections. It is nil until TakeCheckpoints is called.
 	take atomic.Pointer[func(from string, conn net.Conn)]
-	// answerNote answers notes; nil before there is a taker.
+	// answerNote handles notes. It is nil until TakeNotes is called.
 	answerNote atomic.Pointer[func(Note) []byte]
 
-	// life ends with Close, and with it what is being dialled.
+	// life is canceled by Close, which aborts dials in progress.
 	life context.Context
 	end  context.CancelFunc
 
@@ -75,7 +76,7 @@ type Layer struct {
 
 var _ raft.StreamLayer = (*Layer)(nil)
 
-// NewLayer owns the listener from here on.
+// NewLayer returns a Layer that takes ownership of listener.
 func NewLayer(cfg Config, listener net.Listener) *Layer {
 	if cfg.Acquaintances == nil {
 		known := cfg.names()
@@ -86,11 +87,11 @@ func NewLayer(cfg Config, listener net.Listener) *Layer {
 	return s
 }
 
-// TakeCheckpoints says who is given the accepted connections on which a peer sends a checkpoint. The connection ends when take
-// returns. Without a taker they are closed at once.
+// TakeCheckpoints sets the handler for accepted connections on which a peer sends a checkpoint. The connection is
+// closed when take returns, or at once if there is no handler.
 func (s *Layer) TakeCheckpoints(take func(from string, conn net.Conn)) { s.take.Store(&take) }
 
-// idAddr is a node ID as raft's transport wants to see the address that it listens on.
+// idAddr presents a node ID as the net.Addr that raft's transport listens on.
 type idAddr string
 
 func (idAddr) Network() string  { return "lockstep" }
@@ -122,12 +123,12 @@ func (s *Layer) serve(from string, conn net.Conn) {
 	}
 }
 
-// judge says why this node does not talk to the one that greets it; "" welcomes it.
+// judge returns the reason to refuse a greeting, or "" to accept it.
 func (s *Layer) judge(known *Acquaintances, g *greeting) string {
 	switch {
 	case g.to != s.cfg.Self:
 		reason := fmt.Sprintf("this is node %q, not node %q: check the addresses of the peers", s.cfg.Self, g.to)
-		if g.purpose != purposeNote { // a note may be for a member that was here before
+		if g.purpose != purposeNote { // a note may be meant for a former member at this address
 			known.note(g.From, reason)
 		}
 		return reason
@@ -151,9 +152,9 @@ func (s *Layer) DialCheckpoint(id raft.ServerAddress) (net.Conn, error) {
 	return s.dial(id, purposeCheckpoint, s.cfg.Timeout)
 }
 
-// Ask connects to a peer to hear what it says of itself. Acquaintances judge it as they do on every connection.
+// Ask connects to a peer and returns its Hello, which Acquaintances checks as on any other connection.
 //
-// A peer that hangs up is there, so it is asked again: a replica ends all connections when it learns its cluster's identity.
+// Ask retries if the peer hangs up, because a replica closes its connections when it learns the cluster identity.
 func (s *Layer) Ask(id raft.ServerAddress, timeout time.Duration) (*Hello, error) {
 	const tries = 3
 	for try := 1; ; try++ {
@@ -180,7 +181,8 @@ func (s *Layer) dial(id raft.ServerAddress, use purpose, timeout time.Duration) 
 	return newFramedConn(conn, string(id)), nil
 }
 
-// greet connects to a peer and shakes hands. Of one that refuses, and of one that this node refuses, hello is there beside the error.
+// greet dials a peer and performs the handshake. If either side refuses, it returns the peer's Hello, if any, along
+// with the error.
 func (s *Layer) greet(id raft.ServerAddress, use purpose, timeout time.Duration) (*trackedConn, *Hello, error) {
 	addr, ok := s.cfg.Peers[string(id)]
 	if s.cfg.Address != nil {
@@ -222,7 +224,7 @@ func (s *Layer) greet(id raft.ServerAddress, use purpose, timeout time.Duration)
 	return tracked, said.hello, nil
 }
 
-// answered judges a peer by its answer.
+// answered checks a peer's answer and returns a *RefusedError if either side refuses.
 func answered(known *Acquaintances, id string, said answer) error {
 	reason := said.refusal
 	if said.hello == nil || said.hello.From != id {
@@ -236,15 +238,15 @@ func answered(known *Acquaintances, id string, said answer) error {
 	return nil
 }
 
-// RefusedError reports a peer that does not talk to this node, or to which this one does not talk.
+// RefusedError reports that a peer refused this node, or that this node refused the peer.
 type RefusedError struct{ Peer, Reason string }
 
 func (e *RefusedError) Error() string {
 	return fmt.Sprintf("connection with node %s refused: %s", e.Peer, e.Reason)
 }
 
-// Renew ends the connections that others must greet on again, now that this node has settled: those that it has dialled, and those of nodes that it
-// would not admit any more.
+// Renew closes the connections that need a new handshake now that this node's cluster identity is settled: those that
+// it dialled, and those from nodes that it would no longer admit.
 func (s *Layer) Renew() {
 	known := s.cfg.Acquaintances()
 	if known == nil {
@@ -294,7 +296,7 @@ func (s *Layer) Close() error {
 	return err
 }
 
-// track makes the connection end with the layer.
+// track registers conn so that Close closes it.
 func (s *Layer) track(conn net.Conn) (*trackedConn, error) {
 	c := &trackedConn{Conn: conn, layer: s}
 	s.mu.Lock()
@@ -309,7 +311,7 @@ func (s *Layer) track(conn net.Conn) (*trackedConn, error) {
 type trackedConn struct {
 	net.Conn
 	layer *Layer
-	from  string       // who dialled it, once it has greeted
+	from  string       // the dialler's node ID, set after the handshake
 	to    atomic.Value // the raft.ServerAddress that this node has dialled
 }
 

@@ -12,28 +12,28 @@ import (
 	"github.com/hashicorp/raft"
 )
 
-// Two replicas of clusters of one name can swap a note each, also if they exchange no message of Raft: that is how a new member learns of its cluster. A note is
-// one line in frames. The side that dialled sends first.
+// Two replicas with the same cluster name can exchange notes even if they exchange no Raft messages. That is how a new
+// member learns about its cluster. A note is one line of text, sent in frames. The dialler sends first.
 
 // maxNoteBytes bounds a note.
 const maxNoteBytes = 64 << 10
 
-// ErrNoNotes says that a peer runs a program from before members could change.
+// ErrNoNotes indicates that a peer runs a version that predates membership changes.
 var ErrNoNotes = errors.New("its program is too old for changes of members")
 
-// Note is a line without its end, and who has sent it.
+// Note is one line of text, without the newline, and its sender.
 type Note struct {
 	From *Hello
 	Text []byte
 }
 
-// TakeNotes says who answers the notes of others. Without a taker they get no answer.
+// TakeNotes sets the handler that answers peers' notes. Without a handler, notes get no answer.
 func (s *Layer) TakeNotes(answer func(Note) []byte) { s.answerNote.Store(&answer) }
 
 // Swap sends a note to a peer and returns the peer's.
 //
-// A node closes its connections once, when it learns its cluster's identity (see Renew). It must not count as silent
-// then, since a leader would miss that it is joining. So an exchange that was cut is made once more.
+// A node closes its connections once, when it learns the cluster identity (see Renew). It must not appear unreachable
+// then, or a leader would miss that it is joining. Swap therefore retries an interrupted exchange once.
 func (s *Layer) Swap(id raft.ServerAddress, text []byte, timeout time.Duration) (Note, error) {
 	note, err := s.swap(id, text, timeout)
 	for _, cut := range []error{io.EOF, io.ErrUnexpectedEOF, net.ErrClosed, syscall.ECONNRESET, syscall.EPIPE} {
@@ -58,7 +58,8 @@ func (s *Layer) swap(id raft.ServerAddress, text []byte, timeout time.Duration) 
 	return Note{hello, text}, err
 }
 
-// answeredNote judges the answer to a greeting for a note. The right peer refuses that only if it knows no notes.
+// answeredNote checks the handshake answer on a note connection. The intended peer refuses only if it does not support
+// notes.
 func answeredNote(id string, said answer) error {
 	switch {
 	case said.refusal == "":
@@ -69,12 +70,13 @@ func answeredNote(id string, said answer) error {
 	return &RefusedError{Peer: id, Reason: said.refusal}
 }
 
-// unknownPurpose is the refusal of a purpose. Newer programs know older ones by these words.
+// unknownPurpose returns the refusal for an unsupported purpose. Newer versions recognize older ones by this exact
+// text.
 func unknownPurpose(self string, p purpose) string {
 	return fmt.Sprintf("node %q knows no connections for purpose %d: is it of another version?", self, p)
 }
 
-// serveNote answers a note. What fails here is the asker's to tell.
+// serveNote answers a note. Errors are ignored: the sender reports the failed exchange.
 func (s *Layer) serveNote(from *Hello, conn net.Conn) {
 	answer := s.answerNote.Load()
 	if answer == nil || conn.SetDeadline(time.Now().Add(s.cfg.Timeout)) != nil {

@@ -10,9 +10,9 @@ import (
 	"github.com/lockstep-raft/lockstep/internal/access"
 )
 
-// With Config.Keys, TLS lies below the greeting, and each side's certificate must be that of the node that it says it is.
+// With Config.Keys, the handshake runs over TLS, and each side's certificate must match the node ID that it claims.
 
-// securedConn ends without a farewell, which a frozen peer would hold up. Frames tell whether a message is whole.
+// securedConn closes without a TLS close_notify, which a frozen peer could block. Framing detects truncated messages.
 type securedConn struct{ *access.Conn }
 
 func (c securedConn) Close() error {
@@ -20,7 +20,7 @@ func (c securedConn) Close() error {
 	return nil
 }
 
-// secureAccepted puts TLS on an accepted connection, if the layer has keys.
+// secureAccepted wraps an accepted connection in TLS, if the layer has keys.
 func (s *Layer) secureAccepted(conn net.Conn) net.Conn {
 	if s.cfg.Keys == nil {
 		return conn
@@ -28,7 +28,8 @@ func (s *Layer) secureAccepted(conn net.Conn) net.Conn {
 	return securedConn{s.cfg.Keys.Accept(conn)}
 }
 
-// secureDialled puts TLS on a dialled connection, if the layer has keys. A certificate that is refused is a mismatch.
+// secureDialled wraps a dialled connection in TLS, if the layer has keys. A rejected certificate is recorded as a
+// mismatch.
 func (s *Layer) secureDialled(conn net.Conn, id string, timeout time.Duration) (net.Conn, error) {
 	if s.cfg.Keys == nil {
 		return conn, nil
@@ -47,7 +48,8 @@ func (s *Layer) secureDialled(conn net.Conn, id string, timeout time.Duration) (
 	return securedConn{secured}, nil
 }
 
-// proves says why an accepted connection does not prove who greets on it. Such a greeting is not believed, and leaves no trace.
+// proves returns an error if the connection's certificate does not authenticate the sender of g. Such a greeting is
+// neither trusted nor recorded.
 func proves(conn net.Conn, g *greeting) error {
 	c, ok := conn.(securedConn)
 	if !ok {

@@ -8,9 +8,9 @@ import (
 	"time"
 )
 
-// welcomingConn is an accepted connection. The greeting is read and answered with the first Read, so that a slow or
-// hostile peer never holds up the accept loop. A connection that is not for Raft is served within that Read, on the goroutine
-// that Raft's transport has for it, and looks to Raft like one that the other side closed.
+// welcomingConn is an accepted connection. The first Read performs the handshake, so that a slow or hostile peer never
+// blocks the accept loop. A non-Raft connection is served within that Read, on the goroutine that Raft's transport
+// started for it, and looks to Raft as if the peer had closed it.
 type welcomingConn struct {
 	net.Conn
 	judge   func(*Acquaintances, *greeting) string
@@ -18,9 +18,9 @@ type welcomingConn struct {
 	serve   func(from string, conn net.Conn)
 	note    func(from *Hello, conn net.Conn)
 	timeout time.Duration
-	// proves refuses a greeting that the caller's certificate does not back.
+	// proves returns an error if the peer's certificate does not match its greeting.
 	proves func(*greeting) error
-	// welcomed is told who has greeted.
+	// welcomed is called with the peer's ID after a successful handshake.
 	welcomed func(from string)
 	// most is Config.MessageBytes.
 	most int64
@@ -38,7 +38,7 @@ func (c *welcomingConn) Read(p []byte) (int, error) {
 	return c.framed.Read(p)
 }
 
-// Write implements net.Conn. Nothing is written before something was read.
+// Write implements net.Conn. It must not be called before a successful Read.
 func (c *welcomingConn) Write(p []byte) (int, error) { return c.framed.Write(p) }
 
 func (c *welcomingConn) begin() {
@@ -47,7 +47,7 @@ func (c *welcomingConn) begin() {
 		c.err = err
 		return
 	}
-	if g.purpose != purposeNote { // any name may bring one, so it stays among the connections of strangers
+	if g.purpose != purposeNote { // any node may send a note, so it still counts against MaxUngreeted
 		c.welcomed(g.From)
 	}
 	c.framed = newFramedConn(c.Conn, g.From)
@@ -73,7 +73,7 @@ func (c *welcomingConn) welcome() (greeting, error) {
 		err = c.proves(&g)
 	}
 	if err != nil {
-		_, _ = c.Conn.Write(answer{refusal: err.Error()}.encode()) // one of another version may understand it
+		_, _ = c.Conn.Write(answer{refusal: err.Error()}.encode()) // a peer of another version may understand this
 		return greeting{}, fmt.Errorf("refused connection from %s: %w", c.RemoteAddr(), err)
 	}
 	known := c.known()
@@ -90,7 +90,7 @@ func (c *welcomingConn) welcome() (greeting, error) {
 	return g, c.SetDeadline(time.Time{})
 }
 
-// greet shakes hands on a connection that this node dialled.
+// greet performs the handshake on a connection that this node dialled.
 func greet(conn net.Conn, g greeting, timeout time.Duration) (answer, error) {
 	if err := conn.SetDeadline(time.Now().Add(timeout)); err != nil {
 		return answer{}, err

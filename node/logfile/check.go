@@ -11,10 +11,10 @@ import (
 	"github.com/lockstep-raft/lockstep/internal/wal"
 )
 
-// DamageError says what in a log file is wrong.
+// DamageError describes corruption in a log file.
 type DamageError struct {
 	Path string
-	// Page is the number of the page that shows it.
+	// Page is the number of the page where the corruption was found.
 	Page   uint64
 	Reason string
 }
@@ -29,15 +29,17 @@ const (
 	indexBytes    = 8
 )
 
-// Check reads every page of the log file that its entries are found through. What it finds is a *DamageError; other errors are of
-// reading the file. Nobody may write to it meanwhile. It takes as long as reading the file, and memory for its largest entry.
+// Check verifies every page of the log file that is needed to reach its entries. It returns a *DamageError for
+// corruption; other errors are I/O errors. The file must not be written concurrently. Check takes as long as reading
+// the file, and needs memory for the largest entry.
 func Check(path string) error { return Entries(path, nil) }
 
 // CheckSalvageable is Check, but accepts a bbolt file with one corrupt meta page. bbolt reads such a file by the other
 // meta page, which may predate the newest write.
 func CheckSalvageable(path string) error { return checkFile(path, checker{salvage: true}) }
 
-// Entries is Check, and calls each with the index and the stored bytes of every entry on the way. An error of each ends it.
+// Entries is like Check, but also calls each with the index and stored bytes of every entry. It stops if each returns
+// an error.
 func Entries(path string, each func(index uint64, stored []byte) error) error {
 	return checkFile(path, checker{each: each})
 }
@@ -76,7 +78,7 @@ type checker struct {
 	pageSize uint64
 	salvage  bool   // one valid meta page is enough
 	used     []bool // by page, up to the high-water mark
-	// entries is set within the bucket of entries; last is the index before.
+	// entries is true while walking the entries bucket; last is the previous entry's index.
 	entries bool
 	last    uint64
 	each    func(index uint64, stored []byte) error
@@ -101,7 +103,7 @@ func (c *checker) check() error {
 	return c.tree(m.root, span{}, true)
 }
 
-// page reads a page of the tree with all that belongs to it, which no other part of the tree may use.
+// page reads a page and its overflow pages, and checks that no other part of the tree uses them.
 func (c *checker) page(id uint64) (page, error) {
 	if id >= uint64(len(c.used)) {
 		return nil, bad(id, "is beyond the file's %d pages", len(c.used))
@@ -128,7 +130,7 @@ func (c *checker) page(id uint64) (page, error) {
 	return p, err
 }
 
-// freelist checks the list of free pages, if the file has one: no other part may use them.
+// freelist checks the list of free pages and marks them, so that the tree may not use them.
 func (c *checker) freelist(id uint64) error {
 	p, err := c.page(id)
 	if err != nil {
@@ -150,10 +152,10 @@ func (c *checker) freelist(id uint64) error {
 	return nil
 }
 
-// span bounds the keys of a page: from min, and below max; nil is no bound.
+// span is the key range [min, max) of a page. A nil bound means unbounded.
 type span struct{ min, max []byte }
 
-// tree checks a page and all below it. top is the bucket of buckets.
+// tree checks a page and its descendants. top is true in the root bucket, which holds the other buckets.
 func (c *checker) tree(id uint64, within span, top bool) error {
 	p, err := c.page(id)
 	if err != nil {
@@ -219,7 +221,7 @@ func (s span) holds(key []byte) bool {
 	return bytes.Compare(s.min, key) <= 0 && (s.max == nil || bytes.Compare(key, s.max) < 0)
 }
 
-// bucket checks a bucket by what its parent holds: the number of its page, or that page itself, if it is small.
+// bucket checks a bucket, given its value in the parent: a root page number or, for a small bucket, an inline page.
 func (c *checker) bucket(id uint64, name string, value []byte) error {
 	if len(value) < bucketHeader {
 		return bad(id, "has a bucket of %d bytes", len(value))
@@ -236,7 +238,7 @@ func (c *checker) bucket(id uint64, name string, value []byte) error {
 	return c.leaf(id, inside, span{}, false)
 }
 
-// entry checks that an entry follows the one before.
+// entry checks that an entry's index follows the previous one.
 func (c *checker) entry(id uint64, key, stored []byte) error {
 	if len(key) != indexBytes {
 		return bad(id, "has an entry with a key of %d bytes", len(key))

@@ -14,8 +14,9 @@ import (
 //	12  4  how many pages more belong to it
 //	16     elements of 16 bytes, and behind them keys and values
 //
-// A branch's element is the key's place (counted from the element; 4 bytes), its size (4) and the child's number (8); a leaf's is 1
-// for a bucket (4), the key's place (4), its size (4) and the value's (4), which follows the key.
+// A branch element holds the key's offset from the element (4 bytes), the key's size (4) and the child's page number
+// (8). A leaf element holds flags, 1 for a bucket (4), the key's offset (4), the key's size (4) and the value's size
+// (4). The value follows the key.
 type page []byte
 
 const (
@@ -101,7 +102,8 @@ func (p page) leaves() ([]leafElement, error) {
 	return out, nil
 }
 
-// numbers are what a list of free pages has: 8 bytes each, their count first if it does not fit in the header.
+// numbers returns the page numbers in a freelist page. Each is 8 bytes; their count precedes them if it does not fit in
+// the header.
 func (p page) numbers() ([]uint64, error) {
 	rest, count := p[pageHeader:], uint64(p.count())
 	if count == manyFree {
@@ -117,10 +119,10 @@ func (p page) numbers() ([]uint64, error) {
 	return out, nil
 }
 
-// manyFree is the count of a list whose count is elsewhere.
+// manyFree in a freelist's header means that the real count is the first element.
 const manyFree = 0xFFFF
 
-// meta is what pages 0 and 1 hold behind their header:
+// meta is the content of pages 0 and 1, after the page header:
 //
 //	0   4  magic       16  8  root's page     40  8  pages in the file that were ever used
 //	4   4  version     24  8  (a counter)     48  8  number of the newest write

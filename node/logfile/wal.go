@@ -6,10 +6,11 @@ import (
 	"github.com/lockstep-raft/lockstep/internal/wal"
 )
 
-// walPageBytes turns an offset into the page that a DamageError names.
+// walPageBytes is the page size used to convert an offset into DamageError.Page.
 const walPageBytes = 4096
 
-// checkWAL is Entries for a file of package wal, which checks its records when it is opened. Without each, no entry is read.
+// checkWAL implements Entries for a file of package wal, which verifies its records on open. If each is nil, no entries
+// are read.
 func checkWAL(path string, each func(index uint64, stored []byte) error) error {
 	log, err := wal.Read(path)
 	if damage, found := errors.AsType[*wal.DamageError](err); found {

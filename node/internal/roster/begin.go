@@ -18,9 +18,9 @@ const (
 // Request is a change that an operator asks for.
 type Request struct {
 	Action, ID string
-	// Place is the member's from now on; empty leaves it as it is.
+	// Place is the member's new addresses. The zero value keeps the current ones.
 	Place Place
-	// Old is the member that ID replaces, which may be ID.
+	// Old is the member that ID replaces. It may equal ID.
 	Old string
 }
 
@@ -67,7 +67,7 @@ func (s *Survey) strangerError(id string) error {
 	return fmt.Errorf("%s is no member: the members are %s", id, strings.Join(s.Names(), ", "))
 }
 
-// add brings in a new member. For one that is there it gives up any other intent, and gives the vote back.
+// add adds a new member. For an existing member, it cancels any other intent and restores the vote.
 func (s *Survey) add(r Request) (Member, error) {
 	m, known := s.Find(r.ID)
 	switch at := s.Heard[s.Leader].Places[r.ID]; {
@@ -83,7 +83,7 @@ func (s *Survey) add(r Request) (Member, error) {
 	return Member{ID: m.ID, Place: m.Place, Intent: Join}, nil
 }
 
-// succeed brings in a new member in the place of another one.
+// succeed adds a new member that replaces one with a different ID.
 func (s *Survey) succeed(r Request) (Member, error) {
 	m, known := s.Find(r.ID)
 	switch {
@@ -102,7 +102,7 @@ func (s *Survey) succeed(r Request) (Member, error) {
 	return s.move(Member{ID: r.ID, Intent: Join, Replaces: r.Old}, r.Place)
 }
 
-// move gives a member a place, unless that is taken. A mistyped place must not cut off a replica that runs.
+// move sets a member's addresses, unless they are in use. A mistyped address must not disconnect a running replica.
 func (s *Survey) move(m Member, to Place) (Member, error) {
 	places := s.Heard[s.Leader].Places
 	if to == (Place{}) || to == places[m.ID] {

@@ -12,32 +12,34 @@ import (
 	"github.com/hashicorp/raft"
 )
 
-// Book is what a replica knows of the members. Until they are changed, that is what its flags say. Any goroutine may call it.
+// Book is a replica's view of the membership. Until the first membership change, it reflects the command-line flags. It
+// is safe for concurrent use.
 //
-// Of a flag and a place in the roster the newer one counts. So a replica can be started with its old flags for ever, and a cluster that has
-// moved as a whole, and has no leader to tell, with new ones.
+// If a flag and the roster disagree on an address, the newer one wins. A replica can therefore always restart with its
+// old flags, and a cluster that has moved as a whole, with no leader to record the move, can start with new flags.
 type Book struct {
 	self  string
 	flags map[string]Place
 	page  atomic.Pointer[page]
-	// dialled has, by name, the raft.ServerAddress that Raft has used last. It may be of a roster that is not known to be committed.
+	// dialled maps an ID to the raft.ServerAddress that Raft used last, which may come from an uncommitted roster.
 	dialled sync.Map
-	// left has, by name, the last raft.ServerAddress of those that were removed. Raft tries it once more, when another replica may be there.
+	// left maps the ID of a removed member to its last raft.ServerAddress. Raft dials it once more, by which time
+	// another replica may have that address.
 	left sync.Map
 }
 
-// page is what a replica stores. It is immutable.
+// page is the persistent state of a Book. It is immutable.
 type page struct {
 	Roster
-	// Founders are the members that the cluster began with, ascending. Replicas greet each other with these names for ever.
+	// Founders are the initial members, in ascending order. Handshakes always carry these names.
 	Founders []string `json:"founders"`
-	// Outdated has the flags as they were when the roster gave a member its place.
+	// Outdated holds each member's flag value at the time the roster set its addresses.
 	Outdated map[string]Place `json:"outdated,omitempty"`
-	// Hearsay has the places of members that only other replicas have flags for.
+	// Hearsay holds addresses that were learned from other replicas' flags.
 	Hearsay map[string]Place `json:"hearsay,omitempty"`
 }
 
-// NewBook begins with the members that a replica was told of, itself among them.
+// NewBook returns a Book with the configured members, which include self.
 func NewBook(self string, told []Member) *Book {
 	b, p := &Book{self: self, flags: map[string]Place{}}, &page{Roster: Roster{Index: firstIndex}}
 	for _, m := range told {
@@ -49,7 +51,7 @@ func NewBook(self string, told []Member) *Book {
 	return b
 }
 
-// Load goes on with what Learn has given to keep. Nothing is as good as the flags.
+// Load restores the state that Learn passed to keep. If kept is empty, the flags stay in effect.
 func (b *Book) Load(kept []byte) error {
 	if len(kept) == 0 {
 		return nil
@@ -65,10 +67,10 @@ func (b *Book) Load(kept []byte) error {
 	return nil
 }
 
-// Roster is the newest that is known to be committed.
+// Roster returns the newest roster known to be committed.
 func (b *Book) Roster() Roster { return b.page.Load().Roster }
 
-// Founders are the members that the cluster began with, ascending.
+// Founders returns the initial members, in ascending order.
 func (b *Book) Founders() []string { return b.page.Load().Founders }
 
 // Place returns a replica's addresses, or the zero Place if they are unknown.
@@ -84,7 +86,7 @@ func (b *Book) Place(id string) Place {
 	return cmp.Or(flag, m.Place, p.Hearsay[id])
 }
 
-// Places are those of all members, and the replica's own.
+// Places returns the addresses of all members and of this replica.
 func (b *Book) Places() map[string]Place {
 	places := map[string]Place{}
 	for _, id := range append(b.Roster().Names(), b.self) {
@@ -93,7 +95,7 @@ func (b *Book) Places() map[string]Place {
 	return places
 }
 
-// Dials notes the address by which Raft calls a replica.
+// Dials records the address that Raft uses to dial a replica.
 func (b *Book) Dials(id raft.ServerID, address raft.ServerAddress) {
 	if last, _ := b.left.Load(id); string(id) == string(address) || last == address {
 		return
@@ -103,12 +105,13 @@ func (b *Book) Dials(id raft.ServerID, address raft.ServerAddress) {
 	}
 }
 
-// Recall lets a replica that is no member be dialled, until the next change.
+// Recall allows a non-member to be dialled until the next membership change.
 func (b *Book) Recall(id string, at Place) {
 	b.dialled.Store(raft.ServerID(id), Member{ID: id, Place: at}.Address())
 }
 
-// Dial is the host:port of a replica's Raft port. A candidate may need the vote of a member that only its log has yet.
+// Dial returns the host:port of a replica's Raft port. It prefers the address that Raft last used, because a candidate
+// may need the vote of a member that so far appears only in its log.
 func (b *Book) Dial(id string) string {
 	if address, ok := b.dialled.Load(raft.ServerID(id)); ok {
 		known, _ := b.Roster().Find(id)
@@ -119,14 +122,15 @@ func (b *Book) Dial(id string) string {
 	return b.Place(id).Raft
 }
 
-// News is a committed roster, from the log or from another replica. That one also tells the founders, and where it reaches the members.
+// News is a committed roster, from the log or from another replica. A replica also sends the initial members and the
+// addresses that it uses.
 type News struct {
 	Roster   Roster
 	Founders []string
 	Places   map[string]Place
 }
 
-// Learn takes what is new, once keep has stored it. It reports whether anything was. Calls must not overlap.
+// Learn adopts a newer roster after keep has persisted it, and reports whether it did. Calls must not overlap.
 func (b *Book) Learn(n News, keep func([]byte) error) (bool, error) {
 	old := b.page.Load()
 	if !n.Roster.Changed() || n.Roster.Index <= old.Index {

@@ -1,21 +1,25 @@
-// Package roster says who the members of a cluster are, and decides how they may change. It does no input or output and has no goroutines.
+// Package roster tracks the members of a cluster and decides how they may change. It does no I/O and starts no
+// goroutines.
 //
-// A change is first one entry of the Raft log that only notes an intent at a member. Whoever leads then takes the steps, one entry each:
+// A change starts with one Raft log entry that only records an intent on a member. The current leader then carries out
+// the steps, one entry each:
 //
 //	add       no vote, Join ──► has caught up ──► votes
-//	remove    Leave ──► hands leadership on ──► gone
-//	demote    Rest ──► hands leadership on ──► no vote
+//	remove    Leave ──► transfers leadership ──► gone
+//	demote    Rest ──► transfers leadership ──► no vote
 //	replace   by another name:  the new one is added ──► the old one is removed
-//	          by the same name: Join ──► no vote ──► was started anew and has caught up ──► votes
+//	          by the same name: Join ──► no vote ──► has restarted and has caught up ──► votes
 //
-// Begin judges a request, and Next finds the next step. Both go by what the members have just said of themselves (Standing).
-// A Book is what one replica remembers: the newest committed roster, and where the members are reached.
+// Begin validates a request, and Next returns the next step. Both rely on the status that the members have just
+// reported (Standing). A Book is one replica's view: the newest committed roster and the members' addresses.
 //
 // # Invariants
 //
-//   - One member at most has an intent that is not carried out.
-//   - No voter is taken out while another one is joining.
-//   - The voters change only if a majority of the new voters answers, has its data, and knows the present roster. A voter of hashicorp/raft refuses
-//     candidates that it does not know as voters, so anything less could leave sound replicas without a leader for good.
-//   - No leader takes itself out. In hashicorp/raft it would not stand again, though the others may need its log (Ongaro §4.2.2).
+//   - At most one member has a pending intent.
+//   - No voter is removed or demoted while another is joining.
+//   - The voters change only if a majority of the new voters responds, has its data, and knows the current roster. A
+//     hashicorp/raft voter rejects candidates that it does not know as voters, so anything less could leave healthy
+//     replicas permanently without a leader.
+//   - A leader never removes or demotes itself. In hashicorp/raft it would not stand for election again, though the
+//     others may need its log (Ongaro §4.2.2).
 package roster

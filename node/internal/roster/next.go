@@ -2,21 +2,21 @@ package roster
 
 import "fmt"
 
-// Op is one call of Raft.
+// Op is the Raft operation that a Step performs.
 type Op uint8
 
 const (
-	// Store writes a member's record. It may give the vote, and never takes it.
+	// Store writes a member's record. It may promote the member to voter, but never demotes it.
 	Store Op = iota + 1
-	// TakeVote leaves the rest of the record as it is.
+	// TakeVote demotes the member and leaves the rest of its record unchanged.
 	TakeVote
-	// Drop ends the membership.
+	// Drop removes the member.
 	Drop
-	// HandOn makes the member the leader.
+	// HandOn transfers leadership to the member.
 	HandOn
 )
 
-// Step is what a leader does next. The zero value is nothing.
+// Step is the leader's next action. The zero value means that there is nothing to do.
 type Step struct {
 	Op     Op
 	Member Member

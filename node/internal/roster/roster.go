@@ -11,16 +11,16 @@ import (
 // Most is the largest number of members. There is one more while a member is replaced by another name.
 const Most = 9
 
-// Place is where a member is reached: host:port of its two ports.
+// Place is a member's Raft and HTTP addresses, each as host:port.
 type Place struct {
 	Raft string `json:"raft,omitempty"`
 	HTTP string `json:"http,omitempty"`
 }
 
-// String is the place as the flag --peer has it.
+// String formats p as in the --peer flag.
 func (p Place) String() string { return p.Raft + "," + p.HTTP }
 
-// Intent is what is to become of a member.
+// Intent is the change requested for a member.
 type Intent string
 
 // The intents. A member without one stays as it is.
@@ -34,21 +34,22 @@ const (
 type Member struct {
 	ID    string `json:"id"`
 	Voter bool   `json:"voter"`
-	// Place is empty for a member that the others find by their flags.
+	// Place is empty if the other replicas take the member's addresses from their flags.
 	Place
 	Intent Intent `json:"intent,omitempty"`
 	// Replaces is the member that leaves once this one votes.
 	Replaces string `json:"replaces,omitempty"`
-	// NotLife is a Standing.Life in which the member gets no vote, since its disk is about to be replaced.
+	// NotLife is the Standing.Life of a process that must not be promoted, since its disk is about to be replaced.
 	NotLife string `json:"not_life,omitempty"`
 }
 
-// fields are those that the address holds, by their keys.
+// fields returns the fields that Address encodes, by query key.
 func (m *Member) fields() map[string]*string {
 	return map[string]*string{"raft": &m.Raft, "http": &m.HTTP, "intent": (*string)(&m.Intent), "replaces": &m.Replaces, "not-life": &m.NotLife}
 }
 
-// Address is the member as Raft stores it, in the log and in checkpoints: its name, and the fields that are set as the query of a URL.
+// Address encodes the member as Raft stores it in the log and in checkpoints: its ID, followed by its non-empty fields
+// as a URL query.
 func (m Member) Address() raft.ServerAddress {
 	query := url.Values{}
 	for key, value := range m.fields() {
@@ -70,7 +71,7 @@ func MemberOf(s raft.Server) Member {
 	return m
 }
 
-// Doing says in a word which change of the member is under way, "" for none.
+// Doing returns a word for the member's change in progress, or "" if there is none.
 func (m Member) Doing() string {
 	switch {
 	case m.Intent == Join:
@@ -87,15 +88,15 @@ func (m Member) Doing() string {
 
 // Roster is a committed Raft configuration. Its slice must not be modified.
 type Roster struct {
-	// Index is its place in the log.
+	// Index is the log index of the configuration.
 	Index   uint64   `json:"index"`
 	Members []Member `json:"members"`
 }
 
-// firstIndex is where every log has the members that the cluster began with.
+// firstIndex is the log index of the initial configuration.
 const firstIndex = 1
 
-// Of reads the configuration at a log index.
+// Of returns the Roster for configuration c at the given log index.
 func Of(index uint64, c raft.Configuration) Roster {
 	r := Roster{Index: index}
 	for _, s := range c.Servers {
@@ -108,7 +109,7 @@ func Of(index uint64, c raft.Configuration) Roster {
 // Changed reports whether the members were changed since the cluster began.
 func (r Roster) Changed() bool { return r.Index > firstIndex }
 
-// Find looks for a member.
+// Find returns the member with the given ID.
 func (r Roster) Find(id string) (Member, bool) {
 	return r.first(func(m Member) bool { return m.ID == id })
 }
@@ -119,7 +120,7 @@ func (r Roster) Has(id string) bool {
 	return found
 }
 
-// Changing finds the member whose change is under way.
+// Changing returns the member that has a change in progress, if any.
 func (r Roster) Changing() (Member, bool) {
 	return r.first(func(m Member) bool { return m.Doing() != "" })
 }
@@ -131,7 +132,7 @@ func (r Roster) first(is func(Member) bool) (Member, bool) {
 	return Member{}, false
 }
 
-// Names are those of all members.
+// Names returns the IDs of all members.
 func (r Roster) Names() (names []string) {
 	for _, m := range r.Members {
 		names = append(names, m.ID)
@@ -139,7 +140,7 @@ func (r Roster) Names() (names []string) {
 	return names
 }
 
-// Voters are the names of the members that vote.
+// Voters returns the IDs of the voting members.
 func (r Roster) Voters() (names []string) {
 	for _, m := range r.Members {
 		if m.Voter {

@@ -7,34 +7,35 @@ import (
 	"time"
 )
 
-// Standing is what two replicas tell each other about membership, as JSON.
+// Standing is the membership status that replicas exchange, as JSON.
 type Standing struct {
-	// Roster is the newest that the replica knows, Places where it reaches the members and itself.
+	// Roster is the newest roster that the replica knows. Places holds its addresses for the members and itself.
 	Roster Roster           `json:"roster"`
 	Places map[string]Place `json:"places"`
-	// Life tells one start of the replica from another.
+	// Life identifies one run of the replica. It changes on every restart.
 	Life    string `json:"life"`
 	Leads   bool   `json:"leads"`
 	Joining bool   `json:"joining"`
 	// Committed is the newest log entry that the replica holds and knows to be committed. Applied is the newest that its state machine has finished.
 	Committed uint64 `json:"committed"`
 	Applied   uint64 `json:"applied"`
-	// Unled is for how long it has heard no leader.
+	// Unled is how long the replica has not heard from a leader.
 	Unled time.Duration `json:"unled"`
 }
 
-// Survey is what a leader knows when it decides.
+// Survey is the input to a leader's membership decisions.
 type Survey struct {
 	Roster
 	Leader string
-	// Heard has the members that have just answered, the leader too. Silent says why the others have not.
+	// Heard holds the status of the members that just responded, including the leader. Silent holds the errors of the
+	// others.
 	Heard  map[string]Standing
 	Silent map[string]error
 	// Goal is a log index that was committed a moment ago. A member that holds it has caught up.
 	Goal uint64
 }
 
-// unfit says why a member cannot be counted on, nil if it can. It must have applied the log up to an index.
+// unfit returns an error unless the member responds, is not joining, and has applied the log up to the given index.
 func (s *Survey) unfit(id string, applied uint64) error {
 	standing, answers := s.Heard[id]
 	switch {
@@ -68,7 +69,8 @@ func (s *Survey) majority(voters []string, applied uint64) (fit []string, err er
 	return fit, nil
 }
 
-// othersJoined is the rule that protects acknowledged data. A joining voter has lost what it acknowledged, and the one that is to go may have the last copy.
+// othersJoined returns an error if a voter other than leaving is joining. This protects acknowledged data: a joining
+// voter has lost what it acknowledged, and the leaving member may have the last copy.
 func (s *Survey) othersJoined(leaving string) error {
 	for _, id := range s.Voters() {
 		if id != leaving && s.Heard[id].Joining {
