@@ -5,7 +5,7 @@ import "strings"
 // maxReason bounds the reason in an answer, in bytes.
 const maxReason = 500
 
-// AnswerText is the Text of a Returned that is OK: the status and, behind a colon, why the call ended so.
+// AnswerText returns the Text of a Returned event whose outcome is OK: the status, then a colon and the reason, if any.
 func AnswerText(status, reason string) string {
 	if len(reason) > maxReason {
 		reason = strings.ToValidUTF8(reason[:maxReason], "") + "…"
@@ -13,7 +13,7 @@ func AnswerText(status, reason string) string {
 	return with(status, reason)
 }
 
-// Answer gives both parts of AnswerText. Of a call without a result, the status is "" and the reason the error.
+// Answer returns the two parts of AnswerText. For a call without a result, status is "" and reason is the error.
 func (e *Event) Answer() (status, reason string) {
 	if e.Outcome != OK {
 		return "", e.Text

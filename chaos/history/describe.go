@@ -8,15 +8,15 @@ import (
 	"github.com/lockstep-raft/lockstep/pagetrie"
 )
 
-// String tells the event in words, with its time: "12.5s  node 2 crashed: fault 4".
+// String describes the event with its time: "12.5s  node 2 crashed: fault 4".
 func (e *Event) String() string {
 	return fmt.Sprintf("%-9s %s", Clock(e.At), e.Words())
 }
 
-// Clock is a time as people read it in a list: seconds with three digits.
+// Clock formats t as seconds with three decimal places.
 func Clock(t time.Duration) string { return fmt.Sprintf("%.3fs", t.Seconds()) }
 
-// Words tells the event without its time.
+// Words describes the event without its time.
 func (e *Event) Words() string {
 	if text := e.runWords(); text != "" {
 		return text
@@ -34,7 +34,7 @@ func (e *Event) who() string {
 	return fmt.Sprintf("node %d", e.Node)
 }
 
-// runWords are of the events that are not chiefly a node's.
+// runWords describes events that are not primarily about a node.
 func (e *Event) runWords() string {
 	switch e.Kind {
 	case FaultBegin:
@@ -89,7 +89,7 @@ func (e *Event) answer() string {
 	return with(fmt.Sprintf(", round %d", e.Round), e.Text)
 }
 
-// nodeWords are what a node did, behind its name.
+// nodeWords describes what a node did. The caller prepends the node's name.
 func (e *Event) nodeWords() string {
 	switch e.Kind {
 	case Started:
@@ -118,7 +118,7 @@ func (e *Event) nodeWords() string {
 	return e.logWords()
 }
 
-// logWords are what a node did to its log, state and checkpoints.
+// logWords describes what a node did to its log, state and checkpoints.
 func (e *Event) logWords() string {
 	switch e.Kind {
 	case Appended:
@@ -156,7 +156,7 @@ func (e *Event) logWords() string {
 	return ""
 }
 
-// faultWords is a fault's line without its times, which the events have.
+// faultWords returns a fault's plan line without its start time, which the event already carries.
 func faultWords(line string) string {
 	words := strings.Fields(line)
 	if len(words) > 2 && words[0] == "at" {
@@ -215,7 +215,7 @@ func times(n uint64) string {
 // ShortRoot is the beginning of a root, enough to tell roots apart by eye.
 func ShortRoot(r pagetrie.Hash) string { return r.String()[:12] }
 
-// MarshalJSON is the event as in a history's line.
+// MarshalJSON encodes the event as a history line, without the newline.
 func (e Event) MarshalJSON() ([]byte, error) {
 	line := appendEvent(nil, &e)
 	return line[:len(line)-1], nil

@@ -11,10 +11,10 @@ import (
 	"github.com/lockstep-raft/lockstep/pagetrie"
 )
 
-// format is the version of the text.
+// format is the version of the history file format.
 const format = 1
 
-// fieldsOf gives the fields of an event that are not zero.
+// fieldsOf returns the set of the event's non-zero fields.
 func fieldsOf(e *Event) field {
 	var set field
 	add := func(f field, there bool) {
@@ -45,7 +45,7 @@ func fieldsOf(e *Event) field {
 	return set
 }
 
-// Validate reports fields that the kind must have and does not, or has and must not.
+// Validate returns an error if the event lacks a field that its kind requires, or has one that its kind forbids.
 func (e *Event) Validate() error {
 	if e.Kind == 0 || int(e.Kind) >= len(kindSpecs) {
 		return fmt.Errorf("event of unknown kind %d", e.Kind)
@@ -137,7 +137,7 @@ func appendText(b []byte, text string) []byte {
 		if c := text[i]; c < ' ' || c > '~' || c == '"' || c == '\\' {
 			quoted, err := json.Marshal(text)
 			if err != nil {
-				panic(err) // a string always has a form
+				panic(err) // marshalling a string cannot fail
 			}
 			return append(b, quoted...)
 		}

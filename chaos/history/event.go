@@ -12,12 +12,12 @@ type Event struct {
 	// At is when it happened, since the run began: virtual time in a simulation.
 	At   time.Duration
 	Kind Kind
-	// Role is of a Node that has taken a part in Raft; Class what a client's Op is; Outcome how it ended.
+	// Role is the Raft role of Node. Class is the type of the client call Op, and Outcome is how it ended.
 	Role    Role
 	Class   Class
 	Outcome Outcome
-	// Node is the replica that it happened on or that says so, from 1; 0 is none. Peer is another replica: the sender of a
-	// checkpoint, the candidate of a vote.
+	// Node is the replica that the event happened on or was reported by, from 1; 0 means none. Peer is another replica,
+	// such as the sender of a checkpoint or the candidate of a vote.
 	Node, Peer uint8
 	// Slot is the place of a message in its round, from 0.
 	Slot uint32
@@ -38,46 +38,47 @@ type Event struct {
 	Count uint64
 	// Root is the state's root after Round.
 	Root pagetrie.Hash
-	// Digest is that of the entry's bytes at Index, of a reply, or of a checkpoint's files; 0 is not compared with anything. An
-	// answer whose reply is gone, because the message was sent again too late, has none.
+	// Digest is the digest of the entry at Index, of a reply, or of a checkpoint's files; 0 is never compared. It is 0
+	// for an answer whose reply was discarded before the message was resent.
 	Digest Digest
-	// Text is for people, except where the kind's specification says more; at most MaxText bytes.
+	// Text is human-readable unless the kind defines a format. It is at most MaxText bytes.
 	Text string
 }
 
 // MaxText bounds Event.Text. A Recorder shortens a longer one.
 const MaxText = 4096
 
-// Kind says what happened. It is the word in a history.
+// Kind is the type of an event.
 type Kind uint8
 
 // The kinds of events.
 const (
-	// FaultBegin and FaultEnd are a fault of the plan with its line as Text. Count at the end is how often it had an effect.
+	// FaultBegin and FaultEnd delimit a fault of the plan; Text is its plan line. In FaultEnd, Count is how often the
+	// fault had an effect.
 	FaultBegin Kind = iota + 1
 	FaultEnd
-	// Healed is the beginning of the quiet ending: no fault from here on, everything that was stopped is started.
+	// Healed starts the final, fault-free phase of the run, in which all stopped nodes are restarted.
 	Healed
-	// Ended is the end of the run, the last event. Text says why it came before the plan's end; then the run is undecided at best.
+	// Ended is the last event. If the run ended before its plan did, Text says why, and the run is undecided at best.
 	Ended
 	// Mark is a rare path that was reached: Text is a MarkName.
 	Mark
-	// Note is anything worth knowing.
+	// Note is a free-form remark.
 	Note
 
-	// Started is a node that begins to work with the state that it found on disk: Index, Term, Round and Root of its newest
-	// checkpoint, zeros for none, and To the last index of its log. Text is its options.
+	// Started records that a node started from its state on disk. Index, Term, Round and Root describe its newest
+	// checkpoint (zero if none), To is its last log index, and Text is its options.
 	Started
-	// Stopped is a node that has ended: Text says why. Crashed is one that a fault has ended.
+	// Stopped records that a node stopped; Text says why. Crashed records that a fault killed it.
 	Stopped
 	Crashed
-	// Panicked is a node that ended by a panic that nobody wanted. Diverged is one that found that its Root is not the one
-	// that the leader attests or, without a Root, that its live memory is not what its state holds.
-	// Stuck is a node, or the run if none is named, that works without getting on.
+	// Panicked records an unexpected panic. Diverged records that a node's Root differs from the one attested by the
+	// leader or, without a Root, that its live memory differs from its state. Stuck records that a node, or the run if
+	// Node is 0, is active but makes no progress.
 	Panicked
 	Diverged
 	Stuck
-	// RoleChanged is a node that is in a Role in a Term. Voted is a vote for Peer in a Term.
+	// RoleChanged records that a node took a Role in a Term. Voted records a vote for Peer in a Term.
 	RoleChanged
 	Voted
 	// Appended is an entry written to a node's log. Truncated is Index..To cut off the end of a log, Compacted Index..To off
@@ -90,34 +91,35 @@ const (
 	// Applied is a round that a node has applied. Executed is one message of it, with the digest of its reply.
 	Applied
 	Executed
-	// Published is a checkpoint that is visible on a node's disk. CheckpointRefused is a checkpoint that the node would not write or use;
-	// Text says why. Damaged is one that the harness has damaged; if Index is 0, it is the node's log,
-	// all that it has, or what of a checkpoint is verified only when it is read. CheckpointUnread is one that the disk failed to give to
-	// a node that was starting, with Text as the error: it may be whole, and it stays where it is.
+	// Published records that a checkpoint became visible on a node's disk. CheckpointRefused records that the node
+	// refused to write or use one; Text says why. Damaged records that the harness corrupted one; if Index is 0, it
+	// corrupted the node's log, all its data, or a part of a checkpoint that is verified only when read.
+	// CheckpointUnread records a disk error (Text) while a starting node read a checkpoint, which may be intact and is
+	// left in place.
 	Published
 	CheckpointRefused
 	CheckpointUnread
 	Damaged
-	// InstallSent is a checkpoint that a node begins to read, to send it to Peer; Sequence numbers such streams from 1.
-	// InstallBegin is one that begins to arrive from Peer, with Sequence if that is known. Installed is a node whose state became that of a checkpoint
-	// while it ran. InstallFailed is one that it did not take.
+	// InstallSent records that a node began reading a checkpoint to send to Peer; Sequence numbers such streams from 1.
+	// InstallBegin records that one began arriving from Peer, with Sequence if known. Installed records that a running
+	// node replaced its state with a checkpoint, and InstallFailed that it did not.
 	InstallSent
 	InstallBegin
 	Installed
 	InstallFailed
-	// Configured is a membership, as Text: the voters' numbers with commas between.
+	// Configured records a membership. Text is the comma-separated numbers of the voters.
 	Configured
 	// Gauge is a resource's size: Text is its name, Count its size.
 	Gauge
-	// Audited is what a canister's books say after Round: Text is its name and then name=number, with spaces between. Count is 1
-	// for an audit at the end, when everything that was on its way has had the time to arrive.
+	// Audited records a canister's accounts after Round. Text is its name followed by space-separated name=number
+	// pairs. Count is 1 for the final audit, when all in-flight calls have had time to arrive.
 	Audited
 
-	// Invoked is a client's call on its way to Node (0: any), Text the method.
+	// Invoked records the start of a client call to Node (0 means any). Text is the method.
 	Invoked
-	// Returned is its end, with Text the AnswerText or the error. If it is OK, Round is the round that the result is of: in which
-	// the message ran, the first time if it was repeated, or whose state a query read; Index is the log index of the round
-	// that answered, and Root the state's root after it.
+	// Returned records the end of a call. Text is the AnswerText or the error. If the outcome is OK, Round is the round
+	// in which the message first ran or whose state the query read, Index is the log index of the round that answered,
+	// and Root is the state root after it.
 	Returned
 
 	// Judged is what is known of the application's property number Slot; it replaces earlier events of that slot. Text
@@ -152,7 +154,7 @@ const (
 // Outcome is how a call ended.
 type Outcome uint8
 
-// The outcomes. A call that never returned is as one that returned Unknown.
+// The outcomes. A call that never returned counts as Unknown.
 const (
 	// OK: there is a result, whatever the result is.
 	OK Outcome = iota + 1
@@ -162,23 +164,23 @@ const (
 	Unknown
 )
 
-// Digest stands for some bytes: the first 8 of their SHA-256. 0 means "not known".
+// Digest is the first 8 bytes of a SHA-256 hash. 0 means unknown.
 type Digest uint64
 
 // Header is the first line of a history: what is needed to judge it.
 type Header struct {
 	// Format is 1.
 	Format int `json:"format"`
-	// Replicas is their number, Seed and Plan the plan's seed and the digest of its text.
+	// Replicas is the number of replicas, Seed is the plan's seed, and Plan is the digest of the plan's text.
 	Replicas int    `json:"replicas"`
 	Seed     uint64 `json:"seed"`
 	Plan     Digest `json:"plan"`
 	// Layer is "sim" or "real", Program what ran: a version or a commit.
 	Layer   string `json:"layer"`
 	Program string `json:"program,omitempty"`
-	// Canisters are those that clients call, where the name of the plan's workload does not tell.
+	// Canisters lists the canisters that clients call, if the name of the plan's workload does not imply them.
 	Canisters []string `json:"canisters,omitempty"`
-	// MayStall and MayLose are what the plan admits that a correct cluster may do.
+	// MayStall and MayLose report whether the plan allows a correct cluster to stall or to lose data.
 	MayStall bool `json:"may_stall,omitempty"`
 	MayLose  bool `json:"may_lose,omitempty"`
 	// Excused are the replicas that need not be up at the end.
@@ -190,7 +192,7 @@ type Header struct {
 	Parameters []Parameter `json:"parameters,omitempty"`
 }
 
-// Parameter is a name and a value for people.
+// Parameter is a name and value for display.
 type Parameter struct {
 	Name  string `json:"name"`
 	Value string `json:"value"`

@@ -1,9 +1,9 @@
 package history
 
-// MarkName names a rare path. A batch of runs in which one was never reached has proved nothing about it.
+// MarkName names a rare code path. A batch of runs that never reaches a path proves nothing about it.
 type MarkName string
 
-// The rare paths. A runner records those that cannot be seen in other events; checkers find the others by themselves.
+// The rare paths. A runner records those that other events do not reveal; checkers derive the rest.
 const (
 	MarkInstall          MarkName = "install-snapshot"
 	MarkTruncated        MarkName = "suffix-truncated"
@@ -66,7 +66,7 @@ var marks = []struct {
 	{MarkOutOfFuel, "a message used up its fuel and was rolled back"},
 }
 
-// MarkNames lists them all.
+// MarkNames returns the names of all rare paths.
 func MarkNames() []MarkName {
 	names := make([]MarkName, len(marks))
 	for i := range marks {
@@ -75,7 +75,7 @@ func MarkNames() []MarkName {
 	return names
 }
 
-// Doc says what the path is, in a clause; "" for one that there is not.
+// Doc returns a short description of the path, or "" if m is unknown.
 func (m MarkName) Doc() string {
 	for i := range marks {
 		if marks[i].name == m {

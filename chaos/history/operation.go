@@ -5,7 +5,7 @@ import "time"
 // NoReturn is Operation.Return of a call that never returned.
 const NoReturn = time.Duration(1<<63 - 1)
 
-// Operation is a client's call, its beginning and end put together: 80 bytes.
+// Operation is a client call, combining its Invoked and Returned events. It takes 80 bytes.
 type Operation struct {
 	ID             uint64
 	Invoke, Return time.Duration
@@ -19,18 +19,18 @@ type Operation struct {
 	Outcome           Outcome
 }
 
-// Calls puts the beginnings and ends of calls together, event by event.
+// Calls pairs Invoked and Returned events into Operations.
 type Calls struct {
-	// Most bounds what is kept: at least so many of the newest calls. 0 keeps all.
+	// Most limits memory use: only the newest calls are kept, at least Most of them. 0 keeps all.
 	Most int
 
-	open    map[uint64]int // by number: place in all, counted from the first call that there was
+	open    map[uint64]int // operation ID to index in all, plus dropped
 	all     []Operation
 	dropped int
 }
 
-// Observe takes an event; those of other kinds change nothing. It returns the operation that the event has ended, or nil; it
-// holds until the next call.
+// Observe processes an event, ignoring kinds other than Invoked and Returned. It returns the operation that the event
+// completed, or nil. The pointer is valid until the next call.
 func (c *Calls) Observe(e *Event) *Operation {
 	switch e.Kind {
 	case Invoked:
@@ -73,10 +73,10 @@ func (c *Calls) drop() {
 // Open is the number of calls that have not returned.
 func (c *Calls) Open() int { return len(c.open) }
 
-// Operations are all calls in the order of their beginnings as they were recorded. The result must not be changed.
+// Operations returns the calls in the order in which their invocations were recorded. The caller must not modify it.
 func (c *Calls) Operations() []Operation { return c.all }
 
-// Operations are the calls of a history.
+// Operations returns the calls in the history.
 func (l *Log) Operations() []Operation {
 	var c Calls
 	for i := range l.Events {

@@ -22,7 +22,7 @@ const (
 	MaxReplicas = 64
 )
 
-// ErrBad marks text that is no history.
+// ErrBad indicates that the input is not a valid history.
 var ErrBad = errors.New("not a history")
 
 // Read reads a whole history of at most limit events; 0 means DefaultMaxEvents. Errors in the text wrap ErrBad and begin with
@@ -52,7 +52,7 @@ type Scanner struct {
 	err    error
 }
 
-// NewScanner reads the header and is then before the first event.
+// NewScanner reads the header and returns a Scanner positioned before the first event.
 func NewScanner(r io.Reader, name string, limit int) *Scanner {
 	if limit == 0 {
 		limit = DefaultMaxEvents
@@ -102,16 +102,16 @@ func (s *Scanner) Next() bool {
 	return true
 }
 
-// Event is the event that Next moved to. It holds until the next call.
+// Event returns the current event. It is valid until the next call to Next.
 func (s *Scanner) Event() *Event { return &s.event }
 
 // Cut reports whether the last line was unfinished, and left out.
 func (s *Scanner) Cut() bool { return s.cut }
 
-// Err is why Next stopped before the end, or nil.
+// Err returns the error that stopped Next, or nil at the end of the input.
 func (s *Scanner) Err() error { return s.err }
 
-// read gives the next line without its end.
+// read returns the next line without its newline.
 func (s *Scanner) read() ([]byte, bool) {
 	text, err := s.lines.ReadSlice('\n')
 	switch {

@@ -18,24 +18,24 @@ type Log struct {
 // RecorderConfig says where events go.
 type RecorderConfig struct {
 	Header Header
-	// Out takes the history as JSON Lines, buffered until Flush; nil for none. Faults takes the lines of FaultBegin and
-	// FaultEnd a second time.
+	// Out receives the history as JSON Lines, buffered until Flush; it may be nil. Faults receives a copy of the
+	// FaultBegin and FaultEnd lines.
 	Out, Faults io.Writer
 	// Unbuffered writes each event at once, for a process that a panic may end before Flush.
 	Unbuffered bool
 	// Keep holds the events in memory as well.
 	Keep bool
-	// Observe is told of every event, one after another, in the order of the history; it must not call the Recorder, nor keep the
+	// Observe is called for each event, serially and in history order. It must not call the Recorder or retain the
 	// pointer.
 	Observe func(*Event)
-	// MaxEvents ends the recording with an error; 0 means DefaultMaxEvents.
+	// MaxEvents is the number of events beyond which recording fails; 0 means DefaultMaxEvents.
 	MaxEvents int
 }
 
 // DefaultMaxEvents bounds a history: about 20 GB of text.
 const DefaultMaxEvents = 100_000_000
 
-// Recorder takes the events of a run. Its methods may be called by any goroutine.
+// Recorder records the events of a run. It is safe for concurrent use.
 type Recorder struct {
 	cfg RecorderConfig
 
@@ -81,7 +81,7 @@ func NewRecorder(c RecorderConfig) (*Recorder, error) {
 	return r, nil
 }
 
-// Add records an event. A fault of the event or of the writers is kept and returned by Flush: a run does not stop for it.
+// Add records an event. An invalid event or a write error does not stop the run: Flush returns the error.
 func (r *Recorder) Add(e Event) {
 	if len(e.Text) > MaxText {
 		e.Text = e.Text[:MaxText]
@@ -146,7 +146,7 @@ func (r *Recorder) Flush() error {
 	return nil
 }
 
-// Log is what was kept so far. It shares its events with the Recorder, which only adds to them.
+// Log returns the events kept so far. It shares them with the Recorder, which only appends.
 func (r *Recorder) Log() *Log {
 	r.mu.Lock()
 	defer r.mu.Unlock()

@@ -13,7 +13,7 @@ import (
 	"github.com/lockstep-raft/lockstep/pagetrie"
 )
 
-// RootRow is one round of the table of roots: what each replica found last.
+// RootRow holds the root that each replica last reported for one round.
 type RootRow struct {
 	Round, Index uint64
 	// Roots are the replicas' roots, in their order; zero for one that has not applied the round.
@@ -35,7 +35,7 @@ func (r *RootRow) Agrees() bool {
 	return true
 }
 
-// RootTable is the table of a history: a row for each round that a replica has applied, ascending. Rounds may be missing.
+// RootTable returns a row for each round that any replica applied, in ascending order. There may be gaps.
 func (l *Log) RootTable() []RootRow {
 	var rows []RootRow
 	place := map[uint64]int{}

@@ -34,14 +34,13 @@ const (
 	fText
 )
 
-// kindSpec says what a kind is called and which fields its events have: those that must not be zero, and those that may be
-// something.
+// kindSpec gives a kind's name and its required (non-zero) and optional fields.
 type kindSpec struct {
 	word      string
 	must, may field
 }
 
-// kindSpecs is the format: one line a kind.
+// kindSpecs defines the format of each kind of event.
 var kindSpecs = [...]kindSpec{
 	FaultBegin:        {"fault-begin", fFault | fText, fNode},
 	FaultEnd:          {"fault-end", fFault, fText | fNode | fCount},
@@ -94,7 +93,7 @@ func Kinds() []Kind {
 	return kinds
 }
 
-// String is the kind's word.
+// String returns the kind's name in a history.
 func (k Kind) String() string {
 	if int(k) < len(kindSpecs) && k > 0 {
 		return kindSpecs[k].word
@@ -102,13 +101,13 @@ func (k Kind) String() string {
 	return fmt.Sprintf("kind(%d)", uint8(k))
 }
 
-// String is the role's word.
+// String returns the role's name in a history.
 func (r Role) String() string { return word(roleWords[:], uint8(r), "role") }
 
-// String is the class's word.
+// String returns the class's name in a history.
 func (c Class) String() string { return word(classWords[:], uint8(c), "class") }
 
-// String is the outcome's word.
+// String returns the outcome's name in a history.
 func (o Outcome) String() string { return word(outcomeWords[:], uint8(o), "outcome") }
 
 func word(words []string, n uint8, what string) string {
@@ -124,17 +123,17 @@ func DigestOf(data []byte) Digest {
 	return max(Digest(binary.BigEndian.Uint64(sum[:])), 1)
 }
 
-// DigestOfParts is that of a kind and two byte strings, one behind the other: of a log entry (its type, data and extensions), or of what a
-// client is told (status, reply and text); never 0.
+// DigestOfParts returns the digest of kind, a and b concatenated; it is never 0. It is used for log entries (type,
+// data, extensions) and for answers to clients (status, reply, text).
 func DigestOfParts(kind byte, a, b []byte) Digest {
-	var text [1024]byte // most are shorter: they cost no allocation
+	var text [1024]byte // avoids an allocation for most inputs
 	return DigestOf(append(append(append(text[:0], kind), a...), b...))
 }
 
 // String is the digest's 16 hexadecimal digits.
 func (d Digest) String() string { return fmt.Sprintf("%016x", uint64(d)) }
 
-// MarshalText makes the digest its digits in JSON.
+// MarshalText encodes the digest as 16 hexadecimal digits.
 func (d Digest) MarshalText() ([]byte, error) { return []byte(d.String()), nil }
 
 // UnmarshalText reads the digits.

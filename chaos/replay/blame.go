@@ -8,8 +8,8 @@ import (
 	"github.com/lockstep-raft/lockstep/pagetrie"
 )
 
-// compareWithCheckpoint holds the replayed state against a checkpoint that was written at or after the difference, and looks
-// for the message that wrote the first page that differs.
+// compareWithCheckpoint compares the replayed state with a checkpoint written at or after the divergence, and looks for
+// the message that wrote the first differing page.
 func (x *search) compareWithCheckpoint() error {
 	c := x.suspect.checkpoint
 	for _, other := range x.checkpoints {
@@ -45,10 +45,10 @@ func (x *search) compareWithCheckpoint() error {
 
 func (f *Finding) wantRoot() pagetrie.Hash { return pagetrie.Hash(f.Want) }
 
-// opener makes a machine at a start.
+// opener creates a machine in the given start state.
 type opener func(start) (Machine, error)
 
-// stateAt repeats the log from x.before up to an index and keeps the state.
+// stateAt replays the log from x.before up to index and saves the state as a checkpoint.
 func (x *search) stateAt(open opener, index uint64) (*start, error) {
 	m, err := open(x.before)
 	if err != nil {
@@ -83,7 +83,7 @@ func (x *search) following(after, last uint64) (uint64, error) {
 	return 0, nil
 }
 
-// blame finds the message that gave the first differing page of a canister the contents that it has in the replay.
+// blame finds the message that wrote the replay's version of the canister's first differing page.
 func (x *search) blame(replayed *start, d *CanisterDifference) error {
 	page := d.Shown[0].Page
 	memory, err := memoryOf(*replayed, d.Name)
@@ -117,7 +117,7 @@ func (x *search) blame(replayed *start, d *CanisterDifference) error {
 	return nil
 }
 
-// blameReader looks for the message when the replay never wrote the page: only the other side did.
+// blameReader looks for the responsible message when only the other side, not the replay, wrote the page.
 func (x *search) blameReader(d *CanisterDifference, page, until uint64) error {
 	var found *Cause
 	calls := 0
@@ -147,8 +147,8 @@ type write struct {
 	hash   pagetrie.Hash // of the page afterwards
 }
 
-// lastWriter finds the last round up to the first one whose root differs that changed a page, or, if none did, the next up to an index;
-// nil if none did at all. Rounds behind the difference only add to it.
+// lastWriter returns the last round that changed the page, up to the first round whose root differs. If there is none,
+// it returns the next such round up to index until, or nil. Later rounds only add to the difference.
 func (x *search) lastWriter(memory string, page, until uint64) (*write, error) {
 	m, err := x.subject(x.before)
 	if err != nil {

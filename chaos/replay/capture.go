@@ -12,14 +12,14 @@ import (
 	"github.com/lockstep-raft/lockstep/snapshot"
 )
 
-// WriteCheckpoint writes a machine's newest state into a new store of checkpoints, as that of a log index, and gives the
-// checkpoint's folder.
+// WriteCheckpoint writes the machine's latest state to a new checkpoint store in dir, at the given log index, and
+// returns the checkpoint's directory.
 func WriteCheckpoint(m Machine, dir string, index uint64) (string, error) {
 	return writeBehind(m, "", dir, index)
 }
 
-// writeBehind is WriteCheckpoint for a machine that began from the checkpoint before, "" for none: only what has changed since is
-// written, and the files of that checkpoint are referred to.
+// writeBehind is like WriteCheckpoint for a machine restored from the checkpoint before ("" for none). It writes only
+// the changes and refers to that checkpoint's files for the rest.
 func writeBehind(m Machine, before, dir string, index uint64) (string, error) {
 	var damaged error
 	config := snapshot.Config{Dir: dir, OnDamage: func(_ string, err error) { damaged = err }}
@@ -36,14 +36,14 @@ func writeBehind(m Machine, before, dir string, index uint64) (string, error) {
 	}
 	defer captured.Release()
 	path, err := writeStore(config, index, captured.Persist)
-	if damaged != nil { // nothing was shared with it, and the whole state written
+	if damaged != nil { // nothing was shared, so the full state was written
 		err = errors.Join(fmt.Errorf("build on checkpoint %s: %w", before, damaged), err)
 	}
 	return path, err
 }
 
-// WriteView writes a state that is held for reading into a new store of checkpoints, as that of a log index, and gives the
-// checkpoint's folder.
+// WriteView writes a state view to a new checkpoint store in dir, at the given log index, and returns the checkpoint's
+// directory.
 func WriteView(v *fsm.StateView, dir string, index uint64) (string, error) {
 	return writeStore(snapshot.Config{Dir: dir}, index, v.Persist)
 }
@@ -94,7 +94,7 @@ type stateReader struct{ read func(snapshot.State) }
 
 var _ raft.SnapshotSink = (*stateReader)(nil)
 
-// WriteState is what a machine calls.
+// WriteState passes the machine's state to r.read.
 func (r *stateReader) WriteState(s snapshot.State) error {
 	r.read(s)
 	return nil

@@ -17,10 +17,10 @@ import (
 // Root is a root as it is printed: 64 hexadecimal digits, in JSON too.
 type Root pagetrie.Hash
 
-// String gives the digits.
+// String returns the root in hexadecimal.
 func (r Root) String() string { return pagetrie.Hash(r).String() }
 
-// MarshalText gives the digits.
+// MarshalText encodes the root in hexadecimal.
 func (r Root) MarshalText() ([]byte, error) { return []byte(r.String()), nil }
 
 // StateDifference is how two states differ.
@@ -28,7 +28,7 @@ type StateDifference struct {
 	// Fields are those of the state itself: round, time, limits, sessions.
 	Fields    []FieldDifference    `json:"fields,omitempty"`
 	Canisters []CanisterDifference `json:"canisters,omitempty"`
-	// Hashes is how many page hashes of two checkpoints were compared to find this, PagesRead how many pages were read, of both.
+	// Hashes and PagesRead count the page hashes compared and the pages read, over both checkpoints.
 	Hashes    uint64 `json:"-"`
 	PagesRead uint64 `json:"-"`
 }
@@ -48,7 +48,7 @@ type CanisterDifference struct {
 	Name string `json:"name"`
 	// Only is "a" or "b" when the other side has no such canister; then nothing below is set.
 	Only string `json:"only,omitempty"`
-	// Fields are number, module, life, sizes, globals, and what waits.
+	// Fields covers the ID, module, lifecycle state, sizes, globals and pending work.
 	Fields []FieldDifference `json:"fields,omitempty"`
 	// The linear memory's pages.
 	MemoryDifference
@@ -58,7 +58,7 @@ type CanisterDifference struct {
 
 // MemoryDifference is how the pages of a memory differ.
 type MemoryDifference struct {
-	// Pages is how many differ, Shown the first of them with their bytes.
+	// Pages is the number of differing pages. Shown holds the first few with their bytes.
 	Pages uint64           `json:"pages"`
 	Shown []PageDifference `json:"shown,omitempty"`
 }
@@ -69,8 +69,8 @@ type PageDifference struct {
 	Ranges []snapshot.ByteRange `json:"ranges"`
 }
 
-// Compare holds the states of two checkpoints against each other. Memories with equal roots are not looked into, and pages are
-// found by their hashes; the bytes of at most show pages of each canister are read.
+// Compare compares the states of two checkpoints. It skips memories with equal roots and finds differing pages by hash.
+// It reads the bytes of at most show pages per canister.
 func Compare(a, b *snapshot.Checkpoint, show int) (*StateDifference, error) {
 	ca, err := fsm.ReadContents(a)
 	if err != nil {
@@ -99,7 +99,7 @@ func Compare(a, b *snapshot.Checkpoint, show int) (*StateDifference, error) {
 	return d.orRoots(a.Root, b.Root), nil
 }
 
-// orRoots adds the roots if they are all that differs.
+// orRoots adds the roots as a difference if nothing else differs.
 func (d *StateDifference) orRoots(a, b pagetrie.Hash) *StateDifference {
 	if d.Empty() && a != b {
 		d.Fields = []FieldDifference{{"root of the state, with nothing else that differs", a.String(), b.String()}}
@@ -111,11 +111,11 @@ func (d *StateDifference) orRoots(a, b pagetrie.Hash) *StateDifference {
 type memoryPair struct {
 	sizes [2]uint64
 	pages []uint64 // that differ, ascending
-	// read gives some of them with their bytes.
+	// read returns the byte differences of the given pages.
 	read func(pages []uint64) ([]PageDifference, error)
 }
 
-// filePair is a memory of two checkpoints; read counts the pages that are read of both.
+// filePair returns the memoryPair for two checkpoints. It adds the pages read on both sides to *read.
 func filePair(m snapshot.MemoryDifference, read *uint64) *memoryPair {
 	return &memoryPair{sizes: [2]uint64{memorySize(m.A), memorySize(m.B)}, pages: m.Pages, read: func(pages []uint64) (out []PageDifference, err error) {
 		for _, page := range pages {
@@ -160,7 +160,7 @@ func LimitsText(l fsm.Limits) string {
 	return string(text)
 }
 
-// maxSessions bounds the differing sessions that are told one by one.
+// maxSessions limits the differing sessions that are listed individually.
 const maxSessions = 16
 
 func sessionFields(a, b []fsm.SessionContents) (l fieldList) {
@@ -204,7 +204,7 @@ func pairCanisters(a, b []fsm.CanisterContents) []canisterPair {
 	return pairs
 }
 
-// add compares one canister; find gives its memories that differ by name, nil for those that do not.
+// add compares one canister. find looks up a memory by name and returns nil if it does not differ.
 func (d *StateDifference) add(p canisterPair, find func(name string) (*memoryPair, error), show int) error {
 	switch {
 	case p.b == nil:

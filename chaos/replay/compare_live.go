@@ -13,11 +13,11 @@ import (
 	"github.com/lockstep-raft/lockstep/snapshot"
 )
 
-// liveBatch is how many parts of a state are asked for at once; a node gives no more.
+// liveBatch is how many parts of a state are requested at once. It is the most that a node serves.
 const liveBatch = 64
 
-// CompareLive holds the states of two live replicas against each other: parts with equal hashes are not looked into, pages are
-// found by descending the hashes of the two page tries, and the bytes of at most show pages of each memory are read.
+// CompareLive compares the states of two live replicas. It skips parts with equal hashes and finds differing pages by
+// descending both page tries. It reads the bytes of at most show pages per memory.
 func CompareLive(ctx context.Context, a, b *node.HeldState, show int) (*StateDifference, error) {
 	if a.Root == b.Root {
 		return &StateDifference{}, nil
@@ -52,7 +52,7 @@ type liveWalk struct {
 	difference StateDifference
 }
 
-// differing are the numbers of parts that the two sides do not have alike, ascending.
+// differing returns the numbers of the parts that differ between a and b, in ascending order.
 func differing(a, b []node.PartReport) []uint64 {
 	hashes := map[uint64][2]string{}
 	for side, list := range [][]node.PartReport{a, b} {
@@ -149,7 +149,7 @@ func (w *liveWalk) memory(states [2][]node.CanisterState, name string) (*memoryP
 	return pair, nil
 }
 
-// pages reads pages on both sides and holds them against the hashes by which they were found.
+// pages reads pages from both sides and verifies them against the hashes in the tries.
 func (w *liveWalk) pages(memory string, pages []uint64, hashes func(page uint64) pagetrie.RemoteChange) (out []PageDifference, err error) {
 	for batch := range slices.Chunk(pages, liveBatch) {
 		var read [2][][]byte

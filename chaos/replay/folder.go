@@ -36,11 +36,11 @@ var ErrInUse = errors.New("is in use by another process: stop that replica first
 // ErrNoReplica marks a folder that is not a replica's.
 var ErrNoReplica = errors.New("is no replica's data folder (it has no raft.db): name the folder of one replica, such as RUN/n1, or that of a run")
 
-// Folder is the data folder of a stopped replica, opened to be read. The replica can't be started until Close.
+// Folder is the data directory of a stopped replica, opened read-only. The replica cannot start until Close.
 type Folder struct {
 	Path          string
 	Node, Cluster string // as its node.json says; empty without one
-	// Log is the replica's log; it gives an error for an entry that was damaged.
+	// Log is the replica's log. Reading a corrupt entry returns an error.
 	Log raft.LogStore
 	// Checkpoints are its checkpoint folders, oldest first.
 	Checkpoints []string
@@ -49,8 +49,8 @@ type Folder struct {
 	closers []func() error
 }
 
-// OpenFolder opens a replica's data folder. Errors say whether it is in use (ErrInUse), no replica's (ErrNoReplica), what in it
-// is damaged, or of another version (*snapshot.VersionError).
+// OpenFolder opens a replica's data directory. It fails if the directory is in use (ErrInUse), is not a replica's
+// (ErrNoReplica), is corrupt, or has another format version (*snapshot.VersionError).
 func OpenFolder(path string) (*Folder, error) { return openFolder(path, logstore.Read) }
 
 func openFolder(path string, readLog func(string) (logstore.Store, error)) (*Folder, error) {
@@ -93,7 +93,7 @@ func (f *Folder) open() error {
 	return f.openLog()
 }
 
-// Close lets the folder go.
+// Close closes the log and releases the lock.
 func (f *Folder) Close() error {
 	var errs []error
 	for _, c := range slices.Backward(f.closers) {
@@ -103,8 +103,8 @@ func (f *Folder) Close() error {
 	return errors.Join(errs...)
 }
 
-// ListCheckpoints gives the checkpoint folders in a folder of checkpoints, oldest first. A folder that is missing has none.
-// Of one log entry only the newest counts: the others were merged into it.
+// ListCheckpoints returns the checkpoint directories in dir, oldest first, or none if dir does not exist. For each log
+// index it returns only the newest, into which the others were merged.
 func ListCheckpoints(dir string) ([]string, error) {
 	entries, err := os.ReadDir(dir)
 	if errors.Is(err, fs.ErrNotExist) {

@@ -25,7 +25,7 @@ type Log interface {
 	GetLog(index uint64, entry *raft.Log) error
 }
 
-// Options are what the machine is made with. None of it may change a root: that is what a replay shows.
+// Options configures the machine. No option may affect a root, which a replay verifies.
 type Options struct {
 	// Tracker and Workers are as in fsm.Config.
 	Tracker memstore.Tracker
@@ -35,7 +35,7 @@ type Options struct {
 	ModuleCache string
 }
 
-// Machine is what rounds are repeated on: an *fsm.Machine, or a layer around one.
+// Machine is the state machine that rounds are replayed on: an *fsm.Machine or a wrapper around one.
 type Machine interface {
 	ApplyRound(index uint64, round *fsm.Round) (*fsm.RoundResult, error)
 	RestoreCheckpoint(c *snapshot.Checkpoint) error
@@ -50,7 +50,7 @@ type Config struct {
 	Log Log
 	// Checkpoints are folders of checkpoints of this log; roots are compared with theirs, and one of them may be the start.
 	Checkpoints []string
-	// From is where to begin: FromEmpty, or a checkpoint folder. "" is the oldest that the log reaches back to.
+	// From is the start: FromEmpty or a checkpoint directory. "" selects the oldest state that the log continues from.
 	From string
 	// To is the last round to repeat; 0 means all.
 	To fsm.RoundNumber
@@ -58,11 +58,11 @@ type Config struct {
 	Options Options
 	// Open makes the machine that is examined; nil is an fsm.Machine with Options.
 	Open func() (Machine, error)
-	// Known gives roots that the caller knows of rounds, from replicas that reported them; nil knows none.
+	// Known returns the root that a replica reported for a round, if the caller has one. It may be nil.
 	Known func(fsm.RoundNumber) (pagetrie.Hash, bool)
-	// Visit is told each round that was repeated, after it was compared; an error ends the replay with it. nil ignores it.
+	// Visit, if not nil, is called for each replayed round after the comparison. An error aborts the replay.
 	Visit func(*fsm.RoundResult) error
-	// Scratch is a folder for what a search writes, the changes of up to three states; "" is the system's for temporary files.
+	// Scratch is the directory for a search's temporary files, the changes of up to three states. "" means os.TempDir.
 	Scratch string
 }
 
@@ -77,10 +77,10 @@ type Report struct {
 	Index    uint64          `json:"index"`
 	Rounds   uint64          `json:"rounds"`
 	Messages uint64          `json:"messages"`
-	// Attested and Known count the rounds whose root was compared with one that a later round attests, that the caller knows.
+	// Attested and Known count the roots that were compared with a later round's attestation and with Config.Known.
 	Attested uint64 `json:"attested"`
 	Known    uint64 `json:"known"`
-	// LastAttested is the newest of the attested: rounds behind it may not have been committed.
+	// LastAttested is the newest attested round. Later rounds may not have been committed.
 	LastAttested fsm.RoundNumber `json:"last_attested"`
 	// Checkpoints are those of Config.Checkpoints that lie on the way or could not be used.
 	Checkpoints []CheckpointReport `json:"checkpoints"`
@@ -94,7 +94,7 @@ type CheckpointReport struct {
 	Path  string          `json:"path"`
 	Round fsm.RoundNumber `json:"round"`
 	Index uint64          `json:"index"`
-	// Compared: its root equals that of the replay. Otherwise Note says why it was not compared, or that it differs.
+	// Compared reports that its root matched the replay's. Otherwise Note says that it differs or why it was skipped.
 	Compared bool   `json:"compared"`
 	Note     string `json:"note,omitempty"`
 }
@@ -107,14 +107,14 @@ type EntryError struct {
 
 func (e *EntryError) Error() string { return fmt.Sprintf("log entry %d: %v", e.Index, e.Err) }
 
-// Unwrap gives the cause.
+// Unwrap returns the cause.
 func (e *EntryError) Unwrap() error { return e.Err }
 
 // ErrStart marks a start from which the log can't be repeated.
 var ErrStart = errors.New("the log can't be repeated from there")
 
-// Replay repeats the log and compares. A difference is a Finding in the report; the error is for what could not be done. When
-// ctx ends, so does the replay, between two rounds.
+// Replay replays the log and compares the roots. A difference is a Finding in the report, not an error. If ctx is
+// canceled, Replay stops between two rounds.
 func Replay(ctx context.Context, c Config) (Report, error) {
 	began := time.Now()
 	p := &player{cfg: c, ctx: ctx, roots: map[fsm.RoundNumber]pagetrie.Hash{}}
@@ -123,7 +123,7 @@ func Replay(ctx context.Context, c Config) (Report, error) {
 	return p.report, err
 }
 
-// player is a replay on its way.
+// player holds the state of a running replay.
 type player struct {
 	cfg     Config
 	ctx     context.Context
@@ -131,7 +131,7 @@ type player struct {
 	start   start
 	waiting []*checkpointInfo // not compared yet, by index
 	machine Machine
-	// roots are those found so far; confirmed is the newest round whose root somebody else knows too.
+	// roots holds the roots computed so far. confirmed is the newest round whose root matched another source.
 	roots     map[fsm.RoundNumber]pagetrie.Hash
 	confirmed fsm.RoundNumber
 	report    Report
@@ -165,7 +165,7 @@ func (p *player) run() (err error) {
 	return err
 }
 
-// waitFor sorts out the checkpoints that can be compared on the way.
+// waitFor queues the checkpoints that the replay can compare with, and notes why it skips the others.
 func (p *player) waitFor(all []*checkpointInfo) {
 	for _, c := range all {
 		switch {
@@ -211,8 +211,9 @@ func (p *player) play() (*suspect, error) {
 	return nil, nil
 }
 
-// readAhead compares the last rounds with what the rounds from a log entry on attest, and repeats none of those. It ends where the
-// last round is attested, with the log, or at an entry that can't be read: that one was not to be repeated.
+// readAhead compares the replayed rounds with the attestations in the log from index on, without applying those
+// entries. It stops when the last replayed round is attested, at the end of the log, or at an unreadable entry, which
+// is not an error because it lies outside the replay.
 func (p *player) readAhead(index uint64) *suspect {
 	in := p.report.Round
 	for ; index <= p.source.last && p.report.LastAttested < p.report.Round && p.ctx.Err() == nil; index++ {
@@ -225,7 +226,7 @@ func (p *player) readAhead(index uint64) *suspect {
 		}
 		in++
 		if round.Attested.Round > p.report.Round {
-			return nil // and so do all that follow
+			return nil // all later entries attest later rounds too
 		}
 		if s := p.attested(round.Attested, in); s != nil {
 			return s
@@ -276,7 +277,7 @@ func (p *player) step(index uint64, round *fsm.Round) (*suspect, error) {
 	return nil, nil
 }
 
-// apply gives a round to a machine without what it attests: the machine would stop where the search has to go on.
+// apply applies a round without its attestation: a mismatch would stop the machine, and the search must continue.
 func apply(m Machine, index uint64, round *fsm.Round) (*fsm.RoundResult, error) {
 	bare := *round
 	bare.Attested = fsm.Attestation{}

@@ -21,18 +21,20 @@ import (
 type Rescued struct {
 	// Checkpoint is a folder with that state: one of the replica's, or one that was written.
 	Checkpoint string
-	// From is the replica's checkpoint that it was made of, FromEmpty for none, and Rounds the number of rounds behind that in the log.
+	// From is the checkpoint that the rescue started from, or FromEmpty. Rounds is the number of rounds replayed after
+	// it.
 	From   string
 	Rounds uint64
 	// Lost says what could not be read; "" if nothing.
 	Lost string
-	// Differs is the first round after which the state has another root than the cluster had: its results were computed anew. 0 for none.
+	// Differs is the first round whose recomputed root differs from the cluster's, or 0 if there is none.
 	Differs fsm.RoundNumber
 }
 
-// Rescue repeats the log behind the newest sound checkpoint in a replica's folder, as far as it can be read, and writes a checkpoint of that state
-// below scratch. Rounds at the end of the log may not have been committed: they are repeated too, since a client may have been told of them. Nothing
-// in the folder is written. An error that matches ErrInUse or ErrNoReplica says why there is no log to read.
+// Rescue replays the log after the newest valid checkpoint in a replica's directory, as far as it is readable, and
+// writes the result as a checkpoint under scratch. It includes trailing rounds that may be uncommitted, since a client
+// may have seen their results. It does not modify the directory. An error matching ErrInUse or ErrNoReplica means that
+// there is no log to read.
 func Rescue(folder, scratch string) (r Rescued, err error) { return RescueTo(folder, scratch, 0) }
 
 // RescueTo is like Rescue, but returns the state after round to, unless that is 0. It fails if the folder's checkpoints
@@ -111,7 +113,7 @@ func (s *source) oldestKept() string {
 	return ""
 }
 
-// withoutLog takes the newest sound checkpoint of a folder whose log file is damaged.
+// withoutLog returns the newest valid checkpoint of a directory whose log file is corrupt.
 func withoutLog(folder string, reason error) (Rescued, error) {
 	paths, err := ListCheckpoints(filepath.Join(folder, checkpointsDir))
 	if err != nil {
@@ -128,7 +130,7 @@ func withoutLog(folder string, reason error) (Rescued, error) {
 	return Rescued{Checkpoint: at.path, From: at.name, Lost: fmt.Sprintf("what followed in the log: %v", reason)}, nil
 }
 
-// newest is the newest sound checkpoint, or else the empty state.
+// newest returns the newest valid checkpoint, or else the empty state.
 func (s *source) newest() start {
 	at := start{name: FromEmpty}
 	for _, c := range s.checkpoints {
@@ -139,7 +141,7 @@ func (s *source) newest() start {
 	return at
 }
 
-// repeat applies the log behind a start and writes what comes of it.
+// repeat applies the log after at and writes the result as a checkpoint.
 func (r *Rescued) repeat(s *source, at start, scratch string) (err error) {
 	m, err := s.subject(at)
 	if err != nil {
@@ -160,7 +162,7 @@ func (r *Rescued) repeat(s *source, at start, scratch string) (err error) {
 		if own, known := roots[attested.Round]; known && own != attested.Root && r.Differs == 0 {
 			r.Differs = attested.Round
 		}
-		round.Attested = fsm.Attestation{} // one that differs would stop the machine
+		round.Attested = fsm.Attestation{} // a mismatch would stop the machine
 		result, err := m.ApplyRound(index, round)
 		if err != nil {
 			return fmt.Errorf("repeat log entry %d: %w", index, err)
@@ -178,13 +180,13 @@ func (r *Rescued) repeat(s *source, at start, scratch string) (err error) {
 	return err
 }
 
-// Furthest gives of a run's folder the replica's folder whose log goes furthest, by Raft's order; dir itself if that is a replica's folder, "" if there
-// is none. Replicas that run, and logs that cannot be read, do not count.
+// Furthest returns the replica directory under dir whose log is the most up to date by Raft's rule, or "" if there is
+// none. If dir is itself a replica's directory, it returns dir. Running replicas and unreadable logs are skipped.
 func Furthest(dir string) string {
 	if _, err := os.Stat(filepath.Join(dir, LogFile)); !errors.Is(err, fs.ErrNotExist) {
 		return dir
 	}
-	logs, _ := filepath.Glob(filepath.Join(dir, "*", LogFile)) // the pattern is sound
+	logs, _ := filepath.Glob(filepath.Join(dir, "*", LogFile)) // the pattern is valid
 	var furthest node.FolderReport
 	for _, path := range logs {
 		f, err := openFolder(filepath.Dir(path), logstore.Salvage)

@@ -8,10 +8,10 @@ import (
 	"github.com/lockstep-raft/lockstep/fsm"
 )
 
-// messagesTold bounds the messages of a round that are told.
+// messagesTold limits the messages listed for a round.
 const messagesTold = 4
 
-// RoundWords tells the messages of an encoded round, a line each.
+// RoundWords describes the messages of an encoded round, one per line.
 func RoundWords(data []byte) []string {
 	round, err := fsm.DecodeRound(data)
 	if err != nil {
@@ -28,7 +28,7 @@ func RoundWords(data []byte) []string {
 	return lines
 }
 
-// CompareRounds names the first message that is another one in two encoded rounds, with both arguments.
+// CompareRounds describes the first message that differs between two encoded rounds, with both arguments.
 func CompareRounds(a, b []byte) []string {
 	ra, err := fsm.DecodeRound(a)
 	rb, err2 := fsm.DecodeRound(b)

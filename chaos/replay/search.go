@@ -13,12 +13,12 @@ import (
 	"github.com/lockstep-raft/lockstep/pagetrie"
 )
 
-// Finding is the first difference that a replay met, as far as it could be taken apart.
+// Finding is the first difference that a replay found, with as much of its cause as could be determined.
 type Finding struct {
 	// Round is the first round whose root is known to differ, Since the newest one before it that is known not to.
 	Round fsm.RoundNumber `json:"round"`
 	Since fsm.RoundNumber `json:"since"`
-	// Got is the replay's root, Want what Says says it should be.
+	// Got is the replay's root, Want is the expected root, and Says names the source of Want.
 	Got  Root   `json:"got"`
 	Want Root   `json:"want"`
 	Says string `json:"says"`
@@ -32,7 +32,7 @@ type Finding struct {
 	Notes []string `json:"notes,omitempty"`
 }
 
-// Cause is a message.
+// Cause identifies the message that caused a difference.
 type Cause struct {
 	Round    fsm.RoundNumber `json:"round"`
 	Index    uint64          `json:"index"`
@@ -47,15 +47,15 @@ type Cause struct {
 	Arg      []byte          `json:"arg"` // its beginning, at most 48 bytes
 }
 
-// argTold bounds what is told of an argument.
+// argTold limits the bytes of an argument that are reported.
 const argTold = 48
 
-// suspect is a difference before the search.
+// suspect is a root mismatch whose cause has not been searched for yet.
 type suspect struct {
 	round, since fsm.RoundNumber
 	got, want    pagetrie.Hash
 	says         string
-	checkpoint   *checkpointInfo // that says so, nil if none
+	checkpoint   *checkpointInfo // the source of want, or nil
 	roots        map[fsm.RoundNumber]pagetrie.Hash
 }
 
@@ -73,7 +73,7 @@ type search struct {
 	before start
 }
 
-// search takes a difference apart.
+// search looks for the cause of a difference.
 func (s *source) search(ctx context.Context, from start, found *suspect) (*Finding, error) {
 	scratch, err := os.MkdirTemp(s.cfg.Scratch, "lockstep-replay-")
 	if err != nil {
@@ -103,8 +103,8 @@ func (x *search) run(from start) error {
 	return x.compareWithCheckpoint()
 }
 
-// oldEngineNote is told where two machines agree against the log. Neither log nor folder says with which engine, and at which level
-// of optimisation, its rounds ran.
+// oldEngineNote is added when two machines agree with each other but not with the log. Neither the log nor the
+// directory records the engine version or optimisation level that ran the rounds.
 const oldEngineNote = "if the log was written by release 5eaa3a7 at --opt-level none, its result may be the wrong one: " +
 	"that release's engine, wasmtime 39.0.1, miscompiles some expressions, most of them at that level"
 
@@ -112,8 +112,8 @@ func (x *search) notef(format string, args ...any) {
 	x.finding.Notes = append(x.finding.Notes, fmt.Sprintf(format, args...))
 }
 
-// advance repeats the log up to the round before which all is right, and keeps that state as a checkpoint. nil without an
-// error: the second time gave another root than the first, which is a finding in itself.
+// advance replays the log up to the last round known to be correct and saves that state as a checkpoint. It returns
+// nil, nil if this replay produces a different root than the first did, which is itself a finding.
 func (x *search) advance(from start) (*start, error) {
 	m, err := x.subject(from)
 	if err != nil {
@@ -164,7 +164,7 @@ func (x *search) next(after uint64, machines ...Machine) (uint64, *fsm.Round, er
 	return 0, nil, fmt.Errorf("the log ends at entry %d", x.last)
 }
 
-// keep writes the state of a machine that began behind a start as a checkpoint folder.
+// keep writes the state of m, which was restored from behind, as a checkpoint.
 func (x *search) keep(m Machine, behind start, name string, index uint64) (*start, error) {
 	dir := filepath.Join(x.scratch, name)
 	if err := os.RemoveAll(dir); err != nil {
@@ -177,8 +177,8 @@ func (x *search) keep(m Machine, behind start, name string, index uint64) (*star
 	return &start{name: path, path: path, index: index, kept: true}, nil
 }
 
-// duel repeats the suspicious rounds on the subject and on the plain machine side by side, up to the first round after which
-// they differ; nil if they do not.
+// duel replays the suspect rounds on both the subject and the reference machine. It returns the first round after which
+// they differ, or nil.
 func (x *search) duel() (uint64, *fsm.Round, error) {
 	subject, err := x.subject(x.before)
 	if err != nil {
@@ -216,7 +216,7 @@ func (x *search) advancePlain(index uint64) error {
 	return err
 }
 
-// takeApart finds the message of a round after which the subject and the plain machine differ, and how.
+// takeApart finds the message in a round after which the subject and the reference machine differ, and how they do.
 func (x *search) takeApart(index uint64, round *fsm.Round) error {
 	differs := func(messages int) (bool, error) {
 		roots := [2]pagetrie.Hash{}
@@ -268,14 +268,14 @@ func (x *search) part(open opener, index uint64, round *fsm.Round, messages int)
 	return m, nil
 }
 
-// firstTrue finds a number k of messages with which something is so that is not so with k-1; 0 if it is so without any.
+// firstTrue returns, by binary search, a k for which so(k) is true and so(k-1) is false, or 0 if so(0) is true.
 //
-// Preconditions: it is so with all n.
+// Preconditions: so(n) is true.
 func firstTrue(n int, so func(int) (bool, error)) (int, error) {
 	if without, err := so(0); err != nil || without {
 		return 0, err
 	}
-	low, high := 0, n // not so with low, so with high
+	low, high := 0, n // so(low) is false, so(high) is true
 	for high-low > 1 {
 		middle := (low + high) / 2
 		is, err := so(middle)
@@ -307,7 +307,7 @@ func newCause(m *fsm.Message) *Cause {
 		Arg: bytes.Clone(m.Arg[:min(len(m.Arg), argTold)])}
 }
 
-// roundAt is the number of the round at a log index behind x.before.
+// roundAt returns the number of the round at a log index after x.before.
 func (x *search) roundAt(index uint64) fsm.RoundNumber {
 	var number fsm.RoundNumber
 	if x.before.path != "" {
@@ -324,7 +324,7 @@ func (x *search) roundAt(index uint64) fsm.RoundNumber {
 	return number
 }
 
-// canisterOf finds the memory of a canister by name.
+// canisterOf returns the canister with the given name, or nil.
 func canisterOf(c *fsm.Contents, name string) *fsm.CanisterContents {
 	i := slices.IndexFunc(c.Canisters, func(c fsm.CanisterContents) bool { return c.Name == name })
 	if i < 0 {

@@ -16,14 +16,14 @@ import (
 	"github.com/lockstep-raft/lockstep/snapshot"
 )
 
-// source is what machines are made of and fed with: the log, the checkpoints, the engines.
+// source holds the inputs of a replay's machines: the log, the checkpoints and the engines.
 type source struct {
 	cfg         *Config
 	first, last uint64 // of the log; 0 if it is empty
 	checkpoints []*checkpointInfo
 
 	engine, plain *canister.Engine // of the subject and of the reference; nil until they are needed
-	plainly       string           // what the newest reference is
+	plainly       string           // describes the latest reference machine
 }
 
 // checkpointInfo is a checkpoint of the configuration, or why it can't be used.
@@ -38,13 +38,13 @@ type start struct {
 	name  string
 	path  string // of a checkpoint; "" is the empty state
 	index uint64
-	kept  bool // the search wrote it, and refers to the files of the start that it began from
+	kept  bool // written by the search; refers to the files of the checkpoint that it started from
 }
 
 // open opens the start's checkpoint; everything but the pages is verified.
 func (s start) open() (*snapshot.Checkpoint, error) { return snapshot.OpenDirIn(s.files(), s.path) }
 
-// openLazily opens the start's checkpoint; what is read of it is verified then.
+// openLazily opens the start's checkpoint, verifying data only as it is read.
 func (s start) openLazily() (*snapshot.Checkpoint, error) {
 	c, err := snapshot.OpenDirLazilyIn(s.files(), s.path)
 	if err != nil {
@@ -134,7 +134,7 @@ func (s *source) chooseCheckpoint(path string) (start, error) {
 	return out, nil
 }
 
-// checkpointNames says what could be named.
+// checkpointNames returns a hint that lists the valid values of Config.From.
 func (s *source) checkpointNames() string {
 	names := "name a checkpoint's folder, or \"empty\""
 	for i, c := range s.checkpoints {
@@ -151,7 +151,7 @@ func (s *source) reaches(index uint64) bool {
 	return s.first != 0 && s.first <= index+1 && index <= s.last
 }
 
-// round reads a log entry; nil if it is none of a round.
+// round returns the round in a log entry, or nil if the entry is not a round.
 func (s *source) round(index uint64) (*fsm.Round, error) {
 	var entry raft.Log
 	if err := s.cfg.Log.GetLog(index, &entry); err != nil {
@@ -213,7 +213,7 @@ func (s *source) reference(at start) (Machine, error) {
 // comparedPages is the number of pages, 32 MiB, up to which the reference compares the whole state after every message.
 const comparedPages = 8192
 
-// isLarge reports whether a start is a state of more pages than that.
+// isLarge reports whether the start state has more than comparedPages pages.
 func isLarge(at start) (bool, error) {
 	if at.path == "" {
 		return false, nil
@@ -229,7 +229,7 @@ func isLarge(at start) (bool, error) {
 	return pages > comparedPages, c.Close()
 }
 
-// unlike is a tracker that shares no mechanism with another: signals, or the kernel's page tables.
+// unlike returns a tracker that uses a different mechanism than t: signals or the kernel's page tables.
 func unlike(t memstore.Tracker) memstore.Tracker {
 	switch t {
 	case memstore.TrackerNaive, memstore.TrackerPrefetch, memstore.TrackerWholePage:

@@ -7,16 +7,16 @@ import (
 	"github.com/lockstep-raft/lockstep/fsm"
 )
 
-// What is told in words: of each memory the first pages that differ, of those the first ranges, of those the first bytes.
+// Limits on a printed difference: pages per memory, ranges per page, and bytes per range.
 const (
 	pagesTold  = 4
 	rangesTold = 3
 	bytesTold  = 16
-	// fieldsTold is how many values of the state besides canisters' are told.
+	// fieldsTold limits the printed fields that do not belong to a canister.
 	fieldsTold = 4
 )
 
-// Words tells a difference in lines that name its two sides.
+// Words describes the difference as lines of text, calling the two sides a and b.
 func (d *StateDifference) Words(a, b string) []string {
 	var lines []string
 	field := func(where string, f FieldDifference) {
@@ -72,7 +72,7 @@ func orNothing(s string) string {
 	return s
 }
 
-// bytesText is bytes as hexadecimal digits and as text, the beginning of many.
+// bytesText formats the start of b as hexadecimal and as text.
 func bytesText(b []byte) string {
 	more := ""
 	if len(b) > bytesTold {

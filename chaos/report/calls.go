@@ -12,7 +12,7 @@ import (
 	"github.com/lockstep-raft/lockstep/chaos/history"
 )
 
-// pictureCalls is how many calls a picture of linearizability shows: more cannot be looked at.
+// pictureCalls limits the calls in a linearizability diagram, to keep it readable.
 const pictureCalls = 120
 
 // Picture writes porcupine's picture of the calls up to the first violation of linearizability, or of the newest ones.
@@ -38,9 +38,9 @@ func until(v check.Verdict) time.Duration {
 	return history.NoReturn
 }
 
-// apart gives the beginnings and ends of calls, each at a moment of its own, nanoseconds later than it was, and the moment to which
-// until has moved. In virtual time a client goes on in the moment that answers it, and the picture would draw its next call over the
-// end of the one before. What happened at one moment stays in the order in which it was recorded.
+// apart returns the Invoked and Returned events, delayed by nanoseconds so that their times are distinct, and until
+// adjusted to match. In virtual time a client's next call starts at the instant the previous one returns, so the
+// diagram would overlap them. Simultaneous events keep their recorded order.
 func apart(events []history.Event, until time.Duration) (calls []history.Event, moved time.Duration) {
 	for _, e := range events {
 		if e.Kind == history.Invoked || e.Kind == history.Returned {

@@ -24,7 +24,7 @@ type lane struct {
 	Points []point  `json:"points"`
 }
 
-// span is a time in which a replica was something: up as follower, leader, …, or down.
+// span is an interval that a replica spent in one role, or down.
 type span struct {
 	From float64 `json:"a"`
 	To   float64 `json:"b"`
@@ -39,7 +39,7 @@ type point struct {
 	Text string  `json:"s"`
 }
 
-// band is a fault. One that is still going on when the history ends is Open: how often it struck is not known.
+// band is a fault's interval. Open means that it was still active when the history ended, so Struck is unknown.
 type band struct {
 	From   float64 `json:"a"`
 	To     float64 `json:"b"`

@@ -24,7 +24,7 @@ const (
 	RootsFile   = "roots.csv"
 	VerdictFile = "verdict.json"
 	PageFile    = "report.html"
-	OutputFile  = "output.txt" // of a simulation that died
+	OutputFile  = "output.txt" // output of a simulation that crashed
 	LogsFolder  = "logs"
 )
 
@@ -34,7 +34,7 @@ const (
 	maxPlanBytes    = 4 << 20
 )
 
-// Run is a folder that is being filled.
+// Run is the report directory of a run in progress.
 type Run struct {
 	dir      string
 	plan     string
@@ -42,8 +42,8 @@ type Run struct {
 	files    []*os.File
 }
 
-// Create makes the folder, which must not hold a run yet, with the plan and the beginning of the history. observe is told of
-// every event; it may be nil. The caller must call Finish or Close.
+// Create creates the directory, which must not already hold a run, writes the plan and starts the history. The caller
+// must call Finish or Close.
 func Create(dir, plan string, c history.RecorderConfig) (*Run, error) {
 	if err := os.MkdirAll(filepath.Join(dir, LogsFolder), 0o755); err != nil {
 		return nil, fmt.Errorf("make the report's folder: %w", err)
@@ -73,7 +73,7 @@ func Create(dir, plan string, c history.RecorderConfig) (*Run, error) {
 	return r, nil
 }
 
-// Occupied gives the name of something in a folder that a report would write over, "" if there is nothing.
+// Occupied returns the name of a file in dir that a report would overwrite, or "".
 func Occupied(dir string) string {
 	for _, name := range []string{HistoryFile, PageFile, VerdictFile, PlanFile, FaultsFile, RootsFile, OutputFile} {
 		if _, err := os.Lstat(filepath.Join(dir, name)); err == nil {
@@ -83,15 +83,15 @@ func Occupied(dir string) string {
 	return ""
 }
 
-// Recorder takes the run's events.
+// Recorder returns the recorder for the run's events.
 func (r *Run) Recorder() *history.Recorder { return r.recorder }
 
-// LogPath is where what a replica writes belongs.
+// LogPath returns the path of a replica's log file.
 func (r *Run) LogPath(node int) string {
 	return filepath.Join(r.dir, LogsFolder, fmt.Sprintf("n%d.log", node))
 }
 
-// Close ends the history and leaves the rest of the folder away.
+// Close closes the history without writing the other files.
 func (r *Run) Close() error {
 	var errs []error
 	if r.recorder != nil {
@@ -104,7 +104,7 @@ func (r *Run) Close() error {
 	return errors.Join(errs...)
 }
 
-// KeepOutput keeps what a simulation printed, and its plan: all that there is of one that died.
+// KeepOutput saves a simulation's output and plan, which are all that remains after a crash.
 func KeepOutput(dir, plan, output string) error {
 	return errors.Join(write(dir, PlanFile, func(w io.Writer) error { _, err := io.WriteString(w, plan); return err }),
 		write(dir, OutputFile, func(w io.Writer) error { _, err := io.WriteString(w, output); return err }))
@@ -122,11 +122,11 @@ func (r *Run) Finish(v check.Verdict) error {
 	return writeAll(r.dir, Page{Plan: r.plan, Log: l, Verdict: v})
 }
 
-// writeAll writes what is made of the history.
+// writeAll writes the files derived from the history.
 func writeAll(dir string, p Page) error {
 	_, err := os.Stat(filepath.Join(dir, OutputFile))
 	p.Died = err == nil
-	if written, err := os.Stat(filepath.Join(dir, PlanFile)); err == nil { // with the run, and never again
+	if written, err := os.Stat(filepath.Join(dir, PlanFile)); err == nil { // the plan is written once, by the run
 		p.Made = written.ModTime()
 	}
 	return errors.Join(
@@ -140,7 +140,7 @@ func writeAll(dir string, p Page) error {
 		write(dir, PageFile, func(w io.Writer) error { return Render(w, p) }))
 }
 
-// writeLogs writes what each replica did, in words, where there is no log of its own: a simulated replica writes none.
+// writeLogs writes each simulated replica's events as text, since simulated replicas have no log of their own.
 func writeLogs(dir string, l *history.Log) error {
 	if l.Header.Layer != "sim" {
 		return nil
@@ -155,7 +155,7 @@ func writeLogs(dir string, l *history.Log) error {
 			b := bufio.NewWriter(w)
 			for i := range l.Events {
 				if e := &l.Events[i]; int(e.Node) == n+1 && e.Kind != history.Invoked && e.Kind != history.Returned {
-					fmt.Fprintln(b, e) // Flush tells
+					fmt.Fprintln(b, e) // Flush returns any error
 				}
 			}
 			return b.Flush()
@@ -164,7 +164,7 @@ func writeLogs(dir string, l *history.Log) error {
 	return errors.Join(errs...)
 }
 
-// Complete writes what a folder with the history of a run that is over has besides it.
+// Complete writes the remaining files into a directory that holds the history of a finished run.
 func Complete(dir, plan string, v check.Verdict) error {
 	if err := write(dir, PlanFile, func(w io.Writer) error { _, err := io.WriteString(w, plan); return err }); err != nil {
 		return err
@@ -195,7 +195,7 @@ type Loaded struct {
 	Verdict *check.Verdict
 }
 
-// Load reads a run's folder. A plan that is not the one that its history tells of is refused.
+// Load reads a run's directory. It fails if the plan does not match the digest in the history.
 func Load(dir string) (*Loaded, error) {
 	var l Loaded
 	plan, err := readSmall(filepath.Join(dir, PlanFile), maxPlanBytes)
@@ -246,8 +246,9 @@ func readSmall(path string, limit int64) ([]byte, error) {
 	return text, err
 }
 
-// Rejudge judges a run's folder again, by today's checkers, and writes its verdict and pages anew. What its history cannot give again is
-// taken from the verdict that it has: findings of other means, and what a search found when the replicas' states were there.
+// Rejudge checks a run's directory with the current checkers and rewrites its verdict and pages. It copies from the old
+// verdict what the history cannot reproduce: findings from other sources, and search results that needed the replicas'
+// states.
 func Rejudge(ctx context.Context, dir string, c check.Config) (check.Verdict, error) {
 	l, err := Load(dir)
 	if err != nil {

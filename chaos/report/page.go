@@ -44,9 +44,9 @@ type Page struct {
 	Plan    string
 	Log     *history.Log
 	Verdict check.Verdict
-	// Died is whether the folder has what a simulation printed when it died.
+	// Died reports whether the directory holds the output of a crashed simulation.
 	Died bool
-	// Made is when the run was made; zero if nobody knows.
+	// Made is the time of the run, or zero if unknown.
 	Made time.Time
 }
 
@@ -93,7 +93,7 @@ func afterColon(sentence string) string {
 	return sentence
 }
 
-// beginning is the beginning of a plan: all of it, unless it is longer than what anybody reads.
+// beginning returns the plan, truncated to whole lines within maxPlanShown bytes.
 func beginning(plan string) string {
 	if len(plan) <= maxPlanShown {
 		return plan
@@ -102,7 +102,7 @@ func beginning(plan string) string {
 	return whole + fmt.Sprintf("… %d more lines are in the file\n", strings.Count(plan[len(whole):], "\n"))
 }
 
-// violations are those of a verdict: the one that its sentence is about, and then the others in the order of time.
+// violations returns the verdict's violations: the leading one first, then the others by time.
 func violations(v check.Verdict) []*check.Violation {
 	var all []*check.Violation
 	for _, f := range v.Findings {
@@ -136,7 +136,7 @@ func marks(v check.Verdict) []mark {
 	return all
 }
 
-// canisters names those that ran: of the user's own modules, or by the workload that comes with Lockstep.
+// canisters returns the names of the user's modules, or else the name of the built-in workload.
 func canisters(p Page) string {
 	if names := p.Log.Header.Canisters; len(names) > 0 {
 		return strings.Join(names, ", ")

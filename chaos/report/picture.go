@@ -9,12 +9,11 @@ import (
 	"github.com/lockstep-raft/lockstep/chaos/history"
 )
 
-// bins is how many steps the time of a run is cut into for curves and strips. The page lets people look closer, and thins out
-// again for its width.
+// bins is the number of time steps in curves and strips. The page can zoom in, and downsamples to fit its width.
 const bins = 1200
 
-// maxMarks bounds the single events on the lanes, maxFaults the faults, and maxWords the bytes of what is said about one of either. Of
-// more the newest are shown: a run that goes wrong ends there.
+// maxMarks limits the events on the lanes, maxFaults the faults, and maxWords the bytes of each description. The newest
+// are kept, because a failing run ends near its failure.
 const (
 	maxMarks  = 4000
 	maxFaults = 2000
@@ -36,7 +35,7 @@ type painter struct {
 	drawn []int
 }
 
-// witnessed is a round: its first root, by how many replicas, and the bin in which that changed last.
+// witnessed records a round's first root, the replicas that reported it, and the bin of the last update.
 type witnessed struct {
 	root  [32]byte
 	nodes uint64
@@ -75,7 +74,7 @@ func picture(l *history.Log, v check.Verdict) *drawing {
 	return &p.drawing
 }
 
-// words cuts what is said about something to a length that can be read in passing.
+// words truncates a description to maxWords bytes.
 func words(text string) string {
 	if len(text) <= maxWords {
 		return text
@@ -144,17 +143,17 @@ func (p *painter) node(e *history.Event, n int) {
 	p.fill(n, e.At)
 }
 
-// fill notes the round at the moment in the bin.
+// fill records replica n's current round in the bin of time t.
 func (p *painter) fill(n int, t time.Duration) { p.Nodes[n].Rounds[p.bin(t)] = p.rounds[n] + 1 }
 
-// is ends what a replica was and begins something else.
+// is ends replica n's current span and starts a new one.
 func (p *painter) is(n int, e *history.Event, what string) {
 	p.close(n, e.At)
 	p.open[n] = span{From: e.At.Seconds(), Is: what, Term: e.Term}
 }
 
-// follows notices who leads no more, or stands no more: not every history says it, but whoever votes for another replica in a later
-// term, or has an entry of one, knows of that term and has not won it.
+// follows infers that a leader or candidate has become a follower, which not every history records. A replica that
+// votes for another in a later term, or has an entry of a later term, knows of that term and has not won it.
 func (p *painter) follows(e *history.Event, n int) {
 	switch e.Kind {
 	case history.Voted, history.Appended, history.Applied:

@@ -26,12 +26,12 @@ type Dir struct {
 	mark *fsutil.Lock
 }
 
-// living holds the folders of this process: the lock of one that nobody refers to any more must not be dropped by the collector of garbage,
-// which closes files.
+// living keeps this process's Dirs reachable. Otherwise the garbage collector could close a lock file and release its
+// lock.
 var living sync.Map
 
-// Make makes a folder in parent, "" for the system's one for temporary files, with a name that begins with prefix. Before that it
-// removes those of processes that were killed. The caller must call Remove or Keep.
+// Make creates a directory in parent ("" means os.TempDir) whose name begins with prefix. It first removes those left
+// by killed processes. The caller must call Remove or Keep.
 func Make(parent, prefix string) (*Dir, error) {
 	if parent == "" {
 		parent = os.TempDir()
@@ -49,7 +49,8 @@ func Make(parent, prefix string) (*Dir, error) {
 	return d, nil
 }
 
-// lock makes the mark. It is locked before it gets its name, so that nobody can find it unlocked while this process lives.
+// lock creates the marker file. It locks the file before renaming it into place, so that no other process can find it
+// unlocked while this one is alive.
 func (d *Dir) lock() error {
 	unnamed := filepath.Join(d.Path, mark+".new")
 	var err error
@@ -62,7 +63,7 @@ func (d *Dir) lock() error {
 	return os.Rename(unnamed, filepath.Join(d.Path, mark))
 }
 
-// Keep makes the folder one that stays.
+// Keep makes the directory permanent.
 func (d *Dir) Keep() error {
 	if d.mark == nil {
 		return nil
@@ -86,8 +87,8 @@ func (d *Dir) unlock() error {
 	return err
 }
 
-// sweep removes the folders of processes that were killed. What cannot be removed stays: it is another user's, or the next process will
-// try again.
+// sweep removes the directories of killed processes. Errors are ignored: either the directory belongs to another user,
+// or the next process will try again.
 func sweep(parent, prefix string) {
 	marks, err := filepath.Glob(filepath.Join(parent, prefix+"*", mark))
 	if err != nil {

@@ -12,7 +12,7 @@ func newRandomChoices(key uint64) *randomChoices {
 	return &randomChoices{random: rand.New(rand.NewPCG(key, scramble(key)))}
 }
 
-// chance is true with the probability given.
+// chance returns true with the given probability.
 func (c *randomChoices) chance(probability float64) bool { return c.random.Float64() < probability }
 
 // printable makes text that needs no quoting anywhere: letters and digits.
@@ -29,7 +29,7 @@ func (c *randomChoices) printable(size uint64) []byte {
 	return text
 }
 
-// mixSeeds makes one well-spread number of several.
+// mixSeeds hashes several numbers into one.
 func mixSeeds(numbers ...uint64) uint64 {
 	var h uint64
 	for _, n := range numbers {

@@ -12,14 +12,14 @@ import (
 	"strings"
 )
 
-// jsonFields are the members of one JSON object, taken out by name. Every fault is kept, so that a line's are all told at once.
+// jsonFields holds the members of one JSON object. It collects errors so that all of a line's are reported at once.
 type jsonFields struct {
 	members map[string]json.RawMessage
 	known   []string // every name asked for
 	faults  []error
 }
 
-// parseJSONFields reads exactly one JSON object whose names differ.
+// parseJSONFields parses exactly one JSON object and rejects duplicate names.
 func parseJSONFields(text []byte) (*jsonFields, error) {
 	decoder := json.NewDecoder(bytes.NewReader(text))
 	open, err := decoder.Token()
@@ -44,8 +44,8 @@ func parseJSONFields(text []byte) (*jsonFields, error) {
 	return f, nil
 }
 
-// halfCharacter is an escape in JSON for half of a pair of UTF-16 without the other, "" if there is none. Go's decoder makes another
-// character of it. Preconditions: value is valid JSON.
+// halfCharacter returns the first JSON escape of an unpaired UTF-16 surrogate in value, or "". Go's decoder would
+// silently replace it. Preconditions: value is valid JSON.
 func halfCharacter(value []byte) string {
 	high := ""
 	for i := 0; i < len(value); i++ {
@@ -108,7 +108,8 @@ func (f *jsonFields) has(name string) bool {
 	return there
 }
 
-// take decodes a member into value and answers whether it was there and good. What it should be is told in the fault.
+// take decodes a member into value and reports whether it was present and valid. wanted describes a valid value in the
+// error.
 func (f *jsonFields) take(name string, value any, wanted string) bool {
 	f.known = append(f.known, name)
 	text, there := f.members[name]

@@ -19,7 +19,7 @@ func (s fixedSource) message(uint64, *randomChoices) Message { return s.fixed }
 // A generatedCall is what a generator fills in to make a message.
 type generatedCall struct {
 	canister string
-	methods  []string // one is chosen with equal chances
+	methods  []string // one is chosen uniformly at random
 	argument template
 	query    bool
 }
@@ -31,7 +31,7 @@ type generator struct {
 	values       templateValues
 }
 
-// A lifeSource makes changes of a canister's life, each of them one of a list with equal chances.
+// A lifeSource generates lifecycle changes of a canister, chosen uniformly from a list.
 type lifeSource struct {
 	canister string
 	changes  []fsm.Kind

@@ -34,7 +34,7 @@ func (p *parser) readGenerator(f *jsonFields) part {
 	return part{length: count, source: &seededGenerator{g, seed}}
 }
 
-// lifeChanges are the words of "change".
+// lifeChanges maps the values of "change" to message kinds.
 var lifeChanges = map[string]fsm.Kind{"install": fsm.KindInstall, "upgrade": fsm.KindUpgrade, "reinstall": fsm.KindReinstall,
 	"stop": fsm.KindStop, "start": fsm.KindStart, "delete": fsm.KindDelete}
 

@@ -8,8 +8,8 @@ import (
 	"math/rand/v2"
 )
 
-// Load is what the clients of a run send in place of an embedded workload: a workload file's text and the modules of its canisters.
-// What belongs to canisters that come with Lockstep may be left out of the modules.
+// Load is what a run's clients send instead of an embedded workload: the text of a workload file and the modules of its
+// canisters. Modules of built-in canisters may be omitted.
 type Load struct {
 	Name    string
 	Text    []byte
@@ -18,7 +18,7 @@ type Load struct {
 	State *State `json:",omitempty"`
 }
 
-// Open gives the messages and the modules of a load; those of the embedded workload of the name if there is no load.
+// Open returns the load's workload and modules. If l is nil, it returns those of the named embedded workload.
 func (l *Load) Open(embedded string) (*Workload, []Module, error) {
 	if l == nil {
 		l = &Load{Name: embedded}
@@ -44,7 +44,7 @@ func (l *Load) Open(embedded string) (*Workload, []Module, error) {
 	return w, modules, err
 }
 
-// Canisters names those that a load brings modules for; none without a load.
+// Canisters returns the names of the load's modules, or nil if l is nil.
 func (l *Load) Canisters() (names []string) {
 	if l == nil {
 		return nil
@@ -59,15 +59,15 @@ func (l *Load) Canisters() (names []string) {
 type Call struct {
 	Message
 	Weight int // how often it is sent, compared with others; at least 1
-	// Draw makes up an argument for each message, of the types that the module's interface has for the method; it must have it.
+	// Draw generates each message's argument from the method's types in the module's interface, which must declare it.
 	Draw bool
 }
 
-// drawnMessages is how many messages are drawn; then the clients begin again with the first.
+// drawnMessages is how many messages Draw generates. Clients then start over.
 const drawnMessages = 500
 
-// Draw makes a load of calls, each as often as its weight says, in an order that belongs to the seed. Without calls it is every method
-// that the modules export, as Probe calls them.
+// Draw generates a load of calls, chosen by weight in an order determined by the seed. Without calls it uses every
+// exported method, as Probe does.
 func Draw(name string, modules []Module, calls []Call, seed uint64) (*Load, error) {
 	l := &Load{Name: name, Modules: modules}
 	next, err := drawer(modules, calls, seed)
@@ -92,7 +92,7 @@ func Draw(name string, modules []Module, calls []Call, seed uint64) (*Load, erro
 	return l, nil
 }
 
-// drawer gives one message after the other.
+// drawer returns a function that generates the next message.
 func drawer(modules []Module, calls []Call, seed uint64) (func() Message, error) {
 	if len(calls) == 0 {
 		p, err := Probe(modules, seed, 0)
@@ -121,7 +121,7 @@ func drawer(modules []Module, calls []Call, seed uint64) (func() Message, error)
 	}, nil
 }
 
-// find gives the module of a canister. Preconditions: it is there.
+// find returns the module of a canister. It panics if there is none.
 func find(modules []Module, canister string) *Module {
 	for i := range modules {
 		if modules[i].Name == canister {

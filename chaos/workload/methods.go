@@ -9,9 +9,9 @@ import (
 	"github.com/lockstep-raft/lockstep/fsm"
 )
 
-// For gives the workload for these modules. Texts in parentheses are Candid where a module's interface has the method. A method that its
-// canister's module does not export is refused, and so is a text that does not fit. What is not known is not refused: canisters without a
-// module here, and those whose module came later.
+// For returns the workload bound to the modules. Parenthesised text is encoded as Candid if the module's interface
+// declares the method. For rejects a method that the module does not export and text that does not match its types. It
+// does not check canisters whose module is not given or is installed later.
 func (w *Workload) For(modules []Module) (*Workload, error) {
 	fitted := *w
 	fitted.interfaces, fitted.callers = make(map[string]*candid.Description), make(map[string][]byte)
@@ -44,7 +44,7 @@ func (w *Workload) check(m Message, modules []Module) error {
 	return nil
 }
 
-// encoded gives the bytes of a message's argument: of a text that is Candid, what it stands for.
+// encoded returns the bytes of a message's argument, encoding it if it is Candid text.
 func (w *Workload) encoded(m Message) ([]byte, error) {
 	if !m.text || w.interfaces[m.Canister] == nil {
 		return m.Arg, nil
@@ -76,7 +76,7 @@ func kindOf(m Message) string {
 	return "method"
 }
 
-// exports tells whether a message can be sent: an update method runs in a round, a query method also there.
+// exports reports whether the module can serve the call. An update call may name an update or a query method.
 func (m *Module) exports(call Message) bool {
 	if slices.Contains(m.Queries, call.Method) {
 		return true
@@ -87,7 +87,7 @@ func (m *Module) exports(call Message) bool {
 	return slices.Contains(m.Updates, call.Method)
 }
 
-// methods lists them for people.
+// methods lists the module's methods for an error message.
 func (m *Module) methods() string {
 	all := slices.Concat(m.Updates, m.Queries, m.composites)
 	const most = 20
@@ -100,13 +100,13 @@ func (m *Module) methods() string {
 	return strings.Join(all, ", ")
 }
 
-// calledBy are a message for each method that a line can call.
+// calledBy returns a sample message for each method that a line can call.
 func calledBy(source messageSource) (out []Message) {
 	switch s := source.(type) {
 	case fixedSource:
 		return []Message{s.fixed}
 	case *seededGenerator:
-		var calls []generatedCall // that it makes
+		var calls []generatedCall // the calls that it can generate
 		if s.readFraction < 1 {
 			calls = append(calls, s.write)
 		}

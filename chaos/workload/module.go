@@ -30,8 +30,8 @@ type Module struct {
 	Ticks bool `json:"-"`
 	// Warning says what is odd about a module that can be installed; "" if nothing is.
 	Warning string
-	// Interface is its description in Candid; nil if it carries none. Arg is what it is installed with where nobody says: made-up
-	// values in Candid of the types that its interface asks for, else nothing.
+	// Interface is the module's Candid description, or nil. Arg is the default installation argument: generated Candid
+	// values of the types that the interface requires, or else empty.
 	Interface *candid.Description `json:"-"`
 	Arg       []byte
 	// Caller is the principal that installs it, and calls it where a message names no other one; nil is the anonymous one.
@@ -86,7 +86,7 @@ func prepareModule(name string, wasm []byte, config canister.Config) (Module, er
 	return m, nil
 }
 
-// Describe gives a module an interface, and makes up an argument by it to install the module with.
+// Describe sets the module's interface and generates an installation argument from it.
 func (m *Module) Describe(d *candid.Description) {
 	m.Interface, m.Arg = d, madeUp(d.Init, rand.New(rand.NewPCG(0, 0)))
 	m.findProperties()
@@ -100,7 +100,7 @@ func (m *Module) findProperties() {
 // noValues is () in Candid.
 var noValues = []byte("DIDL\x00\x00")
 
-// argument is what a change of the canister's life needs that brings the module. canister_post_upgrade takes no values, as a rule.
+// argument returns the argument for an install, upgrade or reinstall. canister_post_upgrade usually takes no values.
 func (m *Module) argument(change fsm.Kind) []byte {
 	if change == fsm.KindUpgrade && bytes.HasPrefix(m.Arg, noValues[:4]) {
 		return noValues
@@ -108,7 +108,7 @@ func (m *Module) argument(change fsm.Kind) []byte {
 	return m.Arg
 }
 
-// NotInstalled says why a cluster has not installed the module, and what can be done about it.
+// NotInstalled returns an error that explains why the installation failed and what to do about it.
 func (m *Module) NotInstalled(status fsm.Status, text string) error {
 	if status == fsm.StatusRefused {
 		return fmt.Errorf("install canister %s: refused: %s", m.Name, text)
@@ -124,7 +124,7 @@ func (m *Module) NotInstalled(status fsm.Status, text string) error {
 	return fmt.Errorf("install canister %s with %s: %s: %s; %s", m.Name, arg, status, text, advice)
 }
 
-// ModuleName makes a canister's name of a file's name: "dir/My Game.wasm" is my-game.
+// ModuleName derives a canister name from a file name: "dir/My Game.wasm" becomes my-game.
 func ModuleName(path string) string {
 	name := strings.TrimSuffix(strings.ToLower(filepath.Base(path)), ".gz")
 	name = strings.TrimSuffix(name, filepath.Ext(name)) // .wasm or .wat
@@ -137,8 +137,8 @@ func ModuleName(path string) string {
 	return strings.TrimLeft(name, "-_.")
 }
 
-// CompleteModules adds the modules of the canisters that come with Lockstep to those given, so that every name has one,
-// and gives them in the order of the names. The management canister has none. The names of given modules need not be listed.
+// CompleteModules returns the given modules plus a built-in module for each name that lacks one, sorted by name. The
+// management canister needs no module. names need not include the given modules.
 func CompleteModules(given []Module, names []string) ([]Module, error) {
 	modules := slices.Clone(given)
 	for _, name := range names {

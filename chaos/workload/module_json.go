@@ -6,7 +6,7 @@ import (
 	"github.com/lockstep-raft/lockstep/canister/candid"
 )
 
-// fields are those of a Module, with its interface in the form in which that goes to another process.
+// fields is Module without its methods, so that encoding it does not call MarshalJSON again.
 type fields Module
 
 type sentModule struct {

@@ -16,12 +16,12 @@ import (
 	"github.com/lockstep-raft/lockstep/internal/plaintext"
 )
 
-// maxFaults is how many faults of one file are told before the reading stops.
+// maxFaults is the number of errors in one file after which parsing stops.
 const maxFaults = 10
 
-// Parse reads a workload: JSON Lines, each line a message or a generator (testdata/workload/README.md
-// has the format). Empty lines and lines that begin with # are skipped. The name stands in front of every fault:
-// "demo.jsonl:3: ..."; the error has up to ten of them, a line each, and then no Workload is returned.
+// Parse reads a workload in JSON Lines, each line a message or a generator (see testdata/workload/README.md). It skips
+// empty lines and lines that begin with #. On failure it returns no Workload and up to ten errors, one per line, each
+// prefixed with the name: "demo.jsonl:3: ...".
 func Parse(r io.Reader, name string) (*Workload, error) {
 	text, err := io.ReadAll(io.LimitReader(r, MaxBytes+1))
 	if err != nil {
@@ -57,7 +57,7 @@ func (p *parser) fault(err error) {
 	p.faults = append(p.faults, fmt.Errorf("%s:%d: %w", p.workload.name, p.line, err))
 }
 
-// full says that there is no sense in reading on; the last fault says why.
+// full reports whether parsing should stop, and if so records the reason as an error.
 func (p *parser) full() bool {
 	switch {
 	case p.lines > MaxLines:
@@ -136,7 +136,7 @@ func readCaller(f *jsonFields) []byte {
 	return caller
 }
 
-// readArgument takes the argument in one of its spellings; with none it is empty.
+// readArgument reads the argument in one of its encodings. The default is empty.
 func readArgument(f *jsonFields) []byte {
 	spellings := []struct {
 		name   string

@@ -10,7 +10,7 @@ import (
 	"github.com/lockstep-raft/lockstep/canister/candid"
 )
 
-// madeUp is a valid argument in Candid; no values at all if there is none of the types.
+// madeUp generates a valid Candid argument of the given types, or an empty tuple if that fails.
 func madeUp(types []*candid.Type, r *rand.Rand) []byte {
 	arg, err := candid.Encode(candid.Example(types, r), append([]*candid.Type{}, types...))
 	if err != nil {
@@ -19,9 +19,9 @@ func madeUp(types []*candid.Type, r *rand.Rand) []byte {
 	return arg
 }
 
-// probe calls the methods of modules that nobody wrote a workload for: each message is one of their methods, chosen at
-// random, with a small random argument. Three in four are updates where a module has both. The methods of a module that carries
-// its interface are those that the interface names, and their arguments are values of the types that it asks for.
+// probe generates calls to modules that have no workload: each is a random method with a small random argument. Three
+// in four are updates if there are both updates and queries. For a module with an interface, it calls the declared
+// methods with arguments of the declared types.
 type probe struct {
 	updates, queries []probed
 	random           *rand.Rand
@@ -36,8 +36,8 @@ type probed struct {
 // ErrNothingToCall says that modules export no method.
 var ErrNothingToCall = errors.New("no method to call")
 
-// Probe makes a client's messages of what the modules export. They depend on the modules, the seed and the client alone.
-// The error is ErrNothingToCall if they export nothing.
+// Probe returns a client's messages, generated from the modules' exports. They depend only on the modules, the seed and
+// the client. It returns ErrNothingToCall if the modules export no method.
 func Probe(modules []Module, seed uint64, client int) (Messages, error) {
 	p := &probe{random: rand.New(rand.NewPCG(seed, uint64(client)))}
 	for _, m := range modules {
@@ -50,7 +50,7 @@ func Probe(modules []Module, seed uint64, client int) (Messages, error) {
 	return p, nil
 }
 
-// probed is what to call of some exported methods: those that the interface names, all of them where it names none of the module's.
+// probed returns the methods that the interface declares, or all of them if it declares none of the module's.
 func (m *Module) probed(methods []string, query bool) (out []probed) {
 	known := func(method string) bool { return m.Interface != nil && m.Interface.Methods[method] != nil }
 	some := slices.ContainsFunc(m.Updates, known) || slices.ContainsFunc(m.Queries, known)
@@ -82,7 +82,7 @@ func (p *probe) Next() Message {
 	return m
 }
 
-// argument is nothing, a number, words with a "=" between, or bytes; up to 32 bytes.
+// argument returns up to 32 bytes: nothing, a number, a key=value pair or random bytes.
 func (p *probe) argument() []byte {
 	number := func() string { return strconv.FormatUint(p.random.Uint64()>>p.random.IntN(64), 10) }
 	switch p.random.IntN(4) {

@@ -10,7 +10,7 @@ import (
 	"github.com/lockstep-raft/lockstep/testdata"
 )
 
-// Limits of a workload file. They bound what a file can make this process hold; what a canister accepts is the cluster's matter.
+// Limits of a workload file. They bound this process's memory; the cluster enforces its own limits on messages.
 const (
 	// MaxBytes is the size of the file.
 	MaxBytes = 64 << 20
@@ -41,8 +41,8 @@ type Message struct {
 	text bool // Arg was written as a text, which may be Candid
 }
 
-// Replicated is the message as the state machine takes it, outside any session. An installation or upgrade is to the canister's
-// own module, which must be among the modules.
+// Replicated converts m to a state machine message without a session. An install or upgrade uses the canister's own
+// module, which must be in modules.
 func (m *Message) Replicated(modules []Module) (fsm.Message, error) {
 	out := fsm.Message{Kind: fsm.KindUpdate, Canister: m.Canister, Method: m.Method, Arg: m.Arg, Caller: m.Caller}
 	if m.Change == 0 {
@@ -60,7 +60,7 @@ func (m *Message) Replicated(modules []Module) (fsm.Message, error) {
 	return out, nil
 }
 
-// Title is the message in a word, for people: kv.put, or bank-b:stop.
+// Title returns a short label for the message, such as kv.put or bank-b:stop.
 func (m *Message) Title() string {
 	if m.Change != 0 {
 		return m.Canister + ":" + m.Change.String()
@@ -82,7 +82,7 @@ type Workload struct {
 	canisters []string
 	// interfaces are those of the canisters that have one, once the modules are known.
 	interfaces map[string]*candid.Description
-	// callers are those of the canisters' messages that name none, once the modules are known.
+	// callers holds each canister's default caller, once the modules are known.
 	callers map[string][]byte
 }
 
@@ -106,10 +106,12 @@ type messageSource interface {
 	message(n uint64, choices *randomChoices) Message
 }
 
-// embeddedLimits are those of canisters that would take seconds a message with what every canister has: faulty spins until its fuel is gone.
+// embeddedLimits overrides limits for canisters that would take seconds per message with the defaults: faulty spins
+// until it runs out of fuel.
 var embeddedLimits = map[[2]string]string{{"fuel", "faulty"}: "Fuel=300000"}
 
-// Limits are those that a canister of an embedded workload is given, as the text of a fsm.KindLimits; "" if it keeps what every canister has.
+// Limits returns the limits of a canister in an embedded workload, as the text of a fsm.KindLimits message, or "" for
+// the defaults.
 func Limits(name, canister string) string { return embeddedLimits[[2]string{name, canister}] }
 
 // Embedded returns a workload that comes with Lockstep. The error for an unknown name lists the names there are.
@@ -149,7 +151,7 @@ func (w *Workload) Message(seed, index uint64) Message {
 		panic(fmt.Sprintf("workload %s: message %d of %d is in no line", w.name, at, w.length))
 	}
 	m := w.blocks[b].message(mixSeeds(seed, pass, uint64(b)), at-w.blocks[b].start)
-	if arg, err := w.encoded(m); err == nil { // else one of many that are filled in is no Candid: the canister will say so
+	if arg, err := w.encoded(m); err == nil { // otherwise the generated text is invalid Candid, which the canister will report
 		m.Arg = arg
 	}
 	if m.text = false; m.Caller == nil {
@@ -158,7 +160,7 @@ func (w *Workload) Message(seed, index uint64) Message {
 	return m
 }
 
-// Queries returns the first queries of the seed's sequence, at most so many, each as often as it is there. They are looked for among
+// Queries returns the first queries of the seed's sequence, including duplicates, up to most of them. It searches only
 // the first 4000 messages of a pass.
 func (w *Workload) Queries(seed uint64, most int) []Message {
 	var queries []Message
@@ -199,7 +201,7 @@ func (b *block) message(key, at uint64) Message {
 	return m
 }
 
-// add puts a line's share at the end: into a block of its own, or with the block before.
+// add appends p to the last block if withLast is set, and otherwise to a new block.
 func (w *Workload) add(p part, withLast bool) {
 	if !withLast {
 		w.blocks = append(w.blocks, block{start: w.length})
@@ -222,8 +224,8 @@ type Stream struct {
 	seed, next, step uint64
 }
 
-// Stream returns the share of client number client of so many: every clients-th message, without end. All clients of a run must
-// be given the same seed.
+// Stream returns one client's share of the endless sequence: every clients-th message. All clients of a run must use
+// the same seed.
 //
 // Preconditions: 0 <= client < clients.
 func (w *Workload) Stream(seed uint64, client, clients int) *Stream {
