@@ -10,7 +10,7 @@ import (
 	"github.com/lockstep-raft/lockstep/cmd/cluster/internal/cli"
 )
 
-// newManualCommand writes a manual page for each command: packages have them.
+// newManualCommand returns the hidden command that writes man pages, for use in distribution packages.
 func newManualCommand() *cobra.Command {
 	return &cobra.Command{
 		Use:    "manual DIR",
@@ -21,7 +21,7 @@ func newManualCommand() *cobra.Command {
 			if err := os.MkdirAll(args[0], 0o755); err != nil {
 				return err
 			}
-			undated := time.Unix(0, 0).UTC() // the same program gives the same pages
+			undated := time.Unix(0, 0).UTC() // keeps the pages reproducible
 			return doc.GenManTree(c.Root(), &doc.GenManHeader{Section: "1", Source: "Lockstep", Manual: "Lockstep", Date: &undated}, args[0])
 		},
 	}

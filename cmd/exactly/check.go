@@ -42,7 +42,7 @@ func check(o *order) int {
 	return outs[0].code
 }
 
-// difference is the first line in which two texts differ.
+// difference returns the first line at which two texts differ.
 func difference(a, b io.Reader) (line int, first, second string, differ bool) {
 	x, y := bufio.NewReader(a), bufio.NewReader(b)
 	for {

@@ -12,15 +12,14 @@ import (
 	"github.com/lockstep-raft/lockstep/internal/fsutil"
 )
 
-// folder is where a run has its temporary files. It is empty at first, and has the same name each time.
+// folder is a run's temporary directory. It starts empty, and has the same name each time the run is repeated.
 type folder struct {
 	path  string
 	lock  *fsutil.Lock
 	spare bool // another run has the usual name
 }
 
-// emptyFolder makes the folder of a run. A run that goes on at the same time with the same seed and program keeps its
-// own.
+// emptyFolder creates a run's temporary directory. Concurrent runs of the same seed and program get different ones.
 func emptyFolder(o *order, seed uint64) (*folder, error) {
 	here, _ := os.Getwd()
 	h := fnv.New64a()
@@ -65,5 +64,5 @@ func (f *folder) remove() {
 	_ = os.RemoveAll(f.path)
 	_ = os.Remove(f.path + ".lock")
 	_ = f.lock.Close()
-	_ = os.Remove(filepath.Dir(f.path)) // the last one
+	_ = os.Remove(filepath.Dir(f.path)) // succeeds only for the last run
 }

@@ -14,12 +14,12 @@ import (
 	"github.com/lockstep-raft/lockstep/exact"
 )
 
-// Exit codes of its own. Any other is the program's.
+// Exit codes of exactly itself. Any other code is the program's.
 const (
 	exitUsage  = 2
 	exitDiffer = 124 // two runs of one seed differ
 	exitFailed = 125 // the program could not be run exactly
-	exitSignal = 128 // and the number of the signal that ended the program
+	exitSignal = 128 // plus the number of the signal that ended the program
 )
 
 const help = `exactly runs a Go program so that the same seed gives the same run, to the byte.
@@ -37,16 +37,16 @@ Build a test binary with go test -c. The program runs in virtual time, so sleeps
 // order is the parsed command line.
 type order struct {
 	seed        uint64
-	first, last uint64 // of the seeds to run; last is 0 if there is one
+	first, last uint64 // the range of seeds; last is 0 for a single seed
 	orders      bool
 	check       bool
 	why         bool
-	choices     int  // of the order that are made; 0: all
-	quit        bool // the program prints its goroutines at the last one: first the one that loses the processor
-	next        bool // or the one that goes on in its place
+	choices     int  // limit on scheduling choices; 0 for no limit
+	quit        bool // dump the goroutines at the last choice, while the preempted one is running
+	next        bool // dump them while its successor is running instead
 	journal     string
 	program     []string
-	started     func(*exact.Run) // if not nil, it is told of each run
+	started     func(*exact.Run) // if not nil, called when each run starts
 }
 
 func main() {

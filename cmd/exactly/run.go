@@ -20,11 +20,11 @@ import (
 type outcome struct {
 	code      int
 	doubts    []string
-	lacks     []string       // of a run whose seed chooses the order
-	interrupt syscall.Signal // that asked this command to end meanwhile; 0: none
-	chosen    int            // how often the seed chose the order
-	delay     time.Duration  // how long it held goroutines back
-	err       error          // it could not be run exactly
+	lacks     []string       // missing features, for a run with seeded scheduling
+	interrupt syscall.Signal // the termination signal received during the run, or 0
+	chosen    int            // number of scheduling choices made by the seed
+	delay     time.Duration  // total delay injected into goroutines
+	err       error          // set if the program could not be run exactly
 }
 
 // run runs the program once. Its input, output and errors are as in command.
@@ -78,7 +78,7 @@ func run(o *order, seed uint64, command *exec.Cmd) outcome {
 	return out
 }
 
-// endings are the signals that ask for an end. Under nohup SIGHUP is none: a handler here would keep the program from
+// endings are the termination signals. Under nohup SIGHUP is left out: a handler here would stop the program from
 // ignoring it.
 var endings = func() []os.Signal {
 	if signal.Ignored(syscall.SIGHUP) {
@@ -117,7 +117,7 @@ func environment(from []string, folder string) []string {
 	return env
 }
 
-// once runs the program as if exactly was not there.
+// once runs the program a single time, with this process's standard streams, and returns its exit code.
 func once(o *order) int {
 	command := exec.Command(o.program[0], o.program[1:]...)
 	command.Stdin, command.Stdout, command.Stderr = os.Stdin, os.Stdout, os.Stderr
@@ -128,8 +128,7 @@ func once(o *order) int {
 	return out.code
 }
 
-// tellDelay says, after a failure, how much time the seed took from the program: the failure may be no more than a
-// tight deadline.
+// tellDelay prints, after a failure, the total delay that the seed injected: the cause may be just a tight deadline.
 func (o *outcome) tellDelay(to io.Writer) {
 	if o.code != 0 && o.interrupt == 0 && o.delay > 0 {
 		fmt.Fprintf(to, "exactly: this seed held goroutines back for %v in all, as a busy machine might. If a shorter deadline was missed, raise it and search again.\n",
@@ -150,8 +149,8 @@ func (o *outcome) explain(to io.Writer, asked *order) {
 `, asked.seed)
 }
 
-// sameInput gives one of several runs the standard input from its beginning, if that is a file. A pipe or a terminal
-// can be read only once.
+// sameInput reopens standard input, if it is a file, so that each run reads it from the start. A pipe or a terminal can
+// be read only once.
 func sameInput(command *exec.Cmd) (done func()) {
 	if info, err := os.Stdin.Stat(); err == nil && info.Mode().IsRegular() {
 		if f, err := os.Open("/proc/self/fd/0"); err == nil {
@@ -162,7 +161,7 @@ func sameInput(command *exec.Cmd) (done func()) {
 	return func() {}
 }
 
-// exitIfInterrupted ends a command that compares runs: what an interrupt did to one of them is no finding.
+// exitIfInterrupted exits if the run was interrupted, so that the interrupt is not reported as a finding.
 func (o *outcome) exitIfInterrupted() {
 	if o.interrupt != 0 {
 		os.Exit(exitSignal + int(o.interrupt))

@@ -17,7 +17,7 @@ import (
 	"github.com/lockstep-raft/lockstep/exact"
 )
 
-// noTests is how a test binary begins when -test.run matches nothing. It passes then.
+// noTests is the first output of a test binary when -test.run matches nothing. The binary then passes.
 const noTests = "testing: warning: no tests to run\n"
 
 // hunt is a search for a seed with which the program fails.
@@ -30,11 +30,11 @@ type hunt struct {
 	done   int
 	failed []failure
 	doubts map[string]int
-	lacks  []string // of the run that had most
+	lacks  []string // the longest list of any run
 	over   bool
 	empty  bool          // the program has no test to run
-	ended  bool          // by a signal, which the programs that run get too
-	told   chan struct{} // closed then
+	ended  bool          // interrupted by a signal, which the running programs get too
+	told   chan struct{} // closed when ended is set
 }
 
 type failure struct {
@@ -70,8 +70,8 @@ func (h *hunt) stop() {
 	close(h.told)
 }
 
-// await is for a program that a signal has ended. If it was sent to all programs in the foreground, it may come here a
-// moment later.
+// await waits briefly if a program was killed by a termination signal. A signal sent to the whole foreground process
+// group may reach this process a moment later.
 func (h *hunt) await(code int) {
 	const soon = 100 * time.Millisecond
 	if slices.Contains(endings, os.Signal(syscall.Signal(code-exitSignal))) {
@@ -82,7 +82,7 @@ func (h *hunt) await(code int) {
 	}
 }
 
-// started ends a run that has begun after the search was interrupted.
+// started interrupts a run that started after the search was interrupted.
 func (h *hunt) started(r *exact.Run) {
 	h.mu.Lock()
 	defer h.mu.Unlock()
@@ -161,7 +161,7 @@ func (h *hunt) conclude() int {
 	took := time.Since(h.began).Round(10 * time.Millisecond)
 	if len(h.failed) == 0 && h.empty {
 		fmt.Fprintln(os.Stderr, "exactly: the program has no tests to run, so nothing was searched: -test.list . prints their names")
-		return 0 // as go test does: of several packages, most have no test of one name
+		return 0 // like go test: with several packages, most have no matching test
 	}
 	if len(h.failed) == 0 {
 		fmt.Fprintf(os.Stderr, "exactly: %d seeds in %v, none failed\n", h.done, took)
@@ -196,7 +196,7 @@ func (h *hunt) conclude() int {
 // temporaryBinary matches the path of a test binary that go test removes at its end.
 var temporaryBinary = regexp.MustCompile(`/go-build\d+/b\d+/[^/]+$`)
 
-// repeat is the command that runs one seed again.
+// repeat returns the command line that reruns one seed.
 func repeat(o *order, seed uint64) string {
 	words := []string{os.Args[0], "-seed", fmt.Sprint(seed)}
 	if o.orders {

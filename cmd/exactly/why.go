@@ -6,8 +6,8 @@ import (
 	"strings"
 )
 
-// why finds the last choice of the order that decides whether the program fails: with it the program fails, and with
-// one choice fewer it does not. Then it prints all goroutines at that moment.
+// why bisects for the scheduling choice that decides the failure: with it the program fails, and with one choice fewer
+// it does not. It then prints all goroutines at that moment.
 func why(o *order) int {
 	fail, _ := trial(o)
 	fail.tell(os.Stderr)
@@ -59,7 +59,7 @@ func trial(o *order) (outcome, []byte) {
 	return out, output
 }
 
-// running is the goroutine that ran when a program got SIGQUIT.
+// running returns the stack of the goroutine that was running when the program got SIGQUIT.
 func running(goroutines []byte) string {
 	_, after, found := strings.Cut(string(goroutines), "SIGQUIT: quit")
 	for block := range strings.SplitSeq(after, "\n\n") {
@@ -71,7 +71,7 @@ func running(goroutines []byte) string {
 	return "(none: Go's scheduler ran, or the program had ended)"
 }
 
-// until is the same run with so many choices of the order.
+// until returns a copy of o that is limited to the given number of scheduling choices.
 func (o *order) until(choices int) *order {
 	u := *o
 	u.choices = choices

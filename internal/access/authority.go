@@ -45,7 +45,7 @@ func Create(dir string) (*Authority, error) {
 	return locked(dir, (*Authority).create)
 }
 
-// Open opens what Create has made. The caller closes it.
+// Open opens an authority made by Create. The caller closes it.
 func Open(dir string) (*Authority, error) {
 	a, err := locked(dir, (*Authority).read)
 	if errors.Is(err, fs.ErrNotExist) {
@@ -66,7 +66,7 @@ func locked(dir string, begin func(*Authority) error) (*Authority, error) {
 	return a, nil
 }
 
-// Close lets the next process in.
+// Close syncs the directory and releases its lock.
 func (a *Authority) Close() error { return errors.Join(fsutil.SyncDir(a.dir), a.lock.Close()) }
 
 func (a *Authority) path(names ...string) string {
@@ -107,11 +107,11 @@ func (a *Authority) read() error {
 	if err != nil {
 		return fmt.Errorf("%s is not the key of the first certificate in %s: %w", a.path(authorityKeyFile), AuthorityFile, err)
 	}
-	a.key = pair.PrivateKey.(crypto.Signer) // as every key that tls reads
+	a.key = pair.PrivateKey.(crypto.Signer) // true of every key type that tls parses
 	return nil
 }
 
-// Expires is the end of the authority's certificate.
+// Expires returns the expiry time of the authority's certificate.
 func (a *Authority) Expires() time.Time { return a.trusted[0].NotAfter }
 
 // Extend makes the authority valid for AuthorityLife from now. Key and name stay, so older copies of ca.crt work until they expire.

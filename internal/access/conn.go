@@ -22,7 +22,8 @@ const (
 	handshakeRecord = 22
 )
 
-// Conn is a connection of a replica with keys. An accepted one shakes hands in its first Read, within that Read's deadline.
+// Conn is a connection of a replica that has certificates. An accepted Conn performs the TLS handshake in its first
+// Read, within that Read's deadline.
 type Conn struct {
 	net.Conn // below TLS
 	keys     *Keys
@@ -30,7 +31,7 @@ type Conn struct {
 	once   sync.Once
 	stream net.Conn // what is read and written
 	err    error
-	// replica is the ID that the other side has proved; refused says why its certificate proves nothing.
+	// replica is the peer's authenticated ID; refused is the reason why its certificate was rejected.
 	replica string
 	refused error
 
@@ -47,7 +48,7 @@ func (k *Keys) Accept(conn net.Conn) *Conn {
 	return c
 }
 
-// Dial shakes hands on a connection that was dialled to a replica. It closes the connection if it fails.
+// Dial performs the TLS handshake on an outgoing connection to a replica. It closes the connection on failure.
 func (k *Keys) Dial(ctx context.Context, conn net.Conn, replica string) (*Conn, error) {
 	c, id := k.Accept(conn), k.identity.Load()
 	secured := tls.Client(conn, &tls.Config{MinVersion: tls.VersionTLS13, ServerName: replicaName, Certificates: []tls.Certificate{id.own},
@@ -70,7 +71,7 @@ func (k *Keys) Dial(ctx context.Context, conn net.Conn, replica string) (*Conn, 
 	return c, nil
 }
 
-// OneSided is the refusal between a replica with TLS and a replica without.
+// OneSided returns the error for a connection between a replica with TLS and a replica without.
 func OneSided(with, without string) error {
 	return &Refusal{reason: fmt.Sprintf("%s uses TLS and %s does not: start all replicas with --certs", with, without)}
 }
@@ -83,7 +84,7 @@ func (c *Conn) identify(id *identity, shown []*x509.Certificate, use x509.ExtKey
 	}
 }
 
-// begin shakes hands if the caller speaks TLS.
+// begin performs the server handshake if the peer's first byte starts a TLS record.
 func (c *Conn) begin() {
 	first := make([]byte, 1)
 	if _, c.err = io.ReadFull(c.Conn, first); c.err != nil {
@@ -113,7 +114,7 @@ func (id *identity) serverConfig(hello *tls.ClientHelloInfo) (*tls.Config, error
 	return config, nil
 }
 
-// rewound returns the bytes that were looked at before the rest.
+// rewound is a net.Conn that returns the bytes already peeked at before it reads more.
 type rewound struct {
 	net.Conn
 	first []byte
@@ -142,7 +143,7 @@ func (c *Conn) Write(p []byte) (int, error) {
 	return c.stream.Write(p)
 }
 
-// Close tells the other side that the connection ends. That may take 5 s if the other side does not read.
+// Close closes the connection gracefully. That may take 5 s if the peer does not read.
 func (c *Conn) Close() error {
 	c.keys.conns.Delete(c)
 	if secured := c.secured.Load(); secured != nil {
@@ -160,7 +161,7 @@ func (c *Conn) Abort() {
 // Secure reports whether the connection uses TLS. It is known after the first Read.
 func (c *Conn) Secure() bool { return c.secured.Load() != nil }
 
-// Replica is the ID that the other side has proved, after the first Read. Without a certificate both results are zero.
+// Replica returns the peer's authenticated ID, after the first Read. Without a certificate both results are zero.
 func (c *Conn) Replica() (string, error) { return c.replica, c.refused }
 
 var (
@@ -169,7 +170,8 @@ var (
 	errUnknownToken = errors.New("this replica does not know the token: it is revoked or of another cluster, or the replica's list of tokens is out of date")
 )
 
-// Admit returns the role of a request's token. It looks up the token's hash, so its time tells nothing about a valid token.
+// Admit returns the role of a request's token. It looks up the token's hash, so timing reveals nothing about valid
+// tokens.
 func (c *Conn) Admit(token string) (Role, error) {
 	known := c.keys.tokens.Load()
 	switch {
@@ -187,7 +189,7 @@ func (c *Conn) Admit(token string) (Role, error) {
 	return found.Role, nil
 }
 
-// withdrawn reports whether the connection was admitted by a token or an authority that counts no longer.
+// withdrawn reports whether the token or authority that admitted the connection is no longer valid.
 func (c *Conn) withdrawn() bool {
 	if used := c.token.Load(); used != nil {
 		now := (*c.keys.tokens.Load())[used.digest]

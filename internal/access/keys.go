@@ -16,9 +16,9 @@ import (
 )
 
 const (
-	// lookEvery is the time between two looks at the files. A change counts at the second look.
+	// lookEvery is the interval at which the files are polled. A change takes effect at the second poll that sees it.
 	lookEvery = 500 * time.Millisecond
-	// warnBefore is how long before its end a certificate is warned of, but at most for the last third of its life.
+	// warnBefore is how long before a certificate's expiry warnings start, capped at a third of its validity period.
 	warnBefore = 30 * 24 * time.Hour
 )
 
@@ -44,7 +44,7 @@ type identity struct {
 	own     tls.Certificate
 	trusted []*x509.Certificate
 	pool    *x509.CertPool
-	// first is the certificate of the own chain that expires first.
+	// first is the certificate in the replica's own chain that expires first.
 	first *x509.Certificate
 }
 
@@ -114,7 +114,7 @@ func (id *identity) verify(shown []*x509.Certificate, use x509.ExtKeyUsage) ([]*
 	return chains[0], nil
 }
 
-// Watch takes changed files into use until ctx ends. It logs each change and each new warning.
+// Watch reloads changed files until ctx is done. It logs each change and each new warning.
 func (k *Keys) Watch(ctx context.Context, logger *slog.Logger) {
 	ticker := time.NewTicker(lookEvery)
 	defer ticker.Stop()
@@ -150,7 +150,7 @@ func (k *Keys) look(logger *slog.Logger) {
 	}
 }
 
-// Expires is when the replica's certificate ends, or its authority's if that is earlier.
+// Expires returns the expiry time of the replica's certificate, or of its authority's if that is earlier.
 func (k *Keys) Expires() time.Time { return k.identity.Load().first.NotAfter }
 
 // Covers reports whether the replica's certificate is valid for a host.
@@ -158,7 +158,7 @@ func (k *Keys) Covers(host string) bool {
 	return k.identity.Load().own.Leaf.VerifyHostname(host) == nil
 }
 
-// Warnings says what the operator must do.
+// Warnings returns the problems that need the operator's attention: a certificate near expiry, or an invalid file.
 func (k *Keys) Warnings() (lines []string) {
 	c := k.identity.Load().first
 	if left := time.Until(c.NotAfter); left < min(warnBefore, c.NotAfter.Sub(c.NotBefore)/3) {

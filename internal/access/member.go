@@ -25,7 +25,7 @@ var (
 	hostPattern = regexp.MustCompile(`^(\*\.)?([\w-]+\.)*[\w-]*[a-zA-Z][\w-]*$`)
 )
 
-// Member is what a replica's certificate says.
+// Member describes a replica's certificate.
 type Member struct {
 	ID string `json:"id"`
 	// Hosts are the names and IP addresses by which clients call the replica, besides those of loopback.

@@ -9,7 +9,7 @@ import (
 	"time"
 )
 
-// Refusal says why two sides cannot agree on TLS, and what to do. Trying again does not help. Its text is the same for each try.
+// Refusal is a permanent TLS handshake failure, with advice on fixing it. Its text is the same for every attempt.
 type Refusal struct {
 	reason string
 	cause  error
@@ -20,7 +20,7 @@ func (r *Refusal) Error() string { return r.reason }
 // Unwrap returns the error of crypto/tls or crypto/x509, if there is one.
 func (r *Refusal) Unwrap() error { return r.cause }
 
-// Explain makes a *Refusal of a client's failed handshake. It returns other errors as they are.
+// Explain converts a client's handshake error to a *Refusal. It returns other errors unchanged.
 func Explain(err error) error {
 	if failed, ok := errors.AsType[*tls.CertificateVerificationError](err); ok {
 		return refuseCertificate(failed.UnverifiedCertificates[0], failed.Err, "name this cluster's ca.crt with --ca or LOCKSTEP_CA")
@@ -31,7 +31,7 @@ func Explain(err error) error {
 	return err
 }
 
-// speaksNoTLS reports whether the first bytes of the other side were no TLS record.
+// speaksNoTLS reports whether err means that the peer's first bytes were not a TLS record.
 func speaksNoTLS(err error) bool {
 	header, ok := errors.AsType[tls.RecordHeaderError](err)
 	return ok && header.Conn != nil
@@ -53,7 +53,7 @@ func refuseCertificate(c *x509.Certificate, err error, ifForeign string) error {
 	return &Refusal{fmt.Sprintf("the certificate of %q cannot be used: %v", name, err), err}
 }
 
-// expiry speaks of a certificate that is not valid now, or will not be soon.
+// expiry returns the message for a certificate that is not yet valid, has expired, or expires soon.
 func expiry(c *x509.Certificate) string {
 	verb := "expires"
 	switch now := time.Now(); {

@@ -31,7 +31,7 @@ const (
 
 type digest = [sha256.Size]byte
 
-// Token is what a replica knows of a token.
+// Token is a replica's record of a token: its name, role and hash.
 type Token struct {
 	Name   string `json:"name"`
 	Role   Role   `json:"role"`

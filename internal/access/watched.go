@@ -5,7 +5,7 @@ import (
 	"sync/atomic"
 )
 
-// watched is the last usable value of some files. The zero value has no files and never changes.
+// watched holds the last valid value parsed from a set of files. The zero value has no files and never changes.
 type watched[T any] struct {
 	atomic.Pointer[T]
 	// fault says why the files cannot be used as they are now; nil if they can.
@@ -13,7 +13,7 @@ type watched[T any] struct {
 
 	paths []string
 	parse func(texts []string) (*T, error)
-	// used are the texts of the value, seen those of the last look.
+	// used holds the file contents that the value was parsed from, and seen those of the last poll.
 	used, seen []string
 }
 
@@ -45,7 +45,8 @@ func (w *watched[T]) use(texts []string) error {
 	return err
 }
 
-// look reports whether there is a new value. Files count only when two looks find them equal, since a copy may be under way.
+// look polls the files and reports whether it loaded a new value. It loads them only when two polls in a row find the
+// same contents, since a copy may be in progress.
 func (w *watched[T]) look() (changed bool) {
 	texts, err := w.read()
 	if !slices.Equal(texts, w.seen) {

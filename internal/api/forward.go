@@ -14,8 +14,8 @@ import (
 
 var exportedName = regexp.MustCompile(`^pkg ([^,]*), (const|var|func|type) (\w+)`)
 
-// Forward writes the source of a module under an older path: one file for each released package, in which every released name stands
-// for the one that this module has. Files are named by their slash path.
+// Forward returns the source of a forwarding module for an older import path: one file per released package, in which
+// every released name refers to its counterpart in this module. The keys are slash-separated paths.
 func Forward(dir string, released []string, extra ...string) (map[string][]byte, error) {
 	loaded, module, err := load(dir, extra...)
 	if err != nil {
@@ -49,14 +49,14 @@ func Forward(dir string, released []string, extra ...string) (map[string][]byte,
 	return files, nil
 }
 
-// forwarded is one package's file while it is written.
+// forwarded accumulates the forwarding file of one package.
 type forwarded struct {
 	of      *types.Package
 	imports map[string]string // import names by path
 	body    bytes.Buffer
 }
 
-// name gives a package the name by which the file imports it.
+// name returns the name under which the file imports p, and assigns one if needed.
 func (f *forwarded) name(p *types.Package) string {
 	if f.imports[p.Path()] == "" {
 		name := p.Name()

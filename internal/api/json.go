@@ -12,13 +12,13 @@ import (
 	"strings"
 )
 
-// JSON lists the JSON objects that Go does not: structs that other modules cannot import, and map literals. Each is one
-// line with its sorted fields. The struct's name and package are left out, so that it may move.
+// JSON lists the JSON objects that the function Go omits: structs that other modules cannot import, and map literals.
+// Each is one line with its sorted fields. The struct's name and package are left out, so that it may move.
 func JSON(folders ...string) ([]string, error) {
 	var lines []string
 	for _, folder := range folders {
 		err := filepath.WalkDir(folder, func(path string, entry fs.DirEntry, err error) error {
-			if path == "chaos/report" { // what its page tells its own script
+			if path == "chaos/report" { // its JSON is private to the page's script
 				return fs.SkipDir
 			}
 			if err != nil || entry.IsDir() || !strings.HasSuffix(path, ".go") || strings.HasSuffix(path, "_test.go") {
@@ -80,7 +80,7 @@ func jsonFields(files *token.FileSet, s *ast.StructType) []string {
 	return out
 }
 
-// jsonKeys are those of a map[string]any, which is how a JSON object without a type is made.
+// jsonKeys returns the keys of a map[string]any literal, which is how untyped JSON objects are built.
 func jsonKeys(c *ast.CompositeLit) []string {
 	kind, ok := c.Type.(*ast.MapType)
 	if !ok {
@@ -95,7 +95,7 @@ func jsonKeys(c *ast.CompositeLit) []string {
 		if !ok {
 			continue
 		}
-		if key, ok := pair.Key.(*ast.BasicLit); ok && key.Value == strings.ToLower(key.Value) { // others fill in a page
+		if key, ok := pair.Key.(*ast.BasicLit); ok && key.Value == strings.ToLower(key.Value) { // other keys are template data
 			out = append(out, strings.Trim(key.Value, `"`))
 		}
 	}

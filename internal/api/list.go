@@ -10,8 +10,8 @@ import (
 	"golang.org/x/tools/go/packages"
 )
 
-// load gives the packages of a module that others can import, as seen from the module's folder, and the module's path. Commands and what
-// stands below a folder named internal are left out. extra are packages that the pattern ./... does not match.
+// load returns the importable packages of the module in dir, and the module's path. Commands and internal packages are
+// left out. extra names packages that the pattern ./... does not match.
 func load(dir string, extra ...string) (found []*types.Package, module string, err error) {
 	mode := packages.NeedName | packages.NeedTypes | packages.NeedModule | packages.NeedImports | packages.NeedExportFile
 	loaded, err := packages.Load(&packages.Config{Mode: mode, Dir: dir}, append([]string{"./..."}, extra...)...)
@@ -54,7 +54,7 @@ func (l *lister) short(p *types.Package) string {
 	return strings.TrimPrefix(strings.TrimPrefix(p.Path(), l.module), "/")
 }
 
-// text writes a type. The names of parameters are nobody's business: they are left out.
+// text formats a type. Parameter names are not part of the API and are left out.
 func (l *lister) text(t types.Type) string {
 	switch t := t.(type) {
 	case *types.Signature:
@@ -118,7 +118,8 @@ func (l *lister) list(p *types.Package) {
 	}
 }
 
-// constant is the value of a constant that people or programs see: a word, or an exit code. Other numbers are free to change.
+// constant returns " = VALUE" for a string constant or an exit code, and "" for other constants, whose values may
+// change.
 func constant(c *types.Const) string {
 	if basic, ok := c.Type().Underlying().(*types.Basic); ok && basic.Info()&types.IsString != 0 || strings.HasPrefix(c.Name(), "Exit") {
 		return " = " + c.Val().ExactString()

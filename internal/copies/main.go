@@ -13,7 +13,7 @@ import (
 
 const modulePath = "github.com/lockstep-raft/lockstep/"
 
-// home is the folder that has the copies.
+// home is the directory that holds the copies.
 const home = "fsmtest/internal"
 
 // copied are the packages, by folder.
@@ -47,7 +47,7 @@ func write(root string) error {
 	return nil
 }
 
-// copies gives the text of each copy, by its path below root.
+// copies returns the contents of each copy, keyed by its path below root.
 func copies(root string) (map[string][]byte, error) {
 	files := map[string][]byte{}
 	for _, folder := range copied {
@@ -70,7 +70,7 @@ func copies(root string) (map[string][]byte, error) {
 	return files, nil
 }
 
-// copyOf is a file as fsmtest has it. The document of a package stays with its source.
+// copyOf returns a source file rewritten for fsmtest. The package documentation is not copied.
 func copyOf(folder, name string, text []byte) []byte {
 	builds := "go1.25"
 	if rest, ok := bytes.CutPrefix(text, []byte("//go:build ")); ok {

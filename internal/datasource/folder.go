@@ -93,8 +93,8 @@ func isRunning(replica string) bool {
 	return errors.Is(err, replay.ErrInUse)
 }
 
-// checkpoints returns the checkpoints that the folders are or hold, newest first, and the errors of those that do not
-// open.
+// checkpoints returns the checkpoints found at or in the folders, newest first, and the errors of those that cannot be
+// opened.
 func (p *opener) checkpoints(folders []string) (found []candidate, unusable error) {
 	var paths []string
 	for _, dir := range folders {

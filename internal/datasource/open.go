@@ -24,7 +24,7 @@ type Options struct {
 	Progress func(step string)
 }
 
-// opener is one call of Open.
+// opener holds the state of one call of Open.
 type opener struct {
 	ctx      context.Context
 	dir      string // below Options.Scratch
@@ -76,7 +76,7 @@ func IsCorrupt(err error) bool {
 	return snapshot.IsDamage(err) || errors.As(err, new(*corruptError)) || errors.As(err, new(*logfile.DamageError))
 }
 
-// corruptError reports a backup file that is not whole.
+// corruptError reports a corrupt or truncated backup file.
 type corruptError struct{ text string }
 
 func (e *corruptError) Error() string { return e.text }
@@ -90,7 +90,7 @@ func (p *opener) readBackup(size int64) error {
 	defer file.Close()
 	buffered := bufio.NewReader(&progressReader{Reader: file, opener: p, size: size})
 	var from io.Reader = buffered
-	if head, _ := buffered.Peek(2); string(head) == "\x1f\x8b" { // a read error comes again
+	if head, _ := buffered.Peek(2); string(head) == "\x1f\x8b" { // the next read repeats any error
 		if from, err = gzip.NewReader(buffered); err != nil {
 			return backupError(path, err)
 		}

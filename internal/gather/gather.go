@@ -3,28 +3,29 @@ package gather
 import "time"
 
 const (
-	// enough messages share a round's cost so well that they wait for nobody.
+	// enough is the number of messages at which a round's cost is amortized well enough to propose without waiting.
 	enough = 256
-	// longest bounds a wait. It is also never longer than the round before took.
+	// longest bounds a wait. A wait also never exceeds the duration of the previous round.
 	longest = 10 * time.Millisecond
-	// restRounds leave at once after a wait that did not bring half of the senders back.
+	// restRounds is the number of rounds proposed without delay after a wait in which under half of the senders
+	// returned.
 	restRounds = 4
 )
 
-// Pace follows rounds that leave one after the other. Its zero value is ready. It is for one goroutine at a time.
+// Pace decides the delay between consecutive rounds. Its zero value is ready to use. It is not safe for concurrent use.
 type Pace struct {
 	left, until time.Time
-	// queued messages waited when the last round ended. expected are those, and one of each sender that it answered.
+	// queued is the queue's length when the last round ended. expected adds one message per sender that it answered.
 	queued, expected int
 	rest             int
 }
 
-// Ended notes the end of a round, before its senders are answered.
+// Ended records the end of a round. Call it before the round's senders are answered.
 func (p *Pace) Ended(now time.Time, answered, queued int) {
 	p.queued, p.expected, p.until = queued, min(queued+answered, enough), now.Add(min(now.Sub(p.left), longest))
 }
 
-// Wait says how much longer so many messages should wait for others. If it is 0, they leave.
+// Wait returns how much longer the queued messages should wait for more. If it returns 0, the caller proposes them.
 func (p *Pace) Wait(now time.Time, queued int) time.Duration {
 	switch {
 	case p.rest > 0:

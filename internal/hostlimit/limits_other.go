@@ -4,7 +4,7 @@ package hostlimit
 
 import "math"
 
-// OpenFiles returns how many files the process may have open. Only Linux is asked.
+// OpenFiles returns the process's limit on open files. Outside Linux it assumes that there is none.
 func OpenFiles() int { return math.MaxInt32 }
 
 func memoryAdvice() string { return memory }

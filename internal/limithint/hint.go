@@ -8,7 +8,7 @@ import (
 
 // Hint names a limit that was reached.
 type Hint struct {
-	// Limit is the name that cluster limits knows.
+	// Limit is the limit's name in `cluster limits`.
 	Limit string
 	// Value is the limit's value, or 0 if the text only suggests that the limit was reached.
 	Value uint64
@@ -73,7 +73,7 @@ func Find(text string, installing bool) (Hint, bool) {
 			h = module
 		}
 		if len(match) > 1 {
-			n, _ := strconv.ParseUint(match[1], 10, 64) // digits; too many give the largest number
+			n, _ := strconv.ParseUint(match[1], 10, 64) // only digits; on overflow, n is the maximum
 			h.Value = min(n, h.Max/p.unit) * p.unit
 		}
 		return h, true

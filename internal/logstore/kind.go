@@ -20,7 +20,7 @@ const (
 	Bolt Kind = "bolt"
 )
 
-// Validate refuses a name that is no store's.
+// Validate returns an error if k is not a known store.
 func (k Kind) Validate() error {
 	if k != WAL && k != Bolt {
 		return fmt.Errorf("the log store is %q, must be %s or %s", string(k), WAL, Bolt)
@@ -28,7 +28,7 @@ func (k Kind) Validate() error {
 	return nil
 }
 
-// KindOf says which store a file is for. What is not of package wal is left to raft-boltdb.
+// KindOf returns the kind of a log file. Any file that is not in package wal's format is assumed to be Bolt.
 func KindOf(path string) Kind {
 	file, err := os.Open(path)
 	if err != nil {
@@ -41,12 +41,12 @@ func KindOf(path string) Kind {
 	return Bolt
 }
 
-// Store is an open file. Its entries and values carry the checksums of package raftguard, which it does not look at.
+// Store is an open log file. Its entries and values carry the checksums of package raftguard, which it does not verify.
 type Store interface {
 	raft.LogStore
 	raft.StableStore
 	io.Closer
 }
 
-// ErrInUse says that another process has locked the file.
+// ErrInUse means that another process has locked the file.
 var ErrInUse = errors.New("the log is in use")

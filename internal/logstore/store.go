@@ -21,9 +21,10 @@ import (
 	"github.com/lockstep-raft/lockstep/raftguard"
 )
 
-// Open opens a log file of either kind to be written. A missing file is made, of the given kind. Damage is a *logfile.DamageError.
+// Open opens a log file of either kind for writing. A missing file is created with the given kind. Corruption is
+// reported as a *logfile.DamageError.
 func Open(path string, kind Kind) (Store, error) {
-	// bbolt trusts its pages: over a wrong one it panics, on a goroutine of its own.
+	// Check first: on a corrupt page bbolt panics, in a goroutine of its own.
 	err := logfile.Check(path)
 	if errors.Is(err, fs.ErrNotExist) {
 		err = create(path, kind)
@@ -60,13 +61,13 @@ func create(path string, kind Kind) error {
 	return fsutil.SyncDir(filepath.Dir(path))
 }
 
-// Read opens a log file of either kind to be read. Nothing is written. Damage is a *logfile.DamageError.
+// Read opens a log file of either kind read-only. Corruption is reported as a *logfile.DamageError.
 func Read(path string) (Store, error) {
 	store, err := open(path, wal.Read, &bbolt.Options{ReadOnly: true, Timeout: time.Second})
 	if errors.Is(err, bbolterrors.ErrTimeout) {
 		return nil, ErrInUse
 	}
-	// So opened, and locked, bbolt has looked at nothing but the first pages: what it is asked for later it does not check.
+	// A read-only open locks the file, but bbolt validates only the first pages and trusts the rest.
 	if damage := logfile.Check(path); damage != nil {
 		if err == nil {
 			_ = store.Close() // it was only read
@@ -105,7 +106,7 @@ func open(path string, openWAL func(string) (*wal.Log, error), options *bbolt.Op
 	return decoding{store}, nil
 }
 
-// decoding is a log in a file whose structure was checked: an entry in it that cannot be decoded is damaged.
+// decoding wraps a log whose file structure was verified, and reports an entry that cannot be decoded as corrupt.
 type decoding struct{ Store }
 
 // GetLog implements raft.LogStore. Errors are raft.ErrLogNotFound, those of a closed or failing file, or a *raftguard.EntryError.

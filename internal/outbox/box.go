@@ -7,7 +7,7 @@ import (
 	"sync"
 )
 
-// fullBytes is how much may wait in a box before writers wait too.
+// fullBytes is the number of buffered bytes at which writers block.
 const fullBytes = 1 << 20
 
 // Box is a pipe with a buffer. The bytes of one Write stay together.
@@ -19,14 +19,14 @@ type Box struct {
 	closed          bool
 }
 
-// New gives an empty box.
+// New returns an empty box.
 func New() *Box {
 	b := &Box{}
 	b.filled.L, b.drained.L = &b.mu, &b.mu
 	return b
 }
 
-// Write waits while the box is full. It takes all of p, or nothing if the box is closed.
+// Write blocks while the box is full. It writes all of p, or nothing if the box is closed.
 func (b *Box) Write(p []byte) (int, error) {
 	b.mu.Lock()
 	defer b.mu.Unlock()
@@ -36,7 +36,7 @@ func (b *Box) Write(p []byte) (int, error) {
 	return b.put(p)
 }
 
-// Offer is Write for a caller that must not wait. False says that the box is full or closed.
+// Offer is a non-blocking Write. It returns false if the box is full or closed.
 func (b *Box) Offer(p []byte) bool {
 	b.mu.Lock()
 	defer b.mu.Unlock()
@@ -55,14 +55,14 @@ func (b *Box) put(p []byte) (int, error) {
 	return b.waiting.Write(p)
 }
 
-// Read waits for bytes. It gives io.EOF when the box is closed and empty.
+// Read blocks until there is data. It returns io.EOF when the box is closed and empty.
 func (b *Box) Read(p []byte) (int, error) {
 	b.mu.Lock()
 	defer b.mu.Unlock()
 	for b.waiting.Len() == 0 && !b.closed {
 		b.filled.Wait()
 	}
-	if b.waiting.Len() < len(p) { // writers that can run now come along
+	if b.waiting.Len() < len(p) { // yield, so that runnable writers join this read
 		b.mu.Unlock()
 		runtime.Gosched()
 		b.mu.Lock()
@@ -71,7 +71,7 @@ func (b *Box) Read(p []byte) (int, error) {
 	return b.waiting.Read(p)
 }
 
-// Close ends all writes. What is in the box can still be read.
+// Close makes pending and future writes fail. Buffered data can still be read.
 func (b *Box) Close() error {
 	b.mu.Lock()
 	defer b.mu.Unlock()

@@ -9,8 +9,8 @@ import (
 	"unicode/utf8"
 )
 
-// Decode gives a text file as UTF-8 with line feeds, however an editor saved it: with a byte-order mark, in UTF-16, or with carriage
-// returns alone. Text in an older code page is refused, since which one it is cannot be told.
+// Decode converts a text file to UTF-8 with line feeds. It accepts a byte-order mark, UTF-16, and lone carriage returns
+// as line ends. It rejects legacy code pages, which cannot be detected reliably.
 func Decode(file []byte) ([]byte, error) {
 	file, err := Unwrap(file)
 	for line, text := 1, file; len(text) > 0; {
@@ -26,7 +26,7 @@ func Decode(file []byte) ([]byte, error) {
 	return file, err
 }
 
-// Unwrap is Decode for those who look for bytes that are not UTF-8 themselves.
+// Unwrap is like Decode, but leaves the check for invalid UTF-8 to the caller.
 func Unwrap(file []byte) ([]byte, error) {
 	var err error
 	if order, rest := utf16Order(file); order != nil {
@@ -41,8 +41,8 @@ func Unwrap(file []byte) ([]byte, error) {
 	return file, nil
 }
 
-// utf16Order tells the byte order of a file in UTF-16, nil for others: by its mark, or by the zero beside its first letter, which text of
-// ours takes from ASCII.
+// utf16Order returns the byte order of a UTF-16 file, or nil for other files. It uses the byte-order mark, or else the
+// zero bytes of the first two characters, which are ASCII in all our formats.
 func utf16Order(file []byte) (order binary.ByteOrder, rest []byte) {
 	switch {
 	case bytes.HasPrefix(file, []byte{0xff, 0xfe}):

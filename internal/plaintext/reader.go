@@ -9,8 +9,8 @@ import (
 	"unicode/utf8"
 )
 
-// NewReader reads text that is still arriving as UTF-8, without its byte-order mark. UTF-16 needs its mark; half a surrogate pair becomes U+FFFD.
-// Line ends stay. NewReader waits for the first three bytes.
+// NewReader decodes a text stream to UTF-8 and drops its byte-order mark. UTF-16 must have a mark; an unpaired
+// surrogate becomes U+FFFD. Line ends are unchanged. NewReader blocks until the first three bytes arrive.
 func NewReader(r io.Reader) (io.Reader, error) {
 	from := bufio.NewReader(r)
 	start, err := from.Peek(3)
@@ -29,7 +29,7 @@ func NewReader(r io.Reader) (io.Reader, error) {
 type wideReader struct {
 	from    *bufio.Reader
 	order   binary.ByteOrder
-	first   rune // of a pair whose second half is to come; 0 for none
+	first   rune // pending first half of a surrogate pair, or 0
 	decoded bytes.Buffer
 }
 

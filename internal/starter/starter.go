@@ -22,16 +22,16 @@ const (
 	Module = "counter.wasm"
 )
 
-// Language is one that a project can be written in.
+// Language is a language for which there is an example project.
 type Language struct {
 	Name string
 	// Needs names the programs that the build runs.
 	Needs string
-	// Five is the argument 5, as a shell takes it.
+	// Five is the call argument 5, quoted for a shell.
 	Five string
 }
 
-// Languages lists all of them.
+// Languages returns all supported languages.
 func Languages() []Language {
 	return []Language{
 		{"c", "clang and lld", "5"},
@@ -87,7 +87,7 @@ func (l Language) files() (map[string][]byte, error) {
 	return files, nil
 }
 
-// create writes a new file whole, or not at all.
+// create writes a new file, and removes it if the write fails.
 func create(name string, text []byte) error {
 	mode := fs.FileMode(0o666)
 	if filepath.Base(name) == Script {

@@ -10,7 +10,7 @@ import (
 	"time"
 )
 
-// unused is how long a folder stays after its last use.
+// unused is how long a cache directory is kept after its last use.
 const unused = 48 * time.Hour
 
 // Modules returns the folder for compiled modules, below lockstep-tests in the user's cache folder. It returns "" if there can be none.
@@ -30,8 +30,9 @@ var modules = sync.OnceValue(func() string {
 	return ""
 })
 
-// open makes the folder for the checkout at root, and removes unused ones. The engine's own key lacks its settings, so the folder's name
-// is a hash of go.mod and of package canister: no test runs code that other settings have made.
+// open creates the cache directory for the checkout at root, and removes unused ones. The engine's cache key omits its
+// settings, so the directory's name is a hash of go.mod and of package canister: no test runs code that was compiled
+// with other settings.
 func open(parent, root string) (string, error) {
 	entries, err := os.ReadDir(filepath.Join(root, "canister"))
 	if err != nil {

@@ -6,13 +6,13 @@ import (
 	"slices"
 )
 
-// place says where an entry lies.
+// place is the location of an entry in the stream.
 type place struct {
 	index, bytes uint64
 	record, at   position
 }
 
-// contents is what the records so far add up to.
+// contents is the state that results from applying the records so far.
 type contents struct {
 	places []place // by index, ascending
 	values map[string][]byte
@@ -22,8 +22,8 @@ func (c *contents) find(index uint64) (int, bool) {
 	return slices.BinarySearchFunc(c.places, index, func(p place, index uint64) int { return cmp.Compare(p.index, index) })
 }
 
-// apply makes a record's change, when it is written and when the file is opened. False says that the table makes no
-// sense.
+// apply applies a record, both when it is written and when the file is opened. It returns false if the record's table
+// is malformed.
 func (c *contents) apply(r record) bool {
 	at, table := r.body(), r.table
 	for len(table) >= rowBytes {
@@ -52,7 +52,7 @@ func (c *contents) put(p place) {
 	}
 }
 
-// oldest is the first record that holds an entry, or limit if that is earlier.
+// oldest returns the position of the first record that holds a live entry, or limit if that is earlier.
 func (c *contents) oldest(limit position) position {
 	for _, p := range c.places {
 		limit = min(limit, p.record)

@@ -20,11 +20,11 @@ var (
 	be         = binary.BigEndian
 )
 
-// DamageError says that a file is not what was written.
+// DamageError reports corruption in a log file.
 type DamageError struct {
-	// Offset is the place in the file that shows it.
+	// Offset is the file offset at which the corruption was found.
 	Offset int64
-	// Reason continues a sentence whose subject is that place.
+	// Reason describes the corruption, as the rest of a sentence whose subject is that offset.
 	Reason string
 }
 
@@ -34,22 +34,22 @@ func damaged(offset int64, format string, args ...any) error {
 	return &DamageError{offset, fmt.Sprintf(format, args...)}
 }
 
-// VersionError says that a file has another version of the format.
+// VersionError reports a file with an unsupported format version.
 type VersionError struct{ Version uint32 }
 
 func (e *VersionError) Error() string {
 	return fmt.Sprintf("the log has version %d, this program reads version %d", e.Version, Version)
 }
 
-// position is a place in the stream.
+// position is a byte offset in the stream.
 type position uint64
 
-// head says which part of the stream counts.
+// head is the file header. It records which part of the stream is live.
 type head struct {
 	salt uint64
 	// start is the oldest record that is needed. All records before durable were synced.
 	start, durable position
-	// slots is the number of slots that the file has at least.
+	// slots is a lower bound on the number of slots in the file.
 	slots uint64
 }
 
@@ -69,8 +69,8 @@ func (h head) write(file io.WriterAt) error {
 	return err
 }
 
-// readHead takes an unknown version for a version, whatever the checksum says: another version may have its checksum
-// elsewhere.
+// readHead reads and verifies the head. An unknown version is a *VersionError even if the checksum is wrong, because
+// another version may store its checksum elsewhere.
 func readHead(file io.ReaderAt) (head, error) {
 	var b [headBytes]byte
 	_, err := file.ReadAt(b[:], 0)
@@ -88,7 +88,7 @@ func readHead(file io.ReaderAt) (head, error) {
 	return h, nil
 }
 
-// salted begins a checksum that belongs to one file and one place in it.
+// salted returns the initial checksum for a file's salt and a place in that file.
 func salted(salt, place uint64) uint32 {
 	var b [16]byte
 	be.PutUint64(b[:], salt)

@@ -12,10 +12,10 @@ import (
 	"github.com/hashicorp/raft"
 )
 
-// keptBuffer bounds the memory that is kept from one append to the next.
+// keptBuffer bounds the size of the buffer that is reused between appends.
 const keptBuffer = 4 << 20
 
-// errNotFound has the text by which raft knows a missing value.
+// errNotFound has the text by which raft recognizes a missing key.
 var errNotFound = errors.New("not found")
 
 // Log is an open file. It is a raft.LogStore and a raft.StableStore.
@@ -29,8 +29,8 @@ type Log struct {
 	buffer  []byte
 	failed  error
 
-	// mu guards contents, which change under both locks. A reader holds it until it has its bytes, so their slot is not
-	// used again meanwhile.
+	// mu guards contents; changing it requires both locks. A reader holds mu until it has read its bytes, so that their
+	// slot cannot be reused meanwhile.
 	mu       sync.RWMutex
 	contents contents
 }
@@ -56,7 +56,7 @@ func (l *Log) span() (first, last uint64) {
 	return 0, 0
 }
 
-// GetLog implements raft.LogStore. Bytes that are no entry are a *DamageError.
+// GetLog implements raft.LogStore. It returns a *DamageError if the entry cannot be decoded.
 func (l *Log) GetLog(index uint64, entry *raft.Log) error {
 	l.mu.RLock()
 	defer l.mu.RUnlock()
@@ -76,7 +76,7 @@ func (l *Log) GetLog(index uint64, entry *raft.Log) error {
 	return nil
 }
 
-// Entries calls each with the stored bytes of every entry, by ascending index. An error of each ends it.
+// Entries calls each with the stored bytes of every entry, by ascending index. It stops at the first error.
 func (l *Log) Entries(each func(index uint64, stored []byte) error) error {
 	l.mu.RLock()
 	defer l.mu.RUnlock()
@@ -109,7 +109,8 @@ func (l *Log) StoreLogs(entries []*raft.Log) error {
 	return l.append(table, entries)
 }
 
-// DeleteRange implements raft.LogStore. Its record repeats all values, so that only entries keep older records.
+// DeleteRange implements raft.LogStore. Its record repeats all key-value pairs, so that older records are needed only
+// for their entries.
 func (l *Log) DeleteRange(low, high uint64) error {
 	l.writing.Lock()
 	defer l.writing.Unlock()
@@ -124,7 +125,7 @@ func (l *Log) DeleteRange(low, high uint64) error {
 	return l.failed
 }
 
-// compact gives up the records before a position, if that frees a slot.
+// compact discards the records before start, if that frees a slot.
 func (l *Log) compact(start position) error {
 	if start.extent() == l.head.start.extent() {
 		return nil
@@ -172,7 +173,7 @@ func (l *Log) GetUint64(key []byte) (uint64, error) {
 	return be.Uint64(value), nil
 }
 
-// append writes a record, and lets readers see it when it is durable.
+// append writes a record, and makes it visible to readers once it is durable.
 func (l *Log) append(table []byte, entries []*raft.Log) error {
 	if l.failed != nil {
 		return l.failed
@@ -192,7 +193,7 @@ func (l *Log) append(table []byte, entries []*raft.Log) error {
 	return nil
 }
 
-// persist writes records at the head's mark, syncs them, and moves the mark behind them.
+// persist writes records at head.durable, syncs them, and advances head.durable past them.
 func (l *Log) persist(records []byte) error {
 	if err := l.stream.write(l.head.durable, records); err != nil {
 		return err

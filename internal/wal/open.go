@@ -18,17 +18,17 @@ type disk interface {
 	Sync() error
 }
 
-// dataFile is a file whose times need not be durable.
+// dataFile is a file whose Sync need not persist timestamps.
 type dataFile struct{ *os.File }
 
-// Create makes an empty log. The file gets its name when it is whole and on disk.
+// Create creates an empty log, atomically and durably.
 func Create(path string) error {
 	var salt [8]byte
 	_, _ = rand.Read(salt[:]) // it never fails
 	return fsutil.Replace(path, 0o600, func(f *os.File) error { return head{salt: be.Uint64(salt[:])}.write(f) })
 }
 
-// Open opens a log to be written. An error may be a *DamageError or a *VersionError; the file is untouched then.
+// Open opens a log for writing. If it returns a *DamageError or a *VersionError, the file is unchanged.
 func Open(path string) (*Log, error) {
 	l, err := openFile(path, os.O_RDWR, load)
 	if err != nil {
@@ -40,7 +40,7 @@ func Open(path string) (*Log, error) {
 	return l, nil
 }
 
-// Read opens a log to be read. Nothing is written.
+// Read opens a log read-only.
 func Read(path string) (*Log, error) { return openFile(path, os.O_RDONLY, load) }
 
 func openFile(path string, mode int, load func(disk, int64) (*Log, error)) (l *Log, err error) {
@@ -94,9 +94,9 @@ func (l *Log) damagedAt(p position, what string) error {
 	return damaged(offset, "has %s that is not what was written", what)
 }
 
-// settle makes durable what load has found. The records behind the head's mark may be in the page cache alone. After a
-// failed sync the kernel even takes their pages for clean, so they are written again. So is the head, before any slot
-// that it has freed is used.
+// settle makes the loaded state durable. The records after head.durable may be only in the page cache, and after a
+// failed sync the kernel even marks their pages clean, so they are rewritten. The head is rewritten too, before any
+// slot that it freed is reused.
 func (l *Log) settle() error {
 	tail, err := l.stream.read(l.head.durable, uint64(l.end-l.head.durable))
 	if err != nil {

@@ -21,7 +21,7 @@ const (
 	rowValue
 )
 
-// errBadRecord says that the bytes at a position are no whole record.
+// errBadRecord means that there is no complete, valid record at a position.
 var errBadRecord = errors.New("no whole record")
 
 // record is one change, without its body.
@@ -80,7 +80,7 @@ func readRecord(s *stream, at position) (record, error) {
 	return r, nil
 }
 
-// checkBody reads the record's body.
+// checkBody reads the record's body and verifies its checksum.
 func (r record) checkBody(s *stream) error {
 	body, err := s.read(r.body(), r.bodyBytes)
 	if err == nil && crc32.Checksum(body, castagnoli) != r.bodySum {
@@ -101,7 +101,7 @@ func appendEntry(b []byte, e *raft.Log) []byte {
 	return append(append(b, e.Extensions...), e.Data...)
 }
 
-// decodeEntry returns an entry that shares the bytes; false if they are none.
+// decodeEntry returns an entry that aliases b, or false if b is malformed.
 func decodeEntry(b []byte) (raft.Log, bool) {
 	if len(b) < entryHeadBytes || uint64(be.Uint32(b[25:])) > uint64(len(b)-entryHeadBytes) {
 		return raft.Log{}, false

@@ -15,7 +15,7 @@ const (
 	maxGrowth = 32
 )
 
-// errNoExtent says that a part of the stream is in no slot.
+// errNoExtent means that no slot holds the requested part of the stream.
 var errNoExtent = errors.New("no slot holds this part of the log")
 
 // stream maps the stream of records to the slots of a file. One goroutine at a time writes or releases; others may read
@@ -32,8 +32,8 @@ type stream struct {
 
 func slotOffset(slot uint64) int64 { return firstSlot + int64(slot)*slotBytes }
 
-// openStream reads the label of every slot. An extent behind the last record keeps its slot, so that no number is in
-// two slots.
+// openStream reads the label of every slot. An extent past the last record keeps its slot, so that no two slots have
+// the same extent number.
 func openStream(d disk, size int64, h head) (*stream, error) {
 	s := &stream{disk: d, salt: h.salt, slots: uint64(max(size-firstSlot, 0) / slotBytes), extents: map[uint64]int64{}}
 	if s.slots < h.slots {
@@ -58,7 +58,7 @@ func openStream(d disk, size int64, h head) (*stream, error) {
 	return s, nil
 }
 
-// extent is the number of the extent that holds a position. The first one is 1, so that zeros are no label.
+// extent returns the number of the extent that holds p. Numbers start at 1, so that a zeroed label is invalid.
 func (p position) extent() uint64 { return uint64(p)/extentBytes + 1 }
 
 // locate returns the offset of a position in the file, and how many bytes of the stream follow there.
@@ -82,7 +82,7 @@ func (s *stream) holds(p position, n uint64) bool {
 	return true
 }
 
-// read allocates only for bytes that the file has.
+// read returns the n bytes at p. It checks that the file holds them before it allocates.
 func (s *stream) read(p position, n uint64) ([]byte, error) {
 	if !s.holds(p, n) {
 		return nil, errNoExtent
@@ -116,7 +116,7 @@ func (s *stream) write(p position, data []byte) error {
 	return nil
 }
 
-// begin gives an extent a slot, and labels the slot.
+// begin assigns a slot to an extent, and writes the slot's label.
 func (s *stream) begin(number uint64) error {
 	slot, found := s.extents[number]
 	if !found {

@@ -1,4 +1,5 @@
-// Command forward writes the module lockstep, through which programs of release 5eaa3a7 go on building. Run it in the module's root.
+// Command forward generates the module lockstep, which keeps programs written for release 5eaa3a7 building. Run it in
+// the module's root.
 package main
 
 import (

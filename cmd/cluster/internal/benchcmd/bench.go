@@ -40,7 +40,7 @@ func interruptibly(run func(*cobra.Command, []string) error) func(*cobra.Command
 	}
 }
 
-// benchMemory is what `cluster bench memory` was told.
+// benchMemory holds the flags of `cluster bench memory`.
 type benchMemory struct {
 	json   bool
 	svg    string

@@ -12,7 +12,7 @@ import (
 	"github.com/lockstep-raft/lockstep/fsm/bench"
 )
 
-// restoreCommand is what `cluster bench checkpoint` starts: a process that restores one checkpoint.
+// restoreCommand is the hidden command that `cluster bench checkpoint` runs to restore a checkpoint in a new process.
 const restoreCommand = "bench-restore"
 
 func NewBenchRestoreCommand() *cobra.Command {
@@ -30,7 +30,7 @@ func NewBenchRestoreCommand() *cobra.Command {
 	}
 }
 
-// benchCheckpoint is what `cluster bench checkpoint` was told.
+// benchCheckpoint holds the flags of `cluster bench checkpoint`.
 type benchCheckpoint struct {
 	json   bool
 	config bench.Config

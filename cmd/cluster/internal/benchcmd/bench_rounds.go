@@ -18,7 +18,8 @@ import (
 	"github.com/lockstep-raft/lockstep/cmd/cluster/internal/serve"
 )
 
-// bareCommand is what `cluster bench rounds` starts beside `cluster node`: a replica of bare hashicorp/raft.
+// bareCommand is the hidden command that runs a plain hashicorp/raft replica, which `cluster bench rounds` compares
+// with `cluster node`.
 const bareCommand = "bare-replica"
 
 func newBareReplicaCommand() *cobra.Command {
@@ -39,7 +40,7 @@ func newBareReplicaCommand() *cobra.Command {
 	return c
 }
 
-// benchRounds is what `cluster bench rounds` was told.
+// benchRounds holds the flags of `cluster bench rounds`.
 type benchRounds struct {
 	json   bool
 	config rounds.Config

@@ -48,13 +48,14 @@ included. A running replica reloads changed files within two seconds.`,
 type issue struct {
 	*access.Authority
 	dir string
-	// wanted get a certificate; known have one already.
+	// wanted are the members to issue certificates for; known are those that already have one.
 	wanted, known []access.Member
 	advice        string
 	asJSON        bool
 }
 
-// issuingCommand completes a command that makes certificates. prepare checks and completes what is wanted.
+// issuingCommand adds the flags and RunE of a command that issues certificates. prepare validates and completes the
+// list of wanted members.
 func issuingCommand(c *cobra.Command, open func(string) (*access.Authority, error), prepare func(*issue) error) *cobra.Command {
 	const day = 24 * time.Hour
 	days := c.Flags().Int("days", 365, "how long the certificates are valid")
@@ -142,7 +143,7 @@ func (i *issue) renew() error {
 }
 
 func (i *issue) run(c *cobra.Command, expires time.Time) error {
-	if end := i.Expires(); expires.Sub(end) > time.Minute { // a new authority and certificates of the longest life end together
+	if end := i.Expires(); expires.Sub(end) > time.Minute { // a new authority and its longest certificates expire together
 		if err := i.Extend(); err != nil {
 			return err
 		}
@@ -166,7 +167,7 @@ func (i *issue) run(c *cobra.Command, expires time.Time) error {
 	return err
 }
 
-// withAuthority opens the authority in a folder for one job.
+// withAuthority opens the authority in dir, calls do, and closes it.
 func withAuthority(dir string, do func(*access.Authority) error) error {
 	a, err := access.Open(dir)
 	if err != nil {

@@ -13,15 +13,16 @@ import (
 	"github.com/spf13/cobra"
 )
 
-// aborts holds what must happen before a signal ends the process. Its lock is never released once a signal has come.
+// aborts holds the cleanup functions that run before a signal ends the process. Its lock is never released once a
+// signal has arrived.
 var aborts struct {
 	sync.Mutex
 	undo    []*func()
 	signals chan os.Signal
 }
 
-// OnAbort is for work that cannot be cancelled. Until done is called, a signal runs undo beside that work, and then ends the process as it
-// would have without. Calls may nest; the newest undo runs first.
+// OnAbort registers cleanup for work that cannot be cancelled. Until done is called, a signal runs undo concurrently
+// with that work, and then terminates the process as usual. Calls may nest; the newest undo runs first.
 func OnAbort(c *cobra.Command, undo func()) (done func()) {
 	aborts.Lock()
 	defer aborts.Unlock()
@@ -77,7 +78,7 @@ func RemoveBusy(path string) {
 	}
 }
 
-// WithScratch gives do a new temporary folder. The folder is gone afterwards, also after Ctrl-C.
+// WithScratch calls do with a new temporary directory, and removes it afterwards, even after Ctrl-C.
 func WithScratch(c *cobra.Command, do func(dir string) error) error {
 	dir, err := os.MkdirTemp("", "lockstep-"+c.Name()+"-")
 	if err != nil {
@@ -91,7 +92,8 @@ func WithScratch(c *cobra.Command, do func(dir string) error) error {
 	return os.RemoveAll(dir)
 }
 
-// CancelledBySignal is for work that takes a while to cancel. The first signal is answered at once and ends the context. The second ends the process.
+// CancelledBySignal returns a context for work that is slow to cancel. The first signal prints answer and cancels the
+// context. The second exits the process.
 func CancelledBySignal(c *cobra.Command, answer string) (_ context.Context, forget func()) {
 	stop, twice, forgetSignals := Interrupts(c.Context(), func() { fmt.Fprintf(c.ErrOrStderr(), "interrupted: %s; again to end at once\n", answer) })
 	ctx, cancel := context.WithCancel(twice)

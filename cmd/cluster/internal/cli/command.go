@@ -21,12 +21,12 @@ const (
 // Exit codes. A command's help says what they mean for it.
 const (
 	ExitOK        = 0
-	ExitBad       = 1 // disagreement, a diverged replica, a call that the canister or the state machine turned down
-	ExitUndecided = 2 // not everything could be seen; the outcome of a call is unknown
-	ExitFault     = 3 // wrong use, or the command itself could not do its work
+	ExitBad       = 1 // disagreement, a diverged replica, or a call rejected by the canister or the state machine
+	ExitUndecided = 2 // incomplete evidence, or a call whose outcome is unknown
+	ExitFault     = 3 // a usage error, or a failure of the command itself
 )
 
-// ExitError ends the program with a code. A nil err means that everything has been said.
+// ExitError makes the program exit with Code. If Err is nil, nothing more is printed.
 type ExitError struct {
 	Code int
 	Err  error
@@ -41,7 +41,7 @@ func (e *ExitError) Error() string {
 
 func (e *ExitError) Unwrap() error { return e.Err }
 
-// UsageError tells where the flags of a command are explained.
+// UsageError wraps err with a pointer to the command's help.
 func UsageError(c *cobra.Command, err error) error {
 	return &ExitError{Code: ExitFault, Err: fmt.Errorf("%w\nsee: %s --help", err, c.CommandPath())}
 }
@@ -61,7 +61,7 @@ func Arguments(least, most int) cobra.PositionalArgs {
 	}
 }
 
-// Streams are what a command reads and writes.
+// Streams are a command's standard input, output and error.
 type Streams struct {
 	In       io.Reader
 	Out, Err io.Writer
@@ -85,7 +85,7 @@ func Execute(ctx context.Context, root *cobra.Command, s Streams, args []string)
 		exit = &ExitError{Code: ExitFault, Err: err}
 	}
 	if exit.Err != nil {
-		if exit.Code != ExitBad { // whose text may be a canister's
+		if exit.Code != ExitBad { // the text of ExitBad may come from a canister
 			exit.Err = hostlimit.Explain(exit.Err)
 		}
 		_ = Paint(s.Err, "error: "+exit.Err.Error()+"\n") // there is nowhere else to report to

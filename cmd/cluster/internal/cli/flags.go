@@ -12,7 +12,7 @@ import (
 	"github.com/lockstep-raft/lockstep/node"
 )
 
-// Alias lets a command take another name for a flag.
+// Alias makes other an alternative name for flag.
 func Alias(c *cobra.Command, other, flag string) {
 	c.Flags().SetNormalizeFunc(func(_ *pflag.FlagSet, name string) pflag.NormalizedName {
 		if name == other {

@@ -46,7 +46,7 @@ func OrDash(s string) string {
 	return s
 }
 
-// BytesText is a size for people.
+// BytesText formats a size in human-readable units.
 func BytesText(n uint64) string {
 	switch {
 	case n >= 10<<30:

@@ -12,7 +12,7 @@ import (
 	"github.com/lockstep-raft/lockstep/canister/candid"
 )
 
-// ReadLimited reads a file, or standard input for "-", that must not be longer than a bound.
+// ReadLimited reads a file, or standard input for "-". It fails if there are more than most bytes.
 func ReadLimited(c *cobra.Command, path string, most int64) ([]byte, error) {
 	in := c.InOrStdin()
 	if path != "-" {
@@ -33,7 +33,8 @@ func ReadLimited(c *cobra.Command, path string, most int64) ([]byte, error) {
 	return data, nil
 }
 
-// CandidOrText is the argument of a canister without an interface: a text such as (5, "x") in Candid if it can be read as that.
+// CandidOrText encodes the argument for a canister without an interface: as Candid if the text parses as Candid, such
+// as (5, "x"), and as plain text otherwise.
 func CandidOrText(text string) ([]byte, error) {
 	text, err := StripBOM(text)
 	if err != nil {
@@ -47,8 +48,8 @@ func CandidOrText(text string) ([]byte, error) {
 	return []byte(text), nil
 }
 
-// StripBOM gives a word of the command line without the byte-order mark that "$(cat FILE)" brings along. Text in UTF-16 cannot be mended: shells
-// leave its zeros out.
+// StripBOM removes the byte-order mark that "$(cat FILE)" can leave in an argument. It rejects UTF-16, which cannot be
+// recovered because shells drop its zero bytes.
 func StripBOM(text string) (string, error) {
 	if strings.HasPrefix(text, "\xff\xfe") || strings.HasPrefix(text, "\xfe\xff") {
 		return "", errors.New("comes from a file in UTF-16: save it as UTF-8")

@@ -31,7 +31,7 @@ func ReadInterface(c *cobra.Command, path string) (*candid.Description, error) {
 	return d, nil
 }
 
-// beside reads files by their names in another one.
+// beside returns a function that reads imported files, relative to the directory of path.
 func beside(c *cobra.Command, path string) func(string) ([]byte, error) {
 	return func(name string) ([]byte, error) {
 		if !filepath.IsLocal(name) {

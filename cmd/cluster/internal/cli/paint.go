@@ -14,14 +14,14 @@ const (
 	plain  = "\x1b[0m"
 )
 
-// verdictColours are those of the word with which a line begins.
+// verdictWord matches a verdict at the start of a line, and verdictColours maps it to its colour.
 var (
 	verdictWord    = regexp.MustCompile(`(?m)^(AGREED|HELD|DISAGREED|VIOLATION|UNDECIDED|error)\b`)
 	verdictColours = map[string]string{"AGREED": green, "HELD": green, "DISAGREED": red, "VIOLATION": red,
 		"UNDECIDED": yellow, "error": red}
 )
 
-// Paint writes text with its escape codes as text. On a terminal it colours verdicts and errors, unless NO_COLOR is set.
+// Paint writes text with control codes escaped. On a terminal it colours verdicts and errors, unless NO_COLOR is set.
 func Paint(w io.Writer, text string) error {
 	text = Escape(text, "\n\t")
 	if os.Getenv("NO_COLOR") == "" && NewScreen(w).Terminal {

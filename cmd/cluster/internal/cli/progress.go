@@ -13,14 +13,14 @@ import (
 	"golang.org/x/sys/unix"
 )
 
-// A command that has printed nothing for progressAfter gets a line that says what it does. The line is redrawn every progressEvery.
+// A command that has printed nothing for progressAfter shows a progress line, which is redrawn every progressEvery.
 const (
 	progressAfter = 800 * time.Millisecond
 	progressEvery = 200 * time.Millisecond
 )
 
-// progress is that line. It stands on standard error, only if that is a terminal, and is erased before any other output. Every command has it
-// without asking; doing gives it a better text than the command's name.
+// progress is the progress line. It is shown on standard error if that is a terminal, and is erased before any other
+// output. Every command has one; SetStep replaces its default text.
 type progress struct {
 	terminal io.Writer
 	began    time.Time
@@ -28,15 +28,15 @@ type progress struct {
 	// mu guards the fields below, and all output.
 	mu      sync.Mutex
 	step    string    // "" shows no line
-	printed time.Time // the command's last output
-	midLine bool      // which did not end its line
-	reading bool      // somebody may be typing
+	printed time.Time // time of the command's last output
+	midLine bool      // that output did not end with a newline
+	reading bool      // the user may be typing
 	drawn   bool
 }
 
 type progressKey struct{}
 
-// showProgress puts the line between a command and its streams, until end is called.
+// showProgress wraps a command's streams to show the progress line until end is called.
 func showProgress(ctx context.Context, s Streams) (_ context.Context, _ Streams, end func()) {
 	if !NewScreen(s.Err).Terminal {
 		return ctx, s, func() {}
@@ -65,14 +65,15 @@ func inForeground(terminal *os.File) bool {
 	return err != nil || group == unix.Getpgrp()
 }
 
-// SetStep says what a command does from now on. A command that shows its own progress, or runs until it is told to end, says "".
+// SetStep sets the text of the progress line. An empty step hides the line, for commands that show their own progress
+// or run until stopped.
 func SetStep(c *cobra.Command, step string) {
 	if p, ok := c.Context().Value(progressKey{}).(*progress); ok {
 		p.set(step)
 	}
 }
 
-// FirstStep is what a command does until it says otherwise.
+// FirstStep sets the default text of the progress line.
 func FirstStep(c *cobra.Command, _ []string) {
 	if !c.Hidden && c.Name() != "node" && c.Name() != "run" {
 		SetStep(c, c.CommandPath()+" is at work")
@@ -97,7 +98,7 @@ func (p *progress) draw(now time.Time) {
 	p.drawn = true
 }
 
-// erase needs mu.
+// erase clears the line. The caller must hold mu.
 func (p *progress) erase() {
 	if p.drawn {
 		fmt.Fprint(p.terminal, "\r"+clearLine)
@@ -122,7 +123,7 @@ func (w *progressWriter) Write(b []byte) (int, error) {
 	return w.Writer.Write(b)
 }
 
-// progressReader keeps the line away while it reads.
+// progressReader hides the progress line during a read.
 type progressReader struct {
 	io.Reader
 	line *progress
@@ -141,7 +142,7 @@ func (p *progress) setReading(reading bool) {
 	p.reading = reading
 }
 
-// CountedReader tells as a command's step how many of its bytes were read.
+// CountedReader shows the number of bytes read in the command's progress line.
 type CountedReader struct {
 	io.Reader
 	Command    *cobra.Command

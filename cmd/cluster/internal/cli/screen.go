@@ -9,15 +9,14 @@ import (
 	"golang.org/x/sys/unix"
 )
 
-// Screen prints lines that describe the present moment. On a terminal they are written over each other; anywhere else
-// each moment is one line.
+// Screen prints status updates. On a terminal each update overwrites the previous one; elsewhere each is one line.
 type Screen struct {
 	w        io.Writer
 	Terminal bool
-	drawn    int // lines of the present moment on the terminal
+	drawn    int // lines that the current update occupies on the terminal
 }
 
-// NewScreen finds out whether w is a terminal that can move its cursor.
+// NewScreen returns a Screen for w, and detects whether w is a terminal with cursor movement.
 func NewScreen(w io.Writer) *Screen {
 	w = Unescaped(w)
 	s := &Screen{w: w}
@@ -60,5 +59,5 @@ func (s *Screen) Show(lines []string) {
 	s.drawn = height
 }
 
-// Settle leaves what is shown where it is: what comes next goes below.
+// Settle keeps the current update on the screen, so that later output goes below it.
 func (s *Screen) Settle() { s.drawn = 0 }

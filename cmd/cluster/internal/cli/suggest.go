@@ -11,13 +11,13 @@ import (
 
 var unknownFlag = regexp.MustCompile(`^unknown flag: --(\S+)$`)
 
-// FlagError names the flag that was meant, where one is written nearly the same.
+// FlagError returns a usage error for err. For an unknown flag, it suggests a flag with a similar name.
 func FlagError(c *cobra.Command, err error) error {
 	found := unknownFlag.FindStringSubmatch(err.Error())
 	if found == nil {
 		return UsageError(c, err)
 	}
-	nearest, least := "", 1+len(found[1])/5 // slips that are taken for one
+	nearest, least := "", 1+len(found[1])/5 // the largest edit distance to suggest
 	c.Flags().VisitAll(func(f *pflag.Flag) {
 		if slips := distance(found[1], f.Name); !f.Hidden && slips <= least {
 			nearest, least = f.Name, slips-1
@@ -29,7 +29,7 @@ func FlagError(c *cobra.Command, err error) error {
 	return UsageError(c, err)
 }
 
-// mistypedCommand names the subcommand that was meant; nil if none is written nearly the same.
+// mistypedCommand returns an error that suggests a subcommand similar to word, or nil if there is none.
 func mistypedCommand(c *cobra.Command, word string) error {
 	c.SuggestionsMinimumDistance = 2
 	if meant := c.SuggestionsFor(word); len(meant) > 0 {
@@ -38,7 +38,7 @@ func mistypedCommand(c *cobra.Command, word string) error {
 	return nil
 }
 
-// distance is how many letters must be added, dropped, changed or swapped with the next to make b of a.
+// distance returns the edit distance from a to b, counting insertions, deletions, substitutions and adjacent swaps.
 func distance(a, b string) int {
 	rows := [3][]int{make([]int, len(b)+1), make([]int, len(b)+1), make([]int, len(b)+1)}
 	for j := range rows[1] {
@@ -62,7 +62,7 @@ func distance(a, b string) int {
 	return rows[1][len(b)]
 }
 
-// MissingFlags names all flags that were not given and must be.
+// MissingFlags returns a usage error that lists the named flags that are unset or empty, or nil if there are none.
 func MissingFlags(c *cobra.Command, names ...string) error {
 	var absent []string
 	for _, name := range names {

@@ -24,7 +24,7 @@ import (
 type argOptions struct {
 	text, hex, base64, candid bool
 	file, did                 string
-	query                     bool // the argument is a query's
+	query                     bool // the argument is for a query
 }
 
 func (o *argOptions) register(c *cobra.Command) {
@@ -41,20 +41,20 @@ func (o *argOptions) register(c *cobra.Command) {
 	}
 }
 
-// method is a method that is to be called, with its argument as bytes.
+// method holds a call's encoded argument and the way to print its result.
 type method struct {
 	arg []byte
-	// show makes text of a reply.
+	// show formats a reply.
 	show func(reply []byte) string
-	// hint follows what is said of a call that the canister turned down.
+	// hint is appended to the error if the canister rejects the call.
 	hint string
 }
 
 // hintUnknown follows the failure of a call without an argument to a canister that has no interface.
 const hintUnknown = "\nThe canister carries no interface, so it was sent no bytes at all: if it takes Candid, say '()', --candid or --did FILE"
 
-// blamesArgument tells whether a canister may have turned a call down for its argument: what decodes Candid says so in one of these
-// words, be it Motoko's, Rust's or Azle's.
+// blamesArgument reports whether an error text suggests a bad argument. The Candid decoders of Motoko, Rust and Azle
+// all use one of these words.
 func blamesArgument(text string) bool {
 	text = strings.ToLower(text)
 	for _, word := range []string{"candid", "idl", "argument", "decod", "deserial", "pars"} {
@@ -65,7 +65,7 @@ func blamesArgument(text string) bool {
 	return false
 }
 
-// method reads the argument, as the canister's interface says where there is one. args are NAME METHOD [ARG].
+// method encodes the argument, using the canister's interface if it has one. args are NAME METHOD [ARG].
 func (o *argOptions) method(ctx context.Context, c *cobra.Command, client *node.Client, args []string) (method, error) {
 	if o.file != "" && o.did != "" && !o.candid {
 		return method{}, cli.UsageError(c, errors.New("--file is the argument's bytes, which --did does not describe: say --candid if it is text"))
@@ -93,7 +93,7 @@ func (o *argOptions) method(ctx context.Context, c *cobra.Command, client *node.
 	if d != nil {
 		m, known := d.Methods[args[1]]
 		if args[0] == fsm.ManagementCanister && (!known || o.query && !slices.Contains(m.Modes, "query")) {
-			return unknownMethod(c, args) // it says why there is none
+			return unknownMethod(c, args) // the canister reports the missing method
 		}
 		if !known {
 			return method{}, cli.UsageError(c, fmt.Errorf("the interface of canister %s has no method %q: it has %s; say --text or --hex to call one that is not in it",
@@ -113,7 +113,7 @@ func (o *argOptions) method(ctx context.Context, c *cobra.Command, client *node.
 	}}, nil
 }
 
-// candidText is the argument where it is Candid; rest is the command line after the method.
+// candidText returns the text of a Candid argument. rest is the command line after the method.
 func (o *argOptions) candidText(c *cobra.Command, rest []string) (string, error) {
 	switch {
 	case o.file != "":
@@ -135,8 +135,7 @@ func (o *argOptions) candidText(c *cobra.Command, rest []string) (string, error)
 	return text, nil
 }
 
-// unknownMethod is a method of a canister that tells nothing of what it takes. What reads as Candid in parentheses is Candid, and
-// everything else the text itself, as candidOrText says.
+// unknownMethod encodes the argument for a method whose types are unknown; see cli.CandidOrText.
 func unknownMethod(c *cobra.Command, args []string) (method, error) {
 	if len(args) < 3 {
 		return method{show: showUnknown, hint: hintUnknown}, nil
@@ -148,7 +147,7 @@ func unknownMethod(c *cobra.Command, args []string) (method, error) {
 	return method{arg: arg, show: showUnknown}, nil
 }
 
-// showUnknown makes text of a reply in Candid where it begins like one and can be read as that.
+// showUnknown formats a reply as Candid if it has Candid's magic number and decodes, and as bytes otherwise.
 func showUnknown(reply []byte) string {
 	if bytes.HasPrefix(reply, []byte("DIDL")) {
 		return showCandid(reply, nil)
@@ -156,7 +155,7 @@ func showUnknown(reply []byte) string {
 	return showBytes(reply)
 }
 
-// description is the canister's interface; nil if there is none.
+// description returns the canister's interface, or nil if it has none.
 func (o *argOptions) description(ctx context.Context, c *cobra.Command, client *node.Client, name string) (*candid.Description, error) {
 	if o.did != "" {
 		return cli.ReadInterface(c, o.did)
@@ -167,19 +166,19 @@ func (o *argOptions) description(ctx context.Context, c *cobra.Command, client *
 		return nil, &cli.ExitError{Code: cli.ExitFault, Err: fmt.Errorf("the call was not sent: the interface of canister %s could not be read first: %w", name, err)}
 	}
 	if err != nil || did == "" {
-		return nil, nil // the call itself will say what is wrong
+		return nil, nil // the call itself will report the error
 	}
 	d, err := candid.Parse(did)
 	if err != nil {
 		return nil, fmt.Errorf("the interface that canister %s carries: %w; give another one with --did, or say --text or --hex", name, err)
 	}
 	if !d.Service {
-		return nil, nil // it has types alone
+		return nil, nil // it declares only types
 	}
 	return d, nil
 }
 
-// bytes gives the argument where it is no Candid; rest is the command line after the method.
+// bytes returns an argument that is not Candid. rest is the command line after the method.
 func (o *argOptions) bytes(c *cobra.Command, rest []string) ([]byte, error) {
 	if o.file != "" {
 		if len(rest) > 0 {
@@ -206,7 +205,7 @@ func (o *argOptions) bytes(c *cobra.Command, rest []string) ([]byte, error) {
 	return arg, nil
 }
 
-// showCandid makes text of a reply in Candid. One that is none is shown as bytes.
+// showCandid formats a Candid reply. A reply that does not decode is shown as bytes.
 func showCandid(reply []byte, names map[uint32]string) string {
 	text, err := candid.Decode(reply, names)
 	if err != nil {

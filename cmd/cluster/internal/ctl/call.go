@@ -92,7 +92,7 @@ responds.
 				}
 				var r node.Response
 				if stale {
-					addresses, _ := o.Addresses(c) // they are good: there is a client
+					addresses, _ := o.Addresses(c) // already validated when the client was created
 					r, err = client.QueryStale(ctx, FirstReachable(ctx, client, addresses), fsm.Query{Canister: args[0], Method: args[1], Arg: m.arg})
 				} else {
 					r, err = client.Query(ctx, args[0], args[1], m.arg)
@@ -109,7 +109,8 @@ responds.
 	return c
 }
 
-// FirstReachable is the first replica that runs and has joined, or else the first that answers, or else the last.
+// FirstReachable returns the address of the first replica that is running and has joined, or else of the first that
+// answers, or else the last address.
 func FirstReachable(ctx context.Context, client *node.Client, addresses []string) (awake string) {
 	for i, address := range addresses {
 		if awake == "" && i == len(addresses)-1 {

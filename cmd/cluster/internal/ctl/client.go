@@ -20,7 +20,7 @@ import (
 	"github.com/lockstep-raft/lockstep/node"
 )
 
-// NodesVariable names the replicas when --node does not.
+// NodesVariable is the environment variable that lists the replicas if --node is not given.
 const NodesVariable = "LOCKSTEP_NODES"
 
 // ClientOptions are the flags of the commands that talk to a running cluster.
@@ -41,14 +41,14 @@ func (o *ClientOptions) Register(c *cobra.Command) {
 	o.RegisterCredentials(c)
 }
 
-// registerCaller adds the flags of the commands that canisters see a caller of.
+// registerCaller adds the client flags and --caller, for commands whose caller is visible to canisters.
 func (o *ClientOptions) registerCaller(c *cobra.Command) {
 	o.Register(c)
 	c.Flags().StringVar(&o.caller, "caller", "",
 		"call as this principal, which is not authenticated (default: 2vxsx-fae, anonymous)")
 }
 
-// Addresses is where to ask.
+// Addresses returns the replicas' client addresses, from --node, the environment or the local cluster.
 func (o *ClientOptions) Addresses(c *cobra.Command) ([]string, error) {
 	list := strings.Join(o.nodes, ",")
 	if len(o.nodes) == 0 {
@@ -111,7 +111,8 @@ func (o *ClientOptions) clientOf(c *cobra.Command, addresses []string) (_ *node.
 	return client, nil
 }
 
-// tellRefused gives a function that says so once, when no replica takes connections: a cluster that is being started soon will.
+// tellRefused returns a callback that prints one notice once every replica has refused a connection. The client keeps
+// retrying, since the cluster may be starting.
 func (o *ClientOptions) tellRefused(c *cobra.Command, addresses []string) func(*node.CallError) {
 	left := slices.Clone(addresses)
 	return func(failed *node.CallError) {
@@ -125,12 +126,12 @@ func (o *ClientOptions) tellRefused(c *cobra.Command, addresses []string) func(*
 	}
 }
 
-// Within bounds a command's calls by its --timeout.
+// Within returns a context that expires after --timeout.
 func (o *ClientOptions) Within(c *cobra.Command) (context.Context, context.CancelFunc) {
 	return context.WithTimeoutCause(c.Context(), o.timeout, fmt.Errorf("no answer within %v", o.timeout))
 }
 
-// WithClient does something that talks to the cluster, within --timeout.
+// WithClient calls do with a client and a context that expires after --timeout.
 func (o *ClientOptions) WithClient(c *cobra.Command, do func(context.Context, *node.Client) error) error {
 	addresses, err := o.Addresses(c)
 	if err != nil {
@@ -153,21 +154,21 @@ func (o *ClientOptions) WithClient(c *cobra.Command, do func(context.Context, *n
 	return err
 }
 
-// outcome is what became of a call.
+// outcome is the result of a call.
 type outcome struct {
 	what     string
 	canister string
-	kind     fsm.Kind // of a change; 0 for a call
+	kind     fsm.Kind // of a lifecycle message; 0 for a call
 	response node.Response
 	err      error
-	// show makes text of a reply.
+	// show formats a reply.
 	show func([]byte) string
-	// hint follows what the canister said when it turned the call down.
+	// hint is appended to the error if the canister rejects the call.
 	hint string
 }
 
-// finish prints what became of a call and gives the exit code: 0 it was answered, 1 the canister or the state machine
-// turned it down, 2 nobody knows whether it happened, 3 it certainly did not happen.
+// finish prints the result of a call and returns an error with the exit code: 0 if it was answered, 1 if the canister
+// or the state machine rejected it, 2 if its outcome is unknown, and 3 if it certainly did not run.
 func (o *ClientOptions) finish(c *cobra.Command, end outcome) error {
 	if end.err != nil {
 		return callFailed(end.what, fmt.Errorf("%w%s", end.err, o.limitAdvice(end, end.err.Error())))
@@ -210,7 +211,7 @@ func (o *ClientOptions) finish(c *cobra.Command, end outcome) error {
 	return &cli.ExitError{Code: cli.ExitBad, Err: fmt.Errorf("%s: %s in round %d: %s", end.what, r.Status, r.Round, text)}
 }
 
-// callFailed says whether a call without a result may have happened.
+// callFailed returns the error for a call without a result, which states whether the call may have run.
 func callFailed(what string, err error) error {
 	var call *node.CallError
 	if errors.As(err, &call) && call.Outcome == node.OutcomeUnknown {
@@ -219,7 +220,7 @@ func callFailed(what string, err error) error {
 	return &cli.ExitError{Code: cli.ExitFault, Err: fmt.Errorf("%s: it did not happen: %w", what, err)}
 }
 
-// showBytes gives printable text as it is and everything else in hexadecimal, with 0x before it.
+// showBytes returns printable text unchanged, and anything else in hexadecimal with the prefix 0x.
 func showBytes(b []byte) string {
 	if utf8.Valid(b) && !strings.ContainsFunc(string(b), func(r rune) bool {
 		return !unicode.IsPrint(r) && r != '\n' && r != '\t'

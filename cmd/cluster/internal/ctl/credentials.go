@@ -26,7 +26,7 @@ const (
 // Credentials are the flags with which a command reaches a cluster with TLS.
 type Credentials struct {
 	ca, tokenFile string
-	// plain and https say that an address asks for that scheme. The variables do not count for plain addresses.
+	// plain and https record that an address had that scheme. The environment variables are ignored for http://.
 	plain, https bool
 }
 
@@ -36,7 +36,7 @@ func (o *Credentials) RegisterCredentials(c *cobra.Command) {
 		"file with the token (default: $"+tokenFileVariable+", or the token in $"+tokenVariable+")")
 }
 
-// HostPort takes the scheme off an address, and notes it.
+// HostPort strips the scheme from an address, and records it.
 func (o *Credentials) HostPort(address string) string {
 	address, plain := strings.CutPrefix(address, "http://")
 	address, https := strings.CutPrefix(address, "https://")
@@ -70,20 +70,20 @@ func (o *Credentials) Secure(config *node.ClientConfig) (err error) {
 	return nil
 }
 
-// denied reports whether a request for status or logs has failed because of TLS or the token. Waiting does not mend that.
-// A port with TLS answers a plain request with 400.
+// denied reports whether a request for status or logs failed because of TLS or the token, which a retry cannot fix. A
+// TLS port answers a plain request with 400.
 func denied(err error) bool {
 	_, handshake := errors.AsType[*access.Refusal](err)
 	failed, ok := errors.AsType[*node.CallError](err)
 	return handshake || ok && (failed.Code == http.StatusUnauthorized || failed.Code == http.StatusBadRequest)
 }
 
-// lockedOut reports whether no replica has given its status, and one has denied it.
+// lockedOut reports whether no replica returned its status and at least one denied access.
 func (s clusterStatus) lockedOut() bool {
 	return !slices.ContainsFunc(s, func(r replicaStatus) bool { return r.Status != nil }) && slices.ContainsFunc(s, func(r replicaStatus) bool { return r.denied })
 }
 
-// accessTroubles says which replicas have an open Raft port, or certificates that need care.
+// accessTroubles returns the replicas' warnings about an unprotected Raft port or about their certificates.
 func (s clusterStatus) accessTroubles() (lines []string) {
 	for _, r := range s {
 		if r.Status == nil {

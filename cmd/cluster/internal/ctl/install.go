@@ -109,8 +109,8 @@ func (o *moduleOptions) send(c *cobra.Command, args []string, msg fsm.Message) e
 	return o.change(c, m.Name, msg)
 }
 
-// argument is what the module is installed with: Candid where the module carries an interface, or the argument looks like it. An
-// interface tells what canister_init takes. canister_post_upgrade may take the same, or nothing.
+// argument encodes the install argument: as Candid if the module has an interface or the text looks like Candid. The
+// interface describes the arguments of canister_init; canister_post_upgrade may take the same, or none.
 func (o *moduleOptions) argument(m workload.Module, kind fsm.Kind) ([]byte, error) {
 	if m.Interface == nil {
 		return cli.CandidOrText(o.arg)
@@ -131,7 +131,7 @@ func (o *moduleOptions) argument(m workload.Module, kind fsm.Kind) ([]byte, erro
 	return candid.Encode(text, append([]*candid.Type{}, m.Interface.Init...))
 }
 
-// change sends a message that changes a canister's life and prints what became of it. It has a session of its own, as a call has.
+// change sends a lifecycle message and prints the result. Like a call, it uses its own session.
 func (o *ClientOptions) change(c *cobra.Command, name string, m fsm.Message) error {
 	return o.WithClient(c, func(ctx context.Context, client *node.Client) error {
 		what := strings.TrimSpace(m.Kind.String() + " " + name)

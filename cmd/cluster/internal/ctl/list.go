@@ -34,7 +34,7 @@ Exit codes: 0 listed, 3 no replica responded or usage error.`,
 		Args: cli.Arguments(0, 0),
 		RunE: func(c *cobra.Command, _ []string) error {
 			return o.WithClient(c, func(ctx context.Context, client *node.Client) error {
-				addresses, _ := o.Addresses(c) // they are good: there is a client
+				addresses, _ := o.Addresses(c) // already validated when the client was created
 				s, err := client.Status(ctx, FirstReachable(ctx, client, addresses))
 				if err != nil {
 					return err

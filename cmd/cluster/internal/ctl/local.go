@@ -15,8 +15,8 @@ import (
 	"github.com/lockstep-raft/lockstep/internal/fsutil"
 )
 
-// LocalCluster is what other commands know of the cluster that `cluster up` runs for this user. It is a file below the user's runtime folder,
-// which is locked as long as the cluster runs: one that nobody holds is left over.
+// LocalCluster describes the cluster that `cluster up` runs for this user. It is stored in a file in the user's runtime
+// directory, which is locked while the cluster runs. An unlocked file is stale.
 type LocalCluster struct {
 	PID   int      `json:"pid"`
 	Data  string   `json:"data"`
@@ -27,7 +27,8 @@ type LocalCluster struct {
 
 const LocalName = "cluster.json"
 
-// localFolder is where the file lies. Only the user may use it: whoever could write there would be asked instead of the cluster.
+// localFolder returns the directory of that file. Only the user may have write access: anyone else could redirect the
+// user's commands to another address.
 func localFolder(create bool) (string, error) {
 	dir := filepath.Join(os.TempDir(), "lockstep-"+strconv.Itoa(os.Getuid()))
 	if runtime := os.Getenv("XDG_RUNTIME_DIR"); runtime != "" {
@@ -48,18 +49,18 @@ func localFolder(create bool) (string, error) {
 	return dir, nil
 }
 
-// ErrNoLocal says that `cluster up` runs no cluster for this user.
+// ErrNoLocal means that `cluster up` is not running a cluster for this user.
 var ErrNoLocal = errors.New("no cluster runs here: start one with cluster up")
 
-// ErrStarting says that the user's cluster is not ready yet. FindLocal may know its process all the same.
+// ErrStarting means that the user's cluster is not ready yet. FindLocal may still return its PID.
 var ErrStarting = errors.New("the cluster that runs here is starting")
 
-// RunsAlready refuses a second cluster beside the user's.
+// RunsAlready returns the error for an attempt to start a second local cluster.
 func RunsAlready(c LocalCluster) error {
 	return fmt.Errorf("a cluster runs already, with the folder %s: cluster down ends it", c.Data)
 }
 
-// FindLocal gives the user's running cluster, or ErrNoLocal.
+// FindLocal returns the user's running cluster, or ErrNoLocal.
 func FindLocal() (LocalCluster, error) {
 	var found LocalCluster
 	dir, err := localFolder(false)
@@ -89,7 +90,8 @@ func FindLocal() (LocalCluster, error) {
 	return found, nil
 }
 
-// ClaimLocal makes this process the one that runs the user's cluster, until release is called or it ends.
+// ClaimLocal registers this process as the one that runs the user's cluster, until it calls release or exits. tell
+// publishes the cluster's description.
 func ClaimLocal() (tell func(LocalCluster) error, release func(), err error) {
 	dir, err := localFolder(true)
 	if err != nil {
@@ -108,7 +110,7 @@ func ClaimLocal() (tell func(LocalCluster) error, release func(), err error) {
 		return err
 	}
 	return tell, func() {
-		_, _ = os.Remove(path), os.Remove(dir) // what stays does no harm: it is not locked
+		_, _ = os.Remove(path), os.Remove(dir) // a leftover file is harmless: it is not locked
 		lock.Close()
 	}, nil
 }
@@ -147,7 +149,7 @@ func lockLocal(path string) (*fsutil.Lock, error) {
 	}
 }
 
-// LocalEnds waits until the user's cluster has ended. It says whether it has.
+// LocalEnds waits for the user's cluster to stop, and reports whether it did so in time.
 func LocalEnds(within time.Duration) bool {
 	for deadline := time.Now().Add(within); time.Now().Before(deadline); time.Sleep(20 * time.Millisecond) {
 		if _, err := FindLocal(); errors.Is(err, ErrNoLocal) {

@@ -49,7 +49,7 @@ error.`,
 			ctx, forget := signal.NotifyContext(c.Context(), syscall.SIGINT, syscall.SIGTERM, syscall.SIGHUP)
 			defer forget()
 			l := logReader{options: &o, client: client, out: c.OutOrStdout(), notes: c.ErrOrStderr(), places: map[string]logPlace{}}
-			l.addresses, _ = o.Addresses(c) // they are good: there is a client
+			l.addresses, _ = o.Addresses(c) // already validated when the client was created
 			if len(args) > 0 {
 				l.only = args[0]
 			}
@@ -67,13 +67,13 @@ type logReader struct {
 	client     *node.Client
 	out, notes io.Writer
 	addresses  []string
-	// speaker is the replica whose canisters are listened to, "" for none yet.
+	// speaker is the replica whose canister output is shown, or "" if none is chosen yet.
 	speaker string
 	places  map[string]logPlace
 	only    string
 }
 
-// logPlace is how far a replica's log was read: the number to ask for next, 0 for all, and the time of the last line.
+// logPlace is the read position in a replica's log: the next line number (0 for all), and the time of the last line.
 type logPlace struct {
 	next uint64
 	time time.Time
@@ -105,7 +105,7 @@ func (l *logReader) run(ctx context.Context, c *cobra.Command, follow bool) erro
 		cli.SetStep(c, "")
 		for i := range lines {
 			if err := l.print(c, &lines[i]); err != nil {
-				return nil // a reader that has left is told nothing
+				return nil // the output's reader is gone
 			}
 		}
 		if !follow {
@@ -119,7 +119,7 @@ func (l *logReader) run(ctx context.Context, c *cobra.Command, follow bool) erro
 	}
 }
 
-// read asks every replica for its new lines, and gives them in the order of time. An error means that none has answered.
+// read returns the new lines of all replicas, sorted by time. It fails only if no replica answers.
 func (l *logReader) read(ctx context.Context) ([]shownLine, error) {
 	var lines []shownLine
 	var errs []error
@@ -138,7 +138,7 @@ func (l *logReader) read(ctx context.Context) ([]shownLine, error) {
 		}
 		return nil, errors.Join(errs...)
 	}
-	for address, report := range reports { // the leader, since queries run there; any of them, if none leads
+	for address, report := range reports { // prefer the leader, since queries run there
 		if now, speaks := reports[l.speaker]; !speaks || report.Leads && !now.Leads {
 			l.speaker = address
 		}
@@ -159,7 +159,8 @@ func (l *logReader) read(ctx context.Context) ([]shownLine, error) {
 	return lines, nil
 }
 
-// readOne asks a replica for its new lines. After a silence it may be a new process, which counts from 1: then the time tells what is new.
+// readOne returns a replica's new lines. After a failed request the replica may have restarted and number its lines
+// from 1 again, so new lines are then selected by time.
 func (l *logReader) readOne(ctx context.Context, address string) (node.LogReport, error) {
 	ctx, cancel := context.WithTimeout(ctx, silentAfter)
 	defer cancel()
@@ -179,7 +180,7 @@ func (l *logReader) readOne(ctx context.Context, address string) (node.LogReport
 	return report, nil
 }
 
-// checkCanister tells a mistyped name from a canister that has printed nothing.
+// checkCanister returns an error if the named canister does not exist, to distinguish a typo from an empty log.
 func (l *logReader) checkCanister(ctx context.Context) error {
 	if l.only == "" {
 		return nil

@@ -59,7 +59,7 @@ func newMemberListCommand() *cobra.Command {
 // memberAction is a command that changes the members.
 type memberAction struct {
 	name, args, short, long, example string
-	// starts says that the operator has a replica to start before the change can end.
+	// starts is set if the operator must start a replica before the change can complete.
 	starts bool
 }
 

@@ -106,7 +106,7 @@ func printTrace(c *cobra.Command, steps []shownLine, asJSON bool) error {
 	return nil
 }
 
-// traceNext has a session's next message traced, and tells its ID.
+// traceNext enables tracing for a session's next message, and prints the trace ID.
 func traceNext(ctx context.Context, c *cobra.Command, session *node.Session) error {
 	id, missing, err := session.TraceNext(ctx)
 	if err != nil {

@@ -86,14 +86,14 @@ type backup struct {
 	path   string
 
 	done backedUp
-	// began is set once standard output has received a part, after which no attempt can follow.
+	// began is set once data was written to standard output, after which a retry is impossible.
 	began bool
 }
 
 // backupRetry is the pause between two attempts.
 const backupRetry = 500 * time.Millisecond
 
-// run tries until ctx ends while replicas are unavailable.
+// run retries while replicas are unavailable, until ctx is done.
 func (b *backup) run(ctx context.Context) error {
 	if _, err := os.Lstat(b.path); err == nil && b.path != standardStream {
 		return fmt.Errorf("%s exists already: name a new file", b.path)
@@ -121,7 +121,7 @@ func (b *backup) run(ctx context.Context) error {
 	}
 }
 
-// transient reports whether err is that of a replica which is down, restarting or without a leader.
+// transient reports whether err comes from a replica that is down, restarting or without a leader.
 func transient(err error) bool {
 	if failed, ok := errors.AsType[*node.CallError](err); ok && failed.Code != 0 {
 		return failed.Code == http.StatusServiceUnavailable
@@ -194,7 +194,7 @@ func (b *backup) print() error {
 	return err
 }
 
-// createWhole creates a file once write has succeeded and all is on disk.
+// createWhole creates a file atomically: path appears only after write has succeeded and the data is synced.
 func createWhole(c *cobra.Command, path string, write func(io.Writer) error) error {
 	file, err := os.CreateTemp(filepath.Dir(path), filepath.Base(path)+".part-")
 	if err != nil {
@@ -207,7 +207,7 @@ func createWhole(c *cobra.Command, path string, write func(io.Writer) error) err
 	}
 	err = os.Link(file.Name(), path) // unlike a rename, it replaces no file
 	if err != nil && !errors.Is(err, fs.ErrExist) {
-		err = os.Rename(file.Name(), path) // a disk without links
+		err = os.Rename(file.Name(), path) // a file system without hard links
 	}
 	if dir, err := os.Open(filepath.Dir(path)); err == nil {
 		_, _ = dir.Sync(), dir.Close() // some network file systems cannot sync a directory

@@ -79,7 +79,7 @@ func (b *backup) writeStale(source *staleSource, from *node.Backup) error {
 	return nil
 }
 
-// extend writes the state that the rounds of the replica's log after an index lead to.
+// extend applies the rounds of the replica's log after the given index, and writes the resulting state.
 func (b *backup) extend(source *staleSource, e replay.Extension, after uint64) error {
 	cli.SetStep(b.c, "applying the log of "+source.Node)
 	e.Cluster = source.Cluster

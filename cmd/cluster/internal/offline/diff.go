@@ -58,7 +58,7 @@ could not be read.`,
 	return c
 }
 
-// isAddress tells host:port from a folder.
+// isAddress reports whether text is a host:port rather than an existing path.
 func isAddress(text string) bool {
 	if _, err := os.Stat(text); err == nil {
 		return false
@@ -67,7 +67,7 @@ func isAddress(text string) bool {
 	return err == nil && host != "" && port != ""
 }
 
-// diffSide is one side as it is shown.
+// diffSide describes one side of a comparison in the output.
 type diffSide struct {
 	Path  string `json:"path"`
 	Round uint64 `json:"round"`
@@ -81,13 +81,13 @@ type diffResult struct {
 	B          diffSide                `json:"b"`
 	Equal      bool                    `json:"equal"`
 	Difference *replay.StateDifference `json:"difference,omitempty"`
-	// FirstRound is the first round of which live replicas know different roots; 0 for none.
+	// FirstRound is the first round for which the live replicas report different roots, or 0.
 	FirstRound uint64 `json:"first_round,omitempty"`
 	// Trips and Read are the requests and the bytes of hashes and pages that comparing live replicas took.
 	Trips uint64 `json:"requests,omitempty"`
 	Read  uint64 `json:"bytes_read,omitempty"`
-	// Nodes is how many nodes of live replicas' page tries were read, Hashes how many page hashes of checkpoints were compared, Pages
-	// how many pages were read, of both sides together.
+	// Nodes counts the page trie nodes read from live replicas, Hashes the checkpoint page hashes compared, and Pages
+	// the pages read. Each is the total of both sides.
 	Nodes  uint64 `json:"nodes_read,omitempty"`
 	Hashes uint64 `json:"hashes_compared,omitempty"`
 	Pages  uint64 `json:"pages_read"`
@@ -202,7 +202,7 @@ func printRange(w io.Writer, page uint64, r snapshot.ByteRange) {
 	}
 }
 
-// letters shows bytes as text, what is not printable as a dot.
+// letters returns b as text, with a dot for each unprintable byte.
 func letters(b []byte) string {
 	text := make([]byte, len(b))
 	for i, c := range b {

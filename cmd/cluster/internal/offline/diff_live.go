@@ -18,13 +18,13 @@ import (
 type liveDiff struct {
 	client    *node.Client
 	addresses [2]string
-	across    bool // at different rounds if they have none in common
+	across    bool // compare different rounds if they have none in common
 	show      int
 	held      [2]*node.HeldState
 	ctl.Credentials
 }
 
-// diffLive holds one round's state on both replicas, and descends where the hashes differ.
+// diffLive pins the state of one round on both replicas, and descends the page tries where their hashes differ.
 func diffLive(ctx context.Context, w io.Writer, d liveDiff, asJSON bool) (err error) {
 	config := node.ClientConfig{Addresses: d.addresses[:], Timeout: 20 * time.Second}
 	if err := d.Secure(&config); err != nil {
@@ -65,7 +65,7 @@ func (d *liveDiff) side(i int) diffSide {
 	return diffSide{Path: d.addresses[i], Round: h.Round, Index: h.Index, Root: h.Root}
 }
 
-// drop lets the replicas give the states up. They do it by themselves after a while.
+// drop releases the pinned states. Errors are ignored: replicas release them after a timeout anyway.
 func (d *liveDiff) drop(ctx context.Context) {
 	for i, h := range d.held {
 		if h != nil {
@@ -75,8 +75,8 @@ func (d *liveDiff) drop(ctx context.Context) {
 	}
 }
 
-// hold finds a round that both replicas have and holds its state on both. A replica keeps the states of its newest rounds and
-// waits for one to come: the newest of one is held first, and the other asked for the same; then the other way round.
+// hold pins the state of the same round on both replicas. A replica keeps the states of its newest rounds and waits for
+// a future one. So hold pins the newest round of one replica and asks the other for it; on failure it swaps them.
 func (d *liveDiff) hold(ctx context.Context) error {
 	var refused [2]error
 	for try := range 6 {
@@ -101,7 +101,7 @@ func (d *liveDiff) hold(ctx context.Context) error {
 		errors.Join(refused[0], refused[1]))}
 }
 
-// take holds a round on one replica.
+// take pins a round's state on replica i.
 func (d *liveDiff) take(ctx context.Context, i int, round uint64) error {
 	h, err := d.client.HoldState(ctx, d.addresses[i], round)
 	if err == nil {
@@ -110,13 +110,13 @@ func (d *liveDiff) take(ctx context.Context, i int, round uint64) error {
 	return err
 }
 
-// gone reports whether a replica does not have a round that was asked for, or does not get there in time.
+// gone reports whether err means that a replica no longer has the requested round, or did not reach it in time.
 func gone(err error) bool {
 	var failed *node.CallError
 	return errors.As(err, &failed) && (failed.Code == http.StatusConflict || failed.Code == http.StatusServiceUnavailable)
 }
 
-// rootsAsked bounds the newest rounds in which the first difference is looked for.
+// rootsAsked is the number of recent rounds that are searched for the first difference.
 const rootsAsked = 4096
 
 // history adds the first round whose roots are known to differ.
@@ -140,7 +140,7 @@ func (d *liveDiff) history(ctx context.Context, out *diffResult) error {
 	return nil
 }
 
-// firstDifference finds the first round that both know with two roots; 0 for none.
+// firstDifference returns the first round for which the two replicas have different roots, or 0.
 func firstDifference(roots [2]map[uint64]string, newest uint64) (first uint64) {
 	for r := newest; r > 0 && newest-r <= rootsAsked; r-- {
 		a, inA := roots[0][r]

@@ -111,7 +111,7 @@ func (o *importOptions) check(c *cobra.Command) error {
 type imported struct {
 	Data string `json:"data"`
 	From string `json:"from"`
-	// LogRounds is how many rounds came from the log behind the checkpoint.
+	// LogRounds is the number of rounds applied from the log after the checkpoint.
 	LogRounds uint64 `json:"log_rounds"`
 	Round     uint64 `json:"round"`
 	Root      string `json:"root"`
@@ -142,7 +142,7 @@ func (o *importOptions) run(c *cobra.Command, from string) error {
 	})
 }
 
-// fill makes the data folder. Ctrl-C leaves no half of it, so the same command can be given again.
+// fill creates the data directory. Ctrl-C removes partial results, so the same command can be run again.
 func (o *importOptions) fill(c *cobra.Command, checkpoint string) error {
 	cli.SetStep(c, "verifying the state and copying it to "+o.data)
 	dir, err := filepath.Abs(o.data)
@@ -193,8 +193,8 @@ func (o *importOptions) print(c *cobra.Command, done imported) error {
 	return nil
 }
 
-// findSource finds the newest state that a folder is or holds: of a stopped replica with what follows its newest checkpoint in the log. What cannot be
-// read is noted.
+// findSource returns the newest state at or in from. For a stopped replica, that includes the log after its newest
+// checkpoint. It prints a note for anything that cannot be read.
 func (o *importOptions) findSource(c *cobra.Command, from, scratch string) (replay.Rescued, error) {
 	notes := c.ErrOrStderr()
 	if isBackup(from) {

@@ -44,7 +44,7 @@ Exit codes: 0 shown, 1 the checkpoint is corrupt, 3 it is missing or could not b
 	return c
 }
 
-// inspectAs prints what is in a checkpoint, by a name.
+// inspectAs prints the contents of the checkpoint at path, and shows name as its path.
 func inspectAs(c *cobra.Command, path, name string, asJSON bool) error {
 	i, err := inspectCheckpoint(path)
 	if err != nil {
@@ -59,7 +59,7 @@ func inspectAs(c *cobra.Command, path, name string, asJSON bool) error {
 	return i.print(c.OutOrStdout())
 }
 
-// damageExit gives a damaged checkpoint its exit code.
+// damageExit attaches ExitBad to an error that reports corruption.
 func damageExit(err error) error {
 	if snapshot.IsDamage(err) {
 		return &cli.ExitError{Code: cli.ExitBad, Err: err}
@@ -67,7 +67,7 @@ func damageExit(err error) error {
 	return err
 }
 
-// inspection is what is in a checkpoint.
+// inspection describes the contents of a checkpoint.
 type inspection struct {
 	Path        string              `json:"path"`
 	Cluster     string              `json:"cluster"`
@@ -93,11 +93,11 @@ type inspectedCanister struct {
 	ModuleBytes uint64 `json:"module_bytes"`
 	Globals     int    `json:"globals"`
 	MemoryBytes uint64 `json:"memory_bytes"`
-	Pages       uint64 `json:"pages"` // not zero
+	Pages       uint64 `json:"pages"` // nonzero pages
 	// StableBytes and StablePages are of its stable memory.
 	StableBytes uint64 `json:"stable_bytes"`
 	StablePages uint64 `json:"stable_pages"`
-	// Layers are the files of its memory, its stable memory and its module, of each the base first.
+	// Layers are the files of its memory, stable memory and module, each with its base file first.
 	Layers []inspectedLayer `json:"layers"`
 }
 
@@ -107,7 +107,7 @@ type inspectedLayer struct {
 	File    string `json:"file"`
 	Bytes   uint64 `json:"bytes"`
 	Pages   uint64 `json:"pages"`
-	Visible uint64 `json:"visible"` // of them not hidden by newer files
+	Visible uint64 `json:"visible"` // pages not shadowed by newer files
 	Zeros   uint64 `json:"zeros"`
 	Born    uint64 `json:"born_index"`
 	Age     uint64 `json:"age_entries"` // log entries since it was written

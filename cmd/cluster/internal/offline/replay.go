@@ -95,7 +95,8 @@ func (o *replayOptions) check() error {
 	return errors.Join(errs...)
 }
 
-// runAll repeats the log of the replica that a folder is of, or of all replicas of a run. Of several outcomes the worst counts.
+// runAll replays the log of the replica in dir, or of every replica if dir belongs to a run. It returns the worst
+// result.
 func (o *replayOptions) runAll(c *cobra.Command, dir string) error {
 	folders, err := replicaFolders(dir)
 	if err != nil {
@@ -125,7 +126,7 @@ func (o *replayOptions) runAll(c *cobra.Command, dir string) error {
 	return nil
 }
 
-// replicaFolders are the data folders of a run's replicas, ascending, or the folder itself if it is not a run's.
+// replicaFolders returns the sorted data directories of a run's replicas, or dir itself if it does not belong to a run.
 func replicaFolders(dir string) ([]string, error) {
 	if _, err := os.Stat(filepath.Join(dir, RunManifest)); err != nil {
 		return []string{dir}, nil
@@ -188,13 +189,13 @@ func (o *replayOptions) run(c *cobra.Command, dir string) error {
 	return nil
 }
 
-// replayed is a report as JSON has it.
+// replayed is the JSON form of a report.
 type replayed struct {
 	Replica string `json:"replica"` // its data folder
 	*replay.Report
 }
 
-// compared counts the roots that were held against another.
+// compared returns the number of roots that were checked against a recorded root.
 func compared(r *replay.Report) uint64 { return r.Attested + r.Known + comparedCheckpoints(r) }
 
 func comparedCheckpoints(r *replay.Report) (n uint64) {
@@ -230,7 +231,7 @@ func printReplay(w io.Writer, dir string, r *replay.Report, asJSON bool) error {
 	return nil
 }
 
-// attestedUpTo says how far the attestations reach, and that rounds behind them have none.
+// attestedUpTo returns a note that names the last attested round and any later rounds without an attestation.
 func attestedUpTo(r *replay.Report) string {
 	switch {
 	case r.Attested == 0:

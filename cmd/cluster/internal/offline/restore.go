@@ -54,7 +54,7 @@ func decompress(from *bufio.Reader, path string) (io.Reader, error) {
 	return gzip.NewReader(from)
 }
 
-// unpackBackup writes a file of `cluster backup` into a folder as a checkpoint, verified.
+// unpackBackup verifies a backup file and unpacks it into dir as a checkpoint.
 func unpackBackup(c *cobra.Command, path, dir string) (string, error) {
 	file, size, err := openBackup(c, path)
 	if err != nil {
@@ -88,7 +88,7 @@ func unpackBackup(c *cobra.Command, path, dir string) (string, error) {
 	return "", fmt.Errorf("%s: %w", path, err)
 }
 
-// readBackup gives a backup to do as a checkpoint's folder, which is gone afterwards.
+// readBackup unpacks a backup into a temporary checkpoint directory, and calls do with it.
 func readBackup(c *cobra.Command, path string, do func(folder string) error) error {
 	return cli.WithScratch(c, func(scratch string) error {
 		folder, err := unpackBackup(c, path, scratch)

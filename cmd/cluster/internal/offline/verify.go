@@ -44,7 +44,7 @@ be read.`,
 	return c
 }
 
-// Names that tell what a folder is.
+// File names that identify the kind of a directory.
 const (
 	checkpointManifest = "manifest"
 	checkpointPrefix   = "checkpoint-"
@@ -56,7 +56,7 @@ const (
 // errNothingThere marks a folder without checkpoints.
 var errNothingThere = errors.New("there is no checkpoint: name a checkpoint, a folder of checkpoints, a replica's data folder or a run's")
 
-// findCheckpoints lists the checkpoints that a folder is or holds, and those set aside in it.
+// findCheckpoints lists the checkpoints at or in dir, and separately the quarantined ones.
 func findCheckpoints(dir string) (found, aside []string, err error) {
 	if info, err := os.Stat(dir); errors.Is(err, fs.ErrNotExist) || err == nil && !info.IsDir() {
 		return nil, nil, fmt.Errorf("%q is no folder: name a checkpoint, a folder of checkpoints, a replica's data folder or a run's", dir)
@@ -97,7 +97,7 @@ func findCheckpoints(dir string) (found, aside []string, err error) {
 	return found, aside, nil
 }
 
-// isCheckpoint tells a checkpoint by its manifest, or by its name if that is lost.
+// isCheckpoint reports whether dir is a checkpoint: it has a manifest, or at least a checkpoint's name.
 func isCheckpoint(dir string, entries []fs.DirEntry) bool {
 	name := strings.TrimPrefix(filepath.Base(filepath.Clean(dir)), damagedPrefix)
 	return has(entries, checkpointManifest) || strings.HasPrefix(name, checkpointPrefix)
@@ -120,7 +120,7 @@ type checkedCheckpoint struct {
 	Pages    uint64  `json:"pages,omitempty"`
 	Bytes    uint64  `json:"bytes,omitempty"`
 	Seconds  float64 `json:"seconds,omitempty"`
-	// File, Offset and Fault are of the first fault.
+	// File, Offset and Fault describe the first corruption found.
 	File   string `json:"file,omitempty"`
 	Offset int64  `json:"offset,omitempty"`
 	Fault  string `json:"fault,omitempty"`
@@ -168,7 +168,7 @@ func verifyFolders(c *cobra.Command, dirs []string, asJSON bool) error {
 	return nil
 }
 
-// verifyBackup checks a file of cluster backup, which ends at its first fault.
+// verifyBackup verifies a backup file. It stops at the first corruption.
 func verifyBackup(c *cobra.Command, path string, asJSON bool) error {
 	return readBackup(c, path, func(folder string) error {
 		cli.SetStep(c, "verifying "+path)
@@ -203,7 +203,7 @@ func verifyOne(path string) (*checkedCheckpoint, error) {
 func (c *checkedCheckpoint) print(w io.Writer, asJSON bool) {
 	switch {
 	case asJSON:
-		_ = json.NewEncoder(w).Encode(c) // a reader that has left is told nothing
+		_ = json.NewEncoder(w).Encode(c) // a write error cannot be reported anywhere
 	case c.Note != "":
 		fmt.Fprintf(w, "skipped  %s: %s\n", c.Path, c.Note)
 	case c.Fault != "":
@@ -214,7 +214,7 @@ func (c *checkedCheckpoint) print(w io.Writer, asJSON bool) {
 	}
 }
 
-// newestCheckpoint finds the newest checkpoint that a folder is or holds. One that is passed over because it is damaged is noted.
+// newestCheckpoint returns the newest checkpoint at or in dir. It writes a note for each corrupt one that it skips.
 func newestCheckpoint(notes io.Writer, dir string) (string, error) {
 	found, _, err := findCheckpoints(dir)
 	if err != nil {

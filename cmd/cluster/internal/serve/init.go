@@ -56,7 +56,7 @@ Exit codes: 0 written, 3 nothing was written.`,
 	}
 	c.Flags().StringVar(&lang, "lang", "", "language of the canister: "+strings.Join(names, ", "))
 	c.Flags().BoolVar(&asJSON, "json", false, "print JSON")
-	_ = c.RegisterFlagCompletionFunc("lang", cobra.FixedCompletions(names, cobra.ShellCompDirectiveNoFileComp)) // the flag is there
+	_ = c.RegisterFlagCompletionFunc("lang", cobra.FixedCompletions(names, cobra.ShellCompDirectiveNoFileComp)) // the flag exists
 	return c
 }
 
@@ -67,7 +67,7 @@ func writeProject(c *cobra.Command, l starter.Language, dir string, asJSON bool)
 	}
 	here := ""
 	if filepath.IsLocal(dir) {
-		here = "./" // neither a flag nor a program to look for
+		here = "./" // so that it is not taken for a flag or looked up in PATH
 	}
 	p := project{l.Name, dir, files, here + filepath.Join(dir, starter.Script), here + filepath.Join(dir, starter.Module)}
 	if asJSON {

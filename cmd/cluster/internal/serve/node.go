@@ -88,7 +88,7 @@ failure, 3 it could not start.`,
 	return c
 }
 
-// Register gives a command the flags of a replica.
+// Register adds the replica's flags to c.
 func (o *NodeOptions) Register(c *cobra.Command) {
 	f := c.Flags()
 	f.SortFlags = false
@@ -121,10 +121,10 @@ func (o *NodeOptions) Register(c *cobra.Command) {
 	f.BoolVar(&o.expose, "expose", false, "allow a client port that other machines can reach without TLS or tokens")
 	f.BoolVar(&o.stopWithStdin, "stop-with-stdin", false, "stop when standard input ends")
 	f.BoolVar(&o.tellParent, "tell-parent", false, "write history events to file descriptor 3")
-	_ = f.MarkHidden("tell-parent") // of cluster run; it is there
+	_ = f.MarkHidden("tell-parent") // internal to cluster run; the flag exists
 }
 
-// Config makes a node's configuration of the flags.
+// Config builds a node configuration from the flags.
 func (o *NodeOptions) Config(log io.Writer) (node.Config, error) {
 	var level slog.Level
 	if err := level.UnmarshalText([]byte(o.logLevel)); err != nil {
@@ -168,10 +168,10 @@ func checkLoopback(address string, expose bool) error {
 		"use 127.0.0.1, protect it with both --certs and --tokens (see cluster certs), or leave it open with --expose", address)
 }
 
-// RunNode runs a replica until it is told to end. One that has diverged or failed stays, to answer /v1/status. If lifeline
-// is not nil, its end is another way to be told. told takes what the replica does; nil for nobody.
+// RunNode runs a replica until it gets a termination signal or lifeline, if not nil, reaches EOF. A diverged or failed
+// replica stays up to serve /v1/status. If told is not nil, it receives the replica's events.
 func RunNode(parent context.Context, config node.Config, lifeline io.Reader, told io.Writer) error {
-	// Not SIGPIPE: whoever asks for it is sent it for every connection that a peer breaks while it is written to.
+	// Not SIGPIPE: once subscribed, the process would get it for every write to a connection that a peer has closed.
 	ctx, forget := signal.NotifyContext(parent, syscall.SIGINT, syscall.SIGTERM, syscall.SIGHUP)
 	defer forget()
 	teller, err := newTeller(&config, told)
@@ -213,7 +213,7 @@ func RunNode(parent context.Context, config node.Config, lifeline io.Reader, tol
 	return nil
 }
 
-// newTeller puts the layers of a teller into a node's configuration; nil if nobody wants to be told.
+// newTeller installs a Teller's middleware in config, to report events to told. It returns nil if told is nil.
 func newTeller(config *node.Config, told io.Writer) (*real.Teller, error) {
 	if told == nil {
 		return nil, nil

@@ -30,7 +30,7 @@ type upOptions struct {
 	logLevel string
 }
 
-// Times that starting and ending take at most.
+// Timeouts for starting and stopping the cluster.
 const (
 	upWithin   = 60 * time.Second
 	downWithin = 30 * time.Second
@@ -79,7 +79,7 @@ Exit codes: 0 stopped on request or running in the background, 3 it could not st
 	return c
 }
 
-// run keeps a cluster until somebody ends it.
+// run runs a cluster until it is stopped.
 func (o *upOptions) run(c *cobra.Command) error {
 	tell, release, err := ctl.ClaimLocal()
 	if err != nil {
@@ -95,7 +95,7 @@ func (o *upOptions) run(c *cobra.Command) error {
 		cli.SetStep(c, "waiting for the replicas to end; Ctrl-C kills them")
 	})
 	defer forget()
-	if err := tell(ctl.LocalCluster{PID: os.Getpid()}); err != nil { // cluster down ends a start, too
+	if err := tell(ctl.LocalCluster{PID: os.Getpid()}); err != nil { // lets cluster down interrupt the startup
 		return err
 	}
 	cluster, err := chaos.StartCluster(chaos.ClusterConfig{Program: program, Args: []string{"cluster", "node"}, Extra: []string{"--log-level", o.logLevel},
@@ -188,7 +188,7 @@ func (o *upOptions) print(c *cobra.Command, known ctl.LocalCluster) error {
 	return nil
 }
 
-// startDetached starts this command once more in a session of its own, and waits until it is ready.
+// startDetached runs this command again in a new session, and waits until the cluster is ready.
 func (o *upOptions) startDetached(c *cobra.Command) error {
 	if known, err := ctl.FindLocal(); err == nil {
 		return ctl.RunsAlready(known)
@@ -202,7 +202,7 @@ func (o *upOptions) startDetached(c *cobra.Command) error {
 		return err
 	}
 	defer log.Close()
-	if err := os.Remove(log.Name()); err != nil { // it goes with its last reader
+	if err := os.Remove(log.Name()); err != nil { // the open descriptors keep it alive
 		return err
 	}
 	args := []string{"up", "--data", o.data, "--log-level", o.logLevel}
@@ -267,7 +267,7 @@ Exit codes: 0 no cluster is running any more, 3 the cluster did not stop.`,
 	return c
 }
 
-// endLocal ends the user's cluster and returns what it was; the zero value if none ran.
+// endLocal stops the user's cluster and returns its description, or the zero value if none was running.
 func endLocal() (ctl.LocalCluster, error) {
 	known, err := ctl.FindLocal()
 	if errors.Is(err, ctl.ErrNoLocal) {
