@@ -19,7 +19,7 @@ func (m *member) arm(a *armed) {
 	m.armed = a
 }
 
-// armedFor takes the crash that waits for a step of a life.
+// armedFor reports whether the armed crash fires at this step, and returns its power mode and fault number.
 func (m *member) armedFor(l *life, step plan.Mode, parts int) (plan.Power, int, bool) {
 	m.mu.Lock()
 	defer m.mu.Unlock()
@@ -34,7 +34,7 @@ func (m *member) armedFor(l *life, step plan.Mode, parts int) (plan.Power, int, 
 	return a.Fault.Left(), a.fault, true
 }
 
-// disarm takes back a crash that waits, and says whether it has happened.
+// disarm cancels an armed crash and reports whether it has fired.
 func (m *member) disarm(a *armed) bool {
 	m.mu.Lock()
 	defer m.mu.Unlock()

@@ -12,15 +12,15 @@ import (
 	"github.com/lockstep-raft/lockstep/node"
 )
 
-// audited records what a canister's books say, if a query has asked for them. final is 1 for those of the end.
+// audited records a canister's accounts if q is an audit query. final is 1 for the audit at the end of the run.
 func (c *cluster) audited(q *fsm.Query, a *node.Answer, final uint64) {
 	if c.opts.Load == nil && q.Method == check.AuditMethod && a.Status == fsm.StatusReplied {
 		c.record(history.Event{Kind: history.Audited, Round: uint64(a.Round), Text: q.Canister + " " + string(a.Reply), Count: final})
 	}
 }
 
-// audit looks at the books of all canisters that keep some, when what was on its way has arrived, or should have. Without a
-// leader nobody is asked.
+// audit records the accounts of all canisters that have them, once in-flight transfers have arrived or the timeout has
+// passed. It needs a leader.
 func (c *cluster) audit() {
 	var asked []fsm.Query
 	for i := range c.work.Modules {
@@ -45,8 +45,8 @@ func (c *cluster) audit() {
 	}
 }
 
-// setClocks sets all clocks to the time of the newest round, if they are behind it: after a clock has jumped ahead the time of rounds
-// stands still until the others have caught up, and no timer that was set since fires.
+// setClocks advances all clocks to at least the time of the newest round. After a clock has jumped ahead, round time
+// stands still until the other clocks catch up, and timers set since then do not fire.
 func (c *cluster) setClocks() {
 	newest := c.newestTime()
 	for _, m := range c.members {
@@ -57,7 +57,7 @@ func (c *cluster) setClocks() {
 	}
 }
 
-// newestTime is the latest that a round was given.
+// newestTime returns the latest timestamp of any round.
 func (c *cluster) newestTime() time.Time {
 	newest := c.began
 	c.mu.Lock()
@@ -70,7 +70,8 @@ func (c *cluster) newestTime() time.Time {
 	return newest
 }
 
-// ask starts canisters, which may be stopped, and asks for their books. rest is what is still on its way; nil that not all answered.
+// ask queries the canisters' accounts, and restarts a canister that does not reply, since it may be stopped. rest is
+// the amount in flight. answers is nil unless all replied.
 func (c *cluster) ask(asked []fsm.Query) (answers []node.Answer, rest uint64) {
 	leader := c.leaderNow()
 	if leader == 0 {
@@ -84,11 +85,11 @@ func (c *cluster) ask(asked []fsm.Query) (answers []node.Answer, rest uint64) {
 		}
 		if a.Status != fsm.StatusReplied {
 			start := fsm.Message{Kind: fsm.KindStart, Canister: q.Canister}
-			_, _ = c.call(leader, func(ctx context.Context, p process) (node.Answer, error) { return p.Submit(ctx, start) }) // it is asked again
+			_, _ = c.call(leader, func(ctx context.Context, p process) (node.Answer, error) { return p.Submit(ctx, start) }) // the caller retries
 			return nil, 0
 		}
 		answers = append(answers, a)
-		if books, err := check.ParseBooks(q.Canister + " " + string(a.Reply)); err == nil { // else the checker says so
+		if books, err := check.ParseBooks(q.Canister + " " + string(a.Reply)); err == nil { // the checker reports parse errors
 			rest += books.OnTheWay()
 		}
 	}

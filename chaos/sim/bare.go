@@ -17,8 +17,8 @@ import (
 	"github.com/lockstep-raft/lockstep/node"
 )
 
-// bare is hashicorp/raft as its documentation wires it, around the same parts: without node's guards. It is there to be compared with
-// node: what goes wrong in it, and not in node, is what the guards are for.
+// bare is hashicorp/raft, wired as its documentation describes, with node's parts but without node's guards. Failures
+// that occur in bare and not in node show what the guards prevent.
 type bare struct {
 	parts *node.Parts
 	raft  *raft.Raft
@@ -86,7 +86,7 @@ func (b *bare) checkpoints() {
 	for ground.Sleep(100*time.Millisecond, b.quit) {
 		if round := uint64(b.parts.Machine.Latest().Round); round >= last+b.every {
 			last = round
-			_ = b.raft.Snapshot().Error() // the next one is tried after as many rounds
+			_ = b.raft.Snapshot().Error() // retried after the next interval
 		}
 	}
 }
@@ -124,7 +124,7 @@ func (b *bare) Submit(ctx context.Context, m fsm.Message) (node.Answer, error) {
 	}
 	switch r := future.Response().(type) {
 	case *fsm.RoundResult:
-		if r.Results[0].Status == fsm.StatusPending { // it waits for other canisters; node tells when that is over
+		if r.Results[0].Status == fsm.StatusPending { // it awaits other canisters; only node reports completion
 			return node.Answer{}, errUnanswered
 		}
 		return node.Answer{Result: r.Results[0], Index: r.Index, Time: r.Time, Root: r.Root}, nil
@@ -177,8 +177,8 @@ func (b *bare) Err() error {
 func (b *bare) Stop() error {
 	close(b.quit)
 	ended := b.raft.Shutdown()
-	_ = b.parts.Network.Close() // as at the end of a process: raft by itself may wait for a request for ever
-	_ = ended.Error()           // it gives none
+	_ = b.parts.Network.Close() // as a process exit would; raft may otherwise block on a request forever
+	_ = ended.Error()           // always nil
 	b.loop.Wait()
 	return b.close()
 }

@@ -10,18 +10,18 @@ import (
 	"github.com/lockstep-raft/lockstep/chaos/plan"
 )
 
-// bareLog makes of the device, whose log has no gaps, what bare raft is usually given: a log like raft-boltdb's, in which an entry may be
-// written over one that is there, as after a write that failed and stayed, and behind a gap, as after a checkpoint from a leader. What would
-// lie before the gap, or behind what is written over, goes: raft never asks for it.
+// bareLog makes the gapless disk behave like raft-boltdb, the usual store of bare raft. An entry may overwrite an
+// existing one, as after a failed write that persisted, or follow a gap, as after a checkpoint from a leader. Entries
+// before the gap or after the overwritten one are dropped: raft never reads them.
 //
-// It also lets the abandoned life of a crashed replica end: raft panics where the term or a committed entry cannot be had, which would be
-// the end of the simulation, where there was only that of a replica.
+// It also lets a crashed incarnation shut down. Raft panics if it cannot read the term or a committed entry, which
+// would end the whole simulation instead of one replica.
 type bareLog struct{ *ground.Disk }
 
 var _ raft.LogStore = bareLog{}
 
-// looksFor is how long it takes to find that an entry is not there: a leader that is to hand over to a replica to which it can send neither
-// entries nor a checkpoint looks without a pause, and time would stand still.
+// looksFor is the virtual time that a failed lookup takes. A leader polls without pause while it transfers leadership
+// to a replica to which it can send neither entries nor a checkpoint, so time would otherwise stand still.
 const looksFor = 100 * time.Microsecond
 
 // GetLog implements raft.LogStore.
@@ -59,8 +59,8 @@ func (b bareLog) StoreLogs(entries []*raft.Log) error {
 	return b.Disk.StoreLogs(entries)
 }
 
-// bareStable is the term and the vote of bare raft, which ends its process where the term cannot be written. As a process that is started
-// again does, only the replica ends.
+// bareStable stores the term and vote of bare raft. Raft panics if it cannot write the term; bareStable crashes only
+// the replica instead.
 type bareStable struct {
 	*ground.Disk
 	life *life

@@ -4,8 +4,9 @@ package sim
 
 import "syscall"
 
-// bound gives a child a process group of its own, since a Ctrl-C on the terminal is for this process to handle, and has the system kill it
-// when the thread ends that started it, which is kept until the child has ended: it does not outlive this process.
+// bound puts a child in its own process group, so that only this process handles Ctrl-C. The kernel kills the child
+// when the thread that started it exits, so the child cannot outlive this process. The caller must keep that thread
+// until the child has exited.
 func bound() *syscall.SysProcAttr {
 	return &syscall.SysProcAttr{Setpgid: true, Pdeathsig: syscall.SIGKILL}
 }

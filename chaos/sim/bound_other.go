@@ -4,5 +4,5 @@ package sim
 
 import "syscall"
 
-// bound knows no way to end children with this process here.
+// bound returns nil: this system cannot kill children when their parent exits.
 func bound() *syscall.SysProcAttr { return nil }

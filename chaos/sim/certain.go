@@ -12,17 +12,17 @@ import (
 	"github.com/lockstep-raft/lockstep/chaos/history"
 )
 
-// A run that failed is run on from earlier moments in other ways. The moment from which it could only fail is the first from which all of them
-// fail. First a way is tried in which nothing more happens: it is the shortest, and most runs that can still end well do so in it. Not even a
-// message is sent, unless it takes one to see that the cluster does not get on.
+// A failed run is branched at earlier moments, with different continuations. The point of no return is the first moment
+// from which all continuations fail. The first one tried has no further faults: it is the shortest, and most runs that
+// can still pass do so in it. Its clients send nothing, unless a message is needed to detect a stall.
 var (
 	stillWay  = Turn{Seed: 1, Calm: true, still: true}
 	calmWay   = Turn{Seed: 1, Calm: true}
 	otherWays = []Turn{{Seed: 2}, {Seed: 3}, {Seed: 4}}
 )
 
-// Certain looks for the moment from which a run that failed could only fail. Its History must have been recorded. There is no such moment (nil)
-// where runs are not exact, or when ctx ends.
+// Certain finds the moment from which a failed run could only fail. The run's History must have been recorded. It
+// returns nil if runs are not exact or ctx ends.
 func (p *Pool) Certain(ctx context.Context, o Outcome) (*check.Certain, error) {
 	j := o.Job
 	if Exact() != nil {
@@ -57,10 +57,11 @@ func (p *Pool) Certain(ctx context.Context, o Outcome) (*check.Certain, error) {
 type search struct {
 	pool    *Pool
 	job     Job
-	way     Turn // in which nothing more happens
+	way     Turn // the continuation without further faults
 	moments []time.Duration
 	replays bool // it takes a replay of the log to see the violation
-	// escaped are the incidents of the latest calm run that ended well, doomed those of the calm runs that failed, by moment.
+	// escaped are the incidents of the latest calm run that passed, doomed those of the calm runs that failed, by
+	// moment.
 	escaped []history.Event
 	doomed  map[int][]history.Event
 	runs    int
@@ -81,9 +82,9 @@ func (p *Pool) newSearch(o *Outcome, events []history.Event) *search {
 	return s
 }
 
-// first is the first moment behind which every way fails.
+// first returns the first moment after which every continuation fails.
 func (s *search) first(ctx context.Context) int {
-	ends, last := -1, len(s.moments)-1 // behind ends some way ends well, or nothing is known; behind last the run has failed
+	ends, last := -1, len(s.moments)-1 // some continuation may pass from ends; all fail from last
 	ways := []Turn{s.way}
 	for {
 		found := s.between(ctx, ends, last, ways)
@@ -98,8 +99,9 @@ func (s *search) first(ctx context.Context) int {
 	}
 }
 
-// between finds the first moment behind ends, up to last, behind which these ways fail. It goes back from the end in steps that grow: mostly it
-// is near. A standstill is found long after it began, so there it bisects at once.
+// between returns the first moment in (ends, last] after which all the given continuations fail. It steps back from the
+// end exponentially, since the moment is usually near. A stall is detected long after it began, so for stalls it
+// bisects at once.
 func (s *search) between(ctx context.Context, ends, last int, ways []Turn) int {
 	for step := 1; s.way.still && last-step > ends; step *= 4 {
 		if s.escapes(ctx, last-step, ways) >= 0 {
@@ -118,7 +120,7 @@ func (s *search) between(ctx context.Context, ends, last int, ways []Turn) int {
 	return last
 }
 
-// escapes gives a way that does not fail behind a moment, -1 for none.
+// escapes returns the index of a continuation that passes from the given moment, or -1.
 func (s *search) escapes(ctx context.Context, moment int, ways []Turn) int {
 	outcomes := make([]Outcome, len(ways))
 	var runs sync.WaitGroup

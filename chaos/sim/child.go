@@ -18,7 +18,7 @@ import (
 	"github.com/lockstep-raft/lockstep/chaos/workload"
 )
 
-// childArg is the first argument of a program that is to be a child.
+// childArg is the first argument of a child process.
 const childArg = "lockstep-sim-child"
 
 // request is what a child reads from its standard input.
@@ -30,8 +30,8 @@ type request struct {
 	Limit   time.Duration
 	Log     bool
 	Turn    string // encoded
-	Jostles uint8  // 1: goroutines are kept waiting, 0: they are not
-	// Prepares: it is to end when it has installed the canisters.
+	Jostles uint8  // 1 enables random goroutine delays
+	// Prepares makes the child exit once it has installed the canisters.
 	Prepares bool
 }
 
@@ -42,13 +42,13 @@ type reply struct {
 	Compiled uint64
 }
 
-// IsChild reports whether this process was started to run one simulation. A program that uses Pool asks first of all in main, and
-// calls Serve if so.
+// IsChild reports whether this process was started to run one simulation. A program that uses Pool calls it first in
+// main, and calls Serve if so.
 func IsChild() bool { return len(os.Args) > 1 && os.Args[1] == childArg }
 
-// Serve runs the simulation that the parent asked for, and ends the process. find gives the seams of a plant by its name.
+// Serve runs the simulation that the parent asked for, and exits. find returns the seams of the named plant.
 //
-// The bubble of testing/synctest wants a *testing.T, which only a test has: so the child makes itself a test program of one test.
+// A testing/synctest bubble needs a *testing.T, so the child runs as a test program with one test.
 func Serve(find func(plant string) (*Seams, error)) {
 	if len(os.Args) > 2 && os.Args[2] == probeArg {
 		os.Exit(0)
@@ -115,7 +115,7 @@ func respond(to *os.File, r Result, err error) {
 	os.Exit(0)
 }
 
-// A child lives for seconds and its heap is small: it collects seldom, unless memory runs short.
+// A child is short-lived and has a small heap, so it collects garbage rarely unless memory runs short.
 const (
 	collectAt  = 400
 	memoryGoal = 1 << 30
@@ -127,7 +127,7 @@ const (
 	exitTooLong = 4
 )
 
-// tooLong begins what a child prints that is ended by its limit.
+// tooLong is the prefix of the message that a child prints when it times out.
 const tooLong = "sim: the run takes longer"
 
 // limit ends a run that takes too long in real time: a livelock that the watchdog does not see, or a deadlock. It runs outside the

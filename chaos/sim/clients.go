@@ -21,7 +21,7 @@ import (
 	"github.com/lockstep-raft/lockstep/node"
 )
 
-// TrivialWorkload is a workload of the smallest messages that change anything, for the figure of speed.
+// TrivialWorkload names the workload with the smallest state-changing messages, for measuring speed.
 const TrivialWorkload = "trivial"
 
 const trivialCanister = `(module
@@ -56,17 +56,18 @@ type clients struct {
 	stop chan struct{} // no new message from here on
 	wait sync.WaitGroup
 	sent atomic.Int64
-	// healed is set when everything is healed; advanced counts the messages that were answered since.
+	// healed is set when all faults have ended; advanced counts the messages answered since.
 	healed   atomic.Bool
 	advanced atomic.Int64
 }
 
-// client is the sender.Line of one of them.
+// client is the sender.Line of one client.
 type client struct {
 	*clients
 	number int
 	rng    *rand.Rand
-	// led is the replica that took the last call of a client of bare raft: nobody passes calls on there, and who leads is not told.
+	// led is the replica that accepted the last call. It is set only for bare raft, which neither forwards calls nor
+	// names the leader.
 	led int
 }
 
@@ -87,8 +88,8 @@ func (c *cluster) startClients() *clients {
 	return cs
 }
 
-// settle lets the clients send until progress is seen, for as long as the quiet ending lasts, and then ends them. They may have sent all
-// that they are to, send seldom or nothing but queries: a prober asks for rounds besides. In a still run nobody asks for anything.
+// settle lets the clients send until the cluster shows progress or the quiet period ends, then stops them. Since they
+// may be done, slow or sending only queries, a prober also requests rounds. A still run sends nothing.
 func (cs *clients) settle() {
 	cs.healed.Store(true)
 	if cs.c.opts.Turn.still && cs.c.isCalm() {
@@ -105,11 +106,11 @@ func (cs *clients) settle() {
 	cs.wait.Wait()
 }
 
-// settledAfter is how many answered messages are progress enough.
+// settledAfter is the number of answered messages that counts as progress.
 const settledAfter = 5
 
-// settled reports whether the cluster has shown progress. A calm run of the search for the moment of no return asks for one answer only: each further
-// message could do the harm that the search is to date.
+// settled reports whether the cluster has shown progress. A calm run in the search for the point of no return needs
+// only one answer: each further message could itself cause the failure being located.
 func (cs *clients) settled() bool {
 	if cs.c.opts.Turn.brief && cs.c.isCalm() {
 		return cs.advanced.Load() > 0
@@ -219,7 +220,7 @@ func (cl *client) Query(q fsm.Query, class history.Class) {
 	cl.c.monitor.Observe(q, a.Result)
 }
 
-// title is a message in a word.
+// title returns a short name for a message.
 func title(m *fsm.Message) string {
 	if m.Kind == fsm.KindUpdate {
 		return m.Canister + "." + m.Method
@@ -242,7 +243,7 @@ func (cl *client) returned(op uint64, to int, a node.Answer, err error) {
 	cl.c.record(e)
 }
 
-// choose is the replica to call: mostly the leader, as its followers would pass the call on to.
+// choose returns the replica to call: usually the leader, to which followers would forward the call.
 func (cl *client) choose() int {
 	if cl.led != 0 {
 		return cl.led
@@ -253,10 +254,10 @@ func (cl *client) choose() int {
 	return 1 + cl.rng.IntN(len(cl.c.members))
 }
 
-// errDown: nobody listens. Nothing has happened.
+// errDown means that the replica is not listening, so the call had no effect.
 var errDown = errors.New("connection refused")
 
-// callLatency is the way of a call to a replica, and back.
+// callLatency is the latency of a client call in each direction.
 const callLatency = 300 * time.Microsecond
 
 // call makes a call to a replica as a client does over a network.
@@ -295,7 +296,7 @@ func (c *cluster) call(to int, f func(context.Context, process) (node.Answer, er
 	return a, err
 }
 
-// refusal is an error after which nothing can have happened.
+// refusal is the error of a call that certainly had no effect.
 type refusal struct{ error }
 
 func refusedCall(err error) bool {

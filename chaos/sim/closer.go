@@ -13,14 +13,14 @@ import (
 	"github.com/lockstep-raft/lockstep/fsm"
 )
 
-// Whoever looks closer at a run must not change it. What a program allocates decides when its memory is collected, and so what comes of
-// chance. So every child writes all of this, and what nobody has asked for goes nowhere.
+// Tracing must not change a run. Allocations decide when the garbage collector runs, and so affect the run's
+// randomness. Every child therefore writes all traces, and unwanted ones are discarded.
 
-// lines writes one line at a time: a run that dies has all of them.
+// lines writes a trace line by line, so that it is complete even if the process dies.
 type lines struct {
 	began time.Time
 	mu    sync.Mutex
-	to    io.Writer // nil: nobody
+	to    io.Writer // nil disables the trace
 	line  []byte
 }
 
@@ -41,7 +41,7 @@ func (l *lines) number(n uint64) *lines {
 	return l
 }
 
-// end writes the line. One that cannot be written is missed by nobody but who looks.
+// end writes the line. Write errors are ignored: the trace is only for debugging.
 func (l *lines) end() {
 	_, _ = l.to.Write(append(l.line, '\n'))
 	l.mu.Unlock()
@@ -123,12 +123,12 @@ func (l *lines) said(yes bool, term uint64) *lines {
 	return l.word("no term=").number(term)
 }
 
-// ran tells what a message has come to on a replica.
+// ran traces the result of a message on a replica.
 func (l *lines) ran(replica int, round fsm.RoundNumber, m *fsm.Message, r *fsm.Result) {
 	if l.to == nil || m == nil || m.Canister == "" {
 		return
 	}
-	const most = 64 // bytes of what was said
+	const most = 64 // bytes shown of an argument or reply
 	l.begin(replica)
 	l.word(m.Canister).word(" ")
 	if m.Kind == fsm.KindUpdate {
@@ -144,7 +144,7 @@ func (l *lines) ran(replica int, round fsm.RoundNumber, m *fsm.Message, r *fsm.R
 	l.end()
 }
 
-// bytes writes the first bytes: as text if they are some without spaces, else in hexadecimal digits.
+// bytes writes a prefix of data: as text if it is printable and has no spaces, else in hexadecimal.
 func (l *lines) bytes(data []byte, most int) *lines {
 	const digits = "0123456789abcdef"
 	first := data[:min(len(data), most)]

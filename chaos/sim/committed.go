@@ -13,13 +13,13 @@ import (
 // errTooLong ends a search.
 var errTooLong = fmt.Errorf("the search is given up after %v", explainWithin)
 
-// committedLog is the log that replicas have applied, for repeating it: it gives rounds without what they attest, which a bug may have
-// made, and is at an end when the search has taken too long.
+// committedLog is the log that replicas have applied, for replay. It strips attestations from rounds, since a bug may
+// have produced them, and fails once the search has timed out.
 type committedLog struct {
 	rounds map[uint64]*fsm.Round
 	first  map[uint64]*committedRound
 	data   map[uint64][]byte
-	told   map[fsm.RoundNumber]pagetrie.Hash // by the first replica that applied the round
+	told   map[fsm.RoundNumber]pagetrie.Hash // roots reported by the first replica to apply each round
 	last   uint64
 	until  time.Duration
 }
@@ -30,12 +30,12 @@ func newCommittedLog(committed []*committedRound, until time.Duration) *committe
 	for _, r := range committed {
 		round, err := fsm.DecodeRound(r.entry.Data)
 		if err != nil {
-			continue // it is no round
+			continue // not a round
 		}
 		round.Attested = fsm.Attestation{}
 		data, err := round.Encode()
 		if err != nil {
-			continue // it was one a moment ago
+			continue // cannot happen: it was just decoded
 		}
 		l.rounds[r.entry.Index], l.data[r.entry.Index], l.last = round, data, r.entry.Index
 		l.first[r.entry.Index], l.told[r.number] = r, r.root

@@ -14,8 +14,8 @@ import (
 	"github.com/lockstep-raft/lockstep/chaos/replay"
 )
 
-// contents tells what stands behind the numbers of a violation that is not about states: what the replicas have at a log entry and how
-// that differs, and what was in a round that an answer has not seen.
+// contents explains a violation that is not about states: how the replicas' log entries differ at an index, and what a
+// round that a response missed contained.
 func (c *cluster) contents(v *check.Violation) []string {
 	var lines []string
 	entries := map[uint64]bool{}
@@ -37,7 +37,7 @@ func (c *cluster) contents(v *check.Violation) []string {
 	return lines
 }
 
-// entryWords tells what each replica has at an index of its log.
+// entryWords describes each replica's log entry at an index.
 func (c *cluster) entryWords(index uint64) []string {
 	if index == 0 {
 		return nil
@@ -72,8 +72,8 @@ func (c *cluster) entryWords(index uint64) []string {
 	return lines
 }
 
-// firstDifferent is the first index of an entry that was applied and that a log has another entry in the place of, or that most logs have
-// lost; 0 if there is none.
+// firstDifferent returns the first applied index at which some log has a different entry or most logs have none. It
+// returns 0 if there is no such index.
 func (c *cluster) firstDifferent() uint64 {
 	for _, index := range slices.Sorted(maps.Keys(c.log)) {
 		applied, lack := &c.log[index].entry, 0
@@ -93,7 +93,7 @@ func (c *cluster) firstDifferent() uint64 {
 	return 0
 }
 
-// logged is the entry that the replica has at an index; nil for none, which may have been compacted.
+// logged returns the replica's entry at an index, or nil, and whether the index was compacted.
 func (m *member) logged(index uint64) (entry *raft.Log, compacted bool) {
 	look := func(log *ground.Image) { entry, compacted = log.At(index), index < log.First }
 	if l := m.current(); l != nil && l.disk != nil {
@@ -104,7 +104,7 @@ func (m *member) logged(index uint64) (entry *raft.Log, compacted bool) {
 	return entry, compacted
 }
 
-// roundWords tells the messages of a round that was applied.
+// roundWords describes the messages of an applied round.
 func (c *cluster) roundWords(number uint64, remark string) []string {
 	for _, r := range c.log {
 		if uint64(r.number) == number {

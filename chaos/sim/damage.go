@@ -12,8 +12,8 @@ import (
 	"github.com/lockstep-raft/lockstep/chaos/plan"
 )
 
-// corruptCheckpoints damages the newest checkpoint of replicas. A file is damaged in a copy that takes its place: what is mapped
-// already stays whole, as the pages do that a kernel holds.
+// corruptCheckpoints corrupts the newest checkpoint of the given replicas. A corrupt copy replaces the file, so
+// existing mappings stay intact, as pages in the kernel's cache would.
 func (c *cluster) corruptCheckpoints(f *plan.Fault, nodes []int, number int) *running {
 	var hits uint64
 	for _, n := range nodes {
@@ -34,7 +34,7 @@ func (c *cluster) corruptCheckpoints(f *plan.Fault, nodes []int, number int) *ru
 		if index != 0 {
 			hits++
 			if filepath.Ext(file) == ".tree" {
-				index = 0 // it is found if it is read, and may never be
+				index = 0 // detected only if it is read, which may never happen
 			}
 			c.record(history.Event{Kind: history.Damaged, Node: uint8(n), Fault: uint32(number), Index: index, Text: what})
 		}
@@ -43,9 +43,9 @@ func (c *cluster) corruptCheckpoints(f *plan.Fault, nodes []int, number int) *ru
 	return &running{end: func() uint64 { return hits }}
 }
 
-// restorableLocked reports whether a replica can start from what it has, now and later. If its log does not join on to a sound checkpoint, it
-// sets both aside as soon as it finds out, and votes for nobody until it has joined again. A sound checkpoint before a damaged one does not
-// last: the next ones share the damaged file, and take its place.
+// restorableLocked reports whether a replica can restart from its disk, now and later. If its log does not continue
+// from a valid checkpoint, it quarantines both on detection and does not vote until it has rejoined. A valid checkpoint
+// older than a corrupt one does not count: later checkpoints share the corrupt file and replace it.
 func (m *member) restorableLocked() bool {
 	if m.device.files == nil {
 		return true
@@ -89,8 +89,9 @@ func flipEntry(e *raft.Log, r *rand.Rand) string {
 	return part
 }
 
-// mayHarm reports whether a replica may lose what it has. A plan within the budget counts on the quiet windows between its episodes to
-// be long enough for repairs: where one was not, the harm is left out. Whoever has done it calls release.
+// mayHarm reports whether a replica may lose its data. A plan within the budget assumes that the quiet windows between
+// episodes suffice for repairs; if one did not, the fault is skipped. The caller must call release after injecting the
+// fault.
 func (c *cluster) mayHarm(n int) (release func(), ok bool) {
 	if c.plan.Allow != (plan.Allow{}) {
 		return func() {}, true
@@ -98,7 +99,7 @@ func (c *cluster) mayHarm(n int) (release func(), ok bool) {
 	return c.dispensable(n, nil)
 }
 
-// corruptLogs damages replicas' logs where they lie.
+// corruptLogs corrupts the replicas' logs in place.
 func (c *cluster) corruptLogs(f *plan.Fault, nodes []int, number int) *running {
 	var hits uint64
 	for _, n := range nodes {
@@ -127,7 +128,7 @@ func (c *cluster) corruptLogs(f *plan.Fault, nodes []int, number int) *running {
 	return &running{end: func() uint64 { return hits }}
 }
 
-// damageLog changes the log on a device whose machine is off or does not look: it is found when it is read.
+// damageLog corrupts the log of a stopped or running replica, which notices only when it reads the log.
 func damageLog(m *ground.Image, mode plan.Mode, r *rand.Rand) (what string) {
 	if len(m.Log) == 0 {
 		return ""

@@ -12,27 +12,27 @@ import (
 	"github.com/lockstep-raft/lockstep/node/link"
 )
 
-// device is what of a replica outlasts its machine: its disk as the last life has left it.
+// device is a replica's persistent storage, as its last incarnation left it.
 type device struct {
-	home  string // real folder of all lives
+	home  string // real directory for all incarnations
 	lives int
 
 	image ground.Image
 	files *crashfs.FS
-	// joining is the replica's marker: it is set on a device that is new. strictly is set when the log was set aside.
+	// joining is the replica's marker, set on a new device. strictly is set when the log was quarantined.
 	joining, strictly bool
 	// identity is the cluster's, once the replica knows it. It outlasts the log.
 	identity link.Identity
 	// origin and originIndex are the provisional identity and the log index of an imported state, or zero.
 	origin      link.Identity
 	originIndex uint64
-	// roster has the members once they were changed. It outlasts the log too.
+	// roster holds the membership once it has changed. It also outlasts the log.
 	roster []byte
-	// wipes counts how often the device was made new.
+	// wipes counts how often the device was wiped.
 	wipes int
-	// damagedLog says that a fault damaged the log, and that it was not set aside since.
+	// damagedLog is set if a fault has corrupted the log and it has not been quarantined since.
 	damagedLog bool
-	// evidence is of a divergence that was found; nil for none.
+	// evidence describes a detected divergence, or is nil.
 	evidence *node.Evidence
 }
 
@@ -40,13 +40,13 @@ func newDevice(home string) *device {
 	return &device{home: home, image: ground.NewImage(), joining: true}
 }
 
-// folder is the real folder of the next life.
+// folder returns the real directory for the next incarnation.
 func (d *device) folder() string {
 	d.lives++
 	return filepath.Join(d.home, fmt.Sprint(d.lives))
 }
 
-// plug gives the disk and the files for a new life.
+// plug returns the disk and the files for a new incarnation.
 func (d *device) plug(f *diskFaults, g *ground.Gate, dead chan struct{}) (*ground.Disk, *crashfs.FS, error) {
 	if d.files == nil {
 		fresh, err := crashfs.New(d.folder(), f.DiskFaults, dead)
@@ -59,10 +59,10 @@ func (d *device) plug(f *diskFaults, g *ground.Gate, dead chan struct{}) (*groun
 	return ground.NewDisk(d.image, f, g, dead), d.files, nil
 }
 
-// left is what a life leaves.
+// left counts the writes that a crash lost or tore.
 type left struct{ lost, torn int }
 
-// unplug takes the disk out of a machine whose power fails: from now on the old life works on a copy that nobody sees again.
+// unplug takes an image of the disk at a power failure. The old incarnation continues on a copy that is discarded.
 func (d *device) unplug(from *ground.Disk, power plan.Power, r *rand.Rand) (left, error) {
 	var l left
 	d.image, l.lost, l.torn = from.After(ground.Power(power), r)
@@ -75,7 +75,7 @@ func (d *device) unplug(from *ground.Disk, power plan.Power, r *rand.Rand) (left
 	return l, nil
 }
 
-// wipe makes the device new.
+// wipe erases the device.
 func (d *device) wipe() {
 	d.image, d.files, d.joining, d.strictly, d.damagedLog, d.evidence = ground.NewImage(), nil, true, false, false, nil
 	d.identity, d.roster = link.Identity{}, nil

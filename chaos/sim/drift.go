@@ -2,7 +2,7 @@ package sim
 
 import "time"
 
-// drifting is a clock that goes wrong little by little.
+// drifting is a gradually growing clock error.
 type drifting struct {
 	from  time.Time
 	over  time.Duration

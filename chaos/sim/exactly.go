@@ -20,8 +20,8 @@ import (
 // probeArg is the second argument of a child that only shows that it can be run exactly.
 const probeArg = "probe"
 
-// Exact says why runs on this system are not exact; nil if they are: the same job has the same outcome each time then. It starts this program
-// once to find out.
+// Exact returns the reason why runs on this system are not exact, or nil if the same job always has the same outcome.
+// It starts this program once to find out.
 var Exact = func() error {
 	_, err := probe()
 	return err
@@ -39,10 +39,10 @@ var probe = sync.OnceValues(func() ([]string, error) {
 	return r.Lacks(), nil
 })
 
-// Lacks names what exact runs use where it is there, and this system does not have or permit. A job repeats here all the same, but may have another
-// history than on a system that lacks nothing.
+// Lacks lists the optional facilities of exact runs that this system lacks or forbids. A job is still reproducible
+// here, but its history may differ from that on a system that has them all.
 func Lacks() []string {
-	lacks, _ := probe() // Exact tells the error
+	lacks, _ := probe() // Exact reports the error
 	lacks = slices.Clone(lacks)
 	for _, fact := range memstore.Probe().Facts {
 		if what, _, refused := strings.Cut(fact, ": no: "); refused {
@@ -55,10 +55,10 @@ func Lacks() []string {
 	return lacks
 }
 
-// self is a path of this program.
+// self returns a path to this executable.
 func self() string {
 	if runtime.GOOS == "linux" {
-		return "/proc/self/exe" // it has the same length wherever the program lies
+		return "/proc/self/exe" // its length does not depend on the executable's location
 	}
 	path, err := os.Executable()
 	if err != nil {
@@ -76,7 +76,7 @@ func (w *workplace) command(ctx context.Context, answer *os.File) *exec.Cmd {
 	return child
 }
 
-// start starts a child exactly where that is possible.
+// start starts a child, under package exact if possible.
 func (o *Outcome) start(child *exec.Cmd) (wait func() error, err error) {
 	if err := Exact(); err != nil || o.prepares {
 		if err != nil {
@@ -85,9 +85,9 @@ func (o *Outcome) start(child *exec.Cmd) (wait func() error, err error) {
 		child.Env = append(os.Environ(), "GOMAXPROCS=1")
 		return child.Wait, child.Start()
 	}
-	// Nothing of the parent's environment is there: it takes memory. The collector marks while nothing else runs, since how far it has come
-	// would otherwise decide who has to help it. PWD keeps the folder's name out of whole paths. With madvdontneed=0, memory that Go
-	// gives back comes again without page faults.
+	// The parent's environment is not inherited, since it affects memory use. The collector stops the world to mark,
+	// since its progress would otherwise decide which goroutines assist it. PWD keeps the directory's name out of
+	// absolute paths. With madvdontneed=0, Go reuses released memory without page faults.
 	child.Env = []string{"GOMAXPROCS=1", "GODEBUG=gcstoptheworld=2,madvdontneed=0," + onlyFeatures(), "TMPDIR=" + here, "HOME=" + here, "PWD=/proc/self/cwd"}
 	r, err := exact.Start(child, exact.Options{Seed: o.chance(), Light: true})
 	if err != nil {
@@ -103,16 +103,16 @@ func (o *Outcome) start(child *exec.Cmd) (wait func() error, err error) {
 	}, nil
 }
 
-// chance is the seed of all that a plan leaves open.
+// chance returns the seed for all randomness that the plan does not fix.
 func (o *Outcome) chance() uint64 {
 	const odd = 0x9e3779b97f4a7c15
 	return o.Plan.Seed ^ o.Order*odd
 }
 
-// end ends a child that takes too long. It prints its goroutines first.
+// end kills a child that has timed out, after making it print its goroutines.
 func end(r *exact.Run, child *os.Process) {
 	const toPrint = 10 * time.Second
 	r.Signal(syscall.SIGQUIT)
 	time.Sleep(toPrint)
-	_ = child.Kill() // it has ended, as a rule
+	_ = child.Kill() // it has usually exited already
 }

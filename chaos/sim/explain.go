@@ -16,18 +16,20 @@ import (
 	"github.com/lockstep-raft/lockstep/snapshot"
 )
 
-// explainWithin bounds the search for a divergence's cause, in processor time; shown are the pages of a memory that are told.
+// explainWithin bounds the CPU time of the search for a divergence's cause. shown is the number of pages reported per
+// memory.
 const (
 	explainWithin = 20 * time.Second
 	shown         = 4
 )
 
-// explained are the checkers whose violations may be a difference between states; liveness is one more if it was found first: replicas
-// may refuse their checkpoints.
+// explained lists the checkers whose violations may stem from differing states. Liveness also counts if it was violated
+// first, since replicas may be rejecting their checkpoints.
 var explained = []string{"root-agreement", "checkpoint-truth", "replay-equivalence", "apply-order", "exactly-once", "conservation"}
 
-// explain looks for the cause of a violation that may be a difference between states, the first one that was found, and puts it into
-// the violation: the committed log is repeated on a plain machine, and what replicas had is held against that and against each other.
+// explain looks for the cause of the first violation that may stem from differing states, and adds it to the violation.
+// It replays the committed log on a reference machine and compares the replicas' states with the result and with each
+// other.
 func (c *cluster) explain(ctx context.Context, v *check.Verdict) {
 	var found *check.Violation
 	for _, f := range v.Findings {
@@ -51,13 +53,13 @@ func (c *cluster) explain(ctx context.Context, v *check.Verdict) {
 	if err != nil {
 		lines = append(lines, "nothing more can be said: "+err.Error())
 	}
-	for i := range lines { // the folders are gone when somebody reads this
+	for i := range lines { // the directories are gone when the report is read
 		lines[i] = strings.ReplaceAll(lines[i], c.home+"/", "")
 	}
 	found.Where, found.Searched = append(lines, c.auditLines()...), processorTime()-began
 }
 
-// explainContents puts into the violation that was found first what stands behind its numbers.
+// explainContents adds the relevant log entries and rounds to the first violation.
 func (c *cluster) explainContents(v *check.Verdict) {
 	for _, f := range v.Findings {
 		if f.State == check.Broken && f.Checker == v.Leading {
@@ -73,7 +75,7 @@ type explanation struct {
 	c     *cluster
 	v     *check.Violation
 	until time.Duration // of processorTime
-	// log is the committed one; roots are those that it gives, by round, at those behind an entry.
+	// log is the committed log. roots and at hold the roots from its replay, by round and by log index.
 	log   *committedLog
 	roots map[fsm.RoundNumber]pagetrie.Hash
 	at    map[uint64]pagetrie.Hash
@@ -112,7 +114,7 @@ func (x *explanation) run(ctx context.Context) ([]string, error) {
 	return append(lines, x.others(w)...), nil
 }
 
-// tell tells what the search has found about a witness.
+// tell describes a finding about a witness.
 func (x *explanation) tell(f *replay.Finding, w *witness) []string {
 	var lines []string
 	if f.Cause != nil {
@@ -127,7 +129,7 @@ func (x *explanation) tell(f *replay.Finding, w *witness) []string {
 	return lines
 }
 
-// messages lists those of the round at an index: the difference came with one of them.
+// messages lists the messages of the round at an index, one of which caused the difference.
 func (x *explanation) messages(index uint64) []string {
 	round := x.log.rounds[index]
 	if round == nil {
@@ -140,7 +142,7 @@ func (x *explanation) messages(index uint64) []string {
 	return lines
 }
 
-// earlier tells the first round in which what replicas told is not what the log gives, if that is before the violation.
+// earlier describes the first round whose reported root differs from the replay, if it precedes the violation.
 func (x *explanation) earlier() []string {
 	for _, index := range slices.Sorted(maps.Keys(x.log.rounds)) {
 		r := x.log.first[index]
@@ -155,7 +157,7 @@ func (x *explanation) earlier() []string {
 	return nil
 }
 
-// right names who has what the log gives after a witness's round.
+// right names the replicas whose state after a witness's round matches the replay.
 func (x *explanation) right(w *witness) string {
 	var who []string
 	for _, other := range x.c.seized {
@@ -169,7 +171,7 @@ func (x *explanation) right(w *witness) string {
 	return "the log (and " + strings.Join(who, ", ") + ")"
 }
 
-// others holds the witnesses of the same round against the one that is wrong: two replicas may be wrong in two ways.
+// others compares the wrong witness with the others of its round: two replicas may be wrong in different ways.
 func (x *explanation) others(w *witness) []string {
 	var lines []string
 	for _, other := range x.c.seized {
@@ -189,8 +191,8 @@ func (x *explanation) others(w *witness) []string {
 	return lines
 }
 
-// wrong repeats the log on a plain machine and gives the witnesses whose states are others than those that it has, those of the
-// violation's own round first.
+// wrong replays the log on a reference machine and returns the witnesses whose states differ from it. Checkpoints come
+// first, then states of the violation's round.
 func (x *explanation) wrong(ctx context.Context) ([]*witness, error) {
 	err := x.repeat(ctx, func(index uint64, machine *fsm.Machine) error {
 		at := machine.Latest()
@@ -227,7 +229,7 @@ func (x *explanation) wrong(ctx context.Context) ([]*witness, error) {
 	return wrong, nil
 }
 
-// repeat repeats the log on a plain machine and tells of the machine after every entry.
+// repeat replays the log on a reference machine and calls each after every entry.
 func (x *explanation) repeat(ctx context.Context, each func(index uint64, machine *fsm.Machine) error) (err error) {
 	machine, err := x.c.plain()
 	if err != nil {
@@ -253,8 +255,8 @@ func (x *explanation) repeat(ctx context.Context, each func(index uint64, machin
 	return nil
 }
 
-// checkpoints holds all checkpoints that replicas have against what the log gives, and tells how the first differs, or why it
-// can't be read, and how many others do.
+// checkpoints compares all of the replicas' checkpoints with the replay. It describes the first that differs or is
+// unreadable, and counts the others.
 func (x *explanation) checkpoints(ctx context.Context) ([]string, error) {
 	kept, err := x.c.keptCheckpoints()
 	if err != nil {
@@ -291,7 +293,7 @@ func (x *explanation) checkpoints(ctx context.Context) ([]string, error) {
 	return lines, err
 }
 
-// known vouches for rounds before the violation in which what replicas told is what the log gives.
+// known returns a round's replayed root, and whether the round precedes the violation and replicas reported that root.
 func (x *explanation) known(round fsm.RoundNumber) (pagetrie.Hash, bool) {
 	told, ok := x.log.told[round]
 	root := x.roots[round]

@@ -12,13 +12,13 @@ import (
 	"github.com/lockstep-raft/lockstep/chaos/plan"
 )
 
-// running is a fault that has begun: end ends it and says how often it had an effect.
+// running is an active fault. end stops it and returns how often it had an effect.
 type running struct {
 	end func() uint64
 }
 
-// walk takes the plan's steps, each at its time, and waits until the time to run is over. No step waits for a replica: what keeps it
-// from answering may be a fault that a later step ends.
+// walk executes the plan's steps on schedule and waits until the run time is over. No step waits for a replica, which
+// may be blocked by a fault that a later step ends.
 func (c *cluster) walk() {
 	start := time.Now()
 	active := map[int]*running{}
@@ -64,7 +64,7 @@ func (c *cluster) endFaults(active map[int]*running) {
 	}
 }
 
-// resolve gives the replicas of a target now.
+// resolve returns the replicas that a target currently denotes.
 func (c *cluster) resolve(t plan.Target, besides []int) []int {
 	roles := c.rolesNow()
 	roles.Besides = besides
@@ -103,7 +103,7 @@ func (c *cluster) begin(f *plan.Fault, number int) *running {
 	return c.lives(f, nodes, number)
 }
 
-// lives begins the faults that end replicas' lives.
+// lives starts the faults that stop replicas or corrupt their storage.
 func (c *cluster) lives(f *plan.Fault, nodes []int, number int) *running {
 	switch f.Kind {
 	case plan.Crash, plan.Kill:
@@ -221,7 +221,7 @@ func (c *cluster) rolling(f *plan.Fault) *running {
 	}}
 }
 
-// wipe takes the power from replicas and then all that they have.
+// wipe crashes replicas, and erases their disks when the fault ends.
 func (c *cluster) wipe(nodes []int, number int) *running {
 	for _, n := range nodes {
 		m := c.members[n-1]
@@ -230,13 +230,14 @@ func (c *cluster) wipe(nodes []int, number int) *running {
 	}
 	return &running{end: func() uint64 {
 		for _, n := range nodes {
-			go c.wiped(n) // one that is still on its way down is waited for
+			go c.wiped(n) // waits if the replica is still stopping
 		}
 		return uint64(len(nodes))
 	}}
 }
 
-// wipeCarefully stops each replica as soon as the cluster can do without what it has, if that is before the end; then it is wiped.
+// wipeCarefully stops each replica as soon as the cluster can do without its data, and wipes it when the fault ends. A
+// replica that is still needed by then is left alone.
 func (c *cluster) wipeCarefully(nodes []int) *running {
 	var hits atomic.Uint64
 	ended := make(chan struct{})

@@ -13,10 +13,10 @@ import (
 	"github.com/lockstep-raft/lockstep/node/link"
 )
 
-// Replicas greet before every message, which takes no time: the world's do once a connection. Bare raft does not greet. What replicas say of themselves
-// is shared between them, since nobody changes it.
+// Simulated replicas handshake before every message, in zero time; real ones do so once per connection. Bare raft has
+// no handshake. Handshake data is immutable, so replicas share it.
 
-// greeter is a transport that greets. It implements node.Network and node.Greeter.
+// greeter is a transport with a handshake. It implements node.Network and node.Greeter.
 type greeter struct {
 	*ground.Transport
 	host
@@ -25,11 +25,11 @@ type greeter struct {
 // host is the ground.Porter of a replica.
 type host struct {
 	number int
-	known  atomic.Pointer[link.Acquaintances]     // nil until the replica knows what it is, and for bare raft
+	known  atomic.Pointer[link.Acquaintances]     // nil until the replica knows its identity, and for bare raft
 	notes  atomic.Pointer[func(link.Note) []byte] // nil until it answers notes
 }
 
-// newGreeter makes a life's end of the network.
+// newGreeter returns the network endpoint of one incarnation.
 func newGreeter(n *ground.Network, self int, g *ground.Gate, t ground.Tap) *greeter {
 	s := &greeter{Transport: ground.NewTransport(n, self, g, t)}
 	s.number, s.Porter = self, &s.host
@@ -62,7 +62,8 @@ func (t *greeter) Ask(target raft.ServerAddress, timeout time.Duration) (*link.H
 	return hello, nil
 }
 
-// visit does something at another replica, which reports false while that is starting. The question and the answer have their own fates.
+// visit runs do at another replica; do returns false while that replica is starting. The request and the response are
+// subject to faults independently.
 func (t *greeter) visit(target raft.ServerAddress, timeout time.Duration, do func(*host) bool) error {
 	to := ground.ReplicaOf(target)
 	if !t.Gate.Pass(t.Closed) {
@@ -81,10 +82,11 @@ func (t *greeter) visit(target raft.ServerAddress, timeout time.Duration, do fun
 	return t.way(t.Net.Decide(to, t.Self, helloBytes, false), timeout-f.Delay, false)
 }
 
-// swapper is a greeter that carries notes too, by which members change.
+// swapper is a greeter that also carries the notes used for membership changes.
 type swapper struct{ *greeter }
 
-// forPlan carries notes only if a plan changes the members. In other plans they would decide nothing, and cost time.
+// forPlan returns a greeter that carries notes only if the plan changes the membership. Otherwise notes would only cost
+// time.
 func (t *greeter) forPlan(p *plan.Plan) node.Greeter {
 	if slices.ContainsFunc(p.Faults, func(f plan.Fault) bool { return f.Kind == plan.Members }) {
 		return swapper{t}
@@ -92,13 +94,13 @@ func (t *greeter) forPlan(p *plan.Plan) node.Greeter {
 	return t
 }
 
-// TakeNotes says who answers notes.
+// TakeNotes sets the handler for notes.
 func (t swapper) TakeNotes(answer func(link.Note) []byte) { t.notes.Store(&answer) }
 
-// HangUp has no connection to end.
+// HangUp does nothing, since there are no connections.
 func (t swapper) HangUp(raft.ServerAddress) {}
 
-// Swap sends a note and gives the answer.
+// Swap sends a note and returns the response.
 func (t swapper) Swap(target raft.ServerAddress, text []byte, timeout time.Duration) (theirs link.Note, err error) {
 	err = t.visit(target, timeout, func(h *host) bool {
 		answer, end := h.notes.Load(), t.Net.End(h.number)
@@ -111,10 +113,10 @@ func (t swapper) Swap(target raft.ServerAddress, text []byte, timeout time.Durat
 	return theirs, err
 }
 
-// helloBytes is about what a greeting takes on the wire.
+// helloBytes is the approximate wire size of a handshake.
 const helloBytes = 128
 
-// way is what one side of a greeting goes through.
+// way simulates one direction of a handshake.
 func (t *greeter) way(f ground.Fate, timeout time.Duration, nobody bool) error {
 	switch {
 	case f.Reset || nobody && !f.Lost:

@@ -12,7 +12,7 @@ import (
 // Canister code takes no virtual time, so the clients of a simulated run call an endless loop as often as any other
 // method, at seconds of real time a call. Such a run ends undecided, and names the method.
 
-// maxWastedFuel bounds the fuel of all heavy executions that ran out of it: about half a minute of CPU time.
+// maxWastedFuel bounds the fuel of all heavy executions that ran out of fuel: about half a minute of CPU time.
 const maxWastedFuel = 40_000_000_000
 
 const (

@@ -16,9 +16,10 @@ import (
 	"github.com/lockstep-raft/lockstep/chaos/history"
 )
 
-// An incident is an event off the usual way of a message. Some are in the history, such as a crash or a vote. The others are notes that no checker
-// needs: a write that fails or hangs, a request that is lost. They often decide a run, so the search for the moment of no return reads them.
-// Every child writes its incidents, whether somebody reads them or not (closer.go).
+// An incident is an event outside a message's normal path. Some are in the history, such as a crash or a vote. The
+// others are notes that no checker needs, such as a failed or hung write or a lost request. They often decide a run, so
+// the search for the point of no return reads them. Every child writes its incidents, even if they are never read
+// (closer.go).
 
 // isIncident reports whether an event of the history is an incident.
 func isIncident(k history.Kind) bool {
@@ -30,7 +31,7 @@ func isIncident(k history.Kind) bool {
 	return true
 }
 
-// writeIncident writes one line. An error costs the search a hint, and the run nothing.
+// writeIncident writes one line. Errors are ignored: incidents are only hints for the search.
 func writeIncident(to io.Writer, e history.Event) {
 	if to == nil {
 		return
@@ -70,8 +71,9 @@ func withNotes(events, incidents []history.Event) []history.Event {
 	return all
 }
 
-// note writes an incident that the history does not have. The text follows the replica's name. The event has an Index if a write to the log went
-// wrong, and a Term if the replica came into it. Its time is now, unless it has one.
+// note writes an incident that the history does not have. The text follows the replica's name. The event has an Index
+// if a write to the log failed or hung, and a Term if the replica entered a new term. Its time is now, unless e.At is
+// set.
 func (c *cluster) note(replica int, e history.Event, format string, args ...any) {
 	if c.ended.Load() {
 		return
@@ -122,7 +124,7 @@ func (l *life) noteDeposed(req *raft.AppendEntriesRequest) {
 	}
 }
 
-// noting notes the requests between replicas that go wrong.
+// noting records failed requests between replicas as incidents.
 type noting struct {
 	ground.Listener
 	c *cluster

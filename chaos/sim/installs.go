@@ -24,8 +24,8 @@ func (c *cluster) keepInstall(from, to int, req *raft.InstallSnapshotRequest, bo
 	c.installs[to] = &keptInstall{from, ground.CopyCommand(req).(*raft.InstallSnapshotRequest), body}
 }
 
-// staleInstall delivers old checkpoints again. A replica that was sent none is sent the leader's oldest, if it is beyond that: what a
-// stream is that was on its way for long.
+// staleInstall redelivers old checkpoints. A replica that never received one gets the leader's oldest, if it has
+// already applied that far. This simulates a long-delayed stream.
 func (c *cluster) staleInstall(f *plan.Fault, nodes []int) *running {
 	var hits atomic.Uint64
 	stop := make(chan struct{})
@@ -56,7 +56,7 @@ func (c *cluster) deliverOld(n int) bool {
 	if k == nil || target == nil {
 		return false
 	}
-	// One that was sent comes in its own term. It may be of use yet, and is no refusal then.
+	// A redelivered checkpoint carries its original term. If the replica is still behind it, it is not stale.
 	stale := k.request.LastLogIndex <= c.members[n-1].appliedNow()
 	answer, err := target.Redeliver(k.request, k.body)
 	if _, ok := answer.(*raft.InstallSnapshotResponse); err == nil && ok && stale {
@@ -65,8 +65,9 @@ func (c *cluster) deliverOld(n int) bool {
 	return true
 }
 
-// oldCheckpoint makes an install of the leader's oldest checkpoint, nil if the replica has not come so far: no leader sends one whose log
-// may reach further back, and a leader whose log has all could never bring a replica up again that took it.
+// oldCheckpoint builds an install of the leader's oldest checkpoint. It returns nil if the replica has not applied that
+// far. A leader whose log reaches further back would not send it, and a leader with a complete log could never catch up
+// a replica that had accepted it.
 func (c *cluster) oldCheckpoint(to int) *keptInstall {
 	leader := c.leaderNow()
 	if leader == 0 || leader == to {

@@ -32,13 +32,13 @@ type process interface {
 	Stop() error
 }
 
-// life is one replica between power on and power off. It is the ground that a node stands on.
+// life is one incarnation of a replica, from power on to power off. It implements node.Ground.
 type life struct {
 	m       *member
 	options plan.Options
 	disk    *ground.Disk
 	files   *crashfs.FS
-	// dead is closed when the power is off; ctx ends then, quit is closed when the replica is to stop in order.
+	// dead is closed and ctx ends when the power is off. quit is closed to request a graceful stop.
 	dead, quit chan struct{}
 	ctx        context.Context
 	off        context.CancelFunc
@@ -56,13 +56,13 @@ type life struct {
 	mu        sync.Mutex
 	transport *greeter
 	writing   logWrite
-	began     bool               // the event Started of this opening is recorded
-	base      *raft.SnapshotMeta // the checkpoint that this opening began with
+	began     bool               // Started has been recorded since the last Open
+	base      *raft.SnapshotMeta // the checkpoint restored at the last Open
 	received  map[string]bool    // checkpoints that came from a leader, by ID
-	sender    int                // who sent the newest
+	sender    int                // the sender of the newest one
 	stop      func(error)
 	store     node.Checkpoints
-	aside     chan struct{}   // holds a value after a checkpoint of this opening was set aside
+	aside     chan struct{}   // signaled when a checkpoint is quarantined
 	plain     *snapshot.Store // without the layers
 	machine   Machine         // without the layers
 }
@@ -214,8 +214,8 @@ func (l *life) KeepEvidence(e *node.Evidence) (string, error) {
 	return "the device", nil
 }
 
-// SetAside is what node asks of a ground on which log and checkpoints can be put away, as a data folder's can. They are gone at once
-// here, and for good: what an unfinished one leaves is the real folder's business.
+// SetAside implements node's quarantine of the log and checkpoints. Here they are deleted at once; an interrupted
+// quarantine only concerns real data directories.
 func (l *life) SetAside() (string, error) {
 	stable := raftguard.StrictStable(l.disk)
 	term := raftguard.KnownTerm(stable)
@@ -269,7 +269,7 @@ func (l *life) start() (err error) {
 	return nil
 }
 
-// powerOff ends the life at once: nothing of it is recorded, sent or written any more.
+// powerOff ends the incarnation at once: it records, sends and writes nothing more.
 func (l *life) powerOff() {
 	l.recording.Lock()
 	defer l.recording.Unlock()
@@ -283,11 +283,11 @@ func (l *life) powerOff() {
 	t := l.transport
 	l.mu.Unlock()
 	if t != nil {
-		_ = t.Close() // it gives none
+		_ = t.Close() // always nil
 	}
 }
 
-// bury waits until the goroutines of a dead life have ended and its memory is free.
+// bury waits until the goroutines of a crashed incarnation have ended and its memory is free.
 func (l *life) bury() {
 	<-l.running
 	if l.process != nil {
@@ -295,16 +295,16 @@ func (l *life) bury() {
 	}
 }
 
-// end stops the process, or waits until whoever does so is done: not in Stop, where it would wait for a lock.
+// end stops the process. Concurrent callers wait on a channel instead of calling Stop, which would block on a lock.
 func (l *life) end() {
 	if l.ending.CompareAndSwap(false, true) {
-		_ = l.process.Stop() // the log tells whether it was in order
+		_ = l.process.Stop() // the log shows whether the stop was clean
 		close(l.ended)
 	}
 	<-l.ended
 }
 
-// starts records that the replica works, once an opening.
+// starts records the Started event, once per Open.
 func (l *life) starts() {
 	l.mu.Lock()
 	if l.began {

@@ -43,7 +43,7 @@ func (c *cluster) partition(f *plan.Fault, nodes []int) *running {
 	return &running{end: func() uint64 { return c.net.Remove(r) }}
 }
 
-// partedUntil ends a partition when something holds.
+// partedUntil ends a partition when holds returns true.
 func (c *cluster) partedUntil(r *ground.Rule, holds func() bool) {
 	for ground.Sleep(20*time.Millisecond, c.failed) {
 		if !c.net.Has(r) {
@@ -56,7 +56,7 @@ func (c *cluster) partedUntil(r *ground.Rule, holds func() bool) {
 	}
 }
 
-// logs gives the logs of those that run: of some replicas, and of the others.
+// logs returns the logs of the running replicas, split into the given nodes and the others.
 func (c *cluster) logs(nodes []int) (of, others []ground.Image) {
 	for _, m := range c.members {
 		l := m.current()
@@ -74,7 +74,7 @@ func (c *cluster) logs(nodes []int) (of, others []ground.Image) {
 	return of, others
 }
 
-// compacted reports whether the others have cut their logs behind what the nodes have.
+// compacted reports whether the others have compacted their logs past the nodes' last entries.
 func (c *cluster) compacted(nodes []int) bool {
 	var behind, first uint64
 	of, others := c.logs(nodes)
@@ -87,7 +87,7 @@ func (c *cluster) compacted(nodes []int) bool {
 	return first > behind+1
 }
 
-// diverged reports whether another replica leads whose log begins with an entry in whose place a node has another one.
+// diverged reports whether another replica leads and the first entry of its log conflicts with a given node's log.
 func (c *cluster) diverged(nodes []int) bool {
 	leader := c.leaderNow()
 	if leader == 0 || slices.Contains(nodes, leader) {

@@ -15,11 +15,11 @@ type Machine interface {
 	node.Machine
 	// RestoreCheckpoint makes a checkpoint the machine's state, verified by its root.
 	RestoreCheckpoint(*snapshot.Checkpoint) error
-	// Stopped gives the reason why the machine has stopped for good, nil while it runs.
+	// Stopped returns the reason why the machine has stopped permanently, or nil while it runs.
 	Stopped() error
 }
 
-// newMachine makes the state machine of a replica, or, as replica 0's, one that repeats the log. cfg has no engine yet.
+// newMachine creates a replica's state machine, or one for replay if replica is 0. cfg has no engine yet.
 func (c *cluster) newMachine(replica int, opt string, cfg fsm.Config) (Machine, error) {
 	if c.seams.NewMachine != nil {
 		return c.seams.NewMachine(replica, cfg)
@@ -35,7 +35,7 @@ func (c *cluster) newMachine(replica int, opt string, cfg fsm.Config) (Machine, 
 	return machine, nil
 }
 
-// plain makes a machine that shares no tracker with the replicas that are examined.
+// plain creates a reference machine that shares no tracker with the replicas that are examined.
 func (c *cluster) plain() (*fsm.Machine, error) {
 	machine, err := c.newMachine(0, "", fsm.Config{Tracker: c.plainTracker(), Workers: 1, RootsKept: rootsKept})
 	if err != nil {
@@ -50,7 +50,7 @@ func (c *cluster) plain() (*fsm.Machine, error) {
 	return nil, joinErrors(errors.New("the states of this run's machines cannot be compared"), machine.Close())
 }
 
-// engine gives the engine of an optimisation level; replicas of one level share it.
+// engine returns the engine of an optimisation level; replicas of one level share it.
 func (c *cluster) engine(opt string) (*canister.Engine, error) {
 	c.mu.Lock()
 	defer c.mu.Unlock()

@@ -28,14 +28,14 @@ func (d deviceMarker) Joined() error {
 	return nil
 }
 
-// Strictly is what node asks of a marker that knows it.
+// Strictly reports whether the replica is joining after its log was quarantined.
 func (d deviceMarker) Strictly() (bool, error) {
 	d.m.mu.Lock()
 	defer d.m.mu.Unlock()
 	return d.m.device.strictly, nil
 }
 
-// JoinStrictly is what node asks too.
+// JoinStrictly marks the replica as joining strictly.
 func (d deviceMarker) JoinStrictly() error {
 	d.m.mu.Lock()
 	defer d.m.mu.Unlock()
@@ -43,14 +43,14 @@ func (d deviceMarker) JoinStrictly() error {
 	return nil
 }
 
-// Identity and Belong are what node asks of a marker that keeps the cluster's identity.
+// Identity returns the stored cluster identity.
 func (d deviceMarker) Identity() (link.Identity, error) {
 	d.m.mu.Lock()
 	defer d.m.mu.Unlock()
 	return d.m.device.identity, nil
 }
 
-// Belong says so for good.
+// Belong stores the cluster identity.
 func (d deviceMarker) Belong(to link.Identity) error {
 	d.m.mu.Lock()
 	defer d.m.mu.Unlock()
@@ -58,14 +58,14 @@ func (d deviceMarker) Belong(to link.Identity) error {
 	return nil
 }
 
-// Roster and KeepRoster are what node asks of a marker that keeps the members.
+// Roster returns the stored membership.
 func (d deviceMarker) Roster() []byte {
 	d.m.mu.Lock()
 	defer d.m.mu.Unlock()
 	return d.m.device.roster
 }
 
-// KeepRoster keeps nothing of a life that has lost its power.
+// KeepRoster stores the membership, unless this incarnation has crashed.
 func (d deviceMarker) KeepRoster(text []byte) error {
 	d.m.mu.Lock()
 	defer d.m.mu.Unlock()

@@ -20,7 +20,7 @@ import (
 	"github.com/lockstep-raft/lockstep/node"
 )
 
-// member is one replica of the cluster through all its lives: its device, its options, its clock.
+// member is one replica of the cluster across restarts: its device, its options, its clock.
 type member struct {
 	c      *cluster
 	number int
@@ -31,19 +31,19 @@ type member struct {
 	mu      sync.Mutex
 	device  *device
 	options plan.Options
-	wanted  bool // it shall run
+	wanted  bool // it should be running
 	barred  bool // it diverged: it is not started again unless it is wiped
 	absent  bool // a fault has taken it, or its vote, out of the cluster
-	spared  int  // faults that take what it has, or the replica itself, out of the cluster now
+	spared  int  // active faults that remove its data or its membership
 	life    *life
 	armed   *armed
 	skew    time.Duration
 	drift   *drifting
-	seen    map[uint64]history.Role // roles told, by term
-	// applied is the newest log index that it has applied in this life.
+	seen    map[uint64]history.Role // recorded roles, by term
+	// applied is the newest log index that it has applied in this incarnation.
 	applied uint64
 
-	wake chan struct{} // holds one: wanted has changed
+	wake chan struct{} // signals that wanted has changed
 
 	failedAudit atomic.Pointer[failedAudit]
 }
@@ -79,7 +79,7 @@ func (m *member) poke() {
 	}
 }
 
-// want says whether the replica shall run. One that shall not is stopped in order, unless it is to be crashed.
+// want sets whether the replica should run. If not, it is stopped gracefully, unless the caller is about to crash it.
 func (m *member) want(up, crash bool) {
 	m.mu.Lock()
 	m.wanted = up
@@ -94,7 +94,7 @@ func (m *member) want(up, crash bool) {
 	m.poke()
 }
 
-// current is the life that runs, nil for none.
+// current returns the running incarnation, or nil.
 func (m *member) current() *life {
 	m.mu.Lock()
 	defer m.mu.Unlock()
@@ -108,14 +108,14 @@ func (m *member) leaves(absent bool) {
 	m.absent = absent
 }
 
-// spares counts the faults that the cluster spares the replica for.
+// spares adjusts the number of active faults that remove the replica's data or membership.
 func (m *member) spares(more int) {
 	m.mu.Lock()
 	defer m.mu.Unlock()
 	m.spared += more
 }
 
-// isSpared reports whether such a fault is on.
+// isSpared reports whether such a fault is active.
 func (m *member) isSpared() bool {
 	m.mu.Lock()
 	defer m.mu.Unlock()
@@ -128,7 +128,7 @@ func (m *member) leads() bool {
 	return r != nil && r.State() == raft.Leader
 }
 
-// raft is that of the replica that runs, nil if none does.
+// raft returns the replica's Raft instance, or nil if it is not running.
 func (m *member) raft() *raft.Raft {
 	l := m.current()
 	if l == nil || !l.ready() {
@@ -137,7 +137,7 @@ func (m *member) raft() *raft.Raft {
 	return l.process.Raft()
 }
 
-// voters are those of the newest membership that the replica knows, none if it does not run.
+// voters returns the voters in the replica's latest configuration, or nil if it is not running.
 func (m *member) voters() []int {
 	r := m.raft()
 	if r == nil {
@@ -153,7 +153,7 @@ func (m *member) voters() []int {
 // restartPause is how long a replica that ended by itself stays down.
 const restartPause = 300 * time.Millisecond
 
-// keep starts the replica whenever it shall run and does not, until the cluster ends.
+// keep restarts the replica whenever it should be running, until the cluster stops.
 func (m *member) keep() {
 	for {
 		m.mu.Lock()
@@ -174,7 +174,7 @@ func (m *member) keep() {
 	}
 }
 
-// live is one life, from power on to the end.
+// live runs one incarnation, from power on to its end.
 func (m *member) live() {
 	m.mu.Lock()
 	l, err := newLife(m)
@@ -238,7 +238,7 @@ func (m *member) ended(l *life, reason error) {
 	m.finish(l, e)
 }
 
-// finish ends a life in order: everything written stays.
+// finish ends an incarnation cleanly, keeping all its writes.
 func (m *member) finish(l *life, e history.Event) {
 	l.record(e)
 	m.unplug(l)
@@ -255,7 +255,8 @@ func (m *member) unplug(l *life) {
 	m.dice.with(func(r *randomSource) { m.device.image, _, _ = l.disk.After(ground.Kept, r) })
 }
 
-// crash takes the power away from a life. It waits for nobody, and may be called from the replica's own goroutines.
+// crash cuts the power of an incarnation. It does not wait for the replica, and may be called from the replica's own
+// goroutines.
 func (m *member) crash(l *life, power plan.Power, fault int) bool {
 	m.mu.Lock()
 	defer m.mu.Unlock()
@@ -280,7 +281,7 @@ func (m *member) crash(l *life, power plan.Power, fault int) bool {
 	}
 	m.c.buried.Go(func() {
 		l.bury()
-		_ = os.RemoveAll(old) // what stays only takes space
+		_ = os.RemoveAll(old) // leftovers only waste space
 	})
 	m.poke()
 	return true
@@ -308,7 +309,7 @@ func (m *member) setOptions(o plan.Options) {
 	m.options = o
 }
 
-// wipe makes the device new. The replica must be down.
+// wipe erases the device. The replica must be down.
 func (m *member) wipe() {
 	m.mu.Lock()
 	defer m.mu.Unlock()
@@ -317,21 +318,21 @@ func (m *member) wipe() {
 	m.c.record(history.Event{Kind: history.Damaged, Node: uint8(m.number), Text: "the disk is new"})
 }
 
-// reached notes how far the replica is.
+// reached records that the replica has applied an index.
 func (m *member) reached(index uint64) {
 	m.mu.Lock()
 	defer m.mu.Unlock()
 	m.applied = max(m.applied, index)
 }
 
-// appliedNow is the newest log index that the replica has applied in this life.
+// appliedNow returns the newest log index applied in this incarnation.
 func (m *member) appliedNow() uint64 {
 	m.mu.Lock()
 	defer m.mu.Unlock()
 	return m.applied
 }
 
-// role records a replica's part in a term, once; true the first time.
+// role records a replica's role in a term once, and reports whether it was new.
 func (m *member) role(l *life, r history.Role, term uint64) bool {
 	m.mu.Lock()
 	known := m.seen[term]

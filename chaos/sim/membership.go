@@ -15,7 +15,7 @@ import (
 	"github.com/lockstep-raft/lockstep/node"
 )
 
-// transfer tells the leader to hand on.
+// transfer asks the leader to transfer its leadership.
 func (c *cluster) transfer(f *plan.Fault) *running {
 	to := c.resolve(f.To, nil)
 	leader := c.leaderNow()
@@ -50,8 +50,8 @@ func (c *cluster) transfer(f *plan.Fault) *running {
 	return &running{end: func() uint64 { return 1 }}
 }
 
-// membership takes replicas out of the cluster, or their votes, and back at the end. Both wait for a leader, which a fault may keep
-// from answering: so they happen beside the walk through the plan, which ends that fault.
+// membership removes or demotes replicas, and restores them when the fault ends. Both steps wait for a leader, which
+// another fault may block, so they run concurrently with walk, which ends that fault.
 func (c *cluster) membership(f *plan.Fault, nodes []int) *running {
 	var hits atomic.Uint64
 	ended := make(chan struct{})
@@ -95,7 +95,7 @@ func (c *cluster) membership(f *plan.Fault, nodes []int) *running {
 	}}
 }
 
-// renew stops a replica, makes its device new and starts it. It waits until the replica is down.
+// renew stops a replica, wipes its device and starts it. It waits until the replica is down.
 func (c *cluster) renew(m *member) {
 	m.want(false, false)
 	m.settled()
@@ -103,9 +103,10 @@ func (c *cluster) renew(m *member) {
 	m.want(true, false)
 }
 
-// dispensable waits until the cluster can do without what a replica has: all others are up, are members, have what they acknowledged
-// (bare raft knows no joining), could start from it, lose it to no other fault, and know that each of them has a vote. From then on until
-// release is called the cluster counts on the replica for nothing. False means that given came first; nil does not wait.
+// dispensable waits until the cluster can do without replica n's data. All other replicas must be up, be members, hold
+// what they acknowledged (bare raft has no joining state), be able to restart from it, not be losing it to another
+// fault, and know each other as voters. The cluster then does not rely on n until release is called. ok is false if
+// given is closed first. With a nil given, it does not wait.
 func (c *cluster) dispensable(n int, given <-chan struct{}) (release func(), ok bool) {
 	return c.spare(n, given, func(m *member) bool { return c.whole(m) && c.knowsOthers(m, n) })
 }
@@ -117,14 +118,14 @@ func (c *cluster) whole(m *member) bool {
 	return m.life != nil && (c.seams.Bare || !m.device.joining) && !m.absent && m.restorableLocked()
 }
 
-// knowsOthers reports whether all replicas but n have a vote in the newest membership that a replica knows: it votes for no other one.
+// knowsOthers reports whether all replicas but n are voters in m's latest configuration, since m votes only for those.
 func (c *cluster) knowsOthers(m *member, n int) bool {
 	known := m.voters()
 	return allOf(c.members, func(o *member) bool { return o.number == n || slices.Contains(known, o.number) })
 }
 
-// othersRestorable waits until no other replica would be joining after a restart or a fault that is on, which no leader can know. That none is
-// joining now is the leader's to find out. What it gives is what dispensable gives.
+// othersRestorable waits until no other replica would have to rejoin after a restart or an active fault, which a leader
+// cannot know. The leader itself checks that none is joining now. The results are as for dispensable.
 func (c *cluster) othersRestorable(n int, given <-chan struct{}) (release func(), ok bool) {
 	return c.spare(n, given, func(m *member) bool {
 		m.mu.Lock()
@@ -133,8 +134,8 @@ func (c *cluster) othersRestorable(n int, given <-chan struct{}) (release func()
 	})
 }
 
-// spare waits until others is true of all replicas but n at one time, and none of them is spared itself: it may take
-// seconds to stop, and looks as if it were there for good until it is down and its disk is new.
+// spare waits until others holds for all replicas but n at once, and none of them is itself spared. A spared replica
+// may take seconds to stop, and looks healthy until it is down and wiped.
 func (c *cluster) spare(n int, given <-chan struct{}, others func(*member) bool) (release func(), ok bool) {
 	for !c.spareNow(n, others) {
 		if given == nil || !ground.Sleep(50*time.Millisecond, given) {
@@ -158,14 +159,15 @@ func allOf(members []*member, is func(*member) bool) bool {
 	return !slices.ContainsFunc(members, func(m *member) bool { return !is(m) })
 }
 
-// What keeps a leader from taking a replica out as yet.
+// Reasons why a leader cannot remove a replica yet.
 var (
 	errUnderWay = errors.New("the change is not carried out yet")
 	errHandsOn  = errors.New("one of two voters does not take itself out: it hands on")
 	errNotKnown = errors.New("a voter does not know the newest membership")
 )
 
-// changer is a process that changes the members as the command cluster member has it do. Bare raft is none.
+// changer is a process that changes the membership as the "cluster member" command does. Bare raft does not implement
+// it.
 type changer interface {
 	ChangeMembers(context.Context, node.MemberChange) (node.MembersReport, error)
 }
@@ -180,7 +182,7 @@ func (c *cluster) takeOut(l *life, mode plan.Mode, n int) error {
 	if mode == plan.Replace && (c.plan.Seed+uint64(n))%2 == 0 {
 		action = string(plan.Remove)
 	}
-	_, _ = changeMember(l, p, action, n) // to remove it is refused once it is gone
+	_, _ = changeMember(l, p, action, n) // removing an absent member is refused
 	if voters := l.m.voters(); voters == nil || slices.Contains(voters, n) {
 		return errUnderWay
 	}
@@ -199,7 +201,7 @@ func (c *cluster) bringBack(l *life, n int) error {
 	return nil
 }
 
-// changeMember asks for a change of a replica, and gives what it is then.
+// changeMember requests a membership change and returns the replica's resulting state.
 func changeMember(l *life, p changer, action string, n int) (node.MemberReport, error) {
 	id := string(ground.ServerID(n))
 	report, err := p.ChangeMembers(l.ctx, node.MemberChange{Action: action, ID: id})
@@ -211,13 +213,14 @@ func changeMember(l *life, p changer, action string, n int) (node.MemberReport, 
 	return node.MemberReport{}, err
 }
 
-// leave takes a replica, or its vote, out of a cluster of bare raft, with the care that raft asks of an operator. A leader goes by its
-// newest membership before that is committed, and where it is cut off then, raft's election differs from that of Ongaro's dissertation (§4.2.2)
-// in two ways that can leave a cluster of sound replicas without a leader for good:
+// leave removes or demotes a replica of bare raft, with the precautions that raft requires of an operator. A leader
+// uses its latest configuration before it is committed. If it is partitioned then, two differences from the election in
+// Ongaro's dissertation (§4.2.2) can leave healthy replicas permanently leaderless. First, a non-voter in its own
+// latest configuration does not campaign, even if the others need it; so a leader that is one of two voters transfers
+// leadership before its removal.
 //
-//   - who has no vote in its own newest membership does not stand, though the others may need it: so one of two voters hands on before it is
-//     taken out;
-//   - a voter refuses a candidate that is not in the newest membership that the voter knows: so all others that have a vote are to know it.
+// Second, a voter rejects a candidate that is missing from its latest configuration; so all other voters must know the
+// current one.
 func (c *cluster) leave(r *raft.Raft, mode plan.Mode, n int) error {
 	now := r.GetConfiguration()
 	if err := now.Error(); err != nil {
@@ -238,7 +241,7 @@ func (c *cluster) leave(r *raft.Raft, mode plan.Mode, n int) error {
 	return r.RemoveServer(ground.ServerID(n), 0, time.Second).Error()
 }
 
-// votersOf gives the replicas that have a vote, ascending.
+// votersOf returns the voters in ascending order.
 func votersOf(conf raft.Configuration) (voters []int) {
 	for _, s := range conf.Servers {
 		if s.Suffrage == raft.Voter {
@@ -249,8 +252,8 @@ func votersOf(conf raft.Configuration) (voters []int) {
 	return voters
 }
 
-// member changes the membership by whoever leads, as often as it takes, one change after the other; false means that given,
-// or the run's end, came first.
+// member retries a membership change on the current leader until it succeeds. Changes are serialized. It returns false
+// if given is closed or the run fails first.
 func (c *cluster) member(change func(*life) error, given <-chan struct{}) bool {
 	for {
 		select {
@@ -276,7 +279,7 @@ func (c *cluster) member(change func(*life) error, given <-chan struct{}) bool {
 	}
 }
 
-// changeNow changes the membership by whoever leads, if somebody does.
+// changeNow tries a membership change on the current leader, if any, and reports whether it succeeded.
 func (c *cluster) changeNow(change func(*life) error) bool {
 	leader := c.leaderNow()
 	if leader == 0 {

@@ -18,7 +18,7 @@ import (
 	"github.com/lockstep-raft/lockstep/snapshot"
 )
 
-// checkpointState is what a checkpoint says of itself.
+// checkpointState is the round and root that a checkpoint claims.
 type checkpointState struct {
 	round uint64
 	root  pagetrie.Hash
@@ -41,7 +41,7 @@ func (c *cluster) checkpointState(node int, index uint64) checkpointState {
 	return c.checkpoints[checkpointKey{node, index}]
 }
 
-// digest is that of a log entry's kind and bytes.
+// digest hashes a log entry's type and bytes.
 func (c *cluster) digest(e *raft.Log) history.Digest {
 	return history.DigestOfParts(byte(e.Type), e.Data, e.Extensions)
 }
@@ -65,7 +65,7 @@ type committedRound struct {
 	root   pagetrie.Hash
 }
 
-// round gives the committed round at an index; the first replica that applies it decodes it for all.
+// round returns the committed round at an index; the first replica that applies it decodes it for all.
 func (c *cluster) round(entry *raft.Log, data []byte) *committedRound {
 	c.mu.Lock()
 	r := c.log[entry.Index]
@@ -147,7 +147,7 @@ func (l *life) executed(index uint64, round fsm.RoundNumber, slot uint32, id mes
 		Ran: ranIn(r), Digest: digestOf(r)})
 }
 
-// ranIn is the round in which a message ran the first time, 0 if it did not run.
+// ranIn returns the round in which a message first ran, or 0.
 func ranIn(r *fsm.Result) uint64 {
 	switch r.Status {
 	case fsm.StatusRefused, fsm.StatusSessionExpired, fsm.StatusStale:
@@ -156,7 +156,7 @@ func ranIn(r *fsm.Result) uint64 {
 	return uint64(r.Round)
 }
 
-// digestOf is that of what a client is told; never 0.
+// digestOf hashes the response that a client receives. It never returns 0.
 func digestOf(r *fsm.Result) history.Digest {
 	return history.DigestOfParts(byte(r.Status), r.Reply, []byte(r.Text))
 }
@@ -173,7 +173,7 @@ func (c *cluster) configured(l *life, index uint64, conf raft.Configuration) {
 	l.record(history.Event{Kind: history.Configured, Index: index, Text: strings.Join(words, ",")})
 }
 
-// Asked implements ground.Tap: what a replica asks of others gives its part away.
+// Asked implements ground.Tap. It infers a replica's role from its requests.
 func (l *life) Asked(command any) {
 	switch req := command.(type) {
 	case *raft.AppendEntriesRequest:
@@ -227,7 +227,7 @@ func (l *life) RefusedInstall(from int, req *raft.InstallSnapshotRequest, reason
 	}
 }
 
-// damaged is told by the checkpoint store of what it set aside.
+// damaged is called by the checkpoint store when it quarantines a checkpoint.
 func (l *life) damaged(id string, err error) {
 	l.record(history.Event{Kind: history.CheckpointRefused, Index: checkpointIndex(id), Text: err.Error()})
 	l.mu.Lock()
@@ -238,7 +238,7 @@ func (l *life) damaged(id string, err error) {
 	}
 }
 
-// refused records a checkpoint that the replica would not write or begin with, unless its disk or its power is the reason.
+// refused records that the replica refused to write or start from a checkpoint, unless a disk or power fault caused it.
 func (l *life) refused(index uint64, err error) {
 	for _, world := range []error{ground.ErrIO, syscall.ENOSPC, ground.ErrDead, snapshot.ErrClosed} {
 		if errors.Is(err, world) {
@@ -254,7 +254,7 @@ func checkpointIndex(id string) (index uint64) {
 	return index
 }
 
-// unread records a checkpoint that a failing disk did not give while the replica starts. False: err is not that of a disk.
+// unread reports whether err is a disk error. If the replica is starting, it records the checkpoint as unreadable.
 func (l *life) unread(index uint64, err error) bool {
 	if !errors.Is(err, ground.ErrIO) {
 		return false

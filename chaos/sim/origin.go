@@ -66,7 +66,7 @@ func (m *member) importState(s *workload.State, at raft.SnapshotMeta) (err error
 	return errors.Join(err, store.Close())
 }
 
-// Origin is what node asks of a marker that knows whether its replica was restored.
+// Origin returns the provisional identity and log index of an imported state, or zeros.
 func (d deviceMarker) Origin() (link.Identity, uint64) {
 	d.m.mu.Lock()
 	defer d.m.mu.Unlock()

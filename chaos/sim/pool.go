@@ -28,41 +28,43 @@ type Job struct {
 	Load *workload.Load
 	// History and Faults are the paths of files to write; "" for none.
 	History, Faults string
-	// Logs, Messages and Canisters are paths too: of what the replicas log, of each message between them, and of each message that a canister
-	// ran. A run is the same whether somebody keeps these or not.
+	// Logs, Messages and Canisters are the paths for the replicas' logs, the trace of messages between replicas, and
+	// the trace of canister executions. Setting them does not change the run.
 	Logs, Messages, Canisters string
-	// Rerun and Shrink are the commands that a report tells.
+	// Rerun and Shrink are the commands printed in a report.
 	Rerun, Shrink string
-	// Order chooses another run of the same plan: other chance, and so another order of what happens at the same time.
+	// Order selects a different run of the same plan, with different randomness and a different order of concurrent
+	// events.
 	Order uint64
-	// Turn is a moment from which on the run is another one. If it ends there, States is the folder for what the replicas had; "" for none.
+	// Turn makes the run branch or stop at a given time. If it stops, States is the directory for the replicas' states;
+	// "" for none.
 	Turn   Turn
 	States string
 	// Twice runs the plan a second time and compares.
 	Twice bool
 }
 
-// Outcome is what became of a job.
+// Outcome is the result of a job.
 type Outcome struct {
 	Job
 	Result Result
-	// Err is set if the child gave no result for reasons of its own; the verdict says so too.
+	// Err is set if the child itself failed to produce a result. The verdict reflects that too.
 	Err error
 	// Output is the end of what the child printed, for one that died.
 	Output string
-	// Took is real time, with starting the child.
+	// Took is the real time taken, including the child's startup.
 	Took time.Duration
-	// Inexact says why the same job may have another outcome next time; "" if it has not.
+	// Inexact is the reason why the job may not be reproducible, or "".
 	Inexact string
-	// Differs says where a second run left the first one, for a job that is run Twice; "" if they were the same.
+	// Differs describes the first difference between the two runs of a job with Twice, or is "".
 	Differs string
-	// limit is what it may take, overdue that it took longer.
+	// limit is the timeout; overdue is set if it was exceeded.
 	limit   time.Duration
 	overdue bool
-	// prepares: it is over when the canisters are installed. compiled is how many modules the run has compiled.
+	// prepares ends the run once the canisters are installed. compiled counts the modules that the run compiled.
 	prepares bool
 	compiled uint64
-	// incidents are kept of a run that failed, and of the runs that go on from its moments.
+	// incidents are kept for a failed run and for the runs that branch from it.
 	incidents []history.Event
 }
 
@@ -70,21 +72,22 @@ type Outcome struct {
 type Pool struct {
 	// Parallel is how many run at a time; 0 means 1.
 	Parallel int
-	// Dir is where replicas' files lie; "" is the system's temporary folder. A folder in memory is several times faster.
+	// Dir is the directory for the replicas' files; "" is the system's temporary folder. A folder in memory is several
+	// times faster.
 	Dir string
 	// Modules keeps compiled modules for all runs; "" compiles them in each.
 	Modules string
 	// Limit bounds each run in real time; 0 means the LimitOf its plan.
 	Limit time.Duration
-	// Program is told in histories; Log prints the replicas' logs to the children's standard error.
+	// Program is recorded in histories; Log prints the replicas' logs to the children's standard error.
 	Program string
 	Log     bool
 
 	prepared preparations
 }
 
-// LimitOf is the real time in which a plan must have been simulated. Most take less than a second, and the slowest of drawn ones go at some
-// thirty times real time on a busy machine; what takes longer than this is stuck.
+// LimitOf returns the real-time limit for simulating a plan. Most plans take less than a second, and the slowest
+// generated ones run at about thirty times real time on a busy machine. A run that exceeds the limit is stuck.
 func LimitOf(p *plan.Plan) time.Duration {
 	const least, slowest = 2 * time.Minute, 10 // times real time
 	return least + (p.Time.Run+p.Time.Quiet)/slowest
@@ -108,7 +111,7 @@ func TempPool() (pool *Pool, remove func() error, err error) {
 	return &Pool{Dir: dir.Path, Modules: modules}, dir.Remove, nil
 }
 
-// ErrInterrupted is the Err of a run that was ended because the context did: it has no verdict but that.
+// ErrInterrupted is the Err of a run whose context ended. Such a run is not judged.
 var ErrInterrupted = errors.New("the simulation was ended on the way")
 
 // Run runs one plan.
@@ -130,7 +133,7 @@ func (p *Pool) once(ctx context.Context, j Job) Outcome {
 	}
 	o := Outcome{Job: j}
 	o.Err = p.run(ctx, &o)
-	if o.compiled > 0 && o.Inexact == "" && p.Modules != "" { // a module that nobody could foresee: now it is there
+	if o.compiled > 0 && o.Inexact == "" && p.Modules != "" { // an unforeseen module is now cached: run again
 		o = Outcome{Job: j}
 		o.Err = p.run(ctx, &o)
 	}
@@ -213,7 +216,7 @@ func (p *Pool) run(ctx context.Context, o *Outcome) (err error) {
 	o.Output = withoutFeatureWarnings(output.String())
 	if decodeErr == nil {
 		o.Result, o.compiled = r.Result, r.Compiled
-		o.Result.Real = time.Since(began) // the child's clock may be one of ours
+		o.Result.Real = time.Since(began) // the child's clock may be simulated
 		if r.Error != "" {
 			return errors.New(r.Error)
 		}
@@ -251,8 +254,8 @@ func (o *Outcome) died(err error) error {
 	return fmt.Errorf("simulation ended without an answer: %w: %s", err, lastLine(o.Output))
 }
 
-// seen counts what a child that died had recorded; nothing if it was to record nothing. Its checks are not the verdict's: they would
-// judge a run that was never brought to an end.
+// seen returns the totals of the history that a dead child recorded, if any. Its findings must not enter the verdict,
+// since the run never finished.
 func (o *Outcome) seen() check.Verdict {
 	if o.History == "" {
 		return check.Verdict{}
@@ -269,7 +272,7 @@ func (o *Outcome) seen() check.Verdict {
 	return check.Judge(context.Background(), l, check.Config{Without: []string{"replay-equivalence", "second-opinion"}})
 }
 
-// panicText finds what a Go program says when it panics.
+// panicText extracts the panic message from a Go program's output.
 func panicText(output string) (string, bool) {
 	for line := range strings.Lines(output) {
 		if text, ok := strings.CutPrefix(strings.TrimSpace(line), "panic: "); ok {

@@ -12,8 +12,8 @@ import (
 	"github.com/lockstep-raft/lockstep/chaos/plan"
 )
 
-// A run that compiles modules is not the run that finds them compiled. So a child compiles what a plan needs before the plan runs exactly: it
-// installs the canisters, and then it is over.
+// Compiling modules changes a run. So before a plan runs exactly, a separate child fills the module cache: it installs
+// the canisters and exits.
 
 // preparations are what a pool has compiled: by workload and level of optimisation.
 type preparations struct {
@@ -35,7 +35,7 @@ func (p *preparations) of(key string) *sync.Once {
 
 // prepare compiles a job's modules, unless the pool has them. If that fails, so will the run, which says why.
 func (p *Pool) prepare(ctx context.Context, j Job) {
-	levels := map[string]bool{"": true} // that of the machines that repeat the log
+	levels := map[string]bool{"": true} // the level used for replays
 	for _, r := range j.Plan.Replicas {
 		levels[r.Opt] = true
 	}

@@ -6,9 +6,10 @@ import (
 	"strings"
 )
 
-// Go chooses its routines for hashes, checksums and the collector by the processor. They need other amounts of stack and heap, and growth draws
-// from the random numbers that order select and timers. So a child's Go code uses the same features everywhere. Pages are still hashed with the
-// SHA instructions: package sha256x2 needs the same stack with and without them.
+// Go selects its hash, checksum and collector routines by CPU features. They differ in stack and heap use, and growth
+// consumes the random numbers that order select and timers. So a child's Go code uses the same features on every
+// machine. Pages are still hashed with the SHA instructions: package sha256x2 needs the same stack with and without
+// them.
 
 // features are what Intel's processors have since Haswell, and AMD's since Zen, by their names in GODEBUG.
 var features = []string{"aes", "avx", "avx2", "bmi1", "bmi2", "pclmulqdq", "popcnt", "sse41", "sse42", "ssse3"}
@@ -18,7 +19,8 @@ func onlyFeatures() string {
 	return "cpu.all=off,cpu." + strings.Join(features, "=on,cpu.") + "=on"
 }
 
-// missingFeatures are those that this processor lacks. Linux is asked, since this program's own GODEBUG may hide some.
+// missingFeatures returns the features that this CPU lacks. It asks Linux, since this program's own GODEBUG may hide
+// some.
 func missingFeatures() []string {
 	info, err := os.ReadFile("/proc/cpuinfo")
 	if err != nil {
@@ -32,7 +34,7 @@ func missingIn(cpuinfo string) []string {
 	return slices.DeleteFunc(slices.Clone(features), func(name string) bool { return slices.Contains(words, name) })
 }
 
-// withoutFeatureWarnings removes what Go says at its start of features that the processor lacks, or that the build takes for granted.
+// withoutFeatureWarnings removes Go's startup warnings about features that the CPU lacks or the build requires.
 func withoutFeatureWarnings(output string) string {
 	for strings.HasPrefix(output, "GODEBUG") {
 		_, output, _ = strings.Cut(output, "\n")

@@ -4,5 +4,5 @@ package sim
 
 import "time"
 
-// processorTime is the time that went by: a program has a processor for itself here, and cannot ask how it used it.
+// processorTime returns wall time, since CPU time is not available on this system.
 func processorTime() time.Duration { return wallTime() }

@@ -13,7 +13,7 @@ func newNetwork(seed uint64, timeout time.Duration, w *ground.Watchdog) *ground.
 	return ground.NewNetwork(rand.New(newSource(seed, 0x6e6574)), timeout, w)
 }
 
-// dice are random numbers that several goroutines draw from.
+// dice is a random number generator that is safe for concurrent use.
 type dice struct {
 	mu  sync.Mutex
 	rng *rand.Rand
@@ -21,7 +21,8 @@ type dice struct {
 
 func newDice(seed, stream uint64) *dice { return &dice{rng: rand.New(newSource(seed, stream))} }
 
-// identity is node.Parts.Chance. It draws the same for whichever replica gives the cluster its charter, and another one after a disk was lost.
+// identity is node.Parts.Chance. It generates the same bytes whichever replica bootstraps the cluster, and different
+// bytes after each wipe.
 func (c *cluster) identity(b []byte) {
 	wipes := uint64(0)
 	for _, m := range c.members {
@@ -36,14 +37,14 @@ func (c *cluster) identity(b []byte) {
 	})
 }
 
-// with lends the generator.
+// with calls f with exclusive access to the generator.
 func (d *dice) with(f func(*rand.Rand)) {
 	d.mu.Lock()
 	defer d.mu.Unlock()
 	f(d.rng)
 }
 
-// fork gives a generator of its own.
+// fork returns an independent generator seeded from d.
 func (d *dice) fork() (r *rand.Rand) {
 	d.with(func(from *rand.Rand) { r = rand.New(newSource(from.Uint64(), from.Uint64())) })
 	return r

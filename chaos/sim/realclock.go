@@ -5,15 +5,14 @@ import (
 	"time"
 )
 
-// realClock measures time outside the bubble, where time.Now does not lead: the system's clock and the processor time of this
-// process.
+// realClock measures wall time and this process's CPU time. Inside the bubble, time.Now returns only virtual time.
 type realClock struct{ wall, cpu time.Duration }
 
 func startRealClock() realClock {
 	return realClock{wall: wallTime(), cpu: processorTime()}
 }
 
-// taken is what has gone by.
+// taken returns the elapsed wall and CPU time.
 func (r realClock) taken() (wall, cpu time.Duration) {
 	return wallTime() - r.wall, processorTime() - r.cpu
 }

@@ -18,7 +18,7 @@ import (
 	"github.com/lockstep-raft/lockstep/snapshot"
 )
 
-// replays repeat the committed log when the run is over: from its origin, and behind a checkpoint that the run wrote.
+// replays returns the final replays of the committed log: one from its origin and one from a checkpoint of the run.
 func (c *cluster) replays() []check.Replay {
 	_, origin, _ := c.origin()
 	return []check.Replay{
@@ -36,10 +36,11 @@ func (c *cluster) committed() []*committedRound {
 	return slices.SortedFunc(maps.Values(c.log), func(a, b *committedRound) int { return cmp.Compare(a.entry.Index, b.entry.Index) })
 }
 
-// errUnreplayed ends the replays of a run whose Turn wants none. They are set up all the same: up to its turn, a run must allocate what the others do.
+// errUnreplayed aborts the replays of a run whose Turn disables them. They are still set up, because all runs must
+// allocate identically up to their turn.
 var errUnreplayed = errors.New("this run does not repeat its log")
 
-// replay repeats the log on a new machine, behind a checkpoint if there is one.
+// replay replays the log on a new machine, from a checkpoint if one is given.
 func (c *cluster) replay(ctx context.Context, from *snapshot.Checkpoint, t memstore.Tracker, visit func(check.Replayed) error) (err error) {
 	if c.opts.Turn.unreplayed {
 		return errUnreplayed
@@ -49,7 +50,7 @@ func (c *cluster) replay(ctx context.Context, from *snapshot.Checkpoint, t memst
 		return err
 	}
 	defer func() {
-		if closeErr := machine.Close(); err == nil { // a difference that was found is told as it is
+		if closeErr := machine.Close(); err == nil { // do not wrap a reported difference
 			err = closeErr
 		}
 	}()
@@ -96,8 +97,8 @@ func replayed(r *committedRound, result *fsm.RoundResult) check.Replayed {
 	return out
 }
 
-// replayCheckpoint repeats the log behind the oldest sound checkpoint that a replica still has. If there is none, or nothing was
-// committed behind it, it repeats all of the log.
+// replayCheckpoint replays the log from the oldest valid checkpoint that a replica still has. If there is none, or
+// nothing was committed after it, it replays the whole log.
 func (c *cluster) replayCheckpoint(ctx context.Context, visit func(check.Replayed) error) error {
 	var oldest *snapshot.Store
 	var found *raft.SnapshotMeta

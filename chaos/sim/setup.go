@@ -13,7 +13,7 @@ import (
 	"github.com/lockstep-raft/lockstep/node"
 )
 
-// setUp waits until the cluster has applied a round, before which its replicas have nothing that they could lose, and installs the canisters.
+// setUp waits for the cluster's first round, before which replicas have nothing to lose, and installs the canisters.
 func (c *cluster) setUp() bool {
 	err := c.firstRound()
 	for _, m := range c.work.Modules {
@@ -29,7 +29,7 @@ func (c *cluster) setUp() bool {
 	return err == nil
 }
 
-// firstRound has a round applied where no canister's installation does.
+// firstRound forces a round if no canister installation will produce one.
 func (c *cluster) firstRound() error {
 	if len(c.work.Modules) > 0 && c.opts.Load.Start() == nil {
 		return nil

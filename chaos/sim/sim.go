@@ -24,30 +24,32 @@ import (
 
 // Options say how a plan is run; they change nothing that the plan decides.
 type Options struct {
-	// Dir is where replicas' files lie; "" is the system's temporary folder. It is removed with everything in it.
+	// Dir is the directory for the replicas' files; "" is the system's temporary folder. It is removed with everything
+	// in it.
 	Dir string
 	// Modules is a folder for compiled modules that runs may share; "" compiles in every run.
 	Modules string
-	// History and Faults take the events as they happen; nil for nobody. Program is for its header, and so are Rerun and Shrink.
+	// History and Faults, if not nil, receive events as they happen. Program, Rerun and Shrink go into the header.
 	History, Faults io.Writer
 	Program         string
 	Rerun, Shrink   string
-	// Logger receives what replicas tell their operators; nil drops it.
+	// Logger receives the replicas' logs; nil drops it.
 	Logger *slog.Logger
-	// Messages takes a line for each message between replicas, Canisters one for each message that a canister ran; nil for nobody.
+	// Messages takes a line for each message between replicas, Canisters one for each message that a canister ran;
+	// either may be nil.
 	Messages, Canisters io.Writer
-	// Load is what clients send; nil for the embedded workload that the plan names. Its canisters keep no books that are looked at.
+	// Load is what clients send; nil for the embedded workload that the plan names. Its canisters are not audited.
 	Load *workload.Load
 	// Seams are where bugs are planted; nil for none.
 	Seams *Seams
 	// Keep holds the events in memory for Result.History.
 	Keep bool
 
-	// Turn is a moment from which on the run is another one.
+	// Turn makes the run branch or stop at a given time.
 	Turn Turn
 
 	prepares  bool      // see prepare.go
-	incidents io.Writer // see incidents.go; nil for nobody
+	incidents io.Writer // see incidents.go; may be nil
 }
 
 // Result is what a run ends with.
@@ -63,7 +65,7 @@ type Result struct {
 	Faults, Struck, Commits uint64
 	// Ahead is how far the time of rounds was ahead of the right time when the faults had ended.
 	Ahead time.Duration
-	// States are what the replicas had when the run ended at its Turn.
+	// States are the replicas' states when the run ended at its Turn.
 	States []State `json:",omitempty"`
 
 	compiled uint64 // modules
@@ -91,20 +93,20 @@ type cluster struct {
 
 	over   chan struct{} // closed when replicas shall end
 	failed chan struct{} // closed when something is wrong: the run ends early
-	calm   chan struct{} // closed when nothing more is to happen: see Turn
+	calm   chan struct{} // closed when faults and clients must stop: see Turn
 	halted atomic.Bool   // the run has ended at its Turn
 	buried sync.WaitGroup
 	ended  atomic.Bool
-	// changing holds a value while somebody changes the membership.
+	// changing is a semaphore that serializes membership changes.
 	changing chan struct{}
-	// sparing is held while somebody judges whether the cluster can do without a replica.
+	// sparing is held while checking whether the cluster can do without a replica.
 	sparing sync.Mutex
 	// streams counts the checkpoints that were read to be sent.
 	streams atomic.Uint64
 
 	failOnce, calmOnce sync.Once
 
-	// seized are filled once, by a goroutine that seizing waits for.
+	// seized is filled once, by the goroutine that seizing tracks.
 	seizeOnce sync.Once
 	seizing   sync.WaitGroup
 	seized    []*witness
@@ -159,7 +161,7 @@ func Run(ctx context.Context, p *plan.Plan, o Options, done func(Result, error))
 	finish()
 }
 
-// overtime bounds what a run takes besides what its plan says: for a first leader, and for calls that nobody answers.
+// overtime bounds the virtual time beyond the plan's, spent on the first election and on unanswered calls.
 const overtime = 5 * time.Minute
 
 // quietSteps are the steps of the quiet ending, each of which may last as long as the plan says: settle, audit and converge.
@@ -224,7 +226,7 @@ func (c *cluster) openRecorder() error {
 	return err
 }
 
-// record adds an event, at the time that it is now.
+// record adds an event with the current time.
 func (c *cluster) record(e history.Event) {
 	if c.ended.Load() {
 		return
@@ -256,7 +258,7 @@ func (c *cluster) stopEarly() {
 	c.calmOnce.Do(func() { close(c.calm) })
 }
 
-// led notes who leads.
+// led records the leader of a term.
 func (c *cluster) led(replica int, term uint64) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
@@ -265,8 +267,8 @@ func (c *cluster) led(replica int, term uint64) {
 	}
 }
 
-// leaderNow is the newest leader, if it runs; 0 for none. One that was seen to lead may have stepped down and not be followed yet; a
-// leader without followers is seen by nobody.
+// leaderNow returns the newest running leader, or 0. The last observed leader may have stepped down without a
+// successor, and a leader without followers is never observed, so it also checks the replicas' Raft states.
 func (c *cluster) leaderNow() int {
 	c.mu.Lock()
 	leader := c.leader
@@ -331,7 +333,7 @@ func (c *cluster) converge() {
 	c.gauges()
 }
 
-// level reports whether every replica that is to come back is up and has applied the newest round.
+// level reports whether every replica is up and has applied the newest round.
 func (c *cluster) level() bool {
 	c.mu.Lock()
 	var newest uint64
@@ -410,6 +412,6 @@ func (c *cluster) conclude(ctx context.Context) (Result, error) {
 	}
 	r.compiled = c.compiled()
 	r.Real, r.CPU = c.real.taken()
-	_ = os.RemoveAll(c.home) // what stays only takes space
+	_ = os.RemoveAll(c.home) // leftovers only waste space
 	return r, nil
 }

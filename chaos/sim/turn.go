@@ -16,23 +16,24 @@ import (
 	"github.com/lockstep-raft/lockstep/chaos/replay"
 )
 
-// Turn is a moment from which on a run is another one, or at which it ends. What was before is the same as without it, to the byte.
+// Turn is a moment at which a run branches or stops. Up to then, the run is byte for byte the same as without it.
 type Turn struct {
-	// At is how long the run has gone on by then, in virtual time; 0: there is no such moment.
+	// At is the virtual time since the start of the run; 0 means no turn.
 	At time.Duration
-	// Seed chooses other chance from then on: other delays, other random numbers, another order. 0: the run ends.
+	// Seed reseeds all randomness from then on: delays, random numbers and ordering. 0 stops the run.
 	Seed uint64
-	// Calm ends all faults then, and no client sends anything more but what shows that the cluster works.
+	// Calm ends all faults at the turn. Afterwards only liveness probes are sent.
 	Calm bool
 
-	// brief: only whether the run fails is asked for, not why. still: a calm run sends no message at all. unreplayed: the log is not repeated at the end.
+	// brief skips the explanation of a failure. still makes a calm run send no messages at all. unreplayed skips the
+	// final replay.
 	brief, still, unreplayed bool
 }
 
-// never is when a run takes a turn that has none. It has a timer all the same: what is allocated must not depend on it.
+// never is the timer's duration in a run without a turn. The timer is still created, so that allocations are the same.
 const never = 10_000 * time.Hour
 
-// encode gives each turn as many bytes: the child must not allocate more for one than for another.
+// encode returns a fixed-length encoding, so that the child allocates the same for every turn.
 func (t Turn) encode() string {
 	digit := map[bool]int{true: 1}
 	return fmt.Sprintf("%016x %016x %d %d %d %d", uint64(t.At), t.Seed, digit[t.Calm], digit[t.brief], digit[t.still], digit[t.unreplayed])
@@ -66,7 +67,7 @@ func (c *cluster) awaitTurn(end func()) {
 	})
 }
 
-// isCalm reports whether nothing more is to happen.
+// isCalm reports whether faults and clients have been told to stop.
 func (c *cluster) isCalm() bool {
 	select {
 	case <-c.calm:
@@ -79,7 +80,7 @@ func (c *cluster) isCalm() bool {
 // turned is the seed of the turn that the run has taken; 0: none.
 var turned atomic.Uint64
 
-// source draws what a seed gives, until the run takes a turn.
+// source is a seeded random source that is reseeded when the run takes its turn.
 type source struct {
 	*rand.PCG
 	turn uint64
@@ -96,8 +97,8 @@ func (s *source) Uint64() uint64 {
 	return s.PCG.Uint64()
 }
 
-// reshuffle changes the random numbers that Go draws for itself and for raft from here on: the order of maps and of select, and timeouts. It
-// takes as many of them as the seed says.
+// reshuffle perturbs the random numbers that the Go runtime and raft use for map order, select and timeouts, by
+// consuming a seed-dependent number of them.
 func reshuffle(seed uint64) {
 	const most = 1 << 12
 	dice := rand.NewPCG(seed, 0x7475726e)
@@ -114,17 +115,17 @@ func reshuffle(seed uint64) {
 	}
 }
 
-// State is what a replica had when a run ended at its Turn: a checkpoint below Job.States, named after the replica.
+// State is a replica's state when a run ended at its Turn: a checkpoint below Job.States, named after the replica.
 type State struct {
 	Node         int
 	Round, Index uint64
-	// Down: the replica did not run, and the checkpoint is the newest on its disk.
+	// Down is set if the replica was not running; the checkpoint is then the newest on its disk.
 	Down bool
 	// Path is where the checkpoint lies; "" if the replica had nothing.
 	Path string
 }
 
-// statesFolder is where a child writes what replicas had, in its own folder.
+// statesFolder is where a child writes the replicas' states, in its own folder.
 const statesFolder = "states"
 
 // keepStates writes a checkpoint of each replica.

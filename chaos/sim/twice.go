@@ -12,8 +12,8 @@ import (
 	"strings"
 )
 
-// repeat runs a job a second time. Outcome.Differs says where the second run left the first one. Outcome.Twice is false if they could not be
-// compared.
+// repeat runs a job twice. Outcome.Differs describes the first difference. Outcome.Twice is false if the runs could not
+// be compared.
 func (p *Pool) repeat(ctx context.Context, j Job) (o Outcome, err error) {
 	dir, err := os.MkdirTemp(p.Dir, folderPrefix+"twice-")
 	if err != nil {
@@ -31,7 +31,7 @@ func (p *Pool) repeat(ctx context.Context, j Job) (o Outcome, err error) {
 	if errors.Is(again.Err, ErrInterrupted) {
 		return again, nil
 	}
-	if o.overdue || again.overdue { // how far a run came until then depends on the machine
+	if o.overdue || again.overdue { // progress before a timeout depends on the machine
 		o.Twice = false
 		return o, nil
 	}
@@ -74,7 +74,7 @@ func orNothing(event string) string {
 	return event
 }
 
-// otherEnd says in what two runs with the same history differ all the same.
+// otherEnd describes how the outcomes of two runs with the same history differ, or returns "".
 func otherEnd(a, b *Outcome) string {
 	x, y := a.comparable(), b.comparable()
 	if x == y {
@@ -102,7 +102,7 @@ func (o *Outcome) comparable() string {
 		return err.Error()
 	}
 	forget(fields, "searched_ns")
-	text, _ = json.Marshal(fields) // it was JSON a moment ago
+	text, _ = json.Marshal(fields) // cannot fail: it was just decoded
 	return fmt.Sprintf("%s %v", text, o.Err)
 }
 

@@ -65,7 +65,7 @@ func (w *watchedLog) DeleteRange(low, high uint64) error {
 	return nil
 }
 
-// watchedCheckpoints records checkpoints, and waits for a slow disk where nobody holds locks.
+// watchedCheckpoints records checkpoints, and waits for a slow disk at points where no locks are held.
 type watchedCheckpoints struct {
 	node.Checkpoints
 	life *life
@@ -103,7 +103,7 @@ type openedCheckpoint struct {
 // WrappedReadCloser implements raft.ReadCloserWrapper.
 func (o *openedCheckpoint) WrappedReadCloser() io.ReadCloser { return o.ReadCloser }
 
-// openedBehind finds the description behind a reader.
+// openedBehind returns the checkpoint metadata of a wrapped reader, or nil.
 func openedBehind(r io.ReadCloser) *raft.SnapshotMeta {
 	for {
 		switch v := r.(type) {

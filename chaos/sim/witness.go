@@ -13,11 +13,11 @@ import (
 	"github.com/lockstep-raft/lockstep/fsm"
 )
 
-// statesKept is how many of its newest states each replica keeps, so that those that disagree can be held against each other after
-// the same round although one is ahead.
+// statesKept is the number of recent states that each replica keeps, so that diverged replicas can be compared at the
+// same round even if one is ahead.
 const statesKept = 64
 
-// witness is a state that a replica has, or a checkpoint that it has written, held from the moment of a violation on.
+// witness is a replica's state or checkpoint, captured at a violation.
 type witness struct {
 	who  string
 	node int
@@ -29,8 +29,8 @@ type witness struct {
 	index uint64
 }
 
-// seize holds what there is to be compared after a violation: of each replica the state after the violation's round, or its newest;
-// and the checkpoint that the violation is about.
+// seize captures the evidence for a violation: each replica's state after the violation's round, or its newest state,
+// and the checkpoint that the violation concerns.
 func (c *cluster) seize(v *check.Violation) {
 	for _, m := range c.members {
 		m.mu.Lock()
@@ -41,12 +41,12 @@ func (c *cluster) seize(v *check.Violation) {
 		}
 		if w := l.witness(v.Round); w != nil {
 			if e := evidenceOf(v, m.number); e != nil && e.Kind != history.Published {
-				w.index = max(w.index, e.Index) // a state that says to be of an entry behind its last one
+				w.index = max(w.index, e.Index) // the state may claim an index past its last entry
 			}
 			c.seized = append(c.seized, w)
 		}
 		if e := evidenceOf(v, m.number); e != nil && e.Kind == history.Published {
-			if w, err := l.checkpointWitness(e); err == nil && w != nil { // one that is gone already is no witness
+			if w, err := l.checkpointWitness(e); err == nil && w != nil { // skip a deleted checkpoint
 				c.seized = append(c.seized, w)
 			}
 		}
@@ -66,7 +66,7 @@ func evidenceOf(v *check.Violation, node int) *history.Event {
 	return nil
 }
 
-// witness holds the state after a round, or the newest if that one is not there; nil if the machine is gone.
+// witness captures the state after a round, or the newest if that one is not there; nil if the machine is gone.
 func (l *life) witness(round uint64) *witness {
 	l.mu.Lock()
 	machine := l.machine
@@ -75,7 +75,7 @@ func (l *life) witness(round uint64) *witness {
 		return nil
 	}
 	now, cancel := context.WithCancel(context.Background())
-	cancel() // a round to come is not waited for
+	cancel() // do not wait for a future round
 	view, err := machine.View(now, fsm.RoundNumber(round))
 	if err != nil || round == 0 {
 		if view, err = machine.View(now, fsm.NewestRound); err != nil {
@@ -109,7 +109,7 @@ func (l *life) checkpointWitness(e *history.Event) (*witness, error) {
 	return nil, nil
 }
 
-// keptCheckpoints are those that lie on all replicas' disks, by log index.
+// keptCheckpoints returns the checkpoints on all replicas' disks, by log index.
 func (c *cluster) keptCheckpoints() (map[uint64][]*witness, error) {
 	kept := map[uint64][]*witness{}
 	for _, m := range c.members {
@@ -134,7 +134,7 @@ func (c *cluster) keptCheckpoints() (map[uint64][]*witness, error) {
 	return kept, nil
 }
 
-// write gives a folder with the witness's state.
+// write returns a directory with the witness's state.
 func (w *witness) write(home string) (string, error) {
 	if w.path != "" {
 		return w.path, nil

@@ -10,12 +10,12 @@ import (
 	"github.com/lockstep-raft/lockstep/chaos/workload"
 )
 
-// workplace is what a child finds when it starts: a folder of its own, in which it runs, and its files, open already. So nothing that it is
-// told depends on where these lie. What a child allocates for a path decides when its stacks grow, and that decides what is chance in it.
+// workplace is a child's working directory and its pre-opened files. The child's input therefore does not depend on
+// their paths. Allocations for paths affect when its stacks grow, and so its randomness.
 type workplace struct {
 	dir     string
 	request *os.File
-	// files are descriptors 4 and up: the history, the faults, and what tells more (closer.go, incidents.go).
+	// files are descriptors 4 and up: the history, the faults, and the traces (closer.go, incidents.go).
 	files []*os.File
 }
 
@@ -36,7 +36,7 @@ const (
 	folderPrefix  = "lockstep-sim-"
 )
 
-// newWorkplace makes the place of a job's child. The caller must call remove.
+// newWorkplace makes the workplace of a job's child. The caller must call remove.
 func (p *Pool) newWorkplace(o *Outcome, r request) (w *workplace, err error) {
 	dir, err := os.MkdirTemp(p.Dir, folderPrefix)
 	if err != nil {
@@ -63,7 +63,7 @@ func (p *Pool) newWorkplace(o *Outcome, r request) (w *workplace, err error) {
 	}
 	for _, path := range []string{o.History, o.Faults, o.Logs, o.Messages, o.Canisters, filepath.Join(dir, incidentsName)} {
 		if path == "" {
-			path = os.DevNull // the run is the same whether somebody keeps its history or not
+			path = os.DevNull // the run must not depend on whether output is kept
 		}
 		f, err := os.OpenFile(path, os.O_CREATE|os.O_TRUNC|os.O_WRONLY, 0o644)
 		if err != nil {
@@ -91,7 +91,7 @@ func linkState(dir string, load *workload.Load) (*workload.Load, error) {
 	return &linked, os.Symlink(target, filepath.Join(dir, stateLink))
 }
 
-// begin writes the first lines of a job's history and faults. Its child goes on behind them.
+// begin writes the first lines of a job's history and faults. The child appends to them.
 func (p *Pool) begin(o *Outcome, events, faults *os.File) error {
 	h := headerOf(o.Plan, o.Load)
 	h.Program, h.Rerun, h.Shrink = p.Program, o.Rerun, o.Shrink
@@ -102,7 +102,7 @@ func (p *Pool) begin(o *Outcome, events, faults *os.File) error {
 	return r.Flush()
 }
 
-// ask writes the request. It is a file, since a pipe gives it in parts, as the system will have it.
+// ask writes the request to a file. A pipe would deliver it in chunks of unpredictable size.
 func (w *workplace) ask(r request) error {
 	text, err := r.encode()
 	if err != nil {
@@ -116,11 +116,11 @@ func (w *workplace) ask(r request) error {
 	return err
 }
 
-// remove takes the folder away, with what a child has left that died.
+// remove deletes the directory, including anything that a dead child left.
 func (w *workplace) remove() error {
 	for _, f := range append(w.files, w.request) {
 		if f != nil {
-			_ = f.Close() // nothing was written since the last one that told of an error
+			_ = f.Close() // earlier writes have reported their errors
 		}
 	}
 	return os.RemoveAll(w.dir)
