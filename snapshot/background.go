@@ -7,8 +7,8 @@ import (
 	"github.com/lockstep-raft/lockstep/pagetrie"
 )
 
-// backgroundNice is the niceness of a thread that writes or merges checkpoints, see setpriority(2): a round that wants
-// a processor gets it from that thread at once, and not when the scheduler's slice of some milliseconds is over.
+// backgroundNice is the niceness of a thread that writes or merges checkpoints; see setpriority(2). It lets a round
+// preempt that thread at once, instead of waiting several milliseconds for the time slice to end.
 const backgroundNice = 15
 
 // inBackground runs f on its own low-priority thread and waits for it. Corruption that f finds in a stored map or a
@@ -29,15 +29,15 @@ func inBackground[T any](f func() (T, error)) (out T, err error) {
 	return out, err
 }
 
-// restAfter is how long a goroutine that hashes or copies pages works before it lets others run: rounds, which may have
-// to wait for a processor otherwise until the scheduler takes it away, 10 ms later. It is a time and not a number of
-// pages because on a thread of its own a goroutine pays for it with two switches of threads.
+// restAfter is how long a goroutine hashes or copies pages before it yields. Without yielding, a round could wait 10 ms
+// for the scheduler to preempt it. The limit is a duration, not a page count, because each yield on a locked thread
+// costs two thread switches.
 const restAfter = 250 * time.Microsecond
 
-// rest remembers when one goroutine last let others run. Its zero value is usable.
+// rest records when a goroutine last yielded. The zero value is ready to use.
 type rest struct{ since time.Time }
 
-// take lets others run if it is time to.
+// take yields if restAfter has passed.
 func (r *rest) take() {
 	now := time.Now()
 	if r.since.IsZero() {

@@ -2,10 +2,10 @@ package snapshot
 
 import "sync"
 
-// pageBatch is room for the pages that are read or written at a time.
+// pageBatch is a buffer for one batch of pages.
 type pageBatch [batchPages * PageSize]byte
 
-// spareBatches spares each layer of a checkpoint the page faults of a new buffer.
+// spareBatches pools buffers, to avoid the page faults of a new buffer for each layer.
 var spareBatches = sync.Pool{New: func() any { return new(pageBatch) }}
 
 // takeBatch returns a batch with any contents. The caller should release it.

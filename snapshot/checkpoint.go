@@ -90,13 +90,13 @@ func (m *MemoryFile) Map(first []pagetrie.Value) pagetrie.Map {
 	return b.Map()
 }
 
-// eager is the memory's map, all of it, and what hashes its handles.
+// eager returns the memory's fully built map and a hasher for its handles.
 func (m *MemoryFile) eager() (pagetrie.Map, layerHasher) {
 	h := m.hasher()
 	return m.Map(h.first), h
 }
 
-// hasher numbers the layers' pages one after the other.
+// hasher returns a hasher that numbers the layers' pages consecutively.
 func (m *MemoryFile) hasher() layerHasher {
 	h := layerHasher{layers: m.Layers, first: make([]pagetrie.Value, len(m.Layers))}
 	next := pagetrie.Value(1)
@@ -107,7 +107,7 @@ func (m *MemoryFile) hasher() layerHasher {
 	return h
 }
 
-// rootOf is the memory's root, of that of its trie.
+// rootOf computes the memory's root from the root of its trie.
 func (m *MemoryFile) rootOf(pages pagetrie.Hash, h Hashing) pagetrie.Hash {
 	if h.Memory == nil {
 		return pages
@@ -316,7 +316,7 @@ func openMemory(open layerOpener, dir string, e *MemoryEntry) (*MemoryFile, erro
 	return m, nil
 }
 
-// arrange lays the layers over each other and checks that they make a memory.
+// arrange overlays the layers and checks that they form a valid memory.
 func (m *MemoryFile) arrange() error {
 	indexes := make([]*pageIndex, len(m.Layers))
 	for i, l := range m.Layers {

@@ -16,7 +16,7 @@ func (s *Store) Close() error {
 	return nil
 }
 
-// halted returns an error once the store is closed. Whatever writes for long asks it now and then.
+// halted returns an error once the store is closed. Long writes poll it.
 func (s *Store) halted() error {
 	if s.closed.Load() {
 		return errStoreClosed

@@ -2,9 +2,8 @@ package snapshot
 
 import "fmt"
 
-// pageCopy copies pages of a memory's layers into a new page file, a batch at a time: pages that lie apart are read
-// into one buffer, verified in pairs and written in one piece. It works on one goroutine: a merge is in no hurry, and
-// rounds want the other processors.
+// pageCopy copies pages from a memory's layers into a new page file in batches. Scattered pages are read into one
+// buffer, verified in pairs and written at once. It uses one goroutine, leaving the other CPUs to rounds.
 type pageCopy struct {
 	from  *MemoryFile
 	to    *pageFileWriter

@@ -74,7 +74,7 @@ func writeDelta(w io.Writer, c *Checkpoint, have *Have, h Hashing, sized func(De
 	return r, nil
 }
 
-// missing is the index of the pages that a peer lacks, with their sources.
+// missing returns the index of the pages that a peer lacks, and their source extents.
 func (m *MemoryFile) missing(have *haveMemory) (*pageIndex, []extent) {
 	if have == nil {
 		have = &haveMemory{}

@@ -38,7 +38,8 @@ func (c *fileCount) take(budget int) bool {
 	return true
 }
 
-// retainFile takes over f, also if it fails, and returns a file with the same contents that may stay open for long.
+// retainFile takes ownership of f, even on error, and returns a file with the same contents that can stay open
+// indefinitely.
 func retainFile(f File, size int64) (File, error) {
 	o, ok := f.(*os.File)
 	if !ok {

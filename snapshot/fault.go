@@ -57,7 +57,7 @@ func ignoreMissing(err error) error {
 	return err
 }
 
-// openFile opens a file that must be there.
+// openFile opens a required file.
 func openFile(fsys FS, path string) (File, error) {
 	f, err := fsys.Open(path)
 	switch {
@@ -71,7 +71,7 @@ func openFile(fsys FS, path string) (File, error) {
 	return f, nil
 }
 
-// openSized opens a file that must have exactly want bytes. A missing file and another length are damage.
+// openSized opens a file that must have exactly want bytes. A missing file or a wrong length is corruption.
 func openSized(fsys FS, path string, want int64) (File, error) {
 	f, err := openFile(fsys, path)
 	if err != nil {

@@ -119,8 +119,8 @@ func fileOrError(f *os.File, err error) (File, error) {
 	return f, nil
 }
 
-// writeGathered writes parts one behind the other: straight from where they lie if the file is the operating system's,
-// in one piece otherwise. The slice of parts is used up.
+// writeGathered writes parts consecutively: without copying if f is an OS file, and through one buffer otherwise. It
+// consumes the parts slice.
 func writeGathered(f File, parts [][]byte, off int64) error {
 	o, ok := f.(*os.File)
 	if !ok {
@@ -136,7 +136,7 @@ func writeGathered(f File, parts [][]byte, off int64) error {
 	return writeVector(o, parts, off)
 }
 
-// gathered holds buffers of writes that are made in one piece.
+// gathered pools the buffers of writeGathered.
 var gathered = sync.Pool{New: func() any { return new([]byte) }}
 
 // removeAll removes a directory of regular files. It ignores missing files, because two cleanups may run concurrently.
@@ -151,8 +151,8 @@ func removeAll(fsys FS, dir string) error {
 	return ignoreMissing(fsys.Remove(dir))
 }
 
-// overlapped calls an operation that waits for the disk on each item, and returns the first error. A few items are
-// taken in order. Many are shared among goroutines, so that their waits overlap.
+// overlapped calls a disk-bound operation on each item and returns the first error. A few items are processed in order;
+// many are spread over goroutines so that their I/O overlaps.
 func overlapped[T any](items []T, operation func(T) error) error {
 	const few, goroutines = 64, 16
 	inOrder := func(items []T) error {

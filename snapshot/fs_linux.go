@@ -8,7 +8,7 @@ import (
 	"golang.org/x/sys/unix"
 )
 
-// noFollow opens no link, noWait a pipe without waiting for its other end.
+// noFollow makes open refuse symbolic links. noWait keeps it from blocking on a pipe.
 const (
 	noFollow = unix.O_NOFOLLOW
 	noWait   = unix.O_NONBLOCK
@@ -17,7 +17,7 @@ const (
 // maxParts is how many parts the kernel takes at once, see pwritev(2).
 const maxParts = 1024
 
-// writeVector writes parts one behind the other, straight from where they lie. The slice of parts is used up.
+// writeVector writes parts consecutively without copying them. It consumes the parts slice.
 func writeVector(o *os.File, parts [][]byte, off int64) error {
 	for len(parts) > 0 {
 		n, err := unix.Pwritev(int(o.Fd()), parts[:min(len(parts), maxParts)], off)

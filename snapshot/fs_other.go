@@ -7,7 +7,7 @@ import "os"
 // noFollow and noWait are empty on these systems: links are followed, and their targets are verified like any file.
 const noFollow, noWait = 0, 0
 
-// writeVector writes parts one behind the other.
+// writeVector writes parts consecutively.
 func writeVector(o *os.File, parts [][]byte, off int64) error {
 	for _, p := range parts {
 		if _, err := o.WriteAt(p, off); err != nil {

@@ -26,8 +26,7 @@ const (
 	tagBytes  = 8
 )
 
-// add names the next page of a memory.
-// Preconditions: pages of one memory ascend.
+// add appends a page to a memory's list. Pages must be added in ascending order.
 func (m *haveMemory) add(page uint64, hash pagetrie.Hash) {
 	if n := len(m.ranges); n > 0 && m.ranges[n-1].end() == page {
 		m.ranges[n-1].count++

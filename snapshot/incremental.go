@@ -7,8 +7,8 @@ import (
 	"iter"
 )
 
-// sparePages is how many unchanged pages a checkpoint may write again, over all memories, to keep small ones in one
-// file: most of the 64 KiB that a checkpoint may cost beyond what changed.
+// sparePages is how many unchanged pages, over all memories, a checkpoint may rewrite to keep small memories in one
+// file. They take most of the 64 KiB overhead allowed per checkpoint.
 const sparePages = 12
 
 // base surveys the newest checkpoint, which the next one builds on, and protects it from removal. It returns nil if
@@ -75,14 +75,14 @@ func (k *Sink) writeMemory(mem Memory, before *Checkpoint) ([]FileEntry, error) 
 	return append(layers, e), nil
 }
 
-// change is a page that differs from the checkpoint before.
+// change is a page that differs from the previous checkpoint.
 type change struct {
 	page uint64
 	Page // without Bytes: the page is zero now
 }
 
-// collectChanges finds what differs from the checkpoint before, ascending, and how many pages the memory then has. It
-// believes the state machine's list if that starts from the same root, and compares hashes otherwise.
+// collectChanges returns the changes since the previous checkpoint in ascending order, and the resulting page count. It
+// trusts the state machine's list if that starts from the same root, and compares hashes otherwise.
 func collectChanges(mem Memory, old *MemoryFile) (changes []change, pages uint64) {
 	seq := compareHashes(mem, old)
 	if mem.Changes != nil && mem.SinceRoot == old.Root {
@@ -107,7 +107,7 @@ func collectChanges(mem Memory, old *MemoryFile) (changes []change, pages uint64
 	return changes, pages
 }
 
-// compareHashes walks the memory and the checkpoint before side by side.
+// compareHashes yields the pages that differ between the memory and the previous checkpoint.
 func compareHashes(mem Memory, old *MemoryFile) iter.Seq2[uint64, Page] {
 	return func(yield func(uint64, Page) bool) {
 		next, stop := iter.Pull2(old.Pages())
@@ -144,7 +144,7 @@ func countStored(changes []change) (n uint64) {
 	return n
 }
 
-// linkLayers gives files of another checkpoint a name in this one.
+// linkLayers hard-links files of another checkpoint into this one.
 func (k *Sink) linkLayers(dir string, layers []*PageFile) ([]FileEntry, error) {
 	var entries []FileEntry
 	for _, l := range layers {

@@ -19,8 +19,8 @@ func (e extent) part(lo, hi uint64) extent {
 	return e
 }
 
-// overlay lays page indexes over each other, oldest first, and returns for every page that any of them names where it
-// comes from, ascending. Layers are numbered from base. Cost: ranges, not pages.
+// overlay merges page indexes, given oldest first, and returns the source of every page that they list, in ascending
+// order. Layers are numbered from base. The cost is proportional to the number of ranges.
 func overlay(layers []*pageIndex, base int) []extent {
 	var seen []extent
 	for i := len(layers) - 1; i >= 0; i-- {
@@ -29,7 +29,7 @@ func overlay(layers []*pageIndex, base int) []extent {
 	return seen
 }
 
-// under puts the ranges of a layer below what newer layers already decide.
+// under adds a layer's ranges wherever the extents of newer layers do not cover them.
 func under(upper []extent, ranges []pageRange, layer int) []extent {
 	out := make([]extent, 0, len(upper)+len(ranges))
 	i := 0

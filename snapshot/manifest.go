@@ -177,7 +177,8 @@ func sumWithContext(context string, parts ...[]byte) Digest {
 	return Digest(h.Sum(nil))
 }
 
-// validate reports the first thing in m that the format cannot hold. Both encoder and decoder ask it.
+// validate returns an error for the first value in m that the format cannot represent. Both the encoder and the decoder
+// call it.
 func (m *Manifest) validate() error {
 	if m.TableBytes > MaxTableBytes {
 		return fmt.Errorf("table has %d bytes, at most %d are allowed", m.TableBytes, MaxTableBytes)

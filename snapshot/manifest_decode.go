@@ -13,7 +13,7 @@ import (
 type decodeError struct {
 	offset int64
 	fault  string
-	// version and known differ for what is sound and of another version (version.go).
+	// version and known differ if the data is valid but has another format version (version.go).
 	version, known uint32
 }
 
@@ -70,7 +70,7 @@ func decodeManifest(b []byte) (*Manifest, *decodeError) {
 	return m, nil
 }
 
-// checkManifestFrame checks what must hold before a field may be believed: magic, version, length, checksum.
+// checkManifestFrame checks the magic, version, length and checksum. No field may be trusted before it succeeds.
 func checkManifestFrame(b []byte) *decodeError {
 	const least = manifestHeadBytes + sha256.Size
 	sound := func(b []byte) bool {

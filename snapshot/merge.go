@@ -35,8 +35,8 @@ type MergeReport struct {
 	Pages    uint64 // written
 }
 
-// planMerge says how many of the newest layers of a memory to merge into one: none, some, or all. Sizes are pages
-// named, oldest layer first.
+// planMerge returns how many of a memory's newest layers to merge into one: none, some or all. sizes holds the number
+// of pages that each layer lists, oldest first.
 func planMerge(sizes []uint64) int {
 	n := len(sizes)
 	if n < 2 {
@@ -98,7 +98,7 @@ func (s *Store) merge() (MergeReport, error) {
 	return r, k.Close()
 }
 
-// retainAfter ends the use of the base of a merge and removes it if it was replaced.
+// retainAfter unpins the base of a merge and removes it if it was replaced.
 func (s *Store) retainAfter(c *Checkpoint) {
 	s.unpin(c)
 	s.mu.Lock()
@@ -169,7 +169,7 @@ func (k *Sink) mergeMemory(dir string, e *MemoryEntry, from int) ([]FileEntry, e
 	return k.mergeLayers(mem, from)
 }
 
-// mergeLayers writes the layers from a number on as one file, or as none if the memory is zero all over.
+// mergeLayers merges the layers starting at from into one file, or into none if the memory is all zero.
 func (k *Sink) mergeLayers(mem *MemoryFile, from int) ([]FileEntry, error) {
 	var indexes []*pageIndex
 	for _, l := range mem.Layers[from:] {
@@ -221,7 +221,7 @@ func (s *Store) mergeInBackground() {
 	})
 }
 
-// mergeWanted reports whether a checkpoint was published since it was asked last; no more merging is done if not.
+// mergeWanted reports whether a checkpoint was published since the last call. If not, background merging ends.
 func (s *Store) mergeWanted() bool {
 	s.mu.Lock()
 	defer s.mu.Unlock()

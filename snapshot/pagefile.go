@@ -38,7 +38,7 @@ func (p *PageFile) Hash(position uint64) (h pagetrie.Hash) {
 	return h
 }
 
-// hashesFrom is Hash for a row of pages.
+// hashesFrom is like Hash for consecutive pages.
 func (p *PageFile) hashesFrom(position uint64, hashes []pagetrie.Hash) {
 	if p.index.hashes != nil {
 		for i := range hashes {
@@ -143,13 +143,13 @@ func (p *PageFile) readIndex() error {
 	return nil
 }
 
-// indexBytes reads the encoded index. The length was held against the file's before.
+// indexBytes reads the encoded index. Its length has already been checked against the file size.
 func (p *PageFile) indexBytes() ([]byte, error) {
 	b := make([]byte, p.Entry.indexBytes())
 	return b, readFull(p.file, p.path, b, int64(p.Entry.Pages*PageSize))
 }
 
-// pageFileWriter writes one page file into a folder. Pages leave in large sequential writes, from where they lie.
+// pageFileWriter writes one page file into a directory, using large sequential writes without copying the pages.
 type pageFileWriter struct {
 	sink  *Sink
 	file  File
@@ -157,7 +157,7 @@ type pageFileWriter struct {
 	off   int64
 	begun int64 // what is before it is on its way to the disk
 	index pageIndex
-	// halted, if not nil, is asked before each write; its error ends the file.
+	// halted, if not nil, is called before each write. An error aborts the file.
 	halted func() error
 }
 
@@ -170,11 +170,11 @@ func newPageFileWriter(k *Sink) (*pageFileWriter, error) {
 	return &pageFileWriter{sink: k, file: f}, nil
 }
 
-// writeoutBytes is after how much the disk is set to work, so that it writes while the rest is still being copied, and
-// the final sync waits for little.
+// writeoutBytes is the interval at which writeback is started, so that disk writes overlap with copying and the final
+// sync is short.
 const writeoutBytes = 4 << 20
 
-// add stores the next page. Its bytes must stay until they are written: until finish at the latest.
+// add stores the next page. Its bytes must stay valid until they are written, by finish at the latest.
 func (w *pageFileWriter) add(page uint64, p Page) error {
 	if len(p.Bytes) != PageSize {
 		panic(fmt.Sprintf("snapshot: page %d has %d bytes", page, len(p.Bytes)))
@@ -188,7 +188,7 @@ func (w *pageFileWriter) add(page uint64, p Page) error {
 	return w.flush()
 }
 
-// put names the next page, which the next flush writes.
+// put queues the next page for the next flush.
 func (w *pageFileWriter) put(page uint64, p Page) error {
 	w.pages = append(w.pages, p.Bytes)
 	return w.index.add(page, &p.Hash)

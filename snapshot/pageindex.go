@@ -42,8 +42,7 @@ const (
 
 var castagnoli = crc32.MakeTable(crc32.Castagnoli)
 
-// add names the next page; hash is nil for a page declared zero.
-// Preconditions: page is above every page named before.
+// add appends a page, which must be above all earlier pages. hash is nil for a zero page.
 func (x *pageIndex) add(page uint64, hash *pagetrie.Hash) error {
 	zero := hash == nil
 	n := len(x.ranges)
@@ -165,7 +164,7 @@ func decodeFooter(b []byte, foot int) (x *pageIndex, ranges uint64, fault *decod
 	return &pageIndex{pages: pages, zeros: zeros}, ranges, nil
 }
 
-// decodeRanges reads the ranges and holds them against the totals of the footer.
+// decodeRanges decodes the ranges and checks them against the totals in the footer.
 func (x *pageIndex) decodeRanges(b []byte) *decodeError {
 	x.ranges = make([]pageRange, len(b)/rangeBytes)
 	var stored, zeros, end uint64

@@ -57,7 +57,7 @@ const (
 	logWriteBytes = 256 << 10
 )
 
-// openPageLog reads what earlier attempts left.
+// openPageLog loads the pages received by earlier transfer attempts.
 func openPageLog(fsys FS, c Config) (*pageLog, error) {
 	l := &pageLog{fs: fsys, dir: c.Dir, memories: map[string]map[uint64]logPlace{}, sorted: map[string]*pageIndex{}}
 	entries, err := fsys.List(c.Dir)
@@ -100,7 +100,7 @@ func parseLogName(s string) (index uint64, ok bool) {
 	return index, err == nil && s == logName(index, n)
 }
 
-// load takes the records of a file up to the first that is not whole.
+// load reads a file's records up to the first invalid or incomplete one.
 func (l *pageLog) load(i int, c Config) {
 	f := &l.files[i]
 	head := make([]byte, logHeadBytes)
@@ -161,7 +161,7 @@ func (l *pageLog) add(name string, page uint64, p Page) error {
 	return l.flush()
 }
 
-// flush writes what waits. Nothing may be read before.
+// flush writes the buffered pages. It must be called before reading.
 func (l *pageLog) flush() error {
 	if len(l.waiting) == 0 {
 		return nil
@@ -175,7 +175,7 @@ func (l *pageLog) flush() error {
 	return nil
 }
 
-// indexOf names the pages of a memory that the log has.
+// indexOf returns an index of the memory's pages in the log.
 func (l *pageLog) indexOf(name string) *pageIndex {
 	if x := l.sorted[name]; x != nil {
 		return x

@@ -13,11 +13,11 @@ import (
 	"github.com/lockstep-raft/lockstep/pagetrie"
 )
 
-// receiver takes a checkpoint stream apart as it comes and writes it into a sink's folder. Every part is verified
-// before the next one is looked at.
+// receiver parses a checkpoint stream incrementally and writes it into a sink's directory. Each part is verified before
+// the next is read.
 //
-// The stream is a row of sections whose lengths are known once the manifest is: header, manifest, table, and for every
-// page file its index and then its pages. A section either collects its bytes or takes them as they come.
+// The stream is a sequence of sections whose lengths follow from the manifest: header, manifest, table, and for each
+// page file its index and then its pages. A section either buffers its bytes or processes them as they arrive.
 type receiver struct {
 	sink     *Sink
 	manifest *Manifest
@@ -39,7 +39,7 @@ type receiver struct {
 // section is a part of the stream.
 type section struct {
 	name string
-	// take is given the bytes as they come; nil collects them for end.
+	// take receives the bytes as they arrive. If it is nil, they are buffered for end.
 	take func(p []byte) error
 	// end is called when the section is complete, with the collected bytes.
 	end func(b []byte) error
@@ -155,7 +155,8 @@ func (r *receiver) decodeManifest(b []byte) error {
 	return nil
 }
 
-// expects checks that a received manifest is the one that raft announced, and that it does not lead backwards.
+// expects checks that a received manifest is the one that raft announced, and that it is not older than the local
+// state.
 func (k *Sink) expects(m *Manifest) error {
 	w := &k.raft
 	if m.Index != w.Index || m.Term != w.Term || m.ConfigurationIndex != w.ConfigurationIndex || !slices.Equal(m.Configuration.Servers, w.Configuration.Servers) {

@@ -31,8 +31,7 @@ func (s *Store) setAsideLocked(id string, reason error) error {
 	return s.dropDamagedLocked()
 }
 
-// writeReason leaves a note for people. The evidence is as good without it, so a disk that refuses it is no further
-// error.
+// writeReason records the reason for operators. Write errors are ignored: the quarantined files are useful without it.
 func (s *Store) writeReason(dir string, reason error) {
 	f, err := s.fs.Create(join(dir, reasonName))
 	if err != nil {
@@ -42,7 +41,7 @@ func (s *Store) writeReason(dir string, reason error) {
 	_, _ = f.WriteAt([]byte(reason.Error()+"\n"), 0)
 }
 
-// dropDamagedLocked bounds the evidence: the newest by index stay.
+// dropDamagedLocked limits the number of quarantined checkpoints, keeping those with the highest index.
 func (s *Store) dropDamagedLocked() error {
 	entries, err := s.fs.List(s.config.Dir)
 	if err != nil {
@@ -62,8 +61,8 @@ func (s *Store) dropDamagedLocked() error {
 	return errors.Join(errs...)
 }
 
-// admits refuses a checkpoint from elsewhere that is of another cluster, older than the newest one here, or contradicts
-// one of the same entry.
+// admits returns an error if a received checkpoint belongs to another cluster, is older than the newest local one, or
+// conflicts with a local one of the same log entry.
 func (s *Store) admits(m *Manifest) error {
 	if reason := s.foreign(m); reason != "" {
 		return errors.New(reason)

@@ -61,8 +61,7 @@ func (s *Store) newSink(r Manifest) (*Sink, error) {
 	return k, nil
 }
 
-// freeNameLocked finds a name of that index and term that no checkpoint has.
-// It is newer than those that have.
+// freeNameLocked returns an unused name for the index and term. It sorts after existing names with that index and term.
 func (s *Store) freeNameLocked(index, term uint64) name {
 	n := name{index: index, term: term}
 	for id := range s.taken {
@@ -74,7 +73,7 @@ func (s *Store) freeNameLocked(index, term uint64) name {
 	return n
 }
 
-// follow moves n behind a name of the same index and term.
+// follow advances n past id if both have the same index and term.
 func (n *name) follow(id string) {
 	o, _ := parseName(id)
 	if o.index == n.index && o.term == n.term && o.sequence >= n.sequence {
@@ -228,7 +227,7 @@ func (s *Store) publish(k *Sink) error {
 		c, err = s.openFolder(k.name, surveyLazily)
 	}
 	if err != nil {
-		// Visible, but not known to last: take it back, so that no one builds on it.
+		// The rename is visible but may not be durable. Undo it so that no checkpoint builds on this one.
 		return errors.Join(fmt.Errorf("publish: %w", err), s.fs.Rename(final, k.temp))
 	}
 	defer c.Close()

@@ -39,7 +39,7 @@ type Page struct {
 	Bytes []byte
 }
 
-// writeState writes everything but the folder's own sync.
+// writeState writes the checkpoint but does not sync its directory.
 func (k *Sink) writeState(st State) error {
 	k.store.writing.Lock()
 	defer k.store.writing.Unlock()

@@ -170,7 +170,8 @@ func OpenStore(c Config) (*Store, error) {
 	return s, nil
 }
 
-// readable refuses the folder, before anything in it is changed, if it has a manifest of another version.
+// readable returns an error if any manifest in the directory has an unsupported version. It runs before anything is
+// modified.
 func (s *Store) readable(names []string) error {
 	for _, entry := range names {
 		if _, ok := parseName(entry); !ok {
@@ -208,7 +209,7 @@ func newPublished(n name, c *Checkpoint) *published {
 	return &published{name: n, meta: c.meta(), root: c.Root}
 }
 
-// openFolder opens a published folder and holds its manifest against its name.
+// openFolder opens a published checkpoint and checks its manifest against its name.
 func (s *Store) openFolder(n name, open func(FS, string) (*Checkpoint, error)) (*Checkpoint, error) {
 	c, err := open(s.fs, join(s.config.Dir, n.String()))
 	if err != nil {
@@ -224,7 +225,7 @@ func (s *Store) openFolder(n name, open func(FS, string) (*Checkpoint, error)) (
 	return c, nil
 }
 
-// foreign says why a checkpoint is not one of the store's cluster, and nothing if it is.
+// foreign returns the reason why a checkpoint does not belong to the store's cluster, or "" if it does.
 func (s *Store) foreign(m *Manifest) string {
 	if s.config.Cluster == "" || m.Cluster == s.config.Cluster {
 		return ""
@@ -232,7 +233,7 @@ func (s *Store) foreign(m *Manifest) string {
 	return fmt.Sprintf("it is a checkpoint of cluster %q, here are those of %q: a state is taken to another cluster by an import", m.Cluster, s.config.Cluster)
 }
 
-// named holds the manifest against the folder's name.
+// named checks the manifest against the directory's name.
 func (c *Checkpoint) named(n name) error {
 	if c.Index == n.index && c.Term == n.term {
 		return nil
@@ -327,7 +328,7 @@ func (s *Store) currentLocked(id string) *published {
 	return nil
 }
 
-// blame sets a checkpoint aside if err says that it is damaged, and returns err with its name.
+// blame quarantines the checkpoint if err indicates corruption, and returns err annotated with the checkpoint's name.
 func (s *Store) blame(id string, err error) error {
 	err = fmt.Errorf("checkpoint %s: %w", id, err)
 	if IsDamage(err) {

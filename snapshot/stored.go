@@ -16,7 +16,7 @@ type storedMap struct {
 	first  []pagetrie.Value
 }
 
-// handles are those of a layer's pages.
+// handles describes the handles of a layer's pages.
 type handles struct {
 	first pagetrie.Value
 	file  *PageFile
@@ -116,7 +116,7 @@ func (s *storedMap) Part(r pagetrie.Region) (pagetrie.Part, error) {
 	return p, nil
 }
 
-// entries are those of a region.
+// entries returns the entries of a region.
 func (s *storedMap) entries(r pagetrie.Region) []pagetrie.Entry {
 	all := s.memory.extents
 	var entries []pagetrie.Entry
@@ -153,7 +153,7 @@ func (s *storedMap) Damaged(r pagetrie.Region) error {
 	return s.memory.in.blamed(s.memory.damage(r, "they don't have the digest that is known of them"))
 }
 
-// damage finds the file at fault when a region's pages are not the ones that they should be.
+// damage identifies the corrupt file when a region's pages fail verification.
 func (m *MemoryFile) damage(r pagetrie.Region, fault string) error {
 	for _, l := range m.Layers {
 		again := &PageFile{Entry: l.Entry, path: l.path, file: l.file}

@@ -89,7 +89,7 @@ func (c *Checkpoint) streamBytes() int64 {
 	return int64(total)
 }
 
-// flatManifest is the manifest of the same state with one file a memory.
+// flatManifest returns a manifest for the same state with one file per memory.
 func (c *Checkpoint) flatManifest(entry func(*MemoryFile) FileEntry) *Manifest {
 	flat := c.Manifest
 	flat.Memories = nil // and no tree files: who receives the pages makes them
@@ -125,7 +125,7 @@ func (c *Checkpoint) newStream(h Hashing) (io.Reader, int64) {
 	return io.MultiReader(parts...), total
 }
 
-// withPages are the memories that have pages.
+// withPages returns the memories that have pages.
 func (c *Checkpoint) withPages() []*MemoryFile {
 	var some []*MemoryFile
 	for _, m := range c.Memories {
@@ -190,7 +190,7 @@ func (r *pagesReader) Read(p []byte) (int, error) {
 	return n, nil
 }
 
-// read reads the next pages of one layer that lie together, a batch at most.
+// read reads up to one batch of pages that are contiguous in one layer.
 func (r *pagesReader) read(to []byte) (int, error) {
 	e := r.left[0]
 	n := min(e.count-r.next, batchPages)

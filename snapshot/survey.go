@@ -14,7 +14,7 @@ func surveyLazily(fsys FS, dir string) (*Checkpoint, error) {
 	return openWith(fsys, dir, false, surveyed{}.or(openLayer(fsys, dir, false)))
 }
 
-// surveyed are page files that were checked already, by fileOf. Canisters of one module share its file.
+// surveyed caches page files that were already checked, keyed by fileOf. Canisters with the same module share its file.
 type surveyed map[FileEntry]*PageFile
 
 // fileOf returns an entry's description of the file's contents.
@@ -23,7 +23,7 @@ func fileOf(e FileEntry) FileEntry {
 	return e
 }
 
-// or checks the other files with open, and closes them.
+// or returns an opener that uses the cache, and checks and closes uncached files with open.
 func (s surveyed) or(open layerOpener) layerOpener {
 	return func(e FileEntry) (p *PageFile, err error) {
 		if p = s[fileOf(e)]; p == nil {

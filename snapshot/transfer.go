@@ -167,7 +167,7 @@ func (t *Transfer) verify() error {
 	return nil
 }
 
-// blameBase sets the base aside if the damage is in a file that came from it.
+// blameBase quarantines the base checkpoint if the corruption is in one of its files.
 func (t *Transfer) blameBase(err error) error {
 	var d *Damage
 	if !errors.As(err, &d) || t.base == nil {
@@ -183,8 +183,8 @@ func (t *Transfer) blameBase(err error) error {
 	return err
 }
 
-// newTransferSink makes the folder in which a transfer assembles. It has no name yet: that is the business of the sink
-// that takes the ticket.
+// newTransferSink creates the directory in which a transfer assembles its checkpoint. The sink that redeems the ticket
+// names it later.
 func (s *Store) newTransferSink(m *Manifest) (*Sink, error) {
 	k := &Sink{store: s, temp: join(s.config.Dir, tempPrefix+"transfer"), raft: *m, linked: map[string]bool{}, surveyed: surveyed{}}
 	if err := removeAll(s.fs, k.temp); err != nil {
@@ -289,7 +289,7 @@ func (t *Transfer) layers(e MemoryEntry, delta *pageIndex) ([]FileEntry, error) 
 			return nil, err
 		}
 	}
-	// Whatever comes from above the base is in the log by now.
+	// All pages that are not in the base are in the log by now.
 	if err := t.pages.flush(); err != nil {
 		return nil, err
 	}

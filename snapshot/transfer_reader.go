@@ -7,7 +7,7 @@ import (
 	"slices"
 )
 
-// deltaReader reads the parts of a delta and knows where it is.
+// deltaReader reads the parts of a delta and tracks its offset.
 type deltaReader struct {
 	r        io.Reader
 	offset   int64
@@ -21,7 +21,7 @@ func (d *deltaReader) fault(format string, args ...any) error {
 	return &StreamFault{Offset: d.offset, Part: d.part, Fault: fmt.Sprintf(format, args...)}
 }
 
-// bytes reads n bytes. Space is taken as they arrive, not as they are announced.
+// bytes reads n bytes. It allocates as data arrives instead of trusting n.
 func (d *deltaReader) bytes(n uint64, part string) ([]byte, error) {
 	d.part = part
 	var b []byte
@@ -69,8 +69,8 @@ func (d *deltaReader) manifest() (*Manifest, error) {
 	return m, nil
 }
 
-// index reads what the peer sends of a memory of which known pages are here. It names at most all pages that the memory
-// shall have, and as zero at most those that are here.
+// index reads the peer's index for a memory, of which known pages are available locally. The index may list at most as
+// many stored pages as the memory will have, and at most known zero pages.
 func (d *deltaReader) index(e MemoryEntry, known uint64) (*pageIndex, error) {
 	b, err := d.bytes(8, fmt.Sprintf("page index of memory %q", e.Name))
 	if err != nil {
@@ -93,7 +93,7 @@ func (d *deltaReader) index(e MemoryEntry, known uint64) (*pageIndex, error) {
 	return x, nil
 }
 
-// matches holds what will be assembled against the manifest.
+// matches checks the memory to be assembled against its manifest entry.
 func (d *deltaReader) matches(m *MemoryFile, e MemoryEntry) error {
 	digest := Digest{}
 	if len(m.extents) > 0 {

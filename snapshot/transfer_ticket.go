@@ -32,8 +32,7 @@ func (t *Transfer) Ticket() []byte {
 	return []byte(t.ticket)
 }
 
-// redeem makes the checkpoint behind a ticket the sink's own.
-// Preconditions: k.mu is held.
+// redeem transfers the ticket's checkpoint to the sink. k.mu must be held.
 func (k *Sink) redeem(ticket string) error {
 	s := k.store
 	s.mu.Lock()
@@ -59,7 +58,7 @@ func (k *Sink) redeem(ticket string) error {
 	return nil
 }
 
-// redeemed takes the ticket back and reports whether the checkpoint is published.
+// redeemed withdraws the ticket and reports whether the checkpoint was published.
 func (t *Transfer) redeemed() bool {
 	t.store.mu.Lock()
 	delete(t.store.tickets, t.ticket)

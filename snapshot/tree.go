@@ -12,9 +12,9 @@ import (
 	"github.com/lockstep-raft/lockstep/pagetrie"
 )
 
-// A tree file has, for layers of memories, the digests with which a memory's trie is restored without being built: a
-// record for every region of pagetrie of the levels 2 to 6 that a layer names pages of. A memory's tree is read like
-// its pages: for a region, the newest layer that names pages of it decides. doc.go has the table.
+// A tree file holds the digests needed to restore a memory's trie without rebuilding it: one record for each pagetrie
+// region of levels 2 to 6 in which a layer lists pages. As with pages, the newest layer that touches a region takes
+// precedence. See doc.go for the format.
 const (
 	treeMagic       = "LSTREE\x00\x01"
 	treeHeadBytes   = 16
@@ -64,7 +64,7 @@ func before(a, b pagetrie.Region) bool {
 	return a.Level > b.Level || a.Level == b.Level && a.First < b.First
 }
 
-// regions are those that the index names pages of, in the order of records.
+// regions returns the regions in which the index lists pages, in record order.
 func (x *pageIndex) regions() []pagetrie.Region {
 	var all []pagetrie.Region
 	for level := uint8(pagetrie.TopLevel); level >= treeLeastLevel; level-- {
@@ -80,13 +80,13 @@ func (x *pageIndex) regions() []pagetrie.Region {
 	return all
 }
 
-// names reports whether the index names a page of lo to hi, both included.
+// names reports whether the index lists any page in [lo, hi].
 func (x *pageIndex) names(lo, hi uint64) bool {
 	i := searchRange(x.ranges, lo)
 	return i < len(x.ranges) && x.ranges[i].first <= hi
 }
 
-// record finds the record of a region that the layer names pages of.
+// record returns the record of a region in which the layer lists pages.
 func (p *PageFile) record(r pagetrie.Region) (pagetrie.Summary, error) {
 	var b [treeRecordBytes]byte
 	var failed error
@@ -127,8 +127,8 @@ func (p *PageFile) treeDamage(i int, fault string) error {
 	return &Damage{File: p.tree.path, Offset: treeHeadBytes + (int64(p.Entry.Tree.First)+int64(i))*treeRecordBytes, Fault: fault}
 }
 
-// writeTrees gives every layer that has none its tree records, in one new file, and holds the memories that it looks at
-// against their roots.
+// writeTrees writes tree records, in one new file, for all layers that lack them. It checks the roots of the affected
+// memories.
 func (k *Sink) writeTrees(m *Manifest) error {
 	var records []byte
 	open := k.surveyed.or(openLayer(k.store.fs, k.temp, true))
@@ -185,7 +185,7 @@ func (k *Sink) writeTrees(m *Manifest) error {
 	return err
 }
 
-// rootError is that pages have not the root that was promised for them.
+// rootError reports that a memory's pages do not hash to the expected root.
 type rootError struct {
 	memory     string
 	have, want pagetrie.Hash
@@ -244,7 +244,7 @@ func (t TreeFile) verify(f File, path string) error {
 	return nil
 }
 
-// verifyTree holds the tree records that decide against the trie of the pages.
+// verifyTree checks the effective tree records against the trie built from the pages.
 func (m *MemoryFile) verifyTree(pages pagetrie.Map, h pagetrie.Hasher) error {
 	for i, l := range m.Layers {
 		regions := l.index.regions()
@@ -264,7 +264,7 @@ func (m *MemoryFile) verifyTree(pages pagetrie.Map, h pagetrie.Hasher) error {
 	return nil
 }
 
-// deciding is the newest layer that names pages of a region, or nil.
+// deciding returns the newest layer that lists pages in a region, or nil.
 func (m *MemoryFile) deciding(r pagetrie.Region) *PageFile {
 	for _, l := range slices.Backward(m.Layers) {
 		if l.index.names(r.First, r.Last()) {

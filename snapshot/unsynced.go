@@ -20,7 +20,7 @@ type unsynced struct {
 	syncing chan error // the result of the batch under way; nil if there is none
 }
 
-// add takes over an open file, also if it fails. Its error may be that of an earlier file.
+// add takes ownership of an open file, even on error. The error may concern an earlier file.
 func (u *unsynced) add(f File) error {
 	if u.files = append(u.files, f); len(u.files) < min(syncBatch, hostlimit.OpenFiles()/8) {
 		return nil

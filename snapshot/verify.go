@@ -81,7 +81,7 @@ func verify(fsys FS, c *Checkpoint, h Hashing) (Report, error) {
 	return r, noStrangers(fsys, c.Dir, files)
 }
 
-// verifyRoot holds the memory's root, and its tree, against the hashes of its pages.
+// verifyRoot checks the memory's root and tree against its page hashes.
 func (m *MemoryFile) verifyRoot(c *Checkpoint, h Hashing) error {
 	pages, hashes := m.eager()
 	root := m.rootOf(pages.Root(hashes), h)
@@ -91,7 +91,8 @@ func (m *MemoryFile) verifyRoot(c *Checkpoint, h Hashing) error {
 	return &Damage{File: join(c.Dir, manifestName), Fault: fmt.Sprintf("memory %q: its pages have root %v, the manifest says %v", m.Name, root, m.Root)}
 }
 
-// noStrangers checks that a folder holds the files and nothing else. An open checkpoint may have lost its folder.
+// noStrangers checks that a directory has no unexpected files. The directory of an open checkpoint may have been
+// removed.
 func noStrangers(fsys FS, dir string, files map[string]bool) error {
 	names, err := fsys.List(dir)
 	if errors.Is(err, fs.ErrNotExist) {
@@ -168,7 +169,7 @@ type pageCheck struct {
 	rest    *rest // of the caller's goroutine; nil: with this call
 }
 
-// first finds the first bad page in buf, whose pages stand in the index from a position on.
+// first returns the first corrupt page in buf, whose pages start at position in the index.
 func (c pageCheck) first(position uint64, buf []byte) (bad uint64, fault string) {
 	n := len(buf) / PageSize
 	each := max((n+c.workers-1)/c.workers, 8) // fewer are not worth a goroutine
@@ -222,14 +223,14 @@ func (c pageCheck) run(position uint64, buf []byte) (bad uint64, fault string) {
 	return 0, ""
 }
 
-// restPages is how many pages are hashed before it is asked whether it is time to rest.
+// restPages is the number of pages hashed between calls to rest.take.
 const restPages = 16
 
 var zeroPage [PageSize]byte
 
 func isZero(b []byte) bool { return b[0] == 0 && bytes.Equal(b, zeroPage[:]) }
 
-// checkPage says what is wrong with a stored page, or nothing.
+// checkPage describes what is wrong with a stored page, or returns "" if it is valid.
 func checkPage(b []byte, want pagetrie.Hash, hash func([]byte) pagetrie.Hash) string {
 	if isZero(b) {
 		return "is all zero, such pages are not stored"

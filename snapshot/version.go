@@ -29,9 +29,9 @@ func IsOtherVersion(err error) bool {
 // maxVersion is more than any format will reach: each release adds one at most.
 const maxVersion = 1000
 
-// otherVersion is the fault of a number of a version that is not the known one, in a text whose checksum covers it. If
-// the checksum is that of the known version, nothing but the number was changed: that is damage. So is a number that no
-// version will have. Any other is believed, since a newer version may have another checksum.
+// otherVersion classifies an unexpected version number in checksummed text. If the checksum matches the known version,
+// only the number changed, which is corruption. So is an implausible number. Any other number is trusted, since a newer
+// version may use another checksum.
 func otherVersion(text []byte, at int, known uint32, sound func(text []byte) bool) *decodeError {
 	found := binary.LittleEndian.Uint32(text[at:])
 	fault := &decodeError{offset: int64(at), fault: fmt.Sprintf("format version %d, this program reads version %d", found, known), version: found, known: known}
@@ -46,7 +46,7 @@ func otherVersion(text []byte, at int, known uint32, sound func(text []byte) boo
 	return fault
 }
 
-// in is the fault as that of a file, or of a part of a file that begins at an offset.
+// in converts the fault to an error about a file, in which the decoded data starts at offset at.
 func (e *decodeError) in(path string, at int64) error {
 	return e.or(path, &Damage{File: path, Offset: at + e.offset, Fault: e.fault})
 }
@@ -104,7 +104,7 @@ func checkVersionOf(path string, at int64, magic string, known uint32) error {
 	return checkVersion(f, path, at, magic, known)
 }
 
-// checkVersion reads the number behind a magic at an offset.
+// checkVersion checks the version number that follows the magic at an offset.
 func checkVersion(f File, path string, at int64, magic string, known uint32) error {
 	head := make([]byte, len(magic)+4)
 	if _, err := f.ReadAt(head, at); errors.Is(err, io.EOF) {
