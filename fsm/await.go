@@ -22,14 +22,14 @@ type Answer struct {
 // session.
 var ErrNotPending = errors.New("message is not pending")
 
-// Bounds on the answers that are kept for those who ask late.
+// Limits on the answers retained for late calls to Await.
 const (
 	maxRecent      = 4096
 	maxRecentBytes = 64 << 20
 )
 
-// pendingTable knows which messages are pending, and what became of the newest that were. It is derived from the state
-// and guarded by Machine.mu.
+// pendingTable tracks pending messages and the most recent answers. It is derived from the state and guarded by
+// Machine.mu.
 type pendingTable struct {
 	waiting map[Ref]chan struct{} // closed when the message is not pending any more
 	recent  map[Ref]Answer
@@ -37,7 +37,7 @@ type pendingTable struct {
 	bytes   int   // of the replies in recent
 }
 
-// reset makes the table that of a state. Who waits looks again.
+// reset rebuilds the table from a state and wakes the waiters.
 func (p *pendingTable) reset(s *State) {
 	for _, done := range p.waiting {
 		close(done)
@@ -60,7 +60,7 @@ func (p *pendingTable) reset(s *State) {
 	}
 }
 
-// note takes in what a round has begun and completed.
+// note records the messages that became pending or completed in a round.
 func (m *Machine) note(r *RoundResult) {
 	m.mu.Lock()
 	defer m.mu.Unlock()

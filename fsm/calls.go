@@ -27,17 +27,17 @@ type (
 	callID    uint64
 )
 
-// origin is who asked, and is told the answer.
+// origin identifies the sender of a message or call, which receives the answer.
 type origin struct {
 	_ struct{} `cbor:",toarray"`
 
 	Kind originKind
 	// Caller is what the canister sees as its caller.
 	Caller []byte
-	// Ref and Session are of a client's message.
+	// Ref and Session are set for a client's message.
 	Ref     Ref
 	Session SessionID
-	// Canister and Call are of another canister's call, or of the canister's own.
+	// Canister and Call are set for a call from a canister, which may be the callee itself.
 	Canister CanisterID
 	Call     callID
 	// Deadline is the round time until which the caller waits for an answer; 0 for ever.
@@ -54,8 +54,8 @@ const (
 	fromTask originKind = 3
 )
 
-// callContext is what a message has begun and not finished: it lives while calls that were made on its behalf have no
-// response. Records are immutable; a turn works on a copy.
+// callContext tracks an unfinished message. It stays open while calls made on its behalf are outstanding. Records are
+// immutable; a turn works on a copy.
 type callContext struct {
 	_ struct{} `cbor:",toarray"`
 
@@ -87,7 +87,7 @@ func cleanupOf(c *canister.Callback) (out []callback) {
 	return out
 }
 
-// outCall is a call that a canister has made and whose response it has not been handed yet.
+// outCall is a call made by a canister whose response has not been delivered yet.
 type outCall struct {
 	_ struct{} `cbor:",toarray"`
 
@@ -96,7 +96,7 @@ type outCall struct {
 	OnReply, OnReject callback
 	// OnCleanup has one element or none.
 	OnCleanup []callback
-	// Deadline is the round time from which the canister waits no longer; 0 for never.
+	// Deadline is the round time at which the call times out, or 0 for none.
 	Deadline int64
 
 	hash pagetrie.Hash
@@ -107,12 +107,12 @@ type queued struct {
 	_ struct{} `cbor:",toarray"`
 
 	Response bool
-	// Origin and Method are of a call.
+	// Origin and Method are set for a call.
 	Origin origin
 	Method string
 	// Data is the call's argument or the reply.
 	Data []byte
-	// Call, Code and Text are of a response; Code is 0 for a reply.
+	// Call, Code and Text are set for a response. Code is 0 for a reply.
 	Call callID
 	Code uint32
 	Text string
@@ -130,21 +130,21 @@ const (
 	codeUnknown     = 6
 )
 
-// bytes is what the item counts for against Limits.CallBytes.
+// bytes returns the size charged against Limits.CallBytes.
 func (q *queued) bytes() uint64 { return uint64(len(q.Data) + len(q.Text) + len(q.Method)) }
 
 func rejection(call callID, code uint32, text string) *queued {
 	return &queued{Response: true, Call: call, Code: code, Text: text}
 }
 
-// callState is a canister's part in calls. As a part of a record it is immutable.
+// callState holds a canister's inter-canister call state. It is immutable once part of a record.
 type callState struct {
 	NextContext contextID
 	NextCall    callID
 	Contexts    []*callContext // ascending by ID
 	Calls       []*outCall     // ascending by ID
 	Queue       []*queued      // oldest first
-	// Stops wait for the canister to have stopped, oldest first.
+	// Stops are the pending stop requests, oldest first.
 	Stops []origin
 
 	queueBytes uint64
@@ -207,8 +207,8 @@ func (t *callState) nextDeadline() int64 {
 
 const textTimedOut = "no response came within the time that the caller gave; whether the call was carried out is not known"
 
-// expire gives the canister a response to each call whose deadline has come, unless one waits for it already. The
-// callee's own, if it comes, will be dropped.
+// expire queues a timeout response for each call past its deadline, unless a response is already queued. A later
+// response from the callee is dropped.
 func (t *callState) expire(time int64) {
 	for i, c := range t.Calls {
 		if c.Deadline == 0 || c.Deadline > time {
@@ -245,7 +245,7 @@ func (t *callState) context(id contextID) *callContext {
 	return &c
 }
 
-// keepContext puts a context back, or in.
+// keepContext inserts or replaces a context.
 func (t *callState) keepContext(c *callContext) {
 	c.hash = hashValue("lockstep/context/1", c)
 	i, found := t.searchContext(c.ID)
@@ -256,7 +256,7 @@ func (t *callState) keepContext(c *callContext) {
 	t.Contexts = slices.Insert(t.Contexts, i, c)
 }
 
-// dropContext takes a context out if it is in.
+// dropContext removes a context if it is present.
 func (t *callState) dropContext(id contextID) {
 	if i, found := t.searchContext(id); found {
 		t.Contexts = slices.Delete(t.Contexts, i, i+1)

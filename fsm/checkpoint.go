@@ -47,7 +47,7 @@ type CanisterTable struct {
 	chunks []chunk
 }
 
-// canisterHead is what a canister's entry has beside lists and memories: one part of its hash.
+// canisterHead holds a canister's fields other than lists and memories. It is one input to the canister's hash.
 type canisterHead struct {
 	_ struct{} `cbor:",toarray"`
 
@@ -104,7 +104,8 @@ func (c *canisterRecord) table() CanisterTable {
 		Contexts: c.Contexts, Calls: c.Calls, Queue: c.Queue, Rules: c.Rules, chunks: c.chunks.list}
 }
 
-// describeMemory names the pages of a memory, and those that changed since a version that an earlier checkpoint has.
+// describeMemory describes a memory's pages for the checkpoint writer, including those dirtied since an earlier
+// checkpoint's version.
 func describeMemory(m, since namedMemory, pages *memstore.Store) snapshot.Memory {
 	page := func(handle pagetrie.Value) snapshot.Page {
 		return snapshot.Page{Hash: pages.HashValue(handle), Bytes: pages.Page(handle)}
@@ -135,7 +136,7 @@ func describeMemory(m, since namedMemory, pages *memstore.Store) snapshot.Memory
 	return out
 }
 
-// tableOf reads the table of a checkpoint and holds it against the checkpoint's head.
+// tableOf decodes a checkpoint's state table and checks it against the manifest.
 func tableOf(c *snapshot.Checkpoint) (*StateTable, error) {
 	table, err := DecodeTable(c.Table)
 	if err != nil {

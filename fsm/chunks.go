@@ -29,7 +29,7 @@ type chunk struct {
 	Bytes uint64
 }
 
-// chunkStore is what a canister keeps. Neither the list nor the version is changed once the state is published.
+// chunkStore holds a canister's uploaded chunks. It is immutable once the state is published.
 type chunkStore struct {
 	list  []chunk
 	pages memstore.Version
@@ -39,7 +39,7 @@ func (s *chunkStore) find(hash []byte) int {
 	return slices.IndexFunc(s.list, func(c chunk) bool { return string(c.Hash[:]) == string(hash) })
 }
 
-// bytes is how much is kept.
+// bytes returns the total size of the chunks.
 func (s *chunkStore) bytes() (sum uint64) {
 	for _, c := range s.list {
 		sum += c.Bytes
@@ -69,7 +69,7 @@ func (s *chunkStore) with(pages *memstore.Store, data []byte) (chunkStore, error
 	}, nil
 }
 
-// read returns the bytes of a chunk. An error says that they are not what was kept.
+// read returns the bytes of a chunk, or an error if they are corrupt.
 func (s *chunkStore) read(pages *memstore.Store, i int) (data []byte, err error) {
 	defer pagetrie.CatchUnreadable(&err)
 	data = make([]byte, chunkBytes)
@@ -86,7 +86,7 @@ func (s *chunkStore) read(pages *memstore.Store, i int) (data []byte, err error)
 	return data, nil
 }
 
-// check refuses a list from a checkpoint that no machine can have written.
+// check validates a chunk list read from a checkpoint.
 func (s *chunkStore) check() error {
 	for i, c := range s.list {
 		if c.Bytes > chunkBytes || s.find(c.Hash[:]) != i {

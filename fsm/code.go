@@ -47,7 +47,7 @@ func CodeOf(m *Message, cluster Limits) (Code, bool) {
 	return c, true
 }
 
-// targetOf is the text of the principal that an argument names; "" if it names none.
+// targetOf returns the text form of the principal in an argument, or "" if there is none.
 func targetOf(arg candid.Raw) string {
 	field, err := arg.Field("canister_id")
 	if err != nil {

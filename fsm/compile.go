@@ -23,8 +23,8 @@ func (m *Machine) Compile(c Code) (hash canister.ModuleHash, refusal string, err
 	return hash, refusal, err
 }
 
-// configOf returns the limits and rules under which code will run, and the code its module; known is false if only the
-// round can tell.
+// configOf returns the limits and rules under which c will run, and fills in its module. known is false if they cannot
+// be determined before the round.
 func (m *Machine) configOf(c *Code) (cluster Limits, config canister.Config, known bool) {
 	s, record := m.compiledFor(c.Canister)
 	config.Limits, config.Rules = s.Limits.Canister, s.Rules
@@ -87,8 +87,8 @@ func prepare(wasm []byte, cluster Limits, c canister.Config) (p *canister.Progra
 	return p, ""
 }
 
-// compile prepares and compiles a module for a canister with the limits and rules of c. refusal says what is wrong with
-// the module; an error, that the world failed.
+// compile prepares and compiles a module with the limits and rules of c. refusal explains why the module is invalid; an
+// error is a host failure.
 func (m *Machine) compile(wasm []byte, cluster Limits, c canister.Config) (module *canister.Module, refusal string, err error) {
 	prepared, refusal := prepare(wasm, cluster, c)
 	if prepared == nil {

@@ -7,8 +7,8 @@ import (
 	"github.com/lockstep-raft/lockstep/canister/program"
 )
 
-// maxNested bounds how often one canister may be at work in one composite query: as many instances as any canister has
-// for queries. One composite query runs at a time, so that no two wait for each other's instances.
+// maxNested limits how many times one canister can be active within a composite query. It is the number of query
+// instances that every canister has. Composite queries run one at a time, so they cannot deadlock over instances.
 const maxNested = 2
 
 // compositeQuery answers the calls of a composite query out of one published state.

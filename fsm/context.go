@@ -7,10 +7,11 @@ import (
 	"github.com/lockstep-raft/lockstep/canister"
 )
 
-// A call context ends in one place, settle: after each of its executions it is answered if the canister answered, kept
-// while a call of it is outstanding, and otherwise closed, with an answer of the state machine's own if there was none.
+// Call contexts end only in settle. After each execution, a context is answered if the canister answered, and stays
+// open while it has outstanding calls. Otherwise it is closed, and the state machine answers it if the canister did
+// not.
 
-// open begins a context and runs its first execution. It gives the fuel used.
+// open creates a context, runs its first execution, and returns the fuel used.
 func (t *turn) open(o origin, in canister.Input, number uint64) (uint64, error) {
 	c := &callContext{ID: t.record.NextContext, Origin: o, Answered: o.Kind == fromTask}
 	t.record.NextContext++
@@ -25,8 +26,7 @@ func (t *turn) open(o origin, in canister.Input, number uint64) (uint64, error) 
 	return c.Fuel, nil
 }
 
-// takeResponse runs the callback of a call. The response to a call that is not known any more is dropped: the canister
-// was installed anew meanwhile.
+// takeResponse runs a call's callback. A response to an unknown call is dropped: the canister has been reinstalled.
 func (t *turn) takeResponse(q *queued) (uint64, error) {
 	call := t.record.takeCall(q.Call)
 	if call == nil {
@@ -53,8 +53,7 @@ func (t *turn) takeResponse(q *queued) (uint64, error) {
 	return c.Fuel - before, nil
 }
 
-// execute enters the canister once, on behalf of a context, and takes note of what it asks for. Answers are left to
-// settle.
+// execute runs the canister once for a context and records its requests. Answers are handled by settle.
 func (t *turn) execute(c *callContext, in canister.Input, number uint64) (canister.Outcome, error) {
 	in.Answered, in.Spent, in.Deadline = c.Answered, c.Fuel, c.Origin.Deadline
 	env := t.env(c.Origin.Caller, number)

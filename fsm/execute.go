@@ -9,7 +9,7 @@ import (
 	"github.com/lockstep-raft/lockstep/pagetrie"
 )
 
-// execute runs what the turns have to run: the messages of one canister in log order, canisters beside each other.
+// execute runs the turns. Each canister's messages run in log order; different canisters run concurrently.
 func (w *roundWork) execute() error {
 	ids := w.ids()
 	var busy []*turn
@@ -29,7 +29,7 @@ func (w *roundWork) execute() error {
 	return nil
 }
 
-// readBack puts the new values of the canisters that had a turn into the state, hashed.
+// readBack hashes the canisters that had a turn and stores their new records in the state.
 func (w *roundWork) readBack() error {
 	var records []*canisterRecord
 	for _, id := range w.ids() {
@@ -45,8 +45,8 @@ func (w *roundWork) readBack() error {
 	return err
 }
 
-// beside calls do for all items, several at a time. A page that can't be read is its error. One item, or one worker,
-// takes no goroutine.
+// beside calls do concurrently for all items. An unreadable page is returned as an error. With one item or one worker,
+// it starts no goroutine.
 func beside[T any](workers int, items []T, do func(T) error) error {
 	one := func(item T) (err error) {
 		defer pagetrie.CatchUnreadable(&err)

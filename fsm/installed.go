@@ -2,7 +2,7 @@ package fsm
 
 import "github.com/lockstep-raft/lockstep/canister"
 
-// tellModules calls Config.OnModule for each canister whose module has changed since an earlier state.
+// tellModules calls Config.OnModule for each canister whose module differs from that in before.
 func (m *Machine) tellModules(before *State) {
 	if m.cfg.OnModule == nil {
 		return

@@ -9,21 +9,21 @@ import (
 	"github.com/lockstep-raft/lockstep/memstore"
 )
 
-// The life of a canister is changed by clients' messages, which wait for everything before them in the round and run
-// alone, and by calls to the management canister, which are done when the round's executions are (management.go).
+// A canister's lifecycle is changed in two ways. Client messages run alone, after all earlier work in the round. Calls
+// to the management canister run after the round's executions (management.go).
 
 // command is a request to change a canister's lifecycle state.
 type command struct {
 	kind Kind
-	// from is who wants it and is told how it ended.
+	// from is the requester, which receives the result.
 	from origin
-	// number is that of the execution, if there is one.
+	// number is the execution's number, if the command runs code.
 	number      uint64
 	module, arg []byte
 	options     canister.UpgradeOptions
 }
 
-// change runs message i, which changes a canister's life.
+// change runs message i, a lifecycle operation.
 func (w *roundWork) change(i int) error {
 	if err := w.execute(); err != nil {
 		return err
@@ -50,8 +50,7 @@ func (w *roundWork) change(i int) error {
 	return w.answer(c.from, r)
 }
 
-// command carries a command out on a canister that is there. A result of status 0 says that the answer was given, or
-// will be.
+// command runs a command on an existing canister. A result with status 0 means that the answer is sent separately.
 func (w *roundWork) command(t *turn, c *command) (r Result, err error) {
 	if !t.record.controlledBy(c.from.Caller) {
 		return w.refusal("the caller %s is not a controller of canister %q", canister.PrincipalText(c.from.Caller), t.record.Name), nil
@@ -82,12 +81,12 @@ func (w *roundWork) command(t *turn, c *command) (r Result, err error) {
 	return r, w.collect(t)
 }
 
-// refusal is the result of what the state machine does not do.
+// refusal returns the result for a request that the state machine refuses.
 func (w *roundWork) refusal(format string, args ...any) Result {
 	return Result{Status: StatusRefused, Text: fmt.Sprintf(format, args...), Round: w.next.Round}
 }
 
-// answer tells an origin how its message or call has ended, once no turn runs.
+// answer sends a result to an origin. No turn may be running.
 func (w *roundWork) answer(o origin, r Result) error {
 	r.Round = w.next.Round
 	if o.Kind == fromCanister {
@@ -107,8 +106,8 @@ var emptyModule = []byte("\x00asm\x01\x00\x00\x00")
 // empty reports whether a canister has no code.
 func (c *canisterRecord) empty() bool { return c.CodeBytes == uint64(len(emptyModule)) }
 
-// create makes a canister of a module, under a name or under its principal's text. There is none if the result is no
-// reply.
+// create creates a canister from a module, named name or else by its principal. The canister exists only if the result
+// is a reply.
 func (w *roundWork) create(name string, controllers [][]byte, l canister.Limits, c *command) (CanisterID, Result, error) {
 	m := w.machine
 	id := w.next.NextCanister
@@ -141,7 +140,7 @@ func (w *roundWork) install(name string, c *command) (Result, error) {
 	return r, err
 }
 
-// newLive installs a module over nothing for a record. There is no live canister unless the result is a reply.
+// newLive installs a module with empty state for a record. It returns a live canister only if the result is a reply.
 func (w *roundWork) newLive(record *canisterRecord, c *command) (*canister.Canister, canister.Outcome, Result, error) {
 	fail := func(r Result, err error) (*canister.Canister, canister.Outcome, Result, error) {
 		if err != nil {
@@ -167,7 +166,7 @@ func (w *roundWork) newLive(record *canisterRecord, c *command) (*canister.Canis
 	return live, outcome, resultOf(outcome, w.next.Round), nil
 }
 
-// enterModule gives a record the live canister that was made of a module.
+// enterModule stores a module and its live canister in a record.
 func (w *roundWork) enterModule(c *canisterRecord, module []byte, live *canister.Canister, outcome canister.Outcome) error {
 	code, err := storePages(w.machine.pages, module)
 	if err != nil {
@@ -183,8 +182,8 @@ func (w *roundWork) enterModule(c *canisterRecord, module []byte, live *canister
 	return nil
 }
 
-// upgrade changes a canister's module and keeps its state as canister.Upgrade says, or changes nothing. Calls without a
-// response stand in the way: their callbacks are functions of the old module.
+// upgrade atomically replaces a canister's module and keeps its state as described by canister.Upgrade. Outstanding
+// calls prevent it, because their callbacks are functions of the old module.
 func (w *roundWork) upgrade(t *turn, c *command) (Result, error) {
 	record := &t.record
 	if n := len(record.Calls); n > 0 {
@@ -239,7 +238,7 @@ func (w *roundWork) reinstall(t *turn, c *command) (Result, error) {
 	return r, w.collect(t)
 }
 
-// retire gives up the live canister of a record with its code, and its memories if nothing goes on with them.
+// retire releases a record's live canister and code and, if memories is set, its memories.
 func (w *roundWork) retire(c *canisterRecord, memories bool) {
 	versions := []memstore.Version{c.Code}
 	if memories {
@@ -249,17 +248,16 @@ func (w *roundWork) retire(c *canisterRecord, memories bool) {
 	w.machine.retire(c.live, w.next.Round, versions)
 }
 
-// done is how a stop or a start ends well: with the reply that the management canister gives to it, no values in
-// Candid.
+// done is the result of a successful stop or start: the management canister's empty Candid reply.
 var done = Result{Status: StatusReplied, Reply: noValues}
 
-// noValues are no values in Candid.
+// noValues is the Candid encoding of an empty argument list.
 var noValues = []byte("DIDL\x00\x00")
 
-// maxStops bounds those who wait for one canister to have stopped.
+// maxStops limits the pending stop requests of one canister.
 const maxStops = 64
 
-// stop makes a canister take no more messages. The answer comes when nothing is outstanding.
+// stop makes a canister refuse new messages. The request is answered once no calls are outstanding.
 func (t *turn) stop(o origin) {
 	switch {
 	case t.record.Life == Stopped:
@@ -279,7 +277,7 @@ func (t *turn) stop(o origin) {
 	t.settleStop()
 }
 
-// start makes a canister take messages again. Those who wait for it to have stopped are told that it has not.
+// start makes a canister accept messages again. Pending stop requests fail.
 func (t *turn) start(o origin) {
 	if t.record.Life != Running {
 		t.record.Life = Running

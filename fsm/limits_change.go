@@ -26,7 +26,7 @@ func clusterLimits(l *Limits) map[string]*uint64 {
 	return out
 }
 
-// assign carries out changes such as "Fuel=5000 ReplyBytes=1024", in order, on limits by name.
+// assign applies changes such as "Fuel=5000 ReplyBytes=1024" to the named limits, in order.
 func assign(limits map[string]*uint64, changes string) error {
 	fields := strings.Fields(changes)
 	if len(fields) == 0 {
@@ -86,7 +86,7 @@ func (w *roundWork) setLimits(changes string) Result {
 	return Result{Status: StatusReplied, Round: w.next.Round}
 }
 
-// limitCanister changes the limits of one canister, of which it names some.
+// limitCanister applies changes to one canister's limits.
 func (w *roundWork) limitCanister(t *turn, changes string) (Result, error) {
 	l := t.record.Limits
 	if err := assign(canisterLimits(&l), changes); err != nil {
@@ -95,7 +95,7 @@ func (w *roundWork) limitCanister(t *turn, changes string) (Result, error) {
 	return w.limit(t, l)
 }
 
-// limit gives a canister other limits: it goes on as if it were restored under them. What it has must be within them.
+// limit sets a canister's limits, as if it were restored under them. Its current state must fit within them.
 func (w *roundWork) limit(t *turn, l canister.Limits) (Result, error) {
 	c := &t.record
 	if err := l.Validate(); err != nil {

@@ -11,15 +11,15 @@ func boundLimits(l *Limits) {
 	l.TurnFuel = l.Canister.Fuel
 }
 
-// What a page costs a turn, in units of fuel, and the fewest units with which a canister touches one: an address, a
-// load and what becomes of it.
+// The fuel charged to a turn per page, and the minimum fuel needed to touch a page: an address, a load and a use of the
+// result.
 const (
 	pageFuel  = 512
 	touchFuel = 3
 )
 
-// weight is what an execution counts for in Limits.TurnFuel: its fuel, and from Rules2 on as many pages as it can have
-// touched with that.
+// weight returns an execution's charge against Limits.TurnFuel: its fuel plus, from Rules2 on, the cost of the most
+// pages that this fuel could have touched.
 func (t *turn) weight(fuel uint64) uint64 {
 	if t.round.next.Rules < Rules2 || t.record.live == nil {
 		return fuel

@@ -107,13 +107,14 @@ func New(cfg Config) (*Machine, error) {
 	return m, nil
 }
 
-// world is a whole state with what makes it live: what New and Restore build aside before the machine enters it.
+// world is a state together with its runtime resources. New and Restore build one completely before the machine
+// switches to it.
 type world struct {
 	state State
 	pages *memstore.Store
 	live  map[*canister.Canister]struct{}
 	names map[string]CanisterID
-	// checkpoint is what the world was restored from, and still reads from; nil if it was not.
+	// checkpoint is the checkpoint that the world was restored from and still reads from, or nil.
 	checkpoint   *snapshot.Checkpoint
 	files        []restoredFile
 	verification *verification
@@ -145,7 +146,7 @@ func (w *world) close() error {
 	return errors.Join(errs...)
 }
 
-// enter makes w the machine's state at a log index. What was before is freed when its last user lets go.
+// enter makes w the machine's state at a log index. The previous world is freed when its last user releases it.
 func (m *Machine) enter(w world, index uint64, root pagetrie.Hash) {
 	m.state, m.names, m.order = w.state, w.names, newSessionOrder(&w.state.sessions)
 	m.mu.Lock()
@@ -202,7 +203,7 @@ func (m *Machine) ApplyRound(index uint64, round *Round) (*RoundResult, error) {
 	return result, nil
 }
 
-// outcome runs the round and gives the root of the state after it.
+// outcome runs the round and returns the resulting state root.
 func (w *roundWork) outcome() (root pagetrie.Hash, err error) {
 	defer pagetrie.CatchUnreadable(&err)
 	if err := w.run(); err != nil {
@@ -215,7 +216,7 @@ func (w *roundWork) outcome() (root pagetrie.Hash, err error) {
 	return w.next.root(w.machine.pages, limits), nil
 }
 
-// compare holds an attestation against the machine's own root of that round, if it still has it.
+// compare checks an attestation against the machine's own root for that round, if it is still retained.
 func (m *Machine) compare(a Attestation) error {
 	if a.Round == 0 {
 		return nil
@@ -229,7 +230,7 @@ func (m *Machine) compare(a Attestation) error {
 	return &DivergedError{Round: a.Round, Own: own, Attested: a.Root, FoundAt: m.state.Round + 1}
 }
 
-// stop makes err the machine's end and tells OnStop, the first time.
+// stop stops the machine with err. The first call invokes OnStop.
 func (m *Machine) stop(err error) error {
 	m.mu.Lock()
 	first := m.stopped == nil

@@ -24,7 +24,7 @@ var ManagementInterface string
 //go:embed management1.did
 var managementInterface1 string
 
-// management are the types that replies have; management1 those that differ under Rules1.
+// management holds the reply types; management1 holds those that differ under Rules1.
 var (
 	management  = mustParseInterface(ManagementInterface)
 	management1 = mustParseInterface(managementInterface1)
@@ -46,8 +46,8 @@ type request struct {
 	arg    candid.Raw
 }
 
-// managementMethods are what the management canister can do. A result of status 0 says that the answer was given, or
-// will be.
+// managementMethods are the management canister's methods. A result with status 0 means that the answer is sent
+// separately.
 var managementMethods = map[string]func(*request) (Result, error){
 	"create_canister": (*request).createCanister, "provisional_create_canister_with_cycles": (*request).createCanister,
 	"update_settings": (*request).updateSettings, "install_code": (*request).installCode, "uninstall_code": (*request).uninstallCode,
@@ -63,8 +63,8 @@ var managementMethods2 = map[string]func(*request) (Result, error){
 
 type absentMethod struct{ prefix, why string }
 
-// absentMethods are methods of the Internet Computer's management canister that can't be had here, by the beginnings of
-// their names, and why.
+// absentMethods lists the Internet Computer's management methods that are unsupported here, by name prefix, with the
+// reasons.
 var absentMethods = []absentMethod{
 	{"deposit_cycles", "there are no cycles"}, {"provisional_top_up", "there are no cycles"},
 	{"ecdsa_", "there are no threshold keys"}, {"sign_with_", "there are no threshold keys"}, {"schnorr_", "there are no threshold keys"},
@@ -77,13 +77,13 @@ var absentMethods = []absentMethod{
 	{"delete_canister_snapshot", "checkpoints are of the whole cluster"}, {"fetch_canister_logs", "logs are the nodes' own"},
 }
 
-// absentMethods2 are further ones that Rules2 gives a reason for.
+// absentMethods2 lists further unsupported methods, which have a reason from Rules2 on.
 var absentMethods2 = []absentMethod{
 	{"read_canister_snapshot", "checkpoints are of the whole cluster"}, {"upload_canister_snapshot", "checkpoints are of the whole cluster"},
 	{"rename_canister", "there are no subnets to move to"}, {"canister_metrics", "there are no cycles"}, {"list_canisters", "GET /v1/status has them"},
 }
 
-// manage does what a call of the management canister asks for, and answers it. No turn may run.
+// manage runs and answers a call to the management canister. No turn may be running.
 func (w *roundWork) manage(from origin, method string, data []byte) error {
 	r, err := w.managed(from, method, data)
 	if err != nil {
@@ -141,10 +141,10 @@ func rejected(code uint32, format string, args ...any) Result {
 	return Result{Status: StatusRejected, RejectCode: code, Text: fmt.Sprintf(format, args...)}
 }
 
-// bad is the result of an argument that is wrong.
+// bad returns the result for an invalid argument.
 func (q *request) bad(err error) Result { return rejected(codeError, "%s: %v", q.method, err) }
 
-// reply is the result that a text in Candid stands for, of the types that the interface gives.
+// reply encodes Candid text as a reply, using the method's result types.
 func (q *request) reply(text string) Result {
 	m := management.Methods[q.method]
 	if q.roundWork != nil && q.next.Rules < Rules2 && management1.Methods[q.method] != nil {

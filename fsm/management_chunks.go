@@ -12,7 +12,7 @@ import (
 	"github.com/lockstep-raft/lockstep/memstore"
 )
 
-// uploadChunk keeps a chunk at a canister, for its controllers and itself.
+// uploadChunk stores a chunk in a canister. The caller must be a controller or the canister itself.
 func (q *request) uploadChunk() (Result, error) {
 	t, r := q.target(true)
 	if t == nil {
@@ -72,7 +72,7 @@ func (q *request) clearChunkStore() (Result, error) {
 	return q.reply("()"), nil
 }
 
-// clearChunks gives up what a canister keeps.
+// clearChunks releases a canister's chunks.
 func (w *roundWork) clearChunks(c *canisterRecord) {
 	if len(c.chunks.list) > 0 {
 		w.machine.retire(nil, w.next.Round, []memstore.Version{c.chunks.pages})
@@ -109,7 +109,8 @@ func (q *request) installChunkedCode() (Result, error) {
 	return q.carryOut(t, c)
 }
 
-// chunked reads what the argument of install_chunked_code says beside the module, and the canister to install it to.
+// chunked decodes the argument of install_chunked_code, except for the module, and returns the command and the target
+// canister.
 func (q *request) chunked() (c command, target []byte, err error) {
 	if err = c.readMode(q.arg); err != nil {
 		return c, nil, err
@@ -132,8 +133,7 @@ func storeCanister(arg candid.Raw) (principal []byte, given bool, err error) {
 	return principal, given, err
 }
 
-// assemble puts the module of install_chunked_code together. refusal says what is wrong with the argument; err, that
-// the world failed.
+// assemble builds the module for install_chunked_code. refusal explains an invalid argument; err is a host failure.
 func assemble(arg candid.Raw, from *chunkStore, pages *memstore.Store, limit uint64) (module []byte, refusal, err error) {
 	field, refusal := arg.Field("chunk_hashes_list")
 	var list []candid.Raw

@@ -11,7 +11,7 @@ import (
 	"github.com/lockstep-raft/lockstep/memstore"
 )
 
-// canisterSettings are what create_canister and update_settings may say of a canister.
+// canisterSettings are the settings accepted by create_canister and update_settings.
 type canisterSettings struct {
 	controllers [][]byte
 	limits      canister.Limits
@@ -20,7 +20,7 @@ type canisterSettings struct {
 // maxControllers is that of the Internet Computer.
 const maxControllers = 10
 
-// change takes over what a record of settings says; absent and null say nothing. 0 gives a limit the cluster's value.
+// change applies a settings record. Absent and null fields are ignored. A limit of 0 selects the cluster's value.
 func (s *canisterSettings) change(r candid.Raw, cluster canister.Limits) error {
 	r, given, err := r.Opt()
 	if err != nil || !given {
@@ -49,7 +49,7 @@ func (s *canisterSettings) change(r candid.Raw, cluster canister.Limits) error {
 	return nil
 }
 
-// changeUnder is change, and from Rules2 on refuses by name what would not be kept.
+// changeUnder is like change, but from Rules2 on it refuses unsupported settings by name.
 func (s *canisterSettings) changeUnder(rules Rules, r candid.Raw, cluster canister.Limits) error {
 	if rules >= Rules2 {
 		if err := checkUnkept(r); err != nil {
@@ -59,7 +59,7 @@ func (s *canisterSettings) changeUnder(rules Rules, r candid.Raw, cluster canist
 	return s.change(r, cluster)
 }
 
-// checkUnkept refuses settings that a canister does not have here, unless they say what canister_status shows.
+// checkUnkept refuses unsupported settings, unless they equal the values that canister_status reports.
 func checkUnkept(r candid.Raw) error {
 	r, given, err := r.Opt()
 	if err != nil || !given {

@@ -187,8 +187,8 @@ func ValidateCanisterName(name string) error {
 	return nil
 }
 
-// callerOf is the principal that canisters see for what a client gave as its caller. The empty principal is the
-// management canister's, which no client is.
+// callerOf returns the principal that canisters see for a client's caller field. It is never empty: the empty principal
+// belongs to the management canister.
 func callerOf(given []byte) []byte {
 	if len(given) == 0 {
 		return []byte{0x04} // anonymous

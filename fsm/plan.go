@@ -7,9 +7,9 @@ import (
 	"github.com/lockstep-raft/lockstep/pagetrie"
 )
 
-// A round is applied in steps. Planning walks the messages in log order and decides for each whether it runs; it needs
-// no canister to run for that. What may run in parallel is collected as the canisters' turns; a message that changes a
-// canister's life waits for all that was planned before it.
+// A round is applied in steps. Planning visits the messages in log order and decides whether each runs, without
+// executing any canister. Work that can run in parallel is collected into per-canister turns. A lifecycle message waits
+// for all work planned before it.
 
 // roundWork is the state of one round while it is applied.
 type roundWork struct {
@@ -24,12 +24,12 @@ type roundWork struct {
 
 	// newest is, for each session that has run a message in this round, the position of the newest.
 	newest map[SessionID]int
-	// copies are messages that repeat an earlier one of the same round: their result is that one's.
+	// copies maps each duplicate message to the earlier one in this round whose result it shares.
 	copies map[int]int
 	// turns are the canisters that have a part in the round; left are those of canisters that were deleted in it.
 	turns map[CanisterID]*turn
 	left  []*turn
-	// queueBytes is what waits in all queues, once weighed.
+	// queueBytes is the total size of all queues, computed by weigh.
 	queueBytes uint64
 	weighed    bool
 	// step is the Explorer's step that this round is; nil on a replica.
@@ -52,7 +52,7 @@ func roundSeed(before pagetrie.Hash, time int64) pagetrie.Hash {
 	return hashParts("lockstep/seed/1", binary.BigEndian.AppendUint64(before[:], uint64(time)))
 }
 
-// run applies the round's messages to w.next. An error means that the world failed.
+// run applies the round's messages to w.next. An error is a host failure.
 func (w *roundWork) run() error {
 	for _, c := range w.next.canisters {
 		if w.wakes(c) {

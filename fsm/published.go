@@ -21,18 +21,18 @@ type published struct {
 	world *sharedWorld
 }
 
-// sharedWorld is the world that a sequence of published states lives in; it is closed with the last of them.
+// sharedWorld is a world shared by a sequence of published states. It is closed when the last of them is released.
 type sharedWorld struct {
 	world
 	// alive are the published states that have users, oldest first.
 	alive []*published
-	// newest is what wrote has remembered.
+	// newest holds the memories recorded by wrote.
 	newest atomic.Pointer[map[string]namedMemory]
 	// retired are canisters that a round has replaced or deleted, in the order of the rounds.
 	retired []retired
 }
 
-// retired is a live canister that states from a round on have no use for, or nil if it is only about memories.
+// retired holds a live canister that is unused from some round on. The canister is nil if only memories are retired.
 type retired struct {
 	live  *canister.Canister
 	since RoundNumber
@@ -40,15 +40,15 @@ type retired struct {
 	versions []memstore.Version
 }
 
-// own makes the world close a live canister in the end.
+// own registers a live canister to be closed with the world.
 func (m *Machine) own(live *canister.Canister) {
 	m.mu.Lock()
 	defer m.mu.Unlock()
 	m.current.world.live[live] = struct{}{}
 }
 
-// retire gives a live canister up: it is closed, and its memories are dropped, when no published state before a round
-// has users.
+// retire schedules a live canister to be closed, and its memories dropped, once no published state older than since is
+// in use.
 func (m *Machine) retire(live *canister.Canister, since RoundNumber, versions []memstore.Version) {
 	m.mu.Lock()
 	defer m.mu.Unlock()
@@ -73,7 +73,7 @@ func (w *sharedWorld) sweep() error {
 	return errors.Join(errs...)
 }
 
-// drop gives a memory's pages up. All of it is looked at.
+// drop releases a memory's pages. It visits the whole memory.
 func (w *sharedWorld) drop(v memstore.Version) (err error) {
 	defer pagetrie.CatchUnreadable(&err)
 	w.pages.Drop(v)
@@ -130,7 +130,8 @@ func (m *Machine) releaseLocked(p *published) error {
 	return err
 }
 
-// leaveLocked ends one use of a published state, and says whether it was the last: its pin is to be released then.
+// leaveLocked drops a reference to a published state and reports whether it was the last. If so, the caller must
+// release its pin.
 func (m *Machine) leaveLocked(p *published) (last bool, err error) {
 	p.users--
 	if p.users > 0 {

@@ -58,7 +58,7 @@ func (m *Machine) Snapshot() (raft.FSMSnapshot, error) {
 	return &capture{machine: m, published: p}, nil
 }
 
-// capture is a state held for a checkpoint. Raft calls Persist beside later rounds, and Release in the end.
+// capture is a state held for a checkpoint. Raft calls Persist concurrently with later rounds, and then Release.
 type capture struct {
 	machine   *Machine
 	published *published

@@ -47,8 +47,8 @@ func (t *StateTable) state() State {
 		Rules: t.Rules, Cluster: t.Cluster}
 }
 
-// fill fills a new world and holds its root against the checkpoint's. The memories stay in their files: each of them is
-// known by its root, and what is read of it later is checked on the way.
+// fill populates a new world and checks its root against the checkpoint's. Memories stay in their files: only their
+// roots are read now, and the rest is verified on use.
 func (m *Machine) fill(w *world, table *StateTable, c *snapshot.Checkpoint) (err error) {
 	defer pagetrie.CatchUnreadable(&err)
 	for _, s := range table.Sessions {
@@ -152,8 +152,8 @@ func (m *Machine) restoreCanister(w *world, t *CanisterTable, memories map[strin
 	return nil
 }
 
-// record is the table's entry without memories and live canister. What no machine could have written is refused: a
-// machine must not go on from it, whatever the root says.
+// record converts the table entry to a record without memories or a live canister. It rejects invalid entries, which
+// are unsafe to run even if the root matches.
 func (t *CanisterTable) record() (*canisterRecord, error) {
 	h := &t.Head
 	c := &canisterRecord{ID: h.ID, Name: h.Name, Module: h.Module, CodeBytes: t.CodeBytes, Controllers: h.Controllers, Limits: h.Limits, Rules: t.Rules, Version: h.Version,

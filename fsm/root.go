@@ -9,7 +9,7 @@ import (
 	"github.com/lockstep-raft/lockstep/pagetrie/sha256x2"
 )
 
-// shortText is the length up to which a text is put together before it is hashed: that costs no allocation.
+// shortText is the maximum length of input that is concatenated before hashing, which needs no allocation.
 const shortText = 512
 
 // hashParts hashes a domain and one byte string that ends the hashed text.
@@ -52,7 +52,7 @@ func hashLimits(l Limits) (pagetrie.Hash, error) {
 	return hashParts("lockstep/limits/2", encoded), nil
 }
 
-// hashedLimits remembers the hash of the limits that it was asked for last: few rounds change them.
+// hashedLimits caches the hash of the most recent limits, which rarely change.
 type hashedLimits struct {
 	limits Limits
 	hash   pagetrie.Hash // zero: of none
@@ -81,7 +81,7 @@ func hashItems[T any](domain string, items []T, hash func(T) pagetrie.Hash) page
 	return hashList(domain, hashes)
 }
 
-// hashHead is the hash of what a canister's entry has beside lists and memories.
+// hashHead hashes a canister's fields other than lists and memories.
 func hashHead(c *canisterRecord, pages pagetrie.Hasher) pagetrie.Hash {
 	head := hashValue("lockstep/canister-head/2", c.head())
 	if len(c.chunks.list) > 0 {

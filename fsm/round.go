@@ -145,8 +145,7 @@ func RoundVersion(data []byte) (version byte, err error) {
 // For an unsupported version, the error is also a *snapshot.VersionError.
 var ErrBadRound = errors.New("log entry is not a readable round")
 
-// checkRound tells a log entry that was damaged by its header and checksum, without reading the messages. Errors wrap
-// ErrBadRound.
+// checkRound checks a log entry's header and checksum without decoding the messages. Errors wrap ErrBadRound.
 func checkRound(data []byte) error {
 	switch {
 	case len(data) < roundHeaderBytes:

@@ -28,7 +28,7 @@ func (w *roundWork) route() error {
 	return nil
 }
 
-// senders are the turns that have something to send, in order.
+// senders returns the turns that have something to send, in order.
 func (w *roundWork) senders() (out []*turn) {
 	turns := slices.Clone(w.left)
 	for _, id := range w.ids() {
@@ -42,7 +42,7 @@ func (w *roundWork) senders() (out []*turn) {
 	return out
 }
 
-// weigh sums up what waits in all queues.
+// weigh computes the total size of all queues.
 func (w *roundWork) weigh() {
 	w.weighed = true
 	for _, c := range w.next.canisters {
@@ -67,7 +67,7 @@ func (w *roundWork) deliver(e envelope) error {
 	return nil
 }
 
-// deliverCall puts a call into its callee's queue; otherwise it gives the reason why not.
+// deliverCall appends a call to its callee's queue, or returns a reject code and reason.
 func (w *roundWork) deliverCall(e envelope) (code uint32, reason string) {
 	id, isCanister := canister.CanisterOf(e.callee)
 	if !isCanister || w.next.canister(CanisterID(id)) == nil {
@@ -87,7 +87,7 @@ func (w *roundWork) deliverCall(e envelope) (code uint32, reason string) {
 	return 0, ""
 }
 
-// deliverResponse puts a response into the queue of the canister that made the call. There is always place for it.
+// deliverResponse appends a response to the calling canister's queue. It always succeeds.
 func (w *roundWork) deliverResponse(to CanisterID, response *queued) {
 	if w.next.canister(to) == nil {
 		return

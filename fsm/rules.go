@@ -57,8 +57,7 @@ func defaultLimits(rules Rules) Limits {
 	return l
 }
 
-// checkRules refuses rules that no cluster has, and with a *snapshot.VersionError those that are newer than this
-// program.
+// checkRules returns an error for an invalid rule set, and a *snapshot.VersionError for one newer than this program.
 func checkRules(rules Rules) error {
 	switch {
 	case rules == 0:

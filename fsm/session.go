@@ -35,8 +35,8 @@ const (
 	sessionFan     = 1 << sessionFanBits
 )
 
-// sessionTable is a value: a copy of it is a snapshot. A group or bucket is changed in place only by the table that
-// made it since its last snapshot, told by the round in which it was made.
+// sessionTable is a value: a copy is a snapshot. A group or bucket is modified in place only if it was created since
+// the last snapshot, as shown by its creation round.
 type sessionTable struct {
 	groups [sessionFan]*sessionGroup
 	count  uint64
@@ -66,7 +66,7 @@ func (t *sessionTable) get(id SessionID) *session {
 	return nil
 }
 
-// put inserts or replaces a session. round is the one being applied: what it made itself, it changes in place.
+// put inserts or replaces a session. round is the round being applied; nodes created in it are modified in place.
 func (t *sessionTable) put(round RoundNumber, s *session) error {
 	encoded, err := encMode.Marshal(s)
 	if err != nil {
@@ -182,7 +182,7 @@ func newFanHash(domain string) fanHash {
 	return f
 }
 
-// add adds a child; places ascend. One without sessions, whose hash is zero, is as good as absent.
+// add adds a child, in ascending order of place. An empty child, whose hash is zero, is treated as absent.
 func (f *fanHash) add(place int, h *pagetrie.Hash) {
 	if *h == (pagetrie.Hash{}) {
 		return
@@ -232,7 +232,7 @@ func (o *sessionOrder) used(id SessionID) {
 	o.elements[id] = o.byUse.PushBack(id)
 }
 
-// oldest takes out the session unused for longest; the order must not be empty.
+// oldest removes and returns the least recently used session. The order must not be empty.
 func (o *sessionOrder) oldest() SessionID {
 	id := o.byUse.Remove(o.byUse.Front()).(SessionID)
 	delete(o.elements, id)

@@ -83,7 +83,7 @@ type canisterRecord struct {
 	Limits canister.Limits
 	// Rules are those under which its module was installed.
 	Rules Rules
-	// Version grows with every execution that is kept and every change of the canister's life.
+	// Version increases with every committed execution and every lifecycle change.
 	Version uint64
 	Life    Life
 	// Timer is the round time from which the global timer is due; 0 for none.

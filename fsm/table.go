@@ -101,7 +101,7 @@ func tableVersion(encoded []byte) (version uint64, err error) {
 	return version, err
 }
 
-// enter gives the table its rules: canisters without a list of their own have Rules1.
+// enter sets the table's rules. Canisters without an entry in canisters have Rules1.
 func (t *StateTable) enter(c Charter, canisters []Rules) error {
 	if err := checkRules(c.Rules); err != nil {
 		return err

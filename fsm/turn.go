@@ -7,8 +7,8 @@ import (
 	"github.com/lockstep-raft/lockstep/canister"
 )
 
-// turn is one canister's part of a round. Turns of different canisters run beside each other: a turn changes nothing
-// but itself, its live canister, and the results of its own messages.
+// turn is one canister's part of a round. Turns of different canisters run concurrently: a turn modifies only itself,
+// its live canister, and the results of its own messages.
 type turn struct {
 	round *roundWork
 	// record becomes the canister's entry when the round ends.
@@ -17,11 +17,11 @@ type turn struct {
 	begun bool
 	// jobs are the positions of the round's messages that are to run, in log order.
 	jobs []int
-	// executions numbers those that are no message of the round's.
+	// executions counts the executions that are not for one of the round's messages.
 	executions uint64
 	// fuel is the sum used by all executions.
 	fuel uint64
-	// outbox are calls and responses in the order in which they were made, answered the clients' messages likewise.
+	// outbox holds outgoing calls and responses, and answered holds answers to clients, both in creation order.
 	outbox   []envelope
 	answered []clientAnswer
 }
@@ -34,7 +34,7 @@ type envelope struct {
 	item   *queued
 }
 
-// clientAnswer is the end of a client's message.
+// clientAnswer is the final result of a client's message.
 type clientAnswer struct {
 	origin origin
 	result Result
@@ -64,8 +64,7 @@ func (w *roundWork) heartbeat(c *canisterRecord) bool {
 	return c.Life == Running && every > 0 && uint64(w.next.Round)%every == 0 && c.live.Module().Has(canister.EntryHeartbeat)
 }
 
-// run runs what is to run. It is called at the end of the round, and before each message that changes a canister's
-// life.
+// run runs the turn's pending work. It is called at the end of the round and before each lifecycle message.
 func (t *turn) run() error {
 	steps := []func() error{t.takeQueue, t.runTimer, t.runHeartbeat}
 	if t.begun {
@@ -81,7 +80,7 @@ func (t *turn) run() error {
 	return nil
 }
 
-// takeQueue handles what waited when the round began, as far as the limits on a turn allow.
+// takeQueue processes the items queued before the round began, up to the turn's limits.
 func (t *turn) takeQueue() error {
 	t.record.expire(t.round.next.Time)
 	limits, fuel := &t.round.next.Limits, uint64(0)
@@ -98,7 +97,7 @@ func (t *turn) takeQueue() error {
 	return nil
 }
 
-// take handles one item of the queue and gives the fuel that it used.
+// take processes one queue item and returns the fuel used.
 func (t *turn) take(q *queued) (uint64, error) {
 	if q.Response {
 		return t.takeResponse(q)
@@ -110,7 +109,7 @@ func (t *turn) take(q *queued) (uint64, error) {
 	return t.open(q.Origin, canister.Input{Entry: canister.EntryUpdate, Method: q.Method, Arg: q.Data}, t.number())
 }
 
-// turnsAway says why no new message may run; code 0 if one may.
+// turnsAway returns a reject code and reason if the canister cannot accept a new message, or code 0 if it can.
 func (t *turn) turnsAway() (code uint32, reason string) {
 	switch {
 	case t.record.empty() && t.round.next.Rules >= Rules2:
@@ -144,7 +143,7 @@ func (t *turn) runHeartbeat() error {
 	return t.runTask(canister.EntryHeartbeat)
 }
 
-// runTask runs a task unless the canister waits for too much already. The management canister is its caller.
+// runTask runs a task unless the canister has too many outstanding calls. The task's caller is the management canister.
 func (t *turn) runTask(entry canister.Entry) error {
 	if code, _ := t.turnsAway(); code != 0 {
 		return nil
@@ -184,7 +183,7 @@ func (w *roundWork) client(i int) origin {
 	return origin{Kind: fromClient, Caller: callerOf(msg.Caller), Ref: Ref{Round: w.next.Round, Position: uint64(i)}, Session: msg.Session}
 }
 
-// number is the next execution's, apart from those of the round's messages.
+// number returns the next execution number, distinct from those of the round's messages.
 func (t *turn) number() uint64 {
 	t.executions++
 	return 1<<32 + t.executions
@@ -194,7 +193,7 @@ func (t *turn) env(caller []byte, number uint64) canister.Env {
 	return t.round.env(&t.record, caller, number)
 }
 
-// env is the world as an execution of this round sees it.
+// env returns the environment for an execution in this round.
 func (w *roundWork) env(c *canisterRecord, caller []byte, number uint64) canister.Env {
 	env := c.env(&w.next, caller)
 	env.Message, env.Seed, env.Log = number, w.seed, w.machine.logOf(c.ID)
@@ -204,7 +203,7 @@ func (w *roundWork) env(c *canisterRecord, caller []byte, number uint64) caniste
 	return env
 }
 
-// env is what an execution sees of a state.
+// env returns the environment for an execution on a state.
 func (c *canisterRecord) env(s *State, caller []byte) canister.Env {
 	return canister.Env{
 		Canister:    uint64(c.ID),
@@ -219,7 +218,7 @@ func (c *canisterRecord) env(s *State, caller []byte) canister.Env {
 	}
 }
 
-// settleStop ends a stop when nothing is outstanding any more.
+// settleStop completes a pending stop once no calls are outstanding.
 func (t *turn) settleStop() {
 	if t.record.Life != Stopping || len(t.record.Contexts) > 0 {
 		return
@@ -233,7 +232,7 @@ func (t *turn) settleStop() {
 	}
 }
 
-// respond tells an origin its answer.
+// respond sends a result to an origin.
 func (t *turn) respond(o origin, r Result) {
 	r.Round = t.round.next.Round
 	switch o.Kind {

@@ -18,11 +18,11 @@ type restoredFile struct {
 	first  pagetrie.Value
 }
 
-// verification is the work of verifying, beside rounds, the tree files and page files that a state was restored from.
-// Until it has come to a page, memstore proves it when it is used.
+// verification verifies the tree and page files of a restored state concurrently with rounds. Until it reaches a page,
+// memstore verifies that page on use.
 type verification struct{ stop atomic.Bool }
 
-// verifyRestored starts it for the world that the machine has just entered.
+// verifyRestored starts background verification of a newly restored world.
 func (m *Machine) verifyRestored(w *world) {
 	if !m.cfg.ProveRestored || w.checkpoint == nil {
 		return

@@ -58,7 +58,7 @@ func (m *Machine) View(ctx context.Context, round RoundNumber) (*StateView, erro
 	}
 }
 
-// find returns a state that is kept, or what to wait for.
+// find returns a retained state, or a channel to wait on.
 func (m *Machine) find(round RoundNumber) (*published, <-chan struct{}, error) {
 	m.mu.Lock()
 	defer m.mu.Unlock()
@@ -207,8 +207,7 @@ func (v *StateView) Page(m memstore.Version, page uint64) (bytes []byte, err err
 	return bytes, nil
 }
 
-// read calls f, which reads the state. Damage that it meets ends the machine: it is the state that is in question, not
-// f alone.
+// read calls f, which reads the state. If f finds corruption, the machine stops, since the state itself is affected.
 func (v *StateView) read(f func() error) error {
 	caught := func() (err error) {
 		defer pagetrie.CatchUnreadable(&err)

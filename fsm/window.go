@@ -2,17 +2,16 @@ package fsm
 
 import "errors"
 
-// windowPages bounds the replaced pages that stay because earlier states are kept, 16 MiB of them.
+// windowPages limits the replaced pages retained for earlier states to 16 MiB.
 const windowPages = 4096
 
-// window keeps the states of the newest rounds readable, so that two replicas that are a few rounds apart can be held
-// against each other (StateView). It gives them up, oldest first, when there are too many of them or their pages too
-// many.
+// window retains the states of recent rounds, so that replicas a few rounds apart can be compared (StateView). It
+// releases the oldest states when there are too many states or pages.
 type window struct {
 	kept []*published // oldest first; each is used by the window
 }
 
-// add takes a newly published state in. m.mu is held.
+// add adds a newly published state. m.mu must be held.
 func (w *window) add(m *Machine, p *published) error {
 	var err error
 	if len(w.kept) > 0 && w.kept[0].world != p.world {
@@ -27,7 +26,7 @@ func (w *window) add(m *Machine, p *published) error {
 	return err
 }
 
-// shrink leaves the newest n states. m.mu is held.
+// shrink releases all but the newest n states. m.mu must be held.
 func (w *window) shrink(m *Machine, n int) error {
 	var errs []error
 	for len(w.kept) > n {

@@ -12,7 +12,7 @@ type namedMemory struct {
 	root    pagetrie.Hash
 }
 
-// memories lists the memories of a state. Cost: a few a canister; their roots are known.
+// memories lists the memories of a state. The cost is constant per canister, since their roots are cached.
 func (w *world) memories(s *State) []namedMemory {
 	out := make([]namedMemory, 0, 3*len(s.canisters))
 	for _, c := range s.canisters {
@@ -29,9 +29,9 @@ func (w *world) memories(s *State) []namedMemory {
 	return out
 }
 
-// wrote remembers the memories of the newest checkpoint that was written from this world, or that it was restored from.
-// What the next one has to write is then the difference of two tries that share what did not change. Tries are kept, no
-// pages: a handle of a page that is gone is never given out again, so it only says "another page".
+// wrote records the memories of the last checkpoint written from or restored into this world. The next checkpoint then
+// needs only the difference of two tries with shared structure. Only the tries are retained, not their pages: handles
+// are never reused, so a stale handle only signals that the page differs.
 func (w *sharedWorld) wrote(s *State) {
 	names := map[string]namedMemory{}
 	for _, m := range w.memories(s) {
@@ -40,7 +40,7 @@ func (w *sharedWorld) wrote(s *State) {
 	w.newest.Store(&names)
 }
 
-// since are the memories that wrote has remembered, by name.
+// since returns the memories recorded by wrote, by name.
 func (w *sharedWorld) since() map[string]namedMemory {
 	if names := w.newest.Load(); names != nil {
 		return *names
