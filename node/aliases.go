@@ -10,7 +10,7 @@ import (
 
 // Types of the in-process API.
 type (
-	// Peer names a replica by its ID, and gives the host:port of its Raft and HTTP ports.
+	// Peer holds a replica's ID and the host:port of its Raft and HTTP ports.
 	Peer = wire.Peer
 	// Answer is an fsm.Result with the Index, Time and Root of its round.
 	Answer = wire.Answer

@@ -11,7 +11,7 @@ import (
 // gauges are the metrics that are read from a node when they are scraped. They cost nothing in between.
 type gauges struct{ node *Node }
 
-// Describe implements prometheus.Collector. It names nothing, since not every node has every gauge.
+// Describe implements prometheus.Collector. It sends no descriptors, since the set of gauges varies by node.
 func (gauges) Describe(chan<- *prometheus.Desc) {}
 
 // Collect implements prometheus.Collector.

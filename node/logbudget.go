@@ -1,13 +1,13 @@
 package node
 
-// minLogBudget is the budget of a small state.
+// minLogBudget is the lower bound of the log budget, in bytes.
 const minLogBudget = 32 << 20
 
 // logBudget bounds the bytes of the log. The budget is the size of the newest checkpoint, and at least minLogBudget.
 // It applies to the rounds between two checkpoints, so checkpoints write no more than the log does. It also applies to
 // the trailing log: beyond it, the checkpoint is cheaper to send. Only the checkpointer's goroutine uses a logBudget.
 type logBudget struct {
-	// triggers and trims report whether bytes count for the next checkpoint and for the trailing log.
+	// triggers enables checkpoints by log size; trims enables limiting the trailing log by size.
 	triggers, trims bool
 	// trailing is Config.TrailingLogs.
 	trailing uint64

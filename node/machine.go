@@ -17,7 +17,7 @@ type countedMachine struct {
 	metrics *telemetry.Metrics
 	clocks  *propose.Clocks
 	machineHooks
-	// applied holds a wake-up for the checkpoint loop.
+	// applied wakes the checkpoint loop.
 	applied chan struct{}
 	// captured is the round of the newest state that was captured for a checkpoint, restored the one of the newest
 	// checkpoint that was restored.
@@ -75,7 +75,7 @@ func (c *countedMachine) Apply(entry *raft.Log) any {
 	return response
 }
 
-// chunked is a machine that knows the code of a message which installs a module from chunks.
+// chunked is implemented by machines that can return the code for a message that installs a module from chunks.
 type chunked interface {
 	Chunked(*fsm.Message) (code fsm.Code, needed bool)
 }

@@ -51,14 +51,14 @@ type Node struct {
 	dir    *datadir.Dir
 	socket *os.File // the Raft port, listening as long as the node lives
 	server *httpapi.Server
-	// openPort warns of a Raft port without TLS; "" if there is no need.
+	// openPort is the warning about a Raft port without TLS, or "".
 	openPort string
 
 	quit       chan struct{}
 	supervisor sync.WaitGroup
 	done       chan struct{}
 	stopOnce   sync.Once
-	stopErr    error // of closing the replica, then of Stop
+	stopErr    error // the error from closing the replica; later, Stop's result
 
 	// mu guards the fields below.
 	mu          sync.Mutex

@@ -41,7 +41,7 @@ func Reserve() (*Reservation, error) {
 	return &Reservation{Addr: net.JoinHostPort("127.0.0.1", strconv.Itoa(port)), socket: socket}, nil
 }
 
-// bindTries is how many ports are tried: that many taken ones in a row mean that something else is wrong.
+// bindTries limits the ports to try. That many failures in a row indicate another problem.
 const bindTries = 1000
 
 func bindFreePort(fd int) (port int, err error) {

@@ -40,7 +40,7 @@ type replica struct {
 	checkpointer *checkpointer
 	watcher      *datadir.Watcher
 
-	// fence is up once the replica has ended.
+	// fence is raised when the replica stops.
 	fence *raftguard.Fence
 	// keepMachine leaves the state machine open when the replica is closed.
 	keepMachine bool
@@ -273,7 +273,7 @@ func (r *replica) close(reason error) error {
 	return errors.Join(append(errs, r.parts.close(r.keptMachine()))...)
 }
 
-// keptMachine is the machine that stays open when the replica is closed, nil for none.
+// keptMachine returns the machine that stays open after the replica is closed, or nil.
 func (r *replica) keptMachine() Machine {
 	if r.keepMachine {
 		return r.parts.Machine
@@ -281,7 +281,7 @@ func (r *replica) keptMachine() Machine {
 	return nil
 }
 
-// closeMachine closes what keepMachine keeps.
+// closeMachine closes the machine that keepMachine left open.
 func (r *replica) closeMachine() error { return r.parts.Machine.Close() }
 
 // abandonMessage cancels a shutdown with an *UnfinishedError once Config.StopGrace has passed and canister code still

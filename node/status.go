@@ -125,7 +125,7 @@ func roleName(s raft.RaftState) string {
 	return "stopped"
 }
 
-// lastTerm is the term of the last entry that a replica has, in its log or as the last one of a checkpoint.
+// lastTerm returns the term of a replica's last entry, in its log or its newest checkpoint.
 func lastTerm(stats map[string]string) (term uint64) {
 	for _, name := range []string{"last_log_term", "last_snapshot_term"} {
 		one, _ := strconv.ParseUint(stats[name], 10, 64) // raft writes a number

@@ -15,7 +15,7 @@ func (n *Node) loadKeys() (err error) {
 	return err
 }
 
-// warnOfOpenPort notes a Raft port without TLS that other machines can reach.
+// warnOfOpenPort logs and records a warning if the Raft port has no TLS and is reachable from other machines.
 func (n *Node) warnOfOpenPort(port net.Addr) {
 	if n.keys == nil && !port.(*net.TCPAddr).IP.IsLoopback() {
 		n.openPort = fmt.Sprintf("the Raft port %s has no TLS, "+
