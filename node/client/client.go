@@ -60,7 +60,7 @@ type CallError struct {
 	Address string
 	// Reason is the node's own explanation, or the client's.
 	Reason string
-	// Err is the cause where there is one, such as the context's end.
+	// Err is the underlying error, if any, such as that of the context.
 	Err error
 
 	leader string

@@ -22,7 +22,7 @@ type call struct {
 	path              string
 	body              []byte
 	session, sequence uint64
-	// canister and name, which is its method, are set for a call that a stream can carry.
+	// canister and name (the canister's method) are set for a call that can be sent over a stream.
 	canister, name string
 	// A repeatable call is idempotent, so it may be retried after an unknown outcome. reads marks a read-only call.
 	repeatable, reads bool

@@ -31,7 +31,7 @@ const (
 	streamedBytes = 64 << 10
 )
 
-// errNotTaken says that a stream has certainly not run a message.
+// errNotTaken indicates that a message definitely did not run on the stream.
 var errNotTaken = errors.New("the stream did not take the message")
 
 // endpoint is the streaming state for one node.
@@ -66,7 +66,7 @@ func (c *Client) streams(call call) bool {
 		utf8.ValidString(call.canister) && utf8.ValidString(call.name) && len(call.path)+len(call.body) <= streamedBytes
 }
 
-// answeredSingly counts a call that could have gone in a stream, and opens one when there were enough.
+// answeredSingly counts a single request that could have been streamed, and opens a stream after enough of them.
 func (c *Client) answeredSingly(addr string) {
 	l := c.endpoint(addr)
 	l.mu.Lock()

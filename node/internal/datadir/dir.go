@@ -58,8 +58,8 @@ type Meta struct {
 	Joining string `json:"joining,omitempty"`
 	// Imported is set in a directory that Import created.
 	Imported Imported `json:"imported,omitzero"`
-	// Unopened marks a directory that an earlier release imported, until its log is created. Only the missing lock
-	// file tells such a directory from one whose log was deleted.
+	// Unopened marks a directory that an earlier release imported, until its log is created. Only the missing lock file
+	// distinguishes such a directory from one whose log was deleted.
 	Unopened bool `json:"unopened,omitempty"`
 }
 

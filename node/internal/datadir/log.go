@@ -29,8 +29,8 @@ func (d *Dir) OpenLog(kind logstore.Kind) (logstore.Store, error) {
 	return log, nil
 }
 
-// mayCreateLog refuses a new log beside the checkpoints of a replica that has had one. Package raftguard cannot tell:
-// in a restored cluster the directory then looks as if it had just been imported.
+// mayCreateLog refuses to create a log if the replica has checkpoints and had a log before. Package raftguard cannot
+// detect this: in a restored cluster the directory then looks as if it had just been imported.
 func (d *Dir) mayCreateLog(kind logstore.Kind) error {
 	joining, err := d.Joining()
 	if err != nil {

@@ -250,8 +250,8 @@ func queryNumber(r *http.Request, name string, may numbers) (uint64, error) {
 	return n, nil
 }
 
-// httpLog receives the errors of the HTTP server. Most are the fault of a client and only help debugging. A limit of
-// the host, such as that on open files, keeps all new clients out and is a warning.
+// httpLog receives the errors of the HTTP server. Most are caused by clients and only help debugging. Hitting a host
+// limit, such as that on open files, blocks all new clients and is logged as a warning.
 type httpLog struct{ to *slog.Logger }
 
 func (l httpLog) Write(line []byte) (int, error) {

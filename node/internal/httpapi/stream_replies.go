@@ -9,7 +9,8 @@ import (
 const (
 	// StreamReplyBytes bounds the replies of one stream: those that are expected, and those that wait for the client.
 	StreamReplyBytes = 64 << 20
-	// FirstReplyGuess is expected of a method that has not replied in this stream. It is the default ReplyBytes.
+	// FirstReplyGuess is the reply size assumed for a method that has not replied in this stream. It is the default
+	// ReplyBytes.
 	FirstReplyGuess = 2 << 20
 	// A smaller reply lowers the expectation by one part in replyDecay. A method with short replies thus has 32 lines
 	// under way at first, and wire.StreamWindow after about 900 replies.

@@ -70,7 +70,7 @@ type StatusReport struct {
 	// LostCommits lists the quarantined logs with committed entries that the cluster no longer has. Each is reported
 	// until its folder is removed.
 	LostCommits []LostCommitReport `json:"lost_commits,omitempty"`
-	// SetAside gives the path and the reason if this process quarantined a log.
+	// SetAside holds the path and the reason if this process quarantined a log.
 	SetAside string       `json:"set_aside,omitempty"`
 	Peers    []PeerReport `json:"peers"`
 	// MembersIndex is the log index of the configuration in Peers. NonVoter and Change describe this node; see
