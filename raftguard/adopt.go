@@ -143,8 +143,8 @@ func eachEntry(logs raft.LogStore, do func(*raft.Log) error) error {
 	return err
 }
 
-// convertLog copies entries from logs to to, a view of the same store. With seal it copies those that lack a checksum;
-// otherwise it copies those that have one, and strips it.
+// convertLog rewrites the entries of logs through another view of the same store. With seal it rewrites those that lack
+// a checksum; otherwise it rewrites those that have one, without it.
 func convertLog(logs, to raft.LogStore, seal bool) error {
 	if err := checkRewritable(logs); err != nil {
 		return err

@@ -199,7 +199,7 @@ func (j *joiner) withhold(rpc raft.RPC, term uint64) bool {
 
 func rpcHeader() raft.RPCHeader { return raft.RPCHeader{ProtocolVersion: raft.ProtocolVersionMax} }
 
-// note stores term in in, which is j.voted or j.stood, if the replica is joining and the candidate's last log index
+// note records the term of a vote in j.voted or j.stood, if the replica is joining and the candidate's last log index
 // shows no history.
 func (j *joiner) note(in *atomic.Uint64, last, term uint64) {
 	if j.on.Load() && !j.hasHistory(last) {

@@ -20,7 +20,7 @@ type stall struct {
 	// limit is how long a write may take, or 0 before raft has started. began is the start of the current write in Unix
 	// nanoseconds, or 0 if there is none.
 	limit, began atomic.Int64
-	told         atomic.Int64 // began of the last write that was logged as stalled
+	told         atomic.Int64 // start time of the last write that was logged as stalled
 }
 
 // writing records the start of a log write; call the result when the write ends. Writes must not overlap.
