@@ -126,7 +126,8 @@ func (a memberAction) parse(args []string) (node.MemberChange, error) {
 	return change, nil
 }
 
-// beginChange asks for a change. A try whose answer was lost may have removed a member, which the next try then does not find.
+// beginChange requests a membership change. An attempt whose response was lost may have removed the member, so a
+// removal with an unknown outcome succeeds if the member is gone.
 func beginChange(ctx context.Context, client *node.Client, change node.MemberChange) (node.MembersReport, error) {
 	report, err := client.ChangeMembers(ctx, change)
 	var failed *node.CallError
@@ -149,7 +150,7 @@ func memberFailed(what string, err error) error {
 	return callFailed(what, err)
 }
 
-// findMember gives the zero value for a replica that is no member.
+// findMember returns the member with the given ID, or the zero value.
 func findMember(report node.MembersReport, id string) node.MemberReport {
 	if i := slices.IndexFunc(report.Members, func(m node.MemberReport) bool { return m.ID == id }); i >= 0 {
 		return report.Members[i]
@@ -157,13 +158,14 @@ func findMember(report node.MembersReport, id string) node.MemberReport {
 	return node.MemberReport{}
 }
 
-// awaitChange waits until the cluster has done all that it can without the operator. It asks the other members too: the one that it was told of may be the one that leaves.
+// awaitChange waits until the change is complete or needs the operator. It also polls the other members, since the
+// given replica may be the one that leaves.
 func awaitChange(c *cobra.Command, o ClientOptions, change node.MemberChange, report node.MembersReport) (node.MembersReport, error) {
 	pending := func() bool {
 		m := findMember(report, change.ID)
 		return change.Action != "move" && (m.Change == "leaving" || m.Change != "" && m.Voter)
 	}
-	o.nodes, _ = o.Addresses(c) // they were good for the first call
+	o.nodes, _ = o.Addresses(c) // already validated for the first call
 	for _, m := range report.Members {
 		if !slices.Contains(o.nodes, m.HTTP) && m.HTTP != "" {
 			o.nodes = append(o.nodes, m.HTTP)
@@ -210,7 +212,7 @@ func printMembers(c *cobra.Command, report node.MembersReport, asJSON bool) erro
 	return t.Flush()
 }
 
-// printStart says how the replica that joins is started.
+// printStart prints the command that starts the joining replica.
 func printStart(w io.Writer, report node.MembersReport, change node.MemberChange) error {
 	m := findMember(report, change.ID)
 	if m.Change != "joining" {

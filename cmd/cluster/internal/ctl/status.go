@@ -78,13 +78,13 @@ another cluster, or is still behind when --wait expires, 3 usage error.`,
 	return c
 }
 
-// silentAfter is how long status waits for a replica, if it is not told how long.
+// silentAfter is the default timeout for a replica's status.
 const silentAfter = 3 * time.Second
 
-// clusterStatus is what the replicas of a cluster say, in the order of their names.
+// clusterStatus holds the status of each replica, sorted by name.
 type clusterStatus []replicaStatus
 
-// replicaStatus is what one replica says, or why it says nothing.
+// replicaStatus is one replica's status, or the error from requesting it.
 type replicaStatus struct {
 	Address string             `json:"address"`
 	ID      string             `json:"id"`
@@ -93,7 +93,7 @@ type replicaStatus struct {
 	denied  bool
 }
 
-// askAll asks the replicas at the addresses, then those that they call their peers and that were not asked yet.
+// askAll requests the status of the replicas at the addresses, and then of their remaining peers.
 func askAll(c *cobra.Command, o *ClientOptions, client *node.Client, addresses []string) clusterStatus {
 	all := ask(c, o, client, addresses)
 	names := map[string]string{} // by address
@@ -121,7 +121,7 @@ func askAll(c *cobra.Command, o *ClientOptions, client *node.Client, addresses [
 	return all
 }
 
-// ask asks several replicas at once.
+// ask requests the status of several replicas concurrently.
 func ask(c *cobra.Command, o *ClientOptions, client *node.Client, addresses []string) clusterStatus {
 	ctx, cancel := o.Within(c)
 	defer cancel()
@@ -179,7 +179,7 @@ func (s clusterStatus) print(w io.Writer, asJSON bool) error {
 	return nil
 }
 
-// troubles says in words what is wrong, the worst first.
+// troubles describes the cluster's problems, the worst first.
 func (s clusterStatus) troubles() []string {
 	var lines []string
 	for _, r := range s {
@@ -209,12 +209,12 @@ func (s clusterStatus) troubles() []string {
 	return slices.Concat(lines, s.wayOut(), s.changes(), s.clockTroubles(), s.diskTroubles(), s.accessTroubles(), s.transfers())
 }
 
-// led reports whether one of them is the leader.
+// led reports whether any replica is the leader.
 func (s clusterStatus) led() bool {
 	return slices.ContainsFunc(s, func(r replicaStatus) bool { return r.Status != nil && r.Status.Role == "leader" })
 }
 
-// clockTroubles says whose clock is wrong, and when the time of rounds stands still.
+// clockTroubles returns the replicas' warnings about a wrong clock or a stalled round time.
 func (s clusterStatus) clockTroubles() (lines []string) {
 	for _, r := range s {
 		if r.Status != nil && r.Status.ClockWarning != "" {
@@ -224,7 +224,7 @@ func (s clusterStatus) clockTroubles() (lines []string) {
 	return lines
 }
 
-// transfers says which replicas are being sent a checkpoint, and how far that is.
+// transfers describes the progress of each replica that is receiving a checkpoint.
 func (s clusterStatus) transfers() []string {
 	var lines []string
 	for _, r := range s {
@@ -243,7 +243,7 @@ func (s clusterStatus) transfers() []string {
 	return lines
 }
 
-// diskTroubles says which replicas could not use their disk as they should, and go on all the same.
+// diskTroubles describes the disk problems of replicas that keep running despite them.
 func (s clusterStatus) diskTroubles() []string {
 	var lines []string
 	for _, r := range s {
@@ -273,7 +273,7 @@ func (s clusterStatus) differ() (a, b replicaStatus, found bool) {
 	return a, b, false
 }
 
-// sameCluster reports whether nothing is known that tells the clusters of two replicas apart.
+// sameCluster reports whether two replicas may belong to the same cluster, as far as their identities are known.
 func sameCluster(a, b *node.StatusReport) bool {
 	x, y := cmp.Or(a.Identity, a.Origin), cmp.Or(b.Identity, b.Origin)
 	if a.Origin != "" || b.Origin != "" {
@@ -282,13 +282,13 @@ func sameCluster(a, b *node.StatusReport) bool {
 	return a.Cluster == b.Cluster && (x == y || x == "" || y == "")
 }
 
-// diverged reports whether the states of replicas differ, which no waiting mends.
+// diverged reports whether the replicas' states differ, which waiting cannot fix.
 func (s clusterStatus) diverged() bool {
 	_, _, differ := s.differ()
 	return differ || slices.ContainsFunc(s, func(r replicaStatus) bool { return r.Status != nil && r.Status.State == node.StateDiverged })
 }
 
-// judge gives the exit code. What there is to say has been printed.
+// judge returns an error with the exit code. It has no text, since the problems were already printed.
 func (s clusterStatus) judge() error {
 	bad := s.diverged() || len(s.lostCommits()) > 0
 	s = s.members()

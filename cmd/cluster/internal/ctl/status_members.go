@@ -10,7 +10,7 @@ import (
 	"github.com/lockstep-raft/lockstep/node"
 )
 
-// misfits says which replicas are of no cluster yet, and which are not of one cluster though they were told so.
+// misfits describes the replicas that have not bootstrapped yet, or whose cluster differs from that of their peers.
 func (s clusterStatus) misfits() []string {
 	var lines []string
 	identities := map[string][]string{} // names by cluster and identity
@@ -22,7 +22,7 @@ func (s clusterStatus) misfits() []string {
 			lines = append(lines, fmt.Sprintf("%s is of no cluster yet: %s.", r.ID, r.Status.Founding))
 		}
 		for _, m := range r.Status.Mismatches {
-			if line := fmt.Sprintf("NOT OF ONE CLUSTER: %s.", m.Reason); !slices.Contains(lines, line) { // both sides say the same
+			if line := fmt.Sprintf("NOT OF ONE CLUSTER: %s.", m.Reason); !slices.Contains(lines, line) { // both sides report it
 				lines = append(lines, line)
 			}
 		}
@@ -46,8 +46,8 @@ func (s clusterStatus) misfits() []string {
 	return lines
 }
 
-// wayOut says what can be done when replicas without data keep the cluster from having a leader, when too many have diverged, or when there are several
-// clusters.
+// wayOut returns recovery advice for when replicas without data prevent an election, too many replicas have diverged,
+// or there are several clusters.
 func (s clusterStatus) wayOut() []string {
 	var joining []string
 	s = s.members()
@@ -88,7 +88,8 @@ func (s clusterStatus) wayOut() []string {
 	return append(lines, s.rescue(nil)...)
 }
 
-// unused reports whether a majority has just founded the cluster, and no replica that answers shows a sign of earlier data.
+// unused reports whether a majority has just bootstrapped the cluster, and no responding replica shows any earlier
+// data.
 func (s clusterStatus) unused() bool {
 	founders := 0
 	for _, r := range s {
@@ -103,13 +104,13 @@ func (s clusterStatus) unused() bool {
 	return 2*founders > len(s)
 }
 
-// rescue gives the commands that begin a new cluster with the most data that is left. Of several clusters only the
-// operator knows the right one, so each gets its commands, except that of member if that is not nil.
+// rescue returns the commands that start a new cluster from the most complete remaining data. If there are several
+// clusters, only the operator knows the right one, so it returns commands for each, except the cluster of member.
 func (s clusterStatus) rescue(member *node.StatusReport) []string {
 	var silent []string
 	for _, r := range s {
 		if r.Status != nil && r.Status.State == node.StateStarting {
-			return nil // what it has is not known yet
+			return nil // its data is not known yet
 		}
 		if r.Status == nil || r.Status.State == node.StateFailed {
 			silent = append(silent, cmp.Or(r.ID, r.Address))
@@ -139,7 +140,7 @@ func (s clusterStatus) without(member *node.StatusReport) clusterStatus {
 	})
 }
 
-// rescueFrom gives the commands that begin a new cluster with a folder of a replica.
+// rescueFrom returns the commands that start a new cluster from a replica's directory.
 func (s clusterStatus) rescueFrom(most node.FolderReport, of *node.StatusReport) []string {
 	lines := []string{fmt.Sprintf("The most is in %s of %s, up to log entry %d. To go on with it, stop all replicas, "+
 		"make new folders from it, each where its replica runs, and start the replicas with them:",
@@ -160,8 +161,8 @@ func (s clusterStatus) rescueFrom(most node.FolderReport, of *node.StatusReport)
 	return lines
 }
 
-// mostData gives the folder that goes furthest, and whose it is: a replica's own, or what one has set aside. Of several clusters the one with the most
-// rounds counts.
+// mostData returns the directory with the most up-to-date log, and its replica. It may be a data directory or a
+// quarantined one. Between clusters, the longer log wins.
 func (s clusterStatus) mostData() (most node.FolderReport, of *node.StatusReport) {
 	for _, r := range s {
 		if r.Status == nil {

@@ -30,21 +30,22 @@ func (s clusterStatus) listed(id string) bool {
 	})
 }
 
-// outdated reports whether another replica knows of a later change of members. Older programs do not say that theirs are of the first log entry.
+// outdated reports whether another replica knows of a later membership change than x. Older releases report no index
+// for the bootstrap configuration, which is at index 1.
 func (s clusterStatus) outdated(x *node.StatusReport) bool {
 	return slices.ContainsFunc(s, func(r replicaStatus) bool {
 		return r.Status != nil && sameCluster(r.Status, x) && r.Status.MembersIndex > max(x.MembersIndex, 1)
 	})
 }
 
-// catchingUp reports whether a replica lacks more than the rounds of the last second, which are on their way in any busy cluster.
+// catchingUp reports whether a replica is joining or lags by more than a second. A smaller lag is normal under load.
 func (s clusterStatus) catchingUp(x *node.StatusReport) bool {
 	return x.State == node.StateRunning && x.Leader != "" && (x.Joining || slices.ContainsFunc(s, func(r replicaStatus) bool {
 		return r.Status != nil && r.Status.Round > x.Round && time.Duration(r.Status.Time-x.Time) > time.Second
 	}))
 }
 
-// progress says in one word how far a replica is.
+// progress returns a one-word summary of a replica's replication progress.
 func (s clusterStatus) progress(x *node.StatusReport) string {
 	switch {
 	case x.State != node.StateRunning:
@@ -66,10 +67,10 @@ func vote(x *node.StatusReport) string {
 
 var commitInVersion = regexp.MustCompile(`^(?:.*[-.]\d{14}-)?([0-9a-f]{12})[0-9a-f]*`)
 
-// shortProgram is a release's name, or else the beginning of its commit.
+// shortProgram abbreviates the commit hash in a version, if it has one.
 func shortProgram(version string) string { return commitInVersion.ReplaceAllString(version, "$1") }
 
-// changes says who is catching up, and what a change of members waits for.
+// changes describes the replicas that are catching up, and what a membership change is waiting for.
 func (s clusterStatus) changes() (lines []string) {
 	for _, r := range s {
 		x := cmp.Or(r.Status, &node.StatusReport{})

@@ -7,7 +7,7 @@ import (
 	"time"
 )
 
-// waitForEver is what --wait without a time stands for.
+// waitForEver is the timeout of --wait without a value.
 const waitForEver = 100 * 365 * 24 * time.Hour
 
 // waitValue is the value of --wait: a duration or "forever".
@@ -31,10 +31,11 @@ func (w *waitValue) Set(text string) (err error) {
 	return err
 }
 
-// awaitUpToDate looks again and again until all members run, follow one leader, and have everything that was acknowledged before; or until the
-// time is over. It gives the last look, and tells now and then what it waits for.
+// awaitUpToDate polls until all members are running, follow one leader and have every write that was acknowledged
+// earlier, or until the timeout. It returns the last status, and periodically prints what it is waiting for.
 //
-// What was acknowledged shows only after a linearizable read: replicas that have all just started agree on the round of their checkpoints.
+// The target round is known only after a linearizable read: replicas that have all just restarted agree on the round of
+// their checkpoints, which may be stale.
 func awaitUpToDate(within time.Duration, look func() clusterStatus, read func() bool, progress io.Writer) (last clusterStatus, ok bool) {
 	began, tell := time.Now(), time.Second
 	for goal, known := uint64(0), false; ; time.Sleep(100 * time.Millisecond) {
@@ -54,7 +55,7 @@ func awaitUpToDate(within time.Duration, look func() clusterStatus, read func() 
 	}
 }
 
-// newest is the last round of any replica.
+// newest returns the highest round of any replica.
 func (s clusterStatus) newest() (round uint64) {
 	for _, r := range s {
 		if r.Status != nil {
@@ -64,7 +65,8 @@ func (s clusterStatus) newest() (round uint64) {
 	return round
 }
 
-// reached says whether nothing is wrong, and every replica has all up to a round. The table then shows none as catching up.
+// reached reports whether the cluster is healthy and every member has applied the given round. The table then shows
+// none as catching up.
 func (s clusterStatus) reached(round uint64) bool {
 	s = s.members()
 	for _, r := range s {

@@ -59,7 +59,7 @@ Exit codes: 0 shown, 3 no replica logged the message or usage error.`,
 
 // collectTrace returns a message's lines by time. gaps names the replicas without any.
 func (o *ClientOptions) collectTrace(c *cobra.Command, client *node.Client, id string) (steps []shownLine, gaps error) {
-	addresses, _ := o.Addresses(c) // they are good: there is a client
+	addresses, _ := o.Addresses(c) // already validated when the client was created
 	for _, r := range askAll(c, o, client, addresses) {
 		if r.Status == nil {
 			gaps = errors.Join(gaps, fmt.Errorf("%s does not answer: %s", r.Address, r.Error))
