@@ -15,7 +15,7 @@ const MaxReplicas = localcluster.MaxReplicas
 
 // AgreementConfig is what an Agreement starts from.
 type AgreementConfig struct {
-	// Replicas names the replicas, 1 to MaxReplicas; they are told to Report and Skip by their place in this list.
+	// Replicas names the replicas, 1 to MaxReplicas. Report and Skip identify them by their index in this list.
 	Replicas []string
 	// From is the newest round that existed before the run. Earlier rounds are compared where two replicas still
 	// report them, and a difference there counts, but they are not among the rounds that the run must account for.
@@ -25,12 +25,11 @@ type AgreementConfig struct {
 	Window int
 }
 
-// Agreement compares the roots that replicas report, round by round. It knows no network, clock or goroutine: the
-// same reports give the same answer in any order that does not outlast the window. It must be used by one goroutine at
-// a time.
+// Agreement compares the roots that replicas report, round by round. It uses no network, clock or goroutine: the result
+// does not depend on the order of reports, as long as they fall within the window. It is not safe for concurrent use.
 //
-// It is the exported face of the ledger that the checkers of package check use too. A round counts as compared by k replicas only
-// after k of them have reported the same root for it.
+// It wraps the ledger that package check also uses. A round counts as compared by k replicas only after k of them have
+// reported the same root for it.
 type Agreement struct {
 	replicas []string
 	roots    *ledger.Ledger[struct{}]
@@ -44,7 +43,7 @@ type ReplicaCounts struct {
 	Reported uint64 `json:"reported"`
 	// Compared counts those of them that at least one other replica has reported as well.
 	Compared uint64 `json:"compared"`
-	// Skipped counts the rounds that this replica never reported because it went on from a checkpoint behind them.
+	// Skipped counts the rounds that this replica never reported because it resumed from a later checkpoint.
 	Skipped uint64 `json:"skipped"`
 	// Repeated counts the reports of a round that this replica had reported before: rounds replayed after a restart.
 	Repeated uint64 `json:"repeated"`
@@ -55,13 +54,13 @@ type ReplicaCounts struct {
 // Root is a state's root as it is printed: 64 hexadecimal digits, in JSON too.
 type Root pagetrie.Hash
 
-// String gives the digits.
+// String returns the root in hexadecimal.
 func (r Root) String() string { return pagetrie.Hash(r).String() }
 
-// MarshalText gives the digits.
+// MarshalText encodes the root in hexadecimal.
 func (r Root) MarshalText() ([]byte, error) { return []byte(r.String()), nil }
 
-// Short is the first digits; "-" if there is no root.
+// Short returns the first digits of the root, or "-" for the zero root.
 func (r Root) Short(digits int) string {
 	if r == (Root{}) {
 		return "-"
@@ -69,7 +68,7 @@ func (r Root) Short(digits int) string {
 	return r.String()[:digits]
 }
 
-// Witness is one replica's word on a round.
+// Witness is the root that one replica reported for a round.
 type Witness struct {
 	Replica string `json:"replica"`
 	Root    Root   `json:"root"`
@@ -80,8 +79,8 @@ type Disagreement struct {
 	Round fsm.RoundNumber `json:"round"`
 	// Agreed are the replicas that had reported the first root, in the order of the cluster.
 	Agreed []Witness `json:"agreed"`
-	// Differs is the report that did not fit. It may come from a replica that is in Agreed as well: then the round
-	// gave another root when it was replayed after a restart.
+	// Differs is the conflicting report. Its replica may also be in Agreed, if replaying the round after a restart
+	// produced a different root.
 	Differs Witness `json:"differs"`
 }
 
@@ -95,7 +94,7 @@ func (d *Disagreement) String() string {
 		d.Round, strings.Join(names, ", "), d.Agreed[0].Root, d.Differs.Replica, d.Differs.Root)
 }
 
-// NewAgreement starts with no reports.
+// NewAgreement returns an Agreement with no reports.
 //
 // Preconditions: between 1 and MaxReplicas replicas.
 func NewAgreement(c AgreementConfig) *Agreement {
@@ -106,8 +105,8 @@ func NewAgreement(c AgreementConfig) *Agreement {
 		roots: ledger.New(ledger.Config[struct{}]{Replicas: len(c.Replicas), From: uint64(c.From), Window: uint64(max(c.Window, 0))})}
 }
 
-// Report takes a replica's word that the state after a round has a root. It returns the disagreement that this report
-// brings to light, or nil. After the first disagreement the Agreement stays as it is and returns it again.
+// Report records a replica's root after a round, and returns the disagreement that this reveals, or nil. After the
+// first disagreement it ignores reports and keeps returning that disagreement.
 //
 // Preconditions: the round is at least 1.
 func (a *Agreement) Report(replica int, att fsm.Attestation) *Disagreement {
@@ -123,8 +122,8 @@ func (a *Agreement) Report(replica int, att fsm.Attestation) *Disagreement {
 	return a.found
 }
 
-// Skip notes that a replica went on from a checkpoint and will not report the rounds first to last. Rounds that it has
-// reported stay reported.
+// Skip records that a replica resumed from a checkpoint and will not report the rounds first to last. Rounds that it
+// already reported are unaffected.
 func (a *Agreement) Skip(replica int, first, last fsm.RoundNumber) {
 	if a.found == nil {
 		a.roots.Skip(replica, uint64(first), uint64(last))
@@ -152,7 +151,7 @@ func (a *Agreement) Disagreement() *Disagreement { return a.found }
 
 // AgreementCounts is a summary of what was compared so far.
 type AgreementCounts struct {
-	// Rounds is how many rounds came after AgreementConfig.From, as far as anybody has reported.
+	// Rounds is the number of reported rounds after AgreementConfig.From.
 	Rounds uint64 `json:"rounds"`
 	// Witnessed[k] is how many of them exactly k replicas reported; only k >= 2 was compared.
 	Witnessed []uint64 `json:"witnessed"`
@@ -171,7 +170,7 @@ func (c AgreementCounts) Missing(replica int) uint64 {
 	return c.Rounds - c.Replicas[replica].Reported - c.Replicas[replica].Skipped
 }
 
-// Counts summarises the reports so far. The result is the caller's.
+// Counts summarises the reports so far. The caller owns the result.
 func (a *Agreement) Counts() AgreementCounts { return a.countsUpTo(a.Newest()) }
 
 // countsUpTo is Counts without the rounds after last.

@@ -12,8 +12,8 @@ import (
 	"github.com/lockstep-raft/lockstep/node"
 )
 
-// remoteCaller sends one client's messages: updates in its session, queries and changes of a canister's life outside it. Each is a call in the
-// run's history.
+// remoteCaller sends one client's messages: updates in its session, queries and lifecycle changes outside it. It
+// records each call in the run's history.
 type remoteCaller struct {
 	client  *node.Client
 	session *node.Session
@@ -23,10 +23,10 @@ type remoteCaller struct {
 	number  uint32
 	// sequence counts the session's updates, as the session does.
 	sequence uint64
-	reason   string // what the last response says beside its status
+	reason   string // text of the last response
 }
 
-// Reason is why the last call ended as it did; "" if nobody said.
+// Reason returns the explanation in the last response, or "".
 func (c *remoteCaller) Reason() string { return c.reason }
 
 // Call sends a message and waits for its outcome.

@@ -13,7 +13,7 @@ import (
 	"github.com/lockstep-raft/lockstep/fsm"
 )
 
-// judge stops observing and draws the conclusion. The folder of a run that disagreed or lost a replica stays.
+// judge stops the observer and returns the verdict. It keeps the directory if the run disagreed or lost a replica.
 func (r *run) judge(elapsed time.Duration, settled bool, goal fsm.RoundNumber) (*Verdict, error) {
 	r.observer.Finish(r.ctx)
 	checks := r.conclude(settled)
@@ -37,10 +37,10 @@ func (r *run) judge(elapsed time.Duration, settled bool, goal fsm.RoundNumber) (
 	return &v, nil
 }
 
-// conclude ends the history and gives what the checkers say of it.
+// conclude ends the history and returns the checkers' verdict.
 //
-// A run does not know what was done to its replicas from outside, so a replica that stays away is no violation. The history then breaks off:
-// what it lacks may still happen.
+// A run cannot know what was done to its replicas from outside, so a missing replica is not a violation. The history is
+// then left without an Ended event, so that checkers treat missing events as undecided.
 func (r *run) conclude(settled bool) check.Verdict {
 	last, views := history.Event{Kind: history.Ended, Text: r.early}, r.observer.Views()
 	if !settled || r.lost() || slices.ContainsFunc(views, func(v ReplicaView) bool { return !v.Reachable }) {
@@ -50,7 +50,7 @@ func (r *run) conclude(settled bool) check.Verdict {
 	return r.record.suite.Finish(r.ctx)
 }
 
-// overrule puts the run's judgement in place of the checkers', if it is worse: the observer sees what no history has.
+// overrule replaces the checkers' judgement with the run's if that is worse: the observer sees more than the history.
 func (v Verdict) overrule(checks check.Verdict) check.Verdict {
 	if j := v.Judgement.Check(); j != check.Agreed && j != checks.Judgement {
 		checks.Judgement, checks.Sentence, checks.Outside = j, v.Sentence, true

@@ -14,24 +14,24 @@ import (
 	"github.com/lockstep-raft/lockstep/fsm"
 )
 
-// ErrRefused marks a call that certainly did not happen. Any other error of a Caller means that nobody knows.
+// ErrRefused marks a call that certainly had no effect. After any other error from a Caller, the outcome is unknown.
 var ErrRefused = errors.New("refused")
 
-// Caller is one client's way to the cluster, used by one goroutine.
+// Caller is one client's connection to the cluster. It is used by one goroutine.
 type Caller interface {
 	// Call sends a message and waits for its outcome.
 	Call(ctx context.Context, m workload.Message) (fsm.Status, error)
 }
 
-// DriverConfig says who sends what.
+// DriverConfig configures StartDriver.
 type DriverConfig struct {
-	// Clients is the number of concurrent clients, each with one message on its way at a time; at least 1.
+	// Clients is the number of concurrent clients, at least 1. Each has one message in flight at a time.
 	Clients int
 	// Connect makes a client's Caller, with a session of its own. It is called again when the session has expired.
 	Connect func(ctx context.Context, client int) (Caller, error)
-	// Messages gives a client's messages.
+	// Messages returns a client's messages.
 	Messages func(client int) workload.Messages
-	// Grace is how long calls that are on their way at the end may still take; 0 means 10 s.
+	// Grace is how long Stop waits for in-flight calls; 0 means 10 s.
 	Grace time.Duration
 }
 
@@ -45,7 +45,7 @@ type Traffic struct {
 	Unknown uint64 `json:"unknown"`
 	// LastError is the newest of those errors.
 	LastError string `json:"last_error,omitempty"`
-	// Methods tells how the calls of each method ended, and why.
+	// Methods counts the outcomes of each method's calls, with their reasons.
 	Methods []check.CallCount `json:"methods,omitempty"`
 	// Latency is that of acknowledged updates; QueryLatency that of answered queries.
 	Latency      Latency `json:"latency"`
@@ -71,7 +71,7 @@ type Latency struct {
 	Max   time.Duration `json:"max_ns"`
 }
 
-// Bounds of what the histograms can tell apart: longer calls count as the longest.
+// The range of the latency histograms. Values outside it are clamped.
 const (
 	latencyLeast = time.Microsecond
 	latencyMost  = 10 * time.Minute
@@ -93,7 +93,7 @@ type Driver struct {
 	cfg     DriverConfig
 	issue   context.Context // ends when no new message may be sent
 	stop    context.CancelFunc
-	call    context.Context // ends when calls on their way are given up
+	call    context.Context // ends when in-flight calls are abandoned
 	abandon context.CancelFunc
 	running sync.WaitGroup
 
@@ -107,7 +107,7 @@ type Driver struct {
 // retryPause is what a client waits after an error, so that a cluster in trouble is not flooded.
 const retryPause = 50 * time.Millisecond
 
-// StartDriver lets the clients loose. The caller must call Stop.
+// StartDriver starts the clients. The caller must call Stop.
 func StartDriver(c DriverConfig) *Driver {
 	if c.Grace == 0 {
 		c.Grace = 10 * time.Second
@@ -126,8 +126,8 @@ func StartDriver(c DriverConfig) *Driver {
 	return d
 }
 
-// Stop lets the calls that are on their way finish, for as long as the grace, and ends the clients. If ctx ends first,
-// the calls are given up at once. Stop may be called again.
+// Stop waits up to DriverConfig.Grace for in-flight calls and ends the clients. If ctx ends first, it abandons the
+// calls at once. Stop may be called more than once.
 func (d *Driver) Stop(ctx context.Context) {
 	d.stop()
 	ctx, cancel := context.WithTimeout(ctx, d.cfg.Grace)
@@ -147,7 +147,7 @@ func (d *Driver) client(number int) {
 			var err error
 			if caller, err = d.cfg.Connect(d.issue, number); err != nil {
 				if d.issue.Err() != nil {
-					return // it is over: that a session could not be opened any more is no error
+					return // the run is over, so this failure does not count
 				}
 				caller = nil
 				d.failed(fmt.Errorf("%w: open a session: %w", ErrRefused, err))
@@ -160,7 +160,7 @@ func (d *Driver) client(number int) {
 	}
 }
 
-// send sends one message and books what became of it; the status is 0 after an error.
+// send sends one message and records its outcome. It returns status 0 after an error.
 func (d *Driver) send(caller Caller, m workload.Message) fsm.Status {
 	began := time.Now()
 	status, err := caller.Call(d.call, m)
@@ -201,7 +201,7 @@ func (d *Driver) book(m workload.Message, end, reason string) {
 	d.ends.Add(check.CallCount{Method: m.Title(), Query: m.Query, Ended: end, Reason: reason})
 }
 
-// failed books an error and pauses.
+// failed records an error and pauses.
 func (d *Driver) failed(err error) {
 	d.mu.Lock()
 	if errors.Is(err, ErrRefused) {
@@ -217,7 +217,7 @@ func (d *Driver) failed(err error) {
 	}
 }
 
-// Traffic is what became of the calls so far. The result is the caller's.
+// Traffic returns the outcomes of the calls so far. The caller owns the result.
 func (d *Driver) Traffic() Traffic {
 	d.mu.Lock()
 	defer d.mu.Unlock()

@@ -19,7 +19,8 @@ const (
 // maxMethodRows bounds the table by method.
 const maxMethodRows = 60
 
-// MethodTable tells how the calls of each method ended, and why, as people read it: an empty line and a table, or "" without a call.
+// MethodTable formats the outcomes and reasons of each method's calls as a blank line and a table. It returns "" if
+// there are no calls.
 func MethodTable(calls []check.CallCount) string {
 	if len(calls) == 0 {
 		return ""

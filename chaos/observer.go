@@ -11,9 +11,9 @@ import (
 
 // ReplicaReport is what a replica says about itself at one moment.
 type ReplicaReport struct {
-	// Incarnation is another text whenever the replica has been started again.
+	// Incarnation changes whenever the replica restarts.
 	Incarnation string
-	// Role is its part in Raft (leader, follower, candidate), in Term.
+	// Role is its Raft role (leader, follower or candidate) in Term.
 	Role string
 	Term uint64
 	// Round is the newest round that it has applied, Root the state's root after it.
@@ -38,7 +38,7 @@ type ReplicaReport struct {
 
 // ReplicaCounters are what a replica counts since its process started.
 type ReplicaCounters struct {
-	// Process is another text whenever another process counts.
+	// Process identifies the process. It changes when a new one starts.
 	Process string
 	// Checkpoints counts those it has written, Failed those that it could not write, Installs those it was sent by a leader.
 	Checkpoints, Failed, Installs uint64
@@ -48,15 +48,16 @@ type ReplicaCounters struct {
 type Replica interface {
 	Report(ctx context.Context) (ReplicaReport, error)
 	Counters(ctx context.Context) (ReplicaCounters, error)
-	// Roots gives the roots of at most limit rounds from a round on, ascending and without gaps. It begins later than
-	// asked if the replica does not know the earlier ones.
+	// Roots returns the roots of at most limit consecutive rounds, starting at from, or later if the replica does not
+	// have the earlier ones.
 	Roots(ctx context.Context, from fsm.RoundNumber, limit int) ([]fsm.Attestation, error)
 }
 
 // ReplicaView is what an Observer knows about a replica.
 type ReplicaView struct {
 	Name string
-	// Reachable is whether the last question was answered; Report is from the last answer, Asked when it was asked.
+	// Reachable reports whether the last poll succeeded. Report is the last response, and Asked is when it was
+	// requested.
 	Reachable bool
 	Report    ReplicaReport
 	Asked     time.Time
@@ -67,19 +68,19 @@ type ReplicaView struct {
 	Counters ReplicaCounters
 }
 
-// ObserverConfig says whom to observe.
+// ObserverConfig configures StartObserver.
 type ObserverConfig struct {
 	Names    []string
 	Replicas []Replica
 	// From is as in AgreementConfig.
 	From fsm.RoundNumber
-	// Every is the pause between two questions to one replica; 0 means 100 ms. Timeout bounds the answer; 0 means 2 s.
+	// Every is the interval between polls of a replica; 0 means 100 ms. Timeout limits each request; 0 means 2 s.
 	Every, Timeout time.Duration
 	Log            *slog.Logger
 }
 
-// Observer asks every replica again and again for its state and the roots of its rounds, and has an Agreement judge
-// them. One goroutine a replica runs from StartObserver to Stop.
+// Observer polls every replica for its status and roots, and passes the roots to an Agreement. It runs one goroutine
+// per replica from StartObserver to Stop.
 type Observer struct {
 	cfg       ObserverConfig
 	cancel    context.CancelFunc
@@ -92,13 +93,13 @@ type Observer struct {
 	watchers  []*watcher
 }
 
-// rootsAtOnce bounds the roots asked for in one question; countersEvery is how often counters are asked for.
+// rootsAtOnce limits the roots in one request. countersEvery is the polling interval for counters.
 const (
 	rootsAtOnce   = 4096
 	countersEvery = time.Second
 )
 
-// StartObserver begins to ask.
+// StartObserver starts polling the replicas.
 //
 // Preconditions: as many names as replicas.
 func StartObserver(c ObserverConfig) *Observer {
@@ -123,13 +124,13 @@ func StartObserver(c ObserverConfig) *Observer {
 	return o
 }
 
-// Stop ends the questions; what is known stays. It may be called again.
+// Stop stops polling and keeps the results. It may be called more than once.
 func (o *Observer) Stop() {
 	o.cancel()
 	o.running.Wait()
 }
 
-// Finish ends the questions with a last one for the counters.
+// Finish stops polling and fetches the counters one last time.
 func (o *Observer) Finish(ctx context.Context) {
 	o.Stop()
 	for i, w := range o.watchers {
@@ -149,7 +150,7 @@ func (o *Observer) Disagreement() *Disagreement {
 	return o.agreement.Disagreement()
 }
 
-// Counts says what was compared so far.
+// Counts summarises the roots compared so far.
 func (o *Observer) Counts() AgreementCounts {
 	o.mu.Lock()
 	defer o.mu.Unlock()
@@ -188,8 +189,8 @@ func (o *Observer) countsUpTo(last fsm.RoundNumber) AgreementCounts {
 	return o.agreement.countsUpTo(last)
 }
 
-// Settled reports whether every replica has been asked after a moment, applies rounds, and has reported its roots up to
-// the newest round that any of them knows.
+// Settled reports whether every replica was polled after the given time, is still applying rounds, and has reported its
+// roots up to the newest round of any replica.
 func (o *Observer) Settled(after time.Time) bool {
 	o.mu.Lock()
 	defer o.mu.Unlock()

@@ -37,7 +37,7 @@ type ReplicaProgress struct {
 	CheckpointFailure string `json:"checkpoint_failure,omitempty"`
 }
 
-// States of a replica while it comes up: its process has not been heard of yet, or it has not caught up with a new folder.
+// States of a starting replica: its new process has not responded yet, or it has a new directory and has not caught up.
 const (
 	stateStarting = "starting"
 	stateJoining  = "joining"
@@ -105,7 +105,7 @@ func duration(d time.Duration) string {
 	return d.Round(time.Microsecond).String()
 }
 
-// number writes thousands apart.
+// number formats n with thousands separators.
 func number(n uint64) string {
 	s := strconv.FormatUint(n, 10)
 	for i := len(s) - 3; i > 0; i -= 3 {
@@ -114,7 +114,7 @@ func number(n uint64) string {
 	return s
 }
 
-// count is a number with its noun.
+// count formats n followed by the singular or plural noun.
 func count(n uint64, one, many string) string {
 	if n == 1 {
 		return "1 " + one

@@ -14,8 +14,8 @@ import (
 	"github.com/lockstep-raft/lockstep/chaos/report"
 )
 
-// record is the history of a run: what its replicas' processes and its clients tell, judged by all checkers as it comes. A run is a chaos run
-// without faults: its history is healed from the beginning.
+// record is the history of a run: the events of its replicas and clients, checked online by all checkers. A run is a
+// chaos run without faults, so its history is healed from the start.
 type record struct {
 	recorder *history.Recorder
 	suite    *check.Suite
@@ -29,17 +29,17 @@ type record struct {
 
 	mu     sync.Mutex
 	over   bool     // the history has its last event
-	rounds []uint64 // the newest round that each replica has told of
-	newest uint64   // the newest round that a replica or a client has told of
+	rounds []uint64 // the newest round that each replica has reported
+	newest uint64   // the newest round that any replica or client has reported
 }
 
-// recordWindow bounds what the checkers of a run remember: it may go on for weeks.
+// recordWindow limits the checkers' memory, since a run may last for weeks.
 const recordWindow = 1 << 15
 
 // endless is a number of events that no run reaches.
 const endless = math.MaxInt
 
-// newRecord begins a history with a header that says what the plan does not. dir is the folder of its report; "" for none.
+// newRecord starts a history, completing the header from the plan. dir is the report directory, or "" for none.
 func newRecord(header history.Header, p *plan.Plan, dir string) (*record, error) {
 	header.Seed, header.Plan, header.Layer = p.Seed, history.DigestOf([]byte(p.String())), "real"
 	r := &record{violated: make(chan struct{}), began: time.Now(), rounds: make([]uint64, header.Replicas),
@@ -59,7 +59,7 @@ func newRecord(header history.Header, p *plan.Plan, dir string) (*record, error)
 	return r, err
 }
 
-// add records an event, at the time of now.
+// add records an event with the current time.
 func (r *record) add(e history.Event) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
@@ -85,7 +85,8 @@ func (r *record) newestRound() uint64 {
 	return r.newest
 }
 
-// reached reports whether every replica has told of a round. What replicas tell comes later than what they answer when they are asked.
+// reached reports whether every replica has recorded the round in the history. Events lag behind the responses to
+// polls.
 func (r *record) reached(round uint64) bool {
 	r.mu.Lock()
 	defer r.mu.Unlock()

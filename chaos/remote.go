@@ -17,14 +17,14 @@ import (
 	"github.com/lockstep-raft/lockstep/pagetrie"
 )
 
-// remote is a cluster as its clients see it: over the client ports, and by nothing else.
+// remote accesses a cluster as its clients do, through the client ports only.
 type remote struct {
 	names     []string
 	addresses []string
 	replicas  []Replica
-	client    *node.Client      // for everything that is no client's message
+	client    *node.Client      // for all requests other than the clients' messages
 	modules   []workload.Module // that were to be installed
-	record    *record           // is told of the driver's calls
+	record    *record           // records the driver's calls
 	monitor   *monitor.Monitor  // nil without properties
 
 	mu      sync.Mutex
@@ -110,7 +110,8 @@ func (r *remote) install(ctx context.Context, modules []workload.Module) error {
 	return nil
 }
 
-// installOne tries to install a module once. Without an error the canister is there, or the try's end is unknown.
+// installOne makes one attempt to install a module and reports whether the canister exists. false with a nil error
+// means that the outcome is unknown.
 func (r *remote) installOne(ctx context.Context, m workload.Module) (there bool, err error) {
 	response, err := r.client.Install(node.WithCaller(ctx, m.Caller), m.Name, m.Wasm, m.Arg)
 	var call *node.CallError
@@ -122,15 +123,15 @@ func (r *remote) installOne(ctx context.Context, m workload.Module) (there bool,
 	case response.Status == fsm.StatusReplied || response.Status == fsm.StatusNoReply:
 		return true, nil
 	}
-	// An earlier try of unknown end may have made it after all.
+	// An earlier attempt with an unknown outcome may have succeeded.
 	if there, err := r.has(ctx, m); there || err != nil {
 		return there, err
 	}
 	return false, m.NotInstalled(response.Status, response.Text)
 }
 
-// has reports whether the cluster has a canister with this name and module, as far as its replicas answer: one may have been
-// killed and be on its way back. Another module under the name is an error, and so is it if nobody answers.
+// has reports whether any responding replica has a canister with this name and module; others may be restarting. It
+// returns an error if the name has a different module or if no replica responds.
 func (r *remote) has(ctx context.Context, m workload.Module) (bool, error) {
 	found, silent := false, []error(nil)
 	for _, address := range r.addresses {
@@ -174,7 +175,8 @@ func (r *remote) complete(ctx context.Context, given []workload.Module, needed [
 	return modules, nil
 }
 
-// Equipment is what a cluster's replicas really use, where they were told to choose. "" is unknown.
+// Equipment is the tracker and optimisation level that the replicas actually use, after resolving automatic choices. ""
+// means unknown.
 type Equipment struct {
 	Tracker, OptLevel string
 }
@@ -188,7 +190,7 @@ func (r *remote) equipment(ctx context.Context) Equipment {
 	return Equipment{Tracker: status.Tracker, OptLevel: status.OptLevel}
 }
 
-// connect gives one of the driver's clients a session. Each asks another replica first.
+// connect opens a session for one of the driver's clients. Each client tries a different replica first.
 func (r *remote) connect(ctx context.Context, number int) (Caller, error) {
 	client, err := r.clientOf(number)
 	if err != nil {

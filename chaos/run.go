@@ -14,13 +14,13 @@ import (
 	"github.com/lockstep-raft/lockstep/fsm"
 )
 
-// RunConfig says what Run does.
+// RunConfig configures Run.
 type RunConfig struct {
 	Cluster ClusterConfig
 	// Modules are installed before the clients start; those that the cluster's folder has already are not.
 	Modules []workload.Module
-	// Needed names canisters that the messages call and Modules need not have: if the cluster has one it stays as it is,
-	// otherwise the canister of that name that comes with Lockstep is installed.
+	// Needed names canisters that the messages call but Modules may lack. If the cluster has no such canister, the
+	// built-in canister of that name is installed.
 	Needed []string
 	// Arguments, if not nil, sets the install arguments of modules, given the principals that all canisters will have.
 	Arguments func(modules []workload.Module, principals map[string]string) error
@@ -28,7 +28,7 @@ type RunConfig struct {
 	Installed func([]Canister)
 	// NoProperties turns the check of the canisters' properties off.
 	NoProperties bool
-	// Messages gives a client's messages; Clients is their number, at least 1.
+	// Messages returns a client's messages. Clients is the number of clients, at least 1.
 	Messages func(client int) workload.Messages
 	Clients  int
 	// Duration is how long the clients run; 0 means until Rounds or Stop.
@@ -38,34 +38,35 @@ type RunConfig struct {
 	Rounds uint64
 	// Stop ends the run early when it is closed; the run is judged all the same.
 	Stop <-chan struct{}
-	// Started is told when the processes run, Ready when the clients are about to start, Progressed every Every (0 means 1 s) while the clients run and once when
-	// they have ended, Settling if the replicas then take more than a second to reach the same round. All are called by
-	// Run's goroutine; all may be nil.
+	// Started is called when the processes are running, and Ready when the clients are about to start. Progressed is
+	// called at intervals of Every (0 means 1 s) while the clients run, and once after they end. Settling is called if
+	// the replicas then take over a second to reach the same round. All run on Run's goroutine and may be nil.
 	Started    func(*Cluster)
 	Ready      func(Equipment)
 	Progressed func(Progress)
 	Settling   func()
 	Every      time.Duration
 	Log        *slog.Logger
-	// Report is the folder of a report as chaos runs have one; "" for none. It must not hold a report yet. Seed and Version are told there.
+	// Report is the directory for a chaos report, or "" for none. It must not already hold one. Seed and Version are
+	// recorded in it.
 	Report, Version string
 	Seed            uint64
 }
 
-// Times that Run allows for what comes before and after the clients' part.
+// Timeouts and retries for starting and stopping a run.
 const (
 	readyWithin  = 60 * time.Second
 	settleWithin = 30 * time.Second
 	stopWithin   = 10 * time.Second
 	startTries   = 3
-	// A checkpoint that is under way at the end may take as long. After that it is given up: the log has all that it would have.
+	// checkpointWithin is how long to wait for checkpoints at the end. Abandoning one is safe: the log has its data.
 	checkpointWithin = 10 * time.Second
 )
 
-// Run starts a cluster, runs clients against it while the roots are compared, judges what was seen and stops everything.
-// The error is for runs that could not be made; a run that was made has a verdict, whatever it says. When ctx ends, all
-// is killed at once and the error is ctx's. Nothing stays behind but a folder that was named, kept, or holds evidence: of a
-// disagreement, or of why a replica ended.
+// Run starts a cluster, runs clients against it while comparing roots, and stops everything. It returns a verdict, good
+// or bad, if the run took place, and an error if it could not. If ctx ends, Run kills everything and returns ctx's
+// error. It removes the directory unless it was named or kept, or holds evidence of a disagreement or of why a replica
+// exited.
 func Run(ctx context.Context, c RunConfig) (*Verdict, error) {
 	r := &run{RunConfig: c, ctx: ctx, patience: settleWithin}
 	if r.Every == 0 {
@@ -75,7 +76,7 @@ func Run(ctx context.Context, c RunConfig) (*Verdict, error) {
 	return verdict, errors.Join(err, r.close())
 }
 
-// run is a Run on its way.
+// run holds the state of one call to Run.
 type run struct {
 	RunConfig
 	ctx       context.Context
@@ -88,7 +89,7 @@ type run struct {
 	installed []Canister
 	began     time.Time // of the clients
 	before    reading
-	// patience is how long the run waits for a new round, and for the replicas to settle.
+	// patience is the timeout for a new round, and for the replicas to settle.
 	patience time.Duration
 	// grown is when the number of rounds last grew. early says why the run gave up before it had its Rounds.
 	grown reading
@@ -198,7 +199,7 @@ func (r *run) drive() time.Duration {
 	return elapsed
 }
 
-// roundsOver reports whether the run has its Rounds, or would wait for them for ever.
+// roundsOver reports whether the run has reached its Rounds, or has timed out waiting for the next one.
 func (r *run) roundsOver() bool {
 	rounds := r.observer.Counts().Rounds
 	if rounds > r.grown.rounds || r.record.busy.Now() != "" {
@@ -220,7 +221,7 @@ func (r *run) lost() bool {
 	return false
 }
 
-// progress tells how far the run is.
+// progress reports the run's progress to Progressed.
 func (r *run) progress() {
 	now, acked := time.Now(), r.driver.Traffic().Acknowledged()
 	counts := r.observer.Counts()
@@ -255,7 +256,7 @@ func (r *run) plan(replicas int) *plan.Plan {
 	return p
 }
 
-// canisters names those that the run works with.
+// canisters returns the names of the canisters that the run uses.
 func (r *run) canisters() []string {
 	names := slices.Clone(r.Needed)
 	for _, m := range r.Modules {

@@ -10,11 +10,13 @@ import (
 	"github.com/lockstep-raft/lockstep/fsm"
 )
 
-// busyAfter is how long the replicas are waited for to be at one round. After that canisters keep them busy, if all get on.
+// busyAfter is how long settle waits for all replicas to be at the same round. After that it assumes that canisters
+// keep creating rounds, provided that all replicas make progress.
 const busyAfter = 3 * time.Second
 
-// settle waits until every replica has been seen at the newest round, and the history has it too. It does not wait for what cannot come any more.
-// If canisters go on making rounds, it is enough that every replica is beyond goal, the newest round when the clients ended.
+// settle waits until every replica is at the newest round, both by polling and in the history. It gives up early on a
+// disagreement or a lost replica. If canisters keep creating rounds, it is enough that every replica is past goal, the
+// newest round when the clients ended.
 func (r *run) settle(goal fsm.RoundNumber) bool {
 	ctx, release := r.record.busy.UntilInterrupted(r.ctx, r.Stop)
 	defer release()
@@ -57,8 +59,8 @@ func unsettled(views []ReplicaView) string {
 	return "the replicas did not settle: " + strings.Join(each, ", ")
 }
 
-// awaitCheckpoints lets replicas finish the checkpoints that are due, since those who asked for one every few rounds expect to find
-// it, however fast the rounds were.
+// awaitCheckpoints waits for replicas to finish checkpoints that are due. A user who asks for one every few rounds
+// expects to find it, however fast the rounds were.
 func (r *run) awaitCheckpoints() {
 	ctx, cancel := context.WithTimeout(r.ctx, checkpointWithin)
 	defer cancel()
@@ -68,14 +70,14 @@ func (r *run) awaitCheckpoints() {
 		select {
 		case <-ctx.Done():
 			return
-		case <-r.Stop: // somebody wants the end now
+		case <-r.Stop: // the user asked to stop now
 			return
 		case <-tick.C:
 		}
 	}
 }
 
-// checkpointDue reports whether a replica is to take a checkpoint now, or is at it.
+// checkpointDue reports whether a replica's checkpoint is due or in progress.
 func checkpointDue(v ReplicaView) bool {
 	now := v.Report
 	return now.CheckpointEvery > 0 && now.CheckpointFailure == "" && uint64(now.Round) >= uint64(now.Checkpoint)+now.CheckpointEvery

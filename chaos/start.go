@@ -13,8 +13,7 @@ import (
 	"github.com/lockstep-raft/lockstep/fsm"
 )
 
-// start brings the cluster up to the moment at which clients can start. A temporary cluster that lost a port to somebody
-// else is started anew.
+// start prepares the cluster for the clients. It retries a temporary cluster whose port was taken by another process.
 func (r *run) start(ctx context.Context) error {
 	for try := 1; ; try++ {
 		err := r.startOnce(ctx)
@@ -55,7 +54,7 @@ func (r *run) startOnce(ctx context.Context) error {
 		r.watchStart(ctx, cancel)
 	}()
 	err = r.equip(ctx)
-	cause := context.Cause(ctx) // before it is cancelled here: a replica that has failed explains everything else
+	cause := context.Cause(ctx) // read before cancel: a failed replica explains any other error
 	cancel(nil)
 	<-watched
 	if err != nil && cause != nil {
@@ -93,7 +92,7 @@ func (r *run) waitLeader(ctx context.Context) error {
 	return r.cluster.WaitReady(ctx, func() bool { return r.remote.hasLeader(ctx) })
 }
 
-// Of watchStart: the pause between two looks, and how long a replica may take to answer one.
+// The polling interval and request timeout of watchStart.
 const (
 	lookEvery  = 100 * time.Millisecond
 	lookWithin = 2 * time.Second
@@ -116,8 +115,8 @@ func (r *run) watchStart(ctx context.Context, cancel context.CancelCauseFunc) {
 	}
 }
 
-// failures says which replicas have failed for good, and why; nil if none has. A replica that found its state to be another
-// one than the leader's is no failure: it is what the run is to show.
+// failures returns the errors of replicas that have failed permanently, or nil. Divergence from the leader is not a
+// failure here: it is what the run is meant to detect.
 func (r *run) failures(ctx context.Context) error {
 	var errs failedReplicas
 	for i, replica := range r.remote.replicas {
@@ -149,5 +148,5 @@ func (f failedReplicas) Error() string {
 	return "the cluster could not be started: " + strings.Join(texts, "; ")
 }
 
-// Unwrap gives the reasons.
+// Unwrap returns the replicas' errors.
 func (f failedReplicas) Unwrap() []error { return f }

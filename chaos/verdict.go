@@ -11,10 +11,10 @@ import (
 	"github.com/lockstep-raft/lockstep/fsm"
 )
 
-// Judgement is the word that a run without faults has for a check.Judgement.
+// Judgement is the result of a run without faults. It corresponds to a check.Judgement.
 type Judgement string
 
-// The judgements. Undecided is never rounded up: a run that could not look at everything has not agreed.
+// The judgements. A run that could not check everything is Undecided, never Agreed.
 const (
 	Agreed    Judgement = "agreed"
 	Disagreed Judgement = "disagreed"
@@ -25,7 +25,7 @@ const (
 
 var judgementWords = []Judgement{check.Agreed: Agreed, check.Violated: Disagreed, check.Undecided: Undecided}
 
-// Check is the judgement that the word stands for. It has the exit code.
+// Check returns the corresponding check.Judgement, which provides the exit code.
 func (j Judgement) Check() check.Judgement {
 	if j == Violated {
 		return check.Violated
@@ -50,7 +50,7 @@ type Evidence struct {
 	// Counts is without them.
 	UnderWay uint64
 	Traffic  Traffic
-	// Checks is what all checkers of chaos runs say of the run's history; nil for a run without one.
+	// Checks is the checkers' verdict on the run's history, or nil if there is no history.
 	Checks *check.Verdict
 	// Audits has the full memory audit of each replica. Run always sets it.
 	Audits []MemoryAudit
@@ -61,7 +61,7 @@ type Evidence struct {
 // Verdict is what a run ends with.
 type Verdict struct {
 	Judgement Judgement `json:"judgement"`
-	// Sentence says it in words, with the reasons.
+	// Sentence states the judgement and its reasons.
 	Sentence     string           `json:"sentence"`
 	Replicas     []ReplicaVerdict `json:"replicas"`
 	Rounds       AgreementCounts  `json:"rounds"`
@@ -138,7 +138,7 @@ func Judge(e Evidence) Verdict {
 	return v
 }
 
-// openChecks says what the checkers could not decide. Liveness is left out: a run may send nothing but queries.
+// openChecks returns the checkers' undecided findings. It omits liveness, because a run may send only queries.
 func openChecks(findings []check.Finding) (open []string) {
 	for _, f := range findings {
 		if f.State == check.Open && f.Checker != "liveness" {
@@ -148,8 +148,8 @@ func openChecks(findings []check.Finding) (open []string) {
 	return open
 }
 
-// checkpointTrouble says which replicas could not take checkpoints that were due. Their roots are as good as ever, but their
-// logs grow, and what a log holds must be replayed at the next start.
+// checkpointTrouble describes the replicas that failed to take due checkpoints. Their roots are still valid, but their
+// logs grow and must be replayed at the next start.
 func checkpointTrouble(v Verdict) string {
 	var b strings.Builder
 	for _, r := range v.Replicas {
@@ -193,7 +193,7 @@ func judgeReplica(e Evidence, i int) ReplicaVerdict {
 	return r
 }
 
-// disagreements says what shows that two replicas differ.
+// disagreements describes the evidence that replicas differ.
 func disagreements(v Verdict) []string {
 	var found []string
 	if v.Disagreement != nil {
@@ -207,7 +207,7 @@ func disagreements(v Verdict) []string {
 	return found
 }
 
-// doubts says what keeps the run from having shown agreement.
+// doubts returns the reasons why the run did not demonstrate agreement.
 func doubts(v Verdict, e Evidence) []string {
 	var d []string
 	if e.early != "" {

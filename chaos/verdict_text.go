@@ -35,7 +35,7 @@ func (v Verdict) Write(w io.Writer) error {
 	return err
 }
 
-// held names the checks that had something to look at and found nothing wrong.
+// held returns the names of the checkers that checked something and found no violation.
 func (v Verdict) held() (names []string) {
 	for _, f := range v.Checks {
 		if f.State == check.Held && f.Checked > 0 {

@@ -9,12 +9,12 @@ import (
 	"github.com/lockstep-raft/lockstep/fsm"
 )
 
-// watcher is the state of one replica's questions. It is used by its goroutine, and after that has ended by Finish.
+// watcher holds the polling state for one replica. Only its goroutine uses it, and Finish after that has exited.
 type watcher struct {
 	*Observer
 	replica  int
 	next     fsm.RoundNumber // the round to ask for
-	last     ReplicaReport   // of the last answer, answered says that there was one
+	last     ReplicaReport   // the last response, valid if answered is set
 	answered bool
 	counters ReplicaCounters // of the present process
 	counted  time.Time
@@ -27,7 +27,7 @@ func (w *watcher) watch(ctx context.Context) {
 	for {
 		err := w.ask(ctx)
 		if ctx.Err() != nil {
-			return // a question that was broken off says nothing about the replica
+			return // a canceled request says nothing about the replica
 		}
 		w.mu.Lock()
 		w.views[w.replica].Reachable = err == nil
@@ -51,7 +51,7 @@ func (w *watcher) ask(ctx context.Context) error {
 		return err
 	}
 	if !w.answered || report.Incarnation != w.last.Incarnation || report.Round+1 < w.next {
-		// It went on from a checkpoint and replays what came after. Compare that again from the start.
+		// It resumed from a checkpoint and is replaying the log. Compare those rounds again.
 		w.next = 1
 	}
 	w.last, w.answered = report, true
@@ -84,7 +84,7 @@ func (w *watcher) follow(ctx context.Context) error {
 			if began, err := w.began(ctx); err != nil {
 				return err
 			} else if began > roots[0].Round {
-				return nil // the replica was sent another checkpoint since it gave the roots: the next question is about those
+				return nil // it installed another checkpoint after returning these roots; the next poll handles that
 			} else if began > w.next {
 				w.skip(began)
 			}
@@ -101,14 +101,14 @@ func (w *watcher) report(ctx context.Context) (ReplicaReport, error) {
 	return w.cfg.Replicas[w.replica].Report(ctx)
 }
 
-// began asks for the round of the checkpoint that the replica's list of roots began with. The list tells it better than the number of
-// installed checkpoints, which the replica counts at another moment.
+// began returns the round of the checkpoint at which the replica's list of roots starts. This is more reliable than the
+// count of installed checkpoints, which the replica updates at a different time.
 func (w *watcher) began(ctx context.Context) (fsm.RoundNumber, error) {
 	report, err := w.report(ctx)
 	return report.RootsBegan, err
 }
 
-// skip notes that the replica went on from the checkpoint of a round. Of other rounds without a root nothing is known.
+// skip records that the replica resumed from the checkpoint of a round. Other rounds without a root remain unknown.
 func (w *watcher) skip(checkpoint fsm.RoundNumber) {
 	w.mu.Lock()
 	defer w.mu.Unlock()

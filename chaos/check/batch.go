@@ -12,7 +12,7 @@ import (
 type Batch struct {
 	// Runs counts them by judgement.
 	Runs [4]uint64
-	// Marks counts the rare paths, Struck the effects of faults by kind (the first word of their lines behind the times).
+	// Marks counts the rare paths reached. Struck counts the effects of faults by kind (see faultKind).
 	Marks  map[history.MarkName]uint64
 	Struck map[string]uint64
 	Rounds uint64
@@ -49,8 +49,8 @@ func faultKind(line string) string {
 	return words[0]
 }
 
-// Missing are the rare paths, of those that the caller wants, that no run has reached; nil wants all. A batch that misses one has
-// proved nothing about it.
+// Missing returns the rare paths in wanted that no run reached; nil means all paths. A batch proves nothing about a
+// path that it missed.
 func (b *Batch) Missing(wanted []history.MarkName) []history.MarkName {
 	if wanted == nil {
 		wanted = history.MarkNames()
@@ -90,12 +90,12 @@ func (b *Batch) Judgement(wanted []history.MarkName) Judgement {
 	return Agreed
 }
 
-// ManySeeds is the size of a batch from which on a rare path that was never reached leaves the batch undecided: a smaller one need not
-// have reached all.
+// ManySeeds is the batch size from which an unreached rare path makes the batch undecided. Smaller batches need not
+// reach all paths.
 const ManySeeds = 300
 
-// Conclude is the Judgement of a batch of so many planned runs on a layer, "sim" or "real". One that did not come to its end has proved less
-// than it was to.
+// Conclude returns the Judgement of a batch of planned runs on a layer, "sim" or "real". A batch that was cut short is
+// undecided at best.
 func (b *Batch) Conclude(layer string, planned uint64, cut bool) Judgement {
 	wanted := Reachable(layer)
 	if planned < ManySeeds {
@@ -118,7 +118,7 @@ func Reachable(layer string) []history.MarkName {
 		history.MarkOptionsChanged, history.MarkStaleRead, history.MarkOutOfFuel}
 }
 
-// Sentence says it in words.
+// Sentence summarises the batch.
 func (b *Batch) Sentence(wanted []history.MarkName) string {
 	total := uint64(0)
 	for _, n := range b.Runs {

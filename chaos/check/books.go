@@ -8,13 +8,14 @@ import (
 	"strings"
 )
 
-// Books are what a canister that keeps accounts answers to an audit: amounts since it was installed.
+// Books is a banking canister's answer to an audit: its totals since installation.
 type Books struct {
 	// Canister is its name.
 	Canister string
 	// Balance is the sum of its accounts now, Opening at the beginning.
 	Balance, Opening uint64
-	// Debited left for the partner: Confirmed arrived there, Refunded came back, the rest is on its way. Received came from the partner.
+	// Debited was sent to the partner. Of that, Confirmed arrived, Refunded came back, and the rest is in flight.
+	// Received came from the partner.
 	Debited, Confirmed, Refunded, Received uint64
 	// Due is what a timer still has to send.
 	Due uint64
@@ -49,10 +50,10 @@ func ParseBooks(text string) (Books, error) {
 	return b, nil
 }
 
-// OnTheWay is what has left and has neither arrived nor come back, and what is still due.
+// OnTheWay returns the amount that is in flight or still due.
 func (b *Books) OnTheWay() uint64 { return b.Debited - b.Confirmed - b.Refunded + b.Due }
 
-// wrong says what is wrong with the books of one canister by themselves; "" if nothing is.
+// wrong describes an inconsistency within one canister's books, or returns "".
 func (b *Books) wrong() string {
 	switch {
 	case b.Balance+b.Debited != b.Opening+b.Refunded+b.Received:
@@ -64,8 +65,8 @@ func (b *Books) wrong() string {
 	return ""
 }
 
-// impossible says why what b has received and what its partner says at a moment not before, or not after, cannot both be true.
-// "" means that they can.
+// impossible describes a contradiction between b.Received and the partner's books, or returns "". notBefore and
+// notAfter say how the partner's audit is ordered relative to b's.
 func (b *Books) impossible(partner *Books, notBefore, notAfter bool) string {
 	switch {
 	case notBefore && b.Received > partner.Debited-partner.Refunded:

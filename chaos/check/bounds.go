@@ -5,7 +5,7 @@ import "github.com/lockstep-raft/lockstep/chaos/history"
 const boundsDoc = `No replica, and not the harness, grows beyond its bounds: goroutines, file descriptors, folders and leftovers on disk, log
 entries, memory. Judged by gauge; a gauge without a bound is only shown.`
 
-// Bound is what a gauge must keep to.
+// Bound is an upper limit on a gauge.
 type Bound struct {
 	// Name is the gauge's name.
 	Name string
@@ -13,13 +13,13 @@ type Bound struct {
 	Most uint64
 }
 
-// DefaultBounds are generous for clusters of tests. A runner with other sizes gives its own.
+// DefaultBounds returns generous limits for test clusters. A runner with other sizes supplies its own.
 func DefaultBounds() []Bound {
 	return []Bound{{"goroutines", 2000}, {"descriptors", 1000}, {"checkpoints", 64}, {"leftovers", 8}, {"log-entries", 1 << 20},
 		{"memory-bytes", 4 << 30}}
 }
 
-// bounds is bounded resources.
+// bounds checks that resource use stays within its limits.
 type bounds struct {
 	most    map[string]uint64
 	checked uint64
@@ -53,7 +53,7 @@ func (c *bounds) finish() Finding { return seen(c.checked, "sizes measured") }
 const panicDoc = `No replica ends by a panic. Being crashed by a fault, and stopping with a reason after a failure of its disk, are none. Judged by
 panicked; started tells that there was somebody to panic.`
 
-// panics is the absence of panics.
+// panics checks that no node panics.
 type panics struct{ starts uint64 }
 
 func startPanic(*Suite) checker { return &panics{} }

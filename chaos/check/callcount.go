@@ -13,21 +13,21 @@ import (
 
 // CallCount counts the calls of one method that ended in one way.
 type CallCount struct {
-	// Method is a canister's, as in kv.put, or a change of its life, as in kv:stop.
+	// Method is a canister's method, such as kv.put, or a lifecycle change, such as kv:stop.
 	Method string `json:"method"`
-	// Query tells calls that were sent as queries, outside the log.
+	// Query is set for calls sent as queries, outside the log.
 	Query bool `json:"query,omitempty"`
-	// Ended is the status that was answered, such as replied, trapped or refused, or one that says that none was.
+	// Ended is the response status, such as replied, trapped or refused, or not-taken or unknown without a response.
 	Ended string `json:"ended"`
 	Calls uint64 `json:"calls"`
 	// Reason is the commonest that was given, "" for none.
 	Reason string `json:"reason,omitempty"`
 }
 
-// maxReasons bounds the different reasons that are counted for one end of a method; later ones are not told.
+// maxReasons limits the distinct reasons counted per method and outcome. Further reasons are dropped.
 const maxReasons = 64
 
-// CallCounts counts calls by method and end.
+// CallCounts counts calls by method and outcome.
 type CallCounts map[callEnd]*callCount
 
 type callEnd struct {
@@ -41,7 +41,7 @@ type callCount struct {
 	reasons map[string]uint64 // nil without any
 }
 
-// Add counts a call: one as c tells, whose Calls are ignored.
+// Add counts one call described by c, ignoring c.Calls.
 func (counts CallCounts) Add(c CallCount) {
 	key := callEnd{c.Method, c.Query, c.Ended}
 	n := counts[key]
@@ -61,7 +61,7 @@ func (counts CallCounts) Add(c CallCount) {
 	}
 }
 
-// List is in the order of the methods, the commonest end first.
+// List returns the counts sorted by method, then by descending frequency.
 func (counts CallCounts) List() []CallCount {
 	var out []CallCount
 	for key, n := range counts {
@@ -100,7 +100,7 @@ func (c CallCount) ShortReason() string {
 	return plaintext.Escape(reason, "")
 }
 
-// carriedOut tells whether a canister has done what it was called for, as far as it has answered.
+// carriedOut reports whether the status shows that the canister executed the call successfully.
 func (c CallCount) carriedOut() bool {
 	return c.Ended == "replied" || c.Ended == "no-reply" || c.Ended == "pending"
 }
@@ -109,8 +109,8 @@ func (c CallCount) unanswered() bool {
 	return c.Ended == notTaken || c.Ended == history.Unknown.String()
 }
 
-// NothingDone says that no update succeeded, or no query in a run without updates, and how most of them ended. It is "" if one succeeded or none
-// was sent.
+// NothingDone returns a message, naming the most common outcome, if no update succeeded (or no query, in a run without
+// updates). It returns "" if one succeeded or none was sent.
 func NothingDone(calls []CallCount) string {
 	methods := slices.DeleteFunc(slices.Clone(calls), func(c CallCount) bool { return ofLife(c.Method) })
 	what, sent := "update", slices.DeleteFunc(slices.Clone(methods), func(c CallCount) bool { return c.Query })
@@ -121,7 +121,7 @@ func NothingDone(calls []CallCount) string {
 		return ""
 	}
 	if answered := slices.DeleteFunc(slices.Clone(sent), CallCount.unanswered); len(answered) > 0 {
-		sent = answered // faults of the cluster do not tell why its canisters do nothing
+		sent = answered // cluster faults do not explain why the canisters do nothing
 	}
 	most := slices.MaxFunc(sent, func(a, b CallCount) int { return cmp.Compare(a.Calls, b.Calls) })
 	text := fmt.Sprintf("no %s succeeded, most often %s ended %s", what, plaintext.Escape(most.Method, ""), most.Ended)
@@ -131,8 +131,8 @@ func NothingDone(calls []CallCount) string {
 	return text
 }
 
-// NoneReplied is a sentence, behind a space, for a run whose updates succeeded only by returning without a reply; otherwise "". Such a run can agree,
-// since the changes of these updates are kept and compared. But it has shown nothing about replies.
+// NoneReplied returns a warning, with a leading space, if the only successful updates returned without a reply, and
+// otherwise "". Such a run can agree, since its state changes are compared, but it shows nothing about replies.
 func NoneReplied(calls []CallCount) string {
 	var silent uint64
 	for _, c := range calls {

@@ -8,7 +8,7 @@ import (
 	"github.com/lockstep-raft/lockstep/chaos/history"
 )
 
-// notTaken is the end of a call that no replica has taken: it did not happen.
+// notTaken is the outcome of a call that no replica accepted, and which therefore had no effect.
 const notTaken = "not-taken"
 
 // callCounts follows the calls of a history.
@@ -56,7 +56,7 @@ func (c *callCounts) learn(e *history.Event) {
 	}
 }
 
-// ofLife tells whether a call changes a canister's life, as in kv:stop, rather than calling a method.
+// ofLife reports whether a call is a lifecycle change, such as kv:stop, rather than a method call.
 func ofLife(title string) bool {
 	kind := title[strings.LastIndexByte(title, ':')+1:]
 	return kind != title && slices.Contains(kindsOfLife, kind)
@@ -64,7 +64,7 @@ func ofLife(title string) bool {
 
 var kindsOfLife = []string{"install", "upgrade", "reinstall", "stop", "start", "delete", "limits"}
 
-// failures says how the answered calls ended that no canister has carried out, as in " (5 trapped, 2 refused)"; "" if there are none.
+// failures summarises the answered calls that failed, as in " (5 trapped, 2 refused)", or returns "".
 func failures(counts []CallCount) string {
 	var parts []string
 	for _, ended := range []string{"rejected", "trapped", "out-of-fuel", "refused"} {

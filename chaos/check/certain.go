@@ -8,26 +8,29 @@ import (
 	"github.com/lockstep-raft/lockstep/chaos/history"
 )
 
-// Certain is the moment from which a run could only fail: however it went on from there, it failed.
+// Certain is the point of no return of a run: every continuation from it failed.
 type Certain struct {
 	At time.Duration `json:"at"`
-	// Events are what happened then, or last before it if that was a query. Start says that there was no earlier moment: the run fails however it begins.
+	// Events are the events at that time or, if that was only a query, the last ones before it. Start means that there
+	// is no earlier point: the run fails however it begins.
 	Events []history.Event `json:"events"`
 	Start  bool            `json:"start,omitempty"`
-	// Entry names the log entry that answers a call among the Events, or else the one that went wrong at once; nil for none.
+	// Entry is the log entry that answers a call in Events, or else the entry that failed immediately afterwards, or
+	// nil.
 	Entry *history.Event `json:"entry,omitempty"`
 	// Sequels are the entries right after Entry that answer no client. Calls between canisters run in such rounds.
 	Sequels []history.Event `json:"sequels,omitempty"`
-	// Next is the gravest incident that came of the moment, or else the next bad write before a standstill; nil if there was none.
-	// With Start, it is the event in which the violation shows.
+	// Next is the most severe incident caused by that point, or else the next failed write before a stall, or nil. With
+	// Start, it is the event that shows the violation.
 	Next *history.Event `json:"next,omitempty"`
-	// Origin is set where the moment brings older damage to light. It is where the failing checkpoint, state, log or term came to be.
+	// Origin is set if that point only exposes earlier corruption. It is the event that created the faulty checkpoint,
+	// state, log or term.
 	Origin *history.Event `json:"origin,omitempty"`
 	// Runs is how many runs have shown it.
 	Runs int `json:"runs"`
 }
 
-// String tells the moment and what happened then.
+// String describes the point of no return and its events.
 func (c *Certain) String() string {
 	var parts []string
 	add := func(link string, e *history.Event) {
@@ -57,7 +60,7 @@ func (c *Certain) String() string {
 	return "from " + history.Clock(c.At) + ": " + strings.Join(parts, "; ")
 }
 
-// sequelWords tells the Sequels, if e is the Entry.
+// sequelWords describes the Sequels if e is the Entry.
 func (c *Certain) sequelWords(e *history.Event) string {
 	switch n := len(c.Sequels); {
 	case e != c.Entry || n == 0:
@@ -69,7 +72,7 @@ func (c *Certain) sequelWords(e *history.Event) string {
 	}
 }
 
-// incidentWords tells an event. A note that names its replica needs no addition.
+// incidentWords describes an event. A note that already names its replica is returned as is.
 func incidentWords(e *history.Event) string {
 	if e.Kind == history.Note && strings.HasPrefix(e.Text, "node ") {
 		return e.Text

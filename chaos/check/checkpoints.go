@@ -14,18 +14,18 @@ it to a fault, or could not read it at that start. Judged by checkpoint, started
 against damaged, and in simulated runs, where power is lost, by started against checkpoint and checkpoint-unread. A checkpoint of a round that nobody has reported is compared when
 somebody does, as long as few enough wait.`
 
-// checkpoints is the truth of checkpoints.
+// checkpoints checks that checkpoints match the rounds that they claim to hold.
 type checkpoints struct {
 	suite *Suite
-	// waiting are checkpoints of rounds that nobody has reported, by round.
+	// waiting holds the checkpoints of rounds not yet reported, by round.
 	waiting map[uint64]history.Event
 	checked uint64
-	// damaged are nodes whose files a fault has damaged; lies is set when a disk has said that it synced what it did not.
+	// damaged holds the nodes whose files a fault corrupted. lies is set if a disk acknowledged a sync that it skipped.
 	damaged map[uint8]bool
 	lies    bool
-	// published is the newest that each node has published by itself or was sent.
+	// published holds the newest checkpoint that each node wrote or received.
 	published map[uint8]history.Event
-	// unread is the index of the newest that the disk has not given to each node in the start under way.
+	// unread holds the index of the newest checkpoint that each node failed to read during its current start.
 	unread map[uint8]uint64
 }
 
@@ -84,7 +84,8 @@ func (c *checkpoints) lost(e *history.Event) *Violation {
 	case history.Started:
 		unread := c.unread[e.Node]
 		delete(c.unread, e.Node) // it stays on the disk, for the next start
-		// What was published at the very moment of the start was by the life that starts: it is at work before it is told of.
+		// A checkpoint published at the instant of the start belongs to the new process, which runs before Started is
+		// recorded.
 		if e.Index < newest.Index && newest.At < e.At && unread < newest.Index && c.suite.cfg.Header.Layer == "sim" && !c.damaged[e.Node] && !c.lies {
 			return begunWithout(e, newest)
 		}
@@ -92,7 +93,7 @@ func (c *checkpoints) lost(e *history.Event) *Violation {
 	return nil
 }
 
-// begunWithout is a start without the newest checkpoint.
+// begunWithout returns the violation for a node that started without its newest checkpoint.
 func begunWithout(e *history.Event, newest history.Event) *Violation {
 	with := "without a checkpoint"
 	if e.Index != 0 {

@@ -8,23 +8,24 @@ was committed has it (Raft's leader completeness). Judged by committed, applied,
 while it starts is judged when it has started, which says the checkpoint that it found: one may be whole on the disk of a replica
 that crashed before it could tell.`
 
-// committed is the permanence of what was committed.
+// committed checks that committed entries are never lost or changed.
 type committed struct {
 	suite   *Suite
 	entries map[uint64]history.Event // by index
 	newest  uint64
 	checked uint64
-	// elected are the newest leaders, in the order in which they were told of.
+	// elected holds the latest elections, in the order in which they were recorded.
 	elected []election
-	// down are the replicas that do not run; starting is the newest committed entry of what each cut off since.
+	// down holds the stopped replicas. starting holds the newest committed entry that each has truncated since
+	// stopping.
 	down     map[uint8]bool
 	starting map[uint8]*cutOff
 }
 
-// election is a leader's, and the newest entry that was known to be committed when it was told of.
+// election is a leader's term and the newest index known to be committed when the election was recorded.
 type election struct{ term, newest uint64 }
 
-// electionsKept bounds how late a leader can be told of.
+// electionsKept limits how many later elections may be recorded before a delayed one.
 const electionsKept = 64
 
 // cutOff is a committed entry that was cut off a log.
@@ -105,7 +106,7 @@ func (c *committed) truncated(e *history.Event) *Violation {
 	return nil
 }
 
-// started judges what was cut off on the way here.
+// started checks that the node's checkpoint covers any committed entries that it truncated while starting.
 func (c *committed) started(e *history.Event) *Violation {
 	cut := c.starting[e.Node]
 	delete(c.starting, e.Node)
@@ -116,8 +117,9 @@ func (c *committed) started(e *history.Event) *Violation {
 	return cut.violation
 }
 
-// leads checks that a new leader has the newest committed entry of an earlier term; log matching says the rest. One that is told of after a leader
-// of a newer term, since the votes for it were long on their way, need not have what that one may have committed.
+// leads checks that a new leader has the newest committed entry of an earlier term; log matching covers the rest. If
+// delayed votes make a leader appear after one of a newer term, it need not have entries that the newer leader may have
+// committed.
 func (c *committed) leads(e *history.Event) *Violation {
 	newest := c.newest
 	for _, later := range c.elected {
@@ -132,7 +134,7 @@ func (c *committed) leads(e *history.Event) *Violation {
 		return nil
 	}
 	if have, ok := log.entries[known.Index]; ok && have.Term == known.Term || !ok && log.last >= known.Index {
-		return nil // or it has one there whose writing was not recorded
+		return nil // it has the entry, or one at that index whose write was not recorded
 	}
 	return broken(e, "node %d leads term %d without entry %d of term %d, which is committed", e.Node, e.Term, known.Index,
 		known.Term).against(known)

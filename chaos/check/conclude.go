@@ -6,7 +6,7 @@ import (
 	"strings"
 )
 
-// conclude draws the conclusion from the findings.
+// conclude derives the judgement and its sentence from the findings.
 func (s *Suite) conclude(v *Verdict) (Judgement, string) {
 	j, reasons := Grounds{Broken: s.violations(v), Open: s.doubts(v)}.Judge()
 	if j == Agreed {
@@ -15,7 +15,7 @@ func (s *Suite) conclude(v *Verdict) (Judgement, string) {
 	return j, strings.ToUpper(j.String()) + ": " + reasons + "."
 }
 
-// violations tells the leading violation and how many others there are. It sets v.Leading.
+// violations describes the leading violation and counts the others. It sets v.Leading.
 func (s *Suite) violations(v *Verdict) []string {
 	found := uint64(0)
 	for _, f := range v.Findings {
@@ -35,7 +35,7 @@ func (s *Suite) violations(v *Verdict) []string {
 	return []string{text}
 }
 
-// doubts tells what could not be checked.
+// doubts describes what could not be checked.
 func (s *Suite) doubts(v *Verdict) (open []string) {
 	if s.early != "" {
 		open = append(open, "the run ended early: "+s.early)

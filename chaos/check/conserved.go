@@ -15,7 +15,7 @@ to be answered and every timer to fire, nothing is on its way and the sum of all
 not at all, whatever crashed between the rounds that it took, and a message that failed left nothing behind. It finds what all
 replicas do wrong alike, which no comparison of roots can. Judged by audited; runs whose workload keeps no books have none.`
 
-// conservation is the conservation of money.
+// conservation checks that money is neither created nor lost.
 type conservation struct {
 	suite *Suite
 	// books are the audits of each canister in the order of their rounds.
@@ -86,7 +86,8 @@ func (c *conservation) partner(of string) string {
 	return ""
 }
 
-// compare compares an audit with those of the partner next to it in time: amounts only grow, so these say most.
+// compare checks an audit against the partner's audits just before and after it. Amounts only grow, so these give the
+// tightest bounds.
 func (c *conservation) compare(a audit, partner []audit) *Violation {
 	next := sort.Search(len(partner), func(i int) bool { return partner[i].round >= a.round })
 	for _, i := range []int{next - 1, next} {

@@ -11,26 +11,27 @@ sets it aside before it has been heard of for 10 s; nobody installs it from ther
 checkpoint, checkpoint-refused, started, install-sent, install-begin and installed, and by the events of a node that tell that it goes
 on. A stream that was read before the damage is still whole, however late it arrives.`
 
-// corruption is the refusal of damaged checkpoints.
+// corruption checks that nodes reject corrupt checkpoints.
 type corruption struct {
 	damaged map[stored]history.Event
-	// trusted are the nodes that run on a damaged checkpoint and have not refused it yet.
+	// trusted holds the nodes that are running on a corrupt checkpoint and have not rejected it yet.
 	trusted map[uint8]*trust
-	// streams are the damaged checkpoints that a node began to be sent, by the node that receives.
+	// streams holds the checkpoint that each node is receiving, with any corruption.
 	streams map[uint8]stream
-	// sent are the streams by number, as their checkpoints were when they were read.
+	// sent holds the streams by number, with the state of their checkpoints when they were read.
 	sent    map[uint64]stream
 	checked uint64
 }
 
-// trust is a start from a damaged checkpoint.
+// trust tracks a node that started from a corrupt checkpoint.
 type trust struct {
 	damage history.Event
 	last   time.Duration // of the newest event
-	heard  time.Duration // how long the node has run, as far as its events tell
+	heard  time.Duration // how long the node has run, judging by its events
 }
 
-// A node has proven its checkpoint after provenWithin; a silence of more than silence, of a paused node for one, is no time to do so.
+// A node must verify its checkpoint within provenWithin. A gap between its events, such as a pause, counts for at most
+// silence.
 const (
 	provenWithin = 10 * time.Second
 	silence      = time.Second
@@ -44,7 +45,7 @@ type stored struct {
 
 type stream struct {
 	from   stored
-	damage history.Event // zero if it was whole when the stream was read, or began if it is not known when that was
+	damage history.Event // zero if it was intact when the stream was read or, if that time is unknown, when it began
 }
 
 func startCorruption(*Suite) checker {
@@ -92,7 +93,7 @@ func (c *corruption) observe(e *history.Event) *Violation {
 	return c.stillTrusted(e)
 }
 
-// stillTrusted finds a node that has run on a damaged checkpoint for too long.
+// stillTrusted detects a node that has run on a corrupt checkpoint for too long.
 func (c *corruption) stillTrusted(e *history.Event) *Violation {
 	t := c.trusted[e.Node]
 	if t == nil {

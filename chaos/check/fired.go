@@ -15,7 +15,8 @@ type fired struct {
 	byID  map[uint32]*FaultCount
 	order []uint32
 	marks map[history.MarkName]uint64
-	// leader is the newest leader; unknown are messages whose call ended unknown, damaged nodes with a damaged checkpoint.
+	// leader is the latest leader, unknown holds messages with an unknown outcome, and damaged holds corrupt
+	// checkpoints.
 	leader  uint8
 	unknown map[message]bool
 	calls   map[uint64]message
@@ -149,7 +150,7 @@ func (c *fired) finish() Finding {
 		}
 	}
 	f, n := seen(struck, "faults that had an effect"), plural(uint64(len(c.byID)), "fault", "faults")
-	switch { // how often a fault has struck is told at its end
+	switch { // a fault's effect count is known only when it ends
 	case none > 0 && open > 0:
 		f.Reason = fmt.Sprintf("%d of %s had none, %d went on at the end", none, n, open)
 	case none > 0:

@@ -2,13 +2,14 @@ package check
 
 import "strings"
 
-// Grounds are the reasons against calling a run agreed, each in words. Runs with and without faults are judged by them.
+// Grounds lists the reasons why a run did not agree. It decides the judgement of runs with and without faults.
 type Grounds struct {
 	// Broken is what did not hold, Open what could not be checked.
 	Broken, Open []string
 }
 
-// Judge gives the judgement and its reasons. A violation stands whatever stayed open, and an open question is never rounded up to agreement.
+// Judge returns the judgement and its reasons. A violation takes precedence over open checks, and any open check
+// prevents agreement.
 func (g Grounds) Judge() (j Judgement, reasons string) {
 	switch {
 	case len(g.Broken) > 0:

@@ -28,7 +28,7 @@ var judgementWords = [...]string{"agreed", "violation", "undecided", "harness-er
 // ExitCode is the exit code of a command that ends with this judgement.
 func (j Judgement) ExitCode() int { return int(j) }
 
-// String is the judgement's word.
+// String returns the judgement's name.
 func (j Judgement) String() string {
 	if int(j) < len(judgementWords) {
 		return judgementWords[j]
@@ -36,10 +36,10 @@ func (j Judgement) String() string {
 	return fmt.Sprintf("judgement(%d)", uint8(j))
 }
 
-// MarshalText makes the judgement a word in JSON.
+// MarshalText encodes the judgement as its name.
 func (j Judgement) MarshalText() ([]byte, error) { return []byte(j.String()), nil }
 
-// UnmarshalText reads the word.
+// UnmarshalText parses a judgement's name.
 func (j *Judgement) UnmarshalText(text []byte) error {
 	for i, w := range judgementWords {
 		if w == string(text) {
@@ -53,7 +53,7 @@ func (j *Judgement) UnmarshalText(text []byte) error {
 // Verdict is what a run ends with.
 type Verdict struct {
 	Judgement Judgement `json:"judgement"`
-	// Sentence says it in words.
+	// Sentence states the judgement and its reasons.
 	Sentence string `json:"sentence"`
 	// Outside says that Judgement rests on something that is not in the history. Judging the history again keeps it.
 	Outside bool `json:"outside,omitempty"`
@@ -63,14 +63,14 @@ type Verdict struct {
 	Findings []Finding `json:"findings"`
 	// Marks counts the rare paths that were reached.
 	Marks map[history.MarkName]uint64 `json:"marks"`
-	// Faults tell how often each fault of the plan had an effect, in its order.
+	// Faults records how often each fault had an effect, in plan order.
 	Faults []FaultCount `json:"faults"`
 	Totals Totals       `json:"totals"`
-	// Calls tell how those of each method ended.
+	// Calls counts the outcomes of each method's calls.
 	Calls []CallCount `json:"calls,omitempty"`
 	// Warnings name methods that stopped replying, reached a limit or held up rounds. They do not change the Judgement.
 	Warnings []string `json:"warnings,omitempty"`
-	// Certain is the moment from which a violation could not be avoided; nil if nobody has looked for it.
+	// Certain is the point after which the violation was unavoidable, or nil if it was not searched for.
 	Certain *Certain `json:"certain,omitempty"`
 }
 
@@ -95,20 +95,20 @@ type Totals struct {
 	Duration time.Duration `json:"duration_ns"`
 }
 
-// State is how a checker's finding ends.
+// State is the outcome of one checker.
 type State string
 
 // The states of findings.
 const (
-	// Held: what was seen is as it must be.
+	// Held: the checker found no violation.
 	Held State = "held"
 	// Broken: a violation was found.
 	Broken State = "violated"
-	// Open: it cannot be said. If the checker is a required one, the run is undecided.
+	// Open: the checker could not decide. If it is a required one, the run is undecided.
 	Open State = "undecided"
 	// Unseen: the run has not recorded what this checker looks at.
 	Unseen State = "unseen"
-	// Excused: a violation was found that the plan admits.
+	// Excused: a violation was found, but the plan allows it.
 	Excused State = "excused"
 )
 
@@ -119,15 +119,15 @@ type Finding struct {
 	// Checked counts what was looked at, and Of says what that is: "rounds compared".
 	Checked uint64 `json:"checked"`
 	Of      string `json:"of"`
-	// Outside says that it was not found in the history, which cannot give it again: by repeating the log, or by the end of the process that
-	// ran the cluster.
+	// Outside reports that the finding cannot be reproduced from the history: it came from replaying the log, or from
+	// the exit of the process that ran the cluster.
 	Outside bool `json:"outside,omitempty"`
 	// Reason says why the state is not Held.
 	Reason    string     `json:"reason,omitempty"`
 	Violation *Violation `json:"violation,omitempty"`
 }
 
-// Violation is something that must not be, with what is needed to explain it.
+// Violation describes a broken invariant, with the evidence for it.
 type Violation struct {
 	Checker string `json:"checker"`
 	// Sentence says what is wrong, with all numbers.
@@ -144,17 +144,17 @@ type Violation struct {
 	// Evidence are the events that contradict each other, Before the faults and changes that came before.
 	Evidence []history.Event `json:"evidence,omitempty"`
 	Before   []history.Event `json:"before,omitempty"`
-	// Where says what a search for the cause has found, in lines: round, message, canister, page, bytes on both sides. Searched is
-	// the real time that it took, 0 if there was none. Who runs the cluster fills both.
+	// Where holds the result of a search for the cause, as lines: round, message, canister, page and the bytes on both
+	// sides. Searched is the wall time of the search, or 0 if there was none. The runner fills in both.
 	Where    []string      `json:"where,omitempty"`
 	Searched time.Duration `json:"searched_ns,omitempty"`
 }
 
-// Witness is somebody's word on a root.
+// Witness is a root and the source that reported it.
 type Witness struct {
 	Who  string        `json:"who"`
 	Root pagetrie.Hash `json:"-"`
-	// Text is the root's digits.
+	// Text is Root in hexadecimal.
 	Text string `json:"root"`
 }
 
@@ -177,7 +177,7 @@ func Unfinished(why string) Verdict {
 	return Verdict{Judgement: Undecided, Sentence: fmt.Sprintf("UNDECIDED: %s. Nothing is known about the cluster.", why)}
 }
 
-// broken makes a violation that an event has brought to light.
+// broken returns a violation revealed by the event e.
 func broken(e *history.Event, format string, args ...any) *Violation {
 	v := &Violation{Sentence: fmt.Sprintf(format, args...), At: e.At, Term: e.Term, Index: e.Index, Round: e.Round,
 		Evidence: []history.Event{*e}}

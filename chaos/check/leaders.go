@@ -5,7 +5,7 @@ import "github.com/lockstep-raft/lockstep/chaos/history"
 const leadersDoc = `A term has at most one leader, and a replica votes for at most one candidate in a term, also across restarts. Judged by role
 and voted.`
 
-// leaders is election safety.
+// leaders checks election safety.
 type leaders struct {
 	led   map[uint64]history.Event // by term
 	votes map[ballot]history.Event

@@ -13,21 +13,21 @@ unknown and that ran must have run after what was answered before it was sent. T
 a few map operations a call, and always decides, except that of a history that breaks off nobody knows what else was applied. Judged by invoked, returned, executed and applied; untracked queries promise
 nothing and are only counted.`
 
-// linear is linearizability with the round as witness.
+// linear checks linearizability, using round numbers as the order of calls.
 type linear struct {
 	suite *Suite
-	// now is what has been answered.
+	// now is the floor set by all calls answered so far.
 	now   floor
 	calls map[uint64]begun
-	// firsts are the floors of the newest messages of sessions: a message that is sent again counts from its first call.
+	// firsts holds the floor of each session's newest message. A resent message is judged from its first call.
 	firsts  map[uint64]first
 	checked uint64
-	// far is the answer of the newest round.
+	// far is the answer with the highest round.
 	far history.Event
 }
 
-// floor is what a call that begins must not be before: the newest rounds that messages ran in and that queries read, with the
-// answers that say so.
+// floor is the lower bound for a new call: the newest rounds that an update ran in and that a query read, with the
+// calls that show it.
 type floor struct {
 	wrote, read       uint64
 	wroteBy, readWith uint64 // calls

@@ -13,10 +13,10 @@ Judged by healed, ended, applied, installed, started, stopped, crashed, stuck an
 which lasts as long as the cluster may take. A run without one, or without a message in it, is undecided, and so is one that was stopped
 at another violation.`
 
-// liveness is progress.
+// liveness checks that the cluster makes progress.
 type liveness struct {
 	suite *Suite
-	asked bool // somebody sent a message after everything was healed
+	asked bool // an update was sent after all faults were healed
 	// note is the text of the newest event if that is the harness's note. It says why a history breaks off.
 	note string
 }
@@ -60,7 +60,7 @@ func (c *liveness) finish() Finding {
 	return f
 }
 
-// standstill says who has not got on in the quiet ending; nil if everybody has.
+// standstill returns a violation if the cluster or a replica made no progress after healing, or nil.
 func standstill(p *pace) *Violation {
 	quiet := history.Clock(p.ended.At - p.healed.At)
 	if p.newest == p.atHeal {

@@ -7,7 +7,7 @@ type logModel struct {
 	nodes []nodeLog
 }
 
-// nodeLog is one log. entries may miss some; snap is the index up to which a checkpoint stands for them.
+// nodeLog models one replica's log. entries may be incomplete; a checkpoint covers the entries up to snap.
 type nodeLog struct {
 	seen       bool // anything was ever recorded
 	entries    map[uint64]history.Event
@@ -40,7 +40,8 @@ func (m *logModel) learn(e *history.Event) {
 	case history.Compacted:
 		n.cut(e.Index, e.To)
 	case history.Started:
-		// Writes that were not synced may be gone, and writes that failed may be there; what the log begins with again is what counts.
+		// Unsynced writes may be lost and failed writes may have persisted, so trust the log that the node restarts
+		// with.
 		n.cut(e.To+1, n.last)
 		n.last, n.snap = e.To, e.Index
 	case history.Published, history.Installed:
@@ -66,7 +67,7 @@ func (n *nodeLog) cut(first, last uint64) {
 	}
 }
 
-// in gives the entries from first to last that are recorded.
+// in calls yield for each recorded entry from first to last.
 func (n *nodeLog) in(first, last uint64, yield func(history.Event) bool) {
 	if last-first > uint64(len(n.entries)) {
 		for i, e := range n.entries {

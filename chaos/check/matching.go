@@ -6,7 +6,7 @@ const matchingDoc = `If two logs have an entry of the same index and term, it is
 matching). Judged by appended: each entry's digest, and the term of the entry before it in the same log. Entries whose digest was
 not recorded are compared by their terms only.`
 
-// matching is log matching.
+// matching checks Raft's log matching property.
 type matching struct {
 	suite *Suite
 	// entries are all entries that any log has ever had, by index and term.
@@ -70,7 +70,7 @@ func (c *matching) forget(index uint64) {
 
 func (c *matching) finish() Finding { return seen(c.checked, "log entries compared") }
 
-// seen is the finding of a checker that saw so much and found nothing wrong.
+// seen returns the finding of a checker that examined checked items and found no violation.
 func seen(checked uint64, of string) Finding {
 	if checked == 0 {
 		return Finding{State: Unseen, Of: of, Reason: "nothing of it was recorded"}

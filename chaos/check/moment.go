@@ -10,7 +10,8 @@ import (
 	"github.com/lockstep-raft/lockstep/chaos/history"
 )
 
-// Moment is what a search for the moment of no return has found. An incident is an event off the usual way of a message.
+// Moment is the result of a search for a run's point of no return. An incident is an event outside the normal path of a
+// message.
 type Moment struct {
 	At time.Duration
 	// Start says that there was no earlier moment.
@@ -18,15 +19,15 @@ type Moment struct {
 	// Events are the history and the incidents of the failed run, ordered by time. Violation is its leading one.
 	Events    []history.Event
 	Violation Violation
-	// Doomed are the incidents of a run that went on calmly from the moment, and failed. Escaped are those of the latest calm run that
-	// ended well.
+	// Doomed holds the incidents of a run that continued calmly from the moment and still failed. Escaped holds those
+	// of the latest calm run that passed.
 	Doomed, Escaped []history.Event
 }
 
-// atOnce is within how long something comes of a message.
+// atOnce is the longest delay after which an event still counts as an immediate effect of a message.
 const atOnce = 50 * time.Millisecond
 
-// Certain chooses the few events that tell the moment.
+// Certain selects the few events that explain the moment.
 func (m *Moment) Certain() *Certain {
 	c := &Certain{At: m.At, Events: m.deciding(), Start: m.Start}
 	if m.Start {
@@ -67,12 +68,14 @@ func (m *Moment) isEvidence(e history.Event) bool { return slices.Contains(m.Vio
 
 func (m *Moment) followsAtOnce(e *history.Event) bool { return e.At > m.At && e.At-m.At <= atOnce }
 
-// byGravity are the kinds of events that can decide a run, the gravest last. Those that only report a failure are not among them.
+// byGravity lists the kinds of events that can decide a run, in increasing severity. It omits kinds that only report a
+// failure.
 var byGravity = []history.Kind{history.Appended, history.Applied, history.Returned, history.Invoked, history.FaultEnd, history.Note, history.Voted, history.Configured, history.Published,
 	history.Compacted, history.InstallSent, history.InstallBegin, history.RoleChanged, history.Truncated, history.Started, history.Stopped, history.InstallFailed,
 	history.Installed, history.CheckpointUnread, history.CheckpointRefused, history.Damaged, history.Crashed, history.Panicked, history.FaultBegin}
 
-// gravity ranks an event; 0 means that it decides nothing. Above all kinds stand the violation's evidence and a note on a write that went wrong.
+// gravity ranks an event by severity; 0 means irrelevant. The violation's evidence and notes on failed writes rank
+// highest.
 func (m *Moment) gravity(e *history.Event) int {
 	rank := 1 + slices.Index(byGravity, e.Kind)
 	if isBadWrite(e) || rank > 0 && m.isEvidence(*e) {
@@ -81,7 +84,8 @@ func (m *Moment) gravity(e *history.Event) int {
 	return rank
 }
 
-// idleCalls tells the events of clients that decide nothing: answers, queries and refused calls, unless the violation is about their call.
+// idleCalls returns a predicate for irrelevant client events: answers, queries and refused calls that the violation is
+// not about.
 func (m *Moment) idleCalls() func(*history.Event) bool {
 	accused, refused := map[uint64]bool{}, map[uint64]bool{}
 	for i := range m.Events {
@@ -98,7 +102,8 @@ func (m *Moment) idleCalls() func(*history.Event) bool {
 	}
 }
 
-// deciding are the gravest events of the last instant, up to the moment, at which something was decided. Of notes that are alike, one is enough.
+// deciding returns the most severe events of the last instant, up to the moment, that has any relevant ones. It keeps
+// only one of several similar notes.
 func (m *Moment) deciding() (events []history.Event) {
 	const most = 3
 	idle := m.idleCalls()
@@ -149,8 +154,9 @@ func (m *Moment) sequels(entry *history.Event) (found []history.Event) {
 	}
 }
 
-// consequence is the gravest incident that came of the moment. Its like happens in the doomed run too, so no later fault or call has caused it. And
-// it follows at once, or its like does not happen in the run that escaped.
+// consequence returns the most severe incident caused by the moment. A similar one must occur in the doomed run, which
+// rules out later faults and calls as the cause. It must also follow immediately, or have no counterpart in the run
+// that escaped.
 func (m *Moment) consequence() (gravest *history.Event) {
 	doomed, escaped := m.traits(m.Doomed), m.traits(m.Escaped)
 	least := 0
@@ -169,12 +175,13 @@ func (m *Moment) consequence() (gravest *history.Event) {
 // isBadWrite reports whether an event is the note on a write to the log that failed or hung.
 func isBadWrite(e *history.Event) bool { return e.Kind == history.Note && e.Index != 0 }
 
-// nextBadWrite is the first write that goes wrong between the moment and a standstill. The doomed run may have stood still in another way.
+// nextBadWrite returns the first failed write between the moment and a stall. The doomed run may have stalled in a
+// different way.
 func (m *Moment) nextBadWrite() *history.Event {
 	return m.first(func(e *history.Event) bool { return m.Violation.Checker == "liveness" && e.At > m.At && isBadWrite(e) })
 }
 
-// trait is what an incident has in common with its like in another run.
+// trait is the key by which incidents of different runs are matched.
 type trait struct {
 	kind history.Kind
 	role history.Role

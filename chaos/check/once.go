@@ -6,18 +6,18 @@ const onceDoc = `A message of a session runs at most once, in one round, with on
 in that round; one that was refused never runs; and none runs that no client has sent. A message whose outcome is unknown may
 have run or not. Judged by invoked, returned and executed; messages outside sessions are not followed.`
 
-// once is exactly-once.
+// once checks that messages execute exactly once.
 type once struct {
 	suite    *Suite
 	messages map[message]*fate
 	// sent is the newest sequence number that was sent, by session.
 	sent map[uint64]uint64
-	// calls are those on their way that belong to a session.
+	// calls holds the in-flight calls that belong to a session.
 	calls map[uint64]message
 	// executed are the rounds of which executed messages were recorded.
 	executed map[uint64]bool
 	checked  uint64
-	// known counts the messages that were ever known; missing is what was found of those that are forgotten.
+	// known counts all messages seen so far. missing is the earliest violation found by look.
 	known   uint64
 	missing *Violation
 }
@@ -72,7 +72,7 @@ func (c *once) fate(m message) *fate {
 	return f
 }
 
-// forget drops the messages that have left the window, now and then, after a last look at them.
+// forget periodically checks and drops the messages that have left the window.
 func (c *once) forget() {
 	window := c.suite.cfg.Window
 	if uint64(len(c.messages)) < 2*window {
@@ -141,7 +141,7 @@ func (c *once) ran(e *history.Event, m message) *Violation {
 	return c.compare(e, m, f)
 }
 
-// compare compares what the client was told with what ran.
+// compare compares the client's acknowledgement with the recorded execution.
 func (c *once) compare(e *history.Event, m message, f *fate) *Violation {
 	told, ran := f.acknowledged, f.ran
 	other := ran
@@ -160,7 +160,7 @@ func (c *once) compare(e *history.Event, m message, f *fate) *Violation {
 	return nil
 }
 
-// look finds a message that was acknowledged and is not among those that ran in its round.
+// look records a violation if a message was acknowledged but is not among those executed in its round.
 func (c *once) look(m message, f *fate) {
 	told := f.acknowledged
 	if told.Ran == 0 || f.ran.Ran != 0 || !c.executed[told.Ran] {

@@ -16,19 +16,20 @@ const opinionDoc = `Porcupine, a search for an order that knows nothing of the w
 by window: the state is the newest round, a message takes it to a later one, a query leaves it at the one that it read. It is the
 second opinion on linearizability and draws the picture. A window that takes it too many steps is judged in parts.`
 
-// Windows of the second opinion.
+// Limits of the windows of calls that porcupine checks.
 const (
 	// windowCalls is how many calls a window has, windowStep how far the next one is: they overlap.
 	windowCalls = 200
 	windowStep  = 150
 	// maxWindows bounds the windows of one run: the last ones and some of the others.
 	maxWindows = 40
-	// windowSteps is how many steps a search may take: in a simulation no time goes by meanwhile. Few enough calls are always decided.
+	// windowSteps limits a search in steps, since virtual time stands still during it. A window of at most decidedCalls
+	// calls has no limit.
 	windowSteps  = 200_000
 	decidedCalls = 12
 )
 
-// secondOpinion is porcupine on windows.
+// secondOpinion checks linearizability with porcupine, one window of calls at a time.
 type secondOpinion struct{ suite *Suite }
 
 func startOpinion(s *Suite) checker {
@@ -59,8 +60,8 @@ func (c *secondOpinion) finish() Finding {
 	return f
 }
 
-// ordered reports whether calls have an order that fits the model. Many that lie beside each other can take longer than anybody
-// waits: they are halved then.
+// ordered reports whether the calls have an order that fits the model. If many are concurrent and the search exceeds
+// its step limit, it checks each half separately.
 func ordered(w []porcupine.Operation) bool {
 	model, steps := Model(), 0
 	step, most := model.Step, windowSteps
@@ -115,8 +116,8 @@ func Model() porcupine.Model {
 	}
 }
 
-// Answered gives the calls that promise something, as porcupine wants them, in the order of their beginnings. Messages that were
-// sent again are left out: an answer may be of an earlier call.
+// Answered converts the successful linearizable calls to porcupine operations, ordered by start time. It omits resent
+// messages, whose answer may belong to an earlier call.
 func Answered(all []history.Operation) []porcupine.Operation {
 	sends := map[message]int{}
 	for i := range all {
@@ -137,8 +138,8 @@ func Answered(all []history.Operation) []porcupine.Operation {
 	return ops
 }
 
-// windows cuts calls into overlapping windows. Any part of a linearizable history of this model is linearizable, so the cuts need
-// no quiet moment. Of many windows the last one is kept and others evenly.
+// windows splits calls into overlapping windows. Any subset of a linearizable history of this model is linearizable, so
+// it can be cut anywhere. Beyond maxWindows it keeps an evenly spaced sample that includes the last.
 func windows(ops []porcupine.Operation) [][]porcupine.Operation {
 	var all [][]porcupine.Operation
 	for from := 0; from < len(ops); from += windowStep {

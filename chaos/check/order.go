@@ -11,7 +11,7 @@ started again, which takes it back to a checkpoint, or be given a checkpoint tha
 applied, started and installed. In runs of real processes, where roots are asked for from outside, rounds that were not seen are
 counted and not held against the replica.`
 
-// order is the order of application.
+// order checks that replicas apply rounds in order.
 type order struct {
 	real  bool
 	nodes []applying
@@ -19,7 +19,7 @@ type order struct {
 	checked, unseen uint64
 }
 
-// applying is how far a replica is. known is false while its place is not known.
+// applying is a replica's position in the log, valid if known is set.
 type applying struct {
 	last  history.Event
 	known bool

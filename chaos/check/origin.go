@@ -39,7 +39,8 @@ func (m *Moment) runsAfterInstall(node uint8, entry uint64) bool {
 	})
 }
 
-// written finds where a replica wrote the checkpoint that the violation finds fault with in this event; nil if the event is of another kind.
+// written returns the event in which a replica wrote the checkpoint that it started from or refused in use. It returns
+// nil for other kinds of event.
 func (m *Moment) written(use *history.Event) *history.Event {
 	if use.Kind != history.Started && use.Kind != history.CheckpointRefused {
 		return nil

@@ -8,12 +8,13 @@ import (
 	"github.com/lockstep-raft/lockstep/chaos/history"
 )
 
-// pace is how far each replica has come. Timers and calls between canisters make rounds until a run ends, so its replicas need not end at one
-// round. pace tells rounds that are under way from rounds that a replica was left without.
+// pace tracks each replica's progress. Timers and inter-canister calls create rounds until a run ends, so replicas need
+// not end at the same round. pace distinguishes rounds still in flight from rounds that a replica is stuck without.
 type pace struct {
 	nodes   []standing
 	excused []int
-	// newest is the newest round of any replica, atHeal the newest when everything was healed, answered the newest that a client was told of.
+	// newest is the newest round of any replica, atHeal the newest when all faults were healed, and answered the newest
+	// in a response to a client.
 	newest, atHeal, answered uint64
 	// healed and ended are those events; their Kind is 0 until then.
 	healed, ended history.Event
@@ -21,16 +22,16 @@ type pace struct {
 	slow map[string]int
 }
 
-// standing is what one replica has come to.
+// standing is one replica's progress.
 type standing struct {
 	up    bool
 	round uint64
-	// waiting is when it last got on or was seen busy, or fell behind if that was later.
+	// waiting is the last time that it made progress, was seen busy, or fell behind.
 	waiting time.Duration
 	last    history.Event
 }
 
-// longestWait is how long a replica that is behind may apply nothing, and still count as at work.
+// longestWait is how long a lagging replica may apply nothing and still count as making progress.
 const longestWait = 5 * time.Second
 
 func (p *pace) learn(e *history.Event) {
@@ -86,7 +87,7 @@ func (p *pace) reach(e *history.Event) {
 // quietEnding reports whether everything was healed and the history has its end.
 func (p *pace) quietEnding() bool { return p.healed.Kind != 0 && p.ended.Kind != 0 }
 
-// leftBehind is the number of the first replica that is down in the end, or behind and not at work; 0 if there is none.
+// leftBehind returns the number of the first replica that is down at the end, or lagging without progress, or 0.
 func (p *pace) leftBehind() int {
 	for i, n := range p.nodes {
 		atWork := n.round > p.atHeal && n.round >= p.answered && p.ended.At-n.waiting < longestWait

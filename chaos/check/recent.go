@@ -7,15 +7,15 @@ import (
 	"github.com/lockstep-raft/lockstep/chaos/history"
 )
 
-// How many events of each kind are told of what was before a violation.
+// Limits on the preceding events that are reported with a violation.
 const (
 	recentOthers = 24
 	recentFaults = 12
 	recentOn     = 24
 )
 
-// recent keeps the newest events that are not everyday ones, and apart from them the newest beginnings and ends of faults and the faults
-// that are on: however much happens, they stay.
+// recent keeps the newest unusual events. It keeps fault events and active faults separately, so that other events
+// cannot displace them.
 type recent struct {
 	others, faults numbered
 	on             map[uint32]numberedEvent
@@ -65,7 +65,7 @@ func (r *recent) add(e *history.Event) {
 	}
 }
 
-// events gives them in their order.
+// events returns the kept events in order.
 func (r *recent) events() []history.Event {
 	var on numbered
 	for _, e := range r.on {

@@ -7,14 +7,15 @@ type entry struct {
 	name string
 	// doc says what must hold, by what events it is judged, and what the checker cannot see.
 	doc string
-	// required checkers keep a run undecided that has nothing for them.
+	// required means that a run is undecided if it has no events for this checker.
 	required bool
-	// losable and stallable are checkers whose violations a plan may admit.
+	// losable and stallable mean that a plan that allows loss or stalls excuses this checker's violations.
 	losable, stallable bool
 	start              func(*Suite) checker
 }
 
-// registry lists the checkers in the order in which they see an event: the one that is named when several find the same event.
+// registry lists the checkers in the order in which they see each event. If several flag the same event, the first is
+// reported.
 var registry = []entry{
 	{"root-agreement", rootsDoc, true, true, false, startRoots},
 	{"apply-order", orderDoc, true, true, false, startOrder},
@@ -44,7 +45,7 @@ func Names() []string {
 	return names
 }
 
-// Doc says what a checker holds a run to, in a few sentences; "" for one that there is not.
+// Doc returns a short description of what a checker verifies, or "" for an unknown name.
 func Doc(name string) string {
 	i := slices.IndexFunc(registry, func(e entry) bool { return e.name == name })
 	if i < 0 {

@@ -37,7 +37,7 @@ type Result struct {
 	Reply history.Digest
 }
 
-// replayed is replay equivalence.
+// replayed checks that replaying the log reproduces the run's roots and replies.
 type replayed struct {
 	suite   *Suite
 	replies map[message]history.Event

@@ -13,7 +13,7 @@ replicas have reported it; if none was, or the newest was not, the run is undeci
 reported, because the others went on from a checkpoint behind it, is vouched for by the newer ones. Rounds that busy canisters
 have under way when the run ends are compared as far as they were reported, and the verdict does not count them.`
 
-// roots is root agreement.
+// roots checks that the replicas agree on the root of each round.
 type roots struct {
 	suite *Suite
 	// answers are roots that clients were answered with before any replica reported the index.
@@ -56,14 +56,14 @@ func (c *roots) applied(e *history.Event) *Violation {
 	return c.compare(e.Round, e)
 }
 
-// answered takes the root that a client was told, which is of the round at the index.
+// answered checks the root in a response to a client, which belongs to the round at e.Index.
 func (c *roots) answered(e *history.Event) *Violation {
 	if e.Outcome != history.OK || !hasRoot(e) || e.Index == 0 {
 		return nil
 	}
 	round, ok := c.suite.truth.byIndex[e.Index]
 	if !ok {
-		if len(c.answers) < 1<<16 { // of what nobody ever reports only so much is kept
+		if len(c.answers) < 1<<16 { // bounds the answers whose rounds no replica ever reports
 			c.answers[e.Index] = *e
 		}
 		return nil
@@ -71,7 +71,7 @@ func (c *roots) answered(e *history.Event) *Violation {
 	return c.compare(round, e)
 }
 
-// compare holds an event's root against the ledger.
+// compare compares an event's root with the ledger.
 func (c *roots) compare(round uint64, e *history.Event) *Violation {
 	if known := c.suite.truth.At(round); hasRoot(e) && known.Contradicts(e.Root) {
 		return twoRoots(known.Note, e)

@@ -6,19 +6,19 @@ import (
 	"github.com/lockstep-raft/lockstep/chaos/history"
 )
 
-// Config says what to judge by.
+// Config configures a Suite.
 type Config struct {
 	Header history.Header
-	// Bounds are the sizes that gauges must keep to; nil means DefaultBounds.
+	// Bounds are the limits on gauges; nil means DefaultBounds.
 	Bounds []Bound
 	// Replays are run at the end; none leaves replay equivalence unseen.
 	Replays []Replay
-	// Before is the verdict that the run had, if it is judged again: what its history cannot give again is taken from there. nil if it had
-	// none.
+	// Before is the previous verdict when a run is judged again, or nil. Findings that the history cannot reproduce are
+	// copied from it.
 	Before *Verdict
 	// Window is how many of the newest rounds, log indexes and calls stay comparable; 0 means 1<<20. It bounds the memory of a run without end.
 	Window uint64
-	// Without leaves checkers out, by name: for judging the checkers.
+	// Without names checkers to disable, for testing the checkers themselves.
 	Without []string
 }
 
@@ -28,8 +28,8 @@ type checker interface {
 	finish() Finding
 }
 
-// Suite is all checkers on one run. It is for one goroutine at a time. The same events give the same verdict, whether they come
-// from a running cluster or from a file.
+// Suite runs all checkers on one run. It is not safe for concurrent use. The same events yield the same verdict,
+// whether they come from a running cluster or from a file.
 type Suite struct {
 	cfg      Config
 	checkers []running
@@ -44,7 +44,8 @@ type Suite struct {
 	before   recent
 	told     told
 	first    *Violation
-	// ended: the history has its end, so that what is not in it did not happen. early says why that came before the plan's.
+	// ended is set once the history is complete, so a missing event did not happen. early is why it ended before the
+	// plan.
 	ended bool
 	early string
 }
@@ -56,7 +57,7 @@ type running struct {
 	found *Violation
 }
 
-// New starts with no events.
+// New returns a Suite that has seen no events.
 func New(c Config) *Suite {
 	if c.Window == 0 {
 		c.Window = 1 << 20
@@ -74,8 +75,9 @@ func New(c Config) *Suite {
 	return s
 }
 
-// Observe takes the next event, whose Node must be one of the header's replicas or 0. It returns the violation that the event brings to light, or nil; one that the plan admits is
-// kept for the verdict and not returned. After a violation it goes on: what else is wrong may explain it.
+// Observe processes the next event, whose Node must be one of the header's replicas or 0, and returns the violation
+// that it reveals, or nil. A violation that the plan allows is kept for the verdict but not returned. Checking
+// continues after a violation, since other findings may explain it.
 func (s *Suite) Observe(e *history.Event) *Violation {
 	s.totals.Events++
 	s.totals.Duration = max(s.totals.Duration, e.At)
@@ -126,8 +128,8 @@ func (s *Suite) learn(e *history.Event) {
 	s.told.learn(e)
 }
 
-// absent is for what is broken because the history lacks something: open in a history that breaks off, as that of a run whose recorder was
-// killed.
+// absent records a violation that rests on a missing event. If the history is truncated, for example because its
+// recorder was killed, the finding is Open instead.
 func (s *Suite) absent(f *Finding, v *Violation) {
 	if s.ended {
 		f.State, f.Violation = Broken, v
@@ -144,7 +146,7 @@ func (s *Suite) excuses(e *entry) bool {
 // First is the first violation that Observe returned, or nil.
 func (s *Suite) First() *Violation { return s.first }
 
-// Finish runs the checks of the end and draws the conclusion. ctx bounds the replays. The Suite must not be used after it.
+// Finish runs the final checks and returns the verdict. ctx limits the replays. The Suite must not be used afterwards.
 func (s *Suite) Finish(ctx context.Context) Verdict {
 	v := Verdict{Totals: s.totals, Calls: s.counts.counts.List()}
 	v.Totals.Unknown += uint64(s.calls.Open())
@@ -192,7 +194,7 @@ func (s *Suite) rounds() uint64 {
 	return min(s.truth.Newest(), s.pace.complete())
 }
 
-// outside is the finding of a checker in the verdict before that the history cannot give again; nil if there is none.
+// outside returns the checker's finding in Config.Before if the history cannot reproduce it, and otherwise nil.
 func (s *Suite) outside(checker string) *Finding {
 	if s.cfg.Before == nil {
 		return nil

@@ -7,10 +7,10 @@ import (
 	"github.com/lockstep-raft/lockstep/chaos/history"
 )
 
-// toldCalls is how many of the newest calls can be told of.
+// toldCalls is the number of recent calls that are kept for evidence.
 const toldCalls = 1 << 10
 
-// told keeps both ends of the newest calls: a violation names calls by number, and people want to know what they were.
+// told keeps the Invoked and Returned events of recent calls, so that a violation can show the calls that it names.
 type told struct {
 	calls []toldCall
 }
@@ -30,7 +30,7 @@ func (t *told) learn(e *history.Event) {
 	}
 }
 
-// complete adds both ends of a violation's calls to its evidence, and puts that in the order of time.
+// complete adds the Invoked and Returned events of a violation's calls to its evidence, and sorts that by time.
 func (t *told) complete(v *Violation) {
 	for _, op := range v.Calls {
 		if t.calls == nil || t.calls[op%toldCalls].invoked.Op != op {

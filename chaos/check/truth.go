@@ -8,10 +8,10 @@ import (
 	"github.com/lockstep-raft/lockstep/pagetrie"
 )
 
-// truth is what the first replica that applied a round found. Its event is the round's note in the ledger.
+// truth records each round as reported by the first replica to apply it. That event is the round's note in the ledger.
 type truth struct {
 	*ledger.Ledger[*history.Event]
-	// byIndex gives the round of a log index.
+	// byIndex maps a log index to its round.
 	byIndex map[uint64]uint64
 	// lowest is the oldest round that was applied; 0 before the first. A continued cluster does not begin at 1.
 	lowest uint64
@@ -48,5 +48,5 @@ func (t *truth) first(round uint64) *history.Event { return t.At(round).Note }
 // span is the number of rounds from the oldest applied one to last.
 func (t *truth) span(last uint64) uint64 { return last - min(last, max(t.lowest, 1)-1) }
 
-// hasRoot reports whether an event tells a root: a history may leave roots out.
+// hasRoot reports whether an event has a root. A history may omit roots.
 func hasRoot(e *history.Event) bool { return e.Root != pagetrie.Hash{} }

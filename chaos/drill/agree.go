@@ -67,8 +67,8 @@ func (r *rig) rootAt(i int, round uint64) string {
 	return report.Roots[0].Root
 }
 
-// meeting is the search for a round that all replicas have applied. They need not rest at that round: canisters with
-// timers or heartbeats never let them.
+// meeting is the search for a round that all replicas have applied. They may be past it, since canisters with timers or
+// heartbeats keep creating rounds.
 type meeting struct {
 	// last are the newest statuses.
 	last []node.StatusReport
@@ -156,7 +156,7 @@ func diverged(all []node.StatusReport) *node.StatusReport {
 	return nil
 }
 
-// prove stops the cluster and repeats the archive's log from its start, on a plain machine.
+// prove stops the cluster and verifies its roots by replaying the archive's whole log on a reference machine.
 func (r *rig) prove() error {
 	if err := r.end(syscall.SIGTERM, r.all()...); err != nil {
 		return err

@@ -13,7 +13,7 @@ import (
 	"github.com/lockstep-raft/lockstep/node"
 )
 
-// logDamages are the ways in which a stopped replica's log is damaged.
+// logDamages lists the ways to corrupt a stopped replica's log.
 var logDamages = []struct {
 	what   string
 	damage func(path string) error
@@ -23,11 +23,11 @@ var logDamages = []struct {
 	{"a bit flipped in its newest round", flipNewestRound},
 }
 
-// corruptLog damages a follower's log in one way after the other. Nobody helps the replica: it must find the damage when it
-// starts, put its log aside, and be sent the state by the others.
+// corruptLog corrupts a follower's log in each way in turn. Unaided, the replica must detect the corruption at start,
+// quarantine its log, and receive the state from the others.
 func corruptLog(r *rig) error {
 	for _, d := range logDamages {
-		// One that was sent the state has nothing in its log that could be damaged.
+		// A replica that just installed a checkpoint has no log entries to corrupt.
 		if err := r.work(2); err != nil {
 			return err
 		}
@@ -90,7 +90,7 @@ func halveLog(path string) error {
 	return os.Truncate(path, int64(len(bytes.TrimRight(content, "\x00"))/2))
 }
 
-// flipNewestRound writes the newest entry of a round again with a bit in its data flipped: the file's own structure stays right.
+// flipNewestRound rewrites the newest round's entry with one data bit flipped, leaving the file's structure valid.
 func flipNewestRound(path string) error {
 	log, err := logstore.Open(path, logstore.WAL)
 	if err != nil {

@@ -38,8 +38,8 @@ func restartOne(r *rig) error {
 	return r.start(v)
 }
 
-// wipe loses the disks of the last n replicas. The archive must not lead: its log reaches back so far that nobody would be
-// sent a checkpoint.
+// wipe deletes the data of the last n replicas. The archive must not be leader: it has the whole log, so it would never
+// send a checkpoint.
 func wipe(r *rig, n int) error {
 	victims := r.all()[len(r.members())-n:]
 	if _, err := r.leaderElsewhere(append([]int{archive}, victims...)...); err != nil {
@@ -101,7 +101,7 @@ func corruptCheckpoint(r *rig, ofLeader bool) error {
 	return nil
 }
 
-// corruptNewest damages the newest checkpoint of a replica and gives the checkpoint's name.
+// corruptNewest corrupts a replica's newest checkpoint and returns its name.
 func (r *rig) corruptNewest(v int) (string, error) {
 	paths, err := replay.ListCheckpoints(r.dir(v, "checkpoints"))
 	if err != nil || len(paths) == 0 {
@@ -154,7 +154,7 @@ func flipInCopy(path string, offset int64) (err error) {
 	return err
 }
 
-// lastWords is the last error line that a replica printed.
+// lastWords returns the last error or panic line in a replica's log.
 func (r *rig) lastWords(v int) string {
 	text, err := os.ReadFile(r.folder.LogPath(r.members()[v].ID))
 	if err != nil {

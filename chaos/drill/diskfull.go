@@ -13,8 +13,8 @@ import (
 	"github.com/lockstep-raft/lockstep/node"
 )
 
-// diskFull puts a follower's checkpoints on a small disk of their own: a tmpfs in a name space of the replica's process, for which
-// no privilege is needed where the system allows user name spaces. From outside it is reached over /proc.
+// diskFull puts a follower's checkpoints on a small tmpfs, mounted in the replica's own namespace. This needs no
+// privileges if the system allows user namespaces. The drill reaches the tmpfs through /proc.
 func diskFull(r *rig) error {
 	if out, err := exec.CommandContext(r.ctx, "unshare", "-Urm", "sh", "-c", "mount -t tmpfs none /mnt").CombinedOutput(); err != nil {
 		return skipped("this system lets no ordinary user mount a file system of its own: unshare -Urm: %v: %s", err, strings.TrimSpace(string(out)))
@@ -125,7 +125,7 @@ func (r *rig) leaveSmallDisk(v int, inside string) error {
 	if err := r.agree(); err != nil {
 		return err
 	}
-	disk, err := os.Open(inside) // keeps the small disk when its process has ended; before that a checkpoint may be on its way
+	disk, err := os.Open(inside) // keeps the tmpfs alive after the process exits; until then a checkpoint may be in progress
 	if err != nil {
 		return err
 	}

@@ -13,14 +13,14 @@ import (
 // Drill is one rehearsed disaster.
 type Drill struct {
 	Name string
-	// Purpose is one sentence for people who choose.
+	// Purpose is a one-sentence description for users.
 	Purpose string
 	// nodes is the number of replicas of a new cluster; 0 is three.
 	nodes int
 	run   func(*rig) error
 }
 
-// Drills are all of them, in the order in which they are run.
+// Drills returns all drills, in the order in which they run.
 func Drills() []Drill {
 	return []Drill{
 		{"restart", "stop one replica, go on without it, start it again", 0, restartOne},
@@ -56,27 +56,27 @@ type Config struct {
 	ModuleCache string
 	// SizeMiB is about how much memory the drill's own canisters hold; 0 means 1.
 	SizeMiB int
-	// Seed makes the same messages and delays again.
+	// Seed determines the messages and delays.
 	Seed uint64
-	// Step is told what a drill does; nil ignores it.
+	// Step, if not nil, is called with a description of each step.
 	Step func(text string)
 	// Progress receives short-lived lines for a progress display, up to a few a second; nil ignores them.
 	Progress func(text string)
 }
 
-// Verdict is the word that a drill has for a check.Judgement, or Skipped.
+// Verdict is the result of a drill. It corresponds to a check.Judgement, or is Skipped.
 type Verdict string
 
 // The verdicts.
 const (
 	Passed    Verdict = "passed"
 	Violation Verdict = "violation" // a root differs, something acknowledged was lost, or a property is false
-	Undecided Verdict = "undecided" // it was not seen to end well, or the disaster did not happen
+	Undecided Verdict = "undecided" // recovery was not observed, or the disaster did not happen
 	Skipped   Verdict = "skipped"   // this machine does not allow the disaster
 	Broken    Verdict = "error"     // the drill itself could not do its work
 )
 
-// Judgement is what the drill has shown of the cluster, as chaos runs say it.
+// Judgement returns the corresponding judgement of a chaos run.
 func (v Verdict) Judgement() check.Judgement {
 	switch v {
 	case Passed, Skipped:
@@ -108,17 +108,18 @@ type Result struct {
 	Folder string `json:"folder,omitempty"`
 }
 
-// Comparison is what a drill's verdict rests on: roots that were held against others.
+// Comparison summarises the root comparisons that a drill's verdict rests on.
 type Comparison struct {
 	// Replicas were all at Round with Root in the end.
 	Replicas int    `json:"replicas"`
 	Round    uint64 `json:"round"`
 	Root     string `json:"root,omitempty"`
-	// Reported is the number of roots that replicas reported on the way, of Rounds rounds: all of one round are equal.
+	// Reported is the number of roots that replicas reported during the drill, for Rounds rounds. They agree in each
+	// round.
 	Reported uint64 `json:"reported"`
 	Rounds   uint64 `json:"rounds"`
-	// Replayed is the number of rounds that an undisturbed replay of the archive's log repeated, beginning from From. Its roots
-	// equal Known of those that replicas reported, Attested of those that leaders' rounds attest, and those of Checkpoints on the way.
+	// Replayed is the number of rounds in a fault-free replay of the archive's log, starting at From. Known, Attested
+	// and Checkpoints count its roots that matched replicas' reports, leaders' attestations and checkpoints.
 	From        string `json:"from,omitempty"`
 	Replayed    uint64 `json:"replayed"`
 	Known       uint64 `json:"known"`
@@ -126,7 +127,7 @@ type Comparison struct {
 	Checkpoints uint64 `json:"checkpoints"`
 }
 
-// String says it for people, in lines.
+// String formats the comparison as lines of text.
 func (c Comparison) String() string {
 	return fmt.Sprintf("compared: %d replicas at round %d with each other: one root, %.12s…; %d reported roots of %d rounds: one a round\n"+
 		"compared: %d rounds of the first replica's log, repeated undisturbed from %s, with %d roots that replicas reported, %d attested ones and %d of checkpoints: equal",
@@ -195,7 +196,7 @@ func (r *rig) conclude(ctx context.Context, name string, err error) Result {
 	return *result
 }
 
-// rehearse is a drill from the first message to the proof.
+// rehearse runs a drill from the first message to the final replay.
 func (r *rig) rehearse(d Drill) error {
 	if err := r.prepare(); err != nil {
 		return err
@@ -217,7 +218,7 @@ func (r *rig) rehearse(d Drill) error {
 	return r.prove()
 }
 
-// IsViolation reports whether an error says that a root differed or that damage was not found.
+// IsViolation reports whether err means that a root differed or that corruption went undetected.
 func IsViolation(err error) bool {
 	var o *outcomeError
 	return errors.As(err, &o) && o.verdict == Violation

@@ -96,7 +96,7 @@ func (e *Ensemble) fill() error {
 	return e.checkpointAll()
 }
 
-// open starts a replica from its newest sound checkpoint, as a node does.
+// open starts a replica from its newest valid checkpoint, as a node does.
 func (e *Ensemble) open(m *member) (err error) {
 	if m.store, err = snapshot.OpenStore(snapshot.Config{Dir: m.dir, Keep: 2, Hashing: fsm.Hashing(), VerifyOnOpen: snapshot.VerifyPages}); err != nil {
 		return err
@@ -112,7 +112,7 @@ func (e *Ensemble) open(m *member) (err error) {
 		}
 		c, err := m.store.OpenCheckpoint(metas[0].ID)
 		if snapshot.IsDamage(err) || errors.Is(err, snapshot.ErrNoCheckpoint) {
-			continue // it was set aside, or a merge took its place
+			continue // it was quarantined, or replaced by a merge
 		}
 		if err != nil {
 			return err
@@ -202,7 +202,7 @@ func (e *Ensemble) Close() error {
 	return errors.Join(errs...)
 }
 
-// Drill runs the next drill in turn and gives its name. An error is a violation, or the world's.
+// Drill runs the next drill in rotation and returns its name. The error is a violation or a system failure.
 func (e *Ensemble) Drill() (string, error) {
 	drills := []struct {
 		name string
@@ -225,7 +225,7 @@ func (e *Ensemble) Drill() (string, error) {
 	return d.name, e.catchUp()
 }
 
-// victim is another replica each time.
+// victim returns a random replica.
 func (e *Ensemble) victim() *member { return e.replicas[e.random.IntN(len(e.replicas))] }
 
 func (e *Ensemble) restart() error {

@@ -18,7 +18,7 @@ func copyAll(to io.Writer, from io.Reader) (int64, error) {
 	return io.CopyBuffer(to, from, make([]byte, 256<<10))
 }
 
-// corrupt damages the newest checkpoint of a replica: it must fall back to the older one.
+// corrupt corrupts a replica's newest checkpoint, so that it must fall back to the older one.
 func (e *Ensemble) corrupt() error {
 	v := e.victim()
 	if err := v.close(); err != nil {
@@ -92,7 +92,7 @@ func (e *Ensemble) loss() error {
 	return nil
 }
 
-// reborn makes a replica anew from a checkpoint folder.
+// reborn recreates a replica from a checkpoint directory.
 func (e *Ensemble) reborn(v *member, exported string, at raft.SnapshotMeta) error {
 	if err := errors.Join(v.close(), os.RemoveAll(v.dir)); err != nil {
 		return err

@@ -11,7 +11,7 @@ import (
 	"github.com/lockstep-raft/lockstep/node"
 )
 
-// sent is what checkpoints cost that went to one replica.
+// sent is the cost of the checkpoint transfers to one replica.
 type sent struct {
 	attempts              int
 	pages, known, carried uint64
@@ -42,10 +42,10 @@ func (r *rig) sentTo(v int) (total sent) {
 	return total
 }
 
-// installPoint is a moment in the life of a checkpoint that a replica is sent.
+// installPoint is a stage of a checkpoint transfer.
 type installPoint struct {
 	name string
-	// reached tells it by what the replica has; whole is the size of the state in bytes.
+	// reached reports whether the replica is at this stage. whole is the size of the state in bytes.
 	reached func(h installing, whole int64) bool
 }
 
@@ -56,7 +56,7 @@ type installing struct {
 	installed bool  // there is one
 }
 
-// installPoints are the moments at which a replica is killed. Each is looked for until the checkpoint is there.
+// installPoints returns the stages at which a replica is killed. Each is polled for until the checkpoint is installed.
 func installPoints() (points []installPoint) {
 	for _, percent := range []int64{1, 25, 50, 75, 100} {
 		points = append(points, installPoint{fmt.Sprintf("%d %% received", percent),
@@ -66,9 +66,9 @@ func installPoints() (points []installPoint) {
 		installPoint{"just published", func(h installing, _ int64) bool { return h.installed }})
 }
 
-// killInInstall loses a replica's disk and kills the replica again and again while it is sent a checkpoint, and when it has published
-// it. What it has received outlasts it: the next attempt goes on from there. The archive must not lead, since nobody would be sent
-// a checkpoint by it.
+// killInInstall wipes a replica, then kills it repeatedly while it receives a checkpoint, and once after it publishes
+// it. Received data survives a kill, so the next attempt resumes. The archive must not be leader, because it would
+// never send a checkpoint.
 func killInInstall(r *rig) error {
 	v := len(r.members()) - 1
 	leader, err := r.leaderElsewhere(archive, v)
@@ -104,10 +104,10 @@ func killInInstall(r *rig) error {
 	return r.sentOn(v, fmt.Sprintf("%d kills of %s, %d of them in the middle of the transfer", len(installPoints()), r.members()[v].ID, hits), s.Checkpoints.Bytes)
 }
 
-// killSender does what killSenderOf says, with more to send if a transfer was too quick.
+// killSender runs killSenderOf, retrying with a larger state if the transfer finished too quickly.
 func killSender(r *rig) error {
 	const tries = 3
-	from, mib := r.sizeMiB(), 16 // less has arrived before the leader is dead
+	from, mib := r.sizeMiB(), 16 // a smaller state arrives before the leader dies
 	for try := 1; ; try++ {
 		if err := r.grow(from, mib); err != nil {
 			return err
@@ -135,8 +135,9 @@ func killSender(r *rig) error {
 	}
 }
 
-// killSenderOf loses a replica's disk and kills the leader while it sends it a checkpoint. The archive is down meanwhile, so that every
-// leader has to send one. Three of five are left for a majority, and the killed leader comes back.
+// killSenderOf wipes a replica and kills the leader while it sends that replica a checkpoint. The archive is down
+// meanwhile, so that every leader has to send one. Three of five replicas remain as a majority, and the killed leader
+// is restarted.
 func killSenderOf(r *rig) error {
 	v := len(r.members()) - 1
 	if _, err := r.leaderElsewhere(archive, v); err != nil {
@@ -202,7 +203,7 @@ func killSenderOf(r *rig) error {
 	return r.start(archive)
 }
 
-// sentOn waits for the state that a replica is sent, and tells whether what had come before was of use.
+// sentOn waits until a replica has received the state, and checks that the transfer reused previously received data.
 func (r *rig) sentOn(v int, what string, whole int64) error {
 	if err := r.wait("the replica has a state", func() bool { s, ok := r.status(v); return ok && s.Round > 0 }); err != nil {
 		return err
@@ -215,8 +216,8 @@ func (r *rig) sentOn(v int, what string, whole int64) error {
 	return nil
 }
 
-// killInstallingAt kills a replica when another one, or it itself, is at a point of receiving a checkpoint. A hit is a kill before the
-// checkpoint was installed. Another one is not killed when that is over.
+// killInstallingAt kills victim when receiver, which may be the same replica, reaches stage p of a transfer. hit
+// reports whether the kill came before the installation. A different victim is spared if the transfer is already over.
 func (r *rig) killInstallingAt(receiver, victim int, p installPoint, whole int64) (hit bool, err error) {
 	if err := r.poll("a checkpoint "+p.name, func() bool {
 		h := r.installing(receiver)
@@ -237,9 +238,9 @@ func (r *rig) killInstallingAt(receiver, victim int, p installPoint, whole int64
 	return h.bytes > 0 && !h.installed, err
 }
 
-// installing looks at what a replica has.
+// installing inspects a replica's checkpoint directory.
 func (r *rig) installing(v int) (h installing) {
-	entries, _ := os.ReadDir(r.dir(v, "checkpoints")) // one that is missing has none
+	entries, _ := os.ReadDir(r.dir(v, "checkpoints")) // a missing directory counts as empty
 	for _, e := range entries {
 		h.installed = h.installed || strings.HasPrefix(e.Name(), "checkpoint-")
 		h.assembled = h.assembled || e.Name() == "tmp-transfer"

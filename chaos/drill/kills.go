@@ -40,7 +40,7 @@ func (r *rig) killAt(v int, what string, appears func(names []string) bool) (hit
 	return appears(names(r.dir(v, "checkpoints"))), errors.Join(err, <-worked)
 }
 
-// poll is wait with pauses that are shorter than a timer's: what is looked for may be there for less than a millisecond.
+// poll is like wait with shorter pauses than a timer allows: the condition may hold for less than a millisecond.
 func (r *rig) poll(what string, holds func() bool) error {
 	for deadline := time.Now().Add(r.timeout); !holds(); {
 		if r.ctx.Err() != nil || time.Now().After(deadline) {
@@ -51,14 +51,14 @@ func (r *rig) poll(what string, holds func() bool) error {
 	return nil
 }
 
-// spin lets a moment pass that is shorter than a timer's.
+// spin busy-waits for d, which may be shorter than a timer's resolution.
 func spin(d time.Duration) {
 	for end := time.Now().Add(d); time.Now().Before(end); {
 	}
 }
 
 func names(dir string) []string {
-	entries, _ := os.ReadDir(dir) // one that is missing has none
+	entries, _ := os.ReadDir(dir) // a missing directory counts as empty
 	var out []string
 	for _, e := range entries {
 		out = append(out, e.Name())
@@ -103,8 +103,8 @@ func killInMerge(r *rig) error {
 	return r.killRepeatedly("an unfinished merge", func(n []string) bool { return unfinished(n, true) })
 }
 
-// unfinished tells a checkpoint that is being written, or a merge, by the temporary folder's name: it holds the name that the
-// checkpoint will have, and one with a number above 0 replaces another.
+// unfinished reports whether names includes the temporary directory of a checkpoint being written or, if merge is set,
+// of a merge. That name contains the checkpoint's final name, whose last number is above 0 for a merge.
 func unfinished(names []string, merge bool) bool {
 	for _, n := range names {
 		if rest, ok := strings.CutPrefix(n, "tmp-checkpoint-"); ok && merge != strings.HasSuffix(rest, "-0") {

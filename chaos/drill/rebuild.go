@@ -13,7 +13,8 @@ import (
 	"github.com/lockstep-raft/lockstep/snapshot"
 )
 
-// clusterLoss loses all folders but one checkpoint, and rebuilds on two replicas more; then all of those, and rebuilds on one.
+// clusterLoss deletes everything but one checkpoint and rebuilds the cluster with two more replicas. It then does so
+// again with a single replica.
 func clusterLoss(r *rig) error {
 	for _, next := range []int{min(len(r.members())+2, chaos.MaxNodes), 1} {
 		exported, err := r.export()
@@ -39,7 +40,7 @@ func clusterLoss(r *rig) error {
 	return nil
 }
 
-// carry begins another cluster from a checkpoint of this one, which stays as it is.
+// carry starts a new cluster from a checkpoint of this one, leaving the old data intact.
 func carry(r *rig) error {
 	exported, err := r.export()
 	if err != nil {
@@ -52,7 +53,7 @@ func carry(r *rig) error {
 	return r.rebuild(exported, names)
 }
 
-// export stops the cluster, proves what it did, copies the newest checkpoint of the archive out of it and verifies the copy.
+// export stops the cluster, verifies it by replay, copies out the archive's newest checkpoint and verifies the copy.
 func (r *rig) export() (string, error) {
 	if err := r.prove(); err != nil {
 		return "", err

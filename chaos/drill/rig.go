@@ -117,7 +117,7 @@ func newNames(n int) (names []string) {
 	return names
 }
 
-// found makes the folder that of a new cluster.
+// found sets up the directory for a new cluster with the given members.
 func (r *rig) found(names []string) error {
 	m := chaos.Manifest{Format: 1, ClusterID: fmt.Sprintf("drill-%08x", r.random.Uint32())}
 	for _, name := range names {
@@ -129,7 +129,7 @@ func (r *rig) found(names []string) error {
 	return r.settle(m)
 }
 
-// settle takes a manifest, with as many processes as it has members.
+// settle installs a manifest and creates the process slots and the client for its members.
 func (r *rig) settle(m chaos.Manifest) error {
 	if err := r.folder.SetManifest(m); err != nil {
 		return err

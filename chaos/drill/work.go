@@ -11,7 +11,7 @@ import (
 	"github.com/lockstep-raft/lockstep/node"
 )
 
-// fill gives the cluster its size.
+// fill grows the state to the configured size.
 func (r *rig) fill() error {
 	return r.grow(0, r.sizeMiB())
 }
