@@ -85,15 +85,15 @@ type kind struct {
 	last  []uint32 // pages found written by the last one, and the hot ones that change; ascending; empty for too many
 	count int      // how many were found
 	same  bool     // most of them were those of the message before
-	// astray says that the last one wrote to other lines of its pages than comparisons would have looked at first: for
-	// some thousand pages it pays to record the faults only for that, a tenth of a microsecond for each, where
-	// searching a page takes three times as much.
+	// astray reports that the last message wrote other cache lines than those that comparisons check first. With a few
+	// thousand pages, this alone makes sampling faults worthwhile: it costs 0.1 us per fault, and searching a page
+	// costs three times as much.
 	astray bool
 	once   bitset // chunks that the last one wrote densely
 	dense  bitset // chunks to be open while one runs
 }
 
-// hotPage is an open page and for how many messages it has not changed.
+// hotPage is an unprotected page and the number of messages since it last changed.
 type hotPage struct {
 	page uint32
 	idle uint8
@@ -146,8 +146,8 @@ func (t *adaptive) begin() error {
 	return nil
 }
 
-// startFaults opens the window in which faults are counted. It encloses the one in which they are sampled: as many
-// samples as faults are then all of them.
+// startFaults starts counting faults. The counting window encloses the sampling window, so equal numbers of samples and
+// faults mean that every fault was sampled.
 func (t *adaptive) startFaults() {
 	want := (t.few(t.kind.count) || t.kind.astray && t.kind.count <= samplerMost) && t.m.tracked >= t.limits.sampleSize
 	if s := threadSampler(); s != nil {
@@ -216,11 +216,12 @@ func (t *adaptive) Collect(runs []PageRun) ([]PageRun, error) {
 	return t.join(runs, found), nil
 }
 
-// errUnaccounted breaks a memory whose guest does not run where Begin was called.
+// errUnaccounted breaks a memory whose guest ran on another thread than the one that called Begin.
 var errUnaccounted = errors.New("a page was written that the faults of the thread do not account for: " +
 	"the guest must run on the goroutine that calls Begin")
 
-// audit walks everything now and then to see that nothing was missed. found are armed again or hot already.
+// audit periodically scans the whole memory to check that no write was missed. The pages in found are already re-armed
+// or hot.
 func (t *adaptive) audit(found []uint32) error {
 	if t.m.stats.Messages < t.audits {
 		return nil
@@ -242,7 +243,7 @@ func (t *adaptive) audit(found []uint32) error {
 	})
 }
 
-// join makes candidates of found, hot and dense pages.
+// join appends the found, hot and dense pages to runs as candidates.
 func (t *adaptive) join(runs []PageRun, found []uint32) []PageRun {
 	if len(t.hot) > 0 {
 		found = t.withHot(found, false)

@@ -8,7 +8,7 @@ import (
 	"golang.org/x/sys/unix"
 )
 
-// beginPrefault lets memory be brought in ahead of the guest, while the memory is cold and large enough.
+// beginPrefault starts prefaulting if the memory is cold and large enough.
 func (t *adaptive) beginPrefault() {
 	l := t.limits.prefault
 	if t.m.tracked < PageCount(4*l.unit) {
@@ -22,7 +22,7 @@ func (t *adaptive) beginPrefault() {
 	}
 }
 
-// endPrefault ends that; its error is one of bringing in.
+// endPrefault stops prefaulting and returns any error from it.
 func (t *adaptive) endPrefault() error {
 	if t.prefaulter == nil {
 		return nil
@@ -37,10 +37,9 @@ func (t *adaptive) freePrefaulter() {
 	}
 }
 
-// collectCold returns the pages that are the memory's own. It looks at every message's end, though the guest's thread
-// may have had no fault: a page can become the memory's own without one, and the guest then writes to it without one.
-// Reading does that where the kernel has no shared page of zeroes, and the kernel's making of huge pages does it
-// everywhere.
+// collectCold returns the memory's private pages. It scans after every message, even if the guest's thread took no
+// fault: a page can become private without a fault, and later writes to it do not fault either. That happens on a read
+// if the kernel has no shared zero page, and whenever the kernel forms a huge page.
 func (t *adaptive) collectCold(runs []PageRun) ([]PageRun, error) {
 	start := time.Now()
 	t.m.stats.FullScans++
@@ -53,7 +52,7 @@ func (t *adaptive) collectCold(runs []PageRun) ([]PageRun, error) {
 	return append(runs, own...), nil
 }
 
-// rollbackCold puts back the pages that are the memory's own. They stay its own.
+// rollbackCold restores the contents of the private pages. They stay private.
 func (t *adaptive) rollbackCold() error {
 	own, err := t.collectCold(t.m.runs[:0])
 	if err != nil {
@@ -72,7 +71,7 @@ func (t *adaptive) rollbackCold() error {
 	return t.heat()
 }
 
-// learn is remember for a cold memory, whose changed pages are known but whose written pages are not.
+// learn is like remember for a cold memory, where only the changed pages are known, not all written ones.
 func (t *adaptive) learn(changed []PageIndex) {
 	t.pages = t.pages[:0]
 	for _, i := range changed {
@@ -95,8 +94,8 @@ func (t *adaptive) heat() error {
 	return t.watchFrom(0)
 }
 
-// populate maps the file pages of chunks that were used at all: once a range is watched the kernel maps one page a
-// fault.
+// populate maps the file pages of all chunks in use, because the kernel maps only one page per fault in a watched
+// range.
 func (t *adaptive) populate() error {
 	m := t.m
 	for _, e := range m.layout.extents {

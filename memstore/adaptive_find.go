@@ -22,10 +22,10 @@ func (t *adaptive) find(found []uint32, faults uint64, known bool) ([]uint32, er
 	return t.findAll(found)
 }
 
-// few says that looking at so many pages one by one is cheaper than a walk over all.
+// few reports whether checking this many pages individually is cheaper than a full scan.
 func (t *adaptive) few(pages int) bool { return pages*t.limits.walkPages <= int(t.m.tracked) }
 
-// findSampled looks at the pages where faults were.
+// findSampled checks the pages at the sampled fault addresses.
 func (t *adaptive) findSampled(found []uint32) ([]uint32, error) {
 	base, end := t.m.base, t.m.addr(uint32(t.m.tracked))
 	for _, a := range t.addrs {
@@ -40,7 +40,7 @@ func (t *adaptive) findSampled(found []uint32) ([]uint32, error) {
 	return found, t.settle(found)
 }
 
-// settle arms written pages again, but for those that the last message of this kind wrote, too: they become hot.
+// settle re-arms written pages, except those that the last message of this kind also wrote, which become hot.
 func (t *adaptive) settle(found []uint32) error {
 	var again []PageRun
 	last := t.kind.last
@@ -70,7 +70,7 @@ func (t *adaptive) settle(found []uint32) error {
 	return nil
 }
 
-// rearmGap is how many pages a walk may pass over for nothing rather than cost another system call.
+// rearmGap is the number of clean pages that a scan may cross to save a system call.
 const rearmGap = 128
 
 // opensBetween reports whether a walk over [from, to), a short range, would arm an open page.
@@ -85,8 +85,8 @@ func (t *adaptive) opensBetween(from, to uint32) bool {
 	return t.nDense > 0 && from < to && (t.dense.has(from>>chunkShift) || t.dense.has((to-1)>>chunkShift))
 }
 
-// findPredicted looks at the pages that the last message of this kind wrote, and is done if as many are written as
-// there were faults.
+// findPredicted checks the pages that the last message of this kind wrote. done is true if the written pages account
+// for all faults.
 func (t *adaptive) findPredicted(found []uint32, faults uint64) (_ []uint32, done bool, err error) {
 	last := t.kind.last
 	if len(last) == 0 || uint64(len(last)) < faults || !t.few(len(last)) {
@@ -119,8 +119,8 @@ func (t *adaptive) isOpen(p uint32) bool {
 	return t.dense.has(p>>chunkShift) || t.isHot.has(p)
 }
 
-// findAll walks everything but dense chunks. Hot pages are found, too; where messages of this kind write the same pages
-// again and again, those become the new hot ones, else every page is armed.
+// findAll scans everything except dense chunks, so it also finds hot pages. If messages of this kind keep writing the
+// same pages, those become the new hot set. Otherwise every page is armed.
 func (t *adaptive) findAll(found []uint32) ([]uint32, error) {
 	t.m.stats.FullScans++
 	t.coolAll()

@@ -4,7 +4,7 @@ package memstore
 
 import "slices"
 
-// heatUp makes a page hot, out of order; sortHot follows. It refuses when there are too many.
+// heatUp adds a page to the hot list, unsorted; the caller must call sortHot. It returns false if the list is full.
 func (t *adaptive) heatUp(p uint32) bool {
 	if t.isHot.has(p) {
 		return true
@@ -22,7 +22,8 @@ func (t *adaptive) sortHot() {
 	slices.SortFunc(t.hot, func(a, b hotPage) int { return int(a.page) - int(b.page) })
 }
 
-// withHot merges the hot pages into an ascending list, or only those that changed lately; pages may be in it twice.
+// withHot merges the hot pages into an ascending list; with lately, only those that changed recently. The result may
+// contain duplicates.
 func (t *adaptive) withHot(pages []uint32, lately bool) []uint32 {
 	for _, h := range t.hot {
 		if !lately || h.idle == 0 {
@@ -33,7 +34,7 @@ func (t *adaptive) withHot(pages []uint32, lately bool) []uint32 {
 	return pages
 }
 
-// coolAll forgets which pages are hot. The caller arms them, or knows that they are.
+// coolAll clears the hot list. The caller must ensure that the pages are armed.
 func (t *adaptive) coolAll() {
 	for _, h := range t.hot {
 		t.isHot.clear(h.page)
@@ -77,7 +78,7 @@ func (t *adaptive) rearmAll(runs []PageRun) error {
 // so it writes the same few pages again after longer pauses.
 const searchIdle = 48
 
-// coolHot arms hot pages again that have not changed for a while; all of them where most have not.
+// coolHot re-arms hot pages that have not changed recently, or all hot pages if most have not.
 func (t *adaptive) coolHot(changed []PageIndex) error {
 	stale, unchanged, idle := 0, 0, t.limits.hotIdle
 	if t.m.store.branching.Load() {

@@ -83,7 +83,7 @@ func (t *adaptive) remember(found []uint32) {
 	k.once = once
 }
 
-// mostly says that n of some are more than a quarter.
+// mostly reports whether n is more than a quarter of the total.
 func mostly(n, of int) bool { return 4*n > of }
 
 // common counts the members of two ascending lists that are in both.
@@ -137,7 +137,7 @@ func (t *adaptive) setDense(want bitset) error {
 	return nil
 }
 
-// thinDense lets chunks that hardly changed be closed before the next message of this kind.
+// thinDense marks chunks that hardly changed to be protected again before the next message of this kind.
 func (t *adaptive) thinDense(changed []PageIndex) {
 	if t.nDense == 0 {
 		return

@@ -17,7 +17,7 @@ const slabBytes = chunkPages * PageSize
 
 func (b *books) gen(slot uint32) uint32 { return atomic.LoadUint32(&b.gens[slot]) + 1 }
 
-// bump ends a slot's generation: handles made before are dead from here on.
+// bump advances a slot's generation, which invalidates its existing handles.
 func (b *books) bump(slot uint32) { atomic.AddUint32(&b.gens[slot], 1) }
 
 // setGen raises a free slot's generation.

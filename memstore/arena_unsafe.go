@@ -82,9 +82,9 @@ func (a *arena) close() error {
 	return nil
 }
 
-// adviseHuge asks for huge pages from a slab on, for a state of more than one: a smaller one would pay for 2 MiB, and
-// the files of checkpoints are mapped before. They make the first touch of a slab and every comparison cheaper; where
-// the kernel has none nothing is lost, so its answer does not matter.
+// adviseHuge requests huge pages starting at a slab. It is used for states larger than one slab: a smaller state would
+// pay for 2 MiB, and checkpoint files are mapped earlier. Huge pages make the first touch of a slab and all comparisons
+// cheaper. Errors are ignored, since this is only an optimisation.
 func (a *arena) adviseHuge(from uint32) {
 	if !a.huge {
 		a.huge = true
@@ -97,15 +97,15 @@ func (a *arena) slotAddr(slot uint32) uintptr { return a.base + uintptr(slot)<<p
 // slabAddr is where a slab begins.
 func (a *arena) slabAddr(slab uint32) uintptr { return a.slotAddr(slab * chunkPages) }
 
-// openSlab lets the memory of a new slab be used.
+// openSlab makes a new slab's memory accessible.
 func (a *arena) openSlab(slab uint32) error {
 	return mprotectRaw(a.slabAddr(slab), slabBytes, unix.PROT_READ|unix.PROT_WRITE)
 }
 
-// touchSlab brings in the memory of a slab that is free.
+// touchSlab prefaults a free slab.
 func (a *arena) touchSlab(slab uint32) { touch(a.slabAddr(slab)) }
 
-// drainSlab gives a free slab's memory back. A refusal leaves it in use and nothing wrong, so it is not an error.
+// drainSlab returns a free slab's memory to the kernel. Errors are ignored: the memory just stays resident.
 func (a *arena) drainSlab(slab uint32) {
 	_ = madviseRaw(a.slabAddr(slab), slabBytes, unix.MADV_DONTNEED)
 }
@@ -132,7 +132,7 @@ func (a *arena) copyFile(b *backing, from io.ReaderAt) error {
 	return nil
 }
 
-// unmapFile makes its slabs as if they were new.
+// unmapFile resets a file's slabs to the unused state.
 func (a *arena) unmapFile(b *backing) error {
 	addr, length := a.slabAddr(b.firstSlab), uintptr(b.slabCount)*slabBytes
 	err := mmapFixed(addr, length, unix.PROT_NONE, unix.MAP_PRIVATE, -1, 0)
@@ -142,7 +142,7 @@ func (a *arena) unmapFile(b *backing) error {
 	return err
 }
 
-// ownFile is a file that stays open when f is closed.
+// ownFile returns a duplicate of f that stays open when f is closed.
 func ownFile(f *os.File) (*os.File, error) {
 	fd, err := unix.FcntlInt(f.Fd(), unix.F_DUPFD_CLOEXEC, 0)
 	if err != nil {

@@ -164,7 +164,7 @@ func splitRuns(runs []PageRun, pages int) [][]PageRun {
 	return parts
 }
 
-// save copies the changed pages into the Store and names them; a zero page gets no handle.
+// save copies the dirty pages into the Store and returns their handles. A zero page gets no handle.
 func (m *Memory) save(changed []PageIndex) ([]pagetrie.Value, error) {
 	if len(changed) == 0 {
 		return nil, nil
@@ -193,7 +193,7 @@ func (m *Memory) save(changed []PageIndex) ([]pagetrie.Value, error) {
 	return handles, nil
 }
 
-// merge makes the next version's map and gives the handles that it replaced.
+// merge builds the next version's map and returns the handles that it replaced.
 func (m *Memory) merge(changed []PageIndex, handles []pagetrie.Value) []pagetrie.Value {
 	if len(changed) == 0 {
 		return nil
@@ -217,7 +217,7 @@ func (m *Memory) merge(changed []PageIndex, handles []pagetrie.Value) []pagetrie
 	return replaced
 }
 
-// comparing is the tracker that does not track.
+// comparing implements TrackerCompare: every page is a candidate.
 type comparing struct{ m *Memory }
 
 func (t *comparing) Attach() error {
@@ -248,7 +248,7 @@ func (t *comparing) abandon() {}
 
 func (t *comparing) detach() error { return nil }
 
-// prove proves every page that the message can have read. It comes before the message's end.
+// prove verifies every checkpoint page that the message may have read. It runs before the message ends.
 func (m *Memory) prove() error {
 	if m.store.unproven.Load() == 0 || m.tracked == 0 {
 		return nil

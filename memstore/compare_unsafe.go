@@ -17,7 +17,7 @@ const (
 	compareBatch = 32
 )
 
-// batch is some pages on their way through a comparison.
+// batch is a group of pages being compared.
 type batch struct {
 	n     int
 	page  [compareBatch]uint32
@@ -58,13 +58,13 @@ func (m *Memory) compareBatched(b *batch, changed []PageIndex) []PageIndex {
 	return changed
 }
 
-// fewLines is how many entries the table of lines begins with, a power of two.
+// fewLines is the initial size of the line table, a power of two.
 const fewLines = 4096
 
 // line is the entry of a page in the table of lines.
 func (m *Memory) line(i uint32) *uint8 { return &m.lines[i&uint32(len(m.lines)-1)] }
 
-// ownLines gives every tracked page an entry of its own, so that workers write to different ones.
+// ownLines gives each tracked page its own line-table entry, so that workers never write the same entry.
 func (m *Memory) ownLines() {
 	n := len(m.lines)
 	for n < int(m.size) {
@@ -97,5 +97,5 @@ func difference(a, b, nextA, nextB uintptr) int {
 	return pagecmp.First((*byte)(pointerTo(a)), (*byte)(pointerTo(b)), (*byte)(pointerTo(nextA)), (*byte)(pointerTo(nextB)))
 }
 
-// pointerTo is an address outside the Go heap, or of a package's variable.
+// pointerTo converts an address to a pointer. It must lie outside the Go heap or in a package-level variable.
 func pointerTo(addr uintptr) unsafe.Pointer { return *(*unsafe.Pointer)(unsafe.Pointer(&addr)) }

@@ -18,8 +18,8 @@ const (
 	copyInLongest = 16 * time.Millisecond // from one look for a pause to the next
 )
 
-// copyInPages counts what all memories of the process were brought in, copyInLimit bounds it: an eighth of the
-// machine's memory.
+// copyInPages counts the pages copied in by all memories of the process. copyInLimit caps it at an eighth of the host's
+// memory.
 var (
 	copyInPages atomic.Int64
 	copyInLimit = sync.OnceValue(func() int64 {
@@ -40,7 +40,7 @@ type copyQueue struct {
 	looks   uint64 // how often the worker looked for a pause and found none
 }
 
-// wantCopyIn queues a memory. Its lock is held.
+// wantCopyIn queues a memory for copy-in. The memory's lock must be held.
 func (s *Store) wantCopyIn(m *Memory) {
 	q := &s.copying
 	q.mu.Lock()
@@ -52,7 +52,7 @@ func (s *Store) wantCopyIn(m *Memory) {
 	}
 }
 
-// next takes a memory out of the queue; without one the worker is over.
+// next dequeues a memory. If the queue is empty, the worker must exit.
 func (q *copyQueue) next() *Memory {
 	q.mu.Lock()
 	defer q.mu.Unlock()
@@ -71,7 +71,7 @@ func (q *copyQueue) put(m *Memory) {
 	q.waiting = append(q.waiting, m)
 }
 
-// putOff is put for a memory that found no pause.
+// putOff requeues a memory that was busy.
 func (q *copyQueue) putOff(m *Memory) {
 	q.mu.Lock()
 	defer q.mu.Unlock()
@@ -118,7 +118,7 @@ func (s *Store) CopyIn(limit time.Duration) time.Duration {
 	return time.Since(start)
 }
 
-// copyInSlice brings in a few pages between two messages and says whether there is more to do.
+// copyInSlice copies in a few pages between messages and reports whether work remains.
 func (m *Memory) copyInSlice() (more bool) {
 	for m.wanted.Load() { // a message goes first
 		runtime.Gosched()
@@ -143,11 +143,11 @@ func (m *Memory) copyInSlice() (more bool) {
 
 // copier is a tracker that has work to do between messages.
 type copier interface {
-	// copyIn does a slice of it, and says whether there is more. The memory is idle and locked.
+	// copyIn does one slice of the work and reports whether more remains. The memory is idle and locked.
 	copyIn() (more bool, err error)
 }
 
-// bringer knows which pages of a memory are its own and which to bring in next.
+// bringer tracks which pages of a memory are private and which to copy in next.
 type bringer struct {
 	own    bitset   // pages that were written or brought in
 	earned int      // pages that may be brought in
@@ -157,14 +157,14 @@ type bringer struct {
 	off    bool     // the kernel refused
 }
 
-// brings reports whether pages of this memory are brought in at all.
+// brings reports whether copy-in is enabled for this memory.
 func (t *adaptive) brings() bool {
 	c := &t.m.store.copyIn
 	return c.PerWrite >= 0 && uint64(t.m.tracked)*PageSize >= c.LeastBytes && !t.m.query && !t.bring.off &&
 		!t.m.store.branching.Load()
 }
 
-// owns notes pages that are the memory's own without having earned anything.
+// owns marks pages as private without adding to the copy-in budget.
 func (t *adaptive) owns(r PageRun) {
 	if !t.brings() {
 		return
@@ -176,7 +176,7 @@ func (t *adaptive) owns(r PageRun) {
 	}
 }
 
-// earn counts the first writes among changed pages.
+// earn adds to the copy-in budget for each first write among the changed pages.
 func (t *adaptive) earn(changed []PageIndex) {
 	if !t.brings() {
 		return
@@ -203,9 +203,9 @@ func (t *adaptive) earn(changed []PageIndex) {
 	}
 }
 
-// mayCopyIn reports whether there is something to bring in. While a memory is cold, its own pages are its candidates,
-// so that to bring in others would have them compared. While a checkpoint file is being proven, the pages that are
-// mapped are held against their hashes by the next message, so that to bring in others would have it hash them.
+// mayCopyIn reports whether there are pages to copy in now. It is false while the memory is cold, because every private
+// page is then compared. It is also false while a checkpoint file is unverified, because the next message would have to
+// hash the newly mapped pages.
 func (t *adaptive) mayCopyIn() bool {
 	return t.warm && t.bring.earned > 0 && t.m.store.unproven.Load() == 0
 }
@@ -238,8 +238,8 @@ func (t *adaptive) copyIn() (more bool, err error) {
 	return b.earned > 0, err
 }
 
-// nextIn is a run of pages of one chunk to be brought in: around the latest first writes, else the lowest. It is empty
-// where nothing is left.
+// nextIn returns the next run to copy in, within one chunk: near the latest first writes, or else the lowest. The run
+// is empty if nothing is left.
 func (t *adaptive) nextIn() PageRun {
 	b, end := &t.bring, uint32(t.m.tracked)
 	b.own.extend(t.m.tracked)
@@ -260,8 +260,7 @@ func (t *adaptive) nextIn() PageRun {
 	return PageRun{}
 }
 
-// missing is the first run of pages from start to end that are not the memory's own, at most a slice of what was
-// earned.
+// missing returns the first run of non-private pages from start to end, limited to one slice and to the budget.
 func (b *bringer) missing(start, end uint32) PageRun {
 	for start < end && b.own.has(start) {
 		start++

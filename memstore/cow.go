@@ -9,10 +9,10 @@ import (
 	"golang.org/x/sys/unix"
 )
 
-// copying is the tracker that protects nothing: a page of a private file mapping that became anonymous was written,
-// since the kernel copies it at the first write. Pages stay anonymous, so everything written since the mapping was made
-// is compared after every message; when that costs more than it finds, the written chunks are moved to an image file
-// and mapped from there, clean. No privilege, no signal handler, no userfaultfd.
+// copying implements TrackerCow, which protects no pages. The kernel copies a page of a private file mapping on the
+// first write, so an anonymous page is a written page. Pages stay anonymous, so all pages written since the mapping was
+// created are compared after every message. When that becomes too expensive, the written chunks are moved to an image
+// file and remapped clean. It needs no privileges, signal handler or userfaultfd.
 type copying struct {
 	m      *Memory
 	image  *os.File // the moved chunks, at their places; nil before the first
@@ -41,7 +41,7 @@ func (t *copying) Collect(runs []PageRun) ([]PageRun, error) {
 	return t.m.privateOrAll(runs), nil
 }
 
-// privateOrAll is private for who takes all pages where the page tables can't be read.
+// privateOrAll is like private, but returns all pages if the page tables cannot be read.
 func (m *Memory) privateOrAll(runs []PageRun) []PageRun {
 	found, err := m.private(runs)
 	if err != nil {
@@ -50,7 +50,7 @@ func (m *Memory) privateOrAll(runs []PageRun) []PageRun {
 	return found
 }
 
-// private appends the tracked pages that are the memory's own: all written ones are among them.
+// private appends the tracked pages that are private to the memory. They include all written pages.
 func (m *Memory) private(runs []PageRun) ([]PageRun, error) {
 	return m.anonymous(runs, PageRun{0, uint32(m.tracked)}, queryPrivate)
 }
@@ -67,7 +67,8 @@ func (m *Memory) anonymous(runs []PageRun, r PageRun, q scanQuery) ([]PageRun, e
 
 func (t *copying) committed(changed []PageIndex, _ PageCount) error { return t.account(len(changed)) }
 
-// account ends a message in which so many of the candidates differed, and moves the candidates once that pays.
+// account records how many candidates changed in a message, and moves the candidates to the image once that is worth
+// the cost.
 func (t *copying) account(changed int) error {
 	n := countPages(t.m.runs)
 	t.wasted += n - changed

@@ -14,10 +14,10 @@ type fallbackTracker struct {
 	patched   bool        // changed in the middle of a message: the mapping is what the mechanism before left
 }
 
-// hopeless says that err is none of limits: no other tracker would help.
+// hopeless reports whether err is not caused by a host limit, so that no other tracker would help.
 func hopeless(err error) bool { return errors.Is(err, errUnaccounted) || errors.Is(err, errLost) }
 
-// change puts copying in the place of a mechanism that met a limit.
+// change falls back to the copy-on-write tracker after the mechanism hit a host limit.
 func (t *fallbackTracker) change(why error) {
 	_ = t.Mechanism.detach() // what it still holds goes with the range
 	t.Mechanism = newCopying(t.m)
@@ -26,8 +26,8 @@ func (t *fallbackTracker) change(why error) {
 	}
 }
 
-// after changes the mechanism if err is a limit. Between messages the bytes of the memory are those of its version, so
-// that it can be laid afresh.
+// after switches mechanisms if err is a host limit. Between messages the memory equals its version, so it can be
+// reloaded.
 func (t *fallbackTracker) after(err error) error {
 	if err == nil || hopeless(err) {
 		return err

@@ -16,8 +16,8 @@ type faultingOptions struct {
 	whole        bool // serve whole 64 KiB Wasm pages
 }
 
-// faulting is the family of trackers that learn of every access by a signal: each message starts with a fresh mapping
-// that allows nothing; the handler brings a page in at the first read and opens it at the first write.
+// faulting implements the signal-driven trackers. Each message starts with a fresh no-access mapping. The handler loads
+// a page on the first read and makes it writable on the first write.
 type faulting struct {
 	m       *Memory
 	options faultingOptions
@@ -54,7 +54,7 @@ func (t *faulting) Attach() (err error) {
 	return t.reset()
 }
 
-// reset lays a fresh mapping that allows no access.
+// reset installs a fresh no-access mapping.
 func (t *faulting) reset() error {
 	if err := t.region.err(); err != nil || t.fresh {
 		return err
@@ -73,8 +73,8 @@ func (t *faulting) reset() error {
 	return t.region.register(uintptr(t.m.tracked.Bytes()))
 }
 
-// fence maps zeroes that allow no access. The range is kept apart from the engine's guards, which allow none either:
-// the kernel would join them, and to open the range again would then need new mappings, which a limit may forbid.
+// fence maps inaccessible zero pages. The range is kept distinct from the engine's guard regions. Otherwise the kernel
+// would merge them, and making the range accessible again would need new mappings, which a limit may prevent.
 func (t *faulting) fence() error {
 	m := t.m
 	if err := m.mapZeroes(); err != nil {

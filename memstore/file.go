@@ -144,7 +144,7 @@ func (s *Store) unmapIfUnusedLocked(b *backing) {
 	_ = b.file.Close()
 }
 
-// hold keeps a file's descriptor for a memory that may map it again; drop ends that.
+// hold keeps a file's descriptor open for a memory that may map it again, until drop is called.
 func (s *Store) hold(b *backing) {
 	s.mu.Lock()
 	b.held++

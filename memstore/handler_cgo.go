@@ -37,7 +37,7 @@ var (
 	errNoTable         = errors.New("no mapping is left for the table that the signal handler reads")
 )
 
-// newRegion makes the tables for a memory of the given reservation and puts the handler in place.
+// newRegion allocates the tables for a memory's reservation and installs the signal handler.
 func newRegion(base, arena uintptr, handles []pagetrie.Value, o faultingOptions, query bool) (*region, error) {
 	if e := C.ms_install(C.int64_t(mostMappings() / 2)); e != 0 {
 		return nil, fmt.Errorf("install the SIGSEGV handler: %w", syscall.Errno(e))
@@ -115,7 +115,8 @@ func (r *region) forget() {
 	C.ms_forget(r.c)
 }
 
-// err is the limit that the handler met. The memory then has its contents, unless they are lost, and is not tracked.
+// err returns the host limit that the handler hit, if any. The memory is then untracked, but keeps its contents unless
+// the error is errLost.
 func (r *region) err() error {
 	why := func(errno C.int) error {
 		return &MapError{"mprotect in the signal handler", uintptr(r.c.fail_addr), uintptr(r.c.fail_len), syscall.Errno(errno)}

@@ -11,8 +11,8 @@ import (
 	"github.com/lockstep-raft/lockstep/pagetrie"
 )
 
-// layout is how a version is laid over a memory: runs of pages that lie in a row in a checkpoint file are mapped from
-// it, the others are copied. It is immutable, and shared by the memories of one canister.
+// layout describes how a version is loaded into a memory: runs that are contiguous in a checkpoint file are mapped, and
+// other pages are copied. It is immutable and shared by the memories of one canister.
 type layout struct {
 	pages   pagetrie.Map // what it was made for
 	extents []extent
@@ -41,7 +41,8 @@ const (
 	maxExtents = 2048 // mappings that one memory may cost, far below vm.max_map_count
 )
 
-// newLayout finds how to lay m.version. With like it costs as much as the two versions differ.
+// newLayout computes the layout of m.version. If like is not nil, the cost is proportional to the difference between
+// the two versions.
 func newLayout(m *Memory, like *Memory) *layout {
 	if like != nil && like.store == m.store && like.layout != nil {
 		l := like.layout
@@ -130,7 +131,7 @@ func (m *Memory) mapFiles(prot int) error {
 	return nil
 }
 
-// lay puts m.version into the memory, readable and writable. Where files can't be mapped, it copies their pages.
+// lay loads m.version into the memory, readable and writable. It copies the pages of files that cannot be mapped.
 func (m *Memory) lay() error {
 	err := m.mapZeroes()
 	if err == nil && m.extents > 0 {
@@ -154,7 +155,8 @@ func (m *Memory) lay() error {
 	return nil
 }
 
-// copyAll puts m.version into the memory, whatever is mapped there. It needs no new mapping, and fails where none is.
+// copyAll copies m.version into the memory's existing mappings. It creates no mapping, and fails if part of the range
+// is unmapped.
 func (m *Memory) copyAll() error {
 	if err := m.usable(PageRun{0, uint32(m.size)}); err != nil {
 		return err
@@ -165,7 +167,7 @@ func (m *Memory) copyAll() error {
 	return nil
 }
 
-// usable makes pages readable and writable. The error says that nothing is mapped there, or that memory is short.
+// usable makes pages readable and writable. It fails if the range is unmapped or memory is short.
 func (m *Memory) usable(r PageRun) error {
 	m.stats.Syscalls++
 	if err := mprotectRaw(m.addr(r.Start), uintptr(r.pages())<<pageShift, unix.PROT_READ|unix.PROT_WRITE); err != nil {
@@ -174,7 +176,7 @@ func (m *Memory) usable(r PageRun) error {
 	return nil
 }
 
-// put copies a page of m.version into the memory where it differs, and says whether it did.
+// put restores page i from m.version if it differs, and reports whether it did.
 func (m *Memory) put(i uint32) bool {
 	if PageCount(i) >= m.size {
 		return false

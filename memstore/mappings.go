@@ -10,9 +10,9 @@ import (
 	"sync/atomic"
 )
 
-// mostMappings is how many mappings the kernel gives a process: vm.max_map_count. The engine, the runtime and the page
-// store need some, and without them the process ends. So the trackers' signal handler takes at most half of them, and
-// extents of checkpoint files a quarter.
+// mostMappings returns vm.max_map_count, the kernel's limit on a process's mappings. The engine, the runtime and the
+// page store crash without free mappings, so the signal handler may use at most half of the limit, and checkpoint
+// extents a quarter.
 var mostMappings = sync.OnceValue(func() int64 {
 	const usual = 65530
 	b, err := os.ReadFile("/proc/sys/vm/max_map_count")
@@ -29,10 +29,10 @@ var mostMappings = sync.OnceValue(func() int64 {
 // mappingBudget counts mappings of all memories of the process.
 type mappingBudget struct{ used atomic.Int64 }
 
-// extentMappings is that of the extents of checkpoint files.
+// extentMappings is the budget for extents of checkpoint files.
 var extentMappings mappingBudget
 
-// take returns n, or 0 where so many are not left.
+// take reserves n mappings and returns n, or 0 if the budget is too small.
 func (b *mappingBudget) take(n int) int {
 	if b.used.Add(int64(n)) > mostMappings()/4 {
 		b.used.Add(-int64(n))

@@ -24,7 +24,7 @@ type Mechanism interface {
 	committed(changed []PageIndex, grown PageCount) error
 	// Rollback restores the bytes of every page written since begin. Collect was not called.
 	Rollback() error
-	// abandon ends a message that is neither kept nor put back; only detach follows.
+	// abandon ends a message without commit or rollback. Only detach may follow.
 	abandon()
 	// advance brings pages to m.version, which is already the new one. All of them are below m.size.
 	advance(pages []PageIndex) error

@@ -190,7 +190,7 @@ func (m *Memory) Stats() Stats {
 	return m.stats
 }
 
-// hold keeps the Store's worker away, and waits for it at most a slice of its work.
+// hold locks out the Store's worker, waiting for at most one slice of its work.
 func (m *Memory) hold() {
 	if m.held {
 		return
@@ -336,7 +336,7 @@ func (m *Memory) free() {
 	m.handles, m.mem = nil, nil
 }
 
-// want refuses a call in the wrong state. Wrong order is a broken invariant; a broken memory is an error.
+// want checks the memory's state. It panics on a call out of order, and returns an error if the memory is broken.
 func (m *Memory) want(s memoryState, call string) error {
 	switch m.state {
 	case s:
@@ -349,7 +349,7 @@ func (m *Memory) want(s memoryState, call string) error {
 	panic(fmt.Sprintf("memstore: %s in state %d", call, m.state))
 }
 
-// fail breaks the Memory: its contents are no longer known, and every later call but Detach gives this error.
+// fail marks the Memory as broken: its contents are unknown, and every later call except Detach returns this error.
 func (m *Memory) fail(doing string, err error) error {
 	m.state = broken
 	m.err = fmt.Errorf("%s: %w", doing, err)
@@ -371,7 +371,7 @@ func (m *Memory) page(i uint32) []byte {
 // addr is where a page lies.
 func (m *Memory) addr(i uint32) uintptr { return m.base + uintptr(i)<<pageShift }
 
-// fill makes the flat table hold the chunk.
+// fill loads a chunk's handles into the flat table.
 func (m *Memory) fill(chunk uint32) {
 	lo := uint64(chunk) << chunkShift
 	for k, v := range m.version.Pages.Range(lo, lo+chunkPages) {

@@ -75,7 +75,7 @@ func (a *arena) slotBytes(slot uint32) []byte {
 	return a.slabs[slot/chunkPages][at : at+PageSize : at+PageSize]
 }
 
-// ownFile gives none: a file that was read is not needed again.
+// ownFile returns nil: the file's pages are copied, so it is not needed again.
 func ownFile(*os.File) (*os.File, error) { return nil, nil }
 
 // copyQueue is empty: there are no live memories.

@@ -37,8 +37,8 @@ type scanRegion struct{ start, end, categories uint64 }
 // restart point, so that going on from it reports ranges twice.
 const scanVector = 512
 
-// scanVectors lie in the heap, which never moves. The kernel is given their address as a number, and a moving stack
-// would leave that behind.
+// scanVectors pools result buffers on the heap, which never moves. The kernel gets their address as an integer, which a
+// stack move would invalidate.
 var scanVectors = sync.Pool{New: func() any { return new([scanVector]scanRegion) }}
 
 // pagemapFD is a descriptor of /proc/self/pagemap, the process's only one.
@@ -144,7 +144,7 @@ func (m *Memory) nonZero(runs []PageRun, r PageRun) []PageRun {
 
 func (m *Memory) pageAt(addr uint64) uint32 { return uint32((uintptr(addr) - m.base) >> pageShift) }
 
-// populated appends the pages of r that hold anything: of a mapping of zeroes, those that can be other than zero.
+// populated appends the pages of r that are backed by memory. In a zero mapping, only these can be non-zero.
 func populated(m *Memory, runs []PageRun, r PageRun) ([]PageRun, error) {
 	found, err := m.scan(runs, r, queryPopulated)
 	if missing(err) {
@@ -153,7 +153,7 @@ func populated(m *Memory, runs []PageRun, r PageRun) ([]PageRun, error) {
 	return found, err
 }
 
-// populatedOrAll is populated for who takes all pages where the page tables can't be read.
+// populatedOrAll is like populated, but returns all pages if the page tables cannot be read.
 func populatedOrAll(m *Memory, runs []PageRun, r PageRun) []PageRun {
 	found, err := populated(m, runs, r)
 	if err != nil {
@@ -162,7 +162,7 @@ func populatedOrAll(m *Memory, runs []PageRun, r PageRun) []PageRun {
 	return found
 }
 
-// missing says that the kernel has no PAGEMAP_SCAN.
+// missing reports whether err means that the kernel lacks PAGEMAP_SCAN.
 func missing(err error) bool { return errors.Is(err, unix.ENOTTY) || errors.Is(err, unix.EINVAL) }
 
 // readPagemap is the slower way, for kernels before 6.7: one 64-bit entry a page. Bit 63 is present, 62 swapped, 61

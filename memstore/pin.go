@@ -87,8 +87,8 @@ func (s *Store) retire(handles []pagetrie.Value) {
 	s.sweep()
 }
 
-// sweepPages is how many pages are freed at a time: a commit that wants the Store's lock waits for no more, however
-// many pages a Pin has kept.
+// sweepPages is the number of pages freed per hold of the Store's lock. It bounds how long a commit waits, however many
+// pages a Pin retained.
 const sweepPages = 256
 
 // sweep frees the retirements that are no younger than the oldest Pin, unless another goroutine is sweeping.
@@ -107,7 +107,7 @@ func (s *Store) sweep() {
 	s.sweeping = false
 }
 
-// sweepSomeLocked frees some of them, and says whether more are left.
+// sweepSomeLocked frees one batch of retired pages and reports whether more remain.
 func (s *Store) sweepSomeLocked() bool {
 	oldest := s.epoch
 	if s.pins.head != nil {

@@ -11,7 +11,7 @@ import (
 	"syscall"
 )
 
-// prefaultLimits say when memory is brought in ahead of a guest that fills it, and how much.
+// prefaultLimits control when and how much memory is prefaulted for a guest that fills it.
 type prefaultLimits struct {
 	unit   uint32 // pages brought in at a time; a huge page
 	period uint32 // page faults from one look to the next
@@ -19,8 +19,8 @@ type prefaultLimits struct {
 	total  uint32 // units of a memory, at most; each may cost a mapping
 }
 
-// prefaulter brings memory in before a guest that fills a cold memory in order; see prefault.c. It needs perf events;
-// without them the guest takes a fault for every page, as without it.
+// prefaulter prefaults pages for a guest that fills a cold memory sequentially; see prefault.c. It needs perf events.
+// Without them, the guest faults on every page as usual.
 type prefaulter struct {
 	c    *C.ms_prefault
 	trap *C.ms_thread // of the running message, its trap switched on; or nil
@@ -43,7 +43,7 @@ func threadTrap() *C.ms_thread {
 	return t
 }
 
-// newPrefaulter is nil where nothing can be brought in.
+// newPrefaulter returns nil if prefaulting is not possible.
 func newPrefaulter(m *Memory, l prefaultLimits) *prefaulter {
 	unit := uintptr(l.unit) << pageShift
 	if unit%slabBytes == 0 && m.base%slabBytes != 0 {
@@ -91,7 +91,7 @@ func (a *prefaulter) end(s *Stats) error {
 
 func (a *prefaulter) free() { C.ms_prefault_free(a.c) }
 
-// has reports whether a page was brought in.
+// has reports whether a page was prefaulted.
 func (a *prefaulter) has(page uint32) bool {
 	u := page / uint32(a.c.unit)
 	return u < C.MS_PREFAULT_UNITS && a.c.brought[u/64]>>(u%64)&1 != 0

@@ -63,7 +63,7 @@ func (f findings) choose() Choice {
 	return c
 }
 
-// surroundings says what usually decides.
+// surroundings describes the host properties that usually determine the choice of tracker.
 func surroundings() []string {
 	var u unix.Utsname
 	_ = unix.Uname(&u)

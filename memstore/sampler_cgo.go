@@ -31,7 +31,7 @@ func threadSampler() *sampler {
 	return nil
 }
 
-// trySampler says why the calling thread can have no sampler.
+// trySampler returns an error if the calling thread cannot have a sampler.
 func trySampler() error {
 	switch t := C.ms_thread_self(); {
 	case t == nil:
@@ -46,7 +46,7 @@ func (s *sampler) control() *unix.PerfEventMmapPage {
 	return (*unix.PerfEventMmapPage)(unsafe.Pointer(s.ring))
 }
 
-// turn switches recording. Costs a system call when it changes anything.
+// turn switches recording on or off. A change costs a system call.
 func (s *sampler) turn(on bool) {
 	request, recording := uintptr(unix.PERF_EVENT_IOC_DISABLE), C.int(0)
 	if on {

@@ -20,9 +20,9 @@ type slab struct {
 // slabRange is a run of slabs that were part of an unmapped checkpoint file.
 type slabRange struct{ first, count uint32 }
 
-// keepEmpty is how many fully free slabs keep their memory for the next message, at least; after a commit of many pages
-// as many as that took, up to keepMost, and ever fewer with the commits that follow. Where the machine is a guest that
-// gave free memory back, the first touch of a new slab costs ten times what copying the pages does.
+// keepEmpty is the minimum number of free slabs that keep their memory for the next message. A large commit raises the
+// number to what it used, up to keepMost, and later commits lower it gradually. In a virtual machine that returns free
+// memory to its host, the first touch of a slab costs ten times as much as copying the pages.
 const (
 	keepEmpty = 64
 	keepMost  = 256
@@ -39,7 +39,7 @@ func (s *Store) keepLocked(n int) {
 	}
 }
 
-// drainLocked gives an empty slab's memory back.
+// drainLocked returns an empty slab's memory to the kernel.
 func (s *Store) drainLocked(i uint32) {
 	s.arena.drainSlab(i)
 	s.slabs[i].drained = true
@@ -141,7 +141,7 @@ func freeSlab() slab {
 	return b
 }
 
-// takeSlabsLocked finds count slabs in a row that hold nothing.
+// takeSlabsLocked finds count consecutive unused slabs.
 func (s *Store) takeSlabsLocked(count uint32) (uint32, error) {
 	for i := range s.ranges {
 		if r := &s.ranges[i]; r.count >= count {
@@ -161,7 +161,7 @@ func (s *Store) takeSlabsLocked(count uint32) (uint32, error) {
 	return first, nil
 }
 
-// release returns slots that were allocated and never named.
+// release frees slots that were allocated but never given a handle.
 func (s *Store) release(slots []uint32) {
 	s.mu.Lock()
 	defer s.mu.Unlock()

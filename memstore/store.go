@@ -12,8 +12,8 @@ import (
 
 // StoreConfig sets up a Store. The zero value is usable.
 type StoreConfig struct {
-	// ReserveBytes is the address space set aside for pages, checkpoint mappings included. 0 means 256 GiB; at most
-	// 16 TiB. It is a reservation only: memory is used as pages are added.
+	// ReserveBytes is the address space reserved for pages, including checkpoint mappings. 0 means 256 GiB; the maximum
+	// is 16 TiB. Memory is used only as pages are added.
 	ReserveBytes uint64
 	// CopyIn configures the background work between messages.
 	CopyIn CopyInConfig
@@ -171,7 +171,7 @@ func parallel(n, grain int, f func(lo, hi int)) {
 	share(parts{n, grain, f}, helpers, func(help func()) { go help() })
 }
 
-// parts are calls of f on what [0, n) is cut into.
+// parts describes the calls of f on subranges of [0, n).
 type parts struct {
 	n, grain int
 	f        func(lo, hi int)
@@ -241,7 +241,7 @@ var zeroPage [PageSize]byte
 
 func isZero(page []byte) bool { return bytes.Equal(page, zeroPage[:]) }
 
-// fill copies page into an allocated slot and names it.
+// fill copies page into an allocated slot and returns its handle.
 func (s *Store) fill(slot uint32, page []byte) pagetrie.Value {
 	copy(s.arena.slotBytes(slot), page)
 	return makeValue(s.arena.gen(slot), slot)

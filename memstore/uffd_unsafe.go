@@ -64,7 +64,7 @@ func (m *Memory) uffdCall(request uintptr, name string, r PageRun, mode uint64) 
 	}
 }
 
-// watch lets the kernel mark writes to pages, from when they are armed.
+// watch registers pages so that the kernel marks writes to them once they are armed.
 func (m *Memory) watch(r PageRun) error {
 	return m.uffdCall(uffdioRegister, "UFFDIO_REGISTER", r, uffdRegisterWP)
 }

@@ -11,7 +11,7 @@ import (
 // visible. The page tables identify them: the kernel maps each touched page and a few neighbours. Store.Proven turns
 // these checks off for a fully verified file.
 
-// prove holds the page behind a handle against its hash, the first time. The error is a *pagetrie.Unreadable.
+// prove verifies the page behind a handle against its hash, on first use. The error is a *pagetrie.Unreadable.
 func (s *Store) prove(h pagetrie.Value) error {
 	b := s.fileOf(h)
 	if b == nil || b.proven == nil {
@@ -49,7 +49,7 @@ func (s *Store) Proven(first pagetrie.Value) {
 	}
 }
 
-// settleLocked ends the proving of a file's pages.
+// settleLocked turns off verification on use for a file's pages.
 func (s *Store) settleLocked(b *backing) {
 	if b.proven != nil && !b.settled {
 		b.settled = true

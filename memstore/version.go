@@ -56,7 +56,7 @@ type Row struct {
 	First pagetrie.Value // the handle of page Start
 }
 
-// rows are what a map has, run by run.
+// rows lists a map's contents as runs.
 type rows struct {
 	pages pagetrie.Map
 	each  func(yield func(Row) bool)

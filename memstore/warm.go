@@ -1,12 +1,10 @@
 package memstore
 
-// warmSlabs is how many slabs of free slots are kept brought in at most; a store of fewer than eight times as many has
-// an eighth of its slabs.
+// warmSlabs is the maximum number of free slabs kept prefaulted. A small store keeps at most an eighth of its slabs.
 const warmSlabs = 4
 
-// warmLocked has the memory of the slabs that are taken next brought in on a goroutine of its own, so that a commit
-// does not wait for it: a slab that was never used, or whose memory was given back, is 2 MiB for the kernel to find and
-// clear, and where the machine is a guest its host too. A commit of many pages takes slabs as they come.
+// warmLocked prefaults the next free slabs on a separate goroutine, so that a commit need not wait. For a new or
+// drained slab, the kernel, and any hypervisor, must allocate and clear 2 MiB. A large commit still takes cold slabs.
 func (s *Store) warmLocked() {
 	if s.warming || s.closed {
 		return
@@ -17,8 +15,8 @@ func (s *Store) warmLocked() {
 	}
 }
 
-// coldLocked reports whether too few of the slots that are taken next are in memory, and where in the list the cold
-// slab is that is taken first: -1 if it is yet to be made.
+// coldLocked reports whether too few of the next free slots are resident. at is the list position of the first cold
+// slab to be used, or -1 if it must be created.
 func (s *Store) coldLocked() (at int, cold bool) {
 	want := chunkPages * min(max(len(s.slabs)/8, 1), warmSlabs)
 	for at = len(s.partial) - 1; at >= 0 && want > 0; at-- {
@@ -44,8 +42,8 @@ func (s *Store) warm() {
 	s.warmed.Broadcast()
 }
 
-// warmOneLocked brings in one slab and puts it where it is taken next. The lock is free meanwhile, and the slab in no
-// list.
+// warmOneLocked prefaults one slab and queues it to be used next. It releases the lock meanwhile, and the slab is then
+// in no list.
 func (s *Store) warmOneLocked(at int) bool {
 	var i uint32
 	var err error
@@ -77,7 +75,7 @@ func (s *Store) warmOneLocked(at int) bool {
 	return true
 }
 
-// awaitWarmLocked waits for a slab that is being brought in, if one is.
+// awaitWarmLocked waits for any prefault in progress.
 func (s *Store) awaitWarmLocked() {
 	if s.warming {
 		s.warmed.Wait()

@@ -14,5 +14,5 @@ static void ms_touch(uintptr_t at, size_t length, size_t step) {
 */
 import "C"
 
-// touch writes to all pages of a slab. It is C because a goroutine that runs Go could not be stopped meanwhile.
+// touch writes to all pages of a slab. It is written in C because Go code could not be preempted during the faults.
 func touch(addr uintptr) { C.ms_touch(C.uintptr_t(addr), slabBytes, PageSize) }

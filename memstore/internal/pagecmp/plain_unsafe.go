@@ -10,7 +10,7 @@ const (
 	pageSize = Lines * lineSize
 )
 
-// plain is First for any processor.
+// plain is the portable implementation of First.
 func plain(a, b *byte) int {
 	p, q := unsafe.Slice(a, pageSize), unsafe.Slice(b, pageSize)
 	if bytes.Equal(p, q) {
