@@ -13,7 +13,8 @@ import (
 const (
 	// sharedFuel bounds the work that may have to run again.
 	sharedFuel = 200_000
-	// waryExecutions is how many executions after a trap get a transaction each: traps seldom come alone.
+	// waryExecutions is the number of executions after a trap that each get their own transaction, since traps tend to
+	// cluster.
 	waryExecutions = 16
 )
 
@@ -21,7 +22,7 @@ const (
 type sharing struct {
 	on   bool // within Together
 	wary int
-	// kept have ended well, and are in no State yet. fuel is their sum.
+	// kept are the successful executions that are not yet committed. fuel is their total fuel.
 	kept []keptExecution
 	fuel uint64
 }
@@ -47,8 +48,8 @@ func (c *Canister) Together(run func() error) error {
 	return cmp.Or(err, c.broken)
 }
 
-// share leaves the transaction open behind an execution that has ended well; false if it must be committed. The price
-// of stable memory goes by the pages that one execution writes, and callers read the memory's size from State.
+// share leaves the transaction open after a successful execution, or returns false if it must be committed. Stable
+// memory is charged by the pages that one execution writes, and callers read the memory's size from State.
 func (c *Canister) share(e keptExecution) bool {
 	s, before, stable := &c.shared, c.state.Load(), c.live.stable
 	s.wary = max(s.wary-1, 0)
@@ -68,7 +69,7 @@ func (c *Canister) commitShared() error {
 	return c.commit()
 }
 
-// redo runs again what a rollback has undone together with a trap.
+// redo repeats the successful executions that were rolled back together with a trap.
 func (c *Canister) redo() error {
 	c.shared.wary = waryExecutions
 	for i, e := range c.shared.kept {

@@ -91,8 +91,8 @@ func (e *Engine) cacheKey(p *Program) cacheKey {
 	if level == "" {
 		level = OptSpeed
 	}
-	// The limits are named although the code has them: a module without memory is the same code under all, and yet its
-	// Program says which.
+	// The key includes the limits although they are compiled in: a module without memory has the same code under all
+	// limits, but its Program records them.
 	fmt.Fprintf(h, "lockstep/compiled/4\n%s %d\n%s\n%s\n%d %d %d\n", engineVersion, program.MeterVersion, level, p.Hash,
 		p.Config.MemoryPages, p.Config.StackUnits, p.Config.BulkUnits)
 	if e.config.Probes {
@@ -171,8 +171,8 @@ func (e *Engine) validate(wasm []byte) error {
 	return &program.Refusal{Offset: -1, Reason: reason}
 }
 
-// settledTexts gives words of the engine's validator that its versions choose differently the form that stored rounds
-// have: a refusal is part of an outcome.
+// settledTexts normalises validator messages that differ between engine versions to the form in stored rounds, because
+// a refusal is part of an outcome.
 var settledTexts = strings.NewReplacer("invalid memop alignment: ", "malformed memop alignment: ")
 
 // probed returns a program's code with probes. It returns nil if the engine wants none, the program is invalid, or
@@ -216,8 +216,7 @@ const (
 	cacheHeader = len(cacheMagic) + 2*sha256.Size
 )
 
-// fromCache returns nil for a file that is missing, damaged, or made by an
-// engine that this one does not understand: it will be replaced.
+// fromCache returns nil if the file is missing, corrupt or from an incompatible engine. The file is then replaced.
 func (e *Engine) fromCache(key cacheKey, path string) (*wasmtime.Module, error) {
 	data, err := mapFile(path)
 	if errors.Is(err, fs.ErrNotExist) {

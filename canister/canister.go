@@ -99,7 +99,7 @@ type phase struct {
 	arg      []byte
 }
 
-// run returns Replied, or how the first one ended that failed.
+// run runs the phases in order. It returns Replied, or the outcome of the first one that fails.
 func (s *setUp) run(in *instance, phases []phase) (Outcome, error) {
 	for _, st := range phases {
 		if !in.module.Program.Has(st.export) {
@@ -196,7 +196,8 @@ func (c *Canister) execute(env Env, in Input) (Outcome, error) {
 	return out, c.commit()
 }
 
-// begin starts a transaction, unless the execution can go on in the open one: one whose changes are not kept cannot.
+// begin starts a transaction, unless the execution can share the open one. An execution whose changes are discarded
+// cannot.
 func (c *Canister) begin(kind uint64, keep bool) error {
 	if keep && len(c.shared.kept) > 0 {
 		return nil

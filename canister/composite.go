@@ -29,7 +29,7 @@ func (c *Canister) CompositeQuery(env Env, s State, msg Message, ask func(Call) 
 	return c.onState(env.Canister, s, func(in *instance) (Outcome, error) { return q.run(in, target{export: export}) })
 }
 
-// compositeQuery is one under way.
+// compositeQuery is a composite query in progress.
 type compositeQuery struct {
 	ask     func(Call) (Outcome, error)
 	pool    *queryPool
@@ -68,7 +68,7 @@ func (q *compositeQuery) run(in *instance, t target) (Outcome, error) {
 	}
 }
 
-// await has a call answered and gives the callback.
+// await performs a call and returns the callback to run.
 func (q *compositeQuery) await(call Call) (target, error) {
 	q.pool.leave() // others may run meanwhile, and this canister be asked
 	answer, err := q.ask(call)

@@ -77,8 +77,8 @@ type target struct {
 	args   []uint64
 }
 
-// lookup finds what an input enters; keep says whether its changes stay.
-// Otherwise it gives the outcome.
+// lookup returns the function that an input runs, and whether its changes are kept. If there is none, it returns the
+// outcome instead.
 func (in *Input) lookup(p *program.Program) (t target, o systemapi.Occasion, keep bool, out Outcome) {
 	o = entryOccasions[in.Entry]
 	switch in.Entry {
@@ -124,8 +124,8 @@ func PrincipalText(principal []byte) string { return systemapi.PrincipalText(pri
 // ParsePrincipal reads the text form of a principal.
 func ParsePrincipal(text string) ([]byte, error) { return systemapi.ParsePrincipal(text) }
 
-// kind tells executions apart that are likely to write about different pages:
-// by entry and method, and by function for callbacks.
+// kind returns a hint that groups executions likely to dirty the same pages: by entry and method, and by function for
+// callbacks.
 func (in Input) kind() uint64 {
 	h := fnv.New64a()
 	h.Write([]byte{byte(in.Entry)})

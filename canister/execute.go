@@ -21,8 +21,7 @@ const (
 	trapUnreachable   trapCode = 9
 )
 
-// trapTexts are the traps that a canister can cause; any other is a failure of
-// the world.
+// trapTexts lists the traps that a canister can cause. Any other trap is a host failure.
 var trapTexts = map[trapCode]string{
 	1:               "out of bounds memory access",
 	3:               "out of bounds table access",
@@ -36,10 +35,9 @@ var trapTexts = map[trapCode]string{
 
 // callPath carries calls to an instance, and what host functions need back.
 type callPath interface {
-	// call runs a function of type () -> (), or (i64 i64) -> (). An error is
-	// the world's.
+	// call runs a function of type () -> () or (i64 i64) -> (). An error is a host failure.
 	call(f *wasmtime.Func, args []uint64, fuel uint64) (callEnd, error)
-	// frames are the functions that the last call's trap ended, the innermost first. They hold until the next call.
+	// frames returns the stack of the last call's trap, innermost first. It is valid until the next call.
 	frames() []uint32
 	memory() []byte // as it is now, tracked like the canister's own accesses
 	size() uint64   // of the memory, in bytes
@@ -65,8 +63,7 @@ const (
 	callStopped // by a host function, which left its reason in the host
 )
 
-// run calls an exported function and tells how it ended. It changes only the
-// instance.
+// run calls an exported function and returns its outcome. It modifies only the instance.
 func (in *instance) run(t target, x systemapi.Execution) (Outcome, error) {
 	f, err := in.function(t.export)
 	if err != nil {
@@ -101,7 +98,7 @@ func (in *instance) run(t target, x systemapi.Execution) (Outcome, error) {
 	return out, err
 }
 
-// cutShort is the outcome of an execution that did not come to its end.
+// cutShort returns the outcome of an execution that was aborted.
 func (in *instance) cutShort(end callEnd, spent, fuel uint64) (Outcome, error) {
 	if end.kind == callStopped {
 		return in.stopped(spent, fuel)
@@ -109,7 +106,7 @@ func (in *instance) cutShort(end callEnd, spent, fuel uint64) (Outcome, error) {
 	return in.trapped(end.trap, spent, fuel)
 }
 
-// returned is the outcome of an execution that came to its end.
+// returned builds the outcome of an execution that returned normally.
 func (in *instance) returned(spent uint64, x systemapi.Execution) Outcome {
 	e := in.host.Effects()
 	in.certified = e.CertifiedData
@@ -128,7 +125,7 @@ func (in *instance) returned(spent uint64, x systemapi.Execution) Outcome {
 	return out
 }
 
-// mustAnswer is where returning without an answer is told to the caller.
+// mustAnswer is the set of occasions in which a missing answer is reported to the caller.
 const mustAnswer = systemapi.InUpdate | systemapi.InReplicatedQuery | systemapi.InQuery | systemapi.InCompositeQuery
 
 func (in *instance) function(export string) (*wasmtime.Func, error) {

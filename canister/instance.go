@@ -36,11 +36,10 @@ type instance struct {
 	probed    []byte     // the memory of the module's probes; nil if it has none
 }
 
-// errTrapAtInstantiation is given by newInstance when the module's element
-// segments do not fit its tables.
+// errTrapAtInstantiation is returned by newInstance when the module's element segments do not fit its tables.
 const errTrapAtInstantiation = systemapi.Trap("out of bounds table access: an element segment lies outside its table")
 
-// instanceConfig says what an instance is laid over.
+// instanceConfig describes the module and state of a new instance.
 type instanceConfig struct {
 	Config
 	module *Module
@@ -50,8 +49,8 @@ type instanceConfig struct {
 	like   *memstore.Memory // of the same canister, or nil
 }
 
-// newInstance instantiates the module and lays the state over it. The start
-// function does not run. Errors but for errTrapAtInstantiation are the world's.
+// newInstance instantiates the module and loads the state, without running the start function. Errors other than
+// errTrapAtInstantiation are host failures.
 func newInstance(c instanceConfig) (*instance, error) {
 	e := c.Engine
 	in := &instance{config: c.Config, module: c.module, funcs: make(map[string]*wasmtime.Func)}
@@ -105,8 +104,7 @@ func (in *instance) bind() {
 	}
 }
 
-// lay brings memory and globals to the state, or starts tracking a memory
-// that is still as the module defines it.
+// lay loads the state into memory and globals, or starts tracking a freshly instantiated memory.
 func (in *instance) lay(c instanceConfig) error {
 	version := c.memory
 	if c.state != nil {
@@ -188,7 +186,7 @@ func (in *instance) beginKind(s State, kind uint64) error {
 	return in.tracked.BeginKind(kind)
 }
 
-// commit keeps what the message did and gives the new state.
+// commit keeps the message's changes and returns the new state.
 func (in *instance) commit() (State, error) {
 	s := State{Globals: in.globals.read(), CertifiedData: in.certified}
 	var err error
@@ -217,8 +215,8 @@ func (in *instance) rollback(s State) error {
 	return errors.Join(in.globals.write(s.Globals), in.depth.Set(in.store, wasmtime.ValI32(0)))
 }
 
-// advance brings an idle instance to another state of its canister.
-// memstore.ErrSize says that the instance must be replaced.
+// advance moves an idle instance to another state of its canister. memstore.ErrSize means that the instance must be
+// replaced.
 func (in *instance) advance(s State) error {
 	if in.tracked != nil {
 		if err := in.lengthen(s.Memory.Size); err != nil {
@@ -244,7 +242,7 @@ func (in *instance) close() error {
 
 func (in *instance) memory() []byte { return in.path.memory() }
 
-// The instance as host functions need it: systemapi.Machine.
+// The following methods implement systemapi.Machine.
 
 // Memory is the current contents.
 func (in *instance) Memory() []byte { return in.path.memory() }
@@ -252,13 +250,13 @@ func (in *instance) Memory() []byte { return in.path.memory() }
 // Stable is the stable memory.
 func (in *instance) Stable() systemapi.StableMemory { return in.stable }
 
-// Fuel is what is left.
+// Fuel returns the remaining fuel.
 func (in *instance) Fuel() (uint64, error) { return in.path.fuel() }
 
-// SetFuel changes what is left.
+// SetFuel sets the remaining fuel.
 func (in *instance) SetFuel(fuel uint64) error { return in.path.setFuel(fuel) }
 
-// Clock tells how far waiting has brought the canister's clock.
+// Clock returns the time to which waiting has advanced the canister's clock.
 func (in *instance) Clock() int64 {
 	if in.timer == nil {
 		return 0
@@ -266,5 +264,5 @@ func (in *instance) Clock() int64 {
 	return in.timer.Get(in.store).I64()
 }
 
-// SetClock moves it.
+// SetClock sets the canister's clock.
 func (in *instance) SetClock(t int64) error { return in.timer.Set(in.store, wasmtime.ValI64(t)) }

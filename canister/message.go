@@ -18,8 +18,8 @@ type Message struct {
 // Status describes how a message ended.
 type Status uint8
 
-// The ends a message can come to. The first three keep the canister's changes
-// to its state, unless the message is a query; the others leave nothing.
+// The statuses of a message. The first three keep the canister's changes, unless the message is a query. The others
+// discard them.
 const (
 	_              Status = iota
 	Replied               // the canister replied

@@ -36,7 +36,7 @@ func ReadModule(file []byte, most int) ([]byte, error) {
 	return wasm, nil
 }
 
-// textError makes one sentence of what the parser prints on several lines, with an arrow to the place.
+// textError condenses the parser's multi-line diagnostic into one sentence.
 func textError(err error) error {
 	lines := strings.Split(err.Error(), "\n")
 	what := strings.TrimSpace(lines[0][strings.LastIndex(lines[0], ": ")+1:])

@@ -9,7 +9,7 @@ import (
 	"github.com/lockstep-raft/lockstep/memstore"
 )
 
-// errNoEngine is what all that would run a module gives in a program that was built without cgo.
+// errNoEngine is returned by everything that would run a module in a build without cgo.
 var errNoEngine = errors.New("this program was built without cgo and has no engine that runs canisters: build it with CGO_ENABLED=1 and a C compiler")
 
 // EngineVersion returns "": there is no engine without cgo.

@@ -41,7 +41,7 @@ func (p MemoryPersistence) String() string {
 	return [...]string{"", "keep", "replace"}[min(p, MemoryReplace)]
 }
 
-// keeps reports whether the memory goes on.
+// keeps reports whether an upgrade keeps the linear memory.
 func (p MemoryPersistence) keeps(from, to *program.Program) bool {
 	return p == MemoryKeep || p == MemoryByModules && from.KeepMemory && to.KeepMemory
 }

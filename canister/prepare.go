@@ -49,7 +49,7 @@ type preparation struct {
 	rules       uint64
 }
 
-// prepared holds the programs of this process that something uses: weak pointers by preparation.
+// prepared caches the programs in use in this process. It maps a preparation to a weak pointer.
 var prepared sync.Map
 
 // Program is a prepared module.

@@ -13,9 +13,8 @@ import (
 	"github.com/lockstep-raft/lockstep/memstore"
 )
 
-// queryPool keeps the instances that queries run on. An instance belongs to
-// one query at a time and keeps its place in memory between them, so that the
-// next one costs as much as the states differ.
+// queryPool holds the instances that run queries. An instance serves one query at a time and keeps its memory, so
+// preparing it for the next query costs only the difference between the states.
 type queryPool struct {
 	canister *Canister
 	slots    chan struct{} // bounds the queries that run at a time
@@ -54,8 +53,7 @@ func (c *Canister) Inspect(env Env, s State, msg Message) (Outcome, error) {
 	return c.onState(env.Canister, s, func(in *instance) (Outcome, error) { return in.run(t, x) })
 }
 
-// onState runs something on an instance that is at the state, and brings it
-// back there.
+// onState calls run on an instance at state s, and then rolls the instance back.
 func (c *Canister) onState(id uint64, s State, run func(*instance) (Outcome, error)) (Outcome, error) {
 	q := c.queries
 	q.enter()
@@ -77,7 +75,7 @@ func (c *Canister) onState(id uint64, s State, run func(*instance) (Outcome, err
 	return Outcome{}, fmt.Errorf("query of canister %d: %w", id, errors.Join(err, in.close()))
 }
 
-// enter waits for a place among the queries that run.
+// enter waits for a free query slot.
 func (q *queryPool) enter() { q.slots <- struct{}{} }
 
 func (q *queryPool) leave() { <-q.slots }

@@ -38,7 +38,7 @@ func (s *stableMemory) begin(v memstore.Version) {
 	*s = stableMemory{store: s.store, limit: s.limit, base: v, pages: uint64(v.Size / perWasmPage)}
 }
 
-// takeOver moves another's version and writes here.
+// takeOver moves the version and pending writes of from into s.
 func (s *stableMemory) takeOver(from *stableMemory) {
 	s.base, s.pages, s.written = from.base, from.pages, from.written
 	from.begin(from.base)
@@ -64,7 +64,7 @@ func (s *stableMemory) page(i memstore.PageIndex) []byte {
 	return s.before(i)
 }
 
-// before is the contents that a page had at the beginning.
+// before returns the contents of a page at the start of the execution.
 func (s *stableMemory) before(i memstore.PageIndex) []byte {
 	if h, ok := s.base.Pages.Get(uint64(i)); ok {
 		return s.store.Page(h)

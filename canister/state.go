@@ -49,7 +49,7 @@ func (s State) Root(h pagetrie.Hasher) pagetrie.Hash {
 	return sha256x2.Sum(append(b, s.CertifiedData...))
 }
 
-// fits reports whether a state can be one of this program's.
+// fits reports whether the state is compatible with the program.
 func (s State) fits(p *program.Program) bool {
 	if len(s.Globals) != len(p.Globals) {
 		return false

@@ -50,7 +50,7 @@ func Upgrade(c Config, old *Canister, m *Module, env Env, arg []byte, o UpgradeO
 	return nil, Outcome{}, old.broken
 }
 
-// upgrade is one upgrade under way.
+// upgrade is an upgrade in progress.
 type upgrade struct {
 	Config
 	old    *Canister
@@ -99,8 +99,7 @@ func (u *upgrade) run(env Env, arg []byte, o UpgradeOptions) (Outcome, error) {
 	return out, err
 }
 
-// enter makes the new instance and begins its first transaction, over what the
-// old one has now.
+// enter creates the new instance and begins its first transaction on the old instance's current state.
 func (u *upgrade) enter() error {
 	from := u.old.live
 	c := instanceConfig{Config: u.Config, module: u.module}
@@ -146,7 +145,7 @@ func (in *instance) copyMemory(from *instance, v memstore.Version) (err error) {
 	return nil
 }
 
-// finish lets the old instance go and keeps what the new one did.
+// finish releases the old instance and commits the new one's changes.
 func (u *upgrade) finish() error {
 	old := u.old
 	from := old.live

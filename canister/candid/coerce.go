@@ -1,7 +1,7 @@
 package candid
 
-// DecodeAs is Decode for a receiver that takes values of some types, as Candid's subtyping has it: fields that it does not know are left
-// out, and what does not fit an opt is null.
+// DecodeAs is like Decode, but coerces the values to the given types by Candid's subtyping rules: unknown fields are
+// omitted, and a value that does not fit an opt becomes null.
 func DecodeAs(data []byte, types []*Type, names map[uint32]string) (string, error) {
 	d := newDecoder(data, names)
 	d.strict = true
@@ -29,7 +29,7 @@ func DecodeAs(data []byte, types []*Type, names map[uint32]string) (string, erro
 	return d.out.String(), nil
 }
 
-// missing prints what stands for a value that was not sent.
+// missing prints the default for a value that was not sent.
 func (d *decoder) missing(t *Type) bool {
 	switch t.resolved().Kind {
 	case Reserved:
@@ -43,7 +43,8 @@ func (d *decoder) missing(t *Type) bool {
 	return true
 }
 
-// as reads a value of type t and prints it as one of type u. If it does not fit, the answer is false, and the value is read in part.
+// as reads a value of type t and prints it as type u. It returns false if coercion fails, leaving the value partly
+// read.
 func (d *decoder) as(t, u *Type) bool {
 	defer d.leave()
 	if !d.enter() {
@@ -179,10 +180,10 @@ func (d *decoder) asVariant(t, u *Type) bool {
 	return true
 }
 
-// future tells whether a type is of a later version of Candid. Its values can be passed over.
+// future reports whether k belongs to a later version of Candid. Such values can be skipped.
 func (k Kind) future() bool { return k < Principal }
 
-// skipFuture passes over a value whose length comes first.
+// skipFuture skips a length-prefixed value of a future type.
 func (d *decoder) skipFuture() {
 	size := d.uint()
 	d.uint() // references, which have no bytes of their own

@@ -14,7 +14,7 @@ import (
 	"github.com/lockstep-raft/lockstep/canister/systemapi"
 )
 
-// The values of one message are bounded by its length, since many take no bytes.
+// The number of values in a message is limited in proportion to its length, since many values take no bytes.
 const (
 	someValues    = 1024
 	valuesPerByte = 8
@@ -36,7 +36,7 @@ func newDecoder(data []byte, names map[uint32]string) *decoder {
 	return &decoder{data: data, length: len(data), names: names, values: someValues + valuesPerByte*len(data)}
 }
 
-// end is the fault, with its place. Bytes that are left are one.
+// end returns the first error, with its offset. Trailing bytes are an error.
 func (d *decoder) end() error {
 	if len(d.data) > 0 {
 		d.fail("%d bytes too many", len(d.data))
@@ -126,7 +126,7 @@ func (d *decoder) uint() uint64 {
 	return v
 }
 
-// count is a number of things that take a byte each at least.
+// count reads the length of a list whose items take at least one byte each.
 func (d *decoder) count(what string) int {
 	n := d.uint()
 	if n > uint64(len(d.data)) {
@@ -273,7 +273,7 @@ func (d *decoder) float(k Kind) {
 	d.out.WriteString(text)
 }
 
-// some tells whether an opt holds a value.
+// some reads an opt's tag and reports whether it holds a value.
 func (d *decoder) some() bool {
 	b := d.u8()
 	if b > 1 {
@@ -340,7 +340,7 @@ func (d *decoder) record(t *Type) {
 	d.out.WriteString(" }")
 }
 
-// chosen is the case of a variant.
+// chosen reads a variant's tag and returns its case.
 func (d *decoder) chosen(t *Type) Field {
 	i := d.uint()
 	if i >= uint64(len(t.Fields)) {
@@ -407,7 +407,7 @@ func (d *decoder) reference(t *Type) {
 	}
 }
 
-// quote prints a text, or the bytes of a blob; what a terminal would not print, escaped.
+// quote prints a text or blob, escaping unprintable characters.
 func (d *decoder) quote(s string, blob bool) {
 	d.out.WriteByte('"')
 	for i, size := 0, 0; i < len(s); i += size {

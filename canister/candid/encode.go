@@ -33,7 +33,7 @@ func Encode(text string, types []*Type) ([]byte, error) {
 	return data, nil
 }
 
-// misplaced is a fault of the value that begins at a place of the text.
+// misplaced is an error about the value at a position in the text.
 type misplaced struct {
 	error
 	at int
@@ -170,7 +170,7 @@ func appendInt(b []byte, v *big.Int) []byte {
 
 func mismatch(v value, t *Type) error { return fmt.Errorf("%s is no %s", v.form, t.Kind) }
 
-// value writes a value as a type. A fault gets the place of the innermost value that has it.
+// value encodes v as type t. An error carries the position of the innermost invalid value.
 func (e *encoder) value(v value, t *Type) error {
 	if e.depth++; e.depth > maxDepth {
 		return fmt.Errorf("%s is no %s, however deep", v.form, t.resolved().Kind) // such as type D = opt D
@@ -207,7 +207,7 @@ func (e *encoder) unplaced(v value, t *Type) error {
 	return e.simple(v, t)
 }
 
-// within tells whether values of a kind can be of another.
+// within reports whether values of this kind can be used as the other kind.
 func (k Kind) within(other Kind) bool {
 	return k == other || other == Opt || other == Reserved || k == Nat && other == Int || k == Service && other == Principal
 }
@@ -277,7 +277,7 @@ func (e *encoder) number(v value, t *Type) error {
 	return nil
 }
 
-// maxDigits bounds a number that people write; reading it costs their square.
+// maxDigits limits the length of a number literal, since parsing takes quadratic time.
 const maxDigits = 10_000
 
 // parseInteger reads decimal, or hexadecimal after 0x. A leading zero means
@@ -297,7 +297,7 @@ func parseInteger(s string) (*big.Int, bool) {
 	return new(big.Int).SetString(sign+digits, base)
 }
 
-// isLowest tells whether n is -2^(bits-1).
+// isLowest reports whether n is -2^(bits-1).
 func isLowest(n *big.Int, bits int) bool {
 	return n.Sign() < 0 && n.BitLen() == bits && n.TrailingZeroBits() == uint(bits-1)
 }

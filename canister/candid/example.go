@@ -7,15 +7,16 @@ import (
 	"strings"
 )
 
-// Values of recursive types end below shallow: nothing where that is possible, else a case of a variant that holds no more.
+// Below depth shallow, values of recursive types are cut off: they are empty if possible, or else a variant case
+// without nested values.
 const (
 	shallow    = 4
 	deepest    = 32
 	exampleVec = 4 // elements, fewer than that
 )
 
-// Example makes arguments of some types, as Encode takes them, drawn from r: small numbers more often than large ones, short
-// texts and lists. A type that has no values gets null, which Encode refuses.
+// Example generates random arguments of the given types, in the syntax of Encode. It prefers small numbers and short
+// texts and lists. A type without values gets null, which Encode rejects.
 func Example(types []*Type, r *rand.Rand) string {
 	e := example{r}
 	values := make([]string, len(types))
@@ -65,7 +66,7 @@ func (e example) value(t *Type, depth int) string {
 	return e.number(t.Kind)
 }
 
-// number is of a kind of integers.
+// number generates an integer of kind k.
 func (e example) number(k Kind) string {
 	bits := 64
 	if b := k.bits(); b > 0 {

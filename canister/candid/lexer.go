@@ -25,7 +25,7 @@ type token struct {
 
 const maxDepth = 200 // of nested values and types
 
-// parser reads tokens. The first fault is kept; from then on it gives the end.
+// parser reads tokens. It keeps the first error and returns end of input from then on.
 type parser struct {
 	src   string
 	pos   int
@@ -48,13 +48,13 @@ func (p *parser) fail(format string, args ...any) {
 	p.pos = len(p.src)
 }
 
-// place names a place in a text for people.
+// place formats a position in src for an error message.
 func place(src string, at int) string {
 	line := 1 + strings.Count(src[:at], "\n")
 	return fmt.Sprintf("line %d, column %d", line, at-strings.LastIndexByte(src[:at], '\n'))
 }
 
-// deeper bounds recursion; the caller calls the function that it gives.
+// deeper limits the recursion depth. The caller must call the returned function when it is done.
 func (p *parser) deeper() func() {
 	if p.depth++; p.depth > maxDepth {
 		p.fail("nested deeper than %d", maxDepth)
@@ -62,7 +62,7 @@ func (p *parser) deeper() func() {
 	return func() { p.depth-- }
 }
 
-// is tells whether a mark or name comes next, and accept takes it.
+// is reports whether the next token is the given punctuation or name. accept also consumes it.
 func (p *parser) is(text string) bool {
 	return (p.tok.kind == tokMark || p.tok.kind == tokName) && p.tok.text == text
 }

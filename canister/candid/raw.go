@@ -9,9 +9,8 @@ import (
 	"github.com/lockstep-raft/lockstep/canister/systemapi"
 )
 
-// Raw is a value as its bytes, for programs that want some parts of a message
-// and not all of it: nothing but those parts is built. The zero Raw is absent:
-// it is read as null.
+// Raw is an encoded value that is decoded on demand, for programs that need only parts of a message. The zero Raw is
+// absent and reads as null.
 type Raw struct {
 	typ  *Type
 	data []byte
@@ -90,10 +89,10 @@ func (r Raw) part(what string, is bool, read func(*decoder)) error {
 
 func (r Raw) is(k Kind) bool { return r.typ != nil && r.typ.Kind == k }
 
-// Field is a record's field; absent if the record has none of the name.
+// Field returns a record's field by name. The result is absent if there is no such field.
 func (r Raw) Field(name string) (Raw, error) { return r.Item(Hash(name)) }
 
-// Item is a record's field with a number, as those without a name have.
+// Item returns a record's field by number, which is how unnamed fields are identified.
 func (r Raw) Item(id uint32) (f Raw, err error) {
 	err = r.part("a record", r.is(Record), func(d *decoder) {
 		for _, field := range r.typ.Fields {
@@ -105,7 +104,7 @@ func (r Raw) Item(id uint32) (f Raw, err error) {
 	return f, err
 }
 
-// Case is the id of a variant's case, Hash of its name, and what it carries.
+// Case returns a variant's case ID, which is the Hash of its name, and its value.
 func (r Raw) Case() (id uint32, value Raw, err error) {
 	err = r.part("a variant", r.is(Variant), func(d *decoder) {
 		if f := d.chosen(r.typ); d.err == nil {
@@ -115,8 +114,8 @@ func (r Raw) Case() (id uint32, value Raw, err error) {
 	return id, value, err
 }
 
-// Opt is what an opt holds; ok is false for null, and for what is absent. A
-// value that is no opt is taken for one that is there, as Candid lets it be.
+// Opt returns the value in an opt. ok is false if it is null or absent. As Candid allows, a value of another type
+// counts as present.
 func (r Raw) Opt() (value Raw, ok bool, err error) {
 	switch {
 	case r.typ == nil || r.typ.Kind == Null || r.typ.Kind == Reserved:
@@ -132,7 +131,7 @@ func (r Raw) Opt() (value Raw, ok bool, err error) {
 	return value, ok, err
 }
 
-// Vec are the elements of a vec, at most most of them.
+// Vec returns the elements of a vec, of which there may be no more than most.
 func (r Raw) Vec(most int) (values []Raw, err error) {
 	err = r.part("a vec", r.is(Vec), func(d *decoder) {
 		n := d.uint()
@@ -146,26 +145,26 @@ func (r Raw) Vec(most int) (values []Raw, err error) {
 	return values, err
 }
 
-// Blob is a vec of nat8. It shares the message's memory.
+// Blob returns the bytes of a vec nat8. They alias the message.
 func (r Raw) Blob() (b []byte, err error) {
 	is := r.is(Vec) && r.typ.Elem.Kind == Nat8
 	err = r.part("a blob", is, func(d *decoder) { b = d.take(d.uint()) })
 	return b, err
 }
 
-// Text is a text.
+// Text returns the value of a text.
 func (r Raw) Text() (text string, err error) {
 	err = r.part("a text", r.is(Text), func(d *decoder) { text = d.text() })
 	return text, err
 }
 
-// Bool is a truth value.
+// Bool returns the value of a bool.
 func (r Raw) Bool() (b bool, err error) {
 	err = r.part("a bool", r.is(Bool), func(d *decoder) { b = d.u8() == 1 })
 	return b, err
 }
 
-// Nat is a number that is not negative, of any type for whole numbers.
+// Nat returns a non-negative value of any integer type.
 func (r Raw) Nat() (n *big.Int, err error) {
 	whole := r.typ != nil && (r.typ.Kind == Nat || r.typ.Kind == Int || r.typ.Kind.bits() > 0)
 	err = r.part("a nat", whole, func(d *decoder) {
@@ -185,7 +184,7 @@ func (r Raw) Nat() (n *big.Int, err error) {
 	return n, err
 }
 
-// Principal is a principal's bytes. It shares the message's memory.
+// Principal returns a principal's bytes. They alias the message.
 func (r Raw) Principal() (p []byte, err error) {
 	err = r.part("a principal", r.is(Principal), func(d *decoder) {
 		d.u8()
@@ -197,7 +196,7 @@ func (r Raw) Principal() (p []byte, err error) {
 	return p, err
 }
 
-// Func is a reference to a method of a canister.
+// Func returns the canister and method of a function reference.
 func (r Raw) Func() (principal []byte, method string, err error) {
 	err = r.part("a func", r.is(Func), func(d *decoder) {
 		if known := d.take(2); string(known) != "\x01\x01" { // the method is known, and so is its canister
@@ -209,7 +208,7 @@ func (r Raw) Func() (principal []byte, method string, err error) {
 	return principal, method, err
 }
 
-// Message is a message with the value as its one argument.
+// Message returns a message with the value as its only argument.
 func (r Raw) Message() []byte {
 	t := r.typ
 	if t == nil {

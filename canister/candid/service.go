@@ -12,7 +12,7 @@ import (
 type Description struct {
 	Init    []*Type // arguments of its installation
 	Methods map[string]*Method
-	// Service is false of a text that describes none: it may have types for others, or nothing at all.
+	// Service reports whether the text describes a service. It may instead be empty or only define types.
 	Service bool
 
 	names map[uint32]string // of all fields in the file
@@ -25,7 +25,7 @@ type Description struct {
 	inherited []service // that are part of this one
 }
 
-// service is that of an imported file.
+// service is the service of an imported file.
 type service struct {
 	actor *Type // nil if the file has none
 	takes bool  // arguments when it is installed
@@ -35,10 +35,10 @@ type service struct {
 // Names are the names of the description's fields by id, for Decode.
 func (d *Description) Names() map[uint32]string { return d.names }
 
-// Parse reads a service description that stands alone: imports are faults.
+// Parse parses a self-contained service description. Imports are errors.
 func Parse(did string) (*Description, error) { return ParseFile(did, nil) }
 
-// ParseFile reads a service description. read gives the files that it imports, by their names in it.
+// ParseFile parses a service description. It calls read with the name of each imported file.
 func ParseFile(did string, read func(name string) ([]byte, error)) (*Description, error) {
 	d := &Description{Methods: make(map[string]*Method), names: make(map[uint32]string), types: make(map[string]*Type),
 		read: read, imported: make(map[string]service)}
@@ -130,7 +130,7 @@ func (d *Description) importFile(p *parser) {
 	}
 }
 
-// readImport reads a file's types, and gives its service.
+// readImport reads an imported file's types and returns its service.
 func (d *Description) readImport(name string) (s service, err error) {
 	if d.read == nil {
 		return s, errors.New("only a file can import another")
@@ -193,7 +193,7 @@ func (d *Description) adopt(p *parser, actor *Type) {
 	}
 }
 
-// resolve gives names their types; a name that leads to itself is none.
+// resolve binds type names to their definitions. A name that resolves to itself is an error.
 func (d *Description) resolve(p *parser) {
 	for _, t := range d.order {
 		if t.ref = d.types[t.name]; t.ref == nil {
@@ -321,7 +321,7 @@ func (d *Description) parseService(p *parser) *Type {
 	return t
 }
 
-// once refuses a name that the list at hand has already.
+// once reports an error for a duplicate name in the current list.
 func (p *parser) once(names map[string]bool, name token, what string) {
 	if names[name.text] {
 		p.tok.at = name.at

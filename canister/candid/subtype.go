@@ -5,7 +5,7 @@ import "slices"
 // subtypes compares types that may refer to themselves: a pair that is being compared is taken to fit.
 type subtypes map[[2]*Type]bool
 
-// fits tells whether every value of type t is one of type u.
+// fits reports whether t is a subtype of u.
 func (s subtypes) fits(t, u *Type) bool {
 	t, u = t.resolved(), u.resolved()
 	pair := [2]*Type{t, u}

@@ -206,7 +206,7 @@ func (d *Description) variant(p *parser) value {
 	return value{form: formVariant, fields: []fieldValue{f}}
 }
 
-// infer gives the type of a value that nothing else is known of.
+// infer returns the type of a value that has no expected type.
 func (v value) infer() *Type {
 	if v.typ != nil {
 		return v.typ

@@ -1,6 +1,6 @@
 package program
 
-// body rewrites the code of one function, and tells how much work it is for the compiler.
+// body rewrites the code of one function and returns it with its estimated compile work.
 func (w *rewriter) body(b body, typ FuncType) ([]byte, int, *Refusal) {
 	r := &reader{data: w.data, pos: b.start, end: b.end, section: sections[codeSection].name}
 	s := w.survey(r, b, typ)

@@ -2,9 +2,9 @@ package program
 
 import "slices"
 
-// flow counts the values that the compiler makes for the locals of one function where paths meet. It makes one for a local that is
-// read later and was set on the way. flow finds them as the engine does: from each read back through the blocks (Braun and others,
-// "Simple and Efficient Construction of Static Single Assignment Form", 2013).
+// flow counts the SSA values that the compiler creates for a function's locals at control-flow joins: one for each
+// local that is set on an incoming path and read later. Like the engine, it searches backwards from each read (Braun et
+// al., "Simple and Efficient Construction of Static Single Assignment Form", 2013).
 type flow struct {
 	blocks []flowBlock
 	labels []flowLabel
@@ -19,7 +19,7 @@ type flow struct {
 	carried int // values that branches take there
 }
 
-// flowBlock is a straight piece of code.
+// flowBlock is a basic block.
 type flowBlock struct {
 	from       []int    // the blocks before it
 	growing    bool     // more may come
@@ -46,7 +46,7 @@ func newFlow() *flow {
 	return f
 }
 
-// units are the work that the values are for the compiler.
+// units returns the compile work that the counted values cause.
 func (f *flow) units() int { return f.visits/4 + f.carried + 4*f.merged + f.merged*f.merged/5000 }
 
 func (f *flow) block(growing bool, from ...int) int {
@@ -60,14 +60,14 @@ func (f *flow) branch(to int) {
 	}
 }
 
-// leave branches to a label that is so many labels further out. That of the function's own body is its end.
+// leave records a branch to the label at the given relative depth. The outermost label is the function's end.
 func (f *flow) leave(label int) {
 	if i := len(f.labels) - 1 - label; i >= 0 {
 		f.branch(f.labels[i].to)
 	}
 }
 
-// seal says that a block has all its predecessors, and follows the reads that waited for them.
+// seal marks a block's predecessors as complete and resolves the reads that waited for them.
 func (f *flow) seal(to int) {
 	b := &f.blocks[to]
 	if !b.growing {
@@ -81,7 +81,7 @@ func (f *flow) seal(to int) {
 	f.follow()
 }
 
-// meet asks all blocks before one for a local. Its values differ only if the local was set on the way.
+// meet looks up a local in all predecessors of a block. The values differ only if some path sets the local.
 func (f *flow) meet(at int, local uint32) {
 	b := &f.blocks[at]
 	sets := f.sets[local]

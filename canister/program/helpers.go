@@ -4,10 +4,10 @@ import "bytes"
 
 // The functions that preparation adds to a module.
 
-// spent is code that costs a unit of fuel and no time: compilers leave a constant out that is dropped.
+// spent is code that costs one unit of fuel and no time, since compilers remove a dropped constant.
 var spent = []byte{opI32Const, 0, opDrop}
 
-// spend is code that costs what is missing of the price of 128 bytes, where the loop around it costs some units.
+// spend returns padding code that raises a loop iteration's cost from loop units to the price of 128 bytes.
 func (w *rewriter) spend(loop int) []byte {
 	return bytes.Repeat(spent, max(0, int(w.p.Config.BulkUnits)-loop))
 }
@@ -77,9 +77,8 @@ func (w *rewriter) growBody() []byte {
 	return append(out, opUnreachable, opEnd, opEnd, opLocalGet, old, opEnd)
 }
 
-// callbackBody is a function that calls the function at an index of the first
-// table with a number. An index that a table of 32 bits cannot have becomes
-// one that it has not.
+// callbackBody returns a function that calls an entry of the first table with one argument. An index above 32 bits is
+// mapped to one that is out of bounds.
 func (w *rewriter) callbackBody() []byte {
 	const index, env = 0, 1
 	out := []byte{0, opLocalGet, env}

@@ -91,7 +91,7 @@ type instruction struct {
 // blockType is the type of a block, loop or if.
 type blockType struct{ params, results int }
 
-// arity tells how many operands an instruction takes and leaves.
+// arity is the number of operands that an instruction pops and pushes.
 type arity struct{ pops, push int8 }
 
 // plain holds the instructions of one byte without immediates, by opcode.

@@ -9,7 +9,7 @@ import (
 	"unicode/utf8"
 )
 
-// checkImports refuses imports that the host does not have, all at once, each kind of advice in its place.
+// checkImports refuses unknown imports. It lists them all in one error, each group with its advice.
 func (m *module) checkImports(cfg Config) error {
 	unknown, wrong := map[string][]string{}, []string(nil)
 	for _, imp := range m.imports {
@@ -43,7 +43,7 @@ func (m *module) checkImports(cfg Config) error {
 	return refuse("import", "%s", strings.Join(reasons, "; "))
 }
 
-// String names the import for people.
+// String returns the import's name for error messages.
 func (i importedFunc) String() string { return shown(i.module) + "." + shown(i.name) }
 
 // maxListed bounds the names of one list.
@@ -59,14 +59,14 @@ func list(names []string) string {
 	return strings.Join(names, ", ")
 }
 
-// maxShown and maxPrintable bound what a text for people has of the module's own, in bytes.
+// maxShown and maxPrintable limit how many bytes from the module appear in an error message.
 const (
 	maxShown     = 200
 	maxPrintable = 1000
 )
 
-// shown is a name of the module's for people: cut if it is long, and in quotes unless it is of printable signs without spaces
-// and quotes.
+// shown formats a name from the module for an error message. It truncates long names, and quotes those with spaces,
+// quotes or unprintable characters.
 func shown(name string) string {
 	name, rest := cut(name, maxShown)
 	if name == "" || strings.ContainsFunc(name, func(r rune) bool { return r == ' ' || r == '"' || r == '\\' || !strconv.IsPrint(r) }) {
@@ -75,13 +75,13 @@ func shown(name string) string {
 	return name + rest
 }
 
-// quoted is a name of the module's in quotes, cut if it is long.
+// quoted returns a name from the module in quotes, truncated if it is long.
 func quoted(name string) string {
 	name, rest := cut(name, maxShown)
 	return strconv.Quote(name) + rest
 }
 
-// Printable is a sentence that may hold names of the module's: cut if it is long, and its signs that cannot be printed escaped.
+// Printable truncates a text that may contain names from the module, and escapes its unprintable characters.
 func Printable(text string) string {
 	text, rest := cut(text, maxPrintable)
 	if strings.ContainsFunc(text, func(r rune) bool { return !strconv.IsPrint(r) }) {
@@ -90,7 +90,7 @@ func Printable(text string) string {
 	return text + rest
 }
 
-// cut splits a text at most at a number of bytes; rest says how long it was, "" if it was whole.
+// cut truncates text to most bytes. rest describes the original length, or is "" if nothing was cut.
 func cut(text string, most int) (head, rest string) {
 	if len(text) <= most {
 		return text, ""

@@ -157,12 +157,12 @@ type module struct {
 	elemValues  int // of all element segments
 }
 
-// wide tells whether the module's addresses have 64 bits.
+// wide reports whether the module has 64-bit addresses.
 func (m *module) wide() bool { return m.memory != nil && m.memory.wide }
 
 var magic = []byte("\x00asm\x01\x00\x00\x00")
 
-// preambleFault tells what bytes are that do not begin as a module does.
+// preambleFault describes input that does not start with a module's preamble.
 func preambleFault(b []byte) string {
 	switch {
 	case len(b) == 0:
@@ -232,8 +232,7 @@ func (m *module) decodeSection(r *reader, last int) int {
 	return order
 }
 
-// decodeCustom keeps what toolchains of the Internet Computer tell about a
-// module, and skips the rest.
+// decodeCustom keeps the Internet Computer's metadata sections and skips other custom sections.
 func (m *module) decodeCustom(s *reader) {
 	at := s.pos
 	name := s.name()

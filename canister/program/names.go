@@ -31,7 +31,7 @@ func (r *reader) part() (id byte, contents reader) {
 	return id, reader{data: data, end: len(data)}
 }
 
-// readNames reads the section "name" up to its first fault. A damaged custom section does not make a module invalid.
+// readNames reads the "name" section up to its first error. A corrupt custom section does not make a module invalid.
 func (r *reader) readNames(names []string) {
 	for r.left() > 0 {
 		id, list := r.part()

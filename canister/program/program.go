@@ -38,8 +38,8 @@ const (
 	InitializeExport  = "_initialize" // of a WASI reactor
 )
 
-// Custom sections by which a module tells about itself begin with one of
-// these, as the Internet Computer's toolchains write them; the rest is the name.
+// Prefixes of the custom sections that hold a module's metadata, as the Internet Computer's toolchains write them. The
+// rest of the section name is the metadata's name.
 const (
 	PublicSection  = "icp:public "
 	PrivateSection = "icp:private "
@@ -47,9 +47,8 @@ const (
 
 const keepMemorySection = PrivateSection + "enhanced-orthogonal-persistence"
 
-// Metadata is a custom section by which a module tells about itself, such as
-// candid:service; public ones come before private ones. ok is false if there is
-// none of the name.
+// Metadata returns the named metadata section, such as candid:service. A public section takes precedence over a private
+// one. ok is false if there is neither.
 func (p *Program) Metadata(name string) (contents []byte, ok bool) {
 	for _, prefix := range []string{PublicSection, PrivateSection} {
 		if contents, ok = p.Sections[prefix+name]; ok {
@@ -111,8 +110,8 @@ type Program struct {
 	// PrivateSection, by whole name.
 	Sections map[string][]byte
 
-	// HasClock says that the last of Globals is an i64 that preparation added:
-	// how far the canister's clock has come by waiting.
+	// HasClock reports whether the last of Globals is an i64, added by preparation, that holds the time to which
+	// waiting has advanced the canister's clock.
 	HasClock bool
 
 	Segments []Segment
@@ -127,17 +126,16 @@ type method struct {
 	export string
 }
 
-// Has tells whether the program exports StartExport or one of the entry points.
+// Has reports whether the program exports the entry, which is StartExport or an entry point.
 func (p *Program) Has(entry string) bool { return p.entries[entry] }
 
-// Method is a method's kind, 0 if there is none of this name, and the name
-// under which it is exported.
+// Method returns a method's kind and export name. The kind is 0 if there is no such method.
 func (p *Program) Method(name string) (MethodKind, string) {
 	m := p.methods[name]
 	return m.kind, m.export
 }
 
-// Callable is how many methods there are.
+// Callable returns the number of methods.
 func (p *Program) Callable() int { return len(p.Updates) + len(p.Queries) + len(p.CompositeQueries) }
 
 // Config is the replicated configuration that shapes a prepared module.
@@ -152,13 +150,12 @@ type Config struct {
 	// function that seems too much work for the compiler is counted more closely (work.go).
 	Rules uint64
 
-	// Imports tells the type of a host function, false if there is none; wide
-	// is for modules with a 64-bit memory.
+	// Imports returns the type of a host function, or false if there is none. wide selects the functions for 64-bit
+	// memories.
 	Imports func(module, name string, wide bool) (FuncType, bool)
-	// Advice says what to do about a function that there is none of; "" if there
-	// is nothing to say. It may be nil.
+	// Advice returns a hint about an unknown import, or "". It may be nil.
 	Advice func(module, name string, wide bool) string
-	// Waits tells whether a host function can move the canister's clock.
+	// Waits reports whether a host function can advance the canister's clock.
 	Waits func(module, name string) bool
 }
 

@@ -7,7 +7,7 @@ import (
 	"strconv"
 )
 
-// rewriter holds what the new module has beyond the old one.
+// rewriter holds the additions to the original module.
 type rewriter struct {
 	*module
 	p          *Program
@@ -27,7 +27,7 @@ type helper struct {
 	code []byte
 }
 
-// help adds a function and gives its index.
+// help adds a helper function and returns its index.
 func (w *rewriter) help(typ FuncType, code []byte) uint32 {
 	w.helpers = append(w.helpers, helper{w.typeOf(typ), code})
 	return uint32(w.funcCount() + len(w.helpers) - 1)

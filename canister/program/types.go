@@ -48,7 +48,7 @@ type FuncType struct {
 	Results []ValType
 }
 
-// Equal tells whether both take and give the same types.
+// Equal reports whether both types have the same parameters and results.
 func (t FuncType) Equal(u FuncType) bool {
 	return slices.Equal(t.Params, u.Params) && slices.Equal(t.Results, u.Results)
 }

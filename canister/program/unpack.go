@@ -13,7 +13,7 @@ const gzipRules = 2
 
 var gzipMagic = []byte{0x1f, 0x8b}
 
-// unpack gives a module's binary: the module itself, or what is in it if it is gzipped. No more than maxModuleBytes are unpacked.
+// unpack returns a module's binary, decompressing at most maxModuleBytes if it is gzipped.
 func unpack(module []byte, rules uint64) ([]byte, error) {
 	if rules < gzipRules {
 		return module, nil
@@ -25,7 +25,8 @@ func unpack(module []byte, rules uint64) ([]byte, error) {
 	return binary, nil
 }
 
-// Gunzip gives what is in a gzipped file, at most a number of bytes, and any other file as it is. Its errors have one text for each kind of damage.
+// Gunzip decompresses a gzipped file, up to most bytes, and returns any other file unchanged. Each kind of corruption
+// has one fixed error text.
 func Gunzip(file []byte, most int) ([]byte, error) {
 	if !bytes.HasPrefix(file, gzipMagic) {
 		return file, nil

@@ -89,7 +89,8 @@ func (c *work) add(m *module, w *walker, in *instruction, locals int) {
 	c.linear += units
 }
 
-// branch notes a branch to a label, or also to labels within it, and tells how many values it takes along.
+// branch records a branch to a label, and with within also to the labels inside it. It returns the number of values
+// that the branch carries.
 func (w *walker) branch(label int, within bool) int {
 	at := len(w.frames) - 1 - label
 	f := &w.frames[at]
@@ -103,7 +104,7 @@ func (w *walker) branch(label int, within bool) int {
 	return f.block.results
 }
 
-// meets tells whether paths may meet at the end of the innermost block.
+// meets reports whether control flow may join at the end of the innermost block.
 func (w *walker) meets() bool {
 	if top := len(w.frames) - 1; top < w.table {
 		w.table = noTable

@@ -2,8 +2,7 @@ package systemapi
 
 import "bytes"
 
-// What belongs to a blockchain, and is absent here: cycles, threshold keys,
-// environment variables.
+// This file stubs the blockchain features that are not supported: cycles, threshold keys and environment variables.
 
 // maxCertified bounds the data that a canister certifies, in bytes.
 const maxCertified = 32
@@ -38,8 +37,7 @@ func noMint(*Host, []uint64) (uint64, error) {
 	return 0, trapf("ic0.mint_cycles128: only the cycles minting canister may mint")
 }
 
-// noKey answers what a signature would cost: there is no key of any name, nor
-// more than so many curves or algorithms.
+// noKey implements a signature cost function. Every key name is unknown, and only kinds curves or algorithms are valid.
 func noKey(kinds uint64) func(*Host, []uint64) (uint64, error) {
 	return func(h *Host, a []uint64) (uint64, error) {
 		const unknownKind, unknownKey = 1, 2

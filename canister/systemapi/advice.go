@@ -2,8 +2,7 @@ package systemapi
 
 import "strings"
 
-// advices tell what to do about imports that there are none of, by what names begin with: first of the module, then of the
-// function. The first that fits counts.
+// advices holds hints for unknown imports, matched by prefixes of the module and function names. The first match wins.
 var advices = []struct{ module, name, advice string }{
 	{"wasi_unstable", "", "it is WASI before preview 1: build for wasi_snapshot_preview1 with a newer toolchain"},
 	{"wasi:", "", "it is WASI preview 2, for components: build for WASI preview 1 (wasip1)"},
@@ -26,7 +25,7 @@ var advices = []struct{ module, name, advice string }{
 	{"env", "", "a symbol that nothing defined when the module was linked: link the library that has it, or declare the module it is imported from"},
 }
 
-// ImportAdvice says what to do about a function that cannot be imported.
+// ImportAdvice returns a hint about a function that cannot be imported.
 func ImportAdvice(module, name string, isWide bool) string {
 	key := importName{module, name}
 	switch {

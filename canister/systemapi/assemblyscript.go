@@ -7,8 +7,8 @@ import (
 	"unicode/utf16"
 )
 
-// envFuncs is what AssemblyScript imports beside the System API: its compiler binds to these by default those globals of
-// JavaScript's that make sense here. With the WASI shim it imports WASI instead.
+// envFuncs are the JavaScript globals that AssemblyScript imports by default and that make sense here. With the WASI
+// shim it imports WASI instead.
 var envFuncs = []row{
 	{"abort", "iiii", always, envAbort},
 	{"seed", ":F", always, envSeed},
@@ -27,7 +27,7 @@ var envFuncs = []row{
 	{"console.timeEnd", "i", always, envTimer},
 }
 
-// envModule is where AssemblyScript looks for them.
+// envModule is the module from which AssemblyScript imports envFuncs.
 const envModule = "env"
 
 // envAbort stops the canister; message and file are strings of the language:
@@ -37,7 +37,7 @@ func envAbort(h *Host, a []uint64) (uint64, error) {
 	return 0, trapf("abort: %s in %s:%d:%d", message, file, a[2], a[3])
 }
 
-// utf16 reads a string of the language's, as much of it as is there and within a bound in bytes.
+// utf16 reads an AssemblyScript string, truncated to the memory and to limit bytes.
 func (h *Host) utf16(ptr, limit uint64) string {
 	if ptr < 4 {
 		return ""
@@ -58,7 +58,7 @@ func (h *Host) utf16(ptr, limit uint64) string {
 	return CleanText(string(utf16.Decode(units)), int(limit))
 }
 
-// envSeed gives the start of the language's own generator, in [0, 1).
+// envSeed returns the seed for AssemblyScript's random generator, in [0, 1).
 func envSeed(h *Host, _ []uint64) (uint64, error) {
 	const bits = 53
 	return math.Float64bits(float64(h.rand().Uint64()>>(64-bits)) / (1 << bits)), nil
@@ -91,7 +91,7 @@ func envExit(_ *Host, a []uint64) (uint64, error) {
 	return 0, Trap("process.exit(" + strconv.Itoa(int(int32(a[0]))) + ")")
 }
 
-// logLine prints a text of the canister's between others; it is paid for as a line of the greatest length.
+// logLine logs a canister string between before and after. It is charged as a line of maximum length.
 func (h *Host) logLine(before string, text uint64, after string) error {
 	if err := h.charge(maxLogText); err != nil {
 		return err
@@ -104,7 +104,7 @@ func envConsole(prefix string) func(*Host, []uint64) (uint64, error) {
 	return func(h *Host, a []uint64) (uint64, error) { return 0, h.logLine(prefix, a[0], "") }
 }
 
-// envAssert prints, as JavaScript's does, and stops nothing.
+// envAssert logs a failed assertion without trapping, as JavaScript does.
 func envAssert(h *Host, a []uint64) (uint64, error) {
 	if uint32(a[0]) != 0 {
 		return 0, nil
@@ -112,5 +112,5 @@ func envAssert(h *Host, a []uint64) (uint64, error) {
 	return 0, h.logLine("Assertion failed: ", a[1], "")
 }
 
-// envTimer tells how long ago console.time was called: in no message does time pass.
+// envTimer logs the time since console.time, which is always 0: time does not advance during a message.
 func envTimer(h *Host, a []uint64) (uint64, error) { return 0, h.logLine("", a[0], ": 0ms") }

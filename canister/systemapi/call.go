@@ -2,8 +2,7 @@ package systemapi
 
 import "bytes"
 
-// Bounds on the calls of one execution. A call too many is not queued, which
-// call_perform says.
+// Limits on the calls of one execution. A call beyond them is not queued, and call_perform reports that.
 const (
 	maxCalls      = 500
 	maxCallsBytes = 16 << 20 // arguments and names together

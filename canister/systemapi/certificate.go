@@ -7,9 +7,9 @@ import (
 	"sync"
 )
 
-// certificate is a data certificate as the Internet Computer's specification has it: CBOR of a hash tree, which holds the round's time and
-// what the canister has certified, and of a signature over the tree's root. The signature is of testKey: it proves nothing, since
-// everybody has the key, and clients that want the Internet Computer's BLS signature refuse it.
+// certificate returns a data certificate in the Internet Computer's format: CBOR of a hash tree, which holds the
+// round's time and the certified data, and of a signature over the tree's root. It is signed with testKey, which is
+// public, so it proves nothing. Clients that require the Internet Computer's BLS signature reject it.
 func (h *Host) certificate() []byte {
 	if h.x.Occasion&hasCertificate == 0 {
 		return nil
@@ -22,10 +22,11 @@ func (h *Host) certificate() []byte {
 	return cborBytes(cborBytes(out, cborText, []byte("signature")), cborBlob, signature)
 }
 
-// hasCertificate are the queries that only one replica runs: no other one has to agree.
+// hasCertificate is the set of occasions that run on a single replica and so need no agreement.
 const hasCertificate = InQuery | InCompositeQuery
 
-// testKey is made of a seed that everybody knows. Making it takes milliseconds, and most processes never sign.
+// testKey is derived from a public seed. It is created lazily, since that takes milliseconds and most processes never
+// sign.
 var testKey = sync.OnceValue(func() ed25519.PrivateKey {
 	return ed25519.NewKeyFromSeed([]byte("lockstep test key, proves nothing"[:ed25519.SeedSize]))
 })

@@ -5,8 +5,8 @@ import "slices"
 // emscriptenRules is the first rule set with emscriptenFuncs.
 const emscriptenRules = 2
 
-// emscriptenFuncs is what Emscripten imports beside WASI in programs whose memory may grow (-sALLOW_MEMORY_GROWTH). It tells
-// JavaScript that the memory has moved, which concerns nobody here.
+// emscriptenFuncs are the non-WASI imports of Emscripten programs built with -sALLOW_MEMORY_GROWTH. They notify
+// JavaScript that the memory has moved, which is irrelevant here.
 var emscriptenFuncs = []row{
 	{"emscripten_notify_memory_growth", "i", always, zero},
 }

@@ -1,8 +1,7 @@
 package systemapi
 
-// Env is the world as an execution sees it: everything in it comes from the
-// round, the replicated state and the replicated configuration, except Log.
-// Byte slices are read only while the execution runs.
+// Env is the environment of an execution. Every field except Log comes from the round, the replicated state or the
+// replicated configuration. Byte slices are read only while the execution runs.
 type Env struct {
 	Canister uint64 // id of this canister
 	Round    uint64
@@ -43,8 +42,7 @@ type Call struct {
 	Arg               []byte
 	OnReply, OnReject Callback
 	OnCleanup         *Callback // nil for none
-	// TimeoutSeconds is after how long the caller wants an answer at the
-	// latest, be it an error; 0 if it waits for ever.
+	// TimeoutSeconds is the time after which the caller gets an error instead of a response, or 0 for no timeout.
 	TimeoutSeconds uint32
 }
 
@@ -75,7 +73,7 @@ const (
 	Reject
 )
 
-// Effects are what an execution asked for, beside what it did to memory.
+// Effects are the side effects of an execution, other than memory writes.
 type Effects struct {
 	Answer        Answer
 	Reply         []byte // if Reply; the caller's own

@@ -15,8 +15,8 @@ type Func struct {
 	Allowed      Occasion // elsewhere a call traps
 	changed      Occasion // Allowed from changedRules on
 
-	// call gets the parameters as bits, one word each, and returns the result
-	// likewise. An error is a Trap or the world failing.
+	// call takes the parameters as raw bits, one word each, and returns the result likewise. An error is a Trap or a
+	// host failure.
 	call func(h *Host, args []uint64) (uint64, error)
 }
 
@@ -30,15 +30,14 @@ type row struct {
 	call      func(h *Host, args []uint64) (uint64, error)
 }
 
-// Trap stops an execution with a text that every replica gives alike.
+// Trap stops an execution with a text that is the same on every replica.
 type Trap string
 
 func (t Trap) Error() string { return string(t) }
 
 func trapf(format string, args ...any) error { return Trap(fmt.Sprintf(format, args...)) }
 
-// ErrOutOfFuel is given by host functions whose work the remaining fuel does
-// not pay for.
+// ErrOutOfFuel is returned by a host function whose cost exceeds the remaining fuel.
 const ErrOutOfFuel = Trap("out of fuel")
 
 // MaxParams bounds the parameters of a host function.
@@ -100,7 +99,7 @@ func ImportType(module, name string, wide bool) (program.FuncType, bool) {
 	return f.Type, true
 }
 
-// Imports is ImportType as a rule set has it.
+// Imports returns the variant of ImportType for a rule set.
 func Imports(rules uint64) func(module, name string, wide bool) (program.FuncType, bool) {
 	if rules >= emscriptenRules {
 		return ImportType
@@ -113,7 +112,7 @@ func Imports(rules uint64) func(module, name string, wide bool) (program.FuncTyp
 	}
 }
 
-// ImportWaits names the functions that move the clock.
+// ImportWaits reports whether a function can advance the clock.
 func ImportWaits(module, name string) bool { return module == wasiModule && name == "poll_oneoff" }
 
 func signature(s string, wide bool) (t program.FuncType) {

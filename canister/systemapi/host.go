@@ -50,7 +50,7 @@ type Machine interface {
 	Memory() []byte
 	Fuel() (uint64, error)
 	SetFuel(uint64) error
-	// Clock tells how far waiting has brought the clock, 0 if it never waited.
+	// Clock returns the time to which waiting has advanced the clock, or 0 if the canister never waited.
 	Clock() int64
 	SetClock(int64) error
 	Stable() StableMemory
@@ -63,7 +63,7 @@ type StableMemory interface {
 	Grow(pages uint64) bool
 	// Read and Write copy. Preconditions: the bytes lie within the memory.
 	Read(dst []byte, offset uint64)
-	// Write gives a Trap if the execution has written too many pages.
+	// Write returns a Trap if the execution has written too many pages.
 	Write(offset uint64, src []byte) error
 }
 
@@ -84,8 +84,7 @@ func (h *Host) Start(x Execution, certified []byte) {
 // Effects are those of the execution so far.
 func (h *Host) Effects() Effects { return h.effects }
 
-// Stopped tells why a host function stopped the execution: a Trap or a failure
-// of the world.
+// Stopped returns the error with which a host function stopped the execution: a Trap or a host failure.
 func (h *Host) Stopped() error { return h.stopped }
 
 // Dispatch runs a host function for the canister. An error must stop the
@@ -106,8 +105,7 @@ func (h *Host) Dispatch(f *Func, args []uint64) (uint64, error) {
 	return result, err
 }
 
-// slice gives size bytes of memory at ptr. It may be used until the host
-// function returns.
+// slice returns size bytes of memory at ptr. They are valid until the host function returns.
 func (h *Host) slice(ptr, size uint64) ([]byte, error) {
 	mem := h.machine.Memory()
 	if ptr > uint64(len(mem)) || size > uint64(len(mem))-ptr {
@@ -138,7 +136,7 @@ func (h *Host) charge(length uint64) error {
 	return h.machine.SetFuel(fuel - cost)
 }
 
-// bytes is a slice that was paid for.
+// bytes is like slice, but charges fuel for the bytes.
 func (h *Host) bytes(ptr, size uint64) ([]byte, error) {
 	mem, err := h.slice(ptr, size)
 	if err != nil {
@@ -147,7 +145,7 @@ func (h *Host) bytes(ptr, size uint64) ([]byte, error) {
 	return mem, h.charge(h.copying(size))
 }
 
-// utf8 is a text of the canister's that must be one; what names it in a trap.
+// utf8 reads a string that must be valid UTF-8. what names it in a trap.
 func (h *Host) utf8(ptr, size uint64, what string) (string, error) {
 	mem, err := h.bytes(ptr, size)
 	if err != nil {
@@ -173,8 +171,7 @@ func (h *Host) copyOut(src []byte, dst, offset, size uint64) error {
 	return nil
 }
 
-// text reads a text of the canister's for people, as much of it as is there
-// and within the bound.
+// text reads a diagnostic string from the canister, truncated to the memory and to limit bytes.
 func (h *Host) text(ptr, size uint64, limit int) string {
 	mem := h.machine.Memory()
 	if ptr > uint64(len(mem)) {

@@ -1,7 +1,7 @@
 package systemapi
 
-// ic0Funcs is the System API of the Internet Computer as its interface
-// specification tells it: names, types, occasions.
+// ic0Funcs lists the names, types and occasions of the Internet Computer's System API, following its interface
+// specification.
 var ic0Funcs = []row{
 	{"msg_arg_data_size", ":p", hasArgument, sizeOf((*Host).argument)},
 	{"msg_arg_data_copy", "ppp", hasArgument, copyOf((*Host).argument)},

@@ -19,7 +19,7 @@ func (h *Host) self() []byte {
 
 func (h *Host) answered() bool { return h.x.Answered || h.effects.Answer != NoAnswer }
 
-// fits is a trap if a piece would make data longer than the limit.
+// fits returns a trap if appending a piece would exceed the size limit.
 func (h *Host) fits(what string, have int, piece uint64) error {
 	sum, carry := bits.Add64(uint64(have), piece, 0)
 	switch {
@@ -123,7 +123,7 @@ func (h *Host) inReplicatedExecution([]uint64) (uint64, error) {
 
 func (h *Host) time([]uint64) (uint64, error) { return uint64(h.x.Env.Time), nil }
 
-// globalTimerSet gives the time that was set before.
+// globalTimerSet sets the timer and returns its previous value.
 func (h *Host) globalTimerSet(a []uint64) (uint64, error) {
 	before := h.x.Env.Timer
 	if h.effects.Timer != nil {
@@ -134,8 +134,7 @@ func (h *Host) globalTimerSet(a []uint64) (uint64, error) {
 	return before, nil
 }
 
-// performanceCounter gives the fuel spent, by this execution (0) or by all of
-// the call that it belongs to (1).
+// performanceCounter returns the fuel used by this execution (counter 0) or by its whole call context (counter 1).
 func (h *Host) performanceCounter(a []uint64) (uint64, error) {
 	if a[0] > 1 {
 		return 0, trapf("ic0.performance_counter: there is no counter %d", a[0])

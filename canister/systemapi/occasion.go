@@ -25,7 +25,7 @@ const (
 const (
 	inCallback          = InReply | InReject
 	inCompositeCallback = InCompositeReply | InCompositeReject
-	// inMethod is wherever there is somebody to answer to.
+	// inMethod is the set of occasions that have a caller to answer.
 	inMethod     = InUpdate | InReplicatedQuery | InQuery | InCompositeQuery | inCallback | inCompositeCallback
 	inUnanswered = InInit | InPreUpgrade | InCleanup | InInspect | InTask
 	notInStart   = inMethod | inUnanswered
@@ -51,7 +51,7 @@ var changedOccasions = map[string]Occasion{
 	"call_cycles_add128": canCall &^ (InCompositeQuery | inCompositeCallback),
 }
 
-// allows tells whether a function may be called from an occasion under a rule set.
+// allows reports whether the function may be called in an occasion under a rule set.
 func (f *Func) allows(o Occasion, rules uint64) bool {
 	if rules >= changedRules {
 		return o&f.changed != 0

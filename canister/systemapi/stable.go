@@ -48,8 +48,8 @@ func (h *Host) stableWrite(a []uint64) (uint64, error) { // offset, src, size
 	return 0, h.charge((counting.Written() - before) * h.limits.WrittenPageCost)
 }
 
-// stableRange checks a range in both memories, has the pages paid for that it
-// touches in stable memory, and gives the one in the canister's own.
+// stableRange checks a range in both memories, charges for the stable pages that it touches, and returns the range in
+// linear memory.
 func (h *Host) stableRange(ptr, offset, size uint64) ([]byte, error) {
 	limit := h.machine.Stable().Pages() * wasmPage
 	if offset > limit || size > limit-offset {
@@ -63,7 +63,7 @@ func (h *Host) stableRange(ptr, offset, size uint64) ([]byte, error) {
 	return mem, h.charge(h.copying(size) + pages*stablePageCost)
 }
 
-// narrowStable refuses the 32-bit functions once they cannot reach all.
+// narrowStable returns a trap once stable memory is too large for the 32-bit functions.
 func (h *Host) narrowStable() error {
 	if pages := h.machine.Stable().Pages(); pages > narrowPages {
 		return trapf("the stable memory of %d pages is too large for the 32-bit functions", pages)

@@ -17,14 +17,12 @@ const (
 	wasiNoSeek   = 70 // ESPIPE
 )
 
-// wasiFuncs is the whole of wasi_snapshot_preview1. The world behind it has a
-// clock that stands at the round's time, randomness made from the round and
-// the message, standard output and error that go to the canister's log, an
-// empty standard input, and nothing else: no arguments, environment, files,
-// folders or sockets. Deviations: to wait takes no time, it sets the
-// canister's clock forward, where it stays until the rounds have caught up;
-// waiting for nothing that can happen traps; proc_exit traps whatever the code;
-// pointers outside memory give EFAULT.
+// wasiFuncs implements all of wasi_snapshot_preview1. The clock is the round's time, and randomness is derived from the
+// round and the message. Standard output and error go to the canister's log, and standard input is empty. There are no
+// arguments, environment variables, files, directories or sockets.
+//
+// Deviations: waiting takes no time but advances the canister's clock, which stays there until the rounds catch up; a
+// wait that can never end traps; proc_exit traps with any code; pointers outside memory return EFAULT.
 var wasiFuncs = wasiTable([]wasiFunc{
 	{"args_get", "ii:i", wasiEmpty},
 	{"args_sizes_get", "ii:i", wasiNoStrings},
@@ -103,7 +101,7 @@ func wasiStdioRefuses(code uint64) func(*Host, []uint64) (uint64, error) {
 	}
 }
 
-// put writes integers of 32 bits in a row, or gives EFAULT.
+// put writes consecutive 32-bit integers, or returns EFAULT.
 func (h *Host) put(ptr uint64, words ...uint32) uint64 {
 	mem, err := h.slice(ptr, uint64(4*len(words)))
 	if err != nil {

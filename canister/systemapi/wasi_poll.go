@@ -13,9 +13,8 @@ const (
 	wasiOnWrite      = 2
 )
 
-// wasiPoll reports the subscriptions that are ready. If none is, it sets the
-// clock forward to the first time that one asks for; if none asks for a time,
-// the caller would wait for ever, and is stopped.
+// wasiPoll reports the subscriptions that are ready. If none is, it advances the clock to the earliest timeout. If
+// there is no timeout, it traps, since the caller would wait forever.
 func wasiPoll(h *Host, a []uint64) (uint64, error) {
 	in, err := h.slice(a[0], wasiSubscription*a[2])
 	if err != nil {

@@ -2,14 +2,14 @@ package systemapi
 
 import "strings"
 
-// Bounds on what is kept of an execution's standard error, in bytes: of its beginning, where a panic says what it is, and of its end.
+// Limits, in bytes, on the retained head and tail of an execution's standard error. The head usually holds a panic's
+// message.
 const (
 	firstWords = 1 << 10
 	lastWords  = 512
 )
 
-// words is what an execution has written to standard error, bounded. It is a function of the execution as replies are, so replicas
-// agree on it.
+// words is the truncated standard error of an execution. It is deterministic, like a reply, so replicas agree on it.
 type words struct {
 	first, last []byte
 	cut         bool // something is missing between them
@@ -32,8 +32,8 @@ func (w *words) String() string {
 	return strings.TrimSpace(text + string(w.last))
 }
 
-// LastWords is what follows the reason of a trap: what the canister has written to standard error in this execution, as the panics of
-// Go and Rust and the assertions of C do, or "".
+// LastWords returns the text to append to a trap's reason: this execution's standard error, or "". Go and Rust panics
+// and C assertions write there.
 func (h *Host) LastWords() string {
 	text := CleanText(h.words.String(), 2*(firstWords+lastWords))
 	if text == "" {
