@@ -10,7 +10,7 @@ import (
 	"github.com/lockstep-raft/lockstep/figure"
 )
 
-// linear judges a long history of many calls at a time by the round as witness, and by the second opinion beside it.
+// linear measures the linearizability check on a long history of concurrent calls, without and with porcupine.
 func (b *run) linear() error {
 	events := manyCalls(b.Calls)
 	for _, of := range []struct {
@@ -48,7 +48,7 @@ func (b *run) linear() error {
 
 const callers = 32
 
-// manyCalls is a history of calls, as many of which are open at a time as there are clients.
+// manyCalls generates a history in which all clients have a call in flight at once.
 func manyCalls(calls int) []history.Event {
 	events := make([]history.Event, 0, 2*calls)
 	sequence := make([]uint64, callers)

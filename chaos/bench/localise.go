@@ -17,8 +17,8 @@ import (
 	"github.com/lockstep-raft/lockstep/testdata"
 )
 
-// localise finds the bytes in which two large states differ: by the tries of two checkpoints, and by repeating a log from one of them on
-// a machine that makes a mistake in one message, down to that message and its bytes.
+// localise measures finding the bytes in which two large states differ: by comparing the tries of two checkpoints, and
+// by replaying a log on a machine that executes one message wrongly.
 func (b *run) localise() (err error) {
 	dir, err := os.MkdirTemp(b.Dir, "lockstep-bench-")
 	if err != nil {
@@ -64,7 +64,7 @@ type largeState struct {
 	log     *raft.InmemStore
 	index   uint64
 	pages   int
-	folders [2]string // checkpoints before and behind the log
+	folders [2]string // checkpoints before and after the log
 	roots   map[fsm.RoundNumber]pagetrie.Hash
 }
 
@@ -168,7 +168,7 @@ func (s *largeState) search(b *run) error {
 	return nil
 }
 
-// mistaken is a machine that carries out another message in the place of one.
+// mistaken is a faulty machine that replaces one message with another.
 type mistaken struct {
 	replay.Machine
 	round    fsm.RoundNumber
@@ -176,7 +176,7 @@ type mistaken struct {
 	instead  fsm.Message
 }
 
-// ApplyRound applies the round, or what the machine takes it for.
+// ApplyRound applies the round, substituting the message if this is the chosen round.
 func (m *mistaken) ApplyRound(index uint64, round *fsm.Round) (*fsm.RoundResult, error) {
 	if m.Latest().Round+1 == m.round && len(round.Messages) > m.position {
 		changed := *round

@@ -12,12 +12,12 @@ import (
 	"github.com/lockstep-raft/lockstep/figure"
 )
 
-// planted plants every bug of the catalogue until it is caught.
+// planted runs with each planted bug of the catalogue until a checker catches it.
 func (b *run) planted() error {
 	return b.plants("planted bugs caught by a check that is to catch them", slices.DeleteFunc(plant.All(), func(p plant.Plant) bool { return p.Bare }))
 }
 
-// upstream runs raft as it is, until each of its known defects shows, and the same plans on node.
+// upstream runs unguarded raft until each known defect shows, then runs the same plans on node.
 func (b *run) upstream() error {
 	defects := slices.DeleteFunc(plant.All(), func(p plant.Plant) bool { return !p.Bare })
 	if err := b.plants("known defects of hashicorp/raft found", defects); err != nil {
@@ -44,10 +44,10 @@ func (b *run) upstream() error {
 	return b.upstreamDrawn()
 }
 
-// mostSeeds is how many drawn plans bare raft is run under at the most, until each known defect has shown.
+// mostSeeds limits the generated plans that are tried on bare raft to expose its known defects.
 const mostSeeds = 300
 
-// upstreamDrawn runs drawn plans on bare raft until each of the four known defects has shown, and the same plans on node.
+// upstreamDrawn runs generated plans on bare raft until all four known defects have shown, and the same plans on node.
 func (b *run) upstreamDrawn() error {
 	first := map[plant.Defect]uint64{}
 	runs, violated := uint64(0), 0

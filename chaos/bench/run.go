@@ -20,13 +20,13 @@ import (
 type Config struct {
 	// Pool runs simulations, one at a time. Required; its program must serve package plant's bugs.
 	Pool *sim.Pool
-	// Draw draws the plan that a user gets for a seed of simulated runs. Required.
+	// Draw generates the plan that a user gets for a seed of simulated runs. Required.
 	Draw func(seed uint64) *plan.Plan
 	// Real runs the plan that a user gets for a seed of real runs. nil leaves real runs out.
 	Real func(ctx context.Context, seed uint64) (RealRun, error)
 	// Own makes the job that runs a plan with the user's modules. nil leaves the part "module" out.
 	Own func(context.Context, *plan.Plan) sim.Job
-	// Seeds and RealSeeds are how many drawn plans are run, from seed 1; 0 means 60 and 6.
+	// Seeds and RealSeeds are how many generated plans are run, from seed 1; 0 means 60 and 6.
 	Seeds, RealSeeds uint64
 	// MiB is the size of the states that differ; 0 means 1024. Calls is how many calls are judged; 0 means 1 000 000.
 	MiB, Calls int
@@ -34,11 +34,11 @@ type Config struct {
 	Dir string
 	// Only are the parts to measure, see Parts; empty: all of them.
 	Only []string
-	// Progress is told what is being measured; nil means nobody.
+	// Progress, if not nil, is called with a description of each measurement.
 	Progress func(string)
 }
 
-// RealRun is what a real run came to.
+// RealRun is the result of a run with real processes.
 type RealRun struct {
 	// Verified counts the faults that had an effect and after which all replicas were seen equal again, CPU is what all processes used.
 	Verified int
@@ -51,7 +51,7 @@ type Result struct {
 	Seconds float64         `json:"seconds"`
 }
 
-// parts are what can be measured, in the order in which it is.
+// parts lists the measurements in the order in which they run.
 var parts = []struct {
 	name, what string
 	measure    func(*run) error

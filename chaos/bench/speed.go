@@ -54,7 +54,7 @@ func (b *run) simulateJob(job sim.Job) (sim.Result, error) {
 	return o.Result, nil
 }
 
-// drawn measures simulated runs of drawn plans.
+// drawn measures simulated runs of generated plans.
 func (b *run) drawn() error {
 	var cpu, simulated time.Duration
 	struck, undecided := uint64(0), 0
@@ -77,7 +77,7 @@ func (b *run) drawn() error {
 	return nil
 }
 
-// reals measures real runs of drawn plans.
+// reals measures real runs of generated plans.
 func (b *run) reals() error {
 	if b.Real == nil {
 		return nil

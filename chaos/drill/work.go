@@ -68,8 +68,8 @@ func (r *rig) work(n int) error {
 	return errors.Join(errs...)
 }
 
-// workUntilCheckpoints goes on with the work until every replica has so many checkpoints. A replica writes one beside its rounds, so on a busy machine
-// many rounds may pass before it is there.
+// workUntilCheckpoints sends updates until every replica has n checkpoints. Checkpoints are written concurrently with
+// rounds, so on a busy machine this may take many rounds.
 func (r *rig) workUntilCheckpoints(n int) error {
 	return r.waitWorking(fmt.Sprintf("%d checkpoints of every replica", n), func() bool {
 		for i := range r.members() {
@@ -93,7 +93,7 @@ func (r *rig) waitWorking(what string, holds func() bool) (err error) {
 	return errors.Join(err, waiting)
 }
 
-// draw gives random numbers below 1000. Work may go on beside a drill's own choices.
+// draw returns n random numbers below 1000. It is safe for concurrent use, since work may run in the background.
 func (r *rig) draw(n int) []int {
 	r.drawing.Lock()
 	defer r.drawing.Unlock()
@@ -131,7 +131,7 @@ func (r *rig) leader() (int, error) {
 	return found, errors.Join(err, r.died())
 }
 
-// leaderElsewhere waits for a leader that is not one of some replicas: those are restarted while they lead.
+// leaderElsewhere waits for a leader other than the given replicas, restarting any of them that becomes leader.
 func (r *rig) leaderElsewhere(not ...int) (int, error) {
 	for range 20 {
 		leader, err := r.leader()
@@ -161,7 +161,7 @@ func (r *rig) leaderElsewhere(not ...int) (int, error) {
 	return 0, undecided("leadership returned to the same replica 20 times")
 }
 
-// died is a violation if a replica ended that nobody ended.
+// died returns a violation if a replica exited unexpectedly.
 func (r *rig) died() error {
 	for i, p := range r.processes {
 		if p != nil && !p.Running() {
@@ -171,7 +171,7 @@ func (r *rig) died() error {
 	return nil
 }
 
-// statuses are those of the replicas that answer.
+// statuses returns the statuses of the replicas that respond.
 func (r *rig) statuses() (all []node.StatusReport) {
 	for i, p := range r.processes {
 		if p == nil {

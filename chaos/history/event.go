@@ -128,7 +128,7 @@ const (
 	Judged
 )
 
-// Role is a replica's part in Raft.
+// Role is a replica's Raft role.
 type Role uint8
 
 // The roles.

@@ -145,7 +145,7 @@ func answering(do func(body []byte) (any, error)) http.HandlerFunc {
 			w.WriteHeader(http.StatusGatewayTimeout)
 			answer = map[string]any{"error": err.Error(), "outcome": node.OutcomeUnknown}
 		}
-		_ = json.NewEncoder(w).Encode(answer) // a client that has left is told nothing
+		_ = json.NewEncoder(w).Encode(answer) // an error means that the client has gone
 	}
 }
 

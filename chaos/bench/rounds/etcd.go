@@ -92,7 +92,7 @@ type etcdPair struct {
 }
 
 func (g etcdGateway) post(ctx context.Context, path string, in etcdPair, out any) error {
-	body, _ := json.Marshal(in) // bytes can be encoded
+	body, _ := json.Marshal(in) // byte slices always encode
 	request, err := http.NewRequestWithContext(ctx, http.MethodPost, "http://"+g.address+"/v3/"+path, bytes.NewReader(body))
 	if err != nil {
 		return err

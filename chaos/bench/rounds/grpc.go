@@ -27,7 +27,7 @@ type grpcConn struct {
 	conn net.Conn
 	out  *outbox.Box
 
-	// mu guards the fields below, and writes of the framer. opened tells that window has grown.
+	// mu guards the fields below and writes to the framer. opened is signalled when window grows.
 	mu      sync.Mutex
 	opened  sync.Cond
 	framer  *http2.Framer
@@ -159,7 +159,7 @@ func appendField(message []byte, number protowire.Number, value []byte) []byte {
 	return protowire.AppendBytes(protowire.AppendTag(message, number, protowire.BytesType), value)
 }
 
-// field gives the bytes of a message's field; nil if it has none.
+// field returns the bytes of a protobuf field, or nil if it is absent.
 func field(message []byte, want protowire.Number) []byte {
 	for {
 		number, _, n := protowire.ConsumeField(message)

@@ -24,7 +24,7 @@ const (
 	reads  operation = "reads"
 )
 
-// load is one slice. With a length of 0 it meets each key once.
+// load describes one measured time slice. With a length of 0 it visits each key once.
 type load struct {
 	op      operation
 	clients int
@@ -40,13 +40,13 @@ type store interface {
 // system is three running replicas.
 type system struct {
 	pids []int
-	// entries is the length of the leader's log; nil if an entry is no round.
+	// entries returns the length of the leader's log. It is nil for systems whose entries are not rounds.
 	entries func(context.Context) (uint64, error)
 	// written counts the acknowledged writes of each key. During a slice each key belongs to one client.
 	written []uint32
 }
 
-// way is one way to call a system.
+// way is a system together with one protocol for calling it.
 type way struct {
 	name   string
 	system *system
@@ -70,7 +70,7 @@ func (w *way) call(ctx context.Context, op operation, key int) error {
 	return err
 }
 
-// client is one of a slice's clients. It gives the time of each call.
+// client runs one of a slice's clients and returns the latency of each call.
 func (w *way) client(ctx context.Context, l load, number int, start time.Time) (took []time.Duration, err error) {
 	for key := number; ; {
 		before := time.Now()
@@ -130,7 +130,7 @@ type reading struct {
 func (s *system) meter(ctx context.Context) (r reading, err error) {
 	for _, pid := range s.pids {
 		var used unix.Timespec
-		if err := unix.ClockGettime(int32(^pid<<3|2), &used); err != nil { // the clock that clock_getcpuclockid(3) gives
+		if err := unix.ClockGettime(int32(^pid<<3|2), &used); err != nil { // the clock ID that clock_getcpuclockid(3) returns
 			return r, fmt.Errorf("read the processor time of process %d, which may have ended: %w", pid, err)
 		}
 		r.processor += time.Duration(used.Nano())

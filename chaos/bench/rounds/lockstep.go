@@ -46,7 +46,7 @@ func (b *bench) startBare(ctx context.Context) error {
 	return err
 }
 
-// startCluster starts replicas that speak Lockstep's client protocol, and gives the leader's address.
+// startCluster starts replicas that speak Lockstep's client protocol, and returns the leader's address.
 func (b *bench) startCluster(ctx context.Context, name string, command []string) (s *system, leader string, err error) {
 	cluster, err := chaos.StartCluster(chaos.ClusterConfig{Program: command[0], Args: command, Extra: []string{"--log-store", b.LogStore},
 		Nodes: replicas, Dir: filepath.Join(b.dir, name), Log: slog.New(slog.DiscardHandler)})

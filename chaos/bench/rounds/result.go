@@ -33,7 +33,7 @@ type Row struct {
 	Clients   int     `json:"clients"`
 	Way       string  `json:"way"`
 	Rate      float64 `json:"per_second"`
-	// Processor is the time that all three replicas use for one call. Median and Tail are latencies.
+	// Processor is the CPU time of all three replicas per call. Median and Tail are latencies.
 	Processor float64 `json:"processor_us"`
 	Median    float64 `json:"median_us"`
 	Tail      float64 `json:"p99_us"`
@@ -59,7 +59,7 @@ func medianRow(rows []Row) Row {
 	return median
 }
 
-// beside finds the row of another way under the same load.
+// beside returns the row of another way under the same load.
 func (r Result) beside(own Row, way string) (Row, bool) {
 	for _, row := range r.Rows {
 		if row.Operation == own.Operation && row.Clients == own.Clients && row.Way == way {
@@ -69,7 +69,7 @@ func (r Result) beside(own Row, way string) (Row, bool) {
 	return Row{}, false
 }
 
-// goals holds each row of Lockstep against its peers.
+// goals compares each Lockstep row with the corresponding etcd and bare raft rows.
 func (r Result) goals() (goals []figure.Figure) {
 	peers := map[string]string{lockstepRequests: etcdHTTP, lockstepStream: etcdGRPC}
 	for _, own := range r.Rows {

@@ -15,7 +15,7 @@ const (
 	replicas   = 3
 	maxClients = 1024
 	maxKeys    = 100_000
-	// patience bounds a start, and each request.
+	// patience is the timeout for startup and for each request.
 	patience = time.Minute
 )
 
@@ -36,11 +36,11 @@ type Config struct {
 	// Slices is how often each row is measured, and Slice for how long. Both are positive.
 	Slices int
 	Slice  time.Duration
-	// Progress is told what is being done. Required.
+	// Progress is called with a description of each step. Required.
 	Progress func(what string)
 }
 
-// Validate reports every fault at once.
+// Validate reports all errors in c at once.
 func (c Config) Validate() error {
 	errs := []error{logstore.Kind(c.LogStore).Validate()}
 	for _, n := range c.Clients {
@@ -126,7 +126,7 @@ func (b *bench) compare(ctx context.Context, l load) error {
 		b.Progress(fmt.Sprintf("%s, %d at a time: slice %d of %d", l.op, l.clients, slice+1, b.Slices))
 		for i, w := range b.ways {
 			if l.op == reads && w.name == bareRaft {
-				continue // its reads prove no leadership
+				continue // its reads do not confirm leadership
 			}
 			if _, err := w.run(ctx, load{l.op, l.clients, l.length/10 + 1}); err != nil { // makes the connections
 				return err

@@ -18,7 +18,7 @@ import (
 	"github.com/lockstep-raft/lockstep/pagetrie"
 )
 
-// Config is what history to make up.
+// Config describes the history to generate.
 type Config struct {
 	Replicas int
 	// Run is the time with outages, Quiet the time after it, Tick the time between two rounds.
@@ -56,7 +56,7 @@ func scramble(x uint64) uint64 {
 	return x ^ x>>29
 }
 
-// cluster is a history on its way.
+// cluster holds the state of a history being generated.
 type cluster struct {
 	Config
 	random *rand.Rand
@@ -67,7 +67,7 @@ type cluster struct {
 	rounds uint64 // committed
 	nodes  []node
 	op     uint64
-	// vacant is until when no new leader is found.
+	// vacant is the time until which no new leader is elected.
 	vacant time.Duration
 }
 
@@ -80,7 +80,7 @@ type node struct {
 // index is a round's log entry: each term begins with one of its own, the first with two.
 func (c *cluster) index(round uint64) uint64 { return round + 2 }
 
-// Make makes up a history.
+// Make generates a history.
 func Make(cfg Config) *history.Log {
 	c := &cluster{Config: cfg, random: rand.New(rand.NewPCG(cfg.Seed, 1)), nodes: make([]node, cfg.Replicas)}
 	c.log.Header = history.Header{Format: 1, Replicas: cfg.Replicas, Seed: cfg.Seed, Plan: history.DigestOf([]byte("synth")), Layer: "sim",
@@ -114,7 +114,7 @@ func (c *cluster) jitter(most time.Duration) time.Duration {
 	return time.Duration(c.random.Int64N(int64(most)) + 1)
 }
 
-// during reports whether a moment of the run is now.
+// during reports whether t falls within the current tick.
 func (c *cluster) during(t time.Duration) bool { return t >= c.now && t < c.now+c.Tick }
 
 func (c *cluster) outages() {
@@ -240,7 +240,7 @@ func (c *cluster) commit(first uint64) {
 	}
 }
 
-// catchUp brings everybody who is there to the newest round.
+// catchUp brings every connected replica to the newest round.
 func (c *cluster) catchUp() {
 	if c.leader == 0 {
 		return

@@ -49,7 +49,7 @@ const (
 func newReporter(n *node.Node, c *ReplicaConfig, j *journal, emit func(history.Event)) *reporter {
 	r := &reporter{config: c, node: n, address: n.HTTPAddr(), journal: j, emit: emit, known: map[string]bool{},
 		folder: watchedFolder{path: filepath.Join(c.Dir, "checkpoints")}}
-	// one good address is given
+	// NewClient cannot fail with one valid address.
 	r.client, _ = node.NewClient(node.ClientConfig{Addresses: []string{r.address}, Timeout: askWithin})
 	for _, c := range r.checkpoints() {
 		r.known[c] = true
@@ -118,7 +118,7 @@ func (r *reporter) begin() bool {
 	if len(report.Roots) > 0 && report.Roots[0].Round > 0 {
 		if m, ok := r.manifest(report.Roots[0].Round); ok {
 			e.Index, e.Term, e.Round = m.Index, m.Term, m.Round
-			e.Root, _ = pagetrie.ParseHash(report.Roots[0].Root) // a node writes nothing else
+			e.Root, _ = pagetrie.ParseHash(report.Roots[0].Root) // a node reports only valid hashes
 			r.next = e.Round + 1
 		}
 	}

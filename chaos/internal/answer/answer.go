@@ -10,7 +10,7 @@ import (
 	"github.com/lockstep-raft/lockstep/pagetrie"
 )
 
-// Event is the end of a call that has a result. The caller adds the call's number.
+// Event returns the Returned event of a call that has a result. The caller sets Op.
 func Event(class history.Class, r *node.Response) history.Event {
 	e := history.Event{Kind: history.Returned, Outcome: history.OK, Text: history.AnswerText(r.Status.String(), r.Text), Round: r.Round, Index: r.Index}
 	if root, err := pagetrie.ParseHash(r.Root); err == nil {
@@ -23,7 +23,7 @@ func Event(class history.Class, r *node.Response) history.Event {
 	return e
 }
 
-// Failed is the end of a call without a result.
+// Failed returns the Returned event of a call without a result.
 func Failed(err error) history.Event {
 	e := history.Event{Kind: history.Returned, Outcome: history.Unknown, Text: err.Error()}
 	var call *node.CallError
@@ -33,7 +33,7 @@ func Failed(err error) history.Event {
 	return e
 }
 
-// Ran reports whether a message that was answered so has run.
+// Ran reports whether a message with this status was executed.
 func Ran(s fsm.Status) bool {
 	switch s {
 	case fsm.StatusReplied, fsm.StatusRejected, fsm.StatusNoReply, fsm.StatusTrapped, fsm.StatusOutOfFuel:

@@ -42,7 +42,7 @@ type Process struct {
 	state *os.ProcessState
 }
 
-// outputDelay is how long a process that has ended may keep its output open through others that it started.
+// outputDelay is how long to wait, after a process exits, for its descendants to close its output.
 const outputDelay = time.Second
 
 // Start starts a process.
@@ -73,7 +73,7 @@ func Start(c Config) (*Process, error) {
 	return p, nil
 }
 
-// run keeps its thread for as long as the process lives.
+// run starts the process and stays on the same OS thread until it exits (see the package comment).
 func (p *Process) run(cmd *exec.Cmd, started chan<- error) {
 	runtime.LockOSThread()
 	defer runtime.UnlockOSThread()
@@ -107,7 +107,7 @@ func (p *Process) Running() bool {
 	}
 }
 
-// Signal sends a signal. To a process that has ended it sends none.
+// Signal sends a signal. It does nothing if the process has exited.
 func (p *Process) Signal(s syscall.Signal) error {
 	p.mu.Lock()
 	defer p.mu.Unlock()
@@ -120,7 +120,7 @@ func (p *Process) Signal(s syscall.Signal) error {
 	return nil
 }
 
-// End sends a signal and waits for the end.
+// End sends a signal and waits for the process to exit.
 func (p *Process) End(s syscall.Signal) error {
 	if err := p.Signal(s); err != nil {
 		return err
@@ -129,13 +129,13 @@ func (p *Process) End(s syscall.Signal) error {
 	return nil
 }
 
-// State is how the process has ended. It waits for that.
+// State waits for the process to exit and returns its exit state.
 func (p *Process) State() *os.ProcessState {
 	<-p.done
 	return p.state
 }
 
-// Words are those by which the process explained its end. It waits for that.
+// Words waits for the process to exit and returns the output lines that explain why.
 func (p *Process) Words() Words {
 	<-p.done
 	return lastWords(p.output.tail)

@@ -8,20 +8,20 @@ import (
 	"github.com/lockstep-raft/lockstep/internal/hostlimit"
 )
 
-// output is what one process prints. It goes to the log file, and its end is kept in memory: on a full disk the file holds nothing
-// of it, and why the process ended must be known all the same.
+// output writes a process's output to its log file and keeps the tail in memory, so that the reason for an exit is
+// known even if the disk is full.
 type output struct {
 	log  *os.File
 	tail []byte
 }
 
-// tailMost bounds what is kept. Go prints the stacks of all goroutines behind the line that says why it panicked.
+// tailMost limits the tail. It is large because Go prints all goroutine stacks after a panic message.
 const tailMost = 256 << 10
 
 // errorMost is the length from which no more lines are added to Words.Error.
 const errorMost = 16 << 10
 
-// Write implements io.Writer. It never fails: what the disk does not take must not keep the process from printing.
+// Write implements io.Writer. It ignores disk errors, which must not keep the process from printing.
 func (o *output) Write(p []byte) (int, error) {
 	_, _ = o.log.Write(p)
 	o.tail = append(o.tail, p[max(0, len(p)-tailMost):]...)
@@ -31,7 +31,7 @@ func (o *output) Write(p []byte) (int, error) {
 	return len(p), nil
 }
 
-// Words are the lines with which a process ended.
+// Words holds the output lines that explain why a process exited.
 type Words struct {
 	// Panic is the first line that begins with "panic: " or "fatal error: ".
 	Panic string
@@ -41,7 +41,7 @@ type Words struct {
 	Last string
 }
 
-// Reason is the line that says most about the end; "" if nothing was printed.
+// Reason returns the most informative line, or "" if nothing was printed.
 func (w Words) Reason() string {
 	for _, text := range []string{w.Panic, w.Error, w.Last} {
 		if text != "" {

@@ -5,7 +5,7 @@ import (
 	"slices"
 )
 
-// Counts says what was compared of the rounds after Config.From.
+// Counts summarises the reports of the rounds after Config.From.
 type Counts struct {
 	// Rounds is their number. Witnessed[k] is how many of them exactly k replicas reported.
 	Rounds    uint64
@@ -26,7 +26,7 @@ func (c Counts) Compared() (n uint64) {
 	return n
 }
 
-// add counts a round with these witnesses; a sign of -1 takes it out.
+// add counts a round with the given bit sets of replicas. A sign of -1 subtracts it.
 func (c *Counts) add(seen, skipped uint64, sign int) {
 	n, witnesses := uint64(sign), bits.OnesCount64(seen)
 	c.Rounds += n
@@ -41,7 +41,7 @@ func (c *Counts) add(seen, skipped uint64, sign int) {
 	}
 }
 
-// Counts summarises the reports of the rounds up to last. The result is the caller's.
+// Counts summarises the reports of the rounds up to last. The caller owns the result.
 func (l *Ledger[Note]) Counts(last uint64) Counts {
 	c := Counts{Rounds: l.counts.Rounds, Witnessed: slices.Clone(l.counts.Witnessed), Replicas: slices.Clone(l.counts.Replicas)}
 	for round := l.newest; round > max(last, l.cfg.From) && round >= l.oldest(); round-- {

@@ -1,6 +1,7 @@
 // Package ledger compares the roots that replicas report, round by round. The checkers, the observer of a cluster and the drills all use it.
 //
-// It knows no network, clock or goroutine. Silence is never agreement: a round counts as compared only after two replicas have reported it.
+// It uses no network, clock or goroutine. A missing report never counts as agreement: a round is compared only after
+// two replicas have reported it.
 package ledger
 
 import "github.com/lockstep-raft/lockstep/pagetrie"
@@ -30,7 +31,7 @@ type Config[Note any] struct {
 	From uint64
 	// Window is how many of the newest rounds stay comparable; 0 means 1<<20.
 	Window uint64
-	// Forget is told the note of each reported round when its memory is given up. It may be nil.
+	// Forget, if not nil, is called with the note of each reported round when that round is evicted.
 	Forget func(Note)
 }
 
@@ -48,7 +49,7 @@ type Ledger[Note any] struct {
 	counts  Counts
 }
 
-// New starts with no reports.
+// New returns an empty Ledger.
 func New[Note any](c Config[Note]) *Ledger[Note] {
 	if c.Window == 0 {
 		c.Window = 1 << 20
@@ -71,7 +72,8 @@ func (l *Ledger[Note]) At(round uint64) Round[Note] {
 	return Round[Note]{}
 }
 
-// Report takes a replica's word on the root after a round. If that contradicts an earlier report, it books nothing and returns false.
+// Report records a replica's root after a round. If that contradicts an earlier report, it records nothing and returns
+// false.
 func (l *Ledger[Note]) Report(replica int, round uint64, root pagetrie.Hash) bool {
 	if l.At(round).Contradicts(root) {
 		return false
@@ -82,7 +84,8 @@ func (l *Ledger[Note]) Report(replica int, round uint64, root pagetrie.Hash) boo
 	return true
 }
 
-// Witness books that a replica has run a round, whatever its root. It returns the round, or nil if that has left the window.
+// Witness records that a replica ran a round, whatever its root. It returns the round, or nil if it has left the
+// window.
 func (l *Ledger[Note]) Witness(replica int, round uint64) *Round[Note] {
 	if round < l.oldest() {
 		l.counts.Replicas[replica].Late++
@@ -100,7 +103,8 @@ func (l *Ledger[Note]) Witness(replica int, round uint64) *Round[Note] {
 	return r
 }
 
-// Skip books that a replica went on from a checkpoint and will not report the rounds first to last. What it has reported stays reported.
+// Skip records that a replica resumed from a checkpoint and will not report the rounds first to last. Rounds that it
+// already reported are unaffected.
 func (l *Ledger[Note]) Skip(replica int, first, last uint64) {
 	l.advance(last)
 	for round := last; round >= max(first, l.oldest(), 1); round-- {
@@ -110,7 +114,7 @@ func (l *Ledger[Note]) Skip(replica int, first, last uint64) {
 	}
 }
 
-// book changes who has reported and who has skipped a round.
+// book sets which replicas reported and skipped a round, and updates the counts.
 func (l *Ledger[Note]) book(round uint64, r *Round[Note], seen, skipped uint64) {
 	if round > l.cfg.From {
 		l.counts.add(r.seen, r.skipped, -1)

@@ -11,7 +11,7 @@ import (
 )
 
 const (
-	// Patience is how long Finish waits for an answer, for calls to end and for timers.
+	// Patience is Finish's timeout for an answer, for calls to end and for timers.
 	Patience = 10 * time.Second
 	// retryEvery is the pause between two tries of Finish.
 	retryEvery = 20 * time.Millisecond
@@ -134,7 +134,8 @@ func (r *rest) conclude(p *tracked, result fsm.Result) {
 	}
 }
 
-// await gives a task that is due after wait its chance. It reports false if that would take too long.
+// await lets a task that is due after wait run, skipping time if possible. It reports false if that would take too
+// long.
 func (r *rest) await(wait time.Duration, task string) bool {
 	r.why = fmt.Sprintf("is not true yet, but %s may still change that; cluster fuzz can skip ahead in time", task)
 	skip := wait

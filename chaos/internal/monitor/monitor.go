@@ -13,8 +13,8 @@ import (
 	"github.com/lockstep-raft/lockstep/internal/property"
 )
 
-// pausePerFuel is how long sampling spares an invariant for each unit of fuel that it used. It keeps costly invariants
-// to a few percent of a core.
+// pausePerFuel is the delay before an invariant's next sample, per unit of fuel that it used. It keeps costly
+// invariants to a few percent of a core.
 const pausePerFuel = 50 * time.Nanosecond
 
 // Querier runs a query. The result's Round is that of the state which it read.

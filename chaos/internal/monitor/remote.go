@@ -71,7 +71,7 @@ func (r *Remote) Query(ctx context.Context, q fsm.Query) (fsm.Result, error) {
 	return ResultOf(&response), err
 }
 
-// Step implements Cluster. Its round opens a session, which every cluster can do.
+// Step implements Cluster. It creates a round by opening a session, which needs no canister.
 func (r *Remote) Step(ctx context.Context) (fsm.MachineStatus, error) {
 	ctx, cancel := context.WithTimeout(ctx, requestTimeout)
 	defer cancel()

@@ -11,17 +11,18 @@ import (
 	"github.com/lockstep-raft/lockstep/fsm"
 )
 
-// Line is one client's way to a cluster. It chooses the replica, and records each call. Only the goroutine of Client.Run calls it.
+// Line is one client's connection to a cluster. It chooses the replica and records each call. Only the goroutine of
+// Client.Run calls it.
 type Line interface {
 	// Pause waits before the next message, for at least this long. It returns false when the client is to end.
 	Pause(time.Duration) bool
-	// BackOff waits before another try. It returns false when there is to be none.
+	// BackOff waits before a retry. It returns false if the client should not retry.
 	BackOff() bool
 	// OpenSession returns 0 if it fails.
 	OpenSession() fsm.SessionID
 	// Update sends a message once.
 	Update(fsm.Message) (status fsm.Status, answered bool)
-	// Duplicate sends a message that has had its answer.
+	// Duplicate resends a message that was already answered.
 	Duplicate(fsm.Message)
 	Query(fsm.Query, history.Class)
 }
@@ -29,19 +30,19 @@ type Line interface {
 // maxTries is how often a message without a result is sent.
 const maxTries = 6
 
-// Client has one message on its way at a time.
+// Client sends messages, one at a time.
 type Client struct {
 	Work   *Work
 	Line   Line
 	Random *rand.Rand
-	// Next gives this client's next message of the workload.
+	// Next returns this client's next message of the workload.
 	Next func() workload.Message
 
 	session  fsm.SessionID
 	sequence uint64
 }
 
-// Run sends until the line ends it. The error is about a message that the workload cannot make.
+// Run sends messages until Line.Pause returns false. It fails if the workload cannot build a message.
 func (c *Client) Run() error {
 	spec := &c.Work.Spec
 	for c.Line.Pause(c.pause()) {
@@ -59,7 +60,7 @@ func (c *Client) Run() error {
 	return nil
 }
 
-// pause draws the time until the next message; 0 if the plan has no rate.
+// pause returns a random delay before the next message, or 0 if the plan has no rate.
 func (c *Client) pause() time.Duration {
 	spec := &c.Work.Spec
 	if spec.Rate <= 0 {

@@ -11,7 +11,8 @@ type Work struct {
 	Spec     plan.Workload
 	Workload *workload.Workload
 	Modules  []workload.Module
-	// Queries are drawn from for the plan's shares of queries. A plan with such a share needs at least one.
+	// Queries is the pool that clients pick the plan's share of queries from. It must not be empty if there is such a
+	// share.
 	Queries []fsm.Query
 }
 
@@ -31,7 +32,7 @@ func OpenWork(spec plan.Workload, load *workload.Load) (*Work, error) {
 	return w, nil
 }
 
-// Stream gives the messages of one client, numbered from 0.
+// Stream returns the messages of one client, numbered from 0.
 func (w *Work) Stream(client int) *workload.Stream {
 	return w.Workload.Stream(w.Spec.Seed, client, max(w.Spec.Clients, 1))
 }

@@ -9,7 +9,7 @@ import (
 	"github.com/lockstep-raft/lockstep/node"
 )
 
-// Limits gives an installed canister the limits of its module, if it has any.
+// Limits applies the module's limits, if any, to its installed canister.
 func Limits(ctx context.Context, client *node.Client, m workload.Module) error {
 	if m.Limits == "" {
 		return nil
