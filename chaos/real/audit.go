@@ -10,14 +10,15 @@ import (
 	"github.com/lockstep-raft/lockstep/fsm"
 )
 
-// audited records what a canister's books say, if a query has asked for them. final is 1 for those of the end.
+// audited records a canister's accounts if q is an audit query. final is 1 for the audit at the end of the run.
 func (r *run) audited(q *request, e *history.Event, status fsm.Status, final uint64) {
 	if r.Load == nil && q.method == check.AuditMethod && q.class != history.Update && status == fsm.StatusReplied {
 		r.record(history.Event{Kind: history.Audited, Round: e.Round, Text: q.canister + " " + string(q.reply), Count: final})
 	}
 }
 
-// audit looks at the books of all canisters that keep some, when what was on its way has arrived, or should have.
+// audit records the accounts of all canisters that have them, once in-flight transfers have arrived or the timeout has
+// passed.
 func (r *run) audit(ctx context.Context, within time.Duration) {
 	var asked []*request
 	for i := range r.work.Modules {
@@ -41,8 +42,8 @@ func (r *run) audit(ctx context.Context, within time.Duration) {
 	}
 }
 
-// ask starts canisters, which may be stopped, and asks a replica for their books. rest is what is still on its way; nil that
-// not all answered.
+// ask queries a replica for the canisters' accounts, and restarts a canister that does not reply, since it may be
+// stopped. rest is the amount in flight. answers is nil unless all replied.
 func (r *run) ask(ctx context.Context, at int, asked []*request) (answers []history.Event, rest uint64) {
 	for _, q := range asked {
 		q.node = at
@@ -55,7 +56,7 @@ func (r *run) ask(ctx context.Context, at int, asked []*request) (answers []hist
 			return nil, 0
 		}
 		answers = append(answers, e)
-		if books, err := check.ParseBooks(q.canister + " " + string(q.reply)); err == nil { // else the checker says so
+		if books, err := check.ParseBooks(q.canister + " " + string(q.reply)); err == nil { // the checker reports parse errors
 			rest += books.OnTheWay()
 		}
 	}

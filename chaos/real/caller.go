@@ -20,7 +20,7 @@ import (
 	"github.com/lockstep-raft/lockstep/node"
 )
 
-// caller sends single messages over client ports: never twice by itself, so that each try is a call of its own in the history.
+// caller sends messages to client ports. It never retries, so that each attempt is a separate call in the history.
 type caller struct {
 	http      *http.Client
 	addresses []string
@@ -43,16 +43,16 @@ type request struct {
 	class             history.Class
 	node              int
 	canister, method  string
-	arg               []byte // or the module of a change that brings one
+	arg               []byte // or the module, for an install or upgrade
 	initial           []byte // argument of such a module
 	caller            []byte // nil is the anonymous principal
 	session, sequence uint64
 	change            fsm.Kind // 0: a method is called
-	// reply is what the canister has answered, if it has.
+	// reply is the canister's reply, if any.
 	reply []byte
 }
 
-// title is the request in a word.
+// title returns a short name for the request.
 func (q *request) title() string {
 	m := workload.Message{Canister: q.canister, Method: q.method, Change: q.change}
 	return m.Title()
@@ -80,7 +80,8 @@ func (q *request) url(address string) string {
 	return base + "/" + kind + "/" + url.PathEscape(q.method) + more
 }
 
-// send sends it and gives the event of its return, without its number, and the status; 0 without a result.
+// send sends a request. It returns the Returned event, without its call number, and the result's status, or 0 if there
+// is no result.
 func (c *caller) send(ctx context.Context, q *request) (history.Event, fsm.Status) {
 	ctx, cancel := context.WithTimeout(ctx, callTimeout)
 	defer cancel()
@@ -145,7 +146,8 @@ func (c *caller) answer(q *request, r *http.Request) (history.Event, fsm.Status)
 	return answer.Event(q.class, &result), result.Status
 }
 
-// openSession opens a session at one replica, and gives the round that it was opened in; zeros if that did not work.
+// openSession opens a session at one replica, and returns it with the round that opened it. It returns zeros on
+// failure.
 func (c *caller) openSession(ctx context.Context, at int) (session, round uint64) {
 	ctx, cancel := context.WithTimeout(ctx, callTimeout)
 	defer cancel()

@@ -28,12 +28,12 @@ type clients struct {
 	run    *run
 	work   *sender.Work
 	caller *caller
-	ctx    context.Context // ends when nothing is sent any more
+	ctx    context.Context // ends when the clients stop sending
 	stop   context.CancelFunc
 	wait   sync.WaitGroup
 	ops    atomic.Uint64
 	left   atomic.Int64  // messages that may still be sent
-	newest atomic.Uint64 // round that was answered
+	newest atomic.Uint64 // the newest round in any response
 
 	stopWatching func() // ends the sampling of invariants
 }
@@ -58,7 +58,7 @@ func startClients(r *run, w *sender.Work, c *caller) *clients {
 	return cs
 }
 
-// updatesOf passes over the queries of a stream, up to 64 in a row. The plan says how many queries a real run has.
+// updatesOf skips the queries of a stream, up to 64 in a row. The plan determines how many queries a real run has.
 func updatesOf(stream *workload.Stream) func() workload.Message {
 	return func() workload.Message {
 		m := stream.Next()
@@ -69,12 +69,12 @@ func updatesOf(stream *workload.Stream) func() workload.Message {
 	}
 }
 
-// probe asks for rounds besides what clients send, from healing on: they may send seldom, or nothing but queries.
+// probe requests rounds after the faults have ended, since the clients may be slow or send only queries.
 func (cs *clients) probe() {
 	prober := &client{clients: cs, number: cs.work.Spec.Clients, at: 1}
 	cs.wait.Go(func() {
 		for cs.ctx.Err() == nil {
-			q := &request{class: history.Update, node: prober.at, change: fsm.KindOpenSession} // every cluster can
+			q := &request{class: history.Update, node: prober.at, change: fsm.KindOpenSession} // needs no canister
 			if e, _ := prober.call(q); e.Outcome != history.OK {
 				prober.turn()
 			}
@@ -83,7 +83,7 @@ func (cs *clients) probe() {
 	})
 }
 
-// end lets the calls on their way come back and ends the clients.
+// end stops the clients and waits for their calls in flight.
 func (cs *clients) end() {
 	cs.stop()
 	cs.wait.Wait()
@@ -98,7 +98,7 @@ type client struct {
 	random *rand.Rand
 }
 
-// Pause also waits for the healing, once the plan's number of messages is sent.
+// Pause sleeps for d. Once the plan's number of messages has been sent, it also waits for the faults to end.
 func (c *client) Pause(d time.Duration) bool {
 	for c.sleep(d) && c.left.Add(-1) < 0 && !c.run.healed.Load() {
 		d = errorPause
@@ -137,7 +137,7 @@ func (c *client) sleep(d time.Duration) bool {
 	}
 }
 
-// turn asks the next replica from now on.
+// turn switches to the next replica.
 func (c *client) turn() { c.at = 1 + c.at%len(c.caller.addresses) }
 
 func (c *client) Query(m fsm.Query, class history.Class) {
@@ -182,12 +182,12 @@ func requestOf(m fsm.Message, node int) *request {
 	return q
 }
 
-// call sends a request once and records both ends.
+// call sends a request once and records its invocation and return.
 func (c *client) call(q *request) (history.Event, fsm.Status) {
 	op := c.ops.Add(1)
 	c.run.record(history.Event{Kind: history.Invoked, Class: q.class, Op: op, Client: uint32(c.number), Node: uint8(q.node),
 		Session: q.session, Sequence: q.sequence, Text: q.title()})
-	e, status := c.caller.send(context.Background(), q) // one that has begun is waited for
+	e, status := c.caller.send(context.Background(), q) // a call in flight is not cancelled
 	e.Op, e.Client, e.Node = op, uint32(c.number), uint8(q.node)
 	for old := c.newest.Load(); e.Round > old && !c.newest.CompareAndSwap(old, e.Round); old = c.newest.Load() {
 	}

@@ -13,7 +13,7 @@ import (
 	"github.com/lockstep-raft/lockstep/chaos/plan"
 )
 
-// judge draws the conclusion and writes the report. When ctx ends, what takes time is left out.
+// judge computes the verdict and writes the report. Slow steps are skipped once ctx ends.
 func (r *run) judge(ctx context.Context, result Result) (Result, error) {
 	r.readers.Wait()
 	result.Verdict = r.suite.Finish(ctx)
@@ -39,7 +39,7 @@ func (r *run) keepData() error {
 	if err := os.Rename(r.data, to); err == nil {
 		return nil
 	}
-	err := os.CopyFS(to, os.DirFS(r.data)) // another file system
+	err := os.CopyFS(to, os.DirFS(r.data)) // the rename may have crossed file systems
 	if err != nil {
 		return fmt.Errorf("keep the replicas' data: %w", err)
 	}
@@ -49,7 +49,7 @@ func (r *run) keepData() error {
 // DataFolder is where the replicas' data are in the report of a run with a violation.
 const DataFolder = "data"
 
-// clean ends whatever is left and removes the data.
+// clean stops all processes and connections, and removes the data.
 func (r *run) clean() error {
 	for _, m := range r.members {
 		m.close()
@@ -65,7 +65,7 @@ func (r *run) clean() error {
 	}
 	r.readers.Wait()
 	if r.report != nil {
-		_ = r.report.Close() // closed already, unless something has failed before
+		_ = r.report.Close() // already closed unless the run failed earlier
 	}
 	if r.scratch == nil {
 		return nil
@@ -73,7 +73,7 @@ func (r *run) clean() error {
 	return r.scratch.Remove()
 }
 
-// parameters are the plan's for the report.
+// parameters returns the plan's settings for the report.
 func parameters(p *plan.Plan) []history.Parameter {
 	out := []history.Parameter{
 		{Name: "workload", Value: fmt.Sprintf("%s, %d clients, %g messages a second", p.Workload.Name, p.Workload.Clients, p.Workload.Rate)},

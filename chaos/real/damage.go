@@ -15,8 +15,9 @@ import (
 	"github.com/lockstep-raft/lockstep/snapshot"
 )
 
-// damage changes files of replicas while they are down. A plan within the budget counts on the quiet windows between its episodes to be
-// long enough for repairs: where one was not, the harm waits for another window, and is left out if that was not enough either.
+// damage corrupts files of replicas while they are down. A plan within the budget assumes that the quiet windows
+// between episodes suffice for repairs. If one did not, the fault waits for one more window, and is skipped if that is
+// not enough either.
 func (s *strike) damage() {
 	for _, m := range s.nodes {
 		if s.plan.Allow == (plan.Allow{}) && !s.dispensable(m, s.plan.Time.Window, false) {
@@ -54,7 +55,7 @@ func newestPages(dir string) (path string, index uint64) {
 	}
 	newest := all[len(all)-1]
 	c, err := snapshot.OpenDir(newest)
-	if err != nil { // it is damaged already
+	if err != nil { // already corrupt
 		return "", 0
 	}
 	index = c.Index
@@ -72,10 +73,11 @@ func newestPages(dir string) (path string, index uint64) {
 // blockBytes is the size of the blocks that are zeroed, swapped and made stale.
 const blockBytes = 4096
 
-// errSmall says that a file is too small for a kind of damage.
+// errSmall means that a file is too small for the requested corruption.
 var errSmall = errors.New("the file is too small for this damage")
 
-// damageFile changes a file and says how. A file that other checkpoints share by a link is copied first.
+// damageFile corrupts a file and describes the change. It replaces the file, so hard links from other checkpoints stay
+// intact.
 func damageFile(path string, mode plan.Mode, r *rand.Rand) (string, error) {
 	data, err := os.ReadFile(path)
 	if err != nil {
@@ -131,7 +133,7 @@ func replaceFile(path string, data []byte) error {
 	return os.Rename(temporary, path)
 }
 
-// wipe takes everything from replicas. Carefully: only while the cluster can do without what each of them has.
+// wipe deletes the replicas' data. In careful mode it does so only if the cluster can do without each replica's data.
 func (s *strike) wipe() {
 	for _, m := range s.nodes {
 		if s.fault.Variant() == plan.Careful && !s.dispensable(m, time.Until(s.start.Add(s.fault.End())), true) {
@@ -152,13 +154,13 @@ func (s *strike) wipe() {
 	<-s.ctx.Done()
 }
 
-// dispensable waits until every other replica is up and has applied all that any replica has, and, if the replica may not be the one
-// that leads, until another one does. False means that it took too long or the fault is over.
+// dispensable waits until every other replica is up and has applied the newest round and, if led is set, another
+// replica leads. It returns false on timeout or when the fault ends.
 func (s *strike) dispensable(m *member, within time.Duration, led bool) bool {
 	return s.track.wait(within, s.ctx.Done(), func(v view) bool { return v.canSpare(m.number) && (!led || v.leader != 0 && v.leader != m.number) })
 }
 
-// canSpare reports whether every replica but one is up and has applied all that any replica has.
+// canSpare reports whether every replica but one is up and has applied the newest round.
 func (v *view) canSpare(number int) bool {
 	for i, n := range v.nodes {
 		if i != number-1 && (!n.up || n.round < v.newest) {
@@ -168,7 +170,7 @@ func (v *view) canSpare(number int) bool {
 	return true
 }
 
-// returned notes when a wiped replica has caught up, some time later.
+// returned records a mark, asynchronously, once a wiped replica has caught up.
 func (s *strike) returned(m *member, newest uint64) {
 	s.readers.Go(func() {
 		if s.track.wait(s.plan.Time.Run+s.plan.Time.Quiet, s.alarm, func(v view) bool {

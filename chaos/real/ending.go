@@ -7,7 +7,7 @@ import (
 	"github.com/lockstep-raft/lockstep/chaos/history"
 )
 
-// early gives a context that ends when the faults must: with ctx, or when the run is interrupted.
+// early returns a context that ends with ctx or when the run is interrupted. It ends the faults.
 func (r *run) early(ctx context.Context) (context.Context, context.CancelFunc) {
 	ctx, cancel := context.WithCancel(ctx)
 	go func() { // ends with ctx
@@ -20,10 +20,10 @@ func (r *run) early(ctx context.Context) (context.Context, context.CancelFunc) {
 	return ctx, cancel
 }
 
-// end ends the history; what comes later is not part of it. why is "" unless it comes before the plan's end.
+// end ends the history; later events are dropped. why is the reason for an early end, or "".
 func (r *run) end(why string) { r.last(history.Event{Kind: history.Ended, Text: why}) }
 
-// breakOff ends the recording without an end: what the history lacks may have happened.
+// breakOff stops recording without an Ended event, so that the history counts as incomplete.
 func (r *run) breakOff(why string) { r.last(history.Event{Kind: history.Note, Text: why}) }
 
 // last records the last event.

@@ -17,18 +17,19 @@ import (
 	"github.com/lockstep-raft/lockstep/fsm"
 )
 
-// explainWithin bounds the search for a divergence's cause; pagesShown are the pages of a canister of which bytes are told.
+// explainWithin bounds the search for a divergence's cause. pagesShown is the number of pages per canister whose bytes
+// are reported.
 const (
 	explainWithin = 30 * time.Second
 	pagesShown    = 4
 )
 
-// replays repeat the log of a replica when the run is over, on another tracker.
+// replays returns the final replay of a replica's log, which uses the reference tracker.
 func (r *run) replays() []check.Replay {
 	return []check.Replay{{Name: "the log of a replica, tracker=" + string(r.plainTracker()), Run: r.replay}}
 }
 
-// replay repeats the log of the first replica whose folder can be read.
+// replay replays the log of the first replica whose folder can be read.
 func (r *run) replay(ctx context.Context, visit func(check.Replayed) error) error {
 	var err error
 	for _, m := range r.members {
@@ -51,8 +52,8 @@ func (m *member) replayOptions() replay.Options {
 	return replay.Options{Tracker: m.run.plainTracker(), ModuleCache: cmp.Or(m.run.ModuleCache, filepath.Join(m.dir, "modules"))}
 }
 
-// explain says what is known about a difference between two replicas: it compares their logs, then repeats both up to the round and
-// compares the states. What it finds is put into the violation.
+// explain looks for the cause of a divergence between two replicas and adds it to the violation. It compares their
+// logs, then replays both up to the round and compares the states.
 func (r *run) explain(ctx context.Context, v *check.Verdict) {
 	ctx, cancel := context.WithTimeout(ctx, explainWithin)
 	defer cancel()
@@ -66,8 +67,8 @@ func (r *run) explain(ctx context.Context, v *check.Verdict) {
 	}
 }
 
-// differences compares the two replicas that a violation names. If it names one only, because an answer to a client says otherwise,
-// the other is the first one that differs from it.
+// differences compares the two replicas that a violation names. If it names only one, which contradicts a client's
+// response, it uses the first replica that differs from that one.
 func (r *run) differences(ctx context.Context, v *check.Violation) []string {
 	a, others := r.members[v.Nodes[0]-1], r.members
 	if len(v.Nodes) > 1 {
@@ -89,10 +90,10 @@ func (r *run) differences(ctx context.Context, v *check.Violation) []string {
 	return lines
 }
 
-// errSame says that the logs of two replicas, and what they give, are the same.
+// errSame means that two replicas have the same logs and replayed states.
 var errSame = errors.New("no difference")
 
-// compare tells the differences of two replicas' logs and states in lines. The error is errSame if there are none.
+// compare describes the differences between two replicas' logs and states. It returns errSame if there are none.
 func (r *run) compare(ctx context.Context, v *check.Violation, a, b *member) ([]string, error) {
 	fa, err := replay.OpenFolder(a.dir)
 	if err != nil {
@@ -131,7 +132,7 @@ func (r *run) compare(ctx context.Context, v *check.Violation, a, b *member) ([]
 	return append(lines, d.Words(a.String(), b.String())...), nil
 }
 
-// compareLogs looks for the first entry that is another one in two logs, and names the message.
+// compareLogs finds the first entry that differs between two logs, and names the differing message.
 func compareLogs(who [2]*member, logs [2]raft.LogStore) ([]string, error) {
 	var first, last uint64
 	for i, log := range logs {
@@ -158,7 +159,7 @@ func compareLogs(who [2]*member, logs [2]raft.LogStore) ([]string, error) {
 	return []string{fmt.Sprintf("the logs of %s and %s are the same from entry %d to %d", who[0], who[1], first, last)}, nil
 }
 
-// stateAt repeats a log up to a round and gives a checkpoint of it.
+// stateAt replays a log up to a round and returns the path of a checkpoint of that state.
 func (r *run) stateAt(ctx context.Context, m *member, f *replay.Folder, round uint64) (string, error) {
 	engine, err := canister.NewEngine(canister.EngineConfig{CacheDir: m.replayOptions().ModuleCache})
 	if err != nil {

@@ -13,7 +13,7 @@ import (
 	"github.com/lockstep-raft/lockstep/chaos/plan"
 )
 
-// strike is one fault on its way.
+// strike is an active fault.
 type strike struct {
 	*run
 	id    int
@@ -23,7 +23,7 @@ type strike struct {
 	hits  uint64
 }
 
-// injectors say how each kind of fault is done: each blocks until the fault is over and leaves nothing behind.
+// injectors implement the kinds of faults. Each blocks until its fault is over, and cleans up after it.
 var injectors = map[plan.Kind]func(*strike){
 	plan.Delay: (*strike).links, plan.SlowLink: (*strike).links, plan.CorruptLink: (*strike).links, plan.Cut: (*strike).links,
 	plan.Partition: (*strike).links, plan.Ring: (*strike).links, plan.Bridge: (*strike).links,
@@ -103,7 +103,7 @@ func (s *strike) resolve(t plan.Target, besides []int) []int {
 	return t.Resolve(plan.Roles{Replicas: len(s.members), Leader: s.track.view().leader, Besides: besides})
 }
 
-// numbers are those of the replicas that are hit.
+// numbers returns the numbers of the affected replicas.
 func (s *strike) numbers() []int {
 	var numbers []int
 	for _, m := range s.nodes {
@@ -116,14 +116,14 @@ func (s *strike) mark(m history.MarkName, node int) {
 	s.record(history.Event{Kind: history.Mark, Text: string(m), Node: uint8(node)})
 }
 
-// note records that something could not be done.
+// note records err in the history, unless it is nil.
 func (s *strike) note(node int, err error) {
 	if err != nil {
 		s.record(history.Event{Kind: history.Note, Node: uint8(node), Fault: uint32(s.id), Text: err.Error()})
 	}
 }
 
-// links lays a condition on links for the fault's time.
+// links applies a condition to links for the fault's duration.
 func (s *strike) links() {
 	pairs, c := s.pairs(), s.condition()
 	s.net.Set(s.id, pairs, c)
@@ -147,7 +147,7 @@ func (s *strike) links() {
 	}
 }
 
-// untilCompacted waits until the others have cut their logs behind what the nodes have, or the fault is over.
+// untilCompacted waits until the others have compacted their logs past the nodes' last entries, or the fault is over.
 func (s *strike) untilCompacted() {
 	s.track.wait(time.Until(s.start.Add(s.fault.End())), s.ctx.Done(), func(v view) bool {
 		for _, m := range s.nodes {
@@ -203,7 +203,7 @@ func (s *strike) rolling() {
 	<-s.ctx.Done()
 }
 
-// pause stops processes where they stand.
+// pause suspends processes for the fault's duration.
 func (s *strike) pause() {
 	leader := s.track.view().leader
 	for _, m := range s.nodes {
@@ -228,7 +228,7 @@ func (s *strike) election() time.Duration {
 	return time.Second
 }
 
-// starve lets processes run only a share of every tenth of a second.
+// starve suspends processes for a fraction of every 100 ms.
 func (s *strike) starve() {
 	const slice = 100 * time.Millisecond
 	still := time.Duration(s.fault.Rate * float64(slice))
@@ -246,8 +246,8 @@ func (s *strike) starve() {
 	}
 }
 
-// transfer tells the leader to hand its leadership to another replica, any one if it is itself the target. The leader's process tells when
-// raft has done it.
+// transfer asks the leader to transfer leadership to the target, or to any replica if it is the target itself. The
+// leader's process reports when the transfer is done.
 func (s *strike) transfer() {
 	leader := 0
 	if !s.track.wait(2*s.election(), s.ctx.Done(), func(v view) bool { leader = v.leader; return leader != 0 }) {
@@ -262,10 +262,10 @@ func (s *strike) transfer() {
 	}
 }
 
-// transferPoll is how often is looked whether the leader's process has told of a transfer.
+// transferPoll is the polling interval for the leader's report of a transfer.
 const transferPoll = 10 * time.Millisecond
 
-// struckYet reports whether a replica's process has told that the fault had an effect.
+// struckYet reports whether a replica's process has reported that the fault had an effect.
 func (s *strike) struckYet() bool {
 	s.mu.Lock()
 	defer s.mu.Unlock()
@@ -288,7 +288,7 @@ func (s *strike) disk() {
 	}
 }
 
-// command is the fault as a replica's process is told.
+// command returns the fault as a command for a replica's process.
 func (s *strike) command() string {
 	f := s.fault
 	switch f.Kind {

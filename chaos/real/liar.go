@@ -5,11 +5,11 @@ import (
 	"time"
 )
 
-// lieEvery is how often the liar is told again to lie.
+// lieEvery is the interval at which the lie command is repeated.
 const lieEvery = 50 * time.Millisecond
 
-// plantLie has one replica lie about a message, until the lie is found or ctx ends. A replica that leads does not lie: another one does in its
-// place. One that was killed before it could is told again.
+// plantLie makes one follower alter a message, until that is detected or ctx ends. If the follower becomes leader,
+// another replica takes over. The command is repeated in case the replica was killed before it could act.
 func (r *run) plantLie(ctx context.Context) {
 	tick := time.NewTicker(lieEvery)
 	defer tick.Stop()

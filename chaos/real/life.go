@@ -7,14 +7,15 @@ import (
 	"github.com/lockstep-raft/lockstep/chaos/internal/child"
 )
 
-// life is one life of a replica's process: it tells events through a pipe, and obeys lines on its standard input.
+// life is one incarnation of a replica's process. It reports events through a pipe and reads commands from its standard
+// input.
 type life struct {
 	*child.Process
-	events *os.File // read by the replica that has this process
-	struck bool     // it was told of a fault of its disk, so that it may end by itself
+	events *os.File // read by the member that owns this process
+	struck bool     // it received a disk fault, so it may exit by itself
 }
 
-// startLife starts it.
+// startLife starts a replica's process.
 func startLife(c child.Config) (*life, error) {
 	events, out, err := os.Pipe()
 	if err != nil {
@@ -30,7 +31,7 @@ func startLife(c child.Config) (*life, error) {
 	return &life{Process: p, events: events}, nil
 }
 
-// command tells the process something about its disk.
+// command sends the process a command line.
 func (l *life) command(format string, args ...any) {
-	_, _ = fmt.Fprintf(l.Input, format+"\n", args...) // a process that has ended obeys nothing
+	_, _ = fmt.Fprintf(l.Input, format+"\n", args...) // the process may have exited
 }

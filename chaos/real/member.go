@@ -19,7 +19,7 @@ import (
 	"github.com/lockstep-raft/lockstep/node"
 )
 
-// member is a replica as its run has it: its folder, its ports and the process that runs it at the moment.
+// member is one replica of a run: its directory, its ports and its current process.
 type member struct {
 	run    *run
 	number int
@@ -33,9 +33,9 @@ type member struct {
 	options plan.Options
 	proc    *life
 	read    chan struct{} // closed when the process has ended and all its events are recorded
-	wanted  atomic.Bool   // the end of the process is wanted
-	// down and paused count the faults that hold the replica down or still. broken: a fault has broken its disk, so that it may
-	// stop for a reason of its own, and is started again. breaking counts the faults that break it now.
+	wanted  atomic.Bool   // the process is being stopped on purpose
+	// down and paused count the faults that keep the replica stopped or suspended. breaking counts its active disk
+	// faults. broken is set once a fault has hit its disk: the replica may then exit by itself, and is restarted.
 	down, paused, breaking int
 	broken                 bool
 	crashing               atomic.Int32 // the fault by which the process may kill itself
@@ -52,7 +52,7 @@ func newMember(r *run, number int) (*member, error) {
 	return m, err
 }
 
-// config is what the process is told.
+// config returns the process's configuration as JSON.
 func (m *member) config() ([]byte, error) {
 	r := m.run
 	c := agent.ReplicaConfig{Number: m.number, Replicas: len(r.members), Cluster: r.cluster, Dir: m.dir, Options: m.options,
@@ -103,7 +103,7 @@ func (m *member) startLocked() error {
 // alive reports whether a process runs.
 func (m *member) alive() bool { return m.proc != nil && m.proc.Running() }
 
-// buryLocked waits until everything of the process that has ended is recorded.
+// buryLocked waits until all events of the exited process are recorded.
 func (m *member) buryLocked() error {
 	if m.proc == nil {
 		return nil
@@ -114,8 +114,8 @@ func (m *member) buryLocked() error {
 	return nil
 }
 
-// hold ends the process, if this is the first fault that wants it, and keeps it ended until release. It reports whether
-// a process was ended. Gently asks it to stop in order.
+// hold stops the process, unless another fault already holds it, and keeps it down until release. It reports whether it
+// stopped a process. gently requests a graceful stop.
 func (m *member) hold(fault int, gently bool) bool {
 	m.mu.Lock()
 	defer m.mu.Unlock()
@@ -138,7 +138,7 @@ func (m *member) endLocked(fault int, gently bool) {
 	if gently {
 		e = history.Event{Kind: history.Stopped, Text: "asked to"}
 		m.proc.Input.Close()
-		m.signalLocked(syscall.SIGCONT) // one that stands still could not stop: supervisors do the same
+		m.signalLocked(syscall.SIGCONT) // a suspended process could not stop; supervisors do the same
 		select {
 		case <-m.proc.Done():
 		case <-time.After(m.run.stopTimeout):
@@ -161,7 +161,7 @@ func (m *member) release() error {
 	return m.startLocked()
 }
 
-// revive starts a process again that has ended by itself because of a broken disk.
+// revive restarts a process that has exited because of a disk fault.
 func (m *member) revive() error {
 	m.mu.Lock()
 	defer m.mu.Unlock()
@@ -171,8 +171,8 @@ func (m *member) revive() error {
 	return m.startLocked()
 }
 
-// outlive starts the process again when one has ended by itself that a fault had broken the disk of. That can be a moment after the
-// fault; while a fault lasts, its end does it.
+// outlive restarts a process that has exited because of a disk fault, which can happen shortly after the fault ends.
+// While the fault is active, mendDisk does the restart instead.
 func (m *member) outlive(p *life) {
 	m.mu.Lock()
 	defer m.mu.Unlock()
@@ -184,7 +184,7 @@ func (m *member) outlive(p *life) {
 	}
 }
 
-// breakDisk tells the process of a fault of its disk; crashing is the fault by which it may kill itself, or 0.
+// breakDisk sends the process a disk fault; crashing is the fault by which it may kill itself, or 0.
 func (m *member) breakDisk(fault, crashing int, command string) {
 	m.mu.Lock()
 	defer m.mu.Unlock()
@@ -197,7 +197,7 @@ func (m *member) breakDisk(fault, crashing int, command string) {
 	}
 }
 
-// mendDisk ends such a fault, and starts the process again if it has ended by itself.
+// mendDisk ends a disk fault, and restarts the process if it has exited.
 func (m *member) mendDisk(fault int) error {
 	m.mu.Lock()
 	defer m.mu.Unlock()
@@ -213,7 +213,7 @@ func (m *member) mendDisk(fault int) error {
 	return m.startLocked()
 }
 
-// pause stops the process where it stands; it reports whether it did. goOn lets it go on.
+// pause suspends the process and reports whether it did. goOn resumes it.
 func (m *member) pause() bool {
 	m.mu.Lock()
 	defer m.mu.Unlock()
@@ -232,7 +232,7 @@ func (m *member) goOn() {
 	}
 }
 
-// command tells the process something about its disk.
+// command sends a command line to the process, if it is running.
 func (m *member) command(format string, args ...any) {
 	m.mu.Lock()
 	defer m.mu.Unlock()
@@ -241,14 +241,14 @@ func (m *member) command(format string, args ...any) {
 	}
 }
 
-// mark notes that a fault has damaged the disk.
+// mark records that a fault has corrupted the disk.
 func (m *member) mark() {
 	m.mu.Lock()
 	defer m.mu.Unlock()
 	m.broken = true
 }
 
-// close ends everything of the replica, without words.
+// close kills the process and releases the ports, without recording an event.
 func (m *member) close() {
 	m.mu.Lock()
 	m.wanted.Store(true)
@@ -264,7 +264,7 @@ func (m *member) close() {
 	}
 }
 
-// listen records what a process tells until it ends, and why it ended if nobody wanted it to.
+// listen records a process's events until it exits, and the reason if the exit was unexpected.
 func (m *member) listen(p *life, read chan<- struct{}) {
 	defer close(read)
 	s := history.NewScanner(p.events, agent.ReplicaName(m.number), 0)
@@ -279,7 +279,7 @@ func (m *member) listen(p *life, read chan<- struct{}) {
 	m.autopsy(p)
 }
 
-// autopsy records the end of a process that nobody wanted. It takes no lock: whoever ends a process holds it.
+// autopsy records an unexpected exit. It does not lock mu, which a goroutine that stops the process holds.
 func (m *member) autopsy(p *life) {
 	if m.wanted.Load() {
 		return
@@ -292,7 +292,7 @@ func (m *member) autopsy(p *life) {
 	case words.Panic != "":
 		e.Kind, e.Text = history.Panicked, words.Panic
 	case code == agent.ExitDiverged, code == agent.ExitFailed && words.Error == "":
-		return // it has said so itself
+		return // the process has reported it
 	case words.Error != "":
 		e.Text = words.Error
 	}

@@ -9,31 +9,31 @@ import (
 
 // Options say how a plan is run; they change nothing that the plan decides.
 type Options struct {
-	// Program is executed for each replica, with Args (argv[0] first) and the replica's configuration behind them; it must call
-	// Serve. Required.
+	// Program is executed for each replica, with Args (argv[0] first) and the replica's configuration last; it must
+	// call Serve. Required.
 	Program string
 	Args    []string
 	// Dir is the report's folder, which must not hold a report yet. Required.
 	Dir string
-	// Scratch is where the replicas' data lie while the run lasts; "" is the system's temporary folder. Data of a run with a
-	// violation is moved into the report's folder.
+	// Scratch is the directory for the replicas' data during the run; "" is the system's temporary folder. Data of a
+	// run with a violation is moved into the report's folder.
 	Scratch string
-	// ModuleCache is a folder of compiled modules that all replicas share; "": each compiles for itself.
+	// ModuleCache is a folder of compiled modules that all replicas share; if it is "", each compiles its own.
 	ModuleCache string
 	// Version, Rerun and Shrink are for the report.
 	Version, Rerun, Shrink string
-	// Progressed is told how the run is about twice a second; nil tells nobody.
+	// Progressed, if not nil, is called with the run's progress about twice a second.
 	Progressed func(Progress)
-	// Interrupt, when it is closed, ends the faults before the plan's time: the quiet ending and the judgement follow as ever, and the
-	// verdict is undecided at best. nil never is.
+	// Interrupt, when closed, ends the faults early. The quiet period and the checks follow as usual, and the verdict
+	// is undecided at best. It may be nil.
 	Interrupt <-chan struct{}
-	// Load is what clients send; nil for the embedded workload that the plan names. Its canisters keep no books that are looked at.
+	// Load is what clients send; nil for the embedded workload that the plan names. Its canisters are not audited.
 	Load *workload.Load
-	// Lie plants a bug for tests of the alarm: a follower gets one message with another argument than the others.
+	// Lie plants a bug to test the detection of divergence: one follower gets a message with an altered argument.
 	Lie bool
 }
 
-// Progress is how a run is.
+// Progress is the current status of a run.
 type Progress struct {
 	Elapsed  time.Duration
 	Phase    string
@@ -44,16 +44,16 @@ type Progress struct {
 	Verified int
 }
 
-// Result is what a run ends with.
+// Result is the outcome of a run.
 type Result struct {
 	Verdict check.Verdict
-	// Faults counts those that began, Struck those that had an effect, Verified those of these after which all replicas were
-	// seen equal again; Elapsed is the time from the first to the end of the quiet ending.
+	// Faults counts the faults that began, Struck those that had an effect, and Verified the effective ones after which
+	// all replicas agreed again. Elapsed runs from the start of the fault period to the end of the quiet period.
 	Faults, Struck, Verified int
-	// Interrupted: faults did not go on for the plan's time, because somebody ended the run.
+	// Interrupted is set if the run was interrupted before the fault period ended.
 	Interrupted bool
 	Elapsed     time.Duration
-	// Converged is how long after healing all replicas were equal; 0 if they never were.
+	// Converged is the time from the end of the faults until all replicas agreed, or 0 if they never did.
 	Converged time.Duration
 }
 

@@ -31,7 +31,7 @@ func (r *run) importState(ctx context.Context) error {
 	return nil
 }
 
-// plainTracker returns the tracker of the machines that repeat the log.
+// plainTracker returns the tracker of the machines that replay the log.
 func (r *run) plainTracker() memstore.Tracker {
 	if r.Load.Start().Large() {
 		return memstore.TrackerWholePage

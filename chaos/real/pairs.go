@@ -8,7 +8,7 @@ import (
 	"github.com/lockstep-raft/lockstep/chaos/plan"
 )
 
-// pairs are the links that a fault lies on.
+// pairs returns the links that the fault affects.
 func (s *strike) pairs() []proxy.Pair {
 	var pairs []proxy.Pair
 	in := s.numbers()
@@ -70,7 +70,7 @@ func (s *strike) condition() proxy.Condition {
 	return proxy.Condition{Drop: true}
 }
 
-// swizzle stops links one by one and lets them go on in another order.
+// swizzle blocks links one by one and releases them in a different order.
 func (s *strike) swizzle() {
 	pairs := s.pairs()
 	random := rand.New(rand.NewPCG(s.plan.Seed, uint64(s.id)))

@@ -28,15 +28,15 @@ import (
 	"github.com/lockstep-raft/lockstep/node"
 )
 
-// Times of a run besides the plan's.
+// Timeouts and intervals that the plan does not set.
 const (
 	readyWithin   = 30 * time.Second
-	installWithin = 3 * time.Minute // programs of megabytes take a busy machine long to compile
+	installWithin = 3 * time.Minute // large modules compile slowly on a busy machine
 	progressEvery = 500 * time.Millisecond
-	reportWithin  = time.Second // for replicas to tell what they have applied
+	reportWithin  = time.Second // for replicas to report what they have applied
 )
 
-// run is a Run on its way.
+// run is the state of one call of Run.
 type run struct {
 	Options
 	plan    *plan.Plan
@@ -52,8 +52,8 @@ type run struct {
 	caller  *caller
 	monitor *monitor.Monitor // nil without properties
 	remote  *monitor.Remote
-	began   time.Time // of the history
-	start   time.Time // of the plan's time
+	began   time.Time // start of the history
+	start   time.Time // start of the plan's schedule
 	readers sync.WaitGroup
 	healed  atomic.Bool
 	busy    busy.Watch
@@ -72,8 +72,9 @@ type run struct {
 	known  map[uint64]history.Event // first reports of rounds, for explanations
 }
 
-// Run runs a plan and judges it. The error is for runs that could not be made; a run that was made has a verdict, and a report in
-// Options.Dir. When ctx ends, the run ends at once: its history breaks off, and what that leaves open is undecided.
+// Run runs a plan and judges it. It returns an error only if the run could not be carried out. Otherwise there is a
+// verdict, and a report in Options.Dir. When ctx ends, the run stops at once: its history is incomplete, and checks
+// that need the rest are undecided.
 func Run(ctx context.Context, p *plan.Plan, o Options) (Result, error) {
 	return runScheduled(ctx, p, o, (*run).onTime)
 }
@@ -110,7 +111,7 @@ func (r *run) do(ctx context.Context, inject schedule) (Result, error) {
 	return r.drive(ctx, early, inject)
 }
 
-// harnessError leaves a report of what there is.
+// harnessError writes a partial report after a failure of the harness.
 func (r *run) harnessError(err error) error {
 	r.breakOff("the harness failed: " + err.Error())
 	return errors.Join(err, r.report.Finish(check.Failed(err)))
@@ -164,7 +165,7 @@ func (r *run) wire() error {
 	return err
 }
 
-// install installs a canister. Requests of a run end soon, and compiling may take longer: it is asked for until it is there.
+// install installs a canister. Compiling may outlast the request timeout, so it retries until the canister exists.
 func install(ctx context.Context, client *node.Client, m workload.Module) error {
 	for !m.Installed {
 		a, err := client.Install(node.WithCaller(ctx, m.Caller), m.Name, m.Wasm, m.Arg)
@@ -229,7 +230,7 @@ func (r *run) boot(ctx context.Context) error {
 	return nil
 }
 
-// drive is the plan's time, or less if early ends before, and the quiet ending.
+// drive runs the fault period, which early can cut short, and then the quiet period.
 func (r *run) drive(ctx, early context.Context, inject schedule) (Result, error) {
 	r.start = time.Now()
 	lying, stopLying := context.WithCancel(ctx)
@@ -269,11 +270,11 @@ func (r *run) drive(ctx, early context.Context, inject schedule) (Result, error)
 	return r.judge(ctx, result)
 }
 
-// settle is the quiet ending: everything runs, clients go on for a little, and the replicas become equal. After a violation there
-// is none: what is wrong does not get right by waiting.
+// settle runs the quiet period: all replicas are up, clients continue briefly, and the replicas converge. It is skipped
+// after a violation, which waiting cannot fix.
 func (r *run) settle(ctx context.Context, clients *clients) (converged time.Duration) {
 	done := ctx.Done()
-	defer func() { // what clients were answered, the replicas may have yet to tell of
+	defer func() { // replicas may not yet have reported the rounds that clients saw
 		clients.end()
 		r.track.wait(reportWithin, done, func(v view) bool { return v.newest >= clients.newest.Load() })
 	}()
@@ -307,13 +308,13 @@ func (r *run) settle(ctx context.Context, clients *clients) (converged time.Dura
 	ctx, cancel = r.busy.WithTimeout(ctx, max(time.Until(began.Add(quiet)), reportWithin))
 	defer cancel()
 	last := r.lastRound(ctx)
-	if last != 0 && r.track.wait(quiet+busy.MaxExtension, ctx.Done(), func(v view) bool { return v.least >= last }) { // canisters may make rounds for ever
+	if last != 0 && r.track.wait(quiet+busy.MaxExtension, ctx.Done(), func(v view) bool { return v.least >= last }) { // canisters may produce rounds forever
 		converged = time.Since(began)
 	}
 	return converged
 }
 
-// lastRound makes one more round, behind all that clients have sent, and gives its number; 0 if ctx ended first.
+// lastRound forces one more round after all client messages and returns its number, or 0 if ctx ended first.
 func (r *run) lastRound(ctx context.Context) uint64 {
 	for at := 1; ctx.Err() == nil; at = 1 + at%len(r.members) {
 		if _, round := r.caller.openSession(ctx, at); round != 0 {
@@ -324,7 +325,7 @@ func (r *run) lastRound(ctx context.Context) uint64 {
 	return 0
 }
 
-// record adds an event to the history, at the time of now.
+// record adds an event to the history, with the current time.
 func (r *run) record(e history.Event) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
@@ -342,7 +343,7 @@ func (r *run) record(e history.Event) {
 	r.busy.Observe(&e)
 }
 
-// heard takes what a replica's process tells.
+// heard handles an event from a replica's process.
 func (r *run) heard(m *member, e history.Event) {
 	if e.Kind != history.Note || e.Text != agent.StruckNote {
 		r.record(e)
@@ -357,7 +358,7 @@ func (r *run) heard(m *member, e history.Event) {
 	}
 }
 
-// tell tells the caller how the run is until the function it returns is called.
+// tell reports progress to Options.Progressed until stop is called.
 func (r *run) tell() (stop func()) {
 	if r.Progressed == nil {
 		return func() {}

@@ -10,7 +10,7 @@ import (
 	"github.com/lockstep-raft/lockstep/memstore"
 )
 
-// Supports reports what of a plan can't be done with real processes and without root.
+// Supports returns an error for the faults that cannot be injected into real processes without root.
 func Supports(p *plan.Plan) error {
 	errs := []error{p.Supports(plan.Real)}
 	for i := range p.Faults {
@@ -37,7 +37,7 @@ func refuses(f *plan.Fault) string {
 	return ""
 }
 
-// Draw draws a plan that can be run here. Its election timeout is short, so that much happens in little time.
+// Draw generates a plan that this package can run. Its election timeout is short, so that many faults fit into a run.
 func Draw(seed uint64, s plan.Shape) *plan.Plan {
 	s.Layer = plan.Real
 	if s.Cluster.Election == 0 {
@@ -64,8 +64,8 @@ func Draw(seed uint64, s plan.Shape) *plan.Plan {
 	return plan.Generate(seed, s)
 }
 
-// election is the election timeout of plans that are drawn: several times what a loaded machine takes to answer.
+// election is the election timeout of generated plans: several times the response time of a loaded machine.
 const election = 300 * time.Millisecond
 
-// dense is how many faults a second are to have an effect in plans that are drawn.
+// dense is the target number of effective faults per second in generated plans.
 const dense = 6

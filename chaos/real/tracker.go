@@ -7,11 +7,12 @@ import (
 	"github.com/lockstep-raft/lockstep/chaos/history"
 )
 
-// tracker knows how far each replica is, as far as it has told.
+// tracker follows each replica's progress, as reported by its events.
 type tracker struct {
 	mu    sync.Mutex
 	nodes []progress
-	// newest is the newest round that any replica has applied, leader the newest leader in term.
+	// newest is the newest round that any replica has applied, and leader is the replica that leads in term, the newest
+	// one.
 	newest uint64
 	leader int
 	term   uint64
@@ -22,7 +23,7 @@ type tracker struct {
 	changed  chan struct{} // closed and made anew with every change
 }
 
-// progress is one replica's.
+// progress is the reported state of one replica.
 type progress struct {
 	up          bool
 	round       uint64
@@ -37,7 +38,7 @@ func newTracker(replicas int, excused []int) *tracker {
 	return t
 }
 
-// see takes an event.
+// see updates the tracker with an event.
 func (t *tracker) see(e *history.Event) {
 	if e.Node == 0 {
 		return
@@ -79,7 +80,8 @@ func (t *tracker) see(e *history.Event) {
 	t.changed = make(chan struct{})
 }
 
-// least is the round that every replica has applied that need be up; ok is false while one of them is not.
+// least returns the newest round that all running replicas have applied. ok is false while a replica that is not
+// excused is down.
 func (t *tracker) least() (round uint64, ok bool) {
 	round = t.newest
 	for i, n := range t.nodes {
@@ -93,7 +95,7 @@ func (t *tracker) least() (round uint64, ok bool) {
 	return round, true
 }
 
-// faultEnded puts a fault that had an effect among those that wait for all replicas to be equal again.
+// faultEnded queues an effective fault until all replicas agree again.
 func (t *tracker) faultEnded() {
 	t.mu.Lock()
 	defer t.mu.Unlock()
@@ -123,7 +125,8 @@ type view struct {
 	newest   uint64
 	leader   int
 	verified int
-	// least is the round that every replica has applied that need be up, 0 while one is not; equal: it is the newest one.
+	// least is the result of tracker.least, or 0 while a required replica is down. equal is set if least is the newest
+	// round.
 	least   uint64
 	equal   bool
 	changed <-chan struct{}
@@ -137,7 +140,7 @@ func (t *tracker) view() view {
 		least: least, equal: ok && least == t.newest, changed: t.changed}
 }
 
-// wake has those that wait look again: the history is over.
+// wake makes waiters recheck their conditions when the history ends.
 func (t *tracker) wake() {
 	t.mu.Lock()
 	defer t.mu.Unlock()
