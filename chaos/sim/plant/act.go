@@ -8,16 +8,16 @@ import (
 	"github.com/lockstep-raft/lockstep/chaos/history"
 )
 
-// act is a place and a time at which a planted bug does something else than correct code would. Each act is a line among the replicas' logs,
-// which every run writes. Tests hold the moment of no return against the acts; the search for it never reads them.
+// act records where and when a planted bug deviates from correct code. Each act is a line in the replicas' logs, which
+// every run writes. Tests compare the point of no return with the acts; the search for it never reads them.
 type act struct {
 	replica int // 0: none in particular
 	// entry and call are the log entry and the client's call that the bug mistreats; 0 for none.
 	entry, call uint64
 	// at is when it happened; zero means now.
 	at time.Time
-	// unsynced is for how long a crash of the replica would lose what the bug has left unsynced.
-	// What is never synced has none: any crash would pass then, so the verdict must name the write.
+	// unsynced is how long a crash of the replica would lose the data that the bug left unsynced. It is zero for data
+	// that is never synced: any crash would match then, so the verdict must name the write.
 	unsynced time.Duration
 }
 

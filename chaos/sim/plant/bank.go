@@ -16,8 +16,8 @@ replica 3 tracker=compare checkpoint=90 trailing=16 messages=8 workers=1
 workload name=bank clients=8 rate=60 queries=0.3 duplicates=0.2
 `
 
-// also makes a bug that all replicas share, and those that repeat the log too: now and then a message runs that nobody has sent. No
-// root differs, no result is missing or too many.
+// also returns a bug shared by all replicas and replays: occasionally m runs although no client sent it. All roots
+// agree, and no result is missing or extra.
 func also(m fsm.Message) func() *sim.Seams {
 	return func() *sim.Seams {
 		return &sim.Seams{Replays: true, Machine: func(replica int, under node.Machine) node.Machine {

@@ -16,7 +16,7 @@ import (
 	"github.com/lockstep-raft/lockstep/snapshot"
 )
 
-// persisting makes a bug in what a checkpoint is written from.
+// persisting returns a bug that alters the state written to a checkpoint.
 func persisting(change func(*snapshot.State)) func() *sim.Seams {
 	return func() *sim.Seams {
 		return &sim.Seams{Machine: func(replica int, under node.Machine) node.Machine {
@@ -28,7 +28,7 @@ func persisting(change func(*snapshot.State)) func() *sim.Seams {
 	}
 }
 
-// capturer is a state machine whose checkpoints are changed on their way.
+// capturer is a state machine whose checkpoints are altered before they are written.
 type capturer struct {
 	node.Machine
 	change func(*snapshot.State)
@@ -64,7 +64,8 @@ func (c *changedSink) WriteState(s snapshot.State) error {
 	return c.SnapshotSink.(interface{ WriteState(snapshot.State) error }).WriteState(s)
 }
 
-// tables makes a bug in what a checkpoint's table says. It is whole: it is read and written as the state machine does.
+// tables alters a checkpoint's state table. The table stays well-formed, since it is decoded and encoded as the state
+// machine does.
 func tables(change func(*fsm.StateTable)) func(*snapshot.State) {
 	return func(s *snapshot.State) {
 		table, err := fsm.DecodeTable(s.Table)
@@ -78,7 +79,8 @@ func tables(change func(*fsm.StateTable)) func(*snapshot.State) {
 	}
 }
 
-// overlays merges what changed since the checkpoint before with what had changed before that, the older pages over the newer.
+// overlays wrongly merges a checkpoint's dirty pages with those of the previous checkpoint: older pages overwrite newer
+// ones.
 type overlays struct {
 	replica int
 	older   map[string]map[uint64]snapshot.Page // by memory
@@ -103,7 +105,7 @@ func (o *overlays) merge(s *snapshot.State) {
 	}
 }
 
-// under lays pages under others.
+// under returns pages, with each page that upper also has replaced by upper's.
 func (o *overlays) under(upper map[uint64]snapshot.Page, pages iter.Seq2[uint64, snapshot.Page]) iter.Seq2[uint64, snapshot.Page] {
 	return func(yield func(uint64, snapshot.Page) bool) {
 		for page, p := range pages {

@@ -80,7 +80,7 @@ func (w *witness) noteDeposed(n *watched, e *history.Event) {
 		return
 	case e.Kind == history.Appended && e.Term < n.wipedLog[e.Index]:
 		w.deposed = ForgottenTerm
-		act{replica: int(e.Node), at: n.wiped}.note() // the term was forgotten then
+		act{replica: int(e.Node), at: n.wiped}.note() // the term was lost at the wipe
 	case e.Kind == history.Applied && !w.lost && !w.beside && own != 0 && own < leader.log[e.Index]:
 		w.deposed = StaleCommit
 	default:

@@ -14,7 +14,7 @@ import (
 	"github.com/lockstep-raft/lockstep/fsm"
 )
 
-// late acknowledges entries before they are on the disk, and writes them a little later.
+// late acknowledges entries before they are durable, and writes them after lateBy.
 type late struct {
 	under   raft.LogStore
 	replica int
@@ -24,7 +24,7 @@ type late struct {
 	writing bool
 }
 
-// lateBy is how much later.
+// lateBy is the delay of late's writes.
 const lateBy = 400 * time.Millisecond
 
 // FirstIndex implements raft.LogStore.
@@ -78,13 +78,13 @@ func (l *late) StoreLogs(entries []*raft.Log) error {
 		act{replica: l.replica, unsynced: lateBy}.note()
 		go func() {
 			time.Sleep(lateBy)
-			_ = l.flush() // an error is what the bug does not see
+			_ = l.flush() // the bug ignores errors
 		}()
 	}
 	return nil
 }
 
-// flush writes what waits.
+// flush writes the pending entries.
 func (l *late) flush() error {
 	l.mu.Lock()
 	entries := slices.Clone(l.pending)
@@ -153,7 +153,7 @@ func (f *forgetful) GetUint64(key []byte) (uint64, error) {
 	return binary.BigEndian.Uint64(value), nil
 }
 
-// greedy cuts more off the log than it is told to.
+// greedy compacts more of the log than requested.
 type greedy struct {
 	raft.LogStore
 	replica int
@@ -176,7 +176,7 @@ func (g *greedy) DeleteRange(low, high uint64) error {
 	return g.LogStore.DeleteRange(low, high)
 }
 
-// stumbling fails once after each time that a wrong end was cut off.
+// stumbling fails the first write after each truncation of the log's tail.
 type stumbling struct {
 	raft.LogStore
 	replica int
@@ -215,7 +215,7 @@ func (s *stumbling) StoreLogs(entries []*raft.Log) error {
 // StoreLog implements raft.LogStore.
 func (s *stumbling) StoreLog(e *raft.Log) error { return s.StoreLogs([]*raft.Log{e}) }
 
-// altering writes something else than it is told to, with good checksums.
+// altering stores altered entries with valid checksums.
 type altering struct {
 	raft.LogStore
 	replica int

@@ -15,7 +15,7 @@ import (
 	"github.com/lockstep-raft/lockstep/node"
 )
 
-// machine is a state machine with another Apply.
+// machine is a state machine whose Apply is replaced.
 type machine struct {
 	node.Machine
 	apply func(under node.Machine, e *raft.Log) any
@@ -24,7 +24,7 @@ type machine struct {
 // Apply implements raft.FSM.
 func (m *machine) Apply(e *raft.Log) any { return m.apply(m.Machine, e) }
 
-// applying makes the layers of a bug in Apply. make is called for every life of a replica.
+// applying returns the seams of a bug in Apply. make is called for every incarnation of a replica.
 func applying(make func(replica int) func(node.Machine, *raft.Log) any) func() *sim.Seams {
 	return func() *sim.Seams {
 		return &sim.Seams{Machine: func(replica int, under node.Machine) node.Machine {
@@ -33,7 +33,7 @@ func applying(make func(replica int) func(node.Machine, *raft.Log) any) func() *
 	}
 }
 
-// rewritten is an entry with another round.
+// rewritten returns a copy of an entry with change applied to its round.
 func rewritten(e *raft.Log, change func(*fsm.Round)) *raft.Log {
 	round, err := fsm.DecodeRound(e.Data)
 	if err != nil {

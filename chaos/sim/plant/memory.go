@@ -12,8 +12,8 @@ import (
 	"github.com/lockstep-raft/lockstep/pagetrie"
 )
 
-// tracked makes the layers of a bug in how a replica's memories are tracked. make is called for every life of a replica, what it gives
-// for every memory whose effects are kept; nil leaves the replica as it is.
+// tracked returns the seams of a bug in memory tracking. make is called for every incarnation of a replica, and the
+// layer that it returns for every memory except those of queries. A nil layer leaves the replica unchanged.
 func tracked(make func(replica int) layer) func() *sim.Seams {
 	return func() *sim.Seams {
 		return &sim.Seams{Tracking: func(replica int, under memstore.Tracking) memstore.Tracking {
@@ -25,7 +25,7 @@ func tracked(make func(replica int) layer) func() *sim.Seams {
 	}
 }
 
-// layer puts itself around the mechanism of a memory that is about to be attached.
+// layer wraps the mechanism of a memory that is about to be attached.
 type layer func(m *memstore.Memory, c memstore.MemoryConfig, under memstore.Mechanism) memstore.Mechanism
 
 type tracking struct {
@@ -42,7 +42,7 @@ func (t *tracking) Track(m *memstore.Memory, c memstore.MemoryConfig) (memstore.
 	return t.layer(m, c, under), nil
 }
 
-// finding is a mechanism that finds other pages. change gets what was found, as single pages.
+// finding is a mechanism that reports the wrong dirty pages. change receives the pages actually found.
 type finding struct {
 	memstore.Mechanism
 	replica int
@@ -95,8 +95,8 @@ func missing() func([]uint32) []uint32 {
 	}
 }
 
-// oldestLast merges, every fiftieth time, what a message wrote with what the one before it wrote, in the wrong order: of a page that
-// both have, the version keeps what the older one left.
+// oldestLast merges every fiftieth message's writes with the previous message's in the wrong order: a page that both
+// wrote keeps its older contents.
 func oldestLast() func([]uint32) []uint32 {
 	messages, older := 0, []uint32(nil)
 	return func(pages []uint32) []uint32 {
@@ -109,7 +109,7 @@ func oldestLast() func([]uint32) []uint32 {
 	}
 }
 
-// keeping is a mechanism that puts nothing back.
+// keeping is a mechanism whose Rollback does nothing.
 type keeping struct {
 	memstore.Mechanism
 	replica int
@@ -121,7 +121,7 @@ func (k *keeping) Rollback() error {
 	return nil
 }
 
-// laying is a mechanism that lays another version than it is told to.
+// laying is a mechanism that maps a different version than requested.
 type laying struct {
 	memstore.Mechanism
 	replica int
@@ -144,11 +144,11 @@ func (l *laying) Attach() error {
 	return l.memory.Advance(v)
 }
 
-// restored reports whether a memory is one that a checkpoint gives.
+// restored reports whether a memory was restored from a checkpoint.
 func restored(c *memstore.MemoryConfig) bool { return c.Like == nil && c.Version.Pages.Len() > 0 }
 
-// leaving is a restore that maps a checkpoint's pages over the memory that there was, and leaves what is not in the checkpoint. It
-// is for one canister.
+// leaving is a restore that maps a checkpoint's pages over the previous memory, and keeps the old pages that the
+// checkpoint lacks. It supports only one canister.
 func leaving(replica int) layer {
 	var mu sync.Mutex
 	var last *memstore.Memory // of the state that is replaced
@@ -178,7 +178,7 @@ func leaving(replica int) layer {
 	}
 }
 
-// halfway is a restore that lays the lower half of a memory's pages and says that it has laid them all.
+// halfway is a restore that maps only the lower half of a memory's pages and reports success.
 func halfway(replica int) layer {
 	return func(m *memstore.Memory, c memstore.MemoryConfig, under memstore.Mechanism) memstore.Mechanism {
 		if !restored(&c) {

@@ -2,5 +2,5 @@
 
 package plant
 
-// memoryPlants need memories, which a program without cgo has none of.
+// memoryPlants is empty, since tracked memory needs cgo.
 var memoryPlants []Plant

@@ -11,16 +11,16 @@ import (
 	"github.com/lockstep-raft/lockstep/node"
 )
 
-// talker is a network end that says something else.
+// talker is a network endpoint that alters messages.
 type talker struct {
 	node.Network
 	replica int
 	entries func(to int, req *raft.AppendEntriesRequest)
-	// miscounts says that refusals arrive as votes.
+	// miscounts turns rejected votes into granted ones.
 	miscounts bool
 }
 
-// AppendEntriesPipeline implements raft.Transport: there is none, so that all entries take the other way.
+// AppendEntriesPipeline implements raft.Transport. It refuses, so that all entries go through AppendEntries.
 func (t *talker) AppendEntriesPipeline(raft.ServerID, raft.ServerAddress) (raft.AppendPipeline, error) {
 	return nil, raft.ErrPipelineReplicationNotSupported
 }
@@ -61,7 +61,7 @@ func talking(entries func(int, *raft.AppendEntriesRequest), miscounts bool) func
 	}
 }
 
-// alterEntries changes entries on their way, with good checksums.
+// alterEntries alters entries in transit, with valid checksums.
 func alterEntries(to int, req *raft.AppendEntriesRequest) {
 	for i, e := range req.Entries {
 		if e.Type == raft.LogCommand && e.Index%30 == 0 {

@@ -17,17 +17,17 @@ type Plant struct {
 	Name string
 	// Doc says what is wrong, in a sentence.
 	Doc string
-	// Expect are the checkers of which one must find it.
+	// Expect lists checkers, at least one of which must find the bug.
 	Expect []string
-	// Blind says that the checkers in Expect must not find it: what they see is falsified too.
+	// Blind means that the checkers in Expect must miss the bug, because their input is falsified too.
 	Blind bool
 	// Bare says that it is a defect of hashicorp/raft without node's guards.
 	Bare bool
-	// replaced says that node has a part of its own in place of the faulty one: its run has no layer.
+	// replaced means that node replaces the faulty part with its own, so the run on node has no seams.
 	replaced bool
 	// seams makes the layers of one run.
 	seams func() *sim.Seams
-	// faults are lines of the plan that provokes it, shape the lines before them if not the usual ones.
+	// faults holds the fault lines of the plan that triggers the bug. shape holds the preceding lines; "" means usual.
 	faults, shape string
 }
 
@@ -37,14 +37,14 @@ func All() []Plant {
 		recorderPlants, barePlants, deposedPlants)
 }
 
-// guarded is behind the name of a bare plant whose layers are to be put around node.
+// guarded is the name suffix that runs a bare plant on node.
 const guarded = "+node"
 
-// BareRaft is the name under which hashicorp/raft runs without node's guards and with no bug of ours: Find knows it, All does not, since no
-// plan of its own provokes what is wrong with it. Drawn plans do.
+// BareRaft names hashicorp/raft without node's guards and without a planted bug. Find accepts it, but All omits it,
+// since it has no plan of its own. Generated plans trigger its defects.
 const BareRaft = "bare-raft"
 
-// Find gives a plant's layers by name: what sim.Serve wants to know.
+// Find returns the seams of the named plant. Pass it to sim.Serve.
 func Find(name string) (*sim.Seams, error) {
 	if name == BareRaft {
 		return bareRaft(), nil
@@ -79,7 +79,7 @@ replica 3 tracker=compare checkpoint=90 trailing=16 workers=1 inflight=1
 workload name=uniform clients=24 rate=500 queries=0.1 duplicates=0.2
 `
 
-// Plan is the plan that provokes the bug, with a seed.
+// Plan returns the plan that triggers the bug, with the given seed.
 func (p Plant) Plan(seed uint64) (*plan.Plan, error) {
 	shape := p.shape
 	if shape == "" {
@@ -96,14 +96,14 @@ func (p Plant) Plan(seed uint64) (*plan.Plan, error) {
 	return made, nil
 }
 
-// Caught is what became of a plant.
+// Caught is the result of running a plant.
 type Caught struct {
 	Plant
-	// By is the checker that found it first; Others found it too. OK says that it ended as it must.
+	// By is the checker that found it first; Others found it too. OK is set if the outcome was the expected one.
 	By     string
 	Others []string
 	OK     bool
-	// Seeds is how many runs it took, Took in how much real time, CPU of the processor's.
+	// Seeds is the number of runs. Took and CPU are their total real time and CPU time.
 	Seeds     int
 	Took, CPU time.Duration
 	// Last is the last run.
@@ -113,7 +113,7 @@ type Caught struct {
 // Bounds of one plant's runs.
 const (
 	maxSeeds = 40
-	// MaxTime is the processor time in which a plant must be caught.
+	// MaxTime is the CPU time in which a plant must be caught.
 	MaxTime = time.Minute
 	// blindSeeds is how many runs a blinded checker must let pass.
 	blindSeeds = 2
@@ -130,7 +130,7 @@ func Run(ctx context.Context, pool *sim.Pool, p Plant) (Caught, error) {
 		o := pool.Run(ctx, sim.Job{Plan: made, Plant: p.Name})
 		c.Seeds, c.Took, c.CPU, c.Last = c.Seeds+1, c.Took+o.Took, c.CPU+max(o.Result.CPU, 0), o
 		if o.Result.CPU == 0 {
-			c.CPU += o.Took // it died and cannot tell
+			c.CPU += o.Took // the child died without reporting its CPU time
 		}
 		c.By, c.Others = found(o.Result.Verdict)
 		if p.Blind {
@@ -183,7 +183,7 @@ func found(v check.Verdict) (by string, others []string) {
 	return by, others
 }
 
-// String is the line of a table.
+// String returns the result as a table row.
 func (c Caught) String() string {
 	state := "MISSED"
 	switch {

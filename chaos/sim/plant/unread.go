@@ -10,9 +10,9 @@ import (
 	"github.com/lockstep-raft/lockstep/node"
 )
 
-// unreadSnapshots puts back the defect of issue 212, which hashicorp/raft has mended. A replica that is cut off raises its term, since there are
-// no pre-votes yet. Then it refuses the leader's snapshot for its older term, and does not read it. The connection breaks before the leader has
-// the answer, which is the only message that would tell it of the newer term.
+// unreadSnapshots reintroduces the defect of hashicorp/raft issue 212, which has been fixed. Without pre-votes, a
+// partitioned replica raises its term. It then refuses the leader's snapshot for its older term, without reading it.
+// The connection breaks before the leader gets the response, which is the only message that would carry the newer term.
 func unreadSnapshots() *sim.Seams {
 	w := newWitness()
 	s := beforePreVotes(w)
@@ -30,7 +30,7 @@ replica 3 checkpoint=24 trailing=8
 workload name=small clients=8 rate=80
 `
 
-// beforePreVotes is bare raft whose replicas stand for election without asking first. That alone is no defect.
+// beforePreVotes returns bare raft without pre-votes, which alone is not a defect.
 func beforePreVotes(w *witness) *sim.Seams {
 	s := w.seams()
 	seen := s.Network
@@ -38,7 +38,7 @@ func beforePreVotes(w *witness) *sim.Seams {
 	return s
 }
 
-// unasked is a network end that grants every pre-vote of its replica by itself.
+// unasked is a network endpoint that grants its replica's pre-vote requests locally.
 type unasked struct{ node.Network }
 
 // RequestPreVote implements raft.WithPreVote.
@@ -47,7 +47,7 @@ func (unasked) RequestPreVote(_ raft.ServerID, _ raft.ServerAddress, req *raft.R
 	return nil
 }
 
-// unread is a network end whose connection breaks when a snapshot is refused for its term.
+// unread is a network endpoint whose connection breaks when a snapshot is refused for its term.
 type unread struct {
 	node.Network
 	w *witness

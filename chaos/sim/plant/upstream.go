@@ -45,8 +45,8 @@ var barePlants = []Plant{
 		Expect: []string{"liveness"}, Bare: true, replaced: true, seams: unreadSnapshots, shape: longAbsence, faults: "at 3s for 4s partition nodes=follower\n"},
 }
 
-// transfersCutOff let replica 1 hand on to replica 3 twice while that is paused, and cut it off before it is told how that ended. Then it is to
-// lead again.
+// transfersCutOff makes replica 1 transfer leadership twice to the paused replica 3, and partitions it before it learns
+// the result. Leadership is then transferred back to it.
 func transfersCutOff() string {
 	var faults strings.Builder
 	for at := 1; at < 21; at += 4 { // seconds
@@ -65,7 +65,8 @@ replica 3 tracker=naive checkpoint=200 trailing=64
 workload name=small clients=2 rate=50 queries=0.2
 `
 
-// renamedFirst syncs a checkpoint's files and the folder around it, but not its own folder: so does hashicorp/raft's FileSnapshotStore.
+// renamedFirst syncs a checkpoint's files and its parent directory, but not its own directory, like hashicorp/raft's
+// FileSnapshotStore.
 type renamedFirst struct {
 	snapshot.FS
 	replica int
@@ -88,9 +89,9 @@ func unsyncedSnapshots() *sim.Seams {
 	return s
 }
 
-// usurpations cut the leader off from its followers again and again, until one of them leads. The old leader still hears them, each message after
-// a time of its own: so a heartbeat of the new leader may come before all else. If a client's message is next, the old leader writes it in the new
-// term.
+// usurpations repeatedly cut the leader's links to its followers, until one of them leads. The old leader still
+// receives their messages, with random delays, so the new leader's heartbeat may arrive first. If a client's message
+// comes next, the old leader writes it in the new term.
 func usurpations() string {
 	const first, last = 2, 38 // seconds
 	var faults strings.Builder
@@ -118,8 +119,8 @@ replica 3 tracker=compare checkpoint=2000 trailing=4000
 workload name=uniform clients=8 rate=60 queries=0.3 stale=0.05 duplicates=0.2
 `
 
-// shortLogs is a cluster that keeps next to nothing of its logs behind a checkpoint, and in which a leader that is cut off has many entries
-// that nobody else has.
+// shortLogs is a cluster that keeps almost no log after a checkpoint, and whose partitioned leader accumulates many
+// unreplicated entries.
 const shortLogs = `time run=30s quiet=16s window=1s
 cluster election=500ms
 replica 1 tracker=prefetch checkpoint=24 trailing=1 messages=8
@@ -128,7 +129,7 @@ replica 3 tracker=compare checkpoint=40 trailing=1 messages=8 workers=1
 workload name=uniform clients=24 rate=60 queries=0.1 duplicates=0.2
 `
 
-// overLogs puts a layer around each replica's log, below what the witness sees.
+// overLogs wraps each replica's log in a layer, below the witness.
 func overLogs(w *witness, layer func(replica int, under raft.LogStore) raft.LogStore) *sim.Seams {
 	s := w.seams()
 	seen := s.Logs
@@ -136,7 +137,7 @@ func overLogs(w *witness, layer func(replica int, under raft.LogStore) raft.LogS
 	return s
 }
 
-// hanging is a log whose disk hangs once, behind so many entries, for as long as its replica leads.
+// hanging is a log whose disk hangs once, after hangsBehind entries, for as long as its replica leads.
 type hanging struct {
 	raft.LogStore
 	w       *witness

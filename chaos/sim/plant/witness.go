@@ -19,21 +19,21 @@ import (
 	"github.com/lockstep-raft/lockstep/node"
 )
 
-// witness watches bare raft, to tell afterwards which defect a violation comes from: each rule below is about what the replicas that it
-// names did or were sent, not about how the run ended. Its layers change nothing.
+// witness observes bare raft in order to attribute a violation to a defect. Its rules depend on what the replicas
+// involved did or received, not on how the run ended. Its layers change nothing.
 type witness struct {
 	mu      sync.Mutex
 	nodes   map[int]*watched
 	blocked map[*sending]bool
-	// term is the newest in which somebody led.
+	// term is the newest term that had a leader.
 	term          uint64
 	damaged, lost bool
-	// leaders are those of the terms, written what they and replicas that had led before wrote.
+	// leaders holds each term's leader. written holds the digests of entries written by current and former leaders.
 	leaders map[uint64]int
 	written map[position]history.Digest
-	// unsynced says that checkpoints are renamed before they are synced, hung that a log has taken an entry and not returned.
+	// unsynced is set if checkpoints are renamed before they are synced, hung once a log write has hung.
 	unsynced, hung bool
-	// beside says that a replica wrote an entry of its own in a term that somebody else led.
+	// beside is set if a replica wrote its own entry in another leader's term.
 	beside bool
 	// deposed is the defect by which a deposed leader's entry was first used; "" for none.
 	deposed Defect
@@ -41,35 +41,35 @@ type witness struct {
 	transfer time.Time
 }
 
-// position is that of an entry.
+// position identifies a log entry.
 type position struct{ index, term uint64 }
 
 // watched is what is known of one replica.
 type watched struct {
-	// log are its entries' terms by index, applied is the last round that it has applied, both by index.
+	// log maps indexes to entry terms. applied is the index of the last applied round.
 	log     map[uint64]uint64
 	applied uint64
 	// wipedLog is log as it was when the replica last lost its disk, at the time wiped.
 	wipedLog map[uint64]uint64
 	wiped    time.Time
-	// refused says that it could not use a checkpoint since it was started the last time.
+	// refused is set if it has rejected a checkpoint since its last start.
 	refused bool
-	// installs counts how often it has taken the checkpoint of entry at, without an entry written between. Its log contradicted conflicts
-	// of these, and began behind behind of them.
+	// installs counts its installs of the checkpoint at index at, with no entry written in between. conflicts counts
+	// those that its log contradicted, and behind those that its log started after.
 	at, atTerm                  uint64
 	installs, conflicts, behind int
 	store                       *failingLog
 	// unread counts the snapshots that it has refused without reading them, since it last wrote an entry.
 	unread int
-	// handing is since when it has refused all messages because it hands leadership on; zero if it takes them.
+	// handing is when it began to refuse all messages because of a leadership transfer; zero if it accepts them.
 	handing time.Time
-	// transfer is when the transfer was asked for since which it has answered no message; zero for none.
+	// transfer is the request time of the transfer since which it has answered no message, or zero.
 	transfer time.Time
-	// led says that it has led the cluster in this life.
+	// led is set if it has been leader since its last start.
 	led bool
 }
 
-// sending is a request that a pipeline does not take.
+// sending is a request that is blocked on entering a pipeline.
 type sending struct {
 	from, to int
 	term     uint64
@@ -79,7 +79,7 @@ type sending struct {
 // Bounds of the witness's rules.
 const (
 	againAndAgain = 3               // installs of one checkpoint, with nothing written between
-	tooLong       = 2 * time.Second // for a pipeline to take a request, and for a leader to hand on
+	tooLong       = 2 * time.Second // for a pipeline to accept a request, or a leadership transfer to end
 )
 
 func newWitness() *witness {
@@ -89,8 +89,8 @@ func newWitness() *witness {
 // bareRaft is bare raft with a witness.
 func bareRaft() *sim.Seams { return newWitness().seams() }
 
-// seams are the layers of bare raft by which the witness sees. Calls between canisters stay on their way where no message follows: that is node's
-// to see to.
+// seams returns bare raft with the witness's layers. The conservation check is off: without node, calls between
+// canisters stay in flight unless another message follows.
 func (w *witness) seams() *sim.Seams {
 	return &sim.Seams{Bare: true, Without: []string{"conservation"}, Event: w.event, Causes: w.causes,
 		Logs: func(replica int, under raft.LogStore) raft.LogStore {
@@ -103,7 +103,7 @@ func (w *witness) seams() *sim.Seams {
 		Network: func(replica int, under node.Network) node.Network { return &watchedNetwork{under, w, replica} }}
 }
 
-// node is the replica of a number. The caller must hold mu.
+// node returns the state of replica n. The caller must hold mu.
 func (w *witness) node(n int) *watched {
 	if w.nodes[n] == nil {
 		w.nodes[n] = &watched{log: map[uint64]uint64{}}
@@ -138,7 +138,7 @@ func (w *witness) event(e *history.Event) bool {
 		n.log[e.Index], n.installs, n.unread = e.Term, 0, 0
 	case history.Truncated, history.Compacted:
 		maps.DeleteFunc(n.log, func(i, _ uint64) bool { return e.Index <= i && i <= e.To })
-	case history.Started: // a crash may have lost the end of it
+	case history.Started: // a crash may have lost the log's tail
 		maps.DeleteFunc(n.log, func(i, _ uint64) bool { return i > e.To })
 		n.applied, n.refused, n.installs, n.led, n.handing = e.Index, false, 0, false, time.Time{}
 	case history.Applied:
@@ -161,7 +161,7 @@ func (w *witness) event(e *history.Event) bool {
 	return true
 }
 
-// returned looks for a leader that refuses messages because it hands leadership on.
+// returned looks for a leader that refuses messages because of a leadership transfer.
 func (w *witness) returned(n *watched, e *history.Event) {
 	switch {
 	case e.Outcome == history.OK:
@@ -171,7 +171,8 @@ func (w *witness) returned(n *watched, e *history.Event) {
 	}
 }
 
-// wrote looks for a replica that has led, and goes on to write what clients send it, in a term that a heartbeat of the next leader brought.
+// wrote detects a former leader that keeps writing client messages in a term that it learned from the next leader's
+// heartbeat.
 func (w *witness) wrote(n *watched, e *history.Event) {
 	leader, at := w.leaders[e.Term], position{e.Index, e.Term}
 	if leader != int(e.Node) && !n.led {
@@ -210,14 +211,14 @@ func (n *watched) installed(e *history.Event) {
 	n.applied = e.Index
 }
 
-// leads tells whether nobody has led after a replica.
+// leads reports whether the replica is the most recent leader.
 func (w *witness) leads(replica int) bool {
 	w.mu.Lock()
 	defer w.mu.Unlock()
 	return w.leaders[w.term] == replica
 }
 
-// hangs tells the log of a replica to hang: once, and only while the replica leads.
+// hangs reports whether a replica's log should hang. It returns true once, and only for the leader.
 func (w *witness) hangs(replica int) bool {
 	w.mu.Lock()
 	defer w.mu.Unlock()
@@ -235,7 +236,7 @@ func (w *witness) leftUnread(replica int) {
 	w.node(replica).unread++
 }
 
-// causes names what is behind a violation.
+// causes returns the defects that explain a violation.
 func (w *witness) causes(v *check.Verdict) []string {
 	w.mu.Lock()
 	defer w.mu.Unlock()
@@ -294,7 +295,7 @@ func (w *witness) causes(v *check.Verdict) []string {
 	return found
 }
 
-// standsStill names why a replica does not get on. The caller must hold mu.
+// standsStill calls add for each defect that explains why a replica makes no progress. The caller must hold mu.
 func (w *witness) standsStill(number int, add func(Defect)) {
 	n := w.node(number)
 	switch {
@@ -324,13 +325,14 @@ func (w *witness) standsStill(number int, add func(Defect)) {
 	}
 }
 
-// failingLog is the log of one life. Raft remembers where its log ends: not where it does, if the write fails that follows a cut.
+// failingLog observes the log of one incarnation. Raft caches its last index, which goes stale if the write after a
+// truncation fails.
 type failingLog struct {
 	raft.LogStore
 
 	mu sync.Mutex
-	// cut says that the end was cut off by the last change, failed that the write after that has failed; missed counts the entries that raft
-	// has looked for since, and that it takes to be there.
+	// cut is set if the last change truncated the tail, and failed if the following write failed. missed counts the
+	// entries that raft has since looked up and not found.
 	cut, failed bool
 	missed      int
 }
@@ -380,7 +382,7 @@ func (f *failingLog) wedged() bool {
 	return f.failed && f.missed >= againAndAgain
 }
 
-// watchedNetwork sees which requests a pipeline does not take.
+// watchedNetwork records requests that are blocked on entering a pipeline.
 type watchedNetwork struct {
 	node.Network
 	w    *witness
