@@ -51,7 +51,7 @@ func (o *ownOptions) giveInterfaces(c *cobra.Command, modules []workload.Module)
 	return nil
 }
 
-// giveArguments applies --init to modules. own names those of --module, and principals has every canister.
+// giveArguments applies --init to modules. own lists the names from --module, and principals covers every canister.
 func (o *ownOptions) giveArguments(modules []workload.Module, own []string, principals map[string]string) error {
 	texts, err := property.Inits(o.init, own, principals)
 	if err != nil {
@@ -143,8 +143,8 @@ func (t *chaosOutput) sayNotJudged() {
 	}
 }
 
-// arguments applies --init to the modules of a run. Principals in a cluster that is continued are known only once it
-// runs, so arguments that name some are left to the function that it returns.
+// arguments applies --init to the modules of a run. The principals of an existing cluster are known only once it runs,
+// so arguments that refer to them are deferred to the returned function.
 func (o *runOptions) arguments(modules []workload.Module) (func([]workload.Module, map[string]string) error, error) {
 	give := func(modules []workload.Module, principals map[string]string) error {
 		return o.own.giveArguments(modules, namesOf(o.own.read), principals)
@@ -155,13 +155,13 @@ func (o *runOptions) arguments(modules []workload.Module) (func([]workload.Modul
 	return nil, give(modules, property.Principals(namesOf(modules)))
 }
 
-// builtIn reports whether a canister has the name of one that comes with Lockstep.
+// builtIn reports whether name is that of a canister bundled with Lockstep.
 func builtIn(name string) bool {
 	_, _, err := testdata.Canister(name)
 	return err == nil
 }
 
-// listStored notes the canisters of --data, with the principals that they have there.
+// listStored records the canisters of --data, with their stored principals.
 func (o *ownOptions) listStored(contents *fsm.Contents) {
 	for _, k := range contents.Canisters {
 		if i := slices.IndexFunc(o.read, func(m workload.Module) bool { return m.Name == k.Name }); i >= 0 {
@@ -172,7 +172,8 @@ func (o *ownOptions) listStored(contents *fsm.Contents) {
 	}
 }
 
-// propertiesLine returns what a drill found of the properties, or "" if its reason says that or it had no --data.
+// propertiesLine returns a drill's result for the properties, or "" if its reason already covers them or it had no
+// --data.
 func (o *ownOptions) propertiesLine(f *check.Finding) string {
 	switch {
 	case f != nil && f.State == check.Unseen:

@@ -18,7 +18,7 @@ import (
 	"github.com/lockstep-raft/lockstep/cmd/cluster/internal/cli"
 )
 
-// benchChaos is what `cluster bench chaos` was told.
+// benchChaos holds the flags of `cluster bench chaos`.
 type benchChaos struct {
 	json   bool
 	config bench.Config
@@ -103,14 +103,14 @@ func (b *benchChaos) openModules(c *cobra.Command) (done func(), err error) {
 	if len(own.read) > 0 {
 		b.config.Own = func(ctx context.Context, p *plan.Plan) sim.Job {
 			own.compileFor(ctx, p)
-			load, _ := own.load(p.Seed) // open has made it once already
+			load, _ := own.load(p.Seed) // it already succeeded in open
 			return sim.Job{Plan: own.apply(p), Load: load}
 		}
 	}
 	return own.shareCompiled(func(text string) { fmt.Fprintln(c.ErrOrStderr(), text) }, nil)
 }
 
-// measured runs a plan, which must not find a violation, and keeps no report.
+// measured runs a plan for a benchmark, and discards the report. A violation is an error.
 func (o *chaosOptions) measured(ctx context.Context, p *plan.Plan) (_ bench.RealRun, err error) {
 	dir, err := os.MkdirTemp("", "lockstep-chaos-")
 	if err != nil {

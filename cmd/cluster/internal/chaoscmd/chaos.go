@@ -38,12 +38,12 @@ type chaosOptions struct {
 	show      []string
 	turn      turnOptions
 	certain   bool
-	// interrupt is closed when the user wants the command to end; nil never is.
+	// interrupt is closed when the user interrupts the command. It may be nil.
 	interrupt <-chan struct{}
-	// order chooses among the runs of one plan. exact says that each of them is the same whenever it is made.
+	// order selects one schedule of a plan. exact is set if each schedule is reproducible.
 	order uint64
 	exact bool
-	// pool runs the simulated plans of one plan's command; nil: each run makes its own.
+	// pool is shared by all simulations of a single-plan command. If it is nil, each run creates its own.
 	pool *sim.Pool
 }
 
@@ -139,7 +139,7 @@ not be executed.`,
 	o.own.registerProperties(c)
 	f.BoolVar(&o.lie, "lie", false, "inject a bug: change a message's argument on one replica")
 	if err := f.MarkHidden("lie"); err != nil {
-		panic(err) // it is there
+		panic(err) // the flag exists
 	}
 	return c
 }
@@ -147,7 +147,7 @@ not be executed.`,
 // maxRuns bounds --runs.
 const maxRuns = 10_000
 
-// run does what the flags say.
+// run executes the command.
 func (o *chaosOptions) run(c *cobra.Command) error {
 	first, last, err := o.check(given(c))
 	if err != nil {
@@ -201,7 +201,8 @@ func (o *chaosOptions) run(c *cobra.Command) error {
 	return err
 }
 
-// check reports everything that is wrong with the flags by themselves, of which some were given.
+// check validates the flags, reports all errors at once, and returns the seed range. given lists the flags that were
+// set.
 func (o *chaosOptions) check(given []string) (first, last uint64, err error) {
 	var errs []error
 	bad := func(format string, args ...any) { errs = append(errs, fmt.Errorf(format, args...)) }
@@ -271,7 +272,7 @@ func (o *chaosOptions) check(given []string) (first, last uint64, err error) {
 	return first, last, errors.Join(errs...)
 }
 
-// plantNames are the bugs that can be planted.
+// plantNames returns the names of the bugs that can be planted.
 func plantNames() []string {
 	names := []string{plant.BareRaft}
 	for _, p := range plant.All() {

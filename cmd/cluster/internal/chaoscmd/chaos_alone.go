@@ -15,7 +15,7 @@ var chaosFlags = []string{"sim", "real", "seed", "seeds", "plan", "time", "nodes
 	"module", "did", "init", "caller", "limits", "call", "query", "workload", "tracker", "module-cache",
 	"no-properties", "data", "lie"}
 
-// given are the names of the flags that the user gave.
+// given returns the names of the flags that the user set.
 func given(c *cobra.Command) []string {
 	var names []string
 	for _, name := range chaosFlags {
@@ -26,7 +26,7 @@ func given(c *cobra.Command) []string {
 	return names
 }
 
-// checkAlone refuses flags that would be without any effect beside others: who gives one expects something of it.
+// checkAlone rejects flags that would be silently ignored in combination with others.
 func (o *chaosOptions) checkAlone(given []string) error {
 	switch {
 	case o.turn.until == 0 && slices.Contains(given, "until"):
@@ -45,7 +45,7 @@ func (o *chaosOptions) checkAlone(given []string) error {
 	return nil
 }
 
-// onlyWith refuses what was given beside a flag and is not among the flags that go with it.
+// onlyWith returns an error if any flag other than those in with was given together with flag.
 func onlyWith(given []string, flag, why string, with ...string) error {
 	var others []string
 	for _, name := range given {

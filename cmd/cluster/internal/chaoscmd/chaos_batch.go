@@ -16,15 +16,15 @@ import (
 	"github.com/lockstep-raft/lockstep/cmd/cluster/internal/cli"
 )
 
-// batch is many runs, a seed each.
+// batch is a series of runs, one per seed.
 type batch struct {
 	out         *chaosOutput
 	first, last uint64
-	// whole counts the runs that came to the end of their plans.
+	// whole counts the runs that completed their plans.
 	whole uint64
 }
 
-// interruption says how far a batch was when the user ended it; "" if it was over.
+// interruption describes how far an interrupted batch got. It returns "" if the batch completed.
 func (b *batch) interruption() string {
 	if all := b.last - b.first + 1; b.whole < all {
 		return fmt.Sprintf("interrupted after %d of %d seeds", b.whole, all)
@@ -42,7 +42,7 @@ func (o *chaosOptions) runBatch(ctx context.Context, b batch) error {
 	var found chaosFound
 	began := time.Now()
 	planned := b.last - b.first + 1
-	many := planned > check.ManySeeds // then runs that agreed have no lines of their own
+	many := planned > check.ManySeeds // if so, runs that agreed are not listed
 	pace := pace{began: began, shown: began, runs: planned}
 	var mu sync.Mutex
 	var errs []error
@@ -88,12 +88,12 @@ func (o *chaosOptions) runBatch(ctx context.Context, b batch) error {
 	}
 	judgement := sum.Conclude(layer, planned, interruption != "")
 	if judgement == check.Agreed && found.differ > 0 {
-		judgement = check.Undecided // runs that differ prove nothing about each other
+		judgement = check.Undecided // the runs were not reproducible
 	}
 	return o.exit(judgement, nil)
 }
 
-// seedDir names the folder of a seed's report in that of a batch.
+// seedDir returns the name of a seed's report directory within a batch.
 func seedDir(seed uint64) string { return seedDirPrefix + strconv.FormatUint(seed, 10) }
 
 const seedDirPrefix = "seed-"
@@ -119,7 +119,7 @@ func (o *chaosOptions) checkSeedDirs(first, last uint64) error {
 	return nil
 }
 
-// seedRun is the run of a seed.
+// seedRun prepares the execution of a seed.
 func (o *chaosOptions) seedRun(seed uint64) (execution, error) {
 	e := execution{plan: o.draw(seed), rerun: o.rerun(seed)}
 	var err error
@@ -131,19 +131,19 @@ func (o *chaosOptions) seedRun(seed uint64) (execution, error) {
 	return e, err
 }
 
-// pace says how fast a batch goes.
+// pace tracks a batch's throughput.
 type pace struct {
 	began, shown time.Time
 	runs         uint64
 }
 
-// How often the pace is shown: on a terminal, where it is written over, and elsewhere.
+// Intervals between progress lines: on a terminal, where they overwrite each other, and elsewhere.
 const (
 	paceOnTerminal = time.Second
 	paceInFile     = 15 * time.Second
 )
 
-// pace prints how far a batch is and how fast it goes, now and then. The caller must hold what guards the sums.
+// pace periodically prints a batch's progress and throughput. The caller must hold the lock that guards sum and total.
 func (t *chaosOutput) pace(p *pace, sum *check.Batch, total *chaosTotals) {
 	t.mu.Lock()
 	defer t.mu.Unlock()
@@ -168,7 +168,7 @@ func (t *chaosOutput) pace(p *pace, sum *check.Batch, total *chaosTotals) {
 		left.Round(time.Second), total.speed())})
 }
 
-// chaosTotals sums up what check.Batch does not.
+// chaosTotals holds the totals that check.Batch lacks.
 type chaosTotals struct {
 	simulated, cpu, took time.Duration
 	struck, verified     int
@@ -197,7 +197,7 @@ func (t *chaosTotals) sentence(real bool, elapsed time.Duration) string {
 		t.simulated.Round(time.Second), elapsed.Round(time.Second), t.speed(), t.struck, perMinute)
 }
 
-// speed is simulated time per processor time.
+// speed returns the ratio of simulated time to CPU time.
 func (t *chaosTotals) speed() float64 {
 	if t.cpu == 0 {
 		return 0

@@ -26,19 +26,19 @@ func (o *ownOptions) shareCompiled(say func(string), stop <-chan struct{}) (done
 		if err != nil {
 			return nil, fmt.Errorf("make a folder for compiled modules: %w", err)
 		}
-		o.cache, done = dir.Path, func() { _ = dir.Remove() } // the next command removes what stays
+		o.cache, done = dir.Path, func() { _ = dir.Remove() } // a later command removes any leftovers
 	}
 	o.compiler = &compiler{cache: o.cache, modules: o.read, say: say, stop: stop}
 	return done, nil
 }
 
-// compileFor compiles the user's modules at each level of optimisation that a plan has. Replicas differ in it on purpose: that finds
-// faults of the compiler.
+// compileFor compiles the user's modules at each optimisation level in a plan. Replicas use different levels on
+// purpose, to expose compiler bugs.
 func (o *ownOptions) compileFor(ctx context.Context, p *plan.Plan) {
 	if o.compiler == nil {
 		return
 	}
-	o.compiler.compile(ctx, "") // for the machines that repeat the log
+	o.compiler.compile(ctx, "") // for the machines that replay the log
 	for _, r := range p.Replicas {
 		o.compiler.compile(ctx, r.Opt)
 	}

@@ -5,8 +5,7 @@ import (
 	"time"
 )
 
-// processorTime is what this process and those of its children that have ended have used of the processors, 0 if the system does
-// not say.
+// processorTime returns the CPU time of this process and its exited children, or 0 if it is unavailable.
 func processorTime() time.Duration {
 	var total time.Duration
 	for _, who := range []int{syscall.RUSAGE_SELF, syscall.RUSAGE_CHILDREN} {
@@ -18,7 +17,7 @@ func processorTime() time.Duration {
 	return total
 }
 
-// perMinute is how many a minute there were in a time; 0 in none.
+// perMinute returns the rate of n events in a duration, per minute. It returns 0 for an empty duration.
 func perMinute(n int, in time.Duration) float64 {
 	if in <= 0 {
 		return 0

@@ -7,7 +7,7 @@ import (
 	"github.com/lockstep-raft/lockstep/chaos/sim"
 )
 
-// tellExact says first of all why simulated runs are not exact on this system, or are other runs than elsewhere.
+// tellExact sets o.exact, and warns if simulations are not reproducible on this system or may differ on others.
 func (o *chaosOptions) tellExact(out *chaosOutput) {
 	if o.real {
 		return
@@ -20,7 +20,7 @@ func (o *chaosOptions) tellExact(out *chaosOutput) {
 	}
 }
 
-// keepPool has all simulated runs of one command share a pool: what it has compiled serves them all.
+// keepPool makes all simulations of a command share one pool, and so its compiled modules.
 func (o *chaosOptions) keepPool() (done func() error, err error) {
 	if o.real {
 		return func() error { return nil }, nil
@@ -30,7 +30,7 @@ func (o *chaosOptions) keepPool() (done func() error, err error) {
 	return done, err
 }
 
-// ordered is the part of a command that chooses the order of a run.
+// ordered returns the --order flag for a command line, or "" for the default order.
 func ordered(order uint64) string {
 	if order == 0 {
 		return ""
@@ -38,5 +38,5 @@ func ordered(order uint64) string {
 	return fmt.Sprintf(" --order %d", order)
 }
 
-// twiceEvery is the share of a batch that runs twice, which shows that runs are the same each time: one seed in so many.
+// One in twiceEvery seeds of a batch runs twice, to check that runs are reproducible.
 const twiceEvery = 20

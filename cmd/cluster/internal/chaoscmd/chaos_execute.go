@@ -21,15 +21,15 @@ import (
 	"github.com/lockstep-raft/lockstep/cmd/cluster/internal/cli"
 )
 
-// chaosRun is a run that is over, simulated or real.
+// chaosRun is the result of a finished run, simulated or real.
 type chaosRun struct {
 	verdict check.Verdict
-	// dir is the report's folder, kept whether it is still there.
+	// dir is the report's directory. kept reports whether it still exists.
 	dir  string
 	kept bool
-	// interrupted: the run was ended before its time.
+	// interrupted is set if the run was stopped early.
 	interrupted bool
-	// figures are measures of the run, in words.
+	// figures holds the run's measurements as text.
 	figures   string
 	took      time.Duration
 	rerun     string
@@ -37,11 +37,11 @@ type chaosRun struct {
 	simulated time.Duration
 	cpu       time.Duration
 	struck    int
-	// causes are the defects of raft that a run without node's guards has shown.
+	// causes are the raft defects that appeared in a run without node's guards.
 	causes   []plant.Defect
 	bare     bool
 	verified int
-	// inexact says why the run may be another one next time, differs where a second run left it.
+	// inexact is the reason why the run may not be reproducible. differs is where a second run diverged from it.
 	inexact, differs string
 	twice            bool
 	// shown are the files of --show.
@@ -50,7 +50,7 @@ type chaosRun struct {
 	states []sim.State
 }
 
-// page is the path of the report's page, "" if there is none.
+// page returns the path of the report's HTML page, or "" if there is none.
 func (r *chaosRun) page() string {
 	path := filepath.Join(r.dir, report.PageFile)
 	if _, err := os.Stat(path); err != nil || !r.kept {
@@ -59,7 +59,7 @@ func (r *chaosRun) page() string {
 	return path
 }
 
-// runOne runs one plan, as often as --runs says until a run does not agree, and tells everything about the last run.
+// runOne runs one plan up to --runs times, until a run does not agree, and prints the last run in full.
 func (o *chaosOptions) runOne(ctx context.Context, out *chaosOutput, p *plan.Plan) error {
 	for n := 1; ; n++ {
 		dir, err := o.reportDir(n)
@@ -99,7 +99,7 @@ func (o *chaosOptions) exit(j check.Judgement, err error) error {
 	return &cli.ExitError{Code: j.ExitCode()}
 }
 
-// reportDir makes the folder for the report of the run of a number; one that has a run's report already is refused.
+// reportDir creates the report directory for the given run number. It fails if the directory already holds a report.
 func (o *chaosOptions) reportDir(run int) (string, error) {
 	if o.out != "" {
 		dir, err := filepath.Abs(o.out)
@@ -117,7 +117,7 @@ func (o *chaosOptions) reportDir(run int) (string, error) {
 	return os.MkdirTemp("", "lockstep-chaos-")
 }
 
-// execution is one run to make.
+// execution describes a run to perform.
 type execution struct {
 	plan     *plan.Plan
 	dir      string
@@ -125,13 +125,14 @@ type execution struct {
 	progress bool
 	lie      bool
 	twice    bool
-	// certain: if it fails, the moment is looked for from which it had to.
+	// certain requests, after a failure, a search for the moment from which it was inevitable.
 	certain bool
 }
 
 func (e *execution) shrink() string { return shrinkCommand(e.rerun) }
 
-// shrinkCommand is the command that looks for a smaller plan than that of the run which another one repeats; "" if --shrink does not go with that.
+// shrinkCommand returns the command that shrinks the plan of a rerun command, or "" if --shrink conflicts with its
+// flags.
 func shrinkCommand(rerun string) string {
 	for _, flag := range []string{"--until", "--seeds"} {
 		if strings.Contains(rerun, " "+flag+" ") {
@@ -141,7 +142,7 @@ func shrinkCommand(rerun string) string {
 	return rerun + " --shrink"
 }
 
-// execute runs a plan. Its error is in the result: a run that could not be made is one that failed.
+// execute runs a plan. If the run cannot be performed, the result holds the error and a failed verdict.
 func (o *chaosOptions) execute(ctx context.Context, out *chaosOutput, e execution) chaosRun {
 	o.own.compileFor(ctx, e.plan)
 	if !o.real {
@@ -150,7 +151,7 @@ func (o *chaosOptions) execute(ctx context.Context, out *chaosOutput, e executio
 	return o.executeReal(ctx, out, e)
 }
 
-// judgeAgain judges a report by today's checkers.
+// judgeAgain runs the current checkers on an existing report.
 func (o *chaosOptions) judgeAgain(c *cobra.Command) error {
 	v, err := report.Rejudge(c.Context(), o.rejudge, check.Config{})
 	if err != nil {
@@ -160,7 +161,7 @@ func (o *chaosOptions) judgeAgain(c *cobra.Command) error {
 	return o.exit(v.Judgement, nil)
 }
 
-// rerunOf is the command that repeats a report's run, as its history has it; "" if that has none.
+// rerunOf returns the command that repeats a report's run, or "" if its history records none.
 func rerunOf(dir string) string {
 	f, err := os.Open(filepath.Join(dir, report.HistoryFile))
 	if err != nil {
@@ -170,7 +171,7 @@ func rerunOf(dir string) string {
 	return history.NewScanner(f, dir, 0).Header().Rerun
 }
 
-// parallel is the number of runs at the same time.
+// parallel returns the number of concurrent runs.
 func (o *chaosOptions) parallel() int {
 	switch {
 	case o.jobs > 0:

@@ -69,7 +69,7 @@ func explainable() (names []string) {
 	return names
 }
 
-// explainAll prints a line for each thing that has a name in plans and verdicts.
+// explainAll prints a line for each name used in plans and verdicts.
 func explainAll(w io.Writer) error {
 	t := tabwriter.NewWriter(w, 0, 0, 2, ' ', 0)
 	fmt.Fprintln(t, "Kinds of faults: at TIME [for TIME] KIND [KEY=VALUE...] in a plan")
@@ -101,7 +101,7 @@ func onlyIn(s *plan.Spec) string {
 	return ""
 }
 
-// explained says what a name stands for; "" if nothing has it.
+// explained returns the description of a name, or "" if it is unknown.
 func explained(name string) string {
 	if s, ok := plan.SpecOf(plan.Kind(name)); ok {
 		text := fmt.Sprintf("%s, a kind of fault%s\n  %s\n  %s", s.Kind, onlyIn(&s), s.Doc, s.Line())
@@ -128,7 +128,7 @@ func explained(name string) string {
 	return fmt.Sprintf("%s, a planted bug, %s %s\n  %s\n  cluster chaos --plant %s", name, verb, strings.Join(p.Expect, " or "), p.Doc, name)
 }
 
-// inShort is a text's first clause.
+// inShort returns a text's first clause.
 func inShort(text string) string {
 	text = strings.Join(strings.Fields(text), " ")
 	return text[:max(strings.IndexAny(text+".", ".:;("), 0)]

@@ -10,24 +10,24 @@ import (
 	"github.com/lockstep-raft/lockstep/chaos/check"
 )
 
-// tally is how many runs of a batch have shown something, and the first seed of these.
+// tally counts the runs of a batch that had some finding, and records the first such seed.
 type tally struct {
 	Runs  int    `json:"runs"`
 	First uint64 `json:"first"`
 }
 
-// chaosFound sums up what the runs of a batch with a violation have found: the check that found something first in each, and what bare raft
-// is known to do wrong behind it.
+// chaosFound summarizes the violations of a batch: by the check that first detected each, and by the known raft defect
+// that caused it.
 type chaosFound struct {
 	checks, causes map[string]*tally
-	// twice counts the runs that were made a second time, differ those of them that were not the same then.
+	// twice counts the runs that were repeated, and differ those whose repetition differed.
 	twice, differ int
-	// again repeats the failure of the least seed.
+	// again is the command that repeats the lowest failing seed.
 	again string
 	seed  uint64
 }
 
-// unattributed are violations of bare raft behind which there is none of the known defects.
+// unattributed labels violations of bare raft that no known defect explains.
 const unattributed = "not attributed"
 
 func (f *chaosFound) add(seed uint64, r *chaosRun) {
@@ -64,7 +64,7 @@ func count(in map[string]*tally, what string, seed uint64) {
 	t.Runs, t.First = t.Runs+1, min(t.First, seed)
 }
 
-// print lists them, the most frequent first.
+// print lists the checks and causes, the most frequent first.
 func (f *chaosFound) print(w io.Writer) {
 	if f.twice > 0 {
 		fmt.Fprintf(w, "seeds that ran twice: %d, with a difference: %d\n", f.twice, f.differ)

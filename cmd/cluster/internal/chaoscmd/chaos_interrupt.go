@@ -8,9 +8,9 @@ import (
 	"github.com/lockstep-raft/lockstep/cmd/cluster/internal/cli"
 )
 
-// interrupts gives a context that ends when nothing that runs is of use any more. For real runs that are to be judged that is the second
-// signal: by the first one their faults end, and they come to their end. A simulated run is judged when it is over or not at all, and so is
-// one that only says whether a bug is caught or a smaller plan fails: they end with the first.
+// interrupts returns a context that is cancelled when running work should be abandoned. For real runs that need a
+// verdict, that is at the second signal: the first only stops the faults and lets the run finish. All other runs
+// (simulations, planted bugs, shrinking) are useful only if complete, so the first signal cancels them.
 func (o *chaosOptions) interrupts(parent context.Context, out *chaosOutput) (context.Context, func()) {
 	gently := o.real && !o.shrink && !o.planted
 	told := "interrupted: what runs is ended without a verdict"
@@ -33,7 +33,7 @@ func (o *chaosOptions) interrupts(parent context.Context, out *chaosOutput) (con
 	return ctx, func() { cancel(); forget() }
 }
 
-// interrupted reports whether the user wants the command to end.
+// interrupted reports whether the user has interrupted the command.
 func (o *chaosOptions) interrupted() bool {
 	select {
 	case <-o.interrupt:
@@ -43,7 +43,7 @@ func (o *chaosOptions) interrupted() bool {
 	}
 }
 
-// undecided ends a command that was interrupted before it had done what it was asked for.
+// undecided reports that the command was interrupted before it finished, and returns the undecided exit code.
 func (o *chaosOptions) undecided(out *chaosOutput, format string, args ...any) error {
 	out.say("interrupted " + fmt.Sprintf(format, args...))
 	return &cli.ExitError{Code: check.Undecided.ExitCode()}

@@ -19,7 +19,7 @@ import (
 	"github.com/lockstep-raft/lockstep/memstore"
 )
 
-// ownOptions are the flags by which somebody's own modules are run in place of those that come with Lockstep.
+// ownOptions are the flags for running the user's modules in place of the bundled ones.
 type ownOptions struct {
 	modules          []string
 	did, init        []string
@@ -29,15 +29,15 @@ type ownOptions struct {
 	limits           []string
 	tracker          string
 	data             string // see data.go
-	cache            string // folder of compiled modules that all runs share; "": each has its own
+	cache            string // shared directory of compiled modules; if "", each run has its own
 
-	state     *workload.State   // of data
-	read      []workload.Module // of modules, or of the state
-	text      []byte            // of the workload
-	drawn     []workload.Call   // of calls and queries
+	state     *workload.State   // from --data
+	read      []workload.Module // from --module, or from the state
+	text      []byte            // from --workload
+	drawn     []workload.Call   // from --call and --query
 	compiler  *compiler         // fills the cache
 	canisters []chaos.Canister  // of a run with modules
-	noQueries bool              // there are none among the messages
+	noQueries bool              // the workload has no queries
 }
 
 func (o *ownOptions) register(c *cobra.Command) {
@@ -69,7 +69,7 @@ func (o *ownOptions) registerArguments(c *cobra.Command) {
 	cli.Alias(c, "arg", "init")
 }
 
-// flags are those given, as a command has them.
+// flags returns the flags that were set, as command-line text.
 func (o *ownOptions) flags() string {
 	text := ""
 	add := func(flag string, values ...string) {
@@ -95,7 +95,7 @@ func (o *ownOptions) flags() string {
 	return text
 }
 
-// check tells what is wrong with the flags by themselves.
+// check validates the flags, without reading any files.
 func (o *ownOptions) check() error {
 	if _, err := memstore.ParseTracker(o.tracker); o.tracker != "" && err != nil {
 		return fmt.Errorf("--tracker: %w", err)
@@ -115,7 +115,7 @@ func (o *ownOptions) check() error {
 	return nil
 }
 
-// open reads what the flags name.
+// open reads the files that the flags name.
 func (o *ownOptions) open(c *cobra.Command) error {
 	if len(o.modules) == 0 {
 		return nil
@@ -151,7 +151,8 @@ func (o *ownOptions) open(c *cobra.Command) error {
 	return o.wire(all)
 }
 
-// load is what clients send in the run of a seed; nil for the embedded workload of its plan. It fails for every seed or for none.
+// load returns the clients' workload for a seed, or nil to use the plan's built-in one. Whether it fails does not
+// depend on the seed.
 func (o *ownOptions) load(seed uint64) (*workload.Load, error) {
 	switch {
 	case o.state != nil:
@@ -164,7 +165,7 @@ func (o *ownOptions) load(seed uint64) (*workload.Load, error) {
 	return workload.Draw(o.read[0].Name, o.read, o.drawn, seed)
 }
 
-// describe gives modules the caller, limits and interfaces of the flags.
+// describe applies --caller, --limits and --did to modules.
 func (o *ownOptions) describe(c *cobra.Command, modules []workload.Module) error {
 	if o.caller != "" {
 		caller, err := fsm.ParseCaller(o.caller)
@@ -187,7 +188,7 @@ func (o *ownOptions) describe(c *cobra.Command, modules []workload.Module) error
 	return o.giveInterfaces(c, modules)
 }
 
-// argument reads one as cluster call does: Candid where there is an interface, else Candid in parentheses or the text itself.
+// argument encodes an argument as cluster call does: as Candid if there is an interface, and else by cli.CandidOrText.
 func argument(text string, types []*candid.Type, described bool) ([]byte, error) {
 	if !described {
 		return cli.CandidOrText(text)
@@ -261,7 +262,7 @@ func parseCall(text string, modules []workload.Module, query bool) (call workloa
 	return call, err
 }
 
-// apply makes a plan one of the load.
+// apply adapts a plan to the user's modules and workload.
 func (o *ownOptions) apply(p *plan.Plan) *plan.Plan {
 	if len(o.read) > 0 {
 		o.fitPlan(p)

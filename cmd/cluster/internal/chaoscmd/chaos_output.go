@@ -16,7 +16,7 @@ import (
 	"github.com/lockstep-raft/lockstep/cmd/cluster/internal/cli"
 )
 
-// chaosOutput is what `cluster chaos` prints, for people or as JSON Lines. Any goroutine may use it.
+// chaosOutput prints the output of `cluster chaos`, as text or as JSON Lines. It is safe for concurrent use.
 type chaosOutput struct {
 	json   bool
 	brief  bool       // summarize a single run on one screen
@@ -36,7 +36,7 @@ func (t *chaosOutput) object(event string, fields map[string]any) {
 	fields["event"] = event
 	t.mu.Lock()
 	defer t.mu.Unlock()
-	_ = json.NewEncoder(t.w).Encode(fields) // output that is gone sends SIGPIPE
+	_ = json.NewEncoder(t.w).Encode(fields) // a closed output raises SIGPIPE
 }
 
 func (t *chaosOutput) say(text string) {
@@ -50,7 +50,7 @@ func (t *chaosOutput) say(text string) {
 	fmt.Fprintln(t.w, text)
 }
 
-// plan prints all that a run is made of.
+// plan prints a run's full plan.
 func (t *chaosOutput) plan(p *plan.Plan, layer string) {
 	if t.json {
 		t.object("plan", map[string]any{"layer": strings.TrimPrefix(layer, "--"), "seed": p.Seed, "plan": p.String()})
@@ -67,7 +67,7 @@ func (t *chaosOutput) plan(p *plan.Plan, layer string) {
 	}
 }
 
-// progress prints how a real run is.
+// progress prints the status of a real run.
 func (t *chaosOutput) progress(p real.Progress) {
 	if t.json {
 		t.object("progress", map[string]any{"elapsed_ns": p.Elapsed, "phase": p.Phase, "round": p.Round, "leader": p.Leader, "up": p.Up,
@@ -84,7 +84,7 @@ func (t *chaosOutput) progress(p real.Progress) {
 		p.Elapsed.Round(100*time.Millisecond), p.Phase, p.Round, p.Up, leader, p.Begun, p.Verified)})
 }
 
-// verdict prints what a run has come to.
+// verdict prints the result of a run.
 func (t *chaosOutput) verdict(r chaosRun) {
 	t.sayNotJudged()
 	if t.json {
@@ -237,7 +237,7 @@ func (t *chaosOutput) line(seed uint64, r chaosRun) {
 	fmt.Fprintf(t.w, "    again    %s\n", r.rerun)
 }
 
-// summary prints what a batch has come to. interruption says how far it was when it was ended, "" if it was over.
+// summary prints the result of a batch. interruption describes how far it got, or is "" if it completed.
 func (t *chaosOutput) summary(b *check.Batch, wanted []history.MarkName, found *chaosFound, figures, interruption string) {
 	t.sayNotJudged()
 	if t.json {

@@ -17,7 +17,7 @@ import (
 	"github.com/lockstep-raft/lockstep/internal/plaintext"
 )
 
-// onePlan gives the plan to run.
+// onePlan returns the plan to run.
 func (o *chaosOptions) onePlan(c *cobra.Command) (*plan.Plan, error) {
 	if o.planFile == "" {
 		for o.seed == 0 {
@@ -51,7 +51,8 @@ func (o *chaosOptions) onePlan(c *cobra.Command) (*plan.Plan, error) {
 	return p, nil
 }
 
-// again is the command that runs the one plan again, whose report is in a folder: what was read from standard input is there.
+// again returns the command that reruns the plan whose report is in dir. A plan from standard input is taken from that
+// report.
 func (o *chaosOptions) again(dir string) string {
 	switch o.planFile {
 	case "":
@@ -62,12 +63,12 @@ func (o *chaosOptions) again(dir string) string {
 	return o.rerunPlan(o.planFile)
 }
 
-// rerunPlan is the command that runs the plan in a file.
+// rerunPlan returns the command that runs the plan in a file.
 func (o *chaosOptions) rerunPlan(path string) string {
 	return fmt.Sprintf("cluster chaos %s --plan %s", o.layer(), cli.QuoteArg(path)) + o.bugs() + ordered(o.order) + o.turn.flags()
 }
 
-// bugs are the flags that plant bugs, as a command has them.
+// bugs returns the flags for planted bugs and the user's modules, as command-line text.
 func (o *chaosOptions) bugs() string {
 	text := ""
 	if o.plant != "" {
@@ -79,12 +80,12 @@ func (o *chaosOptions) bugs() string {
 	return text + o.own.flags()
 }
 
-// provokes says whether a bug has a plan of its own.
+// provokes reports whether a planted bug has a dedicated plan.
 func provokes(bug string) bool {
 	return slices.ContainsFunc(plant.All(), func(p plant.Plant) bool { return p.Name == bug })
 }
 
-// drawOne draws the plan of --seed, or gives the one that provokes --plant.
+// drawOne generates the plan for --seed, or returns the plan that triggers the bug of --plant.
 func (o *chaosOptions) drawOne() (*plan.Plan, error) {
 	for _, p := range plant.All() {
 		if p.Name == o.plant {
@@ -101,10 +102,10 @@ func (o *chaosOptions) layer() string {
 	return "--sim"
 }
 
-// rerun is the command that draws and runs the plan of a seed again.
+// rerun returns the command that generates and runs a seed's plan again.
 func (o *chaosOptions) rerun(seed uint64) string {
 	text := fmt.Sprintf("cluster chaos %s --seed %d", o.layer(), seed)
-	if o.seeds != "" && provokes(o.plant) { // with --seed it is another plan
+	if o.seeds != "" && provokes(o.plant) { // --seed would select the bug's dedicated plan
 		text = fmt.Sprintf("cluster chaos %s --seeds %d-%d", o.layer(), seed, seed)
 	}
 	if o.time != 0 {
@@ -116,7 +117,7 @@ func (o *chaosOptions) rerun(seed uint64) string {
 	return text + o.bugs() + ordered(o.order) + o.turn.flags()
 }
 
-// draw draws the plan of a seed.
+// draw generates the plan for a seed.
 func (o *chaosOptions) draw(seed uint64) *plan.Plan { return o.own.apply(o.drawPlan(seed)) }
 
 func (o *chaosOptions) drawPlan(seed uint64) *plan.Plan {

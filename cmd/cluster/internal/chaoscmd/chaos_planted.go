@@ -18,8 +18,8 @@ type planting struct {
 	all, tried, missed int
 }
 
-// runPlanted plants bugs, as many at a time as --jobs says, and tells which check has found each and how fast. With --real there is one: a
-// replica that is given another message than the others.
+// runPlanted runs the planted bugs, --jobs at a time, and prints which check caught each and how fast. With --real
+// there is only one: a replica that receives a different message from the others.
 func (o *chaosOptions) runPlanted(ctx context.Context, out *chaosOutput) error {
 	if o.real {
 		return o.plantReal(ctx, out)
@@ -37,8 +37,8 @@ func (o *chaosOptions) runPlanted(ctx context.Context, out *chaosOutput) error {
 	return p.end()
 }
 
-// plantAll plants bugs, as many at a time as the pool runs, and tells what became of each in their order. It ends early when ctx does, and at
-// a bug that cannot be planted.
+// plantAll runs the planted bugs concurrently on the pool, and calls tell with each result in order. It stops early if
+// ctx is done or a bug cannot be planted.
 func plantAll(ctx context.Context, pool *sim.Pool, all []plant.Plant, tell func(plant.Caught)) error {
 	inner, cancel := context.WithCancel(ctx)
 	var runs sync.WaitGroup
@@ -69,7 +69,7 @@ func plantAll(ctx context.Context, pool *sim.Pool, all []plant.Plant, tell func(
 	})
 	for i := range all {
 		o := <-outcomes[i]
-		if ctx.Err() != nil { // by then some have been ended on the way
+		if ctx.Err() != nil { // some runs were cancelled by then
 			return nil
 		}
 		if o.err != nil {
@@ -80,7 +80,7 @@ func plantAll(ctx context.Context, pool *sim.Pool, all []plant.Plant, tell func(
 	return nil
 }
 
-// tell prints what became of a planted bug.
+// tell prints the result for a planted bug.
 func (p *planting) tell(c plant.Caught) {
 	if p.tried++; !c.OK {
 		p.missed++
@@ -93,7 +93,7 @@ func (p *planting) tell(c plant.Caught) {
 		"took_ns": c.Took, "cpu_ns": c.CPU})
 }
 
-// end prints how many there were and gives the error to exit with.
+// end prints the totals, and returns an error with the exit code.
 func (p *planting) end() error {
 	if p.out.json {
 		p.out.object("planted-summary", map[string]any{"bugs": p.all, "tried": p.tried, "missed": p.missed})

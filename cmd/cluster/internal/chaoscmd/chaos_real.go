@@ -16,10 +16,10 @@ import (
 	"github.com/lockstep-raft/lockstep/cmd/cluster/internal/cli"
 )
 
-// defaultRealTime makes the first verdict come soon.
+// defaultRealTime is short, so that the first verdict comes quickly.
 const defaultRealTime = 5 * time.Second
 
-// drawReal draws a plan for a real run.
+// drawReal generates a plan for a real run.
 func drawReal(seed uint64, shape plan.Shape) *plan.Plan {
 	if shape.Replicas == 0 {
 		shape.Replicas = 3
@@ -27,12 +27,12 @@ func drawReal(seed uint64, shape plan.Shape) *plan.Plan {
 	if shape.Time.Run == 0 {
 		shape.Time.Run = defaultRealTime
 	}
-	shape.Time.Window = 400 * time.Millisecond // what it takes them to be equal again, with some to spare
+	shape.Time.Window = 400 * time.Millisecond // the time for replicas to converge, with a margin
 	shape.Workloads = []string{"demo", "bank", "fuel"}
 	return real.Draw(seed, shape)
 }
 
-// executeReal runs one plan with a process a replica.
+// executeReal runs one plan with one process per replica.
 func (o *chaosOptions) executeReal(ctx context.Context, out *chaosOutput, e execution) chaosRun {
 	began, cpu := time.Now(), processorTime()
 	r := chaosRun{dir: e.dir, rerun: e.rerun}
@@ -88,7 +88,7 @@ func (o *chaosOptions) realSeeds(ctx context.Context, b batch, each func(uint64,
 	return nil
 }
 
-// plantReal is the planted bug of real runs.
+// plantReal runs the only planted bug that real runs support.
 func (o *chaosOptions) plantReal(ctx context.Context, out *chaosOutput) error {
 	dir, err := os.MkdirTemp("", "lockstep-chaos-")
 	if err != nil {

@@ -9,7 +9,8 @@ import (
 	"github.com/lockstep-raft/lockstep/cmd/cluster/internal/cli"
 )
 
-// replicaCommand is what `cluster chaos --real` starts: one replica that tells what it does on descriptor 3.
+// replicaCommand is the hidden command that `cluster chaos --real` starts: one replica that reports its events on
+// descriptor 3.
 const replicaCommand = "chaos-replica"
 
 func NewChaosReplicaCommand() *cobra.Command {

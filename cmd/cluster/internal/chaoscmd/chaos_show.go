@@ -15,7 +15,7 @@ import (
 	"github.com/lockstep-raft/lockstep/chaos/sim"
 )
 
-// What --show keeps, and its files in a report's folder.
+// The values of --show, and their files in the report directory.
 const (
 	showLogs     = "logs"
 	showMessages = "messages"
@@ -26,7 +26,7 @@ const (
 	shownCanisters = "canisters.log"
 )
 
-// checkShow refuses what --show cannot keep.
+// checkShow validates --show.
 func (o *chaosOptions) checkShow() error {
 	if len(o.show) == 0 {
 		return nil
@@ -44,7 +44,7 @@ func (o *chaosOptions) checkShow() error {
 	return nil
 }
 
-// showIn has a job keep what --show asks for.
+// showIn configures a job to record what --show asks for.
 func (o *chaosOptions) showIn(dir string, j *sim.Job) {
 	for _, what := range o.show {
 		switch what {
@@ -58,7 +58,7 @@ func (o *chaosOptions) showIn(dir string, j *sim.Job) {
 	}
 }
 
-// shown are the files that --show has made.
+// shown returns the paths of the files for --show.
 func (o *chaosOptions) shown(dir string) []string {
 	var paths []string
 	for _, what := range o.show {
@@ -71,7 +71,7 @@ func (o *chaosOptions) shown(dir string) []string {
 	return paths
 }
 
-// pick gives each canister that --show names a file of its own. The run tells of all: it does not know for which one somebody waits.
+// pick extracts each canister named by --show into its own file. The simulation logs all canisters to one file.
 func (o *chaosOptions) pick(dir string) error {
 	all := filepath.Join(dir, shownCanisters)
 	if !slices.ContainsFunc(o.show, func(what string) bool { return strings.HasPrefix(what, showCanister) }) {
@@ -86,7 +86,8 @@ func (o *chaosOptions) pick(dir string) error {
 	return errors.Join(errors.Join(errs...), os.Remove(all))
 }
 
-// pickCanister copies the lines of one canister. The name is their third word. Messages make canisters too, so only the run knows all names.
+// pickCanister copies the lines of one canister, whose name is their third word. Messages can create canisters, so the
+// names are known only after the run.
 func pickCanister(from, to, name string) (err error) {
 	in, err := os.Open(from)
 	if err != nil {
@@ -104,7 +105,7 @@ func pickCanister(from, to, name string) (err error) {
 		line, err := r.ReadString('\n')
 		if words := strings.SplitN(line, " ", 4); len(words) == 4 {
 			if seen[words[2]] = true; words[2] == name {
-				_, _ = w.WriteString(line) // Flush tells
+				_, _ = w.WriteString(line) // Flush reports the error
 			}
 		}
 		if errors.Is(err, io.EOF) && !seen[name] {

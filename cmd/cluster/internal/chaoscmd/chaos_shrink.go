@@ -15,16 +15,17 @@ import (
 	"github.com/lockstep-raft/lockstep/cmd/cluster/internal/cli"
 )
 
-// A plan is given the same faults whenever it is run, but the order of what happens at the same time has a part in what comes of them. So the
-// plan itself is run in one order after the other until it fails, up to a bound. Where runs are exact, each smaller plan runs once, in the order
-// that failed. Elsewhere it runs twice as often as the first failure took, before it counts as one that does not fail.
+// A plan injects the same faults in every run, but the outcome also depends on the order of concurrent events. So the
+// original plan is run in successive orders until it fails, up to a bound. If runs are exact, each smaller plan runs
+// once, in the order that failed. Otherwise it runs twice as often as the first failure took before it counts as
+// passing.
 const (
 	simRunsToFail  = 20
 	realRunsToFail = 5
 	maxRunsOfOne   = 10
 )
 
-// shrinking is a search for the least plan that fails as a whole one does.
+// shrinking is a search for the smallest plan that fails in the same way as the original.
 type shrinking struct {
 	*chaosOptions
 	out *chaosOutput
@@ -32,7 +33,7 @@ type shrinking struct {
 	judge func(context.Context, *plan.Plan) (check.Verdict, error)
 }
 
-// runShrink looks for the least plan that still fails in the same way, prints it and writes it.
+// runShrink searches for the smallest plan that still fails in the same way, prints it and saves it.
 func (o *chaosOptions) runShrink(ctx context.Context, out *chaosOutput, p *plan.Plan) error {
 	s := shrinking{o, out, func(ctx context.Context, p *plan.Plan) (check.Verdict, error) { return o.judged(ctx, out, p) }}
 	return s.run(ctx, p)
@@ -72,7 +73,7 @@ func (s *shrinking) run(ctx context.Context, p *plan.Plan) error {
 	return s.conclude(p, shrunk, searchErr, ctx.Err() != nil)
 }
 
-// conclude prints the plan that was found, and writes it: what could not be searched or written to its end is there all the same.
+// conclude prints and saves the smallest plan found. It prints the plan even if the search or the write fails.
 func (s *shrinking) conclude(whole *plan.Plan, shrunk plan.Shrunk, searchErr error, interrupted bool) error {
 	least := shrunk.Plan
 	s.out.plan(least, s.layer())
@@ -104,13 +105,14 @@ func (s *shrinking) conclude(whole *plan.Plan, shrunk plan.Shrunk, searchErr err
 	return &cli.ExitError{Code: cli.ExitBad}
 }
 
-// failure says which check found the first failure of a plan, "" if none did, after how many runs, and how many of these were undecided.
+// failure records the check that found a plan's first failure ("" if none did), the number of runs that it took, and
+// how many of them were undecided.
 type failure struct {
 	checker         string
 	runs, undecided int
 }
 
-// runsToFail is how often a plan is run until it fails.
+// runsToFail returns the maximum number of runs in which a plan must fail.
 func (o *chaosOptions) runsToFail() int {
 	switch {
 	case o.runs > 0:
@@ -121,7 +123,7 @@ func (o *chaosOptions) runsToFail() int {
 	return simRunsToFail
 }
 
-// untilFailure runs a plan until it fails. What another check finds than the one that found it first is another failure.
+// untilFailure runs a plan until it fails. The check that first finds the violation identifies the failure.
 func (s *shrinking) untilFailure(ctx context.Context, p *plan.Plan) (f failure, err error) {
 	for f.runs < s.runsToFail() {
 		if f.runs > 0 && s.exact {
@@ -147,7 +149,7 @@ func broken(v *check.Verdict, checker string) bool {
 	return slices.ContainsFunc(v.Findings, func(f check.Finding) bool { return f.State == check.Broken && f.Checker == checker })
 }
 
-// attempt prints what became of a smaller plan.
+// attempt prints the result of running a smaller plan.
 func (t *chaosOutput) attempt(a plan.Attempt) {
 	if t.json {
 		t.object("attempt", map[string]any{"number": a.Number, "change": a.Change, "faults": len(a.Plan.Faults), "run_ns": a.Plan.Time.Run,
@@ -166,7 +168,8 @@ func (t *chaosOutput) attempt(a plan.Attempt) {
 		len(a.Plan.Faults), a.Plan.Time.Run, a.Plan.Time.Quiet, a.Plan.Workload.Clients, messages))
 }
 
-// once runs a plan once. A run that ctx has ended is judged as far as it went: that says nothing about the plan.
+// once runs a plan once. It returns an error if ctx is done, since the verdict of a partial run says nothing about the
+// plan.
 func (s *shrinking) once(ctx context.Context, p *plan.Plan) (check.Verdict, error) {
 	v, err := s.judge(ctx, p)
 	if ctx.Err() != nil {
@@ -191,7 +194,7 @@ func (o *chaosOptions) judged(ctx context.Context, out *chaosOutput, p *plan.Pla
 	return r.verdict, r.err
 }
 
-// keepPlan writes the plan that was found, under a name that is free.
+// keepPlan saves the shrunk plan under an unused file name.
 func (o *chaosOptions) keepPlan(p *plan.Plan) (string, error) {
 	if o.out != "" {
 		if err := os.MkdirAll(o.out, 0o755); err != nil {

@@ -22,8 +22,8 @@ import (
 	"github.com/lockstep-raft/lockstep/memstore"
 )
 
-// drawSim draws a plan for a simulated run. Its messages are mostly small: a run costs what its rounds do, and faults find more among
-// few rounds than in few runs with many.
+// drawSim generates a plan for a simulation. Most workloads have small messages: rounds dominate a run's cost, and many
+// cheap runs find more bugs than a few expensive ones.
 func drawSim(seed uint64, s plan.Shape) *plan.Plan {
 	s.Layer, s.Workloads = plan.Sim, []string{"small", "small", "fuel", "uniform", "skewed", "demo", "bank"}
 	for _, t := range memstore.Trackers() {
@@ -33,7 +33,7 @@ func drawSim(seed uint64, s plan.Shape) *plan.Plan {
 	return plan.Generate(seed, s)
 }
 
-// simPool makes the runner of simulated runs, with a folder for its files. The caller must call done.
+// simPool returns the pool that runs simulations, with a temporary directory for its files. The caller must call done.
 func (o *chaosOptions) simPool() (pool *sim.Pool, done func() error, err error) {
 	if o.pool != nil {
 		return o.pool, func() error { return nil }, nil
@@ -65,17 +65,17 @@ func (o *chaosOptions) executeSim(ctx context.Context, e execution) chaosRun {
 
 func (o *chaosOptions) simJob(e execution) sim.Job {
 	j := sim.Job{Plan: e.plan, Plant: o.plant, Rerun: e.rerun, Shrink: e.shrink(), Order: o.order, Twice: e.twice, Turn: o.turn.turn()}
-	j.Load, _ = o.own.load(e.plan.Seed) // it was made once already
+	j.Load, _ = o.own.load(e.plan.Seed) // it already succeeded once
 	if e.dir != "" {
 		j.History, j.Faults = filepath.Join(e.dir, report.HistoryFile), filepath.Join(e.dir, report.FaultsFile)
-		_ = os.MkdirAll(e.dir, 0o755) // the child says why it cannot write
+		_ = os.MkdirAll(e.dir, 0o755) // the child reports any write error
 		o.showIn(e.dir, &j)
 		j.States = filepath.Join(e.dir, statesFolder)
 	}
 	return j
 }
 
-// simulated tells a simulated run as any other, and writes its report.
+// simulated converts a simulation's outcome to a chaosRun, and writes its report.
 func (o *chaosOptions) simulated(out sim.Outcome, e execution) chaosRun {
 	r := chaosRun{verdict: out.Result.Verdict, dir: e.dir, rerun: e.rerun, took: out.Took, err: out.Err,
 		simulated: out.Result.Simulated, cpu: out.Result.CPU, struck: int(out.Result.Struck), causes: plant.Causes(out), bare: o.plant == plant.BareRaft,
@@ -90,7 +90,7 @@ func (o *chaosOptions) simulated(out sim.Outcome, e execution) chaosRun {
 		r.err = errors.Join(r.err, report.KeepOutput(e.dir, e.plan.String(), out.Output))
 	}
 	if out.Err != nil {
-		if e.dir != "" { // of one that has recorded nothing there is none
+		if e.dir != "" { // a run that recorded nothing has no report
 			_ = report.Complete(e.dir, e.plan.String(), out.Result.Verdict)
 		}
 		return r
@@ -110,7 +110,7 @@ func (o *chaosOptions) simulated(out sim.Outcome, e execution) chaosRun {
 	return r
 }
 
-// removeUnfinished removes what a simulation has written that was ended on the way: there is no report of it.
+// removeUnfinished removes the files of an interrupted simulation, which gets no report.
 func (o *chaosOptions) removeUnfinished(e *execution) error {
 	if e.dir == "" {
 		return nil
@@ -120,7 +120,7 @@ func (o *chaosOptions) removeUnfinished(e *execution) error {
 			return err
 		}
 	}
-	if o.out != "" && o.seeds == "" { // it may have been there before
+	if o.out != "" && o.seeds == "" { // the directory may have existed before
 		return nil
 	}
 	return os.Remove(e.dir)
@@ -160,7 +160,7 @@ func (o *chaosOptions) simSeeds(ctx context.Context, b batch, each func(uint64, 
 		each(e.plan.Seed, r)
 		return true
 	})
-	for _, e := range runs { // those that were ended on the way, and those that were about to begin
+	for _, e := range runs { // runs that were interrupted or never started
 		failed = errors.Join(failed, o.removeUnfinished(&e))
 	}
 	return errors.Join(failed, done())

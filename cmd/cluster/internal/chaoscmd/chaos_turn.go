@@ -11,14 +11,14 @@ import (
 	"github.com/lockstep-raft/lockstep/chaos/sim"
 )
 
-// turnOptions say where a simulated run ends, or from where it goes on another way.
+// turnOptions select the time at which a simulation stops, or from which it continues differently.
 type turnOptions struct {
 	until time.Duration
 	seed  uint64
 	calm  bool
 }
 
-// statesFolder is the folder of what the replicas had, in that of a report.
+// statesFolder is the report's subdirectory for the replicas' checkpoints.
 const statesFolder = "states"
 
 func (t *turnOptions) register(c *cobra.Command) {
@@ -30,7 +30,7 @@ func (t *turnOptions) register(c *cobra.Command) {
 	f.BoolVar(&t.calm, "then-calm", false, "continue after --until with no more faults, sending only liveness probes")
 }
 
-// check refuses what has no effect or no meaning. alone says whether one simulated plan is run.
+// check rejects invalid or ineffective flags. alone is true if a single simulated plan is run.
 func (t *turnOptions) check(alone bool) error {
 	switch {
 	case t.until == 0 && t.seed == 0 && !t.calm:
@@ -45,7 +45,7 @@ func (t *turnOptions) check(alone bool) error {
 	return nil
 }
 
-// turn is that of a run. One that goes on calmly and has no seed of its own goes on with the first.
+// turn returns the sim.Turn for the flags. With --then-calm, the seed defaults to 1.
 func (t *turnOptions) turn() sim.Turn {
 	turn := sim.Turn{At: t.until, Seed: t.seed, Calm: t.calm}
 	if t.calm && t.seed == 0 {
@@ -54,7 +54,7 @@ func (t *turnOptions) turn() sim.Turn {
 	return turn
 }
 
-// flags are those that repeat it.
+// flags returns the options as command-line text.
 func (t *turnOptions) flags() string {
 	return turnFlags(sim.Turn{At: t.until, Seed: t.seed, Calm: t.calm})
 }
@@ -73,7 +73,7 @@ func turnFlags(t sim.Turn) string {
 	return text
 }
 
-// stateWords tell what was kept of a replica.
+// stateWords describes the saved state of a replica.
 func stateWords(s *sim.State) string {
 	switch {
 	case s.Path == "":

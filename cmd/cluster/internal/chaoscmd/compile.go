@@ -12,16 +12,16 @@ import (
 	"github.com/lockstep-raft/lockstep/fsm"
 )
 
-// largeModule is the size from which people notice the wait for the compiler.
+// largeModule is the size from which compilation takes noticeably long.
 const largeModule = 256 << 10
 
-// compiler compiles large modules into the cache that the replicas of a command share, and says what the user waits for. No time-out of
-// a replica or a simulation runs meanwhile. A failure ends nothing: the installation meets the same one.
+// compiler precompiles large modules into the cache that a command's replicas share, and prints its progress. No
+// timeout of a replica or simulation is running meanwhile. Errors are not fatal: the installation reports them again.
 type compiler struct {
 	cache   string
 	modules []workload.Module
 	say     func(string)
-	stop    <-chan struct{} // ends the waiting; nil never does
+	stop    <-chan struct{} // cancels the wait; may be nil
 
 	levels sync.Map // a *sync.Once for each canister.OptLevel
 }
@@ -42,7 +42,7 @@ func (c *compiler) compile(ctx context.Context, opt string) {
 func (c *compiler) await(ctx context.Context, m workload.Module, level canister.OptLevel) {
 	c.say(fmt.Sprintf("compiling %s (%.1f MB) at opt-level %s, once for all replicas", m.Name, float64(len(m.Wasm))/1e6, level))
 	ended := make(chan string, 1)
-	go func() { ended <- c.compileOne(m.Wasm, level) }() // the engine can't be interrupted: it ends with the process then
+	go func() { ended <- c.compileOne(m.Wasm, level) }() // not interruptible: if abandoned, it runs until the process exits
 	select {
 	case how := <-ended:
 		c.say(m.Name + " " + how)
@@ -60,7 +60,7 @@ func (c *compiler) stopped(ctx context.Context) bool {
 	}
 }
 
-// compileOne compiles a module as a new cluster would, and says how that ended.
+// compileOne compiles a module as a new cluster would, and returns a description of the result.
 func (c *compiler) compileOne(wasm []byte, level canister.OptLevel) string {
 	began := time.Now()
 	engine, err := canister.NewEngine(canister.EngineConfig{CacheDir: c.cache, OptLevel: level})

@@ -80,7 +80,7 @@ func (o *ownOptions) openData(ctx context.Context, c *cobra.Command) (s *datasou
 	if err != nil {
 		return nil, remove, err
 	}
-	remove = func() { _ = dir.Remove() } // the next command removes what stays
+	remove = func() { _ = dir.Remove() } // a later command removes any leftovers
 	s, err = datasource.Open(ctx, o.data, datasource.Options{Scratch: dir.Path,
 		Progress: func(step string) { cli.SetStep(c, step) }})
 	if err != nil {

@@ -181,7 +181,7 @@ func (o *drillOptions) runDrills(ctx context.Context, c *cobra.Command, chosen [
 	return nil
 }
 
-// check reports everything about the command line that makes no sense.
+// check validates the command line, and reports all errors at once.
 func (o *drillOptions) check(c *cobra.Command, args []string) error {
 	var errs []error
 	wrong := func(holds bool, format string, args ...any) {
@@ -237,7 +237,7 @@ func listDrills(w io.Writer, asJSON bool) error {
 	return t.Flush()
 }
 
-// worse is the code that says more: a violation above all, then a drill that broke, then one that is undecided.
+// worse returns the more severe exit code: a violation, then a drill that could not run, then an undecided one.
 func worse(a, b int) int {
 	rank := []int{cli.ExitOK, cli.ExitUndecided, cli.ExitFault, cli.ExitBad}
 	if slices.Index(rank, a) > slices.Index(rank, b) {
@@ -280,7 +280,7 @@ func (o *drillOptions) print(w io.Writer, r *drill.Result) error {
 	return nil
 }
 
-// quickPace describes how many drills a minute that was.
+// quickPace describes the throughput in drills per minute.
 func quickPace(n int, took time.Duration) string {
 	return fmt.Sprintf("%d drills in %.2fs: %.0f a minute", n, took.Seconds(), float64(n)/took.Minutes())
 }

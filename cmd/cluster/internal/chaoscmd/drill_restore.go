@@ -127,7 +127,7 @@ func (o *restoreOptions) run(c *cobra.Command) error {
 	return nil
 }
 
-// messages returns those that the flags name.
+// messages returns the messages that the flags specify.
 func (o *restoreOptions) messages(c *cobra.Command, s *workload.State, modules []workload.Module) (
 	messages []workload.Message, err error) {
 	if err := o.own.useState(c, s, modules); err != nil {
@@ -156,8 +156,8 @@ func (o *restoreOptions) messages(c *cobra.Command, s *workload.State, modules [
 // restoreJSON is the result's file in --out.
 const restoreJSON = "restore.json"
 
-// clearReport makes --out, and removes the report of an earlier drill: if this one is killed, an old verdict must not
-// pass for its own. It refuses the folder of a chaos run's report.
+// clearReport creates --out, and removes the report of an earlier drill: if this one is killed, the old verdict must
+// not be mistaken for its result. It rejects a directory that holds a chaos run's report.
 func (o *restoreOptions) clearReport() error {
 	if o.out == "" {
 		return nil

@@ -67,7 +67,7 @@ func (o *fuzzApplication) flags() string {
 		flagText("caller", o.caller) + flagText("limits", o.limits...)
 }
 
-// open reads what the flags name into cfg.
+// open reads the files that the flags name into cfg.
 func (o *fuzzApplication) open(c *cobra.Command, cfg *fuzz.Config, scratch string) (err error) {
 	if o.caller != "" {
 		if cfg.Owner, err = fsm.ParseCaller(o.caller); err != nil {
@@ -238,8 +238,8 @@ func initArgument(m *workload.Module, text string, principals map[string]string)
 	return argument(withPrincipals(text, principals), types, m.Interface != nil)
 }
 
-// untypedArgument encodes an upgrade's argument that does not fit the installation's types, with the error why not.
-// Candid does not describe upgrades, so the text's own types decide. It must then name the type of each number.
+// untypedArgument encodes an upgrade argument that does not match the install types; typed is the error from that
+// attempt. Candid does not describe upgrades, so the types are inferred from the text, which must annotate each number.
 func untypedArgument(text string, principals map[string]string, typed error) ([]byte, error) {
 	arg, err := candid.Encode(withPrincipals(text, principals), nil)
 	if err != nil {
@@ -291,7 +291,7 @@ func (o *fuzzApplication) openCalls(c *cobra.Command, cfg *fuzz.Config) (err err
 	return nil
 }
 
-// flagText returns a flag with each of its values that is not empty, as a command has them.
+// flagText returns command-line text that repeats a flag for each nonempty value.
 func flagText(flag string, values ...string) (text string) {
 	for _, v := range values {
 		if v != "" {

@@ -36,7 +36,7 @@ func newFuzzOutput(c *cobra.Command, o *fuzzOptions, cfg *fuzz.Config) *fuzzOutp
 	return &fuzzOutput{c: c, o: o, cfg: cfg, screen: cli.NewScreen(c.ErrOrStderr())}
 }
 
-// saves reports whether the command writes files. A replay does only if it is told where.
+// saves reports whether the command writes files. A replay does so only with --out.
 func (f *fuzzOutput) saves() bool { return len(f.o.replays) == 0 || f.c.Flags().Changed("out") }
 
 // begin checks that the result can be saved, and lists the canisters.
@@ -170,7 +170,7 @@ func saveSequence(dir string, v *fuzz.Failure) (string, error) {
 	}
 }
 
-// The most warnings, and lines of each one's example, that the terminal gets. The report has the others.
+// Limits on the warnings shown in the terminal, and on the lines of each one's example. The report has the rest.
 const (
 	shownWarnings     = 6
 	shownWarningLines = 4

@@ -99,7 +99,7 @@ could not be executed.`,
 	return c
 }
 
-// run does what the flags say and turns the verdict into an exit code.
+// run executes the command, and converts the verdict to an exit code.
 func (o *runOptions) run(c *cobra.Command) error {
 	config, err := o.config(c)
 	if err != nil {
@@ -120,7 +120,7 @@ func (o *runOptions) run(c *cobra.Command) error {
 	config.Stop = stop
 	config.Started = func(cluster *chaos.Cluster) {
 		out.started(cluster)
-		if cluster.Fresh() { // a continued one may have other limits, and so other code
+		if cluster.Fresh() { // an existing cluster may have other limits, and so other code
 			ahead := compiler{cache: cluster.ModuleCache(), modules: config.Modules, say: out.say, stop: stop}
 			ahead.compile(ctx, o.optLevel)
 		}
@@ -207,7 +207,7 @@ func (o *runOptions) config(c *cobra.Command) (chaos.RunConfig, error) {
 	}, nil
 }
 
-// check reports everything that is wrong with the flags by themselves, and draws a seed.
+// check validates the flags, reports all errors at once, and generates a seed if none is given.
 func (o *runOptions) check() error {
 	var errs []error
 	if o.nodes < 1 || o.nodes > chaos.MaxNodes {
@@ -247,7 +247,7 @@ func (o *runOptions) check() error {
 	return errors.Join(errs...)
 }
 
-// runWork is what clients do in a run: the modules to install, the canisters that the cluster may have already, the messages.
+// runWork is a run's workload: the modules to install, the canisters that may already exist, and the messages.
 type runWork struct {
 	modules  []workload.Module
 	needed   []string
@@ -256,7 +256,7 @@ type runWork struct {
 	onlyQueries bool
 }
 
-// makesNoRounds reports whether it is known before the start that no round will come. Canisters that the cluster has already may have timers.
+// makesNoRounds reports whether the run is known in advance to produce no rounds. Existing canisters may have timers.
 func (w runWork) makesNoRounds() bool {
 	return w.onlyQueries && len(w.needed) == 0 && !slices.ContainsFunc(w.modules, func(m workload.Module) bool { return m.Ticks })
 }
@@ -291,7 +291,7 @@ func (o *runOptions) work(c *cobra.Command) (runWork, error) {
 	}
 	work := runWork{messages: func(client int) workload.Messages { return w.Stream(o.seed, client, o.clients) }}
 	required := w.Canisters()
-	if chaos.HasCluster(o.data) { // which of them it has is known when it runs
+	if chaos.HasCluster(o.data) { // its canisters are known only once it runs
 		work.needed, required = required, nil
 	}
 	var err error
@@ -305,7 +305,7 @@ func (o *runOptions) work(c *cobra.Command) (runWork, error) {
 	return work, nil
 }
 
-// drawn makes messages of --call and --query.
+// drawn generates the workload from --call and --query.
 func (o *runOptions) drawn(given []workload.Module) (runWork, error) {
 	calls, err := o.own.parse(given)
 	if err != nil {
@@ -335,7 +335,7 @@ func (o *runOptions) probe(given []workload.Module) (runWork, error) {
 	o.workload = "every exported method with made-up arguments, by its Candid interface where it carries one"
 	updates := slices.ContainsFunc(modules, func(m workload.Module) bool { return len(m.Updates) > 0 })
 	return runWork{modules: modules, onlyQueries: !updates, messages: func(client int) workload.Messages {
-		p, _ := workload.Probe(modules, o.seed, client) // what could fail has been tried above
+		p, _ := workload.Probe(modules, o.seed, client) // it already succeeded above
 		return p
 	}}, nil
 }

@@ -14,7 +14,8 @@ import (
 	"github.com/lockstep-raft/lockstep/memstore"
 )
 
-// runOutput is what `cluster run` prints, in the order of the methods. ending may come at any time, from any goroutine.
+// runOutput prints the events of `cluster run`. Its methods are called in the order listed, except ending, which may be
+// called at any time from any goroutine.
 type runOutput interface {
 	started(*chaos.Cluster)
 	say(text string)
@@ -26,7 +27,7 @@ type runOutput interface {
 	verdict(*chaos.Verdict) error
 }
 
-// textOutput prints for people.
+// textOutput prints human-readable output.
 type textOutput struct {
 	options *runOptions
 	mu      sync.Mutex // guards what is printed
@@ -76,7 +77,7 @@ func (t *textOutput) installed(canisters []chaos.Canister) {
 	t.say(strings.Join(canisterLines(canisters), "\n"))
 }
 
-// parameters lists what the run was told or chose by itself.
+// parameters returns the run's settings, whether given or chosen automatically.
 func (o *runOptions) parameters() [][2]string {
 	length := "until Ctrl-C"
 	switch {
@@ -96,7 +97,7 @@ func (o *runOptions) parameters() [][2]string {
 	}
 }
 
-// ready tells what the replicas have chosen where they could.
+// ready prints the tracker and optimisation level that the replicas chose.
 func (t *textOutput) ready(e chaos.Equipment) {
 	t.mu.Lock()
 	defer t.mu.Unlock()
@@ -203,7 +204,7 @@ func (j *jsonOutput) started(c *chaos.Cluster) {
 	j.print(e)
 }
 
-// ready tells what the replicas have chosen where they could.
+// ready prints the tracker and optimisation level that the replicas chose.
 func (j *jsonOutput) ready(e chaos.Equipment) {
 	j.print(map[string]string{"event": "ready", "tracker": e.Tracker, "opt_level": e.OptLevel})
 }
