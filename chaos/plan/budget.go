@@ -23,14 +23,14 @@ type Budget struct {
 // Faults are grouped into episodes, separated by fault-free periods of at least Time.Window in which replicas repair
 // each other. With f = replicas − quorum:
 //
-//   - Faults that only stop, cut off or slow down replicas, or lose what was not synced, are always within the budget:
-//     they end, and the quiet ending is for everybody.
-//   - A replica is harmed when it may miss something that it has acknowledged. Abrupt wipes, silent loss in a log, and
-//     a crash that loses writes on a disk that lies about syncs harm without a warning: the only other replicas with a
-//     message may be the ones that lag. That may lose messages in any cluster.
-//   - Careful wipes, members that are replaced, and damage that a checksum shows harm with a warning. That is within
-//     the budget while the harmed replicas of an episode and the others that it impairs are at most f.
-//   - A replica whose log is damaged, or whose newest checkpoint is damaged twice in an episode, need not come back
+//   - Faults that only stop, partition or slow down replicas, or lose unsynced writes, are always within the budget:
+//     they end, and all replicas take part in the quiet period.
+//   - A replica is harmed when it may have lost acknowledged data. Abrupt wipes, silent loss in a log, and a crash that
+//     loses writes on a disk that lies about syncs harm without warning: the only other replicas with a message may be
+//     the ones that lag. That may lose messages in any cluster.
+//   - Careful wipes, member replacements and corruption that a checksum detects harm with a warning. That is within the
+//     budget while an episode harms or impairs at most f replicas in total.
+//   - A replica whose log is corrupted, or whose newest checkpoint is corrupted twice in an episode, need not recover
 //     unless it is wiped later. If there are more than f of those, the cluster may stall.
 func (p *Plan) Budget() Budget {
 	b := budget{plan: p, spare: len(p.Replicas) - Quorum(len(p.Replicas)), broken: map[int]bool{}}
