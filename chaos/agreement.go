@@ -96,7 +96,7 @@ func (d *Disagreement) String() string {
 
 // NewAgreement returns an Agreement with no reports.
 //
-// Preconditions: between 1 and MaxReplicas replicas.
+// Preconditions: there are 1 to MaxReplicas replicas.
 func NewAgreement(c AgreementConfig) *Agreement {
 	if len(c.Replicas) < 1 || len(c.Replicas) > MaxReplicas {
 		panic(fmt.Sprintf("chaos: agreement of %d replicas, 1 to %d are possible", len(c.Replicas), MaxReplicas))

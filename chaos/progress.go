@@ -70,7 +70,7 @@ func progressOf(views []ReplicaView, processes []ProcessStatus) Progress {
 // replicasALine is how many replicas fit into a line of 80 columns.
 const replicasALine = 3
 
-// Lines describes the progress for people: a line about the cluster, and the replicas, three to a line.
+// Lines formats the progress: one line about the cluster, then the replicas, three to a line.
 func (p Progress) Lines() []string {
 	lines := []string{fmt.Sprintf("%.1fs  %s rounds/s  %s msg/s  p50 %s p99 %s  %s compared  ckpt %d",
 		p.Elapsed.Seconds(), number(uint64(p.RoundsPerSecond+0.5)), number(uint64(p.MessagesPerSecond+0.5)),

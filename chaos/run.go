@@ -33,8 +33,8 @@ type RunConfig struct {
 	Clients  int
 	// Duration is how long the clients run; 0 means until Rounds or Stop.
 	Duration time.Duration
-	// Rounds ends the run when so many rounds were run; 0 means no such end. Without a Duration, half a minute without a round ends
-	// the run too, as undecided.
+	// Rounds ends the run after this many rounds; 0 means no limit. Without a Duration, half a minute without a round
+	// also ends the run, as undecided.
 	Rounds uint64
 	// Stop ends the run early when it is closed; the run is judged all the same.
 	Stop <-chan struct{}

@@ -10,7 +10,7 @@ import (
 	"github.com/lockstep-raft/lockstep/fsm"
 )
 
-// Write prints the verdict as people read it: the traffic, a table of the replicas, the sentence.
+// Write prints the verdict as text: the traffic, a table of the replicas, and the sentence.
 func (v Verdict) Write(w io.Writer) error {
 	var b strings.Builder
 	v.writeTraffic(&b)

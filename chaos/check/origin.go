@@ -50,8 +50,8 @@ func (m *Moment) written(use *history.Event) *history.Event {
 	})
 }
 
-// restored finds the checkpoint behind an entry that went wrong. It is one in the violation's evidence, or one that a replica in the evidence has
-// restored, if the replica has written none of its own since.
+// restored returns the checkpoint that a faulty entry was applied on: one in the violation's evidence, or one that a
+// replica in the evidence restored, if it has written none of its own since.
 func (m *Moment) restored() *history.Event {
 	for _, v := range m.Violation.Evidence {
 		e := m.last(func(e *history.Event) bool {

@@ -50,7 +50,7 @@ type Suite struct {
 	early string
 }
 
-// running is a checker at work.
+// running is an active checker and the violation that it found, if any.
 type running struct {
 	entry
 	checker
@@ -138,7 +138,7 @@ func (s *Suite) absent(f *Finding, v *Violation) {
 	f.State, f.Reason = Open, "the history has no end, and until it breaks off "+v.Sentence
 }
 
-// excuses reports whether the plan admits a violation of the checker.
+// excuses reports whether the plan allows a violation of the checker.
 func (s *Suite) excuses(e *entry) bool {
 	return e.losable && s.cfg.Header.MayLose || e.stallable && s.cfg.Header.MayStall
 }

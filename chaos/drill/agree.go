@@ -100,7 +100,7 @@ func (r *rig) meet(m *meeting) bool {
 		if s.Round != m.round {
 			s.Root = r.rootAt(i, m.round)
 		}
-		if s.Root == "" { // it went on from a later checkpoint
+		if s.Root == "" { // it resumed from a later checkpoint
 			m.round = 0
 			return false
 		}

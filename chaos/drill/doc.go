@@ -13,7 +13,7 @@
 //
 //   - The user's data is only read (package datasource).
 //   - A drill passes only if every replica reached the same round with the same root. Every root reported on the way must equal
-//     the root from an undisturbed replay of the log. The disaster must have happened: a checkpoint was set aside, a kill hit a
+//     the root from an undisturbed replay of the log. The disaster must have happened: a checkpoint was quarantined, a kill hit a
 //     temporary folder, or the disk was full. A disaster that could not be brought about is undecided
 //     or skipped, with the reason, never passed.
 //   - The first replica is the archive: it keeps its whole log, is never wiped, and its log is never damaged.

@@ -154,7 +154,8 @@ func skipped(format string, args ...any) error {
 	return &outcomeError{Skipped, fmt.Sprintf(format, args...)}
 }
 
-// Run runs one drill. It leaves nothing behind but the folder of one that did not pass, which Result.Folder names.
+// Run runs one drill. It removes the drill's directory unless that holds evidence, in which case Result.Folder names
+// it.
 func Run(ctx context.Context, d Drill, c Config) Result {
 	began := time.Now()
 	r, err := openRig(ctx, d.Name, c)

@@ -23,7 +23,7 @@ import (
 // archive is the replica that keeps its whole log.
 const archive = 0
 
-// Rounds between two checkpoints, and entries kept behind one.
+// The rounds between two checkpoints, and the log entries kept before a checkpoint.
 const (
 	checkpointEvery = 16
 	trailingLogs    = 4

@@ -82,7 +82,7 @@ type Report struct {
 	Known    uint64 `json:"known"`
 	// LastAttested is the newest attested round. Later rounds may not have been committed.
 	LastAttested fsm.RoundNumber `json:"last_attested"`
-	// Checkpoints are those of Config.Checkpoints that lie on the way or could not be used.
+	// Checkpoints reports on those of Config.Checkpoints that the replay passed or could not use.
 	Checkpoints []CheckpointReport `json:"checkpoints"`
 	Elapsed     time.Duration      `json:"elapsed_ns"`
 	// Finding is the first difference; nil if there is none.
