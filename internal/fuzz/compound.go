@@ -193,8 +193,11 @@ func (r *runner) rest() error {
 	}
 	gap := time.Second
 	for round := 0; ; round++ {
-		if err := r.runTasks(); err != nil || len(r.flights) > 0 {
-			return err // calls that never end leave nothing to judge
+		if err := r.runTasks(); err != nil {
+			return err
+		}
+		if len(r.flights) > 0 {
+			return r.reportEndless()
 		}
 		failed, err := r.checkAtRest()
 		if err != nil || len(failed) == 0 {

@@ -88,10 +88,11 @@ const (
 	ProblemTrap      Problem = "traps"
 	ProblemFuel      Problem = "fuel"
 	ProblemMemory    Problem = "memory"
+	ProblemCalls     Problem = "calls"
 )
 
 // Warnings lists the problems that Config.FailOn can name.
-var Warnings = []Problem{ProblemTrap, ProblemFuel, ProblemMemory}
+var Warnings = []Problem{ProblemTrap, ProblemFuel, ProblemMemory, ProblemCalls}
 
 // Technique is a part of the search that makes it faster than blind generation.
 type Technique string

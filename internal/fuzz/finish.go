@@ -45,6 +45,9 @@ func (s *search) finish(ctx context.Context, result *Result) error {
 		if f.trace.size() > 1 && f.fuel < heavyFuel {
 			var err error
 			work := warningWork + min(4*stepWork*uint64(f.trace.size()), violationWork/8) // a few runs of a long one
+			if f.problem == ProblemCalls {
+				work = violationWork // each run makes maxDrain deliveries
+			}
 			if f, _, err = shrink(r, f, work, stop); err != nil {
 				return err
 			}

@@ -35,7 +35,6 @@ type profile struct {
 	choices [choices]int
 	// methods has a weight for each cost center.
 	methods []int
-	callers [][]byte
 	// The percentages of deliveries or executions that get each fault.
 	rejects, timeouts, traps, full int
 }
@@ -44,7 +43,7 @@ type profile struct {
 type generator struct {
 	valuer
 	profile
-	// callers are all principals that call.
+	// allCallers are all principals that call.
 	allCallers [][]byte
 	candidates []*method
 	scratch    []int

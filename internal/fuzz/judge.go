@@ -37,7 +37,7 @@ type judge struct {
 	// wanted reports whether a failure ends the sequence. warn, if not nil, receives the others.
 	wanted func(*failure) bool
 	warn   func(*failure)
-	// only, if not nil, is the one failure that matters. Other properties are not asked.
+	// only, if not nil, is the one failure that matters. Other invariants are not asked.
 	only *key
 
 	// changed and changedAll name the canisters whose invariants have to be asked again.
@@ -124,7 +124,8 @@ func isComposite(c *fsm.ExploredCanister, m *method) bool {
 	return kind == program.CompositeQuery
 }
 
-// checkAtRest returns the wanted failures of the properties at rest.
+// checkAtRest returns the failures of the properties at rest. They decide whether timers run, so it asks all of them,
+// whichever failure is wanted.
 func (r *runner) checkAtRest() (failed []*failure, err error) {
 	for i := range r.canisters {
 		release := r.releaseOf(&r.canisters[i])
@@ -133,7 +134,7 @@ func (r *runner) checkAtRest() (failed []*failure, err error) {
 			if err != nil {
 				return nil, err
 			}
-			if f != nil && r.wanted(f) {
+			if f != nil {
 				failed = append(failed, f)
 			}
 		}
@@ -146,7 +147,7 @@ var propertyArg = []byte(property.Arg)
 // check asks one property. It returns nil unless the property fails.
 func (r *runner) check(p *method, problem Problem) (*failure, error) {
 	k, count := key{problem, p.canister, p.name}, &r.stats.centers[p.center]
-	if r.only != nil && *r.only != k {
+	if r.only != nil && *r.only != k && problem != ProblemAtRest {
 		return nil, nil
 	}
 	if count.unanswered && r.paused(p.center) {
@@ -158,6 +159,9 @@ func (r *runner) check(p *method, problem Problem) (*failure, error) {
 		return nil, err
 	}
 	verdict, reason := property.Judge(result)
+	if err != nil || result.Status == fsm.StatusOutOfFuel {
+		count.slow = true
+	}
 	if isComposite(r.named(p.canister), p) && slices.ContainsFunc(r.canisters, notRunning) {
 		verdict = property.Unknown // it may have asked a stopped canister
 	}
@@ -171,6 +175,15 @@ func (r *runner) check(p *method, problem Problem) (*failure, error) {
 		return nil, nil
 	}
 	return &failure{key: k, subject: p.String(), reason: reason}, nil
+}
+
+// reportEndless warns of the calls that are left when the application should be at rest.
+func (r *runner) reportEndless() error {
+	f := &r.flights[0]
+	caller := r.idName(f.key.From)
+	r.report(&failure{key: key{ProblemCalls, caller, ""}, subject: "the calls of " + caller,
+		reason: "do not end: the last is " + methodText(f.canister, f.method), fuel: maxDrain * stepWork})
+	return r.verdict()
 }
 
 func notRunning(c fsm.ExploredCanister) bool { return c.Life != fsm.Running }

@@ -192,3 +192,34 @@ func TestShrinkingJoinsJumpsOfTime(t *testing.T) {
 		t.Errorf("shrunk to %q: %v", target.lines(f.trace.steps()), err)
 	}
 }
+
+// The timer only runs because the property at rest is false, and its third run breaks the invariant.
+func TestViolationOnTheWayToRestIsConfirmed(t *testing.T) {
+	const soon = `(drop (call $timer (i64.add (call $time) (i64.const 1000000000))))`
+	app := watModule(t, "app", pong, `(func (export "canister_init") `+soon+`)
+		(func (export "canister_global_timer") (call $inc) `+soon+`)
+		(func (export "canister_query at_rest_done") (call $answer (i32.gt_u (global.get $x) (i32.const 5))))
+		(func (export "canister_query invariant_few") (call $answer (i32.lt_u (global.get $x) (i32.const 3))))`)
+	wantVerdict(t, searched(t, Config{}, app), Violation, "invariant_few is false")
+}
+
+func TestCallsThatNeverEndAreNotFine(t *testing.T) {
+	const retry = `(table funcref (elem $again $again))
+		(func $again (param i32) (local $n i32)
+			(loop $work (br_if $work (i32.lt_u (local.tee $n (i32.add (local.get $n) (i32.const 1))) (i32.const 9000))))
+			(drop (call $call (i32.const 1))))
+		(func (export "canister_update go")
+			(if (i32.eq (call $word) (i32.const 7)) (then (call $again (i32.const 0)))))`
+	atRest := `(func (export "canister_query at_rest_true") (call $answer (i32.const 1)))`
+	cfg := Config{Steps: 30_000}
+	wantVerdict(t, searched(t, cfg, watModule(t, "app", pong, retry, atRest)), Undecided, "calls of app do not end")
+}
+
+func TestReplayNeedsAnAnswerAtItsEnd(t *testing.T) {
+	app := limited(watModule(t, "app", increment, `(func (export "canister_query invariant_walk")
+		(if (i32.gt_u (global.get $x) (i32.const 4)) (then `+endless+`))
+		(call $answer (i32.const 1)))`), "Fuel=1000000")
+	target := newTestTarget(t, Config{}, app)
+	wantVerdict(t, replayedText(t, target, "user1 calls app.inc times 4"), Held, "")
+	wantVerdict(t, replayedText(t, target, "user1 calls app.inc times 5"), Undecided, "invariant_walk had no answer")
+}

@@ -57,6 +57,19 @@ func (t *Target) replay(ctx context.Context, engine *canister.Engine, s *Sequenc
 	return out, err
 }
 
+// unanswered returns the properties that did not judge the final state of a replay.
+func (t *Target) unanswered(out *replayed) (names []string) {
+	for _, a := range t.apps {
+		for _, p := range a.last.properties() {
+			restless := out.unfinished && slices.Contains(a.last.atRest, p)
+			if out.failure == nil && (restless || out.stats.centers[p.center].unanswered) {
+				names = append(names, oneLine(p.String()))
+			}
+		}
+	}
+	return names
+}
+
 // Replay applies saved sequences, each to a new machine, and judges all properties. It does not search.
 func (t *Target) Replay(ctx context.Context, sequences []*Sequence) (*Result, error) {
 	began := time.Now()
@@ -74,7 +87,8 @@ func (t *Target) Replay(ctx context.Context, sequences []*Sequence) (*Result, er
 		total.add(out.stats)
 		result.Steps += out.executed
 		result.Replays = append(result.Replays, Replay{File: s.Name, Steps: len(s.steps), Skipped: out.skipped,
-			Failed: out.failure != nil, Unfinished: out.unfinished && out.failure == nil, Events: out.events})
+			Failed: out.failure != nil, Unfinished: out.unfinished && out.failure == nil, Events: out.events,
+			Unanswered: t.unanswered(&out)})
 		if out.failure != nil {
 			f := t.describe(out.failure)
 			f.File, f.Events, f.Confirmed = s.Name, out.events, true

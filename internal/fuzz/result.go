@@ -81,8 +81,10 @@ type Replay struct {
 	Skipped int  `json:"skipped"`
 	Failed  bool `json:"failed"`
 	// Unfinished reports that the application's calls did not end.
-	Unfinished bool    `json:"unfinished,omitempty"`
-	Events     []Event `json:"events"`
+	Unfinished bool `json:"unfinished,omitempty"`
+	// Unanswered are the properties that had no answer in the final state.
+	Unanswered []string `json:"unanswered,omitempty"`
+	Events     []Event  `json:"events"`
 }
 
 // CanisterResult says what was tested of one canister.

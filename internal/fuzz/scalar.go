@@ -193,6 +193,9 @@ func (v *valuer) principal() []byte {
 	case fromFresh:
 		return append(binary.LittleEndian.AppendUint64(nil, v.Uint64()), 2)
 	}
+	if len(v.callers) > 0 && v.chance(60) { // so that a receiver goes on to act
+		return pick(v, v.callers)
+	}
 	return v.r.users[v.logUniform(1, 4)-1].bytes
 }
 

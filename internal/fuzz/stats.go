@@ -21,11 +21,13 @@ type Counts struct {
 	Why string `json:"why,omitempty"`
 
 	unanswered bool // the last check of a property got no answer
+	slow       bool // some check was too slow
 }
 
 func (c *Counts) add(other *Counts) {
 	c.Calls, c.Succeeded = c.Calls+other.Calls, c.Succeeded+other.Succeeded
 	c.Served, c.Unknown = c.Served+other.Served, c.Unknown+other.Unknown
+	c.slow = c.slow || other.slow
 	if c.Why == "" {
 		c.Why = other.Why
 	}

@@ -13,8 +13,10 @@ type strategy struct {
 	run  func(*worker) error
 }
 
-// shortWork bounds an ordinary sequence, and seedWork one from the corpus folder or the workload.
+// shortWork bounds an ordinary sequence, and seedWork one from the corpus folder or the workload. restWork is
+// enough to tell calls and timers that never end from slow ones.
 const (
+	restWork  = 10 * maxDrain * stepWork
 	shortWork = 400_000_000
 	seedWork  = 2_000_000_000
 )

@@ -29,6 +29,8 @@ type valuer struct {
 	r *runner
 	// weights are those of the sources in the current sequence.
 	weights [sources]int
+	// callers are the principals that call in the current sequence.
+	callers [][]byte
 	// canister is the callee of the current argument, and room bounds the values that it may still get.
 	canister string
 	room     int

@@ -90,7 +90,10 @@ func (t *Target) addNotes(r *Result) {
 			note("%s ran without guidance: it has no memory, or is too large for probes.", c.Name)
 		}
 		for _, p := range c.Properties {
-			if p.Calls > 0 && p.Unknown > p.Calls/100 {
+			if p.slow {
+				note("%s.%s was too slow to answer in some states, which were not judged (%d of %d checks).", c.Name,
+					p.Name, p.Unknown, p.Unknown+p.Calls)
+			} else if p.Calls > 0 && p.Unknown > p.Calls/100 {
 				note("%s.%s had no answer in %d of %d checks.", c.Name, p.Name, p.Unknown, p.Unknown+p.Calls)
 			}
 		}
@@ -156,6 +159,20 @@ func (t *Target) undecided(r *Result) string {
 			" seldom or never answered: too slow, or the application never came to rest"
 	case r.Replays == nil && properties == 0 && upgrades == 0 && len(t.cfg.FailOn) == 0:
 		return "nothing was judged: the application has no property, and no upgrade succeeded"
+	}
+	return t.unjudgedState(r)
+}
+
+// unjudgedState describes a final state that a property could not judge, or returns "".
+func (t *Target) unjudgedState(r *Result) string {
+	for _, p := range r.Replays {
+		if len(p.Unanswered) > 0 {
+			return strings.Join(p.Unanswered, ", ") + " had no answer at the end of " + oneLine(p.File)
+		}
+	}
+	i := slices.IndexFunc(r.Warnings, func(f *Failure) bool { return f.Problem == ProblemCalls })
+	if i >= 0 && slices.ContainsFunc(t.apps, func(a *app) bool { return len(a.last.atRest) > 0 }) {
+		return r.Warnings[i].Sentence() + ", so the properties at rest could not be judged"
 	}
 	return ""
 }

@@ -55,6 +55,8 @@ type worker struct {
 	firstPages uint64
 	// until is the work at which the current sequence ends.
 	until uint64
+	// restPaidAt is the work from which coming to rest may take restWork again.
+	restPaidAt uint64
 	// lastEdge is the work at which the newest edge was taken.
 	lastEdge uint64
 	// spent is the work of each strategy, divided by its share.
@@ -166,6 +168,11 @@ func (w *worker) sequence(work uint64, run func() error) error {
 func (w *worker) step(s step) error {
 	if s.action == actCall && w.saves() {
 		w.beforeCall = new(w.save())
+	}
+	if s.action == actRest && w.work >= w.restPaidAt {
+		before := w.work
+		w.until = max(w.until, w.work+restWork)
+		defer func() { w.restPaidAt = w.work + creditShare*(max(w.work-before, shortWork)-shortWork) }()
 	}
 	w.coverage.novelty = nothingNew
 	switch err := w.apply(s); {

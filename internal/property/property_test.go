@@ -25,7 +25,8 @@ func TestFind(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	exports := Exports{Updates: []string{"at_rest_update", "put"}, Queries: []string{"invariant_plain", "invariant_alias",
+	exports := Exports{Updates: []string{"at_rest_update", "put"},
+		Queries: []string{"invariant_plain", "invariant_alias",
 		"at_rest_composite", "invariant_arg", "invariant_opt", "invariant_two", "invariant_undescribed", "invariants"}}
 	update := Ignored{"at_rest_update", "it is an update, not a query"}
 	want := Set{
@@ -40,6 +41,13 @@ func TestFind(t *testing.T) {
 	}
 	if got := Find(exports, nil); got.Len() != 7 || !reflect.DeepEqual(got.Ignored, []Ignored{update}) {
 		t.Errorf("without Candid: got %v, want all 7 queries with a property's name", got)
+	}
+}
+
+func TestFindListsCamelCase(t *testing.T) {
+	got := Find(Exports{Queries: []string{"invariantSum", "atRestDone", "invariants"}}, nil)
+	if got.Len() != 0 || len(got.Ignored) != 2 {
+		t.Errorf("got %v, want two ignored methods", got)
 	}
 }
 
@@ -71,7 +79,8 @@ func TestJudge(t *testing.T) {
 		{fsm.Result{Status: fsm.StatusRefused, Text: "it is stopped"}, Unknown, "it is stopped"},
 	} {
 		if v, reason := Judge(c.result); v != c.verdict || !strings.Contains(reason, c.reason) {
-			t.Errorf("Judge(%s %q) = %v, %q; want %v, %q", c.result.Status, c.result.Reply, v, reason, c.verdict, c.reason)
+			t.Errorf("Judge(%s %q) = %v, %q; want %v, %q", c.result.Status, c.result.Reply, v, reason, c.verdict,
+				c.reason)
 		}
 	}
 }
@@ -93,10 +102,12 @@ func TestInits(t *testing.T) {
 		{two, []string{"(5)"}, nil, "want NAME=VALUE, where NAME is one of peer, app"},
 		{two, []string{"(record { a = 1 })"}, nil, "want NAME=VALUE"},
 		{two, []string{"app=1", "app=2"}, nil, "module app has two values"},
-		{two, []string{"app=${bank}"}, nil, `"${bank}" in the argument of app names no canister: want one of app, peer`},
+		{two, []string{"app=${bank}"}, nil,
+			`"${bank}" in the argument of app names no canister: want one of app, peer`},
 	} {
 		got, err := Inits(c.values, c.modules, Principals(c.modules))
-		if (err != nil) != (c.err != "") || err != nil && !strings.Contains(err.Error(), c.err) || !maps.Equal(got, c.want) {
+		if (err != nil) != (c.err != "") || err != nil && !strings.Contains(err.Error(), c.err) ||
+			!maps.Equal(got, c.want) {
 			t.Errorf("Inits(%q, %q) = %q, %v; want %q, %q", c.values, c.modules, got, err, c.want, c.err)
 		}
 	}

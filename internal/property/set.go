@@ -2,6 +2,7 @@ package property
 
 import (
 	"maps"
+	"regexp"
 	"slices"
 	"strings"
 
@@ -52,6 +53,10 @@ func Find(exports Exports, service *candid.Description) Set {
 	for _, name := range slices.Compact(names) {
 		invariant := strings.HasPrefix(name, InvariantPrefix)
 		if !invariant && !strings.HasPrefix(name, AtRestPrefix) {
+			if camelCase.MatchString(name) {
+				s.Ignored = append(s.Ignored, Ignored{Method: name,
+					Why: "its name must begin with invariant_ or at_rest_"})
+			}
 			continue
 		}
 		switch why := exports.whyIgnored(name, described[name]); {
@@ -65,6 +70,9 @@ func Find(exports Exports, service *candid.Description) Set {
 	}
 	return s
 }
+
+// camelCase matches names that were probably meant as properties.
+var camelCase = regexp.MustCompile(`^(invariant|atRest)[A-Z_]`)
 
 // whyIgnored returns why a method cannot be a property, or "" if it can. m is nil if its type is unknown.
 func (e Exports) whyIgnored(name string, m *candid.Method) string {

@@ -29,6 +29,8 @@ type fuzzApplication struct {
 	caller, data, workload string
 
 	canisters []fuzz.Canister
+	// principals are those of the users and the canisters, by name.
+	principals map[string]string
 	// notes are those of --data.
 	notes []string
 }
@@ -153,7 +155,8 @@ func (o *fuzzApplication) openModules(c *cobra.Command, next fsm.CanisterID) err
 	return nil
 }
 
-// perCanister calls do for each canister that a repeatable flag has a value for. With one canister, NAME= is optional.
+// perCanister calls do for each canister that a repeatable flag has a value for. With one canister, NAME= is optional,
+// and the whole value of --init is the argument, as in cluster run.
 func (o *fuzzApplication) perCanister(flag string, values []string, do func(*fuzz.Canister, string) error) error {
 	var names []string
 	for _, c := range o.canisters {
@@ -161,7 +164,7 @@ func (o *fuzzApplication) perCanister(flag string, values []string, do func(*fuz
 	}
 	assigned, err := property.ByModule(values, names)
 	for _, name := range slices.Sorted(maps.Keys(assigned)) {
-		if value := assigned[name]; err == nil && len(names) == 1 {
+		if value := assigned[name]; err == nil && len(names) == 1 && flag != "init" {
 			err = do(o.canister(name), strings.TrimPrefix(value, name+"="))
 		} else if err == nil {
 			err = do(o.canister(name), value)
@@ -179,6 +182,7 @@ func (o *fuzzApplication) describe(c *cobra.Command, owner []byte) error {
 	for _, c := range o.canisters {
 		principals[c.Name] = canister.PrincipalText(canister.Principal(uint64(c.ID)))
 	}
+	o.principals = principals
 	return errors.Join(
 		o.perCanister("did", o.dids, func(k *fuzz.Canister, path string) error {
 			d, err := cli.ReadInterface(c, path)
@@ -265,8 +269,14 @@ func (o *fuzzApplication) openCalls(c *cobra.Command, cfg *fuzz.Config) (err err
 	if len(modules) == 0 {
 		return fmt.Errorf("--data %s has no canister", o.data)
 	}
-	if cfg.Calls, err = (&ownOptions{calls: o.calls, queries: o.queries}).parse(modules); err != nil ||
-		o.workload == "" {
+	resolved := func(texts []string) (out []string) {
+		for _, text := range texts {
+			out = append(out, withPrincipals(text, o.principals))
+		}
+		return out
+	}
+	own := &ownOptions{calls: resolved(o.calls), queries: resolved(o.queries)}
+	if cfg.Calls, err = own.parse(modules); err != nil || o.workload == "" {
 		return err
 	}
 	text, err := cli.ReadLimited(c, o.workload, workload.MaxBytes)
