@@ -72,8 +72,8 @@ type Options struct {
 	// Workers bounds the canisters that run concurrently. Procs is the GOMAXPROCS of the process; simulated replicas
 	// share one process and ignore it.
 	Workers, Procs int
-	// Checkpoint is the number of rounds between two checkpoints, Kept how many are kept, Trailing the log entries kept
-	// behind a checkpoint.
+	// Checkpoint is the number of rounds between checkpoints, Kept the number of checkpoints retained, and Trailing the
+	// number of log entries retained after compaction.
 	Checkpoint, Kept, Trailing int
 	// Messages and Bytes bound a round that this replica proposes as leader. Inflight bounds the rounds in flight.
 	Messages, Bytes, Inflight int

@@ -6,7 +6,7 @@ import (
 	"github.com/lockstep-raft/lockstep/chaos/plan"
 )
 
-// armed is a crash that waits for a step.
+// armed is a crash that fires when the replica reaches a step.
 type armed struct {
 	ground.Trap
 	fault int

@@ -121,7 +121,7 @@ const (
 	memoryGoal = 1 << 30
 )
 
-// Exit codes of a child that gives no answer.
+// Exit codes of a child that returns no result.
 const (
 	exitBroken  = 3
 	exitTooLong = 4

@@ -49,7 +49,7 @@ type life struct {
 	// led is the term that the replica has led, until it hears from a newer leader.
 	led atomic.Uint64
 
-	// recording is held for reading while an event is recorded, for writing while the life ends.
+	// recording is held for reading while an event is recorded, for writing while the incarnation ends.
 	recording sync.RWMutex
 	gone      bool
 

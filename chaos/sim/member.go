@@ -287,7 +287,7 @@ func (m *member) crash(l *life, power plan.Power, fault int) bool {
 	return true
 }
 
-// settled waits until the replica is down, whatever another fault wants meanwhile.
+// settled waits until the replica is down, stopping it again if another fault restarts it.
 func (m *member) settled() {
 	for m.current() != nil {
 		m.want(false, false)

@@ -111,7 +111,7 @@ func (c *cluster) dispensable(n int, given <-chan struct{}) (release func(), ok 
 	return c.spare(n, given, func(m *member) bool { return c.whole(m) && c.knowsOthers(m, n) })
 }
 
-// whole reports whether a replica is up, a member, has what it acknowledged and could start from it.
+// whole reports whether a replica is up, is a member, holds what it acknowledged and could restart from it.
 func (c *cluster) whole(m *member) bool {
 	m.mu.Lock()
 	defer m.mu.Unlock()

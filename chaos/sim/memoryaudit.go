@@ -44,7 +44,7 @@ func (l *life) auditFailed(e *fsm.AuditError) history.Event {
 	return history.Event{Kind: history.Diverged, Round: uint64(e.Round), Text: e.Error()}
 }
 
-// seizeAudited adds the last states of replicas that their audits had ended before seize could ask them.
+// seizeAudited adds the last states of replicas that a failed audit stopped before seize could capture them.
 func (c *cluster) seizeAudited() {
 	for _, m := range c.members {
 		f := m.failedAudit.Load()

@@ -134,7 +134,8 @@ func (l *life) applied(entry *raft.Log, data []byte, result *fsm.RoundResult) {
 	}
 }
 
-// executed records a message that was answered. One whose canister waited for others counts as run in the round that answered it.
+// executed records an answered message. One that awaited other canisters counts as executed in the round that answered
+// it.
 func (l *life) executed(index uint64, round fsm.RoundNumber, slot uint32, id messageID, r *fsm.Result) {
 	l.m.c.ran.ran(l.m.number, round, id.message, r)
 	if r.Status == fsm.StatusOutOfFuel {

@@ -17,7 +17,7 @@ import (
 	"github.com/lockstep-raft/lockstep/snapshot"
 )
 
-// MaxStateBytes bounds the stored state that a simulation starts from: each checkpoint on its way to a replica is held
+// MaxStateBytes bounds the stored state that a simulation starts from: each checkpoint in transit to a replica is held
 // in memory.
 const MaxStateBytes = 512 << 20
 

@@ -230,7 +230,7 @@ func (p *Pool) run(ctx context.Context, o *Outcome) (err error) {
 	return err
 }
 
-// died judges a child that gave no answer.
+// died produces the verdict for a child that exited without a result.
 func (o *Outcome) died(err error) error {
 	what, ok := panicText(o.Output)
 	switch {

@@ -52,7 +52,7 @@ type Options struct {
 	incidents io.Writer // see incidents.go; may be nil
 }
 
-// Result is what a run ends with.
+// Result is the outcome of a run.
 type Result struct {
 	Verdict check.Verdict
 	// Causes are what Seams.Causes has found.
@@ -63,7 +63,7 @@ type Result struct {
 	Simulated, Real, CPU time.Duration
 	// Faults counts the faults that began, Struck those that had an effect, Commits the committed rounds.
 	Faults, Struck, Commits uint64
-	// Ahead is how far the time of rounds was ahead of the right time when the faults had ended.
+	// Ahead is how far the time of rounds was ahead of the true time when the faults had ended.
 	Ahead time.Duration
 	// States are the replicas' states when the run ended at its Turn.
 	States []State `json:",omitempty"`
@@ -164,7 +164,7 @@ func Run(ctx context.Context, p *plan.Plan, o Options, done func(Result, error))
 // overtime bounds the virtual time beyond the plan's, spent on the first election and on unanswered calls.
 const overtime = 5 * time.Minute
 
-// quietSteps are the steps of the quiet ending, each of which may last as long as the plan says: settle, audit and converge.
+// quietSteps is the number of steps in the quiet period (settle, audit and converge). Each may last Time.Quiet.
 const quietSteps = 3
 
 func newCluster(p *plan.Plan, o Options) (*cluster, error) {
@@ -203,7 +203,7 @@ func newCluster(p *plan.Plan, o Options) (*cluster, error) {
 	return c, c.importState()
 }
 
-// headerOf is the header of the history of a plan's runs, whose clients send the load.
+// headerOf returns the history header for runs of a plan with the given load.
 func headerOf(p *plan.Plan, load *workload.Load) history.Header {
 	budget := p.Budget()
 	return history.Header{Format: 1, Replicas: len(p.Replicas), Seed: p.Seed, Plan: history.DigestOf([]byte(p.String())), Layer: "sim",
@@ -313,7 +313,7 @@ func (c *cluster) run() {
 	c.record(history.Event{Kind: history.Ended})
 }
 
-// heal ends everything that the plan may have left.
+// heal disarms pending crashes and restarts all replicas.
 func (c *cluster) heal() {
 	for _, m := range c.members {
 		m.arm(nil)
@@ -322,7 +322,7 @@ func (c *cluster) heal() {
 	c.record(history.Event{Kind: history.Healed})
 }
 
-// converge waits until all replicas have applied the same, for as long as the quiet ending lasts.
+// converge waits up to Time.Quiet until all replicas have applied the newest round.
 func (c *cluster) converge() {
 	deadline := time.Now().Add(c.plan.Time.Quiet)
 	for time.Now().Before(deadline) && !c.level() {

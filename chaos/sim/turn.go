@@ -46,7 +46,7 @@ func decodeTurn(text string) (t Turn, err error) {
 	return t, err
 }
 
-// awaitTurn has the run take its turn when it is time. end ends the run.
+// awaitTurn schedules the run's turn. end stops the run.
 func (c *cluster) awaitTurn(end func()) {
 	at := c.opts.Turn.At
 	if at == 0 {
@@ -176,7 +176,7 @@ func newest(kept map[uint64][]*witness, node int) (found *witness) {
 	return found
 }
 
-// takeStates moves what a child has written to where it was wanted.
+// takeStates copies the states that a child wrote to Job.States.
 func (o *Outcome) takeStates(from string) error {
 	if o.States == "" {
 		return nil
@@ -199,7 +199,7 @@ func (o *Outcome) takeStates(from string) error {
 	return nil
 }
 
-// stopped is the verdict of a run that ended at its turn, unless something was wrong by then.
+// stopped returns the verdict of a run that stopped at its turn: undecided, unless there was a violation.
 func (t Turn) stopped(v check.Verdict) check.Verdict {
 	if v.Judgement == check.Violated {
 		return v

@@ -117,7 +117,7 @@ func openedBehind(r io.ReadCloser) *raft.SnapshotMeta {
 	}
 }
 
-// watchedSink is a checkpoint on its way to the disk.
+// watchedSink records a checkpoint as it is written.
 type watchedSink struct {
 	raft.SnapshotSink
 	life        *life
@@ -126,7 +126,7 @@ type watchedSink struct {
 	done        bool
 }
 
-// WriteState is what the state machine looks for in a sink.
+// WriteState implements the optional sink method that the state machine uses.
 func (w *watchedSink) WriteState(s snapshot.State) error {
 	if err := w.life.m.faults.Stall(w.life.dead); err != nil {
 		return err

@@ -126,7 +126,7 @@ func (w *workplace) remove() error {
 	return os.RemoveAll(w.dir)
 }
 
-// headless leaves out the first line that it is given: the history has one already.
+// headless drops the first line written to it, since the parent has already written the header.
 type headless struct {
 	*os.File
 	begun bool

@@ -58,7 +58,7 @@ type changedSink struct {
 	change func(*snapshot.State)
 }
 
-// WriteState is what the state machine looks for in a sink.
+// WriteState implements the optional sink method that the state machine uses.
 func (c *changedSink) WriteState(s snapshot.State) error {
 	c.change(&s)
 	return c.SnapshotSink.(interface{ WriteState(snapshot.State) error }).WriteState(s)

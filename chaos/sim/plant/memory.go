@@ -198,7 +198,7 @@ func halfway(replica int) layer {
 	}
 }
 
-// zeroed is the usual cluster with a canister whose pages become zero and are written again, small one with messages that trap.
+// zeroed is the usual cluster with a canister whose pages are zeroed and rewritten. small has messages that trap.
 var (
 	zeroed = strings.Replace(usual, "name=uniform", "name=zeroed", 1)
 	small  = strings.Replace(usual, "name=uniform", "name=small", 1)

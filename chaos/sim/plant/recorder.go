@@ -6,7 +6,7 @@ import (
 	"github.com/lockstep-raft/lockstep/pagetrie"
 )
 
-// falsified adds a mutant of the recorder to a plant's layers.
+// falsified adds a mutation of the recorded events to a plant's seams.
 func falsified(under func() *sim.Seams, event func(*history.Event) bool) func() *sim.Seams {
 	return func() *sim.Seams {
 		s := &sim.Seams{}

@@ -102,7 +102,7 @@ func usurpations() string {
 	return faults.String()
 }
 
-// usurped is a cluster whose elections are quick, with so many clients that some send a message while the others wait for the old leader.
+// usurped is a cluster with quick elections and enough clients that some send while others wait for the old leader.
 const usurped = `time run=40s quiet=14s window=1s
 cluster election=100ms
 replica 1 checkpoint=4000 trailing=8000
