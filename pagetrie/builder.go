@@ -5,8 +5,7 @@ import (
 	"sync/atomic"
 )
 
-// lastToken is the last edit token handed out. A token is never used by two holders, which is all that matters: nothing
-// that is stored or hashed depends on it.
+// lastToken is the last edit token issued. Tokens only need to be unique: nothing stored or hashed depends on them.
 var lastToken atomic.Uint64
 
 // Builder is a mutable map for batches of edits. It copies a shared node on the first write and then updates the copy
@@ -23,7 +22,7 @@ type Builder struct {
 // Cost: constant.
 func (m Map) Edit() *Builder { return &Builder{root: m.root} }
 
-// check panics in a copy of a Builder whose nodes the other may change.
+// check panics if the Builder is a copy of one that may still modify its nodes.
 func (b *Builder) check() {
 	if b.self != nil && b.self != b {
 		panic("pagetrie: a Builder that was being edited has been copied; call Map and edit that, or keep a *Builder")

@@ -140,7 +140,7 @@ func (x *inner) check() error {
 	return checkDigests(atomic.LoadUint32(&x.stale), x.digests.Load() != nil, x.base)
 }
 
-// checkKid checks that kid lies where it starts.
+// checkKid checks that kid's keys begin at slot start.
 func (x *inner) checkKid(kid node, start uint) error {
 	if !x.matches(kid.anchor()) || x.slot(kid.anchor()) != start {
 		return fmt.Errorf("branch at key %#x, shift %d: kid with key %#x at slot %d", x.base, x.shift, kid.anchor(), start)

@@ -30,7 +30,7 @@ func DiffHashed(old, new Map, h Hasher) iter.Seq[Change] {
 	}
 }
 
-// differ is one run of Diff. Its methods report whether the consumer wants more.
+// differ holds the state of one Diff. Its methods report whether to continue iterating.
 type differ struct {
 	yield  func(Change) bool
 	hashes *digester // nil: compare handles only
@@ -106,7 +106,7 @@ func (d *differ) lights(a, b *side) bool {
 	return d.runs(a.run, b.run)
 }
 
-// sideOnly yields everything of two sides one of which is empty.
+// sideOnly yields all entries of two sides, one of which is empty.
 func (d *differ) sideOnly(a, b *side) bool {
 	if !d.runs(a.run, b.run) {
 		return false
@@ -124,7 +124,7 @@ func (d *differ) sideOnly(a, b *side) bool {
 	return true
 }
 
-// only yields everything of two subtrees one of which is nil.
+// only yields all entries of two subtrees, one of which is nil.
 func (d *differ) only(a, b node) bool {
 	return each(a, func(k uint64, v Value) bool { return d.yield(Change{Key: k, Old: v, HasOld: true}) }) &&
 		each(b, func(k uint64, v Value) bool { return d.yield(Change{Key: k, New: v, HasNew: true}) })

@@ -59,7 +59,8 @@ func (d *difference) nodes(a, b node) node {
 	return d.nodes(a, counterpart(b, shift, a.anchor()))
 }
 
-// counterpart is what b, at or below a branch at shift, has in the slot of key there; perhaps with keys of other slots.
+// counterpart returns the part of b in key's slot of a branch at shift. b must be at or below that branch. The result
+// may include keys of other slots.
 func counterpart(b node, shift uint8, key uint64) node {
 	y, ok := openAt(b, shift)
 	if !ok {
@@ -110,7 +111,7 @@ func (d *difference) leaves(a, b *leaf) node {
 	return c
 }
 
-// branch takes b, which is at or below a branch like a, out of a.
+// branch removes the keys of b from a. b must be at or below a branch with a's prefix and shift.
 func (d *difference) branch(a *inner, b node) node {
 	before := d.gone
 	var out slots

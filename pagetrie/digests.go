@@ -2,24 +2,24 @@ package pagetrie
 
 import "sync/atomic"
 
-// digests is the small hash tree inside a leaf. It is never changed once a node points to it; the copies made of that
-// node point to it too, and say in their field stale at which slots it is out of date.
+// digests is the small hash tree inside a leaf. It is immutable once a node points to it. Copies of the node share it,
+// and record the outdated slots in their stale field.
 type digests struct {
 	groups [groupCount]Hash // of groups with no slot used: not part of any message
 	node   Hash
 }
 
-// branchDigests is the same of a branch. It has the digests of the kids too, so that only the kids that changed are
-// looked at, and not, for each of them, seven others somewhere in memory.
+// branchDigests is the equivalent of digests for a branch. It also caches the kids' digests, so that rehashing a
+// changed kid does not load its seven siblings.
 type branchDigests struct {
 	digests
 	kids [groupCount]*groupHashes // by slot; groups that are alike are shared with other versions
 }
 
-// groupHashes are hashes by slot, of the slots of one group; anything where nothing starts.
+// groupHashes holds the hashes of one group, indexed by slot. Entries for unused slots are undefined.
 type groupHashes [groupSize]Hash
 
-// copy returns a copy to be completed, or something empty for nil.
+// copy returns a copy for the caller to update, or an empty value if the receiver is nil.
 func (d *digests) copy() *digests {
 	fresh := new(digests)
 	if d != nil {
@@ -44,8 +44,8 @@ func (k *groupHashes) copy() *groupHashes {
 	return fresh
 }
 
-// The touch methods read a byte of every cache line, of 64 bytes, so that the processor has all of them under way
-// together. Their results mean nothing.
+// The touch methods prefetch by reading one byte of each 64-byte cache line, so that the cache misses overlap. Their
+// results are meaningless.
 
 func (d *digests) touch() (sum byte) {
 	if d == nil {
@@ -64,7 +64,7 @@ func (d *branchDigests) touch() byte {
 	return d.digests.touch()
 }
 
-// touchKids reads of the hashes of kids those in groups.
+// touchKids prefetches the kids' hashes in the given groups.
 func (d *branchDigests) touchKids(groups uint32) (sum byte) {
 	if d == nil {
 		return 0
@@ -99,7 +99,7 @@ func digestOf(n node) (Hash, bool) {
 	return Hash{}, false
 }
 
-// publish makes fresh the digests of l.
+// publish installs fresh as the digests of l.
 func (l *leaf) publish(fresh *digests) {
 	l.digests.Store(fresh)
 	atomic.StoreUint32(&l.stale, 0)
@@ -110,7 +110,7 @@ func (x *inner) publish(fresh *branchDigests) {
 	atomic.StoreUint32(&x.stale, 0)
 }
 
-// publish makes fresh the digest of b unless another goroutine has been first.
+// publish installs fresh as the digest of b, unless another goroutine did so first.
 func (b *bucket) publish(fresh *Hash) {
 	if b.state.CompareAndSwap(unknown, written) {
 		b.digest = *fresh

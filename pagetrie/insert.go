@@ -86,9 +86,9 @@ func (x *inner) insert(e Entry, token uint64) (*inner, effect) {
 	return y, added
 }
 
-// bucketFor finds the bucket whose run of slots s belongs to, when no kid starts at s. Kid i is the last to start
-// below s (-1 for none). A bucket reaches to the largest aligned run of slots that no other kid shares; such runs are
-// nested or apart, so its start alone tells, and its memory is not touched.
+// bucketFor returns the bucket whose run of slots contains s, when no kid starts at s. Kid i is the last that starts
+// below s, or -1. A bucket covers the largest aligned run of slots that no other kid shares. Such runs are nested or
+// disjoint, so the bucket's start is enough to decide, without loading the bucket.
 func (x *inner) bucketFor(s uint, i int) (int, bool) {
 	if i >= 0 && !heavy(x.kids.at(i)) {
 		start := (x.starts & below(s)).highest()
@@ -135,7 +135,7 @@ func (x *inner) insertBucket(i int, e Entry, token uint64) (*inner, effect) {
 	return y, added
 }
 
-// fitsIn reports whether b is still light with key before entry i.
+// fitsIn reports whether b stays light if key is inserted before entry i.
 func (b *bucket) fitsIn(i int, key uint64) bool {
 	if len(b.ents()) == bucketMax {
 		return false
@@ -169,7 +169,7 @@ func (b *bucket) set(i int, v Value, token uint64) (*bucket, effect) {
 	return c, replaced
 }
 
-// add puts e before entry i, where it fits in.
+// add inserts e before entry i. The bucket must stay light.
 func (b *bucket) add(i int, e Entry, token uint64) *bucket {
 	c := b.own(token)
 	c.n++
@@ -178,7 +178,7 @@ func (b *bucket) add(i int, e Entry, token uint64) *bucket {
 	return c
 }
 
-// burst returns, in room, the entries of b with e before entry i, where it does not fit in.
+// burst handles an insertion that overflows b. It returns b's entries with e inserted before entry i, stored in room.
 func (b *bucket) burst(i int, e Entry, room *[bucketMax + 1]Entry) []Entry {
 	all := room[:len(b.ents())+1]
 	copy(all, b.ents()[:i])

@@ -1,7 +1,7 @@
 package pagetrie
 
-// kids are the children of a branch, ascending. Where keys are dense all of them are leaves, and then a slot takes one
-// word and not the two of an interface. Which of the two forms a branch has does not count as its shape.
+// kids holds the children of a branch in ascending order. If all are leaves, as with dense keys, each takes one word
+// instead of an interface's two. The representation is not part of the branch's shape.
 type kids struct {
 	mixed  []node  // usually lies behind the header, in the same allocation
 	leaves []*leaf // in place of mixed

@@ -2,8 +2,8 @@ package pagetrie
 
 import "github.com/lockstep-raft/lockstep/pagetrie/sha256x2"
 
-// lanes collects messages and hashes them two at a time. Collecting also parts the reading of hashes scattered over
-// memory from the arithmetic, so that the cache misses of many messages overlap.
+// lanes queues messages and hashes them two at a time. Queuing also separates the loads of scattered hashes from the
+// arithmetic, so that cache misses overlap.
 type lanes struct {
 	buf   []byte
 	queue []queued
@@ -37,7 +37,7 @@ func (q *lanes) makeRoom() {
 	q.buf = append(make([]byte, 0, min(max(2*cap(q.buf), laneAtFirst), laneBytes)), q.buf...)
 }
 
-// end puts message into the queue. Its digest is there after the next run.
+// end queues message. The next run stores its digest.
 func (q *lanes) end(message []byte, digest *Hash) {
 	from := len(q.buf)
 	to := from + len(sha256x2.Pad(message))

@@ -13,12 +13,12 @@ const (
 	kindBranchGroup = 5
 )
 
-// longestMessage is the length of that of a full bucket, the longest of all.
+// longestMessage is the length of the longest message, that of a full bucket.
 const longestMessage = len(domain) + 2 + bucketMax*(8+len(Hash{}))
 
 func appendKind(dst []byte, kind byte) []byte { return append(append(dst, domain...), kind) }
 
-// appendRoot is the message of the root of a map whose topmost node has that digest; entries may not be 0.
+// appendRoot appends the root message of a map whose top node has the given digest. entries must not be 0.
 func appendRoot(dst []byte, entries uint64, digest *Hash) []byte {
 	return append(binary.BigEndian.AppendUint64(appendKind(dst, kindRoot), entries), digest[:]...)
 }
@@ -27,7 +27,7 @@ func appendEmptyRoot(dst []byte) []byte {
 	return binary.BigEndian.AppendUint64(appendKind(dst, kindRoot), 0)
 }
 
-// appendBucket is the message of a bucket; the i-th of hashes is that of the value of the i-th of ents.
+// appendBucket appends the message of a bucket. hashes[i] is the hash of the value of ents[i].
 func appendBucket(dst []byte, ents []Entry, hashes []Hash) []byte {
 	dst = append(appendKind(dst, kindBucket), byte(len(ents)))
 	for i := range ents {
@@ -36,7 +36,7 @@ func appendBucket(dst []byte, ents []Entry, hashes []Hash) []byte {
 	return dst
 }
 
-// appendGroup is the message of 8 adjacent slots, which are used as in mask, with the hashes of those in use.
+// appendGroup appends the message of 8 adjacent slots. mask marks the used slots, and hashes holds their hashes.
 func appendGroup(dst []byte, kind byte, mask bitmap, hashes []Hash) []byte {
 	dst = append(appendKind(dst, kind), byte(mask))
 	for i := range hashes {
@@ -45,7 +45,7 @@ func appendGroup(dst []byte, kind byte, mask bitmap, hashes []Hash) []byte {
 	return dst
 }
 
-// appendKidGroup is the same with the hashes by slot.
+// appendKidGroup is like appendGroup, with the hashes indexed by slot.
 func appendKidGroup(dst []byte, mask bitmap, kids *groupHashes) []byte {
 	dst = append(appendKind(dst, kindBranchGroup), byte(mask))
 	for rest := mask; rest != 0; rest &= rest - 1 {

@@ -110,7 +110,7 @@ func (b *bucket) anchor() uint64 { return b.room[0].Key }
 func (l *leaf) anchor() uint64   { return l.base }
 func (x *inner) anchor() uint64  { return x.base }
 
-// heavy tells inner nodes and leaves from buckets without touching the node's memory.
+// heavy reports whether n is an inner node or a leaf, without loading the node.
 func heavy(n node) bool {
 	_, light := n.(*bucket)
 	return !light

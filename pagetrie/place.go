@@ -14,8 +14,8 @@ func newOpened(v *View) *opened {
 	return &opened{base: v.Base, shift: v.Shift, starts: bitmap(v.Used)}
 }
 
-// place is where a node lies that is known by its digest alone: it is the kid that starts at that slot. The place of
-// the topmost node has no branch.
+// place locates a node known only by its digest: the kid that starts at a slot of a branch. The top node's place has no
+// branch.
 type place struct {
 	in   *opened
 	slot uint
@@ -40,8 +40,8 @@ func (p place) last() uint64 {
 	return place{p.in, (p.in.starts &^ upTo(p.slot)).lowest()}.first() - 1
 }
 
-// admit checks that a node, of which hashes need not be known and which has passed [View.check], can lie there in a map
-// of the one shape: it starts in the slot; a leaf or branch has no other slot; a bucket reaches over no kid beside it.
+// admit checks that a node may occupy this place in a canonical map: it starts in the slot, a leaf or branch covers no
+// other slot, and a bucket overlaps no sibling. The view must have passed [View.check], but needs no hashes.
 func (p place) admit(v *View) error {
 	if p.in == nil {
 		return nil
@@ -65,7 +65,7 @@ func (p place) admit(v *View) error {
 	return nil
 }
 
-// check finds buckets that should be one, as far as kids have been seen.
+// check returns an error if buckets seen so far should have been merged.
 func (o *opened) check() error {
 	return o.checkRun(run{0, fanOut, o.shift})
 }
@@ -108,10 +108,10 @@ func outline(n node) View {
 	return View{Kind: Branch, Base: x.base, Shift: x.shift, Used: uint32(x.starts)}
 }
 
-// maxNamed is how many nodes of a map elsewhere are kept in mind at most: as many as 60 million scattered entries have.
+// maxNamed limits the number of remote nodes tracked. It is enough for 60 million scattered entries.
 const maxNamed = 1 << 22
 
-// foreignMap is a map elsewhere, of which the nodes that arrive are checked.
+// foreignMap is a remote map whose nodes are verified as they arrive.
 type foreignMap struct {
 	digester
 	remote  Remote
@@ -148,8 +148,8 @@ func (f *foreignMap) fetch(places []place, depth int) ([]View, error) {
 	return views, nil
 }
 
-// take holds the view of the node at p against the digest that the branch above has for it, or, of the topmost node,
-// against the root, and against the shape. It returns the node's digest.
+// take verifies the view of the node at p and returns its digest. It checks the shape, and the digest against the
+// parent's or, for the top node, against the root.
 func (f *foreignMap) take(p place, v *View, want Hash) (Hash, error) {
 	digest := f.foreign(v)
 	if p.in == nil && f.seal(f.entries, digest) != f.root || p.in != nil && digest != want {
@@ -182,7 +182,7 @@ func (v *View) holds(entries uint64) bool {
 	return entries >= crowd && entries-1 <= spanMask(v.Shift)
 }
 
-// checkEmpty is for a map that says it has no entries.
+// checkEmpty verifies a map that claims to have no entries.
 func (f *foreignMap) checkEmpty() error {
 	if f.root != f.digester.root(nil) {
 		return fmt.Errorf("remote root %v is not that of an empty map", f.root)

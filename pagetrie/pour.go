@@ -4,8 +4,8 @@ import "sync/atomic"
 
 func loadStale(x *inner) uint32 { return atomic.LoadUint32(&x.stale) }
 
-// pour puts a few ascending entries into the heavy node n; win says whose value counts where both have a key. It
-// returns the node and whether anything changed.
+// pour inserts a few ascending entries into the heavy node n. win selects which value is kept for a key in both. It
+// returns the node and whether it changed.
 func (u *union) pour(n node, ents []Entry, win bool) (node, bool) {
 	first, last := ents[0].Key, ents[len(ents)-1].Key
 	switch x := n.(type) {
@@ -35,7 +35,7 @@ func (u *union) pour(n node, ents []Entry, win bool) (node, bool) {
 	return n, changed
 }
 
-// put is insert, with a say in whose value counts.
+// put is like insert, but win selects which value is kept for an existing key.
 func (u *union) put(n node, e Entry, win bool) (node, effect) {
 	if !win {
 		if _, had := get(n, e.Key); had {

@@ -88,7 +88,7 @@ func RemoteDiff(local Map, h Hasher, remote Remote) ([]RemoteChange, error) {
 	return w.changes, nil
 }
 
-// wanted is a remote node to look at, all that the remote map has from first to last.
+// wanted is a remote node to fetch. It holds all remote entries from first to last.
 type wanted struct {
 	place
 	first, last uint64
@@ -102,7 +102,7 @@ type walk struct {
 	changes []RemoteChange
 }
 
-// descend looks at the nodes of the front, all of one depth, and returns those below them to look at.
+// descend visits the frontier, whose nodes all have the same depth, and returns the next frontier.
 func (w *walk) descend(front []wanted, depth int) (next []wanted, err error) {
 	for batch := range slices.Chunk(front, MaxRefs) {
 		places := make([]place, len(batch))
@@ -192,7 +192,7 @@ func (w *walk) compare(at wanted, keys []uint64, hashes []Hash) {
 	}
 }
 
-// alone returns the node below n that is exactly what n has from first to last; nil if there is none.
+// alone returns the node below n that holds exactly n's entries from first to last, or nil.
 func alone(n node, first, last uint64) node {
 	for n != nil {
 		lo, hi := keyRange(n)
@@ -226,7 +226,7 @@ func alone(n node, first, last uint64) node {
 	return nil
 }
 
-// keyRange holds all keys of n: tight for a bucket, all that could be there for a heavy node.
+// keyRange returns bounds on the keys of n: exact for a bucket, and the whole possible range for a heavy node.
 func keyRange(n node) (lo, hi uint64) {
 	switch x := n.(type) {
 	case *bucket:

@@ -27,7 +27,7 @@ func DiffRemotes(a, b Remote) ([]RemoteChange, error) {
 	return compareFar(sides[0].living(), sides[1].living()), nil
 }
 
-// farSide is one of the two maps, as far as it is known.
+// farSide is the known part of one of the two remote maps.
 type farSide struct {
 	foreignMap
 	depth   int // of the nodes in front
@@ -98,7 +98,7 @@ func (s *farSide) descend(other *farSide) error {
 	return nil
 }
 
-// enter adds what a node shows.
+// enter records the contents of a fetched node.
 func (s *farSide) enter(n *farNode, v *View, other *farSide) error {
 	digest, err := s.take(n.place, v, n.digest)
 	if err != nil {
@@ -128,8 +128,8 @@ func (s *farSide) enter(n *farNode, v *View, other *farSide) error {
 	return nil
 }
 
-// meet notes a node, and whether both sides have it. A digest covers keys: a map has it once, and two maps have it at
-// places with keys in common.
+// meet records a node and whether both sides have it. A digest covers keys, so it occurs at most once in a map, and
+// only at overlapping key ranges in two maps.
 func (s *farSide) meet(n *farNode, other *farSide) error {
 	if twin := s.known[n.digest]; twin != nil {
 		return fmt.Errorf("remote map has node %v twice, for keys %#x and %#x", n.digest, twin.first(), n.first())
@@ -144,7 +144,7 @@ func (s *farSide) meet(n *farNode, other *farSide) error {
 	return nil
 }
 
-// living are the entries that the other side may not have, ascending.
+// living returns the entries that the other side may lack, in ascending order.
 func (s *farSide) living() []farEntry {
 	list := slices.DeleteFunc(s.entered, func(e farEntry) bool { return e.in.covered() })
 	slices.SortFunc(list, func(a, b farEntry) int { return cmp.Compare(a.key, b.key) })

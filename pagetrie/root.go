@@ -27,7 +27,7 @@ type digester struct {
 	*stages
 }
 
-// spareStages are the buffers of digesters that are done.
+// spareStages pools the buffers of digesters.
 var spareStages = sync.Pool{New: func() any { return new(stages) }}
 
 func (d *digester) value(v Value) Hash {
@@ -52,7 +52,7 @@ func (d *digester) root(n node) Hash {
 	return d.seal(uint64(n.entries()), d.node(n))
 }
 
-// seal is the root of a map with entries, more than none, whose topmost node has that digest.
+// seal returns the root of a non-empty map whose top node has the given digest.
 func (d *digester) seal(entries uint64, digest Hash) Hash {
 	return d.sum(appendRoot(d.buf, entries, &digest))
 }

@@ -1,11 +1,11 @@
 package pagetrie
 
-// batch is how many entries are poured at a time: enough for their cache misses to overlap, few enough for what was
-// read to be still in the nearest cache when it is copied.
+// batch is the number of entries inserted at a time: enough for their cache misses to overlap, and few enough for the
+// prefetched nodes to stay in the L1 cache.
 const batch = 64
 
-// scattered returns n as a branch whose kids are buckets, if it is one, lies within the range of into and is much
-// smaller. Then there is nothing in it to share, and its entries are poured.
+// scattered returns n as a branch if its kids are buckets, it lies within the range of into, and it is much smaller.
+// Such a branch has nothing to share, so its entries are inserted with pour.
 func scattered(n, into node) (*inner, bool) {
 	x, ok := n.(*inner)
 	if !ok || x.kids.leaves != nil || x.size > into.entries()/4 {
@@ -41,7 +41,7 @@ func (u *union) scatter(n node, x *inner, win bool) node {
 	return n
 }
 
-// warmPour is pour for at most a batch of entries. One or two have no misses to overlap.
+// warmPour is like pour for at most one batch of entries, and prefetches first unless there are only one or two.
 func (u *union) warmPour(n node, ents []Entry, win bool) node {
 	if len(ents) > 2 {
 		u.warm(n, ents)
@@ -50,8 +50,8 @@ func (u *union) warmPour(n node, ents []Entry, win bool) node {
 	return fresh
 }
 
-// warm reads what pour is about to copy: level by level for all of ents, so that the processor has the cache misses of
-// many of them under way together. One after the other they would wait for each level of each.
+// warm prefetches the nodes that pour will copy. It goes level by level over all of ents, so that their cache misses
+// overlap.
 func (u *union) warm(top node, ents []Entry) {
 	var at [batch]node
 	for i := range ents {
@@ -81,7 +81,7 @@ func (u *union) warm(top node, ents []Entry) {
 	}
 }
 
-// The touch methods read a word of every cache line, of 64 bytes. What they return means nothing.
+// The touch methods prefetch by reading one word of each 64-byte cache line. Their results are meaningless.
 
 func (l *leaf) touch() uint64 {
 	sum := l.base

@@ -15,8 +15,8 @@ func (s *slots) add(start uint, n node) {
 	s.n++
 }
 
-// shape is the one subtree that stands for ents, which are ascending and distinct; nil for none. Every other way of
-// making a subtree must end with the shape that this gives.
+// shape returns the canonical subtree for ents, which are ascending and distinct, or nil if there are none. Every other
+// way of building a subtree must produce the same shape.
 //
 // Cost: linear in the entries.
 func shape(ents []Entry, token uint64) node {
@@ -49,8 +49,8 @@ func light(ents []Entry) bool {
 	return true
 }
 
-// split adds the kids that ents, more than none, have below a branch at shift: the largest aligned runs of slots with
-// light entries are a bucket each; a single slot whose entries are not is the shape of them.
+// split adds the kids that the non-empty ents form below a branch at shift. Each largest aligned run of slots with
+// light entries becomes a bucket. A single slot with heavy entries becomes their shape.
 func (s *slots) split(ents []Entry, shift uint8, token uint64) {
 	start := uint(ents[0].Key>>shift) & slotMask
 	diff := ents[0].Key ^ ents[len(ents)-1].Key

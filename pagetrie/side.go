@@ -1,8 +1,8 @@
 package pagetrie
 
-// side is what one of two subtrees that are walked together has in an aligned run of slots of a branch: whole kids, or
-// the part of one bucket. The two shapes may cut the same keys differently (a bucket here, a branch there); halving the
-// run until the sides can be compared is what merge and diff have in common.
+// side is one subtree's contents in an aligned run of a branch's slots, during a walk of two subtrees: whole kids, or
+// part of one bucket. The subtrees may divide the same keys differently, so merge and diff halve the run until the
+// sides can be compared.
 type side struct {
 	starts bitmap  // slots at which the kids start
 	kids   kids    // whole kids; none if run is used
@@ -10,7 +10,7 @@ type side struct {
 	whole  *bucket // that bucket, if all its entries are in run
 }
 
-// sideOf is all that n has below the branch at shift of which it is, or of which it is below, a part.
+// sideOf returns n as a side of the branch at shift. n must be that branch or lie below it.
 func sideOf(n node, shift uint8) side {
 	if x, ok := openAt(n, shift); ok {
 		return side{starts: x.starts, kids: x.kids}
@@ -23,7 +23,7 @@ func sideOf(n node, shift uint8) side {
 func (s *side) empty() bool { return s.kids.count() == 0 && len(s.run) == 0 }
 func (s *side) light() bool { return s.kids.count() == 0 }
 
-// settle makes a single bucket a run.
+// settle converts a side that is a single bucket to a run of entries.
 func (s *side) settle() {
 	if len(s.kids.mixed) == 1 {
 		if b, ok := s.kids.mixed[0].(*bucket); ok {

@@ -80,7 +80,7 @@ func (d *digester) end(message []byte, digest *Hash) {
 	d.lanes.end(message, digest)
 }
 
-// runLeaves is in passes over all its leaves, each of which waits for memory at many places at once.
+// runLeaves processes all its leaves in passes, so that the cache misses of each pass overlap.
 func (d *digester) runLeaves() {
 	for i, l := range d.leaves {
 		d.stale[i] = bitmap(atomic.LoadUint32(&l.stale))
@@ -125,7 +125,7 @@ func (d *digester) wantGroup(l *leaf, g uint) {
 	}
 }
 
-// hashWanted returns the hashes of the values wanted, and wants none any more.
+// hashWanted returns the hashes of the queued values and clears the queue.
 func (d *digester) hashWanted() []Hash {
 	n := len(d.wanted)
 	if n == 0 {
@@ -201,7 +201,7 @@ func (d *digester) runBranches(height int) {
 	d.branches[height] = all[:0]
 }
 
-// renewKids makes the digests of the kids in group g anew: those that are not stale as they were.
+// renewKids updates the digests of the kids in group g, reusing those that are not stale.
 func (d *digester) renewKids(x *inner, fresh *branchDigests, g uint, stale bitmap) {
 	kids := fresh.kids[g].copy()
 	fresh.kids[g] = kids

@@ -71,8 +71,8 @@ func CatchUnreadable(err *error) {
 	}
 }
 
-// stored is a branch that is not in memory. Everything about it is known but its kids; they are read, and checked
-// against the digest, when a key below it matters.
+// stored is a branch whose kids are not in memory. They are loaded, and verified against the digest, when a key below
+// it is accessed.
 type stored struct {
 	Summary
 	source Source
@@ -106,7 +106,7 @@ func ascending(entries []Entry) error {
 	return nil
 }
 
-// check reports a branch that cannot be.
+// check returns an error if the branch is invalid.
 func (s *Summary) check() error {
 	if s.Shift < fanBits || s.Shift > 60 || s.Shift%fanBits != 0 || prefixAbove(s.Base, s.Shift) != s.Base || s.Shift+fanBits > s.Level*fanBits ||
 		s.Base < s.First || s.Base > s.Last() || s.Count < crowd || uint64(s.Count)-1 > spanMask(s.Shift) {
@@ -159,7 +159,7 @@ func peek(n node) node {
 	return n
 }
 
-// alike reports whether two subtrees are known to be one.
+// alike reports whether two subtrees are known to be identical.
 func alike(a, b node) bool { return a == b || peek(a) == peek(b) }
 
 // region returns the smallest region that contains the branch.

@@ -237,7 +237,7 @@ func (u *union) slot(a, b *side) node {
 	return u.nodes(a.kids.at(0), b.kids.at(0))
 }
 
-// inherit takes over from old, a branch of the same prefix, the digests at the slots that are alike.
+// inherit reuses the digests of old, a branch with the same prefix, for the unchanged slots.
 func (x *inner) inherit(old *inner) {
 	stale := loadStale(old)
 	d := old.digests.Load()

@@ -47,7 +47,7 @@ func (d *digester) view(n node) View {
 	return v
 }
 
-// check reports a view that no node has: fields of another kind must be zero.
+// check returns an error if the view is invalid. Fields of other kinds must be zero.
 func (v *View) check() error {
 	if err := v.checkHead(); err != nil {
 		return err
@@ -133,7 +133,7 @@ func (d *digester) foreignNode(v *View, g *digests) Hash {
 	return d.sum(appendBranch(d.buf, v.Base, v.Shift, bitmap(v.Used), &g.groups))
 }
 
-// route is where a lookup of key goes from a leaf or branch: the slot whose value or kid it ends at, if there is one.
+// route returns the slot of a leaf or branch that a lookup of key leads to, if any.
 func (v *View) route(key uint64) (slot uint, ok bool) {
 	used := bitmap(v.Used)
 	if v.Kind == Leaf {

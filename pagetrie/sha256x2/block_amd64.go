@@ -28,8 +28,8 @@ func detect() (sha, wide bool) {
 	return sha, sha && ebx&leaf7 == leaf7 && kept&zmm == zmm
 }
 
-// reserve grows the goroutine's stack to what the deepest way to a digest needs. Growth draws from the random numbers that also order select and
-// timers. So it must not depend on the processor, or a simulated run would.
+// reserve grows the goroutine's stack to the depth that any hashing path needs. Stack growth consumes the random
+// numbers that also order select and timers, so it must not depend on the CPU, or simulated runs would too.
 func reserve()
 
 func cpuid(leaf, subleaf uint32) (eax, ebx, ecx, edx uint32)

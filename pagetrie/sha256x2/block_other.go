@@ -2,7 +2,7 @@
 
 package sha256x2
 
-// Without the instructions every sum is computed by crypto/sha256 before any block is.
+// Without the SHA instructions, crypto/sha256 computes every sum and the block functions are never called.
 const accelerated, wide = false, false
 
 func reserve() {}

@@ -80,8 +80,8 @@ func end(room *[2*blockSize + MaxSuffix]byte, rest, suffix []byte, length int) [
 	return pad(room[:n], length+len(suffix))
 }
 
-// pad appends to the end of a message of length bytes, in spare capacity that is zero, what FIPS 180-4, section 5.1.1,
-// wants behind it.
+// pad appends the padding for a message of length bytes (FIPS 180-4, section 5.1.1). The spare capacity of last must be
+// zero.
 func pad(last []byte, length int) []byte {
 	n := len(last)
 	last = last[:PaddedLen(n)]
@@ -90,7 +90,7 @@ func pad(last []byte, length int) []byte {
 	return last
 }
 
-// compress runs both messages, whole blocks, through the compression function: together as far as both go.
+// compress runs the compression function over two messages of whole blocks, in parallel for their common length.
 func compress(s, t *[8]uint32, a, b []byte) {
 	m, n := len(a)/blockSize, len(b)/blockSize
 	both := min(m, n)
