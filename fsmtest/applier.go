@@ -59,7 +59,7 @@ func (a *applier) run() {
 	}
 }
 
-// one has an entry applied while a write waits.
+// one applies one entry while a snapshot write waits.
 func (a *applier) one() {
 	if a.alone || raceEnabled {
 		return

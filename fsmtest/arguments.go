@@ -10,7 +10,7 @@ import (
 	"testing"
 )
 
-// A child process begins as this one did, since it runs the test's set-up again.
+// A child process must start as this one did, because it repeats the test's set-up.
 var (
 	firstArguments   = slices.Clone(os.Args[1:])
 	firstEnvironment = os.Environ()
@@ -59,7 +59,7 @@ func (rn *runner) childArguments(seed uint64) []string {
 // bareWord needs no quotes in a shell.
 var bareWord = regexp.MustCompile(`^[\w=./,:-]+$`)
 
-// command repeats a seed.
+// command returns the command line that repeats a seed.
 func (rn *runner) command(seed uint64) string {
 	line := fmt.Sprintf("go test -run '%s' -fsmtest.seed=%d", strings.ReplaceAll(pattern(rn.t.Name()), "'", `\x27`), seed)
 	for i, word := range ownArguments() {

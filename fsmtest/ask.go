@@ -13,7 +13,7 @@ import (
 	"github.com/hashicorp/raft"
 )
 
-// asked judges what clients were answered.
+// asked checks the responses that clients received.
 var asked = &check{
 	name:     "clients",
 	headline: "in a simulated cluster, clients get answers that no order of their operations explains",
@@ -23,10 +23,10 @@ var asked = &check{
 	explains: true,
 }
 
-// askTimeout is how long a client waits for an answer: an Apply may never end where its replica has lost its power.
+// askTimeout is how long a client waits for a response. An Apply may never finish if its replica loses power.
 const askTimeout = time.Minute
 
-// ask has a client do an operation, at the replica that the step names or else at the leader.
+// ask runs a client operation on the replica that the step names, or else on the leader.
 func (c *cluster) ask(s step, at int) {
 	call := &request{operation: s.data, ended: never, step: at}
 	c.chance(func() {
@@ -132,7 +132,7 @@ func (l *life) do(operation []byte) (any, error) {
 	return future.Response(), nil
 }
 
-// reviewCalls looks for an order of the operations that explains all answers.
+// reviewCalls checks that the clients' operations are linearizable.
 func (rn *runner) reviewCalls(c *cluster, s script) *finding {
 	if len(c.calls) == 0 {
 		return nil
@@ -144,7 +144,7 @@ func (rn *runner) reviewCalls(c *cluster, s script) *finding {
 	return &finding{check: asked, where: inAnswers, script: s, call: wrong.request, differences: rn.awaited(differences(wrong.want, wrong.answer))}
 }
 
-// tellCall says what became of the operation of a step.
+// tellCall describes the outcome of a step's operation.
 func (c *cluster) tellCall(at int) string {
 	i := slices.IndexFunc(c.calls, func(call *request) bool { return call.step == at })
 	if i < 0 {

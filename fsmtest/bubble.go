@@ -9,7 +9,7 @@ import (
 
 const virtualTime = true
 
-// bubble runs f in virtual time. It makes a test of its own for that, since f's caller may have none to give.
+// bubble runs f in virtual time. It creates its own test, since the caller may have no *testing.T.
 func bubble(f func()) {
 	all := func(string, string) (bool, error) { return true, nil }
 	testing.RunTests(all, []testing.InternalTest{{Name: "VirtualTime", F: func(t *testing.T) {

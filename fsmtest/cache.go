@@ -26,7 +26,7 @@ func (rn *runner) caches(s script, found []difference, known noise) {
 	}
 }
 
-// probe applies one command before a snapshot and once more after it. It gives the suspects that are still none.
+// probe applies one command before a snapshot and again after it. It returns the suspects not yet shown to be caches.
 func (rn *runner) probe(before []entry, e entry, suspects []difference, known noise) []difference {
 	first, second := e, e
 	first.index = before[len(before)-1].index + 1
@@ -51,7 +51,7 @@ func (rn *runner) probe(before []entry, e entry, suspects []difference, known no
 	return left
 }
 
-// touches reports whether a difference lies at a place, in it or around it.
+// touches reports whether any difference is at, below or above the given path.
 func touches(found []difference, kind string) bool {
 	for _, d := range found {
 		if strings.HasPrefix(d.kind, kind) || strings.HasPrefix(kind, d.kind) {

@@ -66,7 +66,7 @@ var overwriting = &check{
 	snapshots: true,
 }
 
-// checks are in the order in which their reports are best read: what comes first explains more.
+// checks are in reporting order: earlier checks explain more.
 var checks = []*check{
 	waiting,
 	repeating,

@@ -22,7 +22,7 @@ const stallTime = 5 * time.Second
 
 const endedByUser = "New or the machine ended the test"
 
-// child runs a job and ends the process, whatever goroutines the machines have left.
+// child runs a job and exits the process, even if the machines leaked goroutines.
 func (rn *runner) child(e childJob) {
 	var mu sync.Mutex
 	var told verdict
@@ -68,7 +68,7 @@ func (rn *runner) child(e childJob) {
 	end(endedByUser)
 }
 
-// write replaces the file at once: the process may end at any moment.
+// write replaces the file atomically, since the process may exit at any moment.
 func (v verdict) write(file string) {
 	text, err := json.Marshal(v)
 	if err == nil {

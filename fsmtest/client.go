@@ -31,7 +31,7 @@ type Model interface {
 	Do(operation []byte) (answer any)
 }
 
-// validate ends a test whose client cannot be used.
+// validate fails the test if the Client is invalid.
 func (c *Client) validate(t testing.TB) {
 	t.Helper()
 	if c == nil {

@@ -101,7 +101,7 @@ func (c *cluster) hear() {
 	}
 }
 
-// news is closed when leadership changes.
+// news returns a channel that is closed when leadership changes.
 func (c *cluster) news() (changed <-chan struct{}) {
 	c.chance(func() { changed = c.changed })
 	return changed
@@ -134,7 +134,7 @@ func (c *cluster) isLate() {
 	c.late = true
 }
 
-// fails notes the first thing that must not be.
+// fails records the run's first failure.
 func (c *cluster) fails(l *life, during string, e *raft.Log, err error, stack string) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
@@ -164,7 +164,7 @@ func (c *cluster) committed(l *life, before uint64, e entry) {
 	}
 }
 
-// tend starts the members that shall run and do not.
+// tend starts the members that should be running but are not.
 func (c *cluster) tend() {
 	for _, m := range c.members {
 		m.mu.Lock()
@@ -178,7 +178,7 @@ func (c *cluster) tend() {
 	}
 }
 
-// leader is the one with the newest term; nil for none.
+// leader returns the leader with the highest term, or nil.
 func (c *cluster) leader() (found *life) {
 	for _, m := range c.members {
 		if l := m.ready(); l != nil && l.raft.State() == raft.Leader && (found == nil || l.raft.CurrentTerm() > found.raft.CurrentTerm()) {
@@ -188,7 +188,7 @@ func (c *cluster) leader() (found *life) {
 	return found
 }
 
-// propose has the leader of the moment commit a command. Who is refused asks again.
+// propose commits a command through the current leader, and retries if it is refused.
 func (c *cluster) propose(data []byte) {
 	for until := time.Now().Add(electionWait); time.Now().Before(until) && !c.hasFailed(); time.Sleep(20 * time.Millisecond) {
 		l := c.leader()

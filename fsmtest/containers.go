@@ -35,7 +35,7 @@ func (w *walker) container(v reflect.Value) *image {
 	return nil
 }
 
-// counts reports whether a value can say how many elements it has.
+// counts reports whether a value has a method that returns its number of elements.
 func counts(self reflect.Value) bool {
 	for _, size := range []reflect.Value{self.MethodByName("Len"), self.MethodByName("Size"), self.MethodByName("Count")} {
 		if size.IsValid() && size.Type().NumIn() == 0 && size.Type().NumOut() == 1 && size.Type().Out(0).Kind() == reflect.Int {
@@ -54,7 +54,8 @@ func visits(t reflect.Type) bool {
 	return (f.NumIn() == 1 || f.NumIn() == 2) && (f.NumOut() == 0 || f.NumOut() == 1 && f.Out(0).Kind() == reflect.Bool)
 }
 
-// visit gathers what each calls its function with. Radix trees stop at true, all others at false.
+// visit collects the elements that each passes to its callback. Radix trees stop when the callback returns true, other
+// containers when it returns false.
 func (w *walker) visit(each reflect.Value, stopAt bool) *image {
 	var parts []entryOf
 	visitor := each.Type().In(0)

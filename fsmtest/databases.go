@@ -11,8 +11,8 @@ import (
 	"time"
 )
 
-// bolt takes the image of a bbolt database: what its buckets hold, and not how its pages lie. The package is not
-// imported for it.
+// bolt captures the contents of a bbolt database's buckets, ignoring page layout. It uses reflection to avoid importing
+// bbolt.
 func bolt(w *walker, v reflect.Value) *image {
 	out := newLeaf(leaf, "a closed database", false)
 	view := v.Addr().MethodByName("View")
@@ -45,7 +45,7 @@ func (w *walker) buckets(in reflect.Value) *image {
 	return join(table, parts)
 }
 
-// call makes a function of a type that reflect knows, which returns no error.
+// call wraps f as a function of type t that returns a nil error.
 func call(t reflect.Type, f func([]reflect.Value)) reflect.Value {
 	return reflect.MakeFunc(t, func(args []reflect.Value) []reflect.Value {
 		f(args)
@@ -55,8 +55,7 @@ func call(t reflect.Type, f func([]reflect.Value)) reflect.Value {
 
 const queryTime = 2 * time.Second // a machine may keep its only connection
 
-// tables takes the image of an SQLite database: its schema, and all rows. Of others, and of a closed one, nothing is
-// known.
+// tables captures the schema and rows of an SQLite database. Other databases, and closed ones, are not read.
 func tables(w *walker, v reflect.Value) *image {
 	ctx, cancel := context.WithTimeout(context.Background(), queryTime)
 	defer cancel()

@@ -36,7 +36,7 @@ func (c *cluster) do(s step, at int) {
 	}
 }
 
-// waits asks the cluster for something, and waits for the answer as long as the step says.
+// waits sends a request to the cluster and waits for the answer as long as the step specifies.
 func (c *cluster) waits(s step, ask func()) {
 	answered := make(chan struct{})
 	c.asking.Go(func() {
@@ -71,7 +71,7 @@ func (c *cluster) rest() {
 	}
 }
 
-// settles waits until all members have got as far as a barrier.
+// settles waits until all members have applied the log up to a barrier.
 func (c *cluster) settles(patience time.Duration) (settled bool) {
 	for until := time.Now().Add(patience); !settled && !c.hasFailed() && time.Now().Before(until); time.Sleep(50 * time.Millisecond) {
 		c.tend()
@@ -83,7 +83,7 @@ func (c *cluster) settles(patience time.Duration) (settled bool) {
 	return settled
 }
 
-// agree waits a while until every member has got as far as an entry.
+// agree waits, with a timeout, until every member has applied the log up to index.
 func (c *cluster) agree(index uint64) bool {
 	behind := func(m *member) bool {
 		l := m.ready()

@@ -16,7 +16,7 @@ import (
 // driven wraps a machine for the raft of one incarnation. It records the machine's inputs and responses.
 type driven struct{ *life }
 
-// given returns the machine with the optional methods that it has.
+// given wraps the machine, exposing only the optional methods that it implements.
 func (l *life) given() raft.FSM {
 	batching, batches := l.machine.(raft.BatchingFSM)
 	keeper, keeps := l.machine.(raft.ConfigurationStore)

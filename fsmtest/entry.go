@@ -16,7 +16,7 @@ type entry struct {
 	appended   time.Time
 }
 
-// log makes the entry as raft gives it to a machine: of its own, with its own bytes.
+// log returns the entry as a new raft.Log with its own copy of the data.
 func (e entry) log() *raft.Log {
 	l := &raft.Log{Index: e.index, Term: e.term, Type: raft.LogCommand, Data: append([]byte(nil), e.data...), AppendedAt: e.appended}
 	if e.membership {
@@ -71,7 +71,7 @@ func membership(r *rand.Rand) []byte {
 	return raft.EncodeConfiguration(c)
 }
 
-// without leaves out the entries from to to, and moves the snapshot with what stays.
+// without removes the entries in [from, to) and adjusts the snapshot's position.
 func (s script) without(from, to int) script {
 	moved := func(at int) int {
 		if at <= from {

@@ -8,7 +8,7 @@ import (
 	"github.com/lockstep-raft/lockstep/fsmtest/internal/plan"
 )
 
-// usual adds one of the episodes that show most defects of machines.
+// usual adds one of the episodes that expose the most bugs.
 func (a *author) usual(n int) {
 	switch a.r.IntN(12) {
 	case 0, 1, 2, 3, 4:
@@ -20,7 +20,7 @@ func (a *author) usual(n int) {
 	}
 }
 
-// episode adds a fault of a member, the steps in which it can strike, and its end.
+// episode adds a fault on one member, the steps that can trigger it, and its end.
 func (a *author) episode(kind plan.Kind, n int) {
 	f := a.fault(kind, n)
 	switch kind {
@@ -89,7 +89,7 @@ func (a *author) fault(kind plan.Kind, n int) *plan.Fault {
 	return f
 }
 
-// provoke adds the steps in which a fault can strike.
+// provoke adds the steps that can trigger a fault.
 func (a *author) provoke(f *plan.Fault, n int) {
 	switch {
 	case f.Kind == plan.DuplicateInstall, f.Kind == plan.TruncatedInstall, f.Kind == plan.SlowInstall, f.Mode == plan.InInstall, f.Mode == plan.InRestore:
@@ -121,14 +121,14 @@ func (a *author) jump(f *plan.Fault, n int) {
 	a.add(step{do: wait, gap: f.Skew}) // or the next fault may end the machine before it has seen the new time
 }
 
-// installs has a member sent a snapshot, and waits for that.
+// installs adds steps that cause a snapshot to be sent to a member, and wait for it.
 func (a *author) installs(n int) {
 	a.behind(n)
 	a.add(step{do: wait, gap: 2 * electionTime})
 }
 
-// behind keeps a member from hearing of commands until the others have them in snapshots only: it is sent one then. It
-// may be busy with a snapshot of its own.
+// behind cuts a member off until the others have compacted the commands it missed, so that it is sent a snapshot. It
+// may be taking its own snapshot at the time.
 func (a *author) behind(n int) {
 	if a.r.IntN(3) > 0 {
 		slow := a.fault(plan.SlowDisk, n)

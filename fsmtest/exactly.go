@@ -16,9 +16,9 @@ import (
 	"github.com/lockstep-raft/lockstep/fsmtest/internal/exact"
 )
 
-// Each seed's clusters have a process of their own, which package exact starts. So a seed runs alike among other seeds
-// and alone. All that the process is given is part of its run, even the length of a path: what differs between two
-// calls of go test is kept out.
+// Each seed's clusters run in their own process, started by package exact, so a seed behaves the same alone and among
+// others. Every input of the process affects the run, even the length of a path, so anything that varies between
+// invocations of go test is excluded.
 
 // clusters runs a job in deterministic child processes. Once a child turns out to be nondeterministic, one ordinary
 // process does the rest.
@@ -40,8 +40,8 @@ func (rn *runner) clusters(e childJob) (all verdict, inexact error) {
 	return all, nil
 }
 
-// exactSeed looks at one seed. A second process shortens a finding, and must come to it by the same run. An error says
-// why the verdict is not exact.
+// exactSeed runs one seed. A second process shrinks any finding, and must reproduce it with an identical run. An error
+// explains why the verdict is not deterministic.
 func (rn *runner) exactSeed(e childJob) (verdict, error) {
 	e.Manner = exactSearch
 	found, err := rn.send(e, runExactly)
@@ -60,7 +60,7 @@ func (rn *runner) exactSeed(e childJob) (verdict, error) {
 	return found, err
 }
 
-// passing are the variables that shells, make and go test set anew each time.
+// passing lists the environment variables that shells, make and go test change on every invocation.
 var passing = []string{"_", "SHLVL", "OLDPWD", "MAKEFLAGS", "MAKELEVEL", "MFLAGS", "GOCOVERDIR"}
 
 // runExactly is a launcher that uses package exact. Its error may be only a nondeterminism warning about a finished

@@ -15,7 +15,7 @@ import (
 // ending ends a fault, and returns how often it had an effect.
 type ending = func() (hits uint64)
 
-// running is a fault that has begun.
+// running is an active fault.
 type running struct {
 	fault *plan.Fault
 	end   ending
@@ -28,10 +28,10 @@ func hit(did bool) uint64 {
 	return 0
 }
 
-// over is the ending of a fault that has done all its work.
+// over returns the ending of a fault that has already completed.
 func over(did bool) ending { return func() uint64 { return hit(did) } }
 
-// disturb begins a fault.
+// disturb injects a fault.
 func (c *cluster) disturb(f *plan.Fault) {
 	roles, leader := plan.Roles{Replicas: len(c.members)}, c.leader()
 	if leader != nil {
@@ -65,7 +65,7 @@ func (c *cluster) disturb(f *plan.Fault) {
 	}
 }
 
-// heal ends some faults, and counts those that have struck.
+// heal ends the selected faults and counts those that had an effect.
 func (c *cluster) heal(which func(*plan.Fault) bool) {
 	for _, r := range c.faults {
 		if which(r.fault) && r.end() > 0 {
@@ -75,7 +75,7 @@ func (c *cluster) heal(which func(*plan.Fault) bool) {
 	c.faults = slices.DeleteFunc(c.faults, func(r running) bool { return which(r.fault) })
 }
 
-// roll restarts the members one after the other, each with another's size of batches.
+// roll restarts the members one by one, each with a different batch size.
 func (c *cluster) roll(f *plan.Fault) (did bool) {
 	for _, m := range c.members {
 		did = m.shutDown() || did
@@ -87,7 +87,7 @@ func (c *cluster) roll(f *plan.Fault) (did bool) {
 	return did
 }
 
-// disturb begins a fault of one member.
+// disturb injects a fault into one member.
 func (m *member) disturb(f *plan.Fault) ending {
 	switch f.Kind {
 	case plan.Crash, plan.Kill:
@@ -135,7 +135,7 @@ func (m *member) pause() ending {
 	}
 }
 
-// slowDown begins a fault of the disk that makes Persist late, too.
+// slowDown injects a disk fault that also delays Persist.
 func (m *member) slowDown(f *plan.Fault) ending {
 	end := m.faults.Add(*f)
 	m.slow.Add(1)
@@ -145,7 +145,7 @@ func (m *member) slowDown(f *plan.Fault) ending {
 	}
 }
 
-// arm has the member lose its power at a step to come.
+// arm schedules a power loss of the member at a later step.
 func (m *member) arm(f *plan.Fault) ending {
 	trap := &ground.Trap{Fault: f}
 	m.mu.Lock()
@@ -185,7 +185,7 @@ type install struct {
 	body    *ground.Body
 }
 
-// installAgain delivers the last one once more.
+// installAgain delivers the last installed snapshot again.
 func (m *member) installAgain() bool {
 	old, l := m.sent.Load(), m.ready()
 	if old == nil || l == nil {

@@ -115,11 +115,11 @@ func Run(t testing.TB, o Options) {
 	g.testClusters(e)
 }
 
-// repeats is how often the clusters of -fsmtest.seed run while they pass. The failure may be from another binary, or
-// from a run that was not exact.
+// repeats is the maximum number of runs of the clusters for -fsmtest.seed. The original failure may come from another
+// binary or a nondeterministic run.
 const repeats = 16
 
-// testClusters reports what simulated clusters show, and whether their runs were exact.
+// testClusters reports the findings of simulated clusters, and whether their runs were deterministic.
 func (rn *runner) testClusters(e childJob) {
 	rn.t.Helper()
 	began := time.Now()

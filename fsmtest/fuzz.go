@@ -9,7 +9,8 @@ import (
 	"time"
 )
 
-// inputTime is when a worker of the fuzzer begins nothing new with an input. Go ends a worker that takes 10 s for one.
+// inputTime is the time after which a fuzz worker starts no new work on an input. Go kills a worker that spends 10 s on
+// one.
 const inputTime = 3 * time.Second
 
 // firstInputs is the size of the inputs that the fuzzer begins with, in bytes.

@@ -61,7 +61,7 @@ func (rn *runner) visible(found []difference) []difference {
 	return slices.DeleteFunc(found, func(d difference) bool { return rn.ignores("", d) })
 }
 
-// awaited removes the differences in answers that the user ignores.
+// awaited removes the differences in responses that the user ignores.
 func (rn *runner) awaited(found []difference) []difference {
 	return slices.DeleteFunc(found, func(d difference) bool { return rn.ignores(answerRoot, d) })
 }

@@ -45,8 +45,7 @@ func newLeaf(f form, text string, zero bool) *image {
 	return &image{form: f, text: text, zero: zero, sum: maphash.String(hashSeed, text)}
 }
 
-// join makes an image of its parts. Zero fields count nothing, so that a nil map and an empty one, or a missing element
-// and none, are alike.
+// join builds an image from its parts. Zero values are ignored, so a nil map equals an empty one.
 func join(f form, parts []part) *image {
 	out := &image{form: f, parts: parts, zero: f == record || len(parts) == 0}
 	for i, p := range parts {
@@ -62,7 +61,7 @@ func join(f form, parts []part) *image {
 	return out
 }
 
-// held marks an image as the contents of an interface: there a 5 that comes back as a 5.0 is another value.
+// held marks an image as the contents of an interface, where the type matters: 5 differs from 5.0.
 func held(in *image, typ reflect.Type) *image {
 	out := *in
 	out.typ = typ
@@ -71,7 +70,7 @@ func held(in *image, typ reflect.Type) *image {
 	return &out
 }
 
-// String is short enough for a line of a report.
+// String returns a summary short enough for one line of a report.
 func (m *image) String() string {
 	if m == nil {
 		return "absent"

@@ -33,8 +33,8 @@ const (
 	unseen                  // in snapshots, from state that the walk does not see
 )
 
-// noise are the places, by kind of path, where machines differ that were treated alike: folders, start times, counts of
-// a process.
+// noise is the set of path patterns at which identically treated machines differ, such as directories, start times and
+// process-wide counters.
 type noise map[string]bool
 
 func (n noise) add(where string, found []difference) {
@@ -43,7 +43,7 @@ func (n noise) add(where string, found []difference) {
 	}
 }
 
-// learn adds the places where two machines differ that were treated alike.
+// learn adds the paths at which two identically treated machines differ.
 func (n noise) learn(a, b *outcome) {
 	n.add("", differences(a.cut, b.cut))
 	n.add("", differences(a.end, b.end))
@@ -61,7 +61,7 @@ func (rn *runner) try(w *check, s script, known noise) *finding {
 	return rn.judge(w, s, rn.play(s, w.base), rn.play(s, w.other), known)
 }
 
-// judge says what differs between two outcomes of one script, the most telling thing first.
+// judge returns the most informative difference between two outcomes of one script.
 func (rn *runner) judge(w *check, s script, base, other *outcome, known noise) *finding {
 	found := func(at where, d []difference) *finding {
 		return &finding{check: w, where: at, differences: d, script: s, note: w.note || at == inBytes && !rn.SameBytes}
@@ -118,7 +118,7 @@ func (rn *runner) judgeSnapshots(w *check, base, other *outcome, known noise, fo
 	return found(inBytes, nil)
 }
 
-// contents restores a snapshot and looks at the machine.
+// contents restores a snapshot and returns the machine's image.
 func (rn *runner) contents(saved []byte) *image {
 	t := newHost(rn.t)
 	defer t.close()

@@ -7,7 +7,7 @@ import (
 	"sync"
 )
 
-// layout says how values of a type are walked. It is made once for each type.
+// layout describes how to walk values of a type. It is computed once per type.
 type layout struct {
 	blank   bool // nothing in it can be compared, or is for replicas to share
 	special func(*walker, reflect.Value) *image
@@ -44,7 +44,7 @@ func layoutOf(t reflect.Type) *layout {
 
 func isBlank(t reflect.Type) bool { return !tells(t, map[reflect.Type]bool{}) }
 
-// passedOver are fields that generated code keeps for itself.
+// passedOver reports whether f is an internal field of generated code.
 func passedOver(f reflect.StructField) bool {
 	return f.Name == "_" || f.Name == "sizeCache" || strings.HasSuffix(f.Name, "_sizecache") || strings.HasSuffix(f.Name, "_NoUnkeyedLiteral")
 }
@@ -79,8 +79,8 @@ func tells(t reflect.Type, seen map[reflect.Type]bool) bool {
 	return true
 }
 
-// privatePackages have types that belong to one process: loggers, connections, files, meters, and engines of which only
-// the contents count. Three dots stand for all packages below.
+// privatePackages lists packages with process-local types: loggers, connections, files, metrics, and storage engines of
+// which only the contents matter. "..." matches all subpackages.
 var privatePackages = strings.Fields(`
 bufio context crypto/tls database/sql... expvar html/template internal... io log... net net/http... os... plugin reflect runtime...
 sync... syscall testing... text/template time unique
@@ -91,7 +91,7 @@ github.com/sirupsen/logrus github.com/syndtr/goleveldb... go.etcd.io/bbolt go.op
 golang.org/x/time/rate google.golang.org/grpc... google.golang.org/protobuf/internal... google.golang.org/protobuf/reflect...
 google.golang.org/protobuf/runtime... k8s.io/klog... modernc.org/sqlite...`)
 
-// privateRaft are the types of hashicorp/raft that a machine may know, and that are not its state.
+// privateRaft lists the hashicorp/raft types that a machine may reference but that are not part of its state.
 var privateRaft = strings.Fields("Config FileSnapshotStore InmemSnapshotStore InmemStore InmemTransport LogCache NetworkTransport Observer Raft Transport")
 
 // isPrivate reports whether values of this type belong to one process.

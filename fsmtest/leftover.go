@@ -19,7 +19,7 @@ var labelled atomic.Int64
 
 const goodbye = time.Second // for goroutines that have been told to end
 
-// labelling runs f, and gives the places where goroutines stand that its machines have left over.
+// labelling runs f and returns the locations of the goroutines that its machines leaked.
 func (rn *runner) labelling(f func()) []string {
 	rn.t.Helper()
 	id := strconv.FormatInt(labelled.Add(1), 10)
@@ -56,7 +56,7 @@ func leftOver(id string, machines int) []string {
 	return out
 }
 
-// standing returns the function at which a goroutine's own code stands, and its file.
+// standing returns the function and file at which a goroutine's own code is stopped.
 func standing(stack string) string {
 	place := ""
 	for _, line := range strings.Split(stack, "\n") {

@@ -18,7 +18,7 @@ type request struct {
 
 const never = math.MaxInt
 
-// misfit is an answer that a model does not give, after most of the other operations.
+// misfit is a response that the model does not return, in the longest partial linearization found.
 type misfit struct {
 	*request
 	want *image
@@ -38,10 +38,10 @@ type sorter struct {
 	wrong misfit
 }
 
-// sorterTries keeps a search short. A history that needs more counts as right.
+// sorterTries limits the search. A history that exceeds it counts as linearizable.
 const sorterTries = 20_000
 
-// misfits returns nil if there is such an order.
+// misfits returns nil if the calls are linearizable.
 func (rn *runner) misfits(calls []*request) *misfit {
 	calls = slices.Clone(calls)
 	slices.SortStableFunc(calls, func(a, b *request) int { return cmp.Compare(a.ended/never, b.ended/never) })
@@ -52,7 +52,8 @@ func (rn *runner) misfits(calls []*request) *misfit {
 	return &s.wrong
 }
 
-// sort goes on from the calls that are done, whose sum is given. model has done them; nil: none has.
+// sort continues the search from the calls linearized so far, whose hash is sum. model has applied them, or is nil if
+// it must be rebuilt.
 func (s *sorter) sort(sum uint64, model Model) bool {
 	next := never // the next call comes before this moment
 	for i, c := range s.calls {

@@ -57,8 +57,8 @@ func (l *locks) release() {
 	l.undo, l.held = nil, nil
 }
 
-// attempts calls walk until it gets all locks. A lock that is held for good, perhaps after a panic, is passed over in
-// the end.
+// attempts calls walk until it acquires all locks. Eventually it ignores locks, since one may be held forever, for
+// example after a panic.
 func attempts(walk func(ignoreLocks bool)) {
 	for n := range lockTries {
 		if !interrupted(func() { walk(n == lockTries-1) }) {

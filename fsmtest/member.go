@@ -71,7 +71,7 @@ type life struct {
 	answers  map[uint64]*image
 }
 
-// begin gives a member power and starts its raft. Members know each other from the beginning.
+// begin powers on a member and starts its raft. All members are in the initial configuration.
 func (m *member) begin() error {
 	l := &life{m: m, dead: make(chan struct{}), stopped: make(chan struct{}), fence: raftguard.NewFence(),
 		host: newHost(m.c.g.t), entering: make(chan struct{}, 1), answers: map[uint64]*image{}}
@@ -218,7 +218,7 @@ func (m *member) ready() *life {
 	return m.life
 }
 
-// Of all that the network could tell, a member hears only of snapshots.
+// A member uses only the snapshot events of ground.Tap.
 
 // Asked implements ground.Tap.
 func (m *member) Asked(any) {}

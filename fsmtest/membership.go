@@ -13,7 +13,7 @@ import (
 	"github.com/lockstep-raft/lockstep/fsmtest/internal/plan"
 )
 
-// leave takes a member's vote, or its place in the cluster, or that and its data. It is a voter again at the end.
+// leave demotes a member, removes it, or removes and wipes it. When the fault ends, the member becomes a voter again.
 func (m *member) leave(how plan.Mode) ending {
 	if !m.c.isWhole() {
 		return over(false)
@@ -34,7 +34,7 @@ func (m *member) leave(how plan.Mode) ending {
 	}
 }
 
-// change has the leader change the members.
+// change asks the leader for a membership change.
 func (c *cluster) change(how func(*raft.Raft) raft.IndexFuture) bool {
 	for until := time.Now().Add(electionWait); time.Now().Before(until) && !c.hasFailed(); time.Sleep(50 * time.Millisecond) {
 		c.tend()
@@ -45,7 +45,7 @@ func (c *cluster) change(how func(*raft.Raft) raft.IndexFuture) bool {
 	return false
 }
 
-// isWhole reports whether the cluster can do without any one member: all have the whole log, and may vote.
+// isWhole reports whether the cluster can tolerate the loss of any member: all are voters and have the whole log.
 func (c *cluster) isWhole() bool {
 	return c.settles(electionWait) && !slices.ContainsFunc(c.members, func(m *member) bool { return m.marker.wiped.Load() })
 }
@@ -67,7 +67,7 @@ func (m *member) wipe() {
 	m.marker.wiped.Store(true)
 }
 
-// marker implements raftguard.Marker: a member that was wiped gives no vote until it has caught up.
+// marker implements raftguard.Marker: a wiped member does not vote until it has caught up.
 type marker struct{ wiped atomic.Bool }
 
 func (k *marker) Joining() (bool, error)  { return k.wiped.Load(), nil }

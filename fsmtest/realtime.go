@@ -5,11 +5,11 @@ import (
 	"time"
 )
 
-// realTime goes on while virtual time stands still. movedAt is when a cluster was last seen to get on.
+// realTime advances even while virtual time is stopped. movedAt is when a cluster last made progress.
 var realTime, movedAt atomic.Int64
 
-// keepRealTime runs outside the bubble, and calls look after each tick. It counts ticks, so time in which the process
-// was not let run counts little.
+// keepRealTime runs outside the bubble and calls look after each tick. It counts ticks, so time in which the process
+// was not scheduled counts little.
 func keepRealTime(look func(now time.Duration)) {
 	const tick = 50 * time.Millisecond
 	for range time.Tick(tick) {

@@ -63,7 +63,7 @@ func (r *replica) guarded(method string, at int, call func() error) {
 	}
 }
 
-// callers leaves of a stack the lines of the machine's own functions.
+// callers filters a stack trace down to the machine's own functions.
 func callers(stack []byte) string {
 	var out []string
 	_, after, _ := strings.Cut(string(stack), "panic(")
@@ -138,7 +138,7 @@ func (r *replica) answered(at int, answer any) {
 	r.outcome.answers[at] = imageOf(answer, r.g.home)
 }
 
-// afterwards looks whether the machine left the entries alone, and may use their bytes for something else.
+// afterwards checks that the machine did not modify the entries, and may then overwrite their bytes.
 func (r *replica) afterwards(entries []entry, logs []*raft.Log, at int) {
 	for i, l := range logs {
 		if !bytes.Equal(l.Data, entries[i].data) {
@@ -191,7 +191,7 @@ func (r *replica) save() []byte {
 	return s.data
 }
 
-// snapshot takes a snapshot, lets use have it, and releases it.
+// snapshot takes a snapshot, passes it to use, and releases it.
 func (r *replica) snapshot(use func(raft.FSMSnapshot) error) {
 	var taken raft.FSMSnapshot
 	r.guarded("Snapshot", -1, func() (err error) {

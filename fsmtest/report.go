@@ -129,7 +129,7 @@ func (rn *runner) reason(f *finding) string {
 	return f.check.reason + rn.ignoring(f)
 }
 
-// ignoring says how to leave out the first difference, if it has a name.
+// ignoring returns advice on how to ignore the first difference, if it has a name.
 func (rn *runner) ignoring(f *finding) string {
 	if len(f.differences) == 0 || f.differences[0].kind == "" {
 		return ""

@@ -49,14 +49,14 @@ var restarts = []*check{
 	},
 }
 
-// reopen goes on with a machine that opens the folder of r.
+// reopen continues with a new machine opened on r's directory.
 func (r *replica) reopen(t *host) *replica {
 	next := &replica{g: r.g, how: r.how, outcome: r.outcome}
 	r.guarded("Open", -1, func() error { next.fsm = t.folder.open(r.g); return nil })
 	return next
 }
 
-// restarted goes on after a restart without a snapshot. Answers to the entries that come again do not count.
+// restarted continues after a restart without a snapshot. Responses to replayed entries are ignored.
 func restarted(r *replica, t *host, s script) *replica {
 	answers := append([]*image(nil), r.outcome.answers...)
 	next := r.reopen(t)
@@ -65,7 +65,7 @@ func restarted(r *replica, t *host, s script) *replica {
 	return next
 }
 
-// restartedWithSnapshot takes a snapshot, applies more entries, and goes on after a restart from that snapshot.
+// restartedWithSnapshot takes a snapshot, applies more entries, and continues after a restart from that snapshot.
 func restartedWithSnapshot(r *replica, t *host, s script) *replica {
 	saved := r.save()
 	r.feed(s.entries, s.cut, s.late)

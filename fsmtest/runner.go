@@ -159,7 +159,7 @@ func (rn *runner) covers(f *finding) bool {
 	return len(f.differences) > 0 && f.where != inAnswers && !slices.ContainsFunc(f.differences, func(d difference) bool { return !rn.places[d.kind] })
 }
 
-// sample returns a machine that is closed again. The first call also looks at what a machine is made of.
+// sample returns a machine that has already been closed. The first call also surveys the machine's types.
 func (rn *runner) sample(s script) raft.FSM {
 	t := newHost(rn.t)
 	defer t.close()
@@ -197,7 +197,7 @@ func (rn *runner) find(w *check, s script) *finding {
 	return rn.confirm(w, s, rn.try(w, s, rn.heard[w]))
 }
 
-// confirm returns a finding that counts, with its fewest commands.
+// confirm returns the finding shrunk to its fewest commands, if it is real.
 func (rn *runner) confirm(w *check, s script, f *finding) *finding {
 	if f = rn.recurring(w, s, f); f == nil {
 		return nil
@@ -205,7 +205,7 @@ func (rn *runner) confirm(w *check, s script, f *finding) *finding {
 	return rn.shrink(f, rn.heard[w], rn.after(shrinkTime))
 }
 
-// recurring lets a difference count if machines that are treated alike do not have it, and if it comes again.
+// recurring accepts a difference only if it is reproducible and identically treated machines do not show it.
 func (rn *runner) recurring(w *check, s script, f *finding) *finding {
 	if f == nil {
 		return nil

@@ -11,7 +11,7 @@ import (
 	"github.com/lockstep-raft/lockstep/fsmtest/internal/plan"
 )
 
-// scenario is all that is done to one cluster.
+// scenario is the sequence of steps run on one cluster.
 type scenario struct {
 	number   uint64 // also seeds network, disks and raft's time-outs
 	replicas int
@@ -77,7 +77,7 @@ func (a *author) member() int { return 1 + a.r.IntN(a.replicas) }
 
 func oneOf[T any](r *rand.Rand, choices ...T) T { return choices[r.IntN(len(choices))] }
 
-// commands adds up to most. Some do not wait for the answer to the one before.
+// commands adds up to most commands. Some do not wait for the previous response.
 func (a *author) commands(most int) {
 	for range 1 + a.r.IntN(most) {
 		if a.clients {
@@ -92,7 +92,7 @@ func (a *author) commands(most int) {
 	}
 }
 
-// operation adds one of a client. Half of them overlap with the next one, and a third begin at any replica.
+// operation adds a client operation. Half of them overlap with the next one, and a third start at a random replica.
 func (a *author) operation() {
 	s := step{do: operation, data: a.g.operation(a.r), gap: answerTime}
 	if a.r.IntN(2) == 0 {

@@ -13,7 +13,7 @@ const (
 	shrinkRuns       = 300 // of an exact process, which must not decide by real time
 )
 
-// inClusters looks at one seed after the other. It begins none when its time is over.
+// inClusters runs the seeds in order. It starts no new seed after its deadline.
 func (rn *runner) inClusters(e childJob, tell teller) {
 	for range e.Rounds {
 		for seed := e.First; seed <= e.Last && (e.Most == 0 || time.Duration(realTime.Load()) < e.Most); seed++ {
@@ -72,7 +72,7 @@ func (rn *runner) relive(s scenario, f *finding, tries int) *finding {
 	return nil
 }
 
-// shortener leaves out the steps that a finding does not need.
+// shortener removes the steps that are not needed to reproduce a finding.
 type shortener struct {
 	g     *runner
 	tries int         // of each candidate

@@ -61,8 +61,7 @@ func (s *sink) Cancel() error {
 	return nil
 }
 
-// persist writes a snapshot as raft does. Where raft then has a broken snapshot and takes it for complete, it gives
-// errLost.
+// persist writes a snapshot as raft does. It returns errLost if raft would accept a broken snapshot as complete.
 func persist(snapshot raft.FSMSnapshot, s *sink) error {
 	if err := snapshot.Persist(s); err != nil {
 		_ = s.Cancel()
@@ -77,7 +76,7 @@ func persist(snapshot raft.FSMSnapshot, s *sink) error {
 	return nil
 }
 
-// source is a saved snapshot. Like a file or a connection, it may give fewer bytes than it is asked for.
+// source reads a saved snapshot. Like a file or a connection, it may return short reads.
 type source struct {
 	left   []byte
 	most   int // in one Read

@@ -22,7 +22,7 @@ type snapshotStore struct {
 	made int
 }
 
-// saved is a snapshot that is whole.
+// saved is a complete snapshot.
 type saved struct {
 	meta raft.SnapshotMeta
 	data []byte

@@ -16,7 +16,7 @@ import (
 	"time"
 )
 
-// texts are types of the standard library whose String says all.
+// texts lists the standard library types that are fully described by their String method.
 var texts = []reflect.Type{
 	reflect.TypeFor[strings.Builder](), reflect.TypeFor[big.Int](), reflect.TypeFor[big.Rat](), reflect.TypeFor[big.Float](),
 	reflect.TypeFor[regexp.Regexp](), reflect.TypeFor[netip.Addr](), reflect.TypeFor[netip.AddrPort](), reflect.TypeFor[netip.Prefix](),

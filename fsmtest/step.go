@@ -10,7 +10,7 @@ import (
 	"github.com/lockstep-raft/lockstep/fsmtest/internal/plan"
 )
 
-// step is one thing that is done to a cluster.
+// step is one action on a cluster.
 type step struct {
 	do     deed
 	member int           // that takes a snapshot, or is asked
@@ -63,7 +63,7 @@ var faultWords = map[plan.Kind]string{
 	plan.Transfer:         "the leader hands over",
 }
 
-// tellStep says a step in words. A fault is also written as in a plan.
+// tellStep describes a step. A fault is also shown in plan syntax.
 func (rn *runner) tellStep(s step) string {
 	switch s.do {
 	case snapshot:
@@ -82,5 +82,5 @@ func (rn *runner) tellStep(s step) string {
 	return rn.describe(entry{data: s.data})
 }
 
-// planLine is a fault's line without its moment: its place among the steps says that.
+// planLine returns a fault in plan syntax without its time, which its position among the steps implies.
 func planLine(f *plan.Fault) string { return strings.TrimPrefix(f.String(), "at 0s ") }

@@ -7,7 +7,7 @@ import (
 	"strings"
 )
 
-// survey says what a walk through a machine's memory has met besides values.
+// survey records what a walk through a machine's memory found other than values.
 type survey struct {
 	// skipped are the types that can hold state, and that the walk does not enter.
 	skipped []string
@@ -28,7 +28,7 @@ func surveyOf(machine any, home string) (s survey) {
 	return s
 }
 
-// meet takes note of a value's type, unless s is nil.
+// meet records a value's type. It does nothing if s is nil.
 func (s *survey) meet(t reflect.Type) {
 	if s == nil {
 		return

@@ -6,7 +6,7 @@ import (
 	"strings"
 )
 
-// tally counts the clusters that came to rest and were judged.
+// tally counts the clusters that settled and were checked.
 type tally struct {
 	Clusters int
 	Struck   map[string]int // their faults that had an effect, by kind

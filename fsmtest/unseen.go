@@ -62,8 +62,8 @@ func (rn *runner) findUnseen(w *check, s script) *finding {
 	return &finding{check: w, where: unseen, differences: []difference{next}, script: s}
 }
 
-// explained reports whether a difference in memory that does not count, such as a cache or an ignored field, can be the
-// reason why two snapshots differ. It cannot if a large part of what commands add to a snapshot is concerned.
+// explained reports whether a discounted difference in memory, such as a cache or an ignored field, can explain why two
+// snapshots differ. It cannot if they differ by a large part of what the commands added.
 func (rn *runner) explained(base, other, alike *outcome) bool {
 	always := noise{}
 	always.add("", differences(base.end, alike.end))
@@ -116,7 +116,7 @@ type seen struct {
 	matched map[string]bool
 }
 
-// see takes note of a script's plain outcome.
+// see records the coverage of a script's baseline outcome.
 func (rn *runner) see(s script, out *outcome) {
 	rn.seen.commands += s.commands()
 	rn.seen.largestSnapshot = max(rn.seen.largestSnapshot, len(out.last))

@@ -38,14 +38,14 @@ func (rn *runner) play(s script, how variant) *outcome {
 	return r.outcome
 }
 
-// follow makes a machine that goes on where r stands.
+// follow creates a machine that continues from r's position.
 func (r *replica) follow(t *host) *replica {
 	next := &replica{g: r.g, how: r.how, outcome: r.outcome}
 	r.guarded("New", -1, func() error { next.fsm = r.g.machine(t); return nil })
 	return next
 }
 
-// restored goes on with a new machine, from a snapshot of the first.
+// restored continues with a new machine, restored from a snapshot of the first.
 func restored(r *replica, t *host, _ script) *replica {
 	saved := r.save()
 	next := r.follow(t)
@@ -53,7 +53,7 @@ func restored(r *replica, t *host, _ script) *replica {
 	return next
 }
 
-// overwritten goes on with a machine that held something else when it was sent the snapshot.
+// overwritten continues with a machine that had other state before it restored the snapshot.
 func overwritten(r *replica, t *host, s script) *replica {
 	saved := r.save()
 	next := r.follow(t)
@@ -64,7 +64,7 @@ func overwritten(r *replica, t *host, s script) *replica {
 	return next
 }
 
-// failed goes on with the machine after snapshots that failed or were given up.
+// failed continues with the same machine after failed or abandoned snapshots.
 func failed(r *replica, _ *host, _ script) *replica {
 	size := len(r.save())
 	for _, room := range []int{0, size / 2, size - 1} {
@@ -83,8 +83,8 @@ func failed(r *replica, _ *host, _ script) *replica {
 	return r
 }
 
-// meanwhile takes a snapshot, applies more entries before and while it is written, and goes on from it with a new
-// machine.
+// meanwhile takes a snapshot, applies more entries before and while it is written, and continues with a new machine
+// restored from it.
 func meanwhile(r *replica, t *host, s script) *replica {
 	saved, applying := &sink{room: -1}, newApplier(r, s)
 	r.snapshot(func(snapshot raft.FSMSnapshot) error {

@@ -63,8 +63,8 @@ const (
 	clusterPart = "cluster"
 )
 
-// pauses between commands. The longer ones make sure that midnight passes. A machine whose goroutines wake up all the
-// time makes them slow: the shorter ones come first, and the process ends where its time is up.
+// pauses are the delays between commands. The longer ones ensure that midnight passes. They are slow for a machine
+// whose goroutines wake up often, so the shorter ones run first, and the process exits when its time is up.
 var pauses = []time.Duration{61 * time.Second, 90 * time.Minute}
 
 // verdict is the result that a child process reports.
@@ -79,8 +79,8 @@ type verdict struct {
 	unreached bool // the process started, but did not come to its call of Run
 }
 
-// inVirtualTime runs the same test in a process of its own, where time is virtual (testing/synctest). A machine may use
-// what such a bubble forbids, and the runtime ends the process at that: this is no failure of the machine.
+// inVirtualTime reruns the test in a separate process with virtual time (testing/synctest). The runtime kills that
+// process if the machine does something that a bubble forbids, which does not count as a failure of the machine.
 func (rn *runner) inVirtualTime(e childJob) verdict {
 	if !rn.hasVirtualTime() {
 		return verdict{}

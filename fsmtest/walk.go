@@ -161,8 +161,7 @@ func (w *walker) pointed(v reflect.Value) *image {
 	return out
 }
 
-// acyclic looks into a map or a slice, unless the walk is inside it already: both can hold themselves without a
-// pointer.
+// acyclic walks a map or slice unless the walk is already inside it: both can contain themselves without a pointer.
 func (w *walker) acyclic(v reflect.Value, look func(reflect.Value) *image) *image {
 	switch v.Type().Elem().Kind() {
 	case reflect.Interface, reflect.Map, reflect.Slice, reflect.Struct, reflect.Array:
@@ -176,7 +175,7 @@ func (w *walker) acyclic(v reflect.Value, look func(reflect.Value) *image) *imag
 	return look(v)
 }
 
-// back stands where a cycle closes.
+// back is the placeholder for a reference that closes a cycle.
 var back = newLeaf(leaf, "(back)", false)
 
 func (w *walker) fields(v reflect.Value) *image {
@@ -219,7 +218,7 @@ type entryOf struct {
 	value reflect.Value
 }
 
-// table looks at entries in the order of their names: where a walk enters a cycle decides how it looks.
+// table walks entries in name order, because the image of a cycle depends on where the walk enters it.
 func (w *walker) table(entries []entryOf) *image {
 	slices.SortStableFunc(entries, func(a, b entryOf) int { return strings.Compare(a.name, b.name) })
 	parts := make([]part, len(entries))

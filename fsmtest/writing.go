@@ -15,14 +15,14 @@ import (
 	"github.com/lockstep-raft/lockstep/fsmtest/internal/plan"
 )
 
-// Virtual time stands still while a goroutine waits for a mutex. A machine may hold one from Snapshot to Release, and
-// so keep Apply and Restore waiting, as databases do. Nothing here may need time then: so the machine is given nothing
-// more until its snapshot is being written, and the snapshot is released as soon as it is.
+// Virtual time stops while a goroutine waits for a mutex. A machine may hold one from Snapshot to Release, blocking
+// Apply and Restore, as databases do. Nothing here may depend on time meanwhile. So the machine gets no more input
+// until its snapshot is being written, and the snapshot is released as soon as it is written.
 
-// slowSnapshot is how late a slow disk writes a snapshot.
+// slowSnapshot is the delay before a slow disk writes a snapshot.
 const slowSnapshot = 10 * time.Second
 
-// drivenSnapshot is written late where the disk is slow.
+// drivenSnapshot wraps a snapshot and delays writing it if the disk is slow.
 type drivenSnapshot struct {
 	raft.FSMSnapshot
 	l       *life
@@ -31,7 +31,7 @@ type drivenSnapshot struct {
 	release func()
 }
 
-// takes wraps a snapshot that the machine has just given.
+// takes wraps a snapshot that the machine has just returned.
 func (l *life) takes(taken raft.FSMSnapshot) raft.FSMSnapshot {
 	l.mu.Lock()
 	defer l.mu.Unlock()
@@ -48,8 +48,8 @@ func (s *drivenSnapshot) begin() (first bool) {
 	return first
 }
 
-// awaitWriting waits until the newest snapshot is being written. Raft may need the machine for that: then it returns
-// the snapshot after a while.
+// awaitWriting waits until the newest snapshot is being written. Raft may need the machine before it can start, so
+// after a while awaitWriting returns the unwritten snapshot.
 func (l *life) awaitWriting() (unwritten *drivenSnapshot) {
 	l.mu.Lock()
 	taken := l.taken
@@ -99,7 +99,7 @@ func (s *drivenSnapshot) Release() {
 	s.release()
 }
 
-// enters notes that the machine begins or ends to do something.
+// enters records that a call into the machine begins or ends.
 func (l *life) enters(in bool) {
 	l.mu.Lock()
 	l.busy = in
@@ -122,8 +122,8 @@ func (l *life) isBusy() bool {
 // a lock. A real timeout would make runs depend on the computer's load.
 const idleTurns = 1000
 
-// dawdle waits in virtual time, which stands still while the machine waits for a lock. A snapshot may hold that lock
-// until it is written, so it does not wait any longer then.
+// dawdle sleeps in virtual time. It returns early if the machine blocks on a lock: that stops virtual time, and a
+// snapshot may hold the lock until it is written.
 func (l *life) dawdle(d time.Duration) {
 	over := time.NewTimer(d)
 	defer over.Stop()
