@@ -73,7 +73,7 @@ func (m *machine) applyEach(n int, to func(name string) fsm.Message) error {
 	return nil
 }
 
-// timed makes a figure of the time that f takes. A goal of 0 is none.
+// timed records the duration of f as a figure. A goal of 0 means no goal.
 func (b *run) timed(work string, goal time.Duration, f func() error) error {
 	start, used := time.Now(), processorTime()
 	if err := f(); err != nil {

@@ -13,8 +13,8 @@ import (
 	"github.com/lockstep-raft/lockstep/fsm"
 )
 
-// compression shows what compressing pages on the wire would bring, and what it costs: pages of a key-value store of text in C as
-// real Wasm memory has them, 256 KiB at a time.
+// compression measures the benefit and cost of compressing pages for transfer. It uses the Wasm memory of a key-value
+// store written in C that holds text, in pieces of 256 KiB.
 func (b *run) compression() (err error) {
 	b.config.Progress("compression of a real memory")
 	m, err := b.newMachine("compression")
@@ -68,7 +68,7 @@ func (b *run) compression() (err error) {
 	return nil
 }
 
-// linear are the pages of a canister's linear memory that are not zero, one behind the other.
+// linear returns the non-zero pages of a canister's linear memory, concatenated.
 func (m *machine) linear(name string) (data []byte, err error) {
 	v, err := m.View(context.Background(), fsm.NewestRound)
 	if err != nil {
@@ -92,7 +92,7 @@ func (m *machine) linear(name string) (data []byte, err error) {
 	return data, nil
 }
 
-// squeeze compresses and expands data in pieces, a few times, and gives the size and the shortest times.
+// squeeze compresses and decompresses data in pieces several times, and returns the compressed size and the best times.
 func squeeze(data []byte, encode func([]byte) []byte, decode func([]byte) ([]byte, error)) (small int, there, back time.Duration, err error) {
 	const piece = 256 << 10
 	for try := range 5 {

@@ -138,7 +138,7 @@ func (b *run) throughput() error {
 	return nil
 }
 
-// against compares medians of runs that took turns.
+// against compares the medians of interleaved runs.
 func (b *run) against(work string, goal float64, bytes int, ours, bound []time.Duration) {
 	x := ratio(median(ours), median(bound))
 	b.figure(figure.Figure{Work: work, Goal: fmt.Sprintf("%.1fx", goal), Measured: fmt.Sprintf("%.2fx: %.0f and %.0f MiB/s", x, rate(bytes, median(ours)), rate(bytes, median(bound))),

@@ -1,5 +1,5 @@
-// Package bench measures checkpoints: what they cost on disk, on the wire, in time, and in the rounds that run beside them.
-// It compares the results with the project's targets. It is what `cluster bench checkpoint` prints.
+// Package bench measures the cost of checkpoints: disk space, bytes transferred, time, and the delay to concurrent
+// rounds. It compares the results with the project's targets. `cluster bench checkpoint` prints them.
 //
 //	plain.go     one memory of random pages without a canister
 //	disk.go      its checkpoints: bytes written, merges, room on disk, the time to write and to verify
@@ -11,5 +11,6 @@
 //	restore.go   a process of its own that restores a checkpoint as a node does, and runs a message
 //	compress.go  pages of a real Wasm memory through compressors
 //
-// Every time is the wall's, of runs that take turns in one process, and stands beside what it is compared with. Bytes are counted.
+// Times are wall-clock times of interleaved runs in one process, each reported next to its baseline. Byte counts are
+// exact.
 package bench

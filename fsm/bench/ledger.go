@@ -7,7 +7,7 @@ import (
 	"github.com/lockstep-raft/lockstep/snapshot"
 )
 
-// ledger is a file layer that counts: bytes written, and bytes of the files that have a name.
+// ledger is a file system wrapper that counts the bytes written and the bytes on disk.
 type ledger struct {
 	snapshot.OS
 
@@ -91,7 +91,7 @@ func (l *ledger) dropLocked(path string) {
 	}
 }
 
-// take gives the bytes written and the most that was on disk since the last call.
+// take returns the bytes written and the peak disk usage since the last call.
 func (l *ledger) take() (written, most uint64) {
 	l.mu.Lock()
 	defer l.mu.Unlock()

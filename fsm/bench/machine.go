@@ -12,7 +12,7 @@ import (
 	"github.com/lockstep-raft/lockstep/testdata"
 )
 
-// machine is a state machine with its checkpoints, driven by hand.
+// machine is a state machine with its checkpoint store, driven without raft.
 type machine struct {
 	*fsm.Machine
 	checkpoints *snapshot.Store

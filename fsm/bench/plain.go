@@ -68,7 +68,7 @@ func (m *plain) touch(rng *rand.Rand, k int) {
 	m.pages = b.Map()
 }
 
-// state is what the state machine hands over. The pages that changed since the last checkpoint are named.
+// state returns the input for a checkpoint, including the pages dirtied since the last one.
 func (m *plain) state() snapshot.State {
 	root := m.pages.Root(m)
 	list := func(keys iter.Seq2[uint64, pagetrie.Value], only map[uint64]bool) iter.Seq2[uint64, snapshot.Page] {
@@ -85,7 +85,7 @@ func (m *plain) state() snapshot.State {
 	return snapshot.State{Round: m.index, Root: root, Table: make([]byte, 1000), Memories: []snapshot.Memory{mem}}
 }
 
-// write publishes the state as a checkpoint and gives its folder.
+// write publishes the state as a checkpoint and returns its ID.
 func (m *plain) write(s *snapshot.Store) (id string, err error) {
 	m.index++
 	sink, err := s.Create(raft.SnapshotVersionMax, m.index, 1, raft.Configuration{}, 1, nil)
@@ -104,7 +104,7 @@ func (m *plain) write(s *snapshot.Store) (id string, err error) {
 	return sink.ID(), nil
 }
 
-// openStore opens a store in a new folder below dir, which merges when it is told to.
+// openStore opens a store that merges only on request, in a new directory below dir.
 func openStore(dir, name string, fs snapshot.FS) (*snapshot.Store, string, error) {
 	dir = filepath.Join(dir, name)
 	s, err := snapshot.OpenStore(snapshot.Config{Dir: dir, Hashing: fsm.Hashing(), Merge: snapshot.MergeWhenAsked,

@@ -21,7 +21,8 @@ type Restored struct {
 	// Milliseconds from the checkpoint's folder to a restored state, and to the end of the first message.
 	RestoreMS float64 `json:"restore_ms"`
 	FirstMS   float64 `json:"first_ms"`
-	// Resident memory in bytes: before, and what the first message's end has more of, without and with pages of mapped files.
+	// Resident memory in bytes: before the restore, and the increase by the end of the first message, without and with
+	// mapped file pages.
 	Before    uint64 `json:"before"`
 	Anonymous uint64 `json:"anonymous"`
 	Mapped    uint64 `json:"mapped"`
@@ -29,8 +30,8 @@ type Restored struct {
 	Files int `json:"files"`
 }
 
-// RestoreChild restores the newest checkpoint in a store's folder, runs one message that writes ten pages, and says what that took.
-// The process should do nothing else before. Compiled modules are in the folder modules beside the store's.
+// RestoreChild restores the newest checkpoint in a store's directory, runs one message that writes ten pages, and
+// returns the measurements. It should run in a fresh process. Compiled modules are in the sibling directory "modules".
 func RestoreChild(dir string) (r *Restored, err error) {
 	engine, err := canister.NewEngine(canister.EngineConfig{CacheDir: filepath.Join(filepath.Dir(dir), "modules")})
 	if err != nil {
@@ -104,8 +105,8 @@ func resident() (anonymous, mapped uint64, err error) {
 // restoresMeasured is how many processes restore a state, one after the other.
 const restoresMeasured = 9
 
-// pieceMiB is what is written between two checkpoints while a large state is made, so that only so much of it is in memory beside
-// the page cache.
+// pieceMiB is the amount written between checkpoints while a large state is built. It bounds memory use outside the
+// page cache.
 const pieceMiB = 128
 
 // restores measures processes that restore states of several sizes.
@@ -165,8 +166,8 @@ func (b *run) restoreOnce(dir string) (*Restored, error) {
 	return r, nil
 }
 
-// makeState makes a store's folder with a checkpoint of a canister that has written so many MiB, in the files that a canister has that
-// grows: one for each checkpoint, merged as a node merges them.
+// makeState creates a store with a checkpoint of a canister that has written size MiB. The files are those of a growing
+// canister: one per checkpoint, merged as a node would merge them.
 func (b *run) makeState(size int) (dir string, err error) {
 	m, err := b.newMachine("restore")
 	if err != nil {
@@ -199,7 +200,7 @@ func (b *run) makeState(size int) (dir string, err error) {
 	return m.dir, nil
 }
 
-// again goes on from the newest checkpoint: what was written is in files then, and not in memory.
+// again restores the newest checkpoint, so that the written pages are in files instead of memory.
 func (m *machine) again() error {
 	metas, err := m.checkpoints.List()
 	if err != nil {

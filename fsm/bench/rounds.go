@@ -26,18 +26,18 @@ const (
 	pagesOfOneRound = 64
 )
 
-// timings are the times of rounds: while a job ran beside them, and while none did.
+// timings are the durations of rounds, with and without a concurrent job.
 type timings struct {
 	beside, alone []time.Duration
 	longest       []time.Duration // beside, of each run
 	capturing     []time.Duration
 }
 
-// job is what runs beside rounds. It is given the state that was captured when it began, and releases it.
+// job runs concurrently with rounds. It receives the state captured at its start, and must release it.
 type job func(m *machine, captured raft.FSMSnapshot, index uint64) error
 
-// rounds measures rounds beside checkpoints and their merges. What of their time is not the checkpoints' is measured beside: the same
-// rounds while a thread does nothing but run, and while as many bytes are written to a plain file.
+// rounds measures rounds that run concurrently with checkpoints and merges. As baselines, it measures the same rounds
+// with a busy thread, and with the same number of bytes being written to a plain file.
 func (b *run) rounds() error {
 	var running, writing, checkpoints timings
 	for range roundRuns {
@@ -80,7 +80,7 @@ func (b *run) rounds() error {
 	return nil
 }
 
-// roundsBeside runs rounds, and a job beside them every so many rounds unless one still runs.
+// roundsBeside runs rounds and periodically starts a concurrent job, unless one is still running.
 func (b *run) roundsBeside(name string, t *timings, do job) (err error) {
 	b.config.Progress("rounds beside " + name)
 	m, err := b.newMachine("rounds")
@@ -138,8 +138,8 @@ func (b *run) roundsBeside(name string, t *timings, do job) (err error) {
 	return err
 }
 
-// pauses are the figures of rounds. The goal is about the delay that is beyond disk contention: beyond that of the same rounds beside
-// plain writes.
+// pauses records the figures for rounds. The goal applies to the delay beyond disk contention, which is measured by the
+// same rounds with plain writes.
 func (b *run) pauses(running, writing, checkpoints *timings) {
 	alone := slices.Concat(running.alone, writing.alone, checkpoints.alone)
 	b.figure(roundTimes("nothing", alone, []time.Duration{quantile(alone, 1)}))
@@ -169,7 +169,7 @@ func roundTimes(beside string, d, longest []time.Duration) figure.Figure {
 		Values:   map[string]float64{"median ms": millis(middle), "99th ms": millis(late), "longest ms": millis(quantile(longest, 1))}}
 }
 
-// keepRunning keeps a thread of its own busy, of the priority that writing checkpoints has.
+// keepRunning keeps a dedicated thread busy, at the priority of the checkpoint writer.
 func keepRunning(d time.Duration) {
 	done := make(chan struct{})
 	go func() {
@@ -182,7 +182,8 @@ func keepRunning(d time.Duration) {
 	<-done
 }
 
-// bytesPassed is what the process has given to system calls that write, so far; 0 where the kernel does not count it.
+// bytesPassed returns the bytes that the process has passed to write system calls, or 0 if the kernel does not count
+// them.
 func bytesPassed() (n uint64) {
 	text, _ := os.ReadFile("/proc/self/io")
 	for line := range strings.Lines(string(text)) {

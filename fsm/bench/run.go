@@ -19,21 +19,21 @@ type Config struct {
 	// Dir is where a temporary folder is made. "" means the system's folder for temporary files. At most 3 GiB are in it at once,
 	// and 2.5 times the largest of Restore if that is more.
 	Dir string
-	// Restore are the sizes in MiB of the states that are restored, ascending. Empty: 64 and 1024. A state needs as much memory in
-	// the page cache, and 1 GiB beside.
+	// Restore lists the sizes of the states to restore, in MiB and ascending. Empty means 64 and 1024. A state needs
+	// its size in page cache, plus 1 GiB.
 	Restore []int
-	// RestoreCommand is the command line of a process that calls RestoreChild with its last argument and prints what that gives as
-	// JSON. Empty: restoring is not measured.
+	// RestoreCommand is the command line of a process that calls RestoreChild with its last argument and prints the
+	// result as JSON. If empty, restores are not measured.
 	RestoreCommand []string
 	// Canisters is how many canisters the part "canisters" changes before each checkpoint. 0: 10 000.
 	Canisters int
 	// Only are the parts to measure, see Parts; empty: all of them.
 	Only []string
-	// Progress is told what is being measured; nil means nobody.
+	// Progress, if not nil, is called with the name of each measurement.
 	Progress func(string)
 }
 
-// parts are what can be measured, in the order in which it is.
+// parts lists the benchmarks in the order in which they run.
 var parts = []struct {
 	name    string
 	measure func(*run) error
@@ -48,7 +48,7 @@ var parts = []struct {
 	{"restore", (*run).restores},
 }
 
-// Parts are the names of what can be measured.
+// Parts returns the names of the benchmarks.
 func Parts() (names []string) {
 	for _, p := range parts {
 		names = append(names, p.name)
@@ -56,7 +56,7 @@ func Parts() (names []string) {
 	return names
 }
 
-// Run measures everything, or what c.Only names. It stops when ctx ends, with what it has and ctx's error.
+// Run runs all benchmarks, or those in c.Only. If ctx ends, it returns the partial result and ctx's error.
 func Run(ctx context.Context, c Config) (r *Result, err error) {
 	if c.Progress == nil {
 		c.Progress = func(string) {}

@@ -85,12 +85,12 @@ func (b *run) bigWarm(s series) error {
 	return failed
 }
 
-// calm is how long it takes until the machine has given back to its host what was freed before; while it does, every access
-// to a large memory is slower.
+// calm is how long a virtual machine takes to return freed memory to its host. Accesses to a large memory are slower
+// meanwhile.
 const calm = 3 * time.Second
 
-// bigScattered compares a few pages of 4 GiB with the same of 64 MiB and with naive, some messages of each in turn: what else
-// goes on in the machine for some milliseconds, as long as hundreds of these messages take, then falls on all three.
+// bigScattered compares a few dirty pages in 4 GiB with the same in 64 MiB and with the naive tracker. The three are
+// interleaved, so that a disturbance of a few milliseconds, which spans hundreds of messages, affects them all.
 func (b *run) bigScattered(s series, p Pattern) error {
 	const turns, messages = 40, 10
 	return b.with(memstore.TrackerAdaptive, source{}, smallPages, false, func(small series) error {
@@ -125,8 +125,9 @@ func (b *run) bigScattered(s series, p Pattern) error {
 	})
 }
 
-// besideThread is what a few pages cost while another thread of the process keeps another processor busy: the kernel
-// interrupts that for every page that is protected or copied. In wall time, since the thread's own is the process's, too.
+// besideThread measures the cost of a few dirty pages while another thread keeps a second CPU busy. The kernel
+// interrupts that CPU for every page that is protected or copied. It uses wall time, since the process's CPU time
+// includes the busy thread.
 func (b *run) besideThread() error {
 	p, subjects := scatteredFresh(), []memstore.Tracker{memstore.TrackerAdaptive, memstore.TrackerNaive}
 	var alone, beside [2]time.Duration

@@ -27,7 +27,7 @@ func (b *run) figures() error {
 	return nil
 }
 
-// figure records one; x is what was measured, goal its bound.
+// figure records a measurement and its goal.
 func (b *run) figure(work, goal, measured string, met bool, values map[string]float64) {
 	b.result.Figures = append(b.result.Figures, figure.Figure{Work: work, Goal: goal, Measured: measured, Met: met, Values: values})
 }
@@ -67,8 +67,8 @@ func (b *run) with(name memstore.Tracker, from source, pages memstore.PageCount,
 	return f(s)
 }
 
-// warm is the median of repeated messages of a subject of its own. Trackers that keep the memory get every page written
-// once before, so that no first touch of a page is among the samples.
+// warm returns the median of repeated messages on a fresh subject. For trackers that keep the memory, every page is
+// written once first, so that no sample includes a first touch.
 func (b *run) warm(name memstore.Tracker, from source, pages memstore.PageCount, op string, p Pattern, warmups, n int) (last Sample, cpu time.Duration, err error) {
 	err = b.with(name, from, pages, false, func(s series) error {
 		if name == memstore.TrackerAdaptive {
@@ -151,8 +151,7 @@ func (b *run) coldFigures() error {
 	return nil
 }
 
-// cold attaches, runs one message and detaches, all of it measured. Finding the layout is not: it is kept from instance
-// to instance.
+// cold measures attaching, one message and detaching. Computing the layout is excluded, since instances share it.
 func (b *run) cold(from source, p Pattern, x int) (sample Sample, err error) {
 	err = b.with(memstore.TrackerAdaptive, from, midPages, false, func(s series) error {
 		t := s.(*tracked)

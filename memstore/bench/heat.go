@@ -9,18 +9,18 @@ import (
 	"github.com/lockstep-raft/lockstep/memstore"
 )
 
-// A machine that is itself a guest gives free memory back to its host after about two seconds. To get it again then takes
-// ten times what a first touch takes otherwise, in whichever tracker's message it happens. So that chance has no part in
-// it, memory is touched and freed again before it is needed, for all subjects alike. The garbage collector is run at the same
-// time and at no other: its threads on other processors would have to be told of every page that a message protects or
-// copies, which takes ten times what the rest does. What such a thread costs is a figure of its own.
+// A virtual machine returns free memory to its host after about two seconds. Touching it again then costs ten times a
+// normal first touch, in whichever tracker's message that happens. To remove this noise, memory is touched and freed
+// before it is needed, equally for all subjects. The garbage collector runs only at that time: its threads on other
+// CPUs would need an interrupt for every page that a message protects or copies, which costs ten times as much as the
+// rest. That cost is measured separately.
 const (
 	heatEvery = time.Second
 	heatBytes = 1 << 30
 )
 
-// heat makes the kernel have free memory that its host backs, and collects garbage. It is called between messages and
-// mostly does nothing.
+// heat ensures that the kernel has free memory backed by its host, and collects garbage. It is called between messages
+// and usually does nothing.
 func (b *run) heat() {
 	if time.Since(b.heated) < heatEvery {
 		return
@@ -30,7 +30,7 @@ func (b *run) heat() {
 	b.heated = time.Now()
 }
 
-// touch is what it takes to write to memory that the process did not have before, in huge pages.
+// touch returns the time to write to newly allocated memory, in huge pages.
 func touch(length int) (time.Duration, error) {
 	b, err := unix.Mmap(-1, 0, length, unix.PROT_READ|unix.PROT_WRITE, unix.MAP_PRIVATE|unix.MAP_ANON|unix.MAP_NORESERVE)
 	if err != nil {

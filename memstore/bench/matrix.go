@@ -20,7 +20,7 @@ func matrixPatterns() []Pattern {
 	}
 }
 
-// matrixTrackers are the subjects of the matrix, the yardsticks first.
+// matrixTrackers returns the subjects of the matrix, baselines first.
 func matrixTrackers() []memstore.Tracker {
 	return []memstore.Tracker{
 		untracked, resident, memstore.TrackerNaive, memstore.TrackerPrefetch, memstore.TrackerWholePage, memstore.TrackerCow,
@@ -28,7 +28,7 @@ func matrixTrackers() []memstore.Tracker {
 	}
 }
 
-// wholeRun is how long Run takes at most, but for the message that is running when it is over.
+// wholeRun limits the duration of Run, except that the last message may finish.
 const wholeRun = 165 * time.Second
 
 // matrix measures every cell until the budget is used up.
@@ -112,7 +112,7 @@ func (b *run) subjects(names []memstore.Tracker, from source, query bool) (subje
 	return subjects, failed
 }
 
-// plan is how many messages of a cell are for warming up and how many are counted.
+// plan returns the numbers of warm-up and measured messages for a cell.
 func plan(name memstore.Tracker, p Pattern) (warmups, samples int) {
 	switch {
 	case p.Pages <= 10:

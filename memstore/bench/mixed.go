@@ -181,13 +181,13 @@ func (r *MixedRow) add(subject series, j job, n int) {
 	r.Signals += one.Counts.Signals
 }
 
-// since leaves in a second pass's row what was done between messages in that pass.
+// since subtracts the first pass's background work from a second pass's row.
 func (r *MixedRow) since(first MixedRow) {
 	r.Background -= first.Background
 	r.BroughtIn -= first.BroughtIn
 }
 
-// finish makes means of sums, and the row of its jobs.
+// finish converts sums to means and computes the row from its jobs.
 func (r *MixedRow) finish() {
 	for i := range r.Jobs {
 		j := &r.Jobs[i]

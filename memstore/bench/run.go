@@ -20,14 +20,14 @@ type Config struct {
 	// Dir is where contents files are made, and unlinked at once. "" means the system's folder for temporary files. Half a
 	// gigabyte is written.
 	Dir string
-	// Budget bounds the matrix; cells that do not fit are left out and said to be. 0 means what the mixed workload and the
-	// figures leave of three minutes.
+	// Budget limits the time for the matrix. Cells that do not fit are skipped and reported as such. 0 means the rest
+	// of three minutes after the mixed workload and the figures.
 	Budget time.Duration
-	// Progress is told what is being measured; nil means nobody.
+	// Progress, if not nil, is called with the name of each measurement.
 	Progress func(string)
 }
 
-// Run measures everything. It stops between two messages when ctx ends, with what it has and ctx's error.
+// Run runs all benchmarks. If ctx ends, it stops between two messages and returns the partial result and ctx's error.
 func Run(ctx context.Context, c Config) (*Result, error) {
 	if c.Progress == nil {
 		c.Progress = func(string) {}
@@ -83,8 +83,8 @@ func (b *run) subject(name memstore.Tracker, from source, pages memstore.PageCou
 	return newTracked(b.workshop, b.store, name, from, pages, query)
 }
 
-// pauseAfter is how long a memory rests after each of its messages: far less than a round of consensus takes. What a
-// tracker does in it is measured beside the messages.
+// pauseAfter is the idle time after each message, far shorter than a round of consensus. A tracker's work during the
+// pause is measured separately.
 const pauseAfter = 2 * time.Millisecond
 
 // rest is the pause after a message, for all memories of the store at once.
@@ -147,7 +147,7 @@ func machine() Machine {
 	return m
 }
 
-// shortMessage is a failure for a table.
+// shortMessage abbreviates an error for a table.
 func shortMessage(err error) string {
 	var m *memstore.MapError
 	if errors.As(err, &m) {
@@ -156,7 +156,7 @@ func shortMessage(err error) string {
 	return err.Error()
 }
 
-// availableMemory is what the machine can give, in bytes.
+// availableMemory returns the host's available memory in bytes.
 func availableMemory() uint64 {
 	info, err := os.ReadFile("/proc/meminfo")
 	if err != nil {

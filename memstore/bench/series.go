@@ -179,7 +179,7 @@ func (t *tracked) message(op string, p Pattern, x int, cold bool) (Sample, error
 	return s, err
 }
 
-// reattach lays the memory's version anew, as after a restart.
+// reattach reloads the memory's version, as after a restart.
 func (t *tracked) reattach() error {
 	if err := t.m.Detach(); err != nil {
 		return err

@@ -9,8 +9,8 @@ import (
 	"github.com/lockstep-raft/lockstep/memstore"
 )
 
-// WriteSVG draws mean and longest message of the mixed workload's second pass, a bar a tracker, on a logarithmic scale.
-// The picture needs nothing beside itself.
+// WriteSVG writes a self-contained bar chart of each tracker's mean and longest message in the mixed workload's second
+// pass, on a logarithmic scale.
 func (r *Result) WriteSVG(w io.Writer) error {
 	var rows []MixedRow
 	var naive MixedRow

@@ -19,7 +19,7 @@ func cpu() time.Duration {
 	return time.Duration(ts.Nano())
 }
 
-// work is one set of keys and everything that is drawn from it.
+// work is one set of keys and the inputs generated from it.
 type work struct {
 	name                        string
 	ascending                   []entry
@@ -76,7 +76,7 @@ func newWork(name string, keys []uint64, seed uint64) *work {
 	return w
 }
 
-// drawRun is n adjacent keys with new values.
+// drawRun generates n adjacent keys with new values.
 func (w *work) drawRun(n int) []entry {
 	at := w.rng.IntN(len(w.ascending) - n)
 	got := slices.Clone(w.ascending[at : at+n])
@@ -86,7 +86,7 @@ func (w *work) drawRun(n int) []entry {
 	return got
 }
 
-// drawNew is n keys beyond the last.
+// drawNew generates n keys beyond the last.
 func (w *work) drawNew(n int, seed uint64) []entry {
 	got := make([]entry, n)
 	for i := range got {
@@ -98,7 +98,7 @@ func (w *work) drawNew(n int, seed uint64) []entry {
 	return got
 }
 
-// draw is n random existing keys with new values, ascending.
+// draw generates n random existing keys with new values, in ascending order.
 func (w *work) draw(n int) []entry {
 	got := make([]entry, 0, n)
 	for range n {

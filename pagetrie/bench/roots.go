@@ -113,7 +113,7 @@ func reportRoots(times int) {
 	fmt.Println()
 }
 
-// way is who hashes the dirty pages of a round.
+// way selects how a round's dirty pages are hashed.
 type way int
 
 const (
