@@ -166,6 +166,9 @@ func Run(ctx context.Context, d Drill, c Config) Result {
 		err = r.rehearse(d)
 	}
 	result := r.conclude(ctx, d.Name, err)
+	if replied, sent := result.Replied(); result.Verdict == Passed && sent > 0 && replied == 0 {
+		result.Verdict, result.Reason = Undecided, "the replicas agree, but no message to your canisters got a reply"
+	}
 	result.Elapsed = time.Since(began)
 	return result
 }

@@ -15,6 +15,7 @@ import (
 	"github.com/lockstep-raft/lockstep/node"
 	"github.com/lockstep-raft/lockstep/node/logfile"
 	"github.com/lockstep-raft/lockstep/pagetrie"
+	"github.com/lockstep-raft/lockstep/snapshot"
 )
 
 // Rescued is the newest state that a stopped replica's folder holds.
@@ -27,6 +28,8 @@ type Rescued struct {
 	Rounds uint64
 	// Lost says what could not be read; "" if nothing.
 	Lost string
+	// Corrupt is why newer checkpoints were passed over; "" if none was. The log has their rounds.
+	Corrupt string
 	// Differs is the first round whose recomputed root differs from the cluster's, or 0 if there is none.
 	Differs fsm.RoundNumber
 }
@@ -56,6 +59,9 @@ func RescueTo(folder, scratch string, to fsm.RoundNumber) (r Rescued, err error)
 		return r, err
 	}
 	defer s.close()
+	if corrupt := s.skipCorrupt(); corrupt != nil {
+		defer func() { r.Corrupt = corrupt.Error() }()
+	}
 	if to > 0 {
 		return s.rescueRound(scratch)
 	}
@@ -77,6 +83,32 @@ func RescueTo(folder, scratch string, to fsm.RoundNumber) (r Rescued, err error)
 		err = fmt.Errorf("%w: %s holds no round", ErrStart, folder)
 	}
 	return r, err
+}
+
+// skipCorrupt verifies the checkpoint that a rescue would start from. If it is corrupt, and the log leads to it from an
+// older state, it is marked as unusable. skipCorrupt returns the errors of the marked checkpoints.
+func (s *source) skipCorrupt() (corrupt error) {
+	var usable []int
+	for i, c := range s.checkpoints {
+		if c.err == nil && (s.cfg.To == 0 || c.Round <= uint64(s.cfg.To)) {
+			usable = append(usable, i)
+		}
+	}
+	for n := len(usable) - 1; n >= 0; n-- {
+		c, older := s.checkpoints[usable[n]], uint64(0)
+		if n > 0 {
+			older = s.checkpoints[usable[n-1]].Index
+		}
+		if s.first > older+1 || s.last < c.Index {
+			break
+		}
+		_, err := snapshot.Verify(c.path, fsm.Hashing())
+		if !snapshot.IsDamage(err) {
+			break
+		}
+		c.err, corrupt = err, errors.Join(corrupt, err)
+	}
+	return corrupt
 }
 
 // rescueRound returns the state after round Config.To.

@@ -44,6 +44,10 @@ func (p *opener) readFolder() error {
 	if snapshot.IsOtherVersion(unusable) {
 		return unusable
 	}
+	for _, folder := range replay.LostLogs(source) {
+		p.note("%s has lost its %s: rounds after its newest checkpoint may be left out", folder, replay.LogFile)
+		p.state.Corrupt = true
+	}
 	running := slices.ContainsFunc(replicas, isRunning)
 	if running {
 		p.note("%s is in use: rounds after a running replica's newest checkpoint are left out", source)
@@ -139,6 +143,10 @@ func (p *opener) applyLog(replica string, found []candidate) (done bool, err err
 	}
 	if r.Lost != "" {
 		p.note("left out: %s", r.Lost)
+		p.state.Corrupt = true
+	}
+	if r.Corrupt != "" {
+		p.note("skipped a checkpoint: %s", r.Corrupt)
 		p.state.Corrupt = true
 	}
 	if r.Differs > 0 {

@@ -33,16 +33,20 @@ type opener struct {
 }
 
 // Open reads the newest state in source: a backup file, a checkpoint, or the folder of a replica or of a local cluster.
+// A backup may come from a pipe, and "-" is standard input.
 // For a stopped replica that includes the rounds in its log, also those that may not have been committed.
 //
 // Reading a backup file ends when ctx does. For a folder, ctx is checked between the steps. After an error, nothing
 // is left in the scratch folder.
 func Open(ctx context.Context, source string, o Options) (*State, error) {
+	if source == "-" {
+		source = "/dev/stdin"
+	}
 	info, err := os.Stat(source)
 	if err != nil {
 		return nil, err
 	}
-	if !info.IsDir() && !info.Mode().IsRegular() {
+	if !info.IsDir() && !info.Mode().IsRegular() && info.Mode()&os.ModeNamedPipe == 0 {
 		return nil, fmt.Errorf("%s is neither a backup file nor a folder", source)
 	}
 	p := &opener{ctx: ctx, progress: o.Progress, state: State{Source: source}}

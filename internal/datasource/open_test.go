@@ -17,6 +17,7 @@ import (
 	"testing"
 
 	"github.com/lockstep-raft/lockstep/fsm"
+	"github.com/lockstep-raft/lockstep/chaos/replay"
 	"github.com/lockstep-raft/lockstep/internal/datasource"
 	"github.com/lockstep-raft/lockstep/snapshot"
 )
@@ -123,6 +124,24 @@ func TestNewerCheckpointWinsOverAnOldLog(t *testing.T) {
 	must(t, os.Rename(filepath.Join(stored(t, "77f368f"), "data/n2"), filepath.Join(data, "n2")))
 	if s := open(t, data); s.Round != 600 {
 		t.Errorf("round %d, want 600", s.Round)
+	}
+}
+
+func TestLogReplacesACorruptCheckpoint(t *testing.T) {
+	replica := filepath.Join(stored(t, "77f368f"), "data/n2")
+	want := open(t, replica)
+	checkpoints, err := replay.ListCheckpoints(filepath.Join(replica, "checkpoints"))
+	must(t, err)
+	files, err := filepath.Glob(filepath.Join(checkpoints[len(checkpoints)-1], "*.pages"))
+	must(t, err)
+	for _, path := range files { // older checkpoints may share the file
+		content, err := os.ReadFile(path)
+		must(t, errors.Join(err, os.Remove(path)))
+		content[len(content)/2] ^= 1
+		must(t, os.WriteFile(path, content, 0o600))
+	}
+	if got := open(t, replica); got.Round != want.Round || got.Root != want.Root || !got.Corrupt {
+		t.Errorf("round %d, root %s, corrupt %v; want %d, %s", got.Round, got.Root, got.Corrupt, want.Round, want.Root)
 	}
 }
 

@@ -26,7 +26,11 @@ func (r *progressReader) Read(b []byte) (int, error) {
 	}
 	if time.Since(r.reported) >= progressEvery {
 		r.reported = time.Now()
-		r.opener.progress(fmt.Sprintf("reading %s: %d of %d MiB", r.opener.state.Source, r.read>>20, r.size>>20))
+		amount := fmt.Sprint(r.read >> 20)
+		if r.size > 0 { // a pipe has no size
+			amount += fmt.Sprint(" of ", r.size>>20)
+		}
+		r.opener.progress(fmt.Sprintf("reading %s: %s MiB", r.opener.state.Source, amount))
 	}
 	n, err := r.Reader.Read(b)
 	r.read += int64(n)

@@ -41,7 +41,7 @@ var barePlants = []Plant{
 	{Name: "raft-unsynced-snapshot", Doc: "a snapshot's folder is renamed before it is synced, as raft's own store does: after a power failure its files are gone (issue 744).",
 		Expect: []string{"no-panic", "checkpoint-truth"}, Bare: true, replaced: true, seams: unsyncedSnapshots,
 		faults: "at 10s for 500ms crash nodes=2 power=lost\nat 20s for 500ms crash nodes=3 power=lost\n"},
-	{Name: "raft-unread-snapshot", Doc: "a follower refuses a snapshot of an older term without reading it, and never catches up (issue 212, put back: raft 1.7.3 has mended this case).",
+	{Name: "raft-unread-snapshot", Doc: "a follower refuses a snapshot of an older term without reading it, and never catches up (issue 212, put back: raft 1.7.3 has fixed this case).",
 		Expect: []string{"liveness"}, Bare: true, replaced: true, seams: unreadSnapshots, shape: longAbsence, faults: "at 3s for 4s partition nodes=follower\n"},
 }
 

@@ -184,7 +184,7 @@ func (o *importOptions) print(c *cobra.Command, done imported) error {
 	}
 	w, behind := c.OutOrStdout(), ""
 	if done.LogRounds > 0 {
-		behind = fmt.Sprintf(" and %d rounds behind it in the log", done.LogRounds)
+		behind = fmt.Sprintf(" and %d later rounds of the log", done.LogRounds)
 	}
 	fmt.Fprintf(w, "%s begins with %s%s: round %d, root %s\n", o.data, done.From, behind, done.Round, done.Root)
 	if o.id == "" {
@@ -204,11 +204,17 @@ func (o *importOptions) findSource(c *cobra.Command, from, scratch string) (repl
 	if err := chaos.CheckManifest(from); err != nil {
 		return replay.Rescued{}, err
 	}
+	for _, folder := range replay.LostLogs(from) {
+		fmt.Fprintf(notes, "not in it: the log of %s, whose %s is missing\n", folder, replay.LogFile)
+	}
 	if folder := replay.Furthest(from); folder != "" {
 		r, err := replay.RescueTo(folder, scratch, fsm.RoundNumber(o.to))
 		if err == nil {
 			if r.Lost != "" {
 				fmt.Fprintf(notes, "not in it: %s\n", r.Lost)
+			}
+			if r.Corrupt != "" {
+				fmt.Fprintf(notes, "used the log in place of a checkpoint: %s\n", r.Corrupt)
 			}
 			if r.Differs > 0 {
 				fmt.Fprintf(notes, "computed anew: the results from round %d on, which differ from those that the cluster had\n", r.Differs)
