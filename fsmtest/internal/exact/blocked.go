@@ -13,7 +13,7 @@ import (
 // A system call may block on an event that the scheduler cannot see: data in a pipe, a child's exit, a file lock.
 // Another thread then runs, and the blocked one rejoins the run queue when its call can return.
 
-// run lets the holder go on until it stops, has ended, or waits in a call that blocks.
+// run resumes the holder until it stops, exits, or blocks in a system call.
 func (sc *scheduler) run(t *thread) (status int, ended, blocked bool) {
 	if !t.polls {
 		sc.moves++
@@ -38,7 +38,7 @@ func (sc *scheduler) run(t *thread) (status int, ended, blocked bool) {
 // observe waits for a thread that makes a call that may block.
 func (sc *scheduler) observe(t *thread) (status int, ended, blocked bool) {
 	for nap := time.Microsecond; ; nap = min(2*nap, time.Millisecond) {
-		sleeps := t.state() == 'S' // before we look for its end: it may end in between
+		sleeps := t.state() == 'S' // read first: it may exit between the two checks
 		id, status, err := stopped(oneThread, t.id, withoutWaiting)
 		if err != nil || id != 0 {
 			return status, err != nil, false
@@ -61,23 +61,23 @@ func (sc *scheduler) leave(t *thread) {
 	sc.handOver(t)
 }
 
-// readsInput reports whether a thread that is away waits for the program's standard input. That comes in real time.
+// readsInput reports whether a blocked thread is reading the program's standard input, which arrives in real time.
 func (sc *scheduler) readsInput(t *thread) bool {
 	return t.call() == syscall.SYS_READ && t.of.descriptor(t.argument(0)) == sc.input
 }
 
-// handOver has Go's monitor give the place of a goroutine that waits in a call to another one.
+// handOver runs sysmon, so that it hands the P of a goroutine that is blocked in a system call to another thread.
 func (sc *scheduler) handOver(t *thread) { sc.watch(t.of, 3, slice, true) }
 
-// replace is handOver for a thread that waits in a call that is answered here. Go's scheduler makes most of these, and
-// then no goroutine has a place.
+// replace is handOver for a thread that waits in an emulated call. Go's scheduler makes most of these calls, and then
+// there is no goroutine whose P could be handed over.
 func (sc *scheduler) replace(t *thread) {
 	if g := t.goroutine(); g != 0 && !t.schedules() {
 		sc.handOver(t)
 	}
 }
 
-// settle puts in line who has come back from such a call. It reports whether there was one.
+// settle moves the threads whose blocking call has returned to the run queue. It reports whether there were any.
 func (sc *scheduler) settle() bool {
 	back := false
 	for _, t := range slices.Clone(sc.blockedInCall) {
@@ -145,9 +145,9 @@ func (sc *scheduler) interrupted(t *thread) {
 	t.toEnd, t.after = true, blocks // it also stops when the call begins
 }
 
-// inCall reports whether a signal has taken the thread out of a call.
+// inCall reports whether a signal interrupted the thread in a system call.
 func (t *thread) inCall() bool {
-	const first, last = 512, 516 // ERESTARTSYS and the like: the call is to be made again
+	const first, last = 512, 516 // ERESTARTSYS and the like: the call will be restarted
 	e := -int64(t.regs.Rax)
 	return int64(t.regs.Orig_rax) >= 0 && (e >= first && e <= last || e == int64(syscall.EINTR))
 }

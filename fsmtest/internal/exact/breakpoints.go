@@ -19,23 +19,23 @@ const lackOfLines = "interruptions between lines (the table of functions of Go 1
 // breakpoint is the breakpoint at one line.
 type breakpoint struct {
 	line
-	hits int // until it is lifted
+	hits int // remaining hits until it is removed
 }
 
-// breakpoints are those of one process.
+// breakpoints holds the line breakpoints of one process.
 type breakpoints struct {
 	at      map[uint64]*breakpoint
-	lifted  []*breakpoint // these may be laid again
-	holding int           // how many threads are held now
+	lifted  []*breakpoint // removed, and may be set again
+	holding int           // number of threads currently held
 }
 
 // breakpointPolicy describes how a seed uses breakpoints.
 type breakpointPolicy struct {
-	sparse  int  // one in so many of the lines that synchronise has a breakpoint; 0 means none
-	plain   int  // other lines have one so many times less often
-	rare    int  // one hit in so many interrupts
-	longest int  // doublings of the time for which a thread is held
-	unknown bool // the lines of a Go program were not found
+	sparse  int  // 1 in sparse synchronising lines has a breakpoint; 0 means none
+	plain   int  // other lines are this many times less likely to have one
+	rare    int  // 1 in rare hits preempts the thread
+	longest int  // limit on the hold time, in doublings
+	unknown bool // the Go program's line table was not found
 }
 
 func newSnaring(dice *rand.Rand) breakpointPolicy {
@@ -52,7 +52,7 @@ func (sc *scheduler) setBreakpoints(p *process) {
 	table := p.functions()
 	if table == nil {
 		o.breakpointPolicy.unknown = true
-		o.rare = max(o.rare, 2*o.breakpointPolicy.rare) // calls are all that is left
+		o.rare = max(o.rare, 2*o.breakpointPolicy.rare) // system calls are the only preemption points left
 		return
 	}
 	p.breakpoints.at = map[uint64]*breakpoint{}
@@ -72,7 +72,7 @@ func (sc *scheduler) setBreakpoints(p *process) {
 // arm sets the breakpoint for 1 to 16 hits.
 func (s *breakpoint) arm(id int, dice *rand.Rand) {
 	s.hits = 1 << dice.IntN(5)
-	_ = poke(id, s.at, []byte{int3}) // a process that has been killed needs none
+	_ = poke(id, s.at, []byte{int3}) // fails only if the process was killed
 }
 
 // rearm runs at each system call. It occasionally restores a removed breakpoint, so that a long run always has some.
@@ -121,13 +121,13 @@ func (sc *scheduler) pastLineBreakpoint(t *thread, s *breakpoint) bool {
 	ok := sc.pastBreakpoint(t)
 	if s.hits--; s.hits > 0 {
 		_ = poke(t.id, s.at, []byte{int3})
-	} else if !s.head { // libraries for mocks write a jump there
+	} else if !s.head { // mocking libraries patch a jump into a function's head
 		t.of.breakpoints.lifted = append(t.of.breakpoints.lifted, s)
 	}
 	return ok
 }
 
-// stride has the thread make so many instructions, or fewer. It reports whether that was all.
+// stride single-steps the thread for at most steps instructions. It reports whether no other event occurred.
 func (sc *scheduler) stride(t *thread, steps int) bool {
 	for ; steps > 0 && t.mayStep(); steps-- {
 		if !sc.step(t) {
@@ -137,8 +137,8 @@ func (sc *scheduler) stride(t *thread, steps int) bool {
 	return true
 }
 
-// catch has others go on first. A held thread keeps its processor, so on the last free one Go's monitor must put the
-// goroutine aside.
+// catch delays a thread at a breakpoint, so that others run first. A held thread keeps its P, so on the last free P
+// sysmon must preempt the goroutine instead.
 func (sc *scheduler) catch(t *thread) {
 	o := &sc.orders
 	if t.of.breakpoints.holding+1 >= o.processors {
@@ -148,7 +148,7 @@ func (sc *scheduler) catch(t *thread) {
 	t.of.breakpoints.holding++
 	t.first = func() {
 		t.of.breakpoints.holding--
-		if o.seek && o.lost != 0 { // its goroutine goes on without passing the scheduler
+		if o.seek && o.lost != 0 { // its goroutine resumes without passing through Go's scheduler
 			o.seek = false
 			t.dump()
 		}

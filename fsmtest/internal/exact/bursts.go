@@ -10,8 +10,8 @@ import (
 	"slices"
 )
 
-// TCP on loopback delivers a little data within the call that writes it. More waits for windows and acknowledgements,
-// which the system times by its own clock. A stop at each write would cost more than the write. So the system's
+// Loopback TCP delivers small writes within the write call. Larger amounts wait for windows and acknowledgements, which
+// the kernel times by the real clock. Stopping at each write would cost more than the write, so the kernel's I/O
 // counters are read whenever the process polls.
 
 // Limits on a process's writes between two polls, to any descriptors, while it has a connection.
@@ -24,21 +24,21 @@ const warnBursts = "it wrote much at once while it had a connection, and the sys
 
 // traffic tracks a process's writes and connections.
 type traffic struct {
-	connections   map[uint64]string // where descriptors led when they were connected
-	fresh         bool              // one was connected since the last poll
-	bytes, writes uint64            // until the last poll
+	connections   map[uint64]string // the socket of each descriptor when it was connected
+	fresh         bool              // a connection was made since the last poll
+	bytes, writes uint64            // the counters at the last poll
 }
 
-// connected notes a new connection.
+// connected records a new connection.
 func (p *process) connected(fd uint64) {
 	if len(p.traffic.connections) == 0 {
 		p.traffic.connections = map[uint64]string{}
-		p.wroteMuch() // what came before does not count
+		p.wroteMuch() // reset the counters: earlier writes do not count
 	}
 	p.traffic.connections[fd], p.traffic.fresh = p.descriptor(fd), true
 }
 
-// lookForBurst is called when a process polls.
+// lookForBurst warns if a process wrote a burst while it had a connection. It is called when the process polls.
 func (sc *scheduler) lookForBurst(p *process) {
 	if !sc.curious || len(p.traffic.connections) == 0 || slices.Contains(sc.warnings.texts, warnBursts) {
 		return
@@ -49,8 +49,7 @@ func (sc *scheduler) lookForBurst(p *process) {
 	p.traffic.fresh = false
 }
 
-// wroteMuch reports whether there was a burst since it was last asked. If the system does not count, there may have
-// been one.
+// wroteMuch reports whether there was a burst since its last call. Without the kernel's counters, it assumes one.
 func (p *process) wroteMuch() bool {
 	counters, _ := os.ReadFile(fmt.Sprintf("/proc/%d/io", p.id))
 	before, now, skip := p.traffic, &p.traffic, uint64(0)

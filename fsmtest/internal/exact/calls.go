@@ -53,7 +53,7 @@ func (sc *scheduler) decide(t *thread) {
 	case syscall.SYS_CLOCK_GETTIME, syscall.SYS_GETTIMEOFDAY, syscall.SYS_TIME:
 		sc.time(t)
 	case syscall.SYS_SETPRIORITY:
-		t.answer(0) // all others wait for it: on a busy machine a nice thread would hold them up
+		t.answer(0) // ignored: all other threads wait for this one, so a low priority would stall them
 	}
 }
 
@@ -76,7 +76,7 @@ func (sc *scheduler) sleep(t *thread, until uint64) {
 	sc.replace(t)
 }
 
-// random answers getrandom.
+// random emulates getrandom.
 func (sc *scheduler) random(t *thread) {
 	const most = 1 << 16
 	data := make([]byte, min(t.argument(1), most))
@@ -88,7 +88,7 @@ func (sc *scheduler) random(t *thread) {
 	t.answer(int64(len(data)))
 }
 
-// processors answers how many there are: one, or up to eight if the seed says so.
+// processors emulates sched_getaffinity. It reports one CPU, or up to eight if the seed chooses so.
 func (sc *scheduler) processors(t *thread) {
 	const size = 8
 	if t.argument(1) < size {
@@ -103,7 +103,7 @@ func (sc *scheduler) processors(t *thread) {
 	t.answer(size)
 }
 
-// time answers a program that asks the system for the time, and not the vDSO.
+// time emulates the clock system calls, for a program that bypasses the vDSO.
 func (sc *scheduler) time(t *thread) {
 	sc.clock.pass(readTakes)
 	seconds, rest := sc.clock.now()/1e9, sc.clock.now()%1e9

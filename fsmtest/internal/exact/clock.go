@@ -11,7 +11,8 @@ import (
 	"time"
 )
 
-// Where the program finds its clock: one page that all its processes share with this one, and one with code.
+// Addresses of the virtual clock in the program: a data page that all its processes share with the tracer, and a code
+// page.
 const (
 	clockPage   = 0x2_0000_0000 // free in every program: below Go's heap, above what the linker places
 	zeroSpan    = clockPage + 64
@@ -20,11 +21,11 @@ const (
 	pageSize    = 4096
 )
 
-// began is the virtual time at the start of every run. It is in the past, because files get their times from the system
+// began is the virtual time at the start of every run. It is in the past, because file times come from the real clock
 // and must not look older than the program.
 var began = uint64(time.Date(2026, 1, 1, 0, 0, 0, 0, time.UTC).UnixNano())
 
-// clock is the time as the program sees it: nanoseconds since 1970. Each look at it takes readTakes, or more by its
+// clock is the program's virtual time, in nanoseconds since 1970. Each read advances it by readTakes, or more; see
 // pace.
 type clock struct {
 	fd   int
@@ -32,25 +33,25 @@ type clock struct {
 	pace pace
 }
 
-// pace is how looks at the clock become slower while no call comes in between. Then the program computes, perhaps until
+// pace makes clock reads take longer while the program makes no system call. Such a program is computing, perhaps until
 // a deadline.
 type pace struct {
-	level int32 // so many looks take readTakes
-	grows int32 // each further one takes so many ns more than the one before
+	level int32 // number of reads that take readTakes
+	grows int32 // each further read takes this many ns more than the previous one
 }
 
-// Both paces fill a slice with about 4,500 looks. Tests may expect a thousand calls of time.Now, of two looks each, to
-// take under a millisecond.
+// Both paces fill a time slice with about 4,500 reads. Tests may expect a thousand calls of time.Now, of two reads
+// each, to take under a millisecond.
 var usualPace, lightPace = pace{level: 2500, grows: 4}, pace{grows: 1}
 
-// What takes how long by the program's clock, in ns. A loop that makes calls until time is over must come to its end.
+// The virtual duration of each operation, in ns. They are nonzero so that a loop that runs until a deadline terminates.
 const (
 	readTakes    = 100
 	callTakes    = 500
 	signalTakes  = 20_000
 	pollTakes    = 50_000
-	collectTakes = 500_000 // half of a cycle of Go's collector
-	collectGrows = 250_000 // and so much more for each MiB of memory
+	collectTakes = 500_000 // half of a garbage collection cycle
+	collectGrows = 250_000 // added for each MiB of memory
 )
 
 func newClock() (*clock, error) {
@@ -74,7 +75,7 @@ func (c *clock) pass(ns uint64)    { c.set(c.now() + ns) }
 func (c *clock) alarm(at uint64)   { binary.LittleEndian.PutUint64(c.page[8:], at) }
 func (c *clock) reach(when uint64) { c.set(max(c.now(), when)) }
 
-// called begins the pace anew.
+// called resets the pace after a system call.
 func (c *clock) called() {
 	binary.LittleEndian.PutUint32(c.page[24:], uint32(readTakes-c.pace.level*c.pace.grows))
 	binary.LittleEndian.PutUint32(c.page[28:], uint32(c.pace.grows))
@@ -85,8 +86,8 @@ func (c *clock) close() {
 	_ = syscall.Close(c.fd)
 }
 
-// tick is the argument of a call of sched_yield that a thread makes when it reads the clock and that has reached the
-// alarm, the page's second word. Others may have to go on.
+// tick is the argument of the sched_yield call that a thread makes when it reads the clock at or after the alarm time,
+// which is the page's second word. Other threads may then be due to run.
 const tick = 0x7e1cc10c
 
 // clockCode is the code that replaces the vDSO's functions, with the offset of each.

@@ -9,20 +9,20 @@ import (
 	"time"
 )
 
-// delays bounds the time that a seed takes from the program. Without a bound, short waits add up until a correct
+// delays bounds the delay that a seed injects into the program. Without a bound, short delays add up until a correct
 // program misses any deadline.
 type delays struct {
-	budget time.Duration // the most that is taken in one go; it comes back within refill
+	budget time.Duration // the maximum burst of delay; replenished within refill
 	spent  time.Duration // of the budget
-	total  time.Duration // taken in the whole run
-	booked uint64        // until when, by the program's clock
+	total  time.Duration // injected during the whole run
+	booked uint64        // the virtual time up to which delays are accounted for
 }
 
-// refill is measured in the program's own time, during which no thread is held.
+// refill is the time in which the budget is replenished. Only time during which no thread is held counts.
 const refill = 100 * time.Millisecond
 
-// newDelays makes the first seeds and most others gentle. The periods are odd, so that each budget meets each kind of
-// seed in newOrders.
+// newDelays gives the first seeds, and most others, a small budget. The periods are odd, so that each budget is
+// combined with each kind of seed in newOrders.
 func newDelays(seed uint64) delays {
 	d := delays{budget: 16 * time.Millisecond, booked: began}
 	switch {
@@ -39,17 +39,17 @@ func newDelays(seed uint64) delays {
 // can still change.
 func (d *delays) affords(span time.Duration) bool { return d.spent+span <= d.budget/2 }
 
-// brief is the longest time that a brief hold may last.
+// brief returns the maximum duration of a brief hold.
 func (d *delays) brief() time.Duration { return max(d.budget-d.spent, 0) / 4 }
 
-// take books the next span as taken from the program.
+// take charges the next span of virtual time to the budget.
 func (d *delays) take(span time.Duration) {
 	d.spent += span
 	d.total += span
 	d.booked += uint64(span)
 }
 
-// bookDelays brings the account up to date. It must be called before a hold begins or ends. Holds that overlap count
+// bookDelays updates the delay accounting. It must be called before a hold begins or ends. Overlapping holds count
 // once.
 func (sc *scheduler) bookDelays() {
 	d, now := &sc.orders.delays, sc.clock.now()
@@ -69,8 +69,8 @@ func (sc *scheduler) bookDelays() {
 	d.spent, d.booked = max(d.spent-min(span, refill)*d.budget/refill, 0), now
 }
 
-// endBriefHold is for when no thread can go on: a brief hold has then changed the order as far as it can. It reports
-// whether it ended one.
+// endBriefHold ends a brief hold, and reports whether it did. It is called when no thread is runnable, since the hold
+// can then change the order no further.
 func (sc *scheduler) endBriefHold() bool {
 	var first *thread
 	for _, t := range sc.waiting {

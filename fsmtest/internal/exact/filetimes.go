@@ -21,7 +21,7 @@ var timeReaders = []string{"os.(*fileStat).ModTime", "os.(*fileStat).Sys"}
 
 // fileTimes tracks whether a process reads file times.
 type fileTimes struct {
-	handed bool            // the system has told it the times of a file that changed during the run
+	handed bool            // it has called stat on a file that changed during the run
 	before map[uint64]byte // the code under the breakpoints in timeReaders, by address
 }
 
@@ -38,7 +38,7 @@ func (sc *scheduler) described(t *thread) {
 	if t.regs.Rax != 0 || !readMemory(t.of.id, at, info[:]) {
 		return
 	}
-	const coarse = 10 * time.Millisecond // the clock of files lags by so much at most
+	const coarse = 10 * time.Millisecond // the maximum lag of the kernel's clock for file times
 	kind := binary.LittleEndian.Uint16(info[mode:]) & syscall.S_IFMT
 	when := time.Unix(int64(binary.LittleEndian.Uint64(info[changed:])), int64(binary.LittleEndian.Uint32(info[changed+8:])))
 	fresh := when.After(sc.started.Add(-coarse)) && when.Before(time.Now())
@@ -69,15 +69,16 @@ func (t *thread) guardTimeReaders() bool {
 	}
 	p.times.before = map[uint64]byte{}
 	for _, name := range timeReaders {
-		if f, found := table.named(name); found { // the linker leaves out a method that nobody calls
+		if f, found := table.named(name); found { // the linker drops unused methods
 			p.times.before[f.entry] = byte(p.pointer(f.entry))
-			_ = poke(t.id, f.entry, []byte{int3}) // a process that has been killed needs none
+			_ = poke(t.id, f.entry, []byte{int3}) // fails only if the process was killed
 		}
 	}
 	return true
 }
 
-// readsTime reports whether the thread has come to one of these breakpoints. Then they are removed.
+// readsTime reports whether the thread hit a breakpoint in timeReaders. If so, it removes them all and raises the
+// warning.
 func (sc *scheduler) readsTime(t *thread) bool {
 	times := &t.of.times
 	if len(times.before) == 0 || syscall.PtraceGetRegs(t.id, &t.regs) != nil {

@@ -11,7 +11,7 @@ import (
 	"syscall"
 )
 
-// Numbers of calls that package syscall does not have.
+// System call numbers that package syscall lacks.
 const (
 	sysSeccomp     = 317
 	sysExecveat    = 322
@@ -30,18 +30,17 @@ var heard = []uint32{
 	syscall.SYS_CLOCK_GETTIME, syscall.SYS_GETTIMEOFDAY, syscall.SYS_TIME, syscall.SYS_SETPRIORITY,
 }
 
-// heardLightly are those of a program with Options.Light, traced or not.
+// heardLightly lists the calls that are intercepted with Options.Light, whether or not the run is traced.
 var heardLightly = append(slices.Clip(heard), syscall.SYS_READLINKAT)
 
-// addressed are calls that are heard if their fifth argument is a pointer: they send to an address, or ask where data
-// came from.
+// addressed lists the calls that are intercepted only if their fifth argument, a socket address, is not null.
 var addressed = []uint32{syscall.SYS_SENDTO, syscall.SYS_RECVFROM}
 
 func hears(call uint64) bool {
 	return call == syscall.SYS_MMAP || slices.Contains(heard, uint32(call)) || slices.Contains(addressed, uint32(call))
 }
 
-// Instructions of the filter's language.
+// BPF opcodes and seccomp return values.
 const (
 	load, jumpIfEqual, end = 0x20, 0x15, 0x06
 	tell, notify, allow    = 0x7ff00000, 0x7fc00000, 0x7fff0000 // SECCOMP_RET_TRACE, SECCOMP_RET_USER_NOTIF, SECCOMP_RET_ALLOW
@@ -57,7 +56,7 @@ func filter(places, curious bool) []byte {
 	return filterFor(heardLightly, tell, places)
 }
 
-// lightFilter is that of a run that is not traced.
+// lightFilter returns the seccomp program for a run that is not traced.
 func lightFilter() []byte {
 	return filterFor(slices.Concat(heardLightly, births, makers), notify, false)
 }
@@ -84,7 +83,7 @@ func filterFor(heard []uint32, tell uint32, places bool) []byte {
 		add(jumpIfEqual, 0, 6, syscall.SYS_MMAP)
 		add(load, 0, 0, first)
 		add(jumpIfEqual, 0, 3, 0)
-		add(load, 0, 0, first+4) // Go wishes for addresses whose lower half is zero
+		add(load, 0, 0, first+4) // Go's address hints have a zero lower half
 		add(jumpIfEqual, 0, 1, 0)
 		add(end, 0, 0, tell)
 		add(end, 0, 0, allow)
@@ -103,7 +102,7 @@ func filterFor(heard []uint32, tell uint32, places bool) []byte {
 	return p
 }
 
-// listen has the program and all that it starts stop before the calls heard.
+// listen installs the seccomp filter, so that the program and its children stop before each intercepted call.
 func (m *image) listen(filter []byte) error {
 	const setFilter = 1
 	at, err := m.writeFilter(filter)

@@ -12,13 +12,12 @@ import (
 	"iter"
 )
 
-// functions is the table by which a Go program prints its stacks, pclntab. Stripped programs have it too. Package
-// debug/gosym reads it, but does not list where lines begin. The layout is that of pcHeader and _func in Go's runtime,
-// since Go 1.20.
+// functions is a Go program's function table, pclntab, which stripped programs have too. Package debug/gosym reads it,
+// but does not list where lines begin. The layout is that of pcHeader and _func in Go's runtime, since Go 1.20.
 type functions struct {
 	count                               int
 	names, units, files, values, listed part
-	base                                uint64 // the address from which the table counts
+	base                                uint64 // the address to which the table's offsets are relative
 }
 
 // part is a part of the table. Beyond its end it reads as zeros.
@@ -26,7 +25,7 @@ type part []byte
 
 func (p part) from(at uint32) part { return p[min(int(at), len(p)):] }
 
-// word is the i-th word of 32 bits.
+// word returns the i-th 32-bit word.
 func (p part) word(i int) uint32 {
 	if i < 0 || 4*i+4 > len(p) {
 		return 0
@@ -49,7 +48,7 @@ type function struct {
 // Words of a function's record.
 const nameWord, filesWord, linesWord, unitWord = 1, 5, 6, 8
 
-// functions reads the table of the process' program; nil if it has none, or one of another layout.
+// functions reads the program's function table. It returns nil if there is none, or its layout is unknown.
 func (p *process) functions() *functions {
 	f, err := elf.Open(fmt.Sprintf("/proc/%d/exe", p.id))
 	if err != nil {
@@ -75,16 +74,17 @@ func (p *process) functions() *functions {
 	return table
 }
 
-// locate sets base by gogo, whose end is known. It reports whether the table then agrees with a second known address.
+// locate derives base from the known end address of gogo. It reports whether the table then agrees with a second known
+// address.
 func (fs *functions) locate(e *entrance) bool {
-	const aligned, jump = 32, 2 // bytes: where functions begin, and gogo's last instruction
+	const aligned, jump = 32, 2 // function alignment, and size of gogo's last instruction
 	gogo, found := fs.named("gogo")
 	fs.base = (e.at[0]+jump+aligned-1)&^(aligned-1) - gogo.end
 	other, _ := fs.named("runtime.systemstack")
 	return found && other.entry <= e.at[1] && e.at[1] < other.end
 }
 
-// all yields the functions by their addresses.
+// all yields the functions in address order.
 func (fs *functions) all(yield func(function) bool) {
 	for i := range fs.count {
 		entry, record, end := fs.listed.word(2*i), fs.listed.word(2*i+1), fs.listed.word(2*i+2)
@@ -103,7 +103,7 @@ func (fs *functions) named(name string) (function, bool) {
 	return function{}, false
 }
 
-// nameAt is the name of the function that has code at an address; "" if none has.
+// nameAt returns the name of the function that contains an address, or "".
 func (fs *functions) nameAt(at uint64) string {
 	for f := range fs.all {
 		if f.entry <= at && at < f.end {
@@ -123,13 +123,13 @@ func (f function) file() string {
 	return ""
 }
 
-// stretch is code that has one value, as the number of its line. It begins with an instruction.
+// stretch is a range of code that has one value, such as a line number. It starts at an instruction boundary.
 type stretch struct {
 	from, to uint64
 	value    int
 }
 
-// stretches decodes the list that a word of the record points to: pairs of a change of the value and a length.
+// stretches decodes the table that a word of the record points to: pairs of a value delta and a length.
 func (f function) stretches(word int) iter.Seq[stretch] {
 	return func(yield func(stretch) bool) {
 		at := f.record.word(word)

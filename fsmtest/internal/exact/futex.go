@@ -14,7 +14,7 @@ const (
 	everyBit                                                = ^uint32(0)
 )
 
-// futex is how threads wait for one another.
+// futex emulates the futex system call.
 func (sc *scheduler) futex(t *thread) {
 	at, count := t.argument(0), int64(int32(t.argument(2)))
 	switch operation := t.argument(1) & futexOperation; operation {
@@ -54,13 +54,14 @@ func (sc *scheduler) waitAt(t *thread, at, operation uint64) {
 	}
 	t.futex = at
 	if t == t.of.monitor.thread && until != 0 {
-		until = 0 // it is woken when it is needed, and never makes time pass
+		until = 0 // it is woken on demand, and never advances the clock
 		t.of.monitor.dozes = true
 	}
 	sc.wait(until)
 }
 
-// wake ends the waits of so many threads at an address. Threads of other processes that share the memory are not found.
+// wake wakes up to count threads that wait at an address. It does not find threads of other processes that share the
+// memory.
 func (sc *scheduler) wake(p *process, at uint64, count int64, _ uint32) int64 {
 	n := int64(0)
 	for i := 0; i < len(sc.waiting) && n < count; {
@@ -76,7 +77,7 @@ func (sc *scheduler) wake(p *process, at uint64, count int64, _ uint32) int64 {
 	return n
 }
 
-// move has so many threads wait at another address.
+// move requeues up to count waiters to another address.
 func (sc *scheduler) move(p *process, from, to uint64, count int64) int64 {
 	n := int64(0)
 	for _, w := range sc.waiting {

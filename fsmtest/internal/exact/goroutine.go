@@ -15,18 +15,18 @@ import (
 	"syscall"
 )
 
-// Go's monitor takes the processor only from a goroutine. Most calls are made by the scheduler or while the collector
-// has stopped the world, when no goroutine runs: a program that does nothing else would keep its first goroutine for
-// ever. So a thread whose time is over goes on until it next runs one. It stops there at a breakpoint in Go's runtime.
+// Go's sysmon can preempt only a running goroutine. Most system calls are made by Go's scheduler or during a
+// stop-the-world pause, when none runs, so a program that makes no others would never be preempted. A thread whose time
+// slice is over therefore continues until it next enters a goroutine, where it stops at a breakpoint in the runtime.
 
-// Where Go's runtime has what we look for, in bytes. Its assembler code depends on the same places.
+// Byte offsets in Go's runtime structures. The runtime's own assembly depends on the same offsets.
 const (
 	threadOfGoroutine = 48 // g.m
 	schedulerOfThread = 0  // m.g0
 	goroutinesWithin  = 512
 )
 
-// entries are the instructions with which a thread comes to run a goroutine, each with the code before it.
+// entries are the instructions at which a thread enters a goroutine, each with the code that precedes it.
 var entries = [...]struct {
 	kind           int // the index in entrance
 	before, begins []byte
@@ -36,10 +36,10 @@ var entries = [...]struct {
 	{1, []byte{0x48, 0x89, 0xfa, 0x48, 0x8b, 0x3f, 0xff, 0xd7}, []byte{0x48, 0xc7, 0xc1}}, // the same with -buildmode=pie
 }
 
-// entrance is where a program's threads come to run goroutines.
+// entrance holds the addresses at which a program's threads enter goroutines.
 type entrance struct {
 	at     [2]uint64 // the addresses; 0: not found
-	before [2]byte   // what is there, without breakpoints
+	before [2]byte   // the original code under the breakpoints
 }
 
 // findEntrance looks for the entries in a program's code.
@@ -55,7 +55,7 @@ func findEntrance(id int, start uint64) (*entrance, error) {
 	}
 	const size = 1 << 20
 	e, code := new(entrance), make([]byte, size)
-	for from := uint64(0); from < text.Size; from += size - 16 { // so that no entry lies across two pieces
+	for from := uint64(0); from < text.Size; from += size - 16 { // overlap, so that no entry spans two chunks
 		n, err := text.ReadAt(code, int64(from))
 		if err != nil && err != io.EOF {
 			return nil, err
@@ -73,7 +73,7 @@ func findEntrance(id int, start uint64) (*entrance, error) {
 	return nil, fmt.Errorf("process %d has another scheduler", id)
 }
 
-// int3 is the instruction int3.
+// int3 is the opcode of the x86 breakpoint instruction.
 const int3 = 0xcc
 
 // guard sets the breakpoints, or removes them.
@@ -83,7 +83,7 @@ func (e *entrance) guard(id int, set bool) {
 		if set {
 			code = int3
 		}
-		_ = poke(id, at, []byte{code}) // a process that has been killed needs none
+		_ = poke(id, at, []byte{code}) // fails only if the process was killed
 	}
 }
 
@@ -106,22 +106,22 @@ func (t *thread) goroutine() uint64 {
 	return 0
 }
 
-// schedules reports whether the thread runs the scheduler, and no goroutine.
+// schedules reports whether the thread is running Go's scheduler (g0) rather than a goroutine.
 func (t *thread) schedules() bool {
 	g := t.goroutine()
 	return g != 0 && t.of.pointer(t.of.pointer(g+threadOfGoroutine)+schedulerOfThread) == g
 }
 
-// dump has a Go program print all goroutines, that of this thread first. If the thread has just come to it, the list
-// begins in its code, and not in the scheduler's.
+// dump makes a Go program print all goroutine stacks, this thread's first. If the thread is just entering a goroutine,
+// the stack starts in that goroutine's code rather than the scheduler's.
 func (t *thread) dump() {
 	if e := t.of.entrance; e != nil && t.changed && t.regs.Rip == e.at[0] {
-		t.regs.Rip = t.regs.Rbx // what the instruction there does
+		t.regs.Rip = t.regs.Rbx // emulate the jump
 	}
 	t.send(syscall.SIGQUIT)
 }
 
-// pointer reads a word of the process' memory; 0 if there is none.
+// pointer returns the word at an address in the process, or 0 if it cannot be read.
 func (p *process) pointer(at uint64) uint64 {
 	var word [8]byte
 	_ = readMemory(p.id, at, word[:]) // it stays 0 then
@@ -134,12 +134,12 @@ func (sc *scheduler) timeOver(t *thread) {
 	case t.of.guarded:
 	case t.of.enters() != nil && t.schedules():
 		t.of.guard()
-	default: // the monitor may see no goroutine, if the scheduler is another one than we know
+	default: // with an unknown scheduler, sysmon may find no goroutine
 		sc.interrupt(t)
 	}
 }
 
-// guard has the next thread that comes to run a goroutine stop.
+// guard sets breakpoints that stop the next thread to enter a goroutine.
 func (p *process) guard() {
 	if !p.guarded {
 		p.guarded = true
@@ -147,7 +147,7 @@ func (p *process) guard() {
 	}
 }
 
-// enters is where the process' threads come to run goroutines; nil if it is not known.
+// enters returns the addresses at which the process's threads enter goroutines, or nil if they are unknown.
 func (p *process) enters() *entrance {
 	if p.goes && !p.sought {
 		p.sought = true
@@ -156,7 +156,8 @@ func (p *process) enters() *entrance {
 	return p.entrance
 }
 
-// inspects reports whether the thread works for a goroutine that the runtime has stopped together with all others.
+// inspects reports whether the thread is inside systemstack on behalf of a goroutine, as when the runtime has stopped
+// the world.
 func (t *thread) inspects() bool {
 	const deepest = 12
 	e, frame := t.of.enters(), t.regs.Rbp
@@ -164,7 +165,7 @@ func (t *thread) inspects() bool {
 		return false
 	}
 	for range deepest {
-		var words [16]byte // the frame before, and where its function goes on
+		var words [16]byte // the previous frame pointer and the return address
 		if !readMemory(t.of.id, frame, words[:]) {
 			return false
 		}
@@ -190,18 +191,18 @@ func (sc *scheduler) entered(t *thread) bool {
 			p.entrance.guard(t.id, false)
 			sc.journal.event(sc, t, "entered", int(at))
 			switch {
-			case sc.orders.seek && sc.orders.lost == 0 && i != 0: // the runtime has worked for this one
+			case sc.orders.seek && sc.orders.lost == 0 && i != 0: // returning from runtime work for this goroutine
 				sc.orders.seek = false
 				if sc.leavesRuntime(t) {
 					t.send(syscall.SIGQUIT)
 				}
-			case sc.orders.seek && (i != 0 || t.regs.R14 == sc.orders.lost || sc.orders.lost != 0 && t.entersHelper()): // none that is sought
+			case sc.orders.seek && (i != 0 || t.regs.R14 == sc.orders.lost || sc.orders.lost != 0 && t.entersHelper()): // not the goroutine sought
 				if sc.pastBreakpoint(t) {
 					p.guard()
 				}
 			case sc.orders.seek:
 				sc.orders.seek = false
-				if sc.pastBreakpoint(t) { // or the list would end at the scheduler's code
+				if sc.pastBreakpoint(t) { // otherwise the stack trace would end in the scheduler
 					t.send(syscall.SIGQUIT)
 				}
 			case sc.orders.next:
@@ -218,7 +219,7 @@ func (sc *scheduler) entered(t *thread) bool {
 	return false
 }
 
-// entersHelper reports whether a thread at the end of gogo comes to a goroutine that has only the runtime's code on its
+// entersHelper reports whether a thread at the end of gogo is entering a goroutine that has only runtime code on its
 // stack.
 func (t *thread) entersHelper() bool {
 	p := t.of
@@ -234,9 +235,9 @@ func (t *thread) entersHelper() bool {
 	return false
 }
 
-// leavesRuntime has a thread go on to the end of systemstack: only then it is on its goroutine's stack again.
+// leavesRuntime single-steps a thread to the end of systemstack, where it is back on its goroutine's stack.
 func (sc *scheduler) leavesRuntime(t *thread) bool {
-	const most, returns = 20, 0xc3 // instructions; the last one
+	const most, returns = 20, 0xc3 // step limit; opcode of ret
 	ok := sc.pastBreakpoint(t)
 	for range most {
 		var code [1]byte
@@ -251,7 +252,7 @@ func (sc *scheduler) leavesRuntime(t *thread) bool {
 	return ok
 }
 
-// pastBreakpoint has a thread make the instruction at which it has stopped, so that it does not stop there again.
+// pastBreakpoint executes the instruction at which the thread has stopped, so that it does not stop there again.
 func (sc *scheduler) pastBreakpoint(t *thread) bool {
 	_ = syscall.PtraceSetRegs(t.id, &t.regs)
 	t.changed = false

@@ -9,12 +9,12 @@ import (
 	"time"
 )
 
-// idle is for when only the world outside can have the program go on. Then time passes as it does there.
+// idle tracks a period in which only an external event can wake the program. The clock then follows real time.
 type idle struct {
-	outside bool      // the program talks to somebody outside
-	moves   uint64    // how often threads had gone on when it began
-	began   time.Time // the zero time: it has not
-	from    uint64    // what the program's clock said then
+	outside bool      // the program communicates with an external process
+	moves   uint64    // scheduler.moves when the period began
+	began   time.Time // in real time; zero if it has not begun
+	from    uint64    // the virtual time at that moment
 	nap     time.Duration
 }
 
@@ -22,14 +22,14 @@ const warnWaiting = "it waited for something outside, as another program, host, 
 
 const longestNap = 5 * time.Millisecond
 
-// rest waits a little for the world outside, but no longer than first does.
+// rest sleeps briefly in real time for an external event, but not past the deadline of first.
 func (sc *scheduler) rest(first *thread) {
 	i := &sc.idle
 	if i.began.IsZero() || i.moves != sc.moves {
 		i.began, i.from, i.nap = time.Now(), sc.clock.now(), 10*time.Microsecond
 	}
 	nap := i.nap
-	if first != nil { // no longer than it waits
+	if first != nil { // not past its deadline
 		nap = min(nap, time.Duration(first.until-min(first.until, sc.clock.now())))
 	}
 	time.Sleep(nap)
@@ -46,19 +46,19 @@ func (sc *scheduler) rest(first *thread) {
 	}
 	for _, t := range sc.waiting {
 		if t.polls {
-			t.seen = sc.moves - 1 // it looks again
+			t.seen = sc.moves - 1 // make it poll again
 		}
 	}
 }
 
-// wakeForSignals has a thread go on if signals wait for the program, and finds out whether it has been killed.
+// wakeForSignals wakes a thread if the program has pending signals, and detects whether the program was killed.
 func (sc *scheduler) wakeForSignals() {
 	root := sc.root.threads[0]
 	if sc.light != nil {
 		if n := sc.hears(0); n != nil {
 			sc.stranger(n)
 		}
-	} else if !slices.Contains(sc.blockedInCall, root) { // settle looks after those, and needs their stops
+	} else if !slices.Contains(sc.blockedInCall, root) { // settle handles blocked threads, and needs their stops
 		if _, _, err := stopped(oneThread, root.id, withoutWaiting); err != nil {
 			sc.ended(root)
 			return

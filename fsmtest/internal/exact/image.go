@@ -15,12 +15,12 @@ import (
 	"syscall"
 )
 
-// image is a program in memory that has not begun: the place to remove what differs from start to start.
+// image is a loaded program that has not started yet. Its methods remove what would differ between runs.
 type image struct {
 	in     *injection
-	random uint64 // where AT_RANDOM is
+	random uint64 // address of the AT_RANDOM bytes
 	vdso   uint64
-	start  uint64 // its first instruction, without that of the linker
+	start  uint64 // the program's entry point, not the dynamic linker's
 }
 
 func newImage(id int) (*image, error) {
@@ -40,22 +40,22 @@ func newImage(id int) (*image, error) {
 	return &image{in, at[random], at[vdso], at[start]}, err
 }
 
-// seed decides the order of maps and of select, and what hashes are like.
+// seed overwrites the AT_RANDOM bytes, which determine map order, select order and hash seeds.
 func (m *image) seed(seed uint64) error {
 	word := binary.LittleEndian.AppendUint64(nil, mix(2*seed+1))
 	return poke(m.in.id, m.random, binary.LittleEndian.AppendUint64(word, mix(2*seed+2)))
 }
 
-// mix is the end of splitmix64.
+// mix is the finalizer of splitmix64.
 func mix(z uint64) uint64 {
 	z = (z ^ z>>30) * 0xbf58476d1ce4e5b9
 	z = (z ^ z>>27) * 0x94d049bb133111eb
 	return z ^ z>>31
 }
 
-// attach has the program read c instead of the system's clock.
+// attach maps the virtual clock c into the program.
 func (m *image) attach(c *clock) error {
-	const fixed, private, anonymous = 0x100000, 0x02, 0x20 // MAP_FIXED_NOREPLACE: an older system takes the address for a wish
+	const fixed, private, anonymous = 0x100000, 0x02, 0x20 // MAP_FIXED_NOREPLACE: older kernels treat the address as a hint
 	path := fmt.Sprintf("/proc/%d/fd/%d\x00", os.Getpid(), c.fd)
 	at := (m.in.before.Rsp - 4096) &^ 15 // below the stack
 	if err := poke(m.in.id, at, []byte(path)); err != nil {
@@ -86,14 +86,14 @@ func (m *image) attach(c *clock) error {
 	return m.replaceClock()
 }
 
-// replaceClock has the functions of the vDSO jump to our code.
+// replaceClock patches the vDSO's functions to jump to clockCode.
 func (m *image) replaceClock() error {
 	code, entries := clockCode()
 	if err := poke(m.in.id, codePage, code); err != nil {
 		return err
 	}
 	if m.vdso == 0 {
-		return nil // then programs make calls for it, which we hear
+		return nil // without a vDSO, programs make system calls, which are intercepted
 	}
 	symbols, err := m.symbols()
 	if err != nil {
@@ -126,7 +126,7 @@ func (m *image) symbols() ([]elf.Symbol, error) {
 	return f.DynamicSymbols()
 }
 
-// isGo reports whether a process runs a Go program: its first thread but one is the runtime's monitor then.
+// isGo reports whether a process runs a Go program. Its second thread is then the runtime's sysmon.
 func isGo(id int) bool {
 	f, err := elf.Open(fmt.Sprintf("/proc/%d/exe", id))
 	if err != nil {
@@ -136,7 +136,7 @@ func isGo(id int) bool {
 	return functionTable(f) != nil
 }
 
-// functionTable is where a Go program lists its functions; nil for another program.
+// functionTable returns a Go program's pclntab section, or nil for any other program.
 func functionTable(f *elf.File) *elf.Section {
 	return cmp.Or(f.Section(".gopclntab"), f.Section(".data.rel.ro.gopclntab"))
 }

@@ -10,7 +10,7 @@ import (
 	"syscall"
 )
 
-// injection has a program that has not begun make calls.
+// injection executes system calls in a program that has not started yet.
 type injection struct {
 	id     int
 	before syscall.PtraceRegs
@@ -54,13 +54,13 @@ func (in *injection) call(nr uint64, args ...uint64) (uint64, error) {
 	return r.Rax, nil
 }
 
-// done has the program begin as if nothing had been.
+// done restores the program's original code and registers.
 func (in *injection) done() error {
 	in.before.Orig_rax = ^uint64(0)
 	return errors.Join(poke(in.id, in.before.Rip, in.code[:]), syscall.PtraceSetRegs(in.id, &in.before))
 }
 
-// poke writes memory that the program itself may not write.
+// poke writes to the program's memory, even if it is read-only.
 func poke(id int, at uint64, data []byte) error {
 	n, err := syscall.PtracePokeData(id, uintptr(at), data)
 	if err == nil && n != len(data) {

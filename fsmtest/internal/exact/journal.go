@@ -9,9 +9,9 @@ import (
 	"io"
 )
 
-// journal writes down what threads do, one event a line: two runs are the same as long as their journals are.
+// journal logs thread events, one per line. Two runs are identical for as long as their journals are.
 type journal struct {
-	to io.Writer // nil: nobody reads it
+	to io.Writer // nil disables the journal
 }
 
 func (j *journal) call(sc *scheduler, t *thread) {

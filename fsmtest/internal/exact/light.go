@@ -21,19 +21,19 @@ import (
 // light is the scheduler's state for a light run.
 type light struct {
 	notices notices
-	early   *notice // of the holder, while another thread is born
+	early   *notice // the holder's next call, if it precedes a new thread's first
 }
 
-// births are calls that a new thread makes before it does anything that others see.
+// births are the calls that a new thread makes before it has any visible effect.
 var births = []uint32{sysRseq, syscall.SYS_SET_ROBUST_LIST, syscall.SYS_GETTID}
 
-// makers are the calls that make threads and processes.
+// makers are the calls that create threads and processes.
 var makers = []uint32{syscall.SYS_CLONE, sysClone3, syscall.SYS_FORK, syscall.SYS_VFORK}
 
 // passLightly is pass for a light run.
 func (sc *scheduler) passLightly() {
 	defer func() { _ = syscall.Close(int(sc.light.notices)) }()
-	_ = syscall.PtraceDetach(sc.root.id) // if it has been killed, the first notice tells
+	_ = syscall.PtraceDetach(sc.root.id) // if it was killed, the first notification shows that
 	for !sc.over {
 		t := sc.holder
 		if t == nil {
@@ -63,7 +63,7 @@ func (sc *scheduler) passLightly() {
 // goOn answers the holder's call and waits for its next one.
 func (sc *scheduler) goOn(t *thread) {
 	l := sc.light
-	made := !t.changed // by the system
+	made := !t.changed // the kernel executes the call
 	bears := t.notice != 0 && made && slices.Contains(makers, uint32(t.call()))
 	var flags, cleared uint64
 	if bears {
@@ -96,7 +96,7 @@ func (sc *scheduler) goOn(t *thread) {
 	}
 }
 
-// hears is the next call of any thread; nil if there is none within the time, or the program has ended.
+// hears returns the next system call of any thread, or nil on timeout or if the program has exited.
 func (sc *scheduler) hears(within time.Duration) *notice {
 	n, ok, over := sc.light.notices.next(within)
 	sc.over = sc.over || over
@@ -106,21 +106,21 @@ func (sc *scheduler) hears(within time.Duration) *notice {
 	return &n
 }
 
-// stranger lets another process go on, which the program has started.
+// stranger lets the call of a child process proceed, and raises a warning.
 func (sc *scheduler) stranger(n *notice) {
 	sc.warnings.add("it started another program")
 	sc.light.notices.answer(n.id, 0, true)
 }
 
-// hear takes a call as if the thread was traced.
+// hear fills in the thread's registers from a notification, as if it were traced.
 func (t *thread) hear(n *notice) {
 	a := n.arguments
 	t.regs = syscall.PtraceRegs{Orig_rax: uint64(n.call), Rip: n.from, Rdi: a[0], Rsi: a[1], Rdx: a[2], R10: a[3], R8: a[4], R9: a[5]}
 	t.notice = n.id
 }
 
-// birth waits for the first call of the thread that t has just made. It may come after t's own next one, and late on a
-// busy machine.
+// birth waits for the first call of the thread that t has just created. It may come after t's own next call, and late
+// on a busy machine.
 func (sc *scheduler) birth(t *thread, flags, cleared uint64) {
 	n := sc.hears(-1)
 	if n != nil && int(n.thread) == t.id {
@@ -149,15 +149,15 @@ func (sc *scheduler) birth(t *thread, flags, cleared uint64) {
 	sc.ready = append(sc.ready, born)
 }
 
-// hasOthers reports whether the process has a thread that we do not know.
+// hasOthers reports whether the process has a thread that the scheduler does not know.
 func (p *process) hasOthers() bool {
-	tasks, _ := os.ReadDir(fmt.Sprintf("/proc/%d/task", p.id)) // of a killed process there is none
+	tasks, _ := os.ReadDir(fmt.Sprintf("/proc/%d/task", p.id)) // empty for a killed process
 	return slices.ContainsFunc(tasks, func(task os.DirEntry) bool {
 		return !slices.ContainsFunc(p.threads, func(t *thread) bool { return strconv.Itoa(t.id) == task.Name() })
 	})
 }
 
-// leaves waits for the end of a thread that exits.
+// leaves waits until an exiting thread is gone.
 func (sc *scheduler) leaves(t *thread) {
 	for nap := time.Microsecond; ; nap = min(2*nap, time.Millisecond) {
 		if s := t.state(); s == 0 || s == 'Z' || s == 'X' {
@@ -168,7 +168,7 @@ func (sc *scheduler) leaves(t *thread) {
 	sc.ended(t)
 }
 
-// decideLightly is decide for calls that can be answered or made, and not changed.
+// decideLightly is decide for a light run, in which a call can be emulated or executed, but not modified.
 func (sc *scheduler) decideLightly(t *thread) {
 	switch call := t.call(); call {
 	case syscall.SYS_EPOLL_WAIT, syscall.SYS_EPOLL_PWAIT, sysEpollPwait2:
@@ -185,9 +185,9 @@ func (sc *scheduler) decideLightly(t *thread) {
 	}
 }
 
-// hidePath answers a program that asks where it lies with a path that is the same everywhere. Libraries ask when they
-// start, as protobuf does, and the length of the answer moves all that is allocated later. The path holds only in this
-// process, so only light runs get it.
+// hidePath answers readlink of /proc/self/exe with a path that is the same on every machine. Libraries such as protobuf
+// read it at startup, and its length shifts all later allocations. The path is valid only in this process, so only
+// light runs get it.
 func (t *thread) hidePath() {
 	const self = "/proc/self/exe"
 	if t.of.text(t.argument(1)) == self && t.argument(3) >= uint64(len(self)) && writeMemory(t.of.id, t.argument(2), []byte(self)) {
@@ -195,7 +195,7 @@ func (t *thread) hidePath() {
 	}
 }
 
-// lookNow ends a wait for descriptors if there is something, or its time is over.
+// lookNow polls without blocking, and ends the thread's wait if a descriptor is ready or its timeout has expired.
 func (sc *scheduler) lookNow(t *thread) {
 	n, err := pollNow(t.of.id, int(t.argument(0)), t.argument(1), int(t.argument(2)))
 	if e := syscall.Errno(0); errors.As(err, &e) && e != syscall.EINTR {
@@ -212,8 +212,8 @@ func (sc *scheduler) lookNow(t *thread) {
 
 // listenLightly asks the kernel to report system calls without ptrace. It returns nil if that is not supported.
 func (m *image) listenLightly() (*light, error) {
-	const setFilter, newListener, onlyKilled = 1, 1 << 3, 1 << 5 // signals do not end the waiting
-	input, err := takeDescriptor(m.in.id, 0)                     // tried first, since a filter cannot be taken back
+	const setFilter, newListener, onlyKilled = 1, 1 << 3, 1 << 5 // signals do not interrupt the wait
+	input, err := takeDescriptor(m.in.id, 0)                     // tried first, since a filter cannot be removed
 	if err != nil {
 		return nil, nil
 	}
@@ -224,7 +224,7 @@ func (m *image) listenLightly() (*light, error) {
 	}
 	listener, err := m.in.call(sysSeccomp, setFilter, newListener|onlyKilled, at)
 	if err != nil {
-		return nil, nil // an older system: then it is traced
+		return nil, nil // an older kernel: fall back to tracing
 	}
 	fd, err := takeDescriptor(m.in.id, int(listener))
 	if err != nil {

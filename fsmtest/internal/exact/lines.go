@@ -15,12 +15,12 @@ import (
 // line is where the code of a source line begins. An inlined function has lines of its own.
 type line struct {
 	at    uint64
-	code  byte // the first one
+	code  byte // the first byte of its code
 	syncs bool // this line or the one before it synchronises, or it is the first of a function literal, which may be a new goroutine
 	head  bool // it is among the first bytes of its function
 }
 
-// synchronisers are how the names of functions begin by which goroutines act on each other.
+// synchronisers are the name prefixes of the functions through which goroutines interact.
 var synchronisers = []string{"runtime.chan", "runtime.closechan", "runtime.select", "runtime.newproc", "sync.", "sync/atomic.", "context.",
 	"time.After", "time.New", "time.Sleep", "time.(*Timer)", "time.(*Ticker)"}
 
@@ -50,7 +50,7 @@ func (p *process) lines(table *functions) iter.Seq[line] {
 	}
 }
 
-// beginningWith are the entries of the functions whose names have one of the prefixes.
+// beginningWith returns the entry addresses of the functions whose names have one of the prefixes.
 func (fs *functions) beginningWith(prefixes []string) map[uint64]bool {
 	entries := map[uint64]bool{}
 	for f := range fs.all {
@@ -62,8 +62,7 @@ func (fs *functions) beginningWith(prefixes []string) map[uint64]bool {
 	return entries
 }
 
-// own are the functions in Go that are not the standard library's. Those that initialise packages are left out: they
-// run alone.
+// own returns the Go functions outside the standard library. Package initialisers are left out, since they run alone.
 func (fs *functions) own() []function {
 	main, found := fs.named("runtime.main")
 	if !found {
@@ -79,7 +78,7 @@ func (fs *functions) own() []function {
 	return own
 }
 
-// library are the top folders of the standard library.
+// library lists the top-level directories of the standard library.
 var library = strings.Fields(`archive bufio bytes cmp compress container context crypto database debug embed encoding errors expvar flag fmt go
 	hash html image index internal io iter log maps math mime net os path plugin reflect regexp runtime slices sort strconv strings sync syscall
 	testing text time unicode unique vendor weak`)

@@ -10,15 +10,15 @@ import (
 	"time"
 )
 
-// monitor is a thread of Go's runtime, sysmon: it takes the processor from goroutines that compute for long, and from
-// those in calls that block. It does so by the real clock. So it stands still here, and gets turns when it is needed.
+// monitor controls sysmon, the thread of Go's runtime that takes the P from goroutines that run for long or block in a
+// system call. Sysmon would act by real time, so it is parked, and given turns only when needed.
 type monitor struct {
-	thread *thread // the second thread that a Go program has
-	dozes  bool    // it stands still
-	turns  int     // how often it is to look yet
-	step   uint64  // by how much the clock has gone on at each turn
-	hides  bool    // no other thread sees the time of its turns
-	before uint64  // the clock is set back to this when another thread goes on; 0: it is not
+	thread *thread // the second thread of a Go program
+	dozes  bool    // it is parked
+	turns  int     // remaining turns
+	step   uint64  // how far the clock advances at each turn
+	hides  bool    // other threads do not see that advance
+	before uint64  // if nonzero, the clock is reset to this when another thread runs
 }
 
 // slice is the time slice that Go's sysmon grants a goroutine.
@@ -37,8 +37,7 @@ func (sc *scheduler) interrupt(t *thread) {
 	sc.watch(t.of, 2, slice, true)
 }
 
-// idles reports whether the thread could lose the processor now: it is not in the middle of a call, and not the
-// monitor.
+// idles reports whether the thread can be preempted now: it is not in a system call, not exiting, and not the monitor.
 func (t *thread) idles() bool {
 	return !t.toEnd && t.again == nil && !t.exits && t != t.of.monitor.thread
 }

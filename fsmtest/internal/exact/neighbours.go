@@ -13,17 +13,16 @@ import (
 	"syscall"
 )
 
-// A neighbour is a program on this machine that takes no part in the run, as a database that a test uses. It answers in
-// real time. So the clock must not jump while the program waits for it.
+// A neighbour is a local program that is not part of the run, such as a database that a test uses. It responds in real
+// time, so the clock must not jump while the program waits for it.
 
-// meetNeighbour has time pass as in reality from now on.
+// meetNeighbour makes idle time pass in real time from now on, and raises a warning.
 func (sc *scheduler) meetNeighbour() {
 	sc.idle.outside = true
 	sc.warnings.add("it talked to a program that it did not start")
 }
 
-// neighbourAt reports whether a neighbour listens at a port that the thread's call names. The system is asked once for
-// each port.
+// neighbourAt reports whether a neighbour listens on the port in the thread's call. Each port is checked only once.
 func (sc *scheduler) neighbourAt(t *thread, port uint16) bool {
 	if _, chosen := sc.ports.real[port]; chosen || sc.ports.known[port] {
 		return false
@@ -32,12 +31,12 @@ func (sc *scheduler) neighbourAt(t *thread, port uint16) bool {
 	return t.call() != syscall.SYS_BIND && t.of.hasListener(port)
 }
 
-// hasListener reports whether a socket in the process' network waits for connections or datagrams at a port.
+// hasListener reports whether a TCP or UDP socket in the process's network namespace listens on a port.
 func (p *process) hasListener(port uint16) bool {
 	const listens, unconnected = "0A", "07" // states of sockets: TCP_LISTEN, TCP_CLOSE
 	suffix := fmt.Sprintf(":%04X", port)
 	for _, protocol := range []string{"tcp", "tcp6", "udp", "udp6"} {
-		table, _ := os.ReadFile(fmt.Sprintf("/proc/%d/net/%s", p.id, protocol)) // a system without IPv6 lacks two
+		table, _ := os.ReadFile(fmt.Sprintf("/proc/%d/net/%s", p.id, protocol)) // two are missing without IPv6
 		for line := range strings.Lines(string(table)) {
 			if f := strings.Fields(line); len(f) > 3 && strings.HasSuffix(f[1], suffix) && (f[3] == listens || f[3] == unconnected) {
 				return true

@@ -11,7 +11,7 @@ import (
 	"unsafe"
 )
 
-// Numbers of calls that package syscall does not have.
+// System call numbers that package syscall lacks.
 const (
 	sysPidfdOpen, sysPidfdGetfd = 434, 438
 	sysRseq                     = 334
@@ -52,8 +52,8 @@ func takeDescriptor(process, fd int) (int, error) {
 	return int(n), nil
 }
 
-// next waits for the next call. If none comes within the time, ok is false; over says that the program has ended. A
-// negative time is for ever.
+// next waits for the next call. ok is false on timeout, and over is true if the program has exited. A negative timeout
+// waits forever.
 func (n notices) next(within time.Duration) (call notice, ok, over bool) {
 	const request, readable, ended = 0xc0502100, 1, 0x10 // SECCOMP_IOCTL_NOTIF_RECV, POLLIN, POLLHUP
 	for {
@@ -82,7 +82,7 @@ func (n notices) next(within time.Duration) (call notice, ok, over bool) {
 	}
 }
 
-// answer ends a call with a result, or has the system make it.
+// answer completes a call with result, or lets the kernel execute it if made is true.
 func (n notices) answer(id uint64, result int64, made bool) {
 	const request, goOn = 0xc0182101, 1 // SECCOMP_IOCTL_NOTIF_SEND, SECCOMP_USER_NOTIF_FLAG_CONTINUE
 	r := reply{id: id, value: result}
@@ -92,10 +92,11 @@ func (n notices) answer(id uint64, result int64, made bool) {
 	case result < 0 && result > -4096:
 		r.value, r.fail = 0, int32(result)
 	}
-	_, _, _ = syscall.Syscall(syscall.SYS_IOCTL, uintptr(n), request, uintptr(unsafe.Pointer(&r))) // of a killed thread nobody waits for it
+	_, _, _ = syscall.Syscall(syscall.SYS_IOCTL, uintptr(n), request, uintptr(unsafe.Pointer(&r))) // fails only if the thread was killed
 }
 
-// pollNow asks a copy of an epoll descriptor for events without waiting. The program gets them where it wants them.
+// pollNow polls a copy of the program's epoll descriptor without blocking, and writes the events to the program's
+// buffer.
 func pollNow(process, fd int, to uint64, most int) (int64, error) {
 	own, err := takeDescriptor(process, fd)
 	if err != nil {

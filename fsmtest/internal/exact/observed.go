@@ -21,8 +21,8 @@ const (
 	// unusedPID is above Linux's PID_MAX_LIMIT, so a signal for it reaches no process.
 	unusedPID = 1<<22 + 1
 
-	// maxObserved calls in a row take no time. Further ones count as heard, or a loop that waits for a file would never
-	// end.
+	// maxObserved consecutive observed calls take no virtual time. Further ones count as intercepted; otherwise a loop
+	// that waits for a file would never time out.
 	maxObserved = 1000
 )
 
@@ -35,12 +35,13 @@ var observedCalls = []uint32{
 	syscall.SYS_STAT, syscall.SYS_LSTAT, syscall.SYS_FSTAT, syscall.SYS_NEWFSTATAT, sysStatx,
 }
 
-// observesCall reports whether the thread stands before such a call.
+// observesCall reports whether the thread is about to make an observed call.
 func (sc *scheduler) observesCall(t *thread) bool {
 	return sc.curious && slices.Contains(observedCalls, uint32(t.call()))
 }
 
-// observeCall looks at the holder's call. It reports whether that is all: then the stop changes nothing in the run.
+// observeCall inspects the holder's call. It reports whether the call was only observed, so that the stop does not
+// affect the run.
 func (sc *scheduler) observeCall(t *thread) bool {
 	if !sc.observesCall(t) || t.again != nil {
 		sc.inARow = 0
@@ -72,8 +73,8 @@ func (sc *scheduler) observeCall(t *thread) bool {
 	return sc.inARow <= maxObserved || t.of.monitor.thread == t
 }
 
-// callsForRuntime reports whether Go's runtime or the C library makes a Go program's call, to send signals. Their code
-// names the call's number in the instruction before. Package syscall takes the number from an argument.
+// callsForRuntime reports whether the call comes from Go's runtime or the C library, which use it to send signals. They
+// load the call number as a constant in the preceding instruction; package syscall takes it from an argument.
 func (t *thread) callsForRuntime() bool {
 	var code [7]byte
 	return t.of.goes && readMemory(t.of.id, t.regs.Rip-uint64(len(code)), code[:]) &&
@@ -95,7 +96,7 @@ func changesByItself(name string) bool {
 // text reads the beginning of a C string in the process' memory.
 func (p *process) text(at uint64) string {
 	data := make([]byte, 64)
-	_ = readMemory(p.id, at, data) // what lies before the end of a mapping is copied
+	_ = readMemory(p.id, at, data) // a partial read at the end of a mapping is fine
 	text, _, _ := bytes.Cut(data, []byte{0})
 	return string(text)
 }

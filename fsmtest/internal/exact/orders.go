@@ -10,23 +10,23 @@ import (
 	"time"
 )
 
-// orders has the seed choose among the orders that a busy machine could bring about. Seeds alone change little: Go's
-// queues keep theirs.
+// orders lets the seed choose among the schedules that a busy machine could produce. Without it, seeds change little,
+// because Go's run queues keep their order.
 type orders struct {
-	dice *rand.Rand // nil: the order is always the plain one
-	rare int        // one call in so many interrupts its goroutine; 0: none does
-	busy int        // after one interruption in so many all see the time that it takes: the machine was busy with something else
+	dice *rand.Rand // nil for the default schedule
+	rare int        // 1 in rare calls preempts its goroutine; 0 for none
+	busy int        // 1 in busy preemptions advances the clock for all threads, as on a loaded machine
 	made int        // choices that changed the order
-	most int        // so many are made; 0: there is no limit; below: none is
-	near int        // how soon a look at the clock is one more place to interrupt, in doublings of time
-	next bool       // the next goroutine that a thread runs loses the processor
-	quit bool       // at the last one the program is to print its goroutines: first the one that loses the processor
-	tell bool       // or the one that goes on in its place
-	seek bool       // that one is looked for
-	lost uint64     // where the goroutine is that has lost the processor
+	most int        // limit on choices; 0 for no limit, negative for no choices
+	near int        // range of the delay until a clock read becomes a preemption point, in doublings
+	next bool       // preempt the next goroutine that a thread enters
+	quit bool       // at the last choice, dump the goroutines, the preempted one first
+	tell bool       // dump its successor first instead
+	seek bool       // still looking for the goroutine to dump
+	lost uint64     // address of the preempted goroutine
 
-	processors       int // that the program sees: with several, others go on while a thread stands still
-	looks            int // how often the next stop at the clock was drawn
+	processors       int // CPUs that the program sees; with several, others run while a thread is held
+	looks            int // number of stops at clock reads chosen so far
 	breakpointPolicy breakpointPolicy
 	delays           delays
 }
@@ -37,7 +37,7 @@ func newOrders(asked Options) orders {
 	dice := rand.New(rand.NewPCG(asked.Seed, mix(asked.Seed)))
 	o := orders{dice: dice, rare: 2 << dice.IntN(4), busy: 2 << dice.IntN(4), near: 1 + dice.IntN(12), processors: 1 + min(dice.IntN(4), 1),
 		most: asked.Choices, quit: asked.Quit, tell: asked.Next, delays: newDelays(asked.Seed)}
-	if asked.Seed%4 == 1 { // in turn, so that a short search has all kinds
+	if asked.Seed%4 == 1 { // rotate, so that a short search covers all kinds
 		return o
 	}
 	o.breakpointPolicy = newSnaring(dice)
@@ -56,7 +56,7 @@ func (o *orders) choose(loses, goes *thread) {
 	o.made++
 	switch {
 	case o.made != o.most:
-	case o.quit && loses.of.enters() != nil && loses.schedules(): // then it is the next goroutine that has to wait
+	case o.quit && loses.of.enters() != nil && loses.schedules(): // then its next goroutine is the one delayed
 		o.seek, o.lost = true, 0
 		loses.of.guard()
 	case o.quit:
@@ -72,11 +72,11 @@ func (o *orders) choose(loses, goes *thread) {
 	}
 }
 
-// denseLooks is how many stops at the clock may follow each other closely. After that only half do: a loop that reads
-// the clock until a deadline would stop every few microseconds of it.
+// denseLooks is the number of stops at clock reads that may follow each other closely. After that only half do: a loop
+// that reads the clock until a deadline would otherwise stop every few virtual microseconds.
 const denseLooks = 1 << 12
 
-// sooner is when the holder is to stop at a look at the clock: that is one more place to interrupt it.
+// sooner returns a random alarm time no later than at, which makes a clock read an extra preemption point.
 func (o *orders) sooner(now, at uint64) uint64 {
 	const soonest = readTakes / 2
 	if o.over() || o.rare == 0 {
@@ -113,10 +113,10 @@ func (sc *scheduler) shake(t *thread) bool {
 // A thread is held for between 16 microseconds and 33 milliseconds, if the seed's budget allows it (delays.go).
 const shortestHold, longestHold = 16 * time.Microsecond, 12 // doublings
 
-// hold has the system take the processor from a thread.
+// hold deschedules a thread for a random time, as the kernel might.
 func (sc *scheduler) hold(t *thread, doublings int) {
 	sc.orders.choose(t, nil)
-	if sc.orders.quit && sc.orders.over() { // it prints at once
+	if sc.orders.quit && sc.orders.over() { // dump at once
 		sc.ready, sc.holder = slices.Insert(sc.ready, 0, t), nil
 		return
 	}
@@ -129,15 +129,14 @@ func (sc *scheduler) hold(t *thread, doublings int) {
 	sc.wait(sc.clock.now() + uint64(span))
 }
 
-// disturb takes the processor from the holder's goroutine. It loses it when it next calls a function, and others come
-// first.
+// disturb preempts the holder's goroutine at its next function call, so that other goroutines run first.
 func (sc *scheduler) disturb(t *thread) {
 	sc.orders.choose(t, nil)
 	sc.ready = slices.Insert(sc.ready, 0, t)
 	sc.holder = nil
 	sc.bookDelays()
 	o := &sc.orders
-	turns := 2 + o.dice.IntN(2) // one turn sees who runs, the next one that it still does
+	turns := 2 + o.dice.IntN(2) // one turn sees the goroutine, the next that it is still running
 	span := time.Duration(turns) * slice
 	seen := o.dice.IntN(o.busy) == 0 && t.of.monitor.thread != nil && o.delays.affords(span)
 	if seen {
@@ -154,7 +153,7 @@ func (o *orders) draw(ready []*thread) int {
 	i := o.dice.IntN(len(ready))
 	if i != 0 {
 		o.choose(ready[0], ready[i])
-		if o.quit && o.over() { // it prints at once: the program may end before its turn
+		if o.quit && o.over() { // dump at once: the program may exit before its turn
 			return 0
 		}
 	}

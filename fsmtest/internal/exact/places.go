@@ -7,11 +7,11 @@ package exact
 // If address randomisation cannot be disabled, the kernel places mappings at random. Mappings without a requested
 // address are then assigned consecutive addresses here.
 const (
-	firstPlace = 0x7000_0000_0000 // above what Go asks for, and far below what the system takes
-	guard      = 1 << 20          // between two places
+	firstPlace = 0x7000_0000_0000 // above Go's address hints, and far below the kernel's choices
+	guard      = 1 << 20          // gap between two mappings
 )
 
-// place has a call of mmap take the next place, if that is free.
+// place makes an mmap call use the next sequential address, if that is free.
 func (sc *scheduler) place(t *thread) {
 	before := t.regs
 	size := (t.argument(1) + pageSize - 1) &^ (pageSize - 1)

@@ -11,7 +11,7 @@ func (sc *scheduler) poll(t *thread) {
 	sc.lookForBurst(t.of)
 	sc.clock.pass(pollTakes)
 	t.until = sc.pollEnds(t)
-	if t.until == sc.clock.now() && t.inspects() { // Go looks for work so when it has stopped the world, most often to collect garbage
+	if t.until == sc.clock.now() && t.inspects() { // Go polls like this after it has stopped the world, usually for garbage collection
 		sc.clock.pass(collectTakes + t.of.grown()*collectGrows)
 		return
 	}
@@ -20,7 +20,7 @@ func (sc *scheduler) poll(t *thread) {
 	}
 }
 
-// pollEnds is until when it would wait; 0: for ever.
+// pollEnds returns the virtual deadline of the thread's poll, or 0 if it has none.
 func (sc *scheduler) pollEnds(t *thread) uint64 {
 	now := sc.clock.now()
 	milliseconds := func(n uint64) uint64 {
@@ -78,7 +78,7 @@ func (sc *scheduler) probe(t *thread) {
 	}
 }
 
-// ask has a thread that waits for descriptors look again.
+// ask makes a thread that waits for descriptors poll again.
 func (sc *scheduler) ask(t *thread) {
 	sc.waiting = without(sc.waiting, t)
 	if sc.light != nil {

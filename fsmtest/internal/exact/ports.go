@@ -13,17 +13,17 @@ import (
 // The kernel picks ephemeral ports at random, and the previous run's ports may still be in use. So the program sees
 // virtual port numbers, assigned in sequence and mapped to the real ones.
 const (
-	firstPort = 20000 // the system chooses from 32768 on
+	firstPort = 20000 // the kernel's ephemeral ports start at 32768
 	lastPort  = 31999
 )
 
 type portNumbers struct {
 	next     uint16
-	seen     map[uint16]uint16 // as the program sees it, by the system's number
-	real     map[uint16]uint16 // the other way round
-	demanded map[uint16]bool   // the program has asked for it by its number
-	known    map[uint16]bool   // the program has bound it, or a neighbour was looked for there
-	owner    map[uint16]socket // who got it in bind: connect keeps it
+	seen     map[uint16]uint16 // virtual port by real port
+	real     map[uint16]uint16 // real port by virtual port
+	demanded map[uint16]bool   // the program asked for this port explicitly
+	known    map[uint16]bool   // bound by the program, or already checked for a neighbour
+	owner    map[uint16]socket // the socket that got it in bind; connect keeps it
 }
 
 // socket is a descriptor of a process.
@@ -34,7 +34,7 @@ func newPortNumbers(seed uint64) portNumbers {
 		demanded: map[uint16]bool{}, known: map[uint16]bool{}, owner: map[uint16]socket{}}
 }
 
-// choose gives a port that the system has just chosen its next number.
+// choose assigns the next virtual port number to a port that the kernel has just chosen.
 func (p *portNumbers) choose(real uint16) uint16 {
 	for {
 		p.next++
@@ -60,7 +60,7 @@ func (p *portNumbers) show(real uint16) uint16 {
 	return p.choose(real)
 }
 
-// find is the system's number for a port that the program names.
+// find returns the real port for a port number that the program uses.
 func (p *portNumbers) find(seen uint16) uint16 {
 	if real, ok := p.real[seen]; ok {
 		return real
@@ -104,7 +104,7 @@ func unreachable(e int64) bool {
 	return slices.Contains([]syscall.Errno{syscall.ENETUNREACH, syscall.EADDRNOTAVAIL, syscall.EAFNOSUPPORT, syscall.EINVAL, syscall.EACCES, syscall.EPERM}, syscall.Errno(e))
 }
 
-// learn gives the port that the system has chosen for a socket in bind or connect its number.
+// learn assigns a virtual number to the port that the kernel chose for a socket in bind or connect.
 func (sc *scheduler) learn(t *thread) {
 	result, owner, binds := t.regs, socket{t.of.id, int(t.argument(0))}, t.call() == syscall.SYS_BIND
 	if int64(result.Rax) < 0 && syscall.Errno(-result.Rax) != syscall.EINPROGRESS {
@@ -160,8 +160,7 @@ func (sc *scheduler) accepted(t *thread, port uint16) {
 	}
 }
 
-// portAt reads the port from an address, and says whether that is on this machine. It is not ok if the address has no
-// port.
+// portAt reads the port from a socket address, and reports whether the address is local. ok is false if it has no port.
 func (sc *scheduler) portAt(t *thread, at uint64) (port uint16, here, ok bool) {
 	var address [28]byte // struct sockaddr_in6
 	if !readMemory(t.of.id, at, address[:2]) {
@@ -180,7 +179,7 @@ func (sc *scheduler) portAt(t *thread, at uint64) (port uint16, here, ok bool) {
 }
 
 func (sc *scheduler) setPort(t *thread, at uint64, port uint16) {
-	_ = writeMemory(t.of.id, at+2, binary.BigEndian.AppendUint16(nil, port)) // where the program may not write, it has a number of its own
+	_ = writeMemory(t.of.id, at+2, binary.BigEndian.AppendUint16(nil, port)) // a read-only address holds a port that the program chose itself
 }
 
 // loopback reports whether an address is on this machine only.

@@ -9,15 +9,15 @@ import (
 	"slices"
 )
 
-// The program's random bytes come from a word on the clock's page. Each use of the word adds gamma to it, and mix makes
-// eight bytes of it. The program does so itself in the vDSO's getrandom, since a stop for each use would take far
-// longer. A system before Linux 6.11 has no such function: then the call is heard, and answered from the same word.
+// The program's random bytes come from a state word on the clock's page. Each use adds gamma to it, and mix turns it
+// into eight bytes. The vDSO's getrandom does this inside the program, since a stop for each use would be far slower.
+// Before Linux 6.11 the vDSO lacks that function; the system call is then intercepted and answered from the same word.
 const (
 	randomWord = clockPage + 16
 	gamma      = 0x9e3779b97f4a7c15
 )
 
-// fillRandom fills data with random bytes as the program itself does.
+// fillRandom fills data with the same random bytes that getrandomCode would produce.
 func (c *clock) fillRandom(data []byte) {
 	word := c.page[randomWord-clockPage:]
 	for len(data) > 0 {
@@ -27,8 +27,8 @@ func (c *clock) fillRandom(data []byte) {
 	}
 }
 
-// getrandomCode is the vDSO's getrandom. Asked for the state that it needs for each thread, it names the least: the
-// program takes none for a missing function.
+// getrandomCode returns the replacement for the vDSO's getrandom. When asked for the size of its per-thread state, it
+// reports a small nonzero one: the program would take zero to mean that the function is missing.
 func getrandomCode() []byte {
 	word := func(code []byte, n uint64) []byte { return binary.LittleEndian.AppendUint64(code, n) }
 	fold := func(by byte) []byte {

@@ -20,23 +20,23 @@ type scheduler struct {
 	root          *process
 	processes     []*process
 	holder        *thread
-	ready         []*thread // in the order in which they could go on
-	waiting       []*thread // in the order in which they began to
-	blockedInCall []*thread // in calls that block, until another thread or the world ends them
+	ready         []*thread // in the order in which they became runnable
+	waiting       []*thread // in the order in which they began to wait
+	blockedInCall []*thread // blocked in the kernel until another thread or an external event wakes them
 	setxidPending []*thread // have yet to receive sigSetxid
-	moves         uint64    // how often threads went on
+	moves         uint64    // number of times that a thread was resumed
 	idle          idle
 	ports         portNumbers
-	places        bool   // the system does not fix addresses
-	starts        uint64 // of programs
+	places        bool   // address randomisation could not be disabled
+	starts        uint64 // number of programs started
 	over          bool
-	threads       int // that were made
+	threads       int // number of threads created
 	journal       journal
 	calls         int64
 	warnings      warnings
-	stepped       bool                   // the holder has stopped for the watchdog alone
+	stepped       bool                   // the holder's last stop must not affect the run
 	running       atomic.Pointer[thread] // for the watchdog: the holder, or nil while one is chosen
-	turns         atomic.Uint64          // how often that changed
+	turns         atomic.Uint64          // number of changes of running
 	spins         spinner
 	orders        orders
 	delivered     [65]atomic.Uint32 // signals, by number
@@ -46,10 +46,10 @@ type scheduler struct {
 
 	fakePID bool
 	curious bool            // observe the calls of observed.go
-	inARow  int             // how many were since the last call that was heard
-	started time.Time       // by the system's clock
+	inARow  int             // observed calls since the last intercepted one
+	started time.Time       // in real time
 	paths   map[string]bool // the names of the program's Unix sockets
-	input   string          // where its standard input leads
+	input   string          // the file behind its standard input
 }
 
 func newScheduler(c *clock, o Options) *scheduler {
@@ -69,7 +69,7 @@ func newScheduler(c *clock, o Options) *scheduler {
 	return b
 }
 
-// pass lets the threads run until the program has ended.
+// pass runs the threads until the program exits.
 func (sc *scheduler) pass() {
 	for !sc.over {
 		sc.setxidPending = slices.DeleteFunc(sc.setxidPending, sc.rouse)
@@ -91,7 +91,7 @@ func (sc *scheduler) pass() {
 			sc.settle()
 		}
 		if status == int(syscall.SIGSTOP) && sc.stepped && t == sc.holder {
-			continue // the watchdog comes in real time, so its stop must end neither a wait nor a slice
+			continue // the watchdog acts in real time, so its stop must end neither a wait nor a slice
 		}
 		sc.overdue()
 		if t == sc.holder && sc.clock.now() >= t.since+uint64(slice) && t.idles() {
@@ -141,7 +141,7 @@ func (sc *scheduler) woken(t *thread) {
 	t.until, t.futex, t.polls = 0, 0, false
 	sc.ready = append(sc.ready, t)
 	if m := &t.of.monitor; m.thread == t {
-		m.dozes = false // or it could get in line twice
+		m.dozes = false // otherwise it could be queued twice
 	}
 }
 
@@ -149,7 +149,7 @@ func without(from []*thread, t *thread) []*thread {
 	return slices.DeleteFunc(from, func(x *thread) bool { return x == t })
 }
 
-// overdue ends the waits whose time has come while others were busy.
+// overdue wakes the threads whose deadlines passed while others were running.
 func (sc *scheduler) overdue() {
 	for {
 		t := sc.first()
@@ -162,7 +162,7 @@ func (sc *scheduler) overdue() {
 
 // setAlarm makes the running thread stop at a clock read when other threads may be due to run.
 func (sc *scheduler) setAlarm(t *thread) {
-	const short = 20_000 // for threads that could go on at once
+	const short = 20_000 // if other threads are runnable
 	at := t.since + uint64(slice)
 	if len(sc.ready) > 0 {
 		at = sc.clock.now() + short
@@ -173,7 +173,7 @@ func (sc *scheduler) setAlarm(t *thread) {
 	sc.clock.alarm(sc.orders.sooner(sc.clock.now(), at))
 }
 
-// first is the waiting thread whose time comes first.
+// first returns the waiting thread with the earliest deadline, or nil.
 func (sc *scheduler) first() *thread {
 	var first *thread
 	for _, t := range sc.waiting {
@@ -184,11 +184,11 @@ func (sc *scheduler) first() *thread {
 	return first
 }
 
-// expired ends the wait of a thread by the clock.
+// expired wakes a thread whose deadline has passed.
 func (sc *scheduler) expired(t *thread) {
 	if t.held {
 		sc.bookDelays()
-		t.held = false // it has no call to be answered
+		t.held = false // it has no call to answer
 	} else if t.futex != 0 {
 		t.fail(syscall.ETIMEDOUT)
 	} else {
@@ -197,7 +197,7 @@ func (sc *scheduler) expired(t *thread) {
 	sc.woken(t)
 }
 
-// expire is for when no thread can go on: then time passes at once.
+// expire is called when no thread is runnable. If nothing else wakes one, it advances the clock to the next deadline.
 func (sc *scheduler) expire() {
 	if sc.settle() {
 		return

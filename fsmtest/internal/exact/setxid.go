@@ -9,8 +9,8 @@ import (
 	"syscall"
 )
 
-// sigSetxid is the signal with which Go and the C library have each thread make a call, as setgid. The sender waits
-// until all have done so. A thread that waits here stands still and gets no signal, so its wait must end.
+// sigSetxid is the signal with which Go and the C library make every thread execute a call such as setgid. The sender
+// waits until all have done so. A thread in an emulated wait is stopped and receives no signals, so it must be woken.
 const sigSetxid = 33
 
 // noteSetxid handles a thread that is about to send sigSetxid.

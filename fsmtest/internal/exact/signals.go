@@ -29,7 +29,7 @@ func (r *Run) Signal(signal os.Signal) {
 	_ = syscall.Kill(r.scheduler.root.id, s)
 }
 
-// pending are the signals that wait for a process.
+// pending returns the mask of the process's pending signals.
 func (p *process) pending() uint64 {
 	s, _ := os.ReadFile(fmt.Sprintf("/proc/%d/status", p.id))
 	_, after, _ := strings.Cut(string(s), "ShdPnd:\t")

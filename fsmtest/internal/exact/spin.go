@@ -18,21 +18,21 @@ import (
 // host's speed, so it raises a warning.
 
 const (
-	patience  = 5 * time.Second // of processor time
-	loopSteps = 400             // instructions, for a loop that waits
+	patience  = 5 * time.Second // of CPU time
+	loopSteps = 400             // the longest spin loop detected, in instructions
 )
 
 // spinner is the state of spin detection for the running thread.
 type spinner struct {
 	thread *thread
-	began  time.Duration // what the thread had spent when it was first stopped; 0: it was not
-	usual  time.Duration // how long threads may compute now
-	loop   uint64        // in which a thread was last found waiting
-	turns  int           // that were over since then
-	reader *thread       // makes no call but looks at the clock
-	from   time.Duration // what it had spent when that began
-	last   time.Duration // and when it was last asked
-	looks  atomic.Int32  // how often threads were stopped since one was found waiting: it takes time, so it becomes rare
+	began  time.Duration // the thread's CPU time when it was first stopped; 0 if it was not
+	usual  time.Duration // the current limit on a thread's CPU time
+	loop   uint64        // the last spin loop found
+	turns  int           // preemptions since then
+	reader *thread       // a thread that only reads the clock
+	from   time.Duration // its CPU time when that began
+	last   time.Duration // its CPU time at the last check
+	looks  atomic.Int32  // checks since a spin loop was last found; they are costly, so they back off
 }
 
 // forget resets spin detection after a thread has made a system call.
@@ -83,8 +83,8 @@ func (sc *scheduler) computes(t *thread) {
 	}
 }
 
-// turnOver takes the processor from a goroutine that makes no call. More time passes for all each time that it is the
-// same loop: a test that never ends comes to its deadline.
+// turnOver preempts a goroutine that makes no system call. The clock advances further each time for the same loop, so
+// that a test that spins forever reaches its deadline.
 func (sc *scheduler) turnOver(t *thread) {
 	const longest = 10 // doublings
 	sc.clock.pass(uint64(time.Millisecond) << min(sc.spins.turns, longest))
@@ -93,8 +93,8 @@ func (sc *scheduler) turnOver(t *thread) {
 	sc.interrupt(t)
 }
 
-// circles reports whether the thread comes back to the state in which it is, and leaves it at one instruction of that
-// loop, which is always the same. If the thread has made a call, or has been killed, stopped is false.
+// circles single-steps the thread, and reports whether it returns to its current state. If so, it leaves the thread at
+// a canonical instruction of that loop. stopped is false if the thread made a call or was killed.
 func (sc *scheduler) circles(t *thread) (loop uint64, found, stopped bool) {
 	states, code, stack := []uint64{fingerprint(&t.regs)}, []uint64{t.regs.Rip}, t.stackTop()
 	for len(states) <= loopSteps && t.mayStep() {
@@ -112,15 +112,15 @@ func (sc *scheduler) circles(t *thread) (loop uint64, found, stopped bool) {
 	return 0, false, true
 }
 
-// stackTop is the thread's last frames. A function may have the same registers for two callers, or while its caller
-// counts.
+// stackTop returns the top of the thread's stack. Registers alone are not enough: they may be equal for two callers of
+// a function, or while its caller counts.
 func (t *thread) stackTop() (top [1024]byte) {
-	_ = readMemory(t.of.id, t.regs.Rsp, top[:]) // what lies before the end of a mapping is copied
+	_ = readMemory(t.of.id, t.regs.Rsp, top[:]) // a partial read at the end of a mapping is fine
 	return top
 }
 
-// loopStart picks the same step of a loop wherever its record begins. The addresses of the code decide first, since a
-// register may hold a leftover that differs from run to run, as the number of a thread.
+// loopStart picks the same step of a loop, wherever the recording began. Code addresses are compared first, since a
+// register may hold a stale value that differs between runs, such as a thread ID.
 func loopStart(code, states []uint64) int {
 	twice, n, start := slices.Concat(code, code), len(code), 0
 	for i := range code {
@@ -131,15 +131,15 @@ func loopStart(code, states []uint64) int {
 	return start
 }
 
-// mayStep reports whether the thread's next instruction is neither a breakpoint nor a call. A call may block, and the
-// watchdog does not look after a step.
+// mayStep reports whether the thread's next instruction is neither a breakpoint nor a system call. A call may block,
+// and the watchdog does not monitor single steps.
 func (t *thread) mayStep() bool {
 	const call = 0x050f // the instruction syscall
 	code := t.of.pointer(t.regs.Rip)
 	return byte(code) != int3 && uint16(code) != call
 }
 
-// step has the thread make one instruction. It reports whether that was all.
+// step single-steps the thread. It reports whether no other event occurred.
 func (sc *scheduler) step(t *thread) bool {
 	_ = syscall.PtraceSingleStep(t.id)
 	_, status, err := stopped(oneThread, t.id, 0)
@@ -162,7 +162,7 @@ func (sc *scheduler) step(t *thread) bool {
 	return !sc.readsTime(t)
 }
 
-// fingerprint is a number for the state of a thread's registers.
+// fingerprint returns a hash of a thread's registers.
 func fingerprint(r *syscall.PtraceRegs) uint64 {
 	sum := uint64(0)
 	for _, word := range []uint64{r.Rip, r.Rsp, r.Rbp, r.Rax, r.Rbx, r.Rcx, r.Rdx, r.Rsi, r.Rdi, r.R8, r.R9, r.R10, r.R11, r.R12, r.R13, r.R14, r.R15,

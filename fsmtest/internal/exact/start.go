@@ -57,7 +57,7 @@ func Start(cmd *exec.Cmd, o Options) (*Run, error) {
 	r := &Run{cmd: cmd, scheduler: newScheduler(c, o), ended: make(chan struct{}), calm: o.Calm}
 	started := make(chan error)
 	go func() {
-		runtime.LockOSThread() // only this thread may trace the program; it ends with the goroutine, and then nothing is left that it traced
+		runtime.LockOSThread() // only this thread may trace the program; it exits with the goroutine, which kills any remaining tracees
 		err := r.start()
 		started <- err
 		if err == nil {
@@ -122,8 +122,8 @@ func (r *Run) trace() {
 	<-done
 }
 
-// fixAddresses has this thread's children find everything at the same addresses; back ends that. It is not
-// permitted everywhere: Docker's default profile forbids it.
+// fixAddresses disables address randomisation for this thread's children, until back is called. That is not permitted
+// everywhere: Docker's default profile forbids it.
 func fixAddresses() (back func(), fixed bool) {
 	const ask, noRandomize = 0xffffffff, 0x40000
 	before, _, e := syscall.RawSyscall(syscall.SYS_PERSONALITY, ask, 0, 0)

@@ -10,7 +10,7 @@ import (
 	"syscall"
 )
 
-// What threads are traced with, and the stops that come of it.
+// The ptrace options, and the events that they cause.
 const (
 	callsMarked, followForks, followVforks, followThreads = 0x01, 0x02, 0x04, 0x08
 	tellPrograms, tellVforkDone, tellCalls, killAtEnd     = 0x10, 0x20, 0x80, 0x100000
@@ -21,7 +21,7 @@ const (
 	callEnds                                        = int(syscall.SIGTRAP) | 0x80
 )
 
-// stopped is for the holder's next stop.
+// stopped handles a ptrace stop of the holder.
 func (sc *scheduler) stopped(t *thread, status int) {
 	event, signal := status>>8, status&0xff
 	sc.stepped = false
@@ -35,7 +35,7 @@ func (sc *scheduler) stopped(t *thread, status int) {
 		sc.clock.pass(callTakes)
 		sc.clock.called()
 		switch {
-		case t == t.of.monitor.thread: // it looks after the others
+		case t == t.of.monitor.thread: // the monitor is never preempted
 		case t.call() == syscall.SYS_SCHED_YIELD && t.argument(0) == tick:
 			sc.reads(t)
 		default:
@@ -113,7 +113,7 @@ func (sc *scheduler) bear(t *thread, event int) {
 		return
 	}
 	n.of.parent = t
-	t.resume() // the system lets it stand until the new process has begun another program
+	t.resume() // the kernel suspends it until the child calls exec
 	sc.holder = nil
 	sc.ready = slices.Insert(sc.ready, 0, n)
 }
@@ -131,7 +131,7 @@ func (sc *scheduler) cloneFlags(t *thread) (flags, cleared uint64) {
 	return 0, 0
 }
 
-// release lets the thread go on that waited until p had begun a program or ended.
+// release makes the vfork parent of p runnable, once p has called exec or exited.
 func (sc *scheduler) release(p *process) {
 	t := p.parent
 	if t == nil {
@@ -165,7 +165,7 @@ func (sc *scheduler) ended(t *thread) {
 	}
 	sc.processes = slices.DeleteFunc(sc.processes, func(x *process) bool { return x == p })
 	if p == sc.root {
-		sc.over = true // who started it waits for it
+		sc.over = true // left for Run.Wait to reap
 		return
 	}
 	reap(p.id)
@@ -184,7 +184,7 @@ func (sc *scheduler) forget(t *thread) {
 	}
 }
 
-// reap waits for a thread or process that ends, so that its parent in the program hears of it.
+// reap waits for an exiting thread or process, so that its parent in the program is notified.
 func reap(id int) {
 	const all = 0x40000000 // __WALL
 	for {

@@ -17,28 +17,28 @@ import (
 // thread is a thread of the program. It is stopped unless it is the scheduler's holder or is blocked in a system call.
 type thread struct {
 	id      int
-	number  int // in the order in which threads were made
+	number  int // in order of creation
 	of      *process
-	regs    syscall.PtraceRegs // as it last stopped
-	changed bool               // the registers are to be written before it goes on
-	signal  int                // it is handed to the thread when it goes on
+	regs    syscall.PtraceRegs // at its last stop
+	changed bool               // regs must be written back before it resumes
+	signal  int                // delivered when it resumes
 	toEnd   bool               // the thread stops again when its call ends
-	after   func()             // runs then
-	again   func()             // runs when the thread makes its next call, which is the last one once more
-	first   func()             // runs before the thread goes on
+	after   func()             // runs at that stop
+	again   func()             // runs when the thread repeats its call
+	first   func()             // runs before the thread resumes
 	since   uint64             // when it was scheduled, in virtual time
-	until   uint64             // when its wait is over, by the program's clock; 0: never
+	until   uint64             // its deadline in virtual time; 0 for none
 	futex   uint64             // the address that it waits at
 	polls   bool               // it waits for descriptors
-	seen    uint64             // how often threads had gone on when it last asked for them
-	held    bool               // it waits for a processor
-	briefly bool               // it is held only while others can go on
-	caught  *breakpoint        // it was interrupted there, and passes when it goes on
+	seen    uint64             // scheduler.moves at its last poll
+	held    bool               // it is delayed by the seed
+	briefly bool               // it is held only while others are runnable
+	caught  *breakpoint        // it was preempted there, and skips it on resuming
 	exits   bool               // it has called exit
-	cleared uint64             // the system sets this word to zero when the thread has ended, and wakes who waits there
+	cleared uint64             // at the thread's exit, the kernel zeroes this word and wakes its futex waiters
 	blocks  bool               // its call may wait for another thread
 	kicked  atomic.Bool        // the watchdog has stopped it
-	notice  uint64             // names the call in which it waits, in a light run
+	notice  uint64             // ID of its pending seccomp notification, in a light run
 }
 
 // process is one of the program's processes.
@@ -46,17 +46,17 @@ type process struct {
 	id          int
 	threads     []*thread
 	goes        bool    // it runs a Go program
-	parent      *thread // stands still until this process has begun another program or ended (vfork)
+	parent      *thread // suspended until this process calls exec or exits (vfork)
 	monitor     monitor
-	mapped      uint64 // how much memory it has been given a place for
-	start       uint64 // where its program begins
+	mapped      uint64 // address space assigned by place
+	start       uint64 // its program's entry point
 	entrance    *entrance
 	times       fileTimes
 	breakpoints breakpoints
 	traffic     traffic
-	memory      uint64 // pages that it could write when it was first asked how it had grown
-	sought      bool   // entrance has been looked for
-	guarded     bool   // a thread that comes to run a goroutine stops
+	memory      uint64 // writable pages at the first call of grown
+	sought      bool   // entrance has been searched for
+	guarded     bool   // the entrance breakpoints are set
 }
 
 // call and argument return the system call that a stopped thread is about to make, and its arguments.
@@ -73,7 +73,7 @@ func (t *thread) answer(value int64) {
 
 func (t *thread) fail(e syscall.Errno) { t.answer(-int64(e)) }
 
-// repeat has the thread make its call once more, with the arguments that it had in before; then comes again.
+// repeat makes the thread repeat its system call with the registers in before. again runs when it stops at that call.
 func (t *thread) repeat(before syscall.PtraceRegs, again func()) {
 	const length = 2 // of the instruction syscall
 	t.regs = before
@@ -82,7 +82,7 @@ func (t *thread) repeat(before syscall.PtraceRegs, again func()) {
 	t.again = again
 }
 
-// resume lets the thread go on. If it has been killed, that is found when its next stop is waited for.
+// resume continues the thread. If it was killed, the next wait for it detects that.
 func (t *thread) resume() {
 	if t.changed {
 		_ = syscall.PtraceSetRegs(t.id, &t.regs)
@@ -97,7 +97,7 @@ func (t *thread) resume() {
 	}
 }
 
-// send sends the thread a signal. If it has ended, that is found when its next stop is waited for.
+// send sends the thread a signal. If it has exited, the next wait for it detects that.
 func (t *thread) send(s syscall.Signal) {
 	_, _, _ = syscall.RawSyscall(syscall.SYS_TGKILL, uintptr(t.of.id), uintptr(t.id), uintptr(s))
 }
@@ -111,7 +111,7 @@ func (t *thread) state() byte {
 	return 0
 }
 
-// spent is how long the thread has had a processor. It does not depend on what else the machine does.
+// spent returns the thread's CPU time, which does not depend on the machine's load.
 func (t *thread) spent() time.Duration {
 	s, _ := os.ReadFile(fmt.Sprintf("/proc/%d/task/%d/schedstat", t.of.id, t.id))
 	var ns int64
@@ -119,8 +119,8 @@ func (t *thread) spent() time.Duration {
 	return time.Duration(ns)
 }
 
-// grown is by how many MiB the process' memory has grown since this was first asked. It does not depend on which of it
-// the system keeps.
+// grown returns the growth of the process's memory since the first call, in MiB. It does not depend on which pages are
+// resident.
 func (p *process) grown() uint64 {
 	s, _ := os.ReadFile(fmt.Sprintf("/proc/%d/statm", p.id))
 	var skip, pages uint64
@@ -131,7 +131,7 @@ func (p *process) grown() uint64 {
 	return (max(pages, p.memory) - p.memory) / (1 << 20 / pageSize)
 }
 
-// descriptor is where a descriptor leads; "" if it is closed.
+// descriptor returns the target of a file descriptor's link in /proc, or "" if it is closed.
 func (p *process) descriptor(fd uint64) string {
 	to, _ := os.Readlink(fmt.Sprintf("/proc/%d/fd/%d", p.id, fd))
 	return to

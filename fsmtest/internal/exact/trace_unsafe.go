@@ -9,7 +9,7 @@ import (
 	"unsafe"
 )
 
-// Numbers of calls that package syscall does not have.
+// System call numbers that package syscall lacks.
 const (
 	sysProcessVMReadv  = 310
 	sysProcessVMWritev = 311
@@ -17,15 +17,15 @@ const (
 	sysMemfdCreate     = 319
 )
 
-// What waitid is asked for: stops of threads that this thread traces, and of no others.
+// Arguments for waitid. They select only the stops of threads that the calling thread traces.
 const (
 	anyThread, oneThread = 0, 1
 	withoutWaiting       = 1
 	wantStops            = 2 | 0x40000000 | 0x20000000 // WSTOPPED, __WALL, __WNOTHREAD
 )
 
-// stopped waits for the next stop of a traced thread, and returns which one stopped and how. The thread is 0 if flags
-// forbid to wait and there is none. ECHILD means that the thread has ended.
+// stopped waits for the next stop of a traced thread, and returns its ID and status. The ID is 0 if flags include
+// withoutWaiting and no thread has stopped. ECHILD means that the thread has exited.
 func stopped(kind, id, flags int) (thread, status int, err error) {
 	var info [32]int32 // siginfo_t: the fifth word is the thread, the seventh its status
 	for {
@@ -40,7 +40,7 @@ func stopped(kind, id, flags int) (thread, status int, err error) {
 	}
 }
 
-// readMemory and writeMemory copy to and from a process that need not be stopped; they say whether all of it was
+// readMemory and writeMemory copy from and to a process, which need not be stopped. They report whether all bytes were
 // copied.
 func readMemory(pid int, at uint64, data []byte) bool {
 	return copyMemory(sysProcessVMReadv, pid, at, data)
@@ -59,7 +59,7 @@ func copyMemory(call uintptr, pid int, at uint64, data []byte) bool {
 	return int(n) == len(data)
 }
 
-// sharedMemory makes a file that has no name.
+// sharedMemory creates an anonymous in-memory file.
 func sharedMemory(size int64) (fd int, err error) {
 	name := [...]byte{'c', 'l', 'o', 'c', 'k', 0}
 	const closeOnExec = 1

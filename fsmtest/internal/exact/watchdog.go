@@ -13,23 +13,23 @@ import (
 )
 
 const (
-	glance  = time.Millisecond       // how often the watchdog looks
+	glance  = time.Millisecond       // the watchdog's polling interval
 	quick   = 5 * time.Millisecond   // a thread that computes for less is left alone
-	longest = 100 * time.Millisecond // and this is the most, when none was found waiting in a loop for a while
+	longest = 100 * time.Millisecond // the limit to which that grows while no spin loop is found
 )
 
 // watchdog signals the running thread if it makes no system call for a while. All scheduling decisions stay with the
 // tracing thread.
 type watchdog struct {
 	b             *scheduler
-	stdio         []string // the program's own input and output, if they lead out of it
+	stdio         []string // the files behind the program's standard streams
 	glance, quick time.Duration
 	turn          uint64
 	sleeps        int
 	since         time.Duration
 }
 
-// watch looks until quit is closed.
+// watch polls the running thread until quit is closed.
 func (w *watchdog) watch(quit <-chan struct{}) {
 	clock := time.NewTicker(w.glance)
 	defer clock.Stop()
@@ -75,11 +75,11 @@ func (w *watchdog) kick(t *thread, turn uint64) {
 	t.send(syscall.SIGSTOP)
 }
 
-// served reports whether a thread waits for the one who reads the program's output or writes its input. These are
-// outside, and no time passes for the program meanwhile: so it does not matter how quick they are. Input may never
-// come, so others get their turn in the end.
+// served reports whether a thread is blocked on the program's standard streams. Their other ends are outside the run,
+// and no virtual time passes meanwhile, so their speed does not matter. Input may never come, so after a while a read
+// no longer counts, and other threads run.
 func (w *watchdog) served(t *thread) bool {
-	const inputComes = 200 // glances
+	const inputComes = 200 // in polling intervals
 	s, err := os.ReadFile(fmt.Sprintf("/proc/%d/task/%d/syscall", t.of.id, t.id))
 	var nr, fd uint64
 	if n, _ := fmt.Sscanf(string(s), "%d 0x%x", &nr, &fd); err != nil || n < 2 {
@@ -94,7 +94,7 @@ func (w *watchdog) served(t *thread) bool {
 	return nr != syscall.SYS_READ || w.sleeps < inputComes
 }
 
-// stdio is where a process' first three descriptors lead.
+// stdio returns the files behind a process's standard streams, except /dev/null.
 func (p *process) stdio() []string {
 	var out []string
 	for fd := range uint64(3) {

@@ -9,7 +9,7 @@ import (
 	"time"
 )
 
-// stream is a checkpoint on its way: possibly damaged, cut short or slow.
+// stream returns a reader for a checkpoint in transit, which f may corrupt, truncate or slow down.
 func (t *Transport) stream(body *Body, f Fate) *BodyReader {
 	if body == nil {
 		return nil
@@ -35,8 +35,8 @@ func (t *Transport) stream(body *Body, f Fate) *BodyReader {
 	return s
 }
 
-// Body is what follows an InstallSnapshot, nil for other messages: a checkpoint as its sender read it, and the number
-// of that reading.
+// Body is the payload of an InstallSnapshot: the checkpoint as its sender read it, and a number that identifies the
+// transfer. It is nil for other messages.
 type Body struct {
 	Number uint64
 	Data   []byte
@@ -53,7 +53,7 @@ func (b *Body) size() int {
 type BodyReader struct {
 	Number uint64
 	Data   []byte
-	rate   func() int // bytes a second; 0: at once; nil is always 0
+	rate   func() int // bytes per second; 0 or nil means unlimited
 	end    error
 	Closed <-chan struct{}
 }

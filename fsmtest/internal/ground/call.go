@@ -12,7 +12,8 @@ import (
 	"github.com/hashicorp/raft"
 )
 
-// call sends a request to a replica and waits for the answer, as a connection does that is broken by a lost message.
+// call sends a request to a replica and waits for the response. A lost message fails the call, like a broken
+// connection.
 func (t *Transport) call(target raft.ServerAddress, command any, body *Body) (any, error) {
 	to, size := ReplicaOf(target), sizeOf(command)+body.size()
 	_, install := command.(*raft.InstallSnapshotRequest)
@@ -70,7 +71,7 @@ func (t *Transport) call(target raft.ServerAddress, command any, body *Body) (an
 	return answer, err
 }
 
-// Pause waits and then gives err, or the end of the transport if that comes first.
+// Pause waits for d and returns err. It returns raft.ErrTransportShutdown if the transport closes first.
 func (t *Transport) Pause(d time.Duration, err error) error {
 	if d <= 0 {
 		return err
@@ -92,7 +93,7 @@ func (t *Transport) late(peer *Transport, command any, body *Body, f Fate, after
 		defer timer.Stop()
 		select {
 		case <-timer.C:
-			_, _ = peer.Receive(t, command, t.stream(body, f), t.Net.Timeout) // nobody listens
+			_, _ = peer.Receive(t, command, t.stream(body, f), t.Net.Timeout) // the sender is not waiting
 		case <-peer.Closed:
 		}
 	}()

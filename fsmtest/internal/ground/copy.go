@@ -60,7 +60,7 @@ func CopyCommand(command any) any {
 	panic(fmt.Sprintf("ground: message of unknown type %T", command))
 }
 
-// copyAnswer copies an answer; none stays none.
+// copyAnswer copies a response, which may be nil.
 func copyAnswer(answer any) any {
 	switch a := answer.(type) {
 	case *raft.AppendEntriesResponse:
@@ -82,7 +82,7 @@ func copyAnswer(answer any) any {
 	return answer
 }
 
-// sizeOf is about what a request takes on the wire.
+// sizeOf returns the approximate wire size of a request.
 func sizeOf(command any) int {
 	size := 64
 	if a, ok := command.(*raft.AppendEntriesRequest); ok {

@@ -17,44 +17,44 @@ import (
 	"github.com/hashicorp/raft"
 )
 
-// Disk is the log device of one life of a replica. It implements raft.LogStore and raft.StableStore. What was written
-// and not synced is kept apart in undo, so that a crash can lose it.
+// Disk is the log device of one incarnation of a replica. It implements raft.LogStore and raft.StableStore. Unsynced
+// writes are tracked in undo, so that a crash can lose them.
 type Disk struct {
 	faults Faults
 	gate   *Gate
-	Dead   chan struct{} // closed when the life is over
-	// Reached is told of each step that a crash may fall behind, and of how many parts it is.
+	Dead   chan struct{} // closed when the replica crashes or stops
+	// Reached is called at each crash point, with the number of parts in the write.
 	Reached func(at Step, parts int)
 
 	mu    sync.Mutex
 	image Image
 	undo  []undo
-	// cut says that entries were cut off the log's end and that nothing was written since.
+	// cut is set if the log's tail was truncated and nothing has been appended since.
 	cut bool
 }
 
-// undo takes back one operation; keep of its entries, for an append, may stay.
+// undo reverts one operation. For an append, the first keep entries stay.
 type undo struct {
 	entries int
 	back    func(m *Image, keep int)
 }
 
-// NewDisk puts a device into a machine, which is dead when dead is closed.
+// NewDisk returns a disk that holds m. Closing dead cuts its power.
 func NewDisk(m Image, f Faults, g *Gate, dead chan struct{}) *Disk {
 	return &Disk{image: m, faults: f, gate: g, Dead: dead, Reached: func(Step, int) {}}
 }
 
-// Look lends what the disk holds now, synced or not.
+// Look calls f with the disk's current contents, synced or not, while holding its lock.
 func (d *Disk) Look(f func(m *Image)) {
 	d.mu.Lock()
 	defer d.mu.Unlock()
 	f(&d.image)
 }
 
-// ErrDead is what a machine gets from its disk when its power is off.
+// ErrDead is returned by disk operations after the power is off.
 var ErrDead = errors.New("the machine is off")
 
-// Sleep waits; false means that dead came first.
+// Sleep waits for d. It returns false if dead is closed first.
 func Sleep(d time.Duration, dead <-chan struct{}) bool {
 	if d > 0 {
 		timer := time.NewTimer(d)
@@ -73,8 +73,8 @@ func Sleep(d time.Duration, dead <-chan struct{}) bool {
 	}
 }
 
-// begin waits as long as the disk makes an operation wait before it does something, and says how it fails; rest is what
-// the sync takes.
+// begin waits for an operation's initial delay and returns its injected error, if any. rest is the duration of the
+// sync.
 func (d *Disk) begin(op Op, size int) (rest time.Duration, err error) {
 	if !d.gate.Pass(d.Dead) {
 		return 0, ErrDead
@@ -82,8 +82,7 @@ func (d *Disk) begin(op Op, size int) (rest time.Duration, err error) {
 	return d.faults.Begin(op, size, d.Dead)
 }
 
-// finish is the sync at the end of a writing operation. Power that fails while it lasts finds what was written and not
-// synced.
+// finish performs the sync that ends a write. A power failure during it finds the write unsynced.
 func (d *Disk) finish(rest time.Duration) error {
 	if !Sleep(rest, d.Dead) {
 		return ErrDead
@@ -92,7 +91,7 @@ func (d *Disk) finish(rest time.Duration) error {
 	d.mu.Lock()
 	defer d.mu.Unlock()
 	select {
-	case <-d.Dead: // closed before the device is taken out: what is not safe by now will never be
+	case <-d.Dead: // closed before the crash image is taken, so the write stays unsynced
 		return ErrDead
 	default:
 	}
@@ -184,7 +183,7 @@ func (d *Disk) append(entries []*raft.Log) error {
 	return nil
 }
 
-// DeleteRange implements raft.LogStore: from the beginning or to the end, as raft does.
+// DeleteRange implements raft.LogStore. The range must be a prefix or a suffix of the log, as raft's are.
 func (d *Disk) DeleteRange(low, high uint64) error {
 	rest, err := d.begin(OpTruncate, 0)
 	if err != nil {
@@ -225,7 +224,7 @@ func (d *Disk) Remove(low, high uint64) error {
 	return nil
 }
 
-var errNotFound = errors.New("not found") // raft knows it by its text
+var errNotFound = errors.New("not found") // raft matches it by its text
 
 // Set implements raft.StableStore.
 func (d *Disk) Set(key, value []byte) error {
@@ -243,7 +242,7 @@ func (d *Disk) Set(key, value []byte) error {
 		}
 	}})
 	d.mu.Unlock()
-	if name == voteKey && had { // the first value is nobody
+	if name == voteKey && had { // the first value is not a vote
 		d.Reached(InVote, 1)
 	}
 	return d.finish(rest)
@@ -280,7 +279,7 @@ func (d *Disk) GetUint64(key []byte) (uint64, error) {
 	return binary.BigEndian.Uint64(value), nil
 }
 
-// After is what the device holds after a crash, and how many operations it lost and how many it kept in part.
+// After returns the disk's contents after a crash, and the numbers of lost and torn operations.
 func (d *Disk) After(power Power, r *rand.Rand) (left Image, lost, torn int) {
 	d.mu.Lock()
 	defer d.mu.Unlock()
@@ -290,7 +289,7 @@ func (d *Disk) After(power Power, r *rand.Rand) (left Image, lost, torn int) {
 	}
 	keep := 0
 	if power == Torn {
-		keep = r.IntN(max(len(d.undo), 1)) // one at least is not whole
+		keep = r.IntN(max(len(d.undo), 1)) // at least one is incomplete
 	}
 	for i := len(d.undo) - 1; i >= keep; i-- {
 		some := 0

@@ -15,10 +15,10 @@ import (
 	"github.com/lockstep-raft/lockstep/fsmtest/internal/plan"
 )
 
-// diskLatency is what an undisturbed write to the log takes.
+// diskLatency is the duration of a log write without faults.
 const diskLatency = time.Millisecond
 
-// DiskFaults are the faults of one replica's disk that are on, through all its lives. They implement Faults.
+// DiskFaults holds the active faults of one replica's disk, across restarts. It implements Faults.
 type DiskFaults struct {
 	failed func(plan.Kind)
 
@@ -27,8 +27,8 @@ type DiskFaults struct {
 	rules []*diskRule
 }
 
-// NewDiskFaults returns a disk's faults with none on. failed is told the kind of each fault that makes an operation
-// fail.
+// NewDiskFaults returns a DiskFaults with no active faults. failed is called with the kind of each fault that makes an
+// operation fail.
 func NewDiskFaults(rng *rand.Rand, failed func(plan.Kind)) *DiskFaults {
 	return &DiskFaults{rng: rng, failed: failed}
 }
@@ -36,7 +36,7 @@ func NewDiskFaults(rng *rand.Rand, failed func(plan.Kind)) *DiskFaults {
 // diskRule is one fault of a disk.
 type diskRule struct {
 	fault plan.Fault
-	// done is closed when the fault ends: what hangs goes on.
+	// done is closed when the fault ends, which releases hung operations.
 	done chan struct{}
 	// left counts the operations, or bytes, that still succeed.
 	left  int
@@ -74,8 +74,8 @@ var ErrIO = errors.New("input/output error")
 
 var errFull = fmt.Errorf("write log: %w", syscall.ENOSPC)
 
-// Begin decides an operation: how long it waits, and whether it fails. dead ends the wait. Half of a write's time is
-// left for its sync.
+// Begin delays an operation and returns its injected error, if any. Closing dead ends the wait. Half of a write's delay
+// is returned as rest, for its sync.
 func (f *DiskFaults) Begin(op Op, size int, dead <-chan struct{}) (rest time.Duration, err error) {
 	wait, hung, err := f.decide(plan.Op(op), size)
 	if op != OpRead {
@@ -125,7 +125,7 @@ func (f *DiskFaults) decide(op plan.Op, size int) (wait time.Duration, hung <-ch
 	return wait, hung, err
 }
 
-// strikes counts a rule's operations down and says whether this one is hit.
+// strikes counts down a rule's operations and reports whether this one is hit.
 func (f *DiskFaults) strikes(r *diskRule) bool {
 	if r.left > 0 {
 		r.left--
@@ -139,7 +139,7 @@ func (f *DiskFaults) strikes(r *diskRule) bool {
 	return true
 }
 
-// Sync decides a sync: whether what was written is safe, and whether it says so.
+// Sync reports whether a sync made the writes durable, and returns the error that the caller sees.
 func (f *DiskFaults) Sync(dead <-chan struct{}) (synced bool, err error) {
 	f.mu.Lock()
 	synced = true
@@ -166,7 +166,8 @@ func (f *DiskFaults) Sync(dead <-chan struct{}) (synced bool, err error) {
 	}
 }
 
-// File decides an operation of the file layer, which takes no virtual time: the checkpoint store holds locks meanwhile.
+// File returns the injected error, if any, for a file operation. It takes no virtual time, because the checkpoint store
+// holds locks meanwhile.
 func (f *DiskFaults) File(size int, sync bool) error {
 	f.mu.Lock()
 	defer f.mu.Unlock()
@@ -189,7 +190,7 @@ func (f *DiskFaults) File(size int, sync bool) error {
 	return nil
 }
 
-// Lying reports whether syncs sync nothing.
+// Lying reports whether syncs succeed without persisting anything.
 func (f *DiskFaults) Lying() bool {
 	f.mu.Lock()
 	defer f.mu.Unlock()

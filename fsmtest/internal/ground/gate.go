@@ -6,14 +6,14 @@ package ground
 
 import "sync"
 
-// Gate stands where a replica touches the world. While it is shut the replica stands still, as a stopped process does.
+// Gate guards a replica's I/O. While it is closed, the replica blocks like a stopped process.
 type Gate struct {
 	mu   sync.Mutex
 	shut int
 	free chan struct{} // closed when it opens; nil while it is open
 }
 
-// Close shuts the gate; each close wants one reopen.
+// Close closes the gate. Each Close needs a matching Reopen.
 func (g *Gate) Close() {
 	g.mu.Lock()
 	defer g.mu.Unlock()
@@ -38,7 +38,7 @@ func (g *Gate) Open() bool {
 	return g.shut == 0
 }
 
-// Pass waits until the gate is open; false means that given came first.
+// Pass waits until the gate is open. It returns false if given is closed first.
 func (g *Gate) Pass(given <-chan struct{}) bool {
 	jostle()
 	for {

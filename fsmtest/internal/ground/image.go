@@ -14,23 +14,23 @@ import (
 // Image is what a log device holds: a contiguous log, and the small values of the stable store. The entries themselves
 // are never changed.
 type Image struct {
-	First uint64 // of entries[0]; 1 if there are none and never were
+	First uint64 // index of Log[0]; 1 for a new log
 	Log   []*raft.Log
 	small map[string][]byte
 }
 
-// NewImage is what a new device holds.
+// NewImage returns the contents of a new disk.
 func NewImage() Image { return Image{First: 1, small: map[string][]byte{}} }
 
-// Clone copies an image, so that either can change.
+// Clone returns an independent copy of the image.
 func (m *Image) Clone() Image {
 	return Image{First: m.First, Log: slices.Clone(m.Log), small: maps.Clone(m.small)}
 }
 
-// Last is the index of the last entry; First-1 if there is none.
+// Last returns the index of the last entry; First-1 if there is none.
 func (m *Image) Last() uint64 { return m.First + uint64(len(m.Log)) - 1 }
 
-// At is the entry of an index, nil if it is not there.
+// At returns the entry at an index, or nil.
 func (m *Image) At(index uint64) *raft.Log {
 	if len(m.Log) == 0 || index < m.First || index > m.Last() {
 		return nil

@@ -11,14 +11,15 @@ import (
 	"time"
 )
 
-// Goroutines that could go on in any order mostly keep one, since Go's queues do. A run of another order (Job.Order)
-// searches among the orders that a busy machine could bring about: now and then, a replica's goroutine that touches the
-// world waits there while others go on.
+// Go's run queues tend to schedule runnable goroutines in the same order. A run with a non-zero Job.Order explores
+// other orders that a busy machine could produce: a replica's goroutine occasionally waits at an I/O operation while
+// others proceed.
 
-// jostling is one touch in so many; 0: none. It is drawn for each run.
+// jostling is n if one in n operations is delayed, or 0 if none is. It is chosen per run.
 var jostling atomic.Uint64
 
-// StartJostling draws how often goroutines wait. Half of the runs have none of it: some races need the usual order.
+// StartJostling randomly chooses how often goroutines are delayed. Half of the runs have no delays, since some races
+// need the usual order.
 func StartJostling() {
 	const rarest = 6 // doublings
 	if rand.IntN(2) == 0 {

@@ -12,7 +12,7 @@ import (
 	"github.com/lockstep-raft/lockstep/fsmtest/internal/plan"
 )
 
-// RuleOf returns what a fault of links, a partition, or a fault of snapshots on their way does to messages.
+// RuleOf returns the rule for a link fault, a partition or a fault of snapshot transfers.
 func RuleOf(f *plan.Fault, roles plan.Roles) *Rule {
 	installs := f.Kind == plan.DuplicateInstall || f.Kind == plan.TruncatedInstall || f.Kind == plan.SlowInstall
 	return &Rule{Links: linksOf(f, roles), Installs: installs, Rate: f.Rate, Apply: func(r *rand.Rand, size int, m *Fate) { m.suffer(f, r, size) }}
@@ -50,7 +50,7 @@ func (m *Fate) suffer(f *plan.Fault, r *rand.Rand, size int) {
 // links are directed pairs of replicas.
 type links map[[2]int]bool
 
-// linksOf returns the links that a fault is about.
+// linksOf returns the links that a fault affects.
 func linksOf(f *plan.Fault, roles plan.Roles) links {
 	nodes, all := f.Nodes.Resolve(roles), plan.Named(plan.All).Resolve(roles)
 	roles.Besides = nodes

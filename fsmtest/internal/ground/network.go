@@ -15,10 +15,9 @@ import (
 	"github.com/hashicorp/raft"
 )
 
-// Network carries messages between replicas: each is a message of its own with its own fate, decided by the rules of
-// the faults that are on.
+// Network carries messages between replicas. The rules of the active faults decide each message's Fate independently.
 type Network struct {
-	// Base is what a message takes on an undisturbed link, Timeout how long its sender waits for the answer.
+	// Base is the minimum latency of a link without faults. Timeout is how long a sender waits for the response.
 	Base, Timeout time.Duration
 	Watch         *Watchdog
 	// Told, if not nil, is notified of every message.
@@ -37,11 +36,11 @@ func NewNetwork(rng *rand.Rand, timeout time.Duration, w *Watchdog) *Network {
 	return &Network{Base: 500 * time.Microsecond, Timeout: timeout, Watch: w, Told: nobody{}, rng: rng, ends: map[int]*Transport{}}
 }
 
-// Listener is told what becomes of messages.
+// Listener observes messages and their outcomes.
 type Listener interface {
-	// Sends tells that a replica sends a message to another one, and what becomes of it.
+	// Sends is called when a replica sends a message, with the message's fate.
 	Sends(from, to int, command any, f *Fate)
-	// Answers tells how a request ended for who sent it.
+	// Answers is called with the response or error that the sender of a request receives.
 	Answers(from, to int, command, answer any, err error)
 }
 
@@ -66,7 +65,7 @@ func (n *Network) done(t *time.Timer) {
 
 // Rule is what one fault does to messages.
 type Rule struct {
-	// Links are the directed pairs of replicas that it is about.
+	// Links are the directed pairs of replicas that it affects.
 	Links map[[2]int]bool
 	// Installs restricts it to InstallSnapshot.
 	Installs bool
@@ -76,24 +75,25 @@ type Rule struct {
 	hits uint64
 }
 
-// Fate is what becomes of a message.
+// Fate describes the faults that apply to one message.
 type Fate struct {
 	// Lost messages are never answered; reset ones fail at once.
 	Lost, Reset bool
 	Delay       time.Duration
-	// Crawl is the part of delay that a message's size costs, on the slowest stretch of its way.
+	// Crawl is the part of Delay due to the message's size, under the tightest bandwidth limit.
 	Crawl time.Duration
 	// Again is the time after which a second copy arrives; 0 for none.
 	Again time.Duration
-	// Corrupt flips a bit of a stream, limit ends it early (-1: not), bytes a second slow it down (0: not).
+	// Corrupt flips a bit of a stream. Limit truncates it to that many bytes (-1: no limit). Slow limits it to that
+	// many bytes per second (0: no limit).
 	Corrupt bool
 	Limit   int
 	Slow    int
-	// slowed is the rule that says so: when it ends the stream goes on at full speed.
+	// slowed is the rule that set Slow. When it ends, the stream continues at full speed.
 	slowed *Rule
 }
 
-// These are the ends of requests that failed.
+// Errors of failed requests.
 var (
 	ErrTimeout = errors.New("i/o timeout")
 	ErrReset   = errors.New("connection reset by peer")
@@ -107,7 +107,7 @@ func (n *Network) Add(r *Rule) {
 	n.rules = append(n.rules, r)
 }
 
-// Remove ends a rule and gives the number of messages that it has hit.
+// Remove ends a rule and returns the number of messages that it has hit.
 func (n *Network) Remove(r *Rule) uint64 {
 	n.mu.Lock()
 	defer n.mu.Unlock()
@@ -127,7 +127,7 @@ func (n *Network) Has(r *Rule) bool {
 	return slices.Contains(n.rules, r)
 }
 
-// Decide draws a message's fate.
+// Decide randomly chooses a message's fate.
 func (n *Network) Decide(from, to, size int, install bool) Fate {
 	n.mu.Lock()
 	defer n.mu.Unlock()
@@ -145,7 +145,7 @@ func (n *Network) Decide(from, to, size int, install bool) Fate {
 	return f
 }
 
-// End returns the transport that answers for a replica now, nil if none does.
+// End returns a replica's current transport, or nil.
 func (n *Network) End(replica int) *Transport {
 	n.mu.Lock()
 	defer n.mu.Unlock()
@@ -167,10 +167,10 @@ func (n *Network) detach(t *Transport) {
 	}
 }
 
-// ServerID names a replica for raft, as its address too.
+// ServerID returns a replica's Raft ID, which is also its address.
 func ServerID(replica int) raft.ServerID { return raft.ServerID("n" + strconv.Itoa(replica)) }
 
-// ReplicaOf is the inverse of serverID; 0 for what is no replica's name.
+// ReplicaOf is the inverse of ServerID. It returns 0 for an invalid name.
 func ReplicaOf[S ~string | ~[]byte](id S) int {
 	if len(id) < 2 || id[0] != 'n' {
 		return 0

@@ -6,42 +6,42 @@ package ground
 
 import "time"
 
-// Op is what is done to a disk.
+// Op is a disk operation.
 type Op string
 
 // These are the operations of a disk.
 const (
 	OpRead     Op = "read"
 	OpAppend   Op = "append"
-	OpReplace  Op = "replace" // the first append after entries were cut off the log's end
+	OpReplace  Op = "replace" // the first append after the log's tail was truncated
 	OpTruncate Op = "truncate"
 	OpVote     Op = "vote"
 )
 
-// Step is a moment between writing something and answering for it.
+// Step is a crash point between a write and its acknowledgement.
 type Step string
 
 // These are the steps of a disk.
 const (
 	InAppend  Step = "append"
 	InVote    Step = "vote"
-	InCompact Step = "compact" // between cutting the log and anything after it
+	InCompact Step = "compact" // right after the log is truncated
 )
 
 // Power is what a crash leaves of what was not synced.
 type Power string
 
-// These are the crashes.
+// These are the outcomes for unsynced writes.
 const (
 	Kept Power = "kept"
 	Lost Power = "lost"
 	Torn Power = "torn" // each write is kept, lost or kept in part
 )
 
-// Faults decide what a disk does with an operation. dead ends every wait.
+// Faults injects delays and errors into disk operations. Closing dead ends every wait.
 type Faults interface {
-	// Begin waits before an operation and says how it fails. rest is how long its sync takes.
+	// Begin waits before an operation and returns its injected error, if any. rest is how long its sync takes.
 	Begin(op Op, size int, dead <-chan struct{}) (rest time.Duration, err error)
-	// Sync reports whether what was written is safe, and what the disk says about it.
+	// Sync reports whether the writes are durable, and returns the error that the caller sees.
 	Sync(dead <-chan struct{}) (synced bool, err error)
 }

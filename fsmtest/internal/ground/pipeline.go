@@ -12,7 +12,7 @@ import (
 	"github.com/hashicorp/raft"
 )
 
-// pipelineDepth is how many requests of a pipeline are on their way, as in raft's network transport.
+// pipelineDepth is how many requests of a pipeline are in flight, as in raft's network transport.
 const pipelineDepth = 2 // one waits while one is answered
 
 // pipeline sends AppendEntries one after the other without making raft wait for the answers.

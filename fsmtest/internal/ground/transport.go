@@ -14,13 +14,14 @@ import (
 	"github.com/hashicorp/raft"
 )
 
-// Transport is one life's end of the network: a raft.Transport with WithPreVote and WithClose.
+// Transport is the network endpoint of one incarnation of a replica. It implements raft.Transport, raft.WithPreVote and
+// raft.WithClose.
 type Transport struct {
 	Net  *Network
 	Self int
 	Gate *Gate
 	tap  Tap
-	// Porter says who may speak with the replica; nil: everybody.
+	// Porter decides which senders are admitted; nil admits all.
 	Porter Porter
 
 	consumer chan raft.RPC
@@ -31,24 +32,24 @@ type Transport struct {
 	heartbeat func(raft.RPC)
 }
 
-// Tap sees what a replica says and is told.
+// Tap observes a replica's requests and responses.
 type Tap interface {
 	Asked(command any)
 	Answered(command, answer any)
-	// Sending gives a number to a checkpoint that is about to be read. Sent is told what was read.
+	// Sending assigns a number to a checkpoint that is about to be read. Sent is called with the data that was read.
 	Sending(to int, index, term uint64) (number uint64)
 	Sent(to int, req *raft.InstallSnapshotRequest, read *Body)
 	Installing(from int, req *raft.InstallSnapshotRequest, number uint64)
 	RefusedInstall(from int, req *raft.InstallSnapshotRequest, reason string)
 }
 
-// Porter knows what a replica is, and judges others by that.
+// Porter admits or rejects senders, based on the replica's identity.
 type Porter interface {
-	// Admits judges the sender of a message that arrives. An error that is not errReset is told to the sender as it is.
+	// Admits checks the sender of an arriving message. Errors other than ErrReset reach the sender unchanged.
 	Admits(from Porter) error
 }
 
-// notAdmitted is what a porter has said.
+// notAdmitted wraps a Porter's rejection.
 type notAdmitted struct{ error }
 
 // admits checks the sender of an arriving message. A nil sender has crashed since it sent the message.
@@ -95,7 +96,7 @@ func (t *Transport) Close() error {
 	return nil
 }
 
-// exchange is call for a known kind of answer.
+// exchange is call with a typed response.
 func exchange[A any](t *Transport, target raft.ServerAddress, request any, answer *A, body *Body) error {
 	t.tap.Asked(request)
 	got, err := t.call(target, request, body)
@@ -139,9 +140,9 @@ func (t *Transport) InstallSnapshot(_ raft.ServerID, to raft.ServerAddress, req 
 	return exchange(t, to, req, resp, read)
 }
 
-// Receive is a message's arrival at a replica: it waits for the replica's answer.
+// Receive delivers a message to the replica and waits for its response.
 func (t *Transport) Receive(from *Transport, command any, stream *BodyReader, timeout time.Duration) (any, error) {
-	if !t.Gate.Open() { // it stands still: what arrives now waits for it
+	if !t.Gate.Open() { // the replica is paused: deliver when it resumes
 		go func() {
 			if t.Gate.Pass(t.Closed) && t.admits(from) == nil {
 				_, _ = t.handle(command, stream, timeout) // its sender has given up
@@ -203,7 +204,8 @@ func errorText(err error) string {
 	return err.Error()
 }
 
-// beats returns the handler of heartbeats if the message is one: raft's own transport knows them by their zeros.
+// beats returns the heartbeat handler if the message is a heartbeat. Like raft's own transport, it recognizes one by
+// its zero fields.
 func (t *Transport) beats(command any) func(raft.RPC) {
 	req, ok := command.(*raft.AppendEntriesRequest)
 	if !ok || req.Term == 0 || len(req.Addr) == 0 || req.PrevLogEntry != 0 || req.PrevLogTerm != 0 ||

@@ -6,15 +6,15 @@ package ground
 
 import "github.com/lockstep-raft/lockstep/fsmtest/internal/plan"
 
-// Trap is a fault of the kind crash-in that waits for its step. Its owner guards it with a lock.
+// Trap is a crash-in fault that waits for its step. The caller must synchronize access to it.
 type Trap struct {
 	Fault  *plan.Fault
 	Sprung bool
 	passed int
 }
 
-// Springs reports whether the replica crashes at a step of so many parts. A crash that is to tear an append waits for
-// one of several entries.
+// Springs reports whether the replica crashes at this step, which writes the given number of parts. A crash that must
+// tear an append waits for an append with several entries.
 func (t *Trap) Springs(step plan.Mode, parts int) bool {
 	if t.Sprung || step != t.Fault.Variant() || step == plan.InAppend && t.Fault.Left() == plan.Torn && parts < 2 {
 		return false

@@ -12,18 +12,18 @@ import (
 	"github.com/hashicorp/raft"
 )
 
-// Bounds of work that leads nowhere.
+// Limits for detecting a livelock.
 const (
-	// maxInstant is how many requests are sent at one instant of virtual time.
+	// maxInstant bounds the requests sent at one instant of virtual time.
 	maxInstant = 20_000
-	// maxInstalls is how often one checkpoint is sent to one replica.
+	// maxInstalls bounds how often one checkpoint is sent to one replica.
 	maxInstalls = 60
 )
 
 // Watchdog ends a run that is busy without making progress. Virtual time stands still while any goroutine runs, so a
 // livelock would last for ever.
 type Watchdog struct {
-	// Stuck is told once: which replicas, and what they do.
+	// Stuck is called once, with the replicas involved and a description of the livelock.
 	Stuck func(node, peer int, count uint64, what string)
 
 	mu       sync.Mutex
@@ -33,7 +33,7 @@ type Watchdog struct {
 	barked   bool
 }
 
-// install is one checkpoint on its way to one replica.
+// install identifies the transfer of one checkpoint to one replica.
 type install struct {
 	to          int
 	index, term uint64

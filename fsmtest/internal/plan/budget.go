@@ -11,30 +11,30 @@ import (
 	"time"
 )
 
-// Budget is what the faults of a plan can do to a cluster that is correct.
+// Budget describes what a plan's faults can do to a correct cluster.
 type Budget struct {
-	// MayStall: it may stay without progress after everything has healed. MayLose: it may lose or change what it has
-	// acknowledged, and two of its replicas may differ.
+	// MayStall means that the cluster may make no progress after all faults have ended. MayLose means that it may lose
+	// or change acknowledged data, and that replicas may diverge.
 	MayStall, MayLose bool
-	// Reasons say why, one a finding.
+	// Reasons has one explanation per finding.
 	Reasons []string
-	// Excused are the replicas that need not come back in the end, ascending.
+	// Excused lists the replicas that need not recover, in ascending order.
 	Excused []int
 }
 
-// Budget works out what a correct cluster must survive. It errs to the careful side.
+// Budget computes what a correct cluster must survive. It is conservative.
 //
-// Faults are put into episodes, which a time of at least Time.Window without faults separates; in that time replicas
-// repair each other. With f = replicas − quorum:
+// Faults are grouped into episodes, separated by fault-free periods of at least Time.Window in which replicas repair
+// each other. With f = replicas − quorum:
 //
-//   - Faults that only stop, cut off or slow down replicas, or lose what was not synced, are always within the budget:
-//     they end, and the quiet ending is for everybody.
-//   - A replica is harmed when it may miss something that it has acknowledged. Abrupt wipes, silent loss in a log, and
-//     a crash that loses writes on a disk that lies about syncs harm without a warning: the only other replicas with a
-//     message may be the ones that lag. That may lose messages in any cluster.
-//   - Careful wipes, members that are replaced, and damage that a checksum shows harm with a warning. That is within
-//     the budget while the harmed replicas of an episode and the others that it impairs are at most f.
-//   - A replica whose log is damaged, or whose newest checkpoint is damaged twice in an episode, need not come back
+//   - Faults that only stop, partition or slow down replicas, or lose unsynced writes, are always within the budget:
+//     they end, and all replicas take part in the quiet period.
+//   - A replica is harmed when it may have lost acknowledged data. Abrupt wipes, silent loss in a log, and a crash that
+//     loses writes on a disk that lies about syncs harm without warning: the only other replicas with a message may be
+//     the ones that lag. That may lose messages in any cluster.
+//   - Careful wipes, member replacements and corruption that a checksum detects harm with a warning. That is within the
+//     budget while an episode harms or impairs at most f replicas in total.
+//   - A replica whose log is corrupted, or whose newest checkpoint is corrupted twice in an episode, need not recover
 //     unless it is wiped later. If there are more than f of those, the cluster may stall.
 func (p *Plan) Budget() Budget {
 	b := budget{plan: p, spare: len(p.Replicas) - Quorum(len(p.Replicas)), broken: map[int]bool{}}
@@ -54,7 +54,7 @@ func (p *Plan) Budget() Budget {
 type budget struct {
 	plan  *Plan
 	spare int
-	// broken are the replicas that need not come back.
+	// broken are the replicas that need not recover.
 	broken map[int]bool
 	found  Budget
 }
@@ -69,14 +69,14 @@ func (b *budget) stall(format string, args ...any) {
 	b.found.Reasons = append(b.found.Reasons, fmt.Sprintf(format, args...))
 }
 
-// weather are the kinds that do not count as faults for episodes: a cluster works, only slower.
+// weather lists the background faults. They only slow a cluster down, so they do not count towards episodes.
 var weather = []Kind{Delay, Loss, Duplicate, Reorder, SlowLink, CorruptLink, Clock, Starve, StaleInstall, DuplicateInstall,
 	TruncatedInstall, SlowInstall, SlowDisk, Transfer}
 
-// episode is a group of faults, by their place in the plan.
+// episode is a group of faults, given by their indexes in the plan.
 type episode []int
 
-// episodes groups the faults from one on that are not weather.
+// episodes groups the faults from index from onwards, ignoring background faults.
 func (p *Plan) episodes(from int) []episode {
 	var order []int
 	for i := from; i < len(p.Faults); i++ {
@@ -102,7 +102,7 @@ func (p *Plan) episodes(from int) []episode {
 	return all
 }
 
-// hit is what an episode does to its replicas. words counts the most replicas that targets by word can be.
+// hit is the set of replicas that an episode affects. words is the size of the largest symbolic target.
 type hit struct {
 	nodes map[int]bool
 	words int
@@ -121,7 +121,7 @@ func (h *hit) add(t Target, replicas int) {
 	}
 }
 
-// count is the most different replicas that can be hit.
+// count returns the maximum number of distinct replicas affected.
 func (h *hit) count(replicas int) int { return min(len(h.nodes)+h.words, replicas) }
 
 func (b *budget) episode(e episode) {
@@ -141,7 +141,7 @@ func (b *budget) episode(e episode) {
 			harmed.add(f.Nodes, replicas)
 			b.breaks(f)
 		case Members:
-			if f.Variant() == Replace { // it comes back as a voter with nothing
+			if f.Variant() == Replace { // it returns as a voter without data
 				harmed.add(f.Nodes, replicas)
 			} else {
 				impaired.add(f.Nodes, replicas)
@@ -169,7 +169,7 @@ func (b *budget) episode(e episode) {
 	}
 }
 
-// silent finds harm without a warning.
+// silent checks for data loss that gives no warning.
 func (b *budget) silent(f *Fault, e episode) {
 	switch {
 	case f.Kind == Wipe && f.Variant() == Abrupt:
@@ -193,10 +193,10 @@ func overlap(a, b Target) bool {
 	return slices.ContainsFunc(a.Nodes, func(n int) bool { return slices.Contains(b.Nodes, n) })
 }
 
-// checkpoint counts damage to checkpoints in an episode.
+// checkpoint counts checkpoint corruptions in an episode.
 func (b *budget) checkpoint(f *Fault, counts map[int]int) {
 	nodes := f.Nodes.Nodes
-	if f.Nodes.Who != "" { // it may be any
+	if f.Nodes.Who != "" { // it may be any replica
 		for n := range b.plan.Replicas {
 			nodes = append(nodes, n+1)
 		}
@@ -208,7 +208,7 @@ func (b *budget) checkpoint(f *Fault, counts map[int]int) {
 	}
 }
 
-// breaks notes the replicas that need not come back.
+// breaks records the replicas that need not recover.
 func (b *budget) breaks(f *Fault) {
 	if f.Nodes.Who != "" {
 		b.stall("at %v %s breaks replicas that are not known before: list their numbers", f.At, f.Kind)

@@ -9,36 +9,35 @@ import (
 	"time"
 )
 
-// Dense plans are for runs whose seconds are real ones: every fault is drawn so that there is something for it to hit,
-// and episodes are filled up with faults that always hit something (Shape.Dense).
+// Dense plans are for runs in real time (Shape.Dense). Every fault is generated so that it has something to hit, and
+// episodes are filled up with faults that always have an effect.
 
-// sure are the kinds that have an effect almost whenever they happen to a replica that runs. The first ones do so
-// within the budget beside everything else.
+// sure lists the kinds that almost always have an effect on a running replica. The first ones stay within the budget in
+// combination with any other fault.
 var sure = []Kind{Starve, SlowDisk, Kill, Restart, Pause, Partition}
 
-// mild is how many of sure are within the budget beside harm.
+// mild is the number of leading kinds in sure that stay within the budget alongside data loss.
 const mild = 2
 
 // Bounds of dense plans.
 const (
-	// sureKinds is how many of sure are on in every plan, of which one is of the mild ones.
+	// sureKinds is the number of sure kinds enabled in every plan, including at least one mild kind.
 	sureKinds = 3
-	// leastHit is how long faults of links and disks last, for something to come along that they can hit.
+	// leastHit is the minimum duration of link and disk faults, so that some operation meets them.
 	leastHit = 150 * time.Millisecond
-	// leastEnd is what must be left of a run for one more episode.
+	// leastEnd is the minimum remaining run time for another episode.
 	leastEnd = 300 * time.Millisecond
 	// afterHits bounds Fault.After.
 	afterHits = 4
-	// tries is how often faults are drawn anew that do not fit.
+	// tries bounds the retries for faults that do not fit.
 	tries = 12
-	// ofSure and ofOthers are the shares of faults of those kinds, and of others, that have an effect.
+	// ofSure and ofOthers are the expected fractions of sure and other faults that have an effect.
 	ofSure, ofOthers = 0.9, 0.4
 )
 
 func (d *drawer) dense() bool { return d.shape.Dense > 0 }
 
-// surely adds kinds to those that are on until there are enough that always have an effect, in the order of the
-// catalogue.
+// surely enables more kinds until enough of them always have an effect. It returns the kinds in catalogue order.
 func (d *drawer) surely(on, candidates []Kind) []Kind {
 	if !d.dense() {
 		return on
@@ -67,7 +66,7 @@ func (d *drawer) surely(on, candidates []Kind) []Kind {
 	return on
 }
 
-// sharpen adjusts a fault so that it can have an effect between two times.
+// sharpen adjusts a fault so that it can have an effect between from and to.
 func (d *drawer) sharpen(f *Fault, from, to time.Duration) {
 	if !d.dense() {
 		return
@@ -75,12 +74,12 @@ func (d *drawer) sharpen(f *Fault, from, to time.Duration) {
 	f.After %= afterHits
 	switch f.Kind {
 	case Bridge:
-		f.Nodes = Named(Follower) // the leader has the two others on its sides, or is on one of them
+		f.Nodes = Named(Follower) // a leader as the bridge would still reach every follower
 	case Partition:
 		if len(f.Nodes.Nodes) == d.shape.Replicas {
 			f.Nodes = d.listed(1)
 		}
-	case Kill, Restart, Pause: // mostly of one replica, so that the others go on and meet other faults
+	case Kill, Restart, Pause: // usually one replica, so that the others meet other faults
 		if d.chance(0.7) {
 			f.Nodes = d.one()
 		}
@@ -88,7 +87,7 @@ func (d *drawer) sharpen(f *Fault, from, to time.Duration) {
 		if f.Rate > 0 {
 			f.Rate = max(f.Rate, 0.05)
 		}
-		if f.Nodes.Who == "" && f.To.Who == "" { // two followers tell each other nothing
+		if f.Nodes.Who == "" && f.To.Who == "" { // followers exchange no messages
 			f.To = Named(Others)
 		}
 	case DiskError:
@@ -96,7 +95,7 @@ func (d *drawer) sharpen(f *Fault, from, to time.Duration) {
 			f.Op = OpAppend
 		}
 	case CrashIn:
-		if f.Mode == InInstall || f.Mode == InRestore { // addInstall has those
+		if f.Mode == InInstall || f.Mode == InRestore { // addInstall generates those
 			f.Mode = pick(d, InAppend, InPublish, InCompact)
 		}
 	case FullDisk:
@@ -105,12 +104,12 @@ func (d *drawer) sharpen(f *Fault, from, to time.Duration) {
 	if f.For > 0 && !slices.Contains([]Kind{Kill, Restart, Pause}, f.Kind) {
 		f.For = min(max(f.For, leastHit), to-from)
 		f.At = min(f.At, to-f.For)
-		// What it holds up must not come when it is long over.
+		// Delayed operations must not arrive long after the fault has ended.
 		f.Delay, f.Jitter = min(f.Delay, f.For/2), min(f.Jitter, f.For/2)
 	}
 }
 
-// stops are the kinds that need a process which runs, or take it away.
+// stops lists the kinds that need a running process or stop it.
 var stops = []Kind{Kill, Restart, Rolling, Pause, Wipe, Transfer}
 
 // masked reports whether another fault leaves nothing for a new one to hit: one of the same kind at the same time on
@@ -122,7 +121,7 @@ func (d *drawer) masked(p *Plan, f *Fault) bool {
 	for i := d.settled.faults; i < len(p.Faults); i++ {
 		g := &p.Faults[i]
 		alike := g.Kind == f.Kind || slices.Contains(stops, g.Kind) && slices.Contains(stops, f.Kind)
-		if g.For == p.Time.Run { // weather, on which others lie
+		if g.For == p.Time.Run { // a background fault, which others may overlap
 			continue
 		}
 		anywhere := g.Nodes.IsZero() || f.Nodes.IsZero()
@@ -133,7 +132,7 @@ func (d *drawer) masked(p *Plan, f *Fault) bool {
 	return false
 }
 
-// over is when a fault is over and what it has hit can be hit again.
+// over returns the time at which the fault's target can be hit again.
 func (f *Fault) over() time.Duration {
 	switch f.Kind {
 	case Kill, Restart, Rolling, Wipe:
@@ -144,8 +143,8 @@ func (f *Fault) over() time.Duration {
 	return f.End()
 }
 
-// fill adds faults of kinds that always have an effect to an episode, until as many effects are to be expected as its
-// time must have, with the window behind it.
+// fill adds sure faults to an episode until the expected number of effects meets Shape.Dense for the episode and the
+// window after it.
 func (d *drawer) fill(p *Plan, from, to time.Duration) {
 	if !d.dense() {
 		return

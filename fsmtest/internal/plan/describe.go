@@ -10,12 +10,12 @@ import (
 	"strings"
 )
 
-// Replicas says how replicas are named in a plan.
+// Replicas returns help text on how replicas are named in a plan.
 func Replicas() string {
 	return fmt.Sprintf("numbers from 1 with commas between, or %s", joinWith(whos, ", "))
 }
 
-// Line is how a fault of the kind is written: "at TIME for TIME pause nodes=REPLICAS".
+// Line returns the syntax of a fault of this kind, such as "at TIME for TIME pause nodes=REPLICAS".
 func (s Spec) Line() string {
 	var b strings.Builder
 	b.WriteString("at TIME ")

@@ -11,17 +11,17 @@ import (
 	"time"
 )
 
-// drawer draws the parts of a plan. What it returns depends on the seed and on nothing else.
+// drawer generates the parts of a plan. Its output depends only on the seed and the shape.
 type drawer struct {
 	*rand.Rand
 	shape Shape
-	// wild is how hard the faults are.
+	// wild is the intensity of the faults.
 	wild float64
-	// installs makes it a cluster that compacts its logs early, and in which checkpoints are sent.
+	// installs makes the cluster compact its logs early, so that checkpoints are sent.
 	installs bool
-	// rare is what the plan begins with, nil for nothing.
+	// rare is the recipe that the plan begins with, or nil.
 	rare *recipe
-	// weights say how often each kind is drawn.
+	// weights holds the relative frequency of each kind.
 	weights map[Kind]float64
 	settled settled
 }
@@ -32,20 +32,20 @@ func newDrawer(seed uint64, s Shape) *drawer {
 
 func (d *drawer) chance(p float64) bool { return d.Float64() < p }
 
-// between draws a time from least to most, short ones more often the tamer the plan is, in milliseconds.
+// between returns a random duration from least to most, in whole milliseconds. Milder plans favor short durations.
 func (d *drawer) between(least, most time.Duration) time.Duration {
 	x := math.Pow(d.Float64(), 2-1.5*d.wild)
 	t := least + time.Duration(x*float64(most-least))
 	return max(t.Round(time.Millisecond), least)
 }
 
-// share draws a number up to most, with three digits, never 0.
+// share returns a random number up to most, rounded to three decimals and never 0.
 func (d *drawer) share(most float64) float64 {
 	x := math.Pow(d.Float64(), 2-1.5*d.wild) * most
 	return max(math.Round(x*1000)/1000, 0.001)
 }
 
-// size draws a power of two from least to most.
+// size returns a random power of two from least to most.
 func (d *drawer) size(least, most int) int {
 	n := least
 	for n*2 <= most && d.chance(0.6) {
@@ -56,7 +56,7 @@ func (d *drawer) size(least, most int) int {
 
 func pick[T any](d *drawer, from ...T) T { return from[d.IntN(len(from))] }
 
-// some draws one replica or a few, by number or by word.
+// some picks one or more replicas, by number or by role.
 func (d *drawer) some() Target {
 	if d.chance(0.5) {
 		return Named(pick(d, Leader, Leader, Follower, Followers, Minority))
@@ -64,7 +64,7 @@ func (d *drawer) some() Target {
 	return d.listed(1 + d.IntN(d.shape.Replicas))
 }
 
-// one draws one replica, by number or by word.
+// one picks one replica, by number or by role.
 func (d *drawer) one() Target {
 	if d.chance(0.5) {
 		return Named(pick(d, Leader, Follower))
@@ -72,7 +72,7 @@ func (d *drawer) one() Target {
 	return d.listed(1)
 }
 
-// listed draws so many replicas by number.
+// listed picks count replicas by number.
 func (d *drawer) listed(count int) Target {
 	var nodes []int
 	for _, n := range d.Perm(d.shape.Replicas)[:min(count, d.shape.Replicas)] {
@@ -81,7 +81,7 @@ func (d *drawer) listed(count int) Target {
 	return Listed(nodes...)
 }
 
-// links draws the senders and receivers of links.
+// links picks the senders and receivers of links.
 func (d *drawer) links(f *Fault) {
 	switch d.IntN(4) {
 	case 0:
@@ -95,7 +95,7 @@ func (d *drawer) links(f *Fault) {
 	}
 }
 
-// kinds draws which faults are on (swarm testing), and how often each comes.
+// kinds picks the enabled kinds of faults (swarm testing) and their weights.
 func (d *drawer) kinds() []Kind {
 	candidates := d.shape.Kinds
 	if candidates == nil {
@@ -125,19 +125,19 @@ func (d *drawer) possible(k Kind) bool {
 	switch k {
 	case LyingDisk:
 		return d.shape.Exceed
-	case Ring: // in which three are all neighbours
+	case Ring: // in a ring of three, all are neighbours
 		return d.shape.Replicas > 3
-	case Bridge: // which is a third one
+	case Bridge: // a bridge needs a replica on each side
 		return d.shape.Replicas > 2
 	}
 	return true
 }
 
-// onInstalls are the faults of links that need a checkpoint on its way.
+// onInstalls lists the link faults that need a checkpoint transfer.
 var onInstalls = []Kind{StaleInstall, DuplicateInstall, TruncatedInstall, SlowInstall}
 
-// seldom is how much less often than others a fault is drawn that needs a checkpoint on its way: episodes that send one
-// have one of these of their own, and a stale one needs only that one was sent.
+// seldom returns the factor by which a fault that needs a checkpoint transfer is made rarer. Episodes with a transfer
+// get their own such fault, and a stale install only needs a past transfer.
 func (d *drawer) seldom(k Kind) float64 {
 	switch {
 	case d.installs && k == StaleInstall:
@@ -148,7 +148,7 @@ func (d *drawer) seldom(k Kind) float64 {
 	return 16
 }
 
-// kind draws one of the kinds that are on.
+// kind picks one of the enabled kinds by weight.
 func (d *drawer) kind(kinds []Kind) Kind {
 	total := 0.0
 	for _, k := range kinds {
@@ -163,7 +163,7 @@ func (d *drawer) kind(kinds []Kind) Kind {
 	return kinds[len(kinds)-1]
 }
 
-// fault draws one fault of a kind that begins and ends within a stretch of time.
+// fault generates a fault of kind k between from and to.
 func (d *drawer) fault(k Kind, from, to time.Duration) Fault {
 	spec, _ := SpecOf(k)
 	f := Fault{Kind: k, At: from + d.between(0, to-from)}
@@ -175,13 +175,14 @@ func (d *drawer) fault(k Kind, from, to time.Duration) Fault {
 	}
 	d.fields(&f, spec)
 	if slices.Contains(onInstalls, k) {
-		// Checkpoints are sent when what kept a replica behind is over: the fault goes on into the quiet window.
+		// Checkpoints are sent after the fault that made a replica lag has ended, so this fault extends into the quiet
+		// window.
 		f.For = to + d.shape.Time.Window - f.At
 	}
 	return f
 }
 
-// fields draws what the kind needs, and half of what it may have.
+// fields generates the kind's required fields, and each optional one with probability one half.
 func (d *drawer) fields(f *Fault, spec Spec) {
 	if contains(spec.Needs, "nodes") {
 		f.Nodes = d.some()

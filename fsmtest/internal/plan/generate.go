@@ -11,22 +11,23 @@ import (
 	"time"
 )
 
-// Shape is what the plans of a batch have in common. The zero value of a field means what its comment names.
+// Shape holds the parameters shared by a batch of plans. Each field's comment gives the meaning of its zero value.
 type Shape struct {
-	// Layer is what will run the plans; 0 means Sim.
+	// Layer is the runner of the plans; 0 means Sim.
 	Layer Layer
-	// Replicas is their number; 0 draws 3 or 5.
+	// Replicas is the cluster size; 0 picks 3 or 5.
 	Replicas int
-	// Time is the runs' shape; a zero member means: Run drawn from 10 s to 40 s, Quiet 20 s, Window three election
-	// timeouts, but at least 1 s. Quiet becomes longer if the drawn faults want that.
+	// Time holds the runs' durations. Zero fields default to a random Run of 10 s to 40 s, a Quiet of 20 s, and a
+	// Window of three election timeouts but at least 1 s. Quiet is extended if the generated faults require it.
 	Time Time
-	// Cluster's zero Election is drawn from 300 ms to 1 s: the shorter, the more faults a run has.
+	// Cluster.Election, if zero, is chosen from 300 ms to 1 s. Shorter timeouts give a run more faults.
 	Cluster Cluster
 	// Kinds are the faults to choose among; nil means all that the layer can inject.
 	Kinds []Kind
 	// Trackers and Opts are the names to choose replicas' options from; none leaves them at their defaults.
 	Trackers, Opts []string
-	// Workloads are the names to choose from; none means "demo". Workload is the rest of it; zero members are drawn.
+	// Workloads are the names to choose from; none means "demo". Workload holds the other settings; zero fields are
+	// generated.
 	Workloads []string
 	Workload  Workload
 	// Same gives all replicas the default options. The default is that they differ.
@@ -41,8 +42,8 @@ type Shape struct {
 	Adapt func(*Fault) bool
 }
 
-// Generate draws a plan. The same seed and shape give the same plan; it is valid, and within the budget unless
-// Shape.Exceed.
+// Generate returns a random plan. The same seed and shape produce the same plan; it is valid, and within the budget
+// unless Shape.Exceed.
 func Generate(seed uint64, s Shape) *Plan {
 	d := newDrawer(seed, s)
 	d.complete()
@@ -55,7 +56,7 @@ func Generate(seed uint64, s Shape) *Plan {
 	for n := range d.shape.Replicas {
 		p.Replicas = append(p.Replicas, d.options(n))
 	}
-	if d.rare != nil && d.rare.diverges { // each has one entry at most on its way
+	if d.rare != nil && d.rare.diverges { // each client has at most one entry in flight
 		p.Workload.Clients = max(p.Workload.Clients, 16)
 	}
 	p.Drawn = Drawn{Wild: d.wild, Kinds: d.kinds()}
@@ -72,7 +73,7 @@ func Generate(seed uint64, s Shape) *Plan {
 	return p
 }
 
-// complete draws what the shape leaves open.
+// complete fills in the shape's zero fields.
 func (d *drawer) complete() {
 	s := &d.shape
 	if s.Layer == 0 {
@@ -95,7 +96,7 @@ func (d *drawer) complete() {
 	}
 }
 
-// options draws what makes replica n (from 0) different from the others.
+// options generates the options of replica n, counted from 0.
 func (d *drawer) options(n int) Options {
 	var o Options
 	if d.shape.Same {
@@ -108,7 +109,7 @@ func (d *drawer) options(n int) Options {
 		o.Opt = pick(d, t...)
 	}
 	o.Workers, o.Procs = pick(d, 0, 1, 2, 4), pick(d, 0, 1, 2)
-	if d.shape.Layer == Sim { // whose replicas are in one process
+	if d.shape.Layer == Sim { // simulated replicas share one process
 		o.Procs = 0
 	}
 	o.Checkpoint, o.Trailing = 16+d.IntN(120), d.size(16, 1024)
@@ -116,7 +117,7 @@ func (d *drawer) options(n int) Options {
 	switch {
 	case d.installs:
 		o.Checkpoint, o.Trailing, o.Kept = 8+d.IntN(16), 16, 2
-	case d.dense(): // a checkpoint a second or so
+	case d.dense(): // about one checkpoint per second
 		o.Checkpoint, o.Trailing = 16+o.Checkpoint/4, 16
 	}
 	o.Messages, o.Inflight, o.Append = d.size(1<<d.IntN(6), 256), pick(d, 0, 1, 2, 8), pick(d, 0, 1, 7, 64)
@@ -142,7 +143,7 @@ func (d *drawer) workload(seed uint64) Workload {
 	}
 	if w.Clients == 0 {
 		w.Clients = d.size(2, 16)
-		if d.dense() { // some of them always wait for a replica that does not answer
+		if d.dense() { // some are always waiting for an unresponsive replica
 			w.Clients += 8
 		}
 	}
@@ -164,7 +165,7 @@ func (d *drawer) workload(seed uint64) Workload {
 	return w
 }
 
-// weather draws mild faults of all links for the whole run.
+// weather adds mild background faults on all links for the whole run.
 func (d *drawer) weather(p *Plan) {
 	run := p.Time.Run
 	all := Fault{For: run, Nodes: Named(All), To: Named(All)}
@@ -186,7 +187,7 @@ func (d *drawer) weather(p *Plan) {
 	}
 }
 
-// episodes draws stretches of faults with quiet windows between, until the time to run is over.
+// episodes fills the run time with episodes of faults, separated by quiet windows.
 func (d *drawer) episodes(p *Plan) {
 	window := p.Time.Window
 	most := min(time.Duration(float64(window)*(1+3*d.wild)), p.Time.Run/3)
@@ -218,7 +219,7 @@ func (d *drawer) episodes(p *Plan) {
 	slices.SortStableFunc(p.Faults, func(a, b Fault) int { return cmp.Compare(a.At, b.At) })
 }
 
-// addFault adds a fault of one of some kinds that keeps the plan within the budget, if one can be found.
+// addFault adds a fault of one of the given kinds that keeps the plan within the budget, if one can be found.
 func (d *drawer) addFault(p *Plan, kinds []Kind, from, to time.Duration) {
 	for range 4 {
 		k := d.kind(kinds)
@@ -239,7 +240,7 @@ func (d *drawer) addFault(p *Plan, kinds []Kind, from, to time.Duration) {
 		}
 		before := len(p.Faults)
 		p.Faults = append(p.Faults, f)
-		if f.Kind == CorruptLog && d.shape.Layer == Sim && d.chance(0.5) { // a start reads much of it
+		if f.Kind == CorruptLog && d.shape.Layer == Sim && d.chance(0.5) { // a restart reads much of the log
 			p.Faults = append(p.Faults, Fault{Kind: Restart, At: f.At, For: min(restartTakes, p.Time.Run-f.At), Nodes: f.Nodes})
 		}
 		if d.shape.Exceed {
@@ -252,11 +253,10 @@ func (d *drawer) addFault(p *Plan, kinds []Kind, from, to time.Duration) {
 	}
 }
 
-// restartTakes is how long a replica is down that is restarted to make it read its log.
+// restartTakes is the downtime of a replica that is restarted to make it read its log.
 const restartTakes = 300 * time.Millisecond
 
-// addInstall makes an episode one in which a replica is sent a checkpoint, since it is cut off for long, and lets a
-// fault wait for that.
+// addInstall makes a replica need a checkpoint during an episode, and adds a fault that hits the transfer.
 func (d *drawer) addInstall(p *Plan, from, to time.Duration) {
 	var waiting []Kind
 	for _, k := range p.Drawn.Kinds {
@@ -287,8 +287,8 @@ func (d *drawer) addInstall(p *Plan, from, to time.Duration) {
 	}
 }
 
-// whyInstall is a fault after which a replica is sent a checkpoint: it was cut off for long or, where there is no time
-// for that, has lost its disk. False: none of these is on.
+// whyInstall returns a fault that makes a replica need a checkpoint: a long partition or, if time is short, a wipe. It
+// returns false if no suitable kind is enabled.
 func (d *drawer) whyInstall(p *Plan, one Target, from, to time.Duration) (Fault, bool) {
 	long := Fault{Kind: Partition, At: from, For: to - from, Nodes: one, Until: Compacted}
 	if d.dense() && slices.Contains(p.Drawn.Kinds, Wipe) && d.chance(0.7) {
@@ -297,5 +297,5 @@ func (d *drawer) whyInstall(p *Plan, one Target, from, to time.Duration) (Fault,
 	return long, slices.Contains(p.Drawn.Kinds, Partition)
 }
 
-// duringInstalls are the faults that happen to a checkpoint on its way, or to a replica that is sent one.
+// duringInstalls lists the faults that hit a checkpoint transfer or its receiver.
 var duringInstalls = []Kind{CrashIn, DuplicateInstall, TruncatedInstall, SlowInstall}

@@ -53,7 +53,7 @@ const (
 // Mode is a variant of a kind of fault.
 type Mode string
 
-// The modes. Specs say which kinds know which.
+// The modes. Each kind's Spec lists the modes that it accepts.
 const (
 	Drop      Mode = "drop"      // messages vanish
 	Reset     Mode = "reset"     // connections are refused and closed
@@ -64,31 +64,31 @@ const (
 	Once      Mode = "once"      // the operation fails once
 	Always    Mode = "always"    // it fails until the fault ends
 	Dropped   Mode = "dropped"   // it fails once, and what was written before it is gone
-	Flip      Mode = "flip"      // one bit is another
+	Flip      Mode = "flip"      // one bit is flipped
 	Truncate  Mode = "truncate"  // the end is missing
 	Zero      Mode = "zero"      // a block is zeros
-	Swap      Mode = "swap"      // two blocks have changed places
-	Extend    Mode = "extend"    // there is something behind the end
+	Swap      Mode = "swap"      // two blocks are swapped
+	Extend    Mode = "extend"    // bytes are appended
 	Stale     Mode = "stale"     // a block holds the contents of another one
-	Careful   Mode = "careful"   // only once the others can do without it, and lose nothing themselves
+	Careful   Mode = "careful"   // only when the others are healthy and do not need its data
 	Abrupt    Mode = "abrupt"    // at once
 	Jump      Mode = "jump"      // once
-	Drift     Mode = "drift"     // little by little, over the fault's time
+	Drift     Mode = "drift"     // gradually, over the fault's duration
 	Remove    Mode = "remove"    // a voter leaves, and is added again at the end
 	Demote    Mode = "demote"    // a voter becomes a non-voter, and a voter again at the end
 	Replace   Mode = "replace"   // a voter leaves, loses its data and is added again at the end
-	InAppend  Mode = "append"    // between writing a log entry and answering for it
-	InVote    Mode = "vote"      // between writing a vote and answering for it
-	InPublish Mode = "publish"   // between a checkpoint being visible and anything after it
-	InInstall Mode = "install"   // between an installed checkpoint being visible and the state machine having it
-	InRestore Mode = "restore"   // between the state machine having an installed checkpoint and anything after it
-	InCompact Mode = "compact"   // between cutting the log and anything after it
+	InAppend  Mode = "append"    // between writing a log entry and acknowledging it
+	InVote    Mode = "vote"      // between writing a vote and replying
+	InPublish Mode = "publish"   // right after a checkpoint becomes visible
+	InInstall Mode = "install"   // after a received checkpoint becomes visible, before it is restored
+	InRestore Mode = "restore"   // right after a received checkpoint is restored
+	InCompact Mode = "compact"   // right after the log is truncated
 )
 
 // Power is what a crash leaves of writes that were not synced.
 type Power string
 
-// What a crash leaves. The zero value means Kept: the process ends, the machine goes on.
+// The outcomes for unsynced writes. The zero value means Kept: the process dies but the machine keeps running.
 const (
 	Kept Power = "kept"
 	Lost Power = "lost"
@@ -105,26 +105,28 @@ const (
 	OpVote       Op = "vote"
 	OpRead       Op = "read"
 	OpCheckpoint Op = "checkpoint"
-	OpReplace    Op = "replace" // the first append after entries were cut off the log's end
+	OpReplace    Op = "replace" // the first append after the log's tail was truncated
 )
 
 // Until ends a fault early.
 type Until string
 
-// What ends a partition.
+// The conditions that end a partition early.
 const (
-	// Compacted: the other side has cut its log behind what the nodes have, so that they need a checkpoint.
+	// Compacted holds once the other side has compacted its log past the nodes' last entries, so that they need a
+	// checkpoint.
 	Compacted Until = "compacted"
-	// Diverged: another replica leads, and has cut its log behind where that of a node parts from it, but not behind
-	// what the node has: the node needs a checkpoint of entries in whose place it has others. Messages are refused
-	// meanwhile, not lost: who waits for an answer that was lost comes too late.
+	// Diverged holds once another replica leads and has compacted its log past the point where a node's log diverges
+	// from it, but not past the node's last entry. The node then needs a checkpoint that conflicts with its own
+	// entries. Meanwhile messages are refused instead of lost, since a sender that waits for a lost response would
+	// retry too late.
 	Diverged Until = "diverged"
 )
 
 // Layer is a way of running a plan.
 type Layer uint8
 
-// The layers. A plan may hold faults that only one of them can inject; the other says so before it starts.
+// The layers. A plan may hold faults that only one of them can inject; the other rejects the plan before it starts.
 const (
 	Sim Layer = 1 << iota
 	Real
@@ -140,7 +142,7 @@ type Lasting uint8
 const (
 	// Momentary faults have no For.
 	Momentary Lasting = iota
-	// Lasts faults need one.
+	// Lasts faults require For.
 	Lasts
 )
 
@@ -149,9 +151,9 @@ type Spec struct {
 	Kind    Kind
 	Lasting Lasting
 	Layers  Layer
-	// Needs are the fields that must be there, May those that may.
+	// Needs lists the required fields, May the optional ones.
 	Needs, May []Key
-	// Modes are the words that mode= may have; the first is what a missing one means.
+	// Modes lists the valid values of mode=; the first is the default.
 	Modes []Mode
 	// Least and Most bound For; zero means no bound.
 	Least, Most time.Duration
@@ -159,7 +161,7 @@ type Spec struct {
 	Doc string
 }
 
-// Specs lists all kinds in the order in which they are explained to people. The result must not be changed.
+// Specs lists all kinds in documentation order. The caller must not modify the result.
 func Specs() []Spec { return specs }
 
 // SpecOf returns a kind's Spec, or false.

@@ -14,11 +14,11 @@ import (
 	"time"
 )
 
-// maxErrors is how many errors of one text are told before the reading stops.
+// maxErrors is the number of errors reported before parsing stops.
 const maxErrors = 10
 
 // Parse reads a plan. Empty lines and lines that begin with # are skipped. Every error begins with the name and the
-// line's number; up to ten are told, a line each, and then no plan is returned. The plan has passed Validate.
+// line's number; up to ten are reported, one per line, and then no plan is returned. The plan has passed Validate.
 func Parse(r io.Reader, name string) (*Plan, error) {
 	text, err := io.ReadAll(io.LimitReader(r, MaxBytes+1))
 	if err != nil {
@@ -54,7 +54,7 @@ type parser struct {
 	line  int
 	plan  *Plan
 	begun bool
-	seen  map[string]int // line word: its line
+	seen  map[string]int // line number by keyword
 	errs  []error
 }
 
@@ -142,7 +142,7 @@ func (p *parser) readReplica(rest []string) error {
 	return err
 }
 
-// readFault reads "at 3s for 1s crash nodes=2 power=torn" behind its first word.
+// readFault reads "at 3s for 1s crash nodes=2 power=torn" after its first word.
 func (p *parser) readFault(rest []string) error {
 	var f Fault
 	if len(p.plan.Faults) >= MaxFaults {

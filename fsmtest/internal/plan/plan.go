@@ -10,25 +10,24 @@ import (
 	"time"
 )
 
-// Plan is everything that a run is made of. Two runs of equal plans are given the same faults, options and messages;
-// only what the operating system or Go's scheduler decide may differ.
+// Plan is the complete description of a run. Runs of equal plans get the same faults, options and messages; only the
+// decisions of the operating system and Go's scheduler may differ.
 type Plan struct {
-	// Seed is what the plan was drawn from, and what a runner seeds its own choices with (which message of a lossy link
-	// is lost, which pages a torn write keeps).
+	// Seed is the seed that the plan was generated from. A runner also uses it for its own choices, such as which
+	// messages a lossy link drops and which pages a torn write keeps.
 	Seed uint64
-	// Drawn says how Generate chose; it changes nothing in a run.
+	// Drawn records Generate's choices; it does not affect a run.
 	Drawn Drawn
-	// Time is the run's shape.
+	// Time holds the run's durations.
 	Time Time
 	// Cluster is what all replicas share.
 	Cluster Cluster
 	// Replicas are the options of replica 1, 2, …; 1 to MaxReplicas.
 	Replicas []Options
 	Workload Workload
-	// Allow is what the plan admits that its faults can do to a correct cluster. Validate wants it to be what Budget
-	// says.
+	// Allow declares what the faults may do to a correct cluster. Validate requires it to match Budget.
 	Allow Allow
-	// Faults are in the order of their beginnings. A fault's number in a history is its place in this list, from 1.
+	// Faults are ordered by start time. A fault's number in a history is its position in this list, from 1.
 	Faults []Fault
 }
 
@@ -46,20 +45,20 @@ const (
 
 // Drawn records the choices behind a generated plan.
 type Drawn struct {
-	// Wild is how hard the faults are, from 0 (mild) to 1.
+	// Wild is the intensity of the faults, from 0 (mild) to 1.
 	Wild float64
-	// Kinds are the kinds of faults that were on, in the order of the catalogue. Empty for a plan made by hand.
+	// Kinds lists the enabled kinds of faults in catalogue order. It is empty for a plan that was not generated.
 	Kinds []Kind
 }
 
-// Time is the shape of a run: faults, then a quiet ending.
+// Time holds the durations of a run: a period of faults, then a quiet period.
 type Time struct {
 	// Run is how long clients send and faults happen. Every fault ends by then.
 	Run time.Duration
-	// Quiet is the ending without faults in which the cluster must converge. It is over as soon as it has; LeastQuiet
-	// is what a correct cluster may take.
+	// Quiet is the final fault-free period, in which the cluster must converge. It ends as soon as the cluster has.
+	// LeastQuiet returns its minimum.
 	Quiet time.Duration
-	// Window is the least time without any fault but weather between two episodes of faults.
+	// Window is the minimum time between two episodes of faults. Only background faults are active in it.
 	Window time.Duration
 }
 
@@ -69,18 +68,18 @@ type Cluster struct {
 	Election time.Duration
 }
 
-// Options are one replica's own. Nothing in them may change the replicated state: that is what the run is to show. The
-// zero value of a field means the node's default.
+// Options configure one replica. They must not affect the replicated state, which is what a run verifies. The zero
+// value of a field means the node's default.
 type Options struct {
 	// Tracker and Opt are the names of memstore's trackers and of canister's optimisation levels.
 	Tracker, Opt string
-	// Workers bounds the canisters that run beside each other, Procs is the GOMAXPROCS of a process;
-	// simulated replicas, which have none of their own, do not heed it.
+	// Workers bounds the canisters that run concurrently. Procs is the GOMAXPROCS of the process; simulated replicas
+	// share one process and ignore it.
 	Workers, Procs int
-	// Checkpoint is the number of rounds between two checkpoints, Kept how many are kept, Trailing the log entries kept
-	// behind a checkpoint.
+	// Checkpoint is the number of rounds between checkpoints, Kept the number of checkpoints retained, and Trailing the
+	// number of log entries retained after compaction.
 	Checkpoint, Kept, Trailing int
-	// Messages and Bytes bound a round that this replica cuts as a leader, Inflight the rounds on their way.
+	// Messages and Bytes bound a round that this replica proposes as leader. Inflight bounds the rounds in flight.
 	Messages, Bytes, Inflight int
 	// Append bounds the log entries of one AppendEntries, and with it the batch that the state machine is given.
 	Append int
@@ -92,36 +91,37 @@ type Workload struct {
 	Name string
 	// Seed chooses the messages.
 	Seed uint64
-	// Clients is the number of concurrent clients; each has one message on its way at a time.
+	// Clients is the number of concurrent clients; each has one message in flight at a time.
 	Clients int
 	// Operations bounds the messages of all clients together; 0 means as many as the time allows.
 	Operations int
-	// Rate is the messages a second of all clients together; 0 means as fast as they are answered.
+	// Rate is the total number of messages per second; 0 means as fast as they are answered.
 	Rate float64
-	// Queries is the share of linearizable queries, Stale that of untracked ones, Duplicates that of messages that are
+	// Queries is the share of linearizable queries, Stale that of stale queries, Duplicates that of messages that are
 	// sent twice with the same sequence number.
 	Queries, Stale, Duplicates float64
 }
 
 // Allow is what a correct cluster may do under the plan's faults.
 type Allow struct {
-	// Stall: it may stay without progress after everything has healed.
+	// Stall allows the cluster to make no progress after all faults have ended.
 	Stall bool
-	// Loss: it may lose or change what it acknowledged.
+	// Loss allows the cluster to lose or change acknowledged data.
 	Loss bool
 }
 
 // Fault is one fault. Which fields a kind uses is in its Spec; the others are zero.
 type Fault struct {
-	// At is when it begins and For how long it lasts, 0 for one that is over at once. For crash and its like, For is
-	// the time until the replica is started again.
+	// At is the start time and For the duration, 0 for a momentary fault. For crashes and similar faults, For is the
+	// time until the replica restarts.
 	At, For time.Duration
 	Kind    Kind
-	// Nodes are the replicas that it hits; for the faults of links the senders, with To the receivers.
+	// Nodes are the affected replicas. For link faults they are the senders, and To are the receivers.
 	Nodes, To Target
-	// Rate is the probability of every message or operation to be hit.
+	// Rate is the probability that a message or operation is affected.
 	Rate float64
-	// Delay is added to each, with up to Jitter more; Gap is the pause between the steps of a fault that has steps.
+	// Delay is added to each message or operation, with up to Jitter more; Gap is the pause between the steps of a
+	// fault that has steps.
 	Delay, Jitter, Gap time.Duration
 	// Skew is how far the clock is set forward, or back if negative.
 	Skew time.Duration
@@ -133,28 +133,28 @@ type Fault struct {
 	Power Power
 	// Op is the disk operation that is hit.
 	Op Op
-	// Until ends the fault before For is over, when something has happened.
+	// Until is a condition that ends the fault before For has elapsed.
 	Until Until
-	// Shift is the number of places by which a rolling restart moves the options on: replica i gets those of i+Shift.
+	// Shift rotates the options in a rolling restart: replica i gets those of replica i+Shift.
 	Shift int
 }
 
 // DefaultElection is the election timeout of a node that is given none.
 const DefaultElection = time.Second
 
-// What a correct cluster may take to get on.
+// Bounds on the recovery time of a correct cluster.
 const (
-	// elections are the election timeouts in which there is a leader whom all follow, split votes and stale candidates
-	// included; retried those that follow when a replica that was away is tried again.
+	// elections is the number of election timeouts needed to agree on a leader, including split votes and stale
+	// candidates. retried is the number needed after an absent replica is retried.
 	elections = 8
 	retried   = 4
-	// maxRetry is how long hashicorp/raft may wait before it tries a follower again that did not answer: the longer it
-	// was away the longer, up to 10 ms << 10.
+	// maxRetry is hashicorp/raft's longest backoff for an unresponsive follower. The backoff grows with the absence, up
+	// to 10 ms << 10.
 	maxRetry = 10240 * time.Millisecond
 )
 
-// LeastQuiet is the shortest quiet ending in which a correct cluster converges: a leader is found, or has stayed and
-// tries replicas that were away again, after a time that grows with their absence.
+// LeastQuiet returns the shortest quiet period in which a correct cluster converges. It covers electing a leader, or an
+// existing leader's backoff for absent replicas, which grows with their absence.
 func (p *Plan) LeastQuiet() time.Duration {
 	longest := time.Duration(0)
 	for i := range p.Faults {
@@ -166,10 +166,10 @@ func (p *Plan) LeastQuiet() time.Duration {
 	return max(elections*election, min(longest, maxRetry)+retried*election)
 }
 
-// End is when the fault is over.
+// End returns the time at which the fault ends.
 func (f *Fault) End() time.Duration { return f.At + f.For }
 
-// Clone is a copy that shares nothing with the plan.
+// Clone returns a deep copy of the plan.
 func (p *Plan) Clone() *Plan {
 	c := *p
 	c.Drawn.Kinds = append([]Kind(nil), p.Drawn.Kinds...)

@@ -12,7 +12,7 @@ import (
 // magic is the first line, with the version of the format.
 const magic = "lockstep-plan 1"
 
-// String is the plan's text.
+// String returns the plan's text.
 func (p *Plan) String() string {
 	var b strings.Builder
 	fmt.Fprintf(&b, "%s\nseed %d\n", magic, p.Seed)
@@ -33,7 +33,7 @@ func (p *Plan) String() string {
 	return b.String()
 }
 
-// String is the fault's line.
+// String returns the fault's line.
 func (f *Fault) String() string {
 	text := "at " + f.At.String()
 	if f.For != 0 {
@@ -53,7 +53,7 @@ func (p *Plan) lines() []planLine {
 		{"workload", p.Workload.values()}}
 }
 
-// printValues prints what is not zero.
+// printValues formats the non-zero values.
 func printValues(values []value) string {
 	var b strings.Builder
 	for _, v := range values {

@@ -9,22 +9,21 @@ import (
 	"time"
 )
 
-// recipe leads a cluster to a rare path that faults drawn one by one seldom reach. It gives the faults of an episode of
-// its own.
+// recipe is an episode of faults that leads a cluster to a rare code path, which independently generated faults seldom
+// reach.
 type recipe struct {
 	kinds []Kind
-	// installs says that checkpoints are to be sent: logs are compacted early.
+	// installs makes replicas compact their logs early, so that checkpoints are sent.
 	installs bool
-	// appends says that entries are to be sent several at a time.
+	// appends makes leaders send several entries per request.
 	appends bool
-	// diverges says that a leader is to be left behind with entries of its own: many clients, next to nothing kept of
-	// logs.
+	// diverges leaves a deposed leader with uncommitted entries, by using many clients and very short logs.
 	diverges bool
 	faults   func(d *drawer, from, to time.Duration) []Fault
 }
 
-// recipes are as likely as each other. Batches of a hundred plans are to reach every mark: what a batch has missed it
-// has proved nothing about.
+// recipes are equally likely. A batch of plans should reach every mark, since it proves nothing about paths that it
+// missed.
 var recipes = []recipe{
 	{kinds: []Kind{Partition, CrashIn}, appends: true, faults: tornAppend},
 	{kinds: []Kind{CrashIn}, faults: lostAppend},
@@ -37,14 +36,13 @@ var recipes = []recipe{
 	{kinds: []Kind{Partition, DiskError}, faults: failedReplace},
 }
 
-// rareTakes is how long such an episode lasts, rareShare the share of plans that begin with one.
+// rareTakes is the duration of a recipe's episode. rareShare is the fraction of plans that begin with one.
 const (
 	rareTakes = 2 * time.Second
 	rareShare = 0.95
 )
 
-// chooseRare draws the recipe that a plan begins with; nil for none, as in runs that are too short, dense ones and
-// those on processes.
+// chooseRare picks the recipe that a plan begins with, or nil. Short, dense and real-process runs have none.
 func (d *drawer) chooseRare() *recipe {
 	if d.shape.Layer != Sim || d.dense() || d.shape.Time.Run < 3*rareTakes || !d.chance(rareShare) {
 		return nil
@@ -64,27 +62,27 @@ func (d *drawer) addRare(p *Plan, from time.Duration) (to time.Duration) {
 	return to
 }
 
-// tornAppend cuts a replica off, and then lets it lose power in the append of what it has missed, which may come in the
-// quiet window.
+// tornAppend partitions a replica, then cuts its power while it appends the entries that it missed. That may happen in
+// the quiet window.
 func tornAppend(d *drawer, from, to time.Duration) []Fault {
 	one := d.listed(1)
 	return []Fault{{Kind: Partition, At: from, For: (to - from) / 3, Nodes: one},
 		{Kind: CrashIn, At: from, For: to + d.shape.Time.Window - from, Nodes: one, Mode: InAppend, Power: Torn}}
 }
 
-// lostAppend lets a replica lose power in an append, and what it appended.
+// lostAppend cuts a replica's power during an append, losing the appended entries.
 func lostAppend(d *drawer, from, to time.Duration) []Fault {
 	return []Fault{{Kind: CrashIn, At: from, For: to - from, Nodes: d.listed(1), Mode: InAppend, Power: Lost, After: d.IntN(8)}}
 }
 
-// crashInInstall lets the replica lose power when it is sent a checkpoint, which may be in the quiet window.
+// crashInInstall cuts a replica's power while it receives a checkpoint, which may be in the quiet window.
 func crashInInstall(d *drawer, from, to time.Duration) []Fault {
 	one := d.listed(1)
 	return []Fault{{Kind: Partition, At: from, For: to - from, Nodes: one, Until: Compacted},
 		{Kind: CrashIn, At: from, For: to + d.shape.Time.Window - from, Nodes: one, Mode: pick(d, InInstall, InRestore), Power: pick(d, Kept, Lost, Torn)}}
 }
 
-// cutInstall lets the checkpoint that a replica is sent end early.
+// cutInstall truncates a checkpoint transfer.
 func cutInstall(d *drawer, from, to time.Duration) []Fault {
 	one := d.listed(1)
 	return []Fault{{Kind: Partition, At: from, For: to - from, Nodes: one, Until: Compacted},
@@ -96,26 +94,25 @@ func pausedLeader(d *drawer, from, to time.Duration) []Fault {
 	return []Fault{{Kind: Pause, At: from, For: to - from, Nodes: Named(Leader)}}
 }
 
-// failedAppend lets a replica's disk refuse an append.
+// failedAppend makes an append fail with a disk error.
 func failedAppend(d *drawer, from, to time.Duration) []Fault {
 	return []Fault{{Kind: DiskError, At: from, For: to - from, Nodes: d.listed(1), Op: OpAppend, Mode: Once}}
 }
 
-// damagedLog restarts the replica to make it read its log.
+// damagedLog corrupts a replica's log and restarts the replica to make it read the log.
 func damagedLog(d *drawer, from, _ time.Duration) []Fault {
 	one := d.listed(1)
 	return []Fault{{Kind: CorruptLog, At: from, Nodes: one, Mode: pick(d, Flip, Zero)},
 		{Kind: Restart, At: from, For: restartTakes, Nodes: one}}
 }
 
-// deposedLeader cuts a leader off until what the others have chosen in place of its last entries is in a checkpoint
-// only.
+// deposedLeader partitions a leader until the entries that replace its last ones exist only in a checkpoint.
 func deposedLeader(_ *drawer, from, to time.Duration) []Fault {
 	return []Fault{{Kind: Partition, At: from, For: 2 * (to - from), Nodes: Named(Leader), Until: Diverged}}
 }
 
-// failedReplace cuts a leader off for long enough that others choose entries in place of its last ones, and then lets
-// its disk refuse these.
+// failedReplace partitions a leader until the others have replaced its last entries, then makes its append of the
+// replacements fail.
 func failedReplace(d *drawer, from, to time.Duration) []Fault {
 	return []Fault{{Kind: Partition, At: from, For: to - from, Nodes: Named(Leader)},
 		{Kind: DiskError, At: from, For: to + d.shape.Time.Window - from, Nodes: Named(Leader), Op: OpReplace, Mode: Once}}

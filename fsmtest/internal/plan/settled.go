@@ -9,15 +9,15 @@ import (
 	"time"
 )
 
-// settled is what a drawer knows of the faults that are over: new ones have nothing to do with them. Without it the
-// time to draw a plan grows with the square of its length.
+// settled caches the budget of the faults that are over and cannot interact with new ones. Without it, generating a
+// plan takes quadratic time.
 type settled struct {
 	// faults is how many of the plan's faults are over; those that follow may not be.
 	faults int
 	budget budget
 }
 
-// settle notes that new faults begin at a time or later.
+// settle advances the cache, given that new faults start at from or later.
 func (d *drawer) settle(p *Plan, from time.Duration) {
 	for i := d.settled.faults; i < len(p.Faults); i++ {
 		if f := &p.Faults[i]; f.For != p.Time.Run && max(f.over(), f.End()+p.Time.Window) >= from {
@@ -28,7 +28,7 @@ func (d *drawer) settle(p *Plan, from time.Duration) {
 	d.settled.faults = len(p.Faults)
 }
 
-// judged is the budget of a plan that is being drawn.
+// judged returns the budget of the plan generated so far.
 func (d *drawer) judged(p *Plan) budget {
 	b := d.settled.budget
 	b.plan, b.spare, b.broken = p, len(p.Replicas)-Quorum(len(p.Replicas)), maps.Clone(b.broken)
@@ -41,7 +41,7 @@ func (d *drawer) judged(p *Plan) budget {
 	return b
 }
 
-// within reports whether a correct cluster survives the faults that have been drawn.
+// within reports whether a correct cluster survives the faults generated so far.
 func (d *drawer) within(p *Plan) bool {
 	b := d.judged(p)
 	return !b.found.MayLose && !b.found.MayStall && len(b.broken) <= b.spare

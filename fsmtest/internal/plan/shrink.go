@@ -15,7 +15,7 @@ import (
 type ShrinkLimits struct {
 	// Attempts is the most plans to try; 0 means ShrinkAttempts.
 	Attempts int
-	// Tried is told of every attempt; it may be nil.
+	// Tried, if not nil, is called after every attempt.
 	Tried func(Attempt)
 }
 
@@ -23,10 +23,10 @@ type ShrinkLimits struct {
 type Attempt struct {
 	// Number counts from 1.
 	Number int
-	// Change says in what it differs from the least plan before it: "fewer faults".
+	// Change describes how it differs from the smallest plan so far, such as "fewer faults".
 	Change string
 	Plan   *Plan
-	// Failed is set if it fails as the whole plan does: it is the least plan now.
+	// Failed is set if it fails like the original plan, which makes it the new smallest plan.
 	Failed bool
 }
 
@@ -35,7 +35,7 @@ const ShrinkAttempts = 200
 
 // Shrunk is what Shrink found.
 type Shrunk struct {
-	// Plan is the least plan that failed.
+	// Plan is the smallest plan that failed.
 	Plan *Plan
 	// Attempts is the number of plans that were tried, Kept the number of them that failed and were smaller.
 	Attempts, Kept int
@@ -70,7 +70,7 @@ type shrinker struct {
 	fails          func(context.Context, *Plan) (bool, error)
 	limits         ShrinkLimits
 	best           *Plan
-	change         string // what the pass that goes on does
+	change         string // the name of the current pass
 	tried          map[string]bool
 	attempts, kept int
 	exhausted      bool
@@ -115,7 +115,7 @@ func (s *shrinker) try(change func(*Plan)) (bool, error) {
 	s.attempts++
 	failed, err := s.fails(s.ctx, p)
 	if err == nil {
-		err = s.ctx.Err() // what was interrupted says nothing
+		err = s.ctx.Err() // an interrupted run proves nothing
 	}
 	if err != nil {
 		return false, fmt.Errorf("shrink, attempt %d: %w", s.attempts, err)
@@ -182,7 +182,7 @@ var faultChanges = []func(*Fault){
 	},
 }
 
-// optionalMode is no mode for kinds that need none.
+// optionalMode returns the fault's mode if its kind requires one, and "" otherwise.
 func optionalMode(f *Fault) Mode {
 	if spec, _ := SpecOf(f.Kind); contains(spec.Needs, "mode") {
 		return f.Mode
@@ -197,15 +197,14 @@ func (s *shrinker) smallerWorkload() error {
 		func(p *Plan) { p.Workload.Queries = 0 },
 		func(p *Plan) { p.Workload.Clients = max(p.Workload.Clients/2, 1) },
 		func(p *Plan) {
-			if p.Workload.Operations == 0 { // as many as the rate gives
+			if p.Workload.Operations == 0 { // as many as the rate allows
 				p.Workload.Operations = min(max(int(p.Workload.Rate*p.Time.Run.Seconds()), 1), 1<<20)
 			}
 			p.Workload.Operations = max(p.Workload.Operations/2, 1)
 		})
 }
 
-// earlierFaults takes time out before faults: all of it, or half of it as often as that helps. Those behind come
-// earlier too.
+// earlierFaults removes the idle time before each fault: all of it, or repeatedly half. Later faults move up too.
 func (s *shrinker) earlierFaults() error {
 	for i := range s.best.Faults {
 		for _, share := range []time.Duration{1, 2} {
@@ -223,7 +222,7 @@ func (s *shrinker) earlierFaults() error {
 	return nil
 }
 
-// advance takes a share, 1/share, of the time without any fault before one out of the plan, in milliseconds.
+// advance removes 1/share of the idle time before a fault, in whole milliseconds.
 func (p *Plan) advance(fault int, share time.Duration) {
 	idle := p.Faults[fault].At
 	for i := range p.Faults[:fault] {
@@ -254,7 +253,7 @@ func (s *shrinker) shorterTime() error {
 // fail for a different reason.
 const leastReplicas = 3
 
-// plainReplicas takes options back to their defaults, and leaves out replicas that no fault names.
+// plainReplicas resets options to their defaults, and removes replicas that no fault names.
 func (s *shrinker) plainReplicas() error {
 	changes := []func(*Plan){
 		func(p *Plan) {

@@ -18,7 +18,7 @@ type Step struct {
 	Begin bool
 }
 
-// Steps is what a runner walks through: ordered by time; at one time ends come before beginnings, then by number. A
+// Steps returns the starts and ends of all faults, ordered by time, then ends before starts, then by fault number. A
 // momentary fault has no end.
 func (p *Plan) Steps() []Step {
 	var steps []Step
@@ -56,7 +56,7 @@ func (f *Fault) Variant() Mode {
 	return ""
 }
 
-// Left is what a crash leaves of writes that were not synced.
+// Left returns what a crash does to unsynced writes. The default is Kept.
 func (f *Fault) Left() Power {
 	if f.Power == "" {
 		return Kept

@@ -11,10 +11,10 @@ import (
 	"strings"
 )
 
-// Who is a word for replicas that are found out when a fault begins.
+// Who names replicas by role. It is resolved when a fault begins.
 type Who string
 
-// The words for replicas.
+// The roles that a target can name.
 const (
 	// All is every replica.
 	All Who = "all"
@@ -24,7 +24,7 @@ const (
 	Follower Who = "follower"
 	// Followers is every replica but the leader.
 	Followers Who = "followers"
-	// Minority is the leader and followers: the most that leave a quorum.
+	// Minority is the leader plus as many followers as still leaves the others a quorum.
 	Minority Who = "minority"
 	// Others is, in to=, every replica that is not among nodes=.
 	Others Who = "others"
@@ -32,26 +32,26 @@ const (
 
 var whos = []Who{All, Leader, Follower, Followers, Minority, Others}
 
-// Target is a set of replicas: numbers, or a word for them. The zero value is none.
+// Target is a set of replicas: a list of numbers, or a role. The zero value is empty.
 type Target struct {
 	Who Who
 	// Nodes are numbers from 1, ascending; nil if Who is set.
 	Nodes []int
 }
 
-// Listed is the target of the replicas with these numbers.
+// Listed returns the target of the replicas with these numbers.
 func Listed(nodes ...int) Target {
 	slices.Sort(nodes)
 	return Target{Nodes: slices.Compact(nodes)}
 }
 
-// Named is the target of a word.
+// Named returns the target for a role.
 func Named(w Who) Target { return Target{Who: w} }
 
-// IsZero reports whether the target is none at all.
+// IsZero reports whether the target is empty.
 func (t Target) IsZero() bool { return t.Who == "" && len(t.Nodes) == 0 }
 
-// String is the target as it stands in a plan.
+// String returns the target in plan syntax.
 func (t Target) String() string {
 	if t.Who != "" {
 		return string(t.Who)
@@ -83,9 +83,9 @@ func parseTarget(text string) (Target, error) {
 	return Target{Nodes: nodes}, nil
 }
 
-// Roles is what a target is resolved by.
+// Roles is the cluster state against which a target is resolved.
 type Roles struct {
-	// Replicas is their number, Leader the leader's, 0 for none.
+	// Replicas is the cluster size. Leader is the leader's number, or 0.
 	Replicas, Leader int
 	// Besides are the replicas that Others leaves out.
 	Besides []int
@@ -96,7 +96,7 @@ func (t Target) Resolve(r Roles) []int {
 	leader := max(r.Leader, 1)
 	var nodes []int
 	for n := 1; n <= r.Replicas; n++ {
-		// place is how many places behind the leader the replica is.
+		// place is how many places after the leader the replica is.
 		place := (n - leader + r.Replicas) % r.Replicas
 		in := false
 		switch t.Who {
@@ -122,18 +122,18 @@ func (t Target) Resolve(r Roles) []int {
 	return nodes
 }
 
-// Size is the number of replicas that the target can be, in a cluster of so many.
+// Size returns the number of replicas that the target denotes in a cluster of the given size.
 func (t Target) Size(replicas int) int {
 	return len(t.Resolve(Roles{Replicas: replicas, Leader: 1}))
 }
 
-// Quorum is the least majority of a cluster's replicas.
+// Quorum returns the size of the smallest majority.
 func Quorum(replicas int) int { return replicas/2 + 1 }
 
-// join lists words for people.
+// join joins words with commas.
 func join[S ~string](words []S) string { return joinWith(words, ", ") }
 
-// clip keeps what is quoted from a file short enough for a terminal.
+// clip shortens text that is quoted in an error message.
 func clip(text string) string {
 	const limit = 40
 	if len(text) <= limit {

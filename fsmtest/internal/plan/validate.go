@@ -10,7 +10,7 @@ import (
 	"time"
 )
 
-// Validate reports everything by which the plan is not one, among it an Allow that is not what Budget finds.
+// Validate reports the plan's errors, including an Allow that does not match Budget.
 func (p *Plan) Validate() error {
 	var errs []error
 	fail := func(format string, args ...any) {
@@ -60,7 +60,7 @@ func (p *Plan) Validate() error {
 	return p.validateAllow()
 }
 
-// validate checks the fault by itself: its kind's fields.
+// validate checks the fault's fields against the Spec of its kind.
 func (f *Fault) validate() error {
 	spec, ok := SpecOf(f.Kind)
 	if !ok {

@@ -15,7 +15,7 @@ import (
 // value is one key=value of a line: how it is printed and read. An empty text is a zero, which is left out.
 type value struct {
 	key   Key
-	means string // what may stand behind the =, in a word or as a choice of words
+	means string // the value's syntax for help: a placeholder or a choice of words
 	print func() string
 	parse func(string) error
 }
@@ -85,7 +85,7 @@ func timeValue(key Key, p *time.Duration, least, most time.Duration) value {
 	}}
 }
 
-// nameValue is a word of letters, digits and -_. that this package gives no meaning.
+// nameValue is a word of letters, digits and -_. that this package does not interpret.
 func nameValue(key Key, p *string) value {
 	return value{key, "NAME", func() string { return *p }, func(text string) error {
 		if !isName(text) {
@@ -170,7 +170,7 @@ func (w *Workload) values() []value {
 	}
 }
 
-// values are all that a fault can have behind its kind, in the order of the text; specs say which ones a kind has.
+// values returns all fields that can follow a fault's kind, in text order. specs defines which ones a kind accepts.
 func (f *Fault) values() []value {
 	spec, _ := SpecOf(f.Kind)
 	return []value{

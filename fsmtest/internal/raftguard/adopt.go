@@ -11,10 +11,10 @@ import (
 	"github.com/hashicorp/raft"
 )
 
-// ErrNotAdopted reports stores that plain raft has written. They are no loss.
+// ErrNotAdopted reports stores that plain raft has written. No data is lost, and IsLoss is false for it.
 var ErrNotAdopted = errors.New("the stores hold data of raft without checksums: call raftguard.Adopt on them")
 
-// One write of a conversion ends at one of these limits.
+// Limits on the size of one write during a conversion.
 const (
 	convertEntries = 1024
 	convertBytes   = 8 << 20
@@ -94,7 +94,7 @@ func isPlain(stable raft.StableStore) (bool, error) {
 	if !isMissing(err) {
 		return len(stored) == 8, err
 	}
-	term, err := stable.GetUint64(termKey) // raft.InmemStore keeps numbers apart
+	term, err := stable.GetUint64(termKey) // raft.InmemStore stores numbers separately
 	if isMissing(err) {
 		return false, nil
 	}
@@ -147,8 +147,8 @@ func eachEntry(logs raft.LogStore, do func(*raft.Log) error) error {
 	return err
 }
 
-// convertLog writes entries of a log to a view of it: with seal those that lack a checksum, otherwise those that have
-// one, without it.
+// convertLog rewrites the entries of logs through another view of the same store. With seal it rewrites those that lack
+// a checksum; otherwise it rewrites those that have one, without it.
 func convertLog(logs, to raft.LogStore, seal bool) error {
 	if err := checkRewritable(logs); err != nil {
 		return err
@@ -202,7 +202,8 @@ func convertNumbers(stable, to raft.StableStore, keys ...[]byte) error {
 	return nil
 }
 
-// bareStable writes numbers for plain raft. In a store that keeps numbers apart, it also replaces the checked value.
+// bareStable writes numbers for plain raft. If the store keeps numbers separately, it also replaces the checksummed
+// value.
 type bareStable struct{ raft.StableStore }
 
 // SetUint64 implements raft.StableStore.

@@ -44,7 +44,7 @@ func (e *EntryError) Error() string {
 // Unwrap returns the cause.
 func (e *EntryError) Unwrap() error { return e.Err }
 
-// checkedLog is what CheckedLog gives.
+// checkedLog is the store that CheckedLog returns.
 type checkedLog struct{ raft.LogStore }
 
 // CheckedLog wraps a log store with a checksum over each entry's contents. GetLog returns an
@@ -67,7 +67,7 @@ func (c checkedLog) GetLog(index uint64, entry *raft.Log) error {
 // StoreLog implements raft.LogStore.
 func (c checkedLog) StoreLog(entry *raft.Log) error { return c.StoreLogs([]*raft.Log{entry}) }
 
-// StoreLogs implements raft.LogStore. The entries are raft's, and its cache's: they stay as they are.
+// StoreLogs implements raft.LogStore. It does not modify the entries, which raft and its cache still use.
 func (c checkedLog) StoreLogs(entries []*raft.Log) error {
 	sealed, seals := make([]raft.Log, len(entries)), make([]byte, 0, len(entries)*entrySealSize)
 	stored := make([]*raft.Log, len(entries))
@@ -88,7 +88,7 @@ func formatFor(extensions []byte) byte {
 	return entryFormat
 }
 
-// ownExtensions returns the extensions that raft gave a stored entry.
+// ownExtensions returns a stored entry's original extensions, without the checksum.
 func ownExtensions(stored *raft.Log) []byte {
 	if len(stored.Extensions) <= entrySealSize {
 		return nil
@@ -110,7 +110,7 @@ func entryChecksum(e *raft.Log, extensions []byte) uint32 {
 	return crc32.Update(sum, castagnoli, binary.BigEndian.AppendUint64(head[:0], uint64(len(extensions))))
 }
 
-// checkEntry says what is wrong with an entry as it lies on a disk.
+// checkEntry verifies an entry in its stored form.
 func checkEntry(index uint64, e *raft.Log) error {
 	switch {
 	case e.Index != index:

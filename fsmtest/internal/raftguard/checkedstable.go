@@ -23,17 +23,17 @@ import (
 // The checksum is the CRC-32C, big endian, of: the format, the length of the key (1 byte), key, value. In suffixFormat,
 // plain raft on raft-boltdb reads the right term.
 //
-// All values are written before the log has its first entry, so that a lost one is noticed too.
+// All values are written before the first log entry, so that a missing value is detected too.
 const (
 	strictFormat   = 1
 	suffixFormat   = 2
 	stableSealSize = 5
 )
 
-// installedKey is where the index of the newest checkpoint is that a leader was told is here.
+// installedKey stores the index of the newest checkpoint that this replica has acknowledged to a leader.
 var installedKey = []byte("LockstepInstalled")
 
-// What Raft keeps, by its names.
+// The keys that raft uses in the stable store.
 var (
 	termKey     = []byte("CurrentTerm")
 	voteTermKey = []byte("LastVoteTerm")
@@ -141,7 +141,7 @@ func stableChecksum(format byte, key, value []byte) uint32 {
 	return crc32.Update(crc32.Checksum(head, castagnoli), castagnoli, value)
 }
 
-// isMissing reports whether a stable store has no such value. Raft too knows it by the text.
+// isMissing reports whether err means that a key is not in the stable store. Like raft, it matches the error text.
 func isMissing(err error) bool { return err != nil && err.Error() == "not found" }
 
 // initStable initialises the stable store of a replica that never had a term: no vote, and zero terms. If it had a
@@ -152,7 +152,7 @@ func initStable(stable raft.StableStore, lived bool) error {
 	if err != nil && !isMissing(err) {
 		return err
 	}
-	began := term > 0 // a store in memory gives 0 for a number that is missing
+	began := term > 0 // an in-memory store returns 0 for a missing number
 	if lived && !began {
 		return &StableError{string(termKey), errors.New("it is gone")}
 	}

@@ -13,8 +13,8 @@ import (
 )
 
 // Raft assumes that a replica never forgets an entry that it has acknowledged. A replica whose files were replaced by
-// an older copy does, and nothing shows it. It can then help to elect a leader that lacks committed entries. That
-// cannot be prevented, but the replicas that still have those entries can notice it before they overwrite them.
+// an older copy does so undetectably, and can then help to elect a leader that lacks committed entries. That cannot be
+// prevented, but replicas that still have those entries can detect it before they overwrite them.
 
 // Position identifies a log entry.
 type Position struct{ Index, Term uint64 }
@@ -125,13 +125,13 @@ func (g *commitGuard) firstLost(leader leaderLog, committed Position) uint64 {
 	return 0
 }
 
-// leaderLog is what a leader's request shows of its log.
+// leaderLog is the part of a leader's log that one request reveals.
 type leaderLog struct {
 	id       raft.ServerID
 	term     uint64
 	previous Position
 	entries  []*raft.Log
-	// ends: the leader has no entry after previous.
+	// ends reports that the leader has no entry after previous.
 	ends bool
 }
 

@@ -11,8 +11,8 @@ import (
 	"github.com/hashicorp/raft"
 )
 
-// contacts are what other replicas have answered last, in this replica's own term: each followed it at some time after
-// that was sent.
+// contacts records, for each peer, the last request that it acknowledged in this replica's term. The peer was a
+// follower of this replica at some time after that request was sent.
 type contacts struct {
 	echoes echoes
 
@@ -37,7 +37,7 @@ func (c *contacts) note(id raft.ServerID, term uint64, sent time.Time) {
 	c.last[id] = contact{term, sent}
 }
 
-// since reports whether a replica has answered something of a term that was sent at a time or later.
+// since reports whether a peer has acknowledged a request of the given term that was sent at or after start.
 func (c *contacts) since(id raft.ServerID, term uint64, start time.Time) bool {
 	c.mu.Lock()
 	defer c.mu.Unlock()
@@ -45,7 +45,7 @@ func (c *contacts) since(id raft.ServerID, term uint64, start time.Time) bool {
 	return last.term == term && !last.sent.Before(start)
 }
 
-// AppendEntries implements raft.Transport, and notes who answers. Heartbeats go this way.
+// AppendEntries implements raft.Transport, and records which peers respond. Raft sends heartbeats through it.
 func (t *transport) AppendEntries(id raft.ServerID, target raft.ServerAddress, req *raft.AppendEntriesRequest, resp *raft.AppendEntriesResponse) error {
 	if err := t.stall.err(); err != nil {
 		return err

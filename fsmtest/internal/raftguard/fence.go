@@ -13,7 +13,7 @@ import (
 	"github.com/hashicorp/raft"
 )
 
-// errEnded is what raft gets from a replica that has ended.
+// errEnded is returned to raft once the replica is fenced.
 var errEnded = errors.New("this replica has ended")
 
 // Fence isolates a replica at its first failure. Once Stop has returned, raft can reach neither the network nor the
@@ -23,7 +23,7 @@ type Fence struct {
 	reason atomic.Pointer[error]
 	done   chan struct{}
 
-	// mu guards cut, which closes all connections; nil before there are any.
+	// mu guards cut, which closes all connections. cut is nil until the transport exists.
 	mu  sync.Mutex
 	cut func()
 }
@@ -57,7 +57,7 @@ func (f *Fence) Err() error {
 	return nil
 }
 
-// cuts names what closes all connections. If the replica has ended, they are closed at once.
+// cuts registers the function that closes all connections. If the replica is already fenced, it calls cut at once.
 func (f *Fence) cuts(cut func()) {
 	f.mu.Lock()
 	f.cut = cut
@@ -67,7 +67,7 @@ func (f *Fence) cuts(cut func()) {
 	}
 }
 
-// fenced returns the state machine as raft may see it. It has the optional methods that the state machine has.
+// fenced wraps machine so that the fence blocks calls to it. The result implements the same optional interfaces.
 func fenced(machine raft.FSM, fence *Fence) raft.FSM {
 	base := &fencedFSM{machine, fence}
 	batching, batches := machine.(raft.BatchingFSM)
@@ -93,7 +93,7 @@ func fenced(machine raft.FSM, fence *Fence) raft.FSM {
 	return base
 }
 
-// fencedFSM is a state machine that nothing reaches any more once the fence is up.
+// fencedFSM forwards calls to a state machine until the replica is fenced.
 type fencedFSM struct {
 	machine raft.FSM
 	fence   *Fence

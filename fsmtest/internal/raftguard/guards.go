@@ -36,7 +36,7 @@ type Config struct {
 	// Marker records that the replica started with empty stores. It may be nil only if the stores are never replaced.
 	Marker Marker
 	// InitialIndex is the index of the snapshot that every initial member was given, if the cluster began with one.
-	// Such a member is joining like one with empty stores: a log that ends there has no history.
+	// Such a member joins like one with empty stores: a log that ends at this index counts as having no history.
 	InitialIndex uint64
 	// Voters returns the cluster's current voters, which a replica with new stores asks for the term. Any goroutine may
 	// call it, and it must not block. If it is nil, the replica finds the voters in the leader's log: until it has the
@@ -70,7 +70,7 @@ type Config struct {
 	Told func(from raft.ServerID, header raft.RPCHeader, asked time.Time)
 }
 
-// withDefaults fills in what may be left out.
+// withDefaults returns c with defaults for the optional fields.
 func (c Config) withDefaults() Config {
 	if c.Fence == nil {
 		c.Fence = NewFence()
@@ -96,17 +96,17 @@ type Guards struct {
 	cfg       Config
 	disk      *guardedLog
 	ahead     ahead
-	log       *logCache // of disk
+	log       *logCache // caches disk
 	stable    *guardedStable
 	joiner    *joiner
 	install   *installGuard
 	transport *transport
 	commits   *commitGuard // nil without Config.Commits
-	// installedAt is the index of the newest snapshot that a leader sent: the log begins there.
+	// installedAt is the index of the newest snapshot received from a leader. The log begins there.
 	installedAt atomic.Uint64
 	retention   retention
 
-	// These are there once raft is.
+	// Start sets these fields.
 	raft     *raft.Raft
 	reads    *reads
 	handover *handover
@@ -229,8 +229,8 @@ func (g *Guards) Shutdown(ctx context.Context) error {
 	g.roles.close()
 	future, ended := g.raft.Shutdown(), make(chan struct{})
 	go func() {
-		_ = future.Error() // it gives none
-		_ = g.ahead.wait() // the fence has its error
+		_ = future.Error() // always nil
+		_ = g.ahead.wait() // the fence records any error
 		close(ended)
 	}()
 	select {
@@ -241,5 +241,5 @@ func (g *Guards) Shutdown(ctx context.Context) error {
 	}
 }
 
-// Close closes the transport. The stores are the caller's to close.
+// Close closes the transport. The caller must close the stores.
 func (g *Guards) Close() error { return g.transport.Close() }

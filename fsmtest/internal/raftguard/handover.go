@@ -13,8 +13,8 @@ import (
 	"github.com/hashicorp/raft"
 )
 
-// handoverTimeouts is for how many election time-outs a leader may refuse rounds because it hands on. raft gives a
-// transfer one, and then waits for the request under way.
+// handoverTimeouts is how many election timeouts a leader may refuse commands during a leadership transfer. Raft allows
+// a transfer one timeout, and then waits for the request in flight.
 const handoverTimeouts = 3
 
 // handover restarts a leader that is stuck in a leadership transfer. In hashicorp/raft 1.7.3, a second transfer to a
@@ -27,13 +27,14 @@ type handover struct {
 	now   func() time.Time
 	fence *Fence
 
-	// mu guards the fields below: since when raft has refused all rounds, and in which term; zero when it takes them.
+	// mu guards the fields below: the time since which raft has refused all commands, and the term in which it did.
+	// They are zero while raft accepts commands.
 	mu      sync.Mutex
 	since   time.Time
 	refused uint64
 }
 
-// ended is told how each proposed entry has ended.
+// ended is called with the result of each proposed entry.
 func (h *handover) ended(err error) {
 	h.mu.Lock()
 	defer h.mu.Unlock()

@@ -13,14 +13,14 @@ import "github.com/hashicorp/raft"
 // known leader, which refuses all votes.
 func (t *transport) SetHeartbeatHandler(func(raft.RPC)) { t.Transport.SetHeartbeatHandler(t.beat) }
 
-// beat answers a heartbeat of the term in which the replica follows at once, as raft's handler is there to do: a leader
-// is to keep its lease while the disks of others are slow. It says no more than that no other term has begun here. That
-// the leader was heard of, and everything about any other heartbeat, is raft's to find out in its own time.
+// beat handles a heartbeat. If the replica is a follower in the heartbeat's term, beat responds at once, as raft's own
+// handler would, so that a leader keeps its lease while followers' disks are slow. The response only confirms that no
+// newer term has begun here. Raft learns of the contact later, and handles all other heartbeats itself.
 func (t *transport) beat(rpc raft.RPC) {
 	req, ok := rpc.Command.(*raft.AppendEntriesRequest)
 	r := t.guard.attached()
 	if !ok || r == nil || t.term.lost.Load() || r.State() != raft.Follower || r.CurrentTerm() != req.Term {
-		go func() { // who calls is not to wait: raft may have ended, and what ends after it wait for the caller
+		go func() { // must not block: raft may have stopped, and the rest of the shutdown waits for the caller
 			select {
 			case t.beats <- rpc:
 			case <-t.closed:
@@ -33,6 +33,6 @@ func (t *transport) beat(rpc raft.RPC) {
 	rpc.Respond(answer, nil)
 	select {
 	case t.beats <- raft.RPC{Command: req, RespChan: make(chan raft.RPCResponse, 1)}:
-	default: // raft has not come to the one before
+	default: // raft has not handled the previous one yet
 	}
 }

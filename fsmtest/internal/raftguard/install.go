@@ -13,29 +13,29 @@ import (
 	"github.com/hashicorp/raft"
 )
 
-// runningRaft is what is asked of the running replica before raft hears a request.
+// runningRaft is the part of *raft.Raft that the guards consult before they pass on a request.
 type runningRaft interface {
 	State() raft.RaftState
 	CurrentTerm() uint64
 	LeaderWithID() (raft.ServerAddress, raft.ServerID)
 	LastIndex() uint64
-	// AppliedIndex is raft's: it is ahead of the state machine by what is queued for it.
+	// AppliedIndex is raft's applied index, which includes entries still queued for the state machine.
 	AppliedIndex() uint64
 }
 
-// installGuard judges the checkpoints that a leader sends.
+// installGuard screens the checkpoints that a leader sends.
 type installGuard struct {
 	logger *slog.Logger
 	log    raft.LogStore // through raft's cache
-	// onConflict is told that our log must be cut before the checkpoint can be installed; the replica restarts for
-	// that.
+	// onConflict is called if the log must be truncated before the checkpoint can be installed. The replica restarts to
+	// do that.
 	onConflict func(error)
-	// onInstalled is told the last entry of an installed checkpoint before the leader is.
+	// onInstalled is called with the last entry of an installed checkpoint, before the leader gets the response.
 	onInstalled func(index, term uint64) error
-	// base is the entry that the log begins behind, nil for none; see guardedLog.
+	// base returns the entry just before the log's first, or nil; see guardedLog.
 	base func() *logBase
 
-	// mu guards raft, which exists only after the transport.
+	// mu guards raft, which is created after the transport.
 	mu   sync.Mutex
 	raft runningRaft
 }
@@ -52,7 +52,7 @@ func (g *installGuard) attached() runningRaft {
 	return g.raft
 }
 
-// term is the replica's current term, 0 before there is a replica.
+// term returns the replica's current term, or 0 before raft has started.
 func (g *installGuard) term() uint64 {
 	if r := g.attached(); r != nil {
 		return r.CurrentTerm()
@@ -66,8 +66,8 @@ var (
 	errNotAttached  = errors.New("replica is starting")
 )
 
-// decide judges the checkpoints that raft must not see. One at or below what raft has handed to the state machine is
-// committed and durable here: the honest answer is "done", and nothing is touched.
+// decide responds to checkpoints that raft must not see. A checkpoint at or below raft's applied index is already
+// committed and durable here, so decide reports success and changes nothing.
 func (g *installGuard) decide(term, index uint64) (decided bool, response *raft.InstallSnapshotResponse, err error) {
 	response = &raft.InstallSnapshotResponse{RPCHeader: rpcHeader()}
 	r := g.attached()
@@ -109,8 +109,8 @@ func (g *installGuard) onward(req *raft.AppendEntriesRequest) *raft.AppendEntrie
 	return &onward
 }
 
-// watch gives the checkpoint a last look when raft begins to read it: only then, on raft's main goroutine, nothing else
-// moves.
+// watch checks the checkpoint again when raft begins to read it. Only then, on raft's main goroutine, can raft's state
+// not change concurrently.
 func (g *installGuard) watch(under io.Reader, req *raft.InstallSnapshotRequest) io.Reader {
 	return &lastLook{Reader: under, look: func() error {
 		if req.LastLogIndex <= g.attached().AppliedIndex() {
@@ -129,7 +129,7 @@ func (g *installGuard) watch(under io.Reader, req *raft.InstallSnapshotRequest) 
 	}}
 }
 
-// installed sees raft's answer before the leader does.
+// installed processes raft's response to a checkpoint before it is sent to the leader.
 func (g *installGuard) installed(answer raft.RPCResponse, req *raft.InstallSnapshotRequest) raft.RPCResponse {
 	response, ok := answer.Response.(*raft.InstallSnapshotResponse)
 	if !ok || !response.Success || answer.Error != nil {
@@ -141,8 +141,8 @@ func (g *installGuard) installed(answer raft.RPCResponse, req *raft.InstallSnaps
 	return answer
 }
 
-// lastLook calls look before the first byte is read. When look objects, one Read fails with its error; later ones drain
-// the stream as raft wants it.
+// lastLook calls look before the first byte is read. If look fails, one Read returns its error; later calls read the
+// stream, so that raft can drain it.
 type lastLook struct {
 	io.Reader
 	look   func() error

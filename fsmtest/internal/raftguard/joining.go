@@ -31,20 +31,20 @@ type joiner struct {
 	marker Marker
 	logger *slog.Logger
 	log    raft.LogStore
-	// checkpoints are this replica's.
+	// checkpoints lists this replica's checkpoints.
 	checkpoints checkpointLister
 	on          atomic.Bool
 	// strict: the replica's cluster is known to exist or to have a history. abstaining: the caller has suspended
 	// voting.
 	strict, abstaining atomic.Bool
-	// voted and stood are the newest terms in which the replica, new itself, has voted for another that is new, and has
-	// asked for votes.
+	// voted and stood are the newest terms in which this joining replica voted for a candidate without history, and in
+	// which it campaigned without history.
 	voted, stood atomic.Uint64
-	// founded is the term in which this replica leads a cluster that begins.
+	// founded is the term in which this replica was elected first leader of a new cluster.
 	founded atomic.Uint64
 	// initial is Config.InitialIndex.
 	initial uint64
-	// onJoined, if not nil, is called when the joining has ended.
+	// onJoined, if not nil, is called when the replica has joined.
 	onJoined func()
 	// marking is held while the marker is changed.
 	marking sync.Mutex
@@ -68,7 +68,7 @@ type Marker interface {
 // strictMarker is a Marker that distinguishes a replica with a quarantined log from a new replica.
 type strictMarker interface{ Strictly() (bool, error) }
 
-// checkpointLister is the part of a raft.SnapshotStore that says what is there.
+// checkpointLister is the List method of a raft.SnapshotStore.
 type checkpointLister interface {
 	List() ([]*raft.SnapshotMeta, error)
 }
@@ -91,11 +91,11 @@ func newJoiner(marker Marker, log raft.LogStore, checkpoints checkpointLister, l
 	return j, err
 }
 
-// joins notes, for good, that there is a cluster which the replica joins.
+// joins durably records that the replica is joining an existing cluster.
 func (j *joiner) joins() error {
 	j.marking.Lock()
 	defer j.marking.Unlock()
-	if !j.on.Load() { // a leader was quicker, and nothing would take the mark away again
+	if !j.on.Load() { // already joined; a marker set now would never be cleared
 		return nil
 	}
 	if m, ok := j.marker.(interface{ JoinStrictly() error }); ok {
@@ -110,12 +110,12 @@ func (j *joiner) joins() error {
 // hasHistory reports whether a replica with this last log index holds more than the cluster began with.
 func (j *joiner) hasHistory(last uint64) bool { return last > max(newestOfNew, j.initial) }
 
-// abstains reports whether the replica gives no vote to a candidate with this last log index, which may be itself.
+// abstains reports whether the replica refuses to vote for a candidate, possibly itself, with this last log index.
 func (j *joiner) abstains(last uint64) bool {
 	return j.on.Load() && (j.hasHistory(last) || j.strict.Load() || j.abstaining.Load())
 }
 
-// stands reports whether the replica may ask others for their votes, with this last log index.
+// stands reports whether the replica may campaign with this last log index.
 func (j *joiner) stands(last uint64) bool {
 	if !j.abstains(last) {
 		return true
@@ -124,9 +124,9 @@ func (j *joiner) stands(last uint64) bool {
 	return false
 }
 
-// leads reports whether the replica, nil before there is one, may add an entry of a term to its log. One whose
-// membership, as far as it has got it back, is of itself alone needs no vote to lead, and would commit entries in the
-// place of those that it has lost.
+// leads reports whether the replica may append entry to its log. r is nil before raft has started. A joining replica
+// whose partly recovered configuration lists only itself needs no votes to become leader, and would commit new entries
+// in place of those that it lost.
 func (j *joiner) leads(r runningRaft, entry *raft.Log) bool {
 	if r == nil {
 		return false
@@ -134,7 +134,7 @@ func (j *joiner) leads(r runningRaft, entry *raft.Log) bool {
 	switch r.State() { // only a leader adds entries of its own
 	case raft.Follower, raft.Candidate:
 		return true
-	case raft.Shutdown: // it may have led until now
+	case raft.Shutdown: // it may have been the leader until now
 		return false
 	}
 	if entry.Term == j.founded.Load() {
@@ -147,12 +147,12 @@ func (j *joiner) leads(r runningRaft, entry *raft.Log) bool {
 	return true
 }
 
-// joiningLog is the log of a replica that may be joining: entries that it would add as a leader of its own making are
-// refused, at which raft steps down.
+// joiningLog refuses entries that a joining replica would append as a self-elected leader. The error makes raft step
+// down.
 type joiningLog struct {
 	raft.LogStore
 	joiner *joiner
-	guard  *installGuard // which knows the replica
+	guard  *installGuard // provides the raft instance
 }
 
 // StoreLog implements raft.LogStore.
@@ -166,14 +166,15 @@ func (l *joiningLog) StoreLogs(entries []*raft.Log) error {
 	return l.LogStore.StoreLogs(entries)
 }
 
-// untilJoined is what one can do about a joining replica that a cluster has no majority without.
+// untilJoined is the advice to operators when a cluster has no majority without a joining replica.
 const untilJoined = "this folder is new and the cluster is not; it votes and leads once a leader has brought it up to date. " +
 	"Start the replicas that still have their data"
 
-// errJoining answers a leader that would hand on to a joining replica.
+// errJoining is returned for attempts to make a joining replica the leader.
 var errJoining = errors.New("the replica's folder is new, and it does not lead before it has everything that is committed")
 
-// withhold answers a candidate that a joining replica must not vote for, and a leader that would hand on to it.
+// withhold rejects vote requests that a joining replica must not grant, and leadership transfers to it. It reports
+// whether it has responded.
 func (j *joiner) withhold(rpc raft.RPC, term uint64) bool {
 	if !j.on.Load() {
 		return false
@@ -202,23 +203,25 @@ func (j *joiner) withhold(rpc raft.RPC, term uint64) bool {
 
 func rpcHeader() raft.RPCHeader { return raft.RPCHeader{ProtocolVersion: raft.ProtocolVersionMax} }
 
-// note remembers a term in which a candidate with this last log index had the replica's vote: in voted or stood.
+// note records the term of a vote in j.voted or j.stood, if the replica is joining and the candidate's last log index
+// shows no history.
 func (j *joiner) note(in *atomic.Uint64, last, term uint64) {
 	if j.on.Load() && !j.hasHistory(last) {
 		in.Store(term)
 	}
 }
 
-// elected is told the term in which another replica leads, with in voted, or this one, with stood. For another one it
-// must be told before that one's first entry is in the log.
+// elected ends the joining state if the replica took part in the election of term. in is j.voted if another replica
+// won, and j.stood if this one did. For another leader, call it before that leader's first entry is stored.
 func (j *joiner) elected(in *atomic.Uint64, term uint64) {
 	if j.on.Load() && in.Load() == term {
 		j.joined("term", term)
 	}
 }
 
-// committed is told a log index that a leader of a term says is committed, and ends the joining when the entry there
-// shows that nothing committed before is missing. A marker that can't be removed keeps the replica joining.
+// committed is called with the commit index and term of a leader. It ends the joining state if the local entry at index
+// has that term, which shows that no earlier committed entry is missing. If the marker cannot be cleared, the replica
+// stays joining.
 func (j *joiner) committed(index, term uint64) {
 	if !j.on.Load() || index == 0 {
 		return
@@ -229,7 +232,7 @@ func (j *joiner) committed(index, term uint64) {
 	j.joined("index", index, "term", term)
 }
 
-// joined ends the joining.
+// joined ends the joining state.
 func (j *joiner) joined(by ...any) {
 	j.marking.Lock()
 	err := j.marker.Joined()
@@ -247,8 +250,8 @@ func (j *joiner) joined(by ...any) {
 	}
 }
 
-// termAt returns the term of an entry in the log, or of the last entry in a checkpoint: a checkpoint that was sent may
-// hold all that is committed, and in a cluster at rest nothing follows it into the log.
+// termAt returns the term of an entry in the log, or of a checkpoint's last entry. A received checkpoint may cover all
+// committed entries, and in an idle cluster no log entry follows it.
 func (j *joiner) termAt(index uint64) (uint64, error) {
 	var entry raft.Log
 	err := j.log.GetLog(index, &entry)

@@ -31,21 +31,22 @@ func (e *StorageError) Error() string {
 
 func (e *StorageError) Unwrap() error { return e.Err }
 
-// guardedLog is the log under raft's cache. It turns every error into the replica's end, and keeps the log useful after
-// compaction.
+// guardedLog is the log store below the cache. It fences the replica on any error, and limits compaction so that the
+// log stays usable.
 type guardedLog struct {
 	under raft.LogStore
 	fence *Fence
-	// keepFrom tells from which index on the log must be kept: entries below may be compacted. newest is the index of
-	// the newest snapshot: raft compacts nothing above it and truncates nothing at or below it.
+	// keepFrom returns the lowest index that compaction must keep, and the index of the newest snapshot. Raft compacts
+	// nothing above newest, and truncates nothing at or below it.
 	keepFrom func() (keep, newest uint64, err error)
-	// base is the last entry of the checkpoint that the log begins behind; nil when the log holds it, or begins at 1.
+	// base is the last entry of the checkpoint that precedes the log. It is nil if the log holds that entry or begins
+	// at index 1.
 	base atomic.Pointer[logBase]
-	// stall watches how long writes take.
+	// stall detects writes that hang.
 	stall stall
 }
 
-// logBase is an entry by index and term.
+// logBase identifies a log entry by index and term.
 type logBase struct{ index, term uint64 }
 
 func (g *guardedLog) fail(op string, err error) error {
@@ -105,9 +106,10 @@ func (g *guardedLog) StoreLogs(entries []*raft.Log) error {
 	return nil
 }
 
-// DeleteRange implements raft.LogStore. Truncating a conflicting suffix is done as asked. Compaction spares what the
-// oldest snapshot kept needs, and always the entry at the newest snapshot: without it a follower whose log is longer
-// than its checkpoint rejects everything that follows the checkpoint, and is sent it again without end.
+// DeleteRange implements raft.LogStore. It truncates a conflicting suffix as requested. Compaction keeps the entries
+// that the oldest retained snapshot needs, and always the entry at the newest snapshot's index. Without that entry, a
+// follower whose log extends past its checkpoint rejects all entries after the checkpoint, and is sent the checkpoint
+// again and again.
 func (g *guardedLog) DeleteRange(low, high uint64) error {
 	keep, newest, err := g.keepFrom()
 	if err != nil {
@@ -132,8 +134,8 @@ func (g *guardedLog) deleteRange(low, high uint64) error {
 	return nil
 }
 
-// guardedStable is the term and the vote. Raft panics when the term cannot be written; here the replica has ended by
-// the time that raft is told a comforting lie.
+// guardedStable stores the term and the vote. Raft panics if it cannot write the term, so SetUint64 fences the replica
+// on failure and then reports success.
 type guardedStable struct {
 	under raft.StableStore
 	fence *Fence
@@ -169,7 +171,7 @@ func (g *guardedStable) GetUint64(key []byte) (uint64, error) {
 	return value, g.read(key, err)
 }
 
-// read passes on a missing key, which raft knows by its text.
+// read fences the replica on a read error. It returns a missing-key error unchanged, since raft matches its text.
 func (g *guardedStable) read(key []byte, err error) error {
 	if err == nil || isMissing(err) {
 		return err
@@ -179,7 +181,7 @@ func (g *guardedStable) read(key []byte, err error) error {
 	return failure
 }
 
-// wholeLog refuses a log that begins behind checkpoints which are not there: raft would panic.
+// wholeLog returns an error if the log begins after index 1. Without a checkpoint, raft would panic on such a log.
 func wholeLog(log raft.LogStore) error {
 	first, err := log.FirstIndex()
 	if err == nil && first > 1 {

@@ -6,8 +6,8 @@ package raftguard
 
 import "github.com/hashicorp/raft"
 
-// entriesBytes is how much log entries one message holds at most, but for a single larger one. Raft bounds a message to
-// a follower by their number alone, and its decoder takes several times as much memory as the message while it comes.
+// entriesBytes limits the size of the entries in one message, except for a single larger entry. Raft limits only their
+// number, and its decoder needs several times the size of a message in memory.
 const entriesBytes = 8 << 20
 
 // AppendEntries implements raft.AppendPipeline.
@@ -19,8 +19,8 @@ func (p *drainedPipeline) AppendEntries(req *raft.AppendEntriesRequest, resp *ra
 	return p.AppendPipeline.AppendEntries(req, resp)
 }
 
-// shorten leaves so many entries at the end of a message away that it is within entriesBytes, but never the first. Raft
-// looks at the request afterwards to know how far it has sent, and goes on from there.
+// shorten drops entries from the end of a request until it fits in entriesBytes, but always keeps the first. Raft reads
+// the request afterwards to see what was sent, and continues from there.
 func shorten(req *raft.AppendEntriesRequest) {
 	size := 0
 	for i, e := range req.Entries {

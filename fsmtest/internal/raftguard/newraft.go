@@ -24,7 +24,7 @@ var (
 // Raft is a running raft with its guards.
 type Raft struct {
 	*raft.Raft
-	// Guards has ReadIndex, for linearizable reads.
+	// Guards provides ReadIndex, for linearizable reads.
 	Guards *Guards
 }
 

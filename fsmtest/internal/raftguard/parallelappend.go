@@ -10,26 +10,26 @@ import (
 	"github.com/hashicorp/raft"
 )
 
-// hashicorp/raft sends an entry when the leader has stored it, so a commit waits for two syncs in a row. A leader may
-// write while it sends (Ongaro §10.2.1), but raft counts the leader as soon as StoreLogs returns. So two things wait
-// for the leader's write here:
+// hashicorp/raft replicates an entry only after the leader has stored it, so a commit waits for two syncs in sequence.
+// A leader may write and replicate in parallel (Ongaro §10.2.1), but raft counts the leader's copy as soon as StoreLogs
+// returns. Two things therefore wait for the leader's write:
 //
-//   - Each follower's answer to these entries. Raft cannot commit without one, so it never counts a copy that is not on
-//     disk.
-//   - Every other write. A leader stores a newer term before it follows or votes, so it never vouches for a copy that
+//   - Each follower's response to these entries. Raft cannot commit without one, so it never counts a copy that is not
+//     on disk.
+//   - Every other write. A leader stores a newer term before it follows or votes, so it never acknowledges a copy that
 //     is not on disk.
 
-// ownWrite is a leader's write that raft believes to have ended.
+// ownWrite is a leader's background log write, which raft already considers complete.
 type ownWrite struct {
 	first uint64
 	done  chan struct{}
 	err   error // set before done is closed
 }
 
-// ahead knows the newest ownWrite. All before it have succeeded.
+// ahead tracks the newest ownWrite. All earlier ones have succeeded.
 type ahead struct{ newest atomic.Pointer[ownWrite] }
 
-// wait returns when the disk has all that raft believes it has, or has failed.
+// wait waits for the background write, if any, and returns its error.
 func (a *ahead) wait() error {
 	w := a.newest.Load()
 	if w == nil {
@@ -39,8 +39,8 @@ func (a *ahead) wait() error {
 	return w.err
 }
 
-// stored waits until the entries of a request are on this replica's disk. False says that they never will be, or that
-// quit was closed.
+// stored waits until the entries of a request are on this replica's disk. It returns false if the write failed or quit
+// was closed.
 func (a *ahead) stored(req *raft.AppendEntriesRequest, quit <-chan struct{}) bool {
 	w := a.newest.Load()
 	if w == nil || len(req.Entries) == 0 || req.Entries[len(req.Entries)-1].Index < w.first {
@@ -54,12 +54,12 @@ func (a *ahead) stored(req *raft.AppendEntriesRequest, quit <-chan struct{}) boo
 	}
 }
 
-// parallelLog lies under raft's cache, which serves the entries that are being written. A write that fails has ended
-// the replica (guardedLog).
+// parallelLog writes a leader's entries in the background. The cache above it serves them meanwhile. A failed write
+// fences the replica (guardedLog).
 type parallelLog struct {
 	under raft.LogStore
 	*ahead
-	// may says whether raft may go on before these entries are stored.
+	// may reports whether StoreLogs may return before these entries are stored.
 	may func([]*raft.Log) bool
 }
 
@@ -88,7 +88,7 @@ func (l *parallelLog) FirstIndex() (uint64, error) { return l.under.FirstIndex()
 
 // LastIndex implements raft.LogStore.
 func (l *parallelLog) LastIndex() (uint64, error) {
-	_ = l.wait() // what is there can be read
+	_ = l.wait() // the log is readable even after a failed write
 	return l.under.LastIndex()
 }
 
@@ -108,7 +108,7 @@ func (l *parallelLog) DeleteRange(low, high uint64) error {
 	return l.under.DeleteRange(low, high)
 }
 
-// parallelStable stores a term only behind the leader's write.
+// parallelStable waits for the leader's background log write before it stores a term.
 type parallelStable struct {
 	raft.StableStore
 	*ahead
@@ -122,7 +122,8 @@ func (s parallelStable) SetUint64(key []byte, value uint64) error {
 	return s.StableStore.SetUint64(key, value)
 }
 
-// maySendAhead is true for the commands of a leader that cannot commit without a follower. Raft's own goroutine asks.
+// maySendAhead reports whether entries are commands of a leader that cannot commit without a follower. It runs on
+// raft's main goroutine.
 func (g *Guards) maySendAhead(entries []*raft.Log) bool {
 	if g.cfg.SendAhead == nil || !g.cfg.SendAhead() {
 		return false

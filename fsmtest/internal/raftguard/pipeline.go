@@ -19,9 +19,9 @@ func (t *transport) AppendEntriesPipeline(id raft.ServerID, target raft.ServerAd
 	return drain(under, t.stall, t.ahead), nil
 }
 
-// drainedPipeline takes answers from a pipeline whether raft wants them or not. Raft stops listening at the first
-// answer that is no success, but may still send; a pipeline with two requests on their way then waits for its listener,
-// raft's sender for the pipeline, and the follower is sent nothing more until the leader steps down.
+// drainedPipeline keeps reading a pipeline's responses even if raft does not. Raft stops reading at the first
+// unsuccessful response, but may keep sending. With two requests in flight, the pipeline then blocks on its consumer
+// and raft's sender blocks on the pipeline, so the follower gets nothing more until the leader steps down.
 type drainedPipeline struct {
 	raft.AppendPipeline
 	stall *stall

@@ -13,11 +13,11 @@ import (
 	"github.com/hashicorp/raft"
 )
 
-// raft.VerifyLeader asks every follower, though a majority is enough. A poll repeats raft's newest heartbeat to the
-// quickest followers alone. A network may repeat any message, so this does no harm. The answers count as all contacts
-// do; if they are late, raft is asked after all.
+// raft.VerifyLeader contacts every follower, though a majority is enough. A poll resends raft's newest heartbeat to
+// only the fastest followers. That is safe, since the network may duplicate any message. The responses are recorded in
+// contacts like any others; if they are late, the read falls back to VerifyLeader.
 
-// A follower is waited for pollSlack longer than twice its last answer took, and maxPoll at most.
+// A poll waits for twice a follower's last response time plus pollSlack, and at most maxPoll.
 const (
 	pollSlack = 3 * time.Millisecond
 	maxPoll   = 250 * time.Millisecond
@@ -30,8 +30,8 @@ type echo struct {
 	took    time.Duration
 }
 
-// echoes are the newest ones, by follower. A poll takes those that it repeats, so a silent follower is not polled a
-// second time.
+// echoes holds the newest echo of each follower. A poll removes those that it resends, so an unresponsive follower is
+// not polled twice.
 type echoes struct {
 	mu   sync.Mutex
 	last map[raft.ServerID]echo
@@ -50,8 +50,8 @@ func (e *echoes) note(answered echo) {
 	e.last[answered.to.ID] = answered
 }
 
-// take returns the quickest followers of a term that make a majority with their leader, the slowest last; nil if there
-// are too few.
+// take removes and returns the echoes of the fastest followers in term that form a majority with the leader, slowest
+// last. It returns nil if there are too few.
 func (e *echoes) take(term uint64, members []raft.Server) []echo {
 	e.mu.Lock()
 	defer e.mu.Unlock()
@@ -72,7 +72,8 @@ func (e *echoes) take(term uint64, members []raft.Server) []echo {
 	return found[:needed]
 }
 
-// poll returns when the quickest followers have answered, or are late. Its goroutines end with their requests.
+// poll resends heartbeats to the fastest followers, and waits until they respond or time out. Each of its goroutines
+// exits when its request completes.
 func (t *transport) poll(term uint64, members []raft.Server) {
 	asked := t.contacts.echoes.take(term, members)
 	if len(asked) == 0 {

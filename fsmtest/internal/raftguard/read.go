@@ -14,7 +14,7 @@ import (
 	"github.com/hashicorp/raft"
 )
 
-// verifier is the part of raft that proves leadership, and what is known of who follows it.
+// verifier is the part of raft, and of the contact records, that is needed to confirm leadership.
 type verifier interface {
 	State() raft.RaftState
 	CurrentTerm() uint64
@@ -24,18 +24,18 @@ type verifier interface {
 	followedSince(term uint64, start time.Time) bool
 }
 
-// reads gives the log index up to which a state machine must have applied for a linearizable read: the commit index
-// when the read came, proved by a majority to be the leader's (Ongaro §6.4, read index).
+// reads computes the log index that the state machine must apply before a linearizable read: the commit index when the
+// read arrived, once a majority has confirmed the leader (Ongaro §6.4, read index).
 type reads struct {
 	raft verifier
 	log  raft.LogStore
-	// poll asks a majority more cheaply than raft does; nil for no such way.
+	// poll, if not nil, contacts a majority more cheaply than raft.VerifyLeader.
 	poll func(term uint64)
 	// commandsOnly reports that configuration entries do not reach the state machine.
 	commandsOnly bool
 
-	// mu is held during a proof. It guards term, the newest one in which an entry of this leader is known to be
-	// committed.
+	// mu is held while leadership is confirmed. It guards term, the newest term in which an entry of this leader is
+	// known to be committed.
 	mu   sync.Mutex
 	term uint64
 }
@@ -74,10 +74,9 @@ func (r *reads) beginTerm(ctx context.Context) error {
 	return nil
 }
 
-// verify makes sure that this was the leader of its term at a time after start. Raft counts answers to what it had sent
-// before then, too: those that gave them may have elected another leader since, and it may have committed more, if
-// their way back is slow. This replica may have voted for another one itself, and lead again: its term is looked at
-// last.
+// verify confirms that this replica was the leader of its term at some time after start. Raft also counts responses to
+// earlier requests; if those were delayed, their senders may since have elected another leader, which may have
+// committed more. The term is checked last, because this replica may itself have voted for another and been re-elected.
 func (r *reads) verify(ctx context.Context, start time.Time) error {
 	if r.poll != nil {
 		r.poll(r.term)
@@ -104,7 +103,8 @@ func (r *reads) verify(ctx context.Context, start time.Time) error {
 	}
 }
 
-// applicable finds the newest entry up to index that reaches the state machine. Raft keeps its own entries to itself.
+// applicable returns the newest index, up to index, whose entry reaches the state machine. Raft does not pass on its
+// internal entries.
 func (r *reads) applicable(index uint64) (uint64, error) {
 	for ; index > 0; index-- {
 		var entry raft.Log
@@ -131,7 +131,7 @@ func takesConfigurations(machine raft.FSM) bool {
 	return false
 }
 
-// leadership is raft, and who follows it.
+// leadership implements verifier with raft and the contact records.
 type leadership struct {
 	*raft.Raft
 	self     raft.ServerID

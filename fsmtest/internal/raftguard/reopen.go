@@ -22,12 +22,12 @@ type ReopenError struct {
 
 func (e *ReopenError) Error() string { return e.Why }
 
-// conflict ends a replica whose entry is not the last one of a snapshot that a leader sent.
+// conflict returns the error for a log entry whose term differs from that of a leader's snapshot at the same index.
 func conflict(index, term uint64) *ReopenError {
 	return &ReopenError{Why: fmt.Sprintf("log entry %d is not of term %d as the leader's checkpoint says", index, term), Index: index, Term: term}
 }
 
-// cutAfter deletes the entries that a replica has ended for, if the conflict is still there.
+// cutAfter truncates the log if reason is a ReopenError for a conflict that still exists.
 func cutAfter(reason error, log raft.LogStore) error {
 	var e *ReopenError
 	if !errors.As(reason, &e) || e.Index == 0 {
@@ -52,7 +52,8 @@ func cutAfter(reason error, log raft.LogStore) error {
 type gapError struct {
 	first uint64 // of the log, 0 if it is empty
 	at    uint64 // index of the newest readable snapshot, 0 for none
-	// acknowledged is the index of a snapshot that a leader was told is here; 0 when log and snapshots reach that far.
+	// acknowledged is the index of a snapshot that was acknowledged to a leader, or 0 if the log and snapshots reach
+	// it.
 	acknowledged uint64
 }
 

@@ -13,8 +13,8 @@ import (
 	"github.com/hashicorp/raft"
 )
 
-// joinEvery is how often a leader that is joining looks whether an entry of its own term is committed: its first one
-// is, soon after its election, in a cluster that has just begun.
+// joinEvery is how often a joining leader checks whether an entry of its term is committed. In a new cluster, that
+// happens soon after the election.
 const joinEvery = 20 * time.Millisecond
 
 // roleWatcher logs changes of this node's role and leader. It also ends the joining state of a leader, which receives

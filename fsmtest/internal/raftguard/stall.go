@@ -11,30 +11,29 @@ import (
 	"time"
 )
 
-// stallTimeouts is for how many election time-outs a write of the log may take before the replica no longer says that
-// it leads.
+// stallTimeouts is how many election timeouts a log write may take before a leader stops sending to its followers.
 const stallTimeouts = 3
 
-// errStalled is what raft gets in place of a request that would keep the others from an election.
+// errStalled is returned to raft instead of sending a request that would keep followers from starting an election.
 var errStalled = errors.New("this replica's disk has not written the log for too long: it does not say that it leads")
 
 // stall silences a leader whose disk hangs. In hashicorp/raft 1.7.3 heartbeats continue during a log write, so no other
 // leader is elected and the cluster makes no progress. When the disk recovers, the replica follows the new leader.
 type stall struct {
 	logger *slog.Logger
-	// limit is how long a write may take, 0 before raft is started. began is when the write under way began, in
-	// nanoseconds; 0 if there is none.
+	// limit is how long a write may take, or 0 before raft has started. began is the start of the current write in Unix
+	// nanoseconds, or 0 if there is none.
 	limit, began atomic.Int64
-	told         atomic.Int64 // the write of which the log has been told
+	told         atomic.Int64 // start time of the last write that was logged as stalled
 }
 
-// writing notes that the log is being written, until its result is called. One goroutine writes at a time.
+// writing records the start of a log write; call the result when the write ends. Writes must not overlap.
 func (s *stall) writing() (ended func()) {
 	s.began.Store(time.Now().UnixNano())
 	return func() { s.began.Store(0) }
 }
 
-// err is errStalled while a write takes too long.
+// err returns errStalled if the current write has exceeded the limit.
 func (s *stall) err() error {
 	began, limit := s.began.Load(), s.limit.Load()
 	if began == 0 || limit == 0 || time.Now().UnixNano()-began < limit {

@@ -12,7 +12,7 @@ import (
 	"github.com/hashicorp/raft"
 )
 
-// openLog makes the log fit the newest snapshot and puts guard and cache above it.
+// openLog reconciles the log with the newest snapshot, and wraps it in the guard and the cache.
 func (g *Guards) openLog() error {
 	logs := g.cfg.Logs
 	if err := adoptChecked(logs, g.cfg.Stable); err != nil {
@@ -33,7 +33,7 @@ func (g *Guards) openLog() error {
 	if err != nil {
 		return err
 	}
-	// A snapshot of the first term may be what a cluster was begun with.
+	// A snapshot of term 1 may be the cluster's initial state.
 	if err := initStable(g.stable, last > 0 || len(metas) > 0 && metas[0].Term > 1); err != nil {
 		return err
 	}
@@ -51,14 +51,13 @@ func (g *Guards) openLog() error {
 	if deleted != "" {
 		g.cfg.Logger.Warn("log was cut to fit the newest checkpoint", "index", metas[0].Index, "deleted", deleted)
 	}
-	// What was not there to begin with is not there either after the log was made to fit: then the log begins behind
-	// it.
+	// base is used only if the reconciled log lacks the snapshot's entry, in which case the log begins after it.
 	g.disk.base.Store(&logBase{metas[0].Index, metas[0].Term})
 	return nil
 }
 
-// reachesInstalled refuses what ends before a snapshot that was acknowledged: to go on from an older one would be to
-// forget.
+// reachesInstalled returns an error if the log and the snapshots end before an acknowledged snapshot. Starting from an
+// older one would lose acknowledged data.
 func (g *Guards) reachesInstalled(metas []*raft.SnapshotMeta, last uint64) error {
 	installed, err := g.stable.GetUint64(installedKey)
 	if err != nil {
@@ -74,8 +73,8 @@ func (g *Guards) reachesInstalled(metas []*raft.SnapshotMeta, last uint64) error
 	return nil
 }
 
-// keepFrom implements guardedLog.keepFrom: the log reaches back to the oldest snapshot kept, so that each of them is
-// one to fall back to, or to the one that a leader sent.
+// keepFrom implements guardedLog.keepFrom. The log is kept back to the oldest retained snapshot, so that each can serve
+// as a fallback, or to the snapshot received from a leader.
 func (g *Guards) keepFrom() (keep, newest uint64, err error) {
 	metas, err := g.cfg.Snapshots.List()
 	if err != nil || len(metas) == 0 {
@@ -89,8 +88,8 @@ func (g *Guards) keepFrom() (keep, newest uint64, err error) {
 	return keep, metas[0].Index, nil
 }
 
-// retention tells a store that retains one snapshot from a store that has only one so far. The whole log is the
-// fallback for a first snapshot, so it is not compacted then.
+// retention distinguishes a store that retains only one snapshot from one that has only one so far. The whole log is
+// the fallback for a first snapshot, so it is not compacted then.
 type retention struct {
 	first   atomic.Uint64 // index of the newest snapshot in the first list
 	several atomic.Bool
@@ -124,8 +123,8 @@ func (g *Guards) installed(index, term uint64) error {
 	return err
 }
 
-// startSnapshots is what raft sees of the snapshots while it starts: the newest, and those that the log joins on to.
-// From any other the replica would go on without the entries between.
+// startSnapshots limits the snapshots that raft sees during startup to the newest and those that the log continues
+// without a gap. Restoring any other would skip entries.
 type startSnapshots struct {
 	raft.SnapshotStore
 	first, last uint64 // of the log

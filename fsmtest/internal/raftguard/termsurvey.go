@@ -14,7 +14,7 @@ import (
 	"github.com/hashicorp/raft"
 )
 
-// surveyShare is the part of an election timeout between two questions to one voter.
+// surveyShare is the number of requests to one voter per election timeout.
 const surveyShare = 4
 
 // termSurvey asks the other voters for their terms. The question is a pre-vote request for term 0, which raft refuses

@@ -27,14 +27,14 @@ type transport struct {
 	once   sync.Once
 	pump   sync.WaitGroup
 
-	// beats are the heartbeats that raft is to be told of.
+	// beats queues heartbeats for raft.
 	beats chan raft.RPC
 
 	contacts contacts
 	term     termGuard
 	commits  *commitGuard
 
-	// turn is held while raft is handed a request: nothing else is heard while a snapshot is installed.
+	// turn is held while raft handles a request, so no other request is delivered during a snapshot installation.
 	turn sync.Mutex
 }
 
@@ -49,7 +49,7 @@ func newTransport(cfg *Config, guard *installGuard, j *joiner) *transport {
 		closed: make(chan struct{}), stall: new(stall), ahead: new(ahead)}
 }
 
-// start begins to hear what others send. It is called before raft is started.
+// start begins to receive requests. It is called before raft is started.
 func (t *transport) start() { t.pump.Go(t.listen) }
 
 // Consumer implements raft.Transport.
@@ -63,10 +63,10 @@ func (t *transport) Close() error {
 	return err
 }
 
-// silence cuts every connection without blocking. It may be called from any goroutine of raft.
+// silence closes every connection without blocking. Any of raft's goroutines may call it.
 func (t *transport) silence() {
 	t.once.Do(func() { close(t.closed) })
-	_ = t.Transport.Close() // what it could say, Close says again
+	_ = t.Transport.Close() // Close reports any error
 }
 
 func (t *transport) listen() {
@@ -82,7 +82,7 @@ func (t *transport) listen() {
 	}
 }
 
-// hear lets the guard and the joiner look at a request on its way to raft.
+// hear passes an incoming request through the install guard and the joiner to raft.
 func (t *transport) hear(rpc raft.RPC) {
 	switch req := rpc.Command.(type) {
 	case *raft.InstallSnapshotRequest:
@@ -134,7 +134,7 @@ func (t *transport) hearAppend(rpc raft.RPC, req *raft.AppendEntriesRequest) {
 	}
 }
 
-// hearVote deals with a candidate, and notes what a joining replica has answered.
+// hearVote handles a vote request, and records the vote of a joining replica.
 func (t *transport) hearVote(rpc raft.RPC, req *raft.RequestVoteRequest) {
 	t.turn.Lock()
 	defer t.turn.Unlock()
@@ -170,7 +170,7 @@ func (t *transport) unfollow() {
 	t.ask(raft.RPC{Command: &raft.AppendEntriesRequest{RPCHeader: rpcHeader(), Term: r.CurrentTerm()}})
 }
 
-// hand gives a request to raft; false means that the transport is closed.
+// hand delivers a request to raft. It returns false if the transport is closed.
 func (t *transport) hand(rpc raft.RPC) bool {
 	select {
 	case t.heard <- rpc:
@@ -180,10 +180,10 @@ func (t *transport) hand(rpc raft.RPC) bool {
 	}
 }
 
-// errWholeSnapshot answers a peer that sends a checkpoint as hashicorp/raft by itself does.
+// errWholeSnapshot is returned to a peer that sends a checkpoint over raft's transport despite Config.SnapshotsBeside.
 var errWholeSnapshot = errors.New("checkpoints are sent on a connection of their own: is the sender of another version?")
 
-// hearInstall deals with a checkpoint that comes with raft's messages.
+// hearInstall handles a checkpoint that arrives over raft's transport.
 func (t *transport) hearInstall(rpc raft.RPC, req *raft.InstallSnapshotRequest) {
 	decided, response, err := t.cfg.SnapshotsBeside, &raft.InstallSnapshotResponse{}, errWholeSnapshot
 	if !decided {
@@ -194,15 +194,15 @@ func (t *transport) hearInstall(rpc raft.RPC, req *raft.InstallSnapshotRequest) 
 		return
 	}
 	answer, ok := t.install(rpc, req)
-	if errors.Is(answer.Error, raft.ErrUnsupportedProtocol) { // the only refusal before which raft does not read the stream
+	if errors.Is(answer.Error, raft.ErrUnsupportedProtocol) { // the only error for which raft leaves the stream unread
 		t.refuse(rpc, answer)
 	} else if ok {
 		rpc.RespChan <- answer
 	}
 }
 
-// refuse answers when it has read the checkpoint's stream to its end, since the next request stands behind that. It
-// does not wait.
+// refuse drains the checkpoint's stream in the background and then responds. The stream must be drained because the
+// next request follows it on the connection.
 func (t *transport) refuse(rpc raft.RPC, answer raft.RPCResponse) {
 	t.pump.Go(func() {
 		if _, broken := io.Copy(io.Discard, rpc.Reader); answer.Error == nil {
@@ -212,8 +212,8 @@ func (t *transport) refuse(rpc raft.RPC, answer raft.RPCResponse) {
 	})
 }
 
-// install hands a checkpoint to raft, under the guard's eyes, and waits for the end: raft hears nothing else meanwhile
-// anyway. False means that the transport is closed.
+// install passes a checkpoint to raft through the install guard, and waits for the result; raft handles no other
+// request meanwhile anyway. It returns false if the transport is closed.
 func (t *transport) install(rpc raft.RPC, req *raft.InstallSnapshotRequest) (raft.RPCResponse, bool) {
 	t.turn.Lock()
 	defer t.turn.Unlock()
@@ -230,7 +230,7 @@ func (t *transport) install(rpc raft.RPC, req *raft.InstallSnapshotRequest) (raf
 	return t.guard.installed(answer, req), true
 }
 
-// RequestVote implements raft.Transport. A replica that is joining does not ask.
+// RequestVote implements raft.Transport. It sends nothing if the replica is joining and may not campaign.
 func (t *transport) RequestVote(id raft.ServerID, target raft.ServerAddress, req *raft.RequestVoteRequest, resp *raft.RequestVoteResponse) error {
 	if !t.joiner.stands(req.LastLogIndex) {
 		*resp = raft.RequestVoteResponse{RPCHeader: rpcHeader(), Term: req.Term}
@@ -245,7 +245,7 @@ func (t *transport) RequestVote(id raft.ServerID, target raft.ServerAddress, req
 	return err
 }
 
-// RequestPreVote implements raft.WithPreVote. A replica that is joining does not ask.
+// RequestPreVote implements raft.WithPreVote. It sends nothing if the replica is joining and may not campaign.
 func (t *transport) RequestPreVote(id raft.ServerID, target raft.ServerAddress, req *raft.RequestPreVoteRequest, resp *raft.RequestPreVoteResponse) error {
 	if !t.joiner.stands(req.LastLogIndex) {
 		*resp = raft.RequestPreVoteResponse{RPCHeader: rpcHeader(), Term: req.Term}
@@ -254,7 +254,7 @@ func (t *transport) RequestPreVote(id raft.ServerID, target raft.ServerAddress, 
 	return t.Transport.RequestPreVote(id, target, req, resp)
 }
 
-// ask hands a request to raft and waits for the answer, which does not go to the sender yet; false means that the
+// ask delivers a request to raft and returns the response, without forwarding it to the sender. It returns false if the
 // transport is closed.
 func (t *transport) ask(rpc raft.RPC) (raft.RPCResponse, bool) {
 	done := make(chan raft.RPCResponse, 1)
@@ -270,7 +270,7 @@ func (t *transport) ask(rpc raft.RPC) (raft.RPCResponse, bool) {
 	}
 }
 
-// telling lets the answer to a candidate tell what Config.Tell says.
+// telling wraps a candidate's request so that Config.Tell can modify the header of the response.
 func (t *transport) telling(rpc raft.RPC) raft.RPC {
 	asker, answered := rpc.RespChan, make(chan raft.RPCResponse, 1)
 	rpc.RespChan = answered
