@@ -128,7 +128,8 @@ func (s clusterStatus) rescue(member *node.StatusReport) []string {
 	}
 	if len(silent) > 0 && len(lines) > 0 {
 		lines = slices.Insert(lines, 0, fmt.Sprintf(
-			"%s may have more data than those that answer: look there before you go on.", strings.Join(silent, ", ")))
+			"%s may have more data, or complete a majority: start them, or look at their folders, first.",
+			strings.Join(silent, ", ")))
 	}
 	return lines
 }

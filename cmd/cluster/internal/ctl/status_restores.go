@@ -139,13 +139,24 @@ func Further(c *cobra.Command, client *node.Client, x *node.StatusReport) iter.S
 	end := func(x *node.StatusReport) node.FolderReport {
 		return node.FolderReport{Term: x.Raft.LastTerm, Index: x.Raft.Last}
 	}
+	return peers(c, client, x, func(y *node.StatusReport) bool { return sameCluster(x, y) &&
+		end(y).Compare(end(x)) > 0 })
+}
+
+// Foreign yields the address and the name of each peer of x that belongs to another cluster, such as a restored one.
+func Foreign(c *cobra.Command, client *node.Client, x *node.StatusReport) iter.Seq2[string, string] {
+	return peers(c, client, x, func(y *node.StatusReport) bool { return !sameCluster(x, y) })
+}
+
+// peers yields the address and the name of each running peer of x whose status matches.
+func peers(c *cobra.Command, client *node.Client, x *node.StatusReport,
+	match func(*node.StatusReport) bool) iter.Seq2[string, string] {
 	return func(yield func(string, string) bool) {
 		for _, p := range x.Peers {
 			ctx, cancel := context.WithTimeout(c.Context(), silentAfter/2)
 			y, err := client.Status(ctx, p.HTTP)
 			cancel()
-			if err == nil && y.Node != x.Node && sameCluster(x, &y) && end(&y).Compare(end(x)) > 0 &&
-				!yield(p.HTTP, y.Node) {
+			if err == nil && y.Node != x.Node && match(&y) && !yield(p.HTTP, y.Node) {
 				return
 			}
 		}

@@ -95,7 +95,7 @@ func TestStatusSaysWhatIsWrong(t *testing.T) {
 				"\n  cluster import '/my data/n1' --data '/my data/n1-rescued' --cluster-id demo --id n1 --member n2 --member n3\n",
 				"\n  cluster import '/my data/n1' --data '/my data/n3-rescued' --cluster-id demo --id n3 --member n1 --member n2\n"}},
 		{"a majority lost its disks, and one is silent", clusterStatus{whole, joining, {Address: "n3:80", ID: "n3", Error: "refused"}}, cli.ExitUndecided,
-			[]string{"n3 may have more data than those that answer: look there before you go on.\nThe most is in"}},
+			[]string{"n3 may have more data, or complete a majority: start them, or look at their folders, first.\nThe most is in"}},
 		{"what was set aside goes further", clusterStatus{whole, behind, further}, cli.ExitUndecided, []string{
 			"\n  cluster import /data/n3/set-aside/1 --data '/my data/n1-rescued' --cluster-id demo --id n1 --member n2 --member n3\n"}},
 		{"one starts", clusterStatus{joining, starting}, cli.ExitUndecided, []string{"follower (joining)", "go on with the most that is left.\n"}},

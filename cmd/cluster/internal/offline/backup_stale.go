@@ -94,10 +94,14 @@ func (b *backup) extend(source *staleSource, e replay.Extension, after uint64) e
 	return err
 }
 
-// warnOfFurther names the replicas of the cluster whose log goes further than that of the source.
+// warnOfFurther names the peers that hold writes which the source lacks.
 func (b *backup) warnOfFurther(source *staleSource) {
 	for address, id := range ctl.Further(b.c, b.client, &source.StatusReport) {
 		b.warnf("the log of %s goes further than that of %s. Back it up with: %s",
+			id, source.Node, b.withLogCommand(&staleSource{address: address}))
+	}
+	for address, id := range ctl.Foreign(b.c, b.client, &source.StatusReport) {
+		b.warnf("%s belongs to another cluster than %s, and the backup has none of its writes. Back it up with: %s",
 			id, source.Node, b.withLogCommand(&staleSource{address: address}))
 	}
 }

@@ -130,7 +130,7 @@ func (s *site) heal() {
 		if o.code == cli.ExitBad && !s.rolledBack || looks > 40 {
 			s.t.Fatalf("the cluster does not recover:\n%s", o.stdout)
 		}
-		reported = reported || o.code == cli.ExitBad
+		reported = reported || o.code == cli.ExitBad && adviceLost.MatchString(o.stdout)
 		s.follow(o.stdout, looks%patience == 0)
 		time.Sleep(time.Second)
 	}
