@@ -12,7 +12,8 @@ import (
 
 // Event returns the Returned event of a call that has a result. The caller sets Op.
 func Event(class history.Class, r *node.Response) history.Event {
-	e := history.Event{Kind: history.Returned, Outcome: history.OK, Text: history.AnswerText(r.Status.String(), r.Text), Round: r.Round, Index: r.Index}
+	e := history.Event{Kind: history.Returned, Outcome: history.OK, Text: history.AnswerText(r.Status.String(), r.Text),
+		Round: r.Round, Index: r.Index}
 	if root, err := pagetrie.ParseHash(r.Root); err == nil {
 		e.Root = root
 	}

@@ -60,7 +60,8 @@ func Start(c Config) (*Process, error) {
 		return nil, errors.Join(fmt.Errorf("start %s: %w", c.Program, err), log.Close())
 	}
 	p := &Process{Input: input, done: make(chan struct{}), output: &output{log: log}}
-	cmd := &exec.Cmd{Path: path, Args: c.Args, Stdin: stdin, Stdout: p.output, Stderr: p.output, ExtraFiles: c.Extra, WaitDelay: outputDelay,
+	cmd := &exec.Cmd{Path: path, Args: c.Args, Stdin: stdin, Stdout: p.output, Stderr: p.output, ExtraFiles: c.Extra,
+		WaitDelay: outputDelay,
 		// Its own process group: a Ctrl-C on the terminal is for this process to handle, not for the replicas.
 		SysProcAttr: &syscall.SysProcAttr{Setpgid: true, Pdeathsig: syscall.SIGKILL}}
 	started := make(chan error, 1)

@@ -43,7 +43,8 @@ func (c *Counts) add(seen, skipped uint64, sign int) {
 
 // Counts summarises the reports of the rounds up to last. The caller owns the result.
 func (l *Ledger[Note]) Counts(last uint64) Counts {
-	c := Counts{Rounds: l.counts.Rounds, Witnessed: slices.Clone(l.counts.Witnessed), Replicas: slices.Clone(l.counts.Replicas)}
+	c := Counts{Rounds: l.counts.Rounds, Witnessed: slices.Clone(l.counts.Witnessed),
+		Replicas: slices.Clone(l.counts.Replicas)}
 	for round := l.newest; round > max(last, l.cfg.From) && round >= l.oldest(); round-- {
 		r := l.At(round)
 		c.add(r.seen, r.skipped, -1)

@@ -1,4 +1,5 @@
-// Package ledger compares the roots that replicas report, round by round. The checkers, the observer of a cluster and the drills all use it.
+// Package ledger compares the roots that replicas report, round by round. The checkers, the observer of a cluster and
+// the drills all use it.
 //
 // It uses no network, clock or goroutine. A missing report never counts as agreement: a round is compared only after
 // two replicas have reported it.

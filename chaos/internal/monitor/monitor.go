@@ -98,7 +98,9 @@ func (m *Monitor) Observe(q fsm.Query, r fsm.Result) {
 func (m *Monitor) open(atRest bool) []*tracked {
 	m.mu.Lock()
 	defer m.mu.Unlock()
-	return slices.DeleteFunc(slices.Clone(m.properties), func(p *tracked) bool { return p.failed || p.atRest != atRest })
+	return slices.DeleteFunc(slices.Clone(m.properties), func(p *tracked) bool {
+		return p.failed || p.atRest != atRest
+	})
 }
 
 // note counts the answer of a property, and records its first failure.

@@ -110,7 +110,8 @@ func (s *Survey) move(m Member, to Place) (Member, error) {
 		return m, nil
 	}
 	for _, id := range s.Names() {
-		if p := places[id]; id != m.ID && (p.Raft == to.Raft || p.HTTP == to.HTTP || p.Raft == to.HTTP || p.HTTP == to.Raft) {
+		if p := places[id]; id != m.ID && (p.Raft == to.Raft || p.HTTP == to.HTTP || p.Raft == to.HTTP ||
+			p.HTTP == to.Raft) {
 			return m, fmt.Errorf("%s is at %s: give %s addresses of its own", id, p, m.ID)
 		}
 	}

@@ -45,7 +45,8 @@ type Member struct {
 
 // fields returns the fields that Address encodes, by query key.
 func (m *Member) fields() map[string]*string {
-	return map[string]*string{"raft": &m.Raft, "http": &m.HTTP, "intent": (*string)(&m.Intent), "replaces": &m.Replaces, "not-life": &m.NotLife}
+	return map[string]*string{"raft": &m.Raft, "http": &m.HTTP, "intent": (*string)(&m.Intent), "replaces": &m.Replaces,
+		"not-life": &m.NotLife}
 }
 
 // Address encodes the member as Raft stores it in the log and in checkpoints: its ID, followed by its non-empty fields

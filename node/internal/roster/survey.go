@@ -16,7 +16,8 @@ type Standing struct {
 	Life    string `json:"life"`
 	Leads   bool   `json:"leads"`
 	Joining bool   `json:"joining"`
-	// Committed is the newest log entry that the replica holds and knows to be committed. Applied is the newest that its state machine has finished.
+	// Committed is the newest log entry that the replica holds and knows to be committed. Applied is the newest that
+	// its state machine has finished.
 	Committed uint64 `json:"committed"`
 	Applied   uint64 `json:"applied"`
 	// Unled is how long the replica has not heard from a leader.
@@ -64,7 +65,8 @@ func (s *Survey) majority(voters []string, applied uint64) (fit []string, err er
 		}
 	}
 	if len(fit) <= len(voters)/2 {
-		return nil, fmt.Errorf("the voters %s would have no majority: %s", strings.Join(voters, ", "), strings.Join(reasons, "; "))
+		return nil, fmt.Errorf("the voters %s would have no majority: %s", strings.Join(voters, ", "),
+			strings.Join(reasons, "; "))
 	}
 	return fit, nil
 }

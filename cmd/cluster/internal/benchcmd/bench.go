@@ -23,7 +23,8 @@ func NewBenchCommand() *cobra.Command {
 			return cli.UsageError(c, fmt.Errorf("say what to measure: memory, checkpoint, chaos or rounds"))
 		},
 	}
-	c.AddCommand(newBenchMemoryCommand(), newBenchCheckpointCommand(), chaoscmd.NewBenchChaosCommand(), newBenchRoundsCommand(), newBareReplicaCommand())
+	c.AddCommand(newBenchMemoryCommand(), newBenchCheckpointCommand(), chaoscmd.NewBenchChaosCommand(),
+		newBenchRoundsCommand(), newBareReplicaCommand())
 	for _, measurement := range c.Commands() {
 		measurement.RunE = interruptibly(measurement.RunE)
 	}

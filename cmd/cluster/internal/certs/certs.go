@@ -35,11 +35,13 @@ included. A running replica reloads changed files within two seconds.`,
 	}
 	c.AddCommand(
 		issuingCommand(&cobra.Command{Use: "init DIR ID[=HOST,…]…", Args: cli.Arguments(2, math.MaxInt),
-			Short: "Create a CA, a certificate for each replica, and a token for each role"}, access.Create, (*issue).first),
+			Short: "Create a CA, a certificate for each replica, and a token for each role"}, access.Create,
+			(*issue).first),
 		issuingCommand(&cobra.Command{Use: "add DIR ID[=HOST,…]…", Args: cli.Arguments(2, math.MaxInt),
 			Short: "Create the certificate of a new replica"}, access.Open, (*issue).add),
 		issuingCommand(&cobra.Command{Use: "renew DIR [ID[=HOST,…]]…", Args: cli.Arguments(1, math.MaxInt),
-			Short: "Renew the keys and certificates of the named replicas (default: all)"}, access.Open, (*issue).renew),
+			Short: "Renew the keys and certificates of the named replicas (default: all)"}, access.Open,
+			(*issue).renew),
 		newCertsListCommand())
 	return c
 }
@@ -56,7 +58,8 @@ type issue struct {
 
 // issuingCommand adds the flags and RunE of a command that issues certificates. prepare validates and completes the
 // list of wanted members.
-func issuingCommand(c *cobra.Command, open func(string) (*access.Authority, error), prepare func(*issue) error) *cobra.Command {
+func issuingCommand(c *cobra.Command, open func(string) (*access.Authority, error),
+	prepare func(*issue) error) *cobra.Command {
 	const day = 24 * time.Hour
 	days := c.Flags().Int("days", 365, "how long the certificates are valid")
 	asJSON := c.Flags().Bool("json", false, "print JSON")
@@ -108,7 +111,8 @@ const startAdvice = "Copy each folder to its replica's machine, and start the re
 func (i *issue) first() error {
 	read, readErr := i.AddToken("read", access.Read)
 	write, writeErr := i.AddToken("write", access.Write)
-	i.advice = fmt.Sprintf("%s\nClients need --ca %s, and --token-file %s or %s.", startAdvice, filepath.Join(i.dir, access.AuthorityFile), write, read)
+	i.advice = fmt.Sprintf("%s\nClients need --ca %s, and --token-file %s or %s.", startAdvice,
+		filepath.Join(i.dir, access.AuthorityFile), write, read)
 	return errors.Join(readErr, writeErr)
 }
 
@@ -187,12 +191,14 @@ func newCertsListCommand() *cobra.Command {
 				return err
 			}
 			if *asJSON {
-				return cli.PrintJSON(c, map[string]any{"authority_expires": a.Expires(), "replicas": members, "tokens": tokens})
+				return cli.PrintJSON(c, map[string]any{"authority_expires": a.Expires(), "replicas": members,
+					"tokens": tokens})
 			}
 			t := tabwriter.NewWriter(c.OutOrStdout(), 0, 0, 2, ' ', 0)
 			fmt.Fprintf(t, "CERTIFICATE\tEXPIRES\tHOSTS\n(authority)\t%s\t-\n", a.Expires().Format(time.DateOnly))
 			for _, m := range members {
-				fmt.Fprintf(t, "%s\t%s\t%s\n", m.ID, m.Expires.Format(time.DateOnly), cli.OrDash(strings.Join(m.Hosts, ",")))
+				fmt.Fprintf(t, "%s\t%s\t%s\n", m.ID, m.Expires.Format(time.DateOnly),
+					cli.OrDash(strings.Join(m.Hosts, ",")))
 			}
 			fmt.Fprint(t, "\nTOKEN\tROLE\n")
 			for _, token := range tokens {

@@ -30,7 +30,8 @@ replica applies a change within two seconds after you copy the list to it.`,
 }
 
 func newTokenAddCommand() *cobra.Command {
-	c := &cobra.Command{Use: "add DIR NAME --role read|write", Short: "Create a token and write it to DIR/NAME.token", Args: cli.Arguments(2, 2)}
+	c := &cobra.Command{Use: "add DIR NAME --role read|write", Short: "Create a token and write it to DIR/NAME.token",
+		Args: cli.Arguments(2, 2)}
 	role := c.Flags().String("role", "", "read or write")
 	asJSON := c.Flags().Bool("json", false, "print JSON")
 	c.RunE = func(c *cobra.Command, args []string) error {
@@ -46,7 +47,8 @@ func newTokenAddCommand() *cobra.Command {
 			if *asJSON {
 				return cli.PrintJSON(c, map[string]string{"name": args[1], "role": *role, "file": path, "list": list})
 			}
-			_, err = fmt.Fprintf(c.OutOrStdout(), "The token is in %s. Copy %s to every replica's machine.\n", path, list)
+			_, err = fmt.Fprintf(c.OutOrStdout(), "The token is in %s. Copy %s to every replica's machine.\n", path,
+				list)
 			return err
 		})
 	}
@@ -64,7 +66,8 @@ func newTokenRevokeCommand() *cobra.Command {
 		if *asJSON {
 			return cli.PrintJSON(c, map[string]string{"name": args[1], "list": list})
 		}
-		_, err := fmt.Fprintf(c.OutOrStdout(), "Copy %s to every replica's machine. A replica accepts the token until it has that file.\n", list)
+		_, err := fmt.Fprintf(c.OutOrStdout(),
+			"Copy %s to every replica's machine. A replica accepts the token until it has that file.\n", list)
 		return err
 	}
 	return c

@@ -265,7 +265,8 @@ func (o *chaosOptions) check(given []string) (first, last uint64, err error) {
 	if o.order != 0 && (o.real || o.planted || o.seeds != "" || o.rejudge != "") {
 		bad("--order is for one simulated plan: --seed or --plan")
 	}
-	errs = append(errs, o.checkShow(), o.turn.check(!o.real && !o.planted && !o.shrink && o.seeds == "" && o.rejudge == ""))
+	errs = append(errs, o.checkShow(), o.turn.check(!o.real && !o.planted && !o.shrink && o.seeds == "" &&
+		o.rejudge == ""))
 	if o.planFile != "" && (o.nodes != 0 || o.time != 0) {
 		bad("--nodes and --time are for drawn plans: %s has its own", o.planFile)
 	}

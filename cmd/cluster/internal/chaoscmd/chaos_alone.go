@@ -36,9 +36,11 @@ func (o *chaosOptions) checkAlone(given []string) error {
 	case o.rejudge != "":
 		return onlyWith(given, "rejudge", "it judges a report and runs nothing", "json", "verbose")
 	case o.planted && o.real:
-		return onlyWith(given, "planted", "it has one plan, and keeps no report", "real", "nodes", "time", "json", "verbose")
+		return onlyWith(given, "planted", "it has one plan, and keeps no report", "real", "nodes", "time", "json",
+			"verbose")
 	case o.planted:
-		return onlyWith(given, "planted", "it has plans of its own and keeps no reports", "sim", "jobs", "json", "verbose")
+		return onlyWith(given, "planted", "it has plans of its own and keeps no reports", "sim", "jobs", "json",
+			"verbose")
 	case o.jobs != 0 && o.seeds == "":
 		return fmt.Errorf("--jobs is for --seeds and --planted: runs of one plan are made one after the other")
 	}

@@ -16,7 +16,8 @@ func (o *chaosOptions) tellExact(out *chaosOutput) {
 	if o.exact = err == nil; !o.exact {
 		out.say(fmt.Sprintf("runs are not exact here, so the same seed may end in another way: %v", err))
 	} else if lacks := sim.Lacks(); len(lacks) > 0 {
-		out.say("a seed repeats here, but may be another run on a system that has what this one lacks: " + strings.Join(lacks, "; "))
+		out.say("a seed repeats here, but may be another run on a system that has what this one lacks: " +
+			strings.Join(lacks, "; "))
 	}
 }
 

@@ -125,7 +125,8 @@ func explained(name string) string {
 	if p.Blind {
 		verb = "which is kept from"
 	}
-	return fmt.Sprintf("%s, a planted bug, %s %s\n  %s\n  cluster chaos --plant %s", name, verb, strings.Join(p.Expect, " or "), p.Doc, name)
+	return fmt.Sprintf("%s, a planted bug, %s %s\n  %s\n  cluster chaos --plant %s", name, verb,
+		strings.Join(p.Expect, " or "), p.Doc, name)
 }
 
 // inShort returns a text's first clause.

@@ -77,7 +77,8 @@ func (f *chaosFound) print(w io.Writer) {
 			return cmp.Or(-cmp.Compare(part.of[a].Runs, part.of[b].Runs), cmp.Compare(a, b))
 		})
 		for _, name := range names {
-			fmt.Fprintf(w, "%-11s %-60s %4d of the runs, seed %d first\n", part.title, name, part.of[name].Runs, part.of[name].First)
+			fmt.Fprintf(w, "%-11s %-60s %4d of the runs, seed %d first\n", part.title, name, part.of[name].Runs,
+				part.of[name].First)
 		}
 	}
 	if f.again != "" {

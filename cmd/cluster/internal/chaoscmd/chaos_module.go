@@ -241,7 +241,8 @@ func parseCall(text string, modules []workload.Module, query bool) (call workloa
 	}
 	call.Canister, call.Method = m.Name, word
 	if all := slices.Concat(m.Updates, m.Queries); !slices.Contains(all, word) {
-		return call, fmt.Errorf("module %s does not export the method %q; it exports %s", m.Name, word, cmp.Or(strings.Join(all, ", "), "none"))
+		return call, fmt.Errorf("module %s does not export the method %q; it exports %s", m.Name, word,
+			cmp.Or(strings.Join(all, ", "), "none"))
 	}
 	if query && !slices.Contains(m.Queries, word) {
 		return call, fmt.Errorf("method %q of module %s is an update: use --call", word, m.Name)

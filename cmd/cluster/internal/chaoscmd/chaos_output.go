@@ -70,7 +70,8 @@ func (t *chaosOutput) plan(p *plan.Plan, layer string) {
 // progress prints the status of a real run.
 func (t *chaosOutput) progress(p real.Progress) {
 	if t.json {
-		t.object("progress", map[string]any{"elapsed_ns": p.Elapsed, "phase": p.Phase, "round": p.Round, "leader": p.Leader, "up": p.Up,
+		t.object("progress", map[string]any{"elapsed_ns": p.Elapsed, "phase": p.Phase, "round": p.Round,
+			"leader": p.Leader, "up": p.Up,
 			"faults": p.Begun, "verified": p.Verified})
 		return
 	}
@@ -173,7 +174,8 @@ func (t *chaosOutput) events(title string, events []history.Event) {
 }
 
 func (r *chaosRun) fields() map[string]any {
-	m := map[string]any{"judgement": r.verdict.Judgement, "sentence": r.verdict.Sentence, "verdict": r.verdict, "took_ns": r.took,
+	m := map[string]any{"judgement": r.verdict.Judgement, "sentence": r.verdict.Sentence, "verdict": r.verdict,
+		"took_ns": r.took,
 		"figures": r.figures, "struck": r.struck, "verified": r.verified}
 	if page := r.page(); page != "" {
 		m["report"] = page
@@ -213,7 +215,8 @@ func (t *chaosOutput) line(seed uint64, r chaosRun) {
 	}
 	t.mu.Lock()
 	defer t.mu.Unlock()
-	fmt.Fprintf(t.w, "seed %-8d %-13s %6d rounds  %3d of %-3d faults struck  %6s\n", seed, r.verdict.Judgement, r.verdict.Totals.Rounds,
+	fmt.Fprintf(t.w, "seed %-8d %-13s %6d rounds  %3d of %-3d faults struck  %6s\n", seed, r.verdict.Judgement,
+		r.verdict.Totals.Rounds,
 		r.struck, len(r.verdict.Faults), r.took.Round(10*time.Millisecond))
 	if r.differs != "" {
 		fmt.Fprintf(t.w, "    two runs of it differ: %s\n", r.differs)
@@ -238,11 +241,13 @@ func (t *chaosOutput) line(seed uint64, r chaosRun) {
 }
 
 // summary prints the result of a batch. interruption describes how far it got, or is "" if it completed.
-func (t *chaosOutput) summary(b *check.Batch, wanted []history.MarkName, found *chaosFound, figures, interruption string) {
+func (t *chaosOutput) summary(b *check.Batch, wanted []history.MarkName, found *chaosFound, figures,
+	interruption string) {
 	t.sayNotJudged()
 	if t.json {
-		t.object("summary", map[string]any{"sentence": b.Sentence(wanted), "runs": b.Runs, "marks": b.Marks, "missing": b.Missing(wanted),
-			"idle": b.Idle(), "rounds": b.Rounds, "calls": b.Calls, "figures": figures, "interruption": interruption,
+		t.object("summary", map[string]any{"sentence": b.Sentence(wanted), "runs": b.Runs, "marks": b.Marks,
+			"missing": b.Missing(wanted),
+			"idle":    b.Idle(), "rounds": b.Rounds, "calls": b.Calls, "figures": figures, "interruption": interruption,
 			"checks": found.checks, "causes": found.causes, "twice": found.twice, "differ": found.differ})
 		return
 	}

@@ -65,7 +65,8 @@ func (o *chaosOptions) again(dir string) string {
 
 // rerunPlan returns the command that runs the plan in a file.
 func (o *chaosOptions) rerunPlan(path string) string {
-	return fmt.Sprintf("cluster chaos %s --plan %s", o.layer(), cli.QuoteArg(path)) + o.bugs() + ordered(o.order) + o.turn.flags()
+	return fmt.Sprintf("cluster chaos %s --plan %s", o.layer(), cli.QuoteArg(path)) + o.bugs() + ordered(o.order) +
+		o.turn.flags()
 }
 
 // bugs returns the flags for planted bugs and the user's modules, as command-line text.

@@ -89,7 +89,8 @@ func (p *planting) tell(c plant.Caught) {
 		p.out.say(c.String())
 		return
 	}
-	p.out.object("planted", map[string]any{"name": c.Name, "doc": c.Doc, "by": c.By, "others": c.Others, "ok": c.OK, "seeds": c.Seeds,
+	p.out.object("planted", map[string]any{"name": c.Name, "doc": c.Doc, "by": c.By, "others": c.Others, "ok": c.OK,
+		"seeds":   c.Seeds,
 		"took_ns": c.Took, "cpu_ns": c.CPU})
 }
 

@@ -42,8 +42,10 @@ func (o *chaosOptions) executeReal(ctx context.Context, out *chaosOutput, e exec
 		r.err, r.verdict = err, check.Failed(err)
 		return r
 	}
-	options := real.Options{Program: program, Args: []string{"cluster", replicaCommand}, Dir: e.dir, Version: cli.BuildVersion().Program(),
-		Rerun: e.rerun, Shrink: e.shrink(), Lie: o.lie || e.lie, Load: load, ModuleCache: o.own.cache, Interrupt: o.interrupt}
+	options := real.Options{Program: program, Args: []string{"cluster", replicaCommand}, Dir: e.dir,
+		Version: cli.BuildVersion().Program(),
+		Rerun:   e.rerun, Shrink: e.shrink(), Lie: o.lie ||
+			e.lie, Load: load, ModuleCache: o.own.cache, Interrupt: o.interrupt}
 	if e.progress {
 		options.Progressed = out.progress
 	}
@@ -56,7 +58,8 @@ func (o *chaosOptions) executeReal(ctx context.Context, out *chaosOutput, e exec
 		return r
 	}
 	r.figures = fmt.Sprintf("%d faults, %d had an effect, after %d of these all replicas were seen equal again: %.0f verified faults a minute, %.0f a minute a core; equal %v after healing",
-		result.Faults, result.Struck, result.Verified, result.PerMinute(), perMinute(result.Verified, r.cpu), result.Converged.Round(time.Millisecond))
+		result.Faults, result.Struck, result.Verified, result.PerMinute(), perMinute(result.Verified, r.cpu),
+		result.Converged.Round(time.Millisecond))
 	if result.Converged == 0 {
 		r.figures = strings.TrimSuffix(r.figures, "; equal 0s after healing") + "; never all equal after healing"
 	}
@@ -102,7 +105,8 @@ func (o *chaosOptions) plantReal(ctx context.Context, out *chaosOutput) error {
 	if err := errors.Join(r.err, os.RemoveAll(dir)); err != nil {
 		return &cli.ExitError{Code: cli.ExitFault, Err: err}
 	}
-	caught := plant.Caught{Plant: plant.Plant{Name: "lying-replica", Doc: "a replica is given another message than the others"}, Seeds: 1,
+	caught := plant.Caught{Plant: plant.Plant{Name: "lying-replica",
+		Doc: "a replica is given another message than the others"}, Seeds: 1,
 		Took: time.Since(began), CPU: r.cpu, OK: r.verdict.Judgement == check.Violated}
 	for _, f := range r.verdict.Findings {
 		switch {

@@ -35,7 +35,10 @@ type shrinking struct {
 
 // runShrink searches for the smallest plan that still fails in the same way, prints it and saves it.
 func (o *chaosOptions) runShrink(ctx context.Context, out *chaosOutput, p *plan.Plan) error {
-	s := shrinking{o, out, func(ctx context.Context, p *plan.Plan) (check.Verdict, error) { return o.judged(ctx, out, p) }}
+	s := shrinking{o, out, func(ctx context.Context, p *plan.Plan) (check.Verdict,
+		error) {
+		return o.judged(ctx, out, p)
+	}}
 	return s.run(ctx, p)
 }
 
@@ -49,7 +52,8 @@ func (s *shrinking) run(ctx context.Context, p *plan.Plan) error {
 	case err != nil:
 		return &cli.ExitError{Code: cli.ExitFault, Err: err}
 	case first.checker == "":
-		s.out.say(fmt.Sprintf("the plan did not fail in %d runs, %d of them undecided: there is nothing to shrink", first.runs, first.undecided))
+		s.out.say(fmt.Sprintf("the plan did not fail in %d runs, %d of them undecided: there is nothing to shrink",
+			first.runs, first.undecided))
 		if first.undecided > 0 {
 			return &cli.ExitError{Code: cli.ExitUndecided}
 		}
@@ -86,7 +90,8 @@ func (s *shrinking) conclude(whole *plan.Plan, shrunk plan.Shrunk, searchErr err
 	case shrunk.Exhausted:
 		end = "there may be more to leave out: the attempts are used up, shrinking the plan above goes on"
 	}
-	s.out.say(fmt.Sprintf("left after %d attempts: %d of %d faults, %v of %v, %d of %d clients; %s", shrunk.Attempts, len(least.Faults),
+	s.out.say(fmt.Sprintf("left after %d attempts: %d of %d faults, %v of %v, %d of %d clients; %s", shrunk.Attempts,
+		len(least.Faults),
 		len(whole.Faults), least.Time.Run, whole.Time.Run, least.Workload.Clients, whole.Workload.Clients, end))
 	path, err := s.keepPlan(least)
 	if err == nil {
@@ -146,13 +151,16 @@ func (s *shrinking) untilFailure(ctx context.Context, p *plan.Plan) (f failure, 
 
 // broken reports whether a check has found a violation.
 func broken(v *check.Verdict, checker string) bool {
-	return slices.ContainsFunc(v.Findings, func(f check.Finding) bool { return f.State == check.Broken && f.Checker == checker })
+	return slices.ContainsFunc(v.Findings, func(f check.Finding) bool {
+		return f.State == check.Broken && f.Checker == checker
+	})
 }
 
 // attempt prints the result of running a smaller plan.
 func (t *chaosOutput) attempt(a plan.Attempt) {
 	if t.json {
-		t.object("attempt", map[string]any{"number": a.Number, "change": a.Change, "faults": len(a.Plan.Faults), "run_ns": a.Plan.Time.Run,
+		t.object("attempt", map[string]any{"number": a.Number, "change": a.Change, "faults": len(a.Plan.Faults),
+			"run_ns": a.Plan.Time.Run,
 			"failed": a.Failed})
 		return
 	}
@@ -164,7 +172,8 @@ func (t *chaosOutput) attempt(a plan.Attempt) {
 	if n := a.Plan.Workload.Operations; n > 0 {
 		messages = strconv.Itoa(n)
 	}
-	t.say(fmt.Sprintf("%4d  %-16s  %-17s  faults %-4d time %-8v quiet %-6v clients %-2d messages %s", a.Number, a.Change, word,
+	t.say(fmt.Sprintf("%4d  %-16s  %-17s  faults %-4d time %-8v quiet %-6v clients %-2d messages %s", a.Number,
+		a.Change, word,
 		len(a.Plan.Faults), a.Plan.Time.Run, a.Plan.Time.Quiet, a.Plan.Workload.Clients, messages))
 }
 

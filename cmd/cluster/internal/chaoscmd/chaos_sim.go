@@ -64,7 +64,8 @@ func (o *chaosOptions) executeSim(ctx context.Context, e execution) chaosRun {
 }
 
 func (o *chaosOptions) simJob(e execution) sim.Job {
-	j := sim.Job{Plan: e.plan, Plant: o.plant, Rerun: e.rerun, Shrink: e.shrink(), Order: o.order, Twice: e.twice, Turn: o.turn.turn()}
+	j := sim.Job{Plan: e.plan, Plant: o.plant, Rerun: e.rerun, Shrink: e.shrink(), Order: o.order, Twice: e.twice,
+		Turn: o.turn.turn()}
 	j.Load, _ = o.own.load(e.plan.Seed) // it already succeeded once
 	if e.dir != "" {
 		j.History, j.Faults = filepath.Join(e.dir, report.HistoryFile), filepath.Join(e.dir, report.FaultsFile)
@@ -78,7 +79,8 @@ func (o *chaosOptions) simJob(e execution) sim.Job {
 // simulated converts a simulation's outcome to a chaosRun, and writes its report.
 func (o *chaosOptions) simulated(out sim.Outcome, e execution) chaosRun {
 	r := chaosRun{verdict: out.Result.Verdict, dir: e.dir, rerun: e.rerun, took: out.Took, err: out.Err,
-		simulated: out.Result.Simulated, cpu: out.Result.CPU, struck: int(out.Result.Struck), causes: plant.Causes(out), bare: o.plant == plant.BareRaft,
+		simulated: out.Result.Simulated, cpu: out.Result.CPU, struck: int(out.Result.Struck), causes: plant.Causes(out),
+		bare:    o.plant == plant.BareRaft,
 		inexact: out.Inexact, differs: out.Differs, twice: out.Twice, shown: o.shown(e.dir), states: out.Result.States}
 	if errors.Is(out.Err, sim.ErrInterrupted) {
 		r.err, r.interrupted = o.removeUnfinished(&e), true
@@ -102,7 +104,8 @@ func (o *chaosOptions) simulated(out sim.Outcome, e execution) chaosRun {
 	if out.Result.CPU > 0 {
 		speed = out.Result.Simulated.Seconds() / out.Result.CPU.Seconds()
 	}
-	r.figures = fmt.Sprintf("%d faults, %d had an effect; %v simulated in %v: %.0f times real time a core", out.Result.Faults, out.Result.Struck,
+	r.figures = fmt.Sprintf("%d faults, %d had an effect; %v simulated in %v: %.0f times real time a core",
+		out.Result.Faults, out.Result.Struck,
 		out.Result.Simulated.Round(time.Millisecond), out.Took.Round(time.Millisecond), speed)
 	if o.turn.until > out.Result.Simulated && len(r.states) == 0 && out.Result.Simulated > 0 {
 		r.figures += fmt.Sprintf("\n--until %v had no effect: the run was over before that", o.turn.until)

@@ -79,7 +79,8 @@ func stateWords(s *sim.State) string {
 	case s.Path == "":
 		return fmt.Sprintf("n%d is down, and has no checkpoint", s.Node)
 	case s.Down:
-		return fmt.Sprintf("%s  n%d is down: the newest checkpoint on its disk, of log entry %d", s.Path, s.Node, s.Index)
+		return fmt.Sprintf("%s  n%d is down: the newest checkpoint on its disk, of log entry %d", s.Path, s.Node,
+			s.Index)
 	}
 	return fmt.Sprintf("%s  round %d", s.Path, s.Round)
 }

@@ -40,9 +40,13 @@ func (c *compiler) compile(ctx context.Context, opt string) {
 }
 
 func (c *compiler) await(ctx context.Context, m workload.Module, level canister.OptLevel) {
-	c.say(fmt.Sprintf("compiling %s (%.1f MB) at opt-level %s, once for all replicas", m.Name, float64(len(m.Wasm))/1e6, level))
+	c.say(fmt.Sprintf("compiling %s (%.1f MB) at opt-level %s, once for all replicas", m.Name, float64(len(m.Wasm))/1e6,
+		level))
 	ended := make(chan string, 1)
-	go func() { ended <- c.compileOne(m.Wasm, level) }() // not interruptible: if abandoned, it runs until the process exits
+	go func() {
+		ended <- c.compileOne(m.Wasm,
+			level)
+	}() // not interruptible: if abandoned, it runs until the process exits
 	select {
 	case how := <-ended:
 		c.say(m.Name + " " + how)
@@ -67,7 +71,8 @@ func (c *compiler) compileOne(wasm []byte, level canister.OptLevel) string {
 	if err == nil {
 		defer engine.Close()
 		var p *canister.Program
-		if p, err = (canister.Config{Limits: fsm.NewestLimits().Canister, Rules: fsm.NewestRules}).Prepare(wasm); err == nil {
+		if p, err = (canister.Config{Limits: fsm.NewestLimits().Canister,
+			Rules: fsm.NewestRules}).Prepare(wasm); err == nil {
 			_, err = engine.Compile(p)
 		}
 	}

@@ -133,7 +133,8 @@ func (o *ownOptions) checkLoad(load *workload.Load) error {
 	}
 	for _, name := range w.Canisters() {
 		if name != fsm.ManagementCanister && !slices.Contains(load.Canisters(), name) {
-			return fmt.Errorf("workload %s calls canister %s, and %s has %s", load.Name, name, o.data, moduleNames(o.read))
+			return fmt.Errorf("workload %s calls canister %s, and %s has %s", load.Name, name, o.data,
+				moduleNames(o.read))
 		}
 	}
 	if w, err = w.For(o.read); err != nil {

@@ -124,7 +124,8 @@ func (o *drillOptions) run(c *cobra.Command, args []string) error {
 }
 
 // prepareData compiles the modules of --data once for all drills. The caller must call done.
-func (o *drillOptions) prepareData(ctx context.Context, c *cobra.Command, s *datasource.State) (done func(), err error) {
+func (o *drillOptions) prepareData(ctx context.Context, c *cobra.Command, s *datasource.State) (done func(),
+	err error) {
 	if !c.Flags().Changed("nodes") {
 		o.nodes = min(max(s.Voters, o.nodes), chaos.MaxNodes)
 	}
@@ -172,7 +173,8 @@ func (o *drillOptions) runDrills(ctx context.Context, c *cobra.Command, chosen [
 		}
 		code = worse(code, result.Verdict.Judgement().ExitCode())
 		if ctx.Err() != nil {
-			return &cli.ExitError{Code: cli.ExitUndecided, Err: errors.New("interrupted: the drills that follow were not run")}
+			return &cli.ExitError{Code: cli.ExitUndecided,
+				Err: errors.New("interrupted: the drills that follow were not run")}
 		}
 	}
 	if code != cli.ExitOK {
@@ -190,12 +192,14 @@ func (o *drillOptions) check(c *cobra.Command, args []string) error {
 		}
 	}
 	set := c.Flags().Changed
-	wrong(o.nodes < 3 || o.nodes > chaos.MaxNodes, "--nodes %d: a drill needs 3 to %d replicas", o.nodes, chaos.MaxNodes)
+	wrong(o.nodes < 3 || o.nodes > chaos.MaxNodes, "--nodes %d: a drill needs 3 to %d replicas", o.nodes,
+		chaos.MaxNodes)
 	wrong(o.size < 1 || o.size > 1024, "--size %d: use 1 to 1024 MiB", o.size)
 	wrong(o.count < 1, "--count %d: at least one drill is needed", o.count)
 	wrong(set("count") && !o.quick, "--count is for --quick; other drills are run once each, and named as often as wanted")
 	wrong(o.quick && (set("data") || o.verbose), "--quick goes without --data and --verbose")
-	wrong(len(args) > 0 && (o.all || o.quick || o.list), "%s: --all, --quick and --list go without names", strings.Join(args, " "))
+	wrong(len(args) > 0 && (o.all || o.quick ||
+		o.list), "%s: --all, --quick and --list go without names", strings.Join(args, " "))
 	wrong(len(args) == 0 && !o.all && !o.quick && !o.list, "no drill is named: see cluster drill --list, or use --all")
 	wrong(set("data") && o.own.data == "", "--data is empty: name a backup file or a directory")
 	wrong(slices.Contains(args, "restore"), "the restore drill runs alone: cluster drill restore --data FILE")

@@ -33,15 +33,18 @@ func (o *drillOptions) runQuick(ctx context.Context, c *cobra.Command) (err erro
 		cli.SetStep(c, fmt.Sprintf("drill %d of %d", n+1, o.count))
 		name, err := e.Drill()
 		if drill.IsViolation(err) {
-			return &cli.ExitError{Code: cli.ExitBad, Err: fmt.Errorf("drill %d (%s, seed %d): %w", n+1, name, o.seed, err)}
+			return &cli.ExitError{Code: cli.ExitBad,
+				Err: fmt.Errorf("drill %d (%s, seed %d): %w", n+1, name, o.seed, err)}
 		}
 		if err != nil {
 			return fmt.Errorf("drill %d (%s, seed %d): %w", n+1, name, o.seed, err)
 		}
 	}
 	if o.asJSON {
-		return cli.PrintJSON(c, map[string]any{"verdict": drill.Passed, "drills": o.count, "elapsed_ns": time.Since(began), "replicas": o.nodes, "size_mib": o.size, "seed": o.seed})
+		return cli.PrintJSON(c, map[string]any{"verdict": drill.Passed, "drills": o.count,
+			"elapsed_ns": time.Since(began), "replicas": o.nodes, "size_mib": o.size, "seed": o.seed})
 	}
-	_, err = fmt.Fprintf(c.OutOrStdout(), "passed  %s, each with every root compared (%d replicas, about %d MiB)\n", quickPace(o.count, time.Since(began)), o.nodes, o.size)
+	_, err = fmt.Fprintf(c.OutOrStdout(), "passed  %s, each with every root compared (%d replicas, about %d MiB)\n",
+		quickPace(o.count, time.Since(began)), o.nodes, o.size)
 	return err
 }

@@ -115,7 +115,8 @@ func (o *runOptions) run(c *cobra.Command) error {
 		}
 		out = text
 	}
-	stop, ctx, forget := cli.Interrupts(c.Context(), func() { out.ending("interrupted: letting calls on their way finish; again to end at once") })
+	stop, ctx, forget := cli.Interrupts(c.Context(),
+		func() { out.ending("interrupted: letting calls on their way finish; again to end at once") })
 	defer forget()
 	config.Stop = stop
 	config.Started = func(cluster *chaos.Cluster) {
@@ -203,7 +204,8 @@ func (o *runOptions) config(c *cobra.Command) (chaos.RunConfig, error) {
 		},
 		Arguments: arguments, NoProperties: o.own.noProperties,
 		Modules: work.modules, Needed: work.needed, Messages: work.messages, Clients: o.clients,
-		Duration: duration, Rounds: o.rounds, Log: log, Report: o.report, Seed: o.seed, Version: cli.BuildVersion().Program(),
+		Duration: duration, Rounds: o.rounds, Log: log, Report: o.report, Seed: o.seed,
+		Version: cli.BuildVersion().Program(),
 	}, nil
 }
 
@@ -258,7 +260,8 @@ type runWork struct {
 
 // makesNoRounds reports whether the run is known in advance to produce no rounds. Existing canisters may have timers.
 func (w runWork) makesNoRounds() bool {
-	return w.onlyQueries && len(w.needed) == 0 && !slices.ContainsFunc(w.modules, func(m workload.Module) bool { return m.Ticks })
+	return w.onlyQueries && len(w.needed) == 0 &&
+		!slices.ContainsFunc(w.modules, func(m workload.Module) bool { return m.Ticks })
 }
 
 // work reads the modules and the messages.
@@ -320,7 +323,8 @@ func (o *runOptions) drawn(given []workload.Module) (runWork, error) {
 		return runWork{}, err
 	}
 	o.workload = strings.TrimSpace(o.own.flags())
-	return runWork{modules: modules, onlyQueries: w.OnlyQueries(), messages: func(client int) workload.Messages { return w.Stream(o.seed, client, o.clients) }}, nil
+	return runWork{modules: modules, onlyQueries: w.OnlyQueries(),
+		messages: func(client int) workload.Messages { return w.Stream(o.seed, client, o.clients) }}, nil
 }
 
 // probe makes messages for modules that come without a workload.

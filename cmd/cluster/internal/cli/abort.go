@@ -39,7 +39,8 @@ func OnAbort(c *cobra.Command, undo func()) (done func()) {
 	return func() {
 		aborts.Lock()
 		defer aborts.Unlock()
-		if aborts.undo = slices.DeleteFunc(aborts.undo, func(f *func()) bool { return f == &undo }); len(aborts.undo) == 0 {
+		if aborts.undo = slices.DeleteFunc(aborts.undo,
+			func(f *func()) bool { return f == &undo }); len(aborts.undo) == 0 {
 			signal.Stop(aborts.signals)
 			close(aborts.signals)
 		}
@@ -95,7 +96,8 @@ func WithScratch(c *cobra.Command, do func(dir string) error) error {
 // CancelledBySignal returns a context for work that is slow to cancel. The first signal prints answer and cancels the
 // context. The second exits the process.
 func CancelledBySignal(c *cobra.Command, answer string) (_ context.Context, forget func()) {
-	stop, twice, forgetSignals := Interrupts(c.Context(), func() { fmt.Fprintf(c.ErrOrStderr(), "interrupted: %s; again to end at once\n", answer) })
+	stop, twice, forgetSignals := Interrupts(c.Context(),
+		func() { fmt.Fprintf(c.ErrOrStderr(), "interrupted: %s; again to end at once\n", answer) })
 	ctx, cancel := context.WithCancel(twice)
 	go func() {
 		select {

@@ -55,7 +55,8 @@ func Arguments(least, most int) cobra.PositionalArgs {
 			}
 		}
 		if len(args) < least || len(args) > most {
-			return UsageError(c, fmt.Errorf("wrong number of arguments (%d) after %q, expected: %s", len(args), c.CommandPath(), c.UseLine()))
+			return UsageError(c, fmt.Errorf("wrong number of arguments (%d) after %q, expected: %s", len(args),
+				c.CommandPath(), c.UseLine()))
 		}
 		return nil
 	}

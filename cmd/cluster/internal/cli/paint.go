@@ -25,7 +25,8 @@ var (
 func Paint(w io.Writer, text string) error {
 	text = Escape(text, "\n\t")
 	if os.Getenv("NO_COLOR") == "" && NewScreen(w).Terminal {
-		text = verdictWord.ReplaceAllStringFunc(text, func(word string) string { return verdictColours[word] + word + plain })
+		text = verdictWord.ReplaceAllStringFunc(text,
+			func(word string) string { return verdictColours[word] + word + plain })
 	}
 	_, err := io.WriteString(Unescaped(w), text)
 	return err

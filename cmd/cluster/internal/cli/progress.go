@@ -94,7 +94,8 @@ func (p *progress) draw(now time.Time) {
 	if p.step == "" || p.midLine || p.reading || now.Sub(p.printed) < progressAfter {
 		return
 	}
-	fmt.Fprintf(p.terminal, "\r%s%v  %s%s%s", wrapOff, now.Sub(p.began).Round(time.Second), Escape(p.step, ""), clearLine, wrapOn)
+	fmt.Fprintf(p.terminal, "\r%s%v  %s%s%s", wrapOff, now.Sub(p.began).Round(time.Second), Escape(p.step, ""),
+		clearLine, wrapOn)
 	p.drawn = true
 }
 

@@ -96,8 +96,9 @@ func (o *argOptions) method(ctx context.Context, c *cobra.Command, client *node.
 			return unknownMethod(c, args) // the canister reports the missing method
 		}
 		if !known {
-			return method{}, cli.UsageError(c, fmt.Errorf("the interface of canister %s has no method %q: it has %s; say --text or --hex to call one that is not in it",
-				args[0], args[1], strings.Join(slices.Sorted(maps.Keys(d.Methods)), ", ")))
+			return method{}, cli.UsageError(c,
+				fmt.Errorf("the interface of canister %s has no method %q: it has %s; say --text or --hex to call one that is not in it",
+					args[0], args[1], strings.Join(slices.Sorted(maps.Keys(d.Methods)), ", ")))
 		}
 		types, results, names = append([]*candid.Type{}, m.Args...), m.Results, d.Names()
 	}
@@ -156,14 +157,17 @@ func showUnknown(reply []byte) string {
 }
 
 // description returns the canister's interface, or nil if it has none.
-func (o *argOptions) description(ctx context.Context, c *cobra.Command, client *node.Client, name string) (*candid.Description, error) {
+func (o *argOptions) description(ctx context.Context, c *cobra.Command, client *node.Client,
+	name string) (*candid.Description, error) {
 	if o.did != "" {
 		return cli.ReadInterface(c, o.did)
 	}
 	did, err := client.Interface(ctx, name)
 	if err != nil && ctx.Err() != nil {
 		// No time is left for the call itself.
-		return nil, &cli.ExitError{Code: cli.ExitFault, Err: fmt.Errorf("the call was not sent: the interface of canister %s could not be read first: %w", name, err)}
+		return nil, &cli.ExitError{Code: cli.ExitFault,
+			Err: fmt.Errorf("the call was not sent: the interface of canister %s could not be read first: %w", name,
+				err)}
 	}
 	if err != nil || did == "" {
 		return nil, nil // the call itself will report the error

@@ -51,11 +51,13 @@ executes at most once even if it is retried.
 				what := fmt.Sprintf("call %s of %s", args[1], args[0])
 				session, err := client.OpenSession(ctx)
 				if err != nil {
-					return &cli.ExitError{Code: cli.ExitFault, Err: fmt.Errorf("%s: it did not happen: open a session: %w", what, err)}
+					return &cli.ExitError{Code: cli.ExitFault,
+						Err: fmt.Errorf("%s: it did not happen: open a session: %w", what, err)}
 				}
 				if trace {
 					if err := traceNext(ctx, c, session); err != nil {
-						return &cli.ExitError{Code: cli.ExitFault, Err: fmt.Errorf("%s: it did not happen: --trace: %w", what, err)}
+						return &cli.ExitError{Code: cli.ExitFault,
+							Err: fmt.Errorf("%s: it did not happen: --trace: %w", what, err)}
 					}
 				}
 				r, err := session.Update(ctx, args[0], args[1], m.arg)
@@ -93,7 +95,8 @@ responds.
 				var r node.Response
 				if stale {
 					addresses, _ := o.Addresses(c) // already validated when the client was created
-					r, err = client.QueryStale(ctx, FirstReachable(ctx, client, addresses), fsm.Query{Canister: args[0], Method: args[1], Arg: m.arg})
+					r, err = client.QueryStale(ctx, FirstReachable(ctx, client, addresses),
+						fsm.Query{Canister: args[0], Method: args[1], Arg: m.arg})
 				} else {
 					r, err = client.Query(ctx, args[0], args[1], m.arg)
 				}

@@ -54,7 +54,9 @@ func (o *ClientOptions) Addresses(c *cobra.Command) ([]string, error) {
 	if len(o.nodes) == 0 {
 		list = os.Getenv(NodesVariable)
 	}
-	nodes := strings.FieldsFunc(list, func(r rune) bool { return strings.ContainsRune(",;\"\ufeff", r) || unicode.IsSpace(r) })
+	nodes := strings.FieldsFunc(list, func(r rune) bool {
+		return strings.ContainsRune(",;\"\ufeff", r) || unicode.IsSpace(r)
+	})
 	if len(nodes) == 0 {
 		local, err := FindLocal()
 		if err != nil && !errors.Is(err, ErrNoLocal) {
@@ -97,7 +99,8 @@ func (o *ClientOptions) clientOf(c *cobra.Command, addresses []string) (_ *node.
 			return nil, cli.UsageError(c, fmt.Errorf("--caller: %w", err))
 		}
 	}
-	config := node.ClientConfig{Addresses: addresses, Timeout: o.timeout, Caller: caller, OnRetry: o.tellRefused(c, addresses)}
+	config := node.ClientConfig{Addresses: addresses, Timeout: o.timeout, Caller: caller,
+		OnRetry: o.tellRefused(c, addresses)}
 	if sockets, ok := c.Context().Value(socketsKey{}).(node.Sockets); ok {
 		config.Dial = sockets.DialContext
 	}
@@ -208,14 +211,16 @@ func (o *ClientOptions) finish(c *cobra.Command, end outcome) error {
 		text += end.hint
 	}
 	text += o.limitAdvice(end, r.Text)
-	return &cli.ExitError{Code: cli.ExitBad, Err: fmt.Errorf("%s: %s in round %d: %s", end.what, r.Status, r.Round, text)}
+	return &cli.ExitError{Code: cli.ExitBad,
+		Err: fmt.Errorf("%s: %s in round %d: %s", end.what, r.Status, r.Round, text)}
 }
 
 // callFailed returns the error for a call without a result, which states whether the call may have run.
 func callFailed(what string, err error) error {
 	var call *node.CallError
 	if errors.As(err, &call) && call.Outcome == node.OutcomeUnknown {
-		return &cli.ExitError{Code: cli.ExitUndecided, Err: fmt.Errorf("%s: whether it happened is not known: %w", what, err)}
+		return &cli.ExitError{Code: cli.ExitUndecided,
+			Err: fmt.Errorf("%s: whether it happened is not known: %w", what, err)}
 	}
 	return &cli.ExitError{Code: cli.ExitFault, Err: fmt.Errorf("%s: it did not happen: %w", what, err)}
 }

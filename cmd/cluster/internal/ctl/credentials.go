@@ -16,7 +16,8 @@ import (
 	"github.com/lockstep-raft/lockstep/node"
 )
 
-// The variables that stand in for --ca and --token-file. No flag takes a token itself: other users can read a command line.
+// The variables that stand in for --ca and --token-file. No flag takes a token itself: other users can read a command
+// line.
 const (
 	caVariable        = "LOCKSTEP_CA"
 	tokenFileVariable = "LOCKSTEP_TOKEN_FILE"
@@ -80,7 +81,8 @@ func denied(err error) bool {
 
 // lockedOut reports whether no replica returned its status and at least one denied access.
 func (s clusterStatus) lockedOut() bool {
-	return !slices.ContainsFunc(s, func(r replicaStatus) bool { return r.Status != nil }) && slices.ContainsFunc(s, func(r replicaStatus) bool { return r.denied })
+	return !slices.ContainsFunc(s, func(r replicaStatus) bool { return r.Status != nil }) &&
+		slices.ContainsFunc(s, func(r replicaStatus) bool { return r.denied })
 }
 
 // accessTroubles returns the replicas' warnings about an unprotected Raft port or about their certificates.

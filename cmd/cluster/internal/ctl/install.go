@@ -34,7 +34,8 @@ compiles it before installing it, while other canisters keep running.
   cluster install --node 127.0.0.1:8001 token ./token.wasm --arg '(record { name = "T" })'`,
 		Args: cli.Arguments(2, 2),
 		RunE: func(c *cobra.Command, args []string) error {
-			modes := map[string]fsm.Kind{"install": fsm.KindInstall, "reinstall": fsm.KindReinstall, "upgrade": fsm.KindUpgrade}
+			modes := map[string]fsm.Kind{"install": fsm.KindInstall, "reinstall": fsm.KindReinstall,
+				"upgrade": fsm.KindUpgrade}
 			kind, known := modes[mode]
 			if !known {
 				return cli.UsageError(c, fmt.Errorf("--mode is %q, must be install, reinstall or upgrade", mode))
@@ -137,7 +138,8 @@ func (o *ClientOptions) change(c *cobra.Command, name string, m fsm.Message) err
 		what := strings.TrimSpace(m.Kind.String() + " " + name)
 		session, err := client.OpenSession(ctx)
 		if err != nil {
-			return &cli.ExitError{Code: cli.ExitFault, Err: fmt.Errorf("%s: it did not happen: open a session: %w", what, err)}
+			return &cli.ExitError{Code: cli.ExitFault,
+				Err: fmt.Errorf("%s: it did not happen: open a session: %w", what, err)}
 		}
 		r, err := session.Change(ctx, name, m)
 		if err == nil && r.Status == fsm.StatusSessionExpired && (m.Kind == fsm.KindLimits || m.Kind == fsm.KindStop) {
@@ -145,7 +147,8 @@ func (o *ClientOptions) change(c *cobra.Command, name string, m fsm.Message) err
 			r, err = client.Change(ctx, name, m)
 		}
 		if err != nil || o.JSON || r.Status != fsm.StatusReplied && r.Status != fsm.StatusNoReply {
-			return o.finish(c, outcome{what: what, canister: name, kind: m.Kind, response: r, err: err, show: showBytes})
+			return o.finish(c, outcome{what: what, canister: name, kind: m.Kind, response: r, err: err,
+				show: showBytes})
 		}
 		text := fmt.Sprintf("%s: done in round %d", what, r.Round)
 		if len(m.Module) > 0 {

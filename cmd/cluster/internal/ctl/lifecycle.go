@@ -74,7 +74,10 @@ cannot be set below its current usage.
 			case name != "":
 				return cli.UsageError(c, errors.New("--canister without a limit to change: cluster call aaaaa-aa canister_status tells what a canister has"))
 			}
-			return o.WithClient(c, func(ctx context.Context, client *node.Client) error { return o.listLimits(ctx, c, client) })
+			return o.WithClient(c, func(ctx context.Context,
+				client *node.Client) error {
+				return o.listLimits(ctx, c, client)
+			})
 		},
 	}
 	c.Flags().StringVar(&name, "canister", "", "change the limits of this canister")

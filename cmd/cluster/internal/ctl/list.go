@@ -55,7 +55,8 @@ Exit codes: 0 listed, 3 no replica responded or usage error.`,
 func (o *ClientOptions) printCanisters(c *cobra.Command, found []node.CanisterReport) error {
 	all := []listedCanister{}
 	for _, f := range found {
-		all = append(all, listedCanister{f.Name, canister.PrincipalText(canister.Principal(f.ID)), f.Life, f.Module, f.MemoryBytes})
+		all = append(all, listedCanister{f.Name, canister.PrincipalText(canister.Principal(f.ID)), f.Life, f.Module,
+			f.MemoryBytes})
 	}
 	if o.JSON {
 		return cli.PrintJSON(c, all)

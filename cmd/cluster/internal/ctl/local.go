@@ -43,7 +43,8 @@ func localFolder(create bool) (string, error) {
 	if err != nil {
 		return "", err
 	}
-	if owner, ok := info.Sys().(*syscall.Stat_t); !info.IsDir() || info.Mode().Perm()&0o022 != 0 || ok && int(owner.Uid) != os.Getuid() {
+	if owner, ok := info.Sys().(*syscall.Stat_t); !info.IsDir() || info.Mode().Perm()&0o022 != 0 ||
+		ok && int(owner.Uid) != os.Getuid() {
 		return "", fmt.Errorf("others can write to %s: remove it, or set XDG_RUNTIME_DIR", dir)
 	}
 	return dir, nil
@@ -84,7 +85,8 @@ func FindLocal() (LocalCluster, error) {
 		return found, ErrNoLocal
 	}
 	const most = 1 << 16
-	if err := json.NewDecoder(io.LimitReader(file, most)).Decode(&found); err != nil || found.PID <= 0 || len(found.Nodes) == 0 {
+	if err := json.NewDecoder(io.LimitReader(file, most)).Decode(&found); err != nil || found.PID <= 0 ||
+		len(found.Nodes) == 0 {
 		return found, ErrStarting
 	}
 	return found, nil

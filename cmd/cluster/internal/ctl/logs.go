@@ -48,7 +48,8 @@ error.`,
 			defer client.Close()
 			ctx, forget := signal.NotifyContext(c.Context(), syscall.SIGINT, syscall.SIGTERM, syscall.SIGHUP)
 			defer forget()
-			l := logReader{options: &o, client: client, out: c.OutOrStdout(), notes: c.ErrOrStderr(), places: map[string]logPlace{}}
+			l := logReader{options: &o, client: client, out: c.OutOrStdout(), notes: c.ErrOrStderr(),
+				places: map[string]logPlace{}}
 			l.addresses, _ = o.Addresses(c) // already validated when the client was created
 			if len(args) > 0 {
 				l.only = args[0]
@@ -171,7 +172,8 @@ func (l *logReader) readOne(ctx context.Context, address string) (node.LogReport
 		return report, err
 	}
 	if place.next == 0 {
-		report.Lines = slices.DeleteFunc(report.Lines, func(line node.LogLine) bool { return !line.Time.After(place.time) })
+		report.Lines = slices.DeleteFunc(report.Lines,
+			func(line node.LogLine) bool { return !line.Time.After(place.time) })
 	}
 	if n := len(report.Lines); n > 0 {
 		place.time = report.Lines[n-1].Time
@@ -186,7 +188,8 @@ func (l *logReader) checkCanister(ctx context.Context) error {
 		return nil
 	}
 	s, err := l.client.Status(ctx, l.speaker)
-	if err == nil && !slices.ContainsFunc(s.Canisters, func(c node.CanisterReport) bool { return l.wants(&node.LogLine{Canister: c.ID, Name: c.Name}) }) {
+	if err == nil && !slices.ContainsFunc(s.Canisters,
+		func(c node.CanisterReport) bool { return l.wants(&node.LogLine{Canister: c.ID, Name: c.Name}) }) {
 		err = fmt.Errorf("there is no canister %q: cluster list names them", l.only)
 	}
 	return err

@@ -160,7 +160,8 @@ func findMember(report node.MembersReport, id string) node.MemberReport {
 
 // awaitChange waits until the change is complete or needs the operator. It also polls the other members, since the
 // given replica may be the one that leaves.
-func awaitChange(c *cobra.Command, o ClientOptions, change node.MemberChange, report node.MembersReport) (node.MembersReport, error) {
+func awaitChange(c *cobra.Command, o ClientOptions, change node.MemberChange,
+	report node.MembersReport) (node.MembersReport, error) {
 	pending := func() bool {
 		m := findMember(report, change.ID)
 		return change.Action != "move" && (m.Change == "leaving" || m.Change != "" && m.Voter)
@@ -174,16 +175,20 @@ func awaitChange(c *cobra.Command, o ClientOptions, change node.MemberChange, re
 	err := o.WithClient(c, func(ctx context.Context, client *node.Client) error {
 		for said := time.Now(); pending(); {
 			if time.Sleep(50 * time.Millisecond); time.Since(said) > time.Second {
-				fmt.Fprintln(c.ErrOrStderr(), strings.TrimSuffix(fmt.Sprintf("%s is %s: %s", change.ID, findMember(report, change.ID).Change, report.Waits), ": "))
+				fmt.Fprintln(c.ErrOrStderr(), strings.TrimSuffix(fmt.Sprintf("%s is %s: %s", change.ID,
+					findMember(report, change.ID).Change, report.Waits), ": "))
 				said = time.Now().Add(4 * time.Second)
 			}
 			now, err := client.Members(ctx)
 			if err != nil {
-				return &cli.ExitError{Code: cli.ExitUndecided, Err: fmt.Errorf("%s %s has begun, and the cluster goes on with it: see cluster member list: %w", change.Action, change.ID, err)}
+				return &cli.ExitError{Code: cli.ExitUndecided,
+					Err: fmt.Errorf("%s %s has begun, and the cluster goes on with it: see cluster member list: %w",
+						change.Action, change.ID, err)}
 			}
 			report = now
 		}
-		if m := findMember(report, change.ID); change.Action == "remove" && m.ID != "" || change.Action == "demote" && m.Voter {
+		if m := findMember(report, change.ID); change.Action == "remove" && m.ID != "" ||
+			change.Action == "demote" && m.Voter {
 			return fmt.Errorf("%s %s was given up by another command", change.Action, change.ID)
 		}
 		return nil
@@ -204,7 +209,8 @@ func printMembers(c *cobra.Command, report node.MembersReport, asJSON bool) erro
 		} else if m.Voter {
 			role = "voter"
 		}
-		fmt.Fprintf(t, "%s\t%s\t%s\t%s\t%s\n", m.ID, cli.OrDash(m.Raft), cli.OrDash(m.HTTP), role, cli.OrDash(strings.TrimSuffix(m.Change+":"+m.Replaces, ":")))
+		fmt.Fprintf(t, "%s\t%s\t%s\t%s\t%s\n", m.ID, cli.OrDash(m.Raft), cli.OrDash(m.HTTP), role,
+			cli.OrDash(strings.TrimSuffix(m.Change+":"+m.Replaces, ":")))
 	}
 	if report.Waits != "" {
 		fmt.Fprintf(t, "The change waits: %s.\n", report.Waits)

@@ -54,19 +54,21 @@ another cluster, or is still behind when --wait expires, 3 usage error.`,
 				s := askAll(c, &o, client, addresses)
 				return cmp.Or(s.print(c.OutOrStdout(), o.JSON), s.judge())
 			}
-			s, upToDate := awaitUpToDate(wait, func() clusterStatus { return askAll(c, &o, client, addresses) }, func() bool {
-				ctx, cancel := o.Within(c)
-				defer cancel()
-				_, err := client.Limits(ctx)
-				return err == nil
-			}, c.ErrOrStderr())
+			s, upToDate := awaitUpToDate(wait, func() clusterStatus { return askAll(c, &o, client, addresses) },
+				func() bool {
+					ctx, cancel := o.Within(c)
+					defer cancel()
+					_, err := client.Limits(ctx)
+					return err == nil
+				}, c.ErrOrStderr())
 			if err := s.print(c.OutOrStdout(), o.JSON); err != nil {
 				return err
 			}
 			if err := s.judge(); err != nil || upToDate {
 				return err
 			}
-			return &cli.ExitError{Code: cli.ExitUndecided, Err: fmt.Errorf("not all replicas are up to date after %v", wait)}
+			return &cli.ExitError{Code: cli.ExitUndecided,
+				Err: fmt.Errorf("not all replicas are up to date after %v", wait)}
 		},
 	}
 	o.Register(c)
@@ -107,7 +109,9 @@ func askAll(c *cobra.Command, o *ClientOptions, client *node.Client, addresses [
 	}
 	var others []string
 	for address := range names {
-		if !slices.ContainsFunc(all, func(r replicaStatus) bool { return r.Address == address || r.ID == names[address] }) {
+		if !slices.ContainsFunc(all, func(r replicaStatus) bool {
+			return r.Address == address || r.ID == names[address]
+		}) {
 			others = append(others, address)
 		}
 	}
@@ -117,7 +121,10 @@ func askAll(c *cobra.Command, o *ClientOptions, client *node.Client, addresses [
 			all[i].ID = names[all[i].Address]
 		}
 	}
-	slices.SortFunc(all, func(a, b replicaStatus) int { return strings.Compare(a.ID+" "+a.Address, b.ID+" "+b.Address) })
+	slices.SortFunc(all, func(a, b replicaStatus) int {
+		return strings.Compare(a.ID+" "+a.Address,
+			b.ID+" "+b.Address)
+	})
 	return all
 }
 
@@ -166,7 +173,8 @@ func (s clusterStatus) print(w io.Writer, asJSON bool) error {
 			checkpoint += " (failing)"
 		}
 		fmt.Fprintf(t, "%s\t%s\t%s\t%s\t%d\t%d\t%d\t%s\t%s\t%s\t%s\t%s\t%s\n", r.ID, r.Address, x.State, role, x.Term,
-			x.Round, newest-x.Round, cli.OrDash(x.Root[:min(16, len(x.Root))]), checkpoint, cli.OrDash(x.Tracker), vote(x), s.progress(x), cli.OrDash(shortProgram(x.Program)))
+			x.Round, newest-x.Round, cli.OrDash(x.Root[:min(16, len(x.Root))]), checkpoint, cli.OrDash(x.Tracker),
+			vote(x), s.progress(x), cli.OrDash(shortProgram(x.Program)))
 	}
 	if err := t.Flush(); err != nil {
 		return err
@@ -190,7 +198,8 @@ func (s clusterStatus) troubles() []string {
 		}
 	}
 	if a, b, ok := s.differ(); ok {
-		lines = append(lines, fmt.Sprintf("%s and %s DISAGREE after round %d: %s and %s.", a.ID, b.ID, a.Status.Round, a.Status.Root, b.Status.Root))
+		lines = append(lines, fmt.Sprintf("%s and %s DISAGREE after round %d: %s and %s.", a.ID, b.ID, a.Status.Round,
+			a.Status.Root, b.Status.Root))
 	}
 	lines = slices.Concat(lines, s.lostCommits(), s.shortLeader(), s.misfits())
 	answered := false
@@ -198,15 +207,18 @@ func (s clusterStatus) troubles() []string {
 		answered = answered || r.Status != nil
 		switch {
 		case r.Status == nil:
-			lines = append(lines, fmt.Sprintf("%s does not answer: %s", strings.TrimPrefix(r.ID+" at "+r.Address, " at "), r.Error))
+			lines = append(lines, fmt.Sprintf("%s does not answer: %s",
+				strings.TrimPrefix(r.ID+" at "+r.Address, " at "), r.Error))
 		case r.Status.State != node.StateRunning && r.Status.Divergence == nil:
-			lines = append(lines, strings.TrimSuffix(fmt.Sprintf("%s is %s: %s", r.ID, r.Status.State, r.Status.Reason), ": "))
+			lines = append(lines, strings.TrimSuffix(fmt.Sprintf("%s is %s: %s", r.ID, r.Status.State, r.Status.Reason),
+				": "))
 		}
 	}
 	if answered && !s.led() {
 		lines = append(lines, "No replica that answers is the leader: updates wait.")
 	}
-	return slices.Concat(lines, s.wayOut(), s.changes(), s.clockTroubles(), s.diskTroubles(), s.accessTroubles(), s.transfers())
+	return slices.Concat(lines, s.wayOut(), s.changes(), s.clockTroubles(), s.diskTroubles(), s.accessTroubles(),
+		s.transfers())
 }
 
 // led reports whether any replica is the leader.
@@ -264,8 +276,10 @@ func (s clusterStatus) diskTroubles() []string {
 func (s clusterStatus) differ() (a, b replicaStatus, found bool) {
 	for i, x := range s {
 		for _, y := range s[:i] {
-			if x.Status != nil && y.Status != nil && x.Status.Round == y.Status.Round && x.Status.Round > 0 && x.Status.Root != y.Status.Root &&
-				x.Status.State != node.StateStarting && y.Status.State != node.StateStarting && sameCluster(x.Status, y.Status) {
+			if x.Status != nil && y.Status != nil && x.Status.Round == y.Status.Round && x.Status.Round > 0 &&
+				x.Status.Root != y.Status.Root &&
+				x.Status.State != node.StateStarting && y.Status.State != node.StateStarting &&
+				sameCluster(x.Status, y.Status) {
 				return y, x, true
 			}
 		}
@@ -285,7 +299,9 @@ func sameCluster(a, b *node.StatusReport) bool {
 // diverged reports whether the replicas' states differ, which waiting cannot fix.
 func (s clusterStatus) diverged() bool {
 	_, _, differ := s.differ()
-	return differ || slices.ContainsFunc(s, func(r replicaStatus) bool { return r.Status != nil && r.Status.State == node.StateDiverged })
+	return differ || slices.ContainsFunc(s, func(r replicaStatus) bool {
+		return r.Status != nil && r.Status.State == node.StateDiverged
+	})
 }
 
 // judge returns an error with the exit code. It has no text, since the problems were already printed.

@@ -22,7 +22,8 @@ func (s clusterStatus) misfits() []string {
 			lines = append(lines, fmt.Sprintf("%s is of no cluster yet: %s.", r.ID, r.Status.Founding))
 		}
 		for _, m := range r.Status.Mismatches {
-			if line := fmt.Sprintf("NOT OF ONE CLUSTER: %s.", m.Reason); !slices.Contains(lines, line) { // both sides report it
+			if line := fmt.Sprintf("NOT OF ONE CLUSTER: %s.", m.Reason); !slices.Contains(lines,
+				line) { // both sides report it
 				lines = append(lines, line)
 			}
 		}

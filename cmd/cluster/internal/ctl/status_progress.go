@@ -26,7 +26,8 @@ func (s clusterStatus) members() clusterStatus {
 // listed reports whether a replica is among the newest members that any replica knows.
 func (s clusterStatus) listed(id string) bool {
 	return slices.ContainsFunc(s, func(r replicaStatus) bool {
-		return r.Status != nil && !s.outdated(r.Status) && slices.ContainsFunc(r.Status.Peers, func(p node.PeerReport) bool { return p.ID == id })
+		return r.Status != nil && !s.outdated(r.Status) &&
+			slices.ContainsFunc(r.Status.Peers, func(p node.PeerReport) bool { return p.ID == id })
 	})
 }
 
@@ -40,9 +41,10 @@ func (s clusterStatus) outdated(x *node.StatusReport) bool {
 
 // catchingUp reports whether a replica is joining or lags by more than a second. A smaller lag is normal under load.
 func (s clusterStatus) catchingUp(x *node.StatusReport) bool {
-	return x.State == node.StateRunning && x.Leader != "" && (x.Joining || slices.ContainsFunc(s, func(r replicaStatus) bool {
-		return r.Status != nil && r.Status.Round > x.Round && time.Duration(r.Status.Time-x.Time) > time.Second
-	}))
+	return x.State == node.StateRunning && x.Leader != "" &&
+		(x.Joining || slices.ContainsFunc(s, func(r replicaStatus) bool {
+			return r.Status != nil && r.Status.Round > x.Round && time.Duration(r.Status.Time-x.Time) > time.Second
+		}))
 }
 
 // progress returns a one-word summary of a replica's replication progress.
@@ -83,7 +85,8 @@ func (s clusterStatus) changes() (lines []string) {
 			lines = append(lines, r.ID+" does not hear the leader.")
 		}
 		if len(x.SlowQueries) > 0 {
-			lines = append(lines, r.ID+" is running slow queries: "+cli.Escape(strings.Join(x.SlowQueries, ", "), "")+".")
+			lines = append(lines, r.ID+" is running slow queries: "+cli.Escape(strings.Join(x.SlowQueries, ", "),
+				"")+".")
 		}
 		if x.Busy != nil {
 			lines = append(lines, fmt.Sprintf("%s is busy: round %d has run for %.1f s, and is in %s.",

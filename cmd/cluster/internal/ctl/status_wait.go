@@ -36,7 +36,8 @@ func (w *waitValue) Set(text string) (err error) {
 //
 // The target round is known only after a linearizable read: replicas that have all just restarted agree on the round of
 // their checkpoints, which may be stale.
-func awaitUpToDate(within time.Duration, look func() clusterStatus, read func() bool, progress io.Writer) (last clusterStatus, ok bool) {
+func awaitUpToDate(within time.Duration, look func() clusterStatus, read func() bool,
+	progress io.Writer) (last clusterStatus, ok bool) {
 	began, tell := time.Now(), time.Second
 	for goal, known := uint64(0), false; ; time.Sleep(100 * time.Millisecond) {
 		if last = look(); !known && last.led() && read() {
@@ -70,7 +71,8 @@ func (s clusterStatus) newest() (round uint64) {
 func (s clusterStatus) reached(round uint64) bool {
 	s = s.members()
 	for _, r := range s {
-		if r.Status == nil || r.Status.Joining || s.catchingUp(r.Status) || r.Status.Round < round || r.Status.Change != "" || r.Status.Leader != s[0].Status.Leader || s.outdated(r.Status) ||
+		if r.Status == nil || r.Status.Joining || s.catchingUp(r.Status) || r.Status.Round < round ||
+			r.Status.Change != "" || r.Status.Leader != s[0].Status.Leader || s.outdated(r.Status) ||
 			r.Status.Raft.Commit < r.Status.Raft.CommitAtStart {
 			return false
 		}

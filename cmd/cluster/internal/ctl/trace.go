@@ -30,7 +30,8 @@ Exit codes: 0 shown, 3 no replica logged the message or usage error.`,
 		Args: cli.Arguments(1, 1),
 		RunE: func(c *cobra.Command, args []string) error {
 			if !regexp.MustCompile(`^\d+\.\d+$`).MatchString(args[0]) {
-				return cli.UsageError(c, fmt.Errorf("the ID of a message is SESSION.SEQUENCE, such as 7.1, not %q", args[0]))
+				return cli.UsageError(c, fmt.Errorf("the ID of a message is SESSION.SEQUENCE, such as 7.1, not %q",
+					args[0]))
 			}
 			client, err := o.client(c)
 			if err != nil {
@@ -53,7 +54,8 @@ Exit codes: 0 shown, 3 no replica logged the message or usage error.`,
 	}
 	o.Register(c)
 	timeout := c.Flags().Lookup("timeout")
-	o.timeout, timeout.DefValue, timeout.Usage = silentAfter, silentAfter.String(), "how long to wait for a replica's answer"
+	o.timeout, timeout.DefValue, timeout.Usage = silentAfter, silentAfter.String(),
+		"how long to wait for a replica's answer"
 	return c
 }
 
@@ -69,7 +71,8 @@ func (o *ClientOptions) collectTrace(c *cobra.Command, client *node.Client, id s
 		before := len(steps)
 		for _, line := range report.Lines {
 			var found bool
-			if line.Text, found = strings.CutPrefix(line.Text, "trace "+id+" "); found && line.Canister == 0 { // a canister may print anything
+			if line.Text, found = strings.CutPrefix(line.Text, "trace "+id+" "); found &&
+				line.Canister == 0 { // a canister may print anything
 				steps = append(steps, shownLine{report.Node, line})
 			}
 		}
@@ -82,7 +85,8 @@ func (o *ClientOptions) collectTrace(c *cobra.Command, client *node.Client, id s
 	return steps, gaps
 }
 
-// underWay reports whether a replica has stored the message and not applied it. Followers learn of a commit a moment after the client.
+// underWay reports whether a replica has stored the message and not applied it. Followers learn of a commit a moment
+// after the client.
 func underWay(steps []shownLine) bool {
 	waiting := 0
 	for _, s := range steps {
@@ -101,7 +105,8 @@ func printTrace(c *cobra.Command, steps []shownLine, asJSON bool) error {
 		return cli.PrintJSON(c, map[string]any{"steps": steps})
 	}
 	for _, s := range steps {
-		fmt.Fprintf(c.OutOrStdout(), "%7.1f ms  %s\n", 1000*s.Time.Sub(steps[0].Time).Seconds(), cli.Escape(s.Node+"  "+s.Text, ""))
+		fmt.Fprintf(c.OutOrStdout(), "%7.1f ms  %s\n", 1000*s.Time.Sub(steps[0].Time).Seconds(),
+			cli.Escape(s.Node+"  "+s.Text, ""))
 	}
 	return nil
 }

@@ -42,7 +42,8 @@ could not be read.`,
 		Args: cli.Arguments(2, 2),
 		RunE: func(c *cobra.Command, args []string) error {
 			if a, b := with.HostPort(args[0]), with.HostPort(args[1]); isAddress(a) && isAddress(b) {
-				return diffLive(c.Context(), c.OutOrStdout(), liveDiff{addresses: [2]string{a, b}, Credentials: with, across: across, show: show}, asJSON)
+				return diffLive(c.Context(), c.OutOrStdout(),
+					liveDiff{addresses: [2]string{a, b}, Credentials: with, across: across, show: show}, asJSON)
 			}
 			if isAddress(args[0]) || isAddress(args[1]) {
 				return cli.UsageError(c, fmt.Errorf("compare two folders or two live replicas: %s and %s are one of each, or a folder is not there", args[0], args[1]))
@@ -195,7 +196,8 @@ func printRange(w io.Writer, page uint64, r snapshot.ByteRange) {
 	n := max(len(r.A), len(r.B))
 	for at := 0; at < min(n, most); at += row {
 		a, b := r.A[min(at, len(r.A)):min(at+row, len(r.A))], r.B[min(at, len(r.B)):min(at+row, len(r.B))]
-		fmt.Fprintf(w, "    %08x  A %-23s |%-8s|  B %-23s |%-8s|\n", page*snapshot.PageSize+r.Offset+uint64(at), fmt.Sprintf("% x", a), letters(a), fmt.Sprintf("% x", b), letters(b))
+		fmt.Fprintf(w, "    %08x  A %-23s |%-8s|  B %-23s |%-8s|\n", page*snapshot.PageSize+r.Offset+uint64(at),
+			fmt.Sprintf("% x", a), letters(a), fmt.Sprintf("% x", b), letters(b))
 	}
 	if n > most {
 		fmt.Fprintf(w, "              and %d more bytes\n", n-most)

@@ -55,7 +55,8 @@ func diffLive(ctx context.Context, w io.Writer, d liveDiff, asJSON bool) (err er
 	}
 	err = printDiff(w, &out, asJSON)
 	if !asJSON {
-		fmt.Fprintf(w, "compared by hashes: %d requests, %d nodes and %d pages read, %s\n", out.Trips, out.Nodes, out.Pages, cli.BytesText(out.Read))
+		fmt.Fprintf(w, "compared by hashes: %d requests, %d nodes and %d pages read, %s\n", out.Trips, out.Nodes,
+			out.Pages, cli.BytesText(out.Read))
 	}
 	return err
 }
@@ -97,8 +98,9 @@ func (d *liveDiff) hold(ctx context.Context) error {
 		}
 		d.drop(ctx)
 	}
-	return &cli.ExitError{Code: cli.ExitUndecided, Err: fmt.Errorf("the replicas have no round in common: %w; compare them at different rounds with --across-rounds, stop them and compare their folders, or repeat the log of one with cluster replay",
-		errors.Join(refused[0], refused[1]))}
+	return &cli.ExitError{Code: cli.ExitUndecided,
+		Err: fmt.Errorf("the replicas have no round in common: %w; compare them at different rounds with --across-rounds, stop them and compare their folders, or repeat the log of one with cluster replay",
+			errors.Join(refused[0], refused[1]))}
 }
 
 // take pins a round's state on replica i.
@@ -113,7 +115,8 @@ func (d *liveDiff) take(ctx context.Context, i int, round uint64) error {
 // gone reports whether err means that a replica no longer has the requested round, or did not reach it in time.
 func gone(err error) bool {
 	var failed *node.CallError
-	return errors.As(err, &failed) && (failed.Code == http.StatusConflict || failed.Code == http.StatusServiceUnavailable)
+	return errors.As(err, &failed) && (failed.Code == http.StatusConflict ||
+		failed.Code == http.StatusServiceUnavailable)
 }
 
 // rootsAsked is the number of recent rounds that are searched for the first difference.

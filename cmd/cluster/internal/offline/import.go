@@ -152,7 +152,8 @@ func (o *importOptions) fill(c *cobra.Command, checkpoint string) error {
 	if o.id != "" {
 		defer cli.OnAbort(c, removeNew(filepath.Dir(dir), regexp.QuoteMeta(filepath.Base(dir))+`\.importing-\d+`))()
 		defer cli.OnAbort(c, removeNew(dir, `importing-\d+`))()
-		return node.Import(node.Founding{DataDir: o.data, ClusterID: o.clusterID, ID: o.id, Members: append([]string{o.id}, o.members...)}, checkpoint)
+		return node.Import(node.Founding{DataDir: o.data, ClusterID: o.clusterID, ID: o.id,
+			Members: append([]string{o.id}, o.members...)}, checkpoint)
 	}
 	defer cli.OnAbort(c, removeNew(dir, `n\d(\.importing-\d+)?|cluster\.json|logs`))()
 	_, err = chaos.ImportCluster(checkpoint, o.data, o.nodes)
@@ -226,7 +227,8 @@ func (o *importOptions) findSource(c *cobra.Command, from, scratch string) (repl
 		}
 		var version *snapshot.VersionError
 		if errors.As(err, &version) {
-			return r, fmt.Errorf("%w: to take a checkpoint without the log behind it, name one of %s", err, filepath.Join(folder, "checkpoints"))
+			return r, fmt.Errorf("%w: to take a checkpoint without the log behind it, name one of %s", err,
+				filepath.Join(folder, "checkpoints"))
 		}
 		if !errors.Is(err, replay.ErrInUse) || o.to > 0 {
 			return r, err

@@ -31,7 +31,10 @@ Exit codes: 0 shown, 1 the checkpoint is corrupt, 3 it is missing or could not b
 		Args:    cli.Arguments(1, 1),
 		RunE: func(c *cobra.Command, args []string) error {
 			if isBackup(args[0]) {
-				return readBackup(c, args[0], func(folder string) error { return inspectAs(c, folder, args[0], asJSON) })
+				return readBackup(c, args[0], func(folder string) error {
+					return inspectAs(c, folder, args[0],
+						asJSON)
+				})
 			}
 			path, err := newestCheckpoint(c.ErrOrStderr(), args[0])
 			if err != nil {
@@ -124,7 +127,8 @@ func inspectCheckpoint(path string) (i *inspection, err error) {
 		return nil, fmt.Errorf("checkpoint %s: %w", path, err)
 	}
 	info := c.Inspect()
-	i = &inspection{Path: path, Cluster: c.Cluster, Round: info.Round, Index: info.Index, Term: info.Term, Root: info.Root.String(), Time: contents.Time,
+	i = &inspection{Path: path, Cluster: c.Cluster, Round: info.Round, Index: info.Index, Term: info.Term,
+		Root: info.Root.String(), Time: contents.Time,
 		Servers: info.Servers, Bytes: info.Bytes, TableBytes: info.TableBytes, StreamBytes: info.StreamBytes,
 		Sessions: len(contents.Sessions), NextSession: uint64(contents.NextSession), Limits: contents.Limits}
 	memories := map[string]snapshot.MemoryInfo{}
@@ -146,7 +150,8 @@ func inspectCheckpoint(path string) (i *inspection, err error) {
 				if n == 0 {
 					kind = "base"
 				}
-				out.Layers = append(out.Layers, inspectedLayer{Of: of.name, Kind: kind, File: l.Name, Bytes: l.Bytes, Pages: l.Pages,
+				out.Layers = append(out.Layers, inspectedLayer{Of: of.name, Kind: kind, File: l.Name, Bytes: l.Bytes,
+					Pages:   l.Pages,
 					Visible: l.Visible, Zeros: l.Zeros, Born: l.Born, Age: info.Index - min(l.Born, info.Index)})
 			}
 		}
@@ -158,12 +163,15 @@ func inspectCheckpoint(path string) (i *inspection, err error) {
 func (i *inspection) print(w io.Writer) error {
 	fmt.Fprintf(w, "%s\n", i.Path)
 	fmt.Fprintf(w, "cluster %q, round %d, index %d, term %d, root %s\n", i.Cluster, i.Round, i.Index, i.Term, i.Root)
-	fmt.Fprintf(w, "time %s, %d servers, %d sessions (the last was number %d)\n", time.Unix(0, i.Time).UTC().Format(time.RFC3339Nano), i.Servers, i.Sessions, i.NextSession-1)
-	fmt.Fprintf(w, "%s on disk, table %s, sent to a new replica as %s\n\n", cli.BytesText(i.Bytes), cli.BytesText(i.TableBytes), cli.BytesText(uint64(i.StreamBytes)))
+	fmt.Fprintf(w, "time %s, %d servers, %d sessions (the last was number %d)\n",
+		time.Unix(0, i.Time).UTC().Format(time.RFC3339Nano), i.Servers, i.Sessions, i.NextSession-1)
+	fmt.Fprintf(w, "%s on disk, table %s, sent to a new replica as %s\n\n", cli.BytesText(i.Bytes),
+		cli.BytesText(i.TableBytes), cli.BytesText(uint64(i.StreamBytes)))
 	t := tabwriter.NewWriter(w, 0, 8, 2, ' ', 0)
 	fmt.Fprintln(t, "CANISTER\tMODULE\tMEMORY\tPAGES\tSTABLE\tPAGES\tGLOBALS\tFILES")
 	for _, c := range i.Canisters {
-		fmt.Fprintf(t, "%d %s\t%.12s…\t%s\t%d\t%s\t%d\t%d\t%d\n", c.ID, c.Name, c.Module, cli.BytesText(c.MemoryBytes), c.Pages, cli.BytesText(c.StableBytes), c.StablePages, c.Globals, len(c.Layers))
+		fmt.Fprintf(t, "%d %s\t%.12s…\t%s\t%d\t%s\t%d\t%d\t%d\n", c.ID, c.Name, c.Module, cli.BytesText(c.MemoryBytes),
+			c.Pages, cli.BytesText(c.StableBytes), c.StablePages, c.Globals, len(c.Layers))
 	}
 	if err := t.Flush(); err != nil {
 		return err
@@ -172,7 +180,8 @@ func (i *inspection) print(w io.Writer) error {
 	fmt.Fprintln(t, "FILE OF\tKIND\tPAGES\tVISIBLE\tZEROS\tBYTES\tBORN AT\tAGE\tNAME")
 	for _, c := range i.Canisters {
 		for _, l := range c.Layers {
-			fmt.Fprintf(t, "%s %s\t%s\t%d\t%d\t%d\t%d\tindex %d\t%d entries\t%.12s…\n", c.Name, l.Of, l.Kind, l.Pages, l.Visible, l.Zeros, l.Bytes, l.Born, l.Age, l.File)
+			fmt.Fprintf(t, "%s %s\t%s\t%d\t%d\t%d\t%d\tindex %d\t%d entries\t%.12s…\n", c.Name, l.Of, l.Kind, l.Pages,
+				l.Visible, l.Zeros, l.Bytes, l.Born, l.Age, l.File)
 		}
 	}
 	if err := t.Flush(); err != nil {

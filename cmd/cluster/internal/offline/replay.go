@@ -166,11 +166,13 @@ func (o *replayOptions) run(c *cobra.Command, dir string) error {
 	defer forget()
 	report, err := replay.Replay(ctx, replay.Config{
 		Log: folder.Log, Checkpoints: folder.Checkpoints, From: o.from, To: fsm.RoundNumber(o.to), Scratch: o.scratch,
-		Options: replay.Options{Tracker: memstore.Tracker(o.tracker), OptLevel: canister.OptLevel(o.optLevel), Workers: o.workers},
+		Options: replay.Options{Tracker: memstore.Tracker(o.tracker), OptLevel: canister.OptLevel(o.optLevel),
+			Workers: o.workers},
 	})
 	var entry *replay.EntryError
 	if errors.As(err, &entry) {
-		return &cli.ExitError{Code: cli.ExitBad, Err: fmt.Errorf("%s, after round %d: %w; take the folder of another replica", dir, report.Round, err)}
+		return &cli.ExitError{Code: cli.ExitBad,
+			Err: fmt.Errorf("%s, after round %d: %w; take the folder of another replica", dir, report.Round, err)}
 	}
 	if err != nil {
 		return damageExit(fmt.Errorf("replay %s: %w", dir, err))
@@ -182,9 +184,11 @@ func (o *replayOptions) run(c *cobra.Command, dir string) error {
 	case report.Finding != nil:
 		return &cli.ExitError{Code: cli.ExitBad}
 	case report.Round < fsm.RoundNumber(o.to):
-		return &cli.ExitError{Code: cli.ExitUndecided, Err: fmt.Errorf("%s: round %d was not reached: the log ends with round %d", dir, o.to, report.Round)}
+		return &cli.ExitError{Code: cli.ExitUndecided,
+			Err: fmt.Errorf("%s: round %d was not reached: the log ends with round %d", dir, o.to, report.Round)}
 	case compared(&report) == 0:
-		return &cli.ExitError{Code: cli.ExitUndecided, Err: fmt.Errorf("%s: nothing says what the roots should be: no round is attested and no checkpoint lies on the way", dir)}
+		return &cli.ExitError{Code: cli.ExitUndecided,
+			Err: fmt.Errorf("%s: nothing says what the roots should be: no round is attested and no checkpoint lies on the way", dir)}
 	}
 	return nil
 }
@@ -216,7 +220,8 @@ func printReplay(w io.Writer, dir string, r *replay.Report, asJSON bool) error {
 	fmt.Fprintf(w, "from %s (round %d) to round %d, log index %d: %d rounds, %d messages in %s\n",
 		r.From, r.FromRound, r.Round, r.Index, r.Rounds, r.Messages, r.Elapsed.Round(time.Millisecond))
 	fmt.Fprintf(w, "root %s\n", r.Root)
-	fmt.Fprintf(w, "compared with the roots that %d later rounds attest%s, and with %d checkpoints on the way\n", r.Attested, attestedUpTo(r), comparedCheckpoints(r))
+	fmt.Fprintf(w, "compared with the roots that %d later rounds attest%s, and with %d checkpoints on the way\n",
+		r.Attested, attestedUpTo(r), comparedCheckpoints(r))
 	for _, c := range r.Checkpoints {
 		if !c.Compared {
 			fmt.Fprintf(w, "not compared: %s: %s\n", c.Path, c.Note)
@@ -237,13 +242,15 @@ func attestedUpTo(r *replay.Report) string {
 	case r.Attested == 0:
 		return ""
 	case r.LastAttested < r.Round:
-		return fmt.Sprintf(" (the newest is that of round %d: nothing behind attests rounds %d to %d)", r.LastAttested, r.LastAttested+1, r.Round)
+		return fmt.Sprintf(" (the newest is that of round %d: nothing behind attests rounds %d to %d)", r.LastAttested,
+			r.LastAttested+1, r.Round)
 	}
 	return fmt.Sprintf(" (the newest is that of round %d)", r.LastAttested)
 }
 
 func printFinding(w io.Writer, f *replay.Finding) {
-	fmt.Fprintf(w, "ROUND %d DIFFERS (round %d agreed)\n  replayed %s\n  expected %s (%s)\n", f.Round, f.Since, f.Got, f.Want, f.Says)
+	fmt.Fprintf(w, "ROUND %d DIFFERS (round %d agreed)\n  replayed %s\n  expected %s (%s)\n", f.Round, f.Since, f.Got,
+		f.Want, f.Says)
 	if c := f.Cause; c != nil {
 		fmt.Fprintf(w, "message %d of %d of round %d (log index %d): %s %s.%s, session %d sequence %d, %d bytes of argument\n",
 			c.Position, c.Messages, c.Round, c.Index, c.Kind, c.Canister, c.Method, c.Session, c.Sequence, c.ArgBytes)

@@ -144,7 +144,8 @@ func verifyFolders(c *cobra.Command, dirs []string, asJSON bool) error {
 			return err
 		}
 		for _, path := range aside {
-			(&checkedCheckpoint{Path: path, Note: "set aside by its replica as damaged; see its file REASON"}).print(w, asJSON)
+			(&checkedCheckpoint{Path: path, Note: "set aside by its replica as damaged; see its file REASON"}).print(w,
+				asJSON)
 		}
 		for i, path := range found {
 			cli.SetStep(c, fmt.Sprintf("verifying checkpoint %d of %d, %s", i+1, len(found), path))
@@ -196,7 +197,8 @@ func verifyOne(path string) (*checkedCheckpoint, error) {
 		return nil, fmt.Errorf("verify %s: %w", path, err)
 	}
 	return &checkedCheckpoint{Path: path, Sound: true, Index: report.Index, Term: report.Term, Round: report.Round,
-		Root: report.Root.String(), Memories: report.Memories, Files: report.Files, Pages: report.Pages, Bytes: report.Bytes,
+		Root: report.Root.String(), Memories: report.Memories, Files: report.Files, Pages: report.Pages,
+		Bytes:   report.Bytes,
 		Seconds: time.Since(began).Seconds()}, nil
 }
 
@@ -240,7 +242,8 @@ func newestCheckpoint(notes io.Writer, dir string) (string, error) {
 		}
 	}
 	if newest == "" {
-		return "", fmt.Errorf("%s: none of its %d checkpoints can be opened; see: cluster verify %s", dir, len(found), dir)
+		return "", fmt.Errorf("%s: none of its %d checkpoints can be opened; see: cluster verify %s", dir, len(found),
+			dir)
 	}
 	return newest, nil
 }

@@ -56,7 +56,8 @@ Exit codes: 0 written, 3 nothing was written.`,
 	}
 	c.Flags().StringVar(&lang, "lang", "", "language of the canister: "+strings.Join(names, ", "))
 	c.Flags().BoolVar(&asJSON, "json", false, "print JSON")
-	_ = c.RegisterFlagCompletionFunc("lang", cobra.FixedCompletions(names, cobra.ShellCompDirectiveNoFileComp)) // the flag exists
+	_ = c.RegisterFlagCompletionFunc("lang",
+		cobra.FixedCompletions(names, cobra.ShellCompDirectiveNoFileComp)) // the flag exists
 	return c
 }
 
@@ -69,7 +70,8 @@ func writeProject(c *cobra.Command, l starter.Language, dir string, asJSON bool)
 	if filepath.IsLocal(dir) {
 		here = "./" // so that it is not taken for a flag or looked up in PATH
 	}
-	p := project{l.Name, dir, files, here + filepath.Join(dir, starter.Script), here + filepath.Join(dir, starter.Module)}
+	p := project{l.Name, dir, files, here + filepath.Join(dir, starter.Script),
+		here + filepath.Join(dir, starter.Module)}
 	if asJSON {
 		return cli.PrintJSON(c, p)
 	}

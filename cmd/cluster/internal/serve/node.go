@@ -142,9 +142,11 @@ func (o *NodeOptions) Config(log io.Writer) (node.Config, error) {
 		peers = append(peers, p)
 	}
 	config := node.Config{
-		ID: o.id, ClusterID: o.clusterID, DataDir: o.data, LogStore: o.logStore, Peers: peers, AllowHosts: o.allowHosts, CertsDir: o.certs, TokensFile: o.tokens,
+		ID: o.id, ClusterID: o.clusterID, DataDir: o.data, LogStore: o.logStore, Peers: peers, AllowHosts: o.allowHosts,
+		CertsDir: o.certs, TokensFile: o.tokens,
 		ModuleCache: o.moduleCache,
-		Tracker:     memstore.Tracker(o.tracker), OptLevel: canister.OptLevel(o.optLevel), Workers: o.workers, CheckpointEvery: o.checkpointEvery,
+		Tracker:     memstore.Tracker(o.tracker), OptLevel: canister.OptLevel(o.optLevel), Workers: o.workers,
+		CheckpointEvery:   o.checkpointEvery,
 		CheckpointBytes:   o.checkpointMiB << 20,
 		CheckpointByBytes: o.checkpointByBytes,
 		TrailingLogs:      o.trailingLogs,
@@ -165,7 +167,8 @@ func checkLoopback(address string, expose bool) error {
 		return nil
 	}
 	return fmt.Errorf("--http %s is not on loopback, and whoever reaches it can change the state: "+
-		"use 127.0.0.1, protect it with both --certs and --tokens (see cluster certs), or leave it open with --expose", address)
+		"use 127.0.0.1, protect it with both --certs and --tokens (see cluster certs), or leave it open with --expose",
+		address)
 }
 
 // RunNode runs a replica until it gets a termination signal or lifeline, if not nil, reaches EOF. A diverged or failed
@@ -218,9 +221,11 @@ func newTeller(config *node.Config, told io.Writer) (*real.Teller, error) {
 	if told == nil {
 		return nil, nil
 	}
-	peers := slices.SortedFunc(slices.Values(config.Peers), func(a, b node.Peer) int { return strings.Compare(a.ID, b.ID) })
+	peers := slices.SortedFunc(slices.Values(config.Peers),
+		func(a, b node.Peer) int { return strings.Compare(a.ID, b.ID) })
 	number := 1 + slices.IndexFunc(peers, func(p node.Peer) bool { return p.ID == config.ID })
-	teller, err := real.NewTeller(real.ReplicaConfig{Number: number, Replicas: len(peers), Dir: config.DataDir, Peers: peers}, told)
+	teller, err := real.NewTeller(real.ReplicaConfig{Number: number, Replicas: len(peers), Dir: config.DataDir,
+		Peers: peers}, told)
 	if err != nil {
 		return nil, err
 	}

@@ -55,7 +55,8 @@ Exit codes: 0 stopped on request or running in the background, 3 it could not st
 		Args: cli.Arguments(0, 0),
 		RunE: func(c *cobra.Command, _ []string) error {
 			if c.Flags().Changed("nodes") && (o.nodes < 1 || o.nodes > chaos.MaxNodes) {
-				return cli.UsageError(c, fmt.Errorf("--nodes %d: a cluster has 1 to %d replicas", o.nodes, chaos.MaxNodes))
+				return cli.UsageError(c, fmt.Errorf("--nodes %d: a cluster has 1 to %d replicas", o.nodes,
+					chaos.MaxNodes))
 			}
 			if !c.Flags().Changed("nodes") {
 				o.nodes = 0 // as many as the folder has
@@ -98,7 +99,8 @@ func (o *upOptions) run(c *cobra.Command) error {
 	if err := tell(ctl.LocalCluster{PID: os.Getpid()}); err != nil { // lets cluster down interrupt the startup
 		return err
 	}
-	cluster, err := chaos.StartCluster(chaos.ClusterConfig{Program: program, Args: []string{"cluster", "node"}, Extra: []string{"--log-level", o.logLevel},
+	cluster, err := chaos.StartCluster(chaos.ClusterConfig{Program: program, Args: []string{"cluster", "node"},
+		Extra:        []string{"--log-level", o.logLevel},
 		ShareModules: true, Nodes: o.nodes, Dir: o.data, Log: slog.New(slog.NewTextHandler(c.ErrOrStderr(), nil))})
 	if err != nil {
 		return err
@@ -131,8 +133,10 @@ func (o *upOptions) run(c *cobra.Command) error {
 
 // awaitLeader waits until all replicas answer and the members among them follow one leader. The leader may be a replica
 // that was added by hand. It returns the address of the first member.
-func awaitLeader(ctx context.Context, stop <-chan struct{}, cluster *chaos.Cluster, nodes []string) (member string, err error) {
-	ctx, cancel := context.WithTimeoutCause(ctx, upWithin, fmt.Errorf("no leader within %v: if replicas were added with cluster member add, start them first", upWithin))
+func awaitLeader(ctx context.Context, stop <-chan struct{}, cluster *chaos.Cluster, nodes []string) (member string,
+	err error) {
+	ctx, cancel := context.WithTimeoutCause(ctx, upWithin,
+		fmt.Errorf("no leader within %v: if replicas were added with cluster member add, start them first", upWithin))
 	defer cancel()
 	ctx, interrupt := context.WithCancelCause(ctx)
 	defer interrupt(nil)
@@ -224,7 +228,8 @@ func (o *upOptions) startDetached(c *cobra.Command) error {
 		select {
 		case <-ended:
 			said, _ := io.ReadAll(io.NewSectionReader(log, 0, 1<<20))
-			return fmt.Errorf("the cluster did not start: %s", strings.TrimPrefix(strings.TrimSpace(string(said)), "error: "))
+			return fmt.Errorf("the cluster did not start: %s",
+				strings.TrimPrefix(strings.TrimSpace(string(said)), "error: "))
 		case <-ctx.Done():
 			_ = command.Process.Signal(syscall.SIGTERM) // it may have ended
 			<-ended
