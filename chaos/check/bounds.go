@@ -2,8 +2,8 @@ package check
 
 import "github.com/lockstep-raft/lockstep/chaos/history"
 
-const boundsDoc = `No replica, and not the harness, grows beyond its bounds: goroutines, file descriptors, folders and leftovers on disk, log
-entries, memory. Judged by gauge; a gauge without a bound is only shown.`
+const boundsDoc = `Neither a replica nor the harness exceeds its bounds on goroutines, file descriptors, files, log
+entries and memory. Judged by gauge events. A gauge without a bound is only shown.`
 
 // Bound is an upper limit on a gauge.
 type Bound struct {
@@ -50,8 +50,8 @@ func (c *bounds) observe(e *history.Event) *Violation {
 
 func (c *bounds) finish() Finding { return seen(c.checked, "sizes measured") }
 
-const panicDoc = `No replica ends by a panic. Being crashed by a fault, and stopping with a reason after a failure of its disk, are none. Judged by
-panicked; started tells that there was somebody to panic.`
+const panicDoc = `No replica panics. A crash that a fault causes is no panic, nor is an orderly stop after a disk
+failure. Judged by panicked and started events.`
 
 // panics checks that no node panics.
 type panics struct{ starts uint64 }

@@ -7,12 +7,12 @@ import (
 	"github.com/lockstep-raft/lockstep/pagetrie"
 )
 
-const checkpointsDoc = `A checkpoint is what it says: its root is the one that the replicas found after its round, and its index lies at that round's entry or
-behind it and before the next round's. That holds for checkpoints that are written, that a node starts from and that are installed.
-A node that refuses its own, or to write one, was given a damaged one by a fault, and one that begins without the newest that it had published has lost
-it to a fault, or could not read it at that start. Judged by checkpoint, started and installed against applied, by checkpoint-refused
-against damaged, and in simulated runs, where power is lost, by started against checkpoint and checkpoint-unread. A checkpoint of a round that nobody has reported is compared when
-somebody does, as long as few enough wait.`
+const checkpointsDoc = `A checkpoint has the root that the replicas computed for its round. Its index is at or after
+that round's log entry, and before the next round's. This holds for checkpoints that a node writes, starts from or
+installs. A node may reject its own checkpoint, or refuse to write one, only after a fault has corrupted it. It may
+start without its newest checkpoint only if a fault has removed that, or it was unreadable at that start. Judged by
+checkpoint, started, installed, checkpoint-refused and checkpoint-unread events, against applied and damaged events. A
+checkpoint of a round that no replica has reported yet is compared later, unless too many are waiting.`
 
 // checkpoints checks that checkpoints match the rounds that they claim to hold.
 type checkpoints struct {

@@ -2,11 +2,10 @@ package check
 
 import "github.com/lockstep-raft/lockstep/chaos/history"
 
-const committedDoc = `An entry that a replica has learnt to be committed, or has applied, stays: no other entry is ever committed at its index, no
-replica cuts it off the end of its log unless a checkpoint stands for it, and every leader of a later term than the one in which it
-was committed has it (Raft's leader completeness). Judged by committed, applied, truncated and role, with the logs as appended and started tell them. What a replica cuts off
-while it starts is judged when it has started, which says the checkpoint that it found: one may be whole on the disk of a replica
-that crashed before it could tell.`
+const committedDoc = `A committed or applied log entry is never lost. No other entry is committed at its index. No
+replica truncates it unless a checkpoint covers it. Every leader of a later term has it (Raft's leader completeness).
+Judged by committed, applied, truncated, role, appended and started events. A truncation during a start is judged when
+the start reports its checkpoint, because the replica may have crashed before it could report that checkpoint.`
 
 // committed checks that committed entries are never lost or changed.
 type committed struct {

@@ -8,12 +8,12 @@ import (
 	"github.com/lockstep-raft/lockstep/chaos/history"
 )
 
-const conservationDoc = `Canisters that send each other money by calls neither make nor lose any: the accounts of each are what it began with, less what it
-sent, plus what came back and what it took in; what one has taken in is between what its partner knows to have arrived and what the
-partner has sent, whenever the two were asked; two audits of one round are the same; and at the end, when every call has had the time
-to be answered and every timer to fire, nothing is on its way and the sum of all accounts is that of the beginning. So each call is carried out once or
-not at all, whatever crashed between the rounds that it took, and a message that failed left nothing behind. It finds what all
-replicas do wrong alike, which no comparison of roots can. Judged by audited; runs whose workload keeps no books have none.`
+const conservationDoc = `Canisters that send each other money neither create nor lose any. Each balance is the initial
+one, less what was sent, plus refunds and receipts. A canister has received at least what its partner knows to have
+arrived, and at most what the partner has sent. Two audits of one round are equal. At the end, when all calls and
+timers have had their time, no money is in transit and the total is unchanged. So each call runs at most once across
+crashes, and a failed message has no effect. This finds bugs that all replicas share, which comparing roots cannot.
+Judged by audited events; other workloads have none.`
 
 // conservation checks that money is neither created nor lost.
 type conservation struct {

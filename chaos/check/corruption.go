@@ -6,10 +6,10 @@ import (
 	"github.com/lockstep-raft/lockstep/chaos/history"
 )
 
-const corruptionDoc = `A checkpoint that the harness has damaged is refused: a node that starts from it proves what it uses and all the rest beside, and
-sets it aside before it has been heard of for 10 s; nobody installs it from there, unless it was written again. Judged by damaged,
-checkpoint, checkpoint-refused, started, install-sent, install-begin and installed, and by the events of a node that tell that it goes
-on. A stream that was read before the damage is still whole, however late it arrives.`
+const corruptionDoc = `A checkpoint that the harness has corrupted is rejected. A node that starts from it verifies
+it, and quarantines it within 10 s of running. No replica installs it from that node unless it was rewritten. A stream
+that was read before the corruption is valid, however late it arrives. Judged by damaged, checkpoint,
+checkpoint-refused, started, install-sent, install-begin and installed events, and by those that show a node running.`
 
 // corruption checks that nodes reject corrupt checkpoints.
 type corruption struct {

@@ -6,8 +6,8 @@ import (
 	"github.com/lockstep-raft/lockstep/chaos/history"
 )
 
-const firedDoc = `The faults of the plan happened and had an effect, and rare paths were reached. This finds no violations: it says what a run has not
-shown. Judged by fault-begin and fault-end with their counts, by mark, and by other events that show a rare path.`
+const firedDoc = `The plan's faults struck, and rare paths were reached. This check finds no violations: it reports
+what a run has not tested. Judged by fault-begin, fault-end and mark events, and by others that show a rare path.`
 
 // fired counts faults and marks.
 type fired struct {

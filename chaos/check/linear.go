@@ -6,12 +6,11 @@ import (
 	"github.com/lockstep-raft/lockstep/chaos/history"
 )
 
-const linearDoc = `There is one order of all calls that fits what clients saw and when: an answer comes from the round that the answer names, and the
-rounds are that order. So a call that began after another had returned must be of a later round: a message of a round after
-every round that was answered by then; a query of a state that is not older than any answered by then. A message whose outcome is
-unknown and that ran must have run after what was answered before it was sent. This needs no knowledge of what messages do, costs
-a few map operations a call, and always decides, except that of a history that breaks off nobody knows what else was applied. Judged by invoked, returned, executed and applied; untracked queries promise
-nothing and are only counted.`
+const linearDoc = `The calls are linearizable, with the rounds as their order. Each response names its round. If a
+call began after another had returned, an update must have a later round, and a query a round that is not older. An
+update with an unknown outcome, if it ran, must have run after everything that was answered before it was sent. The
+check needs no model of the application, and costs a few map operations a call. It always decides, unless the history
+is truncated. Judged by invoked, returned, executed and applied events. Untracked queries are only counted.`
 
 // linear checks linearizability, using round numbers as the order of calls.
 type linear struct {

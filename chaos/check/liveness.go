@@ -6,12 +6,12 @@ import (
 	"github.com/lockstep-raft/lockstep/chaos/history"
 )
 
-const livenessDoc = `Once everything is healed, the cluster gets on: a new round is applied, and in the end every replica is up and has applied the newest
-round. If canisters keep the cluster busy, a replica may be behind: it must have every round that a client was answered from, and must not have
-stood still for five seconds. And at no time does a replica work without getting on. Replicas that the plan excuses need not come back.
-Judged by healed, ended, applied, installed, started, stopped, crashed, stuck and the calls. Somebody must send messages in the quiet ending,
-which lasts as long as the cluster may take. A run without one, or without a message in it, is undecided, and so is one that was stopped
-at another violation.`
+const livenessDoc = `The cluster makes progress once all faults have ended. A new round is applied, and at the end
+every replica is up and has applied the newest round. If canisters keep the cluster busy, a replica may lag, but it
+must have every round that a client has seen, and must not stall for five seconds. No replica ever stays busy without
+making progress. Replicas that the plan excuses need not return. Judged by healed, ended, applied, installed, started,
+stopped, crashed and stuck events, and by the calls. A run is undecided if no client sent a message after the faults
+had ended, or if another violation stopped it.`
 
 // liveness checks that the cluster makes progress.
 type liveness struct {

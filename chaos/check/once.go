@@ -2,9 +2,10 @@ package check
 
 import "github.com/lockstep-raft/lockstep/chaos/history"
 
-const onceDoc = `A message of a session runs at most once, in one round, with one reply on all replicas; one that was acknowledged as run has run
-in that round; one that was refused never runs; and none runs that no client has sent. A message whose outcome is unknown may
-have run or not. Judged by invoked, returned and executed; messages outside sessions are not followed.`
+const onceDoc = `A message of a session runs at most once, with the same round and reply on all replicas. An
+acknowledged message has run in the round that its response names. A refused message never runs, nor does one that no
+client has sent. A message with an unknown outcome may or may not have run. Judged by invoked, returned and executed
+events. Messages outside sessions are not tracked.`
 
 // once checks that messages execute exactly once.
 type once struct {

@@ -12,9 +12,9 @@ import (
 	"github.com/lockstep-raft/lockstep/chaos/history"
 )
 
-const opinionDoc = `Porcupine, a search for an order that knows nothing of the witness check, agrees that the answered calls are linearizable, window
-by window: the state is the newest round, a message takes it to a later one, a query leaves it at the one that it read. It is the
-second opinion on linearizability and draws the picture. A window that takes it too many steps is judged in parts.`
+const opinionDoc = `Porcupine, an independent checker, also finds the answered calls linearizable. Its model's state
+is the newest round: an update advances it, and a query reads it. It checks the history in windows, splits a window
+that takes too many steps, and draws the diagram.`
 
 // Limits of the windows of calls that porcupine checks.
 const (

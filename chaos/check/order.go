@@ -6,10 +6,10 @@ import (
 	"github.com/lockstep-raft/lockstep/chaos/history"
 )
 
-const orderDoc = `A replica applies rounds one after the other: no gap, no round twice, log indexes growing. Between them it may only be
-started again, which takes it back to a checkpoint, or be given a checkpoint that is not older than what it has applied. Judged by
-applied, started and installed. In runs of real processes, where roots are asked for from outside, rounds that were not seen are
-counted and not held against the replica.`
+const orderDoc = `A replica applies rounds in order, without gaps or repeats, at growing log indexes. The exceptions
+are a restart, which returns it to a checkpoint, and the installation of a checkpoint that is not older than its
+state. Judged by applied, started and installed events. With real processes the roots are polled, so rounds that were
+not observed are only counted.`
 
 // order checks that replicas apply rounds in order.
 type order struct {

@@ -9,9 +9,9 @@ import (
 	"github.com/lockstep-raft/lockstep/pagetrie"
 )
 
-const replayDoc = `Repeating the committed log on another state machine gives the same root after every round and the same replies: from the empty state,
-and from checkpoints that the run wrote, with other options than the replicas had. Judged against applied, executed and returned by the
-replays that the runner supplies.`
+const replayDoc = `Replaying the committed log on another state machine yields the same roots and replies. Replays
+start from the empty state and from the run's checkpoints, with other options than the replicas had. Judged against
+applied, executed and returned events.`
 
 // Replay repeats a part of the run's committed log.
 type Replay struct {

@@ -6,12 +6,11 @@ import (
 	"github.com/lockstep-raft/lockstep/chaos/history"
 )
 
-const rootsDoc = `After every round, every replica that applied it has the same state root, at the same log index; a round that is
-applied again after a restart gives the root that it gave before; the root that a client was answered with is that root; and no
-replica finds by itself that it has diverged. Judged by applied, returned and diverged. A round counts as compared only when two
-replicas have reported it; if none was, or the newest was not, the run is undecided. An older one that only one replica has
-reported, because the others went on from a checkpoint behind it, is vouched for by the newer ones. Rounds that busy canisters
-have under way when the run ends are compared as far as they were reported, and the verdict does not count them.`
+const rootsDoc = `All replicas that applied a round have the same state root at the same log index. A round that is
+applied again after a restart has the same root as before, clients see that root, and no replica reports a divergence.
+Judged by applied, returned and diverged events. A round counts as compared once two replicas have reported it. The
+run is undecided unless the newest round was compared. Older rounds that the other replicas skipped with a checkpoint
+are covered by newer ones. Rounds in progress at the end are compared as far as they were reported, and not counted.`
 
 // roots checks that the replicas agree on the root of each round.
 type roots struct {
