@@ -7,6 +7,7 @@ import (
 	"fmt"
 	"maps"
 	"slices"
+	"strconv"
 	"testing"
 
 	"github.com/hashicorp/raft"
@@ -31,6 +32,21 @@ func boltStores(t *testing.T) stores {
 	must(t, err)
 	t.Cleanup(func() { must(t, s.Close()) })
 	return s
+}
+
+// textStores keep numbers as digits, and return no error for a missing key.
+type textStores struct{ stores }
+
+func (s textStores) Get(key []byte) ([]byte, error) {
+	value, _ := s.stores.Get(key)
+	return value, nil
+}
+
+func (s textStores) SetUint64(key []byte, n uint64) error { return s.Set(key, fmt.Append(nil, n)) }
+
+func (s textStores) GetUint64(key []byte) (uint64, error) {
+	value, _ := s.Get(key)
+	return strconv.ParseUint("0"+string(value), 10, 64)
 }
 
 const plainEntries = 2*convertEntries + 7
@@ -93,7 +109,8 @@ func (c *crashing) SetUint64(key []byte, n uint64) error {
 func TestConversionsKeepEverything(t *testing.T) {
 	conversions := map[string]func(raft.LogStore, raft.StableStore) error{"adopt": Adopt, "release": Release}
 	kinds := map[string]func() stores{"memory": func() stores { return raft.NewInmemStore() },
-		"bolt": func() stores { return boltStores(t) }}
+		"bolt": func() stores { return boltStores(t) },
+		"text": func() stores { return textStores{raft.NewInmemStore()} }}
 	for kind, open := range kinds {
 		for _, order := range [][2]string{{"adopt", "adopt"}, {"adopt", "release"}, {"release", "adopt"},
 			{"release", "release"}} {
@@ -124,6 +141,7 @@ func TestConversionsKeepEverything(t *testing.T) {
 func TestAdoptionHappensOnce(t *testing.T) {
 	s := fill(t, boltStores(t))
 	must(t, Adopt(s, s))
+	must(t, Adopt(CheckedLog(s), CheckedStable(s)))
 	must(t, s.StoreLog(&raft.Log{Index: 5, Term: 2}))
 	must(t, Adopt(s, s))
 	if err := CheckedLog(s).GetLog(5, new(raft.Log)); !IsLoss(err) {

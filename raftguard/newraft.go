@@ -22,15 +22,18 @@ type Raft struct {
 	*raft.Raft
 	// Guards provides ReadIndex, for linearizable reads.
 	Guards *Guards
+	id     raft.ServerID
 }
 
-// NewRaft starts raft with all guards, in place of raft.NewRaft. Pass the stores without CheckedLog and CheckedStable.
-// They may be empty, or hold the data of plain raft (see Adopt). Without a Marker, it keeps one in the stable store.
+// NewRaft starts raft with all guards, in place of raft.NewRaft. It adds CheckedLog and CheckedStable. The
+// stores may be empty, or hold the data of plain raft (see Adopt). Without a Marker, it keeps one in the stable store.
 // If the stores are empty and servers are given, it bootstraps a cluster of them.
 //
 // When Stopped is closed, call Close and look at Err. After a *ReopenError, call NewRaft again with a new transport
-// and state machine. If IsLoss is true, here or for Err, move the stores away and start with empty ones.
+// and state machine. If IsLoss is true, here or for Err, and other replicas have the data, move the stores away.
+// Then start with empty ones and without servers, so that the replica bootstraps no second cluster.
 func NewRaft(conf *raft.Config, cfg Config, servers ...raft.Server) (*Raft, error) {
+	cfg.Logs, cfg.Stable = unchecked(cfg.Logs, cfg.Stable)
 	if err := Adopt(cfg.Logs, cfg.Stable); err != nil {
 		return nil, err
 	}
@@ -54,7 +57,7 @@ func NewRaft(conf *raft.Config, cfg Config, servers ...raft.Server) (*Raft, erro
 	if err != nil {
 		return nil, errors.Join(err, g.Close())
 	}
-	return &Raft{g.raft, g}, nil
+	return &Raft{g.raft, g, conf.LocalID}, nil
 }
 
 // recall fills in After and Marker from the stable store.
@@ -102,6 +105,14 @@ func (m storedMarker) Joining() (bool, error) {
 
 func (m storedMarker) Joined() error  { return m.stable.SetUint64(joiningKey, 0) }
 func (m storedMarker) String() string { return string(joiningKey) + " in the stable store" }
+
+// BootstrapCluster is raft.Raft.BootstrapCluster. A cluster's only member has then joined.
+func (r *Raft) BootstrapCluster(first raft.Configuration) raft.Future {
+	if len(first.Servers) == 1 && first.Servers[0].ID == r.id && r.LastIndex() == 0 {
+		r.Guards.Joined()
+	}
+	return r.Raft.BootstrapCluster(first)
+}
 
 // Apply is raft.Raft.Apply. It calls Guards.Applied when the caller waits for the future.
 func (r *Raft) Apply(cmd []byte, timeout time.Duration) raft.ApplyFuture {

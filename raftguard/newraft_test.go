@@ -197,8 +197,26 @@ func TestNewRaftKeepsAnEmptyReplicaFromVoting(t *testing.T) {
 		all.start(t, all[1], true, servers...)
 		all.start(t, all[2], true, servers...)
 		time.Sleep(time.Minute)
+		all[1].stop(t)
+		if err := Release(all[1].stores, all[1].stores); err == nil {
+			t.Error("a replica that has not caught up was released")
+		}
+		all.start(t, all[1], true)
 		all.start(t, all[0], true, servers...)
 		all.write(t, 30)
+	})
+}
+
+func TestOnlyMemberJoinsWhenItBootstraps(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		all, servers := newPrograms(t, 1)
+		all[0].stores = textStores{raft.NewInmemStore()}
+		all.start(t, all[0], true)
+		must(t, all[0].guarded.BootstrapCluster(raft.Configuration{Servers: servers}).Error())
+		if on, _ := all[0].guarded.Guards.Joining(); on {
+			t.Error("it is joining, so it would never lead after a crash")
+		}
+		all.write(t, 10)
 	})
 }
 

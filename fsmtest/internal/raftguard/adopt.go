@@ -5,6 +5,7 @@
 package raftguard
 
 import (
+	"bytes"
 	"errors"
 	"fmt"
 
@@ -21,11 +22,12 @@ const (
 )
 
 // Adopt adds checksums to stores that plain raft has written. It does nothing to empty stores, or to stores that have
-// them already: there, an entry without a checksum is corrupt. Pass the stores without CheckedLog and CheckedStable,
-// while raft is stopped. After a crash, call it again.
+// them already: there, an entry without a checksum is corrupt. Call it while raft is stopped, and again after a
+// crash. It recognises a term that SetUint64 has stored as 8 bytes, as decimal digits, or apart from other values.
 //
 // It rewrites each entry in place, as raft-boltdb allows. A raft.MonotonicLogStore does not, and is refused unchanged.
 func Adopt(logs raft.LogStore, stable raft.StableStore) error {
+	logs, stable = unchecked(logs, stable)
 	plain, err := isPlain(stable)
 	if err != nil || !plain {
 		return err
@@ -53,8 +55,10 @@ func Adopt(logs raft.LogStore, stable raft.StableStore) error {
 }
 
 // Release removes the checksums, so that plain raft finds the stores as it would have written them. It changes nothing
-// if an entry or value is corrupt. Its arguments and limits are those of Adopt.
+// if an entry or value is corrupt, or if the replica has not caught up since it began with empty stores. Its arguments
+// and limits are those of Adopt.
 func Release(logs raft.LogStore, stable raft.StableStore) error {
+	logs, stable = unchecked(logs, stable)
 	plain, err := isPlain(stable)
 	if err == nil && !plain {
 		err = verifyStores(logs, stable)
@@ -79,11 +83,22 @@ func Release(logs raft.LogStore, stable raft.StableStore) error {
 	return nil
 }
 
+// unchecked returns the stores below CheckedLog, CheckedStable and StrictStable. It returns others as they are.
+func unchecked(logs raft.LogStore, stable raft.StableStore) (raft.LogStore, raft.StableStore) {
+	if l, ok := logs.(checkedLog); ok {
+		logs = l.LogStore
+	}
+	if s, ok := stable.(checkedStable); ok {
+		stable = s.under
+	}
+	return logs, stable
+}
+
 // adoptChecked calls Adopt for the stores below CheckedLog and CheckedStable. It leaves any others alone.
 func adoptChecked(logs raft.LogStore, stable raft.StableStore) error {
-	l, checked := logs.(checkedLog)
+	_, checked := logs.(checkedLog)
 	if s, ok := stable.(checkedStable); checked && ok && s.format == suffixFormat {
-		return Adopt(l.LogStore, s.under)
+		return Adopt(logs, stable)
 	}
 	return nil
 }
@@ -91,8 +106,11 @@ func adoptChecked(logs raft.LogStore, stable raft.StableStore) error {
 // isPlain reports whether plain raft was the last to use a store. Raft writes the term whenever it starts.
 func isPlain(stable raft.StableStore) (bool, error) {
 	stored, err := stable.Get(termKey)
-	if !isMissing(err) {
-		return len(stored) == 8, err
+	if err != nil && !isMissing(err) {
+		return false, err
+	}
+	if len(stored) > 0 {
+		return len(stored) == 8 || len(bytes.Trim(stored, "0123456789")) == 0, nil
 	}
 	term, err := stable.GetUint64(termKey) // raft.InmemStore stores numbers separately
 	if isMissing(err) {
@@ -104,7 +122,7 @@ func isPlain(stable raft.StableStore) (bool, error) {
 func checkRewritable(logs raft.LogStore) error {
 	if m, ok := logs.(raft.MonotonicLogStore); ok && m.IsMonotonic() {
 		return errors.New("the log store cannot rewrite entries: " +
-			"give the replica empty stores, and let the leader send it the state")
+			"keep it, and pass the stores to Open without CheckedLog and CheckedStable")
 	}
 	return nil
 }
@@ -112,6 +130,11 @@ func checkRewritable(logs raft.LogStore) error {
 func verifyStores(logs raft.LogStore, stable raft.StableStore) error {
 	if err := checkRewritable(logs); err != nil {
 		return err
+	}
+	for _, key := range [][]byte{joiningKey, termLostKey} {
+		if n, _ := StrictStable(stable).GetUint64(key); n != 0 {
+			return errors.New("the replica has not caught up yet: start it, and wait until it has joined")
+		}
 	}
 	last, err := logs.LastIndex()
 	for _, key := range [][]byte{termKey, voteTermKey, voteKey} {

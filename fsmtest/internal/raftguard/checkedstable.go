@@ -83,6 +83,9 @@ func (c checkedStable) Set(key, value []byte) error {
 // Get implements raft.StableStore.
 func (c checkedStable) Get(key []byte) ([]byte, error) {
 	value, err := c.under.Get(key)
+	if err == nil && len(value) == 0 && c.format == suffixFormat { // as raft.StableStore specifies a missing key
+		err = errors.New("not found")
+	}
 	if err == nil {
 		value, err = unseal(key, value)
 	}

@@ -27,7 +27,8 @@ type Config struct {
 	// FSM is the state machine. Its optional interfaces, raft.BatchingFSM and raft.ConfigurationStore, are used if it
 	// has them.
 	FSM raft.FSM
-	// Logs and Stable are raft's log store and stable store. Wrap on-disk stores with CheckedLog and CheckedStable.
+	// Logs and Stable are raft's log store and stable store. For Open, wrap on-disk stores with CheckedLog and
+	// CheckedStable.
 	Logs   raft.LogStore
 	Stable raft.StableStore
 	// Snapshots must list a snapshot only when it is complete and durable.
