@@ -18,6 +18,9 @@ func commandLines(c *cobra.Command) []string {
 	lines := []string{c.CommandPath()}
 	c.LocalFlags().VisitAll(func(f *pflag.Flag) {
 		lines = append(lines, c.CommandPath()+" --"+f.Name+" "+f.Value.Type())
+		if f.Value.Type() == "stringArray" { // it takes each value whole, as a string flag does
+			lines = append(lines, c.CommandPath()+" --"+f.Name+" string")
+		}
 		if f.Shorthand != "" {
 			lines = append(lines, c.CommandPath()+" -"+f.Shorthand+" "+f.Value.Type())
 		}
