@@ -22,7 +22,7 @@ func bolt(w *walker, v reflect.Value) *image {
 	return out
 }
 
-// buckets looks at the buckets of a transaction, or of a bucket.
+// buckets returns the image of a bbolt transaction or bucket, with all nested buckets.
 func (w *walker) buckets(in reflect.Value) *image {
 	var parts []part
 	if next := in.MethodByName("Sequence"); next.IsValid() {

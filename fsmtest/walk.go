@@ -46,7 +46,7 @@ func refuseTooLarge(t testing.TB) {
 	}
 }
 
-// imageOf takes the image of a machine or an answer.
+// imageOf returns a comparable copy of the memory that a state machine or a response reaches.
 func imageOf(value any, home string) *image {
 	if value == nil {
 		return newLeaf(leaf, "nil", true)

@@ -61,7 +61,7 @@ func (m *Memory) compareBatched(b *batch, changed []PageIndex) []PageIndex {
 // fewLines is the initial size of the line table, a power of two.
 const fewLines = 4096
 
-// line is the entry of a page in the table of lines.
+// line returns page i's entry in m.lines, the hint of where to start comparing it.
 func (m *Memory) line(i uint32) *uint8 { return &m.lines[i&uint32(len(m.lines)-1)] }
 
 // ownLines gives each tracked page its own line-table entry, so that workers never write the same entry.

@@ -104,8 +104,8 @@ type Memory struct {
 	filled        []bool
 	misses        []uint8 // lookups in chunks that are not filled
 
-	// lines says in which 64-byte line a page probably differs from the version, if it does: where it did last, or
-	// where the fault was. Comparisons look there first. It is indexed by the page's lowest bits: while it is short,
+	// lines holds a hint for each page: the 64-byte line in which it last differed from the committed version, or last
+	// faulted. Comparisons look there first. It is indexed by the low bits of the page number: while it is short,
 	// pages share entries, which costs time only.
 	lines    []uint8
 	searched atomic.Int64 // pages that the last comparison had to search for their difference

@@ -150,7 +150,8 @@ func (b *bucket) fitsIn(i int, key uint64) bool {
 	return to-from+1 < crowd
 }
 
-// own returns b, without its digest, if the holder of token made it, otherwise a copy of it.
+// own returns a bucket that the builder with this token may modify: b if that builder created it, otherwise a copy.
+// It invalidates the cached digest.
 func (b *bucket) own(token uint64) *bucket {
 	if token == 0 || b.token != token {
 		return newBucket(b.ents(), token)

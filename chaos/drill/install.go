@@ -17,7 +17,7 @@ type sent struct {
 	pages, known, carried uint64
 }
 
-// String says it in a few words.
+// String summarizes the transfer for the report of a drill.
 func (s sent) String() string {
 	text := fmt.Sprintf("%d pages, %d KiB on the link", s.pages, s.carried>>10)
 	if s.attempts > 1 {

@@ -13,8 +13,8 @@ import (
 )
 
 // A failed run is branched at earlier moments, with different continuations. The point of no return is the first moment
-// from which all continuations fail. The first one tried has no further faults: it is the shortest, and most runs that
-// can still pass do so in it. Its clients send nothing, unless a message is needed to detect a stall.
+// from which all continuations fail. The first one tried has no further faults: it is the fastest, and the one most
+// likely to pass. Its clients send nothing, unless a message is needed to detect a stall.
 var (
 	stillWay  = Turn{Seed: 1, Calm: true, still: true}
 	calmWay   = Turn{Seed: 1, Calm: true}

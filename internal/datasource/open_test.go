@@ -16,8 +16,8 @@ import (
 	"syscall"
 	"testing"
 
-	"github.com/lockstep-raft/lockstep/fsm"
 	"github.com/lockstep-raft/lockstep/chaos/replay"
+	"github.com/lockstep-raft/lockstep/fsm"
 	"github.com/lockstep-raft/lockstep/internal/datasource"
 	"github.com/lockstep-raft/lockstep/snapshot"
 )

@@ -180,7 +180,8 @@ func (v *valuer) composite(out []byte, t *candid.Type, depth int) []byte {
 	return out
 }
 
-// nullPercent is high in sequences of small values: most optional fields of real interfaces only add ways to fail.
+// nullPercent returns how often an optional value is null. That is more often in a sequence without boundary values,
+// since most optional fields of real interfaces only add ways for a call to fail.
 func (v *valuer) nullPercent() int {
 	if v.weights[fromBoundary] == 0 {
 		return 80

@@ -27,7 +27,7 @@ func TestFind(t *testing.T) {
 	}
 	exports := Exports{Updates: []string{"at_rest_update", "put"},
 		Queries: []string{"invariant_plain", "invariant_alias",
-		"at_rest_composite", "invariant_arg", "invariant_opt", "invariant_two", "invariant_undescribed", "invariants"}}
+			"at_rest_composite", "invariant_arg", "invariant_opt", "invariant_two", "invariant_undescribed", "invariants"}}
 	update := Ignored{"at_rest_update", "it is an update, not a query"}
 	want := Set{
 		Invariants: []string{"invariant_alias", "invariant_plain", "invariant_undescribed"},
