@@ -139,8 +139,10 @@ func Further(c *cobra.Command, client *node.Client, x *node.StatusReport) iter.S
 	end := func(x *node.StatusReport) node.FolderReport {
 		return node.FolderReport{Term: x.Raft.LastTerm, Index: x.Raft.Last}
 	}
-	return peers(c, client, x, func(y *node.StatusReport) bool { return sameCluster(x, y) &&
-		end(y).Compare(end(x)) > 0 })
+	return peers(c, client, x, func(y *node.StatusReport) bool {
+		return sameCluster(x, y) &&
+			end(y).Compare(end(x)) > 0
+	})
 }
 
 // Foreign yields the address and the name of each peer of x that belongs to another cluster, such as a restored one.
