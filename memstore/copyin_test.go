@@ -110,8 +110,8 @@ func TestCopyInSavesCopies(t *testing.T) {
 	if got := writePages(t, e, m, 9, 300, 900, 1500); got != 3 {
 		t.Errorf("%d pages changed, want 3", got)
 	}
-	if got := m.Stats(); got.Faults-before.Faults != 3 || got.Signals != 0 {
-		t.Errorf("%d faults and %d signals, want 3 and 0", got.Faults-before.Faults, got.Signals)
+	if got := m.Stats(); got.Faults-before.Faults != 3 || got.Signals != before.Signals {
+		t.Errorf("%d faults and %d signals, want 3 and 0", got.Faults-before.Faults, got.Signals-before.Signals)
 	}
 }
 
