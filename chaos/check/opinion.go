@@ -14,7 +14,7 @@ import (
 
 const opinionDoc = `Porcupine, an independent checker, also finds the answered calls linearizable. Its model's state
 is the newest round: an update advances it, and a query reads it. It checks the history in windows, splits a window
-that takes too many steps, and draws the diagram.`
+that takes too many steps, and draws the diagram. Judged by the answered calls.`
 
 // Limits of the windows of calls that porcupine checks.
 const (
