@@ -66,6 +66,7 @@ test-long:
 race:
 	$(GOTEST) -race -short ./pagetrie ./fsm ./snapshot
 	$(GOTEST) -race $(RACE)
+	$(GOTEST) -run TestSyncHostileReceivers ./node/internal/statesync
 
 # Installs the commands from a git URL, and builds programs that import the module by its new and its old path.
 installs:

@@ -253,11 +253,11 @@ func TestBatcherGivingUp(t *testing.T) {
 // then.
 func TestOnlyALeaderLooksForWork(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		looked, leads := 0, make(chan bool)
-		var until time.Duration
+		leads := make(chan bool)
+		var looked, until atomic.Int64
 		cfg := roomyConfig
 		b := NewBatcher(cfg, &fakeRaft{}, telemetry.NewMetrics("n1", slog.New(slog.DiscardHandler)),
-			Hooks{Work: func() time.Duration { looked++; return until }, Leads: leads})
+			Hooks{Work: func() time.Duration { looked.Add(1); return time.Duration(until.Load()) }, Leads: leads})
 		b.Start()
 		for _, is := range []struct {
 			leader      bool
@@ -265,12 +265,12 @@ func TestOnlyALeaderLooksForWork(t *testing.T) {
 			least, most int
 		}{{false, time.Hour, 0, 1}, {true, time.Hour, 9, 10}, {true, 30 * time.Millisecond, 33, 34},
 			{false, time.Millisecond, 0, 1}} {
-			until = is.until
+			until.Store(int64(is.until))
+			before := looked.Load()
 			leads <- is.leader
-			before := looked
 			time.Sleep(time.Second - RetryInterval/2)
 			synctest.Wait()
-			if n := looked - before; n < is.least || n > is.most {
+			if n := int(looked.Load() - before); n < is.least || n > is.most {
 				t.Errorf("leader %v: looked %d times in a second", is.leader, n)
 			}
 		}

@@ -155,7 +155,8 @@ func TestSyncHostileReceivers(t *testing.T) {
 			if tc.want == "" && err != nil || tc.want != "" && (err == nil || !strings.Contains(err.Error(), tc.want)) {
 				t.Errorf("send: %v; want %q", err, tc.want)
 			}
-			if n := after.TotalAlloc - before.TotalAlloc; n > 32<<20 {
+			// With the race detector, sync.Pool drops a quarter of its buffers. make race also runs this test without.
+			if n := after.TotalAlloc - before.TotalAlloc; n > 32<<20 && !raceEnabled {
 				t.Errorf("%d MiB were allocated for it", n>>20)
 			}
 		})
