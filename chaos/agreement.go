@@ -4,8 +4,8 @@ import (
 	"fmt"
 	"strings"
 
-	"github.com/lockstep-raft/lockstep/chaos/internal/ledger"
 	"github.com/lockstep-raft/lockstep/chaos/internal/localcluster"
+	"github.com/lockstep-raft/lockstep/chaos/internal/rootcompare"
 	"github.com/lockstep-raft/lockstep/fsm"
 	"github.com/lockstep-raft/lockstep/pagetrie"
 )
@@ -32,7 +32,7 @@ type AgreementConfig struct {
 // reported the same root for it.
 type Agreement struct {
 	replicas []string
-	roots    *ledger.Ledger[struct{}]
+	roots    *rootcompare.Table[struct{}]
 	found    *Disagreement
 }
 
@@ -102,7 +102,7 @@ func NewAgreement(c AgreementConfig) *Agreement {
 		panic(fmt.Sprintf("chaos: agreement of %d replicas, 1 to %d are possible", len(c.Replicas), MaxReplicas))
 	}
 	return &Agreement{replicas: c.Replicas,
-		roots: ledger.New(ledger.Config[struct{}]{Replicas: len(c.Replicas), From: uint64(c.From), Window: uint64(max(c.Window, 0))})}
+		roots: rootcompare.New(rootcompare.Config[struct{}]{Replicas: len(c.Replicas), From: uint64(c.From), Window: uint64(max(c.Window, 0))})}
 }
 
 // Report records a replica's root after a round, and returns the disagreement that this reveals, or nil. After the
@@ -160,7 +160,9 @@ type AgreementCounts struct {
 }
 
 // Compared is the number of rounds that at least two replicas reported, with equal roots.
-func (c AgreementCounts) Compared() uint64 { return ledger.Counts{Witnessed: c.Witnessed}.Compared() }
+func (c AgreementCounts) Compared() uint64 {
+	return rootcompare.Counts{Witnessed: c.Witnessed}.Compared()
+}
 
 // Unproven is the number of rounds that fewer than two replicas reported.
 func (c AgreementCounts) Unproven() uint64 { return c.Rounds - c.Compared() }

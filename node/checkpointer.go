@@ -23,8 +23,8 @@ import (
 // corrupt. Raft's own schedule is by time, and is off.
 type checkpointer struct {
 	every   uint64
-	budget  *logBudget
-	machine *countedMachine
+	budget  *logSizeLimit
+	machine *fsmWrapper
 	raft    *raft.Raft
 	store   Checkpoints
 	logger  *slog.Logger
@@ -54,7 +54,7 @@ func newCheckpointer(every uint64, r *replica) *checkpointer {
 		raft:    r.raft,
 		store:   r.checkpoints,
 		logger:  r.logger,
-		budget:  newLogBudget(&r.cfg, r.checkpoints),
+		budget:  newLogSizeLimit(&r.cfg, r.checkpoints),
 		metrics: r.metrics,
 		corrupt: r.parts.Damaged,
 		stop:    r.fence.Stop,

@@ -17,7 +17,7 @@ import (
 	"github.com/lockstep-raft/lockstep/node/internal/httpapi"
 	"github.com/lockstep-raft/lockstep/node/internal/membership"
 	"github.com/lockstep-raft/lockstep/node/internal/propose"
-	"github.com/lockstep-raft/lockstep/node/internal/roster"
+	"github.com/lockstep-raft/lockstep/node/internal/raftconfig"
 	"github.com/lockstep-raft/lockstep/node/internal/wire"
 	"github.com/lockstep-raft/lockstep/node/link"
 )
@@ -143,7 +143,7 @@ type Wrap struct {
 
 // Limits that the configuration cannot change.
 const (
-	maxPeers           = roster.Most
+	maxPeers           = raftconfig.MaxMembers
 	defaultEvery       = 1024
 	defaultKept        = 2
 	defaultTrailing    = 10240

@@ -33,7 +33,7 @@
 //	internal/propose      batching, round time and read index
 //	internal/statesync    incremental checkpoint transfer
 //	internal/membership   cluster identity, bootstrap and membership changes
-//	internal/roster       the rules for membership changes
+//	internal/raftconfig   the Raft configuration, and the rules for changing it
 //	internal/datadir      the data directory
 //	internal/tcpnet       Raft's transport over link
 //	internal/telemetry    metrics, log buffer and traces

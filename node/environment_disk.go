@@ -41,14 +41,14 @@ func (env *diskEnvironment) Open(stop func(error)) (*Parts, error) {
 	return p, nil
 }
 
-// enginedMachine is a state machine with an engine of its own.
-type enginedMachine struct {
+// machineWithEngine is a state machine with an engine of its own.
+type machineWithEngine struct {
 	*fsm.Machine
 	engine *canister.Engine
 }
 
 // Close implements Machine.
-func (m *enginedMachine) Close() error {
+func (m *machineWithEngine) Close() error {
 	err := m.Machine.Close()
 	m.engine.Close()
 	return err
@@ -87,7 +87,7 @@ func (env *diskEnvironment) openMachine(p *Parts, stop func(error)) error {
 		engine.Close()
 		return fmt.Errorf("open state machine: %w", err)
 	}
-	p.Machine = &enginedMachine{machine, engine}
+	p.Machine = &machineWithEngine{machine, engine}
 	p.Audit = machine.Audit
 	if env.cfg.Wrap.Machine != nil {
 		p.Machine = env.cfg.Wrap.Machine(p.Machine)

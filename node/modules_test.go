@@ -28,7 +28,7 @@ func (g *slowGround) open() { close(*g.gate.Load()) }
 func (g *slowGround) Open(stop func(error)) (*Parts, error) {
 	p, err := g.Ground.Open(stop)
 	if err == nil {
-		g.engine.Store(p.Machine.(*enginedMachine).engine)
+		g.engine.Store(p.Machine.(*machineWithEngine).engine)
 		p.Machine = slowCompiler{p.Machine, g}
 	}
 	return p, err

@@ -211,7 +211,7 @@ func (n *Node) current() *replica {
 }
 
 // machine returns the state machine of the current or the failed replica, or nil.
-func (n *Node) machine() *countedMachine {
+func (n *Node) machine() *fsmWrapper {
 	n.mu.Lock()
 	defer n.mu.Unlock()
 	if n.replica != nil {

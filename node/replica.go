@@ -28,7 +28,7 @@ type replica struct {
 
 	parts       *Parts
 	checkpoints Checkpoints
-	machine     *countedMachine
+	machine     *fsmWrapper
 	members     *membership.Manager
 	sync        *statesync.Syncer // nil if the network is no SyncNetwork
 	guards      *raftguard.Guards
@@ -96,7 +96,7 @@ func (r *replica) openMachine() (err error) {
 		return err
 	}
 	hooks := machineHooks{onRound: r.applied, configured: r.members.Configured}
-	r.machine = newCountedMachine(p.Machine, r.metrics, r.clocks, hooks)
+	r.machine = newFSMWrapper(p.Machine, r.metrics, r.clocks, hooks)
 	return nil
 }
 

@@ -27,7 +27,7 @@
 //   - Every fault ends by Time.Run; after that comes Time.Quiet with none, which is no shorter than LeastQuiet.
 //   - A plan's faults may exceed what a cluster of its size must survive. Its "allow" line then
 //     lists the excesses that Budget finds, and the verdict takes them into account.
-//   - Most generated plans of simulated runs begin with a recipe (rare.go): a few faults that lead to a rare path of
+//   - Most generated plans of simulated runs begin with a recipe (generate_rare.go): a few faults that lead to a rare path of
 //     the code. A recipe does not depend on the kinds that the seed selects. A batch of 300 plans must reach every such
 //     path.
 //   - A kind of fault is described in one place, specs; parser, printer, generator, shrinker and help follow it.

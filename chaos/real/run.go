@@ -15,7 +15,7 @@ import (
 	"github.com/lockstep-raft/lockstep/chaos/check"
 	"github.com/lockstep-raft/lockstep/chaos/history"
 	"github.com/lockstep-raft/lockstep/chaos/internal/agent"
-	"github.com/lockstep-raft/lockstep/chaos/internal/busy"
+	"github.com/lockstep-raft/lockstep/chaos/internal/busytimeout"
 	"github.com/lockstep-raft/lockstep/chaos/internal/monitor"
 	"github.com/lockstep-raft/lockstep/chaos/internal/proxy"
 	"github.com/lockstep-raft/lockstep/chaos/internal/sender"
@@ -56,7 +56,7 @@ type run struct {
 	start   time.Time // start of the plan's schedule
 	readers sync.WaitGroup
 	healed  atomic.Bool
-	busy    busy.Watch
+	busy    busytimeout.Watch
 	alarm   chan struct{} // closed at the first violation
 	once    sync.Once
 	begun   atomic.Int64
@@ -297,7 +297,7 @@ func (r *run) settle(ctx context.Context, clients *clients) (converged time.Dura
 	quiet := r.plan.Time.Quiet
 	waiting, cancel := r.busy.WithTimeout(ctx, quiet)
 	defer cancel()
-	if !r.track.wait(quiet+busy.MaxExtension, waiting.Done(), func(v view) bool { return v.least > at && clients.newest.Load() > at }) {
+	if !r.track.wait(quiet+busytimeout.MaxExtension, waiting.Done(), func(v view) bool { return v.least > at && clients.newest.Load() > at }) {
 		return 0
 	}
 	clients.end()
@@ -308,7 +308,7 @@ func (r *run) settle(ctx context.Context, clients *clients) (converged time.Dura
 	ctx, cancel = r.busy.WithTimeout(ctx, max(time.Until(began.Add(quiet)), reportWithin))
 	defer cancel()
 	last := r.lastRound(ctx)
-	if last != 0 && r.track.wait(quiet+busy.MaxExtension, ctx.Done(), func(v view) bool { return v.least >= last }) { // canisters may produce rounds forever
+	if last != 0 && r.track.wait(quiet+busytimeout.MaxExtension, ctx.Done(), func(v view) bool { return v.least >= last }) { // canisters may produce rounds forever
 		converged = time.Since(began)
 	}
 	return converged

@@ -1,23 +1,23 @@
 // Package sim runs a whole cluster in one process, in virtual time. Raft, batching, the state machine, Wasm, tracked
 // memory, checkpoint files, sessions and clients are the production code. Each replica is a node.Node in a simulated
 // environment (node.Ground, node.StartOn): only the layers below node's guards are simulated. Seams.Bare runs plain
-// raft instead (bare.go). Package ground provides the network and the log's disk.
+// raft instead (bareraft.go). Package ground provides the network and the log's disk.
 //
-//	plan ──► cluster (sim.go) ── injects each fault at its time (faults.go, links.go, membership.go, damage.go)
+//	plan ──► cluster (sim.go) ── injects each fault at its time (faults.go, links.go, membership.go, corruption.go)
 //	            │                        │
 //	            │ clients (clients.go)   ▼
 //	            │      │        ┌── member (member.go): one replica, across restarts ───────┐
-//	            │      └──────► │   life (life.go): one incarnation of its node.Node        │
+//	            │      └──────► │   life (incarnation.go): one incarnation of its node.Node        │
 //	            │               │     gate       blocks it while it is paused               │
 //	            │               │     transport  delays, drops and duplicates messages      │──► ground.Network
 //	            │               │     disk       log and votes, synced and unsynced         │
 //	            │               │     files      real checkpoint files, journaled           │
 //	            │               │   device (device.go): the storage that survives a crash   │
 //	            │               └───────────────────────────────────────────────────────────┘
-//	            ▼ instrumented layers (watched.go, observe.go)
+//	            ▼ instrumented layers (storewrappers.go, observe.go)
 //	     history.Recorder ──► check.Suite, online; replays of the log at the end (replay.go) ──► Verdict
 //	                              │ violation                                                     ▲
-//	                              └──► captured states (witness.go) ──► search for the difference (explain.go)
+//	                              └──► captured states (capture.go) ──► search for the difference (explain.go)
 //
 // Pool (pool.go) runs each plan in a child process of the same executable (child.go), so a panic ends only that run and
 // becomes its result.
@@ -50,12 +50,12 @@
 //
 // Pool runs each child under package exact if the system permits it (exactly.go). All randomness then derives from the
 // plan's seed and Job.Order. To keep its environment constant, a child runs in its own directory with its files already
-// open (workplace.go) and its modules already compiled (prepare.go). It always writes its history and detailed traces
-// (closer.go), even if they are discarded. Job.Twice verifies that a run repeats (twice.go). Job.Order also reorders
+// open (childprocess.go) and its modules already compiled (prepare.go). It always writes its history and detailed traces
+// (trace.go), even if they are discarded. Job.Twice verifies that a run repeats (repeatcheck.go). Job.Order also reorders
 // goroutines at a replica's I/O operations (package ground).
 //
-// A run can stop at a chosen time, or branch there and continue differently (turn.go). A bisection uses this to find
-// the moment after which a failed run could only fail (certain.go). Incidents add details that the history lacks, such
+// A run can stop at a chosen time, or branch there and continue differently (branchpoint.go). A bisection uses this to find
+// the moment after which a failed run could only fail (bisect.go). Incidents add details that the history lacks, such
 // as a failed write or a lost request (incidents.go).
 //
 // # Differences from a real cluster
@@ -81,7 +81,7 @@
 //	seize                    one, from the first violation until the replicas' states are captured
 //	limit                    outside the bubble; ends a process that takes too long
 //
-// A replica without guards also runs bare.checkpoints, and one goroutine per call that waits for raft (bare.go). In the
+// A replica without guards also runs bare.checkpoints, and one goroutine per call that waits for raft (bareraft.go). In the
 // parent process, Pool.RunAll and search.escapes start workers and wait for them. A child process exits when it has its
 // result.
 //

@@ -19,7 +19,7 @@ import (
 // An incident is an event outside a message's normal path. Some are in the history, such as a crash or a vote. The
 // others are notes that no checker needs, such as a failed or hung write or a lost request. They often decide a run, so
 // the search for the point of no return reads them. Every child writes its incidents, even if they are never read
-// (closer.go).
+// (trace.go).
 
 // isIncident reports whether an event of the history is an incident.
 func isIncident(k history.Kind) bool {

@@ -16,7 +16,7 @@ import (
 
 	"github.com/lockstep-raft/lockstep/canister"
 	"github.com/lockstep-raft/lockstep/fsm"
-	"github.com/lockstep-raft/lockstep/internal/outbox"
+	"github.com/lockstep-raft/lockstep/internal/coalesce"
 	"github.com/lockstep-raft/lockstep/node/internal/wire"
 )
 
@@ -131,7 +131,7 @@ type clientStream struct {
 
 	// mu guards the fields below.
 	mu      sync.Mutex
-	lines   *outbox.Box // nil until the stream is open
+	lines   *coalesce.Buffer // nil until the stream is open
 	waiting map[uint64]chan wire.OutcomeLine
 	// A retired stream accepts no more messages, and closes when no call is waiting.
 	retired bool

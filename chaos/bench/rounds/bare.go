@@ -17,7 +17,7 @@ import (
 	"github.com/hashicorp/raft"
 
 	"github.com/lockstep-raft/lockstep/fsm"
-	"github.com/lockstep-raft/lockstep/internal/gather"
+	"github.com/lockstep-raft/lockstep/internal/batchdelay"
 	"github.com/lockstep-raft/lockstep/internal/logstore"
 	"github.com/lockstep-raft/lockstep/node"
 )
@@ -43,7 +43,7 @@ func ServeBare(cfg node.Config) error {
 type bare struct {
 	raft  *raft.Raft
 	queue chan pendingPut
-	pace  gather.Pace
+	pace  batchdelay.Pace
 
 	mu     sync.Mutex // guards values
 	values map[string][]byte

@@ -15,17 +15,17 @@ import (
 	"golang.org/x/net/http2/hpack"
 	"google.golang.org/protobuf/encoding/protowire"
 
-	"github.com/lockstep-raft/lockstep/internal/outbox"
+	"github.com/lockstep-raft/lockstep/internal/coalesce"
 )
 
 // receiveWindow is how many bytes the server may send ahead.
 const receiveWindow = 1 << 30
 
 // grpcConn makes small unary gRPC calls on one connection. Clients share the processors with the servers, so a costly client would make
-// etcd look slow. This one sends all waiting calls in one write, through the same outbox as Lockstep's client.
+// etcd look slow. This one sends all waiting calls in one write, through the same write buffer as Lockstep's client.
 type grpcConn struct {
 	conn net.Conn
-	out  *outbox.Box
+	out  *coalesce.Buffer
 
 	// mu guards the fields below and writes to the framer. opened is signalled when window grows.
 	mu      sync.Mutex
@@ -50,7 +50,7 @@ func dialGRPC(address string) (*grpcConn, error) {
 	if err != nil {
 		return nil, err
 	}
-	c := &grpcConn{conn: conn, out: outbox.New(), next: 1, calls: map[uint32]*grpcCall{}, window: 65_535}
+	c := &grpcConn{conn: conn, out: coalesce.New(), next: 1, calls: map[uint32]*grpcCall{}, window: 65_535}
 	c.opened.L, c.framer, c.encoder = &c.mu, http2.NewFramer(c.out, bufio.NewReaderSize(conn, 64<<10)), hpack.NewEncoder(&c.block)
 	c.framer.ReadMetaHeaders = hpack.NewDecoder(4096, nil)
 	_, err = c.out.Write([]byte(http2.ClientPreface))

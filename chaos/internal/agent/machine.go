@@ -6,7 +6,7 @@ import (
 	"github.com/hashicorp/raft"
 
 	"github.com/lockstep-raft/lockstep/chaos/history"
-	"github.com/lockstep-raft/lockstep/chaos/internal/answer"
+	"github.com/lockstep-raft/lockstep/chaos/internal/callevent"
 	"github.com/lockstep-raft/lockstep/fsm"
 	"github.com/lockstep-raft/lockstep/node"
 )
@@ -59,7 +59,7 @@ func (m *journalMachine) Apply(entry *raft.Log) any {
 
 // executed reports a completed message. A message that awaited calls counts in the round that completed it.
 func (m *journalMachine) executed(round *fsm.RoundResult, slot uint32, id messageID, r *fsm.Result) {
-	if id.session == 0 || !answer.Ran(r.Status) {
+	if id.session == 0 || !callevent.Ran(r.Status) {
 		return
 	}
 	m.emit(history.Event{Kind: history.Executed, Index: round.Index, Round: uint64(round.Round), Slot: slot,

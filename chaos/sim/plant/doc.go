@@ -22,7 +22,7 @@
 //   - Bare plants remove node's guards, which exposes a known defect of hashicorp/raft. With Guarded, the same plan
 //     runs on node, which must survive it.
 //   - BareRaft is raft without the guards, under generated plans. Causes attributes a violation to a known defect
-//     (witness.go).
+//     (observer.go).
 //   - Blind plants combine an ordinary bug with a mutation of the checkers' input. The checker must then miss the bug;
 //     otherwise the mutation has no effect.
 //   - canary always fails, which tests the reporting of failures.

@@ -52,7 +52,7 @@ type Meta struct {
 	Identity link.Identity `json:"identity,omitzero"`
 	// Members are the initial members. They are recorded at the first start with an existing log.
 	Members []string `json:"members,omitempty"`
-	// Roster is the encoded roster.Book after a membership change. It survives a quarantine.
+	// Roster is the encoded raftconfig.AddressBook after a membership change. It survives a quarantine.
 	Roster json.RawMessage `json:"roster,omitempty"`
 	// Joining is joiningNew or joiningStrictly as long as the replica is joining.
 	Joining string `json:"joining,omitempty"`

@@ -15,21 +15,21 @@ import (
 	"time"
 
 	"github.com/lockstep-raft/lockstep/fsm"
+	"github.com/lockstep-raft/lockstep/internal/coalesce"
 	"github.com/lockstep-raft/lockstep/internal/hostlimit"
-	"github.com/lockstep-raft/lockstep/internal/outbox"
 	"github.com/lockstep-raft/lockstep/internal/plaintext"
 	"github.com/lockstep-raft/lockstep/node/internal/telemetry"
 	"github.com/lockstep-raft/lockstep/node/internal/wire"
 )
 
-// streamQueries bounds the replies to a stream's queries that are in memory, besides those in its outbox.
+// streamQueries bounds the replies to a stream's queries that are in memory, besides those in its write buffer.
 const streamQueries = 8
 
 // stream is one request to /v1/messages on the leader. Its updates enter rounds in the order of their lines.
 type stream struct {
 	*Server
 	ctx context.Context // ends when the client is gone, or the node stops
-	out *outbox.Box
+	out *coalesce.Buffer
 	// caller and defaultTimeout come from the request's headers. Each line may override them.
 	caller         string
 	defaultTimeout time.Duration
@@ -39,7 +39,7 @@ type stream struct {
 	workers sync.WaitGroup
 	started int
 	reading chan struct{} // holds a token for each query that runs
-	// encoding holds a token while a large reply waits for the outbox. Its line is several times as large.
+	// encoding holds a token while a large reply waits for the buffer. Its line is several times as large.
 	encoding chan struct{}
 
 	// bytes is the size of the unanswered messages. freed is signaled when it falls.
@@ -71,7 +71,7 @@ func (s *Server) messages(w http.ResponseWriter, r *http.Request) {
 	st := &stream{
 		Server:         s,
 		ctx:            ctx,
-		out:            outbox.New(),
+		out:            coalesce.New(),
 		caller:         r.Header.Get(wire.HeaderCaller),
 		defaultTimeout: usual,
 		replies:        newReplyWindow(),
@@ -98,7 +98,7 @@ func sessionless(r *http.Request) error {
 	return nil
 }
 
-// serve processes lines until EOF or an error, and closes the outbox after the last outcome.
+// serve processes lines until EOF or an error, and closes the write buffer after the last outcome.
 func (st *stream) serve(client io.Reader, giveUp func()) {
 	defer st.out.Close()
 	err := st.takeAll(client)

@@ -1,10 +1,10 @@
 // Package membership decides which cluster a replica belongs to, and tracks and changes that cluster's members.
-// Package roster holds the rules for a change; this package applies them to Raft. A [Manager] owns these parts:
+// Package raftconfig holds the rules for a change; this package applies them to Raft. A [Manager] owns these parts:
 //
 //	identity.go          the cluster identity, which handshakes compare
 //	bootstrap.go         whether a new replica starts a cluster or joins one
 //	bootstrap_entry.go   the log entry that sets identity and rule set (fsm.Charter)
-//	view.go              keeps the PeerTable current, from the log, checkpoints and peers
+//	configsync.go              keeps the PeerTable current, from the log, checkpoints and peers
 //	reconciler.go        carries out membership changes on the leader
 //
 // # Order of calls

@@ -11,7 +11,7 @@ import (
 	"github.com/hashicorp/raft"
 
 	"github.com/lockstep-raft/lockstep/fsm"
-	"github.com/lockstep-raft/lockstep/node/internal/roster"
+	"github.com/lockstep-raft/lockstep/node/internal/raftconfig"
 	"github.com/lockstep-raft/lockstep/node/internal/wire"
 	"github.com/lockstep-raft/lockstep/node/link"
 	"github.com/lockstep-raft/lockstep/raftguard"
@@ -131,7 +131,7 @@ func (m *Manager) Installed() { m.view.restored() }
 func (m *Manager) Hello() *link.Hello { return m.identity.known.Own() }
 
 // Change commits the intent of a membership change. The reconciler of the current or a later leader completes it.
-func (m *Manager) Change(ctx context.Context, r roster.Request) error {
+func (m *Manager) Change(ctx context.Context, r raftconfig.Request) error {
 	return m.reconciler.request(ctx, r)
 }
 

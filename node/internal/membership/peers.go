@@ -4,7 +4,7 @@ import (
 	"fmt"
 	"strings"
 
-	"github.com/lockstep-raft/lockstep/node/internal/roster"
+	"github.com/lockstep-raft/lockstep/node/internal/raftconfig"
 	"github.com/lockstep-raft/lockstep/node/internal/wire"
 	"github.com/lockstep-raft/lockstep/raftguard"
 )
@@ -20,16 +20,16 @@ type rosterStore interface {
 type PeerTable struct {
 	id         string
 	configured int // number of peers in the node's configuration
-	book       *roster.Book
+	book       *raftconfig.AddressBook
 }
 
 // NewPeerTable returns the table of node id, filled with the configured peers.
 func NewPeerTable(id string, peers []wire.Peer) *PeerTable {
-	var members []roster.Member
+	var members []raftconfig.Member
 	for _, p := range peers {
-		members = append(members, roster.Member{ID: p.ID, Place: roster.Place{Raft: p.Raft, HTTP: p.HTTP}})
+		members = append(members, raftconfig.Member{ID: p.ID, Place: raftconfig.Place{Raft: p.Raft, HTTP: p.HTTP}})
 	}
-	return &PeerTable{id: id, configured: len(peers), book: roster.NewBook(id, members)}
+	return &PeerTable{id: id, configured: len(peers), book: raftconfig.NewAddressBook(id, members)}
 }
 
 // Load replaces the configured peers with the roster that marker has stored, if any.
@@ -41,7 +41,7 @@ func (t *PeerTable) Load(marker raftguard.Marker) error {
 }
 
 // Roster returns the newest committed membership that this node knows.
-func (t *PeerTable) Roster() roster.Roster { return t.book.Roster() }
+func (t *PeerTable) Roster() raftconfig.Roster { return t.book.Roster() }
 
 // RaftAddr returns the address at which to dial a replica.
 func (t *PeerTable) RaftAddr(id string) string { return t.book.Dial(id) }

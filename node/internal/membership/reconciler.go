@@ -12,7 +12,7 @@ import (
 	"github.com/hashicorp/raft"
 
 	"github.com/lockstep-raft/lockstep/node/internal/ctxwait"
-	"github.com/lockstep-raft/lockstep/node/internal/roster"
+	"github.com/lockstep-raft/lockstep/node/internal/raftconfig"
 	"github.com/lockstep-raft/lockstep/node/internal/wire"
 	"github.com/lockstep-raft/lockstep/node/link"
 )
@@ -93,24 +93,24 @@ func (rc *reconciler) reconcile() time.Duration {
 		return election / reconcileRate
 	}
 	rc.waits.Store("")
-	if step.Op == roster.HandOn {
+	if step.Op == raftconfig.HandOn {
 		return 2 * election // Raft abandons a transfer after one timeout
 	}
 	return 0
 }
 
 // apply executes a step. A configuration change fails if the log has a newer one than that at index.
-func (rc *reconciler) apply(step roster.Step, index uint64) error {
+func (rc *reconciler) apply(step raftconfig.Step, index uint64) error {
 	r, id, address, wait := rc.m.raft, raft.ServerID(step.Member.ID), step.Member.Address(), rc.m.cfg.ElectionTimeout
 	switch step.Op {
-	case roster.HandOn:
+	case raftconfig.HandOn:
 		rc.m.cfg.Logger.Info("hands leadership on before it is taken out", "to", step.Member.ID)
 		r.LeadershipTransferToServer(id, address) // the future may never complete; the next pass sees the result
-	case roster.TakeVote:
+	case raftconfig.TakeVote:
 		return r.DemoteVoter(id, index, wait).Error()
-	case roster.Drop:
+	case raftconfig.Drop:
 		return rc.drop(step.Member.ID, index)
-	case roster.Store:
+	case raftconfig.Store:
 		if step.Member.Voter {
 			return r.AddVoter(id, address, index, wait).Error()
 		}
@@ -132,7 +132,7 @@ func (rc *reconciler) drop(id string, index uint64) error {
 }
 
 // request starts a change on the loop's goroutine, and waits until its intent is committed.
-func (rc *reconciler) request(ctx context.Context, r roster.Request) error {
+func (rc *reconciler) request(ctx context.Context, r raftconfig.Request) error {
 	if rc.m.view.network == nil {
 		return conflict(errors.New("members cannot change on this node's network"))
 	}
@@ -152,13 +152,13 @@ func (rc *reconciler) request(ctx context.Context, r roster.Request) error {
 	}
 }
 
-func (rc *reconciler) begin(r roster.Request) error {
+func (rc *reconciler) begin(r raftconfig.Request) error {
 	survey := rc.m.view.survey(rc.ctx)
 	if rc.ctx.Err() != nil {
 		return wire.Refused(wire.ErrStopping)
 	}
 	for _, id := range survey.Names() {
-		if leaves := r.Action == roster.Remove && r.ID == id; errors.Is(survey.Silent[id], link.ErrNoNotes) && !leaves {
+		if leaves := r.Action == raftconfig.Remove && r.ID == id; errors.Is(survey.Silent[id], link.ErrNoNotes) && !leaves {
 			return conflict(fmt.Errorf("upgrade %s first: %w", id, link.ErrNoNotes))
 		}
 	}
@@ -170,7 +170,7 @@ func (rc *reconciler) begin(r roster.Request) error {
 	if now, _ := survey.Find(m.ID); now == m {
 		return nil
 	}
-	if err := rc.apply(roster.Step{Op: roster.Store, Member: m}, survey.Index); err != nil {
+	if err := rc.apply(raftconfig.Step{Op: raftconfig.Store, Member: m}, survey.Index); err != nil {
 		return wire.Classify(err)
 	}
 	rc.waits.Store("")

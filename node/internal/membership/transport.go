@@ -5,14 +5,14 @@ import (
 
 	"github.com/hashicorp/raft"
 
-	"github.com/lockstep-raft/lockstep/node/internal/roster"
+	"github.com/lockstep-raft/lockstep/node/internal/raftconfig"
 	"github.com/lockstep-raft/lockstep/raftguard"
 )
 
-// namedNetwork addresses peers by ID, as the transport expects. Raft's stored addresses encode a whole roster.Member.
+// namedNetwork addresses peers by ID, as the transport expects. Raft's stored addresses encode a whole raftconfig.Member.
 type namedNetwork struct {
 	raftguard.Transport
-	book *roster.Book
+	book *raftconfig.AddressBook
 }
 
 func (n *namedNetwork) name(id raft.ServerID, target raft.ServerAddress) raft.ServerAddress {

@@ -10,7 +10,7 @@ import (
 	"github.com/hashicorp/raft"
 
 	"github.com/lockstep-raft/lockstep/fsm"
-	"github.com/lockstep-raft/lockstep/internal/gather"
+	"github.com/lockstep-raft/lockstep/internal/batchdelay"
 	"github.com/lockstep-raft/lockstep/node/internal/ctxwait"
 	"github.com/lockstep-raft/lockstep/node/internal/telemetry"
 	"github.com/lockstep-raft/lockstep/node/internal/wire"
@@ -97,7 +97,7 @@ type Batcher struct {
 	inFlight int
 	held     int // goroutines that are consulting Hooks.First
 	closed   error
-	pace     gather.Pace
+	pace     batchdelay.Pace
 	costs    methodCosts
 	wasSlow  bool // the newest round had a message that exceeds roundBudget
 }

@@ -7,7 +7,7 @@ import (
 	"net/netip"
 	"regexp"
 
-	"github.com/lockstep-raft/lockstep/node/internal/roster"
+	"github.com/lockstep-raft/lockstep/node/internal/raftconfig"
 	"github.com/lockstep-raft/lockstep/node/link"
 )
 
@@ -68,18 +68,18 @@ func ValidateChange(c MemberChange) error {
 	}
 	placed := c.Raft != "" || c.HTTP != ""
 	switch c.Action {
-	case roster.Add, roster.Replace, roster.Move:
-	case roster.Remove, roster.Demote:
+	case raftconfig.Add, raftconfig.Replace, raftconfig.Move:
+	case raftconfig.Remove, raftconfig.Demote:
 		if placed {
 			errs = append(errs, fmt.Errorf("%s takes no addresses", c.Action))
 		}
 	default:
 		errs = append(errs, fmt.Errorf("action is %q, must be add, remove, replace, demote or move", c.Action))
 	}
-	if c.Old != "" && c.Action != roster.Replace {
+	if c.Old != "" && c.Action != raftconfig.Replace {
 		errs = append(errs, errors.New("only replace takes an old member"))
 	}
-	if placed || c.Action == roster.Move {
+	if placed || c.Action == raftconfig.Move {
 		errs = append(errs, validateReachable(c.Raft), validateReachable(c.HTTP))
 	}
 	if placed && c.Raft == c.HTTP {

@@ -19,7 +19,7 @@ var plants = []struct {
 	edits         []edit
 }{
 	{"identity of the backup alone", "another cluster|are lost|is lost|does not recover|takes no writes", []edit{
-		{"node/link/hello.go", "copy(i[:originAt], random[:])", ""},
+		{"node/link/nodeinfo.go", "copy(i[:originAt], random[:])", ""},
 		// Equal identities also give equal session numbers, which the model would find first.
 		{"cmd/cluster/internal/offline/model_operator_test.go", "s.attic = map[string]folder{}",
 			"s.attic, s.sessions, s.issued = map[string]folder{}, nil, map[uint64]bool{}"},

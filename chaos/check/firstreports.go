@@ -1,0 +1,52 @@
+package check
+
+import (
+	"cmp"
+
+	"github.com/lockstep-raft/lockstep/chaos/history"
+	"github.com/lockstep-raft/lockstep/chaos/internal/rootcompare"
+	"github.com/lockstep-raft/lockstep/pagetrie"
+)
+
+// truth records each round as reported by the first replica to apply it. That event is the round's note in the ledger.
+type truth struct {
+	*rootcompare.Table[*history.Event]
+	// byIndex maps a log index to its round.
+	byIndex map[uint64]uint64
+	// lowest is the oldest round that was applied; 0 before the first. A continued cluster does not begin at 1.
+	lowest uint64
+}
+
+func newTruth(replicas int, window uint64) *truth {
+	t := &truth{byIndex: map[uint64]uint64{}}
+	t.Table = rootcompare.New(rootcompare.Config[*history.Event]{Replicas: max(replicas, 1), Window: window,
+		Forget: func(first *history.Event) { delete(t.byIndex, first.Index) }})
+	return t
+}
+
+func (t *truth) learn(e *history.Event) {
+	if e.Node == 0 {
+		return
+	}
+	r := t.Witness(int(e.Node)-1, e.Round)
+	if r == nil {
+		return
+	}
+	if r.Note == nil {
+		r.Note = new(*e)
+		t.lowest = min(cmp.Or(t.lowest, e.Round), e.Round)
+		t.byIndex[e.Index] = e.Round
+	}
+	if !r.HasRoot && hasRoot(e) {
+		r.Note.Root, r.Root, r.HasRoot = e.Root, e.Root, true
+	}
+}
+
+// first is the first event that applied a round, or nil.
+func (t *truth) first(round uint64) *history.Event { return t.At(round).Note }
+
+// span is the number of rounds from the oldest applied one to last.
+func (t *truth) span(last uint64) uint64 { return last - min(last, max(t.lowest, 1)-1) }
+
+// hasRoot reports whether an event has a root. A history may omit roots.
+func hasRoot(e *history.Event) bool { return e.Root != pagetrie.Hash{} }

@@ -1,0 +1,313 @@
+package drill
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"math/rand/v2"
+	"os"
+	"path/filepath"
+	"strconv"
+	"sync"
+	"syscall"
+	"time"
+
+	"github.com/lockstep-raft/lockstep/chaos"
+	"github.com/lockstep-raft/lockstep/chaos/internal/child"
+	"github.com/lockstep-raft/lockstep/chaos/internal/rootcompare"
+	"github.com/lockstep-raft/lockstep/chaos/replay"
+	"github.com/lockstep-raft/lockstep/chaos/workload"
+	"github.com/lockstep-raft/lockstep/node"
+)
+
+// archive is the replica that keeps its whole log.
+const archive = 0
+
+// The rounds between two checkpoints, and the log entries kept before a checkpoint.
+const (
+	checkpointEvery = 16
+	trailingLogs    = 4
+)
+
+// Any step may take baseTimeout, and longer with a stored state: compilePerByte for its modules on a busy machine.
+const (
+	baseTimeout    = 60 * time.Second
+	compilePerByte = 60 * time.Microsecond
+)
+
+// rig is the cluster of one drill.
+type rig struct {
+	cfg       Config
+	ctx       context.Context
+	folder    *chaos.Folder
+	processes []*child.Process // nil: not running
+	client    *node.Client
+	// timeout bounds each step.
+	timeout time.Duration
+	// defaults makes replicas take checkpoints as in production, instead of every few rounds.
+	defaults bool
+	// kv and memory name the drill's own canisters. calls go to the user's.
+	kv, memory string
+	calls      *calls
+	app        application
+	// drawing guards random.
+	drawing sync.Mutex
+	random  *rand.Rand
+	// wrap puts a command line before a replica's; nil for none.
+	wrap map[int][]string
+	// roots are what replicas reported; origin is the start of the archive's log.
+	roots  *rootcompare.Table[struct{}]
+	origin string
+	// exports counts the checkpoints that were carried out of the cluster.
+	exports int
+	result  Result
+}
+
+func newRoots() *rootcompare.Table[struct{}] {
+	return rootcompare.New(rootcompare.Config[struct{}]{Replicas: chaos.MaxReplicas})
+}
+
+// openRig makes the folder of a drill. It has no members yet.
+func openRig(ctx context.Context, name string, c Config) (*rig, error) {
+	folder, err := chaos.OpenFolder("")
+	if err != nil {
+		return nil, err
+	}
+	r := &rig{cfg: c, ctx: ctx, folder: folder, random: rand.New(rand.NewPCG(c.Seed, 7)), wrap: map[int][]string{},
+		roots: newRoots(), origin: replay.FromEmpty, result: Result{Name: name}, kv: "kv", memory: "memory"}
+	return r, r.useLoad(c.Load)
+}
+
+// useLoad sets the user's messages, and a timeout that allows for the user's state and modules.
+func (r *rig) useLoad(load *workload.Load) (err error) {
+	r.cfg.Load, r.timeout = load, baseTimeout+load.Start().Allowance()
+	r.calls, err = newCalls(load, r.cfg.Seed)
+	if load != nil {
+		r.app.watch(load.Modules)
+	}
+	for _, m := range r.calls.modules {
+		r.timeout += time.Duration(len(m.Wasm)) * compilePerByte
+	}
+	return err
+}
+
+// populate makes the folders of a drill's cluster. Nothing runs yet.
+func (r *rig) populate(d Drill) error {
+	if r.cfg.Data != "" && r.cfg.Load == nil {
+		if err := r.openData(); err != nil {
+			return err
+		}
+	}
+	if err := r.found(newNames(max(d.nodes, r.cfg.Nodes, 3))); err != nil {
+		return err
+	}
+	if s := r.cfg.Load.Start(); s != nil {
+		return r.importState(s)
+	}
+	if r.cfg.Load != nil {
+		return errors.New("the drill's Load has no State")
+	}
+	return nil
+}
+
+func newNames(n int) (names []string) {
+	for i := range n {
+		names = append(names, fmt.Sprintf("n%d", i+1))
+	}
+	return names
+}
+
+// found sets up the directory for a new cluster with the given members.
+func (r *rig) found(names []string) error {
+	m := chaos.Manifest{Format: 1, ClusterID: fmt.Sprintf("drill-%08x", r.random.Uint32())}
+	for _, name := range names {
+		m.Nodes = append(m.Nodes, chaos.Member{ID: name})
+	}
+	if err := m.AssignPorts(); err != nil {
+		return err
+	}
+	return r.settle(m)
+}
+
+// settle installs a manifest and creates the process slots and the client for its members.
+func (r *rig) settle(m chaos.Manifest) error {
+	if err := r.folder.SetManifest(m); err != nil {
+		return err
+	}
+	if err := os.MkdirAll(filepath.Join(r.folder.Path, "logs"), 0o755); err != nil {
+		return err
+	}
+	r.processes = make([]*child.Process, len(m.Nodes))
+	var addresses []string
+	for _, n := range m.Nodes {
+		addresses = append(addresses, n.HTTP)
+	}
+	if r.client != nil {
+		r.client.Close()
+	}
+	attempt := 5 * time.Second
+	if r.cfg.Load != nil {
+		attempt = 30 * time.Second // the user's methods may be slow
+	}
+	var err error
+	r.client, err = node.NewClient(node.ClientConfig{Addresses: addresses, Timeout: attempt})
+	return err
+}
+
+// copyFolder copies a folder's files.
+func copyFolder(from, to string) error {
+	if err := os.CopyFS(to, os.DirFS(from)); err != nil {
+		return fmt.Errorf("copy %s: %w", from, err)
+	}
+	return nil
+}
+
+func (r *rig) members() []chaos.Member {
+	if r.folder.Manifest == nil {
+		return nil
+	}
+	return r.folder.Manifest.Nodes
+}
+
+func (r *rig) dir(i int, elem ...string) string {
+	return filepath.Join(append([]string{r.folder.DataPath(r.members()[i].ID)}, elem...)...)
+}
+
+func (r *rig) step(format string, args ...any) {
+	if r.cfg.Step != nil {
+		r.cfg.Step(fmt.Sprintf(format, args...))
+	}
+}
+
+func (r *rig) progress(text string) {
+	if r.cfg.Progress != nil {
+		r.cfg.Progress(text)
+	}
+}
+
+func (r *rig) fact(format string, args ...any) {
+	r.result.Facts = append(r.result.Facts, fmt.Sprintf(format, args...))
+	r.step(format, args...)
+}
+
+// start starts replicas that do not run.
+func (r *rig) start(replicas ...int) error {
+	for _, i := range replicas {
+		self := r.members()[i]
+		trailing := uint64(trailingLogs)
+		if i == archive {
+			trailing = 1 << 32
+		}
+		argv := append(append([]string(nil), r.wrap[i]...), r.cfg.Program)
+		argv = append(argv, r.cfg.Args[1:]...)
+		argv = append(argv, "--cluster-id", r.folder.Manifest.ClusterID, "--data", r.dir(i), "--stop-with-stdin",
+			"--id", self.ID, "--raft", self.Raft, "--http", self.HTTP)
+		if !r.defaults {
+			argv = append(argv, "--checkpoint-every", strconv.Itoa(checkpointEvery),
+				"--trailing-logs", strconv.FormatUint(trailing, 10))
+		}
+		if r.cfg.ModuleCache != "" {
+			argv = append(argv, "--module-cache", r.cfg.ModuleCache)
+		}
+		for _, m := range r.members() {
+			if m.ID != self.ID {
+				argv = append(argv, "--peer", m.ID+"="+m.Raft+","+m.HTTP)
+			}
+		}
+		p, err := child.Start(child.Config{Program: argv[0], Args: argv, Log: r.folder.LogPath(self.ID)})
+		if err != nil {
+			return fmt.Errorf("replica %s: %w", self.ID, err)
+		}
+		r.processes[i] = p
+	}
+	return nil
+}
+
+func (r *rig) all() []int {
+	var out []int
+	for i := range r.members() {
+		out = append(out, i)
+	}
+	return out
+}
+
+// end ends replicas with a signal, after writing down the roots that they reported.
+func (r *rig) end(s syscall.Signal, replicas ...int) error {
+	for _, i := range replicas {
+		if err := r.collect(i); err != nil {
+			return err
+		}
+	}
+	var errs []error
+	for _, i := range replicas {
+		if p := r.processes[i]; p != nil {
+			errs = append(errs, p.End(s))
+			r.processes[i] = nil
+		}
+	}
+	return errors.Join(errs...)
+}
+
+// wait waits until something holds.
+func (r *rig) wait(what string, holds func() bool) error {
+	return r.waitEvery(10*time.Millisecond, what, holds)
+}
+
+func (r *rig) waitEvery(pause time.Duration, what string, holds func() bool) error {
+	ctx, cancel := context.WithTimeout(r.ctx, r.timeout)
+	defer cancel()
+	r.progress("waiting for: " + what)
+	tick := time.NewTicker(pause)
+	defer tick.Stop()
+	for !holds() {
+		select {
+		case <-ctx.Done():
+			return undecided("within %v it was not seen: %s", r.timeout, what)
+		case <-tick.C:
+		}
+	}
+	return nil
+}
+
+// close ends everything. The folder of a drill that found something is kept.
+func (r *rig) close() error {
+	var errs []error
+	for _, p := range r.processes {
+		if p != nil {
+			errs = append(errs, p.End(syscall.SIGKILL))
+		}
+	}
+	if r.client != nil {
+		r.client.Close()
+	}
+	failed := r.result.Verdict == Violation || r.result.Verdict == Undecided && r.ctx.Err() == nil
+	if failed && len(r.members()) > 0 {
+		r.result.Folder = r.folder.Path
+		errs = append(errs, r.folder.Keep())
+	}
+	return errors.Join(append(errs, r.folder.Close())...)
+}
+
+// prepare starts the cluster and fills it.
+func (r *rig) prepare() error {
+	if err := r.start(r.all()...); err != nil {
+		return err
+	}
+	r.step("%d replicas in %s", len(r.members()), r.folder.Path)
+	if _, err := r.leader(); err != nil {
+		return err
+	}
+	if err := r.installOwn(); err != nil {
+		return err
+	}
+	if err := r.fill(); err != nil {
+		return err
+	}
+	if err := r.work(3 * checkpointEvery); err != nil {
+		return err
+	}
+	if err := r.workUntilCheckpoints(2); err != nil {
+		return err
+	}
+	return r.agree()
+}

@@ -1,0 +1,107 @@
+package busytimeout
+
+import (
+	"context"
+	"fmt"
+	"strings"
+	"sync"
+	"time"
+
+	"github.com/lockstep-raft/lockstep/chaos/history"
+)
+
+const (
+	// MaxExtension bounds how much longer a timeout lasts because replicas are busy.
+	MaxExtension = 2 * time.Minute
+
+	// noteLifetime is how long a note counts. It bridges the start of the next slow round and the end of a run.
+	noteLifetime = 3 * time.Second
+	// interruptGrace is how long an interrupted run waits for a busy replica.
+	interruptGrace = 3 * time.Second
+	pollEvery      = 50 * time.Millisecond
+)
+
+// Watch remembers the newest busy note. The zero value is ready, and it is safe for concurrent use.
+type Watch struct {
+	mu   sync.Mutex
+	at   time.Time
+	text string
+	// inMessage is the time of the newest note that is not about an installation, which is mostly compilation.
+	inMessage   time.Time
+	interrupted time.Time
+}
+
+// Observe takes the next event of the run.
+func (w *Watch) Observe(e *history.Event) {
+	if methods, ok := e.Busy(); ok {
+		w.mu.Lock()
+		defer w.mu.Unlock()
+		if strings.HasSuffix(methods, history.QuerySuffix) && w.interrupted.IsZero() {
+			return // a query extends no timeout, but an interrupted run must not wait for it
+		}
+		w.at, w.text = time.Now(), fmt.Sprintf("replica %d was still running %s", e.Node, methods)
+		if !strings.HasSuffix(methods, ":install") {
+			w.inMessage = w.at
+		}
+	}
+}
+
+// Now returns a sentence about a replica that is busy, or "" if none is.
+func (w *Watch) Now() string {
+	w.mu.Lock()
+	defer w.mu.Unlock()
+	if time.Since(w.at) > noteLifetime {
+		return ""
+	}
+	return w.text
+}
+
+// WithTimeout is like context.WithTimeout, but does not count the time in which a replica is busy, up to MaxExtension.
+func (w *Watch) WithTimeout(ctx context.Context, d time.Duration) (context.Context, context.CancelFunc) {
+	ctx, cancel := context.WithTimeout(ctx, d+MaxExtension)
+	go func() {
+		defer cancel()
+		for last := time.Now(); d > 0 && pause(ctx); last = time.Now() {
+			if w.Now() == "" {
+				d -= time.Since(last)
+			}
+		}
+	}()
+	return ctx, cancel
+}
+
+// UntilInterrupted returns a context that ends when a replica is still busy some seconds after stop was closed. A
+// message cannot be interrupted, and the user should not have to wait for it.
+func (w *Watch) UntilInterrupted(ctx context.Context, stop <-chan struct{}) (context.Context, context.CancelFunc) {
+	ctx, cancel := context.WithCancel(ctx)
+	go func() {
+		defer cancel()
+		select {
+		case <-stop:
+			for !w.outlastsInterrupt() && pause(ctx) {
+			}
+		case <-ctx.Done():
+		}
+	}()
+	return ctx, cancel
+}
+
+// outlastsInterrupt reports whether a message was running interruptGrace after the first call.
+func (w *Watch) outlastsInterrupt() bool {
+	w.mu.Lock()
+	defer w.mu.Unlock()
+	if w.interrupted.IsZero() {
+		w.interrupted = time.Now()
+	}
+	return w.inMessage.Sub(w.interrupted) >= interruptGrace
+}
+
+// pause waits for the next poll, and reports whether ctx is still live.
+func pause(ctx context.Context) bool {
+	select {
+	case <-ctx.Done():
+		return false
+	case <-time.After(pollEvery):
+		return true
+	}
+}

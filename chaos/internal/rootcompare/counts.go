@@ -1,0 +1,53 @@
+package rootcompare
+
+import (
+	"math/bits"
+	"slices"
+)
+
+// Counts summarises the reports of the rounds after Config.From.
+type Counts struct {
+	// Rounds is their number. Witnessed[k] is how many of them exactly k replicas reported.
+	Rounds    uint64
+	Witnessed []uint64
+	Replicas  []ReplicaCounts
+}
+
+// ReplicaCounts says how one replica's reports were used. chaos.ReplicaCounts explains the fields.
+type ReplicaCounts struct {
+	Reported, Compared, Skipped, Repeated, Late uint64
+}
+
+// Compared is the number of rounds that at least two replicas reported.
+func (c Counts) Compared() (n uint64) {
+	for k := 2; k < len(c.Witnessed); k++ {
+		n += c.Witnessed[k]
+	}
+	return n
+}
+
+// add counts a round with the given bit sets of replicas. A sign of -1 subtracts it.
+func (c *Counts) add(seen, skipped uint64, sign int) {
+	n, witnesses := uint64(sign), bits.OnesCount64(seen)
+	c.Rounds += n
+	c.Witnessed[witnesses] += n
+	for i := range c.Replicas {
+		r := &c.Replicas[i]
+		r.Skipped += n * (skipped >> i & 1)
+		r.Reported += n * (seen >> i & 1)
+		if witnesses > 1 {
+			r.Compared += n * (seen >> i & 1)
+		}
+	}
+}
+
+// Counts summarises the reports of the rounds up to last. The caller owns the result.
+func (l *Table[Note]) Counts(last uint64) Counts {
+	c := Counts{Rounds: l.counts.Rounds, Witnessed: slices.Clone(l.counts.Witnessed),
+		Replicas: slices.Clone(l.counts.Replicas)}
+	for round := l.newest; round > max(last, l.cfg.From) && round >= l.oldest(); round-- {
+		r := l.At(round)
+		c.add(r.seen, r.skipped, -1)
+	}
+	return c
+}

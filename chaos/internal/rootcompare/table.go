@@ -1,0 +1,165 @@
+// Package rootcompare compares the roots that replicas report, round by round. The checkers, the observer of a cluster and
+// the drills all use it.
+//
+// It uses no network, clock or goroutine. A missing report never counts as agreement: a round is compared only after
+// two replicas have reported it.
+package rootcompare
+
+import "github.com/lockstep-raft/lockstep/pagetrie"
+
+// Round is what is known about one round.
+type Round[Note any] struct {
+	// Note belongs to the table's user.
+	Note Note
+	// Root is the first root that was reported, if HasRoot.
+	Root    pagetrie.Hash
+	HasRoot bool
+	// seen and skipped have a bit for each replica.
+	seen, skipped uint64
+}
+
+// SeenBy reports whether a replica has reported the round.
+func (r Round[Note]) SeenBy(replica int) bool { return r.seen>>replica&1 != 0 }
+
+// Contradicts reports whether the round is known with another root.
+func (r Round[Note]) Contradicts(root pagetrie.Hash) bool { return r.HasRoot && r.Root != root }
+
+// Config is what a Table starts from.
+type Config[Note any] struct {
+	// Replicas is their number, 64 at most. They are numbered from 0.
+	Replicas int
+	// From is the newest round that is compared but not counted.
+	From uint64
+	// Window is how many of the newest rounds stay comparable; 0 means 1<<20.
+	Window uint64
+	// Forget, if not nil, is called with the note of each reported round when that round is evicted.
+	Forget func(Note)
+}
+
+// sheetRounds is the number of rounds in a sheet, the unit of allocation. A round far ahead of all others costs only
+// one sheet.
+const sheetRounds = 32
+
+// Table holds the newest rounds. It is for one goroutine at a time.
+type Table[Note any] struct {
+	cfg    Config[Note]
+	sheets map[uint64]*[sheetRounds]Round[Note]
+	newest uint64
+	// vouched is the newest round that two replicas have reported.
+	vouched uint64
+	counts  Counts
+}
+
+// New returns an empty Table.
+func New[Note any](c Config[Note]) *Table[Note] {
+	if c.Window == 0 {
+		c.Window = 1 << 20
+	}
+	return &Table[Note]{cfg: c, sheets: map[uint64]*[sheetRounds]Round[Note]{},
+		counts: Counts{Witnessed: make([]uint64, c.Replicas+1), Replicas: make([]ReplicaCounts, c.Replicas)}}
+}
+
+// Newest is the newest round that was reported or skipped; 0 before the first.
+func (l *Table[Note]) Newest() uint64 { return l.newest }
+
+// Vouched is the newest round that two replicas have reported; 0 before the first.
+func (l *Table[Note]) Vouched() uint64 { return l.vouched }
+
+// At is what is known about a round. Nothing is known outside the window.
+func (l *Table[Note]) At(round uint64) Round[Note] {
+	if sheet := l.sheets[round/sheetRounds]; sheet != nil && round >= l.oldest() {
+		return sheet[round%sheetRounds]
+	}
+	return Round[Note]{}
+}
+
+// Report records a replica's root after a round. If that contradicts an earlier report, it records nothing and returns
+// false.
+func (l *Table[Note]) Report(replica int, round uint64, root pagetrie.Hash) bool {
+	if l.At(round).Contradicts(root) {
+		return false
+	}
+	if r := l.Witness(replica, round); r != nil {
+		r.Root, r.HasRoot = root, true
+	}
+	return true
+}
+
+// Witness records that a replica ran a round, whatever its root. It returns the round, or nil if it has left the
+// window.
+func (l *Table[Note]) Witness(replica int, round uint64) *Round[Note] {
+	if round < l.oldest() {
+		l.counts.Replicas[replica].Late++
+		return nil
+	}
+	r, bit := l.open(round), uint64(1)<<replica
+	if r.SeenBy(replica) {
+		l.counts.Replicas[replica].Repeated++
+		return r
+	}
+	if r.seen != 0 {
+		l.vouched = max(l.vouched, round)
+	}
+	l.book(round, r, r.seen|bit, r.skipped&^bit)
+	return r
+}
+
+// Skip records that a replica resumed from a checkpoint and will not report the rounds first to last. Rounds that it
+// already reported are unaffected.
+func (l *Table[Note]) Skip(replica int, first, last uint64) {
+	l.advance(last)
+	for round := last; round >= max(first, l.oldest(), 1); round-- {
+		if r := l.open(round); !r.SeenBy(replica) {
+			l.book(round, r, r.seen, r.skipped|1<<replica)
+		}
+	}
+}
+
+// book sets which replicas reported and skipped a round, and updates the counts.
+func (l *Table[Note]) book(round uint64, r *Round[Note], seen, skipped uint64) {
+	if round > l.cfg.From {
+		l.counts.add(r.seen, r.skipped, -1)
+		l.counts.add(seen, skipped, +1)
+	}
+	r.seen, r.skipped = seen, skipped
+}
+
+// oldest is the first round of the window.
+func (l *Table[Note]) oldest() uint64 { return l.newest - min(l.newest, l.cfg.Window-1) }
+
+// open makes room for a round that has not left the window.
+func (l *Table[Note]) open(round uint64) *Round[Note] {
+	l.advance(round)
+	sheet := l.sheets[round/sheetRounds]
+	if sheet == nil {
+		sheet = new([sheetRounds]Round[Note])
+		l.sheets[round/sheetRounds] = sheet
+	}
+	return &sheet[round%sheetRounds]
+}
+
+// advance moves the window up to a round. The counts of the rounds that leave it stay.
+func (l *Table[Note]) advance(round uint64) {
+	if round <= l.newest {
+		return
+	}
+	added := round - min(round, max(l.newest, l.cfg.From))
+	l.counts.Rounds += added
+	l.counts.Witnessed[0] += added
+	first, last := l.oldest()/sheetRounds, l.newest/sheetRounds
+	l.newest = round
+	for n := first; n <= last && n < l.oldest()/sheetRounds; n++ {
+		l.forget(n)
+	}
+}
+
+func (l *Table[Note]) forget(number uint64) {
+	if sheet := l.sheets[number]; sheet != nil && l.cfg.Forget != nil {
+		for i := range sheet {
+			if sheet[i].seen != 0 {
+				l.cfg.Forget(sheet[i].Note)
+			}
+		}
+	}
+	delete(l.sheets, number)
+}

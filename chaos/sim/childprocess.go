@@ -1,0 +1,146 @@
+package sim
+
+import (
+	"errors"
+	"fmt"
+	"os"
+	"path/filepath"
+
+	"github.com/lockstep-raft/lockstep/chaos/history"
+	"github.com/lockstep-raft/lockstep/chaos/workload"
+)
+
+// workplace is a child's working directory and its pre-opened files. The child's input therefore does not depend on
+// their paths. Allocations for paths affect when its stacks grow, and so its randomness.
+type workplace struct {
+	dir     string
+	request *os.File
+	// files are descriptors 4 and up: the history, the faults, and the traces (trace.go, incidents.go).
+	files []*os.File
+}
+
+// Where a child finds its files.
+const (
+	here          = "." // its folder
+	modulesLink   = "modules"
+	stateLink     = "state"
+	answerFile    = 3
+	historyFile   = 4
+	faultsFile    = 5
+	logsFile      = 6
+	messagesFile  = 7
+	ranFile       = 8
+	incidentsFile = 9
+	incidentsName = "incidents"
+	requestFile   = "request"
+	folderPrefix  = "lockstep-sim-"
+)
+
+// newWorkplace makes the workplace of a job's child. The caller must call remove.
+func (p *Pool) newWorkplace(o *Outcome, r request) (w *workplace, err error) {
+	dir, err := os.MkdirTemp(p.Dir, folderPrefix)
+	if err != nil {
+		return nil, err
+	}
+	w = &workplace{dir: dir}
+	defer func() {
+		if err != nil {
+			err = errors.Join(err, w.remove())
+		}
+	}()
+	if p.Modules != "" {
+		modules, err := filepath.Abs(p.Modules)
+		if err != nil {
+			return w, err
+		}
+		if err := os.Symlink(modules, filepath.Join(dir, modulesLink)); err != nil {
+			return w, err
+		}
+		r.Modules = modulesLink
+	}
+	if r.Load, err = linkState(dir, r.Load); err != nil {
+		return w, err
+	}
+	for _, path := range []string{o.History, o.Faults, o.Logs, o.Messages, o.Canisters, filepath.Join(dir, incidentsName)} {
+		if path == "" {
+			path = os.DevNull // the run must not depend on whether output is kept
+		}
+		f, err := os.OpenFile(path, os.O_CREATE|os.O_TRUNC|os.O_WRONLY, 0o644)
+		if err != nil {
+			return w, err
+		}
+		w.files = append(w.files, f)
+	}
+	if err := p.begin(o, w.files[0], w.files[1]); err != nil {
+		return w, err
+	}
+	return w, w.ask(r)
+}
+
+// linkState returns a load whose stored state, if it has one, is named by a link in dir.
+func linkState(dir string, load *workload.Load) (*workload.Load, error) {
+	if load.Start() == nil {
+		return load, nil
+	}
+	linked, state := *load, *load.State
+	target, err := filepath.Abs(state.Checkpoint)
+	if err != nil {
+		return nil, err
+	}
+	linked.State, state.Checkpoint = &state, stateLink
+	return &linked, os.Symlink(target, filepath.Join(dir, stateLink))
+}
+
+// begin writes the first lines of a job's history and faults. The child appends to them.
+func (p *Pool) begin(o *Outcome, events, faults *os.File) error {
+	h := headerOf(o.Plan, o.Load)
+	h.Program, h.Rerun, h.Shrink = p.Program, o.Rerun, o.Shrink
+	r, err := history.NewRecorder(history.RecorderConfig{Header: h, Out: events, Faults: faults})
+	if err != nil {
+		return err
+	}
+	return r.Flush()
+}
+
+// ask writes the request to a file. A pipe would deliver it in chunks of unpredictable size.
+func (w *workplace) ask(r request) error {
+	text, err := r.encode()
+	if err != nil {
+		return err
+	}
+	path := filepath.Join(w.dir, requestFile)
+	if err := os.WriteFile(path, text, 0o600); err != nil {
+		return fmt.Errorf("ask for a simulation: %w", err)
+	}
+	w.request, err = os.Open(path)
+	return err
+}
+
+// remove deletes the directory, including anything that a dead child left.
+func (w *workplace) remove() error {
+	for _, f := range append(w.files, w.request) {
+		if f != nil {
+			_ = f.Close() // earlier writes have reported their errors
+		}
+	}
+	return os.RemoveAll(w.dir)
+}
+
+// headless drops the first line written to it, since the parent has already written the header.
+type headless struct {
+	*os.File
+	begun bool
+}
+
+// Write implements io.Writer.
+func (h *headless) Write(p []byte) (int, error) {
+	rest := p
+	for !h.begun && len(rest) > 0 {
+		h.begun, rest = rest[0] == '\n', rest[1:]
+	}
+	if len(rest) == 0 {
+		return len(p), nil
+	}
+	n, err := h.File.Write(rest)
+	return len(p) - len(rest) + n, err
+}

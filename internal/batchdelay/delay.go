@@ -1,0 +1,41 @@
+package batchdelay
+
+import "time"
+
+const (
+	// enough is the number of messages at which a round's cost is amortized well enough to propose without waiting.
+	enough = 256
+	// longest bounds a wait. A wait also never exceeds the duration of the previous round.
+	longest = 10 * time.Millisecond
+	// restRounds is the number of rounds proposed without delay after a wait in which under half of the senders
+	// returned.
+	restRounds = 4
+)
+
+// Pace decides the delay between consecutive rounds. Its zero value is ready to use. It is not safe for concurrent use.
+type Pace struct {
+	left, until time.Time
+	// queued is the queue's length when the last round ended. expected adds one message per sender that it answered.
+	queued, expected int
+	rest             int
+}
+
+// Ended records the end of a round. Call it before the round's senders are answered.
+func (p *Pace) Ended(now time.Time, answered, queued int) {
+	p.queued, p.expected, p.until = queued, min(queued+answered, enough), now.Add(min(now.Sub(p.left), longest))
+}
+
+// Wait returns how much longer the queued messages should wait for more. If it returns 0, the caller proposes them.
+func (p *Pace) Wait(now time.Time, queued int) time.Duration {
+	switch {
+	case p.rest > 0:
+		p.rest--
+	case queued >= p.expected:
+	case now.Before(p.until):
+		return p.until.Sub(now)
+	case 2*queued < p.queued+p.expected:
+		p.rest = restRounds
+	}
+	p.left, p.expected = now, 0
+	return 0
+}

@@ -1,4 +1,0 @@
-// Package outbox coalesces the small writes of many goroutines into a few large ones. A single write is not delayed.
-//
-//	Write, Write, Write ──► Box ──► one goroutine: Read ──► a connection
-package outbox

@@ -1,0 +1,115 @@
+package node
+
+import (
+	"io"
+	"sync/atomic"
+
+	"github.com/hashicorp/raft"
+
+	"github.com/lockstep-raft/lockstep/fsm"
+	"github.com/lockstep-raft/lockstep/node/internal/propose"
+	"github.com/lockstep-raft/lockstep/node/internal/telemetry"
+)
+
+// fsmWrapper wraps the state machine to update metrics and notify the other parts of the replica.
+type fsmWrapper struct {
+	Machine
+	metrics *telemetry.Metrics
+	clocks  *propose.Clocks
+	machineHooks
+	// applied wakes the checkpoint loop.
+	applied chan struct{}
+	// captured is the round of the newest state that was captured for a checkpoint, restored the one of the newest
+	// checkpoint that was restored.
+	captured, restored atomic.Uint64
+	// appliedBytes is the size of all rounds applied since the start.
+	appliedBytes atomic.Uint64
+	// running is the index of the entry that is being applied, 0 for none.
+	running atomic.Uint64
+	timer   roundTimer
+	queries queryTimer
+}
+
+var (
+	_ raft.FSM                = (*fsmWrapper)(nil)
+	_ raft.ConfigurationStore = (*fsmWrapper)(nil)
+)
+
+// machineHooks are called on raft's goroutine for the state machine.
+type machineHooks struct {
+	// onRound is called with each applied round.
+	onRound func(*raft.Log)
+	// configured is called with each committed configuration.
+	configured func(index uint64, c raft.Configuration)
+}
+
+func newFSMWrapper(
+	m Machine, metrics *telemetry.Metrics, clocks *propose.Clocks, hooks machineHooks,
+) *fsmWrapper {
+	return &fsmWrapper{
+		Machine: m, metrics: metrics, clocks: clocks, machineHooks: hooks, applied: make(chan struct{}, 1),
+	}
+}
+
+// Apply implements raft.FSM.
+func (c *fsmWrapper) Apply(entry *raft.Log) any {
+	c.timer.begin()
+	c.running.Store(entry.Index)
+	response := c.Machine.Apply(entry)
+	c.running.Store(0)
+	c.timer.end()
+	if result, ok := response.(*fsm.RoundResult); ok {
+		c.metrics.ApplySeconds.Observe(c.timer.last().Seconds())
+		c.metrics.Rounds.Inc()
+		c.metrics.Messages.Add(float64(len(result.Results)))
+		c.metrics.MessagesRun.Add(uint64(len(result.Results)))
+		c.metrics.Tracer.Applied(entry, result)
+		c.clocks.Applied(result.Time)
+		c.onRound(entry)
+		c.appliedBytes.Add(uint64(len(entry.Data)))
+		select {
+		case c.applied <- struct{}{}:
+		default:
+		}
+	}
+	return response
+}
+
+// chunked is implemented by machines that can return the code for a message that installs a module from chunks.
+type chunked interface {
+	Chunked(*fsm.Message) (code fsm.Code, needed bool)
+}
+
+// CodeOf returns the code that must be compiled before a message runs.
+func (c *fsmWrapper) CodeOf(msg *fsm.Message) (fsm.Code, bool) {
+	code, needed := fsm.CodeOf(msg, c.Limits())
+	if m, ok := c.Machine.(chunked); ok && !needed {
+		return m.Chunked(msg)
+	}
+	return code, needed
+}
+
+// StoreConfiguration implements raft.ConfigurationStore. It updates the roster first, so that a caller of WaitIndex
+// sees the members of that index.
+func (c *fsmWrapper) StoreConfiguration(index uint64, members raft.Configuration) {
+	c.configured(index, members)
+	c.Machine.StoreConfiguration(index, members)
+}
+
+// Snapshot implements raft.FSM.
+func (c *fsmWrapper) Snapshot() (raft.FSMSnapshot, error) {
+	captured, err := c.Machine.Snapshot()
+	if err == nil {
+		c.captured.Store(uint64(c.Status().Round))
+	}
+	return captured, err
+}
+
+// Restore implements raft.FSM.
+func (c *fsmWrapper) Restore(from io.ReadCloser) error {
+	err := c.Machine.Restore(from)
+	if err == nil {
+		c.restored.Store(uint64(c.Status().Round))
+	}
+	return err
+}

@@ -1,0 +1,306 @@
+package membership
+
+import (
+	"context"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"maps"
+	"slices"
+	"strconv"
+	"strings"
+	"sync"
+	"sync/atomic"
+	"time"
+
+	"github.com/hashicorp/raft"
+
+	"github.com/lockstep-raft/lockstep/node/internal/raftconfig"
+	"github.com/lockstep-raft/lockstep/node/link"
+	"github.com/lockstep-raft/lockstep/raftguard"
+)
+
+// noteExchanger is a Handshaker that also carries notes. Membership changes require it.
+type noteExchanger interface {
+	Swap(to raft.ServerAddress, text []byte, timeout time.Duration) (link.Note, error)
+	TakeNotes(answer func(link.Note) []byte)
+	HangUp(to raft.ServerAddress)
+}
+
+// view keeps a replica's roster current, from its log, its checkpoints and the notes of peers (raftconfig.MemberStatus). A
+// committed roster may be taken from any replica of the cluster. This reaches replicas that no leader contacts:
+// removed ones, moved ones, and new ones with a different member list.
+type view struct {
+	m       *Manager
+	book    *raftconfig.AddressBook
+	network noteExchanger // nil if the network carries no notes
+	began   time.Time
+	started atomic.Bool // raft runs, so notes can be swapped
+	asking  sync.WaitGroup
+
+	// learning is held while a roster is stored. It guards closed.
+	learning sync.Mutex
+	closed   bool
+
+	// mu guards the fields below.
+	mu sync.Mutex
+	// invitation is the newest changed roster that was received while this replica had no cluster identity.
+	invitation *invitation
+	misplaced  map[string]misplacement // by member
+}
+
+type invitation struct {
+	raftconfig.Update
+	identity link.Identity
+}
+
+type misplacement struct {
+	text  string
+	found time.Time
+}
+
+// Durations, in election timeouts.
+const (
+	// surveyAfter is how long a replica goes without a leader before it surveys its peers.
+	surveyAfter = 2
+	// leaderlessAfter is longer than elections take.
+	leaderlessAfter = 10
+	// misplacedFor is how long a wrong address counts after it was last found.
+	misplacedFor = 5
+)
+
+func newView(m *Manager) *view {
+	network, _ := m.cfg.Handshaker.(noteExchanger)
+	return &view{
+		m: m, book: m.cfg.Peers.book, network: network, began: time.Now(), misplaced: map[string]misplacement{},
+	}
+}
+
+// start begins to answer notes. Raft must be running.
+func (v *view) start() {
+	v.m.cfg.OnVoters(v.book.Roster().Voters())
+	if v.network == nil {
+		return
+	}
+	v.restored()
+	v.started.Store(true)
+	v.network.TakeNotes(func(n link.Note) []byte {
+		_, _ = v.receive(n) // the peer detects the same error
+		return v.text()
+	})
+}
+
+// close stops storing rosters, and waits for outstanding requests, which end with the network.
+func (v *view) close() {
+	v.learning.Lock()
+	v.closed = true
+	v.learning.Unlock()
+	v.asking.Wait()
+}
+
+// sinceLeader returns the time since the last contact with a leader.
+func (v *view) sinceLeader() time.Duration {
+	if v.m.raft.State() == raft.Leader {
+		return 0
+	}
+	return min(time.Since(v.began), time.Since(v.m.raft.LastContact()))
+}
+
+func (v *view) own() raftconfig.MemberStatus {
+	joining, _ := v.m.guards.Joining()
+	return raftconfig.MemberStatus{
+		Roster:    v.book.Roster(),
+		Places:    v.book.Places(),
+		Life:      strconv.FormatInt(v.began.UnixNano(), 36),
+		Joining:   joining,
+		Leads:     v.m.raft.State() == raft.Leader,
+		Committed: v.m.raft.AppliedIndex(),
+		Applied:   v.m.cfg.Machine.Status().Index,
+		Unled:     v.sinceLeader(),
+	}
+}
+
+func (v *view) text() []byte {
+	text, _ := json.Marshal(v.own()) // strings and numbers always encode
+	return text
+}
+
+// survey exchanges notes with all other members concurrently.
+func (v *view) survey(ctx context.Context) *raftconfig.ClusterStatus {
+	self, own := v.m.cfg.ID, v.own()
+	found := &raftconfig.ClusterStatus{
+		Roster: own.Roster, Leader: self, Heard: map[string]raftconfig.MemberStatus{self: own}, Silent: map[string]error{},
+	}
+	others := slices.DeleteFunc(found.Names(), func(id string) bool { return id == self })
+	answers := make(chan func(), len(others))
+	for _, id := range others {
+		v.asking.Go(func() {
+			if standing, err := v.swap(id); err != nil {
+				answers <- func() { found.Silent[id] = err }
+			} else {
+				answers <- func() { found.Heard[id] = standing }
+			}
+		})
+	}
+	for range others {
+		select {
+		case note := <-answers:
+			note()
+		case <-ctx.Done():
+		}
+	}
+	return found
+}
+
+func (v *view) swap(id string) (raftconfig.MemberStatus, error) {
+	note, err := v.network.Swap(raft.ServerAddress(id), v.text(),
+		min(v.m.cfg.PeerTimeout, max(3*time.Second, v.m.cfg.ElectionTimeout)))
+	if err != nil {
+		return raftconfig.MemberStatus{}, err
+	}
+	return v.receive(note)
+}
+
+// receive processes a peer's note. It returns an error if the peer cannot serve in this cluster.
+func (v *view) receive(n link.Note) (other raftconfig.MemberStatus, err error) {
+	if err := json.Unmarshal(n.Text, &other); err != nil || len(other.Roster.Voters()) == 0 {
+		return other, errors.Join(errors.New("its note names no voters"), err)
+	}
+	own := v.m.identity.known.Own()
+	news := raftconfig.Update{Roster: other.Roster, Founders: n.From.Members, Places: other.Places}
+	switch {
+	case own.Settled && n.From.Settled && own.Identity != n.From.Identity,
+		own.OtherOrigin(n.From), n.From.OtherOrigin(own):
+		return other, errors.New("its folder holds another cluster: start it with an empty one, and with --peer")
+	case own.Engine != n.From.Engine:
+		return other, fmt.Errorf("it runs %s, not %s", n.From.Engine, own.Engine)
+	case own.Settled && n.From.Settled:
+		v.learn(news)
+	case n.From.Settled && other.Roster.Changed() && other.Roster.Has(n.From.From):
+		v.invite(&invitation{news, n.From.Identity})
+	}
+	mine := v.own()
+	v.comparePlaces(own.From, mine, other)
+	v.comparePlaces(n.From.From, other, mine)
+	return other, nil
+}
+
+// comparePlaces warns if replica id, whose status is one, has no leader because seeker dials it at a different address.
+func (v *view) comparePlaces(id string, one, seeker raftconfig.MemberStatus) {
+	is, sought, election := one.Places[id], seeker.Places[id], v.m.cfg.ElectionTimeout
+	if !seeker.Roster.Has(id) || is.Raft == sought.Raft || one.Unled < surveyAfter*election ||
+		!seeker.Leads && seeker.Unled < leaderlessAfter*election {
+		return
+	}
+	advice := "start the others with --peer"
+	if seeker.Leads {
+		advice = "say so with cluster member move"
+	}
+	text := fmt.Sprintf("%s is at %s and hears no leader: it is looked for at %s. If it has moved, %s %s=%s",
+		id, is.Raft, sought.Raft, advice, id, is)
+	v.mu.Lock()
+	defer v.mu.Unlock()
+	if v.misplaced[id].text != text {
+		v.m.cfg.Logger.Warn(text)
+	}
+	v.misplaced[id] = misplacement{text, time.Now()}
+}
+
+// misplacements returns the recent warnings about wrong addresses.
+func (v *view) misplacements() (texts []string) {
+	v.mu.Lock()
+	defer v.mu.Unlock()
+	for _, id := range slices.Sorted(maps.Keys(v.misplaced)) {
+		if m := v.misplaced[id]; time.Since(m.found) < misplacedFor*v.m.cfg.ElectionTimeout {
+			texts = append(texts, m.text)
+		}
+	}
+	return texts
+}
+
+func (v *view) invite(to *invitation) {
+	v.mu.Lock()
+	defer v.mu.Unlock()
+	if v.invitation == nil || v.invitation.Roster.Index < to.Roster.Index {
+		v.invitation = to
+	}
+}
+
+// enter makes a new replica join a cluster whose membership has changed, if it finds one. It returns an error if the
+// replica is not among the members.
+func (v *view) enter() (entered bool, err error) {
+	if v.network == nil {
+		return false, nil
+	}
+	v.survey(context.Background()) // it ends with the network
+	v.mu.Lock()
+	to, self := v.invitation, v.m.cfg.ID
+	v.invitation = nil
+	v.mu.Unlock()
+	if to == nil {
+		return false, nil
+	}
+	if !to.Roster.Has(self) {
+		return false, fmt.Errorf("the cluster's members are %s: add this one with cluster member add %s=%s",
+			strings.Join(to.Roster.Names(), ", "), self, v.book.Place(self))
+	}
+	v.m.identity.settle(to.identity) // first, so that after a crash any peer can supply the roster
+	v.learn(to.Update)
+	return true, nil
+}
+
+// configured adopts a committed configuration.
+func (v *view) configured(index uint64, c raft.Configuration) {
+	v.learn(raftconfig.Update{Roster: raftconfig.Of(index, c)})
+}
+
+// restored adopts the configuration of the newest checkpoint.
+func (v *view) restored() {
+	if v.network == nil {
+		return
+	}
+	if metas, err := v.m.cfg.Checkpoints.List(); err != nil {
+		v.m.cfg.Logger.Warn("the members of the newest checkpoint are not known", "err", err)
+	} else if len(metas) > 0 {
+		v.configured(metas[0].ConfigurationIndex, metas[0].Configuration)
+	}
+}
+
+func (v *view) learn(news raftconfig.Update) {
+	v.learning.Lock()
+	defer v.learning.Unlock()
+	if v.closed {
+		return
+	}
+	before, keep := v.book.Places(), func([]byte) error { return nil }
+	if keeper, ok := v.m.cfg.Marker.(rosterStore); ok {
+		keep = keeper.KeepRoster
+	}
+	if changed, err := v.book.Learn(news, keep); err != nil {
+		v.m.cfg.Fence.Stop(&raftguard.StorageError{Op: "keep the cluster's members", Err: err})
+	} else if changed {
+		v.changed(before)
+	}
+}
+
+// changed propagates a new roster. before holds the previous addresses.
+func (v *view) changed(before map[string]raftconfig.Place) {
+	m, now := v.m, v.book.Roster()
+	m.identity.known.Change(func(h *link.Hello) { h.Members = v.book.Founders() })
+	m.cfg.OnVoters(now.Voters())
+	m.cfg.OnChange()
+	v.mu.Lock()
+	clear(v.misplaced)
+	v.mu.Unlock()
+	if err := m.cfg.Peers.Removal(); err != nil {
+		m.cfg.Logger.Warn("this replica was removed from the cluster: " + err.Error())
+	} else {
+		m.cfg.Logger.Info("members changed", "members", strings.Join(now.Names(), ","),
+			"voters", strings.Join(now.Voters(), ","), "index", now.Index)
+	}
+	for id, at := range before {
+		if v.network != nil && (!now.Has(id) || v.book.Place(id).Raft != at.Raft) {
+			v.network.HangUp(raft.ServerAddress(id)) // the connection may lead to the ID's previous owner
+		}
+	}
+}

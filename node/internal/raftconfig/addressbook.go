@@ -1,0 +1,171 @@
+package raftconfig
+
+import (
+	"cmp"
+	"encoding/json"
+	"errors"
+	"maps"
+	"slices"
+	"sync"
+	"sync/atomic"
+
+	"github.com/hashicorp/raft"
+)
+
+// AddressBook is a replica's view of the membership. Until the first membership change, it reflects the command-line flags. It
+// is safe for concurrent use.
+//
+// If a flag and the roster disagree on an address, the newer one wins. A replica can therefore always restart with its
+// old flags, and a cluster that has moved as a whole, with no leader to record the move, can start with new flags.
+type AddressBook struct {
+	self  string
+	flags map[string]Place
+	state atomic.Pointer[bookState]
+	// dialled maps an ID to the raft.ServerAddress that Raft used last, which may come from an uncommitted roster.
+	dialled sync.Map
+	// left maps the ID of a removed member to its last raft.ServerAddress. Raft dials it once more, by which time
+	// another replica may have that address.
+	left sync.Map
+}
+
+// bookState is the persistent state of an AddressBook. It is immutable.
+type bookState struct {
+	Roster
+	// Founders are the initial members, in ascending order. Handshakes always carry these names.
+	Founders []string `json:"founders"`
+	// Outdated holds each member's flag value at the time the roster set its addresses.
+	Outdated map[string]Place `json:"outdated,omitempty"`
+	// Hearsay holds addresses that were learned from other replicas' flags.
+	Hearsay map[string]Place `json:"hearsay,omitempty"`
+}
+
+// NewAddressBook returns an AddressBook with the configured members, which include self.
+func NewAddressBook(self string, told []Member) *AddressBook {
+	b, p := &AddressBook{self: self, flags: map[string]Place{}}, &bookState{Roster: Roster{Index: firstIndex}}
+	for _, m := range told {
+		b.flags[m.ID] = m.Place
+		p.Members = append(p.Members, Member{ID: m.ID, Voter: true})
+	}
+	p.Founders = slices.Sorted(maps.Keys(b.flags))
+	b.state.Store(p)
+	return b
+}
+
+// Load restores the state that Learn passed to keep. If kept is empty, the flags stay in effect.
+func (b *AddressBook) Load(kept []byte) error {
+	if len(kept) == 0 {
+		return nil
+	}
+	p := new(bookState)
+	if err := json.Unmarshal(kept, p); err != nil {
+		return err
+	}
+	if !p.Changed() || len(p.Voters()) == 0 || len(p.Founders) == 0 {
+		return errors.New("its index, its voters or its founders are missing")
+	}
+	b.state.Store(p)
+	return nil
+}
+
+// Roster returns the newest roster known to be committed.
+func (b *AddressBook) Roster() Roster { return b.state.Load().Roster }
+
+// Founders returns the initial members, in ascending order.
+func (b *AddressBook) Founders() []string { return b.state.Load().Founders }
+
+// Place returns a replica's addresses, or the zero Place if they are unknown.
+func (b *AddressBook) Place(id string) Place {
+	p, flag := b.state.Load(), b.flags[id]
+	if id == b.self {
+		return flag
+	}
+	m, _ := p.Find(id)
+	if flag == p.Outdated[id] {
+		return cmp.Or(m.Place, flag, p.Hearsay[id])
+	}
+	return cmp.Or(flag, m.Place, p.Hearsay[id])
+}
+
+// Places returns the addresses of all members and of this replica.
+func (b *AddressBook) Places() map[string]Place {
+	places := map[string]Place{}
+	for _, id := range append(b.Roster().Names(), b.self) {
+		places[id] = b.Place(id)
+	}
+	return places
+}
+
+// Dials records the address that Raft uses to dial a replica.
+func (b *AddressBook) Dials(id raft.ServerID, address raft.ServerAddress) {
+	if last, _ := b.left.Load(id); string(id) == string(address) || last == address {
+		return
+	}
+	if before, _ := b.dialled.Load(id); before != address {
+		b.dialled.Store(id, address)
+	}
+}
+
+// Recall allows a non-member to be dialled until the next membership change.
+func (b *AddressBook) Recall(id string, at Place) {
+	b.dialled.Store(raft.ServerID(id), Member{ID: id, Place: at}.Address())
+}
+
+// Dial returns the host:port of a replica's Raft port. It prefers the address that Raft last used, because a candidate
+// may need the vote of a member that so far appears only in its log.
+func (b *AddressBook) Dial(id string) string {
+	if address, ok := b.dialled.Load(raft.ServerID(id)); ok {
+		known, _ := b.Roster().Find(id)
+		if at := MemberOf(raft.Server{Address: address.(raft.ServerAddress)}).Raft; at != "" && at != known.Raft {
+			return at
+		}
+	}
+	return b.Place(id).Raft
+}
+
+// Update is a committed roster, from the log or from another replica. A replica also sends the initial members and the
+// addresses that it uses.
+type Update struct {
+	Roster   Roster
+	Founders []string
+	Places   map[string]Place
+}
+
+// Learn adopts a newer roster after keep has persisted it, and reports whether it did. Calls must not overlap.
+func (b *AddressBook) Learn(n Update, keep func([]byte) error) (bool, error) {
+	old := b.state.Load()
+	if !n.Roster.Changed() || n.Roster.Index <= old.Index {
+		return false, nil
+	}
+	p := &bookState{Roster: n.Roster, Founders: old.Founders, Outdated: map[string]Place{}, Hearsay: map[string]Place{}}
+	if !old.Changed() && n.Founders != nil {
+		p.Founders = n.Founders
+	}
+	for _, m := range p.Members {
+		switch before, _ := old.Find(m.ID); m.Place {
+		case Place{}:
+			p.Hearsay[m.ID] = cmp.Or(b.flags[m.ID], old.Hearsay[m.ID], n.Places[m.ID])
+		case before.Place:
+			p.Outdated[m.ID] = old.Outdated[m.ID]
+		default:
+			p.Outdated[m.ID] = b.flags[m.ID]
+		}
+	}
+	text, err := json.Marshal(p)
+	if err == nil {
+		err = keep(text)
+	}
+	if err != nil {
+		return false, err
+	}
+	for _, m := range old.Members {
+		if !p.Has(m.ID) {
+			b.left.Store(raft.ServerID(m.ID), m.Address())
+		}
+	}
+	for _, m := range p.Members {
+		b.left.CompareAndDelete(raft.ServerID(m.ID), m.Address())
+	}
+	b.state.Store(p)
+	b.dialled.Clear()
+	return true, nil
+}

@@ -1,0 +1,209 @@
+package link
+
+import (
+	"bytes"
+	"encoding/binary"
+	"errors"
+	"fmt"
+	"hash/crc32"
+	"io"
+)
+
+// A connection between replicas begins with a handshake: the dialler sends a greeting and the other side answers.
+//
+//	greeting                                         answer
+//	size  field                                      size  field
+//	4     magic "LSRP"                               4     magic "LSRP"
+//	1     version                                    1     0 = welcome, 1 = refused, 2 = refused, with a Hello
+//	1     purpose                                    1+n   reason of a refusal
+//	1+n   to, the node ID that it means to reach     4     checksum
+//	…     Hello of the dialler (nodeinfo.go)            …     Hello of the other side, except after 1
+//	4     checksum                                   4     checksum of it
+//
+// A string is a length byte followed by its bytes. A checksum is the CRC-32C of all bytes before it, little-endian. An
+// unreadable greeting is answered with 1, which every version understands. Frames follow (frames.go): purpose 1 is
+// hashicorp/raft's protocol, purpose 2 a checkpoint. Purpose 3 only requests the answer, after which the connection is
+// closed. Purpose 4 exchanges two notes (outofband.go).
+const (
+	greetingMagic   = "LSRP"
+	greetingVersion = 3
+
+	maxReasonBytes = 255
+)
+
+// purpose is what a connection is for.
+type purpose byte
+
+const (
+	purposeRaft       purpose = 1
+	purposeCheckpoint purpose = 2
+	purposeAsk        purpose = 3
+	purposeNote       purpose = 4
+)
+
+type greeting struct {
+	purpose purpose
+	to      string
+	Hello
+}
+
+// MaxIDBytes is the longest ID of a node or a cluster.
+const MaxIDBytes = 64
+
+// ValidateID returns an error if id is not a valid node or cluster ID.
+func ValidateID(id string) error {
+	if id == "" || len(id) > MaxIDBytes {
+		return fmt.Errorf("name %q has %d bytes, must have 1 to %d", id, len(id), MaxIDBytes)
+	}
+	for _, r := range id {
+		switch {
+		case r >= 'a' && r <= 'z', r >= 'A' && r <= 'Z', r >= '0' && r <= '9', r == '-', r == '_', r == '.':
+		default:
+			return fmt.Errorf("name %q: character %q is not allowed: use letters, digits, dots, dashes and underscores", id, r)
+		}
+	}
+	return nil
+}
+
+// errGreeting indicates that the bytes received are not a valid handshake.
+var errGreeting = errors.New("not a greeting between replicas")
+
+func (g greeting) encode() []byte {
+	out := append([]byte(greetingMagic), greetingVersion, byte(g.purpose))
+	return appendSum(g.Hello.append(appendText(out, g.to)))
+}
+
+func appendSum(out []byte) []byte {
+	return binary.LittleEndian.AppendUint32(out, crc32.Checksum(out, castagnoli))
+}
+
+// summed is a reader that computes a running checksum for readSum.
+type summed struct {
+	io.Reader
+	sum uint32
+}
+
+func (s *summed) Read(p []byte) (int, error) {
+	n, err := s.Reader.Read(p)
+	s.sum = crc32.Update(s.sum, castagnoli, p[:n])
+	return n, err
+}
+
+// readSum reads a checksum and verifies it against the bytes read so far.
+func (s *summed) readSum() error {
+	var b [4]byte
+	if _, err := io.ReadFull(s.Reader, b[:]); err != nil {
+		return fmt.Errorf("%w: %w", errGreeting, err)
+	}
+	if got := binary.LittleEndian.Uint32(b[:]); got != s.sum {
+		return fmt.Errorf("%w: its checksum is %08x, it says %08x: the link is corrupt", errGreeting, s.sum, got)
+	}
+	return nil
+}
+
+func appendText(out []byte, text string) []byte {
+	text = text[:min(len(text), maxReasonBytes)]
+	return append(append(out, byte(len(text))), text...)
+}
+
+// readGreeting reads one greeting and not a byte more.
+func readGreeting(under io.Reader) (greeting, error) {
+	r := &summed{Reader: under}
+	var head [len(greetingMagic) + 1]byte
+	if _, err := io.ReadFull(r, head[:]); err != nil {
+		return greeting{}, fmt.Errorf("%w: %w", errGreeting, err)
+	}
+	if !bytes.Equal(head[:len(greetingMagic)], []byte(greetingMagic)) {
+		return greeting{}, fmt.Errorf("%w: begins with %x", errGreeting, head[:len(greetingMagic)])
+	}
+	if head[len(greetingMagic)] != greetingVersion {
+		return greeting{}, fmt.Errorf("%w: version %d, this program speaks version %d", errGreeting, head[len(greetingMagic)], greetingVersion)
+	}
+	var g greeting
+	var use [1]byte
+	if _, err := io.ReadFull(r, use[:]); err != nil {
+		return greeting{}, fmt.Errorf("%w: %w", errGreeting, err)
+	}
+	g.purpose = purpose(use[0])
+	var err error
+	if g.to, err = readID(r); err == nil {
+		err = g.Hello.read(r)
+	}
+	if err != nil {
+		return greeting{}, fmt.Errorf("%w: %w", errGreeting, err)
+	}
+	return g, r.readSum()
+}
+
+func readText(r io.Reader) (string, error) {
+	var size [1]byte
+	if _, err := io.ReadFull(r, size[:]); err != nil {
+		return "", err
+	}
+	text := make([]byte, size[0])
+	_, err := io.ReadFull(r, text)
+	return string(text), err
+}
+
+// Values of an answer's first byte. A version 2 node knows only the first two, and sends just one string after them.
+const (
+	welcomed       = 0
+	refusedUnnamed = 1 // without a Hello
+	refusedByName  = 2
+)
+
+// answer is the reply to a greeting. refusal is empty if the connection is accepted; hello is nil if the peer did not
+// identify itself.
+type answer struct {
+	refusal string
+	hello   *Hello
+}
+
+func (a answer) encode() []byte {
+	verdict := byte(welcomed)
+	switch {
+	case a.hello == nil:
+		verdict = refusedUnnamed
+	case a.refusal != "":
+		verdict = refusedByName
+	}
+	out := appendSum(appendText(append([]byte(greetingMagic), verdict), a.refusal))
+	if a.hello == nil {
+		return out
+	}
+	return append(out, appendSum(a.hello.append(nil))...)
+}
+
+func readAnswer(under io.Reader) (answer, error) {
+	a, verdict, err := readVerdict(&summed{Reader: under})
+	if err != nil || verdict == refusedUnnamed {
+		return a, err
+	}
+	a.hello = new(Hello)
+	r := &summed{Reader: under}
+	if err := a.hello.read(r); err != nil {
+		return answer{}, fmt.Errorf("%w: %w", errGreeting, err)
+	}
+	return a, r.readSum()
+}
+
+func readVerdict(r *summed) (a answer, verdict byte, err error) {
+	var head [len(greetingMagic) + 1]byte
+	if _, err := io.ReadFull(r, head[:]); err != nil {
+		return a, 0, fmt.Errorf("%w: %w", errGreeting, err)
+	}
+	verdict = head[len(greetingMagic)]
+	if !bytes.Equal(head[:len(greetingMagic)], []byte(greetingMagic)) || verdict > refusedByName {
+		return a, 0, fmt.Errorf("%w: answer begins with %x", errGreeting, head)
+	}
+	if a.refusal, err = readText(r); err != nil {
+		return a, 0, fmt.Errorf("%w: %w", errGreeting, err)
+	}
+	if verdict != welcomed && a.refusal == "" {
+		a.refusal = "no reason given"
+	}
+	if verdict == welcomed {
+		a.refusal = ""
+	}
+	return a, verdict, r.readSum()
+}

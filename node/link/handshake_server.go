@@ -1,0 +1,106 @@
+package link
+
+import (
+	"fmt"
+	"io"
+	"net"
+	"sync"
+	"time"
+)
+
+// serverConn is an accepted connection. The first Read performs the handshake, so that a slow or hostile peer never
+// blocks the accept loop. A non-Raft connection is served within that Read, on the goroutine that Raft's transport
+// started for it, and looks to Raft as if the peer had closed it.
+type serverConn struct {
+	net.Conn
+	judge   func(*Acquaintances, *greeting) string
+	known   func() *Acquaintances
+	serve   func(from string, conn net.Conn)
+	note    func(from *Hello, conn net.Conn)
+	timeout time.Duration
+	// proves returns an error if the peer's certificate does not match its greeting.
+	proves func(*greeting) error
+	// welcomed is called with the peer's ID after a successful handshake.
+	welcomed func(from string)
+	// most is Config.MessageBytes.
+	most int64
+
+	once   sync.Once
+	framed *framedConn
+	err    error
+}
+
+func (c *serverConn) Read(p []byte) (int, error) {
+	c.once.Do(c.begin)
+	if c.err != nil {
+		return 0, c.err
+	}
+	return c.framed.Read(p)
+}
+
+// Write implements net.Conn. It must not be called before a successful Read.
+func (c *serverConn) Write(p []byte) (int, error) { return c.framed.Write(p) }
+
+func (c *serverConn) begin() {
+	g, err := c.welcome()
+	if err != nil {
+		c.err = err
+		return
+	}
+	if g.purpose != purposeNote { // any node may send a note, so it still counts against MaxUngreeted
+		c.welcomed(g.From)
+	}
+	c.framed = newFramedConn(c.Conn, g.From)
+	switch g.purpose {
+	case purposeCheckpoint:
+		c.serve(g.From, c.framed)
+		c.err = io.EOF
+	case purposeNote:
+		c.note(&g.Hello, c.framed)
+		c.err = io.EOF
+	case purposeAsk:
+		c.err = io.EOF
+	}
+	c.framed.most = c.most
+}
+
+func (c *serverConn) welcome() (greeting, error) {
+	if err := c.SetDeadline(time.Now().Add(c.timeout)); err != nil {
+		return greeting{}, err
+	}
+	g, err := readGreeting(c.Conn)
+	if err == nil {
+		err = c.proves(&g)
+	}
+	if err != nil {
+		_, _ = c.Conn.Write(answer{refusal: err.Error()}.encode()) // a peer of another version may understand this
+		return greeting{}, fmt.Errorf("refused connection from %s: %w", c.RemoteAddr(), err)
+	}
+	known := c.known()
+	if known == nil {
+		return greeting{}, net.ErrClosed
+	}
+	reason := c.judge(known, &g)
+	if _, err := c.Conn.Write(answer{reason, known.Own()}.encode()); err != nil {
+		return greeting{}, fmt.Errorf("answer greeting of %s at %s: %w", g.From, c.RemoteAddr(), err)
+	}
+	if reason != "" {
+		return greeting{}, &RefusedError{Peer: g.From, Reason: reason}
+	}
+	return g, c.SetDeadline(time.Time{})
+}
+
+// greet performs the handshake on a connection that this node dialled.
+func greet(conn net.Conn, g greeting, timeout time.Duration) (answer, error) {
+	if err := conn.SetDeadline(time.Now().Add(timeout)); err != nil {
+		return answer{}, err
+	}
+	if _, err := conn.Write(g.encode()); err != nil {
+		return answer{}, fmt.Errorf("greet node %s at %s: %w", g.to, conn.RemoteAddr(), err)
+	}
+	said, err := readAnswer(conn)
+	if err != nil {
+		return answer{}, fmt.Errorf("greet node %s at %s: %w", g.to, conn.RemoteAddr(), err)
+	}
+	return said, conn.SetDeadline(time.Time{})
+}

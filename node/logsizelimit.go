@@ -1,0 +1,70 @@
+package node
+
+// minLogSizeLimit is the lower bound of the log budget, in bytes.
+const minLogSizeLimit = 32 << 20
+
+// logSizeLimit bounds the bytes of the log. The budget is the size of the newest checkpoint, and at least minLogSizeLimit.
+// It applies to the rounds between two checkpoints, so checkpoints write no more than the log does. It also applies to
+// the trailing log: beyond it, the checkpoint is cheaper to send. Only the checkpointer's goroutine uses a logSizeLimit.
+type logSizeLimit struct {
+	// triggers enables checkpoints by log size; trims enables limiting the trailing log by size.
+	triggers, trims bool
+	// trailing is Config.TrailingLogs.
+	trailing uint64
+	// stateBytes returns the size of the newest checkpoint.
+	stateBytes func() uint64
+
+	budget uint64
+	// marks are the start and the recent attempts at a checkpoint, oldest first. There is at least one.
+	marks []logMark
+}
+
+// logMark is a log index with the bytes that the replica has applied since its start.
+type logMark struct{ index, bytes uint64 }
+
+func newLogSizeLimit(cfg *Config, store Checkpoints) *logSizeLimit {
+	newest := func() (index, size uint64) {
+		metas, err := store.List()
+		if err != nil || len(metas) == 0 { // taking a checkpoint reports the error
+			return 0, 0
+		}
+		return metas[0].Index, uint64(metas[0].Size)
+	}
+	start, _ := newest()
+	return &logSizeLimit{
+		triggers: cfg.CheckpointByBytes,
+		trims:    cfg.trailingUnset && cfg.TrailingLogs == defaultTrailing,
+		trailing: cfg.TrailingLogs,
+		budget:   minLogSizeLimit,
+		marks:    []logMark{{index: start}},
+		stateBytes: func() uint64 {
+			_, size := newest()
+			return size
+		},
+	}
+}
+
+// due reports whether the bytes applied since the last attempt call for a checkpoint.
+func (b *logSizeLimit) due(applied uint64) bool {
+	since := applied - b.marks[len(b.marks)-1].bytes
+	if !b.triggers || since < b.budget {
+		return false
+	}
+	b.budget = max(minLogSizeLimit, b.stateBytes())
+	return since >= b.budget
+}
+
+// checkpoint records an attempt at a checkpoint, and returns the number of trailing entries to keep.
+func (b *logSizeLimit) checkpoint(now logMark) uint64 {
+	budget := max(minLogSizeLimit, b.stateBytes())
+	enough := func(m logMark) bool { return now.bytes-m.bytes >= budget || now.index >= m.index+b.trailing }
+	b.budget = minLogSizeLimit // due looks at the size of the new checkpoint
+	b.marks = append(b.marks, now)
+	for len(b.marks) > 1 && enough(b.marks[1]) {
+		b.marks = b.marks[1:]
+	}
+	if oldest := b.marks[0]; b.trims && enough(oldest) {
+		return min(b.trailing, now.index-oldest.index)
+	}
+	return b.trailing
+}
