@@ -48,6 +48,9 @@ func (p *pendingTable) reset(s *State) {
 			p.waiting[o.Ref] = make(chan struct{})
 		}
 	}
+	for _, o := range s.waitingInParts() {
+		add(o)
+	}
 	for _, c := range s.canisters {
 		for _, context := range c.Contexts {
 			if !context.Answered {

@@ -127,7 +127,7 @@ func TestUnknownRulesStopTheMachine(t *testing.T) {
 		t.Fatal(err)
 	}
 	err, _ = r.Apply(&raft.Log{Index: 1, Data: data}).(error)
-	if !snapshot.IsOtherVersion(err) || !strings.Contains(err.Error(), "rule set has version 4, this program reads versions 1 to 3") {
+	if !snapshot.IsOtherVersion(err) || !strings.Contains(err.Error(), "rule set has version 5, this program reads versions 1 to 4") {
 		t.Fatalf("error %v, want one of another version", err)
 	}
 	if r.Stopped() == nil || r.Latest() != before {
@@ -141,7 +141,7 @@ func TestRoundsWithACharterHaveAVersionOfTheirOwn(t *testing.T) {
 	if err != nil || plain[4] != 2 {
 		t.Errorf("version %d, error %v", plain[4], err)
 	}
-	round := &Round{Messages: []Message{testCharter.Message()}}
+	round := &Round{Messages: []Message{Charter{Cluster: ClusterIdentity{1}, Rules: Rules3}.Message()}}
 	data, err := round.Encode()
 	if err != nil || data[4] != 3 {
 		t.Errorf("with a charter: version %d, error %v", data[4], err)

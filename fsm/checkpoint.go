@@ -29,6 +29,7 @@ type StateTable struct {
 
 	Rules   Rules           `cbor:"-"`
 	Cluster ClusterIdentity `cbor:"-"`
+	parts   []storedPart
 }
 
 // CanisterTable is one canister's part of a StateTable.
@@ -94,6 +95,9 @@ func (p *published) checkpoint() (snapshot.State, error) {
 		table.Canisters = append(table.Canisters, c.table())
 	}
 	var err error
+	if table.parts, err = s.storeParts(); err != nil {
+		return out, err
+	}
 	out.Table, err = table.Encode()
 	return out, err
 }

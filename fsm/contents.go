@@ -17,6 +17,8 @@ type Contents struct {
 	Cluster      ClusterIdentity
 	Sessions     []SessionContents // in the order of the table
 	Canisters    []CanisterContents
+	// Parts describes the rest of the cluster's state, by name. Equal parts have equal texts.
+	Parts map[string]string
 }
 
 // SessionContents is one session: its newest message and that message's result.
@@ -65,6 +67,11 @@ func ReadContents(c *snapshot.Checkpoint) (*Contents, error) {
 	}
 	out := &Contents{Round: table.Round, Time: table.Time, NextSession: table.NextSession, NextCanister: table.NextCanister, Limits: table.Limits,
 		Rules: table.Rules, Cluster: table.Cluster}
+	var state State
+	if err := state.loadParts(table.parts); err != nil {
+		return nil, err
+	}
+	out.Parts = state.describeParts()
 	for _, s := range table.Sessions {
 		if s != nil {
 			out.Sessions = append(out.Sessions, s.contents())

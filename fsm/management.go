@@ -61,6 +61,20 @@ var managementMethods2 = map[string]func(*request) (Result, error){
 	"stored_chunks": (*request).storedChunks, "install_chunked_code": (*request).installChunkedCode,
 }
 
+// managementMethods4 came with Rules4.
+var managementMethods4 = map[string]func(*request) (Result, error){}
+
+// managementMethod returns a method of the management canister under a rule set, or nil.
+func managementMethod(name string, rules Rules) func(*request) (Result, error) {
+	if run := managementMethods4[name]; run != nil && rules >= Rules4 {
+		return run
+	}
+	if run := managementMethods2[name]; run != nil && rules >= Rules2 {
+		return run
+	}
+	return managementMethods[name]
+}
+
 type absentMethod struct{ prefix, why string }
 
 // absentMethods lists the Internet Computer's management methods that are unsupported here, by name prefix, with the
@@ -102,11 +116,8 @@ func (w *roundWork) managed(from origin, method string, data []byte) (Result, er
 	if method == "raw_rand" {
 		return w.rawRand(from), nil
 	}
-	run, known := managementMethods[method]
-	if !known && w.next.Rules >= Rules2 {
-		run, known = managementMethods2[method]
-	}
-	if !known {
+	run := managementMethod(method, w.next.Rules)
+	if run == nil {
 		code := uint32(codeDestination)
 		if w.next.Rules >= Rules2 {
 			code = codeReject
@@ -143,6 +154,15 @@ func rejected(code uint32, format string, args ...any) Result {
 
 // bad returns the result for an invalid argument.
 func (q *request) bad(err error) Result { return rejected(codeError, "%s: %v", q.method, err) }
+
+// later returns the result of a method that answers in a later round. The method keeps q.from in a waitingPart, and
+// passes it to roundWork.answer exactly once.
+func (q *request) later() Result {
+	if q.from.Kind == fromClient {
+		return Result{Status: StatusPending, Ref: q.from.Ref}
+	}
+	return Result{}
+}
 
 // reply encodes Candid text as a reply, using the method's result types.
 func (q *request) reply(text string) Result {

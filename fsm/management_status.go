@@ -46,12 +46,10 @@ func (c *canisterRecord) status(state canister.State) string {
 // queryManagement answers a query of the management canister out of a published state. canister_status is the only one
 // that is served; asker is the canister that asks in a composite query, 0 for a client.
 func (s *State) queryManagement(q Query, asker CanisterID) Result {
-	_, update := managementMethods[q.Method]
-	_, later := managementMethods2[q.Method]
 	switch {
 	case q.Method == statusMethod:
 		return s.queryStatus(q, asker)
-	case update || later || q.Method == "raw_rand":
+	case managementMethod(q.Method, max(s.Rules, Rules2)) != nil || q.Method == "raw_rand":
 		return rejected(codeReject, "%s is the management canister, which manages the others: it takes %s as an update, and only %s as a query too",
 			ManagementCanister, q.Method, statusMethod)
 	}

@@ -78,11 +78,14 @@ type Message struct {
 	// SkipPreUpgrade and Memory are the options of an upgrade; zero for other kinds.
 	SkipPreUpgrade bool
 	Memory         canister.MemoryPersistence
+	// Extra is nil in messages that older rule sets allow.
+	Extra *MessageExtra `cbor:"-" json:",omitempty"`
 }
 
 // Size returns the number of bytes that the message counts against a round's limit.
 func (m *Message) Size() int {
-	return messageOverhead + len(m.Caller) + len(m.Canister) + len(m.Method) + len(m.Arg) + len(m.Module)
+	return messageOverhead + len(m.Caller) + len(m.Canister) + len(m.Method) + len(m.Arg) + len(m.Module) +
+		m.Extra.size()
 }
 
 // messageOverhead bounds what the encoding adds to the variable parts of a message.

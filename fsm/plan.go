@@ -85,6 +85,10 @@ func (w *roundWork) plan(i int) error {
 		w.refuse(i, err.Error())
 		return nil
 	}
+	if rules := msg.Rules(); rules > w.next.Rules {
+		w.refuse(i, fmt.Sprintf("the message needs rule set %d, the cluster has %d", rules, w.next.Rules))
+		return nil
+	}
 	switch msg.Kind {
 	case KindOpenSession:
 		return w.openSession(i)

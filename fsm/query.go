@@ -185,3 +185,13 @@ func (m *Machine) Limits() Limits {
 	}
 	return m.current.state.Limits
 }
+
+// Rules returns the rule set of the newest published state.
+func (m *Machine) Rules() Rules {
+	m.mu.RLock()
+	defer m.mu.RUnlock()
+	if m.current == nil {
+		return Rules1
+	}
+	return m.current.state.Rules
+}

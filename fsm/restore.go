@@ -59,6 +59,9 @@ func (m *Machine) fill(w *world, table *StateTable, c *snapshot.Checkpoint) (err
 			return err
 		}
 	}
+	if err := w.state.loadParts(table.parts); err != nil {
+		return err
+	}
 	memories := make(map[string]memstore.Version, len(c.Memories))
 	for _, memory := range c.Memories {
 		v, err := w.mapMemory(memory)

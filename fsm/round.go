@@ -40,7 +40,7 @@ type Attestation struct {
 //
 //	offset  size  field     meaning
 //	0       4     magic     "LSRD"
-//	4       1     version   plainRound; charterRound or restoreRound if a message is of that kind
+//	4       1     version   the oldest that can hold its messages: see below
 //	5       4     checksum  CRC-32C of the payload, little endian
 //	9       …     payload   the Round as deterministic CBOR (RFC 8949 §4.2), structs as arrays
 //
@@ -55,6 +55,8 @@ const (
 	charterRound = 3
 	// restoreRound holds a KindRestore message, at which release 77f368f must stop.
 	restoreRound = 4
+	// extendedRound holds a message that needs Rules4, or a charter of Rules4 or later (round_extra.go).
+	extendedRound = 5
 )
 
 // Limits of one encoded round.
@@ -97,7 +99,8 @@ func mustDecMode() cbor.DecMode {
 
 // Encode returns the bytes of the log entry.
 func (r *Round) Encode() ([]byte, error) {
-	payload, err := encMode.Marshal(r)
+	version := r.version()
+	payload, err := encMode.Marshal(r.payload(version))
 	if err != nil {
 		return nil, fmt.Errorf("encode round: %w", err)
 	}
@@ -106,7 +109,7 @@ func (r *Round) Encode() ([]byte, error) {
 	}
 	out := make([]byte, roundHeaderBytes, roundHeaderBytes+len(payload))
 	copy(out, roundMagic)
-	out[4] = r.version()
+	out[4] = version
 	binary.LittleEndian.PutUint32(out[5:], crc32.Checksum(payload, castagnoli))
 	return append(out, payload...), nil
 }
@@ -114,20 +117,32 @@ func (r *Round) Encode() ([]byte, error) {
 func (r *Round) version() byte {
 	version := byte(plainRound)
 	for i := range r.Messages {
-		switch r.Messages[i].Kind {
-		case KindRestore:
-			return restoreRound
-		case KindCharter:
-			version = charterRound
-		}
+		version = max(version, r.Messages[i].roundVersion())
 	}
 	return version
 }
 
-func knownRound(version byte) bool { return version >= plainRound && version <= restoreRound }
+// roundVersion returns the oldest version of a round that can hold the message.
+func (m *Message) roundVersion() byte {
+	if m.Rules() >= Rules4 {
+		return extendedRound
+	}
+	if m.Kind != KindCharter && m.Kind != KindRestore {
+		return plainRound
+	}
+	switch c, err := decodeCharter(m.Arg); {
+	case err == nil && c.Rules >= Rules4:
+		return extendedRound
+	case m.Kind == KindRestore:
+		return restoreRound
+	}
+	return charterRound
+}
+
+func knownRound(version byte) bool { return version >= plainRound && version <= extendedRound }
 
 func otherRound(version byte) error {
-	return &snapshot.VersionError{What: "the round", Version: uint64(version), Known: fmt.Sprintf("versions %d to %d", plainRound, restoreRound)}
+	return &snapshot.VersionError{What: "the round", Version: uint64(version), Known: fmt.Sprintf("versions %d to %d", plainRound, extendedRound)}
 }
 
 // RoundVersion returns the format version of an encoded round, and an error if this release cannot read it.
@@ -170,7 +185,7 @@ func DecodeRound(data []byte) (*Round, error) {
 		return nil, err
 	}
 	round := new(Round)
-	if err := decMode.Unmarshal(data[roundHeaderBytes:], round); err != nil {
+	if err := round.decode(data[4], data[roundHeaderBytes:]); err != nil {
 		return nil, fmt.Errorf("%w: %w", ErrBadRound, err)
 	}
 	if len(round.Messages) > MaxRoundMessages {

@@ -37,9 +37,15 @@ const (
 	//	changes of limits                  ArgBytes and ModuleBytes do not apply: limits_change.go
 	//	a trap after refused growth        its text names the limit: canister/growth.go
 	Rules3 Rules = 3
+	// Rules4 add:
+	//
+	//	cluster-wide state                 parts.go
+	//	kinds and fields of messages       round_extra.go
+	//	management methods                 managementMethods4
+	Rules4 Rules = 4
 
 	// NewestRules are the newest that this program knows.
-	NewestRules = Rules3
+	NewestRules = Rules4
 )
 
 // NewestLimits returns the default limits of a cluster bootstrapped under NewestRules.

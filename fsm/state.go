@@ -28,6 +28,9 @@ type State struct {
 
 	sessions  sessionTable
 	canisters []*canisterRecord // ascending by ID
+
+	// The parts (parts.go).
+	supply cycleSupply
 }
 
 // Life is a canister's lifecycle state. Its numbers are those of ic0.canister_status.

@@ -16,6 +16,8 @@ const (
 	plainTable = 3
 	// charteredTable is the version of a state with one: a tableWithCharter.
 	charteredTable = 4
+	// extendedTable is the version of a state under Rules4 or later: a tableWithParts.
+	extendedTable = 5
 )
 
 // tableWithCharter is version 4 of the state table: a table of version 3 with what a charter adds.
@@ -31,6 +33,15 @@ type tableWithCharter struct {
 	Table          StateTable
 }
 
+// tableWithParts is version 5 of the state table: a table of version 4 with what Rules4 add.
+type tableWithParts struct {
+	_ struct{} `cbor:",toarray"`
+
+	Version uint64
+	Parts   []storedPart
+	Table   tableWithCharter
+}
+
 // Encode returns the table's canonical encoding.
 func (t *StateTable) Encode() ([]byte, error) {
 	plain := *t
@@ -43,6 +54,9 @@ func (t *StateTable) Encode() ([]byte, error) {
 			with.CanisterChunks = append(with.CanisterChunks, t.Canisters[i].chunks)
 		}
 		out = with
+		if t.Rules >= Rules4 {
+			out = &tableWithParts{Version: extendedTable, Parts: t.parts, Table: *with}
+		}
 	}
 	encoded, err := encMode.Marshal(out)
 	if err != nil {
@@ -78,17 +92,34 @@ func decodeTable(encoded []byte) (*StateTable, error) {
 		if err := decMode.Unmarshal(encoded, with); err != nil {
 			return nil, err
 		}
-		if with.Charter.Cluster == (ClusterIdentity{}) || with.Table.Version != plainTable || len(with.CanisterRules) != len(with.Table.Canisters) ||
-			len(with.CanisterChunks) != len(with.Table.Canisters) {
-			return nil, errors.New("its charter does not fit it")
+		return with.unwrap(version)
+	case extendedTable:
+		with := new(tableWithParts)
+		if err := decMode.Unmarshal(encoded, with); err != nil {
+			return nil, err
 		}
-		with.Table.Version = charteredTable
-		for i, chunks := range with.CanisterChunks {
-			with.Table.Canisters[i].chunks = chunks
-		}
-		return &with.Table, with.Table.enter(with.Charter, with.CanisterRules)
+		with.Table.Table.parts = with.Parts
+		return with.Table.unwrap(version)
 	}
 	return nil, otherTable("it", version)
+}
+
+// unwrap returns the inner table, completed by the other fields. version is that of the outermost table.
+func (with *tableWithCharter) unwrap(version uint64) (*StateTable, error) {
+	t := &with.Table
+	if err := checkRules(with.Charter.Rules); err != nil {
+		return nil, err
+	}
+	if with.Charter.Cluster == (ClusterIdentity{}) || with.Version != charteredTable || t.Version != plainTable ||
+		len(with.CanisterRules) != len(t.Canisters) || len(with.CanisterChunks) != len(t.Canisters) ||
+		(with.Charter.Rules >= Rules4) != (version == extendedTable) {
+		return nil, errors.New("its charter does not fit it")
+	}
+	t.Version = version
+	for i, chunks := range with.CanisterChunks {
+		t.Canisters[i].chunks = chunks
+	}
+	return t, t.enter(with.Charter, with.CanisterRules)
 }
 
 // tableVersion reads the first element of the array that every version of the table is.
@@ -103,9 +134,6 @@ func tableVersion(encoded []byte) (version uint64, err error) {
 
 // enter sets the table's rules. Canisters without an entry in canisters have Rules1.
 func (t *StateTable) enter(c Charter, canisters []Rules) error {
-	if err := checkRules(c.Rules); err != nil {
-		return err
-	}
 	t.Rules, t.Cluster = c.Rules, c.Cluster
 	for i := range t.Canisters {
 		t.Canisters[i].Rules = Rules1
@@ -137,12 +165,12 @@ func TableVersion(folder string) (uint64, error) {
 	if err != nil {
 		return 0, fmt.Errorf("read version of %s: %w", path, err)
 	}
-	if version != plainTable && version != charteredTable {
+	if version < plainTable || version > extendedTable {
 		return version, otherTable(path, version)
 	}
 	return version, nil
 }
 
 func otherTable(what string, version uint64) error {
-	return &snapshot.VersionError{What: what, Version: version, Known: fmt.Sprintf("versions %d and %d", plainTable, charteredTable)}
+	return &snapshot.VersionError{What: what, Version: version, Known: fmt.Sprintf("versions %d to %d", plainTable, extendedTable)}
 }

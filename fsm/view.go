@@ -106,6 +106,8 @@ type StateHead struct {
 	Sessions []SessionPart
 	// Canisters are ascending by ID.
 	Canisters []CanisterPart
+	// Parts is as in Contents.
+	Parts map[string]string
 }
 
 // SessionPart is one of 4096 parts of the session table.
@@ -125,7 +127,7 @@ type CanisterPart struct {
 func (v *StateView) Head() StateHead {
 	s := &v.p.state
 	h := StateHead{Attestation: Attestation{Round: s.Round, Root: v.p.root}, Index: v.p.index, Time: s.Time, NextSession: s.NextSession,
-		NextCanister: s.NextCanister, Limits: s.Limits, Rules: s.Rules, Cluster: s.Cluster}
+		NextCanister: s.NextCanister, Limits: s.Limits, Rules: s.Rules, Cluster: s.Cluster, Parts: s.describeParts()}
 	for i, group := range s.sessions.groups {
 		for j := range sessionFan {
 			if group != nil && group.buckets[j] != nil && len(group.buckets[j].sessions) > 0 {

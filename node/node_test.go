@@ -130,7 +130,7 @@ func TestStartRefusesFolder(t *testing.T) {
 		}
 	}
 	damage(`{"format":1,"cluster":"test","node":"n1"}`)
-	refuse("other format", "has format 1, this program reads formats 3 to 6", func(*Config) {})
+	refuse("other format", "has format 1, this program reads formats 3 to 7", func(*Config) {})
 	damage(`{"format`)
 	refuse("damaged", "damaged node.json", func(*Config) {})
 }

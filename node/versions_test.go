@@ -78,13 +78,13 @@ func TestAStartWithAnotherVersionIsRefused(t *testing.T) {
 		what, want string
 		change     func(t *testing.T, dir string)
 	}{
-		{"data folder", "has format 9, this program reads formats 3 to 6", func(t *testing.T, dir string) {
+		{"data folder", "has format 9, this program reads formats 3 to 7", func(t *testing.T, dir string) {
 			edit(t, filepath.Join(dir, datadir.MetaFile), func(b []byte) { b[bytes.IndexByte(b, ':')+1] = '9' })
 		}},
 		{"manifest", "manifest has version 9, this program reads version 3", func(t *testing.T, dir string) {
 			edit(t, filepath.Join(dir, datadir.CheckpointsDir, "*", "manifest"), func(b []byte) { b[8] = 9 })
 		}},
-		{"state table", "table has version 9, this program reads versions 3 and 4", func(t *testing.T, dir string) {
+		{"state table", "table has version 9, this program reads versions 3 to 5", func(t *testing.T, dir string) {
 			edit(t, filepath.Join(dir, datadir.CheckpointsDir, "*", "table"), func(b []byte) { b[1] = 9 })
 		}},
 		{"page file", ".pages has version 9, this program reads version 1", func(t *testing.T, dir string) {
@@ -96,7 +96,7 @@ func TestAStartWithAnotherVersionIsRefused(t *testing.T) {
 		{"log file", "raft.db has version 9, this program reads version 1", func(t *testing.T, dir string) {
 			edit(t, filepath.Join(dir, datadir.RaftFile), func(b []byte) { b[11] = 9 })
 		}},
-		{"rounds", "the round has version 9, this program reads versions 2 to 4", func(t *testing.T, dir string) {
+		{"rounds", "the round has version 9, this program reads versions 2 to 5", func(t *testing.T, dir string) {
 			edit(t, filepath.Join(dir, datadir.RaftFile), func(b []byte) {
 				for at := 0; ; at += 5 {
 					next := bytes.Index(b[at:], []byte(datadir.RoundMagic))
@@ -108,7 +108,7 @@ func TestAStartWithAnotherVersionIsRefused(t *testing.T) {
 				}
 			})
 		}},
-		{"one round of a newer program", "the round has version 9, this program reads versions 2 to 4",
+		{"one round of a newer program", "the round has version 9, this program reads versions 2 to 5",
 			appendNewerRound},
 	} {
 		t.Run(test.what, func(t *testing.T) {

@@ -148,6 +148,11 @@ func stateFields(a, b *fsm.Contents) fieldList {
 	l.add("limits", LimitsText(a.Limits), LimitsText(b.Limits))
 	l.add("rule set", a.Rules, b.Rules)
 	l.add("identity of the cluster", a.Cluster, b.Cluster)
+	names := slices.AppendSeq(slices.Collect(maps.Keys(a.Parts)), maps.Keys(b.Parts))
+	slices.Sort(names)
+	for _, name := range slices.Compact(names) {
+		l.add(name, a.Parts[name], b.Parts[name])
+	}
 	return l
 }
 

@@ -41,7 +41,8 @@ func CompareLive(ctx context.Context, a, b *node.HeldState, show int) (*StateDif
 
 func headOf(s *node.HeldState) *fsm.Contents {
 	return &fsm.Contents{Round: fsm.RoundNumber(s.Round), Time: s.Time, NextSession: fsm.SessionID(s.NextSession),
-		NextCanister: fsm.CanisterID(s.NextCanister), Limits: s.Limits, Rules: s.Rules, Cluster: s.Identity}
+		NextCanister: fsm.CanisterID(s.NextCanister), Limits: s.Limits, Rules: s.Rules, Cluster: s.Identity,
+		Parts: s.Parts}
 }
 
 // liveWalk is one run of CompareLive.

@@ -26,6 +26,8 @@ const (
 	Format = 5
 	// restoredFormat allows a provisional identity, and the bootstrap entry of a restore.
 	restoredFormat = 6
+	// extendedFormat allows the rounds and state tables of rule set 4.
+	extendedFormat = 7
 )
 
 // The versions of data directory, round and state table that release 5eaa3a7 reads.
@@ -38,12 +40,18 @@ const (
 // restoreRound is the version of a round that needs restoredFormat.
 const restoreRound = 4
 
+// The versions of round and state table that need extendedFormat.
+const (
+	extendedRound = 5
+	extendedTable = 5
+)
+
 // checkFormat refuses a data folder of a format that this program does not read.
 func checkFormat(dir string, format int) error {
-	if format >= releasedFormat && format <= restoredFormat {
+	if format >= releasedFormat && format <= extendedFormat {
 		return nil
 	}
-	known := fmt.Sprintf("formats %d to %d", releasedFormat, restoredFormat)
+	known := fmt.Sprintf("formats %d to %d", releasedFormat, extendedFormat)
 	return &otherFormat{
 		&DataDirError{dir, fmt.Sprintf("has format %d, this program reads %s: nothing was changed; "+
 			"use the release that wrote it, or a newer one", format, known)},
@@ -181,6 +189,9 @@ func (d *Dir) AdmitCheckpoint(folder string) error {
 	if err != nil || version <= releasedTable {
 		return err
 	}
+	if version >= extendedTable {
+		return d.raiseFormat(extendedFormat)
+	}
 	return d.raiseFormat(bootstrapFormat)
 }
 
@@ -200,6 +211,8 @@ func (r *raisingLog) StoreLogs(entries []*raft.Log) error {
 		switch version, _ := fsm.RoundVersion(e.Data); {
 		case version <= releasedRound:
 			continue
+		case version >= extendedRound:
+			format = extendedFormat
 		case version >= restoreRound:
 			format = restoredFormat
 		}

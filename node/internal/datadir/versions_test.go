@@ -62,4 +62,8 @@ func TestAFolderKeepsItsFormatUntilItHoldsACharter(t *testing.T) {
 		Rules: fsm.Rules2}.Message()); got != bootstrapFormat {
 		t.Errorf("format %d after a charter", got)
 	}
+	if got := store(3, fsm.Charter{Cluster: fsm.ClusterIdentity{1},
+		Rules: fsm.Rules4}.Message()); got != extendedFormat {
+		t.Errorf("format %d after a charter of rule set 4", got)
+	}
 }

@@ -24,6 +24,7 @@ func newStateReport(h fsm.StateHead) *wire.StateReport {
 		Limits:       h.Limits,
 		Rules:        h.Rules,
 		Identity:     h.Cluster,
+		Parts:        h.Parts,
 	}
 	for _, p := range h.Sessions {
 		out.Sessions = append(out.Sessions, wire.PartReport{Number: uint64(p.Number), Hash: p.Hash.String()})

@@ -23,6 +23,8 @@ type StateReport struct {
 	// Sessions are the parts of the session table that are not empty, Canisters all canisters, both ascending.
 	Sessions  []PartReport `json:"sessions"`
 	Canisters []PartReport `json:"canisters"`
+	// Parts describes the rest of the cluster's state, by name.
+	Parts map[string]string `json:"parts,omitempty"`
 }
 
 // PartReport identifies a canister, or one of the 4096 shards of the session table.

@@ -1,0 +1,64 @@
+package fsm
+
+import "errors"
+
+// MessageExtra holds the fields that a message can have from Rules4 on. It is encoded as a CBOR map with integer keys,
+// without the fields that are empty.
+type MessageExtra struct {
+}
+
+// size bounds the length of the encoding. x may be nil.
+func (x *MessageExtra) size() int {
+	if x == nil {
+		return 0
+	}
+	return 16
+}
+
+// Rules returns the oldest rule set under which the message may be proposed. Programs that do not know that rule set
+// cannot read a round with the message.
+func (m *Message) Rules() Rules {
+	if m.Extra != nil || m.Kind > KindRestore && int(m.Kind) < len(kindNames) {
+		return Rules4
+	}
+	return Rules1
+}
+
+// roundWithExtras is the payload of an extendedRound.
+type roundWithExtras struct {
+	_ struct{} `cbor:",toarray"`
+
+	Round *Round
+	// Extras has an element for each message, nil for a message without.
+	Extras []*MessageExtra
+}
+
+// payload returns the value that is encoded in a round of the given version.
+func (r *Round) payload(version byte) any {
+	if version < extendedRound {
+		return r
+	}
+	with := &roundWithExtras{Round: r, Extras: make([]*MessageExtra, len(r.Messages))}
+	for i := range r.Messages {
+		with.Extras[i] = r.Messages[i].Extra
+	}
+	return with
+}
+
+// decode is the inverse of payload.
+func (r *Round) decode(version byte, payload []byte) error {
+	if version < extendedRound {
+		return decMode.Unmarshal(payload, r)
+	}
+	with := roundWithExtras{Round: r}
+	if err := decMode.Unmarshal(payload, &with); err != nil {
+		return err
+	}
+	if len(with.Extras) != len(r.Messages) {
+		return errors.New("its extra fields do not fit its messages")
+	}
+	for i, extra := range with.Extras {
+		r.Messages[i].Extra = extra
+	}
+	return nil
+}
