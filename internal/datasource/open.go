@@ -1,17 +1,12 @@
 package datasource
 
 import (
-	"bufio"
-	"compress/flate"
-	"compress/gzip"
 	"context"
 	"errors"
 	"fmt"
-	"io"
 	"os"
 	"path/filepath"
 
-	"github.com/lockstep-raft/lockstep/fsm"
 	"github.com/lockstep-raft/lockstep/node/logfile"
 	"github.com/lockstep-raft/lockstep/snapshot"
 )
@@ -74,52 +69,21 @@ func Open(ctx context.Context, source string, o Options) (*State, error) {
 	return &p.state, nil
 }
 
-// IsCorrupt reports whether an error of Open means that the source is corrupt or truncated. Other errors mean that it
-// is missing, of a newer version, or could not be read or copied.
+// IsCorrupt reports whether an error of Open or Unpack means that the source is corrupt or truncated. Other errors
+// mean that it is missing, of a newer version, or could not be read or copied.
 func IsCorrupt(err error) bool {
 	return snapshot.IsDamage(err) || errors.As(err, new(*corruptError)) || errors.As(err, new(*logfile.DamageError))
 }
 
-// corruptError reports a corrupt or truncated backup file.
-type corruptError struct{ text string }
-
-func (e *corruptError) Error() string { return e.text }
-
 func (p *opener) readBackup(size int64) error {
-	path := p.state.Source
-	file, err := os.Open(path)
+	file, err := os.Open(p.state.Source)
 	if err != nil {
 		return err
 	}
 	defer file.Close()
-	buffered := bufio.NewReader(&progressReader{Reader: file, opener: p, size: size})
-	var from io.Reader = buffered
-	if head, _ := buffered.Peek(2); string(head) == "\x1f\x8b" { // the next read repeats any error
-		if from, err = gzip.NewReader(buffered); err != nil {
-			return backupError(path, err)
-		}
+	p.state.Checkpoint, err = Unpack(&progressReader{Reader: file, opener: p, size: size}, p.state.Source, p.dir)
+	if err != nil && p.ctx.Err() != nil {
+		return p.ctx.Err()
 	}
-	if p.state.Checkpoint, err = snapshot.Unpack(from, p.dir, fsm.Hashing()); err != nil {
-		if p.ctx.Err() != nil {
-			return p.ctx.Err()
-		}
-		return backupError(path, err)
-	}
-	return nil
-}
-
-// backupError names the file, and marks the errors that are the file's fault.
-func backupError(path string, err error) error {
-	fault, isFault := errors.AsType[*snapshot.StreamFault](err)
-	switch {
-	case isFault && fault.Part == "header":
-		return &corruptError{path + " is not a backup file"}
-	case isFault:
-		return &corruptError{fmt.Sprintf("%s is corrupt or truncated: at offset %d, in %s: %s",
-			path, fault.Offset, fault.Part, fault.Fault)}
-	case errors.Is(err, gzip.ErrChecksum), errors.Is(err, gzip.ErrHeader), errors.Is(err, io.ErrUnexpectedEOF),
-		errors.As(err, new(flate.CorruptInputError)):
-		return &corruptError{fmt.Sprintf("%s is corrupt or truncated: %v", path, err)}
-	}
-	return fmt.Errorf("%s: %w", path, err)
+	return err
 }

@@ -1,11 +1,6 @@
 package offline
 
 import (
-	"bufio"
-	"bytes"
-	"compress/flate"
-	"compress/gzip"
-	"errors"
 	"fmt"
 	"io"
 	"io/fs"
@@ -14,8 +9,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/lockstep-raft/lockstep/cmd/cluster/internal/cli"
-	"github.com/lockstep-raft/lockstep/fsm"
-	"github.com/lockstep-raft/lockstep/snapshot"
+	"github.com/lockstep-raft/lockstep/internal/datasource"
 )
 
 // standardStream is the file name for standard input and output.
@@ -36,24 +30,6 @@ func openBackup(c *cobra.Command, path string) (_ io.ReadCloser, size int64, err
 	return file, size, nil
 }
 
-// otherCompressors maps the magic numbers of compressed files to the programs that unpack them.
-var otherCompressors = map[string]string{"\x28\xb5\x2f\xfd": "zstd", "\xfd7zXZ": "xz", "BZh": "bzip2"}
-
-// decompress unpacks gzip, and explains other compression.
-func decompress(from *bufio.Reader, path string) (io.Reader, error) {
-	head, _ := from.Peek(5) // the next read repeats an error
-	for magic, program := range otherCompressors {
-		if bytes.HasPrefix(head, []byte(magic)) {
-			return nil, &cli.ExitError{Code: cli.ExitBad, Err: fmt.Errorf(
-				"%s is compressed with %s: pipe it through %s -dc, and name - as the file", path, program, program)}
-		}
-	}
-	if !bytes.HasPrefix(head, []byte{0x1f, 0x8b}) {
-		return from, nil
-	}
-	return gzip.NewReader(from)
-}
-
 // unpackBackup verifies a backup file and unpacks it into dir as a checkpoint.
 func unpackBackup(c *cobra.Command, path, dir string) (string, error) {
 	file, size, err := openBackup(c, path)
@@ -64,28 +40,12 @@ func unpackBackup(c *cobra.Command, path, dir string) (string, error) {
 	if path == standardStream {
 		path = "standard input"
 	}
-	var unpacked string
 	counted := &cli.CountedReader{Reader: file, Command: c, Step: "reading " + path, Size: size}
-	from, err := decompress(bufio.NewReader(counted), path)
-	if err == nil {
-		unpacked, err = snapshot.Unpack(from, dir, fsm.Hashing())
+	unpacked, err := datasource.Unpack(counted, path, dir)
+	if datasource.IsCorrupt(err) {
+		return "", &cli.ExitError{Code: cli.ExitBad, Err: err}
 	}
-	bad := func(format string, args ...any) (string, error) {
-		return "", &cli.ExitError{Code: cli.ExitBad, Err: fmt.Errorf(format, args...)}
-	}
-	var fault *snapshot.StreamFault
-	switch {
-	case err == nil, errors.As(err, new(*cli.ExitError)):
-		return unpacked, err
-	case errors.As(err, &fault) && fault.Part == "header":
-		return bad("%s is no file of cluster backup", path)
-	case errors.As(err, &fault):
-		return bad("%s is no whole backup: at offset %d, in %s: %s", path, fault.Offset, fault.Part, fault.Fault)
-	case errors.Is(err, gzip.ErrHeader), errors.Is(err, gzip.ErrChecksum), errors.Is(err, io.ErrUnexpectedEOF),
-		errors.As(err, new(flate.CorruptInputError)):
-		return bad("%s is no whole backup: %w", path, err)
-	}
-	return "", fmt.Errorf("%s: %w", path, err)
+	return unpacked, err
 }
 
 // readBackup unpacks a backup into a temporary checkpoint directory, and calls do with it.
@@ -134,7 +94,7 @@ could not be created.`,
 				return err
 			}
 			if !isBackup(args[0]) {
-				return fmt.Errorf("%s is no file of cluster backup: cluster import begins with a folder", args[0])
+				return fmt.Errorf("%s is not a backup file: for a folder, use cluster import", args[0])
 			}
 			return damageExit(o.run(c, args[0]))
 		},

@@ -211,8 +211,8 @@ func TestRestore_StandardInput(t *testing.T) {
 		}
 		s.succeeds(restore(plain))
 		s.succeeds(restore(packed.String()))
-		s.expect(restore(plain[:len(plain)/2]), cli.ExitBad, "standard input is no whole backup")
-		s.expect(restore(packed.String()[:packed.Len()/2]), cli.ExitBad, "standard input is no whole backup")
+		s.expect(restore(plain[:len(plain)/2]), cli.ExitBad, "standard input is corrupt or truncated")
+		s.expect(restore(packed.String()[:packed.Len()/2]), cli.ExitBad, "standard input is corrupt or truncated")
 		s.expect(restore(""), cli.ExitBad, "standard input is no")
 		s.expect(restore("\x28\xb5\x2f\xfd..."), cli.ExitBad, "zstd -dc")
 	})
