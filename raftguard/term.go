@@ -115,7 +115,13 @@ func (t *transport) hearWithoutTerm(rpc raft.RPC, req *raft.AppendEntriesRequest
 
 // takeCommitted lets a replica without Config.Voters find the voters in the leader's log. It passes the request to
 // raft, and responds only if the response cannot commit anything. It reports whether it has responded.
+//
+// Raft does not get the commit index. Otherwise the state machine would catch up before the replica can vote, and an
+// operator who watches it would empty the next replica too early.
 func (t *transport) takeCommitted(rpc raft.RPC, req *raft.AppendEntriesRequest) bool {
+	uncommitted := *req
+	uncommitted.LeaderCommitIndex = 0
+	rpc.Command = &uncommitted
 	answer, _ := t.ask(rpc)
 	response, ok := answer.Response.(*raft.AppendEntriesResponse)
 	if !ok || response.Success && (len(req.Entries) == 0 || lastIndexOf(req) > req.LeaderCommitIndex) {

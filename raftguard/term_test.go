@@ -125,3 +125,31 @@ func TestQuarantinedReplicaHelpsNoDeposedLeader(t *testing.T) {
 		})
 	}
 }
+
+// Operators empty the next replica once the last one has applied everything. It must be able to vote by then.
+func TestReplicaWithoutTermAppliesNoEntries(t *testing.T) {
+	synctest.Test(t, func(inner *testing.T) {
+		members := raft.Configuration{Servers: []raft.Server{
+			{ID: "a", Address: "a"}, {ID: "b", Address: "b"}, {ID: "c", Address: "c"}}}
+		t := &trio{inner, members, connected(members), map[raft.ServerID]*raftguard.Guards{}}
+		t.Cleanup(func() { time.Sleep(10 * time.Minute) })
+		t.network["c"].DisconnectAll() // the leader reaches c, but c's survey reaches no voter
+		c := t.open("c", time.Second, raftguard.Config{Marker: quarantined{}}, 0)
+		leader := elected(inner, t.open("a", time.Second, raftguard.Config{}, 0),
+			t.open("b", time.Second, raftguard.Config{}, 0))
+		t.must(leader.Apply([]byte("one"), 0).Error())
+		time.Sleep(time.Minute)
+		if joining, _ := t.guards["c"].Joining(); !joining || c.LastIndex() != leader.LastIndex() {
+			t.Fatalf("joining: %v, with %d of %d entries", joining, c.LastIndex(), leader.LastIndex())
+		}
+		if c.AppliedIndex() != 0 {
+			t.Errorf("c has applied entry %d, although it cannot vote", c.AppliedIndex())
+		}
+		t.connect("c", "a")
+		t.connect("c", "b")
+		time.Sleep(time.Minute)
+		if joining, _ := t.guards["c"].Joining(); joining || c.AppliedIndex() != leader.LastIndex() {
+			t.Errorf("joining: %v, with %d of %d entries applied", joining, c.AppliedIndex(), leader.LastIndex())
+		}
+	})
+}
