@@ -42,6 +42,7 @@ type Host struct {
 	random    *rand.ChaCha8
 	words     words
 	unlogged  []byte // the beginning of a line of output
+	certified []byte // the data certificate, once it was asked for
 }
 
 // Machine is the running instance as host functions need it.
