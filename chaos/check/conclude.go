@@ -83,7 +83,11 @@ func (s *Suite) agreed(v *Verdict) string {
 		}
 	}
 	var excused []string
+	commanded := ""
 	for _, f := range v.Findings {
+		if f.Checker == Command {
+			commanded = f.Reason + "; "
+		}
 		switch f.State {
 		case Held:
 			held++
@@ -91,8 +95,8 @@ func (s *Suite) agreed(v *Verdict) string {
 			excused = append(excused, f.Checker)
 		}
 	}
-	text := fmt.Sprintf("AGREED: %s had the same root after every one of %s; %s, %d with an unknown outcome; %d of %s had an effect; %s held",
-		plural(uint64(s.cfg.Header.Replicas), "replica", "replicas"), plural(s.truth.span(v.Totals.Rounds), "round", "rounds"),
+	text := fmt.Sprintf("AGREED: %s%s had the same root after every one of %s; %s, %d with an unknown outcome; %d of %s had an effect; %s held",
+		commanded, plural(uint64(s.cfg.Header.Replicas), "replica", "replicas"), plural(s.truth.span(v.Totals.Rounds), "round", "rounds"),
 		plural(v.Totals.OK, "call was answered", "calls were answered")+failures(v.Calls), v.Totals.Unknown,
 		struck, plural(uint64(len(v.Faults)), "fault", "faults"), plural(uint64(held), "check", "checks"))
 	if len(excused) > 0 {

@@ -47,6 +47,9 @@ func Names() []string {
 
 // Doc returns a short description of what a checker verifies, or "" for an unknown name.
 func Doc(name string) string {
+	if name == Command {
+		return commandDoc
+	}
 	i := slices.IndexFunc(registry, func(e entry) bool { return e.name == name })
 	if i < 0 {
 		return ""

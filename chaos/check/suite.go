@@ -72,6 +72,9 @@ func New(c Config) *Suite {
 			s.checkers = append(s.checkers, running{entry: e, checker: e.start(s)})
 		}
 	}
+	if c.Header.Command != "" {
+		s.checkers = append(s.checkers, running{entry: commandEntry, checker: &command{}})
+	}
 	return s
 }
 

@@ -47,7 +47,7 @@ func (e *Event) runWords() string {
 		return with("the run is over", e.Text)
 	case Mark:
 		return "rare path reached: " + e.Text + at(e)
-	case Note:
+	case Note, CommandEnded:
 		return e.Text + at(e)
 	case Configured:
 		return "the voters are " + e.Text

@@ -126,6 +126,10 @@ const (
 	// begins with the property's name. The Outcome is OK if it was true in all Count answers, Refused if it failed
 	// after Round, and Unknown if it is undecided.
 	Judged
+
+	// CommandEnded says what became of the user's command, and Count how many of its calls were answered. The Outcome is
+	// OK if it passed under faults, Refused if it failed, and Unknown if it tested nothing or was stopped.
+	CommandEnded
 )
 
 // Role is a replica's Raft role.
@@ -180,6 +184,8 @@ type Header struct {
 	Program string `json:"program,omitempty"`
 	// Canisters lists the canisters that clients call, if the name of the plan's workload does not imply them.
 	Canisters []string `json:"canisters,omitempty"`
+	// Command is the user's command that ran against the cluster, if any.
+	Command string `json:"command,omitempty"`
 	// MayStall and MayLose report whether the plan allows a correct cluster to stall or to lose data.
 	MayStall bool `json:"may_stall,omitempty"`
 	MayLose  bool `json:"may_lose,omitempty"`

@@ -76,6 +76,7 @@ var kindSpecs = [...]kindSpec{
 	Invoked:           {"invoked", fOp | fClass, fNode | fClient | fSession | fSequence | fText},
 	Returned:          {"returned", fOp | fOutcome, fNode | fClient | fIndex | fRound | fRan | fRoot | fDigest | fText},
 	Judged:            {"judged", fOutcome | fText, fSlot | fRound | fCount},
+	CommandEnded:      {"command", fOutcome | fText, fCount},
 }
 
 var (

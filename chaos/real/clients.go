@@ -10,13 +10,23 @@ import (
 
 	"github.com/lockstep-raft/lockstep/chaos/history"
 	"github.com/lockstep-raft/lockstep/chaos/internal/sender"
-	"github.com/lockstep-raft/lockstep/chaos/plan"
 	"github.com/lockstep-raft/lockstep/chaos/workload"
 	"github.com/lockstep-raft/lockstep/fsm"
 )
 
-func newWork(spec plan.Workload, load *workload.Load) (*sender.Work, error) {
-	w, err := sender.OpenWork(spec, load)
+// newWork returns what the run's own clients send. Its Workload is nil if they must leave the canisters to a command.
+func (r *run) newWork() (*sender.Work, error) {
+	spec := r.plan.Workload
+	if c := r.Command; c != nil && (c.Alone || r.Load == nil) {
+		spec.Queries, spec.Stale = 0, 0
+		w := &sender.Work{Spec: spec}
+		var err error
+		if r.Load != nil {
+			_, w.Modules, err = r.Load.Open(spec.Name)
+		}
+		return w, err
+	}
+	w, err := sender.OpenWork(spec, r.Load)
 	if err == nil && len(w.Queries) == 0 && spec.Queries+spec.Stale > 0 {
 		return nil, fmt.Errorf("workload %s has no query to send: leave queries= and stale= away", spec.Name)
 	}
@@ -48,7 +58,7 @@ func startClients(r *run, w *sender.Work, c *caller) *clients {
 	}
 	for i := range max(w.Spec.Clients, 1) {
 		cl := &client{clients: cs, number: i, at: 1 + i%len(r.members), random: rand.New(rand.NewPCG(w.Spec.Seed, uint64(i)))}
-		s := &sender.Client{Work: w, Line: cl, Random: cl.random, Next: updatesOf(w.Stream(i))}
+		s := &sender.Client{Work: w, Line: cl, Random: cl.random, Next: updatesOf(w, i)}
 		cs.wait.Go(func() {
 			for err := s.Run(); err != nil; err = s.Run() {
 				r.record(history.Event{Kind: history.Note, Text: err.Error()})
@@ -58,8 +68,15 @@ func startClients(r *run, w *sender.Work, c *caller) *clients {
 	return cs
 }
 
-// updatesOf skips the queries of a stream, up to 64 in a row. The plan determines how many queries a real run has.
-func updatesOf(stream *workload.Stream) func() workload.Message {
+// updatesOf returns a client's messages. It skips queries, up to 64 in a row: the plan determines how many a real run
+// has. Without a workload, clients ask for random bytes, which changes no canister and has a reply to compare.
+func updatesOf(w *sender.Work, client int) func() workload.Message {
+	if w.Workload == nil {
+		return func() workload.Message {
+			return workload.Message{Canister: fsm.ManagementCanister, Method: "raw_rand", Arg: []byte("DIDL\x00\x00")}
+		}
+	}
+	stream := w.Stream(client)
 	return func() workload.Message {
 		m := stream.Next()
 		for passed := 0; m.Query && passed < 64; passed++ {

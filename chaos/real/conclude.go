@@ -51,6 +51,7 @@ const DataFolder = "data"
 
 // clean stops all processes and connections, and removes the data.
 func (r *run) clean() error {
+	r.command.close()
 	for _, m := range r.members {
 		m.close()
 	}

@@ -136,7 +136,7 @@ func replaceFile(path string, data []byte) error {
 // wipe deletes the replicas' data. In careful mode it does so only if the cluster can do without each replica's data.
 func (s *strike) wipe() {
 	for _, m := range s.nodes {
-		if s.fault.Variant() == plan.Careful && !s.dispensable(m, time.Until(s.start.Add(s.fault.End())), true) {
+		if s.fault.Variant() == plan.Careful && !s.dispensable(m, time.Until(s.lap.Add(s.fault.End())), true) {
 			continue
 		}
 		m.hold(s.id, false)

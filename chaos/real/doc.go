@@ -17,6 +17,9 @@
 // Links are TCP proxies, one per directed pair of replicas. Bytes from the dialing replica count for that pair, and
 // bytes that come back count for the opposite pair.
 //
+// With Options.Command, a user's program gets the address of a proxy that follows the leader (chaos/internal/front),
+// and the plan repeats until the program exits (command.go).
+//
 // # Invariants
 //
 //   - A run needs no root and leaves nothing behind. Children exit with their parent (PR_SET_PDEATHSIG and a closed

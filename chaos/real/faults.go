@@ -45,7 +45,7 @@ func (r *run) onTime(ctx context.Context, faults *sync.WaitGroup) {
 		faults.Go(func() { r.fault(ctx, i+1) })
 	}
 	select {
-	case <-time.After(time.Until(r.start.Add(r.plan.Time.Run))):
+	case <-time.After(time.Until(r.lap.Add(r.plan.Time.Run))):
 	case <-r.alarm:
 	case <-ctx.Done():
 	}
@@ -54,12 +54,12 @@ func (r *run) onTime(ctx context.Context, faults *sync.WaitGroup) {
 // fault waits for a fault's beginning, injects it and undoes it. ctx ends when the time of faults is over.
 func (r *run) fault(ctx context.Context, id int) {
 	f := &r.plan.Faults[id-1]
-	if !wait(ctx, time.Until(r.start.Add(f.At))) {
+	if !wait(ctx, time.Until(r.lap.Add(f.At))) {
 		return
 	}
 	if f.For != 0 { // a momentary fault has no deadline
 		var cancel context.CancelFunc
-		ctx, cancel = context.WithDeadline(ctx, r.start.Add(max(f.End(), f.At+time.Millisecond)))
+		ctx, cancel = context.WithDeadline(ctx, r.lap.Add(max(f.End(), f.At+time.Millisecond)))
 		defer cancel()
 	}
 	r.inject(ctx, id)
@@ -72,11 +72,17 @@ func (r *run) inject(ctx context.Context, id int) {
 	for _, n := range s.resolve(f.Nodes, nil) {
 		s.nodes = append(s.nodes, r.members[n-1])
 	}
+	r.mu.Lock()
+	delete(r.struck, uint32(id)) // of an earlier repetition
+	r.mu.Unlock()
 	r.begun.Add(1)
 	r.record(history.Event{Kind: history.FaultBegin, Fault: uint32(id), Text: f.String()})
+	began := time.Now()
 	injectors[f.Kind](s)
 	r.mu.Lock()
-	s.hits += r.struck[uint32(id)]
+	if s.hits += r.struck[uint32(id)]; s.hits > 0 {
+		r.command.struckLocked(r.plan, f, began)
+	}
 	r.mu.Unlock()
 	r.record(history.Event{Kind: history.FaultEnd, Fault: uint32(id), Text: f.String(), Count: s.hits})
 	if s.hits > 0 {
@@ -149,7 +155,7 @@ func (s *strike) links() {
 
 // untilCompacted waits until the others have compacted their logs past the nodes' last entries, or the fault is over.
 func (s *strike) untilCompacted() {
-	s.track.wait(time.Until(s.start.Add(s.fault.End())), s.ctx.Done(), func(v view) bool {
+	s.track.wait(time.Until(s.lap.Add(s.fault.End())), s.ctx.Done(), func(v view) bool {
 		for _, m := range s.nodes {
 			for i, n := range v.nodes {
 				if n.up && !slices.Contains(s.numbers(), i+1) && n.first > v.nodes[m.number-1].last+1 {

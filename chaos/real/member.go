@@ -29,11 +29,12 @@ type member struct {
 	http   *node.Reservation
 
 	// mu guards the fields below; it is held while the process is started or ended.
-	mu      sync.Mutex
-	options plan.Options
-	proc    *life
-	read    chan struct{} // closed when the process has ended and all its events are recorded
-	wanted  atomic.Bool   // the process is being stopped on purpose
+	mu        sync.Mutex
+	options   plan.Options
+	proc      *life
+	read      chan struct{} // closed when the process has ended and all its events are recorded
+	wanted    atomic.Bool   // the process is being stopped on purpose
+	suspended atomic.Bool   // paused is not 0
 	// down and paused count the faults that keep the replica stopped or suspended. breaking counts its active disk
 	// faults. broken is set once a fault has hit its disk: the replica may then exit by itself, and is restarted.
 	down, paused, breaking int
@@ -57,6 +58,9 @@ func (m *member) config() ([]byte, error) {
 	r := m.run
 	c := agent.ReplicaConfig{Number: m.number, Replicas: len(r.members), Cluster: r.cluster, Dir: m.dir, Options: m.options,
 		Election: r.plan.Cluster.Election, Timeout: peerTimeout, ModuleCache: r.ModuleCache}
+	if r.Command != nil {
+		c.RequestTimeout = commandRequestTimeout
+	}
 	for _, other := range r.members {
 		p := node.Peer{ID: agent.ReplicaName(other.number), Raft: other.raft.Addr, HTTP: other.http.Addr}
 		if other != m {
@@ -217,6 +221,7 @@ func (m *member) mendDisk(fault int) error {
 func (m *member) pause() bool {
 	m.mu.Lock()
 	defer m.mu.Unlock()
+	m.suspended.Store(true)
 	if m.paused++; m.paused > 1 || !m.alive() {
 		return false
 	}
@@ -227,7 +232,9 @@ func (m *member) pause() bool {
 func (m *member) goOn() {
 	m.mu.Lock()
 	defer m.mu.Unlock()
-	if m.paused--; m.paused == 0 && m.alive() {
+	m.paused--
+	m.suspended.Store(m.paused > 0)
+	if m.paused == 0 && m.alive() {
 		m.signalLocked(syscall.SIGCONT)
 	}
 }

@@ -29,6 +29,8 @@ type Options struct {
 	Interrupt <-chan struct{}
 	// Load is what clients send; nil for the embedded workload that the plan names. Its canisters are not audited.
 	Load *workload.Load
+	// Command, if not nil, runs while the faults strike, and the plan repeats until it has exited.
+	Command *Command
 	// Lie plants a bug to test the detection of divergence: one follower gets a message with an altered argument.
 	Lie bool
 }
@@ -55,6 +57,8 @@ type Result struct {
 	Elapsed     time.Duration
 	// Converged is the time from the end of the faults until all replicas agreed, or 0 if they never did.
 	Converged time.Duration
+	// Command is nil unless Options.Command was started.
+	Command *CommandResult
 }
 
 // PerMinute is the rate of verified faults.

@@ -1,6 +1,7 @@
 package real
 
 import (
+	"cmp"
 	"context"
 	"crypto/rand"
 	"encoding/hex"
@@ -52,8 +53,11 @@ type run struct {
 	caller  *caller
 	monitor *monitor.Monitor // nil without properties
 	remote  *monitor.Remote
-	began   time.Time // start of the history
-	start   time.Time // start of the plan's schedule
+	began   time.Time       // start of the history
+	start   time.Time       // start of the plan's schedule
+	lap     time.Time       // start of the plan's current repetition
+	command *commandRun     // nil without Options.Command
+	abort   <-chan struct{} // closed when the run must stop at once
 	readers sync.WaitGroup
 	healed  atomic.Bool
 	busy    busytimeout.Watch
@@ -76,6 +80,9 @@ type run struct {
 // verdict, and a report in Options.Dir. When ctx ends, the run stops at once: its history is incomplete, and checks
 // that need the rest are undecided.
 func Run(ctx context.Context, p *plan.Plan, o Options) (Result, error) {
+	if o.Command != nil {
+		return runScheduled(ctx, p, o, (*run).whileCommandRuns)
+	}
 	return runScheduled(ctx, p, o, (*run).onTime)
 }
 
@@ -85,7 +92,7 @@ func runScheduled(ctx context.Context, p *plan.Plan, o Options, inject schedule)
 	}
 	r := &run{Options: o, plan: p, cluster: "chaos-" + random(), stopTimeout: defaultStopTimeout,
 		alarm: make(chan struct{}), struck: map[uint32]uint64{},
-		known: map[uint64]history.Event{}}
+		known: map[uint64]history.Event{}, abort: ctx.Done()}
 	result, err := r.do(ctx, inject)
 	return result, errors.Join(err, r.clean())
 }
@@ -97,6 +104,9 @@ func random() string {
 }
 
 func (r *run) do(ctx context.Context, inject schedule) (Result, error) {
+	if err := r.listen(); err != nil {
+		return Result{}, err
+	}
 	if err := r.prepare(); err != nil {
 		return Result{}, err
 	}
@@ -106,6 +116,9 @@ func (r *run) do(ctx context.Context, inject schedule) (Result, error) {
 		if early.Err() != nil {
 			return r.unstarted()
 		}
+		return Result{}, r.harnessError(err)
+	}
+	if err := r.startCommand(); err != nil {
 		return Result{}, r.harnessError(err)
 	}
 	return r.drive(ctx, early, inject)
@@ -120,13 +133,16 @@ func (r *run) harnessError(err error) error {
 // prepare makes folders, links and the history.
 func (r *run) prepare() error {
 	var err error
-	if r.work, err = newWork(r.plan.Workload, r.Load); err != nil {
+	if r.work, err = r.newWork(); err != nil {
 		return err
 	}
 	budget := r.plan.Budget()
 	header := history.Header{Replicas: len(r.plan.Replicas), Seed: r.plan.Seed, Plan: history.DigestOf([]byte(r.plan.String())),
 		Layer: "real", Program: r.Version, Canisters: r.Load.Canisters(), MayStall: budget.MayStall, MayLose: budget.MayLose, Excused: budget.Excused,
 		Rerun: r.Rerun, Shrink: r.Shrink, Parameters: parameters(r.plan)}
+	if r.Command != nil {
+		header.Command = cmp.Or(r.Command.Title, strings.Join(r.Command.Args, " "))
+	}
 	r.suite = check.New(check.Config{Header: header, Replays: r.replays()})
 	r.track = newTracker(len(r.plan.Replicas), budget.Excused)
 	r.report, err = report.Create(r.Dir, r.plan.String(), history.RecorderConfig{Header: header, Observe: func(e *history.Event) {
@@ -233,6 +249,7 @@ func (r *run) boot(ctx context.Context) error {
 // drive runs the fault period, which early can cut short, and then the quiet period.
 func (r *run) drive(ctx, early context.Context, inject schedule) (Result, error) {
 	r.start = time.Now()
+	r.lap = r.start
 	lying, stopLying := context.WithCancel(ctx)
 	defer stopLying()
 	if r.Lie {
@@ -246,13 +263,17 @@ func (r *run) drive(ctx, early context.Context, inject schedule) (Result, error)
 	inject(r, faulty, &faults)
 	interrupted := early.Err() != nil
 	why := fmt.Sprintf("interrupted after %v of %v", time.Since(r.start).Round(100*time.Millisecond), r.plan.Time.Run)
+	if r.Command != nil {
+		why = "interrupted while the command ran"
+	}
 	cancel()
 	faults.Wait()
+	command := r.judgeCommand()
 	ending, release := r.busy.UntilInterrupted(ctx, early.Done())
 	defer release()
 	converged := r.settle(ending, clients)
 	result := Result{Elapsed: time.Since(r.start), Converged: converged, Faults: int(r.begun.Load()), Verified: r.track.view().verified,
-		Interrupted: interrupted}
+		Interrupted: interrupted, Command: command}
 	switch stillBusy := r.busy.Now(); {
 	case ctx.Err() != nil:
 		r.breakOff(why + ", and the quiet ending too")

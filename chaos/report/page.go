@@ -164,6 +164,9 @@ func facts(p Page) []history.Parameter {
 	if canisters := canisters(p); canisters != "" {
 		all = append(all, history.Parameter{Name: "canisters", Value: canisters})
 	}
+	if command := p.Log.Header.Command; command != "" {
+		all = append(all, history.Parameter{Name: "command", Value: command})
+	}
 	if !p.Made.IsZero() {
 		all = append(all, history.Parameter{Name: "date", Value: p.Made.UTC().Format("2006-01-02 15:04 MST")})
 	}

@@ -92,6 +92,7 @@ var importPolicy = []struct {
 	{"chaos/workload", []string{"pagetrie", "internal/plaintext", "internal/property", "canister", "fsm", "testdata"}, nil},
 	{"chaos/plan", nil, nil}, // fsmtest has a copy
 	{"chaos/internal/proxy", nil, nil},
+	{"chaos/internal/front", nil, nil},
 	{"chaos/internal/crashfs", []string{"snapshot", "chaos/ground", "chaos/plan"}, nil},
 	{"chaos/internal/localcluster",
 		[]string{"internal/fsutil", "snapshot", "node", "chaos/history", "chaos/tempdir", "chaos/internal/child"}, nil},
@@ -101,7 +102,7 @@ var importPolicy = []struct {
 	{"internal/limithint", nil, nil},
 	{"chaos/check", []string{"internal/plaintext", "internal/limithint", "pagetrie", "chaos/plan", "chaos/history", "chaos/internal/rootcompare"}, []string{"github.com/anishathalye/porcupine"}},
 	{"cmd/cluster", []string{"internal/fuzz", "internal/symbol", "internal/property", "internal/datasource", "internal/fsutil", "internal/hostlimit", "internal/limithint", "internal/release", "internal/access", "internal/needs_a_C_compiler_and_CGO_ENABLED_1", "internal/starter", "internal/plaintext", "pagetrie", "memstore", "canister", "snapshot", "fsm", "node", "chaos", "testdata"},
-		[]string{"github.com/spf13/cobra", "github.com/spf13/pflag", "golang.org/x/sys"}},
+		[]string{"github.com/spf13/cobra", "github.com/spf13/pflag", "go.yaml.in/yaml/v3", "golang.org/x/sys"}},
 	{"internal/fuzz", []string{"canister", "fsm", "chaos/workload", "internal/fsutil", "internal/plaintext",
 		"internal/property", "internal/symbol"}, []string{"golang.org/x/sync"}},
 	{"internal/fuzz/page", []string{"chaos/report", "internal/fuzz"}, nil},

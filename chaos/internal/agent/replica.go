@@ -1,6 +1,7 @@
 package agent
 
 import (
+	"cmp"
 	"encoding/json"
 	"errors"
 	"fmt"
@@ -35,8 +36,8 @@ type ReplicaConfig struct {
 	Peers    []node.Peer
 	Options  plan.Options
 	Election time.Duration
-	// Timeout is the peer timeout. Client requests time out after half of it.
-	Timeout time.Duration
+	// Timeout is the peer timeout. RequestTimeout is that of client requests; 0 means half of Timeout.
+	Timeout, RequestTimeout time.Duration
 }
 
 // Exit codes of a replica's process.
@@ -128,7 +129,7 @@ func (c *ReplicaConfig) node(log io.Writer, w node.Wrap) node.Config {
 		Tracker: memstore.Tracker(o.Tracker), OptLevel: canister.OptLevel(o.Opt), Workers: o.Workers,
 		CheckpointEvery: uint64(o.Checkpoint), CheckpointsKept: o.Kept, TrailingLogs: uint64(o.Trailing),
 		RoundMessages: o.Messages, RoundBytes: o.Bytes, RoundsInFlight: o.Inflight, AppendEntries: o.Append,
-		ElectionTimeout: c.Election, PeerTimeout: c.Timeout, RequestTimeout: c.Timeout / 2,
+		ElectionTimeout: c.Election, PeerTimeout: c.Timeout, RequestTimeout: cmp.Or(c.RequestTimeout, c.Timeout/2),
 		Logger: slog.New(slog.NewTextHandler(log, &slog.HandlerOptions{Level: slog.LevelInfo})),
 		Wrap:   w,
 	}

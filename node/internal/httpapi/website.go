@@ -41,6 +41,12 @@ const (
 	maxPageHeaders = 1000
 )
 
+// headerQueryOnly forbids http_request_update, so that a proxy may repeat the request.
+const headerQueryOnly = "Lockstep-Query-Only"
+
+// refusals are the statuses of the API that a browser gets unchanged. The call did not run.
+var refusals = []int{http.StatusForbidden, http.StatusTooManyRequests, http.StatusServiceUnavailable}
+
 // site returns the canister that the request's host names, if any.
 func (g *originGuard) site(r *http.Request) (name string, found bool) {
 	host := hostName(r.Host)
@@ -58,6 +64,8 @@ func (s *Server) webPage(api http.Handler, name string, w http.ResponseWriter, r
 		return
 	}
 	defer release()
+	queryOnly := r.Header.Get(headerQueryOnly) != ""
+	r.Header.Del(headerQueryOnly)
 	arg, err := candid.Encode(pageRequestText(r, body), pageRequest)
 	if err != nil {
 		s.failCall(w, wire.BadRequest("request to canister %s: %w", name, err))
@@ -66,7 +74,10 @@ func (s *Server) webPage(api http.Handler, name string, w http.ResponseWriter, r
 	site := site{api, name, r}
 	page, err := site.ask("query/http_request", arg, false)
 	outcome := wire.OutcomeRefused
-	if err == nil && page.upgrade {
+	if err == nil && page.upgrade && queryOnly {
+		w.Header().Set(headerQueryOnly, "upgrade")
+		err = &wire.StatusError{Code: http.StatusPreconditionFailed, Err: errors.New("the canister asks for an update")}
+	} else if err == nil && page.upgrade {
 		outcome = wire.OutcomeUnknown
 		page, err = site.ask("update/http_request_update", arg, false)
 	}
@@ -147,7 +158,7 @@ func (s site) ask(call string, arg []byte, more bool) (page, error) {
 	if err := json.Unmarshal(answer.body.Bytes(), &response); err != nil {
 		return page{}, fmt.Errorf("canister %s: %w", s.name, err)
 	}
-	if answer.code == http.StatusForbidden {
+	if slices.Contains(refusals, answer.code) {
 		return page{}, &wire.StatusError{Code: answer.code, Err: errors.New(response.Error)}
 	}
 	if response.Status != fsm.StatusReplied {

@@ -35,6 +35,7 @@ type chaosOptions struct {
 	verbose   bool
 	lie       bool
 	own       ownOptions
+	command   commandOptions
 	show      []string
 	turn      turnOptions
 	certain   bool
@@ -50,7 +51,7 @@ type chaosOptions struct {
 func NewChaosCommand() *cobra.Command {
 	var o chaosOptions
 	c := &cobra.Command{
-		Use:     "chaos",
+		Use:     "chaos [-- COMMAND...]",
 		Short:   "Inject faults into a cluster and check that its replicas still agree",
 		GroupID: cli.GroupRun,
 		Long: `Generates a fault plan from a seed, or reads one from a file, and runs a cluster under it. The
@@ -78,6 +79,12 @@ throughout, and those named at_rest_* at the end, once calls and timers are done
 or cluster, of any release. Clients call its canisters as they call those of --module. A simulation
 takes up to 512 MiB of state.
 
+A COMMAND after "--", such as your test suite, runs against a real cluster, and the plan repeats
+until it exits. It finds one stable address in $LOCKSTEP_URL and $LOCKSTEP_NODES. That is the
+address of --listen, or of the connected network in ./icp.yaml, or else a free port. If the command
+fails, that is a violation. If it passes without a call, or before a fault struck, the run is
+undecided. Other clients call your canisters only with --call, --query or --workload.
+
 On a terminal, a single run prints a one-screen summary. With --verbose or in a pipe, it prints the
 whole plan, the outcomes of calls and the evidence for violations.
 
@@ -97,11 +104,17 @@ not be executed.`,
   cluster chaos --seed 42 --until 12.5s --out ./moment
   cluster chaos --rejudge ./report
   cluster chaos --real --module my.wasm
+  cluster chaos --real -- npm test
   cluster chaos --seeds 1-20 --data monday.backup --call 'kv.put a=1'
   cluster chaos --seeds 1-50 --module my.wasm \
     --call '3 inc ()' --call 'put ("k", 5)' --query 'get ()'`,
-		Args: cli.Arguments(0, 0),
-		RunE: func(c *cobra.Command, _ []string) error { return o.run(c) },
+		Args: commandArguments,
+		RunE: func(c *cobra.Command, args []string) error {
+			if len(args) > 0 {
+				o.command.args, o.real = args, !o.sim
+			}
+			return o.run(c)
+		},
 	}
 	c.AddCommand(newChaosExplainCommand())
 	f := c.Flags()
@@ -112,7 +125,7 @@ not be executed.`,
 	f.StringVar(&o.seeds, "seeds", "", "generate and run a plan for each seed in the range FIRST-LAST")
 	f.StringVar(&o.planFile, "plan", "", "file with a plan to run (- for standard input)")
 	f.DurationVar(&o.time, "time", 0,
-		"duration of the fault phase of each run (default: 5s with --real, otherwise random)")
+		"duration of a plan's faults (default: random; --real: 5s; a COMMAND: 30s)")
 	f.IntVar(&o.nodes, "nodes", 0, "number of replicas in generated plans (default: 3 with --real, otherwise 3 or 5)")
 	f.StringVar(&o.out, "out", "",
 		"report directory (default: a temporary one; a batch keeps only runs that did not agree)")
@@ -137,6 +150,7 @@ not be executed.`,
 	o.own.register(c)
 	f.StringVar(&o.own.data, "data", "", dataUsage)
 	o.own.registerProperties(c)
+	f.StringVar(&o.command.listen, "listen", "", "loopback `address` at which COMMAND finds the cluster")
 	f.BoolVar(&o.lie, "lie", false, "inject a bug: change a message's argument on one replica")
 	if err := f.MarkHidden("lie"); err != nil {
 		panic(err) // the flag exists
@@ -159,6 +173,11 @@ func (o *chaosOptions) run(c *cobra.Command) error {
 	out := o.output(c)
 	ctx, forget := o.interrupts(c.Context(), out)
 	defer forget()
+	closeCommand, err := o.openCommand(c, out)
+	if err != nil {
+		return &cli.ExitError{Code: cli.ExitFault, Err: err}
+	}
+	defer closeCommand()
 	if err := o.own.open(c); err != nil {
 		return &cli.ExitError{Code: cli.ExitFault, Err: err}
 	}
@@ -168,6 +187,9 @@ func (o *chaosOptions) run(c *cobra.Command) error {
 		return &cli.ExitError{Code: cli.ExitFault, Err: err}
 	}
 	out.introduce(&o.own)
+	if o.own.shared = o.command.args != nil; o.own.shared {
+		out.notJudged = "" // the command judges the application
+	}
 	unshare, err := o.own.shareCompiled(out.say, o.interrupt)
 	if err != nil {
 		return &cli.ExitError{Code: cli.ExitFault, Err: err}
@@ -209,7 +231,7 @@ func (o *chaosOptions) check(given []string) (first, last uint64, err error) {
 	if o.sim && o.real {
 		bad("--sim and --real: choose one")
 	}
-	errs = append(errs, o.checkAlone(given), o.own.checkOutside(o.out))
+	errs = append(errs, o.checkAlone(given), o.checkCommand(given), o.own.checkOutside(o.out))
 	if err := o.own.check(); err != nil {
 		errs = append(errs, err)
 	}

@@ -13,7 +13,7 @@ import (
 var chaosFlags = []string{"sim", "real", "seed", "seeds", "plan", "time", "nodes", "out", "jobs", "runs", "order",
 	"show", "until", "then-seed", "then-calm", "certain", "planted", "plant", "shrink", "rejudge", "json", "verbose",
 	"module", "did", "init", "caller", "limits", "call", "query", "workload", "tracker", "module-cache",
-	"no-properties", "data", "lie"}
+	"no-properties", "data", "listen", "lie"}
 
 // given returns the names of the flags that the user set.
 func given(c *cobra.Command) []string {

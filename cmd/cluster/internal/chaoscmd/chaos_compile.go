@@ -21,7 +21,7 @@ func (o *ownOptions) shareCompiled(say func(string), stop <-chan struct{}) (done
 		if err != nil {
 			return nil, fmt.Errorf("--module-cache: %w", err)
 		}
-	case len(o.read) > 0:
+	case len(o.read) > 0 || o.shared:
 		dir, err := tempdir.Make("", "lockstep-modules-")
 		if err != nil {
 			return nil, fmt.Errorf("make a folder for compiled modules: %w", err)

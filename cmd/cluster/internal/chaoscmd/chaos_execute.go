@@ -15,6 +15,7 @@ import (
 	"github.com/lockstep-raft/lockstep/chaos/check"
 	"github.com/lockstep-raft/lockstep/chaos/history"
 	"github.com/lockstep-raft/lockstep/chaos/plan"
+	"github.com/lockstep-raft/lockstep/chaos/real"
 	"github.com/lockstep-raft/lockstep/chaos/report"
 	"github.com/lockstep-raft/lockstep/chaos/sim"
 	"github.com/lockstep-raft/lockstep/chaos/sim/plant"
@@ -48,6 +49,8 @@ type chaosRun struct {
 	shown []string
 	// states are those of --until.
 	states []sim.State
+	// command is what became of the command after "--", or nil.
+	command *real.CommandResult
 }
 
 // page returns the path of the report's HTML page, or "" if there is none.
@@ -134,12 +137,16 @@ func (e *execution) shrink() string { return shrinkCommand(e.rerun) }
 // shrinkCommand returns the command that shrinks the plan of a rerun command, or "" if --shrink conflicts with its
 // flags.
 func shrinkCommand(rerun string) string {
+	rerun, command, found := strings.Cut(rerun, " -- ")
+	if found {
+		command = " -- " + command
+	}
 	for _, flag := range []string{"--until", "--seeds"} {
 		if strings.Contains(rerun, " "+flag+" ") {
 			return ""
 		}
 	}
-	return rerun + " --shrink"
+	return rerun + " --shrink" + command
 }
 
 // execute runs a plan. If the run cannot be performed, the result holds the error and a failed verdict.

@@ -59,7 +59,7 @@ func explainable() (names []string) {
 	for _, s := range plan.Specs() {
 		names = append(names, string(s.Kind))
 	}
-	names = append(names, check.Names()...)
+	names = append(append(names, check.Names()...), check.Command)
 	for _, name := range history.MarkNames() {
 		names = append(names, string(name))
 	}
@@ -77,7 +77,7 @@ func explainAll(w io.Writer) error {
 		fmt.Fprintf(t, "  %s\t%s%s\n", s.Kind, s.Doc, onlyIn(&s))
 	}
 	fmt.Fprintln(t, "\nChecks")
-	for _, name := range check.Names() {
+	for _, name := range append(check.Names(), check.Command) {
 		fmt.Fprintf(t, "  %s\t%s\n", name, inShort(check.Doc(name)))
 	}
 	fmt.Fprintf(t, "\nRare paths: a batch of %d seeds that misses one is undecided\n", check.ManySeeds)

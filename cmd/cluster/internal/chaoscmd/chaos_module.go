@@ -31,6 +31,8 @@ type ownOptions struct {
 	data             string // see data.go
 	cache            string // shared directory of compiled modules; if "", each run has its own
 
+	shared bool // replicas share a cache also without --module, for the modules that a command installs
+
 	state     *workload.State   // from --data
 	read      []workload.Module // from --module, or from the state
 	text      []byte            // from --workload

@@ -4,6 +4,7 @@ import (
 	"encoding/json"
 	"fmt"
 	"io"
+	"path/filepath"
 	"strings"
 	"sync"
 	"time"
@@ -180,6 +181,9 @@ func (r *chaosRun) fields() map[string]any {
 	if page := r.page(); page != "" {
 		m["report"] = page
 	}
+	if r.command != nil {
+		m["command"] = r.command
+	}
 	if len(r.states) > 0 {
 		m["states"] = r.states
 	}
@@ -233,6 +237,9 @@ func (t *chaosOutput) line(seed uint64, r chaosRun) {
 	fmt.Fprintf(t.w, "    %s\n", r.verdict.Sentence)
 	if page := r.page(); page != "" {
 		fmt.Fprintf(t.w, "    report   %s\n", page)
+		if r.command != nil {
+			fmt.Fprintf(t.w, "    output   %s\n", filepath.Join(r.dir, real.CommandLog))
+		}
 	}
 	if shrink := shrinkCommand(r.rerun); shrink != "" && r.verdict.Judgement == check.Violated {
 		fmt.Fprintf(t.w, "    shrink   %s\n", shrink)

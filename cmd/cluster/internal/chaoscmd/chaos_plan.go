@@ -1,6 +1,7 @@
 package chaoscmd
 
 import (
+	"cmp"
 	"fmt"
 	"math/rand/v2"
 	"path/filepath"
@@ -66,7 +67,7 @@ func (o *chaosOptions) again(dir string) string {
 // rerunPlan returns the command that runs the plan in a file.
 func (o *chaosOptions) rerunPlan(path string) string {
 	return fmt.Sprintf("cluster chaos %s --plan %s", o.layer(), cli.QuoteArg(path)) + o.bugs() + ordered(o.order) +
-		o.turn.flags()
+		o.turn.flags() + o.command.flags()
 }
 
 // bugs returns the flags for planted bugs and the user's modules, as command-line text.
@@ -115,7 +116,7 @@ func (o *chaosOptions) rerun(seed uint64) string {
 	if o.nodes != 0 {
 		text += fmt.Sprintf(" --nodes %d", o.nodes)
 	}
-	return text + o.bugs() + ordered(o.order) + o.turn.flags()
+	return text + o.bugs() + ordered(o.order) + o.turn.flags() + o.command.flags()
 }
 
 // draw generates the plan for a seed.
@@ -123,8 +124,11 @@ func (o *chaosOptions) draw(seed uint64) *plan.Plan { return o.own.apply(o.drawP
 
 func (o *chaosOptions) drawPlan(seed uint64) *plan.Plan {
 	shape := plan.Shape{Replicas: o.nodes, Time: plan.Time{Run: o.time}}
+	if o.command.args != nil {
+		shape.Time.Run = cmp.Or(o.time, defaultLapTime)
+	}
 	if o.real {
-		return drawReal(seed, shape)
+		return o.command.fitDrawn(drawReal(seed, shape))
 	}
 	return drawSim(seed, shape)
 }

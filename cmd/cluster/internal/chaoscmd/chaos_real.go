@@ -45,13 +45,13 @@ func (o *chaosOptions) executeReal(ctx context.Context, out *chaosOutput, e exec
 	options := real.Options{Program: program, Args: []string{"cluster", replicaCommand}, Dir: e.dir,
 		Version: cli.BuildVersion().Program(),
 		Rerun:   e.rerun, Shrink: e.shrink(), Lie: o.lie ||
-			e.lie, Load: load, ModuleCache: o.own.cache, Interrupt: o.interrupt}
-	if e.progress {
+			e.lie, Load: load, ModuleCache: o.own.cache, Interrupt: o.interrupt, Command: o.command.forRun()}
+	if e.progress && (options.Command == nil || out.json) { // a status line would garble the command's output
 		options.Progressed = out.progress
 	}
 	result, err := real.Run(ctx, e.plan, options)
 	r.verdict, r.err, r.took = result.Verdict, err, time.Since(began)
-	r.interrupted = result.Interrupted
+	r.interrupted, r.command = result.Interrupted, result.Command
 	r.struck, r.verified, r.cpu = result.Struck, result.Verified, processorTime()-cpu
 	if err != nil {
 		r.verdict = check.Failed(err)

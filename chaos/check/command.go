@@ -1,0 +1,36 @@
+package check
+
+import "github.com/lockstep-raft/lockstep/chaos/history"
+
+// Command is the name of the checker that judges the user's command. Only a run with a command has it.
+const Command = "command"
+
+const commandDoc = `The command after "--" exits with code 0, canisters have answered its calls, and a fault has struck
+between its first and its last call. Any other exit is a violation. A command that succeeds without calls or without
+faults leaves the run undecided. Judged by the event "command".`
+
+var commandEntry = entry{name: Command, doc: commandDoc}
+
+// command keeps the event of the command's end. It reports a failure only at the end of the run, so that the quiet
+// period takes place and a violation of the cluster comes first.
+type command struct{ ended history.Event }
+
+func (c *command) observe(e *history.Event) *Violation {
+	if e.Kind == history.CommandEnded {
+		c.ended = *e
+	}
+	return nil
+}
+
+func (c *command) finish() Finding {
+	f := Finding{State: Open, Checked: c.ended.Count, Of: "calls of the command", Reason: c.ended.Text}
+	switch c.ended.Outcome {
+	case history.OK:
+		f.State = Held
+	case history.Refused:
+		f.State, f.Violation = Broken, broken(&c.ended, "%s", c.ended.Text)
+	case 0:
+		f.Reason = "the history does not say how the command ended"
+	}
+	return f
+}

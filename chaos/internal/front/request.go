@@ -1,0 +1,65 @@
+package front
+
+import (
+	"net"
+	"net/http"
+	"strings"
+)
+
+// Headers of the client protocol.
+const (
+	headerSession = "Lockstep-Session"
+	headerTimeout = "Lockstep-Timeout"
+	// headerQueryOnly asks a canister's web site not to run http_request_update. A response with it says that the
+	// canister asked for that update.
+	headerQueryOnly = "Lockstep-Query-Only"
+)
+
+// class says how a request may be routed and repeated.
+type class struct {
+	// call is set if the request is for a canister, unlike one for the status.
+	call bool
+	// local is set if any replica can answer.
+	local bool
+	// readOnly is set if the request changes nothing, and once if the cluster runs it at most once.
+	readOnly, once bool
+	// stream is set for a full-duplex request, whose body is not buffered.
+	stream bool
+}
+
+// repeatable reports whether the request may be sent again after an unknown outcome.
+func (c class) repeatable() bool { return c.readOnly || c.once }
+
+func classify(r *http.Request) class {
+	path, get := r.URL.Path, r.Method == http.MethodGet || r.Method == http.MethodHead
+	inSession := strings.TrimLeft(r.Header.Get(headerSession), "0") != ""
+	parts := strings.Split(strings.TrimPrefix(path, "/"), "/")
+	switch {
+	case parts[0] == "api": // a request id runs once
+		call := len(parts) > 2 && parts[2] == "canister"
+		return class{call: call, local: get, once: true}
+	case isSite(r.Host): // read-only as long as it carries headerQueryOnly
+		return class{call: true, readOnly: true}
+	case path == "/v1/messages":
+		return class{call: true, stream: true}
+	case len(parts) > 2 && parts[0] == "v1" && parts[1] == "canisters":
+		query := get || len(parts) > 3 && parts[3] == "query"
+		stale := query && r.URL.Query().Get("consistency") == "stale"
+		return class{call: true, local: stale, readOnly: query, once: inSession}
+	case path == "/v1/sessions", path == "/v1/modules": // a second session or compilation does no harm
+		return class{readOnly: true}
+	case path == "/v1/limits":
+		return class{readOnly: get, once: inSession}
+	case path == "/v1/status", path == "/v1/cluster", path == "/v1/roots", path == "/metrics":
+		return class{local: true, readOnly: get}
+	}
+	return class{readOnly: get}
+}
+
+// isSite reports whether a Host header names a canister's web site.
+func isSite(host string) bool {
+	if name, _, err := net.SplitHostPort(host); err == nil {
+		host = name
+	}
+	return strings.HasSuffix(strings.TrimSuffix(strings.ToLower(host), "."), ".localhost")
+}

@@ -1,0 +1,205 @@
+package real
+
+import (
+	"cmp"
+	"context"
+	"fmt"
+	"io"
+	"net"
+	"os"
+	"path/filepath"
+	"slices"
+	"strings"
+	"sync"
+	"syscall"
+	"time"
+
+	"github.com/lockstep-raft/lockstep/chaos/history"
+	"github.com/lockstep-raft/lockstep/chaos/internal/child"
+	"github.com/lockstep-raft/lockstep/chaos/internal/front"
+	"github.com/lockstep-raft/lockstep/chaos/report"
+)
+
+// Command is a user's program, such as a test suite, that uses the cluster while the faults strike. The plan repeats
+// until the command exits, and the check "command" judges it.
+type Command struct {
+	// Args are the program and its arguments. Required. Title is how reports show them.
+	Args  []string
+	Title string
+	// Listen is the host:port that the command gets in LOCKSTEP_URL and LOCKSTEP_NODES; "" is a free port on loopback.
+	Listen string
+	// Stdin may be nil. Stdout and Stderr, if not nil, get the output that the report keeps too.
+	Stdin          *os.File
+	Stdout, Stderr io.Writer
+	// Alone keeps the run's own clients away from the canisters of Options.Load. It is implied without a Load.
+	Alone bool
+	// Started, if not nil, is called with the cluster's URL just before the command starts.
+	Started func(url string)
+	// Signal, if not nil, returns the signal to pass on after Options.Interrupt. The default is SIGTERM.
+	Signal func() syscall.Signal
+}
+
+// CommandLog is the file in the report's folder that holds a command's output.
+const CommandLog = report.LogsFolder + "/command.log"
+
+const (
+	// commandGrace is how long a command's processes may take to exit after a signal.
+	commandGrace = 5 * time.Second
+	// commandRequestTimeout is the replicas' timeout for a command's requests, as in a cluster without faults.
+	commandRequestTimeout = 30 * time.Second
+)
+
+// commandRun is the state of a run's command.
+type commandRun struct {
+	*Command
+	listener net.Listener
+	front    *front.Front
+	log      *os.File
+	group    *child.Group
+	began    time.Time
+	// spans are the times of the faults that had an effect. run.mu guards them.
+	spans []span
+	// These are set when the command has ended. stopped is why the run ended it, or "".
+	state   *os.ProcessState
+	took    time.Duration
+	traffic front.Traffic
+	stopped string
+}
+
+// listen binds the command's address before any replica starts, so that a port in use is reported at once.
+func (r *run) listen() (err error) {
+	if r.Command == nil {
+		return nil
+	}
+	r.command = &commandRun{Command: r.Command}
+	if r.command.listener, err = net.Listen("tcp", cmp.Or(r.Command.Listen, "127.0.0.1:0")); err != nil {
+		return fmt.Errorf("open the command's address: %w", err)
+	}
+	return nil
+}
+
+// startCommand opens the front and starts the command.
+func (r *run) startCommand() (err error) {
+	c := r.command
+	if c == nil {
+		return nil
+	}
+	if c.log, err = os.OpenFile(filepath.Join(r.Dir, CommandLog), os.O_CREATE|os.O_WRONLY|os.O_APPEND, 0o644); err != nil {
+		return err
+	}
+	c.front = front.Serve(c.listener, reachable{r})
+	address := c.listener.Addr().String()
+	if c.Started != nil {
+		c.Started("http://" + address)
+	}
+	c.began = time.Now()
+	c.group, err = child.StartGroup(child.GroupConfig{Args: c.Args, Env: commandEnv(address), Stdin: c.Stdin,
+		Stdout: tee{c.log, c.Stdout}, Stderr: tee{c.log, c.Stderr}})
+	return err
+}
+
+// commandEnv returns this process's environment with the cluster's address, and without another cluster's credentials.
+func commandEnv(address string) []string {
+	env := slices.DeleteFunc(os.Environ(), func(entry string) bool {
+		name, _, _ := strings.Cut(entry, "=")
+		return name == "LOCKSTEP_CA" || name == "LOCKSTEP_TOKEN" || name == "LOCKSTEP_TOKEN_FILE"
+	})
+	return append(env, "LOCKSTEP_URL=http://"+address, "LOCKSTEP_NODES="+address) // the last value counts
+}
+
+// tee writes to all its writers that are not nil. It ignores their errors: a full disk or a closed terminal must not
+// fail the command.
+type tee []io.Writer
+
+func (t tee) Write(p []byte) (int, error) {
+	for _, w := range t {
+		if w != nil {
+			_, _ = w.Write(p)
+		}
+	}
+	return len(p), nil
+}
+
+// whileCommandRuns is the schedule that repeats the plan until the command has exited.
+func (r *run) whileCommandRuns(ctx context.Context, faults *sync.WaitGroup) {
+	laps, endLaps := context.WithCancel(ctx)
+	defer endLaps()
+	faults.Go(func() { r.repeat(laps) })
+	c, signal := r.command, syscall.SIGTERM
+	select {
+	case <-c.group.Done():
+	case <-r.alarm:
+		c.stopped = "was stopped at a violation"
+	case <-ctx.Done():
+		if c.stopped = "was interrupted"; c.Signal != nil {
+			signal = c.Signal()
+		}
+	}
+	c.took, c.traffic = time.Since(c.began), c.front.Traffic()
+	endLaps()
+	c.state = c.group.Stop(signal, commandGrace, r.abort)
+	c.front.Close()
+}
+
+// repeat injects the plan's faults again and again. A plan assumes a healthy cluster at its start, so each further lap
+// waits until all replicas have caught up.
+func (r *run) repeat(ctx context.Context) {
+	for {
+		var lap sync.WaitGroup
+		r.onTime(ctx, &lap)
+		lap.Wait()
+		for _, m := range r.members {
+			if err := m.revive(); err != nil {
+				r.record(history.Event{Kind: history.Note, Node: uint8(m.number), Text: err.Error()})
+			}
+		}
+		at := r.track.view().newest
+		for ctx.Err() == nil && !r.track.wait(progressEvery, ctx.Done(), func(v view) bool { return v.least > at }) {
+			r.caller.openSession(ctx, max(r.track.view().leader, 1)) // the clients may have sent all their messages
+		}
+		if !wait(ctx, r.plan.Time.Window) || ctx.Err() != nil {
+			return
+		}
+		r.lap = time.Now()
+	}
+}
+
+// close frees what is left after the run, or after a failure before the command started.
+func (c *commandRun) close() {
+	if c == nil || c.listener == nil {
+		return
+	}
+	if c.front != nil {
+		c.front.Close()
+	}
+	c.listener.Close()
+	if c.log != nil {
+		c.log.Close()
+	}
+}
+
+// reachable implements front.Cluster.
+type reachable struct{ *run }
+
+func (r reachable) Leader() string { return r.address(r.track.view(), 0) }
+
+func (r reachable) Any() string {
+	v := r.track.view()
+	for _, m := range r.members {
+		if address := r.address(v, m.number); address != "" {
+			return address
+		}
+	}
+	return ""
+}
+
+// address returns the client address of a replica, or of the leader for 0. It returns "" if that cannot answer now.
+func (r reachable) address(v view, number int) string {
+	if number = cmp.Or(number, v.leader); number == 0 {
+		return ""
+	}
+	if m := r.members[number-1]; v.nodes[number-1].up && !m.suspended.Load() && !m.wanted.Load() {
+		return m.http.Addr
+	}
+	return ""
+}

@@ -1,0 +1,114 @@
+package real
+
+import (
+	"fmt"
+	"slices"
+	"syscall"
+	"time"
+
+	"golang.org/x/sys/unix"
+
+	"github.com/lockstep-raft/lockstep/chaos/history"
+	"github.com/lockstep-raft/lockstep/chaos/internal/front"
+	"github.com/lockstep-raft/lockstep/chaos/plan"
+)
+
+// CommandResult is what became of Options.Command.
+type CommandResult struct {
+	// ExitCode is -1 if a signal ended the command; Signal then names it.
+	ExitCode int           `json:"exit_code"`
+	Signal   string        `json:"signal,omitempty"`
+	Took     time.Duration `json:"took_ns"`
+	// Requests counts all its requests, and Calls those that a canister answered. Repeated counts the requests that
+	// took several attempts. Refused and Unknown count those that got no answer from the cluster, by outcome.
+	Requests uint64 `json:"requests"`
+	Calls    uint64 `json:"calls"`
+	Repeated uint64 `json:"repeated"`
+	Refused  uint64 `json:"refused"`
+	Unknown  uint64 `json:"unknown"`
+	// Faults counts the faults that had an effect and were active between its first and its last call.
+	Faults int `json:"faults"`
+}
+
+// span is the time during which a fault was active.
+type span struct{ from, to time.Time }
+
+// struckLocked notes a fault that had an effect. A delay that lasts the whole plan is only background, unless the plan
+// has nothing else.
+func (c *commandRun) struckLocked(p *plan.Plan, f *plan.Fault, began time.Time) {
+	strikes := func(f plan.Fault) bool { return f.Kind != plan.Delay || f.For < p.Time.Run }
+	if c != nil && (strikes(*f) || !slices.ContainsFunc(p.Faults, strikes)) {
+		c.spans = append(c.spans, span{began, time.Now()})
+	}
+}
+
+// overlapping counts the faults that were active between the first and the last call.
+func overlapping(spans []span, t front.Traffic) (n int) {
+	for _, s := range spans {
+		if t.Calls > 0 && s.from.Before(t.Last) && s.to.After(t.First) {
+			n++
+		}
+	}
+	return n
+}
+
+// judgeCommand records how the command ended. All faults must be over.
+func (r *run) judgeCommand() *CommandResult {
+	c := r.command
+	if c == nil {
+		return nil
+	}
+	t := c.traffic
+	result := &CommandResult{ExitCode: c.state.ExitCode(), Took: c.took, Requests: t.Requests, Calls: t.Calls,
+		Repeated: t.Repeated, Refused: t.Refused, Unknown: t.Unknown, Faults: overlapping(c.spans, t)}
+	if status := c.state.Sys().(syscall.WaitStatus); status.Signaled() {
+		result.Signal = unix.SignalName(status.Signal())
+	}
+	outcome, text := result.judge(c.stopped, "http://"+c.listener.Addr().String())
+	r.record(history.Event{Kind: history.CommandEnded, Outcome: outcome, Count: t.Calls, Text: text})
+	return result
+}
+
+// judge returns the outcome and the text of the event CommandEnded.
+func (c *CommandResult) judge(stopped, url string) (history.Outcome, string) {
+	how := fmt.Sprintf("exited with code %d", c.ExitCode)
+	switch {
+	case stopped != "":
+		how = stopped
+	case c.Signal != "":
+		how = "was ended by " + c.Signal
+	}
+	text := fmt.Sprintf("the command %s after %v", how, c.Took.Round(10*time.Millisecond))
+	tested := c.Calls > 0 && c.Faults > 0
+	switch {
+	case stopped != "":
+		return history.Unknown, text
+	case tested:
+		text += fmt.Sprintf(", with %s answered under %s", counted(c.Calls, "call"), counted(uint64(c.Faults), "fault"))
+	case c.Requests == 0:
+		text += fmt.Sprintf(", and sent nothing to %s: it must use $LOCKSTEP_URL, or --listen must name its address",
+			url)
+	case c.Calls == 0:
+		text += fmt.Sprintf(", and no canister answered any of its %s", counted(c.Requests, "request"))
+	default:
+		text += fmt.Sprintf(", and no fault struck during its %s", counted(c.Calls, "call"))
+	}
+	if c.Refused+c.Unknown > 0 {
+		text += fmt.Sprintf("; of its requests, %d ended with an unknown outcome and %d were refused", c.Unknown,
+			c.Refused)
+	}
+	switch {
+	case c.ExitCode != 0:
+		return history.Refused, text
+	case tested:
+		return history.OK, text
+	}
+	return history.Unknown, text
+}
+
+func counted(n uint64, noun string) string {
+	if n == 1 {
+		return "1 " + noun
+	}
+	return fmt.Sprintf("%d %ss", n, noun)
+}

@@ -1,0 +1,210 @@
+package chaoscmd
+
+import (
+	"errors"
+	"fmt"
+	"net"
+	"net/netip"
+	"os"
+	"os/exec"
+	"os/signal"
+	"slices"
+	"strconv"
+	"strings"
+	"sync"
+	"syscall"
+	"time"
+
+	"github.com/spf13/cobra"
+
+	"github.com/lockstep-raft/lockstep/chaos/plan"
+	"github.com/lockstep-raft/lockstep/chaos/real"
+	"github.com/lockstep-raft/lockstep/cmd/cluster/internal/cli"
+)
+
+// commandOptions are the words after "--", and the flag for their address.
+type commandOptions struct {
+	args   []string
+	listen string
+	// template is what all runs of the command share.
+	template real.Command
+}
+
+// defaultLapTime is the length of a generated plan that repeats while a command runs.
+const defaultLapTime = 30 * time.Second
+
+// commandArguments accepts words only after "--".
+func commandArguments(c *cobra.Command, args []string) error {
+	switch dash := c.ArgsLenAtDash(); {
+	case dash < 0:
+		return cli.Arguments(0, 0)(c, args)
+	case dash > 0:
+		return cli.Arguments(0, 0)(c, args[:dash])
+	case len(args) == 0:
+		return cli.UsageError(c, errors.New("no command follows --"))
+	}
+	return nil
+}
+
+// checkCommand reports the flags that do not go with a command, or need one.
+func (o *chaosOptions) checkCommand(given []string) error {
+	k := &o.command
+	switch {
+	case k.args == nil && slices.Contains(given, "listen"):
+		return errors.New("--listen is for a command after --")
+	case k.args == nil:
+		return nil
+	case slices.Contains(given, "sim") || o.planted || o.rejudge != "":
+		return errors.New("a command needs real replicas: it does not go with --sim, --planted or --rejudge")
+	case k.listen == "":
+		return nil
+	}
+	address, err := loopback(k.listen)
+	if err != nil {
+		return fmt.Errorf("--listen: %w", err)
+	}
+	if o.jobs > 1 && address.Port() != 0 {
+		return errors.New("--listen with a fixed port allows one run at a time: leave out --jobs")
+	}
+	return nil
+}
+
+// loopback parses PORT or HOST:PORT. The address has no authentication, so the host must be this machine's own.
+func loopback(text string) (netip.AddrPort, error) {
+	host, port, err := net.SplitHostPort(text)
+	if err != nil {
+		host, port = "", text
+	}
+	if host == "" || strings.EqualFold(host, "localhost") {
+		host = "127.0.0.1"
+	}
+	ip, err := netip.ParseAddr(host)
+	number, portErr := strconv.ParseUint(port, 10, 16)
+	if err != nil || portErr != nil || !ip.IsLoopback() {
+		return netip.AddrPort{}, fmt.Errorf("invalid address %q: want a port on loopback, such as 127.0.0.1:8000", text)
+	}
+	return netip.AddrPortFrom(ip, uint16(number)), nil
+}
+
+// openCommand finds the command's program and address, and connects it to the terminal. The caller must call done.
+func (o *chaosOptions) openCommand(c *cobra.Command, out *chaosOutput) (done func(), err error) {
+	k := &o.command
+	if k.args == nil {
+		return func() {}, nil
+	}
+	if _, err := exec.LookPath(k.args[0]); err != nil {
+		return nil, fmt.Errorf("the command cannot run: %w", err)
+	}
+	t := real.Command{Args: k.args, Title: k.title(),
+		Alone: o.own.workload == "" && len(o.own.calls)+len(o.own.queries) == 0}
+	if t.Listen, err = o.commandAddress(out); err != nil {
+		return nil, err
+	}
+	if o.seeds == "" && !o.shrink { // the output of many runs is only kept in their reports
+		t.Stdout, t.Stderr = cli.Unescaped(c.OutOrStdout()), cli.Unescaped(c.ErrOrStderr())
+		if o.asJSON {
+			t.Stdout = t.Stderr
+		}
+		t.Started = func(url string) { out.commandStarted(t.Title, url) }
+		if in, ok := c.InOrStdin().(*os.File); ok && o.runs <= 1 && o.planFile != "-" && !isDevice(in) {
+			t.Stdin = in
+		}
+	}
+	t.Signal, done = firstSignal()
+	k.template = t
+	return done, nil
+}
+
+// commandAddress returns the address to listen on: that of --listen, or else of the project in the current folder.
+func (o *chaosOptions) commandAddress(out *chaosOutput) (string, error) {
+	text, source := o.command.listen, "--listen"
+	if text == "" && o.parallel() == 1 {
+		text, source = projectAddress(projectFile, out.say), projectFile
+	}
+	if text == "" {
+		return "", nil
+	}
+	address, err := loopback(text)
+	if err != nil {
+		return "", err
+	}
+	l, err := net.Listen("tcp", address.String())
+	if err != nil {
+		return "", fmt.Errorf("the address of %s is not free: %w; stop what listens there, or name another with "+
+			"--listen", source, err)
+	}
+	return address.String(), l.Close()
+}
+
+// isDevice reports whether f may be a terminal, whose input is not passed on.
+func isDevice(f *os.File) bool {
+	info, err := f.Stat()
+	return err != nil || info.Mode()&os.ModeCharDevice != 0
+}
+
+// firstSignal returns a function that reports which signal has interrupted this process, or SIGTERM if none has.
+func firstSignal() (which func() syscall.Signal, forget func()) {
+	signals := make(chan os.Signal, 1)
+	signal.Notify(signals, syscall.SIGINT, syscall.SIGTERM, syscall.SIGHUP)
+	return sync.OnceValue(func() syscall.Signal {
+		signal.Stop(signals) // it waits for deliveries that are under way
+		select {
+		case s := <-signals:
+			return s.(syscall.Signal)
+		default:
+			return syscall.SIGTERM
+		}
+	}), func() { signal.Stop(signals) }
+}
+
+// forRun returns the command of one run, or nil.
+func (k *commandOptions) forRun() *real.Command {
+	if k.args == nil {
+		return nil
+	}
+	command := k.template
+	return &command
+}
+
+func (k *commandOptions) title() string {
+	words := make([]string, len(k.args))
+	for i, word := range k.args {
+		words[i] = cli.QuoteArg(word)
+	}
+	return strings.Join(words, " ")
+}
+
+// flags returns the end of a command line that runs the command again.
+func (k *commandOptions) flags() string {
+	switch {
+	case k.args == nil:
+		return ""
+	case k.listen != "":
+		return " --listen " + cli.QuoteArg(k.listen) + " -- " + k.title()
+	}
+	return " -- " + k.title()
+}
+
+// fitDrawn adapts a generated plan to a command. Test suites have timeouts, so the replicas use their default tracker
+// and compiler, and the run's own clients only keep rounds coming.
+func (k *commandOptions) fitDrawn(p *plan.Plan) *plan.Plan {
+	if k.args == nil {
+		return p
+	}
+	for i := range p.Replicas {
+		p.Replicas[i].Tracker, p.Replicas[i].Opt, p.Replicas[i].Procs = "", "", 0
+	}
+	if k.template.Alone {
+		p.Workload.Clients, p.Workload.Rate = 4, 40
+	}
+	return p
+}
+
+// commandStarted announces the command, just before its own output.
+func (t *chaosOutput) commandStarted(title, url string) {
+	if t.json {
+		t.object("command", map[string]any{"command": title, "url": url})
+		return
+	}
+	t.say(fmt.Sprintf("command  %s\naddress  %s ($LOCKSTEP_URL)\n", title, url))
+}
