@@ -22,6 +22,9 @@ func (r *run) judge(ctx context.Context, result Result) (Result, error) {
 			result.Struck++
 		}
 	}
+	if r.command != nil { // a fault of the plan strikes once in each repetition
+		result.Struck = int(r.effective.Load())
+	}
 	var err error
 	if result.Verdict.Judgement == check.Violated {
 		r.explain(ctx, &result.Verdict)

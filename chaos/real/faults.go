@@ -86,6 +86,7 @@ func (r *run) inject(ctx context.Context, id int) {
 	r.mu.Unlock()
 	r.record(history.Event{Kind: history.FaultEnd, Fault: uint32(id), Text: f.String(), Count: s.hits})
 	if s.hits > 0 {
+		r.effective.Add(1)
 		r.track.faultEnded()
 	}
 }

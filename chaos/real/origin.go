@@ -33,7 +33,7 @@ func (r *run) importState(ctx context.Context) error {
 
 // plainTracker returns the tracker of the machines that replay the log.
 func (r *run) plainTracker() memstore.Tracker {
-	if r.Load.Start().Large() {
+	if r.Load.Start().Large() || r.Command != nil { // a command may install canisters of any size
 		return memstore.TrackerWholePage
 	}
 	return memstore.TrackerCompare

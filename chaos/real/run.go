@@ -64,6 +64,8 @@ type run struct {
 	alarm   chan struct{} // closed at the first violation
 	once    sync.Once
 	begun   atomic.Int64
+	// effective counts the faults that have ended and had an effect.
+	effective atomic.Int64
 	// stopTimeout is how long a replica may take to stop before it is killed.
 	stopTimeout time.Duration
 	// searched counts the states that were made to explain a difference.

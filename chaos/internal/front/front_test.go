@@ -1,0 +1,175 @@
+package front
+
+import (
+	"bufio"
+	"fmt"
+	"io"
+	"net"
+	"net/http"
+	"net/http/httptest"
+	"strings"
+	"sync"
+	"sync/atomic"
+	"testing"
+)
+
+// cluster has one replica, whose address a test can change.
+type cluster struct{ leader, other atomic.Value }
+
+func (c *cluster) Leader() string { s, _ := c.leader.Load().(string); return s }
+func (c *cluster) Any() string    { s, _ := c.other.Load().(string); return s }
+
+func replica(t *testing.T, h http.HandlerFunc) string {
+	s := httptest.NewServer(h)
+	t.Cleanup(s.Close)
+	return s.Listener.Addr().String()
+}
+
+func serve(t *testing.T, c Cluster) (*Front, string) {
+	l, err := net.Listen("tcp", "127.0.0.1:0")
+	if err != nil {
+		t.Fatal(err)
+	}
+	f := Serve(l, c)
+	t.Cleanup(f.Close)
+	return f, "http://" + l.Addr().String()
+}
+
+// send sends "METHOD PATH [HEADER=VALUE]" with a body, and returns the status and the response's body.
+func send(t *testing.T, url, request string) string {
+	words := strings.Fields(request)
+	r, _ := http.NewRequestWithContext(t.Context(), words[0], url+words[1], strings.NewReader("body"))
+	for _, header := range words[2:] {
+		name, value, _ := strings.Cut(header, "=")
+		if r.Header.Set(name, value); name == "Host" {
+			r.Host = value
+		}
+	}
+	r.Close = true
+	response, err := http.DefaultClient.Do(r)
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer response.Body.Close()
+	body, _ := io.ReadAll(response.Body)
+	return fmt.Sprint(response.StatusCode, " ", string(body))
+}
+
+// behaviors are what a replica does with one attempt.
+var behaviors = map[string]http.HandlerFunc{
+	"ok":  func(w http.ResponseWriter, r *http.Request) { _, _ = io.Copy(w, r.Body) },
+	"die": func(http.ResponseWriter, *http.Request) { panic(http.ErrAbortHandler) },
+	"half": func(w http.ResponseWriter, _ *http.Request) {
+		_, _ = io.WriteString(w, "bo")
+		w.(http.Flusher).Flush()
+		panic(http.ErrAbortHandler)
+	},
+	"refuse":  answer(503, `{"error":"no leader","outcome":"refused"}`),
+	"unknown": answer(504, `{"error":"lost","outcome":"unknown"}`),
+	"forbid":  answer(403, `{"error":"inspected","outcome":"refused"}`),
+	"text503": answer(503, "try again"),
+	"upgrade": func(w http.ResponseWriter, r *http.Request) {
+		w.Header().Set(headerQueryOnly, r.Header.Get(headerQueryOnly))
+		w.WriteHeader(http.StatusPreconditionFailed)
+	},
+}
+
+func answer(code int, body string) http.HandlerFunc {
+	return func(w http.ResponseWriter, _ *http.Request) { w.WriteHeader(code); _, _ = io.WriteString(w, body) }
+}
+
+func TestOnlySafeRequestsAreRepeated(t *testing.T) {
+	const update, session = "POST /v1/canisters/kv/update/put", " Lockstep-Session=6"
+	const page, ok, maybe = "GET /count Host=kv.localhost:1", "200 body", `"outcome":"unknown"`
+	for _, c := range []struct{ request, attempts, want string }{
+		{update, "refuse refuse ok", ok},
+		{update, "die", maybe},
+		{update, "half", maybe},
+		{update, "refuse unknown", maybe},
+		{update, "forbid", "403 "},
+		{update + " Lockstep-Session=0", "die", maybe},
+		{update + session, "die unknown half refuse ok", ok},
+		{update + session, "die forbid", maybe},
+		{"POST /v1/canisters/query/update/put", "die", maybe},
+		{"POST /v1/members" + session, "die", maybe},
+		{"POST /v1/messages" + session, "die", maybe},
+		{"DELETE /v1/canisters/kv", "die", maybe},
+		{"POST /v1/canisters/kv/query/get", "die half refuse ok", ok},
+		{"POST /api/v4/canister/aaaaa-aa/call", "die text503 unknown ok", ok},
+		{page, "die half ok", ok},
+		{page, "text503", "503 try again"},
+		{page, "die upgrade refuse ok", ok},
+		{page, "upgrade die", maybe},
+		{"POST /v1/canisters/kv/query/get Host=kv.localhost", "upgrade die", maybe},
+	} {
+		t.Run(c.request+" "+c.attempts, func(t *testing.T) {
+			t.Parallel()
+			script, seen, k := strings.Fields(c.attempts), new(atomic.Int64), new(cluster)
+			k.leader.Store(replica(t, func(w http.ResponseWriter, r *http.Request) {
+				behaviors[append(script, "ok", "ok")[seen.Add(1)-1]](w, r)
+			}))
+			_, url := serve(t, k)
+			if got := send(t, url, c.request); !strings.Contains(got, c.want) || int(seen.Load()) != len(script) {
+				t.Errorf("got %q after %d attempts, want %q after %d", got, seen.Load(), c.want, len(script))
+			}
+		})
+	}
+}
+
+func TestWithoutALeaderOnlyLocalRequestsAreAnswered(t *testing.T) {
+	k := new(cluster)
+	k.other.Store(replica(t, behaviors["ok"]))
+	f, url := serve(t, k)
+	if got := send(t, url, "GET /v1/status"); got != "200 body" {
+		t.Errorf("status: %s", got)
+	}
+	got := send(t, url, "POST /v1/canisters/kv/update/put Lockstep-Timeout=50ms")
+	if !strings.HasPrefix(got, "503") || !strings.Contains(got, `"refused"`) {
+		t.Errorf("update: %s", got)
+	}
+	if got := f.Traffic(); got != (Traffic{Requests: 2, Refused: 1}) {
+		t.Errorf("traffic %+v", got)
+	}
+}
+
+func TestAQueryLeavesASuspendedLeader(t *testing.T) {
+	k, next := new(cluster), replica(t, behaviors["ok"])
+	k.leader.Store(replica(t, func(_ http.ResponseWriter, r *http.Request) {
+		_, _ = io.Copy(io.Discard, r.Body)
+		k.leader.Store(next)
+		<-r.Context().Done()
+	}))
+	f, url := serve(t, k)
+	if got := send(t, url, "POST /v1/canisters/kv/query/get"); got != "200 body" {
+		t.Errorf("query: %s", got)
+	}
+	if got := f.Traffic(); got.Calls != 1 || got.Repeated != 1 || !got.First.Before(got.Last) {
+		t.Errorf("traffic %+v", got)
+	}
+}
+
+func TestAStreamIsFullDuplex(t *testing.T) {
+	k := new(cluster)
+	k.leader.Store(replica(t, func(w http.ResponseWriter, r *http.Request) {
+		_ = http.NewResponseController(w).EnableFullDuplex()
+		for lines := bufio.NewScanner(r.Body); lines.Scan(); w.(http.Flusher).Flush() {
+			fmt.Fprintln(w, strings.ToUpper(lines.Text()))
+		}
+	}))
+	_, url := serve(t, k)
+	in, out := io.Pipe()
+	var writing sync.WaitGroup
+	writing.Go(func() { fmt.Fprintln(out, "one") })
+	response, err := http.Post(url+"/v1/messages", "", in)
+	if writing.Wait(); err != nil {
+		t.Fatal(err)
+	}
+	defer response.Body.Close()
+	defer out.Close()
+	lines := bufio.NewReader(response.Body)
+	first, _ := lines.ReadString('\n')
+	fmt.Fprintln(out, "two")
+	if second, _ := lines.ReadString('\n'); first+second != "ONE\nTWO\n" {
+		t.Errorf("got %q and %q", first, second)
+	}
+}

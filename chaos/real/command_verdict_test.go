@@ -1,0 +1,49 @@
+package real
+
+import (
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/lockstep-raft/lockstep/chaos/history"
+	"github.com/lockstep-raft/lockstep/chaos/internal/front"
+	"github.com/lockstep-raft/lockstep/chaos/plan"
+)
+
+func TestACommandPassesOnlyUnderFaults(t *testing.T) {
+	for _, c := range []struct {
+		result  CommandResult
+		stopped string
+		outcome history.Outcome
+		text    string
+	}{
+		{CommandResult{Requests: 3, Calls: 2, Faults: 1}, "", history.OK, "2 calls answered under 1 fault"},
+		{CommandResult{Requests: 3, Calls: 2, Faults: 1}, "was interrupted", history.Unknown, "was interrupted"},
+		{CommandResult{Requests: 3, Calls: 2}, "", history.Unknown, "no fault struck"},
+		{CommandResult{Requests: 3}, "", history.Unknown, "no canister answered"},
+		{CommandResult{}, "", history.Unknown, "sent nothing"},
+		{CommandResult{ExitCode: 7}, "", history.Refused, "code 7"},
+		{CommandResult{ExitCode: -1, Signal: "SIGSEGV", Calls: 1, Faults: 1, Unknown: 4}, "", history.Refused,
+			"SIGSEGV after 0s, with 1 call answered under 1 fault; of its requests, 4 ended with an unknown"},
+	} {
+		if outcome, text := c.result.judge(c.stopped, "URL"); outcome != c.outcome || !strings.Contains(text, c.text) {
+			t.Errorf("%+v: %v, %s", c.result, outcome, text)
+		}
+	}
+}
+
+func TestOnlyFaultsDuringTheCallsCount(t *testing.T) {
+	at := func(seconds int64) time.Time { return time.Unix(seconds, 0) }
+	spans := []span{{at(0), at(1)}, {at(1), at(3)}, {at(3), at(4)}, {at(0), at(9)}, {at(6), at(7)}}
+	if n := overlapping(spans, front.Traffic{Calls: 2, First: at(2), Last: at(5)}); n != 3 {
+		t.Errorf("%d faults overlap, want 3", n)
+	}
+	weather := plan.Fault{Kind: plan.Delay, For: time.Second}
+	for want, faults := range [][]plan.Fault{{weather, {Kind: plan.Kill}}, {weather}} {
+		c := new(commandRun)
+		c.struckLocked(&plan.Plan{Time: plan.Time{Run: time.Second}, Faults: faults}, &weather, at(0))
+		if len(c.spans) != want {
+			t.Errorf("a background delay among %d faults counts %d times", len(faults), len(c.spans))
+		}
+	}
+}
