@@ -10,7 +10,7 @@ import (
 	"github.com/bytecodealliance/wasmtime-go/v48"
 )
 
-// maxFrames is how many frames a backtrace has at most.
+// maxFrames is the maximum number of frames in a backtrace.
 const maxFrames = C.LOCKSTEP_FRAMES
 
 func framesOf(t *C.lockstep_trace) []uint32 {
@@ -19,8 +19,9 @@ func framesOf(t *C.lockstep_trace) []uint32 {
 
 func (c *thinCall) frames() []uint32 { return framesOf(&c.run.trace) }
 
-// frames goes to the C interface, since the binding has no frames for a call that a host function stopped. Its Trap and
-// Error begin with the pointer that they wrap.
+// frames returns the stack of the last call's trap. It calls the engine's C API, because the Go binding reports no
+// frames for a call that a host function aborted. The binding's Trap and Error types hold the C pointer in their first
+// field.
 func (c *stockCall) frames() []uint32 {
 	var trace C.lockstep_trace
 	switch end := c.ended.(type) {

@@ -7,9 +7,9 @@ import (
 	"fmt"
 )
 
-// Finding and saving changed pages costs more than a small message does. So the small executions of a round share one
-// transaction. If one of them traps, the transaction is rolled back, and those before it run again. Execution is
-// deterministic, so they end as they did.
+// Finding and saving dirty pages costs more than running a small message, so the small executions of a round share one
+// transaction. If one of them traps, the transaction is rolled back and the earlier ones run again. Execution is
+// deterministic, so their outcomes are the same.
 const (
 	// sharedFuel bounds the work that may have to run again.
 	sharedFuel = 200_000
@@ -18,7 +18,7 @@ const (
 	waryExecutions = 16
 )
 
-// sharing is the transaction that stays open between executions.
+// sharing is a transaction that stays open for several executions.
 type sharing struct {
 	on   bool // within Together
 	wary int
@@ -27,7 +27,7 @@ type sharing struct {
 	fuel uint64
 }
 
-// keptExecution is enough to run an execution again.
+// keptExecution records an execution, so that it can be repeated after a rollback.
 type keptExecution struct {
 	env  Env
 	in   Input
@@ -48,8 +48,9 @@ func (c *Canister) Together(run func() error) error {
 	return cmp.Or(err, c.broken)
 }
 
-// share leaves the transaction open after a successful execution, or returns false if it must be committed. Stable
-// memory is charged by the pages that one execution writes, and callers read the memory's size from State.
+// share leaves the transaction open after a successful execution. It returns false if the transaction must be committed
+// instead: stable memory is charged by the pages that one execution writes, and callers read the memory's size from
+// State.
 func (c *Canister) share(e keptExecution) bool {
 	s, before, stable := &c.shared, c.state.Load(), c.live.stable
 	s.wary = max(s.wary-1, 0)

@@ -22,10 +22,10 @@ import (
 	"github.com/lockstep-raft/lockstep/pagetrie/sha256x2"
 )
 
-// cacheKey names a compiled module: the hash over everything that went in.
+// cacheKey identifies a compiled module. It is a hash of all inputs to the compilation.
 type cacheKey [sha256.Size]byte
 
-// compilation is a module being compiled, or compiled, once for all callers.
+// compilation is a running or finished compilation of one module, shared by all callers.
 type compilation struct {
 	once   sync.Once
 	module *Module
@@ -71,8 +71,8 @@ func (e *Engine) Compile(p *Program) (*Module, error) {
 	return c.module, c.err
 }
 
-// moduleOf finds a program that was compiled here, without hashing it again; nil if it was not, or the engine is
-// closed.
+// moduleOf returns the module that this engine compiled for a program, without hashing the program again. It returns
+// nil if there is none or the engine is closed.
 func (e *Engine) moduleOf(p *Program) *Module {
 	e.mu.Lock()
 	defer e.mu.Unlock()
@@ -103,8 +103,8 @@ func (e *Engine) cacheKey(p *Program) cacheKey {
 	return cacheKey(h.Sum(nil))
 }
 
-// load takes the module from the cache folder or compiles it and puts it there. probed is the code to compile in
-// place of the metered module, or nil.
+// load reads the module from the cache directory, or compiles and caches it. If probed is not nil, it is compiled
+// instead of the metered module.
 func (e *Engine) load(key cacheKey, p *Program, probed []byte) (*wasmtime.Module, error) {
 	if e.config.CacheDir == "" {
 		return e.compile(p, probed)
@@ -241,8 +241,8 @@ func (e *Engine) fromCache(key cacheKey, path string) (*wasmtime.Module, error) 
 	return m, nil
 }
 
-// mapFile maps a file; nil for an empty one. Compiled code stays out of Go's heap: its length depends on the processor,
-// and a simulated run must not.
+// mapFile maps a file into memory, or returns nil if it is empty. Compiled code is kept out of Go's heap because its
+// size depends on the CPU, and would make simulated runs differ between machines.
 func mapFile(path string) ([]byte, error) {
 	f, err := os.Open(path)
 	if err != nil {

@@ -64,7 +64,7 @@ func Install(c Config, m *Module, env Env, arg []byte) (*Canister, Outcome, erro
 	return newCanister(c, in, state), out, nil
 }
 
-// install brings a fresh instance to its first state.
+// install initialises a fresh instance and commits its first state.
 func (in *instance) install(env Env, arg []byte) (Outcome, State, error) {
 	if err := in.begin(State{}); err != nil {
 		return Outcome{}, State{}, err
@@ -92,7 +92,7 @@ type setUp struct {
 	timer *uint64
 }
 
-// phase is an entry point that is run if the module has it.
+// phase is an entry point that runs if the module exports it.
 type phase struct {
 	export   string
 	occasion systemapi.Occasion
@@ -120,8 +120,8 @@ func (s *setUp) run(in *instance, phases []phase) (Outcome, error) {
 	return Outcome{Status: Replied, Fuel: s.spent, Timer: s.timer}, nil
 }
 
-// Restore creates a canister from a saved state, without running code or writing data segments. The pages of the state
-// must be pinned, or the newest of their memory.
+// Restore creates a canister from a saved state, without running code or writing data segments. The state's pages must
+// be pinned, unless it is the newest version of its memory.
 func Restore(c Config, m *Module, s State) (*Canister, error) {
 	if err := c.check(m); err != nil {
 		return nil, err
@@ -147,7 +147,7 @@ func newCanister(c Config, in *instance, s State) *Canister {
 // Module returns the canister's module.
 func (c *Canister) Module() *Module { return c.module }
 
-// State returns the canister's state after the newest message. O(1).
+// State returns the canister's state after the latest message, in constant time.
 func (c *Canister) State() State { return *c.state.Load() }
 
 // Update runs one message: Execute with EntryUpdate.
@@ -208,7 +208,7 @@ func (c *Canister) begin(kind uint64, keep bool) error {
 	return c.live.beginKind(c.State(), kind)
 }
 
-// commit makes the next state of all that ran in the transaction.
+// commit commits the open transaction and makes its result the canister's state.
 func (c *Canister) commit() error {
 	c.shared.kept, c.shared.fuel = nil, 0
 	state, err := c.live.commit()

@@ -10,7 +10,7 @@ import (
 // OptLevel is the compiler's optimisation level. Results do not depend on it.
 type OptLevel string
 
-// The levels of optimisation; the empty one is OptSpeed.
+// The optimisation levels. The empty string means OptSpeed.
 const (
 	OptNone         OptLevel = "none"
 	OptSpeed        OptLevel = "speed"
@@ -21,13 +21,13 @@ const (
 // Results do not depend on it.
 type CallPath string
 
-// The paths; the empty one is CallThin.
+// The call paths. The empty string means CallThin.
 const (
 	CallThin  CallPath = "thin"  // the engine's C interface
 	CallStock CallPath = "stock" // the engine's Go binding: the slow reference
 )
 
-// EngineConfig configures an Engine. None of it may change what canisters do.
+// EngineConfig configures an Engine. No field may affect the outcome of a message.
 type EngineConfig struct {
 	// CacheDir holds compiled modules; it is made if missing. Empty: compiled modules are kept in this process only.
 	// Cached code is protected only by checksums, so only the replica may have write access.

@@ -12,15 +12,15 @@ import (
 	"github.com/lockstep-raft/lockstep/canister/program"
 )
 
-// engineVersion names the engine that compiled modules belong to.
+// engineVersion identifies the engine, and so the compiled modules that it can load.
 const engineVersion = "wasmtime-48.0.0"
 
 // EngineVersion returns the name and version of the linked engine. It is empty without cgo, where there is no engine.
 func EngineVersion() string { return engineVersion }
 
-// EngineCompatibility returns the name that replicas compare in their handshake: that of the engine whose results,
-// fuel and texts this program reproduces. It stays the same as long as TestOutcomesOfEngine44 passes, so that a
-// cluster can move to a newer engine one replica at a time. It is empty without cgo.
+// EngineCompatibility returns the engine name that replicas compare in their handshake. It names the engine version
+// whose results, fuel and texts this program reproduces, and stays the same as long as TestOutcomesOfEngine44 passes.
+// So a cluster can move to a newer engine one replica at a time. It is empty without cgo.
 func EngineCompatibility() string { return "wasmtime-44.0.0" }
 
 // Engine compiles and runs modules. A replica needs only one. It is safe for concurrent use.
@@ -70,8 +70,8 @@ func (e *Engine) linkerFor(p *Program) (_ *wasmtime.Linker, err error) {
 	return e.wide, err
 }
 
-// wasmtime is the engine's configuration: what decides results is fixed here,
-// whatever the engine's defaults become.
+// wasmtime returns the engine's configuration. It sets every option that affects results, so that new engine defaults
+// cannot change them.
 func (c EngineConfig) wasmtime() *wasmtime.Config {
 	cfg := wasmtime.NewConfig()
 	cfg.SetStrategy(wasmtime.StrategyCranelift)

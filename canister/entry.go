@@ -11,7 +11,7 @@ import (
 // Entry is a kind of entry point for Execute. See also Install and Upgrade.
 type Entry uint8
 
-// The entries.
+// The kinds of entry points.
 const (
 	EntryUpdate    Entry = iota // Input.Method, an update or a query method
 	EntryReply                  // callback of a call that was replied to
@@ -71,7 +71,7 @@ func (m *Module) Has(e Entry) bool {
 	return p.Has(entryExports[e])
 }
 
-// target is what an execution calls.
+// target is the function that an execution calls.
 type target struct {
 	export string
 	args   []uint64

@@ -12,8 +12,7 @@ import (
 	"github.com/lockstep-raft/lockstep/canister/systemapi"
 )
 
-// trapCode is a reason to stop as the engine's C interface numbers it
-// (wasmtime/trap.h).
+// trapCode is a trap code of the engine's C API (wasmtime/trap.h).
 type trapCode uint8
 
 const (
@@ -33,7 +32,7 @@ var trapTexts = map[trapCode]string{
 	trapUnreachable: "unreachable",
 }
 
-// callPath carries calls to an instance, and what host functions need back.
+// callPath calls into an instance, and gives host functions access to its memory and fuel.
 type callPath interface {
 	// call runs a function of type () -> () or (i64 i64) -> (). An error is a host failure.
 	call(f *wasmtime.Func, args []uint64, fuel uint64) (callEnd, error)
@@ -48,7 +47,7 @@ type callPath interface {
 	close()
 }
 
-// callEnd is how a call ended.
+// callEnd describes how a call into an instance ended.
 type callEnd struct {
 	kind callKind
 	trap trapCode // if callTrapped
@@ -125,7 +124,7 @@ func (in *instance) returned(spent uint64, x systemapi.Execution) Outcome {
 	return out
 }
 
-// mustAnswer is the set of occasions in which a missing answer is reported to the caller.
+// mustAnswer is the set of execution kinds in which a missing reply is reported to the caller.
 const mustAnswer = systemapi.InUpdate | systemapi.InReplicatedQuery | systemapi.InQuery | systemapi.InCompositeQuery
 
 func (in *instance) function(export string) (*wasmtime.Func, error) {
@@ -140,7 +139,7 @@ func (in *instance) function(export string) (*wasmtime.Func, error) {
 	return f, nil
 }
 
-// stopped is the outcome of an execution that a host function ended.
+// stopped returns the outcome of an execution that a host function aborted.
 func (in *instance) stopped(spent, fuel uint64) (Outcome, error) {
 	trap, ok := errors.AsType[systemapi.Trap](in.host.Stopped())
 	switch {
@@ -152,7 +151,7 @@ func (in *instance) stopped(spent, fuel uint64) (Outcome, error) {
 	return failed(Trapped, systemapi.CleanText(string(trap), systemapi.MaxTrapText), spent), nil
 }
 
-// trapped is the outcome of an execution that the engine ended.
+// trapped returns the outcome of an execution that trapped in the engine.
 func (in *instance) trapped(code trapCode, spent, fuel uint64) (Outcome, error) {
 	switch code {
 	case trapStackOverflow:

@@ -33,7 +33,7 @@ import (
 	"github.com/lockstep-raft/lockstep/canister/program"
 )
 
-// globalSet reaches the mutable globals of one instance.
+// globalSet reads and writes the mutable globals of one instance.
 type globalSet struct {
 	store  unsafe.Pointer // its context
 	kinds  []program.ValType
@@ -57,7 +57,7 @@ func newGlobalSet(store *wasmtime.Store, globals []*wasmtime.Global, kinds []pro
 	return s
 }
 
-// read returns the values now.
+// read returns the current values of the globals.
 func (s *globalSet) read() []Global {
 	if len(s.refs) == 0 {
 		return nil

@@ -9,11 +9,12 @@ import (
 	"github.com/lockstep-raft/lockstep/canister/systemapi"
 )
 
-// A program that is refused more memory usually traps without saying why. From growthRules on, the trap's text names
-// the limit if the same execution's last attempt to grow was refused.
+// A program that cannot grow its memory usually traps without saying why. Since rule set growthRules, the trap's text
+// names the limit if the execution's last attempt to grow failed.
 const growthRules Rules = 3
 
-// forgetRefusals starts an execution. The flags are not in the state, so an earlier execution must not leave them set.
+// forgetRefusals clears the flags that record a failed attempt to grow. They are not replicated, so they must not carry
+// over from an earlier execution.
 func (in *instance) forgetRefusals() error {
 	in.stable.refused = false
 	if in.config.Rules < growthRules {
@@ -22,7 +23,7 @@ func (in *instance) forgetRefusals() error {
 	return in.lastGrow.write([]Global{{}})
 }
 
-// explainTrap returns the text of a trap, behind the limit that refused growth if there is one.
+// explainTrap returns a trap's text. If a limit kept a memory from growing, it prefixes the name of that limit.
 func (in *instance) explainTrap(text string) string {
 	const format = "growth was refused at the limit %s of %d: %s"
 	switch p := in.module.Program; {

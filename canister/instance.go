@@ -76,7 +76,7 @@ func newInstance(c instanceConfig) (*instance, error) {
 	return in, nil
 }
 
-// bind looks up what preparation has exported.
+// bind looks up the exports that package program added to the module.
 func (in *instance) bind() {
 	p := in.module.Program
 	globals := make([]*wasmtime.Global, len(p.Globals))
@@ -137,7 +137,7 @@ func (in *instance) size() memstore.PageCount {
 	return memstore.PageCount(in.path.size() / memstore.PageSize)
 }
 
-// growTo makes the engine's memory as large as a version's.
+// growTo grows the engine's memory to the given size.
 func (in *instance) growTo(size memstore.PageCount) error {
 	now := in.size()
 	if size <= now {
@@ -150,7 +150,7 @@ func (in *instance) growTo(size memstore.PageCount) error {
 	return nil
 }
 
-// lengthen makes an idle memory as long as another.
+// lengthen grows an idle instance's memory to size, if it is smaller, and informs the tracker.
 func (in *instance) lengthen(size memstore.PageCount) error {
 	if in.tracked == nil || in.size() >= size {
 		return nil
@@ -168,12 +168,11 @@ func (in *instance) writeSegments() {
 	}
 }
 
-// begin starts a transaction on the state, to which the instance was brought.
+// begin starts a transaction. The instance must already be at the given state.
 func (in *instance) begin(s State) error { return in.beginKind(s, 0) }
 
-// beginKind is begin for an execution of a kind: executions of one kind are
-// expected to write about the same pages. It is a hint for the tracker and
-// can't change what is found.
+// beginKind is like begin, with a hint for the tracker: executions of the same kind probably write the same pages. The
+// hint affects only speed.
 func (in *instance) beginKind(s State, kind uint64) error {
 	in.stable.begin(s.Stable)
 	in.certified = s.CertifiedData
@@ -244,10 +243,10 @@ func (in *instance) memory() []byte { return in.path.memory() }
 
 // The following methods implement systemapi.Machine.
 
-// Memory is the current contents.
+// Memory returns the linear memory's current contents.
 func (in *instance) Memory() []byte { return in.path.memory() }
 
-// Stable is the stable memory.
+// Stable returns the stable memory.
 func (in *instance) Stable() systemapi.StableMemory { return in.stable }
 
 // Fuel returns the remaining fuel.
@@ -256,7 +255,7 @@ func (in *instance) Fuel() (uint64, error) { return in.path.fuel() }
 // SetFuel sets the remaining fuel.
 func (in *instance) SetFuel(fuel uint64) error { return in.path.setFuel(fuel) }
 
-// Clock returns the time to which waiting has advanced the canister's clock.
+// Clock returns the canister's clock, which a wait may have advanced beyond the round's time.
 func (in *instance) Clock() int64 {
 	if in.timer == nil {
 		return 0

@@ -68,7 +68,7 @@ func (l Limits) Validate() error {
 	return errors.Join(errs...)
 }
 
-// shape is the part of the limits and rules that preparation writes into the module.
+// shape returns the limits and rules that are compiled into a prepared module.
 func (c Config) shape() program.Config {
 	return program.Config{MemoryPages: c.Limits.MemoryBytes / memstore.WasmPageSize, StackUnits: uint32(c.Limits.StackUnits),
 		BulkUnits: c.Rules.bulkUnits(), Rules: uint64(c.Rules)}

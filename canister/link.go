@@ -11,9 +11,8 @@ import (
 	"github.com/lockstep-raft/lockstep/canister/systemapi"
 )
 
-// newLinker defines every host function for all instances of an engine whose
-// modules have a 64-bit memory, or of the others. Each call finds the host it
-// belongs to by its path.
+// newLinker returns a linker with all host functions, for modules with a 64-bit memory if wide is set, and for 32-bit
+// modules otherwise. All instances of the engine share it; each call finds its instance's host through the call path.
 func newLinker(engine *wasmtime.Engine, path CallPath, wide bool) (*wasmtime.Linker, error) {
 	linker := wasmtime.NewLinker(engine)
 	for i, f := range systemapi.Funcs(wide) {

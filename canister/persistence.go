@@ -17,7 +17,7 @@ type UpgradeOptions struct {
 // MemoryPersistence selects whether an upgrade keeps linear memory. Its numbers are part of the log format.
 type MemoryPersistence uint8
 
-// The choices.
+// The values of MemoryPersistence.
 const (
 	MemoryByModules MemoryPersistence = 0 // kept if both modules ask for it in a custom section
 	MemoryKeep      MemoryPersistence = 1

@@ -39,8 +39,8 @@ func prepare(wasm []byte, c Config) (*Program, error) {
 	return p, nil
 }
 
-// preparation is what a program is made from. The checksum only finds a candidate, whose bytes are then compared: that
-// is several times faster than a hash.
+// preparation is the cache key of a prepared program. Its checksum only finds a candidate, whose bytes are then
+// compared; that is several times faster than a cryptographic hash.
 type preparation struct {
 	checksum    uint32
 	memoryPages uint64

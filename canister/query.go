@@ -80,7 +80,7 @@ func (q *queryPool) enter() { q.slots <- struct{}{} }
 
 func (q *queryPool) leave() { <-q.slots }
 
-// take returns an instance at the state: an idle one brought there, or a new one.
+// take returns an instance at the given state. It reuses an idle instance if there is one.
 func (q *queryPool) take(s State) (*instance, error) {
 	c := q.canister
 	for {

@@ -4,9 +4,9 @@ package canister
 // stands for 1.
 type Rules uint64
 
-// Moving bytes costs the same under rules 2 in the guest and in the host: a unit of fuel for 4 bytes, as with the
-// cheapest loop of ordinary instructions, which loads and stores 16 bytes in 4. Under other rules one unit moves 25
-// bytes in the canister and 16 in host functions.
+// Under rule set 2, copying costs one unit of fuel per 4 bytes, in the guest and in host functions. That matches the
+// cheapest copy loop, which moves 16 bytes in 4 instructions. Under other rule sets, one unit copies 25 bytes in the
+// guest and 16 in host functions.
 const copyingRules Rules = 2
 
 const (
@@ -17,7 +17,7 @@ const (
 	writtenPageCost = 900 * 16
 )
 
-// bulkUnits is program.Config.BulkUnits, copyWeight systemapi.Limits.CopyWeight.
+// bulkUnits and copyWeight return the values for program.Config.BulkUnits and systemapi.Limits.CopyWeight.
 func (r Rules) bulkUnits() uint32 {
 	if r != copyingRules {
 		return 0
@@ -32,7 +32,7 @@ func (r Rules) copyWeight() uint64 {
 	return copyWeight
 }
 
-// writtenPageCost is systemapi.Limits.WrittenPageCost.
+// writtenPageCost returns the value for systemapi.Limits.WrittenPageCost.
 func (r Rules) writtenPageCost() uint64 {
 	if r != copyingRules {
 		return 0

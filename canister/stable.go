@@ -9,13 +9,12 @@ import (
 	"github.com/lockstep-raft/lockstep/memstore"
 )
 
-// maxStableWrites bounds the pages of stable memory that one execution may
-// write, which it holds in the heap until it ends: 512 MiB.
+// maxStableWrites limits the stable memory pages that one execution may write to 512 MiB. They stay in the heap until
+// the execution ends.
 const maxStableWrites = 512 << 20 / memstore.PageSize
 
-// stableMemory is a canister's stable memory as an execution sees it: a
-// version, and above it the pages that the execution wrote. It costs as much as
-// the pages that are touched.
+// stableMemory is an execution's view of stable memory: a committed version, overlaid with the pages that the execution
+// has written. Its cost is proportional to the pages touched.
 type stableMemory struct {
 	store   *memstore.Store
 	limit   uint64           // 64 KiB pages
@@ -33,7 +32,7 @@ func newStableMemory(c Config) *stableMemory {
 	return &stableMemory{store: c.Store, limit: c.Limits.StableBytes / memstore.WasmPageSize}
 }
 
-// begin starts over from a version: what was written before is forgotten.
+// begin resets s to a version, discarding any pending writes.
 func (s *stableMemory) begin(v memstore.Version) {
 	*s = stableMemory{store: s.store, limit: s.limit, base: v, pages: uint64(v.Size / perWasmPage)}
 }
@@ -44,7 +43,7 @@ func (s *stableMemory) takeOver(from *stableMemory) {
 	from.begin(from.base)
 }
 
-// Pages is the size now, in 64 KiB pages.
+// Pages returns the current size, in 64 KiB pages.
 func (s *stableMemory) Pages() uint64 { return s.pages }
 
 // Grow adds pages, unless the limit forbids it.
@@ -56,7 +55,7 @@ func (s *stableMemory) Grow(pages uint64) bool {
 	return true
 }
 
-// page is the contents of a page now.
+// page returns the current contents of a page.
 func (s *stableMemory) page(i memstore.PageIndex) []byte {
 	if p := s.written[i]; p != nil {
 		return p[:]
@@ -72,7 +71,7 @@ func (s *stableMemory) before(i memstore.PageIndex) []byte {
 	return zeroPage[:]
 }
 
-// Read copies bytes out.
+// Read copies bytes out of stable memory.
 func (s *stableMemory) Read(dst []byte, offset uint64) {
 	for len(dst) > 0 {
 		page := s.page(memstore.ByteOffset(offset).Page())
@@ -81,7 +80,7 @@ func (s *stableMemory) Read(dst []byte, offset uint64) {
 	}
 }
 
-// Write copies bytes in.
+// Write copies bytes into stable memory.
 func (s *stableMemory) Write(offset uint64, src []byte) error {
 	if s.written == nil {
 		s.written = make(map[memstore.PageIndex]*stablePage)
@@ -106,8 +105,7 @@ func (s *stableMemory) Write(offset uint64, src []byte) error {
 // Written counts the pages that the execution has written.
 func (s *stableMemory) Written() uint64 { return uint64(len(s.written)) }
 
-// commit makes a version of what there is now, and retires the pages that it
-// replaces.
+// commit turns the pending writes into a new version, and retires the pages that they replace.
 func (s *stableMemory) commit() (memstore.Version, error) {
 	next := memstore.Version{Size: memstore.PageCount(s.pages) * perWasmPage, Pages: s.base.Pages}
 	edit := next.Pages.Edit()

@@ -32,8 +32,7 @@ import (
 	"github.com/lockstep-raft/lockstep/canister/program"
 )
 
-// checkNativeStack makes sure that the engine's limit on native stack, which
-// must never be reached, lies within the stacks that threads have.
+// checkNativeStack checks that the threads' stacks are larger than the engine's native stack limit.
 func checkNativeStack() error {
 	const need = program.NativeStackBytes + 4<<20 // host functions and the runtime below
 	size := uint64(C.lockstep_thread_stack())
@@ -48,8 +47,8 @@ func checkNativeStack() error {
 	return nil
 }
 
-// setNativeStack sets the engine's limit on native stack. The engine wants the stacks of asynchronous calls to be as
-// large, though there are no such calls and so no such stacks.
+// setNativeStack sets the engine's native stack limit. The engine requires the async stack size to be at least as
+// large, although no async stacks are ever allocated.
 func setNativeStack(cfg *wasmtime.Config) {
 	C.wasmtime_config_async_stack_size_set(*(*unsafe.Pointer)(unsafe.Pointer(cfg)), program.NativeStackBytes) // the binding's Config is this pointer
 	runtime.KeepAlive(cfg)

@@ -11,15 +11,14 @@ import (
 
 const perWasmPage = memstore.WasmPageSize / memstore.PageSize
 
-// Global is the value of a mutable global: its type in the binary encoding of
-// WebAssembly and its bits, in Lo unless it is a v128.
+// Global is the value of a mutable global: its WebAssembly type code and its bits. Only a v128 uses the high word.
 type Global struct {
 	Type   byte
 	Lo, Hi uint64
 }
 
-// State is everything of a canister that persists between messages. It is an
-// immutable value; the pages of Memory and Stable live in the memstore.Store it came from.
+// State is the part of a canister that persists between messages. It is immutable; the pages of Memory and Stable live
+// in the memstore.Store that created them.
 type State struct {
 	Memory  memstore.Version
 	Globals []Global // every mutable global, in order of index

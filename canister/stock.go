@@ -13,8 +13,8 @@ import (
 	"github.com/lockstep-raft/lockstep/canister/systemapi"
 )
 
-// stockCall runs calls through the engine's Go binding. It is the reference
-// that the thin path must equal.
+// stockCall is the callPath that uses the engine's Go binding. It is the reference implementation that thinCall is
+// tested against.
 type stockCall struct {
 	store *wasmtime.Store
 	mem   *wasmtime.Memory // nil for none
@@ -62,7 +62,7 @@ func (c *stockCall) fuel() (uint64, error)  { return c.left(), nil }
 func (c *stockCall) setFuel(f uint64) error { return c.meter.Set(c.store, wasmtime.ValI64(int64(f))) }
 func (c *stockCall) close()                 {}
 
-// stockHostCall is a host function as the engine's Go binding wants it.
+// stockHostCall adapts a host function to the engine's Go binding.
 func stockHostCall(f *systemapi.Func) func(*wasmtime.Caller, []wasmtime.Val) ([]wasmtime.Val, *wasmtime.Trap) {
 	return func(c *wasmtime.Caller, vals []wasmtime.Val) ([]wasmtime.Val, *wasmtime.Trap) {
 		h := c.Data().(*systemapi.Host)
@@ -82,7 +82,7 @@ func stockHostCall(f *systemapi.Func) func(*wasmtime.Caller, []wasmtime.Val) ([]
 	}
 }
 
-// valueBits is a number as a word; 32-bit ones leave the upper half zero.
+// valueBits returns the bits of a value. A 32-bit value is zero-extended.
 func valueBits(v wasmtime.Val) uint64 {
 	switch v.Kind() {
 	case wasmtime.KindI32:

@@ -17,8 +17,8 @@ import (
 	"github.com/lockstep-raft/lockstep/canister/systemapi"
 )
 
-// thinCall runs calls through the engine's C interface: one crossing a call,
-// one a host call, and nothing allocated.
+// thinCall is the callPath that uses the engine's C API directly. It crosses the cgo boundary once per call and once
+// per host call, and does not allocate.
 type thinCall struct {
 	store  *wasmtime.Store
 	run    *C.lockstep_run
@@ -66,8 +66,7 @@ func (c *thinCall) size() uint64  { return uint64(c.run.size) }
 func (c *thinCall) base() uintptr { return uintptr(unsafe.Pointer(c.run.base)) }
 func (c *thinCall) resized()      { C.lockstep_look(c.run) }
 
-// fuel and setFuel are for host functions: the C side reads and writes the
-// module's counter around each host call.
+// fuel and setFuel serve host functions. The C side loads and stores the module's fuel counter around each host call.
 func (c *thinCall) fuel() (uint64, error) { return uint64(c.run.fuel), nil }
 
 func (c *thinCall) setFuel(fuel uint64) error {
@@ -102,8 +101,7 @@ func thinDefine(linker *wasmtime.Linker, wide bool, i int) error {
 	return nil
 }
 
-// lockstepHostCall is where host calls come out of C. It says whether the
-// canister must stop.
+// lockstepHostCall is the Go entry point for host calls from C. Its result says whether the canister must trap.
 //
 //export lockstepHostCall
 func lockstepHostCall(handle C.uintptr_t, index C.uintptr_t, raw *C.lockstep_raw) C.int {

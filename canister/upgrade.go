@@ -62,7 +62,7 @@ type upgrade struct {
 	after State
 }
 
-// run carries out everything that can fail.
+// run performs the steps of an upgrade that can fail.
 func (u *upgrade) run(env Env, arg []byte, o UpgradeOptions) (Outcome, error) {
 	from, to := u.old.live, u.module.Program
 	if err := from.begin(u.before); err != nil {
@@ -128,8 +128,8 @@ func (u *upgrade) enter() error {
 	return err
 }
 
-// copyMemory makes the memory, which holds version v, equal to a shorter or equally long one. It compares with the
-// version, since reading a new mapping would cost a fault for every page.
+// copyMemory overwrites the memory, which holds version v, with a memory that is no larger. It compares against the
+// version's pages, since reading a fresh mapping would fault on every page.
 func (in *instance) copyMemory(from *instance, v memstore.Version) (err error) {
 	defer pagetrie.CatchUnreadable(&err)
 	dst, src := in.memory(), from.memory()

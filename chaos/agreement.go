@@ -10,10 +10,10 @@ import (
 	"github.com/lockstep-raft/lockstep/pagetrie"
 )
 
-// MaxReplicas bounds the replicas of one cluster: a round's witnesses are kept as bits of one word.
+// MaxReplicas is the maximum cluster size. The replicas that reported a round are stored as the bits of one word.
 const MaxReplicas = localcluster.MaxReplicas
 
-// AgreementConfig is what an Agreement starts from.
+// AgreementConfig configures an Agreement.
 type AgreementConfig struct {
 	// Replicas names the replicas, 1 to MaxReplicas. Report and Skip identify them by their index in this list.
 	Replicas []string
@@ -28,16 +28,16 @@ type AgreementConfig struct {
 // Agreement compares the roots that replicas report, round by round. It uses no network, clock or goroutine: the result
 // does not depend on the order of reports, as long as they fall within the window. It is not safe for concurrent use.
 //
-// It wraps the ledger that package check also uses. A round counts as compared by k replicas only after k of them have
-// reported the same root for it.
+// It wraps the rootcompare.Table that package check also uses. A round counts as compared by k replicas only after k of
+// them have reported the same root for it.
 type Agreement struct {
 	replicas []string
 	roots    *rootcompare.Table[struct{}]
 	found    *Disagreement
 }
 
-// ReplicaCounts says how one replica's reports were used. Rounds up to AgreementConfig.From are in none of the counts
-// but Repeated and Late.
+// ReplicaCounts counts what happened to one replica's root reports. Rounds up to AgreementConfig.From count only
+// towards Repeated and Late.
 type ReplicaCounts struct {
 	// Reported counts the rounds whose root this replica has reported.
 	Reported uint64 `json:"reported"`
@@ -51,7 +51,7 @@ type ReplicaCounts struct {
 	Late uint64 `json:"late"`
 }
 
-// Root is a state's root as it is printed: 64 hexadecimal digits, in JSON too.
+// Root is a state root that is printed as 64 hexadecimal digits, also in JSON.
 type Root pagetrie.Hash
 
 // String returns the root in hexadecimal.
@@ -74,7 +74,7 @@ type Witness struct {
 	Root    Root   `json:"root"`
 }
 
-// Disagreement is a round after which two reports differ.
+// Disagreement describes a round for which two different roots were reported.
 type Disagreement struct {
 	Round fsm.RoundNumber `json:"round"`
 	// Agreed are the replicas that had reported the first root, in the order of the cluster.
@@ -84,7 +84,7 @@ type Disagreement struct {
 	Differs Witness `json:"differs"`
 }
 
-// String says in one sentence who disagrees about what.
+// String describes the disagreement in one sentence.
 func (d *Disagreement) String() string {
 	var names []string
 	for _, w := range d.Agreed {
@@ -130,7 +130,7 @@ func (a *Agreement) Skip(replica int, first, last fsm.RoundNumber) {
 	}
 }
 
-// disagreement describes a report that differs from what the round's witnesses said.
+// disagreement describes a report that differs from the earlier reports for its round.
 func (a *Agreement) disagreement(replica int, att fsm.Attestation) *Disagreement {
 	r := a.roots.At(uint64(att.Round))
 	d := &Disagreement{Round: att.Round, Differs: Witness{Replica: a.replicas[replica], Root: Root(att.Root)}}
@@ -142,7 +142,7 @@ func (a *Agreement) disagreement(replica int, att fsm.Attestation) *Disagreement
 	return d
 }
 
-// Newest is the newest round that was reported or skipped. Before the first it is a round that is not after
+// Newest returns the newest round that was reported or skipped. Before the first report, the result is at most
 // AgreementConfig.From.
 func (a *Agreement) Newest() fsm.RoundNumber { return fsm.RoundNumber(a.roots.Newest()) }
 
@@ -159,15 +159,15 @@ type AgreementCounts struct {
 	Replicas []ReplicaCounts `json:"replicas"`
 }
 
-// Compared is the number of rounds that at least two replicas reported, with equal roots.
+// Compared returns the number of rounds for which at least two replicas reported equal roots.
 func (c AgreementCounts) Compared() uint64 {
 	return rootcompare.Counts{Witnessed: c.Witnessed}.Compared()
 }
 
-// Unproven is the number of rounds that fewer than two replicas reported.
+// Unproven returns the number of rounds that fewer than two replicas reported.
 func (c AgreementCounts) Unproven() uint64 { return c.Rounds - c.Compared() }
 
-// Missing is the number of rounds that a replica neither reported nor skipped.
+// Missing returns the number of rounds that a replica neither reported nor skipped.
 func (c AgreementCounts) Missing(replica int) uint64 {
 	return c.Rounds - c.Replicas[replica].Reported - c.Replicas[replica].Skipped
 }

@@ -24,8 +24,8 @@ type MemoryAudit struct {
 	Incomplete string `json:"incomplete,omitempty"`
 }
 
-// auditMemory audits all replicas concurrently. A run that has not settled cannot agree, and its replicas may hang. It
-// asks only those that have stopped, which answer at once whether the audit stopped them.
+// auditMemory audits all replicas concurrently. If the run has not settled, it cannot agree anyway and its replicas may
+// hang. auditMemory then asks only the stopped replicas, which report at once whether an audit stopped them.
 func (r *run) auditMemory(settled bool) ([]MemoryAudit, error) {
 	client, err := node.NewClient(node.ClientConfig{Addresses: r.remote.addresses, Timeout: auditWithin})
 	if err != nil {
@@ -53,8 +53,8 @@ func (r *run) auditMemory(settled bool) ([]MemoryAudit, error) {
 	return audits, nil
 }
 
-// judgeFailedStart returns a disagreement if an audit has stopped a replica while modules were installed, and
-// otherwise the error of the start.
+// judgeFailedStart handles a run that failed to start. It returns a disagreement if a memory audit stopped a replica
+// during the installation, and otherwise the original error.
 func (r *run) judgeFailedStart(failure error) (*Verdict, error) {
 	if r.observer == nil {
 		return nil, failure

@@ -35,7 +35,7 @@ type DriverConfig struct {
 	Grace time.Duration
 }
 
-// Traffic counts calls and what became of them.
+// Traffic counts calls by outcome.
 type Traffic struct {
 	// Updates counts acknowledged updates, Queries answered queries, by the name of their status.
 	Updates map[string]uint64 `json:"updates"`
@@ -52,7 +52,7 @@ type Traffic struct {
 	QueryLatency Latency `json:"query_latency"`
 }
 
-// Acknowledged is the number of calls with an outcome: updates and queries.
+// Acknowledged returns the number of updates and queries that got a result.
 func (t Traffic) Acknowledged() uint64 { return sum(t.Updates) + sum(t.Queries) }
 
 func sum(counts map[string]uint64) uint64 {
@@ -104,7 +104,7 @@ type Driver struct {
 	recent           *hdrhistogram.Histogram // of updates since the last Recent
 }
 
-// retryPause is what a client waits after an error, so that a cluster in trouble is not flooded.
+// retryPause is a client's delay after an error, so that it does not flood a struggling cluster.
 const retryPause = 50 * time.Millisecond
 
 // StartDriver starts the clients. The caller must call Stop.
@@ -234,7 +234,7 @@ func (d *Driver) Traffic() Traffic {
 	return t
 }
 
-// Recent is the latency of the updates acknowledged since it was last called.
+// Recent returns the latency of the updates acknowledged since the previous call.
 func (d *Driver) Recent() Latency {
 	d.mu.Lock()
 	defer d.mu.Unlock()

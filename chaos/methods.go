@@ -8,7 +8,7 @@ import (
 	"github.com/lockstep-raft/lockstep/chaos/check"
 )
 
-// reasoner is a Caller that knows why its last call ended as it did.
+// reasoner is a Caller that can explain the outcome of its last call.
 type reasoner interface{ Reason() string }
 
 const (

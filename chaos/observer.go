@@ -9,7 +9,7 @@ import (
 	"github.com/lockstep-raft/lockstep/fsm"
 )
 
-// ReplicaReport is what a replica says about itself at one moment.
+// ReplicaReport is a replica's self-reported status.
 type ReplicaReport struct {
 	// Incarnation changes whenever the replica restarts.
 	Incarnation string
@@ -36,7 +36,7 @@ type ReplicaReport struct {
 	Diverged bool
 }
 
-// ReplicaCounters are what a replica counts since its process started.
+// ReplicaCounters holds a replica's counters since its process started.
 type ReplicaCounters struct {
 	// Process identifies the process. It changes when a new one starts.
 	Process string
@@ -44,7 +44,7 @@ type ReplicaCounters struct {
 	Checkpoints, Failed, Installs uint64
 }
 
-// Replica is one replica as an Observer sees it.
+// Replica is the interface through which an Observer polls a replica.
 type Replica interface {
 	Report(ctx context.Context) (ReplicaReport, error)
 	Counters(ctx context.Context) (ReplicaCounters, error)
@@ -53,7 +53,7 @@ type Replica interface {
 	Roots(ctx context.Context, from fsm.RoundNumber, limit int) ([]fsm.Attestation, error)
 }
 
-// ReplicaView is what an Observer knows about a replica.
+// ReplicaView is an Observer's latest information about a replica.
 type ReplicaView struct {
 	Name string
 	// Reachable reports whether the last poll succeeded. Report is the last response, and Asked is when it was
@@ -140,10 +140,10 @@ func (o *Observer) Finish(ctx context.Context) {
 	}
 }
 
-// Disagreed is closed when two replicas disagree.
+// Disagreed returns a channel that is closed when two replicas disagree.
 func (o *Observer) Disagreed() <-chan struct{} { return o.disagreed }
 
-// Disagreement is the first one, or nil.
+// Disagreement returns the first disagreement, or nil.
 func (o *Observer) Disagreement() *Disagreement {
 	o.mu.Lock()
 	defer o.mu.Unlock()
@@ -157,14 +157,14 @@ func (o *Observer) Counts() AgreementCounts {
 	return o.agreement.Counts()
 }
 
-// Views is what is known about the replicas now, in the order of ObserverConfig.
+// Views returns the latest view of each replica, in the order of ObserverConfig.
 func (o *Observer) Views() []ReplicaView {
 	o.mu.Lock()
 	defer o.mu.Unlock()
 	return append([]ReplicaView(nil), o.views...)
 }
 
-// Newest is the newest round that any replica has reported.
+// Newest returns the newest round that any replica has reported.
 func (o *Observer) Newest() fsm.RoundNumber {
 	o.mu.Lock()
 	defer o.mu.Unlock()
@@ -173,7 +173,7 @@ func (o *Observer) Newest() fsm.RoundNumber {
 
 func (o *Observer) newestLocked() fsm.RoundNumber { return max(o.agreement.Newest(), o.cfg.From) }
 
-// leastReported is the round up to which every replica has reported.
+// leastReported returns the newest round that all replicas have reported.
 func leastReported(views []ReplicaView) fsm.RoundNumber {
 	least := views[0].Reported
 	for _, v := range views {

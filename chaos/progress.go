@@ -10,7 +10,7 @@ import (
 	"github.com/lockstep-raft/lockstep/fsm"
 )
 
-// Progress is a run at one moment.
+// Progress is a snapshot of a running run.
 type Progress struct {
 	// Elapsed is how long the clients have been running.
 	Elapsed time.Duration `json:"elapsed_ns"`
@@ -26,7 +26,7 @@ type Progress struct {
 	Checkpoint fsm.RoundNumber `json:"checkpoint"`
 }
 
-// ReplicaProgress is one replica at one moment.
+// ReplicaProgress is a snapshot of one replica.
 type ReplicaProgress struct {
 	Name  string          `json:"name"`
 	State string          `json:"state"`
@@ -43,7 +43,7 @@ const (
 	stateJoining  = "joining"
 )
 
-// progressOf puts together what is known about the replicas.
+// progressOf returns the progress of each replica.
 func progressOf(views []ReplicaView, processes []ProcessStatus) Progress {
 	var p Progress
 	for i, v := range views {

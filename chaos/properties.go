@@ -131,7 +131,7 @@ func (r *remote) canisters(ctx context.Context) ([]node.CanisterReport, error) {
 	return all, nil
 }
 
-// driveAndWatch is drive with the application's properties judged during it and at its end.
+// driveAndWatch is like drive, and also checks the application's properties during and after the run.
 func (r *run) driveAndWatch() (elapsed time.Duration, err error) {
 	cluster, err := monitor.Dial(r.remote.addresses)
 	if err != nil {

@@ -36,7 +36,7 @@ type record struct {
 // recordWindow limits the checkers' memory, since a run may last for weeks.
 const recordWindow = 1 << 15
 
-// endless is a number of events that no run reaches.
+// endless is an event limit that no run reaches.
 const endless = math.MaxInt
 
 // newRecord starts a history, completing the header from the plan. dir is the report directory, or "" for none.
@@ -78,7 +78,7 @@ func (r *record) add(e history.Event) {
 	}
 }
 
-// newestRound is the newest round that a replica has applied or a client was answered from.
+// newestRound returns the newest round that a replica has applied or that answered a client.
 func (r *record) newestRound() uint64 {
 	r.mu.Lock()
 	defer r.mu.Unlock()
@@ -93,7 +93,7 @@ func (r *record) reached(round uint64) bool {
 	return !slices.ContainsFunc(r.rounds, func(told uint64) bool { return told < round })
 }
 
-// end records the last event; what comes later is not part of the history.
+// end records the final event. Later events are dropped.
 func (r *record) end(last history.Event) {
 	r.mu.Lock()
 	defer r.mu.Unlock()

@@ -62,7 +62,7 @@ func (r *remote) close() {
 	r.client.Close()
 }
 
-// hasLeader reports whether all replicas answer and one of them leads.
+// hasLeader reports whether all replicas respond and one of them is the leader.
 func (r *remote) hasLeader(ctx context.Context) bool {
 	leads := false
 	for _, replica := range r.replicas {
@@ -75,8 +75,8 @@ func (r *remote) hasLeader(ctx context.Context) bool {
 	return leads
 }
 
-// newestRound is the newest round of any replica, once everything that was committed before the call is applied by the
-// leader.
+// newestRound waits until the leader has applied everything committed before the call, and returns the newest round of
+// any replica.
 func (r *remote) newestRound(ctx context.Context) (fsm.RoundNumber, error) {
 	if _, err := r.client.OpenSession(ctx); err != nil {
 		return 0, fmt.Errorf("the cluster takes no messages: %w", err)
@@ -92,7 +92,7 @@ func (r *remote) newestRound(ctx context.Context) (fsm.RoundNumber, error) {
 	return newest, nil
 }
 
-// install installs modules under their names. A canister that is there with the same module is left as it is.
+// install installs modules under their names. It skips a canister that already has the same module.
 func (r *remote) install(ctx context.Context, modules []workload.Module) error {
 	r.modules = modules
 	for _, m := range modules {
@@ -181,7 +181,8 @@ type Equipment struct {
 	Tracker, OptLevel string
 }
 
-// equipment asks a replica what it uses; all run the same program on the same machine.
+// equipment asks one replica for its tracker and optimisation level. All replicas run the same program on the same
+// machine.
 func (r *remote) equipment(ctx context.Context) Equipment {
 	status, err := r.client.Status(ctx, r.addresses[0])
 	if err != nil {
@@ -220,7 +221,7 @@ func (r *remote) clientOf(number int) (*node.Client, error) {
 	return c, err
 }
 
-// remoteReplica asks one replica over its client port.
+// remoteReplica implements Replica through a client port.
 type remoteReplica struct {
 	client  *node.Client
 	address string
@@ -267,7 +268,7 @@ func (r *remoteReplica) Roots(ctx context.Context, from fsm.RoundNumber, limit i
 	return roots, nil
 }
 
-// parseRoot reads a root; "" is that of a replica that has none.
+// parseRoot parses a root. A replica that has no root yet reports "".
 func parseRoot(text string) (pagetrie.Hash, error) {
 	if text == "" {
 		return pagetrie.Hash{}, nil
@@ -275,7 +276,7 @@ func parseRoot(text string) (pagetrie.Hash, error) {
 	return pagetrie.ParseHash(text)
 }
 
-// Counters asks for what the replica's process has counted.
+// Counters requests the counters of the replica's process.
 func (r *remoteReplica) Counters(ctx context.Context) (ReplicaCounters, error) {
 	s, err := r.client.Status(ctx, r.address)
 	return ReplicaCounters{

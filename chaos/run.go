@@ -96,14 +96,14 @@ type run struct {
 	early string
 }
 
-// reading is what the rates of a Progress are computed from.
+// reading is a sample of the counters from which Progress computes rates.
 type reading struct {
 	at     time.Time
 	rounds uint64
 	acked  uint64
 }
 
-// ErrInterrupted is why a run that was stopped before its clients could start has no verdict.
+// ErrInterrupted is returned for a run that was stopped before its clients started. Such a run has no verdict.
 var ErrInterrupted = errors.New("stopped before the clients could start: there is nothing to judge")
 
 func (r *run) run() (*Verdict, error) {
@@ -157,7 +157,7 @@ func (r *run) run() (*Verdict, error) {
 	return r.judge(elapsed, settled, goal)
 }
 
-// drive runs the clients until the run is over, and says how long they ran.
+// drive runs the clients until the run is over, and returns how long they ran.
 func (r *run) drive() time.Duration {
 	r.driver = StartDriver(DriverConfig{Clients: r.Clients, Connect: r.remote.connect, Messages: r.Messages})
 	r.began = time.Now()
@@ -211,7 +211,7 @@ func (r *run) roundsOver() bool {
 	return rounds >= r.Rounds || r.early != ""
 }
 
-// lost reports whether a replica has ended or stopped applying for good.
+// lost reports whether a replica has exited or stopped applying permanently.
 func (r *run) lost() bool {
 	for i, v := range r.observer.Views() {
 		if r.cluster.Process(i).Final() || v.Report.Stopped != "" {
@@ -246,7 +246,7 @@ func (r *run) processes() []ProcessStatus {
 	return all
 }
 
-// plan is the run as a plan: one without faults.
+// plan returns the run as a plan without faults.
 func (r *run) plan(replicas int) *plan.Plan {
 	p := &plan.Plan{Seed: r.Seed, Replicas: make([]plan.Options, replicas), Workload: plan.Workload{Name: "run", Seed: r.Seed, Clients: r.Clients}}
 	if p.Time.Run = r.Duration; p.Time.Run == 0 {
@@ -267,7 +267,7 @@ func (r *run) canisters() []string {
 	return names
 }
 
-// close ends whatever of the run still runs.
+// close stops everything that is still running.
 func (r *run) close() error {
 	if r.driver != nil {
 		r.driver.Stop(r.ctx)

@@ -46,7 +46,7 @@ func (r *run) settle(goal fsm.RoundNumber) bool {
 	return true
 }
 
-// unsettled says where the replicas were when a run gave up waiting for them.
+// unsettled describes the replicas' positions after the wait for them has timed out.
 func unsettled(views []ReplicaView) string {
 	var each []string
 	for _, v := range views {

@@ -63,7 +63,7 @@ func (r *run) startOnce(ctx context.Context) error {
 	return err
 }
 
-// equip waits for the cluster, begins to observe it and installs what the clients will call.
+// equip waits for the cluster, starts the observer and installs the workload's canisters.
 func (r *run) equip(ctx context.Context) error {
 	if err := r.waitLeader(ctx); err != nil {
 		return err
@@ -85,7 +85,7 @@ func (r *run) equip(ctx context.Context) error {
 	return r.installAll(ctx, slices.Clone(modules))
 }
 
-// waitLeader waits until all replicas answer and one of them leads.
+// waitLeader waits until all replicas respond and one of them is the leader.
 func (r *run) waitLeader(ctx context.Context) error {
 	ctx, cancel := context.WithTimeoutCause(ctx, readyWithin, fmt.Errorf("no leader within %v", readyWithin))
 	defer cancel()
@@ -98,7 +98,7 @@ const (
 	lookWithin = 2 * time.Second
 )
 
-// watchStart cancels the start as soon as a replica has failed for good, with the reasons of all that have.
+// watchStart cancels the start as soon as a replica has failed permanently, with the errors of all failed replicas.
 func (r *run) watchStart(ctx context.Context, cancel context.CancelCauseFunc) {
 	tick := time.NewTicker(lookEvery)
 	defer tick.Stop()

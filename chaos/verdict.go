@@ -36,7 +36,7 @@ func (j Judgement) Check() check.Judgement {
 	return check.Undecided
 }
 
-// Evidence is what a run is judged by.
+// Evidence holds the observations from which Judge derives a run's verdict.
 type Evidence struct {
 	// Views and Processes are in the order of the cluster, as they were at the end.
 	Views     []ReplicaView
@@ -58,7 +58,7 @@ type Evidence struct {
 	early string // why the run ended before it had done what was asked
 }
 
-// Verdict is what a run ends with.
+// Verdict is the result of a run.
 type Verdict struct {
 	Judgement Judgement `json:"judgement"`
 	// Sentence states the judgement and its reasons.
@@ -97,7 +97,8 @@ type ReplicaVerdict struct {
 	Installs          uint64 `json:"installs"`
 }
 
-// Judge joins what the observer and the checkers found, by the rule of check.Grounds. It is a pure function of the evidence.
+// Judge combines the findings of the observer and the checkers, using check.Grounds. It is a pure function of the
+// evidence.
 func Judge(e Evidence) Verdict {
 	v := Verdict{Rounds: e.Counts, Disagreement: e.Disagreement, Traffic: e.Traffic, Audits: e.Audits}
 	for i := range e.Views {
@@ -242,7 +243,7 @@ func doubts(v Verdict, e Evidence) []string {
 	return d
 }
 
-// agreement is the sentence of a run that agreed.
+// agreement returns the verdict sentence for a run in which the replicas agreed.
 func agreement(v Verdict, underWay uint64) string {
 	var b strings.Builder
 	everybody := v.Rounds.Witnessed[len(v.Replicas)]

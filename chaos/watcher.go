@@ -20,7 +20,7 @@ type watcher struct {
 	counted  time.Time
 }
 
-// watch asks the replica until ctx ends.
+// watch polls the replica until ctx ends.
 func (w *watcher) watch(ctx context.Context) {
 	tick := time.NewTicker(w.cfg.Every)
 	defer tick.Stop()
@@ -43,7 +43,7 @@ func (w *watcher) watch(ctx context.Context) {
 	}
 }
 
-// ask asks for the state once, and for all roots that are new.
+// ask fetches the replica's status and any new roots.
 func (w *watcher) ask(ctx context.Context) error {
 	asked := time.Now()
 	report, err := w.report(ctx)
@@ -121,7 +121,7 @@ func (w *watcher) roots(ctx context.Context) ([]fsm.Attestation, error) {
 	return w.cfg.Replicas[w.replica].Roots(ctx, w.next, rootsAtOnce)
 }
 
-// count asks for the counters and adds what is new.
+// count fetches the replica's counters and accumulates their increase.
 func (w *watcher) count(ctx context.Context) error {
 	ctx, cancel := context.WithTimeout(ctx, w.cfg.Timeout)
 	defer cancel()
@@ -144,7 +144,7 @@ func (w *watcher) count(ctx context.Context) error {
 
 var errRoots = errors.New("the replica's list of roots is not in order")
 
-// take hands the roots to the agreement.
+// take passes the roots to the Agreement.
 func (w *watcher) take(roots []fsm.Attestation) error {
 	w.mu.Lock()
 	defer w.mu.Unlock()

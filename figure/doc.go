@@ -1,3 +1,3 @@
-// Package figure formats the results of `cluster bench`. Each figure has a description, a target and a result, and
-// reports whether the target is met.
+// Package figure formats benchmark results for `cluster bench`. A [Figure] is one measurement: its description, its
+// target, its result, and whether the target is met.
 package figure

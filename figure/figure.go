@@ -6,7 +6,7 @@ import (
 	"text/tabwriter"
 )
 
-// Figure is one of them; without a goal it is there to decide by.
+// Figure is one benchmark result. A Figure without a goal is only informational.
 type Figure struct {
 	Work     string `json:"work"`
 	Goal     string `json:"goal,omitempty"`
@@ -18,7 +18,7 @@ type Figure struct {
 	Failed string `json:"failed,omitempty"`
 }
 
-// WriteTable writes figures for people, a line each.
+// WriteTable writes figures as a text table, one per line.
 func WriteTable(w io.Writer, figures []Figure) error {
 	t := tabwriter.NewWriter(w, 0, 0, 2, ' ', 0)
 	fmt.Fprintln(t, "work\tgoal\tmeasured\t")

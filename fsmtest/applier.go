@@ -2,9 +2,9 @@ package fsmtest
 
 import "time"
 
-// applier applies entries on a goroutine of its own while a snapshot is written: some before the first write, and one
-// at each write. With the race detector it does not synchronise with the writer, so that the detector sees what Apply
-// and Persist share.
+// applier applies entries on a separate goroutine while a snapshot is written: some before the first write, and one at
+// each write. Under the race detector it does not synchronise with the writer, so that the detector can find races
+// between Apply and Persist.
 type applier struct {
 	replica *replica
 	script  script

@@ -10,7 +10,7 @@ import (
 	"testing"
 )
 
-// A child process must start as this one did, because it repeats the test's set-up.
+// A child process must get the same arguments as this one, because it repeats the test's set-up.
 var (
 	firstArguments   = slices.Clone(os.Args[1:])
 	firstEnvironment = os.Environ()
@@ -56,7 +56,7 @@ func (rn *runner) childArguments(seed uint64) []string {
 	return append(args, ownArguments()...)
 }
 
-// bareWord needs no quotes in a shell.
+// bareWord matches a word that needs no quotes in a shell.
 var bareWord = regexp.MustCompile(`^[\w=./,:-]+$`)
 
 // command returns the command line that repeats a seed.

@@ -13,7 +13,7 @@ import (
 	"github.com/hashicorp/raft"
 )
 
-// asked checks the responses that clients received.
+// asked is the check of the responses that clients received.
 var asked = &check{
 	name:     "clients",
 	headline: "in a simulated cluster, clients get answers that no order of their operations explains",

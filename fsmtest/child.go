@@ -17,7 +17,7 @@ func ownJob() (e childJob, ok bool) {
 	return e, err == nil
 }
 
-// stallTime is how long a cluster may stand still.
+// stallTime is how long a cluster may make no progress.
 const stallTime = 5 * time.Second
 
 const endedByUser = "New or the machine ended the test"
@@ -85,7 +85,7 @@ func (v verdict) write(file string) {
 // lastWords keeps the end of a child's output.
 type lastWords struct{ text []byte }
 
-// lastWordsSize has room for the stacks of all goroutines behind a fatal error.
+// lastWordsSize is large enough for the goroutine stacks that follow a fatal error.
 const lastWordsSize = 1 << 20
 
 func (w *lastWords) Write(p []byte) (int, error) {

@@ -19,8 +19,8 @@ import (
 	"github.com/lockstep-raft/lockstep/fsmtest/internal/plan"
 )
 
-// cluster is a few replicas of one machine: real rafts behind their guards, on a simulated network and simulated disks.
-// Everything is in one bubble of testing/synctest.
+// cluster runs a few replicas of the state machine under test: real raft instances with their guards, on a simulated
+// network and simulated disks. It runs in one testing/synctest bubble.
 type cluster struct {
 	g       *runner
 	net     *ground.Network
@@ -206,7 +206,7 @@ func (c *cluster) propose(data []byte) {
 	}
 }
 
-// script is the log that the cluster has agreed on.
+// script returns the log that the cluster has committed.
 func (c *cluster) script() script {
 	c.mu.Lock()
 	defer c.mu.Unlock()

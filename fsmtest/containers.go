@@ -80,8 +80,8 @@ func (w *walker) visit(each reflect.Value, stopAt bool) *image {
 	return join(list, elements)
 }
 
-// memdb takes the image of a go-memdb database: a radix tree for each index of each table. One reading transaction sees
-// all of it.
+// memdb captures the contents of a go-memdb database, which has a radix tree for each index of each table. It uses a
+// single read transaction.
 func (w *walker) memdb(db reflect.Value) *image {
 	txn := db.MethodByName("Txn").Call([]reflect.Value{reflect.ValueOf(false)})[0]
 	return w.walk(open(txn.Elem().FieldByName("rootTxn")))

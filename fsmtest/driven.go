@@ -41,7 +41,7 @@ func (l *life) given() raft.FSM {
 	return driven{l}
 }
 
-// use calls the machine. A panic ends the run, and not the process.
+// use calls the machine. A panic fails the run instead of crashing the process.
 func (l *life) use(method string, e *raft.Log, call func() error) (err error) {
 	if l.m.c.hasFailed() {
 		return errDone

@@ -25,7 +25,7 @@ func (e entry) log() *raft.Log {
 	return l
 }
 
-// script is the input of a machine: log entries, and the position of a snapshot among them.
+// script is the input to a state machine: log entries, and the position at which a snapshot is taken.
 type script struct {
 	entries []entry
 	cut     int // so many entries are applied before the snapshot is taken
@@ -33,7 +33,7 @@ type script struct {
 	other   []entry
 }
 
-// epoch is when the first entry of every script was appended.
+// epoch is the append time of every script's first entry.
 var epoch = time.Date(2024, 2, 29, 23, 59, 0, 0, time.UTC)
 
 // number assigns plausible indexes and terms to generated commands. It leaves gaps for the no-op entries of new leaders

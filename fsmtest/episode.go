@@ -8,7 +8,7 @@ import (
 	"github.com/lockstep-raft/lockstep/fsmtest/internal/plan"
 )
 
-// usual adds one of the episodes that expose the most bugs.
+// usual adds one of the fault episodes that expose the most bugs.
 func (a *author) usual(n int) {
 	switch a.r.IntN(12) {
 	case 0, 1, 2, 3, 4:

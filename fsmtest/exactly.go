@@ -96,5 +96,5 @@ func runExactly(child *exec.Cmd, e childJob, dir string) error {
 	return nil
 }
 
-// inherited is the name under which every exact process finds its temporary folder.
+// inherited is the fixed path at which every deterministic child process finds its temporary folder.
 const inherited = "/proc/self/fd/3"

@@ -117,7 +117,7 @@ func (m *member) disturb(f *plan.Fault) ending {
 	panic("fsmtest: no fault of a member: " + f.String())
 }
 
-// hold keeps a member from being started until a fault ends.
+// hold keeps a member down until a fault ends.
 func (m *member) hold(end ending) ending {
 	m.held++
 	return func() uint64 {
@@ -179,7 +179,7 @@ func (l *life) leap() {
 	}
 }
 
-// install is a snapshot that a member was sent.
+// install is a snapshot that was sent to a member.
 type install struct {
 	request *raft.InstallSnapshotRequest
 	body    *ground.Body

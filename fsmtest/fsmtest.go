@@ -138,7 +138,8 @@ func (rn *runner) testClusters(e childJob) {
 	}
 }
 
-// lists examines the list of each seed until one fails. It skips lists that would end after until, unless that is zero.
+// lists checks the command list of each seed until one fails. It skips lists that would finish after until, unless that
+// is zero.
 func (rn *runner) lists(first, last uint64, until time.Time) (examined int) {
 	rn.t.Helper()
 	left := rn.labelling(func() {

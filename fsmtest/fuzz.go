@@ -16,8 +16,8 @@ const inputTime = 3 * time.Second
 // firstInputs is the size of the inputs that the fuzzer begins with, in bytes.
 const firstInputs = 256
 
-// freshCommands follow those that an input spells out. They differ for each input: a mutation alone changes only one or
-// two commands.
+// freshCommands is the number of random commands appended to those that a fuzz input encodes. They differ for each
+// input, since a mutation alone changes only one or two commands.
 const freshCommands = 16
 
 // Fuzz is like Run, but Go's coverage-guided fuzzer generates the commands. It runs no clusters.
@@ -53,7 +53,7 @@ type fuzzer struct {
 	longest int             // list that was examined in time
 }
 
-// try examines the list of an input.
+// try checks the command list that a fuzz input encodes.
 func (z *fuzzer) try(t *testing.T, data []byte) {
 	began, g := time.Now(), newRunner(t, z.o)
 	g.noted = z.noted
@@ -78,7 +78,7 @@ func (z *fuzzer) try(t *testing.T, data []byte) {
 	}
 }
 
-// after returns the end of a piece of work that may take d.
+// after returns the deadline for work that may take d.
 func (rn *runner) after(d time.Duration) time.Time {
 	if end := rn.now().Add(d); rn.deadline.IsZero() || end.Before(rn.deadline) {
 		return end

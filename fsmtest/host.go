@@ -48,7 +48,7 @@ func (h *host) TempDir() string {
 	return dir
 }
 
-// close runs the clean-ups, the last one first.
+// close runs the cleanup functions in reverse order.
 func (h *host) close() {
 	h.cancel()
 	for {

@@ -14,13 +14,13 @@ type identity struct {
 	Number  int    // among the calls that are alike in both, from 1
 }
 
-// runs counts the calls of Run by their identity without a number.
+// runs counts the calls of Run for each identity, ignoring the identity's number.
 var runs = struct {
 	sync.Mutex
 	of map[identity]int
 }{of: map[identity]int{}}
 
-// identify counts this call of Run.
+// identify returns the identity of this call of Run.
 func (rn *runner) identify() identity {
 	maker := reflect.ValueOf(rn.New)
 	if rn.Open != nil {

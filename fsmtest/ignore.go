@@ -8,7 +8,7 @@ import (
 	"strings"
 )
 
-// answerRoot begins the paths into Apply's result.
+// answerRoot is the first element of the paths into Apply's result.
 const answerRoot = "answer"
 
 // segments splits a path into its fields and keys: stats, ["a.b"], [3]. Fields lose their dot.
@@ -46,7 +46,7 @@ func keyEnd(path string) int {
 	return len(path)
 }
 
-// agree reports whether a path and a pattern are equal as far as both go. [*] in the pattern stands for any key.
+// agree reports whether a path and a pattern match up to the length of the shorter. [*] in the pattern matches any key.
 func agree(path, pattern []string) bool {
 	for i := range min(len(path), len(pattern)) {
 		if path[i] != pattern[i] && (pattern[i] != "[*]" || path[i][0] != '[') {
@@ -112,7 +112,7 @@ func (p part) key(i int) string {
 	return p.name
 }
 
-// has reports whether an image has a place that a pattern names.
+// has reports whether a pattern matches any path in an image.
 func (m *image) has(pattern []string) bool {
 	if m == nil || len(pattern) == 0 {
 		return m != nil
@@ -147,7 +147,7 @@ func (rn *runner) narrowest(root string, d difference, s script) string {
 	return strings.TrimPrefix(text, ".")
 }
 
-// matchPatterns notes which patterns of Options.Ignore name a place in an outcome.
+// matchPatterns records which patterns of Options.Ignore match a path in an outcome.
 func (rn *runner) matchPatterns(out *outcome) {
 	for _, text := range rn.Ignore {
 		if rn.seen.matched[text] {

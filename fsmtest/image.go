@@ -130,7 +130,7 @@ func count(n int, one, many string) string {
 	return strconv.Itoa(n) + " " + many
 }
 
-// difference is a place where two images are not alike.
+// difference is a path at which two images differ.
 type difference struct {
 	path          string // fields and keys, from the machine on
 	kind          string // the path with * for every key and index
@@ -161,7 +161,7 @@ func typed(m *image, text string) string {
 
 const maxDifferences = 200
 
-// differences lists where a and b are not alike, at the deepest places that show it.
+// differences lists the deepest paths at which a and b differ.
 func differences(a, b *image) []difference {
 	var out []difference
 	compare(&out, difference{before: a, after: b})

@@ -7,7 +7,7 @@ import (
 	"time"
 )
 
-// finding is the subject of a report.
+// finding is a detected violation, with the data needed to report it.
 type finding struct {
 	check       *check
 	where       where
@@ -127,7 +127,7 @@ func (rn *runner) contents(saved []byte) *image {
 	return r.look()
 }
 
-// below reports whether a path leads to a named place or to something in it.
+// below reports whether a path equals a given path or lies below it.
 func below(path, place string) bool {
 	after, ok := strings.CutPrefix(strings.TrimPrefix(path, "."), strings.TrimPrefix(place, "."))
 	return ok && (after == "" || after[0] == '.' || after[0] == '[')
@@ -154,5 +154,5 @@ func (rn *runner) listen(w *check, s script) noise {
 	return known
 }
 
-// age is how much older a machine must be for its own goroutines to have done something.
+// age is how long a machine must have existed for its background goroutines to have run.
 const age = 5 * time.Millisecond

@@ -56,7 +56,7 @@ func leftOver(id string, machines int) []string {
 	return out
 }
 
-// standing returns the function and file at which a goroutine's own code is stopped.
+// standing returns the function and file in which a goroutine is blocked, ignoring runtime frames.
 func standing(stack string) string {
 	place := ""
 	for _, line := range strings.Split(stack, "\n") {

@@ -6,8 +6,8 @@ import (
 	"time"
 )
 
-// locks are the mutexes that a walk has taken. A machine may have goroutines that write while no command is applied;
-// the walk must hold their locks to read safely.
+// locks holds the mutexes that a memory walk has locked. A machine may have background goroutines that write between
+// commands, so the walk must hold their locks to read safely.
 type locks struct {
 	ignore bool
 	held   map[any]bool

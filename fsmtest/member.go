@@ -106,10 +106,10 @@ func (m *member) begin() error {
 	return err
 }
 
-// electionTime is how long a leader may be silent.
+// electionTime is the election timeout.
 const electionTime = 2 * time.Second
 
-// batchSizes are the members' limits of entries in one message, and in one ApplyBatch.
+// batchSizes lists each member's limit on the entries per AppendEntries request and per ApplyBatch call.
 var batchSizes = []int{64, 16, 4}
 
 func (m *member) config() *raft.Config {

@@ -36,8 +36,8 @@ func (rn *runner) byCause(f *finding) *finding {
 	return f
 }
 
-// orNondeterminism returns the finding, unless untreated machines differ in the same places. Then it returns their
-// difference.
+// orNondeterminism returns the finding, unless identically treated machines differ at the same paths. In that case it
+// returns their difference.
 func (rn *runner) orNondeterminism(f *finding) *finding {
 	var chance *finding
 	known, first := maps.Clone(rn.heard[f.check]), rn.play(f.script, variant{})
@@ -62,8 +62,8 @@ func (rn *runner) orNondeterminism(f *finding) *finding {
 	return chance
 }
 
-// changesLater returns a finding if the snapshots of one machine are seen to change after a command. It tries the
-// beginnings of a script, too.
+// changesLater returns a finding if a machine's snapshot changes when a later command is applied. It also tries
+// prefixes of the script.
 func (rn *runner) changesLater(s script) *finding {
 	idle := rn.listen(repeating, s)
 	for n, until := 1, rn.after(baselineTime); n <= latePlays && time.Now().Before(until); n++ {
@@ -88,7 +88,7 @@ func (rn *runner) changesLater(s script) *finding {
 	return nil
 }
 
-// repeat examines the list of -fsmtest.seed until it fails, since no seed decides the order of a map.
+// repeat reruns the command list of -fsmtest.seed until it fails, since the seed does not determine map order.
 func (rn *runner) repeat(seed uint64, until time.Time) {
 	rn.t.Helper()
 	if until.IsZero() {

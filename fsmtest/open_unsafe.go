@@ -5,8 +5,8 @@ import (
 	"unsafe"
 )
 
-// open returns an addressable value without the mark that reflect puts on unexported fields, so that its contents can
-// be read and the methods of its type called.
+// open returns an addressable value without reflect's read-only flag for unexported fields, so that it can be read and
+// its methods called.
 func open(v reflect.Value) reflect.Value {
 	return reflect.NewAt(v.Type(), unsafe.Pointer(v.UnsafeAddr())).Elem()
 }

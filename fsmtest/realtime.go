@@ -17,7 +17,7 @@ func keepRealTime(look func(now time.Duration)) {
 	}
 }
 
-// now is the time that limits a piece of work. Virtual pauses between commands do not count.
+// now returns the real time for deadlines. Virtual pauses between commands do not advance it.
 func (rn *runner) now() time.Time {
 	if rn.pausing {
 		return time.Unix(0, realTime.Load())

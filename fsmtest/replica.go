@@ -19,7 +19,7 @@ type replica struct {
 	outcome *outcome
 }
 
-// outcome is all that is compared of a machine.
+// outcome holds the observable results of a machine, for comparison.
 type outcome struct {
 	answers []*image // by entry; nil where the machine was sent nothing
 	cut     *image   // its memory where the script has a snapshot
@@ -28,7 +28,7 @@ type outcome struct {
 	trouble *trouble // what ended it early
 }
 
-// trouble is an error or a panic where the contract permits none.
+// trouble is an error or a panic that the raft.FSM contract does not allow.
 type trouble struct {
 	during string // the method
 	entry  int    // -1: not while an entry was applied
@@ -36,7 +36,7 @@ type trouble struct {
 	stack  string
 }
 
-// same reports whether two troubles differ in their entry at most.
+// same reports whether two failures are equal, ignoring the entry at which they occurred.
 func (t *trouble) same(other *trouble) bool {
 	return t.during == other.during && t.text == other.text && t.stack == other.stack
 }
@@ -45,7 +45,7 @@ func (rn *runner) replica(t *host, how variant, entries int) *replica {
 	return &replica{g: rn, how: how, fsm: rn.machine(t), outcome: &outcome{answers: make([]*image, entries)}}
 }
 
-// guarded calls a method of the machine, unless it has failed already, and turns a panic into trouble.
+// guarded calls a method of the machine, unless the machine has already failed, and records a panic as a failure.
 func (r *replica) guarded(method string, at int, call func() error) {
 	if r.outcome.trouble != nil {
 		return
@@ -82,7 +82,7 @@ func callers(stack []byte) string {
 	return strings.Join(out, ", ")
 }
 
-// feed applies entries from to to.
+// feed applies the entries in the range [from, to).
 func (r *replica) feed(entries []entry, from, to int) {
 	for from < to {
 		size := 1
@@ -94,7 +94,7 @@ func (r *replica) feed(entries []entry, from, to int) {
 	}
 }
 
-// batch hands over entries that were committed together. See runFSM in hashicorp/raft's fsm.go.
+// batch delivers entries that were committed together, like runFSM in hashicorp/raft's fsm.go.
 func (r *replica) batch(entries []entry, at int) {
 	logs := make([]*raft.Log, len(entries))
 	for i, e := range entries {
@@ -168,7 +168,7 @@ func (r *replica) look() *image {
 	return imageOf(r.fsm, r.g.home)
 }
 
-// refusesSnapshot reports whether Snapshot returns an error. A panic is no refusal: the scripts report it.
+// refusesSnapshot reports whether Snapshot returns an error. A panic does not count; the scripts report it.
 func refusesSnapshot(machine raft.FSM) bool {
 	defer func() { _ = recover() }()
 	taken, err := machine.Snapshot()
@@ -207,7 +207,7 @@ func (r *replica) snapshot(use func(raft.FSMSnapshot) error) {
 	}
 }
 
-// restore hands over a snapshot, and closes it as soon as Restore returns.
+// restore calls Restore with a snapshot, and closes the snapshot as soon as Restore returns.
 func (r *replica) restore(saved []byte) {
 	from := &source{left: saved, most: len(saved)}
 	if r.how.smallReads {

@@ -208,7 +208,7 @@ func (w *check) step() string {
 	return "(snapshot, restore)"
 }
 
-// line returns the number under which a report lists the entry that was answered differently.
+// line returns the line number, in the report, of the entry whose responses differ.
 func (f *finding) line() int {
 	if f.check.snapshots && f.entry >= f.script.cut {
 		return f.entry + 2
@@ -233,7 +233,7 @@ func (rn *runner) describe(e entry) string {
 	return text
 }
 
-// readable reports whether data can stand in one line as it is.
+// readable reports whether data can be printed on one line without escaping.
 func readable(data []byte) bool {
 	return utf8.Valid(data) && !bytes.ContainsFunc(data, func(r rune) bool { return !unicode.IsPrint(r) })
 }

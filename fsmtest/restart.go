@@ -2,7 +2,7 @@ package fsmtest
 
 import "github.com/hashicorp/raft"
 
-// folder is the disk of a machine that Options.Open has made.
+// folder is the data directory of a machine created by Options.Open.
 type folder struct {
 	dir string
 	// host holds the clean-ups of the machine that has the folder open.

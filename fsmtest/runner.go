@@ -12,7 +12,7 @@ import (
 	"github.com/hashicorp/raft"
 )
 
-// runner is one call of Run.
+// runner holds the state of one call to Run.
 type runner struct {
 	Options
 	t        testing.TB
@@ -184,7 +184,7 @@ func (rn *runner) machine(t *host) raft.FSM {
 	return t.folder.open(rn)
 }
 
-// troubled shrinks a script that already fails when entries come one by one.
+// troubled shrinks a script that fails even when its entries are applied one by one.
 func (rn *runner) troubled(s script, out *outcome) *finding {
 	if out.trouble.entry >= 0 {
 		s = s.without(out.trouble.entry+1, len(s.entries))
@@ -197,7 +197,7 @@ func (rn *runner) find(w *check, s script) *finding {
 	return rn.confirm(w, s, rn.try(w, s, rn.heard[w]))
 }
 
-// confirm returns the finding shrunk to its fewest commands, if it is real.
+// confirm checks that a finding is reproducible, and returns it shrunk to the fewest commands.
 func (rn *runner) confirm(w *check, s script, f *finding) *finding {
 	if f = rn.recurring(w, s, f); f == nil {
 		return nil

@@ -89,8 +89,8 @@ func (rn *runner) shortener(m manner, shown func(*finding)) shortener {
 	return shortener{rn, scenarioTries, func() bool { return realTime.Load() < until }, shown}
 }
 
-// shorten tries to leave out halves, quarters and so on, until a whole pass gains nothing. It reports each shorter
-// scenario that fails.
+// shorten tries to remove halves, quarters and so on of the steps, until a whole pass removes nothing. It reports each
+// shorter scenario that fails.
 func (h shortener) shorten(s scenario, f *finding) {
 	for before := 0; before != len(s.steps); {
 		before = len(s.steps)

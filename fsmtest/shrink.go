@@ -41,7 +41,7 @@ func (rn *runner) shrink(f *finding, known noise, until time.Time) *finding {
 	return f
 }
 
-// shows reports whether a finding has a difference at this kind of place, above it or below it.
+// shows reports whether a finding has a difference at, above or below paths of this pattern.
 func (f *finding) shows(d difference) bool {
 	return slices.ContainsFunc(f.differences, func(own difference) bool { return own.kind == "" || below(d.kind, own.kind) || below(own.kind, d.kind) })
 }

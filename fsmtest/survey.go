@@ -15,7 +15,7 @@ type survey struct {
 	database bool
 }
 
-// surveyOf walks through a machine.
+// surveyOf walks a machine's memory and returns the survey.
 func surveyOf(machine any, home string) (s survey) {
 	attempts(func(ignoreLocks bool) {
 		s = survey{}
@@ -71,7 +71,7 @@ func (s *survey) skip(t reflect.Type, seen map[reflect.Type]bool) {
 	}
 }
 
-// summary says how much the lists of commands have tested, and what they have left out.
+// summary describes what the command lists have tested and what they have not.
 func (rn *runner) summary(lists, wanted int, seconds float64) string {
 	text := fmt.Sprintf("tested %s of commands in %.2f s: %s, snapshots of up to %s", count(lists, "list", "lists"),
 		seconds,

@@ -30,7 +30,7 @@ func suspect(d difference) string {
 	return ""
 }
 
-// isNow recognises a time of today, as a text or as a number since 1970.
+// isNow reports whether a value looks like today's time, as text or as a Unix timestamp.
 func isNow(text string) bool {
 	now := time.Now()
 	if at, err := time.Parse(time.RFC3339Nano, strings.Trim(text, `"`)); err == nil {

@@ -7,9 +7,9 @@ import (
 	"time"
 )
 
-// The walk through memory does not see files, most storage engines, closures or other processes. What they hold shows
-// only in snapshots. So if memory shows no difference, snapshots are compared too. Their encoding may vary, as with
-// the order of a map, so a difference counts only if it is larger than any between machines that were treated alike.
+// The memory walk cannot see files, most storage engines, closures or other processes. Their state shows only in
+// snapshots, so snapshots are compared if memory shows no difference. A snapshot's encoding may vary, for example with
+// map order. A difference therefore counts only if it exceeds all differences between identically treated machines.
 const (
 	unseenEntries = 200 // of a script
 	unseenSamples = 64  // of each side; a map of two keys has its rarer order one time in eight
@@ -27,8 +27,8 @@ func histogramOf(data []byte) (h histogram) {
 	return h
 }
 
-// distance returns how far two snapshots are apart: by their bytes, and by their lengths alone. A time in each snapshot
-// blurs the first, but hardly the second.
+// distance returns how much two snapshots differ, by their byte counts and by their lengths. A timestamp in each
+// snapshot affects the first measure, but hardly the second.
 func (h *histogram) distance(other *histogram) (d [2]int) {
 	for i := range h {
 		d[0] += max(h[i]-other[i], other[i]-h[i])
@@ -107,7 +107,7 @@ func (rn *runner) unseenReason() string {
 	return text + ".\nIf the two snapshots hold the same state, let Options.State return that state."
 }
 
-// seen is what the lists of commands have covered.
+// seen records the coverage of the command lists so far.
 type seen struct {
 	commands, largestSnapshot int
 	// Commands have changed memory that is compared, memory that is ignored, and snapshots.

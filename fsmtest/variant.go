@@ -18,7 +18,7 @@ type variant struct {
 	atCut      func(*replica, *host, script) *replica
 }
 
-// play feeds a new machine the script.
+// play applies the script to a new machine.
 func (rn *runner) play(s script, how variant) *outcome {
 	t := newHost(rn.t)
 	defer t.close()

@@ -7,7 +7,7 @@ import (
 	"slices"
 )
 
-// clustered compares replicas of a cluster with a machine that is given the same log, entry by entry.
+// clustered is the check that compares a cluster's replicas with a machine that applies the same log entry by entry.
 var clustered = &check{
 	name:     "cluster",
 	base:     variant{},
@@ -19,7 +19,7 @@ var clustered = &check{
 	pastime:  true,
 }
 
-// shelved compares the snapshots that a cluster has kept.
+// shelved is the check that compares the snapshots that a cluster has kept.
 var shelved = &check{
 	name:     "shelf",
 	headline: "in a simulated cluster, a snapshot holds another state than the machine had when it was taken",
@@ -80,8 +80,8 @@ func (rn *runner) review(c *cluster, s script) *finding {
 	return rn.reviewCalls(c, s)
 }
 
-// reviewSnapshots compares the snapshots that members have kept with those of a machine that had applied as much and
-// wrote them at once.
+// reviewSnapshots compares each snapshot that a member has kept with that of a reference machine, which applied the
+// same entries and wrote its snapshot immediately.
 func (rn *runner) reviewSnapshots(c *cluster, s script) *finding {
 	var kept []*saved
 	for _, m := range c.members {

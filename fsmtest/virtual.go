@@ -34,8 +34,8 @@ type childJob struct {
 	hurried bool // the test has its default limits in time; an exact process must not know that
 }
 
-// manner selects how a child process runs. It is encoded as one digit of the job, so both deterministic manners behave
-// identically until a finding.
+// manner selects how a child process runs. It is encoded as a single digit, so that the two deterministic modes
+// allocate identically until there is a finding.
 type manner uint8
 
 const (

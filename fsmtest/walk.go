@@ -22,7 +22,7 @@ type walker struct {
 	survey *survey
 }
 
-// place is an object in memory: a struct and its first field have one address, and two types.
+// place identifies an object in memory by address and type, since a struct and its first field share an address.
 type place struct {
 	typ     reflect.Type
 	address uintptr
@@ -34,7 +34,7 @@ const maxParts = 3_000_000
 // tooLarge stops the walk of a machine that is larger than a test can compare.
 type tooLarge struct{}
 
-// refuseTooLarge is deferred. It ends the test with advice in place of that panic.
+// refuseTooLarge recovers the panic tooLarge, and fails the test with advice. It must be deferred.
 func refuseTooLarge(t testing.TB) {
 	t.Helper()
 	switch p := recover(); p.(type) {
@@ -68,7 +68,7 @@ func isNil(value any) bool {
 	return v.Kind() == reflect.Pointer && v.IsNil()
 }
 
-// walk takes the image of an addressable value that open has opened.
+// walk returns the image of a value that the function open returned.
 func (w *walker) walk(v reflect.Value) *image {
 	if w.parts++; w.parts > maxParts {
 		panic(tooLarge{})
@@ -136,7 +136,7 @@ func (w *walker) held(v reflect.Value) *image {
 	return held(in, v.Type())
 }
 
-// inside takes the image of a value that has no address of its own: one in a map or an interface.
+// inside returns the image of a value that is not addressable, such as a map element or the contents of an interface.
 func (w *walker) inside(v reflect.Value) *image {
 	if !v.CanAddr() {
 		there := reflect.New(v.Type()).Elem()
@@ -146,7 +146,8 @@ func (w *walker) inside(v reflect.Value) *image {
 	return w.walk(v)
 }
 
-// pointed takes the image of a pointer's target, once. A cycle ends at the pointer that closes it.
+// pointed returns the image of a pointer's target, visiting each target once. A pointer that closes a cycle is not
+// followed.
 func (w *walker) pointed(v reflect.Value) *image {
 	if v.IsNil() {
 		return newLeaf(leaf, "nil", true)
@@ -212,7 +213,7 @@ func (w *walker) entries(v reflect.Value) *image {
 	return w.table(parts)
 }
 
-// entryOf is an entry of a table before its value is looked at.
+// entryOf is a map entry whose value has not been walked yet.
 type entryOf struct {
 	name  string
 	value reflect.Value
@@ -230,7 +231,7 @@ func (w *walker) table(entries []entryOf) *image {
 	return join(table, parts)
 }
 
-// key names an entry of a table.
+// key returns the name of a map entry in a path.
 func (w *walker) key(v reflect.Value) string {
 	switch v.Kind() {
 	case reflect.String:

@@ -39,7 +39,7 @@ func (l *life) takes(taken raft.FSMSnapshot) raft.FSMSnapshot {
 	return l.taken
 }
 
-// begin reports whether the caller is the first to write the snapshot or to give it up.
+// begin reports whether the caller is the first to write or abandon the snapshot.
 func (s *drivenSnapshot) begin() (first bool) {
 	s.once.Do(func() {
 		first = true
@@ -66,7 +66,7 @@ func (l *life) awaitWriting() (unwritten *drivenSnapshot) {
 	return taken
 }
 
-// giveWay gives up an unwritten snapshot if the machine waits for it. Raft would wait for ever: takeSnapshot asks the
+// giveWay abandons an unwritten snapshot if the machine is blocked on it. Raft would deadlock: takeSnapshot asks the
 // main loop for the configuration before Persist, while installSnapshot keeps that loop waiting for the machine.
 func (s *drivenSnapshot) giveWay() {
 	if s.l.isBlocked() && s.begin() {
@@ -141,7 +141,7 @@ func (l *life) dawdle(d time.Duration) {
 	}
 }
 
-// isBlocked reports whether the machine is in a call that does not return while others run.
+// isBlocked reports whether the machine is in a call that stays blocked while other goroutines run.
 func (l *life) isBlocked() bool {
 	for turn := 0; l.isBusy(); turn++ {
 		if turn == idleTurns {

@@ -9,11 +9,12 @@ import (
 	"time"
 )
 
-// adaptive makes the cost of a message follow the pages that it dirties.
+// adaptive implements TrackerAdaptive, whose cost per message is proportional to the dirty pages.
 //
-// While a memory is cold nothing is protected and written pages are told by copy-on-write, as copying does. When that
-// has cost as much as arming the memory would, it is armed: the kernel then marks written pages, each at the price of
-// one page fault of the writing thread. After a message the faults say where to look:
+// A memory starts cold: nothing is write-protected, and written pages are found by copy-on-write, as with TrackerCow.
+// Once that has cost as much as write-protecting the memory would, the memory is armed (write-protected). The kernel
+// then marks each written page, at the cost of one page fault on the writing thread. After a message, the faults decide
+// which pages to scan:
 //
 //	no fault since Begin                  nothing but open pages can have been written
 //	the sampler has every fault's address those pages
@@ -21,16 +22,16 @@ import (
 //	of this kind
 //	else                                  everything
 //
-// A cold memory that the guest fills in order is brought in ahead of it; see ahead.
+// A cold memory that the guest fills sequentially is prefaulted; see prefaulter.
 //
-// Every page that is not armed is open: hot pages one by one, dense chunks of 2 MiB whole. Open pages take no fault and
-// are compared after every message, which costs a tenth of a fault.
+// Pages that are not armed are called open: single hot pages, and whole dense chunks of 2 MiB. Open pages take no fault
+// and are compared after every message, which costs a tenth of a fault.
 //
-// The proof by counting rests on this: the guest runs on the thread that called Begin; every page that is not open is
-// armed; the first write to an armed page is one fault of the thread, and no fault opens two pages. It is audited by a
-// full walk after the first messages and ever more rarely later.
+// Counting faults is correct because the guest runs on the thread that called Begin; every page that is not open is
+// armed; the first write to an armed page is one fault of the thread, and no fault opens two pages. A full scan checks
+// this after the first messages, and at growing intervals later.
 //
-// Between messages, pages that were never written are made the memory's own and armed; see copyIn.
+// Between messages, pages that were never written are made private and armed; see copyIn.
 //
 // The faults' addresses also say in which line a page was written first; comparisons look there first.
 type adaptive struct {
@@ -216,7 +217,7 @@ func (t *adaptive) Collect(runs []PageRun) ([]PageRun, error) {
 	return t.join(runs, found), nil
 }
 
-// errUnaccounted breaks a memory whose guest ran on another thread than the one that called Begin.
+// errUnaccounted reports that the guest ran on a different thread than the one that called Begin. It breaks the memory.
 var errUnaccounted = errors.New("a page was written that the faults of the thread do not account for: " +
 	"the guest must run on the goroutine that calls Begin")
 

@@ -80,7 +80,7 @@ func (t *adaptive) learn(changed []PageIndex) {
 	t.remember(t.pages)
 }
 
-// heat arms a memory that was cold.
+// heat write-protects a cold memory.
 func (t *adaptive) heat() error {
 	if err := t.populate(); err != nil {
 		return err

@@ -73,7 +73,7 @@ func (t *adaptive) settle(found []uint32) error {
 // rearmGap is the number of clean pages that a scan may cross to save a system call.
 const rearmGap = 128
 
-// opensBetween reports whether a walk over [from, to), a short range, would arm an open page.
+// opensBetween reports whether scanning the short range [from, to) would write-protect a page that must stay open.
 func (t *adaptive) opensBetween(from, to uint32) bool {
 	if len(t.hot) > 0 {
 		for p := from; p < to; p++ {

@@ -74,8 +74,8 @@ func (t *adaptive) rearmAll(runs []PageRun) error {
 	return nil
 }
 
-// searchIdle replaces hotIdle in a search. It alternates between methods and queries, and returns to the same states,
-// so it writes the same few pages again after longer pauses.
+// searchIdle replaces hotIdle during a fuzzing search. A search alternates between updates and queries and revisits
+// states, so it rewrites the same few pages after longer pauses.
 const searchIdle = 48
 
 // coolHot re-arms hot pages that have not changed recently, or all hot pages if most have not.

@@ -86,7 +86,7 @@ func (t *adaptive) remember(found []uint32) {
 // mostly reports whether n is more than a quarter of the total.
 func mostly(n, of int) bool { return 4*n > of }
 
-// common counts the members of two ascending lists that are in both.
+// common returns the size of the intersection of two ascending lists.
 func common(a, b []uint32) (n int) {
 	for i, j := 0, 0; i < len(a) && j < len(b); {
 		switch {
@@ -101,7 +101,7 @@ func common(a, b []uint32) (n int) {
 	return n
 }
 
-// setDense opens and closes chunks so that those of want are open.
+// setDense makes exactly the chunks in want dense, which leaves them unprotected.
 func (t *adaptive) setDense(want bitset) error {
 	if slices.Equal(t.dense, want) {
 		return nil

@@ -94,7 +94,7 @@ func (a *arena) adviseHuge(from uint32) {
 
 func (a *arena) slotAddr(slot uint32) uintptr { return a.base + uintptr(slot)<<pageShift }
 
-// slabAddr is where a slab begins.
+// slabAddr returns the start address of a slab.
 func (a *arena) slabAddr(slab uint32) uintptr { return a.slotAddr(slab * chunkPages) }
 
 // openSlab makes a new slab's memory accessible.
@@ -151,10 +151,10 @@ func ownFile(f *os.File) (*os.File, error) {
 	return os.NewFile(uintptr(fd), f.Name()), nil
 }
 
-// slotBytes is the page in a slot, whatever its generation.
+// slotBytes returns the page in a slot, without checking its generation.
 func (a *arena) slotBytes(slot uint32) []byte { return bytesAt(a.slotAddr(slot), PageSize) }
 
-// bytesAt is the memory at an address that is mapped outside the Go heap.
+// bytesAt returns a slice of the memory at an address outside the Go heap.
 func bytesAt(addr, length uintptr) []byte {
 	return unsafe.Slice(*(**byte)(unsafe.Pointer(&addr)), length)
 }

@@ -2,8 +2,9 @@ package memstore
 
 import "fmt"
 
-// AuditSlice is the number of pages that Memory.Audit reads at a time: those of one page table. The kernel maps
-// neighbouring pages on a fault, but never across a page table, so the audit can unmap all that it has mapped.
+// AuditSlice is the number of pages that Memory.Audit reads at a time, which is the span of one page table. The kernel
+// maps neighbouring pages on a fault, but never across page tables, so the audit can unmap every page that it caused to
+// be mapped.
 const AuditSlice = chunkPages
 
 // MismatchError reports a page whose live bytes differ from the memory's version between messages: a write was not

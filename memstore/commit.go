@@ -23,7 +23,7 @@ type Commit struct {
 	Handles []pagetrie.Value
 }
 
-// parallelGrain is how many pages one worker takes at a time.
+// parallelGrain is the number of pages that a worker processes at a time.
 const parallelGrain = 1024
 
 // Commit ends the running message and keeps its effects. size is the memory's size now. It compares the tracker's
@@ -90,7 +90,7 @@ func (m *Memory) commit(size PageCount) (Commit, error) {
 	return Commit{Version: m.version, Changed: changed, Handles: handles}, nil
 }
 
-// clip cuts ascending runs at end.
+// clip truncates ascending runs at end.
 func clip(runs []PageRun, end uint32) []PageRun {
 	for len(runs) > 0 && runs[len(runs)-1].Start >= end {
 		runs = runs[:len(runs)-1]

@@ -75,7 +75,7 @@ func (m *Memory) ownLines() {
 	}
 }
 
-// oldAddr is where the page's bytes in the memory's version are.
+// oldAddr returns the address of a page's bytes in the memory's version.
 func (m *Memory) oldAddr(i uint32) uintptr {
 	if h := m.handle(i); h != 0 {
 		return m.store.arena.slotAddr(m.store.check(h))
@@ -83,7 +83,7 @@ func (m *Memory) oldAddr(i uint32) uintptr {
 	return addrOf(zeroPage[:])
 }
 
-// lineXor is 0 if two lines are equal.
+// lineXor returns 0 if two cache lines are equal.
 func lineXor(a, b uintptr) (x uint64) {
 	p, q := (*[8]uint64)(pointerTo(a)), (*[8]uint64)(pointerTo(b))
 	for i := range p {
@@ -92,7 +92,7 @@ func lineXor(a, b uintptr) (x uint64) {
 	return x
 }
 
-// difference is the first line in which the pages at a and b differ, or pageLines.
+// difference returns the first cache line in which the pages at a and b differ, or pageLines.
 func difference(a, b, nextA, nextB uintptr) int {
 	return pagecmp.First((*byte)(pointerTo(a)), (*byte)(pointerTo(b)), (*byte)(pointerTo(nextA)), (*byte)(pointerTo(nextB)))
 }

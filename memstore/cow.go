@@ -23,7 +23,7 @@ type copying struct {
 
 func newCopying(m *Memory) Mechanism { return &copying{m: m, least: 2048} }
 
-// A move costs about as much as movePrice comparisons a page.
+// Moving a page to the image costs about as much as movePrice page comparisons.
 const movePrice = 8
 
 func (t *copying) Attach() error {
@@ -84,7 +84,7 @@ func (t *copying) account(changed int) error {
 
 func (t *copying) resized(PageCount) error { return nil }
 
-// move writes the chunks of runs to the image and maps them from it. The memory holds the version's bytes.
+// move writes the chunks of runs to the image file and remaps them from it. The memory must equal its version.
 func (t *copying) move(runs []PageRun) error {
 	if t.image == nil {
 		fd, err := unix.MemfdCreate("lockstep-image", unix.MFD_CLOEXEC)
@@ -119,8 +119,8 @@ func (t *copying) move(runs []PageRun) error {
 	return nil
 }
 
-// writeChunk brings a chunk of the image up to date. The candidates are not enough for that: a page that was cleared
-// earlier is none once it maps the zero page, and the image still has its old bytes.
+// writeChunk brings a chunk of the image file up to date. Writing only the candidates is not enough: a cleared page
+// that maps the zero page is not a candidate, but the image still has its old bytes.
 func (t *copying) writeChunk(chunk PageRun) error {
 	if !t.moved.has(chunk.Start >> chunkShift) {
 		return t.write(chunk)

@@ -158,7 +158,7 @@ func (s *Store) unhold(b *backing) {
 	s.unmapIfUnusedLocked(b)
 }
 
-// fileOf is the checkpoint file behind a handle, or nil.
+// fileOf returns the checkpoint file behind a handle, or nil.
 func (s *Store) fileOf(h pagetrie.Value) *backing {
 	s.mu.Lock()
 	defer s.mu.Unlock()

@@ -24,7 +24,7 @@ const (
 	stateOverlaid = C.MS_OVERLAID
 )
 
-// region is a memory as the signal handler sees it.
+// region is the signal handler's view of a memory.
 type region struct {
 	c       *C.ms_region
 	slot    C.int // in the handler's table, -1 while not registered
@@ -67,7 +67,7 @@ func newRegion(base, arena uintptr, handles []pagetrie.Value, o faultingOptions,
 	return r, nil
 }
 
-// pointer is an address outside the Go heap as cgo wants it.
+// pointer converts an address outside the Go heap to a pointer for cgo.
 func pointer(addr uintptr) unsafe.Pointer { return *(*unsafe.Pointer)(unsafe.Pointer(&addr)) }
 
 // register makes the handler serve the first size bytes.
@@ -104,7 +104,7 @@ func (r *region) free() {
 // pages returns the number of pages that the handler serves.
 func (r *region) pages() uint32 { return uint32(r.c.size >> pageShift) }
 
-// marked are the pages whose state the handler changed, in the order of their faults.
+// marked returns the pages whose state the handler changed, in fault order.
 func (r *region) marked() []uint32 { return r.touched[:r.c.ntouched] }
 
 // forget makes all pages untouched again.

@@ -18,7 +18,7 @@ func HashPage(page []byte) pagetrie.Hash {
 	return sha256x2.Sum(b[:])
 }
 
-// hashGrain is how many pages one worker hashes at a time.
+// hashGrain is the number of pages that a worker hashes at a time.
 const hashGrain = 64
 
 // HashPagePair returns HashPage of two pages, in little more than the time of one if the CPU allows. Both must be

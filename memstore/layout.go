@@ -25,7 +25,7 @@ type copied struct {
 	handle pagetrie.Value
 }
 
-// extent is a run of pages that a checkpoint file has in a row.
+// extent is a run of pages that are contiguous in a checkpoint file.
 type extent struct {
 	start, count uint32
 	first        pagetrie.Value // handle of page start
@@ -85,7 +85,7 @@ func (l *layout) copy(e extent) {
 	}
 }
 
-// bound turns the shortest extents into copies until there are few enough.
+// bound replaces the shortest extents by copies until their number is within the limit.
 func (l *layout) bound() {
 	for least := uint32(2 * minExtent); len(l.extents) > maxExtents; least *= 2 {
 		l.extents = slices.DeleteFunc(l.extents, func(e extent) bool {
@@ -199,7 +199,7 @@ func (m *Memory) putBytes(i uint32, old []byte) bool {
 // handle returns the handle of the file's page i.
 func (e extent) handle(i uint32) pagetrie.Value { return e.first + pagetrie.Value(i-e.start) }
 
-// find is the extent that page i lies in.
+// find returns the extent that contains page i.
 func (l *layout) find(i uint32) (extent, bool) {
 	k, found := slices.BinarySearchFunc(l.extents, i, func(e extent, i uint32) int {
 		switch {

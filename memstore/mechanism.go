@@ -32,8 +32,8 @@ type Mechanism interface {
 	detach() error
 }
 
-// idleMechanism is the work of every tracker between messages that bypasses layers. It is not part of Mechanism, whose
-// method set is released.
+// idleMechanism is the work that a tracker does between messages, bypassing any wrappers. It is separate from
+// Mechanism, whose method set is released API.
 type idleMechanism interface {
 	// resized starts tracking the pages from grown on, which were added between messages, possibly before the first.
 	resized(grown PageCount) error

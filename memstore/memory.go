@@ -190,7 +190,7 @@ func (m *Memory) Stats() Stats {
 	return m.stats
 }
 
-// hold locks out the Store's worker, waiting for at most one slice of its work.
+// hold locks the memory against the Store's background worker, waiting for at most one slice of its work.
 func (m *Memory) hold() {
 	if m.held {
 		return
@@ -203,7 +203,7 @@ func (m *Memory) hold() {
 	m.held = true
 }
 
-// letGo lets the Store's worker in unless a message is running.
+// letGo unlocks the memory for the Store's background worker, unless a message is running.
 func (m *Memory) letGo() {
 	if m.state == running {
 		if !m.counts {
@@ -363,12 +363,12 @@ func (m *Memory) checkSize(size PageCount) error {
 	return nil
 }
 
-// page is the live bytes of a page.
+// page returns the live bytes of a page.
 func (m *Memory) page(i uint32) []byte {
 	return m.mem[uint64(i)<<pageShift : uint64(i+1)<<pageShift]
 }
 
-// addr is where a page lies.
+// addr returns the address of a page.
 func (m *Memory) addr(i uint32) uintptr { return m.base + uintptr(i)<<pageShift }
 
 // fill loads a chunk's handles into the flat table.
@@ -380,7 +380,7 @@ func (m *Memory) fill(chunk uint32) {
 	m.filled[chunk] = true
 }
 
-// handle is the handle of a page in the memory's version, 0 for absent.
+// handle returns the handle of a page in the memory's version, or 0 if the page is absent.
 func (m *Memory) handle(i uint32) pagetrie.Value {
 	chunk := i >> chunkShift
 	if h := m.handles[i]; h != 0 || m.filled[chunk] {
@@ -396,10 +396,10 @@ func (m *Memory) handle(i uint32) pagetrie.Value {
 	return 0
 }
 
-// fillAfter is how many lookups in the trie are cheaper than copying a chunk of it into the flat table.
+// fillAfter is the number of trie lookups in a chunk after which it is cheaper to copy the chunk into the flat table.
 const fillAfter = 32
 
-// setHandle keeps the flat table in step with the version.
+// setHandle updates the flat table after a page of the version has changed.
 func (m *Memory) setHandle(i PageIndex, h pagetrie.Value, present bool) {
 	if !m.filled[i>>chunkShift] && m.handles[i] == 0 {
 		return // the trie has it
@@ -410,7 +410,7 @@ func (m *Memory) setHandle(i PageIndex, h pagetrie.Value, present bool) {
 	m.handles[i] = h
 }
 
-// old is the bytes of a page in the memory's version.
+// old returns the bytes of a page in the memory's version.
 func (m *Memory) old(i uint32) []byte {
 	if h := m.handle(i); h != 0 {
 		return m.store.Page(h)

@@ -15,7 +15,7 @@ func (Tracker) tracks() {}
 // Telling returns t: without cgo there are no live memories.
 func (t Tracker) Telling(func(error)) Tracking { return t }
 
-// heapSlots is how many pages a Store without cgo can hold at most: 256 MiB. The tables beside them are made at once.
+// heapSlots is the capacity of a Store without cgo, in pages: 256 MiB. Their metadata tables are allocated up front.
 const heapSlots = 1 << 16
 
 // arena holds the Store's pages in the Go heap, a slab at a time.
@@ -69,7 +69,7 @@ func (a *arena) unmapFile(b *backing) error {
 	return nil
 }
 
-// slotBytes is the page in a slot, whatever its generation.
+// slotBytes returns the page in a slot, without checking its generation.
 func (a *arena) slotBytes(slot uint32) []byte {
 	at := slot % chunkPages * PageSize
 	return a.slabs[slot/chunkPages][at : at+PageSize : at+PageSize]

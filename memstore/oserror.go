@@ -37,7 +37,7 @@ func (e *MapError) remedy() string {
 	return "look at the kernel's log, and choose another tracker"
 }
 
-// errLost marks failures after which no tracker can go on with a memory.
+// errLost marks failures that lose a memory's contents, so that no tracker can continue.
 var errLost = errors.New("the bytes of the memory are unknown: restart the replica")
 
 func lost(err error) error { return fmt.Errorf("%w: %w", errLost, err) }

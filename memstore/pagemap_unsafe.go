@@ -33,15 +33,15 @@ type scanArg struct {
 
 type scanRegion struct{ start, end, categories uint64 }
 
-// scanVector bounds the ranges that one call returns. With more than 512 the kernel (6.18) leaves walk_end at an inner
-// restart point, so that going on from it reports ranges twice.
+// scanVector limits the ranges that one PAGEMAP_SCAN call returns. With more than 512, Linux 6.18 leaves walk_end at an
+// internal restart point, so that resuming from it reports ranges twice.
 const scanVector = 512
 
 // scanVectors pools result buffers on the heap, which never moves. The kernel gets their address as an integer, which a
 // stack move would invalidate.
 var scanVectors = sync.Pool{New: func() any { return new([scanVector]scanRegion) }}
 
-// pagemapFD is a descriptor of /proc/self/pagemap, the process's only one.
+// pagemapFD returns the process's shared descriptor for /proc/self/pagemap.
 var pagemapFD = opened(func() (uintptr, error) {
 	fd, err := unix.Open("/proc/self/pagemap", unix.O_RDONLY|unix.O_CLOEXEC, 0)
 	if err != nil {
@@ -165,8 +165,8 @@ func populatedOrAll(m *Memory, runs []PageRun, r PageRun) []PageRun {
 // missing reports whether err means that the kernel lacks PAGEMAP_SCAN.
 func missing(err error) bool { return errors.Is(err, unix.ENOTTY) || errors.Is(err, unix.EINVAL) }
 
-// readPagemap is the slower way, for kernels before 6.7: one 64-bit entry a page. Bit 63 is present, 62 swapped, 61
-// file or shared.
+// readPagemap is the slower fallback for kernels before 6.7. It reads one 64-bit entry per page: bit 63 means present,
+// 62 swapped, and 61 file-backed or shared.
 func (m *Memory) readPagemap(runs []PageRun, r PageRun, want func(entry uint64) bool) ([]PageRun, error) {
 	f, err := pagemapFD()
 	if err != nil {

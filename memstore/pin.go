@@ -50,7 +50,7 @@ func (p *Pin) Release() {
 	p.store.sweep()
 }
 
-// forget takes a Pin out of the list, once.
+// forget removes a Pin from the list, unless it is already removed.
 func (s *Store) forget(p *Pin) {
 	s.mu.Lock()
 	defer s.mu.Unlock()

@@ -26,7 +26,7 @@ type prefaulter struct {
 	trap *C.ms_thread // of the running message, its trap switched on; or nil
 }
 
-// threadTrap returns the calling thread's events if a trap is among them, else nil.
+// threadTrap returns the calling thread's perf events if they include the prefault trap, and nil otherwise.
 func threadTrap() *C.ms_thread {
 	t := C.ms_thread_self()
 	if t == nil {
@@ -72,7 +72,7 @@ func (a *prefaulter) begin(pages PageCount) {
 	}
 }
 
-// end stops watching, and moves the counters into s.
+// end stops watching, and adds the counters to s.
 func (a *prefaulter) end(s *Stats) error {
 	if a.trap == nil {
 		return nil

@@ -23,7 +23,8 @@ const (
 	samplerMost  = 3 * C.MS_RING_PAGES * PageSize / sampleBytes / 4 // faults of a message that fit in with room to spare
 )
 
-// threadSampler is the calling thread's sampler, or nil where there can be none. The goroutine must be locked to it.
+// threadSampler returns the calling thread's sampler, or nil if sampling is unavailable. The goroutine must be locked
+// to its thread.
 func threadSampler() *sampler {
 	if t := C.ms_thread_self(); t != nil && t.ring != nil {
 		return (*sampler)(t)

@@ -8,7 +8,7 @@ import (
 	"github.com/lockstep-raft/lockstep/pagetrie"
 )
 
-// slab is 2 MiB of the arena: 512 slots for pages, or a part of a mapped checkpoint file, or nothing yet.
+// slab is a 2 MiB part of the arena. It holds 512 page slots or a part of a mapped checkpoint file, or is unused.
 type slab struct {
 	free    [chunkPages / 64]uint64 // slots that can be taken
 	nfree   uint16
@@ -88,8 +88,7 @@ func (s *Store) takeLocked() (uint32, error) {
 	panic("memstore: slab counts free slots that it does not have")
 }
 
-// nextSlabLocked makes a slab with free slots the current one: a partly used one, or a new one. It may have to be
-// called again.
+// nextSlabLocked makes a partly used or new slab the current one. The caller may have to call it again.
 func (s *Store) nextSlabLocked() error {
 	begun := s.current >= 0
 	if n := len(s.partial); n > 0 {
@@ -118,7 +117,7 @@ func (s *Store) nextSlabLocked() error {
 	return nil
 }
 
-// newSlabLocked makes a slab of free slots, which is in no list.
+// newSlabLocked creates a slab of free slots. It adds the slab to no list.
 func (s *Store) newSlabLocked() (uint32, error) {
 	i, err := s.takeSlabsLocked(1)
 	if err != nil {
@@ -132,7 +131,7 @@ func (s *Store) newSlabLocked() (uint32, error) {
 	return i, nil
 }
 
-// freeSlab is a slab of free slots, which hold no memory yet.
+// freeSlab returns a slab of free slots that are not yet backed by memory.
 func freeSlab() slab {
 	b := slab{nfree: chunkPages, drained: true}
 	for w := range b.free {

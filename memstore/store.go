@@ -160,8 +160,8 @@ func (s *Store) Page(h pagetrie.Value) []byte {
 	return s.arena.slotBytes(slot)
 }
 
-// parallel calls f on parts of [0, n) of about the given grain, on as many goroutines as there are processors, and
-// waits. The parts do not overlap. A panic of *pagetrie.Unreadable becomes the caller's, after the wait.
+// parallel calls f concurrently on disjoint subranges of [0, n), each of about grain items, using one goroutine per
+// CPU. If f panics with a *pagetrie.Unreadable, parallel waits for the other calls and then re-panics.
 func parallel(n, grain int, f func(lo, hi int)) {
 	helpers := min(runtime.GOMAXPROCS(0), n/grain) - 1
 	if helpers <= 0 {
@@ -247,8 +247,9 @@ func (s *Store) fill(slot uint32, page []byte) pagetrie.Value {
 	return makeValue(s.arena.gen(slot), slot)
 }
 
-// Drop retires every page of a version that will not be continued: an uninstalled canister's last one, or the one that
-// a restored checkpoint replaces. Pages stay readable for Pins that are held. No Memory may be attached to it.
+// Drop retires every page of a version that will have no successor, such as the last version of a deleted canister, or
+// the version that a restored checkpoint replaces. Existing Pins keep the pages readable. No Memory may be attached to
+// the version.
 func (s *Store) Drop(v Version) {
 	var handles []pagetrie.Value
 	for _, h := range v.Pages.All() {

@@ -38,7 +38,8 @@ const (
 	TrackerCompare Tracker = "compare"
 )
 
-// variants are naive with one of prefetch's optimisations, so that each one's gain can be measured.
+// variants lists the naive tracker combined with single optimisations of prefetch, so that each one's gain can be
+// measured.
 const (
 	trackerPrefetchMap   Tracker = "prefetch-map"
 	trackerPrefetchQuery Tracker = "prefetch-query"
@@ -56,7 +57,7 @@ type Choice struct {
 	Facts []string
 }
 
-// trackers in the order in which they are shown.
+// trackers lists the trackers in display order.
 var trackers = []Tracker{TrackerNaive, TrackerPrefetch, TrackerWholePage, TrackerCow, TrackerUffd, TrackerAdaptive, TrackerCompare,
 	trackerPrefetchMap, trackerPrefetchQuery, trackerPrefetchAhead}
 

@@ -2,7 +2,7 @@
 
 package memstore
 
-// marking is the tracker that has the kernel mark written pages, and reads the marks by walking all page tables after
+// marking is the tracker in which the kernel marks written pages. It reads the marks by scanning all page tables after
 // every message. It uses no signals: the kernel handles every fault.
 type marking struct{ m *Memory }
 
@@ -78,7 +78,7 @@ func (m *Memory) restore(runs []PageRun) error {
 	return nil
 }
 
-// pageRuns joins ascending pages.
+// pageRuns converts ascending pages to runs.
 func pageRuns(pages []PageIndex) (runs []PageRun) {
 	for _, i := range pages {
 		runs = appendRun(runs, uint32(i), uint32(i)+1)

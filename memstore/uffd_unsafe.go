@@ -29,8 +29,8 @@ const (
 
 type uffdioArg struct{ a, b, c, d uint64 }
 
-// uffd is the process's one userfaultfd. Write protection through it is asynchronous: the kernel lets the writer go on
-// and leaves a mark, so the descriptor is never read.
+// uffd is the process's shared userfaultfd. Its write protection is asynchronous: the kernel marks the page and lets
+// the writer continue, so the descriptor is never read.
 var uffd = opened(func() (uintptr, error) {
 	fd, _, e := unix.Syscall(unix.SYS_USERFAULTFD, unix.O_CLOEXEC|unix.O_NONBLOCK|uffdUserModeOnly, 0, 0)
 	if e != 0 {
@@ -79,7 +79,7 @@ func (m *Memory) arm(r PageRun) error {
 	return m.uffdCall(uffdioWriteProtect, "UFFDIO_WRITEPROTECT", r, uffdWriteProtectOn)
 }
 
-// open lets pages be written without a fault and without a mark.
+// open removes the write protection of pages, so that writes neither fault nor mark them.
 func (m *Memory) open(r PageRun) error {
 	return m.uffdCall(uffdioWriteProtect, "UFFDIO_WRITEPROTECT", r, 0)
 }
@@ -127,7 +127,7 @@ func (m *Memory) rearm(r PageRun) error {
 	}
 }
 
-// threadFaults is how many page faults the calling thread has had, of both kinds. getrusage(2); cost: 0.2 us.
+// threadFaults returns the calling thread's number of minor and major page faults, from getrusage(2). It takes 0.2 us.
 func threadFaults() uint64 {
 	var u unix.Rusage
 	_, _, _ = unix.RawSyscall(unix.SYS_GETRUSAGE, 1 /* RUSAGE_THREAD */, uintptr(unsafe.Pointer(&u)), 0)

@@ -19,8 +19,8 @@ import (
 	"github.com/lockstep-raft/lockstep/snapshot"
 )
 
-// checkpointer takes a checkpoint whenever enough rounds or bytes were applied since the last, and after one was found
-// corrupt. Raft's own schedule is by time, and is off.
+// checkpointer takes a checkpoint after a set number of rounds or log bytes, and after a checkpoint was found corrupt.
+// Raft's own time-based snapshots are disabled.
 type checkpointer struct {
 	every   uint64
 	budget  *logSizeLimit
@@ -186,7 +186,7 @@ func (c *checkpointer) readAll() error {
 	return errors.Join(errs...)
 }
 
-// untilQuit is a reader that ends when the replica does.
+// untilQuit is a reader that fails once the replica is closing.
 type untilQuit struct {
 	io.Reader
 	c *checkpointer

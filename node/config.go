@@ -288,7 +288,7 @@ func (c *Config) validateAddresses(errs *problems) {
 	}
 }
 
-// problems collects what is wrong with a configuration.
+// problems collects the errors in a configuration.
 type problems []error
 
 func (f *problems) add(format string, args ...any) { *f = append(*f, fmt.Errorf(format, args...)) }

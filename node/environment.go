@@ -92,7 +92,7 @@ type Machine interface {
 	Close() error
 }
 
-// close closes all parts that are set, except the machine kept.
+// close closes all parts that are set, except a machine that must stay open.
 func (p *Parts) close(kept Machine) error {
 	var errs []error
 	if p.Network != nil {

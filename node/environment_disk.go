@@ -41,7 +41,7 @@ func (env *diskEnvironment) Open(stop func(error)) (*Parts, error) {
 	return p, nil
 }
 
-// machineWithEngine is a state machine with an engine of its own.
+// machineWithEngine is a state machine that owns its Wasm engine.
 type machineWithEngine struct {
 	*fsm.Machine
 	engine *canister.Engine

@@ -89,7 +89,7 @@ func (c *fsmWrapper) CodeOf(msg *fsm.Message) (fsm.Code, bool) {
 	return code, needed
 }
 
-// StoreConfiguration implements raft.ConfigurationStore. It updates the roster first, so that a caller of WaitIndex
+// StoreConfiguration implements raft.ConfigurationStore. It updates the membership first, so that a caller of WaitIndex
 // sees the members of that index.
 func (c *fsmWrapper) StoreConfiguration(index uint64, members raft.Configuration) {
 	c.configured(index, members)

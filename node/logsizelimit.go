@@ -1,11 +1,12 @@
 package node
 
-// minLogSizeLimit is the lower bound of the log budget, in bytes.
+// minLogSizeLimit is the smallest size limit of the log, in bytes.
 const minLogSizeLimit = 32 << 20
 
-// logSizeLimit bounds the bytes of the log. The budget is the size of the newest checkpoint, and at least minLogSizeLimit.
-// It applies to the rounds between two checkpoints, so checkpoints write no more than the log does. It also applies to
-// the trailing log: beyond it, the checkpoint is cheaper to send. Only the checkpointer's goroutine uses a logSizeLimit.
+// logSizeLimit limits the size of the log to that of the newest checkpoint, or to minLogSizeLimit if that is larger.
+// The limit applies to the rounds between two checkpoints, so checkpoints write no more than the log does. It also
+// applies to the trailing log: beyond it, the checkpoint is cheaper to send. Only the checkpointer's goroutine uses a
+// logSizeLimit.
 type logSizeLimit struct {
 	// triggers enables checkpoints by log size; trims enables limiting the trailing log by size.
 	triggers, trims bool

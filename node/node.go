@@ -31,7 +31,7 @@ type resources struct {
 	logBuffer *telemetry.LogBuffer // nil without a client port
 }
 
-// loadMembers replaces the configured peers with the stored roster, if there is one.
+// loadMembers replaces the configured peers with the stored membership, if there is one.
 func (res *resources) loadMembers(marker raftguard.Marker) error {
 	if err := res.peers.Load(marker); err != nil {
 		return &DataDirError{
@@ -169,7 +169,7 @@ func (n *Node) bindRaftPort() error {
 	return errors.Join(err, listener.Close())
 }
 
-// openFirst opens the replica, unless an earlier divergence has not been dealt with.
+// openFirst opens the replica, unless its directory holds evidence of an earlier divergence.
 func (n *Node) openFirst() error {
 	if found, err := n.env.FindEvidence(); err != nil || found != nil {
 		if err == nil {

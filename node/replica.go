@@ -113,7 +113,7 @@ func (r *replica) membersChanged() {
 	}
 }
 
-// openGuards puts the guards between raft and the parts.
+// openGuards wraps the stores, the transport and the state machine with package raftguard.
 func (r *replica) openGuards(after error) error {
 	network := r.parts.Network
 	if n, ok := network.(SyncNetwork); ok {
@@ -217,7 +217,7 @@ func (r *replica) installed(index uint64) {
 	r.logger.Info("checkpoint installed from the leader", "index", index, "round", uint64(r.machine.Latest().Round))
 }
 
-// closeTimeout bounds the wait of close for parts that may hang with their disk. It is a variable for tests.
+// closeTimeout limits how long close waits for parts that a hung disk may block. It is a variable for tests.
 var closeTimeout = 30 * time.Second
 
 // UnfinishedError is returned by Stop if a long message, such as an installation, is still running. Nothing is lost:

@@ -153,5 +153,5 @@ func (n *Node) evidence(d *fsm.DivergedError, term uint64, checkpoints Checkpoin
 	}
 }
 
-// rootsInEvidence is the number of own roots kept in a report, up to the round in question and after it.
+// rootsInEvidence limits the number of this replica's roots that a divergence report lists around the diverged round.
 const rootsInEvidence = 256

@@ -3,7 +3,7 @@ package pagetrie
 // One node is one allocation: the array behind a slice lies in the same struct as the slice. The sizes follow the
 // allocator's size classes, so that little of a block is left unused.
 
-// allocInner returns a branch with n mixed kids, all nil; its capacity may be larger.
+// allocInner returns a branch with n nil children of any node type. Its capacity may be larger.
 func allocInner(n int) *inner {
 	switch {
 	case n <= 2:

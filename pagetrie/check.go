@@ -33,7 +33,8 @@ func (m Map) CheckHashes(h Hasher) error {
 	return nil
 }
 
-// checkRemembered verifies the data that n and the branches below it, which all have digests, cache about their kids.
+// checkRemembered verifies the data that n and its descendants cache about their children. All of them must have
+// digests.
 func checkRemembered(n node) error {
 	x, ok := open(n).(*inner)
 	if !ok {
@@ -162,7 +163,7 @@ func (x *inner) checkKid(kid node, start uint) error {
 	return nil
 }
 
-// checkRun checks that the entries of r, which are not light, are cut into the largest runs that are.
+// checkRun checks that the entries of r, which do not fit into one bucket, are split into the largest runs that do.
 func (x *inner) checkRun(r run) error {
 	if r.width == 1 {
 		return nil

@@ -16,7 +16,7 @@ func (k *kids) at(i int) node {
 	return k.mixed[i]
 }
 
-// part is kids i .. j-1; it shares their memory.
+// part returns the children in [i, j), sharing their memory.
 func (k *kids) part(i, j int) kids {
 	if k.leaves != nil {
 		return kids{leaves: k.leaves[i:j]}
@@ -24,7 +24,7 @@ func (k *kids) part(i, j int) kids {
 	return kids{mixed: k.mixed[i:j]}
 }
 
-// appendTo appends the kids as nodes.
+// appendTo appends the children as nodes.
 func (k *kids) appendTo(dst []node) []node {
 	for _, l := range k.leaves {
 		dst = append(dst, l)
@@ -32,7 +32,7 @@ func (k *kids) appendTo(dst []node) []node {
 	return append(dst, k.mixed...)
 }
 
-// heavy reports whether no kid is a bucket.
+// heavy reports whether none of the children is a bucket.
 func (k *kids) heavy() bool {
 	for _, kid := range k.mixed {
 		if !heavy(kid) {
@@ -42,7 +42,7 @@ func (k *kids) heavy() bool {
 	return true
 }
 
-// equal reports whether the kids are the same nodes.
+// equal reports whether both hold the same nodes.
 func (k *kids) equal(others []node) bool {
 	if k.count() != len(others) {
 		return false
@@ -60,7 +60,7 @@ func (k *kids) equal(others []node) bool {
 	return true
 }
 
-// light reports whether the entries of kids go in one bucket.
+// light reports whether the children's entries fit into one bucket.
 func (k *kids) light() bool {
 	sum := 0
 	for _, kid := range k.mixed {
@@ -75,7 +75,7 @@ func (k *kids) light() bool {
 	return len(k.leaves) == 0
 }
 
-// allLeaves reports whether kids could be a []*leaf.
+// allLeaves reports whether all children are leaves.
 func allLeaves(all []node) bool {
 	for _, kid := range all {
 		if !isLeafNode(kid) {
@@ -90,7 +90,7 @@ func isLeafNode(n node) bool {
 	return ok
 }
 
-// newInner returns a branch of kids, with the rest of its fields zero. It does not keep all.
+// newInner returns a branch with the given children and all other fields zero. It does not retain all.
 func newInner(all []node) *inner {
 	if !allLeaves(all) {
 		x := allocInner(len(all))

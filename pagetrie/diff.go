@@ -180,7 +180,7 @@ func (d *differ) runs(a, b []Entry) bool {
 	return true
 }
 
-// against compares a heavy node with a few entries; old says that the node is of the old map.
+// against compares a leaf or branch with a few entries. old reports that the node belongs to the old map.
 func (d *differ) against(n node, ents []Entry, old bool) bool {
 	compare := func(heavy, few []Entry) bool {
 		if old {

@@ -15,7 +15,7 @@ func Intersection(left, right Map) Map {
 	return Difference(left, Difference(left, right))
 }
 
-// difference is one run of Difference.
+// difference holds the state of one call to Difference.
 type difference struct {
 	token uint64
 	gone  int // entries taken out so far
@@ -146,8 +146,8 @@ func (d *difference) branch(a *inner, b node) node {
 	return c
 }
 
-// pack adds kids that lie in r, after some of them became smaller: the largest runs of slots that fit in a bucket
-// become one.
+// pack adds the children in r after some of them have shrunk. It merges the largest runs of slots that fit into one
+// bucket.
 func (s *slots) pack(starts bitmap, all []node, r run, token uint64) {
 	switch {
 	case len(all) == 0:

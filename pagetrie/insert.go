@@ -9,7 +9,8 @@ const (
 	added                   // a new key
 )
 
-// insert puts e into n. Nodes made by the holder of token are changed in place, others copied (token 0 owns nothing).
+// insert inserts e into n. It modifies the nodes that token owns in place, and copies the others. Token 0 owns no
+// nodes.
 func insert(n node, e Entry, token uint64) (node, effect) {
 	switch x := n.(type) {
 	case *inner:
@@ -135,7 +136,7 @@ func (x *inner) insertBucket(i int, e Entry, token uint64) (*inner, effect) {
 	return y, added
 }
 
-// fitsIn reports whether b stays light if key is inserted before entry i.
+// fitsIn reports whether b is still a valid bucket if key is inserted before entry i.
 func (b *bucket) fitsIn(i int, key uint64) bool {
 	if len(b.ents()) == bucketMax {
 		return false

@@ -57,7 +57,7 @@ func each(n node, yield func(uint64, Value) bool) bool {
 	return true
 }
 
-// eachWithin is each for the keys lo .. last, both included.
+// eachWithin is like each for the keys from lo to last, inclusive.
 func eachWithin(n node, lo, last uint64, yield func(uint64, Value) bool) bool {
 	if s, ok := n.(*stored); ok {
 		if last < s.Base || s.Base|spanMask(s.Shift) < lo {

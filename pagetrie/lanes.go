@@ -9,7 +9,7 @@ type lanes struct {
 	queue []queued
 }
 
-// queued is one message, padded, in buf, and where its digest goes.
+// queued is a padded message in buf, and the destination of its digest.
 type queued struct {
 	from, to int
 	digest   *Hash

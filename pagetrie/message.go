@@ -2,7 +2,7 @@ package pagetrie
 
 import "encoding/binary"
 
-// First bytes of every message that this package hashes: FORMAT.md has the table.
+// The first byte of each kind of hashed message. FORMAT.md lists them.
 const (
 	domain          = "LPT1"
 	kindRoot        = 0
@@ -63,7 +63,8 @@ func appendBranch(dst []byte, base uint64, shift uint8, starts bitmap, groups *[
 	return appendGroups(dst, starts, groups)
 }
 
-// appendGroups ends the message of a leaf or branch: which slots are used, and the digests of the groups with any.
+// appendGroups appends the end of a leaf's or branch's message: the bitmap of used slots, and the digests of the
+// non-empty groups.
 func appendGroups(dst []byte, used bitmap, groups *[groupCount]Hash) []byte {
 	dst = binary.BigEndian.AppendUint32(dst, uint32(used))
 	for g := range groupCount {

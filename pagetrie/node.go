@@ -5,8 +5,7 @@ import (
 	"sync/atomic"
 )
 
-// The numbers that fix the shape, and so the root, of every map. Changing one changes the format: FORMAT.md has the
-// table.
+// These constants determine the shape, and so the root, of every map. Changing one changes the format; see FORMAT.md.
 const (
 	fanBits    = 5            // key bits that one branch decides
 	fanOut     = 1 << fanBits // slots of a branch, and keys of a block
@@ -19,7 +18,7 @@ const (
 	allStale   = 1<<fanOut - 1
 )
 
-// bitmap has one bit a slot.
+// bitmap has one bit per slot.
 type bitmap uint32
 
 func (b bitmap) count() int      { return bits.OnesCount64(uint64(b)) }
@@ -27,20 +26,20 @@ func (b bitmap) has(s uint) bool { return b>>(s&slotMask)&1 != 0 }
 func (b bitmap) lowest() uint    { return uint(bits.TrailingZeros64(uint64(b))) }
 func (b bitmap) highest() uint   { return uint(bits.Len64(uint64(b)) - 1) }
 
-// group is the slots of digest group g, as bits 0 to 7.
+// group returns the slots of digest group g, as bits 0 to 7.
 func (b bitmap) group(g int) bitmap { return b >> (g << groupBits) & (1<<groupSize - 1) }
 
 func bit(s uint) bitmap   { return 1 << (s & slotMask) }
 func below(s uint) bitmap { return bit(s) - 1 }                            // slots 0 .. s-1
 func upTo(s uint) bitmap  { return ^bitmap(0) >> (slotMask - s&slotMask) } // slots 0 .. s
 
-// buddies is the smallest aligned power-of-two run of slots with both a and b in it.
+// buddies returns the smallest aligned power-of-two run of slots that contains both a and b.
 func buddies(a, b uint) bitmap {
 	width := uint(1) << bits.Len64(uint64(a^b))
 	return upTo(width-1) << (a &^ (width - 1) & slotMask)
 }
 
-// groupsOf is the set of digest groups with a slot of b in them.
+// groupsOf returns the set of digest groups that contain a slot of b.
 func groupsOf(b bitmap) uint32 {
 	var g uint32
 	for i := range groupCount {
@@ -59,8 +58,8 @@ type node interface {
 	anchor() uint64 // bucket: lowest key; leaf, inner: the prefix, zeros below it
 }
 
-// bucket is a subtree of light entries, ascending by key. It has no pointers, so the garbage collector does not look
-// inside, and it always has room for all the entries that a bucket may have, so that edits in place need no other one.
+// bucket is a small subtree, stored as entries in ascending key order. It has no pointers, so the garbage collector
+// does not scan it. It always has the maximum capacity, so in-place edits never reallocate it.
 type bucket struct {
 	token  uint64
 	state  atomic.Uint32 // of digest: see below
@@ -79,7 +78,7 @@ const (
 
 func (b *bucket) ents() []Entry { return b.room[:b.n] }
 
-// leaf is a block of fanOut adjacent keys, at least crowd of them present.
+// leaf is a block of fanOut adjacent keys, of which at least crowd are present.
 type leaf struct {
 	digests atomic.Pointer[digests]
 	base    uint64 // a multiple of fanOut
@@ -161,13 +160,13 @@ func (l *leaf) get(key uint64) (Value, bool) {
 
 func (x *inner) slot(key uint64) uint { return uint(key>>(x.shift&63)) & slotMask }
 
-// matches is Okasaki & Gill's matchPrefix: key belongs below x.
+// matches reports whether key belongs below x. It is Okasaki & Gill's matchPrefix.
 func (x *inner) matches(key uint64) bool { return (key^x.base)>>(x.shift&63) < fanOut }
 
-// rank is the number of kids that start at or below slot s; kid rank-1 is the only one that can hold its keys.
+// rank returns the number of children that start at or below slot s. Only child rank-1 can hold the keys of s.
 func (x *inner) rank(s uint) int { return (x.starts & upTo(s)).count() }
 
-// digitShift is the position of the digit that holds key bit number b.
+// digitShift returns the position of the digit that holds key bit b.
 func digitShift(b int) uint8 { return uint8(b / fanBits * fanBits) }
 
 // prefixAbove clears the digit at shift and all below it.
@@ -190,7 +189,7 @@ func newLeaf(ents []Entry, token uint64) *leaf {
 	return l
 }
 
-// own returns l if the holder of token made it, otherwise a copy of it.
+// own returns l if token owns it, and otherwise a copy.
 func (l *leaf) own(token uint64) *leaf {
 	if token != 0 && l.token == token {
 		return l
@@ -205,7 +204,7 @@ func (l *leaf) own(token uint64) *leaf {
 	return c
 }
 
-// own returns x if the holder of token made it, otherwise a copy of it.
+// own returns x if token owns it, and otherwise a copy.
 func (x *inner) own(token uint64) *inner {
 	if token != 0 && x.token == token {
 		return x
@@ -222,7 +221,7 @@ func (x *inner) own(token uint64) *inner {
 	return c
 }
 
-// inheritFrom sets all fields of the new c but its kids to those of x.
+// inheritFrom copies all fields except the children from x to the new branch c.
 func (c *inner) inheritFrom(x *inner, token uint64) {
 	c.stale = atomic.LoadUint32(&x.stale) // before digests, see leaf.own
 	c.base, c.token, c.size, c.starts, c.shift = x.base, token, x.size, x.starts, x.shift
@@ -231,7 +230,7 @@ func (c *inner) inheritFrom(x *inner, token uint64) {
 	}
 }
 
-// setKid puts n in place of kid i, which starts at slot s as n does.
+// setKid replaces child i with n. Both must start at slot s.
 func (x *inner) setKid(i int, s uint, n node, token uint64) *inner {
 	l, isLeaf := n.(*leaf)
 	switch {
@@ -248,7 +247,8 @@ func (x *inner) setKid(i int, s uint, n node, token uint64) *inner {
 	return x
 }
 
-// splice replaces the kids that start at gone by kids that start at starts. Both lie in one gap between other kids.
+// splice replaces the children that start at the slots in gone by children that start at the slots in starts. All must
+// lie between the same two remaining children.
 func (x *inner) splice(gone, starts bitmap, all []node, token uint64) *inner {
 	i := (x.starts & below((gone | starts).lowest())).count()
 	tail := i + gone.count()

@@ -21,7 +21,7 @@ type place struct {
 	slot uint
 }
 
-// first is the first key of the slot; a lookup of it leads to the node.
+// first returns the first key of the slot. A lookup of that key leads to the node.
 func (p place) first() uint64 {
 	if p.in == nil {
 		return 0
@@ -29,7 +29,7 @@ func (p place) first() uint64 {
 	return p.in.base | uint64(p.slot)<<p.in.shift
 }
 
-// last is the last key before the next kid's slot.
+// last returns the last key before the next child's slot.
 func (p place) last() uint64 {
 	switch {
 	case p.in == nil:
@@ -90,7 +90,7 @@ func (o *opened) checkRun(r run) error {
 	return o.checkRun(run{r.from + half, half, r.shift})
 }
 
-// outline is the view of a node without its hashes.
+// outline returns the view of a node without its hashes.
 func outline(n node) View {
 	switch x := n.(type) {
 	case *bucket:
@@ -174,7 +174,7 @@ func (f *foreignMap) take(p place, v *View, want Hash) (Hash, error) {
 	return digest, nil
 }
 
-// holds reports whether v can be the topmost node of a map with entries.
+// holds reports whether v can be the top node of a map with the given number of entries.
 func (v *View) holds(entries uint64) bool {
 	if v.Kind != Branch {
 		return entries == uint64(len(v.Keys)+bitmap(v.Used).count())

@@ -71,7 +71,7 @@ func (s *Step) narrow(n node, slot uint, ok bool) {
 	s.Hashes = s.Hashes[from : from+groupMask(used, slot).count()]
 }
 
-// groupMask is the used slots of the group of slot, as 8 bits.
+// groupMask returns the used slots in the group of slot, as 8 bits.
 func groupMask(used bitmap, slot uint) bitmap {
 	return used.group(int(slot >> groupBits))
 }
@@ -116,7 +116,7 @@ func (p *Proof) Verify(root Hash, key uint64) (value Hash, present bool, err err
 	panic("unreachable")
 }
 
-// step returns the digest of s, and what key leads to there: the hash of its value or the digest of a kid.
+// step returns the digest of s, and the hash that key leads to in s: that of its value, or the digest of a child.
 func (d *digester) step(s *Step, key uint64) (digest, next Hash, ok bool, err error) {
 	used := bitmap(s.Used)
 	if err := s.checkHead(); err != nil {

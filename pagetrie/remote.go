@@ -26,7 +26,7 @@ type Remote interface {
 // MaxRefs is the maximum number of nodes requested in one round trip: at most 1 MiB of hashes.
 const MaxRefs = 1024
 
-// Nodes returns the views of the nodes that refs name; an error if there is no such node, or if there are more than
+// Nodes returns the views of the nodes that refs identify. It fails if a node does not exist or there are more than
 // MaxRefs.
 func (m Map) Nodes(h Hasher, refs []Ref) ([]View, error) {
 	if len(refs) > MaxRefs {
@@ -95,7 +95,7 @@ type wanted struct {
 	digest      Hash
 }
 
-// walk is one run of RemoteDiff.
+// walk holds the state of one call to RemoteDiff.
 type walk struct {
 	foreignMap
 	local   Map
@@ -158,7 +158,7 @@ func (w *walk) visit(next []wanted, at wanted, v *View) ([]wanted, error) {
 	return next, o.check()
 }
 
-// keys are those of the values of v, a bucket or leaf.
+// keys returns the keys of v, which is a bucket or a leaf.
 func (v *View) keys() []uint64 {
 	if v.Kind == Bucket {
 		return v.Keys

@@ -36,7 +36,7 @@ type farSide struct {
 	entered []farEntry
 }
 
-// farNode is a node of which the digest is known.
+// farNode is a remote node whose digest is known.
 type farNode struct {
 	place
 	digest Hash

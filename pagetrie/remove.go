@@ -1,6 +1,6 @@
 package pagetrie
 
-// remove takes key out of n. Nodes made by the holder of token are changed in place, others copied.
+// remove removes key from n. It modifies the nodes that token owns in place, and copies the others.
 func remove(n node, key uint64, token uint64) (node, bool) {
 	switch x := n.(type) {
 	case *inner:
@@ -30,7 +30,7 @@ func remove(n node, key uint64, token uint64) (node, bool) {
 	return n, false
 }
 
-// drop takes out entry i of at least two.
+// drop removes entry i from a bucket with at least two entries.
 func (b *bucket) drop(i int, token uint64) *bucket {
 	c := b.own(token)
 	copy(c.room[i:], c.room[i+1:c.n])
@@ -39,7 +39,7 @@ func (b *bucket) drop(i int, token uint64) *bucket {
 	return c
 }
 
-// remove takes out a key that is there. A leaf that gets too small becomes a bucket.
+// remove removes a key, which must be present. A leaf that gets too small becomes a bucket.
 func (l *leaf) remove(key uint64, token uint64) node {
 	s := uint(key) & slotMask
 	if l.present.count() == crowd {
@@ -55,7 +55,7 @@ func (l *leaf) remove(key uint64, token uint64) node {
 	return c
 }
 
-// remove takes out a key that matches x, if it is there.
+// remove removes a key, if present. The key must match the prefix of x.
 func (x *inner) remove(key uint64, token uint64) (node, bool) {
 	s := x.slot(key)
 	i := x.rank(s) - 1

@@ -35,7 +35,7 @@ func (d *digester) value(v Value) Hash {
 	return d.hasher.HashValue(v)
 }
 
-// sum is the digest of one message alone.
+// sum returns the digest of a single message.
 func (d *digester) sum(message []byte) Hash {
 	d.calls++
 	d.buf = message[:0]
@@ -57,7 +57,7 @@ func (d *digester) seal(entries uint64, digest Hash) Hash {
 	return d.sum(appendRoot(d.buf, entries, &digest))
 }
 
-// node is the digest of n. Afterwards every node below n has its digest.
+// node returns the digest of n. It also computes and caches the digests of all nodes below n.
 func (d *digester) node(n node) Hash {
 	if digest, ok := digestOf(n); ok {
 		return digest
@@ -70,7 +70,7 @@ func (d *digester) node(n node) Hash {
 	return d.settled(n)
 }
 
-// settled is the digest of n, which has been through a stage.
+// settled returns the digest of n, which must already have been computed.
 func (d *digester) settled(n node) Hash {
 	digest, ok := digestOf(n)
 	if !ok { // a bucket whose digest another goroutine is just writing

@@ -36,7 +36,7 @@ func shape(ents []Entry, token uint64) node {
 	return s.branch(ents[0].Key, shift, len(ents), token)
 }
 
-// light reports whether ascending entries go in one bucket.
+// light reports whether ascending entries fit into one bucket.
 func light(ents []Entry) bool {
 	if len(ents) > bucketMax {
 		return false
@@ -67,7 +67,8 @@ func (s *slots) split(ents []Entry, shift uint8, token uint64) {
 	}
 }
 
-// branch makes the inner node of the kids collected, at least two, which are already as split would have them.
+// branch returns an inner node with the collected children. There must be at least two, in the canonical shape that
+// split produces.
 func (s *slots) branch(key uint64, shift uint8, size int, token uint64) *inner {
 	x := newInner(s.kids[:s.n])
 	x.base, x.shift, x.starts = prefixAbove(key, shift), shift, s.starts
@@ -75,8 +76,8 @@ func (s *slots) branch(key uint64, shift uint8, size int, token uint64) *inner {
 	return x
 }
 
-// join makes the branch above two subtrees neither of which holds a key of the other's range: Okasaki & Gill's join.
-// At least one is heavy; the other is heavy too or has a single entry.
+// join returns the branch above two subtrees with disjoint key ranges; it is Okasaki & Gill's join. One subtree must be
+// a leaf or branch. The other may also be a single entry.
 func join(a, b node, token uint64) node {
 	diff := a.anchor() ^ b.anchor()
 	shift := digitShift(bits.Len64(diff) - 1)

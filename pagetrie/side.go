@@ -56,7 +56,7 @@ func (s *side) cut(mid uint, shift uint8) (lo, hi side) {
 	return lo, hi
 }
 
-// bucket is s, which is light and not empty, as a node.
+// bucket returns s as a bucket node. s must be non-empty and fit into one bucket.
 func (s *side) bucket(token uint64) *bucket {
 	if s.whole != nil {
 		return s.whole
@@ -64,7 +64,7 @@ func (s *side) bucket(token uint64) *bucket {
 	return newBucket(s.run, token)
 }
 
-// addSide adds what s has.
+// addSide adds the contents of s.
 func (s *slots) addSide(a *side, shift uint8, token uint64) {
 	if len(a.run) > 0 {
 		s.add(uint(a.run[0].Key>>shift)&slotMask, a.bucket(token))
@@ -74,7 +74,7 @@ func (s *slots) addSide(a *side, shift uint8, token uint64) {
 	s.starts |= a.starts
 }
 
-// extent is the prefix of a heavy node and the position of the digit above it.
+// extent returns the prefix of a leaf or branch, and the position of the digit above it.
 func extent(n node) (base uint64, above uint8) {
 	switch x := n.(type) {
 	case *inner:
@@ -85,8 +85,8 @@ func extent(n node) (base uint64, above uint8) {
 	return n.anchor(), fanBits
 }
 
-// apart reports whether two heavy nodes have no key range in common, and otherwise the shift of the branch that both
-// are at or below.
+// apart reports whether two leaves or branches have disjoint key ranges. If not, it also returns the shift of the
+// branch that covers both.
 func apart(a, b node) (shift uint8, disjoint bool) {
 	aBase, aAbove := extent(a)
 	bBase, bAbove := extent(b)

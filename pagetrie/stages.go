@@ -8,8 +8,8 @@ const (
 )
 
 // stages holds the nodes whose digests are to be computed, by height: leaves and buckets first, then branches whose
-// kids have theirs. Nodes of one height do not depend on each other, so they are worked on in parts of stageSize: first
-// all that is to be read, then all that is to be hashed, two at a time.
+// kids have theirs. Nodes of one height do not depend on each other, so they are processed in batches of stageSize:
+// first all loads, then all hashes, two at a time.
 //
 //	height 2          x              a stage runs when it is full or when one above it
 //	height 1      x       x          is to run, so those below are always done first

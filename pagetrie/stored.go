@@ -182,7 +182,7 @@ func (s *stored) read() (*inner, error) {
 	return x, nil
 }
 
-// build makes the node of a part; nil if there is none.
+// build returns the node for a stored part, or nil if the part is empty.
 func (s *stored) build(p Part) node {
 	r := s.region()
 	if ascending(p.Entries) != nil || len(p.Entries) > 0 && (p.Entries[0].Key < r.First || p.Entries[len(p.Entries)-1].Key > r.Last()) {

@@ -15,7 +15,7 @@ func Union(left, right Map) Map {
 	return Map{u.nodes(left.root, right.root)}
 }
 
-// union is one run of Union.
+// union holds the state of one call to Union.
 type union struct {
 	token   uint64
 	overlap int    // keys found on both sides so far
@@ -114,8 +114,8 @@ func (u *union) leaves(a, b *leaf) *leaf {
 	return c
 }
 
-// full reports whether the heavy n has every key of its range. Another heavy node with no more entries, whose range has
-// keys in common with that of n, then lies within it.
+// full reports whether the leaf or branch n has every key of its range. Any overlapping leaf or branch with no more
+// entries then lies within n.
 func full(n node) bool {
 	if _, above := extent(n); above > fanBits {
 		return n.entries() == 1<<above
@@ -148,7 +148,7 @@ func (u *union) branches(a, b node, shift uint8) node {
 	return c
 }
 
-// aligned merges kid by kid if every kid of both sides is heavy, which is the usual case where keys are dense.
+// aligned merges two branches child by child if neither has buckets, which is usual for dense keys.
 func (u *union) aligned(out *slots, a, b *side) bool {
 	if a.light() || b.light() || !a.kids.heavy() || !b.kids.heavy() {
 		return false
@@ -183,7 +183,7 @@ type run struct {
 	shift       uint8
 }
 
-// halves adds to out the union of what a and b have in r.
+// halves adds to out the union of the parts of a and b in r.
 func (u *union) halves(out *slots, r run, a, b *side) {
 	switch {
 	case a.empty():
@@ -207,7 +207,7 @@ func (u *union) halves(out *slots, r run, a, b *side) {
 	u.halves(out, run{r.from + half, half, r.shift}, &aHi, &bHi)
 }
 
-// runs merges two parts of buckets, unless r is to be halved first.
+// runs merges two parts of buckets, unless r must be halved first.
 func (u *union) runs(out *slots, r run, a, b *side) bool {
 	var room [2 * bucketMax]Entry
 	all := mergeEntries(room[:0], a.run, b.run)
@@ -226,7 +226,7 @@ func (u *union) runs(out *slots, r run, a, b *side) bool {
 	return true
 }
 
-// slot merges what two sides, at least one of them heavy, have in a single slot.
+// slot merges the contents of two sides in a single slot. At least one must be a leaf or branch.
 func (u *union) slot(a, b *side) node {
 	switch {
 	case a.light():

@@ -12,7 +12,7 @@ const (
 	Branch Kind = kindBranch
 )
 
-// View is one node as another machine sees it: enough to compute its digest.
+// View is the form in which a node is sent to another machine. It suffices to compute the node's digest.
 type View struct {
 	Kind   Kind
 	Base   uint64   // leaf: its first key; branch: its prefix
@@ -58,7 +58,7 @@ func (v *View) check() error {
 	return nil
 }
 
-// checkHead is check without the hashes.
+// checkHead is like check, but ignores the hashes.
 func (v *View) checkHead() error {
 	used, ok := bitmap(v.Used), false
 	switch v.Kind {
@@ -81,7 +81,7 @@ func (v *View) malformed() error {
 		v.Kind, v.Base, v.Shift, v.Used, len(v.Keys), len(v.Hashes))
 }
 
-// lightKeys reports whether keys are those of a bucket.
+// lightKeys reports whether keys form a valid bucket.
 func lightKeys(keys []uint64) bool {
 	if len(keys) > bucketMax {
 		return false
@@ -96,7 +96,7 @@ func lightKeys(keys []uint64) bool {
 	return light(ents[:len(keys)])
 }
 
-// foreign computes the digest of a node of which only the view is known; it has passed check.
+// foreign computes a node's digest from its view, which must have passed check.
 func (d *digester) foreign(v *View) Hash {
 	if v.Kind == Bucket {
 		var ents [bucketMax]Entry
@@ -125,7 +125,7 @@ func (d *digester) foreignGroup(kind Kind, mask bitmap, hashes []Hash) Hash {
 	return d.sum(appendGroup(d.buf, first, mask, hashes))
 }
 
-// foreignNode is the digest of a leaf or branch whose groups have these digests.
+// foreignNode returns the digest of a leaf or branch with the given group digests.
 func (d *digester) foreignNode(v *View, g *digests) Hash {
 	if v.Kind == Leaf {
 		return d.sum(appendLeaf(d.buf, v.Base, bitmap(v.Used), &g.groups))

@@ -15,7 +15,7 @@
 // These are the defects of hashicorp/raft 1.7.3. Numbers are issues of github.com/hashicorp/raft.
 // The reproductions are run by Lockstep's command cluster.
 //
-//	A damaged newest checkpoint makes raft panic at the start, since the log entries before it are deleted.
+//	A corrupt newest checkpoint makes raft panic at the start, since the log entries before it are deleted.
 //		guard: Raft starts only from a checkpoint that the log continues without a gap. The log reaches back to the oldest one.
 //		issue: #85
 //		shown by: cluster chaos --plant raft-bad-checkpoint-panic
@@ -47,9 +47,9 @@
 //		shown by: cluster chaos --plant raft-heartbeat-term --runs 20
 //	A candidate that receives a checkpoint records the leader but stays a candidate. It then refuses every vote request.
 //		guard: The guard makes it a follower without a leader before it handles a vote request.
-//	If a follower's checkpoint is newer than the leader knows, the leader resends its older checkpoint for ever.
+//	If a follower's checkpoint is newer than the leader knows, the leader resends its older checkpoint forever.
 //		guard: Entries that the checkpoint covers are skipped.
-//	A second transfer of leadership to a silent peer waits for ever, and the leader refuses every round, in later terms too.
+//	A second transfer of leadership to a silent peer waits forever, and the leader refuses every round, in later terms too.
 //		guard: After three election time-outs the replica starts again.
 //		issue: #696
 //		shown by: cluster chaos --plant raft-transfer-wedge --runs 20

@@ -14,7 +14,7 @@ import (
 const handoverTimeouts = 3
 
 // handover restarts a leader that is stuck in a leadership transfer. In hashicorp/raft 1.7.3, a second transfer to a
-// peer whose replication stalled and then ended blocks for ever on a channel send (leadershipTransfer,
+// peer whose replication stalled and then ended blocks forever on a channel send (leadershipTransfer,
 // triggerDeferErrorCh). Raft then refuses all commands and membership changes until it restarts, even in later terms. A
 // leader whose transfer merely failed twice, with no command in between, is restarted too; another replica then leads.
 type handover struct {

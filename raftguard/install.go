@@ -81,7 +81,7 @@ func (g *installGuard) decide(term, index uint64) (decided bool, response *raft.
 
 // onward trims an AppendEntries request that starts before the checkpoint at the head of the log. This is safe because
 // the checkpoint's last entry is committed, and so is in every leader's log. Otherwise raft would reject the request
-// for lack of the previous entry. A leader unaware of the newer checkpoint would then resend its own for ever.
+// for lack of the previous entry. A leader unaware of the newer checkpoint would then resend its own forever.
 func (g *installGuard) onward(req *raft.AppendEntriesRequest) *raft.AppendEntriesRequest {
 	base := g.base()
 	if base == nil || req.PrevLogEntry >= base.index || req.Term < g.term() {

@@ -106,7 +106,7 @@ func (m storedMarker) Joining() (bool, error) {
 func (m storedMarker) Joined() error  { return m.stable.SetUint64(joiningKey, 0) }
 func (m storedMarker) String() string { return string(joiningKey) + " in the stable store" }
 
-// BootstrapCluster is raft.Raft.BootstrapCluster. A cluster's only member has then joined.
+// BootstrapCluster calls raft.Raft.BootstrapCluster. If the replica is the only member, it also ends its joining state.
 func (r *Raft) BootstrapCluster(first raft.Configuration) raft.Future {
 	if len(first.Servers) == 1 && first.Servers[0].ID == r.id && r.LastIndex() == 0 {
 		r.Guards.Joined()
@@ -114,12 +114,12 @@ func (r *Raft) BootstrapCluster(first raft.Configuration) raft.Future {
 	return r.Raft.BootstrapCluster(first)
 }
 
-// Apply is raft.Raft.Apply. It calls Guards.Applied when the caller waits for the future.
+// Apply calls raft.Raft.Apply, and calls Guards.Applied when the caller waits for the future.
 func (r *Raft) Apply(cmd []byte, timeout time.Duration) raft.ApplyFuture {
 	return r.ApplyLog(raft.Log{Data: cmd}, timeout)
 }
 
-// ApplyLog is raft.Raft.ApplyLog. It calls Guards.Applied when the caller waits for the future.
+// ApplyLog calls raft.Raft.ApplyLog, and calls Guards.Applied when the caller waits for the future.
 func (r *Raft) ApplyLog(entry raft.Log, timeout time.Duration) raft.ApplyFuture {
 	return &guardedFuture{ApplyFuture: r.Raft.ApplyLog(entry, timeout), guards: r.Guards}
 }
@@ -135,7 +135,8 @@ func (f *guardedFuture) Error() error {
 	return f.ApplyFuture.Error()
 }
 
-// Stopped is closed once a guard has stopped the replica, which then neither sends nor applies anything.
+// Stopped returns a channel that is closed once a guard has stopped the replica. The replica then neither sends nor
+// applies anything.
 func (r *Raft) Stopped() <-chan struct{} { return r.Guards.cfg.Fence.Stopped() }
 
 // Err returns why a guard has stopped the replica, or nil.

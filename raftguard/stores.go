@@ -91,7 +91,7 @@ type retention struct {
 	several atomic.Bool
 }
 
-// observe takes a list that is not empty, and reports whether the store has only ever replaced its snapshot.
+// observe records a non-empty list of snapshots, and reports whether the store has so far kept only one at a time.
 func (r *retention) observe(metas []*raft.SnapshotMeta) (keepsOne bool) {
 	if len(metas) > 1 {
 		r.several.Store(true)

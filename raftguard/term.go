@@ -41,7 +41,7 @@ func RestoreTerm(stable raft.StableStore, term uint64) error {
 	return stable.SetUint64(termKey, term)
 }
 
-// termGuard records whether the replica has lost its term. The zero value has not.
+// termGuard records whether the replica has lost its term. In the zero value, the term is not lost.
 type termGuard struct {
 	lost   atomic.Bool
 	stable *guardedStable
@@ -82,7 +82,7 @@ func (g *Guards) TermWait() string {
 	return term.survey.explain(g.joiner.strict.Load())
 }
 
-// reportTerm answers another replica's survey.
+// reportTerm answers another replica's request for this replica's term.
 func (t *transport) reportTerm(rpc raft.RPC) {
 	answer := &raft.RequestPreVoteResponse{RPCHeader: rpcHeader()}
 	if t.guard.attached() == nil {
@@ -95,8 +95,8 @@ func (t *transport) reportTerm(rpc raft.RPC) {
 	rpc.Respond(answer, nil)
 }
 
-// hearWithoutTerm handles a leader's request while the term is lost. It reports whether the request is dealt with;
-// otherwise the term has just been learned. The caller holds the turn.
+// hearWithoutTerm handles a leader's request while the term is lost. It returns true if it has handled the request, and
+// false if the term has just been recovered. The caller must hold the turn.
 func (t *transport) hearWithoutTerm(rpc raft.RPC, req *raft.AppendEntriesRequest) bool {
 	switch {
 	case t.guard.attached() == nil:

@@ -61,7 +61,8 @@ func (s *termSurvey) start(leader raft.Server) {
 	s.include(leader)
 }
 
-// advance ends the survey if the answers suffice, and otherwise asks voters that are new. The caller holds mu.
+// advance ends the survey if enough voters have answered, and otherwise starts asking any new voters. The caller must
+// hold mu.
 func (s *termSurvey) advance() {
 	others := s.others()
 	if !s.ended() && enoughTerms(others, s.answers) {

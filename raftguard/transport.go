@@ -152,7 +152,7 @@ func (t *transport) hearVote(rpc raft.RPC, req *raft.RequestVoteRequest) {
 }
 
 // unfollow turns a candidate with a known leader into a follower without one, before it handles a vote request.
-// Otherwise it would refuse all votes for ever if that leader is gone. In hashicorp/raft 1.7.3 this state arises when a
+// Otherwise it would refuse all votes forever if that leader is gone. In hashicorp/raft 1.7.3 this state arises when a
 // replica receives a checkpoint during pre-vote, or when the target of a leadership transfer hears from another leader
 // of its term.
 func (t *transport) unfollow() {

@@ -115,7 +115,7 @@ func (m *MemoryFile) rootOf(pages pagetrie.Hash, h Hashing) pagetrie.Hash {
 	return h.Memory(m.Size, pages)
 }
 
-// layerHasher hashes handles that Map gave out.
+// layerHasher hashes the handles that Map assigned.
 type layerHasher struct {
 	layers []*PageFile
 	first  []pagetrie.Value
@@ -182,7 +182,7 @@ func openFolder(fsys FS, dir string) (*Checkpoint, error) {
 	return openWith(fsys, dir, true, openLayer(fsys, dir, true))
 }
 
-// openLazily opens a folder and leaves page hashes and tree records to be read, and verified, when they are asked for.
+// openLazily opens a checkpoint folder. Page hashes and tree records are read and verified on demand.
 func openLazily(fsys FS, dir string) (*Checkpoint, error) {
 	return openWith(fsys, dir, false, openLayer(fsys, dir, false))
 }

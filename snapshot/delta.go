@@ -18,7 +18,7 @@ import (
 //	              memories            in the order of the manifest
 //
 // A memory: length of its index (8), index as in a page file, the pages it stores. The index names the pages that the
-// receiver lacks and, as zero, those that it has too many.
+// receiver lacks and lists as zero those that the receiver must drop.
 const (
 	deltaMagic     = "LSDELTA\x01"
 	deltaHeadBytes = 20

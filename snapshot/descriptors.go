@@ -14,8 +14,9 @@ import (
 	"github.com/lockstep-raft/lockstep/internal/hostlimit"
 )
 
-// An opened checkpoint must stay readable after its folder is removed, and it may have more files than the process may
-// open. So only a budget of files keep their descriptors. The others are mapped, or read if they are small, and closed.
+// An open checkpoint must stay readable after its folder is removed, but it may have more files than the process may
+// keep open. So only a limited number of files keep their descriptors. The others are mapped, or read into memory if
+// they are small, and then closed.
 const (
 	spareDescriptors = 512      // for connections, the log, and the checkpoint that is being written
 	maxHeldFiles     = 8192     // restoring maps each, which takes two entries of vm.max_map_count
@@ -24,7 +25,7 @@ const (
 	smallFileBytes   = 16 << 10 // not worth a mapping
 )
 
-// heldFiles and mappedFiles count over all opened checkpoints of the process.
+// heldFiles and mappedFiles count the open and the mapped files of all checkpoints in the process.
 var heldFiles, mappedFiles fileCount
 
 type fileCount struct{ atomic.Int64 }
@@ -98,7 +99,8 @@ func detachFile(f *os.File, size int64) (File, error) {
 	return &detachedFile{info: info, data: data}, nil
 }
 
-// ReadAt returns EIO where the mapping faults: the disk has failed, or the file was truncated.
+// ReadAt implements io.ReaderAt. It returns EIO if the mapping faults, because the disk has failed or the file was
+// truncated.
 func (f *detachedFile) ReadAt(p []byte, off int64) (n int, err error) {
 	f.mu.RLock()
 	defer f.mu.RUnlock()
@@ -142,5 +144,5 @@ func (p *PageFile) retain() (err error) {
 	return err
 }
 
-// Contents returns the bytes of the file, also where File is nil. They are not verified.
+// Contents returns the unverified bytes of the file. It works even if File is nil.
 func (p *PageFile) Contents() io.ReaderAt { return p.file }

@@ -84,7 +84,7 @@ func differingPages(a, b *MemoryFile) (pages []uint64) {
 	return pages
 }
 
-// pull yields the pages of a memory that may be missing.
+// pull returns an iterator over the pages of a memory, which may be missing.
 func pull(m *MemoryFile) (next func() (uint64, PageRef, bool), stop func()) {
 	if m == nil {
 		m = &MemoryFile{}

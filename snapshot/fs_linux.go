@@ -14,7 +14,7 @@ const (
 	noWait   = unix.O_NONBLOCK
 )
 
-// maxParts is how many parts the kernel takes at once, see pwritev(2).
+// maxParts is the kernel's limit on the buffers of one pwritev(2) call.
 const maxParts = 1024
 
 // writeVector writes parts consecutively without copying them. It consumes the parts slice.

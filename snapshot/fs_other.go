@@ -18,10 +18,10 @@ func writeVector(o *os.File, parts [][]byte, off int64) error {
 	return nil
 }
 
-// beginWriteout does nothing: there is no such call here.
+// beginWriteout does nothing on this system.
 func beginWriteout(File, int64, int64) {}
 
-// yieldToOthers does nothing: there are no priorities here.
+// yieldToOthers does nothing on this system.
 func yieldToOthers() {}
 
 func mapFile(f *os.File, size int64) ([]byte, error) {

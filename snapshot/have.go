@@ -51,7 +51,7 @@ func searchRange(ranges []pageRange, page uint64) int {
 	return sort.Search(len(ranges), func(i int) bool { return ranges[i].end() > page })
 }
 
-// bytes is the length of the encoded description.
+// bytes returns the length of the encoded Have.
 func (h *Have) bytes() int64 {
 	n := int64(len(haveMagic) + 4)
 	for name, m := range h.memories {

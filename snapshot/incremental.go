@@ -30,7 +30,7 @@ func (s *Store) base() *Checkpoint {
 	return nil
 }
 
-// unpin ends the use of a base.
+// unpin releases a base checkpoint, so that it can be removed.
 func (s *Store) unpin(c *Checkpoint) {
 	if c == nil {
 		return

@@ -12,7 +12,7 @@ type extent struct {
 
 func (e extent) end() uint64 { return e.first + e.count }
 
-// part is the piece lo <= page < hi of e.
+// part returns the part of e with the pages in [lo, hi).
 func (e extent) part(lo, hi uint64) extent {
 	e.position += lo - e.first
 	e.first, e.count = lo, hi-lo
@@ -76,7 +76,7 @@ func flatSize(extents []extent) (pages, ranges uint64) {
 	return pages, ranges
 }
 
-// flatBytes is the length of that file; a memory without pages has none.
+// flatBytes returns the length of the single file that flatSize describes, or 0 for a memory without pages.
 func flatBytes(extents []extent) uint64 {
 	pages, ranges := flatSize(extents)
 	if pages == 0 {

@@ -74,7 +74,7 @@ func (t TreeFile) Length() uint64 { return treeHeadBytes + uint64(t.Records)*tre
 // share files.
 func (e FileEntry) Name() string { return e.Digest.String() + pageFileSuffix }
 
-// indexBytes is the length of what follows the pages in the file.
+// indexBytes returns the length of the index, which follows the pages in the file.
 func (e FileEntry) indexBytes() uint64 { return e.Length - e.Pages*PageSize }
 
 const (
@@ -86,7 +86,7 @@ const (
 	manifestSumContext = "lockstep checkpoint manifest\x00"
 )
 
-// encode returns the manifest's bytes as doc.go lays them out. The receiver must be valid.
+// encode returns the manifest's bytes in the format that doc.go describes. The receiver must be valid.
 func (m *Manifest) encode() []byte {
 	le := binary.LittleEndian
 	b := append(make([]byte, 0, 4096), manifestMagic...)
@@ -125,7 +125,7 @@ func (m *Manifest) encode() []byte {
 	return append(b, sum[:]...)
 }
 
-// trees are the tree files that the layers name, in the order in which they first do.
+// trees returns the tree files that the layers refer to, in order of first use.
 func (m *Manifest) trees() []TreeFile {
 	var all []TreeFile
 	seen := map[TreeFile]bool{{}: true}
@@ -234,7 +234,7 @@ func (e *MemoryEntry) validate() error {
 	return nil
 }
 
-// bytes is the size of everything in the folder, files shared with other checkpoints included.
+// bytes returns the total size of the folder's files, including those shared with other checkpoints.
 func (m *Manifest) bytes() uint64 {
 	total := m.TableBytes
 	for _, e := range m.Memories {

@@ -9,7 +9,7 @@ import (
 	"github.com/hashicorp/raft"
 )
 
-// decodeError is a fault at an offset of a decoded buffer; callers turn it into a Damage or a StreamFault.
+// decodeError is an error at an offset of a decoded buffer. Callers convert it to a Damage or a StreamFault.
 type decodeError struct {
 	offset int64
 	fault  string
@@ -100,7 +100,7 @@ func checkManifestFrame(b []byte) *decodeError {
 	return nil
 }
 
-// cursor reads fields in order and remembers the first fault; after one it yields zeros.
+// cursor reads fields in order. It keeps the first error, and returns zeros from then on.
 type cursor struct {
 	b   []byte
 	off int
@@ -113,7 +113,7 @@ func (c *cursor) fail(off int, format string, args ...any) {
 	}
 }
 
-// take returns the next n bytes of the buffer itself, or nil.
+// take returns the next n bytes, which alias the buffer, or nil after an error.
 func (c *cursor) take(n int) []byte {
 	if c.err == nil && n > len(c.b)-c.off {
 		c.fail(c.off, "%d bytes wanted, %d are left", n, len(c.b)-c.off)
@@ -154,7 +154,8 @@ func (c *cursor) reserved() {
 	}
 }
 
-// count reads a number of elements, each of at least size bytes, that must be within the limit and fit in what is left.
+// count reads an element count. It checks the count against the limit, and that so many elements of at least size bytes
+// fit into the remaining input.
 func (c *cursor) count(limit, size int, what string) int {
 	n := c.u32()
 	if c.err == nil && (uint64(n) > uint64(limit) || uint64(n)*uint64(size) > uint64(len(c.b)-c.off)) {

@@ -15,8 +15,8 @@ const (
 	MergeWhenAsked
 )
 
-// The size pyramid. Overlays stay until they are overlayPercent of the base together, or too many files;
-// docs/decisions.md says why these values.
+// Merge thresholds. Overlays are merged when together they reach overlayPercent of the base, or when there are too many
+// files. docs/decisions.md explains the values.
 const (
 	// overlayPercent keeps the old base, its overlays and the new base, which are on disk together while a base is
 	// merged, within 2.5 states with their indexes.
@@ -127,7 +127,7 @@ func (c *Checkpoint) needsMerge() bool {
 	return false
 }
 
-// merge writes the folder.
+// merge writes the merged checkpoint's folder.
 func (k *Sink) merge(c *Checkpoint) (MergeReport, error) {
 	r := MergeReport{ID: k.ID()}
 	m := c.Manifest

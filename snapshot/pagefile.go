@@ -26,8 +26,8 @@ type PageFile struct {
 // Len returns the number of stored pages.
 func (p *PageFile) Len() uint64 { return p.index.pages }
 
-// Hash returns the hash of the stored page at a position, 0 <= position < Len. It panics with a *pagetrie.Unreadable if
-// the file can't be read: that may happen where the hashes are not in memory.
+// Hash returns the hash of the stored page at a position, 0 <= position < Len. If the hashes are not in memory and the
+// file cannot be read, it panics with a *pagetrie.Unreadable.
 func (p *PageFile) Hash(position uint64) (h pagetrie.Hash) {
 	if p.index.hashes != nil {
 		return p.index.hash(position)
@@ -78,8 +78,7 @@ func (p *PageFile) close() error {
 	return p.file.Close()
 }
 
-// openPageFile opens a file of a folder and verifies which pages it names, not their hashes.
-// Preconditions: e is valid.
+// openPageFile opens a page file and verifies its page ranges, but not its hashes. e must be valid.
 func openPageFile(fsys FS, dir string, e FileEntry) (*PageFile, error) {
 	path := join(dir, e.Name())
 	f, err := openSized(fsys, path, int64(e.Length))
@@ -239,5 +238,5 @@ func (w *pageFileWriter) finish(born uint64) (FileEntry, error) {
 	return e, w.sink.keepFile(w.file, unfinishedName, e.Name())
 }
 
-// abort closes the file; the folder it lies in is temporary and removed by its owner.
+// abort closes the file. The owner of its temporary folder removes it.
 func (w *pageFileWriter) abort() { w.file.Close() }

@@ -10,8 +10,8 @@ import (
 	"github.com/lockstep-raft/lockstep/pagetrie"
 )
 
-// pageIndex says which pages a page file names: those it stores, each with its hash, and those it declares zero.
-// It is immutable once a file is complete.
+// pageIndex lists the pages of a page file: the stored pages with their hashes, and the pages that it declares zero. It
+// is immutable once the file is complete.
 type pageIndex struct {
 	ranges []pageRange // ascending, disjoint, neighbours of one kind joined
 	hashes []byte      // hashBytes for each stored page
@@ -114,15 +114,15 @@ func (x *pageIndex) entry(b []byte, born uint64) FileEntry {
 	}
 }
 
-// skeletonSum is the checksum of an index without its hashes.
+// skeletonSum returns the checksum of an index without its hashes.
 func skeletonSum(ranges, foot []byte) uint32 {
 	return crc32.Update(crc32.Checksum(ranges, castagnoli), castagnoli, foot)
 }
 
 func indexDigest(index []byte) Digest { return sumWithContext(digestContext, index) }
 
-// decodePageIndex reads what encode wrote; b is kept. It accepts only canonical encodings. Offsets of faults count
-// from the start of the index.
+// decodePageIndex parses the output of encode, and retains b. It accepts only canonical encodings. Offsets in errors
+// are relative to the start of the index.
 func decodePageIndex(b []byte) (*pageIndex, *decodeError) {
 	foot := len(b) - footerBytes
 	if foot < 0 {
@@ -139,7 +139,7 @@ func decodePageIndex(b []byte) (*pageIndex, *decodeError) {
 	return x, nil
 }
 
-// decodeFooter reads the footer of an index that begins foot bytes before it. The hashes and ranges are still missing.
+// decodeFooter parses the footer at offset foot of an index. The result has no hashes or ranges yet.
 func decodeFooter(b []byte, foot int) (x *pageIndex, ranges uint64, fault *decodeError) {
 	c := &cursor{b: b}
 	if string(c.take(8)) != footerMagic {

@@ -11,8 +11,8 @@ import (
 )
 
 // pageLog keeps pages of unfinished transfers on disk, in files transfer-INDEX-N of the store's folder; INDEX is that
-// of the checkpoint they were sent for. It needs no syncs and no order: every record proves itself by the hash of its
-// page, and what does not is ignored. A record:
+// of the checkpoint they were sent for. It needs no syncs or write ordering: each record is verified by its page's
+// hash, and invalid records are ignored. A record:
 //
 //	offset  size  field        meaning
 //	0       8     magic        "LSRECORD"
@@ -34,14 +34,14 @@ type pageLog struct {
 	waiting []byte // records for the end of the last file
 }
 
-// logFile is one attempt's file.
+// logFile is the page log file of one transfer attempt.
 type logFile struct {
 	File
 	name string
 	size int64 // of its whole records
 }
 
-// logPlace is where a page of the log lies.
+// logPlace is the location of a page in the log.
 type logPlace struct {
 	file int
 	off  int64
@@ -78,7 +78,7 @@ func openPageLog(fsys FS, c Config) (*pageLog, error) {
 	return l, nil
 }
 
-// begin makes this attempt's file.
+// begin creates the file for this attempt.
 func (l *pageLog) begin() error {
 	n := 0
 	for slices.ContainsFunc(l.files, func(f logFile) bool { return f.name == logName(l.index, n) }) {
@@ -190,7 +190,7 @@ func (l *pageLog) indexOf(name string) *pageIndex {
 	return x
 }
 
-// read returns a page of the log. It was verified when it came or when the log was opened.
+// read returns a page of the log. It was verified when it arrived or when the log was opened.
 func (l *pageLog) read(name string, page uint64) (Page, error) {
 	p := l.memories[name][page]
 	b := make([]byte, PageSize)
@@ -227,7 +227,7 @@ func (l *pageLog) retain(m *Manifest) error {
 	return l.rewrite()
 }
 
-// rewrite puts all pages into one new file. A crash in between leaves some of them twice.
+// rewrite copies all pages into one new file. A crash meanwhile leaves some pages duplicated.
 func (l *pageLog) rewrite() error {
 	old := l.files
 	if err := l.begin(); err != nil {
@@ -268,7 +268,7 @@ func (l *pageLog) forget() error {
 	return err
 }
 
-// remove deletes the files: their pages are in a checkpoint, or of no use.
+// remove deletes the log's files, once their pages are in a checkpoint or no longer needed.
 func (l *pageLog) remove() error {
 	var errs []error
 	for _, f := range l.files {

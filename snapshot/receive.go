@@ -53,7 +53,7 @@ func newReceiver(k *Sink) *receiver {
 
 func (r *receiver) begin(length uint64, s section) { r.section, r.left, r.got = s, length, nil }
 
-// write takes the next bytes of the stream.
+// write processes the next bytes of the stream.
 func (r *receiver) write(p []byte) error {
 	for len(p) > 0 {
 		if r.section.name == "" {
@@ -76,7 +76,7 @@ func (r *receiver) write(p []byte) error {
 	return nil
 }
 
-// advance ends the section if it is complete, and any empty ones behind it.
+// advance ends the current section if it is complete, and any empty sections that follow it.
 func (r *receiver) advance() error {
 	for r.left == 0 && r.section.name != "" {
 		done, got := r.section, r.got
@@ -228,7 +228,7 @@ func (r *receiver) endIndex(b []byte) error {
 	return err
 }
 
-// takePages verifies and writes whole pages; the rest waits in got.
+// takePages verifies and writes complete pages, and buffers the remainder in got.
 func (r *receiver) takePages(p []byte) error {
 	if r.got == nil {
 		r.got = make([]byte, 0, min(r.left, uint64(batchPages*PageSize+len(p))))
@@ -257,7 +257,7 @@ func (r *receiver) writePages(whole int) error {
 
 func (r *receiver) endPages([]byte) error { return r.finishFile(unfinishedName, r.entry.Name()) }
 
-// create makes the file under construction unless it exists.
+// create creates the current page file, unless it exists.
 func (r *receiver) create(name string) error {
 	if r.file != nil {
 		return nil
@@ -276,7 +276,7 @@ func (r *receiver) finishFile(from, to string) error {
 	return r.sink.keepFile(f, from, to)
 }
 
-// finish ends the stream: everything must have come, and the memories must have the roots that the manifest names.
+// finish checks that the stream is complete, and that the memories have the roots that the manifest lists.
 func (r *receiver) finish() error {
 	if r.section.name != "" {
 		return r.fault("the stream ends early")

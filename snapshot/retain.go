@@ -126,7 +126,7 @@ func (s *Store) retainLocked() error {
 	return errors.Join(errs...)
 }
 
-// hideLocked takes a checkpoint out of the list and gives its folder a temporary name.
+// hideLocked removes a checkpoint from the list and renames its folder to a temporary name.
 func (s *Store) hideLocked(id string) (string, error) {
 	temp := join(s.config.Dir, tempPrefix+"removed-"+id)
 	if err := removeAll(s.fs, temp); err != nil {

@@ -11,8 +11,8 @@ import (
 )
 
 // Sink is a checkpoint being written to a Store, either by WriteState from the local state or by Write from a stream
-// that a peer sends. Close publishes it; nothing of it is visible before, and nothing of it stays after Cancel or an
-// error. A Sink is used by one goroutine at a time; Close and Cancel may be called more than once.
+// that a peer sends. It is invisible until Close publishes it, and is removed after Cancel or an error. A Sink is used
+// by one goroutine at a time; Close and Cancel may be called more than once.
 type Sink struct {
 	store *Store
 	name  name

@@ -133,7 +133,7 @@ type Store struct {
 	receiving bool                  // a Transfer is open
 }
 
-// published is a checkpoint that List offers.
+// published is a complete checkpoint, as returned by List.
 type published struct {
 	name name
 	meta raft.SnapshotMeta
@@ -314,7 +314,7 @@ func (s *Store) openPublished(id string) (*Checkpoint, error) {
 	return c, nil
 }
 
-// currentLocked finds a checkpoint, or the one that a merge has put in its place.
+// currentLocked returns a checkpoint, or the merged checkpoint that has replaced it.
 func (s *Store) currentLocked(id string) *published {
 	if p := s.published[id]; p != nil {
 		return p
@@ -384,7 +384,7 @@ func parseName(s string) (name, bool) {
 	return n, n.String() == s
 }
 
-// mkdirAll makes a folder and those above it, each durable in its parent.
+// mkdirAll is like os.MkdirAll, but syncs each parent directory.
 func mkdirAll(fsys FS, dir string) error {
 	err := fsys.Mkdir(dir)
 	if errors.Is(err, fs.ErrExist) {

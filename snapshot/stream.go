@@ -79,7 +79,7 @@ func (r *Reader) Close() error {
 	return r.checkpoint.Close()
 }
 
-// streamBytes is the length of the checkpoint's stream. Cost: runs of pages, not pages.
+// streamBytes returns the length of the checkpoint's stream. The cost is proportional to the number of page ranges.
 func (c *Checkpoint) streamBytes() int64 {
 	flat := c.flatManifest(func(m *MemoryFile) FileEntry { return FileEntry{} })
 	total := uint64(streamHeadBytes+len(flat.encode())) + c.TableBytes
@@ -103,7 +103,7 @@ func (c *Checkpoint) flatManifest(entry func(*MemoryFile) FileEntry) *Manifest {
 	return &flat
 }
 
-// newStream makes the stream and its length.
+// newStream returns the checkpoint's stream and its length.
 func (c *Checkpoint) newStream(h Hashing) (io.Reader, int64) {
 	var indexes [][]byte
 	flat := c.flatManifest(func(m *MemoryFile) FileEntry {
@@ -136,7 +136,7 @@ func (c *Checkpoint) withPages() []*MemoryFile {
 	return some
 }
 
-// flatIndex is the index of one file that stores exactly the memory's pages.
+// flatIndex returns the index of a single file that stores exactly the memory's pages.
 func (m *MemoryFile) flatIndex() *pageIndex {
 	pages, ranges := flatSize(m.extents)
 	x := &pageIndex{pages: pages, hashes: make([]byte, 0, pages*hashBytes), ranges: make([]pageRange, 0, ranges)}

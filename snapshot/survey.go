@@ -4,12 +4,12 @@ package snapshot
 // holds, and no page can be read through it. The store builds on surveys, so writing needs few descriptors however many
 // memories there are.
 
-// surveyFolder verifies what openFolder verifies, and keeps the page hashes in memory.
+// surveyFolder verifies a checkpoint like openFolder, and keeps its page hashes in memory.
 func surveyFolder(fsys FS, dir string) (*Checkpoint, error) {
 	return openWith(fsys, dir, true, surveyed{}.or(openLayer(fsys, dir, true)))
 }
 
-// surveyLazily verifies what openLazily verifies. It has no page hashes.
+// surveyLazily verifies a checkpoint like openLazily. It does not load the page hashes.
 func surveyLazily(fsys FS, dir string) (*Checkpoint, error) {
 	return openWith(fsys, dir, false, surveyed{}.or(openLayer(fsys, dir, false)))
 }

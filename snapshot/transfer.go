@@ -93,7 +93,7 @@ func (t *Transfer) have() *Have {
 	return h
 }
 
-// baseLayers are the files of a memory that a new checkpoint can build on.
+// baseLayers returns the files of a memory that a new checkpoint can reuse.
 func (t *Transfer) baseLayers(name string) []*PageFile {
 	if t.base == nil {
 		return nil
@@ -209,7 +209,7 @@ func (t *Transfer) admit(m *Manifest, admit func(*Manifest) error) error {
 	return admit(m)
 }
 
-// assemble writes the folder.
+// assemble writes the received checkpoint's folder.
 func (t *Transfer) assemble(d *deltaReader, m *Manifest) error {
 	local := *m
 	local.Memories = nil
@@ -227,7 +227,7 @@ func (t *Transfer) assemble(d *deltaReader, m *Manifest) error {
 	return t.sink.writeManifest(&local)
 }
 
-// table receives the state's table piece by piece: it may be large.
+// table receives the state table in chunks, since it may be large.
 func (t *Transfer) table(d *deltaReader, m *Manifest) error {
 	f, err := t.store.fs.Create(join(t.sink.temp, tableName))
 	if err != nil {

@@ -7,7 +7,7 @@ import (
 
 // A ticket stands for a checkpoint that a Transfer of this process has assembled and verified. Raft carries it from
 // InstallSnapshot to the Sink, which takes over the assembled folder, so that nothing is copied or hashed twice. The
-// number is random and good for one Sink: no peer can name a ticket.
+// number is random and can be used once, so a peer cannot forge a ticket.
 //
 //	offset  size  field   meaning
 //	0       8     magic   "LSTICKET"

@@ -40,7 +40,7 @@ func appendRecord(b []byte, s pagetrie.Summary) []byte {
 	return b
 }
 
-// recordSum is the checksum of a record: of all its bytes but its own.
+// recordSum returns the checksum of a record, computed over all its other bytes.
 func recordSum(b []byte) uint32 {
 	return crc32.Update(crc32.Checksum(b[:treeSumAt], castagnoli), castagnoli, b[treeSumAt+4:treeRecordBytes])
 }

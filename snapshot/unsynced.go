@@ -12,7 +12,7 @@ import (
 const syncBatch = 128
 
 // unsynced holds the page files of a temporary folder that are written and not yet durable. Each file gets its own
-// fsync, on the descriptor that wrote it. But the disk is handed a whole batch first, so the fsyncs share journal
+// fsync, on the descriptor that wrote it. But writeback of the whole batch starts first, so the fsyncs share journal
 // commits and cache flushes. One batch is synced while the next is written. The zero value is usable, by one goroutine
 // at a time.
 type unsynced struct {

@@ -53,7 +53,7 @@ func folderName(dir string) string {
 	return filepath.Base(whole)
 }
 
-// verify checks what opening did not.
+// verify checks the parts that were not verified when the checkpoint was opened.
 func verify(fsys FS, c *Checkpoint, h Hashing) (Report, error) {
 	r := Report{ID: c.ID, Index: c.Index, Term: c.Term, Round: c.Round, Root: c.Root, Memories: len(c.Memories)}
 	r.Bytes = c.TableBytes + uint64(len(c.Manifest.encode()))

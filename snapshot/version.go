@@ -26,7 +26,7 @@ func IsOtherVersion(err error) bool {
 	return errors.As(err, &v)
 }
 
-// maxVersion is more than any format will reach: each release adds one at most.
+// maxVersion is an upper bound on plausible version numbers: each release adds at most one.
 const maxVersion = 1000
 
 // otherVersion classifies an unexpected version number in checksummed text. If the checksum matches the known version,
@@ -46,7 +46,7 @@ func otherVersion(text []byte, at int, known uint32, sound func(text []byte) boo
 	return fault
 }
 
-// in converts the fault to an error about a file, in which the decoded data starts at offset at.
+// in converts the decode error to an error about a file, in which the decoded data starts at offset at.
 func (e *decodeError) in(path string, at int64) error {
 	return e.or(path, &Damage{File: path, Offset: at + e.offset, Fault: e.fault})
 }

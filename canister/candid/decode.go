@@ -20,8 +20,8 @@ const (
 	valuesPerByte = 8
 )
 
-// Decode turns bytes into the text of the arguments, as Encode takes it. names
-// are those of fields, by id; a field without a name gets its number.
+// Decode converts a binary message to the text form that Encode accepts. names maps field IDs to names; a field without
+// a name is printed as its ID.
 func Decode(data []byte, names map[uint32]string) (string, error) {
 	d := newDecoder(data, names)
 	d.strict = true
@@ -47,8 +47,7 @@ func (d *decoder) end() error {
 	return nil
 }
 
-// decoder reads bytes and prints. The first fault is kept; from then on it
-// reads zeros.
+// decoder reads a binary message and prints it as text. It keeps the first error, and reads zeros from then on.
 type decoder struct {
 	data   []byte // what is left
 	length int    // of all
@@ -179,7 +178,7 @@ func (d *decoder) text() string {
 	return s
 }
 
-// enter begins a value, which leave ends; false if there has been a fault.
+// enter starts a nested value, and leave ends it. enter returns false after an error.
 func (d *decoder) enter() bool {
 	d.depth++
 	if d.values--; d.values < 0 || d.depth > maxDepth {
@@ -212,7 +211,7 @@ func (d *decoder) value(t *Type) {
 	}
 }
 
-// scalar reads and prints a value that holds no others.
+// scalar reads and prints a value that contains no other values.
 func (d *decoder) scalar(t *Type) {
 	switch t.Kind {
 	case Null:
@@ -385,7 +384,7 @@ func (d *decoder) name(name string) {
 	d.quote(name, false)
 }
 
-// reference prints a principal, or what belongs to one.
+// reference reads and prints a principal, service or function reference.
 func (d *decoder) reference(t *Type) {
 	principal := func() string {
 		if d.u8() != 1 {

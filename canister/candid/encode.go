@@ -14,9 +14,8 @@ import (
 
 const magic = "DIDL"
 
-// Encode turns arguments such as (5, "text") into bytes. types are what the
-// receiver takes; nil lets the text decide. Arguments that are left out at the
-// end, and fields of records, become null where null is allowed.
+// Encode converts arguments such as (5, "text") to a binary message. types are the types that the receiver expects; if
+// nil, they are inferred from the text. Omitted trailing arguments and record fields become null where null is allowed.
 func Encode(text string, types []*Type) ([]byte, error) {
 	args, err := parseArgs(text)
 	if err != nil {
@@ -77,7 +76,7 @@ type encoder struct {
 	depth int    // of the value at hand
 }
 
-// ref is how the binary format names a type: a primitive or its place in the table.
+// ref returns a type's reference in the binary format: a primitive type's code, or an index into the type table.
 func (e *encoder) ref(t *Type) int64 {
 	t = t.resolved()
 	if t.Kind > Opt || t.Kind == Principal {
@@ -280,8 +279,7 @@ func (e *encoder) number(v value, t *Type) error {
 // maxDigits limits the length of a number literal, since parsing takes quadratic time.
 const maxDigits = 10_000
 
-// parseInteger reads decimal, or hexadecimal after 0x. A leading zero means
-// nothing.
+// parseInteger parses a decimal number, or a hexadecimal one after 0x. A leading zero does not mean octal.
 func parseInteger(s string) (*big.Int, bool) {
 	digits, sign := s, ""
 	if s != "" && (s[0] == '-' || s[0] == '+') {

@@ -7,8 +7,8 @@ import (
 	"strings"
 )
 
-// Below depth shallow, values of recursive types are cut off: they are empty if possible, or else a variant case
-// without nested values.
+// Below the depth shallow, generated values stop recursing: they are empty if possible, or else a variant case without
+// nested values.
 const (
 	shallow    = 4
 	deepest    = 32

@@ -114,14 +114,15 @@ func (p *parser) next() {
 func isLetter(c byte) bool { return c == '_' || c|0x20 >= 'a' && c|0x20 <= 'z' }
 func isDigit(c byte) bool  { return c >= '0' && c <= '9' }
 
-// IsText reports whether a text begins as arguments in Candid do: with a parenthesis, behind any white space, comments and byte-order mark.
+// IsText reports whether a text looks like Candid arguments: it starts with a parenthesis, after any white space,
+// comments and byte-order mark.
 func IsText(text string) bool {
 	p := parser{src: text}
 	p.skip()
 	return strings.HasPrefix(text[p.pos:], "(")
 }
 
-// skip passes white space and comments.
+// skip skips white space and comments.
 func (p *parser) skip() {
 	for p.pos < len(p.src) {
 		rest := p.src[p.pos:]
@@ -150,7 +151,8 @@ func (p *parser) skip() {
 	}
 }
 
-// commentEnd is the length of the comment that a text begins with, and of those within it; -1 if it does not end.
+// commentEnd returns the length of the comment at the start of a text, including nested comments, or -1 if it is not
+// terminated.
 func commentEnd(text string) int {
 	depth := 0
 	for i := 0; i+1 < len(text); {
@@ -178,7 +180,7 @@ func (p *parser) word(kind tokenKind, part func(byte) bool) {
 	p.tok, p.pos = token{kind, p.src[p.pos:end], p.pos}, end
 }
 
-// number takes digits, single underscores between them, a hexadecimal form, a fraction and an exponent.
+// number scans a number literal: decimal or hexadecimal digits with optional underscores, a fraction and an exponent.
 func (p *parser) number() {
 	exponent := byte('e')
 	if isHex(p.src[p.pos:]) {
@@ -208,7 +210,7 @@ func isHex(number string) bool { return strings.HasPrefix(strings.TrimLeft(numbe
 
 func isHexDigit(c byte) bool { return isDigit(c) || c|0x20 >= 'a' && c|0x20 <= 'f' }
 
-// text reads a quoted text; it may hold any bytes, of which only blobs make use.
+// text scans a quoted string. It may contain arbitrary bytes, since blobs use the same syntax.
 func (p *parser) text() {
 	start := p.pos
 	var b []byte

@@ -67,7 +67,7 @@ func AppendInteger(b []byte, k Kind, n *big.Int) []byte {
 	return binary.LittleEndian.AppendUint64(b, word)[:len(b)+k.bits()/8]
 }
 
-// Integer returns the value that the bytes of a Part of an integer kind stand for.
+// Integer decodes the bytes of an integer Part.
 func Integer(k Kind, data []byte) *big.Int {
 	if k.bits() == 0 {
 		return newDecoder(data, nil).leb(k == Int)

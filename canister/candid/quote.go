@@ -1,6 +1,7 @@
 package candid
 
-// Quote writes bytes in quotes with each of them escaped, as Encode reads them: as a text, or behind the word blob.
+// Quote returns bytes as a quoted string with every byte escaped. Encode accepts it as a text, or after the keyword
+// blob.
 func Quote(b []byte) string {
 	const digits = "0123456789abcdef"
 	text := append(make([]byte, 0, 3*len(b)+2), '"')

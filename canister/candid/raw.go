@@ -16,7 +16,7 @@ type Raw struct {
 	data []byte
 }
 
-// Args takes a message apart into its arguments. The whole message is checked.
+// Args splits a message into its arguments. It validates the whole message.
 func Args(data []byte) ([]Raw, error) {
 	d := newDecoder(data, nil)
 	types := d.header()
@@ -27,14 +27,14 @@ func Args(data []byte) ([]Raw, error) {
 	return args, d.end()
 }
 
-// raw passes over a value.
+// raw returns the next value without decoding it.
 func (d *decoder) raw(t *Type) Raw {
 	start := d.data
 	d.skip(t)
 	return Raw{t, start[:len(start)-len(d.data)]}
 }
 
-// skip passes over a value without printing it.
+// skip skips a value without printing it.
 func (d *decoder) skip(t *Type) {
 	defer d.leave()
 	if !d.enter() {
@@ -74,7 +74,7 @@ func (d *decoder) skip(t *Type) {
 	}
 }
 
-// part reads something out of the value.
+// part calls read with a decoder for the value. If is is false, it returns an error that the value is not a what.
 func (r Raw) part(what string, is bool, read func(*decoder)) error {
 	if !is {
 		if r.typ == nil {
@@ -131,7 +131,7 @@ func (r Raw) Opt() (value Raw, ok bool, err error) {
 	return value, ok, err
 }
 
-// Vec returns the elements of a vec, of which there may be no more than most.
+// Vec returns the elements of a vec. It fails if there are more than most.
 func (r Raw) Vec(most int) (values []Raw, err error) {
 	err = r.part("a vec", r.is(Vec), func(d *decoder) {
 		n := d.uint()

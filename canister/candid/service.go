@@ -8,7 +8,7 @@ import (
 	"strconv"
 )
 
-// Description is what a .did file says of a service.
+// Description is a parsed .did file: a service's methods and types.
 type Description struct {
 	Init    []*Type // arguments of its installation
 	Methods map[string]*Method
@@ -32,7 +32,7 @@ type service struct {
 	at    int   // where it was imported
 }
 
-// Names are the names of the description's fields by id, for Decode.
+// Names returns the field names of the description by ID, for Decode.
 func (d *Description) Names() map[uint32]string { return d.names }
 
 // Parse parses a self-contained service description. Imports are errors.
@@ -66,8 +66,8 @@ func ParseFile(did string, read func(name string) ([]byte, error)) (*Description
 	return d, p.err
 }
 
-// ParseInit reads the arguments of the installation from a text of their own, as the metadata candid:args has it: definitions of types,
-// and the types in parentheses. They may name the description's types.
+// ParseInit parses the install argument types in the format of the metadata candid:args: type definitions, followed by
+// a parenthesised list of types. They may refer to the description's types.
 func (d *Description) ParseInit(args string) error {
 	p := newParser(args)
 	d.order = nil
@@ -103,7 +103,7 @@ func (d *Description) parseTypes(p *parser) {
 	}
 }
 
-// importFile takes the types of a file, and its service if the import says so.
+// importFile imports the types of a file and, for "import service", its methods too.
 func (d *Description) importFile(p *parser) {
 	at := p.tok.at
 	whole := p.accept("service")
@@ -343,7 +343,7 @@ func (d *Description) parseMethod(p *parser) *Method {
 	return m
 }
 
-// parseTuple reads (T, name : T). Names of arguments only have to differ.
+// parseTuple reads (T, name : T). Argument names must be unique, and are otherwise ignored.
 func (d *Description) parseTuple(p *parser) []*Type {
 	var types []*Type
 	names := map[string]bool{}

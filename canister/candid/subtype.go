@@ -2,7 +2,7 @@ package candid
 
 import "slices"
 
-// subtypes compares types that may refer to themselves: a pair that is being compared is taken to fit.
+// subtypes checks the subtype relation on recursive types. A pair that is already being compared is assumed to match.
 type subtypes map[[2]*Type]bool
 
 // fits reports whether t is a subtype of u.
@@ -45,7 +45,8 @@ func (s subtypes) fits(t, u *Type) bool {
 	return true
 }
 
-// list compares arguments or results: more may be sent than are wanted, and what may be null may be missing.
+// list checks the subtype relation on argument or result lists: extra values are allowed, and nullable ones may be
+// missing.
 func (s subtypes) list(t, u []*Type) bool {
 	for i, want := range u {
 		if i < len(t) && !s.fits(t[i], want) || i >= len(t) && !nullable(want) {

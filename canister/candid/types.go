@@ -2,7 +2,7 @@ package candid
 
 import "sort"
 
-// Kind is a constructor of types, numbered as in the binary format.
+// Kind is a Candid type constructor, numbered as in the binary format.
 type Kind int64
 
 // The kinds.
@@ -33,7 +33,7 @@ const (
 	Principal Kind = -24
 )
 
-// Type is a Candid type. Types may refer to themselves.
+// Type is a Candid type. Types may be recursive.
 type Type struct {
 	Kind   Kind
 	Elem   *Type   // of Opt and Vec
@@ -44,7 +44,7 @@ type Type struct {
 	ref  *Type  // what a named type is
 }
 
-// Field is one of a record or variant.
+// Field is a field of a record or a case of a variant.
 type Field struct {
 	ID   uint32
 	Name string // empty if it is known by its number only
@@ -57,7 +57,7 @@ type Method struct {
 	Modes         []string // query, oneway, composite_query
 }
 
-// Hash is the id of a field by its name.
+// Hash returns the field ID for a field name.
 func Hash(name string) uint32 {
 	var h uint32
 	for i := range len(name) {
@@ -66,7 +66,7 @@ func Hash(name string) uint32 {
 	return h
 }
 
-// primitives by the names that text gives them.
+// primitives maps the names of the primitive types to the types.
 var primitives = map[string]Kind{
 	"null": Null, "bool": Bool, "nat": Nat, "int": Int, "nat8": Nat8, "nat16": Nat16, "nat32": Nat32, "nat64": Nat64,
 	"int8": Int8, "int16": Int16, "int32": Int32, "int64": Int64, "float32": Float32, "float64": Float64, "text": Text,
@@ -83,7 +83,7 @@ var kindNames = func() map[Kind]string {
 
 func (k Kind) String() string { return kindNames[k] }
 
-// bits is the width of a number of fixed size, 0 for other kinds.
+// bits returns the width of a fixed-size number, or 0 for other kinds.
 func (k Kind) bits() int {
 	switch k {
 	case Nat8, Int8:
@@ -109,7 +109,7 @@ func (k Kind) Bits() int { return k.bits() }
 // Signed reports whether k is Int or a signed integer of fixed size.
 func (k Kind) Signed() bool { return k.signed() }
 
-// resolved follows names.
+// resolved returns the type that t denotes, following type names.
 func (t *Type) resolved() *Type {
 	for t.ref != nil {
 		t = t.ref
@@ -117,7 +117,7 @@ func (t *Type) resolved() *Type {
 	return t
 }
 
-// sortFields puts fields in order of id; false if two have the same.
+// sortFields sorts fields by ID. It returns false if two have the same ID.
 func sortFields(fields []Field) bool {
 	sort.Slice(fields, func(i, j int) bool { return fields[i].ID < fields[j].ID })
 	for i := 1; i < len(fields); i++ {

@@ -18,7 +18,7 @@ func (d *decoder) readTable() {
 	}
 }
 
-// checkMethods: those of a service are in order, once each, and functions.
+// checkMethods checks that a service's methods are sorted, unique and of function type.
 func (d *decoder) checkMethods(t *Type) {
 	for i, f := range t.Fields {
 		switch {
@@ -30,7 +30,7 @@ func (d *decoder) checkMethods(t *Type) {
 	}
 }
 
-// readRef reads a type's number: a primitive one or a place in the table.
+// readRef reads a type reference: a primitive type's code, or an index into the type table.
 func (d *decoder) readRef() *Type {
 	switch n := d.small(); {
 	case n >= 0 && n < int64(len(d.types)):

@@ -6,7 +6,7 @@ import (
 	"github.com/lockstep-raft/lockstep/canister/systemapi"
 )
 
-// form is how a value is written.
+// form is the syntactic form of a value.
 type form uint8
 
 const (
@@ -29,7 +29,7 @@ var formNames = [...]string{"null", "a bool", "a number", "a text", "a blob", "a
 
 func (f form) String() string { return formNames[f] }
 
-// value is one value as text says it.
+// value is a value parsed from text, before it is given a type.
 type value struct {
 	form   form
 	text   string // the number, text, bytes of a blob or principal; "true" or ""

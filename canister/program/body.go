@@ -30,7 +30,8 @@ func (w *rewriter) body(b body, typ FuncType) ([]byte, int, *Refusal) {
 	return out, s.work.units(), nil
 }
 
-// appendEnter adds the weight and stops past the limit.
+// appendEnter appends a function's prologue: code that adds its weight to the stack depth counter, and traps if that
+// exceeds the limit.
 func (w *rewriter) appendEnter(out []byte, weight uint32) []byte {
 	out = appendU32(append(out, opGlobalGet), w.depth)
 	out = appendS32(append(out, opI32Const), int32(weight))
@@ -57,7 +58,7 @@ func (w *rewriter) appendBlock(out []byte, results []ValType) []byte {
 	return appendS64(out, int64(w.typeOf(FuncType{Results: results})))
 }
 
-// appendEdit writes what stands in place of one instruction.
+// appendEdit appends the code that replaces one instruction.
 func (w *rewriter) appendEdit(out []byte, e edit, weight uint32, counted bool) []byte {
 	original := w.data[e.start:e.end]
 	switch e.op {

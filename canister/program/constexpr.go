@@ -1,7 +1,7 @@
 package program
 
-// constExpr walks over a constant expression and returns it, end included. It
-// may name functions, and the first few globals.
+// constExpr reads a constant expression and returns its bytes, including the final end. It may refer to functions and
+// to the first few globals.
 func (r *reader) constExpr(m *module, globals int) []byte {
 	start := r.pos
 	for r.err == nil {
@@ -49,9 +49,8 @@ func (r *reader) funcIndex(m *module) {
 	}
 }
 
-// offsetOf evaluates the offset of an active segment: constants as wide as the
-// memory's addresses, sums, differences and products of them, and immutable
-// globals set to such.
+// offsetOf evaluates the offset of an active segment. The expression may use constants of the memory's address type,
+// immutable globals, and add, sub and mul.
 func (m *module) offsetOf(seg segment) (uint64, error) {
 	typ := I32
 	if m.wide() {
@@ -65,8 +64,8 @@ func (m *module) offsetOf(seg segment) (uint64, error) {
 	return v, nil
 }
 
-// evaluate evaluates an expression of type i32 or i64; with globals, it may
-// name globals whose own value is one plain constant.
+// evaluate evaluates a constant expression of type i32 or i64. If globals is set, it may refer to globals that are
+// initialised with a plain constant.
 func (m *module) evaluate(expr []byte, typ ValType, globals bool) (uint64, bool) {
 	const plainConst = 12 // bytes of the longest i64.const with its end
 	if !globals && len(expr) > plainConst {
@@ -114,7 +113,7 @@ func (m *module) evaluate(expr []byte, typ ValType, globals bool) (uint64, bool)
 	return stack[0], true
 }
 
-// narrowed maps instructions on 64 bits to those on 32.
+// narrowed maps i64 instructions to their i32 counterparts.
 var narrowed = map[byte]byte{opI64Const: opI32Const, opGlobalGet: opGlobalGet,
 	opI64Add: opI32Add, opI64Sub: opI32Sub, opI64Mul: opI32Mul}
 

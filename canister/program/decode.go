@@ -95,7 +95,7 @@ func (m *module) decodeMemories(s *reader) {
 	m.memory = mem
 }
 
-// limit reads a bound of a table or memory.
+// limit reads a size limit of a table or memory.
 func (r *reader) limit(wide bool) uint64 {
 	if wide {
 		return r.leb(64)
@@ -145,7 +145,7 @@ func (m *module) decodeExports(s *reader) {
 	}
 }
 
-// decodeElements walks over the segments to bound them and keeps the bytes.
+// decodeElements checks the element segments against the size limits, and keeps their bytes.
 func (m *module) decodeElements(s *reader) {
 	start := s.pos
 	m.elemCount = s.count("element segments", maxSegments)
@@ -208,7 +208,7 @@ func (m *module) decodeBodies(s *reader) {
 	}
 }
 
-// decodeLocals reads the declarations of the body that lies from start to s.pos.
+// decodeLocals reads the local declarations of the function body between start and s.pos.
 func decodeLocals(s *reader, start int) body {
 	b := &reader{data: s.data, pos: start, end: s.pos, section: s.section}
 	var total uint64

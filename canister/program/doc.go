@@ -1,7 +1,6 @@
-// Package program prepares a WebAssembly module for life as a canister. It reads
-// the binary format and refuses state that a replica could not carry from one
-// instance to the next. It then writes a module whose whole mutable state can be
-// seen and set from outside. It is plain Go: no engine, no cgo.
+// Package program validates and instruments a WebAssembly module so that it can run as a canister. It reads the binary
+// format and refuses state that a replica could not carry from one instance to the next. It then writes a module whose
+// whole mutable state can be seen and set from outside. It is plain Go: no engine, no cgo.
 //
 //	original bytes ──decode──▶ module ──check──▶ rewrite ──encode──▶ Program
 //	                             │        │         │                 Wasm, Updates, Queries,

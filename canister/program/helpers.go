@@ -4,7 +4,7 @@ import "bytes"
 
 // The functions that preparation adds to a module.
 
-// spent is code that costs one unit of fuel and no time, since compilers remove a dropped constant.
+// spent is padding code that costs one unit of fuel and no time, since compilers remove a dropped constant.
 var spent = []byte{opI32Const, 0, opDrop}
 
 // spend returns padding code that raises a loop iteration's cost from loop units to the price of 128 bytes.
@@ -12,8 +12,7 @@ func (w *rewriter) spend(loop int) []byte {
 	return bytes.Repeat(spent, max(0, int(w.p.Config.BulkUnits)-loop))
 }
 
-// chargeBody is a function that takes a length and gives it back, having gone
-// round a loop once per 128 bytes:
+// chargeBody returns a function that charges fuel for a length: it loops once per 128 bytes, and returns the length.
 //
 //	n = length >> 7; if n { do { spend; n -= 1 } while n }; return length
 func (w *rewriter) chargeBody() []byte {
@@ -29,8 +28,8 @@ func (w *rewriter) chargeBody() []byte {
 		opLocalGet, length, opEnd)
 }
 
-// chargeWideBody is the same for lengths of 64 bits. One that no memory has is
-// let through: the instruction will trap.
+// chargeWideBody is like chargeBody for 64-bit lengths. A length larger than any memory is not charged, since the
+// instruction will trap anyway.
 //
 //	if length >> 33 == 0 { n = length >> 7; if n { do { spend; n -= 1 } while n } }; return length
 func (w *rewriter) chargeWideBody() []byte {
@@ -49,9 +48,8 @@ func (w *rewriter) chargeWideBody() []byte {
 		opLocalGet, length, opEnd)
 }
 
-// growBody is memory.grow. If the engine refuses although the new size is
-// within the maximum, the host is short of memory: the depth global says so
-// and the canister stops.
+// growBody returns the function that replaces memory.grow. If the engine fails to grow within the maximum, the host is
+// out of memory; the function then records that in the depth global and traps.
 //
 //	old = memory.grow(delta); if old == -1 && delta <= maximum - memory.size { depth = -1; unreachable }; return old
 func (w *rewriter) growBody() []byte {

@@ -1,6 +1,6 @@
 package program
 
-// Opcodes that preparation looks at by name.
+// Opcodes that this package treats specially.
 const (
 	opUnreachable        = 0x00
 	opNop                = 0x01
@@ -61,7 +61,7 @@ const (
 	blockVoid            = 0x40
 )
 
-// Second parts of opcodes under prefixMisc and prefixSIMD.
+// Sub-opcodes that follow prefixMisc and prefixSIMD.
 const (
 	miscMemoryInit = 8
 	miscDataDrop   = 9
@@ -76,7 +76,7 @@ const (
 	simdConst      = 12
 )
 
-// instruction is one decoded instruction, as far as preparation needs it.
+// instruction is a decoded instruction, with the immediates that this package needs.
 type instruction struct {
 	op         byte
 	sub        uint32 // under a prefix
@@ -94,7 +94,7 @@ type blockType struct{ params, results int }
 // arity is the number of operands that an instruction pops and pushes.
 type arity struct{ pops, push int8 }
 
-// plain holds the instructions of one byte without immediates, by opcode.
+// plain describes the one-byte instructions without immediates, indexed by opcode.
 var plain = plainArities()
 
 func plainArities() (t [256]arity) {
@@ -168,8 +168,8 @@ func (r *reader) constant(op byte) {
 	}
 }
 
-// nextOther decodes control, reference and memory instructions, and refuses
-// the rest by the name of their feature.
+// nextOther decodes control, reference and memory instructions. For an unsupported instruction, the error names its
+// WebAssembly proposal.
 func (m *module) nextOther(r *reader, in *instruction) {
 	switch op := in.op; op {
 	case opElse, opEnd:

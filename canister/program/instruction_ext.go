@@ -44,8 +44,7 @@ func (m *module) nextMisc(r *reader, in *instruction) {
 	}
 }
 
-// dataIndex reads the index of a data segment. It is checked against the count
-// announced ahead of the code, without which the instruction is invalid.
+// dataIndex reads a data segment index and checks it against the data count section, which the instruction requires.
 func (m *module) dataIndex(r *reader, at int) uint32 {
 	i := r.u32()
 	if r.err == nil && (m.dataCount < 0 || int(i) >= m.dataCount) {

@@ -46,10 +46,10 @@ func (m *module) checkImports(cfg Config) error {
 // String returns the import's name for error messages.
 func (i importedFunc) String() string { return shown(i.module) + "." + shown(i.name) }
 
-// maxListed bounds the names of one list.
+// maxListed limits the number of names in one error message.
 const maxListed = 50
 
-// list joins names in order, once each.
+// list joins names in sorted order, without duplicates.
 func list(names []string) string {
 	slices.Sort(names)
 	names = slices.Compact(names)
@@ -116,8 +116,8 @@ var methodPrefixes = []struct {
 	{"canister_composite_query_", CompositeQuery},
 }
 
-// Entry points of the Internet Computer that a canister may export here, and
-// the one whose occasion does not arise, since no threshold is ever set.
+// entryPoints lists the Internet Computer's entry points that a canister may export. canister_on_low_wasm_memory is
+// accepted but never called, since no threshold can be set.
 var entryPoints = map[string]bool{
 	InitExport:                    true,
 	PreUpgradeExport:              true,
@@ -128,7 +128,7 @@ var entryPoints = map[string]bool{
 	"canister_on_low_wasm_memory": true,
 }
 
-// checkExports sorts the exports into methods and entry points.
+// checkExports classifies the exports as methods and entry points.
 func (m *module) checkExports(p *Program) error {
 	command := -1
 	for _, e := range m.exports {

@@ -54,8 +54,8 @@ func (p *Program) Address() ValType {
 	return I32
 }
 
-// meter adds the fuel counter to a rewritten module. It reads only what instructions refer to, and applies no size
-// limits: they hold for the original, which rewriting has enlarged.
+// meter adds the fuel counter to a rewritten module. It decodes only the sections that instructions refer to. It
+// applies no size limits: those apply to the original module, which is smaller.
 type meter struct {
 	rewriter
 	fuel  variable // the exported global

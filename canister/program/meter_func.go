@@ -147,7 +147,8 @@ func (f *meteredFunc) after(in *instruction) {
 	}
 }
 
-// beforeAccess stores the count if the offset and size of an access alone exceed the memory's maximum.
+// beforeAccess stores the fuel count before an access that must trap, because its offset and size alone exceed the
+// memory's maximum.
 //
 // An offset of more than 32 bits is first added to the address, which traps on overflow, and then counts as 0. So it
 // leads to a store only if the maximum is 0 and the sum does not overflow.
@@ -200,7 +201,8 @@ func (f *meteredFunc) check() {
 	f.out = appendU32(append(f.out, opI64Const, 0, opI64LeS, opBrIf), f.labels)
 }
 
-// Bytes that loads and stores access: by opcode from opI32Load on, and by the second part of a vector opcode.
+// The access sizes of loads and stores in bytes: indexed by opcode from opI32Load on, and by sub-opcode for vector
+// instructions.
 var (
 	scalarAccess = [...]uint8{4, 8, 4, 8, 1, 1, 2, 2, 1, 1, 2, 2, 4, 4, 4, 8, 4, 8, 1, 2, 1, 2, 4}
 	vectorAccess = [...]uint8{16, 8, 8, 8, 8, 8, 8, 1, 2, 4, 8, 16, 84: 1, 2, 4, 8, 1, 2, 4, 8, 4, 8}

@@ -7,9 +7,8 @@ import (
 	"strings"
 )
 
-// Limits on the shape of a module. They keep preparing and compiling within
-// bounds and are part of what replicas agree on; most follow the Internet
-// Computer's, the rest the engine's own.
+// Limits on the size of a module's parts. They bound the cost of preparing and compiling, and must be the same on all
+// replicas. Most follow the Internet Computer's limits, the rest the engine's.
 const (
 	maxModuleBytes  = 100 << 20
 	maxTypes        = 10_000
@@ -51,7 +50,7 @@ const (
 	tagSection
 )
 
-// sections gives each section its name in messages and its place in a module.
+// sections holds each section's name for error messages, and its position in the section order.
 var sections = [...]struct {
 	name  string
 	order int
@@ -122,8 +121,7 @@ type segment struct {
 	at      int
 }
 
-// body is the code of one function: the declaration of its locals as written,
-// and where its instructions lie in the module.
+// body is a function body: its local declarations as encoded, and the position of its instructions in the module.
 type body struct {
 	locals     []byte
 	localCount int
@@ -196,7 +194,7 @@ func decode(wasm []byte) (*module, error) {
 	return m, m.checkCounts()
 }
 
-// decodeSection reads the section at r and returns its place in the order.
+// decodeSection reads the section at r and returns its position in the section order.
 func (m *module) decodeSection(r *reader, last int) int {
 	at := r.pos
 	id := sectionID(r.u8())
@@ -337,7 +335,7 @@ func (m *module) checkCounts() error {
 
 func (m *module) funcCount() int { return len(m.imports) + len(m.funcTypes) }
 
-// funcType is the type of a function by index, imported ones first.
+// funcType returns the type of the function with the given index. Imported functions come first.
 func (m *module) funcType(index uint32) FuncType {
 	if int(index) < len(m.imports) {
 		return m.types[m.imports[index].typ]

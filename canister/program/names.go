@@ -1,6 +1,6 @@
 package program
 
-// functionNames is the part of the custom section "name" that names functions.
+// functionNames is the ID of the function names subsection in the custom section "name".
 const functionNames = 1
 
 // FunctionNames lists the module's functions by index, imports first. A name comes from the custom section "name", or else from an export;
@@ -24,7 +24,7 @@ func (p *Program) FunctionNames() []string {
 	return names
 }
 
-// part reads a section or a subsection: its number, and a reader of its contents.
+// part reads a section or subsection, and returns its ID and a reader for its contents.
 func (r *reader) part() (id byte, contents reader) {
 	id = r.u8()
 	data := r.take(uint64(r.u32()))

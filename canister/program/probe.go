@@ -122,7 +122,8 @@ func (pr *prober) begin(m *meter) {
 	pr.logType = m.typeOf(FuncType{Params: []ValType{I64, I64, I32}})
 }
 
-// function starts the function with an index. It returns nil if pr is nil, or preparation has added the function.
+// function returns the prober for the function with the given index. It returns nil if pr is nil or the function is not
+// in the original module.
 func (pr *prober) function(index int) *probedFunc {
 	if pr == nil || index >= len(pr.FirstEdge) {
 		return nil
@@ -184,7 +185,8 @@ func (f *probedFunc) local(out []byte, op byte, i uint32) []byte {
 // enter appends the probe of the function's entry.
 func (f *probedFunc) enter(out []byte) []byte { return f.count(append(out, opI32Const, 0), 1) }
 
-// count appends code that takes a number below edges from the stack, and counts that edge of a new group.
+// count appends code that pops an edge number below edges and increments that edge's counter, in a new group of
+// counters.
 func (f *probedFunc) count(out []byte, edges int) []byte {
 	offset := counterOffset + f.Edges
 	f.Edges += edges

@@ -7,12 +7,11 @@ import (
 	"strconv"
 )
 
-// Version names the rules of preparation. Modules prepared by different
-// versions may spend different fuel and stop at different depths, so replicas
-// that apply the same round must use the same one.
+// Version identifies how this package instruments modules. Modules prepared by different versions may differ in fuel
+// and stack depth, so all replicas must use the same version for a round.
 const Version = 3
 
-// ModuleHash is the SHA-256 of a module's original bytes; of a gzipped one, before it is unpacked.
+// ModuleHash is the SHA-256 of a module's original bytes. A gzipped module is hashed in compressed form.
 type ModuleHash [sha256.Size]byte
 
 func (h ModuleHash) String() string { return hex.EncodeToString(h[:]) }
@@ -27,7 +26,7 @@ const (
 	CallbackExport = reservedPrefix + "callback"
 )
 
-// Entry points that a module exports under a name of its own.
+// The export names of the entry points.
 const (
 	InitExport        = "canister_init"
 	PreUpgradeExport  = "canister_pre_upgrade"
@@ -68,15 +67,13 @@ const (
 	CompositeQuery
 )
 
-// GrowFailed is the value of the depth global after the engine has refused a
-// growth that the limit allows.
+// GrowFailed is the value of the depth global after the engine failed to grow the memory within its limit.
 const GrowFailed = 0xffffffff
 
-// GlobalExport is the reserved name of the i-th global of Program.Globals.
+// GlobalExport returns the reserved export name of the i-th global of Program.Globals.
 func GlobalExport(i int) string { return reservedPrefix + "global " + strconv.Itoa(i) }
 
-// Segment is an active data segment: Bytes go to Offset in memory when the
-// canister is installed.
+// Segment is an active data segment. Bytes are written to memory at Offset when the canister is installed.
 type Segment struct {
 	Offset uint64
 	Bytes  []byte
@@ -138,7 +135,7 @@ func (p *Program) Method(name string) (MethodKind, string) {
 // Callable returns the number of methods.
 func (p *Program) Callable() int { return len(p.Updates) + len(p.Queries) + len(p.CompositeQueries) }
 
-// Config is the replicated configuration that shapes a prepared module.
+// Config holds the replicated limits and rules that are compiled into a prepared module.
 type Config struct {
 	MemoryPages uint64 // limit on a memory, 64 KiB pages, at most 65536
 	StackUnits  uint32 // limit on the weight of nested calls, at most MaxStackUnits
@@ -212,7 +209,7 @@ func (m *module) checkGlobals() error {
 	return nil
 }
 
-// limitMemory works out the memory's bounds under the replicated limit.
+// limitMemory computes the memory's minimum and maximum size under the replicated limit.
 func (m *module) limitMemory(p *Program) error {
 	if m.memory == nil {
 		return nil
@@ -227,7 +224,7 @@ func (m *module) limitMemory(p *Program) error {
 	return nil
 }
 
-// collectSegments takes the active segments out of the module.
+// collectSegments removes the active data segments from the module, and keeps them for the installation.
 func (m *module) collectSegments(p *Program) error {
 	p.Segments = slices.Grow(p.Segments, len(m.segments))
 	for _, seg := range m.segments {

@@ -6,9 +6,8 @@ import (
 	"unicode/utf8"
 )
 
-// Refusal is the reason why a module cannot become a canister. It is a
-// function of the module and the configuration alone, so replicas may agree on
-// its text.
+// Refusal is the error for a module that cannot become a canister. It depends only on the module and the configuration,
+// so its text is the same on all replicas.
 type Refusal struct {
 	Section string // section of the binary, or "" where the module as a whole is meant
 	Offset  int    // byte offset in the original module, or -1
@@ -29,8 +28,8 @@ func refuse(section, format string, args ...any) error {
 	return &Refusal{Section: section, Offset: -1, Reason: fmt.Sprintf(format, args...)}
 }
 
-// reader walks over bytes of the module. The first fault is kept in err and
-// every later read yields zero values, so a decoder may test err once per item.
+// reader reads a module's bytes. It keeps the first error in err and returns zero values from then on, so a decoder may
+// check err once per item.
 type reader struct {
 	data    []byte // the whole module
 	pos     int
@@ -60,8 +59,7 @@ func (r *reader) u8() byte {
 	return b
 }
 
-// take returns the next n bytes of the module itself; the caller copies what
-// it wants to change.
+// take returns the next n bytes. They alias the module, so the caller must copy them before modifying them.
 func (r *reader) take(n uint64) []byte {
 	if n > uint64(r.left()) {
 		r.fail("truncated: %d bytes expected, %d left", n, r.left())

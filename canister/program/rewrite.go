@@ -33,7 +33,7 @@ func (w *rewriter) help(typ FuncType, code []byte) uint32 {
 	return uint32(w.funcCount() + len(w.helpers) - 1)
 }
 
-// addHelpers adds what the bodies will call, and the way to callbacks.
+// addHelpers adds the helper functions for bulk memory charges, memory.grow and callbacks.
 func (w *rewriter) addHelpers() {
 	if w.p.HasMemory {
 		length := FuncType{Params: []ValType{I32}, Results: []ValType{I32}}
@@ -85,7 +85,7 @@ func appendSection(out []byte, id sectionID, contents []byte) []byte {
 	return append(out, contents...)
 }
 
-// typeOf is the index of a type, added to the module if it is not there.
+// typeOf returns the index of a function type, and adds the type to the module if it is missing.
 func (w *rewriter) typeOf(t FuncType) uint32 {
 	key := t.String()
 	if i, ok := w.added[key]; ok {
@@ -216,7 +216,8 @@ func (w *rewriter) exportSection() []byte {
 	return append(appendU32(nil, uint32(count)), out...)
 }
 
-// dataSection keeps passive segments, and an empty one in place of each active.
+// dataSection returns the new data section: passive segments are kept, and each active one is replaced by an empty
+// segment.
 func (w *rewriter) dataSection() []byte {
 	if len(w.segments) == 0 {
 		return nil

@@ -53,7 +53,7 @@ func (t FuncType) Equal(u FuncType) bool {
 	return slices.Equal(t.Params, u.Params) && slices.Equal(t.Results, u.Results)
 }
 
-// String is the type as the specification writes it: (i32 i32) -> (i64).
+// String formats the type as the specification does: (i32 i32) -> (i64).
 func (t FuncType) String() string {
 	list := func(types []ValType) string {
 		names := make([]string, len(types))

@@ -2,22 +2,17 @@ package program
 
 import "math"
 
-// The native stack that a function's frame takes differs with the engine's
-// version and settings, so preparation counts a weight of its own, in units.
-// One unit stands for at most unitBytes of native stack under every setting:
-// the engine's own limit is StackUnits × unitBytes, and is never reached first.
+// The size of a function's native stack frame depends on the engine's version and settings, so this package computes an
+// engine-independent weight instead. One unit stands for at most unitBytes of native stack under every setting: the
+// engine's own limit is StackUnits × unitBytes, and is never reached first.
 //
 //	weight = fixedWeight + params + results + locals + deepest operand stack + instructions/8
 //
-// and twice the variable part where the function touches vectors. The first
-// terms are the values that a frame may have to keep; the last one is there
-// because an optimising compiler keeps values of its own alive across a loop
-// (hoisted, shared), of which it cannot have more than instructions that
-// compute them: two instructions at least make one such value of 8 bytes, and
-// 8/2 < unitBytes/8.
+// The variable part is doubled if the function uses vectors. The first terms count the values that a frame may have to
+// hold. The last covers the temporaries that an optimising compiler keeps live across a loop: each takes 8 bytes and at
+// least two instructions to compute, and 8/2 < unitBytes/8.
 //
-// A function that calls nothing and weighs little is not counted at all: it
-// ends a chain and cannot prolong it.
+// A leaf function with a small weight is not counted, since it cannot extend a call chain.
 const (
 	unitBytes         = 48
 	fixedWeight       = 16
@@ -36,7 +31,7 @@ type edit struct {
 	labels int // blocks open around it, the body not counted
 }
 
-// survey is what one walk over a body finds.
+// survey holds the results of scanning one function body.
 type survey struct {
 	weight uint32
 	work   work // for the compiler
@@ -44,7 +39,7 @@ type survey struct {
 	edits  []edit // valid until the next survey
 }
 
-// frame is an open block during the walk.
+// frame is an open block, loop or if in the scanned function.
 type frame struct {
 	base  int // operands below it
 	block blockType
@@ -53,12 +48,11 @@ type frame struct {
 	sets  int  // of locals ahead of it
 }
 
-// noTable stands where no br_table is open.
+// noTable means that no br_table is being scanned.
 const noTable = math.MaxInt
 
-// walker follows the height of the operand stack through a body. For a body
-// that the engine will refuse the height may be anything; it is only ever used
-// as a number.
+// walker tracks the height of the operand stack through a function body. For an invalid body the height is meaningless
+// but harmless: it is only used as a number.
 type walker struct {
 	frames  []frame
 	height  int
@@ -95,8 +89,8 @@ func (w *walker) leave() {
 	w.apply(0, f.block.results)
 }
 
-// survey walks over a body to its last end, which must be its last byte. Under exactWork a function that seems too much work for the
-// compiler is looked at again, more closely.
+// survey scans a function body, which must finish with its final end. With exactWork, a function whose estimated
+// compile work exceeds the limit is scanned again with a more precise estimate.
 func (m *module) survey(r *reader, b body, typ FuncType) survey {
 	start := *r
 	s := m.walk(r, b, typ, nil)
@@ -108,7 +102,8 @@ func (m *module) survey(r *reader, b body, typ FuncType) survey {
 	return s
 }
 
-// walk is one walk over a body. With a flow, its count of values takes the place of the estimate by the number of locals.
+// walk scans a function body once. If it is given a flow, it counts SSA values instead of estimating them from the
+// number of locals.
 func (m *module) walk(r *reader, b body, typ FuncType, f *flow) survey {
 	w := walker{frames: []frame{{block: blockType{results: len(typ.Results)}}}, table: noTable}
 	locals := b.localCount + len(typ.Params)
@@ -169,7 +164,7 @@ func weigh(slots, instructions int, vector bool) uint32 {
 	return uint32(fixedWeight + w)
 }
 
-// note remembers the instructions that rewriting changes.
+// note records the instructions that must be rewritten.
 func (s *survey) note(m *module, r *reader, in *instruction, labels int) {
 	usesMemory := in.op == opMemoryGrow || in.op == prefixMisc &&
 		(in.sub == miscMemoryInit || in.sub == miscMemoryCopy || in.sub == miscMemoryFill)
@@ -187,7 +182,7 @@ func (s *survey) note(m *module, r *reader, in *instruction, labels int) {
 	}
 }
 
-// step follows what one instruction does to the operand stack.
+// step applies one instruction's effect on the operand stack.
 func (m *module) step(w *walker, in *instruction) {
 	switch in.op {
 	case opBlock, opLoop:

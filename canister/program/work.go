@@ -1,10 +1,11 @@
 package program
 
-// An optimising compiler is not linear in the length of a function. Where paths meet it makes a value for each local that may
-// differ between them, and around loops before it knows which it needs; its time grows with the square of the number of such
-// values, of blocks, of loops and of indirect calls. A module of 9 KB can so cost it minutes and gigabytes, or its life. So
-// preparation counts units of work as it walks over a body and refuses what passes a limit before the engine sees it. A unit is
-// about an instruction, which takes it 4 or 5 microseconds; what is squared was measured.
+// An optimising compiler's time is not linear in the length of a function. At each control-flow join it creates an SSA
+// value for every local that may differ between the paths, and at loop headers it does so before it knows which are
+// needed. Its time is quadratic in the number of such values, blocks, loops and indirect calls. A module of 9 KB can
+// take minutes and gigabytes to compile, or crash the compiler. This package therefore estimates each function's
+// compile work, and rejects a module over the limit before the engine sees it. A unit of work is about one instruction,
+// or 4 to 5 microseconds. The quadratic terms were measured.
 //
 //	function                        50 + locals/16 + (parameters+results)²/16
 //	block, if, else, br, br_if      4 + locals/4 + carried
@@ -16,9 +17,9 @@ package program
 //	any other                       1
 //	all together, beside that       merged²/5000 + blocks²/2500 + loops²/100 + (indirect calls)²/150
 //
-// where locals are parameters too, carried are the values that a block takes and gives or a branch takes along, and merged bounds
-// the locals that are set within a block, if or loop: their number, and how often any is set. The largest functions of real
-// programs, the main loops of interpreters, are a third of what a function may be.
+// Here locals includes the parameters. carried is the number of parameters and results of a block, or of values passed
+// by a branch. merged is an upper bound on the locals that are set within a block, if or loop. The largest functions of
+// real programs, the main loops of interpreters, reach a third of the limit.
 //
 // Most locals of optimised code are set and read within one block, and then cost nothing where paths meet. So a function that passes the
 // limit is counted again under exactWork. Flow counts the values that the compiler makes, and they take the place of locals and merged:
@@ -33,14 +34,14 @@ const (
 	exactWork = 2 // the first rule set that counts again
 )
 
-// work is what the compiler has to do for a function so far.
+// work accumulates the estimated compile work of a function.
 type work struct {
 	linear                          int
 	merged, blocks, loops, indirect int
 	values                          int // of a flow
 }
 
-// functionWork is that of a function without instructions.
+// functionWork returns the compile work of a function without instructions.
 func functionWork(locals int, typ FuncType) work {
 	values := len(typ.Params) + len(typ.Results)
 	return work{linear: 50 + locals/16 + values*values/16}
@@ -50,7 +51,8 @@ func (c *work) units() int {
 	return c.linear + c.values + c.merged*c.merged/5000 + c.blocks*c.blocks/2500 + c.loops*c.loops/100 + c.indirect*c.indirect/150
 }
 
-// add adds an instruction of a function with so many locals. The walker is before it.
+// add adds the work for one instruction of a function with the given number of locals. Call it before the walker steps
+// over the instruction.
 func (c *work) add(m *module, w *walker, in *instruction, locals int) {
 	units := 1
 	switch in.op {

@@ -56,7 +56,7 @@ func (b *run) localise() (err error) {
 	return nil
 }
 
-// largeState is a machine with a canister of many pages, checkpoints of it, and the log between them.
+// largeState holds a state machine with a large canister, two checkpoints of it, and the log between them.
 type largeState struct {
 	dir     string
 	engine  *canister.Engine
@@ -72,7 +72,7 @@ const searchedRounds, searchedMessages = 8, 16
 
 func (s *largeState) open() (*fsm.Machine, error) { return fsm.New(fsm.Config{Engine: s.engine}) }
 
-// fill makes the states and the log.
+// fill creates the two checkpoints and the log.
 func (s *largeState) fill() error {
 	code, _, err := testdata.Canister("memory")
 	if err != nil {
@@ -110,7 +110,7 @@ func (s *largeState) fill() error {
 	return s.checkpoint(1)
 }
 
-// write is a message that writes bytes into each of some pages.
+// write returns a message that writes to several pages.
 func (s *largeState) write(at, pages, bytes int) fsm.Message {
 	return fsm.Message{Kind: fsm.KindUpdate, Canister: "memory", Method: "sequential",
 		Arg: fmt.Appendf(nil, "area=%d at=%d pages=%d bytes=%d seed=%d", s.pages, at, pages, bytes, at+bytes)}

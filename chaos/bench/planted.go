@@ -12,7 +12,7 @@ import (
 	"github.com/lockstep-raft/lockstep/figure"
 )
 
-// planted runs with each planted bug of the catalogue until a checker catches it.
+// planted runs each planted bug until a checker catches it.
 func (b *run) planted() error {
 	return b.plants("planted bugs caught by a check that is to catch them", slices.DeleteFunc(plant.All(), func(p plant.Plant) bool { return p.Bare }))
 }

@@ -16,7 +16,7 @@ import (
 	"github.com/lockstep-raft/lockstep/figure"
 )
 
-// Config says what to measure.
+// Config configures the benchmark.
 type Config struct {
 	// Pool runs simulations, one at a time. Required; its program must serve package plant's bugs.
 	Pool *sim.Pool
@@ -45,7 +45,7 @@ type RealRun struct {
 	CPU      time.Duration
 }
 
-// Result is everything that was measured.
+// Result holds all measurements.
 type Result struct {
 	Figures []figure.Figure `json:"figures"`
 	Seconds float64         `json:"seconds"`
@@ -66,7 +66,7 @@ var parts = []struct {
 	{"linear", "linearizability", (*run).linear},
 }
 
-// Parts are the names of what can be measured.
+// Parts returns the names of the measurements.
 func Parts() (names []string) {
 	for _, p := range parts {
 		names = append(names, p.name)
@@ -74,7 +74,7 @@ func Parts() (names []string) {
 	return names
 }
 
-// Run measures everything, or what c.Only names. It stops when ctx ends, with what it has and ctx's error.
+// Run runs all measurements, or those in c.Only. If ctx ends, it returns the partial result and ctx's error.
 func Run(ctx context.Context, c Config) (*Result, error) {
 	for _, name := range c.Only {
 		if !slices.Contains(Parts(), name) {
@@ -110,7 +110,7 @@ type run struct {
 
 func (b *run) figure(f figure.Figure) { b.result.Figures = append(b.result.Figures, f) }
 
-// WriteJSON writes the result for machines.
+// WriteJSON writes the result as JSON.
 func (r *Result) WriteJSON(w io.Writer) error {
 	e := json.NewEncoder(w)
 	e.SetIndent("", "  ")

@@ -10,7 +10,7 @@ import (
 	"github.com/lockstep-raft/lockstep/figure"
 )
 
-// speeds measures quiet clusters with about ten rounds a second.
+// speeds measures the simulation speed of lightly loaded clusters, at about ten rounds a second.
 func (b *run) speeds() error {
 	for _, of := range []struct {
 		work, workload   string

@@ -25,8 +25,8 @@ type once struct {
 
 type message struct{ session, sequence uint64 }
 
-// fate is what is known about a message: the round in which it ran with the event that says so, the acknowledgement, and how
-// many of its calls may have made it run.
+// fate tracks one message: the event of its execution, its acknowledgement, and the number of its calls that may have
+// taken effect.
 type fate struct {
 	number            uint64 // in the order in which messages became known
 	ran, acknowledged history.Event

@@ -8,7 +8,7 @@ import (
 	"strings"
 )
 
-// Books is a banking canister's answer to an audit: its totals since installation.
+// Books holds the totals that a bank canister reports: the amounts that it has moved since its installation.
 type Books struct {
 	// Canister is its name.
 	Canister string
@@ -21,10 +21,11 @@ type Books struct {
 	Due uint64
 }
 
-// AuditMethod is the query by which a canister shows its Books.
+// AuditMethod is the query method that returns a canister's Books.
 const AuditMethod = "audit"
 
-// ParseBooks reads an audit: the canister's name, then name=number with spaces between. Numbers with other names are left out.
+// ParseBooks parses the reply of AuditMethod: the canister's name, followed by space-separated name=number pairs.
+// Unknown names are ignored.
 func ParseBooks(text string) (Books, error) {
 	words := strings.Fields(text)
 	if len(words) == 0 {
@@ -50,7 +51,7 @@ func ParseBooks(text string) (Books, error) {
 	return b, nil
 }
 
-// OnTheWay returns the amount that is in flight or still due.
+// OnTheWay returns the amount that is in transit or still owed.
 func (b *Books) OnTheWay() uint64 { return b.Debited - b.Confirmed - b.Refunded + b.Due }
 
 // wrong describes an inconsistency within one canister's books, or returns "".

@@ -8,7 +8,7 @@ import (
 	"github.com/lockstep-raft/lockstep/chaos/history"
 )
 
-// Batch sums up the verdicts of many runs. The zero value is an empty one.
+// Batch aggregates the verdicts of many runs. The zero value is an empty batch.
 type Batch struct {
 	// Runs counts them by judgement.
 	Runs [4]uint64
@@ -19,7 +19,7 @@ type Batch struct {
 	Calls  uint64
 }
 
-// Add takes a run's verdict.
+// Add adds a run's verdict.
 func (b *Batch) Add(v Verdict) {
 	if b.Marks == nil {
 		b.Marks, b.Struck = map[history.MarkName]uint64{}, map[string]uint64{}
@@ -37,7 +37,7 @@ func (b *Batch) Add(v Verdict) {
 	b.Calls += v.Totals.OK
 }
 
-// faultKind is the kind of a fault's line: "at 3s for 1s crash nodes=2" is a crash.
+// faultKind returns the kind in a fault's plan line: "crash" for "at 3s for 1s crash nodes=2".
 func faultKind(line string) string {
 	words := strings.Fields(line)
 	for len(words) > 2 && (words[0] == "at" || words[0] == "for") {
@@ -64,7 +64,7 @@ func (b *Batch) Missing(wanted []history.MarkName) []history.MarkName {
 	return missing
 }
 
-// Idle are the kinds of faults that were planned and never had an effect, sorted.
+// Idle returns the sorted kinds of faults that were planned but never had an effect.
 func (b *Batch) Idle() []string {
 	var idle []string
 	for kind, n := range b.Struck {
@@ -76,8 +76,8 @@ func (b *Batch) Idle() []string {
 	return idle
 }
 
-// Judgement is the worst of the runs': a violation, then a failure of the harness, then undecided. A batch without runs, or that
-// misses a mark, is undecided at best.
+// Judgement returns the worst judgement of the runs: a violation, then a harness failure, then undecided. A batch that
+// has no runs or missed a rare path is at best undecided.
 func (b *Batch) Judgement(wanted []history.MarkName) Judgement {
 	for _, j := range []Judgement{Violated, HarnessError, Undecided} {
 		if b.Runs[j] > 0 {
@@ -107,7 +107,7 @@ func (b *Batch) Conclude(layer string, planned uint64, cut bool) Judgement {
 	return Undecided
 }
 
-// Reachable are the rare paths that runs on a layer can reach.
+// Reachable returns the rare paths that runs on a layer can reach.
 func Reachable(layer string) []history.MarkName {
 	if layer != "real" {
 		return history.MarkNames()

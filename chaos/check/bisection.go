@@ -8,7 +8,7 @@ import (
 	"github.com/lockstep-raft/lockstep/chaos/history"
 )
 
-// Certain is the point of no return of a run: every continuation from it failed.
+// Certain describes a failed run's point of no return: the first moment from which every continuation fails.
 type Certain struct {
 	At time.Duration `json:"at"`
 	// Events are the events at that time or, if that was only a query, the last ones before it. Start means that there

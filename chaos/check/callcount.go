@@ -11,7 +11,7 @@ import (
 	"github.com/lockstep-raft/lockstep/internal/plaintext"
 )
 
-// CallCount counts the calls of one method that ended in one way.
+// CallCount counts the calls of one method that had the same outcome.
 type CallCount struct {
 	// Method is a canister's method, such as kv.put, or a lifecycle change, such as kv:stop.
 	Method string `json:"method"`
@@ -79,7 +79,7 @@ func (counts CallCounts) List() []CallCount {
 	return out
 }
 
-// Title is the method as tables show it.
+// Title returns the method's name for tables.
 func (c CallCount) Title() string {
 	method := plaintext.Escape(c.Method, "")
 	if c.Query {
@@ -91,7 +91,7 @@ func (c CallCount) Title() string {
 // maxShortReason bounds a reason in a line of text, in bytes.
 const maxShortReason = 120
 
-// ShortReason is the reason on one line.
+// ShortReason returns the reason, shortened to one line.
 func (c CallCount) ShortReason() string {
 	reason := strings.Join(strings.Fields(c.Reason), " ")
 	if len(reason) > maxShortReason {

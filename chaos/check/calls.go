@@ -11,7 +11,7 @@ import (
 // notTaken is the outcome of a call that no replica accepted, and which therefore had no effect.
 const notTaken = "not-taken"
 
-// callCounts follows the calls of a history.
+// callCounts counts the calls of a history by method and outcome.
 type callCounts struct {
 	open    map[uint64]openCall // by number
 	counts  CallCounts

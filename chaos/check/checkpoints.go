@@ -29,7 +29,7 @@ type checkpoints struct {
 	unread map[uint8]uint64
 }
 
-// maxWaiting bounds the checkpoints that wait for their rounds.
+// maxWaiting limits the checkpoints that are kept until their round is reported.
 const maxWaiting = 1024
 
 func startCheckpoints(s *Suite) checker {
@@ -69,7 +69,7 @@ func (c *checkpoints) observe(e *history.Event) *Violation {
 	return nil
 }
 
-// lost finds a checkpoint that was published and is not there at the next start.
+// lost detects a published checkpoint that is missing at the replica's next start.
 func (c *checkpoints) lost(e *history.Event) *Violation {
 	newest := c.published[e.Node]
 	switch e.Kind {
@@ -103,7 +103,7 @@ func begunWithout(e *history.Event, newest history.Event) *Violation {
 		newest.Index).against(newest)
 }
 
-// compare compares a checkpoint with its round as it was applied.
+// compare compares a checkpoint with the reported result of its round.
 func (c *checkpoints) compare(applied, e *history.Event) *Violation {
 	c.checked++
 	next := c.suite.truth.first(e.Round + 1)

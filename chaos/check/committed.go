@@ -27,7 +27,7 @@ type election struct{ term, newest uint64 }
 // electionsKept limits how many later elections may be recorded before a delayed one.
 const electionsKept = 64
 
-// cutOff is a committed entry that was cut off a log.
+// cutOff is a committed entry that was truncated from a log.
 type cutOff struct {
 	index     uint64
 	violation *Violation
@@ -81,7 +81,7 @@ func (c *committed) commit(e *history.Event) *Violation {
 	return nil
 }
 
-// truncated looks for committed entries among those that were cut off.
+// truncated checks whether a truncation removed committed entries.
 func (c *committed) truncated(e *history.Event) *Violation {
 	log := &c.suite.logs.nodes[e.Node-1]
 	var newest *cutOff

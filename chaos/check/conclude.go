@@ -35,7 +35,7 @@ func (s *Suite) violations(v *Verdict) []string {
 	return []string{text}
 }
 
-// doubts describes what could not be checked.
+// doubts returns the reasons why the run is undecided.
 func (s *Suite) doubts(v *Verdict) (open []string) {
 	if s.early != "" {
 		open = append(open, "the run ended early: "+s.early)
@@ -55,7 +55,7 @@ func (s *Suite) doubts(v *Verdict) (open []string) {
 	return open
 }
 
-// leading is the violation that was found first.
+// leading returns the violation that was found first.
 //
 // Preconditions: there is one.
 func (s *Suite) leading(v *Verdict) *Violation {
@@ -74,7 +74,7 @@ func (s *Suite) required(name string) bool {
 	return false
 }
 
-// agreed is the sentence of a run in which all held.
+// agreed returns the verdict sentence for a run in which all checks passed.
 func (s *Suite) agreed(v *Verdict) string {
 	struck, held := 0, 0
 	for _, f := range v.Faults {

@@ -59,7 +59,7 @@ func (c *conservation) observe(e *history.Event) *Violation {
 	return nil
 }
 
-// enter puts an audit among those of its canister.
+// enter records a canister's reported totals.
 func (c *conservation) enter(a audit) *Violation {
 	all := c.books[a.Canister]
 	at := sort.Search(len(all), func(i int) bool { return all[i].round >= a.round })
@@ -73,7 +73,7 @@ func (c *conservation) enter(a audit) *Violation {
 	return nil
 }
 
-// partner is the other one of two canisters; "" if there are not two.
+// partner returns the other canister if there are exactly two, and "" otherwise.
 func (c *conservation) partner(of string) string {
 	if len(c.books) != 2 {
 		return ""

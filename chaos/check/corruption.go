@@ -30,8 +30,8 @@ type trust struct {
 	heard  time.Duration // how long the node has run, judging by its events
 }
 
-// A node must verify its checkpoint within provenWithin. A gap between its events, such as a pause, counts for at most
-// silence.
+// A node must verify its checkpoint within provenWithin. A gap between its events, such as a pause, counts as at most
+// the duration silence.
 const (
 	provenWithin = 10 * time.Second
 	silence      = time.Second

@@ -27,7 +27,7 @@ type Moment struct {
 // atOnce is the longest delay after which an event still counts as an immediate effect of a message.
 const atOnce = 50 * time.Millisecond
 
-// Certain selects the few events that explain the moment.
+// Certain returns the point of no return, with the few events that explain it.
 func (m *Moment) Certain() *Certain {
 	c := &Certain{At: m.At, Events: m.deciding(), Start: m.Start}
 	if m.Start {
@@ -59,7 +59,7 @@ func (m *Moment) Certain() *Certain {
 	return c
 }
 
-// ofEntry reports whether an event's Index is the entry that it handles.
+// ofEntry reports whether an event's Index refers to a log entry that was appended, applied or executed.
 func ofEntry(e *history.Event) bool {
 	return e.Kind == history.Appended || e.Kind == history.Applied || e.Kind == history.Executed
 }
@@ -140,7 +140,8 @@ func (m *Moment) entryOf(call *history.Event) *history.Event {
 	return m.first(func(e *history.Event) bool { return written(e) && e.Index == ran.Index })
 }
 
-// sequels finds the rounds that a leader wrote at once after an entry, until one answers a client.
+// sequels returns the entries that the leader wrote immediately after the given one, up to the first that answers a
+// client.
 func (m *Moment) sequels(entry *history.Event) (found []history.Event) {
 	for index := entry.Index + 1; ; index++ {
 		at := func(kind history.Kind) *history.Event {
@@ -172,7 +173,7 @@ func (m *Moment) consequence() (gravest *history.Event) {
 	return gravest
 }
 
-// isBadWrite reports whether an event is the note on a write to the log that failed or hung.
+// isBadWrite reports whether an event records a log write that failed or hung.
 func isBadWrite(e *history.Event) bool { return e.Kind == history.Note && e.Index != 0 }
 
 // nextBadWrite returns the first failed write between the moment and a stall. The doomed run may have stalled in a
@@ -197,7 +198,7 @@ func traitOf(e *history.Event) trait {
 	return t
 }
 
-// traits are those of the incidents after the moment.
+// traits returns the traits of the incidents after the moment.
 func (m *Moment) traits(incidents []history.Event) map[trait]bool {
 	found := map[trait]bool{}
 	for i := range incidents {

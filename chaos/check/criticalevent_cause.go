@@ -7,7 +7,8 @@ import (
 	"github.com/lockstep-raft/lockstep/chaos/history"
 )
 
-// origin finds the event that a failure goes back to; nil for none. wrong says that the violation is about an entry of the moment.
+// origin returns the event that originally caused the failure, or nil. wrong reports that the violation concerns an
+// entry written at the point of no return.
 func (m *Moment) origin(c *Certain, wrong bool) *history.Event {
 	switch next := c.Next; {
 	case next != nil && m.isEvidence(*next) && next.Kind != history.Installed:
@@ -32,7 +33,8 @@ func (m *Moment) origin(c *Certain, wrong bool) *history.Event {
 	return nil
 }
 
-// runsAfterInstall reports whether, in the doomed run, a replica installs a checkpoint and has this entry still to run.
+// runsAfterInstall reports whether, in the failing run, a replica installs a checkpoint and applies this entry
+// afterwards.
 func (m *Moment) runsAfterInstall(node uint8, entry uint64) bool {
 	return slices.ContainsFunc(m.Doomed, func(e history.Event) bool {
 		return e.Kind == history.Installed && e.Node == node && e.At > m.At && e.Index < entry
@@ -64,7 +66,7 @@ func (m *Moment) restored() *history.Event {
 	return nil
 }
 
-// deposed finds the note on how a former leader came into the term of an entry that it wrote wrongly.
+// deposed returns the note that explains how a former leader entered the term in which it wrongly appended an entry.
 func (m *Moment) deposed() *history.Event {
 	return m.last(func(e *history.Event) bool {
 		return e.Kind == history.Note && slices.ContainsFunc(m.Violation.Evidence, func(v history.Event) bool {

@@ -9,7 +9,7 @@ import (
 const firedDoc = `The plan's faults struck, and rare paths were reached. This check finds no violations: it reports
 what a run has not tested. Judged by fault-begin, fault-end and mark events, and by others that show a rare path.`
 
-// fired counts faults and marks.
+// fired counts the faults that had an effect and the rare paths that were reached.
 type fired struct {
 	suite *Suite
 	byID  map[uint32]*FaultCount
@@ -59,7 +59,7 @@ func (c *fired) fault(e *history.Event) {
 	f.Struck += e.Count
 }
 
-// call finds the rare paths of calls.
+// call counts the rare paths that a client event reveals.
 func (c *fired) call(e *history.Event) {
 	m := message{e.Session, e.Sequence}
 	switch e.Kind {
@@ -91,7 +91,7 @@ func (c *fired) call(e *history.Event) {
 	}
 }
 
-// node finds the rare paths of nodes.
+// node counts the rare paths that a replica's event reveals.
 func (c *fired) node(e *history.Event) {
 	switch e.Kind {
 	case history.Installed:
@@ -128,7 +128,7 @@ func (c *fired) node(e *history.Event) {
 	}
 }
 
-// faults are the counts in the order in which the faults began.
+// faults returns the counts, in the order in which the faults began.
 func (c *fired) faults() []FaultCount {
 	var all []FaultCount
 	for _, id := range c.order {

@@ -8,7 +8,8 @@ import (
 	"github.com/lockstep-raft/lockstep/pagetrie"
 )
 
-// truth records each round as reported by the first replica to apply it. That event is the round's note in the ledger.
+// truth records each round as reported by the first replica to apply it. That event is stored as the round's Note in
+// the table.
 type truth struct {
 	*rootcompare.Table[*history.Event]
 	// byIndex maps a log index to its round.
@@ -42,10 +43,10 @@ func (t *truth) learn(e *history.Event) {
 	}
 }
 
-// first is the first event that applied a round, or nil.
+// first returns the first event that applied a round, or nil.
 func (t *truth) first(round uint64) *history.Event { return t.At(round).Note }
 
-// span is the number of rounds from the oldest applied one to last.
+// span returns the number of rounds from the oldest applied round to last.
 func (t *truth) span(last uint64) uint64 { return last - min(last, max(t.lowest, 1)-1) }
 
 // hasRoot reports whether an event has a root. A history may omit roots.

@@ -25,8 +25,8 @@ type linear struct {
 	far history.Event
 }
 
-// floor is the lower bound for a new call: the newest rounds that an update ran in and that a query read, with the
-// calls that show it.
+// floor is the earliest round that a new call may observe. It holds the newest round in which an acknowledged update
+// ran and the newest that a query read, with the IDs of those calls.
 type floor struct {
 	wrote, read       uint64
 	wroteBy, readWith uint64 // calls
@@ -104,7 +104,7 @@ func (c *linear) returned(e *history.Event, b begun) *Violation {
 	return c.wrote(e, &b.floor, fmt.Sprintf("message %d ran", e.Op))
 }
 
-// wrote checks the round of a message, or of one that ran without an answer, against what was answered before it was sent.
+// wrote checks that a message ran in a later round than any call that was answered before the message was sent.
 func (c *linear) wrote(e *history.Event, f *floor, what string) *Violation {
 	switch {
 	case e.Round <= f.wrote:
@@ -126,7 +126,7 @@ func with(v *Violation, call uint64) *Violation {
 	return v
 }
 
-// executed checks a message that ran, whether its client has heard of it or not.
+// executed checks a message that ran, whether or not its client got a response.
 func (c *linear) executed(e *history.Event) *Violation {
 	f, ok := c.firsts[e.Session]
 	if e.Session == 0 || e.Ran != e.Round || !ok || f.sequence != e.Sequence {

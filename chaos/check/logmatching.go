@@ -17,7 +17,7 @@ type matching struct {
 
 type place struct{ index, term uint64 }
 
-// logged is an entry with the term of the one before it; 0 is unknown.
+// logged is a log entry with the term of its predecessor, which is 0 if unknown.
 type logged struct {
 	first  history.Event
 	before uint64
@@ -56,7 +56,7 @@ func (c *matching) observe(e *history.Event) *Violation {
 	return nil
 }
 
-// forget drops what has left the window, now and then.
+// forget periodically drops the entries that have left the window.
 func (c *matching) forget(index uint64) {
 	c.newest = max(c.newest, index)
 	if window := c.suite.cfg.Window; uint64(len(c.entries)) > 2*window {

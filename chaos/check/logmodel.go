@@ -2,7 +2,7 @@ package check
 
 import "github.com/lockstep-raft/lockstep/chaos/history"
 
-// logModel is every replica's log as far as its writes were recorded.
+// logModel models every replica's log from its recorded writes.
 type logModel struct {
 	nodes []nodeLog
 }

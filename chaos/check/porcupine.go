@@ -80,20 +80,20 @@ func ordered(w []porcupine.Operation) bool {
 	return steps > most && ordered(w[:len(w)/2]) && ordered(w[len(w)/2:])
 }
 
-// call is what porcupine is shown of a call.
+// call is the input of a porcupine operation.
 type call struct {
 	class history.Class
 	round uint64
 	op    uint64
 }
 
-// state is the newest round, and whether it was read.
+// state is the state of the porcupine model: the newest round, and whether a query has read it.
 type state struct {
 	round uint64
 	read  bool
 }
 
-// Model is the specification that porcupine searches by. Inputs and outputs are made by Answered.
+// Model returns the sequential specification for porcupine. Answered builds its operations.
 func Model() porcupine.Model {
 	return porcupine.Model{
 		Init: func() any { return state{} },

@@ -67,7 +67,7 @@ func (p *pace) learn(e *history.Event) {
 	}
 }
 
-// reach notes that a replica is at a round.
+// reach records that a replica has applied a round.
 func (p *pace) reach(e *history.Event) {
 	if e.Round > p.newest {
 		for i := range p.nodes {
@@ -84,7 +84,7 @@ func (p *pace) reach(e *history.Event) {
 	n.up, n.round, n.last = true, e.Round, *e
 }
 
-// quietEnding reports whether everything was healed and the history has its end.
+// quietEnding reports whether all faults were healed and the history is complete.
 func (p *pace) quietEnding() bool { return p.healed.Kind != 0 && p.ended.Kind != 0 }
 
 // leftBehind returns the number of the first replica that is down at the end, or lagging without progress, or 0.
@@ -98,7 +98,8 @@ func (p *pace) leftBehind() int {
 	return 0
 }
 
-// complete is the newest round that was not under way when the run ended.
+// complete returns the newest round that should be compared, omitting rounds that were still in flight when the run
+// ended.
 func (p *pace) complete() uint64 {
 	round := p.newest
 	if !p.quietEnding() || p.leftBehind() != 0 {

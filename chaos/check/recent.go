@@ -22,7 +22,7 @@ type recent struct {
 	n              int
 }
 
-// numberedEvent is an event with its place among all that recent has seen.
+// numberedEvent is an event with its sequence number.
 type numberedEvent struct {
 	n int
 	history.Event
@@ -30,7 +30,7 @@ type numberedEvent struct {
 
 type numbered []numberedEvent
 
-// add adds an event and forgets the oldest of more than most.
+// add appends an event, and drops the oldest if there are more than most.
 func (l *numbered) add(e numberedEvent, most int) {
 	if *l = append(*l, e); len(*l) >= 2*most {
 		*l = slices.Delete(*l, 0, len(*l)-most)

@@ -2,7 +2,7 @@ package check
 
 import "slices"
 
-// entry is a checker in the list of all.
+// entry describes a checker in the registry.
 type entry struct {
 	name string
 	// doc says what must hold, by what events it is judged, and what the checker cannot see.

@@ -13,7 +13,7 @@ const replayDoc = `Replaying the committed log on another state machine yields t
 start from the empty state and from the run's checkpoints, with other options than the replicas had. Judged against
 applied, executed and returned events.`
 
-// Replay repeats a part of the run's committed log.
+// Replay replays part of the run's committed log.
 type Replay struct {
 	// Name says from what and with which options: "empty state, tracker=compare".
 	Name string
@@ -21,7 +21,7 @@ type Replay struct {
 	Run func(ctx context.Context, visit func(Replayed) error) error
 }
 
-// Replayed is one round as a replay found it.
+// Replayed is the outcome of one replayed round.
 type Replayed struct {
 	Round, Index uint64
 	Root         pagetrie.Hash
@@ -29,7 +29,7 @@ type Replayed struct {
 	Results []Result
 }
 
-// Result is one message of a replayed round.
+// Result is the outcome of one message in a replayed round.
 type Result struct {
 	Session, Sequence uint64
 	// Ran is as in history.Event, Reply the digest of the reply; 0 is not compared.
@@ -58,7 +58,7 @@ func (c *replayed) finish() Finding {
 	return Finding{State: Unseen, Of: "rounds repeated", Reason: "the runner supplied no replay"}
 }
 
-// mismatch carries a violation out of a replay.
+// mismatch is the error that returns a violation from a replay.
 type mismatch struct{ *Violation }
 
 func (m mismatch) Error() string { return m.Sentence }

@@ -70,7 +70,7 @@ func (c *roots) answered(e *history.Event) *Violation {
 	return c.compare(round, e)
 }
 
-// compare compares an event's root with the ledger.
+// compare compares an event's root with the root first reported for its round.
 func (c *roots) compare(round uint64, e *history.Event) *Violation {
 	if known := c.suite.truth.At(round); hasRoot(e) && known.Contradicts(e.Root) {
 		return twoRoots(known.Note, e)
@@ -78,7 +78,7 @@ func (c *roots) compare(round uint64, e *history.Event) *Violation {
 	return nil
 }
 
-// twoRoots is the violation of a round for which another event has another root.
+// twoRoots returns the violation for two events that report different roots for one round.
 func twoRoots(applied, other *history.Event) *Violation {
 	one, two := nodeWitness(applied), nodeWitness(other)
 	v := broken(other, "round %d: %s has root %s, %s has root %s", applied.Round, one.Who, history.ShortRoot(applied.Root),

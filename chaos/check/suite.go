@@ -22,7 +22,8 @@ type Config struct {
 	Without []string
 }
 
-// checker is one checker. observe is given every event in order and returns the first violation, then it is not called again.
+// checker checks one invariant. observe receives every event in order. Once it has returned a violation, it is not
+// called again.
 type checker interface {
 	observe(e *history.Event) *Violation
 	finish() Finding
@@ -106,7 +107,7 @@ func (s *Suite) Observe(e *history.Event) *Violation {
 	return found
 }
 
-// learn updates what checkers share, after they have seen the event.
+// learn updates the state that the checkers share. It runs after they have seen the event.
 func (s *Suite) learn(e *history.Event) {
 	switch e.Kind {
 	case history.Ended:
@@ -146,7 +147,7 @@ func (s *Suite) excuses(e *entry) bool {
 	return e.losable && s.cfg.Header.MayLose || e.stallable && s.cfg.Header.MayStall
 }
 
-// First is the first violation that Observe returned, or nil.
+// First returns the first violation that Observe returned, or nil.
 func (s *Suite) First() *Violation { return s.first }
 
 // Finish runs the final checks and returns the verdict. ctx limits the replays. The Suite must not be used afterwards.
@@ -189,7 +190,7 @@ func (s *Suite) Finish(ctx context.Context) Verdict {
 	return v
 }
 
-// rounds is the newest round that the verdict speaks of. Later ones were under way when the run ended.
+// rounds returns the newest round that the verdict covers. Later rounds were in flight when the run ended.
 func (s *Suite) rounds() uint64 {
 	if s.first != nil {
 		return s.truth.Newest()
@@ -210,7 +211,7 @@ func (s *Suite) outside(checker string) *Finding {
 	return nil
 }
 
-// Judge judges a whole history.
+// Judge checks a complete history and returns its verdict.
 func Judge(ctx context.Context, l *history.Log, c Config) Verdict {
 	c.Header = l.Header
 	s := New(c)

@@ -8,10 +8,10 @@ import (
 	"github.com/lockstep-raft/lockstep/pagetrie"
 )
 
-// Judgement is what a run has shown.
+// Judgement is the overall outcome of a run.
 type Judgement uint8
 
-// The judgements. Their numbers are the exit codes of a command that judges.
+// The judgements. Their values are the exit codes of the commands that report them.
 const (
 	// Agreed: everything that must be checked was checked and held.
 	Agreed Judgement = 0
@@ -25,7 +25,7 @@ const (
 
 var judgementWords = [...]string{"agreed", "violation", "undecided", "harness-error"}
 
-// ExitCode is the exit code of a command that ends with this judgement.
+// ExitCode returns the exit code for the judgement.
 func (j Judgement) ExitCode() int { return int(j) }
 
 // String returns the judgement's name.
@@ -50,7 +50,7 @@ func (j *Judgement) UnmarshalText(text []byte) error {
 	return fmt.Errorf("unknown judgement %.40q", text)
 }
 
-// Verdict is what a run ends with.
+// Verdict is the result of a run: its judgement, findings and totals.
 type Verdict struct {
 	Judgement Judgement `json:"judgement"`
 	// Sentence states the judgement and its reasons.
@@ -74,7 +74,7 @@ type Verdict struct {
 	Certain *Certain `json:"certain,omitempty"`
 }
 
-// FaultCount is one fault of the plan.
+// FaultCount records how often one fault of the plan had an effect.
 type FaultCount struct {
 	Fault uint32 `json:"fault"`
 	Text  string `json:"text"`
@@ -98,7 +98,7 @@ type Totals struct {
 // State is the outcome of one checker.
 type State string
 
-// The states of findings.
+// The outcomes of a checker.
 const (
 	// Held: the checker found no violation.
 	Held State = "held"
@@ -162,17 +162,17 @@ func witness(who string, root pagetrie.Hash) Witness {
 	return Witness{Who: who, Root: root, Text: root.String()}
 }
 
-// String is the violation in one line.
+// String describes the violation in one line.
 func (v *Violation) String() string {
 	return fmt.Sprintf("%s at %s: %s", v.Checker, history.Clock(v.At), v.Sentence)
 }
 
-// Failed is the verdict of a run whose harness failed.
+// Failed returns the verdict for a run whose harness failed.
 func Failed(err error) Verdict {
 	return Verdict{Judgement: HarnessError, Sentence: fmt.Sprintf("HARNESS ERROR: %v. Nothing is known about the cluster.", err)}
 }
 
-// Unfinished is the verdict of a run that was ended before there was anything to judge; why says when.
+// Unfinished returns the verdict for a run that ended before there was anything to check. why says when it ended.
 func Unfinished(why string) Verdict {
 	return Verdict{Judgement: Undecided, Sentence: fmt.Sprintf("UNDECIDED: %s. Nothing is known about the cluster.", why)}
 }

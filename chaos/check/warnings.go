@@ -61,7 +61,7 @@ func (c CallCount) failed() bool {
 	return slices.Contains([]string{"trapped", "out-of-fuel", "rejected", "no-reply"}, c.Ended)
 }
 
-// significant reports whether the method replied once and has stopped doing so.
+// significant reports whether the method used to reply and now only fails.
 func (s *streak) significant() bool {
 	if s.replies == 0 || s.length < minStreak {
 		return false

@@ -74,7 +74,7 @@ func (c *calls) list() []check.CallCount {
 	return c.counts.List()
 }
 
-// Replied returns how many messages to the stored state's canisters got a reply, and how many were sent.
+// Replied returns how many of the messages to the stored state's canisters got a reply, and how many were sent.
 func (r *Result) Replied() (replied, sent uint64) {
 	for _, c := range r.Calls {
 		if sent += c.Calls; c.Ended == fsm.StatusReplied.String() {

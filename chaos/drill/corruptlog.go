@@ -81,7 +81,7 @@ func overwriteLog(path string) error {
 	return errors.Join(err, file.Close())
 }
 
-// halveLog cuts off the second half of what the file holds. Zeros at its end are room for more, and do not count.
+// halveLog truncates the log file to half of its used length. Preallocated zeros at its end do not count.
 func halveLog(path string) error {
 	content, err := os.ReadFile(path)
 	if err != nil {

@@ -20,7 +20,7 @@ import (
 	"github.com/lockstep-raft/lockstep/testdata"
 )
 
-// openData reads Config.Data into the drill's folder, and makes messages for all its methods.
+// openData reads Config.Data into the drill's folder, and generates messages for all its methods.
 func (r *rig) openData() error {
 	s, err := datasource.Open(r.ctx, r.cfg.Data, datasource.Options{Scratch: r.folder.Path, Progress: r.progress})
 	if err != nil {
@@ -40,7 +40,7 @@ func (r *rig) openData() error {
 	return r.useLoad(load)
 }
 
-// originWitness is the number under which the ledger has the root of an imported state. No replica has it.
+// originWitness is the replica number under which the root of an imported state is recorded. No real replica has it.
 const originWitness = chaos.MaxReplicas - 1
 
 // importState creates the folders of all replicas from a state, concurrently, as their machines would. The state
@@ -67,7 +67,7 @@ func (r *rig) importState(s *workload.State) error {
 	return errors.Join(errs...)
 }
 
-// checkSpace fails early if the drill's folder has no room for so many bytes.
+// checkSpace fails if the drill's folder does not have the given number of bytes free.
 func (r *rig) checkSpace(bytes uint64) error {
 	var disk syscall.Statfs_t
 	if err := syscall.Statfs(r.folder.Path, &disk); err != nil {

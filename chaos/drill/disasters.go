@@ -12,7 +12,7 @@ import (
 	"github.com/lockstep-raft/lockstep/chaos/replay"
 )
 
-// victim is a follower that is not the archive.
+// victim returns a follower other than the archive, the replica that keeps its whole log.
 func (r *rig) victim() (int, error) {
 	leader, err := r.leader()
 	for i := len(r.members()) - 1; i > archive; i-- {
@@ -113,7 +113,7 @@ func (r *rig) corruptNewest(v int) (string, error) {
 	return filepath.Base(newest), err
 }
 
-// damageLargest flips a bit in the middle of the largest file of a checkpoint and says where.
+// damageLargest flips a bit in the middle of a checkpoint's largest file, and describes the location.
 func damageLargest(dir string) (what string, err error) {
 	entries, err := os.ReadDir(dir)
 	if err != nil {
@@ -190,7 +190,7 @@ func rollback(r *rig) error {
 	return r.agree() // which waits for all rounds that were there before, and compares their roots
 }
 
-// removeSameEntry removes a checkpoint and those that it has replaced.
+// removeSameEntry removes a checkpoint and all other checkpoints of the same log entry.
 func removeSameEntry(path string) error {
 	prefix := path[:strings.LastIndexByte(path, '-')+1]
 	same, err := filepath.Glob(prefix + "*")

@@ -58,7 +58,7 @@ func diskFull(r *rig) error {
 	return r.leaveSmallDisk(v, inside)
 }
 
-// folderSize adds up a folder's files.
+// folderSize returns the total size of a folder's files.
 func folderSize(dir string) (size int64, err error) {
 	err = filepath.WalkDir(dir, func(path string, d fs.DirEntry, err error) error {
 		if err != nil || !d.Type().IsRegular() {
@@ -73,7 +73,7 @@ func folderSize(dir string) (size int64, err error) {
 	return size, err
 }
 
-// fillAndFree fills the disk, waits until a checkpoint fails, gives the space back and waits until one succeeds.
+// fillAndFree fills the disk, waits until a checkpoint fails, frees the space, and waits until one succeeds.
 func (r *rig) fillAndFree(v int, filler string) error {
 	if err := fillUp(filler); err != nil {
 		return skipped("the small disk can't be reached from outside: %v", err)
@@ -105,7 +105,7 @@ func (r *rig) fillAndFree(v int, filler string) error {
 	return err
 }
 
-// workUntil lets the cluster work until something holds, and says how many messages that took.
+// workUntil sends messages until a condition holds, and returns how many it sent.
 func (r *rig) workUntil(what string, holds func() bool) (messages int, err error) {
 	const most = 40
 	for try := 0; !holds(); try++ {

@@ -1,5 +1,5 @@
-// Package drill rehearses disasters. Each drill starts a cluster, lets it work, damages it, and
-// repairs it as an operator would. Then it checks that the state is unharmed.
+// Package drill rehearses disasters. Each drill starts a cluster, puts it under load, causes a disaster, and repairs it
+// as an operator would. Then it checks that the state is unharmed.
 //
 //	rig: processes in a temporary folder ── work ── disaster ── repair ── work ──▶ all replicas at one round with one root
 //	                                                                                │ stop
@@ -16,15 +16,15 @@
 //     the root from an undisturbed replay of the log. The disaster must have happened: a checkpoint was quarantined, a kill hit a
 //     temporary folder, or the disk was full. A disaster that could not be brought about is undecided
 //     or skipped, with the reason, never passed.
-//   - The first replica is the archive: it keeps its whole log, is never wiped, and its log is never damaged.
+//   - The first replica is the archive: it keeps its whole log, is never wiped, and its log is never corrupted.
 //   - Processes end with this one, temporary folders with the drill (chaos.Folder).
 //   - Ensemble is the same in one process, without raft: replicas are state machines with stores of checkpoints.
 //
 // # Goroutines
 //
-//   - child.Process, one a replica that runs, on a thread of its own (PR_SET_PDEATHSIG); it ends with the process.
+//   - child.Process, one per running replica, on a dedicated thread (PR_SET_PDEATHSIG); it ends with the process.
 //   - rig.work starts a few clients and waits for them.
-//   - rig.importState starts one goroutine a replica, and waits for them.
+//   - rig.importState starts one goroutine per replica, and waits for them.
 //   - rig.killAt starts a goroutine that repeats rig.work until the kill, and waits for it.
 //
 // # Sources

@@ -40,7 +40,7 @@ func Drills() []Drill {
 	}
 }
 
-// Config says how drills are run.
+// Config configures drills.
 type Config struct {
 	// Program is executed for each replica with Args, of which the first is argv[0], before the flags of `cluster node`.
 	Program string

@@ -16,7 +16,7 @@ import (
 	"github.com/lockstep-raft/lockstep/testdata"
 )
 
-// EnsembleConfig says what an Ensemble is made of.
+// EnsembleConfig configures an Ensemble.
 type EnsembleConfig struct {
 	// Dir is a folder for checkpoints and compiled modules; the caller removes it.
 	Dir string
@@ -25,8 +25,8 @@ type EnsembleConfig struct {
 	Seed              uint64
 }
 
-// Ensemble is several replicas in one process: state machines with stores of checkpoints over one log, without raft. Drills on
-// it take the paths of a real replica wherever these do not go through raft. It is used by one goroutine.
+// Ensemble runs several replicas in one process without raft: state machines with their own checkpoint stores, all
+// applying one log. Drills on it run the production code except for raft. It is not safe for concurrent use.
 type Ensemble struct {
 	cfg      EnsembleConfig
 	random   *rand.Rand
@@ -48,7 +48,7 @@ type member struct {
 	applied uint64
 }
 
-// NewEnsemble makes the replicas and fills them.
+// NewEnsemble creates the replicas and gives them their initial state.
 func NewEnsemble(c EnsembleConfig) (*Ensemble, error) {
 	if c.Replicas == 0 {
 		c.Replicas = 3
@@ -148,7 +148,8 @@ func (e *Ensemble) work(rounds int) {
 	}
 }
 
-// catchUp applies the log on the witness and on every replica that runs, and compares every root with the witness's.
+// catchUp applies the log on the reference replica and on every running replica, and compares each root with the
+// reference's.
 func (e *Ensemble) catchUp() error {
 	for _, m := range append([]*member{e.witness}, e.replicas...) {
 		for m.machine != nil && m.applied < uint64(len(e.log)) {
@@ -233,7 +234,7 @@ func (e *Ensemble) restart() error {
 	return errors.Join(v.close(), e.open(v))
 }
 
-// wipe loses a replica's disk; a peer's checkpoint is transferred to it.
+// wipe erases a replica's disk, and transfers a peer's checkpoint to it.
 func (e *Ensemble) wipe() error {
 	v := e.victim()
 	if err := errors.Join(v.close(), os.RemoveAll(v.dir)); err != nil {
@@ -261,7 +262,7 @@ func (e *Ensemble) wipe() error {
 	return nil
 }
 
-// transfer brings the newest checkpoint of one store into another, as raft's stream does.
+// transfer copies the newest checkpoint of one store into another, as raft's InstallSnapshot does.
 func transfer(from, to *snapshot.Store) error {
 	metas, err := from.List()
 	if err != nil || len(metas) == 0 {

@@ -44,7 +44,7 @@ func (e *Ensemble) corrupt() error {
 	return nil
 }
 
-// rollback takes every replica back to its older checkpoint.
+// rollback rolls every replica back to its older checkpoint.
 func (e *Ensemble) rollback() error {
 	for _, v := range e.replicas {
 		if err := v.close(); err != nil {

@@ -29,7 +29,7 @@ const (
 	trailingLogs    = 4
 )
 
-// Any step may take baseTimeout, and longer with a stored state: compilePerByte for its modules on a busy machine.
+// Each step times out after baseTimeout. With a stored state, compilePerByte is added for each byte of its modules.
 const (
 	baseTimeout    = 60 * time.Second
 	compilePerByte = 60 * time.Microsecond
@@ -67,7 +67,7 @@ func newRoots() *rootcompare.Table[struct{}] {
 	return rootcompare.New(rootcompare.Config[struct{}]{Replicas: chaos.MaxReplicas})
 }
 
-// openRig makes the folder of a drill. It has no members yet.
+// openRig creates the folder of a drill, without any replicas.
 func openRig(ctx context.Context, name string, c Config) (*rig, error) {
 	folder, err := chaos.OpenFolder("")
 	if err != nil {
@@ -91,7 +91,7 @@ func (r *rig) useLoad(load *workload.Load) (err error) {
 	return err
 }
 
-// populate makes the folders of a drill's cluster. Nothing runs yet.
+// populate creates the folders of a drill's replicas. It starts nothing.
 func (r *rig) populate(d Drill) error {
 	if r.cfg.Data != "" && r.cfg.Load == nil {
 		if err := r.openData(); err != nil {
@@ -190,7 +190,7 @@ func (r *rig) fact(format string, args ...any) {
 	r.step(format, args...)
 }
 
-// start starts replicas that do not run.
+// start starts the given replicas, which must not be running.
 func (r *rig) start(replicas ...int) error {
 	for _, i := range replicas {
 		self := r.members()[i]
@@ -231,7 +231,7 @@ func (r *rig) all() []int {
 	return out
 }
 
-// end ends replicas with a signal, after writing down the roots that they reported.
+// end records the roots that the replicas report, and then stops them with a signal.
 func (r *rig) end(s syscall.Signal, replicas ...int) error {
 	for _, i := range replicas {
 		if err := r.collect(i); err != nil {
@@ -248,7 +248,7 @@ func (r *rig) end(s syscall.Signal, replicas ...int) error {
 	return errors.Join(errs...)
 }
 
-// wait waits until something holds.
+// wait waits until a condition holds.
 func (r *rig) wait(what string, holds func() bool) error {
 	return r.waitEvery(10*time.Millisecond, what, holds)
 }
@@ -269,7 +269,7 @@ func (r *rig) waitEvery(pause time.Duration, what string, holds func() bool) err
 	return nil
 }
 
-// close ends everything. The folder of a drill that found something is kept.
+// close stops all processes. It keeps the folder if the drill found a violation.
 func (r *rig) close() error {
 	var errs []error
 	for _, p := range r.processes {
@@ -288,7 +288,7 @@ func (r *rig) close() error {
 	return errors.Join(append(errs, r.folder.Close())...)
 }
 
-// prepare starts the cluster and fills it.
+// prepare starts the cluster and gives it its initial state.
 func (r *rig) prepare() error {
 	if err := r.start(r.all()...); err != nil {
 		return err

@@ -16,7 +16,7 @@ func (r *rig) fill() error {
 	return r.grow(0, r.sizeMiB())
 }
 
-// grow writes the memory's pages from one MiB to another.
+// grow writes to the memory's pages between two offsets, given in MiB.
 func (r *rig) grow(from, to int) error {
 	const pages = 256 // 1 MiB
 	for i := from; i < to; i++ {
@@ -29,7 +29,7 @@ func (r *rig) grow(from, to int) error {
 
 func (r *rig) sizeMiB() int { return max(r.cfg.SizeMiB, 1) }
 
-// update sends one update; one of unknown outcome counts as sent.
+// update sends one update. An unknown outcome is not an error.
 func (r *rig) update(canister, method, arg string) error {
 	ctx, cancel := context.WithTimeout(r.ctx, r.timeout)
 	defer cancel()
@@ -81,7 +81,7 @@ func (r *rig) workUntilCheckpoints(n int) error {
 	})
 }
 
-// waitWorking waits until something holds, and sends updates meanwhile.
+// waitWorking sends updates until a condition holds.
 func (r *rig) waitWorking(what string, holds func() bool) (err error) {
 	waiting := r.wait(what, func() bool {
 		if holds() {
@@ -104,7 +104,7 @@ func (r *rig) draw(n int) []int {
 	return out
 }
 
-// status asks a replica; ok is false while it does not answer.
+// status returns a replica's status. ok is false if it does not respond.
 func (r *rig) status(i int) (s node.StatusReport, ok bool) {
 	ctx, cancel := context.WithTimeout(r.ctx, 2*time.Second)
 	defer cancel()

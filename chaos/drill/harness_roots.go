@@ -203,7 +203,7 @@ func (r *rig) startName(report *replay.Report) string {
 	return fmt.Sprintf("the checkpoint of round %d that a leader sent it", report.FromRound)
 }
 
-// replayArchive repeats the archive's log.
+// replayArchive replays the log of the archive, the replica that keeps its whole log.
 func (r *rig) replayArchive(from string) (replay.Report, error) {
 	folder, err := replay.OpenFolder(r.dir(archive))
 	if err != nil {

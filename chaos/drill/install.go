@@ -26,7 +26,7 @@ func (s sent) String() string {
 	return text
 }
 
-// sentTo adds up what the other replicas say that they have sent to one.
+// sentTo returns the total that the other replicas report having sent to one replica.
 func (r *rig) sentTo(v int) (total sent) {
 	for _, s := range r.statuses() {
 		for _, t := range s.Transfers {
@@ -49,7 +49,7 @@ type installPoint struct {
 	reached func(h installing, whole int64) bool
 }
 
-// installing is what a replica's folder shows of a checkpoint that it is sent.
+// installing is the progress of an incoming checkpoint, as visible in the replica's folder.
 type installing struct {
 	bytes     int64 // of pages of an unfinished transfer
 	assembled bool  // the checkpoint is being put together

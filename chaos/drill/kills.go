@@ -8,11 +8,11 @@ import (
 	"time"
 )
 
-// kills is how often a drill kills.
+// kills is the number of times that a drill kills a replica.
 const kills = 4
 
-// killAt lets the cluster work until something appears in the victim's folder of checkpoints, and kills the victim a random
-// moment later.
+// killAt sends messages until a given entry appears in the victim's checkpoint folder, and kills the victim after a
+// random delay.
 func (r *rig) killAt(v int, what string, appears func(names []string) bool) (hit bool, err error) {
 	worked := make(chan error, 1)
 	stop := make(chan struct{})
@@ -66,7 +66,7 @@ func names(dir string) []string {
 	return out
 }
 
-// killRepeatedly kills a follower at the moments that appears describes, and starts it again each time.
+// killRepeatedly kills a follower whenever appears matches its checkpoint folder, and restarts it each time.
 func (r *rig) killRepeatedly(what string, appears func([]string) bool) error {
 	v, err := r.victim()
 	if err != nil {

@@ -61,7 +61,8 @@ func (r *rig) judgeProperties() error {
 	return r.agree()
 }
 
-// conclude adds the finding on the properties to a result. A false property outweighs all but another violation.
+// conclude adds the finding on the properties to a result. A failed property overrides every verdict except another
+// violation.
 func (a *application) conclude(ctx context.Context, result *Result) {
 	if a.suite == nil {
 		return

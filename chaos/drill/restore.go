@@ -29,7 +29,7 @@ type RestoreConfig struct {
 	MaxAge, MaxTime time.Duration
 }
 
-// restoration is one call of Restore.
+// restoration holds the state of one call to Restore.
 type restoration struct {
 	*rig
 	config RestoreConfig
@@ -119,7 +119,8 @@ func (x *restoration) restore() error {
 	return x.importState(x.cfg.Load.State)
 }
 
-// firstAnswer starts the replicas and waits for the answer to the first query. Without one it opens a session.
+// firstAnswer starts the replicas and waits for the answer to the first query. If there is no query, it opens a session
+// instead.
 func (x *restoration) firstAnswer() error {
 	x.defaults = true
 	if err := x.start(x.all()...); err != nil {
@@ -242,7 +243,7 @@ func unanswered(result *Result) string {
 	return ""
 }
 
-// objections returns the reasons why a restore that worked does not pass.
+// objections returns the reasons why a completed restore still fails the drill.
 func (x *restoration) objections() (reasons []string) {
 	if x.state.Corrupt {
 		reasons = append(reasons, "parts of the source are corrupt, and only the rest was restored")

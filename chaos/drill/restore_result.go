@@ -132,7 +132,7 @@ func (r *RestoreResult) missedBounds() (reasons []string) {
 	return reasons
 }
 
-// object turns a result into a violation, if there are reasons.
+// object turns the result into a violation if reasons is not empty.
 func (r *RestoreResult) object(reasons []string) {
 	if len(reasons) > 0 {
 		r.Verdict, r.Reason = Violation, "it restores, but "+strings.Join(reasons, "; ")

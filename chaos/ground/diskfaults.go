@@ -29,7 +29,7 @@ func NewDiskFaults(rng *rand.Rand, failed func(plan.Kind)) *DiskFaults {
 	return &DiskFaults{rng: rng, failed: failed}
 }
 
-// diskRule is one fault of a disk.
+// diskRule is one active disk fault.
 type diskRule struct {
 	fault plan.Fault
 	// done is closed when the fault ends, which releases hung operations.
@@ -40,7 +40,7 @@ type diskRule struct {
 	hits  uint64
 }
 
-// Add turns a fault on. end turns it off, and returns how many operations it has hit.
+// Add activates a fault. end deactivates it, and returns the number of operations that it affected.
 func (f *DiskFaults) Add(p plan.Fault) (end func() uint64) {
 	r := &diskRule{fault: p, done: make(chan struct{}), left: p.After}
 	if p.Kind == plan.FullDisk {
@@ -65,7 +65,7 @@ func (f *DiskFaults) remove(r *diskRule) uint64 {
 	return r.hits
 }
 
-// ErrIO is the error of a disk that fails.
+// ErrIO is the injected I/O error.
 var ErrIO = errors.New("input/output error")
 
 var errFull = fmt.Errorf("write log: %w", syscall.ENOSPC)
@@ -121,7 +121,7 @@ func (f *DiskFaults) decide(op plan.Op, size int) (wait time.Duration, hung <-ch
 	return wait, hung, err
 }
 
-// strikes counts down a rule's operations and reports whether this one is hit.
+// strikes reports whether the fault affects this operation, and counts the operation.
 func (f *DiskFaults) strikes(r *diskRule) bool {
 	if r.left > 0 {
 		r.left--

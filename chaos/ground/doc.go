@@ -1,5 +1,5 @@
-// Package ground is the simulated environment of hashicorp/raft replicas: a faulty network, and disks that can lose
-// power. It is independent of the state machine. Package chaos/sim and the clusters of fsmtest both use it.
+// Package ground simulates the network and the disks of hashicorp/raft replicas, and injects faults into them. It is
+// independent of the state machine. Package chaos/sim and the clusters of fsmtest both use it.
 //
 //	raft ──► Transport ──► Gate ──► Network: each message has a Fate, decided by the Rules in force ──► Transport ──► raft
 //	  └────► Disk ───────► Gate ──► Faults: how long an operation takes, and whether it fails

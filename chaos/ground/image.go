@@ -7,8 +7,8 @@ import (
 	"github.com/hashicorp/raft"
 )
 
-// Image is what a log device holds: a contiguous log, and the small values of the stable store. The entries themselves
-// are never changed.
+// Image is the contents of a simulated disk: a contiguous log and the values of the stable store. Its entries are
+// immutable.
 type Image struct {
 	First uint64 // index of Log[0]; 1 for a new log
 	Log   []*raft.Log

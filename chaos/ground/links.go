@@ -76,7 +76,7 @@ func linksOf(f *plan.Fault, roles plan.Roles) links {
 	return pairs(nodes, f.To.Resolve(roles))
 }
 
-// pairs are all links from one set to another.
+// pairs returns all links from one set of replicas to another.
 func pairs(from, to []int) links {
 	out := links{}
 	for _, a := range from {

@@ -45,7 +45,8 @@ type nobody struct{}
 func (nobody) Sends(int, int, any, *Fate)        {}
 func (nobody) Answers(int, int, any, any, error) {}
 
-// timer returns a timer that fires after d; release it with done. Each message waits three times.
+// timer returns a pooled timer that fires after d; release it with done. Timers are pooled because each message needs
+// three.
 func (n *Network) timer(d time.Duration) *time.Timer {
 	if t, ok := n.timers.Get().(*time.Timer); ok {
 		t.Reset(d)
@@ -59,7 +60,7 @@ func (n *Network) done(t *time.Timer) {
 	n.timers.Put(t)
 }
 
-// Rule is what one fault does to messages.
+// Rule describes how one fault affects messages.
 type Rule struct {
 	// Links are the directed pairs of replicas that it affects.
 	Links map[[2]int]bool
@@ -96,14 +97,14 @@ var (
 	ErrCorrupt = errors.New("connection closed: bad checksum")
 )
 
-// Add puts a rule in force.
+// Add activates a rule.
 func (n *Network) Add(r *Rule) {
 	n.mu.Lock()
 	defer n.mu.Unlock()
 	n.rules = append(n.rules, r)
 }
 
-// Remove ends a rule and returns the number of messages that it has hit.
+// Remove deactivates a rule, and returns the number of messages that it affected.
 func (n *Network) Remove(r *Rule) uint64 {
 	n.mu.Lock()
 	defer n.mu.Unlock()
@@ -116,7 +117,7 @@ func (n *Network) Remove(r *Rule) uint64 {
 	return r.hits
 }
 
-// Has reports whether a rule is in force.
+// Has reports whether a rule is active.
 func (n *Network) Has(r *Rule) bool {
 	n.mu.Lock()
 	defer n.mu.Unlock()

@@ -11,7 +11,7 @@ import (
 // pipelineDepth is how many requests of a pipeline are in flight, as in raft's network transport.
 const pipelineDepth = 2 // one waits while one is answered
 
-// pipeline sends AppendEntries one after the other without making raft wait for the answers.
+// pipeline sends AppendEntries requests in order, without making raft wait for the responses.
 type pipeline struct {
 	t      *Transport
 	target raft.ServerAddress

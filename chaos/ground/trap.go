@@ -2,7 +2,8 @@ package ground
 
 import "github.com/lockstep-raft/lockstep/chaos/plan"
 
-// Trap is a crash-in fault that waits for its step. The caller must synchronize access to it.
+// Trap is a pending crash-in fault: a crash that fires when the replica reaches a given step. The caller must
+// synchronize access to it.
 type Trap struct {
 	Fault  *plan.Fault
 	Sprung bool

@@ -17,7 +17,7 @@ const (
 )
 
 // Watchdog ends a run that is busy without making progress. Virtual time stands still while any goroutine runs, so a
-// livelock would last for ever.
+// livelock would last forever.
 type Watchdog struct {
 	// Stuck is called once, with the replicas involved and a description of the livelock.
 	Stuck func(node, peer int, count uint64, what string)

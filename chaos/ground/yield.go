@@ -11,7 +11,7 @@ import (
 // other orders that a busy machine could produce: a replica's goroutine occasionally waits at an I/O operation while
 // others proceed.
 
-// jostling is n if one in n operations is delayed, or 0 if none is. It is chosen per run.
+// jostling is n if one in n operations yields to other goroutines, or 0 if none does. It is chosen per run.
 var jostling atomic.Uint64
 
 // StartJostling randomly chooses how often goroutines are delayed. Half of the runs have no delays, since some races

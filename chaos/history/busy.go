@@ -10,7 +10,7 @@ const busyPrefix = "busy with "
 // QuerySuffix marks the method of a BusyNote as a query. A query holds up no round, so it excuses no lack of progress.
 const QuerySuffix = " (query)"
 
-// BusyNote returns the note that a replica was seen running canister methods for long.
+// BusyNote returns the event that records a replica running slow canister methods.
 func BusyNote(node int, methods []string) Event {
 	quoted := strconv.Quote(strings.Join(methods, ", "))
 	return Event{Kind: Note, Node: uint8(node), Text: busyPrefix + quoted[1:len(quoted)-1]}

@@ -212,7 +212,7 @@ func times(n uint64) string {
 	return fmt.Sprintf("%d times", n)
 }
 
-// ShortRoot is the beginning of a root, enough to tell roots apart by eye.
+// ShortRoot returns a prefix of a root, long enough to tell roots apart.
 func ShortRoot(r pagetrie.Hash) string { return r.String()[:12] }
 
 // MarshalJSON encodes the event as a history line, without the newline.

@@ -6,8 +6,8 @@ import (
 	"github.com/lockstep-raft/lockstep/pagetrie"
 )
 
-// Event is one thing that happened in a run. Which fields a kind uses is in its KindSpec; the others are zero, and a Reader
-// refuses an event in which they are not.
+// Event is one event of a run. kindSpecs lists the fields that each kind uses. The others must be zero, or the event is
+// rejected when it is read.
 type Event struct {
 	// At is when it happened, since the run began: virtual time in a simulation.
 	At   time.Duration
@@ -171,7 +171,7 @@ const (
 // Digest is the first 8 bytes of a SHA-256 hash. 0 means unknown.
 type Digest uint64
 
-// Header is the first line of a history: what is needed to judge it.
+// Header is the first line of a history. It holds the run parameters that the checkers need.
 type Header struct {
 	// Format is 1.
 	Format int `json:"format"`

@@ -33,7 +33,7 @@ const (
 	MarkOutOfFuel        MarkName = "out-of-fuel"
 )
 
-// marks lists the rare paths with what each is.
+// marks lists the rare paths and their descriptions.
 var marks = []struct {
 	name MarkName
 	doc  string

@@ -118,7 +118,7 @@ func word(words []string, n uint8, what string) string {
 	return fmt.Sprintf("%s(%d)", what, n)
 }
 
-// DigestOf is the digest of some bytes; never 0.
+// DigestOf returns the digest of some bytes. It is never 0.
 func DigestOf(data []byte) Digest {
 	sum := sha256x2.Sum(data)
 	return max(Digest(binary.BigEndian.Uint64(sum[:])), 1)
@@ -131,13 +131,13 @@ func DigestOfParts(kind byte, a, b []byte) Digest {
 	return DigestOf(append(append(append(text[:0], kind), a...), b...))
 }
 
-// String is the digest's 16 hexadecimal digits.
+// String returns the digest as 16 hexadecimal digits.
 func (d Digest) String() string { return fmt.Sprintf("%016x", uint64(d)) }
 
 // MarshalText encodes the digest as 16 hexadecimal digits.
 func (d Digest) MarshalText() ([]byte, error) { return []byte(d.String()), nil }
 
-// UnmarshalText reads the digits.
+// UnmarshalText parses the output of MarshalText.
 func (d *Digest) UnmarshalText(text []byte) error {
 	n, err := strconv.ParseUint(string(text), 16, 64)
 	if err != nil || len(text) != 16 {

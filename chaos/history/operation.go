@@ -60,7 +60,7 @@ func (c *Calls) Observe(e *Event) *Operation {
 	return nil
 }
 
-// drop forgets the older half when there are twice as many as must be kept.
+// drop discards the older half of the calls once there are twice as many as must be kept.
 func (c *Calls) drop() {
 	if c.Most == 0 || len(c.all) < 2*c.Most {
 		return
@@ -70,7 +70,7 @@ func (c *Calls) drop() {
 	c.dropped += n
 }
 
-// Open is the number of calls that have not returned.
+// Open returns the number of calls that have not returned.
 func (c *Calls) Open() int { return len(c.open) }
 
 // Operations returns the calls in the order in which their invocations were recorded. The caller must not modify it.

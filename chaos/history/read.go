@@ -14,7 +14,7 @@ import (
 	"github.com/lockstep-raft/lockstep/pagetrie"
 )
 
-// Limits of what is read.
+// Limits on the size of a history that is read.
 const (
 	// MaxLine bounds one line in bytes.
 	MaxLine = 1 << 16
@@ -75,10 +75,10 @@ func NewScanner(r io.Reader, name string, limit int) *Scanner {
 	return s
 }
 
-// Header is the history's first line; zero after an error in it.
+// Header returns the history's header, or the zero Header if it was invalid.
 func (s *Scanner) Header() Header { return s.header }
 
-// Next moves to the next event; false at the end or after an error.
+// Next advances to the next event. It returns false at the end of the input or after an error.
 func (s *Scanner) Next() bool {
 	if s.err != nil {
 		return false
@@ -105,7 +105,7 @@ func (s *Scanner) Next() bool {
 // Event returns the current event. It is valid until the next call to Next.
 func (s *Scanner) Event() *Event { return &s.event }
 
-// Cut reports whether the last line was unfinished, and left out.
+// Cut reports whether the last line was incomplete and therefore ignored.
 func (s *Scanner) Cut() bool { return s.cut }
 
 // Err returns the error that stopped Next, or nil at the end of the input.
@@ -133,7 +133,7 @@ func (s *Scanner) fail(err error) {
 	s.err = fmt.Errorf("%s:%d: %w: %w", s.name, s.line, ErrBad, err)
 }
 
-// eventLine is an event's line.
+// eventLine is the JSON form of an event.
 type eventLine struct {
 	At       *int64 `json:"at"`
 	Kind     string `json:"kind"`

@@ -15,7 +15,7 @@ type Log struct {
 	Cut bool
 }
 
-// RecorderConfig says where events go.
+// RecorderConfig configures where a Recorder sends events.
 type RecorderConfig struct {
 	Header Header
 	// Out receives the history as JSON Lines, buffered until Flush; it may be nil. Faults receives a copy of the
@@ -127,8 +127,8 @@ func (r *Recorder) add(e *Event) error {
 	return nil
 }
 
-// Flush writes what is buffered and returns the first error of the recording. A history whose Flush failed is not whole and
-// must not be judged.
+// Flush writes what is buffered and returns the first error of the recording. A history whose Flush failed is
+// incomplete and must not be checked.
 func (r *Recorder) Flush() error {
 	r.mu.Lock()
 	defer r.mu.Unlock()

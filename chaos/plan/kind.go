@@ -8,7 +8,7 @@ import (
 // Kind names a kind of fault. It is the word in a plan's text.
 type Kind string
 
-// The kinds of faults. What each does is in its Spec.
+// The kinds of faults. Each kind's Spec describes it.
 const (
 	Delay            Kind = "delay"
 	Loss             Kind = "loss"
@@ -81,7 +81,7 @@ const (
 	InCompact Mode = "compact"   // right after the log is truncated
 )
 
-// Power is what a crash leaves of writes that were not synced.
+// Power says what happens to unsynced writes in a crash.
 type Power string
 
 // The outcomes for unsynced writes. The zero value means Kept: the process dies but the machine keeps running.
@@ -104,7 +104,7 @@ const (
 	OpReplace    Op = "replace" // the first append after the log's tail was truncated
 )
 
-// Until ends a fault early.
+// Until is a condition that ends a fault early.
 type Until string
 
 // The conditions that end a partition early.
@@ -119,7 +119,7 @@ const (
 	Diverged Until = "diverged"
 )
 
-// Layer is a way of running a plan.
+// Layer says where a plan runs: in a simulation or on real processes.
 type Layer uint8
 
 // The layers. A plan may hold faults that only one of them can inject; the other rejects the plan before it starts.
@@ -131,10 +131,10 @@ const (
 // Key names a field of a fault in the text.
 type Key string
 
-// Lasting says whether a fault takes time.
+// Lasting says whether a kind of fault has a duration.
 type Lasting uint8
 
-// How long a kind lasts.
+// The values of Lasting.
 const (
 	// Momentary faults have no For.
 	Momentary Lasting = iota
@@ -142,7 +142,7 @@ const (
 	Lasts
 )
 
-// Spec describes a kind of fault: the one place that parser, printer, generator, budget and help read.
+// Spec describes a kind of fault. The parser, printer, generator, budget and help all derive from it.
 type Spec struct {
 	Kind    Kind
 	Lasting Lasting

@@ -2,8 +2,7 @@ package plan
 
 import "time"
 
-// specs is the catalogue. A kind that lasts has its effect from At to End and none after; one that is momentary happens
-// at At.
+// specs lists all kinds of faults. A lasting fault is active from At to End; a momentary one happens at At.
 var specs = []Spec{
 	{Kind: Delay, Lasting: Lasts, Layers: Sim | Real, Needs: []Key{"nodes", "to", "delay"}, May: []Key{"jitter"},
 		Doc: "messages of the links take longer, each by its own time, in order"},
@@ -85,7 +84,7 @@ var specs = []Spec{
 		Doc: "the leader is told to hand its leadership to another replica"},
 }
 
-// leastFor and mostFor are the bounds of For for kinds that give none.
+// leastFor and mostFor are the default bounds of Fault.For.
 const (
 	leastFor = time.Millisecond
 	mostFor  = 24 * time.Hour

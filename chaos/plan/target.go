@@ -7,7 +7,7 @@ import (
 	"strings"
 )
 
-// Who names replicas by role. It is resolved when a fault begins.
+// Who selects replicas by role. It is resolved when a fault begins.
 type Who string
 
 // The roles that a target can name.
@@ -35,7 +35,7 @@ type Target struct {
 	Nodes []int
 }
 
-// Listed returns the target of the replicas with these numbers.
+// Listed returns the target that consists of the given replicas.
 func Listed(nodes ...int) Target {
 	slices.Sort(nodes)
 	return Target{Nodes: slices.Compact(nodes)}

@@ -8,7 +8,7 @@ import (
 	"time"
 )
 
-// value is one key=value of a line: how it is printed and read. An empty text is a zero, which is left out.
+// value prints and parses one key=value field of a line. A zero value prints as "" and is omitted.
 type value struct {
 	key   Key
 	means string // the value's syntax for help: a placeholder or a choice of words

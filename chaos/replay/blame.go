@@ -69,7 +69,7 @@ func (x *search) stateAt(open opener, index uint64) (*start, error) {
 	}
 }
 
-// following is the log index of the first round in (after, last]; 0 if there is none.
+// following returns the log index of the first round in (after, last], or 0 if there is none.
 func (x *search) following(after, last uint64) (uint64, error) {
 	for index := after + 1; index <= last; index++ {
 		round, err := x.round(index)
@@ -199,7 +199,7 @@ func (x *search) completeWrite(w *write) error {
 	return err
 }
 
-// memoryOf is the name of the memory of a canister in a checkpoint.
+// memoryOf returns the name of a canister's memory in a checkpoint.
 func memoryOf(at start, canister string) (string, error) {
 	c, err := at.openLazily()
 	if err != nil {

@@ -65,7 +65,8 @@ func writeStore(c snapshot.Config, index uint64, persist func(raft.SnapshotSink)
 	return filepath.Join(c.Dir, sink.ID()), nil
 }
 
-// pageHash is the hash of a page of a machine's newest state; the zero hash for a page that is zero or beyond the memory.
+// pageHash returns the hash of a page in the machine's newest state, or the zero hash if the page is zero or out of
+// range.
 func pageHash(m Machine, memory string, page uint64) (hash pagetrie.Hash, err error) {
 	captured, err := m.Snapshot()
 	if err != nil {
@@ -89,7 +90,7 @@ func pageHash(m Machine, memory string, page uint64) (hash pagetrie.Hash, err er
 	}})
 }
 
-// stateReader is a sink that looks at a state instead of writing it.
+// stateReader is a snapshot sink that inspects the state instead of writing it.
 type stateReader struct{ read func(snapshot.State) }
 
 var _ raft.SnapshotSink = (*stateReader)(nil)
@@ -103,7 +104,7 @@ func (r *stateReader) WriteState(s snapshot.State) error {
 // ID implements raft.SnapshotSink.
 func (r *stateReader) ID() string { return "a look at the state" }
 
-// Write implements raft.SnapshotSink; states do not come as bytes.
+// Write implements raft.SnapshotSink. It is unused, since the state arrives through WriteState.
 func (r *stateReader) Write([]byte) (int, error) {
 	return 0, errors.New("a look at the state takes no bytes")
 }

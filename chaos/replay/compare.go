@@ -14,7 +14,7 @@ import (
 	"github.com/lockstep-raft/lockstep/snapshot"
 )
 
-// Root is a root as it is printed: 64 hexadecimal digits, in JSON too.
+// Root is a state root that is printed as 64 hexadecimal digits, also in JSON.
 type Root pagetrie.Hash
 
 // String returns the root in hexadecimal.
@@ -23,7 +23,7 @@ func (r Root) String() string { return pagetrie.Hash(r).String() }
 // MarshalText encodes the root in hexadecimal.
 func (r Root) MarshalText() ([]byte, error) { return []byte(r.String()), nil }
 
-// StateDifference is how two states differ.
+// StateDifference describes how two states differ.
 type StateDifference struct {
 	// Fields are those of the state itself: round, time, limits, sessions.
 	Fields    []FieldDifference    `json:"fields,omitempty"`
@@ -36,14 +36,14 @@ type StateDifference struct {
 // Empty reports whether nothing differs.
 func (d *StateDifference) Empty() bool { return len(d.Fields) == 0 && len(d.Canisters) == 0 }
 
-// FieldDifference is one value that differs; "" is that of a side which has none.
+// FieldDifference is one field that differs. A side that lacks the field has the value "".
 type FieldDifference struct {
 	Name string `json:"name"`
 	A    string `json:"a"`
 	B    string `json:"b"`
 }
 
-// CanisterDifference is how a canister differs.
+// CanisterDifference describes how a canister differs between two states.
 type CanisterDifference struct {
 	Name string `json:"name"`
 	// Only is "a" or "b" when the other side has no such canister; then nothing below is set.
@@ -56,14 +56,14 @@ type CanisterDifference struct {
 	Stable *MemoryDifference `json:"stable,omitempty"`
 }
 
-// MemoryDifference is how the pages of a memory differ.
+// MemoryDifference lists the pages of a memory that differ between two states.
 type MemoryDifference struct {
 	// Pages is the number of differing pages. Shown holds the first few with their bytes.
 	Pages uint64           `json:"pages"`
 	Shown []PageDifference `json:"shown,omitempty"`
 }
 
-// PageDifference is how a page differs.
+// PageDifference describes how a page differs between two states.
 type PageDifference struct {
 	Page   uint64               `json:"page"`
 	Ranges []snapshot.ByteRange `json:"ranges"`
@@ -156,7 +156,7 @@ func stateFields(a, b *fsm.Contents) fieldList {
 	return l
 }
 
-// LimitsText is the replicated configuration in one line.
+// LimitsText formats the replicated limits as one line.
 func LimitsText(l fsm.Limits) string {
 	text, err := json.Marshal(l)
 	if err != nil {
@@ -186,7 +186,7 @@ func sessionFields(a, b []fsm.SessionContents) (l fieldList) {
 	return l
 }
 
-// canisterPair is one canister on both sides; nil where a side lacks it.
+// canisterPair holds one canister from each of two states. It has nil for a state that lacks the canister.
 type canisterPair struct{ a, b *fsm.CanisterContents }
 
 // pairCanisters matches by name, in the order of the first side and then of the second.
@@ -297,7 +297,7 @@ func memorySize(m *snapshot.MemoryFile) uint64 {
 	return m.Size
 }
 
-// CompareDirs is Compare for two folders.
+// CompareDirs is like Compare for two checkpoint folders.
 func CompareDirs(a, b string, show int) (*StateDifference, error) {
 	return compareStarts(start{path: a}, start{path: b}, show)
 }

@@ -45,7 +45,7 @@ func headOf(s *node.HeldState) *fsm.Contents {
 		Parts: s.Parts}
 }
 
-// liveWalk is one run of CompareLive.
+// liveWalk holds the state of one call to CompareLive.
 type liveWalk struct {
 	ctx        context.Context
 	sides      [2]*node.HeldState
@@ -114,7 +114,7 @@ func (w *liveWalk) canisters() error {
 	return nil
 }
 
-// memory walks down the hashes of a memory.
+// memory finds the differing pages of a memory by descending its hashes on both replicas.
 func (w *liveWalk) memory(states [2][]node.CanisterState, name string) (*memoryPair, error) {
 	var reports [2]node.MemoryReport
 	var maps [2]pagetrie.Remote

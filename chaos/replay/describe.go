@@ -87,7 +87,7 @@ func bytesText(b []byte) string {
 	return fmt.Sprintf("%x%s |%s|", b, more, text)
 }
 
-// String names the message and where it stands.
+// String describes the message and its position in the log.
 func (c *Cause) String() string {
 	return fmt.Sprintf("message %d of %d of round %d (entry %d): %s", c.Position+1, c.Messages, c.Round, c.Index, c.text())
 }

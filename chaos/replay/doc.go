@@ -1,5 +1,5 @@
-// Package replay repeats the log of a stopped replica on a fresh state machine. It compares each state root with every record of
-// what that root should be.
+// Package replay replays the log of a stopped replica on a fresh state machine. It compares each state root with every
+// record of what that root should be.
 //
 //	raft.db (read-only) ── rounds ──▶ Machine ── root after each round ──▶ compared with
 //	checkpoint or empty ── start ───────┘                                    · what later rounds attest
@@ -11,7 +11,8 @@
 // machines differ (another tracker, another level of optimisation), the search compares them message by message. Otherwise it
 // compares the replayed state with the nearest checkpoint.
 //
-// Compare and CompareLive find what differs between two checkpoints or two live replicas. Rescue repeats a log for cluster import.
+// Compare and CompareLive find what differs between two checkpoints or two live replicas. Rescue replays a log for
+// cluster import.
 //
 // # Invariants
 //
@@ -19,7 +20,7 @@
 //     open.
 //   - A round's attestation is taken out before the machine sees the round. This package compares the roots itself, so it can go
 //     on to find the cause of a difference.
-//   - Rounds at the end of a log that nobody attests may never have been committed. They are repeated, and counted apart.
+//   - Unattested rounds at the end of a log may never have been committed. They are replayed, and counted separately.
 //   - A search writes only the changes since the start of the replay, into Config.Scratch. Its checkpoints refer to the files of
 //     the starting checkpoint.
 //   - A log entry that can't be read ends a replay with an EntryError; it is never skipped.

@@ -55,7 +55,7 @@ func Extend(e Extension, use func(stream io.Reader, size int64) error) (rounds u
 	return rounds, e.stream(m, last, use)
 }
 
-// storeBatchBytes is how much of the rounds is written at once.
+// storeBatchBytes is the size of one batch of rounds written to the log.
 const storeBatchBytes = 8 << 20
 
 // store writes the rounds to log, and counts them.

@@ -15,10 +15,10 @@ import (
 	"github.com/lockstep-raft/lockstep/snapshot"
 )
 
-// FromEmpty as Config.From begins with the empty state of a new cluster.
+// FromEmpty is the value of Config.From that starts from the empty state of a new cluster.
 const FromEmpty = "empty"
 
-// Log is where rounds come from: a raft.LogStore, of which only reading is used.
+// Log is the source of the rounds: the read-only part of a raft.LogStore.
 type Log interface {
 	FirstIndex() (uint64, error)
 	LastIndex() (uint64, error)
@@ -44,7 +44,7 @@ type Machine interface {
 	Close() error
 }
 
-// Config says what to repeat and what to compare with.
+// Config selects the rounds to replay and the roots to compare with.
 type Config struct {
 	// Log holds the rounds. Required.
 	Log Log
@@ -66,7 +66,7 @@ type Config struct {
 	Scratch string
 }
 
-// Report is what a replay found. It is complete with or without a Finding.
+// Report is the result of a replay. All its counts are set, whether or not there is a Finding.
 type Report struct {
 	// From is FromEmpty or the checkpoint's folder, FromRound its round.
 	From      string          `json:"from"`
@@ -89,7 +89,7 @@ type Report struct {
 	Finding *Finding `json:"finding,omitempty"`
 }
 
-// CheckpointReport says what became of a checkpoint.
+// CheckpointReport says whether a checkpoint was compared with the replay.
 type CheckpointReport struct {
 	Path  string          `json:"path"`
 	Round fsm.RoundNumber `json:"round"`
@@ -99,7 +99,7 @@ type CheckpointReport struct {
 	Note     string `json:"note,omitempty"`
 }
 
-// EntryError reports a log entry that can't be repeated.
+// EntryError reports a log entry that cannot be replayed.
 type EntryError struct {
 	Index uint64
 	Err   error
@@ -110,7 +110,7 @@ func (e *EntryError) Error() string { return fmt.Sprintf("log entry %d: %v", e.I
 // Unwrap returns the cause.
 func (e *EntryError) Unwrap() error { return e.Err }
 
-// ErrStart marks a start from which the log can't be repeated.
+// ErrStart reports a starting state from which the log cannot be replayed.
 var ErrStart = errors.New("the log can't be repeated from there")
 
 // Replay replays the log and compares the roots. A difference is a Finding in the report, not an error. If ctx is
@@ -235,7 +235,7 @@ func (p *player) readAhead(index uint64) *suspect {
 	return nil
 }
 
-// attested compares with what a round attests.
+// attested compares the root that a round attests with the replayed root.
 func (p *player) attested(a fsm.Attestation, in fsm.RoundNumber) *suspect {
 	own, known := p.roots[a.Round]
 	if !known || a.Round == 0 {
@@ -250,7 +250,7 @@ func (p *player) attested(a fsm.Attestation, in fsm.RoundNumber) *suspect {
 	return nil
 }
 
-// step applies one round and compares what it attests and what is known of it.
+// step applies one round, and compares the replayed roots with its attestation and with Config.Known.
 func (p *player) step(index uint64, round *fsm.Round) (*suspect, error) {
 	if s := p.attested(round.Attested, p.report.Round+1); s != nil {
 		return s, nil
@@ -288,7 +288,7 @@ func apply(m Machine, index uint64, round *fsm.Round) (*fsm.RoundResult, error) 
 	return result, nil
 }
 
-// compareCheckpoints compares with the checkpoints of a log entry that was just applied.
+// compareCheckpoints compares the replayed state with any checkpoints taken at the entry just applied.
 func (p *player) compareCheckpoints(index uint64) *suspect {
 	for len(p.waiting) > 0 && p.waiting[0].Index <= index {
 		c := p.waiting[0]

@@ -59,10 +59,10 @@ type suspect struct {
 	roots        map[fsm.RoundNumber]pagetrie.Hash
 }
 
-// pagesShown bounds the pages of a canister whose bytes a Finding holds.
+// pagesShown limits the pages per canister whose bytes a Finding includes.
 const pagesShown = 16
 
-// search is the search for the cause of a difference.
+// search holds the state of a search for the cause of a difference.
 type search struct {
 	*source
 	ctx     context.Context
@@ -164,7 +164,7 @@ func (x *search) next(after uint64, machines ...Machine) (uint64, *fsm.Round, er
 	return 0, nil, fmt.Errorf("the log ends at entry %d", x.last)
 }
 
-// keep writes the state of m, which was restored from behind, as a checkpoint.
+// keep saves the state of m as a checkpoint. It writes only the changes since behind, from which m was restored.
 func (x *search) keep(m Machine, behind start, name string, index uint64) (*start, error) {
 	dir := filepath.Join(x.scratch, name)
 	if err := os.RemoveAll(dir); err != nil {
@@ -204,7 +204,7 @@ func (x *search) duel() (uint64, *fsm.Round, error) {
 	return 0, nil, nil
 }
 
-// advancePlain moves x.before to the state before the round at an index, on the plain machine.
+// advancePlain advances x.before to the state before the round at index, using the reference machine.
 func (x *search) advancePlain(index uint64) error {
 	if next, err := x.following(x.before.index, index-1); err != nil || next == 0 {
 		return err
@@ -216,7 +216,8 @@ func (x *search) advancePlain(index uint64) error {
 	return err
 }
 
-// takeApart finds the message in a round after which the subject and the reference machine differ, and how they do.
+// takeApart finds the first message of a round after which the machine under test differs from the reference, and
+// describes the difference.
 func (x *search) takeApart(index uint64, round *fsm.Round) error {
 	differs := func(messages int) (bool, error) {
 		roots := [2]pagetrie.Hash{}
@@ -254,7 +255,7 @@ func (x *search) takeApart(index uint64, round *fsm.Round) error {
 	return err
 }
 
-// part makes a machine that has applied the first messages of a round after x.before.
+// part returns a machine that has applied only the first messages of the round after x.before.
 func (x *search) part(open opener, index uint64, round *fsm.Round, messages int) (Machine, error) {
 	m, err := open(x.before)
 	if err != nil {
@@ -291,7 +292,8 @@ func firstTrue(n int, so func(int) (bool, error)) (int, error) {
 	return high, nil
 }
 
-// cause describes a message; nil for a round that differs before its first.
+// cause describes the message that caused a difference. It returns nil if the states differ before the round's first
+// message.
 func (x *search) cause(index uint64, round *fsm.Round, position int) *Cause {
 	if position < 0 {
 		x.notef("the round differs even without its messages")

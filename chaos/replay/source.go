@@ -26,14 +26,14 @@ type source struct {
 	plainly       string           // describes the latest reference machine
 }
 
-// checkpointInfo is a checkpoint of the configuration, or why it can't be used.
+// checkpointInfo describes one of the configured checkpoints, or the reason why it is unusable.
 type checkpointInfo struct {
 	snapshot.Manifest
 	path string
 	err  error
 }
 
-// start is where a machine begins.
+// start is the state from which a machine begins to replay.
 type start struct {
 	name  string
 	path  string // of a checkpoint; "" is the empty state
@@ -146,7 +146,7 @@ func (s *source) checkpointNames() string {
 	return names
 }
 
-// reaches reports whether the log goes on without a gap after an index.
+// reaches reports whether the log continues without a gap after an index.
 func (s *source) reaches(index uint64) bool {
 	return s.first != 0 && s.first <= index+1 && index <= s.last
 }
@@ -171,7 +171,7 @@ func (s *source) round(index uint64) (*fsm.Round, error) {
 	return round, nil
 }
 
-// subject makes the machine that is examined.
+// subject creates the machine under test.
 func (s *source) subject(at start) (Machine, error) {
 	if s.cfg.Open != nil {
 		m, err := s.cfg.Open()
@@ -257,7 +257,7 @@ func newMachine(c fsm.Config, at start) (Machine, error) {
 	return restore(m, at)
 }
 
-// restore brings a new machine to the start. The machine is closed on an error.
+// restore restores a new machine to the start state. It closes the machine on error.
 func restore(m Machine, at start) (Machine, error) {
 	if at.path == "" {
 		return m, nil

@@ -15,7 +15,8 @@ import (
 // pictureCalls limits the calls in a linearizability diagram, to keep it readable.
 const pictureCalls = 120
 
-// Picture writes porcupine's picture of the calls up to the first violation of linearizability, or of the newest ones.
+// Picture writes porcupine's diagram of the calls up to the first linearizability violation, or of the newest calls if
+// there is none.
 func Picture(w io.Writer, l *history.Log, v check.Verdict) error {
 	calls, until := apart(l.Events, until(v))
 	ops := check.Answered((&history.Log{Events: calls}).Operations())
@@ -28,7 +29,7 @@ func Picture(w io.Writer, l *history.Log, v check.Verdict) error {
 	return porcupine.Visualize(check.Model(), info, w)
 }
 
-// until is the moment up to which calls are drawn: the first violation of linearizability, or NoReturn.
+// until returns the time up to which calls are drawn: that of the first linearizability violation, or NoReturn.
 func until(v check.Verdict) time.Duration {
 	for _, f := range v.Findings {
 		if f.Checker == "linearizability" && f.Violation != nil {

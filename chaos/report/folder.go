@@ -16,7 +16,7 @@ import (
 	"github.com/lockstep-raft/lockstep/internal/fsutil"
 )
 
-// The names in a run's folder.
+// The file names in a report directory.
 const (
 	PlanFile    = "plan"
 	HistoryFile = "history.jsonl"
@@ -28,7 +28,7 @@ const (
 	LogsFolder  = "logs"
 )
 
-// maxVerdictBytes and maxPlanBytes bound what Load reads of files that are small.
+// maxVerdictBytes and maxPlanBytes limit the sizes of the verdict and plan files that Load reads.
 const (
 	maxVerdictBytes = 64 << 20
 	maxPlanBytes    = 4 << 20
@@ -187,7 +187,7 @@ func write(dir, name string, content func(io.Writer) error) error {
 	return nil
 }
 
-// Loaded is a run's folder as it was read.
+// Loaded holds the contents of a report directory.
 type Loaded struct {
 	Plan string
 	Log  *history.Log
@@ -262,7 +262,7 @@ func Rejudge(ctx context.Context, dir string, c check.Config) (check.Verdict, er
 	return v, writeAll(dir, Page{Plan: l.Plan, Log: l.Log, Verdict: v})
 }
 
-// keepWhere carries over what a search found about the same violations.
+// keepWhere copies the search results of the old verdict to the same violations in the new one.
 func keepWhere(v, before *check.Verdict) {
 	if v.Leading == before.Leading {
 		v.Certain = before.Certain

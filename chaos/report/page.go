@@ -17,7 +17,7 @@ import (
 	"github.com/lockstep-raft/lockstep/chaos/plan"
 )
 
-// pictureTime bounds the search for the picture, maxPlanShown the bytes of the plan.
+// pictureTime limits porcupine's search for the diagram, and maxPlanShown the bytes of the plan that are shown.
 const (
 	pictureTime  = 2 * time.Second
 	maxPlanShown = 64 << 10
@@ -39,7 +39,7 @@ var pageTemplate = template.Must(template.New("page").Funcs(template.FuncMap{
 	"clock": history.Clock, "doc": check.Doc,
 }).Parse(pageHTML))
 
-// Page is what a report shows.
+// Page holds the contents of a report's HTML page.
 type Page struct {
 	Plan    string
 	Log     *history.Log
@@ -85,7 +85,7 @@ func title(v check.Verdict) string {
 	return "Undecided"
 }
 
-// afterColon is the sentence without the word that the page shows as a badge.
+// afterColon returns the verdict sentence without its leading word, which the page shows as a badge.
 func afterColon(sentence string) string {
 	if _, rest, ok := strings.Cut(sentence, ": "); ok {
 		return strings.ToUpper(rest[:1]) + rest[1:]
@@ -122,7 +122,7 @@ func violations(v check.Verdict) []*check.Violation {
 	return all
 }
 
-// mark is a rare path with how often it was reached.
+// mark is a rare path and the number of times that it was reached.
 type mark struct {
 	Name  history.MarkName
 	Count uint64
@@ -148,7 +148,7 @@ func canisters(p Page) string {
 	return ran.Workload.Name
 }
 
-// facts are the numbers of the run for the page's head.
+// facts returns the run's key figures for the top of the page.
 func facts(p Page) []history.Parameter {
 	t := p.Verdict.Totals
 	all := []history.Parameter{

@@ -1,4 +1,4 @@
 package report
 
-// Style returns the style sheet of the report, for other pages that are to look like it.
+// Style returns the report's style sheet, so that other pages can match it.
 func Style() string { return pageCSS }

@@ -1,6 +1,6 @@
 package report
 
-// drawing is the data of the page's script. Times are seconds, nodes are from 0.
+// drawing is the timeline data for the page's script. Times are in seconds, and replicas are numbered from 0.
 type drawing struct {
 	End     float64    `json:"end"`
 	Step    float64    `json:"step"`
@@ -17,7 +17,7 @@ type drawing struct {
 	Problems []problem `json:"problems"`
 }
 
-// lane is one replica.
+// lane is the timeline of one replica.
 type lane struct {
 	Roles  []span   `json:"roles"`
 	Rounds []uint64 `json:"rounds"` // the applied round at the end of each bin
@@ -49,7 +49,7 @@ type band struct {
 	Open   bool    `json:"open,omitempty"`
 }
 
-// problem is a violation.
+// problem is a violation on the timeline.
 type problem struct {
 	At      float64 `json:"x"`
 	Checker string  `json:"k"`

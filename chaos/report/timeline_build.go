@@ -20,7 +20,7 @@ const (
 	maxWords  = 300
 )
 
-// painter makes a drawing of a history in one pass.
+// painter builds the timeline of a history in one pass.
 type painter struct {
 	drawing
 	step   time.Duration
@@ -43,7 +43,7 @@ type witnessed struct {
 	bad   bool
 }
 
-// picture makes the drawing.
+// picture builds the timeline of a history.
 func picture(l *history.Log, v check.Verdict) *drawing {
 	end := time.Duration(1)
 	for i := range l.Events {

@@ -60,7 +60,7 @@ func startBare(l *life) (*bare, error) {
 	return b, nil
 }
 
-// bareLogs takes what raft logs, a line at a time.
+// bareLogs receives raft's log output, one line at a time.
 type bareLogs struct{ to *slog.Logger }
 
 func (b bareLogs) Write(line []byte) (int, error) {
@@ -80,7 +80,7 @@ func (b *bare) bootstrap(l *life, conf *raft.Config) error {
 	return raft.BootstrapCluster(conf, b.parts.Logs, b.parts.Stable, b.parts.Checkpoints, b.parts.Network, raft.Configuration{Servers: servers})
 }
 
-// checkpoints takes a checkpoint every so many rounds.
+// checkpoints takes a checkpoint at a fixed interval of rounds.
 func (b *bare) checkpoints() {
 	last := uint64(b.parts.Machine.Latest().Round)
 	for ground.Sleep(100*time.Millisecond, b.quit) {
@@ -91,7 +91,7 @@ func (b *bare) checkpoints() {
 	}
 }
 
-// stop notes that the machine has ended.
+// stop records that the state machine has stopped.
 func (b *bare) stop(err error) {
 	b.once.Do(func() {
 		b.mu.Lock()

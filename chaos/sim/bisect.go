@@ -53,7 +53,7 @@ func (p *Pool) Certain(ctx context.Context, o Outcome) (*check.Certain, error) {
 	return c, nil
 }
 
-// search is a search among the moments at which something was recorded.
+// search bisects the moments at which the run recorded an event.
 type search struct {
 	pool    *Pool
 	job     Job

@@ -30,10 +30,11 @@ type Turn struct {
 	brief, still, unreplayed bool
 }
 
-// never is the timer's duration in a run without a turn. The timer is still created, so that allocations are the same.
+// never is the timer's duration in a run without a branch point. The timer is still created, so that allocations are
+// the same.
 const never = 10_000 * time.Hour
 
-// encode returns a fixed-length encoding, so that the child allocates the same for every turn.
+// encode returns a fixed-length encoding, so that the child allocates the same for every Turn.
 func (t Turn) encode() string {
 	digit := map[bool]int{true: 1}
 	return fmt.Sprintf("%016x %016x %d %d %d %d", uint64(t.At), t.Seed, digit[t.Calm], digit[t.brief], digit[t.still], digit[t.unreplayed])
@@ -46,7 +47,7 @@ func decodeTurn(text string) (t Turn, err error) {
 	return t, err
 }
 
-// awaitTurn schedules the run's turn. end stops the run.
+// awaitTurn schedules the run's branch point. end stops the run.
 func (c *cluster) awaitTurn(end func()) {
 	at := c.opts.Turn.At
 	if at == 0 {
@@ -77,10 +78,10 @@ func (c *cluster) isCalm() bool {
 	}
 }
 
-// turned is the seed of the turn that the run has taken; 0: none.
+// turned is the seed of the branch that the run has taken, or 0 before the branch point.
 var turned atomic.Uint64
 
-// source is a seeded random source that is reseeded when the run takes its turn.
+// source is a seeded random source that is reseeded at the run's branch point.
 type source struct {
 	*rand.PCG
 	turn uint64
@@ -125,7 +126,7 @@ type State struct {
 	Path string
 }
 
-// statesFolder is where a child writes the replicas' states, in its own folder.
+// statesFolder is the subdirectory in which a child process saves the replicas' states.
 const statesFolder = "states"
 
 // keepStates writes a checkpoint of each replica.
@@ -164,7 +165,7 @@ func (c *cluster) keepStates() ([]State, error) {
 	return states, nil
 }
 
-// newest is the newest checkpoint on a replica's disk; nil for none.
+// newest returns the newest checkpoint on a replica's disk, or nil.
 func newest(kept map[uint64][]*witness, node int) (found *witness) {
 	for _, index := range slices.Sorted(maps.Keys(kept)) {
 		for _, w := range kept[index] {
@@ -199,7 +200,7 @@ func (o *Outcome) takeStates(from string) error {
 	return nil
 }
 
-// stopped returns the verdict of a run that stopped at its turn: undecided, unless there was a violation.
+// stopped returns the verdict of a run that stopped at its Turn: undecided, unless there was a violation.
 func (t Turn) stopped(v check.Verdict) check.Verdict {
 	if v.Judgement == check.Violated {
 		return v

@@ -53,7 +53,8 @@ func (c *cluster) seize(v *check.Violation) {
 	}
 }
 
-// evidenceOf is the newest piece of a violation's evidence that is about a checkpoint of a replica; nil for none.
+// evidenceOf returns the newest event in a violation's evidence that concerns a checkpoint of the given replica, or
+// nil.
 func evidenceOf(v *check.Violation, node int) *history.Event {
 	for i := len(v.Evidence) - 1; i >= 0; i-- {
 		switch e := &v.Evidence[i]; e.Kind {
@@ -66,7 +67,8 @@ func evidenceOf(v *check.Violation, node int) *history.Event {
 	return nil
 }
 
-// witness captures the state after a round, or the newest if that one is not there; nil if the machine is gone.
+// witness captures the state after a round, or the newest state if that round is not retained. It returns nil if the
+// machine is closed.
 func (l *life) witness(round uint64) *witness {
 	l.mu.Lock()
 	machine := l.machine

@@ -21,7 +21,7 @@ import (
 // childArg is the first argument of a child process.
 const childArg = "lockstep-sim-child"
 
-// request is what a child reads from its standard input.
+// request is the job that a child reads from its standard input.
 type request struct {
 	Plan    string
 	Plant   string
@@ -35,7 +35,7 @@ type request struct {
 	Prepares bool
 }
 
-// reply is what it writes to answerFile.
+// reply is the result that a child writes to answerFile.
 type reply struct {
 	Result   Result
 	Error    string

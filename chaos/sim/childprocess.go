@@ -19,7 +19,7 @@ type workplace struct {
 	files []*os.File
 }
 
-// Where a child finds its files.
+// The locations of a child's files.
 const (
 	here          = "." // its folder
 	modulesLink   = "modules"

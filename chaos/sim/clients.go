@@ -71,7 +71,7 @@ type client struct {
 	led int
 }
 
-// ops numbers calls.
+// ops is the counter that numbers client calls.
 var ops atomic.Uint64
 
 func (c *cluster) startClients() *clients {
@@ -89,7 +89,8 @@ func (c *cluster) startClients() *clients {
 }
 
 // settle lets the clients send until the cluster shows progress or the quiet period ends, then stops them. Since they
-// may be done, slow or sending only queries, a prober also requests rounds. A still run sends nothing.
+// may be done, slow or sending only queries, a prober also requests rounds. After a Turn that silences the clients,
+// nothing is sent.
 func (cs *clients) settle() {
 	cs.healed.Store(true)
 	if cs.c.opts.Turn.still && cs.c.isCalm() {
@@ -174,7 +175,7 @@ func (cl *client) OpenSession() fsm.SessionID {
 	return fsm.SessionID(binary.BigEndian.Uint64(a.Reply))
 }
 
-// callTimeout is how long a client waits.
+// callTimeout is a client's timeout for one call.
 const callTimeout = 5 * time.Second
 
 // send makes one call and records it.
@@ -260,7 +261,7 @@ var errDown = errors.New("connection refused")
 // callLatency is the latency of a client call in each direction.
 const callLatency = 300 * time.Microsecond
 
-// call makes a call to a replica as a client does over a network.
+// call calls a replica, with the latency of a client's network.
 func (c *cluster) call(to int, f func(context.Context, process) (node.Answer, error)) (node.Answer, error) {
 	time.Sleep(callLatency)
 	m := c.members[to-1]

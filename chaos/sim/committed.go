@@ -10,7 +10,7 @@ import (
 	"github.com/lockstep-raft/lockstep/pagetrie"
 )
 
-// errTooLong ends a search.
+// errTooLong ends a search that has timed out.
 var errTooLong = fmt.Errorf("the search is given up after %v", explainWithin)
 
 // committedLog is the log that replicas have applied, for replay. It strips attestations from rounds, since a bug may

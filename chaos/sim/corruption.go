@@ -64,7 +64,7 @@ func (m *member) restorableLocked() bool {
 	return joins
 }
 
-// flipEntry flips a bit of one part of a log entry, each as likely as the others, and names the part.
+// flipEntry flips a bit in a random field of a log entry, and returns the field's name.
 func flipEntry(e *raft.Log, r *rand.Rand) string {
 	parts := []string{"index", "term", "type"}
 	if len(e.Data) > 0 {

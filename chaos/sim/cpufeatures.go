@@ -11,10 +11,10 @@ import (
 // machine. Pages are still hashed with the SHA instructions: package sha256x2 needs the same stack with and without
 // them.
 
-// features are what Intel's processors have since Haswell, and AMD's since Zen, by their names in GODEBUG.
+// features lists the CPU features that Intel has had since Haswell and AMD since Zen, by their GODEBUG names.
 var features = []string{"aes", "avx", "avx2", "bmi1", "bmi2", "pclmulqdq", "popcnt", "sse41", "sse42", "ssse3"}
 
-// onlyFeatures is the part of GODEBUG that turns all others off.
+// onlyFeatures returns the GODEBUG settings that disable all other CPU features.
 func onlyFeatures() string {
 	return "cpu.all=off,cpu." + strings.Join(features, "=on,cpu.") + "=on"
 }

@@ -17,7 +17,7 @@ import (
 	"github.com/lockstep-raft/lockstep/memstore"
 )
 
-// probeArg is the second argument of a child that only shows that it can be run exactly.
+// probeArg is the second argument of a child that only tests whether exact runs work.
 const probeArg = "probe"
 
 // Exact returns the reason why runs on this system are not exact, or nil if the same job always has the same outcome.
@@ -27,7 +27,7 @@ var Exact = func() error {
 	return err
 }
 
-// probe starts a child as a run does, and returns what the system did not grant it.
+// probe starts a test child under package exact, and returns the facilities that the system denied it.
 var probe = sync.OnceValues(func() ([]string, error) {
 	r, err := exact.Start(exec.Command(self(), childArg, probeArg), exact.Options{Light: true})
 	if err != nil {

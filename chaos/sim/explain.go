@@ -70,7 +70,7 @@ func (c *cluster) explainContents(v *check.Verdict) {
 	}
 }
 
-// explanation is one search.
+// explanation holds the state of one search for the cause of a divergence.
 type explanation struct {
 	c     *cluster
 	v     *check.Violation

@@ -75,7 +75,7 @@ func (c *cluster) rolesNow() plan.Roles {
 	return plan.Roles{Replicas: len(c.members), Leader: c.leaderNow()}
 }
 
-// begin starts a fault.
+// begin injects a fault.
 func (c *cluster) begin(f *plan.Fault, number int) *running {
 	nodes := c.resolve(f.Nodes, nil)
 	switch f.Kind {
@@ -156,7 +156,7 @@ func (c *cluster) crashes(nodes []int, power plan.Power, number int) *running {
 	}}
 }
 
-// raise starts replicas again.
+// raise restarts replicas.
 func (c *cluster) raise(nodes []int) {
 	for _, n := range nodes {
 		c.members[n-1].want(true, false)
@@ -265,7 +265,7 @@ func (c *cluster) wiped(n int) {
 	c.record(history.Event{Kind: history.Mark, Node: uint8(n), Text: string(history.MarkWiped)})
 }
 
-// pause makes replicas stand still.
+// pause suspends replicas, as SIGSTOP would.
 func (c *cluster) pause(nodes []int) *running {
 	leader := c.leaderNow()
 	began := time.Now()

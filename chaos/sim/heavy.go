@@ -21,7 +21,7 @@ const (
 	heavyAdvice = "Give the canister less fuel, such as --limits Fuel=20000000, or use --real"
 )
 
-// heavyMethods follows the heavy executions of all replicas.
+// heavyMethods tracks the executions that use a lot of fuel, on all replicas.
 type heavyMethods struct {
 	// giveUp ends the run.
 	giveUp func(why string)

@@ -73,7 +73,7 @@ func (d deviceMarker) Origin() (link.Identity, uint64) {
 	return d.m.device.origin, d.m.device.originIndex
 }
 
-// restoreOrigin brings a new machine to the state that the run started from.
+// restoreOrigin restores a new machine to the state that the run started from.
 func (c *cluster) restoreOrigin(machine Machine) error {
 	s := c.opts.Load.Start()
 	if s == nil {

@@ -67,7 +67,7 @@ type life struct {
 	machine   Machine         // without the layers
 }
 
-// ready reports whether the process runs.
+// ready reports whether the replica has started.
 func (l *life) ready() bool {
 	select {
 	case <-l.running:
@@ -205,7 +205,7 @@ func (l *life) openNetwork() node.Network {
 	return t
 }
 
-// FindEvidence implements node.Ground. A replica that has diverged is not started again at all.
+// FindEvidence implements node.Ground. It finds nothing, since a diverged simulated replica is never restarted.
 func (l *life) FindEvidence() (*node.KnownDivergenceError, error) { return nil, nil }
 
 // KeepEvidence implements node.Ground.
@@ -336,5 +336,5 @@ func (c *cluster) startedWith(l *life, e *history.Event) {
 	}
 }
 
-// now is the replica's wall clock.
+// now returns the replica's wall clock.
 func (m *member) now() time.Time { return time.Now().Add(m.skewNow()) }

@@ -58,7 +58,7 @@ func readIncidents(path string) ([]history.Event, error) {
 	return events, nil
 }
 
-// withNotes adds to a history the notes among the incidents, each at its time.
+// withNotes merges the incidents that are notes into a history, in time order.
 func withNotes(events, incidents []history.Event) []history.Event {
 	isNote := func(e history.Event) bool { return e.Kind == history.Note }
 	all := slices.DeleteFunc(slices.Clone(events), isNote) // they are incidents too

@@ -10,7 +10,7 @@ import (
 	"github.com/lockstep-raft/lockstep/chaos/plan"
 )
 
-// keptInstall is a checkpoint that a replica was sent, to be delivered again.
+// keptInstall is a checkpoint that was sent to a replica, kept for redelivery.
 type keptInstall struct {
 	from    int
 	request *raft.InstallSnapshotRequest

@@ -10,13 +10,13 @@ import (
 	"github.com/lockstep-raft/lockstep/chaos/plan"
 )
 
-// rule puts a rule in force until the fault ends.
+// rule activates a network rule until the fault ends.
 func (c *cluster) rule(r *ground.Rule) *running {
 	c.net.Add(r)
 	return &running{end: func() uint64 { return c.net.Remove(r) }}
 }
 
-// truncatedInstall leaves a mark in the history for each checkpoint that it cuts short.
+// truncatedInstall truncates checkpoint transfers, and records each in the history as a rare path.
 func (c *cluster) truncatedInstall(f *plan.Fault) *running {
 	r := ground.RuleOf(f, c.rolesNow())
 	cut := r.Apply

@@ -10,7 +10,7 @@ import (
 	"github.com/lockstep-raft/lockstep/snapshot"
 )
 
-// Machine is a replica's state machine as a run needs it: an *fsm.Machine, or another one (Seams.NewMachine).
+// Machine is the state machine of a simulated replica: an *fsm.Machine, or one from Seams.NewMachine.
 type Machine interface {
 	node.Machine
 	// RestoreCheckpoint makes a checkpoint the machine's state, verified by its root.

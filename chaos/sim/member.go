@@ -57,7 +57,7 @@ func newMember(c *cluster, number int, o plan.Options) *member {
 	return m
 }
 
-// config is what node is started with.
+// config returns the replica's node configuration.
 func (m *member) config() node.Config {
 	m.mu.Lock()
 	o := m.options
@@ -101,7 +101,7 @@ func (m *member) current() *life {
 	return m.life
 }
 
-// leaves notes that the replica is to be taken out of the cluster, or is back.
+// leaves records whether a fault is removing the replica from the cluster.
 func (m *member) leaves(absent bool) {
 	m.mu.Lock()
 	defer m.mu.Unlock()
@@ -122,7 +122,7 @@ func (m *member) isSpared() bool {
 	return m.spared > 0
 }
 
-// leads reports whether the replica takes itself for the leader.
+// leads reports whether the replica believes that it is the leader.
 func (m *member) leads() bool {
 	r := m.raft()
 	return r != nil && r.State() == raft.Leader
@@ -150,7 +150,7 @@ func (m *member) voters() []int {
 	return votersOf(known.Configuration())
 }
 
-// restartPause is how long a replica that ended by itself stays down.
+// restartPause is the delay before a replica that stopped by itself is restarted.
 const restartPause = 300 * time.Millisecond
 
 // keep restarts the replica whenever it should be running, until the cluster stops.
@@ -220,7 +220,7 @@ func (m *member) run(l *life) {
 	}
 }
 
-// ended deals with a replica that ended by itself.
+// ended handles a replica that stopped by itself.
 func (m *member) ended(l *life, reason error) {
 	e := history.Event{Kind: history.Stopped, Text: fmt.Sprint(reason)}
 	var diverged *fsm.DivergedError

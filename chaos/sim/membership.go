@@ -172,7 +172,8 @@ type changer interface {
 	ChangeMembers(context.Context, node.MemberChange) (node.MembersReport, error)
 }
 
-// takeOut asks a leader to take a replica out, and fails until that is done. A disk can be replaced in two ways; the seed decides which.
+// takeOut asks the leader to remove a replica, and returns an error until the change is complete. There are two ways to
+// replace a disk; the seed selects one.
 func (c *cluster) takeOut(l *life, mode plan.Mode, n int) error {
 	p, ok := l.process.(changer)
 	if !ok {
@@ -189,7 +190,7 @@ func (c *cluster) takeOut(l *life, mode plan.Mode, n int) error {
 	return nil
 }
 
-// bringBack asks a leader to make a replica a voter, and fails until that is done.
+// bringBack asks the leader to make a replica a voter, and returns an error until the change is complete.
 func (c *cluster) bringBack(l *life, n int) error {
 	p, ok := l.process.(changer)
 	if !ok {

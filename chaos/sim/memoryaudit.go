@@ -30,7 +30,7 @@ func (c *cluster) auditMemory() {
 	}
 }
 
-// failedAudit is the evidence of a replica that its audit has stopped.
+// failedAudit is the evidence from a replica that a memory audit has stopped.
 type failedAudit struct {
 	*fsm.AuditError
 	state *witness // its last; nil if the machine was gone

@@ -5,7 +5,7 @@ import (
 	"github.com/lockstep-raft/lockstep/raftguard"
 )
 
-// marker is raftguard.Marker on the device.
+// marker returns the replica's raftguard.Marker, which is stored on its device.
 func (m *member) marker() raftguard.Marker { return deviceMarker{m, m.current()} }
 
 type deviceMarker struct {

@@ -46,7 +46,7 @@ func (c *cluster) digest(e *raft.Log) history.Digest {
 	return history.DigestOfParts(byte(e.Type), e.Data, e.Extensions)
 }
 
-// messageID is a message of a round, as sessions know it.
+// messageID identifies a message by session and sequence number.
 type messageID struct {
 	session, sequence uint64
 	message           *fsm.Message
@@ -91,7 +91,7 @@ func (c *cluster) round(entry *raft.Log, data []byte) *committedRound {
 	return r
 }
 
-// newestRound is the newest round that any replica has applied.
+// newestRound returns the newest round that any replica has applied.
 func (c *cluster) newestRound() fsm.RoundNumber {
 	c.mu.Lock()
 	defer c.mu.Unlock()
@@ -249,7 +249,7 @@ func (l *life) refused(index uint64, err error) {
 	l.record(history.Event{Kind: history.CheckpointRefused, Index: index, Text: err.Error()})
 }
 
-// checkpointIndex is the log index in a checkpoint's name, 0 if it is named otherwise.
+// checkpointIndex returns the log index in a checkpoint's name, or 0 if the name is malformed.
 func checkpointIndex(id string) (index uint64) {
 	_, _ = fmt.Sscanf(id, "checkpoint-%d-", &index)
 	return index
@@ -269,7 +269,7 @@ func (l *life) unread(index uint64, err error) bool {
 	return true
 }
 
-// optionsText is a replica's options as a plan has them.
+// optionsText formats a replica's options in plan syntax.
 func optionsText(o plan.Options) string {
 	p := plan.Plan{Replicas: []plan.Options{o}}
 	for line := range strings.SplitSeq(p.String(), "\n") {

@@ -68,7 +68,7 @@ type Outcome struct {
 	incidents []history.Event
 }
 
-// Pool runs plans in child processes: this program, started again. A panic ends one run and is its result.
+// Pool runs plans in child processes of the same executable. A panic ends only that run, and becomes its result.
 type Pool struct {
 	// Parallel is how many run at a time; 0 means 1.
 	Parallel int
@@ -93,8 +93,9 @@ func LimitOf(p *plan.Plan) time.Duration {
 	return least + (p.Time.Run+p.Time.Quiet)/slowest
 }
 
-// TempPool makes a Pool with a folder of its own for the replicas' files and compiled modules, in memory where the machine has such a
-// folder. The caller must call remove; if it is killed, the next TempPool of any process does.
+// TempPool returns a Pool with a temporary folder for the replicas' files and compiled modules, on an in-memory file
+// system if there is one. The caller must call remove. If the process is killed, the next call to TempPool removes the
+// folder.
 func TempPool() (pool *Pool, remove func() error, err error) {
 	const inMemory, prefix = "/dev/shm", "lockstep-sim-"
 	dir, err := tempdir.Make(inMemory, prefix)
@@ -290,7 +291,7 @@ func lastLine(text string) string {
 	return lines[len(lines)-1]
 }
 
-// tail keeps the beginning and the end of what is written.
+// tail is a writer that keeps only the beginning and the end of its input.
 type tail struct {
 	most        int
 	begin, rest []byte

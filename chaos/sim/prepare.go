@@ -15,7 +15,7 @@ import (
 // Compiling modules changes a run. So before a plan runs exactly, a separate child fills the module cache: it installs
 // the canisters and exits.
 
-// preparations are what a pool has compiled: by workload and level of optimisation.
+// preparations records the modules that a pool has compiled, by workload and optimisation level.
 type preparations struct {
 	mu   sync.Mutex
 	done map[string]*sync.Once
@@ -33,7 +33,7 @@ func (p *preparations) of(key string) *sync.Once {
 	return p.done[key]
 }
 
-// prepare compiles a job's modules, unless the pool has them. If that fails, so will the run, which says why.
+// prepare compiles a job's modules, unless the pool already has them. It ignores errors, which the run reports.
 func (p *Pool) prepare(ctx context.Context, j Job) {
 	levels := map[string]bool{"": true} // the level used for replays
 	for _, r := range j.Plan.Replicas {
@@ -62,7 +62,7 @@ func modulesOf(j *Job) string {
 	return hex.EncodeToString(h.Sum(nil))
 }
 
-// compiled is how many modules the engines have compiled.
+// compiled returns the number of modules that the engines have compiled.
 func (c *cluster) compiled() (n uint64) {
 	c.mu.Lock()
 	defer c.mu.Unlock()

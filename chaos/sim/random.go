@@ -50,5 +50,5 @@ func (d *dice) fork() (r *rand.Rand) {
 	return r
 }
 
-// randomSource is math/rand/v2's.
+// randomSource is the generator of math/rand/v2.
 type randomSource = rand.Rand

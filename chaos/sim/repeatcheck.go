@@ -41,7 +41,7 @@ func (p *Pool) repeat(ctx context.Context, j Job) (o Outcome, err error) {
 	return o, err
 }
 
-// firstDifference is the first event in which two histories differ; "" if there is none.
+// firstDifference describes the first event in which two histories differ, or returns "".
 func firstDifference(first, second string) (string, error) {
 	var lines [2]*bufio.Reader
 	for i, path := range []string{first, second} {
@@ -89,7 +89,7 @@ func otherEnd(a, b *Outcome) string {
 	return fmt.Sprintf("the events are the same, and the results differ: …%s… and …%s…", part(x), part(y))
 }
 
-// comparable is all of an outcome that must be the same each time: everything but how long it took.
+// comparable returns the parts of an outcome that must be reproducible: everything except durations.
 func (o *Outcome) comparable() string {
 	r := o.Result
 	r.Real, r.CPU = 0, 0
@@ -106,7 +106,7 @@ func (o *Outcome) comparable() string {
 	return fmt.Sprintf("%s %v", text, o.Err)
 }
 
-// forget removes fields of a name.
+// forget removes the fields with the given name from a decoded JSON value, at any depth.
 func forget(value any, name string) {
 	switch v := value.(type) {
 	case map[string]any:

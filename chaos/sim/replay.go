@@ -29,7 +29,7 @@ func (c *cluster) replays() []check.Replay {
 	}
 }
 
-// committed are the rounds that any replica has applied, in order.
+// committed returns the rounds that any replica has applied, in order.
 func (c *cluster) committed() []*committedRound {
 	c.mu.Lock()
 	defer c.mu.Unlock()
@@ -37,7 +37,7 @@ func (c *cluster) committed() []*committedRound {
 }
 
 // errUnreplayed aborts the replays of a run whose Turn disables them. They are still set up, because all runs must
-// allocate identically up to their turn.
+// allocate identically up to their branch point.
 var errUnreplayed = errors.New("this run does not repeat its log")
 
 // replay replays the log on a new machine, from a checkpoint if one is given.

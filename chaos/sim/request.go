@@ -9,7 +9,7 @@ import (
 // A request travels as JSON, and the binaries of its modules follow as they are. Inside the JSON each megabyte would cost a child
 // some 30 ms.
 
-// requestHead is the JSON part.
+// requestHead is the JSON part of an encoded request.
 type requestHead struct {
 	request
 	Lengths []int // of the binaries
@@ -31,7 +31,7 @@ func (q request) encode() ([]byte, error) {
 	return slices.Concat(parts...), err
 }
 
-// decode reads what encode has made in the parent.
+// decode parses a request that the parent encoded.
 func (q *request) decode(r io.Reader) error {
 	var head requestHead
 	d := json.NewDecoder(r)

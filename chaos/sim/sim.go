@@ -22,7 +22,7 @@ import (
 	"github.com/lockstep-raft/lockstep/fsm"
 )
 
-// Options say how a plan is run; they change nothing that the plan decides.
+// Options configures how a plan is run. It cannot override the plan.
 type Options struct {
 	// Dir is the directory for the replicas' files; "" is the system's temporary folder. It is removed with everything
 	// in it.
@@ -126,8 +126,8 @@ type cluster struct {
 	installs    map[int]*keptInstall
 }
 
-// Run runs a plan. It must be called in a bubble of testing/synctest, in a process of its own: Serve does both. done is given
-// the result, from whatever goroutine the run ended on; the process should exit then.
+// Run runs a plan. It must be called inside a testing/synctest bubble, in a dedicated process; Serve arranges both. Run
+// passes the result to done, from any goroutine. The process should then exit.
 func Run(ctx context.Context, p *plan.Plan, o Options, done func(Result, error)) {
 	advanceClock(o.Load.Start())
 	c, err := newCluster(p, o)
@@ -286,7 +286,7 @@ func (c *cluster) leaderNow() int {
 	return leader
 }
 
-// run is the run from beginning to end.
+// run drives the simulation from start to finish.
 func (c *cluster) run() {
 	for _, m := range c.members {
 		m.want(true, false)
@@ -352,7 +352,7 @@ func (c *cluster) level() bool {
 	return true
 }
 
-// gauges records sizes.
+// gauges records the replicas' resource use.
 func (c *cluster) gauges() {
 	c.record(history.Event{Kind: history.Gauge, Text: "goroutines", Count: uint64(runtime.NumGoroutine())})
 	if open, err := os.ReadDir("/proc/self/fd"); err == nil {

@@ -167,7 +167,7 @@ func (w *watchedSink) Close() error {
 	return nil
 }
 
-// watchedMachine records what the state machine does.
+// watchedMachine wraps the state machine, and records its calls in the history.
 type watchedMachine struct {
 	node.Machine
 	life *life

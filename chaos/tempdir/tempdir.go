@@ -16,7 +16,7 @@ import (
 	"github.com/lockstep-raft/lockstep/internal/fsutil"
 )
 
-// mark is the file that makes a folder a temporary one. It holds the process id.
+// mark is the name of the file that marks a folder as temporary. It holds the owner's process ID.
 const mark = "TEMPORARY"
 
 // Dir is a temporary folder of this process.
@@ -72,7 +72,7 @@ func (d *Dir) Keep() error {
 	return errors.Join(err, d.unlock())
 }
 
-// Remove removes the folder, kept or not. One that is gone already is no error.
+// Remove removes the folder, even after Keep. It is not an error if the folder is already gone.
 func (d *Dir) Remove() error {
 	return errors.Join(os.RemoveAll(d.Path), d.unlock())
 }

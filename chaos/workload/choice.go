@@ -5,7 +5,7 @@ import (
 	"math/rand/v2"
 )
 
-// randomChoices are the random numbers of one message. They depend on nothing but the key.
+// randomChoices is the random source of one message. It depends only on its key.
 type randomChoices struct{ random *rand.Rand }
 
 func newRandomChoices(key uint64) *randomChoices {
@@ -15,7 +15,7 @@ func newRandomChoices(key uint64) *randomChoices {
 // chance returns true with the given probability.
 func (c *randomChoices) chance(probability float64) bool { return c.random.Float64() < probability }
 
-// printable makes text that needs no quoting anywhere: letters and digits.
+// printable generates a text of letters and digits, which needs no quoting.
 func (c *randomChoices) printable(size uint64) []byte {
 	const letters = "abcdefghijklmnopqrstuvwxyzABCDEFGHIJKLMNOPQRSTUVWXYZ0123456789-_"
 	text := make([]byte, size)
@@ -38,7 +38,7 @@ func mixSeeds(numbers ...uint64) uint64 {
 	return h
 }
 
-// scramble is a bijection of 64-bit numbers that spreads every bit over all others (Steele, Lea & Flood, SplitMix).
+// scramble is the SplitMix bit mixer (Steele, Lea & Flood), a bijection on 64-bit numbers.
 func scramble(x uint64) uint64 {
 	x += 0x9e3779b97f4a7c15
 	x = (x ^ x>>30) * 0xbf58476d1ce4e5b9
@@ -46,8 +46,9 @@ func scramble(x uint64) uint64 {
 	return x ^ x>>31
 }
 
-// shuffled returns where position at goes in a shuffle of length positions, without making the others: a four-round Feistel
-// network over the next even number of bits, walked until it lands inside (fewer than four steps on average).
+// shuffled returns the position of at in a random permutation of length items, without building the permutation. It
+// applies a four-round Feistel network over the next even number of bits until the result is in range (fewer than four
+// steps on average).
 //
 // Preconditions: at < length.
 func shuffled(key, at, length uint64) uint64 {

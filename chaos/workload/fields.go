@@ -207,7 +207,7 @@ func (f *jsonFields) unknown(what string) {
 	}
 }
 
-// clip keeps what is quoted from a file short enough for a terminal.
+// clip truncates text that is quoted in an error message.
 func clip(text string) string {
 	const limit = 60
 	if len(text) <= limit {

@@ -16,7 +16,7 @@ type fixedSource struct{ fixed Message }
 
 func (s fixedSource) message(uint64, *randomChoices) Message { return s.fixed }
 
-// A generatedCall is what a generator fills in to make a message.
+// A generatedCall is the template from which a generator builds a message.
 type generatedCall struct {
 	canister string
 	methods  []string // one is chosen uniformly at random
@@ -41,7 +41,7 @@ func (s *lifeSource) message(_ uint64, choices *randomChoices) Message {
 	return Message{Canister: s.canister, Change: s.changes[choices.random.IntN(len(s.changes))]}
 }
 
-// templateValues are what the names in a template stand for; those that a kind of generator does not have are zero.
+// templateValues holds the values of a template's variables. Those that a generator does not support are zero.
 type templateValues struct {
 	keys       keyChoice
 	valueBytes uint64
@@ -88,13 +88,13 @@ func (k *keyChoice) choose(choices *randomChoices) uint64 {
 	return uint64(min(sort.SearchFloat64s(k.cumulative, place), last))
 }
 
-// A template is text with names in it: "key/$key=$value". "$$" is a dollar sign.
+// A template is text with variables, such as "key/$key=$value". "$$" is a dollar sign.
 type template []piece
 
-// A piece is literal text, or the name of a value when name is not empty.
+// A piece is part of a template: a variable if name is set, and literal text otherwise.
 type piece struct{ literal, name string }
 
-// parseTemplate refuses names that are not in the list.
+// parseTemplate parses a template. It rejects variables that are not in the given list.
 func parseTemplate(text string, known []string) (template, error) {
 	var t template
 	for {
@@ -138,7 +138,7 @@ func (t template) fill(values *templateValues, n uint64, choices *randomChoices)
 	return text
 }
 
-// size is the most bytes that the filled-in template can have.
+// size returns the maximum length of the expanded template.
 func (t template) size(values *templateValues) uint64 {
 	const digits = 20
 	var total uint64

@@ -55,7 +55,7 @@ func (p *parser) readLife(f *jsonFields) part {
 	return part{length: count, source: s}
 }
 
-// A seededGenerator is a generator whose line has a seed of its own, which changes every choice.
+// A seededGenerator is a generator whose line sets its own seed.
 type seededGenerator struct {
 	*generator
 	seed uint64
@@ -65,7 +65,7 @@ func (g *seededGenerator) message(n uint64, choices *randomChoices) Message {
 	return g.generator.message(n, newRandomChoices(mixSeeds(g.seed, choices.random.Uint64())))
 }
 
-// readKeyed reads what uniform and skewed have in common: writes and reads of keys with values.
+// readKeyed parses the fields that the uniform and skewed generators share.
 func readKeyed(f *jsonFields, g *generator) {
 	g.values.keys.count = f.number(numberField{name: "keys", otherwise: 1000, min: 1, max: MaxKeys})
 	g.values.valueBytes = f.number(numberField{name: "value_bytes", otherwise: 64, max: MaxValueBytes})
@@ -77,7 +77,7 @@ func readKeyed(f *jsonFields, g *generator) {
 	})
 }
 
-// readSkew makes the keys of a skewed generator differ in how often they are chosen.
+// readSkew parses the key distribution of a skewed generator.
 func (p *parser) readSkew(f *jsonFields, g *generator) {
 	exponent := f.fraction(fractionField{name: "zipf", otherwise: 0.99, min: 0, max: 10})
 	p.skewedKeys += g.values.keys.count
@@ -88,7 +88,7 @@ func (p *parser) readSkew(f *jsonFields, g *generator) {
 	g.values.keys = skewedKeys(g.values.keys.count, exponent)
 }
 
-// readMemory reads the patterns of the memory canister.
+// readMemory parses a generator of access patterns for the memory canister.
 func readMemory(f *jsonFields, g *generator) {
 	const maxPages = 1 << 20 // 4 GiB
 	g.values.fixed = map[string]uint64{
@@ -106,7 +106,7 @@ func readMemory(f *jsonFields, g *generator) {
 	})
 }
 
-// callDefaults are what a kind of generator calls when its line does not say, and the names its templates may use.
+// callDefaults holds a generator kind's default methods, and the variables that its templates may use.
 type callDefaults struct {
 	canister             string
 	method               []string
@@ -124,7 +124,7 @@ func readCalls(f *jsonFields, g *generator, d callDefaults) {
 	g.read.argument = readTemplate(f, g, templateField{"read_text", d.readText, d.names})
 }
 
-// A templateField is a text with the names that may be in it.
+// A templateField is a template and the variables that it may use.
 type templateField struct {
 	name, otherwise string
 	names           []string

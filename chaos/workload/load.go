@@ -8,8 +8,8 @@ import (
 	"math/rand/v2"
 )
 
-// Load is what a run's clients send instead of an embedded workload: the text of a workload file and the modules of its
-// canisters. Modules of built-in canisters may be omitted.
+// Load is a user-supplied workload: the text of a workload file and the modules of its canisters. Modules of built-in
+// canisters may be omitted.
 type Load struct {
 	Name    string
 	Text    []byte

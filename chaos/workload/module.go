@@ -44,11 +44,11 @@ type Module struct {
 	Installed bool `json:",omitempty"`
 }
 
-// MaxModuleBytes bounds a module's file; the state machine has the same bound for the binary.
+// MaxModuleBytes limits the size of a module file. The state machine has the same limit for the binary.
 const MaxModuleBytes = fsm.MaxModuleBytes
 
-// ParseModule checks a module, in binary or as WebAssembly text, gzipped or not, as an installation would. What cannot be installed is
-// refused here, before there is a cluster, with the same reason.
+// ParseModule validates a module, in binary or text form and optionally gzipped. It rejects an invalid module with the
+// same reason as an installation would, but needs no cluster.
 func ParseModule(name string, file []byte) (Module, error) {
 	if err := fsm.ValidateCanisterName(name); err != nil {
 		return Module{}, err

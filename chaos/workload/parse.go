@@ -123,7 +123,7 @@ func (p *parser) readMessage(f *jsonFields) part {
 	return part{length: repeat, source: fixedSource{m}}
 }
 
-// readCaller takes the principal that a line's messages come from; nil if it names none.
+// readCaller reads the principal that sends a line's messages. It returns nil if the line names none.
 func readCaller(f *jsonFields) []byte {
 	text := f.text("caller", "")
 	if !f.has("caller") {

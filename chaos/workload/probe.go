@@ -33,7 +33,7 @@ type probed struct {
 	method  *candid.Method
 }
 
-// ErrNothingToCall says that modules export no method.
+// ErrNothingToCall reports that the modules export no method.
 var ErrNothingToCall = errors.New("no method to call")
 
 // Probe returns a client's messages, generated from the modules' exports. They depend only on the modules, the seed and
@@ -66,7 +66,7 @@ func (m *Module) probed(methods []string, query bool) (out []probed) {
 	return out
 }
 
-// Next is the next message.
+// Next returns the next message.
 func (p *probe) Next() Message {
 	from := p.updates
 	if len(p.updates) == 0 || len(p.queries) > 0 && p.random.IntN(4) == 0 {

@@ -68,13 +68,13 @@ func (m *Message) Title() string {
 	return m.Canister + "." + m.Method
 }
 
-// A Workload is a sequence of messages without end: its file's messages in order, generated ones among them, and then from the
-// start again with other random choices. Each passage through the file is a pass.
+// A Workload is an endless sequence of messages. Each pass yields the file's literal and generated messages in order,
+// with new random choices.
 //
-// Message i of a seed is always the same and costs no more than the first, so any number of clients can share the sequence
-// without talking to each other, and what they send altogether does not depend on how many they are.
+// For a given seed, message i is always the same and is computed in constant time. So any number of clients can share
+// the sequence without coordination, and together they always send the same messages.
 //
-// A Workload does not change; any goroutine may use it.
+// A Workload is immutable and safe for concurrent use.
 type Workload struct {
 	name      string
 	blocks    []block
@@ -114,7 +114,7 @@ var embeddedLimits = map[[2]string]string{{"fuel", "faulty"}: "Fuel=300000"}
 // the defaults.
 func Limits(name, canister string) string { return embeddedLimits[[2]string{name, canister}] }
 
-// Embedded returns a workload that comes with Lockstep. The error for an unknown name lists the names there are.
+// Embedded returns a built-in workload. The error for an unknown name lists the valid names.
 func Embedded(name string) (*Workload, error) {
 	text, err := testdata.Workload(name)
 	if err != nil {
@@ -123,7 +123,7 @@ func Embedded(name string) (*Workload, error) {
 	return Parse(bytes.NewReader(text), name)
 }
 
-// Default returns the demonstration: a key-value store with some large memory traffic between.
+// Default returns the demo workload: a key-value store, with occasional large memory writes.
 func Default() *Workload {
 	w, err := Embedded("demo")
 	if err != nil {
@@ -132,16 +132,16 @@ func Default() *Workload {
 	return w
 }
 
-// Name is what Parse was given.
+// Name returns the name that was passed to Parse.
 func (w *Workload) Name() string { return w.name }
 
-// Len is how many messages one pass has; at least 1.
+// Len returns the number of messages in one pass, which is at least 1.
 func (w *Workload) Len() uint64 { return w.length }
 
 // Canisters lists the canisters that the messages call, sorted.
 func (w *Workload) Canisters() []string { return slices.Clone(w.canisters) }
 
-// Message returns message index of the endless sequence that belongs to the seed.
+// Message returns the message at the given index of the seed's sequence.
 func (w *Workload) Message(seed, index uint64) Message {
 	pass, at := index/w.length, index%w.length
 	b, found := slices.BinarySearchFunc(w.blocks, at, func(b block, at uint64) int {
@@ -175,7 +175,7 @@ func (w *Workload) Queries(seed uint64, most int) []Message {
 	return queries
 }
 
-// compareRange orders a range before, at or after a position, as a binary search wants it.
+// compareRange compares a range with a position, for binary search.
 func compareRange(start, length, at uint64) int {
 	switch {
 	case at < start:
@@ -213,12 +213,12 @@ func (w *Workload) add(p part, withLast bool) {
 	w.length += p.length
 }
 
-// Messages is where a client's messages come from: a *Stream, or what Probe makes. It is for one goroutine.
+// Messages is a client's source of messages: a *Stream, or the result of Probe. It is not safe for concurrent use.
 type Messages interface {
 	Next() Message
 }
 
-// A Stream is one client's share of a workload's sequence. It is for one goroutine.
+// A Stream is one client's share of a workload's sequence. It is not safe for concurrent use.
 type Stream struct {
 	workload         *Workload
 	seed, next, step uint64
@@ -235,8 +235,8 @@ func (w *Workload) Stream(seed uint64, client, clients int) *Stream {
 	return &Stream{workload: w, seed: seed, next: uint64(client), step: uint64(clients)}
 }
 
-// Index is the place in the workload's sequence of the message that Next will return. It passes Workload.Len when the client
-// has done its share of the first pass.
+// Index returns the position in the workload of the message that Next will return. It exceeds Workload.Len once the
+// client has finished its share of the first pass.
 func (s *Stream) Index() uint64 { return s.next }
 
 // Next returns the client's next message.

@@ -16,7 +16,7 @@ import (
 	"github.com/lockstep-raft/lockstep/snapshot"
 )
 
-// bytesWritten measures what a checkpoint writes after k pages of n have changed.
+// bytesWritten measures the bytes that a checkpoint writes when k of n pages are dirty.
 func (b *run) bytesWritten() error {
 	const n = 16384 // 64 MiB
 	books := newLedger()
@@ -46,7 +46,7 @@ func (b *run) bytesWritten() error {
 	return nil
 }
 
-// pyramid measures merges and disk over a long random run.
+// pyramid measures merge traffic and disk usage over a long random run.
 func (b *run) pyramid() error {
 	for _, c := range []struct{ pages, changed, checkpoints int }{{8192, 16, 300}, {8192, 200, 150}, {8192, 800, 60}} {
 		name := fmt.Sprintf("%d of %d pages between checkpoints, %d of them", c.changed, c.pages, c.checkpoints)
@@ -145,7 +145,7 @@ func (b *run) against(work string, goal float64, bytes int, ours, bound []time.D
 		Met: x <= goal, Values: map[string]float64{"ratio": x, "ours ms": millis(median(ours)), "bound ms": millis(median(bound))}})
 }
 
-// writePlainly writes n bytes, data over and over, into a new file in pieces of 1 MiB, syncs and removes it.
+// writePlainly writes n bytes to a new file by repeating data in 1 MiB writes, then syncs and removes the file.
 func writePlainly(path string, data []byte, n int) (time.Duration, error) {
 	start := time.Now()
 	f, err := os.Create(path)

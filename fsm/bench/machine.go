@@ -62,7 +62,7 @@ func message(canister, method, arg string) fsm.Message {
 	return fsm.Message{Kind: fsm.KindUpdate, Canister: canister, Method: method, Arg: []byte(arg)}
 }
 
-// persist writes what was captured.
+// persist writes a captured state as a checkpoint.
 func (m *machine) persist(captured raft.FSMSnapshot, index uint64) error {
 	defer captured.Release()
 	sink, err := m.checkpoints.Create(raft.SnapshotVersionMax, index, 1, raft.Configuration{}, 1, nil)

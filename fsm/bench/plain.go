@@ -14,7 +14,7 @@ import (
 	"github.com/lockstep-raft/lockstep/snapshot"
 )
 
-// plain is a state of one memory of random pages. Handles of its trie are versions of pages: each has a hash.
+// plain is a state with one memory of random pages. Each handle in its trie identifies a page version and its hash.
 type plain struct {
 	bytes   []byte
 	handles []pagetrie.Value // by page

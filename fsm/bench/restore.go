@@ -102,7 +102,7 @@ func resident() (anonymous, mapped uint64, err error) {
 	return anonymous, mapped, nil
 }
 
-// restoresMeasured is how many processes restore a state, one after the other.
+// restoresMeasured is the number of processes that restore each state, in sequence.
 const restoresMeasured = 9
 
 // pieceMiB is the amount written between checkpoints while a large state is built. It bounds memory use outside the

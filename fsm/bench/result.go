@@ -13,7 +13,7 @@ import (
 	"github.com/lockstep-raft/lockstep/figure"
 )
 
-// Result is everything that one run measured.
+// Result holds all measurements of one run.
 type Result struct {
 	Kernel     string          `json:"kernel"`
 	Processors int             `json:"processors"`
@@ -28,7 +28,7 @@ func newResult(dir string) *Result {
 	return &Result{Kernel: unix.ByteSliceToString(u.Release[:]), Processors: runtime.NumCPU(), Dir: dir}
 }
 
-// WriteJSON writes the result for machines.
+// WriteJSON writes the result as JSON.
 func (r *Result) WriteJSON(w io.Writer) error {
 	e := json.NewEncoder(w)
 	e.SetIndent("", "  ")
@@ -47,7 +47,7 @@ func (r *Result) WriteText(w io.Writer) error {
 
 func median(d []time.Duration) time.Duration { return quantile(d, 0.5) }
 
-// quantile is 0 for no samples.
+// quantile returns a quantile of the samples, or 0 if there are none.
 func quantile(d []time.Duration, q float64) time.Duration {
 	if len(d) == 0 {
 		return 0
@@ -60,7 +60,7 @@ func millis(d time.Duration) float64 { return float64(d) / 1e6 }
 
 func ratio(a, b time.Duration) float64 { return float64(a) / float64(max(b, 1)) }
 
-// rate is in MiB a second.
+// rate returns a throughput in MiB per second.
 func rate(bytes int, d time.Duration) float64 {
 	return float64(bytes) / (1 << 20) / max(d, 1).Seconds()
 }

@@ -14,7 +14,7 @@ import (
 	"github.com/lockstep-raft/lockstep/figure"
 )
 
-// Config says what to measure. The zero value is usable but for RestoreCommand.
+// Config configures the benchmark. Only RestoreCommand is required.
 type Config struct {
 	// Dir is where a temporary folder is made. "" means the system's folder for temporary files. At most 3 GiB are in it at once,
 	// and 2.5 times the largest of Restore if that is more.

@@ -60,7 +60,7 @@ func (b *run) transfer() error {
 	return nil
 }
 
-// sent counts the two directions of a transfer.
+// sent counts the bytes of a transfer in each direction.
 func sent(leader *snapshot.Store, checkpoint string, to *snapshot.Store) (down, up, pages uint64, err error) {
 	_, stream, err := leader.Open(checkpoint)
 	if err != nil {

@@ -27,8 +27,8 @@ const (
 	backdated = time.Hour
 )
 
-// Authority is a folder with the key that signs the replicas' certificates, the list of tokens, and a folder for each replica.
-// Only one process has it open at a time.
+// Authority is a certificate authority's folder: its signing key, the list of tokens, and a subfolder for each replica.
+// Only one process may have it open.
 type Authority struct {
 	dir  string
 	lock *fsutil.Lock
@@ -37,7 +37,7 @@ type Authority struct {
 	trusted []*x509.Certificate
 }
 
-// Create makes an authority without replicas and tokens, in a folder that is missing or empty. The caller closes it.
+// Create creates an authority without replicas or tokens, in a missing or empty folder. The caller must close it.
 func Create(dir string) (*Authority, error) {
 	if err := os.MkdirAll(dir, 0o700); err != nil {
 		return nil, err

@@ -12,7 +12,7 @@ import (
 	"github.com/lockstep-raft/lockstep/internal/plaintext"
 )
 
-// The files of an authority and of a replica. A TLS secret of Kubernetes has the same names.
+// The file names of an authority and of a replica. They match those of a Kubernetes TLS secret.
 const (
 	AuthorityFile    = "ca.crt"
 	TokensFile       = "tokens"
@@ -29,7 +29,7 @@ const (
 	public os.FileMode = 0o644
 )
 
-// readText reads a file as UTF-8, however an editor has saved it.
+// readText reads a text file and converts it to UTF-8.
 func readText(path string) ([]byte, error) {
 	file, err := os.Open(path)
 	if err != nil {

@@ -22,7 +22,7 @@ const (
 	warnBefore = 30 * 24 * time.Hour
 )
 
-// Files says where a replica's keys are.
+// Files holds the paths of a replica's keys.
 type Files struct {
 	// ID is the replica. Dir has ca.crt, tls.crt and tls.key.
 	ID, Dir string

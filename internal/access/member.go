@@ -14,7 +14,8 @@ import (
 	"time"
 )
 
-// SiteSuffix follows a canister's name in the host of its web site. Browsers accept no certificate for *.localhost.
+// SiteSuffix follows a canister's name in the host name of its web site. Browsers do not accept a certificate for
+// *.localhost.
 const SiteSuffix = ".canister.localhost"
 
 // loopbackHosts are in every certificate, for clients on the replica's machine and behind a tunnel.
@@ -33,7 +34,7 @@ type Member struct {
 	Expires time.Time `json:"expires"`
 }
 
-// validateName checks the name of a replica or a token, which names a file too.
+// validateName checks the name of a replica or token, which is also used as a file name.
 func validateName(name string) error {
 	if !namePattern.MatchString(name) {
 		return fmt.Errorf("name %q must have 1 to 64 letters, digits, dashes, underscores and dots, and no dot first", name)
@@ -41,7 +42,7 @@ func validateName(name string) error {
 	return nil
 }
 
-// Validate reports all faults at once.
+// Validate reports all invalid fields.
 func (m Member) Validate() error {
 	err := validateName(m.ID)
 	if slices.Contains([]string{AuthorityFile, authorityKeyFile, TokensFile}, m.ID) || strings.HasSuffix(m.ID, tokenSuffix) {
@@ -55,7 +56,8 @@ func (m Member) Validate() error {
 	return err
 }
 
-// Issue fills a replica's folder: a new key, its certificate, and copies of the authority's certificate and the list of tokens.
+// Issue writes a replica's folder: a new key, its certificate, and copies of the authority's certificate and the token
+// list.
 func (a *Authority) Issue(m Member) error {
 	if err := m.Validate(); err != nil {
 		return err
@@ -114,7 +116,7 @@ func (a *Authority) Members() ([]Member, error) {
 	return members, err
 }
 
-// hostsOf lists a certificate's hosts, without those of loopback.
+// hostsOf lists a certificate's hosts, except the loopback hosts.
 func hostsOf(c *x509.Certificate) []string {
 	hosts := append([]string{}, c.DNSNames...)
 	for _, ip := range c.IPAddresses {

@@ -12,7 +12,7 @@ import (
 	"strings"
 )
 
-// Role is what a token allows. The zero value allows nothing.
+// Role is the permission level of a token. The zero value allows nothing.
 type Role string
 
 // The roles. Write includes Read.
@@ -53,7 +53,7 @@ func encodeTokens(tokens []Token) []byte {
 	return text
 }
 
-// parseTokens reads a list. Its errors quote no line, which might hold a token by mistake.
+// parseTokens parses a token list. Its errors do not quote lines, which might contain a token by mistake.
 func parseTokens(path, text string) ([]Token, error) {
 	lines := strings.Split(text, "\n")
 	switch head := strings.Fields(lines[0]); {
@@ -99,7 +99,8 @@ func (a *Authority) Tokens() ([]Token, error) {
 	return parseTokens(a.path(TokensFile), string(text))
 }
 
-// writeTokens replaces the list everywhere. The authority's own comes last, so that a command that fails can be repeated.
+// writeTokens replaces every copy of the token list. The authority's own copy comes last, so that a failed command can
+// be repeated.
 func (a *Authority) writeTokens(tokens []Token) error {
 	members, err := a.Members()
 	for _, m := range members {
@@ -129,7 +130,7 @@ func (a *Authority) AddToken(name string, role Role) (path string, err error) {
 	return path, a.writeTokens(append(tokens, added))
 }
 
-// RevokeToken takes a token off the lists and deletes its file.
+// RevokeToken removes a token from all lists and deletes its file.
 func (a *Authority) RevokeToken(name string) error {
 	tokens, err := a.Tokens()
 	if err != nil {

@@ -9,8 +9,8 @@ import (
 
 var qualifiedName = regexp.MustCompile(`\w[\w/]*\.[A-Z]\w*`)
 
-// Missing returns the released lines that are not among today's. A type is the same under all of its aliases, and a
-// JSON object may have more fields than it had.
+// Missing returns the released API lines that the current API lacks. Aliases of a type count as the same type, and a
+// JSON object may have gained fields.
 func Missing(released, now []string) []string {
 	resolve := aliasResolver(now)
 	today := map[string]bool{}

@@ -19,14 +19,14 @@ type Buffer struct {
 	closed          bool
 }
 
-// New returns an empty box.
+// New returns an empty Buffer.
 func New() *Buffer {
 	b := &Buffer{}
 	b.filled.L, b.drained.L = &b.mu, &b.mu
 	return b
 }
 
-// Write blocks while the box is full. It writes all of p, or nothing if the box is closed.
+// Write blocks while the buffer is full. It writes all of p, or nothing if the buffer is closed.
 func (b *Buffer) Write(p []byte) (int, error) {
 	b.mu.Lock()
 	defer b.mu.Unlock()
@@ -36,7 +36,7 @@ func (b *Buffer) Write(p []byte) (int, error) {
 	return b.put(p)
 }
 
-// Offer is a non-blocking Write. It returns false if the box is full or closed.
+// Offer is a non-blocking Write. It returns false if the buffer is full or closed.
 func (b *Buffer) Offer(p []byte) bool {
 	b.mu.Lock()
 	defer b.mu.Unlock()
@@ -55,7 +55,7 @@ func (b *Buffer) put(p []byte) (int, error) {
 	return b.waiting.Write(p)
 }
 
-// Read blocks until there is data. It returns io.EOF when the box is closed and empty.
+// Read blocks until there is data. It returns io.EOF when the buffer is closed and empty.
 func (b *Buffer) Read(p []byte) (int, error) {
 	b.mu.Lock()
 	defer b.mu.Unlock()

@@ -16,7 +16,7 @@ const modulePath = "github.com/lockstep-raft/lockstep/"
 // home is the directory that holds the copies.
 const home = "fsmtest/internal"
 
-// copied are the packages, by folder.
+// copied lists the directories of the packages to copy.
 var copied = []string{"chaos/ground", "chaos/plan", "exact", "raftguard"}
 
 func main() {

@@ -29,8 +29,8 @@ func (p *opener) note(format string, args ...any) {
 	p.state.Notes = append(p.state.Notes, fmt.Sprintf(format, args...))
 }
 
-// readFolder takes the newer of two states: the end of the longest stopped log, and the newest checkpoint of any
-// replica. The checkpoint is newer if that log belongs to a removed member or to one that is down.
+// readFolder reads the newer of two states: the end of the longest log of a stopped replica, and the newest checkpoint
+// of any replica. The checkpoint can be newer if that replica was removed or has been down.
 func (p *opener) readFolder() error {
 	source := p.state.Source
 	if err := chaos.CheckManifest(source); err != nil {
@@ -68,7 +68,7 @@ func (p *opener) readFolder() error {
 	return fmt.Errorf("%s holds no state: name a backup file, a checkpoint, or a replica's or cluster's folder", source)
 }
 
-// replicaFolders returns the subfolders of a local cluster's folder, and any other folder itself.
+// replicaFolders returns the replica folders of a local cluster. For any other folder, it returns that folder.
 func replicaFolders(dir string) ([]string, error) {
 	entries, err := os.ReadDir(dir)
 	if err != nil {

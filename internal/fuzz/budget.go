@@ -6,7 +6,8 @@ import (
 	"github.com/lockstep-raft/lockstep/fsm"
 )
 
-// Work estimates time without a clock, so that a search repeats. Its unit is one unit of fuel, about a nanosecond.
+// Work is a deterministic estimate of time, so that a search is reproducible. Its unit is one unit of fuel, about a
+// nanosecond.
 const (
 	stepWork    = 60_000    // of an execution, beside its fuel
 	pageWork    = 3_000     // of a page that is committed
@@ -29,8 +30,8 @@ const (
 // errCutShort ends a sequence whose next execution is too slow for the budget, or whose search has ended.
 var errCutShort = errors.New("the sequence was cut short")
 
-// budget keeps slow code from taking over a search. A cost center is a method with the calls that it causes, a
-// property, or a canister's tasks or upgrades.
+// budget keeps slow code from dominating a search. It accounts work to cost centers. A cost center is a method with the
+// calls that it causes, a property, or a canister's tasks or upgrades.
 type budget struct {
 	work uint64
 	// bounded is false in a replay, where every execution gets its real limit.
@@ -46,7 +47,7 @@ type budget struct {
 
 type center struct{ allowance, excess uint64 }
 
-// paused reports whether a center has had more than its share.
+// paused reports whether a cost center has exceeded its share of the work.
 func (b *budget) paused(i int) bool { return b.exceeds(i, excessShare) }
 
 func (b *budget) exceeds(i int, share uint64) bool {
@@ -54,8 +55,8 @@ func (b *budget) exceeds(i int, share uint64) bool {
 	return b.bounded && excess > leastExcess && excess*share > b.work-excess
 }
 
-// run runs an execution for a center. do gets the most fuel to use, or 0, and returns what it has used. It returns
-// errCutShort if the execution needs more than the budget can afford now.
+// run runs an execution and charges it to a cost center. do receives a fuel limit, or 0 for none, and returns the fuel
+// used. run returns errCutShort if the execution needs more than the budget allows now.
 func (b *budget) run(i int, upgrade bool, do func(maxFuel uint64) (uint64, error)) error {
 	c, fixed, paidAt := &b.centers[i], uint64(stepWork), &b.paidAt[0]
 	if upgrade {

@@ -30,7 +30,7 @@ func (r *runner) applyCompound(s *step) error {
 	return r.repeat(s)
 }
 
-// part applies a part of a compound step. A part that does not apply is left out.
+// part applies one part of a compound step. It skips a part that is not applicable.
 func (r *runner) part(s step, apply func(*step) error) error {
 	if r.expand {
 		r.labels++
@@ -88,7 +88,7 @@ func (r *runner) drain(done func() bool) error {
 
 func (r *runner) drainAll() error { return r.drain(func() bool { return len(r.flights) == 0 }) }
 
-// repeat makes a user's call s.times times. If it ends early, s.times is how often it has begun.
+// repeat makes a user's call s.times times. If it stops early, it sets s.times to the number of calls started.
 func (r *runner) repeat(s *step) error {
 	c := r.named(s.canister)
 	if release := r.releaseOf(c); release == nil || release.byName[s.method] == nil || c.Life != fsm.Running {
@@ -183,8 +183,8 @@ func (r *runner) stopAndUpgrade(a *app) (result fsm.Result, err error) {
 	return result, err
 }
 
-// rest starts all canisters, lets all calls end and judges the properties at rest. While one is false and a timer is
-// set or a heartbeat exists, time passes and those run.
+// rest brings the application to rest: it starts all canisters, completes all calls and checks the at_rest_*
+// properties. While one is false and there is a timer or heartbeat, it advances time and runs them.
 func (r *runner) rest() error {
 	for i := 0; i < len(r.canisters); i++ {
 		if err := r.part(step{action: actStart, canister: r.canisters[i].Name}, r.applySimple); err != nil {
@@ -219,7 +219,7 @@ func (r *runner) rest() error {
 	}
 }
 
-// runTasks lets all calls end, runs each timer that is due and each heartbeat once, and lets their calls end.
+// runTasks completes all calls, runs each due timer and each heartbeat once, and completes the calls that those make.
 func (r *runner) runTasks() error {
 	err := r.drainAll()
 	for i := 0; i < len(r.canisters) && err == nil; i++ {

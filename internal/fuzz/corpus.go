@@ -13,7 +13,7 @@ import (
 	"github.com/lockstep-raft/lockstep/internal/fsutil"
 )
 
-// maxCorpusSteps bounds a sequence that the corpus folder gets.
+// maxCorpusSteps limits the length of a sequence that is saved to the corpus folder.
 const maxCorpusSteps = 2000
 
 // seeds returns the sequences that every worker runs first: the configured messages, then the corpus folder's files.
@@ -93,7 +93,7 @@ func (t *Target) messageSteps() (steps []step) {
 	return steps
 }
 
-// saveCorpus writes the sequences that have reached new edges, except those that another continues.
+// saveCorpus writes the sequences that reached new edges, except those that are a prefix of another.
 func (s *search) saveCorpus() error {
 	t := s.target
 	if t.cfg.Corpus == "" {

@@ -10,7 +10,7 @@ import (
 	"github.com/lockstep-raft/lockstep/canister/program"
 )
 
-// novelty says how much a step has shown that no earlier one has.
+// novelty ranks the new coverage of a step.
 type novelty uint8
 
 const (
@@ -31,7 +31,7 @@ type coverage struct {
 	comparisons []program.Comparison
 }
 
-// maxTraced bounds the comparisons of one traced sequence.
+// maxTraced limits the comparisons recorded for one sequence.
 const maxTraced = 1 << 16
 
 // countClass maps a count to its class: 1, 2, 3, 4 to 7, 8 to 15, 16 to 31, 32 to 127, more.
@@ -83,7 +83,7 @@ func (c *coverage) take(m *canister.Module, first int, counters, seen []byte) {
 	}
 }
 
-// totalCoverage is the union of the edges that the workers have taken. It serves the report, and guides nothing.
+// totalCoverage is the union of all workers' coverage. It is only for the report, and does not guide the search.
 type totalCoverage struct {
 	mu    sync.Mutex
 	taken map[canister.ModuleHash]*moduleCoverage

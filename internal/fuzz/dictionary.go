@@ -10,7 +10,7 @@ import (
 	"github.com/lockstep-raft/lockstep/canister/candid"
 )
 
-// class groups the kinds of values that can stand in for each other.
+// class groups the kinds of values that are interchangeable.
 type class uint8
 
 const (
@@ -52,8 +52,8 @@ func appendContents(out []byte, c class, b []byte) []byte {
 	return append(binary.AppendUvarint(out, uint64(len(b))), b...)
 }
 
-// valueList holds the arguments and replies of a sequence, newest first. It is immutable, so saved states share it. The
-// messages are taken apart only when a value is wanted.
+// valueList holds the arguments and replies of a sequence, newest first. It is immutable, so saved states share it.
+// Messages are decoded only when a value is needed.
 type valueList struct {
 	message []byte
 	older   *valueList
@@ -88,7 +88,7 @@ func (l *valueList) at(i int) []byte {
 	return l.message
 }
 
-// dictionary holds values that do not belong to one sequence.
+// dictionary holds interesting values that are independent of any sequence, such as a module's constants.
 type dictionary struct {
 	// constants and words come from the code and the data of each canister's module.
 	constants map[string][]int64
@@ -127,10 +127,10 @@ func (d *dictionary) read(name string, m *canister.Module) {
 	}
 }
 
-// boundaries are the bit counts at which integer types, and the representations of Motoko, end.
+// boundaries lists the bit widths at which integer types, and Motoko's integer representations, overflow.
 var boundaries = [...]uint{7, 8, 15, 16, 30, 31, 32, 53, 62, 63, 64, 127, 128}
 
-// roundNumbers are amounts and limits that people choose.
+// roundNumbers lists round numbers that programmers often use as amounts and limits.
 var roundNumbers = [...]int64{10, 20, 50, 100, 128, 200, 250, 500, 1000, 1024, 10_000, 100_000, 1e6, 1e8, 1e9, 1e12,
 	1e18}
 

@@ -9,8 +9,8 @@ import (
 	"github.com/lockstep-raft/lockstep/canister"
 )
 
-// findings returns the first violation of each key, in the order of the steps that they took, and the shortest example
-// of each warning.
+// findings returns the first violation of each key, ordered by the steps needed to find it, and the shortest example of
+// each warning.
 func (s *search) findings() (violations, warnings []*failure) {
 	var all []finding
 	for _, w := range s.workers {
@@ -92,7 +92,7 @@ func (s *search) shrinkAndConfirm(ctx context.Context, plain *canister.Engine, f
 	return v, nil
 }
 
-// confirm repeats a failure from its saved text, and returns it with its narration.
+// confirm replays a failure from its saved text, and returns it with a description of each step.
 func (t *Target) confirm(ctx context.Context, plain *canister.Engine, f *failure) (*Failure, error) {
 	v := t.describe(f)
 	saved, err := t.Parse("the saved sequence", v.Text)

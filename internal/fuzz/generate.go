@@ -10,7 +10,7 @@ import (
 	"github.com/lockstep-raft/lockstep/fsm"
 )
 
-// waits are the jumps of time.
+// waits lists the durations by which a step can advance time.
 var waits = [...]time.Duration{1, time.Millisecond, time.Second, 10 * time.Second, time.Minute, 5 * time.Minute,
 	time.Hour,
 	24 * time.Hour, 7 * 24 * time.Hour, 31 * 24 * time.Hour, 366 * 24 * time.Hour}
@@ -29,8 +29,8 @@ const (
 	choices
 )
 
-// profile is the mix of steps in one sequence. Leaving most things out of each sequence finds bugs that an even mix
-// hides, such as a table that only overflows if nothing removes from it.
+// profile is the mix of steps in one sequence. Each sequence omits most kinds of steps (swarm testing). That finds bugs
+// that an even mix hides, such as a table that overflows only if nothing is removed from it.
 type profile struct {
 	choices [choices]int
 	// methods has a weight for each cost center.
@@ -49,7 +49,7 @@ type generator struct {
 	scratch    []int
 }
 
-// maxFlights is the number of calls under way from which no user calls.
+// maxFlights is the number of outstanding calls at which users stop making new ones.
 const maxFlights = 24
 
 // findCallers lists the users, and other principals that the first state and the configuration name.
@@ -86,7 +86,7 @@ func (g *generator) findCallers() {
 	}
 }
 
-// sometimes returns one of the values, or 0 if the fault is off.
+// sometimes returns one of the values at random, or 0 if the fault is disabled.
 func (g *generator) sometimes(f Fault, values ...int) int {
 	if g.r.cfg.Off.Has(f) {
 		return 0
@@ -138,7 +138,7 @@ func (g *generator) chooseMethods(most int) {
 	}
 }
 
-// anyUpdate returns one of the candidates that is no query, or nil.
+// anyUpdate returns a random candidate that is not a query, or nil.
 func (g *generator) anyUpdate() *method {
 	g.scratch = g.scratch[:0]
 	for _, m := range g.candidates {
@@ -152,7 +152,7 @@ func (g *generator) anyUpdate() *method {
 	return nil
 }
 
-// next returns a step that probably applies.
+// next returns a random step that is probably applicable.
 func (g *generator) next() step {
 	weights := g.choices
 	if len(g.r.flights) >= maxFlights {
@@ -240,7 +240,7 @@ func (g *generator) delivery() step {
 	return step{}
 }
 
-// proceed returns a way for a call to proceed, or 0.
+// proceed chooses how an outstanding call proceeds, or returns 0.
 func (g *generator) proceed(f *flight) action {
 	status := g.r.explorer.Call(f.key)
 	for _, option := range [...]struct {

@@ -4,7 +4,7 @@ package fuzz
 // large states, by repeating one call or by calling a few methods with many arguments. The length of each is drawn so
 // that short ones are frequent, and all orders of magnitude get similar work.
 
-// growthLength returns a number of steps from 300, and at most most.
+// growthLength returns a random number of steps, at least 300 unless most is smaller.
 func (g *generator) growthLength(most int) int {
 	n := 100
 	for n < most && g.chance(62) {
@@ -51,7 +51,7 @@ func (w *worker) repeatable() (best step, work uint64, err error) {
 	return best, work, nil
 }
 
-// repeatCall repeats one call, and then looks at the large state.
+// repeatCall is the strategy that repeats one call many times, and then tests the resulting large state.
 func (w *worker) repeatCall() error {
 	g := &w.generator
 	allowed := w.until - w.work
@@ -69,7 +69,8 @@ func (w *worker) repeatCall() error {
 	return w.afterGrowth()
 }
 
-// longRun calls a few methods with many arguments, and then looks at the large state.
+// longRun is the strategy that calls a few methods with many different arguments, and then tests the resulting large
+// state.
 func (w *worker) longRun() error {
 	g := &w.generator
 	until := w.until

@@ -12,7 +12,7 @@ import (
 	"github.com/lockstep-raft/lockstep/internal/property"
 )
 
-// key tells failures apart. Shrinking keeps it.
+// key identifies a distinct failure. Shrinking preserves it.
 type key struct {
 	problem  Problem
 	canister string
@@ -20,7 +20,7 @@ type key struct {
 	detail string
 }
 
-// failure is a violation or a warning, and the sequence that shows it.
+// failure is a violation or a warning, with the sequence that triggers it.
 type failure struct {
 	key
 	// subject and reason make a sentence: "app.invariant_ok", "is false".
@@ -32,7 +32,7 @@ type failure struct {
 
 func (f *failure) Error() string { return f.subject + " " + f.reason }
 
-// judge is the runner's state of judging.
+// judge holds the runner's state for checking properties.
 type judge struct {
 	// wanted reports whether a failure ends the sequence. warn, if not nil, receives the others.
 	wanted func(*failure) bool
@@ -48,7 +48,7 @@ type judge struct {
 	warned []*failure
 }
 
-// report takes note of a failure in the current step.
+// report records a failure in the current step.
 func (j *judge) report(f *failure) {
 	switch {
 	case !j.wanted(f):
@@ -68,7 +68,7 @@ func (j *judge) verdict() error {
 	return j.found
 }
 
-// conclude ends a step that has returned err: its failures get their trace.
+// conclude finishes a step that returned err, and attaches the trace to its failures.
 func (r *runner) conclude(err error) error {
 	f, failed := err.(*failure)
 	if failed {
@@ -83,7 +83,7 @@ func (r *runner) conclude(err error) error {
 	return err
 }
 
-// begin goes to the first state and judges it.
+// begin restores the initial state and checks its properties.
 func (r *runner) begin() error {
 	if err := r.restore(&r.first); err != nil {
 		return err
@@ -92,7 +92,7 @@ func (r *runner) begin() error {
 	return r.conclude(r.checkInvariants())
 }
 
-// checkInvariants asks the invariants whose answer may have changed, and returns the step's verdict.
+// checkInvariants queries the invariants whose result may have changed, and returns the step's verdict.
 func (r *runner) checkInvariants() error {
 	changed, all := r.changed, r.changedAll
 	r.changed, r.changedAll = changed[:0], false
@@ -124,8 +124,8 @@ func isComposite(c *fsm.ExploredCanister, m *method) bool {
 	return kind == program.CompositeQuery
 }
 
-// checkAtRest returns the failures of the properties at rest. They decide whether timers run, so it asks all of them,
-// whichever failure is wanted.
+// checkAtRest returns the failures of the at_rest_* properties. It queries all of them, even when looking for one
+// failure, because their results decide whether timers run.
 func (r *runner) checkAtRest() (failed []*failure, err error) {
 	for i := range r.canisters {
 		release := r.releaseOf(&r.canisters[i])
@@ -144,7 +144,7 @@ func (r *runner) checkAtRest() (failed []*failure, err error) {
 
 var propertyArg = []byte(property.Arg)
 
-// check asks one property. It returns nil unless the property fails.
+// check queries one property. It returns nil unless the property fails.
 func (r *runner) check(p *method, problem Problem) (*failure, error) {
 	k, count := key{problem, p.canister, p.name}, &r.stats.centers[p.center]
 	if r.only != nil && *r.only != k && problem != ProblemAtRest {
@@ -177,7 +177,7 @@ func (r *runner) check(p *method, problem Problem) (*failure, error) {
 	return &failure{key: k, subject: p.String(), reason: reason}, nil
 }
 
-// reportEndless warns of the calls that are left when the application should be at rest.
+// reportEndless warns about calls that are still outstanding when the application should be at rest.
 func (r *runner) reportEndless() error {
 	f := &r.flights[0]
 	caller := r.idName(f.key.From)
@@ -188,7 +188,7 @@ func (r *runner) reportEndless() error {
 
 func notRunning(c fsm.ExploredCanister) bool { return c.Life != fsm.Running }
 
-// observe takes note of how an execution has ended.
+// observe records the outcome of an execution.
 func (r *runner) observe(x *fsm.Execution, from *flight) {
 	o := &x.Outcome
 	if o.Status.Committed() {
@@ -224,7 +224,7 @@ func place(name string, x *fsm.Execution, from *flight) string {
 	return "the callback of " + name + " for " + from.canister + "." + from.method
 }
 
-// ending is how an execution has ended, as far as warnings go.
+// ending holds the parts of an execution's outcome that can cause warnings.
 type ending struct {
 	trapped bool
 	fuel    uint64
@@ -234,7 +234,7 @@ type ending struct {
 // particulars match the parts of a trap's text that vary with the arguments.
 var particulars = regexp.MustCompile(`[a-z0-9]{5}(-[a-z0-9]{1,5})+|"[^"]*"|[0-9][0-9_]*`)
 
-// trapKindBytes is how much of a trap's text tells it from others.
+// trapKindBytes is the length of the prefix of a trap's text that identifies its kind.
 const trapKindBytes = 120
 
 // observeEnd warns of a trap, or of an execution that has used more than half of its fuel.

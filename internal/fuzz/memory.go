@@ -7,8 +7,9 @@ import (
 	"github.com/lockstep-raft/lockstep/canister/program"
 )
 
-// Memory only grows if repeating one call enlarges a canister in each quarter of the repetitions, and by more than a
-// threshold in all. Garbage grows too until the collector runs, so the threshold depends on the language.
+// A memory leak is reported if repeating one call enlarges a canister in each quarter of the repetitions, and by more
+// than a threshold in total. Garbage also accumulates until the collector runs, so the threshold depends on the
+// language.
 const (
 	leastRepetitions = 1000
 	leakBytes        = 256 << 10
@@ -36,7 +37,7 @@ func (w *memoryWatch) sample(done int) {
 	}
 }
 
-// verdict warns if the memory has only grown, and returns the step's verdict.
+// verdict warns if the memory grew steadily, and returns the step's verdict.
 func (w *memoryWatch) verdict() error {
 	c := w.r.named(w.step.canister)
 	if w.step.times < leastRepetitions || len(w.sizes) < 5 || c == nil {

@@ -12,7 +12,7 @@ import (
 	"github.com/lockstep-raft/lockstep/internal/symbol"
 )
 
-// Event is one line in the narration of a sequence.
+// Event is one line in the description of a sequence.
 type Event struct {
 	// Step is the position of the event's step, from 1. Part marks the events within a compound step.
 	Step int  `json:"step"`
@@ -27,7 +27,7 @@ type Event struct {
 	Check bool `json:"check,omitempty"`
 }
 
-// Arrow is a message between two users or canisters. If From and To are equal, it is something that happens there.
+// Arrow is a message between two users or canisters. If From and To are equal, it is a local event.
 type Arrow struct {
 	From  string `json:"from"`
 	To    string `json:"to"`
@@ -107,7 +107,8 @@ func (n *narrator) callText(canister, method string, arg []byte) string {
 	return methodText(canister, method) + " " + n.r.valueText(canister, arg)
 }
 
-// effects continues a sentence with what the executions of a step have done. replies says whether to name a reply.
+// effects describes what a step's executions did, as the end of a sentence. replies selects whether a reply is
+// mentioned.
 func (n *narrator) effects(s *step, executions []fsm.Execution, replies bool) string {
 	var clauses []string
 	for i := range executions {
@@ -179,7 +180,7 @@ func (n *narrator) notAccepted(s *step) {
 	}
 }
 
-// delivery is what a step has done to a call.
+// delivery describes what a step did to a call.
 type delivery struct {
 	flight
 	before, after fsm.CallStatus
@@ -281,7 +282,7 @@ func (n *narrator) upgraded(a *app, r *fsm.Result) {
 	n.emit(text, arrow)
 }
 
-// checked keeps what a property has printed if it fails.
+// checked records the debug output of a property, if it failed.
 func (n *narrator) checked(p *method, v property.Verdict, reason string) {
 	if n == nil {
 		return

@@ -87,7 +87,7 @@ type Replay struct {
 	Events     []Event  `json:"events"`
 }
 
-// CanisterResult says what was tested of one canister.
+// CanisterResult describes how well one canister was tested.
 type CanisterResult struct {
 	Name       string             `json:"name"`
 	Principal  string             `json:"principal"`
@@ -108,7 +108,7 @@ type NamedCounts struct {
 	Counts
 }
 
-// Sentence says what has failed, and after how many steps.
+// Sentence describes the failure, and how many steps it took to find.
 func (f *Failure) Sentence() string {
 	after := "after " + Count(uint64(f.Steps), "step")
 	if f.Steps == 0 {
@@ -123,10 +123,10 @@ func (f *Failure) Sentence() string {
 	return f.Subject + " " + f.Reason + " " + after
 }
 
-// maxStory bounds the lines of Story.
+// maxStory limits the number of lines that Story returns.
 const maxStory = 40
 
-// Story returns a line for each event. The middle of a long one is left out.
+// Story describes the failing sequence, one line per event. It omits the middle of a long sequence.
 func (f *Failure) Story() (lines []string) {
 	width := len(strconv.Itoa(len(f.Lines)))
 	for _, e := range f.Events {
@@ -141,7 +141,7 @@ func (f *Failure) Story() (lines []string) {
 	return Abridged(lines, maxStory)
 }
 
-// Abridged returns at most about n lines: the first and the last, and one that counts the others.
+// Abridged shortens a list to about n lines: the first ones, the last ones, and a line that counts the rest.
 func Abridged(lines []string, n int) []string {
 	if len(lines) <= n+1 {
 		return lines
@@ -150,7 +150,7 @@ func Abridged(lines []string, n int) []string {
 		lines[len(lines)-(n-n/2):])
 }
 
-// Count returns a number, in groups of three digits, with its noun.
+// Count formats a number with thousands separators, followed by its noun.
 func Count(n uint64, noun string) string {
 	digits := strconv.FormatUint(n, 10)
 	for i := len(digits) - 3; i > 0; i -= 3 {
@@ -164,7 +164,7 @@ func Count(n uint64, noun string) string {
 	return strings.TrimSpace(digits + " " + noun)
 }
 
-// describe returns a failure as the caller sees it.
+// describe converts a failure to its exported form.
 func (t *Target) describe(f *failure) *Failure {
 	s := &Sequence{steps: renumbered(f.trace.steps()), selfCalls: t.cfg.SelfCalls}
 	if slices.Contains(Warnings, f.problem) {

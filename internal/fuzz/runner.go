@@ -12,7 +12,7 @@ import (
 // errSkipped reports that a step does not apply to the current state. Nothing has changed.
 var errSkipped = errors.New("the step does not apply")
 
-// flight is a call between canisters that has not ended.
+// flight is an outstanding inter-canister call.
 type flight struct {
 	key fsm.CallKey
 	// The call's name in steps.
@@ -26,7 +26,7 @@ type flight struct {
 	user string
 }
 
-// position is the runner's part of a state. Its slices are immutable.
+// position is the part of a saved state that the runner keeps outside the state machine. Its slices are immutable.
 type position struct {
 	trace   *trace
 	flights []flight // oldest first
@@ -72,10 +72,10 @@ type runner struct {
 	narrator *narrator // nil unless steps are to be told
 }
 
-// leastCollect is the number of pages below which none are collected: 64 MiB.
+// leastCollect is the number of pages, 64 MiB, below which unused pages are not freed.
 const leastCollect = 16 << 10
 
-// newRunner returns a runner in the first state. Nothing is judged yet.
+// newRunner returns a runner at the initial state. It checks no properties yet.
 func (t *Target) newRunner(cfg fsm.Config) (*runner, error) {
 	m, err := t.newMachine(cfg)
 	if err != nil {
@@ -135,7 +135,7 @@ func (r *runner) nameOf(principal []byte) string {
 
 func (r *runner) idName(id fsm.CanisterID) string { return r.nameOf(canister.Principal(uint64(id))) }
 
-// releaseOf returns the release that a canister runs; nil if the canister or its module is not of the Config.
+// releaseOf returns the release that a canister runs, or nil if the canister or its module is not in the Config.
 func (r *runner) releaseOf(c *fsm.ExploredCanister) *release {
 	if c != nil {
 		if a := r.app(c.Name); a != nil {
@@ -191,10 +191,10 @@ func (r *runner) applySimple(s *step) (err error) {
 	return r.stepped(s)
 }
 
-// lastTime is in the year 2200. It leaves the application room to add to the time.
+// lastTime is the latest time that a search reaches, in the year 2200. The application can add to it without overflow.
 const lastTime = 7_258_118_400_000_000_000
 
-// stepped ends a simple step.
+// stepped finishes a simple step.
 func (r *runner) stepped(s *step) error {
 	r.executed++
 	r.stats.count(s)
@@ -220,7 +220,7 @@ func (r *runner) collect() {
 // explorerStep makes one step of an explorer.
 type explorerStep func(fsm.Steering) (fsm.StepResult, error)
 
-// execute makes one step of the explorer for a center, and takes note of its executions.
+// execute runs one explorer step, charges it to a cost center and records its executions.
 func (r *runner) execute(s *step, from flight, do explorerStep) (result fsm.StepResult, err error) {
 	tried, refused := 0, false
 	steering := fsm.Steering{TrapCallback: s.trap, Seed: uint64(s.number)}
@@ -262,7 +262,7 @@ func (r *runner) runsIn(s *step, f *flight) []byte {
 	return canister.Principal(uint64(id))
 }
 
-// executedOne takes note of an execution that the call or task from has caused.
+// executedOne records an execution that was caused by the call or task from.
 func (r *runner) executedOne(x *fsm.Execution, from *flight) {
 	r.observe(x, from)
 	if x.Outcome.Status == canister.Replied {

@@ -38,7 +38,7 @@ func (v *valuer) earlier(c class) ([]byte, candid.Kind) {
 	return nil, 0
 }
 
-// rawValue is earlier for a message that is not Candid.
+// rawValue is like the method earlier, for a message that is not Candid.
 func rawValue(c class, message []byte) ([]byte, candid.Kind) {
 	switch {
 	case c == classInteger:
@@ -76,7 +76,7 @@ func (v *valuer) integer(k candid.Kind) *big.Int {
 	return n
 }
 
-// near changes n by one in some percent of the calls, and returns it.
+// near returns n, occasionally changed by one.
 func (v *valuer) near(n *big.Int, percent int) *big.Int {
 	if v.chance(percent) {
 		n.Add(n, big.NewInt(int64(2*v.IntN(2)-1)))
@@ -162,7 +162,7 @@ func (v *valuer) bytes(c class) []byte {
 	return []byte(pick(v, smallTexts))
 }
 
-// similar returns a text or blob as it is, or sometimes one that sloppy code takes for the same key.
+// similar returns a text or blob unchanged or, sometimes, a variant that careless code treats as the same key.
 func (v *valuer) similar(b []byte) []byte {
 	if v.weights[fromBoundary] == 0 && !v.chance(25) {
 		return b

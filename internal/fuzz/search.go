@@ -31,7 +31,7 @@ type Listener struct {
 	Found func(*Failure)
 }
 
-// search is one run of Search.
+// search holds the state of one call to Search.
 type search struct {
 	target   *Target
 	listener Listener
@@ -114,7 +114,7 @@ func (s *search) startWorkers() error {
 	return s.target.compileUpgrades(s.workers[0].machine)
 }
 
-// stepsOf returns the number of steps at which a worker ends.
+// stepsOf returns the step limit of a worker.
 func (s *search) stepsOf(index int) uint64 {
 	cfg, limit := &s.target.cfg, s.limit.Load()
 	if cfg.Steps == 0 {
@@ -167,7 +167,7 @@ func (s *search) runWorkers(ctx context.Context, seeds [][]step) error {
 	}
 }
 
-// progress returns the progress now, and reports it.
+// progress returns the current progress, and reports it to the listener.
 func (s *search) progress() Progress {
 	p := Progress{Seconds: time.Since(s.began).Seconds(), Edges: s.coverage.count()}
 	for _, w := range s.workers {
@@ -181,8 +181,8 @@ func (s *search) progress() Progress {
 	return p
 }
 
-// found is called by a worker that has found a violation. If the search is bounded by steps, the other workers go on
-// until they have made as many, so that the result does not depend on which is faster.
+// found is called by a worker that has found a violation. If the search has a step limit, the other workers continue up
+// to the same step count, so that the result does not depend on their speed.
 func (s *search) found(w *worker, f *failure) {
 	s.mu.Lock()
 	defer s.mu.Unlock()

@@ -9,7 +9,7 @@ import (
 	"github.com/lockstep-raft/lockstep/fsm"
 )
 
-// startTime is the time of a new machine. It is fixed, so that saved sequences repeat.
+// startTime is the time of a new machine. It is fixed, so that saved sequences are reproducible.
 var startTime = time.Date(2026, time.January, 1, 0, 0, 0, 0, time.UTC).UnixNano()
 
 // compileUpgrades compiles the releases that only upgrades install, so that an invalid one is an error at the start.
@@ -26,7 +26,7 @@ func (t *Target) compileUpgrades(m *fsm.Machine) error {
 	return nil
 }
 
-// newMachine returns a machine in the first state.
+// newMachine returns a machine at the initial state.
 func (t *Target) newMachine(cfg fsm.Config) (*fsm.Machine, error) {
 	cfg.Workers, cfg.StatesKept, cfg.RootsKept = 1, -1, 1
 	m, err := fsm.New(cfg)

@@ -8,17 +8,17 @@ import (
 	"github.com/lockstep-raft/lockstep/fsm"
 )
 
-// The work that shrinking may take: for a violation, and for the example of a warning.
+// The work budgets for shrinking a violation, and for shrinking the example of a warning.
 const (
 	violationWork = 12_000_000_000
 	warningWork   = 200_000_000
 )
 
-// heavyFuel is the fuel of one execution from which a failure is too slow to shrink by trial.
+// heavyFuel is the fuel per execution above which a failure is too slow to shrink by trial and error.
 const heavyFuel = violationWork / 6
 
-// guessShorter returns a failure that is too slow to shrink, without the steps that probably do not matter. These are
-// all but the last if that runs out of fuel by itself, and otherwise those after the growth of the state.
+// guessShorter shortens a failure that is too slow to shrink, by dropping the steps that probably do not matter. If the
+// last step runs out of fuel on its own, it keeps only that. Otherwise it drops the steps after the state has grown.
 func guessShorter(f *failure) *failure {
 	steps, guess := f.trace.steps(), *f
 	if len(steps) < 2 {
@@ -57,8 +57,8 @@ type shrinker struct {
 	err          error // a failure of the host
 }
 
-// shrink returns a simpler failure with the key of f, and whether shrinking came to its end. It takes about the given
-// work, but lets the execution in progress end. r must not be used for a search afterwards.
+// shrink returns a simpler failure with the key of f, and whether shrinking was completed. It stops after about the
+// given work, once the current execution has ended. r must not be used for a search afterwards.
 func shrink(r *runner, f *failure, work uint64, stop func() bool) (_ *failure, complete bool, err error) {
 	s := &shrinker{r: r, best: f, steps: f.trace.steps(), until: r.work + work, stop: stop}
 	r.only, r.warn, r.kept, r.ended = &f.key, nil, s.savedStates, s.spent
@@ -107,7 +107,7 @@ func (a *step) sameCall(b *step) bool {
 		bytes.Equal(a.arg, b.arg)
 }
 
-// try reports whether a candidate fails too. If so, its steps up to the failure become the best.
+// try reports whether a candidate also fails. If so, its steps up to the failure become the best sequence.
 func (s *shrinker) try(candidate []step) bool {
 	if s.spent() {
 		return false
@@ -144,7 +144,7 @@ func (s *shrinker) try(candidate []step) bool {
 	return failed
 }
 
-// change tries the best steps after edit has changed a copy of them.
+// change applies edit to a copy of the best sequence, and tries the result.
 func (s *shrinker) change(edit func(steps []step)) bool {
 	candidate := slices.Clone(s.steps)
 	edit(candidate)
@@ -154,8 +154,8 @@ func (s *shrinker) change(edit func(steps []step)) bool {
 // longSequence is the length from which removing single steps is too slow to come first.
 const longSequence = 64
 
-// shortcuts tries large cuts in a long sequence: fewer repetitions, all calls without effect, all steps of a kind, and
-// one call repeated in place of all its kind.
+// shortcuts tries large reductions of a long sequence: fewer repetitions, dropping all calls without effect, dropping
+// all steps of a kind, and replacing all calls of a kind by one repeated call.
 func (s *shrinker) shortcuts() {
 	for i := 0; i < len(s.steps); i++ {
 		for n := longSequence; i < len(s.steps) && n < s.steps[i].times/2; n *= 4 {

@@ -37,7 +37,7 @@ func (s *shrinker) simplifySteps() {
 	s.simplifyCallers()
 }
 
-// joinWaits tries one jump of time in place of the steps i-1 and i.
+// joinWaits tries to replace steps i-1 and i by a single wait.
 func (s *shrinker) joinWaits(i int) bool {
 	joined := s.steps[i]
 	joined.number = min(joined.number, lastTime/2) + min(s.steps[i-1].number, lastTime/2)
@@ -55,7 +55,7 @@ func bisect(n int64, try func(int64) bool) {
 	}
 }
 
-// simplifyCallers renames each user to the first that works, in the arguments too.
+// simplifyCallers replaces each user, also in arguments, by the first user with which the sequence still fails.
 func (s *shrinker) simplifyCallers() {
 	users := s.r.users
 	for i, from := range users {

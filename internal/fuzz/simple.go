@@ -8,7 +8,7 @@ import (
 	"github.com/lockstep-raft/lockstep/fsm"
 )
 
-// call applies a user's call.
+// call runs a user's update call.
 func (r *runner) call(s *step) error {
 	c := r.named(s.canister)
 	release := r.releaseOf(c)
@@ -55,7 +55,7 @@ func (r *runner) inspect(c *fsm.ExploredCanister, m *method, msg *fsm.Message) (
 	return accepted, err
 }
 
-// query applies a user's query.
+// query runs a user's query.
 func (r *runner) query(s *step, c *fsm.ExploredCanister, m *method) error {
 	s.full = 0
 	result, err := r.ask(m, fsm.Query{Canister: s.canister, Method: s.method, Arg: s.arg, Caller: s.caller})
@@ -129,7 +129,7 @@ func (r *runner) stopOrStart(s *step) error {
 	return nil
 }
 
-// command sends a controller's message about a canister.
+// command sends a lifecycle message for a canister, as its controller.
 func (r *runner) command(c *fsm.ExploredCanister, msg fsm.Message, maxFuel uint64) (fsm.Result, error) {
 	msg.Canister, msg.Caller = c.Name, c.Controllers[0]
 	result, err := r.explorer.Send(msg, fsm.Steering{MaxFuel: maxFuel})
@@ -141,13 +141,13 @@ func (r *runner) command(c *fsm.ExploredCanister, msg fsm.Message, maxFuel uint6
 var deliveries = [...]fsm.Delivery{actRun: fsm.DeliverRequest, actReturn: fsm.DeliverResponse, actDrop: fsm.DropRequest,
 	actReject: fsm.RejectRequest, actTimeOut: fsm.TimeOut}
 
-// on returns the step that does something to a call.
+// on returns the step that applies an action to a call.
 func (f *flight) on(a action) step {
 	return step{action: a, canister: f.canister, method: f.method, of: f.of, nth: f.nth}
 }
 
-// allows reports whether a step can do something to a call now. Unless faults may strike a canister's calls to itself,
-// such a call is only delivered, and waits while the canister is not running.
+// allows reports whether an action can be applied to a call now. Unless faults are enabled for a canister's calls to
+// itself, such a call can only be delivered, and waits while the canister is not running.
 func (r *runner) allows(f *flight, status *fsm.CallStatus, a action) bool {
 	if f.self && !r.selfCalls && a != actReturn && (a != actRun || !r.running(f.canister)) {
 		return false

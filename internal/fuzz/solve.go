@@ -12,8 +12,8 @@ import (
 
 // The solver finds arguments that make the two sides of a comparison equal. It runs a call twice, with one integer
 // changed a little, and looks for comparisons in which one operand has changed. If that operand is a linear function
-// of the integer, or its xor with a constant, the value follows. Tags and shifts of a language's own integers are such
-// functions.
+// of the integer, or its xor with a constant, the value follows. That covers the tagged and shifted integers of
+// language runtimes.
 const (
 	// solveLength bounds the steps from the changed call on, solveFields the integers that one attempt changes, and
 	// solveCandidates the values that it tries for each.
@@ -22,7 +22,7 @@ const (
 	solveCandidates = 8
 )
 
-// solver is a worker's memory of comparisons.
+// solver holds the comparisons that a worker has seen.
 type solver struct {
 	// tried counts the candidates for each comparison with a given other side.
 	tried map[goal]int
@@ -92,7 +92,7 @@ func (g *generator) fields(arg []byte) (fields []field) {
 	return fields[:min(len(fields), solveFields)]
 }
 
-// solve is the strategy that follows comparisons.
+// solve is the strategy that derives arguments from comparison operands.
 func (w *worker) solve() error {
 	var e *entry
 	switch n := len(w.unsolved); {
@@ -182,7 +182,7 @@ func (w *worker) solveField(steps []step, f field) error {
 	return nil
 }
 
-// candidates returns values for a field. It compares the comparisons at value with those at value+delta.
+// candidates returns promising values for a field, from the comparisons traced with value and with value+delta.
 func (w *worker) candidates(value, delta *big.Int) (list []*big.Int) {
 	s, g := &w.solver, &w.generator
 	if s.tried == nil || len(s.tried) > 1<<16 {
@@ -222,7 +222,8 @@ func (w *worker) candidates(value, delta *big.Int) (list []*big.Int) {
 	return list
 }
 
-// pairUp calls do for each comparison of two runs that is the same execution of the same site, counting from the first.
+// pairUp matches the comparisons of two runs, the n-th execution of each site with the n-th, and calls do for each
+// pair.
 func pairUp(first, second []program.Comparison, do func(a, b program.Comparison)) {
 	same := 0
 	for ; same < min(len(first), len(second)) && first[same].Site == second[same].Site; same++ {
@@ -244,7 +245,8 @@ func pairUp(first, second []program.Comparison, do func(a, b program.Comparison)
 	}
 }
 
-// solutions returns the values at which c.A may equal c.B. c.A is the operand at value, and moved that at value+delta.
+// solutions returns the field values for which c.A may equal c.B. c.A is the operand when the field is value, and moved
+// is the operand when it is value+delta.
 func solutions(value, delta *big.Int, c program.Comparison, moved uint64) (list []*big.Int) {
 	width := 32
 	if c.Wide {

@@ -7,7 +7,7 @@ import (
 	"github.com/lockstep-raft/lockstep/fsm"
 )
 
-// Counts says what became of the calls of a method, the checks of a property or the upgrades of a canister.
+// Counts holds the outcomes of the calls of a method, the checks of a property or the upgrades of a canister.
 type Counts struct {
 	// Calls is how many were answered, and Succeeded how many of those were neither refused, rejected, trapped nor an
 	// Err variant.
@@ -64,7 +64,7 @@ func (s *stats) noteTrapKind(text, kind string) {
 	s.trapKinds[text] = kind
 }
 
-// faultsOf calls do for each fault of a step, except its order.
+// faultsOf calls do for each fault that a step injects, other than reordering.
 func faultsOf(s *step, do func(Fault)) {
 	switch s.action {
 	case actDrop, actReject:

@@ -50,7 +50,8 @@ type step struct {
 	inert bool
 }
 
-// trace is a sequence of steps, as its last step. Traces share their beginnings. Nil is the empty trace.
+// trace is a sequence of steps, stored as a linked list from its last step. Traces share their prefixes. nil is the
+// empty trace.
 type trace struct {
 	step
 	before *trace

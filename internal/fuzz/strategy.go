@@ -2,7 +2,7 @@ package fuzz
 
 import "slices"
 
-// strategy is a way to make one sequence.
+// strategy is a method of generating one sequence.
 type strategy struct {
 	// share is its part of a worker's work while coverage grows, and stalled its part afterwards.
 	share, stalled uint64
@@ -13,8 +13,8 @@ type strategy struct {
 	run  func(*worker) error
 }
 
-// shortWork bounds an ordinary sequence, and seedWork one from the corpus folder or the workload. restWork is
-// enough to tell calls and timers that never end from slow ones.
+// shortWork limits the work of an ordinary sequence, and seedWork that of a sequence from the corpus folder or the
+// workload. restWork is enough to distinguish endless calls and timers from slow ones.
 const (
 	restWork  = 10 * maxDrain * stepWork
 	shortWork = 400_000_000
@@ -23,7 +23,8 @@ const (
 
 func short(uint64) uint64 { return shortWork }
 
-// long lets sequences grow with the search, so that none takes more than a small part of it.
+// long returns the work limit of a long sequence. It grows with the search, so that no sequence takes more than a small
+// part of the total.
 func long(total uint64) uint64 { return min(max(shortWork/4, total/3), 20_000_000_000) }
 
 var strategies = [...]strategy{
@@ -35,7 +36,7 @@ var strategies = [...]strategy{
 	{share: 7, stalled: 24, work: long, run: (*worker).longRun},
 }
 
-// stallWork is the work without a new edge after which size is more promising than variety.
+// stallWork is the work without new coverage after which the search favors large states.
 const stallWork = 500_000_000
 
 // nextStrategy returns the strategy that is furthest behind its share.
@@ -59,7 +60,7 @@ func (w *worker) charge(i int, work uint64) {
 	w.spent[i] += max(work, stepWork) / share
 }
 
-// opening judges the first state, lets it come to rest, and upgrades each canister once.
+// opening checks the initial state, lets it come to rest, and upgrades each canister once.
 func (w *worker) opening() error {
 	if err := w.begin(); err != nil {
 		return err
@@ -83,7 +84,7 @@ func (w *worker) upgradeAll() error {
 	return nil
 }
 
-// replaySeed applies a sequence that came from outside, without the faults that are off.
+// replaySeed applies a sequence from the corpus folder or the workload, omitting disabled faults.
 func (w *worker) replaySeed(steps []step) error {
 	if err := w.goTo(nil, &w.first); err != nil {
 		return err
@@ -113,7 +114,7 @@ func (w *worker) finish(n int) error {
 	return w.step(step{action: actRest})
 }
 
-// start begins a sequence at the first state with up to n generated steps. Canisters with an older release are often
+// start begins a sequence at the initial state with up to n generated steps. Canisters with an older release are often
 // upgraded after them, since only the release under test is judged.
 func (w *worker) start(n int) error {
 	g := &w.generator
@@ -131,7 +132,7 @@ func (w *worker) start(n int) error {
 	return err
 }
 
-// fresh is blind generation from the first state.
+// fresh is the strategy that generates a sequence from the initial state, without guidance.
 func (w *worker) fresh() error {
 	n := w.generator.logUniform(8, 250)
 	err := w.start(n / 2)
@@ -176,7 +177,7 @@ func (w *worker) extend() error {
 	return w.finish(w.generator.logUniform(4, 60))
 }
 
-// split returns to the state before one of the last calls of an entry, and returns the steps from that call on. It
+// split restores the state before one of the last calls of a corpus entry, and returns the steps from that call on. It
 // returns no steps if the entry has no call.
 func (w *worker) split(e *entry) ([]step, error) {
 	var calls []*trace

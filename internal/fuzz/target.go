@@ -36,7 +36,7 @@ type principal struct {
 	bytes []byte
 }
 
-// app is a canister with what the search knows of its modules.
+// app is a canister and its modules.
 type app struct {
 	*Canister
 	// first is the release of the first state, and last the one after an upgrade. They are the same without Old.
@@ -45,7 +45,7 @@ type app struct {
 	tasks, upgrades int
 }
 
-// release is one module of a canister.
+// release is one version of a canister's module.
 type release struct {
 	module     *workload.Module
 	methods    []*method // that users call
@@ -187,7 +187,7 @@ func (t *Target) newRelease(name string, m *workload.Module) *release {
 	return r
 }
 
-// narrow reports whether users call a method, and gives it the weight and arguments of Config.Calls.
+// narrow reports whether users may call a method, and applies its weight and arguments from Config.Calls.
 func (t *Target) narrow(f *method) bool {
 	if len(t.cfg.Calls) == 0 {
 		f.weight = 1
@@ -219,9 +219,9 @@ func (a *app) release(running *canister.Module) *release {
 
 func (r *release) properties() []*method { return slices.Concat(r.invariants, r.atRest) }
 
-// upgraded reports whether the search upgrades a canister. It spares a stand-in: a canister without properties and
-// without a way to keep its state, beside one that has properties. An older release is replaced even if
-// upgrades are off.
+// upgraded reports whether the search upgrades a canister. It skips a mock: a canister that has no properties and
+// cannot preserve its state, in an application where another canister has properties. An older release is always
+// upgraded, even if upgrades are disabled.
 func (t *Target) upgraded(a *app, c *fsm.ExploredCanister) bool {
 	p, judged := c.Module.Program, func(a *app) bool { return len(a.last.invariants)+len(a.last.atRest) > 0 }
 	if t.cfg.Off.Has(FaultUpgrades) && (a.first == a.last || a.release(c.Module) != a.first) || a.lacksUpgradeArg() {

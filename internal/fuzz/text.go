@@ -29,7 +29,7 @@ var actionWords = [...]string{actCall: "calls", actRun: "run", actReturn: "retur
 	actStart:   "start",
 	actUpgrade: "upgrade", actRest: "rest"}
 
-// Sequence is a list of steps with the options that give them their meaning.
+// Sequence is a list of steps, with the options needed to replay them.
 type Sequence struct {
 	// Name is the file's name, for messages.
 	Name      string
@@ -57,7 +57,7 @@ func (t *Target) format(s *Sequence, comments []string) []byte {
 	return b.Bytes()
 }
 
-// releases follows which release each canister runs along a sequence.
+// releases tracks which release each canister runs during a sequence.
 type releases struct {
 	t        *Target
 	upgraded []string
@@ -125,7 +125,7 @@ func methodText(canister, method string) string {
 	return canister + "." + method
 }
 
-// argumentText returns a text that parseArgument turns into the same bytes.
+// argumentText formats an argument so that parseArgument returns the same bytes.
 func (t *Target) argumentText(r *release, method string, arg []byte) string {
 	var types []*candid.Type
 	if r != nil && r.byName[method] != nil {
@@ -201,7 +201,7 @@ func (t *Target) parseArgument(text string, types []*candid.Type) ([]byte, error
 // shownBytes bounds a value or a text in a narration.
 const shownBytes = 200
 
-// valueText returns a message for people. It may be shortened.
+// valueText formats a message for display. The text may be truncated.
 func (t *Target) valueText(canister string, message []byte) string {
 	var names map[uint32]string
 	if a := t.app(canister); a != nil {
@@ -216,7 +216,7 @@ func (t *Target) valueText(canister string, message []byte) string {
 	return Shortened(t.readable(text))
 }
 
-// Shortened returns a text of at most about 200 bytes.
+// Shortened truncates a text to about 200 bytes.
 func Shortened(text string) string {
 	if len(text) <= shownBytes {
 		return text

@@ -60,7 +60,7 @@ func (v *valuer) weighted(weights []int) int {
 	return slices.IndexFunc(weights, func(w int) bool { at -= w; return at < 0 })
 }
 
-// logUniform returns a number from least to most, as often below ten times least as in each further decade.
+// logUniform returns a log-uniformly distributed number between least and most.
 func (v *valuer) logUniform(least, most int) int {
 	return min(most, int(float64(least)*math.Pow(float64(most+1)/float64(least), v.Float64())))
 }
@@ -180,8 +180,8 @@ func (v *valuer) composite(out []byte, t *candid.Type, depth int) []byte {
 	return out
 }
 
-// nullPercent returns how often an optional value is null. That is more often in a sequence without boundary values,
-// since most optional fields of real interfaces only add ways for a call to fail.
+// nullPercent returns the percentage of optional values that are null. It is higher in a sequence without boundary
+// values, since most optional fields of real interfaces only add ways for a call to fail.
 func (v *valuer) nullPercent() int {
 	if v.weights[fromBoundary] == 0 {
 		return 80
@@ -204,7 +204,7 @@ func (v *valuer) length() int {
 	return v.IntN(4)
 }
 
-// mutated returns an argument with one value generated again.
+// mutated returns an argument in which one value is regenerated.
 func (v *valuer) mutated(m *method, arg []byte) []byte {
 	parts, err := candid.Parts(nil, arg)
 	if err != nil || len(parts) == 0 || len(m.args) > 0 {

@@ -10,7 +10,7 @@ import (
 	"github.com/lockstep-raft/lockstep/fsm"
 )
 
-// entry is a sequence of the corpus: its last step has shown something new.
+// entry is a sequence in the corpus. Its last step reached new coverage.
 type entry struct {
 	trace *trace
 	// after is the state after the sequence, and beforeCall the state before its last call. Both are nil if their pages
@@ -33,7 +33,7 @@ const (
 	maxWarnings = 32
 )
 
-// worker is one job of a search.
+// worker is one of a search's parallel jobs.
 type worker struct {
 	*runner
 	generator generator
@@ -70,7 +70,7 @@ type worker struct {
 	shownSteps, shownEntries atomic.Uint64
 }
 
-// finding is a violation, and after how many of its steps a worker found it.
+// finding is a violation, with the number of steps after which its worker found it.
 type finding struct {
 	*failure
 	executed uint64
@@ -164,7 +164,8 @@ func (w *worker) sequence(work uint64, run func() error) error {
 	return nil
 }
 
-// step applies a step, and keeps the sequence if that shows something new. Steps that do not apply are left out.
+// step applies a step, and adds the sequence to the corpus if it reached new coverage. It skips steps that are not
+// applicable.
 func (w *worker) step(s step) error {
 	if s.action == actCall && w.saves() {
 		w.beforeCall = new(w.save())
@@ -209,7 +210,7 @@ func (w *worker) steps(steps []step) error {
 	return nil
 }
 
-// goTo returns to the state after a trace. If saved is nil, it replays the trace.
+// goTo restores the state after a trace. If saved is nil, it replays the trace.
 func (w *worker) goTo(t *trace, saved *state) error {
 	if w.beforeCall = nil; saved != nil {
 		return w.restore(saved)
@@ -234,7 +235,7 @@ func (w *worker) savedStates() []fsm.SavedState {
 	return saved
 }
 
-// shed gives up the saved states of the longest sequences until the others fit into maxSavedPages.
+// shed discards the saved states of the longest sequences until the rest fit into maxSavedPages.
 func (w *worker) shed() error {
 	w.pinned = nil
 	if err := w.goTo(nil, &w.first); err != nil {

@@ -5,10 +5,11 @@ import (
 	"strings"
 )
 
-// marker begins the advice. A text that has it is not explained again, also if it comes from another process.
+// marker is the prefix of the advice. An error text that contains it is not explained again, even if it comes from
+// another process.
 const marker = "host limit: "
 
-// limits lists symptoms in lower case. The first match wins.
+// limits maps lower-case error texts to host limits. The first match wins.
 var limits = []struct {
 	symptoms []string
 	advice   string
@@ -32,7 +33,7 @@ const (
 	memory = "address space (ulimit -v and -d), mappings (sysctl vm.max_map_count) or memory (vm.overcommit_memory)"
 )
 
-// Advice returns the words to append to an error's text, or "" if it shows no limit of the host.
+// Advice returns the advice to append to an error's text, or "" if the error does not indicate a host limit.
 func Advice(text string) string {
 	text = strings.ToLower(text)
 	if strings.Contains(text, marker) {

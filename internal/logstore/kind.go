@@ -14,7 +14,7 @@ import (
 // Kind names a store.
 type Kind string
 
-// The stores: WAL syncs once for an append, Bolt twice.
+// The log stores. WAL syncs once per append, Bolt twice.
 const (
 	WAL  Kind = "wal"
 	Bolt Kind = "bolt"

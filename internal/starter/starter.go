@@ -16,7 +16,7 @@ import (
 //go:embed files
 var embedded embed.FS
 
-// The build script of every project, and the module that it makes.
+// The names of each project's build script and of the module that it builds.
 const (
 	Script = "build.sh"
 	Module = "counter.wasm"

@@ -1,2 +1,2 @@
-// Package symbol turns the names that Rust and C++ compilers give to functions back into those of the source.
+// Package symbol demangles the function names of Rust and C++ programs.
 package symbol

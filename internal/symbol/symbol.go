@@ -6,7 +6,7 @@ import (
 	"github.com/ianlancetaylor/demangle"
 )
 
-// Demangle returns a function's name as the source has it. Other names are returned unchanged.
+// Demangle returns the source name of a mangled function name. Other names are returned unchanged.
 func Demangle(name string) string {
 	const longest = 10 // 1 << 10 bytes
 	return demangle.Filter(name, demangle.MaxLength(longest))

@@ -53,7 +53,7 @@ type head struct {
 	slots uint64
 }
 
-// Is reports whether a file begins like a log of this package.
+// Is reports whether a file starts with this package's magic number.
 func Is(file io.ReaderAt) bool {
 	var b [len(magic)]byte
 	_, err := file.ReadAt(b[:], 0)

@@ -9,7 +9,7 @@ import (
 	"github.com/lockstep-raft/lockstep/internal/fsutil"
 )
 
-// disk is the file of a log.
+// disk is the interface to the file that holds a log.
 type disk interface {
 	io.ReaderAt
 	io.WriterAt

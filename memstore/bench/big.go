@@ -9,7 +9,7 @@ import (
 	"github.com/lockstep-raft/lockstep/memstore"
 )
 
-// bigFigures are those of a memory of 4 GiB, every page of it written.
+// bigFigures measures a fully written memory of 4 GiB.
 func (b *run) bigFigures() error {
 	if free := availableMemory(); free < bigNeeds {
 		b.result.Figures = append(b.result.Figures, figure.Figure{Work: "memory of 4 GiB", Failed: fmt.Sprintf("not run: %d MiB of memory are free, %d wanted", free>>20, bigNeeds>>20)})

@@ -9,7 +9,8 @@ import (
 	"github.com/lockstep-raft/lockstep/memstore"
 )
 
-// guest walks over memory. Page of step i is (i*mul + add) & mask, the word in it is chosen by the page's number.
+// guest is the benchmark's Wasm module. Step i accesses page (i*mul + add) & mask, at a word that depends on the page
+// number.
 const guest = `(module
   (memory (export "memory") 1 65536)
   (func $at (param $page i32) (result i32)
@@ -61,7 +62,7 @@ const guest = `(module
       (local.set $i (i32.add (local.get $i) (i32.const 8)))
       (br $next)))))`
 
-// Pattern is a set of pages in an order.
+// Pattern is an order in which pages are accessed.
 type Pattern struct {
 	Name  string
 	Pages int
@@ -89,7 +90,7 @@ func dense(bytes int) Pattern {
 	return Pattern{Name: fmt.Sprintf("dense %d MiB", bytes>>20), Pages: bytes / memstore.PageSize, dense: true}
 }
 
-// rig is a Wasm instance whose memory has a power of two of pages.
+// rig is a Wasm instance whose memory size is a power of two.
 type rig struct {
 	store *wasmtime.Store
 	inst  *wasmtime.Instance
@@ -98,7 +99,7 @@ type rig struct {
 	funcs map[string]*wasmtime.Func
 }
 
-// workshop is what all rigs share.
+// workshop holds the resources that all instances share.
 type workshop struct {
 	engine *wasmtime.Engine
 	module *wasmtime.Module

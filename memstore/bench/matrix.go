@@ -64,7 +64,7 @@ func (b *run) matrix() error {
 	return nil
 }
 
-// block measures all patterns of one call and source, all trackers interleaved.
+// block measures all patterns for one call and source, interleaving the trackers.
 func (b *run) block(call string, from source) error {
 	names := matrixTrackers()
 	began := time.Now()
@@ -139,7 +139,7 @@ func plan(name memstore.Tracker, p Pattern) (warmups, samples int) {
 	return warmups, samples
 }
 
-// cell runs the messages of one place of the matrix, one of each subject in turn.
+// cell measures one cell of the matrix, running one message of each subject in turn.
 func (b *run) cell(cells []Cell, subjects []series, p Pattern) error {
 	samples := make([][]Sample, len(cells))
 	for n, more := 0, true; more; n++ {

@@ -16,7 +16,7 @@ type job struct {
 	pattern Pattern
 }
 
-// mixedJobs is mostly small messages and some that touch tens of MiB, as in the article.
+// mixedJobs is the mixed workload: mostly small messages, and some that touch tens of MiB.
 func mixedJobs(n int) []job {
 	named := func(name string, p Pattern) Pattern { p.Name = name; return p }
 	small := []job{
@@ -97,8 +97,8 @@ func (b *run) mixed() error {
 	return nil
 }
 
-// stream runs the mixed workload under adaptive alone, with the store's own worker beside it, twice: one message right after
-// the other, and with pauses. Messages that wait for the worker have waited, so times are wall time.
+// stream runs the mixed workload twice under the adaptive tracker, with the store's background worker: once back to
+// back, and once with pauses. It measures wall time, which includes waiting for the worker.
 func (b *run) stream() error {
 	file, err := contentsFile(b.config.Dir, matrixPages)
 	if err != nil {

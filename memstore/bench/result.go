@@ -9,7 +9,7 @@ import (
 	"github.com/lockstep-raft/lockstep/memstore"
 )
 
-// Result is everything that one run measured. Times are nanoseconds of CPU time unless a name says wall.
+// Result holds all measurements of one run. Times are nanoseconds of CPU time, unless the field's name says wall.
 type Result struct {
 	Machine Machine
 	Cells   []Cell
@@ -19,14 +19,14 @@ type Result struct {
 	Took    time.Duration
 }
 
-// Machine is where it was measured.
+// Machine describes the host of the measurements.
 type Machine struct {
 	Kernel, Processor string
 	Processors        int
 	Probe             memstore.Choice
 }
 
-// Cell is one tracker in one place of the matrix, once it is warm.
+// Cell is the steady-state result of one tracker in one cell of the matrix.
 type Cell struct {
 	Call    string // update or query
 	Op      string // read, write or read-write
@@ -48,7 +48,7 @@ type Cell struct {
 	Failed       string        `json:",omitempty"`
 }
 
-// PerPage is the median in microseconds a touched page.
+// PerPage returns the median time per touched page, in microseconds.
 func (c Cell) PerPage() float64 { return micros(c.Median) / float64(max(c.Pages, 1)) }
 
 // MixedRow is one tracker under the mixed workload. Pass 1 begins with a restored memory, pass 2 repeats the messages.
@@ -77,7 +77,7 @@ type MixedJob struct {
 	PageFaults uint64        // a message
 }
 
-// WriteJSON writes the result for machines.
+// WriteJSON writes the result as JSON.
 func (r *Result) WriteJSON(w io.Writer) error {
 	e := json.NewEncoder(w)
 	e.SetIndent("", "  ")

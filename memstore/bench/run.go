@@ -15,7 +15,7 @@ import (
 	"github.com/lockstep-raft/lockstep/memstore"
 )
 
-// Config says what to measure. The zero value is usable.
+// Config configures the benchmark. The zero value is usable.
 type Config struct {
 	// Dir is where contents files are made, and unlinked at once. "" means the system's folder for temporary files. Half a
 	// gigabyte is written.
@@ -90,7 +90,7 @@ const pauseAfter = 2 * time.Millisecond
 // rest is the pause after a message, for all memories of the store at once.
 func (b *run) rest() { b.store.CopyIn(pauseAfter) }
 
-// repeat runs messages of one series: some that are not counted, then n that are.
+// repeat runs some warm-up messages of a series, and then n measured ones.
 func (b *run) repeat(s series, op string, p Pattern, warmups, n int) (samples []Sample, err error) {
 	for i := range warmups + n {
 		if err := b.ctx.Err(); err != nil {
@@ -122,7 +122,7 @@ func medianCPU(samples []Sample) time.Duration {
 	return m
 }
 
-// medianFinding is the median without the comparison.
+// medianFinding returns the median cost of a message, excluding the page comparison.
 func medianFinding(samples []Sample) time.Duration {
 	var d []time.Duration
 	for _, s := range samples {

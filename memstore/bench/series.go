@@ -13,7 +13,7 @@ import (
 	"github.com/lockstep-raft/lockstep/pagetrie"
 )
 
-// Modes that are no trackers.
+// The baseline modes, which use no tracker.
 const (
 	untracked memstore.Tracker = "untracked"
 	resident  memstore.Tracker = "resident"
@@ -21,7 +21,7 @@ const (
 	noPause memstore.Tracker = "adaptive, no pauses"
 )
 
-// Sample is what one message cost.
+// Sample is the cost of one message.
 type Sample struct {
 	CPU, Wall time.Duration // without Save
 	Save      time.Duration // copying into the store and the trie
@@ -32,12 +32,12 @@ type Sample struct {
 	BroughtIn  uint64        // pages, likewise
 }
 
-// Counts are exact numbers of one message.
+// Counts holds the exact counters of one message.
 type Counts struct {
 	Signals, Syscalls, Copied, Compared, Changed, PageFaults uint64
 }
 
-// series is one subject of a measurement.
+// series is one configuration under measurement.
 type series interface {
 	// message runs one message and measures it; cold asks for a fresh mapping, whose cost is included.
 	message(op string, p Pattern, x int, cold bool) (Sample, error)
@@ -68,8 +68,8 @@ func measure(f func() error) (s Sample, err error) {
 	return s, err
 }
 
-// source is where a memory's contents are when a measurement begins. Each series gets a version of its own, since every
-// version has one history.
+// source says where a memory's contents are when a measurement begins. Each series gets its own version, since only one
+// memory may commit on top of a version.
 type source struct {
 	Name string
 	file *os.File // the contents as a flat file; nil for zeroes
@@ -272,7 +272,7 @@ func contentsFile(dir string, pages memstore.PageCount) (*os.File, error) {
 	return f, nil
 }
 
-// summary is the median and the quartiles of durations.
+// summary returns the median and the quartiles of durations.
 func summary(d []time.Duration) (median, low, high time.Duration) {
 	if len(d) == 0 {
 		return 0, 0, 0
@@ -282,5 +282,5 @@ func summary(d []time.Duration) (median, low, high time.Duration) {
 	return d[n/2], d[n/4], d[n*3/4]
 }
 
-// settleHeap keeps the collector out of the samples.
+// settleHeap collects garbage, so that the collector does not run during a measurement.
 func settleHeap() { runtime.GC() }

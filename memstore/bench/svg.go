@@ -58,7 +58,7 @@ func (r *Result) WriteSVG(w io.Writer) error {
 	return p.err
 }
 
-// printer keeps the first error of many prints.
+// printer prints, and keeps the first write error.
 type printer struct {
 	w   io.Writer
 	err error

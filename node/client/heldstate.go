@@ -11,7 +11,7 @@ import (
 	"github.com/lockstep-raft/lockstep/pagetrie"
 )
 
-// HeldState is a state of one replica, held there for reading until Drop.
+// HeldState is a state that a replica retains for reading until Drop is called.
 type HeldState struct {
 	StateReport
 	client *Client

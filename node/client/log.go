@@ -22,7 +22,7 @@ func (c *Client) CountRounds(ctx context.Context, addr string, after uint64) (ui
 }
 
 // Rounds downloads the rounds that CountRounds counts. It calls each with their log index and encoding
-// (fsm.DecodeRound), and stops at its first error. The node gives up if each takes long.
+// (fsm.DecodeRound), and stops at its first error. The node aborts the download if each is slow.
 func (c *Client) Rounds(ctx context.Context, addr string, after uint64, each func(uint64, []byte) error) error {
 	response, err := c.download(ctx, http.MethodGet, addr, fmt.Sprintf("%s?after=%d", wire.LogPath, after))
 	if err != nil {

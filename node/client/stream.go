@@ -59,8 +59,8 @@ func (l *endpoint) current() *clientStream {
 	return l.stream
 }
 
-// streams reports whether a call may go in a stream. The management canister may compile, which would hold up the
-// lines behind.
+// streams reports whether a call may be sent over a stream. Calls to the management canister may not: they can compile
+// a module, which would block the messages behind them.
 func (c *Client) streams(call call) bool {
 	return !c.cfg.SingleRequests && call.canister != "" && call.name != "" && call.canister != fsm.ManagementCanister &&
 		utf8.ValidString(call.canister) && utf8.ValidString(call.name) && len(call.path)+len(call.body) <= streamedBytes

@@ -24,8 +24,7 @@ const frameHeadBytes = 8
 // MaxFrameBytes is the longest payload of a frame. A longer Write becomes several.
 const MaxFrameBytes = 64 << 10
 
-// CorruptError reports a connection whose bytes did not arrive as they were sent. It is closed; the sender tries again on
-// another one.
+// CorruptError reports corrupt data on a connection. The connection is closed, and the sender retries on a new one.
 type CorruptError struct {
 	// Peer is the other node's ID.
 	Peer string
@@ -40,7 +39,7 @@ func (e *CorruptError) Error() string {
 
 var castagnoli = crc32.MakeTable(crc32.Castagnoli)
 
-// framedConn is a connection of frames. As with any net.Conn one goroutine may read while another writes.
+// framedConn sends and receives checksummed frames. As with any net.Conn, one goroutine may read while another writes.
 type framedConn struct {
 	net.Conn
 	peer       string

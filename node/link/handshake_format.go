@@ -31,7 +31,7 @@ const (
 	maxReasonBytes = 255
 )
 
-// purpose is what a connection is for.
+// purpose identifies the protocol that follows the handshake.
 type purpose byte
 
 const (
@@ -106,7 +106,7 @@ func appendText(out []byte, text string) []byte {
 	return append(append(out, byte(len(text))), text...)
 }
 
-// readGreeting reads one greeting and not a byte more.
+// readGreeting reads the dialler's handshake message, without reading past its end.
 func readGreeting(under io.Reader) (greeting, error) {
 	r := &summed{Reader: under}
 	var head [len(greetingMagic) + 1]byte
@@ -152,8 +152,8 @@ const (
 	refusedByName  = 2
 )
 
-// answer is the reply to a greeting. refusal is empty if the connection is accepted; hello is nil if the peer did not
-// identify itself.
+// answer is the response in a handshake. refusal is empty if the connection is accepted; hello is nil if the peer did
+// not identify itself.
 type answer struct {
 	refusal string
 	hello   *Hello

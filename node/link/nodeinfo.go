@@ -65,7 +65,7 @@ func (i Identity) Provisional() Identity {
 	return i
 }
 
-// Complete returns the identity with the origin of i, and otherwise the bytes of random.
+// Complete returns an identity that has the origin part of i, and takes its other bytes from random.
 func (i Identity) Complete(random Identity) Identity {
 	copy(i[:originAt], random[:])
 	i[0] |= 1
@@ -93,7 +93,7 @@ func (i *Identity) UnmarshalText(text []byte) error {
 	return nil
 }
 
-// maxMembers is how many names a Hello can have.
+// maxMembers limits the member names in a Hello.
 const maxMembers = 64
 
 // Hello is a replica's description of itself in a handshake:

@@ -21,7 +21,7 @@ const maxNoteBytes = 64 << 10
 // ErrNoNotes indicates that a peer runs a version that predates membership changes.
 var ErrNoNotes = errors.New("its program is too old for changes of members")
 
-// Note is one line of text, without the newline, and its sender.
+// Note is a message that replicas exchange outside Raft: one line of text, without the newline, and its sender.
 type Note struct {
 	From *Hello
 	Text []byte

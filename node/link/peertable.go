@@ -25,8 +25,8 @@ const (
 	maxHeard = 1024
 )
 
-// Acquaintances holds the Hello that a replica sends in handshakes, and the Hellos that it has received. It outlives
-// connections and is safe for concurrent use.
+// Acquaintances is a replica's peer table. It holds the Hello that the replica sends in handshakes, and the Hellos that
+// it has received. It outlives connections and is safe for concurrent use.
 type Acquaintances struct {
 	own  atomic.Pointer[Hello]
 	tell func(Mismatch)

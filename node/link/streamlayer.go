@@ -52,9 +52,9 @@ func (c *Config) names() *Acquaintances {
 	return NewAcquaintances(Hello{Cluster: c.Cluster, From: c.Self, Members: slices.Compact(members)}, func(Mismatch) {})
 }
 
-// Layer carries the connections between replicas over TCP: hashicorp/raft's, and those of checkpoints. Raft's server addresses
-// are node IDs; the layer looks up where a node is. It owns every connection in both directions, because raft's transport
-// leaves accepted and pooled ones open when it is closed.
+// Layer carries the TCP connections between replicas, for hashicorp/raft and for checkpoint transfers. Raft's server
+// addresses are node IDs, which the Layer resolves. It owns every connection in both directions, because closing raft's
+// transport leaves accepted and pooled connections open.
 type Layer struct {
 	cfg      Config
 	listener net.Listener
@@ -123,7 +123,7 @@ func (s *Layer) serve(from string, conn net.Conn) {
 	}
 }
 
-// judge returns the reason to refuse a greeting, or "" to accept it.
+// judge returns the reason to refuse a handshake, or "" to accept it.
 func (s *Layer) judge(known *Acquaintances, g *greeting) string {
 	switch {
 	case g.to != s.cfg.Self:

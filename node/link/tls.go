@@ -48,7 +48,7 @@ func (s *Layer) secureDialled(conn net.Conn, id string, timeout time.Duration) (
 	return securedConn{secured}, nil
 }
 
-// proves returns an error if the connection's certificate does not authenticate the sender of g. Such a greeting is
+// proves returns an error if the connection's certificate does not authenticate the sender of g. Such a handshake is
 // neither trusted nor recorded.
 func proves(conn net.Conn, g *greeting) error {
 	c, ok := conn.(securedConn)

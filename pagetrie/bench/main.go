@@ -1,7 +1,8 @@
-// Command bench measures pagetrie beside other maps of Go, in one process and interleaved, and prints one table for
-// dense and one for sparse keys: medians of CPU time, and how pagetrie compares with the best of the persistent ones.
+// Command bench compares pagetrie with other Go maps, interleaved in one process. It prints one table for dense and one
+// for sparse keys, with median CPU times and the ratio to the best persistent map.
 //
-// Before that, what roots cost beside bare hashing of pages, and garbage collection with 10 million entries.
+// It first prints the cost of a root compared with hashing only the pages, and the cost of garbage collection with 10
+// million entries.
 //
 //	go run . [-n 1000000] [-rounds 5] [-only pagetrie,tidwall] [-keys dense,sparse] [-what all]
 //
@@ -20,8 +21,8 @@ import (
 	"strings"
 )
 
-// row is a line of the table. goal is what is to be reached on dense keys: a factor over the best persistent peer, or
-// an upper bound where max is set.
+// row is a line of the table. goal is the target for dense keys: a factor relative to the best other persistent map or,
+// if max is set, an upper bound.
 type row struct {
 	name, unit string
 	scale      float64 // figure / scale is in unit
@@ -107,7 +108,7 @@ func drawKeys(kind string, n int) []uint64 {
 	return slices.Compact(keys)
 }
 
-// run measures every subject times times, in turns, and returns all figures by row and subject.
+// run measures every subject the given number of times, interleaved, and returns all figures by row and subject.
 func run(w *work, chosen []subject, times int) map[string][][]float64 {
 	all := map[string][][]float64{}
 	want := map[string]uint64{}

@@ -10,7 +10,7 @@ import (
 	"golang.org/x/sys/unix"
 )
 
-// cpu is the CPU time that the whole process has used: the garbage collector's threads count, other processes do not.
+// cpu returns the CPU time of the whole process, including the garbage collector's threads.
 func cpu() time.Duration {
 	var ts unix.Timespec
 	if err := unix.ClockGettime(unix.CLOCK_PROCESS_CPUTIME_ID, &ts); err != nil {
@@ -121,8 +121,8 @@ func normal(got []entry) []entry {
 	return slices.CompactFunc(got, func(a, b entry) bool { return a.Key == b.Key })
 }
 
-// timed returns the CPU time of one of n runs of f, in ns, without garbage collection: the median of up to 25 groups of
-// runs, so that what the runtime does in the background just after a collection does not count.
+// timed returns the CPU time per call of f in ns, over n calls and without garbage collection. It takes the median of
+// up to 25 groups of calls, to exclude the runtime's background work after a collection.
 func timed(n int, f func()) float64 {
 	runtime.GC()
 	defer debug.SetGCPercent(debug.SetGCPercent(-1))
@@ -141,7 +141,7 @@ func timed(n int, f func()) float64 {
 // sink keeps results alive.
 var sink any
 
-// measure runs every row for one subject and returns figure by row, and a checksum by row.
+// measure runs every row for one subject, and returns the figure and a checksum for each row.
 func measure(s subject, w *work) (figures map[string]float64, sums map[string]uint64) {
 	figures, sums = map[string]float64{}, map[string]uint64{}
 	before := heap()
@@ -187,7 +187,7 @@ func heap() uint64 {
 	return m.HeapAlloc
 }
 
-// gcCost is the CPU time of one full collection, median of 5.
+// gcCost returns the CPU time of one full garbage collection, as the median of 5.
 func gcCost() float64 {
 	var all []float64
 	for range 5 {
@@ -250,8 +250,8 @@ func merges(t table, w *work, figures map[string]float64, sums map[string]uint64
 	figures["round of 10 000, GC counted"], sums["round of 10 000, GC counted"] = rounds(t, w, w.rounds10k)
 }
 
-// rounds replaces t by its union with one delta after the other, and counts everything: building the delta from sorted
-// entries, merging, and collecting what was dropped.
+// rounds merges successive deltas into t. It measures the total cost of building each delta from sorted entries,
+// merging it, and collecting the garbage.
 func rounds(t table, w *work, deltas [][]entry) (ns float64, sum uint64) {
 	_, slow := t.(goMap)
 	if slow {

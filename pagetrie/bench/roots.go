@@ -15,8 +15,8 @@ import (
 
 const pageSize = 4096
 
-// pages hashes pages of a buffer larger than the caches and remembers, as memstore does: handle v has page v mod pages of
-// the buffer.
+// pages hashes the pages of a buffer that is larger than the CPU caches, and caches the hashes as memstore does. Handle
+// v refers to page v modulo the number of pages.
 type pages struct {
 	buffer []byte
 	hashes []pagetrie.Hash
@@ -71,8 +71,8 @@ func (p *pages) hash(dirty []entry, twoAtATime bool) {
 	}
 }
 
-// reportRoots prints what the root of a full memory of 4 GiB costs after some pages changed, beside hashing just those
-// pages.
+// reportRoots prints the cost of recomputing the root of a full 4 GiB memory with some dirty pages, compared with only
+// hashing those pages.
 func reportRoots(times int) {
 	const n, room = 1 << 20, 1 << 18
 	p := &pages{buffer: make([]byte, 64<<20), hashes: make([]pagetrie.Hash, n+room), known: make([]bool, n+room)}
@@ -122,7 +122,7 @@ const (
 	inRoot
 )
 
-// rootRounds is a map that changes round by round, and what that took, in us.
+// rootRounds holds a map that changes in each round, and the measured times in us.
 type rootRounds struct {
 	pages                         *pages
 	m                             pagetrie.Map
@@ -130,7 +130,7 @@ type rootRounds struct {
 	bare, two, unions, roots, all []float64
 }
 
-// run makes rounds of k of n pages one after the other, with a garbage collection before them and none between.
+// run runs consecutive rounds that each dirty k of n pages. It collects garbage before the first round only.
 func (r *rootRounds) run(n, k int, random bool, who way) {
 	runtime.GC()
 	defer debug.SetGCPercent(debug.SetGCPercent(-1))
@@ -180,7 +180,7 @@ func dirtyPages(rng *rand.Rand, n, k int, random bool) []entry {
 	return slices.Clone(normal(dirty))
 }
 
-// reportGC prints what a full collection costs with 10 million entries alive.
+// reportGC prints the cost of a full garbage collection with 10 million live entries.
 func reportGC() {
 	const n = 10_000_000
 	fmt.Print("full GC with 10 000 000 entries alive:\n\n| keys | CPU ms | wall ms | bytes an entry |\n|---|---:|---:|---:|\n")
@@ -204,7 +204,7 @@ func reportGC() {
 	fmt.Println()
 }
 
-// reportStrides prints what maps of 10^6 keys take that lie a fixed step apart.
+// reportStrides prints the memory per entry of maps with 10^6 evenly spaced keys.
 func reportStrides() {
 	fmt.Print("bytes an entry of 1 000 000 keys that lie a step apart:\n\n| step | bytes an entry |\n|---:|---:|\n")
 	for _, step := range []uint64{1, 2, 3, 4, 5, 8, 16, 32, 48, 1000} {

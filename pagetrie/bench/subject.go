@@ -7,8 +7,8 @@ import (
 // entry is one key and its value.
 type entry = pagetrie.Entry
 
-// table is one version of one map under measurement. The loops are inside the methods, so that no call through the
-// interface is part of a figure. Sums are of what was found, the same for every correct map.
+// table is one version of a map under measurement. The loops are inside the methods, so that interface calls are not
+// measured. The returned sums are checksums, which are the same for every correct map.
 type table interface {
 	get(keys []uint64) uint64
 	ceiling(keys []uint64) (sum uint64, ok bool) // nearest key at or above; ok: the map can

@@ -43,12 +43,12 @@ func xgetbv() (eax uint32)
 //go:noescape
 func blocks2(a, b *[8]uint32, p, q *byte, n int)
 
-// blocks2Wide is blocks2, quicker, for processors with AVX-512.
+// blocks2Wide is a faster blocks2 for CPUs with AVX-512.
 //
 //go:noescape
 func blocks2Wide(a, b *[8]uint32, p, q *byte, n int)
 
-// blocks1 is blocks2 for one message.
+// blocks1 is like blocks2 for one message.
 //
 //go:noescape
 func blocks1(a *[8]uint32, p *byte, n int)

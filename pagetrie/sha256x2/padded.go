@@ -5,10 +5,10 @@ import (
 	"encoding/binary"
 )
 
-// PaddedLen is the length of a message of n bytes with its padding: the least multiple of 64 with 9 bytes to spare.
+// PaddedLen returns the padded length of a message of n bytes: the smallest multiple of 64 that is at least n+9.
 func PaddedLen(n int) int { return (n + padding + blockSize - 1) &^ (blockSize - 1) }
 
-// Pad appends to a message the padding of SHA-256. If there is capacity for [PaddedLen] bytes it writes behind the message.
+// Pad appends SHA-256 padding to a message. If the slice has capacity for [PaddedLen] bytes, it pads in place.
 func Pad(message []byte) []byte {
 	n := len(message)
 	size := PaddedLen(n)
@@ -22,8 +22,8 @@ func Pad(message []byte) []byte {
 	return message
 }
 
-// SumPadded2 puts into x and y the digests of the messages that [Pad] turned into a and b. For short messages this is
-// quicker than [Sum2]: nothing is copied.
+// SumPadded2 stores in x and y the digests of a and b, which [Pad] has padded. It copies nothing, so it is faster than
+// [Sum2] for short messages.
 func SumPadded2(x, y *[Size]byte, a, b []byte) {
 	reserve()
 	if !accelerated {

@@ -16,15 +16,15 @@ const (
 // MaxSuffix is the greatest length of the suffix of [SumSuffix2].
 const MaxSuffix = 64
 
-// start is the first state of SHA-256 (FIPS 180-4, section 5.3.3).
+// start is the initial hash value of SHA-256 (FIPS 180-4, section 5.3.3).
 var start = [8]uint32{
 	0x6a09e667, 0xbb67ae85, 0x3c6ef372, 0xa54ff53a, 0x510e527f, 0x9b05688c, 0x1f83d9ab, 0x5be0cd19,
 }
 
-// Accelerated reports whether two digests are in fact computed at the same time here.
+// Accelerated reports whether this CPU computes two digests in parallel.
 func Accelerated() bool { return accelerated }
 
-// Sum is crypto/sha256.Sum256. It uses the SHA instructions also where GODEBUG forbids them to that package, as in a simulated run.
+// Sum is like crypto/sha256.Sum256, but uses the SHA instructions even if GODEBUG disables them, as in a simulated run.
 func Sum(message []byte) [Size]byte {
 	reserve()
 	if !accelerated {
@@ -70,10 +70,10 @@ func sumSuffix(message, suffix []byte) (sum [Size]byte) {
 	return sum
 }
 
-// whole is the number of bytes in complete blocks.
+// whole returns the number of bytes in complete blocks.
 func whole(message []byte) int { return len(message) &^ (blockSize - 1) }
 
-// end puts the last blocks of a message into room: rest and suffix, which are its last bytes, and the padding.
+// end writes the final blocks of a message to room: its remaining bytes rest and suffix, and the padding.
 func end(room *[2*blockSize + MaxSuffix]byte, rest, suffix []byte, length int) []byte {
 	n := copy(room[:], rest)
 	n += copy(room[n:], suffix)

@@ -39,7 +39,7 @@ func ServeBare(cfg node.Config) error {
 	return http.ListenAndServe(cfg.HTTPAddr, mux)
 }
 
-// bare is the replica, and its raft.FSM.
+// bare is a plain hashicorp/raft replica. It implements raft.FSM.
 type bare struct {
 	raft  *raft.Raft
 	queue chan pendingPut
@@ -103,7 +103,7 @@ func (b *bare) next() []pendingPut {
 	}
 }
 
-// propose commits one round after the other.
+// propose commits rounds, one at a time.
 func (b *bare) propose() {
 	for {
 		batch, round := b.next(), fsm.Round{Time: time.Now().UnixNano()}

@@ -58,7 +58,7 @@ func (b *bench) etcdFlags(m chaos.Member, all []chaos.Member) []string {
 		"--listen-client-urls", "http://" + m.HTTP, "--advertise-client-urls", "http://" + m.HTTP}
 }
 
-// etcdLeader waits until a member says that it leads.
+// etcdLeader waits until an etcd member reports that it is the leader.
 func (b *bench) etcdLeader(ctx context.Context, members []chaos.Member) (etcdGateway, error) {
 	ctx, cancel := context.WithTimeout(ctx, patience)
 	defer cancel()
@@ -80,7 +80,7 @@ func (b *bench) etcdLeader(ctx context.Context, members []chaos.Member) (etcdGat
 	return etcdGateway{}, context.Cause(ctx)
 }
 
-// etcdGateway is etcd's API as JSON over HTTP.
+// etcdGateway calls etcd through its JSON gateway.
 type etcdGateway struct {
 	client  *http.Client
 	address string
@@ -121,7 +121,7 @@ func (g etcdGateway) get(ctx context.Context, key string) ([]byte, error) {
 	return found.Kvs[0].Value, err
 }
 
-// etcdService is etcd's API over gRPC.
+// etcdService calls etcd over gRPC.
 type etcdService struct{ conn *grpcConn }
 
 // Numbers of fields in etcd's rpc.proto and kv.proto.

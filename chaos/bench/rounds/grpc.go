@@ -18,7 +18,7 @@ import (
 	"github.com/lockstep-raft/lockstep/internal/coalesce"
 )
 
-// receiveWindow is how many bytes the server may send ahead.
+// receiveWindow is the HTTP/2 flow-control window, in bytes.
 const receiveWindow = 1 << 30
 
 // grpcConn makes small unary gRPC calls on one connection. Clients share the processors with the servers, so a costly client would make

@@ -16,7 +16,7 @@ import (
 
 const valueBytes = 256
 
-// operation is what the clients do.
+// operation is the kind of request that the clients send.
 type operation = string
 
 const (
@@ -31,13 +31,13 @@ type load struct {
 	length  time.Duration
 }
 
-// store is a system as its clients see it.
+// store is the client interface of a benchmarked system.
 type store interface {
 	put(ctx context.Context, key string, value []byte) error
 	get(ctx context.Context, key string) ([]byte, error)
 }
 
-// system is three running replicas.
+// system is a benchmarked cluster of three replicas.
 type system struct {
 	pids []int
 	// entries returns the length of the leader's log. It is nil for systems whose entries are not rounds.
@@ -46,14 +46,14 @@ type system struct {
 	written []uint32
 }
 
-// way is a system together with one protocol for calling it.
+// way pairs a system with one protocol for calling it.
 type way struct {
 	name   string
 	system *system
 	store  store
 }
 
-// call writes a key's next value, or checks that it has its last one.
+// call writes the next value of a key, or reads the key and checks that it has the last written value.
 func (w *way) call(ctx context.Context, op operation, key int) error {
 	if op == writes {
 		w.system.written[key]++
@@ -87,7 +87,7 @@ func (w *way) client(ctx context.Context, l load, number int, start time.Time) (
 	}
 }
 
-// run measures one slice.
+// run measures one time slice.
 func (w *way) run(ctx context.Context, l load) (Row, error) {
 	ctx, cancel := context.WithTimeout(ctx, l.length+5*patience)
 	defer cancel()
@@ -121,7 +121,7 @@ func (w *way) run(ctx context.Context, l load) (Row, error) {
 
 func micros(d time.Duration) float64 { return float64(d) / float64(time.Microsecond) }
 
-// reading is what a system has used so far.
+// reading holds a system's CPU time and log entries so far.
 type reading struct {
 	processor time.Duration
 	entries   uint64

@@ -85,7 +85,7 @@ func (b *bench) connect(address string, single bool) (canisterStore, error) {
 	return canisterStore{client}, err
 }
 
-// canisterStore is the canister kv behind the Go client.
+// canisterStore calls the kv canister through the Go client.
 type canisterStore struct{ *node.Client }
 
 func (c canisterStore) put(ctx context.Context, key string, value []byte) error {

@@ -9,7 +9,7 @@ import (
 	"github.com/lockstep-raft/lockstep/figure"
 )
 
-// The names of the ways.
+// The names of the system and protocol pairs.
 const (
 	lockstepRequests = "Lockstep, requests"
 	lockstepStream   = "Lockstep, stream"
@@ -18,7 +18,7 @@ const (
 	etcdGRPC         = "etcd, gRPC"
 )
 
-// Result is all that one run has measured.
+// Result holds the measurements of one benchmark run.
 type Result struct {
 	LogStore string `json:"log_store"`
 	// Etcd is the version of etcd; empty if it was left out.
@@ -27,7 +27,7 @@ type Result struct {
 	Goals []figure.Figure `json:"goals"`
 }
 
-// Row is one way to call one system, under one load.
+// Row holds the measurements of one system and protocol under one load.
 type Row struct {
 	Operation string  `json:"operation"`
 	Clients   int     `json:"clients"`
@@ -45,7 +45,7 @@ func (r *Row) figures() []*float64 {
 	return []*float64{&r.Rate, &r.Processor, &r.Median, &r.Tail, &r.Batch}
 }
 
-// medianRow has the median of each figure.
+// medianRow returns a row with the median of each figure.
 func medianRow(rows []Row) Row {
 	median := rows[0]
 	for i, to := range median.figures() {
@@ -59,7 +59,7 @@ func medianRow(rows []Row) Row {
 	return median
 }
 
-// beside returns the row of another way under the same load.
+// beside returns the row of another system or protocol under the same load.
 func (r Result) beside(own Row, way string) (Row, bool) {
 	for _, row := range r.Rows {
 		if row.Operation == own.Operation && row.Clients == own.Clients && row.Way == way {

@@ -19,7 +19,7 @@ const (
 	patience = time.Minute
 )
 
-// Config says what to measure.
+// Config configures the benchmark.
 type Config struct {
 	// Node and Bare are the commands that run a replica of Lockstep and ServeBare. Both are given the flags of `cluster node`.
 	Node, Bare []string
@@ -57,7 +57,7 @@ func (c Config) Validate() error {
 	return errors.Join(errs...)
 }
 
-// bench is one run.
+// bench holds the state of one benchmark run.
 type bench struct {
 	Config
 	dir     string
@@ -119,7 +119,7 @@ func (b *bench) sweep(ctx context.Context, op operation) error {
 	return nil
 }
 
-// compare measures one load on all ways, in turns.
+// compare measures one load on all systems, alternating between them.
 func (b *bench) compare(ctx context.Context, l load) error {
 	measured := make([][]Row, len(b.ways))
 	for slice := range b.Slices {

@@ -32,7 +32,7 @@ type Config struct {
 	Seed                 uint64
 }
 
-// Outage takes replicas away.
+// Outage makes replicas unavailable for a time.
 type Outage struct {
 	At, For time.Duration
 	Nodes   []int
@@ -42,7 +42,7 @@ type Outage struct {
 	Text string
 }
 
-// Root is the state's root after a round.
+// Root returns the synthetic state root after a round.
 func Root(round uint64) pagetrie.Hash {
 	var h pagetrie.Hash
 	for i := 0; i < len(h); i += 8 {
@@ -77,7 +77,7 @@ type node struct {
 	applied, ckpt uint64
 }
 
-// index is a round's log entry: each term begins with one of its own, the first with two.
+// index returns the log index of a round. The first two entries of the log are not rounds.
 func (c *cluster) index(round uint64) uint64 { return round + 2 }
 
 // Make generates a history.
@@ -139,7 +139,7 @@ func (c *cluster) outages() {
 	}
 }
 
-// back lets a replica take part again. A crashed one begins with its checkpoint and repeats its log.
+// back ends a replica's outage. A crashed replica restarts from its checkpoint and replays its log.
 func (c *cluster) back(n int, o Outage) {
 	x := &c.nodes[n-1]
 	x.linked = true
@@ -158,7 +158,7 @@ func (c *cluster) back(n int, o Outage) {
 	}
 }
 
-// elect makes the first replica that is there the leader, if a quorum is.
+// elect makes the most up-to-date available replica the leader, if there is none and a quorum is available.
 func (c *cluster) elect() {
 	there, first := 0, 0
 	for n, x := range c.nodes {
@@ -282,7 +282,7 @@ func (c *cluster) install(n int, x *node) {
 	c.after(c.Tick/9, history.Event{Kind: history.Published, Node: uint8(n), Index: e.Index, Round: e.Round, Root: e.Root, Count: 1 << 20})
 }
 
-// Busy is the configuration of a run in which much happens: an outage of one or two replicas every few seconds.
+// Busy returns the configuration of an eventful run, with an outage of one or two replicas every few seconds.
 func Busy(seed uint64, replicas int, run time.Duration) Config {
 	c := Config{Replicas: replicas, Run: run, Quiet: run / 4, Tick: 100 * time.Millisecond, Clients: 8, Checkpoint: 20, Trailing: 30, Seed: seed}
 	random := rand.New(rand.NewPCG(seed, 2))

@@ -36,7 +36,7 @@ type journal struct {
 	applied atomic.Uint64
 }
 
-// entry is a log entry: its round is that of the newest command up to it.
+// entry is a log entry with its round, which is that of the last command at or before it.
 type entry struct {
 	term, round uint64
 	digest      history.Digest
@@ -47,7 +47,7 @@ func newJournal(c *ReplicaConfig, f *storeFaults, emit func(history.Event)) *jou
 	return &journal{config: c, faults: f, emit: emit}
 }
 
-// wrapLogs is node.Wrap.Logs: called whenever the log is opened.
+// wrapLogs implements node.Wrap.Logs. It is called whenever the log is opened.
 func (j *journal) wrapLogs(under raft.LogStore) raft.LogStore {
 	j.mu.Lock()
 	defer j.mu.Unlock()
@@ -144,7 +144,7 @@ func (j *journal) started(e history.Event) {
 	j.emit(e)
 }
 
-// stored notes entries that are on disk.
+// stored records entries that were written to disk.
 func (j *journal) stored(logs []*raft.Log) {
 	j.mu.Lock()
 	defer j.mu.Unlock()
@@ -158,7 +158,7 @@ func (j *journal) stored(logs []*raft.Log) {
 	}
 }
 
-// deleted notes entries that are gone.
+// deleted records entries that were deleted.
 func (j *journal) deleted(low, high uint64) {
 	j.mu.Lock()
 	defer j.mu.Unlock()
@@ -185,7 +185,8 @@ func (j *journal) deleted(low, high uint64) {
 	j.emit(history.Event{Kind: kind, Index: low, To: high})
 }
 
-// keptBehind is how many compacted entries stay known: their rounds may not have been reported yet.
+// keptBehind is the number of compacted entries that the journal remembers, since their rounds may not have been
+// reported yet.
 const keptBehind = 4096
 
 // forget drops entries far behind the compaction point, to bound memory use.

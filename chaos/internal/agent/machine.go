@@ -16,7 +16,7 @@ func (j *journal) wrapMachine(under node.Machine) node.Machine {
 	return &journalMachine{Machine: under, emit: j.emit, applied: &j.applied, pending: map[fsm.Ref]messageID{}}
 }
 
-// messageID is a message of a session.
+// messageID identifies a message by session and sequence number.
 type messageID struct{ session, sequence uint64 }
 
 // journalMachine wraps the state machine and reports each session message's result before the client gets it. A wrong

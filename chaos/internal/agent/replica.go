@@ -65,7 +65,7 @@ func Serve(config string, in io.Reader, events, log io.Writer) int {
 	return ExitStopped
 }
 
-// exitCode is an error that knows its exit code.
+// exitCode is an error with a process exit code.
 type exitCode int
 
 func (c exitCode) Error() string { return fmt.Sprintf("exit code %d", int(c)) }

@@ -176,7 +176,7 @@ func (r *reporter) role(s raft.RaftState, term uint64) {
 	r.emit(history.Event{Kind: history.RoleChanged, Role: role, Term: term})
 }
 
-// roots reports the roots that are new; true means that there may be more.
+// roots reports new roots to the parent. It returns true if there may be more.
 func (r *reporter) roots() bool {
 	ctx, cancel := context.WithTimeout(context.Background(), askWithin)
 	defer cancel()
@@ -277,7 +277,7 @@ func (r *reporter) ignore(paths []string) {
 	}
 }
 
-// gauges reports sizes.
+// gauges reports the replica's resource use.
 func (r *reporter) gauges(entries uint64) {
 	gauge := func(name string, n uint64) { r.emit(history.Event{Kind: history.Gauge, Text: name, Count: n}) }
 	gauge("goroutines", uint64(runtime.NumGoroutine()))

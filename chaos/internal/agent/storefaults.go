@@ -54,7 +54,7 @@ type storeFaults struct {
 	lied   bool // once is enough
 }
 
-// storeFault is one command.
+// storeFault is one fault command from the parent.
 type storeFault struct {
 	what, op, mode string
 	after          int
@@ -173,7 +173,7 @@ func (f *storeFaults) strike(id int, fault *storeFault) {
 	}
 }
 
-// StruckNote is the text of a note that a fault has had an effect.
+// StruckNote returns the text of the note that a fault has had an effect.
 const StruckNote = "struck"
 
 // before is called before a disk operation.
@@ -203,7 +203,7 @@ func (f *storeFaults) before(op string) error {
 	return nil
 }
 
-// after is called after a disk operation that went well.
+// after is called after a successful disk operation.
 func (f *storeFaults) after(op string) error {
 	f.mu.Lock()
 	defer f.mu.Unlock()

@@ -31,7 +31,7 @@ type Watch struct {
 	interrupted time.Time
 }
 
-// Observe takes the next event of the run.
+// Observe processes the next event of the run.
 func (w *Watch) Observe(e *history.Event) {
 	if methods, ok := e.Busy(); ok {
 		w.mu.Lock()

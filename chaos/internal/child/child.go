@@ -16,7 +16,7 @@ import (
 	"time"
 )
 
-// Config says what to start.
+// Config describes the process to start.
 type Config struct {
 	// Program is a file, or a name to look for in PATH. Args are its arguments with argv[0].
 	Program string
@@ -27,7 +27,7 @@ type Config struct {
 	Extra []*os.File
 }
 
-// Process is a process from its start to its end. Its methods are safe for concurrent use.
+// Process is a child process. Its methods are safe for concurrent use.
 type Process struct {
 	// Input is its standard input. It is closed when the process has ended, or earlier to ask a replica to stop.
 	Input *os.File
@@ -95,7 +95,7 @@ func (p *Process) run(cmd *exec.Cmd, started chan<- error) {
 	p.os, p.state = nil, cmd.ProcessState
 }
 
-// Done is closed when the process has ended and all that it printed is in the log.
+// Done returns a channel that is closed when the process has exited and all its output is in the log.
 func (p *Process) Done() <-chan struct{} { return p.done }
 
 // Running reports whether the process has not ended.

@@ -18,7 +18,7 @@ type output struct {
 // tailMost limits the tail. It is large because Go prints all goroutine stacks after a panic message.
 const tailMost = 256 << 10
 
-// errorMost is the length from which no more lines are added to Words.Error.
+// errorMost is the size limit of Words.Error.
 const errorMost = 16 << 10
 
 // Write implements io.Writer. It ignores disk errors, which must not keep the process from printing.

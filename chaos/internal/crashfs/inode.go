@@ -8,13 +8,13 @@ type folder struct {
 	pending []change
 }
 
-// change is one operation on a folder's names.
+// change is one change to a directory's entries.
 type change struct {
 	name   string
 	before *inode // nil: the name was free
 }
 
-// inode is a file, or a folder (then path is "").
+// inode is a file or a directory. For a directory, path is "".
 type inode struct {
 	path   string
 	folder *folder

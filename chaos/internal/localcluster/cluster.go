@@ -37,7 +37,7 @@ type ClusterConfig struct {
 // A Recorder receives the replicas' history events. It must be safe for concurrent use.
 type Recorder func(history.Event)
 
-// DefaultNodes is the number of replicas of a new cluster if none is given; MaxNodes is the most that a node accepts.
+// DefaultNodes is the default size of a new cluster, and MaxNodes the largest size that a node accepts.
 const (
 	DefaultNodes = 3
 	MaxNodes     = 9
@@ -130,7 +130,7 @@ func prepareFolder(f *Folder, nodes int) error {
 	return f.SetManifest(*m)
 }
 
-// newManifest describes a new cluster that has no addresses yet; 0 nodes are DefaultNodes.
+// newManifest returns the manifest of a new cluster, without addresses. A size of 0 means DefaultNodes.
 func newManifest(nodes int) *Manifest {
 	if nodes == 0 {
 		nodes = DefaultNodes
@@ -178,7 +178,7 @@ func (c *Cluster) ID() string { return c.folder.Manifest.ClusterID }
 // Temporary reports whether Close removes the folder.
 func (c *Cluster) Temporary() bool { return c.folder.Temporary() }
 
-// Fresh reports whether the cluster's folder was new: no replica has run before.
+// Fresh reports whether the cluster is new, so that no replica has run before.
 func (c *Cluster) Fresh() bool { return c.fresh }
 
 // Members returns the replicas, indexed as in the other methods. The caller must not modify the slice.
@@ -190,8 +190,7 @@ func (c *Cluster) LogPath(replica int) string { return c.folder.LogPath(c.member
 // Process returns the status of a replica's process.
 func (c *Cluster) Process(replica int) ProcessStatus { return c.nodes[replica].Status() }
 
-// Signal sends a signal to a replica's process; if none runs at the moment, nothing happens. A replica that is killed
-// is started again.
+// Signal sends a signal to a replica's process, if it is running. A killed replica is restarted.
 func (c *Cluster) Signal(replica int, s syscall.Signal) error { return c.nodes[replica].signal(s) }
 
 // WaitReady polls ready until it returns true. It fails if ctx ends or a replica exits permanently. The error then
@@ -233,7 +232,8 @@ func (p *process) failure() error {
 	return fmt.Errorf("%s: %s", s.State, s.Exit)
 }
 
-// Stop asks every replica to end, and kills those that have not when ctx ends. It returns when none is left.
+// Stop asks every replica to exit, and kills those that are still running when ctx ends. It returns when all have
+// exited.
 func (c *Cluster) Stop(ctx context.Context) error {
 	var errs []error
 	for _, p := range c.nodes {

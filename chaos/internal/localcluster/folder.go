@@ -85,7 +85,7 @@ func (f *Folder) open() error {
 	return err
 }
 
-// checkOurs refuses a folder that holds something else, before anything is written to it.
+// checkOurs returns an error if the folder holds anything other than a cluster. It writes nothing.
 func (f *Folder) checkOurs() error {
 	entries, err := os.ReadDir(f.Path)
 	if err != nil {
@@ -169,7 +169,7 @@ func (f *Folder) Close() error {
 	return errors.Join(errs...)
 }
 
-// newTemporaryFolder makes a folder that goes away with the run.
+// newTemporaryFolder creates a folder that is removed when the run ends.
 func newTemporaryFolder() (*Folder, error) {
 	dir, err := tempdir.Make("", temporaryPrefix)
 	if err != nil {

@@ -26,14 +26,14 @@ type Manifest struct {
 	Nodes     []Member `json:"nodes"`
 }
 
-// Member is one replica of a cluster: its name and where it listens (host:port).
+// Member is one replica of a cluster: its name and its addresses (host:port).
 type Member struct {
 	ID   string `json:"id"`
 	Raft string `json:"raft"`
 	HTTP string `json:"http"`
 }
 
-// Validate reports everything about the manifest that makes it unusable.
+// Validate reports all problems of the manifest.
 func (m Manifest) Validate() error {
 	var errs []error
 	if m.Format != manifestFormat {

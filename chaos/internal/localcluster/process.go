@@ -41,7 +41,7 @@ const (
 	ProcessUnusable   ProcessState = "unusable"
 )
 
-// ProcessStatus is a process at one moment.
+// ProcessStatus is a snapshot of a replica's process.
 type ProcessStatus struct {
 	State ProcessState `json:"state"`
 	// PID is that of the running process, 0 if there is none.
@@ -60,7 +60,7 @@ func (s ProcessStatus) Final() bool {
 	return s.State != ProcessRunning && s.State != ProcessRestarting
 }
 
-// Back-off between the end of a process that was killed and its next start.
+// Back-off before a killed process is restarted.
 const (
 	backoffFirst = 100 * time.Millisecond
 	backoffMost  = 5 * time.Second
@@ -90,8 +90,8 @@ type processConfig struct {
 	number int
 }
 
-// process runs one replica as an operating-system process, and starts it again when it is killed. One goroutine, run,
-// lives from startProcess until the process has ended for good.
+// process runs one replica as an OS process, and restarts it when it is killed. Its goroutine, run, lives from
+// startProcess until the process reaches a final state.
 type process struct {
 	processConfig
 	drained  chan struct{} // closed when all events of the current process are recorded
@@ -104,7 +104,7 @@ type process struct {
 	asked  bool           // stopping is closed
 }
 
-// startProcess starts the replica and its supervision. An error means that not even the first start was possible.
+// startProcess starts and supervises the replica. It returns an error if the first start fails.
 func startProcess(c processConfig) (*process, error) {
 	p := &process{processConfig: c, stopping: make(chan struct{}), done: make(chan struct{})}
 	first := make(chan error, 1)
@@ -275,7 +275,7 @@ func (p *process) Status() ProcessStatus {
 	return p.status
 }
 
-// signal sends a signal to the running process; without one it does nothing.
+// signal sends a signal to the process, if it is running.
 func (p *process) signal(s syscall.Signal) error {
 	p.mu.Lock()
 	defer p.mu.Unlock()
@@ -288,7 +288,7 @@ func (p *process) signal(s syscall.Signal) error {
 	return nil
 }
 
-// stop asks the process to end and keeps it from being started again. It does not wait: done closes when it has ended.
+// stop asks the process to exit and prevents restarts. It does not wait; done is closed when the process has exited.
 func (p *process) stop(s syscall.Signal) error {
 	p.mu.Lock()
 	if !p.asked {

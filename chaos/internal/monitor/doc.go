@@ -13,6 +13,6 @@
 //
 // # Goroutines
 //
-// Remote.Watch starts one a replica, until its stop function returns. All methods of Monitor may run concurrently,
+// Remote.Watch starts one per replica, until its stop function returns. All methods of Monitor may run concurrently,
 // except Finish. A nil *Monitor has no properties, and its methods do nothing.
 package monitor

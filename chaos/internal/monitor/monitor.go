@@ -28,7 +28,7 @@ type Monitor struct {
 	mu sync.Mutex // guards the mutable fields of properties
 }
 
-// tracked is a property and what is known of it.
+// tracked is a property and its results so far.
 type tracked struct {
 	slot   uint32
 	query  fsm.Query

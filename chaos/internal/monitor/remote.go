@@ -17,7 +17,7 @@ const (
 	requestTimeout = time.Minute
 )
 
-// Remote is a Cluster of processes, reached over their client ports.
+// Remote implements Cluster for replica processes, through their client ports.
 type Remote struct {
 	client    *node.Client
 	addresses []string

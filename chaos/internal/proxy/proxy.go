@@ -208,7 +208,7 @@ type piece struct {
 	due  time.Time
 }
 
-// Queue limits per direction: the number of pieces and the size of each.
+// Queue limits per direction: the number of queued reads and the size of each.
 const (
 	pieces     = 256
 	pieceBytes = 4 << 10

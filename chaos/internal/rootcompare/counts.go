@@ -13,12 +13,12 @@ type Counts struct {
 	Replicas  []ReplicaCounts
 }
 
-// ReplicaCounts says how one replica's reports were used. chaos.ReplicaCounts explains the fields.
+// ReplicaCounts counts what happened to one replica's root reports. chaos.ReplicaCounts documents the fields.
 type ReplicaCounts struct {
 	Reported, Compared, Skipped, Repeated, Late uint64
 }
 
-// Compared is the number of rounds that at least two replicas reported.
+// Compared returns the number of rounds that at least two replicas reported.
 func (c Counts) Compared() (n uint64) {
 	for k := 2; k < len(c.Witnessed); k++ {
 		n += c.Witnessed[k]

@@ -7,7 +7,7 @@ package rootcompare
 
 import "github.com/lockstep-raft/lockstep/pagetrie"
 
-// Round is what is known about one round.
+// Round holds the root reported for one round, and the replicas that reported it.
 type Round[Note any] struct {
 	// Note belongs to the table's user.
 	Note Note
@@ -21,10 +21,10 @@ type Round[Note any] struct {
 // SeenBy reports whether a replica has reported the round.
 func (r Round[Note]) SeenBy(replica int) bool { return r.seen>>replica&1 != 0 }
 
-// Contradicts reports whether the round is known with another root.
+// Contradicts reports whether a different root was reported for the round.
 func (r Round[Note]) Contradicts(root pagetrie.Hash) bool { return r.HasRoot && r.Root != root }
 
-// Config is what a Table starts from.
+// Config configures a Table.
 type Config[Note any] struct {
 	// Replicas is their number, 64 at most. They are numbered from 0.
 	Replicas int
@@ -40,7 +40,7 @@ type Config[Note any] struct {
 // one sheet.
 const sheetRounds = 32
 
-// Table holds the newest rounds. It is for one goroutine at a time.
+// Table holds the reports for a window of recent rounds. It is not safe for concurrent use.
 type Table[Note any] struct {
 	cfg    Config[Note]
 	sheets map[uint64]*[sheetRounds]Round[Note]
@@ -59,13 +59,13 @@ func New[Note any](c Config[Note]) *Table[Note] {
 		counts: Counts{Witnessed: make([]uint64, c.Replicas+1), Replicas: make([]ReplicaCounts, c.Replicas)}}
 }
 
-// Newest is the newest round that was reported or skipped; 0 before the first.
+// Newest returns the newest round that was reported or skipped, or 0.
 func (l *Table[Note]) Newest() uint64 { return l.newest }
 
-// Vouched is the newest round that two replicas have reported; 0 before the first.
+// Vouched returns the newest round that at least two replicas have reported, or 0.
 func (l *Table[Note]) Vouched() uint64 { return l.vouched }
 
-// At is what is known about a round. Nothing is known outside the window.
+// At returns the reports for a round. Rounds outside the window have none.
 func (l *Table[Note]) At(round uint64) Round[Note] {
 	if sheet := l.sheets[round/sheetRounds]; sheet != nil && round >= l.oldest() {
 		return sheet[round%sheetRounds]
@@ -124,10 +124,10 @@ func (l *Table[Note]) book(round uint64, r *Round[Note], seen, skipped uint64) {
 	r.seen, r.skipped = seen, skipped
 }
 
-// oldest is the first round of the window.
+// oldest returns the first round of the window.
 func (l *Table[Note]) oldest() uint64 { return l.newest - min(l.newest, l.cfg.Window-1) }
 
-// open makes room for a round that has not left the window.
+// open returns the entry for a round within the window, allocating it if needed.
 func (l *Table[Note]) open(round uint64) *Round[Note] {
 	l.advance(round)
 	sheet := l.sheets[round/sheetRounds]
@@ -138,7 +138,7 @@ func (l *Table[Note]) open(round uint64) *Round[Note] {
 	return &sheet[round%sheetRounds]
 }
 
-// advance moves the window up to a round. The counts of the rounds that leave it stay.
+// advance moves the window forward to include a round. Rounds that leave the window remain in the counts.
 func (l *Table[Note]) advance(round uint64) {
 	if round <= l.newest {
 		return

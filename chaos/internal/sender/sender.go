@@ -27,7 +27,7 @@ type Line interface {
 	Query(fsm.Query, history.Class)
 }
 
-// maxTries is how often a message without a result is sent.
+// maxTries is the maximum number of attempts to send one message.
 const maxTries = 6
 
 // Client sends messages, one at a time.

@@ -6,7 +6,7 @@ import (
 	"github.com/lockstep-raft/lockstep/fsm"
 )
 
-// Work is what the clients of a plan send.
+// Work is the workload of a plan's clients.
 type Work struct {
 	Spec     plan.Workload
 	Workload *workload.Workload

@@ -37,5 +37,5 @@ func (a act) note() {
 	slog.Debug(fmt.Sprintf(actPrefix+actFormat, a.at.Sub(epoch), a.replica, a.entry, a.call, a.unsynced))
 }
 
-// actOn is an act on the subject of an event.
+// actOn returns an act on the replica and entry of an event.
 func actOn(e *history.Event) act { return act{replica: int(e.Node), entry: e.Index, call: e.Op} }

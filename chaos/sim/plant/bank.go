@@ -8,7 +8,7 @@ import (
 	"github.com/lockstep-raft/lockstep/node"
 )
 
-// banks has two banks that send each other money.
+// banks is a cluster with two bank canisters that transfer money to each other.
 const banks = `time run=12s quiet=16s window=1s
 replica 1 tracker=prefetch checkpoint=60 trailing=16 messages=8
 replica 2 tracker=cow opt=none checkpoint=71 trailing=16 messages=8
@@ -42,7 +42,7 @@ func also(m fsm.Message) func() *sim.Seams {
 	}
 }
 
-// bankPlants are bugs that all replicas share, so that they agree on a state that is wrong.
+// bankPlants are bugs that all replicas share, so that they agree on a wrong state.
 var bankPlants = []Plant{
 	{Name: "money-lost", Doc: "a message that nobody has sent makes money vanish, on all replicas alike.", Expect: []string{"conservation"},
 		shape: banks, seams: also(fsm.Message{Kind: fsm.KindUpdate, Canister: "bank-b", Method: "leak"})},

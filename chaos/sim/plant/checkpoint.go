@@ -172,7 +172,7 @@ var checkpointPlants = []Plant{
 		faults: "at 10s for 500ms crash nodes=2 power=lost\nat 20s for 500ms crash nodes=3 power=lost\n", seams: noFileSync},
 }
 
-// ahead gives checkpoints a later index.
+// ahead is a checkpoint store that records too high an index.
 type ahead struct {
 	node.Checkpoints
 	replica int

@@ -11,7 +11,7 @@ import (
 // Defect names a defect of hashicorp/raft 1.7.3 itself.
 type Defect string
 
-// The defects that runs of bare raft are attributed to. Known returns those that others have described.
+// The known defects to which violations of bare raft are attributed. Known returns those that others have reported.
 const (
 	InstallLivelock  Defect = "install-livelock"       // a checkpoint is sent again and again to a replica whose log contradicts it
 	StoreErrorWedge  Defect = "store-error-wedge"      // a replica accepts no more entries after one failed write that follows a truncation

@@ -10,7 +10,7 @@ import (
 	"github.com/lockstep-raft/lockstep/chaos/sim"
 )
 
-// deposedPlants are defects of hashicorp/raft by which the entries of a deposed leader are applied.
+// deposedPlants are defects of hashicorp/raft that let a replica apply a deposed leader's entries.
 var deposedPlants = []Plant{
 	{Name: "raft-stale-commit", Doc: "a follower commits up to its own last entry, not the last one of the request.",
 		Expect: []string{"committed-kept", agreement}, Bare: true, seams: slowSuccessor, shape: manyInFlight,
@@ -49,7 +49,7 @@ func slowSuccessor() *sim.Seams {
 	return overLogs(w, func(replica int, under raft.LogStore) raft.LogStore { return &slowNoop{under, w, delayed} })
 }
 
-// slowNoop is a log that is slow once in a run.
+// slowNoop is a log that delays one write per run.
 type slowNoop struct {
 	raft.LogStore
 	w       *witness

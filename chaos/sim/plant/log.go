@@ -14,7 +14,7 @@ import (
 	"github.com/lockstep-raft/lockstep/fsm"
 )
 
-// late acknowledges entries before they are durable, and writes them after lateBy.
+// late is a log that acknowledges entries before they are durable, and writes them after lateBy.
 type late struct {
 	under   raft.LogStore
 	replica int
@@ -107,7 +107,7 @@ func (l *late) DeleteRange(low, high uint64) error {
 	return l.under.DeleteRange(low, high)
 }
 
-// forgetful writes the first term and vote to the disk, and keeps later ones in memory only.
+// forgetful is a stable store that persists only the first term and vote, and keeps later ones in memory.
 type forgetful struct {
 	raft.StableStore
 	replica int
@@ -153,7 +153,7 @@ func (f *forgetful) GetUint64(key []byte) (uint64, error) {
 	return binary.BigEndian.Uint64(value), nil
 }
 
-// greedy compacts more of the log than requested.
+// greedy is a log that compacts more than requested.
 type greedy struct {
 	raft.LogStore
 	replica int
@@ -176,7 +176,7 @@ func (g *greedy) DeleteRange(low, high uint64) error {
 	return g.LogStore.DeleteRange(low, high)
 }
 
-// stumbling fails the first write after each truncation of the log's tail.
+// stumbling is a log that fails the first write after each truncation of its tail.
 type stumbling struct {
 	raft.LogStore
 	replica int
@@ -215,7 +215,7 @@ func (s *stumbling) StoreLogs(entries []*raft.Log) error {
 // StoreLog implements raft.LogStore.
 func (s *stumbling) StoreLog(e *raft.Log) error { return s.StoreLogs([]*raft.Log{e}) }
 
-// altering stores altered entries with valid checksums.
+// altering is a log that stores modified entries with valid checksums.
 type altering struct {
 	raft.LogStore
 	replica int

@@ -49,7 +49,7 @@ func rewritten(e *raft.Log, change func(*fsm.Round)) *raft.Log {
 	return &out
 }
 
-// rounds makes a bug that changes rounds before they are applied.
+// rounds returns a bug that modifies rounds before they are applied.
 func rounds(change func(replica int, e *raft.Log, r *fsm.Round)) func() *sim.Seams {
 	return applying(func(replica int) func(node.Machine, *raft.Log) any {
 		return func(under node.Machine, e *raft.Log) any {

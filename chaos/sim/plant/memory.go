@@ -72,7 +72,7 @@ func (f *finding) Collect(runs []memstore.PageRun) ([]memstore.PageRun, error) {
 	return runs, nil
 }
 
-// finds makes a bug of one replica in what the tracker finds; make is called for every memory.
+// finds returns a bug that changes the dirty pages that one replica's tracker reports. make is called for every memory.
 func finds(of int, make func() func(found []uint32) []uint32) func() *sim.Seams {
 	return tracked(func(replica int) layer {
 		if replica != of {
@@ -84,7 +84,7 @@ func finds(of int, make func() func(found []uint32) []uint32) func() *sim.Seams 
 	})
 }
 
-// missing leaves out the last page that a message wrote, every sixtieth time.
+// missing omits the last dirty page of every sixtieth message.
 func missing() func([]uint32) []uint32 {
 	messages := 0
 	return func(pages []uint32) []uint32 {
@@ -198,7 +198,8 @@ func halfway(replica int) layer {
 	}
 }
 
-// zeroed is the usual cluster with a canister whose pages are zeroed and rewritten. small has messages that trap.
+// zeroed and small are the usual cluster with other workloads: zeroed clears and rewrites pages, and small has messages
+// that trap.
 var (
 	zeroed = strings.Replace(usual, "name=uniform", "name=zeroed", 1)
 	small  = strings.Replace(usual, "name=uniform", "name=small", 1)

@@ -93,7 +93,7 @@ func staleReads() *sim.Seams {
 	}}
 }
 
-// five is a cluster in which a leader and a follower are no majority.
+// five is a cluster of five replicas, in which a leader and one follower are not a majority.
 const five = `time run=30s quiet=16s window=1s
 replica 1 checkpoint=100 trailing=4000
 replica 2 tracker=cow checkpoint=100 trailing=4000

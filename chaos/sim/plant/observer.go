@@ -44,7 +44,7 @@ type witness struct {
 // position identifies a log entry.
 type position struct{ index, term uint64 }
 
-// watched is what is known of one replica.
+// watched holds the observations about one replica.
 type watched struct {
 	// log maps indexes to entry terms. applied is the index of the last applied round.
 	log     map[uint64]uint64
@@ -111,7 +111,7 @@ func (w *witness) node(n int) *watched {
 	return w.nodes[n]
 }
 
-// event sees everything that is recorded.
+// event observes every recorded event.
 func (w *witness) event(e *history.Event) bool {
 	w.mu.Lock()
 	defer w.mu.Unlock()
@@ -185,7 +185,7 @@ func (w *witness) wrote(n *watched, e *history.Event) {
 	w.written[at] = e.Digest
 }
 
-// installed judges a checkpoint that has become the replica's state.
+// installed checks an installed checkpoint for the signs of known defects.
 func (n *watched) installed(e *history.Event) {
 	if e.Index < n.applied {
 		act{replica: int(e.Node)}.note()

@@ -63,7 +63,7 @@ func Find(name string) (*sim.Seams, error) {
 	return nil, fmt.Errorf("no bug %q can be planted", name)
 }
 
-// usual is the cluster that most plants are put into: replicas that differ, small logs and frequent checkpoints.
+// usual is the default cluster for planted bugs: replicas with different options, short logs and frequent checkpoints.
 const usual = `time run=30s quiet=16s window=1s
 replica 1 tracker=prefetch checkpoint=24 trailing=16 messages=8
 replica 2 tracker=cow opt=none checkpoint=31 trailing=16 messages=8 append=7
@@ -71,7 +71,7 @@ replica 3 tracker=compare checkpoint=40 trailing=16 messages=8 workers=1
 workload name=uniform clients=8 rate=60 queries=0.3 stale=0.05 duplicates=0.2
 `
 
-// busy has rounds of many messages.
+// busy is a cluster with many messages per round.
 const busy = `time run=20s quiet=16s window=1s
 replica 1 tracker=prefetch checkpoint=60 trailing=16 inflight=1
 replica 2 tracker=cow opt=none checkpoint=71 trailing=16 append=7 inflight=1
@@ -119,7 +119,7 @@ const (
 	blindSeeds = 2
 )
 
-// Run runs a plant with one seed after the other until it is caught.
+// Run runs a planted bug with successive seeds until a checker catches it.
 func Run(ctx context.Context, pool *sim.Pool, p Plant) (Caught, error) {
 	c := Caught{Plant: p}
 	for seed := uint64(1); seed <= maxSeeds && ctx.Err() == nil && c.CPU < MaxTime; seed++ {

@@ -18,7 +18,7 @@ func falsified(under func() *sim.Seams, event func(*history.Event) bool) func() 
 	}
 }
 
-// seamsOf returns another plant's layers.
+// seamsOf returns the seams of another planted bug.
 func seamsOf(plants []Plant, name string) func() *sim.Seams {
 	for _, p := range plants {
 		if p.Name == name {

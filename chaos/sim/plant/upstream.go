@@ -56,7 +56,7 @@ func transfersCutOff() string {
 	return faults.String() + "at 21s transfer to=1\n"
 }
 
-// oftenLed is a cluster of quick elections and few messages.
+// oftenLed is a cluster with fast elections and few messages.
 const oftenLed = `time run=22s quiet=12s window=1s
 cluster election=300ms
 replica 1 tracker=naive checkpoint=200 trailing=64 inflight=2 append=7

@@ -33,7 +33,7 @@ type Disk struct {
 	cut bool
 }
 
-// undo reverts one operation. For an append, the first keep entries stay.
+// undo reverts one unsynced operation. When it reverts an append, the first keep entries remain.
 type undo struct {
 	entries int
 	back    func(m *Image, keep int)
@@ -82,7 +82,7 @@ func (d *Disk) begin(op Op, size int) (rest time.Duration, err error) {
 	return d.faults.Begin(op, size, d.Dead)
 }
 
-// finish performs the sync that ends a write. A power failure during it finds the write unsynced.
+// finish performs the sync that ends a write. If the power fails meanwhile, the write stays unsynced.
 func (d *Disk) finish(rest time.Duration) error {
 	if !Sleep(rest, d.Dead) {
 		return ErrDead
@@ -248,7 +248,7 @@ func (d *Disk) Set(key, value []byte) error {
 	return d.finish(rest)
 }
 
-// voteKey is where raft keeps the candidate that it voted for.
+// voteKey is the stable store key of the candidate that raft voted for.
 const voteKey = "LastVoteCand"
 
 // Get implements raft.StableStore.

@@ -9,7 +9,7 @@ import "time"
 // Op is a disk operation.
 type Op string
 
-// These are the operations of a disk.
+// The disk operations.
 const (
 	OpRead     Op = "read"
 	OpAppend   Op = "append"
@@ -21,17 +21,17 @@ const (
 // Step is a crash point between a write and its acknowledgement.
 type Step string
 
-// These are the steps of a disk.
+// The crash points of a disk.
 const (
 	InAppend  Step = "append"
 	InVote    Step = "vote"
 	InCompact Step = "compact" // right after the log is truncated
 )
 
-// Power is what a crash leaves of what was not synced.
+// Power says what happens to unsynced writes in a crash.
 type Power string
 
-// These are the outcomes for unsynced writes.
+// The values of Power.
 const (
 	Kept Power = "kept"
 	Lost Power = "lost"

@@ -102,7 +102,7 @@ func (p *Plan) episodes(from int) []episode {
 	return all
 }
 
-// hit is the set of replicas that an episode affects. words is the size of the largest symbolic target.
+// hit is the set of replicas that an episode affects. words is the size of the largest target that is given by role.
 type hit struct {
 	nodes map[int]bool
 	words int

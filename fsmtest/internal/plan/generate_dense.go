@@ -143,8 +143,8 @@ func (f *Fault) over() time.Duration {
 	return f.End()
 }
 
-// fill adds sure faults to an episode until the expected number of effects meets Shape.Dense for the episode and the
-// window after it.
+// fill adds faults of the kinds in sure to an episode, until the expected rate of effective faults over the episode and
+// its quiet window reaches Shape.Dense.
 func (d *drawer) fill(p *Plan, from, to time.Duration) {
 	if !d.dense() {
 		return

@@ -22,8 +22,8 @@ type recipe struct {
 	faults   func(d *drawer, from, to time.Duration) []Fault
 }
 
-// recipes are equally likely. A batch of plans should reach every mark, since it proves nothing about paths that it
-// missed.
+// recipes are chosen with equal probability. A batch of plans should reach every rare path, since it proves nothing
+// about the paths that it misses.
 var recipes = []recipe{
 	{kinds: []Kind{Partition, CrashIn}, appends: true, faults: tornAppend},
 	{kinds: []Kind{CrashIn}, faults: lostAppend},

@@ -62,7 +62,7 @@ type Time struct {
 	Window time.Duration
 }
 
-// Cluster is what all replicas share.
+// Cluster holds the settings that all replicas share.
 type Cluster struct {
 	// Election is the election timeout; 0 means the node's default, DefaultElection.
 	Election time.Duration
@@ -85,7 +85,7 @@ type Options struct {
 	Append int
 }
 
-// Workload is what the clients send.
+// Workload describes the messages that the clients send.
 type Workload struct {
 	// Name is one of the workloads that the runner has.
 	Name string
@@ -102,7 +102,7 @@ type Workload struct {
 	Queries, Stale, Duplicates float64
 }
 
-// Allow is what a correct cluster may do under the plan's faults.
+// Allow lists the failures that a correct cluster may show under the plan's faults.
 type Allow struct {
 	// Stall allows the cluster to make no progress after all faults have ended.
 	Stall bool
@@ -110,7 +110,7 @@ type Allow struct {
 	Loss bool
 }
 
-// Fault is one fault. Which fields a kind uses is in its Spec; the others are zero.
+// Fault is one fault of a plan. Its kind's Spec lists the fields that it uses; the others are zero.
 type Fault struct {
 	// At is the start time and For the duration, 0 for a momentary fault. For crashes and similar faults, For is the
 	// time until the replica restarts.

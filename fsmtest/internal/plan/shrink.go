@@ -19,7 +19,7 @@ type ShrinkLimits struct {
 	Tried func(Attempt)
 }
 
-// Attempt is a plan that Shrink tried.
+// Attempt records a plan that Shrink tried.
 type Attempt struct {
 	// Number counts from 1.
 	Number int
@@ -33,7 +33,7 @@ type Attempt struct {
 // ShrinkAttempts is the default limit on the number of plans that Shrink tries.
 const ShrinkAttempts = 200
 
-// Shrunk is what Shrink found.
+// Shrunk is the result of Shrink.
 type Shrunk struct {
 	// Plan is the smallest plan that failed.
 	Plan *Plan
@@ -43,7 +43,7 @@ type Shrunk struct {
 	Exhausted bool
 }
 
-// errAttempts ends a search.
+// errAttempts ends a search that has used up its attempts.
 var errAttempts = errors.New("no attempts left")
 
 // Shrink looks for a smaller plan for which fails still returns true: first with fewer faults (delta debugging), then
@@ -97,7 +97,7 @@ func (s *shrinker) run() error {
 	}
 }
 
-// try tries the best plan with a change, and takes it if it still fails.
+// try applies a change to the best plan so far, and keeps the result if it still fails.
 func (s *shrinker) try(change func(*Plan)) (bool, error) {
 	p := s.best.Clone()
 	change(p)
@@ -130,7 +130,7 @@ func (s *shrinker) try(change func(*Plan)) (bool, error) {
 	return failed, nil
 }
 
-// fewerFaults leaves out stretches of faults: halves first, single ones last (the complements of ddmin).
+// fewerFaults removes runs of consecutive faults, from halves down to single faults (the complement step of ddmin).
 func (s *shrinker) fewerFaults() error {
 	for size := len(s.best.Faults); size >= 1; size /= 2 {
 		for from := 0; from < len(s.best.Faults); {
@@ -147,7 +147,7 @@ func (s *shrinker) fewerFaults() error {
 	return nil
 }
 
-// simplerFaults makes single faults shorter, rarer, smaller.
+// simplerFaults makes individual faults shorter, rarer or smaller.
 func (s *shrinker) simplerFaults() error {
 	for i := range s.best.Faults {
 		for _, change := range faultChanges {
@@ -273,7 +273,7 @@ func (s *shrinker) plainReplicas() error {
 	return s.repeat(changes...)
 }
 
-// repeat tries each change as long as it helps.
+// repeat applies each change repeatedly, as long as the plan still fails.
 func (s *shrinker) repeat(changes ...func(*Plan)) error {
 	for _, change := range changes {
 		for {

@@ -208,7 +208,8 @@ func plainValue(stable raft.StableStore, key []byte) ([]byte, error) {
 	return stored, err
 }
 
-// convertNumbers writes numbers of a store, with or without a checksum, to a view of it. A missing number is 0.
+// convertNumbers copies the numeric values of a stable store, with or without checksums, to another view of the same
+// store. A missing number counts as 0.
 func convertNumbers(stable, to raft.StableStore, keys ...[]byte) error {
 	for _, key := range keys {
 		n, err := StrictStable(stable).GetUint64(key)

@@ -147,9 +147,9 @@ func stableChecksum(format byte, key, value []byte) uint32 {
 // isMissing reports whether err means that a key is not in the stable store. Like raft, it matches the error text.
 func isMissing(err error) bool { return err != nil && err.Error() == "not found" }
 
-// initStable initialises the stable store of a replica that never had a term: no vote, and zero terms. If it had a
-// term, according to lived or the store, a missing term is a *StableError, and so is any value that a checked store
-// lacks. The term is written last.
+// initStable initialises the stable store of a new replica with no vote and zero terms, writing the current term last.
+// If lived or the store shows that the replica had a term before, a missing term is a *StableError. So is any missing
+// value of a checked store.
 func initStable(stable raft.StableStore, lived bool) error {
 	term, err := stable.GetUint64(termKey)
 	if err != nil && !isMissing(err) {

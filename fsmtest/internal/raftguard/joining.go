@@ -73,7 +73,7 @@ type checkpointLister interface {
 	List() ([]*raft.SnapshotMeta, error)
 }
 
-// newestOfNew is the last log index of a replica that holds nothing but the cluster's first configuration.
+// newestOfNew is the last log index of a replica that holds only the cluster's initial configuration.
 const newestOfNew = 1
 
 func newJoiner(marker Marker, log raft.LogStore, checkpoints checkpointLister, logger *slog.Logger) (*joiner, error) {
@@ -107,7 +107,7 @@ func (j *joiner) joins() error {
 	return nil
 }
 
-// hasHistory reports whether a replica with this last log index holds more than the cluster began with.
+// hasHistory reports whether a replica with this last log index holds more than the initial configuration.
 func (j *joiner) hasHistory(last uint64) bool { return last > max(newestOfNew, j.initial) }
 
 // abstains reports whether the replica refuses to vote for a candidate, possibly itself, with this last log index.

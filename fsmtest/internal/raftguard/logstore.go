@@ -78,7 +78,7 @@ func (g *guardedLog) LastIndex() (uint64, error) {
 //
 // For the entry just before the log's first, GetLog returns only the term. Raft needs it when a leader resends the
 // entries after a checkpoint. Raft itself uses the checkpoint's term only while no entry follows, and would otherwise
-// reject the leader for ever. This placeholder is never replicated: sending it would need the entry before it, which is
+// reject the leader forever. This placeholder is never replicated: sending it would need the entry before it, which is
 // missing.
 func (g *guardedLog) GetLog(index uint64, entry *raft.Log) error {
 	err := g.under.GetLog(index, entry)

@@ -61,7 +61,7 @@ type row struct {
 	Arrows []arrow
 }
 
-// arrow is placed in percent of the diagram's width.
+// arrow is an arrow in a diagram. Its position is in percent of the diagram's width.
 type arrow struct {
 	Label, Class string
 	Left, Width  float64
@@ -114,7 +114,7 @@ func lifelines(events []fuzz.Event) []string {
 	return names
 }
 
-// chart is the line of coverage over time, in a box of 1000 by 200.
+// chart is the coverage curve over time, in a box of 1000 by 200.
 type chart struct {
 	Points string
 	Last   fuzz.Progress
@@ -137,7 +137,7 @@ type functionGroup struct {
 }
 
 // functions groups a module's functions by how much of them has run. Those named after a method come first, as
-// most others are the language's runtime. Then come those that lack most edges.
+// most others are the language's runtime. Then come those with the most uncovered edges.
 func functions(c fuzz.CanisterResult) []functionGroup {
 	named, methods := map[string]int{}, slices.Concat(c.Methods, c.Properties)
 	for _, f := range c.Functions {

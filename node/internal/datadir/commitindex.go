@@ -24,7 +24,7 @@ const (
 )
 
 // CommitHint implements raftguard.CommitHint with a file that is overwritten in place and never synced. It survives
-// the end of the process; after a power failure it may be older. A missing or corrupt file is no hint.
+// the end of the process; after a power failure it may be older. A missing or corrupt file is ignored.
 type CommitHint struct{ file *os.File }
 
 // OpenCommitHint opens or creates the directory's hint.

@@ -276,10 +276,10 @@ func (d *Dir) Belong(to link.Identity) error {
 	return d.update(func(i *Meta) { i.Identity = to })
 }
 
-// Roster returns the stored roster, or nil.
+// Roster returns the stored membership, or nil.
 func (d *Dir) Roster() []byte { return d.metadata().Roster }
 
-// KeepRoster stores the roster.
+// KeepRoster stores the membership.
 func (d *Dir) KeepRoster(text []byte) error {
 	return d.update(func(i *Meta) { i.Roster, i.Format = text, max(i.Format, Format) })
 }

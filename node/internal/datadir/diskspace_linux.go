@@ -2,7 +2,7 @@ package datadir
 
 import "syscall"
 
-// DiskSpace returns the bytes of a folder's file system. Space that is reserved for root is not free.
+// DiskSpace returns the free and total bytes of a folder's file system. Space reserved for root does not count as free.
 func DiskSpace(dir string) (free, size float64, known bool) {
 	var fs syscall.Statfs_t
 	err := syscall.Statfs(dir, &fs)

@@ -56,8 +56,8 @@ func (d *Dir) KeepEvidence(e *Evidence) (string, error) {
 	return folder, WriteFileSynced(filepath.Join(folder, "report.json"), append(text, '\n'))
 }
 
-// KnownDivergenceError reports that a data folder holds the evidence of an earlier divergence: its state is not to be
-// trusted, so the replica is not started.
+// KnownDivergenceError reports that a data folder holds evidence of an earlier divergence. Its state cannot be trusted,
+// so the replica does not start.
 type KnownDivergenceError struct {
 	*fsm.DivergedError
 	// Report is the path of the evidence.

@@ -19,7 +19,7 @@ import (
 	"github.com/lockstep-raft/lockstep/snapshot"
 )
 
-// importedTerm is the term of a checkpoint that a cluster begins with.
+// importedTerm is the Raft term of an imported checkpoint.
 const importedTerm = 1
 
 // ImportConfig describes the replica whose data directory Import creates.

@@ -11,8 +11,8 @@ import (
 )
 
 // CheckMembers returns an error if the configured peers differ by name from the stored members: the replica would
-// vote in a cluster that its data does not belong to. After a membership change the stored roster applies, and peers
-// are not checked.
+// vote in a cluster that its data does not belong to. After a membership change the stored membership applies, and
+// peers are not checked.
 func (d *Dir) CheckMembers(peers []wire.Peer, logs raft.LogStore, checkpoints raft.SnapshotStore) error {
 	if d.Roster() != nil {
 		return nil

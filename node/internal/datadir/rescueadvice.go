@@ -45,7 +45,7 @@ func SingleReplicaAdvice(dir, cluster, id string) string {
 		Rescue(dir, folder, cluster, id, nil), quoted(folder))
 }
 
-// rescuable reports whether a folder has a checkpoint, or a log from its first entry on.
+// rescuable reports whether a folder has a checkpoint, or a log that starts at index 1.
 func rescuable(dir string) bool {
 	found, err := filepath.Glob(filepath.Join(dir, CheckpointsDir, "checkpoint-*", "manifest"))
 	if err != nil || len(found) > 0 {

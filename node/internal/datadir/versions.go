@@ -37,7 +37,7 @@ const (
 	releasedTable  = 3
 )
 
-// restoreRound is the version of a round that needs restoredFormat.
+// restoreRound is the round version that requires restoredFormat.
 const restoreRound = 4
 
 // The versions of round and state table that need extendedFormat.
@@ -58,7 +58,7 @@ func checkFormat(dir string, format int) error {
 		&snapshot.VersionError{What: dir, Version: uint64(format), Known: known}}
 }
 
-// otherFormat is a *DataDirError that is a *snapshot.VersionError too.
+// otherFormat is a *DataDirError that also matches *snapshot.VersionError.
 type otherFormat struct {
 	*DataDirError
 	version *snapshot.VersionError
@@ -85,7 +85,7 @@ func CheckVersions(dir string) error {
 	return checkLogVersions(filepath.Join(dir, RaftFile))
 }
 
-// tally counts the versions of items of one kind.
+// tally counts the format versions seen among items of one kind.
 type tally struct {
 	known int
 	other error // an unknown version that no checksum confirms
@@ -131,10 +131,10 @@ func openVersioned(folder string) error {
 	return errors.Join(err, c.Close())
 }
 
-// RoundMagic begins every round (fsm/round.go).
+// RoundMagic is the magic number at the start of every encoded round (fsm/round.go).
 const RoundMagic = "LSRD"
 
-// checkLogVersions looks at every round of a log.
+// checkLogVersions checks the format version of every round in a log.
 func checkLogVersions(path string) error {
 	var seen tally
 	var others []uint64
@@ -195,7 +195,8 @@ func (d *Dir) AdmitCheckpoint(folder string) error {
 	return d.raiseFormat(bootstrapFormat)
 }
 
-// raisingLog raises the format of a folder before it stores a round that release 5eaa3a7 does not read.
+// raisingLog is a log store that raises the folder's format version before it stores a round that release 0.1.0 cannot
+// read.
 type raisingLog struct {
 	raft.LogStore
 	dir *Dir

@@ -208,7 +208,8 @@ func (b *bootstrapper) decide(answers map[string]handshakeResult) (step bootstra
 		strings.Join(silent, ", "), strings.Join(b.members, ", "))
 }
 
-// rivalHasBegun reports whether a member with another list held a cluster when it was last heard.
+// rivalHasBegun reports whether a member with a different member list had already bootstrapped a cluster at its last
+// handshake.
 func (b *bootstrapper) rivalHasBegun() bool {
 	return slices.ContainsFunc(b.members, func(id string) bool {
 		last := b.known.Heard(id)

@@ -43,7 +43,8 @@ func (m *Manager) BootstrapEntry(ctx context.Context) (fsm.Message, bool) {
 	return c.Message(), true
 }
 
-// restoreRules is the newest rule set of the first program that reads fsm.KindRestore.
+// restoreRules is the newest rule set of the oldest build that reads fsm.KindRestore. A peer that supports it can read
+// that message.
 const restoreRules = fsm.Rules3
 
 // bootstrapEntry describes the next bootstrap entry.

@@ -20,16 +20,17 @@ import (
 	"github.com/lockstep-raft/lockstep/raftguard"
 )
 
-// noteExchanger is a Handshaker that also carries notes. Membership changes require it.
+// noteExchanger is a Handshaker that also exchanges membership status outside Raft (link.Note). Membership changes
+// require it.
 type noteExchanger interface {
 	Swap(to raft.ServerAddress, text []byte, timeout time.Duration) (link.Note, error)
 	TakeNotes(answer func(link.Note) []byte)
 	HangUp(to raft.ServerAddress)
 }
 
-// view keeps a replica's roster current, from its log, its checkpoints and the notes of peers (raftconfig.MemberStatus). A
-// committed roster may be taken from any replica of the cluster. This reaches replicas that no leader contacts:
-// removed ones, moved ones, and new ones with a different member list.
+// view keeps a replica's Raft configuration current, from its log, its checkpoints and the status that peers send
+// (raftconfig.MemberStatus). A committed configuration may be taken from any replica of the cluster. This reaches
+// replicas that no leader contacts: removed ones, moved ones, and new ones with a different member list.
 type view struct {
 	m       *Manager
 	book    *raftconfig.AddressBook
@@ -76,7 +77,7 @@ func newView(m *Manager) *view {
 	}
 }
 
-// start begins to answer notes. Raft must be running.
+// start begins to answer peers' status requests. Raft must be running.
 func (v *view) start() {
 	v.m.cfg.OnVoters(v.book.Roster().Voters())
 	if v.network == nil {
@@ -90,7 +91,7 @@ func (v *view) start() {
 	})
 }
 
-// close stops storing rosters, and waits for outstanding requests, which end with the network.
+// close stops storing configurations, and waits for outstanding requests, which end when the network closes.
 func (v *view) close() {
 	v.learning.Lock()
 	v.closed = true
@@ -125,7 +126,7 @@ func (v *view) text() []byte {
 	return text
 }
 
-// survey exchanges notes with all other members concurrently.
+// survey exchanges status with all other members concurrently.
 func (v *view) survey(ctx context.Context) *raftconfig.ClusterStatus {
 	self, own := v.m.cfg.ID, v.own()
 	found := &raftconfig.ClusterStatus{
@@ -161,7 +162,7 @@ func (v *view) swap(id string) (raftconfig.MemberStatus, error) {
 	return v.receive(note)
 }
 
-// receive processes a peer's note. It returns an error if the peer cannot serve in this cluster.
+// receive processes a peer's status. It returns an error if the peer cannot serve in this cluster.
 func (v *view) receive(n link.Note) (other raftconfig.MemberStatus, err error) {
 	if err := json.Unmarshal(n.Text, &other); err != nil || len(other.Roster.Voters()) == 0 {
 		return other, errors.Join(errors.New("its note names no voters"), err)
@@ -185,7 +186,8 @@ func (v *view) receive(n link.Note) (other raftconfig.MemberStatus, err error) {
 	return other, nil
 }
 
-// comparePlaces warns if replica id, whose status is one, has no leader because seeker dials it at a different address.
+// comparePlaces warns if replica id has no leader because a peer dials it at the wrong address. one is the status of
+// id, and seeker that of the peer.
 func (v *view) comparePlaces(id string, one, seeker raftconfig.MemberStatus) {
 	is, sought, election := one.Places[id], seeker.Places[id], v.m.cfg.ElectionTimeout
 	if !seeker.Roster.Has(id) || is.Raft == sought.Raft || one.Unled < surveyAfter*election ||
@@ -283,7 +285,7 @@ func (v *view) learn(news raftconfig.Update) {
 	}
 }
 
-// changed propagates a new roster. before holds the previous addresses.
+// changed propagates a new configuration. before holds the previous addresses.
 func (v *view) changed(before map[string]raftconfig.Place) {
 	m, now := v.m, v.book.Roster()
 	m.identity.known.Change(func(h *link.Hello) { h.Members = v.book.Founders() })

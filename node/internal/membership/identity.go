@@ -38,7 +38,7 @@ type originStore interface {
 	Origin() (link.Identity, uint64)
 }
 
-// originOf returns what the marker knows of a restore.
+// originOf returns the provisional identity and log index of a restored replica, as the marker has stored them.
 func originOf(marker raftguard.Marker) (link.Identity, uint64) {
 	if store, ok := marker.(originStore); ok {
 		return store.Origin()
@@ -136,8 +136,8 @@ func (ci *clusterIdentity) read(log raft.LogStore) error {
 	return nil
 }
 
-// commonRules returns the newest rule set that all members know, by their handshakes. A member that has not been heard
-// is assumed to know the rule set unheard.
+// commonRules returns the newest rule set that all members support, according to their handshakes. For a member that
+// has not sent one, it assumes the rule set in the parameter unheard.
 func (ci *clusterIdentity) commonRules(members []string, unheard fsm.Rules) fsm.Rules {
 	rules, self := fsm.NewestRules, ci.known.Own().From
 	for _, id := range members {

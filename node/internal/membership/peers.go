@@ -9,7 +9,7 @@ import (
 	"github.com/lockstep-raft/lockstep/raftguard"
 )
 
-// rosterStore is a Marker that stores a changed roster independently of log and checkpoints.
+// rosterStore is a Marker that stores a changed membership independently of log and checkpoints.
 type rosterStore interface {
 	Roster() []byte
 	KeepRoster([]byte) error
@@ -32,7 +32,7 @@ func NewPeerTable(id string, peers []wire.Peer) *PeerTable {
 	return &PeerTable{id: id, configured: len(peers), book: raftconfig.NewAddressBook(id, members)}
 }
 
-// Load replaces the configured peers with the roster that marker has stored, if any.
+// Load replaces the configured peers with the membership that marker has stored, if any.
 func (t *PeerTable) Load(marker raftguard.Marker) error {
 	if keeper, ok := marker.(rosterStore); ok {
 		return t.book.Load(keeper.Roster())
@@ -88,7 +88,7 @@ func (t *PeerTable) Removal() error {
 		strings.Join(now.Names(), ", "), now.Index, t.id, t.book.Place(t.id))
 }
 
-// VisibleState returns StateRemoved for a running node that is no member, and s otherwise. A removed replica keeps
+// VisibleState returns StateRemoved for a running node that is not a member, and s otherwise. A removed replica keeps
 // running so that it can be added again.
 func (t *PeerTable) VisibleState(s wire.State) wire.State {
 	if s == wire.StateRunning && t.Removal() != nil {

@@ -119,7 +119,7 @@ func (rc *reconciler) apply(step raftconfig.Step, index uint64) error {
 	return nil
 }
 
-// drop removes a member and notifies it. If that fails, the member finds out by its own survey.
+// drop removes a member and notifies it. If that fails, the member finds out when it polls its peers.
 func (rc *reconciler) drop(id string, index uint64) error {
 	view := rc.m.view
 	was := view.book.Place(id)

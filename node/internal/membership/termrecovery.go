@@ -17,8 +17,8 @@ func (v *view) voters() (servers []raft.Server) {
 	return servers
 }
 
-// surveyNetwork fetches a peer's roster together with its term. A replica that has lost its folder knows the voters
-// only from its flags, and would otherwise ask a majority of an outdated list.
+// surveyNetwork fetches a peer's Raft configuration together with its term. A replica that has lost its folder knows
+// the voters only from its flags, and would otherwise ask a majority of an outdated list.
 type surveyNetwork struct {
 	raftguard.Transport
 	view *view

@@ -31,7 +31,7 @@ const CounterWAT = `(module
     (call $append (i32.const 1024) (call $size)) (call $reply))
   (func (export "canister_update trap") unreachable))`
 
-// Log is a log that tests can search.
+// Log collects log output, so that tests can search it.
 type Log struct {
 	mu  sync.Mutex
 	buf bytes.Buffer

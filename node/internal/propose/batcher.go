@@ -75,7 +75,7 @@ type Hooks struct {
 
 // Batcher groups messages into rounds. It proposes a round whenever fewer than Config.RoundsInFlight are in flight,
 // with all queued messages that fit the limits and roundBudget. A lone message is proposed at once. Under load rounds
-// grow, and may wait briefly for more messages (package gather). If the queue is empty but the state machine has
+// grow, and may wait briefly for more messages (package batchdelay). If the queue is empty but the state machine has
 // work, it proposes empty rounds, one at a time.
 type Batcher struct {
 	hooks   Hooks
@@ -170,7 +170,7 @@ func (b *Batcher) finalAnswer(ctx context.Context, r proposalResult) (wire.Answe
 	return wire.Answer{Result: answer.Result, Index: answer.Index, Time: answer.Time, Root: answer.Root}, nil
 }
 
-// operatorReserve is the room in a full queue for the messages that stop or limit a canister.
+// operatorReserve is the extra room in a full queue for messages that stop a canister or change its limits.
 const operatorReserve = 16
 
 func (b *Batcher) enqueue(p *Proposal) error {

@@ -13,7 +13,8 @@ import (
 	"github.com/hashicorp/raft"
 )
 
-// clockBound is how far a leader's clock may be from the majority's before its rounds get the majority's time.
+// clockBound is the largest difference between the leader's clock and the majority's. Beyond it, rounds get the
+// majority's time.
 const clockBound = 5 * time.Second
 
 // Clocks chooses the time of rounds from the local wall clock and those of the peers.

@@ -15,8 +15,9 @@ import (
 // AddressBook is a replica's view of the membership. Until the first membership change, it reflects the command-line flags. It
 // is safe for concurrent use.
 //
-// If a flag and the roster disagree on an address, the newer one wins. A replica can therefore always restart with its
-// old flags, and a cluster that has moved as a whole, with no leader to record the move, can start with new flags.
+// If a flag and the Raft configuration disagree on an address, the newer one wins. A replica can therefore always
+// restart with its old flags, and a cluster that has moved as a whole, with no leader to record the move, can start
+// with new flags.
 type AddressBook struct {
 	self  string
 	flags map[string]Place
@@ -67,7 +68,7 @@ func (b *AddressBook) Load(kept []byte) error {
 	return nil
 }
 
-// Roster returns the newest roster known to be committed.
+// Roster returns the newest Raft configuration that is known to be committed.
 func (b *AddressBook) Roster() Roster { return b.state.Load().Roster }
 
 // Founders returns the initial members, in ascending order.
@@ -122,15 +123,15 @@ func (b *AddressBook) Dial(id string) string {
 	return b.Place(id).Raft
 }
 
-// Update is a committed roster, from the log or from another replica. A replica also sends the initial members and the
-// addresses that it uses.
+// Update is a committed Raft configuration, from the log or from another replica. A replica also sends the initial
+// members and the addresses that it uses.
 type Update struct {
 	Roster   Roster
 	Founders []string
 	Places   map[string]Place
 }
 
-// Learn adopts a newer roster after keep has persisted it, and reports whether it did. Calls must not overlap.
+// Learn adopts a newer configuration after keep has persisted it, and reports whether it did. Calls must not overlap.
 func (b *AddressBook) Learn(n Update, keep func([]byte) error) (bool, error) {
 	old := b.state.Load()
 	if !n.Roster.Changed() || n.Roster.Index <= old.Index {

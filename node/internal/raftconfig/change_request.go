@@ -15,7 +15,7 @@ const (
 	Move    = "move"
 )
 
-// Request is a change that an operator asks for.
+// Request is a membership change that an operator has requested.
 type Request struct {
 	Action, ID string
 	// Place is the member's new addresses. The zero value keeps the current ones.

@@ -22,7 +22,7 @@ type Step struct {
 	Member Member
 }
 
-// Next returns the next step of the change that is under way. An error says what the change waits for.
+// Next returns the next step of the change that is under way. An error explains why the change is blocked.
 func (s *ClusterStatus) Next() (Step, error) {
 	m, busy := s.Changing()
 	switch {

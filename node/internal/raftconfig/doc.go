@@ -11,15 +11,16 @@
 //	          by the same name: Join ──► no vote ──► has restarted and has caught up ──► votes
 //
 // Begin validates a request, and Next returns the next step. Both rely on the status that the members have just
-// reported (MemberStatus). An AddressBook is one replica's view: the newest committed roster and the members' addresses.
+// reported (MemberStatus). An AddressBook is one replica's view: the newest committed configuration and the members'
+// addresses.
 //
 // # Invariants
 //
 //   - At most one member has a pending intent.
 //   - No voter is removed or demoted while another is joining.
-//   - The voters change only if a majority of the new voters responds, has its data, and knows the current roster. A
-//     hashicorp/raft voter rejects candidates that it does not know as voters, so anything less could leave healthy
-//     replicas permanently without a leader.
+//   - The voters change only if a majority of the new voters responds, has its data, and knows the current
+//     configuration. A hashicorp/raft voter rejects candidates that it does not know as voters, so anything less could
+//     leave healthy replicas permanently without a leader.
 //   - A leader never removes or demotes itself. In hashicorp/raft it would not stand for election again, though the
 //     others may need its log (Ongaro §4.2.2).
 package raftconfig

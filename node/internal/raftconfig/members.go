@@ -8,7 +8,7 @@ import (
 	"github.com/hashicorp/raft"
 )
 
-// MaxMembers is the largest number of members. There is one more while a member is replaced by another name.
+// MaxMembers is the largest cluster size. It is exceeded by one while a member is being replaced under a new name.
 const MaxMembers = 9
 
 // Place is a member's Raft and HTTP addresses, each as host:port.

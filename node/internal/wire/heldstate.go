@@ -45,7 +45,7 @@ type ReadRequest struct {
 	Pages  []uint64  `json:"pages,omitempty"`
 }
 
-// NodeRef names the node of a memory's page trie at Depth on the way to Key.
+// NodeRef identifies the node at Depth on the path to Key in a memory's page trie.
 type NodeRef struct {
 	Key   uint64 `json:"key"`
 	Depth uint8  `json:"depth"`

@@ -54,7 +54,8 @@ type MemberReport struct {
 	Replaces string `json:"replaces,omitempty"`
 }
 
-// Limits of a change. Two escaped addresses and two names fit into what a checkpoint stores of a server.
+// Limits on a membership change. They ensure that two escaped addresses and two names fit into a checkpoint's server
+// record.
 const (
 	MaxChangeBytes  = 4 << 10
 	maxAddressBytes = 260

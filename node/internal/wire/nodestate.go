@@ -5,7 +5,7 @@ import "fmt"
 // State is the lifecycle state of a node.
 type State uint8
 
-// The states of a node. Only a running one takes calls and queries; all of them answer /v1/status.
+// The states of a node. Only a running node accepts calls and queries; /v1/status is served in every state.
 const (
 	// StateStarting: the data folder is being opened.
 	StateStarting State = 1

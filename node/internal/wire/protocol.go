@@ -69,7 +69,7 @@ type Answer struct {
 	Root  pagetrie.Hash
 }
 
-// TraceAnswer is the body of /v1/traces/ID. Missing are the members that will not log the message.
+// TraceAnswer is the body of /v1/traces/ID. Missing lists the members that will not trace the message.
 type TraceAnswer struct {
 	ID      string   `json:"id"`
 	Missing []string `json:"missing"`

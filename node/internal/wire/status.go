@@ -124,8 +124,8 @@ func (f FolderReport) Compare(other FolderReport) int {
 	return cmp.Or(cmp.Compare(f.Term, other.Term), cmp.Compare(f.Index, other.Index))
 }
 
-// RaftIndexes are Raft's own positions in the log. Applied is what Raft has handed to the state machine, which may
-// not have finished it. LastTerm is the term of the last entry.
+// RaftIndexes holds Raft's own log positions. Applied is the last entry that Raft has passed to the state machine,
+// which may not have finished it. LastTerm is the term of the last entry.
 type RaftIndexes struct {
 	Last     uint64 `json:"last"`
 	LastTerm uint64 `json:"last_term,omitempty"`

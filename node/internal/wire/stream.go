@@ -48,7 +48,8 @@ type MessageLine struct {
 	Timeout  string `json:"timeout,omitempty"`
 }
 
-// OutcomeLine has the body that a single request would get, and Code is that request's HTTP status.
+// OutcomeLine is the response to one message in a stream. It has the body that a single request would get, and Code is
+// that request's HTTP status.
 type OutcomeLine struct {
 	ID   uint64 `json:"id"`
 	Code int    `json:"code"`
@@ -57,8 +58,8 @@ type OutcomeLine struct {
 	Outcome Outcome `json:"outcome,omitempty"`
 }
 
-// EndLine is the last line of a stream that the node has ended before its client did. No line without an outcome has
-// run.
+// EndLine is the last line of a stream that the node closes before the client does. Messages that have no outcome by
+// then did not run.
 type EndLine struct {
 	End string `json:"end"`
 }
@@ -69,7 +70,7 @@ func JSONLine(line any) []byte {
 	return append(text, '\n')
 }
 
-// ScanLines reads lines of up to limit bytes that end with LF, CRLF or CR. Empty lines are passed over.
+// ScanLines reads lines of up to limit bytes that end with LF, CRLF or CR. Empty lines are skipped.
 func ScanLines(r io.Reader, limit int) *bufio.Scanner {
 	lines := bufio.NewScanner(r)
 	lines.Buffer(make([]byte, StreamBuffer), limit)

@@ -4,8 +4,8 @@ package patricia
 
 import "math/bits"
 
-// Tree is an immutable map from uint64 to uint64; nil is the empty one. Which of the fields count depends on bit: a
-// leaf has a key and a value; a branch has a branching bit, the prefix above it, and two subtrees.
+// Tree is an immutable map from uint64 to uint64; nil is the empty map. bit distinguishes the two kinds of nodes: a
+// leaf has a key and a value, and a branch has a branching bit, the prefix above it and two subtrees.
 type Tree struct {
 	key, value  uint64 // leaf; of a branch, key is the prefix
 	bit         uint64 // branching bit, 0 for a leaf
@@ -27,7 +27,7 @@ func branch(prefix, bit uint64, left, right *Tree) *Tree {
 	return &Tree{key: prefix, bit: bit, left: left, right: right}
 }
 
-// join is the tree of two whose prefixes differ.
+// join returns the tree that combines two trees with different prefixes.
 func join(a, b *Tree) *Tree {
 	bit := uint64(1) << (bits.Len64(a.key^b.key) - 1)
 	if a.key&bit != 0 {
@@ -74,7 +74,7 @@ func (t *Tree) Remove(key uint64) *Tree {
 	return branch(t.key, t.bit, t.left, t.right.Remove(key))
 }
 
-// Union returns the entries of both; where both have a key, a's value counts.
+// Union returns the entries of both trees. For a key in both, it keeps the value of a.
 func Union(a, b *Tree) *Tree {
 	switch {
 	case a == nil:

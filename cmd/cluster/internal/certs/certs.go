@@ -46,7 +46,7 @@ included. A running replica reloads changed files within two seconds.`,
 	return c
 }
 
-// issue is one run of a command that makes certificates.
+// issue holds the state of a command that issues certificates.
 type issue struct {
 	*access.Authority
 	dir string

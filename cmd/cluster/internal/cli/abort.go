@@ -72,7 +72,7 @@ func abort(c *cobra.Command, signals <-chan os.Signal) {
 	os.Exit(ExitUndecided) // the signal was ignored when the process began
 }
 
-// RemoveBusy removes a file or folder that another goroutine still writes to.
+// RemoveBusy removes a file or folder while another goroutine may still be writing to it.
 func RemoveBusy(path string) {
 	const tries = 10
 	for try := 0; try < tries && os.RemoveAll(path) != nil; try++ {

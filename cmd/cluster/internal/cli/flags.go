@@ -22,7 +22,7 @@ func Alias(c *cobra.Command, other, flag string) {
 	})
 }
 
-// Trackers lists the names of the trackers; auto takes the fastest that the machine allows.
+// Trackers lists the names of the trackers; auto selects the fastest that the machine allows.
 func Trackers() string {
 	names := []string{string(memstore.TrackerAuto)}
 	for _, t := range memstore.Trackers() {

@@ -9,7 +9,7 @@ import (
 	"github.com/spf13/cobra"
 )
 
-// QuoteArg quotes a word for a shell, if it needs that.
+// QuoteArg quotes a word for the shell, if necessary.
 func QuoteArg(word string) string {
 	if !utf8.ValidString(word) || Escape(word, "\n\t") != word {
 		return quoteBytes(word)

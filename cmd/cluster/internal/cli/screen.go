@@ -30,7 +30,7 @@ func NewScreen(w io.Writer) *Screen {
 	return s
 }
 
-// Codes of the terminal: up a line, clear to the end of the line, and switches for wrapping long lines.
+// Terminal control codes: cursor up, erase to the end of the line, and line wrapping on and off.
 const (
 	cursorUp  = "\x1b[A"
 	clearLine = "\x1b[K"
@@ -38,7 +38,7 @@ const (
 	wrapOn    = "\x1b[?7h"
 )
 
-// Show replaces what was shown before.
+// Show replaces the previous update.
 func (s *Screen) Show(lines []string) {
 	if !s.Terminal {
 		fmt.Fprintln(s.w, Escape(strings.Join(lines, "  |  "), ""))

@@ -16,15 +16,15 @@ import (
 	"github.com/lockstep-raft/lockstep/node"
 )
 
-// The variables that stand in for --ca and --token-file. No flag takes a token itself: other users can read a command
-// line.
+// The environment variables for --ca and --token-file. No flag takes the token itself, because other users can read a
+// command line.
 const (
 	caVariable        = "LOCKSTEP_CA"
 	tokenFileVariable = "LOCKSTEP_TOKEN_FILE"
 	tokenVariable     = "LOCKSTEP_TOKEN"
 )
 
-// Credentials are the flags with which a command reaches a cluster with TLS.
+// Credentials holds the flags for connecting to a cluster that uses TLS.
 type Credentials struct {
 	ca, tokenFile string
 	// plain and https record that an address had that scheme. The environment variables are ignored for http://.

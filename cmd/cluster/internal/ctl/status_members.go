@@ -135,7 +135,8 @@ func (s clusterStatus) rescue(member *node.StatusReport) []string {
 	return lines
 }
 
-// without leaves out the replicas of member's cluster, and those that have none. A nil member leaves out nothing.
+// without omits the replicas that belong to the same cluster as member, and those without a cluster. If member is nil,
+// it omits none.
 func (s clusterStatus) without(member *node.StatusReport) clusterStatus {
 	return slices.DeleteFunc(slices.Clone(s), func(r replicaStatus) bool {
 		return member != nil && (r.Status == nil || !apart(member, r.Status))
@@ -184,7 +185,7 @@ func (s clusterStatus) mostData() (most node.FolderReport, of *node.StatusReport
 	return most, of
 }
 
-// further reports whether a holds more than b. Terms of two clusters cannot be compared.
+// further reports whether a has more data than b. Terms of different clusters cannot be compared.
 func further(a node.FolderReport, ofA *node.StatusReport, b node.FolderReport, ofB *node.StatusReport) bool {
 	if !sameCluster(ofA, ofB) {
 		return a.Index > b.Index

@@ -23,7 +23,7 @@ func (s clusterStatus) members() clusterStatus {
 	return left
 }
 
-// listed reports whether a replica is among the newest members that any replica knows.
+// listed reports whether a replica is in the newest membership that any replica reports.
 func (s clusterStatus) listed(id string) bool {
 	return slices.ContainsFunc(s, func(r replicaStatus) bool {
 		return r.Status != nil && !s.outdated(r.Status) &&

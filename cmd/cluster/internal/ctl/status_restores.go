@@ -36,8 +36,8 @@ func (s clusterStatus) lostCommits() (lines []string) {
 	return lines
 }
 
-// shortLeader reports the replicas that knew of more committed entries than their leader has. They quarantine those
-// when the leader first sends its log, which can take ten seconds.
+// shortLeader describes the replicas that know of committed entries which their leader lacks. They quarantine their
+// logs when the leader first replicates to them, which can take ten seconds.
 func (s clusterStatus) shortLeader() (lines []string) {
 	for _, leader := range s.answers() {
 		for _, x := range s.answers() {
@@ -50,7 +50,7 @@ func (s clusterStatus) shortLeader() (lines []string) {
 	return lines
 }
 
-// justRestored reports whether the replicas hold one backup, and nothing else.
+// justRestored reports whether the replicas hold only the state of one backup, with no later rounds.
 func (s clusterStatus) justRestored() bool {
 	var first *node.StatusReport
 	for _, x := range s.answers() {
@@ -67,7 +67,7 @@ func (s clusterStatus) justRestored() bool {
 	return first != nil
 }
 
-// apart reports whether x has data of another cluster than that of member. Release 0.1.0 stored no identity.
+// apart reports whether x holds data of a different cluster than member's. Release 0.1.0 stored no identity.
 func apart(member, x *node.StatusReport) bool {
 	refused := slices.ContainsFunc(x.Mismatches, func(m node.MismatchReport) bool { return m.Peer == member.Node })
 	return member.Cluster == x.Cluster &&
@@ -89,7 +89,7 @@ func (s clusterStatus) working() (member *node.StatusReport) {
 	return member
 }
 
-// canElect reports whether a majority of the members of x's cluster runs, and may vote for the same candidate.
+// canElect reports whether a majority of x's cluster is running and could vote for the same candidate.
 func (s clusterStatus) canElect(x *node.StatusReport) bool {
 	voters := 0
 	for _, y := range s.answers() {

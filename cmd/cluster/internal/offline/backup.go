@@ -21,7 +21,7 @@ import (
 	"github.com/lockstep-raft/lockstep/snapshot"
 )
 
-// backedUp is what `cluster backup` prints.
+// backedUp is the result that `cluster backup` prints.
 type backedUp struct {
 	File    string `json:"file"`
 	Cluster string `json:"cluster"`
@@ -78,7 +78,7 @@ is left).`,
 	return c
 }
 
-// backup is one run of `cluster backup`.
+// backup holds the state of one `cluster backup` command.
 type backup struct {
 	*backupOptions
 	c      *cobra.Command

@@ -94,7 +94,7 @@ func (b *backup) extend(source *staleSource, e replay.Extension, after uint64) e
 	return err
 }
 
-// warnOfFurther names the peers that hold writes which the source lacks.
+// warnOfFurther warns about peers that hold writes which the source replica lacks.
 func (b *backup) warnOfFurther(source *staleSource) {
 	for address, id := range ctl.Further(b.c, b.client, &source.StatusReport) {
 		b.warnf("the log of %s goes further than that of %s. Back it up with: %s",

@@ -76,7 +76,7 @@ type diffSide struct {
 	Root  string `json:"root"`
 }
 
-// diffResult is what diff prints as JSON.
+// diffResult is the JSON output of `cluster diff`.
 type diffResult struct {
 	A          diffSide                `json:"a"`
 	B          diffSide                `json:"b"`
@@ -145,7 +145,7 @@ func printDiff(w io.Writer, r *diffResult, asJSON bool) error {
 	return nil
 }
 
-// printStateDifference describes a difference for people.
+// printStateDifference prints a difference as text.
 func printStateDifference(w io.Writer, d *replay.StateDifference) {
 	if d.Empty() {
 		fmt.Fprintln(w, "equal")

@@ -107,7 +107,7 @@ func (o *importOptions) check(c *cobra.Command) error {
 	return errors.Join(errs...)
 }
 
-// imported is what `cluster import` and `cluster restore` print.
+// imported is the result that `cluster import` and `cluster restore` print.
 type imported struct {
 	Data string `json:"data"`
 	From string `json:"from"`
@@ -160,7 +160,7 @@ func (o *importOptions) fill(c *cobra.Command, checkpoint string) error {
 	return err
 }
 
-// removeNew returns a function that removes those entries of a folder which match a pattern and are not there now.
+// removeNew returns a function that removes the folder's entries that match a pattern and were created after this call.
 func removeNew(dir, pattern string) func() {
 	before, err := os.ReadDir(dir)
 	if err != nil && !errors.Is(err, os.ErrNotExist) {

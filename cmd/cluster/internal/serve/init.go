@@ -12,7 +12,7 @@ import (
 	"github.com/lockstep-raft/lockstep/internal/starter"
 )
 
-// project is what `cluster init` prints.
+// project is the result that `cluster init` prints.
 type project struct {
 	Language string   `json:"language"`
 	Folder   string   `json:"folder"`

@@ -156,7 +156,7 @@ func (o *NodeOptions) Config(log io.Writer) (node.Config, error) {
 	return config, config.Validate()
 }
 
-// checkLoopback refuses to serve clients of other machines unless that is allowed.
+// checkLoopback rejects a client address that other machines can reach, unless that is explicitly allowed.
 func checkLoopback(address string, expose bool) error {
 	host, _, err := net.SplitHostPort(address)
 	if err != nil {

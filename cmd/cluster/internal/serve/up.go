@@ -170,7 +170,7 @@ func awaitLeader(ctx context.Context, stop <-chan struct{}, cluster *chaos.Clust
 	return cmp.Or(member, nodes[0]), err
 }
 
-// print says that the cluster is ready.
+// print announces that the cluster is ready.
 func (o *upOptions) print(c *cobra.Command, known ctl.LocalCluster) error {
 	cli.SetStep(c, "")
 	temporary := o.data == ""
