@@ -37,7 +37,8 @@ type origin struct {
 	// Ref and Session are set for a client's message.
 	Ref     Ref
 	Session SessionID
-	// Canister and Call are set for a call from a canister, which may be the callee itself.
+	// Canister and Call are set for a call from a canister, which may be the callee itself. For a client, Call is 0
+	// or pageCall.
 	Canister CanisterID
 	Call     callID
 	// Deadline is the round time until which the caller waits for an answer; 0 for ever.

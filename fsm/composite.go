@@ -22,6 +22,9 @@ type compositeQuery struct {
 func (m *Machine) runQuery(p *published, c *canisterRecord, q Query) (canister.Outcome, error) {
 	env := c.env(&p.state, callerOf(q.Caller))
 	env.Log = m.logOf(c.ID)
+	if q.FromPage {
+		env.Controllers = withoutAnonymous(env.Controllers)
+	}
 	message := canister.Message{Method: q.Method, Arg: q.Arg}
 	if !isComposite(c, q.Method) {
 		return c.live.Query(env, c.State, message)

@@ -57,6 +57,9 @@ func (t *turn) takeResponse(q *queued) (uint64, error) {
 func (t *turn) execute(c *callContext, in canister.Input, number uint64) (canister.Outcome, error) {
 	in.Answered, in.Spent, in.Deadline = c.Answered, c.Fuel, c.Origin.Deadline
 	env := t.env(c.Origin.Caller, number)
+	if c.Origin.Kind == fromClient && c.Origin.Call == pageCall {
+		env.Controllers = withoutAnonymous(env.Controllers)
+	}
 	env.CallsLeft = max(t.round.next.Limits.Calls, uint64(len(t.record.Calls))) - uint64(len(t.record.Calls))
 	m, at := t.round.machine, siteOf(t.record.Name, &in)
 	m.activity.begin(at)
@@ -66,6 +69,7 @@ func (t *turn) execute(c *callContext, in canister.Input, number uint64) (canist
 		return outcome, t.record.auditError(t.round.next.Round-1, fmt.Errorf("context %d: %w", c.ID, err))
 	}
 	m.reportHeavy(at, &outcome)
+	t.round.logTrap(t.record.ID, &outcome)
 	c.Fuel += outcome.Fuel
 	t.fuel += outcome.Fuel
 	if !outcome.Status.Committed() {

@@ -44,6 +44,8 @@
 // A sequence number names one message of its session. A second message under the newest number gets the first message's
 // result and does not run, even if its content differs. A message under an older number is stale.
 //
+// An update with a [Request] has no session. Its ID is remembered with its result until it has expired (request.go).
+//
 // # Searching
 //
 // An [Explorer] runs the same turns one execution at a time, in any order that the Internet Computer allows, and

@@ -32,6 +32,9 @@ func (m *Machine) inspect(p *published, msg *Message) (string, error) {
 	}
 	env := record.env(&p.state, callerOf(msg.Caller))
 	env.Log = m.logOf(record.ID)
+	if msg.fromPage() {
+		env.Controllers = withoutAnonymous(env.Controllers)
+	}
 	outcome, err := record.live.Inspect(env, record.State, canister.Message{Method: msg.Method, Arg: msg.Arg})
 	switch {
 	case err != nil:

@@ -303,6 +303,7 @@ func (w *roundWork) delete(t *turn) (Result, error) {
 	}
 	w.retire(c, true)
 	w.clearChunks(c)
+	w.machine.logs.drop(c.ID)
 	delete(w.machine.names, c.Name)
 	delete(w.turns, c.ID)
 	w.left = append(w.left, t)

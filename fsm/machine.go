@@ -50,9 +50,10 @@ type Machine struct {
 	cfg Config
 
 	// These belong to raft's FSM goroutine.
-	state State
-	order *sessionOrder
-	names map[string]CanisterID
+	state    State
+	order    *sessionOrder
+	names    map[string]CanisterID
+	requests *requestIndex
 	// limits are those of the newest round with their hash.
 	limits hashedLimits
 
@@ -64,6 +65,7 @@ type Machine struct {
 	composite sync.Mutex
 
 	activity activity
+	logs     canisterLogs
 
 	// mu guards what other goroutines see.
 	mu       sync.RWMutex
@@ -149,6 +151,7 @@ func (w *world) close() error {
 // enter makes w the machine's state at a log index. The previous world is freed when its last user releases it.
 func (m *Machine) enter(w world, index uint64, root pagetrie.Hash) {
 	m.state, m.names, m.order = w.state, w.names, newSessionOrder(&w.state.sessions)
+	m.requests = newRequestIndex(&w.state.requests)
 	m.mu.Lock()
 	m.pages = w.pages
 	m.roots.reset()

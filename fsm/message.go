@@ -116,6 +116,9 @@ func (m *Message) Validate() error {
 	if m.Session != 0 && m.Sequence == 0 {
 		fail("sequence number is 0: a session's messages are numbered from 1")
 	}
+	if err := m.validateRequest(); err != nil {
+		errs = append(errs, err)
+	}
 	switch m.Kind {
 	case KindUpdate:
 		if err := validateName("canister", m.Canister, MaxCanisterNameBytes); err != nil {

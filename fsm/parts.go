@@ -41,6 +41,7 @@ type namedPart struct {
 func (s *State) parts() []namedPart {
 	return []namedPart{
 		{"cycles", &s.supply},
+		{"requests", &s.requests},
 	}
 }
 

@@ -24,6 +24,8 @@ type roundWork struct {
 
 	// newest is, for each session that has run a message in this round, the position of the newest.
 	newest map[SessionID]int
+	// requests is the position of each request that has run in this round.
+	requests map[RequestID]int
 	// copies maps each duplicate message to the earlier one in this round whose result it shares.
 	copies map[int]int
 	// turns are the canisters that have a part in the round; left are those of canisters that were deleted in it.
@@ -54,6 +56,7 @@ func roundSeed(before pagetrie.Hash, time int64) pagetrie.Hash {
 
 // run applies the round's messages to w.next. An error is a host failure.
 func (w *roundWork) run() error {
+	w.expireRequests()
 	for _, c := range w.next.canisters {
 		if w.wakes(c) {
 			w.turn(c.ID)
@@ -76,6 +79,7 @@ func (w *roundWork) run() error {
 	if err := w.readBack(); err != nil {
 		return err
 	}
+	w.keepRequests()
 	return w.keepResults()
 }
 
@@ -95,7 +99,7 @@ func (w *roundWork) plan(i int) error {
 	case KindCharter, KindRestore:
 		return w.charter(i)
 	}
-	if msg.Session != 0 && !w.admit(i) {
+	if msg.Session != 0 && !w.admit(i) || msg.request() != nil && !w.admitRequest(i) {
 		return nil
 	}
 	if limit := w.next.limitsFor(msg.Kind).ArgBytes; uint64(len(msg.Arg)) > limit {

@@ -14,6 +14,8 @@ type Query struct {
 	Method   string
 	Arg      []byte
 	Caller   []byte
+	// FromPage marks a query that a web page sent, as MessageExtra.FromPage marks an update.
+	FromPage bool
 }
 
 // QueryResult is the outcome of a query with the state that it read.
@@ -46,7 +48,8 @@ func (m *Machine) Query(q Query) (QueryResult, error) {
 func (m *Machine) query(p *published, q Query) (result QueryResult, err error) {
 	defer pagetrie.CatchUnreadable(&err)
 	out := QueryResult{Time: p.state.Time, Root: p.root, Index: p.index}
-	msg := Message{Kind: KindUpdate, Caller: q.Caller, Canister: q.Canister, Method: q.Method, Arg: q.Arg}
+	msg := Message{Kind: KindUpdate, Caller: q.Caller, Canister: q.Canister, Method: q.Method, Arg: q.Arg,
+		Extra: &MessageExtra{FromPage: q.FromPage}}
 	if err := msg.Validate(); err != nil {
 		out.Result = Result{Status: StatusRefused, Text: err.Error(), Round: p.state.Round}
 		return out, nil

@@ -5,6 +5,10 @@ import "errors"
 // MessageExtra holds the fields that a message can have from Rules4 on. It is encoded as a CBOR map with integer keys,
 // without the fields that are empty.
 type MessageExtra struct {
+	// Request makes an update run at most once.
+	Request *Request `cbor:"1,keyasint,omitempty"`
+	// FromPage marks an update that a web page sent. The anonymous principal is then no controller.
+	FromPage bool `cbor:"2,keyasint,omitempty"`
 }
 
 // size bounds the length of the encoding. x may be nil.
@@ -12,7 +16,8 @@ func (x *MessageExtra) size() int {
 	if x == nil {
 		return 0
 	}
-	return 16
+	const request = 48 + 2*(2+MaxCallerBytes)
+	return 16 + request
 }
 
 // Rules returns the oldest rule set under which the message may be proposed. Programs that do not know that rule set

@@ -30,7 +30,8 @@ type State struct {
 	canisters []*canisterRecord // ascending by ID
 
 	// The parts (parts.go).
-	supply cycleSupply
+	supply   cycleSupply
+	requests requestTable
 }
 
 // Life is a canister's lifecycle state. Its numbers are those of ic0.canister_status.

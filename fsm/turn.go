@@ -180,7 +180,11 @@ func (t *turn) runJobs() error {
 // client is the sender of message i.
 func (w *roundWork) client(i int) origin {
 	msg := &w.round.Messages[i]
-	return origin{Kind: fromClient, Caller: callerOf(msg.Caller), Ref: Ref{Round: w.next.Round, Position: uint64(i)}, Session: msg.Session}
+	o := origin{Kind: fromClient, Caller: callerOf(msg.Caller), Ref: Ref{Round: w.next.Round, Position: uint64(i)}, Session: msg.Session}
+	if msg.fromPage() {
+		o.Call = pageCall
+	}
+	return o
 }
 
 // number returns the next execution number, distinct from those of the round's messages.
@@ -196,7 +200,7 @@ func (t *turn) env(caller []byte, number uint64) canister.Env {
 // env returns the environment for an execution in this round.
 func (w *roundWork) env(c *canisterRecord, caller []byte, number uint64) canister.Env {
 	env := c.env(&w.next, caller)
-	env.Message, env.Seed, env.Log = number, w.seed, w.machine.logOf(c.ID)
+	env.Message, env.Seed, env.Log = number, w.seed, w.logOf(c.ID)
 	if w.step != nil {
 		env.MaxFuel, env.QueueFull = w.step.MaxFuel, w.step.QueueFull
 	}

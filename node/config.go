@@ -95,6 +95,9 @@ type Config struct {
 	// AllowHosts lists host names, without ports, that requests may use in addition to IP addresses, localhost and
 	// the hosts of Peers. Other names are refused to prevent DNS rebinding.
 	AllowHosts []string
+	// AllowOrigins lists origins, such as http://localhost:5173, whose web pages may call canisters over the Internet
+	// Computer's HTTP interface, as canisters' own pages may.
+	AllowOrigins []string
 	// CertsDir is a directory with ca.crt, tls.crt and tls.key, as `cluster certs` creates it. Both ports then
 	// require TLS 1.3; "" disables TLS.
 	CertsDir string
@@ -279,6 +282,11 @@ func (c *Config) validateAddresses(errs *problems) {
 			if err := wire.ValidateAddress(addr.value, 0); err != nil {
 				errs.add("Peers[%d].%s: %w", i, addr.what, err)
 			}
+		}
+	}
+	for i, origin := range c.AllowOrigins {
+		if err := httpapi.ValidateOrigin(origin); err != nil {
+			errs.add("AllowOrigins[%d]: %w", i, err)
 		}
 	}
 	for i, name := range c.AllowHosts {

@@ -18,7 +18,8 @@ func (n *Node) serverConfig() httpapi.Config {
 	c := &n.cfg
 	return httpapi.Config{
 		ID: c.ID, ClusterID: c.ClusterID, HTTPAddr: c.HTTPAddr, Peers: c.Peers, AllowHosts: c.AllowHosts,
-		TokensFile: c.TokensFile, QueueBytes: c.QueueBytes, ElectionTimeout: c.ElectionTimeout,
+		AllowOrigins: c.AllowOrigins,
+		TokensFile:   c.TokensFile, QueueBytes: c.QueueBytes, ElectionTimeout: c.ElectionTimeout,
 		RequestTimeout: c.RequestTimeout, PeerTimeout: c.PeerTimeout, StopGrace: c.StopGrace,
 		Sockets: c.Sockets, Keys: n.keys, Logger: n.logger, Logs: n.logBuffer, Metrics: n.metrics,
 	}
@@ -69,6 +70,10 @@ func (r apiReplica) LastContact() time.Time { return r.raft.LastContact() }
 func (r apiReplica) Members() MembersReport { return r.members.Report() }
 
 func (r apiReplica) Machine() httpapi.Machine { return r.machine }
+
+func (r apiReplica) RoundTime() time.Time { return r.clocks.RoundTime() }
+
+func (r apiReplica) Advance() { r.batcher.Advance() }
 
 func (r apiReplica) AwaitBootstrap(ctx context.Context) error { return r.members.AwaitBootstrap(ctx) }
 
@@ -125,3 +130,6 @@ func (r apiReplica) Rounds(after uint64, each func(wire.LogRound) error) error {
 	}
 	return nil
 }
+
+// ValidateOrigin checks an entry of Config.AllowOrigins.
+func ValidateOrigin(origin string) error { return httpapi.ValidateOrigin(origin) }

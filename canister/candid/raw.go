@@ -208,6 +208,24 @@ func (r Raw) Func() (principal []byte, method string, err error) {
 	return principal, method, err
 }
 
+// RecordOf returns a record of values from other messages. Absent values are left out. It panics if two names have the
+// same Hash.
+func RecordOf(fields map[string]Raw) Raw {
+	record := Raw{typ: &Type{Kind: Record}}
+	for name, value := range fields {
+		if value.typ != nil {
+			record.typ.Fields = append(record.typ.Fields, Field{ID: Hash(name), Name: name, Type: value.typ})
+		}
+	}
+	if !sortFields(record.typ.Fields) {
+		panic(fmt.Sprintf("candid: two of the fields %v have the same hash", record.typ.Fields))
+	}
+	for _, f := range record.typ.Fields {
+		record.data = append(record.data, fields[f.Name].data...)
+	}
+	return record
+}
+
 // Message returns a message with the value as its only argument.
 func (r Raw) Message() []byte {
 	t := r.typ

@@ -19,6 +19,9 @@ func admit(ctx context.Context, rep Replica, msg *fsm.Message) (err error) {
 	if msg.Canister, err = resolve(ctx, rep, msg.Canister); err != nil || msg.Kind != fsm.KindUpdate {
 		return err
 	}
+	if msg.Extra != nil && rep.Machine().Status().Rules < fsm.Rules4 { // older rules cannot mark a page's update
+		msg.Extra = nil
+	}
 	refusal, err := rep.Machine().Inspect(msg)
 	if err != nil {
 		return wire.Refused(err)

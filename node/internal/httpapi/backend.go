@@ -45,6 +45,10 @@ type Replica interface {
 	// Machine returns the state machine.
 	Machine() Machine
 
+	// RoundTime returns the time that a round would get now.
+	RoundTime() time.Time
+	// Advance asks for a round, even without messages. It does not wait.
+	Advance()
 	// AwaitBootstrap waits until the cluster's bootstrap entry is applied.
 	AwaitBootstrap(context.Context) error
 	// Submit proposes a message and waits for its result.

@@ -20,6 +20,9 @@
 // are IP addresses, localhost, the hosts of Config.Peers, the names in the certificate and Config.AllowHosts. A name
 // below localhost is a canister's web site (website.go).
 //
+// The paths of the Internet Computer's interface exist on every host. Canisters' pages and Config.AllowOrigins may use
+// them across origins, and nothing else (ic_guard.go). Package icapi answers them on the leader (ic.go).
+//
 // # Held states
 //
 // Clients compare two live replicas by descending the hashes of their states (heldstate.go). POST /v1/states?round=N

@@ -74,6 +74,8 @@ func (f fakeReplica) Leader() string                       { return f.leader }
 func (f fakeReplica) LastContact() time.Time               { return time.Now() }
 func (f fakeReplica) Members() wire.MembersReport          { return wire.MembersReport{Leader: f.leader} }
 func (f fakeReplica) AwaitBootstrap(context.Context) error { return nil }
+func (f fakeReplica) RoundTime() time.Time                 { return time.Now() }
+func (f fakeReplica) Advance()                             {}
 
 func echo(arg []byte) wire.Answer {
 	return wire.Answer{Result: fsm.Result{Status: fsm.StatusReplied, Reply: arg}}

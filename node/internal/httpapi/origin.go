@@ -23,11 +23,15 @@ const hostBetweenNodes = "localhost"
 type originGuard struct {
 	origins http.CrossOriginProtection
 	hosts   map[string]bool // allowed names, in lower case
+	allowed map[string]bool // origins whose pages may call canisters
 	keys    *access.Keys    // the certificate's names are allowed too; nil without TLS
 }
 
 func newOriginGuard(cfg *Config) *originGuard {
-	g := &originGuard{hosts: map[string]bool{}, keys: cfg.Keys}
+	g := &originGuard{hosts: map[string]bool{}, allowed: map[string]bool{}, keys: cfg.Keys}
+	for _, origin := range cfg.AllowOrigins {
+		g.allowed[origin] = true
+	}
 	addresses := []string{cfg.HTTPAddr}
 	for _, p := range cfg.Peers {
 		addresses = append(addresses, p.HTTP, p.Raft)
@@ -46,8 +50,8 @@ func hostName(host string) string {
 	return strings.ToLower(strings.TrimSuffix(strings.Trim(host, "[]"), "."))
 }
 
-// check returns an error if the request's host or origin is not allowed.
-func (g *originGuard) check(r *http.Request) error {
+// checkHost returns an error if the request's host is not allowed.
+func (g *originGuard) checkHost(r *http.Request) error {
 	name := hostName(r.Host)
 	_, notIP := netip.ParseAddr(name)
 	// Only HTTP/1.0 omits the host. Browsers do not use it, but some health checkers do.
@@ -57,6 +61,14 @@ func (g *originGuard) check(r *http.Request) error {
 			"which a web page could have given it: use its IP address, or start it with --allow-host %s",
 			name, name)
 	}
+	return nil
+}
+
+// check returns an error if the request's host or origin is not allowed.
+func (g *originGuard) check(r *http.Request) error {
+	if err := g.checkHost(r); err != nil {
+		return err
+	}
 	if g.origins.Check(r) != nil {
 		return errors.New("a web page of another site asks to change something (headers Origin and " +
 			"Sec-Fetch-Site): use a program such as curl or cluster call, " +
@@ -65,11 +77,16 @@ func (g *originGuard) check(r *http.Request) error {
 	return nil
 }
 
-// guarded checks a request's role, host and origin, and routes it to api or to a canister's web site.
+// guarded checks a request's role, host and origin, and routes it to api, to a canister's web site or to the
+// Internet Computer's interface.
 func (s *Server) guarded(api http.Handler) http.Handler {
 	guard := newOriginGuard(&s.cfg)
 	reading := readOnly(s.routes(), api)
 	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+		if route, found := icRoute(r); found {
+			s.guardIC(guard, route, w, r)
+			return
+		}
 		role, refusal := s.authorize(r)
 		if refusal != nil {
 			s.cfg.Metrics.Denied.Inc()

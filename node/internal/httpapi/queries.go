@@ -32,7 +32,8 @@ func (s *Server) query(w http.ResponseWriter, r *http.Request) {
 		s.end(w, name, nil, err)
 		return
 	}
-	q := fsm.Query{Canister: r.PathValue("canister"), Method: r.PathValue("method"), Arg: body, Caller: caller}
+	q := fsm.Query{Canister: r.PathValue("canister"), Method: r.PathValue("method"), Arg: body, Caller: caller,
+		FromPage: fromPage(r)}
 	if len(body) == 0 {
 		q.Arg = argument(r)
 	}

@@ -46,6 +46,9 @@ func parseMessage(r *http.Request, kind fsm.Kind, body []byte) (fsm.Message, err
 	case kind == fsm.KindUpdate:
 		msg.Arg = body
 	}
+	if fromPage(r) {
+		msg.Extra = &fsm.MessageExtra{FromPage: true}
+	}
 	if kind == fsm.KindUpgrade {
 		if err := parseUpgrade(r, &msg); err != nil {
 			return msg, err

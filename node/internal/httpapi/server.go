@@ -21,6 +21,7 @@ import (
 	"github.com/lockstep-raft/lockstep/fsm"
 	"github.com/lockstep-raft/lockstep/internal/access"
 	"github.com/lockstep-raft/lockstep/internal/hostlimit"
+	"github.com/lockstep-raft/lockstep/node/internal/icapi"
 	"github.com/lockstep-raft/lockstep/node/internal/telemetry"
 	"github.com/lockstep-raft/lockstep/node/internal/wire"
 )
@@ -39,7 +40,7 @@ type Config struct {
 	ID, ClusterID                                           string
 	HTTPAddr                                                string
 	Peers                                                   []wire.Peer
-	AllowHosts                                              []string
+	AllowHosts, AllowOrigins                                []string
 	TokensFile                                              string
 	QueueBytes                                              int
 	ElectionTimeout, RequestTimeout, PeerTimeout, StopGrace time.Duration
@@ -78,6 +79,7 @@ type Server struct {
 	held atomic.Int64
 	// holds are the states that clients read.
 	holds holds
+	ic    icapi.Service
 }
 
 // Listen binds the client port. Requests are served after Start.

@@ -21,8 +21,8 @@ import (
 )
 
 // Each canister has a web site at http://NAME.localhost:PORT, which browsers resolve to loopback. With TLS it is
-// https://NAME.canister.localhost:PORT. Its pages must not reach the API, so every path goes to the canister's
-// http_request.
+// https://NAME.canister.localhost:PORT. Its pages must not reach /v1, so every path goes to the canister's
+// http_request, except those of the Internet Computer's interface (ic_guard.go).
 
 //go:embed page.did
 var pageInterface string
@@ -149,6 +149,7 @@ func (s site) ask(call string, arg []byte, more bool) (page, error) {
 	if err != nil {
 		return page{}, err
 	}
+	r.Header.Set(headerPage, "1")
 	answer := &responseBuffer{header: http.Header{}}
 	s.api.ServeHTTP(answer, r)
 	var response struct {

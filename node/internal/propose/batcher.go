@@ -99,6 +99,7 @@ type Batcher struct {
 	closed   error
 	pace     batchdelay.Pace
 	costs    methodCosts
+	wanted   bool // Advance has asked for a round
 	wasSlow  bool // the newest round had a message that exceeds roundBudget
 }
 
@@ -275,6 +276,14 @@ func (b *Batcher) begin() {
 	})
 }
 
+// Advance asks for a round, which is empty if no message waits. It brings the state's time up to date.
+func (b *Batcher) Advance() {
+	b.mu.Lock()
+	defer b.mu.Unlock()
+	b.wanted = true
+	b.poke()
+}
+
 // Queued returns the number of messages that wait for a round.
 func (b *Batcher) Queued() int {
 	b.mu.Lock()
@@ -301,9 +310,10 @@ func (b *Batcher) nextBatch() (batch []*Proposal, wait time.Duration) {
 		if b.inFlight > 0 || b.hooks.Work == nil {
 			return nil, RetryInterval
 		}
-		if wait := b.hooks.Work(); wait > 0 {
+		if wait := b.hooks.Work(); wait > 0 && !b.wanted {
 			return nil, min(wait, PollInterval)
 		}
+		b.wanted = false
 		b.inFlight++
 		return nil, 0
 	}
@@ -317,6 +327,7 @@ func (b *Batcher) nextBatch() (batch []*Proposal, wait time.Duration) {
 		batch, size = b.takeLocked(true)
 	}
 	b.inFlight++
+	b.wanted = false
 	b.metrics.RoundMessages.Observe(float64(len(batch)))
 	b.metrics.RoundBytes.Observe(float64(size))
 	return batch, 0

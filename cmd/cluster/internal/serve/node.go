@@ -31,6 +31,7 @@ type NodeOptions struct {
 	certs, tokens         string
 	raft, http            string
 	peers, allowHosts     []string
+	allowOrigins          []string
 	moduleCache           string
 	tracker, optLevel     string
 	checkpointEvery       uint64
@@ -58,7 +59,8 @@ A client port that is reachable from other machines needs both flags, or --expos
 unprotected. A reachable Raft port without TLS only causes a warning.
 
 The client port rejects cross-origin browser requests and unknown host names. Clients must use an IP
-address, localhost, or a host named in --http, --peer or --allow-host.
+address, localhost, or a host named in --http, --peer or --allow-host. Pages of canisters and of
+--allow-origin may call canisters over the Internet Computer's interface.
 
 Exit codes: 0 stopped, 1 the replica diverged or failed its memory audit, 2 a disk or other system
 failure, 3 it could not start.`,
@@ -102,6 +104,7 @@ func (o *NodeOptions) Register(c *cobra.Command) {
 	f.StringVar(&o.tokens, "tokens", "", "token list in the --certs directory; clients must then present a token")
 	f.StringArrayVar(&o.allowHosts, "allow-host", nil,
 		"host name, without a port, that clients may use for this replica (repeatable)")
+	allowOriginFlag(f, &o.allowOrigins)
 	f.StringVar(&o.tracker, "tracker", string(memstore.TrackerAuto),
 		"dirty page tracker (auto picks the fastest available): "+cli.Trackers())
 	f.Uint64Var(&o.checkpointEvery, "checkpoint-every", 0, "rounds between checkpoints (0: the default)")
@@ -143,7 +146,7 @@ func (o *NodeOptions) Config(log io.Writer) (node.Config, error) {
 	}
 	config := node.Config{
 		ID: o.id, ClusterID: o.clusterID, DataDir: o.data, LogStore: o.logStore, Peers: peers, AllowHosts: o.allowHosts,
-		CertsDir: o.certs, TokensFile: o.tokens,
+		AllowOrigins: o.allowOrigins, CertsDir: o.certs, TokensFile: o.tokens,
 		ModuleCache: o.moduleCache,
 		Tracker:     memstore.Tracker(o.tracker), OptLevel: canister.OptLevel(o.optLevel), Workers: o.workers,
 		CheckpointEvery:   o.checkpointEvery,

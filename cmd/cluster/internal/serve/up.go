@@ -28,6 +28,7 @@ type upOptions struct {
 	detach   bool
 	asJSON   bool
 	logLevel string
+	origins  []string
 }
 
 // Timeouts for starting and stopping the cluster.
@@ -75,9 +76,19 @@ Exit codes: 0 stopped on request or running in the background, 3 it could not st
 	f.IntVar(&o.nodes, "nodes", chaos.DefaultNodes,
 		"number of replicas; an existing --data directory keeps its own number")
 	f.BoolVar(&o.detach, "detach", false, "return when the cluster is ready, and leave it running")
+	allowOriginFlag(f, &o.origins)
 	f.StringVar(&o.logLevel, "log-level", "info", "log level of the replicas: debug, info, warn or error")
 	f.BoolVar(&o.asJSON, "json", false, "print JSON")
 	return c
+}
+
+// nodeFlags returns the flags that the replicas get.
+func (o *upOptions) nodeFlags() []string {
+	flags := []string{"--log-level", o.logLevel}
+	for _, origin := range o.origins {
+		flags = append(flags, "--allow-origin", origin)
+	}
+	return flags
 }
 
 // run runs a cluster until it is stopped.
@@ -100,7 +111,7 @@ func (o *upOptions) run(c *cobra.Command) error {
 		return err
 	}
 	cluster, err := chaos.StartCluster(chaos.ClusterConfig{Program: program, Args: []string{"cluster", "node"},
-		Extra:        []string{"--log-level", o.logLevel},
+		Extra:        o.nodeFlags(),
 		ShareModules: true, Nodes: o.nodes, Dir: o.data, Log: slog.New(slog.NewTextHandler(c.ErrOrStderr(), nil))})
 	if err != nil {
 		return err
@@ -177,8 +188,9 @@ func (o *upOptions) print(c *cobra.Command, known ctl.LocalCluster) error {
 	if o.asJSON {
 		return cli.PrintJSON(c, struct {
 			ctl.LocalCluster
-			Temporary bool `json:"temporary"`
-		}{known, temporary})
+			Temporary bool       `json:"temporary"`
+			ICP       icpNetwork `json:"icp_network"`
+		}{known, temporary, icpNetworkOf(known)})
 	}
 	w := c.OutOrStdout()
 	for i, address := range known.Nodes {
@@ -189,6 +201,7 @@ func (o *upOptions) print(c *cobra.Command, known ctl.LocalCluster) error {
 		note = ", removed in the end: --data names one that stays"
 	}
 	fmt.Fprintf(w, "data %s%s\n\nThe cluster is ready. Look at it in a browser: %s\nTry cluster status, and cluster install NAME FILE.wasm; cluster down ends it.\n", known.Data, note, known.Dashboard)
+	icpNetworkOf(known).print(w)
 	return nil
 }
 
@@ -209,7 +222,7 @@ func (o *upOptions) startDetached(c *cobra.Command) error {
 	if err := os.Remove(log.Name()); err != nil { // the open descriptors keep it alive
 		return err
 	}
-	args := []string{"up", "--data", o.data, "--log-level", o.logLevel}
+	args := append([]string{"up", "--data", o.data}, o.nodeFlags()...)
 	if o.nodes != 0 {
 		args = append(args, "--nodes", strconv.Itoa(o.nodes))
 	}

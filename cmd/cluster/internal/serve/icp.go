@@ -1,0 +1,49 @@
+package serve
+
+import (
+	"fmt"
+	"io"
+	"strings"
+
+	"github.com/spf13/pflag"
+
+	"github.com/lockstep-raft/lockstep/cmd/cluster/internal/ctl"
+	"github.com/lockstep-raft/lockstep/node"
+)
+
+// icpNetwork is an entry of the list "networks" in icp.yaml.
+type icpNetwork struct {
+	Name    string `json:"name"`
+	Mode    string `json:"mode"`
+	URL     string `json:"url"`
+	RootKey string `json:"root-key"`
+}
+
+// icpNetworkOf returns the entry for a local cluster. The name "local" makes it icp's default. With the host localhost,
+// icp prints canisters' pages as http://ID.localhost:PORT.
+func icpNetworkOf(c ctl.LocalCluster) icpNetwork {
+	url := strings.Replace(strings.TrimSuffix(c.Dashboard, "/"), "//127.0.0.1:", "//localhost:", 1)
+	return icpNetwork{Name: "local", Mode: "connected", URL: url, RootKey: "fetch"}
+}
+
+func (n icpNetwork) print(w io.Writer) {
+	fmt.Fprintf(w, "\nFor icp deploy, put this into icp.yaml:\n\nnetworks:\n"+
+		"  - name: %s\n    mode: %s\n    url: %s\n    root-key: %s\n", n.Name, n.Mode, n.URL, n.RootKey)
+}
+
+// origins is the value of --allow-origin.
+type origins struct{ list *[]string }
+
+func allowOriginFlag(f *pflag.FlagSet, list *[]string) {
+	f.Var(origins{list}, "allow-origin",
+		"origin of a development server whose pages may call canisters, such as http://localhost:5173 (repeatable)")
+}
+
+func (o origins) String() string { return strings.Join(*o.list, ",") }
+
+func (origins) Type() string { return "origin" }
+
+func (o origins) Set(origin string) error {
+	*o.list = append(*o.list, origin)
+	return node.ValidateOrigin(origin)
+}

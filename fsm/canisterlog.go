@@ -1,0 +1,94 @@
+package fsm
+
+import (
+	"slices"
+	"sync"
+
+	"github.com/lockstep-raft/lockstep/canister"
+)
+
+// LogRecord is a line that a canister printed in a round, or the text of a trap.
+type LogRecord struct {
+	// Index counts the canister's records from 0, since the machine was created.
+	Index uint64
+	// Time is the round's time.
+	Time int64
+	Text string
+}
+
+// Each canister's log keeps its newest records within logBytes. A record counts as its text and logRecordBytes.
+const (
+	logBytes       = 32 << 10
+	logRecordBytes = 32
+)
+
+// canisterLogs holds the records that fetch_canister_logs returns. They are not replicated state: a machine has those of
+// the rounds that it has applied itself, and only if Config.CanisterLog is set.
+type canisterLogs struct {
+	mu   sync.Mutex
+	logs map[CanisterID]*canisterLog
+}
+
+type canisterLog struct {
+	records []LogRecord
+	next    uint64
+	bytes   int
+}
+
+func (c *canisterLogs) add(id CanisterID, time int64, text string) {
+	if most := logBytes - logRecordBytes; len(text) > most {
+		text = string([]byte(text[:most]))
+	}
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	if c.logs == nil {
+		c.logs = map[CanisterID]*canisterLog{}
+	}
+	l := c.logs[id]
+	if l == nil {
+		l = new(canisterLog)
+		c.logs[id] = l
+	}
+	l.records = append(l.records, LogRecord{Index: l.next, Time: time, Text: text})
+	l.next++
+	for l.bytes += len(text) + logRecordBytes; l.bytes > logBytes; l.records = l.records[1:] {
+		l.bytes -= len(l.records[0].Text) + logRecordBytes
+		l.records[0].Text = ""
+	}
+}
+
+func (c *canisterLogs) drop(id CanisterID) {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	delete(c.logs, id)
+}
+
+// Logs returns a canister's newest log records, which may be newer than the view.
+func (v *StateView) Logs(id CanisterID) []LogRecord {
+	c := &v.machine.logs
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	if l := c.logs[id]; l != nil {
+		return slices.Clone(l.records)
+	}
+	return nil
+}
+
+// logOf returns the destination of a canister's debug output in this round, or nil if it is discarded.
+func (w *roundWork) logOf(id CanisterID) func(string) {
+	m, time := w.machine, w.next.Time
+	if m.cfg.CanisterLog == nil {
+		return nil
+	}
+	return func(text string) {
+		m.logs.add(id, time, text)
+		m.cfg.CanisterLog(id, text)
+	}
+}
+
+// logTrap records an execution that trapped or ran out of fuel.
+func (w *roundWork) logTrap(id CanisterID, o *canister.Outcome) {
+	if w.machine.cfg.CanisterLog != nil && (o.Status == canister.Trapped || o.Status == canister.OutOfFuel) {
+		w.machine.logs.add(id, w.next.Time, "[TRAP]: "+o.Text)
+	}
+}

@@ -1,0 +1,163 @@
+package fsm
+
+import (
+	"errors"
+	"fmt"
+	"slices"
+	"time"
+
+	"github.com/lockstep-raft/lockstep/canister"
+)
+
+// RequestID is the hash that identifies a call over the Internet Computer's HTTP interface.
+type RequestID [32]byte
+
+// Request makes an update run at most once without a session. The state remembers its ID and its result until the
+// request has expired, and refuses it from then on.
+type Request struct {
+	_ struct{} `cbor:",toarray"`
+
+	ID RequestID
+	// Expiry is the round time after which the request does not run.
+	Expiry int64
+	// Target is the principal that the sender addressed. Unless the message is for the management canister, it must
+	// be that of the message's canister. Effective is the principal in the URL. Both limit who may read the result.
+	Target, Effective []byte
+}
+
+// Limits of the request table.
+const (
+	// MaxRequests bounds the remembered requests. A full table refuses new ones.
+	MaxRequests = 1 << 18
+	// MaxRequestLifetime bounds how far a request's expiry may lie ahead: five minutes, and one for clock drift.
+	MaxRequestLifetime = 6 * time.Minute
+	// RequestRetention is the least time for which a request is remembered after its answer.
+	RequestRetention = 5 * time.Minute
+	// MaxRequestResultBytes bounds the sum of the results that are longer than shortResultBytes. Beyond it, the results
+	// that expire first are dropped, and their requests are only remembered as done.
+	MaxRequestResultBytes = 64 << 20
+	shortResultBytes      = 128
+)
+
+// TextRequestsFull is the text of the refusal of a request for which the table has no room.
+const TextRequestsFull = "the cluster remembers as many request IDs as it can: try again when some have expired"
+
+// expiriesPerRound bounds the requests that a round forgets, beyond one for each of its messages.
+const expiriesPerRound = 1024
+
+func (m *Message) request() *Request {
+	if m.Extra == nil {
+		return nil
+	}
+	return m.Extra.Request
+}
+
+func (m *Message) fromPage() bool { return m.Extra != nil && m.Extra.FromPage }
+
+func (m *Message) validateRequest() error {
+	switch r := m.request(); {
+	case m.fromPage() && (m.Kind != KindUpdate || m.Canister == ManagementCanister):
+		return errors.New("a web page can only call the methods of ordinary canisters")
+	case r != nil && (m.Kind != KindUpdate || m.Session != 0):
+		return errors.New("only an update without a session can have a request ID")
+	case r != nil && max(len(r.Target), len(r.Effective)) > MaxCallerBytes:
+		return fmt.Errorf("a principal of the request is longer than %d bytes", MaxCallerBytes)
+	}
+	return nil
+}
+
+// admitRequest decides by its request ID whether message i runs. If not, its result is set or it is noted as a copy.
+func (w *roundWork) admitRequest(i int) bool {
+	msg := &w.round.Messages[i]
+	r, table := msg.request(), &w.next.requests
+	if earlier, found := w.requests[r.ID]; found {
+		w.copies[i] = earlier
+		return false
+	}
+	switch known := table.get(r.ID); {
+	case known != nil:
+		w.results[i] = known.Result
+		if known.Dropped {
+			w.results[i] = w.refusal("the request ran in round %d; its result is no longer kept", known.Result.Round)
+		}
+	case r.Expiry < w.next.Time || r.Expiry-w.next.Time > int64(MaxRequestLifetime):
+		w.refuse(i, fmt.Sprintf("the request expires at %d, which is not within %v after the round's time, %d",
+			r.Expiry, MaxRequestLifetime, w.next.Time))
+	case table.count+len(w.requests) >= MaxRequests:
+		w.refuse(i, TextRequestsFull)
+	default:
+		if w.requests == nil {
+			w.requests = make(map[RequestID]int, len(w.round.Messages))
+		}
+		w.requests[r.ID] = i
+		return w.reachesTarget(i)
+	}
+	return false
+}
+
+// reachesTarget refuses request i if its canister's name has passed to another canister since it was resolved.
+func (w *roundWork) reachesTarget(i int) bool {
+	msg := &w.round.Messages[i]
+	target := msg.request().Target
+	id, valid := canister.CanisterOf(target)
+	if msg.Canister == ManagementCanister || valid && w.machine.names[msg.Canister] == CanisterID(id) {
+		return true
+	}
+	w.refuse(i, "there is no canister "+canister.PrincipalText(target))
+	return false
+}
+
+// expireRequests forgets the answered requests whose time has passed.
+func (w *roundWork) expireRequests() {
+	index := w.machine.requests
+	for range expiriesPerRound + len(w.round.Messages) {
+		if len(index.answered) == 0 || index.answered[0].until >= w.next.Time {
+			return
+		}
+		first := index.answered.pop()
+		if len(index.long) > 0 && index.long[0] == first { // both have the same order
+			index.long.pop()
+		}
+		w.next.requests.remove(first.id)
+	}
+}
+
+// keepRequests stores the results of the requests that began or were answered in this round. The table does not depend
+// on the order in which they are stored.
+func (w *roundWork) keepRequests() {
+	index, table := w.machine.requests, &w.next.requests
+	keep := func(r RequestStatus, result Result) {
+		r.Result = result
+		if result.Status != StatusPending {
+			r.Until = max(r.Request.Expiry, w.next.Time+int64(RequestRetention))
+		}
+		table.put(&r)
+		index.add(&r)
+	}
+	for _, i := range w.requests {
+		msg := &w.round.Messages[i]
+		keep(RequestStatus{Request: *msg.request(), Sender: callerOf(msg.Caller), FromPage: msg.fromPage(),
+			Management: msg.Canister == ManagementCanister}, w.results[i])
+		table.total++
+	}
+	for _, c := range w.completed {
+		if id, found := index.pending[c.Ref]; found {
+			delete(index.pending, c.Ref)
+			keep(*table.get(id), c.Result)
+		}
+	}
+	for table.longBytes > MaxRequestResultBytes {
+		r := *table.get(index.long.pop().id)
+		r.Result.Reply, r.Result.Text, r.Dropped = nil, "", true
+		table.put(&r)
+	}
+}
+
+// pageCall is the Call of a client's origin if a web page sent the message.
+const pageCall callID = 1
+
+// withoutAnonymous returns the controllers as an execution for a web page sees them. The anonymous principal is the
+// usual controller on a developer's machine, and every page can call as anonymous.
+func withoutAnonymous(controllers [][]byte) [][]byte {
+	return slices.DeleteFunc(slices.Clone(controllers), func(p []byte) bool { return slices.Equal(p, callerOf(nil)) })
+}

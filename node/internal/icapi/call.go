@@ -1,0 +1,186 @@
+package icapi
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"net/http"
+	"time"
+
+	"github.com/lockstep-raft/lockstep/canister"
+	"github.com/lockstep-raft/lockstep/fsm"
+	"github.com/lockstep-raft/lockstep/internal/ic/envelope"
+	"github.com/lockstep-raft/lockstep/node/internal/wire"
+)
+
+// call proposes an update, and returns its certified result or its rejection outside the log.
+func (x *exchange) call(ctx context.Context, signer *certifier) ([]byte, error) {
+	status, time, err := x.run(ctx)
+	if r, rejected := errors.AsType[*reject](err); rejected {
+		response := callResponse{reject: r}
+		if !x.route.async {
+			response.Status = "non_replicated_rejection"
+		}
+		return envelope.Marshal(response), nil
+	}
+	if err != nil || x.route.async || status.Result.Status == fsm.StatusPending {
+		return nil, err
+	}
+	certificate := signer.certify(x.id, statusTree(status), time)
+	return envelope.Marshal(callResponse{Status: "replied", Certificate: certificate}), nil
+}
+
+type callResponse struct {
+	Status      string `cbor:"status,omitzero"`
+	Certificate []byte `cbor:"certificate,omitzero"`
+	*reject
+}
+
+// run returns the request's status, and the time of a round after which the state had it.
+func (x *exchange) run(ctx context.Context) (*fsm.RequestStatus, int64, error) {
+	msg, err := x.admit(ctx)
+	if err != nil { // a new leader may lack the canister, or the request's earlier run
+		if err := x.leader.WaitLinearizable(ctx); err != nil {
+			return nil, 0, err
+		}
+		if msg, err = x.admit(ctx); err != nil {
+			return nil, 0, err
+		}
+	}
+	if x.known != nil && (x.route.async || x.known.Result.Status != fsm.StatusPending) {
+		return x.known, x.knownAt, nil
+	}
+	submit := x.leader.Submit
+	if x.route.async {
+		submit = x.leader.Begin
+	}
+	a, err := submit(ctx, *msg)
+	if err != nil {
+		return nil, 0, err
+	}
+	if a.Status == fsm.StatusRefused {
+		return x.refused(ctx, a.Text)
+	}
+	return &fsm.RequestStatus{Request: *msg.Extra.Request, Management: msg.Canister == fsm.ManagementCanister,
+		Result: a.Result}, a.Time, nil
+}
+
+// refused returns the status of a request that its round refused. Only a refusal that the state remembers is certified.
+func (x *exchange) refused(ctx context.Context, text string) (*fsm.RequestStatus, int64, error) {
+	state, err := x.leader.View(ctx, fsm.NewestRound)
+	if err != nil {
+		return nil, 0, wire.Unknown(err)
+	}
+	status, time := state.Request(x.id), state.Info().Time
+	switch err := state.Release(); {
+	case status != nil || err != nil:
+		return status, time, err
+	case text == fsm.TextRequestsFull:
+		return nil, 0, &wire.StatusError{Code: http.StatusTooManyRequests, Err: errors.New(text)}
+	}
+	return nil, 0, wire.BadRequest("%s", text)
+}
+
+// admit returns the message to propose. An error may be a *reject.
+func (x *exchange) admit(ctx context.Context) (*fsm.Message, error) {
+	state, err := x.leader.View(ctx, fsm.NewestRound)
+	if err != nil {
+		return nil, wire.Refused(err)
+	}
+	c := &x.Content
+	msg := &fsm.Message{Kind: fsm.KindUpdate, Caller: c.Sender, Method: c.Method, Arg: c.Arg, Extra: &fsm.MessageExtra{
+		Request:  &fsm.Request{ID: x.id, Expiry: int64(c.Expiry), Target: c.Canister, Effective: x.effective},
+		FromPage: x.fromPage,
+	}}
+	if x.known, x.knownAt = state.Request(x.id), state.Info().Time; x.known != nil {
+		err = x.addressRepeat(msg)
+	} else {
+		err = x.address(ctx, state, msg)
+	}
+	if err = errors.Join(err, state.Release()); err != nil || x.known != nil {
+		return msg, err
+	}
+	if err := msg.Validate(); err != nil {
+		return nil, wire.BadRequest("%w", err)
+	}
+	if msg.Canister == fsm.ManagementCanister {
+		err = x.leader.Precompile(ctx, msg)
+		if invalid, ok := errors.AsType[*wire.StatusError](err); ok {
+			err = &reject{codeCanisterError, invalid.Error(), errorInvalidModule}
+		}
+		return msg, err
+	}
+	refusal, err := x.leader.Inspect(msg)
+	if err != nil {
+		return nil, wire.Refused(err)
+	}
+	if refusal != "" {
+		return nil, &reject{codeCanisterReject, refusal, errorRejected}
+	}
+	return msg, nil
+}
+
+// addressRepeat makes msg a repetition of a request that has run. Its round only looks the result up.
+func (x *exchange) addressRepeat(msg *fsm.Message) error {
+	if x.fromPage && (x.known.Management || x.anonymousPage() && !x.known.FromPage) {
+		return forbidden("a web page may not repeat the request of a program")
+	}
+	if msg.Canister, msg.Arg = canister.PrincipalText(x.Content.Canister), nil; x.known.Management {
+		msg.Canister = fsm.ManagementCanister
+	}
+	return nil
+}
+
+// address sets the message's canister, and checks that it can take the call.
+func (x *exchange) address(ctx context.Context, state *fsm.StateView, msg *fsm.Message) error {
+	info := state.Info()
+	if info.Rules < fsm.Rules4 {
+		return &reject{Code: codeFatal, Message: fmt.Sprintf("this cluster has rule set %d, and calls over the "+
+			"Internet Computer's interface need rule set %d: restart every replica with this release, one at a time; "+
+			"the cluster then moves by itself", info.Rules, fsm.Rules4)}
+	}
+	if err := x.checkExpiry(time.Unix(0, max(x.leader.RoundTime().UnixNano(), info.Time))); err != nil {
+		return err
+	}
+	if err := x.checkSize(info.Limits); err != nil {
+		return err
+	}
+	target := state.CanisterAt(x.Content.Canister)
+	switch {
+	case x.Manages():
+		msg.Canister = fsm.ManagementCanister
+		return x.admitManagement(ctx, state)
+	case target == nil && string(x.Content.Canister) == cyclesLedger:
+		return x.addressLedger(msg)
+	}
+	if r := unavailable(target, x.Content.Canister); r != nil {
+		return r
+	}
+	msg.Canister = target.Name
+	return nil
+}
+
+func (x *exchange) checkSize(limits fsm.Limits) error {
+	if n := len(x.Content.Arg); uint64(n) > limits.ArgBytes {
+		return &wire.StatusError{Code: http.StatusRequestEntityTooLarge,
+			Err: fmt.Errorf("argument has %d bytes, the cluster's limit ArgBytes allows %d", n, limits.ArgBytes)}
+	}
+	return nil
+}
+
+// unavailable returns the reject for a canister that takes no messages, or nil. c is nil if it does not exist.
+func unavailable(c *fsm.CanisterInfo, principal []byte) *reject {
+	switch {
+	case c == nil:
+		return notFound(principal)
+	case c.Program == nil:
+		return systemReject(codeCanisterError, fmt.Sprintf("canister %q has no module", c.Name))
+	case c.Life != fsm.Running:
+		return systemReject(codeCanisterError, fmt.Sprintf("canister %q is %s", c.Name, c.Life))
+	}
+	return nil
+}
+
+func notFound(principal []byte) *reject {
+	return systemReject(codeDestination, "there is no canister "+canister.PrincipalText(principal))
+}

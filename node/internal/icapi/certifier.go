@@ -1,0 +1,61 @@
+package icapi
+
+import (
+	"runtime"
+	"sync"
+
+	"github.com/lockstep-raft/lockstep/internal/ic/certificate"
+	"github.com/lockstep-raft/lockstep/internal/ic/envelope"
+)
+
+// certifier lets concurrent calls share a signature, which costs more than the rest of a call. The first caller signs a
+// tree of all statuses that have arrived by then. Each caller's certificate shows only its own.
+type certifier struct {
+	// signing is held during a signature. The next batch grows meanwhile.
+	signing sync.Mutex
+
+	mu   sync.Mutex
+	open *batch // guarded by mu; nil if no caller waits
+}
+
+// batch is a set of final statuses with one signature.
+type batch struct {
+	statuses certificate.Children
+	time     int64 // the latest of their times
+
+	signed    chan struct{} // closed when the fields below are set
+	tree      *certificate.Tree
+	signature certificate.Signature
+}
+
+// certify returns the certificate of a request's final status, which the state had at the given round time.
+func (c *certifier) certify(id envelope.Hash, status *certificate.Tree, time int64) []byte {
+	label := string(id[:])
+	c.mu.Lock()
+	first := c.open == nil
+	if first {
+		c.open = &batch{statuses: certificate.Children{}, signed: make(chan struct{})}
+	}
+	b := c.open
+	b.statuses[label], b.time = status, max(b.time, time)
+	c.mu.Unlock()
+	if first {
+		c.sign(b)
+	}
+	<-b.signed
+	return b.signature.Certify(b.tree.Reveal([]string{"time"}, []string{"request_status", label}))
+}
+
+func (c *certifier) sign(b *batch) {
+	runtime.Gosched() // the other handlers of this round have just been woken too
+	c.signing.Lock()
+	defer c.signing.Unlock()
+	c.mu.Lock()
+	c.open = nil
+	c.mu.Unlock()
+	b.tree = certificate.Map(certificate.Children{
+		"request_status": certificate.Map(b.statuses), "time": certificate.Nat(uint64(b.time)),
+	})
+	b.signature = certificate.Sign(b.tree)
+	close(b.signed)
+}

@@ -1,0 +1,186 @@
+package icapi
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"math"
+	"strings"
+
+	"github.com/lockstep-raft/lockstep/canister"
+	"github.com/lockstep-raft/lockstep/canister/candid"
+	"github.com/lockstep-raft/lockstep/fsm"
+	"github.com/lockstep-raft/lockstep/internal/ic/envelope"
+)
+
+// access says who may send a call of a management method. The state machine checks again when the call runs.
+type access int
+
+const (
+	canistersOnly access = iota
+	untargeted           // anybody; the call names no canister
+	anybody              // the state machine decides
+	controllers
+)
+
+var managementAccess = map[string]access{
+	"create_canister": untargeted, "provisional_create_canister_with_cycles": untargeted, "list_canisters": untargeted,
+
+	"provisional_top_up_canister": anybody, "canister_status": anybody, "canister_metrics": anybody,
+	"list_canister_snapshots": anybody, "read_canister_snapshot_metadata": anybody,
+	"read_canister_snapshot_data": anybody,
+
+	"update_settings": controllers, "install_code": controllers, "install_chunked_code": controllers,
+	"uninstall_code": controllers, "upload_chunk": controllers, "clear_chunk_store": controllers,
+	"stored_chunks": controllers, "start_canister": controllers, "stop_canister": controllers,
+	"delete_canister": controllers, "take_canister_snapshot": controllers, "load_canister_snapshot": controllers,
+	"delete_canister_snapshot": controllers, "upload_canister_snapshot_metadata": controllers,
+	"upload_canister_snapshot_data": controllers,
+}
+
+// field returns the value at a path of field names in the first argument. A missing or null opt on the way makes the
+// value absent.
+func field(arg []byte, names ...string) (candid.Raw, error) {
+	args, err := candid.Args(arg)
+	if err != nil || len(args) == 0 {
+		return candid.Raw{}, errors.Join(errors.New("the argument must be a Candid record"), err)
+	}
+	value := args[0]
+	for _, name := range names {
+		record, present, err := value.Opt()
+		if err == nil && present {
+			value, err = record.Field(name)
+		}
+		if err != nil || !present {
+			return candid.Raw{}, err
+		}
+	}
+	return value, nil
+}
+
+// targetOf returns the canister that a management call names, or nil.
+func targetOf(c *envelope.Content) []byte {
+	name := "canister_id"
+	if c.Method == "install_chunked_code" {
+		name = "target_canister"
+	}
+	value, _ := field(c.Arg, name) // an absent value is no principal either
+	if principal, err := value.Principal(); err == nil {
+		return append([]byte{}, principal...)
+	}
+	return nil
+}
+
+// target returns the canister that a management call names, or a *reject.
+func (x *exchange) target(state *fsm.StateView) (*fsm.CanisterInfo, error) {
+	principal := targetOf(&x.Content)
+	if principal == nil {
+		return nil, &reject{Code: codeCanisterReject,
+			Message: x.Content.Method + ": the argument must be a Candid record that names a canister"}
+	}
+	if c := state.CanisterAt(principal); c != nil {
+		return c, nil
+	}
+	return nil, notFound(principal)
+}
+
+func (x *exchange) notController(c *fsm.CanisterInfo) error {
+	return systemReject(codeCanisterError, fmt.Sprintf("%s: the caller %s is not a controller of canister %q",
+		x.Content.Method, canister.PrincipalText(x.Content.Sender), c.Name))
+}
+
+// admitManagement rejects the management calls that the Internet Computer rejects before they are replicated.
+func (x *exchange) admitManagement(ctx context.Context, state *fsm.StateView) error {
+	method := x.Content.Method
+	switch managementAccess[method] {
+	case canistersOnly:
+		return &reject{codeCanisterReject,
+			fmt.Sprintf("the management canister has no update %.100q that users may call", method), errorRejected}
+	case untargeted:
+		return nil
+	}
+	c, err := x.target(state)
+	switch {
+	case err != nil:
+	case managementAccess[method] == controllers && !x.controls(c):
+		err = x.notController(c)
+	case method == "canister_status": // icp shows the public status only after a rejection outside the log
+		_, err = x.ask(ctx, fsm.ManagementCanister)
+	}
+	return err
+}
+
+// queryManagement answers a query of the management canister.
+func (x *exchange) queryManagement(ctx context.Context, state *fsm.StateView) ([]byte, error) {
+	switch x.Content.Method {
+	case "fetch_canister_logs":
+		return x.fetchLogs(state)
+	case "list_canisters":
+		var ranges strings.Builder
+		for _, c := range state.Canisters() {
+			fmt.Fprintf(&ranges, "record { start = %[1]s; end = %[1]s };", principalText(canister.Principal(uint64(c.ID))))
+		}
+		return encodeReply("list_canisters", "record { canisters = vec { "+ranges.String()+" } }"), nil
+	}
+	return x.ask(ctx, fsm.ManagementCanister)
+}
+
+func (x *exchange) fetchLogs(state *fsm.StateView) ([]byte, error) {
+	c, err := x.target(state)
+	if err != nil {
+		return nil, err
+	}
+	if !x.controls(c) {
+		return nil, x.notController(c)
+	}
+	keep, err := logFilter(x.Content.Arg)
+	if err != nil {
+		return nil, &reject{Code: codeCanisterReject, Message: "fetch_canister_logs: filter: " + err.Error()}
+	}
+	var records strings.Builder
+	for _, r := range state.Logs(c.ID) {
+		if keep(r) {
+			fmt.Fprintf(&records, "record { idx = %d; timestamp_nanos = %d; content = blob %s };",
+				r.Index, max(r.Time, 0), candid.Quote([]byte(r.Text)))
+		}
+	}
+	return encodeReply("fetch_canister_logs", "record { canister_log_records = vec { "+records.String()+" } }"), nil
+}
+
+// logFilter reads the optional filter of fetch_canister_logs: a half-open range of indexes or of times.
+func logFilter(arg []byte) (keep func(fsm.LogRecord) bool, err error) {
+	value, err := field(arg, "filter")
+	if err != nil {
+		return nil, err
+	}
+	filter, given, err := value.Opt()
+	if err != nil || !given {
+		return func(fsm.LogRecord) bool { return true }, err
+	}
+	by, bounds, err := filter.Case()
+	start, startErr := natField(bounds, "start")
+	end, endErr := natField(bounds, "end")
+	if err := errors.Join(err, startErr, endErr); err != nil {
+		return nil, err
+	}
+	switch by {
+	case candid.Hash("by_idx"):
+		return func(r fsm.LogRecord) bool { return start <= r.Index && r.Index < end }, nil
+	case candid.Hash("by_timestamp_nanos"):
+		return func(r fsm.LogRecord) bool { return start <= uint64(r.Time) && uint64(r.Time) < end }, nil
+	}
+	return nil, errors.New("want by_idx or by_timestamp_nanos")
+}
+
+// natField returns a record's number, at most the largest uint64.
+func natField(record candid.Raw, name string) (uint64, error) {
+	value, err := record.Field(name)
+	if err != nil {
+		return 0, err
+	}
+	n, err := value.Nat()
+	if err != nil || !n.IsUint64() {
+		return math.MaxUint64, err
+	}
+	return n.Uint64(), nil
+}

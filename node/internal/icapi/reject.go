@@ -1,0 +1,110 @@
+package icapi
+
+import (
+	"strings"
+
+	"github.com/lockstep-raft/lockstep/fsm"
+	"github.com/lockstep-raft/lockstep/internal/ic/certificate"
+)
+
+// reject is a call's or query's failure as the interface reports it.
+type reject struct {
+	Code    uint32 `cbor:"reject_code"`
+	Message string `cbor:"reject_message"`
+	// Label is the error code, or empty.
+	Label string `cbor:"error_code,omitzero"`
+}
+
+func (r *reject) Error() string { return r.Message }
+
+// Reject codes.
+const (
+	codeFatal          = 1
+	codeDestination    = 3
+	codeCanisterReject = 4
+	codeCanisterError  = 5
+)
+
+// Error codes. The specification leaves them to the implementation, but icp acts on the Internet Computer's.
+const (
+	errorRejected      = "IC0406"
+	errorTrapped       = "IC0503"
+	errorInvalidModule = "IC0505"
+	errorNoReply       = "IC0506"
+	errorOutOfFuel     = "IC0522"
+)
+
+// systemErrors classifies the state machine's own texts, which a rule set freezes. The first match wins.
+var systemErrors = []struct {
+	words, label string
+	code         uint32
+}{
+	{"the canister has no ", "IC0536", codeCanisterError},
+	{"there is no canister ", "IC0301", codeDestination},
+	{" is not a controller", "IC0512", codeCanisterError},
+	{": stop it first", "IC0510", codeCanisterError},
+	{" is stopped", "IC0508", codeCanisterError},
+	{" is stopping", "IC0509", codeCanisterError},
+	{" was started again", "IC0511", codeCanisterError},
+	{" has no module", "IC0537", codeCanisterError},
+	{"there is a canister ", "IC0514", codeCanisterError},
+	{" responses, as many as the cluster allows", "IC0201", 2},
+}
+
+// systemReject returns the reject for a text of the state machine. code applies if the text is not classified.
+func systemReject(code uint32, text string) *reject {
+	for _, e := range systemErrors {
+		if strings.Contains(text, e.words) {
+			return &reject{e.code, text, e.label}
+		}
+	}
+	return &reject{Code: code, Message: text}
+}
+
+// rejectOf returns the reject of a final result, or nil for a reply. management reports that the management canister
+// answered. A text that a canister chose is never classified.
+func rejectOf(r *fsm.Result, management bool) *reject {
+	switch r.Status {
+	case fsm.StatusReplied:
+		return nil
+	case fsm.StatusRejected:
+		if management {
+			return systemReject(r.RejectCode, r.Text)
+		}
+		return &reject{r.RejectCode, r.Text, errorRejected}
+	case fsm.StatusTrapped:
+		return &reject{codeCanisterError, "the canister trapped: " + r.Text, errorTrapped}
+	case fsm.StatusOutOfFuel:
+		return &reject{codeCanisterError, r.Text, errorOutOfFuel}
+	case fsm.StatusNoReply:
+		return &reject{codeCanisterError, "the canister did not reply", errorNoReply}
+	}
+	return systemReject(codeCanisterError, r.Text)
+}
+
+// statusTree returns the subtree of a request in the state tree.
+func statusTree(s *fsm.RequestStatus) *certificate.Tree {
+	status := func(name string, more certificate.Children) *certificate.Tree {
+		more["status"] = certificate.Text(name)
+		return certificate.Map(more)
+	}
+	switch {
+	case s.Result.Status == fsm.StatusPending:
+		return status("processing", certificate.Children{})
+	case s.Dropped:
+		return status("done", certificate.Children{})
+	case s.Management && string(s.Request.Target) == cyclesLedger:
+		return status("replied", certificate.Children{"reply": certificate.Leaf(ledgerReply(&s.Result))})
+	}
+	r := rejectOf(&s.Result, s.Management)
+	if r == nil {
+		return status("replied", certificate.Children{"reply": certificate.Leaf(s.Result.Reply)})
+	}
+	fields := certificate.Children{
+		"reject_code": certificate.Nat(uint64(r.Code)), "reject_message": certificate.Text(r.Message),
+	}
+	if r.Label != "" {
+		fields["error_code"] = certificate.Text(r.Label)
+	}
+	return status("rejected", fields)
+}

@@ -1,0 +1,106 @@
+package icapi
+
+import (
+	"bytes"
+	"fmt"
+	"net/http"
+	"strings"
+
+	"github.com/lockstep-raft/lockstep/canister"
+	"github.com/lockstep-raft/lockstep/internal/ic/envelope"
+	"github.com/lockstep-raft/lockstep/node/internal/wire"
+)
+
+// StatusPath is the path of the status endpoint.
+const StatusPath = "/api/v2/status"
+
+// Route is a path of the interface.
+type Route struct {
+	// Type is empty for StatusPath.
+	Type envelope.Type
+	// async reports that a call is answered without its result.
+	async bool
+	// subnet reports that effective names a subnet, not a canister.
+	subnet    bool
+	effective string
+}
+
+// versions lists the versions of each endpoint.
+var versions = map[[2]string]string{
+	{"canister", "call"}: "234", {"canister", "query"}: "23", {"canister", "read_state"}: "23",
+	{"subnet", "call"}: "4", {"subnet", "query"}: "3", {"subnet", "read_state"}: "23",
+}
+
+// RouteOf returns the route of a path, or false if the path is not part of the interface.
+func RouteOf(path string) (Route, bool) {
+	rest, found := strings.CutPrefix(path, "/api/v")
+	if !found || path == StatusPath {
+		return Route{}, found
+	}
+	parts := strings.SplitN(rest, "/", 4)
+	if len(parts) != 4 || len(parts[0]) != 1 || !strings.Contains(versions[[2]string{parts[1], parts[3]}], parts[0]) {
+		return Route{}, false
+	}
+	return Route{Type: envelope.Type(parts[3]), async: parts[0] == "2", subnet: parts[1] == "subnet",
+		effective: parts[2]}, true
+}
+
+// Request is a well-formed request that has not been authenticated.
+type Request struct {
+	*envelope.Envelope
+	route     Route
+	effective []byte
+	fromPage  bool
+}
+
+// Parse decodes the body of a request to the route. fromPage reports that a web page sent it. Errors have an HTTP
+// status.
+func (route Route) Parse(body []byte, fromPage bool) (*Request, error) {
+	effective, err := canister.ParsePrincipal(route.effective)
+	if err != nil {
+		return nil, wire.BadRequest("path: %.200s", err)
+	}
+	e, err := envelope.Decode(body)
+	if err != nil {
+		return nil, wire.BadRequest("%.300s", err)
+	}
+	r := &Request{Envelope: e, route: route, effective: effective, fromPage: fromPage}
+	switch {
+	case e.Content.Type != route.Type:
+		return nil, wire.BadRequest("request_type is %s, but the path ends in %s", e.Content.Type, route.Type)
+	case fromPage && r.Manages():
+		return nil, forbidden("a web page may not call the management canister: use icp or another program")
+	case route.subnet && !bytes.Equal(effective, subnetID()):
+		return nil, wire.BadRequest("there is no subnet %s: this cluster is %s", route.effective,
+			canister.PrincipalText(subnetID()))
+	}
+	return r, r.checkEffective()
+}
+
+// Manages reports whether the request is for the management canister.
+func (r *Request) Manages() bool { return r.Content.Canister != nil && len(r.Content.Canister) == 0 }
+
+// checkEffective checks the principal in the path of a call or query.
+func (r *Request) checkEffective() error {
+	c := &r.Content
+	want := []byte(c.Canister)
+	switch {
+	case c.Type == envelope.ReadState || r.Manages() && managementAccess[c.Method] == untargeted:
+		return nil
+	case r.route.subnet:
+		return wire.BadRequest("a subnet's path only creates and lists canisters: use /canister/ID/%s", c.Type)
+	case r.Manages():
+		if want = targetOf(c); want == nil {
+			return nil // the call is rejected for its argument
+		}
+	}
+	if !bytes.Equal(r.effective, want) {
+		return wire.BadRequest("the path names canister %s, but the request is for %s", r.route.effective,
+			canister.PrincipalText(want))
+	}
+	return nil
+}
+
+func forbidden(format string, args ...any) error {
+	return &wire.StatusError{Code: http.StatusForbidden, Err: fmt.Errorf(format, args...)}
+}

@@ -1,0 +1,163 @@
+package icapi
+
+import (
+	"bytes"
+	"context"
+	"errors"
+	"fmt"
+	"slices"
+	"time"
+
+	"github.com/lockstep-raft/lockstep/fsm"
+	"github.com/lockstep-raft/lockstep/internal/ic/certificate"
+	"github.com/lockstep-raft/lockstep/internal/ic/envelope"
+	"github.com/lockstep-raft/lockstep/internal/release"
+	"github.com/lockstep-raft/lockstep/node/internal/wire"
+)
+
+// Leader is the replica that answers. Its errors carry an outcome; see wire.OutcomeOf.
+type Leader interface {
+	// RoundTime returns the time that a round would get now.
+	RoundTime() time.Time
+	// Advance asks for a round, even without messages. It does not wait.
+	Advance()
+	// AwaitBootstrap waits until the cluster has its rule set.
+	AwaitBootstrap(context.Context) error
+	// WaitLinearizable waits until all entries that were committed before the call are applied.
+	WaitLinearizable(context.Context) error
+
+	// View and Inspect are those of fsm.Machine.
+	View(context.Context, fsm.RoundNumber) (*fsm.StateView, error)
+	Inspect(*fsm.Message) (refusal string, err error)
+	// RunQuery runs a query on the newest state.
+	RunQuery(context.Context, fsm.Query) (wire.Answer, error)
+	// Precompile has the replicas compile the code that a message needs. An invalid module is a *wire.StatusError.
+	Precompile(context.Context, *fsm.Message) error
+	// Submit proposes a message and waits for its result. Begin waits only for its round, so the result may be pending.
+	Submit(context.Context, fsm.Message) (wire.Answer, error)
+	Begin(context.Context, fsm.Message) (wire.Answer, error)
+}
+
+// Service answers requests. Its zero value is ready, and it is safe for concurrent use.
+type Service struct{ certifier certifier }
+
+// Status returns the body of the status endpoint.
+func Status(healthy bool) []byte {
+	health := "starting"
+	if healthy {
+		health = "healthy"
+	}
+	return envelope.Marshal(struct {
+		RootKey []byte `cbor:"root_key"`
+		Version string `cbor:"impl_version"`
+		Health  string `cbor:"replica_health_status"`
+	}{certificate.RootKey(), "lockstep " + release.Number, health})
+}
+
+// Answer authenticates and carries out a request. It returns the CBOR body of the response, or nil for a call that was
+// accepted but has no result yet. A *wire.StatusError is final. After any other error, the request may be repeated.
+func (s *Service) Answer(ctx context.Context, leader Leader, r *Request) ([]byte, error) {
+	x := &exchange{Request: r, leader: leader, id: r.Content.ID()}
+	if err := r.Authenticate(x.id, leader.RoundTime()); err != nil {
+		return nil, wire.BadRequest("%w", err)
+	}
+	if err := leader.AwaitBootstrap(ctx); err != nil {
+		return nil, err
+	}
+	if r.Content.Type == envelope.Call {
+		return x.call(ctx, &s.certifier)
+	}
+	if !r.Content.IsAnonymous() {
+		if err := x.checkExpiry(leader.RoundTime()); err != nil {
+			return nil, err
+		}
+	}
+	state, err := x.current(ctx)
+	if err != nil {
+		return nil, err
+	}
+	var body []byte
+	if r.Content.Type == envelope.Query {
+		body, err = x.query(ctx, state)
+	} else {
+		body, err = x.readState(state)
+	}
+	return body, errors.Join(err, state.Release())
+}
+
+// exchange is one attempt to answer a request.
+type exchange struct {
+	*Request
+	leader Leader
+	id     envelope.Hash
+	// known is the status of a call that has run already, as of the round time knownAt.
+	known   *fsm.RequestStatus
+	knownAt int64
+}
+
+// checkExpiry refuses a request that has expired or would live too long. Agents recognize the beginning of the text,
+// and then set their clock by the cluster's.
+func (x *exchange) checkExpiry(now time.Time) error {
+	low := uint64(max(now.UnixNano(), 0))
+	if expiry := x.Content.Expiry; expiry < low || expiry-low > uint64(fsm.MaxRequestLifetime) {
+		return wire.BadRequest("Invalid request expiry: ingress_expiry is %s, must be within %v after %s: "+
+			"check the client's clock", timeText(time.Unix(int64(expiry/1e9), 0)), fsm.MaxRequestLifetime, timeText(now))
+	}
+	return nil
+}
+
+func timeText(t time.Time) string { return t.UTC().Format(time.RFC3339) }
+
+// The time of a state stands still in an idle cluster, and agents refuse certificates that are a few minutes old.
+const (
+	// A read of a state older than freshAge asks for a round, and waits for it up to advanceTimeout.
+	freshAge       = time.Second
+	advanceTimeout = 250 * time.Millisecond
+	// A state older than staleAge is not served.
+	staleAge = 2 * time.Minute
+)
+
+// current returns a recent state that has all acknowledged messages. The caller must release it.
+func (x *exchange) current(ctx context.Context) (*fsm.StateView, error) {
+	if err := x.leader.WaitLinearizable(ctx); err != nil {
+		return nil, err
+	}
+	state, round, err := x.newest(ctx, freshAge)
+	if state != nil || err != nil {
+		return state, err
+	}
+	x.leader.Advance()
+	wait, cancel := context.WithTimeout(ctx, advanceTimeout)
+	defer cancel()
+	if next, err := x.leader.View(wait, round+1); err == nil { // a slow round must not hold up reads
+		if err := next.Release(); err != nil {
+			return nil, wire.Refused(err)
+		}
+	}
+	if state, _, err = x.newest(ctx, staleAge); state == nil && err == nil {
+		err = wire.Refused(fmt.Errorf("no round has ended for over %v", staleAge))
+	}
+	return state, err
+}
+
+// newest returns the newest state and its round. The state is nil if it is older than age.
+func (x *exchange) newest(ctx context.Context, age time.Duration) (*fsm.StateView, fsm.RoundNumber, error) {
+	state, err := x.leader.View(ctx, fsm.NewestRound)
+	if err != nil {
+		return nil, 0, wire.Refused(err)
+	}
+	info := state.Info()
+	if x.leader.RoundTime().Sub(time.Unix(0, info.Time)) > age {
+		return nil, info.Round, state.Release()
+	}
+	return state, info.Round, nil
+}
+
+// controls reports whether the sender has the rights of a canister's controller.
+func (x *exchange) controls(c *fsm.CanisterInfo) bool {
+	return !x.anonymousPage() && slices.ContainsFunc(c.Controllers, func(p []byte) bool {
+		return bytes.Equal(p, x.Content.Sender)
+	})
+}
+
+func (x *exchange) anonymousPage() bool { return x.fromPage && x.Content.IsAnonymous() }
