@@ -72,9 +72,15 @@ race:
 installs:
 	LOCKSTEP_INSTALL=1 $(GOTEST) -count=1 ./internal/repotest
 
-# A million messages, 200 MB of state, upgrades and kills for each of five guests, with default settings. Needs 12 GB of memory.
+# A million messages, 200 MB of state, upgrades and kills for each of five guests, with default settings. Then all drills on a
+# backup of each. Needs 12 GB of memory.
 soak:
-	LOCKSTEP_SOAK=1 $(GO) test -v -count=1 -timeout 3h -run TestSoak ./cmd/cluster
+	rm -rf dist/soak && mkdir -p dist/soak
+	LOCKSTEP_SOAK="$(CURDIR)/dist/soak" $(GO) test -v -count=1 -timeout 3h -run TestSoak ./cmd/cluster
+	$(GO) build -o dist/soak/cluster ./cmd/cluster
+	for backup in dist/soak/*.backup; do \
+		dist/soak/cluster drill restore --data $$backup && dist/soak/cluster drill --all --data $$backup || exit 1; \
+	done
 
 # Searches the 24 applications of testdata/apps: each buggy one with five seeds, and each fixed one for two minutes. An hour.
 .PHONY: fuzz-campaign

@@ -30,14 +30,15 @@ const (
 // TestSoak runs a map on three replicas with default settings. Four messages in five add a key, and the others
 // overwrite one. Every message must reply, and the map must end up equal to a model.
 //
-// With LOCKSTEP_SOAK=1, as in make soak, each guest takes a million messages and holds 205 MB of values. Otherwise one
-// Motoko guest takes a few thousand, and then makes 80 MB of garbage.
+// With LOCKSTEP_SOAK=DIR, as in make soak, each guest takes a million messages and holds 205 MB of values, and DIR gets
+// a backup of its final state. Otherwise one Motoko guest takes a few thousand, and then makes 80 MB of garbage.
 func TestSoak(t *testing.T) {
 	if testing.Short() {
 		t.Skip("starts a cluster of processes")
 	}
 	guests, messages := []string{"motoko-enhanced"}, 2_500
-	if os.Getenv("LOCKSTEP_SOAK") != "" {
+	backups := os.Getenv("LOCKSTEP_SOAK")
+	if backups != "" {
 		guests, messages = []string{"motoko-enhanced", "motoko-classic", "rust", "go", "assemblyscript"}, 1_000_000
 	}
 	for _, guest := range guests {
@@ -56,6 +57,9 @@ func TestSoak(t *testing.T) {
 			}
 			s.compare()
 			s.audit()
+			if backups != "" {
+				s.backup(filepath.Join(backups, guest+".backup"))
+			}
 		})
 	}
 }
@@ -274,4 +278,11 @@ func (s *soak) audit() {
 		}
 		s.t.Logf("%d MiB of memory, root %.12s, audit %+v", status.Canisters[0].MemoryBytes>>20, status.Root, report)
 	}
+}
+
+func (s *soak) backup(file string) {
+	out, err := exec.CommandContext(s.context(), "cluster", "backup", "--node", s.cluster.Members()[0].HTTP, file).
+		CombinedOutput()
+	s.t.Logf("%s", out)
+	s.check(err)
 }
