@@ -49,10 +49,18 @@ func (sc *scheduler) lookForBurst(p *process) {
 
 // wroteMuch reports whether there was a burst since its last call. Without the kernel's counters, it assumes one.
 func (p *process) wroteMuch() bool {
-	counters, _ := os.ReadFile(fmt.Sprintf("/proc/%d/io", p.id))
-	before, now, skip := p.traffic, &p.traffic, uint64(0)
-	_, err := fmt.Sscanf(string(counters), "rchar: %d\nwchar: %d\nsyscr: %d\nsyscw: %d", &skip, &now.bytes, &skip, &now.writes)
+	before, now := p.traffic, &p.traffic
+	var err error
+	now.bytes, now.writes, err = p.written()
 	return err != nil || now.bytes-before.bytes > burstBytes || now.writes-before.writes > burstWrites
+}
+
+// written returns the kernel's counters of the process's writes.
+func (p *process) written() (bytes, writes uint64, err error) {
+	counters, _ := os.ReadFile(fmt.Sprintf("/proc/%d/io", p.id))
+	var skip uint64
+	_, err = fmt.Sscanf(string(counters), "rchar: %d\nwchar: %d\nsyscr: %d\nsyscw: %d", &skip, &bytes, &skip, &writes)
+	return bytes, writes, err
 }
 
 // isConnected reports whether a connection is still open, and forgets closed ones on the way.

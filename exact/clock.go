@@ -16,19 +16,21 @@ const (
 	zeroSpan    = clockPage + 64
 	scratchArea = clockPage + 1024
 	codePage    = clockPage + pageSize
+	syscallCode = codePage + pageSize - 8 // the instruction syscall
 	pageSize    = 4096
 )
 
-// began is the virtual time at the start of every run. It is in the past, because file times come from the real clock
-// and must not look older than the program.
+// began is the virtual time at the start of every run. It is in the past, so that file times of the real clock can be
+// told from those that the program sets.
 var began = uint64(time.Date(2026, 1, 1, 0, 0, 0, 0, time.UTC).UnixNano())
 
 // clock is the program's virtual time, in nanoseconds since 1970. Each read advances it by readTakes, or more; see
 // pace.
 type clock struct {
-	fd   int
-	page []byte
-	pace pace
+	fd      int
+	segment int // the ID of the page as System V memory, or -1 if it is the contents of fd
+	page    []byte
+	pace    pace
 }
 
 // pace makes clock reads take longer while the program makes no system call. Such a program is computing, perhaps until
@@ -52,17 +54,23 @@ const (
 	collectGrows = 250_000 // added for each MiB of memory
 )
 
-func newClock() (*clock, error) {
+// newClock makes a clock. A process in another user namespace may not open the tracer's descriptors, so it needs one in
+// a System V segment.
+func newClock(segment bool) (*clock, error) {
 	fd, err := sharedMemory(pageSize)
 	if err != nil {
 		return nil, fmt.Errorf("make the page for the clock: %w", err)
 	}
-	page, err := syscall.Mmap(fd, 0, pageSize, syscall.PROT_READ|syscall.PROT_WRITE, syscall.MAP_SHARED)
+	c := &clock{fd: fd, segment: -1}
+	if segment {
+		c.segment, c.page, err = sharedSegment(pageSize)
+	} else {
+		c.page, err = syscall.Mmap(fd, 0, pageSize, syscall.PROT_READ|syscall.PROT_WRITE, syscall.MAP_SHARED)
+	}
 	if err != nil {
 		_ = syscall.Close(fd)
 		return nil, fmt.Errorf("map the page for the clock: %w", err)
 	}
-	c := &clock{fd: fd, page: page}
 	c.set(began)
 	return c, nil
 }
@@ -80,7 +88,11 @@ func (c *clock) called() {
 }
 
 func (c *clock) close() {
-	_ = syscall.Munmap(c.page)
+	if c.segment >= 0 {
+		detachSegment(c.page)
+	} else {
+		_ = syscall.Munmap(c.page)
+	}
 	_ = syscall.Close(c.fd)
 }
 

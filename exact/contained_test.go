@@ -89,25 +89,26 @@ func starts() {
 	fmt.Println("fixed addresses:", fixed)
 }
 
+// asOrdinaryUser returns a command that runs a copy of this binary, as nobody if this is root, and its user's ID.
+func asOrdinaryUser(t *testing.T, args ...string) (command *exec.Cmd, user int) {
+	folder := must(os.MkdirTemp("", "contained")) // t.TempDir is for the owner alone
+	t.Cleanup(func() { os.RemoveAll(folder) })
+	program := filepath.Join(folder, "program")
+	must(0, os.WriteFile(program, must(os.ReadFile(os.Args[0])), 0o755))
+	must(0, os.Chmod(folder, 0o755))
+	command, user = exec.Command(program, args...), os.Getuid()
+	command.Dir, command.SysProcAttr = folder, &syscall.SysProcAttr{}
+	if user == 0 {
+		const nobody = 65534
+		command.SysProcAttr.Credential, user = &syscall.Credential{Uid: nobody, Gid: nobody}, nobody
+	}
+	return command, user
+}
+
 // TestInAContainer: runs are exact for an ordinary user, where the system neither fixes addresses nor hands out others' descriptors.
 func TestInAContainer(t *testing.T) {
-	folder, err := os.MkdirTemp("", "contained") // t.TempDir is for the owner alone
-	if err != nil {
-		t.Fatal(err)
-	}
-	defer os.RemoveAll(folder)
-	binary, err := os.ReadFile(os.Args[0])
-	program := filepath.Join(folder, "program")
-	if err != nil || os.WriteFile(program, binary, 0o755) != nil || os.Chmod(folder, 0o755) != nil {
-		t.Fatal(err)
-	}
 	for _, subject := range []string{"addresses", "sockets", "children"} {
-		command := exec.Command(program, "subject", "starts", subject)
-		command.Dir, command.SysProcAttr = folder, &syscall.SysProcAttr{}
-		if os.Getuid() == 0 {
-			const nobody = 65534
-			command.SysProcAttr.Credential = &syscall.Credential{Uid: nobody, Gid: nobody}
-		}
+		command, _ := asOrdinaryUser(t, "subject", "starts", subject)
 		var out bytes.Buffer
 		command.Stdout, command.Stderr = &out, &out
 		if err := contain(command); err != nil {

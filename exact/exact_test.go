@@ -213,7 +213,7 @@ func TestSignalReachesAProgramThatReads(t *testing.T) {
 
 // TestTheProgramMakesItsRandomBytes: they are those that a call is answered with, and no call is made for them where the vDSO has the function.
 func TestTheProgramMakesItsRandomBytes(t *testing.T) {
-	c, err := newClock()
+	c, err := newClock(false)
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -4,93 +4,110 @@ package exact
 
 import (
 	"encoding/binary"
-	"strings"
+	"sort"
 	"syscall"
 	"time"
 )
 
-// File times come from the real clock. Nearly every program stats files that it wrote, as os.ReadFile does, but few use
-// the times. So the warning is raised only when a Go program then calls a method that returns them.
+// The kernel stamps files with the real time. The scheduler records which real time belongs to which virtual time, and
+// translates the results of the stat calls. A file's time is thus up to a millisecond behind the program's clock, as
+// with the kernel's own coarse clock. The files on disk keep their real times.
 
-const warnFileTimes = "it looked at the time of a new file, which comes from the system's clock"
+const fileTick = uint64(time.Millisecond)
 
-// timeReaders are the methods of fs.FileInfo that return a file's times.
-var timeReaders = []string{"os.(*fileStat).ModTime", "os.(*fileStat).Sys"}
-
-// fileTimes tracks whether a process reads file times.
-type fileTimes struct {
-	handed bool            // it has called stat on a file that changed during the run
-	before map[uint64]byte // the code under the breakpoints in timeReaders, by address
+// fileClock maps the kernel's file times to virtual times.
+type fileClock struct {
+	marks  []fileMark
+	opened bool   // a file or directory may have been changed since the last mark
+	writer bool   // the program has opened a file for writing
+	writes uint64 // the processes' count of writes when it was last read
 }
 
-// described handles a completed call of the stat family.
+// fileMark says that files stamped at real or later were changed at virtual or later.
+type fileMark struct{ real, virtual uint64 }
+
+// stamp returns the time that the kernel gives a file now. Since Linux 6.13 it differs each time, and no later stamp of
+// any file is earlier. Before, it changes with the timer interrupt.
+func (c *clock) stamp() uint64 {
+	var info syscall.Stat_t
+	_ = syscall.Fchmod(c.fd, 0o600) // cannot fail on the clock's own file
+	_ = syscall.Fstat(c.fd, &info)
+	return uint64(info.Ctim.Nano())
+}
+
+// markFileTime runs before a thread resumes. If files may have changed, it waits until the kernel's stamps differ from
+// theirs.
+func (sc *scheduler) markFileTime() {
+	f, now := &sc.files, sc.clock.now()
+	if n := len(f.marks); n > 0 && now < f.marks[n-1].virtual+fileTick {
+		return
+	}
+	before := sc.clock.stamp()
+	stamp := sc.clock.stamp()
+	if stamp == before && (len(f.marks) == 0 || sc.changedFiles()) {
+		for ; stamp == before; stamp = sc.clock.stamp() {
+			time.Sleep(100 * time.Microsecond)
+		}
+	}
+	f.marks, f.opened = append(f.marks, fileMark{stamp, now}), false
+}
+
+// changedFiles reports whether the program may have changed a file since the last mark.
+func (sc *scheduler) changedFiles() bool {
+	f := &sc.files
+	if !f.writer {
+		return f.opened
+	}
+	before := f.writes
+	f.writes = 0
+	for _, p := range sc.processes {
+		_, writes, _ := p.written()
+		f.writes += writes
+	}
+	return f.opened || f.writes != before
+}
+
+// translate returns the time that the program sees for a time of a file. old says that the file has not changed
+// during the run. Its times, if they lie after the start of the virtual clock, are moved in order to the minute before.
+// A time that the program has set itself stays as it is.
+func (f *fileClock) translate(stamp uint64, old bool) uint64 {
+	const squeeze = 25 // bits: a minute holds 63 years
+	i := sort.Search(len(f.marks), func(i int) bool { return f.marks[i].real > stamp })
+	switch {
+	case i > 0 && stamp <= uint64(time.Now().UnixNano()):
+		return f.marks[i-1].virtual
+	case i == 0 && old && stamp >= began:
+		return began - uint64(time.Minute) + (stamp-began)>>squeeze
+	}
+	return stamp
+}
+
+// described translates the times in the result of a call of the stat family.
 func (sc *scheduler) described(t *thread) {
-	at, mode, changed := t.argument(1), 24, 88 // struct stat: st_mode, st_mtim
+	const size = 128
+	at, changed, fields := t.argument(1), 104, []int{72, 88, 104} // struct stat: st_atim, st_mtim, st_ctim
 	switch t.call() {
 	case syscall.SYS_NEWFSTATAT:
 		at = t.argument(2)
 	case sysStatx:
-		at, mode, changed = t.argument(4), 28, 112 // stx_mode, stx_mtime
+		at, changed, fields = t.argument(4), 96, []int{64, 80, 96, 112} // stx_atime, stx_btime, stx_ctime, stx_mtime
 	}
-	var info [128]byte
+	var info [size]byte
 	if t.regs.Rax != 0 || !readMemory(t.of.id, at, info[:]) {
 		return
 	}
-	const coarse = 10 * time.Millisecond // the maximum lag of the kernel's clock for file times
-	kind := binary.LittleEndian.Uint16(info[mode:]) & syscall.S_IFMT
-	when := time.Unix(int64(binary.LittleEndian.Uint64(info[changed:])), int64(binary.LittleEndian.Uint32(info[changed+8:])))
-	fresh := when.After(sc.started.Add(-coarse)) && when.Before(time.Now())
-	if !fresh || kind != syscall.S_IFREG && kind != syscall.S_IFDIR && kind != syscall.S_IFLNK {
-		return
+	read := func(field int) uint64 {
+		seconds := binary.LittleEndian.Uint64(info[field:])
+		if seconds >= never/1_000_000_000 { // also before 1970
+			return 0
+		}
+		return seconds*1e9 + uint64(binary.LittleEndian.Uint32(info[field+8:]))
 	}
-	if t.describesProc() {
-		return
-	}
-	t.of.times.handed = true
-	if !t.guardTimeReaders() {
-		sc.warnings.add(warnFileTimes)
-	}
-}
-
-// describesProc reports whether the call was for an open file below /proc. These are always new, and the C library
-// reads one when a program starts.
-func (t *thread) describesProc() bool {
-	return strings.HasPrefix(t.of.descriptor(t.argument(0)), "/proc/")
-}
-
-// guardTimeReaders sets the breakpoints. It reports whether the program's functions are known.
-func (t *thread) guardTimeReaders() bool {
-	p := t.of
-	table := p.functions()
-	if table == nil {
-		return false
-	}
-	p.times.before = map[uint64]byte{}
-	for _, name := range timeReaders {
-		if f, found := table.named(name); found { // the linker drops unused methods
-			p.times.before[f.entry] = byte(p.pointer(f.entry))
-			_ = poke(t.id, f.entry, []byte{int3}) // fails only if the process was killed
+	old := read(changed) < sc.files.marks[0].real
+	for _, field := range fields {
+		if stamp := read(field); stamp != 0 {
+			copy(info[field:], timespec(sc.files.translate(stamp, old)))
 		}
 	}
-	return true
-}
-
-// readsTime reports whether the thread hit a breakpoint in timeReaders. If so, it removes them all and raises the
-// warning.
-func (sc *scheduler) readsTime(t *thread) bool {
-	times := &t.of.times
-	if len(times.before) == 0 || syscall.PtraceGetRegs(t.id, &t.regs) != nil {
-		return false
-	}
-	if _, ok := times.before[t.regs.Rip-1]; !ok {
-		return false
-	}
-	for at, code := range times.before {
-		_ = poke(t.id, at, []byte{code})
-	}
-	times.before = nil
-	t.regs.Rip--
-	t.changed, sc.stepped = true, true
-	sc.warnings.add(warnFileTimes)
-	return true
+	_ = writeMemory(t.of.id, at, info[:])
 }

@@ -15,6 +15,9 @@ const (
 	sysExecveat    = 322
 	sysClone3      = 435
 	sysEpollPwait2 = 441
+
+	sysClockAdjtime, sysIOPgetevents, sysPidfdSendSignal, sysIOUringEnter = 305, 333, 424, 426
+	sysFutexWaitv, sysFutexWake, sysFutexWait, sysFutexRequeue            = 449, 454, 455, 456
 )
 
 // heard lists the intercepted system calls: those that start, end, block or wake a thread, or that return
@@ -31,11 +34,18 @@ var heard = []uint32{
 // heardLightly lists the calls that are intercepted with Options.Light, whether or not the run is traced.
 var heardLightly = append(slices.Clip(heard), syscall.SYS_READLINKAT)
 
+// heardFully lists the further calls that are intercepted without Options.Light.
+var heardFully = append([]uint32{
+	syscall.SYS_SELECT, syscall.SYS_PSELECT6, syscall.SYS_PAUSE, syscall.SYS_RT_SIGSUSPEND, syscall.SYS_RT_SIGTIMEDWAIT,
+	sysFutexWaitv, sysFutexWake, sysFutexWait, sysFutexRequeue,
+}, signalCalls...)
+
 // addressed lists the calls that are intercepted only if their fifth argument, a socket address, is not null.
 var addressed = []uint32{syscall.SYS_SENDTO, syscall.SYS_RECVFROM}
 
-func hears(call uint64) bool {
-	return call == syscall.SYS_MMAP || slices.Contains(heard, uint32(call)) || slices.Contains(addressed, uint32(call))
+func (sc *scheduler) intercepts(call uint64) bool {
+	return sc.curious && slices.Contains(heardFully, uint32(call)) ||
+		call == syscall.SYS_MMAP || slices.Contains(slices.Concat(heard, addressed), uint32(call))
 }
 
 // BPF opcodes and seccomp return values.
@@ -46,12 +56,17 @@ const (
 
 // filter returns a seccomp program, as struct sock_filter entries of eight bytes. If places is true, it also intercepts
 // calls that let the kernel choose an address. If curious is true, it also intercepts observed calls and the sending of
-// sigSetxid.
-func filter(places, curious bool) []byte {
-	if curious {
-		return filterFor(slices.Concat(heard, observedCalls, []uint32{syscall.SYS_TGKILL}), tell, places)
+// sigSetxid. If orders is true, creating a thread is an event like waking one, since it depends on earlier tests which
+// of the two the runtime does.
+func filter(places, curious, orders bool) []byte {
+	if !curious {
+		return filterFor(heardLightly, tell, places)
 	}
-	return filterFor(heardLightly, tell, places)
+	calls := slices.Concat(heard, heardFully, observedCalls, []uint32{syscall.SYS_TGKILL})
+	if orders {
+		calls = append(calls, syscall.SYS_CLONE, sysClone3)
+	}
+	return filterFor(calls, tell, places)
 }
 
 // lightFilter returns the seccomp program for a run that is not traced.

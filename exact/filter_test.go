@@ -50,7 +50,7 @@ func TestFilterLeavesWishesForAddressesAlone(t *testing.T) {
 		{true, syscall.SYS_WRITE, 0, allow},
 		{true, syscall.SYS_SENDTO, 0, allow},
 	} {
-		if got := judge(t, filter(c.places, false), c.call, c.first); got != c.want {
+		if got := judge(t, filter(c.places, false, false), c.call, c.first); got != c.want {
 			t.Errorf("places %v, call %d of %x: %x, want %x", c.places, c.call, c.first, got, c.want)
 		}
 	}

@@ -48,7 +48,7 @@ func (sc *scheduler) waitAt(t *thread, at, operation uint64) {
 		if operation == futexWait {
 			until += sc.clock.now()
 		}
-		until = max(until, 1)
+		until = deadline(until)
 	}
 	t.futex = at
 	if t == t.of.monitor.thread && until != 0 {

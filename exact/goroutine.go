@@ -51,7 +51,7 @@ func findEntrance(id int, start uint64) (*entrance, error) {
 	if text == nil {
 		return nil, fmt.Errorf("process %d has no code", id)
 	}
-	const size = 1 << 20
+	const size = 1 << 17
 	e, code := new(entrance), make([]byte, size)
 	for from := uint64(0); from < text.Size; from += size - 16 { // overlap, so that no entry spans two chunks
 		n, err := text.ReadAt(code, int64(from))
@@ -59,7 +59,10 @@ func findEntrance(id int, start uint64) (*entrance, error) {
 			return nil, err
 		}
 		for _, entry := range entries {
-			if i, at := entry.kind, bytes.Index(code[:n], slices.Concat(entry.before, entry.begins)); at >= 0 && e.at[i] == 0 {
+			if e.at[entry.kind] != 0 {
+				continue
+			}
+			if i, at := entry.kind, bytes.Index(code[:n], slices.Concat(entry.before, entry.begins)); at >= 0 {
 				at += len(entry.before)
 				e.at[i], e.before[i] = text.Addr+from+uint64(at)+start-f.Entry, code[at]
 			}

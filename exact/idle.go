@@ -39,8 +39,10 @@ func (sc *scheduler) rest(first *thread) {
 		return
 	}
 	if i.nap == longestNap {
-		sc.warnings.add(warnWaiting)
 		sc.wakeForSignals()
+	}
+	if i.nap == longestNap && (first != nil || !sc.hang.detects || sc.mayBeWoken()) {
+		sc.warnings.add(warnWaiting)
 	}
 	for _, t := range sc.waiting {
 		if t.polls {
@@ -56,15 +58,16 @@ func (sc *scheduler) wakeForSignals() {
 		if n := sc.hears(0); n != nil {
 			sc.stranger(n)
 		}
-	} else if !slices.Contains(sc.blockedInCall, root) { // settle handles blocked threads, and needs their stops
+		if id := sc.root.id; readSignals(id, id).shared != 0 {
+			_ = slices.ContainsFunc(slices.Clone(sc.waiting), sc.rouse)
+		}
+		return
+	}
+	if !slices.Contains(sc.blockedInCall, root) { // settle handles blocked threads, and needs their stops
 		if _, _, err := stopped(oneThread, root.id, withoutWaiting); err != nil {
 			sc.ended(root)
 			return
 		}
 	}
-	for _, t := range sc.waiting {
-		if t.of.pending() != 0 && sc.rouse(t) {
-			return
-		}
-	}
+	sc.signalled()
 }

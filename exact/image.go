@@ -26,16 +26,23 @@ func newImage(id int) (*image, error) {
 	if err != nil {
 		return nil, err
 	}
-	const start, random, vdso = 9, 25, 33
-	at := map[uint64]uint64{}
-	for ; len(auxv) >= 16; auxv = auxv[16:] {
-		at[binary.LittleEndian.Uint64(auxv)] = binary.LittleEndian.Uint64(auxv[8:])
-	}
-	if at[random] == 0 {
+	at := auxiliary(auxv)
+	if at[auxRandom] == 0 {
 		return nil, errors.New("the system gives programs no random bytes to start with")
 	}
 	in, err := inject(id)
-	return &image{in, at[random], at[vdso], at[start]}, err
+	return &image{in, at[auxRandom], at[auxVDSO], at[auxEntry]}, err
+}
+
+// Keys of the auxiliary vector.
+const auxEntry, auxRandom, auxVDSO = 9, 25, 33
+
+func auxiliary(auxv []byte) map[uint64]uint64 {
+	values := map[uint64]uint64{}
+	for ; len(auxv) >= 16; auxv = auxv[16:] {
+		values[binary.LittleEndian.Uint64(auxv)] = binary.LittleEndian.Uint64(auxv[8:])
+	}
+	return values
 }
 
 // seed overwrites the AT_RANDOM bytes, which determine map order, select order and hash seeds.
@@ -51,9 +58,26 @@ func mix(z uint64) uint64 {
 	return z ^ z>>31
 }
 
+const mapFixedNoReplace = 0x100000 // older kernels treat the address as a hint
+
 // attach maps the virtual clock c into the program.
 func (m *image) attach(c *clock) error {
-	const fixed, private, anonymous = 0x100000, 0x02, 0x20 // MAP_FIXED_NOREPLACE: older kernels treat the address as a hint
+	if err := m.attachPage(c); err != nil {
+		return err
+	}
+	if err := m.mapPage(codePage, syscall.PROT_EXEC, syscall.MAP_PRIVATE|syscall.MAP_ANONYMOUS, ^uint64(0)); err != nil {
+		return err
+	}
+	return errors.Join(poke(m.in.id, syscallCode, []byte{0x0f, 0x05}), m.replaceClock())
+}
+
+func (m *image) attachPage(c *clock) error {
+	if c.segment >= 0 {
+		if _, err := m.in.call(syscall.SYS_SHMAT, uint64(c.segment), clockPage, 0); err != nil {
+			return fmt.Errorf("attach the clock (shmat): %w", err)
+		}
+		return nil
+	}
 	path := fmt.Sprintf("/proc/%d/fd/%d\x00", os.Getpid(), c.fd)
 	at := (m.in.before.Rsp - 4096) &^ 15 // below the stack
 	if err := poke(m.in.id, at, []byte(path)); err != nil {
@@ -63,25 +87,25 @@ func (m *image) attach(c *clock) error {
 	if err != nil {
 		return fmt.Errorf("open the clock: %w", err)
 	}
-	for _, page := range []struct{ at, protection, flags, fd uint64 }{
-		{clockPage, syscall.PROT_READ | syscall.PROT_WRITE, syscall.MAP_SHARED | fixed, fd},
-		{codePage, syscall.PROT_READ | syscall.PROT_EXEC, private | anonymous | fixed, ^uint64(0)},
-	} {
-		got, err := m.in.call(syscall.SYS_MMAP, page.at, pageSize, page.protection, page.flags, page.fd, 0)
-		if err != nil {
-			return fmt.Errorf("map a page at %x: %w", page.at, err)
-		}
-		if got != page.at {
-			return fmt.Errorf("map a page at %x: it is at %x", page.at, got)
-		}
+	if err := m.mapPage(clockPage, syscall.PROT_WRITE, syscall.MAP_SHARED, fd); err != nil {
+		return err
 	}
 	if _, err := m.in.call(syscall.SYS_CLOSE, fd); err != nil {
 		return err
 	}
-	if err := poke(m.in.id, at, make([]byte, len(path))); err != nil {
-		return err
+	return poke(m.in.id, at, make([]byte, len(path)))
+}
+
+// mapPage maps a readable page at a fixed address.
+func (m *image) mapPage(at, protection, flags, fd uint64) error {
+	got, err := m.in.call(syscall.SYS_MMAP, at, pageSize, syscall.PROT_READ|protection, flags|mapFixedNoReplace, fd, 0)
+	if err != nil {
+		return fmt.Errorf("map a page at %x: %w", at, err)
 	}
-	return m.replaceClock()
+	if got != at {
+		return fmt.Errorf("map a page at %x: it is at %x", at, got)
+	}
+	return nil
 }
 
 // replaceClock patches the vDSO's functions to jump to clockCode.

@@ -3,8 +3,6 @@
 package exact
 
 import (
-	"encoding/binary"
-	"iter"
 	"path"
 	"slices"
 	"strings"
@@ -13,73 +11,126 @@ import (
 // line is where the code of a source line begins. An inlined function has lines of its own.
 type line struct {
 	at    uint64
-	code  byte // the first byte of its code
-	syncs bool // this line or the one before it synchronises, or it is the first of a function literal, which may be a new goroutine
-	head  bool // it is among the first bytes of its function
+	key   uint64 // identifies it in a way that most edits of the source preserve
+	code  byte   // the first byte of its code
+	syncs bool   // this line or the one before it synchronises, or it is the first of a function literal
+	head  bool   // it is among the first bytes of its function
 }
 
 // synchronisers are the name prefixes of the functions through which goroutines interact.
-var synchronisers = []string{"runtime.chan", "runtime.closechan", "runtime.select", "runtime.newproc", "sync.", "sync/atomic.", "context.",
-	"time.After", "time.New", "time.Sleep", "time.(*Timer)", "time.(*Ticker)"}
+var synchronisers = []string{"runtime.chan", "runtime.closechan", "runtime.select", "runtime.newproc", "sync.",
+	"sync/atomic.", "context.", "time.After", "time.New", "time.Sleep", "time.(*Timer)", "time.(*Ticker)"}
 
-// lines yields the lines of the program's own functions.
-func (p *process) lines(table *functions) iter.Seq[line] {
-	const head, largest = 16, 1 << 24 // bytes of a function
-	entries := table.beginningWith(synchronisers)
-	return func(yield func(line) bool) {
-		for _, f := range table.own() {
-			if f.end-f.entry > largest {
-				continue
-			}
-			code := make([]byte, f.end-f.entry)
-			if !readMemory(p.id, f.entry, code) {
-				continue
-			}
-			before := false
-			for s := range f.stretches(linesWord) {
-				text := code[s.from-f.entry : s.to-f.entry]
-				syncs := synchronises(text, s.from, entries) || s.from == f.entry && strings.Contains(f.name(), ".func")
-				if text[0] != int3 && !yield(line{s.from, text[0], syncs || before, s.from < f.entry+head}) {
-					return
-				}
-				before = syncs
-			}
-		}
-	}
-}
+// printers are those of the functions that people call in order to debug.
+var printers = []string{"testing.(*common).Log", "fmt.Print", "fmt.Fprint", "log.Print", "log.(*Logger).output",
+	"runtime.print"}
 
-// beginningWith returns the entry addresses of the functions whose names have one of the prefixes.
-func (fs *functions) beginningWith(prefixes []string) map[uint64]bool {
-	entries := map[uint64]bool{}
-	for f := range fs.all {
-		name := f.name()
-		if slices.ContainsFunc(prefixes, func(prefix string) bool { return strings.HasPrefix(name, prefix) }) {
-			entries[f.entry] = true
-		}
-	}
-	return entries
-}
+// effect is a set of things that code does.
+type effect uint8
 
-// own returns the Go functions outside the standard library. Package initialisers are left out, since they run alone.
-func (fs *functions) own() []function {
-	main, found := fs.named("runtime.main")
-	if !found {
+const (
+	synchronises effect = 1 << iota
+	prints
+)
+
+// lines returns the lines of a function, except those that print. A key is made of the function's name, the number of
+// synchronising lines before the line, and its distance from the last of them. So a new line that prints changes no key.
+func (f function) lines() []line {
+	const head = 16 // bytes of a function
+	var printing []int
+	code, all := f.code(), slices.Collect(f.stretches(linesWord))
+	if code == nil {
 		return nil
 	}
-	root := strings.TrimSuffix(main.file(), "runtime/proc.go")
-	var own []function
-	for f := range fs.all {
-		if file := f.file(); path.Ext(file) == ".go" && !standard(file, root) && !strings.HasSuffix(f.name(), ".init") {
-			own = append(own, f)
+	effects := make([]effect, len(all))
+	for i, s := range all {
+		if effects[i] = f.of.effectOf(code[s.from-f.entry:s.to-f.entry], s.from); effects[i] == prints {
+			printing = append(printing, s.value)
 		}
 	}
-	return own
+	var lines []line
+	name := f.name()
+	key, distance, before := hashOf(name), uint64(0), strings.Contains(name, ".func")
+	for i, s := range all {
+		syncs := effects[i]&synchronises != 0
+		if !syncs && s.from != f.entry && slices.Contains(printing, s.value) {
+			continue
+		}
+		if distance++; syncs {
+			key, distance = mix(key+gamma), 0
+		}
+		if first := code[s.from-f.entry]; first != int3 {
+			lines = append(lines, line{s.from, key + distance, first, syncs || before, s.from < f.entry+head})
+		}
+		before = syncs
+	}
+	return lines
+}
+
+// effectOf returns the effects of the code at an address.
+func (fs *functions) effectOf(code []byte, at uint64) (e effect) {
+	for in := range instructions(code, at) {
+		switch {
+		case in.atomic():
+			e |= synchronises
+		case in.opcode == opCall:
+			e |= fs.effectOfCall(in.target())
+		}
+	}
+	return e
+}
+
+func (fs *functions) effectOfCall(entry uint64) effect {
+	e, known := fs.effects[entry]
+	if known {
+		return e
+	}
+	name := fs.nameAt(entry)
+	begins := func(prefix string) bool { return strings.HasPrefix(name, prefix) }
+	switch {
+	case slices.ContainsFunc(synchronisers, begins):
+		e = synchronises
+	case slices.ContainsFunc(printers, begins) || name == "testing.(*common).log":
+		e = prints
+	}
+	fs.effects[entry] = e
+	return e
+}
+
+// own reports whether a function is Go code outside the standard library. Package initialisers are left out, since they
+// run alone.
+func (f function) own() bool {
+	file := f.file()
+	return path.Ext(file) == ".go" && !standard(file, f.of.root) && !strings.HasSuffix(f.name(), ".init")
+}
+
+// addresses is a range of addresses, without to.
+type addresses struct{ from, to uint64 }
+
+// ownCode returns the code of the packages outside the standard library. The linker keeps the functions of a
+// compilation unit together, and a unit is the program's own if any of them is.
+func (fs *functions) ownCode() (ranges []addresses) {
+	unit, from, own := ^uint32(0), uint64(0), false
+	for f := range fs.all {
+		if u := f.record.word(unitWord); u != unit {
+			unit, from, own = u, f.entry, false
+		}
+		if own = own || f.own(); !own {
+			continue
+		}
+		if last := len(ranges) - 1; last >= 0 && ranges[last].to >= from {
+			ranges[last].to = f.end
+		} else {
+			ranges = append(ranges, addresses{from, f.end})
+		}
+	}
+	return ranges
 }
 
 // library lists the top-level directories of the standard library.
-var library = strings.Fields(`archive bufio bytes cmp compress container context crypto database debug embed encoding errors expvar flag fmt go
-	hash html image index internal io iter log maps math mime net os path plugin reflect regexp runtime slices sort strconv strings sync syscall
-	testing text time unicode unique vendor weak`)
+var library = strings.Fields(`archive bufio bytes cmp compress container context crypto database debug embed encoding errors
+	expvar flag fmt go hash html image index internal io iter log maps math mime net os path plugin reflect regexp runtime
+	slices sort strconv strings sync syscall testing text time unicode unique vendor weak`)
 
 // standard reports whether a file is the standard library's, or was written by the go command. With -trimpath the
 // library's root is "".
@@ -87,27 +138,4 @@ func standard(file, root string) bool {
 	below, found := strings.CutPrefix(file, root)
 	top, _, _ := strings.Cut(below, "/")
 	return found && (root != "" || slices.Contains(library, top)) || strings.HasPrefix(path.Base(file), "_")
-}
-
-// synchronises reports whether code seems to have an atomic instruction, or a call of one of the entries. It decodes no
-// instructions: a mistake only changes how often the line is chosen.
-func synchronises(code []byte, at uint64, entries map[uint64]bool) bool {
-	const call, lock, exchangeByte, exchange, twoBytes, rex = 0xe8, 0xf0, 0x86, 0x87, 0x0f, 0x40
-	for i, c := range code {
-		switch rest := code[i+1:]; {
-		case c == call && len(rest) >= 4:
-			if entries[at+uint64(i+5)+uint64(int32(binary.LittleEndian.Uint32(rest)))] {
-				return true
-			}
-		case c == lock && len(rest) >= 3:
-			if rest[0] == twoBytes || rest[0]&0xf0 == rex && rest[1] == twoBytes {
-				return true
-			}
-		case c == exchange || c == exchangeByte:
-			if len(rest) > 0 && len(rest) <= 6 && (i == 0 || code[i-1] != twoBytes) { // an atomic store ends its line; 0f 86 is a jump
-				return true
-			}
-		}
-	}
-	return false
 }

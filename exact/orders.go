@@ -23,8 +23,10 @@ type orders struct {
 	seek bool       // still looking for the goroutine to dump
 	lost uint64     // address of the preempted goroutine
 
-	processors       int // CPUs that the program sees; with several, others run while a thread is held
-	looks            int // number of stops at clock reads chosen so far
+	seed             uint64 // of the run, or of the current test
+	paused           bool   // no choices are made for now
+	processors       int    // CPUs that the program sees; with several, others run while a thread is held
+	looks            int    // number of stops at clock reads chosen so far
 	breakpointPolicy breakpointPolicy
 	delays           delays
 }
@@ -34,19 +36,27 @@ type orders struct {
 func newOrders(asked Options) orders {
 	dice := rand.New(rand.NewPCG(asked.Seed, mix(asked.Seed)))
 	o := orders{dice: dice, rare: 2 << dice.IntN(4), busy: 2 << dice.IntN(4), near: 1 + dice.IntN(12), processors: 1 + min(dice.IntN(4), 1),
-		most: asked.Choices, quit: asked.Quit, tell: asked.Next, delays: newDelays(asked.Seed)}
+		seed: asked.Seed, most: asked.Choices, quit: asked.Quit, tell: asked.Next, delays: newDelays(asked.Seed)}
 	if asked.Seed%4 == 1 { // rotate, so that a short search covers all kinds
 		return o
 	}
-	o.breakpointPolicy = newSnaring(dice)
+	o.breakpointPolicy = newBreakpointPolicy(dice)
 	if asked.Seed%2 == 0 {
 		o.rare, o.processors = 0, 2<<dice.IntN(3)
 	}
 	return o
 }
 
-// over reports whether all choices have been made.
-func (o *orders) over() bool { return o.dice == nil || o.most != 0 && o.made >= o.most }
+// restart makes the further choices depend on a new seed, and not on the earlier ones.
+func (o *orders) restart(seed uint64) {
+	if o.dice != nil {
+		o.dice = rand.New(rand.NewPCG(seed, mix(seed)))
+	}
+	o.seed, o.paused, o.looks, o.next, o.delays.spent = seed, false, 0, false, 0
+}
+
+// over reports whether no choice may be made.
+func (o *orders) over() bool { return o.dice == nil || o.paused || o.most != 0 && o.made >= o.most }
 
 // choose counts a scheduling choice. At the last choice it may request a stack dump, from the preempted goroutine or
 // from its successor. A nil thread means that the successor is not known yet.

@@ -7,9 +7,9 @@ import (
 	"testing"
 )
 
-// TestTimePassesForALoopThatReadsTheClock: after its patience the loop sees the time that it has computed for, and the run is not called exact.
+// TestTimePassesForALoopThatReadsTheClock: after the timeout the loop sees the time that it has computed for, and the run is not called exact.
 func TestTimePassesForALoopThatReadsTheClock(t *testing.T) {
-	c, err := newClock()
+	c, err := newClock(false)
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -21,9 +21,9 @@ func TestTimePassesForALoopThatReadsTheClock(t *testing.T) {
 	if b.clock.now() != began || len(b.warnings.texts) != 0 {
 		t.Errorf("at first %d ns passed, doubts: %q", b.clock.now()-began, b.warnings.texts)
 	}
-	b.spins.from, b.spins.last = -patience, 0
+	b.spins.from, b.spins.last = -spinTimeout, 0
 	if b.reads(reader); b.clock.now() == began || len(b.warnings.texts) != 1 {
-		t.Errorf("after its patience %d ns passed, doubts: %q", b.clock.now()-began, b.warnings.texts)
+		t.Errorf("after the timeout %d ns passed, doubts: %q", b.clock.now()-began, b.warnings.texts)
 	}
 }
 

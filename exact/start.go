@@ -5,38 +5,11 @@ package exact
 import (
 	"errors"
 	"fmt"
-	"io"
 	"os/exec"
 	"runtime"
 	"syscall"
 	"time"
 )
-
-// Options configures a run. The zero value runs with seed 0.
-type Options struct {
-	// Seed is the source of all randomness.
-	Seed uint64
-	// Orders lets the seed also choose goroutine order and preemption points.
-	Orders bool
-	// Choices limits the number of such choices; the default order applies afterwards. 0 means no limit, and a negative
-	// value means no choices.
-	Choices int
-	// Quit sends SIGQUIT to the goroutine preempted by the last of Choices. A Go program then prints all stacks,
-	// starting with that goroutine's.
-	Quit bool
-	// Next sends SIGQUIT to the goroutine that runs in its place.
-	Next bool
-	// Light makes signals and page faults run at native speed. The program must not start other programs or use the
-	// network.
-	Light bool
-	// Calm makes the run cheaper for a program that seldom blocks in a system call or spins. Such waits then take
-	// longer to detect.
-	Calm bool
-	// FakePID makes os.Getpid return a fixed, unused number. It suits programs that use the PID only in names.
-	FakePID bool
-	// Journal, if not nil, receives every event that affects the order of threads.
-	Journal io.Writer
-}
 
 // Run is a program that has been started.
 type Run struct {
@@ -48,7 +21,10 @@ type Run struct {
 
 // Start starts cmd, like cmd.Start, under a deterministic scheduler. All randomness is derived from o.Seed.
 func Start(cmd *exec.Cmd, o Options) (*Run, error) {
-	c, err := newClock()
+	if o.Light && (o.Tests || o.Leaks || o.Deadlocks || o.Limit != 0 || o.PrivateNetwork) {
+		return nil, errors.New("a light run cannot have Tests, Leaks, Deadlocks, Limit or PrivateNetwork")
+	}
+	c, err := newClock(o.PrivateNetwork && namespaces()&syscall.CLONE_NEWUSER != 0)
 	if err != nil {
 		return nil, err
 	}
@@ -60,6 +36,9 @@ func Start(cmd *exec.Cmd, o Options) (*Run, error) {
 		started <- err
 		if err == nil {
 			r.trace()
+		}
+		if root := r.scheduler.root; root != nil {
+			root.dropFunctions()
 		}
 		c.close()
 		close(r.ended)
@@ -100,7 +79,7 @@ func (r *Run) start() error {
 	first := &thread{id: id, of: p}
 	p.add(first)
 	r.scheduler.root, r.scheduler.processes, r.scheduler.holder = p, []*process{p}, first
-	r.scheduler.input = p.descriptor(0)
+	r.scheduler.input, r.scheduler.inherited = p.descriptor(0), p.descriptors()
 	return r.scheduler.prepare(p)
 }
 
@@ -110,7 +89,7 @@ func (r *Run) trace() {
 		return
 	}
 	quit, done := make(chan struct{}), make(chan struct{})
-	w := &watchdog{b: r.scheduler, stdio: r.scheduler.root.stdio(), glance: glance, quick: quick}
+	w := &watchdog{sc: r.scheduler, stdio: r.scheduler.root.stdio(), glance: glance, quick: quick}
 	if r.calm {
 		w.glance, w.quick = longest/4, longest
 	}
@@ -157,8 +136,22 @@ func (r *Run) Lacks() []string {
 	if r.scheduler.orders.breakpointPolicy.unknown {
 		lacks = append(lacks, lackOfLines)
 	}
+	if n := &r.scheduler.network; n.wanted && !n.private {
+		lacks = append(lacks, lackOfNetwork)
+	}
 	return lacks
 }
+
+// Finding returns the deadlock, the leak or the timeout that the options asked to look for, or nil. Call it after Wait.
+func (r *Run) Finding() *Finding { return r.scheduler.hang.finding }
+
+// CheckedLeaks reports whether the check of Options.Leaks has run. It does not if a test fails, or if the program exits
+// before its tests end. Call it after Wait.
+func (r *Run) CheckedLeaks() bool { return r.scheduler.leaks.done }
+
+// ReachedOut reports whether a program in a private network tried to reach another host, or a port on which a program
+// of this host listens. It failed to, so its result may differ from that in the host's network. Call it after Wait.
+func (r *Run) ReachedOut() bool { return r.scheduler.network.reachedOut }
 
 // Doubts returns nondeterminism warnings: reasons why another run of the same seed may differ. A deterministic run has
 // none. Call it after Wait.

@@ -4,25 +4,11 @@ package exact
 
 import (
 	"fmt"
-	"io"
 	"os"
 	"os/exec"
 	"runtime"
 	"time"
 )
-
-// Options configures a run. The zero value runs with seed 0.
-type Options struct {
-	Seed    uint64
-	Orders  bool
-	Choices int
-	Quit    bool
-	Next    bool
-	Light   bool
-	Calm    bool
-	FakePID bool
-	Journal io.Writer
-}
 
 // Run is a program that has been started. There is none on this system.
 type Run struct{}
@@ -43,6 +29,15 @@ func (*Run) Delay() time.Duration { return 0 }
 
 // Lacks lists the features that the system did not support.
 func (*Run) Lacks() []string { return nil }
+
+// Finding returns the deadlock, the leak or the timeout that was found, or nil.
+func (*Run) Finding() *Finding { return nil }
+
+// CheckedLeaks reports whether the check for leaks has run.
+func (*Run) CheckedLeaks() bool { return false }
+
+// ReachedOut reports whether the program tried to leave its private network.
+func (*Run) ReachedOut() bool { return false }
 
 // Doubts returns the reasons why another run of the same seed may differ.
 func (*Run) Doubts() []string { return nil }

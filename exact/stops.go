@@ -39,10 +39,12 @@ func (sc *scheduler) stopped(t *thread, status int) {
 		default:
 			sc.spins.forget()
 		}
-		if again := t.again; again != nil {
-			t.again = nil
+		again := t.again
+		t.again = nil
+		if again != nil && t.regs.Rsp == t.repeatsAt { // otherwise a signal handler has come in between
 			again()
 		} else {
+			t.polls = false
 			sc.journal.call(sc, t)
 			sc.rearm(t)
 			if !sc.shake(t) {
@@ -62,7 +64,7 @@ func (sc *scheduler) stopped(t *thread, status int) {
 	case event == begun:
 		t.toEnd, t.after = true, func() { sc.begin(t) }
 	case event != 0:
-	case signal == int(syscall.SIGTRAP) && (sc.readsTime(t) || sc.entered(t) || sc.hitLineBreakpoint(t)):
+	case signal == int(syscall.SIGTRAP) && (sc.hitHook(t) || sc.entered(t) || sc.hitLineBreakpoint(t)):
 	case signal == int(syscall.SIGSTOP) && t.kicked.Swap(false):
 		sc.interrupted(t)
 	default:
@@ -101,7 +103,8 @@ func (sc *scheduler) bear(t *thread, event int) {
 		sc.ready = append(sc.ready, n)
 		return
 	}
-	n.of = &process{id: n.id, threads: []*thread{n}, mapped: t.of.mapped, entrance: t.of.entrance, breakpoints: breakpoints{at: t.of.breakpoints.at}}
+	n.of = &process{id: n.id, threads: []*thread{n}, mapped: t.of.mapped, entrance: t.of.entrance}
+	n.of.breakpoints = breakpoints{at: t.of.breakpoints.at, protected: slices.Clone(t.of.breakpoints.protected)}
 	sc.processes = append(sc.processes, n.of)
 	if sc.curious {
 		sc.warnings.add(warnNumbers)
@@ -155,20 +158,40 @@ func (sc *scheduler) ended(t *thread) {
 		}
 		return
 	}
-	for _, x := range p.threads {
-		sc.forget(x)
-		if x.id != p.id {
-			reap(x.id)
-		}
+	sc.exited(p)
+}
+
+// exited handles a process that has exited or was killed. When it returns, the kernel has closed the process's files
+// and woken its parent.
+func (sc *scheduler) exited(p *process) {
+	for _, t := range p.threads {
+		sc.forget(t)
 	}
 	sc.processes = slices.DeleteFunc(sc.processes, func(x *process) bool { return x == p })
 	if p == sc.root {
+		p.reapThreads()
 		sc.over = true // left for Run.Wait to reap
 		return
 	}
-	reap(p.id)
+	p.reap()
 	sc.release(p)
-	sc.expect()
+	sc.moves++ // descriptors may have become ready
+	sc.settle()
+	sc.signalled() // SIGCHLD, and the signals for the death of a parent
+}
+
+func (p *process) reapThreads() {
+	for _, t := range p.threads {
+		if t.id != p.id {
+			reap(t.id)
+		}
+	}
+}
+
+func (p *process) reap() {
+	p.reapThreads()
+	reap(p.id)
+	p.dropFunctions()
 }
 
 func (sc *scheduler) forget(t *thread) {
@@ -198,7 +221,7 @@ func reap(id int) {
 // begin handles a process that has just called exec.
 func (sc *scheduler) begin(t *thread) {
 	if err := sc.prepare(t.of); err != nil {
-		sc.warnings.add("a child process has a clock and chance of its own: " + err.Error())
+		sc.warnings.add("a child process has its own clock and randomness: " + err.Error())
 	}
 	_ = syscall.PtraceGetRegs(t.id, &t.regs)
 	sc.release(t.of)
@@ -207,12 +230,14 @@ func (sc *scheduler) begin(t *thread) {
 // prepare removes the sources of nondeterminism from a program before it starts.
 func (sc *scheduler) prepare(p *process) error {
 	sc.starts++
-	p.goes, p.monitor, p.mapped, p.entrance, p.sought, p.guarded, p.memory = isGo(p.id), monitor{}, 0, nil, false, false, 0
+	p.dropFunctions()
+	p.goes, p.monitor, p.hooks = isGo(p.id), monitor{}, nil
+	p.mapped, p.entrance, p.sought, p.guarded, p.memory = 0, nil, false, false, 0
 	m, err := newImage(p.id)
 	if err != nil {
 		return err
 	}
-	p.start, p.times = m.start, fileTimes{}
+	p.start = m.start
 	if !readMemory(p.id, m.random, make([]byte, 1)) {
 		return errors.Join(errors.New("the system does not permit to read another process' memory (process_vm_readv)"), m.in.done())
 	}
@@ -220,12 +245,42 @@ func (sc *scheduler) prepare(p *process) error {
 	if err == nil {
 		err = m.attach(sc.clock)
 	}
-	if err == nil && sc.starts == 1 && sc.wantsLight && !sc.places {
+	if err == nil && sc.starts == 1 {
+		err = sc.prepareFirst(m)
+	}
+	if err == nil && p == sc.root {
+		err = sc.prepareRoot(m)
+	}
+	sc.prepareBreakpoints(p)
+	return errors.Join(err, m.in.done())
+}
+
+// prepareFirst sets up what all later processes inherit.
+func (sc *scheduler) prepareFirst(m *image) (err error) {
+	if sc.network.private = sc.network.wanted && namespaces() != 0; sc.network.private {
+		err = m.isolate(namespaces())
+	}
+	if err == nil && sc.wantsLight && !sc.places {
 		sc.light, err = m.listenLightly()
 	}
-	if err == nil && sc.starts == 1 && sc.light == nil {
-		err = m.listen(filter(sc.places, sc.curious))
+	if err == nil && sc.light == nil {
+		err = m.listen(filter(sc.places, sc.curious, sc.orders.dice != nil))
 	}
-	sc.setBreakpoints(p)
-	return errors.Join(err, m.in.done())
+	return err
+}
+
+// prepareRoot sets up the options that concern only the root process.
+func (sc *scheduler) prepareRoot(m *image) error {
+	h, p := &sc.hang, sc.root
+	h.inspector = nil
+	if (h.detects || sc.leaks.wanted || !h.limit.IsZero()) && m.reserveStacks() == nil {
+		h.inspector = newInspector(p)
+	}
+	if sc.tests.wanted {
+		sc.prepareTests(p)
+	}
+	if sc.leaks.wanted {
+		return sc.prepareLeakCheck(p)
+	}
+	return nil
 }

@@ -86,3 +86,44 @@ func quietStops() {
 		_ = call(&action, nil)
 	}
 }
+
+// sharedSegment creates and attaches System V memory. It is removed when the last process detaches it; until then,
+// Linux lets others attach it.
+func sharedSegment(size int) (id int, data []byte, err error) {
+	const private, remove = 0, 0 // IPC_PRIVATE, IPC_RMID
+	n, _, e := syscall.Syscall(syscall.SYS_SHMGET, private, uintptr(size), 0o600)
+	if e != 0 {
+		return -1, nil, e
+	}
+	at, _, e := syscall.Syscall(syscall.SYS_SHMAT, n, 0, 0)
+	_, _, _ = syscall.Syscall(syscall.SYS_SHMCTL, n, remove, 0)
+	if e != 0 {
+		return -1, nil, e
+	}
+	return int(n), unsafe.Slice((*byte)(unsafe.Add(nil, at)), size), nil
+}
+
+func detachSegment(data []byte) {
+	_, _, _ = syscall.Syscall(syscall.SYS_SHMDT, uintptr(unsafe.Pointer(&data[0])), 0, 0)
+}
+
+// faultAddress returns the address at which a thread that is stopped with SIGSEGV has faulted, or 0.
+func faultAddress(id int) uint64 {
+	var info [16]uint64 // siginfo_t: the third word is si_addr
+	_, _, _ = syscall.Syscall6(syscall.SYS_PTRACE, syscall.PTRACE_GETSIGINFO, uintptr(id), 0, uintptr(unsafe.Pointer(&info)), 0, 0)
+	return info[2]
+}
+
+// hasTimeout reports whether a process's descriptor is a socket with SO_RCVTIMEO or SO_SNDTIMEO set.
+func hasTimeout(process, fd, option int) bool {
+	own, err := takeDescriptor(process, fd)
+	if err != nil {
+		return false
+	}
+	defer func() { _ = syscall.Close(own) }()
+	var timeout syscall.Timeval
+	size := uint32(unsafe.Sizeof(timeout))
+	_, _, _ = syscall.Syscall6(syscall.SYS_GETSOCKOPT, uintptr(own), syscall.SOL_SOCKET, uintptr(option),
+		uintptr(unsafe.Pointer(&timeout)), uintptr(unsafe.Pointer(&size)), 0) // it stays zero on failure
+	return timeout.Nano() != 0
+}

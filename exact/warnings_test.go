@@ -44,7 +44,7 @@ var doubtful = map[string]struct {
 	"device":   {"/dev/urandom", func() { must(os.Open("/dev/urandom")) }},
 	"counters": {"/proc/uptime", func() { must(os.Open("/proc/uptime")) }},
 	"profile":  {"timer of the system", func() { _ = pprof.StartCPUProfile(io.Discard) }},
-	"new time": {"time of a new file", func() { fmt.Println(must(must(os.Create("f")).Stat()).ModTime()) }},
+	"new time": {"", func() { fmt.Println(must(must(os.Create("f")).Stat()).ModTime()) }},
 	"old time": {"", func() { fmt.Println(must(os.Stat("/bin/sh")).ModTime()) }},
 	"new size": {"", func() { fmt.Println(must(must(os.Create("f")).Stat()).Size()) }},
 	"full":     {"much at once", func() { must(pair("tcp", "127.0.0.1:0").Write(make([]byte, 64<<20))) }},

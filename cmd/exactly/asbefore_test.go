@@ -42,13 +42,11 @@ var plain = map[string]func(){
 	},
 }
 
-// waitForEver waits for data that never comes: Go takes a program that waits for nothing for a deadlock.
+// waitForEver waits for a signal that never comes. Waiting for nothing would be a deadlock.
 func waitForEver() {
-	r, w, err := os.Pipe()
-	if err == nil {
-		_, _ = r.Read(make([]byte, 1))
-	}
-	_ = w.Close()
+	signals := make(chan os.Signal, 1)
+	signal.Notify(signals, syscall.SIGUSR2)
+	<-signals
 }
 
 // TestEachRunReadsTheInputFile: both runs of -check get all of it.
@@ -138,7 +136,8 @@ func interruptSearch(t *testing.T, by syscall.Signal) {
 	_ = syscall.Kill(-c.Process.Pid, by)
 	go func() { _, _ = os.ReadFile(ready) }() // lets another program go on that waits to tell
 	_ = c.Wait()
-	if c.ProcessState.ExitCode() != exitSignal+int(syscall.SIGINT) || !strings.Contains(errs.String(), "none failed") {
+	if c.ProcessState.ExitCode() != exitSignal+int(syscall.SIGINT) || !strings.Contains(errs.String(), "none failed") ||
+		!strings.Contains(errs.String(), "these seeds are unfinished: 1") {
 		t.Errorf("%v: %s", c.ProcessState, &errs)
 	}
 }

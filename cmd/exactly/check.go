@@ -6,40 +6,40 @@ import (
 	"fmt"
 	"io"
 	"os"
-	"os/exec"
 	"slices"
 )
 
 // check runs the program twice and compares the output. It prints the first run's.
-func check(o *order) int {
-	var texts [2]bytes.Buffer
-	var outs [2]outcome
-	for i := range texts {
-		command := exec.Command(o.program[0], o.program[1:]...)
-		var to io.Writer = &texts[i]
-		if i == 0 {
-			to = io.MultiWriter(to, os.Stdout)
-		}
-		command.Stdout, command.Stderr = to, to
-		outs[i] = run(o, o.seed, command)
-		outs[i].exitIfInterrupted()
-		if i == 0 || outs[1].err != nil || !slices.Equal(outs[0].doubts, outs[1].doubts) {
-			outs[i].tell(os.Stderr)
-		}
-		if outs[i].err != nil {
-			return outs[i].code
+func check(o *config) int {
+	on := o.on(netPrivate)
+	first, text := trial(on)
+	if o.net == netAuto && first.err == nil && (first.reachedOut || first.code != 0 && !first.unfinished()) {
+		if out, again := trial(o.on(netHost)); first.reachedOut || out.code == 0 {
+			on, first, text = o.on(netHost), out, again
 		}
 	}
-	if outs[0].code != outs[1].code {
-		fmt.Fprintf(os.Stderr, "exactly: the runs differ: exit code %d, then %d\n", outs[0].code, outs[1].code)
+	_, _ = os.Stdout.Write(text)
+	first.tell(os.Stderr)
+	if first.err != nil || first.unfinished() {
+		return first.code
+	}
+	second, again := trial(on)
+	if second.err != nil || !slices.Equal(first.doubts, second.doubts) {
+		second.tellDoubts(os.Stderr)
+	}
+	if second.err != nil {
+		return second.code
+	}
+	if first.code != second.code {
+		fmt.Fprintf(os.Stderr, "exactly: the runs differ: exit code %d, then %d\n", first.code, second.code)
 		return exitDiffer
 	}
-	if line, first, second, differ := difference(&texts[0], &texts[1]); differ {
-		fmt.Fprintf(os.Stderr, "exactly: the runs differ at line %d:\n  first:  %s\n  second: %s\n", line, first, second)
+	if line, a, b, differ := difference(bytes.NewReader(text), bytes.NewReader(again)); differ {
+		fmt.Fprintf(os.Stderr, "exactly: the runs differ at line %d:\n  first:  %s\n  second: %s\n", line, a, b)
 		return exitDiffer
 	}
 	fmt.Fprintf(os.Stderr, "exactly: two runs of seed %d wrote the same output\n", o.seed)
-	return outs[0].code
+	return first.code
 }
 
 // difference returns the first line at which two texts differ.

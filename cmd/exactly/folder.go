@@ -20,7 +20,7 @@ type folder struct {
 }
 
 // emptyFolder creates a run's temporary directory. Concurrent runs of the same seed and program get different ones.
-func emptyFolder(o *order, seed uint64) (*folder, error) {
+func emptyFolder(o *config, seed uint64) (*folder, error) {
 	here, _ := os.Getwd()
 	h := fnv.New64a()
 	fmt.Fprintln(h, seed, here, filepath.Base(o.program[0]), strings.Join(o.program[1:], "\x00"))

@@ -8,18 +8,22 @@ import (
 	"fmt"
 	"io"
 	"os"
+	"slices"
 	"strconv"
 	"strings"
+	"time"
 
 	"github.com/lockstep-raft/lockstep/exact"
 )
 
 // Exit codes of exactly itself. Any other code is the program's.
 const (
-	exitUsage  = 2
-	exitDiffer = 124 // two runs of one seed differ
-	exitFailed = 125 // the program could not be run exactly
-	exitSignal = 128 // plus the number of the signal that ended the program
+	exitFound      = 1 // a deadlock or a leak
+	exitUsage      = 2
+	exitUnfinished = 123 // a run was ended at -limit
+	exitDiffer     = 124 // two runs of one seed differ
+	exitFailed     = 125 // the program could not be run exactly
+	exitSignal     = 128 // plus the number of the signal that ended the program
 )
 
 const help = `exactly runs a Go program so that the same seed gives the same run, to the byte.
@@ -34,13 +38,23 @@ Build a test binary with go test -c. The program runs in virtual time, so sleeps
 
 `
 
-// order is the parsed command line.
-type order struct {
+// searchLimit is the default of -limit with -seeds and -why.
+const searchLimit = 2 * time.Minute
+
+// The values of -net.
+const netAuto, netPrivate, netHost = "auto", "private", "host"
+
+// config is the parsed command line.
+type config struct {
 	seed        uint64
 	first, last uint64 // the range of seeds; last is 0 for a single seed
 	orders      bool
 	check       bool
 	why         bool
+	all         bool
+	leaks       bool
+	limit       time.Duration
+	net         string
 	choices     int  // limit on scheduling choices; 0 for no limit
 	quit        bool // dump the goroutines at the last choice, while the preempted one is running
 	next        bool // dump them while its successor is running instead
@@ -67,8 +81,8 @@ func main() {
 	}
 }
 
-func parse(args []string, to io.Writer) (*order, error) {
-	o, seeds := new(order), ""
+func parse(args []string, to io.Writer) (*config, error) {
+	o, seeds := new(config), ""
 	f := flag.NewFlagSet("exactly", flag.ContinueOnError)
 	f.SetOutput(to)
 	f.Usage = func() {
@@ -82,8 +96,19 @@ func parse(args []string, to io.Writer) (*order, error) {
 	f.BoolVar(&o.why, "why", false,
 		"find the scheduling choice that makes a seed fail with -orders, and print its stacks")
 	f.StringVar(&o.journal, "journal", "", "log the scheduling events of all threads to a `file`")
+	f.BoolVar(&o.all, "all", false, "with -seeds, go on after a failure, and list each test that fails")
+	f.BoolVar(&o.leaks, "leaks", false, "fail if goroutines are blocked for good after the last test")
+	f.DurationVar(&o.limit, "limit", 0,
+		"end a run as unfinished after this much real `time`; 0 for no limit\n(default 2m with -seeds and -why, otherwise 0)")
+	f.StringVar(&o.net, "net", netAuto,
+		"`network` of each run: private, host, or auto, which is private with -seeds and -check\nunless the program needs the host's")
 	if err := f.Parse(args); err != nil {
 		return nil, err
+	}
+	limited := false
+	f.Visit(func(given *flag.Flag) { limited = limited || given.Name == "limit" })
+	if !limited && (seeds != "" || o.why) {
+		o.limit = searchLimit
 	}
 	o.program = f.Args()
 	err := o.complete(seeds)
@@ -93,9 +118,16 @@ func parse(args []string, to io.Writer) (*order, error) {
 	return o, err
 }
 
-func (o *order) complete(seeds string) error {
-	if len(o.program) == 0 {
+func (o *config) complete(seeds string) error {
+	switch {
+	case len(o.program) == 0:
 		return errors.New("no program to run")
+	case o.net != netAuto && o.net != netPrivate && o.net != netHost:
+		return fmt.Errorf("invalid -net %q: want auto, private or host", o.net)
+	case o.limit < 0:
+		return fmt.Errorf("invalid -limit %v: want a duration such as 30s, or 0", o.limit)
+	case o.all && seeds == "":
+		return errors.New("-all needs -seeds")
 	}
 	if o.why {
 		o.orders = true
@@ -119,3 +151,15 @@ func (o *order) complete(seeds string) error {
 	o.orders = true
 	return nil
 }
+
+// on returns a copy of o whose runs have the given network, unless -net has chosen one.
+func (o *config) on(net string) *config {
+	c := *o
+	if c.net == netAuto {
+		c.net = net
+	}
+	return &c
+}
+
+// underGoTest reports whether go test has started this command. It always passes that flag.
+func (o *config) underGoTest() bool { return slices.Contains(o.program, "-test.paniconexit0") }

@@ -158,6 +158,9 @@ func TestBadInputIsNamed(t *testing.T) {
 	for want, args := range map[string][]string{
 		"no program to run":             {"-seed", "1"},
 		"invalid -seeds \"9-1\"":        {"-seeds", "9-1", "x"},
+		"invalid -net \"lan\"":          {"-net", "lan", "x"},
+		"invalid -limit -1s":            {"-limit", "-1s", "x"},
+		"-all needs -seeds":             {"-all", "x"},
 		"cannot be combined with":       {"-seeds", "1-9", "-check", "x"},
 		"no such file or directory":     {"/does/not/exist"},
 		"flag provided but not defined": {"-nothing"},

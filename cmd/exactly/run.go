@@ -2,9 +2,8 @@ package main
 
 import (
 	"bufio"
+	"bytes"
 	"errors"
-	"fmt"
-	"io"
 	"os"
 	"os/exec"
 	"os/signal"
@@ -18,17 +17,21 @@ import (
 
 // outcome is the result of a run.
 type outcome struct {
-	code      int
-	doubts    []string
-	lacks     []string       // missing features, for a run with seeded scheduling
-	interrupt syscall.Signal // the termination signal received during the run, or 0
-	chosen    int            // number of scheduling choices made by the seed
-	delay     time.Duration  // total delay injected into goroutines
-	err       error          // set if the program could not be run exactly
+	code       int
+	doubts     []string
+	lacks      []string       // missing features, for a run with seeded scheduling or a private network
+	interrupt  syscall.Signal // the termination signal received during the run, or 0
+	chosen     int            // number of scheduling choices made by the seed
+	delay      time.Duration  // total delay injected into goroutines
+	finding    *exact.Finding
+	unchecked  bool // the program passed, but exited before the check for leaks
+	reachedOut bool // it missed the host's network
+	limit      time.Duration
+	err        error // set if the program could not be run exactly
 }
 
 // run runs the program once. Its input, output and errors are as in command.
-func run(o *order, seed uint64, command *exec.Cmd) outcome {
+func run(o *config, seed uint64, command *exec.Cmd) outcome {
 	folder, err := emptyFolder(o, seed)
 	if err != nil {
 		return outcome{code: exitFailed, err: err}
@@ -38,7 +41,8 @@ func run(o *order, seed uint64, command *exec.Cmd) outcome {
 	if command.Stdin == nil {
 		defer sameInput(command)()
 	}
-	options := exact.Options{Seed: seed, Orders: o.orders, Choices: o.choices, Quit: o.quit, Next: o.next}
+	options := exact.Options{Seed: seed, Orders: o.orders, Choices: o.choices, Quit: o.quit, Next: o.next,
+		Tests: true, Deadlocks: true, Leaks: o.leaks, Limit: o.limit, PrivateNetwork: o.net == netPrivate}
 	if o.journal != "" {
 		f, err := os.Create(o.journal)
 		if err != nil {
@@ -59,23 +63,46 @@ func run(o *order, seed uint64, command *exec.Cmd) outcome {
 	}
 	err = r.Wait()
 	interrupt := stop()
-	ended, failed := errors.AsType[*exec.ExitError](err)
-	out := outcome{doubts: r.Doubts(), chosen: r.Choices(), delay: r.Delay(), interrupt: interrupt}
-	if o.orders {
-		out.lacks = r.Lacks()
-	}
+	out := outcomeOf(r, err, o)
+	out.interrupt = interrupt
 	if folder.spare {
 		out.doubts = append(out.doubts, "the same command runs at the same time, so the temporary folder has another name")
 	}
+	return out
+}
+
+// outcomeOf describes a run for which Wait has returned err.
+func outcomeOf(r *exact.Run, err error, o *config) outcome {
+	out := outcome{doubts: r.Doubts(), chosen: r.Choices(), delay: r.Delay(), finding: r.Finding(),
+		reachedOut: r.ReachedOut(), limit: o.limit}
+	if o.orders || o.net == netPrivate {
+		out.lacks = r.Lacks()
+	}
+	ended, failed := errors.AsType[*exec.ExitError](err)
 	switch {
+	case out.finding != nil && out.finding.Kind == exact.Unfinished:
+		out.code = exitUnfinished
+	case out.finding != nil:
+		out.code = exitFound
 	case failed && ended.Sys().(syscall.WaitStatus).Signaled():
 		out.code = exitSignal + int(ended.Sys().(syscall.WaitStatus).Signal())
 	case failed:
 		out.code = ended.ExitCode()
 	case err != nil:
 		out.code, out.err = exitFailed, err
+	default:
+		out.unchecked = o.leaks && !r.CheckedLeaks()
 	}
 	return out
+}
+
+// capture runs the program and keeps its output.
+func capture(o *config, seed uint64) (outcome, []byte) {
+	var output bytes.Buffer
+	command := exec.Command(o.program[0], o.program[1:]...)
+	command.Stdout, command.Stderr = &output, &output
+	out := run(o, seed, command)
+	return out, output.Bytes()
 }
 
 // endings are the termination signals. Under nohup SIGHUP is left out: a handler here would stop the program from
@@ -118,7 +145,7 @@ func environment(from []string, folder string) []string {
 }
 
 // once runs the program a single time, with this process's standard streams, and returns its exit code.
-func once(o *order) int {
+func once(o *config) int {
 	command := exec.Command(o.program[0], o.program[1:]...)
 	command.Stdin, command.Stdout, command.Stderr = os.Stdin, os.Stdout, os.Stderr
 	out := run(o, o.seed, command)
@@ -126,27 +153,6 @@ func once(o *order) int {
 	out.tellDelay(os.Stderr)
 	out.explain(os.Stderr, o)
 	return out.code
-}
-
-// tellDelay prints, after a failure, the total delay that the seed injected: the cause may be just a tight deadline.
-func (o *outcome) tellDelay(to io.Writer) {
-	if o.code != 0 && o.interrupt == 0 && o.delay > 0 {
-		fmt.Fprintf(to, "exactly: this seed held goroutines back for %v in all, as a busy machine might. If a shorter deadline was missed, raise it and search again.\n",
-			o.delay.Round(time.Microsecond))
-	}
-}
-
-// explain lists, after a test binary has failed, how the run differed from a plain one. Other programs may exit
-// non-zero on purpose.
-func (o *outcome) explain(to io.Writer, asked *order) {
-	if o.code == 0 || o.code >= exitFailed || asked.orders || !strings.HasSuffix(asked.program[0], ".test") {
-		return
-	}
-	fmt.Fprintf(to, `exactly: seed %d fails. If the test passes without exactly, it may count on one of these:
-  an order   it had one processor, as with GOMAXPROCS=1, and a goroutine ran until it waited; -orders tries others
-  speed      computing and files took no time, a clock read 0.1 to 9 microseconds, and timers were never late
-  the date   its clock began on 2026-01-01
-`, asked.seed)
 }
 
 // sameInput reopens standard input, if it is a file, so that each run reads it from the start. A pipe or a terminal can
@@ -165,22 +171,5 @@ func sameInput(command *exec.Cmd) (done func()) {
 func (o *outcome) exitIfInterrupted() {
 	if o.interrupt != 0 {
 		os.Exit(exitSignal + int(o.interrupt))
-	}
-}
-
-// tell prints the reasons why a run was not exact.
-func (o *outcome) tell(to io.Writer) {
-	if o.err != nil {
-		fmt.Fprintln(to, "exactly:", o.err)
-	}
-	for _, doubt := range o.doubts {
-		fmt.Fprintln(to, "exactly: another run of this seed may differ:", doubt)
-	}
-	tellLacks(to, o.lacks)
-}
-
-func tellLacks(to io.Writer, lacks []string) {
-	for _, lack := range lacks {
-		fmt.Fprintln(to, "exactly: the program ran without", lack)
 	}
 }

@@ -2,11 +2,10 @@ package main
 
 import (
 	"bytes"
+	"cmp"
 	"fmt"
 	"os"
-	"os/exec"
 	"os/signal"
-	"regexp"
 	"runtime"
 	"slices"
 	"strings"
@@ -20,123 +19,184 @@ import (
 // noTests is the first output of a test binary when -test.run matches nothing. The binary then passes.
 const noTests = "testing: warning: no tests to run\n"
 
-// hunt is a search for a seed with which the program fails.
-type hunt struct {
-	order *order
-	began time.Time
+// searcher looks for seeds with which the program fails. It runs seeds in parallel until one fails in a new way, and
+// then runs that seed alone. If it passes alone, the search itself has caused the failure, and begins again in a way
+// that avoids this.
+type searcher struct {
+	asked   *config
+	config  *config // asked, with the network chosen
+	workers int
+	began   time.Time
 
-	mu     sync.Mutex
-	next   uint64
-	done   int
-	failed []failure
-	doubts map[string]int
-	lacks  []string // the longest list of any run
-	over   bool
-	empty  bool          // the program has no test to run
-	ended  bool          // interrupted by a signal, which the running programs get too
-	told   chan struct{} // closed when ended is set
+	mu sync.Mutex
+	tally
+	paused  bool          // no further seed is started
+	ended   bool          // interrupted by a signal, which the running programs get too
+	told    chan struct{} // closed when ended is set
+	stopped []uint64      // the seeds that were running then
 }
 
-type failure struct {
+// result is a finished run.
+type result struct {
 	seed   uint64
 	out    outcome
 	output []byte
 }
 
-// search runs seeds on all processors until one fails.
-func search(o *order) int {
-	h := &hunt{order: o, began: time.Now(), next: o.first, doubts: map[string]int{}, told: make(chan struct{})}
-	o.started = h.started
+// search runs seeds until one fails, or all of them with -all.
+func search(o *config) int {
+	s := &searcher{asked: o, workers: runtime.NumCPU(), began: time.Now(), told: make(chan struct{})}
+	if slices.ContainsFunc(o.program, func(word string) bool { return strings.HasPrefix(word, "-test.coverprofile") }) {
+		s.workers = 1 // each run writes that file
+	}
+	o.started = s.started
+	s.restart(o.on(netPrivate))
 	signals := make(chan os.Signal, 1)
 	signal.Notify(signals, endings...)
-	go func() { <-signals; h.stop() }()
+	go func() { <-signals; s.stop() }()
 	quit := make(chan struct{})
 	var shown sync.WaitGroup
-	shown.Go(func() { h.show(quit) })
-	var workers sync.WaitGroup
-	for range runtime.NumCPU() {
-		workers.Go(h.work)
+	shown.Go(func() { s.show(quit) })
+	for more := true; more; more = s.review() {
+		var workers sync.WaitGroup
+		for range s.workers {
+			workers.Go(s.work)
+		}
+		workers.Wait()
 	}
-	workers.Wait()
 	close(quit)
 	shown.Wait()
-	return h.conclude()
+	return s.conclude()
 }
 
-func (h *hunt) stop() {
-	h.mu.Lock()
-	defer h.mu.Unlock()
-	h.over, h.ended = true, true
-	close(h.told)
+// restart forgets all runs so far.
+func (s *searcher) restart(c *config) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	s.config, s.tally, s.paused = c, newTally(c.first), false
 }
 
-// await waits briefly if a program was killed by a termination signal. A signal sent to the whole foreground process
-// group may reach this process a moment later.
-func (h *hunt) await(code int) {
+func (s *searcher) stop() {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	s.ended = true
+	close(s.told)
+}
+
+// run runs a seed. ok is false if the search was interrupted.
+func (s *searcher) run(c *config, seed uint64) (r result, ok bool) {
 	const soon = 100 * time.Millisecond
-	if slices.Contains(endings, os.Signal(syscall.Signal(code-exitSignal))) {
-		select {
-		case <-h.told:
+	r.seed = seed
+	r.out, r.output = capture(c, seed)
+	if r.out.interrupt != 0 && slices.Contains(endings, os.Signal(r.out.interrupt)) {
+		<-s.told
+	} else if slices.Contains(endings, os.Signal(syscall.Signal(r.out.code-exitSignal))) {
+		select { // a signal for the whole foreground process group may reach this process a moment later
+		case <-s.told:
 		case <-time.After(soon):
 		}
 	}
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	return r, !s.ended
 }
 
 // started interrupts a run that started after the search was interrupted.
-func (h *hunt) started(r *exact.Run) {
-	h.mu.Lock()
-	defer h.mu.Unlock()
-	if h.ended {
+func (s *searcher) started(r *exact.Run) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	if s.ended {
 		r.Signal(syscall.SIGINT)
 	}
 }
 
-func (h *hunt) take() (seed uint64, ok bool) {
-	h.mu.Lock()
-	defer h.mu.Unlock()
-	if h.over || h.next > h.order.last || h.next < h.order.first {
+// exhausted reports whether no seed is left. The caller holds mu.
+func (s *searcher) exhausted() bool {
+	return s.ended || s.empty || s.next > s.asked.last || s.next < s.asked.first
+}
+
+func (s *searcher) take() (seed uint64, ok bool) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	if s.paused || s.exhausted() {
 		return 0, false
 	}
-	h.next++
-	return h.next - 1, true
+	s.next++
+	return s.next - 1, true
 }
 
-func (h *hunt) work() {
-	for seed, ok := h.take(); ok; seed, ok = h.take() {
-		out, output := capture(h.order, seed)
-		h.await(out.code)
-		h.mu.Lock()
-		if h.ended {
-			h.mu.Unlock()
-			return
+func (s *searcher) work() {
+	for seed, ok := s.take(); ok; seed, ok = s.take() {
+		r, finished := s.run(s.config, seed)
+		s.mu.Lock()
+		if finished {
+			isNew := s.add(r)
+			s.paused = s.paused || isNew || s.mustLeave()
+		} else {
+			s.stopped = append(s.stopped, seed)
 		}
-		h.done++
-		for _, d := range out.doubts {
-			h.doubts[d]++
-		}
-		if len(out.lacks) > len(h.lacks) {
-			h.lacks = out.lacks
-		}
-		if out.code != 0 {
-			h.failed = append(h.failed, failure{seed, out, output})
-			h.over = true
-		} else if bytes.HasPrefix(output, []byte(noTests)) {
-			h.over, h.empty = true, true
-		}
-		h.mu.Unlock()
+		s.mu.Unlock()
 	}
 }
 
-// capture runs the program and keeps its output.
-func capture(o *order, seed uint64) (outcome, []byte) {
-	var output bytes.Buffer
-	command := exec.Command(o.program[0], o.program[1:]...)
-	command.Stdout, command.Stderr = &output, &output
-	return run(o, seed, command), output.Bytes()
+// mustLeave reports whether a run has missed the host's network, and the search may move there.
+func (s *searcher) mustLeave() bool { return s.reachedOut && s.asked.net == netAuto }
+
+// review runs between two batches of seeds. It confirms new failures, and reports whether the search goes on.
+func (s *searcher) review() bool {
+	if s.mustLeave() {
+		fmt.Fprintln(os.Stderr, "exactly: the program uses the host's network, so the search begins again there")
+		s.restart(s.asked.on(netHost))
+		return true
+	}
+	for _, f := range s.sorted() {
+		if f.repeats == "" && !s.confirm(f) {
+			return true
+		}
+		if !s.asked.all || f.out.err != nil {
+			return false
+		}
+	}
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	s.paused = false
+	return !s.exhausted()
+}
+
+// confirm runs a failing seed alone, as the printed command would. It reports false if it has restarted the search.
+func (s *searcher) confirm(f *failure) bool {
+	if f.out.err != nil || f.out.unfinished() {
+		f.repeats = "It has not passed."
+		return true
+	}
+	again, ok := s.run(s.asked.on(netHost), f.seed)
+	if ok && again.out.code == 0 && s.config.net != s.asked.on(netHost).net {
+		if again, ok = s.run(s.config, f.seed); ok && again.out.code != 0 {
+			fmt.Fprintf(os.Stderr, "exactly: seed %d passes in the host's network but not in a private one (see -net), "+
+				"so the search begins again there\n", f.seed)
+			s.restart(s.asked.on(netHost))
+			return false
+		}
+	}
+	switch {
+	case !ok:
+		f.repeats = "Its second run was interrupted."
+	case again.out.code == 0 && s.workers > 1:
+		fmt.Fprintf(os.Stderr, "exactly: seed %d passes alone but not next to other seeds, which may share a file or a port "+
+			"with it, so the search begins again one seed at a time\n", f.seed)
+		s.workers = 1
+		s.restart(s.config)
+		return false
+	case again.out.code != f.out.code || !bytes.Equal(again.output, f.output):
+		f.repeats = "It does NOT repeat to the byte: -check shows where it differs."
+	default:
+		f.repeats = "It fails again in the same way."
+	}
+	return true
 }
 
 // show prints the progress: every second on a terminal, and less often otherwise.
-func (h *hunt) show(quit <-chan struct{}) {
+func (s *searcher) show(quit <-chan struct{}) {
 	every, end := 10*time.Second, "\n"
 	if info, err := os.Stderr.Stat(); err == nil && info.Mode()&os.ModeCharDevice != 0 {
 		every, end = time.Second, "\r"
@@ -148,74 +208,59 @@ func (h *hunt) show(quit <-chan struct{}) {
 		case <-quit:
 			return
 		case <-clock.C:
-			h.mu.Lock()
-			fmt.Fprintf(os.Stderr, "exactly: %d of %d seeds in %v, none failed%s", h.done, h.order.last-h.order.first+1,
-				time.Since(h.began).Round(time.Second), end)
-			h.mu.Unlock()
+			s.mu.Lock()
+			fmt.Fprintf(os.Stderr, "exactly: %d of %d seeds in %v, %s failed%s", s.done, s.asked.last-s.asked.first+1,
+				time.Since(s.began).Round(time.Second), cmp.Or(strings.TrimPrefix(fmt.Sprint(s.failed), "0"), "none"), end)
+			s.mu.Unlock()
 		}
 	}
 }
 
-// conclude prints the first failure, and the command that repeats it.
-func (h *hunt) conclude() int {
-	took := time.Since(h.began).Round(10 * time.Millisecond)
-	if len(h.failed) == 0 && h.empty {
+// conclude prints the result of the search, and returns the exit code.
+func (s *searcher) conclude() int {
+	took := time.Since(s.began).Round(10 * time.Millisecond)
+	if len(s.stopped) > 0 {
+		slices.Sort(s.stopped)
+		fmt.Fprintf(os.Stderr, "exactly: interrupted; these seeds are unfinished: %s\n", strings.Trim(fmt.Sprint(s.stopped), "[]"))
+	}
+	if s.failed > 0 {
+		return s.tellFailures(took)
+	}
+	_, _ = os.Stdout.Write(s.passed.output) // go test reads its events and coverage from it
+	if s.empty {
 		fmt.Fprintln(os.Stderr, "exactly: the program has no tests to run, so nothing was searched: -test.list . prints their names")
 		return 0 // like go test: with several packages, most have no matching test
 	}
-	if len(h.failed) == 0 {
-		fmt.Fprintf(os.Stderr, "exactly: %d seeds in %v, none failed\n", h.done, took)
-		for doubt, n := range h.doubts {
-			fmt.Fprintf(os.Stderr, "exactly: %d of them may differ in another run: %s\n", n, doubt)
-		}
-		tellLacks(os.Stderr, h.lacks)
-		if h.over {
-			return exitSignal + int(syscall.SIGINT)
-		}
-		return 0
+	fmt.Fprintf(os.Stderr, "exactly: %d seeds in %v, none failed\n", s.done, took)
+	s.tellDoubts()
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	if s.ended {
+		return exitSignal + int(syscall.SIGINT)
 	}
-	first := slices.MinFunc(h.failed, func(a, b failure) int { return int(min(max(int64(a.seed-b.seed), -1), 1)) })
+	return 0
+}
+
+// tellFailures prints the first failure, and the command that repeats it.
+func (s *searcher) tellFailures(took time.Duration) int {
+	all := s.sorted()
+	first := all[0]
 	_, _ = os.Stdout.Write(first.output)
 	first.out.tell(os.Stderr)
 	if first.out.err != nil {
 		return first.out.code
 	}
 	first.out.tellDelay(os.Stderr)
-	again, output := capture(h.order, first.seed)
-	repeats := "It fails again in the same way."
-	if again.interrupt != 0 {
-		repeats = "Its second run was interrupted."
-	} else if again.code != first.out.code || !bytes.Equal(output, first.output) {
-		repeats = "It does NOT repeat to the byte: -check shows where it differs."
+	if s.asked.all {
+		tellTable(all, s.done)
+	} else if s.done <= int(min(s.asked.last-s.asked.first, 1<<30)) {
+		fmt.Fprintln(os.Stderr, "exactly: the search stopped at this failure; -all goes on, and lists each test that fails")
 	}
-	fmt.Fprintf(os.Stderr, "exactly: seed %d fails with exit code %d; %d of %d runs failed in %v. %s To repeat it:\n%s\n", first.seed, first.out.code,
-		len(h.failed), h.done, took, repeats, repeat(h.order, first.seed))
+	verdict := fmt.Sprint("fails with exit code ", first.out.code)
+	if first.out.unfinished() {
+		verdict = "is unfinished"
+	}
+	fmt.Fprintf(os.Stderr, "exactly: seed %d %s; %d of %d runs failed in %v. %s To repeat it:\n%s\n",
+		first.seed, verdict, s.failed, s.done, took, first.repeats, repeat(s.asked, first.seed, &first.out))
 	return first.out.code
-}
-
-// temporaryBinary matches the path of a test binary that go test removes at its end.
-var temporaryBinary = regexp.MustCompile(`/go-build\d+/b\d+/[^/]+$`)
-
-// repeat returns the command line that reruns one seed.
-func repeat(o *order, seed uint64) string {
-	words := []string{os.Args[0], "-seed", fmt.Sprint(seed)}
-	if o.orders {
-		words = append(words, "-orders")
-	}
-	if temporaryBinary.MatchString(o.program[0]) && slices.Contains(o.program, "-test.paniconexit0") { // go test always passes it
-		return "the same go test command, with " + forShell([]string{"-exec", forShell(words)})
-	}
-	return forShell(append(append(words, "--"), o.program...))
-}
-
-// forShell joins words, and quotes those that need it.
-func forShell(words []string) string {
-	for i, w := range words {
-		if w == "" || strings.ContainsFunc(w, func(r rune) bool {
-			return !strings.ContainsRune("abcdefghijklmnopqrstuvwxyzABCDEFGHIJKLMNOPQRSTUVWXYZ0123456789_-+=./:,@%", r)
-		}) {
-			words[i] = "'" + strings.ReplaceAll(w, "'", `'\''`) + "'"
-		}
-	}
-	return strings.Join(words, " ")
 }

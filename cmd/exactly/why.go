@@ -8,15 +8,19 @@ import (
 
 // why bisects for the scheduling choice that decides the failure: with it the program fails, and with one choice fewer
 // it does not. It then prints all goroutines at that moment.
-func why(o *order) int {
+func why(o *config) int {
 	fail, _ := trial(o)
-	fail.tell(os.Stderr)
+	fail.tellDoubts(os.Stderr)
 	if fail.err != nil {
 		return fail.code
 	}
 	if fail.code == 0 {
 		fmt.Fprintf(os.Stderr, "exactly: seed %d does not fail: use -seeds to find one that does\n", o.seed)
 		return exitUsage
+	}
+	if fail.unfinished() {
+		fail.tellFinding(os.Stderr)
+		return fail.code
 	}
 	if usual, _ := trial(o.until(-1)); usual.code != 0 {
 		fmt.Fprintf(os.Stderr, "exactly: seed %d also fails in the default order: no scheduling choice causes it\n", o.seed)
@@ -34,26 +38,35 @@ func why(o *order) int {
 		}
 		fmt.Fprintf(os.Stderr, "exactly: with %d choices: exit code %d\n", middle, out.code)
 	}
-	last := o.until(fails)
-	_, output := trial(last)
+	showChoice(o.until(fails))
+	fmt.Fprintf(os.Stderr, "exactly: choice %d of %d decides: without it seed %d passes (%d runs)\n", fails, fail.chosen, o.seed, runs)
+	if o.underGoTest() { // it hides the output of a package that passes
+		return fail.code
+	}
+	return 0
+}
+
+// showChoice prints the failure, and the goroutines at the last choice.
+func showChoice(last *config) {
+	out, output := trial(last)
 	should, went := *last, *last
 	should.quit, went.next = true, true
 	_, all := trial(&should)
 	_, instead := trial(&went)
-	fmt.Printf("--- with %d choices it fails:\n%s\n", fails, output)
-	fmt.Printf("--- at choice %d this goroutine lost the processor. Where it goes on, the program passes:\n%s\n", fails, running(all))
+	fmt.Printf("--- with %d choices it fails:\n%s\n", last.choices, output)
+	out.tellFinding(os.Stdout)
+	fmt.Printf("--- at choice %d this goroutine lost the processor. Where it goes on, the program passes:\n%s\n",
+		last.choices, running(all))
 	if lost, went := running(all), running(instead); lost == went {
 		fmt.Println("--- no other one went on instead: time passed, as on a busy machine")
 	} else {
 		fmt.Printf("--- this one went on instead:\n%s\n", went)
 	}
 	fmt.Printf("--- all goroutines at that moment:\n%s\n", all)
-	fmt.Fprintf(os.Stderr, "exactly: choice %d of %d decides: without it seed %d passes (%d runs)\n", fails, fail.chosen, o.seed, runs)
-	return 0
 }
 
 // trial is one run of the search.
-func trial(o *order) (outcome, []byte) {
+func trial(o *config) (outcome, []byte) {
 	out, output := capture(o, o.seed)
 	out.exitIfInterrupted()
 	return out, output
@@ -72,7 +85,7 @@ func running(goroutines []byte) string {
 }
 
 // until returns a copy of o that is limited to the given number of scheduling choices.
-func (o *order) until(choices int) *order {
+func (o *config) until(choices int) *config {
 	u := *o
 	u.choices = choices
 	return &u

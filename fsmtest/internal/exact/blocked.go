@@ -21,18 +21,27 @@ func (sc *scheduler) run(t *thread) (status int, ended, blocked bool) {
 	sc.hideTime(t)
 	if !sc.stepped { // a stop by the watchdog changes nothing
 		sc.setAlarm(t)
+		if sc.curious && t != t.of.monitor.thread {
+			sc.markFileTime()
+		}
 	}
 	sc.stepped = false
+	sc.reseed(t)
 	t.resume()
 	if t.blocks {
 		t.blocks = false
 		return sc.observe(t)
 	}
-	sc.turns.Add(1)
-	sc.running.Store(t)
-	_, status, err := stopped(oneThread, t.id, 0)
-	sc.running.Store(nil)
-	return status, err != nil, false
+	for {
+		sc.turns.Add(1)
+		sc.running.Store(t)
+		_, status, err := stopped(oneThread, t.id, 0)
+		sc.running.Store(nil)
+		if err != nil || !sc.faulted(t, status) {
+			return status, err != nil, false
+		}
+		t.resume()
+	}
 }
 
 // observe waits for a thread that makes a call that may block.
@@ -55,15 +64,8 @@ func (sc *scheduler) leave(t *thread) {
 	sc.journal.event(sc, t, "away", 0)
 	sc.blockedInCall = append(sc.blockedInCall, t)
 	sc.holder = nil
-	if sc.readsInput(t) {
-		sc.warnings.add(warnWaiting)
-	}
+	sc.classify(t)
 	sc.handOver(t)
-}
-
-// readsInput reports whether a blocked thread is reading the program's standard input, which arrives in real time.
-func (sc *scheduler) readsInput(t *thread) bool {
-	return t.call() == syscall.SYS_READ && t.of.descriptor(t.argument(0)) == sc.input
 }
 
 // handOver runs sysmon, so that it hands the P of a goroutine that is blocked in a system call to another thread.
@@ -81,15 +83,13 @@ func (sc *scheduler) replace(t *thread) {
 func (sc *scheduler) settle() bool {
 	back := false
 	for _, t := range slices.Clone(sc.blockedInCall) {
-		id, status, err := stopped(oneThread, t.id, withoutWaiting)
-		if s := t.state(); err == nil && id == 0 && s != 'S' && s != 0 {
-			_, status, err = stopped(oneThread, t.id, 0)
-			id = t.id
+		if sc.over || !slices.Contains(sc.blockedInCall, t) { // its process has exited meanwhile
+			continue
 		}
-		switch {
-		case err != nil:
+		switch status, ended, blocked := sc.observe(t); {
+		case ended:
 			sc.ended(t)
-		case id != 0:
+		case !blocked:
 			sc.blockedInCall = without(sc.blockedInCall, t)
 			sc.returned(t, status)
 			sc.ready = append(sc.ready, t)
@@ -99,18 +99,6 @@ func (sc *scheduler) settle() bool {
 		back = true
 	}
 	return back
-}
-
-// expect waits for the thread that a child process's exit unblocks, if there is one. The kernel may wake it with a
-// delay.
-func (sc *scheduler) expect() {
-	const looks = 50
-	for range looks {
-		if len(sc.blockedInCall) == 0 || sc.settle() {
-			return
-		}
-		time.Sleep(100 * time.Microsecond)
-	}
 }
 
 // returned handles a thread whose system call has returned or was interrupted by a signal.
@@ -137,7 +125,7 @@ func (sc *scheduler) interrupted(t *thread) {
 		return
 	}
 	blocks := func() { t.toEnd, t.blocks = true, true }
-	if hears(t.call()) || sc.observesCall(t) {
+	if sc.intercepts(t.call()) || sc.observesCall(t) {
 		t.repeat(t.regs, func() { sc.decide(t); blocks() })
 		return
 	}

@@ -6,6 +6,7 @@ package exact
 
 import (
 	"math/rand/v2"
+	"slices"
 	"syscall"
 )
 
@@ -19,14 +20,18 @@ const lackOfLines = "interruptions between lines (the table of functions of Go 1
 // breakpoint is the breakpoint at one line.
 type breakpoint struct {
 	line
-	hits int // remaining hits until it is removed
+	hits    uint64 // in the current test
+	left    int    // remaining hits until it is removed; 0 if that is not chosen yet
+	removed bool
 }
 
 // breakpoints holds the line breakpoints of one process.
 type breakpoints struct {
-	at      map[uint64]*breakpoint
-	lifted  []*breakpoint // removed, and may be set again
-	holding int           // number of threads currently held
+	at        map[uint64]*breakpoint
+	used      []*breakpoint // hit in the current test
+	lifted    []*breakpoint // removed, and may be set again
+	holding   int           // number of threads currently held
+	protected []addresses   // code that has no breakpoints yet (pages.go)
 }
 
 // breakpointPolicy describes how a seed uses breakpoints.
@@ -38,41 +43,65 @@ type breakpointPolicy struct {
 	unknown bool // the Go program's line table was not found
 }
 
-func newSnaring(dice *rand.Rand) breakpointPolicy {
+func newBreakpointPolicy(dice *rand.Rand) breakpointPolicy {
 	return breakpointPolicy{sparse: 1 << dice.IntN(4), plain: 2 << dice.IntN(4), rare: 1 + dice.IntN(4), longest: 4 + dice.IntN(longestHold-3)}
 }
 
-// setBreakpoints sets the initial breakpoints, before the program starts.
-func (sc *scheduler) setBreakpoints(p *process) {
+// prepareBreakpoints runs before the program starts.
+func (sc *scheduler) prepareBreakpoints(p *process) {
 	o := &sc.orders
 	p.breakpoints = breakpoints{}
 	if !p.goes || o.breakpointPolicy.sparse == 0 {
 		return
 	}
-	table := p.functions()
-	if table == nil {
-		o.breakpointPolicy.unknown = true
-		o.rare = max(o.rare, 2*o.breakpointPolicy.rare) // system calls are the only preemption points left
-		return
-	}
-	p.breakpoints.at = map[uint64]*breakpoint{}
-	for l := range p.lines(table) {
-		odds := o.breakpointPolicy.sparse
-		if !l.syncs {
-			odds *= o.breakpointPolicy.plain
-		}
-		if o.dice.IntN(odds) == 0 {
-			s := &breakpoint{line: l}
-			p.breakpoints.at[l.at] = s
-			s.arm(p.id, o.dice)
+	if table := p.functions(); table != nil {
+		if main, found := table.named("main.main"); found {
+			p.breakpoints.at = map[uint64]*breakpoint{}
+			p.hookOnce(main.entry, sc.protectCode)
+			return
 		}
 	}
+	o.breakpointPolicy.unknown = true
+	o.rare = max(o.rare, 2*o.breakpointPolicy.rare) // system calls are the only preemption points left
 }
 
-// arm sets the breakpoint for 1 to 16 hits.
-func (s *breakpoint) arm(id int, dice *rand.Rand) {
-	s.hits = 1 << dice.IntN(5)
-	_ = poke(id, s.at, []byte{int3}) // fails only if the process was killed
+// chooses reports whether the seed puts a breakpoint on a line. That does not depend on other lines.
+func (sc *scheduler) chooses(l line) bool {
+	policy := &sc.orders.breakpointPolicy
+	odds := policy.sparse
+	if !l.syncs {
+		odds *= policy.plain
+	}
+	return mix(mix(sc.seed)+l.key)%uint64(odds) == 0
+}
+
+// restore sets a breakpoint again, if it was removed.
+func (s *breakpoint) restore(id int) {
+	if s.removed {
+		_ = poke(id, s.at, []byte{int3}) // fails only if the process was killed
+	}
+	s.left, s.removed = 0, false
+}
+
+// resetBreakpoints returns the breakpoints to their initial state, except where a mocking library has patched the code.
+func (p *process) resetBreakpoints() {
+	b, id := &p.breakpoints, p.stoppedThread()
+	for _, s := range b.used {
+		if s.hits = 0; !s.head || !s.removed || p.isOriginal(s.at) {
+			s.restore(id)
+		}
+	}
+	b.used, b.lifted = nil, nil
+}
+
+// isOriginal reports whether the function with an address has its original code up to there, apart from breakpoints.
+func (p *process) isOriginal(at uint64) bool {
+	for f := range p.functions().within(addresses{at, at + 1}) {
+		code := make([]byte, at+1-f.entry)
+		return readMemory(p.id, f.entry, code) &&
+			slices.EqualFunc(code, f.code()[:len(code)], func(now, was byte) bool { return now == was || now == int3 })
+	}
+	return false
 }
 
 // rearm runs at each system call. It occasionally restores a removed breakpoint, so that a long run always has some.
@@ -84,7 +113,7 @@ func (sc *scheduler) rearm(t *thread) {
 		return
 	}
 	i, last := o.dice.IntN(len(lifted)), len(lifted)-1
-	lifted[i].arm(t.id, o.dice)
+	lifted[i].restore(t.id)
 	lifted[i] = lifted[last]
 	t.of.breakpoints.lifted = lifted[:last]
 }
@@ -99,7 +128,16 @@ func (sc *scheduler) hitLineBreakpoint(t *thread) bool {
 		return false
 	}
 	t.regs.Rip, t.changed = s.at, true
-	sc.journal.event(sc, t, "snare", int(s.at-t.of.start))
+	sc.journal.event(sc, t, "breakpoint", int(s.at-t.of.start))
+	if s.hits++; s.hits == 1 {
+		t.of.breakpoints.used = append(t.of.breakpoints.used, s)
+	}
+	stream := o.dice // the choices at a hit depend only on the test, the line and the number of the hit
+	o.dice = rand.New(rand.NewPCG(mix(o.seed+s.key), mix(s.hits)))
+	defer func() { o.dice = stream }()
+	if s.left == 0 {
+		s.left = 1 << o.dice.IntN(5)
+	}
 	again := t.caught == s
 	t.caught = nil
 	switch {
@@ -119,7 +157,8 @@ func (sc *scheduler) hitLineBreakpoint(t *thread) bool {
 func (sc *scheduler) pastLineBreakpoint(t *thread, s *breakpoint) bool {
 	_ = poke(t.id, s.at, []byte{s.code})
 	ok := sc.pastBreakpoint(t)
-	if s.hits--; s.hits > 0 {
+	s.left--
+	if s.removed = s.left == 0; !s.removed {
 		_ = poke(t.id, s.at, []byte{int3})
 	} else if !s.head { // mocking libraries patch a jump into a function's head
 		t.of.breakpoints.lifted = append(t.of.breakpoints.lifted, s)

@@ -18,21 +18,26 @@ func (sc *scheduler) decide(t *thread) {
 		sc.yields(t)
 	case syscall.SYS_NANOSLEEP:
 		span, _ := sc.span(t, t.argument(0))
-		sc.sleep(t, sc.clock.now()+span)
+		sc.sleep(t, deadline(sc.clock.now()+span))
 	case syscall.SYS_CLOCK_NANOSLEEP:
 		const absolute = 1
 		until, _ := sc.span(t, t.argument(2))
 		if t.argument(1)&absolute == 0 {
 			until += sc.clock.now()
 		}
-		sc.sleep(t, until)
-	case syscall.SYS_EPOLL_WAIT, syscall.SYS_EPOLL_PWAIT, sysEpollPwait2, syscall.SYS_POLL, syscall.SYS_PPOLL:
+		sc.sleep(t, deadline(until))
+	case syscall.SYS_EPOLL_WAIT, syscall.SYS_EPOLL_PWAIT, sysEpollPwait2, syscall.SYS_POLL, syscall.SYS_PPOLL,
+		syscall.SYS_SELECT, syscall.SYS_PSELECT6, syscall.SYS_RT_SIGTIMEDWAIT:
 		sc.poll(t)
+	case sysFutexWaitv, sysFutexWake, sysFutexWait, sysFutexRequeue:
+		t.fail(syscall.ENOSYS) // programs fall back to futex
+	case syscall.SYS_KILL, syscall.SYS_TKILL, syscall.SYS_RT_SIGQUEUEINFO, syscall.SYS_RT_TGSIGQUEUEINFO, sysPidfdSendSignal:
+		t.toEnd, t.after = true, sc.signalled
 	case syscall.SYS_TGKILL:
 		sc.noteSetxid(t)
 	case syscall.SYS_EXIT:
 		t.exits = true
-	case syscall.SYS_WAIT4, syscall.SYS_WAITID, syscall.SYS_FLOCK:
+	case syscall.SYS_WAIT4, syscall.SYS_WAITID, syscall.SYS_FLOCK, syscall.SYS_PAUSE, syscall.SYS_RT_SIGSUSPEND:
 		t.toEnd, t.blocks = true, true
 	case sysGetrandom:
 		sc.random(t)
@@ -133,9 +138,26 @@ func (sc *scheduler) word(t *thread, at uint64, size int) (uint64, bool) {
 	return binary.LittleEndian.Uint64(word[:]), ok
 }
 
-// span reads a struct timespec.
+// never is a time beyond any deadline. It lies in the year 2262, where Go's nanoseconds end.
+const never = 1<<63 - 1
+
+// deadline returns the value for thread.until: 0 for a time that is never reached.
+func deadline(at uint64) uint64 {
+	if at >= never {
+		return 0
+	}
+	return max(at, 1)
+}
+
+// span reads a struct timespec. The result is at most never.
 func (sc *scheduler) span(t *thread, at uint64) (ns uint64, ok bool) {
 	var data [16]byte
 	ok = readMemory(t.of.id, at, data[:])
-	return binary.LittleEndian.Uint64(data[:])*1e9 + binary.LittleEndian.Uint64(data[8:]), ok
+	seconds := min(binary.LittleEndian.Uint64(data[:]), never/1_000_000_000+1)
+	return min(seconds*1e9+binary.LittleEndian.Uint64(data[8:]), never), ok
+}
+
+// timespec returns a struct timespec.
+func timespec(ns uint64) []byte {
+	return binary.LittleEndian.AppendUint64(binary.LittleEndian.AppendUint64(nil, ns/1e9), ns%1e9)
 }

@@ -10,6 +10,10 @@ import (
 	"encoding/binary"
 	"fmt"
 	"iter"
+	"os"
+	"sort"
+	"strings"
+	"syscall"
 )
 
 // functions is a Go program's function table, pclntab, which stripped programs have too. Package debug/gosym reads it,
@@ -18,6 +22,10 @@ type functions struct {
 	count                               int
 	names, units, files, values, listed part
 	base                                uint64 // the address to which the table's offsets are relative
+	text                                []byte // the code, as in the file
+	textAt                              uint64
+	root                                string            // the folder of the standard library's sources
+	effects                             map[uint64]effect // of calling a function, by its entry
 }
 
 // part is a part of the table. Beyond its end it reads as zeros.
@@ -48,29 +56,63 @@ type function struct {
 // Words of a function's record.
 const nameWord, filesWord, linesWord, unitWord = 1, 5, 6, 8
 
-// functions reads the program's function table. It returns nil if there is none, or its layout is unknown.
+// functions returns the program's function table. It returns nil if there is none, or its layout is unknown.
 func (p *process) functions() *functions {
-	f, err := elf.Open(fmt.Sprintf("/proc/%d/exe", p.id))
+	if p.goes && p.file == nil {
+		p.file = mapFile(fmt.Sprintf("/proc/%d/exe", p.id))
+		p.table = p.readFunctions()
+	}
+	return p.table
+}
+
+// mapFile maps a file, since little of a large table is read. The result is empty, but not nil, if that fails.
+func mapFile(name string) []byte {
+	if f, err := os.Open(name); err == nil {
+		defer f.Close()
+		if info, err := f.Stat(); err == nil {
+			if data, err := syscall.Mmap(int(f.Fd()), 0, int(info.Size()), syscall.PROT_READ, syscall.MAP_PRIVATE); err == nil {
+				return data
+			}
+		}
+	}
+	return []byte{}
+}
+
+// dropFunctions releases the table when the process exits or runs another program.
+func (p *process) dropFunctions() {
+	if len(p.file) > 0 {
+		_ = syscall.Munmap(p.file)
+	}
+	p.file, p.table = nil, nil
+}
+
+func (p *process) readFunctions() *functions {
+	f, err := elf.NewFile(bytes.NewReader(p.file))
 	if err != nil {
 		return nil
 	}
-	defer f.Close()
-	section, e := functionTable(f), p.enters()
-	if section == nil || e == nil {
+	section, text, e := functionTable(f), f.Section(".text"), p.enters()
+	if section == nil || text == nil || e == nil {
 		return nil
 	}
+	contents := func(s *elf.Section) part {
+		rest := p.file[min(s.Offset, uint64(len(p.file))):]
+		return rest[:min(s.Size, uint64(len(rest)))]
+	}
 	const magic = 0xfffffff1
-	data, err := section.Data()
-	all := part(data)
-	if err != nil || all.word(0) != magic {
+	all := contents(section)
+	if all.word(0) != magic {
 		return nil
 	}
 	field := func(i int) part { return all.from(all.word(2 * i)) } // of 64 bits
-	table := &functions{names: field(4), units: field(5), files: field(6), values: field(7), listed: field(8)}
+	table := &functions{names: field(4), units: field(5), files: field(6), values: field(7), listed: field(8),
+		text: contents(text), textAt: text.Addr + p.start - f.Entry, effects: map[uint64]effect{}}
 	table.count = min(int(all.word(2)), len(table.listed)/8)
-	if !table.locate(e) {
+	main, found := table.named("runtime.main")
+	if !found || !table.locate(e) {
 		return nil
 	}
+	table.root = strings.TrimSuffix(main.file(), "runtime/proc.go")
 	return table
 }
 
@@ -84,19 +126,40 @@ func (fs *functions) locate(e *entrance) bool {
 	return found && other.entry <= e.at[1] && e.at[1] < other.end
 }
 
+// number returns the i-th function in address order.
+func (fs *functions) number(i int) function {
+	entry, record, end := fs.listed.word(2*i), fs.listed.word(2*i+1), fs.listed.word(2*i+2)
+	return function{fs, fs.base + uint64(entry), fs.base + uint64(end), fs.listed.from(record)}
+}
+
 // all yields the functions in address order.
 func (fs *functions) all(yield func(function) bool) {
-	for i := range fs.count {
-		entry, record, end := fs.listed.word(2*i), fs.listed.word(2*i+1), fs.listed.word(2*i+2)
-		if !yield(function{fs, fs.base + uint64(entry), fs.base + uint64(end), fs.listed.from(record)}) {
-			return
+	for i := 0; i < fs.count && yield(fs.number(i)); i++ {
+	}
+}
+
+// within yields the functions that overlap a range.
+func (fs *functions) within(r addresses) iter.Seq[function] {
+	return func(yield func(function) bool) {
+		i := sort.Search(fs.count, func(i int) bool { return fs.number(i).end > r.from })
+		for ; i < fs.count && fs.number(i).entry < r.to && yield(fs.number(i)); i++ {
 		}
 	}
 }
 
+func (f function) isNamed(name string) bool {
+	text := f.of.names.from(f.record.word(nameWord))
+	return len(text) > len(name) && text[len(name)] == 0 && string(text[:len(name)]) == name
+}
+
+// named returns the first function with a name. The standard library comes early in the table, and package main last.
 func (fs *functions) named(name string) (function, bool) {
-	for f := range fs.all {
-		if f.name() == name {
+	backwards := strings.HasPrefix(name, "main.")
+	for i := range fs.count {
+		if backwards {
+			i = fs.count - 1 - i
+		}
+		if f := fs.number(i); f.isNamed(name) {
 			return f, true
 		}
 	}
@@ -105,13 +168,34 @@ func (fs *functions) named(name string) (function, bool) {
 
 // nameAt returns the name of the function that contains an address, or "".
 func (fs *functions) nameAt(at uint64) string {
-	for f := range fs.all {
-		if f.entry <= at && at < f.end {
-			return f.name()
-		}
+	for f := range fs.within(addresses{at, at + 1}) {
+		return f.name()
 	}
 	return ""
 }
+
+// callSite returns the first instruction of caller that calls callee.
+func (fs *functions) callSite(caller, callee string) (instruction, bool) {
+	if f, found := fs.named(caller); found {
+		for in := range f.instructions() {
+			if in.opcode == opCall && fs.nameAt(in.target()) == callee {
+				return in, true
+			}
+		}
+	}
+	return instruction{}, false
+}
+
+// code returns the function's code as it is in the file, or nil.
+func (f function) code() []byte {
+	fs := f.of
+	if f.entry < fs.textAt || f.end < f.entry || f.end-fs.textAt > uint64(len(fs.text)) {
+		return nil
+	}
+	return fs.text[f.entry-fs.textAt : f.end-fs.textAt]
+}
+
+func (f function) instructions() iter.Seq[instruction] { return instructions(f.code(), f.entry) }
 
 func (f function) name() string { return f.of.names.from(f.record.word(nameWord)).text() }
 

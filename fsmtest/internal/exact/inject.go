@@ -12,9 +12,10 @@ import (
 
 // injection executes system calls in a program that has not started yet.
 type injection struct {
-	id     int
-	before syscall.PtraceRegs
-	code   [8]byte
+	id      int
+	before  syscall.PtraceRegs
+	code    [8]byte
+	signals []syscall.Signal
 }
 
 func inject(id int) (*injection, error) {
@@ -39,11 +40,8 @@ func (in *injection) call(nr uint64, args ...uint64) (uint64, error) {
 	if err := syscall.PtraceSetRegs(in.id, &r); err != nil {
 		return 0, err
 	}
-	if err := syscall.PtraceSingleStep(in.id); err != nil {
-		return 0, err
-	}
-	if _, status, err := stopped(oneThread, in.id, 0); err != nil || status != int(syscall.SIGTRAP) {
-		return 0, fmt.Errorf("call %d: stopped with status %x: %w", nr, status, err)
+	if err := in.step(); err != nil {
+		return 0, fmt.Errorf("call %d: %w", nr, err)
 	}
 	if err := syscall.PtraceGetRegs(in.id, &r); err != nil {
 		return 0, err
@@ -54,8 +52,29 @@ func (in *injection) call(nr uint64, args ...uint64) (uint64, error) {
 	return r.Rax, nil
 }
 
+// step executes the call. A child process stops on the way if the filter that it has inherited intercepts the call. A
+// signal that arrives meanwhile is sent again by done.
+func (in *injection) step() error {
+	for {
+		if err := syscall.PtraceSingleStep(in.id); err != nil {
+			return err
+		}
+		switch _, status, err := stopped(oneThread, in.id, 0); {
+		case err != nil || status == int(syscall.SIGTRAP):
+			return err
+		case status == int(syscall.SIGSEGV) || status == int(syscall.SIGILL):
+			return fmt.Errorf("stopped with status %x", status)
+		case status>>8 == 0:
+			in.signals = append(in.signals, syscall.Signal(status))
+		}
+	}
+}
+
 // done restores the program's original code and registers.
 func (in *injection) done() error {
+	for _, s := range in.signals {
+		_ = syscall.Kill(in.id, s)
+	}
 	in.before.Orig_rax = ^uint64(0)
 	return errors.Join(poke(in.id, in.before.Rip, in.code[:]), syscall.PtraceSetRegs(in.id, &in.before))
 }

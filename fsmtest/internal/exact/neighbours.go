@@ -28,15 +28,22 @@ func (sc *scheduler) neighbourAt(t *thread, port uint16) bool {
 		return false
 	}
 	sc.ports.known[port] = true
-	return t.call() != syscall.SYS_BIND && t.of.hasListener(port)
+	if t.call() == syscall.SYS_BIND {
+		return false
+	}
+	if sc.network.private {
+		sc.network.reachedOut = sc.network.reachedOut || hasListener(os.Getpid(), port)
+		return false
+	}
+	return hasListener(t.of.id, port)
 }
 
-// hasListener reports whether a TCP or UDP socket in the process's network namespace listens on a port.
-func (p *process) hasListener(port uint16) bool {
+// hasListener reports whether a TCP or UDP socket in a process's network namespace listens on a port.
+func hasListener(process int, port uint16) bool {
 	const listens, unconnected = "0A", "07" // states of sockets: TCP_LISTEN, TCP_CLOSE
 	suffix := fmt.Sprintf(":%04X", port)
 	for _, protocol := range []string{"tcp", "tcp6", "udp", "udp6"} {
-		table, _ := os.ReadFile(fmt.Sprintf("/proc/%d/net/%s", p.id, protocol)) // two are missing without IPv6
+		table, _ := os.ReadFile(fmt.Sprintf("/proc/%d/net/%s", process, protocol)) // two are missing without IPv6
 		for line := range strings.Lines(string(table)) {
 			if f := strings.Fields(line); len(f) > 3 && strings.HasSuffix(f[1], suffix) && (f[3] == listens || f[3] == unconnected) {
 				return true
@@ -62,6 +69,8 @@ func (sc *scheduler) namesPath(t *thread, at, size uint64) {
 		t.toEnd, t.after = true, func() {
 			if int64(t.regs.Rax) >= 0 {
 				sc.meetNeighbour()
+			} else if address[2] == 0 && sc.network.private { // abstract names belong to a network namespace
+				sc.network.reachedOut = true
 			}
 		}
 	}

@@ -12,8 +12,8 @@ import (
 	"syscall"
 )
 
-// Some system calls introduce nondeterminism that cannot be removed. They are only observed: the kernel runs them
-// unchanged, no virtual time passes, and the run gets a warning.
+// Some system calls introduce nondeterminism that cannot be removed. They are only observed: the kernel runs them,
+// no virtual time passes, and the run gets a warning. The calls that concern file times are observed too (filetimes.go).
 
 const (
 	sysStatx = 332
@@ -30,7 +30,8 @@ const warnNumbers = "it got the number of a process or thread, which the system 
 
 var observedCalls = []uint32{
 	syscall.SYS_GETPID, syscall.SYS_GETPPID, syscall.SYS_GETTID,
-	syscall.SYS_GETRUSAGE, syscall.SYS_TIMES, syscall.SYS_SYSINFO, syscall.SYS_OPENAT,
+	syscall.SYS_GETRUSAGE, syscall.SYS_TIMES, syscall.SYS_SYSINFO, syscall.SYS_OPENAT, syscall.SYS_OPEN,
+	syscall.SYS_MKDIRAT, syscall.SYS_MKDIR, syscall.SYS_ADJTIMEX, sysClockAdjtime,
 	syscall.SYS_SETITIMER, syscall.SYS_ALARM, syscall.SYS_TIMER_SETTIME, syscall.SYS_TIMERFD_SETTIME,
 	syscall.SYS_STAT, syscall.SYS_LSTAT, syscall.SYS_FSTAT, syscall.SYS_NEWFSTATAT, sysStatx,
 }
@@ -59,18 +60,29 @@ func (sc *scheduler) observeCall(t *thread) bool {
 	case syscall.SYS_GETRUSAGE, syscall.SYS_TIMES, syscall.SYS_SYSINFO:
 		sc.warnings.add("it asked how much processor time or memory is used")
 	case syscall.SYS_SETITIMER, syscall.SYS_ALARM, syscall.SYS_TIMER_SETTIME, syscall.SYS_TIMERFD_SETTIME:
-		sc.warnings.add("it set a timer of the system, as a CPU profile does")
+		sc.setsKernelTimer(t)
+	case syscall.SYS_ADJTIMEX, sysClockAdjtime:
+		sc.warnings.add("it read the system's clock with adjtimex")
+	case syscall.SYS_OPEN:
+		sc.opens(t.of.text(t.argument(0)), t.argument(1))
 	case syscall.SYS_OPENAT:
-		if name := t.of.text(t.argument(1)); changesByItself(name) {
-			sc.warnings.add("it opened " + name + ", whose contents change by themselves")
-		}
+		sc.opens(t.of.text(t.argument(1)), t.argument(2))
+	case syscall.SYS_MKDIR, syscall.SYS_MKDIRAT:
+		sc.files.opened = true
 	default:
-		if !t.of.times.handed {
-			t.toEnd, t.after = true, func() { sc.described(t); sc.stepped = true }
-		}
+		t.toEnd, t.after = true, func() { sc.described(t); sc.stepped = true }
 	}
 	sc.inARow++
 	return sc.inARow <= maxObserved || t.of.monitor.thread == t
+}
+
+func (sc *scheduler) opens(name string, flags uint64) {
+	if changesByItself(name) {
+		sc.warnings.add("it opened " + name + ", whose contents change by themselves")
+	}
+	if flags&(syscall.O_WRONLY|syscall.O_RDWR|syscall.O_CREAT) != 0 {
+		sc.files.opened, sc.files.writer = true, true
+	}
 }
 
 // callsForRuntime reports whether the call comes from Go's runtime or the C library, which use it to send signals. They

@@ -6,7 +6,7 @@ package exact
 
 import "syscall"
 
-// poll handles a thread that waits for descriptors.
+// poll handles a thread that waits for descriptors, or for a signal in sigtimedwait.
 func (sc *scheduler) poll(t *thread) {
 	sc.lookForBurst(t.of)
 	sc.clock.pass(pollTakes)
@@ -16,6 +16,7 @@ func (sc *scheduler) poll(t *thread) {
 		return
 	}
 	if t.until > sc.clock.now() || t.until == 0 {
+		t.saveSets()
 		sc.probe(t)
 	}
 }
@@ -34,13 +35,21 @@ func (sc *scheduler) pollEnds(t *thread) uint64 {
 			return 0
 		}
 		span, _ := sc.span(t, at)
-		return now + span
+		return deadline(now + span)
 	}
 	switch t.call() {
 	case syscall.SYS_POLL:
 		return milliseconds(t.argument(2))
-	case syscall.SYS_PPOLL:
+	case syscall.SYS_PPOLL, syscall.SYS_RT_SIGTIMEDWAIT:
 		return pointer(t.argument(2))
+	case syscall.SYS_PSELECT6:
+		return pointer(t.argument(4))
+	case syscall.SYS_SELECT: // its timeout has microseconds
+		at := t.argument(4)
+		if at == 0 || t.of.pointer(at) >= never/1_000_000_000 {
+			return 0
+		}
+		return deadline(now + t.of.pointer(at)*1e9 + t.of.pointer(at+8)*1e3)
 	case sysEpollPwait2:
 		return pointer(t.argument(3))
 	default:
@@ -54,8 +63,10 @@ func (sc *scheduler) probe(t *thread) {
 	switch t.call() {
 	case syscall.SYS_POLL:
 		t.regs.Rdx = 0
-	case syscall.SYS_PPOLL:
+	case syscall.SYS_PPOLL, syscall.SYS_RT_SIGTIMEDWAIT:
 		t.regs.Rdx = zeroSpan
+	case syscall.SYS_SELECT, syscall.SYS_PSELECT6:
+		t.regs.R8 = zeroSpan
 	case sysEpollPwait2:
 		t.regs.R10 = zeroSpan
 	default:
@@ -63,13 +74,18 @@ func (sc *scheduler) probe(t *thread) {
 	}
 	t.changed, t.toEnd, t.polls = true, true, true
 	t.after = func() {
-		n := int64(t.regs.Rax)
+		n, interrupted := int64(t.regs.Rax), t.inCall()
 		t.regs = before
-		if n != 0 {
+		if interrupted { // the kernel's code for a restart must not reach the program
+			n = -int64(syscall.EINTR)
+		}
+		if n != 0 && (t.call() != syscall.SYS_RT_SIGTIMEDWAIT || n != -int64(syscall.EAGAIN)) {
+			sc.reportRemainder(t)
 			t.until, t.polls = 0, false
 			t.answer(n)
 			return
 		}
+		t.writeSets(t.sets)
 		t.seen = sc.moves
 		sc.wait(t.until)
 		if first {
@@ -88,4 +104,36 @@ func (sc *scheduler) ask(t *thread) {
 	}
 	t.repeat(t.regs, func() { sc.probe(t) })
 	sc.holder = t
+}
+
+// saveSets keeps the three descriptor sets of select, which each probe overwrites.
+func (t *thread) saveSets() {
+	const most = 1 << 20 // descriptors
+	t.sets = nil
+	if t.call() == syscall.SYS_SELECT || t.call() == syscall.SYS_PSELECT6 {
+		size := int(min(uint32(t.argument(0)), most)+63) / 64 * 8
+		t.sets = make([]byte, 3*size)
+		for i := range 3 {
+			_ = readMemory(t.of.id, t.argument(1+i), t.sets[i*size:][:size]) // a set may be null
+		}
+	}
+}
+
+func (t *thread) writeSets(sets []byte) {
+	for i, size := 0, len(sets)/3; i < 3 && size > 0; i++ {
+		_ = writeMemory(t.of.id, t.argument(1+i), sets[i*size:][:size]) // a set may be null
+	}
+}
+
+// pollTimedOut answers a poll whose deadline has passed.
+func (t *thread) pollTimedOut() {
+	switch t.call() {
+	case syscall.SYS_RT_SIGTIMEDWAIT:
+		t.fail(syscall.EAGAIN)
+		return
+	case syscall.SYS_SELECT:
+		_ = writeMemory(t.of.id, t.argument(4), timespec(0))
+	}
+	t.writeSets(make([]byte, len(t.sets)))
+	t.answer(0)
 }

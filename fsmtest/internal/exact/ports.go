@@ -72,6 +72,7 @@ func (p *portNumbers) find(seen uint16) uint16 {
 // names handles a call that takes a socket address.
 func (sc *scheduler) names(t *thread, at, size uint64) {
 	port, here, ok := sc.portAt(t, at)
+	sc.listens = sc.listens || t.call() == syscall.SYS_BIND
 	if !ok {
 		sc.namesPath(t, at, size)
 		return
@@ -84,6 +85,9 @@ func (sc *scheduler) names(t *thread, at, size uint64) {
 		sc.setPort(t, at, sc.ports.find(port))
 	}
 	abroad, outside := call != syscall.SYS_BIND && !here, sc.idle.outside
+	if sc.network.private {
+		sc.network.reachedOut, abroad = sc.network.reachedOut || !here, false
+	}
 	sc.idle.outside = outside || abroad
 	t.toEnd, t.after = true, func() {
 		sc.setPort(t, at, port)
@@ -155,7 +159,7 @@ func (sc *scheduler) tells(t *thread, at uint64) {
 // accepted handles a connection accepted from a port.
 func (sc *scheduler) accepted(t *thread, port uint16) {
 	t.of.connected(t.regs.Rax)
-	if _, ours := sc.ports.seen[port]; !ours && !sc.ports.demanded[port] {
+	if _, ours := sc.ports.seen[port]; !ours && !sc.ports.demanded[port] && !sc.network.private {
 		sc.meetNeighbour()
 	}
 }

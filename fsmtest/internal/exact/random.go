@@ -17,6 +17,10 @@ const (
 	gamma      = 0x9e3779b97f4a7c15
 )
 
+func (c *clock) seedRandom(seed uint64) {
+	binary.LittleEndian.PutUint64(c.page[randomWord-clockPage:], mix(seed+gamma))
+}
+
 // fillRandom fills data with the same random bytes that getrandomCode would produce.
 func (c *clock) fillRandom(data []byte) {
 	word := c.page[randomWord-clockPage:]

@@ -5,7 +5,6 @@
 package exact
 
 import (
-	"encoding/binary"
 	"slices"
 	"sync/atomic"
 	"syscall"
@@ -47,17 +46,29 @@ type scheduler struct {
 	fakePID bool
 	curious bool            // observe the calls of observed.go
 	inARow  int             // observed calls since the last intercepted one
-	started time.Time       // in real time
 	paths   map[string]bool // the names of the program's Unix sockets
 	input   string          // the file behind its standard input
+
+	inherited []string // the files that were open at the start
+	listens   bool     // the program has bound a socket
+	files     fileClock
+	network   network
+	hang      hangs
+	leaks     leakCheck
+	tests     tests
 }
 
 func newScheduler(c *clock, o Options) *scheduler {
 	seed := o.Seed
-	binary.LittleEndian.PutUint64(c.page[randomWord-clockPage:], mix(seed+gamma))
+	c.seedRandom(seed)
 	b := &scheduler{clock: c, seed: seed, ports: newPortNumbers(seed), journal: journal{o.Journal}, wantsLight: o.Light && !o.Orders}
 	b.fakePID = o.FakePID
-	b.curious, b.started, b.paths = !b.wantsLight, time.Now(), map[string]bool{}
+	b.curious, b.paths = !b.wantsLight, map[string]bool{}
+	b.tests.wanted, b.leaks.wanted, b.hang.detects, b.network.wanted = o.Tests, o.Leaks, o.Deadlocks, o.PrivateNetwork
+	if o.Limit > 0 {
+		b.hang.limit = time.Now().Add(o.Limit)
+	}
+	b.spins.calm = o.Calm
 	c.pace = usualPace
 	if b.wantsLight {
 		c.pace = lightPace
@@ -71,7 +82,7 @@ func newScheduler(c *clock, o Options) *scheduler {
 
 // pass runs the threads until the program exits.
 func (sc *scheduler) pass() {
-	for !sc.over {
+	for sc.enforceLimit(); !sc.over; sc.enforceLimit() {
 		sc.setxidPending = slices.DeleteFunc(sc.setxidPending, sc.rouse)
 		if sc.holder == nil {
 			sc.next()
@@ -90,6 +101,9 @@ func (sc *scheduler) pass() {
 		if len(sc.blockedInCall) > 0 && !sc.over {
 			sc.settle()
 		}
+		if sc.over {
+			break
+		}
 		if status == int(syscall.SIGSTOP) && sc.stepped && t == sc.holder {
 			continue // the watchdog acts in real time, so its stop must end neither a wait nor a slice
 		}
@@ -99,14 +113,19 @@ func (sc *scheduler) pass() {
 		}
 	}
 	for _, p := range sc.processes {
-		if p != sc.root {
-			_ = syscall.Kill(p.id, syscall.SIGKILL)
-		}
+		_ = syscall.Kill(p.id, syscall.SIGKILL)
+		p.reap()
 	}
 }
 
 // next schedules the first runnable thread.
 func (sc *scheduler) next() {
+	sc.ready = slices.DeleteFunc(sc.ready, func(t *thread) bool {
+		if t.of.paused {
+			t.of.parked = append(t.of.parked, t)
+		}
+		return t.of.paused
+	})
 	if len(sc.ready) == 0 {
 		sc.expire()
 		return
@@ -186,12 +205,15 @@ func (sc *scheduler) first() *thread {
 
 // expired wakes a thread whose deadline has passed.
 func (sc *scheduler) expired(t *thread) {
-	if t.held {
+	switch {
+	case t.held || t.resting: // it has no call to answer
 		sc.bookDelays()
-		t.held = false // it has no call to answer
-	} else if t.futex != 0 {
+		t.held, t.resting = false, false
+	case t.futex != 0:
 		t.fail(syscall.ETIMEDOUT)
-	} else {
+	case t.polls:
+		t.pollTimedOut()
+	default:
 		t.answer(0)
 	}
 	sc.woken(t)
@@ -203,16 +225,19 @@ func (sc *scheduler) expire() {
 		return
 	}
 	for _, t := range sc.waiting {
-		if t.polls && t.seen != sc.moves {
+		if t.polls && t.seen != sc.moves && !t.of.paused {
 			sc.ask(t)
 			return
 		}
 	}
-	if sc.endBriefHold() {
+	if sc.wakeMonitor() || sc.endBriefHold() {
 		return
 	}
 	t := sc.first()
-	if t == nil || sc.idle.outside || slices.ContainsFunc(sc.blockedInCall, sc.readsInput) {
+	if t == nil && sc.checkDeadlock() || t != nil && sc.checkStuck() {
+		return
+	}
+	if t == nil || sc.followsRealTime() && !t.resting {
 		sc.rest(t)
 		return
 	}

@@ -4,10 +4,7 @@
 
 package exact
 
-import (
-	"slices"
-	"syscall"
-)
+import "slices"
 
 // sigSetxid is the signal with which Go and the C library make every thread execute a call such as setgid. The sender
 // waits until all have done so. A thread in an emulated wait is stopped and receives no signals, so it must be woken.
@@ -21,15 +18,4 @@ func (sc *scheduler) noteSetxid(t *thread) {
 			sc.setxidPending = append(sc.setxidPending, t.of.threads[i])
 		}
 	}
-}
-
-// rouse ends the wait of a thread for which a signal is pending. It reports whether there was such a wait.
-func (sc *scheduler) rouse(t *thread) bool {
-	m := &t.of.monitor
-	waits := !t.held && slices.Contains(sc.waiting, t) || m.thread == t && m.dozes
-	if waits {
-		t.fail(syscall.EINTR)
-		sc.woken(t)
-	}
-	return waits
 }

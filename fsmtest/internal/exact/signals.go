@@ -5,9 +5,7 @@
 package exact
 
 import (
-	"fmt"
 	"os"
-	"strings"
 	"syscall"
 	"time"
 )
@@ -20,20 +18,12 @@ func (r *Run) Signal(signal os.Signal) {
 		return
 	}
 	const soon = 100 * time.Millisecond
+	id := r.scheduler.root.id
 	before := r.scheduler.delivered[s].Load()
 	for began := time.Now(); time.Since(began) < soon; time.Sleep(time.Millisecond) {
-		if r.scheduler.root.pending()&(1<<(s-1)) != 0 || r.scheduler.delivered[s].Load() != before {
+		if readSignals(id, id).shared.has(s) || r.scheduler.delivered[s].Load() != before {
 			return
 		}
 	}
-	_ = syscall.Kill(r.scheduler.root.id, s)
-}
-
-// pending returns the mask of the process's pending signals.
-func (p *process) pending() uint64 {
-	s, _ := os.ReadFile(fmt.Sprintf("/proc/%d/status", p.id))
-	_, after, _ := strings.Cut(string(s), "ShdPnd:\t")
-	var mask uint64
-	_, _ = fmt.Sscanf(after, "%x", &mask)
-	return mask
+	_ = syscall.Kill(id, s)
 }

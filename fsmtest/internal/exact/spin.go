@@ -18,15 +18,18 @@ import (
 // host's speed, so it raises a warning.
 
 const (
-	patience  = 5 * time.Second // of CPU time
-	loopSteps = 400             // the longest spin loop detected, in instructions
+	spinTimeout  = 5 * time.Second  // of CPU time
+	timerTimeout = time.Second      // the same while a timer is near
+	nearTimer    = 10 * time.Second // of virtual time
+	loopSteps    = 400              // the longest spin loop detected, in instructions
 )
 
 // spinner is the state of spin detection for the running thread.
 type spinner struct {
 	thread *thread
 	began  time.Duration // the thread's CPU time when it was first stopped; 0 if it was not
-	usual  time.Duration // the current limit on a thread's CPU time
+	calm   bool          // Options.Calm
+	timed  bool          // a thread has timed out, so the run is no longer exact
 	loop   uint64        // the last spin loop found
 	turns  int           // preemptions since then
 	reader *thread       // a thread that only reads the clock
@@ -47,7 +50,7 @@ func (sc *scheduler) reads(t *thread) {
 	switch {
 	case s.reader != t:
 		s.reader, s.from = t, spent
-	case spent-s.from >= patience:
+	case spent-s.from >= spinTimeout:
 		sc.warnings.add("a goroutine computed for long while others may have waited for it")
 		sc.clock.pass(uint64(spent - s.last))
 	}
@@ -63,9 +66,6 @@ func (sc *scheduler) computes(t *thread) {
 		s.thread = t
 		s.began = max(spent, 1)
 	}
-	if s.usual == 0 {
-		s.usual = patience
-	}
 	loop, circles, stopped := sc.circles(t)
 	switch {
 	case !stopped: // it has made a call or ended
@@ -76,11 +76,53 @@ func (sc *scheduler) computes(t *thread) {
 		s.began = 0
 		s.looks.Store(0)
 		sc.turnOver(t)
-	case spent-s.began >= s.usual:
+	case sc.timedOut(t, spent-s.began):
 		sc.warnings.add("a goroutine computed for long while others may have waited for it")
-		s.began, s.usual, s.turns = spent, max(s.usual/2, slice), 0
+		if s.timed { // the clock follows CPU time from now on
+			sc.clock.pass(uint64(spent - s.began))
+		}
+		s.began, s.timed, s.turns = spent, true, 0
+		s.looks.Store(0)
 		sc.turnOver(t)
 	}
+}
+
+// timedOut reports whether a thread has computed for so long that it must be preempted.
+func (sc *scheduler) timedOut(t *thread, computed time.Duration) bool {
+	switch {
+	case sc.spins.timed:
+		return computed >= slice
+	case computed >= timerTimeout && !sc.spins.calm && t.of.nextTimer() < sc.clock.now()+uint64(nearTimer):
+		return true
+	}
+	return computed >= spinTimeout
+}
+
+// nextTimer returns the time of a Go program's earliest timer, or never. It reads what runtime.timeSleepUntil reads:
+// the slice allp, and fields far inside each P.
+func (p *process) nextTimer() uint64 {
+	const far, mostProcessors = 1 << 10, 1 << 10
+	table, next := p.functions(), uint64(never)
+	if table == nil {
+		return next
+	}
+	f, found := table.named("runtime.timeSleepUntil")
+	if !found {
+		return next
+	}
+	var allp uint64
+	for in := range f.instructions() {
+		switch {
+		case in.opcode != opLoad:
+		case in.relative && (allp == 0 || in.target() < allp):
+			allp = in.target()
+		case !in.relative && in.offset > far:
+			for i := range min(p.pointer(allp+8), mostProcessors) {
+				next = min(next, cmp.Or(p.pointer(p.pointer(p.pointer(allp)+8*i)+uint64(in.offset)), never))
+			}
+		}
+	}
+	return next
 }
 
 // turnOver preempts a goroutine that makes no system call. The clock advances further each time for the same loop, so
@@ -150,6 +192,9 @@ func (sc *scheduler) step(t *thread) bool {
 	if status == int(syscall.SIGSTOP) && t.kicked.Swap(false) { // the watchdog was late, and must not decide anything
 		return sc.step(t)
 	}
+	if sc.faulted(t, status) {
+		return sc.pastBreakpoint(t)
+	}
 	if status != int(syscall.SIGTRAP) {
 		sc.stopped(t, status)
 		return false
@@ -159,7 +204,7 @@ func (sc *scheduler) step(t *thread) bool {
 		sc.stopped(t, status)
 		return false
 	}
-	return !sc.readsTime(t)
+	return true
 }
 
 // fingerprint returns a hash of a thread's registers.

@@ -6,6 +6,7 @@ package exact
 
 import (
 	"bytes"
+	"encoding/binary"
 	"fmt"
 	"os"
 	"slices"
@@ -39,6 +40,13 @@ type thread struct {
 	blocks  bool               // its call may wait for another thread
 	kicked  atomic.Bool        // the watchdog has stopped it
 	notice  uint64             // ID of its pending seccomp notification, in a light run
+
+	repeatsAt uint64 // its stack pointer in the call that it repeats
+	realTime  bool   // the call in which it is blocked ends by the real clock
+	resting   bool   // it waits before a test begins
+	test      int    // tests.begun when it last ran
+	seed      uint64 // for its random generators; 0 once they have it
+	sets      []byte // the descriptor sets of its select call
 }
 
 // process is one of the program's processes.
@@ -51,7 +59,11 @@ type process struct {
 	mapped      uint64 // address space assigned by place
 	start       uint64 // its program's entry point
 	entrance    *entrance
-	times       fileTimes
+	file        []byte     // its program, mapped; nil until functions is called
+	table       *functions // in file
+	hooks       map[uint64]*hook
+	paused      bool      // by SIGSTOP
+	parked      []*thread // runnable, but for that
 	breakpoints breakpoints
 	traffic     traffic
 	memory      uint64 // writable pages at the first call of grown
@@ -79,7 +91,7 @@ func (t *thread) repeat(before syscall.PtraceRegs, again func()) {
 	t.regs = before
 	t.regs.Rip -= length
 	t.regs.Rax, t.regs.Orig_rax, t.changed = before.Orig_rax, ^uint64(0), true
-	t.again = again
+	t.again, t.repeatsAt = again, before.Rsp
 }
 
 // resume continues the thread. If it was killed, the next wait for it detects that.
@@ -117,6 +129,11 @@ func (t *thread) spent() time.Duration {
 	var ns int64
 	_, _ = fmt.Sscan(string(s), &ns)
 	return time.Duration(ns)
+}
+
+// setWord writes a word to the process's memory. That fails only if the process was killed.
+func (p *process) setWord(at, word uint64) {
+	_ = writeMemory(p.id, at, binary.LittleEndian.AppendUint64(nil, word))
 }
 
 // grown returns the growth of the process's memory since the first call, in MiB. It does not depend on which pages are

@@ -21,7 +21,7 @@ const (
 // watchdog signals the running thread if it makes no system call for a while. All scheduling decisions stay with the
 // tracing thread.
 type watchdog struct {
-	b             *scheduler
+	sc            *scheduler
 	stdio         []string // the files behind the program's standard streams
 	glance, quick time.Duration
 	turn          uint64
@@ -44,7 +44,7 @@ func (w *watchdog) watch(quit <-chan struct{}) {
 }
 
 func (w *watchdog) look() {
-	turn, t := w.b.turns.Load(), w.b.running.Load()
+	turn, t := w.sc.turns.Load(), w.sc.running.Load()
 	if t == nil || turn != w.turn {
 		w.turn, w.sleeps, w.since = turn, 0, 0
 		return
@@ -60,7 +60,7 @@ func (w *watchdog) look() {
 		if w.since == 0 {
 			w.since = spent
 		}
-		if spent-w.since >= min(w.quick<<min(w.b.spins.looks.Load(), 10), longest) {
+		if spent-w.since >= min(w.quick<<min(w.sc.spins.looks.Load(), 10), longest) {
 			w.since = spent
 			w.kick(t, turn)
 		}
@@ -69,7 +69,7 @@ func (w *watchdog) look() {
 
 // kick stops a thread.
 func (w *watchdog) kick(t *thread, turn uint64) {
-	if w.b.turns.Load() != turn || t.kicked.Swap(true) {
+	if w.sc.turns.Load() != turn || t.kicked.Swap(true) {
 		return
 	}
 	t.send(syscall.SIGSTOP)

@@ -1,0 +1,94 @@
+package main
+
+import (
+	"fmt"
+	"io"
+	"strings"
+	"time"
+
+	"github.com/lockstep-raft/lockstep/exact"
+)
+
+const (
+	notChecked = "the program exited before its tests ended, so it was not checked for leaks"
+	reachedOut = "the program tried to reach the host's network, which -net private hides"
+)
+
+func (o *outcome) unfinished() bool { return o.finding != nil && o.finding.Kind == exact.Unfinished }
+
+// tell prints what exactly itself has to say about a run.
+func (o *outcome) tell(to io.Writer) {
+	o.tellFinding(to)
+	o.tellDoubts(to)
+}
+
+// tellFinding prints a deadlock, a leak or a timeout, with its goroutines.
+func (o *outcome) tellFinding(to io.Writer) {
+	f := o.finding
+	if f == nil {
+		return
+	}
+	where := ""
+	if f.Test != "" {
+		where = " in " + f.Test
+	}
+	switch f.Kind {
+	case exact.Deadlock:
+		fmt.Fprintf(to, "exactly: deadlock%s: nothing can wake it\n", where)
+	case exact.Leak:
+		fmt.Fprintln(to, "exactly: leak: after the last test, these goroutines are blocked for good")
+	case exact.Unfinished:
+		fmt.Fprintf(to, "exactly: unfinished%s after %v of real time, so it has not passed; -limit sets that time\n", where, o.limit)
+	}
+	if f.Goroutines != "" {
+		fmt.Fprint(to, "\n", f.Goroutines)
+	}
+}
+
+// tellDoubts prints the reasons why a run was not exact, or not complete.
+func (o *outcome) tellDoubts(to io.Writer) {
+	if o.err != nil {
+		fmt.Fprintln(to, "exactly:", o.err)
+	}
+	for _, doubt := range o.doubts {
+		fmt.Fprintln(to, "exactly: another run of this seed may differ:", doubt)
+	}
+	for _, remark := range o.remarks() {
+		fmt.Fprintln(to, "exactly:", remark)
+	}
+}
+
+// remarks lists what the run had to do without.
+func (o *outcome) remarks() (remarks []string) {
+	for _, lack := range o.lacks {
+		remarks = append(remarks, "the program ran without "+lack)
+	}
+	if o.unchecked {
+		remarks = append(remarks, notChecked)
+	}
+	if o.reachedOut {
+		remarks = append(remarks, reachedOut)
+	}
+	return remarks
+}
+
+// tellDelay prints, after a failure, the total delay that the seed injected: the cause may be just a tight deadline.
+func (o *outcome) tellDelay(to io.Writer) {
+	if o.code != 0 && o.interrupt == 0 && o.finding == nil && o.delay > 0 {
+		fmt.Fprintf(to, "exactly: this seed held goroutines back for %v in all, as a busy machine might. "+
+			"If a shorter deadline was missed, raise it and search again.\n", o.delay.Round(time.Microsecond))
+	}
+}
+
+// explain lists, after a test binary has failed, how the run differed from a plain one. Other programs may exit
+// non-zero on purpose.
+func (o *outcome) explain(to io.Writer, asked *config) {
+	if o.code == 0 || o.code >= exitFailed || o.finding != nil || asked.orders || !strings.HasSuffix(asked.program[0], ".test") {
+		return
+	}
+	fmt.Fprintf(to, `exactly: seed %d fails. If the test passes without exactly, it may count on one of these:
+  an order   it had one processor, as with GOMAXPROCS=1, and a goroutine ran until it waited; -orders tries others
+  speed      computing and files took no time, a clock read 0.1 to 9 microseconds, and timers were never late
+  the date   its clock began on 2026-01-01
+`, asked.seed)
+}

@@ -1,0 +1,115 @@
+package main
+
+import (
+	"bytes"
+	"cmp"
+	"fmt"
+	"maps"
+	"os"
+	"regexp"
+	"slices"
+	"strings"
+	"text/tabwriter"
+
+	"github.com/lockstep-raft/lockstep/exact"
+)
+
+// tally sums up the runs of a search.
+type tally struct {
+	next         uint64 // seed
+	done, failed int
+	failures     map[string]*failure // by name
+	passed       result              // the passing run with the lowest seed
+	doubts       map[string]int
+	remarks      map[string]bool
+	empty        bool // the program has no test to run
+	reachedOut   bool
+}
+
+// failure is one way in which the program fails, with the lowest seed that shows it.
+type failure struct {
+	result
+	name    string
+	count   int
+	repeats string // the verdict on a second run; empty until that has ended
+}
+
+func newTally(first uint64) tally {
+	return tally{next: first, failures: map[string]*failure{}, doubts: map[string]int{}, remarks: map[string]bool{}}
+}
+
+// add counts a run, and reports whether it has failed in a way that is yet to be confirmed.
+func (t *tally) add(r result) (isNew bool) {
+	t.done++
+	for _, doubt := range r.out.doubts {
+		t.doubts[doubt]++
+	}
+	for _, remark := range r.out.remarks() {
+		t.remarks[remark] = true
+	}
+	t.reachedOut = t.reachedOut || r.out.reachedOut
+	if r.out.code == 0 {
+		if t.done == t.failed+1 || r.seed < t.passed.seed {
+			t.passed = r
+		}
+		t.empty = t.empty || bytes.HasPrefix(r.output, []byte(noTests))
+		return false
+	}
+	t.failed++
+	for _, name := range r.names() {
+		f := t.failures[name]
+		if f == nil {
+			f = &failure{result: r, name: name}
+			t.failures[name] = f
+		}
+		if f.count++; r.seed < f.seed {
+			f.result = r
+		}
+		isNew = isNew || f.repeats == ""
+	}
+	return isNew
+}
+
+// failedTest matches the report of a top-level test. With -json, go test has it preceded by a control character.
+var failedTest = regexp.MustCompile(`(?m)^\x16?--- FAIL: (\S+)`)
+
+// names returns the ways in which a run has failed: its failing tests, and its finding.
+func (r *result) names() (names []string) {
+	for _, match := range failedTest.FindAllSubmatch(r.output, -1) {
+		names = append(names, string(match[1]))
+	}
+	if f := r.out.finding; f != nil {
+		kind := map[exact.FindingKind]string{exact.Deadlock: "deadlock", exact.Leak: "leak", exact.Unfinished: "unfinished"}[f.Kind]
+		names = append(names, strings.TrimSpace(f.Test+" ("+kind+")"))
+	}
+	if len(names) == 0 {
+		return []string{fmt.Sprintf("(exit code %d)", r.out.code)}
+	}
+	slices.Sort(names)
+	return slices.Compact(names)
+}
+
+// sorted returns the failures in the order of their seeds.
+func (t *tally) sorted() []*failure {
+	return slices.SortedFunc(maps.Values(t.failures), func(a, b *failure) int {
+		return cmp.Or(cmp.Compare(a.seed, b.seed), cmp.Compare(a.name, b.name))
+	})
+}
+
+func (t *tally) tellDoubts() {
+	for _, doubt := range slices.Sorted(maps.Keys(t.doubts)) {
+		fmt.Fprintf(os.Stderr, "exactly: %d of them may differ in another run: %s\n", t.doubts[doubt], doubt)
+	}
+	for _, remark := range slices.Sorted(maps.Keys(t.remarks)) {
+		fmt.Fprintln(os.Stderr, "exactly:", remark)
+	}
+}
+
+// tellTable prints a line for each failure.
+func tellTable(all []*failure, runs int) {
+	table := tabwriter.NewWriter(os.Stderr, 0, 0, 2, ' ', 0)
+	for _, f := range all {
+		fmt.Fprintf(table, "exactly: %s\t%d of %d seeds\tfirst seed %d\n", f.name, f.count, runs, f.seed)
+	}
+	_ = table.Flush()
+}

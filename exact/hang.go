@@ -1,0 +1,121 @@
+//go:build linux && amd64
+
+package exact
+
+import (
+	"slices"
+	"syscall"
+	"time"
+)
+
+// A run that does not end gets one of three findings:
+//
+//   - No thread can run, none has a deadline, and nothing outside the run can wake one: a deadlock.
+//   - Timers keep the program busy, but the collector finds that the goroutine of a test is leaked: a deadlock.
+//   - Options.Limit has passed: unfinished.
+
+// hangs is the state of hang detection.
+type hangs struct {
+	detects    bool       // Options.Deadlocks
+	inspector  *inspector // nil if the program cannot be inspected
+	inspecting bool
+	finding    *Finding
+	limit      time.Time // in real time; zero for none
+	quit       bool      // SIGQUIT was sent
+
+	calls  int64  // scheduler.calls when the current test began
+	from   uint64 // the virtual time at that moment
+	checks int    // inspections since then
+}
+
+// grace is the real time that a program gets to list its goroutines.
+const grace = 5 * time.Second
+
+// find records a finding in the current test.
+func (sc *scheduler) find(kind FindingKind, all goroutines) {
+	sc.hang.finding = &Finding{Kind: kind, Test: sc.tests.current, Goroutines: all.String()}
+}
+
+// abort ends the run with a finding, after listing the goroutines.
+func (sc *scheduler) abort(kind FindingKind) {
+	h := &sc.hang
+	sc.find(kind, nil)
+	h.limit = time.Now().Add(grace)
+	if h.inspector == nil || h.inspecting || sc.leaks.checking {
+		sc.quit()
+		return
+	}
+	sc.inspect(false, func(all goroutines) {
+		sc.find(kind, all)
+		sc.kill()
+	})
+	if kind == Unfinished {
+		sc.watch(sc.root, 3, slice, true) // preempts a goroutine that spins
+	}
+}
+
+// quit makes a Go program print its goroutines and exit. It kills any other program, and one that has ignored this.
+func (sc *scheduler) quit() {
+	h := &sc.hang
+	if h.quit || !sc.root.goes {
+		sc.kill()
+		return
+	}
+	h.quit, h.limit = true, time.Now().Add(grace)
+	_ = syscall.Kill(sc.root.id, syscall.SIGQUIT)
+	sc.signalled()
+}
+
+func (sc *scheduler) kill() {
+	_ = syscall.Kill(sc.root.id, syscall.SIGKILL)
+	sc.signalled()
+}
+
+// enforceLimit runs between any two events.
+func (sc *scheduler) enforceLimit() {
+	switch h := &sc.hang; {
+	case h.limit.IsZero() || time.Now().Before(h.limit):
+	case h.finding == nil:
+		sc.abort(Unfinished)
+	default:
+		sc.quit()
+	}
+}
+
+// checkDeadlock is called when no thread can run and none has a deadline. It reports whether it ends the run.
+func (sc *scheduler) checkDeadlock() bool {
+	const retransmission = 1500 * time.Millisecond // TCP may still deliver something, by the real clock
+	i := &sc.idle
+	if !sc.hang.detects || sc.hang.finding != nil || i.began.IsZero() || i.moves != sc.moves || i.nap < longestNap {
+		return false
+	}
+	connected := slices.ContainsFunc(sc.processes, func(p *process) bool { return p.isConnected() })
+	if connected && time.Since(i.began) < retransmission || sc.mayBeWoken() {
+		return false
+	}
+	sc.abort(Deadlock)
+	return true
+}
+
+// checkStuck is called before the clock jumps. Now and then during a long test, it starts an inspection that looks
+// for a leaked test goroutine, and reports that it did. The moments depend only on the run.
+func (sc *scheduler) checkStuck() bool {
+	const fewCalls, manyCalls = 1 << 11, 1 << 15
+	h := &sc.hang
+	if !h.detects || h.inspector == nil || h.inspector.pending == 0 || h.inspecting || h.finding != nil ||
+		sc.tests.current == "" || sc.leaks.checking {
+		return false
+	}
+	calls := (sc.calls - h.calls) >> (2 * h.checks)
+	if calls < fewCalls || calls < manyCalls && time.Duration(sc.clock.now()-h.from) < 10*time.Second {
+		return false
+	}
+	h.checks++
+	sc.inspect(true, func(all goroutines) {
+		if len(all.where(goroutine.leaked).where(goroutine.runsTest)) > 0 {
+			sc.find(Deadlock, all)
+			sc.kill()
+		}
+	})
+	return true
+}

@@ -1,0 +1,101 @@
+//go:build linux && amd64
+
+package exact
+
+import "syscall"
+
+// hook is a breakpoint in Go's runtime or in package testing, at which the scheduler acts.
+type hook struct {
+	code  byte // the byte under the breakpoint
+	stays bool // it is not removed by a hit
+	hit   func(*thread)
+}
+
+// hookOnce makes the next thread that reaches an address call hit, before it executes the instruction there.
+func (p *process) hookOnce(at uint64, hit func(*thread)) *hook {
+	if p.hooks == nil {
+		p.hooks = map[uint64]*hook{}
+	}
+	if p.hooks[at] == nil {
+		p.hooks[at] = &hook{code: byte(p.pointer(at))}
+		_ = poke(p.stoppedThread(), at, []byte{int3}) // fails only if the process was killed
+	}
+	p.hooks[at].hit = hit
+	return p.hooks[at]
+}
+
+// stoppedThread returns the ID of a thread through which ptrace can write to the process.
+func (p *process) stoppedThread() int {
+	for _, t := range p.threads {
+		if _, err := syscall.PtracePeekData(t.id, clockPage, make([]byte, 1)); err == nil {
+			return t.id
+		}
+	}
+	return p.id
+}
+
+// hitHook handles a thread that hit an int3, and reports whether it was a hook. The stop takes no virtual time.
+func (sc *scheduler) hitHook(t *thread) bool {
+	p := t.of
+	if len(p.hooks) == 0 || syscall.PtraceGetRegs(t.id, &t.regs) != nil {
+		return false
+	}
+	at := t.regs.Rip - 1
+	h := p.hooks[at]
+	if h == nil {
+		return false
+	}
+	t.regs.Rip, t.changed, sc.stepped = at, true, true
+	_ = poke(t.id, at, []byte{h.code})
+	if !h.stays {
+		delete(p.hooks, at)
+	}
+	h.hit(t)
+	if h.stays {
+		sc.stepped = sc.pastBreakpoint(t)
+		_ = poke(t.id, at, []byte{int3})
+	}
+	return true
+}
+
+// callInstead makes a thread that is about to execute the call instruction site call f instead. When f has returned,
+// the goroutine stands at the site again, and then runs. To Go's stack walker this looks like the original call, so
+// the goroutine may block, move, and be scanned. The arguments must need no more spill space than the caller has.
+func (t *thread) callInstead(site instruction, f function, arguments [4]uint64, then func(*thread)) {
+	r := &t.regs
+	r.Rsp -= 8
+	t.of.setWord(r.Rsp, site.next)
+	r.Rip, r.Rax, r.Rbx, r.Rcx, r.Rdi = f.entry, arguments[0], arguments[1], arguments[2], arguments[3]
+	t.changed = true
+	t.of.hookOnce(site.next, func(t *thread) {
+		t.regs.Rip = site.at
+		then(t)
+	})
+}
+
+// skipCall makes a thread that is about to execute the call instruction site go on as if it had returned result.
+func (t *thread) skipCall(site instruction, result uint64) {
+	t.regs.Rip, t.regs.Rax, t.changed = site.next, result, true
+}
+
+// execute makes a thread that is stopped at a trap or a fault execute a system call that is not intercepted.
+func (t *thread) execute(call uint64, a, b, c uint64) bool {
+	r := t.regs
+	r.Rip, r.Orig_rax, r.Rax, r.Rdi, r.Rsi, r.Rdx = syscallCode, ^uint64(0), call, a, b, c
+	t.changed = true
+	if syscall.PtraceSetRegs(t.id, &r) != nil {
+		return false
+	}
+	for {
+		_ = syscall.PtraceSingleStep(t.id)
+		_, status, err := stopped(oneThread, t.id, 0)
+		switch {
+		case err != nil:
+			return false
+		case status == int(syscall.SIGTRAP):
+			return syscall.PtraceGetRegs(t.id, &r) == nil && r.Rax == 0
+		case status != int(syscall.SIGSTOP) || !t.kicked.Swap(false):
+			t.signal = status & 0xff
+		}
+	}
+}

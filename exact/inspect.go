@@ -1,0 +1,170 @@
+//go:build linux && amd64
+
+package exact
+
+import (
+	"regexp"
+	"slices"
+	"strings"
+	"syscall"
+)
+
+// An inspection lists a Go program's goroutines, by making one of them call runtime.Stack. In Go 1.26 it can first run
+// the garbage collector's leak detection: a goroutine is leaked if it waits on a channel or a lock that no goroutine
+// that may run again can reach. An ordinary binary has that code, but nothing that switches it on.
+
+// The buffer for runtime.Stack. Its pages take no memory until they are used.
+const stacksBuffer, stacksSize = codePage + pageSize, 32 << 20
+
+// inspector has the parts of a program that an inspection uses.
+type inspector struct {
+	stack, collect function
+	pending        uint64      // the address of work.goroutineLeak.pending; 0 if there is no leak detection
+	trigger        instruction // sysmon asks whether a periodic collection is due
+	start          instruction // the goroutine for periodic collections starts one
+}
+
+// newInspector returns nil if the program lacks a part.
+func newInspector(p *process) *inspector {
+	table := p.functions()
+	if table == nil {
+		return nil
+	}
+	in, found := new(inspector), make([]bool, 3)
+	in.stack, found[0] = table.named("runtime.Stack")
+	in.trigger, found[1] = table.callSite("runtime.sysmon", "runtime.gcTrigger.test")
+	in.start, found[2] = table.callSite("runtime.forcegchelper", "runtime.gcStart")
+	if slices.Contains(found, false) {
+		return nil
+	}
+	if collect, ok := table.named("runtime.GC"); ok {
+		in.collect, in.pending = collect, table.leakSwitch()
+	}
+	return in
+}
+
+// leakSwitch finds work.goroutineLeak.pending, or returns 0. gcStart loads it, and then sets the field after it.
+func (fs *functions) leakSwitch() uint64 {
+	_, detects := fs.named("runtime.findGoroutineLeaks")
+	start, found := fs.named("runtime.gcStart")
+	if !detects || !found {
+		return 0
+	}
+	var loaded uint64
+	for in := range start.instructions() {
+		switch {
+		case in.relative && in.opcode == opLoadByte:
+			loaded = in.target()
+		case in.relative && in.opcode == opStoreConstantByte && in.target() == loaded+1:
+			return loaded
+		}
+	}
+	return 0
+}
+
+// list makes a thread at a call site list the other goroutines.
+func (in *inspector) list(t *thread, site instruction, then func(*thread, goroutines)) {
+	t.callInstead(site, in.stack, [4]uint64{stacksBuffer, stacksSize, stacksSize, 1}, func(t *thread) {
+		text := make([]byte, min(t.regs.Rax, stacksSize))
+		_ = readMemory(t.of.id, stacksBuffer, text) // fails only if the process was killed
+		then(t, parseGoroutines(string(text)))
+	})
+}
+
+// listLeaks is list after a collection with leak detection.
+func (in *inspector) listLeaks(t *thread, site instruction, then func(*thread, goroutines)) {
+	_ = writeMemory(t.of.id, in.pending, []byte{1})
+	t.callInstead(site, in.collect, [4]uint64{}, func(t *thread) {
+		if byte(t.of.pointer(in.pending)) != 0 { // that cycle had begun before
+			in.listLeaks(t, site, then)
+			return
+		}
+		in.list(t, site, then)
+	})
+}
+
+// inspect lists the goroutines of the root process, whatever they are doing. It borrows the goroutine that sysmon
+// wakes for periodic collections.
+func (sc *scheduler) inspect(leaks bool, then func(goroutines)) {
+	in, p := sc.hang.inspector, sc.root
+	list := in.list
+	if leaks {
+		list = in.listLeaks
+	}
+	sc.hang.inspecting, sc.orders.paused = true, true
+	p.hookOnce(in.trigger.at, func(t *thread) { t.skipCall(in.trigger, 1) })
+	p.hookOnce(in.start.at, func(t *thread) {
+		list(t, in.start, func(t *thread, all goroutines) {
+			t.skipCall(in.start, 0)
+			sc.hang.inspecting, sc.orders.paused = false, false
+			then(all)
+		})
+	})
+	sc.wakeMonitor()
+}
+
+// wakeMonitor gives sysmon a turn if an inspection waits for it, and reports whether it did. Sysmon sleeps on a note
+// while the program is idle; setting the note is how the runtime wakes it.
+func (sc *scheduler) wakeMonitor() bool {
+	p := sc.root
+	m := &p.monitor
+	if !sc.hang.inspecting || p.hooks[sc.hang.inspector.trigger.at] == nil || !m.dozes {
+		return false
+	}
+	if m.thread.futex != 0 {
+		_ = writeMemory(p.id, m.thread.futex, []byte{1})
+	}
+	return sc.watch(p, 1, 0, true)
+}
+
+// goroutine is an entry in the output of runtime.Stack.
+type goroutine struct {
+	id    string
+	state string // such as "chan send (leaked), 2 minutes"
+	text  string
+}
+
+type goroutines []goroutine
+
+var goroutineHeader = regexp.MustCompile(`^goroutine (\d+) .*?\[(.*)\]:\n`)
+
+// parseGoroutines leaves out the first goroutine, which made the list, and those of the runtime.
+func parseGoroutines(text string) (all goroutines) {
+	for _, block := range strings.Split(strings.TrimSpace(text), "\n\n")[1:] {
+		header := goroutineHeader.FindStringSubmatch(block)
+		if header != nil && !strings.Contains(block, "\ncreated by runtime.") {
+			all = append(all, goroutine{header[1], header[2], block})
+		}
+	}
+	return all
+}
+
+// leaked reports whether the collector has found that nothing can wake the goroutine. An empty select is deliberate.
+func (g goroutine) leaked() bool {
+	return strings.Contains(g.state, "(leaked)") && !strings.HasPrefix(g.state, "select (no cases)")
+}
+
+func (g goroutine) runsTest() bool { return strings.Contains(g.text, "\ncreated by testing.(*T).Run") }
+
+func (g goroutine) waitsForLock() bool {
+	return strings.HasPrefix(g.state, "sync.Mutex.") || strings.HasPrefix(g.state, "sync.RWMutex.")
+}
+
+func (all goroutines) where(keep func(goroutine) bool) goroutines {
+	return slices.DeleteFunc(slices.Clone(all), func(g goroutine) bool { return !keep(g) })
+}
+
+func (all goroutines) String() string {
+	var text strings.Builder
+	for _, g := range all {
+		text.WriteString(g.text + "\n\n")
+	}
+	return text.String()
+}
+
+// reserveStacks maps the buffer for runtime.Stack.
+func (m *image) reserveStacks() error {
+	const flags = syscall.MAP_PRIVATE | syscall.MAP_ANONYMOUS | syscall.MAP_NORESERVE | mapFixedNoReplace
+	_, err := m.in.call(syscall.SYS_MMAP, stacksBuffer, stacksSize, syscall.PROT_READ|syscall.PROT_WRITE, flags, ^uint64(0), 0)
+	return err
+}

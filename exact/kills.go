@@ -1,0 +1,120 @@
+//go:build linux && amd64
+
+package exact
+
+import (
+	"fmt"
+	"os"
+	"slices"
+	"strings"
+	"syscall"
+)
+
+// A signal between the run's processes takes effect before the sender goes on, so the host's speed decides nothing:
+//
+//	SIGKILL   the process has exited, its files are closed, and its parent is woken
+//	SIGSTOP   stays pending, and the process is not scheduled until SIGCONT discards it
+//	others    a thread that can take the signal is runnable
+
+// signalCalls send a signal. Go's runtime uses tgkill for preemption, so it is not among them.
+var signalCalls = []uint32{
+	syscall.SYS_KILL, syscall.SYS_TKILL, syscall.SYS_RT_SIGQUEUEINFO, syscall.SYS_RT_TGSIGQUEUEINFO, sysPidfdSendSignal,
+}
+
+// signalSet has bit n-1 for signal n.
+type signalSet uint64
+
+func (s signalSet) has(signal syscall.Signal) bool { return s&(1<<(signal-1)) != 0 }
+
+// harmless are the signals that do nothing without a handler.
+const harmless signalSet = 1<<(syscall.SIGCHLD-1) | 1<<(syscall.SIGCONT-1) | 1<<(syscall.SIGURG-1) | 1<<(syscall.SIGWINCH-1)
+
+// signalState is a thread's view of signals.
+type signalState struct{ own, shared, blocked, ignored, caught signalSet }
+
+func readSignals(process, thread int) (s signalState) {
+	status, _ := os.ReadFile(fmt.Sprintf("/proc/%d/task/%d/status", process, thread)) // empty for a reaped process
+	_, after, _ := strings.Cut(string(status), "SigPnd:")
+	_, _ = fmt.Sscanf(after, "%x\nShdPnd: %x\nSigBlk: %x\nSigIgn: %x\nSigCgt: %x", &s.own, &s.shared, &s.blocked, &s.ignored, &s.caught)
+	s.own &^= 1 << (syscall.SIGSTOP - 1) // from the watchdog, which must not decide anything
+	return s
+}
+
+// interrupts reports whether a pending signal would interrupt a wait of the thread.
+func (s signalState) interrupts() bool {
+	return (s.own|s.shared)&^s.blocked&^s.ignored&(s.caught|^harmless) != 0
+}
+
+// signalled applies the pending signals of all processes.
+func (sc *scheduler) signalled() {
+	for _, p := range slices.Clone(sc.processes) {
+		if sc.over || sc.process(p.id) == nil {
+			continue
+		}
+		s := readSignals(p.id, p.id)
+		if s.shared.has(syscall.SIGKILL) {
+			sc.exited(p)
+			continue
+		}
+		if sc.pause(p, s.shared.has(syscall.SIGSTOP)); !p.paused && s.own|s.shared != 0 {
+			sc.deliver(p)
+		}
+	}
+}
+
+// pause stops or continues a process.
+func (sc *scheduler) pause(p *process, paused bool) {
+	p.paused = paused
+	switch {
+	case !paused:
+		sc.ready, p.parked = append(sc.ready, p.parked...), nil
+	case sc.holder != nil && sc.holder.of == p:
+		sc.yield()
+	}
+}
+
+// deliver ends the wait of a thread that can take a pending signal, unless one is about to run anyway. The kernel
+// itself interrupts a thread that is blocked in a call.
+func (sc *scheduler) deliver(p *process) {
+	takes := func(t *thread) bool { return t.of == p && readSignals(p.id, t.id).interrupts() }
+	if sc.holder != nil && takes(sc.holder) || slices.ContainsFunc(sc.ready, takes) {
+		return
+	}
+	if slices.ContainsFunc(sc.blockedInCall, takes) {
+		return
+	}
+	for _, t := range p.threads {
+		if t != p.monitor.thread && takes(t) && sc.rouse(t) {
+			return
+		}
+	}
+}
+
+// rouse ends the wait of a thread for which a signal is pending. It reports whether there was such a wait.
+func (sc *scheduler) rouse(t *thread) bool {
+	m := &t.of.monitor
+	waits := !t.held && !t.resting && slices.Contains(sc.waiting, t) || m.thread == t && m.dozes
+	if waits {
+		sc.reportRemainder(t)
+		t.fail(syscall.EINTR)
+		sc.woken(t)
+	}
+	return waits
+}
+
+// reportRemainder tells a thread whose wait ends early how much of it is left, if its call does so.
+func (sc *scheduler) reportRemainder(t *thread) {
+	left := min(t.until-1, never) - min(t.until-1, sc.clock.now()) // until is 0 for an endless wait
+	var at uint64
+	switch {
+	case t.call() == syscall.SYS_NANOSLEEP:
+		at = t.argument(1)
+	case t.call() == syscall.SYS_CLOCK_NANOSLEEP && t.argument(1) == 0:
+		at = t.argument(3)
+	case t.call() == syscall.SYS_SELECT:
+		at, left = t.argument(4), left/1e9*1e9+left%1e9/1e3 // microseconds
+	}
+	if at != 0 {
+		_ = writeMemory(t.of.id, at, timespec(left))
+	}
+}

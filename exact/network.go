@@ -1,0 +1,111 @@
+//go:build linux && amd64
+
+package exact
+
+import (
+	"encoding/binary"
+	"errors"
+	"fmt"
+	"os"
+	"os/exec"
+	"runtime"
+	"sync"
+	"syscall"
+)
+
+// With Options.PrivateNetwork the program moves to a network namespace of its own before its first instruction. An
+// ordinary user needs a user namespace for that, in which the program keeps its IDs and has no capabilities.
+
+const lackOfNetwork = "a network of its own (network and user namespaces)"
+
+// network is the state of Options.PrivateNetwork.
+type network struct {
+	wanted     bool
+	private    bool
+	reachedOut bool // the program tried to reach something that only the host's network has
+}
+
+// namespaces returns the flags for unshare that give a program a working private network, or 0. It tries them on
+// processes that never run: some systems permit a user namespace but nothing in it, and there is no way back.
+var namespaces = sync.OnceValue(func() uint64 {
+	for _, flags := range []uint64{syscall.CLONE_NEWNET, syscall.CLONE_NEWNET | syscall.CLONE_NEWUSER} {
+		result := make(chan error)
+		go func() { result <- tryNamespaces(flags) }()
+		if <-result == nil {
+			return flags
+		}
+	}
+	return 0
+})
+
+func tryNamespaces(flags uint64) error {
+	runtime.LockOSThread() // for ptrace
+	defer runtime.UnlockOSThread()
+	c, err := newClock(flags&syscall.CLONE_NEWUSER != 0)
+	if err != nil {
+		return err
+	}
+	defer c.close()
+	cmd := exec.Command("/proc/self/exe")
+	cmd.SysProcAttr = &syscall.SysProcAttr{Ptrace: true, Pdeathsig: syscall.SIGKILL}
+	if err := cmd.Start(); err != nil {
+		return err
+	}
+	defer func() { _, _ = cmd.Process.Kill(), cmd.Wait() }()
+	if _, _, err := stopped(oneThread, cmd.Process.Pid, 0); err != nil {
+		return err
+	}
+	m, err := newImage(cmd.Process.Pid)
+	if err != nil {
+		return err
+	}
+	if err := m.attach(c); err != nil {
+		return err
+	}
+	return m.isolate(flags)
+}
+
+// isolate moves the program to new namespaces, and switches loopback on. The clock must be attached.
+func (m *image) isolate(flags uint64) error {
+	owner, err := os.Stat(fmt.Sprintf("/proc/%d", m.in.id))
+	if err != nil {
+		return err
+	}
+	if _, err := m.in.call(syscall.SYS_UNSHARE, flags); err != nil {
+		return fmt.Errorf("make a network namespace (unshare): %w", err)
+	}
+	if err := m.raiseLoopback(); err != nil || flags&syscall.CLONE_NEWUSER == 0 {
+		return err
+	}
+	ids := owner.Sys().(*syscall.Stat_t)
+	write := func(name, text string) error {
+		return os.WriteFile(fmt.Sprintf("/proc/%d/%s", m.in.id, name), []byte(text), 0)
+	}
+	return errors.Join(write("uid_map", fmt.Sprintln(ids.Uid, ids.Uid, 1)), write("setgroups", "deny"),
+		write("gid_map", fmt.Sprintln(ids.Gid, ids.Gid, 1)), m.dropCapabilities())
+}
+
+func (m *image) raiseLoopback() error {
+	request := [40]byte{0: 'l', 1: 'o', 16: syscall.IFF_UP} // struct ifreq
+	_ = writeMemory(m.in.id, scratchArea, request[:])       // otherwise the call fails
+	fd, err := m.in.call(syscall.SYS_SOCKET, syscall.AF_INET, syscall.SOCK_DGRAM, 0)
+	if err == nil {
+		_, err = m.in.call(syscall.SYS_IOCTL, fd, syscall.SIOCSIFFLAGS, scratchArea)
+	}
+	if err == nil {
+		_, err = m.in.call(syscall.SYS_CLOSE, fd)
+	}
+	if err != nil {
+		return fmt.Errorf("switch loopback on: %w", err)
+	}
+	return nil
+}
+
+func (m *image) dropCapabilities() error {
+	const version3, header = 0x20080522, 8
+	var data [header + 24]byte // the header, and empty sets
+	binary.LittleEndian.PutUint32(data[:], version3)
+	_ = writeMemory(m.in.id, scratchArea, data[:]) // otherwise the call fails
+	_, err := m.in.call(syscall.SYS_CAPSET, scratchArea, scratchArea+header)
+	return err
+}

@@ -1,0 +1,46 @@
+package exact
+
+import (
+	"io"
+	"time"
+)
+
+// Options configures a run. The zero value runs with seed 0.
+type Options struct {
+	// Seed is the source of all randomness.
+	Seed uint64
+	// Orders lets the seed also choose goroutine order and preemption points.
+	Orders bool
+	// Choices limits the number of such choices; the default order applies afterwards. 0 means no limit, and a negative
+	// value means no choices.
+	Choices int
+	// Quit sends SIGQUIT to the goroutine preempted by the last of Choices. A Go program then prints all stacks,
+	// starting with that goroutine's.
+	Quit bool
+	// Next sends SIGQUIT to the goroutine that runs in its place.
+	Next bool
+	// Light makes signals and page faults run at native speed. The program must not start other programs or use the
+	// network. It cannot be combined with Tests, Leaks, Deadlocks, Limit or PrivateNetwork.
+	Light bool
+	// Calm makes the run cheaper for a program that seldom blocks in a system call or spins. Such waits then take
+	// longer to detect.
+	Calm bool
+	// FakePID makes os.Getpid return a fixed, unused number. It suits programs that use the PID only in names.
+	FakePID bool
+	// Journal, if not nil, receives every event that affects the order of threads.
+	Journal io.Writer
+
+	// Tests seeds each top-level test of a Go test binary by its name, so that a test tends to run in the same way
+	// whichever tests ran before it. Other programs are not affected.
+	Tests bool
+	// Leaks makes a test binary fail if goroutines are blocked for good after its last test. Start fails for any
+	// program but a test binary of Go 1.26. See [Run.Finding].
+	Leaks bool
+	// Deadlocks ends the run when nothing can wake the program or, with Tests, its current test. See [Run.Finding].
+	Deadlocks bool
+	// Limit ends the run as unfinished after this much real time. 0 means no limit. See [Run.Finding].
+	Limit time.Duration
+	// PrivateNetwork gives the run a network namespace with only loopback, so that other runs cannot hold its ports.
+	// Where the system forbids that, the run uses the host's network, and [Run.Lacks] says so. See [Run.ReachedOut].
+	PrivateNetwork bool
+}

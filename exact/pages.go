@@ -1,0 +1,89 @@
+//go:build linux && amd64
+
+package exact
+
+import (
+	"bytes"
+	"fmt"
+	"os"
+	"slices"
+	"syscall"
+)
+
+// A large program runs only a small part of its code. So its own code is made non-executable when main.main begins, and
+// a chunk of it gets its breakpoints at its first fault. The program does not notice the fault, and it takes no virtual
+// time. The standard library is never protected: some of it runs with signals blocked.
+
+const chunkSize = 4 * pageSize
+
+// protectCode runs at the start of main.main.
+func (sc *scheduler) protectCode(t *thread) {
+	p := t.of
+	for _, own := range p.functions().ownCode() {
+		pages := addresses{(own.from + pageSize - 1) &^ (pageSize - 1), own.to &^ (pageSize - 1)}
+		if pages.from+chunkSize > pages.to || !t.protect(pages, syscall.PROT_READ) {
+			sc.setBreakpoints(t, own)
+			continue
+		}
+		p.breakpoints.protected = append(p.breakpoints.protected, pages)
+		sc.setBreakpoints(t, addresses{own.from, pages.from})
+		sc.setBreakpoints(t, addresses{pages.to, own.to})
+	}
+}
+
+func (t *thread) protect(pages addresses, protection uint64) bool {
+	return t.execute(syscall.SYS_MPROTECT, pages.from, pages.to-pages.from, protection)
+}
+
+// faulted handles a stop of the holder if it is a fault in protected code, and reports whether it was.
+func (sc *scheduler) faulted(t *thread, status int) bool {
+	b := &t.of.breakpoints
+	if status != int(syscall.SIGSEGV) || len(b.protected) == 0 || syscall.PtraceGetRegs(t.id, &t.regs) != nil {
+		return false
+	}
+	at := faultAddress(t.id)
+	i := slices.IndexFunc(b.protected, func(r addresses) bool { return r.from <= at && at < r.to })
+	if i < 0 {
+		return false
+	}
+	all, first := b.protected[i], at&^(chunkSize-1)
+	chunk := addresses{max(first, all.from), min(first+chunkSize, all.to)}
+	b.protected = slices.Replace(b.protected, i, i+1, addresses{all.from, chunk.from}, addresses{chunk.to, all.to})
+	sc.setBreakpoints(t, chunk)
+	return t.protect(chunk, syscall.PROT_READ|syscall.PROT_EXEC)
+}
+
+// setBreakpoints sets the breakpoints that the seed chooses in a range of code.
+func (sc *scheduler) setBreakpoints(t *thread, r addresses) {
+	p, code, changed := t.of, make([]byte, r.to-r.from), false
+	if p.functions() == nil || !readMemory(p.id, r.from, code) { // a forked process has no table
+		return
+	}
+	for f := range p.functions().within(r) {
+		from, to := max(f.entry, r.from), min(f.end, r.to)
+		original := f.code()
+		if !f.own() || original == nil || !bytes.Equal(original[from-f.entry:to-f.entry], code[from-r.from:to-r.from]) {
+			continue // a mocking library may have patched it
+		}
+		for _, l := range f.lines() {
+			if from <= l.at && l.at < to && sc.chooses(l) {
+				p.breakpoints.at[l.at] = &breakpoint{line: l}
+				code[l.at-r.from], changed = int3, true
+			}
+		}
+	}
+	if changed {
+		t.writeCode(r.from, code)
+	}
+}
+
+// writeCode is poke for many bytes.
+func (t *thread) writeCode(at uint64, code []byte) {
+	if memory, err := os.OpenFile(fmt.Sprintf("/proc/%d/mem", t.of.id), os.O_WRONLY, 0); err == nil {
+		defer memory.Close()
+		if _, err := memory.WriteAt(code, int64(at)); err == nil {
+			return
+		}
+	}
+	_ = poke(t.id, at, code) // fails only if the process was killed
+}
