@@ -186,6 +186,7 @@ func (k *Sink) mergeLayers(mem *MemoryFile, from int) ([]FileEntry, error) {
 	if err != nil {
 		return nil, err
 	}
+	w.index.reserve(extents)
 	buf := takeBatch()
 	defer buf.release()
 	c := newPageCopy(mem, w, k.store.config.Hashing, buf)

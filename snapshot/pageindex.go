@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"hash/crc32"
 	"math"
+	"slices"
 	"sort"
 
 	"github.com/lockstep-raft/lockstep/pagetrie"
@@ -64,6 +65,18 @@ func (x *pageIndex) add(page uint64, hash *pagetrie.Hash) error {
 	x.pages++
 	x.hashes = append(x.hashes, hash[:]...)
 	return nil
+}
+
+// reserve allocates room for the hashes of the extents' stored pages. Growing it page by page would leave several times
+// its size as garbage.
+func (x *pageIndex) reserve(extents []extent) {
+	var pages uint64
+	for _, e := range extents {
+		if !e.zero {
+			pages += e.count
+		}
+	}
+	x.hashes = slices.Grow(x.hashes, int(pages*hashBytes))
 }
 
 // hash returns the hash of the stored page at a position.

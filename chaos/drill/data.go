@@ -2,14 +2,14 @@ package drill
 
 import (
 	"context"
-	"errors"
 	"fmt"
 	"maps"
 	"os"
 	"slices"
 	"strings"
-	"sync"
 	"syscall"
+
+	"golang.org/x/sync/errgroup"
 
 	"github.com/lockstep-raft/lockstep/chaos"
 	"github.com/lockstep-raft/lockstep/chaos/internal/setup"
@@ -43,8 +43,11 @@ func (r *rig) openData() error {
 // originWitness is the replica number under which the root of an imported state is recorded. No real replica has it.
 const originWitness = chaos.MaxReplicas - 1
 
-// importState creates the folders of all replicas from a state, concurrently, as their machines would. The state
-// becomes the origin of the archive's log.
+// concurrentImportBytes bounds the sum of the states that are imported at once. Each import holds its state's page
+// hashes in memory, and all write to one disk.
+const concurrentImportBytes = 2 << 30
+
+// importState creates the folders of all replicas from a state. The state becomes the origin of the archive's log.
 func (r *rig) importState(s *workload.State) error {
 	if err := r.checkSpace(s.Bytes * uint64(len(r.members()))); err != nil {
 		return err
@@ -55,16 +58,16 @@ func (r *rig) importState(s *workload.State) error {
 	}
 	step := fmt.Sprintf("restoring %d replicas of %d MiB", len(names), s.Bytes>>20)
 	defer datasource.WatchWrites(r.folder.Path, step, r.progress)()
-	errs := make([]error, len(names))
-	var importing sync.WaitGroup
+	var importing errgroup.Group
+	importing.SetLimit(int(max(1, concurrentImportBytes/max(1, s.Bytes))))
 	for i, name := range names {
 		founding := node.Founding{DataDir: r.dir(i), ClusterID: r.folder.Manifest.ClusterID, ID: name, Members: names}
-		importing.Go(func() { errs[i] = node.Import(founding, s.Checkpoint) })
+		importing.Go(func() error { return node.Import(founding, s.Checkpoint) })
 	}
-	importing.Wait()
+	err := importing.Wait()
 	r.roots, r.origin, r.result.Compared = newRoots(), s.Checkpoint, Comparison{}
 	r.roots.Report(originWitness, s.Round, s.Root)
-	return errors.Join(errs...)
+	return err
 }
 
 // checkSpace fails if the drill's folder does not have the given number of bytes free.
