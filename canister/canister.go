@@ -85,11 +85,12 @@ func (in *instance) install(env Env, arg []byte) (Outcome, State, error) {
 
 // setUp runs the phases of an installation or upgrade.
 type setUp struct {
-	env   Env
-	fuel  uint64 // for all of it together
-	spent uint64
-	steps uint32 // so far
-	timer *uint64
+	env    Env
+	fuel   uint64 // for all of it together
+	spent  uint64
+	steps  uint32 // so far
+	timer  *uint64
+	burned systemapi.Cycles
 }
 
 // phase is an entry point that runs if the module exports it.
@@ -113,11 +114,12 @@ func (s *setUp) run(in *instance, phases []phase) (Outcome, error) {
 			out.Fuel = s.spent
 			return out, err
 		}
+		s.burned, s.env.Balance = s.burned.Add(out.CyclesBurned), s.env.Balance.Sub(out.CyclesBurned)
 		if out.Timer != nil {
 			s.timer, s.env.Timer = out.Timer, *out.Timer
 		}
 	}
-	return Outcome{Status: Replied, Fuel: s.spent, Timer: s.timer}, nil
+	return Outcome{Status: Replied, Fuel: s.spent, Timer: s.timer, CyclesBurned: s.burned}, nil
 }
 
 // Restore creates a canister from a saved state, without running code or writing data segments. The state's pages must
@@ -149,6 +151,20 @@ func (c *Canister) Module() *Module { return c.module }
 
 // State returns the canister's state after the latest message, in constant time.
 func (c *Canister) State() State { return *c.state.Load() }
+
+// Keep makes later executions and upgrades leave the pages of earlier states alive. It must not run concurrently with
+// Execute.
+func (c *Canister) Keep(k Kept) {
+	if c.live != nil {
+		c.live.keep(k)
+	}
+}
+
+func (in *instance) keep(k Kept) {
+	if in.kept = k; in.tracked != nil {
+		in.tracked.Share(k.Memory)
+	}
+}
 
 // Update runs one message: Execute with EntryUpdate.
 func (c *Canister) Update(env Env, msg Message) (Outcome, error) {

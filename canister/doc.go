@@ -23,6 +23,7 @@
 //	canister_post_upgrade           of the new one, after it, with the argument
 //	canister_heartbeat              EntryHeartbeat
 //	canister_global_timer           EntryTimer
+//	canister_on_low_wasm_memory     EntryLowMemory
 //	canister_inspect_message        EntryInspect
 //	_initialize                     of a WASI reactor: run once before canister_init
 //	                                or canister_post_upgrade

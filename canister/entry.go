@@ -20,16 +20,18 @@ const (
 	EntryHeartbeat              // canister_heartbeat
 	EntryTimer                  // canister_global_timer
 	EntryInspect                // canister_inspect_message; changes nothing
+	EntryLowMemory              // canister_on_low_wasm_memory
 )
 
 var entryOccasions = [...]systemapi.Occasion{
 	EntryUpdate: systemapi.InUpdate, EntryReply: systemapi.InReply, EntryReject: systemapi.InReject,
 	EntryCleanup: systemapi.InCleanup, EntryHeartbeat: systemapi.InTask, EntryTimer: systemapi.InTask,
-	EntryInspect: systemapi.InInspect,
+	EntryInspect: systemapi.InInspect, EntryLowMemory: systemapi.InTask,
 }
 
 var entryExports = map[Entry]string{
 	EntryHeartbeat: program.HeartbeatExport, EntryTimer: program.TimerExport, EntryInspect: program.InspectExport,
+	EntryLowMemory: program.LowMemoryExport,
 }
 
 // Callback identifies the canister function that handles a call's response.
@@ -57,6 +59,8 @@ type Input struct {
 	// Deadline is when the caller stops waiting, in nanoseconds since 1970; 0
 	// for never.
 	Deadline int64
+	// Available are the cycles of the call that is being answered. Refunded came with the response of a callback.
+	Available, Refunded systemapi.Cycles
 }
 
 // Has reports whether the module supports e: whether it has the export, callback table or methods that e needs.
@@ -109,7 +113,8 @@ func (in *Input) lookup(p *program.Program) (t target, o systemapi.Occasion, kee
 
 func (in *Input) execution(env Env, o systemapi.Occasion, fuel uint64) systemapi.Execution {
 	return systemapi.Execution{Env: env, Occasion: o, Arg: in.Arg, Method: in.Method, RejectCode: in.RejectCode,
-		RejectText: in.RejectText, Answered: in.Answered, Deadline: in.Deadline, Spent: in.Spent, Fuel: fuel}
+		RejectText: in.RejectText, Answered: in.Answered, Deadline: in.Deadline, Spent: in.Spent, Fuel: fuel,
+		Available: in.Available, Refunded: in.Refunded}
 }
 
 // Principal returns the 10-byte principal of a canister.

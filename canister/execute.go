@@ -109,7 +109,8 @@ func (in *instance) cutShort(end callEnd, spent, fuel uint64) (Outcome, error) {
 func (in *instance) returned(spent uint64, x systemapi.Execution) Outcome {
 	e := in.host.Effects()
 	in.certified = e.CertifiedData
-	out := Outcome{Fuel: spent, Calls: e.Calls, Timer: e.Timer, Accepted: e.Accepted}
+	out := Outcome{Fuel: spent, Calls: e.Calls, Timer: e.Timer, Accepted: e.Accepted,
+		CyclesAccepted: e.CyclesAccepted, CyclesBurned: e.CyclesBurned}
 	switch e.Answer {
 	case systemapi.Reply:
 		out.Status, out.Reply = Replied, e.Reply

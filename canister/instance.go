@@ -32,8 +32,9 @@ type instance struct {
 	funcs   map[string]*wasmtime.Func
 
 	lastGrow  *globalSet // program.GrowExport
-	certified []byte     // data that the canister has certified
-	probed    []byte     // the memory of the module's probes; nil if it has none
+	kept      Kept
+	certified []byte // data that the canister has certified
+	probed    []byte // the memory of the module's probes; nil if it has none
 }
 
 // errTrapAtInstantiation is returned by newInstance when the module's element segments do not fit its tables.
@@ -189,7 +190,7 @@ func (in *instance) beginKind(s State, kind uint64) error {
 func (in *instance) commit() (State, error) {
 	s := State{Globals: in.globals.read(), CertifiedData: in.certified}
 	var err error
-	if s.Stable, err = in.stable.commit(); err != nil {
+	if s.Stable, err = in.stable.commit(in.kept.Stable); err != nil {
 		return s, err
 	}
 	if in.tracked == nil {

@@ -62,6 +62,9 @@ type Outcome struct {
 	Calls    []Call  // to be made, in order; none unless the changes are kept
 	Timer    *uint64 // when the global timer is to be due, in nanoseconds since 1970, 0 for never; nil if not set
 	Accepted bool    // EntryInspect: the message may come in
+
+	// CyclesAccepted and CyclesBurned are 0 unless the status is Committed. They count for a replicated query too.
+	CyclesAccepted, CyclesBurned systemapi.Cycles
 }
 
 func (o Outcome) String() string {

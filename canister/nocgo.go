@@ -72,6 +72,7 @@ func (*Canister) CompositeQuery(Env, State, Message, func(Call) (Outcome, error)
 	return Outcome{}, errNoEngine
 }
 
+func (*Canister) Keep(Kept)                               {}
 func (*Canister) Reset(State) error                       { return errNoEngine }
 func (*Canister) QueryLive(Env, Message) (Outcome, error) { return Outcome{}, errNoEngine }
 

@@ -105,8 +105,8 @@ func (s *stableMemory) Write(offset uint64, src []byte) error {
 // Written counts the pages that the execution has written.
 func (s *stableMemory) Written() uint64 { return uint64(len(s.written)) }
 
-// commit turns the pending writes into a new version, and retires the pages that they replace.
-func (s *stableMemory) commit() (memstore.Version, error) {
+// commit turns the pending writes into a new version, and retires the pages that they replace unless they are shared.
+func (s *stableMemory) commit(shared memstore.Shared) (memstore.Version, error) {
 	next := memstore.Version{Size: memstore.PageCount(s.pages) * perWasmPage, Pages: s.base.Pages}
 	edit := next.Pages.Edit()
 	changed := false
@@ -128,7 +128,7 @@ func (s *stableMemory) commit() (memstore.Version, error) {
 	}
 	if changed {
 		next.Pages = edit.Map()
-		s.store.Supersede(s.base, next)
+		s.store.SupersedeShared(s.base, next, shared)
 	}
 	s.begin(next)
 	return next, nil

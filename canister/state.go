@@ -27,6 +27,9 @@ type State struct {
 	CertifiedData []byte
 }
 
+// Kept lists the memories of earlier states that are still in use, such as snapshots.
+type Kept struct{ Memory, Stable memstore.Shared }
+
 // Root is the Merkle root over all of the state.
 //
 //	SHA-256("lockstep/canister/2\n" ‖ memory root ‖ stable memory root ‖

@@ -123,6 +123,7 @@ func (u *upgrade) enter() error {
 	} else {
 		u.live.writeSegments()
 	}
+	u.live.keep(from.kept)
 	u.live.stable.takeOver(from.stable)
 	u.live.certified = from.certified
 	return err
@@ -163,7 +164,7 @@ func (u *upgrade) finish() error {
 		return err
 	}
 	if !u.kept {
-		u.Store.Drop(u.before.Memory)
+		u.Store.Drop(u.live.kept.Memory.Without(u.before.Memory))
 	}
 	return nil
 }

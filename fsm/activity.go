@@ -29,6 +29,8 @@ func siteOf(name string, in *canister.Input) site {
 		return site{canister: name, task: "heartbeat"}
 	case canister.EntryTimer:
 		return site{canister: name, task: "timer"}
+	case canister.EntryLowMemory:
+		return site{canister: name, task: "low-memory"}
 	}
 	return site{canister: name, task: "callback"}
 }

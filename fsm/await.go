@@ -126,7 +126,7 @@ func (m *Machine) HasWork() bool {
 	}
 	s := &m.current.state
 	for _, c := range s.canisters {
-		if len(c.Queue) > 0 || c.dueCall(s.Time+1) || c.timerDue(s.Time+1, &s.Limits) {
+		if len(c.Queue) > 0 || c.dueCall(s.Time+1) || c.timerDue(s.Time+1, &s.Limits) || c.hookDue(&s.Limits) {
 			return true
 		}
 	}

@@ -117,6 +117,9 @@ func (w *roundWork) charter(i int) error {
 	if s.Round == 1 && i == 0 {
 		s.Limits = defaultLimits(c.Rules)
 	}
+	if s.Rules < Rules4 && c.Rules >= Rules4 {
+		w.enterRules4()
+	}
 	s.Rules = max(s.Rules, c.Rules)
 	if w.round.Messages[i].Kind == KindRestore && s.Cluster.origin() != c.Cluster.origin() {
 		s.Cluster = c.Cluster

@@ -101,11 +101,12 @@ func TestACanisterKeepsItsRules(t *testing.T) {
 		}
 	}
 	before := r.state.canister(1).hash
-	wantStatus(t, r.one(testCharter.Message()), StatusReplied)
-	want(r, "after the charter", Rules1, Rules1, Rules1)
+	wantStatus(t, r.one(Charter{Cluster: testCharter.Cluster, Rules: Rules3}.Message()), StatusReplied)
 	if r.state.canister(1).hash != before {
 		t.Error("the charter has changed a canister")
 	}
+	wantStatus(t, r.one(testCharter.Message()), StatusReplied) // this one adds cycles and settings
+	want(r, "after the charter", Rules1, Rules1, Rules1)
 	wantStatus(t, r.one(Message{Kind: KindUpgrade, Canister: "b", Module: puppet(t, "")}), StatusReplied)
 	wantStatus(t, r.one(Message{Kind: KindReinstall, Canister: "c", Module: puppet(t, "")}), StatusReplied)
 	wantStatus(t, r.one(limits("a", "Fuel=1000000")), StatusReplied)

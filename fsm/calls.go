@@ -43,6 +43,8 @@ type origin struct {
 	Call     callID
 	// Deadline is the round time until which the caller waits for an answer; 0 for ever.
 	Deadline int64
+	// Cycles are attached to the call and not yet accepted. Its answer refunds them.
+	Cycles Cycles `cbor:"-"`
 }
 
 // originKind is part of the state: its numbers are fixed.
@@ -108,7 +110,7 @@ type queued struct {
 	_ struct{} `cbor:",toarray"`
 
 	Response bool
-	// Origin and Method are set for a call.
+	// Origin and Method are set for a call. A response with a refund has its cycles and the call's deadline in Origin.
 	Origin origin
 	Method string
 	// Data is the call's argument or the reply.

@@ -11,7 +11,7 @@ import (
 
 // A checkpoint's state table holds everything but pages, as deterministic CBOR; the pages are the checkpoint's
 // memories: "canister-<id>" the linear memory, "stable-<id>" the stable memory, "module-<id>" the module's code,
-// "chunks-<id>" the chunks that it keeps, if any.
+// "chunks-<id>" the chunks that it keeps, if any. snapshots_store.go describes those of canister snapshots.
 
 // StateTable is the part of a checkpoint that is not stored as pages. table.go lists its format versions.
 type StateTable struct {
@@ -46,6 +46,7 @@ type CanisterTable struct {
 
 	Rules  Rules `cbor:"-"`
 	chunks []chunk
+	extra  *canisterExtra // nil before Rules4
 }
 
 // canisterHead holds a canister's fields other than lists and memories. It is one input to the canister's hash.
@@ -92,7 +93,9 @@ func (p *published) checkpoint() (snapshot.State, error) {
 		out.Memories = append(out.Memories, describeMemory(m, since[m.name], pages))
 	}
 	for _, c := range s.canisters {
-		table.Canisters = append(table.Canisters, c.table())
+		entry := c.table(pages)
+		out.Memories = append(out.Memories, c.describeSnapshots(&entry, pages)...)
+		table.Canisters = append(table.Canisters, entry)
 	}
 	var err error
 	if table.parts, err = s.storeParts(); err != nil {
@@ -103,9 +106,9 @@ func (p *published) checkpoint() (snapshot.State, error) {
 }
 
 // table is the record as the state table has it.
-func (c *canisterRecord) table() CanisterTable {
+func (c *canisterRecord) table(pages pagetrie.Hasher) CanisterTable {
 	return CanisterTable{Head: c.head(), CodeBytes: c.CodeBytes, Globals: c.State.Globals, CertifiedData: c.State.CertifiedData,
-		Contexts: c.Contexts, Calls: c.Calls, Queue: c.Queue, Rules: c.Rules, chunks: c.chunks.list}
+		Contexts: c.Contexts, Calls: c.Calls, Queue: c.Queue, Rules: c.Rules, chunks: c.chunks.list, extra: c.extra(pages)}
 }
 
 // describeMemory describes a memory's pages for the checkpoint writer, including those dirtied since an earlier

@@ -40,7 +40,7 @@ func CodeOf(m *Message, cluster Limits) (Code, bool) {
 	}
 	settings := canisterSettings{}
 	field, err := args[0].Field("settings")
-	if err != nil || settings.change(field, cluster.Canister) != nil || settings.limits.MemoryBytes == 0 {
+	if err != nil || settings.change(NewestRules, field, cluster.Canister) != nil || settings.limits.MemoryBytes == 0 {
 		return Code{}, false
 	}
 	c.Limits = fmt.Sprintf("MemoryBytes=%d", settings.limits.MemoryBytes)

@@ -18,7 +18,8 @@ type Contents struct {
 	Sessions     []SessionContents // in the order of the table
 	Canisters    []CanisterContents
 	// Parts describes the rest of the cluster's state, by name. Equal parts have equal texts.
-	Parts map[string]string
+	Parts  map[string]string
+	Cycles CycleTotals
 }
 
 // SessionContents is one session: its newest message and that message's result.
@@ -57,6 +58,10 @@ type CanisterContents struct {
 	// Memory, Stable and Code name the checkpoint's memories that hold its linear memory, its stable memory and its
 	// module.
 	Memory, Stable, Code string
+	// Cycles is its balance, and InFlight the cycles of its queue, contexts and stop requests.
+	Cycles, InFlight Cycles
+	// Details describes its settings, history and snapshots, by name.
+	Details map[string]string `json:",omitempty"`
 }
 
 // ReadContents reads the state table of a checkpoint. It reads no pages.
@@ -72,13 +77,16 @@ func ReadContents(c *snapshot.Checkpoint) (*Contents, error) {
 		return nil, err
 	}
 	out.Parts = state.describeParts()
+	out.Cycles = state.cycleTotals()
 	for _, s := range table.Sessions {
 		if s != nil {
 			out.Sessions = append(out.Sessions, s.contents())
 		}
 	}
 	for i := range table.Canisters {
-		out.Canisters = append(out.Canisters, table.Canisters[i].contents())
+		c := table.Canisters[i].contents()
+		out.Canisters = append(out.Canisters, c)
+		out.Cycles.Balances, out.Cycles.InFlight = out.Cycles.Balances.Add(c.Cycles), out.Cycles.InFlight.Add(c.InFlight)
 	}
 	return out, nil
 }
@@ -89,10 +97,15 @@ func (s *session) contents() SessionContents {
 
 func (t *CanisterTable) contents() CanisterContents {
 	h := &t.Head
-	return CanisterContents{ID: h.ID, Name: h.Name, Module: h.Module, CodeBytes: t.CodeBytes, Globals: t.Globals, Rules: t.Rules,
+	out := CanisterContents{ID: h.ID, Name: h.Name, Module: h.Module, CodeBytes: t.CodeBytes, Globals: t.Globals, Rules: t.Rules,
 		CertifiedData: t.CertifiedData, Controllers: h.Controllers, Version: h.Version, Life: h.Life, Timer: h.Timer,
 		NextContext: uint64(h.NextContext), NextCall: uint64(h.NextCall), Stopping: len(h.Stops),
 		Queued: len(t.Queue), Outstanding: len(t.Calls), Contexts: len(t.Contexts),
 		Traffic: hashValue("lockstep/contents", []any{h.Stops, t.Contexts, t.Calls, t.Queue}),
 		Memory:  memoryName(h.ID), Stable: stableName(h.ID), Code: codeName(h.ID)}
+	if t.extra != nil {
+		out.Cycles, out.Details = t.extra.Cycles, t.extra.describe()
+		out.InFlight = (&callState{Contexts: t.Contexts, Queue: t.Queue, Stops: h.Stops}).inFlight()
+	}
+	return out
 }

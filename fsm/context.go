@@ -30,8 +30,10 @@ func (t *turn) open(o origin, in canister.Input, number uint64) (uint64, error) 
 func (t *turn) takeResponse(q *queued) (uint64, error) {
 	call := t.record.takeCall(q.Call)
 	if call == nil {
+		t.takeLate(q)
 		return 0, nil
 	}
+	t.record.Cycles = t.record.Cycles.Add(q.Origin.Cycles)
 	c := t.record.context(call.Context)
 	c.Outstanding--
 	before := c.Fuel
@@ -39,6 +41,7 @@ func (t *turn) takeResponse(q *queued) (uint64, error) {
 	if q.Code != 0 {
 		in = canister.Input{Entry: canister.EntryReject, RejectCode: q.Code, RejectText: q.Text, Callback: call.OnReject.value()}
 	}
+	in.Refunded = q.Origin.Cycles
 	outcome, err := t.execute(c, in, t.number())
 	if err != nil {
 		return 0, err
@@ -55,7 +58,7 @@ func (t *turn) takeResponse(q *queued) (uint64, error) {
 
 // execute runs the canister once for a context and records its requests. Answers are handled by settle.
 func (t *turn) execute(c *callContext, in canister.Input, number uint64) (canister.Outcome, error) {
-	in.Answered, in.Spent, in.Deadline = c.Answered, c.Fuel, c.Origin.Deadline
+	in.Answered, in.Spent, in.Deadline, in.Available = c.Answered, c.Fuel, c.Origin.Deadline, c.Origin.Cycles
 	env := t.env(c.Origin.Caller, number)
 	if c.Origin.Kind == fromClient && c.Origin.Call == pageCall {
 		env.Controllers = withoutAnonymous(env.Controllers)
@@ -64,6 +67,7 @@ func (t *turn) execute(c *callContext, in canister.Input, number uint64) (canist
 	m, at := t.round.machine, siteOf(t.record.Name, &in)
 	m.activity.begin(at)
 	defer m.activity.end(at)
+	t.record.protectSnapshots()
 	outcome, err := t.round.step.execute(&t.record, env, in)
 	if err != nil {
 		return outcome, t.record.auditError(t.round.next.Round-1, fmt.Errorf("context %d: %w", c.ID, err))
@@ -76,6 +80,8 @@ func (t *turn) execute(c *callContext, in canister.Input, number uint64) (canist
 		return outcome, nil
 	}
 	t.record.Version++
+	t.moveCycles(c, &outcome)
+	t.record.noteMemory()
 	if outcome.Timer != nil {
 		t.record.Timer = *outcome.Timer
 	}
@@ -89,7 +95,8 @@ func (t *turn) execute(c *callContext, in canister.Input, number uint64) (canist
 func (t *turn) issue(c *callContext, call *canister.Call) {
 	id := t.record.NextCall
 	t.record.NextCall++
-	from := origin{Kind: fromCanister, Caller: canister.Principal(uint64(t.record.ID)), Canister: t.record.ID, Call: id}
+	from := origin{Kind: fromCanister, Caller: canister.Principal(uint64(t.record.ID)), Canister: t.record.ID, Call: id,
+		Cycles: call.Cycles}
 	if call.TimeoutSeconds > 0 {
 		from.Deadline = t.round.next.Time + int64(call.TimeoutSeconds)*int64(time.Second)
 	}
@@ -109,7 +116,7 @@ func (t *turn) settle(c *callContext, outcome canister.Outcome) {
 		result := resultOf(outcome, t.round.next.Round)
 		result.Fuel = c.Fuel
 		t.respond(c.Origin, result)
-		c.Answered = true
+		c.Answered, c.Origin.Cycles = true, Cycles{}
 	}
 	if c.Outstanding == 0 {
 		t.record.dropContext(c.ID)

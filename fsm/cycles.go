@@ -1,8 +1,11 @@
 package fsm
 
 import (
+	"errors"
 	"fmt"
 
+	"github.com/lockstep-raft/lockstep/canister"
+	"github.com/lockstep-raft/lockstep/canister/candid"
 	"github.com/lockstep-raft/lockstep/canister/systemapi"
 	"github.com/lockstep-raft/lockstep/pagetrie"
 )
@@ -28,4 +31,175 @@ func (c *cycleSupply) stored() any               { return c }
 func (c *cycleSupply) load(encoded []byte) error { return decMode.Unmarshal(encoded, c) }
 func (c *cycleSupply) summary() string {
 	return fmt.Sprintf("%s minted, %s burned", c.Minted, c.Burned)
+}
+
+// InitialCycles is the balance of a canister that a client creates without naming an amount, and of each canister of a
+// cluster that moves to Rules4: 100 trillion.
+const InitialCycles = 100_000_000_000_000
+
+// maxSupply bounds what provisional methods may bring the cycles of a cluster to. No sum of amounts can then overflow.
+var maxSupply = Cycles{Hi: 1 << 63}
+
+// mint counts new cycles and returns them.
+func (c *cycleSupply) mint(amount Cycles) Cycles {
+	c.Minted = c.Minted.Add(amount)
+	return amount
+}
+
+func (c *cycleSupply) burn(amount Cycles) { c.Burned = c.Burned.Add(amount) }
+
+// mintable reads an amount that a caller wants minted.
+func (c *cycleSupply) mintable(r candid.Raw) (Cycles, error) {
+	n, err := r.Nat()
+	if err != nil {
+		return Cycles{}, fmt.Errorf("amount: %w", err)
+	}
+	amount, fits := systemapi.CyclesOf(n)
+	if room := maxSupply.Sub(maxSupply.Min(c.Minted.Sub(c.Burned))); !fits || room.Less(amount) {
+		return Cycles{}, errors.New("amount: the canisters of a cluster hold at most 2^127 cycles together")
+	}
+	return amount, nil
+}
+
+// CycleTotals accounts for the cycles of a state. Minted and Burned count modulo 2^128.
+type CycleTotals struct {
+	// Minted counts the cycles of new canisters and of top-ups. Burned counts those that canisters burned, those of
+	// deleted canisters, and the refunds that were lost.
+	Minted Cycles `json:"minted"`
+	Burned Cycles `json:"burned"`
+	// Balances is the sum of the canisters' balances. InFlight is the sum attached to calls and responses.
+	Balances Cycles `json:"balances"`
+	InFlight Cycles `json:"in_flight"`
+}
+
+// Conserved reports whether the cycles that were minted and not burned are all there.
+func (t CycleTotals) Conserved() bool { return t.Minted.Sub(t.Burned) == t.Balances.Add(t.InFlight) }
+
+// String returns the four amounts.
+func (t CycleTotals) String() string {
+	return fmt.Sprintf("%s minted, %s burned, %s in balances, %s in flight", t.Minted, t.Burned, t.Balances, t.InFlight)
+}
+
+// cycleTotals adds up every place that can hold cycles.
+func (s *State) cycleTotals() CycleTotals {
+	t := CycleTotals{Minted: s.supply.Minted, Burned: s.supply.Burned}
+	for _, o := range s.waitingInParts() {
+		t.InFlight = t.InFlight.Add(o.Cycles)
+	}
+	for _, c := range s.canisters {
+		t.Balances, t.InFlight = t.Balances.Add(c.Cycles), t.InFlight.Add(c.inFlight())
+	}
+	return t
+}
+
+// inFlight returns the cycles of queued items, open contexts and pending stop requests.
+func (t *callState) inFlight() (sum Cycles) {
+	for _, q := range t.Queue {
+		sum = sum.Add(q.Origin.Cycles)
+	}
+	for _, c := range t.Contexts {
+		sum = sum.Add(c.Origin.Cycles)
+	}
+	for _, o := range t.Stops {
+		sum = sum.Add(o.Cycles)
+	}
+	return sum
+}
+
+// refunding makes a response carry the cycles that are left of its call.
+func (q *queued) refunding(call origin) *queued {
+	if !call.Cycles.IsZero() {
+		q.Origin = origin{Cycles: call.Cycles, Deadline: call.Deadline}
+	}
+	return q
+}
+
+// takeLate handles a response whose callback is gone. The refund of a best-effort call is lost, as the Internet
+// Computer's specification has it for a call that has timed out.
+func (t *turn) takeLate(q *queued) {
+	if q.Origin.Deadline != 0 {
+		t.burned = t.burned.Add(q.Origin.Cycles)
+		return
+	}
+	t.record.Cycles = t.record.Cycles.Add(q.Origin.Cycles)
+}
+
+// moveCycles applies what a successful execution has accepted, burned and sent.
+func (t *turn) moveCycles(c *callContext, o *canister.Outcome) {
+	c.Origin.Cycles = c.Origin.Cycles.Sub(o.CyclesAccepted)
+	t.burned = t.burned.Add(o.CyclesBurned)
+	balance := t.record.Cycles.Add(o.CyclesAccepted).Sub(o.CyclesBurned)
+	for i := range o.Calls {
+		balance = balance.Sub(o.Calls[i].Cycles)
+	}
+	t.record.Cycles = balance
+}
+
+// acceptCycles takes all cycles of the call, so that the answer refunds none.
+func (q *request) acceptCycles() (c Cycles) {
+	c, q.from.Cycles = q.from.Cycles, Cycles{}
+	return c
+}
+
+// depositCycles gives the cycles of the call to any canister.
+func (q *request) depositCycles() (Result, error) {
+	if q.from.Kind != fromCanister {
+		return q.bad(errors.New("only canisters have cycles to deposit: call provisional_top_up_canister")), nil
+	}
+	t, r := q.anyTarget()
+	if t == nil {
+		return r, nil
+	}
+	t.record.Cycles = t.record.Cycles.Add(q.acceptCycles())
+	return q.reply("()"), nil
+}
+
+// topUp mints cycles for any canister.
+func (q *request) topUp() (Result, error) {
+	t, r := q.anyTarget()
+	if t == nil {
+		return r, nil
+	}
+	field, err := q.arg.Field("amount")
+	var amount Cycles
+	if err == nil {
+		amount, err = q.next.supply.mintable(field)
+	}
+	if err != nil {
+		return q.bad(err), nil
+	}
+	t.record.Cycles = t.record.Cycles.Add(q.next.supply.mint(amount))
+	return q.reply("()"), nil
+}
+
+// originFields is an origin without its methods.
+type originFields origin
+
+// originWithCycles is the encoding of an origin that has cycles. Others are encoded as before Rules4.
+type originWithCycles struct {
+	_ struct{} `cbor:",toarray"`
+
+	Origin originFields
+	Cycles Cycles
+}
+
+// MarshalCBOR implements cbor.Marshaler.
+func (o origin) MarshalCBOR() ([]byte, error) {
+	if o.Cycles.IsZero() {
+		return encMode.Marshal(originFields(o))
+	}
+	return encMode.Marshal(originWithCycles{Origin: originFields(o), Cycles: o.Cycles})
+}
+
+// UnmarshalCBOR implements cbor.Unmarshaler.
+func (o *origin) UnmarshalCBOR(data []byte) error {
+	const arrayOfTwo = 0x82
+	if len(data) == 0 || data[0] != arrayOfTwo {
+		return decMode.Unmarshal(data, (*originFields)(o))
+	}
+	var with originWithCycles
+	err := decMode.Unmarshal(data, &with)
+	*o = origin(with.Origin)
+	o.Cycles = with.Cycles
+	return err
 }

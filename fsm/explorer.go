@@ -115,9 +115,24 @@ func (e *Explorer) Collect(keep []SavedState) {
 					!yield(like.Code, c.Code) || !yield(like.chunks.pages, c.chunks.pages) {
 					return
 				}
+				own := c.memories(c.State)
+				for _, kept := range c.snapshotMemories() {
+					for kind := range kept {
+						if !yield(own[kind], kept[kind]) {
+							return
+						}
+					}
+				}
 			}
 		}
 	})
+}
+
+// Cycles accounts for the cycles of the current state.
+func (e *Explorer) Cycles() CycleTotals {
+	t := e.m.state.cycleTotals()
+	t.InFlight = t.InFlight.Add((&callState{Queue: e.held}).inFlight())
+	return t
 }
 
 // Time returns the current time, in nanoseconds since 1970.

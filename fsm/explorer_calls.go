@@ -130,8 +130,8 @@ func (e *Explorer) Deliver(k CallKey, d Delivery, s Steering) (StepResult, error
 		case TimeOut:
 			response = rejection(callID(k.Number), codeUnknown, textTimedOut)
 		default:
-			e.takeRequest(w, k)
-			response = rejection(callID(k.Number), codeTransient, "the callee's queue is full")
+			_, q := e.takeRequest(w, k)
+			response = rejection(callID(k.Number), codeTransient, "the callee's queue is full").refunding(q.Origin)
 		}
 		if d == DropRequest {
 			w.deliverResponse(k.From, response)
@@ -165,10 +165,11 @@ func (t *callState) remove(match func(*queued) bool) *queued {
 }
 
 // dropLateResponses discards the responses to calls that have timed out or ended otherwise.
-func (t *callState) dropLateResponses() {
+func (t *turn) dropLateResponses() {
 	late := func(q *queued) bool {
-		return q.Response && !slices.ContainsFunc(t.Calls, func(c *outCall) bool { return c.ID == q.Call })
+		return q.Response && !slices.ContainsFunc(t.record.Calls, func(c *outCall) bool { return c.ID == q.Call })
 	}
-	for t.remove(late) != nil {
+	for q := t.record.remove(late); q != nil; q = t.record.remove(late) {
+		t.takeLate(q)
 	}
 }

@@ -137,6 +137,9 @@ func (e *Explorer) run(s Steering, messages []Message, do func(*roundWork) error
 // finish routes what the turns have sent, and makes their records the state.
 func (e *Explorer) finish(w *roundWork) error {
 	for _, id := range w.ids() {
+		if err := w.turns[id].runHook(); err != nil {
+			return err
+		}
 		w.turns[id].settleStop()
 		if err := w.collect(w.turns[id]); err != nil {
 			return err
@@ -154,8 +157,10 @@ func (e *Explorer) finish(w *roundWork) error {
 	}
 	records := make([]*canisterRecord, 0, len(w.turns))
 	for _, id := range w.ids() {
-		record := w.turns[id].record
-		record.dropLateResponses()
+		t := w.turns[id]
+		t.dropLateResponses()
+		w.next.supply.burn(t.burned)
+		record := t.record
 		record.State, record.hash = record.live.State(), pagetrie.Hash{}
 		records = append(records, &record)
 	}

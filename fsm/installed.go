@@ -22,5 +22,6 @@ func (c *canisterRecord) summary() CanisterStatus {
 		MemoryBytes: c.State.Memory.Size.Bytes(), PagesUsed: c.State.Memory.Pages.Len(),
 		Life: c.Life, Version: c.Version, Queued: len(c.Queue), Outstanding: len(c.Calls),
 		Methods: c.live.Module().Program.Callable(),
-		Timer:   c.Timer, Heartbeat: c.live.Module().Has(canister.EntryHeartbeat)}
+		Timer:   c.Timer, Heartbeat: c.live.Module().Has(canister.EntryHeartbeat),
+		Cycles: c.Cycles, Snapshots: len(c.snapshots)}
 }

@@ -2,11 +2,11 @@ package fsm
 
 import (
 	"bytes"
+	"cmp"
 	"fmt"
 	"slices"
 
 	"github.com/lockstep-raft/lockstep/canister"
-	"github.com/lockstep-raft/lockstep/memstore"
 )
 
 // A canister's lifecycle is changed in two ways. Client messages run alone, after all earlier work in the round. Calls
@@ -21,6 +21,8 @@ type command struct {
 	number      uint64
 	module, arg []byte
 	options     canister.UpgradeOptions
+	// senderVersion is what a calling canister gives as its version, or nil.
+	senderVersion *uint64
 }
 
 // change runs message i, a lifecycle operation.
@@ -38,9 +40,11 @@ func (w *roundWork) change(i int) error {
 	case msg.Kind == KindLimits && msg.Canister == "":
 		r = w.setLimits(string(msg.Arg))
 	case msg.Kind == KindInstall && !found:
-		r, err = w.install(msg.Canister, c)
+		r, err = w.install(msg, c)
 	case !found:
 		r = w.refusal("there is no canister %q", msg.Canister)
+	case msg.Extra != nil && len(msg.Extra.Variables) > 0:
+		r = w.refusal("there is a canister %q already", msg.Canister)
 	default:
 		r, err = w.command(w.turn(id), c)
 	}
@@ -90,7 +94,7 @@ func (w *roundWork) refusal(format string, args ...any) Result {
 func (w *roundWork) answer(o origin, r Result) error {
 	r.Round = w.next.Round
 	if o.Kind == fromCanister {
-		w.deliverResponse(o.Canister, responseOf(o.Call, r))
+		w.deliverResponse(o.Canister, responseOf(o.Call, r).refunding(o))
 		return nil
 	}
 	return w.complete(clientAnswer{o, r})
@@ -106,37 +110,46 @@ var emptyModule = []byte("\x00asm\x01\x00\x00\x00")
 // empty reports whether a canister has no code.
 func (c *canisterRecord) empty() bool { return c.CodeBytes == uint64(len(emptyModule)) }
 
-// create creates a canister from a module, named name or else by its principal. The canister exists only if the result
-// is a reply.
-func (w *roundWork) create(name string, controllers [][]byte, l canister.Limits, c *command) (CanisterID, Result, error) {
+// create creates a canister from a module. The canister exists only if the result is a reply.
+func (w *roundWork) create(n *creation, c *command) (CanisterID, Result, error) {
 	m := w.machine
-	id := w.next.NextCanister
-	if name == "" {
-		name = canister.PrincipalText(canister.Principal(uint64(id)))
-	}
+	id := cmp.Or(n.id, w.next.NextCanister)
+	name := cmp.Or(n.name, canister.PrincipalText(canister.Principal(uint64(id))))
 	if m.names[name] != 0 {
 		return 0, w.refusal("there is a canister %q already", name), nil
 	}
 	if uint64(len(w.next.canisters)) >= w.next.Limits.Canisters {
 		return 0, w.refusal("the cluster has %d canisters, as many as it allows", len(w.next.canisters)), nil
 	}
-	record := canisterRecord{ID: id, Name: name, Controllers: controllers, Limits: l, Life: Running, callState: newCallState()}
+	record := canisterRecord{ID: id, Name: name, Controllers: n.controllers, Limits: n.limits, Life: Running,
+		callState: newCallState(), Cycles: n.cycles}
+	if w.next.Rules >= Rules4 {
+		record.profile = newProfile(n.kept)
+		w.noteChange(&record, c.from, c.senderVersion, creationDetails(&record))
+	}
 	live, outcome, r, err := w.newLive(&record, c)
 	if live == nil {
 		return 0, r, err
 	}
-	if err := w.enterModule(&record, c.module, live, outcome); err != nil {
+	if err := w.enterModule(&record, c, live, outcome); err != nil {
 		return 0, r, err
 	}
-	w.next.NextCanister++
+	if n.minted {
+		w.next.supply.mint(n.cycles)
+	}
+	w.next.use(id)
 	w.next.putCanisters([]*canisterRecord{&record})
 	m.names[name] = id
 	return id, r, nil
 }
 
 // install creates a canister of a client's message. Its caller becomes its controller.
-func (w *roundWork) install(name string, c *command) (Result, error) {
-	_, r, err := w.create(name, [][]byte{c.from.Caller}, w.next.Limits.Canister, c)
+func (w *roundWork) install(msg *Message, c *command) (Result, error) {
+	n := w.newCreation(c.from.Caller)
+	if n.name = msg.Canister; msg.Extra != nil {
+		n.kept.Variables = sortedVariables(msg.Extra.Variables)
+	}
+	_, r, err := w.create(&n, c)
 	return r, err
 }
 
@@ -167,17 +180,23 @@ func (w *roundWork) newLive(record *canisterRecord, c *command) (*canister.Canis
 }
 
 // enterModule stores a module and its live canister in a record.
-func (w *roundWork) enterModule(c *canisterRecord, module []byte, live *canister.Canister, outcome canister.Outcome) error {
-	code, err := storePages(w.machine.pages, module)
+func (w *roundWork) enterModule(c *canisterRecord, by *command, live *canister.Canister, outcome canister.Outcome) error {
+	code, err := storePages(w.machine.pages, by.module)
 	if err != nil {
 		return fmt.Errorf("round %d: keep module of canister %s: %w", w.next.Round, c.Name, err)
 	}
-	c.Module, c.Code, c.CodeBytes = live.Module().Program.Hash, code, uint64(len(module))
+	c.Module, c.Code, c.CodeBytes = live.Module().Program.Hash, code, uint64(len(by.module))
 	c.live, c.State, c.Rules = live, live.State(), w.next.Rules
 	c.Version++
 	c.Timer = 0
 	if outcome.Timer != nil {
 		c.Timer = *outcome.Timer
+	}
+	c.Cycles = c.Cycles.Sub(outcome.CyclesBurned)
+	w.next.supply.burn(outcome.CyclesBurned)
+	c.noteMemory()
+	if c.profile != nil && (by.kind != KindInstall || !c.empty()) {
+		w.noteChange(c, by.from, by.senderVersion, deploymentDetails(c, by.kind))
 	}
 	return nil
 }
@@ -200,6 +219,7 @@ func (w *roundWork) upgrade(t *turn, c *command) (Result, error) {
 	if err := w.auditOutgoing(record); err != nil {
 		return Result{}, err
 	}
+	record.protectSnapshots()
 	live, outcome, err := canister.Upgrade(config, record.live, module,
 		w.env(record, c.from.Caller, c.number), c.arg, c.options)
 	if err != nil {
@@ -212,7 +232,7 @@ func (w *roundWork) upgrade(t *turn, c *command) (Result, error) {
 	w.machine.own(live)
 	w.retire(record, false)
 	record.Version++ // canister_post_upgrade has seen one version, what comes after sees another
-	return r, w.enterModule(record, c.module, live, outcome)
+	return r, w.enterModule(record, c, live, outcome)
 }
 
 // reinstall atomically replaces a canister with a fresh installation under the same name and ID. Callers waiting for
@@ -232,7 +252,7 @@ func (w *roundWork) reinstall(t *turn, c *command) (Result, error) {
 	}
 	record.Contexts, record.Calls = nil, nil
 	t.settleStop()
-	if err := w.enterModule(record, c.module, live, outcome); err != nil {
+	if err := w.enterModule(record, c, live, outcome); err != nil {
 		return r, err
 	}
 	return r, w.collect(t)
@@ -240,12 +260,12 @@ func (w *roundWork) reinstall(t *turn, c *command) (Result, error) {
 
 // retire releases a record's live canister and code and, if memories is set, its memories.
 func (w *roundWork) retire(c *canisterRecord, memories bool) {
-	versions := []memstore.Version{c.Code}
+	gone := memorySet{codeMemory: c.Code}
 	if memories {
 		state := c.live.State()
-		versions = append(versions, state.Memory, state.Stable)
+		gone[linearMemory], gone[stableMemory] = state.Memory, state.Stable
 	}
-	w.machine.retire(c.live, w.next.Round, versions)
+	w.machine.retire(c.live, w.next.Round, gone.without(c.snapshotMemories()))
 }
 
 // done is the result of a successful stop or start: the management canister's empty Candid reply.
@@ -299,7 +319,13 @@ func (w *roundWork) delete(t *turn) (Result, error) {
 	for _, q := range c.Queue {
 		if !q.Response {
 			t.respond(q.Origin, Result{Status: StatusRejected, RejectCode: codeDestination, Text: fmt.Sprintf("canister %q was deleted", c.Name)})
+		} else {
+			t.burned = t.burned.Add(q.Origin.Cycles)
 		}
+	}
+	t.burned = t.burned.Add(c.Cycles)
+	for len(c.snapshots) > 0 {
+		w.dropSnapshot(c, 0)
 	}
 	w.retire(c, true)
 	w.clearChunks(c)

@@ -124,5 +124,6 @@ func (w *roundWork) limit(t *turn, l canister.Limits) (Result, error) {
 	w.machine.retire(c.live, w.next.Round, []memstore.Version{})
 	c.live, c.Limits = live, l
 	c.Version++
+	c.noteMemory()
 	return Result{Status: StatusReplied, Round: w.next.Round}, nil
 }

@@ -62,7 +62,17 @@ var managementMethods2 = map[string]func(*request) (Result, error){
 }
 
 // managementMethods4 came with Rules4.
-var managementMethods4 = map[string]func(*request) (Result, error){}
+var managementMethods4 = map[string]func(*request) (Result, error){
+	"deposit_cycles":                  (*request).depositCycles,
+	"provisional_top_up_canister":     (*request).topUp,
+	"canister_info":                   (*request).canisterInfo,
+	"take_canister_snapshot":          (*request).takeSnapshot,
+	"load_canister_snapshot":          (*request).loadSnapshot,
+	"list_canister_snapshots":         (*request).listSnapshots,
+	"delete_canister_snapshot":        (*request).deleteSnapshot,
+	"read_canister_snapshot_metadata": (*request).readSnapshotMetadata,
+	"read_canister_snapshot_data":     (*request).readSnapshotData,
+}
 
 // managementMethod returns a method of the management canister under a rule set, or nil.
 func managementMethod(name string, rules Rules) func(*request) (Result, error) {
@@ -97,9 +107,15 @@ var absentMethods2 = []absentMethod{
 	{"rename_canister", "there are no subnets to move to"}, {"canister_metrics", "there are no cycles"}, {"list_canisters", "GET /v1/status has them"},
 }
 
+// absentMethods4 replaces the reasons that Rules4 have outdated.
+var absentMethods4 = []absentMethod{
+	{"upload_canister_snapshot", "snapshots can be taken, loaded and read, but not uploaded"},
+	{"canister_metrics", "execution is free, so there are no costs to report"},
+}
+
 // manage runs and answers a call to the management canister. No turn may be running.
 func (w *roundWork) manage(from origin, method string, data []byte) error {
-	r, err := w.managed(from, method, data)
+	r, err := w.managed(&from, method, data)
 	if err != nil {
 		return fmt.Errorf("management canister, %s: %w", method, err)
 	}
@@ -112,9 +128,10 @@ func (w *roundWork) manage(from origin, method string, data []byte) error {
 	return w.answer(from, r)
 }
 
-func (w *roundWork) managed(from origin, method string, data []byte) (Result, error) {
+// managed runs a method, and takes the cycles that it accepts out of from.
+func (w *roundWork) managed(from *origin, method string, data []byte) (Result, error) {
 	if method == "raw_rand" {
-		return w.rawRand(from), nil
+		return w.rawRand(*from), nil
 	}
 	run := managementMethod(method, w.next.Rules)
 	if run == nil {
@@ -131,7 +148,10 @@ func (w *roundWork) managed(from origin, method string, data []byte) (Result, er
 	if err != nil {
 		return rejected(codeError, "%s: %v", method, err), nil
 	}
-	return run(&request{w, from, method, args[0]})
+	q := &request{w, *from, method, args[0]}
+	r, err := run(q)
+	from.Cycles = q.from.Cycles
+	return r, err
 }
 
 // whyAbsent is why the management canister has no such method.
@@ -139,6 +159,9 @@ func whyAbsent(method string, rules Rules) string {
 	why, all := "there is no such method", absentMethods
 	if rules >= Rules2 {
 		all = slices.Concat(all, absentMethods2)
+	}
+	if rules >= Rules4 {
+		all = slices.Concat(all, absentMethods4)
 	}
 	for _, absent := range all {
 		if strings.HasPrefix(method, absent.prefix) {
@@ -214,17 +237,39 @@ func principalField(r candid.Raw, name string) ([]byte, error) {
 	return principal, nil
 }
 
-// targetAt is target for a principal that the argument has given.
-func (q *request) targetAt(principal []byte, self bool) (*turn, Result) {
+// anyTarget finds the canister that the argument names, for any caller.
+func (q *request) anyTarget() (*turn, Result) {
+	principal, err := principalField(q.arg, "canister_id")
+	if err != nil {
+		return nil, q.bad(err)
+	}
+	return q.anyTargetAt(principal)
+}
+
+func (q *request) anyTargetAt(principal []byte) (*turn, Result) {
 	id, _ := canister.CanisterOf(principal)
 	if q.next.canister(CanisterID(id)) == nil {
 		return nil, rejected(codeDestination, "there is no canister %s", canister.PrincipalText(principal))
 	}
-	t := q.turn(CanisterID(id))
-	if !t.record.controlledBy(q.from.Caller) && !(self && q.from.Kind == fromCanister && q.from.Canister == t.record.ID) {
-		return nil, rejected(codeError, "%s: the caller is not a controller of canister %q", q.method, t.record.Name)
+	return q.turn(CanisterID(id)), Result{}
+}
+
+// targetAt is target for a principal that the argument has given.
+func (q *request) targetAt(principal []byte, self bool) (*turn, Result) {
+	t, r := q.anyTargetAt(principal)
+	if t != nil && !t.record.controlledBy(q.from.Caller) && !(self && q.isFrom(t)) {
+		return nil, q.forbidden(&t.record)
 	}
-	return t, Result{}
+	return t, r
+}
+
+// isFrom reports whether the turn's canister is the caller.
+func (q *request) isFrom(t *turn) bool {
+	return q.from.Kind == fromCanister && q.from.Canister == t.record.ID
+}
+
+func (q *request) forbidden(c *canisterRecord) Result {
+	return rejected(codeError, "%s: the caller is not a controller of canister %q", q.method, c.Name)
 }
 
 // onTarget carries out a command on the canister that the argument names.
@@ -238,7 +283,7 @@ func (q *request) onTarget(c command) (Result, error) {
 
 // carryOut carries out a command on a canister.
 func (q *request) carryOut(t *turn, c command) (Result, error) {
-	c.from, c.number = q.from, t.number()
+	c.from, c.number, c.senderVersion = q.from, t.number(), q.senderVersion()
 	r, err := q.command(t, &c)
 	if err == nil && r.Status == StatusReplied {
 		r = q.reply("()")
@@ -257,38 +302,20 @@ func (q *request) uninstallCode() (Result, error) {
 	return r, err
 }
 
-func (q *request) createCanister() (Result, error) {
-	field, err := q.arg.Field("settings")
-	s := canisterSettings{controllers: [][]byte{q.from.Caller}, limits: q.next.Limits.Canister}
-	if err == nil {
-		err = s.changeUnder(q.next.Rules, field, q.next.Limits.Canister)
-	}
-	if err == nil {
-		err = s.limits.Validate()
-	}
-	if err != nil {
-		return q.bad(err), nil
-	}
-	id, r, err := q.create("", s.controllers, s.limits, &command{kind: KindInstall, from: q.from, module: emptyModule})
-	if err == nil && r.Status == StatusReplied {
-		r = q.reply("(record { canister_id = " + principalText(canister.Principal(uint64(id))) + " })")
-	}
-	return r, err
-}
-
 func (q *request) updateSettings() (Result, error) {
 	t, r := q.target(false)
 	if t == nil {
 		return r, nil
 	}
 	field, err := q.arg.Field("settings")
-	s := canisterSettings{controllers: t.record.Controllers, limits: t.record.Limits}
+	s := canisterSettings{controllers: t.record.Controllers, limits: t.record.Limits, kept: *t.record.settings()}
 	if err == nil {
 		err = s.changeUnder(q.next.Rules, field, q.next.Limits.Canister)
 	}
 	if err != nil {
 		return q.bad(err), nil
 	}
+	hook := t.record.LowMemory
 	if s.limits != t.record.Limits {
 		if r, err = q.limit(t, s.limits); err != nil || r.Status != StatusReplied {
 			return r, err
@@ -297,6 +324,13 @@ func (q *request) updateSettings() (Result, error) {
 		t.record.Version++
 	}
 	t.record.Controllers = s.controllers
+	t.record.changeProfile(func(p *profile) { p.Settings = s.kept })
+	t.record.LowMemory = hook // the limit and the threshold change together
+	t.record.noteMemory()
+	if s.controllersGiven {
+		q.noteChange(&t.record, q.from, q.senderVersion(),
+			"controllers_change = record { controllers = "+vecText(s.controllers, principalText)+" }")
+	}
 	return q.reply("()"), nil
 }
 

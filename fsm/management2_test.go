@@ -12,7 +12,7 @@ import (
 // the Internet Computer.
 func TestManagementUnderRules2(t *testing.T) {
 	r := newReplica(t, Config{Engine: newEngine(t, canister.OptSpeed, sharedCache)})
-	wantStatus(t, r.one(testCharter.Message()), StatusReplied)
+	wantStatus(t, r.one(Charter{Cluster: ClusterIdentity{1}, Rules: Rules2}.Message()), StatusReplied)
 	module := must(canister.ParseWAT([]byte(`(module (@custom "icp:public open" "one") (@custom "icp:private closed" "two"))`)))
 	wantStatus(t, r.one(Message{Kind: KindInstall, Canister: "a", Module: module}), StatusReplied)
 

@@ -75,7 +75,7 @@ func (q *request) clearChunkStore() (Result, error) {
 // clearChunks releases a canister's chunks.
 func (w *roundWork) clearChunks(c *canisterRecord) {
 	if len(c.chunks.list) > 0 {
-		w.machine.retire(nil, w.next.Round, []memstore.Version{c.chunks.pages})
+		w.machine.retire(nil, w.next.Round, (&memorySet{chunksMemory: c.chunks.pages}).without(c.snapshotMemories()))
 		c.chunks = chunkStore{}
 	}
 }

@@ -15,13 +15,17 @@ import (
 type canisterSettings struct {
 	controllers [][]byte
 	limits      canister.Limits
+	kept        keptSettings
+	// controllersGiven reports whether a change has named the controllers.
+	controllersGiven bool
 }
 
 // maxControllers is that of the Internet Computer.
 const maxControllers = 10
 
-// change applies a settings record. Absent and null fields are ignored. A limit of 0 selects the cluster's value.
-func (s *canisterSettings) change(r candid.Raw, cluster canister.Limits) error {
+// change applies the controllers and limits of a settings record. Absent and null fields are ignored. A limit of 0
+// selects the cluster's value. Before Rules4, some other settings must be 0.
+func (s *canisterSettings) change(rules Rules, r candid.Raw, cluster canister.Limits) error {
 	r, given, err := r.Opt()
 	if err != nil || !given {
 		return err
@@ -42,6 +46,9 @@ func (s *canisterSettings) change(r candid.Raw, cluster canister.Limits) error {
 		{"reply_limit", &s.limits.ReplyBytes, &cluster.ReplyBytes}, {"compute_allocation", nil, nil}, {"memory_allocation", nil, nil},
 		{"freezing_threshold", nil, nil}, {"reserved_cycles_limit", nil, nil}, {"wasm_memory_threshold", nil, nil},
 	} {
+		if l.limit == nil && rules >= Rules4 {
+			continue
+		}
 		if err := setLimit(r, l.name, l.limit, l.usual); err != nil {
 			return fmt.Errorf("settings: %s: %w", l.name, err)
 		}
@@ -49,14 +56,19 @@ func (s *canisterSettings) change(r candid.Raw, cluster canister.Limits) error {
 	return nil
 }
 
-// changeUnder is like change, but from Rules2 on it refuses unsupported settings by name.
+// changeUnder is like change, but also handles the other settings: Rules2 refuse them by name, and Rules4 keep them.
 func (s *canisterSettings) changeUnder(rules Rules, r candid.Raw, cluster canister.Limits) error {
-	if rules >= Rules2 {
-		if err := checkUnkept(r); err != nil {
-			return fmt.Errorf("settings: %w", err)
-		}
+	var err error
+	switch {
+	case rules >= Rules4:
+		err = s.kept.change(r)
+	case rules >= Rules2:
+		err = checkUnkept(r)
 	}
-	return s.change(r, cluster)
+	if err != nil {
+		return fmt.Errorf("settings: %w", err)
+	}
+	return s.change(rules, r, cluster)
 }
 
 // checkUnkept refuses unsupported settings, unless they equal the values that canister_status reports.
@@ -108,19 +120,25 @@ func (s *canisterSettings) setControllers(r candid.Raw) error {
 	if err != nil || !given {
 		return err
 	}
-	values, err := list.Vec(maxControllers)
+	s.controllersGiven = true
+	s.controllers, err = principals(list, maxControllers)
+	return err
+}
+
+// principals copies a vec of at most most principals.
+func principals(list candid.Raw, most int) (out [][]byte, err error) {
+	values, err := list.Vec(most)
 	if err != nil {
-		return err
+		return nil, err
 	}
-	s.controllers = nil
 	for _, v := range values {
 		p, err := v.Principal()
 		if err != nil {
-			return err
+			return nil, err
 		}
-		s.controllers = append(s.controllers, slices.Clone(p))
+		out = append(out, slices.Clone(p))
 	}
-	return nil
+	return out, nil
 }
 
 func setLimit(settings candid.Raw, name string, limit, usual *uint64) error {

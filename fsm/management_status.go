@@ -2,45 +2,48 @@ package fsm
 
 import (
 	"fmt"
-	"strings"
 
 	"github.com/lockstep-raft/lockstep/canister"
 	"github.com/lockstep-raft/lockstep/canister/candid"
 )
 
-// canisterStatus answers the caller about itself, or about a canister that it controls.
+// canisterStatus answers the caller about itself, or about a canister whose status it may see.
 func (q *request) canisterStatus() (Result, error) {
-	t, r := q.target(true)
+	t, r := q.anyTarget()
 	if t == nil {
 		return r, nil
+	}
+	if !t.record.shows(&t.record.settings().Status, q.from.Caller) && !q.isFrom(t) {
+		return q.forbidden(&t.record), nil
 	}
 	return q.reply(t.record.status(t.record.live.State())), nil
 }
 
+// globalBytes is what a global counts in the size of a canister.
+const globalBytes = 17
+
 // status is the answer about a canister in a state.
 func (c *canisterRecord) status(state canister.State) string {
 	memory, stable := state.Memory.Size.Bytes(), state.Stable.Size.Bytes()
-	hash, code, globals, chunks := "null", uint64(0), uint64(17*len(state.Globals)), c.chunks.bytes()
+	hash, code, globals, chunks := "null", uint64(0), uint64(globalBytes*len(state.Globals)), c.chunks.bytes()
 	if !c.empty() {
 		hash, code = blobText(c.Module[:]), c.CodeBytes
 	}
-	controllers := make([]string, len(c.Controllers))
-	for i, p := range c.Controllers {
-		controllers[i] = principalText(p)
+	l, snapshots := c.Limits, uint64(0)
+	for _, s := range c.snapshots {
+		snapshots += s.bytes()
 	}
-	l := c.Limits
 	return fmt.Sprintf(`(record {
   status = variant { %s }; ready_for_migration = false; module_hash = %s; memory_size = %d; version = %d;
-  cycles = 0; reserved_cycles = 0; idle_cycles_burned_per_day = 0;
-  settings = record { controllers = vec { %s }; wasm_memory_limit = %d; stable_memory_limit = %d; instruction_limit = %d;
-    install_instruction_limit = %d; reply_limit = %d; compute_allocation = 0; memory_allocation = 0; freezing_threshold = 0;
-    reserved_cycles_limit = 0; wasm_memory_threshold = 0; minimum_incoming_canister_call_cycles = 0; log_memory_limit = 0; log_visibility = variant { controllers };
-    snapshot_visibility = variant { controllers }; status_visibility = variant { controllers }; environment_variables = vec {} };
+  cycles = %s; reserved_cycles = 0; idle_cycles_burned_per_day = 0;
+  settings = record { controllers = %s; wasm_memory_limit = %d; stable_memory_limit = %d; instruction_limit = %d;
+    install_instruction_limit = %d; reply_limit = %d; %s };
   memory_metrics = record { wasm_memory_size = %d; stable_memory_size = %d; global_memory_size = %d; wasm_binary_size = %d;
-    custom_sections_size = 0; canister_history_size = 0; wasm_chunk_store_size = %d; snapshots_size = 0; log_memory_store_size = 0 };
+    custom_sections_size = 0; canister_history_size = 0; wasm_chunk_store_size = %d; snapshots_size = %d; log_memory_store_size = 0 };
   query_stats = record { num_calls_total = 0; num_instructions_total = 0; request_payload_bytes_total = 0; response_payload_bytes_total = 0 } })`,
-		c.Life, hash, memory+stable+globals+code+chunks, c.Version, strings.Join(controllers, "; "), l.MemoryBytes, l.StableBytes, l.Fuel, l.InstallFuel,
-		l.ReplyBytes, memory, stable, globals, code, chunks)
+		c.Life, hash, memory+stable+globals+code+chunks+snapshots, c.Version, c.Cycles, vecText(c.Controllers, principalText),
+		l.MemoryBytes, l.StableBytes, l.Fuel, l.InstallFuel, l.ReplyBytes, c.settings().text(),
+		memory, stable, globals, code, chunks, snapshots)
 }
 
 // queryManagement answers a query of the management canister out of a published state. canister_status is the only one
@@ -54,7 +57,7 @@ func (s *State) queryManagement(q Query, asker CanisterID) Result {
 			ManagementCanister, q.Method, statusMethod)
 	}
 	return rejected(codeReject, "%s is the management canister, which manages the others: it has no method %q: %s", ManagementCanister, q.Method,
-		whyAbsent(q.Method, Rules2))
+		whyAbsent(q.Method, max(s.Rules, Rules2)))
 }
 
 const statusMethod = "canister_status"
@@ -77,8 +80,8 @@ func (s *State) queryStatus(q Query, asker CanisterID) Result {
 	if c == nil {
 		return rejected(codeDestination, "there is no canister %s", canister.PrincipalText(principal))
 	}
-	if !c.controlledBy(callerOf(q.Caller)) && asker != c.ID {
-		return rejected(codeError, "%s: the caller is not a controller of canister %q", q.Method, c.Name)
+	if !c.shows(&c.settings().Status, callerOf(q.Caller)) && asker != c.ID {
+		return r.forbidden(c)
 	}
 	return r.reply(c.status(c.State))
 }

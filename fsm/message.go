@@ -119,6 +119,12 @@ func (m *Message) Validate() error {
 	if err := m.validateRequest(); err != nil {
 		errs = append(errs, err)
 	}
+	if m.Extra != nil && len(m.Extra.Variables) > 0 {
+		if m.Kind != KindInstall {
+			fail("only an installation can set environment variables: call update_settings")
+		}
+		errs = append(errs, checkVariables(sortedVariables(m.Extra.Variables)))
+	}
 	switch m.Kind {
 	case KindUpdate:
 		if err := validateName("canister", m.Canister, MaxCanisterNameBytes); err != nil {

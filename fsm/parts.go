@@ -42,6 +42,7 @@ func (s *State) parts() []namedPart {
 	return []namedPart{
 		{"cycles", &s.supply},
 		{"requests", &s.requests},
+		{"specified ids", &s.specified},
 	}
 }
 

@@ -23,7 +23,21 @@ const (
 	replyVersion script = "v"
 	replyLimit   script = "d" // the deadline
 	replySpent   script = "p" // fuel, of the whole call
+
+	replyBalance   script = "B"
+	replyAvailable script = "A"
+	replyRefund    script = "R"
 )
+
+func step(op script, n uint16) script { return op + script(binary.LittleEndian.AppendUint16(nil, n)) }
+
+// attach applies to the next call. fill writes fresh pages, and store writes the counter to a page of stable memory.
+func attach(cycles uint16) script      { return step("y", cycles) }
+func accept(cycles uint16) script      { return step("a", cycles) }
+func burn(cycles uint16) script        { return step("u", cycles) }
+func fill(pages uint16) script         { return step("f", pages) }
+func store(page uint16) script         { return step("s", page) }
+func replyVariable(name string) script { return "E" + text(name) }
 
 func text[S ~string](s S) script {
 	return script(binary.LittleEndian.AppendUint16(nil, uint16(len(s)))) + script(s)
@@ -37,9 +51,7 @@ func timer(at int64) script {
 }
 
 // within gives the calls that follow so many seconds.
-func within(seconds uint16) script {
-	return "b" + script(binary.LittleEndian.AppendUint16(nil, seconds))
-}
+func within(seconds uint16) script { return step("b", seconds) }
 
 // call is a step that calls another canister.
 type call struct {
@@ -69,13 +81,18 @@ func ask(to CanisterID, arg script) script {
 const heartbeat = `(func (export "canister_heartbeat") (i64.store (i32.const 0) (i64.add (i64.load (i32.const 0)) (i64.const 1000))))`
 
 // puppet is the module of testdata/puppet.wat with more in it.
-func puppet(t testing.TB, more string) []byte {
+func puppet(t testing.TB, more string) []byte { return editedPuppet(t, ";; more", more) }
+
+// puppet4 is like puppet, and also has the steps for cycles, variables and memory.
+func puppet4(t testing.TB, more string) []byte { return editedPuppet(t, ";; more", more, ";;4 ", "") }
+
+func editedPuppet(t testing.TB, oldNew ...string) []byte {
 	t.Helper()
 	wat, err := os.ReadFile("testdata/puppet.wat")
 	if err != nil {
 		t.Fatal(err)
 	}
-	module, err := canister.ParseWAT([]byte(strings.Replace(string(wat), ";; more", more, 1)))
+	module, err := canister.ParseWAT([]byte(strings.NewReplacer(oldNew...).Replace(string(wat))))
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -139,6 +139,9 @@ type CanisterStatus struct {
 	// Timer is the round time at which the global timer is due, or 0. Heartbeat reports whether the module has one.
 	Timer     uint64 `json:"timer,omitempty"`
 	Heartbeat bool   `json:"heartbeat,omitempty"`
+	// Cycles is its balance, and Snapshots the number of its snapshots.
+	Cycles    Cycles `json:"cycles,omitzero"`
+	Snapshots int    `json:"snapshots,omitempty"`
 }
 
 // MachineStatus describes a replica's state machine.
@@ -155,6 +158,7 @@ type MachineStatus struct {
 	Cluster ClusterIdentity
 	// Restored reports whether the state has passed through a restore (Charter.RestoreMessage).
 	Restored bool
+	Cycles   CycleTotals
 	// Stopped is why the machine has stopped; nil while it runs.
 	Stopped error
 	// Running lists the canister code that the next round is executing now, such as "kv.put" or "kv:heartbeat".
@@ -173,6 +177,7 @@ func (m *Machine) Status() MachineStatus {
 	status.Attestation = Attestation{Round: state.Round, Root: m.current.root}
 	status.Time, status.Sessions = state.Time, state.sessions.count
 	status.Rules, status.Cluster, status.Restored = state.Rules, state.Cluster, state.NextSession > sessionGap
+	status.Cycles = state.cycleTotals()
 	for _, c := range state.canisters {
 		status.Canisters = append(status.Canisters, c.summary())
 	}

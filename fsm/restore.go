@@ -123,7 +123,7 @@ func (m *Machine) restoreCanister(w *world, t *CanisterTable, memories map[strin
 	if err != nil {
 		return err
 	}
-	if record.ID == 0 || record.ID >= w.state.NextCanister || w.state.canister(record.ID) != nil || w.names[record.Name] != 0 {
+	if record.ID == 0 || !w.state.used(record.ID) || w.state.canister(record.ID) != nil || w.names[record.Name] != 0 {
 		return errors.New("the canister table is not in order")
 	}
 	bytes := loadPages(w.pages, code, t.CodeBytes)
@@ -146,6 +146,12 @@ func (m *Machine) restoreCanister(w *world, t *CanisterTable, memories map[strin
 		return err
 	}
 	record.State = canister.State{Memory: memory, Globals: t.Globals, Stable: stable, CertifiedData: t.CertifiedData}
+	if x := t.extra; x != nil {
+		record.Cycles, record.LowMemory, record.profile = x.Cycles, x.LowMemory, x.Profile.sealed()
+		if err := record.restoreSnapshots(x.Snapshots, memories); err != nil {
+			return err
+		}
+	}
 	record.live, err = canister.Restore(config, module, record.State)
 	if err != nil {
 		return err

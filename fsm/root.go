@@ -87,6 +87,9 @@ func hashHead(c *canisterRecord, pages pagetrie.Hasher) pagetrie.Hash {
 	if len(c.chunks.list) > 0 {
 		head = hashList("lockstep/canister-with-chunks/1", []pagetrie.Hash{head, c.chunks.hash(pages)})
 	}
+	if c.profile != nil {
+		head = c.hashExtra(head, pages)
+	}
 	if c.Rules == Rules1 {
 		return head
 	}

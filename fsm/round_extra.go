@@ -9,6 +9,8 @@ type MessageExtra struct {
 	Request *Request `cbor:"1,keyasint,omitempty"`
 	// FromPage marks an update that a web page sent. The anonymous principal is then no controller.
 	FromPage bool `cbor:"2,keyasint,omitempty"`
+	// Variables are the environment variables of the canister that a KindInstall creates.
+	Variables []Variable `cbor:"9,keyasint,omitempty"`
 }
 
 // size bounds the length of the encoding. x may be nil.
@@ -17,7 +19,11 @@ func (x *MessageExtra) size() int {
 		return 0
 	}
 	const request = 48 + 2*(2+MaxCallerBytes)
-	return 16 + request
+	size := 16 + request
+	for _, v := range x.Variables {
+		size += 8 + len(v.Name) + len(v.Value)
+	}
+	return size
 }
 
 // Rules returns the oldest rule set under which the message may be proposed. Programs that do not know that rule set

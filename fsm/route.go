@@ -62,7 +62,7 @@ func (w *roundWork) deliver(e envelope) error {
 		return w.manage(e.item.Origin, e.item.Method, e.item.Data)
 	}
 	if code, reason := w.deliverCall(e); code != 0 {
-		w.deliverResponse(e.item.Origin.Canister, rejection(e.item.Origin.Call, code, reason))
+		w.deliverResponse(e.item.Origin.Canister, rejection(e.item.Origin.Call, code, reason).refunding(e.item.Origin))
 	}
 	return nil
 }
@@ -90,10 +90,11 @@ func (w *roundWork) deliverCall(e envelope) (code uint32, reason string) {
 // deliverResponse appends a response to the calling canister's queue. It always succeeds.
 func (w *roundWork) deliverResponse(to CanisterID, response *queued) {
 	if w.next.canister(to) == nil {
+		w.next.supply.burn(response.Origin.Cycles)
 		return
 	}
 	if w.queueBytes+response.bytes() > 2*w.next.Limits.CallBytes {
-		response = rejection(response.Call, codeFatal, "the cluster's queues had no place for the response")
+		response = rejection(response.Call, codeFatal, "the cluster's queues had no place for the response").refunding(response.Origin)
 	}
 	w.queueBytes += response.bytes()
 	w.turn(to).record.push(response)

@@ -39,6 +39,9 @@ const (
 	Rules3 Rules = 3
 	// Rules4 add:
 	//
+	//	cycles                             cycles.go, canister/systemapi/cycles.go
+	//	settings, environment variables    settings.go, lowmemory.go, management_create.go
+	//	canister history and snapshots     history.go, snapshots.go
 	//	cluster-wide state                 parts.go
 	//	kinds and fields of messages       round_extra.go
 	//	management methods                 managementMethods4

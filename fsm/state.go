@@ -10,8 +10,8 @@ import (
 	"github.com/lockstep-raft/lockstep/pagetrie"
 )
 
-// CanisterID numbers the canisters of a cluster from 1 in the order of their installation. A number is never used
-// twice.
+// CanisterID numbers the canisters of a cluster from 1 in the order of their installation, unless their creator
+// specifies a number. A number is never used twice.
 type CanisterID uint64
 
 // State is everything that is replicated, as a value: a copy is a snapshot. The data that it points to is never changed
@@ -30,8 +30,9 @@ type State struct {
 	canisters []*canisterRecord // ascending by ID
 
 	// The parts (parts.go).
-	supply   cycleSupply
-	requests requestTable
+	supply    cycleSupply
+	requests  requestTable
+	specified specifiedIDs
 }
 
 // Life is a canister's lifecycle state. Its numbers are those of ic0.canister_status.
@@ -93,6 +94,11 @@ type canisterRecord struct {
 	// Timer is the round time from which the global timer is due; 0 for none.
 	Timer uint64
 	callState
+	// The fields of Rules4. Under older rules they are zero.
+	Cycles    Cycles
+	LowMemory hookStatus
+	profile   *profile
+	snapshots []*canisterSnapshot // ascending by number
 
 	// live runs the canister: messages on the newest record, queries on any.
 	live *canister.Canister

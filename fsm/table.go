@@ -6,6 +6,7 @@ import (
 	"io"
 	"os"
 	"path/filepath"
+	"slices"
 
 	"github.com/lockstep-raft/lockstep/snapshot"
 )
@@ -39,7 +40,9 @@ type tableWithParts struct {
 
 	Version uint64
 	Parts   []storedPart
-	Table   tableWithCharter
+	// CanisterExtras are those of the canisters, in the order of the table.
+	CanisterExtras []*canisterExtra
+	Table          tableWithCharter
 }
 
 // Encode returns the table's canonical encoding.
@@ -55,7 +58,11 @@ func (t *StateTable) Encode() ([]byte, error) {
 		}
 		out = with
 		if t.Rules >= Rules4 {
-			out = &tableWithParts{Version: extendedTable, Parts: t.parts, Table: *with}
+			extended := &tableWithParts{Version: extendedTable, Parts: t.parts, Table: *with}
+			for i := range t.Canisters {
+				extended.CanisterExtras = append(extended.CanisterExtras, t.Canisters[i].extra)
+			}
+			out = extended
 		}
 	}
 	encoded, err := encMode.Marshal(out)
@@ -98,10 +105,32 @@ func decodeTable(encoded []byte) (*StateTable, error) {
 		if err := decMode.Unmarshal(encoded, with); err != nil {
 			return nil, err
 		}
-		with.Table.Table.parts = with.Parts
-		return with.Table.unwrap(version)
+		return with.unwrap()
 	}
 	return nil, otherTable("it", version)
+}
+
+// unwrap returns the innermost table, completed by the other fields.
+func (with *tableWithParts) unwrap() (*StateTable, error) {
+	t, err := with.Table.unwrap(extendedTable)
+	if err != nil {
+		return nil, err
+	}
+	if len(with.CanisterExtras) != len(t.Canisters) || slices.Contains(with.CanisterExtras, nil) {
+		return nil, errors.New("its lists of canisters do not fit each other")
+	}
+	t.parts = with.Parts
+	for i, extra := range with.CanisterExtras {
+		c := &t.Canisters[i]
+		if slices.Contains(c.Queue, nil) || slices.Contains(c.Contexts, nil) {
+			return nil, fmt.Errorf("canister %s: its queue or its call contexts have a hole", c.Head.Name)
+		}
+		if err := extra.check(); err != nil {
+			return nil, fmt.Errorf("canister %s: %w", c.Head.Name, err)
+		}
+		c.extra = extra
+	}
+	return t, nil
 }
 
 // unwrap returns the inner table, completed by the other fields. version is that of the outermost table.

@@ -21,6 +21,8 @@ type turn struct {
 	executions uint64
 	// fuel is the sum used by all executions.
 	fuel uint64
+	// burned are the cycles that have left the cluster since the last collect.
+	burned Cycles
 	// outbox holds outgoing calls and responses, and answered holds answers to clients, both in creation order.
 	outbox   []envelope
 	answered []clientAnswer
@@ -56,7 +58,8 @@ func (t *turn) busy() bool { return len(t.jobs) > 0 || !t.begun && t.round.wakes
 
 // wakes reports whether a canister has something to do in this round even if no message comes.
 func (w *roundWork) wakes(c *canisterRecord) bool {
-	return len(c.Queue) > 0 || c.dueCall(w.next.Time) || c.timerDue(w.next.Time, &w.next.Limits) || w.heartbeat(c)
+	return len(c.Queue) > 0 || c.dueCall(w.next.Time) || c.timerDue(w.next.Time, &w.next.Limits) || w.heartbeat(c) ||
+		c.hookDue(&w.next.Limits)
 }
 
 func (w *roundWork) heartbeat(c *canisterRecord) bool {
@@ -66,12 +69,12 @@ func (w *roundWork) heartbeat(c *canisterRecord) bool {
 
 // run runs the turn's pending work. It is called at the end of the round and before each lifecycle message.
 func (t *turn) run() error {
-	steps := []func() error{t.takeQueue, t.runTimer, t.runHeartbeat}
+	steps := []func() error{t.takeQueue, t.runHook, t.runTimer, t.runHook, t.runHeartbeat}
 	if t.begun {
 		steps = nil
 	}
 	t.begun = true
-	for _, step := range append(steps, t.runMessages) {
+	for _, step := range append(steps, t.runMessages, t.runHook) {
 		if err := step(); err != nil {
 			return fmt.Errorf("round %d, canister %s: %w", t.round.next.Round, t.record.Name, err)
 		}
@@ -102,7 +105,14 @@ func (t *turn) take(q *queued) (uint64, error) {
 	if q.Response {
 		return t.takeResponse(q)
 	}
-	if code, reason := t.turnsAway(); code != 0 {
+	if err := t.runHook(); err != nil {
+		return 0, err
+	}
+	code, reason := t.turnsAway()
+	if least := t.record.settings().MinimumCallCycles; code == 0 && q.Origin.Cycles.Less(least) && q.Origin.Canister != t.record.ID {
+		code, reason = codeError, fmt.Sprintf("canister %q takes only calls with at least %s cycles", t.record.Name, least)
+	}
+	if code != 0 {
 		t.respond(q.Origin, Result{Status: StatusRejected, RejectCode: code, Text: reason})
 		return 0, nil
 	}
@@ -164,6 +174,9 @@ func (t *turn) runJobs() error {
 	jobs := t.jobs
 	t.jobs = nil
 	for _, i := range jobs {
+		if err := t.runHook(); err != nil {
+			return err
+		}
 		msg := &t.round.round.Messages[i]
 		if _, reason := t.turnsAway(); reason != "" {
 			t.round.refuse(i, reason)
@@ -219,6 +232,10 @@ func (c *canisterRecord) env(s *State, caller []byte) canister.Env {
 		Version:     c.Version,
 		Status:      uint32(c.Life),
 		Timer:       c.Timer,
+
+		ClusterRules: uint64(s.Rules),
+		Balance:      c.Cycles,
+		Variables:    c.settings().Variables,
 	}
 }
 
@@ -243,7 +260,7 @@ func (t *turn) respond(o origin, r Result) {
 	case fromClient:
 		t.answered = append(t.answered, clientAnswer{o, r})
 	case fromCanister:
-		t.outbox = append(t.outbox, envelope{to: o.Canister, item: responseOf(o.Call, r)})
+		t.outbox = append(t.outbox, envelope{to: o.Canister, item: responseOf(o.Call, r).refunding(o)})
 	}
 }
 
@@ -265,7 +282,8 @@ func (w *roundWork) collect(t *turn) error {
 			return err
 		}
 	}
-	t.answered = nil
+	w.next.supply.burn(t.burned)
+	t.answered, t.burned = nil, Cycles{}
 	return nil
 }
 

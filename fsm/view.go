@@ -159,7 +159,7 @@ func (v *StateView) Canister(id CanisterID) (CanisterContents, bool) {
 	if record == nil {
 		return CanisterContents{}, false
 	}
-	table := record.table()
+	table := record.table(v.p.world.pages)
 	return table.contents(), true
 }
 

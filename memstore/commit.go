@@ -193,14 +193,14 @@ func (m *Memory) save(changed []PageIndex) ([]pagetrie.Value, error) {
 	return handles, nil
 }
 
-// merge builds the next version's map and returns the handles that it replaced.
+// merge builds the next version's map and returns the handles that it replaced, except the shared ones.
 func (m *Memory) merge(changed []PageIndex, handles []pagetrie.Value) []pagetrie.Value {
 	if len(changed) == 0 {
 		return nil
 	}
 	var replaced []pagetrie.Value
 	for _, i := range changed { // before the first setHandle: a lookup may fill a chunk of the table from the old version
-		if old := m.handle(uint32(i)); old != 0 {
+		if old := m.handle(uint32(i)); old != 0 && !m.shared.has(uint64(i), old) {
 			replaced = append(replaced, old)
 		}
 	}
@@ -269,3 +269,6 @@ func (m *Memory) prove() error {
 	}
 	return nil
 }
+
+// Share makes later commits leave the pages of these versions alive. The goroutine that commits must call it.
+func (m *Memory) Share(kept Shared) { m.shared = kept }

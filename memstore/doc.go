@@ -68,6 +68,7 @@
 //
 // History is linear: at most one of the memories attached to a version commits. Others are queries
 // (MemoryConfig.Query). After Store.Branch the versions may form a tree, and Store.Collect frees pages instead of Pins.
+// A version can also outlast its successors without a Pin: see Shared.
 //
 // # Without cgo
 //

@@ -75,6 +75,8 @@ const (
 
 // Memory is one live linear memory with its newest version. One goroutine uses it at a time.
 type Memory struct {
+	shared Shared // see Share
+
 	// mu is held from Begin to Commit or Rollback, and during every other call; the Store's worker takes it between
 	// them.
 	mu     sync.Mutex

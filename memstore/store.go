@@ -261,15 +261,7 @@ func (s *Store) Drop(v Version) {
 // Supersede retires the handles of old that next does not have at the same index. Use it when a version built outside a
 // Memory replaces old, such as the same contents mapped from a new checkpoint. Advance all Memories to next first. The
 // cost is proportional to the difference.
-func (s *Store) Supersede(old, next Version) {
-	var handles []pagetrie.Value
-	for c := range pagetrie.Diff(old.Pages, next.Pages) {
-		if c.HasOld {
-			handles = append(handles, c.Old)
-		}
-	}
-	s.retire(handles)
-}
+func (s *Store) Supersede(old, next Version) { s.SupersedeShared(old, next, nil) }
 
 // StoreStats counts the pages of a Store.
 type StoreStats struct {

@@ -116,16 +116,15 @@ var methodPrefixes = []struct {
 	{"canister_composite_query_", CompositeQuery},
 }
 
-// entryPoints lists the Internet Computer's entry points that a canister may export. canister_on_low_wasm_memory is
-// accepted but never called, since no threshold can be set.
+// entryPoints lists the Internet Computer's entry points that a canister may export.
 var entryPoints = map[string]bool{
-	InitExport:                    true,
-	PreUpgradeExport:              true,
-	PostUpgradeExport:             true,
-	InspectExport:                 true,
-	HeartbeatExport:               true,
-	TimerExport:                   true,
-	"canister_on_low_wasm_memory": true,
+	InitExport:        true,
+	PreUpgradeExport:  true,
+	PostUpgradeExport: true,
+	InspectExport:     true,
+	HeartbeatExport:   true,
+	TimerExport:       true,
+	LowMemoryExport:   true,
 }
 
 // checkExports classifies the exports as methods and entry points.

@@ -34,6 +34,7 @@ const (
 	InspectExport     = "canister_inspect_message"
 	HeartbeatExport   = "canister_heartbeat"
 	TimerExport       = "canister_global_timer"
+	LowMemoryExport   = "canister_on_low_wasm_memory"
 	InitializeExport  = "_initialize" // of a WASI reactor
 )
 

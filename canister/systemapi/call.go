@@ -78,19 +78,6 @@ func (h *Host) callBestEffort(a []uint64) (uint64, error) {
 	return 0, nil
 }
 
-// callCyclesAdd takes one word of an amount, or two.
-func (h *Host) callCyclesAdd(a []uint64) (uint64, error) {
-	if _, err := h.begun("call_cycles_add"); err != nil {
-		return 0, err
-	}
-	for _, word := range a {
-		if word != 0 {
-			return 0, trapf("ic0.call_cycles_add: the canister has no cycles")
-		}
-	}
-	return 0, nil
-}
-
 func (h *Host) callPerform([]uint64) (uint64, error) {
 	call, err := h.begun("call_perform")
 	if err != nil {
@@ -105,6 +92,7 @@ func (h *Host) callPerform([]uint64) (uint64, error) {
 		return cannotQueue, nil
 	}
 	h.callBytes += size
+	h.cyclesSent = h.cyclesSent.Add(call.Cycles)
 	h.effects.Calls = append(h.effects.Calls, *call)
 	return 0, nil
 }

@@ -6,7 +6,7 @@
 //
 //	engine ──Dispatch(Func, words)──▶ Host ──▶ Machine: memory, fuel, clock, stable memory
 //	                                   │
-//	                                   └──▶ Effects: answer, calls, timer, certified data
+//	                                   └──▶ Effects: answer, calls, timer, cycles, certified data
 //
 // A module with a 64-bit memory has the same System API with i64 for every
 // address and size. WASI and AssemblyScript's functions need a 32-bit memory. So
@@ -18,9 +18,8 @@
 //     wrapping; work that grows with a length is paid with fuel.
 //   - A function traps when called on the wrong occasion, and wherever the
 //     specification says so. A trap's text is the same on every replica.
-//   - Blockchain features are absent. Amounts of cycles are 0, and sending cycles
-//     traps. There is no root key, threshold key, environment variable or subnet
-//     name.
+//   - Cycles move only when a canister moves them: every cost is 0. In a cluster
+//     with a rule set before 4, all amounts are 0 and sending cycles traps.
 //   - A query gets a data certificate, signed by a test key (certificate.go).
 //   - debug_print and trap take any address.
 //

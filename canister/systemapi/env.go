@@ -16,6 +16,10 @@ type Env struct {
 	Timer       uint64   // when the global timer is due, 0 if it is not set
 	CallsLeft   uint64   // that the execution may make: call_perform answers that it cannot for more
 
+	ClusterRules uint64     // the cluster's rule set, which may be newer than the canister's
+	Balance      Cycles     // before the execution, with the refund of the response that it handles
+	Variables    []Variable // ascending by name
+
 	// MaxFuel and QueueFull steer a search, and are zero on a replica. MaxFuel lowers the fuel of each entry into the
 	// module. QueueFull reports whether call_perform is to refuse a call.
 	MaxFuel   uint64
@@ -44,6 +48,7 @@ type Call struct {
 	OnCleanup         *Callback // nil for none
 	// TimeoutSeconds is the time after which the caller gets an error instead of a response, or 0 for no timeout.
 	TimeoutSeconds uint32
+	Cycles         Cycles // attached to the call
 }
 
 // Execution is one entry into a canister.
@@ -55,6 +60,9 @@ type Execution struct {
 
 	RejectCode uint32 // of the answer that a callback is called with
 	RejectText string
+
+	Available Cycles // of the call that is being answered
+	Refunded  Cycles // with the response that a callback is called with
 
 	Answered bool   // the call was answered by an earlier execution
 	Deadline int64  // of the caller, in nanoseconds since 1970, 0 for none
@@ -82,4 +90,6 @@ type Effects struct {
 	Timer         *uint64 // when the global timer is to be due, 0 for never; nil if not set
 	Accepted      bool    // accept_message was called
 	CertifiedData []byte  // as it is now
+
+	CyclesAccepted, CyclesBurned Cycles
 }

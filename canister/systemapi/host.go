@@ -43,6 +43,8 @@ type Host struct {
 	words     words
 	unlogged  []byte // the beginning of a line of output
 	certified []byte // the data certificate, once it was asked for
+
+	cyclesSent Cycles // with effects.Calls
 }
 
 // Machine is the running instance as host functions need it.

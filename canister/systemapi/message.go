@@ -158,3 +158,18 @@ func (h *Host) debugPrint(a []uint64) (uint64, error) {
 func (h *Host) trap(a []uint64) (uint64, error) {
 	return 0, Trap("canister trapped: " + h.text(a[0], a[1], MaxTrapText))
 }
+
+// maxCertified bounds the data that a canister certifies, in bytes.
+const maxCertified = 32
+
+func (h *Host) certifiedDataSet(a []uint64) (uint64, error) {
+	if a[1] > maxCertified {
+		return 0, trapf("ic0.certified_data_set: %d bytes, the limit is %d", a[1], maxCertified)
+	}
+	mem, err := h.slice(a[0], a[1])
+	if err != nil {
+		return 0, err
+	}
+	h.effects.CertifiedData = bytes.Clone(mem)
+	return 0, nil
+}

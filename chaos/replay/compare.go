@@ -139,6 +139,15 @@ func (l *fieldList) add(name string, a, b any) {
 	}
 }
 
+// addNamed adds the differing values of two maps, in the order of their names.
+func (l *fieldList) addNamed(a, b map[string]string) {
+	names := slices.AppendSeq(slices.Collect(maps.Keys(a)), maps.Keys(b))
+	slices.Sort(names)
+	for _, name := range slices.Compact(names) {
+		l.add(name, a[name], b[name])
+	}
+}
+
 func stateFields(a, b *fsm.Contents) fieldList {
 	var l fieldList
 	l.add("round", a.Round, b.Round)
@@ -148,11 +157,7 @@ func stateFields(a, b *fsm.Contents) fieldList {
 	l.add("limits", LimitsText(a.Limits), LimitsText(b.Limits))
 	l.add("rule set", a.Rules, b.Rules)
 	l.add("identity of the cluster", a.Cluster, b.Cluster)
-	names := slices.AppendSeq(slices.Collect(maps.Keys(a.Parts)), maps.Keys(b.Parts))
-	slices.Sort(names)
-	for _, name := range slices.Compact(names) {
-		l.add(name, a.Parts[name], b.Parts[name])
-	}
+	l.addNamed(a.Parts, b.Parts)
 	return l
 }
 
@@ -245,6 +250,8 @@ func (p canisterPair) fields() (l fieldList) {
 	}
 	l.add("certified data", hex.EncodeToString(a.CertifiedData), hex.EncodeToString(b.CertifiedData))
 	l.add("controllers", fmt.Sprintf("%x", a.Controllers), fmt.Sprintf("%x", b.Controllers))
+	l.add("cycles", a.Cycles, b.Cycles)
+	l.addNamed(a.Details, b.Details)
 	l.add("next call context", a.NextContext, b.NextContext)
 	l.add("next call", a.NextCall, b.NextCall)
 	if a.Traffic != b.Traffic {

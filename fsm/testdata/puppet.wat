@@ -1,5 +1,6 @@
 ;; A canister that does what it is told: the argument of "run" is a script, and so is what its callbacks get as environment.
 ;; puppet_test.go writes scripts and lists the steps.
+;; The commented lines that begin with 4 are part of puppet4 only: a test pins the root of a log with the plain module.
 (module
   (import "ic0" "msg_arg_data_size" (func $arg_size (result i32)))
   (import "ic0" "msg_arg_data_copy" (func $arg_copy (param i32 i32 i32)))
@@ -19,15 +20,27 @@
   (import "ic0" "call_on_cleanup" (func $call_on_cleanup (param i32 i32)))
   (import "ic0" "call_with_best_effort_response" (func $best_effort (param i32)))
   (import "ic0" "call_perform" (func $call_perform (result i32)))
+;;4   (import "ic0" "call_cycles_add128" (func $attach (param i64 i64)))
+;;4   (import "ic0" "msg_cycles_accept128" (func $accept (param i64 i64 i32)))
+;;4   (import "ic0" "cycles_burn128" (func $burn (param i64 i64 i32)))
+;;4   (import "ic0" "canister_cycle_balance" (func $balance (result i64)))
+;;4   (import "ic0" "msg_cycles_available" (func $available (result i64)))
+;;4   (import "ic0" "msg_cycles_refunded" (func $refunded (result i64)))
+;;4   (import "ic0" "env_var_value_size" (func $value_size (param i32 i32) (result i32)))
+;;4   (import "ic0" "env_var_value_copy" (func $value_copy (param i32 i32 i32 i32 i32)))
+;;4   (import "ic0" "stable64_size" (func $stable_size (result i64)))
+;;4   (import "ic0" "stable64_grow" (func $stable_grow (param i64) (result i64)))
+;;4   (import "ic0" "stable64_write" (func $stable_write (param i64 i64 i64)))
   (memory 2)
   (table 1 funcref)
   (elem (i32.const 0) $callback)
 
-  ;; 0: the counter, 8 bytes. 8: scratch, 8 bytes. From 64 KiB on: what $alloc gives.
+  ;; 0: the counter, 8 bytes. 8: scratch, 24 bytes. From 64 KiB on: what $alloc gives.
   (global $free (mut i32) (i32.const 65536))
   (global $ip (mut i32) (i32.const 0))
   (global $len (mut i32) (i32.const 0))
   (global $timeout (mut i32) (i32.const 0)) ;; of the calls that follow, in seconds; 0 for none
+;;4   (global $cycles (mut i32) (i32.const 0)) ;; to attach to the next call
 
   (func $alloc (param $size i32) (result i32)
     (local $at i32)
@@ -80,8 +93,32 @@
       (i32.const 0) (local.get $on_reply) (i32.const 0) (local.get $on_reject))
     (call $call_append (local.get $arg) (local.get $arg_len))
     (if (local.get $on_cleanup) (then (call $call_on_cleanup (i32.const 0) (local.get $on_cleanup))))
+;;4     (call $attach (i64.const 0) (i64.extend_i32_u (global.get $cycles)))
+;;4     (global.set $cycles (i32.const 0))
     (if (global.get $timeout) (then (call $best_effort (global.get $timeout))))
     (if (call $call_perform) (then (call $count)))) ;; one that cannot be made is counted
+
+  ;; Writes so many fresh pages of 4 KiB, all different.
+;;4   (func $fill (param $pages i32)
+;;4     (local $at i32)
+;;4     (loop $next
+;;4       (local.set $at (call $alloc (i32.const 4080)))
+;;4       (i32.store (local.get $at) (local.get $at))
+;;4       (br_if $next (local.tee $pages (i32.sub (local.get $pages) (i32.const 1))))))
+
+  ;; Writes the counter to a page of stable memory.
+;;4   (func $step_stable (param $page i64)
+;;4     (if (i64.eqz (call $stable_size)) (then (drop (call $stable_grow (i64.const 4)))))
+;;4     (call $stable_write (i64.mul (local.get $page) (i64.const 4096)) (i64.const 0) (i64.const 8)))
+
+;;4   (func $step_variable
+;;4     (local $name i32) (local $size i32) (local $to i32)
+;;4     (local.set $name (call $string))
+;;4     (local.set $size (call $value_size (local.get $name) (global.get $len)))
+;;4     (local.set $to (call $alloc (local.get $size)))
+;;4     (call $value_copy (local.get $name) (global.get $len) (local.get $to) (i32.const 0) (local.get $size))
+;;4     (call $append (local.get $to) (local.get $size))
+;;4     (call $reply))
 
   (func $run (param $at i32) (param $end i32)
     (local $op i32) (local $p i32)
@@ -129,6 +166,18 @@
         (drop (call $timer_set (i64.load (global.get $ip))))
         (global.set $ip (i32.add (global.get $ip) (i32.const 8)))))
       (if (i32.eq (local.get $op) (i32.const 0x63)) (then (call $step_call))) ;; c calls
+;;4       (if (i32.eq (local.get $op) (i32.const 0x79)) (then (global.set $cycles (call $u16)))) ;; y attaches cycles
+;;4       (if (i32.eq (local.get $op) (i32.const 0x61)) (then ;; a accepts cycles
+;;4         (call $accept (i64.const 0) (i64.extend_i32_u (call $u16)) (i32.const 16))))
+;;4       (if (i32.eq (local.get $op) (i32.const 0x75)) (then ;; u burns cycles
+;;4         (call $burn (i64.const 0) (i64.extend_i32_u (call $u16)) (i32.const 16))))
+;;4       (if (i32.eq (local.get $op) (i32.const 0x42)) (then (call $answer (call $balance)))) ;; B replies the balance
+;;4       (if (i32.eq (local.get $op) (i32.const 0x41)) (then (call $answer (call $available)))) ;; A replies what is available
+;;4       (if (i32.eq (local.get $op) (i32.const 0x52)) (then (call $answer (call $refunded)))) ;; R replies the refund
+;;4       (if (i32.eq (local.get $op) (i32.const 0x45)) (then (call $step_variable))) ;; E replies a variable
+;;4       (if (i32.eq (local.get $op) (i32.const 0x66)) (then (call $fill (call $u16)))) ;; f fills pages
+;;4       (if (i32.eq (local.get $op) (i32.const 0x73)) (then ;; s writes to stable memory
+;;4         (call $step_stable (i64.extend_i32_u (call $u16)))))
       (br $next)))
 
   (func $callback (param $env i32)

@@ -218,6 +218,8 @@ func place(name string, x *fsm.Execution, from *flight) string {
 		return "the timer of " + name
 	case canister.EntryHeartbeat:
 		return "the heartbeat of " + name
+	case canister.EntryLowMemory:
+		return "the low-memory hook of " + name
 	case canister.EntryCleanup:
 		return "the cleanup of " + name + " for " + from.canister + "." + from.method
 	}

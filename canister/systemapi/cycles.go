@@ -1,0 +1,129 @@
+package systemapi
+
+import (
+	"encoding/binary"
+	"slices"
+)
+
+// cyclesRules is the first rule set of a cluster under which canisters have cycles and keys. Before it, every
+// amount in Env and Execution is 0.
+const cyclesRules = 4
+
+// KeyNames are the names of a cluster's signing keys.
+var KeyNames = []string{"dfx_test_key", "key_1", "test_key_1"}
+
+const amountBytes = 16
+
+// balance returns the canister's cycles as the execution has left them so far.
+func (h *Host) balance() Cycles {
+	c := h.x.Env.Balance.Add(h.effects.CyclesAccepted).Sub(h.effects.CyclesBurned).Sub(h.cyclesSent)
+	if h.call != nil {
+		c = c.Sub(h.call.Cycles)
+	}
+	return c
+}
+
+// available returns the caller's cycles that have been neither accepted nor refunded with an answer.
+func (h *Host) available() Cycles {
+	if h.answered() {
+		return Cycles{}
+	}
+	return h.x.Available.Sub(h.effects.CyclesAccepted)
+}
+
+func (h *Host) refunded() Cycles { return h.x.Refunded }
+
+// putCycles writes an amount to memory.
+func (h *Host) putCycles(ptr uint64, c Cycles) error {
+	mem, err := h.slice(ptr, amountBytes)
+	if err == nil {
+		binary.LittleEndian.PutUint64(mem, c.Lo)
+		binary.LittleEndian.PutUint64(mem[8:], c.Hi)
+	}
+	return err
+}
+
+// cycles128 and cycles64 are the two functions by which a canister reads an amount.
+func cycles128(amount func(*Host) Cycles) func(*Host, []uint64) (uint64, error) {
+	return func(h *Host, a []uint64) (uint64, error) { return 0, h.putCycles(a[0], amount(h)) }
+}
+
+func cycles64(amount func(*Host) Cycles) func(*Host, []uint64) (uint64, error) {
+	return func(h *Host, _ []uint64) (uint64, error) {
+		c := amount(h)
+		if c.Hi != 0 {
+			return 0, trapf("%s cycles do not fit into 64 bits: use the function whose name ends in 128", c)
+		}
+		return c.Lo, nil
+	}
+}
+
+// accept moves at most the given cycles from the call to the balance, and returns how many.
+func (h *Host) accept(most Cycles) Cycles {
+	c := most.Min(h.available())
+	h.effects.CyclesAccepted = h.effects.CyclesAccepted.Add(c)
+	return c
+}
+
+func (h *Host) cyclesAccept64(a []uint64) (uint64, error) { return h.accept(Cycles{Lo: a[0]}).Lo, nil }
+
+func (h *Host) cyclesAccept128(a []uint64) (uint64, error) {
+	return 0, h.putCycles(a[2], h.accept(Cycles{Hi: a[0], Lo: a[1]}))
+}
+
+func (h *Host) cyclesBurn(a []uint64) (uint64, error) {
+	c := h.balance().Min(Cycles{Hi: a[0], Lo: a[1]})
+	h.effects.CyclesBurned = h.effects.CyclesBurned.Add(c)
+	return 0, h.putCycles(a[2], c)
+}
+
+// callCyclesAdd takes one word of an amount, or two.
+func (h *Host) callCyclesAdd(a []uint64) (uint64, error) {
+	call, err := h.begun("call_cycles_add")
+	if err != nil {
+		return 0, err
+	}
+	c := Cycles{Lo: a[0]}
+	if len(a) > 1 {
+		c = Cycles{Hi: a[0], Lo: a[1]}
+	}
+	switch have := h.balance(); {
+	case !have.Less(c):
+		call.Cycles = call.Cycles.Add(c)
+		return 0, nil
+	case h.x.Env.ClusterRules < cyclesRules:
+		return 0, trapf("ic0.call_cycles_add: the canister has no cycles")
+	default:
+		return 0, trapf("ic0.call_cycles_add: out of cycles: the call is to carry %s more, the canister has %s", c, have)
+	}
+}
+
+// free implements a cost function. It writes 0 to the address that is the parameter after the first ones.
+func free(first int) func(*Host, []uint64) (uint64, error) {
+	return func(h *Host, a []uint64) (uint64, error) { return 0, h.putCycles(a[first], Cycles{}) }
+}
+
+func noMint(*Host, []uint64) (uint64, error) {
+	return 0, trapf("ic0.mint_cycles128: only the cycles minting canister may mint")
+}
+
+// keyCost implements the cost function of a scheme with kinds curves or algorithms, and keys of the given names.
+func keyCost(kinds uint64, names []string) func(*Host, []uint64) (uint64, error) {
+	return func(h *Host, a []uint64) (uint64, error) {
+		const unknownKind, unknownKey = 1, 2
+		hasKeys := h.x.Env.ClusterRules >= cyclesRules
+		name, err := h.bytes(a[0], a[1])
+		if err == nil && hasKeys {
+			_, err = h.slice(a[3], amountBytes)
+		}
+		switch {
+		case err != nil:
+			return 0, err
+		case a[2] >= kinds:
+			return unknownKind, nil
+		case !hasKeys || !slices.Contains(names, string(name)):
+			return unknownKey, nil
+		}
+		return 0, h.putCycles(a[3], Cycles{})
+	}
+}

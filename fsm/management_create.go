@@ -1,0 +1,154 @@
+package fsm
+
+import (
+	"errors"
+	"fmt"
+	"slices"
+
+	"github.com/lockstep-raft/lockstep/canister"
+	"github.com/lockstep-raft/lockstep/pagetrie"
+)
+
+// creation describes a new canister.
+type creation struct {
+	// id is 0 for the next free one. name is "" for the text of its principal.
+	id   CanisterID
+	name string
+	canisterSettings
+	// cycles is its balance. They are new if minted is set, and otherwise come from the creator's call.
+	cycles Cycles
+	minted bool
+}
+
+// newCreation returns the defaults for a canister that a caller creates.
+func (w *roundWork) newCreation(caller []byte) creation {
+	n := creation{canisterSettings: canisterSettings{controllers: [][]byte{caller}, limits: w.next.Limits.Canister}}
+	if w.next.Rules >= Rules4 {
+		n.kept, n.cycles, n.minted = defaultSettings(), Cycles{Lo: InitialCycles}, true
+	}
+	return n
+}
+
+func (q *request) createCanister() (Result, error) {
+	n := q.newCreation(q.from.Caller)
+	field, err := q.arg.Field("settings")
+	if err == nil {
+		err = n.changeUnder(q.next.Rules, field, q.next.Limits.Canister)
+	}
+	if err == nil {
+		err = n.limits.Validate()
+	}
+	if err == nil && q.next.Rules >= Rules4 {
+		err = q.readEndowment(&n)
+	}
+	if err != nil {
+		return q.bad(err), nil
+	}
+	id, r, err := q.create(&n, &command{kind: KindInstall, from: q.from, module: emptyModule, senderVersion: q.senderVersion()})
+	if err != nil || r.Status != StatusReplied {
+		return r, err
+	}
+	if !n.minted {
+		q.acceptCycles()
+	}
+	return q.reply("(record { canister_id = " + principalText(canister.Principal(uint64(id))) + " })"), nil
+}
+
+// readEndowment sets the new canister's cycles and ID. A canister pays for create_canister from its own balance.
+func (q *request) readEndowment(n *creation) error {
+	if q.method == "create_canister" {
+		if q.from.Kind == fromCanister {
+			n.cycles, n.minted = q.from.Cycles, false
+		}
+		return nil
+	}
+	amount, given, err := optField(q.arg, "amount")
+	if err == nil && given {
+		n.cycles, err = q.next.supply.mintable(amount)
+	}
+	if err != nil {
+		return err
+	}
+	id, given, err := optField(q.arg, "specified_id")
+	if err != nil || !given {
+		return err
+	}
+	principal, err := id.Principal()
+	if err == nil {
+		n.id, err = q.next.unusedID(principal)
+	}
+	if err != nil {
+		return fmt.Errorf("specified_id: %w", err)
+	}
+	return nil
+}
+
+// maxSpecifiedIDs bounds the specified IDs that the cluster's counter has not reached.
+const maxSpecifiedIDs = 1 << 16
+
+// specifiedIDs are the IDs above State.NextCanister that canisters have or had, ascending. The counter skips them.
+type specifiedIDs struct {
+	list []CanisterID
+	sum  pagetrie.Hash
+}
+
+func (p *specifiedIDs) set(list []CanisterID) {
+	if *p = (specifiedIDs{}); len(list) > 0 {
+		*p = specifiedIDs{list, hashValue("lockstep/specified-ids/1", list)}
+	}
+}
+
+func (p *specifiedIDs) hash() pagetrie.Hash { return p.sum }
+func (p *specifiedIDs) stored() any         { return p.list }
+func (p *specifiedIDs) summary() string     { return fmt.Sprintf("%d ids", len(p.list)) }
+
+func (p *specifiedIDs) load(encoded []byte) error {
+	var list []CanisterID
+	if err := decMode.Unmarshal(encoded, &list); err != nil {
+		return err
+	}
+	if !slices.IsSorted(list) {
+		return errors.New("they are not in order")
+	}
+	p.set(list)
+	return nil
+}
+
+// used reports whether a canister has or had the ID.
+func (s *State) used(id CanisterID) bool {
+	_, found := slices.BinarySearch(s.specified.list, id)
+	return found || id < s.NextCanister
+}
+
+// unusedID returns the ID of a principal that a new canister may have.
+func (s *State) unusedID(principal []byte) (CanisterID, error) {
+	number, _ := canister.CanisterOf(principal)
+	switch id, text := CanisterID(number), canister.PrincipalText(principal); {
+	case id == 0:
+		return 0, fmt.Errorf("%s is not a principal that a canister can have here", text)
+	case s.canister(id) != nil:
+		return 0, fmt.Errorf("canister %s exists already", text)
+	case s.used(id):
+		return 0, fmt.Errorf("canister %s was deleted, and an id is never used twice", text)
+	case len(s.specified.list) >= maxSpecifiedIDs:
+		return 0, fmt.Errorf("%d ids have been specified, as many as a cluster allows", maxSpecifiedIDs)
+	default:
+		return id, nil
+	}
+}
+
+// use marks an unused ID as used.
+func (s *State) use(id CanisterID) {
+	list := s.specified.list
+	if id != s.NextCanister {
+		at, _ := slices.BinarySearch(list, id)
+		s.specified.set(slices.Insert(slices.Clone(list), at, id))
+		return
+	}
+	for s.NextCanister++; len(list) > 0 && list[0] == s.NextCanister; s.NextCanister++ {
+		list = list[1:]
+	}
+	if len(list) < len(s.specified.list) {
+		s.specified.set(list)
+	}
+}

@@ -1,0 +1,288 @@
+package fsm
+
+import (
+	"bytes"
+	"encoding/binary"
+	"errors"
+	"fmt"
+	"slices"
+
+	"github.com/lockstep-raft/lockstep/canister"
+	"github.com/lockstep-raft/lockstep/memstore"
+	"github.com/lockstep-raft/lockstep/pagetrie"
+)
+
+// A canister snapshot is four versions of the canister's memories, so taking one copies no page. The canister and its
+// snapshots share pages, and a page is released when the last of them gives it up (memstore.Shared). Two canisters
+// never share pages.
+
+// maxSnapshots bounds the snapshots of a canister, as on the Internet Computer.
+const maxSnapshots = 10
+
+// The memories of a canister or snapshot.
+const (
+	linearMemory = iota
+	stableMemory
+	codeMemory
+	chunksMemory
+	memoryKinds
+)
+
+type memorySet [memoryKinds]memstore.Version
+
+// memories returns the canister's memories at a state of its module.
+func (c *canisterRecord) memories(s canister.State) memorySet {
+	return memorySet{linearMemory: s.Memory, stableMemory: s.Stable, codeMemory: c.Code, chunksMemory: c.chunks.pages}
+}
+
+// snapshotMemories returns the memories of the canister's snapshots, oldest first.
+func (c *canisterRecord) snapshotMemories() (sets []memorySet) {
+	for _, s := range c.snapshots {
+		sets = append(sets, s.memories)
+	}
+	return sets
+}
+
+func ofKind(sets []memorySet, kind int) (versions memstore.Shared) {
+	for i := range sets {
+		versions = append(versions, sets[i][kind])
+	}
+	return versions
+}
+
+// without returns the pages of each memory that none of the other sets has.
+func (m *memorySet) without(others []memorySet) (own []memstore.Version) {
+	for kind, v := range m {
+		if v.Pages.Len() > 0 {
+			own = append(own, ofKind(others, kind).Without(v))
+		}
+	}
+	return own
+}
+
+// protectSnapshots must precede everything that changes the live canister's memories.
+func (c *canisterRecord) protectSnapshots() {
+	sets := c.snapshotMemories()
+	c.live.Keep(canister.Kept{Memory: ofKind(sets, linearMemory), Stable: ofKind(sets, stableMemory)})
+}
+
+// snapshotHead holds a snapshot's fields other than memories.
+type snapshotHead struct {
+	_ struct{} `cbor:",toarray"`
+
+	Number uint64
+	Time   int64
+	// The canister's fields when the snapshot was taken.
+	Version       uint64
+	Module        canister.ModuleHash
+	CodeBytes     uint64
+	Rules         Rules
+	Globals       []canister.Global
+	CertifiedData []byte
+	Chunks        []chunk
+	Timer         uint64
+	LowMemory     hookStatus
+}
+
+// canisterSnapshot is immutable, except for its caches.
+type canisterSnapshot struct {
+	snapshotHead
+	memories memorySet
+
+	hash   pagetrie.Hash // set with the root of the round that took it
+	deltas deltaCache
+}
+
+// root returns the hash of the snapshot.
+func (s *canisterSnapshot) root(pages pagetrie.Hasher) pagetrie.Hash {
+	if s.hash == (pagetrie.Hash{}) {
+		parts := []pagetrie.Hash{hashValue("lockstep/snapshot-head/1", &s.snapshotHead)}
+		for _, v := range s.memories {
+			parts = append(parts, v.Root(pages))
+		}
+		s.hash = hashList("lockstep/snapshot/1", parts)
+	}
+	return s.hash
+}
+
+// bytes returns the size of the snapshot's contents, shared or not.
+func (s *canisterSnapshot) bytes() uint64 {
+	return s.memories[linearMemory].Size.Bytes() + s.memories[stableMemory].Size.Bytes() + s.CodeBytes +
+		(&chunkStore{list: s.Chunks}).bytes() + uint64(globalBytes*len(s.Globals)+len(s.CertifiedData))
+}
+
+// id returns the snapshot's ID: its number and its canister's principal.
+func (s *canisterSnapshot) id(owner CanisterID) []byte {
+	return append(binary.BigEndian.AppendUint64(nil, s.Number), canister.Principal(uint64(owner))...)
+}
+
+// text returns the Candid value that describes the snapshot.
+func (s *canisterSnapshot) text(owner CanisterID) string {
+	return fmt.Sprintf("record { id = %s; taken_at_timestamp = %d; total_size = %d }",
+		blobText(s.id(owner)), uint64(s.Time), s.bytes())
+}
+
+// findSnapshot returns the position of a snapshot among the canister's.
+func (c *canisterRecord) findSnapshot(id []byte) (int, error) {
+	i := slices.IndexFunc(c.snapshots, func(s *canisterSnapshot) bool { return bytes.Equal(s.id(c.ID), id) })
+	if i < 0 {
+		return 0, fmt.Errorf("canister %q has no snapshot %.64x", c.Name, id)
+	}
+	return i, nil
+}
+
+// namedSnapshot is findSnapshot for the argument's snapshot_id.
+func (q *request) namedSnapshot(c *canisterRecord) (int, error) {
+	id, err := blobField(q.arg, "snapshot_id")
+	if err != nil {
+		return 0, err
+	}
+	return c.findSnapshot(id)
+}
+
+// dropSnapshot removes a snapshot and releases the pages that only it has.
+func (w *roundWork) dropSnapshot(c *canisterRecord, i int) {
+	gone := c.snapshots[i].memories
+	c.snapshots = slices.Concat(c.snapshots[:i], c.snapshots[i+1:])
+	w.machine.retire(nil, w.next.Round, gone.without(append(c.snapshotMemories(), c.memories(c.live.State()))))
+}
+
+func (q *request) takeSnapshot() (Result, error) {
+	t, r := q.target(false)
+	if t == nil {
+		return r, nil
+	}
+	c := &t.record
+	replaced, uninstall, err := q.takeOptions(c)
+	switch {
+	case err != nil:
+		return q.bad(err), nil
+	case c.empty():
+		return q.bad(fmt.Errorf("canister %q has no module", c.Name)), nil
+	case replaced < 0 && len(c.snapshots) >= maxSnapshots:
+		return q.bad(fmt.Errorf("canister %q has %d snapshots, as many as it may: delete or replace one", c.Name, maxSnapshots)), nil
+	}
+	state := c.live.State()
+	s := &canisterSnapshot{memories: c.memories(state), snapshotHead: snapshotHead{
+		Number: c.profile.NextSnapshot, Time: q.next.Time, Version: c.Version, Module: c.Module, CodeBytes: c.CodeBytes,
+		Rules: c.Rules, Globals: state.Globals, CertifiedData: state.CertifiedData, Chunks: c.chunks.list,
+		Timer: c.Timer, LowMemory: c.LowMemory}}
+	c.snapshots = append(slices.Clip(c.snapshots), s)
+	if uninstall {
+		inner := *q
+		inner.method = "uninstall_code"
+		if r, err := inner.uninstallCode(); err != nil || r.Status != StatusReplied {
+			c.snapshots = c.snapshots[:len(c.snapshots)-1]
+			return r, err
+		}
+	}
+	c.changeProfile(func(p *profile) { p.NextSnapshot++ })
+	if replaced >= 0 {
+		q.dropSnapshot(c, replaced)
+	}
+	return q.reply("(" + s.text(c.ID) + ")"), nil
+}
+
+// takeOptions reads the options of take_canister_snapshot. replaced is a position among the snapshots, or -1.
+func (q *request) takeOptions(c *canisterRecord) (replaced int, uninstall bool, err error) {
+	value, given, err := optField(q.arg, "uninstall_code")
+	if err == nil && given {
+		uninstall, err = value.Bool()
+	}
+	if err != nil {
+		return 0, false, fmt.Errorf("uninstall_code: %w", err)
+	}
+	if value, given, err = optField(q.arg, "replace_snapshot"); err != nil || !given {
+		return -1, uninstall, err
+	}
+	id, err := value.Blob()
+	if err != nil {
+		return 0, false, fmt.Errorf("replace_snapshot: %w", err)
+	}
+	replaced, err = c.findSnapshot(id)
+	return replaced, uninstall, err
+}
+
+func (q *request) deleteSnapshot() (Result, error) {
+	t, r := q.target(false)
+	if t == nil {
+		return r, nil
+	}
+	i, err := q.namedSnapshot(&t.record)
+	if err != nil {
+		return q.bad(err), nil
+	}
+	q.dropSnapshot(&t.record, i)
+	return q.reply("()"), nil
+}
+
+// loadSnapshot puts a snapshot of any canister that the caller controls in place of the target's module and state.
+func (q *request) loadSnapshot() (Result, error) {
+	t, r := q.target(false)
+	if t == nil {
+		return r, nil
+	}
+	id, err := blobField(q.arg, "snapshot_id")
+	if err == nil && len(id) <= 8 {
+		err = errors.New("snapshot_id: it is too short")
+	}
+	if err != nil {
+		return q.bad(err), nil
+	}
+	source, r := q.targetAt(id[8:], false)
+	if source == nil {
+		return r, nil
+	}
+	i, err := source.record.findSnapshot(id)
+	if err != nil {
+		return q.bad(err), nil
+	}
+	s, from := source.record.snapshots[i], "null"
+	if r, err = q.enterSnapshot(&t.record, s, source != t); err != nil || r.Status != StatusReplied {
+		return r, err
+	}
+	if source != t {
+		from = "opt " + principalText(id[8:])
+	}
+	q.noteChange(&t.record, q.from, q.senderVersion(), fmt.Sprintf("load_snapshot = record { from_canister_id = %s; "+
+		"snapshot_id = %s; canister_version = %d; taken_at_timestamp = %d; source = variant { taken_from_canister } }",
+		from, blobText(id), s.Version, uint64(s.Time)))
+	return q.reply("()"), nil
+}
+
+// enterSnapshot replaces a canister's module and state. The pages of another canister's snapshot are copied. As in the
+// Internet Computer's specification, the global timer stays as it is.
+func (w *roundWork) enterSnapshot(c *canisterRecord, s *canisterSnapshot, foreign bool) (Result, error) {
+	if n := len(c.Calls); n > 0 {
+		return w.refusal("canister %q waits for %d responses, whose callbacks belong to its current state: stop it first", c.Name, n), nil
+	}
+	m, memories := w.machine, s.memories
+	if memories[linearMemory].Size.Bytes() > c.Limits.MemoryBytes || memories[stableMemory].Size.Bytes() > c.Limits.StableBytes {
+		return w.refusal("the snapshot has more memory or stable memory than the limits of canister %q allow", c.Name), nil
+	}
+	config := m.canisterConfig(c.Limits, s.Rules)
+	module, refusal, err := m.compile(loadPages(m.pages, memories[codeMemory], s.CodeBytes), w.next.limitsFor(KindLimits), config)
+	if err != nil || refusal != "" {
+		return w.refusal("%s", refusal), err
+	}
+	for kind := 0; foreign && kind < memoryKinds; kind++ {
+		if memories[kind], err = m.pages.Copy(memories[kind]); err != nil {
+			return Result{}, fmt.Errorf("round %d: copy snapshot for canister %s: %w", w.next.Round, c.Name, err)
+		}
+	}
+	state := canister.State{Memory: memories[linearMemory], Stable: memories[stableMemory], Globals: s.Globals,
+		CertifiedData: s.CertifiedData}
+	live, err := canister.Restore(config, module, state)
+	if err != nil {
+		return Result{}, fmt.Errorf("round %d: load snapshot into canister %s: %w", w.next.Round, c.Name, err)
+	}
+	m.own(live)
+	w.retire(c, true)
+	w.clearChunks(c)
+	c.live, c.State, c.Rules = live, state, s.Rules
+	c.Module, c.Code, c.CodeBytes = s.Module, memories[codeMemory], s.CodeBytes
+	c.chunks = chunkStore{s.Chunks, memories[chunksMemory]}
+	c.Version++
+	c.noteMemory()
+	return done, nil
+}
