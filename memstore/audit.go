@@ -144,7 +144,10 @@ func (a *auditor) catchFault(i uint32, h pagetrie.Value, err *error) {
 func (a *auditor) unmapFiles() {
 	s := a.m.store
 	s.mu.Lock()
-	a.slabs = slices.DeleteFunc(a.slabs, func(slab uint32) bool { return s.slabs[slab].file == nil })
+	a.slabs = slices.DeleteFunc(a.slabs, func(slab uint32) bool {
+		b := s.slabs[slab].file
+		return b == nil || b.file == nil // a copied file is anonymous memory, which the advice would clear
+	})
 	s.mu.Unlock()
 	slices.Sort(a.slabs)
 	for _, slab := range slices.Compact(a.slabs) {

@@ -121,3 +121,22 @@ func TestAuditOfACorruptFile(t *testing.T) {
 		}
 	}
 }
+
+// When descriptors are scarce, a checkpoint's pages are copied instead of mapped. The audit must not discard them.
+func TestAuditKeepsCopiedPages(t *testing.T) {
+	s, err := OpenStore(StoreConfig{})
+	noError(t, err)
+	defer s.Close()
+	ones := bytes.Repeat([]byte{1}, PageSize)
+	first, err := s.AddFile(PageArea{Contents: bytes.NewReader(ones), Pages: 1})
+	noError(t, err)
+	e, err := newEngine(WasmPageSize, WasmPageSize)
+	noError(t, err)
+	m, err := Attach(MemoryConfig{Store: s, Tracker: TrackerCompare, Base: addrOf(e.mem), Reserved: WasmPageSize,
+		Size: WasmPageSize, Version: Version{Size: pagesPerWasm, Pages: pagetrie.Map{}.Insert(0, first)}})
+	noError(t, err)
+	noError(t, errors.Join(m.Audit(0, pagesPerWasm), m.Detach(), e.close()))
+	if !bytes.Equal(s.Page(first), ones) {
+		t.Error("the audit has changed the page")
+	}
+}
