@@ -87,6 +87,10 @@ func (w *world) mapMemory(memory *snapshot.MemoryFile) (memstore.Version, error)
 	pages := w.pages
 	first := make([]pagetrie.Value, len(memory.Layers))
 	for i, layer := range memory.Layers {
+		if layer.Len() == 0 { // it only marks pages as zero
+			w.files = append(w.files, restoredFile{memory: memory, layer: layer})
+			continue
+		}
 		area := memstore.PageArea{File: layer.File, Offset: layer.DataOffset, Pages: memstore.PageCount(layer.Len()),
 			Contents: layer.Contents(),
 			Hash:     func(i memstore.PageCount) pagetrie.Hash { return layer.Hash(uint64(i)) },

@@ -15,7 +15,7 @@ import (
 type restoredFile struct {
 	memory *snapshot.MemoryFile
 	layer  *snapshot.PageFile
-	first  pagetrie.Value
+	first  pagetrie.Value // 0 if the file stores no page
 }
 
 // verification verifies the tree and page files of a restored state concurrently with rounds. Until it reaches a page,
@@ -33,7 +33,7 @@ func (m *Machine) verifyRestored(w *world) {
 		err := w.checkpoint.ProveTrees()
 		for i := 0; err == nil && i < len(w.files) && !w.verification.stop.Load(); i++ {
 			f := w.files[i]
-			if err = f.memory.Prove(f.layer, Hashing(), w.verification.stop.Load); err == nil && !w.verification.stop.Load() {
+			if err = f.memory.Prove(f.layer, Hashing(), w.verification.stop.Load); err == nil && f.first != 0 && !w.verification.stop.Load() {
 				w.pages.Proven(f.first)
 			}
 		}

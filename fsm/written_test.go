@@ -105,3 +105,15 @@ func TestSnapshotReadsNothing(t *testing.T) {
 	}
 	r.current = real
 }
+
+// A checkpoint in which pages only became zero has a page file without pages.
+func TestRestoreAfterPagesOnlyBecameZero(t *testing.T) {
+	r := clusterUnder(t, Rules3, `(module (memory 2)
+  (func (export "canister_init") (memory.fill (i32.const 0) (i32.const 1) (i32.const 131072)))
+  (func (export "canister_update clear") (memory.fill (i32.const 4096) (i32.const 0) (i32.const 4096))))`)
+	r.checkpoint()
+	wantStatus(t, r.one(update("c", "clear", "")), StatusNoReply)
+	if other := r.restored(Config{Engine: r.cfg.Engine, ProveRestored: true}); other.Latest() != r.Latest() {
+		t.Errorf("restored %v, want %v", other.Latest(), r.Latest())
+	}
+}

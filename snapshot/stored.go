@@ -38,7 +38,9 @@ func (m *MemoryFile) Stored(first []pagetrie.Value) (pagetrie.Map, error) {
 	}
 	s := &storedMap{memory: m, first: first}
 	for i, l := range m.Layers {
-		s.layers = append(s.layers, handles{first[i], l})
+		if l.Len() > 0 { // a layer that only marks pages as zero has no handles
+			s.layers = append(s.layers, handles{first[i], l})
+		}
 	}
 	slices.SortFunc(s.layers, func(a, b handles) int {
 		if a.first < b.first {
