@@ -147,6 +147,9 @@ func play(t *testing.T, log []*Round, s settings, seed uint64) []pagetrie.Hash {
 		}
 		if newest > 0 && random.Float64() < s.restarts {
 			checkpoints := r.checkpoints
+			if err := r.Close(); err != nil {
+				t.Fatal(err)
+			}
 			r = start()
 			r.checkpoints = checkpoints
 			if err := r.Restore(r.openNewest()); err != nil {

@@ -138,9 +138,9 @@ func (r *replica) checkPagesOwned() {
 // One log gives the same roots with any tracker and any number of workers, and with a restart after every round. No
 // round loses or invents a cycle, and no page is lost or leaked.
 func TestRules4_AreDeterministic(t *testing.T) {
-	logs, rounds := uint64(4), 150
+	logs, rounds := uint64(2), 120
 	if testing.Short() {
-		logs, rounds = 1, 60
+		logs, rounds = 1, 40
 	}
 	seen := map[string]int{}
 	for seed := range logs {

@@ -1,8 +1,9 @@
 package systemapi
 
 import (
+	"crypto/sha256"
+
 	"github.com/lockstep-raft/lockstep/internal/ic/certificate"
-	"github.com/lockstep-raft/lockstep/internal/ic/envelope"
 )
 
 // rootKey returns the key that verifies the cluster's certificates. Replicated outcomes depend on its bytes, so it is
@@ -14,10 +15,12 @@ func (h *Host) rootKey() []byte {
 	return certificate.RootKey()
 }
 
-// subnet returns the principal of the cluster as a subnet, which derives from the root key.
+// subnet returns the principal of the cluster as a subnet, the self-authenticating one of the root key.
 func (h *Host) subnet() []byte {
 	if key := h.rootKey(); key != nil {
-		return envelope.Principal(key)
+		const selfAuthenticating = 2
+		sum := sha256.Sum224(key)
+		return append(sum[:], selfAuthenticating)
 	}
 	return nil
 }
