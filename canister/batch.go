@@ -20,7 +20,7 @@ const (
 
 // sharing is a transaction that stays open for several executions.
 type sharing struct {
-	on   bool // within Together
+	on   bool // set during a call to Together
 	wary int
 	// kept are the successful executions that are not yet committed. fuel is their total fuel.
 	kept []keptExecution
@@ -57,7 +57,7 @@ func (c *Canister) share(e keptExecution) bool {
 	if !s.on || s.wary > 0 || s.fuel+e.fuel > sharedFuel || stable.Written() > 0 || c.live.size() != before.Memory.Size {
 		return false
 	}
-	e.env.Log = nil // it has printed once
+	e.env.Log = nil // its output was already logged
 	s.kept, s.fuel = append(s.kept, e), s.fuel+e.fuel
 	return true
 }

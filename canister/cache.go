@@ -59,7 +59,7 @@ func (e *Engine) Compile(p *Program) (*Module, error) {
 		if err != nil {
 			c.err = err
 			e.mu.Lock()
-			delete(e.modules, key) // the world may be better next time
+			delete(e.modules, key) // a host failure is not cached
 			e.mu.Unlock()
 			return
 		}
@@ -114,7 +114,7 @@ func (e *Engine) load(key cacheKey, p *Program, probed []byte) (*wasmtime.Module
 	}
 	path := filepath.Join(e.config.CacheDir, hex.EncodeToString(key[:])+".compiled")
 	if m, err := e.fromCache(key, path); m != nil || err != nil {
-		return m, err // files appear whole: nobody needs to wait for the lock
+		return m, err // cache files appear atomically, so readers need no lock
 	}
 	lock, err := fsutil.WaitLock(path+".lock", 0o644)
 	if err != nil {
@@ -146,8 +146,8 @@ func (e *Engine) Validate(p *Program) error {
 
 // validCode returns the module to compile, or a *program.Refusal.
 func (e *Engine) validCode(p *Program) ([]byte, error) {
-	// The original first: what preparation adds could make an invalid module valid. The metered module last: the
-	// offsets in stored refusals are those of the other two.
+	// Validate the original first, since instrumentation could make an invalid module valid. Validate the metered
+	// module last: the offsets in stored refusals are those of the other two.
 	for _, wasm := range [][]byte{p.Binary, p.Wasm} {
 		if err := e.validate(wasm); err != nil {
 			return nil, err
@@ -236,7 +236,7 @@ func (e *Engine) fromCache(key cacheKey, path string) (*wasmtime.Module, error) 
 	}
 	m, err := wasmtime.NewModuleDeserialize(e.engine, code)
 	if err != nil {
-		return nil, nil // another processor or build of the engine
+		return nil, nil // compiled for another CPU or engine build
 	}
 	return m, nil
 }

@@ -35,7 +35,7 @@ type Canister struct {
 	module  *Module
 	live    *instance
 	state   atomic.Pointer[State]
-	broken  error // why no message can run any more
+	broken  error // the error that made the canister unusable
 	queries *queryPool
 	shared  sharing
 }
@@ -86,7 +86,7 @@ func (in *instance) install(env Env, arg []byte) (Outcome, State, error) {
 // setUp runs the phases of an installation or upgrade.
 type setUp struct {
 	env    Env
-	fuel   uint64 // for all of it together
+	fuel   uint64 // the fuel limit for all phases together
 	spent  uint64
 	steps  uint32 // so far
 	timer  *uint64

@@ -70,7 +70,7 @@ func (q *compositeQuery) run(in *instance, t target) (Outcome, error) {
 
 // await performs a call and returns the callback to run.
 func (q *compositeQuery) await(call Call) (target, error) {
-	q.pool.leave() // others may run meanwhile, and this canister be asked
+	q.pool.leave() // other queries may run meanwhile, also on this canister
 	answer, err := q.ask(call)
 	q.pool.enter()
 	if err != nil {

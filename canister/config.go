@@ -60,7 +60,7 @@ func (c EngineConfig) Validate() error {
 type Config struct {
 	Engine  *Engine           // required
 	Store   *memstore.Store   // holds the pages of their memories; required
-	Tracker memstore.Tracking // how changed pages are found; required
+	Tracker memstore.Tracking // finds dirty pages; required
 	Limits  Limits            // replicated; what programs were prepared with
 	Rules   Rules             // replicated; what programs were prepared with
 	// Observer, if not nil, receives what the probes of each execution have recorded: see EngineConfig.Probes.

@@ -75,7 +75,7 @@ func (e *Engine) linkerFor(p *Program) (_ *wasmtime.Linker, err error) {
 func (c EngineConfig) wasmtime() *wasmtime.Config {
 	cfg := wasmtime.NewConfig()
 	cfg.SetStrategy(wasmtime.StrategyCranelift)
-	cfg.SetConsumeFuel(false) // the module counts: Program.Metered
+	cfg.SetConsumeFuel(false) // the module counts its own fuel: see Program.Metered
 	cfg.SetCraneliftNanCanonicalization(true)
 	cfg.SetWasmThreads(false)
 	cfg.SetWasmRelaxedSIMD(false)

@@ -16,7 +16,7 @@ const (
 	EntryUpdate    Entry = iota // Input.Method, an update or a query method
 	EntryReply                  // callback of a call that was replied to
 	EntryReject                 // callback of a call that was rejected
-	EntryCleanup                // callback of a call whose other callback trapped
+	EntryCleanup                // cleanup callback, after a reply or reject callback has trapped
 	EntryHeartbeat              // canister_heartbeat
 	EntryTimer                  // canister_global_timer
 	EntryInspect                // canister_inspect_message; changes nothing
@@ -43,10 +43,10 @@ type Call = systemapi.Call
 // Input holds the arguments of Execute. Byte slices are read only while the execution runs.
 type Input struct {
 	Entry  Entry
-	Method string // of EntryUpdate, or that EntryInspect is asked about
-	Arg    []byte // argument; for EntryReply what the callee replied
+	Method string // the method for EntryUpdate, or the method that EntryInspect inspects
+	Arg    []byte // the argument; for EntryReply, the callee's reply
 
-	RejectCode uint32 // of EntryReject; EntryCleanup sees that of the answer, 0 for a reply
+	RejectCode uint32 // for EntryReject; EntryCleanup gets the code of the response, 0 for a reply
 	RejectText string
 
 	Callback Callback // of EntryReply, EntryReject and EntryCleanup
@@ -105,7 +105,7 @@ func (in *Input) lookup(p *program.Program) (t target, o systemapi.Occasion, kee
 	switch {
 	case p.Has(export):
 		return target{export: export}, o, in.Entry != EntryInspect, Outcome{}
-	case in.Entry == EntryInspect: // nothing speaks against the message
+	case in.Entry == EntryInspect: // without the hook, every message is accepted
 		return t, o, false, Outcome{Status: NoReply, Accepted: true}
 	}
 	return t, o, false, failed(MethodNotFound, "the canister has no "+export, 0)

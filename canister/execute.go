@@ -38,7 +38,7 @@ type callPath interface {
 	call(f *wasmtime.Func, args []uint64, fuel uint64) (callEnd, error)
 	// frames returns the stack of the last call's trap, innermost first. It is valid until the next call.
 	frames() []uint32
-	memory() []byte // as it is now, tracked like the canister's own accesses
+	memory() []byte // the current contents; accesses are tracked like the canister's own
 	size() uint64   // of the memory, in bytes
 	base() uintptr  // of the memory, which never moves below 4 GiB
 	resized()       // the memory grew between calls
@@ -59,7 +59,7 @@ type callKind uint8
 const (
 	callReturned callKind = iota
 	callTrapped
-	callStopped // by a host function, which left its reason in the host
+	callStopped // a host function aborted the call; the host has the reason
 )
 
 // run calls an exported function and returns its outcome. It modifies only the instance.

@@ -20,7 +20,7 @@ type instance struct {
 	module  *Module
 	store   *wasmtime.Store
 	inst    *wasmtime.Instance
-	mem     *wasmtime.Memory // nil if the module has none that could hold a byte
+	mem     *wasmtime.Memory // nil if the module has no memory, or one of maximum size 0
 	path    callPath
 	globals *globalSet
 	depth   *wasmtime.Global
@@ -44,7 +44,7 @@ const errTrapAtInstantiation = systemapi.Trap("out of bounds table access: an el
 type instanceConfig struct {
 	Config
 	module *Module
-	state  *State           // nil: as the module begins, with nothing written yet
+	state  *State           // nil for a new canister
 	memory memstore.Version // of the replaced module, if state is nil and it is kept
 	query  bool             // effects are always discarded
 	like   *memstore.Memory // of the same canister, or nil

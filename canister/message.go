@@ -23,8 +23,8 @@ type Status uint8
 const (
 	_              Status = iota
 	Replied               // the canister replied
-	Rejected              // the canister called msg_reject: an answer like another
-	NoReply               // the canister returned and said nothing, or had nobody to say it to
+	Rejected              // the canister called msg_reject, which counts as an answer
+	NoReply               // the canister returned without replying, or had no caller
 	Trapped               // execution stopped; Text says why
 	OutOfFuel             // execution reached the limit on fuel
 	MethodNotFound        // no method of this name and kind
@@ -54,14 +54,14 @@ const (
 // Outcome is the result of a message. Every field is the same on all replicas.
 type Outcome struct {
 	Status     Status
-	Reply      []byte // if Replied; the caller's own
-	RejectCode uint32 // 0 if Replied or nobody waits for an answer, 4 if Rejected, else 5
+	Reply      []byte // set if Replied; owned by the caller
+	RejectCode uint32 // 0 if Replied or if there is no caller, 4 if Rejected, else 5
 	Text       string // why, if not Replied; valid UTF-8, bounded
 	Fuel       uint64 // spent
 
-	Calls    []Call  // to be made, in order; none unless the changes are kept
-	Timer    *uint64 // when the global timer is to be due, in nanoseconds since 1970, 0 for never; nil if not set
-	Accepted bool    // EntryInspect: the message may come in
+	Calls    []Call  // outgoing calls, in order; none unless the changes are kept
+	Timer    *uint64 // the global timer's new due time in nanoseconds since 1970, 0 for never; nil if not set
+	Accepted bool    // for EntryInspect: the message is accepted
 
 	// CyclesAccepted and CyclesBurned are 0 unless the status is Committed. They count for a replicated query too.
 	CyclesAccepted, CyclesBurned systemapi.Cycles

@@ -57,7 +57,7 @@ type upgrade struct {
 	module *Module
 	before State
 
-	kept  bool      // the memory goes on
+	kept  bool      // the old memory is kept
 	live  *instance // of the new module
 	after State
 }

@@ -79,7 +79,7 @@ func (r *remote) hasLeader(ctx context.Context) bool {
 // any replica.
 func (r *remote) newestRound(ctx context.Context) (fsm.RoundNumber, error) {
 	if _, err := r.client.OpenSession(ctx); err != nil {
-		return 0, fmt.Errorf("the cluster takes no messages: %w", err)
+		return 0, fmt.Errorf("the cluster accepts no messages: %w", err)
 	}
 	newest := fsm.RoundNumber(0)
 	for i, replica := range r.replicas {

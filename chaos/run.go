@@ -206,7 +206,8 @@ func (r *run) roundsOver() bool {
 		r.grown = reading{at: time.Now(), rounds: rounds}
 	}
 	if rounds < r.Rounds && r.Duration == 0 && time.Since(r.grown.at) > r.patience {
-		r.early = fmt.Sprintf("after %s of %s rounds, no other came for %v (queries and refused messages make none)", number(rounds), number(r.Rounds), r.patience)
+		r.early = fmt.Sprintf("after %s of %s rounds, no round followed for %v (queries and refused messages create "+
+			"none)", number(rounds), number(r.Rounds), r.patience)
 	}
 	return rounds >= r.Rounds || r.early != ""
 }

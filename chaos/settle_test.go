@@ -66,7 +66,8 @@ func TestRunWithoutRoundsEnds(t *testing.T) {
 	}
 	c.Modules, c.Clients = []workload.Module{closed}, 1
 	v, reported := impatientRun(t, c)
-	if v.Judgement != Undecided || !strings.Contains(v.Sentence, "of 120 rounds, no other came for 1s") || reported.Judgement != check.Undecided {
+	if v.Judgement != Undecided || !strings.Contains(v.Sentence, "of 120 rounds, no round followed for 1s") ||
+		reported.Judgement != check.Undecided {
 		t.Errorf("%s\nthe report: %s", v.Sentence, reported.Sentence)
 	}
 }

@@ -80,7 +80,7 @@ type Verdict struct {
 // ReplicaVerdict is one line of the verdict's table.
 type ReplicaVerdict struct {
 	Name string `json:"name"`
-	// State is the replica's role if it was well at the end, or what was wrong with it, with the Reason.
+	// State is the replica's role if it was healthy at the end. Otherwise it names the problem, which Reason explains.
 	State  string `json:"state"`
 	Reason string `json:"reason,omitempty"`
 	// Round and Root are the newest that it reported.
@@ -202,7 +202,7 @@ func disagreements(v Verdict) []string {
 	}
 	for _, r := range v.Replicas {
 		if r.State == string(ProcessDiverged) {
-			found = append(found, fmt.Sprintf("%s found out by itself: %s", r.Name, r.Reason))
+			found = append(found, fmt.Sprintf("%s detected it itself: %s", r.Name, r.Reason))
 		}
 	}
 	return found
@@ -215,7 +215,7 @@ func doubts(v Verdict, e Evidence) []string {
 		d = append(d, e.early)
 	}
 	if len(v.Replicas) == 1 {
-		d = append(d, "a single replica has nobody to be compared with")
+		d = append(d, "a single replica has no other replica to be compared with")
 	} else if n := v.Rounds.Unproven(); n > 0 {
 		d = append(d, fmt.Sprintf("%s of %s rounds were reported by fewer than two replicas", number(n), number(v.Rounds.Rounds)))
 	}
@@ -238,7 +238,7 @@ func doubts(v Verdict, e Evidence) []string {
 		}
 	}
 	if !e.Settled && !lame {
-		d = append(d, "the replicas were not seen at one and the same round in the end")
+		d = append(d, "the replicas were not seen at the same round at the end")
 	}
 	return d
 }
@@ -254,7 +254,7 @@ func agreement(v Verdict, underWay uint64) string {
 		fmt.Fprintf(&b, "the same root after every round on all replicas that ran it (%s by all", number(everybody))
 		for _, r := range v.Replicas {
 			if r.Skipped > 0 {
-				fmt.Fprintf(&b, "; %s went on from a checkpoint past %s", r.Name, number(r.Skipped))
+				fmt.Fprintf(&b, "; %s resumed from a checkpoint past %s", r.Name, number(r.Skipped))
 			}
 		}
 		b.WriteString(")")

@@ -43,7 +43,7 @@ func TestJudge(t *testing.T) {
 		{"a skip is told", func(e *Evidence) {
 			e.Counts.Witnessed[3], e.Counts.Witnessed[2] = 6, 4
 			e.Counts.Replicas[1].Reported, e.Counts.Replicas[1].Skipped = 6, 4
-		}, Agreed, "(6 by all; n2 went on from a checkpoint past 4)"},
+		}, Agreed, "(6 by all; n2 resumed from a checkpoint past 4)"},
 		{"a checkpoint that failed is told", func(e *Evidence) { e.Views[1].Counters.Failed = 1 }, Agreed,
 			" CHECKPOINTS FAILED: n2 could not take 1 checkpoint that was due."},
 		{"checkpoints that keep failing are told with the reason", func(e *Evidence) {
@@ -54,17 +54,17 @@ func TestJudge(t *testing.T) {
 		}, Disagreed, "round 7: n1 had root"},
 		{"a replica found out", func(e *Evidence) {
 			e.Views[1].Report.Diverged, e.Views[1].Report.Stopped = true, "diverged at round 9"
-		}, Disagreed, "n2 found out by itself: diverged at round 9"},
+		}, Disagreed, "n2 detected it itself: diverged at round 9"},
 		{"a process that ended as diverged", func(e *Evidence) {
 			e.Processes[1] = ProcessStatus{State: ProcessDiverged, Exit: "diverged at round 9"}
-		}, Disagreed, "n2 found out by itself: diverged at round 9"},
+		}, Disagreed, "n2 detected it itself: diverged at round 9"},
 		{"equal roots and a failed audit", func(e *Evidence) {
 			e.Audits = []MemoryAudit{{Replica: "n1", Incomplete: "timeout"}, {Replica: "n2", Mismatch: "page 3 differs"}}
 		}, Disagreed, "n2: page 3 differs"},
 		{"an incomplete audit", func(e *Evidence) {
 			e.Audits = []MemoryAudit{{Replica: "n1", Pages: 16}, {Replica: "n2", Incomplete: "timeout"}}
 		}, Undecided, "the memory of n2 was not audited: timeout"},
-		{"not settled", func(e *Evidence) { e.Settled = false }, Undecided, "not seen at one and the same round"},
+		{"not settled", func(e *Evidence) { e.Settled = false }, Undecided, "not seen at the same round"},
 		{"unreachable", func(e *Evidence) {
 			e.Settled, e.Views[2].Reachable = false, false
 		}, Undecided, "n3: unreachable."},

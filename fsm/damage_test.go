@@ -106,7 +106,8 @@ func readAll(t *testing.T, r *replica) error {
 	}
 	for page := range memory.Pages.All() {
 		if _, err = view.Page(memory, page); err != nil {
-			if text := err.Error(); !strings.HasPrefix(text, fmt.Sprintf("page %d: ", page)) || !strings.Contains(text, ".pages is damaged at offset") {
+			if text := err.Error(); !strings.HasPrefix(text, fmt.Sprintf("page %d: ", page)) ||
+				!strings.Contains(text, ".pages is corrupt at offset") {
 				t.Errorf("page %d: %s", page, text)
 			}
 			break

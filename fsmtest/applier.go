@@ -9,11 +9,11 @@ type applier struct {
 	replica *replica
 	script  script
 	before  chan struct{}      // closed when the writing may begin
-	turns   chan chan struct{} // an entry, please; closed when it is applied
+	turns   chan chan struct{} // requests one entry; closed when it is applied
 	stop    chan struct{}
 	done    chan struct{}
 	started bool
-	alone   bool // nobody answers: Apply waits for the snapshot
+	alone   bool // timed out: Apply is waiting for the snapshot
 }
 
 // patience is how long a snapshot write waits for a command. Apply may block until the snapshot ends, as in a database

@@ -14,7 +14,7 @@ import (
 var (
 	firstArguments   = slices.Clone(os.Args[1:])
 	firstEnvironment = os.Environ()
-	firstFolder, _   = os.Getwd() // "" is the folder of the moment
+	firstFolder, _   = os.Getwd() // "" is the current directory
 )
 
 // pattern selects a test in go test -run. The tests above and below it run too.

@@ -18,7 +18,8 @@ var asked = &check{
 	name:     "clients",
 	headline: "in a simulated cluster, clients get answers that no order of their operations explains",
 	sides:    [2]string{"from the model", "from the cluster"},
-	reason: "What begins after an answer must know of it. Only operations that overlap may come in any order.\n" +
+	reason: "An operation must see the effects of all that completed before it began. Only overlapping operations " +
+		"may be reordered.\n" +
 		"A replica's own memory may be behind, also a leader's: wait for raft.Barrier before a read.",
 	explains: true,
 }
@@ -66,7 +67,7 @@ func (c *cluster) ask(s step, at int) {
 
 var (
 	errRefused    = errors.New("the replica has not done it")
-	errUnanswered = errors.New("nobody knows whether it was done")
+	errUnanswered = errors.New("its outcome is unknown")
 )
 
 // reply is the outcome of an operation.
@@ -90,7 +91,8 @@ func (l *life) answer(operation []byte) (*image, error) {
 	if l.isDead() {
 		return nil, errUnanswered
 	}
-	if r.err != nil && role != raft.Leader && l.raft.State() == role && l.raft.CurrentTerm() == term { // it has not led, and so done nothing
+	// it was not the leader, so the operation had no effect
+	if r.err != nil && role != raft.Leader && l.raft.State() == role && l.raft.CurrentTerm() == term {
 		return nil, errRefused
 	}
 	return r.answer, r.err

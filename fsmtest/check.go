@@ -8,18 +8,19 @@ import (
 
 // check pairs a variant that must not change the state with the text to report if it does.
 type check struct {
-	name      string
-	base      variant // the baseline: plain application, or a restore
-	other     variant
-	headline  string
-	sides     [2]string // what the two values of a difference are
-	reason    string
-	explains  bool      // the reason explains an error or a panic, too
-	pastime   bool      // only what answers and snapshots show is a failure: memory may well hold times and counts of this process
+	name     string
+	base     variant // the baseline: plain application, or a restore
+	other    variant
+	headline string
+	sides    [2]string // labels for the two values of a difference
+	reason   string
+	explains bool // the reason explains an error or a panic, too
+	// only differences in responses and snapshots are failures: memory may hold process-local times and counts
+	pastime   bool
 	note      bool      // never a failure
-	snapshots bool      // the script's snapshot is a step of it
+	snapshots bool      // the check uses the script's snapshot
 	restores  bool      // it also compares the snapshots that follow, for state that the walk does not see
-	alike     []variant // what must not differ between machines that are treated so; nil means base and other
+	alike     []variant // the variants between which nothing may differ; nil means base and other
 	fits      func(raft.FSM) bool
 }
 
@@ -88,7 +89,7 @@ var checks = []*check{
 		other:     variant{atCut: meanwhile},
 		headline:  "a snapshot is not of one moment: it holds what was applied after Snapshot had returned",
 		sides:     [2]string{"written at once", "written while commands were applied"},
-		reason:    "Persist runs beside Apply. Snapshot must copy whatever later commands change.",
+		reason:    "Persist runs concurrently with Apply. Snapshot must copy whatever later commands change.",
 		restores:  true,
 		snapshots: true,
 	},

@@ -38,7 +38,7 @@ func (c *Client) validate(t testing.TB) {
 		return
 	}
 	if c.Model == nil {
-		t.Fatal("fsmtest: Options.Client needs Model, which makes what says the right answers")
+		t.Fatal("fsmtest: Options.Client needs Model, which creates the reference implementation")
 	}
 	switch m := c.Model(); {
 	case m == nil:

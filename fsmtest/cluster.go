@@ -25,24 +25,24 @@ type cluster struct {
 	g       *runner
 	net     *ground.Network
 	members []*member            // n1 first
-	lives   []*life              // all that ever were; only the driver adds
-	faults  []running            // in the order of their beginnings; only the driver uses them
+	lives   []*life              // all incarnations so far; only the driver appends
+	faults  []running            // in start order; only the driver uses them
 	struck  map[*plan.Fault]bool // those that have ended, and had an effect
 	buried  sync.WaitGroup
 	asking  sync.WaitGroup
-	roles   chan bool     // hears whenever somebody begins or ceases to lead
+	roles   chan bool     // signalled whenever a replica gains or loses leadership
 	over    chan struct{} // closed at the end
 
 	mu       sync.Mutex
 	rng      *rand.Rand
-	log      map[uint64]entry  // what machines were given, by index
-	acked    map[uint64][]byte // commands whose success was told
-	calls    []*request        // what clients asked, by its beginning
-	changed  chan struct{}     // closed when somebody begins or ceases to lead
-	moments  int               // at which a call began or was answered
+	log      map[uint64]entry  // the entries that machines received, by index
+	acked    map[uint64][]byte // acknowledged commands
+	calls    []*request        // client operations, by start time
+	changed  chan struct{}     // closed when a replica gains or loses leadership
+	moments  int               // the logical time of the last call or response
 	leapEnds time.Time         // a machine whose clock jumps is busy until then
 	wrong    *trouble
-	late     bool // the cluster has not come to rest
+	late     bool // the cluster has not settled
 }
 
 // errDone is the error that a machine returns to raft once the run has failed.
@@ -172,7 +172,7 @@ func (c *cluster) tend() {
 		m.mu.Unlock()
 		if begin && !c.hasFailed() {
 			if err := m.begin(); err != nil {
-				m.off(nil, ground.Kept, nil) // it is tried again, for as long as the cluster may take
+				m.off(nil, ground.Kept, nil) // retry until the cluster's timeout
 			}
 		}
 	}
@@ -201,7 +201,7 @@ func (c *cluster) propose(data []byte) {
 			c.chance(func() { c.acked[future.Index()] = data })
 		}
 		if !errors.Is(err, raft.ErrNotLeader) && !errors.Is(err, raft.ErrLeadershipTransferInProgress) {
-			return // whatever else went wrong, it may be committed yet
+			return // after any other error, the command may still commit
 		}
 	}
 }

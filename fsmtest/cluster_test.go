@@ -156,7 +156,7 @@ func TestClusterKeepsItsWord(t *testing.T) {
 			c.committed(l, 0, entry{index: 1, data: []byte("a")})
 			c.committed(l, 1, entry{index: 1, data: []byte("a")})
 		},
-		"it has lost a command": func(c *cluster, _ *life) {
+		"it has lost an acknowledged command": func(c *cluster, _ *life) {
 			c.acked[7] = []byte("a")
 			c.lostNothing()
 		},

@@ -101,7 +101,8 @@ func (c *cluster) agree(index uint64) bool {
 func (c *cluster) lostNothing() {
 	for index, data := range c.acked {
 		if e, ok := c.log[index]; !ok || !bytes.Equal(e.data, data) {
-			c.wrong = &trouble{during: "the cluster", entry: -1, text: fmt.Sprintf("it has lost a command whose success it had told: %s", c.g.describe(entry{data: data}))}
+			c.wrong = &trouble{during: "the cluster", entry: -1,
+				text: fmt.Sprintf("it has lost an acknowledged command: %s", c.g.describe(entry{data: data}))}
 			return
 		}
 	}

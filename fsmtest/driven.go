@@ -68,7 +68,7 @@ func (l *life) use(method string, e *raft.Log, call func() error) (err error) {
 // Apply implements raft.FSM.
 func (d driven) Apply(e *raft.Log) (answer any) {
 	d.receives(e)
-	_ = d.use("Apply", e, func() error { // which gives none
+	_ = d.use("Apply", e, func() error { // it returns no error
 		answer = d.machine.Apply(e)
 		return nil
 	})
@@ -107,8 +107,9 @@ type drivenBatches struct {
 func (d drivenBatches) ApplyBatch(entries []*raft.Log) []any {
 	d.l.receives(entries...)
 	answers := make([]any, len(entries))
-	_ = d.l.use("ApplyBatch", entries[0], func() error { // which gives none
-		if got := d.machine.ApplyBatch(entries); len(got) == len(entries) { // what raft would panic at is found without a cluster
+	_ = d.l.use("ApplyBatch", entries[0], func() error { // it returns no error
+		// results that would make raft panic are found without a cluster
+		if got := d.machine.ApplyBatch(entries); len(got) == len(entries) {
 			answers = got
 		}
 		return nil
@@ -128,7 +129,7 @@ type drivenMembers struct {
 func (d drivenMembers) StoreConfiguration(index uint64, members raft.Configuration) {
 	e := &raft.Log{Index: index, Type: raft.LogConfiguration, Data: raft.EncodeConfiguration(members)}
 	d.l.receives(e)
-	_ = d.l.use("StoreConfiguration", e, func() error { // which gives none
+	_ = d.l.use("StoreConfiguration", e, func() error { // it returns no error
 		d.machine.StoreConfiguration(index, members)
 		return nil
 	})

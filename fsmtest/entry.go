@@ -28,8 +28,8 @@ func (e entry) log() *raft.Log {
 // script is the input to a state machine: log entries, and the position at which a snapshot is taken.
 type script struct {
 	entries []entry
-	cut     int // so many entries are applied before the snapshot is taken
-	late    int // and so many before it is written, where writing waits
+	cut     int // the number of entries applied before the snapshot is taken
+	late    int // the number applied before it is written, if writing is delayed
 	other   []entry
 }
 

@@ -78,11 +78,11 @@ func (a *author) fault(kind plan.Kind, n int) *plan.Fault {
 	case plan.DiskError:
 		f.Op = oneOf(a.r, plan.OpCheckpoint, plan.OpCheckpoint, plan.OpAppend, plan.OpTruncate, plan.OpVote)
 	case plan.FsyncError:
-		f.Mode = oneOf(a.r, plan.Once, plan.Always) // after a dropped one the disk lies
+		f.Mode = oneOf(a.r, plan.Once, plan.Always) // after a dropped sync, the disk has lost acknowledged data
 	case plan.SlowDisk:
 		f.Delay = 40 * time.Millisecond
 	case plan.Wipe:
-		f.Mode = plan.Careful // an abrupt one may lose what raft has acknowledged
+		f.Mode = plan.Careful // an abrupt wipe may lose acknowledged entries
 	case plan.Transfer:
 		f.Nodes, f.To = plan.Target{}, plan.Named(plan.Follower)
 	}
@@ -113,7 +113,7 @@ func (a *author) jump(f *plan.Fault, n int) {
 		return
 	}
 	a.jumped = true
-	kill := a.fault(plan.Kill, n) // what Restore does with the time shows then
+	kill := a.fault(plan.Kill, n) // this exposes a Restore that uses the clock
 	a.add(step{do: wait, gap: electionTime / 4}, step{do: snapshot, member: n}, step{do: disturb, fault: kill}, step{do: heal, fault: kill})
 	a.commands(2)
 	a.add(step{do: disturb, fault: f})

@@ -91,7 +91,7 @@ func runExactly(child *exec.Cmd, e childJob, dir string) error {
 		return err
 	}
 	if doubts := run.Doubts(); len(doubts) > 0 {
-		return fmt.Errorf("chance came into the test's process: %s", strings.Join(doubts, "; "))
+		return fmt.Errorf("the test's process was not deterministic: %s", strings.Join(doubts, "; "))
 	}
 	return nil
 }

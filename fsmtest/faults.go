@@ -49,7 +49,8 @@ func (c *cluster) disturb(f *plan.Fault) {
 	case plan.Transfer:
 		if id := ground.ServerID(f.To.Resolve(roles)[0]); leader != nil {
 			term := leader.raft.CurrentTerm()
-			leader.raft.LeadershipTransferToServer(id, raft.ServerAddress(id)) // nobody waits: it may not end, and the guards end its raft then
+			// do not wait: the call may never return, and the guards then stop its raft
+			leader.raft.LeadershipTransferToServer(id, raft.ServerAddress(id))
 			begun(func() uint64 { return hit(leader.raft.CurrentTerm() > term) })
 		}
 	case plan.Rolling:
@@ -191,6 +192,6 @@ func (m *member) installAgain() bool {
 	if old == nil || l == nil {
 		return false
 	}
-	m.c.asking.Go(func() { _, _ = l.net.Redeliver(old.request, old.body) }) // its sender listens no more
+	m.c.asking.Go(func() { _, _ = l.net.Redeliver(old.request, old.body) }) // its sender is no longer waiting
 	return true
 }

@@ -24,9 +24,10 @@ type Options struct {
 	// run. Prefer few keys and values, so that commands interact.
 	Command func(r *rand.Rand) []byte
 
-	Commands int                      // of the longest list; 0 means 1 300
-	Seeds    int                      // lists to draw; 0 means 12, or fewer if those take more than 3 s
-	Describe func(data []byte) string // a command, for reports; nil means its text, quoted if need be
+	Commands int // the length of the longest list; 0 means 1300
+	// the number of lists to generate; 0 means 12, or fewer if those take more than 3 s
+	Seeds    int
+	Describe func(data []byte) string // formats a command for reports; nil prints its text, quoted if necessary
 
 	// Ignore names fields that replicas need not agree on, as reports name them: "stats.applied", "sessions[*].conn",
 	// `tables["stats"][*]`. Paths into Apply's result begin with "answer": "answer.took".
@@ -46,7 +47,7 @@ type Options struct {
 
 var (
 	seedFlag  = flag.Uint64("fsmtest.seed", 0, "run state machine tests with this seed only")
-	seedsFlag = flag.Int("fsmtest.seeds", 0, "run state machine tests with so many seeds")
+	seedsFlag = flag.Int("fsmtest.seeds", 0, "run state machine tests with this many seeds")
 )
 
 const (
@@ -54,8 +55,8 @@ const (
 	defaultSeeds       = 12
 	defaultTime        = 3 * time.Second
 	shrinkTime         = 2 * time.Second
-	clockTime          = 4 * time.Second // for the part with pauses
-	clusterTime        = 3 * time.Second // then no more clusters are begun
+	clockTime          = 4 * time.Second // time limit of the test with pauses
+	clusterTime        = 3 * time.Second // after this time no new cluster is started
 	scenarioShrinkTime = 6 * time.Second
 	childGrace         = time.Minute // for a child process to start, to end its last seed, and to shrink a finding
 )

@@ -34,7 +34,7 @@ func Fuzz(f *testing.F, o Options) {
 	// Go would spend a minute on shortening each input that reaches new code, and try no other one meanwhile. Reports
 	// are shortened here.
 	if !isGiven("test.fuzzminimizetime") {
-		_ = flag.Set("test.fuzzminimizetime", "0x") // a Go without this flag keeps its own way
+		_ = flag.Set("test.fuzzminimizetime", "0x") // a Go version without this flag keeps its default
 	}
 	z := &fuzzer{o: o, hurried: isGiven("test.fuzzworker"), noted: map[*check]bool{}}
 	f.Fuzz(z.try)
@@ -49,7 +49,7 @@ func isGiven(name string) (given bool) {
 type fuzzer struct {
 	o       Options
 	hurried bool            // it is a worker; a stored input that go test runs has no limit
-	noted   map[*check]bool // each note is worked out once
+	noted   map[*check]bool // each note is computed once
 	longest int             // list that was examined in time
 }
 

@@ -12,11 +12,11 @@ import (
 // image is a deep copy of a value, without addresses, capacities and other details in which replicas may differ.
 type image struct {
 	form  form
-	typ   reflect.Type // of what an interface held; nil elsewhere
+	typ   reflect.Type // the dynamic type of an interface's value; nil elsewhere
 	text  string       // of a leaf, as a report shows it
 	parts []part
 	sum   uint64 // a hash of everything above; equal images have equal sums
-	zero  bool   // holds only zeros and empty things
+	zero  bool   // holds only zero values and empty containers
 }
 
 type part struct {
@@ -132,9 +132,9 @@ func count(n int, one, many string) string {
 
 // difference is a path at which two images differ.
 type difference struct {
-	path          string // fields and keys, from the machine on
+	path          string // the fields and keys that lead here from the machine
 	kind          string // the path with * for every key and index
-	before, after *image // nil: there is nothing at this place
+	before, after *image // nil if the value is absent
 }
 
 func (d difference) sides() (before, after string) {

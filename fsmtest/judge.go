@@ -11,15 +11,15 @@ import (
 type finding struct {
 	check       *check
 	where       where
-	entry       int // that was answered differently
+	entry       int // the entry whose responses differ
 	differences []difference
 	trouble     *trouble
 	note        bool
 	script      script
-	drawn       int          // entries of the script that it was found with
+	drawn       int          // the length of the script in which it was found
 	dropped     []difference // that only the script before shrinking shows
-	scenario    []string     // what was done to the cluster that it was found in
-	call        *request     // of a client, that was answered wrongly
+	scenario    []string     // the scenario in which it was found
+	call        *request     // the client operation that got a wrong response
 }
 
 type where uint8
@@ -147,7 +147,8 @@ func (rn *runner) listen(w *check, s script) noise {
 	young, old := rn.play(script{}, variant{}), rn.play(script{}, variant{rest: age})
 	known.add("", differences(young.end, old.end))
 	for _, d := range differences(rn.play(script{}, w.base).end, rn.play(script{}, w.other).end) {
-		if d.before == nil || d.before.zero { // a count of restores; a limit that Restore forgets is no noise
+		// such as a count of restores; a limit that Restore forgets is a real difference
+		if d.before == nil || d.before.zero {
 			known[d.kind] = true
 		}
 	}

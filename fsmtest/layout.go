@@ -9,7 +9,7 @@ import (
 
 // layout describes how to walk values of a type. It is computed once per type.
 type layout struct {
-	blank   bool // nothing in it can be compared, or is for replicas to share
+	blank   bool // it holds nothing comparable, or only process-local values
 	special func(*walker, reflect.Value) *image
 	fields  []field
 	locks   []int
@@ -66,7 +66,7 @@ func tells(t reflect.Type, seen map[reflect.Type]bool) bool {
 		return false
 	case reflect.Pointer, reflect.Slice, reflect.Array:
 		return tells(t.Elem(), seen)
-	case reflect.Map: // a set has values that say nothing
+	case reflect.Map: // the values of a set carry no information
 		return t.Elem().Kind() == reflect.Struct && t.Elem().NumField() == 0 || tells(t.Elem(), seen)
 	case reflect.Struct:
 		for i := range t.NumField() {

@@ -10,8 +10,8 @@ import (
 // request is one operation as its client saw it.
 type request struct {
 	operation    []byte
-	began, ended int    // moments, counted; ended is never where nobody knows whether it was done
-	answer       *image // nil: there was none
+	began, ended int    // logical times; ended is never if the outcome is unknown
+	answer       *image // nil if there was no response
 	step         int    // of the scenario
 	replica      int    // that answered
 }
@@ -29,11 +29,11 @@ type misfit struct {
 // the same set of calls with the same resulting state (Lowe, "Testing for linearizability", 2017).
 type sorter struct {
 	g     *runner
-	calls []*request // those with an answer first: the others are tried where nothing else fits
+	calls []*request // calls with a response first; the others are tried only if nothing else fits
 	done  []bool
-	order []*request // those that are done
+	order []*request // the calls linearized so far
 	seen  map[[2]uint64]bool
-	tries int // that are left
+	tries int // the remaining search budget
 	best  int // calls done where no other one fitted
 	wrong misfit
 }
@@ -62,7 +62,7 @@ func (s *sorter) sort(sum uint64, model Model) bool {
 		}
 	}
 	if next == never {
-		return true // what is left may never have been done
+		return true // the remaining calls may never have taken effect
 	}
 	for i, c := range s.calls {
 		if s.done[i] || c.began > next {
@@ -83,7 +83,7 @@ func (s *sorter) sort(sum uint64, model Model) bool {
 			if len(s.order) > s.best && c.ended == next {
 				s.best, s.wrong = len(s.order), misfit{c, answer}
 			}
-		case c.answer == nil && before == after: // it makes no difference whether it was done
+		case c.answer == nil && before == after: // the call does not change the model
 		default:
 			spot := [2]uint64{sum + mix(uint64(i)+1, 1), after}
 			if s.seen[spot] {

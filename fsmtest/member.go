@@ -26,21 +26,21 @@ type member struct {
 	gate   ground.Gate
 	faults *ground.DiskFaults
 	slow   atomic.Int32            // faults that make Persist late
-	skew   atomic.Int64            // its clock jumps by so much before the machine is used again
+	skew   atomic.Int64            // a pending clock jump, applied before the machine's next call
 	sent   atomic.Pointer[install] // the last snapshot that it was sent
 
 	// Only the driver uses these.
 	snapshotStore *snapshotStore
 	marker        *marker
-	founded       bool // it has had its first life
+	founded       bool // it has been started before
 	held          int  // faults that keep it from being started
 	shift         int  // of its place in batchSizes
 
 	mu    sync.Mutex
 	image ground.Image
-	after error // why its last life has ended by itself
+	after error // why its last incarnation stopped by itself
 	trap  *ground.Trap
-	life  *life // nil: it is off
+	life  *life // nil while it is powered off
 }
 
 func newMember(c *cluster, number int) *member {
@@ -63,11 +63,11 @@ type life struct {
 	stopping atomic.Bool
 	stopped  chan struct{}
 
-	entering chan struct{} // holds one: the machine was given something
+	entering chan struct{} // capacity 1; signalled when the machine receives input
 	mu       sync.Mutex
 	busy     bool            // the machine has not returned
 	taken    *drivenSnapshot // the newest; nil: there was none
-	applied  uint64          // the newest index that it was given
+	applied  uint64          // the newest index that the machine has received
 	answers  map[uint64]*image
 }
 
@@ -118,7 +118,7 @@ func (m *member) config() *raft.Config {
 	conf.LogOutput, conf.LogLevel = io.Discard, "OFF"
 	conf.SnapshotInterval, conf.SnapshotThreshold, conf.TrailingLogs = 10_000*time.Hour, math.MaxUint64, 1
 	conf.HeartbeatTimeout, conf.ElectionTimeout, conf.LeaderLeaseTimeout = electionTime, electionTime, electionTime/2
-	conf.CommitTimeout = electionTime / 10 // the heartbeats of a quiet hour cost more than all commands
+	conf.CommitTimeout = electionTime / 10 // simulating an idle hour's heartbeats costs more than all commands
 	conf.MaxAppendEntries = batchSizes[(m.number-1+m.shift)%len(batchSizes)]
 	conf.ShutdownOnRemove, conf.NoLegacyTelemetry, conf.NotifyCh = false, true, m.c.roles
 	return conf
@@ -144,7 +144,7 @@ func (m *member) off(l *life, power ground.Power, why error) (ran bool) {
 	l = m.life
 	m.life, m.after = nil, why
 	close(l.dead)
-	_ = l.net.Close() // it gives none
+	_ = l.net.Close() // it returns no error
 	m.c.chance(func() { m.image, _, _ = l.disk.After(power, m.c.rng) })
 	m.c.buried.Go(l.bury)
 	return true
@@ -193,7 +193,7 @@ func (l *life) await(answer func() error) error {
 	case <-time.After(raftTimeout):
 	}
 	select {
-	case err := <-answered: // a success in the last moment must hold too
+	case err := <-answered: // a last-moment acknowledgement must hold too
 		return err
 	case <-time.After(time.Second):
 		return raft.ErrRaftShutdown

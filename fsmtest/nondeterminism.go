@@ -25,7 +25,7 @@ func (rn *runner) byCause(f *finding) *finding {
 	if f.check != repeating {
 		f = rn.orNondeterminism(f)
 	}
-	if f.check == repeating && !f.note && !rn.isOverdue() { // a goroutine that Apply has left behind looks like chance
+	if f.check == repeating && !f.note && !rn.isOverdue() { // a goroutine leaked by Apply looks like nondeterminism
 		if later := rn.changesLater(f.script); later != nil {
 			later.drawn, f = f.drawn, later
 		}
@@ -80,7 +80,8 @@ func (rn *runner) changesLater(s script) *finding {
 			continue
 		}
 		known, rested := maps.Clone(idle), rn.contents(after)
-		known.add("", differences(rested, rn.contents(out.last))) // what each snapshot has anew, such as its time
+		// values that differ in every snapshot, such as its time
+		known.add("", differences(rested, rn.contents(out.last)))
 		if d := rn.visible(known.clean("", differences(rn.contents(before), rested))); len(d) > 0 {
 			return &finding{check: waiting, where: inSnapshot, differences: d, script: begin}
 		}

@@ -22,16 +22,16 @@ type replica struct {
 // outcome holds the observable results of a machine, for comparison.
 type outcome struct {
 	answers []*image // by entry; nil where the machine was sent nothing
-	cut     *image   // its memory where the script has a snapshot
-	end     *image   // and at the end of the script
-	last    []byte   // a snapshot of the end
-	trouble *trouble // what ended it early
+	cut     *image   // its memory at the script's snapshot
+	end     *image   // its memory at the end of the script
+	last    []byte   // a snapshot taken at the end
+	trouble *trouble // the error or panic that ended it early
 }
 
 // trouble is an error or a panic that the raft.FSM contract does not allow.
 type trouble struct {
 	during string // the method
-	entry  int    // -1: not while an entry was applied
+	entry  int    // -1 if no entry was being applied
 	text   string
 	stack  string
 }

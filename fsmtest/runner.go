@@ -19,17 +19,17 @@ type runner struct {
 	kind     reflect.Type     // of the machine
 	home     string           // the machine's module
 	made     int              // machines
-	heard    map[*check]noise // what is no finding
+	heard    map[*check]noise // differences that do not count as findings
 	told     map[*check]bool  // as a failure
 	noted    map[*check]bool  // checks that have produced a note
-	places   map[string]bool  // that were told, by kind
-	troubles []*trouble       // that were told
+	places   map[string]bool  // problems that were already reported, by kind
+	troubles []*trouble       // that were already reported
 	wary     bool             // the machine refuses a snapshot before its first command
 	again    string           // the command that repeats a failure
 	failed   bool
 	pausing  bool        // hours of virtual time pass between commands
 	deadline time.Time   // of the fuzzer for this list; zero: none
-	judged   func(tally) // hears of each cluster, in a child process
+	judged   func(tally) // in a child process, called for each cluster
 
 	empty     *image // of a new machine
 	survey    survey // of a machine that has applied commands
@@ -40,7 +40,7 @@ type runner struct {
 func newRunner(t testing.TB, o Options) *runner {
 	t.Helper()
 	if o.New == nil && o.Open == nil || o.Command == nil {
-		t.Fatal("fsmtest: Options need New, which makes a machine, and Command, which draws a command for it")
+		t.Fatal("fsmtest: Options need New, which makes a machine, and Command, which generates a command for it")
 	}
 	if o.Commands < 0 || o.Seeds < 0 || *seedsFlag < 0 {
 		t.Fatalf("fsmtest: Options.Commands is %d, Options.Seeds %d and -fsmtest.seeds %d: none may be negative", o.Commands, o.Seeds, *seedsFlag)
@@ -84,7 +84,8 @@ func (rn *runner) draw(seed uint64) script {
 		commands[i] = rn.Command(r)
 	}
 	s := rn.script(r, commands)
-	if seed%8 == 3 { // every other long list goes on for four fifths behind its snapshot: over a thousand commands, by default
+	// every other long list has four fifths of its commands after the snapshot: over a thousand, by default
+	if seed%8 == 3 {
 		earlier := max(0, s.cut-(len(s.entries)+4)/5)
 		s.cut, s.late = s.cut-earlier, s.late-earlier
 	}
@@ -127,7 +128,8 @@ func (rn *runner) examine(s script) {
 		if rn.told[w] || rn.isOverdue() || w.fits != nil && !w.fits(machine) {
 			continue
 		}
-		base, other := plain, fromSnapshot // the ways share these two outcomes; a difference is then confirmed with new machines
+		// the checks share these two outcomes; a difference is then confirmed with new machines
+		base, other := plain, fromSnapshot
 		if w.base.atCut != nil {
 			base = fromSnapshot
 		}

@@ -29,7 +29,7 @@ func (s scenario) without(from, to int) scenario {
 
 const (
 	scenarioSteps = 30               // minimum number of steps
-	answerTime    = 3 * electionTime // most commands may take so long before the next step: an election and more
+	answerTime    = 3 * electionTime // the longest wait for a command before the next step: more than an election
 	nightTime     = 2 * time.Hour    // longer than most time-outs
 	clockJump     = 61 * time.Second // longer than many time-outs; the others send heartbeats for as long
 )
@@ -55,9 +55,9 @@ func (rn *runner) scenario(number uint64) scenario {
 	for a.commands(8); len(a.steps) < scenarioSteps; a.commands(12) {
 		a.usual(a.member())
 	}
-	a.behind(a.member()) // no command hides what the last snapshot does
+	a.behind(a.member()) // no later command can hide the effect of the last snapshot
 	if a.clients {
-		a.commands(12) // what was lost is seen by who asks for it
+		a.commands(12) // reads at the end detect lost writes
 	}
 	return a.scenario
 }
@@ -67,7 +67,7 @@ type author struct {
 	scenario
 	g       *runner
 	r       *rand.Rand
-	jumped  bool // a clock has
+	jumped  bool // the clock has already jumped
 	clients bool // all commands come from Options.Client
 }
 

@@ -25,7 +25,7 @@ func (rn *runner) inClusters(e childJob, tell teller) {
 				f.drawn = len(s.steps)
 				tell(f, seed)
 			}
-			shown(f) // at once: the machine may hang while the scenario is shrunk
+			shown(f) // report at once: the machine may hang while the scenario is shrunk
 			if e.Manner != exactSearch {
 				rn.shortener(e.Manner, shown).shorten(s, f)
 			}
@@ -49,7 +49,8 @@ func (rn *runner) failingScenario(seed uint64) (scenario, *finding) {
 		}
 		if f.trouble == nil && f.call == nil {
 			rn.heard[clustered] = rn.listen(clustered, f.script)
-			if len(rn.heard[clustered].clean("", slices.Clone(f.differences))) == 0 { // all was noise, and may have hidden something
+			// all differences were noise, which may have hidden a real one
+			if len(rn.heard[clustered].clean("", slices.Clone(f.differences))) == 0 {
 				if f = rn.live(s); f == nil {
 					continue
 				}

@@ -31,9 +31,10 @@ func (e childJob) environment(variables []string, dir string) []string {
 	task, _ := json.Marshal(e) // numbers and strings cannot fail
 	variables = append(variables, childVariable+"="+string(task),
 		"TMPDIR="+dir, "TMP="+dir, "GOTMPDIR="+dir, // the child exits without the test's clean-ups
-		"GODEBUG="+strings.TrimPrefix(os.Getenv("GODEBUG")+",asynctimerchan=0,randseednop=0", ",")) // what a go line before 1.23 asks for has no virtual time
+		// the timers of a go directive before 1.23 do not work in virtual time
+		"GODEBUG="+strings.TrimPrefix(os.Getenv("GODEBUG")+",asynctimerchan=0,randseednop=0", ","))
 	if e.Part == clusterPart {
-		variables = append(variables, "GOMAXPROCS=1") // fewer orders in which things may happen
+		variables = append(variables, "GOMAXPROCS=1") // reduces the number of possible interleavings
 	}
 	return variables
 }

@@ -18,7 +18,7 @@ var (
 // sink receives a snapshot as raft's file store does: Close returns its error once, and the sink is then closed.
 type sink struct {
 	data    []byte
-	room    int    // so many bytes can be written; -1: all
+	room    int    // the number of bytes that can be written; -1 for no limit
 	writing func() // called before each write
 	failed  bool
 	closed  bool

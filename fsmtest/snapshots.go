@@ -77,7 +77,7 @@ type storeSink struct {
 	sink
 	snapshotStore openSnapshotStore
 	meta          raft.SnapshotMeta
-	step          plan.Mode // that its Close is for a crash: the snapshot is a leader's, or the machine's own
+	step          plan.Mode // the crash point that its Close represents: that of an installed or of a local snapshot
 	err           error
 }
 

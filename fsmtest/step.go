@@ -13,9 +13,9 @@ import (
 // step is one action on a cluster.
 type step struct {
 	do     deed
-	member int           // that takes a snapshot, or is asked
+	member int           // the member that takes a snapshot or receives the operation
 	data   []byte        // of a command
-	gap    time.Duration // the next step comes then at the latest, whether the command is answered or not
+	gap    time.Duration // the longest wait for the command's response before the next step
 	fault  *plan.Fault   // the steps that begin and end a fault share it
 }
 
@@ -23,8 +23,8 @@ type deed uint8
 
 const (
 	command   deed = iota
-	operation      // of a client, at the member or, without one, at the leader
-	snapshot       // the member takes one
+	operation      // a client operation, at the member or else at the leader
+	snapshot       // the member takes a snapshot
 	wait           // the gap passes
 	disturb        // the fault begins; with a time of its own (Fault.For) it also ends within this step
 	heal           // the fault ends
@@ -37,7 +37,7 @@ var faultWords = map[plan.Kind]string{
 	plan.Duplicate:        "some messages arrive twice",
 	plan.Reorder:          "some messages are overtaken",
 	plan.SlowLink:         "the links become slow",
-	plan.Cut:              "nobody hears NODES",
+	plan.Cut:              "all messages from NODES are lost",
 	plan.Partition:        "NODES is cut off",
 	plan.Ring:             "each replica reaches its two neighbours only",
 	plan.Bridge:           "only one follower reaches all others",
@@ -51,7 +51,7 @@ var faultWords = map[plan.Kind]string{
 	plan.Kill:             "NODES is killed",
 	plan.Restart:          "NODES is shut down",
 	plan.Rolling:          "the replicas restart one by one, with other sizes of batches",
-	plan.Pause:            "NODES stands still",
+	plan.Pause:            "NODES is paused",
 	plan.Clock:            "the clock of NODES jumps ahead",
 	plan.DiskError:        "the disk of NODES fails",
 	plan.FsyncError:       "fsync fails on NODES",
@@ -60,7 +60,7 @@ var faultWords = map[plan.Kind]string{
 	plan.FullDisk:         "the disk of NODES fills up",
 	plan.Wipe:             "NODES stops and loses all its data",
 	plan.Members:          "NODES ceases to be a voter",
-	plan.Transfer:         "the leader hands over",
+	plan.Transfer:         "the leader transfers its leadership",
 }
 
 // tellStep describes a step. A fault is also shown in plan syntax.

@@ -12,7 +12,7 @@ import (
 // map order. A difference therefore counts only if it exceeds all differences between identically treated machines.
 const (
 	unseenEntries = 200 // of a script
-	unseenSamples = 64  // of each side; a map of two keys has its rarer order one time in eight
+	unseenSamples = 64  // runs per side; a map of two keys has its rarer order one time in eight
 	unseenTime    = 2 * time.Second
 	lengthSlack   = 8 // bytes
 )

@@ -9,10 +9,10 @@ import (
 // variant is one of the ways in which raft may deliver the same entries to a machine.
 type variant struct {
 	single     bool          // through Apply even if there is an ApplyBatch, as raft.RecoverCluster does
-	batch      int           // up to so many entries at a time
+	batch      int           // the maximum number of entries per batch
 	shift      time.Duration // of AppendedAt
-	reuse      bool          // the bytes of an entry, once it is applied
-	rest       time.Duration // before the machine is looked at
+	reuse      bool          // overwrite an entry's bytes once it is applied
+	rest       time.Duration // delay before the machine is inspected
 	sleep      time.Duration // after each batch
 	smallReads bool          // a snapshot is read one byte at a time
 	atCut      func(*replica, *host, script) *replica

@@ -22,16 +22,16 @@ const childVariable = "FSMTEST_CHILD"
 
 // childJob is the task that a child process runs in virtual time.
 type childJob struct {
-	Run         identity      // the call that it is for
+	Run         identity      // the call of Run that the job belongs to
 	Part        string        // clock or cluster
 	First, Last uint64        // seeds
 	Rounds      int           // how often clusters go through the seeds
-	Most        time.Duration // then no more clusters are begun; 0: no limit
+	Most        time.Duration // after this time no new cluster is started; 0 for no limit
 	Manner      manner
 	Order       int    // of goroutines, in an exact process
 	File        string // for what it finds
 
-	hurried bool // the test has its default limits in time; an exact process must not know that
+	hurried bool // the test uses its default time limits; an exact process must not depend on that
 }
 
 // manner selects how a child process runs. It is encoded as a single digit, so that the two deterministic modes
@@ -41,7 +41,7 @@ type manner uint8
 const (
 	ordinary    manner = iota
 	exactSearch        // ends at its first finding
-	exactShrink        // goes on to shorten it
+	exactShrink        // also shrinks the finding
 )
 
 // limit is the time after which the process is killed.
@@ -50,7 +50,7 @@ func (e childJob) limit() time.Duration {
 	case e.Part == clockPart:
 		return clockTime + childGrace
 	case e.hurried && e.Manner == exactSearch:
-		return 4 * stallTime // it cannot tell by itself that it is slow
+		return 4 * stallTime // it cannot measure real time itself
 	case e.hurried, e.Most > 0:
 		return e.Most + childGrace
 	}
@@ -76,7 +76,7 @@ type verdict struct {
 	Trace      string // the first report, with its virtual time and the runtime's next random number: only equal runs share it
 	Unfinished string // why the job did not finish
 
-	unreached bool // the process started, but did not come to its call of Run
+	unreached bool // the process started, but did not reach its call of Run
 }
 
 // inVirtualTime reruns the test in a separate process with virtual time (testing/synctest). The runtime kills that
@@ -131,7 +131,7 @@ func (rn *runner) withPauses(e childJob, tell teller) {
 			s := rn.draw(seed)
 			if f := rn.recurring(&w, s, rn.try(&w, s, nil)); f != nil {
 				f.drawn = s.commands()
-				tell(f, seed) // at once: the process's time may end while the list is shortened
+				tell(f, seed) // report at once: the process may time out while the list is shrunk
 				tell(rn.shrink(f, rn.heard[&w], rn.after(shrinkTime)), seed)
 				return
 			}

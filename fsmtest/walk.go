@@ -18,7 +18,7 @@ type walker struct {
 	seen  map[place]*image
 	locks locks
 	parts int
-	// survey, if not nil, is told the type of each value.
+	// survey, if not nil, records the type of each value.
 	survey *survey
 }
 
@@ -199,7 +199,7 @@ func (w *walker) elements(v reflect.Value) *image {
 	for i := range parts {
 		parts[i].image = w.walk(open(v.Index(i)))
 	}
-	if isHeap(v.Type()) { // in which order a heap holds its elements depends on how they came
+	if isHeap(v.Type()) { // the order of a heap's elements depends on the insertion order
 		slices.SortFunc(parts, func(a, b part) int { return cmp.Compare(a.sum, b.sum) })
 	}
 	return join(list, parts)

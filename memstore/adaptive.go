@@ -37,10 +37,10 @@ import (
 type adaptive struct {
 	m          *Memory
 	warm       bool
-	rent       time.Duration // what being cold has cost
+	rent       time.Duration // the total cost of scans while cold
 	cow        copying
-	prefaulter *prefaulter // while cold; nil where nothing can be brought in
-	own        []PageRun   // while cold: the pages that the last walk found written
+	prefaulter *prefaulter // used while cold; nil if prefaulting is not possible
+	own        []PageRun   // while cold: the pages that the last scan found written
 	limits     adaptiveLimits
 
 	kinds   map[uint64]*kind
@@ -61,15 +61,15 @@ type adaptive struct {
 
 // adaptiveLimits are the tracker's thresholds; tests make them small.
 type adaptiveLimits struct {
-	armPage     time.Duration // estimated price of arming, a page
+	armPage     time.Duration // estimated cost of arming one page
 	hotPages    int           // open pages outside dense chunks, at most
-	hotShared   int           // hot pages up to which messages of other kinds bear them
+	hotShared   int           // the number of hot pages that may stay open during messages of other kinds
 	hotIdle     uint8         // messages after which an unchanged hot page is armed again
 	denseOpen   int           // dirty pages that make a chunk dense
-	denseClose  int           // changed pages under which it is dense no longer
-	walkPages   int           // pages that a walk passes in the time it takes to look at one page by itself
+	denseClose  int           // with fewer dirty pages, a chunk is no longer dense
+	walkPages   int           // the pages that a full scan covers in the time of one single-page check
 	sampleSize  PageCount     // memories smaller than this are not worth sampling
-	rememberMax int           // dirty pages remembered of a message
+	rememberMax int           // limit on the dirty pages remembered per message
 	prefault    prefaultLimits
 }
 
@@ -83,9 +83,9 @@ func defaultLimits() adaptiveLimits {
 
 // kind holds the statistics of one kind of message.
 type kind struct {
-	last  []uint32 // pages found written by the last one, and the hot ones that change; ascending; empty for too many
+	last  []uint32 // the pages that the last message wrote, including dirty hot ones; ascending; empty if too many
 	count int      // how many were found
-	same  bool     // most of them were those of the message before
+	same  bool     // most of them were also written by the message before
 	// astray reports that the last message wrote other cache lines than those that comparisons check first. With a few
 	// thousand pages, this alone makes sampling faults worthwhile: it costs 0.1 us per fault, and searching a page
 	// costs three times as much.
@@ -167,7 +167,8 @@ func (t *adaptive) startFaults() {
 func (t *adaptive) endFaults() (n uint64, known bool, err error) {
 	err = t.endPrefault()
 	t.addrs = t.addrs[:0]
-	if t.sampler != nil && t.sampler == threadSampler() { // else the thread that began has ended, and its sampler with it
+	// otherwise the thread that began has exited, and its sampler with it
+	if t.sampler != nil && t.sampler == threadSampler() {
 		t.addrs, known = t.sampler.read(t.addrs)
 	}
 	n = threadFaults() - t.faults

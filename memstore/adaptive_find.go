@@ -44,7 +44,7 @@ func (t *adaptive) findSampled(found []uint32) ([]uint32, error) {
 func (t *adaptive) settle(found []uint32) error {
 	var again []PageRun
 	last := t.kind.last
-	if len(last) > 4*len(found)+t.limits.hotShared { // another sort of message: no guess
+	if len(last) > 4*len(found)+t.limits.hotShared { // a different kind of message: no prediction
 		last = nil
 	}
 	for _, p := range found {

@@ -23,10 +23,10 @@ type batch struct {
 	page  [compareBatch]uint32
 	live  [compareBatch]uintptr
 	old   [compareBatch]uintptr
-	peek  [compareBatch]uint64 // not 0: the pages differ in the line where they differed last
+	peek  [compareBatch]uint64 // not 0 if the pages differ in the line where they differed last
 	equal [compareBatch]bool
 
-	searched int // pages that differed elsewhere than where they were looked at first
+	searched int // pages whose difference was not in the hinted line
 }
 
 // compareBatched appends the pages of b that differ, and notes where they do.

@@ -12,10 +12,10 @@ import (
 )
 
 const (
-	copyInSlice   = 64 // pages brought in before a message gets its turn: about 100 us
+	copyInSlice   = 64 // pages copied in before a waiting message may run: about 100 us
 	copyInRecent  = 64 // chunks remembered
 	copyInTurn    = time.Millisecond
-	copyInLongest = 16 * time.Millisecond // from one look for a pause to the next
+	copyInLongest = 16 * time.Millisecond // the polling interval for an idle moment
 )
 
 // copyInPages counts the pages copied in by all memories of the process. copyInLimit caps it at an eighth of the host's
@@ -37,7 +37,7 @@ type copyQueue struct {
 	mu      sync.Mutex
 	waiting []*Memory
 	working bool
-	looks   uint64 // how often the worker looked for a pause and found none
+	looks   uint64 // how often the worker polled and found a message running
 }
 
 // wantCopyIn queues a memory for copy-in. The memory's lock must be held.
@@ -149,11 +149,11 @@ type copier interface {
 
 // bringer tracks which pages of a memory are private and which to copy in next.
 type bringer struct {
-	own    bitset   // pages that were written or brought in
-	earned int      // pages that may be brought in
-	held   int      // pages brought in, until detach
+	own    bitset   // pages that were written or copied in
+	earned int      // the budget of pages to copy in
+	held   int      // pages copied in since Attach
 	recent []uint32 // chunks of first writes, the newest last
-	next   uint32   // page at which the rest goes on
+	next   uint32   // the page at which sequential copy-in continues
 	off    bool     // the kernel refused
 }
 
@@ -230,7 +230,7 @@ func (t *adaptive) copyIn() (more bool, err error) {
 	t.m.stats.BroughtIn += uint64(n)
 	t.m.stats.Syscalls++
 	if madviseRaw(t.m.addr(r.Start), uintptr(n)<<pageShift, unix.MADV_POPULATE_WRITE) != nil {
-		b.off, b.earned = true, 0 // advice only: the pages are mapped by faults; what was brought in is armed all the same
+		b.off, b.earned = true, 0 // only advice: faults map the pages otherwise, and copied pages are armed either way
 	}
 	if !t.dense.has(r.Start >> chunkShift) {
 		err = t.m.rearm(r)

@@ -17,8 +17,8 @@ type copying struct {
 	m      *Memory
 	image  *os.File // the moved chunks, at their places; nil before the first
 	moved  bitset   // chunks mapped from the image
-	wasted int      // pages compared in vain since the last move
-	least  int      // pages that are too few to bother
+	wasted int      // unchanged pages compared since the last move
+	least  int      // fewer pages are not worth a move
 }
 
 func newCopying(m *Memory) Mechanism { return &copying{m: m, least: 2048} }
@@ -77,7 +77,7 @@ func (t *copying) account(changed int) error {
 	}
 	t.wasted = 0
 	if err := t.move(t.m.runs); err != nil { // no room for the image, or too many files or mappings
-		return t.m.usable(PageRun{0, uint32(t.m.tracked)}) // nothing is lost but time
+		return t.m.usable(PageRun{0, uint32(t.m.tracked)}) // this only costs time
 	}
 	return nil
 }

@@ -8,10 +8,10 @@ import "errors"
 // switches to the copy-on-write tracker, even during a message. That tracker finds every page written since the memory
 // was mapped, and needs no new protection, descriptor or mapping. The next Attach uses the original tracker again.
 type fallbackTracker struct {
-	Mechanism // at work
+	Mechanism // the mechanism in use
 	m         *Memory
 	tell      func(error) // of the change; or nil
-	patched   bool        // changed in the middle of a message: the mapping is what the mechanism before left
+	patched   bool        // switched during a message: the mapping is as the previous mechanism left it
 }
 
 // hopeless reports whether err is not caused by a host limit, so that no other tracker would help.
@@ -19,7 +19,7 @@ func hopeless(err error) bool { return errors.Is(err, errUnaccounted) || errors.
 
 // change falls back to the copy-on-write tracker after the mechanism hit a host limit.
 func (t *fallbackTracker) change(why error) {
-	_ = t.Mechanism.detach() // what it still holds goes with the range
+	_ = t.Mechanism.detach() // its remaining resources are freed with the address range
 	t.Mechanism = newCopying(t.m)
 	if t.tell != nil {
 		t.tell(why)

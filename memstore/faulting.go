@@ -11,8 +11,8 @@ import (
 // faultingOptions are the differences between the signal-driven trackers.
 type faultingOptions struct {
 	mapFiles     bool // map checkpoint files under the memory instead of copying their pages
-	readWriteBit bool // tell reads from writes by the fault itself, and leave queries untracked
-	ahead        bool // prefetch by the run of pages beside the fault
+	readWriteBit bool // distinguish reads from writes by the fault's error code, and leave queries untracked
+	ahead        bool // prefetch in proportion to the run of pages next to the fault
 	whole        bool // serve whole 64 KiB Wasm pages
 }
 

@@ -73,7 +73,7 @@ func (s *Store) AddFile(a PageArea) (first pagetrie.Value, err error) {
 
 func checkPageArea(f *os.File, off int64, pages PageCount) error {
 	if off < 0 || off%PageSize != 0 || pages == 0 || pages > 1<<32-1 {
-		return fmt.Errorf("page area at %d of %d pages is no page area", off, pages)
+		return fmt.Errorf("invalid page area at %d of %d pages", off, pages)
 	}
 	if f == nil {
 		return nil // copying finds a short file
@@ -139,7 +139,7 @@ func (s *Store) unmapIfUnusedLocked(b *backing) {
 			s.slabs[b.firstSlab+i] = slab{}
 		}
 		s.ranges = append(s.ranges, slabRange{b.firstSlab, b.slabCount})
-	} // else the address range stays taken, which costs nothing but the range
+	} // otherwise the address range stays reserved, which costs no memory
 	s.settleLocked(b)
 	_ = b.file.Close()
 }

@@ -14,7 +14,7 @@ import (
 // layout describes how a version is loaded into a memory: runs that are contiguous in a checkpoint file are mapped, and
 // other pages are copied. It is immutable and shared by the memories of one canister.
 type layout struct {
-	pages   pagetrie.Map // what it was made for
+	pages   pagetrie.Map // the page map that the layout was computed for
 	extents []extent
 	copies  []copied // pages of that map outside all extents, ascending
 }
@@ -142,7 +142,7 @@ func (m *Memory) lay() error {
 	}
 	newest := m.layout.pages == m.version.Pages // then the layout's handles are live
 	for _, c := range m.layout.copies {
-		if newest { // nor is the map looked at when the page is compared, as it will be
+		if newest { // comparing the page later then needs no lookup in the map
 			m.handles[c.page] = c.handle
 			m.putBytes(c.page, m.store.Page(c.handle))
 		} else {

@@ -87,7 +87,7 @@ type Memory struct {
 
 	store    *Store
 	tracker  Mechanism
-	between  idleMechanism // tracker without its layers
+	between  idleMechanism // the tracker without its wrappers
 	base     uintptr
 	mem      []byte // the reserved range; what is above size is not accessible
 	reserved PageCount
@@ -97,7 +97,7 @@ type Memory struct {
 	kind     uint64 // of the running message
 	version  Version
 	layout   *layout
-	extents  int // of the layout, that the memory maps: all, or none where mappings are short
+	extents  int // the layout's extents that the memory maps: all, or none if mappings are scarce
 
 	// handles mirrors version.Pages as a flat table, chunk by chunk as it is needed: 0 for absent. In a chunk that is
 	// not filled a few pages may be there too.
@@ -112,13 +112,13 @@ type Memory struct {
 	lines    []uint8
 	searched atomic.Int64 // pages that the last comparison had to search for their difference
 
-	proven bitset // pages whose bytes were held against their hash, or need not be; nil while there are none
+	proven bitset // pages that were verified or need no verification; nil while there are none
 
 	expiring []PageRun // written pages whose live bytes the next Begin discards
 
 	state memoryState
-	err   error     // what broke it
-	runs  []PageRun // collect's, kept for its memory
+	err   error     // the error that broke the memory
+	runs  []PageRun // scratch space of Collect
 	clock func() time.Duration
 	stats Stats
 }
@@ -252,10 +252,11 @@ func (m *Memory) Rollback(size PageCount) error {
 	if err := m.want(running, "Rollback"); err != nil {
 		return err
 	}
-	if err := m.prove(); err != nil { // a trap, too, is made of what was read
+	if err := m.prove(); err != nil { // a trap also depends on the pages that were read
 		return m.fail("roll back message", err)
 	}
-	if size > m.size || m.tracked < m.size { // in the second case the memory was adopted: there is nothing to go back to
+	// in the second case the memory was adopted, so there are no old bytes to restore
+	if size > m.size || m.tracked < m.size {
 		m.tracker.abandon()
 		m.state = grown
 		return ErrGrown

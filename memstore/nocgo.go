@@ -21,7 +21,7 @@ const heapSlots = 1 << 16
 // arena holds the Store's pages in the Go heap, a slab at a time.
 type arena struct {
 	books
-	slabs [][]byte // nil where nothing was put yet, or the memory was given back
+	slabs [][]byte // nil for slabs that are unused or were released
 }
 
 func (a *arena) open(slots uint32) error {

@@ -75,7 +75,7 @@ func opened(open func() (uintptr, error)) func() (uintptr, error) {
 // scanQuery selects pages by their page-table state.
 type scanQuery struct {
 	flags    uint64
-	inverted uint64 // categories whose sense is turned round
+	inverted uint64 // categories whose meaning is inverted
 	mask     uint64 // all of these
 	anyOf    uint64 // any of these, if not 0
 	// cleared limits the pages that map the kernel's zero page to those that are not zero in the version.

@@ -13,10 +13,10 @@ import (
 
 // prefaultLimits control when and how much memory is prefaulted for a guest that fills it.
 type prefaultLimits struct {
-	unit   uint32 // pages brought in at a time; a huge page
-	period uint32 // page faults from one look to the next
-	steps  uint32 // looks in a row that found the guest going on
-	total  uint32 // units of a memory, at most; each may cost a mapping
+	unit   uint32 // pages prefaulted at a time: one huge page
+	period uint32 // page faults between two checks
+	steps  uint32 // consecutive checks that found the guest still writing sequentially
+	total  uint32 // limit on the prefaulted units per memory; each may cost a mapping
 }
 
 // prefaulter prefaults pages for a guest that fills a cold memory sequentially; see prefault.c. It needs perf events.

@@ -31,7 +31,7 @@ var probed = sync.OnceValue(func() Choice {
 		err  error
 	}{
 		{"write marks (userfaultfd WP_ASYNC and PAGEMAP_SCAN)", f.marks},
-		{"pages copied on write told apart (/proc/self/pagemap)", f.private},
+		{"detection of copied pages (/proc/self/pagemap)", f.private},
 		{"addresses of page faults (perf_event_open)", f.faults},
 	} {
 		answer := "yes"
@@ -53,10 +53,10 @@ func (f findings) choose() Choice {
 		return Choice{Tracker: TrackerCompare, Why: "the page tables cannot be read; protecting single pages would need too many mappings",
 			Missing: fmt.Sprintf("the page tables cannot be read (%v), so every message compares the whole memory of its canister", f.private)}
 	case f.marks != nil:
-		return Choice{Tracker: TrackerCow, Why: "the kernel tells copied pages but does not mark written ones",
+		return Choice{Tracker: TrackerCow, Why: "the kernel reports copied pages but does not mark written ones",
 			Missing: fmt.Sprintf("the kernel does not mark written pages (%v), so every message also compares pages that earlier ones wrote", f.marks)}
 	}
-	c := Choice{Tracker: TrackerAdaptive, Why: "the kernel marks written pages and tells copied ones"}
+	c := Choice{Tracker: TrackerAdaptive, Why: "the kernel marks written pages and reports copied ones"}
 	if f.faults != nil {
 		c.Missing = fmt.Sprintf("perf events are refused (perf_event_open: %v), so a message that writes to new places costs a search of its canister's page tables", f.faults)
 	}

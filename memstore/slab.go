@@ -229,8 +229,8 @@ type backing struct {
 	pages     PageCount
 	hash      func(PageCount) pagetrie.Hash
 	damaged   func(PageCount) error
-	proven    []atomic.Uint32 // a bit for each page; nil if its bytes are believed
-	settled   bool            // all of it is proven, or gone
+	proven    []atomic.Uint32 // a bit for each page; nil if its bytes are trusted
+	settled   bool            // all its pages are verified or freed
 	live      PageCount       // handles that are not freed
 	held      int             // layouts that may map the file again
 }

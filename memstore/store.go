@@ -68,7 +68,7 @@ func (c CopyInConfig) withDefaults() CopyInConfig {
 // use. It implements pagetrie.BatchHasher.
 type Store struct {
 	arena    arena
-	unproven atomic.Int32 // files with pages that are not proven
+	unproven atomic.Int32 // files with unverified pages
 	copyIn   CopyInConfig
 	copying  copyQueue
 	running  atomic.Int32 // messages
@@ -80,7 +80,7 @@ type Store struct {
 	closed   bool
 	slabs    []slab   // those below the high-water mark
 	current  int      // slab that slots are taken from, -1 for none
-	partial  []uint32 // slabs with free slots, beside current
+	partial  []uint32 // slabs with free slots, other than current
 	ranges   []slabRange
 	warming  bool      // a slab is on its way into partial (warm.go)
 	warmed   sync.Cond // that has ended
@@ -91,7 +91,7 @@ type Store struct {
 	epoch    uint64
 	pins     pinList
 	retired  []retirement
-	sweeping bool   // somebody frees them
+	sweeping bool   // a goroutine is freeing them
 	waiting  uint64 // pages in retired
 }
 

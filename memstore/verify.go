@@ -34,7 +34,8 @@ func (b *backing) damage(i PageCount) error {
 	if b.damaged != nil {
 		return b.damaged(i)
 	}
-	return fmt.Errorf("page at offset %d of %s is not the one that was stored; restore from another checkpoint", b.off+int64(i.Bytes()), b.name)
+	return fmt.Errorf("page at offset %d of %s is corrupt; restore from another checkpoint", b.off+int64(i.Bytes()),
+		b.name)
 }
 
 // Proven marks all pages of a file as verified. first is the handle that AddFile returned.

@@ -46,7 +46,7 @@ type Version struct {
 	// Pages maps a page index to the handle of its contents. Absent pages are zero. Keys are below Size.
 	Pages pagetrie.Map
 
-	rows *rows // of Pages, where they are known without looking at it
+	rows *rows // the rows of Pages, if they are known without walking it
 }
 
 // Row is a range of consecutive pages with consecutive handles.

@@ -51,7 +51,7 @@ func (s *Store) warmOneLocked(at int) bool {
 		i = s.partial[at]
 		s.partial = append(s.partial[:at], s.partial[at+1:]...)
 	} else if i, err = s.takeSlabsLocked(1); err != nil {
-		return false // whoever needs a slab will meet it
+		return false // the allocation that needs a slab will get the same error
 	}
 	s.mu.Unlock()
 	if at < 0 {

@@ -45,7 +45,7 @@ func TestReplicaIsRefusedWithOtherMembers(t *testing.T) {
 		n, err := Start(c.cfgs[0])
 		var refusal *DataDirError
 		if !errors.As(err, &refusal) ||
-			!strings.Contains(err.Error(), "members n1, and this node was told of n1, n2, n3") ||
+			!strings.Contains(err.Error(), "members n1, and this node is configured with n1, n2, n3") ||
 			!strings.Contains(err.Error(), "--id n2 --member n1 --member n3") {
 			t.Fatalf("the %s time: %v, %v", times, n, err)
 		}

@@ -71,7 +71,7 @@ func (c *checkpointer) close(ctx context.Context) error {
 	close(c.quit)
 	var closing error
 	c.loop.Go(func() { closing = c.store.Close() })
-	if err := ctxwait.Group(ctx, &c.loop, "the checkpoint under way to be given up"); err != nil {
+	if err := ctxwait.Group(ctx, &c.loop, "the running checkpoint to abort"); err != nil {
 		return err
 	}
 	return closing
@@ -128,7 +128,7 @@ func (c *checkpointer) now(ctx context.Context) error {
 	case <-c.quit:
 		return wire.Refused(wire.ErrStopping)
 	case <-ctx.Done():
-		return wire.Refused(fmt.Errorf("wait for the checkpoint under way: %w", context.Cause(ctx)))
+		return wire.Refused(fmt.Errorf("wait for the running checkpoint: %w", context.Cause(ctx)))
 	}
 	select {
 	case <-tried:
@@ -150,14 +150,14 @@ func (c *checkpointer) now(ctx context.Context) error {
 // verifies all checkpoints, since they may share the corrupt file and would pass it on. If the new checkpoint is
 // corrupt too, so are the pages in memory that were mapped from that file, and the replica stops.
 func (c *checkpointer) replaceCorrupt() (round uint64, ok bool) {
-	c.logger.Info("reading all checkpoints, and taking one in place of the damaged one",
+	c.logger.Info("verifying all checkpoints, and replacing the corrupt one",
 		"round", uint64(c.machine.Latest().Round))
 	_ = c.readAll() // quarantines the corrupt ones
 	if round, ok = c.take(); ok {
 		if err := c.readAll(); snapshot.IsDamage(err) {
 			c.stop(&raftguard.StorageError{
-				Op:  "take a checkpoint in place of a damaged one",
-				Err: fmt.Errorf("the state in memory is damaged as well, start the node again: %w", err),
+				Op:  "replace a corrupt checkpoint",
+				Err: fmt.Errorf("the state in memory is corrupt as well, restart the node: %w", err),
 			})
 		}
 	}
@@ -222,7 +222,7 @@ func (c *checkpointer) take() (round uint64, ok bool) {
 		return round, false
 	}
 	if err != nil && c.quitting() {
-		c.logger.Info("checkpoint given up, since the replica stops; its log has all that the checkpoint would have",
+		c.logger.Info("checkpoint aborted because the replica is stopping; its log has the same data",
 			"round", round, "why", err)
 		return round, false
 	}

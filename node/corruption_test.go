@@ -37,7 +37,7 @@ func TestDamagedCheckpointsAreReplaced(t *testing.T) {
 	c.start(victim)
 	c.agree()
 	c.eventually("a checkpoint from the leader", func() bool { return c.nodes[victim].Status().Installed > 0 })
-	if log := c.log.String(); !strings.Contains(log, "taking one in place of the damaged one") {
+	if log := c.log.String(); !strings.Contains(log, "replacing the corrupt one") {
 		t.Error("nothing says that a checkpoint was replaced")
 	}
 	// The transfer is done once the leader is told so, which is after the checkpoint counts as installed.

@@ -6,7 +6,7 @@ import "github.com/lockstep-raft/lockstep/node/internal/datadir"
 type (
 	// DataDirError reports a data directory that the node must not use.
 	DataDirError = datadir.DataDirError
-	// Founding holds the DataDir, ClusterID, ID and Members of the replica that Import creates.
+	// Founding configures Import: it holds the DataDir, ClusterID, ID and Members of the new replica.
 	Founding = datadir.ImportConfig
 	// Evidence records what a replica knew when it detected a divergence.
 	Evidence = datadir.Evidence

@@ -106,7 +106,7 @@ func (env *diskEnvironment) openCheckpoints(p *Parts) error {
 		VerifyOnOpen: snapshot.VerifyOnUse,
 		Admit:        env.dir.AdmitCheckpoint,
 		OnDamage: func(id string, err error) {
-			env.logger.Error("checkpoint is damaged and was set aside", "checkpoint", id, "err", err)
+			env.logger.Error("checkpoint is corrupt and was quarantined", "checkpoint", id, "err", err)
 			select {
 			case damaged <- struct{}{}:
 			default:

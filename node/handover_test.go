@@ -12,7 +12,7 @@ func TestLeaderThatCannotHandOnStartsAgain(t *testing.T) {
 	for _, n := range []int{1, 3} {
 		c, client := startCounting(t, n, 5, nil)
 		leader := c.nodes[c.leader()]
-		leader.current().fence.Stop(&raftguard.ReopenError{Why: "the transfer does not end"})
+		leader.current().fence.Stop(&raftguard.ReopenError{Why: "a leadership transfer is stuck"})
 		c.eventually("the replica runs again", func() bool {
 			s := leader.Status()
 			return s.State == StateRunning && s.Restarts == 1

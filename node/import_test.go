@@ -106,12 +106,12 @@ func TestImportRefuses(t *testing.T) {
 		founding   Founding
 		checkpoint string
 	}{
-		"is damaged at offset":   {Founding{ClusterID: "c", ID: "a", Members: []string{"a"}}, damaged},
-		"the file is missing":    {Founding{ClusterID: "c", ID: "a", Members: []string{"a"}}, t.TempDir()},
-		"is none of the members": {Founding{ClusterID: "c", ID: "a", Members: []string{"b"}}, sound},
-		"is named twice":         {Founding{ClusterID: "c", ID: "a", Members: []string{"a", "b", "b"}}, sound},
-		"must have 1 to":         {Founding{ID: "a", Members: []string{"a"}}, sound},
-		"is not allowed":         {Founding{ClusterID: "c", ID: "../a", Members: []string{"../a"}}, sound},
+		"is corrupt at offset":     {Founding{ClusterID: "c", ID: "a", Members: []string{"a"}}, damaged},
+		"the file is missing":      {Founding{ClusterID: "c", ID: "a", Members: []string{"a"}}, t.TempDir()},
+		"is not among the members": {Founding{ClusterID: "c", ID: "a", Members: []string{"b"}}, sound},
+		"is named twice":           {Founding{ClusterID: "c", ID: "a", Members: []string{"a", "b", "b"}}, sound},
+		"must have 1 to":           {Founding{ID: "a", Members: []string{"a"}}, sound},
+		"is not allowed":           {Founding{ClusterID: "c", ID: "../a", Members: []string{"../a"}}, sound},
 	} {
 		parent := t.TempDir()
 		try.founding.DataDir = filepath.Join(parent, "data")

@@ -24,7 +24,7 @@ func (n *Node) Submit(ctx context.Context, m fsm.Message) (Answer, error) {
 		return Answer{}, wire.Refused(err)
 	}
 	if m.Kind == fsm.KindCharter || m.Kind == fsm.KindRestore {
-		return Answer{}, wire.Refused(errors.New("a charter is proposed by leaders, not by clients"))
+		return Answer{}, wire.Refused(errors.New("a bootstrap entry is proposed by leaders, not by clients"))
 	}
 	if need := m.Rules(); need > fsm.Rules1 && uint64(need) > n.rules.Load() {
 		if n.rules.Store(uint64(r.machine.Status().Rules)); uint64(need) > n.rules.Load() {

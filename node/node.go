@@ -35,7 +35,7 @@ type resources struct {
 func (res *resources) loadMembers(marker raftguard.Marker) error {
 	if err := res.peers.Load(marker); err != nil {
 		return &DataDirError{
-			Dir: res.cfg.DataDir, Reason: fmt.Sprintf("has a damaged roster in %s (%v): "+
+			Dir: res.cfg.DataDir, Reason: fmt.Sprintf("has a corrupt membership in %s (%v): "+
 				"restore that file or start with an empty folder", datadir.MetaFile, err),
 		}
 	}

@@ -118,7 +118,7 @@ func TestStartRefusesFolder(t *testing.T) {
 	refuse("other node", `belongs to node "n1"`, func(cfg *Config) {
 		cfg.ID, cfg.Peers = "nx", []Peer{{ID: "nx", Raft: cfg.Peers[0].Raft, HTTP: cfg.Peers[0].HTTP}}
 	})
-	refuse("not a node's", "it is no node's folder", func(cfg *Config) {
+	refuse("not a node's", "it is not a node's folder", func(cfg *Config) {
 		cfg.DataDir = t.TempDir()
 		if err := os.WriteFile(filepath.Join(cfg.DataDir, "letter.txt"), nil, 0o600); err != nil {
 			t.Fatal(err)
@@ -132,7 +132,7 @@ func TestStartRefusesFolder(t *testing.T) {
 	damage(`{"format":1,"cluster":"test","node":"n1"}`)
 	refuse("other format", "has format 1, this program reads formats 3 to 7", func(*Config) {})
 	damage(`{"format`)
-	refuse("damaged", "damaged node.json", func(*Config) {})
+	refuse("damaged", "corrupt node.json", func(*Config) {})
 }
 
 func TestStartRefusesPortInUse(t *testing.T) {

@@ -28,7 +28,7 @@ func lostCommit(reason error) bool { return errors.As(reason, new(*raftguard.Los
 
 // errNoneRestored means that every checkpoint that the log connects to was corrupt and has been quarantined. The next
 // attempt sees the remaining ones.
-var errNoneRestored = errors.New("no checkpoint that the log joins on to can be restored")
+var errNoneRestored = errors.New("no checkpoint that connects to the log can be restored")
 
 // quarantiner is a Ground that can quarantine its data. The next Open then finds only the term, if that was readable,
 // and a marker that says that the replica is joining strictly.
@@ -71,10 +71,10 @@ func quarantineAndOpen(res *resources, env Ground, reason error) (*replica, erro
 	}
 	where, err := quarantine(reason)
 	if err != nil {
-		return nil, errors.Join(reason, fmt.Errorf("set log and checkpoints aside: %w", err))
+		return nil, errors.Join(reason, fmt.Errorf("quarantine log and checkpoints: %w", err))
 	}
-	res.logger.Error("log and checkpoints cannot be used and were set aside: "+
-		"this replica votes for nobody until a leader has sent it the state",
+	res.logger.Error("log and checkpoints cannot be used and were quarantined: "+
+		"this replica does not vote until a leader has sent it the state",
 		"kept", where, "err", reason)
 	r, err := openReplica(res, env, nil)
 	if err == nil && !lostCommit(reason) { // Status reports that from the folder

@@ -68,7 +68,7 @@ func TestUnusableLogIsSetAside(t *testing.T) {
 			t.Errorf("%s is not kept: %v, %v", name, kept, err)
 		}
 	}
-	if !strings.Contains(c.log.String(), "cannot be used and were set aside") {
+	if !strings.Contains(c.log.String(), "cannot be used and were quarantined") {
 		t.Error("the log does not say that it was set aside")
 	}
 	c.eventually("the replica has joined", func() bool { return !c.nodes[victim].Status().Joining })
@@ -109,7 +109,7 @@ func TestReplicaOutlivesTheDamageOfAllCheckpoints(t *testing.T) {
 			})
 			c.add(client, "counter", 1)
 			c.agree()
-			if !strings.Contains(c.log.String(), "checkpoint is damaged and was set aside") {
+			if !strings.Contains(c.log.String(), "checkpoint is corrupt and was quarantined") {
 				t.Error("the log does not tell the damage")
 			}
 		})
@@ -135,7 +135,7 @@ func TestSingleReplicaWithoutASoundCheckpoint(t *testing.T) {
 				err = n.Err()
 			}
 			for _, want := range []string{"no readable checkpoint", "no other replica can send it",
-				"put a sound copy of the data folder in its place"} {
+				"put a valid copy of the data folder in its place"} {
 				if err == nil || !strings.Contains(err.Error(), want) {
 					t.Errorf("got %v, want %q", err, want)
 				}
@@ -204,7 +204,7 @@ func damagedLogIsSetAside(t *testing.T, store string) {
 	c.add(client, "counter", 5)
 	c.comeBack(victim, client)
 	if s := c.nodes[victim].Status(); s.State != StateRunning ||
-		!strings.Contains(s.SetAside, "raft.db is damaged: page") {
+		!strings.Contains(s.SetAside, "raft.db is corrupt: page") {
 		t.Errorf("status: %s, set aside %q", s.State, s.SetAside)
 	}
 	c.eventually("the replica has joined", func() bool { return !c.nodes[victim].Status().Joining })
@@ -263,8 +263,8 @@ func TestDamagedEntriesAreSetAside(t *testing.T) {
 				damageEntries(t, dir, raft.LogCommand, from, flip)
 				if nodes == 1 {
 					n, err := Start(c.cfgs[victim])
-					for _, want := range []string{"log entry ", "is damaged",
-						"checksum", "put a sound copy of the data folder in its place"} {
+					for _, want := range []string{"log entry ", "is corrupt",
+						"checksum", "put a valid copy of the data folder in its place"} {
 						if err == nil || !strings.Contains(err.Error(), want) {
 							t.Errorf("got %v, %v, want %q", n, err, want)
 						}
@@ -273,7 +273,7 @@ func TestDamagedEntriesAreSetAside(t *testing.T) {
 				}
 				c.comeBack(victim, client)
 				if s := c.nodes[victim].Status(); s.State != StateRunning ||
-					!strings.Contains(s.SetAside, "is damaged: its checksum is not that of") {
+					!strings.Contains(s.SetAside, "is corrupt: its checksum does not match its") {
 					t.Errorf("status: %s, set aside %q", s.State, s.SetAside)
 				}
 			})
@@ -287,8 +287,8 @@ func TestDamagedPartsAreSetAside(t *testing.T) {
 	c, client := startCounting(t, 3, 5, func(cfg *Config) { cfg.CheckpointEvery = 1 << 20 })
 	for _, kind := range []raft.LogType{raft.LogConfiguration, raft.LogCommand} {
 		for want, flip := range map[string]func(*raft.Log){
-			"its checksum is not that": func(e *raft.Log) { e.Data[len(e.Data)/2] ^= 0x20 },
-			"it has no checksum":       func(e *raft.Log) { e.Extensions = nil },
+			"its checksum does not match its": func(e *raft.Log) { e.Data[len(e.Data)/2] ^= 0x20 },
+			"it has no checksum":              func(e *raft.Log) { e.Extensions = nil },
 		} {
 			c.agree()
 			victim := c.follower()
@@ -296,7 +296,7 @@ func TestDamagedPartsAreSetAside(t *testing.T) {
 			damageEntries(t, c.cfgs[victim].DataDir, kind, 1, flip)
 			c.comeBack(victim, client)
 			if s := c.nodes[victim].Status(); s.State != StateRunning ||
-				!strings.Contains(s.SetAside, "is damaged: "+want) {
+				!strings.Contains(s.SetAside, "is corrupt: "+want) {
 				t.Errorf("a %v, %s: %s, set aside %q", kind, want, s.State, s.SetAside)
 			}
 		}
@@ -366,8 +366,8 @@ func TestDamagedLogOfASingleReplicaIsRefused(t *testing.T) {
 	dir := c.cfgs[0].DataDir
 	nodetest.ZeroLog(t, filepath.Join(dir, datadir.RaftFile))
 	n, err := Start(c.cfgs[0])
-	if err == nil || !strings.Contains(err.Error(), "raft.db is damaged: page") ||
-		!strings.Contains(err.Error(), "put a sound copy of the data folder in its place") {
+	if err == nil || !strings.Contains(err.Error(), "raft.db is corrupt: page") ||
+		!strings.Contains(err.Error(), "put a valid copy of the data folder in its place") {
 		t.Errorf("got %v, %v", n, err)
 	}
 	if _, err := os.Stat(filepath.Join(dir, datadir.RaftFile)); err != nil {
@@ -576,7 +576,7 @@ func flipByte(t *testing.T, name string) {
 // refuses to start.
 func TestDamagedVoteIsSetAside(t *testing.T) {
 	damages := map[string]func(conf *bbolt.Bucket) error{
-		"its checksum is another one": func(conf *bbolt.Bucket) error {
+		"its checksum does not match": func(conf *bbolt.Bucket) error {
 			sealed := append([]byte(nil), conf.Get([]byte("LastVoteTerm"))...)
 			sealed[len(sealed)-1] ^= 1
 			return conf.Put([]byte("LastVoteTerm"), sealed)
@@ -599,7 +599,7 @@ func TestDamagedVoteIsSetAside(t *testing.T) {
 			if nodes == 1 {
 				n, err := Start(c.cfgs[victim])
 				if err == nil || !strings.Contains(err.Error(), want) ||
-					!strings.Contains(err.Error(), "put a sound copy of the data folder in its place") {
+					!strings.Contains(err.Error(), "put a valid copy of the data folder in its place") {
 					t.Errorf("got %v, %v, want %q", n, err, want)
 				}
 				continue

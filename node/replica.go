@@ -30,7 +30,7 @@ type replica struct {
 	checkpoints Checkpoints
 	machine     *fsmWrapper
 	members     *membership.Manager
-	sync        *statesync.Syncer // nil if the network is no SyncNetwork
+	sync        *statesync.Syncer // nil if the network is not a SyncNetwork
 	guards      *raftguard.Guards
 	raft        *raft.Raft
 

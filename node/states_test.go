@@ -135,7 +135,7 @@ func TestDamagedStateIsNotGiven(t *testing.T) {
 		t.Fatalf("a damaged page: %v", err)
 	}
 	for _, want := range []string{"node n1 can't read the state: memory canister-1, page ",
-		".pages is damaged at offset "} {
+		".pages is corrupt at offset "} {
 		if !strings.Contains(failed.Reason, want) {
 			t.Errorf("%q does not say %q", failed.Reason, want)
 		}

@@ -69,7 +69,7 @@ func TestStopGivesUpCheckpoint(t *testing.T) {
 	if err != nil || len(left) > 0 {
 		t.Errorf("left behind: %v, error %v", left, err)
 	}
-	if log := c.log.String(); !strings.Contains(log, "checkpoint given up") ||
+	if log := c.log.String(); !strings.Contains(log, "checkpoint aborted") ||
 		strings.Contains(log, "checkpoint failed") {
 		t.Errorf("the log does not say that the checkpoint was given up, or says that it failed")
 	}

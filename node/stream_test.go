@@ -84,7 +84,7 @@ func checkLines(t *testing.T, addr string) {
 		{echo + `"sequence":1}`, `without session`},
 		{echo + `"caller":"me"}`, `caller`},
 		{echo + `"timeout":"soon"}`, `such as 90s`},
-		{addLine + addLine, `give each message a line`},
+		{addLine + addLine, `put each message on its own line`},
 	}
 	var body string
 	for i, c := range cases {

@@ -97,11 +97,11 @@ func (n *Node) repair(r *replica, reason error, again *raftguard.ReopenError) er
 		n.logger.Warn("cutting the end of the log, which was never committed",
 			"index", again.Index, "term", again.Term, "err", reason)
 	case again != nil:
-		n.logger.Warn("starting the replica again, to hand leadership on", "err", reason)
+		n.logger.Warn("restarting the replica to end a stuck leadership transfer", "err", reason)
 	case corruptEntry(reason), lostCommit(reason):
 		open = func() (*replica, error) { return quarantineAndOpen(n.resources, n.env, reason) }
 	default:
-		n.logger.Warn("the state was restored from a checkpoint that is damaged; starting from another", "err", reason)
+		n.logger.Warn("the state was restored from a corrupt checkpoint; starting from another", "err", reason)
 	}
 	n.setState(StateRepairing, reason)
 	n.metrics.Restarts.Inc()

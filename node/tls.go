@@ -19,7 +19,7 @@ func (n *Node) loadKeys() (err error) {
 func (n *Node) warnOfOpenPort(port net.Addr) {
 	if n.keys == nil && !port.(*net.TCPAddr).IP.IsLoopback() {
 		n.openPort = fmt.Sprintf("the Raft port %s has no TLS, "+
-			"so whoever reaches it can read and change the state: see cluster certs --help", n.cfg.RaftAddr)
+			"so anyone who can reach it can read and change the state: see cluster certs --help", n.cfg.RaftAddr)
 		n.logger.Warn(n.openPort)
 	}
 }

@@ -21,7 +21,7 @@ func tracking(t memstore.Tracker, log *slog.Logger) memstore.Tracking {
 	var once sync.Once
 	return t.Telling(func(err error) {
 		once.Do(func() {
-			log.Warn("the memory of a canister met a limit of the machine and goes on with tracker cow; "+
+			log.Warn("the memory of a canister hit a limit of the host and falls back to tracker cow; "+
 				"its messages may take longer, "+
 				"and other memories may follow", "tracker", string(t), "err", err)
 		})

@@ -3,7 +3,7 @@ package pagetrie
 // kids holds the children of a branch in ascending order. If all are leaves, as with dense keys, each takes one word
 // instead of an interface's two. The representation is not part of the branch's shape.
 type kids struct {
-	mixed  []node  // usually lies behind the header, in the same allocation
+	mixed  []node  // usually follows the header, in the same allocation
 	leaves []*leaf // in place of mixed
 }
 

@@ -64,7 +64,7 @@ type bucket struct {
 	token  uint64
 	state  atomic.Uint32 // of digest: see below
 	n      int32
-	digest Hash // of the contents, once somebody asked for it
+	digest Hash // the digest of the contents, computed on demand
 	room   [bucketMax]Entry
 }
 
@@ -98,7 +98,7 @@ type inner struct {
 	digests atomic.Pointer[branchDigests]
 	token   uint64
 	size    int    // entries below
-	stale   uint32 // slots at which digests is out of date: there another kid starts, or starts no more
+	stale   uint32 // slots at which digests is out of date, because the child that starts there has changed
 }
 
 func (b *bucket) entries() int { return int(b.n) }

@@ -7,7 +7,8 @@ type opened struct {
 	base   uint64
 	shift  uint8
 	starts bitmap
-	light  [fanOut]uint8 // by slot: entries of the bucket that starts there; 0 if it is no bucket or was not looked at
+	// by slot: the entries of the bucket that starts there; 0 if it is not a bucket or was not fetched
+	light [fanOut]uint8
 }
 
 func newOpened(v *View) *opened {
@@ -117,7 +118,7 @@ type foreignMap struct {
 	remote  Remote
 	entries uint64
 	root    Hash
-	named   uint64 // nodes of which the digest has been told
+	named   uint64 // nodes whose digests are known
 	found   uint64 // entries
 }
 

@@ -19,7 +19,7 @@ func Union(left, right Map) Map {
 type union struct {
 	token   uint64
 	overlap int    // keys found on both sides so far
-	touched uint64 // means nothing: see warm
+	touched uint64 // meaningless; keeps the prefetch in warm from being optimised away
 }
 
 func (u *union) nodes(a, b node) node {
@@ -41,7 +41,7 @@ func (u *union) nodes(a, b node) node {
 	if disjoint {
 		return join(a, b, u.token)
 	}
-	if full(a) && a.entries() >= b.entries() { // b lies within a and loses everywhere
+	if full(a) && a.entries() >= b.entries() { // b lies within a, and all its keys are overridden
 		u.overlap += b.entries()
 		return a
 	}
@@ -92,7 +92,7 @@ func (u *union) leaves(a, b *leaf) *leaf {
 		return a
 	}
 	var c *leaf
-	if b.digests.Load() != nil { // b is the one with digests to keep: lay a over it
+	if b.digests.Load() != nil { // b has the digests worth keeping, so merge a into it
 		c = b.own(u.token)
 		for rest := a.present; rest != 0; rest &= rest - 1 {
 			s := rest.lowest() & slotMask

@@ -15,11 +15,11 @@ var entryDamages = []struct {
 	flip       func(e *raft.Log)
 }{
 	{"index", "it says that it is entry", func(e *raft.Log) { e.Index ^= 1 << 40 }},
-	{"term", "its checksum is not that", func(e *raft.Log) { e.Term ^= 1 }},
-	{"type", "its checksum is not that", func(e *raft.Log) { e.Type ^= 1 }},
-	{"data", "its checksum is not that", func(e *raft.Log) { e.Data[len(e.Data)/2] ^= 0x20 }},
-	{"last byte", "its checksum is not that", func(e *raft.Log) { e.Data[len(e.Data)-1] ^= 1 }},
-	{"checksum", "its checksum is not that", func(e *raft.Log) { e.Extensions[3] ^= 8 }},
+	{"term", "its checksum does not match its", func(e *raft.Log) { e.Term ^= 1 }},
+	{"type", "its checksum does not match its", func(e *raft.Log) { e.Type ^= 1 }},
+	{"data", "its checksum does not match its", func(e *raft.Log) { e.Data[len(e.Data)/2] ^= 0x20 }},
+	{"last byte", "its checksum does not match its", func(e *raft.Log) { e.Data[len(e.Data)-1] ^= 1 }},
+	{"checksum", "its checksum does not match its", func(e *raft.Log) { e.Extensions[3] ^= 8 }},
 	{"version", "it has no checksum", func(e *raft.Log) { e.Extensions[0] ^= 2 }},
 	{"no checksum", "it has no checksum", func(e *raft.Log) { e.Extensions = nil }},
 }
@@ -56,7 +56,7 @@ func TestCheckedLogNamesDamage(t *testing.T) {
 				under = lyingIndex{disk, raw}
 			}
 			err := CheckedLog(under).GetLog(7, new(raft.Log))
-			if !IsLoss(err) || !strings.Contains(err.Error(), "log entry 7 is damaged: "+d.want) {
+			if !IsLoss(err) || !strings.Contains(err.Error(), "log entry 7 is corrupt: "+d.want) {
 				t.Errorf("%v, %s: %v", kind, d.part, err)
 			}
 		}

@@ -74,7 +74,8 @@ func testStableDamage(t *testing.T, checked func(raft.StableStore) raft.StableSt
 				_ = checked(left).Set([]byte(key), value)
 			}
 		}
-		if err := initStable(checked(left), true); !IsLoss(err) || !strings.Contains(err.Error(), gone+" beside the log is damaged: it is gone") {
+		if err := initStable(checked(left), true); !IsLoss(err) ||
+			!strings.Contains(err.Error(), gone+" of the stable store is corrupt: it is gone") {
 			t.Errorf("without %s: %v", gone, err)
 		}
 	}

@@ -22,7 +22,7 @@ func inBackground[T any](f func() (T, error)) (out T, err error) {
 			runtime.LockOSThread() // never unlocked: the runtime ends the thread with the goroutine
 			yieldToOthers()
 		}
-		defer pagetrie.CatchUnreadable(&err) // no caller could on this goroutine
+		defer pagetrie.CatchUnreadable(&err) // no caller could recover a panic on this goroutine
 		out, err = f()
 	}()
 	<-done

@@ -22,8 +22,8 @@ type Checkpoint struct {
 
 	trees   []File
 	users   atomic.Int32          // beyond the first
-	damaged atomic.Bool           // damage was found in it
-	blame   func(err error) error // of a store: sets the checkpoint aside if err is damage
+	damaged atomic.Bool           // corruption was found in it
+	blame   func(err error) error // set by a store: quarantines the checkpoint if err reports corruption
 }
 
 // MemoryFile is one memory of an opened checkpoint.

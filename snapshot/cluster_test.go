@@ -13,7 +13,7 @@ import (
 
 // A checkpoint of another cluster, or of none, is used neither where it is found nor where it is sent.
 func TestCheckpointOfAnotherCluster(t *testing.T) {
-	const want = `it is a checkpoint of cluster "theirs", here are those of "ours": a state is taken to another cluster by an import`
+	const want = `it is a checkpoint of cluster "theirs", and this store belongs to "ours": use an import to move a state to another cluster`
 	mem := newMemFS()
 	theirs := openTestStore(t, Config{FS: mem, Dir: "/store", Cluster: "theirs"})
 	id := write(t, theirs, 8, smallModel())

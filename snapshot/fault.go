@@ -14,18 +14,19 @@ import (
 // or too many open files, are not Damage.
 type Damage struct {
 	File   string // path
-	Offset int64  // of the first byte that is wrong or, if only a larger piece is known to be wrong, of its start
+	Offset int64  // of the first corrupt byte, or the start of the corrupt section if the byte is unknown
 	Fault  string
 }
 
 func (d *Damage) Error() string {
-	return fmt.Sprintf("%s is damaged at offset %d: %s; use another checkpoint, or fetch this one from a peer", d.File, d.Offset, d.Fault)
+	return fmt.Sprintf("%s is corrupt at offset %d: %s; use another checkpoint, or fetch this one from a peer", d.File,
+		d.Offset, d.Fault)
 }
 
 // StreamFault reports that a stream received from a peer is not a valid checkpoint. Nothing of it is published.
 type StreamFault struct {
 	Offset int64  // in the stream
-	Part   string // what the offset lies in
+	Part   string // the part of the stream that contains the offset
 	Fault  string
 }
 

@@ -83,7 +83,7 @@ func openRegular(path string, flags int) (File, error) {
 }
 
 // errNoFile means that Open found a directory, link, pipe or device instead of a regular file.
-var errNoFile = errors.New("it is no regular file")
+var errNoFile = errors.New("it is not a regular file")
 
 func (OS) Link(from, to string) error { return os.Link(from, to) }
 

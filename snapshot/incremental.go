@@ -24,7 +24,7 @@ func (s *Store) base() *Checkpoint {
 			return c
 		}
 		if !IsDamage(err) || s.setAsideLocked(id, err) != nil {
-			return nil // the disk is in trouble; a whole checkpoint will tell
+			return nil // the disk is failing; writing a full checkpoint will report it
 		}
 	}
 	return nil
@@ -96,7 +96,7 @@ func collectChanges(mem Memory, old *MemoryFile) (changes []change, pages uint64
 			hash = nil
 		}
 		if index.add(page, hash) != nil {
-			break // out of order: the overlay's writer will say so
+			break // out of order: the overlay's writer will report it
 		}
 	}
 	indexes := []*pageIndex{}

@@ -10,7 +10,7 @@ type Info struct {
 	Servers            int
 	TableBytes         uint64
 	Bytes              uint64 // of all files in the folder, those shared with other checkpoints included
-	StreamBytes        int64  // that a peer without anything would be sent
+	StreamBytes        int64  // the size of a full transfer to a peer
 	Memories           []MemoryInfo
 }
 

@@ -19,7 +19,7 @@ func (d Digest) String() string { return hex.EncodeToString(d[:]) }
 // Manifest lists the contents of a checkpoint. All other files are verified against it. It is written last and read
 // first.
 type Manifest struct {
-	Cluster            string // that the state is of; empty for none
+	Cluster            string // the cluster that the state belongs to; empty for none
 	Index, Term        uint64 // of the last raft log entry in the state
 	ConfigurationIndex uint64
 	Configuration      raft.Configuration
@@ -36,16 +36,16 @@ type MemoryEntry struct {
 	Name   string
 	Size   uint64        // pages; every page named by a layer lies below the size, unless the layer says that it is zero
 	Root   pagetrie.Hash // as the state machine gave it
-	Layers []FileEntry   // oldest first; none for a memory that is zero all over
+	Layers []FileEntry   // oldest first; none for an all-zero memory
 }
 
 // FileEntry is one page file.
 type FileEntry struct {
 	Length uint64 // bytes
 	Pages  uint64 // stored in it
-	Born   uint64 // raft index of the checkpoint that wrote it first; for people, nothing depends on it
+	Born   uint64 // raft index of the checkpoint that first wrote it; only for display
 	Sum    uint32 // CRC-32C of the file's index: ten times cheaper than the digest
-	Ranges uint32 // CRC-32C of its index without the hashes: what opening checks of it
+	Ranges uint32 // CRC-32C of its index without the hashes, which is verified on open
 	Digest Digest // of the file's index, and through the page hashes in it of every byte
 	Tree   TreePart
 }

@@ -80,9 +80,9 @@ func checkManifestFrame(b []byte) *decodeError {
 		return &decodeError{offset: int64(len(b)), fault: "the manifest ends early"}
 	}
 	if string(b[:8]) != manifestMagic {
-		return &decodeError{fault: "this is no checkpoint manifest (wrong magic)"}
+		return &decodeError{fault: "this is not a checkpoint manifest (wrong magic)"}
 	}
-	if binary.LittleEndian.Uint32(b[8:]) != manifestVersion { // whose layout and checksum may be others
+	if binary.LittleEndian.Uint32(b[8:]) != manifestVersion { // its layout and checksum may differ
 		return otherVersion(b, 8, manifestVersion, sound)
 	}
 	if len(b) < least {

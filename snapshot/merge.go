@@ -29,7 +29,7 @@ const (
 
 // MergeReport describes a completed merge.
 type MergeReport struct {
-	ID       string // of the checkpoint that has the merged files in place of the old ones; empty: there was nothing to merge
+	ID       string // the checkpoint that holds the merged files; empty if there was nothing to merge
 	Memories int    // with merged files
 	Files    int    // merged away
 	Pages    uint64 // written
@@ -103,7 +103,7 @@ func (s *Store) retainAfter(c *Checkpoint) {
 	s.unpin(c)
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	_ = s.retainLocked() // what stays is tried again with the next checkpoint
+	_ = s.retainLocked() // what is left is retried with the next checkpoint
 }
 
 // blameBase quarantines the base checkpoint if the corruption is in its files. If the base was already quarantined

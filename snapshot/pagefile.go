@@ -152,9 +152,9 @@ func (p *PageFile) indexBytes() ([]byte, error) {
 type pageFileWriter struct {
 	sink  *Sink
 	file  File
-	pages [][]byte // named by the index and not written yet; they follow off
+	pages [][]byte // pages that are in the index but not written yet; they follow off
 	off   int64
-	begun int64 // what is before it is on its way to the disk
+	begun int64 // writeback has been started up to this offset
 	index pageIndex
 	// halted, if not nil, is called before each write. An error aborts the file.
 	halted func() error

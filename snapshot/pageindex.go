@@ -87,8 +87,7 @@ func (x *pageIndex) hash(position uint64) (h pagetrie.Hash) {
 
 // page returns the number of the stored page at a position.
 func (x *pageIndex) page(position uint64) uint64 {
-	// A zero range has the position of the stored range behind it, so the last range at or below the position stores
-	// it.
+	// A zero range has the position of the next stored range, so the last range at or below the position stores it.
 	i := sort.Search(len(x.ranges), func(i int) bool { return x.ranges[i].position > position }) - 1
 	return x.ranges[i].first + position - x.ranges[i].position
 }
@@ -156,7 +155,7 @@ func decodePageIndex(b []byte) (*pageIndex, *decodeError) {
 func decodeFooter(b []byte, foot int) (x *pageIndex, ranges uint64, fault *decodeError) {
 	c := &cursor{b: b}
 	if string(c.take(8)) != footerMagic {
-		c.fail(0, "this is no page file (wrong magic)")
+		c.fail(0, "this is not a page file (wrong magic)")
 	}
 	if v := c.u32(); c.err == nil && v != pageFileVersion { // the checksums that cover it were right
 		return nil, 0, &decodeError{offset: int64(foot) + 8, fault: fmt.Sprintf("format version %d, this program reads version %d", v, pageFileVersion),

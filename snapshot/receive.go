@@ -24,9 +24,9 @@ type receiver struct {
 
 	offset  int64 // of the next byte in the stream
 	section section
-	got     []byte   // of a section that collects; pages that are not complete yet
+	got     []byte   // the buffered bytes of a section, or of an incomplete page
 	left    uint64   // bytes of the section still to come
-	queue   []func() // the sections behind it
+	queue   []func() // the sections that follow
 
 	table hash.Hash
 	file  File // under construction: the table or a page file
@@ -58,7 +58,7 @@ func (r *receiver) write(p []byte) error {
 	for len(p) > 0 {
 		if r.section.name == "" {
 			r.section.name = "what follows the last page"
-			return r.fault("the stream goes on where it should end")
+			return r.fault("the stream continues past its end")
 		}
 		n := min(uint64(len(p)), r.left)
 		if r.section.take == nil {
@@ -119,7 +119,7 @@ func streamHead(b []byte) (length uint32, err error) {
 	fault := &StreamFault{Offset: streamHeadBytes, Part: "header"}
 	switch {
 	case string(b[:8]) != streamMagic:
-		fault.Fault = "this is no checkpoint stream (wrong magic)"
+		fault.Fault = "this is not a checkpoint stream (wrong magic)"
 	case version != streamVersion:
 		return 0, unknownVersion("the checkpoint stream", version, streamVersion)
 	case length > MaxManifestBytes || length == 0:
@@ -283,7 +283,7 @@ func (r *receiver) finish() error {
 	}
 	r.section.name = "the received checkpoint"
 	err := r.sink.writeManifest(r.manifest)
-	if wrong := (*rootError)(nil); IsDamage(err) || errors.As(err, &wrong) { // what came does not fit together
+	if wrong := (*rootError)(nil); IsDamage(err) || errors.As(err, &wrong) { // the received data is inconsistent
 		return r.fault("%v", err)
 	}
 	if err != nil {

@@ -19,10 +19,10 @@ func (s *Store) setAsideLocked(id string, reason error) error {
 	from, to := join(s.config.Dir, id), join(s.config.Dir, damagedPrefix+id)
 	delete(s.published, id)
 	if err := removeAll(s.fs, to); err != nil {
-		return fmt.Errorf("set checkpoint %s aside: %w", id, err)
+		return fmt.Errorf("quarantine checkpoint %s: %w", id, err)
 	}
 	if err := ignoreMissing(s.fs.Rename(from, to)); err != nil {
-		return fmt.Errorf("set checkpoint %s aside: %w", id, err)
+		return fmt.Errorf("quarantine checkpoint %s: %w", id, err)
 	}
 	s.writeReason(to, reason)
 	if s.config.OnDamage != nil {
@@ -45,7 +45,7 @@ func (s *Store) writeReason(dir string, reason error) {
 func (s *Store) dropDamagedLocked() error {
 	entries, err := s.fs.List(s.config.Dir)
 	if err != nil {
-		return fmt.Errorf("list damaged checkpoints: %w", err)
+		return fmt.Errorf("list quarantined checkpoints: %w", err)
 	}
 	var damaged []name
 	for _, e := range entries {

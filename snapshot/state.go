@@ -142,7 +142,7 @@ func (k *Sink) writeBase(mem Memory) ([]FileEntry, error) {
 		}
 	}
 	if w == nil {
-		return nil, nil // zero all over
+		return nil, nil // the memory is all zero
 	}
 	e, err := w.finish(k.raft.Index)
 	if err != nil {

@@ -121,12 +121,12 @@ type Store struct {
 	// writing is held while a local checkpoint is written or overlays are merged: both build on the newest checkpoint.
 	writing sync.Mutex
 	merges  sync.WaitGroup // the goroutine of mergeInBackground
-	closed  atomic.Bool    // by Close: what is written from the local state is given up
+	closed  atomic.Bool    // set by Close: local checkpoints in progress are aborted
 
 	mu        sync.Mutex
 	merging   bool                  // that goroutine runs
 	wantMerge bool                  // a checkpoint was published that it has not looked at
-	published map[string]*published // complete and, as far as known, sound
+	published map[string]*published // complete and, as far as known, valid
 	taken     map[string]bool       // names given to sinks that are not published yet
 	pins      map[string]int        // checkpoints that are being read as the base of a new one
 	tickets   map[string]*Transfer  // of checkpoints that were received and not taken yet
@@ -191,7 +191,7 @@ func (s *Store) adoptLocked(entry string) error {
 	}
 	n, ok := parseName(entry)
 	if !ok {
-		return nil // not ours, or set aside
+		return nil // not a checkpoint, or quarantined
 	}
 	c, err := s.openFolder(n, surveyLazily)
 	if IsDamage(err) {
@@ -230,7 +230,8 @@ func (s *Store) foreign(m *Manifest) string {
 	if s.config.Cluster == "" || m.Cluster == s.config.Cluster {
 		return ""
 	}
-	return fmt.Sprintf("it is a checkpoint of cluster %q, here are those of %q: a state is taken to another cluster by an import", m.Cluster, s.config.Cluster)
+	return fmt.Sprintf("it is a checkpoint of cluster %q, and this store belongs to %q: use an import to move a "+
+		"state to another cluster", m.Cluster, s.config.Cluster)
 }
 
 // named checks the manifest against the directory's name.
@@ -359,7 +360,7 @@ const (
 // name is a published folder's name.
 type name struct {
 	index, term uint64
-	sequence    uint64 // tells apart checkpoints of one index and term
+	sequence    uint64 // distinguishes checkpoints with the same index and term
 }
 
 func (n name) String() string {

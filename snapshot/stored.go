@@ -85,7 +85,8 @@ func (m *MemoryFile) CheckRoot(root pagetrie.Hash) error {
 
 // DamagedPage quarantines the checkpoint and returns the error for a page that does not match its hash.
 func (m *MemoryFile) DamagedPage(l *PageFile, position uint64) error {
-	return m.in.blamed(&Damage{File: l.path, Offset: l.offset(position), Fault: fmt.Sprintf("page %d has not the hash that its index says", l.PageIndex(position))})
+	return m.in.blamed(&Damage{File: l.path, Offset: l.offset(position),
+		Fault: fmt.Sprintf("page %d does not match the hash in its index", l.PageIndex(position))})
 }
 
 // summary returns the memory's summary of a region, from the layer that determines it.
@@ -152,7 +153,7 @@ func (s *storedMap) HashValues(values []pagetrie.Value, hashes []pagetrie.Hash) 
 
 // Damaged implements pagetrie.Source.
 func (s *storedMap) Damaged(r pagetrie.Region) error {
-	return s.memory.in.blamed(s.memory.damage(r, "they don't have the digest that is known of them"))
+	return s.memory.in.blamed(s.memory.damage(r, "they do not match their recorded digest"))
 }
 
 // damage identifies the corrupt file when a region's pages fail verification.

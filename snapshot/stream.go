@@ -92,7 +92,7 @@ func (c *Checkpoint) streamBytes() int64 {
 // flatManifest returns a manifest for the same state with one file per memory.
 func (c *Checkpoint) flatManifest(entry func(*MemoryFile) FileEntry) *Manifest {
 	flat := c.Manifest
-	flat.Memories = nil // and no tree files: who receives the pages makes them
+	flat.Memories = nil // without tree files, which the receiver rebuilds
 	for _, m := range c.Memories {
 		e := MemoryEntry{Name: m.Name, Size: m.Size, Root: m.Root}
 		if len(m.extents) > 0 {

@@ -1,8 +1,8 @@
 package snapshot
 
-// A survey is a Checkpoint whose page files were checked and closed again, one at a time. It tells what the folder
-// holds, and no page can be read through it. The store builds on surveys, so writing needs few descriptors however many
-// memories there are.
+// A survey is a Checkpoint whose page files were checked and closed again, one at a time. It describes the folder's
+// contents, but no page can be read through it. The store builds on surveys, so writing needs few descriptors however
+// many memories there are.
 
 // surveyFolder verifies a checkpoint like openFolder, and keeps its page hashes in memory.
 func surveyFolder(fsys FS, dir string) (*Checkpoint, error) {

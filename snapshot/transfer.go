@@ -24,12 +24,12 @@ type Transfer struct {
 	sink   *Sink       // from Receive on
 	result *Checkpoint // in the sink's folder, from a Receive without error on
 	ticket string      // from Ticket on
-	taken  *Sink       // the sink that was written the ticket; guarded by store.mu
+	taken  *Sink       // the sink to which the ticket was written; guarded by store.mu
 }
 
 // Progress reports the progress of Receive.
 type Progress struct {
-	Bytes, Total uint64 // as the peer announced; for people
+	Bytes, Total uint64 // as the peer announced; only for display
 	Pages        uint64 // received and verified
 }
 

@@ -55,7 +55,7 @@ func (d *deltaReader) manifest() (*Manifest, error) {
 	}
 	n := binary.LittleEndian.Uint32(head[16:])
 	if string(head[:8]) != deltaMagic || n == 0 || n > MaxManifestBytes {
-		return nil, d.fault("this is no checkpoint delta (wrong magic or length)")
+		return nil, d.fault("this is not a checkpoint delta (wrong magic or length)")
 	}
 	d.total = binary.LittleEndian.Uint64(head[8:]) + 16
 	b, err := d.bytes(uint64(n), "manifest")
@@ -104,7 +104,7 @@ func (d *deltaReader) matches(m *MemoryFile, e MemoryEntry) error {
 		want = e.Layers[0].Digest
 	}
 	if digest != want || len(e.Layers) > 1 {
-		return d.fault("what is here and what is sent do not make the announced memory; ask for all of it")
+		return d.fault("the local and the received pages do not add up to the announced memory; request all of it")
 	}
 	return nil
 }

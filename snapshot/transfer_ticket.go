@@ -40,7 +40,7 @@ func (k *Sink) redeem(ticket string) error {
 	delete(s.tickets, ticket)
 	s.mu.Unlock()
 	if t == nil {
-		return errors.New("this is the ticket of no checkpoint that was assembled here")
+		return errors.New("the ticket does not match any checkpoint that was assembled here")
 	}
 	if err := k.expects(&t.result.Manifest); err != nil {
 		return err

@@ -192,7 +192,7 @@ type rootError struct {
 }
 
 func (e *rootError) Error() string {
-	return fmt.Sprintf("memory %q: its pages have root %v, promised was %v", e.memory, e.have, e.want)
+	return fmt.Sprintf("memory %q: its pages have root %v, expected %v", e.memory, e.have, e.want)
 }
 
 // openTrees opens the tree files of the layers. With whole, every byte of them is verified.
@@ -236,7 +236,7 @@ func (t TreeFile) verify(f File, path string) error {
 		return &Damage{File: path, Fault: "SHA-256 of the tree records is not the manifest's"}
 	}
 	if string(b[:8]) != treeMagic {
-		return &Damage{File: path, Fault: "this is no tree file (wrong magic)"}
+		return &Damage{File: path, Fault: "this is not a tree file (wrong magic)"}
 	}
 	if found := binary.LittleEndian.Uint32(b[8:]); found != treeFileVersion {
 		return unknownVersion(path, found, treeFileVersion)

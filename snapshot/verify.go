@@ -209,7 +209,7 @@ func (c pageCheck) run(position uint64, buf []byte) (bad uint64, fault string) {
 		}
 		x, y := c.pair(page(i), page(i+1))
 		if x != c.index.hash(position+i) || y != c.index.hash(position+i+1) || isZero(page(i)) || isZero(page(i+1)) {
-			break // the one below says which
+			break // the check below finds which page
 		}
 	}
 	for ; i < n; i++ {

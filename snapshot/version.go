@@ -12,7 +12,7 @@ import (
 // without creating, changing or moving any file.
 type VersionError struct {
 	What    string // with its path, if it has one
-	Version uint64 // that it has
+	Version uint64 // the version that the data has
 	Known   string // what this program reads, as in "version 3" or "versions 2 and 3"
 }
 

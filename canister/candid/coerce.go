@@ -5,7 +5,7 @@ package candid
 func DecodeAs(data []byte, types []*Type, names map[uint32]string) (string, error) {
 	d := newDecoder(data, names)
 	d.strict = true
-	d.values *= 2 // one that does not fit is read twice
+	d.values *= 2 // a value that does not fit is read twice
 	sent := d.header()
 	d.out.WriteByte('(')
 	for i, want := range types {
@@ -48,7 +48,7 @@ func (d *decoder) missing(t *Type) bool {
 func (d *decoder) as(t, u *Type) bool {
 	defer d.leave()
 	if !d.enter() {
-		return true // the fault counts
+		return true // keep the decoding error
 	}
 	u = u.resolved()
 	switch {

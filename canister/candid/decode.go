@@ -49,13 +49,13 @@ func (d *decoder) end() error {
 
 // decoder reads a binary message and prints it as text. It keeps the first error, and reads zeros from then on.
 type decoder struct {
-	data   []byte // what is left
+	data   []byte // the unread input
 	length int    // of all
 	names  map[uint32]string
 	types  []*Type
 	out    bytes.Buffer
 	strict bool // types are checked as the specification says, and those of later versions are known
-	values int  // that may still come
+	values int  // values that may still be decoded
 	depth  int
 	err    error
 

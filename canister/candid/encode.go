@@ -70,10 +70,10 @@ func nullable(t *Type) bool {
 }
 
 type encoder struct {
-	table [][]byte // one entry a composed type
+	table [][]byte // one entry per composite type
 	index map[*Type]int64
 	out   []byte // values
-	depth int    // of the value at hand
+	depth int    // text position of the current value
 }
 
 // ref returns a type's reference in the binary format: a primitive type's code, or an index into the type table.

@@ -19,7 +19,7 @@ const (
 
 type token struct {
 	kind tokenKind
-	text string // of a text what it means
+	text string // for a quoted text, its unescaped contents
 	at   int
 }
 

@@ -2,8 +2,8 @@ package candid
 
 import "encoding/json"
 
-// A description goes to another process as the types of a message in Candid: null as the service, and null as the function that installs it.
-// Names of fields are left out, since text finds fields by the hashes of their names.
+// A Description is serialized as a Candid message with two null values, typed as the service and as its install
+// function. Field names are left out, since text finds fields by the hashes of their names.
 
 // MarshalJSON implements json.Marshaler.
 func (d *Description) MarshalJSON() ([]byte, error) {

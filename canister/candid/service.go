@@ -10,16 +10,16 @@ import (
 
 // Description is a parsed .did file: a service's methods and types.
 type Description struct {
-	Init    []*Type // arguments of its installation
+	Init    []*Type // the install argument types
 	Methods map[string]*Method
 	// Service reports whether the text describes a service. It may instead be empty or only define types.
 	Service bool
 
 	names map[uint32]string // of all fields in the file
 	types map[string]*Type
-	order []*Type // that are to be resolved
+	order []*Type // type names that are still unresolved
 
-	read     func(name string) ([]byte, error) // a file beside the description
+	read     func(name string) ([]byte, error) // reads an imported file
 	imported map[string]service                // of the files that were read
 
 	inherited []service // that are part of this one

@@ -37,11 +37,11 @@ const (
 type Type struct {
 	Kind   Kind
 	Elem   *Type   // of Opt and Vec
-	Fields []Field // of Record and Variant, by rising id
+	Fields []Field // of Record and Variant, sorted by ID
 	Func   *Method // of Func
 
 	name string // of a type that is not resolved yet
-	ref  *Type  // what a named type is
+	ref  *Type  // the definition of a named type
 }
 
 // Field is a field of a record or a case of a variant.

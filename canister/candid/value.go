@@ -32,12 +32,12 @@ func (f form) String() string { return formNames[f] }
 // value is a value parsed from text, before it is given a type.
 type value struct {
 	form   form
-	text   string // the number, text, bytes of a blob or principal; "true" or ""
+	text   string // the number, text, or bytes of a blob or principal; "true" or "" for a bool
 	method string // of a func
 	items  []value
-	fields []fieldValue // of a record; of a variant one
-	typ    *Type        // that the text gives it, or nil
-	at     int          // where in the text it begins
+	fields []fieldValue // a record's fields, or a variant's single case
+	typ    *Type        // the type annotation, or nil
+	at     int          // offset in the text
 	given  bool         // it is in the text
 }
 

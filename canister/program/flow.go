@@ -10,19 +10,19 @@ type flow struct {
 	labels []flowLabel
 	known  map[flowRead]struct{} // locals that have a value in a block
 	open   []flowRead            // reads that are still to be followed
-	sets   map[uint32][]int      // when a local is set, by its number
+	sets   map[uint32][]int      // the position of each local's assignment
 	here   int                   // the block that instructions go to, or nowhere
 	now    int                   // instructions so far
 
 	visits  int // of blocks, on the way back
-	merged  int // values where paths meet
+	merged  int // SSA values created at joins
 	carried int // values that branches take there
 }
 
 // flowBlock is a basic block.
 type flowBlock struct {
 	from       []int    // the blocks before it
-	growing    bool     // more may come
+	growing    bool     // more predecessors may follow
 	wanted     []uint32 // locals that were read meanwhile
 	begin, end int      // of the code whose paths meet at its start
 }
@@ -35,7 +35,7 @@ type flowRead struct {
 // flowLabel is an open block, loop or if.
 type flowLabel struct {
 	to, after int // where its branches lead, and the block after its end
-	other     int // the else of an if, as long as it has not come
+	other     int // for an if whose else has not been seen yet
 }
 
 const nowhere = -1
@@ -177,7 +177,7 @@ func (f *flow) enter(op byte) {
 
 func (f *flow) otherwise() {
 	if len(f.labels) == 0 {
-		return // the engine will refuse it
+		return // invalid code, which the engine will reject
 	}
 	l := &f.labels[len(f.labels)-1]
 	f.branch(l.after)

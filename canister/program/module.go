@@ -131,7 +131,7 @@ type body struct {
 
 // module is a decoded module. Byte slices alias the original.
 type module struct {
-	edits []edit // room that each survey uses again
+	edits []edit // scratch space, reused for each function
 
 	data      []byte
 	rules     uint64 // Config.Rules

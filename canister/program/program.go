@@ -97,12 +97,11 @@ type Program struct {
 	MemoryMax uint64 // 64 KiB pages, the replicated limit applied
 	Wide      bool   // the memory is a 64-bit one
 
-	// HasTable says that the module exports CallbackExport: it takes the index
-	// of a function in the first table and a number, both as i64, and calls the
-	// function with the number, which it takes as wide as the memory's addresses.
+	// HasTable reports whether the module exports CallbackExport. That function takes an index into the first table and
+	// an argument, both as i64, and calls the table entry with the argument converted to the memory's address type.
 	HasTable bool
-	// KeepMemory says that the module wants the memory of the one that it
-	// replaces in an upgrade (Motoko's enhanced orthogonal persistence).
+	// KeepMemory reports whether the module asks to keep the old module's memory in an upgrade (Motoko's enhanced
+	// orthogonal persistence).
 	KeepMemory bool
 	// Sections are the custom sections that begin with PublicSection or
 	// PrivateSection, by whole name.
@@ -140,8 +139,8 @@ func (p *Program) Callable() int { return len(p.Updates) + len(p.Queries) + len(
 type Config struct {
 	MemoryPages uint64 // limit on a memory, 64 KiB pages, at most 65536
 	StackUnits  uint32 // limit on the weight of nested calls, at most MaxStackUnits
-	// BulkUnits is the fuel that memory.copy, memory.fill and memory.init spend for each 128 bytes. It is no less than what
-	// counting them takes: 5, and 7 for lengths of 64 bits.
+	// BulkUnits is the fuel that memory.copy, memory.fill and memory.init spend for each 128 bytes. It is at least the
+	// cost of the counting loop: 5, or 7 for 64-bit lengths.
 	BulkUnits uint32
 
 	// Rules is the replicated rule set, 0 for the first. Under the second and later ones modules may be gzipped (unpack.go), and a

@@ -15,10 +15,10 @@ type rewriter struct {
 	added      map[string]uint32 // of newTypes, by FuncType.String
 	depth      uint32            // index of the depth global
 	helpers    []helper          // functions that come after the module's own
-	charge     uint32            // index of the one that spends fuel by an i32 length
-	chargeWide uint32            // and by a length as wide as addresses
-	grow       uint32            // index of the one that replaces memory.grow
-	callback   uint32            // index of the one that calls callbacks
+	charge     uint32            // index of the helper that charges fuel for an i32 length
+	chargeWide uint32            // the same for a length of the address type
+	grow       uint32            // index of the helper that replaces memory.grow
+	callback   uint32            // index of the helper that calls callbacks
 }
 
 // helper is a function that preparation adds.

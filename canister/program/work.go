@@ -31,7 +31,7 @@ const (
 	maxFunctionWork = 500_000
 	maxModuleWork   = 24_000_000
 
-	exactWork = 2 // the first rule set that counts again
+	exactWork = 2 // the first rule set that uses the precise estimate
 )
 
 // work accumulates the estimated compile work of a function.

@@ -19,7 +19,7 @@ func (b *run) linear() error {
 		checkers []string
 	}{
 		{"linearizability", time.Second, []string{"linearizability"}},
-		{"the same with the second opinion", 0, []string{"linearizability", "second-opinion"}},
+		{"the same, also checked by porcupine", 0, []string{"linearizability", "second-opinion"}},
 	} {
 		without := slices.DeleteFunc(check.Names(), func(name string) bool { return slices.Contains(of.checkers, name) })
 		began := time.Now()

@@ -125,7 +125,7 @@ func (s *largeState) apply(messages ...fsm.Message) (*fsm.Round, error) {
 	}
 	for i := range r.Results {
 		if r.Results[i].Status != fsm.StatusReplied {
-			return nil, fmt.Errorf("message %d of round %d was not carried out: %v", i, r.Round, r.Results[i].Status)
+			return nil, fmt.Errorf("message %d of round %d was not executed: %v", i, r.Round, r.Results[i].Status)
 		}
 	}
 	s.roots[r.Round] = r.Root
@@ -163,7 +163,7 @@ func (s *largeState) search(b *run) error {
 	}
 	f := report.Finding
 	if f == nil || f.Cause == nil || f.Difference == nil || f.Cause.Round != wrong || f.Cause.Position != position || f.Difference.Canisters[0].Pages == 0 {
-		return fmt.Errorf("message %d of round %d was carried out wrongly, and %+v was found", position, wrong, f)
+		return fmt.Errorf("message %d of round %d was executed wrongly, but the search found %+v", position, wrong, f)
 	}
 	return nil
 }

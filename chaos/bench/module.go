@@ -23,7 +23,7 @@ func (b *run) module() error {
 	for seed := uint64(1); seed <= b.Seeds; seed++ {
 		drawn = append(drawn, b.Draw(seed))
 	}
-	return b.ownSpeed(fmt.Sprintf("drawn plans with faults, seeds 1 to %d", b.Seeds), drawn...)
+	return b.ownSpeed(fmt.Sprintf("generated plans with faults, seeds 1 to %d", b.Seeds), drawn...)
 }
 
 func (b *run) ownSpeed(work string, plans ...*plan.Plan) error {
@@ -38,7 +38,8 @@ func (b *run) ownSpeed(work string, plans ...*plan.Plan) error {
 		simulated, cpu, rounds = simulated+r.Simulated, cpu+r.CPU, rounds+r.Commits
 	}
 	speed := simulated.Seconds() / cpu.Seconds()
-	b.figure(figure.Figure{Work: "simulated time per processor time, the given module: " + work, Goal: fmt.Sprintf("%dx", goal), Met: speed >= goal,
+	b.figure(figure.Figure{Work: "simulated time per CPU time, the given module: " + work,
+		Goal: fmt.Sprintf("%dx", goal), Met: speed >= goal,
 		Measured: fmt.Sprintf("%.0fx: %v in %v, %d rounds", speed, simulated.Round(time.Second), cpu.Round(time.Millisecond), rounds),
 		Values:   map[string]float64{"x": speed}})
 	return nil

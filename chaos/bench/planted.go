@@ -14,7 +14,8 @@ import (
 
 // planted runs each planted bug until a checker catches it.
 func (b *run) planted() error {
-	return b.plants("planted bugs caught by a check that is to catch them", slices.DeleteFunc(plant.All(), func(p plant.Plant) bool { return p.Bare }))
+	return b.plants("planted bugs caught by the expected check",
+		slices.DeleteFunc(plant.All(), func(p plant.Plant) bool { return p.Bare }))
 }
 
 // upstream runs unguarded raft until each known defect shows, then runs the same plans on node.
@@ -39,7 +40,7 @@ func (b *run) upstream() error {
 			}
 		}
 	}
-	b.figure(figure.Figure{Work: "runs that bring them out, with node's guards: agreed", Goal: "all", Met: len(fell) == 0,
+	b.figure(figure.Figure{Work: "the same plans with node's guards: agreed", Goal: "all", Met: len(fell) == 0,
 		Measured: fmt.Sprintf("%d of %d%s", survived, tried, list("; not ", fell))})
 	return b.upstreamDrawn()
 }
@@ -74,8 +75,9 @@ func (b *run) upstreamDrawn() error {
 			found = append(found, fmt.Sprintf("%s by seed %d", d, first[d]))
 		}
 	}
-	b.figure(figure.Figure{Work: "known defects of hashicorp/raft that drawn plans find", Goal: fmt.Sprintf("%d of %d", len(plant.Known()), len(plant.Known())),
-		Met: len(missing) == 0, Measured: fmt.Sprintf("%d of %d%s%s; %d of %d seeds with a violation", len(found), len(plant.Known()), list(": ", found),
+	b.figure(figure.Figure{Work: "known defects of hashicorp/raft that generated plans find",
+		Goal: fmt.Sprintf("%d of %d", len(plant.Known()), len(plant.Known())),
+		Met:  len(missing) == 0, Measured: fmt.Sprintf("%d of %d%s%s; %d of %d seeds with a violation", len(found), len(plant.Known()), list(": ", found),
 			list("; not ", missing), violated, runs)})
 	var fell []string
 	for seed := range runs {
@@ -106,8 +108,9 @@ func (b *run) plants(work string, plants []plant.Plant) error {
 		slowest = max(slowest, c.CPU)
 	}
 	b.figure(figure.Figure{Work: work, Goal: fmt.Sprintf("all within %v", plant.MaxTime), Met: len(missed) == 0 && slowest <= plant.MaxTime,
-		Measured: fmt.Sprintf("%d of %d, slowest in %.2f s of processor time%s", len(plants)-len(missed), len(plants), slowest.Seconds(), list("; not ", missed)),
-		Values:   map[string]float64{"slowest s": slowest.Seconds(), "missed": float64(len(missed))}})
+		Measured: fmt.Sprintf("%d of %d, slowest in %.2f s of CPU time%s", len(plants)-len(missed), len(plants),
+			slowest.Seconds(), list("; not ", missed)),
+		Values: map[string]float64{"slowest s": slowest.Seconds(), "missed": float64(len(missed))}})
 	return nil
 }
 

@@ -56,10 +56,10 @@ var parts = []struct {
 	name, what string
 	measure    func(*run) error
 }{
-	{"speed", "simulated time per processor time", (*run).speeds},
-	{"drawn", "drawn plans, simulated", (*run).drawn},
+	{"speed", "simulated time per CPU time", (*run).speeds},
+	{"drawn", "generated plans, simulated", (*run).drawn},
 	{"module", "the given module, if any", (*run).module},
-	{"real", "drawn plans, real", (*run).reals},
+	{"real", "generated plans, real", (*run).reals},
 	{"planted", "planted bugs", (*run).planted},
 	{"upstream", "known defects of raft", (*run).upstream},
 	{"localise", "finding what differs", (*run).localise},
@@ -78,7 +78,7 @@ func Parts() (names []string) {
 func Run(ctx context.Context, c Config) (*Result, error) {
 	for _, name := range c.Only {
 		if !slices.Contains(Parts(), name) {
-			return nil, fmt.Errorf("%q can't be measured: want some of %s", name, strings.Join(Parts(), ", "))
+			return nil, fmt.Errorf("unknown measurement %q: want some of %s", name, strings.Join(Parts(), ", "))
 		}
 	}
 	if c.Progress == nil {

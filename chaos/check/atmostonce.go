@@ -175,7 +175,7 @@ func (c *once) look(m message, f *fate) {
 }
 
 func (c *once) finish() Finding {
-	f := seen(c.checked, "acknowledged messages followed")
+	f := seen(c.checked, "acknowledged messages checked")
 	for m, fate := range c.messages {
 		c.look(m, fate)
 	}

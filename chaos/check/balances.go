@@ -29,7 +29,7 @@ const AuditMethod = "audit"
 func ParseBooks(text string) (Books, error) {
 	words := strings.Fields(text)
 	if len(words) == 0 {
-		return Books{}, fmt.Errorf("an audit without a canister")
+		return Books{}, fmt.Errorf("the audit names no canister")
 	}
 	b := Books{Canister: words[0]}
 	to := map[string]*uint64{"balance": &b.Balance, "opening": &b.Opening, "debited": &b.Debited, "confirmed": &b.Confirmed,
@@ -71,10 +71,12 @@ func (b *Books) wrong() string {
 func (b *Books) impossible(partner *Books, notBefore, notAfter bool) string {
 	switch {
 	case notBefore && b.Received > partner.Debited-partner.Refunded:
-		return fmt.Sprintf("%s took in %d; its partner %s, no earlier, had sent %d and got %d of that back", b.Canister, b.Received, partner.Canister,
+		return fmt.Sprintf("%s took in %d; at the same or a later round, its partner %s had sent %d and got %d of "+
+			"that back", b.Canister, b.Received, partner.Canister,
 			partner.Debited, partner.Refunded)
 	case notAfter && b.Received < partner.Confirmed:
-		return fmt.Sprintf("%s took in %d; of what its partner %s sent, %d had arrived no later", b.Canister, b.Received, partner.Canister,
+		return fmt.Sprintf("%s took in %d; at the same or an earlier round, its partner %s knew that %d had arrived",
+			b.Canister, b.Received, partner.Canister,
 			partner.Confirmed)
 	}
 	return ""

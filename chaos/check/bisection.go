@@ -53,7 +53,7 @@ func (c *Certain) String() string {
 	add("then, at", first)
 	add("then, at", second)
 	if c.Origin != nil && c.Origin.At > c.At {
-		add("the damage comes at", c.Origin)
+		add("the corruption occurs at", c.Origin)
 	} else {
 		add("it goes back to", c.Origin)
 	}

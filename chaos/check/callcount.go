@@ -20,7 +20,7 @@ type CallCount struct {
 	// Ended is the response status, such as replied, trapped or refused, or not-taken or unknown without a response.
 	Ended string `json:"ended"`
 	Calls uint64 `json:"calls"`
-	// Reason is the commonest that was given, "" for none.
+	// Reason is the most common reason given, or "".
 	Reason string `json:"reason,omitempty"`
 }
 

@@ -26,7 +26,7 @@ type openCall struct {
 func (c *callCounts) learn(e *history.Event) {
 	switch e.Kind {
 	case history.Invoked:
-		if e.Text == "" || strings.HasPrefix(e.Text, ":") { // of no canister: a session is opened
+		if e.Text == "" || strings.HasPrefix(e.Text, ":") { // not a call to a canister: it opens a session
 			return
 		}
 		if c.open == nil {

@@ -51,7 +51,8 @@ func TestAQuietEndingWithoutMessagesIsUndecided(t *testing.T) {
 	for _, l := range []*history.Log{l, &query} {
 		v := Judge(t.Context(), l, Config{})
 		f := finding(t, v, "liveness")
-		if v.Judgement != Undecided || f.State != Open || !strings.Contains(f.Reason, "nobody sent a message in the quiet ending") {
+		if v.Judgement != Undecided || f.State != Open ||
+			!strings.Contains(f.Reason, "no client sent a message in the quiet period") {
 			t.Errorf("%s: liveness is %s, %q", v.Sentence, f.State, f.Reason)
 		}
 	}
@@ -223,7 +224,7 @@ func TestReplays(t *testing.T) {
 	}{
 		{"the same", replay(50, 0), Held, ""},
 		{"another root", replay(50, 17), Broken, "round 17: repeated from empty state it gives root"},
-		{"nothing", replay(0, 0), Open, "repeated no round"},
+		{"nothing", replay(0, 0), Open, "covered no round"},
 		{"a failure", Replay{"empty state", func(context.Context, func(Replayed) error) error { return errors.New("no log") }}, Open, "no log"},
 		{"another reply", Replay{"empty state", func(_ context.Context, visit func(Replayed) error) error {
 			return visit(Replayed{Round: 1, Root: synth.Root(1), Results: []Result{{1, 1, 1, 99}}})
@@ -278,7 +279,8 @@ func TestFaultsThatAreNotOver(t *testing.T) {
 		{At: 3, Kind: history.FaultEnd, Fault: 1}}}
 	v := Judge(t.Context(), l, Config{})
 	i := slices.IndexFunc(v.Findings, func(f Finding) bool { return f.Checker == "faults-fired" })
-	if got, want := v.Findings[i].Reason, "1 of 2 faults had none, 1 went on at the end"; got != want || !v.Faults[0].Over || v.Faults[1].Over {
+	if got, want := v.Findings[i].Reason, "1 of 2 faults had none, 1 still active at the end"; got != want ||
+		!v.Faults[0].Over || v.Faults[1].Over {
 		t.Errorf("%q, want %q; %+v", got, want, v.Faults)
 	}
 }

@@ -63,7 +63,8 @@ func (c *checkpoints) observe(e *history.Event) *Violation {
 		c.lies = c.lies || faultKind(e.Text) == "lying-disk"
 	case history.CheckpointRefused:
 		if e.Peer == 0 && e.Index != 0 && !c.damaged[e.Node] && !c.lies {
-			return broken(e, "node %d refuses its own checkpoint of entry %d, which no fault has damaged: %s", e.Node, e.Index, e.Text)
+			return broken(e, "node %d refuses its own checkpoint of entry %d, which no fault has corrupted: %s", e.Node,
+				e.Index, e.Text)
 		}
 	}
 	return nil
@@ -99,7 +100,8 @@ func begunWithout(e *history.Event, newest history.Event) *Violation {
 	if e.Index != 0 {
 		with = fmt.Sprintf("with the checkpoint of entry %d", e.Index)
 	}
-	return broken(e, "node %d begins %s, after it had published that of entry %d, which no fault has harmed", e.Node, with,
+	return broken(e, "node %d starts %s, although it had published a checkpoint of entry %d, which no fault has "+
+		"corrupted", e.Node, with,
 		newest.Index).against(newest)
 }
 

@@ -88,7 +88,8 @@ func (c *committed) truncated(e *history.Event) *Violation {
 	log.in(max(e.Index, log.snap+1), e.To, func(cut history.Event) bool {
 		known, ok := c.entries[cut.Index]
 		if ok && known.Term == cut.Term && (newest == nil || cut.Index > newest.index) {
-			newest = &cutOff{cut.Index, broken(e, "node %d cut entry %d of term %d off its log, which is committed, and has no checkpoint for it",
+			newest = &cutOff{cut.Index, broken(e,
+				"node %d truncated committed entry %d of term %d from its log, and has no checkpoint that covers it",
 				e.Node, cut.Index, cut.Term).against(known)}
 		}
 		return true

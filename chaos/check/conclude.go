@@ -101,7 +101,8 @@ func (s *Suite) agreed(v *Verdict) string {
 		struck, plural(uint64(len(v.Faults)), "fault", "faults"), plural(uint64(held), "check", "checks"))
 	if len(excused) > 0 {
 		text = strings.Replace(text, "had the same root after every one of", "ran", 1)
-		text += fmt.Sprintf("; the plan goes beyond what a cluster must survive, and what it admits happened: %s", strings.Join(excused, ", "))
+		text += fmt.Sprintf("; the plan exceeds what a cluster must survive, and a failure that it allows occurred: %s",
+			strings.Join(excused, ", "))
 	}
 	if n := s.truth.Newest() - v.Totals.Rounds; n > 0 {
 		text += "; " + plural(n, "later round was", "later rounds were") + " still under way"

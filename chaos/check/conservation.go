@@ -107,7 +107,7 @@ func (c *conservation) compare(a audit, partner []audit) *Violation {
 }
 
 func (c *conservation) finish() Finding {
-	f := seen(c.checked, "audits of canisters that keep books")
+	f := seen(c.checked, "audits of bank canisters")
 	var balance, opening, onTheWay uint64
 	var last audit
 	for _, name := range slices.Sorted(maps.Keys(c.final)) {
@@ -116,9 +116,9 @@ func (c *conservation) finish() Finding {
 		last = a
 	}
 	switch {
-	case len(c.final) < len(c.books): // the run ended before
+	case len(c.final) < len(c.books): // the run ended before the final audit
 	case onTheWay != 0:
-		c.suite.absent(&f, broken(&last.by, "%d are still on their way at the end, long after the last message", onTheWay))
+		c.suite.absent(&f, broken(&last.by, "%d is still in transit at the end, long after the last message", onTheWay))
 	case balance != opening:
 		c.suite.absent(&f, broken(&last.by, "all accounts together have %d at the end, %d at the beginning", balance, opening))
 	}

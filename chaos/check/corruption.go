@@ -86,7 +86,8 @@ func (c *corruption) observe(e *history.Event) *Violation {
 		s := c.streams[e.Node]
 		delete(c.streams, e.Node)
 		if s.from.index == e.Index && s.damage.Kind != 0 {
-			return broken(e, "node %d installed the checkpoint at entry %d from node %d, where it was damaged (%s)", e.Node, e.Index,
+			return broken(e, "node %d installed the checkpoint at entry %d from node %d, where it was corrupted (%s)",
+				e.Node, e.Index,
 				s.from.node, s.damage.Text).against(s.damage)
 		}
 	}
@@ -104,8 +105,9 @@ func (c *corruption) stillTrusted(e *history.Event) *Violation {
 		return nil
 	}
 	delete(c.trusted, e.Node)
-	return broken(e, "node %d has run for %v on its checkpoint at entry %d, which was damaged (%s), and has not refused it", e.Node,
+	return broken(e, "node %d has run for %v on its checkpoint at entry %d, which was corrupted (%s), and has not "+
+		"refused it", e.Node,
 		t.heard, t.damage.Index, t.damage.Text).against(t.damage)
 }
 
-func (c *corruption) finish() Finding { return seen(c.checked, "damaged checkpoints followed") }
+func (c *corruption) finish() Finding { return seen(c.checked, "corrupted checkpoints checked") }

@@ -60,7 +60,7 @@ func TestMomentIsTold(t *testing.T) {
 		"a bad start":     {run: events{stored, crash, started, again}, evidence: events{again}, doomed: events{started}, want: crash.Words() + then(started)},
 		"a bad log":       {run: events{stored, crash, older, again}, evidence: events{again}, doomed: events{older}, want: crash.Words() + then(older) + back(stored)},
 		"a later restore": {run: events{call, entry, later, again}, evidence: events{again},
-			want: call.Words() + then(entry) + "; the damage comes at 2.000s: " + later.Words()},
+			want: call.Words() + then(entry) + "; the corruption occurs at 2.000s: " + later.Words()},
 		"a bad checkpoint": {run: events{written, crash, refused}, evidence: events{refused}, doomed: events{refused},
 			want: crash.Words() + then(refused) + back(written)},
 	} {

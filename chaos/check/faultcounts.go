@@ -152,11 +152,11 @@ func (c *fired) finish() Finding {
 	f, n := seen(struck, "faults that had an effect"), plural(uint64(len(c.byID)), "fault", "faults")
 	switch { // a fault's effect count is known only when it ends
 	case none > 0 && open > 0:
-		f.Reason = fmt.Sprintf("%d of %s had none, %d went on at the end", none, n, open)
+		f.Reason = fmt.Sprintf("%d of %s had none, %d still active at the end", none, n, open)
 	case none > 0:
 		f.Reason = fmt.Sprintf("%d of %s had none", none, n)
 	case open > 0:
-		f.Reason = fmt.Sprintf("%d of %s went on at the end", open, n)
+		f.Reason = fmt.Sprintf("%d of %s still active at the end", open, n)
 	}
 	return f
 }

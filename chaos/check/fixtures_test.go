@@ -86,7 +86,7 @@ func TestGoodHistoriesAreAccepted(t *testing.T) {
 			t.Errorf("%s: %s", path, v.Sentence)
 		}
 		excused := strings.Contains(path, "-the-plan-admits")
-		if got := strings.Contains(v.Sentence, "what it admits happened"); got != excused {
+		if got := strings.Contains(v.Sentence, "a failure that it allows occurred"); got != excused {
 			t.Errorf("%s: %s", path, v.Sentence)
 		}
 	}

@@ -43,14 +43,14 @@ func (c *liveness) finish() Finding {
 	f := Finding{State: Open, Of: "rounds after everything was healed"}
 	switch {
 	case !p.quietEnding():
-		f.Reason = "the run has no quiet ending"
+		f.Reason = "the run has no quiet period"
 		if c.note != "" {
 			f.Reason += " (" + c.note + ")"
 		}
 	case c.suite.first != nil:
 		f.Reason = "the run was stopped at a violation of " + c.suite.first.Checker
 	case p.newest == p.atHeal && !c.asked:
-		f.Reason = "nobody sent a message in the quiet ending"
+		f.Reason = "no client sent a message in the quiet period"
 	default:
 		f.State, f.Checked = Held, p.newest-p.atHeal
 		if f.Violation = standstill(p); f.Violation != nil {

@@ -73,7 +73,7 @@ func (c *matching) finish() Finding { return seen(c.checked, "log entries compar
 // seen returns the finding of a checker that examined checked items and found no violation.
 func seen(checked uint64, of string) Finding {
 	if checked == 0 {
-		return Finding{State: Unseen, Of: of, Reason: "nothing of it was recorded"}
+		return Finding{State: Unseen, Of: of, Reason: "no relevant events were recorded"}
 	}
 	return Finding{State: Held, Checked: checked, Of: of}
 }

@@ -68,7 +68,8 @@ func (c *order) applied(e *history.Event, n *applying) *Violation {
 		c.unseen += e.Round - last.Round - 1
 		return nil
 	}
-	return broken(e, "node %d applied round %d after round %d: the ones between are missing", e.Node, e.Round, last.Round).against(last)
+	return broken(e, "node %d applied round %d after round %d: the rounds in between are missing", e.Node, e.Round,
+		last.Round).against(last)
 }
 
 func (c *order) finish() Finding {

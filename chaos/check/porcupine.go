@@ -69,7 +69,7 @@ func ordered(w []porcupine.Operation) bool {
 		most = math.MaxInt
 	}
 	model.Step = func(s, input, output any) (bool, any) {
-		if steps++; steps > most { // then nothing fits, and the search ends
+		if steps++; steps > most { // at the limit every step is rejected, which ends the search
 			return false, s
 		}
 		return step(s, input, output)

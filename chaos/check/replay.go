@@ -86,7 +86,7 @@ func (c *replayed) run(ctx context.Context) Finding {
 			return f
 		}
 		if f.Checked == before {
-			f.State, f.Reason = Open, fmt.Sprintf("the replay from %s repeated no round", r.Name)
+			f.State, f.Reason = Open, fmt.Sprintf("the replay from %s covered no round", r.Name)
 			return f
 		}
 	}
@@ -97,20 +97,22 @@ func (c *replayed) compare(name string, got *Replayed) *Violation {
 	if known := c.suite.truth.At(got.Round); known.Note != nil {
 		want := known.Note
 		if known.Contradicts(got.Root) {
-			v := broken(want, "round %d: repeated from %s it gives root %s, node %d had root %s", got.Round, name,
+			v := broken(want, "round %d: replayed from %s it has root %s, node %d had root %s", got.Round, name,
 				history.ShortRoot(got.Root), want.Node, history.ShortRoot(want.Root))
 			v.Roots = []Witness{nodeWitness(want), witness("the replay from "+name, got.Root)}
 			return v
 		}
 		if got.Index != 0 && got.Index != want.Index {
-			return broken(want, "round %d: repeated from %s it is entry %d, on node %d it was entry %d", got.Round, name, got.Index,
+			return broken(want, "round %d: replayed from %s it is entry %d, on node %d it was entry %d", got.Round,
+				name, got.Index,
 				want.Node, want.Index)
 		}
 	}
 	for _, r := range got.Results {
 		e, ok := c.replies[message{r.Session, r.Sequence}]
 		if ok && r.Ran == e.Ran && r.Reply != 0 && r.Reply != e.Digest {
-			return broken(&e, "message %d of session %d: repeated from %s it gives the reply %s, node %d gave %s", r.Sequence, r.Session,
+			return broken(&e, "message %d of session %d: replayed from %s it has the reply %s, node %d had %s",
+				r.Sequence, r.Session,
 				name, r.Reply, e.Node, e.Digest)
 		}
 	}

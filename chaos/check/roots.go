@@ -62,7 +62,7 @@ func (c *roots) answered(e *history.Event) *Violation {
 	}
 	round, ok := c.suite.truth.byIndex[e.Index]
 	if !ok {
-		if len(c.answers) < 1<<16 { // bounds the answers whose rounds no replica ever reports
+		if len(c.answers) < 1<<16 { // bounds the responses whose rounds no replica ever reports
 			c.answers[e.Index] = *e
 		}
 		return nil
@@ -105,7 +105,7 @@ func (c *roots) finish() Finding {
 	older := counts.Witnessed[1] - min(counts.Witnessed[1], truth.Newest()-truth.Vouched())
 	switch {
 	case c.suite.cfg.Header.Replicas == 1:
-		f.State, f.Reason = Open, "a single replica has nobody to be compared with"
+		f.State, f.Reason = Open, "a single replica has no other replica to be compared with"
 	case f.Checked == 0:
 		f.State, f.Reason = Open, "no round was reported by two replicas"
 	case truth.Vouched() < c.suite.rounds():

@@ -139,7 +139,7 @@ func (s *Suite) absent(f *Finding, v *Violation) {
 		f.State, f.Violation = Broken, v
 		return
 	}
-	f.State, f.Reason = Open, "the history has no end, and until it breaks off "+v.Sentence
+	f.State, f.Reason = Open, "the history is truncated, and up to that point "+v.Sentence
 }
 
 // excuses reports whether the plan allows a violation of the checker.

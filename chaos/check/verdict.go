@@ -116,7 +116,7 @@ const (
 type Finding struct {
 	Checker string `json:"checker"`
 	State   State  `json:"state"`
-	// Checked counts what was looked at, and Of says what that is: "rounds compared".
+	// Checked counts the items that were checked, and Of names them, as in "rounds compared".
 	Checked uint64 `json:"checked"`
 	Of      string `json:"of"`
 	// Outside reports that the finding cannot be reproduced from the history: it came from replaying the log, or from
@@ -141,7 +141,7 @@ type Violation struct {
 	Roots []Witness `json:"roots,omitempty"`
 	// Calls are the clients' calls that it is about.
 	Calls []uint64 `json:"calls,omitempty"`
-	// Evidence are the events that contradict each other, Before the faults and changes that came before.
+	// Evidence holds the events that contradict each other, and Before the faults and changes that preceded them.
 	Evidence []history.Event `json:"evidence,omitempty"`
 	Before   []history.Event `json:"before,omitempty"`
 	// Where holds the result of a search for the cause, as lines: round, message, canister, page and the bytes on both

@@ -62,9 +62,9 @@ func corruptLog(r *rig) error {
 			return err
 		}
 		if s.SetAside == "" {
-			return violation("%s goes on with a log that has %s", s.Node, d.what)
+			return violation("%s keeps running with a log that has %s", s.Node, d.what)
 		}
-		r.fact("%s, %s: set aside in %s", s.Node, d.what, s.SetAside)
+		r.fact("%s, %s: quarantined in %s", s.Node, d.what, s.SetAside)
 		if err := r.agree(); err != nil {
 			return err
 		}
@@ -115,5 +115,5 @@ func flipNewest(log raft.LogStore) error {
 			return log.StoreLog(&entry)
 		}
 	}
-	return errors.New("the log has no round to damage")
+	return errors.New("the log has no round to corrupt")
 }

@@ -105,7 +105,7 @@ func (r *rig) installOwn() error {
 		}
 	}
 	if err := r.setLimits(ctx, lower); err != nil {
-		return undecided("set the cluster's limits back: %v", err)
+		return undecided("restore the cluster's limits: %v", err)
 	}
 	for _, m := range r.calls.modules {
 		if err := setup.Limits(ctx, r.client, m); err != nil {

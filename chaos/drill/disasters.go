@@ -94,10 +94,11 @@ func corruptCheckpoint(r *rig, ofLeader bool) error {
 		return err
 	}
 	aside := filepath.Join(r.dir(v, "checkpoints"), "damaged-"+name)
-	if err := r.wait(aside+" was set aside", func() bool { _, err := os.Stat(aside); return err == nil }); err != nil {
+	if err := r.wait(aside+" was quarantined",
+		func() bool { _, err := os.Stat(aside); return err == nil }); err != nil {
 		return err
 	}
-	r.fact("%s set %s aside", r.members()[v].ID, name)
+	r.fact("%s quarantined %s", r.members()[v].ID, name)
 	return nil
 }
 
@@ -105,7 +106,7 @@ func corruptCheckpoint(r *rig, ofLeader bool) error {
 func (r *rig) corruptNewest(v int) (string, error) {
 	paths, err := replay.ListCheckpoints(r.dir(v, "checkpoints"))
 	if err != nil || len(paths) == 0 {
-		return "", errors.Join(err, undecided("%s has no checkpoint to damage", r.members()[v].ID))
+		return "", errors.Join(err, undecided("%s has no checkpoint to corrupt", r.members()[v].ID))
 	}
 	newest := paths[len(paths)-1]
 	what, err := damageLargest(newest)

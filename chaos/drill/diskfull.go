@@ -17,7 +17,8 @@ import (
 // privileges if the system allows user namespaces. The drill reaches the tmpfs through /proc.
 func diskFull(r *rig) error {
 	if out, err := exec.CommandContext(r.ctx, "unshare", "-Urm", "sh", "-c", "mount -t tmpfs none /mnt").CombinedOutput(); err != nil {
-		return skipped("this system lets no ordinary user mount a file system of its own: unshare -Urm: %v: %s", err, strings.TrimSpace(string(out)))
+		return skipped("this system does not let ordinary users mount a file system: unshare -Urm: %v: %s", err,
+			strings.TrimSpace(string(out)))
 	}
 	v, err := r.victim()
 	if err != nil {
@@ -88,9 +89,10 @@ func (r *rig) fillAndFree(v int, filler string) error {
 	}
 	s, ok := r.status(v)
 	if !ok || s.State != node.StateRunning {
-		return undecided("%s does not go on when its disk is full: %s %s", r.members()[v].ID, s.Reason, r.lastWords(v))
+		return undecided("%s does not keep running when its disk is full: %s %s", r.members()[v].ID, s.Reason,
+			r.lastWords(v))
 	}
-	r.fact("%s went on for %d messages without space for a checkpoint: %s", s.Node, full, s.Checkpoints.Failure)
+	r.fact("%s kept running for %d messages without space for a checkpoint: %s", s.Node, full, s.Checkpoints.Failure)
 	if err := os.Remove(filler); err != nil {
 		return err
 	}
@@ -100,7 +102,7 @@ func (r *rig) fillAndFree(v int, filler string) error {
 		return ok && s.Checkpoints.Failure == "" && s.Checkpoints.Index > taken
 	})
 	if err == nil {
-		r.fact("with the space back it took a checkpoint at index %d", s.Checkpoints.Index)
+		r.fact("after space was freed, it took a checkpoint at index %d", s.Checkpoints.Index)
 	}
 	return err
 }

@@ -23,20 +23,20 @@ type Drill struct {
 // Drills returns all drills, in the order in which they run.
 func Drills() []Drill {
 	return []Drill{
-		{"restart", "stop one replica, go on without it, start it again", 0, restartOne},
+		{"restart", "stop one replica, keep the cluster running without it, and restart it", 0, restartOne},
 		{"wipe", "lose the whole disk of one replica", 0, func(r *rig) error { return wipe(r, 1) }},
 		{"wipe-minority", "lose the disks of two of five replicas at once", 5, func(r *rig) error { return wipe(r, 2) }},
 		{"corrupt-follower", "flip bytes in the newest checkpoint of a follower", 0, func(r *rig) error { return corruptCheckpoint(r, false) }},
 		{"corrupt-leader", "flip bytes in the newest checkpoint of the leader", 0, func(r *rig) error { return corruptCheckpoint(r, true) }},
-		{"corrupt-log", "damage the log of a replica: its beginning, its end, its entries", 0, corruptLog},
-		{"kill-checkpoint", "SIGKILL a replica again and again while it writes a checkpoint", 0, killInCheckpoint},
+		{"corrupt-log", "corrupt the log of a replica: its beginning, its end, its entries", 0, corruptLog},
+		{"kill-checkpoint", "SIGKILL a replica repeatedly while it writes a checkpoint", 0, killInCheckpoint},
 		{"kill-merge", "SIGKILL a replica while it merges the files of a checkpoint", 0, killInMerge},
-		{"kill-install", "SIGKILL a replica again and again while it is sent a checkpoint and installs it", 0, killInInstall},
+		{"kill-install", "SIGKILL a replica repeatedly while it receives and installs a checkpoint", 0, killInInstall},
 		{"kill-sender", "SIGKILL the leader while it sends a checkpoint to one of five replicas", 5, killSender},
-		{"disk-full", "fill the disk under the checkpoints of a replica, and give the space back", 0, diskFull},
+		{"disk-full", "fill the disk that holds a replica's checkpoints, then free the space", 0, diskFull},
 		{"cluster-loss", "lose every replica and rebuild from one checkpoint folder, on more replicas and then on one", 0, clusterLoss},
-		{"rollback", "take every replica back to an older checkpoint and let it repeat its log", 0, rollback},
-		{"carry", "export a checkpoint, carry it to a new cluster, and go on there", 0, carry},
+		{"rollback", "roll every replica back to an older checkpoint, and let it replay its log", 0, rollback},
+		{"carry", "export a checkpoint, import it into a new cluster, and continue there", 0, carry},
 	}
 }
 
@@ -130,7 +130,8 @@ type Comparison struct {
 // String formats the comparison as lines of text.
 func (c Comparison) String() string {
 	return fmt.Sprintf("compared: %d replicas at round %d with each other: one root, %.12s…; %d reported roots of %d rounds: one a round\n"+
-		"compared: %d rounds of the first replica's log, repeated undisturbed from %s, with %d roots that replicas reported, %d attested ones and %d of checkpoints: equal",
+		"compared: %d rounds of the first replica's log, replayed without faults from %s, with %d roots that "+
+		"replicas reported, %d attested ones and %d of checkpoints: equal",
 		c.Replicas, c.Round, c.Root, c.Reported, c.Rounds, c.Replayed, c.From, c.Known, c.Attested, c.Checkpoints)
 }
 

@@ -34,7 +34,7 @@ type Ensemble struct {
 	log      []*fsm.Round // entry i is at log index i+1
 	roots    []pagetrie.Hash
 	replicas []*member
-	// witness is the undisturbed replica.
+	// witness is the reference replica, which gets no faults.
 	witness *member
 	drills  int
 }
@@ -161,7 +161,8 @@ func (e *Ensemble) catchUp() error {
 			if m == e.witness {
 				e.roots = append(e.roots, result.Root)
 			} else if want := e.roots[m.applied-1]; result.Root != want {
-				return violation("%s has root %s after round %d, undisturbed it is %s", m.name, result.Root, result.Round, want)
+				return violation("%s has root %s after round %d; without faults it is %s", m.name, result.Root,
+					result.Round, want)
 			}
 		}
 	}

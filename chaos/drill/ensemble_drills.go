@@ -36,7 +36,7 @@ func (e *Ensemble) corrupt() error {
 		return err
 	}
 	if _, err := os.Stat(newest); err == nil {
-		return violation("%s was not set aside", newest)
+		return violation("%s was not quarantined", newest)
 	}
 	if v.applied == 0 {
 		return errors.New("the older checkpoint was not used")

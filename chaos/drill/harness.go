@@ -262,7 +262,7 @@ func (r *rig) waitEvery(pause time.Duration, what string, holds func() bool) err
 	for !holds() {
 		select {
 		case <-ctx.Done():
-			return undecided("within %v it was not seen: %s", r.timeout, what)
+			return undecided("timed out after %v waiting for: %s", r.timeout, what)
 		case <-tick.C:
 		}
 	}

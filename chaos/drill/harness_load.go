@@ -39,7 +39,7 @@ func (r *rig) update(canister, method, arg string) error {
 		return nil
 	}
 	if err != nil {
-		return undecided("the cluster takes no messages: %v", err)
+		return undecided("the cluster accepts no messages: %v", err)
 	}
 	return nil
 }
@@ -165,7 +165,7 @@ func (r *rig) leaderElsewhere(not ...int) (int, error) {
 func (r *rig) died() error {
 	for i, p := range r.processes {
 		if p != nil && !p.Running() {
-			return violation("%s ended by itself: %v: %s", r.members()[i].ID, p.State(), r.lastWords(i))
+			return violation("%s exited unexpectedly: %v: %s", r.members()[i].ID, p.State(), r.lastWords(i))
 		}
 	}
 	return nil

@@ -49,7 +49,7 @@ func (r *rig) report(i int, round uint64, text string) error {
 		return err
 	}
 	if round > 0 && !r.roots.Report(i, round, root) {
-		return violation("round %d: %s has root %s, it was %s before or elsewhere", round, r.members()[i].ID, root,
+		return violation("round %d: %s has root %s, but %s was reported earlier", round, r.members()[i].ID, root,
 			r.roots.At(round).Root)
 	}
 	r.result.Compared.Reported++
@@ -122,7 +122,7 @@ func (r *rig) agree() error {
 		return died
 	}
 	if err != nil && len(m.last) == len(r.members()) && settled(m.last) && m.last[0].Round < r.roots.Newest() {
-		return violation("all replicas are at round %d, but one reported round %d before: what was acknowledged is lost",
+		return violation("all replicas are at round %d, but one reported round %d before: acknowledged writes are lost",
 			m.last[0].Round, r.roots.Newest())
 	}
 	if err != nil {
@@ -172,15 +172,15 @@ func (r *rig) prove() error {
 	}
 	c := &r.result.Compared
 	if f := report.Finding; f != nil {
-		return violation("an undisturbed replay gives another root of round %d: %s, expected %s (%s)",
+		return violation("a replay without faults has a different root for round %d: %s, expected %s (%s)",
 			f.Round, f.Got, f.Want, f.Says)
 	}
 	if uint64(report.Round) < c.Round || uint64(report.Round) == c.Round && report.Root.String() != c.Root {
-		return violation("an undisturbed replay ends at round %d with root %s, the replicas had %s at round %d",
+		return violation("a replay without faults ends at round %d with root %s, the replicas had %s at round %d",
 			report.Round, report.Root, c.Root, c.Round)
 	}
 	if report.Known == 0 {
-		return undecided("no replica has reported a root of a round that the replay repeats")
+		return undecided("no replica has reported a root for any replayed round")
 	}
 	c.From, c.Replayed, c.Known, c.Attested = r.startName(&report), report.Rounds, report.Known, report.Attested
 	c.Checkpoints = 0

@@ -52,8 +52,8 @@ type installPoint struct {
 // installing is the progress of an incoming checkpoint, as visible in the replica's folder.
 type installing struct {
 	bytes     int64 // of pages of an unfinished transfer
-	assembled bool  // the checkpoint is being put together
-	installed bool  // there is one
+	assembled bool  // the checkpoint is being assembled
+	installed bool  // a complete checkpoint exists
 }
 
 // installPoints returns the stages at which a replica is killed. Each is polled for until the checkpoint is installed.
@@ -62,7 +62,7 @@ func installPoints() (points []installPoint) {
 		points = append(points, installPoint{fmt.Sprintf("%d %% received", percent),
 			func(h installing, whole int64) bool { return h.bytes >= percent*whole/100 }})
 	}
-	return append(points, installPoint{"being put together", func(h installing, _ int64) bool { return h.assembled }},
+	return append(points, installPoint{"being assembled", func(h installing, _ int64) bool { return h.assembled }},
 		installPoint{"just published", func(h installing, _ int64) bool { return h.installed }})
 }
 
@@ -198,7 +198,7 @@ func killSenderOf(r *rig) error {
 	}
 	r.fact("%d kills of leaders in the middle of the transfer; of %d KiB %s lacked, attempt by attempt, %d KiB", hits, whole>>10, s.Node, lacked)
 	if len(lacked) < 2 || lacked[len(lacked)-1] >= lacked[0] {
-		return undecided("no transfer went on where another one had ended")
+		return undecided("no transfer resumed an interrupted one")
 	}
 	return r.start(archive)
 }
@@ -211,7 +211,7 @@ func (r *rig) sentOn(v int, what string, whole int64) error {
 	total := r.sentTo(v)
 	r.fact("%s; %s for a state of %d KiB", what, total, whole>>10)
 	if total.known == 0 {
-		return undecided("no transfer went on where another one had ended")
+		return undecided("no transfer resumed an interrupted one")
 	}
 	return nil
 }

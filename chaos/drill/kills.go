@@ -44,9 +44,9 @@ func (r *rig) killAt(v int, what string, appears func(names []string) bool) (hit
 func (r *rig) poll(what string, holds func() bool) error {
 	for deadline := time.Now().Add(r.timeout); !holds(); {
 		if r.ctx.Err() != nil || time.Now().After(deadline) {
-			return undecided("within %v it was not seen: %s", r.timeout, what)
+			return undecided("timed out after %v waiting for: %s", r.timeout, what)
 		}
-		_ = syscall.Nanosleep(&syscall.Timespec{Nsec: 50_000}, nil) // an interrupted pause is a shorter one
+		_ = syscall.Nanosleep(&syscall.Timespec{Nsec: 50_000}, nil) // an interrupted sleep is only shorter
 	}
 	return nil
 }

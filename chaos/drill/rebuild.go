@@ -80,7 +80,7 @@ func (r *rig) export() (string, error) {
 	if known := r.roots.At(uint64(round)); known.Contradicts(report.Root) {
 		return "", violation("the exported checkpoint of round %d has root %s, the replicas had %s", round, report.Root, known.Root)
 	}
-	r.fact("every byte of %s, of round %d, is as the replicas' root of that round says", filepath.Base(to), round)
+	r.fact("verified every byte of %s, of round %d, against the replicas' root", filepath.Base(to), round)
 	return to, nil
 }
 

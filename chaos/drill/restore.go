@@ -148,7 +148,7 @@ func (x *restoration) write() error {
 	ctx, cancel := context.WithTimeout(x.ctx, x.timeout)
 	defer cancel()
 	if _, err := x.client.OpenSession(ctx); err != nil {
-		return errors.Join(x.died(), undecided("the restored cluster takes no writes: %v", err))
+		return errors.Join(x.died(), undecided("the restored cluster accepts no writes: %v", err))
 	}
 	return nil
 }

@@ -42,7 +42,7 @@ func (e *Event) runWords() string {
 	case FaultEnd:
 		return fmt.Sprintf("fault %d is over, it struck %s", e.Fault, times(e.Count))
 	case Healed:
-		return "everything is healed: the quiet ending begins"
+		return "all faults are healed: the quiet period begins"
 	case Ended:
 		return with("the run is over", e.Text)
 	case Mark:
@@ -94,7 +94,7 @@ func (e *Event) nodeWords() string {
 	switch e.Kind {
 	case Started:
 		if e.Index == 0 {
-			return with("started with nothing", e.Text)
+			return with("started with an empty disk", e.Text)
 		}
 		return with(fmt.Sprintf("started from the checkpoint of round %d", e.Round), e.Text)
 	case Stopped:
@@ -109,7 +109,7 @@ func (e *Event) nodeWords() string {
 		}
 		return with(fmt.Sprintf("found that its root after round %d is not the leader's", e.Round), e.Text)
 	case Stuck:
-		return with("works without getting on", e.Text)
+		return with("is busy without making progress", e.Text)
 	case RoleChanged:
 		return fmt.Sprintf("is %s in term %d", e.Role, e.Term)
 	case Voted:
@@ -124,9 +124,9 @@ func (e *Event) logWords() string {
 	case Appended:
 		return fmt.Sprintf("wrote entry %d of term %d (%s)", e.Index, e.Term, e.Digest)
 	case Truncated:
-		return fmt.Sprintf("cut entries %d to %d off the end of its log", e.Index, e.To)
+		return fmt.Sprintf("truncated entries %d to %d from the end of its log", e.Index, e.To)
 	case Compacted:
-		return fmt.Sprintf("cut entries %d to %d off the beginning of its log", e.Index, e.To)
+		return fmt.Sprintf("compacted entries %d to %d from the start of its log", e.Index, e.To)
 	case Committed:
 		return fmt.Sprintf("learnt that entry %d of term %d is committed (%s)", e.Index, e.Term, e.Digest)
 	case Applied:
@@ -138,12 +138,12 @@ func (e *Event) logWords() string {
 	case CheckpointRefused:
 		return with(fmt.Sprintf("refused the checkpoint at entry %d", e.Index), e.Text)
 	case CheckpointUnread:
-		return with(fmt.Sprintf("could not read the checkpoint at entry %d, which stays", e.Index), e.Text)
+		return with(fmt.Sprintf("could not read the checkpoint at entry %d, and keeps it", e.Index), e.Text)
 	case Damaged:
 		if e.Index == 0 {
-			return with("has damaged files", e.Text)
+			return with("has corrupt files", e.Text)
 		}
-		return with(fmt.Sprintf("has a damaged checkpoint at entry %d", e.Index), e.Text)
+		return with(fmt.Sprintf("has a corrupt checkpoint at entry %d", e.Index), e.Text)
 	case InstallSent:
 		return fmt.Sprintf("sends node %d the checkpoint at entry %d", e.Peer, e.Index)
 	case InstallBegin:
@@ -151,7 +151,7 @@ func (e *Event) logWords() string {
 	case Installed:
 		return fmt.Sprintf("installed the checkpoint of round %d (entry %d)%s", e.Round, e.Index, from(e.Peer))
 	case InstallFailed:
-		return with(fmt.Sprintf("did not take the checkpoint at entry %d%s", e.Index, from(e.Peer)), e.Text)
+		return with(fmt.Sprintf("did not install the checkpoint at entry %d%s", e.Index, from(e.Peer)), e.Text)
 	}
 	return ""
 }

@@ -55,7 +55,7 @@ func (e *Event) Validate() error {
 	case spec.must&^set != 0:
 		return fmt.Errorf("event %s has no %s", e.Kind, fieldNames(spec.must&^set))
 	case set&^(spec.must|spec.may) != 0:
-		return fmt.Errorf("event %s has a %s: that is nothing to it", e.Kind, fieldNames(set&^(spec.must|spec.may)))
+		return fmt.Errorf("event %s must not have a %s", e.Kind, fieldNames(set&^(spec.must|spec.may)))
 	case e.At < 0:
 		return fmt.Errorf("event %s was %v before the run", e.Kind, -e.At)
 	case e.Role > Leader || e.Class > StaleQuery || e.Outcome > Unknown:

@@ -151,7 +151,7 @@ const (
 	Update Class = iota + 1
 	// Query is a linearizable query: it reads the state after Round.
 	Query
-	// StaleQuery reads the state after Round, which may be old.
+	// StaleQuery reads the state after Round, which may be outdated.
 	StaleQuery
 )
 
@@ -160,11 +160,11 @@ type Outcome uint8
 
 // The outcomes. A call that never returned counts as Unknown.
 const (
-	// OK: there is a result, whatever the result is.
+	// OK means that the call has a result, even if that is a reject or a trap.
 	OK Outcome = iota + 1
-	// Refused: it certainly did not happen and will not.
+	// Refused means that the call did not take effect and never will.
 	Refused
-	// Unknown: it may have happened, and may still happen.
+	// Unknown means that the call may have taken effect, or may still do so.
 	Unknown
 )
 

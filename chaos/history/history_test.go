@@ -107,7 +107,7 @@ func TestEventsThatDoNotFitAreRefused(t *testing.T) {
 		{Event{}, "unknown kind 0"},
 		{Event{Kind: CommandEnded + 1}, "unknown kind"},
 		{Event{Kind: Applied, Node: 1, Index: 1}, "event applied has no round"},
-		{Event{Kind: Healed, Node: 1}, "event healed has a node: that is nothing to it"},
+		{Event{Kind: Healed, Node: 1}, "event healed must not have a node"},
 		{Event{Kind: Ended, At: -1}, "before the run"},
 		{Event{Kind: RoleChanged, Node: 1, Role: 9}, "role(9)"},
 		{Event{Kind: Truncated, Node: 1, Index: 5, To: 4}, "indexes 5 to 4"},

@@ -175,7 +175,7 @@ func decodeEvent(text []byte, e *Event) error {
 		return err
 	}
 	if d.More() {
-		return errors.New("text behind the event")
+		return errors.New("unexpected text after the event")
 	}
 	if l.At == nil {
 		return errors.New("an event without at")

@@ -18,7 +18,8 @@ func (x *search) compareWithCheckpoint() error {
 		}
 	}
 	if c == nil {
-		x.notef("no checkpoint here was written at or after round %d: what differs is only known as a root; compare with the folder of a replica that disagrees", x.suspect.round)
+		x.notef("no checkpoint here was written at or after round %d: only the roots are known to differ; compare "+
+			"with the folder of a replica that disagrees", x.suspect.round)
 		return nil
 	}
 	replayed, err := x.stateAt(x.subject, c.Index)
@@ -32,7 +33,7 @@ func (x *search) compareWithCheckpoint() error {
 	}
 	x.finding.Difference = d
 	if d.Empty() && c.Root != x.finding.wantRoot() {
-		x.notef("the checkpoint of round %d has the replay's state: it is the other root that is wrong", c.Round)
+		x.notef("the checkpoint of round %d matches the replay, so the other root is wrong", c.Round)
 		return nil
 	}
 	for i := range d.Canisters {

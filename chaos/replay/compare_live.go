@@ -167,7 +167,8 @@ func (w *liveWalk) pages(memory string, pages []uint64, hashes func(page uint64)
 					read[side][i] = make([]byte, snapshot.PageSize)
 				}
 				if has := []bool{c.HasLocal, c.HasRemote}[side]; has != (len(b) > 0) || has && fsm.Hashing().Page(b) != want {
-					return nil, fmt.Errorf("memory %s: node %s gives page %d with other bytes than its hash says", memory, w.sides[side].Node, page)
+					return nil, fmt.Errorf("memory %s: node %s returned a page %d that does not match its hash", memory,
+						w.sides[side].Node, page)
 				}
 			}
 			out = append(out, PageDifference{page, snapshot.DiffBytes(read[0][i], read[1][i])})

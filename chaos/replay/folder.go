@@ -34,7 +34,8 @@ const (
 var ErrInUse = errors.New("is in use by another process: stop that replica first, or work on a copy")
 
 // ErrNoReplica marks a folder that is not a replica's.
-var ErrNoReplica = errors.New("is no replica's data folder (it has no raft.db): name the folder of one replica, such as RUN/n1, or that of a run")
+var ErrNoReplica = errors.New("is not a replica's data folder (it has no raft.db): name the folder of one replica, " +
+	"such as RUN/n1, or that of a run")
 
 // Folder is the data directory of a stopped replica, opened read-only. The replica cannot start until Close.
 type Folder struct {
@@ -64,7 +65,7 @@ func openFolder(path string, readLog func(string) (logstore.Store, error)) (*Fol
 			return nil, fmt.Errorf("%q %w", path, ErrNoReplica)
 		}
 		if err == nil && !info.Mode().IsRegular() { // opening a pipe would wait for its other end
-			return nil, fmt.Errorf("%q %w: its %s is no regular file", path, ErrNoReplica, name)
+			return nil, fmt.Errorf("%q %w: its %s is not a regular file", path, ErrNoReplica, name)
 		}
 	}
 	if err := node.CheckVersions(path); err != nil {

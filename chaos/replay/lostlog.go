@@ -9,7 +9,7 @@ import (
 // LostLogs returns the replica directories at or under dir that had a log and have none now. Their checkpoints may lack
 // acknowledged rounds.
 func LostLogs(dir string) (lost []string) {
-	entries, _ := os.ReadDir(dir) // whoever reads the state reports the error
+	entries, _ := os.ReadDir(dir) // reading the state reports the error
 	folders := []string{dir}
 	for _, e := range entries {
 		folders = append(folders, filepath.Join(dir, e.Name()))

@@ -7,5 +7,5 @@ import "fmt"
 func (f *Folder) lock() error { return nil }
 
 func (f *Folder) openLog() error {
-	return fmt.Errorf("log %s: this system maps no files, as reading a replica's log needs", f.Path)
+	return fmt.Errorf("log %s: reading a replica's log needs mmap, which this system lacks", f.Path)
 }

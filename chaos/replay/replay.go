@@ -52,11 +52,11 @@ type Config struct {
 	Checkpoints []string
 	// From is the start: FromEmpty or a checkpoint directory. "" selects the oldest state that the log continues from.
 	From string
-	// To is the last round to repeat; 0 means all.
+	// To is the last round to replay; 0 means all.
 	To fsm.RoundNumber
 	// Options are for the machine.
 	Options Options
-	// Open makes the machine that is examined; nil is an fsm.Machine with Options.
+	// Open creates the machine under test; nil means an fsm.Machine with Options.
 	Open func() (Machine, error)
 	// Known returns the root that a replica reported for a round, if the caller has one. It may be nil.
 	Known func(fsm.RoundNumber) (pagetrie.Hash, bool)
@@ -71,7 +71,7 @@ type Report struct {
 	// From is FromEmpty or the checkpoint's folder, FromRound its round.
 	From      string          `json:"from"`
 	FromRound fsm.RoundNumber `json:"from_round"`
-	// Round is the last round that was repeated, Root the root after it, Index its log entry.
+	// Round is the last replayed round, Root the root after it, and Index its log entry.
 	Round    fsm.RoundNumber `json:"round"`
 	Root     Root            `json:"root"`
 	Index    uint64          `json:"index"`
@@ -111,7 +111,7 @@ func (e *EntryError) Error() string { return fmt.Sprintf("log entry %d: %v", e.I
 func (e *EntryError) Unwrap() error { return e.Err }
 
 // ErrStart reports a starting state from which the log cannot be replayed.
-var ErrStart = errors.New("the log can't be repeated from there")
+var ErrStart = errors.New("the log cannot be replayed from there")
 
 // Replay replays the log and compares the roots. A difference is a Finding in the report, not an error. If ctx is
 // canceled, Replay stops between two rounds.
@@ -154,7 +154,8 @@ func (p *player) run() (err error) {
 	p.report.Index = p.start.index
 	p.confirmed, p.roots[at.Round] = at.Round, at.Root
 	if p.cfg.To != 0 && at.Round > p.cfg.To {
-		return fmt.Errorf("%w: %s is of round %d, and the last round to repeat is %d; begin from an older checkpoint", ErrStart, p.start.name, at.Round, p.cfg.To)
+		return fmt.Errorf("%w: %s is of round %d, and the last round to replay is %d; begin from an older checkpoint",
+			ErrStart, p.start.name, at.Round, p.cfg.To)
 	}
 	p.waitFor(p.source.checkpoints)
 	suspect, err := p.play()

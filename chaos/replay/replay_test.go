@@ -194,7 +194,8 @@ func TestReplayAgrees(t *testing.T) {
 		t.Errorf("from a checkpoint: %+v", report)
 	}
 	c.To = 4
-	if _, err := Replay(t.Context(), c); !errors.Is(err, ErrStart) || !strings.Contains(err.Error(), "is of round 5, and the last round to repeat is 4") {
+	if _, err := Replay(t.Context(), c); !errors.Is(err, ErrStart) ||
+		!strings.Contains(err.Error(), "is of round 5, and the last round to replay is 4") {
 		t.Errorf("a start behind the last round: %v", err)
 	}
 }
@@ -427,7 +428,7 @@ func TestDamagedEntriesOfFoldersAreNamed(t *testing.T) {
 	}
 	defer f.Close()
 	_, err = Replay(t.Context(), Config{Log: f.Log, Checkpoints: f.Checkpoints, Options: options()})
-	if err == nil || !strings.Contains(err.Error(), "log entry 5: damaged: its checksum") || strings.Count(err.Error(), "log entry 5") != 1 {
+	if err == nil || !strings.Contains(err.Error(), "log entry 5: corrupt: its checksum") || strings.Count(err.Error(), "log entry 5") != 1 {
 		t.Errorf("error %v", err)
 	}
 }

@@ -28,7 +28,7 @@ type Rescued struct {
 	Rounds uint64
 	// Lost says what could not be read; "" if nothing.
 	Lost string
-	// Corrupt is why newer checkpoints were passed over; "" if none was. The log has their rounds.
+	// Corrupt explains why newer checkpoints were skipped, or is "". The log has their rounds.
 	Corrupt string
 	// Differs is the first round whose recomputed root differs from the cluster's, or 0 if there is none.
 	Differs fsm.RoundNumber
@@ -75,7 +75,8 @@ func RescueTo(folder, scratch string, to fsm.RoundNumber) (r Rescued, err error)
 	case s.first > at.index+1 && at.path == "":
 		return r, fmt.Errorf("%w: it begins at entry %d, and no checkpoint in %s can be read", ErrStart, s.first, folder)
 	case s.first > at.index+1:
-		r.Lost = fmt.Sprintf("log entries %d to %d are missing, so none behind them counts", at.index+1, s.first-1)
+		r.Lost = fmt.Sprintf("log entries %d to %d are missing, so the later ones cannot be used", at.index+1,
+			s.first-1)
 	default:
 		err = r.repeat(s, at, scratch)
 	}
@@ -139,7 +140,7 @@ func (s *source) rescueRound(scratch string) (Rescued, error) {
 func (s *source) oldestKept() string {
 	for _, c := range s.checkpoints {
 		if c.err == nil && s.first <= c.Index+1 {
-			return fmt.Sprintf(": the log goes on from round %d", c.Round)
+			return fmt.Sprintf(": the log continues from round %d", c.Round)
 		}
 	}
 	return ""
@@ -157,7 +158,7 @@ func withoutLog(folder string, reason error) (Rescued, error) {
 	}
 	at := s.newest()
 	if at.path == "" {
-		return Rescued{}, fmt.Errorf("%w, and there is no sound checkpoint", reason)
+		return Rescued{}, fmt.Errorf("%w, and there is no valid checkpoint", reason)
 	}
 	return Rescued{Checkpoint: at.path, From: at.name, Lost: fmt.Sprintf("what followed in the log: %v", reason)}, nil
 }
@@ -197,7 +198,7 @@ func (r *Rescued) repeat(s *source, at start, scratch string) (err error) {
 		round.Attested = fsm.Attestation{} // a mismatch would stop the machine
 		result, err := m.ApplyRound(index, round)
 		if err != nil {
-			return fmt.Errorf("repeat log entry %d: %w", index, err)
+			return fmt.Errorf("replay log entry %d: %w", index, err)
 		}
 		roots[result.Round] = result.Root
 		last = index

@@ -69,7 +69,7 @@ type search struct {
 	scratch string
 	suspect *suspect
 	finding *Finding
-	// before is the newest state that is certainly right.
+	// before is the newest state that is known to be correct.
 	before start
 }
 
@@ -98,7 +98,7 @@ func (x *search) run(from start) error {
 	if round != nil {
 		return x.takeApart(index, round)
 	}
-	x.notef("%s repeats the replay's roots", x.plainly)
+	x.notef("%s reproduces the replay's roots", x.plainly)
 	x.notef("%s", oldEngineNote)
 	return x.compareWithCheckpoint()
 }
@@ -128,7 +128,8 @@ func (x *search) advance(from start) (*start, error) {
 		}
 		at = index
 		if own := x.suspect.roots[m.Latest().Round]; own != m.Latest().Root {
-			x.notef("repeated once more, round %d (%d messages) has root %s and not %s: the machine is not deterministic", m.Latest().Round, len(round.Messages), m.Latest().Root, own)
+			x.notef("replayed again, round %d (%d messages) has root %s and not %s: the machine is not deterministic",
+				m.Latest().Round, len(round.Messages), m.Latest().Root, own)
 			return nil, nil
 		}
 	}

@@ -118,7 +118,7 @@ func (s *source) chooseCheckpoint(path string) (start, error) {
 		}
 	}
 	if info, err := os.Stat(filepath.Join(path, manifestFile)); err != nil || !info.Mode().IsRegular() {
-		return start{}, fmt.Errorf("%w: %q is no checkpoint: %s", ErrStart, path, s.checkpointNames())
+		return start{}, fmt.Errorf("%w: %q is not a checkpoint: %s", ErrStart, path, s.checkpointNames())
 	}
 	c, err := snapshot.OpenDir(path)
 	if err != nil {
@@ -157,7 +157,7 @@ func (s *source) round(index uint64) (*fsm.Round, error) {
 	if err := s.cfg.Log.GetLog(index, &entry); err != nil {
 		var damage *raftguard.EntryError
 		if errors.As(err, &damage) { // which names the entry too
-			err = fmt.Errorf("damaged: %w", damage.Err)
+			err = fmt.Errorf("corrupt: %w", damage.Err)
 		}
 		return nil, &EntryError{Index: index, Err: err}
 	}

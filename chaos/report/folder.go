@@ -207,7 +207,8 @@ func Load(dir string) (*Loaded, error) {
 		return nil, err
 	}
 	if got, want := history.DigestOf(plan), l.Log.Header.Plan; got != want {
-		return nil, fmt.Errorf("%s has the digest %s, the run of %s had a plan with %s: they are not of one run", filepath.Join(dir, PlanFile), got, HistoryFile, want)
+		return nil, fmt.Errorf("%s has the digest %s, the run of %s had a plan with %s: they belong to different runs",
+			filepath.Join(dir, PlanFile), got, HistoryFile, want)
 	}
 	text, err := readSmall(filepath.Join(dir, VerdictFile), maxVerdictBytes)
 	if errors.Is(err, os.ErrNotExist) {

@@ -335,7 +335,8 @@ func TestAnotherRunsPlanIsRefused(t *testing.T) {
 		if err := os.WriteFile(filepath.Join(dir, PlanFile), []byte(plan), 0o644); err != nil {
 			t.Fatal(err)
 		}
-		if _, err := Rejudge(t.Context(), dir, check.Config{}); err == nil || !strings.Contains(err.Error(), "not of one run") {
+		if _, err := Rejudge(t.Context(), dir, check.Config{}); err == nil ||
+			!strings.Contains(err.Error(), "belong to different runs") {
 			t.Errorf("with the plan %q the error is %v", plan, err)
 		}
 	}

@@ -18,11 +18,11 @@ import (
 
 // Turn is a moment at which a run branches or stops. Up to then, the run is byte for byte the same as without it.
 type Turn struct {
-	// At is the virtual time since the start of the run; 0 means no turn.
+	// At is the virtual time since the start of the run; 0 means no branch point.
 	At time.Duration
 	// Seed reseeds all randomness from then on: delays, random numbers and ordering. 0 stops the run.
 	Seed uint64
-	// Calm ends all faults at the turn. Afterwards only liveness probes are sent.
+	// Calm ends all faults at that time. Afterwards only liveness probes are sent.
 	Calm bool
 
 	// brief skips the explanation of a failure. still makes a calm run send no messages at all. unreplayed skips the
@@ -206,7 +206,8 @@ func (t Turn) stopped(v check.Verdict) check.Verdict {
 		return v
 	}
 	v.Judgement = check.Undecided
-	v.Sentence = fmt.Sprintf("UNDECIDED: the run was ended at %v, as it was told to. Nothing was wrong by then: %d rounds, %d answered calls.", t.At, v.Totals.Rounds,
+	v.Sentence = fmt.Sprintf("UNDECIDED: the run was stopped at %v, as requested. Nothing was wrong by then: %d "+
+		"rounds, %d answered calls.", t.At, v.Totals.Rounds,
 		v.Totals.OK)
 	return v
 }

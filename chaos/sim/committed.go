@@ -11,7 +11,7 @@ import (
 )
 
 // errTooLong ends a search that has timed out.
-var errTooLong = fmt.Errorf("the search is given up after %v", explainWithin)
+var errTooLong = fmt.Errorf("the search timed out after %v", explainWithin)
 
 // committedLog is the log that replicas have applied, for replay. It strips attestations from rounds, since a bug may
 // have produced them, and fails once the search has timed out.

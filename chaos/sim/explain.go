@@ -91,14 +91,16 @@ func (x *explanation) run(ctx context.Context) ([]string, error) {
 	if len(wrong) == 0 {
 		lines, err := x.checkpoints(ctx)
 		if err == nil && len(lines) == 0 {
-			lines = []string{fmt.Sprintf("every state and every checkpoint that is at hand is what the log gives, repeated on a plain machine up to round %d: it is not the state that differs", x.last)}
+			lines = []string{fmt.Sprintf("every available state and checkpoint matches a replay of the log on a "+
+				"reference machine up to round %d: the states do not differ", x.last)}
 			lines = append(lines, x.c.entryWords(x.c.firstDifferent())...)
 		}
 		return lines, err
 	}
 	var lines []string
 	for _, w := range wrong {
-		lines = append(lines, fmt.Sprintf("what %s has as round %d at entry %d is not what the log gives, repeated on a plain machine", w.who, w.round, w.index))
+		lines = append(lines, fmt.Sprintf("the state of %s after round %d (entry %d) differs from a replay of the "+
+			"log on a reference machine", w.who, w.round, w.index))
 	}
 	lines = append(lines, x.earlier()...)
 	w := wrong[0]
@@ -150,7 +152,8 @@ func (x *explanation) earlier() []string {
 			continue
 		}
 		if x.v.Round == 0 || uint64(r.number) < x.v.Round {
-			return append([]string{fmt.Sprintf("already round %d is not what the log gives, on the replica that applied it first", r.number)}, x.messages(index)...)
+			return append([]string{fmt.Sprintf("round %d already differs from the replay, on the replica that "+
+				"applied it first", r.number)}, x.messages(index)...)
 		}
 		return nil
 	}
@@ -245,7 +248,7 @@ func (x *explanation) repeat(ctx context.Context, each func(index uint64, machin
 		}
 		if round := x.log.rounds[index]; round != nil {
 			if _, err := machine.ApplyRound(index, round); err != nil {
-				return fmt.Errorf("repeat entry %d: %w", index, err)
+				return fmt.Errorf("replay entry %d: %w", index, err)
 			}
 		}
 		if err := each(index, machine); err != nil {
@@ -281,14 +284,15 @@ func (x *explanation) checkpoints(ctx context.Context) ([]string, error) {
 			case err != nil:
 				lines = append(lines, fmt.Sprintf("%s of entry %d, round %d, can't be read: %v", w.who, index, machine.Latest().Round, err))
 			default:
-				lines = append(lines, fmt.Sprintf("%s of entry %d, round %d, is not what the log gives", w.who, index, machine.Latest().Round))
+				lines = append(lines, fmt.Sprintf("%s of entry %d, round %d, differs from the replay", w.who, index,
+					machine.Latest().Round))
 				lines = append(lines, d.Words("the log", w.who)...)
 			}
 		}
 		return nil
 	})
 	if others > 0 {
-		lines = append(lines, fmt.Sprintf("and so are %d more checkpoints", others))
+		lines = append(lines, fmt.Sprintf("and so do %d more checkpoints", others))
 	}
 	return lines, err
 }

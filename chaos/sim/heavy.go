@@ -23,7 +23,7 @@ const (
 
 // heavyMethods tracks the executions that use a lot of fuel, on all replicas.
 type heavyMethods struct {
-	// giveUp ends the run.
+	// giveUp aborts the run.
 	giveUp func(why string)
 
 	mu     sync.Mutex

@@ -240,7 +240,8 @@ func (l *life) clearDevice() error {
 		l.m.faults.mark(history.MarkLogBad)
 	}
 	l.m.device.joining, l.m.device.strictly, l.m.device.damagedLog = true, true, false
-	l.m.c.record(history.Event{Kind: history.Note, Node: uint8(l.m.number), Text: "log and checkpoints cannot be used and are set aside"})
+	l.m.c.record(history.Event{Kind: history.Note, Node: uint8(l.m.number),
+		Text: "log and checkpoints cannot be used and are quarantined"})
 	return nil
 }
 

@@ -146,7 +146,7 @@ func (n noting) Answers(from, to int, command, answer any, err error) {
 	case err != nil:
 		n.c.note(from, history.Event{}, "gets no answer from node %d to %s: %v", to, requestWords(command), err)
 	case refusesVote(answer):
-		n.c.note(from, history.Event{}, "gets a no from node %d to %s", to, requestWords(command))
+		n.c.note(from, history.Event{}, "gets a rejection from node %d to %s", to, requestWords(command))
 	}
 }
 

@@ -161,8 +161,8 @@ func allOf(members []*member, is func(*member) bool) bool {
 
 // Reasons why a leader cannot remove a replica yet.
 var (
-	errUnderWay = errors.New("the change is not carried out yet")
-	errHandsOn  = errors.New("one of two voters does not take itself out: it hands on")
+	errUnderWay = errors.New("the change is not complete yet")
+	errHandsOn  = errors.New("one of two voters cannot remove itself: it transfers leadership first")
 	errNotKnown = errors.New("a voter does not know the newest membership")
 )
 

@@ -223,7 +223,8 @@ func (l *life) Installing(from int, req *raft.InstallSnapshotRequest, number uin
 // RefusedInstall implements ground.Tap.
 func (l *life) RefusedInstall(from int, req *raft.InstallSnapshotRequest, reason string) {
 	l.record(history.Event{Kind: history.InstallFailed, Peer: uint8(from), Index: req.LastLogIndex, Text: reason})
-	if strings.Contains(reason, "bad at offset") || strings.Contains(reason, "damaged") {
+	if strings.Contains(reason, "bad at offset") || strings.Contains(reason, "damaged") ||
+		strings.Contains(reason, "is corrupt") {
 		l.record(history.Event{Kind: history.CheckpointRefused, Peer: uint8(from), Index: req.LastLogIndex, Text: reason})
 	}
 }

@@ -113,7 +113,7 @@ func TempPool() (pool *Pool, remove func() error, err error) {
 }
 
 // ErrInterrupted is the Err of a run whose context ended. Such a run is not judged.
-var ErrInterrupted = errors.New("the simulation was ended on the way")
+var ErrInterrupted = errors.New("the simulation was interrupted")
 
 // Run runs one plan.
 func (p *Pool) Run(ctx context.Context, j Job) Outcome {

@@ -38,7 +38,7 @@ func (c *cluster) committed() []*committedRound {
 
 // errUnreplayed aborts the replays of a run whose Turn disables them. They are still set up, because all runs must
 // allocate identically up to their branch point.
-var errUnreplayed = errors.New("this run does not repeat its log")
+var errUnreplayed = errors.New("this run does not replay its log")
 
 // replay replays the log on a new machine, from a checkpoint if one is given.
 func (c *cluster) replay(ctx context.Context, from *snapshot.Checkpoint, t memstore.Tracker, visit func(check.Replayed) error) (err error) {

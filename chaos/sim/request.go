@@ -6,8 +6,8 @@ import (
 	"slices"
 )
 
-// A request travels as JSON, and the binaries of its modules follow as they are. Inside the JSON each megabyte would cost a child
-// some 30 ms.
+// A request is encoded as JSON, followed by the raw binaries of its modules. Inside the JSON, each megabyte would cost
+// a child about 30 ms.
 
 // requestHead is the JSON part of an encoded request.
 type requestHead struct {

@@ -39,6 +39,6 @@ type Seams struct {
 	Bare bool
 	// Causes returns the causes of a verdict, for Result.Causes.
 	Causes func(*check.Verdict) []string
-	// StaleReads answers linearizable queries without proving leadership.
+	// StaleReads answers linearizable queries without confirming leadership.
 	StaleReads bool
 }

@@ -153,7 +153,7 @@ func Run(ctx context.Context, p *plan.Plan, o Options, done func(Result, error))
 		finish()
 	}}
 	time.AfterFunc(p.Time.Run+quietSteps*p.Time.Quiet+overtime, func() {
-		c.fail(fmt.Errorf("the run goes on %v of virtual time after its end", overtime))
+		c.fail(fmt.Errorf("the run continues %v of virtual time past its end", overtime))
 		finish()
 	})
 	c.awaitTurn(finish)

@@ -14,7 +14,7 @@ import (
 	"github.com/lockstep-raft/lockstep/snapshot"
 )
 
-// Layers that record what a replica does: they change nothing.
+// These wrappers record a replica's activity in the history. They change nothing.
 
 func joinErrors(errs ...error) error { return errors.Join(errs...) }
 

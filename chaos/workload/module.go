@@ -28,7 +28,7 @@ type Module struct {
 	composites       []string // its composite queries
 	// Ticks says that it exports a timer or a heartbeat, which can make rounds without a message.
 	Ticks bool `json:"-"`
-	// Warning says what is odd about a module that can be installed; "" if nothing is.
+	// Warning describes a likely mistake in a valid module, or is "".
 	Warning string
 	// Interface is the module's Candid description, or nil. Arg is the default installation argument: generated Candid
 	// values of the types that the interface requires, or else empty.

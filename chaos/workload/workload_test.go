@@ -73,7 +73,7 @@ func TestFaultyLines(t *testing.T) {
 		{`42`, `test:1: not a JSON object; a line looks like {"canister":"kv","method":"put","text":"a=1"}`},
 		{`{"canister":"kv"`, `test:1: not JSON: the line ends in the middle of an object`},
 		{ok + `} {}`, `test:1: more text after the JSON object; each line is one object`},
-		{ok + `,"text":"b"}`, `test:1: field "text" is there twice`},
+		{ok + `,"text":"b"}`, `test:1: field "text" appears twice`},
 		{`{"canister":"kv","text":"a"}`, `test:1: field "method" is missing`},
 		{`{"canister":"","method":"x"}`, `test:1: field "canister" is empty`},
 		{`{"canister":"kv","method":7}`, `test:1: field "method" is 7; it must be a string` + "\n" + `test:1: field "method" is empty`},

@@ -80,7 +80,7 @@ func (b *run) timed(work string, goal time.Duration, f func() error) error {
 		return fmt.Errorf("%s: %w", work, err)
 	}
 	took, used := time.Since(start), processorTime()-used
-	out := figure.Figure{Work: work, Measured: fmt.Sprintf("%.2f s; processor time %.2f s", took.Seconds(), used.Seconds()),
+	out := figure.Figure{Work: work, Measured: fmt.Sprintf("%.2f s; CPU time %.2f s", took.Seconds(), used.Seconds()),
 		Values: map[string]float64{"ms": millis(took), "processor ms": millis(used)}}
 	if goal > 0 {
 		out.Goal, out.Met = fmt.Sprintf("%g s", goal.Seconds()), took <= goal

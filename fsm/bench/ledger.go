@@ -14,7 +14,7 @@ type ledger struct {
 	mu      sync.Mutex
 	written uint64
 	onDisk  uint64
-	most    uint64 // of onDisk
+	most    uint64 // the peak of onDisk
 	files   map[string]*inode
 }
 

@@ -9,12 +9,13 @@ import (
 // Work is a deterministic estimate of time, so that a search is reproducible. Its unit is one unit of fuel, about a
 // nanosecond.
 const (
-	stepWork    = 60_000    // of an execution, beside its fuel
-	pageWork    = 3_000     // of a page that is committed
-	upgradeWork = 1_000_000 // of an upgrade, beside its fuel and its memory
-	restoreWork = 200_000   // of a return to a saved state
+	stepWork    = 60_000    // per execution, in addition to its fuel
+	pageWork    = 3_000     // per committed page
+	upgradeWork = 1_000_000 // per upgrade, in addition to its fuel and its memory
+	restoreWork = 200_000   // per restore of a saved state
 
-	// A center's executions get leastFuel at first. Its allowance grows to twice what one has needed, up to mostFuel.
+	// A cost center's executions get leastFuel at first. Its allowance grows to twice the most that one has needed, up
+	// to mostFuel.
 	leastFuel = 10_000_000
 	mostFuel  = 300_000_000
 	// Work of one execution beyond usualWork is excess. A center pauses while that is over 1/excessShare of other work.

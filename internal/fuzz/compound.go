@@ -56,7 +56,7 @@ func (r *runner) nextDelivery() (int, action) {
 			return i, actReturn
 		case r.allows(f, &status, actRun):
 			return i, actRun
-		case !status.Waiting && !status.Requested: // its caller was installed anew
+		case !status.Waiting && !status.Requested: // its caller was reinstalled
 			r.flights, i = slices.Concat(r.flights[:i], r.flights[i+1:]), i-1
 		}
 	}

@@ -14,7 +14,7 @@ import (
 type Config struct {
 	// Canisters are installed in this order, unless Restore brings them.
 	Canisters []Canister
-	// Restore, if not nil, gives a new machine its first state.
+	// Restore, if not nil, gives a new machine its initial state.
 	Restore func(*fsm.Machine) error
 	// Owner is the principal that installs the canisters. Nil means one of the search's own.
 	Owner []byte

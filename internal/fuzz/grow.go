@@ -1,8 +1,8 @@
 package fuzz
 
 // Some bugs need size: a full table, a counter that wraps, a state that an upgrade cannot carry. Two strategies make
-// large states, by repeating one call or by calling a few methods with many arguments. The length of each is drawn so
-// that short ones are frequent, and all orders of magnitude get similar work.
+// large states, by repeating one call or by calling a few methods with many arguments. The length of each is chosen at
+// random, so that short ones are frequent, and all orders of magnitude get similar work.
 
 // growthLength returns a random number of steps, at least 300 unless most is smaller.
 func (g *generator) growthLength(most int) int {

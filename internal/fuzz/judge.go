@@ -37,7 +37,7 @@ type judge struct {
 	// wanted reports whether a failure ends the sequence. warn, if not nil, receives the others.
 	wanted func(*failure) bool
 	warn   func(*failure)
-	// only, if not nil, is the one failure that matters. Other invariants are not asked.
+	// only, if not nil, is the one failure that matters. Other invariants are not queried.
 	only *key
 
 	// changed and changedAll name the canisters whose invariants have to be asked again.

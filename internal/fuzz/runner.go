@@ -69,7 +69,7 @@ type runner struct {
 	pages     uint64
 
 	stats    *stats
-	narrator *narrator // nil unless steps are to be told
+	narrator *narrator // nil unless the steps are to be described
 }
 
 // leastCollect is the number of pages, 64 MiB, below which unused pages are not freed.

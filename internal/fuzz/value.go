@@ -13,10 +13,10 @@ import (
 type source uint8
 
 const (
-	fromSmall    source = iota // a few values, so that calls meet on the same key
+	fromSmall    source = iota // a few values, so that calls hit the same key
 	fromEarlier                // an earlier argument or reply
 	fromRound                  // amounts up to some thousands
-	fromBoundary               // the ends of types
+	fromBoundary               // the boundary values of types
 	fromModule                 // constants of the module, and the time
 	fromFresh                  // a value that is probably new
 	sources

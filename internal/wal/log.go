@@ -168,7 +168,7 @@ func (l *Log) GetUint64(key []byte) (uint64, error) {
 		return 0, err
 	}
 	if len(value) != 8 {
-		return 0, fmt.Errorf("value %s has %d bytes, which are no number", key, len(value))
+		return 0, fmt.Errorf("value %s has %d bytes, which is not the size of a number", key, len(value))
 	}
 	return be.Uint64(value), nil
 }

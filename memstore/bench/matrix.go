@@ -47,8 +47,8 @@ func (b *run) matrix() error {
 	left := len(calls) * len(sources)
 	for _, call := range calls {
 		for _, from := range sources {
-			// Every block gets its share of what is left, so that a slow machine loses the longest cells of each of them
-			// and not whole blocks; updates take the larger part.
+			// Each block gets a share of the remaining time, so that a slow machine skips the longest cells of each
+			// block instead of whole blocks. Updates get the larger share.
 			share := time.Until(end) / time.Duration(left)
 			if call == "update" {
 				share = time.Until(end) * 2 / time.Duration(2*left-len(sources))

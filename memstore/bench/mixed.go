@@ -125,7 +125,7 @@ func (b *run) streamOf(file *os.File, pause time.Duration) error {
 		return err
 	}
 	defer s.close()
-	s.config.Clock = nil // the parts by the wall's clock, too
+	s.config.Clock = nil // time the phases by the wall clock too
 	if err := s.reattach(); err != nil {
 		return err
 	}

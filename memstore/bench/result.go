@@ -42,9 +42,9 @@ type Cell struct {
 	Wall         time.Duration
 	Save         time.Duration // copying to the store and the trie, not part of the others
 	Counts       Counts        // of the last message
-	OverNaive    float64       // naive's median by this one's
-	OfUntracked  float64       // this median by untracked's
-	OverResident time.Duration // this median less resident's
+	OverNaive    float64       // naive's median divided by this one
+	OfUntracked  float64       // this median divided by untracked's
+	OverResident time.Duration // this median minus resident's
 	Failed       string        `json:",omitempty"`
 }
 

@@ -22,7 +22,8 @@ func (r *Result) WriteText(w io.Writer) error {
 	fmt.Fprintln(t)
 	r.textMixed(t)
 	r.textMatrix(t)
-	fmt.Fprintf(t, "\nmeasured in %v; times are processor time, medians, without the copying of changed pages into the store\n", r.Took.Round(time.Second))
+	fmt.Fprintf(t, "\nmeasured in %v; times are median CPU time, without copying dirty pages into the store\n",
+		r.Took.Round(time.Second))
 	return t.Flush()
 }
 

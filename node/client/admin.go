@@ -55,7 +55,7 @@ func (c *Client) Backup(ctx context.Context, addr string, stale bool) (*Backup, 
 	}
 	m, stream, err := snapshot.StreamManifest(response.Body)
 	if err != nil {
-		return nil, errors.Join(fmt.Errorf("what %s sends is no backup: %w", addr, err), response.Body.Close())
+		return nil, errors.Join(fmt.Errorf("the response of %s is not a backup: %w", addr, err), response.Body.Close())
 	}
 	return &Backup{Manifest: m, Size: response.ContentLength, Reader: stream, body: response.Body}, nil
 }

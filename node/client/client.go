@@ -210,7 +210,7 @@ func changeOf(name string, m fsm.Message) (call, error) {
 	case fsm.KindDelete:
 		out.method = http.MethodDelete
 	default:
-		return out, fmt.Errorf("%s is no change of a canister's life", m.Kind)
+		return out, fmt.Errorf("%s is not a lifecycle change of a canister", m.Kind)
 	}
 	return out, nil
 }

@@ -149,7 +149,7 @@ func (c *Client) failed(addr string, code int, answer []byte) *CallError {
 	if err := json.Unmarshal(answer, &reply); err != nil || reply.Outcome == 0 {
 		return &CallError{
 			Outcome: OutcomeUnknown, Code: code, Address: addr,
-			Reason: fmt.Sprintf("answer with HTTP status %d is not a node's", code),
+			Reason: fmt.Sprintf("response with HTTP status %d does not come from a node", code),
 		}
 	}
 	return &CallError{Outcome: reply.Outcome, Code: code, Address: addr, Reason: reply.Error, leader: reply.LeaderHTTP}

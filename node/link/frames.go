@@ -34,7 +34,8 @@ type CorruptError struct {
 }
 
 func (e *CorruptError) Error() string {
-	return fmt.Sprintf("connection with node %s is corrupt at frame %d: %s; it is closed, and what was under way is sent again", e.Peer, e.Frame, e.Fault)
+	return fmt.Sprintf("connection with node %s is corrupt at frame %d: %s; it is closed, and requests in flight are "+
+		"sent again", e.Peer, e.Frame, e.Fault)
 }
 
 var castagnoli = crc32.MakeTable(crc32.Castagnoli)

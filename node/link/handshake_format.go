@@ -66,7 +66,7 @@ func ValidateID(id string) error {
 }
 
 // errGreeting indicates that the bytes received are not a valid handshake.
-var errGreeting = errors.New("not a greeting between replicas")
+var errGreeting = errors.New("not a handshake between replicas")
 
 func (g greeting) encode() []byte {
 	out := append([]byte(greetingMagic), greetingVersion, byte(g.purpose))

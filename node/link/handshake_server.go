@@ -18,7 +18,7 @@ type serverConn struct {
 	serve   func(from string, conn net.Conn)
 	note    func(from *Hello, conn net.Conn)
 	timeout time.Duration
-	// proves returns an error if the peer's certificate does not match its greeting.
+	// proves returns an error if the peer's certificate does not match its handshake.
 	proves func(*greeting) error
 	// welcomed is called with the peer's ID after a successful handshake.
 	welcomed func(from string)
@@ -82,7 +82,7 @@ func (c *serverConn) welcome() (greeting, error) {
 	}
 	reason := c.judge(known, &g)
 	if _, err := c.Conn.Write(answer{reason, known.Own()}.encode()); err != nil {
-		return greeting{}, fmt.Errorf("answer greeting of %s at %s: %w", g.From, c.RemoteAddr(), err)
+		return greeting{}, fmt.Errorf("answer handshake of %s at %s: %w", g.From, c.RemoteAddr(), err)
 	}
 	if reason != "" {
 		return greeting{}, &RefusedError{Peer: g.From, Reason: reason}
@@ -96,11 +96,11 @@ func greet(conn net.Conn, g greeting, timeout time.Duration) (answer, error) {
 		return answer{}, err
 	}
 	if _, err := conn.Write(g.encode()); err != nil {
-		return answer{}, fmt.Errorf("greet node %s at %s: %w", g.to, conn.RemoteAddr(), err)
+		return answer{}, fmt.Errorf("handshake with node %s at %s: %w", g.to, conn.RemoteAddr(), err)
 	}
 	said, err := readAnswer(conn)
 	if err != nil {
-		return answer{}, fmt.Errorf("greet node %s at %s: %w", g.to, conn.RemoteAddr(), err)
+		return answer{}, fmt.Errorf("handshake with node %s at %s: %w", g.to, conn.RemoteAddr(), err)
 	}
 	return said, conn.SetDeadline(time.Time{})
 }

@@ -195,10 +195,12 @@ func (h *Hello) mismatch(other *Hello) string {
 	}
 	switch {
 	case h.Cluster != other.Cluster:
-		return fmt.Sprintf("node %s is of cluster %q, node %s is of cluster %q: start both with the same --cluster-id, or correct the addresses",
+		return fmt.Sprintf("node %s belongs to cluster %q, node %s to cluster %q: start both with the same "+
+			"--cluster-id, or correct the addresses",
 			h.From, h.Cluster, other.From, other.Cluster)
 	case !slices.Equal(h.Members, other.Members) && !(h.Settled && other.Settled && h.Identity == other.Identity):
-		return fmt.Sprintf("node %s was told of the members %s, node %s of %s: start both with the same --peer names",
+		return fmt.Sprintf(
+			"node %s is configured with the members %s, node %s with %s: start both with the same --peer names",
 			h.From, strings.Join(h.Members, ", "), other.From, strings.Join(other.Members, ", "))
 	case h.Engine != other.Engine:
 		return fmt.Sprintf("node %s runs %s, node %s runs %s, and their results may differ: start both with the same program (cluster version)",

@@ -90,7 +90,7 @@ func (a *Acquaintances) Admit(other *Hello) string {
 		return reason
 	}
 	if own := a.own.Load(); own.behind(other) {
-		return fmt.Sprintf("node %s is not heard before the leader has brought it up to date", other.From)
+		return fmt.Sprintf("node %s is refused until the leader has brought it up to date", other.From)
 	}
 	return ""
 }

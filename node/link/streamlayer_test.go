@@ -40,10 +40,12 @@ func TestOtherClusterIsRefused(t *testing.T) {
 	red, _ := listen(t, "red", "n1", map[string]string{"n2": addr, "n1": ""})
 	accepted := next(blue)
 	_, err := red.Dial("n2", 30*time.Second)
-	if err == nil || !strings.Contains(err.Error(), `connection with node n2 refused: node n1 is of cluster "red", node n2 is of cluster "blue"`) {
+	if err == nil || !strings.Contains(err.Error(),
+		`connection with node n2 refused: node n1 belongs to cluster "red", node n2 to cluster "blue"`) {
 		t.Errorf("dialling side: %v", err)
 	}
-	if err := <-accepted; err == nil || !strings.Contains(err.Error(), `connection with node n1 refused: node n1 is of cluster "red"`) {
+	if err := <-accepted; err == nil ||
+		!strings.Contains(err.Error(), `connection with node n1 refused: node n1 belongs to cluster "red"`) {
 		t.Errorf("accepting side: %v", err)
 	}
 	if _, err := red.Dial("n7", time.Second); err == nil || !strings.Contains(err.Error(), `"n7" is not a peer`) {

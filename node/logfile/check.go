@@ -20,7 +20,7 @@ type DamageError struct {
 }
 
 func (e *DamageError) Error() string {
-	return fmt.Sprintf("log file %s is damaged: page %d %s", e.Path, e.Page, e.Reason)
+	return fmt.Sprintf("log file %s is corrupt: page %d %s", e.Path, e.Page, e.Reason)
 }
 
 // The names of raft-boltdb's bucket of entries, and the length of their keys.
@@ -137,7 +137,7 @@ func (c *checker) freelist(id uint64) error {
 		return err
 	}
 	if p.flags() != freelistPage {
-		return bad(id, "is no list of free pages (type %#x)", p.flags())
+		return bad(id, "is not a list of free pages (type %#x)", p.flags())
 	}
 	free, err := p.numbers()
 	if err != nil {
@@ -233,7 +233,7 @@ func (c *checker) bucket(id uint64, name string, value []byte) error {
 	}
 	inside := page(value[bucketHeader:])
 	if len(inside) < pageHeader || inside.flags() != leafPage {
-		return bad(id, "has a small bucket that is no leaf")
+		return bad(id, "has a small bucket that is not a leaf")
 	}
 	return c.leaf(id, inside, span{}, false)
 }

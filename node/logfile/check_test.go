@@ -116,10 +116,12 @@ func TestDamageIsNamed(t *testing.T) {
 		damage func(b []byte) []byte
 		want   string
 	}{
-		"an empty file":     {func(b []byte) []byte { return nil }, "page 0 is missing"},
-		"a cut file":        {func(b []byte) []byte { return b[:len(b)/4] }, "speaks of"},
-		"zeros":             {func(b []byte) []byte { clear(b[:pageSize]); return b }, "page 0 has no meta with a right checksum"},
-		"one meta of two":   {func(b []byte) []byte { b[pageSize+20] ^= 1; return b }, "page 1 has no meta with a right checksum"},
+		"an empty file": {func(b []byte) []byte { return nil }, "page 0 is missing"},
+		"a cut file":    {func(b []byte) []byte { return b[:len(b)/4] }, "refers to"},
+		"zeros": {func(b []byte) []byte { clear(b[:pageSize]); return b },
+			"page 0 has no meta page with a valid checksum"},
+		"one meta of two": {func(b []byte) []byte { b[pageSize+20] ^= 1; return b },
+			"page 1 has no meta page with a valid checksum"},
 		"pages of all zero": {func(b []byte) []byte { clear(b[2*pageSize:]); return b }, "says that it is page 0"},
 	} {
 		if err := os.WriteFile(path, c.damage(bytes.Clone(sound)), 0o600); err != nil {

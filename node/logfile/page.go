@@ -161,7 +161,7 @@ func (c *checker) readMeta() (meta, error) {
 		first = second
 	}
 	if first.pages < 3 || first.pages > c.size/uint64(first.pageSize) {
-		return meta{}, bad(0, "speaks of %d pages, the file has %d", first.pages, c.size/uint64(first.pageSize))
+		return meta{}, bad(0, "refers to %d pages, the file has %d", first.pages, c.size/uint64(first.pageSize))
 	}
 	return first, nil
 }
@@ -181,13 +181,13 @@ func (c *checker) metaAt(id, offset uint64) (meta, error) {
 		pages: binary.NativeEndian.Uint64(b[40:]), write: binary.NativeEndian.Uint64(b[48:])}
 	switch {
 	case binary.NativeEndian.Uint32(b) != magic || binary.NativeEndian.Uint64(b[56:]) != sum.Sum64():
-		return m, bad(id, "has no meta with a right checksum")
+		return m, bad(id, "has no meta page with a valid checksum")
 	case !c.salvage && (p.id() != id || p.flags() != metaPage): // bbolt chooses a meta page without these
 		return m, bad(id, "says that it is page %d of type %#x", p.id(), p.flags())
 	case binary.NativeEndian.Uint32(b[4:]) != version:
 		return m, bad(id, "has version %d of the format, known is %d", binary.NativeEndian.Uint32(b[4:]), version)
 	case m.pageSize < smallestPage || m.pageSize > largestPage || m.pageSize&(m.pageSize-1) != 0:
-		return m, bad(id, "speaks of pages of %d bytes", m.pageSize)
+		return m, bad(id, "has a page size of %d bytes", m.pageSize)
 	}
 	return m, nil
 }

@@ -25,11 +25,11 @@ import (
 // if max is set, an upper bound.
 type row struct {
 	name, unit string
-	scale      float64 // figure / scale is in unit
+	scale      float64 // the figure divided by scale is in unit
 	goal       float64 // least factor over the best persistent peer; sparse: 1
 	most       float64 // greatest figure, dense
 	mostSparse float64
-	reason     string // why a peer may be ahead in this row; the decision record has it at length
+	reason     string // why another map may be faster in this row; docs/decisions.md has the details
 }
 
 const parity = "scattered, nearly every node is copied: the allocator decides"

@@ -131,7 +131,7 @@ func (s *system) meter(ctx context.Context) (r reading, err error) {
 	for _, pid := range s.pids {
 		var used unix.Timespec
 		if err := unix.ClockGettime(int32(^pid<<3|2), &used); err != nil { // the clock ID that clock_getcpuclockid(3) returns
-			return r, fmt.Errorf("read the processor time of process %d, which may have ended: %w", pid, err)
+			return r, fmt.Errorf("read the CPU time of process %d, which may have exited: %w", pid, err)
 		}
 		r.processor += time.Duration(used.Nano())
 	}

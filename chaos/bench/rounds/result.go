@@ -87,7 +87,7 @@ func (r Result) goals() (goals []figure.Figure) {
 			add("time within 1.1x of bare raft", "x", bare.Rate/own.Rate, bare.Rate <= 1.1*own.Rate)
 		}
 		if peers[own.Way] != "" && own.Operation == writes && own.Clients == 256 {
-			add("below 150 us of processor time", " us", own.Processor, own.Processor < 150)
+			add("below 150 us of CPU time", " us", own.Processor, own.Processor < 150)
 		}
 	}
 	return goals

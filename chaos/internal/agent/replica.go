@@ -104,7 +104,7 @@ func serve(config string, in io.Reader, events, log io.Writer) error {
 // transfer transfers leadership to the named replica, or to any replica if to is empty.
 func transfer(r *raft.Raft, to string) error {
 	if r == nil {
-		return errors.New("the cluster is being founded: there is no leadership yet")
+		return errors.New("the cluster is bootstrapping: there is no leader yet")
 	}
 	if to == "" {
 		return r.LeadershipTransfer().Error()
@@ -118,7 +118,7 @@ func transfer(r *raft.Raft, to string) error {
 			return r.LeadershipTransferToServer(s.ID, s.Address).Error()
 		}
 	}
-	return fmt.Errorf("replica %s is no member", to)
+	return fmt.Errorf("replica %s is not a member", to)
 }
 
 // node returns the node's configuration.
@@ -169,7 +169,7 @@ func (e *emitter) emit(v history.Event) {
 	v.Node = e.node
 	e.recorder.Add(v)
 	if err := e.recorder.Flush(); err != nil && !errors.Is(err, os.ErrClosed) && !errors.Is(err, syscall.EPIPE) {
-		panic(fmt.Sprintf("chaos/real: event %s of index %d, round %d can't be told: %v", v.Kind, v.Index,
+		panic(fmt.Sprintf("chaos/real: event %s of index %d, round %d cannot be reported: %v", v.Kind, v.Index,
 			v.Round, err))
 	}
 }

@@ -256,7 +256,7 @@ func (r *reporter) newCheckpoints(last uint64) {
 			continue
 		}
 		r.known[path] = true
-		e := history.Event{Kind: history.CheckpointRefused, Text: "it is damaged and was set aside"}
+		e := history.Event{Kind: history.CheckpointRefused, Text: "it is corrupt and was quarantined"}
 		if parts := strings.Split(filepath.Base(path), "-"); len(parts) > 2 {
 			e.Index, _ = strconv.ParseUint(parts[2], 10, 64) // 0 where it is none
 		}

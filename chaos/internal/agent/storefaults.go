@@ -115,7 +115,7 @@ func (f *storeFaults) execute(words []string) error {
 // handOver transfers leadership and reports success to the parent. Raft responds within an election timeout.
 func (f *storeFaults) handOver(id int, to string) {
 	if err := f.transfer(to); err != nil {
-		fmt.Fprintf(os.Stderr, "hand the leadership over: %v\n", err)
+		fmt.Fprintf(os.Stderr, "transfer leadership: %v\n", err)
 		return
 	}
 	f.emit(history.Event{Kind: history.Note, Fault: uint32(id), Text: StruckNote})

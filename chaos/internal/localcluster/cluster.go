@@ -118,7 +118,7 @@ func prepareFolder(f *Folder, nodes int) error {
 		m = newManifest(nodes)
 	} else if have := len(m.Nodes); nodes != 0 && nodes != have {
 		return fmt.Errorf("%w %s: its cluster has %d nodes, %d were asked for: "+
-			"leave the number away, or name another folder",
+			"omit the number, or name another folder",
 			ErrFolder, f.name, have, nodes)
 	}
 	if f.Manifest != nil && m.portsFree() {

@@ -22,8 +22,9 @@ func TestOpenFolderRefuses(t *testing.T) {
 		want    string
 	}{
 		{"somebody else's", write("thesis.tex", "x"), "not a cluster's folder"},
-		{"garbage", write(manifestName, "\x00\x01"), "damaged or not ours"},
-		{"cut off", write(manifestName, `{"format":1,"cluster_id":"c","nodes":[{"id":"n1"`), "damaged or not ours"},
+		{"garbage", write(manifestName, "\x00\x01"), "corrupt or is not a cluster manifest"},
+		{"cut off", write(manifestName, `{"format":1,"cluster_id":"c","nodes":[{"id":"n1"`),
+			"corrupt or is not a cluster manifest"},
 		{"a later version", write(manifestName, `{"format":2,"nodes":7}`),
 			"has version 2, this program reads version 1"},
 		{"no nodes", write(manifestName, `{"format":1,"cluster_id":"c"}`), "0 nodes"},
@@ -34,7 +35,7 @@ func TestOpenFolderRefuses(t *testing.T) {
 			"used twice"},
 		{"very large", func(dir string) error {
 			return errors.Join(write(manifestName, "")(dir), os.Truncate(filepath.Join(dir, manifestName), 1<<30))
-		}, "damaged"},
+		}, "corrupt"},
 		{"a folder for a file",
 			func(dir string) error { return os.Mkdir(filepath.Join(dir, manifestName), 0o755) }, manifestName},
 	} {

@@ -68,7 +68,7 @@ func readManifest(path string) (*Manifest, error) {
 		return nil, err
 	}
 	if info.Size() > maxManifestSize {
-		return nil, fmt.Errorf("%s is %d bytes long: it is damaged", manifestName, info.Size())
+		return nil, fmt.Errorf("%s is %d bytes long: it is corrupt", manifestName, info.Size())
 	}
 	data, err := os.ReadFile(path)
 	if err != nil {
@@ -85,7 +85,7 @@ func readManifest(path string) (*Manifest, error) {
 		err = json.NewDecoder(bytes.NewReader(data)).Decode(m)
 	}
 	if err != nil {
-		return nil, fmt.Errorf("%s is damaged or not ours: %w", manifestName, err)
+		return nil, fmt.Errorf("%s is corrupt or is not a cluster manifest: %w", manifestName, err)
 	}
 	if err := m.Validate(); err != nil {
 		return nil, fmt.Errorf("%s cannot be used: %w", manifestName, err)

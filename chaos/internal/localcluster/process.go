@@ -308,6 +308,6 @@ func (p *process) listen(events *os.File) {
 	}
 	if err := s.Err(); err != nil {
 		p.record(history.Event{Kind: history.Note, Node: uint8(p.number),
-			Text: fmt.Sprintf("what %s tells is not readable: %v", p.name, err)})
+			Text: fmt.Sprintf("cannot read the events of %s: %v", p.name, err)})
 	}
 }

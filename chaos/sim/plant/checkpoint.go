@@ -132,14 +132,16 @@ func overlaidWrongly() *sim.Seams {
 const killed = "at 12s for 500ms kill nodes=2\nat 18s for 500ms kill nodes=3\n"
 
 var checkpointPlants = []Plant{
-	{Name: "checkpoint-of-another-round", Doc: "a checkpoint's header names the round after its own.", Expect: []string{"checkpoint-truth"},
-		seams: persisting(func(s *snapshot.State) { s.Round++ })},
-	{Name: "checkpoint-old-root", Doc: "a checkpoint's root is not that of its state.", Expect: []string{"checkpoint-truth"},
-		seams: persisting(func(s *snapshot.State) { s.Root = pagetrie.Hash{1} })},
-	{Name: "checkpoint-without-memory", Doc: "a checkpoint leaves out a canister's memory.",
+	{Name: "checkpoint-of-another-round", Doc: "a checkpoint's header records the wrong round, one too high.",
+		Expect: []string{"checkpoint-truth"},
+		seams:  persisting(func(s *snapshot.State) { s.Round++ })},
+	{Name: "checkpoint-old-root", Doc: "a checkpoint's root does not match its state.",
+		Expect: []string{"checkpoint-truth"},
+		seams:  persisting(func(s *snapshot.State) { s.Root = pagetrie.Hash{1} })},
+	{Name: "checkpoint-without-memory", Doc: "a checkpoint omits a canister's memory.",
 		Expect: []string{"checkpoint-truth"}, faults: killed,
 		seams: persisting(func(s *snapshot.State) { s.Memories = s.Memories[1:] })},
-	{Name: "checkpoint-without-globals", Doc: "a checkpoint has the globals of canisters as they began.",
+	{Name: "checkpoint-without-globals", Doc: "a checkpoint stores the initial values of the canisters' globals.",
 		Expect: []string{"checkpoint-truth"}, faults: killed,
 		seams: persisting(tables(func(t *fsm.StateTable) {
 			for i := range t.Canisters {
@@ -149,9 +151,10 @@ var checkpointPlants = []Plant{
 				}
 			}
 		}))},
-	{Name: "checkpoint-without-sessions", Doc: "a checkpoint leaves out the sessions.", Expect: []string{"checkpoint-truth"}, faults: killed,
-		seams: persisting(tables(func(t *fsm.StateTable) { t.Sessions = nil }))},
-	{Name: "checkpoint-wrong-size", Doc: "a checkpoint says that canisters' memories are a Wasm page longer than they are.",
+	{Name: "checkpoint-without-sessions", Doc: "a checkpoint omits the sessions.", Expect: []string{"checkpoint-truth"},
+		faults: killed,
+		seams:  persisting(tables(func(t *fsm.StateTable) { t.Sessions = nil }))},
+	{Name: "checkpoint-wrong-size", Doc: "a checkpoint records each canister's memory as one Wasm page too large.",
 		Expect: []string{"checkpoint-truth"}, faults: killed,
 		seams: persisting(func(s *snapshot.State) {
 			for i := range s.Memories {
@@ -160,15 +163,18 @@ var checkpointPlants = []Plant{
 				}
 			}
 		})},
-	{Name: "checkpoint-table-cut", Doc: "the end of a checkpoint's table is left out.", Expect: []string{"checkpoint-truth"}, faults: killed,
+	{Name: "checkpoint-table-cut", Doc: "a checkpoint's state table is truncated.",
+		Expect: []string{"checkpoint-truth"}, faults: killed,
 		seams: persisting(func(s *snapshot.State) { s.Table = s.Table[:len(s.Table)*2/3] })},
-	{Name: "overlay-oldest-last", Doc: "a page that changed before and after the checkpoint before this one has its older contents in this one.",
+	{Name: "overlay-oldest-last",
+		Doc:    "a checkpoint keeps the old contents of a page that was also dirty in the previous checkpoint.",
 		Expect: []string{"checkpoint-truth"}, faults: killed, seams: overlaidWrongly},
-	{Name: "checkpoint-index-ahead", Doc: "a checkpoint says that it is of later entries than it is.",
+	{Name: "checkpoint-index-ahead", Doc: "a checkpoint records too high a log index.",
 		Expect: []string{"checkpoint-truth", "apply-order", agreement}, faults: killed, seams: indexAhead},
-	{Name: "no-folder-sync", Doc: "the folder of the checkpoints is never synced.", Expect: []string{"checkpoint-truth"},
+	{Name: "no-folder-sync", Doc: "the checkpoint directory is never synced.", Expect: []string{"checkpoint-truth"},
 		faults: "at 10s for 500ms crash nodes=2 power=lost\nat 20s for 500ms crash nodes=3 power=lost\n", seams: noFolderSync},
-	{Name: "no-file-sync", Doc: "a checkpoint's files are not synced before it gets its name.", Expect: []string{"checkpoint-truth", "no-panic"},
+	{Name: "no-file-sync", Doc: "a checkpoint's files are not synced before it is renamed.",
+		Expect: []string{"checkpoint-truth", "no-panic"},
 		faults: "at 10s for 500ms crash nodes=2 power=lost\nat 20s for 500ms crash nodes=3 power=lost\n", seams: noFileSync},
 }
 

@@ -50,8 +50,8 @@ func Known() []Defect { return []Defect{InstallLivelock, StoreErrorWedge, StaleI
 
 // Faults that node survives and bare raft does not promise to.
 const (
-	damagedLog Defect = "damaged log: raft has no checksums"
-	lostDisk   Defect = "lost disk: a replica came back with nothing, and voted"
+	damagedLog Defect = "corrupt log: raft has no checksums"
+	lostDisk   Defect = "lost disk: a replica restarted with an empty disk, and voted"
 )
 
 // Causes returns the defects that caused the violation in a run of bare raft. It returns nil if there is no violation

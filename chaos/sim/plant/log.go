@@ -260,16 +260,19 @@ var logPlants = []Plant{
 	{Name: "ack-before-durable", Doc: "the log acknowledges entries before they are on the disk.",
 		Expect: []string{"committed-kept", "linearizability", "exactly-once", "log-matching", agreement, "liveness", "no-panic"}, faults: allCrash,
 		seams: logs(0, func(n int, under raft.LogStore) raft.LogStore { return &late{under: under, replica: n} })},
-	{Name: "vote-not-kept", Doc: "terms and votes are not written to the disk, but for the first.", Expect: []string{"one-leader", "log-matching", "committed-kept"},
+	{Name: "vote-not-kept", Doc: "only the first term and vote are written to disk.",
+		Expect: []string{"one-leader", "log-matching", "committed-kept"},
 		faults: allCrash,
 		seams: func() *sim.Seams {
 			return &sim.Seams{Stable: func(n int, under raft.StableStore) raft.StableStore {
 				return &forgetful{StableStore: under, replica: n, newer: map[string][]byte{}}
 			}}
 		}},
-	{Name: "log-cut-too-far", Doc: "compaction cuts the log behind the newest checkpoint.", Expect: []string{"liveness", "no-panic"}, faults: killed,
+	{Name: "log-cut-too-far", Doc: "compaction deletes log entries that the newest checkpoint does not cover.",
+		Expect: []string{"liveness", "no-panic"}, faults: killed,
 		shape: busy, seams: logs(0, func(n int, under raft.LogStore) raft.LogStore { return &greedy{under, n} })},
-	{Name: "log-alters-entries", Doc: "one replica's log gives back something else than was written to it.", Expect: []string{"committed-kept", agreement, "log-matching"},
+	{Name: "log-alters-entries", Doc: "one replica's log returns different data than was written to it.",
+		Expect: []string{"committed-kept", agreement, "log-matching"},
 		faults: "at 8s for 300ms kill nodes=2\nat 14s for 300ms kill nodes=2\nat 20s for 300ms kill nodes=2\n",
 		seams:  logs(2, func(n int, under raft.LogStore) raft.LogStore { return &altering{under, n} })},
 }

@@ -67,8 +67,9 @@ var machinePlants = []Plant{
 			act{replica: replica, entry: e.Index}.note()
 			r.Time = time.Now().UnixNano() + int64(replica)
 		})},
-	{Name: "map-order", Doc: "one replica runs the messages of a round as they come out of a Go map.", Expect: []string{agreement, "exactly-once"},
-		shape: busy,
+	{Name: "map-order", Doc: "one replica runs the messages of a round in Go's map iteration order.",
+		Expect: []string{agreement, "exactly-once"},
+		shape:  busy,
 		seams: rounds(func(replica int, e *raft.Log, r *fsm.Round) {
 			if replica != 2 {
 				return
@@ -85,7 +86,8 @@ var machinePlants = []Plant{
 				act{replica: replica, entry: e.Index}.note()
 			}
 		})},
-	{Name: "altered-argument", Doc: "one replica runs messages with a bit of their argument changed, now and then.", Expect: []string{agreement},
+	{Name: "altered-argument", Doc: "one replica occasionally flips a bit in a message's argument.",
+		Expect: []string{agreement},
 		seams: rounds(func(replica int, e *raft.Log, r *fsm.Round) {
 			for i := range r.Messages {
 				if arg := r.Messages[i].Arg; replica == 3 && e.Index%50 == 0 && len(arg) > 0 {
@@ -94,7 +96,7 @@ var machinePlants = []Plant{
 				}
 			}
 		})},
-	{Name: "address-in-reply", Doc: "a reply holds an address of the host.", Expect: []string{"exactly-once"},
+	{Name: "address-in-reply", Doc: "a reply contains a host memory address.", Expect: []string{"exactly-once"},
 		seams: applying(func(replica int) func(node.Machine, *raft.Log) any {
 			return func(under node.Machine, e *raft.Log) any {
 				out := under.Apply(e)
@@ -127,15 +129,17 @@ var machinePlants = []Plant{
 				return under.Apply(e)
 			}
 		})},
-	{Name: "no-duplicate-check", Doc: "sessions are not looked at: a message that is sent twice runs twice.", Expect: []string{"exactly-once"},
-		seams: applying(withoutSessions)},
-	{Name: "restore-skipped", Doc: "a checkpoint from the leader is taken, and the state stays what it was.",
+	{Name: "no-duplicate-check", Doc: "sessions are ignored, so a message that is sent twice runs twice.",
+		Expect: []string{"exactly-once"},
+		seams:  applying(withoutSessions)},
+	{Name: "restore-skipped", Doc: "a replica acknowledges a checkpoint from the leader, but does not restore it.",
 		Expect: []string{"checkpoint-truth", "apply-order", agreement}, faults: cutUntilCompacted,
 		seams: skipsRestore(func(have fsm.RoundNumber) bool { return have > 0 })},
-	{Name: "restart-trusts-index", Doc: "a replica that starts believes to have its newest checkpoint without restoring it.",
+	{Name: "restart-trusts-index", Doc: "a starting replica skips restoring its newest checkpoint.",
 		Expect: []string{"checkpoint-truth", "apply-order", agreement}, faults: "at 12s for 500ms kill nodes=2\n",
 		seams: skipsRestore(func(have fsm.RoundNumber) bool { return have == 0 })},
-	{Name: "canary", Doc: "a panic at the hundredth entry: the alarm must ring.", Expect: []string{"no-panic"},
+	{Name: "canary", Doc: "a replica panics at the hundredth entry, to test that failures are reported.",
+		Expect: []string{"no-panic"},
 		seams: applying(func(replica int) func(node.Machine, *raft.Log) any {
 			return func(under node.Machine, e *raft.Log) any {
 				if e.Index == 100 {

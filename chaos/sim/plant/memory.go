@@ -206,11 +206,13 @@ var (
 )
 
 var memoryPlants = []Plant{
-	{Name: "missed-write", Doc: "one replica's tracker misses a page that a message wrote: no version ever has what was written.",
+	{Name: "missed-write", Doc: "one replica's tracker misses a dirty page, so the write is never committed.",
 		Expect: []string{agreement}, seams: finds(1, missing)},
-	{Name: "merge-oldest-last", Doc: "the pages of two messages are merged the older over the newer.", Expect: []string{agreement}, seams: finds(1, oldestLast)},
-	{Name: "rollback-skipped", Doc: "one replica puts nothing back of the memory that a failed message has written.", Expect: []string{agreement},
-		shape: small, seams: tracked(func(replica int) layer {
+	{Name: "merge-oldest-last", Doc: "the dirty pages of two messages are merged in the wrong order.",
+		Expect: []string{agreement}, seams: finds(1, oldestLast)},
+	{Name: "rollback-skipped", Doc: "one replica does not roll back the memory writes of a failed message.",
+		Expect: []string{agreement},
+		shape:  small, seams: tracked(func(replica int) layer {
 			if replica != 3 { // the one that compares all of a memory after the next message
 				return nil
 			}
@@ -218,8 +220,9 @@ var memoryPlants = []Plant{
 				return &keeping{under, replica}
 			}
 		})},
-	{Name: "restore-leaves-absent-pages", Doc: "a restore maps the pages of a checkpoint and leaves those that are not in it as they were.",
+	{Name: "restore-leaves-absent-pages",
+		Doc:    "a restore maps a checkpoint's pages, but keeps old pages that the checkpoint lacks.",
 		Expect: []string{agreement}, shape: zeroed, faults: cutUntilCompacted, seams: tracked(leaving)},
-	{Name: "restore-half-done", Doc: "a restore ends after half of a memory's pages and says that it is whole.",
+	{Name: "restore-half-done", Doc: "a restore stops after half of a memory's pages and reports success.",
 		Expect: []string{agreement}, faults: killed, seams: tracked(halfway)},
 }

@@ -106,8 +106,9 @@ workload name=uniform clients=8 rate=60 queries=0.1
 const leaderCuts = "at 4s for 3s partition nodes=leader\nat 11s for 3s partition nodes=leader\nat 18s for 3s partition nodes=leader\n"
 
 var networkPlants = []Plant{
-	{Name: "entries-altered", Doc: "entries are changed between leader and follower.", Expect: []string{"log-matching"}, seams: talking(alterEntries, false)},
-	{Name: "commit-before-quorum", Doc: "a leader tells its followers that entries are committed when it sends them.",
+	{Name: "entries-altered", Doc: "entries are modified in transit from leader to follower.",
+		Expect: []string{"log-matching"}, seams: talking(alterEntries, false)},
+	{Name: "commit-before-quorum", Doc: "a leader marks entries as committed as soon as it sends them.",
 		Expect: []string{"committed-kept", agreement, "log-matching", "linearizability", "exactly-once", "no-panic"},
 		shape:  five, faults: "at 4s for 4s partition nodes=minority\nat 12s for 4s partition nodes=minority\nat 20s for 4s partition nodes=minority\n",
 		seams: talking(func(to int, req *raft.AppendEntriesRequest) {
@@ -118,6 +119,7 @@ var networkPlants = []Plant{
 		}, false)},
 	{Name: "vote-miscounted", Doc: "a candidate counts refusals as votes.", Expect: []string{"one-leader", "committed-kept", "log-matching"},
 		faults: leaderCuts, seams: talking(nil, true)},
-	{Name: "stale-read", Doc: "a query is answered without proof of leadership.", Expect: []string{"linearizability"}, faults: leaderCuts,
-		seams: staleReads},
+	{Name: "stale-read", Doc: "a query is answered without confirming leadership.", Expect: []string{"linearizability"},
+		faults: leaderCuts,
+		seams:  staleReads},
 }

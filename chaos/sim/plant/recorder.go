@@ -31,15 +31,17 @@ func seamsOf(plants []Plant, name string) func() *sim.Seams {
 const leaderCrashes = "at 2s for 300ms kill nodes=leader\nat 6s for 300ms kill nodes=leader\nat 10s for 300ms kill nodes=leader\nat 14s for 300ms kill nodes=leader\n"
 
 var recorderPlants = []Plant{
-	{Name: "recorder-refuses-unknown", Doc: "the recorder books an unknown outcome as a refusal.", Expect: []string{"exactly-once"},
-		shape: busy, faults: leaderCrashes, seams: falsified(nil, func(e *history.Event) bool {
+	{Name: "recorder-refuses-unknown", Doc: "the recorder records an unknown outcome as a refusal.",
+		Expect: []string{"exactly-once"},
+		shape:  busy, faults: leaderCrashes, seams: falsified(nil, func(e *history.Event) bool {
 			if e.Kind == history.Returned && e.Outcome == history.Unknown {
 				e.Outcome = history.Refused
 				actOn(e).note()
 			}
 			return true
 		})},
-	{Name: "recorder-off-by-one", Doc: "the recorder books one replica's rounds one too late.", Expect: []string{agreement, "apply-order"},
+	{Name: "recorder-off-by-one", Doc: "the recorder numbers one replica's rounds one too high.",
+		Expect: []string{agreement, "apply-order"},
 		seams: falsified(nil, func(e *history.Event) bool {
 			if e.Kind == history.Applied && e.Node == 3 {
 				e.Round++
@@ -47,7 +49,7 @@ var recorderPlants = []Plant{
 			}
 			return true
 		})},
-	{Name: "recorder-loses-applied", Doc: "the recorder loses some of what replicas apply.", Expect: []string{"apply-order"},
+	{Name: "recorder-loses-applied", Doc: "the recorder drops some applied events.", Expect: []string{"apply-order"},
 		seams: falsified(nil, func(e *history.Event) bool {
 			lost := e.Kind == history.Applied && e.Index%40 == 0
 			if lost {
@@ -55,7 +57,8 @@ var recorderPlants = []Plant{
 			}
 			return !lost
 		})},
-	{Name: "blind-roots", Doc: "all roots look alike, with wall-clock planted.", Expect: []string{agreement}, Blind: true,
+	{Name: "blind-roots", Doc: "the recorder makes all roots equal, which must hide the bug wall-clock.",
+		Expect: []string{agreement}, Blind: true,
 		seams: falsified(seamsOf(machinePlants, "wall-clock"), func(e *history.Event) bool {
 			if e.Kind == history.Diverged {
 				return false
@@ -63,14 +66,16 @@ var recorderPlants = []Plant{
 			e.Root = pagetrie.Hash{}
 			return true
 		})},
-	{Name: "blind-digests", Doc: "the digest of everything is that of nothing, with entries-altered planted.", Expect: []string{"log-matching"}, Blind: true,
+	{Name: "blind-digests", Doc: "the recorder makes all digests equal, which must hide the bug entries-altered.",
+		Expect: []string{"log-matching"}, Blind: true,
 		seams: falsified(seamsOf(networkPlants, "entries-altered"), func(e *history.Event) bool {
 			if e.Digest != 0 {
 				e.Digest = history.DigestOf(nil)
 			}
 			return true
 		})},
-	{Name: "blind-order", Doc: "the checker of the order is left out, with dropped-entry planted.", Expect: []string{"apply-order"}, Blind: true,
+	{Name: "blind-order", Doc: "the order checker is disabled, which must hide the bug dropped-entry.",
+		Expect: []string{"apply-order"}, Blind: true,
 		seams: func() *sim.Seams {
 			s := seamsOf(machinePlants, "dropped-entry")()
 			s.Without = []string{"apply-order"}

@@ -14,34 +14,42 @@ import (
 
 // barePlants are defects of hashicorp/raft 1.7.3 that node guards against.
 var barePlants = []Plant{
-	{Name: "raft-install-livelock", Doc: "a deposed leader with entries that were never committed is sent the same checkpoint for ever (issue 697).",
+	{Name: "raft-install-livelock",
+		Doc:    "a deposed leader with uncommitted entries is sent the same checkpoint forever (issue 697).",
 		Expect: []string{"liveness"}, Bare: true, seams: bareRaft, shape: shortLogs,
 		faults: "at 3s for 6s partition nodes=leader until=diverged\nat 11s for 6s partition nodes=leader until=diverged\n" +
 			"at 19s for 6s partition nodes=leader until=diverged\n"},
-	{Name: "raft-store-error-wedge", Doc: "a follower whose log fails once after it was truncated takes nothing more (issue 612).",
+	{Name: "raft-store-error-wedge",
+		Doc:    "a follower stops accepting entries after one failed write that follows a truncation (issue 612).",
 		Expect: []string{"liveness", "no-panic"}, Bare: true, shape: longLogs, faults: leaderCuts,
 		seams: func() *sim.Seams {
 			return overLogs(newWitness(), func(n int, under raft.LogStore) raft.LogStore { return &stumbling{LogStore: under, replica: n} })
 		}},
-	{Name: "raft-stale-install", Doc: "a checkpoint that is delivered late takes the state machine back.", Expect: []string{"apply-order"}, Bare: true, seams: bareRaft,
+	{Name: "raft-stale-install", Doc: "a checkpoint that arrives late rolls the state machine back.",
+		Expect: []string{"apply-order"}, Bare: true, seams: bareRaft,
 		faults: "at 8s for 1s stale-install nodes=all\nat 11s for 1s stale-install nodes=all\nat 14s for 1s stale-install nodes=all\n" +
 			"at 17s for 1s stale-install nodes=all\nat 20s for 1s stale-install nodes=all\nat 23s for 1s stale-install nodes=all\n"},
-	{Name: "raft-bad-checkpoint-panic", Doc: "a damaged newest checkpoint makes the start panic, since the log is cut behind it (issue 85).",
+	{Name: "raft-bad-checkpoint-panic",
+		Doc:    "a corrupt newest checkpoint causes a panic at the start, since the log is already compacted (issue 85).",
 		Expect: []string{"no-panic"}, Bare: true, seams: bareRaft,
 		faults: "at 10s for 2s restart nodes=2\nat 11s corrupt-checkpoint nodes=2 mode=flip\nat 18s for 2s restart nodes=3\nat 19s corrupt-checkpoint nodes=3 mode=truncate\n"},
-	{Name: "raft-pipeline-wedge", Doc: "a pipeline whose listener has gone keeps the sender waiting: a follower is sent nothing more.",
+	{Name: "raft-pipeline-wedge",
+		Doc:    "a pipeline that raft has stopped reading blocks its sender, so a follower gets no more entries.",
 		Expect: []string{"liveness"}, Bare: true, seams: bareRaft, shape: longLogs,
 		faults: "at 1s for 28s loss nodes=all to=all rate=0.004\nat 1s for 28s delay nodes=all to=all delay=9ms jitter=7ms\n"},
-	{Name: "raft-heartbeat-term", Doc: "a heartbeat changes the term beside raft's own goroutine: two replicas write different entries of one term at one index (issue 695).",
+	{Name: "raft-heartbeat-term", Doc: "a heartbeat changes the term outside raft's main goroutine, so two replicas " +
+		"write different entries with the same term and index (issue 695).",
 		Expect: []string{"log-matching", "committed-kept", "root-agreement"}, Bare: true, shape: usurped, faults: usurpations(), seams: bareRaft},
-	{Name: "raft-transfer-wedge", Doc: "a leader that hands on to a silent peer twice, and is cut off, refuses every write when it leads again (issue 696).",
+	{Name: "raft-transfer-wedge", Doc: "a leader that transfers leadership to a silent peer twice, and is " +
+		"partitioned, refuses all writes when it leads again (issue 696).",
 		Expect: []string{"liveness"}, Bare: true, shape: oftenLed, faults: transfersCutOff(), seams: bareRaft},
-	{Name: "raft-hung-store", Doc: "a leader whose disk hangs goes on to lead, and nothing is written any more (issue 503).",
+	{Name: "raft-hung-store", Doc: "a leader whose disk hangs stays leader, so no write can commit (issue 503).",
 		Expect: []string{"liveness"}, Bare: true, seams: hungStore},
 	{Name: "raft-unsynced-snapshot", Doc: "a snapshot's folder is renamed before it is synced, as raft's own store does: after a power failure its files are gone (issue 744).",
 		Expect: []string{"no-panic", "checkpoint-truth"}, Bare: true, replaced: true, seams: unsyncedSnapshots,
 		faults: "at 10s for 500ms crash nodes=2 power=lost\nat 20s for 500ms crash nodes=3 power=lost\n"},
-	{Name: "raft-unread-snapshot", Doc: "a follower refuses a snapshot of an older term without reading it, and never catches up (issue 212, put back: raft 1.7.3 has fixed this case).",
+	{Name: "raft-unread-snapshot", Doc: "a follower refuses a snapshot of an older term without reading it, and " +
+		"never catches up (issue 212, reintroduced: raft 1.7.3 has fixed this case).",
 		Expect: []string{"liveness"}, Bare: true, replaced: true, seams: unreadSnapshots, shape: longAbsence, faults: "at 3s for 4s partition nodes=follower\n"},
 }
 

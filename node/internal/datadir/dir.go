@@ -173,7 +173,7 @@ func (d *Dir) initialize(want Meta) error {
 	for _, e := range entries {
 		if !leftByInitialize(e.Name()) && !fsutil.IsClutter(e.Name()) && e.Name() != CommitFile {
 			return &DataDirError{d.Path,
-				fmt.Sprintf("holds %s and no %s: it is no node's folder; name an empty one", e.Name(), MetaFile)}
+				fmt.Sprintf("holds %s and no %s: it is not a node's folder; name an empty one", e.Name(), MetaFile)}
 		}
 	}
 	if err := os.RemoveAll(d.File(CommitFile)); err != nil { // it may be another cluster's
@@ -200,7 +200,7 @@ func (d *Dir) compare(text []byte, want Meta) error {
 	var have Meta
 	if err := json.Unmarshal(text, &have); err != nil {
 		return &DataDirError{d.Path,
-			fmt.Sprintf("has a damaged %s (%v): restore that file or start with an empty folder", MetaFile, err)}
+			fmt.Sprintf("has a corrupt %s (%v): restore that file or start with an empty folder", MetaFile, err)}
 	}
 	if err := checkFormat(d.Path, have.Format); err != nil {
 		return err
@@ -213,8 +213,8 @@ func (d *Dir) compare(text []byte, want Meta) error {
 		return d.update(func(i *Meta) { i.Cluster = want.Cluster })
 	case have.Cluster != want.Cluster:
 		return &DataDirError{d.Path,
-			fmt.Sprintf("belongs to cluster %q, this node is of cluster %q: "+
-				"start it as one of cluster %q if you want these data, or name another folder",
+			fmt.Sprintf("belongs to cluster %q, this node belongs to cluster %q: "+
+				"start it as a member of cluster %q to use this data, or name another folder",
 				have.Cluster, want.Cluster, have.Cluster)}
 	case have.Node != want.Node:
 		return &DataDirError{d.Path,

@@ -39,7 +39,7 @@ func (f *ImportConfig) validate() error {
 		errs = append(errs, link.ValidateID(name))
 	}
 	if !slices.Contains(f.Members, f.ID) || f.ID == "" {
-		errs = append(errs, fmt.Errorf("replica %q is none of the members %q", f.ID, f.Members))
+		errs = append(errs, fmt.Errorf("replica %q is not among the members %q", f.ID, f.Members))
 	}
 	sorted := slices.Sorted(slices.Values(f.Members))
 	if len(slices.Compact(sorted)) != len(f.Members) {

@@ -32,7 +32,7 @@ func (d *Dir) CheckMembers(peers []wire.Peer, logs raft.LogStore, checkpoints ra
 	case slices.Equal(stored, configured):
 		return d.update(func(i *Meta) { i.Members = stored })
 	}
-	reason := fmt.Sprintf("is of a cluster with the members %s, and this node was told of %s: "+
+	reason := fmt.Sprintf("belongs to a cluster with the members %s, and this node is configured with %s: "+
 		"start it with the --peer names of the first list",
 		strings.Join(stored, ", "), strings.Join(configured, ", "))
 	if !hasRounds(logs, checkpoints) {

@@ -35,7 +35,7 @@ func quoted(path string) string {
 
 // SingleReplicaAdvice explains how to recover an unusable directory when no peer can send the state.
 func SingleReplicaAdvice(dir, cluster, id string) string {
-	const copied = "no other replica can send it: put a sound copy of the data folder in its place"
+	const copied = "no other replica can send it: put a valid copy of the data folder in its place"
 	if !rescuable(dir) {
 		return copied + "; nothing in this one can be read any more"
 	}

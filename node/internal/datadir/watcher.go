@@ -12,8 +12,8 @@ import (
 )
 
 // errGone reports a file that was deleted or replaced while it was open.
-var errGone = errors.New("deleted or replaced while the node ran: what it writes there nobody can read again; " +
-	"stop the node and start it again: with an empty folder it is sent the state")
+var errGone = errors.New("deleted or replaced while the node ran: further writes there would be lost; " +
+	"stop the node and start it again: with an empty folder it receives the state from the leader")
 
 // FileCheck detects that files were deleted or replaced.
 type FileCheck struct {

@@ -80,7 +80,7 @@ func (b *bootstrapper) setWaiting(waits string) {
 	b.mu.Lock()
 	defer b.mu.Unlock()
 	if waits != "" && waits != b.waits {
-		b.logger.Info("waits before it is of a cluster", "reason", waits)
+		b.logger.Info("waiting to bootstrap or join a cluster", "reason", waits)
 	}
 	b.waits = waits
 }
@@ -108,16 +108,16 @@ func (b *bootstrapper) run() {
 		case stepBootstrap:
 			err := b.bootstrap()
 			if err == nil {
-				b.logger.Info("founded the cluster", "members", strings.Join(b.members, ", "))
+				b.logger.Info("bootstrapped the cluster", "members", strings.Join(b.members, ", "))
 				return
 			}
-			waits = fmt.Sprintf("the first membership could not be written: %v", err)
+			waits = fmt.Sprintf("the initial membership could not be written: %v", err)
 		case stepJoin:
 			if err := b.join(); err != nil {
 				waits = fmt.Sprintf("%s; that could not be noted: %v", waits, err)
 				break
 			}
-			b.logger.Info("joins the cluster that there is", "reason", waits)
+			b.logger.Info("joining the existing cluster", "reason", waits)
 			return
 		}
 		b.setWaiting(waits)
@@ -181,7 +181,7 @@ func (b *bootstrapper) decide(answers map[string]handshakeResult) (step bootstra
 				other += ", or add this replica with cluster member add"
 			}
 		case a.hello == nil && last != nil && !slices.Equal(last.Members, b.members):
-			other = fmt.Sprintf("node %s was told of the members %s, and does not answer now: "+
+			other = fmt.Sprintf("node %s is configured with the members %s, and does not answer now: "+
 				"start it with the same --peer names, "+
 				"or restart this replica to begin without it", id, strings.Join(last.Members, ", "))
 		case a.err != nil:
@@ -189,7 +189,7 @@ func (b *bootstrapper) decide(answers map[string]handshakeResult) (step bootstra
 		case a.hello == nil:
 			silent = append(silent, id)
 		case a.hello.Settled || a.hello.Holding == link.HoldsRounds || a.hello.Holding == link.LostRounds:
-			joins = fmt.Sprintf("node %s is of a cluster with rounds", id)
+			joins = fmt.Sprintf("node %s belongs to a cluster with rounds", id)
 		default:
 			agree++
 			begun = begun || a.hello.Holding == link.HoldsMembers
@@ -204,7 +204,7 @@ func (b *bootstrapper) decide(answers map[string]handshakeResult) (step bootstra
 	case other != "":
 		return stepWait, other
 	}
-	return stepWait, fmt.Sprintf("no answer from %s: the cluster begins when a majority of %s is there",
+	return stepWait, fmt.Sprintf("no answer from %s: the cluster begins when a majority of %s is running",
 		strings.Join(silent, ", "), strings.Join(b.members, ", "))
 }
 
@@ -230,7 +230,7 @@ func (m *Manager) PrepareBootstrap(conf *raft.Config) error {
 	if len(first.Servers) == 1 || m.cfg.Handshaker == nil {
 		err := m.guards.Bootstrap(conf, first)
 		if err != nil && !errors.Is(err, raft.ErrCantBootstrap) {
-			return fmt.Errorf("write the first membership: %w", err)
+			return fmt.Errorf("write the initial membership: %w", err)
 		}
 		m.identity.setHolding(link.HoldsMembers)
 		return nil

@@ -23,7 +23,7 @@ func (m *Manager) BootstrapEntry(ctx context.Context) (fsm.Message, bool) {
 		}
 		err := m.cfg.WaitLinearizable(ctx)
 		if confirmed = err == nil; !confirmed && (ctx.Err() != nil || m.raft.State() != raft.Leader) {
-			m.cfg.Logger.Debug("proposed no charter", "err", err)
+			m.cfg.Logger.Debug("proposed no bootstrap entry", "err", err)
 			return fsm.Message{}, false
 		}
 	}
@@ -32,7 +32,7 @@ func (m *Manager) BootstrapEntry(ctx context.Context) (fsm.Message, bool) {
 		return fsm.Message{}, false
 	}
 	c := fsm.Charter{Cluster: m.newIdentity(), Rules: next.rules}
-	m.cfg.Logger.Info("gives the cluster its charter", "cluster", c.Cluster.String(), "rules", uint64(c.Rules))
+	m.cfg.Logger.Info("proposing the bootstrap entry", "cluster", c.Cluster.String(), "rules", uint64(c.Rules))
 	if next.restore {
 		return c.RestoreMessage(), true
 	}

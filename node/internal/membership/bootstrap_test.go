@@ -76,7 +76,7 @@ func TestBootstrapperRemembersAnotherList(t *testing.T) {
 
 	known.Judge(&link.Hello{Cluster: "c", From: "n3", Members: []string{"n1", "n2", "n3", "n4", "n5"}})
 	if step, why := f.decide(onlyN2); step != stepWait ||
-		!strings.Contains(why, "node n3 was told of the members n1, n2, n3, n4, n5") {
+		!strings.Contains(why, "node n3 is configured with the members n1, n2, n3, n4, n5") {
 		t.Errorf("n3 is silent after another list: step %d, %q", step, why)
 	}
 	// n2 has never heard n3, and has begun. It gets no majority if n3 has begun too.

@@ -34,18 +34,18 @@ type noteExchanger interface {
 type view struct {
 	m       *Manager
 	book    *raftconfig.AddressBook
-	network noteExchanger // nil if the network carries no notes
+	network noteExchanger // nil if the network cannot exchange status
 	began   time.Time
-	started atomic.Bool // raft runs, so notes can be swapped
+	started atomic.Bool // raft runs, so status can be exchanged
 	asking  sync.WaitGroup
 
-	// learning is held while a roster is stored. It guards closed.
+	// learning is held while a configuration is stored. It guards closed.
 	learning sync.Mutex
 	closed   bool
 
 	// mu guards the fields below.
 	mu sync.Mutex
-	// invitation is the newest changed roster that was received while this replica had no cluster identity.
+	// invitation is the newest changed configuration that was received while this replica had no cluster identity.
 	invitation *invitation
 	misplaced  map[string]misplacement // by member
 }
@@ -165,7 +165,7 @@ func (v *view) swap(id string) (raftconfig.MemberStatus, error) {
 // receive processes a peer's status. It returns an error if the peer cannot serve in this cluster.
 func (v *view) receive(n link.Note) (other raftconfig.MemberStatus, err error) {
 	if err := json.Unmarshal(n.Text, &other); err != nil || len(other.Roster.Voters()) == 0 {
-		return other, errors.Join(errors.New("its note names no voters"), err)
+		return other, errors.Join(errors.New("its status lists no voters"), err)
 	}
 	own := v.m.identity.known.Own()
 	news := raftconfig.Update{Roster: other.Roster, Founders: n.From.Members, Places: other.Places}
@@ -196,9 +196,9 @@ func (v *view) comparePlaces(id string, one, seeker raftconfig.MemberStatus) {
 	}
 	advice := "start the others with --peer"
 	if seeker.Leads {
-		advice = "say so with cluster member move"
+		advice = "record that with cluster member move"
 	}
-	text := fmt.Sprintf("%s is at %s and hears no leader: it is looked for at %s. If it has moved, %s %s=%s",
+	text := fmt.Sprintf("%s is at %s and hears no leader: its peers dial it at %s. If it has moved, %s %s=%s",
 		id, is.Raft, sought.Raft, advice, id, is)
 	v.mu.Lock()
 	defer v.mu.Unlock()
@@ -246,7 +246,7 @@ func (v *view) enter() (entered bool, err error) {
 		return false, fmt.Errorf("the cluster's members are %s: add this one with cluster member add %s=%s",
 			strings.Join(to.Roster.Names(), ", "), self, v.book.Place(self))
 	}
-	v.m.identity.settle(to.identity) // first, so that after a crash any peer can supply the roster
+	v.m.identity.settle(to.identity) // first, so that after a crash any peer can supply the configuration
 	v.learn(to.Update)
 	return true, nil
 }
@@ -279,7 +279,7 @@ func (v *view) learn(news raftconfig.Update) {
 		keep = keeper.KeepRoster
 	}
 	if changed, err := v.book.Learn(news, keep); err != nil {
-		v.m.cfg.Fence.Stop(&raftguard.StorageError{Op: "keep the cluster's members", Err: err})
+		v.m.cfg.Fence.Stop(&raftguard.StorageError{Op: "store the cluster's members", Err: err})
 	} else if changed {
 		v.changed(before)
 	}

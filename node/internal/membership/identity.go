@@ -129,7 +129,7 @@ func (ci *clusterIdentity) read(log raft.LogStore) error {
 		if err := log.GetLog(at, entry); errors.Is(err, raft.ErrLogNotFound) {
 			continue
 		} else if err != nil {
-			return fmt.Errorf("look for the charter: %w", err)
+			return fmt.Errorf("look for the bootstrap entry: %w", err)
 		}
 		ci.stored([]*raft.Log{entry})
 	}
@@ -266,7 +266,7 @@ func (ci *clusterIdentity) settle(id link.Identity) {
 	}
 	if ci.store != nil {
 		if err := ci.store.Belong(id); err != nil {
-			ci.stop(&raftguard.StorageError{Op: "keep the cluster's identity", Err: err})
+			ci.stop(&raftguard.StorageError{Op: "store the cluster's identity", Err: err})
 			return
 		}
 	}

@@ -35,13 +35,13 @@ type Config struct {
 
 	// Peers is the table that the manager keeps up to date.
 	Peers *PeerTable
-	// Fence stops the replica if the identity or the roster cannot be stored.
+	// Fence stops the replica if the identity or the membership cannot be stored.
 	Fence *raftguard.Fence
 	// WaitLinearizable waits until Machine has applied all entries that were committed before the call.
 	WaitLinearizable func(context.Context) error
 	// OnVoters receives the voters at the start and after each change.
 	OnVoters func([]string)
-	// OnChange is called after each change of the roster.
+	// OnChange is called after each change of the membership.
 	OnChange func()
 }
 

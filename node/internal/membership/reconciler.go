@@ -104,7 +104,7 @@ func (rc *reconciler) apply(step raftconfig.Step, index uint64) error {
 	r, id, address, wait := rc.m.raft, raft.ServerID(step.Member.ID), step.Member.Address(), rc.m.cfg.ElectionTimeout
 	switch step.Op {
 	case raftconfig.HandOn:
-		rc.m.cfg.Logger.Info("hands leadership on before it is taken out", "to", step.Member.ID)
+		rc.m.cfg.Logger.Info("transferring leadership before this replica is removed or demoted", "to", step.Member.ID)
 		r.LeadershipTransferToServer(id, address) // the future may never complete; the next pass sees the result
 	case raftconfig.TakeVote:
 		return r.DemoteVoter(id, index, wait).Error()

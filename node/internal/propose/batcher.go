@@ -145,7 +145,7 @@ func (p *Proposal) Wait(ctx context.Context) (wire.Answer, error) {
 	case <-ctx.Done():
 	}
 	if b.withdraw(p) {
-		return wire.Answer{}, wire.Refused(fmt.Errorf("gave up before the message left in a round: %w",
+		return wire.Answer{}, wire.Refused(fmt.Errorf("gave up before the message was proposed: %w",
 			context.Cause(ctx)))
 	}
 	select {

@@ -64,7 +64,7 @@ func (r *Reader) Index(ctx context.Context) (uint64, error) {
 	case result := <-ticket:
 		return result.index, result.err
 	case <-ctx.Done():
-		return 0, wire.Refused(fmt.Errorf("gave up while proving leadership: %w", context.Cause(ctx)))
+		return 0, wire.Refused(fmt.Errorf("gave up while confirming leadership: %w", context.Cause(ctx)))
 	}
 }
 
@@ -107,7 +107,7 @@ func readRefusal(err error) error {
 		errors.Is(err, raft.ErrLeadershipTransferInProgress) {
 		return wire.Refused(wire.ErrNotLeader)
 	}
-	return wire.Refused(fmt.Errorf("prove leadership: %w", err))
+	return wire.Refused(fmt.Errorf("confirm leadership: %w", err))
 }
 
 // Close refuses waiting and future queries with reason, and waits for the loop to exit.
@@ -123,5 +123,5 @@ func (r *Reader) Close(ctx context.Context, reason error) error {
 	for _, ticket := range waiting {
 		ticket <- readIndex{err: wire.Refused(reason)}
 	}
-	return ctxwait.Group(ctx, &r.loop, "the proof of leadership")
+	return ctxwait.Group(ctx, &r.loop, "the confirmation of leadership")
 }

@@ -22,7 +22,8 @@ type AddressBook struct {
 	self  string
 	flags map[string]Place
 	state atomic.Pointer[bookState]
-	// dialled maps an ID to the raft.ServerAddress that Raft used last, which may come from an uncommitted roster.
+	// dialled maps an ID to the raft.ServerAddress that Raft used last, which may come from an uncommitted
+	// configuration.
 	dialled sync.Map
 	// left maps the ID of a removed member to its last raft.ServerAddress. Raft dials it once more, by which time
 	// another replica may have that address.
@@ -34,7 +35,7 @@ type bookState struct {
 	Roster
 	// Founders are the initial members, in ascending order. Handshakes always carry these names.
 	Founders []string `json:"founders"`
-	// Outdated holds each member's flag value at the time the roster set its addresses.
+	// Outdated holds each member's flag value at the time the configuration set its addresses.
 	Outdated map[string]Place `json:"outdated,omitempty"`
 	// Hearsay holds addresses that were learned from other replicas' flags.
 	Hearsay map[string]Place `json:"hearsay,omitempty"`
@@ -62,7 +63,7 @@ func (b *AddressBook) Load(kept []byte) error {
 		return err
 	}
 	if !p.Changed() || len(p.Voters()) == 0 || len(p.Founders) == 0 {
-		return errors.New("its index, its voters or its founders are missing")
+		return errors.New("its index, its voters or its initial members are missing")
 	}
 	b.state.Store(p)
 	return nil

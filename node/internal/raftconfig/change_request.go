@@ -60,11 +60,12 @@ func busyError(m Member) error {
 	if !m.Voter && m.NotLife == "" {
 		undo = Remove
 	}
-	return fmt.Errorf("%s is %s, and members change one at a time: wait for it, or give it up with cluster member %s %s", m.ID, m.Doing(), undo, m.ID)
+	return fmt.Errorf("%s is %s, and members change one at a time: wait for it, or cancel it with cluster member %s %s",
+		m.ID, m.Doing(), undo, m.ID)
 }
 
 func (s *ClusterStatus) strangerError(id string) error {
-	return fmt.Errorf("%s is no member: the members are %s", id, strings.Join(s.Names(), ", "))
+	return fmt.Errorf("%s is not a member: the members are %s", id, strings.Join(s.Names(), ", "))
 }
 
 // add adds a new member. For an existing member, it cancels any other intent and restores the vote.

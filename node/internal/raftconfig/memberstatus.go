@@ -9,7 +9,7 @@ import (
 
 // MemberStatus is the membership status that replicas exchange, as JSON.
 type MemberStatus struct {
-	// Roster is the newest roster that the replica knows. Places holds its addresses for the members and itself.
+	// Roster is the newest configuration that the replica knows. Places holds its addresses for the members and itself.
 	Roster Roster           `json:"roster"`
 	Places map[string]Place `json:"places"`
 	// Life identifies one run of the replica. It changes on every restart.
@@ -76,7 +76,8 @@ func (s *ClusterStatus) majority(voters []string, applied uint64) (fit []string,
 func (s *ClusterStatus) othersJoined(leaving string) error {
 	for _, id := range s.Voters() {
 		if id != leaving && s.Heard[id].Joining {
-			return fmt.Errorf("%s is joining, and no other replica is taken out before it has all data: wait with cluster status --wait", id)
+			return fmt.Errorf("%s is joining, and no other replica can be removed or demoted before it has all data: "+
+				"wait with cluster status --wait", id)
 		}
 	}
 	return nil

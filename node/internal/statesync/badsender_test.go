@@ -157,7 +157,7 @@ func TestSyncHostileSenders(t *testing.T) {
 		"no delta": {func(h *hostile) {
 			h.begin()
 			_ = h.chunk(methodPlain, chunkBytes, zeros)
-		}, "no checkpoint delta"},
+		}, "not a checkpoint delta"},
 		"absurd manifest": {func(h *hostile) { h.begin(); h.plain(manifestHead(1 << 31)) }, "wrong magic or length"},
 		"damaged manifest": {func(h *hostile) {
 			h.begin()

@@ -280,7 +280,7 @@ func (s *Syncer) take(from string, conn *syncConn, o offer) (answer syncAnswer, 
 	}
 	response, ok := s.assemble(from, conn, o, incoming)
 	if err := incoming.Close(); err != nil {
-		s.logger.Warn("what a transfer has left could not be put away", "err", err)
+		s.logger.Warn("the remains of a transfer could not be removed", "err", err)
 	}
 	return answerOf(response), ok
 }
@@ -359,7 +359,7 @@ func (s *Syncer) assemble(from string, conn *syncConn, o offer, incoming *snapsh
 // stillWanted returns an error if the sender's term is outdated.
 func (s *Syncer) stillWanted(term uint64) error {
 	if now := s.raft.Term(); now > term {
-		return fmt.Errorf("the leader of term %d is followed by that of term %d", term, now)
+		return fmt.Errorf("the leader of term %d has been replaced by that of term %d", term, now)
 	}
 	return nil
 }

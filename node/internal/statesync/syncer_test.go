@@ -234,7 +234,7 @@ func TestSyncReplacesRottenBase(t *testing.T) {
 	state = state.clone()
 	state.set(7, 2)
 	p.leader.checkpoint(9, state)
-	if _, err := p.leader.send("n2"); err == nil || !strings.Contains(err.Error(), "damaged at offset") {
+	if _, err := p.leader.send("n2"); err == nil || !strings.Contains(err.Error(), "corrupt at offset") {
 		t.Fatalf("with a rotten base: %v", err)
 	}
 	p.leader.mustSend("n2")

@@ -142,9 +142,10 @@ func (t *transfer) end(err error) {
 		"pages", r.Pages,
 		"took", time.Duration(r.Seconds * float64(time.Second)).Round(time.Millisecond)}
 	if err != nil {
-		t.history.logger.Warn(r.Direction+" a checkpoint ended early; what has come is kept for the next attempt",
+		t.history.logger.Warn(r.Direction+" a checkpoint transfer ended early; the received pages are kept for the "+
+			"next attempt",
 			append(fields, "err", err)...)
 		return
 	}
-	t.history.logger.Info(r.Direction+" a checkpoint is done", fields...)
+	t.history.logger.Info(r.Direction+" a checkpoint transfer is complete", fields...)
 }

@@ -73,7 +73,7 @@ func NewMetrics(node string, logger *slog.Logger) *Metrics {
 	m.Installed = counter("lockstep_checkpoints_installed_total", "Checkpoints installed from a leader.")
 	m.Restarts = counter("lockstep_replica_restarts_total",
 		"Restarts of the replica inside the node: to cut a log that a leader's checkpoint contradicts, "+
-			"to leave behind what is damaged, to end a transfer of leadership.")
+			"to recover from corruption, or to end a stuck leadership transfer.")
 	m.Forwarded = counter("lockstep_requests_forwarded_total", "Requests passed on to the leader.")
 	m.Denied = counter("lockstep_requests_denied_total",
 		"Requests without TLS, a valid token or a member's certificate, where the node needs them.")

@@ -73,7 +73,7 @@ var (
 	// ErrNotLeader: only the leader takes updates and linearizable queries.
 	ErrNotLeader = errors.New("this node is not the leader")
 	// errTransferring: a leader accepts no rounds during a leadership transfer.
-	errTransferring = fmt.Errorf("%w any more: it is handing leadership on", ErrNotLeader)
+	errTransferring = fmt.Errorf("%w any more: it is transferring leadership", ErrNotLeader)
 	// ErrBusy: the queue of messages is full; wait before sending more.
 	ErrBusy = errors.New("too many messages wait on this node: send slower")
 	// ErrStopping: the node is being stopped.

@@ -23,7 +23,7 @@ const (
 )
 
 // ErrSilent marks a node that accepts connections but does not respond.
-var ErrSilent = errors.New("it takes connections and gives no answer")
+var ErrSilent = errors.New("it accepts connections but does not respond")
 
 // Probe returns nil if the node responds with any HTTP status, ErrSilent after a timeout, or the connection error.
 func Probe(ctx context.Context, client *http.Client, addr string, within time.Duration) error {

@@ -95,11 +95,11 @@ func (m *MessageLine) Decode(line []byte) error {
 	decoder := json.NewDecoder(bytes.NewReader(line))
 	decoder.DisallowUnknownFields()
 	if err := decoder.Decode(m); err != nil {
-		return BadRequest(`the line is no message such as {"canister":"kv","method":"put","text":"a=1"}: %w`, err)
+		return BadRequest(`the line is not a message such as {"canister":"kv","method":"put","text":"a=1"}: %w`, err)
 	}
 	switch {
 	case len(bytes.TrimSpace(line[decoder.InputOffset():])) > 0:
-		return BadRequest("the line goes on behind its message: give each message a line")
+		return BadRequest("the line continues after its message: put each message on its own line")
 	case m.Text != "" && len(m.Arg) > 0:
 		return BadRequest("the line has both arg and text: use one")
 	case strings.ContainsRune(m.Text, utf8.RuneError):

@@ -102,7 +102,7 @@ func drawTo(name string, result *bench.Result) error {
 		err = closeErr
 	}
 	if err != nil {
-		return fmt.Errorf("draw %s: %w", name, err)
+		return fmt.Errorf("write the chart %s: %w", name, err)
 	}
 	return nil
 }

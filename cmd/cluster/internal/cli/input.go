@@ -28,7 +28,7 @@ func ReadLimited(c *cobra.Command, path string, most int64) ([]byte, error) {
 		return nil, err
 	}
 	if int64(len(data)) > most {
-		return nil, fmt.Errorf("%s is larger than %d bytes, which is the most that is possible", path, most)
+		return nil, fmt.Errorf("%s is larger than the limit of %d bytes", path, most)
 	}
 	return data, nil
 }

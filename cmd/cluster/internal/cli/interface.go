@@ -35,7 +35,7 @@ func ReadInterface(c *cobra.Command, path string) (*candid.Description, error) {
 func beside(c *cobra.Command, path string) func(string) ([]byte, error) {
 	return func(name string) ([]byte, error) {
 		if !filepath.IsLocal(name) {
-			return nil, errors.New("it must lie beside the file that imports it, or below")
+			return nil, errors.New("it must be in the directory of the importing file, or below")
 		}
 		file, err := ReadLimited(c, filepath.Join(filepath.Dir(path), name), fsm.MaxModuleBytes)
 		if err != nil {

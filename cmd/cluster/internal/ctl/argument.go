@@ -31,7 +31,7 @@ func (o *argOptions) register(c *cobra.Command) {
 	f := c.Flags()
 	f.BoolVar(&o.text, "text", false, "send ARG as plain text, and do not decode the reply as Candid")
 	f.BoolVar(&o.hex, "hex", false, "read ARG as hexadecimal, and do not decode the reply as Candid")
-	f.BoolVar(&o.base64, "base64", false, "ARG is base64, and the reply no Candid")
+	f.BoolVar(&o.base64, "base64", false, "read ARG as base64, and do not decode the reply as Candid")
 	f.BoolVar(&o.candid, "candid", false, "read ARG as Candid text, even if the method's types are unknown")
 	f.StringVar(&o.file, "file", "",
 		"read the argument from a file (- for standard input): raw bytes, or text with --candid")
@@ -51,7 +51,8 @@ type method struct {
 }
 
 // hintUnknown follows the failure of a call without an argument to a canister that has no interface.
-const hintUnknown = "\nThe canister carries no interface, so it was sent no bytes at all: if it takes Candid, say '()', --candid or --did FILE"
+const hintUnknown = "\nThe canister has no interface, so it was sent an empty argument: if it expects Candid, pass " +
+	"'()', --candid or --did FILE"
 
 // blamesArgument reports whether an error text suggests a bad argument. The Candid decoders of Motoko, Rust and Azle
 // all use one of these words.
@@ -68,7 +69,8 @@ func blamesArgument(text string) bool {
 // method encodes the argument, using the canister's interface if it has one. args are NAME METHOD [ARG].
 func (o *argOptions) method(ctx context.Context, c *cobra.Command, client *node.Client, args []string) (method, error) {
 	if o.file != "" && o.did != "" && !o.candid {
-		return method{}, cli.UsageError(c, errors.New("--file is the argument's bytes, which --did does not describe: say --candid if it is text"))
+		return method{}, cli.UsageError(c,
+			errors.New("--file is read as raw bytes, which --did does not describe: add --candid if it is text"))
 	}
 	if o.text || o.hex || o.base64 || o.file != "" && !o.candid {
 		arg, err := o.bytes(c, args[2:])
@@ -86,7 +88,8 @@ func (o *argOptions) method(ctx context.Context, c *cobra.Command, client *node.
 		return method{}, err
 	}
 	if !candid.IsText(text) {
-		return method{}, cli.UsageError(c, fmt.Errorf("argument %q is no Candid, which canister %s takes: write it in parentheses, such as (%q), or say --text", text, args[0], text))
+		return method{}, cli.UsageError(c, fmt.Errorf("argument %q is not Candid, which canister %s expects: write "+
+			"it in parentheses, such as (%q), or use --text", text, args[0], text))
 	}
 	var types, results []*candid.Type
 	var names map[uint32]string
@@ -97,7 +100,8 @@ func (o *argOptions) method(ctx context.Context, c *cobra.Command, client *node.
 		}
 		if !known {
 			return method{}, cli.UsageError(c,
-				fmt.Errorf("the interface of canister %s has no method %q: it has %s; say --text or --hex to call one that is not in it",
+				fmt.Errorf("the interface of canister %s has no method %q: it has %s; use --text or --hex to call an "+
+					"undeclared method",
 					args[0], args[1], strings.Join(slices.Sorted(maps.Keys(d.Methods)), ", ")))
 		}
 		types, results, names = append([]*candid.Type{}, m.Args...), m.Results, d.Names()
@@ -174,7 +178,8 @@ func (o *argOptions) description(ctx context.Context, c *cobra.Command, client *
 	}
 	d, err := candid.Parse(did)
 	if err != nil {
-		return nil, fmt.Errorf("the interface that canister %s carries: %w; give another one with --did, or say --text or --hex", name, err)
+		return nil, fmt.Errorf("the interface of canister %s: %w; give another one with --did, or use --text or --hex",
+			name, err)
 	}
 	if !d.Service {
 		return nil, nil // it declares only types

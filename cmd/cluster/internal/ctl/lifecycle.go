@@ -72,7 +72,8 @@ cannot be set below its current usage.
 			case len(args) > 0:
 				return o.change(c, name, fsm.Message{Kind: fsm.KindLimits, Arg: []byte(strings.Join(args, " "))})
 			case name != "":
-				return cli.UsageError(c, errors.New("--canister without a limit to change: cluster call aaaaa-aa canister_status tells what a canister has"))
+				return cli.UsageError(c, errors.New("--canister without a limit to change: cluster call aaaaa-aa "+
+					"canister_status shows a canister's limits"))
 			}
 			return o.WithClient(c, func(ctx context.Context,
 				client *node.Client) error {

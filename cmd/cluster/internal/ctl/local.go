@@ -58,7 +58,7 @@ var ErrStarting = errors.New("the cluster that runs here is starting")
 
 // RunsAlready returns the error for an attempt to start a second local cluster.
 func RunsAlready(c LocalCluster) error {
-	return fmt.Errorf("a cluster runs already, with the folder %s: cluster down ends it", c.Data)
+	return fmt.Errorf("a cluster is already running, with the folder %s: stop it with cluster down", c.Data)
 }
 
 // FindLocal returns the user's running cluster, or ErrNoLocal.
@@ -145,7 +145,7 @@ func lockLocal(path string) (*fsutil.Lock, error) {
 			return nil, RunsAlready(other)
 		}
 		if try == tries {
-			return nil, errors.New("a cluster is starting or ending already")
+			return nil, errors.New("a cluster is already starting or stopping")
 		}
 		time.Sleep(20 * time.Millisecond)
 	}

@@ -182,14 +182,14 @@ func awaitChange(c *cobra.Command, o ClientOptions, change node.MemberChange,
 			now, err := client.Members(ctx)
 			if err != nil {
 				return &cli.ExitError{Code: cli.ExitUndecided,
-					Err: fmt.Errorf("%s %s has begun, and the cluster goes on with it: see cluster member list: %w",
+					Err: fmt.Errorf("%s %s has begun, and the cluster will complete it: see cluster member list: %w",
 						change.Action, change.ID, err)}
 			}
 			report = now
 		}
 		if m := findMember(report, change.ID); change.Action == "remove" && m.ID != "" ||
 			change.Action == "demote" && m.Voter {
-			return fmt.Errorf("%s %s was given up by another command", change.Action, change.ID)
+			return fmt.Errorf("%s %s was cancelled by another command", change.Action, change.ID)
 		}
 		return nil
 	})

@@ -266,7 +266,8 @@ func (s clusterStatus) diskTroubles() []string {
 			lines = append(lines, fmt.Sprintf("%s CANNOT TAKE CHECKPOINTS (%d failed), and its log grows until it can: %s", r.ID, c.Failed, c.Failure))
 		}
 		if r.Status.SetAside != "" {
-			lines = append(lines, fmt.Sprintf("%s could not use its log and its checkpoints, and is sent the state by the leader. They are kept in %s", r.ID, r.Status.SetAside))
+			lines = append(lines, fmt.Sprintf("%s could not use its log and its checkpoints, and is receiving the "+
+				"state from the leader. They are kept in %s", r.ID, r.Status.SetAside))
 		}
 	}
 	return lines

@@ -19,7 +19,7 @@ func (s clusterStatus) misfits() []string {
 			continue
 		}
 		if r.Status.Founding != "" {
-			lines = append(lines, fmt.Sprintf("%s is of no cluster yet: %s.", r.ID, r.Status.Founding))
+			lines = append(lines, fmt.Sprintf("%s has not joined a cluster yet: %s.", r.ID, r.Status.Founding))
 		}
 		for _, m := range r.Status.Mismatches {
 			if line := fmt.Sprintf("NOT OF ONE CLUSTER: %s.", m.Reason); !slices.Contains(lines,
@@ -73,7 +73,7 @@ func (s clusterStatus) wayOut() []string {
 	switch {
 	case 2*(diverged+silent) >= len(s) && diverged > 0 && !s.led():
 		lines = []string{fmt.Sprintf("%d of %d replicas have diverged, and the others that answer are too few to elect a leader. After an upgrade that means that this program "+
-			"computes other results than the one that wrote the log. An import computes them anew.", diverged, len(s))}
+			"computes different results than the one that wrote the log. An import recomputes them.", diverged, len(s))}
 	case len(joining) > 0 && !s.led() && s.unused():
 		return []string{"The cluster is new, and elects its first leader."}
 	case len(joining) > 0 && !s.led() && s.justRestored():
@@ -81,7 +81,7 @@ func (s clusterStatus) wayOut() []string {
 			"runs with a folder from the same backup."}
 	case len(joining) > 0 && !s.led():
 		lines = []string{fmt.Sprintf("Without data, and without a vote until a leader has sent the state: %s. Start the replicas that still have their data. "+
-			"If too few of them can come back, go on with the most that is left.",
+			"If too few of them can come back, rebuild from the replica with the most data.",
 			strings.Join(joining, ", "))}
 	case len(identities) < 2:
 		return nil
@@ -145,8 +145,9 @@ func (s clusterStatus) without(member *node.StatusReport) clusterStatus {
 
 // rescueFrom returns the commands that start a new cluster from a replica's directory.
 func (s clusterStatus) rescueFrom(most node.FolderReport, of *node.StatusReport) []string {
-	lines := []string{fmt.Sprintf("The most is in %s of %s, up to log entry %d. To go on with it, stop all replicas, "+
-		"make new folders from it, each where its replica runs, and start the replicas with them:",
+	lines := []string{fmt.Sprintf(
+		"The most data is in %s of %s, up to log entry %d. To continue with it, stop all replicas, "+
+			"make new folders from it, each where its replica runs, and start the replicas with them:",
 		most.Folder, of.Node, most.Index)}
 	var members []string
 	for _, p := range of.Peers {

@@ -120,7 +120,7 @@ func (s clusterStatus) replacements() (lines []string) {
 			lines = append(lines, fmt.Sprintf("Replace %s: stop it, move %s away, and start it with an empty folder. "+
 				"Keep the old one if you need its writes, which this cluster lacks.", x.Node, x.DataDir))
 		} else {
-			lines = append(lines, fmt.Sprintf("Stop %s: it is no member of this cluster.", x.Node))
+			lines = append(lines, fmt.Sprintf("Stop %s: it is not a member of this cluster.", x.Node))
 		}
 	}
 	if lines == nil {

@@ -98,8 +98,10 @@ func TestStatusSaysWhatIsWrong(t *testing.T) {
 			[]string{"n3 may have more data, or complete a majority: start them, or look at their folders, first.\nThe most is in"}},
 		{"what was set aside goes further", clusterStatus{whole, behind, further}, cli.ExitUndecided, []string{
 			"\n  cluster import /data/n3/set-aside/1 --data '/my data/n1-rescued' --cluster-id demo --id n1 --member n2 --member n3\n"}},
-		{"one starts", clusterStatus{joining, starting}, cli.ExitUndecided, []string{"follower (joining)", "go on with the most that is left.\n"}},
-		{"it has not begun", clusterStatus{founding}, cli.ExitUndecided, []string{"n2 is of no cluster yet: no answer from n1."}},
+		{"one starts", clusterStatus{joining, starting}, cli.ExitUndecided,
+			[]string{"follower (joining)", "rebuild from the replica with the most data.\n"}},
+		{"it has not begun", clusterStatus{founding}, cli.ExitUndecided,
+			[]string{"n2 has not joined a cluster yet: no answer from n1."}},
 		{"two clusters", clusterStatus{leader, other}, cli.ExitUndecided, []string{"NOT OF ONE CLUSTER: two clusters.",
 			"THESE ARE SEVERAL CLUSTERS, each with data of its own: n1 (identity aaaaaaaa…); n2 (identity bbbbbbbb…)."}},
 		{"the leader lacks committed entries", clusterStatus{unconfirmed, ahead}, cli.ExitUndecided,

@@ -189,7 +189,7 @@ func (b *backup) print() error {
 		return cli.PrintJSON(b.c, done)
 	}
 	_, err := fmt.Fprintf(b.c.OutOrStdout(),
-		"%s: round %d, root %s, %s\ngo on from it with: cluster restore %s --data DIR\n",
+		"%s: round %d, root %s, %s\nrestore it with: cluster restore %s --data DIR\n",
 		b.path, done.Round, done.Root, cli.BytesText(uint64(done.Bytes)), cli.QuoteArg(b.path))
 	return err
 }

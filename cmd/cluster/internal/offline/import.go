@@ -189,7 +189,7 @@ func (o *importOptions) print(c *cobra.Command, done imported) error {
 	}
 	fmt.Fprintf(w, "%s begins with %s%s: round %d, root %s\n", o.data, done.From, behind, done.Round, done.Root)
 	if o.id == "" {
-		fmt.Fprintf(w, "%d replicas; go on with: cluster up --data %s\n", o.nodes, cli.QuoteArg(o.data))
+		fmt.Fprintf(w, "%d replicas; start them with: cluster up --data %s\n", o.nodes, cli.QuoteArg(o.data))
 	}
 	return nil
 }
@@ -206,19 +206,20 @@ func (o *importOptions) findSource(c *cobra.Command, from, scratch string) (repl
 		return replay.Rescued{}, err
 	}
 	for _, folder := range replay.LostLogs(from) {
-		fmt.Fprintf(notes, "not in it: the log of %s, whose %s is missing\n", folder, replay.LogFile)
+		fmt.Fprintf(notes, "not included: the log of %s, whose %s is missing\n", folder, replay.LogFile)
 	}
 	if folder := replay.Furthest(from); folder != "" {
 		r, err := replay.RescueTo(folder, scratch, fsm.RoundNumber(o.to))
 		if err == nil {
 			if r.Lost != "" {
-				fmt.Fprintf(notes, "not in it: %s\n", r.Lost)
+				fmt.Fprintf(notes, "not included: %s\n", r.Lost)
 			}
 			if r.Corrupt != "" {
 				fmt.Fprintf(notes, "used the log in place of a checkpoint: %s\n", r.Corrupt)
 			}
 			if r.Differs > 0 {
-				fmt.Fprintf(notes, "computed anew: the results from round %d on, which differ from those that the cluster had\n", r.Differs)
+				fmt.Fprintf(notes, "recomputed: the results from round %d on, which differ from those that the "+
+					"cluster had\n", r.Differs)
 			}
 			if r.From == replay.FromEmpty {
 				r.From = folder
@@ -227,7 +228,7 @@ func (o *importOptions) findSource(c *cobra.Command, from, scratch string) (repl
 		}
 		var version *snapshot.VersionError
 		if errors.As(err, &version) {
-			return r, fmt.Errorf("%w: to take a checkpoint without the log behind it, name one of %s", err,
+			return r, fmt.Errorf("%w: to use a checkpoint without the log that follows it, name one of %s", err,
 				filepath.Join(folder, "checkpoints"))
 		}
 		if !errors.Is(err, replay.ErrInUse) || o.to > 0 {

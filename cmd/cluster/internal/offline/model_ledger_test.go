@@ -123,7 +123,7 @@ func (s *site) mustWrite(n int) {
 			return
 		}
 	}
-	s.t.Fatalf("the cluster takes no writes:\n%s", s.ask("status").stdout)
+	s.t.Fatalf("the cluster accepts no writes:\n%s", s.ask("status").stdout)
 }
 
 // writeOne sends a write in a new or in an old session, and returns the round that acknowledged it, or 0.

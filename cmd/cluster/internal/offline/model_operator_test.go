@@ -109,7 +109,7 @@ func (s *site) restore(from source, on ...string) {
 var (
 	adviceReplace = regexp.MustCompile(`(?m)^Replace (n\d): stop it`)
 	adviceStop    = regexp.MustCompile(`(?m)^Stop (n\d): `)
-	adviceImport  = regexp.MustCompile(`(?m)^The most is in \S+ of (n\d),.*\n((?:  cluster import .*\n)+)`)
+	adviceImport  = regexp.MustCompile(`(?m)^The most data is in \S+ of (n\d),.*\n((?:  cluster import .*\n)+)`)
 	adviceLost    = regexp.MustCompile(`COMMITTED ENTRIES WERE LOST.* kept in (\S+)`)
 	adviceDiverge = regexp.MustCompile(`(?m)^(n\d) HAS DIVERGED`)
 	importFlags   = regexp.MustCompile(`cluster (import .* --data (\S+) .* --id (n\d).*)`)

@@ -18,7 +18,7 @@ var plants = []struct {
 	name, finding string
 	edits         []edit
 }{
-	{"identity of the backup alone", "another cluster|are lost|is lost|does not recover|takes no writes", []edit{
+	{"identity of the backup alone", "another cluster|are lost|is lost|does not recover|accepts no writes", []edit{
 		{"node/link/nodeinfo.go", "copy(i[:originAt], random[:])", ""},
 		// Equal identities also give equal session numbers, which the model would find first.
 		{"cmd/cluster/internal/offline/model_operator_test.go", "s.attic = map[string]folder{}",

@@ -161,7 +161,7 @@ func (o *replayOptions) run(c *cobra.Command, dir string) error {
 		return err
 	}
 	defer folder.Close()
-	cli.SetStep(c, "repeating the log of "+dir)
+	cli.SetStep(c, "replaying the log of "+dir)
 	ctx, forget := cli.CancelledBySignal(c, "ending after this round")
 	defer forget()
 	report, err := replay.Replay(ctx, replay.Config{
@@ -188,7 +188,8 @@ func (o *replayOptions) run(c *cobra.Command, dir string) error {
 			Err: fmt.Errorf("%s: round %d was not reached: the log ends with round %d", dir, o.to, report.Round)}
 	case compared(&report) == 0:
 		return &cli.ExitError{Code: cli.ExitUndecided,
-			Err: fmt.Errorf("%s: nothing says what the roots should be: no round is attested and no checkpoint lies on the way", dir)}
+			Err: fmt.Errorf("%s: there are no roots to compare with: no replayed round is attested or has a checkpoint",
+				dir)}
 	}
 	return nil
 }
@@ -242,7 +243,7 @@ func attestedUpTo(r *replay.Report) string {
 	case r.Attested == 0:
 		return ""
 	case r.LastAttested < r.Round:
-		return fmt.Sprintf(" (the newest is that of round %d: nothing behind attests rounds %d to %d)", r.LastAttested,
+		return fmt.Sprintf(" (the newest is that of round %d: no later round attests rounds %d to %d)", r.LastAttested,
 			r.LastAttested+1, r.Round)
 	}
 	return fmt.Sprintf(" (the newest is that of round %d)", r.LastAttested)

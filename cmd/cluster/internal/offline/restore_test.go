@@ -232,7 +232,7 @@ func TestImport_ToRound(t *testing.T) {
 		s.expect(try(from, last), cli.ExitFault, "is in use")
 		s.stop(s.members...)
 		s.expect(try(from, 0), cli.ExitFault, "rounds are numbered from 1")
-		s.expect(try(from, 3), cli.ExitFault, `round 3 is no longer kept: the log goes on from round \d+`)
+		s.expect(try(from, 3), cli.ExitFault, `round 3 is no longer kept: the log continues from round \d+`)
 		s.expect(try(from, last+1), cli.ExitFault, fmt.Sprint("the log ends with round ", last))
 		s.expect(try(strings.Replace(backup.command, "restore", "import", 1), last-1), cli.ExitFault, "holds only round")
 		for to := last; to > last-3; to-- {

@@ -59,7 +59,8 @@ var errNothingThere = errors.New("there is no checkpoint: name a checkpoint, a f
 // findCheckpoints lists the checkpoints at or in dir, and separately the quarantined ones.
 func findCheckpoints(dir string) (found, aside []string, err error) {
 	if info, err := os.Stat(dir); errors.Is(err, fs.ErrNotExist) || err == nil && !info.IsDir() {
-		return nil, nil, fmt.Errorf("%q is no folder: name a checkpoint, a folder of checkpoints, a replica's data folder or a run's", dir)
+		return nil, nil, fmt.Errorf(
+			"%q is not a folder: name a checkpoint, a folder of checkpoints, a replica's data folder or a run's", dir)
 	}
 	entries, err := os.ReadDir(dir)
 	if err != nil {
@@ -144,7 +145,8 @@ func verifyFolders(c *cobra.Command, dirs []string, asJSON bool) error {
 			return err
 		}
 		for _, path := range aside {
-			(&checkedCheckpoint{Path: path, Note: "set aside by its replica as damaged; see its file REASON"}).print(w,
+			(&checkedCheckpoint{Path: path,
+				Note: "quarantined by its replica as corrupt; see its file REASON"}).print(w,
 				asJSON)
 		}
 		for i, path := range found {
@@ -161,7 +163,7 @@ func verifyFolders(c *cobra.Command, dirs []string, asJSON bool) error {
 		}
 	}
 	if checked == 0 {
-		return errors.New("every checkpoint there was set aside: nothing was checked; name one of them to check it")
+		return errors.New("all checkpoints there are quarantined, so nothing was checked; name one of them to check it")
 	}
 	if code != cli.ExitOK {
 		return &cli.ExitError{Code: code}
@@ -230,7 +232,7 @@ func newestCheckpoint(notes io.Writer, dir string) (string, error) {
 				return "", err
 			}
 			if _, gone := os.Stat(path); gone == nil { // its replica may have removed it meanwhile
-				fmt.Fprintf(notes, "passed over: %v\n", err)
+				fmt.Fprintf(notes, "skipped: %v\n", err)
 			}
 			continue
 		}

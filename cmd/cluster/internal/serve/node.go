@@ -169,7 +169,7 @@ func checkLoopback(address string, expose bool) error {
 	if expose || host == "localhost" || ip != nil && ip.IsLoopback() {
 		return nil
 	}
-	return fmt.Errorf("--http %s is not on loopback, and whoever reaches it can change the state: "+
+	return fmt.Errorf("--http %s is not on loopback, and anyone who can reach it can change the state: "+
 		"use 127.0.0.1, protect it with both --certs and --tokens (see cluster certs), or leave it open with --expose",
 		address)
 }

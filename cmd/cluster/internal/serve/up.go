@@ -198,7 +198,7 @@ func (o *upOptions) print(c *cobra.Command, known ctl.LocalCluster) error {
 	}
 	note := ""
 	if temporary {
-		note = ", removed in the end: --data names one that stays"
+		note = ", removed on exit: use --data to keep it"
 	}
 	fmt.Fprintf(w, "data %s%s\n\nThe cluster is ready. Look at it in a browser: %s\nTry cluster status, and cluster install NAME FILE.wasm; cluster down ends it.\n", known.Data, note, known.Dashboard)
 	icpNetworkOf(known).print(w)
