@@ -16,9 +16,9 @@ type applier struct {
 	alone   bool // timed out: Apply is waiting for the snapshot
 }
 
-// patience is how long a snapshot write waits for a command. Apply may block until the snapshot ends, as in a database
-// that must grow its file.
-const patience = 20 * time.Millisecond
+// applyTimeout is how long a snapshot write waits for a command. Apply may block until the snapshot ends, as in a
+// database that must grow its file.
+const applyTimeout = 20 * time.Millisecond
 
 func newApplier(r *replica, s script) *applier {
 	own := &replica{g: r.g, how: r.how, fsm: r.fsm, outcome: &outcome{answers: make([]*image, len(s.entries))}}
@@ -68,7 +68,7 @@ func (a *applier) one() {
 	select {
 	case a.turns <- applied:
 		a.wait(applied)
-	case <-time.After(patience):
+	case <-time.After(applyTimeout):
 		a.alone = true
 	}
 }
@@ -76,7 +76,7 @@ func (a *applier) one() {
 func (a *applier) wait(applied <-chan struct{}) {
 	select {
 	case <-applied:
-	case <-time.After(patience):
+	case <-time.After(applyTimeout):
 		a.alone = true
 	}
 }

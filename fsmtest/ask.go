@@ -35,7 +35,7 @@ func (c *cluster) ask(s step, at int) {
 		call.began = c.moments
 		c.calls = append(c.calls, call)
 	})
-	var named *life
+	var named *incarnation
 	if s.member > 0 {
 		named = c.members[s.member-1].ready()
 	}
@@ -77,7 +77,7 @@ type reply struct {
 }
 
 // answer performs an operation on one replica. The response is dropped if the replica has crashed meanwhile.
-func (l *life) answer(operation []byte) (*image, error) {
+func (l *incarnation) answer(operation []byte) (*image, error) {
 	role, term := l.raft.State(), l.raft.CurrentTerm()
 	replies := make(chan reply, 1)
 	go func() { replies <- l.reply(bytes.Clone(operation)) }()
@@ -98,7 +98,7 @@ func (l *life) answer(operation []byte) (*image, error) {
 	return r.answer, r.err
 }
 
-func (l *life) isDead() bool {
+func (l *incarnation) isDead() bool {
 	select {
 	case <-l.dead:
 		return true
@@ -107,7 +107,7 @@ func (l *life) isDead() bool {
 	}
 }
 
-func (l *life) reply(operation []byte) (r reply) {
+func (l *incarnation) reply(operation []byte) (r reply) {
 	defer func() {
 		if p := recover(); p != nil && !l.isDead() { // the machine of a dead replica may be closed
 			r.err = fmt.Errorf("panic: %v", p)
@@ -121,7 +121,7 @@ func (l *life) reply(operation []byte) (r reply) {
 	return reply{answer: imageOf(answer, l.m.c.g.home)}
 }
 
-func (l *life) do(operation []byte) (any, error) {
+func (l *incarnation) do(operation []byte) (any, error) {
 	if do := l.m.c.g.Client.Do; do != nil {
 		return do(l.raft, l.machine, operation)
 	}

@@ -25,7 +25,7 @@ type cluster struct {
 	g       *runner
 	net     *ground.Network
 	members []*member            // n1 first
-	lives   []*life              // all incarnations so far; only the driver appends
+	lives   []*incarnation       // all incarnations so far; only the driver appends
 	faults  []running            // in start order; only the driver uses them
 	struck  map[*plan.Fault]bool // those that have ended, and had an effect
 	buried  sync.WaitGroup
@@ -135,7 +135,7 @@ func (c *cluster) isLate() {
 }
 
 // fails records the run's first failure.
-func (c *cluster) fails(l *life, during string, e *raft.Log, err error, stack string) {
+func (c *cluster) fails(l *incarnation, during string, e *raft.Log, err error, stack string) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	if c.wrong != nil || errors.Is(err, errDone) {
@@ -149,7 +149,7 @@ func (c *cluster) fails(l *life, during string, e *raft.Log, err error, stack st
 }
 
 // committed records an entry that a machine received. before is the entry that it received previously.
-func (c *cluster) committed(l *life, before uint64, e entry) {
+func (c *cluster) committed(l *incarnation, before uint64, e entry) {
 	c.mu.Lock()
 	known, ok := c.log[e.index]
 	if !ok {
@@ -179,7 +179,7 @@ func (c *cluster) tend() {
 }
 
 // leader returns the leader with the highest term, or nil.
-func (c *cluster) leader() (found *life) {
+func (c *cluster) leader() (found *incarnation) {
 	for _, m := range c.members {
 		if l := m.ready(); l != nil && l.raft.State() == raft.Leader && (found == nil || l.raft.CurrentTerm() > found.raft.CurrentTerm()) {
 			found = l

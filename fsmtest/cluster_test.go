@@ -147,22 +147,22 @@ func TestEveryFaultStrikes(t *testing.T) {
 
 // What raft promises is checked too.
 func TestClusterKeepsItsWord(t *testing.T) {
-	for what, do := range map[string]func(*cluster, *life){
-		"is a for one replica, and b for another one": func(c *cluster, l *life) {
+	for what, do := range map[string]func(*cluster, *incarnation){
+		"is a for one replica, and b for another one": func(c *cluster, l *incarnation) {
 			c.committed(l, 0, entry{index: 1, data: []byte("a")})
 			c.committed(l, 0, entry{index: 1, data: []byte("b")})
 		},
-		"was applied twice": func(c *cluster, l *life) {
+		"was applied twice": func(c *cluster, l *incarnation) {
 			c.committed(l, 0, entry{index: 1, data: []byte("a")})
 			c.committed(l, 1, entry{index: 1, data: []byte("a")})
 		},
-		"it has lost an acknowledged command": func(c *cluster, _ *life) {
+		"it has lost an acknowledged command": func(c *cluster, _ *incarnation) {
 			c.acked[7] = []byte("a")
 			c.lostNothing()
 		},
 	} {
 		c := &cluster{g: wordsRunner(t, newWords), log: map[uint64]entry{}, acked: map[uint64][]byte{}}
-		do(c, &life{m: &member{number: 1}})
+		do(c, &incarnation{m: &member{number: 1}})
 		if c.wrong == nil || !strings.Contains(c.wrong.text, what) {
 			t.Errorf("nobody says that something %s: %v", what, c.wrong)
 		}

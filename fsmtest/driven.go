@@ -14,10 +14,10 @@ import (
 )
 
 // driven wraps a machine for the raft of one incarnation. It records the machine's inputs and responses.
-type driven struct{ *life }
+type driven struct{ *incarnation }
 
 // given wraps the machine, exposing only the optional methods that it implements.
-func (l *life) given() raft.FSM {
+func (l *incarnation) given() raft.FSM {
 	batching, batches := l.machine.(raft.BatchingFSM)
 	keeper, keeps := l.machine.(raft.ConfigurationStore)
 	switch {
@@ -42,7 +42,7 @@ func (l *life) given() raft.FSM {
 }
 
 // use calls the machine. A panic fails the run instead of crashing the process.
-func (l *life) use(method string, e *raft.Log, call func() error) (err error) {
+func (l *incarnation) use(method string, e *raft.Log, call func() error) (err error) {
 	if l.m.c.hasFailed() {
 		return errDone
 	}
@@ -92,14 +92,14 @@ func (d driven) Snapshot() (taken raft.FSMSnapshot, err error) {
 func (d driven) Restore(from io.ReadCloser) error {
 	err := d.use("Restore", nil, func() error { return d.machine.Restore(from) })
 	if err != nil {
-		d.m.c.fails(d.life, "Restore", nil, err, "")
+		d.m.c.fails(d.incarnation, "Restore", nil, err, "")
 	}
 	d.reaches(plan.InRestore, 1)
 	return err
 }
 
 type drivenBatches struct {
-	l       *life
+	l       *incarnation
 	machine raft.BatchingFSM
 }
 
@@ -121,7 +121,7 @@ func (d drivenBatches) ApplyBatch(entries []*raft.Log) []any {
 }
 
 type drivenMembers struct {
-	l       *life
+	l       *incarnation
 	machine raft.ConfigurationStore
 }
 
@@ -136,7 +136,7 @@ func (d drivenMembers) StoreConfiguration(index uint64, members raft.Configurati
 }
 
 // receives records an input of the machine.
-func (l *life) receives(entries ...*raft.Log) {
+func (l *incarnation) receives(entries ...*raft.Log) {
 	l.mu.Lock()
 	before := l.applied
 	l.applied = entries[len(entries)-1].Index
@@ -148,7 +148,7 @@ func (l *life) receives(entries ...*raft.Log) {
 }
 
 // says records a response of the machine.
-func (l *life) says(e *raft.Log, answer any) {
+func (l *incarnation) says(e *raft.Log, answer any) {
 	seen := imageOf(answer, l.m.c.g.home)
 	l.mu.Lock()
 	defer l.mu.Unlock()

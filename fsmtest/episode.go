@@ -9,7 +9,7 @@ import (
 )
 
 // usual adds one of the fault episodes that expose the most bugs.
-func (a *author) usual(n int) {
+func (a *scenarioBuilder) usual(n int) {
 	switch a.r.IntN(12) {
 	case 0, 1, 2, 3, 4:
 		a.behind(n)
@@ -21,7 +21,7 @@ func (a *author) usual(n int) {
 }
 
 // episode adds a fault on one member, the steps that can trigger it, and its end.
-func (a *author) episode(kind plan.Kind, n int) {
+func (a *scenarioBuilder) episode(kind plan.Kind, n int) {
 	f := a.fault(kind, n)
 	switch kind {
 	case plan.Transfer, plan.Rolling:
@@ -40,7 +40,7 @@ func (a *author) episode(kind plan.Kind, n int) {
 }
 
 // fault generates the fields of a member's fault. Network faults affect all its links.
-func (a *author) fault(kind plan.Kind, n int) *plan.Fault {
+func (a *scenarioBuilder) fault(kind plan.Kind, n int) *plan.Fault {
 	f, all := &plan.Fault{Kind: kind, Nodes: plan.Listed(n)}, plan.Named(plan.All)
 	if spec, _ := plan.SpecOf(kind); len(spec.Modes) > 0 {
 		f.Mode = oneOf(a.r, spec.Modes...)
@@ -90,7 +90,7 @@ func (a *author) fault(kind plan.Kind, n int) *plan.Fault {
 }
 
 // provoke adds the steps that can trigger a fault.
-func (a *author) provoke(f *plan.Fault, n int) {
+func (a *scenarioBuilder) provoke(f *plan.Fault, n int) {
 	switch {
 	case f.Kind == plan.DuplicateInstall, f.Kind == plan.TruncatedInstall, f.Kind == plan.SlowInstall, f.Mode == plan.InInstall, f.Mode == plan.InRestore:
 		a.installs(n)
@@ -108,7 +108,7 @@ func (a *author) provoke(f *plan.Fault, n int) {
 }
 
 // jump adds the scenario's only clock jump: each costs a minute of heartbeats.
-func (a *author) jump(f *plan.Fault, n int) {
+func (a *scenarioBuilder) jump(f *plan.Fault, n int) {
 	if a.jumped {
 		return
 	}
@@ -122,14 +122,14 @@ func (a *author) jump(f *plan.Fault, n int) {
 }
 
 // installs adds steps that cause a snapshot to be sent to a member, and wait for it.
-func (a *author) installs(n int) {
+func (a *scenarioBuilder) installs(n int) {
 	a.behind(n)
 	a.add(step{do: wait, gap: 2 * electionTime})
 }
 
 // behind cuts a member off until the others have compacted the commands it missed, so that it is sent a snapshot. It
 // may be taking its own snapshot at the time.
-func (a *author) behind(n int) {
+func (a *scenarioBuilder) behind(n int) {
 	if a.r.IntN(3) > 0 {
 		slow := a.fault(plan.SlowDisk, n)
 		a.add(step{do: disturb, fault: slow}, step{do: snapshot, member: n})

@@ -161,7 +161,7 @@ func (m *member) arm(f *plan.Fault) ending {
 }
 
 // reaches powers off the incarnation if a crash is armed for this step.
-func (l *life) reaches(at plan.Mode, parts int) {
+func (l *incarnation) reaches(at plan.Mode, parts int) {
 	l.m.mu.Lock()
 	trap := l.m.trap
 	due := l.m.life == l && trap != nil && trap.Springs(at, parts)
@@ -173,7 +173,7 @@ func (l *life) reaches(at plan.Mode, parts int) {
 
 // leap simulates a clock jump by letting that much time pass. The state machine cannot tell the difference, and nothing
 // else waits for it.
-func (l *life) leap() {
+func (l *incarnation) leap() {
 	if skew := time.Duration(l.m.skew.Swap(0)); skew > 0 {
 		l.m.c.chance(func() { l.m.c.leapEnds = time.Now().Add(skew) })
 		ground.Sleep(skew, l.dead)

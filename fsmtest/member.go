@@ -40,7 +40,7 @@ type member struct {
 	image ground.Image
 	after error // why its last incarnation stopped by itself
 	trap  *ground.Trap
-	life  *life // nil while it is powered off
+	life  *incarnation // nil while it is powered off
 }
 
 func newMember(c *cluster, number int) *member {
@@ -48,8 +48,8 @@ func newMember(c *cluster, number int) *member {
 		faults: ground.NewDiskFaults(rand.New(rand.NewPCG(c.rng.Uint64(), 0)), func(plan.Kind) {})}
 }
 
-// life is one incarnation of a member, from power on to power off.
-type life struct {
+// incarnation is one run of a member, from power on to power off.
+type incarnation struct {
 	m       *member
 	dead    chan struct{}
 	host    *host
@@ -73,7 +73,7 @@ type life struct {
 
 // begin powers on a member and starts its raft. All members are in the initial configuration.
 func (m *member) begin() error {
-	l := &life{m: m, dead: make(chan struct{}), stopped: make(chan struct{}), fence: raftguard.NewFence(),
+	l := &incarnation{m: m, dead: make(chan struct{}), stopped: make(chan struct{}), fence: raftguard.NewFence(),
 		host: newHost(m.c.g.t), entering: make(chan struct{}, 1), answers: map[uint64]*image{}}
 	l.machine = m.c.g.machine(l.host)
 	m.mu.Lock()
@@ -125,7 +125,7 @@ func (m *member) config() *raft.Config {
 }
 
 // watch ends an incarnation that its guards have stopped. The member restarts with its data.
-func (m *member) watch(l *life) {
+func (m *member) watch(l *incarnation) {
 	select {
 	case <-l.fence.Stopped():
 		m.off(l, ground.Kept, l.fence.Err())
@@ -135,7 +135,7 @@ func (m *member) watch(l *life) {
 
 // off cuts the power of an incarnation; nil means the current one. It does not block, so raft's own goroutines may call
 // it.
-func (m *member) off(l *life, power ground.Power, why error) (ran bool) {
+func (m *member) off(l *incarnation, power ground.Power, why error) (ran bool) {
 	m.mu.Lock()
 	defer m.mu.Unlock()
 	if m.life == nil || l != nil && l != m.life {
@@ -159,7 +159,7 @@ func (m *member) shutDown() bool {
 }
 
 // stop waits until raft's goroutines have ended. Only the first call does something.
-func (l *life) stop() {
+func (l *incarnation) stop() {
 	if l.stopping.Swap(true) {
 		return
 	}
@@ -172,7 +172,7 @@ func (l *life) stop() {
 }
 
 // bury stops the raft of a crashed incarnation, and then its machine.
-func (l *life) bury() {
+func (l *incarnation) bury() {
 	l.stop()
 	<-l.stopped
 	l.host.close()
@@ -183,7 +183,7 @@ const raftTimeout = 2 * clockJump
 
 // await waits for a raft future, or until the incarnation ends. A raft that shuts down never resolves the futures that
 // wait for its machine.
-func (l *life) await(answer func() error) error {
+func (l *incarnation) await(answer func() error) error {
 	answered := make(chan error, 1)
 	go func() { answered <- answer() }()
 	select {
@@ -201,7 +201,7 @@ func (l *life) await(answer func() error) error {
 }
 
 // committed waits for a command or a barrier, and reports it to the guards.
-func (l *life) committed(future raft.ApplyFuture) error {
+func (l *incarnation) committed(future raft.ApplyFuture) error {
 	return l.await(func() error {
 		defer l.guards.Applied(future)
 		return future.Error()
@@ -209,7 +209,7 @@ func (l *life) committed(future raft.ApplyFuture) error {
 }
 
 // ready returns the current incarnation, if its raft has started and is not paused.
-func (m *member) ready() *life {
+func (m *member) ready() *incarnation {
 	m.mu.Lock()
 	defer m.mu.Unlock()
 	if m.life == nil || m.life.raft == nil || !m.gate.Open() {

@@ -39,7 +39,8 @@ var drawnKinds = slices.Sorted(maps.Keys(faultWords))
 
 // scenario generates the scenario with the given number. Faults follow one another, so a majority stays available.
 func (rn *runner) scenario(number uint64) scenario {
-	a := &author{scenario: scenario{number: number, replicas: 3}, g: rn, r: rand.New(rand.NewPCG(number, 0x636c7573746572)), clients: rn.Client != nil && number%2 == 1}
+	a := &scenarioBuilder{scenario: scenario{number: number, replicas: 3}, g: rn,
+		r: rand.New(rand.NewPCG(number, 0x636c7573746572)), clients: rn.Client != nil && number%2 == 1}
 	turn := number
 	if rn.Client != nil {
 		turn /= 2
@@ -62,8 +63,8 @@ func (rn *runner) scenario(number uint64) scenario {
 	return a.scenario
 }
 
-// author builds a scenario.
-type author struct {
+// scenarioBuilder builds a scenario.
+type scenarioBuilder struct {
 	scenario
 	g       *runner
 	r       *rand.Rand
@@ -71,14 +72,14 @@ type author struct {
 	clients bool // all commands come from Options.Client
 }
 
-func (a *author) add(steps ...step) { a.steps = append(a.steps, steps...) }
+func (a *scenarioBuilder) add(steps ...step) { a.steps = append(a.steps, steps...) }
 
-func (a *author) member() int { return 1 + a.r.IntN(a.replicas) }
+func (a *scenarioBuilder) member() int { return 1 + a.r.IntN(a.replicas) }
 
 func oneOf[T any](r *rand.Rand, choices ...T) T { return choices[r.IntN(len(choices))] }
 
 // commands adds up to most commands. Some do not wait for the previous response.
-func (a *author) commands(most int) {
+func (a *scenarioBuilder) commands(most int) {
 	for range 1 + a.r.IntN(most) {
 		if a.clients {
 			a.operation()
@@ -93,7 +94,7 @@ func (a *author) commands(most int) {
 }
 
 // operation adds a client operation. Half of them overlap with the next one, and a third start at a random replica.
-func (a *author) operation() {
+func (a *scenarioBuilder) operation() {
 	s := step{do: operation, data: a.g.operation(a.r), gap: answerTime}
 	if a.r.IntN(2) == 0 {
 		s.gap = 0

@@ -34,7 +34,7 @@ const snapshotsKept = 2
 // openSnapshotStore is one incarnation's view of a snapshotStore. It implements raft.SnapshotStore.
 type openSnapshotStore struct {
 	*snapshotStore
-	l *life
+	l *incarnation
 }
 
 // Create implements raft.SnapshotStore.

@@ -105,7 +105,7 @@ func (rn *runner) reviewSnapshots(c *cluster, s script) *finding {
 }
 
 // outcome returns the results of an incarnation. Results that it did not produce are taken from base.
-func (l *life) outcome(s script, base *outcome) *outcome {
+func (l *incarnation) outcome(s script, base *outcome) *outcome {
 	out := &outcome{answers: make([]*image, len(s.entries)), last: base.last}
 	l.mu.Lock()
 	for i, e := range s.entries {

@@ -25,14 +25,14 @@ const slowSnapshot = 10 * time.Second
 // drivenSnapshot wraps a snapshot and delays writing it if the disk is slow.
 type drivenSnapshot struct {
 	raft.FSMSnapshot
-	l       *life
+	l       *incarnation
 	begun   chan struct{} // closed when it is being written, or never will be
 	once    sync.Once
 	release func()
 }
 
 // takes wraps a snapshot that the machine has just returned.
-func (l *life) takes(taken raft.FSMSnapshot) raft.FSMSnapshot {
+func (l *incarnation) takes(taken raft.FSMSnapshot) raft.FSMSnapshot {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	l.taken = &drivenSnapshot{FSMSnapshot: taken, l: l, begun: make(chan struct{}), release: sync.OnceFunc(taken.Release)}
@@ -50,7 +50,7 @@ func (s *drivenSnapshot) begin() (first bool) {
 
 // awaitWriting waits until the newest snapshot is being written. Raft may need the machine before it can start, so
 // after a while awaitWriting returns the unwritten snapshot.
-func (l *life) awaitWriting() (unwritten *drivenSnapshot) {
+func (l *incarnation) awaitWriting() (unwritten *drivenSnapshot) {
 	l.mu.Lock()
 	taken := l.taken
 	l.mu.Unlock()
@@ -100,7 +100,7 @@ func (s *drivenSnapshot) Release() {
 }
 
 // enters records that a call into the machine begins or ends.
-func (l *life) enters(in bool) {
+func (l *incarnation) enters(in bool) {
 	l.mu.Lock()
 	l.busy = in
 	l.mu.Unlock()
@@ -112,7 +112,7 @@ func (l *life) enters(in bool) {
 	}
 }
 
-func (l *life) isBusy() bool {
+func (l *incarnation) isBusy() bool {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	return l.busy
@@ -124,7 +124,7 @@ const idleTurns = 1000
 
 // dawdle sleeps in virtual time. It returns early if the machine blocks on a lock: that stops virtual time, and a
 // snapshot may hold the lock until it is written.
-func (l *life) dawdle(d time.Duration) {
+func (l *incarnation) dawdle(d time.Duration) {
 	over := time.NewTimer(d)
 	defer over.Stop()
 	for {
@@ -142,7 +142,7 @@ func (l *life) dawdle(d time.Duration) {
 }
 
 // isBlocked reports whether the machine is in a call that stays blocked while other goroutines run.
-func (l *life) isBlocked() bool {
+func (l *incarnation) isBlocked() bool {
 	for turn := 0; l.isBusy(); turn++ {
 		if turn == idleTurns {
 			return true

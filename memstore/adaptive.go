@@ -38,7 +38,7 @@ type adaptive struct {
 	m          *Memory
 	warm       bool
 	rent       time.Duration // the total cost of scans while cold
-	cow        copying
+	cow        cowTracker
 	prefaulter *prefaulter // used while cold; nil if prefaulting is not possible
 	own        []PageRun   // while cold: the pages that the last scan found written
 	limits     adaptiveLimits
@@ -56,7 +56,7 @@ type adaptive struct {
 	audits  uint64 // message number of the next audit
 	addrs   []uintptr
 	pages   []uint32 // faulted pages
-	bring   bringer
+	bring   copyInState
 }
 
 // adaptiveLimits are the tracker's thresholds; tests make them small.
@@ -113,7 +113,7 @@ func (t *adaptive) Attach() error {
 	if _, err := uffd(); err != nil {
 		return err
 	}
-	t.cow = copying{m: t.m, least: 1 << 30}
+	t.cow = cowTracker{m: t.m, least: 1 << 30}
 	t.dense = newBitset(t.chunks())
 	return t.cow.Attach()
 }

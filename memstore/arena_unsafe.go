@@ -14,7 +14,7 @@ import (
 // arena is the Store's reserved address range and its metadata tables. Both are mapped outside the Go heap and touched
 // lazily, so a large reservation costs only address space, and the garbage collector never scans it.
 type arena struct {
-	books
+	slotTables
 	reserved []byte // the whole mapping
 	base     uintptr
 	huge     bool // huge pages are asked for

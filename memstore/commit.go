@@ -217,36 +217,36 @@ func (m *Memory) merge(changed []PageIndex, handles []pagetrie.Value) []pagetrie
 	return replaced
 }
 
-// comparing implements TrackerCompare: every page is a candidate.
-type comparing struct{ m *Memory }
+// compareTracker implements TrackerCompare: every page is a candidate.
+type compareTracker struct{ m *Memory }
 
-func (t *comparing) Attach() error {
+func (t *compareTracker) Attach() error {
 	if t.m.tracked == 0 {
 		return nil
 	}
 	return t.m.lay()
 }
-func (t *comparing) begin() error { return nil }
-func (t *comparing) Collect(runs []PageRun) ([]PageRun, error) {
+func (t *compareTracker) begin() error { return nil }
+func (t *compareTracker) Collect(runs []PageRun) ([]PageRun, error) {
 	return appendRun(runs, 0, uint32(t.m.tracked)), nil
 }
-func (t *comparing) committed([]PageIndex, PageCount) error { return nil }
-func (t *comparing) resized(PageCount) error                { return nil }
-func (t *comparing) Rollback() error {
+func (t *compareTracker) committed([]PageIndex, PageCount) error { return nil }
+func (t *compareTracker) resized(PageCount) error                { return nil }
+func (t *compareTracker) Rollback() error {
 	for i := range uint32(t.m.tracked) {
 		t.m.put(i)
 	}
 	return nil
 }
-func (t *comparing) advance(pages []PageIndex) error {
+func (t *compareTracker) advance(pages []PageIndex) error {
 	for _, i := range pages {
 		t.m.put(uint32(i))
 	}
 	return nil
 }
-func (t *comparing) abandon() {}
+func (t *compareTracker) abandon() {}
 
-func (t *comparing) detach() error { return nil }
+func (t *compareTracker) detach() error { return nil }
 
 // prove verifies every checkpoint page that the message may have read. It runs before the message ends.
 func (m *Memory) prove() error {

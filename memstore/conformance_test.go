@@ -97,7 +97,7 @@ func atWork(t Mechanism) Mechanism {
 // eager makes trackers take their dear steps on small programs, too.
 func eager(m *Memory) Mechanism {
 	switch t := atWork(m.tracker).(type) {
-	case *copying:
+	case *cowTracker:
 		t.least = 4
 	case *adaptive:
 		t.limits = adaptiveLimits{

@@ -147,8 +147,8 @@ type copier interface {
 	copyIn() (more bool, err error)
 }
 
-// bringer tracks which pages of a memory are private and which to copy in next.
-type bringer struct {
+// copyInState tracks which pages of a memory are private and which to copy in next.
+type copyInState struct {
 	own    bitset   // pages that were written or copied in
 	earned int      // the budget of pages to copy in
 	held   int      // pages copied in since Attach
@@ -261,7 +261,7 @@ func (t *adaptive) nextIn() PageRun {
 }
 
 // missing returns the first run of non-private pages from start to end, limited to one slice and to the budget.
-func (b *bringer) missing(start, end uint32) PageRun {
+func (b *copyInState) missing(start, end uint32) PageRun {
 	for start < end && b.own.has(start) {
 		start++
 	}
@@ -273,7 +273,7 @@ func (b *bringer) missing(start, end uint32) PageRun {
 }
 
 // release returns the memory's part of the process-wide budget.
-func (b *bringer) release() {
+func (b *copyInState) release() {
 	copyInPages.Add(-int64(b.held))
 	b.held, b.earned = 0, 0
 }

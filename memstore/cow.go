@@ -9,11 +9,11 @@ import (
 	"golang.org/x/sys/unix"
 )
 
-// copying implements TrackerCow, which protects no pages. The kernel copies a page of a private file mapping on the
+// cowTracker implements TrackerCow, which protects no pages. The kernel copies a page of a private file mapping on the
 // first write, so an anonymous page is a written page. Pages stay anonymous, so all pages written since the mapping was
 // created are compared after every message. When that becomes too expensive, the written chunks are moved to an image
 // file and remapped clean. It needs no privileges, signal handler or userfaultfd.
-type copying struct {
+type cowTracker struct {
 	m      *Memory
 	image  *os.File // the moved chunks, at their places; nil before the first
 	moved  bitset   // chunks mapped from the image
@@ -21,12 +21,12 @@ type copying struct {
 	least  int      // fewer pages are not worth a move
 }
 
-func newCopying(m *Memory) Mechanism { return &copying{m: m, least: 2048} }
+func newCopying(m *Memory) Mechanism { return &cowTracker{m: m, least: 2048} }
 
 // Moving a page to the image costs about as much as movePrice page comparisons.
 const movePrice = 8
 
-func (t *copying) Attach() error {
+func (t *cowTracker) Attach() error {
 	t.moved = newBitset(int(t.m.reserved+chunkPages-1) / chunkPages)
 	if t.m.tracked == 0 {
 		return nil
@@ -34,9 +34,9 @@ func (t *copying) Attach() error {
 	return t.m.lay()
 }
 
-func (t *copying) begin() error { return nil }
+func (t *cowTracker) begin() error { return nil }
 
-func (t *copying) Collect(runs []PageRun) ([]PageRun, error) {
+func (t *cowTracker) Collect(runs []PageRun) ([]PageRun, error) {
 	t.m.stats.FullScans++
 	return t.m.privateOrAll(runs), nil
 }
@@ -65,11 +65,13 @@ func (m *Memory) anonymous(runs []PageRun, r PageRun, q scanQuery) ([]PageRun, e
 	return found, err
 }
 
-func (t *copying) committed(changed []PageIndex, _ PageCount) error { return t.account(len(changed)) }
+func (t *cowTracker) committed(changed []PageIndex, _ PageCount) error {
+	return t.account(len(changed))
+}
 
 // account records how many candidates changed in a message, and moves the candidates to the image once that is worth
 // the cost.
-func (t *copying) account(changed int) error {
+func (t *cowTracker) account(changed int) error {
 	n := countPages(t.m.runs)
 	t.wasted += n - changed
 	if n < t.least || t.wasted < movePrice*n {
@@ -82,10 +84,10 @@ func (t *copying) account(changed int) error {
 	return nil
 }
 
-func (t *copying) resized(PageCount) error { return nil }
+func (t *cowTracker) resized(PageCount) error { return nil }
 
 // move writes the chunks of runs to the image file and remaps them from it. The memory must equal its version.
-func (t *copying) move(runs []PageRun) error {
+func (t *cowTracker) move(runs []PageRun) error {
 	if t.image == nil {
 		fd, err := unix.MemfdCreate("lockstep-image", unix.MFD_CLOEXEC)
 		if err != nil {
@@ -121,7 +123,7 @@ func (t *copying) move(runs []PageRun) error {
 
 // writeChunk brings a chunk of the image file up to date. Writing only the candidates is not enough: a cleared page
 // that maps the zero page is not a candidate, but the image still has its old bytes.
-func (t *copying) writeChunk(chunk PageRun) error {
+func (t *cowTracker) writeChunk(chunk PageRun) error {
 	if !t.moved.has(chunk.Start >> chunkShift) {
 		return t.write(chunk)
 	}
@@ -138,7 +140,7 @@ func (t *copying) writeChunk(chunk PageRun) error {
 }
 
 // write copies pages to the image. Pages that are already zero there stay holes.
-func (t *copying) write(r PageRun) error {
+func (t *cowTracker) write(r PageRun) error {
 	b := t.m.mem[uint64(r.Start)<<pageShift : uint64(r.End)<<pageShift]
 	t.m.stats.Syscalls++
 	if _, err := t.image.WriteAt(b, int64(r.Start)<<pageShift); err != nil {
@@ -147,7 +149,7 @@ func (t *copying) write(r PageRun) error {
 	return nil
 }
 
-func (t *copying) Rollback() error {
+func (t *cowTracker) Rollback() error {
 	t.m.stats.FullScans++
 	t.m.runs = t.m.privateOrAll(t.m.runs[:0])
 	changed := 0
@@ -161,16 +163,16 @@ func (t *copying) Rollback() error {
 	return t.account(changed)
 }
 
-func (t *copying) advance(pages []PageIndex) error {
+func (t *cowTracker) advance(pages []PageIndex) error {
 	for _, i := range pages {
 		t.m.put(uint32(i))
 	}
 	return nil
 }
 
-func (t *copying) abandon() {}
+func (t *cowTracker) abandon() {}
 
-func (t *copying) detach() error {
+func (t *cowTracker) detach() error {
 	if t.image == nil {
 		return nil
 	}

@@ -73,18 +73,18 @@ func (t *fallbackTracker) advance(pages []PageIndex) error {
 	return t.after(t.Mechanism.advance(pages))
 }
 
-// telling is a Tracker that reports memories that reached a limit.
-type telling struct {
+// limitReporter is a Tracker that reports memories that reached a limit.
+type limitReporter struct {
 	Tracker
 	limit func(error)
 }
 
 // Telling returns a Tracking like t that calls limit whenever a memory hits a host limit and falls back to TrackerCow.
 // limit is called during messages, from any goroutine. It must be quick and cannot affect their outcome.
-func (t Tracker) Telling(limit func(error)) Tracking { return telling{t, limit} }
+func (t Tracker) Telling(limit func(error)) Tracking { return limitReporter{t, limit} }
 
 // Track implements Tracking.
-func (t telling) Track(m *Memory, c MemoryConfig) (Mechanism, error) {
+func (t limitReporter) Track(m *Memory, c MemoryConfig) (Mechanism, error) {
 	made, err := t.Tracker.Track(m, c)
 	if e, ok := made.(*fallbackTracker); ok {
 		e.tell = t.limit

@@ -55,7 +55,7 @@ func (r *refusing) inspect(pages PageRun, read func(PageRun)) error {
 	return r.try(func() error { return r.Mechanism.(idleMechanism).inspect(pages, read) })
 }
 func (r *refusing) Collect(runs []PageRun) (found []PageRun, err error) {
-	if _, ok := r.Mechanism.(*faulting); ok { // its limits are met in the signal handler
+	if _, ok := r.Mechanism.(*signalTracker); ok { // its limits are met in the signal handler
 		return r.Mechanism.Collect(runs)
 	}
 	err = r.try(func() (err error) { found, err = r.Mechanism.Collect(runs); return err })

@@ -16,18 +16,18 @@ type faultingOptions struct {
 	whole        bool // serve whole 64 KiB Wasm pages
 }
 
-// faulting implements the signal-driven trackers. Each message starts with a fresh no-access mapping. The handler loads
-// a page on the first read and makes it writable on the first write.
-type faulting struct {
+// signalTracker implements the signal-driven trackers. Each message starts with a fresh no-access mapping. The handler
+// loads a page on the first read and makes it writable on the first write.
+type signalTracker struct {
 	m       *Memory
 	options faultingOptions
 	region  *region
 	fresh   bool // the mapping has no touched pages
 }
 
-func newFaulting(m *Memory, o faultingOptions) Mechanism { return &faulting{m: m, options: o} }
+func newFaulting(m *Memory, o faultingOptions) Mechanism { return &signalTracker{m: m, options: o} }
 
-func (t *faulting) Attach() (err error) {
+func (t *signalTracker) Attach() (err error) {
 	m := t.m
 	for k, h := range m.version.Pages.All() {
 		m.handles[k] = h
@@ -55,7 +55,7 @@ func (t *faulting) Attach() (err error) {
 }
 
 // reset installs a fresh no-access mapping.
-func (t *faulting) reset() error {
+func (t *signalTracker) reset() error {
 	if err := t.region.err(); err != nil || t.fresh {
 		return err
 	}
@@ -75,7 +75,7 @@ func (t *faulting) reset() error {
 
 // fence maps inaccessible zero pages. The range is kept distinct from the engine's guard regions. Otherwise the kernel
 // would merge them, and making the range accessible again would need new mappings, which a limit may prevent.
-func (t *faulting) fence() error {
+func (t *signalTracker) fence() error {
 	m := t.m
 	if err := m.mapZeroes(); err != nil {
 		return err
@@ -89,7 +89,7 @@ func (t *faulting) fence() error {
 }
 
 // place records whether the mapping under a page has the version's bytes.
-func (t *faulting) place(i uint32) {
+func (t *signalTracker) place(i uint32) {
 	e, ok := t.m.layout.find(i)
 	if !ok || !t.options.mapFiles {
 		return
@@ -102,7 +102,7 @@ func (t *faulting) place(i uint32) {
 	}
 }
 
-func (t *faulting) begin() error {
+func (t *signalTracker) begin() error {
 	if t.m.tracked == 0 {
 		return nil
 	}
@@ -110,7 +110,7 @@ func (t *faulting) begin() error {
 	return t.reset()
 }
 
-func (t *faulting) Collect(runs []PageRun) ([]PageRun, error) {
+func (t *signalTracker) Collect(runs []PageRun) ([]PageRun, error) {
 	t.region.count(&t.m.stats)
 	if err := t.region.err(); err != nil {
 		return nil, err
@@ -129,25 +129,25 @@ func (t *faulting) Collect(runs []PageRun) ([]PageRun, error) {
 	return runs, nil
 }
 
-func (t *faulting) committed(changed []PageIndex, grown PageCount) error {
+func (t *signalTracker) committed(changed []PageIndex, grown PageCount) error {
 	for _, i := range changed {
 		t.place(uint32(i))
 	}
 	return t.resized(grown)
 }
 
-func (t *faulting) resized(grown PageCount) error {
+func (t *signalTracker) resized(grown PageCount) error {
 	t.fresh = t.fresh && grown == t.m.tracked
 	return nil
 }
 
-func (t *faulting) Rollback() error {
+func (t *signalTracker) Rollback() error {
 	t.region.count(&t.m.stats)
 	t.fresh = false
 	return t.reset()
 }
 
-func (t *faulting) advance(pages []PageIndex) error {
+func (t *signalTracker) advance(pages []PageIndex) error {
 	for _, i := range pages {
 		t.place(uint32(i))
 	}
@@ -155,9 +155,9 @@ func (t *faulting) advance(pages []PageIndex) error {
 	return t.reset()
 }
 
-func (t *faulting) abandon() {}
+func (t *signalTracker) abandon() {}
 
-func (t *faulting) detach() error {
+func (t *signalTracker) detach() error {
 	t.m.expiring = nil
 	if t.region != nil {
 		t.region.count(&t.m.stats)

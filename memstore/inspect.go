@@ -6,11 +6,13 @@ import "golang.org/x/sys/unix"
 
 // This file has the method inspect of every tracker. The page tables decide only what is unmapped after it was read.
 
-func (t *comparing) inspect(r PageRun, read func(PageRun)) error { return t.m.inspectUnarmed(r, read) }
+func (t *compareTracker) inspect(r PageRun, read func(PageRun)) error {
+	return t.m.inspectUnarmed(r, read)
+}
 
-func (t *copying) inspect(r PageRun, read func(PageRun)) error { return t.m.inspectUnarmed(r, read) }
+func (t *cowTracker) inspect(r PageRun, read func(PageRun)) error { return t.m.inspectUnarmed(r, read) }
 
-func (t *marking) inspect(r PageRun, read func(PageRun)) error { return t.m.inspectArmed(r, read) }
+func (t *uffdTracker) inspect(r PageRun, read func(PageRun)) error { return t.m.inspectArmed(r, read) }
 
 func (t *fallbackTracker) inspect(r PageRun, read func(PageRun)) error {
 	return t.after(t.Mechanism.(idleMechanism).inspect(r, read))
@@ -29,7 +31,7 @@ func (t *adaptive) inspect(r PageRun, read func(PageRun)) error {
 
 // inspect reads the pages that the last message accessed or added. The others have no live bytes: the handler would
 // fetch them from the version.
-func (t *faulting) inspect(r PageRun, read func(PageRun)) error {
+func (t *signalTracker) inspect(r PageRun, read func(PageRun)) error {
 	added := min(max(r.Start, t.region.pages()), r.End)
 	var accessed []PageRun
 	for p := r.Start; p < added; p++ {

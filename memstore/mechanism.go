@@ -42,7 +42,8 @@ type idleMechanism interface {
 	inspect(r PageRun, read func(PageRun)) error
 }
 
-var _ = []idleMechanism{(*faulting)(nil), (*copying)(nil), (*marking)(nil), (*adaptive)(nil), (*comparing)(nil)}
+var _ = []idleMechanism{(*signalTracker)(nil), (*cowTracker)(nil), (*uffdTracker)(nil), (*adaptive)(nil),
+	(*compareTracker)(nil)}
 
 // mechanisms maps tracker names to their implementations.
 var mechanisms = map[Tracker]func(*Memory) Mechanism{
@@ -54,9 +55,9 @@ var mechanisms = map[Tracker]func(*Memory) Mechanism{
 		return newFaulting(m, faultingOptions{mapFiles: true, readWriteBit: true, whole: true})
 	},
 	TrackerCow:           newCopying,
-	TrackerUffd:          func(m *Memory) Mechanism { return &marking{m: m} },
+	TrackerUffd:          func(m *Memory) Mechanism { return &uffdTracker{m: m} },
 	TrackerAdaptive:      newAdaptive,
-	TrackerCompare:       func(m *Memory) Mechanism { return &comparing{m: m} },
+	TrackerCompare:       func(m *Memory) Mechanism { return &compareTracker{m: m} },
 	trackerPrefetchMap:   func(m *Memory) Mechanism { return newFaulting(m, faultingOptions{mapFiles: true}) },
 	trackerPrefetchQuery: func(m *Memory) Mechanism { return newFaulting(m, faultingOptions{readWriteBit: true}) },
 	trackerPrefetchAhead: func(m *Memory) Mechanism { return newFaulting(m, faultingOptions{ahead: true}) },

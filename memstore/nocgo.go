@@ -20,7 +20,7 @@ const heapSlots = 1 << 16
 
 // arena holds the Store's pages in the Go heap, a slab at a time.
 type arena struct {
-	books
+	slotTables
 	slabs [][]byte // nil for slabs that are unused or were released
 }
 

@@ -2,11 +2,11 @@
 
 package memstore
 
-// marking is the tracker in which the kernel marks written pages. It reads the marks by scanning all page tables after
-// every message. It uses no signals: the kernel handles every fault.
-type marking struct{ m *Memory }
+// uffdTracker is the tracker in which the kernel marks written pages. It reads the marks by scanning all page tables
+// after every message. It uses no signals: the kernel handles every fault.
+type uffdTracker struct{ m *Memory }
 
-func (t *marking) Attach() error {
+func (t *uffdTracker) Attach() error {
 	if _, err := uffd(); err != nil {
 		return err
 	}
@@ -19,7 +19,7 @@ func (t *marking) Attach() error {
 	return t.watchFrom(0)
 }
 
-func (t *marking) watchFrom(from PageCount) error {
+func (t *uffdTracker) watchFrom(from PageCount) error {
 	r := PageRun{uint32(from), uint32(t.m.tracked)}
 	if err := t.m.watch(r); err != nil {
 		return err
@@ -27,23 +27,23 @@ func (t *marking) watchFrom(from PageCount) error {
 	return t.m.arm(r)
 }
 
-func (t *marking) begin() error { return nil }
+func (t *uffdTracker) begin() error { return nil }
 
-func (t *marking) Collect(runs []PageRun) ([]PageRun, error) {
+func (t *uffdTracker) Collect(runs []PageRun) ([]PageRun, error) {
 	t.m.stats.FullScans++
 	return t.m.scan(runs, PageRun{0, uint32(t.m.tracked)}, queryRearm)
 }
 
-func (t *marking) committed(_ []PageIndex, grown PageCount) error { return t.resized(grown) }
+func (t *uffdTracker) committed(_ []PageIndex, grown PageCount) error { return t.resized(grown) }
 
-func (t *marking) resized(grown PageCount) error {
+func (t *uffdTracker) resized(grown PageCount) error {
 	if grown == t.m.tracked {
 		return nil
 	}
 	return t.watchFrom(grown)
 }
 
-func (t *marking) Rollback() error {
+func (t *uffdTracker) Rollback() error {
 	m := t.m
 	m.stats.FullScans++
 	runs, err := m.scan(m.runs[:0], PageRun{0, uint32(m.tracked)}, queryWritten)
@@ -54,11 +54,11 @@ func (t *marking) Rollback() error {
 	return m.restore(runs)
 }
 
-func (t *marking) advance(pages []PageIndex) error { return t.m.restore(pageRuns(pages)) }
+func (t *uffdTracker) advance(pages []PageIndex) error { return t.m.restore(pageRuns(pages)) }
 
-func (t *marking) abandon() {}
+func (t *uffdTracker) abandon() {}
 
-func (t *marking) detach() error {
+func (t *uffdTracker) detach() error {
 	if t.m.tracked == 0 {
 		return nil
 	}

@@ -92,7 +92,7 @@ func (c Config) withDefaults() Config {
 type Guards struct {
 	cfg       Config
 	disk      *guardedLog
-	ahead     ahead
+	ahead     pendingWrite
 	log       *logCache // caches disk
 	stable    *guardedStable
 	joiner    *joiner

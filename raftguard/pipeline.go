@@ -21,13 +21,13 @@ func (t *transport) AppendEntriesPipeline(id raft.ServerID, target raft.ServerAd
 type drainedPipeline struct {
 	raft.AppendPipeline
 	stall *stall
-	ahead *ahead
+	ahead *pendingWrite
 	done  chan raft.AppendFuture
 	quit  chan struct{}
 	once  sync.Once
 }
 
-func drain(under raft.AppendPipeline, s *stall, a *ahead) *drainedPipeline {
+func drain(under raft.AppendPipeline, s *stall, a *pendingWrite) *drainedPipeline {
 	p := &drainedPipeline{AppendPipeline: under, stall: s, ahead: a, done: make(chan raft.AppendFuture), quit: make(chan struct{})}
 	go p.run()
 	return p

@@ -17,7 +17,7 @@ type transport struct {
 	guard  *installGuard
 	joiner *joiner
 	stall  *stall
-	ahead  *ahead
+	ahead  *pendingWrite
 	heard  chan raft.RPC
 	closed chan struct{}
 	once   sync.Once
@@ -42,7 +42,7 @@ var (
 
 func newTransport(cfg *Config, guard *installGuard, j *joiner) *transport {
 	return &transport{Transport: cfg.Transport, cfg: cfg, guard: guard, joiner: j, heard: make(chan raft.RPC), beats: make(chan raft.RPC, 1),
-		closed: make(chan struct{}), stall: new(stall), ahead: new(ahead)}
+		closed: make(chan struct{}), stall: new(stall), ahead: new(pendingWrite)}
 }
 
 // start begins to receive requests. It is called before raft is started.

@@ -10,7 +10,7 @@ events. Messages outside sessions are not tracked.`
 // once checks that messages execute exactly once.
 type once struct {
 	suite    *Suite
-	messages map[message]*fate
+	messages map[message]*messageState
 	// sent is the newest sequence number that was sent, by session.
 	sent map[uint64]uint64
 	// calls holds the in-flight calls that belong to a session.
@@ -25,9 +25,9 @@ type once struct {
 
 type message struct{ session, sequence uint64 }
 
-// fate tracks one message: the event of its execution, its acknowledgement, and the number of its calls that may have
-// taken effect.
-type fate struct {
+// messageState tracks one message: the event of its execution, its acknowledgement, and the number of its calls that
+// may have taken effect.
+type messageState struct {
 	number            uint64 // in the order in which messages became known
 	ran, acknowledged history.Event
 	hopeful           int
@@ -35,7 +35,8 @@ type fate struct {
 }
 
 func startOnce(s *Suite) checker {
-	return &once{suite: s, messages: map[message]*fate{}, sent: map[uint64]uint64{}, calls: map[uint64]message{},
+	return &once{suite: s, messages: map[message]*messageState{}, sent: map[uint64]uint64{},
+		calls:    map[uint64]message{},
 		executed: map[uint64]bool{}}
 }
 
@@ -62,12 +63,12 @@ func (c *once) observe(e *history.Event) *Violation {
 	return nil
 }
 
-func (c *once) fate(m message) *fate {
+func (c *once) fate(m message) *messageState {
 	f := c.messages[m]
 	if f == nil {
 		c.forget()
 		c.known++
-		f = &fate{number: c.known}
+		f = &messageState{number: c.known}
 		c.messages[m] = f
 	}
 	return f
@@ -92,7 +93,7 @@ func (c *once) forget() {
 	}
 }
 
-func (c *once) returned(e *history.Event, m message, f *fate) *Violation {
+func (c *once) returned(e *history.Event, m message, f *messageState) *Violation {
 	switch e.Outcome {
 	case history.Refused:
 		f.hopeful--
@@ -107,7 +108,7 @@ func (c *once) returned(e *history.Event, m message, f *fate) *Violation {
 	return nil
 }
 
-func (c *once) acknowledged(e *history.Event, m message, f *fate) *Violation {
+func (c *once) acknowledged(e *history.Event, m message, f *messageState) *Violation {
 	if e.Ran == 0 {
 		return nil
 	}
@@ -143,7 +144,7 @@ func (c *once) ran(e *history.Event, m message) *Violation {
 }
 
 // compare compares the client's acknowledgement with the recorded execution.
-func (c *once) compare(e *history.Event, m message, f *fate) *Violation {
+func (c *once) compare(e *history.Event, m message, f *messageState) *Violation {
 	told, ran := f.acknowledged, f.ran
 	other := ran
 	if e.Kind == history.Executed {
@@ -162,7 +163,7 @@ func (c *once) compare(e *history.Event, m message, f *fate) *Violation {
 }
 
 // look records a violation if a message was acknowledged but is not among those executed in its round.
-func (c *once) look(m message, f *fate) {
+func (c *once) look(m message, f *messageState) {
 	told := f.acknowledged
 	if told.Ran == 0 || f.ran.Ran != 0 || !c.executed[told.Ran] {
 		return

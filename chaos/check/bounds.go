@@ -50,7 +50,7 @@ func (c *bounds) observe(e *history.Event) *Violation {
 
 func (c *bounds) finish() Finding { return seen(c.checked, "sizes measured") }
 
-const panicDoc = `No replica panics. A crash that a fault causes does not count as a panic, nor does an orderly stop after a disk
+const panicDoc = `No replica panics. A crash that a fault causes does not count, nor does an orderly stop after a disk
 failure. Judged by panicked and started events.`
 
 // panics checks that no node panics.

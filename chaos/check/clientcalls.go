@@ -7,36 +7,37 @@ import (
 	"github.com/lockstep-raft/lockstep/chaos/history"
 )
 
-// toldCalls is the number of recent calls that are kept for evidence.
-const toldCalls = 1 << 10
+// keptClientCalls is the number of recent calls that are kept for evidence.
+const keptClientCalls = 1 << 10
 
-// told keeps the Invoked and Returned events of recent calls, so that a violation can show the calls that it names.
-type told struct {
-	calls []toldCall
+// clientCalls keeps the Invoked and Returned events of recent calls, so that a violation can show the calls that it
+// names.
+type clientCalls struct {
+	calls []clientCall
 }
 
-type toldCall struct{ invoked, returned history.Event }
+type clientCall struct{ invoked, returned history.Event }
 
-func (t *told) learn(e *history.Event) {
+func (t *clientCalls) learn(e *history.Event) {
 	switch {
 	case e.Op == 0:
 	case e.Kind == history.Invoked:
 		if t.calls == nil {
-			t.calls = make([]toldCall, toldCalls)
+			t.calls = make([]clientCall, keptClientCalls)
 		}
-		t.calls[e.Op%toldCalls] = toldCall{invoked: *e}
-	case e.Kind == history.Returned && t.calls != nil && t.calls[e.Op%toldCalls].invoked.Op == e.Op:
-		t.calls[e.Op%toldCalls].returned = *e
+		t.calls[e.Op%keptClientCalls] = clientCall{invoked: *e}
+	case e.Kind == history.Returned && t.calls != nil && t.calls[e.Op%keptClientCalls].invoked.Op == e.Op:
+		t.calls[e.Op%keptClientCalls].returned = *e
 	}
 }
 
 // complete adds the Invoked and Returned events of a violation's calls to its evidence, and sorts that by time.
-func (t *told) complete(v *Violation) {
+func (t *clientCalls) complete(v *Violation) {
 	for _, op := range v.Calls {
-		if t.calls == nil || t.calls[op%toldCalls].invoked.Op != op {
+		if t.calls == nil || t.calls[op%keptClientCalls].invoked.Op != op {
 			continue
 		}
-		c := &t.calls[op%toldCalls]
+		c := &t.calls[op%keptClientCalls]
 		for _, e := range []history.Event{c.invoked, c.returned} {
 			known := func(k history.Event) bool { return k.Kind == e.Kind && k.Op == e.Op }
 			if e.Kind != 0 && !slices.ContainsFunc(v.Evidence, known) {

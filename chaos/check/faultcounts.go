@@ -9,8 +9,8 @@ import (
 const firedDoc = `The plan's faults struck, and rare paths were reached. This check finds no violations: it reports
 what a run has not tested. Judged by fault-begin, fault-end and mark events, and by others that show a rare path.`
 
-// fired counts the faults that had an effect and the rare paths that were reached.
-type fired struct {
+// faultCounter counts the faults that had an effect and the rare paths that were reached.
+type faultCounter struct {
 	suite *Suite
 	byID  map[uint32]*FaultCount
 	order []uint32
@@ -25,12 +25,13 @@ type fired struct {
 }
 
 func startFired(s *Suite) checker {
-	s.fired = &fired{suite: s, byID: map[uint32]*FaultCount{}, marks: map[history.MarkName]uint64{}, unknown: map[message]bool{},
-		calls: map[uint64]message{}, started: map[uint8]history.Event{}, damaged: map[stored]bool{}}
+	s.fired = &faultCounter{suite: s, byID: map[uint32]*FaultCount{}, marks: map[history.MarkName]uint64{},
+		unknown: map[message]bool{},
+		calls:   map[uint64]message{}, started: map[uint8]history.Event{}, damaged: map[stored]bool{}}
 	return s.fired
 }
 
-func (c *fired) observe(e *history.Event) *Violation {
+func (c *faultCounter) observe(e *history.Event) *Violation {
 	switch e.Kind {
 	case history.FaultBegin, history.FaultEnd:
 		c.fault(e)
@@ -44,7 +45,7 @@ func (c *fired) observe(e *history.Event) *Violation {
 	return nil
 }
 
-func (c *fired) fault(e *history.Event) {
+func (c *faultCounter) fault(e *history.Event) {
 	f := c.byID[e.Fault]
 	if f == nil {
 		f = &FaultCount{Fault: e.Fault}
@@ -60,7 +61,7 @@ func (c *fired) fault(e *history.Event) {
 }
 
 // call counts the rare paths that a client event reveals.
-func (c *fired) call(e *history.Event) {
+func (c *faultCounter) call(e *history.Event) {
 	m := message{e.Session, e.Sequence}
 	switch e.Kind {
 	case history.Invoked:
@@ -92,7 +93,7 @@ func (c *fired) call(e *history.Event) {
 }
 
 // node counts the rare paths that a replica's event reveals.
-func (c *fired) node(e *history.Event) {
+func (c *faultCounter) node(e *history.Event) {
 	switch e.Kind {
 	case history.Installed:
 		c.marks[history.MarkInstall]++
@@ -129,7 +130,7 @@ func (c *fired) node(e *history.Event) {
 }
 
 // faults returns the counts, in the order in which the faults began.
-func (c *fired) faults() []FaultCount {
+func (c *faultCounter) faults() []FaultCount {
 	var all []FaultCount
 	for _, id := range c.order {
 		all = append(all, *c.byID[id])
@@ -137,7 +138,7 @@ func (c *fired) faults() []FaultCount {
 	return all
 }
 
-func (c *fired) finish() Finding {
+func (c *faultCounter) finish() Finding {
 	var struck, none, open uint64
 	for _, f := range c.byID {
 		switch {

@@ -8,9 +8,9 @@ import (
 	"github.com/lockstep-raft/lockstep/pagetrie"
 )
 
-// truth records each round as reported by the first replica to apply it. That event is stored as the round's Note in
-// the table.
-type truth struct {
+// firstReports records each round as reported by the first replica to apply it. That event is stored as the round's
+// Note in the table.
+type firstReports struct {
 	*rootcompare.Table[*history.Event]
 	// byIndex maps a log index to its round.
 	byIndex map[uint64]uint64
@@ -18,14 +18,14 @@ type truth struct {
 	lowest uint64
 }
 
-func newTruth(replicas int, window uint64) *truth {
-	t := &truth{byIndex: map[uint64]uint64{}}
+func newFirstReports(replicas int, window uint64) *firstReports {
+	t := &firstReports{byIndex: map[uint64]uint64{}}
 	t.Table = rootcompare.New(rootcompare.Config[*history.Event]{Replicas: max(replicas, 1), Window: window,
 		Forget: func(first *history.Event) { delete(t.byIndex, first.Index) }})
 	return t
 }
 
-func (t *truth) learn(e *history.Event) {
+func (t *firstReports) learn(e *history.Event) {
 	if e.Node == 0 {
 		return
 	}
@@ -44,10 +44,10 @@ func (t *truth) learn(e *history.Event) {
 }
 
 // first returns the first event that applied a round, or nil.
-func (t *truth) first(round uint64) *history.Event { return t.At(round).Note }
+func (t *firstReports) first(round uint64) *history.Event { return t.At(round).Note }
 
 // span returns the number of rounds from the oldest applied round to last.
-func (t *truth) span(last uint64) uint64 { return last - min(last, max(t.lowest, 1)-1) }
+func (t *firstReports) span(last uint64) uint64 { return last - min(last, max(t.lowest, 1)-1) }
 
 // hasRoot reports whether an event has a root. A history may omit roots.
 func hasRoot(e *history.Event) bool { return e.Root != pagetrie.Hash{} }

@@ -61,7 +61,7 @@ func (c *liveness) finish() Finding {
 }
 
 // standstill returns a violation if the cluster or a replica made no progress after healing, or nil.
-func standstill(p *pace) *Violation {
+func standstill(p *progressTracker) *Violation {
 	quiet := history.Clock(p.ended.At - p.healed.At)
 	if p.newest == p.atHeal {
 		return broken(&p.ended, "no round was applied in the %s after everything was healed; the newest is %d", quiet, p.newest)

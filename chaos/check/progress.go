@@ -8,10 +8,11 @@ import (
 	"github.com/lockstep-raft/lockstep/chaos/history"
 )
 
-// pace tracks each replica's progress. Timers and inter-canister calls create rounds until a run ends, so replicas need
-// not end at the same round. pace distinguishes rounds still in flight from rounds that a replica is stuck without.
-type pace struct {
-	nodes   []standing
+// progressTracker tracks each replica's progress. Timers and inter-canister calls create rounds until a run ends, so
+// replicas need not end at the same round. It distinguishes rounds still in flight from rounds that a replica is stuck
+// without.
+type progressTracker struct {
+	nodes   []replicaProgress
 	excused []int
 	// newest is the newest round of any replica, atHeal the newest when all faults were healed, and answered the newest
 	// in a response to a client.
@@ -22,8 +23,8 @@ type pace struct {
 	slow map[string]int
 }
 
-// standing is one replica's progress.
-type standing struct {
+// replicaProgress is one replica's progress.
+type replicaProgress struct {
 	up    bool
 	round uint64
 	// waiting is the last time that it made progress, was seen busy, or fell behind.
@@ -34,7 +35,7 @@ type standing struct {
 // longestWait is how long a lagging replica may apply nothing and still count as making progress.
 const longestWait = 5 * time.Second
 
-func (p *pace) learn(e *history.Event) {
+func (p *progressTracker) learn(e *history.Event) {
 	switch e.Kind {
 	case history.Healed:
 		p.healed, p.atHeal = *e, p.newest
@@ -68,7 +69,7 @@ func (p *pace) learn(e *history.Event) {
 }
 
 // reach records that a replica has applied a round.
-func (p *pace) reach(e *history.Event) {
+func (p *progressTracker) reach(e *history.Event) {
 	if e.Round > p.newest {
 		for i := range p.nodes {
 			if p.nodes[i].round == p.newest {
@@ -85,10 +86,10 @@ func (p *pace) reach(e *history.Event) {
 }
 
 // quietEnding reports whether all faults were healed and the history is complete.
-func (p *pace) quietEnding() bool { return p.healed.Kind != 0 && p.ended.Kind != 0 }
+func (p *progressTracker) quietEnding() bool { return p.healed.Kind != 0 && p.ended.Kind != 0 }
 
 // leftBehind returns the number of the first replica that is down at the end, or lagging without progress, or 0.
-func (p *pace) leftBehind() int {
+func (p *progressTracker) leftBehind() int {
 	for i, n := range p.nodes {
 		atWork := n.round > p.atHeal && n.round >= p.answered && p.ended.At-n.waiting < longestWait
 		if !slices.Contains(p.excused, i+1) && (!n.up || n.round < p.newest && !atWork) {
@@ -100,7 +101,7 @@ func (p *pace) leftBehind() int {
 
 // complete returns the newest round that should be compared, omitting rounds that were still in flight when the run
 // ended.
-func (p *pace) complete() uint64 {
+func (p *progressTracker) complete() uint64 {
 	round := p.newest
 	if !p.quietEnding() || p.leftBehind() != 0 {
 		return round

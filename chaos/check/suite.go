@@ -34,16 +34,16 @@ type checker interface {
 type Suite struct {
 	cfg      Config
 	checkers []running
-	fired    *fired
+	fired    *faultCounter
 	porcu    *secondOpinion
-	truth    *truth
-	pace     pace
+	truth    *firstReports
+	pace     progressTracker
 	logs     *logModel
 	calls    history.Calls
 	totals   Totals
 	counts   callCounts
 	before   recent
-	told     told
+	told     clientCalls
 	first    *Violation
 	// ended is set once the history is complete, so a missing event did not happen. early is why it ended before the
 	// plan.
@@ -66,8 +66,10 @@ func New(c Config) *Suite {
 	if c.Bounds == nil {
 		c.Bounds = DefaultBounds()
 	}
-	s := &Suite{cfg: c, truth: newTruth(c.Header.Replicas, c.Window), logs: newLogModel(c.Header.Replicas), calls: history.Calls{Most: int(c.Window)}}
-	s.pace = pace{nodes: make([]standing, c.Header.Replicas), excused: c.Header.Excused, slow: map[string]int{}}
+	s := &Suite{cfg: c, truth: newFirstReports(c.Header.Replicas, c.Window), logs: newLogModel(c.Header.Replicas),
+		calls: history.Calls{Most: int(c.Window)}}
+	s.pace = progressTracker{nodes: make([]replicaProgress, c.Header.Replicas), excused: c.Header.Excused,
+		slow: map[string]int{}}
 	for _, e := range registry {
 		if !contains(c.Without, e.name) {
 			s.checkers = append(s.checkers, running{entry: e, checker: e.start(s)})

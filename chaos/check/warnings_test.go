@@ -43,7 +43,7 @@ func TestLiveness_BusyReplica(t *testing.T) {
 			note.At = time.Minute
 			events = append(events, note)
 		}
-		p := pace{nodes: make([]standing, 2), slow: map[string]int{}}
+		p := progressTracker{nodes: make([]replicaProgress, 2), slow: map[string]int{}}
 		for _, e := range append(events, history.Event{Kind: history.Ended, At: time.Minute}) {
 			p.learn(&e)
 		}

@@ -85,7 +85,7 @@ func (r *Result) Replied() (replied, sent uint64) {
 }
 
 // callNext sends the next message to the user's canisters. Any outcome is fine: a canister may refuse a message.
-func (r *rig) callNext() {
+func (r *harness) callNext() {
 	if m, ok := r.calls.next(); ok {
 		response, err := r.send(&m)
 		if r.calls.count(&m, &response, err); err == nil {
@@ -95,7 +95,7 @@ func (r *rig) callNext() {
 }
 
 // send sends a message outside any session.
-func (r *rig) send(m *workload.Message) (node.Response, error) {
+func (r *harness) send(m *workload.Message) (node.Response, error) {
 	ctx, cancel := context.WithTimeout(node.WithCaller(r.ctx, m.Caller), r.timeout)
 	defer cancel()
 	switch {

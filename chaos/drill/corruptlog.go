@@ -25,7 +25,7 @@ var logDamages = []struct {
 
 // corruptLog corrupts a follower's log in each way in turn. Unaided, the replica must detect the corruption at start,
 // quarantine its log, and receive the state from the others.
-func corruptLog(r *rig) error {
+func corruptLog(r *harness) error {
 	for _, d := range logDamages {
 		// A replica that just installed a checkpoint has no log entries to corrupt.
 		if err := r.work(2); err != nil {

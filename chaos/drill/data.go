@@ -21,7 +21,7 @@ import (
 )
 
 // openData reads Config.Data into the drill's folder, and generates messages for all its methods.
-func (r *rig) openData() error {
+func (r *harness) openData() error {
 	s, err := datasource.Open(r.ctx, r.cfg.Data, datasource.Options{Scratch: r.folder.Path, Progress: r.progress})
 	if err != nil {
 		return err
@@ -48,7 +48,7 @@ const originWitness = chaos.MaxReplicas - 1
 const concurrentImportBytes = 2 << 30
 
 // importState creates the folders of all replicas from a state. The state becomes the origin of the archive's log.
-func (r *rig) importState(s *workload.State) error {
+func (r *harness) importState(s *workload.State) error {
 	if err := r.checkSpace(s.Bytes * uint64(len(r.members()))); err != nil {
 		return err
 	}
@@ -71,7 +71,7 @@ func (r *rig) importState(s *workload.State) error {
 }
 
 // checkSpace fails if the drill's folder does not have the given number of bytes free.
-func (r *rig) checkSpace(bytes uint64) error {
+func (r *harness) checkSpace(bytes uint64) error {
 	var disk syscall.Statfs_t
 	if err := syscall.Statfs(r.folder.Path, &disk); err != nil {
 		return &os.PathError{Op: "statfs", Path: r.folder.Path, Err: err}
@@ -85,7 +85,7 @@ func (r *rig) checkSpace(bytes uint64) error {
 
 // installOwn installs the drill's own canisters. Their writes cause the checkpoints and merges that the disasters
 // need, whatever the user's canisters do. In a stored state they get names that it does not use.
-func (r *rig) installOwn() error {
+func (r *harness) installOwn() error {
 	ctx, cancel := context.WithTimeout(r.ctx, r.timeout)
 	defer cancel()
 	lower, err := r.raiseLimits(ctx)
@@ -117,7 +117,7 @@ func (r *rig) installOwn() error {
 
 // raiseLimits lifts those limits of a stored state that would keep the drill's canisters out, and returns their old
 // values. A canister keeps the limits of its installation, so the user's canisters are not affected.
-func (r *rig) raiseLimits(ctx context.Context) (old map[string]uint64, err error) {
+func (r *harness) raiseLimits(ctx context.Context) (old map[string]uint64, err error) {
 	if r.cfg.Load == nil {
 		return nil, nil
 	}
@@ -140,7 +140,7 @@ func (r *rig) raiseLimits(ctx context.Context) (old map[string]uint64, err error
 	return old, r.setLimits(ctx, raised)
 }
 
-func (r *rig) setLimits(ctx context.Context, limits map[string]uint64) error {
+func (r *harness) setLimits(ctx context.Context, limits map[string]uint64) error {
 	if len(limits) == 0 {
 		return nil
 	}

@@ -13,7 +13,7 @@ import (
 )
 
 // victim returns a follower other than the archive, the replica that keeps its whole log.
-func (r *rig) victim() (int, error) {
+func (r *harness) victim() (int, error) {
 	leader, err := r.leader()
 	for i := len(r.members()) - 1; i > archive; i-- {
 		if i != leader {
@@ -23,7 +23,7 @@ func (r *rig) victim() (int, error) {
 	return 0, errors.Join(err, errors.New("no replica to choose"))
 }
 
-func restartOne(r *rig) error {
+func restartOne(r *harness) error {
 	v, err := r.victim()
 	if err != nil {
 		return err
@@ -40,7 +40,7 @@ func restartOne(r *rig) error {
 
 // wipe deletes the data of the last n replicas. The archive must not be leader: it has the whole log, so it would never
 // send a checkpoint.
-func wipe(r *rig, n int) error {
+func wipe(r *harness, n int) error {
 	victims := r.all()[len(r.members())-n:]
 	if _, err := r.leaderElsewhere(append([]int{archive}, victims...)...); err != nil {
 		return err
@@ -72,7 +72,7 @@ func wipe(r *rig, n int) error {
 	return nil
 }
 
-func corruptCheckpoint(r *rig, ofLeader bool) error {
+func corruptCheckpoint(r *harness, ofLeader bool) error {
 	v, err := r.victim()
 	if ofLeader && err == nil { // the archive must not need anything from others
 		v, err = r.leaderElsewhere(archive)
@@ -103,7 +103,7 @@ func corruptCheckpoint(r *rig, ofLeader bool) error {
 }
 
 // corruptNewest corrupts a replica's newest checkpoint and returns its name.
-func (r *rig) corruptNewest(v int) (string, error) {
+func (r *harness) corruptNewest(v int) (string, error) {
 	paths, err := replay.ListCheckpoints(r.dir(v, "checkpoints"))
 	if err != nil || len(paths) == 0 {
 		return "", errors.Join(err, undecided("%s has no checkpoint to corrupt", r.members()[v].ID))
@@ -156,7 +156,7 @@ func flipInCopy(path string, offset int64) (err error) {
 }
 
 // lastWords returns the last error or panic line in a replica's log.
-func (r *rig) lastWords(v int) string {
+func (r *harness) lastWords(v int) string {
 	text, err := os.ReadFile(r.folder.LogPath(r.members()[v].ID))
 	if err != nil {
 		return err.Error()
@@ -171,7 +171,7 @@ func (r *rig) lastWords(v int) string {
 }
 
 // rollback removes the newest checkpoint of every replica.
-func rollback(r *rig) error {
+func rollback(r *harness) error {
 	if err := r.end(syscall.SIGTERM, r.all()...); err != nil {
 		return err
 	}

@@ -15,7 +15,7 @@ import (
 
 // diskFull puts a follower's checkpoints on a small tmpfs, mounted in the replica's own namespace. This needs no
 // privileges if the system allows user namespaces. The drill reaches the tmpfs through /proc.
-func diskFull(r *rig) error {
+func diskFull(r *harness) error {
 	if out, err := exec.CommandContext(r.ctx, "unshare", "-Urm", "sh", "-c", "mount -t tmpfs none /mnt").CombinedOutput(); err != nil {
 		return skipped("this system does not let ordinary users mount a file system: unshare -Urm: %v: %s", err,
 			strings.TrimSpace(string(out)))
@@ -75,7 +75,7 @@ func folderSize(dir string) (size int64, err error) {
 }
 
 // fillAndFree fills the disk, waits until a checkpoint fails, frees the space, and waits until one succeeds.
-func (r *rig) fillAndFree(v int, filler string) error {
+func (r *harness) fillAndFree(v int, filler string) error {
 	if err := fillUp(filler); err != nil {
 		return skipped("the small disk can't be reached from outside: %v", err)
 	}
@@ -108,7 +108,7 @@ func (r *rig) fillAndFree(v int, filler string) error {
 }
 
 // workUntil sends messages until a condition holds, and returns how many it sent.
-func (r *rig) workUntil(what string, holds func() bool) (messages int, err error) {
+func (r *harness) workUntil(what string, holds func() bool) (messages int, err error) {
 	const most = 40
 	for try := 0; !holds(); try++ {
 		if try == most {
@@ -123,7 +123,7 @@ func (r *rig) workUntil(what string, holds func() bool) (messages int, err error
 }
 
 // leaveSmallDisk copies the checkpoints back from the small disk, and starts the replica as before.
-func (r *rig) leaveSmallDisk(v int, inside string) error {
+func (r *harness) leaveSmallDisk(v int, inside string) error {
 	if err := r.agree(); err != nil {
 		return err
 	}

@@ -1,7 +1,7 @@
 // Package drill rehearses disasters. Each drill starts a cluster, puts it under load, causes a disaster, and repairs it
 // as an operator would. Then it checks that the state is unharmed.
 //
-//	rig: processes in a temporary folder ── work ── disaster ── repair ── work ──▶ all replicas at one round with one root
+//	harness: replica processes ──────────── work ── disaster ── repair ── work ──▶ one round and root on all replicas
 //	                                                                                │ stop
 //	n1's log, which is never cut ── replay.Replay from its start ───────────────────┴─▶ the same root after every round
 //
@@ -23,9 +23,9 @@
 // # Goroutines
 //
 //   - child.Process, one per running replica, on a dedicated thread (PR_SET_PDEATHSIG); it ends with the process.
-//   - rig.work starts a few clients and waits for them.
-//   - rig.importState starts one goroutine per replica, and waits for them.
-//   - rig.killAt starts a goroutine that repeats rig.work until the kill, and waits for it.
+//   - harness.work starts a few clients and waits for them.
+//   - harness.importState starts one goroutine per replica, and waits for them.
+//   - harness.killAt starts a goroutine that repeats harness.work until the kill, and waits for it.
 //
 // # Sources
 //

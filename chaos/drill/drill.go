@@ -17,17 +17,20 @@ type Drill struct {
 	Purpose string
 	// nodes is the number of replicas of a new cluster; 0 is three.
 	nodes int
-	run   func(*rig) error
+	run   func(*harness) error
 }
 
 // Drills returns all drills, in the order in which they run.
 func Drills() []Drill {
 	return []Drill{
 		{"restart", "stop one replica, keep the cluster running without it, and restart it", 0, restartOne},
-		{"wipe", "lose the whole disk of one replica", 0, func(r *rig) error { return wipe(r, 1) }},
-		{"wipe-minority", "lose the disks of two of five replicas at once", 5, func(r *rig) error { return wipe(r, 2) }},
-		{"corrupt-follower", "flip bytes in the newest checkpoint of a follower", 0, func(r *rig) error { return corruptCheckpoint(r, false) }},
-		{"corrupt-leader", "flip bytes in the newest checkpoint of the leader", 0, func(r *rig) error { return corruptCheckpoint(r, true) }},
+		{"wipe", "lose the whole disk of one replica", 0, func(r *harness) error { return wipe(r, 1) }},
+		{"wipe-minority", "lose the disks of two of five replicas at once", 5,
+			func(r *harness) error { return wipe(r, 2) }},
+		{"corrupt-follower", "flip bytes in the newest checkpoint of a follower", 0,
+			func(r *harness) error { return corruptCheckpoint(r, false) }},
+		{"corrupt-leader", "flip bytes in the newest checkpoint of the leader", 0,
+			func(r *harness) error { return corruptCheckpoint(r, true) }},
 		{"corrupt-log", "corrupt the log of a replica: its beginning, its end, its entries", 0, corruptLog},
 		{"kill-checkpoint", "SIGKILL a replica repeatedly while it writes a checkpoint", 0, killInCheckpoint},
 		{"kill-merge", "SIGKILL a replica while it merges the files of a checkpoint", 0, killInMerge},
@@ -159,7 +162,7 @@ func skipped(format string, args ...any) error {
 // it.
 func Run(ctx context.Context, d Drill, c Config) Result {
 	began := time.Now()
-	r, err := openRig(ctx, d.Name, c)
+	r, err := openHarness(ctx, d.Name, c)
 	if err == nil {
 		err = r.populate(d)
 	}
@@ -174,8 +177,8 @@ func Run(ctx context.Context, d Drill, c Config) Result {
 	return result
 }
 
-// conclude closes the rig, which may be nil, and returns the result of a drill that ended with err.
-func (r *rig) conclude(ctx context.Context, name string, err error) Result {
+// conclude closes the harness, which may be nil, and returns the result of a drill that ended with err.
+func (r *harness) conclude(ctx context.Context, name string, err error) Result {
 	result := &Result{Name: name}
 	if r != nil {
 		result = &r.result
@@ -202,7 +205,7 @@ func (r *rig) conclude(ctx context.Context, name string, err error) Result {
 }
 
 // rehearse runs a drill from the first message to the final replay.
-func (r *rig) rehearse(d Drill) error {
+func (r *harness) rehearse(d Drill) error {
 	if err := r.prepare(); err != nil {
 		return err
 	}

@@ -35,8 +35,8 @@ const (
 	compilePerByte = 60 * time.Microsecond
 )
 
-// rig is the cluster of one drill.
-type rig struct {
+// harness is the cluster of one drill.
+type harness struct {
 	cfg       Config
 	ctx       context.Context
 	folder    *chaos.Folder
@@ -67,19 +67,19 @@ func newRoots() *rootcompare.Table[struct{}] {
 	return rootcompare.New(rootcompare.Config[struct{}]{Replicas: chaos.MaxReplicas})
 }
 
-// openRig creates the folder of a drill, without any replicas.
-func openRig(ctx context.Context, name string, c Config) (*rig, error) {
+// openHarness creates the folder of a drill, without any replicas.
+func openHarness(ctx context.Context, name string, c Config) (*harness, error) {
 	folder, err := chaos.OpenFolder("")
 	if err != nil {
 		return nil, err
 	}
-	r := &rig{cfg: c, ctx: ctx, folder: folder, random: rand.New(rand.NewPCG(c.Seed, 7)), wrap: map[int][]string{},
+	r := &harness{cfg: c, ctx: ctx, folder: folder, random: rand.New(rand.NewPCG(c.Seed, 7)), wrap: map[int][]string{},
 		roots: newRoots(), origin: replay.FromEmpty, result: Result{Name: name}, kv: "kv", memory: "memory"}
 	return r, r.useLoad(c.Load)
 }
 
 // useLoad sets the user's messages, and a timeout that allows for the user's state and modules.
-func (r *rig) useLoad(load *workload.Load) (err error) {
+func (r *harness) useLoad(load *workload.Load) (err error) {
 	r.cfg.Load, r.timeout = load, baseTimeout+load.Start().Allowance()
 	r.calls, err = newCalls(load, r.cfg.Seed)
 	if load != nil {
@@ -92,7 +92,7 @@ func (r *rig) useLoad(load *workload.Load) (err error) {
 }
 
 // populate creates the folders of a drill's replicas. It starts nothing.
-func (r *rig) populate(d Drill) error {
+func (r *harness) populate(d Drill) error {
 	if r.cfg.Data != "" && r.cfg.Load == nil {
 		if err := r.openData(); err != nil {
 			return err
@@ -118,7 +118,7 @@ func newNames(n int) (names []string) {
 }
 
 // found sets up the directory for a new cluster with the given members.
-func (r *rig) found(names []string) error {
+func (r *harness) found(names []string) error {
 	m := chaos.Manifest{Format: 1, ClusterID: fmt.Sprintf("drill-%08x", r.random.Uint32())}
 	for _, name := range names {
 		m.Nodes = append(m.Nodes, chaos.Member{ID: name})
@@ -130,7 +130,7 @@ func (r *rig) found(names []string) error {
 }
 
 // settle installs a manifest and creates the process slots and the client for its members.
-func (r *rig) settle(m chaos.Manifest) error {
+func (r *harness) settle(m chaos.Manifest) error {
 	if err := r.folder.SetManifest(m); err != nil {
 		return err
 	}
@@ -162,36 +162,36 @@ func copyFolder(from, to string) error {
 	return nil
 }
 
-func (r *rig) members() []chaos.Member {
+func (r *harness) members() []chaos.Member {
 	if r.folder.Manifest == nil {
 		return nil
 	}
 	return r.folder.Manifest.Nodes
 }
 
-func (r *rig) dir(i int, elem ...string) string {
+func (r *harness) dir(i int, elem ...string) string {
 	return filepath.Join(append([]string{r.folder.DataPath(r.members()[i].ID)}, elem...)...)
 }
 
-func (r *rig) step(format string, args ...any) {
+func (r *harness) step(format string, args ...any) {
 	if r.cfg.Step != nil {
 		r.cfg.Step(fmt.Sprintf(format, args...))
 	}
 }
 
-func (r *rig) progress(text string) {
+func (r *harness) progress(text string) {
 	if r.cfg.Progress != nil {
 		r.cfg.Progress(text)
 	}
 }
 
-func (r *rig) fact(format string, args ...any) {
+func (r *harness) fact(format string, args ...any) {
 	r.result.Facts = append(r.result.Facts, fmt.Sprintf(format, args...))
 	r.step(format, args...)
 }
 
 // start starts the given replicas, which must not be running.
-func (r *rig) start(replicas ...int) error {
+func (r *harness) start(replicas ...int) error {
 	for _, i := range replicas {
 		self := r.members()[i]
 		trailing := uint64(trailingLogs)
@@ -223,7 +223,7 @@ func (r *rig) start(replicas ...int) error {
 	return nil
 }
 
-func (r *rig) all() []int {
+func (r *harness) all() []int {
 	var out []int
 	for i := range r.members() {
 		out = append(out, i)
@@ -232,7 +232,7 @@ func (r *rig) all() []int {
 }
 
 // end records the roots that the replicas report, and then stops them with a signal.
-func (r *rig) end(s syscall.Signal, replicas ...int) error {
+func (r *harness) end(s syscall.Signal, replicas ...int) error {
 	for _, i := range replicas {
 		if err := r.collect(i); err != nil {
 			return err
@@ -249,11 +249,11 @@ func (r *rig) end(s syscall.Signal, replicas ...int) error {
 }
 
 // wait waits until a condition holds.
-func (r *rig) wait(what string, holds func() bool) error {
+func (r *harness) wait(what string, holds func() bool) error {
 	return r.waitEvery(10*time.Millisecond, what, holds)
 }
 
-func (r *rig) waitEvery(pause time.Duration, what string, holds func() bool) error {
+func (r *harness) waitEvery(pause time.Duration, what string, holds func() bool) error {
 	ctx, cancel := context.WithTimeout(r.ctx, r.timeout)
 	defer cancel()
 	r.progress("waiting for: " + what)
@@ -270,7 +270,7 @@ func (r *rig) waitEvery(pause time.Duration, what string, holds func() bool) err
 }
 
 // close stops all processes. It keeps the folder if the drill found a violation.
-func (r *rig) close() error {
+func (r *harness) close() error {
 	var errs []error
 	for _, p := range r.processes {
 		if p != nil {
@@ -289,7 +289,7 @@ func (r *rig) close() error {
 }
 
 // prepare starts the cluster and gives it its initial state.
-func (r *rig) prepare() error {
+func (r *harness) prepare() error {
 	if err := r.start(r.all()...); err != nil {
 		return err
 	}

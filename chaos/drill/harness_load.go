@@ -12,12 +12,12 @@ import (
 )
 
 // fill grows the state to the configured size.
-func (r *rig) fill() error {
+func (r *harness) fill() error {
 	return r.grow(0, r.sizeMiB())
 }
 
 // grow writes to the memory's pages between two offsets, given in MiB.
-func (r *rig) grow(from, to int) error {
+func (r *harness) grow(from, to int) error {
 	const pages = 256 // 1 MiB
 	for i := from; i < to; i++ {
 		if err := r.update(r.memory, "sequential", fmt.Sprintf("pages=%d at=%d seed=%d bytes=4096", pages, i*pages, i)); err != nil {
@@ -27,10 +27,10 @@ func (r *rig) grow(from, to int) error {
 	return nil
 }
 
-func (r *rig) sizeMiB() int { return max(r.cfg.SizeMiB, 1) }
+func (r *harness) sizeMiB() int { return max(r.cfg.SizeMiB, 1) }
 
 // update sends one update. An unknown outcome is not an error.
-func (r *rig) update(canister, method, arg string) error {
+func (r *harness) update(canister, method, arg string) error {
 	ctx, cancel := context.WithTimeout(r.ctx, r.timeout)
 	defer cancel()
 	_, err := r.client.Update(ctx, canister, method, []byte(arg))
@@ -45,7 +45,7 @@ func (r *rig) update(canister, method, arg string) error {
 }
 
 // work sends n updates to the drill's canisters from a few clients, and half as many messages to the user's.
-func (r *rig) work(n int) error {
+func (r *harness) work(n int) error {
 	const clients = 4
 	keys := r.draw(n)
 	var group sync.WaitGroup
@@ -70,7 +70,7 @@ func (r *rig) work(n int) error {
 
 // workUntilCheckpoints sends updates until every replica has n checkpoints. Checkpoints are written concurrently with
 // rounds, so on a busy machine this may take many rounds.
-func (r *rig) workUntilCheckpoints(n int) error {
+func (r *harness) workUntilCheckpoints(n int) error {
 	return r.waitWorking(fmt.Sprintf("%d checkpoints of every replica", n), func() bool {
 		for i := range r.members() {
 			if s, ok := r.status(i); !ok || s.Checkpoints.Count < n {
@@ -82,7 +82,7 @@ func (r *rig) workUntilCheckpoints(n int) error {
 }
 
 // waitWorking sends updates until a condition holds.
-func (r *rig) waitWorking(what string, holds func() bool) (err error) {
+func (r *harness) waitWorking(what string, holds func() bool) (err error) {
 	waiting := r.wait(what, func() bool {
 		if holds() {
 			return true
@@ -94,7 +94,7 @@ func (r *rig) waitWorking(what string, holds func() bool) (err error) {
 }
 
 // draw returns n random numbers below 1000. It is safe for concurrent use, since work may run in the background.
-func (r *rig) draw(n int) []int {
+func (r *harness) draw(n int) []int {
 	r.drawing.Lock()
 	defer r.drawing.Unlock()
 	out := make([]int, n)
@@ -105,7 +105,7 @@ func (r *rig) draw(n int) []int {
 }
 
 // status returns a replica's status. ok is false if it does not respond.
-func (r *rig) status(i int) (s node.StatusReport, ok bool) {
+func (r *harness) status(i int) (s node.StatusReport, ok bool) {
 	ctx, cancel := context.WithTimeout(r.ctx, 2*time.Second)
 	defer cancel()
 	s, err := r.client.Status(ctx, r.members()[i].HTTP)
@@ -113,7 +113,7 @@ func (r *rig) status(i int) (s node.StatusReport, ok bool) {
 }
 
 // leader waits for a leader.
-func (r *rig) leader() (int, error) {
+func (r *harness) leader() (int, error) {
 	const pause = 50 * time.Millisecond // an election takes a second or more
 	found := -1
 	err := r.waitEvery(pause, "a leader", func() bool {
@@ -132,7 +132,7 @@ func (r *rig) leader() (int, error) {
 }
 
 // leaderElsewhere waits for a leader other than the given replicas, restarting any of them that becomes leader.
-func (r *rig) leaderElsewhere(not ...int) (int, error) {
+func (r *harness) leaderElsewhere(not ...int) (int, error) {
 	for range 20 {
 		leader, err := r.leader()
 		if err != nil {
@@ -162,7 +162,7 @@ func (r *rig) leaderElsewhere(not ...int) (int, error) {
 }
 
 // died returns a violation if a replica exited unexpectedly.
-func (r *rig) died() error {
+func (r *harness) died() error {
 	for i, p := range r.processes {
 		if p != nil && !p.Running() {
 			return violation("%s exited unexpectedly: %v: %s", r.members()[i].ID, p.State(), r.lastWords(i))
@@ -172,7 +172,7 @@ func (r *rig) died() error {
 }
 
 // statuses returns the statuses of the replicas that respond.
-func (r *rig) statuses() (all []node.StatusReport) {
+func (r *harness) statuses() (all []node.StatusReport) {
 	for i, p := range r.processes {
 		if p == nil {
 			continue

@@ -16,7 +16,7 @@ import (
 )
 
 // collect records the roots that a replica reports, and compares them with those of the others.
-func (r *rig) collect(i int) error {
+func (r *harness) collect(i int) error {
 	if r.processes[i] == nil {
 		return nil
 	}
@@ -43,7 +43,7 @@ func (r *rig) collect(i int) error {
 const rootsPage = 1000
 
 // report records one root of a replica.
-func (r *rig) report(i int, round uint64, text string) error {
+func (r *harness) report(i int, round uint64, text string) error {
 	root, err := pagetrie.ParseHash(text)
 	if err != nil {
 		return err
@@ -57,7 +57,7 @@ func (r *rig) report(i int, round uint64, text string) error {
 }
 
 // rootAt returns a replica's root after a round, or "" if it does not report one.
-func (r *rig) rootAt(i int, round uint64) string {
+func (r *harness) rootAt(i int, round uint64) string {
 	ctx, cancel := context.WithTimeout(r.ctx, 5*time.Second)
 	defer cancel()
 	report, err := r.client.Roots(ctx, r.members()[i].HTTP, round, 1)
@@ -79,7 +79,7 @@ type meeting struct {
 }
 
 // meet takes one step of the search, and reports whether it is over.
-func (r *rig) meet(m *meeting) bool {
+func (r *harness) meet(m *meeting) bool {
 	if m.last = r.statuses(); r.died() != nil || diverged(m.last) != nil {
 		return true
 	}
@@ -115,7 +115,7 @@ func notReady(s node.StatusReport) bool {
 
 // agree waits until all replicas vote and have applied the newest round that any of them ever reported. It compares
 // all roots that they report.
-func (r *rig) agree() error {
+func (r *harness) agree() error {
 	var m meeting
 	err := r.wait("all replicas at one round", func() bool { return r.meet(&m) })
 	if died := r.died(); died != nil {
@@ -157,7 +157,7 @@ func diverged(all []node.StatusReport) *node.StatusReport {
 }
 
 // prove stops the cluster and verifies its roots by replaying the archive's whole log on a reference machine.
-func (r *rig) prove() error {
+func (r *harness) prove() error {
 	if err := r.end(syscall.SIGTERM, r.all()...); err != nil {
 		return err
 	}
@@ -193,7 +193,7 @@ func (r *rig) prove() error {
 }
 
 // startName describes the start of a replay.
-func (r *rig) startName(report *replay.Report) string {
+func (r *harness) startName(report *replay.Report) string {
 	switch report.From {
 	case replay.FromEmpty:
 		return "the empty state"
@@ -204,7 +204,7 @@ func (r *rig) startName(report *replay.Report) string {
 }
 
 // replayArchive replays the log of the archive, the replica that keeps its whole log.
-func (r *rig) replayArchive(from string) (replay.Report, error) {
+func (r *harness) replayArchive(from string) (replay.Report, error) {
 	folder, err := replay.OpenFolder(r.dir(archive))
 	if err != nil {
 		return replay.Report{}, err

@@ -27,7 +27,7 @@ func (s sent) String() string {
 }
 
 // sentTo returns the total that the other replicas report having sent to one replica.
-func (r *rig) sentTo(v int) (total sent) {
+func (r *harness) sentTo(v int) (total sent) {
 	for _, s := range r.statuses() {
 		for _, t := range s.Transfers {
 			if t.Direction == "sending" && t.Peer == r.members()[v].ID {
@@ -69,7 +69,7 @@ func installPoints() (points []installPoint) {
 // killInInstall wipes a replica, then kills it repeatedly while it receives a checkpoint, and once after it publishes
 // it. Received data survives a kill, so the next attempt resumes. The archive must not be leader, because it would
 // never send a checkpoint.
-func killInInstall(r *rig) error {
+func killInInstall(r *harness) error {
 	v := len(r.members()) - 1
 	leader, err := r.leaderElsewhere(archive, v)
 	if err != nil {
@@ -105,7 +105,7 @@ func killInInstall(r *rig) error {
 }
 
 // killSender runs killSenderOf, retrying with a larger state if the transfer finished too quickly.
-func killSender(r *rig) error {
+func killSender(r *harness) error {
 	const tries = 3
 	from, mib := r.sizeMiB(), 16 // a smaller state arrives before the leader dies
 	for try := 1; ; try++ {
@@ -138,7 +138,7 @@ func killSender(r *rig) error {
 // killSenderOf wipes a replica and kills the leader while it sends that replica a checkpoint. The archive is down
 // meanwhile, so that every leader has to send one. Three of five replicas remain as a majority, and the killed leader
 // is restarted.
-func killSenderOf(r *rig) error {
+func killSenderOf(r *harness) error {
 	v := len(r.members()) - 1
 	if _, err := r.leaderElsewhere(archive, v); err != nil {
 		return err
@@ -204,7 +204,7 @@ func killSenderOf(r *rig) error {
 }
 
 // sentOn waits until a replica has received the state, and checks that the transfer reused previously received data.
-func (r *rig) sentOn(v int, what string, whole int64) error {
+func (r *harness) sentOn(v int, what string, whole int64) error {
 	if err := r.wait("the replica has a state", func() bool { s, ok := r.status(v); return ok && s.Round > 0 }); err != nil {
 		return err
 	}
@@ -218,7 +218,7 @@ func (r *rig) sentOn(v int, what string, whole int64) error {
 
 // killInstallingAt kills victim when receiver, which may be the same replica, reaches stage p of a transfer. hit
 // reports whether the kill came before the installation. A different victim is spared if the transfer is already over.
-func (r *rig) killInstallingAt(receiver, victim int, p installPoint, whole int64) (hit bool, err error) {
+func (r *harness) killInstallingAt(receiver, victim int, p installPoint, whole int64) (hit bool, err error) {
 	if err := r.poll("a checkpoint "+p.name, func() bool {
 		h := r.installing(receiver)
 		return p.reached(h, whole) || h.installed || !r.processes[receiver].Running()
@@ -239,7 +239,7 @@ func (r *rig) killInstallingAt(receiver, victim int, p installPoint, whole int64
 }
 
 // installing inspects a replica's checkpoint directory.
-func (r *rig) installing(v int) (h installing) {
+func (r *harness) installing(v int) (h installing) {
 	entries, _ := os.ReadDir(r.dir(v, "checkpoints")) // a missing directory counts as empty
 	for _, e := range entries {
 		h.installed = h.installed || strings.HasPrefix(e.Name(), "checkpoint-")

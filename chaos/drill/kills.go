@@ -13,7 +13,7 @@ const kills = 4
 
 // killAt sends messages until a given entry appears in the victim's checkpoint folder, and kills the victim after a
 // random delay.
-func (r *rig) killAt(v int, what string, appears func(names []string) bool) (hit bool, err error) {
+func (r *harness) killAt(v int, what string, appears func(names []string) bool) (hit bool, err error) {
 	worked := make(chan error, 1)
 	stop := make(chan struct{})
 	go func() {
@@ -41,7 +41,7 @@ func (r *rig) killAt(v int, what string, appears func(names []string) bool) (hit
 }
 
 // poll is like wait with shorter pauses than a timer allows: the condition may hold for less than a millisecond.
-func (r *rig) poll(what string, holds func() bool) error {
+func (r *harness) poll(what string, holds func() bool) error {
 	for deadline := time.Now().Add(r.timeout); !holds(); {
 		if r.ctx.Err() != nil || time.Now().After(deadline) {
 			return undecided("timed out after %v waiting for: %s", r.timeout, what)
@@ -67,7 +67,7 @@ func names(dir string) []string {
 }
 
 // killRepeatedly kills a follower whenever appears matches its checkpoint folder, and restarts it each time.
-func (r *rig) killRepeatedly(what string, appears func([]string) bool) error {
+func (r *harness) killRepeatedly(what string, appears func([]string) bool) error {
 	v, err := r.victim()
 	if err != nil {
 		return err
@@ -95,11 +95,11 @@ func (r *rig) killRepeatedly(what string, appears func([]string) bool) error {
 	return nil
 }
 
-func killInCheckpoint(r *rig) error {
+func killInCheckpoint(r *harness) error {
 	return r.killRepeatedly("an unfinished checkpoint", func(n []string) bool { return unfinished(n, false) })
 }
 
-func killInMerge(r *rig) error {
+func killInMerge(r *harness) error {
 	return r.killRepeatedly("an unfinished merge", func(n []string) bool { return unfinished(n, true) })
 }
 

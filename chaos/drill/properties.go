@@ -33,7 +33,7 @@ func (a *application) watch(modules []workload.Module) {
 }
 
 // sampleProperties queries the invariants on the newest state.
-func (r *rig) sampleProperties() {
+func (r *harness) sampleProperties() {
 	r.app.monitor.Sample(r.ctx, func(ctx context.Context, q fsm.Query) (fsm.Result, error) {
 		ctx, cancel := context.WithTimeout(node.WithCaller(ctx, q.Caller), r.timeout)
 		defer cancel()
@@ -43,7 +43,7 @@ func (r *rig) sampleProperties() {
 }
 
 // judgeProperties judges the final state. That may make rounds, so the replicas must then agree again.
-func (r *rig) judgeProperties() error {
+func (r *harness) judgeProperties() error {
 	if r.app.monitor == nil {
 		return nil
 	}

@@ -15,7 +15,7 @@ import (
 
 // clusterLoss deletes everything but one checkpoint and rebuilds the cluster with two more replicas. It then does so
 // again with a single replica.
-func clusterLoss(r *rig) error {
+func clusterLoss(r *harness) error {
 	for _, next := range []int{min(len(r.members())+2, chaos.MaxNodes), 1} {
 		exported, err := r.export()
 		if err != nil {
@@ -41,7 +41,7 @@ func clusterLoss(r *rig) error {
 }
 
 // carry starts a new cluster from a checkpoint of this one, leaving the old data intact.
-func carry(r *rig) error {
+func carry(r *harness) error {
 	exported, err := r.export()
 	if err != nil {
 		return err
@@ -54,7 +54,7 @@ func carry(r *rig) error {
 }
 
 // export stops the cluster, verifies it by replay, copies out the archive's newest checkpoint and verifies the copy.
-func (r *rig) export() (string, error) {
+func (r *harness) export() (string, error) {
 	if err := r.prove(); err != nil {
 		return "", err
 	}
@@ -85,7 +85,7 @@ func (r *rig) export() (string, error) {
 }
 
 // rebuild begins a new cluster from a checkpoint, as `cluster import` does.
-func (r *rig) rebuild(exported string, names []string) error {
+func (r *harness) rebuild(exported string, names []string) error {
 	if err := r.found(names); err != nil {
 		return err
 	}

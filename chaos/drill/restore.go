@@ -31,7 +31,7 @@ type RestoreConfig struct {
 
 // restoration holds the state of one call to Restore.
 type restoration struct {
-	*rig
+	*harness
 	config RestoreConfig
 	out    RestoreResult
 	state  *datasource.State
@@ -47,7 +47,7 @@ func Restore(ctx context.Context, c RestoreConfig) RestoreResult {
 		MaxTime: c.MaxTime}}
 	var err error
 	c.Load = nil
-	if x.rig, err = openRig(ctx, "restore", c.Config); err == nil {
+	if x.harness, err = openHarness(ctx, "restore", c.Config); err == nil {
 		err = x.run()
 	}
 	x.out.Result = x.conclude(ctx, "restore", err)

@@ -41,7 +41,7 @@ type Shape struct {
 // Generate returns a random plan. The same seed and shape produce the same plan; it is valid, and within the budget
 // unless Shape.Exceed.
 func Generate(seed uint64, s Shape) *Plan {
-	d := newDrawer(seed, s)
+	d := newGenerator(seed, s)
 	d.complete()
 	d.installs = d.shape.Layer == Sim && !d.shape.Same && d.chance(0.25)
 	if d.rare = d.chooseRare(); d.rare != nil {
@@ -70,7 +70,7 @@ func Generate(seed uint64, s Shape) *Plan {
 }
 
 // complete fills in the shape's zero fields.
-func (d *drawer) complete() {
+func (d *generator) complete() {
 	s := &d.shape
 	if s.Layer == 0 {
 		s.Layer = Sim
@@ -93,7 +93,7 @@ func (d *drawer) complete() {
 }
 
 // options generates the options of replica n, counted from 0.
-func (d *drawer) options(n int) Options {
+func (d *generator) options(n int) Options {
 	var o Options
 	if d.shape.Same {
 		return o
@@ -126,7 +126,7 @@ func (d *drawer) options(n int) Options {
 	return o
 }
 
-func (d *drawer) workload(seed uint64) Workload {
+func (d *generator) workload(seed uint64) Workload {
 	w := d.shape.Workload
 	if w.Name == "" {
 		w.Name = "demo"
@@ -162,7 +162,7 @@ func (d *drawer) workload(seed uint64) Workload {
 }
 
 // weather adds mild background faults on all links for the whole run.
-func (d *drawer) weather(p *Plan) {
+func (d *generator) weather(p *Plan) {
 	run := p.Time.Run
 	all := Fault{For: run, Nodes: Named(All), To: Named(All)}
 	for _, k := range []Kind{Delay, Loss, Duplicate, Reorder} {
@@ -184,7 +184,7 @@ func (d *drawer) weather(p *Plan) {
 }
 
 // episodes fills the run time with episodes of faults, separated by quiet windows.
-func (d *drawer) episodes(p *Plan) {
+func (d *generator) episodes(p *Plan) {
 	window := p.Time.Window
 	most := min(time.Duration(float64(window)*(1+3*d.wild)), p.Time.Run/3)
 	at := min(window, p.Time.Run/10)
@@ -216,7 +216,7 @@ func (d *drawer) episodes(p *Plan) {
 }
 
 // addFault adds a fault of one of the given kinds that keeps the plan within the budget, if one can be found.
-func (d *drawer) addFault(p *Plan, kinds []Kind, from, to time.Duration) {
+func (d *generator) addFault(p *Plan, kinds []Kind, from, to time.Duration) {
 	for range 4 {
 		k := d.kind(kinds)
 		if d.dense() && slices.Contains([]Kind{TruncatedInstall, SlowInstall}, k) {
@@ -253,7 +253,7 @@ func (d *drawer) addFault(p *Plan, kinds []Kind, from, to time.Duration) {
 const restartTakes = 300 * time.Millisecond
 
 // addInstall makes a replica need a checkpoint during an episode, and adds a fault that hits the transfer.
-func (d *drawer) addInstall(p *Plan, from, to time.Duration) {
+func (d *generator) addInstall(p *Plan, from, to time.Duration) {
 	var waiting []Kind
 	for _, k := range p.Drawn.Kinds {
 		if slices.Contains(duringInstalls, k) {
@@ -285,7 +285,7 @@ func (d *drawer) addInstall(p *Plan, from, to time.Duration) {
 
 // whyInstall returns a fault that makes a replica need a checkpoint: a long partition or, if time is short, a wipe. It
 // returns false if no suitable kind is enabled.
-func (d *drawer) whyInstall(p *Plan, one Target, from, to time.Duration) (Fault, bool) {
+func (d *generator) whyInstall(p *Plan, one Target, from, to time.Duration) (Fault, bool) {
 	long := Fault{Kind: Partition, At: from, For: to - from, Nodes: one, Until: Compacted}
 	if d.dense() && slices.Contains(p.Drawn.Kinds, Wipe) && d.chance(0.7) {
 		return Fault{Kind: Wipe, At: from, For: min(to-from, d.between(50*time.Millisecond, 200*time.Millisecond)), Nodes: one, Mode: Careful}, true

@@ -7,8 +7,8 @@ import (
 	"time"
 )
 
-// drawer generates the parts of a plan. Its output depends only on the seed and the shape.
-type drawer struct {
+// generator generates the parts of a plan. Its output depends only on the seed and the shape.
+type generator struct {
 	*rand.Rand
 	shape Shape
 	// wild is the intensity of the faults.
@@ -22,27 +22,27 @@ type drawer struct {
 	settled settled
 }
 
-func newDrawer(seed uint64, s Shape) *drawer {
-	return &drawer{Rand: rand.New(rand.NewPCG(seed, 0x6c6f636b73746570)), shape: s, weights: map[Kind]float64{}}
+func newGenerator(seed uint64, s Shape) *generator {
+	return &generator{Rand: rand.New(rand.NewPCG(seed, 0x6c6f636b73746570)), shape: s, weights: map[Kind]float64{}}
 }
 
-func (d *drawer) chance(p float64) bool { return d.Float64() < p }
+func (d *generator) chance(p float64) bool { return d.Float64() < p }
 
 // between returns a random duration from least to most, in whole milliseconds. Milder plans favor short durations.
-func (d *drawer) between(least, most time.Duration) time.Duration {
+func (d *generator) between(least, most time.Duration) time.Duration {
 	x := math.Pow(d.Float64(), 2-1.5*d.wild)
 	t := least + time.Duration(x*float64(most-least))
 	return max(t.Round(time.Millisecond), least)
 }
 
 // share returns a random number up to most, rounded to three decimals and never 0.
-func (d *drawer) share(most float64) float64 {
+func (d *generator) share(most float64) float64 {
 	x := math.Pow(d.Float64(), 2-1.5*d.wild) * most
 	return max(math.Round(x*1000)/1000, 0.001)
 }
 
 // size returns a random power of two from least to most.
-func (d *drawer) size(least, most int) int {
+func (d *generator) size(least, most int) int {
 	n := least
 	for n*2 <= most && d.chance(0.6) {
 		n *= 2
@@ -50,10 +50,10 @@ func (d *drawer) size(least, most int) int {
 	return n
 }
 
-func pick[T any](d *drawer, from ...T) T { return from[d.IntN(len(from))] }
+func pick[T any](d *generator, from ...T) T { return from[d.IntN(len(from))] }
 
 // some picks one or more replicas, by number or by role.
-func (d *drawer) some() Target {
+func (d *generator) some() Target {
 	if d.chance(0.5) {
 		return Named(pick(d, Leader, Leader, Follower, Followers, Minority))
 	}
@@ -61,7 +61,7 @@ func (d *drawer) some() Target {
 }
 
 // one picks one replica, by number or by role.
-func (d *drawer) one() Target {
+func (d *generator) one() Target {
 	if d.chance(0.5) {
 		return Named(pick(d, Leader, Follower))
 	}
@@ -69,7 +69,7 @@ func (d *drawer) one() Target {
 }
 
 // listed picks count replicas by number.
-func (d *drawer) listed(count int) Target {
+func (d *generator) listed(count int) Target {
 	var nodes []int
 	for _, n := range d.Perm(d.shape.Replicas)[:min(count, d.shape.Replicas)] {
 		nodes = append(nodes, n+1)
@@ -78,7 +78,7 @@ func (d *drawer) listed(count int) Target {
 }
 
 // links picks the senders and receivers of links.
-func (d *drawer) links(f *Fault) {
+func (d *generator) links(f *Fault) {
 	switch d.IntN(4) {
 	case 0:
 		f.Nodes, f.To = Named(All), Named(All)
@@ -92,7 +92,7 @@ func (d *drawer) links(f *Fault) {
 }
 
 // kinds picks the enabled kinds of faults (swarm testing) and their weights.
-func (d *drawer) kinds() []Kind {
+func (d *generator) kinds() []Kind {
 	candidates := d.shape.Kinds
 	if candidates == nil {
 		candidates = Kinds(d.shape.Layer)
@@ -117,7 +117,7 @@ func (d *drawer) kinds() []Kind {
 }
 
 // possible reports whether a kind of fault can have an effect and be within the budget.
-func (d *drawer) possible(k Kind) bool {
+func (d *generator) possible(k Kind) bool {
 	switch k {
 	case LyingDisk:
 		return d.shape.Exceed
@@ -134,7 +134,7 @@ var onInstalls = []Kind{StaleInstall, DuplicateInstall, TruncatedInstall, SlowIn
 
 // seldom returns the factor by which a fault that needs a checkpoint transfer is made rarer. Episodes with a transfer
 // get their own such fault, and a stale install only needs a past transfer.
-func (d *drawer) seldom(k Kind) float64 {
+func (d *generator) seldom(k Kind) float64 {
 	switch {
 	case d.installs && k == StaleInstall:
 		return 1
@@ -145,7 +145,7 @@ func (d *drawer) seldom(k Kind) float64 {
 }
 
 // kind picks one of the enabled kinds by weight.
-func (d *drawer) kind(kinds []Kind) Kind {
+func (d *generator) kind(kinds []Kind) Kind {
 	total := 0.0
 	for _, k := range kinds {
 		total += d.weights[k]
@@ -160,7 +160,7 @@ func (d *drawer) kind(kinds []Kind) Kind {
 }
 
 // fault generates a fault of kind k between from and to.
-func (d *drawer) fault(k Kind, from, to time.Duration) Fault {
+func (d *generator) fault(k Kind, from, to time.Duration) Fault {
 	spec, _ := SpecOf(k)
 	f := Fault{Kind: k, At: from + d.between(0, to-from)}
 	if spec.Lasting == Lasts {
@@ -179,7 +179,7 @@ func (d *drawer) fault(k Kind, from, to time.Duration) Fault {
 }
 
 // fields generates the kind's required fields, and each optional one with probability one half.
-func (d *drawer) fields(f *Fault, spec Spec) {
+func (d *generator) fields(f *Fault, spec Spec) {
 	if contains(spec.Needs, "nodes") {
 		f.Nodes = d.some()
 		if contains(spec.Needs, "to") {
@@ -199,7 +199,7 @@ func (d *drawer) fields(f *Fault, spec Spec) {
 	d.tame(f)
 }
 
-func (d *drawer) field(f *Fault, spec Spec, k Key) {
+func (d *generator) field(f *Fault, spec Spec, k Key) {
 	switch k {
 	case "mode":
 		f.Mode = pick(d, spec.Modes...)
@@ -232,7 +232,7 @@ func (d *drawer) field(f *Fault, spec Spec, k Key) {
 }
 
 // tame adjusts a fault that would exceed the budget by itself, or would have no effect.
-func (d *drawer) tame(f *Fault) {
+func (d *generator) tame(f *Fault) {
 	switch f.Kind {
 	case Rolling:
 		f.Shift = max(f.Shift, 1)

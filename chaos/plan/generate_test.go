@@ -267,7 +267,7 @@ func TestPlansBeginWithEveryRecipe(t *testing.T) {
 	const plans = 1000
 	counts := make([]int, len(recipes))
 	for seed := range uint64(plans) {
-		d := newDrawer(seed, Shape{})
+		d := newGenerator(seed, Shape{})
 		d.complete()
 		if r := d.chooseRare(); r != nil {
 			counts[slices.IndexFunc(recipes, func(o recipe) bool { return reflect.DeepEqual(o.kinds, r.kinds) && o.installs == r.installs })]++

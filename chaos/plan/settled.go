@@ -14,7 +14,7 @@ type settled struct {
 }
 
 // settle advances the cache, given that new faults start at from or later.
-func (d *drawer) settle(p *Plan, from time.Duration) {
+func (d *generator) settle(p *Plan, from time.Duration) {
 	for i := d.settled.faults; i < len(p.Faults); i++ {
 		if f := &p.Faults[i]; f.For != p.Time.Run && max(f.over(), f.End()+p.Time.Window) >= from {
 			return
@@ -25,7 +25,7 @@ func (d *drawer) settle(p *Plan, from time.Duration) {
 }
 
 // judged returns the budget of the plan generated so far.
-func (d *drawer) judged(p *Plan) budget {
+func (d *generator) judged(p *Plan) budget {
 	b := d.settled.budget
 	b.plan, b.spare, b.broken = p, len(p.Replicas)-Quorum(len(p.Replicas)), maps.Clone(b.broken)
 	if b.broken == nil {
@@ -38,7 +38,7 @@ func (d *drawer) judged(p *Plan) budget {
 }
 
 // within reports whether a correct cluster survives the faults generated so far.
-func (d *drawer) within(p *Plan) bool {
+func (d *generator) within(p *Plan) bool {
 	b := d.judged(p)
 	return !b.found.MayLose && !b.found.MayStall && len(b.broken) <= b.spare
 }

@@ -6,21 +6,21 @@ import (
 	"github.com/lockstep-raft/lockstep/chaos/plan"
 )
 
-// armed is a crash that fires when the replica reaches a step.
-type armed struct {
+// armedCrash is a crash that fires when the replica reaches a step.
+type armedCrash struct {
 	ground.Trap
 	fault int
 }
 
 // arm makes the replica crash at a step.
-func (m *member) arm(a *armed) {
+func (m *member) arm(a *armedCrash) {
 	m.mu.Lock()
 	defer m.mu.Unlock()
 	m.armed = a
 }
 
 // armedFor reports whether the armed crash fires at this step, and returns its power mode and fault number.
-func (m *member) armedFor(l *life, step plan.Mode, parts int) (plan.Power, int, bool) {
+func (m *member) armedFor(l *incarnation, step plan.Mode, parts int) (plan.Power, int, bool) {
 	m.mu.Lock()
 	defer m.mu.Unlock()
 	a := m.armed
@@ -35,7 +35,7 @@ func (m *member) armedFor(l *life, step plan.Mode, parts int) (plan.Power, int, 
 }
 
 // disarm cancels an armed crash and reports whether it has fired.
-func (m *member) disarm(a *armed) bool {
+func (m *member) disarm(a *armedCrash) bool {
 	m.mu.Lock()
 	defer m.mu.Unlock()
 	if m.armed == a {

@@ -63,7 +63,7 @@ func (b bareLog) StoreLogs(entries []*raft.Log) error {
 // the replica instead.
 type bareStable struct {
 	*ground.Disk
-	life *life
+	life *incarnation
 }
 
 var _ raft.StableStore = bareStable{}

@@ -34,7 +34,7 @@ type bare struct {
 
 var _ process = (*bare)(nil)
 
-func startBare(l *life) (*bare, error) {
+func startBare(l *incarnation) (*bare, error) {
 	b := &bare{done: make(chan struct{}), quit: make(chan struct{})}
 	parts, err := l.Open(b.stop)
 	if err != nil {
@@ -68,7 +68,7 @@ func (b bareLogs) Write(line []byte) (int, error) {
 	return len(line), nil
 }
 
-func (b *bare) bootstrap(l *life, conf *raft.Config) error {
+func (b *bare) bootstrap(l *incarnation, conf *raft.Config) error {
 	exists, err := raft.HasExistingState(b.parts.Logs, b.parts.Stable, b.parts.Checkpoints)
 	if err != nil || exists {
 		return err

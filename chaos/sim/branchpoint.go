@@ -135,7 +135,7 @@ func (c *cluster) keepStates() ([]State, error) {
 	if err != nil {
 		return nil, err
 	}
-	found := make([]*witness, len(c.members))
+	found := make([]*capturedState, len(c.members))
 	for i, m := range c.members { // all at the same moment
 		if l := m.current(); l != nil {
 			found[i] = l.witness(0)
@@ -166,7 +166,7 @@ func (c *cluster) keepStates() ([]State, error) {
 }
 
 // newest returns the newest checkpoint on a replica's disk, or nil.
-func newest(kept map[uint64][]*witness, node int) (found *witness) {
+func newest(kept map[uint64][]*capturedState, node int) (found *capturedState) {
 	for _, index := range slices.Sorted(maps.Keys(kept)) {
 		for _, w := range kept[index] {
 			if w.node == node {

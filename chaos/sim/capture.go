@@ -17,8 +17,8 @@ import (
 // same round even if one is ahead.
 const statesKept = 64
 
-// witness is a replica's state or checkpoint, captured at a violation.
-type witness struct {
+// capturedState is a replica's state or checkpoint, captured at a violation.
+type capturedState struct {
 	who  string
 	node int
 	// view is a held state, round is its round; path is a copy of a checkpoint instead.
@@ -69,7 +69,7 @@ func evidenceOf(v *check.Violation, node int) *history.Event {
 
 // witness captures the state after a round, or the newest state if that round is not retained. It returns nil if the
 // machine is closed.
-func (l *life) witness(round uint64) *witness {
+func (l *incarnation) witness(round uint64) *capturedState {
 	l.mu.Lock()
 	machine := l.machine
 	l.mu.Unlock()
@@ -88,11 +88,12 @@ func (l *life) witness(round uint64) *witness {
 	if head.Round == 0 {
 		return nil // nothing was applied yet
 	}
-	return &witness{who: fmt.Sprintf("node %d", l.m.number), node: l.m.number, view: view, round: head.Round, index: head.Index}
+	return &capturedState{who: fmt.Sprintf("node %d", l.m.number), node: l.m.number, view: view, round: head.Round,
+		index: head.Index}
 }
 
 // checkpointWitness copies a checkpoint that the replica has just published.
-func (l *life) checkpointWitness(e *history.Event) (*witness, error) {
+func (l *incarnation) checkpointWitness(e *history.Event) (*capturedState, error) {
 	paths, err := replay.ListCheckpoints(l.files.Tree())
 	if err != nil {
 		return nil, err
@@ -105,15 +106,15 @@ func (l *life) checkpointWitness(e *history.Event) (*witness, error) {
 		if err := os.CopyFS(to, os.DirFS(from)); err != nil {
 			return nil, err
 		}
-		return &witness{who: fmt.Sprintf("node %d's checkpoint", l.m.number), node: l.m.number, path: to,
+		return &capturedState{who: fmt.Sprintf("node %d's checkpoint", l.m.number), node: l.m.number, path: to,
 			round: fsm.RoundNumber(e.Round), index: e.Index}, nil
 	}
 	return nil, nil
 }
 
 // keptCheckpoints returns the checkpoints on all replicas' disks, by log index.
-func (c *cluster) keptCheckpoints() (map[uint64][]*witness, error) {
-	kept := map[uint64][]*witness{}
+func (c *cluster) keptCheckpoints() (map[uint64][]*capturedState, error) {
+	kept := map[uint64][]*capturedState{}
 	for _, m := range c.members {
 		m.mu.Lock()
 		files := m.device.files
@@ -126,7 +127,7 @@ func (c *cluster) keptCheckpoints() (map[uint64][]*witness, error) {
 			return nil, err
 		}
 		for _, path := range paths {
-			w := &witness{who: fmt.Sprintf("node %d's checkpoint", m.number), node: m.number, path: path}
+			w := &capturedState{who: fmt.Sprintf("node %d's checkpoint", m.number), node: m.number, path: path}
 			if _, err := fmt.Sscanf(filepath.Base(path), "checkpoint-%d-", &w.index); err != nil {
 				return nil, fmt.Errorf("checkpoint %s: %w", path, err)
 			}
@@ -136,8 +137,8 @@ func (c *cluster) keptCheckpoints() (map[uint64][]*witness, error) {
 	return kept, nil
 }
 
-// write returns a directory with the witness's state.
-func (w *witness) write(home string) (string, error) {
+// write returns a directory with the captured state.
+func (w *capturedState) write(home string) (string, error) {
 	if w.path != "" {
 		return w.path, nil
 	}

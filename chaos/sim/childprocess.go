@@ -10,9 +10,9 @@ import (
 	"github.com/lockstep-raft/lockstep/chaos/workload"
 )
 
-// workplace is a child's working directory and its pre-opened files. The child's input therefore does not depend on
+// childDir is a child's working directory and its pre-opened files. The child's input therefore does not depend on
 // their paths. Allocations for paths affect when its stacks grow, and so its randomness.
-type workplace struct {
+type childDir struct {
 	dir     string
 	request *os.File
 	// files are descriptors 4 and up: the history, the faults, and the traces (trace.go, incidents.go).
@@ -36,13 +36,13 @@ const (
 	folderPrefix  = "lockstep-sim-"
 )
 
-// newWorkplace makes the workplace of a job's child. The caller must call remove.
-func (p *Pool) newWorkplace(o *Outcome, r request) (w *workplace, err error) {
+// newWorkplace creates the directory of a job's child. The caller must call remove.
+func (p *Pool) newWorkplace(o *Outcome, r request) (w *childDir, err error) {
 	dir, err := os.MkdirTemp(p.Dir, folderPrefix)
 	if err != nil {
 		return nil, err
 	}
-	w = &workplace{dir: dir}
+	w = &childDir{dir: dir}
 	defer func() {
 		if err != nil {
 			err = errors.Join(err, w.remove())
@@ -103,7 +103,7 @@ func (p *Pool) begin(o *Outcome, events, faults *os.File) error {
 }
 
 // ask writes the request to a file. A pipe would deliver it in chunks of unpredictable size.
-func (w *workplace) ask(r request) error {
+func (w *childDir) ask(r request) error {
 	text, err := r.encode()
 	if err != nil {
 		return err
@@ -117,7 +117,7 @@ func (w *workplace) ask(r request) error {
 }
 
 // remove deletes the directory, including anything that a dead child left.
-func (w *workplace) remove() error {
+func (w *childDir) remove() error {
 	for _, f := range append(w.files, w.request) {
 		if f != nil {
 			_ = f.Close() // earlier writes have reported their errors

@@ -51,7 +51,7 @@ func (l *committedLog) LastIndex() (uint64, error) { return l.last, nil }
 
 // GetLog implements replay.Log.
 func (l *committedLog) GetLog(index uint64, entry *raft.Log) error {
-	if processorTime() > l.until {
+	if cpuTime() > l.until {
 		return errTooLong
 	}
 	*entry = raft.Log{Index: index, Type: raft.LogNoop}

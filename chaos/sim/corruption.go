@@ -112,10 +112,10 @@ func (c *cluster) corruptLogs(f *plan.Fault, nodes []int, number int) *running {
 		what := ""
 		m.dice.with(func(r *randomSource) {
 			if l := m.life; l != nil {
-				l.disk.Look(func(m *ground.Image) { what = damageLog(m, f.Variant(), r) })
+				l.disk.Look(func(m *ground.Image) { what = corruptLog(m, f.Variant(), r) })
 				return
 			}
-			what = damageLog(&m.device.image, f.Variant(), r)
+			what = corruptLog(&m.device.image, f.Variant(), r)
 		})
 		m.device.damagedLog = m.device.damagedLog || what != ""
 		m.mu.Unlock()
@@ -128,8 +128,8 @@ func (c *cluster) corruptLogs(f *plan.Fault, nodes []int, number int) *running {
 	return &running{end: func() uint64 { return hits }}
 }
 
-// damageLog corrupts the log of a stopped or running replica, which notices only when it reads the log.
-func damageLog(m *ground.Image, mode plan.Mode, r *rand.Rand) (what string) {
+// corruptLog corrupts the log of a stopped or running replica, which notices only when it reads the log.
+func corruptLog(m *ground.Image, mode plan.Mode, r *rand.Rand) (what string) {
 	if len(m.Log) == 0 {
 		return ""
 	}

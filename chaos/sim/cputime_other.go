@@ -4,5 +4,5 @@ package sim
 
 import "time"
 
-// processorTime returns wall time, since CPU time is not available on this system.
-func processorTime() time.Duration { return wallTime() }
+// cpuTime returns wall time, since CPU time is not available on this system.
+func cpuTime() time.Duration { return wallTime() }

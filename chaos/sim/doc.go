@@ -7,7 +7,7 @@
 //	            │                        │
 //	            │ clients (clients.go)   ▼
 //	            │      │        ┌── member (member.go): one replica, across restarts ───────┐
-//	            │      └──────► │   life (incarnation.go): one incarnation of its node.Node        │
+//	            │      └──────► │   incarnation (incarnation.go): one run of its node.Node  │
 //	            │               │     gate       blocks it while it is paused               │
 //	            │               │     transport  delays, drops and duplicates messages      │──► ground.Network
 //	            │               │     disk       log and votes, synced and unsynced         │
@@ -31,9 +31,10 @@
 //
 // # Crash
 //
-// A life is one incarnation of a replica, from power on to power off. life.powerOff first stops its recording, sending
-// and writing, so that its later actions are invisible. It then takes an image of the device. Unsynced data is kept,
-// lost or torn, as the fault specifies. The old goroutines continue on a private copy until bury has stopped them.
+// An incarnation is one run of a replica, from power on to power off. incarnation.powerOff first stops its recording,
+// sending and writing, so that its later actions are invisible. It then takes an image of the device. Unsynced data is
+// kept, lost or torn, as the fault specifies. The old goroutines continue on a private copy until bury has stopped
+// them.
 //
 //	log     the undoable operations since the last sync; "lost" undoes all, "torn" some and part of one append
 //	files   each file's synced size, and each directory's unsynced name changes

@@ -68,7 +68,7 @@ func self() string {
 }
 
 // command starts this program as a child that runs the simulation.
-func (w *workplace) command(ctx context.Context, answer *os.File) *exec.Cmd {
+func (w *childDir) command(ctx context.Context, answer *os.File) *exec.Cmd {
 	child := exec.CommandContext(ctx, self(), childArg)
 	child.Dir, child.Stdin = w.dir, w.request
 	child.ExtraFiles = append([]*os.File{answer}, w.files...)

@@ -42,7 +42,7 @@ func (c *cluster) explain(ctx context.Context, v *check.Verdict) {
 		c.explainContents(v)
 		return
 	}
-	began := processorTime()
+	began := cpuTime()
 	if len(c.seized) == 0 { // it was found when the run was over
 		c.seize(found)
 	}
@@ -56,16 +56,16 @@ func (c *cluster) explain(ctx context.Context, v *check.Verdict) {
 	for i := range lines { // the directories are gone when the report is read
 		lines[i] = strings.ReplaceAll(lines[i], c.home+"/", "")
 	}
-	found.Where, found.Searched = append(lines, c.auditLines()...), processorTime()-began
+	found.Where, found.Searched = append(lines, c.auditLines()...), cpuTime()-began
 }
 
 // explainContents adds the relevant log entries and rounds to the first violation.
 func (c *cluster) explainContents(v *check.Verdict) {
 	for _, f := range v.Findings {
 		if f.State == check.Broken && f.Checker == v.Leading {
-			began := processorTime()
+			began := cpuTime()
 			f.Violation.Where = c.contents(f.Violation)
-			f.Violation.Searched = processorTime() - began
+			f.Violation.Searched = cpuTime() - began
 		}
 	}
 }
@@ -74,7 +74,7 @@ func (c *cluster) explainContents(v *check.Verdict) {
 type explanation struct {
 	c     *cluster
 	v     *check.Violation
-	until time.Duration // of processorTime
+	until time.Duration // of cpuTime
 	// log is the committed log. roots and at hold the roots from its replay, by round and by log index.
 	log   *committedLog
 	roots map[fsm.RoundNumber]pagetrie.Hash
@@ -116,8 +116,8 @@ func (x *explanation) run(ctx context.Context) ([]string, error) {
 	return append(lines, x.others(w)...), nil
 }
 
-// tell describes a finding about a witness.
-func (x *explanation) tell(f *replay.Finding, w *witness) []string {
+// tell describes a finding about a captured state.
+func (x *explanation) tell(f *replay.Finding, w *capturedState) []string {
 	var lines []string
 	if f.Cause != nil {
 		lines = append(lines, f.Cause.String())
@@ -160,8 +160,8 @@ func (x *explanation) earlier() []string {
 	return nil
 }
 
-// right names the replicas whose state after a witness's round matches the replay.
-func (x *explanation) right(w *witness) string {
+// right names the replicas whose state after the captured round matches the replay.
+func (x *explanation) right(w *capturedState) string {
 	var who []string
 	for _, other := range x.c.seized {
 		if other.index == w.index && other.view != nil && other.view.Head().Root == x.at[w.index] {
@@ -174,8 +174,8 @@ func (x *explanation) right(w *witness) string {
 	return "the log (and " + strings.Join(who, ", ") + ")"
 }
 
-// others compares the wrong witness with the others of its round: two replicas may be wrong in different ways.
-func (x *explanation) others(w *witness) []string {
+// others compares a wrong captured state with the others of its round: two replicas may be wrong in different ways.
+func (x *explanation) others(w *capturedState) []string {
 	var lines []string
 	for _, other := range x.c.seized {
 		if other == w || other.index != w.index || other.path == "" || w.view == nil || other.view == nil {
@@ -194,9 +194,9 @@ func (x *explanation) others(w *witness) []string {
 	return lines
 }
 
-// wrong replays the log on a reference machine and returns the witnesses whose states differ from it. Checkpoints come
+// wrong replays the log on a reference machine and returns the captured states that differ from it. Checkpoints come
 // first, then states of the violation's round.
-func (x *explanation) wrong(ctx context.Context) ([]*witness, error) {
+func (x *explanation) wrong(ctx context.Context) ([]*capturedState, error) {
 	err := x.repeat(ctx, func(index uint64, machine *fsm.Machine) error {
 		at := machine.Latest()
 		x.at[index], x.roots[at.Round], x.last = at.Root, at.Root, at.Round
@@ -205,7 +205,7 @@ func (x *explanation) wrong(ctx context.Context) ([]*witness, error) {
 	if err != nil {
 		return nil, err
 	}
-	var wrong []*witness
+	var wrong []*capturedState
 	for i, w := range x.c.seized {
 		path, err := w.write(filepath.Join(x.c.home, fmt.Sprintf("witness-%d", i)))
 		if err != nil {
@@ -219,7 +219,7 @@ func (x *explanation) wrong(ctx context.Context) ([]*witness, error) {
 			wrong = append(wrong, w)
 		}
 	}
-	away := func(w *witness) int { // a checkpoint, then a state of the round, then others
+	away := func(w *capturedState) int { // a checkpoint, then a state of the round, then others
 		switch {
 		case w.view == nil:
 			return 0
@@ -228,7 +228,7 @@ func (x *explanation) wrong(ctx context.Context) ([]*witness, error) {
 		}
 		return 2
 	}
-	slices.SortStableFunc(wrong, func(a, b *witness) int { return away(a) - away(b) })
+	slices.SortStableFunc(wrong, func(a, b *capturedState) int { return away(a) - away(b) })
 	return wrong, nil
 }
 
@@ -243,7 +243,7 @@ func (x *explanation) repeat(ctx context.Context, each func(index uint64, machin
 		if err := ctx.Err(); err != nil {
 			return err
 		}
-		if processorTime() > x.until {
+		if cpuTime() > x.until {
 			return errTooLong
 		}
 		if round := x.log.rounds[index]; round != nil {

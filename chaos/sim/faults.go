@@ -164,9 +164,9 @@ func (c *cluster) raise(nodes []int) {
 }
 
 func (c *cluster) crashIn(f *plan.Fault, nodes []int, number int) *running {
-	var waiting []*armed
+	var waiting []*armedCrash
 	for _, n := range nodes {
-		a := &armed{Trap: ground.Trap{Fault: f}, fault: number}
+		a := &armedCrash{Trap: ground.Trap{Fault: f}, fault: number}
 		waiting = append(waiting, a)
 		c.members[n-1].arm(a)
 	}

@@ -16,8 +16,8 @@ import (
 // Simulated replicas handshake before every message, in zero time; real ones do so once per connection. Bare raft has
 // no handshake. Handshake data is immutable, so replicas share it.
 
-// greeter is a transport with a handshake. It implements node.Network and node.Greeter.
-type greeter struct {
+// handshaker is a transport with a handshake. It implements node.Network and node.Greeter.
+type handshaker struct {
 	*ground.Transport
 	host
 }
@@ -29,21 +29,21 @@ type host struct {
 	notes  atomic.Pointer[func(link.Note) []byte] // nil until it answers notes
 }
 
-// newGreeter returns the network endpoint of one incarnation.
-func newGreeter(n *ground.Network, self int, g *ground.Gate, t ground.Tap) *greeter {
-	s := &greeter{Transport: ground.NewTransport(n, self, g, t)}
+// newHandshaker returns the network endpoint of one incarnation.
+func newHandshaker(n *ground.Network, self int, g *ground.Gate, t ground.Tap) *handshaker {
+	s := &handshaker{Transport: ground.NewTransport(n, self, g, t)}
 	s.number, s.Porter = self, &s.host
 	return s
 }
 
 // Introduce implements node.Greeter.
-func (t *greeter) Introduce(known *link.Acquaintances) { t.known.Store(known) }
+func (t *handshaker) Introduce(known *link.Acquaintances) { t.known.Store(known) }
 
 // Renew implements node.Greeter.
-func (t *greeter) Renew() {}
+func (t *handshaker) Renew() {}
 
 // Ask implements node.Greeter.
-func (t *greeter) Ask(target raft.ServerAddress, timeout time.Duration) (*link.Hello, error) {
+func (t *handshaker) Ask(target raft.ServerAddress, timeout time.Duration) (*link.Hello, error) {
 	var hello *link.Hello
 	here := t.known.Load()
 	if err := t.visit(target, timeout, func(h *host) bool {
@@ -64,7 +64,7 @@ func (t *greeter) Ask(target raft.ServerAddress, timeout time.Duration) (*link.H
 
 // visit runs do at another replica; do returns false while that replica is starting. The request and the response are
 // subject to faults independently.
-func (t *greeter) visit(target raft.ServerAddress, timeout time.Duration, do func(*host) bool) error {
+func (t *handshaker) visit(target raft.ServerAddress, timeout time.Duration, do func(*host) bool) error {
 	to := ground.ReplicaOf(target)
 	if !t.Gate.Pass(t.Closed) {
 		return raft.ErrTransportShutdown
@@ -82,12 +82,12 @@ func (t *greeter) visit(target raft.ServerAddress, timeout time.Duration, do fun
 	return t.way(t.Net.Decide(to, t.Self, helloBytes, false), timeout-f.Delay, false)
 }
 
-// swapper is a greeter that also carries the notes used for membership changes.
-type swapper struct{ *greeter }
+// swapper is a handshaker that also carries the notes used for membership changes.
+type swapper struct{ *handshaker }
 
-// forPlan returns a greeter that carries notes only if the plan changes the membership. Otherwise notes would only cost
-// time.
-func (t *greeter) forPlan(p *plan.Plan) node.Greeter {
+// forPlan returns a handshaker that carries notes only if the plan changes the membership. Otherwise notes would only
+// cost time.
+func (t *handshaker) forPlan(p *plan.Plan) node.Greeter {
 	if slices.ContainsFunc(p.Faults, func(f plan.Fault) bool { return f.Kind == plan.Members }) {
 		return swapper{t}
 	}
@@ -117,7 +117,7 @@ func (t swapper) Swap(target raft.ServerAddress, text []byte, timeout time.Durat
 const helloBytes = 128
 
 // way simulates one direction of a handshake.
-func (t *greeter) way(f ground.Fate, timeout time.Duration, nobody bool) error {
+func (t *handshaker) way(f ground.Fate, timeout time.Duration, nobody bool) error {
 	switch {
 	case f.Reset || nobody && !f.Lost:
 		return t.Pause(t.Net.Base, ground.ErrReset)

@@ -32,8 +32,8 @@ type process interface {
 	Stop() error
 }
 
-// life is one incarnation of a replica, from power on to power off. It implements node.Ground.
-type life struct {
+// incarnation is one run of a replica, from power on to power off. It implements node.Ground.
+type incarnation struct {
 	m       *member
 	options plan.Options
 	disk    *ground.Disk
@@ -54,7 +54,7 @@ type life struct {
 	gone      bool
 
 	mu        sync.Mutex
-	transport *greeter
+	transport *handshaker
 	writing   logWrite
 	began     bool               // Started has been recorded since the last Open
 	base      *raft.SnapshotMeta // the checkpoint restored at the last Open
@@ -68,7 +68,7 @@ type life struct {
 }
 
 // ready reports whether the replica has started.
-func (l *life) ready() bool {
+func (l *incarnation) ready() bool {
 	select {
 	case <-l.running:
 		return l.process != nil
@@ -77,9 +77,10 @@ func (l *life) ready() bool {
 	}
 }
 
-func newLife(m *member) (*life, error) {
-	l := &life{m: m, options: m.options, dead: make(chan struct{}), quit: make(chan struct{}), running: make(chan struct{}),
-		ended: make(chan struct{})}
+func newIncarnation(m *member) (*incarnation, error) {
+	l := &incarnation{m: m, options: m.options, dead: make(chan struct{}), quit: make(chan struct{}),
+		running: make(chan struct{}),
+		ended:   make(chan struct{})}
 	l.ctx, l.off = context.WithCancel(context.Background())
 	var err error
 	if l.disk, l.files, err = m.device.plug(&m.faults, &m.gate, l.dead); err != nil {
@@ -90,7 +91,7 @@ func newLife(m *member) (*life, error) {
 }
 
 // record adds an event of this replica, unless its power is off.
-func (l *life) record(e history.Event) {
+func (l *incarnation) record(e history.Event) {
 	l.recording.RLock()
 	defer l.recording.RUnlock()
 	if l.gone {
@@ -101,14 +102,14 @@ func (l *life) record(e history.Event) {
 }
 
 // reached crashes the replica if a fault waits for it at this step.
-func (l *life) reached(step plan.Mode, parts int) {
+func (l *incarnation) reached(step plan.Mode, parts int) {
 	if power, fault, ok := l.m.armedFor(l, step, parts); ok {
 		l.m.crash(l, power, fault)
 	}
 }
 
 // Open implements node.Ground.
-func (l *life) Open(stop func(error)) (*node.Parts, error) {
+func (l *incarnation) Open(stop func(error)) (*node.Parts, error) {
 	c, s := l.m.c, l.m.c.seams
 	l.mu.Lock()
 	l.began, l.base, l.received, l.stop = false, nil, map[string]bool{}, stop
@@ -160,7 +161,7 @@ func (l *life) Open(stop func(error)) (*node.Parts, error) {
 // rootsKept is how many rounds a replica can compare attestations with.
 const rootsKept = 4096
 
-func (l *life) openCheckpoints() (node.Checkpoints, error) {
+func (l *incarnation) openCheckpoints() (node.Checkpoints, error) {
 	s := l.m.c.seams
 	config := snapshot.Config{Dir: l.files.Tree(), Keep: l.options.Kept, Hashing: fsm.Hashing(), VerifyOnOpen: snapshot.VerifyOnUse,
 		FS: l.files, OnDamage: l.damaged}
@@ -187,8 +188,8 @@ func (l *life) openCheckpoints() (node.Checkpoints, error) {
 	return &watchedCheckpoints{Checkpoints: checkpoints, life: l}, nil
 }
 
-func (l *life) openNetwork() node.Network {
-	t := newGreeter(l.m.c.net, l.m.number, &l.m.gate, l)
+func (l *incarnation) openNetwork() node.Network {
+	t := newHandshaker(l.m.c.net, l.m.number, &l.m.gate, l)
 	l.mu.Lock()
 	l.transport = t
 	l.mu.Unlock()
@@ -206,17 +207,17 @@ func (l *life) openNetwork() node.Network {
 }
 
 // FindEvidence implements node.Ground. It finds nothing, since a diverged simulated replica is never restarted.
-func (l *life) FindEvidence() (*node.KnownDivergenceError, error) { return nil, nil }
+func (l *incarnation) FindEvidence() (*node.KnownDivergenceError, error) { return nil, nil }
 
 // KeepEvidence implements node.Ground.
-func (l *life) KeepEvidence(e *node.Evidence) (string, error) {
+func (l *incarnation) KeepEvidence(e *node.Evidence) (string, error) {
 	l.m.device.evidence = e
 	return "the device", nil
 }
 
 // SetAside implements node's quarantine of the log and checkpoints. Here they are deleted at once; an interrupted
 // quarantine only concerns real data directories.
-func (l *life) SetAside() (string, error) {
+func (l *incarnation) SetAside() (string, error) {
 	stable := raftguard.StrictStable(l.disk)
 	term := raftguard.KnownTerm(stable)
 	if err := l.clearDevice(); err != nil {
@@ -226,7 +227,7 @@ func (l *life) SetAside() (string, error) {
 }
 
 // clearDevice removes the log and the checkpoints, and marks the replica as joining.
-func (l *life) clearDevice() error {
+func (l *incarnation) clearDevice() error {
 	l.m.mu.Lock()
 	defer l.m.mu.Unlock()
 	if l.m.life != l {
@@ -246,7 +247,7 @@ func (l *life) clearDevice() error {
 }
 
 // start runs the replica until Stop.
-func (l *life) start() (err error) {
+func (l *incarnation) start() (err error) {
 	defer close(l.running)
 	defer func() {
 		if r := recover(); r != nil {
@@ -271,7 +272,7 @@ func (l *life) start() (err error) {
 }
 
 // powerOff ends the incarnation at once: it records, sends and writes nothing more.
-func (l *life) powerOff() {
+func (l *incarnation) powerOff() {
 	l.recording.Lock()
 	defer l.recording.Unlock()
 	if l.gone {
@@ -289,7 +290,7 @@ func (l *life) powerOff() {
 }
 
 // bury waits until the goroutines of a crashed incarnation have ended and its memory is free.
-func (l *life) bury() {
+func (l *incarnation) bury() {
 	<-l.running
 	if l.process != nil {
 		l.end()
@@ -297,7 +298,7 @@ func (l *life) bury() {
 }
 
 // end stops the process. Concurrent callers wait on a channel instead of calling Stop, which would block on a lock.
-func (l *life) end() {
+func (l *incarnation) end() {
 	if l.ending.CompareAndSwap(false, true) {
 		_ = l.process.Stop() // the log shows whether the stop was clean
 		close(l.ended)
@@ -306,7 +307,7 @@ func (l *life) end() {
 }
 
 // starts records the Started event, once per Open.
-func (l *life) starts() {
+func (l *incarnation) starts() {
 	l.mu.Lock()
 	if l.began {
 		l.mu.Unlock()
@@ -328,7 +329,7 @@ func (l *life) starts() {
 	l.record(e)
 }
 
-func (c *cluster) startedWith(l *life, e *history.Event) {
+func (c *cluster) startedWith(l *incarnation, e *history.Event) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	if l.base != nil {

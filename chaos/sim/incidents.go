@@ -84,7 +84,7 @@ func (c *cluster) note(replica int, e history.Event, format string, args ...any)
 }
 
 // note writes an incident of this replica, unless its power is off.
-func (l *life) note(e history.Event, format string, args ...any) {
+func (l *incarnation) note(e history.Event, format string, args ...any) {
 	if l.ctx.Err() == nil {
 		l.m.c.note(l.m.number, e, format, args...)
 	}
@@ -97,14 +97,14 @@ type logWrite struct {
 }
 
 // beginWrite remembers a write, since it may never return.
-func (l *life) beginWrite(index uint64) {
+func (l *incarnation) beginWrite(index uint64) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	l.writing = logWrite{index, time.Now()}
 }
 
 // endWrite notes a write that failed, or that took longer than an election timeout. The end of the run calls it too.
-func (l *life) endWrite(err error) {
+func (l *incarnation) endWrite(err error) {
 	l.mu.Lock()
 	w := l.writing
 	l.writing = logWrite{}
@@ -118,20 +118,20 @@ func (l *life) endWrite(err error) {
 }
 
 // noteDeposed notes the first request of a newer leader that reaches a replica that has led.
-func (l *life) noteDeposed(req *raft.AppendEntriesRequest) {
+func (l *incarnation) noteDeposed(req *raft.AppendEntriesRequest) {
 	if led := l.led.Load(); led != 0 && req.Term > led && l.led.CompareAndSwap(led, 0) {
 		l.note(history.Event{Term: req.Term}, "led term %d, and takes %s of term %d from node %d", led, requestWords(req), req.Term, ground.ReplicaOf(req.Addr))
 	}
 }
 
-// noting records failed requests between replicas as incidents.
-type noting struct {
+// incidentListener records failed requests between replicas as incidents.
+type incidentListener struct {
 	ground.Listener
 	c *cluster
 }
 
 // Sends implements ground.Listener.
-func (n noting) Sends(from, to int, command any, f *ground.Fate) {
+func (n incidentListener) Sends(from, to int, command any, f *ground.Fate) {
 	n.Listener.Sends(from, to, command, f)
 	if f.Lost {
 		n.c.note(from, history.Event{}, "sends node %d %s that is lost", to, requestWords(command))
@@ -139,7 +139,7 @@ func (n noting) Sends(from, to int, command any, f *ground.Fate) {
 }
 
 // Answers implements ground.Listener.
-func (n noting) Answers(from, to int, command, answer any, err error) {
+func (n incidentListener) Answers(from, to int, command, answer any, err error) {
 	n.Listener.Answers(from, to, command, answer, err)
 	switch {
 	case errors.Is(err, raft.ErrTransportShutdown): // its sender has ended

@@ -35,8 +35,8 @@ type member struct {
 	barred  bool // it diverged: it is not started again unless it is wiped
 	absent  bool // a fault has taken it, or its vote, out of the cluster
 	spared  int  // active faults that remove its data or its membership
-	life    *life
-	armed   *armed
+	life    *incarnation
+	armed   *armedCrash
 	skew    time.Duration
 	drift   *drifting
 	seen    map[uint64]history.Role // recorded roles, by term
@@ -95,7 +95,7 @@ func (m *member) want(up, crash bool) {
 }
 
 // current returns the running incarnation, or nil.
-func (m *member) current() *life {
+func (m *member) current() *incarnation {
 	m.mu.Lock()
 	defer m.mu.Unlock()
 	return m.life
@@ -177,7 +177,7 @@ func (m *member) keep() {
 // live runs one incarnation, from power on to its end.
 func (m *member) live() {
 	m.mu.Lock()
-	l, err := newLife(m)
+	l, err := newIncarnation(m)
 	if err == nil {
 		m.life, m.applied = l, 0
 	}
@@ -210,7 +210,7 @@ func (m *member) live() {
 }
 
 // run starts the process, which may take virtual time.
-func (m *member) run(l *life) {
+func (m *member) run(l *incarnation) {
 	err := l.start()
 	if err != nil && l.ctx.Err() == nil {
 		l.record(history.Event{Kind: history.Stopped, Text: "it does not start: " + err.Error()})
@@ -221,7 +221,7 @@ func (m *member) run(l *life) {
 }
 
 // ended handles a replica that stopped by itself.
-func (m *member) ended(l *life, reason error) {
+func (m *member) ended(l *incarnation, reason error) {
 	e := history.Event{Kind: history.Stopped, Text: fmt.Sprint(reason)}
 	var diverged *fsm.DivergedError
 	if errors.As(reason, &diverged) {
@@ -239,12 +239,12 @@ func (m *member) ended(l *life, reason error) {
 }
 
 // finish ends an incarnation cleanly, keeping all its writes.
-func (m *member) finish(l *life, e history.Event) {
+func (m *member) finish(l *incarnation, e history.Event) {
 	l.record(e)
 	m.unplug(l)
 }
 
-func (m *member) unplug(l *life) {
+func (m *member) unplug(l *incarnation) {
 	m.mu.Lock()
 	defer m.mu.Unlock()
 	l.powerOff()
@@ -257,7 +257,7 @@ func (m *member) unplug(l *life) {
 
 // crash cuts the power of an incarnation. It does not wait for the replica, and may be called from the replica's own
 // goroutines.
-func (m *member) crash(l *life, power plan.Power, fault int) bool {
+func (m *member) crash(l *incarnation, power plan.Power, fault int) bool {
 	m.mu.Lock()
 	defer m.mu.Unlock()
 	if m.life != l || l == nil {
@@ -333,7 +333,7 @@ func (m *member) appliedNow() uint64 {
 }
 
 // role records a replica's role in a term once, and reports whether it was new.
-func (m *member) role(l *life, r history.Role, term uint64) bool {
+func (m *member) role(l *incarnation, r history.Role, term uint64) bool {
 	m.mu.Lock()
 	known := m.seen[term]
 	if known >= r {

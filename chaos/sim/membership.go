@@ -68,7 +68,8 @@ func (c *cluster) membership(f *plan.Fault, nodes []int) *running {
 			}
 			c.members[n-1].leaves(true)
 			release()
-			if out = append(out, n); c.member(func(l *life) error { return c.takeOut(l, f.Variant(), n) }, ended) {
+			if out = append(out, n); c.member(func(l *incarnation) error { return c.takeOut(l, f.Variant(), n) },
+				ended) {
 				hits.Add(1)
 			}
 		}
@@ -84,7 +85,7 @@ func (c *cluster) membership(f *plan.Fault, nodes []int) *running {
 					release()
 				}
 			}
-			if c.member(func(l *life) error { return c.bringBack(l, n) }, nil) {
+			if c.member(func(l *incarnation) error { return c.bringBack(l, n) }, nil) {
 				c.members[n-1].leaves(false)
 			}
 		}
@@ -174,7 +175,7 @@ type changer interface {
 
 // takeOut asks the leader to remove a replica, and returns an error until the change is complete. There are two ways to
 // replace a disk; the seed selects one.
-func (c *cluster) takeOut(l *life, mode plan.Mode, n int) error {
+func (c *cluster) takeOut(l *incarnation, mode plan.Mode, n int) error {
 	p, ok := l.process.(changer)
 	if !ok {
 		return c.leave(l.process.Raft(), mode, n)
@@ -191,7 +192,7 @@ func (c *cluster) takeOut(l *life, mode plan.Mode, n int) error {
 }
 
 // bringBack asks the leader to make a replica a voter, and returns an error until the change is complete.
-func (c *cluster) bringBack(l *life, n int) error {
+func (c *cluster) bringBack(l *incarnation, n int) error {
 	p, ok := l.process.(changer)
 	if !ok {
 		return l.process.Raft().AddVoter(ground.ServerID(n), raft.ServerAddress(ground.ServerID(n)), 0, time.Second).Error()
@@ -203,7 +204,7 @@ func (c *cluster) bringBack(l *life, n int) error {
 }
 
 // changeMember requests a membership change and returns the replica's resulting state.
-func changeMember(l *life, p changer, action string, n int) (node.MemberReport, error) {
+func changeMember(l *incarnation, p changer, action string, n int) (node.MemberReport, error) {
 	id := string(ground.ServerID(n))
 	report, err := p.ChangeMembers(l.ctx, node.MemberChange{Action: action, ID: id})
 	for _, m := range report.Members {
@@ -255,7 +256,7 @@ func votersOf(conf raft.Configuration) (voters []int) {
 
 // member retries a membership change on the current leader until it succeeds. Changes are serialized. It returns false
 // if given is closed or the run fails first.
-func (c *cluster) member(change func(*life) error, given <-chan struct{}) bool {
+func (c *cluster) member(change func(*incarnation) error, given <-chan struct{}) bool {
 	for {
 		select {
 		case c.changing <- struct{}{}:
@@ -281,7 +282,7 @@ func (c *cluster) member(change func(*life) error, given <-chan struct{}) bool {
 }
 
 // changeNow tries a membership change on the current leader, if any, and reports whether it succeeded.
-func (c *cluster) changeNow(change func(*life) error) bool {
+func (c *cluster) changeNow(change func(*incarnation) error) bool {
 	leader := c.leaderNow()
 	if leader == 0 {
 		return false

@@ -33,11 +33,11 @@ func (c *cluster) auditMemory() {
 // failedAudit is the evidence from a replica that a memory audit has stopped.
 type failedAudit struct {
 	*fsm.AuditError
-	state *witness // its last; nil if the machine was gone
+	state *capturedState // its last; nil if the machine was gone
 }
 
 // auditFailed keeps the evidence before the replica is closed, and returns the event to record.
-func (l *life) auditFailed(e *fsm.AuditError) history.Event {
+func (l *incarnation) auditFailed(e *fsm.AuditError) history.Event {
 	if l.m.failedAudit.Load() == nil {
 		l.m.failedAudit.CompareAndSwap(nil, &failedAudit{e, l.witness(uint64(e.Round))})
 	}
@@ -48,7 +48,10 @@ func (l *life) auditFailed(e *fsm.AuditError) history.Event {
 func (c *cluster) seizeAudited() {
 	for _, m := range c.members {
 		f := m.failedAudit.Load()
-		held := slices.ContainsFunc(c.seized, func(w *witness) bool { return w.node == m.number && w.view != nil })
+		held := slices.ContainsFunc(c.seized, func(w *capturedState) bool {
+			return w.node == m.number &&
+				w.view != nil
+		})
 		if f != nil && f.state != nil && !held {
 			c.seized = append(c.seized, f.state)
 		}

@@ -10,7 +10,7 @@ func (m *member) marker() raftguard.Marker { return deviceMarker{m, m.current()}
 
 type deviceMarker struct {
 	m    *member
-	life *life
+	life *incarnation
 }
 
 // Joining implements raftguard.Marker.

@@ -99,7 +99,7 @@ func (c *cluster) newestRound() fsm.RoundNumber {
 }
 
 // applied records a round and its messages.
-func (l *life) applied(entry *raft.Log, data []byte, result *fsm.RoundResult) {
+func (l *incarnation) applied(entry *raft.Log, data []byte, result *fsm.RoundResult) {
 	c := l.m.c
 	round := c.round(entry, data)
 	c.mu.Lock()
@@ -136,7 +136,7 @@ func (l *life) applied(entry *raft.Log, data []byte, result *fsm.RoundResult) {
 
 // executed records an answered message. One that awaited other canisters counts as executed in the round that answered
 // it.
-func (l *life) executed(index uint64, round fsm.RoundNumber, slot uint32, id messageID, r *fsm.Result) {
+func (l *incarnation) executed(index uint64, round fsm.RoundNumber, slot uint32, id messageID, r *fsm.Result) {
 	l.m.c.ran.ran(l.m.number, round, id.message, r)
 	if r.Status == fsm.StatusOutOfFuel {
 		l.record(history.Event{Kind: history.Mark, Index: index, Round: uint64(round), Text: string(history.MarkOutOfFuel)})
@@ -163,7 +163,7 @@ func digestOf(r *fsm.Result) history.Digest {
 }
 
 // configured records a membership.
-func (c *cluster) configured(l *life, index uint64, conf raft.Configuration) {
+func (c *cluster) configured(l *incarnation, index uint64, conf raft.Configuration) {
 	if index <= 1 {
 		return
 	}
@@ -175,7 +175,7 @@ func (c *cluster) configured(l *life, index uint64, conf raft.Configuration) {
 }
 
 // Asked implements ground.Tap. It infers a replica's role from its requests.
-func (l *life) Asked(command any) {
+func (l *incarnation) Asked(command any) {
 	switch req := command.(type) {
 	case *raft.AppendEntriesRequest:
 		// A leader has voted for itself. A candidate may ask others before its own vote is on the disk.
@@ -189,7 +189,7 @@ func (l *life) Asked(command any) {
 }
 
 // Answered implements ground.Tap.
-func (l *life) Answered(command, answer any) {
+func (l *incarnation) Answered(command, answer any) {
 	if req, ok := command.(*raft.AppendEntriesRequest); ok {
 		l.noteDeposed(req)
 	}
@@ -200,19 +200,19 @@ func (l *life) Answered(command, answer any) {
 }
 
 // Sending implements ground.Tap.
-func (l *life) Sending(to int, index, term uint64) uint64 {
+func (l *incarnation) Sending(to int, index, term uint64) uint64 {
 	number := l.m.c.streams.Add(1)
 	l.record(history.Event{Kind: history.InstallSent, Peer: uint8(to), Index: index, Term: term, Sequence: number})
 	return number
 }
 
 // Sent implements ground.Tap.
-func (l *life) Sent(to int, req *raft.InstallSnapshotRequest, read *ground.Body) {
+func (l *incarnation) Sent(to int, req *raft.InstallSnapshotRequest, read *ground.Body) {
 	l.m.c.keepInstall(l.m.number, to, req, read)
 }
 
 // Installing implements ground.Tap.
-func (l *life) Installing(from int, req *raft.InstallSnapshotRequest, number uint64) {
+func (l *incarnation) Installing(from int, req *raft.InstallSnapshotRequest, number uint64) {
 	l.mu.Lock()
 	l.sender = from
 	l.mu.Unlock()
@@ -221,7 +221,7 @@ func (l *life) Installing(from int, req *raft.InstallSnapshotRequest, number uin
 }
 
 // RefusedInstall implements ground.Tap.
-func (l *life) RefusedInstall(from int, req *raft.InstallSnapshotRequest, reason string) {
+func (l *incarnation) RefusedInstall(from int, req *raft.InstallSnapshotRequest, reason string) {
 	l.record(history.Event{Kind: history.InstallFailed, Peer: uint8(from), Index: req.LastLogIndex, Text: reason})
 	if strings.Contains(reason, "bad at offset") || strings.Contains(reason, "damaged") ||
 		strings.Contains(reason, "is corrupt") {
@@ -230,7 +230,7 @@ func (l *life) RefusedInstall(from int, req *raft.InstallSnapshotRequest, reason
 }
 
 // damaged is called by the checkpoint store when it quarantines a checkpoint.
-func (l *life) damaged(id string, err error) {
+func (l *incarnation) damaged(id string, err error) {
 	l.record(history.Event{Kind: history.CheckpointRefused, Index: checkpointIndex(id), Text: err.Error()})
 	l.mu.Lock()
 	defer l.mu.Unlock()
@@ -241,7 +241,7 @@ func (l *life) damaged(id string, err error) {
 }
 
 // refused records that the replica refused to write or start from a checkpoint, unless a disk or power fault caused it.
-func (l *life) refused(index uint64, err error) {
+func (l *incarnation) refused(index uint64, err error) {
 	for _, world := range []error{ground.ErrIO, syscall.ENOSPC, ground.ErrDead, snapshot.ErrClosed} {
 		if errors.Is(err, world) {
 			return
@@ -257,7 +257,7 @@ func checkpointIndex(id string) (index uint64) {
 }
 
 // unread reports whether err is a disk error. If the replica is starting, it records the checkpoint as unreadable.
-func (l *life) unread(index uint64, err error) bool {
+func (l *incarnation) unread(index uint64, err error) bool {
 	if !errors.Is(err, ground.ErrIO) {
 		return false
 	}

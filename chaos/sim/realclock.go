@@ -9,12 +9,12 @@ import (
 type realClock struct{ wall, cpu time.Duration }
 
 func startRealClock() realClock {
-	return realClock{wall: wallTime(), cpu: processorTime()}
+	return realClock{wall: wallTime(), cpu: cpuTime()}
 }
 
 // taken returns the elapsed wall and CPU time.
 func (r realClock) taken() (wall, cpu time.Duration) {
-	return wallTime() - r.wall, processorTime() - r.cpu
+	return wallTime() - r.wall, cpuTime() - r.cpu
 }
 
 func wallTime() time.Duration {

@@ -54,10 +54,10 @@ func startRaft(t *testing.T, self int, voters ...int) *raft.Raft {
 }
 
 // alive is a life of which the process runs.
-func alive(m *member, p process) *life {
+func alive(m *member, p process) *incarnation {
 	running := make(chan struct{})
 	close(running)
-	return &life{m: m, running: running, ended: make(chan struct{}), process: p}
+	return &incarnation{m: m, running: running, ended: make(chan struct{}), process: p}
 }
 
 // clusterOf makes members that are up and whole; known are the voters that each knows.

@@ -109,7 +109,7 @@ type cluster struct {
 	// seized is filled once, by the goroutine that seizing tracks.
 	seizeOnce sync.Once
 	seizing   sync.WaitGroup
-	seized    []*witness
+	seized    []*capturedState
 
 	mu          sync.Mutex
 	err         error
@@ -195,7 +195,7 @@ func newCluster(p *plan.Plan, o Options) (*cluster, error) {
 		return nil, err
 	}
 	c.net = newNetwork(p.Seed, 2*time.Second, &ground.Watchdog{})
-	c.net.Told = noting{&lines{began: c.began, to: o.Messages}, c}
+	c.net.Told = incidentListener{&lines{began: c.began, to: o.Messages}, c}
 	c.ran.began, c.ran.to = c.began, o.Canisters
 	for i := range p.Replicas {
 		c.members = append(c.members, newMember(c, i+1, p.Replicas[i]))

@@ -21,7 +21,7 @@ func joinErrors(errs ...error) error { return errors.Join(errs...) }
 // watchedLog records what is written to the log.
 type watchedLog struct {
 	under raft.LogStore
-	life  *life
+	life  *incarnation
 }
 
 func (w *watchedLog) FirstIndex() (uint64, error)            { return w.under.FirstIndex() }
@@ -68,7 +68,7 @@ func (w *watchedLog) DeleteRange(low, high uint64) error {
 // watchedCheckpoints records checkpoints, and waits for a slow disk at points where no locks are held.
 type watchedCheckpoints struct {
 	node.Checkpoints
-	life *life
+	life *incarnation
 }
 
 // Create implements raft.SnapshotStore.
@@ -120,7 +120,7 @@ func openedBehind(r io.ReadCloser) *raft.SnapshotMeta {
 // watchedSink records a checkpoint as it is written.
 type watchedSink struct {
 	raft.SnapshotSink
-	life        *life
+	life        *incarnation
 	index, term uint64
 	state       *checkpointState
 	done        bool
@@ -170,7 +170,7 @@ func (w *watchedSink) Close() error {
 // watchedMachine wraps the state machine, and records its calls in the history.
 type watchedMachine struct {
 	node.Machine
-	life *life
+	life *incarnation
 }
 
 // Apply implements raft.FSM.

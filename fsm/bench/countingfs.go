@@ -7,8 +7,8 @@ import (
 	"github.com/lockstep-raft/lockstep/snapshot"
 )
 
-// ledger is a file system wrapper that counts the bytes written and the bytes on disk.
-type ledger struct {
+// countingFS is a file system wrapper that counts the bytes written and the bytes on disk.
+type countingFS struct {
 	snapshot.OS
 
 	mu      sync.Mutex
@@ -23,10 +23,10 @@ type inode struct {
 	names int
 }
 
-func newLedger() *ledger { return &ledger{files: map[string]*inode{}} }
+func newLedger() *countingFS { return &countingFS{files: map[string]*inode{}} }
 
 // Create implements snapshot.FS.
-func (l *ledger) Create(path string) (snapshot.File, error) {
+func (l *countingFS) Create(path string) (snapshot.File, error) {
 	f, err := l.OS.Create(path)
 	if err != nil {
 		return nil, err
@@ -39,7 +39,7 @@ func (l *ledger) Create(path string) (snapshot.File, error) {
 }
 
 // Link implements snapshot.FS.
-func (l *ledger) Link(from, to string) error {
+func (l *countingFS) Link(from, to string) error {
 	err := l.OS.Link(from, to)
 	l.mu.Lock()
 	defer l.mu.Unlock()
@@ -51,7 +51,7 @@ func (l *ledger) Link(from, to string) error {
 }
 
 // Rename implements snapshot.FS.
-func (l *ledger) Rename(from, to string) error {
+func (l *countingFS) Rename(from, to string) error {
 	err := l.OS.Rename(from, to)
 	l.mu.Lock()
 	defer l.mu.Unlock()
@@ -70,7 +70,7 @@ func (l *ledger) Rename(from, to string) error {
 }
 
 // Remove implements snapshot.FS.
-func (l *ledger) Remove(path string) error {
+func (l *countingFS) Remove(path string) error {
 	err := l.OS.Remove(path)
 	l.mu.Lock()
 	defer l.mu.Unlock()
@@ -80,7 +80,7 @@ func (l *ledger) Remove(path string) error {
 	return err
 }
 
-func (l *ledger) dropLocked(path string) {
+func (l *countingFS) dropLocked(path string) {
 	i := l.files[path]
 	if i == nil {
 		return
@@ -92,7 +92,7 @@ func (l *ledger) dropLocked(path string) {
 }
 
 // take returns the bytes written and the peak disk usage since the last call.
-func (l *ledger) take() (written, most uint64) {
+func (l *countingFS) take() (written, most uint64) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	written, most = l.written, l.most
@@ -103,7 +103,7 @@ func (l *ledger) take() (written, most uint64) {
 // countedFile is a file whose writes are counted.
 type countedFile struct {
 	snapshot.File
-	ledger *ledger
+	ledger *countingFS
 	inode  *inode
 }
 

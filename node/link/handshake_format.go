@@ -9,9 +9,9 @@ import (
 	"io"
 )
 
-// A connection between replicas begins with a handshake: the dialler sends a greeting and the other side answers.
+// A connection between replicas begins with a handshake: the dialler sends a request and the other side answers.
 //
-//	greeting                                         answer
+//	request                                          answer
 //	size  field                                      size  field
 //	4     magic "LSRP"                               4     magic "LSRP"
 //	1     version                                    1     0 = welcome, 1 = refused, 2 = refused, with a Hello
@@ -21,12 +21,12 @@ import (
 //	4     checksum                                   4     checksum of it
 //
 // A string is a length byte followed by its bytes. A checksum is the CRC-32C of all bytes before it, little-endian. An
-// unreadable greeting is answered with 1, which every version understands. Frames follow (frames.go): purpose 1 is
+// unreadable request is answered with 1, which every version understands. Frames follow (frames.go): purpose 1 is
 // hashicorp/raft's protocol, purpose 2 a checkpoint. Purpose 3 only requests the answer, after which the connection is
 // closed. Purpose 4 exchanges two notes (outofband.go).
 const (
-	greetingMagic   = "LSRP"
-	greetingVersion = 3
+	handshakeMagic   = "LSRP"
+	handshakeVersion = 3
 
 	maxReasonBytes = 255
 )
@@ -41,7 +41,7 @@ const (
 	purposeNote       purpose = 4
 )
 
-type greeting struct {
+type handshakeRequest struct {
 	purpose purpose
 	to      string
 	Hello
@@ -65,11 +65,11 @@ func ValidateID(id string) error {
 	return nil
 }
 
-// errGreeting indicates that the bytes received are not a valid handshake.
-var errGreeting = errors.New("not a handshake between replicas")
+// errHandshake indicates that the bytes received are not a valid handshake.
+var errHandshake = errors.New("not a handshake between replicas")
 
-func (g greeting) encode() []byte {
-	out := append([]byte(greetingMagic), greetingVersion, byte(g.purpose))
+func (g handshakeRequest) encode() []byte {
+	out := append([]byte(handshakeMagic), handshakeVersion, byte(g.purpose))
 	return appendSum(g.Hello.append(appendText(out, g.to)))
 }
 
@@ -77,26 +77,26 @@ func appendSum(out []byte) []byte {
 	return binary.LittleEndian.AppendUint32(out, crc32.Checksum(out, castagnoli))
 }
 
-// summed is a reader that computes a running checksum for readSum.
-type summed struct {
+// checksumReader is a reader that computes a running checksum for readSum.
+type checksumReader struct {
 	io.Reader
 	sum uint32
 }
 
-func (s *summed) Read(p []byte) (int, error) {
+func (s *checksumReader) Read(p []byte) (int, error) {
 	n, err := s.Reader.Read(p)
 	s.sum = crc32.Update(s.sum, castagnoli, p[:n])
 	return n, err
 }
 
 // readSum reads a checksum and verifies it against the bytes read so far.
-func (s *summed) readSum() error {
+func (s *checksumReader) readSum() error {
 	var b [4]byte
 	if _, err := io.ReadFull(s.Reader, b[:]); err != nil {
-		return fmt.Errorf("%w: %w", errGreeting, err)
+		return fmt.Errorf("%w: %w", errHandshake, err)
 	}
 	if got := binary.LittleEndian.Uint32(b[:]); got != s.sum {
-		return fmt.Errorf("%w: its checksum is %08x, it says %08x: the link is corrupt", errGreeting, s.sum, got)
+		return fmt.Errorf("%w: its checksum is %08x, it says %08x: the link is corrupt", errHandshake, s.sum, got)
 	}
 	return nil
 }
@@ -106,23 +106,24 @@ func appendText(out []byte, text string) []byte {
 	return append(append(out, byte(len(text))), text...)
 }
 
-// readGreeting reads the dialler's handshake message, without reading past its end.
-func readGreeting(under io.Reader) (greeting, error) {
-	r := &summed{Reader: under}
-	var head [len(greetingMagic) + 1]byte
+// readHandshakeRequest reads the dialler's handshake message, without reading past its end.
+func readHandshakeRequest(under io.Reader) (handshakeRequest, error) {
+	r := &checksumReader{Reader: under}
+	var head [len(handshakeMagic) + 1]byte
 	if _, err := io.ReadFull(r, head[:]); err != nil {
-		return greeting{}, fmt.Errorf("%w: %w", errGreeting, err)
+		return handshakeRequest{}, fmt.Errorf("%w: %w", errHandshake, err)
 	}
-	if !bytes.Equal(head[:len(greetingMagic)], []byte(greetingMagic)) {
-		return greeting{}, fmt.Errorf("%w: begins with %x", errGreeting, head[:len(greetingMagic)])
+	if !bytes.Equal(head[:len(handshakeMagic)], []byte(handshakeMagic)) {
+		return handshakeRequest{}, fmt.Errorf("%w: begins with %x", errHandshake, head[:len(handshakeMagic)])
 	}
-	if head[len(greetingMagic)] != greetingVersion {
-		return greeting{}, fmt.Errorf("%w: version %d, this program speaks version %d", errGreeting, head[len(greetingMagic)], greetingVersion)
+	if head[len(handshakeMagic)] != handshakeVersion {
+		return handshakeRequest{}, fmt.Errorf("%w: version %d, this program speaks version %d", errHandshake,
+			head[len(handshakeMagic)], handshakeVersion)
 	}
-	var g greeting
+	var g handshakeRequest
 	var use [1]byte
 	if _, err := io.ReadFull(r, use[:]); err != nil {
-		return greeting{}, fmt.Errorf("%w: %w", errGreeting, err)
+		return handshakeRequest{}, fmt.Errorf("%w: %w", errHandshake, err)
 	}
 	g.purpose = purpose(use[0])
 	var err error
@@ -130,7 +131,7 @@ func readGreeting(under io.Reader) (greeting, error) {
 		err = g.Hello.read(r)
 	}
 	if err != nil {
-		return greeting{}, fmt.Errorf("%w: %w", errGreeting, err)
+		return handshakeRequest{}, fmt.Errorf("%w: %w", errHandshake, err)
 	}
 	return g, r.readSum()
 }
@@ -152,14 +153,14 @@ const (
 	refusedByName  = 2
 )
 
-// answer is the response in a handshake. refusal is empty if the connection is accepted; hello is nil if the peer did
-// not identify itself.
-type answer struct {
+// handshakeResponse is the response in a handshake. refusal is empty if the connection is accepted; hello is nil if the
+// peer did not identify itself.
+type handshakeResponse struct {
 	refusal string
 	hello   *Hello
 }
 
-func (a answer) encode() []byte {
+func (a handshakeResponse) encode() []byte {
 	verdict := byte(welcomed)
 	switch {
 	case a.hello == nil:
@@ -167,37 +168,37 @@ func (a answer) encode() []byte {
 	case a.refusal != "":
 		verdict = refusedByName
 	}
-	out := appendSum(appendText(append([]byte(greetingMagic), verdict), a.refusal))
+	out := appendSum(appendText(append([]byte(handshakeMagic), verdict), a.refusal))
 	if a.hello == nil {
 		return out
 	}
 	return append(out, appendSum(a.hello.append(nil))...)
 }
 
-func readAnswer(under io.Reader) (answer, error) {
-	a, verdict, err := readVerdict(&summed{Reader: under})
+func readHandshakeResponse(under io.Reader) (handshakeResponse, error) {
+	a, verdict, err := readVerdict(&checksumReader{Reader: under})
 	if err != nil || verdict == refusedUnnamed {
 		return a, err
 	}
 	a.hello = new(Hello)
-	r := &summed{Reader: under}
+	r := &checksumReader{Reader: under}
 	if err := a.hello.read(r); err != nil {
-		return answer{}, fmt.Errorf("%w: %w", errGreeting, err)
+		return handshakeResponse{}, fmt.Errorf("%w: %w", errHandshake, err)
 	}
 	return a, r.readSum()
 }
 
-func readVerdict(r *summed) (a answer, verdict byte, err error) {
-	var head [len(greetingMagic) + 1]byte
+func readVerdict(r *checksumReader) (a handshakeResponse, verdict byte, err error) {
+	var head [len(handshakeMagic) + 1]byte
 	if _, err := io.ReadFull(r, head[:]); err != nil {
-		return a, 0, fmt.Errorf("%w: %w", errGreeting, err)
+		return a, 0, fmt.Errorf("%w: %w", errHandshake, err)
 	}
-	verdict = head[len(greetingMagic)]
-	if !bytes.Equal(head[:len(greetingMagic)], []byte(greetingMagic)) || verdict > refusedByName {
-		return a, 0, fmt.Errorf("%w: answer begins with %x", errGreeting, head)
+	verdict = head[len(handshakeMagic)]
+	if !bytes.Equal(head[:len(handshakeMagic)], []byte(handshakeMagic)) || verdict > refusedByName {
+		return a, 0, fmt.Errorf("%w: answer begins with %x", errHandshake, head)
 	}
 	if a.refusal, err = readText(r); err != nil {
-		return a, 0, fmt.Errorf("%w: %w", errGreeting, err)
+		return a, 0, fmt.Errorf("%w: %w", errHandshake, err)
 	}
 	if verdict != welcomed && a.refusal == "" {
 		a.refusal = "no reason given"

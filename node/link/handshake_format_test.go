@@ -11,14 +11,14 @@ import (
 var fuzzed = Hello{Cluster: "c", From: "n1", Holding: HoldsRounds, Identity: Identity{1}, Settled: true, Rules: 2, Engine: "e", Members: []string{"n1", "n2"}}
 
 func FuzzReadGreeting(f *testing.F) {
-	f.Add(greeting{purpose: purposeCheckpoint, to: "n2", Hello: fuzzed}.encode())
+	f.Add(handshakeRequest{purpose: purposeCheckpoint, to: "n2", Hello: fuzzed}.encode())
 	f.Add([]byte("LSRP\x03\x01\x02n2\x01c\xffn2"))
 	f.Add([]byte("GET / HTTP/1.1\r\n"))
 	f.Fuzz(func(t *testing.T, data []byte) {
 		r := bytes.NewReader(data)
-		g, err := readGreeting(r)
+		g, err := readHandshakeRequest(r)
 		if err != nil {
-			if !errors.Is(err, errGreeting) {
+			if !errors.Is(err, errHandshake) {
 				t.Fatalf("error %v is not errGreeting", err)
 			}
 			return
@@ -31,14 +31,14 @@ func FuzzReadGreeting(f *testing.F) {
 }
 
 func FuzzReadAnswer(f *testing.F) {
-	f.Add(answer{"", &fuzzed}.encode())
-	f.Add(answer{"no", &fuzzed}.encode())
-	f.Add(answer{"no", nil}.encode())
+	f.Add(handshakeResponse{"", &fuzzed}.encode())
+	f.Add(handshakeResponse{"no", &fuzzed}.encode())
+	f.Add(handshakeResponse{"no", nil}.encode())
 	f.Add([]byte("LSRP\x02\x00"))
 	f.Fuzz(func(t *testing.T, data []byte) {
-		a, err := readAnswer(bytes.NewReader(data))
+		a, err := readHandshakeResponse(bytes.NewReader(data))
 		if err != nil {
-			if !errors.Is(err, errGreeting) {
+			if !errors.Is(err, errHandshake) {
 				t.Fatalf("error %v is not errGreeting", err)
 			}
 			return
@@ -46,7 +46,7 @@ func FuzzReadAnswer(f *testing.F) {
 		if a.refusal == "" && a.hello == nil {
 			t.Fatal("a welcome without a name")
 		}
-		again, err := readAnswer(bytes.NewReader(a.encode()))
+		again, err := readHandshakeResponse(bytes.NewReader(a.encode()))
 		if err != nil || !reflect.DeepEqual(again, a) {
 			t.Fatalf("%+v became %+v, %v", a, again, err)
 		}

@@ -13,13 +13,13 @@ import (
 // started for it, and looks to Raft as if the peer had closed it.
 type serverConn struct {
 	net.Conn
-	judge   func(*Acquaintances, *greeting) string
+	judge   func(*Acquaintances, *handshakeRequest) string
 	known   func() *Acquaintances
 	serve   func(from string, conn net.Conn)
 	note    func(from *Hello, conn net.Conn)
 	timeout time.Duration
 	// proves returns an error if the peer's certificate does not match its handshake.
-	proves func(*greeting) error
+	proves func(*handshakeRequest) error
 	// welcomed is called with the peer's ID after a successful handshake.
 	welcomed func(from string)
 	// most is Config.MessageBytes.
@@ -64,43 +64,44 @@ func (c *serverConn) begin() {
 	c.framed.most = c.most
 }
 
-func (c *serverConn) welcome() (greeting, error) {
+func (c *serverConn) welcome() (handshakeRequest, error) {
 	if err := c.SetDeadline(time.Now().Add(c.timeout)); err != nil {
-		return greeting{}, err
+		return handshakeRequest{}, err
 	}
-	g, err := readGreeting(c.Conn)
+	g, err := readHandshakeRequest(c.Conn)
 	if err == nil {
 		err = c.proves(&g)
 	}
 	if err != nil {
-		_, _ = c.Conn.Write(answer{refusal: err.Error()}.encode()) // a peer of another version may understand this
-		return greeting{}, fmt.Errorf("refused connection from %s: %w", c.RemoteAddr(), err)
+		_,
+			_ = c.Conn.Write(handshakeResponse{refusal: err.Error()}.encode()) // a peer of another version may understand this
+		return handshakeRequest{}, fmt.Errorf("refused connection from %s: %w", c.RemoteAddr(), err)
 	}
 	known := c.known()
 	if known == nil {
-		return greeting{}, net.ErrClosed
+		return handshakeRequest{}, net.ErrClosed
 	}
 	reason := c.judge(known, &g)
-	if _, err := c.Conn.Write(answer{reason, known.Own()}.encode()); err != nil {
-		return greeting{}, fmt.Errorf("answer handshake of %s at %s: %w", g.From, c.RemoteAddr(), err)
+	if _, err := c.Conn.Write(handshakeResponse{reason, known.Own()}.encode()); err != nil {
+		return handshakeRequest{}, fmt.Errorf("answer handshake of %s at %s: %w", g.From, c.RemoteAddr(), err)
 	}
 	if reason != "" {
-		return greeting{}, &RefusedError{Peer: g.From, Reason: reason}
+		return handshakeRequest{}, &RefusedError{Peer: g.From, Reason: reason}
 	}
 	return g, c.SetDeadline(time.Time{})
 }
 
-// greet performs the handshake on a connection that this node dialled.
-func greet(conn net.Conn, g greeting, timeout time.Duration) (answer, error) {
+// clientHandshake performs the handshake on a connection that this node dialled.
+func clientHandshake(conn net.Conn, g handshakeRequest, timeout time.Duration) (handshakeResponse, error) {
 	if err := conn.SetDeadline(time.Now().Add(timeout)); err != nil {
-		return answer{}, err
+		return handshakeResponse{}, err
 	}
 	if _, err := conn.Write(g.encode()); err != nil {
-		return answer{}, fmt.Errorf("handshake with node %s at %s: %w", g.to, conn.RemoteAddr(), err)
+		return handshakeResponse{}, fmt.Errorf("handshake with node %s at %s: %w", g.to, conn.RemoteAddr(), err)
 	}
-	said, err := readAnswer(conn)
+	said, err := readHandshakeResponse(conn)
 	if err != nil {
-		return answer{}, fmt.Errorf("handshake with node %s at %s: %w", g.to, conn.RemoteAddr(), err)
+		return handshakeResponse{}, fmt.Errorf("handshake with node %s at %s: %w", g.to, conn.RemoteAddr(), err)
 	}
 	return said, conn.SetDeadline(time.Time{})
 }

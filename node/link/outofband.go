@@ -60,7 +60,7 @@ func (s *Layer) swap(id raft.ServerAddress, text []byte, timeout time.Duration) 
 
 // answeredNote checks the handshake answer on a note connection. The intended peer refuses only if it does not support
 // notes.
-func answeredNote(id string, said answer) error {
+func answeredNote(id string, said handshakeResponse) error {
 	switch {
 	case said.refusal == "":
 		return nil

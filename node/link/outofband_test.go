@@ -9,11 +9,12 @@ import (
 // Replicas of commit d8cf982 run beside today's. They greet with these bytes, and refuse a note with these words.
 func TestOlderReplicasAreUnderstood(t *testing.T) {
 	old := string(appendSum([]byte("LSRP\x03\x01\x02n2\x04demo\x02n1\x02\x01" + "0123456789abcdef" + "\x02\x00\x00\x00\x00\x00\x00\x00\x01e\x02\x02n1\x02n2")))
-	g, err := readGreeting(strings.NewReader(old))
+	g, err := readHandshakeRequest(strings.NewReader(old))
 	if err != nil || string(g.encode()) != old {
 		t.Fatalf("%+v, %v", g, err)
 	}
-	said := answer{refusal: `node "n1" knows no connections for purpose 4: is it of another version?`, hello: &g.Hello}
+	said := handshakeResponse{refusal: `node "n1" knows no connections for purpose 4: is it of another version?`,
+		hello: &g.Hello}
 	if err := answeredNote("n1", said); !errors.Is(err, ErrNoNotes) {
 		t.Error(err)
 	}

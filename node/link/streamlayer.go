@@ -113,7 +113,7 @@ func (s *Layer) Accept() (net.Conn, error) {
 	}
 	s.admit(tracked)
 	return &serverConn{Conn: tracked, judge: s.judge, known: s.cfg.Acquaintances, serve: s.serve, note: s.serveNote, timeout: s.cfg.Timeout, most: s.cfg.MessageBytes,
-		proves:   func(g *greeting) error { return proves(conn, g) },
+		proves:   func(g *handshakeRequest) error { return proves(conn, g) },
 		welcomed: func(from string) { s.welcomed(tracked, from) }}, nil
 }
 
@@ -124,7 +124,7 @@ func (s *Layer) serve(from string, conn net.Conn) {
 }
 
 // judge returns the reason to refuse a handshake, or "" to accept it.
-func (s *Layer) judge(known *Acquaintances, g *greeting) string {
+func (s *Layer) judge(known *Acquaintances, g *handshakeRequest) string {
 	switch {
 	case g.to != s.cfg.Self:
 		reason := fmt.Sprintf("this is node %q, not node %q: check the addresses of the peers", s.cfg.Self, g.to)
@@ -209,7 +209,7 @@ func (s *Layer) greet(id raft.ServerAddress, use purpose, timeout time.Duration)
 		return nil, nil, errors.Join(net.ErrClosed, tracked.Close())
 	}
 	own := known.Own()
-	said, err := greet(tracked, greeting{purpose: use, to: string(id), Hello: *own}, timeout)
+	said, err := clientHandshake(tracked, handshakeRequest{purpose: use, to: string(id), Hello: *own}, timeout)
 	if err == nil && use == purposeNote {
 		err = answeredNote(string(id), said)
 	} else if err == nil {
@@ -225,7 +225,7 @@ func (s *Layer) greet(id raft.ServerAddress, use purpose, timeout time.Duration)
 }
 
 // answered checks a peer's answer and returns a *RefusedError if either side refuses.
-func answered(known *Acquaintances, id string, said answer) error {
+func answered(known *Acquaintances, id string, said handshakeResponse) error {
 	reason := said.refusal
 	if said.hello == nil || said.hello.From != id {
 		known.note(id, reason)

@@ -65,11 +65,11 @@ func TestOlderVersionIsTold(t *testing.T) {
 	if _, err := conn.Write([]byte("LSRP\x01\x04test\x02n1\x02n2")); err != nil {
 		t.Fatal(err)
 	}
-	said, err := readAnswer(conn)
+	said, err := readHandshakeResponse(conn)
 	if err != nil || !strings.Contains(said.refusal, "version 1, this program speaks version 3") {
 		t.Errorf("answer %+v, %v", said, err)
 	}
-	if err := <-accepted; !errors.Is(err, errGreeting) {
+	if err := <-accepted; !errors.Is(err, errHandshake) {
 		t.Errorf("accepting side: %v", err)
 	}
 }

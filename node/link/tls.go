@@ -39,7 +39,7 @@ func (s *Layer) secureDialled(conn net.Conn, id string, timeout time.Duration) (
 	secured, err := s.cfg.Keys.Dial(ctx, conn, id)
 	if refusal, ok := errors.AsType[*access.Refusal](err); ok {
 		if known := s.cfg.Acquaintances(); known != nil {
-			return nil, answered(known, id, answer{refusal: refusal.Error()})
+			return nil, answered(known, id, handshakeResponse{refusal: refusal.Error()})
 		}
 	}
 	if err != nil {
@@ -50,7 +50,7 @@ func (s *Layer) secureDialled(conn net.Conn, id string, timeout time.Duration) (
 
 // proves returns an error if the connection's certificate does not authenticate the sender of g. Such a handshake is
 // neither trusted nor recorded.
-func proves(conn net.Conn, g *greeting) error {
+func proves(conn net.Conn, g *handshakeRequest) error {
 	c, ok := conn.(securedConn)
 	if !ok {
 		return nil

@@ -112,7 +112,7 @@ func (b *bare) propose() {
 		}
 		data, err := round.Encode()
 		if err == nil {
-			err = b.raft.Apply(data, patience).Error()
+			err = b.raft.Apply(data, stepTimeout).Error()
 		}
 		b.pace.Ended(time.Now(), len(batch), len(b.queue))
 		for _, p := range batch {

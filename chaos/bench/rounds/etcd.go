@@ -60,7 +60,7 @@ func (b *bench) etcdFlags(m chaos.Member, all []chaos.Member) []string {
 
 // etcdLeader waits until an etcd member reports that it is the leader.
 func (b *bench) etcdLeader(ctx context.Context, members []chaos.Member) (etcdGateway, error) {
-	ctx, cancel := context.WithTimeout(ctx, patience)
+	ctx, cancel := context.WithTimeout(ctx, stepTimeout)
 	defer cancel()
 	client := &http.Client{Transport: &http.Transport{MaxIdleConnsPerHost: maxClients}}
 	for i := 0; ctx.Err() == nil; i++ {

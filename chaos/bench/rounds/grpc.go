@@ -46,7 +46,7 @@ type grpcCall struct {
 }
 
 func dialGRPC(address string) (*grpcConn, error) {
-	conn, err := net.DialTimeout("tcp", address, patience)
+	conn, err := net.DialTimeout("tcp", address, stepTimeout)
 	if err != nil {
 		return nil, err
 	}

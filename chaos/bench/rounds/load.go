@@ -89,7 +89,7 @@ func (w *way) client(ctx context.Context, l load, number int, start time.Time) (
 
 // run measures one time slice.
 func (w *way) run(ctx context.Context, l load) (Row, error) {
-	ctx, cancel := context.WithTimeout(ctx, l.length+5*patience)
+	ctx, cancel := context.WithTimeout(ctx, l.length+5*stepTimeout)
 	defer cancel()
 	before, err := w.system.meter(ctx)
 	if err != nil {

@@ -58,7 +58,7 @@ func (b *bench) startCluster(ctx context.Context, name string, command []string)
 	if err != nil {
 		return nil, "", err
 	}
-	ctx, cancel := context.WithTimeout(ctx, patience)
+	ctx, cancel := context.WithTimeout(ctx, stepTimeout)
 	defer cancel()
 	err = cluster.WaitReady(ctx, func() bool {
 		return slices.ContainsFunc(cluster.Members(), func(m chaos.Member) bool {
@@ -78,7 +78,8 @@ func (b *bench) startCluster(ctx context.Context, name string, command []string)
 }
 
 func (b *bench) connect(address string, single bool) (canisterStore, error) {
-	client, err := node.NewClient(node.ClientConfig{Addresses: []string{address}, Timeout: patience, SingleRequests: single})
+	client, err := node.NewClient(node.ClientConfig{Addresses: []string{address}, Timeout: stepTimeout,
+		SingleRequests: single})
 	if err == nil {
 		b.closers = append(b.closers, func() error { client.Close(); return nil })
 	}

@@ -16,7 +16,7 @@ const (
 	maxClients = 1024
 	maxKeys    = 100_000
 	// patience is the timeout for startup and for each request.
-	patience = time.Minute
+	stepTimeout = time.Minute
 )
 
 // Config configures the benchmark.

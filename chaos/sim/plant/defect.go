@@ -68,7 +68,7 @@ func Causes(o sim.Outcome) []Defect {
 	if causes != nil || v.Leading != "no-panic" {
 		return causes
 	}
-	// The witness died with the process, but it printed its observations.
+	// The observer died with the process, but it printed its observations.
 	for line := range strings.Lines(o.Output) {
 		if name, ok := strings.CutPrefix(strings.TrimSpace(line), shownPrefix); ok {
 			return []Defect{Defect(name)}
@@ -80,5 +80,5 @@ func Causes(o sim.Outcome) []Defect {
 	return nil
 }
 
-// shownPrefix begins a line in which the witness prints an observation, in case the process dies.
+// shownPrefix begins a line in which the observer prints an observation, in case the process dies.
 const shownPrefix = "bare raft: "

@@ -56,7 +56,7 @@ func TestDefectsAreAttributed(t *testing.T) {
 
 // A violation without any of the defects' traces is attributed to none, and nothing is attributed to a run that agreed.
 func TestNothingIsAttributedWithoutTraces(t *testing.T) {
-	w := newWitness()
+	w := newObserver()
 	stands := &check.Verdict{Judgement: check.Violated, Leading: "liveness", Findings: []check.Finding{
 		{Checker: "liveness", State: check.Broken, Violation: &check.Violation{Checker: "liveness", Sentence: "node 1 is at round 3 of 9", Nodes: []int{1}}}}}
 	install := func(term uint64) {
@@ -86,7 +86,7 @@ const noPreVotes = "no-pre-votes"
 
 func findWithControls(name string) (*sim.Seams, error) {
 	if name == noPreVotes {
-		return beforePreVotes(newWitness()), nil
+		return beforePreVotes(newObserver()), nil
 	}
 	return Find(name)
 }

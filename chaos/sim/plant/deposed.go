@@ -45,14 +45,14 @@ at 5.7s for 4.3s corrupt-link nodes=3 to=2 rate=1
 // slowSuccessor delays the first write of the leader that follows replica 1. That leader then retries replica 1 with
 // the last index from before the write, and the commit index from after it.
 func slowSuccessor() *sim.Seams {
-	w, delayed := newWitness(), new(atomic.Bool)
+	w, delayed := newObserver(), new(atomic.Bool)
 	return overLogs(w, func(replica int, under raft.LogStore) raft.LogStore { return &slowNoop{under, w, delayed} })
 }
 
 // slowNoop is a log that delays one write per run.
 type slowNoop struct {
 	raft.LogStore
-	w       *witness
+	w       *observer
 	delayed *atomic.Bool
 }
 
@@ -65,7 +65,7 @@ func (s *slowNoop) StoreLogs(entries []*raft.Log) error {
 }
 
 // holdsOlder reports whether a replica has an entry of an older term at the index of e.
-func (w *witness) holdsOlder(replica int, e *raft.Log) bool {
+func (w *observer) holdsOlder(replica int, e *raft.Log) bool {
 	w.mu.Lock()
 	defer w.mu.Unlock()
 	term := w.node(replica).log[e.Index]
@@ -73,7 +73,7 @@ func (w *witness) holdsOlder(replica int, e *raft.Log) bool {
 }
 
 // noteDeposed looks for the first use of a deposed leader's entry. The caller must hold mu.
-func (w *witness) noteDeposed(n *watched, e *history.Event) {
+func (w *observer) noteDeposed(n *watched, e *history.Event) {
 	leader, own := w.nodes[w.leaders[w.term]], n.log[e.Index]
 	switch {
 	case w.deposed != "" || leader == nil || w.damaged:

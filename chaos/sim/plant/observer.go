@@ -19,9 +19,9 @@ import (
 	"github.com/lockstep-raft/lockstep/node"
 )
 
-// witness observes bare raft in order to attribute a violation to a defect. Its rules depend on what the replicas
+// observer observes bare raft in order to attribute a violation to a defect. Its rules depend on what the replicas
 // involved did or received, not on how the run ended. Its layers change nothing.
-type witness struct {
+type observer struct {
 	mu      sync.Mutex
 	nodes   map[int]*watched
 	blocked map[*sending]bool
@@ -76,22 +76,23 @@ type sending struct {
 	since    time.Time
 }
 
-// Bounds of the witness's rules.
+// Bounds of the observer's rules.
 const (
 	againAndAgain = 3               // installs of one checkpoint, with nothing written between
 	tooLong       = 2 * time.Second // for a pipeline to accept a request, or a leadership transfer to end
 )
 
-func newWitness() *witness {
-	return &witness{nodes: map[int]*watched{}, blocked: map[*sending]bool{}, leaders: map[uint64]int{}, written: map[position]history.Digest{}}
+func newObserver() *observer {
+	return &observer{nodes: map[int]*watched{}, blocked: map[*sending]bool{}, leaders: map[uint64]int{},
+		written: map[position]history.Digest{}}
 }
 
-// bareRaft is bare raft with a witness.
-func bareRaft() *sim.Seams { return newWitness().seams() }
+// bareRaft is bare raft with an observer.
+func bareRaft() *sim.Seams { return newObserver().seams() }
 
-// seams returns bare raft with the witness's layers. The conservation check is off: without node, calls between
+// seams returns bare raft with the observer's layers. The conservation check is off: without node, calls between
 // canisters stay in flight unless another message follows.
-func (w *witness) seams() *sim.Seams {
+func (w *observer) seams() *sim.Seams {
 	return &sim.Seams{Bare: true, Without: []string{"conservation"}, Event: w.event, Causes: w.causes,
 		Logs: func(replica int, under raft.LogStore) raft.LogStore {
 			w.mu.Lock()
@@ -104,7 +105,7 @@ func (w *witness) seams() *sim.Seams {
 }
 
 // node returns the state of replica n. The caller must hold mu.
-func (w *witness) node(n int) *watched {
+func (w *observer) node(n int) *watched {
 	if w.nodes[n] == nil {
 		w.nodes[n] = &watched{log: map[uint64]uint64{}}
 	}
@@ -112,7 +113,7 @@ func (w *witness) node(n int) *watched {
 }
 
 // event observes every recorded event.
-func (w *witness) event(e *history.Event) bool {
+func (w *observer) event(e *history.Event) bool {
 	w.mu.Lock()
 	defer w.mu.Unlock()
 	if e.Kind == history.FaultBegin && strings.Contains(e.Text, " transfer ") {
@@ -162,7 +163,7 @@ func (w *witness) event(e *history.Event) bool {
 }
 
 // returned looks for a leader that refuses messages because of a leadership transfer.
-func (w *witness) returned(n *watched, e *history.Event) {
+func (w *observer) returned(n *watched, e *history.Event) {
 	switch {
 	case e.Outcome == history.OK:
 		n.transfer = time.Time{}
@@ -173,7 +174,7 @@ func (w *witness) returned(n *watched, e *history.Event) {
 
 // wrote detects a former leader that keeps writing client messages in a term that it learned from the next leader's
 // heartbeat.
-func (w *witness) wrote(n *watched, e *history.Event) {
+func (w *observer) wrote(n *watched, e *history.Event) {
 	leader, at := w.leaders[e.Term], position{e.Index, e.Term}
 	if leader != int(e.Node) && !n.led {
 		return
@@ -212,14 +213,14 @@ func (n *watched) installed(e *history.Event) {
 }
 
 // leads reports whether the replica is the most recent leader.
-func (w *witness) leads(replica int) bool {
+func (w *observer) leads(replica int) bool {
 	w.mu.Lock()
 	defer w.mu.Unlock()
 	return w.leaders[w.term] == replica
 }
 
 // hangs reports whether a replica's log should hang. It returns true once, and only for the leader.
-func (w *witness) hangs(replica int) bool {
+func (w *observer) hangs(replica int) bool {
 	w.mu.Lock()
 	defer w.mu.Unlock()
 	if w.hung || w.leaders[w.term] != replica {
@@ -230,14 +231,14 @@ func (w *witness) hangs(replica int) bool {
 }
 
 // leftUnread notes that a replica has refused a snapshot without reading it.
-func (w *witness) leftUnread(replica int) {
+func (w *observer) leftUnread(replica int) {
 	w.mu.Lock()
 	defer w.mu.Unlock()
 	w.node(replica).unread++
 }
 
 // causes returns the defects that explain a violation.
-func (w *witness) causes(v *check.Verdict) []string {
+func (w *observer) causes(v *check.Verdict) []string {
 	w.mu.Lock()
 	defer w.mu.Unlock()
 	var found []string
@@ -296,7 +297,7 @@ func (w *witness) causes(v *check.Verdict) []string {
 }
 
 // standsStill calls add for each defect that explains why a replica makes no progress. The caller must hold mu.
-func (w *witness) standsStill(number int, add func(Defect)) {
+func (w *observer) standsStill(number int, add func(Defect)) {
 	n := w.node(number)
 	switch {
 	case n.installs >= againAndAgain && n.conflicts >= againAndAgain:
@@ -385,7 +386,7 @@ func (f *failingLog) wedged() bool {
 // watchedNetwork records requests that are blocked on entering a pipeline.
 type watchedNetwork struct {
 	node.Network
-	w    *witness
+	w    *observer
 	self int
 }
 

@@ -14,7 +14,7 @@ import (
 // partitioned replica raises its term. It then refuses the leader's snapshot for its older term, without reading it.
 // The connection breaks before the leader gets the response, which is the only message that would carry the newer term.
 func unreadSnapshots() *sim.Seams {
-	w := newWitness()
+	w := newObserver()
 	s := beforePreVotes(w)
 	early := s.Network
 	s.Network = func(replica int, under node.Network) node.Network { return &unread{early(replica, under), w} }
@@ -31,7 +31,7 @@ workload name=small clients=8 rate=80
 `
 
 // beforePreVotes returns bare raft without pre-votes, which alone is not a defect.
-func beforePreVotes(w *witness) *sim.Seams {
+func beforePreVotes(w *observer) *sim.Seams {
 	s := w.seams()
 	seen := s.Network
 	s.Network = func(replica int, under node.Network) node.Network { return unasked{seen(replica, under)} }
@@ -50,7 +50,7 @@ func (unasked) RequestPreVote(_ raft.ServerID, _ raft.ServerAddress, req *raft.R
 // unread is a network endpoint whose connection breaks when a snapshot is refused for its term.
 type unread struct {
 	node.Network
-	w *witness
+	w *observer
 }
 
 // InstallSnapshot implements raft.Transport.

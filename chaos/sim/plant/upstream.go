@@ -23,7 +23,8 @@ var barePlants = []Plant{
 		Doc:    "a follower stops accepting entries after one failed write that follows a truncation (issue 612).",
 		Expect: []string{"liveness", "no-panic"}, Bare: true, shape: longLogs, faults: leaderCuts,
 		seams: func() *sim.Seams {
-			return overLogs(newWitness(), func(n int, under raft.LogStore) raft.LogStore { return &stumbling{LogStore: under, replica: n} })
+			return overLogs(newObserver(),
+				func(n int, under raft.LogStore) raft.LogStore { return &stumbling{LogStore: under, replica: n} })
 		}},
 	{Name: "raft-stale-install", Doc: "a checkpoint that arrives late rolls the state machine back.",
 		Expect: []string{"apply-order"}, Bare: true, seams: bareRaft,
@@ -90,7 +91,7 @@ func (r *renamedFirst) SyncDir(path string) error {
 }
 
 func unsyncedSnapshots() *sim.Seams {
-	w := newWitness()
+	w := newObserver()
 	w.unsynced = true
 	s := w.seams()
 	s.Files = func(n int, under snapshot.FS) snapshot.FS { return &renamedFirst{under, n} }
@@ -137,8 +138,8 @@ replica 3 tracker=compare checkpoint=40 trailing=1 messages=8 workers=1
 workload name=uniform clients=24 rate=60 queries=0.1 duplicates=0.2
 `
 
-// overLogs wraps each replica's log in a layer, below the witness.
-func overLogs(w *witness, layer func(replica int, under raft.LogStore) raft.LogStore) *sim.Seams {
+// overLogs wraps each replica's log in a layer, below the observer.
+func overLogs(w *observer, layer func(replica int, under raft.LogStore) raft.LogStore) *sim.Seams {
 	s := w.seams()
 	seen := s.Logs
 	s.Logs = func(replica int, under raft.LogStore) raft.LogStore { return seen(replica, layer(replica, under)) }
@@ -148,7 +149,7 @@ func overLogs(w *witness, layer func(replica int, under raft.LogStore) raft.LogS
 // hanging is a log whose disk hangs once, after hangsBehind entries, for as long as its replica leads.
 type hanging struct {
 	raft.LogStore
-	w       *witness
+	w       *observer
 	replica int
 }
 
@@ -158,7 +159,7 @@ const (
 )
 
 func hungStore() *sim.Seams {
-	w := newWitness()
+	w := newObserver()
 	return overLogs(w, func(replica int, under raft.LogStore) raft.LogStore {
 		return &hanging{under, w, replica}
 	})

@@ -46,7 +46,7 @@ func (p *Plan) Budget() Budget {
 	}
 	slices.Sort(b.found.Excused)
 	if len(b.found.Excused) > b.spare {
-		b.stall("replicas %v need not come back, and the others are no quorum", b.found.Excused)
+		b.stall("replicas %v need not recover, and the others are not a quorum", b.found.Excused)
 	}
 	return b.found
 }
@@ -164,7 +164,7 @@ func (b *budget) episode(e episode) {
 		delete(impaired.nodes, n)
 	}
 	if h, all := harmed.count(replicas), harmed.count(replicas)+impaired.count(replicas); h > 0 && all > b.spare {
-		b.lose("from %v on up to %d of %d replicas are harmed or held back at once, %d of them harmed: no more than %d may",
+		b.lose("from %v on, up to %d of %d replicas are impaired at once, and %d of them lose data: at most %d may",
 			b.plan.Faults[e[0]].At, min(all, replicas), replicas, h, b.spare)
 	}
 }
@@ -173,13 +173,15 @@ func (b *budget) episode(e episode) {
 func (b *budget) silent(f *Fault, e episode) {
 	switch {
 	case f.Kind == Wipe && f.Variant() == Abrupt:
-		b.lose("at %v replica %s is wiped abruptly: it may be one of few with the newest messages", f.At, f.Nodes)
+		b.lose("at %v replica %s is wiped abruptly: it may be one of the few that have the newest messages", f.At,
+			f.Nodes)
 	case f.Kind == CorruptLog && (f.Variant() == Truncate || f.Variant() == Stale):
-		b.lose("at %v the log of replica %s loses entries that no checksum misses", f.At, f.Nodes)
+		b.lose("at %v the log of replica %s loses entries in a way that checksums cannot detect", f.At, f.Nodes)
 	case f.Kind == LyingDisk:
 		for _, i := range e {
 			if g := &b.plan.Faults[i]; g.Left() != Kept && overlap(f.Nodes, g.Nodes) {
-				b.lose("at %v replica %s loses power while its disk has not synced what it said", g.At, g.Nodes)
+				b.lose("at %v replica %s loses power while its disk has acknowledged writes that it did not sync", g.At,
+					g.Nodes)
 			}
 		}
 	}
@@ -211,7 +213,7 @@ func (b *budget) checkpoint(f *Fault, counts map[int]int) {
 // breaks records the replicas that need not recover.
 func (b *budget) breaks(f *Fault) {
 	if f.Nodes.Who != "" {
-		b.stall("at %v %s breaks replicas that are not known before: list their numbers", f.At, f.Kind)
+		b.stall("at %v %s breaks replicas that are chosen at run time: list their numbers", f.At, f.Kind)
 		return
 	}
 	for _, n := range f.Nodes.Nodes {

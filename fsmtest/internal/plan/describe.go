@@ -12,7 +12,7 @@ import (
 
 // Replicas returns help text on how replicas are named in a plan.
 func Replicas() string {
-	return fmt.Sprintf("numbers from 1 with commas between, or %s", joinWith(whos, ", "))
+	return fmt.Sprintf("numbers from 1, separated by commas, or %s", joinWith(whos, ", "))
 }
 
 // Line returns the syntax of a fault of this kind, such as "at TIME for TIME pause nodes=REPLICAS".

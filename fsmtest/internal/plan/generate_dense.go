@@ -35,10 +35,10 @@ const (
 	ofSure, ofOthers = 0.9, 0.4
 )
 
-func (d *drawer) dense() bool { return d.shape.Dense > 0 }
+func (d *generator) dense() bool { return d.shape.Dense > 0 }
 
 // surely enables more kinds until enough of them always have an effect. It returns the kinds in catalogue order.
-func (d *drawer) surely(on, candidates []Kind) []Kind {
+func (d *generator) surely(on, candidates []Kind) []Kind {
 	if !d.dense() {
 		return on
 	}
@@ -67,7 +67,7 @@ func (d *drawer) surely(on, candidates []Kind) []Kind {
 }
 
 // sharpen adjusts a fault so that it can have an effect between from and to.
-func (d *drawer) sharpen(f *Fault, from, to time.Duration) {
+func (d *generator) sharpen(f *Fault, from, to time.Duration) {
 	if !d.dense() {
 		return
 	}
@@ -114,7 +114,7 @@ var stops = []Kind{Kill, Restart, Rolling, Pause, Wipe, Transfer}
 
 // masked reports whether another fault leaves nothing for a new one to hit: one of the same kind at the same time on
 // the same replicas, or one that stops them.
-func (d *drawer) masked(p *Plan, f *Fault) bool {
+func (d *generator) masked(p *Plan, f *Fault) bool {
 	if !d.dense() {
 		return false
 	}
@@ -145,7 +145,7 @@ func (f *Fault) over() time.Duration {
 
 // fill adds faults of the kinds in sure to an episode, until the expected rate of effective faults over the episode and
 // its quiet window reaches Shape.Dense.
-func (d *drawer) fill(p *Plan, from, to time.Duration) {
+func (d *generator) fill(p *Plan, from, to time.Duration) {
 	if !d.dense() {
 		return
 	}

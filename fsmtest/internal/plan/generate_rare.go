@@ -19,7 +19,7 @@ type recipe struct {
 	appends bool
 	// diverges leaves a deposed leader with uncommitted entries, by using many clients and very short logs.
 	diverges bool
-	faults   func(d *drawer, from, to time.Duration) []Fault
+	faults   func(d *generator, from, to time.Duration) []Fault
 }
 
 // recipes are chosen with equal probability. A batch of plans should reach every rare path, since it proves nothing
@@ -43,7 +43,7 @@ const (
 )
 
 // chooseRare picks the recipe that a plan begins with, or nil. Short, dense and real-process runs have none.
-func (d *drawer) chooseRare() *recipe {
+func (d *generator) chooseRare() *recipe {
 	if d.shape.Layer != Sim || d.dense() || d.shape.Time.Run < 3*rareTakes || !d.chance(rareShare) {
 		return nil
 	}
@@ -56,7 +56,7 @@ func (d *drawer) chooseRare() *recipe {
 }
 
 // addRare adds the episode of a recipe.
-func (d *drawer) addRare(p *Plan, from time.Duration) (to time.Duration) {
+func (d *generator) addRare(p *Plan, from time.Duration) (to time.Duration) {
 	to = from + rareTakes
 	p.Faults = append(p.Faults, d.rare.faults(d, from, to)...)
 	return to
@@ -64,56 +64,56 @@ func (d *drawer) addRare(p *Plan, from time.Duration) (to time.Duration) {
 
 // tornAppend partitions a replica, then cuts its power while it appends the entries that it missed. That may happen in
 // the quiet window.
-func tornAppend(d *drawer, from, to time.Duration) []Fault {
+func tornAppend(d *generator, from, to time.Duration) []Fault {
 	one := d.listed(1)
 	return []Fault{{Kind: Partition, At: from, For: (to - from) / 3, Nodes: one},
 		{Kind: CrashIn, At: from, For: to + d.shape.Time.Window - from, Nodes: one, Mode: InAppend, Power: Torn}}
 }
 
 // lostAppend cuts a replica's power during an append, losing the appended entries.
-func lostAppend(d *drawer, from, to time.Duration) []Fault {
+func lostAppend(d *generator, from, to time.Duration) []Fault {
 	return []Fault{{Kind: CrashIn, At: from, For: to - from, Nodes: d.listed(1), Mode: InAppend, Power: Lost, After: d.IntN(8)}}
 }
 
 // crashInInstall cuts a replica's power while it receives a checkpoint, which may be in the quiet window.
-func crashInInstall(d *drawer, from, to time.Duration) []Fault {
+func crashInInstall(d *generator, from, to time.Duration) []Fault {
 	one := d.listed(1)
 	return []Fault{{Kind: Partition, At: from, For: to - from, Nodes: one, Until: Compacted},
 		{Kind: CrashIn, At: from, For: to + d.shape.Time.Window - from, Nodes: one, Mode: pick(d, InInstall, InRestore), Power: pick(d, Kept, Lost, Torn)}}
 }
 
 // cutInstall truncates a checkpoint transfer.
-func cutInstall(d *drawer, from, to time.Duration) []Fault {
+func cutInstall(d *generator, from, to time.Duration) []Fault {
 	one := d.listed(1)
 	return []Fault{{Kind: Partition, At: from, For: to - from, Nodes: one, Until: Compacted},
 		{Kind: TruncatedInstall, At: from, For: to + d.shape.Time.Window - from, Nodes: one, Bytes: d.size(1, 1<<14)}}
 }
 
 // pausedLeader pauses a leader for longer than its lease and the followers' election timeout.
-func pausedLeader(d *drawer, from, to time.Duration) []Fault {
+func pausedLeader(d *generator, from, to time.Duration) []Fault {
 	return []Fault{{Kind: Pause, At: from, For: to - from, Nodes: Named(Leader)}}
 }
 
 // failedAppend makes an append fail with a disk error.
-func failedAppend(d *drawer, from, to time.Duration) []Fault {
+func failedAppend(d *generator, from, to time.Duration) []Fault {
 	return []Fault{{Kind: DiskError, At: from, For: to - from, Nodes: d.listed(1), Op: OpAppend, Mode: Once}}
 }
 
 // damagedLog corrupts a replica's log and restarts the replica to make it read the log.
-func damagedLog(d *drawer, from, _ time.Duration) []Fault {
+func damagedLog(d *generator, from, _ time.Duration) []Fault {
 	one := d.listed(1)
 	return []Fault{{Kind: CorruptLog, At: from, Nodes: one, Mode: pick(d, Flip, Zero)},
 		{Kind: Restart, At: from, For: restartTakes, Nodes: one}}
 }
 
 // deposedLeader partitions a leader until the entries that replace its last ones exist only in a checkpoint.
-func deposedLeader(_ *drawer, from, to time.Duration) []Fault {
+func deposedLeader(_ *generator, from, to time.Duration) []Fault {
 	return []Fault{{Kind: Partition, At: from, For: 2 * (to - from), Nodes: Named(Leader), Until: Diverged}}
 }
 
 // failedReplace partitions a leader until the others have replaced its last entries, then makes its append of the
 // replacements fail.
-func failedReplace(d *drawer, from, to time.Duration) []Fault {
+func failedReplace(d *generator, from, to time.Duration) []Fault {
 	return []Fault{{Kind: Partition, At: from, For: to - from, Nodes: Named(Leader)},
 		{Kind: DiskError, At: from, For: to + d.shape.Time.Window - from, Nodes: Named(Leader), Op: OpReplace, Mode: Once}}
 }

@@ -55,15 +55,15 @@ type Mode string
 
 // The modes. Each kind's Spec lists the modes that it accepts.
 const (
-	Drop      Mode = "drop"      // messages vanish
+	Drop      Mode = "drop"      // messages are silently dropped
 	Reset     Mode = "reset"     // connections are refused and closed
-	HalfOpen  Mode = "half-open" // connections stay open, nothing comes through
+	HalfOpen  Mode = "half-open" // connections stay open, but carry no data
 	Both      Mode = "both"      // both directions
 	In        Mode = "in"        // only what is sent to the nodes is lost
 	Out       Mode = "out"       // only what the nodes send is lost
 	Once      Mode = "once"      // the operation fails once
 	Always    Mode = "always"    // it fails until the fault ends
-	Dropped   Mode = "dropped"   // it fails once, and what was written before it is gone
+	Dropped   Mode = "dropped"   // it fails once, and the unsynced data is lost
 	Flip      Mode = "flip"      // one bit is flipped
 	Truncate  Mode = "truncate"  // the end is missing
 	Zero      Mode = "zero"      // a block is zeros
@@ -157,7 +157,7 @@ type Spec struct {
 	Modes []Mode
 	// Least and Most bound For; zero means no bound.
 	Least, Most time.Duration
-	// Doc is what it does, in a sentence.
+	// Doc describes the fault in one sentence.
 	Doc string
 }
 

@@ -113,7 +113,7 @@ func (p *parser) readSeed(rest []string) error {
 
 func (p *parser) readAllow(rest []string) error {
 	if len(rest) == 0 {
-		return errors.New("nothing is allowed; write stall, loss, or both, or leave the line away")
+		return errors.New("nothing is allowed; write stall, loss, or both, or omit the line")
 	}
 	for _, w := range rest {
 		switch w {
@@ -191,7 +191,7 @@ func readValues(values []value, words []string) error {
 			return fmt.Errorf("unknown key %q; there are %s", clip(key), join(keysOf(values)))
 		}
 		if contains(done, values[i].key) {
-			return fmt.Errorf("%s is there twice", key)
+			return fmt.Errorf("%s appears twice", key)
 		}
 		done = append(done, values[i].key)
 		if err := values[i].parse(text); err != nil {
@@ -208,7 +208,7 @@ func parseKinds(text string) ([]Kind, error) {
 			return nil, fmt.Errorf("unknown fault %q", clip(w))
 		}
 		if slices.Contains(kinds, Kind(w)) {
-			return nil, fmt.Errorf("fault %s is there twice", w)
+			return nil, fmt.Errorf("fault %s appears twice", w)
 		}
 		kinds = append(kinds, Kind(w))
 	}

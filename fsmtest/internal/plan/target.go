@@ -72,8 +72,9 @@ func parseTarget(text string) (Target, error) {
 	for word := range strings.SplitSeq(text, ",") {
 		n, err := strconv.Atoi(word)
 		if err != nil || n < 1 || n > MaxReplicas || strconv.Itoa(n) != word {
-			return Target{}, fmt.Errorf("%q is not a replica: write numbers from 1 to %d with commas between, or one of %s",
-				clip(word), MaxReplicas, join(whos))
+			return Target{},
+				fmt.Errorf("%q is not a replica: write numbers from 1 to %d separated by commas, or one of %s",
+					clip(word), MaxReplicas, join(whos))
 		}
 		if len(nodes) > 0 && nodes[len(nodes)-1] >= n {
 			return Target{}, fmt.Errorf("replicas %s are not in ascending order", clip(text))
@@ -96,7 +97,7 @@ func (t Target) Resolve(r Roles) []int {
 	leader := max(r.Leader, 1)
 	var nodes []int
 	for n := 1; n <= r.Replicas; n++ {
-		// place is how many places after the leader the replica is.
+		// place is the replica's distance from the leader, counting by replica number.
 		place := (n - leader + r.Replicas) % r.Replicas
 		in := false
 		switch t.Who {

@@ -46,12 +46,13 @@ func (p *Plan) Validate() error {
 			fail("fault %d (%s): %w", i+1, f, err)
 		}
 		if f.At < last {
-			fail("fault %d (%s) comes after one at %v: faults are in the order of their beginnings", i+1, f, last)
+			fail("fault %d (%s) comes after one at %v: list the faults by start time", i+1, f, last)
 		}
 		last = f.At
 	}
 	if least := p.LeastQuiet(); p.Time.Quiet < least {
-		fail("quiet=%v is too short: after these faults a correct cluster may take %v to get on; write quiet=%[2]v or more, it ends as soon as all replicas are equal",
+		fail("quiet=%v is too short: after these faults a correct cluster may take %v to recover; write quiet=%[2]v "+
+			"or more (it ends as soon as the replicas agree)",
 			p.Time.Quiet, least)
 	}
 	if len(errs) > 0 {
@@ -96,7 +97,7 @@ func (f *Fault) validateFor(spec Spec) error {
 	}
 	switch {
 	case spec.Lasting == Momentary && f.For != 0:
-		return fmt.Errorf("%s is over at once: leave \"for %v\" away", f.Kind, f.For)
+		return fmt.Errorf("%s has no duration: omit \"for %v\"", f.Kind, f.For)
 	case spec.Lasting == Lasts && (f.For < least || f.For > most):
 		return fmt.Errorf("%s lasts: write \"for\" and a duration from %v to %v", f.Kind, least, most)
 	}
@@ -106,7 +107,8 @@ func (f *Fault) validateFor(spec Spec) error {
 // fits checks the fault against the rest of the plan.
 func (f *Fault) fits(p *Plan) error {
 	if f.End() > p.Time.Run {
-		return fmt.Errorf("it ends at %v, the time to run is over at %v: no fault may reach into the quiet ending", f.End(), p.Time.Run)
+		return fmt.Errorf("it ends at %v, after the run time of %v: no fault may reach into the quiet period", f.End(),
+			p.Time.Run)
 	}
 	for _, n := range append(append([]int(nil), f.Nodes.Nodes...), f.To.Nodes...) {
 		if n > len(p.Replicas) {
@@ -126,7 +128,8 @@ func (p *Plan) validateAllow() error {
 		return fmt.Errorf("the faults go beyond what %d replicas must survive: write the line \"allow %s\", or fewer faults: %s",
 			len(p.Replicas), joinWith(words, " "), joinWith(b.Reasons, "; "))
 	}
-	return fmt.Errorf("the line \"allow %s\" is too much: a correct cluster survives these faults", joinWith(p.Allow.words(), " "))
+	return fmt.Errorf("the line \"allow %s\" is not needed: a correct cluster survives these faults",
+		joinWith(p.Allow.words(), " "))
 }
 
 // Supports reports the faults that a layer cannot inject.

@@ -38,7 +38,7 @@ type EntryError struct {
 }
 
 func (e *EntryError) Error() string {
-	return fmt.Sprintf("log entry %d is damaged: %v", e.Index, e.Err)
+	return fmt.Sprintf("log entry %d is corrupt: %v", e.Index, e.Err)
 }
 
 // Unwrap returns the cause.
@@ -118,7 +118,7 @@ func checkEntry(index uint64, e *raft.Log) error {
 	case len(e.Extensions) < entrySealSize || e.Extensions[0] != formatFor(ownExtensions(e)):
 		return errors.New("it has no checksum")
 	case binary.BigEndian.Uint32(e.Extensions[1:]) != entryChecksum(e, ownExtensions(e)):
-		return errors.New("its checksum is not that of its term, type and data")
+		return errors.New("its checksum does not match its term, type and data")
 	}
 	return nil
 }

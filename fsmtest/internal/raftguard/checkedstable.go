@@ -49,7 +49,7 @@ type StableError struct {
 }
 
 func (e *StableError) Error() string {
-	return fmt.Sprintf("value %s beside the log is damaged: %v", e.Key, e.Err)
+	return fmt.Sprintf("value %s of the stable store is corrupt: %v", e.Key, e.Err)
 }
 
 // Unwrap returns the cause.
@@ -114,7 +114,7 @@ func unseal(key, stored []byte) ([]byte, error) {
 	case stored[len(stored)-1] == suffixFormat && matches(suffixFormat, stored[n:], stored[:n]):
 		return stored[:n:n], nil
 	}
-	return nil, &StableError{string(key), errors.New("its checksum is another one")}
+	return nil, &StableError{string(key), errors.New("its checksum does not match")}
 }
 
 // missingError is a checked store's error for a missing key. It keeps the text, by which raft recognises it.
@@ -134,7 +134,7 @@ func (c checkedStable) GetUint64(key []byte) (uint64, error) {
 		return 0, err
 	}
 	if len(value) != 8 {
-		return 0, &StableError{string(key), fmt.Errorf("%d bytes are no number", len(value))}
+		return 0, &StableError{string(key), fmt.Errorf("a number cannot have %d bytes", len(value))}
 	}
 	return binary.BigEndian.Uint64(value), nil
 }

@@ -49,6 +49,6 @@ func (h *handover) ended(err error) {
 	}
 	if lasted := now.Sub(h.since); lasted > h.limit {
 		h.fence.Stop(&ReopenError{Why: fmt.Sprintf(
-			"raft has refused every round for %v, in term %d, because it hands leadership on: the transfer does not end", lasted, term)})
+			"raft has refused every round for %v, in term %d, because a leadership transfer is stuck", lasted, term)})
 	}
 }

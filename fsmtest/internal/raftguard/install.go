@@ -78,7 +78,7 @@ func (g *installGuard) decide(term, index uint64) (decided bool, response *raft.
 	if term < response.Term || index > r.AppliedIndex() {
 		return term < response.Term, response, nil
 	}
-	g.logger.Info("ignored a checkpoint older than the own state", "index", index, "term", term)
+	g.logger.Info("ignored a checkpoint older than this replica's state", "index", index, "term", term)
 	response.Success = true
 	return true, response, nil
 }

@@ -26,11 +26,11 @@ type ownWrite struct {
 	err   error // set before done is closed
 }
 
-// ahead tracks the newest ownWrite. All earlier ones have succeeded.
-type ahead struct{ newest atomic.Pointer[ownWrite] }
+// pendingWrite tracks the newest ownWrite. All earlier ones have succeeded.
+type pendingWrite struct{ newest atomic.Pointer[ownWrite] }
 
 // wait waits for the background write, if any, and returns its error.
-func (a *ahead) wait() error {
+func (a *pendingWrite) wait() error {
 	w := a.newest.Load()
 	if w == nil {
 		return nil
@@ -41,7 +41,7 @@ func (a *ahead) wait() error {
 
 // stored waits until the entries of a request are on this replica's disk. It returns false if the write failed or quit
 // was closed.
-func (a *ahead) stored(req *raft.AppendEntriesRequest, quit <-chan struct{}) bool {
+func (a *pendingWrite) stored(req *raft.AppendEntriesRequest, quit <-chan struct{}) bool {
 	w := a.newest.Load()
 	if w == nil || len(req.Entries) == 0 || req.Entries[len(req.Entries)-1].Index < w.first {
 		return true
@@ -58,7 +58,7 @@ func (a *ahead) stored(req *raft.AppendEntriesRequest, quit <-chan struct{}) boo
 // fences the replica (guardedLog).
 type parallelLog struct {
 	under raft.LogStore
-	*ahead
+	*pendingWrite
 	// may reports whether StoreLogs may return before these entries are stored.
 	may func([]*raft.Log) bool
 }
@@ -111,7 +111,7 @@ func (l *parallelLog) DeleteRange(low, high uint64) error {
 // parallelStable waits for the leader's background log write before it stores a term.
 type parallelStable struct {
 	raft.StableStore
-	*ahead
+	*pendingWrite
 }
 
 // SetUint64 implements raft.StableStore.

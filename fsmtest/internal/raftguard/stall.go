@@ -15,7 +15,7 @@ import (
 const stallTimeouts = 3
 
 // errStalled is returned to raft instead of sending a request that would keep followers from starting an election.
-var errStalled = errors.New("this replica's disk has not written the log for too long: it does not say that it leads")
+var errStalled = errors.New("this replica's disk has not written the log for too long: it stops sending heartbeats")
 
 // stall silences a leader whose disk hangs. In hashicorp/raft 1.7.3 heartbeats continue during a log write, so no other
 // leader is elected and the cluster makes no progress. When the disk recovers, the replica follows the new leader.
@@ -40,7 +40,8 @@ func (s *stall) err() error {
 		return nil
 	}
 	if s.told.Swap(began) != began {
-		s.logger.Warn("the disk hangs: this replica falls silent, so that another one can lead", "since", time.Unix(0, began))
+		s.logger.Warn("the disk hangs: this replica stops sending heartbeats, so that another one can lead", "since",
+			time.Unix(0, began))
 	}
 	return errStalled
 }

@@ -34,7 +34,7 @@ type bootstrapper struct {
 	// join records that the replica is joining an existing cluster.
 	join   func() error
 	logger *slog.Logger
-	// enter is view.enter.
+	// enter is configSync.enter.
 	enter func() (bool, error)
 	// bootstrap writes the initial configuration.
 	bootstrap func() error

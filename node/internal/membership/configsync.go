@@ -28,10 +28,10 @@ type noteExchanger interface {
 	HangUp(to raft.ServerAddress)
 }
 
-// view keeps a replica's Raft configuration current, from its log, its checkpoints and the status that peers send
+// configSync keeps a replica's Raft configuration current, from its log, its checkpoints and the status that peers send
 // (raftconfig.MemberStatus). A committed configuration may be taken from any replica of the cluster. This reaches
 // replicas that no leader contacts: removed ones, moved ones, and new ones with a different member list.
-type view struct {
+type configSync struct {
 	m       *Manager
 	book    *raftconfig.AddressBook
 	network noteExchanger // nil if the network cannot exchange status
@@ -70,15 +70,15 @@ const (
 	misplacedFor = 5
 )
 
-func newView(m *Manager) *view {
+func newConfigSync(m *Manager) *configSync {
 	network, _ := m.cfg.Handshaker.(noteExchanger)
-	return &view{
+	return &configSync{
 		m: m, book: m.cfg.Peers.book, network: network, began: time.Now(), misplaced: map[string]misplacement{},
 	}
 }
 
 // start begins to answer peers' status requests. Raft must be running.
-func (v *view) start() {
+func (v *configSync) start() {
 	v.m.cfg.OnVoters(v.book.Roster().Voters())
 	if v.network == nil {
 		return
@@ -92,7 +92,7 @@ func (v *view) start() {
 }
 
 // close stops storing configurations, and waits for outstanding requests, which end when the network closes.
-func (v *view) close() {
+func (v *configSync) close() {
 	v.learning.Lock()
 	v.closed = true
 	v.learning.Unlock()
@@ -100,14 +100,14 @@ func (v *view) close() {
 }
 
 // sinceLeader returns the time since the last contact with a leader.
-func (v *view) sinceLeader() time.Duration {
+func (v *configSync) sinceLeader() time.Duration {
 	if v.m.raft.State() == raft.Leader {
 		return 0
 	}
 	return min(time.Since(v.began), time.Since(v.m.raft.LastContact()))
 }
 
-func (v *view) own() raftconfig.MemberStatus {
+func (v *configSync) own() raftconfig.MemberStatus {
 	joining, _ := v.m.guards.Joining()
 	return raftconfig.MemberStatus{
 		Roster:    v.book.Roster(),
@@ -121,13 +121,13 @@ func (v *view) own() raftconfig.MemberStatus {
 	}
 }
 
-func (v *view) text() []byte {
+func (v *configSync) text() []byte {
 	text, _ := json.Marshal(v.own()) // strings and numbers always encode
 	return text
 }
 
 // survey exchanges status with all other members concurrently.
-func (v *view) survey(ctx context.Context) *raftconfig.ClusterStatus {
+func (v *configSync) survey(ctx context.Context) *raftconfig.ClusterStatus {
 	self, own := v.m.cfg.ID, v.own()
 	found := &raftconfig.ClusterStatus{
 		Roster: own.Roster, Leader: self, Heard: map[string]raftconfig.MemberStatus{self: own}, Silent: map[string]error{},
@@ -153,7 +153,7 @@ func (v *view) survey(ctx context.Context) *raftconfig.ClusterStatus {
 	return found
 }
 
-func (v *view) swap(id string) (raftconfig.MemberStatus, error) {
+func (v *configSync) swap(id string) (raftconfig.MemberStatus, error) {
 	note, err := v.network.Swap(raft.ServerAddress(id), v.text(),
 		min(v.m.cfg.PeerTimeout, max(3*time.Second, v.m.cfg.ElectionTimeout)))
 	if err != nil {
@@ -163,7 +163,7 @@ func (v *view) swap(id string) (raftconfig.MemberStatus, error) {
 }
 
 // receive processes a peer's status. It returns an error if the peer cannot serve in this cluster.
-func (v *view) receive(n link.Note) (other raftconfig.MemberStatus, err error) {
+func (v *configSync) receive(n link.Note) (other raftconfig.MemberStatus, err error) {
 	if err := json.Unmarshal(n.Text, &other); err != nil || len(other.Roster.Voters()) == 0 {
 		return other, errors.Join(errors.New("its status lists no voters"), err)
 	}
@@ -188,7 +188,7 @@ func (v *view) receive(n link.Note) (other raftconfig.MemberStatus, err error) {
 
 // comparePlaces warns if replica id has no leader because a peer dials it at the wrong address. one is the status of
 // id, and seeker that of the peer.
-func (v *view) comparePlaces(id string, one, seeker raftconfig.MemberStatus) {
+func (v *configSync) comparePlaces(id string, one, seeker raftconfig.MemberStatus) {
 	is, sought, election := one.Places[id], seeker.Places[id], v.m.cfg.ElectionTimeout
 	if !seeker.Roster.Has(id) || is.Raft == sought.Raft || one.Unled < surveyAfter*election ||
 		!seeker.Leads && seeker.Unled < leaderlessAfter*election {
@@ -209,7 +209,7 @@ func (v *view) comparePlaces(id string, one, seeker raftconfig.MemberStatus) {
 }
 
 // misplacements returns the recent warnings about wrong addresses.
-func (v *view) misplacements() (texts []string) {
+func (v *configSync) misplacements() (texts []string) {
 	v.mu.Lock()
 	defer v.mu.Unlock()
 	for _, id := range slices.Sorted(maps.Keys(v.misplaced)) {
@@ -220,7 +220,7 @@ func (v *view) misplacements() (texts []string) {
 	return texts
 }
 
-func (v *view) invite(to *invitation) {
+func (v *configSync) invite(to *invitation) {
 	v.mu.Lock()
 	defer v.mu.Unlock()
 	if v.invitation == nil || v.invitation.Roster.Index < to.Roster.Index {
@@ -230,7 +230,7 @@ func (v *view) invite(to *invitation) {
 
 // enter makes a new replica join a cluster whose membership has changed, if it finds one. It returns an error if the
 // replica is not among the members.
-func (v *view) enter() (entered bool, err error) {
+func (v *configSync) enter() (entered bool, err error) {
 	if v.network == nil {
 		return false, nil
 	}
@@ -252,12 +252,12 @@ func (v *view) enter() (entered bool, err error) {
 }
 
 // configured adopts a committed configuration.
-func (v *view) configured(index uint64, c raft.Configuration) {
+func (v *configSync) configured(index uint64, c raft.Configuration) {
 	v.learn(raftconfig.Update{Roster: raftconfig.Of(index, c)})
 }
 
 // restored adopts the configuration of the newest checkpoint.
-func (v *view) restored() {
+func (v *configSync) restored() {
 	if v.network == nil {
 		return
 	}
@@ -268,7 +268,7 @@ func (v *view) restored() {
 	}
 }
 
-func (v *view) learn(news raftconfig.Update) {
+func (v *configSync) learn(news raftconfig.Update) {
 	v.learning.Lock()
 	defer v.learning.Unlock()
 	if v.closed {
@@ -286,7 +286,7 @@ func (v *view) learn(news raftconfig.Update) {
 }
 
 // changed propagates a new configuration. before holds the previous addresses.
-func (v *view) changed(before map[string]raftconfig.Place) {
+func (v *configSync) changed(before map[string]raftconfig.Place) {
 	m, now := v.m, v.book.Roster()
 	m.identity.known.Change(func(h *link.Hello) { h.Members = v.book.Founders() })
 	m.cfg.OnVoters(now.Voters())

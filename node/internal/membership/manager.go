@@ -59,7 +59,7 @@ type Manager struct {
 	raft   *raft.Raft        // set by Start
 
 	identity     *clusterIdentity
-	view         *view
+	view         *configSync
 	reconciler   *reconciler
 	bootstrapper *bootstrapper // nil unless the replica is new
 	newestRules  atomic.Bool   // the cluster has the newest rules that this program knows
@@ -68,7 +68,7 @@ type Manager struct {
 // New reads the stored cluster identity and returns a manager.
 func New(cfg Config) (*Manager, error) {
 	m := &Manager{cfg: cfg}
-	m.view, m.reconciler = newView(m), newReconciler(m)
+	m.view, m.reconciler = newConfigSync(m), newReconciler(m)
 	var err error
 	if m.identity, err = newClusterIdentity(&cfg); err != nil {
 		return nil, err

@@ -10,7 +10,7 @@ import (
 )
 
 // voters implements raftguard.Config.Voters.
-func (v *view) voters() (servers []raft.Server) {
+func (v *configSync) voters() (servers []raft.Server) {
 	for _, id := range v.book.Roster().Voters() {
 		servers = append(servers, raft.Server{ID: raft.ServerID(id), Address: raft.ServerAddress(id)})
 	}
@@ -21,7 +21,7 @@ func (v *view) voters() (servers []raft.Server) {
 // the voters only from its flags, and would otherwise ask a majority of an outdated list.
 type surveyNetwork struct {
 	raftguard.Transport
-	view *view
+	view *configSync
 }
 
 // RequestPreVote implements raft.WithPreVote. A request for term 0 asks for the peer's term.
