@@ -223,12 +223,12 @@ func TestReplays(t *testing.T) {
 		reason string
 	}{
 		{"the same", replay(50, 0), Held, ""},
-		{"another root", replay(50, 17), Broken, "round 17: repeated from empty state it gives root"},
+		{"another root", replay(50, 17), Broken, "round 17: replayed from empty state it has root"},
 		{"nothing", replay(0, 0), Open, "covered no round"},
 		{"a failure", Replay{"empty state", func(context.Context, func(Replayed) error) error { return errors.New("no log") }}, Open, "no log"},
 		{"another reply", Replay{"empty state", func(_ context.Context, visit func(Replayed) error) error {
 			return visit(Replayed{Round: 1, Root: synth.Root(1), Results: []Result{{1, 1, 1, 99}}})
-		}}, Broken, "message 1 of session 1: repeated from empty state it gives the reply"},
+		}}, Broken, "message 1 of session 1: replayed from empty state it has the reply"},
 		{"another entry", Replay{"empty state", func(_ context.Context, visit func(Replayed) error) error {
 			return visit(Replayed{Round: 1, Index: 9, Root: synth.Root(1)})
 		}}, Broken, "it is entry 9"},

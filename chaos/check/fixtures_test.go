@@ -97,7 +97,7 @@ func TestGoodHistoriesAreAccepted(t *testing.T) {
 func TestHistoriesWithoutAnEndAreUndecided(t *testing.T) {
 	for _, path := range fixtures(t, "cut") {
 		v := Judge(t.Context(), load(t, path), Config{})
-		if f := finding(t, v, checkerOf(path)); v.Judgement != Undecided || f.State != Open || !strings.Contains(f.Reason, "no end") {
+		if f := finding(t, v, checkerOf(path)); v.Judgement != Undecided || f.State != Open || !strings.Contains(f.Reason, "truncated") {
 			t.Errorf("%s: %s; %s is %s: %s", path, v.Sentence, f.Checker, f.State, f.Reason)
 		}
 	}

@@ -66,7 +66,7 @@ func TestMismatch(t *testing.T) {
 			`node n1 belongs to cluster "demo", node n2 to cluster "dmeo"`},
 		"other members": {func(a, b *Hello) { b.Members = []string{"n1", "n2", "n3"} },
 			"configured with the members n1, n2, node n2 with n1, n2, n3"},
-		"a member nobody knows":   {func(a, b *Hello) { b.From, b.Members = "n9", []string{"n1", "n9"} }, "node n9 of n1, n9"},
+		"a member nobody knows":   {func(a, b *Hello) { b.From, b.Members = "n9", []string{"n1", "n9"} }, "node n9 with n1, n9"},
 		"another engine":          {func(a, b *Hello) { b.Engine = "wasmtime-2" }, "node n1 runs wasmtime-1, node n2 runs wasmtime-2"},
 		"another identity":        {func(a, b *Hello) { a.settle(cluster); b.settle(other) }, `two clusters of the name "demo", with the identities ` + cluster.String()},
 		"one is new":              {func(a, b *Hello) { a.settle(cluster) }, ""},

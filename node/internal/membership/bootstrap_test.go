@@ -33,7 +33,7 @@ func TestBootstrapperDecides(t *testing.T) {
 		why    string
 	}{
 		"nobody answers": {
-			want: stepWait, why: "no answer from n2, n3: the cluster begins when a majority of n1, n2, n3 is there",
+			want: stepWait, why: "no answer from n2, n3: the cluster begins when a majority of n1, n2, n3 is running",
 		},
 		"a majority is new": {n2: fresh, want: stepBootstrap},
 		"all are new":       {n2: fresh, n3: fresh, want: stepBootstrap},

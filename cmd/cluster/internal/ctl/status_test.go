@@ -91,11 +91,11 @@ func TestStatusSaysWhatIsWrong(t *testing.T) {
 		{"a checkpoint comes", clusterStatus{leader, receiving}, cli.ExitOK,
 			[]string{"n3 is being sent the checkpoint at index 512 by n1: 3072 KiB of 12 MiB, 3072 KiB/s, about 3s to go."}},
 		{"a majority lost its disks", clusterStatus{whole, joining}, cli.ExitUndecided,
-			[]string{"follower (joining)", "has sent the state: n2. Start", "The most is in /my data/n1 of n1, up to log entry 12.",
+			[]string{"follower (joining)", "has sent the state: n2. Start", "The most data is in /my data/n1 of n1, up to log entry 12.",
 				"\n  cluster import '/my data/n1' --data '/my data/n1-rescued' --cluster-id demo --id n1 --member n2 --member n3\n",
 				"\n  cluster import '/my data/n1' --data '/my data/n3-rescued' --cluster-id demo --id n3 --member n1 --member n2\n"}},
 		{"a majority lost its disks, and one is silent", clusterStatus{whole, joining, {Address: "n3:80", ID: "n3", Error: "refused"}}, cli.ExitUndecided,
-			[]string{"n3 may have more data, or complete a majority: start them, or look at their folders, first.\nThe most is in"}},
+			[]string{"n3 may have more data, or complete a majority: start them, or look at their folders, first.\nThe most data is in"}},
 		{"what was set aside goes further", clusterStatus{whole, behind, further}, cli.ExitUndecided, []string{
 			"\n  cluster import /data/n3/set-aside/1 --data '/my data/n1-rescued' --cluster-id demo --id n1 --member n2 --member n3\n"}},
 		{"one starts", clusterStatus{joining, starting}, cli.ExitUndecided,
@@ -108,7 +108,7 @@ func TestStatusSaysWhatIsWrong(t *testing.T) {
 			[]string{"n2 knows the log as committed up to entry 12, but that of leader n1 ends with entry 9."}},
 		{"two empty folders began a cluster", clusterStatus{survivor, accident}, cli.ExitUndecided, []string{
 			"If it is the one that you want to keep:\nReplace n1: stop it",
-			"To keep the cluster of n1, without the writes of the others:\nThe most is in /my data/n1 of n1"}},
+			"To keep the cluster of n1, without the writes of the others:\nThe most data is in /my data/n1 of n1"}},
 		{"nobody", nil, cli.ExitOK, nil},
 	} {
 		t.Run(c.name, func(t *testing.T) {
