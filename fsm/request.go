@@ -132,7 +132,7 @@ func (w *roundWork) keepRequests() {
 			r.Until = max(r.Request.Expiry, w.next.Time+int64(RequestRetention))
 		}
 		table.put(&r)
-		index.add(&r)
+		index.add(table, table.record(r.Request.ID))
 	}
 	for _, i := range w.requests {
 		msg := &w.round.Messages[i]

@@ -2,18 +2,17 @@ package fsm
 
 import (
 	"bytes"
-	"cmp"
-	"container/heap"
 	"encoding/binary"
-	"errors"
 	"fmt"
 	"math/bits"
 	"slices"
 
+	"github.com/fxamacker/cbor/v2"
+
 	"github.com/lockstep-raft/lockstep/pagetrie"
 )
 
-// RequestStatus is what the state remembers of a request. It is immutable once it is in the table.
+// RequestStatus is what the state remembers of a request.
 type RequestStatus struct {
 	_ struct{} `cbor:",toarray"`
 
@@ -36,6 +35,30 @@ func (r *RequestStatus) longBytes() int {
 	return 0
 }
 
+// requestRecord is an immutable entry of the table. It holds the status encoded, since few are read again, and every
+// checkpoint writes all.
+type requestRecord struct {
+	id        RequestID
+	until     int64
+	longBytes int
+	encoded   []byte
+}
+
+func newRequestRecord(s *RequestStatus, encoded []byte) *requestRecord {
+	return &requestRecord{id: s.Request.ID, until: s.Until, longBytes: s.longBytes(), encoded: encoded}
+}
+
+// requestDecoding accepts every text that encMode writes, so that no result can make a record unreadable.
+var requestDecoding = func() cbor.DecMode {
+	options := decMode.DecOptions()
+	options.UTF8 = cbor.UTF8DecodeInvalid
+	mode, err := options.DecMode()
+	if err != nil {
+		panic(err)
+	}
+	return mode
+}()
+
 // requestTable is the part of the state that remembers requests. It is a persistent trie of fixed depth over the first
 // bits of the IDs, which are hashes: a change copies one path.
 type requestTable struct {
@@ -51,19 +74,19 @@ const requestDepth = 4 // half bytes
 
 type requestNode struct {
 	children *[16]*requestNode
-	records  []*RequestStatus // at the last level, ascending by ID
+	records  []*requestRecord // at the last level, ascending by ID
 }
 
 func (id *RequestID) digit(level int) byte { return id[level/2] >> (4 - level%2*4) & 15 }
 
 func (n *requestNode) search(id RequestID) (int, bool) {
-	return slices.BinarySearchFunc(n.records, id, func(r *RequestStatus, id RequestID) int {
-		return bytes.Compare(r.Request.ID[:], id[:])
+	return slices.BinarySearchFunc(n.records, id, func(r *requestRecord, id RequestID) int {
+		return bytes.Compare(r.id[:], id[:])
 	})
 }
 
 // with returns a copy of n, which may be nil, in which r is the record of id. A nil r removes the record.
-func (n *requestNode) with(level int, id RequestID, r *RequestStatus) *requestNode {
+func (n *requestNode) with(level int, id RequestID, r *requestRecord) *requestNode {
 	if n == nil {
 		n = new(requestNode)
 	}
@@ -93,7 +116,7 @@ func (n *requestNode) with(level int, id RequestID, r *RequestStatus) *requestNo
 }
 
 // appendTo appends the records below n, ascending by ID.
-func (n *requestNode) appendTo(out []*RequestStatus) []*RequestStatus {
+func (n *requestNode) appendTo(out []*requestRecord) []*requestRecord {
 	if n == nil {
 		return out
 	}
@@ -105,7 +128,7 @@ func (n *requestNode) appendTo(out []*RequestStatus) []*RequestStatus {
 	return append(out, n.records...)
 }
 
-func (t *requestTable) get(id RequestID) *RequestStatus {
+func (t *requestTable) record(id RequestID) *requestRecord {
 	n := t.top
 	for level := 0; level < requestDepth && n != nil; level++ {
 		n = n.children[id.digit(level)]
@@ -118,26 +141,47 @@ func (t *requestTable) get(id RequestID) *RequestStatus {
 	return nil
 }
 
-// put inserts or replaces a record.
-func (t *requestTable) put(r *RequestStatus) {
-	if old := t.get(r.Request.ID); old != nil {
+// get returns a copy of a request's status, or nil.
+func (t *requestTable) get(id RequestID) *RequestStatus {
+	r := t.record(id)
+	if r == nil {
+		return nil
+	}
+	s := new(RequestStatus)
+	if err := requestDecoding.Unmarshal(r.encoded, s); err != nil {
+		panic(fmt.Sprintf("fsm: decode request %x: %v", id, err))
+	}
+	return s
+}
+
+// put inserts or replaces a request's status.
+func (t *requestTable) put(s *RequestStatus) {
+	encoded, err := encMode.Marshal(s)
+	if err != nil {
+		panic(fmt.Sprintf("fsm: encode request %x: %v", s.Request.ID, err))
+	}
+	t.insert(newRequestRecord(s, encoded))
+}
+
+func (t *requestTable) insert(r *requestRecord) {
+	if old := t.record(r.id); old != nil {
 		t.account(old, -1, bits.Sub64)
 	}
 	t.account(r, 1, bits.Add64)
-	t.top = t.top.with(0, r.Request.ID, r)
+	t.top = t.top.with(0, r.id, r)
 }
 
 // remove takes a record out; it must be there.
 func (t *requestTable) remove(id RequestID) {
-	t.account(t.get(id), -1, bits.Sub64)
+	t.account(t.record(id), -1, bits.Sub64)
 	t.top = t.top.with(0, id, nil)
 }
 
 // account adds a record to the totals, or subtracts it.
-func (t *requestTable) account(r *RequestStatus, sign int, operation func(x, y, carry uint64) (uint64, uint64)) {
+func (t *requestTable) account(r *requestRecord, sign int, operation func(x, y, carry uint64) (uint64, uint64)) {
 	t.count += sign
-	t.longBytes += sign * r.longBytes()
-	hash, carry := hashValue("lockstep/request/1", r), uint64(0)
+	t.longBytes += sign * r.longBytes
+	hash, carry := hashParts("lockstep/request/1", r.encoded), uint64(0)
 	for i := range t.sum {
 		t.sum[i], carry = operation(t.sum[i], binary.LittleEndian.Uint64(hash[8*i:]), carry)
 	}
@@ -158,11 +202,15 @@ type storedRequests struct {
 	_ struct{} `cbor:",toarray"`
 
 	Total   uint64
-	Records []*RequestStatus // ascending by ID
+	Records [][]byte // each an encoded RequestStatus, ascending by ID
 }
 
 func (t *requestTable) stored() any {
-	return &storedRequests{Total: t.total, Records: t.top.appendTo(make([]*RequestStatus, 0, t.count))}
+	s := &storedRequests{Total: t.total, Records: make([][]byte, t.count)}
+	for i, r := range t.top.appendTo(make([]*requestRecord, 0, t.count)) {
+		s.Records[i] = r.encoded
+	}
+	return s
 }
 
 func (t *requestTable) load(encoded []byte) error {
@@ -170,11 +218,15 @@ func (t *requestTable) load(encoded []byte) error {
 	if err := decMode.Unmarshal(encoded, &s); err != nil {
 		return err
 	}
-	for _, r := range s.Records {
-		if r == nil || r.Result.Status == StatusPending && r.longBytes() > 0 {
-			return errors.New("invalid record")
+	for _, encoded := range s.Records {
+		var r RequestStatus
+		if err := requestDecoding.Unmarshal(encoded, &r); err != nil {
+			return err
 		}
-		t.put(r)
+		if pending := r.Result.Status == StatusPending; pending != (r.Until == 0) || pending && r.longBytes() > 0 {
+			return fmt.Errorf("request %x is both pending and answered", r.Request.ID)
+		}
+		t.insert(newRequestRecord(&r, encoded))
 	}
 	if t.total = s.Total; t.count != len(s.Records) || uint64(t.count) > t.total {
 		return fmt.Errorf("%d records with %d IDs, of %d in all", len(s.Records), t.count, t.total)
@@ -184,52 +236,4 @@ func (t *requestTable) load(encoded []byte) error {
 
 func (t *requestTable) summary() string {
 	return fmt.Sprintf("%d remembered of %d in all", t.count, t.total)
-}
-
-// requestIndex orders the records of the newest state. It is derived from the table, and belongs to raft's FSM
-// goroutine.
-type requestIndex struct {
-	// answered has all records that are not pending, long those that count against MaxRequestResultBytes.
-	answered, long expiryHeap
-	pending        map[Ref]RequestID
-}
-
-func newRequestIndex(t *requestTable) *requestIndex {
-	index := &requestIndex{pending: map[Ref]RequestID{}}
-	for _, r := range t.top.appendTo(nil) {
-		index.add(r)
-	}
-	return index
-}
-
-func (x *requestIndex) add(r *RequestStatus) {
-	if r.Result.Status == StatusPending {
-		x.pending[r.Result.Ref] = r.Request.ID
-		return
-	}
-	heap.Push(&x.answered, requestExpiry{r.Until, r.Request.ID})
-	if r.longBytes() > 0 {
-		heap.Push(&x.long, requestExpiry{r.Until, r.Request.ID})
-	}
-}
-
-type requestExpiry struct {
-	until int64
-	id    RequestID
-}
-
-// expiryHeap implements heap.Interface. Its order is total, so a restored replica pops the same elements.
-type expiryHeap []requestExpiry
-
-func (h expiryHeap) Len() int      { return len(h) }
-func (h expiryHeap) Swap(i, j int) { h[i], h[j] = h[j], h[i] }
-func (h expiryHeap) Less(i, j int) bool {
-	return cmp.Or(cmp.Compare(h[i].until, h[j].until), bytes.Compare(h[i].id[:], h[j].id[:])) < 0
-}
-func (h *expiryHeap) Push(e any)         { *h = append(*h, e.(requestExpiry)) }
-func (h *expiryHeap) pop() requestExpiry { return heap.Pop(h).(requestExpiry) }
-func (h *expiryHeap) Pop() any {
-	last := (*h)[len(*h)-1]
-	*h = (*h)[:len(*h)-1]
-	return last
 }

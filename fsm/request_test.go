@@ -82,7 +82,7 @@ func (r *replica) fill(n, size int) {
 			Until: r.state.Time + int64(time.Minute) + int64(i)}
 		r.state.requests.put(s)
 		r.state.requests.total++
-		r.requests.add(s)
+		r.requests.add(&r.state.requests, r.state.requests.record(s.Request.ID))
 	}
 }
 
@@ -145,7 +145,7 @@ func TestRequest_TableIsASnapshotAndInTheRoot(t *testing.T) {
 	for i, c := range copies {
 		var again requestTable
 		for _, s := range c.top.appendTo(nil) {
-			again.put(s)
+			again.insert(s)
 		}
 		if again.sum != c.sum || again.count != c.count || len(seen) != len(copies) {
 			t.Fatalf("copy %d has changed, or sums repeat", i)
@@ -207,4 +207,26 @@ func TestCanisterLogs_KeepTheNewest(t *testing.T) {
 	if logs.add(1, 0, strings.Repeat("x", 2*logBytes)); len(logs.logs[1].records) != 1 {
 		t.Errorf("%d records after a long one", len(logs.logs[1].records))
 	}
+}
+
+// BenchmarkFullRequestTable measures what a full table adds to a checkpoint and to a restore.
+func BenchmarkFullRequestTable(b *testing.B) {
+	r := newReplica(b, Config{})
+	r.fill(MaxRequests, 16)
+	var stored []storedPart
+	b.Run("store", func(b *testing.B) {
+		for b.Loop() {
+			stored = must(r.state.storeParts())
+		}
+		b.ReportMetric(float64(len(stored[0].Encoded))/1e6, "MB")
+	})
+	b.Run("load", func(b *testing.B) {
+		for b.Loop() {
+			var s State
+			if err := s.loadParts(stored); err != nil || s.requests.hash() != r.state.requests.hash() {
+				b.Fatal("the loaded table differs: ", err)
+			}
+			newRequestIndex(&s.requests)
+		}
+	})
 }

@@ -61,6 +61,9 @@ func (w *roundWork) deliver(e envelope) error {
 	if len(e.callee) == 0 {
 		return w.manage(e.item.Origin, e.item.Method, e.item.Data)
 	}
+	if w.isDeposit(e) {
+		return w.deposit(e.item.Origin)
+	}
 	if code, reason := w.deliverCall(e); code != 0 {
 		w.deliverResponse(e.item.Origin.Canister, rejection(e.item.Origin.Call, code, reason).refunding(e.item.Origin))
 	}

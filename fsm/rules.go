@@ -44,6 +44,8 @@ const (
 	//	canister history and snapshots     history.go, snapshots.go
 	//	cluster-wide state                 parts.go
 	//	kinds and fields of messages       round_extra.go
+	//	request IDs, calls from web pages  request.go
+	//	deposits at the cycles ledger      cyclesledger.go
 	//	management methods                 managementMethods4
 	Rules4 Rules = 4
 

@@ -220,13 +220,8 @@ func (c *canisterRecord) shows(v *visibility, caller []byte) bool {
 		slices.ContainsFunc(v.Viewers, func(p []byte) bool { return bytes.Equal(p, caller) })
 }
 
-// MayReadLogs reports whether a canister exists in the newest state, and its log_visibility admits the caller.
-func (m *Machine) MayReadLogs(id CanisterID, caller []byte) bool {
-	m.mu.RLock()
-	defer m.mu.RUnlock()
-	if m.current == nil {
-		return false
-	}
-	c := m.current.state.canister(id)
+// MayReadLogs reports whether a canister exists, and its log_visibility admits the caller.
+func (v *StateView) MayReadLogs(id CanisterID, caller []byte) bool {
+	c := v.p.state.canister(id)
 	return c != nil && c.shows(&c.settings().Logs, callerOf(caller))
 }

@@ -64,7 +64,11 @@ func TestSettings_AreKeptAndShown(t *testing.T) {
 func TestSettings_VisibilityAdmitsReaders(t *testing.T) {
 	r, viewer, stranger := puppets4(t, "a"), []byte{1}, []byte{2}
 	for setting, reads := range map[string]func(caller []byte) bool{
-		"log_visibility":      func(c []byte) bool { return r.MayReadLogs(1, c) },
+		"log_visibility": func(c []byte) bool {
+			view := must(r.View(t.Context(), NewestRound))
+			defer view.Release()
+			return view.MayReadLogs(1, c)
+		},
 		"snapshot_visibility": func(c []byte) bool { return r.as(c, "list_canister_snapshots", id(1)).Status == StatusReplied },
 		"status_visibility": func(c []byte) bool {
 			q := Query{Canister: ManagementCanister, Method: statusMethod, Caller: c, Arg: candidArg(t, statusMethod, "(record { "+id(1)+" })")}

@@ -78,7 +78,7 @@ func (x *exchange) refused(ctx context.Context, text string) (*fsm.RequestStatus
 	case text == fsm.TextRequestsFull:
 		return nil, 0, &wire.StatusError{Code: http.StatusTooManyRequests, Err: errors.New(text)}
 	}
-	return nil, 0, wire.BadRequest("%s", text)
+	return nil, 0, badRequest("%s", text)
 }
 
 // admit returns the message to propose. An error may be a *reject.
@@ -101,7 +101,7 @@ func (x *exchange) admit(ctx context.Context) (*fsm.Message, error) {
 		return msg, err
 	}
 	if err := msg.Validate(); err != nil {
-		return nil, wire.BadRequest("%w", err)
+		return nil, badRequest("%w", err)
 	}
 	if msg.Canister == fsm.ManagementCanister {
 		err = x.leader.Precompile(ctx, msg)

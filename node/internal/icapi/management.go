@@ -130,7 +130,7 @@ func (x *exchange) fetchLogs(state *fsm.StateView) ([]byte, error) {
 	if err != nil {
 		return nil, err
 	}
-	if !x.controls(c) {
+	if !state.MayReadLogs(c.ID, x.Content.Sender) {
 		return nil, x.notController(c)
 	}
 	keep, err := logFilter(x.Content.Arg)

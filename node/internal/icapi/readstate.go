@@ -12,7 +12,6 @@ import (
 	"github.com/lockstep-raft/lockstep/fsm"
 	"github.com/lockstep-raft/lockstep/internal/ic/certificate"
 	"github.com/lockstep-raft/lockstep/internal/ic/envelope"
-	"github.com/lockstep-raft/lockstep/node/internal/wire"
 )
 
 // A cluster is one subnet, the root subnet, whose range has every principal.
@@ -78,7 +77,7 @@ func (x *exchange) readState(state *fsm.StateView) ([]byte, error) {
 		}
 		i := slices.IndexFunc(pathForms, func(f pathForm) bool { return f.matches(path) })
 		if i < 0 {
-			return nil, wire.BadRequest("the path %.100q cannot be requested", "/"+strings.Join(path, "/"))
+			return nil, badRequest("the path %.100q cannot be requested", "/"+strings.Join(path, "/"))
 		}
 		if read := pathForms[i].read; read != nil {
 			if err := read(t, path); err != nil {
@@ -115,7 +114,7 @@ func (t *stateTree) readSubnet([]string) error {
 
 func (t *stateTree) readRanges([]string) error {
 	if !t.route.subnet {
-		return wire.BadRequest("/canister_ranges can only be read at /api/v3/subnet/ID/read_state")
+		return badRequest("/canister_ranges can only be read at /api/v3/subnet/ID/read_state")
 	}
 	t.top["canister_ranges"] = only(subnetID(), only(nil, certificate.Leaf(canisterRanges)))
 	return nil
@@ -123,7 +122,7 @@ func (t *stateTree) readRanges([]string) error {
 
 func (t *stateTree) readMetrics(path []string) error {
 	if !t.route.subnet || path[1] != string(t.effective) {
-		return wire.BadRequest("/subnet/ID/metrics can only be read at /api/v3/subnet/ID/read_state")
+		return badRequest("/subnet/ID/metrics can only be read at /api/v3/subnet/ID/read_state")
 	}
 	if t.subnet["metrics"] != nil {
 		return nil
@@ -149,11 +148,11 @@ func (t *stateTree) readRequest(path []string) error {
 	id := path[1]
 	switch {
 	case len(id) != len(fsm.RequestID{}):
-		return wire.BadRequest("a request ID has %d bytes, not %d", len(fsm.RequestID{}), len(id))
+		return badRequest("a request ID has %d bytes, not %d", len(fsm.RequestID{}), len(id))
 	case id == t.requestID:
 		return nil
 	case t.requestID != "":
-		return wire.BadRequest("all paths below /request_status must name the same request")
+		return badRequest("all paths below /request_status must name the same request")
 	}
 	t.requestID = id
 	s := t.state.Request(fsm.RequestID([]byte(id)))
@@ -175,10 +174,10 @@ func (t *stateTree) readRequest(path []string) error {
 
 func (t *stateTree) readCanister(path []string) error {
 	if t.route.subnet || path[1] != string(t.effective) {
-		return wire.BadRequest("/canister/ID can only be read at /api/v3/canister/ID/read_state")
+		return badRequest("/canister/ID can only be read at /api/v3/canister/ID/read_state")
 	}
 	if path[2] == "metadata" && !utf8.ValidString(path[3]) {
-		return wire.BadRequest("the name of metadata must be UTF-8")
+		return badRequest("the name of metadata must be UTF-8")
 	}
 	switch c := t.state.CanisterAt(t.effective); {
 	case c == nil:

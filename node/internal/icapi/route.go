@@ -58,20 +58,20 @@ type Request struct {
 func (route Route) Parse(body []byte, fromPage bool) (*Request, error) {
 	effective, err := canister.ParsePrincipal(route.effective)
 	if err != nil {
-		return nil, wire.BadRequest("path: %.200s", err)
+		return nil, badRequest("path: %.200s", err)
 	}
 	e, err := envelope.Decode(body)
 	if err != nil {
-		return nil, wire.BadRequest("%.300s", err)
+		return nil, badRequest("%.300s", err)
 	}
 	r := &Request{Envelope: e, route: route, effective: effective, fromPage: fromPage}
 	switch {
 	case e.Content.Type != route.Type:
-		return nil, wire.BadRequest("request_type is %s, but the path ends in %s", e.Content.Type, route.Type)
+		return nil, badRequest("request_type is %s, but the path ends in %s", e.Content.Type, route.Type)
 	case fromPage && r.Manages():
 		return nil, forbidden("a web page may not call the management canister: use icp or another program")
 	case route.subnet && !bytes.Equal(effective, subnetID()):
-		return nil, wire.BadRequest("there is no subnet %s: this cluster is %s", route.effective,
+		return nil, badRequest("there is no subnet %s: this cluster is %s", route.effective,
 			canister.PrincipalText(subnetID()))
 	}
 	return r, r.checkEffective()
@@ -88,17 +88,21 @@ func (r *Request) checkEffective() error {
 	case c.Type == envelope.ReadState || r.Manages() && managementAccess[c.Method] == untargeted:
 		return nil
 	case r.route.subnet:
-		return wire.BadRequest("a subnet's path only creates and lists canisters: use /canister/ID/%s", c.Type)
+		return badRequest("a subnet's path only creates and lists canisters: use /canister/ID/%s", c.Type)
 	case r.Manages():
 		if want = targetOf(c); want == nil {
 			return nil // the call is rejected for its argument
 		}
 	}
 	if !bytes.Equal(r.effective, want) {
-		return wire.BadRequest("the path names canister %s, but the request is for %s", r.route.effective,
+		return badRequest("the path names canister %s, but the request is for %s", r.route.effective,
 			canister.PrincipalText(want))
 	}
 	return nil
+}
+
+func badRequest(format string, args ...any) error {
+	return &wire.StatusError{Code: http.StatusBadRequest, Err: fmt.Errorf(format, args...)}
 }
 
 func forbidden(format string, args ...any) error {

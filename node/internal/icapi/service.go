@@ -59,7 +59,7 @@ func Status(healthy bool) []byte {
 func (s *Service) Answer(ctx context.Context, leader Leader, r *Request) ([]byte, error) {
 	x := &exchange{Request: r, leader: leader, id: r.Content.ID()}
 	if err := r.Authenticate(x.id, leader.RoundTime()); err != nil {
-		return nil, wire.BadRequest("%w", err)
+		return nil, badRequest("%w", err)
 	}
 	if err := leader.AwaitBootstrap(ctx); err != nil {
 		return nil, err
@@ -100,7 +100,7 @@ type exchange struct {
 func (x *exchange) checkExpiry(now time.Time) error {
 	low := uint64(max(now.UnixNano(), 0))
 	if expiry := x.Content.Expiry; expiry < low || expiry-low > uint64(fsm.MaxRequestLifetime) {
-		return wire.BadRequest("Invalid request expiry: ingress_expiry is %s, must be within %v after %s: "+
+		return badRequest("Invalid request expiry: ingress_expiry is %s, must be within %v after %s: "+
 			"check the client's clock", timeText(time.Unix(int64(expiry/1e9), 0)), fsm.MaxRequestLifetime, timeText(now))
 	}
 	return nil

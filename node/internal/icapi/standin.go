@@ -20,14 +20,14 @@ import (
 //     that canister has a method of that name.
 //   - The cycles ledger's stand-in keeps no accounts. It turns updates into the management canister's provisional
 //     methods, which create cycles. A canister that is installed at its principal replaces it.
-const (
-	mintingCanister = "\x00\x00\x00\x00\x00\x00\x00\x04\x01\x01" // rkp4c-7iaaa-aaaaa-aaaca-cai
-	cyclesLedger    = "\x00\x00\x00\x00\x02\x10\x00\x02\x01\x01" // um5iw-rqaaa-aaaaq-qaaba-cai
+var (
+	mintingCanister = string(canister.Principal(4))
+	cyclesLedger    = string(canister.Principal(uint64(fsm.CyclesLedger)))
 )
 
-// ledgerQueries are the replies of the ledger's queries. Every account always has a million trillion cycles.
+// ledgerQueries are the replies of the ledger's queries.
 var ledgerQueries = map[string]string{
-	"icrc1_balance_of": "1_000_000_000_000_000_000", "icrc1_decimals": "12", "icrc1_fee": "0",
+	"icrc1_balance_of": fmt.Sprint(fsm.CyclesLedgerBalance), "icrc1_decimals": "12", "icrc1_fee": "0",
 	"icrc1_name": `"Trillion Cycles"`, "icrc1_symbol": `"TCYCLES"`,
 }
 

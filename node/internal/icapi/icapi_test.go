@@ -1,0 +1,107 @@
+package icapi
+
+import (
+	"context"
+	"fmt"
+	"runtime"
+	"strings"
+	"sync"
+	"testing"
+	"time"
+
+	"github.com/lockstep-raft/lockstep/canister"
+	"github.com/lockstep-raft/lockstep/fsm"
+	"github.com/lockstep-raft/lockstep/internal/ic/certificate"
+	"github.com/lockstep-raft/lockstep/internal/ic/envelope"
+)
+
+// The tests of package node cover the interface on a running cluster.
+
+// idleLeader has a state, and panics if a message is proposed.
+type idleLeader struct {
+	Leader
+	machine *fsm.Machine
+}
+
+func (idleLeader) RoundTime() time.Time                   { return time.Unix(1, 0) }
+func (idleLeader) AwaitBootstrap(context.Context) error   { return nil }
+func (idleLeader) WaitLinearizable(context.Context) error { return nil }
+func (l idleLeader) View(ctx context.Context, round fsm.RoundNumber) (*fsm.StateView, error) {
+	return l.machine.View(ctx, round)
+}
+
+func TestCallUnderOlderRules(t *testing.T) {
+	m, err := fsm.New(fsm.Config{})
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer m.Close()
+	charter := fsm.Charter{Cluster: fsm.ClusterIdentity{1}, Rules: fsm.Rules3}
+	if _, err := m.ApplyRound(1, &fsm.Round{Messages: []fsm.Message{charter.Message()}}); err != nil {
+		t.Fatal(err)
+	}
+	e, _ := (*envelope.Identity)(nil).Sign(envelope.Content{Type: envelope.Call, Expiry: 2e9, Canister: []byte{},
+		Method: "create_canister", Arg: []byte{}})
+	route, _ := RouteOf("/api/v4/subnet/" + canister.PrincipalText(subnetID()) + "/call")
+	r, err := route.Parse(envelope.Marshal(e), false)
+	if err != nil {
+		t.Fatal(err)
+	}
+	body, err := new(Service).Answer(t.Context(), idleLeader{machine: m}, r)
+	if text := string(body); !strings.Contains(text, "has rule set 3") || !strings.Contains(text, "restart every replica") {
+		t.Errorf("%q, %v", body, err)
+	}
+}
+
+func TestRouteOf(t *testing.T) {
+	for path, want := range map[string]bool{
+		"/api/v2/status": true, "/api/v2/canister/x/call": true, "/api/v3/subnet/x/read_state": true,
+		"/api/v3/status": false, "/api/v4/canister/x/query": false, "/api/v23/canister/x/call": false,
+		"/api/v/canister/x/call": false, "/api/v2/canister/x/call/more": false, "/api/v2/users/x/y": false, "/v1": false,
+	} {
+		if _, got := RouteOf(path); got != want {
+			t.Errorf("%s: %v", path, got)
+		}
+	}
+}
+
+// Calls that arrive during a signature share the next one, and see only their own status.
+func TestCertifierBatches(t *testing.T) {
+	var c certifier
+	var calls sync.WaitGroup
+	certificates := make([][]byte, 8)
+	c.signing.Lock()
+	for i := range certificates {
+		calls.Go(func() {
+			certificates[i] = c.certify(envelope.Hash{byte(i)}, certificate.Text(fmt.Sprint("secret ", i)), int64(i))
+		})
+	}
+	for arrived := false; !arrived; runtime.Gosched() {
+		c.mu.Lock()
+		arrived = c.open != nil && len(c.open.statuses) == len(certificates)
+		c.mu.Unlock()
+	}
+	c.signing.Unlock()
+	calls.Wait()
+	for i, encoded := range certificates {
+		tree, err := certificate.Verify(encoded)
+		if err != nil {
+			t.Fatal(err)
+		}
+		id := envelope.Hash{byte(i)}
+		own, _ := tree.Lookup("request_status", string(id[:]))
+		time, _ := tree.Lookup("time")
+		if string(own) != fmt.Sprint("secret ", i) || time[0] != 7 || strings.Count(string(encoded), "secret") != 1 ||
+			!strings.HasSuffix(string(encoded), string(certificates[0][len(certificates[0])-48:])) {
+			t.Errorf("certificate %d: %q", i, encoded)
+		}
+	}
+}
+
+func TestDroppedResultIsDone(t *testing.T) {
+	tree := statusTree(&fsm.RequestStatus{Result: fsm.Result{Status: fsm.StatusReplied}, Dropped: true})
+	status, _ := tree.Lookup("status")
+	if _, hasReply := tree.Lookup("reply"); string(status) != "done" || hasReply {
+		t.Errorf("status %q, has a reply: %v", status, hasReply)
+	}
+}
