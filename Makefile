@@ -11,7 +11,7 @@ GOTEST := $(GO) test -vet=off -p 2 -timeout 30m
 
 .PHONY: test check check-all check-here vet test-long race installs platforms
 .PHONY: arm64 soak pairs flaky campaign certain orders seeds canisters starters public package package-check story
-.PHONY: upgrade-check members-campaign restore-campaign monitoring-check drills
+.PHONY: ic-clients upgrade-check members-campaign restore-campaign monitoring-check drills
 
 # The tests' heaps are small and short-lived: collecting less often and keeping freed pages saves CPU time.
 vet test test-long race installs seeds platforms: export GOGC ?= 400
@@ -45,7 +45,7 @@ check-here:
 	@echo "all checks passed"
 
 # Some of these need root, Debian's packages or 12 GB of memory: see each target. `make -k` goes on after a failure.
-check-all: check platforms installs arm64 starters upgrade-check package-check story monitoring-check public \
+check-all: check platforms installs ic-clients arm64 starters upgrade-check package-check story monitoring-check public \
 	campaign members-campaign restore-campaign fuzz-campaign pairs orders certain seeds flaky soak drills
 
 vet:
@@ -71,6 +71,12 @@ race:
 # Installs the commands from a git URL, and builds programs that import the module by its new and its old path.
 installs:
 	LOCKSTEP_INSTALL=1 $(GOTEST) -count=1 ./internal/repotest
+
+# Installs icp and the JavaScript agents from npm into dist/, and tests a cluster with them in a network namespace that has only
+# loopback. Needs Node.js 20, npm, Chromium, libdbus, unshare and ip, on x86-64; takes a few minutes.
+ic-clients:
+	$(GO) build -o dist/ic-clients/cluster ./cmd/cluster
+	testdata/icclients/run.sh dist/ic-clients
 
 # A million messages, 200 MB of state, upgrades and kills for each of five guests, with default settings. Then all drills on a
 # backup of each. Needs 12 GB of memory.

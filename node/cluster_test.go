@@ -64,6 +64,11 @@ func newCluster(t *testing.T, n int, change func(*Config)) *cluster {
 	if testing.Short() {
 		t.Skip("starts a TCP cluster")
 	}
+	return configureCluster(t, n, change)
+}
+
+// configureCluster is newCluster for the few tests that also run with -short.
+func configureCluster(t *testing.T, n int, change func(*Config)) *cluster {
 	ctx, cancel := context.WithTimeout(context.Background(), testTimeout)
 	c := &cluster{t: t, nodes: make([]*Node, n), log: &nodetest.Log{}, ctx: ctx}
 	c.http = &http.Client{Transport: &http.Transport{}}

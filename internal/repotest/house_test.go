@@ -79,6 +79,7 @@ var importPolicy = []struct {
 	{"internal/batchdelay", nil, nil},
 	{"internal/coalesce", nil, nil},
 	{"internal/hostlimit", nil, nil},
+	{"internal/ic/agent", []string{"canister/systemapi", "internal/ic"}, []string{"github.com/fxamacker/cbor/v2"}},
 	{"internal/ic/certificate", nil, []string{"github.com/consensys/gnark-crypto", "github.com/fxamacker/cbor/v2"}},
 	{"internal/ic/envelope", nil, []string{"github.com/decred/dcrd/dcrec/secp256k1/v4", "github.com/fxamacker/cbor/v2"}},
 	{"chaos", []string{"internal/property", "internal/datasource", "internal/fsutil", "internal/hostlimit", "internal/logstore", "exact", "pagetrie", "memstore", "canister", "snapshot", "fsm", "raftguard", "node", "testdata"},
@@ -87,7 +88,7 @@ var importPolicy = []struct {
 	// reads a stopped replica's log as node wrote it, and the states that live ones hold
 	{"chaos/replay", []string{"internal/fsutil", "internal/logstore", "pagetrie", "memstore", "canister", "snapshot", "fsm", "raftguard", "node"},
 		[]string{"github.com/hashicorp/raft"}},
-	{"chaos/bench/rounds", []string{"internal/batchdelay", "internal/logstore", "internal/coalesce", "figure", "fsm", "node", "chaos", "testdata"},
+	{"chaos/bench/rounds", []string{"canister", "internal/ic", "internal/batchdelay", "internal/logstore", "internal/coalesce", "figure", "fsm", "node", "chaos", "testdata"},
 		[]string{"github.com/hashicorp/raft", "golang.org/x/net/http2", "golang.org/x/sync", "golang.org/x/sys", "google.golang.org/protobuf"}},
 	{"chaos/bench", []string{"figure", "pagetrie", "canister", "fsm", "chaos", "testdata"}, []string{"github.com/hashicorp/raft"}},
 	{"chaos/workload", []string{"pagetrie", "internal/plaintext", "internal/property", "canister", "fsm", "testdata"}, nil},

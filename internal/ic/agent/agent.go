@@ -1,0 +1,124 @@
+package agent
+
+import (
+	"bytes"
+	"context"
+	"crypto/rand"
+	"fmt"
+	"io"
+	"net/http"
+	"time"
+
+	"github.com/fxamacker/cbor/v2"
+
+	"github.com/lockstep-raft/lockstep/canister/systemapi"
+	"github.com/lockstep-raft/lockstep/internal/ic/certificate"
+	"github.com/lockstep-raft/lockstep/internal/ic/envelope"
+)
+
+// Agent sends requests to one replica. It is safe for concurrent use.
+type Agent struct {
+	HTTP *http.Client
+	// URL has no trailing slash.
+	URL string
+	// Identity signs the requests; nil is anonymous.
+	Identity *envelope.Identity
+	// Header is added to each request. Its key Host sets the host.
+	Header http.Header
+}
+
+// Request is a signed request. It can be sent any number of times.
+type Request struct {
+	ID   envelope.Hash
+	Path string
+	Body []byte
+}
+
+// lifetime is that of the requests of real agents.
+const lifetime = 4 * time.Minute
+
+// Sign returns a request to the newest version of a canister's endpoint. It sets the nonce of a call, and the expiry
+// unless c has one.
+func (a *Agent) Sign(effective []byte, c envelope.Content) Request {
+	version := 3
+	if c.Type == envelope.Call {
+		version, c.Nonce = 4, []byte(rand.Text())
+	}
+	if c.Type != envelope.ReadState {
+		c.Canister, c.Arg = append(envelope.Blob{}, c.Canister...), append(envelope.Blob{}, c.Arg...) // not nil
+	}
+	if c.Expiry == 0 {
+		c.Expiry = uint64(time.Now().Add(lifetime).UnixNano())
+	}
+	e, id := a.Identity.Sign(c)
+	path := fmt.Sprintf("/api/v%d/canister/%s/%s", version, systemapi.PrincipalText(effective), c.Type)
+	return Request{ID: id, Path: path, Body: envelope.Marshal(e)}
+}
+
+// Response has the fields of all responses.
+type Response struct {
+	// Code is the HTTP status. Text is the body unless that is 200.
+	Code   int         `cbor:"-"`
+	Text   string      `cbor:"-"`
+	Header http.Header `cbor:"-"`
+
+	Status      string `cbor:"status"`
+	Certificate []byte `cbor:"certificate"`
+	Reply       struct {
+		Arg []byte `cbor:"arg"`
+	} `cbor:"reply"`
+	RejectCode    uint64 `cbor:"reject_code"`
+	RejectMessage string `cbor:"reject_message"`
+	ErrorCode     string `cbor:"error_code"`
+	Signatures    []struct {
+		Timestamp uint64 `cbor:"timestamp"`
+		Signature []byte `cbor:"signature"`
+		Identity  []byte `cbor:"identity"`
+	} `cbor:"signatures"`
+}
+
+// Send posts a request. Any HTTP status is a response.
+func (a *Agent) Send(ctx context.Context, r Request) (*Response, error) {
+	request, err := http.NewRequestWithContext(ctx, http.MethodPost, a.URL+r.Path, bytes.NewReader(r.Body))
+	if err != nil {
+		return nil, err
+	}
+	request.Header.Set("Content-Type", "application/cbor")
+	for name, values := range a.Header {
+		request.Header[name] = values
+	}
+	request.Host = a.Header.Get("Host")
+	answer, err := a.HTTP.Do(request)
+	if err != nil {
+		return nil, err
+	}
+	defer answer.Body.Close()
+	body, err := io.ReadAll(answer.Body)
+	response := &Response{Code: answer.StatusCode, Header: answer.Header}
+	if err != nil || response.Code != http.StatusOK {
+		response.Text = string(bytes.TrimSpace(body))
+		return response, err
+	}
+	return response, cbor.Unmarshal(body, response)
+}
+
+// Result returns the reply to a call, which the response certifies. verify selects whether the signature is checked,
+// which takes longer than the call.
+func (r *Response) Result(id envelope.Hash, verify bool) ([]byte, error) {
+	if r.Certificate == nil {
+		return nil, fmt.Errorf("HTTP status %d: %s%s", r.Code, r.Text, r.RejectMessage)
+	}
+	tree, _, err := certificate.Decode(r.Certificate)
+	if verify {
+		tree, err = certificate.Verify(r.Certificate)
+	}
+	if err != nil {
+		return nil, err
+	}
+	reply, replied := tree.Lookup("request_status", string(id[:]), "reply")
+	if !replied {
+		message, _ := tree.Lookup("request_status", string(id[:]), "reject_message")
+		return nil, fmt.Errorf("the call has no reply: %s", message)
+	}
+	return reply, nil
+}
