@@ -28,7 +28,11 @@ func (b *bench) startLockstep(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
-	b.ways = append(b.ways, &way{lockstepRequests, s, single}, &way{lockstepStream, s, streaming})
+	second := &way{lockstepStream, s, streaming}
+	b.ways = append(b.ways, &way{lockstepRequests, s, single}, second)
+	if b.Signed {
+		second.name, second.store = lockstepSigned, b.connectSigned(leader)
+	}
 	module, _, err := testdata.Canister(canisterName)
 	if err == nil {
 		_, err = single.Install(ctx, canisterName, module, nil)

@@ -13,6 +13,7 @@ import (
 const (
 	lockstepRequests = "Lockstep, requests"
 	lockstepStream   = "Lockstep, stream"
+	lockstepSigned   = "Lockstep, signed"
 	bareRaft         = "bare raft, requests"
 	etcdHTTP         = "etcd, HTTP"
 	etcdGRPC         = "etcd, gRPC"
@@ -86,6 +87,9 @@ func (r Result) goals() (goals []figure.Figure) {
 		if bare, found := r.beside(own, bareRaft); found && own.Way == lockstepRequests {
 			add("time within 1.1x of bare raft", "x", bare.Rate/own.Rate, bare.Rate <= 1.1*own.Rate)
 		}
+		if plain, found := r.beside(own, lockstepRequests); found && own.Way == lockstepSigned && own.Operation == writes {
+			add("at least half the rate of /v1", "x", own.Rate/plain.Rate, 2*own.Rate >= plain.Rate)
+		}
 		if peers[own.Way] != "" && own.Operation == writes && own.Clients == 256 {
 			add("below 150 us of CPU time", " us", own.Processor, own.Processor < 150)
 		}
@@ -98,6 +102,9 @@ func (r Result) WriteText(w io.Writer) error {
 	etcd := "etcd " + r.Etcd
 	if r.Etcd == "" {
 		etcd = "without etcd: install it, or name it with --etcd"
+	}
+	if slices.ContainsFunc(r.Rows, func(row Row) bool { return row.Way == lockstepSigned }) {
+		etcd = "signed with Ed25519"
 	}
 	t := tabwriter.NewWriter(w, 0, 0, 2, ' ', 0)
 	fmt.Fprintf(t, "%d replicas, values of %d bytes, log store %s, %s\n\n", replicas, valueBytes, r.LogStore, etcd)

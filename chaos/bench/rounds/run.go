@@ -25,6 +25,8 @@ type Config struct {
 	Node, Bare []string
 	// Etcd is the program of etcd; "" leaves etcd out.
 	Etcd string
+	// Signed compares Lockstep's /v1 with its Internet Computer interface, instead of with other systems.
+	Signed bool
 	// LogStore is the store of Lockstep and of bare raft: wal or bolt.
 	LogStore string
 	// Dir is where the replicas' folders are made; "" is the system's folder for temporary files.
@@ -82,7 +84,11 @@ func Run(ctx context.Context, c Config) (result Result, err error) {
 		}
 	}()
 	c.Progress("starting the clusters")
-	for _, step := range []func(context.Context) error{b.startLockstep, b.startBare, b.startEtcd, b.measure} {
+	steps := []func(context.Context) error{b.startLockstep, b.startBare, b.startEtcd, b.measure}
+	if c.Signed {
+		steps = slices.Delete(steps, 1, 3)
+	}
+	for _, step := range steps {
 		if err := step(ctx); err != nil {
 			return result, err
 		}

@@ -55,6 +55,9 @@ func newBenchRoundsCommand() *cobra.Command {
 write and read 256-byte values, one request at a time each. The systems are measured in turn, and
 each result is the median of several time slices. It takes about three minutes and 3 GiB of disk.
 
+--signed instead compares /v1 with signed requests over the Internet Computer's interface, on one
+cluster, by default with 16 clients. It takes half a minute.
+
 Exit code 0 if the benchmark ran, whatever its results; 3 if it could not run.`,
 		Example: "  cluster bench rounds\n  cluster bench rounds --clients 16 --slices 3 --log-store wal --json",
 		Args:    cli.Arguments(0, 0),
@@ -67,6 +70,7 @@ Exit code 0 if the benchmark ran, whatever its results; 3 if it could not run.`,
 	f.IntVar(&b.config.Slices, "slices", 5, "number of measurements per row")
 	f.DurationVar(&b.config.Slice, "slice", time.Second, "length of one measurement")
 	f.StringVar(&b.config.LogStore, "log-store", "bolt", "log store of Lockstep and of bare raft: wal or bolt")
+	f.BoolVar(&b.config.Signed, "signed", false, "compare /v1 with the Internet Computer's interface")
 	f.StringVar(&b.config.Etcd, "etcd", "etcd", "etcd `program` to run; empty skips etcd")
 	f.StringVar(&b.config.Dir, "dir", "",
 		"`directory` on the disk to measure (default: the system's temporary directory)")
@@ -74,6 +78,9 @@ Exit code 0 if the benchmark ran, whatever its results; 3 if it could not run.`,
 }
 
 func (b *benchRounds) run(c *cobra.Command) error {
+	if b.config.Signed && !c.Flags().Changed("clients") {
+		b.config.Clients = []int{16}
+	}
 	if err := b.config.Validate(); err != nil {
 		return cli.UsageError(c, err)
 	}
