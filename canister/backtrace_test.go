@@ -46,7 +46,7 @@ func TestTrapsAreLoggedWithTheirStack(t *testing.T) {
 	}
 }
 
-// A replica that keeps a log must have the outcomes and the state of one that keeps none.
+// Enabling the canister log must not change outcomes or state.
 func TestStacksReachNoOutcome(t *testing.T) {
 	logged, silent := install(t, plainSetup(), wat(t, trapper)), install(t, plainSetup(), wat(t, trapper))
 	for _, method := range []string{"engine", "host", "deep", "endless"} {
@@ -62,7 +62,7 @@ func TestStacksReachNoOutcome(t *testing.T) {
 	}
 }
 
-// Whatever the section "name" holds, the module is taken and its trap has a short stack.
+// A module is accepted whatever its "name" section holds, and its trap has a short stack trace.
 func FuzzNameSection(f *testing.F) {
 	for _, seed := range []string{"", "\x01", "\x01\x04\x01\x00\x01f", "\x01\x04\x01\x09\x01f", "\x01\x7f\x01", "\x01\x05\xff\xff\xff\xff\x0f",
 		"\x01\x04\x01\x00\x01\xff", "\x01\x06\x01\x00\x03a\nb", "\x01\x84\x08\x01\x00\x80\x08" + strings.Repeat("é", 512)} {

@@ -27,8 +27,7 @@ func cacheFiles(t *testing.T, dir string) []string {
 	return files
 }
 
-// TestCache compiles once, finds the file again, and does not trust it when it
-// was damaged anywhere.
+// TestCache checks that a module is compiled once, and that a cache file with corruption anywhere is not used.
 func TestCache(t *testing.T) {
 	dir := filepath.Join(t.TempDir(), "made", "when", "missing")
 	p, err := Prepare(wat(t, counterWAT), DefaultLimits())
@@ -99,7 +98,7 @@ func TestCache(t *testing.T) {
 	}
 }
 
-// TestCacheKey: whatever decides the code decides the name of the file.
+// TestCacheKey: everything that affects the compiled code also affects the cache file's name.
 func TestCacheKey(t *testing.T) {
 	small, big := DefaultLimits(), DefaultLimits()
 	small.MemoryBytes = 1 << 20
@@ -167,8 +166,7 @@ func TestConfigValidate(t *testing.T) {
 	}
 }
 
-// BenchmarkCompile gives what making a module ready costs: compiled anew, and taken from the folder of compiled modules, as a
-// replica does that starts again.
+// BenchmarkCompile measures loading a module: compiled from scratch, and read from the cache as after a restart.
 func BenchmarkCompile(b *testing.B) {
 	for _, name := range []string{"life", "index", "counter-enhanced", "store-enhanced"} {
 		wasm, err := os.ReadFile(filepath.Join(guestDir, name+".wasm"))

@@ -67,8 +67,7 @@ func TestAnswers(t *testing.T) {
 	want(t, r.query("inc", ""), MethodNotFound, `the canister has no query method "inc"`)
 }
 
-// TestStopIsForgotten: what stopped one message does not stop the next, which
-// calls nothing of the host's.
+// TestStopIsForgotten: the reason that stopped one message does not stop the next, which calls no host function.
 func TestStopIsForgotten(t *testing.T) {
 	for _, s := range allSetups() {
 		r := install(t, s, wat(t, counterWAT))
@@ -125,8 +124,8 @@ func TestFailuresLeaveNothing(t *testing.T) {
 	}
 }
 
-// TestRestoreNeedsGlobals shows that roots tell what replies do not: with the
-// globals lost, inc still answers right.
+// TestRestoreNeedsGlobals shows that roots reveal more than replies: with the globals lost, inc still replies
+// correctly.
 func TestRestoreNeedsGlobals(t *testing.T) {
 	r := install(t, plainSetup(), wat(t, counterWAT))
 	r.update("inc", "")

@@ -7,8 +7,8 @@ import (
 	"testing"
 )
 
-// compositeWAT has a composite query that asks its argument's method of itself
-// and replies with the answer's code and how much of it there was.
+// compositeWAT has a composite query that calls the method named by its argument on itself. It replies with the
+// response's code and size.
 var compositeWAT = fmt.Sprintf(`(module
   (import "ic0" "msg_reply" (func $reply))
   (import "ic0" "msg_reply_data_append" (func $append (param i32 i32)))
@@ -53,8 +53,7 @@ func TestCompositeQuery(t *testing.T) {
 	want(t, out, Replied, numbers(1, 99))
 }
 
-// TestCompositeQueriesTogether: more of them at a time than there are places
-// for queries do not wait for each other for ever.
+// TestCompositeQueriesTogether: more concurrent composite queries than query slots do not deadlock.
 func TestCompositeQueriesTogether(t *testing.T) {
 	r := install(t, plainSetup(), wat(t, compositeWAT))
 	state, env := r.State(), r.env()

@@ -24,8 +24,8 @@ var updateRecords = flag.Bool("update", false, "write down again what the confor
 const conformanceDir = "../testdata/conformance"
 
 // TestConformance runs the rules of the System API in testdata/conformance; its
-// README tells the format. Rules that need what this package does not have yet
-// are listed in waiting.txt, which may only get shorter.
+// README describes the format. Rules that need what this package does not have yet are listed in waiting.txt, which may
+// only get shorter.
 func TestConformance(t *testing.T) {
 	if testing.Short() {
 		t.Skip("compiles many or large modules")
@@ -76,7 +76,7 @@ func play(s *stage, steps []step) {
 	}
 }
 
-// step is one line of a rule or story: what happens and how it must end.
+// step is one line of a rule or scenario: an action and its expected outcome.
 type step struct {
 	text         string
 	kind, method string
@@ -235,7 +235,7 @@ func (p *stepParser) candid() []byte {
 
 var unknownImports = regexp.MustCompile(`unknown imports: ([^;]*)`)
 
-// waitsFor tells what a module needs that is not there yet, "" if nothing.
+// waitsFor returns the unimplemented feature that a module needs, or "".
 func waitsFor(t testing.TB, wasm []byte, steps []step) string {
 	t.Helper()
 	var reasons []string
@@ -263,7 +263,7 @@ func waitsFor(t testing.TB, wasm []byte, steps []step) string {
 	return strings.Join(slices.Compact(reasons), "; ")
 }
 
-// checkWaiting compares what waits with the record, a count and a line each.
+// checkWaiting compares the rules that need unimplemented features with waiting.txt.
 func checkWaiting(t *testing.T, path string, waiting map[string]string) {
 	t.Helper()
 	var now []string

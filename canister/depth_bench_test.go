@@ -14,8 +14,7 @@ import (
 	"github.com/lockstep-raft/lockstep/memstore"
 )
 
-// uncounted is a prepared program without the counting of depth: each
-// instruction of it is a nop, which the compiler makes nothing of.
+// uncounted is a prepared program whose depth-counting instructions are replaced by nops.
 func uncounted(tb testing.TB, p *Program) *Program {
 	tb.Helper()
 	leb := func(n uint32) []byte { return binary.AppendUvarint(nil, uint64(n)) }
@@ -81,7 +80,7 @@ func depthGlobal(tb testing.TB, wasm []byte) uint32 {
 	return uint32(n)
 }
 
-// depthWork is what real programs are given to do.
+// depthWork is the workload for the real programs.
 var depthWork = []struct {
 	guest, method, arg string
 	candid             bool
@@ -95,9 +94,8 @@ var depthWork = []struct {
 	{"index", "add", "Song: let it be as it was and as it will be, whatever else may come", false},
 }
 
-// BenchmarkDepth gives what counting the depth of the stack costs real
-// programs: the time of a message over that of the same message in the same
-// module without the counting, both in turn, and the fuel likewise.
+// BenchmarkDepth measures the overhead of counting stack depth in real programs, as the ratios of time and of fuel with
+// and without counting.
 func BenchmarkDepth(b *testing.B) {
 	for _, c := range depthWork {
 		b.Run("guest="+c.guest+"/method="+c.method, func(b *testing.B) {

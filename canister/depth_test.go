@@ -6,9 +6,8 @@ import (
 	"testing"
 )
 
-// recursions are functions $f that call themselves for ever, in shapes that
-// make frames large on the native stack where the code is small, or that the
-// compiler may treat very differently at its different levels.
+// recursions are functions $f that recurse without end. They have little code but large native frames, or compile very
+// differently at different optimisation levels.
 var recursions = []struct{ name, code string }{
 	{"plain", `(func $f (call $f))`},
 	{"parameter", `(func $f0 (param i32) (result i32) (i32.add (call $f0 (i32.add (local.get 0) (i32.const 1))) (i32.const 1)))
@@ -72,8 +71,8 @@ func hoisted(typ, constant, mul, add string, n int) string {
 	return b.String()
 }
 
-// chained hoists the most values an instruction: each is made of the last one
-// by one operation, and all are summed up after the call.
+// chained hoists the most values per instruction: each is computed from the previous one, and all are summed after the
+// call.
 func chained(typ, op, add, zero string, n int) string {
 	step := fmt.Sprintf("(local.tee 1 (%s (local.get 1))) %s ", op, add)
 	return fmt.Sprintf(`(global $sum (mut %s) (%s))
@@ -90,9 +89,8 @@ func constantOf(format string, v int) string {
 	return format
 }
 
-// TestStackDepth: recursion without end stops as a trap of the canister, after
-// the same fuel, at the same depth, at every level of optimisation. Depth is
-// told by a counter that the failing update writes to the log.
+// TestStackDepth: infinite recursion traps after the same fuel and at the same depth at every optimisation level. The
+// failing update logs a counter that shows the depth.
 func TestStackDepth(t *testing.T) {
 	for _, c := range recursions {
 		t.Run(strings.ReplaceAll(c.name, " ", "-"), func(t *testing.T) {
@@ -119,7 +117,7 @@ func TestStackDepth(t *testing.T) {
 	}
 }
 
-// TestTailCallsForEver: a tail call gives its weight back.
+// TestTailCallsForEver: a tail call releases its frame's share of the stack limit.
 func TestTailCallsForEver(t *testing.T) {
 	r := install(t, plainSetup(), wat(t, `(module (type $t (func)) (table funcref (elem $b))
 	  (func $a (return_call_indirect (type $t) (i32.const 0)))
@@ -128,8 +126,8 @@ func TestTailCallsForEver(t *testing.T) {
 	want(t, r.update("f", ""), OutOfFuel, "the limit of 20000000 units of fuel is used up")
 }
 
-// TestDepthComesBack: after a thousand calls that returned in every way there
-// is, as deep a recursion is possible as before.
+// TestDepthComesBack: the full stack depth is still available after a thousand calls that returned in every possible
+// way.
 func TestDepthComesBack(t *testing.T) {
 	s := plainSetup()
 	s.limits.StackUnits = 3000

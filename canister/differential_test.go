@@ -38,7 +38,7 @@ func TestLevelsAgree(t *testing.T) {
 	}
 }
 
-// duel is the levels of optimisation against each other.
+// duel compares the optimisation levels with each other.
 type duel struct {
 	t       *testing.T
 	engines []*Engine
@@ -48,7 +48,7 @@ type duel struct {
 	sum     hash.Hash // over all outcomes: two engines that print the same agree
 }
 
-// enginePrograms bounds the programs that one engine compiles, which it keeps.
+// enginePrograms limits the programs per engine, because an engine keeps all that it compiles.
 const enginePrograms = 500
 
 func newDuel(t *testing.T) *duel {
@@ -80,7 +80,7 @@ func (d *duel) renew() {
 	}
 }
 
-// program runs one and tells whether the levels agree.
+// program runs one module and reports whether the levels agree.
 func (d *duel) program(seed uint64) bool {
 	d.t.Helper()
 	if d.run++; d.run%enginePrograms == 0 {
@@ -122,7 +122,7 @@ func (d *duel) program(seed uint64) bool {
 	return true
 }
 
-// generateArgument gives a number of every kind, each of which may be taken for another.
+// generateArgument returns a number of each type. Each may also be read as another type.
 func generateArgument(r *rand.Rand) string {
 	bits := []uint64{0, 1, 7, 31, 32, 63, 64, 255, 65528, 0x7fffffff, 0x80000000, 0xffffffff, 1 << 32, 1 << 63, ^uint64(0),
 		0x3f800000, 0xbfc00000, 0x7fc00000, 0xffa00001, 0x4f000000, 0x3ff8000000000000, 0x7ff8000000000000, 0xfff4000000000001, 0x43e0000000000000}

@@ -8,7 +8,7 @@ import (
 	"github.com/lockstep-raft/lockstep/canister"
 )
 
-// TestEngineVersion: compiled modules are told apart by the engine's version, so it must be the one that is linked.
+// TestEngineVersion: the version in the cache key must be that of the linked engine.
 func TestEngineVersion(t *testing.T) {
 	mod, err := os.ReadFile("../go.mod")
 	if err != nil {

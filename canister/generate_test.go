@@ -12,8 +12,7 @@ var valueTypes = map[byte]string{'i': "i32", 'l': "i64", 'f': "f32", 'd': "f64",
 var valueSizes = map[byte]int{'i': 4, 'l': 8, 'f': 4, 'd': 8, 'v': 16}
 
 // operators are instructions by result and operands. N stands for i32 and i64, F for f32 and f64, with n and g as their letters.
-// Those behind a bar may trap, and are drawn seldom. A
-// slash stands for a space.
+// Those behind a bar may trap, and are generated rarely. A slash stands for a space.
 const operators = `
 n nn: N.add N.sub N.mul N.and N.or N.xor N.shl N.shr_s N.shr_u N.rotl N.rotr | N.div_s N.div_u N.rem_s N.rem_u
 n n: N.clz N.ctz N.popcnt N.extend8_s N.extend16_s
@@ -82,7 +81,7 @@ func parseOperators() (safe, trapping map[byte][]operator) {
 	return safe, trapping
 }
 
-// constants are values at which instructions change what they do.
+// constants are edge-case values for instructions.
 var constants = map[byte][]string{
 	'i': {"0", "1", "2", "7", "8", "24", "31", "32", "33", "63", "255", "65535", "-1", "-2", "-128", "0x7fffffff", "0x80000000", "0x12345678"},
 	'l': {"0", "1", "3", "8", "31", "32", "63", "64", "65", "0xffffffff", "0x100000000", "-1", "-32768", "0x7fffffffffffffff", "0x8000000000000000", "0x123456789abcdef0"},
@@ -96,7 +95,8 @@ const (
 	generatedPages = 2 // of its memory at the start; it may grow by one
 )
 
-// generator writes the functions of a module at random. Each takes a number of every kind, gives an i64, and changes memory and globals.
+// generator writes the functions of a module at random. Each takes a number of every kind, returns an i64, and changes
+// memory and globals.
 type generator struct {
 	*rand.Rand
 	strings.Builder
@@ -105,7 +105,7 @@ type generator struct {
 	flow    bool   // also write the statements of generate_flow_test.go
 }
 
-// generate gives a module with update methods m0, m1 and so on, which take 32 bytes.
+// generate returns a module with update methods m0, m1 and so on, which take 32 bytes.
 func generate(r *rand.Rand) string { return (&generator{Rand: r}).module() }
 
 func (g *generator) module() string {
@@ -175,7 +175,7 @@ func (g *generator) statement(nesting int) {
 	}
 }
 
-// bulk moves up to 300 bytes, which the end of the memory may cut.
+// bulk moves up to 300 bytes, which may extend past the end of the memory.
 func (g *generator) bulk() {
 	to := g.place(300)
 	fmt.Fprintf(g, "%s.const %d %s.add ", g.address, to, g.address)
@@ -188,7 +188,7 @@ func (g *generator) bulk() {
 	fmt.Fprintf(g, "%[1]s.const %[2]d %[1]s.add %[1]s.const %[3]d memory.copy\n", g.address, from, g.IntN(300))
 }
 
-// rotation pushes what a compiler may take for a rotation: two shifts, mostly by constants, that are put together.
+// rotation pushes an expression that a compiler may treat as a rotation: two combined shifts, mostly by constants.
 func (g *generator) rotation(t byte, depth int) {
 	typ, width := valueTypes[t], 8*valueSizes[t]
 	left := []int{0, 1, 8, width - 1, width, g.IntN(width)}[g.IntN(6)]
@@ -221,7 +221,7 @@ func (g *generator) load(t byte) string {
 	return valueTypes[t] + ".load"
 }
 
-// place pushes the address of some bytes and gives the offset to use with it. Most places lie within the memory, many at its end.
+// place pushes an address and returns the offset to use with it. Most addresses are within the memory, many at its end.
 func (g *generator) place(size int) int {
 	if g.IntN(3) == 0 { // anywhere in the first page
 		g.expression('i', 1)

@@ -16,23 +16,22 @@ import (
 
 const guestDir = "../testdata/guest"
 
-// guests are the modules in testdata/guest, each with its story. The README
-// there says what they are and how they were built.
+// guests are the modules in testdata/guest, each with its scenario. The README there says what they are and how they
+// were built.
 var guests = []struct{ module, story string }{
 	{"life", "life"}, {"ledger", "ledger"}, {"index", "index"}, {"words", "words"}, {"formulas", "formulas"},
 	{"counter-classic", "counter"}, {"store-classic", "store"}, {"heavy-classic", "heavy"},
 	{"counter-enhanced", "counter"}, {"store-enhanced", "store"}, {"heavy-enhanced", "heavy"},
 }
 
-// A program that is not kept here, and its story.
+// A program that is not in this repository, and its scenario.
 var (
 	givenGuest = flag.String("guest", "", "TestGuests/given: a module")
 	givenStory = flag.String("story", "", "TestGuests/given: its story")
 )
 
-// TestGuests plays each guest's story on two replicas that differ in tracker,
-// compiler and call path, and from the middle on a third one that was restored.
-// Replies are those of the story, roots those that were recorded.
+// TestGuests runs each guest's scenario on two replicas that differ in tracker, compiler and call path. A third is
+// restored halfway. Replies must match the scenario, and roots the recorded ones.
 func TestGuests(t *testing.T) {
 	if testing.Short() {
 		t.Skip("compiles many or large modules")
@@ -64,7 +63,7 @@ func TestGuests(t *testing.T) {
 	checkWaiting(t, filepath.Join(guestDir, "waiting.txt"), waiting)
 }
 
-// playStory plays a story and gives the root after each step.
+// playStory runs a scenario and returns the root after each step.
 func playStory(t *testing.T, wasm []byte, steps []step) string {
 	t.Helper()
 	s := newStage(t, wasm, guestSetups()...)
@@ -122,8 +121,7 @@ func checkRecord(t *testing.T, path, text string) {
 	}
 }
 
-// TestGuestManifest compares the guests and their sources with the record of
-// what was built from what.
+// TestGuestManifest checks the guests and their sources against the build manifest.
 func TestGuestManifest(t *testing.T) {
 	manifest, err := os.Open(filepath.Join(guestDir, "MANIFEST"))
 	if err != nil {

@@ -12,7 +12,7 @@ import (
 	"github.com/lockstep-raft/lockstep/pagetrie"
 )
 
-// shared engines, one a level of optimisation: starting one is dear.
+// Shared engines, one per optimisation level, because starting one is expensive.
 var engines = struct {
 	sync.Mutex
 	m map[EngineConfig]*Engine
@@ -87,7 +87,7 @@ func compile(t testing.TB, c Config, wasm []byte) *Module {
 	return m
 }
 
-// rig is an installed canister and what it takes to call it.
+// rig is an installed canister with helpers for calling it.
 type rig struct {
 	t      testing.TB
 	config Config
@@ -182,7 +182,7 @@ func (r *rig) query(method, arg string) Outcome {
 
 func (r *rig) root() pagetrie.Hash { return r.State().Root(r.config.Store) }
 
-// want fails unless the outcome is as given; text is compared if it failed.
+// want fails unless the outcome has the given status. The text is compared only for a failure.
 func want(t testing.TB, out Outcome, s Status, text string) {
 	t.Helper()
 	got := out.Text
@@ -209,7 +209,7 @@ func TestMain(m *testing.M) {
 	os.Exit(code)
 }
 
-// allSetups crosses trackers with levels of optimisation, sparingly.
+// allSetups returns some combinations of trackers and optimisation levels.
 func allSetups() []setup {
 	var all []setup
 	for i, tracker := range []memstore.Tracker{"compare", "naive", "prefetch"} {
@@ -220,7 +220,7 @@ func allSetups() []setup {
 	return all
 }
 
-// allEngines differ in all that an engine's configuration may choose.
+// allEngines cover every option of an engine's configuration.
 var allEngines = []EngineConfig{
 	{OptLevel: OptSpeed, CallPath: CallThin},
 	{OptLevel: OptNone, CallPath: CallStock},

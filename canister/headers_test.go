@@ -8,7 +8,7 @@ import (
 	"testing"
 )
 
-// headerClaims is C that compiles only if what this package declares of the engine is what the engine's own headers say.
+// headerClaims is C code that compiles only if this package's declarations match the engine's headers.
 const headerClaims = `
 #include <wasmtime.h>
 #include "call.h"
@@ -72,7 +72,7 @@ wasmtime_error_t *(*global_set)(wasmtime_context_t *, const wasmtime_global_t *,
 void (*stack)(wasm_config_t *, size_t) = wasmtime_config_async_stack_size_set; // stack_cgo.go
 `
 
-// TestHeaders: the C interface is declared a second time here, for which no compiler vouches when the engine is upgraded.
+// TestHeaders checks this package's copy of the engine's C interface, which could silently go stale on an upgrade.
 func TestHeaders(t *testing.T) {
 	binding, err := exec.CommandContext(t.Context(), "go", "list", "-f", "{{.Dir}}", "github.com/bytecodealliance/wasmtime-go/v48").Output()
 	if err != nil {

@@ -8,7 +8,7 @@ import (
 	"github.com/lockstep-raft/lockstep/canister/systemapi"
 )
 
-// imports declares every host function that all rules know by its own name.
+// imports declares, under its own name, every host function that exists in all rule sets.
 func imports() string {
 	var b strings.Builder
 	for _, f := range systemapi.Funcs(false) {
@@ -52,8 +52,8 @@ func le32(v uint32) string {
 	return string([]byte{byte(v), byte(v >> 8), byte(v >> 16), byte(v >> 24)})
 }
 
-// TestHostFunctions has one small module a rule. The environment is that of
-// rig.env for the second message; the argument is "argument".
+// TestHostFunctions has one small module per rule. The environment is that of rig.env for the second message; the
+// argument is "argument".
 func TestHostFunctions(t *testing.T) {
 	if testing.Short() {
 		t.Skip("compiles many or large modules")

@@ -7,7 +7,7 @@ import (
 	"testing"
 )
 
-// hostileShapes are functions that cost a compiler much, of a size that is given.
+// hostileShapes generate functions of a given size that are expensive to compile.
 var hostileShapes = []struct {
 	name string
 	body func(size int) string
@@ -26,8 +26,8 @@ func hostile(t testing.TB, body string, functions int) []byte {
 	return wat(t, `(module (table 1 funcref)`+strings.Repeat("(func (local i32) "+body+")", functions)+")")
 }
 
-// BenchmarkHostile compiles the largest function of each shape that preparation lets in, and without -short the largest module of such
-// functions, under the highest and the lowest level of optimisation.
+// BenchmarkHostile compiles the largest function of each shape that preparation accepts, and without -short the largest
+// module of such functions, under the highest and the lowest level of optimisation.
 func BenchmarkHostile(b *testing.B) {
 	allowed := func(wasm []byte) *Program {
 		p, err := Prepare(wasm, DefaultLimits())

@@ -6,8 +6,8 @@ import (
 	"testing"
 )
 
-// TestInterfaces: a module's interface comes from its metadata, with the constructor's types from a section of their own, or from a
-// method that tells it.
+// TestInterfaces: a module's interface comes from its metadata or from a method that returns it. The constructor's
+// types come from a separate section.
 func TestInterfaces(t *testing.T) {
 	const service = `type T = nat; service : { put : (T) -> () }`
 	section := func(name, text string) string { return fmt.Sprintf("(@custom %q %q)", "icp:private "+name, text) }
@@ -42,7 +42,7 @@ func TestInterfaces(t *testing.T) {
 	}
 }
 
-// TestEmscriptenGrowth: a program of Emscripten's whose memory may grow tells JavaScript so. That does nothing.
+// TestEmscriptenGrowth: Emscripten's import that notifies JavaScript of memory growth is a no-op.
 func TestEmscriptenGrowth(t *testing.T) {
 	s := plainSetup()
 	s.rules = 2

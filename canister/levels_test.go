@@ -13,7 +13,7 @@ import (
 var levels = []OptLevel{OptNone, OptSpeed, OptSpeedAndSize}
 
 // computed are expressions of type i64 over a memory of one page whose last 8 bytes are 1.5, and parameters with the values
-// 24, 32, 1 and 0. A code generator has given another value, or a trap, for each.
+// 24, 32, 1 and 0. Each was once miscompiled to a wrong value or a trap.
 var computed = []struct {
 	name, code string
 	want       uint64
@@ -49,7 +49,7 @@ func TestComputedAlike(t *testing.T) {
 // deepChild names the level at which the test below compiles, in a process of its own.
 const deepChild = "LOCKSTEP_TEST_DEEP_LEVEL"
 
-// TestDeepExpression: an expression may be as deep as a function is long. A compiler that follows it by recursion ends the process.
+// TestDeepExpression: an expression may be as deep as a function is long. A recursive compiler would crash the process.
 func TestDeepExpression(t *testing.T) {
 	if level := os.Getenv(deepChild); level != "" {
 		s := plainSetup()

@@ -5,7 +5,7 @@ import (
 	"testing"
 )
 
-// Pieces of standard output are logged as lines, also where a piece ends within a letter, and the last one has no end.
+// Standard output is logged as lines, even if a write ends within a character or the last line has no newline.
 func TestOutputIsLoggedByLines(t *testing.T) {
 	r := install(t, plainSetup(), wat(t, `(module
   (import "wasi_snapshot_preview1" "fd_write" (func $write (param i32 i32 i32 i32) (result i32)))

@@ -12,7 +12,7 @@ import (
 )
 
 // behaviours are functions f: (i32) -> (i32) whose control flow preparation
-// touches. Each must do the same prepared as not.
+// touches. Preparation must not change their results.
 var behaviours = []string{
 	`(func $f (param i32) (result i32) (return (call $id (local.get 0))))`,
 	`(func $f (param i32) (result i32) (block (br_if 0 (call $id (local.get 0))) (return (i32.const 5))) (i32.const 6))`,
@@ -73,7 +73,7 @@ func TestPreparedBehavesAlike(t *testing.T) {
 	}
 }
 
-// runPlain calls f of a module without imports and tells the result or trap.
+// runPlain calls f of a module without imports and returns the result or trap.
 func runPlain(t *testing.T, e *Engine, wasm []byte, arg int32) string {
 	t.Helper()
 	m, err := wasmtime.NewModule(e.engine, wasm)
@@ -99,8 +99,8 @@ func runPlain(t *testing.T, e *Engine, wasm []byte, arg int32) string {
 	return fmt.Sprint(v, err)
 }
 
-// FuzzValid: what is valid stays valid. Modules made by mutation are mostly
-// refused; the seeds reach every rewriting.
+// FuzzValid: a valid module stays valid after preparation. Most mutated modules are refused, so the seeds cover every
+// rewrite.
 func FuzzValid(f *testing.F) {
 	for _, text := range []string{counterWAT, scribbleWAT, probe("")} {
 		f.Add(wat(f, text))
@@ -128,7 +128,7 @@ func FuzzValid(f *testing.F) {
 	})
 }
 
-// TestEngineRefuses: what preparation leaves to the engine is a refusal, too.
+// TestEngineRefuses: a module that only the engine rejects is also reported as refused.
 func TestEngineRefuses(t *testing.T) {
 	wasm := wat(t, `(module (func (export "canister_update m") (result)))`)
 	body := strings.LastIndex(string(wasm), "\x02\x00\x0b") // size, no locals, end

@@ -8,7 +8,8 @@ import (
 	"testing"
 )
 
-// TestEqualChecksumsAreNotEqualModules: prepared programs are found by a checksum, and anybody can make two modules with the same one.
+// TestEqualChecksumsAreNotEqualModules: prepared programs are looked up by a checksum, for which collisions are easy to
+// construct.
 func TestEqualChecksumsAreNotEqualModules(t *testing.T) {
 	var inUse []*Program
 	for _, name := range []string{"a", "b"} {

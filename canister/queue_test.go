@@ -17,7 +17,7 @@ type queue struct {
 	runs    int // executions so far
 }
 
-// item is an execution to come.
+// item is a pending execution.
 type item struct {
 	ctx  *callContext
 	in   Input
@@ -60,7 +60,7 @@ func (q *queue) task(e Entry) Outcome {
 	return out
 }
 
-// step carries out the next execution, false if there is none.
+// step runs the next execution. It returns false if there is none.
 func (q *queue) step() bool {
 	q.t.Helper()
 	if len(q.items) == 0 {
@@ -107,7 +107,7 @@ func (q *queue) note(out Outcome) {
 	}
 }
 
-// deliver takes a call to where it goes.
+// deliver passes a call to its callee.
 func (q *queue) deliver(ctx *callContext, c *Call) {
 	if id, ok := CanisterOf(c.Callee); !ok || id != rigCanister {
 		q.respond(ctx, c, Outcome{Status: Rejected, RejectCode: 3, Text: "no such canister"})
@@ -152,7 +152,7 @@ func (q *queue) execute(caller []byte, in Input) Outcome {
 	return outs
 }
 
-// each does something on every replica and compares what comes of it.
+// each runs a function on every replica and compares the results.
 func (q *queue) each(do func(*rig) Outcome) Outcome {
 	q.t.Helper()
 	var first Outcome

@@ -16,7 +16,7 @@ import (
 	"github.com/lockstep-raft/lockstep/canister/systemapi"
 )
 
-// TestRefusals breaks the rules for modules in turn; testdata/refusals has a module and what becomes of it for each. A case is
+// TestRefusals violates each rule for modules. testdata/refusals has the modules and their expected results. A case is
 //
 //	wat [times=N] [rules=N]   text of WebAssembly; what stands between {{ and }} is repeated, with its number for a %
 //	bytes           hexadecimal digits and strings in quotes; # begins a comment
@@ -42,7 +42,7 @@ func TestRefusals(t *testing.T) {
 	})
 }
 
-// repeated writes out what stands between double braces.
+// repeated expands the text between double braces.
 func repeated(text string, times int) string {
 	b := new(strings.Builder)
 	for {
@@ -81,8 +81,8 @@ func literal(t *testing.T, text string) (out []byte) {
 	return out
 }
 
-// fate tells what becomes of a module that is to be installed: why it is refused, or how its installation ended. Whatever is
-// said must be the same twice, short and printable.
+// fate returns why a module is refused, or how its installation ended. The text must be deterministic, short and
+// printable.
 func fate(t *testing.T, wasm []byte, rules Rules) string {
 	t.Helper()
 	said := refusalOf(t, wasm, rules)
@@ -107,7 +107,7 @@ func fate(t *testing.T, wasm []byte, rules Rules) string {
 	return "installed"
 }
 
-// refusalOf is why a module is refused, "" if it is not.
+// refusalOf returns why a module is refused, or "".
 func refusalOf(t *testing.T, wasm []byte, rules Rules) string {
 	t.Helper()
 	c := plainSetup()
@@ -128,7 +128,7 @@ func refusalOf(t *testing.T, wasm []byte, rules Rules) string {
 	return text
 }
 
-// TestWrongImports imports every host function with another type than its own, in each way that a type can differ.
+// TestWrongImports imports every host function with a wrong type, in each way that a type can differ.
 func TestWrongImports(t *testing.T) {
 	for _, wide := range []bool{false, true} {
 		for _, f := range systemapi.Funcs(wide) {

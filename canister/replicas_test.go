@@ -9,10 +9,8 @@ import (
 	"github.com/lockstep-raft/lockstep/memstore"
 )
 
-// scribbleWAT does to its memory and globals what an argument of bytes says:
-// each byte is an operation on places that a generator in a private global
-// picks. It has a start function, passive segments that it drops, and
-// elements.
+// scribbleWAT changes its memory and globals as its argument directs. Each byte is an operation on addresses chosen by
+// a generator in a private global. The module also has a start function, passive segments that it drops, and elements.
 const scribbleWAT = `(module
   (import "ic0" "msg_reply" (func $reply))
   (import "ic0" "msg_reply_data_append" (func $append (param i32 i32)))
@@ -62,7 +60,7 @@ const scribbleWAT = `(module
   (export "canister_update run" (func $run))
   (export "canister_query look" (func $run)))`
 
-// operations draws an argument for scribble; one in four traps at its end.
+// operations generates an argument for scribble; one in four traps at its end.
 func operations(r *rand.Rand) string {
 	b := make([]byte, 1+r.IntN(6))
 	for i := range b {
@@ -213,7 +211,7 @@ func TestQueriesBesideUpdates(t *testing.T) {
 	}
 }
 
-// counted is what the i-th inc of TestQueriesBesideUpdates answers.
+// counted is what the i-th inc of TestQueriesBesideUpdates returns.
 func counted(i int) uint32 {
 	if i >= 100 {
 		return uint32(i + 2) // grow counts, too

@@ -11,7 +11,8 @@ import (
 	"github.com/bytecodealliance/wasmtime-go/v48"
 )
 
-// TestPreparedAsReleased: under rules 1 a module is prepared, for ever, as release 5eaa3a7 prepared it. Stored fuel and depths rest on it.
+// TestPreparedAsReleased: under rule set 1 a module is always prepared as release 5eaa3a7 prepared it. Stored fuel
+// counts and stack depths depend on that.
 func TestPreparedAsReleased(t *testing.T) {
 	for _, name := range []string{"narrow", "wide"} {
 		original, err := os.ReadFile(filepath.Join("testdata", "rules1", name+".wasm"))
@@ -109,7 +110,7 @@ func newBulk(t *testing.T, e *Engine, p *Program) *bulk {
 	return b
 }
 
-// run gives what is spent of the fuel.
+// run returns the fuel used.
 func (b *bulk) run(length int32, fuel uint64) uint64 {
 	b.t.Helper()
 	if err := b.meter.Set(b.store, wasmtime.ValI64(int64(fuel))); err != nil {
@@ -127,7 +128,7 @@ func (b *bulk) run(length int32, fuel uint64) uint64 {
 	return fuel - left
 }
 
-// clear sets the half that bytes come from to 7 and the other to 0.
+// clear sets the source half of the memory to 7 and the destination half to 0.
 func (b *bulk) clear() {
 	data := b.memory.UnsafeData(b.store)
 	for i := range data[:1<<16] {
@@ -139,7 +140,8 @@ func (b *bulk) isClear() bool {
 	return !slices.ContainsFunc(b.memory.UnsafeData(b.store)[1<<16:], func(v byte) bool { return v != 0 })
 }
 
-// TestHostFunctionsArePaidByLength: they ask for copied bytes what instructions do, under the rules of the canister.
+// TestHostFunctionsArePaidByLength: host functions charge as much per copied byte as instructions do, under the
+// canister's rule set.
 func TestHostFunctionsArePaidByLength(t *testing.T) {
 	for rules, want := range map[Rules]uint64{0: 16, 1: 16, 2: 4} {
 		s := plainSetup()

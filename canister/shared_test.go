@@ -11,7 +11,7 @@ import (
 	"github.com/lockstep-raft/lockstep/canister/systemapi"
 )
 
-// A module in use is prepared once for the same limits, anew for others, and forgotten when nothing uses it.
+// A module in use is prepared once per set of limits, and dropped when it is no longer used.
 func TestPreparedProgramsAreShared(t *testing.T) {
 	limits, other := DefaultLimits(), DefaultLimits()
 	other.StackUnits /= 2
@@ -49,7 +49,7 @@ func TestPreparedProgramsAreShared(t *testing.T) {
 	t.Errorf("%d programs are kept that nothing uses", kept())
 }
 
-// Replicas of one process share a program, so nothing else shows whether preparing a module gives the same one each time.
+// Preparation is deterministic. No other test shows that, because replicas in one process share a program.
 func TestPreparingTwiceGivesTheSame(t *testing.T) {
 	cfg := Config{Limits: DefaultLimits()}.shape()
 	cfg.Imports, cfg.Waits = systemapi.ImportType, systemapi.ImportWaits

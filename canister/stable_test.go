@@ -43,8 +43,8 @@ func stableOp(op, a, n uint64, data string) []byte {
 	return append(b, data...)
 }
 
-// TestStableMemory holds stable memory against plain bytes, on several
-// replicas, one of which is restored now and then; what failed left nothing.
+// TestStableMemory compares stable memory with a byte slice on several replicas, one of which is restored now and then.
+// Failed messages must leave no changes.
 func TestStableMemory(t *testing.T) {
 	setups := allSetups()
 	for i := range setups {
@@ -114,8 +114,7 @@ func TestStableMemory(t *testing.T) {
 	}
 }
 
-// TestStableIsPaid: fuel pays for pages, and a state without stable memory
-// differs from one with.
+// TestStableIsPaid: stable pages cost fuel, and having stable memory changes the state.
 func TestStableIsPaid(t *testing.T) {
 	r := install(t, plainSetup(), wat(t, stableWAT))
 	empty := r.root()

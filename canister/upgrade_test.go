@@ -67,8 +67,8 @@ func newQueue(t *testing.T, wasm []byte, setups ...setup) *queue {
 	return q
 }
 
-// TestUpgrade: what goes on and what starts anew, on replicas of all kinds, and
-// that an upgrade that fails anywhere leaves the old canister as it was.
+// TestUpgrade checks what an upgrade keeps and resets, on all kinds of replicas. An upgrade that fails in any phase
+// must leave the old canister unchanged.
 func TestUpgrade(t *testing.T) {
 	get := func(q *queue) string {
 		return string(q.each(func(r *rig) Outcome { return r.query("get", "") }).Reply)
@@ -120,8 +120,8 @@ func TestUpgrade(t *testing.T) {
 	}
 }
 
-// TestWhatUpgradesCarry: certified data outlives what fails, a restore, and upgrades to modules that certify nothing; data segments
-// are not written over a memory that is kept.
+// TestWhatUpgradesCarry: certified data survives failures, a restore, and upgrades to modules that certify nothing.
+// Data segments are not written over a kept memory.
 func TestWhatUpgradesCarry(t *testing.T) {
 	module := wat(t, `(module
 	  (import "ic0" "certified_data_set" (func $certify (param i32 i32)))
@@ -154,7 +154,7 @@ func TestWhatUpgradesCarry(t *testing.T) {
 	check("fresh")
 }
 
-// TestPreUpgradeTraps: then only an upgrade without it is possible.
+// TestPreUpgradeTraps: if pre_upgrade traps, only an upgrade that skips it succeeds.
 func TestPreUpgradeTraps(t *testing.T) {
 	q := newQueue(t, wat(t, lifeWAT(1, "pre", "")), allSetups()...)
 	q.update("add", nil)
@@ -164,7 +164,7 @@ func TestPreUpgradeTraps(t *testing.T) {
 	want(t, q.upgrade(next, nil, UpgradeOptions{SkipPreUpgrade: true}), Replied, "")
 }
 
-// TestKeptMemoryTooLarge: the new module has room for less.
+// TestKeptMemoryTooLarge: the kept memory exceeds the new module's maximum.
 func TestKeptMemoryTooLarge(t *testing.T) {
 	q := newQueue(t, wat(t, `(module (memory 3))`), plainSetup())
 	want(t, q.upgrade(wat(t, `(module (memory 1 2))`), nil, UpgradeOptions{Memory: MemoryKeep}), Trapped,

@@ -6,8 +6,9 @@ import (
 	"testing"
 )
 
-// TestLargeFunctions: a main loop as compilers make it, with many locals and blocks, is no more than the compiler can do in seconds: most
-// locals live within one block. Rule set 1 refuses it all the same, and every rule set one whose locals live through all blocks.
+// TestLargeFunctions: a typical compiled main loop with many locals and blocks compiles in seconds, because most locals
+// are live in one block only. Rule set 1 still refuses it. Every rule set refuses a function whose locals are live in
+// all blocks.
 func TestLargeFunctions(t *testing.T) {
 	const locals, blocks, nested = 182, 3080, 770
 	function := func(read string) []byte {

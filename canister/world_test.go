@@ -7,8 +7,8 @@ import (
 	"github.com/lockstep-raft/lockstep/memstore"
 )
 
-// TestMachineShortOfMemory: a growth that the replicated limit allows and the
-// machine does not is a failure of the world, after which nothing runs.
+// TestMachineShortOfMemory: if the replicated limit allows a growth but the machine lacks the memory, that is a host
+// failure, and nothing runs afterwards.
 func TestMachineShortOfMemory(t *testing.T) {
 	for _, engine := range allEngines {
 		s := plainSetup()
@@ -28,7 +28,7 @@ func TestMachineShortOfMemory(t *testing.T) {
 	}
 }
 
-// TestBackstop: the engine's own limit on stack is never an outcome.
+// TestBackstop: hitting the engine's own stack limit is never a message's outcome.
 func TestBackstop(t *testing.T) {
 	r := install(t, plainSetup(), wat(t, counterWAT))
 	if out, err := r.live.trapped(trapStackOverflow, 1, 2); err == nil {
@@ -39,7 +39,7 @@ func TestBackstop(t *testing.T) {
 	}
 }
 
-// TestBaseStays grows a memory from one page to most of what its engine keeps addresses for.
+// TestBaseStays grows a memory from one page to most of its reserved address range.
 func TestBaseStays(t *testing.T) {
 	for name, grow := range map[string]string{
 		"32 bits": `(memory 1)

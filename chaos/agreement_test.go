@@ -11,7 +11,7 @@ import (
 	"github.com/lockstep-raft/lockstep/pagetrie"
 )
 
-// rootOf gives a root that differs for every (round, flavour), and by its last byte only between flavours.
+// rootOf returns a different root for every (round, flavour). Flavours differ only in the last byte.
 func rootOf(round fsm.RoundNumber, flavour byte) pagetrie.Hash {
 	var h pagetrie.Hash
 	for i := range 8 {
@@ -109,7 +109,7 @@ var agreementScenarios = []struct {
 	}},
 }
 
-// plant reports rounds 1 to last, with another root for one round on the last replica, and wants exactly that named.
+// plant reports rounds 1 to last, with a wrong root for one round on the last replica. Exactly that must be reported.
 func plant(a agreementChecker, replicas int, last, bad fsm.RoundNumber) error {
 	for round := fsm.RoundNumber(1); round <= last; round++ {
 		for replica := range replicas {
@@ -181,7 +181,7 @@ func (m mutant) Counts() AgreementCounts {
 	return m.Agreement.Counts()
 }
 
-// TestAgreementMutants shows that the scenarios can fail: every broken checker must be found out by one of them.
+// TestAgreementMutants shows that the scenarios can fail: every broken checker must be caught by one of them.
 func TestAgreementMutants(t *testing.T) {
 	mutants := map[string]mutant{
 		"never finds anything": {report: func(a *Agreement, replica int, att fsm.Attestation) *Disagreement {
@@ -308,7 +308,7 @@ func TestAgreementRandom(t *testing.T) {
 	}
 }
 
-// TestAgreementWindow keeps the memory bounded and says what was not compared any more.
+// TestAgreementWindow checks that memory stays bounded, and that rounds dropped without comparison are reported.
 func TestAgreementWindow(t *testing.T) {
 	a := NewAgreement(AgreementConfig{Replicas: []string{"n1", "n2"}, Window: 64})
 	for round := fsm.RoundNumber(1); round <= 1000; round++ {

@@ -20,7 +20,7 @@ type callFunc func(ctx context.Context, m workload.Message) (fsm.Status, error)
 
 func (f callFunc) Call(ctx context.Context, m workload.Message) (fsm.Status, error) { return f(ctx, m) }
 
-// numbered gives messages named by their number: every third is a query.
+// numbered returns messages named by their number. Every third is a query.
 type numbered struct{ n int }
 
 func (s *numbered) Next() workload.Message {

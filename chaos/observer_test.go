@@ -88,7 +88,7 @@ func eventuallySettled(t *testing.T, o *Observer) {
 	eventually(t, "settled", func() bool { return o.Settled(now) })
 }
 
-// The question that the observer's own end breaks off does not make a replica unreachable.
+// A request that is cancelled because the observer stops does not mark a replica unreachable.
 func TestObserverEndsInTheMiddleOfAQuestion(t *testing.T) {
 	r := &scriptedReplica{incarnation: "a", process: "a", first: 1, last: 5}
 	o := observe(t, 0, r)

@@ -7,7 +7,7 @@ import (
 	"github.com/lockstep-raft/lockstep/chaos/plan"
 )
 
-// A run is over when every replica has told of its last round: the checkers know only what was told.
+// A run ends only when every replica has reported its last round, because the checkers see only reports.
 func TestRecordWaitsForEveryReplica(t *testing.T) {
 	r, err := newRecord(history.Header{Replicas: 2}, &plan.Plan{}, "")
 	if err != nil {

@@ -37,7 +37,7 @@ const counterWAT = `(module
     (call $reply)))`
 
 // realReplica runs a replica in a process of its own. In the mode "lie" n2's state machine gets longer arguments in one
-// round, whether it leads or follows: a bug that no replica can see in its log.
+// round, whether it leads or follows. That bug is invisible in the logs.
 func realReplica(mode string, args []string) int {
 	f := flag.NewFlagSet("replica", flag.ContinueOnError)
 	var c node.Config
@@ -94,7 +94,7 @@ func realReplica(mode string, args []string) int {
 	return ExitStopped
 }
 
-// errPlantedFull is what the disk says in the mode "full".
+// errPlantedFull is the disk's error in the mode "full".
 var errPlantedFull = &os.PathError{Op: "write", Path: "raft.db", Err: syscall.ENOSPC}
 
 // lyingMachine changes the messages of one round.
@@ -121,7 +121,7 @@ func (l *lyingMachine) Apply(entry *raft.Log) any {
 	return l.Machine.Apply(&changed)
 }
 
-// slowToWrite is a machine on a disk that takes longer for a checkpoint than the rounds of a short run do.
+// slowToWrite is a machine whose checkpoints take longer than all rounds of a short run.
 type slowToWrite struct{ node.Machine }
 
 func (m slowToWrite) Snapshot() (raft.FSMSnapshot, error) {
@@ -136,7 +136,7 @@ func (c slowCapture) Persist(sink raft.SnapshotSink) error {
 	return c.FSMSnapshot.Persist(sink)
 }
 
-// fixedCall is one message for ever.
+// fixedCall sends the same message every time.
 type fixedCall struct{}
 
 func (fixedCall) Next() workload.Message {
@@ -198,8 +198,8 @@ func TestRunEndsWithItsCheckpoints(t *testing.T) {
 	}
 }
 
-// A run is a chaos run without faults: all checkers look at it, also when it goes on in a folder that has a history, and on demand it leaves their
-// report.
+// A plain run is a chaos run without faults. All checkers judge it, even if it continues in a folder with a history,
+// and it writes their report on request.
 func TestRunIsCheckedLikeAChaosRun(t *testing.T) {
 	t.Setenv("TMPDIR", t.TempDir())
 	data := filepath.Join(t.TempDir(), "data")

@@ -17,7 +17,7 @@ import (
 	"github.com/lockstep-raft/lockstep/fsm"
 )
 
-// impatientRun is Run without the half minute that it waits for what does not come. It gives the report's verdict too.
+// impatientRun is Run without its timeout of half a minute. It also returns the report's verdict.
 func impatientRun(t *testing.T, c RunConfig) (*Verdict, check.Verdict) {
 	t.Helper()
 	t.Setenv("TMPDIR", t.TempDir())
@@ -37,7 +37,7 @@ func impatientRun(t *testing.T, c RunConfig) (*Verdict, check.Verdict) {
 	return v, check.Judge(t.Context(), l.Log, check.Config{})
 }
 
-// A replica that somebody has frozen disagrees with nobody.
+// A frozen replica is not reported as diverged.
 func TestFrozenReplicaLeavesARunUndecided(t *testing.T) {
 	c := runConfig(t, "well")
 	var cluster *Cluster
@@ -72,7 +72,8 @@ func TestRunWithoutRoundsEnds(t *testing.T) {
 	}
 }
 
-// Leaving out the rounds under way gives the counts of a run that never had them. So they cannot hide an older round that nobody compared.
+// Excluding the rounds in progress gives the same counts as a run without them. So they cannot hide an older round that
+// was never compared.
 func TestRoundsUnderWayAreNotCounted(t *testing.T) {
 	until := func(last ...fsm.RoundNumber) *Agreement {
 		a := NewAgreement(AgreementConfig{Replicas: []string{"n1", "n2", "n3"}, From: 2})

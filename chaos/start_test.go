@@ -30,7 +30,7 @@ func (l fullLog) StoreLogs(entries []*raft.Log) error {
 	return l.LogStore.StoreLogs(entries)
 }
 
-// A start at which replicas fail ends at once, with their reasons, and not when the installation has been tried for long.
+// If replicas fail at the start, the run ends at once with their errors, instead of retrying the installation.
 func TestStartEndsWhenReplicasFail(t *testing.T) {
 	t.Setenv("TMPDIR", t.TempDir())
 	v, err := Run(t.Context(), runConfig(t, "full"))
@@ -44,7 +44,8 @@ func TestStartEndsWhenReplicasFail(t *testing.T) {
 	}
 }
 
-// What the cluster has need not be given again; what it has not comes from Lockstep, or is asked for.
+// A canister that the cluster already has need not be passed again. A missing one is taken from the embedded canisters,
+// or reported.
 func TestNeededCanisters(t *testing.T) {
 	t.Setenv("TMPDIR", t.TempDir())
 	dir := filepath.Join(t.TempDir(), "c")
@@ -72,7 +73,7 @@ func TestNeededCanisters(t *testing.T) {
 	}
 }
 
-// TestLookForCanister: a replica that was killed does not keep the others from telling what they have.
+// TestLookForCanister: a killed replica does not prevent the lookup on the others.
 func TestLookForCanister(t *testing.T) {
 	m := workload.Module{Name: "m", Hash: canister.ModuleHash{1}}
 	server := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, _ *http.Request) {

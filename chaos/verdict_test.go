@@ -10,7 +10,7 @@ import (
 	"github.com/lockstep-raft/lockstep/fsm"
 )
 
-// wellRun is the evidence of a run in which everything was as it should be: 3 replicas, 10 rounds.
+// wellRun is the evidence of a correct run with 3 replicas and 10 rounds.
 func wellRun() Evidence {
 	a := NewAgreement(AgreementConfig{Replicas: []string{"n1", "n2", "n3"}})
 	e := Evidence{Settled: true, Traffic: Traffic{Updates: map[string]uint64{"replied": 1234, "trapped": 5}}}
@@ -174,7 +174,7 @@ func TestProgressOfAWipedReplica(t *testing.T) {
 	}
 }
 
-// A report must not say "agreed" where the run does not, nor where the checkers do not.
+// A report must not say "agreed" unless both the run and the checkers do.
 func TestReportHasTheWorseJudgement(t *testing.T) {
 	for _, c := range []struct {
 		run          Judgement

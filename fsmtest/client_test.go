@@ -17,7 +17,7 @@ import (
 
 // A server for the toy: clients set keys and read them. Reads do not go through the log.
 
-// serverOperation draws "set k v" or "get k".
+// serverOperation generates "set k v" or "get k".
 func serverOperation(r *rand.Rand) []byte {
 	if key := r.IntN(3); r.IntN(2) == 0 {
 		return fmt.Appendf(nil, "get k%d", key)
@@ -48,7 +48,7 @@ func set(r *raft.Raft, command []byte) (any, error) {
 
 type getter interface{ get(key string) string }
 
-// serve does an operation. before is what a read waits for.
+// serve does an operation. A read calls before first.
 func serve(before func(*raft.Raft) error) func(*raft.Raft, raft.FSM, []byte) (any, error) {
 	return func(r *raft.Raft, machine raft.FSM, operation []byte) (any, error) {
 		words := strings.Fields(string(operation))
@@ -76,7 +76,7 @@ func fromLeader(r *raft.Raft) error {
 	return nil
 }
 
-// unheard answers when a command is on its way.
+// unheard responds as soon as a command is submitted, before it commits.
 func unheard(r *raft.Raft, machine raft.FSM, operation []byte) (any, error) {
 	if operation[0] == 's' && r.State() == raft.Leader {
 		r.Apply(operation, time.Second)
@@ -85,7 +85,7 @@ func unheard(r *raft.Raft, machine raft.FSM, operation []byte) (any, error) {
 	return serve(barrier)(r, machine, operation)
 }
 
-// shortMachine passes over commands whose value is shorter than the old one. It answers all the same, and all replicas agree.
+// shortMachine ignores commands whose value is shorter than the old one. It still responds, and all replicas agree.
 type shortMachine struct{ toy }
 
 func (m *shortMachine) Apply(l *raft.Log) any {

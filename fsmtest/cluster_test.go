@@ -20,7 +20,7 @@ import (
 	"github.com/lockstep-raft/lockstep/fsmtest/internal/plan"
 )
 
-// words is a machine: the words that it was told.
+// words is a machine that stores the words it receives.
 type words struct{ text string }
 
 func (w *words) Apply(l *raft.Log) any {
@@ -70,7 +70,7 @@ func wordsRunner(t *testing.T, machine func(testing.TB) raft.FSM) *runner {
 		Command: func(r *rand.Rand) []byte { return fmt.Appendf(nil, "w%d", r.IntN(100)) }})
 }
 
-// leftOut are the faults of the plan language that no story has, each with its reason.
+// leftOut are the faults of the plan language that no scenario uses, each with its reason.
 var leftOut = map[plan.Kind]string{
 	plan.Starve:      "only real processes can starve; pause is its simulated form",
 	plan.CorruptLink: "raft trusts its transport, and would hand a correct machine a damaged snapshot",
@@ -130,7 +130,7 @@ func requireExact(t *testing.T, inexact error) {
 	}
 }
 
-// Faults must have an effect, and clusters come to rest after them: otherwise no machine would ever fail in one.
+// Faults must have an effect, and clusters must settle afterwards. Otherwise no machine would ever fail in a cluster.
 func TestEveryFaultStrikes(t *testing.T) {
 	const seeds = 15 // each kind has two turns
 	v, _ := clustersOnly(t, newWords, seeds)
@@ -145,7 +145,7 @@ func TestEveryFaultStrikes(t *testing.T) {
 	t.Log(v.faults())
 }
 
-// What raft promises is checked too.
+// Raft's own guarantees are checked too.
 func TestClusterKeepsItsWord(t *testing.T) {
 	for what, do := range map[string]func(*cluster, *incarnation){
 		"is a for one replica, and b for another one": func(c *cluster, l *incarnation) {
@@ -169,7 +169,7 @@ func TestClusterKeepsItsWord(t *testing.T) {
 	}
 }
 
-// A machine that hangs while the fewest steps are looked for has failed all the same.
+// A machine that hangs during shrinking is still reported as failed.
 func TestFindingIsToldBeforeItIsShort(t *testing.T) {
 	v, inexact := clustersOnly(t, func(testing.TB) raft.FSM { return new(staleWords) }, defaultSeeds)
 	steps := func(report string) (needed, drawn int) {

@@ -85,7 +85,7 @@ func (s overlaySnapshot) Release() {
 	s.m.Later = nil
 }
 
-// beforeMachine has a snapshot keep what commands overwrite. Restore overwrites all, and tells no snapshot.
+// beforeMachine saves overwritten values for an open snapshot. Restore overwrites everything without doing that.
 type beforeMachine struct {
 	table
 	open *beforeSnapshot
@@ -144,7 +144,7 @@ func (s *beforeSnapshot) Release() {
 	s.m.open = nil
 }
 
-// againMachine writes the bytes of the last snapshot again if no command came since. Restore forgets that it is no command.
+// againMachine reuses the last snapshot's bytes if no command came since. Restore forgets to invalidate them.
 type againMachine struct {
 	toy
 	last written
@@ -166,7 +166,7 @@ func (m *againMachine) Snapshot() (raft.FSMSnapshot, error) {
 	return m.last, nil
 }
 
-// graceMachine gives all that Restore has brought a minute of the local clock.
+// graceMachine gives restored entries a grace period of one minute on the local clock.
 type graceMachine struct {
 	toy
 	until time.Time

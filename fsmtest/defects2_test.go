@@ -27,7 +27,7 @@ func (s swallowed) Persist(sink raft.SnapshotSink) error {
 
 func (swallowed) Release() {}
 
-// clearMachine starts to count anew with each snapshot.
+// clearMachine resets its counter at each snapshot.
 type clearMachine struct{ toy }
 
 func (m *clearMachine) Snapshot() (raft.FSMSnapshot, error) {
@@ -36,7 +36,7 @@ func (m *clearMachine) Snapshot() (raft.FSMSnapshot, error) {
 	return taken, err
 }
 
-// keepMachine has slices of what it was sent as its state.
+// keepMachine keeps slices of Log.Data in its state.
 type keepMachine struct{ last map[string][]byte }
 
 func (m *keepMachine) init() { m.last = map[string][]byte{} }
@@ -76,7 +76,7 @@ func (m *lateMachine) Apply(l *raft.Log) any {
 	return answer
 }
 
-// batchIndexMachine takes the entries of a batch for consecutive ones.
+// batchIndexMachine assumes that the entries of a batch have consecutive indexes.
 type batchIndexMachine struct{ toy }
 
 func (m *batchIndexMachine) ApplyBatch(logs []*raft.Log) []any {
@@ -143,7 +143,7 @@ func (m *leakMachine) init() {
 	go func() { select {} }()
 }
 
-// stringMachine loses the error of io.WriteString, which passes Write by if a sink has a method for strings.
+// stringMachine loses the error of io.WriteString, which bypasses Write if the sink has a WriteString method.
 type stringMachine struct{ toy }
 
 func (m *stringMachine) Snapshot() (raft.FSMSnapshot, error) {

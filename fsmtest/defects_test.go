@@ -209,7 +209,7 @@ func (m *floatsMachine) Restore(from io.ReadCloser) error {
 	return nil
 }
 
-// nilMapMachine writes an empty map as nothing, and then writes into nothing.
+// nilMapMachine restores an empty map as nil, and then writes to it.
 type nilMapMachine struct{ toy }
 
 func (m *nilMapMachine) Restore(from io.ReadCloser) error {
@@ -233,7 +233,7 @@ func (m *mergeMachine) Restore(from io.ReadCloser) error {
 	return err
 }
 
-// readMachine takes one Read for all of the snapshot.
+// readMachine assumes that one Read returns the whole snapshot.
 type readMachine struct{ toy }
 
 func (m *readMachine) Restore(from io.ReadCloser) error {

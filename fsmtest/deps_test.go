@@ -7,7 +7,7 @@ import (
 	"testing"
 )
 
-// TestNeedsOnlyRaft: whoever imports the package gets nothing that hashicorp/raft does not bring already.
+// TestNeedsOnlyRaft: the package has no dependencies beyond those of hashicorp/raft.
 func TestNeedsOnlyRaft(t *testing.T) {
 	list := func(name string) []string {
 		command := exec.Command("go", "list", "-deps", "-f", "{{if not .Standard}}{{.ImportPath}}{{end}}", name)

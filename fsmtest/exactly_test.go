@@ -96,7 +96,7 @@ func TestPrintedCommandRepeatsTheReportOfACluster(t *testing.T) {
 	}
 }
 
-// What the starter cannot hold is said, and changes no verdict.
+// Sources of nondeterminism that the starter cannot control are reported, and do not change the verdict.
 func TestRunsThatAreNotExactSaySo(t *testing.T) {
 	correct := func(setUp func()) fsmtest.Options {
 		return fsmtest.Options{Command: toyCommand, Commands: 4, Seeds: 2, New: func(testing.TB) raft.FSM {

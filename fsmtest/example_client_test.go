@@ -12,7 +12,7 @@ import (
 	"github.com/lockstep-raft/lockstep/fsmtest"
 )
 
-// server is a program's own: it sets and reads keys.
+// server stands for the user's server. It sets and reads keys.
 type server struct {
 	raft  *raft.Raft
 	store *toy

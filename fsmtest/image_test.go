@@ -45,7 +45,7 @@ func syncMap(pairs ...any) *sync.Map {
 	return m
 }
 
-// TestWhatIsEqual: images tell apart what replicas must share, and nothing else.
+// TestWhatIsEqual: images differ exactly when state that replicas must share differs.
 func TestWhatIsEqual(t *testing.T) {
 	var one, other atomic.Pointer[string]
 	a, b := "a", "b"

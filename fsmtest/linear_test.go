@@ -17,7 +17,7 @@ func (m *register) Do(operation []byte) any {
 	return int(m.value)
 }
 
-// fits tries every order of calls, and of those that may have been done.
+// fits tries every order of the calls, with and without those whose outcome is unknown.
 func fits(calls []*request, m register) bool {
 	if !slices.ContainsFunc(calls, func(c *request) bool { return c.answer != nil }) {
 		return true
@@ -37,7 +37,7 @@ func fits(calls []*request, m register) bool {
 	return false
 }
 
-// history draws up to six calls that overlap. Most answers are those of one order, and some are not.
+// history generates up to six calls that overlap. Most answers are those of one order, and some are not.
 func history(r *rand.Rand) []*request {
 	calls := make([]*request, 2+r.IntN(5))
 	var moments []int

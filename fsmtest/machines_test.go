@@ -166,7 +166,7 @@ func (m *queueMachine) Restore(from io.ReadCloser) error {
 	return err
 }
 
-// heapMachine gives back the smallest number first. How a heap lies in memory depends on the order in which it grew.
+// heapMachine returns the smallest number first. A heap's layout depends on the insertion order.
 type heapMachine struct{ numbers numbers }
 
 type numbers []int

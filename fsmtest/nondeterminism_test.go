@@ -23,7 +23,8 @@ func (m *seldomMachine) Apply(*raft.Log) any {
 	return nil
 }
 
-// Chance that shows seldom falls into any comparison. The report must not blame Restore, Log.Data or a goroutine, and its seed must fail again.
+// Rare nondeterminism can show up in any comparison. The report must not blame Restore, Log.Data or a goroutine, and
+// its seed must fail again.
 func TestRareChanceIsToldAsChance(t *testing.T) {
 	seed := flag.Lookup("fsmtest.seed").Value
 	defer seed.Set(seed.String())

@@ -20,7 +20,7 @@ func (m *mergeSharedMachine) Snapshot() (raft.FSMSnapshot, error) {
 	return lazily{func() ([]byte, error) { return json.Marshal(state) }}, nil
 }
 
-// headMachine takes one Read for the four bytes before its snapshot.
+// headMachine assumes that one Read returns the four bytes before its snapshot.
 type headMachine struct{ toy }
 
 func (m *headMachine) Snapshot() (raft.FSMSnapshot, error) {

@@ -30,7 +30,7 @@ func newToy() *toy {
 	return &toy{state: toyState{Data: map[string]string{}}, byValue: map[string]int{}}
 }
 
-// toyCommand draws "set k v", "delete k", "keys" or "count v".
+// toyCommand generates "set k v", "delete k", "keys" or "count v".
 func toyCommand(r *rand.Rand) []byte {
 	key, value := fmt.Sprintf("k%d", r.IntN(8)), fmt.Sprintf("v%d", r.IntN(4))
 	switch r.IntN(8) {
@@ -127,7 +127,7 @@ func (s written) Persist(sink raft.SnapshotSink) error {
 
 func (written) Release() {}
 
-// recorder is a test that notes what it is told instead of failing.
+// recorder is a fake test that records failures instead of failing.
 type recorder struct {
 	testing.TB
 	failures, notes []string

@@ -23,7 +23,7 @@ import (
 
 func keyCommand(r *rand.Rand) []byte { return fmt.Append(nil, "k", r.IntN(9)) }
 
-// heardOf runs a test, and returns what it has said.
+// heardOf runs a test and returns its messages.
 func heardOf(t *testing.T, o fsmtest.Options) *recorder {
 	if o.Command == nil {
 		o.Command = keyCommand

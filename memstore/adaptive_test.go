@@ -11,8 +11,8 @@ import (
 	"golang.org/x/sys/unix"
 )
 
-// TestFaultsTellLines has messages that write to some hundred pages, more than are looked at one by one: their faults are
-// recorded while the lines that they write to are not where comparisons look first, and no longer when they are.
+// TestFaultsTellLines runs messages that dirty several hundred pages, too many to check one by one. Faults are sampled
+// only while the written cache lines differ from those that comparisons check first.
 func TestFaultsTellLines(t *testing.T) {
 	const pages, line = 2048, 5
 	_, e, m := copyInTest(t, CopyInConfig{PerWrite: -1}, pages)
@@ -57,8 +57,8 @@ func TestFaultsTellLines(t *testing.T) {
 	}
 }
 
-// TestColdPagesWithoutFaults has pages of a cold memory become its own between messages, as reading does on some kernels and the making
-// of huge pages on all. The guest then writes to them without a fault.
+// TestColdPagesWithoutFaults makes a cold memory's pages private between messages, as reads do on some kernels and huge
+// page collapse does on all. The guest then writes to them without a fault.
 func TestColdPagesWithoutFaults(t *testing.T) {
 	skipUnavailable(t, TrackerAdaptive)
 	const size = 4 * WasmPageSize

@@ -11,7 +11,7 @@ import (
 	"time"
 )
 
-// conform runs one generated program under a tracker and gives the roots of its committed versions.
+// conform runs one generated program under a tracker and returns the roots of its committed versions.
 func conform(dir string, name Tracker, c choices, sabotage func(*Memory) Mechanism) ([]string, error) {
 	perWrite := []int{-1, 3, 1 << 20}[c.below(3)]
 	s, err := OpenStore(StoreConfig{ReserveBytes: 1 << 30, CopyIn: CopyInConfig{PerWrite: perWrite, LeastBytes: 1, Manual: true}})
@@ -47,7 +47,7 @@ func firstSeed(t testing.TB) (uint64, bool) {
 	return seed, err == nil
 }
 
-// TestConformance holds every tracker against a flat model and against compare.
+// TestConformance checks every tracker against a flat model and against the compare tracker.
 func TestConformance(t *testing.T) {
 	first, single := firstSeed(t)
 	n := programs(t, 40)
@@ -86,7 +86,7 @@ func TestConformance(t *testing.T) {
 	}
 }
 
-// atWork is the mechanism below what makes it endure.
+// atWork returns the tracker inside the fallback wrapper.
 func atWork(t Mechanism) Mechanism {
 	if e, ok := t.(*fallbackTracker); ok {
 		return e.Mechanism
@@ -94,7 +94,7 @@ func atWork(t Mechanism) Mechanism {
 	return t
 }
 
-// eager makes trackers take their dear steps on small programs, too.
+// eager makes trackers use their expensive paths on small programs too.
 func eager(m *Memory) Mechanism {
 	switch t := atWork(m.tracker).(type) {
 	case *cowTracker:
@@ -203,7 +203,7 @@ func (s *saboteur) Collect(runs []PageRun) ([]PageRun, error) {
 	return runs, err
 }
 
-// committed of a tracker that does not arm again what it reported.
+// committed has a planted bug: it does not re-arm the pages that it reported.
 func (s *saboteur) committed(changed []PageIndex, grown PageCount) error {
 	err := s.Mechanism.committed(changed, grown)
 	if a, ok := atWork(s.Mechanism).(*adaptive); ok && s.bug == "leaves pages open" && err == nil && a.warm && s.m.tracked > 0 {
@@ -212,7 +212,7 @@ func (s *saboteur) committed(changed []PageIndex, grown PageCount) error {
 	return err
 }
 
-// copyIn of a tracker that brings pages in and leaves them open.
+// copyIn has a planted bug: it leaves prefaulted pages unprotected.
 func (s *saboteur) copyIn() (more bool, err error) {
 	t, ok := s.Mechanism.(copier)
 	if !ok {

@@ -11,8 +11,8 @@ import (
 	"time"
 )
 
-// TestCopyInWorker has the store's worker busy while memories run messages, grow, are rolled back, moved to other versions
-// and detached, queries run on older versions, and the collector runs.
+// TestCopyInWorker keeps the prefault worker busy concurrently with messages, growth, rollbacks, moves to other
+// versions, detaching, queries on older versions and the collector.
 func TestCopyInWorker(t *testing.T) {
 	skipUnavailable(t, TrackerAdaptive)
 	before := copyInPages.Load()
@@ -55,7 +55,7 @@ func TestCopyInWorker(t *testing.T) {
 	}
 }
 
-// TestCopyInWorkerFinishes waits until the worker has brought in everything of a memory that is left alone.
+// TestCopyInWorkerFinishes waits until the worker has prefaulted all pages of an idle memory.
 func TestCopyInWorkerFinishes(t *testing.T) {
 	_, e, m := copyInTest(t, CopyInConfig{PerWrite: 1 << 20}, 1024)
 	writePages(t, e, m, 1, 5)
@@ -68,7 +68,7 @@ func TestCopyInWorkerFinishes(t *testing.T) {
 	}
 }
 
-// TestCopyInWorkerLeavesMessagesAlone has the worker do nothing while a message of another memory runs.
+// TestCopyInWorkerLeavesMessagesAlone checks that the worker pauses while another memory runs a message.
 func TestCopyInWorkerLeavesMessagesAlone(t *testing.T) {
 	s, e, m := copyInTest(t, CopyInConfig{PerWrite: 1 << 20}, 1024)
 	other, err := newEngine(WasmPageSize, WasmPageSize)
@@ -105,7 +105,7 @@ func TestCopyInWorkerLeavesMessagesAlone(t *testing.T) {
 	}
 }
 
-// life is one memory, held against a flat model of its pages' first bytes, with a second one for queries.
+// life is one memory, checked against a flat model of its pages' first bytes. A second memory serves queries.
 type life struct {
 	choices
 	store  *Store
@@ -117,7 +117,7 @@ type life struct {
 	number byte
 }
 
-// pastModel is a version that a pin keeps and what it should contain.
+// pastModel is a pinned version and its expected contents.
 type pastModel struct {
 	pin     *Pin
 	version Version
@@ -224,7 +224,7 @@ func (l *life) keep() error {
 	return nil
 }
 
-// ask runs a query on a version that was kept, on an instance that is brought there or made anew.
+// ask runs a query on a pinned version, in an instance that is moved to it or newly created.
 func (l *life) ask() error {
 	if len(l.past) == 0 || l.below(6) > 0 {
 		return nil
@@ -264,7 +264,7 @@ func (l *life) ask() error {
 	return nil
 }
 
-// move takes the memory to a version that was kept, and back.
+// move moves the memory to a pinned version and back.
 func (l *life) move() error {
 	if len(l.past) == 0 || l.below(8) > 0 {
 		return nil

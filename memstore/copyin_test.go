@@ -33,7 +33,7 @@ func copyInTest(t *testing.T, c CopyInConfig, pages int) (*Store, *engine, *Memo
 	return s, e, m
 }
 
-// writePages runs a message that writes the given pages and says how many the store sees changed.
+// writePages runs a message that writes the given pages and returns how many the store finds dirty.
 func writePages(t *testing.T, e *engine, m *Memory, x byte, pages ...int) int {
 	t.Helper()
 	if err := m.Begin(); err != nil {
@@ -49,7 +49,8 @@ func writePages(t *testing.T, e *engine, m *Memory, x byte, pages ...int) int {
 	return len(c.Changed)
 }
 
-// TestCopyInEarns counts what first writes earn: near them first, nothing for pages written before, no more than the bounds.
+// TestCopyInEarns counts the pages that first writes cause to be prefaulted: nearby pages first, none for pages written
+// before, and never more than the limits.
 func TestCopyInEarns(t *testing.T) {
 	for _, c := range []struct {
 		name   string
@@ -92,7 +93,7 @@ func TestCopyInEarns(t *testing.T) {
 	}
 }
 
-// TestCopyInSavesCopies shows that pages brought in are found when written, and take one fault and no copy.
+// TestCopyInSavesCopies shows that writes to prefaulted pages are found, and cost one fault and no copy.
 func TestCopyInSavesCopies(t *testing.T) {
 	s, e, m := copyInTest(t, CopyInConfig{PerWrite: 1 << 20, Manual: true}, 2048)
 	for n := range 4 {
@@ -115,8 +116,8 @@ func TestCopyInSavesCopies(t *testing.T) {
 	}
 }
 
-// TestCopyInAdvance moves a memory to other versions while only some of its pages are brought in, and sees that its bytes are
-// the version's, and that writes to pages brought in, to others and to those that Advance put are all found afterwards.
+// TestCopyInAdvance moves a partly prefaulted memory to other versions, and checks its bytes. Later writes must be
+// found in prefaulted pages, in other pages, and in pages that Advance replaced.
 func TestCopyInAdvance(t *testing.T) {
 	const pages = 1024
 	s, e, m := copyInTest(t, CopyInConfig{PerWrite: 1 << 20, Manual: true}, pages)
@@ -165,8 +166,8 @@ func TestCopyInAdvance(t *testing.T) {
 	write(10, 0, 2, 203, 500, 700, 999, 1022)
 }
 
-// TestCopyInWaitsForProof has nothing brought in while the pages of a checkpoint file are not proven: a page that is mapped is
-// hashed by the next message.
+// TestCopyInWaitsForProof checks that nothing is prefaulted from an unverified checkpoint file, because the next
+// message would hash each mapped page.
 func TestCopyInWaitsForProof(t *testing.T) {
 	s, e, m := copyInTest(t, CopyInConfig{PerWrite: 1 << 20, Manual: true}, 512)
 	s.unproven.Add(1)

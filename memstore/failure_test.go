@@ -6,8 +6,8 @@ import (
 	"testing"
 )
 
-// TestTooManyMappings has a message write every second page of a memory that has more of them than the kernel gives mappings. Trackers
-// that protect single pages must hand the memory on, with everything that was written.
+// TestTooManyMappings writes every second page of a memory, which needs more mappings than the kernel allows. Trackers
+// that protect single pages must fall back to another tracker without losing a write.
 func TestTooManyMappings(t *testing.T) {
 	if testing.Short() {
 		t.Skip("exhausts limits of the host")

@@ -18,7 +18,7 @@ import (
 	"golang.org/x/sys/unix"
 )
 
-// refusing is a mechanism that meets a limit at some calls: before it has done anything, or behind it.
+// refusing is a tracker that hits a resource limit in some calls, before or after doing its work.
 type refusing struct {
 	Mechanism
 	chance *rand.Rand
@@ -62,8 +62,8 @@ func (r *refusing) Collect(runs []PageRun) (found []PageRun, err error) {
 	return found, err
 }
 
-// TestLimitsAnywhere has memories meet limits at any call of their tracker, and the signal handler run out of mappings in the
-// middle of messages. No program may notice.
+// TestLimitsAnywhere injects resource limits at any tracker call, and makes the signal handler run out of mappings
+// during messages. No program may notice.
 func TestLimitsAnywhere(t *testing.T) {
 	if testing.Short() {
 		t.Skip("exhausts limits of the host")
@@ -120,7 +120,7 @@ func TestRealLimits(t *testing.T) {
 	}
 }
 
-// underLimit runs messages on a memory, each with the limit reached at another step.
+// underLimit runs messages on a memory, each of which hits the limit at a different step.
 func underLimit(dir string, name Tracker, limit string) (err error) {
 	debug.SetGCPercent(-1) // what the runtime needs is no tracker's matter: it has it before
 	heap := make([]byte, 512<<20)
@@ -200,7 +200,7 @@ func oneUnderLimit(s *Store, e *engine, name Tracker, keep bool, reach func(stri
 	return nil
 }
 
-// mappings are held by a process of TestRealLimits: nearly all that the kernel gives it, from the first time on.
+// mappings are held by a TestRealLimits process. After their first use they are nearly all that the kernel allows.
 var mappings struct {
 	held []byte
 	at   int // the first page that may be split off

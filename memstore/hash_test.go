@@ -13,8 +13,8 @@ type oneByOne struct{ s *Store }
 
 func (o oneByOne) HashValue(v pagetrie.Value) pagetrie.Hash { return o.s.HashValue(v) }
 
-// TestHashingInPairs holds the hashing of many pages against that of single ones: in slots and in files whose checkpoint
-// knows the hashes or does not, some hashed before, some twice in the list, in lists of every length up to several grains.
+// TestHashingInPairs compares batch hashing with hashing single pages. It covers slots, files with and without stored
+// hashes, pages hashed before, duplicates, and lists of every length up to several grains.
 func TestHashingInPairs(t *testing.T) {
 	var _ pagetrie.BatchHasher = (*Store)(nil)
 	dir := t.TempDir()

@@ -7,7 +7,7 @@ import (
 	"testing"
 )
 
-// hiding is a layer that hides what its tracker finds, while told to.
+// hiding is a layer that can hide the dirty pages that its tracker finds.
 type hiding struct {
 	Mechanism
 	hide *bool
@@ -32,7 +32,7 @@ func (l *layered) Track(m *Memory, c MemoryConfig) (Mechanism, error) {
 	return hiding{under, &l.hide}, err
 }
 
-// A memory works through whatever lies around its tracker.
+// A memory calls its tracker through any layer around it.
 func TestLayerAroundTracker(t *testing.T) {
 	for _, name := range []Tracker{TrackerNaive, TrackerCow, TrackerCompare} {
 		t.Run(string(name), func(t *testing.T) {

@@ -36,7 +36,7 @@ func TestParseTracker(t *testing.T) {
 	}
 }
 
-// TestChoice holds what auto takes, and what it says is missing, against what a machine allows.
+// TestChoice checks which tracker auto picks, and what it reports as missing, for each set of kernel features.
 func TestChoice(t *testing.T) {
 	no := errors.New("refused here")
 	for _, c := range []struct {

@@ -72,7 +72,7 @@ func (e *engine) grow(size int) error {
 func (e *engine) pages() PageCount { return PageCount(e.size / PageSize) }
 func (e *engine) close() error     { return unix.Munmap(e.mem) }
 
-// bench is a memory under test beside its flat model.
+// bench is a memory under test and its flat model.
 type testbed struct {
 	choices
 	store    *Store
@@ -363,7 +363,7 @@ func (b *testbed) between() error {
 	return nil
 }
 
-// restart makes a new instance from the last version.
+// restart creates a new instance from the last version.
 func (b *testbed) restart() error {
 	v, old := b.m.Version(), b.m
 	if b.below(2) == 0 {
@@ -398,7 +398,7 @@ func (b *testbed) rebase() error {
 	return b.checkLive("after rebase")
 }
 
-// checkpoint writes a version's pages to a file and gives the version made of the file's pages.
+// checkpoint writes a version's pages to a file and returns the version backed by the file's pages.
 func checkpoint(s *Store, dir string, v Version) (Version, error) {
 	f, err := os.CreateTemp(dir, "pages")
 	if err != nil {

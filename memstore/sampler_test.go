@@ -57,8 +57,8 @@ func TestSampler_RecoversFromOverflow(t *testing.T) {
 	}
 }
 
-// TestEventsEndWithTheirThread runs threads that sample faults and end. The kernel gives their numbers to new threads, whose events must be
-// their own.
+// TestEventsEndWithTheirThread runs threads that sample faults and end. The kernel reuses their IDs for new threads,
+// which must get their own perf events.
 func TestEventsEndWithTheirThread(t *testing.T) {
 	if err := trySampler(); err != nil {
 		t.Skipf("the kernel records no faults: %v", err)

@@ -223,7 +223,7 @@ func TestAddFile(t *testing.T) {
 	}
 }
 
-// TestSweepLetsOthersIn: what a pin has kept is freed a bounded number of pages at a time, by one goroutine.
+// TestSweepLetsOthersIn: the pages that a pin kept alive are freed in bounded batches, by one goroutine.
 func TestSweepLetsOthersIn(t *testing.T) {
 	s := openStore(t)
 	pin := s.Pin()
@@ -270,7 +270,7 @@ func TestStoreFull(t *testing.T) {
 	add(t, s, 1)
 }
 
-// TestNextSlabIsWarm: a slab is brought in before it is needed, is counted as warm, and is the last of a full store too.
+// TestNextSlabIsWarm: a slab is prefaulted before it is needed and is counted as warm, even if it is the store's last.
 func TestNextSlabIsWarm(t *testing.T) {
 	s, err := OpenStore(StoreConfig{ReserveBytes: 3 * slabBytes})
 	if err != nil {
@@ -295,14 +295,15 @@ func TestNextSlabIsWarm(t *testing.T) {
 	}
 }
 
-// settleLocked waits until no slab is being brought in.
+// settleLocked waits until no slab is being prefaulted.
 func settleLocked(s *Store) {
 	for s.warming {
 		s.awaitWarmLocked()
 	}
 }
 
-// TestSeveralSlabsAreWarm: what rounds take while one slab is being brought in is in memory, be it whole slabs or free slots in many.
+// TestSeveralSlabsAreWarm: while one slab is being prefaulted, rounds still get resident pages, from whole slabs or
+// from free slots.
 func TestSeveralSlabsAreWarm(t *testing.T) {
 	s := openStore(t)
 	slots := make([]uint32, 40*chunkPages)
@@ -333,7 +334,7 @@ func TestSeveralSlabsAreWarm(t *testing.T) {
 	}
 }
 
-// TestLastSlabIsWaitedFor: a store is not full while its last slab is being brought in.
+// TestLastSlabIsWaitedFor: a store is not full while its last slab is being prefaulted.
 func TestLastSlabIsWaitedFor(t *testing.T) {
 	s, err := OpenStore(StoreConfig{ReserveBytes: 3 * slabBytes})
 	if err != nil {
@@ -389,7 +390,8 @@ func TestVersionRoot(t *testing.T) {
 	}
 }
 
-// TestLateHelperIsNotWaitedFor: parallel work ends without the goroutines that get no processor, and what they do later is nothing.
+// TestLateHelperIsNotWaitedFor: parallel work does not wait for goroutines that get no CPU, and those do nothing when
+// they run later.
 func TestLateHelperIsNotWaitedFor(t *testing.T) {
 	done := make([]int, 10)
 	var late []func()
@@ -411,7 +413,7 @@ func TestLateHelperIsNotWaitedFor(t *testing.T) {
 	}
 }
 
-// TestParallelCarriesDamage: a worker that finds a damaged page does not end the process.
+// TestParallelCarriesDamage: a worker that finds a corrupt page does not crash the process.
 func TestParallelCarriesDamage(t *testing.T) {
 	defer runtime.GOMAXPROCS(runtime.GOMAXPROCS(2))
 	reason := errors.New("a damaged page")

@@ -45,7 +45,7 @@ func TestStress(t *testing.T) {
 	t.Logf("%d programs", seed.Load())
 }
 
-// attachPlain gives a memory of zeroes over an engine of its own.
+// attachPlain returns a zeroed memory with its own engine.
 func attachPlain(t *testing.T, name Tracker, pages int) (*engine, *Memory) {
 	t.Helper()
 	skipUnavailable(t, name)
@@ -105,7 +105,7 @@ func TestKernelWrites(t *testing.T) {
 	}
 }
 
-// TestWritesOfAnotherThread shows that the adaptive tracker notices a guest that does not run where it should.
+// TestWritesOfAnotherThread shows that the adaptive tracker notices a guest that runs on an unexpected thread.
 func TestWritesOfAnotherThread(t *testing.T) {
 	e, m := attachPlain(t, TrackerAdaptive, 128)
 	for n := range 200 {

@@ -138,8 +138,8 @@ func TestRolesOnAFollower(t *testing.T) {
 	}
 }
 
-// A replica without TLS, or with another authority, stays out, and both sides say why. Clients go on with the others.
-// With the right files it gets in without a restart, and is sent a checkpoint.
+// A replica without TLS, or with another authority, is refused, and both sides log why. Clients continue with the
+// others. With the right files it joins without a restart, and receives a checkpoint.
 func TestAReplicaWithWrongKeys(t *testing.T) {
 	a, other := newIssuer(t), newIssuer(t)
 	c := startCluster(t, 3, func(cfg *Config) { a.equip(cfg); cfg.CheckpointEvery, cfg.TrailingLogs = 4, 1 })
@@ -172,7 +172,7 @@ func TestAReplicaWithWrongKeys(t *testing.T) {
 	c.agree()
 }
 
-// A certificate of the right authority is not enough: it must be a member's, and of the member that greets.
+// A certificate from the right authority is not enough: it must belong to the member named in the handshake.
 func TestACertificateOfNoMember(t *testing.T) {
 	a := newIssuer(t)
 	c := newCluster(t, 2, a.equip)

@@ -15,7 +15,7 @@ import (
 	"github.com/lockstep-raft/lockstep/node/link"
 )
 
-// told makes a node be told of these members only.
+// told configures a node with only these members.
 func told(cfg *Config, ids ...string) {
 	var peers []Peer
 	for _, p := range cfg.Peers {
@@ -28,8 +28,8 @@ func told(cfg *Config, ids ...string) {
 	cfg.Peers = peers
 }
 
-// A cluster of one is not continued as one of three: its replica is refused with both lists, and its data stays. The
-// other two begin a cluster of their own.
+// A single-member cluster cannot be restarted as one of three members: its replica is refused with both lists, and its
+// data stays. The other two bootstrap their own cluster.
 func TestReplicaIsRefusedWithOtherMembers(t *testing.T) {
 	c := newCluster(t, 3, nil)
 	all := c.cfgs[0].Peers
@@ -63,7 +63,8 @@ func TestReplicaIsRefusedWithOtherMembers(t *testing.T) {
 	}
 }
 
-// Two replicas are told of three members, and three of five. One group at most begins: there are never two leaders.
+// Two replicas are configured with three members, and three replicas with five. At most one group bootstraps, so there
+// are never two leaders.
 func TestTwoListsMakeOneCluster(t *testing.T) {
 	for name, order := range map[string][]int{"three first": {0, 1, 2, 3, 4}, "five first": {2, 3, 4, 0, 1},
 		"mixed": {0, 2, 3, 1, 4}} {
@@ -159,7 +160,7 @@ func TestJoiningIsNotEndedByAFile(t *testing.T) {
 	_ = client
 }
 
-// strictlyJoining reports whether a node's replica votes for nobody before a leader has sent it the state.
+// strictlyJoining reports whether a node's replica refuses to vote until a leader has sent it the state.
 func strictlyJoining(n *Node) bool {
 	on, strictly := n.current().guards.Joining()
 	return on && strictly

@@ -11,7 +11,7 @@ import (
 	"github.com/lockstep-raft/lockstep/fsm"
 )
 
-// inBrowser gives a page of this machine as headless Chromium has it in the end, where that is installed.
+// inBrowser returns the final DOM of a local page in headless Chromium, if that is installed.
 func inBrowser(t *testing.T, url string, more ...string) string {
 	t.Helper()
 	var browser string
@@ -57,7 +57,7 @@ func TestAPageOpensInABrowser(t *testing.T) {
 	}
 }
 
-// talker prints what would be markup.
+// talker prints text that looks like HTML.
 const talker = `(module (import "ic0" "debug_print" (func $print (param i32 i32))) (memory 1)
   (data (i32.const 0) "<b>markup</b>")
 	(func (export "canister_init") (call $print (i32.const 0) (i32.const 13))))`

@@ -15,7 +15,7 @@ import (
 	"github.com/lockstep-raft/lockstep/node/internal/nodetest"
 )
 
-// lossyProxy passes requests on to a node and loses every second answer of those that match.
+// lossyProxy forwards requests to a node, and drops every second response to those that match.
 func lossyProxy(t *testing.T, to string, lose func(*http.Request) bool) string {
 	t.Helper()
 	var seen atomic.Int64
@@ -124,7 +124,7 @@ func TestClientOutcomes(t *testing.T) {
 	}
 }
 
-// A message that the leader took while it could not reach anybody has an unknown outcome; in a session it runs once.
+// A message accepted by a partitioned leader has an unknown outcome. In a session it runs once.
 func TestUpdateAcrossLeaderChange(t *testing.T) {
 	c, client := startCounting(t, 3, 0, nil)
 	session, err := client.OpenSession(c.ctx)

@@ -55,7 +55,7 @@ type cluster struct {
 	http  *http.Client // for raw requests
 }
 
-// testTimeout bounds a test: far more than any takes on a slow machine, and less than the limit of a package.
+// testTimeout limits a test. It is far more than any needs on a slow machine, and less than the package's timeout.
 const testTimeout = 4 * time.Minute
 
 // newCluster makes the configuration of n nodes without starting any.
@@ -123,7 +123,7 @@ func startCluster(t *testing.T, n int, change func(*Config)) *cluster {
 	return c
 }
 
-// startCounting starts n nodes with a canister "counter" that has been called so often.
+// startCounting starts n nodes with a canister "counter" that has been called a given number of times.
 func startCounting(t *testing.T, n, calls int, change func(*Config)) (*cluster, *Client) {
 	t.Helper()
 	c := startCluster(t, n, change)
@@ -177,7 +177,7 @@ func (c *cluster) stop(i int) {
 	c.nodes[i] = nil
 }
 
-// comeBack starts a node that was stopped and waits until it holds what the others do, after one more message.
+// comeBack restarts a stopped node, sends one more message, and waits until the node has caught up.
 func (c *cluster) comeBack(i int, client *Client) {
 	c.t.Helper()
 	c.start(i)
@@ -232,7 +232,7 @@ func (c *cluster) eventually(what string, ok func() bool) {
 	}
 }
 
-// describe tells what the nodes are doing.
+// describe returns what the nodes are doing.
 func (c *cluster) describe() string {
 	var out []string
 	for i, n := range c.nodes {
@@ -261,8 +261,8 @@ func (c *cluster) ended(i int) {
 	})
 }
 
-// addUntil adds 1 until ok holds: how many rounds that takes is a matter of speed, since checkpoints are taken beside
-// rounds. It gives how often it has added.
+// addUntil adds 1 until ok holds, and returns the number of additions. That number varies, because checkpoints are
+// taken concurrently with rounds.
 func (c *cluster) addUntil(client *Client, name string, ok func() bool) (added int) {
 	c.t.Helper()
 	for ; !ok(); added++ {
@@ -272,7 +272,7 @@ func (c *cluster) addUntil(client *Client, name string, ok func() bool) (added i
 	return added
 }
 
-// logBegins gives the first entry of a running node's log, 0 if it is empty.
+// logBegins returns the first index of a running node's log, or 0 if it is empty.
 func (c *cluster) logBegins(i int) uint64 {
 	c.t.Helper()
 	first, err := c.nodes[i].current().guards.Log().FirstIndex()
@@ -282,7 +282,7 @@ func (c *cluster) logBegins(i int) uint64 {
 	return first
 }
 
-// cutBehind reports whether no running node has what follows an entry in its log any more.
+// cutBehind reports whether all running nodes have compacted away the entry after the given one.
 func (c *cluster) cutBehind(index uint64) bool {
 	c.t.Helper()
 	for i, n := range c.nodes {
@@ -302,8 +302,8 @@ func (c *cluster) rest(i int) {
 	})
 }
 
-// rely adds until a node at rest cannot start without a sound checkpoint: its log begins at the older one, not at
-// entry 1. It gives how often it has added.
+// rely adds until an idle node needs a valid checkpoint to start, because its log begins at the older checkpoint. It
+// returns the number of additions.
 func (c *cluster) rely(client *Client, name string, i int) (added int) {
 	c.t.Helper()
 	return c.addUntil(client, name, func() bool {
@@ -312,7 +312,7 @@ func (c *cluster) rely(client *Client, name string, i int) (added int) {
 	})
 }
 
-// leader waits for a leader and gives its place.
+// leader waits for a leader and returns its index.
 func (c *cluster) leader() int {
 	c.t.Helper()
 	leader := -1
@@ -328,7 +328,7 @@ func (c *cluster) leader() int {
 	return leader
 }
 
-// follower gives a running node that is not the leader.
+// follower returns a running node that is not the leader.
 func (c *cluster) follower() int {
 	c.t.Helper()
 	leader := c.leader()
@@ -423,7 +423,7 @@ func (c *cluster) postOnce(addr, path string, body []byte) error {
 	return &CallError{Outcome: failed.Outcome, Code: code, Address: addr, Reason: failed.Error}
 }
 
-// posing is what a node says that poses as one of a running node's cluster.
+// posing returns the handshake of a node that pretends to be in a running node's cluster.
 func posing(id string, of *Node) func() *link.Acquaintances {
 	own := *of.current().members.Hello()
 	own.From = id
@@ -431,7 +431,7 @@ func posing(id string, of *Node) func() *link.Acquaintances {
 	return func() *link.Acquaintances { return known }
 }
 
-// posingAs is a network of its own on which the test sends what a node would.
+// posingAs returns a separate network on which the test acts as a node.
 func (c *cluster) posingAs(i int) *tcpnet.Transport {
 	c.t.Helper()
 	listener, err := net.Listen("tcp", "127.0.0.1:0")

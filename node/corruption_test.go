@@ -18,8 +18,8 @@ import (
 	"github.com/lockstep-raft/lockstep/snapshot"
 )
 
-// A leader finds its only checkpoints damaged when it is to send one. No round comes after which it would take
-// another: it must do so at once, or the replica that needs one starves.
+// A leader finds all its checkpoints corrupt when it must send one. No later round triggers a new checkpoint, so it
+// must take one at once, or the follower starves.
 func TestDamagedCheckpointsAreReplaced(t *testing.T) {
 	c, client := startCounting(t, 3, 23, smallLogs)
 	c.agree()
@@ -59,7 +59,8 @@ func TestDamagedCheckpointsAreReplaced(t *testing.T) {
 	}
 }
 
-// The log reaches back to the oldest checkpoint: with all newer ones damaged the replica goes on from there, by itself.
+// The log reaches back to the oldest checkpoint. If all newer ones are corrupt, the replica recovers from it without
+// help.
 func TestLogReachesBackToTheOldestCheckpoint(t *testing.T) {
 	c := startCluster(t, 3, func(cfg *Config) {
 		smallLogs(cfg)
@@ -93,7 +94,7 @@ func TestLogReachesBackToTheOldestCheckpoint(t *testing.T) {
 	c.agree()
 }
 
-// unreadable is an environment whose disk does not give the newest checkpoint, or none at all.
+// unreadable is an environment whose disk fails to read the newest checkpoint, or all of them.
 type unreadable struct {
 	Ground
 	all bool
@@ -119,8 +120,8 @@ func (u unreadCheckpoints) Open(id string) (*raft.SnapshotMeta, io.ReadCloser, e
 	return u.Checkpoints.Open(id)
 }
 
-// A disk that fails to give the newest checkpoint says nothing about it: the replica goes on from the one before, to
-// which its log reaches back, and the newest stays for the next start.
+// A read error does not make the newest checkpoint corrupt. The replica recovers from the previous one and its log, and
+// keeps the newest for the next start.
 func TestUnreadCheckpointIsPassedOverAndStays(t *testing.T) {
 	c, client := startCounting(t, 1, 12, smallLogs)
 	added := 12 + c.rely(client, "counter", 0)

@@ -7,7 +7,7 @@ import (
 	"github.com/lockstep-raft/lockstep/node/internal/nodetest"
 )
 
-// Raft's own decoder is never given what a link has damaged: the nodes say so, and agree all the same.
+// Bytes that a link corrupted never reach Raft's decoder. The nodes log the corruption, and still agree.
 func TestRaftOverCorruptLinks(t *testing.T) {
 	c := newCluster(t, 3, nil)
 	wires := map[int]*nodetest.Proxy{}

@@ -6,7 +6,7 @@ import (
 	"testing"
 )
 
-// TestClusterReportNamesTheSilent: every replica is in the report, and one that is gone with the reason.
+// TestClusterReportNamesTheSilent: the report lists every replica, with the reason if it is unreachable.
 func TestClusterReportNamesTheSilent(t *testing.T) {
 	c := startCluster(t, 3, nil)
 	c.leader()

@@ -14,7 +14,7 @@ import (
 	"github.com/lockstep-raft/lockstep/node/internal/nodetest"
 )
 
-// frozen is a process that takes connections and answers nothing. asked gets the first line of each connection.
+// frozen is a process that accepts connections and never responds. asked receives the first line of each connection.
 func frozen(t *testing.T, asked chan string) (addr string) {
 	t.Helper()
 	listener, err := new(net.ListenConfig).Listen(t.Context(), "tcp", "127.0.0.1:0")
@@ -152,7 +152,7 @@ func (m *deadlines) WaitIndex(ctx context.Context, index uint64) error {
 	return m.Machine.WaitIndex(ctx, index)
 }
 
-// A client's time goes with its request, over a follower too.
+// A client's deadline travels with its request, even through a follower.
 func TestTimeOfAClientIsKeptOnTheWay(t *testing.T) {
 	left := make(chan time.Duration, 100)
 	c := startCluster(t, 3, func(cfg *Config) {

@@ -7,7 +7,7 @@ import (
 	"github.com/lockstep-raft/lockstep/raftguard"
 )
 
-// A leader that cannot hand on starts its replica again, with all it has, and the cluster goes on.
+// A leader that cannot transfer leadership restarts its replica with all its data, and the cluster continues.
 func TestLeaderThatCannotHandOnStartsAgain(t *testing.T) {
 	for _, n := range []int{1, 3} {
 		c, client := startCounting(t, n, 5, nil)

@@ -13,11 +13,11 @@ import (
 	"github.com/lockstep-raft/lockstep/node/link"
 )
 
-// mostForPeers bounds what promises cost: 16 connections, for each of which Raft's transport and the frames buffer
-// half a MiB, and as much as the work beside them takes.
+// mostForPeers limits the memory that announced sizes may cost: half a MiB of buffers for each of 16 connections, plus
+// the concurrent work.
 const mostForPeers = 48 << 20
 
-// heapGrowth is how much memory Go has taken from the system while f ran: it never falls, so that a peak is not missed.
+// heapGrowth returns how much memory Go took from the OS while f ran. That figure never falls, so it includes peaks.
 func heapGrowth(f func()) uint64 {
 	defer debug.SetGCPercent(debug.SetGCPercent(100)) // how far the heap grows depends on GOGC
 	runtime.GC()
@@ -29,8 +29,8 @@ func heapGrowth(f func()) uint64 {
 	return has - min(had, has) // stacks shrink
 }
 
-// hostileMessages are beginnings of messages of Raft's protocol that promise much more than they hold: the kind of a
-// call, and MessagePack (https://github.com/msgpack/msgpack/blob/master/spec.md).
+// hostileMessages are truncated Raft messages that announce far more data than they hold. Each is an RPC type followed
+// by MessagePack (https://github.com/msgpack/msgpack/blob/master/spec.md).
 var hostileMessages = func() map[string][]byte {
 	field := func(call byte, name string, value ...byte) []byte {
 		return append(append([]byte{call, 0x81, 0xa0 | byte(len(name))}, name...), value...)
@@ -64,8 +64,8 @@ func repeated(call byte, part string, n int) []byte {
 	return b
 }
 
-// What a peer promises and does not send costs no memory, on however many connections, and however slowly it sends;
-// the others go on.
+// Data that a peer announces but does not send costs no memory, however many or slow its connections are. The other
+// nodes continue.
 func TestHostilePeersCostNoMemory(t *testing.T) {
 	c := newCluster(t, 3, nil) // the third is the hostile one
 	c.start(0)
@@ -112,7 +112,7 @@ func TestHostilePeersCostNoMemory(t *testing.T) {
 	}
 }
 
-// A message that does hold what it promises ends where the largest entry does.
+// A message that really has its announced size is limited to the size of the largest entry.
 func TestEndlessMessageIsCut(t *testing.T) {
 	c := newCluster(t, 2, nil) // the second is the hostile one
 	c.start(0)

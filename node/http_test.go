@@ -113,7 +113,7 @@ func TestClientPortAnswers(t *testing.T) {
 	}
 }
 
-// gzipped is a module that comes with Lockstep, as gzip leaves it.
+// gzipped returns an embedded module, compressed with gzip.
 func gzipped(t *testing.T, name string) string {
 	t.Helper()
 	code, _, err := testdata.Canister(name)

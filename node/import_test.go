@@ -34,7 +34,7 @@ func newestOf(t *testing.T, dir string) string {
 	return newest
 }
 
-// A checkpoint of one replica is the beginning of another cluster, on more replicas.
+// One replica's checkpoint can be imported as the initial state of another, larger cluster.
 func TestImport(t *testing.T) {
 	old, counting := startCounting(t, 1, 20, smallLogs)
 	old.rely(counting, "counter", 0)

@@ -14,7 +14,7 @@ import (
 	"github.com/hashicorp/raft"
 )
 
-// newcomer makes the configuration of one more node, which is told of one member only, and the change that adds it.
+// newcomer returns the configuration of a new node that knows only one member, and the change that adds it.
 func (c *cluster) newcomer(knows int) (int, MemberChange) {
 	cfg, self := c.cfgs[0], Peer{ID: fmt.Sprintf("n%d", len(c.cfgs)+1), Raft: reserve(c.t), HTTP: reserve(c.t)}
 	cfg.ID, cfg.DataDir, cfg.Peers = self.ID, filepath.Join(c.t.TempDir(), self.ID), []Peer{self, c.cfgs[knows].self()}
@@ -22,7 +22,7 @@ func (c *cluster) newcomer(knows int) (int, MemberChange) {
 	return len(c.cfgs) - 1, MemberChange{Action: "add", ID: self.ID, Raft: self.Raft, HTTP: self.HTTP}
 }
 
-// change begins a change. A try whose answer was lost may have ended it.
+// change starts a membership change. An attempt whose response was lost may already have completed it.
 func (c *cluster) change(client *Client, change MemberChange) {
 	c.t.Helper()
 	var failed *CallError
@@ -107,8 +107,8 @@ func TestAddedMemberOutlastsLeaderAndFlags(t *testing.T) {
 	c.agree()
 }
 
-// A replica that was down learns of its removal from the others, a leader hands on, and both know it after a restart
-// without anybody.
+// A replica that was down learns of its removal from the others, and a removed leader transfers leadership. Both still
+// know it when restarted alone.
 func TestRemovedMembersAreTold(t *testing.T) {
 	t.Parallel()
 	c, client := startCounting(t, 3, 3, nil)
@@ -142,7 +142,7 @@ func TestRemovedMembersAreTold(t *testing.T) {
 	c.countsAt(2, 4)
 }
 
-// heldLog stores nothing until it is let go.
+// heldLog blocks writes until it is released.
 type heldLog struct {
 	raft.LogStore
 	until <-chan struct{}

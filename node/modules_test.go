@@ -11,7 +11,7 @@ import (
 	"github.com/lockstep-raft/lockstep/fsm"
 )
 
-// slowGround is an environment whose state machine begins to compile and does not go on until gate is closed.
+// slowGround is an environment whose state machine blocks in compilation until gate is closed.
 type slowGround struct {
 	Ground
 	gate  atomic.Pointer[chan struct{}]
@@ -73,8 +73,8 @@ func startSlow(t *testing.T, n int) (*cluster, []*slowGround) {
 	return c, grounds
 }
 
-// applied waits until every node has applied what the leader has, and at least the bootstrap entry: a module that is
-// asked for before is compiled under the rules before it, and once more in its round.
+// applied waits until every node has applied what the leader has, and at least the bootstrap entry. A module requested
+// earlier would be compiled under the old rule set, and again in its round.
 func applied(c *cluster) {
 	reached := max(1, c.nodes[c.leader()].Status().Round)
 	for _, n := range c.nodes {
@@ -82,8 +82,8 @@ func applied(c *cluster) {
 	}
 }
 
-// While every node compiles a module, rounds of other canisters are applied everywhere; when it is installed, no node
-// compiles in the round, and none has compiled it twice.
+// While a module compiles on every node, other canisters' rounds are still applied. Its installation compiles nothing
+// in the round, and no node compiles it twice.
 func TestRoundsGoOnWhileAModuleCompiles(t *testing.T) {
 	c, grounds := startSlow(t, 3)
 	client := c.client()
@@ -215,7 +215,8 @@ func TestLimitsOfACanisterCompileBeforeTheRound(t *testing.T) {
 	}
 }
 
-// A node that does not answer holds an installation up no longer than the others take, and installs it from the round.
+// An unresponsive node does not delay an installation beyond the others' compile time. It compiles the module in the
+// round.
 func TestInstallationWithoutAllNodes(t *testing.T) {
 	c, grounds := startSlow(t, 3)
 	leader := c.leader()
@@ -235,7 +236,7 @@ func TestInstallationWithoutAllNodes(t *testing.T) {
 	grounds[last].open()
 }
 
-// What is no module is refused before any node compiles, is asked to, or a round is made.
+// An invalid module is refused before any compilation and any round.
 func TestBadModulesAreRefusedBeforeARound(t *testing.T) {
 	c, grounds := startSlow(t, 3)
 	client := c.client()
@@ -265,7 +266,7 @@ func TestBadModulesAreRefusedBeforeARound(t *testing.T) {
 	}
 }
 
-// TestInstallWarns: who installs a module without methods is told, whoever installs it and through which node.
+// TestInstallWarns: installing a module without methods returns a warning, through any node.
 func TestInstallWarns(t *testing.T) {
 	c := startCluster(t, 2, nil)
 	for i, name := range []string{"one", "two"} {

@@ -74,7 +74,7 @@ func TestMonitoring(t *testing.T) {
 	})
 }
 
-// startPrometheus returns a function that tells whether a query gives a number.
+// startPrometheus returns a function that reports whether a query returns a number.
 func startPrometheus(a *issuer, c *cluster) func(query string) bool {
 	peers, address, config := c.cfgs[0].Peers, reserve(c.t), filepath.Join(a.dir, "prometheus.yml")
 	here := strings.NewReplacer("15s", "1s", "10.0.0.1:8000", peers[0].HTTP, "10.0.0.2:8000", peers[1].HTTP,

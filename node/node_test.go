@@ -64,7 +64,7 @@ func TestRestartContinues(t *testing.T) {
 	c.agree()
 }
 
-// smallLogs makes a cluster cut its log at once, so that a node that lags needs a checkpoint.
+// smallLogs makes a cluster compact its log at once, so that a node that lags needs a checkpoint.
 func smallLogs(cfg *Config) {
 	cfg.CheckpointEvery = 5
 	cfg.CheckpointsKept = 2
@@ -275,9 +275,8 @@ func TestConfigReportsAllFaults(t *testing.T) {
 	}
 }
 
-// resend has the leader send once more what follows the checkpoint that a follower's log begins behind, as it does
-// when the answer of the first time was lost: raft must find it as right as the first time, or the follower is sent
-// the checkpoint again without end.
+// resend makes the leader resend the entries after the checkpoint at which a follower's log begins, as after a lost
+// response. Raft must accept them again, or the follower would be sent the checkpoint forever.
 func (c *cluster) resend(to int) {
 	c.t.Helper()
 	c.eventually("the follower knows a leader", func() bool { return c.nodes[to].Status().Leader != "" })

@@ -25,7 +25,7 @@ func damagePages(t *testing.T, dir string) {
 }
 
 // damageFiles changes the byte at an offset in every file of a node's checkpoints whose name matches. The node may
-// run: each file is replaced in one step, and one that the node has put away meanwhile stays as it is.
+// run: each file is replaced in one step, and one that the node has removed meanwhile stays as it is.
 func damageFiles(t *testing.T, dir, pattern string, offset func(size int) int) {
 	t.Helper()
 	files, err := filepath.Glob(filepath.Join(dir, datadir.CheckpointsDir, "checkpoint-*", pattern))
@@ -46,7 +46,7 @@ func damageFiles(t *testing.T, dir, pattern string, offset func(size int) int) {
 	}
 }
 
-// A replica none of whose checkpoints is sound, and whose log begins behind them, is sent the state by the others.
+// A replica with no valid checkpoint and a compacted log receives the state from the others.
 func TestUnusableLogIsSetAside(t *testing.T) {
 	c, client := startCounting(t, 3, 40, smallLogs)
 	c.agree()
@@ -77,8 +77,8 @@ func TestUnusableLogIsSetAside(t *testing.T) {
 	}
 }
 
-// checkpointFaults are places in a checkpoint's files, by when a start finds damage there: by opening, by restoring,
-// or behind that.
+// checkpointFaults are positions in a checkpoint's files, by when a start finds corruption there: on opening, on
+// restoring, or later.
 var checkpointFaults = []struct {
 	name, pattern string
 	offset        func(size int) int
@@ -92,7 +92,7 @@ var checkpointFaults = []struct {
 	{"tree header", "*.tree", func(int) int { return 0 }},
 }
 
-// Whatever is damaged in all checkpoints, and whenever it is found, the others send the replica the state.
+// The others send a replica the state, whichever part of all its checkpoints is corrupt and whenever that is found.
 func TestReplicaOutlivesTheDamageOfAllCheckpoints(t *testing.T) {
 	for _, f := range checkpointFaults {
 		t.Run(f.name, func(t *testing.T) {
@@ -116,8 +116,8 @@ func TestReplicaOutlivesTheDamageOfAllCheckpoints(t *testing.T) {
 	}
 }
 
-// A single replica whose log does not reach back to the beginning refuses to start, or ends when the damage is found
-// behind the start, and says what to do.
+// A single replica with a compacted log refuses to start, or stops if the corruption is found later. It says what to
+// do.
 func TestSingleReplicaWithoutASoundCheckpoint(t *testing.T) {
 	for _, f := range checkpointFaults {
 		t.Run(f.name, func(t *testing.T) {
@@ -147,7 +147,7 @@ func TestSingleReplicaWithoutASoundCheckpoint(t *testing.T) {
 	}
 }
 
-// A log that is whole needs no checkpoint: the replica goes on, and takes a sound one.
+// A complete log needs no checkpoint: the replica continues, and takes a valid one.
 func TestWholeLogOfASingleReplicaIsEnough(t *testing.T) {
 	for _, f := range checkpointFaults {
 		t.Run(f.name, func(t *testing.T) {
@@ -173,7 +173,7 @@ func TestWholeLogOfASingleReplicaIsEnough(t *testing.T) {
 	}
 }
 
-// A replica without others has nobody who could send it what is lost: it must not begin anew.
+// A single replica has no peer to recover lost data from, so it must not start over empty.
 func TestUnusableLogOfASingleReplicaIsRefused(t *testing.T) {
 	c, client := startCounting(t, 1, 40, smallLogs)
 	c.rely(client, "counter", 0)
@@ -187,7 +187,7 @@ func TestUnusableLogOfASingleReplicaIsRefused(t *testing.T) {
 	}
 }
 
-// A replica whose log file is damaged is sent the state by the others. bbolt would panic, on a goroutine of its own.
+// A replica whose log file is corrupt is sent the state by the others. bbolt would panic, on a goroutine of its own.
 func TestDamagedLogIsSetAside(t *testing.T) {
 	for _, store := range []string{"wal", "bolt"} {
 		t.Run(store, func(t *testing.T) { damagedLogIsSetAside(t, store) })
@@ -242,8 +242,8 @@ func damageEntries(t *testing.T, dir string, kind raft.LogType, from uint64, cha
 	}
 }
 
-// A replica with damaged rounds in the part of its log that a start reads is sent the state by the others, wherever
-// the first of them lies; one that has no others says which entry it is.
+// A replica with corrupt rounds anywhere in the log that it reads at start receives the state from the others. A single
+// replica reports the entry.
 func TestDamagedEntriesAreSetAside(t *testing.T) {
 	flip := func(entry *raft.Log) { entry.Data[len(entry.Data)-1] ^= 1 }
 	for _, nodes := range []int{3, 1} {
@@ -281,8 +281,8 @@ func TestDamagedEntriesAreSetAside(t *testing.T) {
 	}
 }
 
-// Damage of any part of an entry is found when the replica starts, before raft believes it: a configuration that
-// cannot be decoded is a panic of raft's, and one that can another membership. Package raftguard tests every part.
+// Corruption in any part of an entry is found at start, before raft uses it. A corrupt configuration would make raft
+// panic or change the membership. Package raftguard tests every part.
 func TestDamagedPartsAreSetAside(t *testing.T) {
 	c, client := startCounting(t, 3, 5, func(cfg *Config) { cfg.CheckpointEvery = 1 << 20 })
 	for _, kind := range []raft.LogType{raft.LogConfiguration, raft.LogCommand} {
@@ -303,7 +303,7 @@ func TestDamagedPartsAreSetAside(t *testing.T) {
 	}
 }
 
-// An entry that cannot be decoded is damage like a wrong checksum.
+// An entry that cannot be decoded counts as corruption, like a wrong checksum.
 func TestEntriesThatAreNone(t *testing.T) {
 	path := filepath.Join(t.TempDir(), datadir.RaftFile)
 	db, err := bbolt.Open(path, 0o600, nil)
@@ -335,8 +335,8 @@ func TestEntriesThatAreNone(t *testing.T) {
 	}
 }
 
-// A replica that reads a damaged entry while it runs may begin anew where others can send it the state, and once: if
-// it comes to another one, its disk does not keep what is written.
+// A running replica that reads a corrupt entry may start over from its peers' state, but only once. A second corrupt
+// entry means that its disk is unreliable.
 func TestDamagedEntryIsReplacedOnce(t *testing.T) {
 	c := startCluster(t, 3, nil)
 	reason := &raftguard.StorageError{
@@ -358,7 +358,7 @@ func TestDamagedEntryIsReplacedOnce(t *testing.T) {
 	}
 }
 
-// A single replica's damaged log is refused with the place of the damage, and stays where it is.
+// A single replica's corrupt log is refused with the position of the corruption, and is not moved.
 func TestDamagedLogOfASingleReplicaIsRefused(t *testing.T) {
 	c := startCluster(t, 1, nil)
 	c.install(c.client(), "counter")
@@ -404,7 +404,7 @@ func TestDeletedFolderEndsTheReplica(t *testing.T) {
 	}
 }
 
-// A checkpoint that finds its folder gone does not wait for the next look.
+// A checkpoint that finds the data folder missing stops the replica without waiting for the periodic check.
 func TestCheckpointLooksAtTheGround(t *testing.T) {
 	c, _ := startCounting(t, 1, 0, func(cfg *Config) { cfg.CheckpointEvery = 3 })
 	r := c.nodes[0].current()
@@ -424,7 +424,7 @@ func TestCheckpointLooksAtTheGround(t *testing.T) {
 	}
 }
 
-// A cluster that begins has nothing to join, whether or not anybody sends it a message.
+// No replica of a new cluster stays in the joining state, with or without client messages.
 func TestNewClusterHasNothingToJoin(t *testing.T) {
 	for _, n := range []int{1, 3} {
 		c := startCluster(t, n, nil)
@@ -470,7 +470,7 @@ func (m uncaptured) Snapshot() (raft.FSMSnapshot, error) {
 	}
 }
 
-// Checkpoints that fail are told, until one succeeds; that they failed stays known.
+// Failing checkpoints are reported until one succeeds. The record of the failures stays.
 func TestFailedCheckpointsAreTold(t *testing.T) {
 	c := newCluster(t, 1, smallLogs)
 	c.shareCompiled(0)
@@ -499,8 +499,8 @@ func TestFailedCheckpointsAreTold(t *testing.T) {
 	}
 }
 
-// A replica was sent a checkpoint and keeps an older one of its own. The newer is damaged: from the older one it
-// would forget what it had acknowledged, whether entries follow the checkpoint in its log or none.
+// A replica received a checkpoint and still has an older one of its own. If the newer is corrupt, starting from the
+// older would lose acknowledged entries, whether or not its log has entries after the checkpoint.
 func TestNothingIsForgottenWithAnInstalledCheckpoint(t *testing.T) {
 	for _, follows := range []bool{true, false} {
 		for _, place := range []string{"manifest", "table", "*.pages"} {
@@ -572,7 +572,7 @@ func flipByte(t *testing.T, name string) {
 	}
 }
 
-// A replica whose vote was damaged or lost votes for nobody until it was sent the state; one that has no others
+// A replica whose stored vote is corrupt or lost does not vote until it has received the state. A single replica
 // refuses to start.
 func TestDamagedVoteIsSetAside(t *testing.T) {
 	damages := map[string]func(conf *bbolt.Bucket) error{
@@ -614,7 +614,7 @@ func TestDamagedVoteIsSetAside(t *testing.T) {
 	}
 }
 
-// damageStable changes what lies beside a stopped node's log.
+// damageStable corrupts a stopped node's stable store.
 func damageStable(t *testing.T, dir string, change func(conf *bbolt.Bucket) error) {
 	t.Helper()
 	path := filepath.Join(dir, datadir.RaftFile)

@@ -20,9 +20,8 @@ import (
 	"github.com/lockstep-raft/lockstep/raftguard"
 )
 
-// A leader that was cut off with entries that it never committed comes back after the others have cut their logs
-// beyond the place where the logs part. hashicorp/raft would be sent the same checkpoint for ever (upstream issue
-// 697).
+// A partitioned leader with uncommitted entries returns after the others have compacted their logs past the point of
+// divergence. hashicorp/raft would send it the same checkpoint forever (upstream issue 697).
 func TestDeposedLeaderCutsItsLog(t *testing.T) {
 	c, client := startCounting(t, 3, 3, smallLogs)
 	old := c.leader()
@@ -44,7 +43,7 @@ func TestDeposedLeaderCutsItsLog(t *testing.T) {
 	c.eventually("a checkpoint installed", func() bool { return c.nodes[old].current().installedAt.Load() > 0 })
 }
 
-// appendUncommitted writes entries of a term to the end of a log, as a leader of that term does that reaches nobody.
+// appendUncommitted appends entries of a term to a log, as a partitioned leader would.
 func appendUncommitted(t *testing.T, path string, term uint64, n int) {
 	t.Helper()
 	disk, err := logstore.Open(path, logstore.WAL)
@@ -115,7 +114,7 @@ func TestNewFolderWithholdsItsVote(t *testing.T) {
 	loseFolder(t, "withheld a vote", func(c *cluster, lost int) { c.wipe(lost) })
 }
 
-// A replica that has got back a part of what it had acknowledged must not be elected by one that has still less.
+// A replica that has recovered only part of what it acknowledged must not be elected by a replica with even less.
 func TestJoiningReplicaDoesNotStand(t *testing.T) {
 	loseFolder(t, "did not stand for election", func(c *cluster, lost int) {
 		// As if it had been wiped, and stopped while the leader was sending it what there is.
@@ -125,9 +124,9 @@ func TestJoiningReplicaDoesNotStand(t *testing.T) {
 	})
 }
 
-// loseFolder harms one of the two replicas that hold what was acknowledged, and starts it beside the third while the
-// other is down: it says why neither leads. When that one is back nothing is lost, and the harmed one takes part in
-// elections again.
+// loseFolder corrupts one of the two replicas that hold the acknowledged entries, and starts it with the third while
+// the other is down. It must say why neither leads. When the other returns, nothing is lost and the corrupted replica
+// votes again.
 func loseFolder(t *testing.T, says string, harm func(c *cluster, lost int)) {
 	t.Helper()
 	c, client := startCounting(t, 3, 1, nil)
@@ -159,7 +158,8 @@ func loseFolder(t *testing.T, says string, harm func(c *cluster, lost int)) {
 	c.add(client, "counter", 1) // now it votes or leads again
 }
 
-// A cluster of one has nobody to join: it leads at once, also where its first start was cut off before it could say so.
+// A single-member cluster has nothing to join. It leads at once, even if its first start was interrupted while it was
+// marked as joining.
 func TestSingleReplicaDoesNotJoin(t *testing.T) {
 	c, client := startCounting(t, 1, 3, nil)
 	c.stop(0)
@@ -174,7 +174,7 @@ func TestSingleReplicaDoesNotJoin(t *testing.T) {
 	}
 }
 
-// joiningOf tells which nodes are joining.
+// joiningOf reports which nodes are joining.
 func joiningOf(c *cluster) string {
 	var out []string
 	for _, cfg := range c.cfgs {
@@ -184,7 +184,7 @@ func joiningOf(c *cluster) string {
 	return strings.Join(out, ", ")
 }
 
-// The first entry of a cluster finds those who elected its leader joined.
+// The replicas that elected a cluster's first leader have joined before its first entry is stored.
 func TestFollowersOfTheFirstLeaderHaveJoined(t *testing.T) {
 	var c *cluster
 	var early atomic.Int32
@@ -207,7 +207,7 @@ func TestFollowersOfTheFirstLeaderHaveJoined(t *testing.T) {
 	}
 }
 
-// watchedStore tells of entries before they are stored.
+// watchedStore reports entries before they are stored.
 type watchedStore struct {
 	raft.LogStore
 	storing func([]*raft.Log)

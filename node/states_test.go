@@ -21,8 +21,8 @@ import (
 	"github.com/lockstep-raft/lockstep/testdata"
 )
 
-// TestStatesAreHeldWithinLimits: few states are held, each is read until it is given up, and nothing that is asked
-// makes the node do more than a bounded piece of work.
+// TestStatesAreHeldWithinLimits: only a few states are held, each is readable until it is released, and every request
+// does a bounded amount of work.
 func TestStatesAreHeldWithinLimits(t *testing.T) {
 	c, client := startCounting(t, 1, 0, nil)
 	for range 30 {
@@ -92,8 +92,8 @@ func TestStatesAreHeldWithinLimits(t *testing.T) {
 	http.DefaultClient.CloseIdleConnections()
 }
 
-// TestDamagedStateIsNotGiven: a page of a held state that is not what its checkpoint says is an error that names
-// node, memory, page and file, and no panic of the handler.
+// TestDamagedStateIsNotGiven: a corrupt page in a held state gives an error that names node, memory, page and file. The
+// handler does not panic.
 func TestDamagedStateIsNotGiven(t *testing.T) {
 	c := startCluster(t, 1, func(cfg *Config) { cfg.CheckpointEvery = 1 })
 	client := c.client()

@@ -48,8 +48,7 @@ func (s slowCheckpoints) Persist(sink raft.SnapshotSink) error {
 // Release implements raft.FSMSnapshot.
 func (slowCheckpoints) Release() {}
 
-// A node that is told to stop while it writes a long checkpoint gives the checkpoint up: that is no failure, and
-// loses nothing.
+// A node that is stopped during a long checkpoint abandons the checkpoint. That is not a failure, and loses nothing.
 func TestStopGivesUpCheckpoint(t *testing.T) {
 	slow := slowCheckpoints{begun: make(chan struct{})}
 	c, client := startCounting(t, 1, 0, func(cfg *Config) {
@@ -96,8 +95,7 @@ func (l *longMessages) Apply(entry *raft.Log) any {
 	return l.Machine.Apply(entry)
 }
 
-// A node that is told to stop while a message runs for longer than it waits says so: that is no failure of a disk,
-// and loses nothing.
+// A node reports it if a message outlasts its stop timeout. That is not a disk failure, and loses nothing.
 func TestStopLeavesALongMessage(t *testing.T) {
 	long := &longMessages{begun: make(chan struct{}), goOn: make(chan struct{})}
 	c, client := startCounting(t, 1, 3, func(cfg *Config) {

@@ -15,7 +15,7 @@ import (
 
 const addLine = `{"canister":"counter","method":"add","text":"x"}`
 
-// postLines sends a whole stream, and gives the outcomes by id, and why the node has ended it.
+// postLines sends a whole stream, and returns the outcomes by id, and why the node has ended it.
 func postLines(t *testing.T, addr, body string) (outcomes map[uint64]wire.OutcomeLine, end string) {
 	t.Helper()
 	response, err := http.Post("http://"+addr+wire.StreamPath, wire.StreamType, strings.NewReader(body))
@@ -67,7 +67,7 @@ func TestStream(t *testing.T) {
 	}
 }
 
-// checkLines sends good and bad lines in one stream: a bad one costs no other its outcome.
+// checkLines sends good and bad lines in one stream. A bad line does not affect the others.
 func checkLines(t *testing.T, addr string) {
 	const echo = `{"canister":"counter","method":"echo",`
 	cases := [][2]string{

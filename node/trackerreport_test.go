@@ -9,7 +9,7 @@ import (
 	"github.com/lockstep-raft/lockstep/memstore"
 )
 
-// A node whose tracker nobody chose takes the fastest that the machine allows, and says so in its status and its log.
+// By default a node uses the fastest tracker that the machine allows, and names it in its status and log.
 func TestTrackerIsAuto(t *testing.T) {
 	want := memstore.Probe()
 	for _, tracker := range []memstore.Tracker{"", memstore.TrackerAuto} {

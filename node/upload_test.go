@@ -46,7 +46,7 @@ func TestStalledUploadsHoldWhatHasCome(t *testing.T) {
 
 func fsmModuleBytes(c *cluster) uint64 { return c.nodes[0].current().machine.Limits().ModuleBytes }
 
-// A stalled upload ends with its time, and gives back what it held.
+// A stalled upload times out and releases its share of the budget.
 func TestStalledUploadEnds(t *testing.T) {
 	c := startCluster(t, 1, nil)
 	c.leader()

@@ -20,7 +20,7 @@ import (
 	"github.com/lockstep-raft/lockstep/snapshot"
 )
 
-// picture is every file of a folder: its contents, its mode and when it was written.
+// picture returns the contents, mode and mtime of every file in a folder.
 func picture(t *testing.T, dir string) map[string]string {
 	t.Helper()
 	out := map[string]string{}

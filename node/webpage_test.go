@@ -12,8 +12,8 @@ import (
 	"github.com/lockstep-raft/lockstep/fsm"
 )
 
-// siteWAT answers http_request with %[1]s, http_request_update with its argument's method in a header-less page
-// %[2]s, and more with %[3]s.
+// siteWAT answers http_request with %[1]s, http_request_update with its argument's method in a header-less page %[2]s,
+// and more with %[3]s.
 const siteWAT = `(module
   (import "ic0" "msg_reply" (func $reply))
   (import "ic0" "msg_reply_data_append" (func $append (param i32 i32)))
@@ -23,7 +23,7 @@ const siteWAT = `(module
   (func (export "canister_update http_request_update") (call $append (i32.const 4096) (i32.const %d)) (call $reply))
   (func (export "canister_query more") (call $append (i32.const 8192) (i32.const %d)) (call $reply)))`
 
-// site installs a canister that answers so.
+// site installs a canister with these responses.
 func (c *cluster) site(client *Client, name string, answers ...string) {
 	c.t.Helper()
 	var data, sizes []any

@@ -6,8 +6,8 @@ import (
 	"testing"
 )
 
-// FuzzOperations reads a program over three maps, each beside a model, and checks all of them after every step.
-// An instruction is 4 bytes: operation and registers, how the key is spread, and two bytes of key.
+// FuzzOperations reads a program over three maps, each with a model, and checks all of them after every step. An
+// instruction is 4 bytes: operation and registers, how the key is spread, and two bytes of key.
 func FuzzOperations(f *testing.F) {
 	f.Add([]byte{0, 0, 1, 2, 1, 60, 255, 1, 3, 0, 0, 40, 4, 0, 0, 0, 6, 0, 0, 0})
 	run := []byte{}

@@ -9,7 +9,7 @@ import (
 	"testing"
 )
 
-// forged is a node of a map that nobody has: its digests are right, its shape need not be.
+// forged is a node of a fake map. Its digests are correct, but its shape may be invalid.
 type forged struct {
 	View
 	kids []*forged // branch: in the order of slots
@@ -53,7 +53,7 @@ func (f *forged) entries() uint64 {
 	return n
 }
 
-// forger shows a forged map and counts what it is asked for.
+// forger serves a forged map and counts the requests.
 type forger struct {
 	top     *forged
 	entries uint64
@@ -81,7 +81,7 @@ func (f *forger) Nodes(refs []Ref) ([]View, error) {
 	return views, nil
 }
 
-// forgeries are maps whose digests are right and whose shape is wrong, but for the first.
+// forgeries are maps with correct digests. All but the first have an invalid shape.
 func forgeries() []struct {
 	name, want string
 	top        *forged
@@ -142,8 +142,8 @@ func forgeries() []struct {
 	return list
 }
 
-// TestForgedMaps: whoever walks a map elsewhere takes no shape but the one of its contents, with nothing and with something to
-// compare it with. A leaf twice is found by its place or by its digest.
+// TestForgedMaps: a walk over a remote map accepts only the canonical shape, with or without a local map to compare. A
+// duplicated leaf is detected by its position or its digest.
 func TestForgedMaps(t *testing.T) {
 	locals := []Map{{}, keys(3, func(i uint64) uint64 { return i }), keys(2000, func(i uint64) uint64 { return i }), holed(5000)}
 	for _, f := range forgeries() {
@@ -161,7 +161,8 @@ func TestForgedMaps(t *testing.T) {
 	}
 }
 
-// TestForgedPlaces: a node of ours, at a place where it can't be, is not taken for ours.
+// TestForgedPlaces: a remote node that equals a local one, but is at an impossible position, is not accepted as the
+// local one.
 func TestForgedPlaces(t *testing.T) {
 	local := keys(3, func(i uint64) uint64 { return 32 + i })
 	var d digester
@@ -185,7 +186,7 @@ func TestForgedPlaces(t *testing.T) {
 	}
 }
 
-// TestForgedChain: branches whose kids are one and the same would double what is asked for on each level.
+// TestForgedChain: branches with identical children would double the requests at each level.
 func TestForgedChain(t *testing.T) {
 	n := forgedLeaf(0, 1<<32-1)
 	for shift := uint8(5); shift <= 60; shift += 5 {
@@ -205,7 +206,7 @@ func TestForgedChain(t *testing.T) {
 	}
 }
 
-// TestNodesBounds: there is a most that is kept in mind and a most that is given.
+// TestNodesBounds: both the nodes that are remembered and the nodes per response are limited.
 func TestNodesBounds(t *testing.T) {
 	top := forgedBranch(0, 60, map[uint]*forged{0: forgedLeaf(0, 1<<32-1), 1: forgedLeaf(1<<60, 1<<32-1)})
 	for _, c := range []struct {
@@ -297,13 +298,13 @@ func (l *liar) Nodes(refs []Ref) ([]View, error) {
 	return l.change(views), err
 }
 
-// headed is a map that has a root and nothing else.
+// headed is a remote map that has only a root.
 type headed struct{ root Hash }
 
 func (h *headed) Head() (uint64, Hash)        { return 0, h.root }
 func (h *headed) Nodes([]Ref) ([]View, error) { return nil, errors.New("there are no nodes") }
 
-// TestProofHasOneForm: what a proof does not need may not be in it.
+// TestProofHasOneForm: a proof with unnecessary parts is refused.
 func TestProofHasOneForm(t *testing.T) {
 	m := holed(5000)
 	for k := range uint64(29) {

@@ -156,7 +156,7 @@ func TestPersistence(t *testing.T) {
 }
 
 // TestConcurrentRoots asks for roots of versions that share nodes from several goroutines, while others are made of
-// them. The race detector is the judge of more than the roots.
+// them. It is most useful with the race detector.
 func TestConcurrentRoots(t *testing.T) {
 	for seed := range uint64(20) {
 		r := rand.New(rand.NewPCG(seed, 5))

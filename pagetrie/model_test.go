@@ -18,7 +18,7 @@ func (testHasher) HashValue(v Value) Hash {
 	return h
 }
 
-// keyPattern draws keys in one of the ways that make different shapes.
+// keyPattern generates keys in one of several patterns, which give different trie shapes.
 type keyPattern struct {
 	name string
 	draw func(*rand.Rand) uint64
@@ -80,7 +80,7 @@ func entriesOf(m Map) []Entry {
 	return entries
 }
 
-// mustEqual checks that m is sound, has the entries of model, and has the root of a map made of them in key order.
+// mustEqual checks that m is valid, has the entries of model, and has the root of a map made of them in key order.
 func mustEqual(t *testing.T, m Map, model map[uint64]Value) {
 	t.Helper()
 	if err := m.Check(); err != nil {

@@ -27,8 +27,8 @@ func levels(n node) int {
 	return deepest + 1
 }
 
-// content is a node as it is hashed, made from the entries and not from what the node remembers: for each of its slots the
-// hash of the value or the digest of the kid. A node is named by its kind, first possible key and shift.
+// content is a node's hash input, computed from the entries and not from cached digests: a value hash or child digest
+// for each slot. A node is identified by its kind, first possible key and shift.
 type content struct {
 	kind  Kind
 	base  uint64
@@ -37,7 +37,7 @@ type content struct {
 	used  bitmap
 }
 
-// contentsOf lists the nodes of the map of entries anew by that name. It shares no node with any other map.
+// contentsOf lists the nodes of a fresh map of the entries by that identity. It shares no node with any other map.
 func contentsOf(entries []Entry) map[string]content {
 	all := map[string]content{}
 	var d digester
@@ -61,8 +61,8 @@ func contentsOf(entries []Entry) map[string]content {
 	return all
 }
 
-// rehashing is what the root of a map needs of SHA-256 messages and of hashes of values, when that of another map that it was
-// made from is known: a message for each node that is not as it was, and one for each of its groups of 8 slots that is not.
+// rehashing counts the SHA-256 messages and value hashes that a map's root needs, given the root of the map that it was
+// derived from. That is one message per changed node, and one per changed group of 8 slots.
 type rehashing struct{ messages, values, nodes int }
 
 func rehashingOf(old, new map[string]content) (r rehashing) {
@@ -89,7 +89,7 @@ func rehashingOf(old, new map[string]content) (r rehashing) {
 	return r
 }
 
-// checkRehashing asks for the root of m, made of a map of which old is the content and the root is known.
+// checkRehashing computes the root of m, which was derived from a map with the content old and a known root.
 func checkRehashing(t *testing.T, what string, old map[string]content, m Map) rehashing {
 	t.Helper()
 	entries := entriesOf(m)
@@ -135,8 +135,8 @@ func bucketAt(n node, key uint64) (*bucket, bool) {
 	}
 }
 
-// TestRehashing counts what a root costs after every kind of change, on dense, half-empty and scattered keys: exactly the nodes
-// and the groups that are not as they were, whatever the nodes remember.
+// TestRehashing counts what a root costs after every kind of change, on dense, half-empty and scattered keys: exactly
+// the changed nodes and groups, whatever the nodes have cached.
 func TestRehashing(t *testing.T) {
 	for _, p := range keyPatterns {
 		for _, n := range []int{40, 300, 6000} {
@@ -196,8 +196,8 @@ func checkChanges(t *testing.T, r *rand.Rand, p keyPattern, m Map, k int) {
 	checkRehashing(t, "removal one by one", old, one)
 }
 
-// TestRootCost: k changed pages of a dense memory cost at most two messages a node of the way to each, the group of the slot
-// and the node, and one for the root: with a way of 4 nodes 8k + 1, and the less the more of the ways they share.
+// TestRootCost: each of k dirty pages in a dense memory costs at most two SHA-256 messages per node on its path, plus
+// one in all for the root. With paths of 4 nodes that is 8k + 1, or less if paths overlap.
 func TestRootCost(t *testing.T) {
 	const n = 1 << 20
 	m := FromSorted(entriesOf(keys(n, func(i uint64) uint64 { return i })))

@@ -106,7 +106,8 @@ func (w *wire) Nodes(refs []Ref) ([]View, error) {
 	return views, err
 }
 
-// relatedRemotes are two maps, one in ten of each empty, and what a walk over their hashes must find.
+// relatedRemotes returns two maps, each empty one time in ten, and the differences that a walk over their hashes must
+// find.
 func relatedRemotes(r *rand.Rand, p keyPattern, size int) (a, b Map, want []RemoteChange) {
 	_, _, a, b = related(r, p, size)
 	switch r.IntN(10) {

@@ -6,7 +6,7 @@ import (
 	"testing"
 )
 
-// TestDiffRemotes holds the walk over two maps on other machines against Diff, and sees every lie.
+// TestDiffRemotes compares the walk over two remote maps with Diff, and checks that every false response is detected.
 func TestDiffRemotes(t *testing.T) {
 	forPatterns(t, 20, func(t *testing.T, p keyPattern, r *rand.Rand, size int) {
 		for range 4 {

@@ -172,7 +172,7 @@ func formatGroups(head []byte, groupHead string, slots [32][]byte) [32]byte {
 	return sha256.Sum256(append(binary.BigEndian.AppendUint32(head, used), digests...))
 }
 
-// batchHasher is a testHasher asked for many hashes at once. It counts how often it is asked, and for one alone.
+// batchHasher is a testHasher that hashes in batches. It counts batch calls and single calls.
 type batchHasher struct {
 	testHasher
 	batches, values, single int

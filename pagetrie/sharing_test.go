@@ -10,8 +10,7 @@ func holed(n uint64) Map {
 	return keys(n, func(i uint64) uint64 { return i + i/(fanOut-1) })
 }
 
-// poison makes all kids of branches the same nil pointer, so that whoever looks inside panics. The branches keep what they
-// remember of their digests.
+// poison sets all children of branches to nil, so that reading them panics. The branches keep their cached digests.
 func poison(t *testing.T, branches []*inner, with node) {
 	t.Helper()
 	if len(branches) < 14 {
@@ -105,8 +104,8 @@ func TestDifferenceSkipsShared(t *testing.T) {
 	}
 }
 
-// TestUnionSharesBuckets: a side that wins everywhere is the outcome, node by node, and where it wins in one bucket it is
-// that bucket.
+// TestUnionSharesBuckets: if one side wins everywhere, the result shares all its nodes. If it wins in one bucket, the
+// result shares that bucket.
 func TestUnionSharesBuckets(t *testing.T) {
 	spread := func(i uint64) uint64 { return i * 0x9e3779b97f4a7c15 }
 	one := keys(20, spread)

@@ -10,7 +10,7 @@ import (
 	"testing"
 )
 
-// mapSource stores a map in itself.
+// mapSource serves a stored map from an in-memory map.
 type mapSource struct {
 	testHasher
 	m      Map
@@ -77,7 +77,7 @@ func (s *mapSource) stored(t testing.TB) Map {
 	return m
 }
 
-// TestStored: a stored map gives what the map gives that it is stored from, whatever is asked of it first.
+// TestStored: a stored map behaves like its source map, whichever operation comes first.
 func TestStored(t *testing.T) {
 	forPatterns(t, 25, func(t *testing.T, p keyPattern, r *rand.Rand, size int) {
 		_, _, a, b := related(r, p, size)
@@ -124,7 +124,7 @@ func TestStored(t *testing.T) {
 	})
 }
 
-// checkStoredKey asks two equal maps about a key. Each question finds l not read yet.
+// checkStoredKey asks two equal maps about a key. Each lookup starts with l unread.
 func checkStoredKey(t *testing.T, l, m Map, k uint64) {
 	t.Helper()
 	again := func() Map { return (&mapSource{m: m}).stored(t) }
@@ -181,7 +181,7 @@ func TestStoredCost(t *testing.T) {
 	}
 }
 
-// TestStoredDamage: whatever of a part is not as it was is found before it counts.
+// TestStoredDamage: corruption anywhere in a stored part is found before the part is used.
 func TestStoredDamage(t *testing.T) {
 	changes := []func(*rand.Rand, *Part) bool{
 		func(r *rand.Rand, p *Part) bool {

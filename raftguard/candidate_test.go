@@ -12,7 +12,7 @@ import (
 	"github.com/hashicorp/raft"
 )
 
-// alone is a network on which nobody answers.
+// alone is a network on which no peer responds.
 type alone struct{ pulse }
 
 func (*alone) LocalAddr() raft.ServerAddress                           { return "n1" }
@@ -26,7 +26,7 @@ func (*alone) RequestPreVote(raft.ServerID, raft.ServerAddress, *raft.RequestPre
 	return io.ErrClosedPipe
 }
 
-// A replica that stands for election and hears of a leader without following it gives others its vote when that leader is not heard of again.
+// A candidate that hears of a leader without following it must vote for others again once that leader goes silent.
 func TestACandidateThatKnowsALeaderVotes(t *testing.T) {
 	for name, hear := range map[string]func(t *testing.T, term uint64, ask func(any, io.Reader) raft.RPCResponse){
 		"by a checkpoint in the term in which it asks whether it may stand": func(t *testing.T, term uint64, ask func(any, io.Reader) raft.RPCResponse) {

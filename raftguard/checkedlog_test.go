@@ -9,7 +9,7 @@ import (
 	"github.com/hashicorp/raft"
 )
 
-// entryDamages are single bits of an entry as it lies on a disk, and what an error says of each.
+// entryDamages are single-bit corruptions of a stored entry, each with its expected error.
 var entryDamages = []struct {
 	part, want string
 	flip       func(e *raft.Log)
@@ -90,7 +90,7 @@ func TestCheckedLogKeepsExtensions(t *testing.T) {
 	}
 }
 
-// lyingIndex has an entry of another index where it is asked for one.
+// lyingIndex returns an entry with a different index than requested.
 type lyingIndex struct {
 	raft.LogStore
 	entry raft.Log
@@ -101,7 +101,7 @@ func (l lyingIndex) GetLog(_ uint64, out *raft.Log) error {
 	return nil
 }
 
-// Damage ends the replica before raft has the entry, and in its place raft has one that says nothing.
+// Corruption stops the replica before raft sees the entry. Raft gets a harmless placeholder instead.
 func TestDamagedEntryIsNotReadOut(t *testing.T) {
 	store := raft.NewInmemStore()
 	fence := NewFence()
@@ -130,7 +130,7 @@ func TestDamagedEntryIsNotReadOut(t *testing.T) {
 	}
 }
 
-// A wrong term at the checkpoint is damage; taken for a conflict, it would cut off what is committed.
+// A wrong term at the checkpoint is corruption. Treated as a conflict, it would truncate committed entries.
 func TestDamagedTermCutsNothingOff(t *testing.T) {
 	store := raft.NewInmemStore()
 	log := CheckedLog(store)

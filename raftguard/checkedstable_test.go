@@ -8,8 +8,8 @@ import (
 	"github.com/hashicorp/raft"
 )
 
-// Of the term, the vote, and what lies beside them, every flipped bit is found where the value is read, and every value that is gone,
-// or lies under another's name, when a replica starts.
+// Every flipped bit in the term, the vote and the other stable values is found on read. A missing value, or one under
+// the wrong key, is found at start.
 func TestCheckedStableFindsDamage(t *testing.T) {
 	t.Run("checked", func(t *testing.T) { testStableDamage(t, CheckedStable) })
 	t.Run("strict", func(t *testing.T) { testStableDamage(t, StrictStable) })
@@ -81,7 +81,7 @@ func testStableDamage(t *testing.T, checked func(raft.StableStore) raft.StableSt
 	}
 }
 
-// The first values are there before the first term, whenever a start was cut short, and say nothing.
+// The initial values are written before the first term, wherever a start is interrupted, and have no effect.
 func TestFirstValuesBesideTheLog(t *testing.T) {
 	disk := raft.NewInmemStore()
 	stable := CheckedStable(disk)

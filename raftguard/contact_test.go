@@ -22,7 +22,8 @@ func (a *answering) AppendEntries(_ raft.ServerID, _ raft.ServerAddress, _ *raft
 	return a.err
 }
 
-// What proves that a replica followed is an answer in the leader's term to what was sent at that time or later, whenever it comes.
+// Only a response in the leader's term, to a request sent at or after a given time, proves that a replica followed
+// then. When the response arrives does not matter.
 func TestContactsCountFromWhenTheyWereSent(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		network := &answering{pulse: pulse{rpcs: make(chan raft.RPC)}, term: 3}

@@ -43,7 +43,7 @@ func TestDocumentsNameTheSameDefects(t *testing.T) {
 	}
 }
 
-// TestNeedsOnlyRaft: whoever imports the package gets nothing that hashicorp/raft does not bring already, on every system and processor.
+// TestNeedsOnlyRaft: the package has no dependencies beyond those of hashicorp/raft, on any OS and architecture.
 func TestNeedsOnlyRaft(t *testing.T) {
 	for _, system := range []string{"linux", "darwin", "windows"} {
 		for _, processor := range []string{"amd64", "arm64"} {

@@ -56,7 +56,7 @@ func start(id raft.ServerID, transport *raft.InmemTransport, members raft.Config
 		Snapshots: raft.NewInmemSnapshotStore(), Transport: transport}, members.Servers...)
 }
 
-// say has whoever leads add a word, and gives the new text.
+// say makes the leader add a word, and returns the new text.
 func say(replicas []*raftguard.Raft, word string) any {
 	for {
 		for _, r := range replicas {
@@ -68,7 +68,7 @@ func say(replicas []*raftguard.Raft, word string) any {
 	}
 }
 
-// words is a state machine: the words that it was told.
+// words is a state machine that stores the words it receives.
 type words struct{ text string }
 
 func (w *words) Apply(entry *raft.Log) any {

@@ -63,7 +63,7 @@ type configurations struct{}
 
 func (configurations) StoreConfiguration(uint64, raft.Configuration) { panic("behind the fence") }
 
-// Connections that are there only after the replica has ended are closed at once.
+// Connections that are established after the replica has stopped are closed at once.
 func TestFenceCutsWhatComesLater(t *testing.T) {
 	fence, cut := NewFence(), 0
 	fence.cuts(func() { cut++ })

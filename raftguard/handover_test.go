@@ -10,7 +10,7 @@ import (
 	"github.com/hashicorp/raft"
 )
 
-// A leader is given up when raft has refused its rounds for longer than limit in one term, and took none in between.
+// A leader gives up when raft has refused all its rounds for longer than limit within one term.
 func TestHandoverThatDoesNotEnd(t *testing.T) {
 	refused := error(raft.ErrLeadershipTransferInProgress)
 	type round struct {

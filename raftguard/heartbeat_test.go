@@ -32,7 +32,7 @@ func (b beaten) AppliedIndex() uint64  { return b.applied }
 
 func (b beaten) LeaderWithID() (raft.ServerAddress, raft.ServerID) { return "", "" }
 
-// heard is a transport that hears a network, for a replica that is not joining.
+// heard is a transport that receives from a network, for a replica that is not joining.
 func heard(network Transport, guard *installGuard) *transport {
 	cfg := Config{Transport: network}.withDefaults()
 	t := newTransport(&cfg, guard, &joiner{})
@@ -40,8 +40,8 @@ func heard(network Transport, guard *installGuard) *transport {
 	return t
 }
 
-// Heartbeats change nothing in raft beside its own goroutine: they reach it as any other request does. One of the leader that is followed
-// is answered at once, also while raft is busy, and again while it still is.
+// Heartbeats change raft's state only on raft's main goroutine, like any other request. Heartbeats from the current
+// leader are answered at once, even while raft is busy.
 func TestHeartbeatsReachRaftInItsTurn(t *testing.T) {
 	for name, tc := range map[string]struct {
 		replica runningRaft

@@ -6,8 +6,8 @@ import (
 	"github.com/hashicorp/raft"
 )
 
-// TestRequestsFromBeforeTheCheckpointBeginWithIt sends what a leader may that takes a follower to have less than it has: nothing, or an
-// older checkpoint.
+// TestRequestsFromBeforeTheCheckpointBeginWithIt sends the requests of a leader that believes a follower to have
+// nothing, or an older checkpoint.
 func TestRequestsFromBeforeTheCheckpointBeginWithIt(t *testing.T) {
 	entries := func(first, last uint64) (list []*raft.Log) {
 		for i := first; i <= last; i++ {

@@ -23,7 +23,7 @@ func (m *memo) JoinStrictly() error {
 	return nil
 }
 
-// What a joining replica adds to its log is what a leader sent, or what it adds as the leader of a cluster that begins.
+// A joining replica appends only entries from a leader, or its own as the first leader of a new cluster.
 func TestJoiningLog(t *testing.T) {
 	for name, tc := range map[string]struct {
 		strictly    bool
@@ -85,8 +85,9 @@ func TestJoinerWantsTheLeadersTerm(t *testing.T) {
 	}
 }
 
-// In a cluster that begins, whoever elected the first leader, or is it, has joined before anything is committed: else nobody could be
-// elected if it ended there. A replica whose folder was lost is not taken in by a leader that it did not vote for.
+// In a new cluster, the first leader and its voters have joined before anything is committed. Otherwise no replica
+// could be elected if that leader died. A replica that lost its folder does not join this way through a leader that it
+// did not vote for.
 func TestFounderHasJoined(t *testing.T) {
 	for name, tc := range map[string]struct {
 		last         uint64
@@ -124,8 +125,8 @@ func TestFounderHasJoined(t *testing.T) {
 	}
 }
 
-// A checkpoint that ends with the newest committed entry holds all that is committed: in a cluster at rest nothing follows it into
-// the log, and the replica must vote all the same.
+// A checkpoint that ends at the newest committed entry holds everything committed. In an idle cluster no entry follows
+// it, and the replica must still vote.
 func TestReplicaJoinsByACheckpoint(t *testing.T) {
 	checkpoints := raft.NewInmemSnapshotStore()
 	sink, err := checkpoints.Create(raft.SnapshotVersionMax, 7, 2, raft.Configuration{}, 1, nil)
@@ -147,7 +148,8 @@ func TestReplicaJoinsByACheckpoint(t *testing.T) {
 	}
 }
 
-// A replica that has set its log aside votes for nobody, not even for one that knows as little, nor for itself.
+// A replica that has quarantined its log does not vote, not even for itself or for a candidate with an equally empty
+// log.
 func TestStrictJoinerVotesForNobody(t *testing.T) {
 	for _, strictly := range []bool{false, true} {
 		marker := &memo{on: true, strictly: strictly}

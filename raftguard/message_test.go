@@ -7,7 +7,7 @@ import (
 	"github.com/hashicorp/raft"
 )
 
-// A message to a follower is cut behind the entries that it may hold, and never before the first.
+// A message to a follower is cut at its size limit, but always keeps the first entry.
 func TestMessagesAreShortened(t *testing.T) {
 	entry := func(size int) *raft.Log { return &raft.Log{Data: make([]byte, size)} }
 	for _, c := range []struct{ sizes, want []int }{

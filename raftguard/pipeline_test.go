@@ -13,7 +13,8 @@ type emptyAppend struct{ raft.AppendFuture }
 
 func (emptyAppend) Request() *raft.AppendEntriesRequest { return &raft.AppendEntriesRequest{} }
 
-// narrowPipeline answers one request at a time and keeps the next waiting until somebody takes the answer, as raft's own does.
+// narrowPipeline answers one request at a time and keeps the next waiting until the response is consumed, as raft's own
+// does.
 type narrowPipeline struct {
 	in   chan *raft.AppendEntriesResponse
 	out  chan raft.AppendFuture
@@ -45,7 +46,7 @@ func (n *narrowPipeline) run() {
 	}
 }
 
-// Raft's sender must get on when its listener has gone.
+// Raft's sender must not block after its consumer has gone.
 func TestPipelineGoesOnWithoutAListener(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		narrow := &narrowPipeline{in: make(chan *raft.AppendEntriesResponse), out: make(chan raft.AppendFuture), quit: make(chan struct{})}

@@ -97,7 +97,7 @@ func TestReadIndexAfterAPollInAnOldTerm(t *testing.T) {
 	}
 }
 
-// A proof that no majority gives ends with the read's time.
+// A read that gets no majority's confirmation ends at its deadline.
 func TestReadIndexGivesUp(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		ctx, cancel := context.WithTimeout(t.Context(), time.Second)

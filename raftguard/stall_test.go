@@ -20,7 +20,8 @@ func (slowLog) StoreLogs([]*raft.Log) error {
 	return nil
 }
 
-// TestALeaderWhoseDiskHangsFallsSilent: neither heartbeats nor entries are sent while a write takes too long, and again when it has ended.
+// TestALeaderWhoseDiskHangsFallsSilent: neither heartbeats nor entries are sent while a write takes too long, and both
+// resume when it ends.
 func TestALeaderWhoseDiskHangsFallsSilent(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		var told bytes.Buffer

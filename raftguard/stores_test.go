@@ -80,7 +80,7 @@ func TestGuardedLogKeepsWhatCheckpointsNeed(t *testing.T) {
 	}
 }
 
-// shelf is a log that keeps copies of entries by their indexes, with whatever gaps there are, as a store on a disk does.
+// shelf is a log that stores copies of entries by index and allows gaps, like a store on disk.
 type shelf map[uint64]raft.Log
 
 func copied(e raft.Log) raft.Log {

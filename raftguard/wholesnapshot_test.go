@@ -10,8 +10,8 @@ import (
 	"github.com/hashicorp/raft"
 )
 
-// A peer that sends a snapshot among raft's messages, where they are expected beside them, is told so. The bytes of the snapshot are not taken for the
-// next message.
+// A peer that sends a snapshot on Raft's connection, instead of a separate one, gets an error. The snapshot's bytes are
+// not parsed as the next message.
 func TestWholeSnapshotIsRefused(t *testing.T) {
 	dial := func() *raft.NetworkTransport {
 		network, err := raft.NewTCPTransport("127.0.0.1:0", nil, 1, 10*time.Second, io.Discard)

@@ -10,7 +10,7 @@ import (
 	"github.com/lockstep-raft/lockstep/pagetrie"
 )
 
-// TestBesideIsNice: what is done beside rounds has a low priority, and nobody else gets it. Go's only processor keeps its priority.
+// TestBesideIsNice: only background work gets a low priority. If Go has a single CPU, its thread keeps its priority.
 func TestBesideIsNice(t *testing.T) {
 	defer runtime.GOMAXPROCS(runtime.GOMAXPROCS(2))
 	runtime.LockOSThread()
@@ -36,7 +36,7 @@ func TestBesideIsNice(t *testing.T) {
 	}
 }
 
-// TestBesideReadsDamage: what can't be read beside rounds is an error and does not end the process.
+// TestBesideReadsDamage: a read fault in background work is an error and does not crash the process.
 func TestBesideReadsDamage(t *testing.T) {
 	reason := errors.New("a damaged page")
 	if _, err := inBackground(func() (int, error) { panic(&pagetrie.Unreadable{Err: reason}) }); !errors.Is(err, reason) {

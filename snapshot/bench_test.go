@@ -47,7 +47,7 @@ func (m *bigModel) some(step uint64) func(func(uint64, Page) bool) {
 	}
 }
 
-// touch gives every step-th page another contents.
+// touch changes every step-th page.
 func (m *bigModel) touch(step uint64, seed byte) {
 	b := m.values.Edit()
 	for i := uint64(0); i < m.size(); i += step {
@@ -133,7 +133,7 @@ func BenchmarkWriteChanged(b *testing.B) {
 	}
 }
 
-// BenchmarkVerify verifies 64 MiB; the hash runs are the bound, on one and on all processors.
+// BenchmarkVerify verifies 64 MiB; the hash runs are the bound, on one and on all CPUs.
 func BenchmarkVerify(b *testing.B) {
 	m := newBigModel(benchPages)
 	s := openTestStore(b, Config{})

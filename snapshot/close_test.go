@@ -7,8 +7,8 @@ import (
 	"testing"
 )
 
-// A store that is closed gives up the checkpoint that is being written: WriteState ends although the state has more, and nothing
-// stays. What was published before stays readable.
+// Closing a store aborts the checkpoint being written: WriteState returns early and leaves nothing behind. Published
+// checkpoints stay readable.
 func TestCloseGivesUpCheckpoint(t *testing.T) {
 	s := openTestStore(t, Config{})
 	old := randomModel(rand.New(rand.NewPCG(1, 1)), 100)

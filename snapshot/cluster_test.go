@@ -89,7 +89,7 @@ func TestCheckpointOfAnotherCluster(t *testing.T) {
 	})
 }
 
-// An import gives a checkpoint the name of the cluster it is taken to, and so have what is written on top of it and what merges make.
+// An import gives a checkpoint the new cluster's name. Later checkpoints and merges inherit it.
 func TestImportNamesTheCluster(t *testing.T) {
 	mem := newMemFS()
 	from := openTestStore(t, Config{FS: mem, Dir: "/from", Cluster: "theirs"})

@@ -92,7 +92,8 @@ func TestPinnedBaseStays(t *testing.T) {
 	}
 }
 
-// TestForgedDigest: a page file that is not what its name says is found even if all else agrees.
+// TestForgedDigest: a page file that does not match the digest in its name is found, even if everything else is
+// consistent.
 func TestForgedDigest(t *testing.T) {
 	s, mem, id := layeredStore(t, 5)
 	c, err := s.OpenCheckpoint(id)
@@ -109,7 +110,7 @@ func TestForgedDigest(t *testing.T) {
 	mustFind(t, s, id, func() string { return "forged digest" })
 }
 
-// TestForgedTree: records that are consistent in themselves, down to the manifest, and are not those of the pages.
+// TestForgedTree: tree records that are self-consistent and match the manifest, but not the pages, are found.
 func TestForgedTree(t *testing.T) {
 	mem := &memFS{root: &inode{names: map[string]*inode{}}, quiet: true}
 	s := openTestStore(t, Config{FS: mem, Dir: "/store"})

@@ -89,7 +89,7 @@ func TestEveryBit(t *testing.T) {
 	}
 }
 
-// TestOpeningFindsDamage: whatever opening reads it has verified, without the pages.
+// TestOpeningFindsDamage: opening verifies everything that it reads, which excludes the pages.
 func TestOpeningFindsDamage(t *testing.T) {
 	s, mem, id := layeredStore(t, 3)
 	for name, f := range mem.find("/store/" + id).names {
@@ -191,7 +191,7 @@ func TestRandomDamage(t *testing.T) {
 	}
 }
 
-// damage changes a folder and says how.
+// damage corrupts a folder and returns a description.
 func damage(rng *rand.Rand, dir *inode, older []*inode) string {
 	names := slices.Sorted(maps.Keys(dir.names))
 	name := names[rng.IntN(len(names))]
@@ -230,7 +230,8 @@ func damage(rng *rand.Rand, dir *inode, older []*inode) string {
 	return fmt.Sprintf("%s, block %d", name, block)
 }
 
-// TestNoPartialRestore: a damaged checkpoint is refused before anything of it is handed out, and the one before is offered.
+// TestNoPartialRestore: a corrupt checkpoint is refused before anything of it is handed out, and the one before is
+// offered.
 func TestNoPartialRestore(t *testing.T) {
 	for seed := range uint64(300) {
 		s, mem, id := layeredStore(t, 20)
@@ -256,7 +257,8 @@ func TestNoPartialRestore(t *testing.T) {
 	}
 }
 
-// A checkpoint from elsewhere may hold what is no file. Nothing waits for it, and no link leads out of the folder.
+// A foreign checkpoint may contain things that are not regular files. Opening never blocks on them, and follows no link
+// out of the folder.
 func TestWhatIsNoFile(t *testing.T) {
 	s := openTestStore(t, Config{})
 	m := smallModel()

@@ -35,7 +35,7 @@ func (s *story) open(t testing.TB) {
 	s.store = openTestStore(t, Config{FS: s.fs, Dir: "/store"})
 }
 
-// change gives the first n pages of memory a new contents.
+// change rewrites the first n pages of memory.
 func (s *story) change(n int) {
 	s.model.round++
 	for page := range uint64(n) {
@@ -50,7 +50,7 @@ func (s *story) receive(t testing.TB, index uint64) {
 	}
 }
 
-// transfer brings a checkpoint as a peer does that is told what is here: cut once, then whole, and taken over for its ticket.
+// transfer receives a checkpoint as a delta: first interrupted, then complete, and then published with its ticket.
 func (s *story) transfer(t testing.TB, index uint64) {
 	t.Helper()
 	leader := openTestStore(t, Config{FS: newMemFS(), Dir: "/leader"})
@@ -186,9 +186,8 @@ func applyWrite(to *inode, o operation, durable bool, mode crashMode, rng *rand.
 	}
 }
 
-// TestCrashAtEveryOperation cuts a life of a store after every file operation, loses, keeps or tears what was not synced,
-// and opens what is left: the newest checkpoint is the one before the cut or the one being made, whole, and nothing is
-// damaged.
+// TestCrashAtEveryOperation crashes a store after every file operation, and loses, keeps or tears unsynced data. After
+// reopening, the newest checkpoint is the previous one or the complete new one, and nothing is corrupt.
 func TestCrashAtEveryOperation(t *testing.T) {
 	t.Parallel()
 	s := newStory()

@@ -63,7 +63,7 @@ func FuzzPageIndex(f *testing.F) {
 	})
 }
 
-// FuzzStream: whatever comes from a peer, a sink publishes a sound checkpoint or nothing.
+// FuzzStream: whatever comes from a peer, a sink publishes a valid checkpoint or nothing.
 func FuzzStream(f *testing.F) {
 	m := newModel()
 	m.memory("a", 16).set(3, 1)
@@ -91,7 +91,7 @@ func FuzzStream(f *testing.F) {
 	})
 }
 
-// TestLayersThatMakeNoMemory: what each index allows and the memory does not.
+// TestLayersThatMakeNoMemory: layers whose indexes are each valid, but do not form a valid memory, are refused.
 func TestLayersThatMakeNoMemory(t *testing.T) {
 	index := func(stored, zero uint64) *PageFile {
 		x, h := &pageIndex{}, testHashing().Page(nil)

@@ -11,7 +11,7 @@ import (
 )
 
 // TestIncremental is a long random run: after every checkpoint and merge the newest holds the model, every kept one is
-// sound, and the bounds of doc.go hold.
+// valid, and the bounds of doc.go hold.
 func TestIncremental(t *testing.T) {
 	t.Parallel()
 	for seed := range uint64(5) {
@@ -278,7 +278,7 @@ func TestLyingStateMachine(t *testing.T) {
 	}
 }
 
-// TestSinceAnotherRoot: a list of changes is not used from where it does not start.
+// TestSinceAnotherRoot: a list of changes is ignored if it is relative to a different root.
 func TestSinceAnotherRoot(t *testing.T) {
 	s := openTestStore(t, Config{})
 	m := randomModel(rand.New(rand.NewPCG(1, 1)), 200)
@@ -289,7 +289,8 @@ func TestSinceAnotherRoot(t *testing.T) {
 	checkNewestOnly(t, s, writeState(t, s, 2, m.since(old)), m)
 }
 
-// TestDamageIsNotMerged: a merge verifies what it copies, sets the damaged checkpoint aside, and the next one starts anew.
+// TestDamageIsNotMerged: a merge verifies what it copies, and quarantines a corrupt checkpoint. The next checkpoint is
+// a full one.
 func TestDamageIsNotMerged(t *testing.T) {
 	s := openTestStore(t, Config{VerifyOnOpen: VerifyIndexes})
 	m := randomModel(rand.New(rand.NewPCG(1, 1)), 100)
@@ -415,8 +416,8 @@ func TestBackgroundMerge(t *testing.T) {
 	checkNewestOnly(t, s, "checkpoint-2-3-1", m)
 }
 
-// TestDiskFull fails every operation in turn: whatever fails, the checkpoint before stays, nothing else does after a restart,
-// and with room again everything works.
+// TestDiskFull fails every operation in turn. The previous checkpoint always survives, a restart removes all leftovers,
+// and everything works again once there is space.
 func TestDiskFull(t *testing.T) {
 	for n := 0; ; n++ {
 		mem := newMemFS()
@@ -476,8 +477,8 @@ func writeAndMerge(s *Store, m *model) error {
 	return err
 }
 
-// TestDiskStaysWithinBound runs checkpoints and merges over real files and holds everything that lies in the store at any time,
-// indexes and what is being published included, against 2.5 states.
+// TestDiskStaysWithinBound runs checkpoints and merges on real files. The store, including indexes and unpublished
+// files, must never exceed 2.5 times the state's size.
 func TestDiskStaysWithinBound(t *testing.T) {
 	t.Parallel()
 	for _, changed := range []int{3, 20, 100} {
@@ -515,8 +516,9 @@ func TestDiskStaysWithinBound(t *testing.T) {
 	}
 }
 
-// TestDiskBoundOfAnyChanges holds the rule for merging against the bound for change sets of any sizes, of a state of 10 000 pages that
-// all change before one changes again: what is there while a base is merged is the old one, the overlays and the new one.
+// TestDiskBoundOfAnyChanges checks the merge rule against the disk bound for change sets of any size. The state has
+// 10,000 pages, which all change before any changes again. During a merge, the old base, the overlays and the new base
+// are all on disk.
 func TestDiskBoundOfAnyChanges(t *testing.T) {
 	const state = 10_000
 	for seed := range uint64(3000) {
@@ -552,7 +554,7 @@ func TestDiskBoundOfAnyChanges(t *testing.T) {
 	}
 }
 
-// bytes are those of the files below, each once.
+// bytes returns the total size of the files under a folder, counting hard links once.
 func (n *inode) bytes(seen map[*inode]bool) (sum uint64) {
 	if seen[n] {
 		return 0

@@ -75,7 +75,8 @@ func (f scarceFile) Close() error {
 	return f.File.Close()
 }
 
-// TestFewDescriptors: writing and merging need no descriptor for each file. Opening does: it says so, and takes the lack for no damage.
+// TestFewDescriptors: writing and merging do not need a descriptor per file. Opening does, and reports a shortage as
+// such, not as corruption.
 func TestFewDescriptors(t *testing.T) {
 	files, m := &scarceFS{FS: newMemFS()}, newModel()
 	s := openTestStore(t, Config{FS: files, Dir: "/store"})

@@ -7,8 +7,8 @@ import (
 	"testing"
 )
 
-// A store that refers to a checkpoint elsewhere writes only what changed, behind one that refers to another too, and writes
-// nothing there. Its folders are for those who know of the links.
+// A store that refers to an external checkpoint writes only changes, even if that checkpoint refers to another, and
+// never writes to the external folder. Only readers that follow the links can open its folders.
 func TestReferences(t *testing.T) {
 	m := randomModel(rand.New(rand.NewPCG(4, 4)), 3000)
 	home := openTestStore(t, Config{})

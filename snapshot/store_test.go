@@ -48,7 +48,7 @@ func TestWriteAndOpen(t *testing.T) {
 	}
 }
 
-// TestRaftContract holds the store against what hashicorp/raft asks of one.
+// TestRaftContract checks the store against hashicorp/raft's requirements.
 func TestRaftContract(t *testing.T) {
 	s := openTestStore(t, Config{Keep: 3})
 	if metas, err := s.List(); err != nil || len(metas) != 0 {

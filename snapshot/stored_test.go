@@ -36,7 +36,7 @@ func (h pageHasher) HashValue(v pagetrie.Value) pagetrie.Hash {
 	panic(fmt.Sprintf("handle %#x", uint64(v)))
 }
 
-// checkStored holds the stored map of a memory against the one that is built of its pages.
+// checkStored compares a memory's stored map with the map built from its pages.
 func checkStored(m *MemoryFile, rng *rand.Rand) (err error) {
 	defer pagetrie.CatchUnreadable(&err)
 	eager, h := m.Map(handlesOf(m)), pageHasher{m}
@@ -142,8 +142,8 @@ func TestStoredMemory(t *testing.T) {
 	}
 }
 
-// TestStoredDamage flips bytes of everything that is read on use: either the damage is found, and the checkpoint set aside,
-// or what was damaged is of no account and everything is as it was.
+// TestStoredDamage flips bytes in everything that is read lazily. Either the corruption is found and the checkpoint is
+// quarantined, or it has no effect.
 func TestStoredDamage(t *testing.T) {
 	t.Parallel()
 	mem := &memFS{root: &inode{names: map[string]*inode{}}, quiet: true}
@@ -290,8 +290,8 @@ func TestRestoreReads(t *testing.T) {
 	}
 }
 
-// TestDamagedTree damages a tree file where it lies, which is in all checkpoints that share it, while a store is in use: whoever reads
-// it sets the checkpoint aside; the next checkpoint does not share it, and is sound.
+// TestDamagedTree corrupts, in place, a tree file that several checkpoints of an open store share. Reading it
+// quarantines the checkpoint. The next checkpoint does not share the file, and is valid.
 func TestDamagedTree(t *testing.T) {
 	for name, use := range map[string]func(s *Store, c *Checkpoint) error{
 		"proving": func(_ *Store, c *Checkpoint) error { return c.ProveTrees() },
@@ -342,7 +342,7 @@ func TestDamagedTree(t *testing.T) {
 	}
 }
 
-// TestDamagedTreeIsNotSent: trees do not travel. Who is sent the pages of a checkpoint whose tree is damaged makes its own.
+// TestDamagedTreeIsNotSent: tree files are never sent. The receiver builds its own, even if the sender's is corrupt.
 func TestDamagedTreeIsNotSent(t *testing.T) {
 	p := newTransferPair(t, 0, true)
 	mem := p.newest.Memories[0].Layers[0]

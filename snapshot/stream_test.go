@@ -108,7 +108,7 @@ func TestBadStreams(t *testing.T) {
 	}
 }
 
-// resign gives a changed manifest in a stream a right checksum, as a hostile sender would.
+// resign gives a changed manifest in a stream a valid checksum, as a hostile sender would.
 func resign(b []byte, change func(manifest []byte)) []byte {
 	b = bytes.Clone(b)
 	n := int(b[12]) | int(b[13])<<8 | int(b[14])<<16

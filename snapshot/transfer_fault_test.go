@@ -50,7 +50,7 @@ func smallPair(t testing.TB, wiped bool) *transferPair {
 	return p
 }
 
-// attempt receives once and publishes. An error is one of the disk or of what lies on it.
+// attempt receives once and publishes. An error means a disk failure or corruption.
 func (p *transferPair) attempt(t testing.TB) error {
 	transfer, err := p.follower.BeginTransfer()
 	if err != nil {
@@ -89,8 +89,8 @@ func (p *transferPair) arrived(t testing.TB, what string) {
 	}
 }
 
-// TestTransferOnAFullDisk takes the room away at every operation in turn: nothing is published that is not whole, what was here
-// stays, and with room again the next attempt succeeds, in the same process and in another one.
+// TestTransferOnAFullDisk fills the disk at every operation in turn. Nothing incomplete is published, and existing data
+// stays. Once there is space, the next attempt succeeds, in the same process or a new one.
 func TestTransferOnAFullDisk(t *testing.T) {
 	for _, wiped := range []bool{true, false} {
 		for _, restart := range []bool{true, false} {
@@ -143,9 +143,9 @@ func TestTransferOnAFullDisk(t *testing.T) {
 	}
 }
 
-// TestDamageUnderATransfer damages anything on the follower's disk between two attempts, or in the middle of one: the checkpoint
-// that it began to build on, kept pages, their files' names. It is found before it is part of a checkpoint, and it costs attempts
-// in a bounded number, never the transfer.
+// TestDamageUnderATransfer corrupts the follower's disk between or during attempts: the base checkpoint, kept pages, or
+// their file names. The corruption never enters a checkpoint, and the transfer succeeds within a bounded number of
+// attempts.
 func TestDamageUnderATransfer(t *testing.T) {
 	t.Parallel()
 	for _, wiped := range []bool{true, false} {
@@ -173,7 +173,7 @@ func TestDamageUnderATransfer(t *testing.T) {
 	}
 }
 
-// damageInTheMiddle makes an attempt under which the disk is damaged when it has begun.
+// damageInTheMiddle makes an attempt, and corrupts the disk after it has begun.
 func (p *transferPair) damageInTheMiddle(t *testing.T, rng *rand.Rand) string {
 	t.Helper()
 	transfer := p.begin(t)
@@ -190,7 +190,7 @@ func (p *transferPair) damageInTheMiddle(t *testing.T, rng *rand.Rand) string {
 	return what
 }
 
-// damageFollower damages the kept pages or a checkpoint.
+// damageFollower corrupts the kept pages or a checkpoint.
 func damageFollower(rng *rand.Rand, mem *memFS) string {
 	dir := mem.find("/follower")
 	var kept, folders []string
@@ -264,7 +264,7 @@ func TestEveryBitOfKeptPages(t *testing.T) {
 	}
 }
 
-// TestEveryBitOfATicket: a ticket with any bit changed stands for nothing.
+// TestEveryBitOfATicket: a ticket with any bit changed is invalid.
 func TestEveryBitOfATicket(t *testing.T) {
 	p := smallPair(t, true)
 	transfer := p.begin(t)

@@ -238,7 +238,7 @@ func TestBadDeltas(t *testing.T) {
 	}
 }
 
-// TestForgedDelta: a sender that is consistent in itself still cannot make another state of what was announced.
+// TestForgedDelta: a self-consistent delta still cannot produce a state other than the announced one.
 func TestForgedDelta(t *testing.T) {
 	p := newTransferPair(t, 3, true)
 	for name, forge := range map[string]func(b, memory []byte){
@@ -282,7 +282,7 @@ func TestAdmitDecides(t *testing.T) {
 	}
 }
 
-// TestDamagedLog: a record that does not prove itself ends the log, and is sent again.
+// TestDamagedLog: a record that fails verification ends the log, and is sent again.
 func TestDamagedLog(t *testing.T) {
 	p := newTransferPair(t, 2, true)
 	transfer := p.begin(t)

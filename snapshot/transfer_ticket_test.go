@@ -9,7 +9,7 @@ import (
 	"github.com/hashicorp/raft"
 )
 
-// A ticket is good for one sink, of the entry that it stands for, as long as its transfer is open; another is worth nothing.
+// A ticket is valid for one sink, for its own log entry, while its transfer is open.
 func TestTickets(t *testing.T) {
 	p := newTransferPair(t, 2, true)
 	transfer := p.begin(t)
@@ -72,7 +72,7 @@ func TestOneTransferAtATime(t *testing.T) {
 	}
 }
 
-// What is kept of a transfer goes when a checkpoint is there that is as new, and not before.
+// A partial transfer is deleted only once a checkpoint at least as new exists.
 func TestKeptPagesGoWhenTheyAreOfNoUse(t *testing.T) {
 	p := newTransferPair(t, 2, true)
 	transfer := p.begin(t)
@@ -95,7 +95,7 @@ func TestKeptPagesGoWhenTheyAreOfNoUse(t *testing.T) {
 	}
 }
 
-// A peer that takes no long description is told of nothing, and then nothing here is used.
+// If the description of local pages exceeds the peer's limit, it is sent empty, and no local page is reused.
 func TestHaveIsBounded(t *testing.T) {
 	p := newTransferPair(t, 4, false)
 	transfer := p.begin(t)

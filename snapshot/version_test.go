@@ -17,7 +17,8 @@ func asVersion(manifest []byte, version uint32) []byte {
 	return append(manifest[:body:body], sum[:]...)
 }
 
-// A checkpoint of a newer version stops the store, and stays where it is. A number that was changed by itself is damage.
+// A checkpoint of a newer version stops the store, and is not moved. A changed version number without a matching
+// checksum is corruption.
 func TestAnotherVersionIsNoDamage(t *testing.T) {
 	for _, test := range []struct {
 		name   string

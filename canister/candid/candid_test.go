@@ -29,7 +29,7 @@ func methods(t *testing.T) *Description {
 	return d
 }
 
-// TestRoundTrip encodes as a method asks for and prints it again.
+// TestRoundTrip encodes arguments with a method's types and prints them again.
 func TestRoundTrip(t *testing.T) {
 	d := methods(t)
 	for _, c := range []struct{ method, text, bytes, back string }{
@@ -112,7 +112,7 @@ func TestInferred(t *testing.T) {
 	}
 }
 
-// TestDeclaredTwice: a description is refused where a name is there twice, at its second place.
+// TestDeclaredTwice: a duplicate name in a .did file is reported at its second occurrence.
 func TestDeclaredTwice(t *testing.T) {
 	for text, want := range map[string]string{
 		"service : {\n  get : () -> ();\n  put : () -> ();\n  \"get\" : (nat) -> () }": "line 4, column 3: method get is declared twice",
@@ -155,8 +155,7 @@ func TestFaults(t *testing.T) {
 	}
 }
 
-// FuzzDecode: whatever is printed can be read again and means the same bytes
-// up to the choice of types.
+// FuzzDecode: printed values parse again and encode to the same bytes, up to the choice of types.
 func FuzzDecode(f *testing.F) {
 	for _, text := range []string{`(5, "a", record { a = opt 5; 3 = blob "x" })`, `(vec { variant { a } }, -1.5)`, `(func "aaaaa-aa"."x y")`} {
 		data, err := Encode(text, nil)
@@ -184,7 +183,7 @@ func FuzzParse(f *testing.F) {
 	})
 }
 
-// TestExamples: what is made up can be encoded, differs, and covers a recursive type without end.
+// TestExamples: generated values can be encoded, vary, and cover a recursive type.
 func TestExamples(t *testing.T) {
 	d, err := Parse(`type list = opt record { int; list }; type tree = variant { leaf; node : record { tree; tree } };
 		type endless = record { endless };

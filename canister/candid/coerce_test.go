@@ -10,7 +10,8 @@ import (
 //go:embed testdata/coercion.txt
 var coercions string
 
-// TestCoercion sends messages to receivers that take other types; testdata/coercion.txt has them, for each kind of the public test suite.
+// TestCoercion decodes messages at other types than they were encoded with. testdata/coercion.txt has a case for each
+// kind in the public test suite.
 func TestCoercion(t *testing.T) {
 	for line := range strings.Lines(coercions) {
 		part := strings.Split(strings.TrimSpace(line), " | ")
@@ -45,7 +46,7 @@ func TestCoercion(t *testing.T) {
 	}
 }
 
-// TestImports: a description takes the types of files beside it, and the service of one that it imports so.
+// TestImports: a .did file can import the types and the service of other files.
 func TestImports(t *testing.T) {
 	files := map[string]string{
 		"types.did": `import "more.did"; type Pair = record { Key; nat };`,

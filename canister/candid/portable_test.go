@@ -6,7 +6,7 @@ import (
 	"testing"
 )
 
-// TestDescriptionsGoToOtherProcesses: what was read from a file encodes the same arguments there.
+// TestDescriptionsGoToOtherProcesses: an interface encodes the same arguments after it is sent to another process.
 func TestDescriptionsGoToOtherProcesses(t *testing.T) {
 	d, err := Parse(`type L = opt record { head : nat; tail : L }; type F = func (L) -> (text) query;
 		service : (name : text, L) -> { put : (L, F) -> (); get : F; none : () -> () }`)

@@ -256,8 +256,7 @@ func TestLEB(t *testing.T) {
 	}
 }
 
-// FuzzPrepare: no input panics, refusals are refusals, and what comes out can
-// be read again.
+// FuzzPrepare: no input panics, every error is a refusal, and the output can be parsed again.
 func FuzzPrepare(f *testing.F) {
 	f.Add(sample())
 	f.Add(withCode(opCall, 0))

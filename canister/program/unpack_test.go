@@ -20,7 +20,7 @@ func gzipped(t *testing.T, data []byte) []byte {
 	return b.Bytes()
 }
 
-// TestGzippedModules: a gzipped module is its contents, up to a bound, and keeps the hash of its file.
+// TestGzippedModules: a gzipped module is unpacked up to a size limit, and keeps the hash of the compressed file.
 func TestGzippedModules(t *testing.T) {
 	file := gzipped(t, magic)
 	damaged := bytes.Clone(file)

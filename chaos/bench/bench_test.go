@@ -19,7 +19,7 @@ func TestMain(m *testing.M) {
 	os.Exit(m.Run())
 }
 
-// Small states, few calls and short plans are measured as large ones are; whether goals are met is not for a test.
+// Runs the benchmarks on small inputs. It does not check whether the goals are met.
 func TestMeasure(t *testing.T) {
 	if testing.Short() {
 		t.Skip("runs the benchmarks")

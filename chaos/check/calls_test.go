@@ -21,7 +21,8 @@ func (c *calls) judge(t *testing.T) Verdict {
 	return Judge(t.Context(), &history.Log{Header: history.Header{Replicas: 3}, Events: *c}, Config{})
 }
 
-// TestCallsByMethod: a verdict tells how the calls of each method ended and why, and a run in which no update succeeded has shown nothing.
+// TestCallsByMethod: a verdict reports how the calls of each method ended, and why. A run without a successful update
+// is inconclusive.
 func TestCallsByMethod(t *testing.T) {
 	var c calls
 	c.add(":open-session", history.Update, history.OK, "replied")
@@ -49,7 +50,7 @@ func TestCallsByMethod(t *testing.T) {
 	}
 }
 
-// TestQueriesAlone: a run of queries has shown something if one of them succeeded.
+// TestQueriesAlone: a run with only queries is conclusive if one of them succeeded.
 func TestQueriesAlone(t *testing.T) {
 	var c calls
 	c.add("c.get", history.Query, history.OK, history.AnswerText("out-of-fuel", ""))
@@ -62,7 +63,8 @@ func TestQueriesAlone(t *testing.T) {
 	}
 }
 
-// TestNoUpdateReplied: an update that returns without a reply keeps its changes. A run of those alone agrees, and says what it has not shown.
+// TestNoUpdateReplied: an update that returns without a reply keeps its changes. A run with only such updates passes,
+// with a note about it.
 func TestNoUpdateReplied(t *testing.T) {
 	var c calls
 	sentence := func() string { return Judge(t.Context(), &history.Log{Events: c}, Config{Without: Names()}).Sentence }

@@ -40,7 +40,7 @@ func TestNothingSeenIsUndecided(t *testing.T) {
 	}
 }
 
-// A cluster that nobody asks for anything need not do anything: only a message that it does not get on with is a violation.
+// An idle cluster need not make progress. Only a pending message without progress is a violation.
 func TestAQuietEndingWithoutMessagesIsUndecided(t *testing.T) {
 	l := load(t, "testdata/bad/liveness.nothing-after-healing.jsonl")
 	isMessage := func(e history.Event) bool { return e.Kind == history.Invoked }
@@ -102,7 +102,7 @@ func TestAViolationComesWithWhatWasBefore(t *testing.T) {
 	}
 }
 
-// However much happens after a fault began, a violation tells of it if it is on, and of the newest others.
+// A violation lists every active fault, however long ago it began, and the most recent other faults.
 func TestFaultsAreNotLostAmongWhatWasBefore(t *testing.T) {
 	var r recent
 	add := func(n int, e history.Event) {
@@ -196,7 +196,7 @@ func TestWindowsCoverEverything(t *testing.T) {
 	}
 }
 
-// replay is a replay of a made-up run that is wrong in one round.
+// replay is a fake replay that is wrong in one round.
 func replay(rounds, wrong uint64) Replay {
 	return Replay{Name: "empty state", Run: func(_ context.Context, visit func(Replayed) error) error {
 		for r := uint64(1); r <= rounds; r++ {
@@ -272,7 +272,8 @@ func TestBatches(t *testing.T) {
 	}
 }
 
-// How often a fault has struck is told at its end: one that goes on when a run is stopped must not be said to have had no effect.
+// A fault's hit count is recorded when it ends. A fault that is still active when the run stops must not be reported as
+// having had no effect.
 func TestFaultsThatAreNotOver(t *testing.T) {
 	l := &history.Log{Header: history.Header{Format: 1, Replicas: 3}, Events: []history.Event{
 		{At: 1, Kind: history.FaultBegin, Fault: 1, Text: "at 1s for 1s pause nodes=1"}, {At: 2, Kind: history.FaultBegin, Fault: 2, Text: "at 1s for 9s pause nodes=2"},
@@ -330,8 +331,8 @@ func TestMemoryIsBoundedByTheWindow(t *testing.T) {
 	}
 }
 
-// Calls that all lie beside each other have more orders than can be searched; whether one fits is decided all the same, also where the
-// clock stands still.
+// Fully concurrent calls have too many orders to search. Linearizability must still be decided, even if the clock
+// stands still.
 func TestSecondOpinionIsBounded(t *testing.T) {
 	const calls = 60
 	var ops []porcupine.Operation
@@ -361,7 +362,7 @@ func BenchmarkSuite(b *testing.B) {
 	b.ReportMetric(float64(b.Elapsed().Nanoseconds())/float64(b.N*len(l.Events)), "ns/event")
 }
 
-// A small batch need not have reached every rare path; a large one must, and one that was interrupted proves nothing about the rest.
+// Only a large batch must reach every rare path. A small or interrupted batch need not.
 func TestBatchConcludes(t *testing.T) {
 	for _, c := range []struct {
 		planned uint64

@@ -26,7 +26,7 @@ func TestContinuedRunClaimsOnlyItsOwnRounds(t *testing.T) {
 	}
 }
 
-// What an observer saw is in no history. Judging again and again must not lose it.
+// An observer's findings are not in the history. Judging a run again must keep them.
 func TestJudgementFromOutsideStays(t *testing.T) {
 	v := Verdict{Judgement: Undecided, Sentence: "UNDECIDED: n3 is unreachable.", Outside: true}
 	for range 2 {

@@ -7,7 +7,7 @@ import (
 	"github.com/lockstep-raft/lockstep/chaos/history"
 )
 
-// A moment is told by what decided it, what came of it, and the older damage that it brings to light.
+// A critical event is described by its cause, its consequence, and any older corruption that it exposes.
 func TestMomentIsTold(t *testing.T) {
 	type events = []history.Event
 	const ms = time.Millisecond
@@ -71,7 +71,7 @@ func TestMomentIsTold(t *testing.T) {
 	}
 }
 
-// A run that fails however it begins is told by the event in which that shows.
+// A run that fails from any starting point is described by the event in which the failure shows.
 func TestMomentAtTheStartNamesAnEvent(t *testing.T) {
 	run := []history.Event{{Kind: history.Started, Node: 1}, {At: time.Second, Kind: history.Applied, Node: 1, Index: 4, Round: 1}, {At: time.Minute, Kind: history.Ended}}
 	m := Moment{Start: true, Events: run, Violation: Violation{Evidence: run[1:]}}

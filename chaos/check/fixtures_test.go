@@ -92,8 +92,7 @@ func TestGoodHistoriesAreAccepted(t *testing.T) {
 	}
 }
 
-// A history that ends before the run's end, since its recorder was killed, does not say what is not in it: whoever would conclude from
-// that leaves it open.
+// If the recorder was killed, the history is incomplete. Checkers must not conclude anything from missing events.
 func TestHistoriesWithoutAnEndAreUndecided(t *testing.T) {
 	for _, path := range fixtures(t, "cut") {
 		v := Judge(t.Context(), load(t, path), Config{})
@@ -103,7 +102,7 @@ func TestHistoriesWithoutAnEndAreUndecided(t *testing.T) {
 	}
 }
 
-// Whatever a run's recorder is killed at, what it has written until then breaks nothing.
+// Every prefix of a good history passes, wherever the recorder is killed.
 func TestNoBeginningOfAGoodHistoryIsBad(t *testing.T) {
 	logs := map[string]*history.Log{"made up": synth.Make(synth.Busy(1, 3, time.Second))}
 	for _, path := range fixtures(t, "good") {
@@ -153,8 +152,8 @@ func TestOnlineIsTheSameAsAfterwards(t *testing.T) {
 	}
 }
 
-// mutants are ways in which recorder or comparators can be wrong. Each must make some bad history pass: if none did, the fixtures
-// would not notice that a checker has lost its eyes.
+// mutants are deliberately broken recorders and comparators. Each must let some bad history pass. Otherwise the
+// fixtures would not detect that bug in a checker.
 var mutants = []struct {
 	name   string
 	change func(*history.Event) bool // false drops the event

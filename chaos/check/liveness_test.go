@@ -10,8 +10,8 @@ import (
 	"github.com/lockstep-raft/lockstep/chaos/history"
 )
 
-// TestBusyCanistersAreNoFault: timers make rounds until the run ends. A replica that keeps up is at work, one that was left behind is not. The
-// verdict counts only the rounds that all have run.
+// TestBusyCanistersAreNoFault: timers create rounds until the run ends. A replica that keeps up passes, and a lagging
+// replica fails. The verdict counts only the rounds that all replicas ran.
 func TestBusyCanistersAreNoFault(t *testing.T) {
 	const last = 100 // rounds of replica 1
 	others := slices.DeleteFunc(Names(), func(name string) bool { return name == "liveness" || name == "root-agreement" })

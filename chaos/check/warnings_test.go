@@ -32,7 +32,7 @@ func TestWarnings_MethodStopsReplying(t *testing.T) {
 	}
 }
 
-// A replica that is behind and has applied nothing for long is left behind, unless it runs canister code.
+// A lagging replica that has applied nothing for a long time gets a warning, unless it is running canister code.
 func TestLiveness_BusyReplica(t *testing.T) {
 	for method, busy := range map[string]bool{"": false, "c:heartbeat": true, "c.get" + history.QuerySuffix: false} {
 		events := []history.Event{{Kind: history.Healed},

@@ -28,7 +28,7 @@ func TestEnsembleDrills(t *testing.T) {
 	}
 }
 
-// The comparison must be seen to fail: a replica with another log has another root.
+// The comparison must be able to fail: a replica with a different log has a different root.
 func TestEnsembleFindsADifference(t *testing.T) {
 	e, err := NewEnsemble(EnsembleConfig{Dir: t.TempDir(), SizeMiB: 1, Seed: 5})
 	if err != nil {

@@ -10,10 +10,11 @@ import (
 	"github.com/hashicorp/raft"
 )
 
-// untold is a tap that hears nothing.
+// untold is a tap that ignores all events.
 type untold struct{ Tap }
 
-// Whoever sends over a link that is slow and corrupt at once hears of it within the time-out, not when the whole message would be there.
+// On a link that is both slow and corrupting, the sender gets an error within the timeout, before the whole message
+// would have arrived.
 func TestSenderHearsWithinItsTimeout(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		n := NewNetwork(rand.New(rand.NewPCG(1, 0)), 2*time.Second, &Watchdog{})

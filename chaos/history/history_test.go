@@ -13,7 +13,7 @@ import (
 	"github.com/lockstep-raft/lockstep/pagetrie"
 )
 
-// full is an event of a kind with every field that it may have.
+// full returns an event of a kind with all its fields set.
 func full(k Kind) Event {
 	spec := kindSpecs[k]
 	e := Event{At: time.Second + 7, Kind: k, Role: Leader, Class: Query, Outcome: Refused, Node: 2, Peer: 3, Slot: 4, Client: 5, Fault: 6,
@@ -149,7 +149,7 @@ func TestReaderSaysWhatIsWrong(t *testing.T) {
 	}
 }
 
-// What a killed recorder leaves can be read, all but the line that it was writing.
+// A killed recorder's file is readable, except for the line that it was writing.
 func TestAnUnfinishedLineIsLeftOut(t *testing.T) {
 	text, _ := record(t, Event{Kind: Healed}, Event{Kind: Ended})
 	l, err := Read(strings.NewReader(text[:len(text)-3]), "x", 0)

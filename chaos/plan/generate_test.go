@@ -98,7 +98,7 @@ func TestQuietWindowsAreKept(t *testing.T) {
 	}
 }
 
-// In a dense plan much happens that can be expected to have an effect, and nothing that cannot have any.
+// A dense plan has many faults that are likely to have an effect, and none that cannot have one.
 func TestDensePlans(t *testing.T) {
 	shape := Shape{Layer: Real, Replicas: 3, Dense: 6, Time: Time{Run: 5 * time.Second, Window: 400 * time.Millisecond},
 		Adapt: func(f *Fault) bool { f.Power = ""; return f.Op != OpCheckpoint }}
@@ -280,7 +280,7 @@ func TestPlansBeginWithEveryRecipe(t *testing.T) {
 	}
 }
 
-// What a recipe needs is there whatever else is drawn, and only what the shape allows.
+// A recipe's prerequisites are always in the plan, whatever else is generated, as far as the shape allows.
 func TestRecipesKeepToTheShape(t *testing.T) {
 	for seed := range uint64(300) {
 		p := Generate(seed, Shape{Kinds: []Kind{Pause, Loss}, Time: Time{Run: 12 * time.Second}})
@@ -295,7 +295,7 @@ func TestRecipesKeepToTheShape(t *testing.T) {
 	}
 }
 
-// Only replicas that are processes are drawn with a number of processors.
+// A CPU count is generated only for replicas that are processes.
 func TestProcessorsAreDrawnForProcesses(t *testing.T) {
 	drawn := map[Layer]int{}
 	for _, layer := range []Layer{Sim, Real} {
@@ -312,7 +312,8 @@ func TestProcessorsAreDrawnForProcesses(t *testing.T) {
 	}
 }
 
-// With one replica in place of several, or less time to get on, a correct cluster fails too: that is not what is looked for.
+// Shrinking must not reduce the cluster to one replica or shorten the liveness timeout: a correct cluster would fail
+// then too.
 func TestShrinkKeepsACluster(t *testing.T) {
 	for _, replicas := range []int{1, 2, 3, 4, 5, 7} {
 		p := Generate(5, Shape{Replicas: replicas, Time: Time{Run: 20 * time.Second}})

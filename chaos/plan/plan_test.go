@@ -239,7 +239,7 @@ func FuzzParse(f *testing.F) {
 	})
 }
 
-// What is told of a kind has all the fields that its line needs, and parses once they are filled in.
+// The documented form of each fault kind has all required fields, and parses once they are filled in.
 func TestLinesOfKinds(t *testing.T) {
 	fill := strings.NewReplacer("at TIME", "at 1s", "for TIME", "for 1s", "REPLICAS", "1", "NUMBER", "1", "TIME", "10ms", "[", "", "]", "")
 	for _, s := range Specs() {

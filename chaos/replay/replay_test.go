@@ -93,7 +93,7 @@ func (r *recording) append(kind raft.LogType, data []byte) {
 	}
 }
 
-// round applies a round and logs it with an attestation of the one before.
+// round applies a round and logs it with an attestation of the previous round.
 func (r *recording) round(messages ...fsm.Message) {
 	r.t.Helper()
 	round := &fsm.Round{Time: int64(r.index) * 1000, Attested: r.m.Latest(), Messages: messages}
@@ -216,7 +216,7 @@ func TestKnownRootsAreCompared(t *testing.T) {
 	}
 }
 
-// alteredMachine is a machine that makes a mistake: in one round, one message writes something else.
+// alteredMachine is a faulty machine: in one round, one message writes different data.
 type alteredMachine struct {
 	Machine
 	round    fsm.RoundNumber
@@ -308,7 +308,7 @@ func TestAnAlteredLogIsNamed(t *testing.T) {
 	}
 }
 
-// The last round is compared with what the rounds behind it attest, though they are not repeated and need not be readable.
+// The last round is compared with the attestations in later rounds, which are not replayed and need not be readable.
 func TestTheLastRoundIsCompared(t *testing.T) {
 	r := newRecording(t, raft.NewInmemStore())
 	r.puts(2)
@@ -407,7 +407,7 @@ func TestFolderIsReplayed(t *testing.T) {
 	}
 }
 
-// A replay repeats no entry that was damaged where it lies, were it one that it does not need.
+// A replay fails on a corrupt log entry, even if it does not need that entry.
 func TestDamagedEntriesOfFoldersAreNamed(t *testing.T) {
 	dir := boltFolder(t)
 	disk, err := logstore.Open(filepath.Join(dir, LogFile), logstore.WAL)
@@ -464,7 +464,8 @@ func TestFolderInUseIsRefused(t *testing.T) {
 	}
 }
 
-// However the log file is damaged, opening and replaying it ends with an error or with the right roots, never with a panic.
+// However the log file is corrupted, opening and replaying it ends with an error or with the right roots, never with a
+// panic.
 func TestDamagedLogFiles(t *testing.T) {
 	dir := boltFolder(t)
 	path := filepath.Join(dir, LogFile)

@@ -15,7 +15,7 @@ import (
 	"github.com/lockstep-raft/lockstep/snapshot"
 )
 
-// A cluster whose engine computed something else has acknowledged messages behind that. All of them are taken.
+// A cluster whose engine computed a different state has acknowledged later messages. The rescue keeps all of them.
 func TestRescueGoesOnBehindADifference(t *testing.T) {
 	dir := t.TempDir()
 	disk, err := logstore.Open(filepath.Join(dir, LogFile), logstore.WAL)

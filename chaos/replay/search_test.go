@@ -19,7 +19,7 @@ func writePages(area, at, pages int) fsm.Message {
 		Arg: fmt.Appendf(nil, "area=%d at=%d pages=%d bytes=3 seed=%d", area, at, pages, at+1)}
 }
 
-// written is how many bytes this process has given to write calls of any kind, see proc_pid_io(5).
+// written is how many bytes this process has passed to write calls of any kind, see proc_pid_io(5).
 func written(t *testing.T) uint64 {
 	t.Helper()
 	text, err := os.ReadFile("/proc/self/io")
@@ -35,8 +35,8 @@ func written(t *testing.T) uint64 {
 	return n
 }
 
-// A search writes what changed, not the state: whatever it keeps builds on the checkpoint that it began from, whatever that
-// one's folder is called, and on what it kept before.
+// A search writes only changes, not the whole state. Its checkpoints are deltas over its starting checkpoint, whatever
+// that folder's name, and over its own earlier ones.
 func TestSearchWritesWhatChanged(t *testing.T) {
 	const area = 10240 // pages, 40 MiB: more than the reference compares as a whole
 	r := newRecording(t, raft.NewInmemStore())

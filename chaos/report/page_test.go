@@ -22,7 +22,8 @@ func render(t *testing.T, p Page) string {
 	return page.String()
 }
 
-// A run that is stopped leaves faults that are not over: they are drawn to the end, and are not said to have had no effect.
+// Faults that are still active when a run stops are drawn to the end of the chart, and not reported as having had no
+// effect.
 func TestAFaultThatGoesOnIsDrawnToTheEnd(t *testing.T) {
 	l := &history.Log{Header: history.Header{Replicas: 3}, Events: []history.Event{
 		{At: time.Second, Kind: history.FaultBegin, Fault: 1, Text: "at 1s for 9s pause nodes=1"}, {At: 2 * time.Second, Kind: history.FaultBegin, Fault: 2},
@@ -33,7 +34,7 @@ func TestAFaultThatGoesOnIsDrawnToTheEnd(t *testing.T) {
 	}
 }
 
-// Not every history says that a leader follows another one: it is seen by what it votes and has.
+// Not every history records that a leader became a follower. The page infers it from the replica's votes and log.
 func TestWhoHearsOfALaterTermFollows(t *testing.T) {
 	role := func(at time.Duration, node uint8, r history.Role, term uint64) history.Event {
 		return history.Event{At: at, Kind: history.RoleChanged, Node: node, Role: r, Term: term}
@@ -57,7 +58,7 @@ func TestWhoHearsOfALaterTermFollows(t *testing.T) {
 	}
 }
 
-// Of more faults and events than can be drawn the newest are, and the page says what it leaves out; it does not grow with the run.
+// If there are too many faults and events, the page draws the newest and says what it omits. Its size is bounded.
 func TestTheNewestOfVeryManyAreShown(t *testing.T) {
 	l := &history.Log{Header: history.Header{Replicas: 3}}
 	for i := range 4 * maxMarks {
@@ -87,7 +88,8 @@ func TestTheNewestOfVeryManyAreShown(t *testing.T) {
 	}
 }
 
-// The page begins with the violation that its sentence is about, marks every one in the chart, and says once how to run it again.
+// The page starts with the violation named in its summary, marks all violations in the chart, and says once how to
+// rerun.
 func TestThePageBeginsWithTheLeadingViolation(t *testing.T) {
 	l := synth.Make(synth.Busy(3, 3, 10*time.Second))
 	l.Header.Rerun = "the-rerun-command"
@@ -119,7 +121,7 @@ func TestThePageBeginsWithTheLeadingViolation(t *testing.T) {
 	}
 }
 
-// The page says how the calls of each method ended, and why. What a canister says stays text.
+// The page says how the calls of each method ended, and why. Text from a canister is escaped.
 func TestThePageHasTheMethods(t *testing.T) {
 	var v check.Verdict
 	v.Calls = []check.CallCount{{Method: "kv.put", Ended: "trapped", Calls: 7, Reason: "the <b>vault</b> is closed"}, {Method: "kv.get", Query: true, Ended: "replied", Calls: 3}}

@@ -22,7 +22,7 @@ import (
 
 const planText = "lockstep-plan 1\nseed 3\ntime run=30s quiet=8s window=3s\n"
 
-// spoil makes a good history a bad one: from a moment on a replica has other roots.
+// spoil makes a good history bad: from some time on, one replica has different roots.
 func spoil(l *history.Log, node uint8, from time.Duration) {
 	for i := range l.Events {
 		if e := &l.Events[i]; e.Kind == history.Applied && e.Node == node && e.At >= from {
@@ -31,7 +31,7 @@ func spoil(l *history.Log, node uint8, from time.Duration) {
 	}
 }
 
-// record makes a folder of a made-up run.
+// record creates the folder of a fake run.
 func record(t testing.TB, dir string, l *history.Log) check.Verdict {
 	t.Helper()
 	l.Header.Rerun, l.Header.Shrink = "cluster chaos --sim --plan testdata/plan/x", "cluster chaos --sim --shrink --plan testdata/plan/x"
@@ -107,7 +107,7 @@ func TestThePageStandsAlone(t *testing.T) {
 	}
 }
 
-// The script walks lists without asking whether they are there: a run without faults and events must have empty ones.
+// The page's script does not check lists for null, so a run without faults and events must have empty lists.
 func TestNothingOfADrawingIsNull(t *testing.T) {
 	data, err := json.Marshal(picture(&history.Log{Header: history.Header{Replicas: 3}}, check.Verdict{}))
 	if err != nil || bytes.Contains(data, []byte("null")) {
@@ -115,7 +115,7 @@ func TestNothingOfADrawingIsNull(t *testing.T) {
 	}
 }
 
-// A run that was lied to tells where its states differ before anything else about it; one that agreed has nothing to shrink.
+// The report of a diverged run starts with where the states differ. A run that passed has nothing to shrink.
 func TestThePageSaysWhere(t *testing.T) {
 	l := synth.Make(synth.Busy(3, 3, 10*time.Second))
 	l.Header.Shrink = "the-shrink-command"
@@ -147,8 +147,8 @@ func TestThePageSaysWhere(t *testing.T) {
 	}
 }
 
-// A client of a simulation goes on in the very moment that answers it. Porcupine draws the next call over the end of the one before,
-// and its words with it, unless a moment lies between them; calls of that moment keep their order.
+// A simulated client sends its next call at the instant of the response. Porcupine would draw the two calls
+// overlapping, so a gap is inserted. Calls at the same instant keep their order.
 func TestCallsOfOneMomentLieBesideEachOther(t *testing.T) {
 	const ms = time.Millisecond
 	call := func(kind history.Kind, at time.Duration, op uint64) history.Event {
@@ -286,7 +286,7 @@ func TestOldFoldersAreJudgedAgain(t *testing.T) {
 	}
 }
 
-// What a history cannot give again stays in the verdict of a run that is judged again: what a replay found, and how its process ended.
+// Judging a run again keeps what the history cannot provide: the replay's findings and how the process ended.
 func TestJudgedAgainNothingIsForgotten(t *testing.T) {
 	replay := check.Replay{Name: "empty state", Run: func(_ context.Context, visit func(check.Replayed) error) error {
 		return visit(check.Replayed{Round: 5, Index: 999, Root: pagetrie.Hash{9}})
@@ -323,7 +323,7 @@ func TestJudgedAgainNothingIsForgotten(t *testing.T) {
 	}
 }
 
-// A plan beside another run's history would be shown, and run again, as if it were that run's.
+// A plan must not stay in a folder with another run's history: it would be shown and rerun as that run's plan.
 func TestAnotherRunsPlanIsRefused(t *testing.T) {
 	dir := t.TempDir()
 	record(t, dir, synth.Make(synth.Busy(3, 3, 5*time.Second)))

@@ -11,7 +11,7 @@ import (
 	"github.com/lockstep-raft/lockstep/chaos/history"
 )
 
-// A run that takes a turn is the same up to it, to the byte, and another one behind it. Where it ends, each replica's state is kept.
+// A branched run is byte-identical up to the branch point and differs after it. Each replica's final state is kept.
 func TestTurns(t *testing.T) {
 	if testing.Short() {
 		t.Skip("simulates many or long runs")

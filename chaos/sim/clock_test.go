@@ -5,8 +5,8 @@ import (
 	"time"
 )
 
-// A leader whose clock jumps far ahead gives its rounds the majority's time, also when it is elected with such a clock. If the
-// clocks of a majority jump, the time of rounds goes with them.
+// Rounds get the majority's time even if the leader's clock jumps far ahead, before or after its election. If a
+// majority's clocks jump, the time of rounds follows.
 func TestClockOfOneReplica(t *testing.T) {
 	if testing.Short() {
 		t.Skip("simulates many or long runs")

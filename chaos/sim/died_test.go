@@ -14,7 +14,8 @@ import (
 	"github.com/lockstep-raft/lockstep/chaos/plan"
 )
 
-// A simulation that died gives no answer: when that was and what it had done is in what it recorded, also if the last line is not whole.
+// A crashed simulation returns no result. Its history shows when it crashed and what it had done, even if the last line
+// is incomplete.
 func TestWhatASimulationThatDiedHadRecorded(t *testing.T) {
 	l := synth.Make(synth.Busy(3, 3, 10*time.Second))
 	path := filepath.Join(t.TempDir(), "history.jsonl")

@@ -10,8 +10,8 @@ import (
 	"github.com/lockstep-raft/lockstep/fsm"
 )
 
-// engineless names the seams of runs whose state machines have no engine: sessions, rounds, checkpoints and the management canister
-// are all that they have, and all that such a run's clients use.
+// engineless names the test hooks for runs without a Wasm engine. Their state machines and clients use only sessions,
+// rounds, checkpoints and the management canister.
 const engineless = "engineless"
 
 func withoutEngine() *Seams {
@@ -42,7 +42,7 @@ func TestWithoutAnEngine(t *testing.T) {
 	t.Log(v.Sentence)
 }
 
-// A plan that is drawn for real canisters agrees without them.
+// A plan generated for real canisters also passes without them.
 func TestSeedsWithoutAnEngine(t *testing.T) {
 	if testing.Short() {
 		t.Skip("simulates many or long runs")

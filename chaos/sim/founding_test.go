@@ -37,7 +37,7 @@ func TestFoundingUnderFaults(t *testing.T) {
 	}
 }
 
-// foundingRun is a cluster of which nothing is there when the faults begin.
+// foundingRun is a cluster that has not bootstrapped yet when the faults begin.
 type foundingRun struct {
 	*testing.T
 	c     *cluster
@@ -46,7 +46,7 @@ type foundingRun struct {
 	told  []told
 }
 
-// told is a round that a client was told of.
+// told is a round that was acknowledged to a client.
 type told struct {
 	identity link.Identity
 	round    fsm.RoundNumber
@@ -76,7 +76,7 @@ func newFoundingRun(t *testing.T, seed uint64, dir string) *foundingRun {
 	return f
 }
 
-// disturb lets one thing happen after the other, and clients ask for sessions in between.
+// disturb injects one fault after another, while clients open sessions in between.
 func (f *foundingRun) disturb() {
 	members := f.c.members
 	for range 60 {
@@ -119,7 +119,7 @@ func (f *foundingRun) crash(m *member) {
 	m.crash(m.current(), []plan.Power{plan.Kept, plan.Lost, plan.Torn}[f.rng.IntN(3)], 0)
 }
 
-// ask has each replica that leads apply a round.
+// ask makes each current leader apply a round.
 func (f *foundingRun) ask() {
 	for _, m := range f.c.members {
 		l := m.current()
@@ -136,7 +136,7 @@ func (f *foundingRun) ask() {
 	}
 }
 
-// judge looks for every round that was told.
+// judge checks that every acknowledged round exists.
 func (f *foundingRun) judge() {
 	wiped := 0
 	identities := map[link.Identity]int{}

@@ -35,7 +35,7 @@ func beHarness() {
 	fmt.Println("the simulation is over:", o.Result.Verdict.Sentence, o.Err)
 }
 
-// Whoever kills the harness of a simulation ends that too, and leaves nothing for ever: the next pool removes the folder.
+// Killing the harness also ends its simulation. The next pool removes the folder that is left.
 func TestKilledHarnessLeavesNothing(t *testing.T) {
 	if testing.Short() {
 		t.Skip("simulates many or long runs")
@@ -80,7 +80,7 @@ func TestKilledHarnessLeavesNothing(t *testing.T) {
 	}
 }
 
-// until waits for a condition; how long is not what a test is about.
+// until waits for a condition.
 func until(t *testing.T, what string, holds func() bool) {
 	t.Helper()
 	for deadline := time.Now().Add(time.Minute); !holds(); time.Sleep(10 * time.Millisecond) {
@@ -100,14 +100,14 @@ func childrenOf(pid int) []string {
 	return found
 }
 
-// stillRuns reports whether a process runs: one that has ended may still be in the table.
+// stillRuns reports whether a process is running and not a zombie.
 func stillRuns(pid string) bool {
 	text, err := os.ReadFile(filepath.Join("/proc", pid, "stat"))
 	_, state, _ := strings.Cut(string(text), ") ")
 	return err == nil && !strings.HasPrefix(state, "Z") && !strings.HasPrefix(state, "X")
 }
 
-// An interrupted simulation has no verdict and is no failure either, and those that are over are told.
+// An interrupted simulation has no verdict and is not a failure. Finished simulations are still reported.
 func TestInterruptedSimulations(t *testing.T) {
 	if testing.Short() {
 		t.Skip("simulates many or long runs")

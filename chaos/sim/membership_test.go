@@ -12,8 +12,8 @@ import (
 	"github.com/lockstep-raft/lockstep/chaos/plan"
 )
 
-// A replica that is to be wiped stops first, which may take seconds: meanwhile the cluster can do without no other one, nor when it is
-// back with nothing.
+// A replica to be wiped stops first, which may take seconds. No other replica may be taken down meanwhile, or while it
+// is back with an empty disk.
 func TestOneReplicaIsSparedAtATime(t *testing.T) {
 	c := &cluster{seams: &Seams{}}
 	for n := 1; n <= 3; n++ {
@@ -52,7 +52,8 @@ func TestOneReplicaIsSparedAtATime(t *testing.T) {
 	may("replica 2 has joined", true)
 }
 
-// withChanges adds long changes of members to a drawn plan, as far as its budget allows. Drawn ones are few, and often over before a leader has acted.
+// withChanges adds long membership changes to a generated plan, within its budget. Generated changes are rare, and
+// often end before a leader has acted.
 func withChanges(p *plan.Plan) *plan.Plan {
 	dice := rand.New(rand.NewPCG(p.Seed, 0))
 	for range 5 {

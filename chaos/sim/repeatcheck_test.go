@@ -9,7 +9,7 @@ import (
 	"github.com/lockstep-raft/lockstep/chaos/plan"
 )
 
-// anyShape draws what cluster chaos draws.
+// anyShape generates the same plans as cluster chaos.
 func anyShape() plan.Shape {
 	s := shape()
 	if os.Getenv("LOCKSTEP_SEEDS") == "" {
@@ -50,7 +50,7 @@ func TestSameSeedSameRun(t *testing.T) {
 	t.Logf("%d pairs, %d differ; %v of processor time a run", pairs, differ, cpu/time.Duration(pairs))
 }
 
-// A run that its limit has ended is no run that differs.
+// A run that hit its time limit is not reported as nondeterministic.
 func TestOverdueRunsAreNotCompared(t *testing.T) {
 	if testing.Short() {
 		t.Skip("simulates many or long runs")

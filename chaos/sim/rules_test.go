@@ -20,7 +20,7 @@ import (
 
 // Rules of the harness that a plan reaches by luck only: each was found by seeds that failed without it.
 
-// idle is a replica of which only raft is there.
+// idle is a replica that runs only raft.
 type idle struct {
 	process
 	raft *raft.Raft
@@ -30,7 +30,7 @@ type idle struct {
 func (p *idle) Raft() *raft.Raft { return p.raft }
 func (p *idle) Stop() error      { return p.stop() }
 
-// startRaft starts a raft that stands alone and knows a membership.
+// startRaft starts an unconnected raft instance with a given configuration.
 func startRaft(t *testing.T, self int, voters ...int) *raft.Raft {
 	t.Helper()
 	conf := raft.DefaultConfig()
@@ -53,14 +53,14 @@ func startRaft(t *testing.T, self int, voters ...int) *raft.Raft {
 	return r
 }
 
-// alive is a life of which the process runs.
+// alive returns an incarnation whose process is running.
 func alive(m *member, p process) *incarnation {
 	running := make(chan struct{})
 	close(running)
 	return &incarnation{m: m, running: running, ended: make(chan struct{}), process: p}
 }
 
-// clusterOf makes members that are up and whole; known are the voters that each knows.
+// clusterOf creates members that are up and intact. known are the voters in each one's configuration.
 func clusterOf(t *testing.T, known ...[]int) *cluster {
 	t.Helper()
 	c := &cluster{seams: &Seams{}, installs: map[int]*keptInstall{}, plan: &plan.Plan{}}
@@ -74,7 +74,8 @@ func clusterOf(t *testing.T, known ...[]int) *cluster {
 	return c
 }
 
-// Nobody is wiped or damaged while a replica that stays does not know that another one of them has a vote: it would vote for it no more.
+// No replica is wiped or corrupted while a surviving replica does not know that another survivor is a voter: it would
+// refuse to vote for it.
 func TestHarmWaitsUntilAllVotersAreKnown(t *testing.T) {
 	all := []int{1, 2, 3}
 	c := clusterOf(t, all, []int{1, 2}, all)
@@ -89,7 +90,7 @@ func TestHarmWaitsUntilAllVotersAreKnown(t *testing.T) {
 	}
 }
 
-// Nobody is taken out while a voter that stays knows another membership than the leader does.
+// No replica is removed while a remaining voter's configuration differs from the leader's.
 func TestNobodyLeavesAMembershipThatAVoterDoesNotKnow(t *testing.T) {
 	all := []int{1, 2, 3}
 	c := clusterOf(t, all, []int{1, 2}, all)
@@ -102,7 +103,7 @@ func TestNobodyLeavesAMembershipThatAVoterDoesNotKnow(t *testing.T) {
 	}
 }
 
-// A replica is whole if it is up, joined, a member, and can start from what it has.
+// A replica is intact if it is up, has joined, is a member, and can restart from its own data.
 func TestWholeReplica(t *testing.T) {
 	all := []int{1, 2, 3}
 	for what, c := range map[string]struct {
@@ -131,7 +132,7 @@ func TestWholeReplica(t *testing.T) {
 	}
 }
 
-// damageBeside damages checkpoint 9 of a replica that could start from a sound one and its log.
+// damageBeside corrupts checkpoint 9 of a replica that can still start from a valid checkpoint and its log.
 func damageBeside(t *testing.T, sound string) func(*member) {
 	return func(m *member) {
 		damageLonely(t, m)
@@ -142,7 +143,7 @@ func damageBeside(t *testing.T, sound string) func(*member) {
 	}
 }
 
-// damageLonely damages the only checkpoint of a replica whose log does not reach back to the beginning.
+// damageLonely corrupts the only checkpoint of a replica whose log does not reach back to the beginning.
 func damageLonely(t *testing.T, m *member) {
 	random := rand.New(rand.NewPCG(1, 1))
 	disk, err := crashfs.New(t.TempDir(), ground.NewDiskFaults(random, func(plan.Kind) {}), nil)
@@ -168,7 +169,7 @@ func damageLonely(t *testing.T, m *member) {
 	m.life.disk = ground.NewDisk(ground.Image{First: 10}, nil, nil, nil)
 }
 
-// A leader of a membership of one tells nobody that it leads: it is found.
+// The leader of a single-member cluster is found, although it sends no messages.
 func TestLonelyLeaderIsFound(t *testing.T) {
 	c := clusterOf(t, []int{1}, []int{1, 2, 3})
 	<-c.members[0].raft().LeaderCh()
@@ -192,7 +193,8 @@ func (s *storeOfOne) Open(string) (*raft.SnapshotMeta, io.ReadCloser, error) {
 	return &s.meta, io.NopCloser(io.LimitReader(nil, 0)), nil
 }
 
-// A late checkpoint is one that a leader may have sent: none that the replica is behind of, since the leader's log may reach back further.
+// A late checkpoint must be one that a leader could have sent. It is never ahead of the replica's applied index,
+// because the leader might have sent log entries instead.
 func TestLateCheckpointIsOneThatWasOfUse(t *testing.T) {
 	c := clusterOf(t, []int{1}, []int{1, 2})
 	<-c.members[0].raft().LeaderCh()
@@ -205,7 +207,8 @@ func TestLateCheckpointIsOneThatWasOfUse(t *testing.T) {
 	}
 }
 
-// Two who end one life both wait without holding up virtual time: who waits for a lock would.
+// Two goroutines that stop the same incarnation must both wait without blocking virtual time, as waiting for a mutex
+// would.
 func TestLifeIsEndedByTwo(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		stops := 0

@@ -46,7 +46,7 @@ func TestMain(m *testing.M) {
 // removeShared removes the folder of sharedPool, if a test has used it.
 var removeShared = func() error { return nil }
 
-// sharedPool is for all tests that leave a pool as it is: what one of them has had compiled is there for the others.
+// sharedPool is for all tests that do not modify the pool. They share its compiled modules.
 var sharedPool = sync.OnceValues(func() (*Pool, error) {
 	p, remove, err := TempPool()
 	if err != nil {
@@ -120,7 +120,7 @@ func TestMessagesRunOutOfFuel(t *testing.T) {
 	}
 }
 
-// A cluster to which nothing happens agrees, however little its clients send: somebody asks for rounds in the quiet ending.
+// A cluster without faults passes, however little its clients send: the harness requests rounds in the recovery phase.
 func TestIdleClustersAgree(t *testing.T) {
 	if testing.Short() {
 		t.Skip("simulates many or long runs")

@@ -11,7 +11,7 @@ import (
 const closerPlan = "lockstep-plan 1\nseed 5\ntime run=3s quiet=8s\nworkload name=bank seed=1 clients=3 rate=20\n" +
 	"replica 1 checkpoint=10 trailing=2\nreplica 2\nreplica 3\nat 500ms for 1s kill nodes=leader\n"
 
-// Whoever looks closer at a run sees the same run.
+// Tracing a run does not change it.
 func TestLookingCloserChangesNothing(t *testing.T) {
 	if testing.Short() {
 		t.Skip("simulates many or long runs")

@@ -52,7 +52,7 @@ func TestWithoutAParentThereIsNone(t *testing.T) {
 	}
 }
 
-// A process that has forgotten its folder has it until it ends.
+// A folder exists until its process ends, even if the process has dropped its reference to it.
 func TestForgottenFoldersStay(t *testing.T) {
 	parent := t.TempDir()
 	path := func() string {

@@ -79,7 +79,7 @@ func (c *town) audit(final uint64) []history.Event {
 	return all
 }
 
-// The bank workload reaches every end that a message can have, moves money, and what the banks say always adds up.
+// The bank workload produces every kind of outcome and moves money, and the banks' totals always add up.
 func TestBankKeepsItsMoney(t *testing.T) {
 	w, err := Embedded("bank")
 	if err != nil {

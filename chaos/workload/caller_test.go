@@ -8,8 +8,8 @@ import (
 	"github.com/lockstep-raft/lockstep/fsm"
 )
 
-// TestCallers: a line's messages come from the principal that it names, others from the one that installed the canister. An installation by a
-// message has the module's argument.
+// TestCallers: a line's messages come from the principal that it names, or else from the canister's installer. An
+// install message uses the module's argument.
 func TestCallers(t *testing.T) {
 	const lines = `{"canister":"c","method":"put","caller":"rrkah-fqaaa-aaaaa-aaaaq-cai"}
 {"canister":"c","method":"put"}
@@ -44,7 +44,7 @@ func TestCallers(t *testing.T) {
 	}
 }
 
-// TestGeneratorsCallWhatThereIs: a mistyped method is told before the start, on every kind of line.
+// TestGeneratorsCallWhatThereIs: a mistyped method is reported before the start, on every kind of line.
 func TestGeneratorsCallWhatThereIs(t *testing.T) {
 	for _, line := range []string{`{"canister":"c","method":"pt"}`, `{"generate":"uniform","canister":"c","method":["put","pt"]}`,
 		`{"generate":"skewed","canister":"c","method":"put","read_method":"pt","read_fraction":0.5}`} {

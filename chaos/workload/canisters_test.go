@@ -17,7 +17,8 @@ import (
 	"github.com/lockstep-raft/lockstep/testdata"
 )
 
-// A step is one message of a story and its end: the reply, or "status: text"; a * at its end stands for anything.
+// A step is one message of a scenario and its expected outcome: the reply, or "status: text". A trailing * matches
+// anything.
 type step struct{ kind, method, arg, want string }
 
 // A compiled module with what it runs on, shared by the rehearsals of one test.
@@ -92,13 +93,13 @@ func rehearse(t *testing.T, c compiled, tracker memstore.Tracker) *rehearsal {
 	return r
 }
 
-// env is another round each time, a second after the one before.
+// env returns the environment of a new round, one second after the last.
 func (r *rehearsal) env() canister.Env {
 	r.round++
 	return canister.Env{Canister: 1, Round: r.round, Time: 1_700_000_000_000_000_000 + int64(r.round)*1_000_000_000}
 }
 
-// call runs one step and returns its end in the spelling of step.want.
+// call runs one step and returns its outcome in the format of step.want.
 func (r *rehearsal) call(kind, method, arg string) string {
 	r.t.Helper()
 	r.called[kind+" "+method] = true
@@ -142,7 +143,7 @@ func (r *rehearsal) restore() {
 	r.live = fresh
 }
 
-// tell runs a story, restoring the canister before step restoreAt, and returns the root after every step.
+// tell runs a scenario, restoring the canister before step restoreAt, and returns the root after every step.
 func (r *rehearsal) tell(story []step, restoreAt int) []pagetrie.Hash {
 	r.t.Helper()
 	var roots []pagetrie.Hash
@@ -165,8 +166,8 @@ func (r *rehearsal) tell(story []step, restoreAt int) []pagetrie.Hash {
 	return roots
 }
 
-// checkStory runs a story under every tracker, once as it is and once restored in the middle. Roots must agree after every step,
-// and the story must call every method.
+// checkStory runs a scenario under every tracker, with and without a restore in the middle. Roots must agree after
+// every step, and the scenario must call every method.
 func checkStory(t *testing.T, wasm []byte, story []step) {
 	t.Helper()
 	c := compile(t, wasm)
@@ -266,7 +267,7 @@ func TestKeyValueStore(t *testing.T) {
 	})
 }
 
-// The store must agree with a Go map after any mixture of operations, and give back to itself what is deleted.
+// The store must agree with a Go map after any mixture of operations, and reuse the memory of deleted entries.
 func TestKeyValueStoreAgainstMap(t *testing.T) {
 	r := rehearse(t, compile(t, embeddedModule(t, "kv")), memstore.Trackers()[0])
 	model := map[string]string{}

@@ -8,8 +8,8 @@ import (
 	"github.com/lockstep-raft/lockstep/testdata"
 )
 
-// The workloads that come with Lockstep ask only for what the canisters can do: every message is replied to, but for those to the
-// canister that traps. That of the banks, whose messages fail on purpose, has a test of its own.
+// Every message of the built-in workloads gets a reply, except those to the canister that traps. The bank workload,
+// whose messages fail on purpose, has its own test.
 func TestEmbeddedWorkloadsRun(t *testing.T) {
 	if testing.Short() {
 		t.Skip("runs many messages through real canisters")

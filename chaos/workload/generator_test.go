@@ -156,7 +156,7 @@ func BenchmarkMessage(b *testing.B) {
 	}
 }
 
-// Changes of a canister's life are messages like others, and bring the module that the canister has.
+// Lifecycle changes are ordinary messages, and carry the canister's current module.
 func TestLifeGenerator(t *testing.T) {
 	w := mustParse(t, `{"generate":"life","canister":"counter-2","change":["stop","upgrade","delete"],"count":60}`)
 	modules, err := CompleteModules(nil, w.Canisters())

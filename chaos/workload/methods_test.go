@@ -7,7 +7,8 @@ import (
 	"github.com/lockstep-raft/lockstep/canister/candid"
 )
 
-// TestMethodsAreChecked: a mistyped method is told before anything starts, with its line. What can be called may be.
+// TestMethodsAreChecked: a mistyped method is reported with its line before anything starts. Existing methods are
+// accepted.
 func TestMethodsAreChecked(t *testing.T) {
 	module, err := ParseModule("c", []byte(`(module (func (export "canister_update put")) (func (export "canister_query get")) (func (export "canister_composite_query both")))`))
 	if err != nil {

@@ -15,7 +15,7 @@ func inUTF16(text string, order binary.AppendByteOrder) string {
 	return string(out)
 }
 
-// forms are a text as editors save it.
+// forms are the encodings in which editors save a text.
 func forms(text string) map[string]string {
 	return map[string]string{
 		"as it is": text, "byte-order mark": "\ufeff" + text, "carriage returns": strings.ReplaceAll(text, "\n", "\r"),
@@ -45,7 +45,7 @@ func TestFilesAsPeopleSaveThem(t *testing.T) {
 	}
 }
 
-// TestHalfACharacterIsRefused: JSON can write half of a pair of UTF-16, which stands for no character.
+// TestHalfACharacterIsRefused: JSON can encode an unpaired UTF-16 surrogate, which is not a character.
 func TestHalfACharacterIsRefused(t *testing.T) {
 	for text, ok := range map[string]bool{`\ud83d`: false, `\ude00`: false, `\ud83dx`: false, `\ud83d\ude00`: true, `\\ud83d`: true, `\u00fc`: true} {
 		_, err := Parse(strings.NewReader(`{"canister":"kv","method":"put","text":"`+text+`"}`), "w")

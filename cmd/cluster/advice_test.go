@@ -11,8 +11,8 @@ import (
 // adviceFile keeps what awaitadvice has read.
 const adviceFile = "advice"
 
-// scriptAwaitAdvice is "awaitadvice PROGRAM ARGS…": runs the program again until it says which commands keep the data, with
-// everybody there.
+// scriptAwaitAdvice is "awaitadvice PROGRAM ARGS…": runs the program again until all members are present and it prints
+// the commands that keep the data.
 func scriptAwaitAdvice(ts *testscript.TestScript, neg bool, args []string) {
 	if neg || len(args) < 1 {
 		ts.Fatalf("usage: awaitadvice PROGRAM ARGS…")
@@ -36,7 +36,7 @@ func scriptAdvised(ts *testscript.TestScript, neg bool, args []string) {
 	}
 }
 
-// commandsIn are the lines of a text that are a command of this program, each behind two spaces.
+// commandsIn returns the lines of a text that are commands of this program, indented by two spaces.
 func commandsIn(text string) (commands []string) {
 	for line := range strings.Lines(text) {
 		if strings.HasPrefix(line, "  cluster ") {

@@ -57,7 +57,7 @@ func TestExamplesAreUnderstood(t *testing.T) {
 	}
 }
 
-// disarm lets the commands below one do nothing.
+// disarm turns all subcommands into no-ops.
 func disarm(c *cobra.Command) {
 	for _, below := range c.Commands() {
 		below.RunE = func(*cobra.Command, []string) error { return nil }

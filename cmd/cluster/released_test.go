@@ -13,7 +13,8 @@ import (
 
 var helpExitCode = regexp.MustCompile(`(?:[:,;.]\s+|and\s+)([0-9])\s`)
 
-// commandLines lists a command and those below it: names, flags with their types, and the exit codes that its help tells.
+// commandLines lists a command and those below it: names, flags with their types, and the exit codes that its help
+// lists.
 func commandLines(c *cobra.Command) []string {
 	lines := []string{c.CommandPath()}
 	c.LocalFlags().VisitAll(func(f *pflag.Flag) {
@@ -36,7 +37,8 @@ func commandLines(c *cobra.Command) []string {
 	return lines
 }
 
-// TestReleasedCommandsStay: every command, flag and exit code of a release is there. With -v it prints today's.
+// TestReleasedCommandsStay: every released command, flag and exit code still exists. With -v it prints the current
+// ones.
 func TestReleasedCommandsStay(t *testing.T) {
 	released, err := api.Released("../..", "cluster")
 	if err != nil {

@@ -64,7 +64,7 @@ func scriptParams(t *testing.T, folder string) testscript.Params {
 	}
 }
 
-// endLeftOver ends the cluster that a script has started with --detach and not ended, since it failed.
+// endLeftOver stops a cluster that a failed script started with --detach.
 func endLeftOver(file string) {
 	var known ctl.LocalCluster
 	if text, err := os.ReadFile(file); err == nil && json.Unmarshal(text, &known) == nil && known.PID > 0 {
@@ -72,7 +72,7 @@ func endLeftOver(file string) {
 	}
 }
 
-// patience bounds every wait; no test says how long something takes.
+// patience is the timeout of every wait. No test asserts how long something takes.
 const patience = 3 * time.Minute
 
 // until waits for a condition; the script fails if it never comes.
@@ -217,7 +217,7 @@ func scriptFreePorts(ts *testscript.TestScript, neg bool, args []string) {
 	}
 }
 
-// scriptBusyPort is "busyport NAME": sets a variable to an address on which somebody listens until the script ends.
+// scriptBusyPort is "busyport NAME": sets a variable to an address that has a listener until the script ends.
 func scriptBusyPort(ts *testscript.TestScript, neg bool, args []string) {
 	l, err := net.Listen("tcp", "127.0.0.1:0")
 	ts.Check(err)

@@ -17,8 +17,8 @@ import (
 	"github.com/rogpeppe/go-internal/testscript"
 )
 
-// TestStoredDataIsMade runs testdata/released/make.txtar when LOCKSTEP_STORE names a release, and keeps what that stored below
-// testdata/released: TestStoredDataOpens reads it from then on.
+// TestStoredDataIsMade runs testdata/released/make.txtar when LOCKSTEP_STORE names a release, and saves its data under
+// testdata/released for TestStoredDataOpens.
 func TestStoredDataIsMade(t *testing.T) {
 	name := os.Getenv("LOCKSTEP_STORE")
 	if name == "" {

@@ -12,7 +12,7 @@ import (
 	"github.com/rogpeppe/go-internal/testscript"
 )
 
-// TestStory types docs/running.md on five machines, which are network namespaces.
+// TestStory runs the commands of docs/running.md on five machines, which are network namespaces.
 func TestStory(t *testing.T) {
 	if testing.Short() {
 		t.Skip("starts a cluster of processes")

@@ -37,7 +37,7 @@ func openTerminal(t *testing.T) (user, program *os.File) {
 	return user, program
 }
 
-// An import that never ends, since its source is a pipe, says what it does. A signal ends it, and no file stays.
+// An import from a pipe that never ends shows its progress. A signal stops it, and leaves no files.
 func TestSlowCommandOnATerminal(t *testing.T) {
 	if testing.Short() {
 		t.Skip("starts a cluster of processes")

@@ -9,7 +9,8 @@ import (
 	"testing"
 )
 
-// TestLedger holds the counted bytes on disk against the folder itself, after checkpoints and merges that link, move and remove.
+// TestLedger compares the counted bytes on disk with the folder itself, after checkpoints and merges that link, move
+// and remove.
 func TestLedger(t *testing.T) {
 	books := newLedger()
 	s, dir, err := openStore(t.TempDir(), "store", books)

@@ -9,7 +9,7 @@ import (
 	"github.com/lockstep-raft/lockstep/figure"
 )
 
-// TestOnly: only the parts that are named are measured, and a name that is none of them is refused with those that are.
+// TestOnly: only the named parts are measured. An unknown name is refused with the list of valid ones.
 func TestOnly(t *testing.T) {
 	if testing.Short() {
 		t.Skip("runs a benchmark")

@@ -156,7 +156,7 @@ func (m *memdbMachine) Apply(l *raft.Log) any {
 	return txn.Insert("records", &r)
 }
 
-// memdbSnapshot is read while commands go on: its transaction sees one moment.
+// memdbSnapshot is read concurrently with commands. Its transaction sees a consistent state.
 type memdbSnapshot struct{ txn *memdb.Txn }
 
 func (m *memdbMachine) Snapshot() (raft.FSMSnapshot, error) {

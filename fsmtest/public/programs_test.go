@@ -11,7 +11,7 @@ import (
 	"github.com/lockstep-raft/lockstep/fsmtest"
 )
 
-// recorder is a test that notes what it is told instead of failing.
+// recorder is a fake test that records failures instead of failing.
 type recorder struct {
 	testing.TB
 	failures []string
@@ -44,7 +44,7 @@ func (f forgetful) Restore(from io.ReadCloser) error {
 	return nil
 }
 
-// TestDatabasesAreLookedInto: what a database lacks after Restore is seen, though no answer shows it.
+// TestDatabasesAreLookedInto: data missing from a database after Restore is found, although no response shows it.
 func TestDatabasesAreLookedInto(t *testing.T) {
 	for name, machine := range machines {
 		t.Run(name, func(t *testing.T) {

@@ -52,7 +52,7 @@ func load(t testing.TB, a *Authority, id string) *Keys {
 	return k
 }
 
-// showing makes a replica show the certificate in a folder, which Load might refuse.
+// showing makes a replica present the certificate in a folder, even one that Load would refuse.
 func showing(t *testing.T, k *Keys, dir string) *Keys {
 	var err error
 	k.identity.Load().own, err = tls.LoadX509KeyPair(dir+"/"+certificateFile, dir+"/"+keyFile)
@@ -162,7 +162,7 @@ func TestLoadRefuses(t *testing.T) {
 	}
 }
 
-// A copy that stops halfway changes nothing but a warning. Old and new files work together, also of an extended authority.
+// Half-copied files only cause a warning. Old and new files work together, even after the authority was extended.
 func TestRenewal(t *testing.T) {
 	a, _ := newAuthority(t)
 	issue(t, a, "n1", 20*time.Minute)

@@ -7,7 +7,7 @@ import (
 	"testing"
 )
 
-// There is one simulator, and one set of guards: what fsmtest has is what the source says.
+// fsmtest's generated copies of the simulator and the guards must match their sources.
 func TestCopiesAreCurrent(t *testing.T) {
 	root := filepath.Join("..", "..")
 	files, err := copies(root)

@@ -20,7 +20,7 @@ func cpuTime(b *testing.B) time.Duration {
 }
 
 // BenchmarkSteps compares a search of two Motoko canisters with rounds of one message, each followed by the query of
-// the property. It reports both rates for a second of CPU time.
+// the property. It reports both rates per second of CPU time.
 func BenchmarkSteps(b *testing.B) {
 	const steps, rounds = 60_000, 8000
 	target := newTestTarget(b, Config{Steps: steps}, appModule(b, "a", "lost-on-reject/peer"),

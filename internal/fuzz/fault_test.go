@@ -73,7 +73,8 @@ func TestOrderOfResponses(t *testing.T) {
 	wantVerdict(t, searched(t, Config{Off: Faults, Steps: 8000}, peer, app), Held, "")
 }
 
-// No fault strikes a canister's call to itself unless the search is told so, not even through a stop or an upgrade.
+// Faults, including stops and upgrades, hit a canister's calls to itself only if the search is configured to allow
+// that.
 func TestCallsToItself(t *testing.T) {
 	app := watModule(t, "app", pong, caller("1", "(call $inc)", settle, "(call $inc)"), xIsZero, allSettled)
 	wantVerdict(t, searched(t, Config{}, app), Held, "2 properties held")

@@ -25,7 +25,7 @@ func typedTarget(t testing.TB) *Target {
 	return newTestTarget(t, Config{}, app, watModule(t, "peer", pong))
 }
 
-// Generated arguments are valid, and every generated step comes back from its text.
+// Generated arguments are valid, and every generated step survives a round trip through text.
 func TestStepsSurviveTheirText(t *testing.T) {
 	target := typedTarget(t)
 	w := newTestWorker(t, target, true)
@@ -114,7 +114,7 @@ func TestStoredSequenceReplays(t *testing.T) {
 	}
 }
 
-// A damaged file is refused or replays. It never panics.
+// A corrupt file is refused or replays. It never panics.
 func TestDamagedSequences(t *testing.T) {
 	file, err := os.ReadFile("testdata/version1.txt")
 	if err != nil {

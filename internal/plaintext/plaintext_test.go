@@ -5,7 +5,8 @@ import (
 	"testing"
 )
 
-// TestDecode: a text is the same in every form in which editors save it. What cannot be read is refused with its place.
+// TestDecode: a text decodes the same in every encoding that editors use. Unreadable input is refused with its
+// position.
 func TestDecode(t *testing.T) {
 	for file, want := range map[string]string{
 		"a\nü": "a\nü", "\ufeffa\nü": "a\nü", "a\rü": "a\nü", "a\r\nü": "a\r\nü", "": "", "\ufeff": "",

@@ -18,8 +18,8 @@ import (
 // modulePath begins every import of this module.
 const modulePath = "github.com/lockstep-raft/lockstep/"
 
-// importPolicy says for each folder which folders of this module and which third parties its production code may import.
-// A folder's subfolders follow its rule unless they have their own; a folder in a list stands for its subfolders too.
+// importPolicy lists the internal folders and third-party modules that each folder's production code may import. A
+// folder's subfolders follow its rule unless they have their own; a folder in a list stands for its subfolders too.
 var importPolicy = []struct {
 	folder  string
 	local   []string
@@ -129,7 +129,7 @@ var longFiles = map[string]string{}
 
 const maxFileLines = 500
 
-// tracked are the files that git knows; nil outside a checkout. Others are somebody's own, and nobody else's business.
+// tracked are the files that git tracks, or nil outside a checkout. Untracked files are not checked.
 func tracked(t *testing.T) map[string]bool {
 	t.Helper()
 	if _, err := os.Stat(".git"); err != nil {

@@ -12,7 +12,7 @@ import (
 	"github.com/lockstep-raft/lockstep/internal/api"
 )
 
-// outside runs commands as somebody does who has this module from a git URL and works in a folder of his own.
+// outside runs commands as a user who got this module from a git URL and works in an unrelated folder.
 type outside struct {
 	t   *testing.T
 	dir string
@@ -147,8 +147,8 @@ func main() {
 }
 `
 
-// TestModulesElsewhere: a program outside this repository uses packages of the module, and runs the simulator. One of release 5eaa3a7, which
-// knows the old import path, does so after the change in its go.mod that forward/README.md gives.
+// TestModulesElsewhere: a program outside this repository uses packages of the module, and runs the simulator. So does
+// a program written for release 5eaa3a7's import path, after the go.mod change in forward/README.md.
 func TestModulesElsewhere(t *testing.T) {
 	root, err := filepath.Abs(".")
 	if err != nil {
@@ -177,7 +177,8 @@ func TestModulesElsewhere(t *testing.T) {
 	}
 }
 
-// TestTheOldPathForwardsEveryReleasedName: the files below forward are those that the lists of released names give.
+// TestTheOldPathForwardsEveryReleasedName: the files under forward match those generated from the lists of released
+// names.
 func TestTheOldPathForwardsEveryReleasedName(t *testing.T) {
 	released, err := api.Forwarded(".")
 	if err != nil {
@@ -194,7 +195,7 @@ func TestTheOldPathForwardsEveryReleasedName(t *testing.T) {
 	}
 }
 
-// TestWithoutACCompiler: who builds the command without cgo is told at once what is missing.
+// TestWithoutACCompiler: building the command without cgo says at once what is missing.
 func TestWithoutACCompiler(t *testing.T) {
 	command := exec.Command("go", "build", "-o", os.DevNull, "./cmd/cluster")
 	command.Env = append(os.Environ(), "CGO_ENABLED=0")

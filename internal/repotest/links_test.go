@@ -61,7 +61,7 @@ func TestDocumentsLinkToWhatExists(t *testing.T) {
 	}
 }
 
-// What a document names in a folder of this module must be there.
+// Every path of this module that a document names must exist.
 func TestDocumentsNameWhatExists(t *testing.T) {
 	named := 0
 	for _, name := range documents(t) {

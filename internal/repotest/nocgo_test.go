@@ -9,8 +9,8 @@ import (
 	"time"
 )
 
-// TestTheClusterNeedsNoCgo: the simulated cluster, and all that it stands on, is built where there is no C (docs/decisions.md). It also runs
-// there, and so does the store of pages that it has then. Nothing is downloaded.
+// TestTheClusterNeedsNoCgo: the simulated cluster and its dependencies build without cgo (docs/decisions.md). It and
+// the cgo-free page store also pass their tests. Nothing is downloaded.
 func TestTheClusterNeedsNoCgo(t *testing.T) {
 	if testing.Short() {
 		t.Skip("builds the cluster once more")

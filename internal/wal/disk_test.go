@@ -72,7 +72,7 @@ func (d *fakeDisk) Sync() error {
 
 func (d *fakeDisk) Close() error { return nil }
 
-// writeBack writes some dirty sectors, and takes all for clean.
+// writeBack writes some dirty sectors, and marks all of them clean.
 func (d *fakeDisk) writeBack(arrives func() bool) {
 	for _, s := range slices.Sorted(maps.Keys(d.dirty)) {
 		if from, to := s*sectorBytes, min((s+1)*sectorBytes, len(d.cache)); arrives() {

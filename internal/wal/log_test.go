@@ -47,7 +47,7 @@ func observe(l *Log) (model, error) {
 	return m, nil
 }
 
-// change makes one drawn change to both.
+// change applies one random change to both the log and the model.
 func change(r *rand.Rand, l *Log, m model) error {
 	first, last := l.span()
 	switch kind := r.IntN(8); {
@@ -79,7 +79,8 @@ func must[T any](v T, err error) T {
 	return v
 }
 
-// Whatever write a crash meets, also one of the recovery, the log holds all that was acknowledged. The change under way is whole or absent.
+// After a crash at any write, including during recovery, the log holds everything acknowledged. The change in progress
+// is complete or absent.
 func TestCrashesLoseNothing(t *testing.T) {
 	for seed := range uint64(20) {
 		r, d := rand.New(rand.NewPCG(seed, 0)), newFakeDisk()
@@ -130,7 +131,7 @@ func TestSlotsAreFreedBehindADurableHead(t *testing.T) {
 	}
 }
 
-// Damage is told, or it changes nothing. Above all, it never looks like a torn last record.
+// Corruption is reported or has no effect. In particular, it never looks like a torn last record.
 func TestDamageIsNeverSilent(t *testing.T) {
 	told := 0
 	for seed := range uint64(20) {
@@ -203,7 +204,7 @@ func TestNothingIsWrittenAfterAFailure(t *testing.T) {
 	}
 }
 
-// A real file keeps every field. Readers beside appends and compaction get their own entry or none.
+// A real file keeps every field. Readers concurrent with appends and compaction get their own entry or none.
 func TestFile(t *testing.T) {
 	path := filepath.Join(t.TempDir(), "log")
 	must(0, Create(path))
@@ -238,7 +239,7 @@ func TestFile(t *testing.T) {
 	}
 }
 
-// FuzzRecord gives any table a right checksum, so that the decoders behind the checksum are reached.
+// FuzzRecord gives any table a valid checksum, so that the decoders behind the checksum are reached.
 func FuzzRecord(f *testing.F) {
 	f.Add(appendRow(nil, rowEntry, 1, entryHeadBytes+1), []byte("a"))
 	f.Add(appendRow(appendRow(nil, rowEntry, 2, 3), rowEntry, 1, entryHeadBytes-3), []byte{})

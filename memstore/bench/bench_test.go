@@ -92,7 +92,7 @@ func TestReports(t *testing.T) {
 	}
 }
 
-// TestWhatWasNotMeasuredTakesOneLine: a slow machine's result is not hidden below hundreds of lines without a figure.
+// TestWhatWasNotMeasuredTakesOneLine: skipped cells take one line, so that they do not bury a slow machine's results.
 func TestWhatWasNotMeasuredTakesOneLine(t *testing.T) {
 	r := &Result{Cells: []Cell{{Tracker: memstore.TrackerNaive, Median: time.Millisecond}, {Tracker: memstore.TrackerCow, Failed: "no memory"}}}
 	for range 300 {

@@ -31,7 +31,8 @@ func (s *Layer) open() (n int) {
 	return len(s.conns)
 }
 
-// Who opens connections without end, and greets on none or on all, holds a bounded number of them, and keeps nobody else out.
+// A client that keeps opening connections, with or without a handshake, holds a bounded number of them and locks no
+// peer out.
 func TestConnectionsAreBounded(t *testing.T) {
 	server, addr := listen(t, "test", "n2", map[string]string{"n1": "", "n3": ""})
 	serveAll(server)
@@ -74,7 +75,7 @@ func TestConnectionsAreBounded(t *testing.T) {
 	}
 }
 
-// A connection that is closed is forgotten, so that those that follow do not end what is in use.
+// Closed connections are forgotten, so that new ones do not evict those in use.
 func TestClosedConnectionsAreForgotten(t *testing.T) {
 	server, addr := listen(t, "test", "n2", map[string]string{"n1": ""})
 	serveAll(server)

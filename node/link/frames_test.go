@@ -45,7 +45,7 @@ func TestFramesCarryAnything(t *testing.T) {
 	}
 }
 
-// No bit that changes, no byte that goes missing or comes twice, and no frame out of its place is ever read as something else.
+// Every flipped bit, missing or duplicated byte, and misplaced frame is detected.
 func TestFramesFindEveryFault(t *testing.T) {
 	first, second := []byte("the first frame"), []byte("and the second one")
 	whole := framesOf(t, first, second)

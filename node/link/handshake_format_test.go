@@ -53,7 +53,7 @@ func FuzzReadAnswer(f *testing.F) {
 	})
 }
 
-// Two replicas find the same mismatch, whichever looks.
+// Two replicas find the same mismatch from either side.
 func TestMismatch(t *testing.T) {
 	cluster, other := Identity{7}.Of(false), Identity{8}.Of(false)
 	given := Identity{9}.Of(true)
@@ -87,7 +87,8 @@ func TestMismatch(t *testing.T) {
 
 func (h *Hello) settle(i Identity) { h.Identity, h.Settled, h.Holding = i, true, HoldsRounds }
 
-// A replica that knows its cluster hears no candidate and no leader that may be another cluster's. It talks to it, and that is no mismatch.
+// A replica that knows its cluster identity ignores candidates and leaders that may belong to another cluster. It still
+// connects to them, and reports no mismatch.
 func TestReplicaThatIsBehindIsNotHeard(t *testing.T) {
 	own := Hello{Cluster: "demo", From: "n1", Members: []string{"n1", "n2"}}
 	own.settle(Identity{7}.Of(false))
@@ -105,7 +106,7 @@ func TestReplicaThatIsBehindIsNotHeard(t *testing.T) {
 	}
 }
 
-// A mismatch is told once, and is over when the other one has been put right.
+// A mismatch is logged once, and cleared when the peer is fixed.
 func TestMismatchIsToldOnce(t *testing.T) {
 	told := 0
 	known := NewAcquaintances(Hello{Cluster: "demo", From: "n1", Members: []string{"n1", "n2"}}, func(Mismatch) { told++ })

@@ -6,7 +6,7 @@ import (
 	"testing"
 )
 
-// Replicas of commit d8cf982 run beside today's. They greet with these bytes, and refuse a note with these words.
+// Replicas of commit d8cf982 can run with current ones. These are their handshake bytes, and their refusal of a note.
 func TestOlderReplicasAreUnderstood(t *testing.T) {
 	old := string(appendSum([]byte("LSRP\x03\x01\x02n2\x04demo\x02n1\x02\x01" + "0123456789abcdef" + "\x02\x00\x00\x00\x00\x00\x00\x00\x01e\x02\x02n1\x02n2")))
 	g, err := readHandshakeRequest(strings.NewReader(old))

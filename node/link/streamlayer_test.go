@@ -21,7 +21,7 @@ func listen(t *testing.T, cluster, self string, peers map[string]string) (*Layer
 	return layer, l.Addr().String()
 }
 
-// next accepts a connection and gives what its first Read finds.
+// next accepts a connection and returns the result of its first Read.
 func next(layer *Layer) <-chan error {
 	found := make(chan error, 1)
 	go func() {
@@ -53,7 +53,7 @@ func TestOtherClusterIsRefused(t *testing.T) {
 	}
 }
 
-// The greeting of a program that knows no frames is answered in words that it understands.
+// The handshake of a program without framing gets a refusal that it can read.
 func TestOlderVersionIsTold(t *testing.T) {
 	layer, addr := listen(t, "test", "n2", map[string]string{"n1": ""})
 	accepted := next(layer)
@@ -74,7 +74,7 @@ func TestOlderVersionIsTold(t *testing.T) {
 	}
 }
 
-// introduce makes a layer say this of its node.
+// introduce sets what a layer says about its node in handshakes.
 func introduce(layer *Layer, own Hello) *Acquaintances {
 	known := NewAcquaintances(own, func(Mismatch) {})
 	layer.cfg.Acquaintances = func() *Acquaintances { return known }
@@ -97,7 +97,7 @@ func TestAskAgainAfterAHangUp(t *testing.T) {
 	}
 }
 
-// Whoever asks hears what a node says of itself, also when the two do not fit. Both take note of that.
+// A probe returns the peer's handshake even if the two nodes do not match. Both record the mismatch.
 func TestAsk(t *testing.T) {
 	own := Hello{Cluster: "test", From: "n2", Members: []string{"n1", "n2", "n3"}}
 	server, addr := listen(t, "test", "n2", nil)
@@ -124,7 +124,7 @@ func TestAsk(t *testing.T) {
 	}
 }
 
-// A connection for a checkpoint goes to its taker, and what accepts connections for Raft sees one that ended.
+// A checkpoint connection goes to its handler. Raft's listener sees only a closed connection.
 func TestCheckpointsHaveATaker(t *testing.T) {
 	server, addr := listen(t, "test", "n2", map[string]string{"n1": ""})
 	client, _ := listen(t, "test", "n1", map[string]string{"n2": addr})

@@ -108,7 +108,7 @@ func TestSoundFilesPass(t *testing.T) {
 	}
 }
 
-// What is found is named.
+// Each kind of corruption is named in the error.
 func TestDamageIsNamed(t *testing.T) {
 	path, sound := written(t)
 	pageSize := os.Getpagesize()
@@ -134,8 +134,8 @@ func TestDamageIsNamed(t *testing.T) {
 	}
 }
 
-// A file that passes can be opened and every index looked up; one that bbolt would panic over does not pass. (A panic would end this
-// test: bbolt's are on a goroutine of its own.)
+// A file that passes the check can be opened and read at every index. A file that would make bbolt panic fails the
+// check. Such a panic would crash this test, because it happens on bbolt's own goroutine.
 func TestWhatPassesCanBeUsed(t *testing.T) {
 	if testing.Short() {
 		t.Skip("checks many corrupted files")

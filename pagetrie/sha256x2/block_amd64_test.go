@@ -4,7 +4,7 @@ package sha256x2
 
 import "testing"
 
-// TestWithout runs the tests with less of the processor than there is.
+// TestWithout runs the tests with some CPU features disabled.
 func TestWithout(t *testing.T) {
 	had := [2]bool{accelerated, wide}
 	defer func() { accelerated, wide = had[0], had[1] }()

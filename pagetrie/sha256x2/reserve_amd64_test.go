@@ -33,7 +33,7 @@ func growth(f func()) (depths []int) {
 	return depths
 }
 
-// TestRuntimeSeesNoProcessor: a simulated run is the same on all processors only if stacks and heap grow alike on them.
+// TestRuntimeSeesNoProcessor: a simulated run is the same on all CPU models only if stacks and heap grow alike on them.
 func TestRuntimeSeesNoProcessor(t *testing.T) {
 	if !accelerated {
 		t.Skip("the processor has no SHA instructions")

@@ -42,7 +42,8 @@ func check(t *testing.T, a, b, suffix []byte) {
 	}
 }
 
-// TestLengths has every length that a block boundary could treat differently, beside an equal and another length.
+// TestLengths has every length that a block boundary could treat differently, paired with an equal and a different
+// length.
 func TestLengths(t *testing.T) {
 	check(t, randomBytes(1, 200_001), nil, nil)
 	data := randomBytes(1, 1000)

@@ -12,8 +12,8 @@ import (
 	"github.com/lockstep-raft/lockstep/node"
 )
 
-// TestStartTellsHowFarTheLogGoes: entries that reach the log while the node is asked for its first root are told before
-// its start is. They were taken to be gone, and a leader with all of them to lack what is committed.
+// TestStartTellsHowFarTheLogGoes: entries can be appended, and reported, before the node's start is reported. They once
+// counted as lost, so that a leader was wrongly accused of lacking committed entries.
 func TestStartTellsHowFarTheLogGoes(t *testing.T) {
 	var told []history.Event
 	j := newJournal(&ReplicaConfig{Dir: t.TempDir()}, nil, func(e history.Event) { told = append(told, e) })

@@ -2,8 +2,7 @@ package agent
 
 import "testing"
 
-// TestTransferBeforeRaftRuns: a node that waits for its cluster to be founded has no Raft, and a fault may come that
-// early.
+// TestTransferBeforeRaftRuns: a fault may strike while a node still waits for bootstrap and has no Raft instance.
 func TestTransferBeforeRaftRuns(t *testing.T) {
 	for _, to := range []string{"", "n2"} {
 		if err := transfer(nil, to); err == nil {

@@ -7,8 +7,8 @@ import (
 	"time"
 )
 
-// TestWatchedFolder: no change is overlooked, not even one that leaves the folder's time as it is, and a folder at rest
-// is not read again.
+// TestWatchedFolder: every change is seen, even if the folder's mtime stays the same. An unchanged folder is not read
+// again.
 func TestWatchedFolder(t *testing.T) {
 	f := watchedFolder{path: filepath.Join(t.TempDir(), "checkpoints")}
 	for range 2 {

@@ -29,7 +29,7 @@ func TestLastWordsOnAFullDisk(t *testing.T) {
 	}
 }
 
-// A panic is told by its first line, which many lines follow.
+// A panic is reported by its first line, even if many lines follow.
 func TestWordsOfAPanic(t *testing.T) {
 	w := lastWords([]byte("error: early\npanic: boom\n\ngoroutine 1 [running]:\nmain.main()\npanic: again\n"))
 	if w.Reason() != "panic: boom" || w.Error != "early" || w.Last != "panic: again" {
@@ -37,7 +37,7 @@ func TestWordsOfAPanic(t *testing.T) {
 	}
 }
 
-// A process gets its descriptors, ends by a signal or with its input, and says how it ended.
+// A process inherits its descriptors, exits on a signal or when its input closes, and reports how it ended.
 func TestProcess(t *testing.T) {
 	log := filepath.Join(t.TempDir(), "log")
 	told, out, err := os.Pipe()

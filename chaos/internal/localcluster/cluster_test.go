@@ -86,7 +86,7 @@ func TestClusterRestartsWhatWasKilled(t *testing.T) {
 	stopAndCheck(t, c)
 }
 
-// stopAndCheck stops a cluster and sees that nothing of it stays behind.
+// stopAndCheck stops a cluster and checks that it leaves nothing behind.
 func stopAndCheck(t *testing.T, c *Cluster) {
 	t.Helper()
 	var pids []int
@@ -154,8 +154,8 @@ func TestClusterDoesNotRestartWhatFailed(t *testing.T) {
 	}
 }
 
-// TestReplicasEndWithTheirParent kills a process that runs a cluster. Its replicas must go too, even those that look
-// neither at their standard input nor at polite signals.
+// TestReplicasEndWithTheirParent kills a process that runs a cluster. Its replicas must exit too, even if they ignore
+// their standard input and catchable signals.
 func TestReplicasEndWithTheirParent(t *testing.T) {
 	for _, mode := range []string{"serve", "deaf"} {
 		t.Run(mode, func(t *testing.T) {

@@ -56,7 +56,7 @@ func count(facts ...bool) (n uint64) {
 	return n
 }
 
-// A run may go on for weeks, and a replica may talk nonsense.
+// Memory stays bounded in a run of weeks, even if a replica reports nonsense.
 func TestWindowBoundsMemory(t *testing.T) {
 	const window, sheets = 64, 64/sheetRounds + 1
 	forgotten := 0

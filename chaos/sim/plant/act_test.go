@@ -14,7 +14,7 @@ import (
 	"github.com/lockstep-raft/lockstep/chaos/sim"
 )
 
-// plantedRun is the history of a run, with the acts of its planted bug.
+// plantedRun is the history of a run, with the times at which its planted bug acted.
 type plantedRun struct {
 	events []history.Event
 	acts   []act
@@ -62,7 +62,7 @@ const (
 	oneStep = time.Millisecond
 )
 
-// judge holds the events that a verdict names against the acts. It knows no plant by name.
+// judge compares the events that a verdict names with the bug's acts. It has no special cases for particular bugs.
 func (r *plantedRun) judge(c *check.Certain) naming {
 	if c.Start { // the line tells Next alone
 		if r.isOwn(c.Next) {
@@ -102,7 +102,7 @@ func (r *plantedRun) applies(a act, entry uint64) bool {
 	})
 }
 
-// tooEarly tells a wrong moment, which the judge should refuse. All that follows it at once counts as its consequence.
+// tooEarly reports a wrong event, which judge should reject. Everything right after it counts as its consequence.
 func (r *plantedRun) tooEarly(c *check.Certain, v *check.Verdict) *check.Certain {
 	leading := slices.IndexFunc(v.Findings, func(f check.Finding) bool { return f.Checker == v.Leading })
 	m := check.Moment{At: c.At - 4*atOnce, Events: r.events, Violation: *v.Findings[leading].Violation, Doomed: r.events, Escaped: r.events}

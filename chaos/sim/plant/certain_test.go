@@ -13,10 +13,11 @@ import (
 	"github.com/lockstep-raft/lockstep/chaos/sim"
 )
 
-// certainSlice are the plants of an ordinary test.
+// certainSlice are the planted bugs that a default test run uses.
 const certainSlice = "missed-write raft-hung-store"
 
-// The moment from which a run could only fail is that of the planted bug. LOCKSTEP_CERTAIN=all looks at all plants, a list of names at those.
+// The critical event must be the planted bug's act. LOCKSTEP_CERTAIN=all checks all planted bugs, and a list of names
+// checks those.
 func TestCertain(t *testing.T) {
 	exacttest.Require(t, sim.Exact())
 	wanted := os.Getenv("LOCKSTEP_CERTAIN")
@@ -53,7 +54,7 @@ func TestCertain(t *testing.T) {
 	}
 }
 
-// failing runs a plant with one seed after the other until it fails.
+// failing runs a planted bug with successive seeds until a run fails.
 func failing(t *testing.T, pool *sim.Pool, p Plant) sim.Outcome {
 	t.Helper()
 	dir := t.TempDir()

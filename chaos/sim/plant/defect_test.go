@@ -9,7 +9,8 @@ import (
 	"github.com/lockstep-raft/lockstep/chaos/sim"
 )
 
-// A violation of a run that a plan for one defect provokes on bare raft is attributed to that defect, by its public issue where it has one.
+// When a defect's plan fails on unguarded raft, the violation is attributed to that defect, with its public issue if
+// there is one.
 func TestDefectsAreAttributed(t *testing.T) {
 	pool := testPool(t)
 	for name, test := range map[string]struct {
@@ -54,7 +55,7 @@ func TestDefectsAreAttributed(t *testing.T) {
 	}
 }
 
-// A violation without any of the defects' traces is attributed to none, and nothing is attributed to a run that agreed.
+// Violations without the traces of a known defect, and passing runs, are attributed to no defect.
 func TestNothingIsAttributedWithoutTraces(t *testing.T) {
 	w := newObserver()
 	stands := &check.Verdict{Judgement: check.Violated, Leading: "liveness", Findings: []check.Finding{

@@ -10,8 +10,8 @@ import (
 	"github.com/lockstep-raft/lockstep/chaos/sim"
 )
 
-// localised are bugs that make states or checkpoints differ, with what the search for the difference must name; | stands between words of
-// which one does.
+// localised are bugs that make states or checkpoints differ, with the words that the explanation must contain. A |
+// separates alternatives.
 var localised = []struct {
 	name   string
 	wanted []string
@@ -45,7 +45,7 @@ var localised = []struct {
 	{"stale-read", []string{"which was not seen:", "message 1 of"}},
 }
 
-// localisedSlice is what an ordinary test runs of them.
+// localisedSlice is the subset that a default test run uses.
 const localisedSlice = "missed-write map-order checkpoint-without-globals checkpoint-without-sessions restore-leaves-absent-pages money-lost " +
 	"entries-altered ack-before-durable stale-read"
 
@@ -76,7 +76,7 @@ func TestDivergencesAreLocalised(t *testing.T) {
 	}
 }
 
-// explained runs a plant until it is caught and gives the violation that says where states differ.
+// explained runs a planted bug until it is caught, and returns the violation that says where the states differ.
 func explained(t *testing.T, pool *sim.Pool, name string) *check.Violation {
 	t.Helper()
 	for _, p := range All() {

@@ -20,7 +20,7 @@ func ordersPool(t *testing.T) *sim.Pool {
 	return pool
 }
 
-// job runs a plant's plan in an order.
+// job runs a planted bug's plan under one schedule.
 func job(t *testing.T, p Plant, seed, order uint64) sim.Job {
 	t.Helper()
 	made, err := p.Plan(seed)
@@ -35,7 +35,7 @@ func named(name string) Plant {
 	return all[slices.IndexFunc(all, func(p Plant) bool { return p.Name == name })]
 }
 
-// Other orders of a plan find bugs that its usual order misses.
+// Other schedules of a plan find bugs that its default schedule misses.
 func TestOrdersFindMore(t *testing.T) {
 	const seeds, orders = 4, 5
 	pool := ordersPool(t)

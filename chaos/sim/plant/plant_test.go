@@ -38,13 +38,15 @@ func testPool(t *testing.T) *sim.Pool {
 	return p
 }
 
-// slice are the plants of an ordinary test: one for each checker, those of the memory system, and both kinds of odd ones.
+// slice are the planted bugs of a default test run: one for each checker, those in the memory system, and both special
+// kinds.
 const slice = "wall-clock missed-write merge-oldest-last rollback-skipped restore-leaves-absent-pages restore-half-done " +
 	"checkpoint-without-globals checkpoint-without-sessions checkpoint-wrong-size checkpoint-table-cut overlay-oldest-last " +
 	"no-duplicate-check applied-twice restart-trusts-index canary checkpoint-old-root no-folder-sync " +
 	"money-lost ack-before-durable vote-not-kept entries-altered stale-read blind-roots raft-install-livelock raft-bad-checkpoint-panic"
 
-// Every planted bug is caught by a checker that is to catch it. LOCKSTEP_PLANTS=all plants all, a list of names those.
+// Every planted bug is caught by its intended checker. LOCKSTEP_PLANTS=all runs all bugs, and a list of names runs
+// those.
 func TestPlants(t *testing.T) {
 	wanted := os.Getenv("LOCKSTEP_PLANTS")
 	if wanted == "" {

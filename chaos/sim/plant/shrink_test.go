@@ -13,13 +13,13 @@ import (
 	"github.com/lockstep-raft/lockstep/chaos/sim"
 )
 
-// shrunkSlice is what an ordinary test shrinks: a defect that liveness finds, and one that others find.
+// shrunkSlice is what a default test run shrinks: one defect found by the liveness checker, and one found by others.
 const shrunkSlice = "raft-store-error-wedge checkpoint-without-globals"
 
-// shrunkAll is what LOCKSTEP_PLANTS=all shrinks beside every bare plant.
+// shrunkAll is what LOCKSTEP_PLANTS=all shrinks in addition to every bug on unguarded raft.
 const shrunkAll = "canary missed-write checkpoint-without-globals no-folder-sync ack-before-durable vote-not-kept stale-read money-lost"
 
-// What is left of a plan that provokes a bug fails because of the bug: without it, it agrees. LOCKSTEP_PLANTS is as in TestPlants.
+// A shrunk plan still fails because of the bug: without the bug, it passes. LOCKSTEP_PLANTS is as in TestPlants.
 func TestShrunkPlansAgreeWithoutTheBug(t *testing.T) {
 	wanted := os.Getenv("LOCKSTEP_PLANTS")
 	if wanted == "" {
@@ -43,7 +43,7 @@ func TestShrunkPlansAgreeWithoutTheBug(t *testing.T) {
 	}
 }
 
-// shrink looks for the least plan that a bug makes fail as the one that provokes it fails.
+// shrink searches for the smallest plan that fails in the same way as the bug's own plan.
 func shrink(t *testing.T, pool *sim.Pool, p Plant) plan.Shrunk {
 	t.Helper()
 	c, err := Run(t.Context(), pool, p)

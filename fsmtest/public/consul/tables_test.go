@@ -16,7 +16,7 @@ import (
 	"github.com/lockstep-raft/lockstep/fsmtest"
 )
 
-// TestTables has keys, locks and sessions beside nodes and services.
+// TestTables has keys, locks and sessions as well as nodes and services.
 func TestTables(t *testing.T) {
 	fsmtest.Run(t, fsmtest.Options{
 		New: func(t testing.TB) raft.FSM {

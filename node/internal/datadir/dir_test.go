@@ -15,7 +15,7 @@ import (
 	"github.com/lockstep-raft/lockstep/raftguard"
 )
 
-// Of what was set aside the newest term counts, and no entry behind one that cannot be read.
+// From quarantined data only the newest term is used, and no entry after an unreadable one.
 func TestLeftoverGoesFurthest(t *testing.T) {
 	dir := t.TempDir()
 	if found := BestQuarantined(dir); found != nil {
@@ -50,7 +50,7 @@ func TestLeftoverGoesFurthest(t *testing.T) {
 	}
 }
 
-// A cluster's name that was mistyped can be corrected as long as the folder was of no cluster.
+// A mistyped cluster name can be corrected until the folder has joined a cluster.
 func TestMistypedClusterIsCorrected(t *testing.T) {
 	dir := t.TempDir()
 	open := func(cluster string) error {

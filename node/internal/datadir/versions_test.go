@@ -10,7 +10,8 @@ import (
 	"github.com/lockstep-raft/lockstep/internal/logstore"
 )
 
-// An older program would take the new log file for damage. So an old folder that gets one says so first.
+// An older program would treat the new log file as corrupt. So an old folder's format version is raised before it gets
+// one.
 func TestANewLogRaisesTheFormat(t *testing.T) {
 	for kind, want := range map[logstore.Kind]int{logstore.Bolt: releasedFormat, logstore.WAL: Format} {
 		d, err := Open(t.TempDir(), Meta{Format: releasedFormat, Cluster: "c", Node: "n"})
@@ -26,8 +27,8 @@ func TestANewLogRaisesTheFormat(t *testing.T) {
 	}
 }
 
-// A folder is of format 3 until it holds a bootstrap entry, or a checkpoint that has one: release 5eaa3a7 can go on
-// with it so long.
+// A folder stays at format 3 until it holds a bootstrap entry, in its log or a checkpoint. Until then release 5eaa3a7
+// can use it.
 func TestAFolderKeepsItsFormatUntilItHoldsACharter(t *testing.T) {
 	want := Meta{Format: releasedFormat, Cluster: "c", Node: "n"}
 	d, err := Open(t.TempDir(), want)

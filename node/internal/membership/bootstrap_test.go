@@ -66,8 +66,8 @@ func TestBootstrapperDecides(t *testing.T) {
 	}
 }
 
-// A member that was told of other members may have begun their cluster. Its silence afterwards, as in a restart, does
-// not undo that.
+// A member with a different member list may have bootstrapped that cluster. If it then goes silent, as in a restart,
+// that still counts.
 func TestBootstrapperRemembersAnotherList(t *testing.T) {
 	three := []string{"n1", "n2", "n3"}
 	known := link.NewAcquaintances(link.Hello{Cluster: "c", From: "n1", Members: three}, func(link.Mismatch) {})
@@ -107,7 +107,8 @@ func (b *beginning) Latest() fsm.Attestation {
 
 func (b *beginning) Status() fsm.MachineStatus { return fsm.MachineStatus{Rules: fsm.Rules1} }
 
-// A module waits for the rules that the cluster begins with: those of a state machine without a round are older ones.
+// Compiling a module waits for the cluster's initial rule set, because a state machine without a round has an older
+// one.
 func TestModulesWaitForTheCharter(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		m := &beginning{}

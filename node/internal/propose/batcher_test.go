@@ -20,7 +20,7 @@ import (
 	"github.com/lockstep-raft/lockstep/raftguard"
 )
 
-// fakeRaft takes rounds and answers each when told.
+// fakeRaft accepts rounds and completes each when the test says so.
 type fakeRaft struct{ proposed chan *fakeRound }
 
 type fakeRound struct {
@@ -249,8 +249,7 @@ func TestBatcherGivingUp(t *testing.T) {
 	}
 }
 
-// A replica that does not lead sleeps until a message comes; one that leads looks when a timer is due, and now and
-// then.
+// A follower sleeps until a message arrives. A leader also wakes when a timer is due, and periodically.
 func TestOnlyALeaderLooksForWork(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		leads := make(chan bool)
@@ -286,7 +285,7 @@ var roomyConfig = Config{
 	QueueMessages: 16384, QueueBytes: 128 << 20, RequestTimeout: 30 * time.Second,
 }
 
-// What a new leader has to say first leaves alone, and is applied before anything else leaves.
+// A new leader's first message is proposed alone, and applied before anything else is proposed.
 func TestTheFirstMessageOfALeader(t *testing.T) {
 	cfg := roomyConfig
 	r, leads, say := &fakeRaft{proposed: make(chan *fakeRound, 16)}, make(chan bool), make(chan string)
@@ -334,8 +333,8 @@ func TestTheFirstMessageOfALeader(t *testing.T) {
 	}
 }
 
-// While there is work and nothing waits, one round without messages is on its way at a time; a message that is
-// pending is answered with its end.
+// With pending work and no waiting messages, one empty round is in flight at a time. A pending message gets its result
+// when it completes.
 func TestBatcherDrivesWork(t *testing.T) {
 	var work atomic.Bool
 	b, r := testBatcher(t, func(_ *Config, hooks *Hooks) {
@@ -366,8 +365,8 @@ func TestBatcherDrivesWork(t *testing.T) {
 	}
 }
 
-// A round without messages that raft refuses, as a leader does that is handing over, is not tried again at once:
-// every look of the batcher makes one.
+// If raft refuses an empty round, as during a leadership transfer, it is not retried at once. Otherwise the batcher
+// would spin.
 func TestBatcherRefusedWorkWaits(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		var work atomic.Bool
@@ -396,7 +395,7 @@ func TestBatcherRefusedWorkWaits(t *testing.T) {
 	})
 }
 
-// while is work for as long as a flag is set.
+// while reports pending work as long as a flag is set.
 func while(work *atomic.Bool) func() time.Duration {
 	return func() time.Duration {
 		if work.Load() {

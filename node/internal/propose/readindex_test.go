@@ -12,7 +12,7 @@ import (
 	"github.com/lockstep-raft/lockstep/node/internal/wire"
 )
 
-// Whatever keeps a proof from being given refuses the query, which has changed nothing.
+// Any failure to confirm leadership refuses the query, which has had no effect.
 func TestReaderRefuses(t *testing.T) {
 	for given, want := range map[error]error{nil: nil, raft.ErrNotLeader: wire.ErrNotLeader,
 		raft.ErrLeadershipLost:               wire.ErrNotLeader,
@@ -32,7 +32,7 @@ func TestReaderRefuses(t *testing.T) {
 	}
 }
 
-// A reader that is closed gives up the proof under way.
+// Closing a reader abandons the leadership confirmation in progress.
 func TestReaderEndsItsProof(t *testing.T) {
 	begun := make(chan struct{})
 	r := NewReader(func(ctx context.Context) (uint64, error) {

@@ -57,7 +57,7 @@ func TestRoundTime(t *testing.T) {
 	}
 }
 
-// Whoever applies a round from the future says so once, and again when the clock has caught up.
+// A replica that applies a round from the future logs that once, and again when its clock has caught up.
 func TestTimeOfRoundsStandsStill(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		log := &nodetest.Log{}
@@ -82,7 +82,7 @@ func TestTimeOfRoundsStandsStill(t *testing.T) {
 	})
 }
 
-// An answer that took long, or tells no clock, says nothing.
+// A slow response, or one without a clock reading, is ignored.
 func TestReadingsOfClocks(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		c := NewClocks(time.Now, 3, slog.New(slog.DiscardHandler))

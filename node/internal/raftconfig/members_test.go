@@ -9,7 +9,8 @@ import (
 	"github.com/hashicorp/raft"
 )
 
-// surveyOf reads members by their stored addresses. Signs before one: - no vote, ! silent, * joining, < has not applied the roster, ~ lacks the goal. a leads.
+// surveyOf parses members given by their stored addresses. The prefixes are: - non-voter, ! silent, * joining, < has
+// not applied the roster, ~ lacks the goal. a is the leader.
 func surveyOf(text string) *ClusterStatus {
 	s := &ClusterStatus{Roster: Roster{Index: 5}, Leader: "a", Heard: map[string]MemberStatus{}, Goal: 8}
 	places := map[string]Place{}
@@ -85,7 +86,7 @@ func TestNext(t *testing.T) {
 	}
 }
 
-// Of a flag and a stored place the newer one counts, and no roster takes the book back.
+// The newer of a flag and a stored address wins, and an older roster never reverts the address book.
 func TestBook(t *testing.T) {
 	var kept []byte
 	keep := func(text []byte) error { kept = text; return nil }
@@ -131,7 +132,7 @@ func TestBook(t *testing.T) {
 	}
 }
 
-// What data folders of format 5 hold must be read for ever.
+// Data folders of format 5 must stay readable forever.
 func TestStoredRoster(t *testing.T) {
 	want := Member{ID: "d", Place: Place{"d:1", "d:2"}, Intent: Join, Replaces: "a", NotLife: "x"}
 	if got := MemberOf(raft.Server{ID: "d", Suffrage: raft.Nonvoter, Address: "d?http=d%3A2&intent=join&not-life=x&raft=d%3A1&replaces=a"}); got != want {

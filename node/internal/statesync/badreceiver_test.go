@@ -17,7 +17,7 @@ import (
 // nothingHad is the description of a follower that has no page.
 var nothingHad = []byte("LSHAVE\x00\x01\x00\x00\x00\x00")
 
-// sendTo lets a leader send its checkpoint to n3, which does with the connection what it likes.
+// sendTo makes a leader send its checkpoint to n3, whose end of the connection the test controls.
 func sendTo(t *testing.T, leader *syncEnd, receive func(c *syncConn)) error {
 	t.Helper()
 	listener, err := net.Listen("tcp", "127.0.0.1:0")
@@ -71,7 +71,7 @@ func recordDelta(t *testing.T, leader *syncEnd) []byte {
 	return <-recorded
 }
 
-// hadAll says that a follower has pages 0 to n-1 of memory m, with tags that are none of them.
+// hadAll claims that a follower has pages 0 to n-1 of memory m, with tags that match none of them.
 func hadAll(n uint64) []byte {
 	le := binary.LittleEndian
 	b := append([]byte("LSHAVE\x00\x01\x01\x00\x00\x00\x01\x00m\x01\x00\x00\x00"), make([]byte, 8)...)
@@ -79,8 +79,8 @@ func hadAll(n uint64) []byte {
 	return append(b, make([]byte, 8*n)...)
 }
 
-// A receiver that is broken or means harm is given up with a reason. It costs the leader memory that its checkpoint
-// bounds, and the next honest replica is served.
+// A transfer to a broken or malicious receiver fails with a reason. The leader's memory use is bounded by its
+// checkpoint, and the next honest replica is served.
 func TestSyncHostileReceivers(t *testing.T) {
 	p := newSyncPair(t)
 	state := newPages(512, 1)
@@ -165,8 +165,8 @@ func TestSyncHostileReceivers(t *testing.T) {
 	p.same(t)
 }
 
-// Senders that stop in the middle, wherever that is, and never go on: each holds the one place for a transfer until
-// the next comes, and what the last has left is no hindrance for an honest one of the same term.
+// A sender that stalls at any point holds the only transfer slot until the next sender arrives. What it leaves behind
+// does not block an honest sender of the same term.
 func TestSyncStalledSenders(t *testing.T) {
 	skipSlow(t)
 	p := newSyncPair(t)

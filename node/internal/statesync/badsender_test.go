@@ -43,7 +43,7 @@ func rotPages(t *testing.T, dir string) {
 	}
 }
 
-// hostile is a peer that says what it likes, as n3.
+// hostile is a peer, n3, that sends arbitrary messages.
 type hostile struct {
 	t    *testing.T
 	conn *syncConn
@@ -103,7 +103,7 @@ func (h *hostile) expectEnd() {
 	}
 }
 
-// chunk sends a chunk of any claim.
+// chunk sends a chunk with an arbitrary header.
 func (h *hostile) chunk(method byte, n uint32, contents []byte) error {
 	return h.conn.send(kindChunk, binary.LittleEndian.AppendUint32([]byte{method}, n), contents)
 }
@@ -114,8 +114,7 @@ func manifestHead(n uint32) []byte {
 	return binary.LittleEndian.AppendUint32(b, n)
 }
 
-// A sender that is broken or means harm is refused in words, costs its bandwidth, and leaves the way free for an
-// honest one.
+// A broken or malicious sender is refused with a reason, costs only bandwidth, and does not block an honest sender.
 func TestSyncHostileSenders(t *testing.T) {
 	p := newSyncPair(t)
 	p.leader.checkpoint(9, newPages(64, 1))
@@ -190,7 +189,7 @@ func TestSyncHostileSenders(t *testing.T) {
 	p.same(t)
 }
 
-// begin makes an offer and hears what the follower has.
+// begin sends an offer and reads what the follower has.
 func (h *hostile) begin() {
 	h.t.Helper()
 	h.offer(3, 9)
@@ -199,8 +198,8 @@ func (h *hostile) begin() {
 
 func (h *hostile) plain(b []byte) { _ = h.chunk(methodPlain, uint32(len(b)), b) }
 
-// Whatever byte of an honest transfer is changed by the sender itself, where no checksum of the link can see it:
-// nothing else than the announced checkpoint is ever installed.
+// The sender changes any byte of a transfer, before the link's checksums. No checkpoint but the announced one is ever
+// installed.
 func TestSyncForgedDeltas(t *testing.T) {
 	skipSlow(t)
 	p := newSyncPair(t)

@@ -17,7 +17,7 @@ import (
 )
 
 // BenchmarkCompression packs the memories of demo canisters in chunks, as they are sent. ratio is packed over plain;
-// 100MB/s and 1GB/s are the seconds that packing, sending and unpacking 1 GB takes on one processor over such a link.
+// 100MB/s and 1GB/s are the seconds that packing, sending and unpacking 1 GB takes on one CPU over such a link.
 func BenchmarkCompression(b *testing.B) {
 	fast, err := zstd.NewWriter(nil, zstd.WithEncoderLevel(zstd.SpeedFastest), zstd.WithEncoderConcurrency(1))
 	if err != nil {
@@ -80,7 +80,7 @@ func BenchmarkCompression(b *testing.B) {
 	}
 }
 
-// guestMemories are the pages that are not zero of canisters that have worked a little.
+// guestMemories returns the nonzero pages of canisters that have run a few messages.
 func guestMemories(b *testing.B) map[string][]byte {
 	b.Helper()
 	engine, err := canister.NewEngine(canister.EngineConfig{CacheDir: b.TempDir()})

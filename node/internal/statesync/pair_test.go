@@ -30,7 +30,7 @@ import (
 	"github.com/lockstep-raft/lockstep/snapshot"
 )
 
-// pages is a memory for tests: its pages that are not zero.
+// pages is a test memory that holds only its nonzero pages.
 type pages map[uint64][]byte
 
 // newPages fills n pages, two of three, with bytes that do not compress.
@@ -81,8 +81,7 @@ var testConfiguration = raft.Configuration{
 	Servers: []raft.Server{{ID: "n1", Address: "n1"}, {ID: "n2", Address: "n2"}, {ID: "n3", Address: "n3"}},
 }
 
-// syncEnd is a replica that is no more than its checkpoints, its transport on TCP, and a raft that installs what it
-// is sent.
+// syncEnd is a minimal replica: checkpoints, a TCP transport, and a fake raft that installs what it receives.
 type syncEnd struct {
 	t       testing.TB
 	id, dir string
@@ -100,14 +99,14 @@ type syncEnd struct {
 	refuse error
 }
 
-// acquainted is what a node says of itself that is one of three, and of no cluster yet.
+// acquainted returns the handshake of one of three nodes that have no cluster identity yet.
 func acquainted(id string) func() *link.Acquaintances {
 	known := link.NewAcquaintances(link.Hello{Cluster: "test", From: id, Members: []string{"n1", "n2", "n3"}},
 		func(link.Mismatch) {})
 	return func() *link.Acquaintances { return known }
 }
 
-// introduced is a network on which the node is acquainted.
+// introduced is a network that uses the handshake from acquainted.
 func introduced(cfg *endConfig, listener net.Listener) *tcpnet.Transport {
 	peers := map[string]string{}
 	for _, p := range cfg.Peers {
@@ -265,7 +264,7 @@ func (e *syncEnd) mustSend(to string) {
 	}
 }
 
-// settle waits until it has taken what has arrived and nothing more is coming.
+// settle waits until all received data is processed and no more is arriving.
 func (e *syncEnd) settle() {
 	for s := e.sync; ; time.Sleep(time.Millisecond) { // the test's deadline is the limit
 		s.mu.Lock()
@@ -334,7 +333,7 @@ func newSyncPair(t *testing.T) *syncPair {
 	return p
 }
 
-// same checks that the follower has the leader's newest checkpoint, every byte of it sound, and keeps nothing else.
+// same checks that the follower has an intact copy of the leader's newest checkpoint, and nothing else.
 func (p *syncPair) same(t *testing.T) {
 	t.Helper()
 	if !bytes.Equal(p.leader.stream(), p.follower.stream()) {

@@ -13,7 +13,7 @@ import (
 	"github.com/lockstep-raft/lockstep/snapshot"
 )
 
-// Every byte that crosses the link is counted, in both directions: greeting, frames, descriptions, indexes, pages.
+// Every byte that crosses the link is counted, in both directions: handshake, frames, descriptions, indexes, pages.
 func TestSyncSendsWhatIsMissing(t *testing.T) {
 	skipSlow(t)
 	const total = 8192 // pages, 32 MiB
@@ -72,7 +72,7 @@ func TestSyncCompresses(t *testing.T) {
 	}
 }
 
-// A transfer that is cut anywhere goes on where it was, whoever is restarted in between.
+// A transfer that is interrupted anywhere resumes there, even if either side restarts.
 func TestSyncResumesAfterCuts(t *testing.T) {
 	skipSlow(t)
 	whole := newSyncPair(t)
@@ -115,7 +115,7 @@ func TestSyncResumesAfterCuts(t *testing.T) {
 	}
 }
 
-// Any number of cuts in a row loses nothing of what came.
+// Repeated interruptions lose no received data.
 func TestSyncSurvivesManyCuts(t *testing.T) {
 	skipSlow(t)
 	p := newSyncPair(t)
@@ -133,7 +133,7 @@ func TestSyncSurvivesManyCuts(t *testing.T) {
 	}
 }
 
-// Another leader goes on where the last one was cut, also with a newer checkpoint.
+// A new leader resumes the previous leader's transfer, even with a newer checkpoint.
 func TestSyncGoesOnWithAnotherLeader(t *testing.T) {
 	for _, index := range []uint64{9, 11} {
 		p := newSyncPair(t)
@@ -165,7 +165,7 @@ func TestSyncGoesOnWithAnotherLeader(t *testing.T) {
 	}
 }
 
-// A transfer that a newer leader begins cuts that of the one before; an older leader's is refused.
+// A newer leader's transfer cancels the current one. An older leader's is refused.
 func TestSyncNewestLeaderCounts(t *testing.T) {
 	p := newSyncPair(t)
 	state := newPages(64, 1)
@@ -188,7 +188,7 @@ func TestSyncNewestLeaderCounts(t *testing.T) {
 	}
 }
 
-// What is older than the own state, or there already, changes nothing.
+// A checkpoint that is older than the follower's state, or already there, changes nothing.
 func TestSyncNeverGoesBack(t *testing.T) {
 	p := newSyncPair(t)
 	p.leader.checkpoint(9, newPages(64, 1))
@@ -205,7 +205,7 @@ func TestSyncNeverGoesBack(t *testing.T) {
 	}
 }
 
-// A checkpoint that raft refuses is not there, but its pages are not sent again.
+// A checkpoint that raft refuses is not published, but its pages are not sent again.
 func TestSyncRefusedByRaft(t *testing.T) {
 	p := newSyncPair(t)
 	p.leader.checkpoint(9, newPages(512, 1))
@@ -225,7 +225,7 @@ func TestSyncRefusedByRaft(t *testing.T) {
 	}
 }
 
-// Pages that rotted on the follower's disk are found, set aside, and sent.
+// Corrupt pages on the follower's disk are found, quarantined, and sent again.
 func TestSyncReplacesRottenBase(t *testing.T) {
 	p := newSyncPair(t)
 	state := newPages(512, 1)
@@ -276,8 +276,8 @@ func (f *fullFile) WriteAt(p []byte, off int64) (int, error) {
 	return f.File.WriteAt(p, off)
 }
 
-// A follower whose disk fills up while it is sent a checkpoint says so to its leader, in words, and in its own
-// report; it keeps what it has, and with room again it is sent the rest.
+// A follower whose disk fills up during a transfer reports that to the leader and in its own status. It keeps what it
+// has, and receives the rest once there is space.
 func TestSyncOnAFullDisk(t *testing.T) {
 	for _, room := range []int64{0, 10 << 10, 1 << 20, 2<<20 + 100<<10, 3 << 20} {
 		// The state takes 2 MiB, and another 2 while it is assembled.
@@ -314,7 +314,7 @@ func TestSyncOnAFullDisk(t *testing.T) {
 	}
 }
 
-// A leader whose checkpoint is rotten says so, sends nothing of it, and sets it aside.
+// A leader with a corrupt checkpoint reports it, sends none of it, and quarantines it.
 func TestSyncOfRottenCheckpoint(t *testing.T) {
 	p := newSyncPair(t)
 	p.leader.checkpoint(9, newPages(512, 1))

@@ -9,7 +9,7 @@ import (
 	"github.com/lockstep-raft/lockstep/node/internal/wire"
 )
 
-// TestLogBufferKeepsTheNewestLines: what is kept is bounded by lines and by bytes, and who asks is told what is gone.
+// TestLogBufferKeepsTheNewestLines: the buffer is bounded in lines and bytes, and readers learn how much was dropped.
 func TestLogBufferKeepsTheNewestLines(t *testing.T) {
 	b := NewLogBuffer()
 	for range maxLogLines + 5 {

@@ -44,7 +44,7 @@ func TestStatusWaits(t *testing.T) {
 	}
 }
 
-// The released columns keep their places, and what is left is one word.
+// The released columns keep their positions, and the remainder is one word.
 func TestStatusShowsWhatIsLeft(t *testing.T) {
 	var s clusterStatus
 	for _, x := range []node.StatusReport{{Node: "n1", Role: "leader", Round: 900, Time: 9e9}, {Node: "n2", Role: "follower", Round: 898, Time: 8.99e9},

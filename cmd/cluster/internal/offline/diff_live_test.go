@@ -22,7 +22,7 @@ import (
 	"github.com/lockstep-raft/lockstep/testdata"
 )
 
-// liar is a replica's log that hands every message on with another argument while it is armed.
+// liar is a log that changes every message's argument while it is armed.
 type liar struct {
 	raft.LogStore
 	armed atomic.Bool
@@ -113,7 +113,7 @@ func (c *liveCluster) write(method, arg string) uint64 {
 	return r.Round
 }
 
-// diff runs the command and gives its exit code and what it prints.
+// diff runs the command and returns its exit code and output.
 func (c *liveCluster) diff(a, b int, flags ...string) (int, string) {
 	var out bytes.Buffer
 	args := append([]string{"diff", c.addrs[a], c.addrs[b]}, flags...)
@@ -217,7 +217,7 @@ func TestDiffLive(t *testing.T) {
 	}
 }
 
-// TestDiffLiveUnderLoad: replicas that go on meanwhile are held at one round.
+// TestDiffLiveUnderLoad: running replicas are compared at the same round.
 func TestDiffLiveUnderLoad(t *testing.T) {
 	c := startLive(t)
 	code, _, err := testdata.Canister("memory")

@@ -13,7 +13,7 @@ import (
 // edit replaces a text that a file has once.
 type edit struct{ file, from, to string }
 
-// plants take the fixes for restores out again, one at a time. finding is how the model must fail then.
+// plants each revert one of the fixes for restores. finding is how the model must then fail.
 var plants = []struct {
 	name, finding string
 	edits         []edit

@@ -31,7 +31,7 @@ func TestOperatorModel(t *testing.T) {
 	}
 }
 
-// actions are what an operator does, or what happens to one. Each may begin in the state that any other has left.
+// actions are an operator's actions and accidents. Each may start in the state that any other has left.
 var actions = []func(*site){
 	func(s *site) { s.write(1 + s.rand.IntN(10)) },
 	func(s *site) { s.stop(pick(s, s.members)) },
