@@ -237,7 +237,7 @@ func queryOnce(r *rig, old State, onOld bool) error {
 	if err != nil {
 		return err
 	}
-	seen := uint64(s.Globals[0].Lo)/2 + 1 // the global counts in twos beside the memory
+	seen := uint64(s.Globals[0].Lo)/2 + 1 // the global counts in twos, separately from the memory
 	if got := string(out.Reply); got != le32(uint32(seen)) {
 		return fmt.Errorf("query saw % x in a state of %d", got, seen)
 	}

@@ -174,7 +174,8 @@ func TestRunAgrees(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	if v.Judgement != Agreed || v.Rounds.Rounds < 120 || v.Rounds.Witnessed[3] != v.Rounds.Rounds || v.Traffic.Updates["replied"] < 118 { // the charter has a round of its own
+	// the bootstrap entry has its own round
+	if v.Judgement != Agreed || v.Rounds.Rounds < 120 || v.Rounds.Witnessed[3] != v.Rounds.Rounds || v.Traffic.Updates["replied"] < 118 {
 		t.Errorf("got %+v", v)
 	}
 	if _, err := os.Stat(folder); !errors.Is(err, os.ErrNotExist) {

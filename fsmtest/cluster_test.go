@@ -194,7 +194,7 @@ func TestUnansweredCommandsHoldUpNoCluster(t *testing.T) {
 	set := step{do: command, data: []byte("a"), gap: time.Second}
 	steps := []step{{do: wait, gap: electionWait}, {do: disturb, fault: &plan.Fault{Kind: plan.Clock, Nodes: leader, Skew: clockJump}}}
 	steps = append(append(steps, slices.Repeat([]step{set}, 20)...), step{do: disturb, fault: &plan.Fault{Kind: plan.Restart, Nodes: leader}})
-	if e, ok := ownJob(); ok { // goroutines wait for raft for ever, so the bubble needs a process of its own
+	if e, ok := ownJob(); ok { // goroutines wait for raft forever, so the bubble needs a process of its own
 		bubble(func() {
 			began := time.Now()
 			c := g.stage(scenario{replicas: 3, steps: steps})

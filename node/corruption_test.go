@@ -30,7 +30,7 @@ func TestDamagedCheckpointsAreReplaced(t *testing.T) {
 	c.addUntil(client, "counter", func() bool { return c.cutBehind(1) }) // what the empty one needs is gone
 	for i, n := range c.nodes {                                          // whichever of them leads
 		if n != nil {
-			c.rest(i) // no checkpoint is under way that would be sound
+			c.rest(i) // no valid checkpoint is being written
 			damagePages(t, c.cfgs[i].DataDir)
 		}
 	}

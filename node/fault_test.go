@@ -96,7 +96,7 @@ func TestDivergenceIsFoundAndKept(t *testing.T) {
 	if err != nil || len(roots.Roots) != 1 || roots.Roots[0].Root != diverged.Own.String() {
 		t.Errorf("roots of a diverged node: %+v, %v", roots, err)
 	}
-	has := uint64(0) // entries: whoever looks for the most data must see them
+	has := uint64(0) // entries: the search for the most data must see them
 	c.eventually("the victim has looked at its folder", func() bool {
 		has = c.nodes[victim].Status().Raft.Last
 		return has > 0

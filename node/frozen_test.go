@@ -96,7 +96,7 @@ func TestForwardedRequestEndsWithItsLeader(t *testing.T) {
 		c.cfgs[i].Peers = peers
 		c.start(i)
 	}
-	for i, n := range c.nodes { // who is joining has no vote, and two are left for the next election
+	for i, n := range c.nodes { // a joining replica has no vote, so two are left for the next election
 		c.eventually(c.cfgs[i].ID+" has joined", func() bool { return !n.Status().Joining })
 	}
 	follower := c.follower()

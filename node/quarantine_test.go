@@ -37,7 +37,7 @@ func damageFiles(t *testing.T, dir, pattern string, offset func(size int) int) {
 		content, err := os.ReadFile(file)
 		if err == nil {
 			content[offset(len(content))] ^= 1
-			// They are shared by hard link: only this name leads to the damage.
+			// The files are shared by hard link, so only this name must lead to the corrupt copy.
 			err = errors.Join(os.WriteFile(damaged, content, 0o644), os.Rename(damaged, file))
 		}
 		if err != nil && !errors.Is(err, fs.ErrNotExist) {
@@ -408,7 +408,7 @@ func TestDeletedFolderEndsTheReplica(t *testing.T) {
 func TestCheckpointLooksAtTheGround(t *testing.T) {
 	c, _ := startCounting(t, 1, 0, func(cfg *Config) { cfg.CheckpointEvery = 3 })
 	r := c.nodes[0].current()
-	r.watcher.Close() // nobody looks but the checkpointer
+	r.watcher.Close() // only the checkpointer checks the folder now
 	if err := os.RemoveAll(filepath.Join(c.cfgs[0].DataDir, datadir.CheckpointsDir)); err != nil {
 		t.Fatal(err)
 	}

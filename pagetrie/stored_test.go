@@ -15,7 +15,7 @@ type mapSource struct {
 	testHasher
 	m      Map
 	parts  atomic.Int64         // given
-	change func(Region, *Part)  // what damage does, if not nil
+	change func(Region, *Part)  // what corruption does, if not nil
 	lie    func(v Value) *Value // the value whose hash v has, if not nil
 	fail   error
 }

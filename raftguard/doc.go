@@ -76,7 +76,7 @@
 //
 //  1. Call Adopt. Then put CheckedLog and CheckedStable around your stores, below everything else. They detect
 //     corruption.
-//  2. Write a Marker, such as a file beside the stores. It must report Joining before the empty stores are created. It
+//  2. Write a Marker, such as a file next to the stores. It must report Joining before the empty stores are created. It
 //     keeps a replica that has lost its disk from electing a leader that lacks acknowledged entries. Without a Marker,
 //     never start a replica of a cluster with empty stores. Set Config.Voters too. When you replace corrupt stores,
 //     carry the term over with KnownTerm and RestoreTerm.

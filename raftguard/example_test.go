@@ -64,7 +64,7 @@ func say(replicas []*raftguard.Raft, word string) any {
 				return future.Response()
 			}
 		}
-		time.Sleep(10 * time.Millisecond) // nobody leads yet
+		time.Sleep(10 * time.Millisecond) // no leader yet
 	}
 }
 

@@ -62,7 +62,7 @@ func TestReadIndex(t *testing.T) {
 		want   uint64
 		err    error
 	}{
-		// The machine never sees the entries 5 and 6: waiting for them would be for ever.
+		// The machine never sees entries 5 and 6, so waiting for them would never end.
 		"newest that reaches the machine":       {leader: fakeLeader{state: raft.Leader, term: 2, commit: 6, behind: 6}, want: 4},
 		"an entry of the own term is committed": {leader: fakeLeader{state: raft.Leader, term: 2, commit: 4, behind: 1}, want: 4},
 		"proved by answers to older requests":   {leader: fakeLeader{state: raft.Leader, term: 2, commit: 4, behind: 4, old: 3}, want: 4},

@@ -40,7 +40,7 @@ func TestALeaderWhoseDiskHangsFallsSilent(t *testing.T) {
 			t.Errorf("after 2 s: %v", err)
 		}
 		time.Sleep(2 * time.Second)
-		for range 2 { // it is told once
+		for range 2 { // it is reported once
 			if !silent() {
 				t.Error("it says that it leads after 4 s")
 			}

@@ -59,7 +59,7 @@ func TestCheckpointOfAnotherCluster(t *testing.T) {
 		}
 	})
 	t.Run("found", func(t *testing.T) {
-		for _, cluster := range []string{"theirs", "", "ours"} { // in this order: the last sets it aside
+		for _, cluster := range []string{"theirs", "", "ours"} { // in this order: the last quarantines it
 			var reasons []error
 			s := openTestStore(t, Config{FS: mem, Dir: "/store", Cluster: cluster, OnDamage: func(_ string, err error) { reasons = append(reasons, err) }})
 			metas, err := s.List()

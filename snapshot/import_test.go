@@ -35,7 +35,7 @@ func TestImport(t *testing.T) {
 			t.Error("imported behind a newer checkpoint")
 		}
 	}
-	// Replicas that begin with one checkpoint are to fail one by one: damage to the files of one is no damage to another's.
+	// Replicas that are imported from one checkpoint must fail independently, so they must not share files.
 	for _, f := range files(mem.find("/to/checkpoint-1-1-0")) {
 		for i := range f.data {
 			f.data[i] ^= 1

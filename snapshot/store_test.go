@@ -358,7 +358,7 @@ func TestVerifyLevels(t *testing.T) {
 		if err != nil {
 			continue
 		}
-		// Whatever the level, damage does not leave for a peer, and is remembered.
+		// At every level, corrupt data is never sent to a peer, and the corruption is remembered.
 		if _, err := io.ReadAll(r); !IsDamage(err) {
 			t.Errorf("streaming damaged pages: %v", err)
 		}

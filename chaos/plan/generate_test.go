@@ -196,12 +196,12 @@ func culprits(_ context.Context, p *Plan) (bool, error) {
 
 func TestShrinkFindsTheCulprits(t *testing.T) {
 	p := Generate(7, Shape{Replicas: 5, Time: Time{Run: 2 * time.Minute}, Workload: Workload{Operations: 5000}})
-	// What is added must stay within the budget, whatever was drawn beside it.
+	// Added faults must stay within the budget, whatever else was generated.
 	p.Faults = slices.DeleteFunc(p.Faults, func(f Fault) bool { return slices.Contains([]Kind{Wipe, CorruptLog, CorruptCkpt, Members}, f.Kind) })
 	p.Faults = append(p.Faults, Fault{At: 118 * time.Second, For: 1900 * time.Millisecond, Kind: Crash, Nodes: Listed(1, 2, 4), Power: Torn},
 		Fault{At: 119 * time.Second, For: time.Second, Kind: Partition, Nodes: Named(Leader), Mode: Out})
 	slices.SortStableFunc(p.Faults, func(a, b Fault) int { return cmp.Compare(a.At, b.At) })
-	b := p.Budget() // what was drawn before may be near
+	b := p.Budget() // an earlier generated fault may be close
 	p.Allow = Allow{Stall: b.MayStall, Loss: b.MayLose}
 	if err := p.Validate(); err != nil {
 		t.Fatal(err)

@@ -29,7 +29,8 @@ func Picture(w io.Writer, l *history.Log, v check.Verdict) error {
 	return porcupine.Visualize(check.Model(), info, w)
 }
 
-// until returns the time up to which calls are drawn: that of the first linearizability violation, or NoReturn.
+// until returns the time up to which calls appear in the chart: that of the first linearizability violation, or
+// NoReturn.
 func until(v check.Verdict) time.Duration {
 	for _, f := range v.Findings {
 		if f.Checker == "linearizability" && f.Violation != nil {

@@ -159,7 +159,8 @@ func (f *foundingRun) judge() {
 	if wiped == 0 && len(identities) != 1 {
 		f.Errorf("replicas by identity: %v", identities)
 	}
-	// Without a leader nobody knows that the end of a log is committed. It is there, for whoever begins a new cluster with it.
+	// Without a leader, the end of a log is not known to be committed. It is still there for a new cluster that is
+	// imported from it.
 	for _, one := range f.told {
 		index := one.index
 		if one.index = 0; !roots[one] && !(!led[one.identity] && logs[one.identity] >= index) {

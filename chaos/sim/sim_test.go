@@ -120,7 +120,7 @@ func TestMessagesRunOutOfFuel(t *testing.T) {
 	}
 }
 
-// A cluster without faults passes, however little its clients send: the harness requests rounds in the recovery phase.
+// A cluster without faults passes, however little its clients send: the harness requests rounds in the quiet period.
 func TestIdleClustersAgree(t *testing.T) {
 	if testing.Short() {
 		t.Skip("simulates many or long runs")

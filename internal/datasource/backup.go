@@ -18,8 +18,8 @@ type corruptError struct{ text string }
 
 func (e *corruptError) Error() string { return e.text }
 
-// Unpack verifies a backup, gzipped or not, and writes it into dir as a checkpoint, whose path it returns. Errors call
-// the backup name.
+// Unpack verifies a backup, gzipped or not, and writes it into dir as a checkpoint, whose path it returns. Errors refer
+// to the backup as name.
 func Unpack(backup io.Reader, name, dir string) (checkpoint string, err error) {
 	from, err := decompress(bufio.NewReader(backup), name)
 	if err != nil {

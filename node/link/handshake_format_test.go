@@ -100,7 +100,8 @@ func TestReplicaThatIsBehindIsNotHeard(t *testing.T) {
 	if known.Admit(&other) == "" {
 		t.Error("it is heard")
 	}
-	other.Identity, other.Holding = own.Identity, HoldsRounds // the charter is in its log, and may not be committed for what it knows
+	// its log has the bootstrap entry, but it does not know whether that is committed
+	other.Identity, other.Holding = own.Identity, HoldsRounds
 	if reason := known.Admit(&other); reason != "" {
 		t.Error(reason)
 	}

@@ -44,7 +44,7 @@ type exchange struct {
 	answered   bool
 }
 
-// run sends the request until it has a response for the client, must not be repeated, or its time is over.
+// run retries the request until it has a response for the client, must not be repeated, or times out.
 func (x *exchange) run(r *http.Request) (*http.Response, error) {
 	if err := x.readBody(r); err != nil {
 		return nil, err

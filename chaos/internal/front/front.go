@@ -119,7 +119,7 @@ func (f relay) RoundTrip(r *http.Request) (*http.Response, error) {
 	return response, err
 }
 
-// giveUp answers in the form of a replica's errors.
+// giveUp writes an error response in the same format as a replica's.
 func (f *Front) giveUp(w http.ResponseWriter, r *http.Request, err error) {
 	x := r.Context().Value(exchangeKey{}).(*exchange)
 	code, answer := http.StatusServiceUnavailable, failure{err.Error(), refused}

@@ -108,7 +108,8 @@ func (x *exchange) checkExpiry(now time.Time) error {
 
 func timeText(t time.Time) string { return t.UTC().Format(time.RFC3339) }
 
-// The time of a state stands still in an idle cluster, and agents refuse certificates that are a few minutes old.
+// Limits on a state's age. Its time stands still in an idle cluster, and agents refuse certificates that are a few
+// minutes old.
 const (
 	// A read of a state older than freshAge asks for a round, and waits for it up to advanceTimeout.
 	freshAge       = time.Second

@@ -53,7 +53,8 @@ func encodeReply(method, value string) []byte {
 
 func principalText(p []byte) string { return fmt.Sprintf("principal %q", canister.PrincipalText(p)) }
 
-// queryStandIn returns a stand-in's reply to a query, or false if it is for target, which is nil if it does not exist.
+// queryStandIn returns a stand-in's reply to a query, or false if the real canister must answer. target is that
+// canister, or nil if it does not exist.
 func queryStandIn(target *fsm.CanisterInfo, c *envelope.Content) (reply []byte, found bool) {
 	switch string(c.Canister) {
 	case mintingCanister:

@@ -377,7 +377,7 @@ func TestBatcherRefusedWorkWaits(t *testing.T) {
 		go func() {
 			for round := range r.proposed {
 				if refused.Add(1) > 2*looks {
-					work.Store(false) // time would stand still for ever
+					work.Store(false) // time would stand still forever
 				}
 				round.answer <- raft.ErrLeadershipTransferInProgress
 			}

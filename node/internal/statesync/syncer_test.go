@@ -82,7 +82,7 @@ func TestSyncResumesAfterCuts(t *testing.T) {
 	length := whole.wire.Forth.Load()
 
 	var cuts []int64
-	for at := int64(1); at < 64; at += 9 { // within the greeting and the offer
+	for at := int64(1); at < 64; at += 9 { // within the handshake and the offer
 		cuts = append(cuts, at)
 	}
 	for i := range int64(16) {
