@@ -133,13 +133,15 @@ func (m *Machine) HasWork() bool {
 	return false
 }
 
-// NextTimer returns the earliest canister timer or call deadline. A round at or after that time has work to do.
+// NextTimer returns the earliest canister timer or deadline of a call. A round at or after that time has work to do.
 func (m *Machine) NextTimer() (time int64, set bool) {
 	m.mu.RLock()
 	defer m.mu.RUnlock()
 	if m.stopped != nil || m.current == nil {
 		return 0, false
 	}
+	time = m.current.state.outcalls.deadline()
+	set = time != 0
 	for _, c := range m.current.state.canisters {
 		due := c.nextDeadline()
 		if t := int64(min(c.Timer, math.MaxInt64)); c.timerRuns(&m.current.state.Limits) && (due == 0 || t < due) {

@@ -5,6 +5,7 @@ import (
 	"encoding/hex"
 	"errors"
 	"fmt"
+	"math"
 )
 
 // ClusterIdentity distinguishes clusters, even those with the same name. It is zero until a Charter sets it.
@@ -120,10 +121,16 @@ func (w *roundWork) charter(i int) error {
 	if s.Rules < Rules4 && c.Rules >= Rules4 {
 		w.enterRules4()
 	}
-	s.Rules = max(s.Rules, c.Rules)
+	if s.Rules = max(s.Rules, c.Rules); c.Rules >= Rules4 {
+		s.takeSecret(&w.round.Messages[i])
+	}
 	if w.round.Messages[i].Kind == KindRestore && s.Cluster.origin() != c.Cluster.origin() {
 		s.Cluster = c.Cluster
 		s.NextSession += SessionID(sessionGap + binary.BigEndian.Uint64(c.Cluster[:])%sessionGap)
+		// The old cluster may have sent them.
+		if err := w.expireOutcalls(math.MaxInt64, "the cluster was restored while the outcall was pending"); err != nil {
+			return err
+		}
 	} else if !s.chartered() {
 		s.Cluster = c.Cluster
 	}

@@ -25,8 +25,13 @@ func (m *Machine) runQuery(p *published, c *canisterRecord, q Query) (canister.O
 	if q.FromPage {
 		env.Controllers = withoutAnonymous(env.Controllers)
 	}
-	message := canister.Message{Method: q.Method, Arg: q.Arg}
-	if !isComposite(c, q.Method) {
+	return m.queryIn(p, c, env, canister.Message{Method: q.Method, Arg: q.Arg})
+}
+
+// queryIn is runQuery in a given environment.
+func (m *Machine) queryIn(p *published, c *canisterRecord, env canister.Env, message canister.Message) (
+	canister.Outcome, error) {
+	if !isComposite(c, message.Method) {
 		return c.live.Query(env, c.State, message)
 	}
 	m.composite.Lock()

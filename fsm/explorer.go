@@ -19,12 +19,16 @@ type Explorer struct {
 	// held are the calls to the management canister that have not run, oldest first. The slice is immutable.
 	held []*queued
 	step exploring
+	// respond answers outcalls; it may be nil.
+	respond Responder
 }
 
 // NewExplorer takes over a machine. From then on the machine applies no rounds, and its queries see no steps.
 func NewExplorer(m *Machine) *Explorer {
 	m.pages.Branch()
-	return &Explorer{m: m, first: m.state}
+	e := &Explorer{m: m, first: m.state}
+	e.holdOutcalls()
+	return e
 }
 
 // SavedState is a state of an Explorer. It shares its pages with the states before and after it.

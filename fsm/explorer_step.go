@@ -49,7 +49,9 @@ type StepResult struct {
 type exploring struct {
 	Steering
 	executions []Execution
-	exceeded   bool // MaxFuel has ended an execution
+	// outcall is Explorer.outcall. A direct call would make the table of management methods refer to itself.
+	outcall  func(*request, *HTTPRequest) (Result, error)
+	exceeded bool // MaxFuel has ended an execution
 }
 
 // execute runs an entry point of a canister. On a replica s is nil.
@@ -109,7 +111,7 @@ func (e *Explorer) RunTask(id CanisterID, task canister.Entry, s Steering) (Step
 func (e *Explorer) run(s Steering, messages []Message, do func(*roundWork) error) (_ StepResult, err error) {
 	defer pagetrie.CatchUnreadable(&err)
 	m, before := e.m, e.Save()
-	e.step = exploring{Steering: s, executions: e.step.executions[:0]}
+	e.step = exploring{Steering: s, outcall: e.outcall, executions: e.step.executions[:0]}
 	w := &roundWork{machine: m, round: &Round{Messages: messages}, next: m.state,
 		results: make([]Result, len(messages)),
 		turns:   make(map[CanisterID]*turn), step: &e.step}

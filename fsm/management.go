@@ -44,6 +44,7 @@ type request struct {
 	from   origin
 	method string
 	arg    candid.Raw
+	data   []byte // the whole encoded argument
 }
 
 // managementMethods are the management canister's methods. A result with status 0 means that the answer is sent
@@ -72,6 +73,11 @@ var managementMethods4 = map[string]func(*request) (Result, error){
 	"delete_canister_snapshot":        (*request).deleteSnapshot,
 	"read_canister_snapshot_metadata": (*request).readSnapshotMetadata,
 	"read_canister_snapshot_data":     (*request).readSnapshotData,
+	"ecdsa_public_key":                (*request).publicKey,
+	"sign_with_ecdsa":                 (*request).signWithECDSA,
+	"schnorr_public_key":              (*request).publicKey,
+	"sign_with_schnorr":               (*request).signWithSchnorr,
+	"http_request":                    (*request).httpRequest,
 }
 
 // managementMethod returns a method of the management canister under a rule set, or nil.
@@ -148,7 +154,7 @@ func (w *roundWork) managed(from *origin, method string, data []byte) (Result, e
 	if err != nil {
 		return rejected(codeError, "%s: %v", method, err), nil
 	}
-	q := &request{w, *from, method, args[0]}
+	q := &request{w, *from, method, args[0], data}
 	r, err := run(q)
 	from.Cycles = q.from.Cycles
 	return r, err

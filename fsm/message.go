@@ -36,11 +36,13 @@ const (
 	KindCharter Kind = 10
 	// KindRestore is the charter of a cluster that was restored from another one's state. Only leaders propose it.
 	KindRestore Kind = 11
+	// KindOutcall carries the result of an HTTP outcall (CallKey.ResultMessage). Only leaders propose it.
+	KindOutcall Kind = 12
 )
 
 var kindNames = [...]string{KindUpdate: "update", KindOpenSession: "open-session", KindInstall: "install", KindUpgrade: "upgrade",
 	KindReinstall: "reinstall", KindStop: "stop", KindStart: "start", KindDelete: "delete", KindLimits: "limits", KindCharter: "charter",
-	KindRestore: "restore"}
+	KindRestore: "restore", KindOutcall: "outcall"}
 
 // String returns the name of the kind.
 func (k Kind) String() string {
@@ -154,6 +156,10 @@ func (m *Message) Validate() error {
 	case KindOpenSession:
 		if m.Session != 0 {
 			fail("a session cannot be opened inside session %d", m.Session)
+		}
+	case KindOutcall:
+		if m.Session != 0 {
+			fail("the result of an outcall belongs to no session")
 		}
 	case KindCharter, KindRestore:
 		if _, err := decodeCharter(m.Arg); err != nil {

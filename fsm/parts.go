@@ -41,6 +41,8 @@ type namedPart struct {
 func (s *State) parts() []namedPart {
 	return []namedPart{
 		{"cycles", &s.supply},
+		{"keys", &s.secret},
+		{"outcalls", &s.outcalls},
 		{"requests", &s.requests},
 		{"specified ids", &s.specified},
 	}

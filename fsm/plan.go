@@ -73,6 +73,9 @@ func (w *roundWork) run() error {
 	for i, earlier := range w.copies {
 		w.results[i] = w.results[earlier]
 	}
+	if err := w.expireOutcalls(w.next.Time, "the replicas agreed on no response within a minute"); err != nil {
+		return err
+	}
 	if err := w.route(); err != nil {
 		return err
 	}
@@ -98,6 +101,8 @@ func (w *roundWork) plan(i int) error {
 		return w.openSession(i)
 	case KindCharter, KindRestore:
 		return w.charter(i)
+	case KindOutcall:
+		return w.outcall(i)
 	}
 	if msg.Session != 0 && !w.admit(i) || msg.request() != nil && !w.admitRequest(i) {
 		return nil

@@ -9,6 +9,8 @@ type MessageExtra struct {
 	Request *Request `cbor:"1,keyasint,omitempty"`
 	// FromPage marks an update that a web page sent. The anonymous principal is then no controller.
 	FromPage bool `cbor:"2,keyasint,omitempty"`
+	// Secret is a charter's source of signing keys.
+	Secret []byte `cbor:"5,keyasint,omitempty" json:"-"`
 	// Variables are the environment variables of the canister that a KindInstall creates.
 	Variables []Variable `cbor:"9,keyasint,omitempty"`
 }
@@ -19,7 +21,7 @@ func (x *MessageExtra) size() int {
 		return 0
 	}
 	const request = 48 + 2*(2+MaxCallerBytes)
-	size := 16 + request
+	size := 16 + request + len(x.Secret)
 	for _, v := range x.Variables {
 		size += 8 + len(v.Name) + len(v.Value)
 	}
@@ -29,6 +31,9 @@ func (x *MessageExtra) size() int {
 // Rules returns the oldest rule set under which the message may be proposed. Programs that do not know that rule set
 // cannot read a round with the message.
 func (m *Message) Rules() Rules {
+	if m.Kind == KindCharter || m.Kind == KindRestore { // it brings its own rules
+		return Rules1
+	}
 	if m.Extra != nil || m.Kind > KindRestore && int(m.Kind) < len(kindNames) {
 		return Rules4
 	}

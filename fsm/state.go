@@ -33,6 +33,8 @@ type State struct {
 	supply    cycleSupply
 	requests  requestTable
 	specified specifiedIDs
+	secret    keySecret
+	outcalls  outcallTable
 }
 
 // Life is a canister's lifecycle state. Its numbers are those of ic0.canister_status.

@@ -105,6 +105,13 @@ type Config struct {
 	// node reloads both when they change.
 	TokensFile string
 
+	// AllowOutcalls lists the host:port that canisters may reach with HTTP outcalls; by default there is none. Give all
+	// members the same list.
+	AllowOutcalls []string
+	// OutcallAnswers, if not nil, is the content of a file that answers outcalls in place of servers (docs/outcalls.md).
+	// It excludes AllowOutcalls.
+	OutcallAnswers []byte
+
 	// RequestTimeout bounds a request that sets no timeout itself; 0 means 30 s. 1 ms to 1 h.
 	RequestTimeout time.Duration
 	// StopGrace is how long Stop waits for a running message before it returns an *UnfinishedError; 0 means 30 s, which
@@ -232,6 +239,7 @@ func (c *Config) Validate() error {
 
 // validateReplica checks the fields that apply in every environment.
 func (c *Config) validateReplica(errs *problems) {
+	c.validateOutcalls(errs)
 	errs.name("ID", c.ID)
 	errs.name("ClusterID", c.ClusterID)
 	errs.number("Workers", int64(c.Workers), 0, 1024)

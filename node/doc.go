@@ -31,6 +31,7 @@
 //	internal/wire         headers, JSON types and outcomes
 //	internal/httpapi      the HTTP server
 //	internal/propose      batching, round time and read index
+//	internal/outcalls     HTTP outcalls of canisters, and agreement on their responses
 //	internal/statesync    incremental checkpoint transfer
 //	internal/membership   cluster identity, bootstrap and membership changes
 //	internal/raftconfig   the Raft configuration, and the rules for changing it

@@ -40,6 +40,8 @@ type Parts struct {
 	Machine     Machine
 	// Audit is the Audit method of the underlying *fsm.Machine, or nil.
 	Audit func(context.Context) (fsm.AuditResult, error)
+	// Outcalls is the underlying *fsm.Machine. If it is nil, HTTP outcalls end at their deadline.
+	Outcalls *fsm.Machine
 	// Marker records durably whether the replica is still joining.
 	Marker raftguard.Marker
 	// Commits, if not nil, remembers what is committed. A log that a leader contradicts there is quarantined.
@@ -51,7 +53,7 @@ type Parts struct {
 	Damaged <-chan struct{}
 	// Now is the wall clock from which a leader takes the time of rounds. Required.
 	Now func() time.Time
-	// Chance fills a slice with random bytes, for the identity of a new cluster. nil means crypto/rand.
+	// Chance fills a slice with random bytes, for the identity and the keys of a cluster. nil means crypto/rand.
 	Chance func([]byte)
 	// Check, if not nil, is called periodically to verify that the storage still exists. An error stops the replica.
 	Check func() error

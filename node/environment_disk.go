@@ -88,7 +88,7 @@ func (env *diskEnvironment) openMachine(p *Parts, stop func(error)) error {
 		return fmt.Errorf("open state machine: %w", err)
 	}
 	p.Machine = &machineWithEngine{machine, engine}
-	p.Audit = machine.Audit
+	p.Audit, p.Outcalls = machine.Audit, machine
 	if env.cfg.Wrap.Machine != nil {
 		p.Machine = env.cfg.Wrap.Machine(p.Machine)
 	}

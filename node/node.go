@@ -29,6 +29,8 @@ type resources struct {
 	peers     *membership.PeerTable
 	keys      *access.Keys         // nil without TLS
 	logBuffer *telemetry.LogBuffer // nil without a client port
+	// clientAddr is where the client port listens, or "".
+	clientAddr string
 }
 
 // loadMembers replaces the configured peers with the stored membership, if there is one.
@@ -152,6 +154,7 @@ func (n *Node) listen() (err error) {
 	if err != nil {
 		return fmt.Errorf("listen on the client port: %w", err)
 	}
+	n.clientAddr = n.server.Addr()
 	n.metrics.Registry.MustRegister(gauges{n})
 	n.server.Start()
 	n.env = &diskEnvironment{resources: n.resources, dir: n.dir, socket: n.socket}

@@ -14,6 +14,7 @@ import (
 	"github.com/lockstep-raft/lockstep/node/internal/ctxwait"
 	"github.com/lockstep-raft/lockstep/node/internal/datadir"
 	"github.com/lockstep-raft/lockstep/node/internal/membership"
+	"github.com/lockstep-raft/lockstep/node/internal/outcalls"
 	"github.com/lockstep-raft/lockstep/node/internal/propose"
 	"github.com/lockstep-raft/lockstep/node/internal/statesync"
 	"github.com/lockstep-raft/lockstep/node/internal/telemetry"
@@ -37,6 +38,7 @@ type replica struct {
 	clocks       *propose.Clocks
 	batcher      *propose.Batcher
 	reader       *propose.Reader
+	outcalls     *outcalls.Service
 	checkpointer *checkpointer
 	watcher      *datadir.Watcher
 
@@ -63,7 +65,7 @@ func openReplica(res *resources, env Ground, after error) (*replica, error) {
 	if r.parts, err = env.Open(r.fence.Stop); err != nil {
 		return nil, err
 	}
-	r.checkpoints = r.parts.Checkpoints
+	r.checkpoints, r.outcalls = r.parts.Checkpoints, r.newOutcalls()
 	r.clocks = propose.NewClocks(r.parts.Now, len(res.cfg.Peers), r.logger)
 	for _, step := range []func() error{r.openMachine, func() error { return r.openGuards(after) }, r.startRaft} {
 		if err := step(); err != nil {
@@ -104,6 +106,7 @@ func (r *replica) openMachine() (err error) {
 func (r *replica) applied(entry *raft.Log) {
 	r.guards.Committed(entry)
 	r.members.Applied(entry)
+	r.outcalls.Notice()
 }
 
 // membersChanged updates the state metric: the node may have been removed, or added again.
@@ -137,6 +140,7 @@ func (r *replica) untilWork() time.Duration {
 	if r.fence.Err() != nil || r.raft.State() != raft.Leader {
 		return propose.RetryInterval
 	}
+	r.outcalls.Notice() // a checkpoint or an earlier leader may have left some
 	if r.machine.HasWork() {
 		return 0
 	}
@@ -188,6 +192,7 @@ func (r *replica) startRaft() error {
 	r.batcher.Start()
 	r.reader.Start()
 	r.checkpointer.start()
+	r.outcalls.Start()
 	return nil
 }
 
@@ -247,6 +252,7 @@ func (r *replica) close(reason error) error {
 			go r.abandonMessage(ctx, abandon)
 		}
 		r.members.StopBootstrap()
+		errs = append(errs, r.outcalls.Close(ctx))
 		errs = append(errs, r.batcher.Close(ctx, reason), r.reader.Close(ctx, reason), r.members.StopReconciler(ctx))
 		r.watcher.Close()
 		errs = append(errs, r.checkpointer.close(ctx))

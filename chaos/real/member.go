@@ -57,7 +57,8 @@ func newMember(r *run, number int) (*member, error) {
 func (m *member) config() ([]byte, error) {
 	r := m.run
 	c := agent.ReplicaConfig{Number: m.number, Replicas: len(r.members), Cluster: r.cluster, Dir: m.dir, Options: m.options,
-		Election: r.plan.Cluster.Election, Timeout: peerTimeout, ModuleCache: r.ModuleCache}
+		Election: r.plan.Cluster.Election, Timeout: peerTimeout, ModuleCache: r.ModuleCache,
+		AllowOutcalls: r.AllowOutcalls, OutcallFile: r.answersFile()}
 	if r.Command != nil {
 		c.RequestTimeout = commandRequestTimeout
 	}

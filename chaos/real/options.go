@@ -31,6 +31,9 @@ type Options struct {
 	Load *workload.Load
 	// Command, if not nil, runs while the faults strike, and the plan repeats until it has exited.
 	Command *Command
+	// AllowOutcalls and OutcallAnswers are as in node.Config.
+	AllowOutcalls  []string
+	OutcallAnswers []byte
 	// Lie plants a bug to test the detection of divergence: one follower gets a message with an altered argument.
 	Lie bool
 }

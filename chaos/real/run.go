@@ -174,6 +174,9 @@ func (r *run) wire() error {
 		}
 		targets, clients = append(targets, m.raft.Addr), append(clients, m.http.Addr)
 	}
+	if err := r.prepareOutcalls(); err != nil {
+		return err
+	}
 	r.caller = newCaller(clients)
 	var err error
 	if r.remote, err = monitor.Dial(clients); err != nil {

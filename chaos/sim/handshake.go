@@ -24,9 +24,10 @@ type handshaker struct {
 
 // host is the ground.Porter of a replica.
 type host struct {
-	number int
-	known  atomic.Pointer[link.Acquaintances]     // nil until the replica knows its identity, and for bare raft
-	notes  atomic.Pointer[func(link.Note) []byte] // nil until it answers notes
+	number   int
+	known    atomic.Pointer[link.Acquaintances]     // nil until the replica knows its identity, and for bare raft
+	notes    atomic.Pointer[func(link.Note) []byte] // nil until it answers notes
+	outcalls atomic.Pointer[func([]byte) []byte]    // nil until it answers questions about outcalls
 }
 
 // newHandshaker returns the network endpoint of one incarnation.

@@ -149,6 +149,7 @@ func (l *incarnation) Open(stop func(error)) (*node.Parts, error) {
 	l.store = p.Checkpoints
 	l.mu.Unlock()
 	p.Machine = machine
+	p.Outcalls, _ = machine.(*fsm.Machine)
 	if s.Machine != nil {
 		p.Machine = s.Machine(l.m.number, p.Machine)
 	}

@@ -16,6 +16,8 @@ type Load struct {
 	Modules []Module
 	// State is the state that the run starts from; nil is the empty state.
 	State *State `json:",omitempty"`
+	// OutcallAnswers is node.Config.OutcallAnswers in a simulation.
+	OutcallAnswers []byte `json:",omitempty"`
 }
 
 // Open returns the load's workload and modules. If l is nil, it returns those of the named embedded workload.

@@ -19,6 +19,9 @@ type Config struct {
 	// Owner is the principal that installs the canisters. Nil means one of the search's own.
 	Owner []byte
 
+	// Outcalls answers HTTP outcalls. Without it they are rejected.
+	Outcalls fsm.Responder
+
 	// Calls narrows the methods that users call. Empty means all. A call with Draw, or without Arg, gets generated
 	// arguments.
 	Calls []workload.Call

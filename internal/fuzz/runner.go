@@ -82,6 +82,7 @@ func (t *Target) newRunner(cfg fsm.Config) (*runner, error) {
 		return nil, err
 	}
 	r := &runner{Target: t, machine: m, explorer: fsm.NewExplorer(m), selfCalls: t.cfg.SelfCalls, stats: newStats(t)}
+	r.explorer.AnswerOutcalls(t.cfg.Outcalls)
 	r.budget.centers = make([]center, t.centers)
 	r.judge.wanted = func(*failure) bool { return false }
 	r.refresh()

@@ -2,6 +2,7 @@ package fuzz
 
 import (
 	"cmp"
+	"crypto/sha256"
 	"errors"
 	"fmt"
 	"time"
@@ -39,6 +40,9 @@ func (t *Target) newMachine(cfg fsm.Config) (*fsm.Machine, error) {
 	return m, nil
 }
 
+// keySecret is the same for every seed, so that saved sequences meet the same keys again.
+var keySecret = sha256.Sum256([]byte("lockstep fuzz keys"))
+
 func (t *Target) setUp(m *fsm.Machine) error {
 	apply := func(msg fsm.Message) (fsm.Result, error) {
 		status := m.Status()
@@ -54,7 +58,7 @@ func (t *Target) setUp(m *fsm.Machine) error {
 		if err := t.cfg.Restore(m); err != nil {
 			return err
 		}
-	} else if _, err := apply(bootstrap.Message()); err != nil {
+	} else if _, err := apply(bootstrap.Message().WithSecret(keySecret)); err != nil {
 		return err
 	}
 	for _, a := range t.apps {

@@ -39,6 +39,7 @@ const (
 	purposeCheckpoint purpose = 2
 	purposeAsk        purpose = 3
 	purposeNote       purpose = 4
+	purposeOutcalls   purpose = 5
 )
 
 type handshakeRequest struct {

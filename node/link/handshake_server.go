@@ -13,11 +13,12 @@ import (
 // started for it, and looks to Raft as if the peer had closed it.
 type serverConn struct {
 	net.Conn
-	judge   func(*Acquaintances, *handshakeRequest) string
-	known   func() *Acquaintances
-	serve   func(from string, conn net.Conn)
-	note    func(from *Hello, conn net.Conn)
-	timeout time.Duration
+	judge    func(*Acquaintances, *handshakeRequest) string
+	known    func() *Acquaintances
+	serve    func(from string, conn net.Conn)
+	note     func(from *Hello, conn net.Conn)
+	outcalls func(net.Conn)
+	timeout  time.Duration
 	// proves returns an error if the peer's certificate does not match its handshake.
 	proves func(*handshakeRequest) error
 	// welcomed is called with the peer's ID after a successful handshake.
@@ -57,6 +58,9 @@ func (c *serverConn) begin() {
 		c.err = io.EOF
 	case purposeNote:
 		c.note(&g.Hello, c.framed)
+		c.err = io.EOF
+	case purposeOutcalls:
+		c.outcalls(c.framed)
 		c.err = io.EOF
 	case purposeAsk:
 		c.err = io.EOF

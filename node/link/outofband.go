@@ -92,8 +92,10 @@ func writeNote(w io.Writer, text []byte) error {
 	return err
 }
 
-func readNote(r io.Reader) ([]byte, error) {
-	line, err := bufio.NewReader(io.LimitReader(r, maxNoteBytes)).ReadBytes('\n')
+func readNote(r io.Reader) ([]byte, error) { return readLine(r, maxNoteBytes) }
+
+func readLine(r io.Reader, maxBytes int64) ([]byte, error) {
+	line, err := bufio.NewReader(io.LimitReader(r, maxBytes)).ReadBytes('\n')
 	if err != nil {
 		return nil, fmt.Errorf("read a note: %w", err)
 	}

@@ -62,6 +62,8 @@ type Layer struct {
 	take atomic.Pointer[func(from string, conn net.Conn)]
 	// answerNote handles notes. It is nil until TakeNotes is called.
 	answerNote atomic.Pointer[func(Note) []byte]
+	// answerOutcalls is nil until AnswerOutcalls is called.
+	answerOutcalls atomic.Pointer[func([]byte) []byte]
 
 	// life is canceled by Close, which aborts dials in progress.
 	life context.Context
@@ -113,6 +115,7 @@ func (s *Layer) Accept() (net.Conn, error) {
 	}
 	s.admit(tracked)
 	return &serverConn{Conn: tracked, judge: s.judge, known: s.cfg.Acquaintances, serve: s.serve, note: s.serveNote, timeout: s.cfg.Timeout, most: s.cfg.MessageBytes,
+		outcalls: s.serveOutcalls,
 		proves:   func(g *handshakeRequest) error { return proves(conn, g) },
 		welcomed: func(from string) { s.welcomed(tracked, from) }}, nil
 }
@@ -136,7 +139,7 @@ func (s *Layer) judge(known *Acquaintances, g *handshakeRequest) string {
 		return ""
 	case g.purpose == purposeAsk, g.purpose == purposeNote:
 		return known.Judge(&g.Hello)
-	case g.purpose == purposeRaft, g.purpose == purposeCheckpoint:
+	case g.purpose == purposeRaft, g.purpose == purposeCheckpoint, g.purpose == purposeOutcalls:
 		return known.Admit(&g.Hello)
 	}
 	return unknownPurpose(s.cfg.Self, g.purpose)
@@ -215,7 +218,7 @@ func (s *Layer) greet(id raft.ServerAddress, use purpose, timeout time.Duration)
 	} else if err == nil {
 		err = answered(known, string(id), said)
 	}
-	if err == nil && (use == purposeRaft || use == purposeCheckpoint) && own.apart(said.hello) {
+	if err == nil && use != purposeNote && use != purposeAsk && own.apart(said.hello) {
 		err = &RefusedError{Peer: string(id), Reason: "it is new, and this restored cluster has no identity yet"}
 	}
 	if err != nil {

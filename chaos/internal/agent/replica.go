@@ -32,6 +32,9 @@ type ReplicaConfig struct {
 	Dir      string
 	// ModuleCache is as in node.Config.
 	ModuleCache string
+	// AllowOutcalls is as in node.Config. OutcallFile, if not empty, holds its OutcallAnswers.
+	AllowOutcalls []string
+	OutcallFile   string
 	// Peers lists all replicas. The Raft addresses of the others are those of their proxies.
 	Peers    []node.Peer
 	Options  plan.Options
@@ -82,7 +85,13 @@ func serve(config string, in io.Reader, events, log io.Writer) error {
 	if err != nil {
 		return err
 	}
-	n, err := node.Start(c.node(log, t.Wrap()))
+	cfg := c.node(log, t.Wrap())
+	if cfg.AllowOutcalls = c.AllowOutcalls; c.OutcallFile != "" {
+		if cfg.OutcallAnswers, err = os.ReadFile(c.OutcallFile); err != nil {
+			return err
+		}
+	}
+	n, err := node.Start(cfg)
 	if err != nil {
 		return err
 	}

@@ -34,13 +34,13 @@ func (m *Manager) BootstrapEntry(ctx context.Context) (fsm.Message, bool) {
 	c := fsm.Charter{Cluster: m.newIdentity(), Rules: next.rules}
 	m.cfg.Logger.Info("proposing the bootstrap entry", "cluster", c.Cluster.String(), "rules", uint64(c.Rules))
 	if next.restore {
-		return c.RestoreMessage(), true
+		return c.RestoreMessage().WithSecret(m.newSecret()), true
 	}
 	if m.Hello().Provisional() {
 		m.cfg.Logger.Warn("a member runs an older program: until it is upgraded, session numbers that the old " +
 			"cluster issued after the backup may be issued again")
 	}
-	return c.Message(), true
+	return c.Message().WithSecret(m.newSecret()), true
 }
 
 // restoreRules is the newest rule set of the oldest build that reads fsm.KindRestore. A peer that supports it can read
@@ -109,17 +109,28 @@ func (m *Manager) AwaitBootstrap(ctx context.Context) error {
 
 // newIdentity returns the settled cluster identity, or generates one.
 func (m *Manager) newIdentity() (id fsm.ClusterIdentity) {
-	random := m.cfg.Random
-	if random == nil {
-		random = func(b []byte) { _, _ = rand.Read(b) } // it never fails
-	}
 	own := m.Hello()
 	if own.Settled {
 		return fsm.ClusterIdentity(own.Identity)
 	}
-	random(id[:])
+	m.random(id[:])
 	if own.Provisional() {
 		return fsm.ClusterIdentity(own.Identity.Complete(link.Identity(id)))
 	}
 	return fsm.ClusterIdentity(link.Identity(id).Of(m.cfg.Machine.Status().Round > 0))
+}
+
+// newSecret generates the secret of the signing keys. A cluster that has one ignores it.
+func (m *Manager) newSecret() [32]byte {
+	var b [64]byte
+	m.random(b[:])
+	return [32]byte(b[32:]) // a seeded source begins each time with the bytes of the identity
+}
+
+func (m *Manager) random(b []byte) {
+	if m.cfg.Random != nil {
+		m.cfg.Random(b)
+		return
+	}
+	_, _ = rand.Read(b) // it never fails
 }

@@ -36,6 +36,7 @@ type chaosOptions struct {
 	lie       bool
 	own       ownOptions
 	command   commandOptions
+	outcalls  cli.Outcalls
 	show      []string
 	turn      turnOptions
 	certain   bool
@@ -150,6 +151,7 @@ not be executed.`,
 	o.own.register(c)
 	f.StringVar(&o.own.data, "data", "", dataUsage)
 	o.own.registerProperties(c)
+	o.outcalls.Register(c)
 	f.StringVar(&o.command.listen, "listen", "", "loopback `address` at which COMMAND finds the cluster")
 	f.BoolVar(&o.lie, "lie", false, "inject a bug: change a message's argument on one replica")
 	if err := f.MarkHidden("lie"); err != nil {
@@ -164,7 +166,7 @@ const maxRuns = 10_000
 // run executes the command.
 func (o *chaosOptions) run(c *cobra.Command) error {
 	first, last, err := o.check(given(c))
-	if err != nil {
+	if err = errors.Join(err, o.outcalls.Open(c)); err != nil {
 		return cli.UsageError(c, err)
 	}
 	if o.rejudge != "" {
@@ -231,7 +233,7 @@ func (o *chaosOptions) check(given []string) (first, last uint64, err error) {
 	if o.sim && o.real {
 		bad("--sim and --real: choose one")
 	}
-	errs = append(errs, o.checkAlone(given), o.checkCommand(given), o.own.checkOutside(o.out))
+	errs = append(errs, o.checkAlone(given), o.checkCommand(given), o.checkOutcalls(), o.own.checkOutside(o.out))
 	if err := o.own.check(); err != nil {
 		errs = append(errs, err)
 	}

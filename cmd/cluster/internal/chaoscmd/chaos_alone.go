@@ -13,7 +13,7 @@ import (
 var chaosFlags = []string{"sim", "real", "seed", "seeds", "plan", "time", "nodes", "out", "jobs", "runs", "order",
 	"show", "until", "then-seed", "then-calm", "certain", "planted", "plant", "shrink", "rejudge", "json", "verbose",
 	"module", "did", "init", "caller", "limits", "call", "query", "workload", "tracker", "module-cache",
-	"no-properties", "data", "listen", "lie"}
+	"no-properties", "data", "allow-outcall", "outcalls", "listen", "lie"}
 
 // given returns the names of the flags that the user set.
 func given(c *cobra.Command) []string {
@@ -59,4 +59,19 @@ func onlyWith(given []string, flag, why string, with ...string) error {
 		return nil
 	}
 	return fmt.Errorf("--%s does not go with %s: %s", flag, strings.Join(others, " and "), why)
+}
+
+// checkOutcalls rejects sources of responses that a run would not use, or must not.
+func (o *chaosOptions) checkOutcalls() error {
+	network := len(o.outcalls.Allow) > 0
+	switch {
+	case !network && o.outcalls.File == "":
+	case len(o.own.modules) == 0 && o.own.data == "" && o.command.args == nil:
+		return errors.New("--outcalls and --allow-outcall are for --module, --data or a command")
+	case network && o.own.data != "":
+		return errors.New("a run on --data sends no outcalls: answer them with --outcalls FILE")
+	case network && !o.real:
+		return errors.New("a simulation sends no outcalls: answer them with --outcalls FILE, or use --real")
+	}
+	return nil
 }

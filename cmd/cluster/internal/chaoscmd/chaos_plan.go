@@ -79,7 +79,7 @@ func (o *chaosOptions) bugs() string {
 	if o.lie {
 		text += " --lie"
 	}
-	return text + o.own.flags()
+	return text + o.own.flags() + o.outcalls.Text()
 }
 
 // provokes reports whether a planted bug has a dedicated plan.

@@ -45,7 +45,8 @@ func (o *chaosOptions) executeReal(ctx context.Context, out *chaosOutput, e exec
 	options := real.Options{Program: program, Args: []string{"cluster", replicaCommand}, Dir: e.dir,
 		Version: cli.BuildVersion().Program(),
 		Rerun:   e.rerun, Shrink: e.shrink(), Lie: o.lie ||
-			e.lie, Load: load, ModuleCache: o.own.cache, Interrupt: o.interrupt, Command: o.command.forRun()}
+			e.lie, Load: load, ModuleCache: o.own.cache, Interrupt: o.interrupt, Command: o.command.forRun(),
+		AllowOutcalls: o.outcalls.Allow, OutcallAnswers: o.outcalls.Answers}
 	if e.progress && (options.Command == nil || out.json) { // a status line would garble the command's output
 		options.Progressed = out.progress
 	}

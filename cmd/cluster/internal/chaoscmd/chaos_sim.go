@@ -67,6 +67,9 @@ func (o *chaosOptions) simJob(e execution) sim.Job {
 	j := sim.Job{Plan: e.plan, Plant: o.plant, Rerun: e.rerun, Shrink: e.shrink(), Order: o.order, Twice: e.twice,
 		Turn: o.turn.turn()}
 	j.Load, _ = o.own.load(e.plan.Seed) // it already succeeded once
+	if j.Load != nil {
+		j.Load.OutcallAnswers = o.outcalls.Answers
+	}
 	if e.dir != "" {
 		j.History, j.Faults = filepath.Join(e.dir, report.HistoryFile), filepath.Join(e.dir, report.FaultsFile)
 		_ = os.MkdirAll(e.dir, 0o755) // the child reports any write error

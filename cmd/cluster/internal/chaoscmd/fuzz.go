@@ -58,6 +58,7 @@ Exit code: 0 if everything held, 1 for a violation, 2 if undecided, 3 for wrong 
 		RunE: func(c *cobra.Command, _ []string) error { return o.run(c) },
 	}
 	o.register(c)
+	o.outcalls.RegisterFile(c)
 	f := c.Flags()
 	f.StringSliceVar(&o.off, "no", nil,
 		"`faults` to switch off: all, or some of "+fuzz.Set[fuzz.Fault](fuzz.Faults).String())

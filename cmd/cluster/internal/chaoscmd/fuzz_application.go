@@ -17,12 +17,14 @@ import (
 	"github.com/lockstep-raft/lockstep/fsm"
 	"github.com/lockstep-raft/lockstep/internal/datasource"
 	"github.com/lockstep-raft/lockstep/internal/fuzz"
+	"github.com/lockstep-raft/lockstep/internal/outcall"
 	"github.com/lockstep-raft/lockstep/internal/property"
 	"github.com/lockstep-raft/lockstep/snapshot"
 )
 
 // fuzzApplication are the flags of cluster fuzz that describe the application.
 type fuzzApplication struct {
+	outcalls               cli.Outcalls
 	modules, dids, inits   []string
 	olds, upgradeArgs      []string
 	limits, calls, queries []string
@@ -66,7 +68,7 @@ func (o *fuzzApplication) check() error {
 func (o *fuzzApplication) flags() string {
 	return flagText("data", o.data) + flagText("module", o.modules...) + flagText("did", o.dids...) +
 		flagText("init", o.inits...) + flagText("upgrade-from", o.olds...) + flagText("upgrade-arg", o.upgradeArgs...) +
-		flagText("caller", o.caller) + flagText("limits", o.limits...)
+		flagText("caller", o.caller) + flagText("limits", o.limits...) + o.outcalls.Text()
 }
 
 // open reads the files that the flags name into cfg.
@@ -75,6 +77,12 @@ func (o *fuzzApplication) open(c *cobra.Command, cfg *fuzz.Config, scratch strin
 		if cfg.Owner, err = fsm.ParseCaller(o.caller); err != nil {
 			return fmt.Errorf("--caller: %w", err)
 		}
+	}
+	if err := o.outcalls.Open(c); err != nil {
+		return err
+	}
+	if answers, err := outcall.ParseAnswers(o.outcalls.Answers); err == nil { // it fails only without a file
+		cfg.Outcalls = answers.Respond
 	}
 	next := fsm.CanisterID(1)
 	if o.data != "" {

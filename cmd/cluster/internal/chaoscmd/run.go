@@ -26,6 +26,7 @@ type runOptions struct {
 	own             ownOptions // its modules and workload are those below
 	modules         []string
 	workload        string
+	outcalls        cli.Outcalls
 	duration        time.Duration
 	rounds          uint64
 	checkpointEvery uint64
@@ -87,6 +88,7 @@ could not be executed.`,
 		"rounds between two checkpoints; without this flag, large rounds cause one sooner")
 	f.Uint64Var(&o.trailingLogs, "trailing-logs", 0,
 		"log entries kept before a checkpoint; followers further behind get the checkpoint (0: the default)")
+	o.outcalls.Register(c)
 	f.StringVar(&o.tracker, "tracker", string(memstore.TrackerAuto),
 		"dirty page tracker (auto picks the fastest available): "+cli.Trackers())
 	f.StringVar(&o.optLevel, "opt-level", "", "optimisation of the WebAssembly compiler: "+cli.OptLevels())
@@ -158,7 +160,7 @@ func (o *runOptions) run(c *cobra.Command) error {
 // config checks the flags and everything that they name before anything is started.
 func (o *runOptions) config(c *cobra.Command) (chaos.RunConfig, error) {
 	fail := func(err error) (chaos.RunConfig, error) { return chaos.RunConfig{}, err }
-	if err := o.check(); err != nil {
+	if err := errors.Join(o.check(), o.outcalls.Open(c)); err != nil {
 		return fail(cli.UsageError(c, err))
 	}
 	program, err := os.Executable()
@@ -191,6 +193,7 @@ func (o *runOptions) config(c *cobra.Command) (chaos.RunConfig, error) {
 	if !c.Flags().Changed("checkpoint-every") {
 		extra = append(extra, "--checkpoint-by-bytes")
 	}
+	extra = append(extra, o.outcalls.Args()...)
 	if o.tracker != "" {
 		extra = append(extra, "--tracker", o.tracker)
 	}

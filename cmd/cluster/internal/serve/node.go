@@ -32,6 +32,7 @@ type NodeOptions struct {
 	raft, http            string
 	peers, allowHosts     []string
 	allowOrigins          []string
+	outcalls              cli.Outcalls
 	moduleCache           string
 	tracker, optLevel     string
 	checkpointEvery       uint64
@@ -71,6 +72,9 @@ failure, 3 it could not start.`,
 			if err := cli.MissingFlags(c, "id", "cluster-id", "data", "raft", "http"); err != nil {
 				return err
 			}
+			if err := o.outcalls.Open(c); err != nil {
+				return cli.UsageError(c, err)
+			}
 			config, err := o.Config(c.ErrOrStderr())
 			if err != nil {
 				return cli.UsageError(c, err)
@@ -105,6 +109,7 @@ func (o *NodeOptions) Register(c *cobra.Command) {
 	f.StringArrayVar(&o.allowHosts, "allow-host", nil,
 		"host name, without a port, that clients may use for this replica (repeatable)")
 	allowOriginFlag(f, &o.allowOrigins)
+	o.outcalls.Register(c)
 	f.StringVar(&o.tracker, "tracker", string(memstore.TrackerAuto),
 		"dirty page tracker (auto picks the fastest available): "+cli.Trackers())
 	f.Uint64Var(&o.checkpointEvery, "checkpoint-every", 0, "rounds between checkpoints (0: the default)")
@@ -147,6 +152,7 @@ func (o *NodeOptions) Config(log io.Writer) (node.Config, error) {
 	config := node.Config{
 		ID: o.id, ClusterID: o.clusterID, DataDir: o.data, LogStore: o.logStore, Peers: peers, AllowHosts: o.allowHosts,
 		AllowOrigins: o.allowOrigins, CertsDir: o.certs, TokensFile: o.tokens,
+		AllowOutcalls: o.outcalls.Allow, OutcallAnswers: o.outcalls.Answers,
 		ModuleCache: o.moduleCache,
 		Tracker:     memstore.Tracker(o.tracker), OptLevel: canister.OptLevel(o.optLevel), Workers: o.workers,
 		CheckpointEvery:   o.checkpointEvery,

@@ -29,6 +29,7 @@ type upOptions struct {
 	asJSON   bool
 	logLevel string
 	origins  []string
+	outcalls cli.Outcalls
 }
 
 // Timeouts for starting and stopping the cluster.
@@ -59,6 +60,9 @@ Exit codes: 0 stopped on request or running in the background, 3 it could not st
 				return cli.UsageError(c, fmt.Errorf("--nodes %d: a cluster has 1 to %d replicas", o.nodes,
 					chaos.MaxNodes))
 			}
+			if err := o.outcalls.Open(c); err != nil {
+				return cli.UsageError(c, err)
+			}
 			if !c.Flags().Changed("nodes") {
 				o.nodes = 0 // as many as the folder has
 			}
@@ -78,6 +82,7 @@ Exit codes: 0 stopped on request or running in the background, 3 it could not st
 	f.BoolVar(&o.detach, "detach", false, "return when the cluster is ready, and leave it running")
 	allowOriginFlag(f, &o.origins)
 	f.StringVar(&o.logLevel, "log-level", "info", "log level of the replicas: debug, info, warn or error")
+	o.outcalls.Register(c)
 	f.BoolVar(&o.asJSON, "json", false, "print JSON")
 	return c
 }
@@ -88,7 +93,7 @@ func (o *upOptions) nodeFlags() []string {
 	for _, origin := range o.origins {
 		flags = append(flags, "--allow-origin", origin)
 	}
-	return flags
+	return append(flags, o.outcalls.Args()...)
 }
 
 // run runs a cluster until it is stopped.

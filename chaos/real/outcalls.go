@@ -1,0 +1,45 @@
+package real
+
+import (
+	"fmt"
+	"net"
+	"os"
+	"path/filepath"
+)
+
+// prepareOutcalls stores the answers for the replicas. It refuses an allowed host with a port of this run: a replica
+// knows neither the command's address nor the ports behind the links.
+func (r *run) prepareOutcalls() error {
+	var own []string
+	for _, m := range r.members {
+		own = append(own, m.raft.Addr, m.http.Addr)
+	}
+	if r.command != nil {
+		own = append(own, r.command.listener.Addr().String())
+	}
+	for _, host := range r.AllowOutcalls {
+		for _, address := range own {
+			if portOf(host) == portOf(address) {
+				return fmt.Errorf("outcalls to %s are allowed, but the cluster listens at %s", host, address)
+			}
+		}
+	}
+	if r.OutcallAnswers == nil {
+		return nil
+	}
+	return os.WriteFile(r.answersFile(), r.OutcallAnswers, 0o644)
+}
+
+func portOf(address string) int {
+	_, text, _ := net.SplitHostPort(address)
+	port, _ := net.LookupPort("tcp", text) // 0 if it is invalid, which the replicas report
+	return port
+}
+
+// answersFile returns the path of Options.OutcallAnswers, or "".
+func (r *run) answersFile() string {
+	if r.OutcallAnswers == nil {
+		return ""
+	}
+	return filepath.Join(r.data, "outcalls.jsonl")
+}

@@ -1,0 +1,85 @@
+package fsm
+
+import (
+	"errors"
+	"fmt"
+	"slices"
+
+	"github.com/lockstep-raft/lockstep/canister/candid"
+)
+
+// fieldReader reads the fields of a Candid record. Readers of nested records share err, which keeps the first error.
+type fieldReader struct {
+	record candid.Raw
+	err    *error
+}
+
+func newFieldReader(record candid.Raw) fieldReader { return fieldReader{record, new(error)} }
+
+// readField decodes a field. It returns the zero value after an error.
+func readField[T any](r fieldReader, name string, decode func(candid.Raw) (T, error)) (value T) {
+	if *r.err != nil {
+		return value
+	}
+	field, err := r.record.Field(name)
+	if err == nil {
+		value, err = decode(field)
+	}
+	if err != nil {
+		*r.err = fmt.Errorf("%s: %w", name, err)
+	}
+	return value
+}
+
+// readOption is readField for an opt. It reports whether the field has a value.
+func readOption[T any](r fieldReader, name string, decode func(candid.Raw) (T, error)) (_ T, given bool) {
+	value := readField(r, name, func(field candid.Raw) (value T, err error) {
+		if field, given, err = field.Opt(); err != nil || !given {
+			return value, err
+		}
+		return decode(field)
+	})
+	return value, given
+}
+
+// nested is the decoder of a field that is a record.
+func (r fieldReader) nested(record candid.Raw) (fieldReader, error) {
+	return fieldReader{record, r.err}, nil
+}
+
+// inner returns the reader of a field that is a record.
+func (r fieldReader) inner(name string) fieldReader {
+	return fieldReader{readField(r, name, r.nested).record, r.err}
+}
+
+// vectorOf returns the decoder of a vec with at most most elements.
+func vectorOf[T any](most int, decode func(candid.Raw) (T, error)) func(candid.Raw) ([]T, error) {
+	return func(vec candid.Raw) ([]T, error) {
+		items, err := vec.Vec(most)
+		values := make([]T, len(items))
+		for i := 0; i < len(items) && err == nil; i++ {
+			values[i], err = decode(items[i])
+		}
+		return values, err
+	}
+}
+
+// caseOf returns the decoder of a variant, which returns the name of its case.
+func caseOf[T ~string](names ...T) func(candid.Raw) (T, error) {
+	return func(variant candid.Raw) (T, error) {
+		id, _, err := variant.Case()
+		i := slices.IndexFunc(names, func(name T) bool { return candid.Hash(string(name)) == id })
+		if err != nil {
+			return "", err
+		} else if i < 0 {
+			return "", fmt.Errorf("want one of %s", names)
+		}
+		return names[i], nil
+	}
+}
+
+// refuse returns the reject for a call that had no effect.
+func (q *request) refuse(err error) Result { return rejected(codeReject, "%s: %v", q.method, err) }
+
+// errCanistersOnly is the reason to refuse a client's call of some methods.
+var errCanistersOnly = errors.New("only canisters may call this method")

@@ -1,0 +1,144 @@
+package fsm
+
+import (
+	"errors"
+	"fmt"
+	"slices"
+	"strings"
+
+	"github.com/lockstep-raft/lockstep/canister/candid"
+	"github.com/lockstep-raft/lockstep/canister/systemapi"
+	"github.com/lockstep-raft/lockstep/internal/ic/signing"
+	"github.com/lockstep-raft/lockstep/pagetrie"
+)
+
+// maxDerivationPath bounds the elements of a derivation path.
+const maxDerivationPath = 255
+
+// keySecret is the part of the state from which all signing keys are derived. The first charter that has a secret sets
+// it, and nothing changes it later.
+type keySecret signing.Secret
+
+func (k *keySecret) hash() pagetrie.Hash {
+	if *k == (keySecret{}) {
+		return pagetrie.Hash{}
+	}
+	return hashParts("lockstep/key-secret/1", k[:])
+}
+
+func (k *keySecret) stored() any     { return k[:] }
+func (k *keySecret) summary() string { return "a secret of 32 bytes" }
+
+func (k *keySecret) load(encoded []byte) error {
+	var secret []byte
+	if err := decMode.Unmarshal(encoded, &secret); err != nil {
+		return err
+	}
+	if copy(k[:], secret); len(secret) != len(k) {
+		return fmt.Errorf("the secret has %d bytes, not %d", len(secret), len(k))
+	}
+	return nil
+}
+
+// WithSecret returns a charter's message with the secret for the cluster's signing keys, which must be random. Charters
+// before Rules4 carry none.
+func (m Message) WithSecret(secret [32]byte) Message {
+	if c, err := decodeCharter(m.Arg); err == nil && c.Rules >= Rules4 {
+		m.Extra = &MessageExtra{Secret: secret[:]}
+	}
+	return m
+}
+
+// takeSecret keeps the secret of a charter's message, unless the state has one.
+func (s *State) takeSecret(m *Message) {
+	if s.secret == (keySecret{}) && m.Extra != nil && len(m.Extra.Secret) == len(s.secret) {
+		s.secret = keySecret(m.Extra.Secret)
+	}
+}
+
+// key derives the key that the argument names by key_id and derivation_path, for a canister's principal.
+func (q *request) key(r fieldReader, owner []byte) (signing.Key, signing.Algorithm, error) {
+	id, algorithm := r.inner("key_id"), signing.Algorithm("")
+	if strings.Contains(q.method, "ecdsa") {
+		algorithm = readField(id, "curve", caseOf(signing.ECDSA))
+	} else {
+		algorithm = readField(id, "algorithm", caseOf(signing.BIP340, signing.Ed25519))
+	}
+	name := readField(id, "name", candid.Raw.Text)
+	path := readField(r, "derivation_path", vectorOf(maxDerivationPath, candid.Raw.Blob))
+	switch {
+	case q.from.Kind != fromCanister:
+		return nil, "", errCanistersOnly
+	case *r.err != nil:
+		return nil, "", *r.err
+	case !slices.Contains(systemapi.KeyNames, name):
+		return nil, "", fmt.Errorf("there is no key named %.64q: use %s", name,
+			strings.Join(systemapi.KeyNames, ", "))
+	case q.next.secret == keySecret{}:
+		return nil, "", errors.New("the cluster's charter gave it no keys")
+	}
+	secret := signing.Secret(q.next.secret)
+	return secret.Derive(algorithm, name, append([][]byte{owner}, path...)), algorithm, nil
+}
+
+// publicKey is ecdsa_public_key and schnorr_public_key.
+func (q *request) publicKey() (Result, error) {
+	r := newFieldReader(q.arg)
+	owner, given := readOption(r, "canister_id", candid.Raw.Principal)
+	if !given {
+		owner = q.from.Caller
+	}
+	key, _, err := q.key(r, owner)
+	if err != nil {
+		return q.refuse(err), nil
+	}
+	return q.reply(fmt.Sprintf("(record { public_key = %s; chain_code = %s })", blobText(key.Public()),
+		blobText(key.ChainCode()))), nil
+}
+
+func (q *request) signWithECDSA() (Result, error) {
+	r := newFieldReader(q.arg)
+	hash := readField(r, "message_hash", candid.Raw.Blob)
+	key, _, err := q.key(r, q.from.Caller)
+	if err == nil && len(hash) != 32 {
+		err = fmt.Errorf("message_hash has %d bytes, not 32", len(hash))
+	}
+	if err != nil {
+		return q.refuse(err), nil
+	}
+	return q.signature(key.Sign(hash)), nil
+}
+
+func (q *request) signWithSchnorr() (Result, error) {
+	r := newFieldReader(q.arg)
+	message := readField(r, "message", candid.Raw.Blob)
+	root, taproot := readOption(r, "aux", merkleRoot)
+	key, algorithm, err := q.key(r, q.from.Caller)
+	switch {
+	case err != nil:
+		return q.refuse(err), nil
+	case !taproot:
+		return q.signature(key.Sign(message)), nil
+	case algorithm != signing.BIP340:
+		return q.refuse(fmt.Errorf("aux: bip341 is only for %s", signing.BIP340)), nil
+	}
+	return q.signature(signing.SignTaproot(key, root, message)), nil
+}
+
+// merkleRoot decodes variant { bip341 : record { merkle_root_hash : blob } }.
+func merkleRoot(aux candid.Raw) ([]byte, error) {
+	if _, err := caseOf("bip341")(aux); err != nil {
+		return nil, err
+	}
+	_, record, _ := aux.Case() // caseOf has read it
+	r := newFieldReader(record)
+	root := readField(r, "merkle_root_hash", candid.Raw.Blob)
+	if len(root) != 0 && len(root) != 32 {
+		return nil, fmt.Errorf("merkle_root_hash has %d bytes, not 0 or 32", len(root))
+	}
+	return root, *r.err
+}
+
+func (q *request) signature(signature []byte) Result {
+	return q.reply("(record { signature = " + blobText(signature) + " })")
+}

@@ -1,0 +1,114 @@
+package outcall
+
+import (
+	"bytes"
+	"cmp"
+	"context"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"maps"
+	"net/http"
+	"slices"
+	"strings"
+
+	"github.com/lockstep-raft/lockstep/fsm"
+	"github.com/lockstep-raft/lockstep/internal/plaintext"
+)
+
+// MaxFileBytes bounds a file of answers.
+const MaxFileBytes = 16 << 20
+
+// replicaMark stands for the replica's name in a header or a body, as a date or a request id would differ.
+const replicaMark = "${replica}"
+
+// Answers are responses to outcalls from a file. The first that matches a request counts.
+type Answers []answer
+
+// answer is one JSON object of the file.
+type answer struct {
+	// URL must equal the request's; a final * matches any rest. An empty Method matches all.
+	URL    string `json:"url"`
+	Method string `json:"method"`
+
+	Status  uint64            `json:"status"`
+	Headers map[string]string `json:"headers"`
+	Body    string            `json:"body"`
+	Base64  []byte            `json:"base64"`
+	// Error, if not empty, is why the server cannot be reached.
+	Error string `json:"error"`
+}
+
+// ParseAnswers reads a sequence of JSON objects, usually one on each line.
+func ParseAnswers(file []byte) (Answers, error) {
+	if len(file) > MaxFileBytes {
+		return nil, fmt.Errorf("the file is larger than %d MiB", MaxFileBytes>>20)
+	}
+	text, err := plaintext.Decode(file)
+	if err != nil {
+		return nil, err
+	}
+	var all Answers
+	d := json.NewDecoder(bytes.NewReader(text))
+	d.DisallowUnknownFields()
+	for {
+		rest := bytes.TrimLeft(text[d.InputOffset():], " \t\r\n")
+		if len(rest) == 0 {
+			break
+		}
+		var a answer
+		if err := d.Decode(&a); err != nil || a.validate() != nil {
+			line := 1 + bytes.Count(text[:len(text)-len(rest)], []byte("\n"))
+			return nil, fmt.Errorf("line %d: %w", line, cmp.Or(err, a.validate()))
+		}
+		all = append(all, a)
+	}
+	if all == nil {
+		return nil, errors.New(`the file has no answer, such as {"url": "https://example.com/*", "body": "hello"}`)
+	}
+	return all, nil
+}
+
+func (a *answer) validate() error {
+	methods := []string{"", "GET", "HEAD", "POST", "PUT", "DELETE", "PATCH"}
+	switch {
+	case a.URL == "":
+		return errors.New(`"url" is missing; "*" matches all`)
+	case !slices.Contains(methods, strings.ToUpper(a.Method)):
+		return fmt.Errorf("invalid method %q: want one of%s", a.Method, strings.Join(methods, " "))
+	case a.Status != 0 && (a.Status < 200 || a.Status > 599):
+		return fmt.Errorf("invalid status %d: want 200 to 599", a.Status)
+	case a.Body != "" && a.Base64 != nil:
+		return errors.New(`"body" and "base64": choose one`)
+	case a.Error != "" && (a.Status != 0 || a.Headers != nil || a.Body != "" || a.Base64 != nil):
+		return errors.New(`an answer with "error" has no status, headers or body`)
+	}
+	return nil
+}
+
+// Respond is an fsm.Responder.
+func (all Answers) Respond(replica string, h *fsm.HTTPRequest) (*fsm.HTTPResponse, error) {
+	if _, _, err := newRequest(context.Background(), h); err != nil {
+		return nil, err
+	}
+	i := slices.IndexFunc(all, func(a answer) bool {
+		prefix, open := strings.CutSuffix(a.URL, "*")
+		return (a.URL == h.URL || open && strings.HasPrefix(h.URL, prefix)) &&
+			(a.Method == "" || strings.EqualFold(a.Method, h.Method))
+	})
+	if i < 0 {
+		return nil, refused("the file of --outcalls has no answer for %s %.200s", h.Method, h.URL)
+	}
+	a, header := &all[i], http.Header{}
+	if a.Error != "" {
+		return nil, errors.New(a.Error)
+	}
+	for _, name := range slices.Sorted(maps.Keys(a.Headers)) {
+		header.Add(name, strings.ReplaceAll(a.Headers[name], replicaMark, replica))
+	}
+	response := &fsm.HTTPResponse{Status: cmp.Or(a.Status, http.StatusOK), Headers: sortHeaders(header)}
+	if h.Method != http.MethodHead {
+		response.Body = append([]byte(strings.ReplaceAll(a.Body, replicaMark, replica)), a.Base64...)
+	}
+	return response, nil
+}

@@ -1,0 +1,12 @@
+// Package outcall has the two sources of responses to canisters' HTTP outcalls. A [Client] sends requests to the hosts
+// that an operator allows. [Answers] takes them from a file and sends nothing.
+//
+// # Invariants
+//
+//   - A Client connects only to an allowed host and port. It follows no redirect, uses no proxy and presents no
+//     certificate.
+//   - The address that a name resolves to is checked just before connecting, so no name leads to a replica's port.
+//   - A request is sent once, on a connection of its own.
+//
+// Errors that another attempt would not help match fsm.ErrOutcallRefused.
+package outcall

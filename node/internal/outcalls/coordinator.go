@@ -1,0 +1,250 @@
+package outcalls
+
+import (
+	"encoding/json"
+	"errors"
+	"maps"
+	"slices"
+	"time"
+
+	"github.com/hashicorp/raft"
+
+	"github.com/lockstep-raft/lockstep/fsm"
+)
+
+const (
+	// maxActive bounds the outcalls that are carried out at a time. Younger ones wait.
+	maxActive = 64
+	// stragglerTime is how long a leader waits for the other replicas once a majority has a response.
+	stragglerTime = 2 * time.Second
+	// askTimeout bounds one exchange with a peer. Between two, a leader pauses for a fifth of the time that its
+	// youngest outcall has taken, within these bounds.
+	askTimeout               = 5 * time.Second
+	minAskPause, maxAskPause = 5 * time.Millisecond, 250 * time.Millisecond
+)
+
+// errSenderLost is the failure of a request that must not be sent twice.
+var errSenderLost = errors.New("the replica that was to send the request is lost; it may have been sent")
+
+// coordinator is the leader's side. It belongs to the goroutine of the loop; others pass it functions through events.
+type coordinator struct {
+	*Service
+	events chan func()
+	ended  chan struct{} // closed when the loop has ended
+	calls  map[fsm.CallKey]*call
+	peers  map[string]*peer
+	// confirming is set while Confirm runs.
+	confirming bool
+}
+
+// call is a pending outcall, as a leader follows it.
+type call struct {
+	fsm.Outcall
+	began time.Time
+	// quorate is when a majority had a response, or zero.
+	quorate time.Time
+	results map[string]fsm.OutcallResult
+	// absent are the peers that could not be asked the last time. For a call that is not replicated, they are also
+	// those that have not sent it.
+	absent map[string]bool
+	// proposing is set while a message about the call is on its way into the log.
+	proposing bool
+}
+
+// peer is the state of the questions to one replica.
+type peer struct {
+	asking bool
+	asked  time.Time
+}
+
+func newCoordinator(s *Service) *coordinator {
+	return &coordinator{Service: s, events: make(chan func()), ended: make(chan struct{}),
+		calls: map[fsm.CallKey]*call{}, peers: map[string]*peer{}}
+}
+
+// background runs work on a new goroutine, and then the function that it returns on the loop's.
+func (c *coordinator) background(work func() (then func())) {
+	c.group.Go(func() { // the loop is in the group, so Close is still waiting
+		then := work()
+		select {
+		case c.events <- then:
+		case <-c.ended:
+		}
+	})
+}
+
+// step does what is due for the oldest outcalls.
+func (c *coordinator) step() {
+	if !c.Leads() {
+		clear(c.calls)
+		return
+	}
+	var active []*call
+	for _, o := range c.Machine.Outcalls(maxActive) {
+		if k := c.calls[o.Key]; k != nil {
+			k.Claimed, active = o.Claimed, append(active, k)
+		} else if !c.confirming {
+			c.confirm()
+		}
+	}
+	maps.DeleteFunc(c.calls, func(_ fsm.CallKey, k *call) bool { return !slices.Contains(active, k) })
+	active = slices.DeleteFunc(active, func(k *call) bool { return k.proposing })
+	voters := c.Voters()
+	for _, id := range voters {
+		c.ask(id, active)
+	}
+	for _, k := range active {
+		c.advance(k, voters)
+	}
+}
+
+// confirm takes up the outcalls that are pending once this replica's state is known to be current.
+func (c *coordinator) confirm() {
+	c.confirming = true
+	c.background(func() func() {
+		var current []fsm.Outcall
+		if c.Confirm(c.ctx) == nil {
+			current = c.Machine.Outcalls(maxActive)
+		} else {
+			time.Sleep(tick)
+		}
+		return func() {
+			c.confirming = false
+			for _, o := range current {
+				if c.calls[o.Key] == nil {
+					c.calls[o.Key] = &call{Outcall: o, began: time.Now(), results: map[string]fsm.OutcallResult{},
+						absent: map[string]bool{}}
+				}
+			}
+		}
+	})
+}
+
+// atMostOnce reports whether the request needs a claim before it is sent.
+func (k *call) atMostOnce() bool {
+	return !k.Request.Replicated && k.Request.Method != "GET" && k.Request.Method != "HEAD"
+}
+
+// question returns what to ask a replica, and false if there is nothing.
+func (k *call) question(id string, self bool) (question, bool) {
+	_, answered := k.results[id]
+	if k.atMostOnce() { // whichever replica has claimed it may have the result
+		return question{Key: k.Key}, !answered && k.Claimed
+	}
+	return question{Key: k.Key, Send: true}, !answered && (self || k.Request.Replicated)
+}
+
+// ask asks a replica about the calls that it has not answered, unless it was asked a moment ago.
+func (c *coordinator) ask(id string, active []*call) {
+	var questions []question
+	pause := maxAskPause
+	for _, k := range active {
+		if q, needed := k.question(id, id == c.ID); needed {
+			questions, pause = append(questions, q), min(pause, max(time.Since(k.began)/5, minAskPause))
+		}
+	}
+	if c.peers[id] == nil {
+		c.peers[id] = &peer{}
+	}
+	switch p := c.peers[id]; {
+	case questions == nil:
+	case id == c.ID:
+		c.note(id, questions, c.answer(questions), nil)
+	case !p.asking && time.Since(p.asked) >= pause:
+		p.asking = true
+		c.background(func() func() {
+			reports, err := c.askPeer(id, questions)
+			return func() {
+				p.asking, p.asked = false, time.Now()
+				c.note(id, questions, reports, err)
+			}
+		})
+	}
+}
+
+func (c *coordinator) askPeer(id string, questions []question) (reports []report, err error) {
+	if c.Network == nil {
+		return nil, errors.ErrUnsupported
+	}
+	text, _ := json.Marshal(questions) // these types always encode
+	if text, err = c.Network.AskOutcalls(raft.ServerAddress(id), text, askTimeout); err == nil {
+		err = json.Unmarshal(text, &reports)
+	}
+	if err != nil {
+		c.Logger.Debug("a replica gave no results of outcalls", "peer", id, "err", err)
+	}
+	return reports, err
+}
+
+// note records a replica's answer to questions, or its failure.
+func (c *coordinator) note(id string, questions []question, reports []report, err error) {
+	for _, q := range questions {
+		k := c.calls[q.Key]
+		if k == nil {
+			continue
+		}
+		i := slices.IndexFunc(reports, func(r report) bool { return r.Key == q.Key })
+		if k.absent[id] = err != nil || i < 0 && !q.Send; err == nil && i >= 0 && reports[i].Result != nil {
+			k.results[id] = *reports[i].Result
+		}
+	}
+}
+
+// advance proposes a call's claim or result, if that is due.
+func (c *coordinator) advance(k *call, voters []string) {
+	if k.atMostOnce() && !k.Claimed {
+		c.propose(k, k.Key.ClaimMessage(), func() { c.answer([]question{{Key: k.Key, Send: true}}) })
+		return
+	}
+	if result, decided := k.decide(voters, time.Now()); decided {
+		if result.Code != 0 {
+			c.Logger.Info("outcall rejected", "canister", uint64(k.Key.From), "reason", result.Text)
+		}
+		c.propose(k, k.Key.ResultMessage(result), func() {})
+	}
+}
+
+// decide returns the call's result if no further answer is worth waiting for.
+func (k *call) decide(voters []string, now time.Time) (_ fsm.OutcallResult, decided bool) {
+	var results []fsm.ReplicaResult
+	responses, awaited, quorum := 0, 0, len(voters)/2+1
+	for _, id := range voters {
+		r, answered := k.results[id]
+		switch {
+		case answered:
+			results = append(results, fsm.ReplicaResult{Replica: id, OutcallResult: r})
+			if !r.Failed {
+				responses++
+			}
+		case !k.absent[id]:
+			awaited++
+		}
+	}
+	if responses >= quorum && k.quorate.IsZero() {
+		k.quorate = now
+	}
+	switch {
+	case !k.Request.Replicated && results != nil:
+		return results[0].OutcallResult, true
+	case !k.Request.Replicated:
+		return fsm.FailedOutcall(errSenderLost), k.atMostOnce() && awaited == 0
+	case len(results) < quorum:
+	case awaited == 0, responses+awaited < quorum, responses >= quorum && now.Sub(k.quorate) >= stragglerTime:
+		return fsm.AgreeOnOutcall(results, quorum), true
+	}
+	return fsm.OutcallResult{}, false
+}
+
+// propose submits a message about a call, and calls accepted if the state machine takes it. After a failure the next
+// step tries again.
+func (c *coordinator) propose(k *call, m fsm.Message, accepted func()) {
+	k.proposing = true
+	c.background(func() func() {
+		if status, err := c.Propose(c.ctx, m); err != nil {
+			time.Sleep(tick)
+		} else if status == fsm.StatusReplied {
+			accepted()
+		}
+		return func() { k.proposing = false }
+	})
+}

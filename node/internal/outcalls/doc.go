@@ -1,0 +1,20 @@
+// Package outcalls carries out the HTTP outcalls that wait in the replicated state.
+//
+//	leader ── asks each voter, itself too ──► send the request, run the transform, keep the result
+//	   ◄────────────── results ──────────────────┘
+//	   └── fsm.AgreeOnOutcall ──► one message in the log ──► the canister's callback
+//
+// # Invariants
+//
+//   - A replica sends a request only when a leader asks. A leader asks only after it has confirmed that its state is
+//     current. So neither replaying a log nor catching up sends anything.
+//   - A replica keeps its result until the outcall has ended, so a new leader causes no second request. A restart does.
+//   - A request that is not replicated, and is neither GET nor HEAD, is sent at most once: its leader first commits a
+//     claim.
+//   - The state machine ends every outcall at its deadline, whatever happens here.
+//
+// # Goroutines
+//
+// There are none while no outcall is pending. Otherwise there is one loop, and one goroutine for each request, each
+// question to a peer and each proposal. Close waits for them.
+package outcalls

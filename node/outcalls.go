@@ -1,0 +1,72 @@
+package node
+
+import (
+	"context"
+
+	"github.com/hashicorp/raft"
+
+	"github.com/lockstep-raft/lockstep/fsm"
+	"github.com/lockstep-raft/lockstep/internal/outcall"
+	"github.com/lockstep-raft/lockstep/node/internal/outcalls"
+)
+
+// validateOutcalls checks AllowOutcalls and OutcallAnswers.
+func (c *Config) validateOutcalls(errs *problems) {
+	for _, host := range c.AllowOutcalls {
+		if _, err := outcall.ParseHost(host); err != nil {
+			errs.add("AllowOutcalls (--allow-outcall): %w", err)
+		}
+	}
+	if c.OutcallAnswers == nil {
+		return
+	}
+	if _, err := outcall.ParseAnswers(c.OutcallAnswers); err != nil {
+		errs.add("OutcallAnswers (--outcalls): %w", err)
+	}
+	if len(c.AllowOutcalls) > 0 {
+		errs.add("AllowOutcalls (--allow-outcall) and OutcallAnswers (--outcalls) exclude each other")
+	}
+}
+
+// newOutcalls returns the replica's service for HTTP outcalls. Start it once Raft and the batcher exist.
+func (r *replica) newOutcalls() *outcalls.Service {
+	c := outcalls.Config{
+		ID: r.cfg.ID, Send: r.outcallSource(), Confirm: r.waitLinearizable, Logger: r.logger,
+		Voters: func() []string { return r.peers.Roster().Voters() },
+		Leads:  func() bool { return r.fence.Err() == nil && r.raft.State() == raft.Leader },
+		Propose: func(ctx context.Context, m fsm.Message) (fsm.Status, error) {
+			answer, err := r.batcher.Submit(ctx, m)
+			return answer.Status, err
+		},
+	}
+	if r.parts.Outcalls != nil {
+		c.Machine = r.parts.Outcalls
+		c.Network, _ = r.parts.Greeter.(outcalls.Network)
+	}
+	return outcalls.New(c)
+}
+
+// outcallSource returns the function that gets responses. The configuration is valid.
+func (res *resources) outcallSource() func(context.Context, *fsm.HTTPRequest) (*fsm.HTTPResponse, error) {
+	if res.cfg.OutcallAnswers != nil {
+		answers, _ := outcall.ParseAnswers(res.cfg.OutcallAnswers)
+		return func(_ context.Context, h *fsm.HTTPRequest) (*fsm.HTTPResponse, error) {
+			return answers.Respond(res.cfg.ID, h)
+		}
+	}
+	client := &outcall.Client{Replicas: res.replicaPorts}
+	for _, text := range res.cfg.AllowOutcalls {
+		host, _ := outcall.ParseHost(text)
+		client.Allowed = append(client.Allowed, host)
+	}
+	return client.Send
+}
+
+// replicaPorts returns all addresses at which this node or a member listens.
+func (res *resources) replicaPorts() []string {
+	addresses := []string{res.cfg.RaftAddr, res.cfg.HTTPAddr, res.clientAddr}
+	for _, p := range append(res.peers.Members(), res.cfg.Peers...) {
+		addresses = append(addresses, p.Raft, p.HTTP)
+	}
+	return addresses
+}
