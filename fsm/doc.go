@@ -46,6 +46,9 @@
 //
 // An update with a [Request] has no session. Its ID is remembered with its result until it has expired (request.go).
 //
+// An HTTP outcall waits in the state until a leader proposes the result that the replicas have agreed on, or until its
+// deadline (outcalls.go). Signing keys are derived from a secret that a charter brings (management_signing.go).
+//
 // # Searching
 //
 // An [Explorer] runs the same turns one execution at a time, in any order that the Internet Computer allows, and
