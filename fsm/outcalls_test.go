@@ -160,3 +160,15 @@ func TestExplorerAnswersAnOutcallOfItsFirstState(t *testing.T) {
 	wantStatus(t, e.deliver(2, DeliverResponse, Steering{}), StatusReplied)
 	wantRejected(t, e.deliver(1, DeliverResponse, Steering{}), codeReject, "byte 1 of the body")
 }
+
+func TestAnOutcallRefundsItsCycles(t *testing.T) {
+	r := puppets4(t, "a")
+	wantStatus(t, r.one(run("a", attach(100)+managing(t, "http_request", getRequest, replyRefund))), StatusPending)
+	r = r.restored(Config{Engine: r.cfg.Engine})
+	if got := r.Status().Cycles; !got.Conserved() || got.InFlight != (Cycles{Lo: 100}) {
+		t.Errorf("while it is pending: %s", got)
+	}
+	result := r.Outcalls(1)[0].Key.ResultMessage(OutcallResult{})
+	wantNumber(t, r.completes(&Round{Messages: []Message{result}}), 100)
+	r.wantCycles(0, 0)
+}
