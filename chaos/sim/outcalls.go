@@ -7,10 +7,10 @@ import (
 )
 
 // AnswerOutcalls sets the handler for a leader's questions about HTTP outcalls.
-func (t *greeter) AnswerOutcalls(answer func([]byte) []byte) { t.outcalls.Store(&answer) }
+func (t *handshaker) AnswerOutcalls(answer func([]byte) []byte) { t.outcalls.Store(&answer) }
 
 // AskOutcalls sends such a question and returns the answer. Both are subject to the faults of the links.
-func (t *greeter) AskOutcalls(target raft.ServerAddress, question []byte, timeout time.Duration) (text []byte, err error) {
+func (t *handshaker) AskOutcalls(target raft.ServerAddress, question []byte, timeout time.Duration) (text []byte, err error) {
 	err = t.visit(target, timeout, func(h *host) bool {
 		answer, end := h.outcalls.Load(), t.Net.End(h.number)
 		if answer == nil || end == nil || end.Porter != h || h.Admits(&t.host) != nil {
