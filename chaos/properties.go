@@ -12,6 +12,7 @@ import (
 	"github.com/lockstep-raft/lockstep/canister/systemapi"
 	"github.com/lockstep-raft/lockstep/chaos/internal/monitor"
 	"github.com/lockstep-raft/lockstep/chaos/workload"
+	"github.com/lockstep-raft/lockstep/fsm"
 	"github.com/lockstep-raft/lockstep/internal/property"
 	"github.com/lockstep-raft/lockstep/node"
 )
@@ -40,7 +41,7 @@ func (r *run) installAll(ctx context.Context, modules []workload.Module) error {
 	for _, c := range installed {
 		principal := principalOf(c.ID)
 		if want, ok := expected[c.Name]; ok && want != principal {
-			return fmt.Errorf("canister %s became %s, not %s as --init assumed: use a new data folder",
+			return fmt.Errorf("canister %s became %s, not %s as --init and the environment variables assumed: use a new data folder",
 				c.Name, principal, want)
 		}
 		m, err := r.moduleOf(ctx, c.Name, modules)
@@ -65,17 +66,40 @@ func (r *run) giveArguments(ctx context.Context, modules []workload.Module) (map
 	if err != nil {
 		return nil, err
 	}
-	principals, last := map[string]string{}, uint64(0)
+	principals, used := map[string]string{}, map[uint64]bool{}
 	for _, c := range there {
-		principals[c.Name], last = principalOf(c.ID), max(last, c.ID)
+		principals[c.Name], used[c.ID] = principalOf(c.ID), true
 	}
+	next := uint64(0)
 	for _, m := range modules {
-		if principals[m.Name] == "" {
-			last++
-			principals[m.Name] = principalOf(last)
+		if principals[m.Name] != "" {
+			continue
 		}
+		if next == 0 {
+			if next, err = r.remote.nextCanister(ctx); err != nil {
+				return nil, err
+			}
+		}
+		for used[next] {
+			next++
+		}
+		principals[m.Name], used[next] = principalOf(next), true
 	}
 	return principals, r.Arguments(modules, principals)
+}
+
+// nextCanister returns the number that the next canister gets, by the replica that is furthest ahead.
+func (r *remote) nextCanister(ctx context.Context) (next uint64, err error) {
+	for i, address := range r.addresses {
+		held, err := r.client.HoldState(ctx, address, uint64(fsm.NewestRound))
+		if err == nil {
+			next, err = max(next, held.NextCanister), held.Drop(ctx)
+		}
+		if err != nil {
+			return 0, fmt.Errorf("state of %s: %w", r.names[i], err)
+		}
+	}
+	return next, nil
 }
 
 func principalOf(id uint64) string { return canister.PrincipalText(systemapi.Principal(id)) }

@@ -113,7 +113,7 @@ func (r *remote) install(ctx context.Context, modules []workload.Module) error {
 // installOne makes one attempt to install a module and reports whether the canister exists. false with a nil error
 // means that the outcome is unknown.
 func (r *remote) installOne(ctx context.Context, m workload.Module) (there bool, err error) {
-	response, err := r.client.Install(node.WithCaller(ctx, m.Caller), m.Name, m.Wasm, m.Arg)
+	response, err := r.client.Change(node.WithCaller(ctx, m.Caller), m.Name, m.Installation())
 	var call *node.CallError
 	switch {
 	case errors.As(err, &call) && call.Outcome == node.OutcomeUnknown && ctx.Err() == nil:

@@ -78,3 +78,13 @@ func (r *Round) decode(version byte, payload []byte) error {
 	}
 	return nil
 }
+
+// VariableTexts returns the environment variables of an installation as NAME=VALUE.
+func (m *Message) VariableTexts() (texts []string) {
+	if m.Extra != nil {
+		for _, v := range m.Extra.Variables {
+			texts = append(texts, v.Name+"="+v.Value)
+		}
+	}
+	return texts
+}

@@ -16,7 +16,7 @@ import (
 // FS holds canister/NAME/NAME.wasm or .wat, and workload/NAME.jsonl.
 //
 //go:embed canister/bank/bank.wasm canister/kv/kv.wasm canister/memory/memory.wasm
-//go:embed canister/counter/counter.wat canister/faulty/faulty.wat
+//go:embed canister/counter/counter.wat canister/faulty/faulty.wat canister/payer/payer.wat
 //go:embed workload/*.jsonl
 var FS embed.FS
 

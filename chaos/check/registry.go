@@ -26,6 +26,7 @@ var registry = []entry{
 	{"linearizability", linearDoc, true, true, false, startLinear},
 	{"second-opinion", opinionDoc, false, true, false, startOpinion},
 	{"conservation", conservationDoc, false, true, false, startConservation},
+	{"cycles", cyclesDoc, false, true, false, startCycles},
 	{Properties, propertiesDoc, false, false, false, startProperties},
 	{"checkpoint-truth", checkpointsDoc, false, true, false, startCheckpoints},
 	{"corruption-refused", corruptionDoc, false, true, false, startCorruption},

@@ -53,6 +53,8 @@ func (e *Event) runWords() string {
 		return "the voters are " + e.Text
 	case Gauge:
 		return fmt.Sprintf("%s: %s is %d", e.who(), e.Text, e.Count)
+	case CyclesCounted:
+		return fmt.Sprintf("%s: cycles after round %d: %s", e.who(), e.Round, e.Text)
 	case Audited:
 		return fmt.Sprintf("audit after round %d: %s", e.Round, e.Text)
 	case Judged:

@@ -130,6 +130,9 @@ const (
 	// CommandEnded says what became of the user's command, and Count how many of its calls were answered. The Outcome is
 	// OK if it passed under faults, Refused if it failed, and Unknown if it tested nothing or was stopped.
 	CommandEnded
+
+	// CyclesCounted records a node's sums of cycles after Round. Text is "minted=N burned=N balances=N in_flight=N".
+	CyclesCounted
 )
 
 // Role is a replica's Raft role.

@@ -77,6 +77,7 @@ var kindSpecs = [...]kindSpec{
 	Returned:          {"returned", fOp | fOutcome, fNode | fClient | fIndex | fRound | fRan | fRoot | fDigest | fText},
 	Judged:            {"judged", fOutcome | fText, fSlot | fRound | fCount},
 	CommandEnded:      {"command", fOutcome | fText, fCount},
+	CyclesCounted:     {"cycles", fNode | fRound | fText, 0},
 }
 
 var (

@@ -43,9 +43,10 @@ type request struct {
 	class             history.Class
 	node              int
 	canister, method  string
-	arg               []byte // or the module, for an install or upgrade
-	initial           []byte // argument of such a module
-	caller            []byte // nil is the anonymous principal
+	arg               []byte   // or the module, for an install or upgrade
+	initial           []byte   // argument of such a module
+	variables         []string // of such an installation, as NAME=VALUE
+	caller            []byte   // nil is the anonymous principal
 	session, sequence uint64
 	change            fsm.Kind // 0: a method is called
 	// reply is the canister's reply, if any.
@@ -64,7 +65,7 @@ func (q *request) url(address string) string {
 	case fsm.KindOpenSession:
 		return "http://" + address + "/v1/sessions"
 	case fsm.KindInstall, fsm.KindUpgrade, fsm.KindReinstall:
-		return base + "?" + url.Values{"mode": {q.change.String()}, "arg": {string(q.initial)}}.Encode()
+		return base + "?" + url.Values{"mode": {q.change.String()}, "arg": {string(q.initial)}, "env": q.variables}.Encode()
 	case fsm.KindStop, fsm.KindStart:
 		return base + "/" + q.change.String()
 	case fsm.KindDelete:

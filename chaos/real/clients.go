@@ -194,7 +194,7 @@ func requestOf(m fsm.Message, node int) *request {
 		q.change = m.Kind
 	}
 	if m.Module != nil {
-		q.arg, q.initial = m.Module, m.Arg
+		q.arg, q.initial, q.variables = m.Module, m.Arg, m.VariableTexts()
 	}
 	return q
 }

@@ -189,7 +189,7 @@ func (r *run) wire() error {
 // install installs a canister. Compiling may outlast the request timeout, so it retries until the canister exists.
 func install(ctx context.Context, client *node.Client, m workload.Module) error {
 	for !m.Installed {
-		a, err := client.Install(node.WithCaller(ctx, m.Caller), m.Name, m.Wasm, m.Arg)
+		a, err := client.Change(node.WithCaller(ctx, m.Caller), m.Name, m.Installation())
 		switch {
 		case err == nil && a.Status == fsm.StatusRefused && strings.Contains(a.Text, "there is a canister"):
 			return nil // by an earlier request

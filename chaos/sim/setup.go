@@ -88,7 +88,7 @@ func (c *cluster) install(m workload.Module) error {
 			to = 1
 		}
 		a, err := c.call(to, func(ctx context.Context, p process) (node.Answer, error) {
-			return p.Submit(ctx, fsm.Message{Kind: fsm.KindInstall, Canister: m.Name, Module: m.Wasm, Arg: m.Arg, Caller: m.Caller})
+			return p.Submit(ctx, m.Installation())
 		})
 		switch {
 		case err == nil && (a.Status == fsm.StatusReplied || a.Status == fsm.StatusRefused && strings.Contains(a.Text, "there is a canister")):

@@ -8,6 +8,7 @@ import (
 
 	"github.com/lockstep-raft/lockstep/chaos/ground"
 	"github.com/lockstep-raft/lockstep/chaos/history"
+	"github.com/lockstep-raft/lockstep/chaos/internal/callevent"
 	"github.com/lockstep-raft/lockstep/chaos/plan"
 	"github.com/lockstep-raft/lockstep/fsm"
 	"github.com/lockstep-raft/lockstep/node"
@@ -170,7 +171,8 @@ func (w *watchedSink) Close() error {
 // watchedMachine wraps the state machine, and records its calls in the history.
 type watchedMachine struct {
 	node.Machine
-	life *incarnation
+	life   *incarnation
+	cycles callevent.CycleWatch
 }
 
 // Apply implements raft.FSM.
@@ -184,6 +186,9 @@ func (w *watchedMachine) Apply(entry *raft.Log) any {
 	response := w.Machine.Apply(entry)
 	if result, ok := response.(*fsm.RoundResult); ok {
 		l.applied(entry, data, result)
+		if e, changed := w.cycles.After(w.Status()); changed {
+			l.record(e)
+		}
 	}
 	return response
 }

@@ -8,8 +8,8 @@ import (
 	"github.com/lockstep-raft/lockstep/testdata"
 )
 
-// Every message of the built-in workloads gets a reply, except those to the canister that traps. The bank workload,
-// whose messages fail on purpose, has its own test.
+// Every message of the built-in workloads gets a reply, except those to the canister that traps. The workloads bank and
+// cycles, whose messages fail on purpose, have their own tests.
 func TestEmbeddedWorkloadsRun(t *testing.T) {
 	if testing.Short() {
 		t.Skip("runs many messages through real canisters")
@@ -20,7 +20,7 @@ func TestEmbeddedWorkloadsRun(t *testing.T) {
 		canisters[name] = compile(t, embeddedModule(t, name))
 	}
 	for _, name := range testdata.Workloads() {
-		if name == "bank" {
+		if name == "bank" || name == "cycles" {
 			continue
 		}
 		t.Run(name, func(t *testing.T) {

@@ -34,6 +34,8 @@ type Module struct {
 	// values of the types that the interface requires, or else empty.
 	Interface *candid.Description `json:"-"`
 	Arg       []byte
+	// Variables are the environment variables that it is installed with.
+	Variables []fsm.Variable `json:",omitempty"`
 	// Caller is the principal that installs it, and calls it where a message names no other one; nil is the anonymous one.
 	Caller []byte
 	// Limits are set after the installation, as the text of a fsm.KindLimits message; "" keeps the defaults.
@@ -95,6 +97,15 @@ func (m *Module) Describe(d *candid.Description) {
 func (m *Module) findProperties() {
 	exports := property.Exports{Updates: m.Updates, Queries: slices.Concat(m.Queries, m.composites)}
 	m.Properties = property.Find(exports, m.Interface)
+}
+
+// Installation returns the message that creates the canister.
+func (m *Module) Installation() fsm.Message {
+	msg := fsm.Message{Kind: fsm.KindInstall, Canister: m.Name, Module: m.Wasm, Arg: m.Arg, Caller: m.Caller}
+	if len(m.Variables) > 0 {
+		msg.Extra = &fsm.MessageExtra{Variables: m.Variables}
+	}
+	return msg
 }
 
 // noValues is () in Candid.

@@ -56,6 +56,9 @@ func (m *Message) Replicated(modules []Module) (fsm.Message, error) {
 			return out, fmt.Errorf("%s of canister %s: its module is not known here", m.Change, m.Canister)
 		}
 		out.Module, out.Arg = modules[i].Wasm, modules[i].argument(m.Change)
+		if m.Change == fsm.KindInstall {
+			out.Extra = modules[i].Installation().Extra
+		}
 	}
 	return out, nil
 }

@@ -58,8 +58,11 @@ func (t *Target) setUp(m *fsm.Machine) error {
 		if err := t.cfg.Restore(m); err != nil {
 			return err
 		}
-	} else if _, err := apply(bootstrap.Message().WithSecret(keySecret)); err != nil {
-		return err
+	}
+	if m.Rules() < fsm.NewestRules { // a restored cluster would move to the newest rules too
+		if _, err := apply(bootstrap.Message().WithSecret(keySecret)); err != nil {
+			return err
+		}
 	}
 	for _, a := range t.apps {
 		if err := t.install(a, apply); err != nil {
@@ -74,8 +77,9 @@ func (t *Target) install(a *app, apply func(fsm.Message) (fsm.Result, error)) er
 	first, controller := a.first.module, a.first.module.Caller
 	if !a.Restored {
 		controller = t.owner()
-		r, err := apply(fsm.Message{Kind: fsm.KindInstall, Canister: a.Name, Caller: controller, Module: first.Wasm,
-			Arg: first.Arg})
+		msg := first.Installation()
+		msg.Canister, msg.Caller = a.Name, controller
+		r, err := apply(msg)
 		if err != nil {
 			return err
 		}

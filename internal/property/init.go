@@ -1,6 +1,7 @@
 package property
 
 import (
+	"cmp"
 	"fmt"
 	"maps"
 	"regexp"
@@ -46,8 +47,20 @@ func ByModule(values, modules []string) (map[string]string, error) {
 
 var reference = regexp.MustCompile(`\$\{[^{}]*\}`)
 
+// Expand replaces each ${NAME} in text by principals[NAME]. An unknown NAME stays text; the first is returned too.
+func Expand(text string, principals map[string]string) (expanded, unknown string) {
+	expanded = reference.ReplaceAllStringFunc(text, func(ref string) string {
+		if principal, known := principals[ref[2:len(ref)-1]]; known {
+			return principal
+		}
+		unknown = cmp.Or(unknown, ref)
+		return ref
+	})
+	return expanded, unknown
+}
+
 // Inits resolves the values of --init to the text of each module's argument. Values are assigned as by ByModule, and
-// ${NAME} in them stands for principals[NAME]. An unknown NAME is an error with several modules; with one it stays text.
+// expanded as by Expand. An unknown NAME is an error with several modules; with one it stays text.
 func Inits(values, modules []string, principals map[string]string) (map[string]string, error) {
 	args, err := ByModule(values, modules)
 	if err != nil {
@@ -58,19 +71,23 @@ func Inits(values, modules []string, principals map[string]string) (map[string]s
 		if !given {
 			continue
 		}
-		args[module] = reference.ReplaceAllStringFunc(arg, func(ref string) string {
-			if principal, known := principals[ref[2:len(ref)-1]]; known {
-				return principal
-			}
-			if len(modules) > 1 && err == nil {
-				err = fmt.Errorf("%q in the argument of %s names no canister: want one of %s",
-					ref, module, strings.Join(slices.Sorted(maps.Keys(principals)), ", "))
-			}
-			return ref
-		})
-	}
-	if err != nil {
-		return nil, err
+		var unknown string
+		if args[module], unknown = Expand(arg, principals); unknown != "" && len(modules) > 1 {
+			return nil, fmt.Errorf("%q in the argument of %s names no canister: want one of %s",
+				unknown, module, strings.Join(slices.Sorted(maps.Keys(principals)), ", "))
+		}
 	}
 	return args, nil
+}
+
+// Variables returns the environment variables by which canisters find each other, as icp sets them: the principal of
+// each canister as PUBLIC_CANISTER_ID:NAME. It returns nil if they are more than a canister can have.
+func Variables(principals map[string]string) (variables []systemapi.Variable) {
+	if len(principals) > systemapi.MaxVariables {
+		return nil
+	}
+	for _, name := range slices.Sorted(maps.Keys(principals)) {
+		variables = append(variables, systemapi.Variable{Name: "PUBLIC_CANISTER_ID:" + name, Value: principals[name]})
+	}
+	return variables
 }

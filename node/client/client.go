@@ -175,7 +175,7 @@ func (c *Client) Install(ctx context.Context, name string, module, arg []byte) (
 
 // Change installs, upgrades, reinstalls, stops, starts or deletes the named canister, or sets its limits, as m.Kind
 // selects. With fsm.KindLimits, an empty name means the cluster. The only other fields of m that it uses are Module,
-// Arg, SkipPreUpgrade and Memory. It does not retry after an unknown outcome.
+// Arg, SkipPreUpgrade, Memory and Extra.Variables. It does not retry after an unknown outcome.
 func (c *Client) Change(ctx context.Context, name string, m fsm.Message) (Response, error) {
 	change, err := changeOf(name, m)
 	if err != nil {
@@ -189,7 +189,7 @@ func changeOf(name string, m fsm.Message) (call, error) {
 	out := call{path: "/v1/canisters/" + url.PathEscape(name)}
 	switch m.Kind {
 	case fsm.KindInstall, fsm.KindUpgrade, fsm.KindReinstall:
-		values := url.Values{"mode": {m.Kind.String()}}
+		values := url.Values{"mode": {m.Kind.String()}, "env": m.VariableTexts()}
 		if len(m.Arg) > 0 {
 			values.Set("arg", string(m.Arg))
 		}

@@ -28,6 +28,7 @@ type journalMachine struct {
 	// pending holds the messages seen by this process that await inter-canister calls. It needs no lock, since raft
 	// applies one entry at a time.
 	pending map[fsm.Ref]messageID
+	cycles  callevent.CycleWatch
 }
 
 // Apply implements raft.FSM.
@@ -39,6 +40,9 @@ func (m *journalMachine) Apply(entry *raft.Log) any {
 		return response
 	}
 	m.applied.Store(uint64(result.Round))
+	if e, changed := m.cycles.After(m.Status()); changed {
+		m.emit(e)
+	}
 	for i, id := range ids {
 		if i >= len(result.Results) {
 			break

@@ -33,7 +33,7 @@ type Plant struct {
 
 // All lists the plants.
 func All() []Plant {
-	return slices.Concat(machinePlants, memoryPlants, bankPlants, checkpointPlants, logPlants, networkPlants,
+	return slices.Concat(machinePlants, memoryPlants, bankPlants, cyclePlants, checkpointPlants, logPlants, networkPlants,
 		recorderPlants, barePlants, deposedPlants)
 }
 

@@ -43,7 +43,7 @@ func testPool(t *testing.T) *sim.Pool {
 const slice = "wall-clock missed-write merge-oldest-last rollback-skipped restore-leaves-absent-pages restore-half-done " +
 	"checkpoint-without-globals checkpoint-without-sessions checkpoint-wrong-size checkpoint-table-cut overlay-oldest-last " +
 	"no-duplicate-check applied-twice restart-trusts-index canary checkpoint-old-root no-folder-sync " +
-	"money-lost ack-before-durable vote-not-kept entries-altered stale-read blind-roots raft-install-livelock raft-bad-checkpoint-panic"
+	"money-lost refund-lost ack-before-durable vote-not-kept entries-altered stale-read blind-roots raft-install-livelock raft-bad-checkpoint-panic"
 
 // Every planted bug is caught by its intended checker. LOCKSTEP_PLANTS=all runs all bugs, and a list of names runs
 // those.

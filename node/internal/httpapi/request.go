@@ -8,6 +8,7 @@ import (
 	"net/http"
 	"os"
 	"strconv"
+	"strings"
 	"time"
 
 	"github.com/lockstep-raft/lockstep/canister"
@@ -39,6 +40,9 @@ func parseMessage(r *http.Request, kind fsm.Kind, body []byte) (fsm.Message, err
 	switch {
 	case hasModule(kind):
 		msg.Module, msg.Arg = body, argument(r)
+		if msg.Extra, err = parseVariables(r); err != nil {
+			return msg, err
+		}
 	case kind == fsm.KindLimits:
 		if msg.Arg, err = plainLimits(body); err != nil {
 			return msg, err
@@ -58,6 +62,22 @@ func parseMessage(r *http.Request, kind fsm.Kind, body []byte) (fsm.Message, err
 		return msg, wire.BadRequest("%w", err)
 	}
 	return msg, nil
+}
+
+// parseVariables reads each ?env=NAME=VALUE. It returns nil if there is none.
+func parseVariables(r *http.Request) (*fsm.MessageExtra, error) {
+	var variables []fsm.Variable
+	for _, text := range r.URL.Query()["env"] {
+		name, value, found := strings.Cut(text, "=")
+		if !found {
+			return nil, wire.BadRequest("env is %.100q, must be NAME=VALUE", text)
+		}
+		variables = append(variables, fsm.Variable{Name: name, Value: value})
+	}
+	if variables == nil {
+		return nil, nil
+	}
+	return &fsm.MessageExtra{Variables: variables}, nil
 }
 
 // parseUpgrade reads ?skip_pre_upgrade=true and ?wasm_memory=keep or replace.

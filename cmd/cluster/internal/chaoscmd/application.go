@@ -51,7 +51,8 @@ func (o *ownOptions) giveInterfaces(c *cobra.Command, modules []workload.Module)
 	return nil
 }
 
-// giveArguments applies --init to modules. own lists the names from --module, and principals covers every canister.
+// giveArguments applies --init and the environment variables to modules. own lists the names from --module, and
+// principals covers every canister.
 func (o *ownOptions) giveArguments(modules []workload.Module, own []string, principals map[string]string) error {
 	texts, err := property.Inits(o.init, own, principals)
 	if err != nil {
@@ -59,6 +60,9 @@ func (o *ownOptions) giveArguments(modules []workload.Module, own []string, prin
 	}
 	for i := range modules {
 		m := &modules[i]
+		if slices.Contains(own, m.Name) {
+			m.Variables = property.Variables(principals)
+		}
 		text, given := texts[m.Name]
 		if !given {
 			continue
@@ -144,15 +148,19 @@ func (t *chaosOutput) sayNotJudged() {
 }
 
 // arguments applies --init to the modules of a run. The principals of an existing cluster are known only once it runs,
-// so arguments that refer to them are deferred to the returned function.
+// so the variables, and arguments that refer to principals, are deferred to the returned function.
 func (o *runOptions) arguments(modules []workload.Module) (func([]workload.Module, map[string]string) error, error) {
 	give := func(modules []workload.Module, principals map[string]string) error {
 		return o.own.giveArguments(modules, namesOf(o.own.read), principals)
 	}
-	if chaos.HasCluster(o.data) && strings.Contains(strings.Join(o.own.init, " "), "${") {
+	existing := chaos.HasCluster(o.data) && len(o.own.read) > 0
+	if existing && strings.Contains(strings.Join(o.own.init, " "), "${") {
 		return give, nil
 	}
-	return nil, give(modules, property.Principals(namesOf(modules)))
+	if err := give(modules, property.Principals(namesOf(modules))); err != nil || !existing {
+		return nil, err
+	}
+	return give, nil
 }
 
 // builtIn reports whether name is that of a canister bundled with Lockstep.

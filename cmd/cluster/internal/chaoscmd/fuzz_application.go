@@ -171,6 +171,9 @@ func (o *fuzzApplication) perCanister(flag string, values []string, do func(*fuz
 		names = append(names, c.Name)
 	}
 	assigned, err := property.ByModule(values, names)
+	if flag == "init" || flag == "upgrade-arg" {
+		assigned, err = property.Inits(values, names, o.principals)
+	}
 	for _, name := range slices.Sorted(maps.Keys(assigned)) {
 		if value := assigned[name]; err == nil && len(names) == 1 && flag != "init" {
 			err = do(o.canister(name), strings.TrimPrefix(value, name+"="))
@@ -186,11 +189,16 @@ func (o *fuzzApplication) perCanister(flag string, values []string, do func(*fuz
 
 // describe applies the flags that belong to single canisters.
 func (o *fuzzApplication) describe(c *cobra.Command, owner []byte) error {
-	principals := fuzz.Users(owner)
+	principals := map[string]string{}
 	for _, c := range o.canisters {
 		principals[c.Name] = canister.PrincipalText(canister.Principal(uint64(c.ID)))
 	}
-	o.principals = principals
+	variables := property.Variables(principals)
+	for i := range o.canisters {
+		o.canisters[i].Variables = variables
+	}
+	o.principals = fuzz.Users(owner)
+	maps.Copy(o.principals, principals)
 	return errors.Join(
 		o.perCanister("did", o.dids, func(k *fuzz.Canister, path string) error {
 			d, err := cli.ReadInterface(c, path)
@@ -207,6 +215,7 @@ func (o *fuzzApplication) describe(c *cobra.Command, owner []byte) error {
 			if err != nil {
 				return errors.New("--upgrade-from" + strings.TrimPrefix(err.Error(), "--module"))
 			}
+			old.Variables = variables
 			if k.Old = &old; old.Interface == nil && k.Interface != nil {
 				old.Describe(k.Interface)
 			}
@@ -217,43 +226,35 @@ func (o *fuzzApplication) describe(c *cobra.Command, owner []byte) error {
 				return fmt.Errorf("canister %s is installed already, in --data: use --upgrade-arg", k.Name)
 			}
 			if k.Old == nil {
-				k.Arg, err = initArgument(&k.Module, text, principals)
-			} else if k.Old.Arg, err = initArgument(k.Old, text, principals); err == nil {
-				if k.Arg, err = initArgument(&k.Module, text, principals); err != nil && len(o.upgradeArgs) > 0 {
+				k.Arg, err = initArgument(&k.Module, text)
+			} else if k.Old.Arg, err = initArgument(k.Old, text); err == nil {
+				if k.Arg, err = initArgument(&k.Module, text); err != nil && len(o.upgradeArgs) > 0 {
 					err = nil // the new release may take another argument
 				}
 			}
 			return err
 		}),
 		o.perCanister("upgrade-arg", o.upgradeArgs, func(k *fuzz.Canister, text string) (err error) {
-			if k.UpgradeArg, err = initArgument(&k.Module, text, principals); err != nil {
-				k.UpgradeArg, err = untypedArgument(text, principals, err)
+			if k.UpgradeArg, err = initArgument(&k.Module, text); err != nil {
+				k.UpgradeArg, err = untypedArgument(text, err)
 			}
 			return err
 		}))
 }
 
-// withPrincipals replaces each ${NAME} in an argument's text.
-func withPrincipals(text string, principals map[string]string) string {
-	for name, principal := range principals {
-		text = strings.ReplaceAll(text, "${"+name+"}", principal)
-	}
-	return text
-}
-
 // initArgument encodes the argument of an installation.
-func initArgument(m *workload.Module, text string, principals map[string]string) ([]byte, error) {
+func initArgument(m *workload.Module, text string) ([]byte, error) {
 	var types []*candid.Type
 	if m.Interface != nil {
 		types = append([]*candid.Type{}, m.Interface.Init...)
 	}
-	return argument(withPrincipals(text, principals), types, m.Interface != nil)
+	return argument(text, types, m.Interface != nil)
 }
 
 // untypedArgument encodes an upgrade argument that does not match the install types; typed is the error from that
 // attempt. Candid does not describe upgrades, so the types are inferred from the text, which must annotate each number.
-func untypedArgument(text string, principals map[string]string, typed error) ([]byte, error) {
-	arg, err := candid.Encode(withPrincipals(text, principals), nil)
+func untypedArgument(text string, typed error) ([]byte, error) {
+	arg, err := candid.Encode(text, nil)
 	if err != nil {
 		return nil, typed
 	}
@@ -279,7 +280,8 @@ func (o *fuzzApplication) openCalls(c *cobra.Command, cfg *fuzz.Config) (err err
 	}
 	resolved := func(texts []string) (out []string) {
 		for _, text := range texts {
-			out = append(out, withPrincipals(text, o.principals))
+			expanded, _ := property.Expand(text, o.principals) // a call may pass any text
+			out = append(out, expanded)
 		}
 		return out
 	}
