@@ -71,6 +71,9 @@
 //     Limits does not affect the canister.
 //   - A context is in the table if and only if a call of it is outstanding; a canister is stopped only without
 //     contexts.
+//   - Cycles are in one place: a balance, or the origin of a call, context or response. Together they are those minted
+//     less those burned (cycles.go).
+//   - A page belongs to one canister and its snapshots, and is released when none of them has it (snapshots.go).
 //   - A live canister is closed when no published state that names it has users.
 //
 // # State root
@@ -80,10 +83,13 @@
 //	state    = H("lockstep/state/2" ‖ round u64 ‖ time i64 ‖ limits ‖ next session u64 ‖ next canister u64 ‖
 //	             sessions root ‖ number of canisters u64 ‖ canister hash, ascending by ID)
 //	         = H("lockstep/state/3" ‖ rules u64 ‖ cluster 16 bytes ‖ as above), if the log has a charter (bootstrap.go)
+//	         = H("lockstep/state/4" ‖ rules u64 ‖ cluster 16 bytes ‖ parts ‖ as the first), from Rules4 on
+//	parts    = H("lockstep/parts/1" ‖ for each part that is not empty: length of its name, name, hash) (parts.go)
 //	limits   = H("lockstep/limits/2" ‖ limits as deterministic CBOR)
 //	canister = H("lockstep/canister-entry/2" ‖ head ‖ canister.State root ‖ contexts ‖ calls ‖ queue)
 //	head     = H("lockstep/canister-head/2" ‖ canisterHead as deterministic CBOR: ID, name, module hash, controllers, limits, …)
 //	           then H("lockstep/canister-with-chunks/1" ‖ head so far ‖ chunks), if the canister holds chunks of a module
+//	           then H("lockstep/canister-head/4" ‖ head so far ‖ cycles and hook ‖ profile ‖ snapshots) (profile.go)
 //	           then H("lockstep/canister-head/3" ‖ rules u64 ‖ head so far), if it was installed under rules 2 or later
 //	chunks   = H("lockstep/chunks/1" ‖ H("lockstep/chunk-list/1" ‖ their list as CBOR) ‖ root of their pages)
 //	contexts = H("lockstep/contexts/1" ‖ context hash, ascending by ID), context = H("lockstep/context/1" ‖ as CBOR)
