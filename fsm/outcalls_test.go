@@ -172,3 +172,19 @@ func TestAnOutcallRefundsItsCycles(t *testing.T) {
 	wantNumber(t, r.completes(&Round{Messages: []Message{result}}), 100)
 	r.wantCycles(0, 0)
 }
+
+// Canisters choose a request, and through their transforms the replies that are compared.
+func FuzzOutcallDecoders(f *testing.F) {
+	f.Add(candidArg(f, "http_request", "(record {"+getRequest+transformBy(1, "echo")+"})"))
+	reply := encodeResponse(httpResponseType, &HTTPResponse{200, []HTTPHeader{{"a", "b"}}, []byte("c")}, nil)
+	f.Add(reply)
+	f.Fuzz(func(t *testing.T, data []byte) {
+		if args, err := candid.Args(data); err == nil && len(args) > 0 {
+			_, _ = parseHTTPRequest(args[0])
+		}
+		got := AgreeOnOutcall([]ReplicaResult{{"n1", OutcallResult{Reply: data}}, {"n2", OutcallResult{Reply: reply}}}, 2)
+		if (got.Code == 0) != (string(data) == string(reply)) || len(got.Text) > maxOutcallText {
+			t.Errorf("%x: %+v", data, got)
+		}
+	})
+}

@@ -179,12 +179,16 @@ func (x *exchange) judge(response *http.Response, body []byte) (outcome string, 
 		x.attempts--
 		return refused, errors.New("the canister asks for an update")
 	}
-	var told failure
+	var told struct {
+		failure
+		Status any `json:"status"`
+	}
 	fromReplica := json.Unmarshal(body, &told) == nil && (told.Outcome == refused || told.Outcome == unknown)
 	transient := code == http.StatusServiceUnavailable || code == http.StatusTooManyRequests ||
 		code == http.StatusGatewayTimeout
 	switch {
 	case code < http.StatusBadRequest:
+		x.call = x.call && told.Status != refused // such as for a canister that does not exist
 	case transient && fromReplica:
 		return told.Outcome, errors.New(told.Error)
 	case transient && x.once: // the IC interface answers in text

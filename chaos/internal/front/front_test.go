@@ -97,6 +97,7 @@ func TestOnlySafeRequestsAreRepeated(t *testing.T) {
 		{"POST /v1/canisters/kv/query/get", "die half refuse ok", ok},
 		{"POST /api/v4/canister/aaaaa-aa/call", "die text503 unknown ok", ok},
 		{page, "die half ok", ok},
+		{"GET /api/v1/users Host=kv.localhost", "text503", "503 try again"},
 		{page, "text503", "503 try again"},
 		{page, "die upgrade refuse ok", ok},
 		{page, "upgrade die", maybe},
@@ -129,6 +130,20 @@ func TestWithoutALeaderOnlyLocalRequestsAreAnswered(t *testing.T) {
 	}
 	if got := f.Traffic(); got != (Traffic{Requests: 2, Refused: 1}) {
 		t.Errorf("traffic %+v", got)
+	}
+}
+
+func TestOnlyAnswersOfCanistersAreCalls(t *testing.T) {
+	for body, calls := range map[string]uint64{`{"status":"refused"}`: 0, `{"status":"trapped"}`: 1} {
+		k := new(cluster)
+		k.leader.Store(replica(t, answer(http.StatusOK, body)))
+		f, url := serve(t, k)
+		for _, request := range []string{"POST /v1/canisters/kv/update/put", "POST /v1/sessions", "GET /api/v2/status"} {
+			send(t, url, request)
+		}
+		if got := f.Traffic(); got.Calls != calls {
+			t.Errorf("%s: %+v, want %d calls", body, got, calls)
+		}
 	}
 }
 

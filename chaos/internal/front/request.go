@@ -3,6 +3,7 @@ package front
 import (
 	"net"
 	"net/http"
+	"regexp"
 	"strings"
 )
 
@@ -30,14 +31,16 @@ type class struct {
 // repeatable reports whether the request may be sent again after an unknown outcome.
 func (c class) repeatable() bool { return c.readOnly || c.once }
 
+// icRoute matches the paths of the Internet Computer's interface, which canisters' sites have too.
+var icRoute = regexp.MustCompile(`^/api/v\d+/(status$|canister/|subnet/)`)
+
 func classify(r *http.Request) class {
 	path, get := r.URL.Path, r.Method == http.MethodGet || r.Method == http.MethodHead
 	inSession := strings.TrimLeft(r.Header.Get(headerSession), "0") != ""
 	parts := strings.Split(strings.TrimPrefix(path, "/"), "/")
 	switch {
-	case parts[0] == "api": // a request id runs once
-		call := len(parts) > 2 && parts[2] == "canister"
-		return class{call: call, local: get, once: true}
+	case icRoute.MatchString(path): // a request id runs once
+		return class{call: parts[2] == "canister", readOnly: get, once: true}
 	case isSite(r.Host): // read-only as long as it carries headerQueryOnly
 		return class{call: true, readOnly: true}
 	case path == "/v1/messages":
