@@ -20,7 +20,8 @@ func (e *Explorer) holdOutcalls() {
 // outcall answers an outcall in the step that delivers its request.
 func (e *Explorer) outcall(q *request, h *HTTPRequest) (Result, error) {
 	if e.respond == nil {
-		return FailedOutcall(fmt.Errorf("%w: a search answers outcalls only from a file", ErrOutcallRefused)).result(), nil
+		err := fmt.Errorf("%w: a search answers outcalls only from a file (--outcalls)", ErrOutcallRefused)
+		return FailedOutcall(err).result(), nil
 	}
 	replicas := []string{"n1", "n2"}
 	if !h.Replicated {

@@ -41,14 +41,17 @@ func (r *replica) field(name string, call Message) []byte {
 }
 
 const (
-	ecdsaKey  = `derivation_path = vec { blob "x"; blob "" }; key_id = record { curve = variant { secp256k1 }; name = "key_1" };`
+	ecdsaKey = `derivation_path = vec { blob "x"; blob "" };
+		key_id = record { curve = variant { secp256k1 }; name = "key_1" };`
 	edKey     = `derivation_path = vec {}; key_id = record { algorithm = variant { ed25519 }; name = "dfx_test_key" };`
-	bip340Key = `derivation_path = vec {}; key_id = record { algorithm = variant { bip340secp256k1 }; name = "test_key_1" };`
+	bip340Key = `derivation_path = vec {};
+		key_id = record { algorithm = variant { bip340secp256k1 }; name = "test_key_1" };`
 )
 
 func TestEachCanisterSignsWithItsOwnKey(t *testing.T) {
 	r, secret, hash := relays(t, charterWith(Rules4, 9)), signing.Secret{9}, bytes.Repeat([]byte{1}, 32)
-	ofB := r.field("public_key", r.relay("a", "schnorr_public_key", edKey+"canister_id = opt "+principalText(canister.Principal(2))))
+	ofB := r.field("public_key", r.relay("a", "schnorr_public_key",
+		edKey+"canister_id = opt "+principalText(canister.Principal(2))))
 	for name, valid := range map[string]bool{"a": false, "b": true} {
 		signature := r.field("signature", r.relay(name, "sign_with_schnorr", edKey+`message = blob "hi"`))
 		if ed25519.Verify(ofB, []byte("hi"), signature) != valid {
@@ -66,8 +69,10 @@ func TestEachCanisterSignsWithItsOwnKey(t *testing.T) {
 		{"chain_code", "ecdsa_public_key", ecdsaKey, ecdsa.ChainCode()},
 		{"signature", "sign_with_ecdsa", ecdsaKey + "message_hash = " + blob(hash), ecdsa.Sign(hash)},
 		{"signature", "sign_with_schnorr", bip340Key + `message = blob ""`, bip340.Sign(nil)},
-		{"signature", "sign_with_schnorr", bip340Key + fmt.Sprintf(aux, blob(nil)), signing.SignTaproot(bip340, nil, nil)},
-		{"signature", "sign_with_schnorr", bip340Key + fmt.Sprintf(aux, blob(hash)), signing.SignTaproot(bip340, hash, nil)},
+		{"signature", "sign_with_schnorr", bip340Key + fmt.Sprintf(aux, blob(nil)),
+			signing.SignTaproot(bip340, nil, nil)},
+		{"signature", "sign_with_schnorr", bip340Key + fmt.Sprintf(aux, blob(hash)),
+			signing.SignTaproot(bip340, hash, nil)},
 	} {
 		if got := r.field(c.field, r.relay("a", c.method, c.arg)); !bytes.Equal(got, c.want) {
 			t.Errorf("%s %s: %s is %x, want %x", c.method, c.arg, c.field, got, c.want)
@@ -88,8 +93,9 @@ func TestSigningRejectsBadArguments(t *testing.T) {
 	} {
 		wantRejected(t, r.ends(r.relay("a", c[0], c[1])), codeReject, c[2])
 	}
-	wantRejected(t, r.ends(update("a", "ecdsa_public_key", string(candidArg(t, "schnorr_public_key", "(record {"+edKey+"})")))),
-		codeReject, "curve: nothing")
+	mixed := r.relay("a", "schnorr_public_key", edKey)
+	mixed.Method = "ecdsa_public_key"
+	wantRejected(t, r.ends(mixed), codeReject, "curve: nothing")
 	wantRejected(t, r.asClient("ecdsa_public_key", "(record {"+ecdsaKey+"})"), codeReject, "only canisters")
 }
 

@@ -151,7 +151,8 @@ func parseHTTPResponse(reply []byte) (*HTTPResponse, error) {
 // written without names, so that encodeResponse can walk them.
 var httpResponseType, transformArgType = func() (_, _ *candid.Type) {
 	const response = "record { status : nat; headers : vec record { name : text; value : text }; body : blob }"
-	d := mustParseInterface("service : { f : (record { response : " + response + "; context : blob }) -> (" + response + ") }")
+	const arg = "record { response : " + response + "; context : blob }"
+	d := mustParseInterface("service : { f : (" + arg + ") -> (" + response + ") }")
 	return d.Methods["f"].Results[0], d.Methods["f"].Args[0]
 }()
 

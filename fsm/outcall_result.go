@@ -108,7 +108,8 @@ func AgreeOnOutcall(results []ReplicaResult, quorum int) OutcallResult {
 		if first := responses[0]; r.Code != first.Code || r.Text != first.Text || !bytes.Equal(r.Reply, first.Reply) {
 			what, a, b := outcallDifference(first.OutcallResult, r.OutcallResult)
 			return outcallReject(codeTransient, "No consensus could be reached. Replicas had different responses, "+
-				"in %s: %s has %s, %s has %s. A transform must remove what differs", what, first.Replica, a, r.Replica, b)
+				"in %s: %s has %s, %s has %s. A transform must remove what differs",
+				what, first.Replica, a, r.Replica, b)
 		}
 	}
 	if len(responses) >= quorum {
@@ -116,7 +117,8 @@ func AgreeOnOutcall(results []ReplicaResult, quorum int) OutcallResult {
 	}
 	r := results[slices.IndexFunc(results, failed)]
 	if len(responses) > 0 {
-		r.Text += fmt.Sprintf(" (at %s; %d of the %d replicas needed got a response)", r.Replica, len(responses), quorum)
+		r.Text += fmt.Sprintf(" (at %s; %d of the %d replicas needed got a response)",
+			r.Replica, len(responses), quorum)
 	}
 	return r.OutcallResult
 }

@@ -72,7 +72,8 @@ func TestOutcallsAreValidatedAndBounded(t *testing.T) {
 	r := relays(t, charterWith(Rules4, 1))
 	with := func(old, text string) string { return strings.Replace(getRequest, old, text, 1) }
 	headers := func(n, size int) string {
-		return with("vec {}", "vec {"+strings.Repeat(`record { name = "a"; value = "`+strings.Repeat("v", size)+`" };`, n)+"}")
+		header := `record { name = "a"; value = "` + strings.Repeat("v", size) + `" };`
+		return with("vec {}", "vec {"+strings.Repeat(header, n)+"}")
 	}
 	for fields, want := range map[string]string{
 		getRequest + transformBy(2, "echo"):                                       "of the calling canister",
@@ -101,10 +102,12 @@ func TestTransform(t *testing.T) {
 		return must(r.Transform(r.startOutcall(getRequest+fields), response))
 	}
 	text := `record { status = 404; headers = vec { record { name = "a"; value = "b" } }; body = blob "body" }`
-	if got, want := run("").Reply, must(candid.Encode("("+text+")", []*candid.Type{httpResponseType})); string(got) != string(want) {
+	want := must(candid.Encode("("+text+")", management.Methods["http_request"].Results))
+	if got := run("").Reply; string(got) != string(want) {
 		t.Errorf("without a transform: %x, want %x", got, want)
 	}
-	want := must(candid.Encode(`(record { context = blob "ctx"; response = `+text+`})`, []*candid.Type{transformArgType}))
+	want = must(candid.Encode(`(record { context = blob "ctx"; response = `+text+`})`,
+		[]*candid.Type{transformArgType}))
 	if got := run(transformBy(1, "echo")).Reply; string(got) != "\x00"+string(want) { // the caller is aaaaa-aa
 		t.Errorf("the transform got %x, want 00%x", got, want)
 	}
@@ -132,7 +135,8 @@ func TestDisagreementIsNamed(t *testing.T) {
 		{[]OutcallResult{down, ok(200, "a"), down}, "down (at n1; 1 of the 2 replicas needed"},
 		{[]OutcallResult{ok(200, ""), ok(200, ""), ok(429, "")}, "the status: n1 has 200, n3 has 429"},
 		{[]OutcallResult{ok(200, "", x), ok(200, "", x, y)}, `header "y": n1 has none, n2 has "2"`},
-		{[]OutcallResult{ok(200, "t=9", length("3")), ok(200, "t=10", length("4"))}, `byte 2 of the body: n1 has "t=9"`},
+		{[]OutcallResult{ok(200, "t=9", length("3")), ok(200, "t=10", length("4"))},
+			`byte 2 of the body: n1 has "t=9"`},
 		{[]OutcallResult{ok(200, "", x, y), ok(200, "", y, x)}, "the order of headers"},
 		{[]OutcallResult{{Reply: []byte("ab")}, {Reply: []byte("a")}}, "byte 1 of the transform's reply"},
 		{[]OutcallResult{ok(200, ""), outcallReject(codeFatal, "large")}, `n2 has the reject "http_request: large"`},
@@ -182,7 +186,8 @@ func FuzzOutcallDecoders(f *testing.F) {
 		if args, err := candid.Args(data); err == nil && len(args) > 0 {
 			_, _ = parseHTTPRequest(args[0])
 		}
-		got := AgreeOnOutcall([]ReplicaResult{{"n1", OutcallResult{Reply: data}}, {"n2", OutcallResult{Reply: reply}}}, 2)
+		got := AgreeOnOutcall([]ReplicaResult{{"n1", OutcallResult{Reply: data}},
+			{"n2", OutcallResult{Reply: reply}}}, 2)
 		if (got.Code == 0) != (string(data) == string(reply)) || len(got.Text) > maxOutcallText {
 			t.Errorf("%x: %+v", data, got)
 		}

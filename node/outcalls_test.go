@@ -119,7 +119,8 @@ func TestReplicasAgreeOnAnOutcall(t *testing.T) {
 	c.outcall("get", c.url+"/numbered", "")(`2 http_request: No consensus could be reached. ` +
 		`Replicas had different responses, in header "x-request-id"`)
 	c.sent(3)
-	c.outcall("post", c.url+"/numbered", fmt.Sprintf(`transform = opt record { function = func %q.constant; context = blob "" }`,
+	c.outcall("post", c.url+"/numbered", fmt.Sprintf(
+		`transform = opt record { function = func %q.constant; context = blob "" }`,
 		canister.PrincipalText(canister.Principal(1))))("DIDL")
 	c.sent(3)
 	c.outcall("get", c.url+"/large", "")("hello")

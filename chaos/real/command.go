@@ -33,6 +33,8 @@ type Command struct {
 	Stdout, Stderr io.Writer
 	// Alone keeps the run's own clients away from the canisters of Options.Load. It is implied without a Load.
 	Alone bool
+	// NoProperties turns off the final check of the properties of the canisters that the command has installed.
+	NoProperties bool
 	// Started, if not nil, is called with the cluster's URL just before the command starts.
 	Started func(url string)
 	// Signal, if not nil, returns the signal to pass on after Options.Interrupt. The default is SIGTERM.
@@ -84,7 +86,8 @@ func (r *run) startCommand() (err error) {
 	if c == nil {
 		return nil
 	}
-	if c.log, err = os.OpenFile(filepath.Join(r.Dir, CommandLog), os.O_CREATE|os.O_WRONLY|os.O_APPEND, 0o644); err != nil {
+	path := filepath.Join(r.Dir, CommandLog)
+	if c.log, err = os.OpenFile(path, os.O_CREATE|os.O_WRONLY|os.O_APPEND, 0o644); err != nil {
 		return err
 	}
 	c.front = front.Serve(c.listener, reachable{r})

@@ -329,6 +329,9 @@ func (r *run) settle(ctx context.Context, clients *clients) (converged time.Dura
 	clients.end()
 	r.audit(ctx, quiet)
 	judging := time.Now()
+	if r.Command != nil && !r.Command.NoProperties {
+		r.monitor = r.remote.Discover(ctx, r.monitor, r.Load.Canisters(), r.record)
+	}
 	r.monitor.Finish(ctx, r.remote)
 	began = began.Add(time.Since(judging)) // waiting for the application is no part of converging
 	ctx, cancel = r.busy.WithTimeout(ctx, max(time.Until(began.Add(quiet)), reportWithin))

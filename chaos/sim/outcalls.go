@@ -10,8 +10,9 @@ import (
 func (t *handshaker) AnswerOutcalls(answer func([]byte) []byte) { t.outcalls.Store(&answer) }
 
 // AskOutcalls sends such a question and returns the answer. Both are subject to the faults of the links.
-func (t *handshaker) AskOutcalls(target raft.ServerAddress, question []byte, timeout time.Duration) (text []byte, err error) {
-	err = t.visit(target, timeout, func(h *host) bool {
+func (t *handshaker) AskOutcalls(target raft.ServerAddress, question []byte, timeout time.Duration) ([]byte, error) {
+	var text []byte
+	err := t.visit(target, timeout, func(h *host) bool {
 		answer, end := h.outcalls.Load(), t.Net.End(h.number)
 		if answer == nil || end == nil || end.Porter != h || h.Admits(&t.host) != nil {
 			return false

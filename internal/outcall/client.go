@@ -46,11 +46,11 @@ func ParseHost(text string) (string, error) {
 	if ipErr == nil {
 		host = ip.Unmap().String()
 	}
-	invalid := func(r rune) bool {
-		return (r < 'a' || r > 'z') && (r < '0' || r > '9') && !strings.ContainsRune("-._", r)
-	}
-	if err != nil || portErr != nil || number == 0 || host == "" || ipErr != nil && strings.ContainsFunc(host, invalid) {
-		return "", fmt.Errorf("invalid host %q: want HOST:PORT without scheme or wildcard, such as example.com:443", text)
+	invalid := func(r rune) bool { return !strings.ContainsRune("abcdefghijklmnopqrstuvwxyz0123456789-._", r) }
+	isName := host != "" && !strings.ContainsFunc(host, invalid)
+	if err != nil || portErr != nil || number == 0 || ipErr != nil && !isName {
+		return "", fmt.Errorf("invalid host %q: want HOST:PORT without scheme or wildcard, such as example.com:443",
+			text)
 	}
 	return net.JoinHostPort(host, strconv.FormatUint(number, 10)), nil
 }

@@ -41,7 +41,8 @@ func serve(t *testing.T, h http.HandlerFunc) (address string, connections *atomi
 func TestParseHost(t *testing.T) {
 	for text, want := range map[string]string{
 		"Example.TEST.:0443": "example.test:443", "[::ffff:127.0.0.1]:80": "127.0.0.1:80", "[::1]:1": "[::1]:1",
-		"example.test": "", "https://example.test:443": "", "*.example.test:443": "", ":443": "", "a:0": "", "a:65536": "",
+		"example.test": "", "https://example.test:443": "", "*.example.test:443": "", ":443": "",
+		"a:0": "", "a:65536": "",
 	} {
 		if got, err := ParseHost(text); got != want || (err == nil) != (want != "") {
 			t.Errorf("%q: %q, %v; want %q", text, got, err, want)
@@ -113,7 +114,8 @@ func TestARedirectIsReturnedAndTheBodyIsBounded(t *testing.T) {
 	}
 	want := fmt.Sprintf("[{echo %s ic/1.0} {location http://%s}]", address, other)
 	if got.Status != 302 || fmt.Sprint(got.Headers) != want || len(got.Body) != 101 || followed.Load() != 0 {
-		t.Errorf("status %d, headers %v, %d bytes, followed %d", got.Status, got.Headers, len(got.Body), followed.Load())
+		t.Errorf("status %d, headers %v, %d bytes, followed %d",
+			got.Status, got.Headers, len(got.Body), followed.Load())
 	}
 }
 
@@ -135,7 +137,8 @@ func TestTLSIsVerifiedAndPresentsNoCertificate(t *testing.T) {
 }
 
 func TestAnswers(t *testing.T) {
-	answers, err := ParseAnswers([]byte("\uFEFF" + `{"url": "https://a.test/x", "method": "post", "status": 201}` + "\r\n\r\n" +
+	answers, err := ParseAnswers([]byte("\uFEFF" + `{"url": "https://a.test/x", "method": "post", "status": 201}` +
+		"\r\n\r\n" +
 		`{"url": "https://a.test/*", "headers": {"X-Id": "${replica}", "a": "b"}, "body": "from ${replica}"}
 		{"url": "https://b.test", "base64": "AAE="} {"url": "https://c.test", "error": "connection reset"}`))
 	if err != nil {

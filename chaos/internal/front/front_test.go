@@ -138,7 +138,8 @@ func TestOnlyAnswersOfCanistersAreCalls(t *testing.T) {
 		k := new(cluster)
 		k.leader.Store(replica(t, answer(http.StatusOK, body)))
 		f, url := serve(t, k)
-		for _, request := range []string{"POST /v1/canisters/kv/update/put", "POST /v1/sessions", "GET /api/v2/status"} {
+		for _, request := range []string{"POST /v1/canisters/kv/update/put", "POST /v1/sessions",
+			"GET /api/v2/status"} {
 			send(t, url, request)
 		}
 		if got := f.Traffic(); got.Calls != calls {

@@ -45,6 +45,13 @@ func (p *tracked) name() string { return p.query.Canister + "." + p.query.Method
 // New returns a monitor for the properties of modules, or nil if they have none. record adds an event to the history.
 func New(modules []workload.Module, record func(history.Event)) *Monitor {
 	m := &Monitor{record: record}
+	if m.add(modules); len(m.properties) == 0 {
+		return nil
+	}
+	return m
+}
+
+func (m *Monitor) add(modules []workload.Module) {
 	for _, module := range modules {
 		set := module.Properties
 		for i, method := range slices.Concat(set.Invariants, set.AtRest) {
@@ -54,10 +61,6 @@ func New(modules []workload.Module, record func(history.Event)) *Monitor {
 			m.unknown(p, "was not judged before the run ended")
 		}
 	}
-	if len(m.properties) == 0 {
-		return nil
-	}
-	return m
 }
 
 // Sample queries the invariants that are due. It stops at the first error.

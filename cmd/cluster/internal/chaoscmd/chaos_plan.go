@@ -79,6 +79,9 @@ func (o *chaosOptions) bugs() string {
 	if o.lie {
 		text += " --lie"
 	}
+	if o.own.noProperties && o.command.args != nil && o.own.flags() == "" {
+		text += " --no-properties"
+	}
 	return text + o.own.flags() + o.outcalls.Text()
 }
 
