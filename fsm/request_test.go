@@ -187,7 +187,8 @@ func TestFromPage_AnonymousIsNoController(t *testing.T) {
 				wantReply(t, send(Message{Kind: KindUpdate, Canister: name, Method: method, Caller: owner,
 					Extra: &MessageExtra{FromPage: fromPage}}), want)
 			}
-			wantReply(t, must(r.Query(Query{Canister: name, Method: "now", Caller: owner, FromPage: fromPage})).Result, want)
+			query := Query{Canister: name, Method: "now", Caller: owner, FromPage: fromPage}
+			wantReply(t, must(r.Query(query)).Result, want)
 		}
 	}
 	for _, msg := range []Message{update(ManagementCanister, "raw_rand", ""), change(KindStop, "open")} {

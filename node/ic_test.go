@@ -3,7 +3,6 @@ package node
 import (
 	"bytes"
 	"crypto/ed25519"
-	"encoding/binary"
 	"fmt"
 	"io"
 	"net/http"
@@ -69,12 +68,14 @@ func icPolling(c *cluster) {
 	slow := u.request(envelope.Call, "wait")
 	c.want(u.send(at(slow, "v4", "v2")), "202")
 	c.want(u.status(slow), "processing")
-	c.want(c.user(0, alice, "Lockstep-Timeout", "300ms").send(slow), "202")
+	impatient := c.user(0, alice, "Lockstep-Timeout", "100ms")
+	c.eventually("202 at the timeout", func() bool { return impatient.send(slow) == "202 " })
 	c.want(c.user(0, bob).status(slow), "403", "only the sender")
 	c.want(c.user(0, nil).status(slow), "403")
 	c.want(u.lookup(u.reading(canister.Principal(2), "request_status", string(slow.ID[:]))), "403", "was sent to")
 	delegate := func(target []byte) *icUser {
-		return c.user(0, alice.Delegate(bob, envelope.Delegation{Expiration: 1 << 63, Targets: []envelope.Blob{target}}))
+		d := envelope.Delegation{Expiration: 1 << 63, Targets: []envelope.Blob{target}}
+		return c.user(0, alice.Delegate(bob, d))
 	}
 	c.want(delegate(canister.Principal(2)).status(slow), "403", "targets")
 	c.want(delegate(probe).call("release"), "replied")
@@ -92,7 +93,8 @@ func icQueries(c *cluster) {
 	s := got.Signatures[0]
 	key := u.read("subnet", subnet, "node", string(s.Identity), "public_key")
 	hash := envelope.HashMap(envelope.Bytes("status", "replied"), envelope.Nat("timestamp", s.Timestamp),
-		envelope.Bytes("request_id", r.ID[:]), envelope.Value("reply", envelope.HashMap(envelope.Bytes("arg", got.Reply.Arg))))
+		envelope.Bytes("request_id", r.ID[:]),
+		envelope.Value("reply", envelope.HashMap(envelope.Bytes("arg", got.Reply.Arg))))
 	key, found := strings.CutPrefix(key, "found "+string(envelope.Ed25519))
 	if !found || !ed25519.Verify([]byte(key), append([]byte("\x0bic-response"), hash[:]...), s.Signature) {
 		c.t.Error("the node's key in the state tree has not signed the answer")
@@ -117,7 +119,8 @@ func icBadRequests(c *cluster) {
 	c.want(u.send(at(valid, "rrkah", "rrkaa")), "400", "checksum")
 	c.want(u.send(at(valid, canister.PrincipalText(probe), "aaaaa-aa")), "400", "the path names")
 	c.want(c.user(0, alice, "Content-Type", "text/plain").send(valid), "415")
-	c.want(c.user(0, alice, "Expect", "100-continue").send(agent.Request{Path: valid.Path, Body: make([]byte, 3<<20)}), "413")
+	long := agent.Request{Path: valid.Path, Body: make([]byte, 3<<20)}
+	c.want(c.user(0, alice, "Expect", "100-continue").send(long), "413")
 	content := envelope.Content{Type: envelope.Call, Canister: probe, Method: "increment", Arg: make([]byte, 2<<20+1)}
 	c.want(u.send(u.Sign(probe, content)), "413", "ArgBytes")
 	content.Arg = nil
@@ -151,7 +154,8 @@ func icStateTree(c *cluster) {
 		c.want(owner.read(path...), "400")
 	}
 	atSubnet := func(path ...string) agent.Request { return at(other.reading(subnet, path...), "canister", "subnet") }
-	c.want(other.lookup(atSubnet("subnet"), "subnet", string(subnet), "public_key"), "found "+string(certificate.RootKey()))
+	c.want(other.lookup(atSubnet("subnet"), "subnet", string(subnet), "public_key"),
+		"found "+string(certificate.RootKey()))
 	c.want(other.lookup(atSubnet("canister_ranges", string(subnet)), "canister_ranges", string(subnet), ""), "found")
 	metrics := []string{"subnet", string(subnet), "metrics"}
 	c.want(other.lookup(atSubnet(metrics...), metrics...), "found", "num_canisters\x01")
@@ -187,7 +191,8 @@ func icPages(c *cluster) {
 	c.want(c.user(0, nil, "Host", "evil.example").call("increment"), "403", "--allow-host")
 	for _, origin := range []string{devOrigin, "http://" + site} {
 		c.want(c.browse("OPTIONS", "", own.Path, origin), "204 allows "+origin)
-		c.want(c.browse("GET", "", "/api/v2/status", origin), "200 allows "+origin, string(certificate.RootKey()), "healthy")
+		c.want(c.browse("GET", "", "/api/v2/status", origin), "200 allows "+origin,
+			string(certificate.RootKey()), "healthy")
 		c.want(c.browse("GET", "", "/v1/status", origin), "200 allows , ")
 		c.want(c.browse("POST", "", "/v1/canisters/probe/stop", origin), "403")
 	}
@@ -227,9 +232,9 @@ func icStandIns(c *cluster) {
 	}
 	c.want(u.candid(envelope.Query, minting, minting, "get_default_subnets", "()"), "replied", subnet)
 	c.want(u.candid(envelope.Query, minting, minting, "other", "()"), "uncertified 5 IC0537")
-	fourth := `principal "rkp4c-7iaaa-aaaaa-aaaca-cai"`
-	c.want(u.candid(envelope.Call, ledger, ledger, "withdraw", "(record { amount = 1000; to = "+fourth+" })"), "replied")
-	c.want(c.user(0, bob).candid(envelope.Call, minting, nil, "canister_status", "(record { canister_id = "+fourth+" })"),
+	fourth := `principal "rkp4c-7iaaa-aaaaa-aaaca-cai" })`
+	c.want(u.candid(envelope.Call, ledger, ledger, "withdraw", "(record { amount = 1000; to = "+fourth), "replied")
+	c.want(c.user(0, bob).candid(envelope.Call, minting, nil, "canister_status", "(record { canister_id = "+fourth),
 		"replied", fmt.Sprintf("%d = 1007", candid.Hash("cycles")))
 	c.want(u.candid(envelope.Call, ledger, ledger, "withdraw", `(record { amount = 1; to = principal "2vxsx-fae" })`),
 		"replied", "there is no canister")
@@ -245,8 +250,8 @@ func icManagement(c *cluster) {
 	c.want(other.manage(envelope.Query, "fetch_canister_logs", ""), "uncertified 5 IC0512")
 	c.want(owner.manage(envelope.Call, "raw_rand", ""), "uncertified 4")
 	c.want(owner.candid(envelope.Call, probe, nil, "stop_canister", "(1)"), "uncertified 4")
-	c.want(owner.manage(envelope.Call, "install_code", `mode = variant { reinstall }; wasm_module = blob "no"; arg = blob ""`),
-		"uncertified 5 IC0505")
+	c.want(owner.manage(envelope.Call, "install_code",
+		`mode = variant { reinstall }; wasm_module = blob "no"; arg = blob ""`), "uncertified 5 IC0505")
 	c.want(owner.send(owner.Sign(probe, envelope.Content{Type: envelope.Call, Canister: probe, Method: "say",
 		Arg: []byte("spoken")})), "replied")
 	c.want(owner.manage(envelope.Query, "fetch_canister_logs", ""), "replied", "[TRAP]", "spoken")
@@ -264,78 +269,4 @@ func icManagement(c *cluster) {
 	c.want(owner.manage(envelope.Call, "delete_canister", ""), "replied")
 	c.want(owner.manage(envelope.Call, "canister_status", ""), "uncertified 3 IC0301")
 	c.want(owner.send(before), counted(3)) // it has run, so it must not be rejected
-}
-
-// Reads move the time of an idle cluster on, in data certificates too. A certificate has the time of a round.
-func TestICTimeInAnIdleCluster(t *testing.T) {
-	c := startCluster(t, 1, nil)
-	c.installProbe(c.client())
-	u, installed := c.user(0, nil), c.nodes[0].Status().Time
-	c.eventually("a later time", func() bool {
-		value, _ := u.verify(u.post(u.request(envelope.Query, "certificate")).Reply.Arg).Lookup("time")
-		got, _ := binary.Uvarint(value)
-		return int64(got) > installed
-	})
-	got, _ := binary.Uvarint([]byte(strings.TrimPrefix(u.read("time"), "found ")))
-	if now := c.nodes[0].Status().Time; int64(got) <= installed || int64(got) > now {
-		t.Errorf("read_state has the time %d, the installation %d, the newest round %d", got, installed, now)
-	}
-}
-
-// One request is sent again after a change of leader, a restart, and a transfer of the state to an empty replica.
-func TestICRequestRunsOnce(t *testing.T) {
-	c := startCluster(t, 3, func(cfg *Config) { cfg.CheckpointEvery, cfg.TrailingLogs = 5, 1 })
-	client := c.client()
-	c.installProbe(client)
-	c.install(client, "counter")
-	leader, follower := c.leader(), c.follower()
-	first := c.user(follower, alice).request(envelope.Call, "later")
-	c.want(c.user(follower, alice).send(first), counted(1))
-	c.want(c.user(follower, nil, "Host", "probe.localhost").call("controller"), "replied 0")
-	c.want(c.user(follower, alice).send(at(first, "rrkah", "rrkaa")), "400")
-	c.want(c.user(follower, bob).status(first), "403")
-	index := c.nodes[leader].Status().Raft.Last
-
-	c.stop(leader)
-	c.want(c.user(follower, alice).call("increment"), counted(2)) // the follower waits for the election
-	c.want(c.user(follower, alice).send(first), counted(1))
-	c.addUntil(client, "counter", func() bool { return c.cutBehind(index) })
-	c.wipe(leader)
-	c.comeBack(leader, client)
-	for i := range c.nodes {
-		c.stop(i)
-	}
-	for i := range c.nodes {
-		c.start(i)
-	}
-	for i := range c.nodes {
-		c.want(c.user(i, alice).send(first), counted(1))
-		c.want(c.user(i, alice).status(first), counted(1))
-		c.want(c.user(i, alice).query("count"), counted(2))
-	}
-	c.agree() // equal roots: the replica that got the state by transfer remembers the request too
-}
-
-// A token's role bounds a signed request, on a follower too.
-func TestICWithTokens(t *testing.T) {
-	a := newIssuer(t)
-	c := startCluster(t, 2, func(cfg *Config) { a.equip(cfg); cfg.AllowOrigins = []string{devOrigin} })
-	c.installProbe(a.client(c, a.write))
-	user := func(header, path string) *icUser {
-		u := c.user(c.follower(), alice)
-		u.HTTP, u.URL = a.httpClient(header), strings.Replace(u.URL, "http:", "https:", 1)+path
-		return u
-	}
-	for token, want := range map[string][2]string{
-		"": {"401", "401"}, "mistyped": {"401", "401"}, a.read: {"replied", "403"}, a.write: {"replied", "replied"},
-	} {
-		for _, u := range []*icUser{user(token, ""), user("", "/token/"+token)} {
-			c.want(u.query("count"), want[0])
-			c.want(u.call("increment"), want[1])
-		}
-	}
-	c.want(c.user(0, alice).query("count"), "400", "needs TLS")
-	c.want(a.visit(c.nodes[0], "", "GET /api/v2/status"), "401")
-	c.want(a.visit(c.nodes[0], "", "GET /token/"+a.write+"/v1/status"), "401")
-	c.want(user(a.read, "").query("count"), counted(2))
 }

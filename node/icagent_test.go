@@ -41,7 +41,8 @@ type icUser struct {
 
 // user returns a user of node i. headers are names and values.
 func (c *cluster) user(i int, id *envelope.Identity, headers ...string) *icUser {
-	u := &icUser{agent.Agent{HTTP: c.http, URL: "http://" + c.nodes[i].HTTPAddr(), Identity: id, Header: http.Header{}}, c}
+	url := "http://" + c.nodes[i].HTTPAddr()
+	u := &icUser{agent.Agent{HTTP: c.http, URL: url, Identity: id, Header: http.Header{}}, c}
 	for ; len(headers) > 0; headers = headers[2:] {
 		u.Header.Set(headers[0], headers[1])
 	}

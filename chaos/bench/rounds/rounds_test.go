@@ -35,13 +35,14 @@ func TestGoals(t *testing.T) {
 		medianRow([]Row{{Operation: writes, Clients: 256, Way: lockstepRequests, Rate: 900, Processor: 149}, {Rate: 100, Processor: 1}, {Rate: 5, Processor: 200}}),
 		{Operation: writes, Clients: 256, Way: bareRaft, Rate: 120},
 		{Operation: writes, Clients: 256, Way: etcdHTTP, Rate: 50},
+		{Operation: writes, Clients: 256, Way: lockstepSigned, Rate: 49},
 		{Operation: reads, Clients: 256, Way: lockstepRequests, Rate: 1},
 	}}
 	var got []string
 	for _, f := range r.goals() {
 		got = append(got, fmt.Sprint(f.Measured, " ", f.Met))
 	}
-	if want := "1.30x false, 2.00x true, 1.20x false, 149.00 us true"; strings.Join(got, ", ") != want {
+	if want := "1.30x false, 2.00x true, 1.20x false, 149.00 us true, 0.49x false"; strings.Join(got, ", ") != want {
 		t.Errorf("%q, want %s", got, want)
 	}
 }

@@ -10,8 +10,10 @@ import (
 func TestRootHash(t *testing.T) {
 	label := func(l string, t *Tree) *Tree { return newLabeled([]byte(l), t) }
 	a := newFork(newFork(label("x", Text("hello")), Map(nil)), label("y", Text("world")))
-	tree := newFork(newFork(label("a", a), label("b", Text("good"))), Map(Children{"d": Text("morning"), "c": Map(nil)}))
-	if got := fmt.Sprintf("%x", tree.Hash()); got != "eb5c5b2195e62d996b84c9bcc8259d19a83786a2f59e0878cec84c811f669aa0" {
+	tree := newFork(newFork(label("a", a), label("b", Text("good"))),
+		Map(Children{"d": Text("morning"), "c": Map(nil)}))
+	got := fmt.Sprintf("%x", tree.Hash())
+	if got != "eb5c5b2195e62d996b84c9bcc8259d19a83786a2f59e0878cec84c811f669aa0" {
 		t.Errorf("root hash is %s", got)
 	}
 }

@@ -108,10 +108,11 @@ func TestAuthenticate(t *testing.T) {
 		"queries, query":  {a.Delegate(b, permit("queries")), Query, ""},
 		"queries, call":   {a.Delegate(b, permit("queries")).Delegate(c, permit("all")), Call, "only queries"},
 		"odd permissions": {a.Delegate(b, permit("")), Query, "want all or queries"},
-		"WebAuthn":        {unknown("\x30\x5e\x30\x0c\x06\x0a\x2b\x06\x01\x04\x01\x83\xb8\x43\x01\x01"), Call, "WebAuthn"},
-		"truncated key":   {unknown(string(a.Key[:43])), Call, "not supported"},
-		"not on P-256":    {unknown(string(P256) + "\x04" + strings.Repeat("x", 64)), Call, "invalid signature"},
-		"not on k256":     {unknown(string(Secp256k1) + "\x04" + strings.Repeat("x", 64)), Call, "invalid signature"},
+		"WebAuthn": {unknown("\x30\x5e\x30\x0c\x06\x0a\x2b\x06\x01\x04\x01\x83\xb8\x43\x01\x01"),
+			Call, "WebAuthn"},
+		"truncated key": {unknown(string(a.Key[:43])), Call, "not supported"},
+		"not on P-256":  {unknown(string(P256) + "\x04" + strings.Repeat("x", 64)), Call, "invalid signature"},
+		"not on k256":   {unknown(string(Secp256k1) + "\x04" + strings.Repeat("x", 64)), Call, "invalid signature"},
 	} {
 		content := call()
 		content.Type = test.t

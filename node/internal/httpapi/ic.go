@@ -23,7 +23,7 @@ const (
 	cborType = "application/cbor"
 	// icRetryInterval is the pause between two attempts to reach a leader.
 	icRetryInterval = 25 * time.Millisecond
-	// managementTimeout is the least time limit of a management call, which may compile a module. Agents cannot set one.
+	// managementTimeout is the least time limit of a management call, which may compile a module.
 	managementTimeout = 3 * time.Minute
 )
 

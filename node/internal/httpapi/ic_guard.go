@@ -15,7 +15,8 @@ import (
 	"github.com/lockstep-raft/lockstep/node/internal/wire"
 )
 
-// headerPage marks a request that a node sends on behalf of a web page. It only takes rights away, so anybody may set it.
+// headerPage marks a request that a node sends on behalf of a web page. It only takes rights away, so anybody may
+// set it.
 const headerPage = "Lockstep-Page"
 
 // tokenPrefix begins a path that carries a token: /token/TOKEN/api/…. icp sets no header, but keeps its URL's path.

@@ -55,6 +55,9 @@ func (x *exchange) run(ctx context.Context) (*fsm.RequestStatus, int64, error) {
 		submit = x.leader.Begin
 	}
 	a, err := submit(ctx, *msg)
+	if err != nil && x.known != nil { // only the repetition has failed
+		return nil, 0, wire.Unknown(err)
+	}
 	if err != nil {
 		return nil, 0, err
 	}

@@ -2,7 +2,9 @@ package icapi
 
 import (
 	"context"
+	"errors"
 	"fmt"
+	"net/http"
 	"runtime"
 	"strings"
 	"sync"
@@ -13,11 +15,12 @@ import (
 	"github.com/lockstep-raft/lockstep/fsm"
 	"github.com/lockstep-raft/lockstep/internal/ic/certificate"
 	"github.com/lockstep-raft/lockstep/internal/ic/envelope"
+	"github.com/lockstep-raft/lockstep/node/internal/wire"
 )
 
 // The tests of package node cover the interface on a running cluster.
 
-// idleLeader has a state, and panics if a message is proposed.
+// idleLeader has a state, and refuses every message as a full table does.
 type idleLeader struct {
 	Leader
 	machine *fsm.Machine
@@ -29,14 +32,19 @@ func (idleLeader) WaitLinearizable(context.Context) error { return nil }
 func (l idleLeader) View(ctx context.Context, round fsm.RoundNumber) (*fsm.StateView, error) {
 	return l.machine.View(ctx, round)
 }
+func (idleLeader) Precompile(context.Context, *fsm.Message) error { return nil }
+func (idleLeader) Submit(context.Context, fsm.Message) (wire.Answer, error) {
+	return wire.Answer{Result: fsm.Result{Status: fsm.StatusRefused, Text: fsm.TextRequestsFull}}, nil
+}
 
-func TestCallUnderOlderRules(t *testing.T) {
+// create asks a new cluster with the given rules for a canister.
+func create(t *testing.T, rules fsm.Rules) ([]byte, error) {
 	m, err := fsm.New(fsm.Config{})
 	if err != nil {
 		t.Fatal(err)
 	}
 	defer m.Close()
-	charter := fsm.Charter{Cluster: fsm.ClusterIdentity{1}, Rules: fsm.Rules3}
+	charter := fsm.Charter{Cluster: fsm.ClusterIdentity{1}, Rules: rules}
 	if _, err := m.ApplyRound(1, &fsm.Round{Messages: []fsm.Message{charter.Message()}}); err != nil {
 		t.Fatal(err)
 	}
@@ -47,8 +55,20 @@ func TestCallUnderOlderRules(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	body, err := new(Service).Answer(t.Context(), idleLeader{machine: m}, r)
-	if text := string(body); !strings.Contains(text, "has rule set 3") || !strings.Contains(text, "restart every replica") {
+	return new(Service).Answer(t.Context(), idleLeader{machine: m}, r)
+}
+
+func TestCallUnderOlderRules(t *testing.T) {
+	body, err := create(t, fsm.Rules3)
+	if text := string(body); !strings.Contains(text, "has rule set 3") || !strings.Contains(text, "restart every") {
+		t.Errorf("%q, %v", body, err)
+	}
+}
+
+// The state does not remember this refusal, so it must not be certified.
+func TestFullTableIsTooManyRequests(t *testing.T) {
+	body, err := create(t, fsm.Rules4)
+	if status, ok := errors.AsType[*wire.StatusError](err); !ok || status.Code != http.StatusTooManyRequests {
 		t.Errorf("%q, %v", body, err)
 	}
 }
@@ -57,7 +77,8 @@ func TestRouteOf(t *testing.T) {
 	for path, want := range map[string]bool{
 		"/api/v2/status": true, "/api/v2/canister/x/call": true, "/api/v3/subnet/x/read_state": true,
 		"/api/v3/status": false, "/api/v4/canister/x/query": false, "/api/v23/canister/x/call": false,
-		"/api/v/canister/x/call": false, "/api/v2/canister/x/call/more": false, "/api/v2/users/x/y": false, "/v1": false,
+		"/api/v/canister/x/call": false, "/api/v2/canister/x/call/more": false, "/api/v2/users/x/y": false,
+		"/v1": false,
 	} {
 		if _, got := RouteOf(path); got != want {
 			t.Errorf("%s: %v", path, got)

@@ -118,7 +118,8 @@ func (x *exchange) queryManagement(ctx context.Context, state *fsm.StateView) ([
 	case "list_canisters":
 		var ranges strings.Builder
 		for _, c := range state.Canisters() {
-			fmt.Fprintf(&ranges, "record { start = %[1]s; end = %[1]s };", principalText(canister.Principal(uint64(c.ID))))
+			id := principalText(canister.Principal(uint64(c.ID)))
+			fmt.Fprintf(&ranges, "record { start = %s; end = %s };", id, id)
 		}
 		return encodeReply("list_canisters", "record { canisters = vec { "+ranges.String()+" } }"), nil
 	}

@@ -47,7 +47,8 @@ func (x *exchange) query(ctx context.Context, state *fsm.StateView) ([]byte, err
 	fields := []envelope.Field{envelope.Nat("timestamp", now), envelope.Bytes("request_id", x.id[:])}
 	response := queryResponse{Status: "rejected", reject: r}
 	if rejected {
-		fields = append(fields, envelope.Nat("reject_code", uint64(r.Code)), envelope.Bytes("reject_message", r.Message))
+		fields = append(fields,
+			envelope.Nat("reject_code", uint64(r.Code)), envelope.Bytes("reject_message", r.Message))
 		if r.Label != "" {
 			fields = append(fields, envelope.Bytes("error_code", r.Label))
 		}

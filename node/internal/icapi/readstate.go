@@ -105,7 +105,8 @@ func only(label []byte, t *certificate.Tree) *certificate.Tree {
 
 func (t *stateTree) readSubnet([]string) error {
 	if t.subnet["node"] == nil {
-		t.subnet["public_key"], t.subnet["type"] = certificate.Leaf(certificate.RootKey()), certificate.Text("application")
+		t.subnet["public_key"] = certificate.Leaf(certificate.RootKey())
+		t.subnet["type"] = certificate.Text("application")
 		t.subnet["canister_ranges"] = certificate.Leaf(canisterRanges)
 		t.subnet["node"] = only(node().Principal(), only([]byte("public_key"), certificate.Leaf(node().Key)))
 	}
@@ -164,7 +165,8 @@ func (t *stateTree) readRequest(path []string) error {
 	case t.anonymousPage() && !s.FromPage:
 		return forbidden("a web page may not read the status of a program's anonymous request")
 	case !bytes.Equal(s.Request.Effective, t.effective):
-		return forbidden("the request was sent to %s: read its status there", canister.PrincipalText(s.Request.Effective))
+		return forbidden("the request was sent to %s: read its status there",
+			canister.PrincipalText(s.Request.Effective))
 	case !t.Allows(s.Request.Target):
 		return forbidden("the request's canister is not among the targets of a delegation")
 	}

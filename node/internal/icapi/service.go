@@ -101,7 +101,8 @@ func (x *exchange) checkExpiry(now time.Time) error {
 	low := uint64(max(now.UnixNano(), 0))
 	if expiry := x.Content.Expiry; expiry < low || expiry-low > uint64(fsm.MaxRequestLifetime) {
 		return badRequest("Invalid request expiry: ingress_expiry is %s, must be within %v after %s: "+
-			"check the client's clock", timeText(time.Unix(int64(expiry/1e9), 0)), fsm.MaxRequestLifetime, timeText(now))
+			"check the client's clock",
+			timeText(time.Unix(int64(expiry/1e9), 0)), fsm.MaxRequestLifetime, timeText(now))
 	}
 	return nil
 }
