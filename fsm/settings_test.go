@@ -185,3 +185,25 @@ func TestCanisterInfo_ListsTheNewestChanges(t *testing.T) {
 	}
 	wantRejected(t, r.as(nil, "canister_info", id(2)), codeError, "only canisters")
 }
+
+// Two states that differ only in what Rules4 add are told apart by name.
+func TestContents_NameWhatRules4Add(t *testing.T) {
+	r := puppets4(t, "a")
+	describe := func() CanisterContents {
+		table := r.state.canister(1).table(r.pages)
+		return table.contents()
+	}
+	before := describe()
+	r.set(1, variables("v", "1")+"; freezing_threshold = opt 1; log_visibility = opt variant { public }")
+	r.take(1)
+	r.one(run("a", burn(1)))
+	after := describe()
+	for _, name := range []string{`variable "v"`, "settings", "visibility", "snapshot 0"} {
+		if before.Details[name] == after.Details[name] {
+			t.Errorf("%s is %q in both", name, after.Details[name])
+		}
+	}
+	if before.Cycles == after.Cycles {
+		t.Error("the balances are equal")
+	}
+}

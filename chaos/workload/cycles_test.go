@@ -15,7 +15,8 @@ func TestCyclesWorkloadMovesCycles(t *testing.T) {
 	c := newTown(t, w)
 	c.round(fsm.Charter{Cluster: fsm.ClusterIdentity{1}, Rules: fsm.NewestRules}.Message())
 	inFlight := 0
-	for i := range w.Len() {
+	const passes = 5
+	for i := range passes * w.Len() {
 		m := w.Message(1, i)
 		msg, err := m.Replicated(c.modules)
 		if err != nil {
@@ -34,8 +35,11 @@ func TestCyclesWorkloadMovesCycles(t *testing.T) {
 		c.round()
 	}
 	s := c.machine.Status()
-	if inFlight < int(w.Len())/2 || s.Cycles.Burned.Lo < 10*fsm.InitialCycles || len(s.Canisters) != 3 {
+	if inFlight < passes*int(w.Len())/2 || s.Cycles.Burned.Lo < 10*fsm.InitialCycles || len(s.Canisters) != 3 {
 		t.Errorf("%d rounds with cycles in flight; at the end %s and %d canisters", inFlight, s.Cycles, len(s.Canisters))
+	}
+	if b, c := s.Canisters[1].Snapshots, s.Canisters[2].Snapshots; b != passes-1 || c != passes {
+		t.Errorf("%d and %d snapshots", b, c)
 	}
 	if c.ends[fsm.StatusReplied] < 300 || c.ends[fsm.StatusTrapped] < 10 || c.ends[fsm.StatusRejected] == 0 {
 		t.Errorf("results: %v", c.ends)

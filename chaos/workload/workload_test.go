@@ -9,6 +9,7 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/lockstep-raft/lockstep/fsm"
 	"github.com/lockstep-raft/lockstep/testdata"
 )
 
@@ -175,7 +176,7 @@ func TestEmbeddedWorkloadsParse(t *testing.T) {
 			continue
 		}
 		for _, canister := range w.Canisters() {
-			if _, _, err := testdata.Canister(canister); err != nil {
+			if _, _, err := testdata.Canister(canister); err != nil && canister != fsm.ManagementCanister {
 				t.Errorf("%s: %v", name, err)
 			}
 		}

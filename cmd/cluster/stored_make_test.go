@@ -3,9 +3,12 @@ package main
 import (
 	"archive/tar"
 	"compress/gzip"
+	"context"
 	"fmt"
 	"io"
 	"io/fs"
+	"net/http"
+	"net/http/httptest"
 	"os"
 	"path/filepath"
 	"regexp"
@@ -15,6 +18,10 @@ import (
 	"testing"
 
 	"github.com/rogpeppe/go-internal/testscript"
+
+	"github.com/lockstep-raft/lockstep/canister"
+	"github.com/lockstep-raft/lockstep/internal/ic/agent"
+	"github.com/lockstep-raft/lockstep/internal/ic/envelope"
 )
 
 // TestStoredDataIsMade runs testdata/released/make.txtar when LOCKSTEP_STORE names a release, and saves its data under
@@ -27,6 +34,7 @@ func TestStoredDataIsMade(t *testing.T) {
 	m := &storedMaker{dir: filepath.Join(storedDir, name)}
 	commands := storedCommands()
 	commands["value"], commands["keep"] = m.value, m.keep
+	commands["silent"], commands["awaitsilent"], commands["iccall"] = m.silent, m.awaitSilent, scriptICCall
 	testscript.Run(t, testscript.Params{Files: []string{filepath.Join(storedDir, "make.txtar")}, Cmds: commands, RequireExplicitExec: true})
 }
 
@@ -34,6 +42,7 @@ func TestStoredDataIsMade(t *testing.T) {
 type storedMaker struct {
 	dir      string
 	expected []string
+	asked    chan struct{} // of the silent server
 }
 
 // value is "value NAME FILE PATTERN": sets a variable to the pattern's first group in a file, and expects it later.
@@ -47,6 +56,39 @@ func (m *storedMaker) value(ts *testscript.TestScript, neg bool, args []string) 
 	}
 	ts.Setenv(args[0], found[1])
 	m.expected = append(m.expected, args[0]+"="+found[1]+"\n")
+}
+
+// silent is "silent NAME": starts an HTTP server on loopback that never answers, and sets a variable to its address.
+func (m *storedMaker) silent(ts *testscript.TestScript, _ bool, args []string) {
+	m.asked = make(chan struct{}, 16)
+	server := httptest.NewServer(http.HandlerFunc(func(_ http.ResponseWriter, r *http.Request) {
+		m.asked <- struct{}{}
+		<-r.Context().Done()
+	}))
+	ts.Defer(func() {
+		server.CloseClientConnections()
+		server.Close()
+	})
+	ts.Setenv(args[0], server.Listener.Addr().String())
+}
+
+// awaitSilent is "awaitsilent": waits until the silent server has a request.
+func (m *storedMaker) awaitSilent(ts *testscript.TestScript, _ bool, _ []string) {
+	until(ts, "the silent server has a request", func() bool { return len(m.asked) > 0 })
+}
+
+// scriptICCall is "iccall ADDRESS PRINCIPAL METHOD": calls through the Internet Computer's interface and prints the reply.
+func scriptICCall(ts *testscript.TestScript, _ bool, args []string) {
+	principal, err := canister.ParsePrincipal(args[1])
+	ts.Check(err)
+	a := &agent.Agent{HTTP: http.DefaultClient, URL: "http://" + args[0]}
+	request := a.Sign(principal, envelope.Content{Type: envelope.Call, Canister: principal, Method: args[2],
+		Arg: []byte{}})
+	response, err := a.Send(context.Background(), request)
+	ts.Check(err)
+	reply, err := response.Result(request.ID, true)
+	ts.Check(err)
+	fmt.Fprintf(ts.Stdout(), "%s\n", reply)
 }
 
 // keep is "keep FILE…": packs files and folders of the script, and writes what is expected of them.

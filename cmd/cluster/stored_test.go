@@ -36,9 +36,20 @@ func TestStoredDataOpens(t *testing.T) {
 				script = filepath.Join(storedDir, "check.txtar")
 			}
 			testscript.Run(t, testscript.Params{Files: []string{script}, Cmds: storedCommands(), RequireExplicitExec: true,
-				Setup: func(env *testscript.Env) error { return unpackStored(env, archive) }})
+				Condition: func(condition string) (bool, error) { return expects(archive, condition) },
+				Setup:     func(env *testscript.Env) error { return unpackStored(env, archive) }})
 		})
 	}
+}
+
+// expects is the condition [expects:NAME]: the file expect beside the archive has a value NAME.
+func expects(archive, condition string) (bool, error) {
+	name, known := strings.CutPrefix(condition, "expects:")
+	if !known {
+		return false, fmt.Errorf("unknown condition %q", condition)
+	}
+	expected, err := os.ReadFile(filepath.Join(filepath.Dir(archive), "expect"))
+	return strings.Contains("\n"+string(expected), "\n"+name+"="), err
 }
 
 func storedArchives(t *testing.T) []string {

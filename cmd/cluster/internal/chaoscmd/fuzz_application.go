@@ -154,6 +154,9 @@ func (o *fuzzApplication) openModules(c *cobra.Command, next fsm.CanisterID) err
 		if restored := o.canister(m.Name); restored != nil {
 			restored.Old, restored.Module = new(restored.Module), m
 		} else {
+			for slices.ContainsFunc(o.canisters, func(c fuzz.Canister) bool { return c.ID == next }) {
+				next++ // a restored canister has this as its specified id
+			}
 			o.canisters, next = append(o.canisters, fuzz.Canister{Module: m, ID: next}), next+1
 		}
 	}
