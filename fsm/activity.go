@@ -7,7 +7,7 @@ import (
 	"github.com/lockstep-raft/lockstep/canister"
 )
 
-// HeavyFuel is the fuel from which an execution is reported to Config.OnHeavy.
+// HeavyFuel is the fuel threshold at which an execution is reported to Config.OnHeavy.
 const HeavyFuel = 50_000_000
 
 // HeavyExecution describes a finished execution that used at least HeavyFuel.

@@ -50,13 +50,13 @@ type auditCursor struct {
 	page     memstore.PageIndex
 }
 
-// rotation is the progress of the audit that accompanies rounds. It is not replicated.
+// rotation is the progress of the incremental audit that runs with each round. It is not replicated.
 type rotation struct {
 	auditCursor
 	credit int // pages; negative while the last slice is being paid off
 }
 
-// auditSlices spends a round's budget on the state before that round.
+// auditSlices audits one round's share of pages, against the state before that round.
 func (m *Machine) auditSlices(round *Round) error {
 	r := &m.rotation
 	for r.credit += auditRoundPages + len(round.Messages)/auditMessagesPerPage; r.credit > 0; {

@@ -68,8 +68,8 @@ func (c Charter) RestoreMessage() Message {
 	return m
 }
 
-// A restore skips between one and two times sessionGap numbers. So they stay below 2^53, where JSON numbers are exact,
-// for 4096 successive restores.
+// A restore skips between sessionGap and twice that many session numbers. So the numbers stay below 2^53, where JSON
+// numbers are exact, for 4096 successive restores.
 const sessionGap = 1 << 40
 
 // CharterIn returns the charter in an encoded round, or false if there is none.
@@ -111,7 +111,7 @@ func (w *roundWork) charter(i int) error {
 	if err := checkRules(c.Rules); err != nil {
 		return fmt.Errorf("round %d moves the cluster to other rules: %w", w.next.Round, err)
 	}
-	if err := w.execute(); err != nil { // what comes before it in the round goes by the rules before it
+	if err := w.execute(); err != nil { // earlier messages of the round run under the previous rules
 		return err
 	}
 	s := &w.next
@@ -138,5 +138,5 @@ func (w *roundWork) charter(i int) error {
 	return nil
 }
 
-// chartered reports whether the log has given the cluster a charter.
+// chartered reports whether the cluster's bootstrap entry has been applied.
 func (s *State) chartered() bool { return s.Cluster != (ClusterIdentity{}) }

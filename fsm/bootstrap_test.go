@@ -11,7 +11,7 @@ import (
 	"github.com/lockstep-raft/lockstep/snapshot"
 )
 
-// plainLog uses sessions, limits, calls and changes of canisters, and no charter.
+// plainLog uses sessions, limits, calls and changes of canisters, and no bootstrap entry.
 func plainLog(t *testing.T) []Message {
 	return []Message{{Kind: KindOpenSession}, install(t, "kv"), {Kind: KindInstall, Canister: "p", Module: puppet(t, heartbeat)},
 		{Kind: KindUpdate, Session: 1, Sequence: 1, Canister: "kv", Method: "put", Arg: []byte("a=1")}, run("p", call{to: 1, method: "add", arg: "n=1", onReply: replyArg}.script()),
@@ -19,7 +19,7 @@ func plainLog(t *testing.T) []Message {
 		change(KindStop, "kv"), limits("", "Sessions=5")}
 }
 
-// A log without a charter keeps the root that release 5eaa3a7 gave it.
+// A log without a bootstrap entry keeps the root that release 5eaa3a7 gave it.
 func TestALogWithoutACharterKeepsItsRoot(t *testing.T) {
 	r := newReplica(t, Config{Engine: newEngine(t, canister.OptSpeed, sharedCache)})
 	for _, m := range plainLog(t) {
@@ -37,7 +37,7 @@ func TestALogWithoutACharterKeepsItsRoot(t *testing.T) {
 	}
 }
 
-// What release 5eaa3a7 gives plainLog.
+// The root that release 5eaa3a7 computes for plainLog.
 const (
 	plainRounds = 10
 	plainRoot   = "3259f262370fe80f4c33d7dd7ad93ef350908e994fcf08ccb9bc1433c84f87b8"
@@ -59,7 +59,7 @@ func (r *replica) tableVersion() uint64 {
 	return version
 }
 
-// The first identity wins, and rules only grow. Limits are set in the first round of all, and in no other.
+// The first identity wins, and the rule set only increases. Limits can be set only in the very first round.
 func TestCharters(t *testing.T) {
 	first, second := ClusterIdentity{1}, ClusterIdentity{2}
 	for _, test := range []struct {
@@ -118,7 +118,7 @@ func TestACanisterKeepsItsRules(t *testing.T) {
 	}
 }
 
-// Rules that a program does not know stop it: the log is not damaged, and no state is made up.
+// An unknown rule set stops the machine. It neither reports the log as corrupt nor computes a state.
 func TestUnknownRulesStopTheMachine(t *testing.T) {
 	r := newReplica(t, Config{})
 	before := r.Latest()
@@ -136,7 +136,8 @@ func TestUnknownRulesStopTheMachine(t *testing.T) {
 	}
 }
 
-// Release 5eaa3a7 must stop at a charter: it would call it an unknown message, and go on. It reads every other round.
+// Release 5eaa3a7 must stop at a bootstrap entry, instead of skipping it as an unknown message. It can read every other
+// round.
 func TestRoundsWithACharterHaveAVersionOfTheirOwn(t *testing.T) {
 	plain, err := sampleRound().Encode()
 	if err != nil || plain[4] != 2 {

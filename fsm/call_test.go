@@ -32,8 +32,8 @@ func TestCallsAnswerThroughRounds(t *testing.T) {
 	}
 }
 
-// Calls of one round reach a queue by the callers' numbers, those of one caller in the order in which it made them, and leave it in
-// that order.
+// Calls of one round are queued by caller number, then in the order in which they were made, and are delivered in that
+// order.
 func TestQueuesKeepTheirOrder(t *testing.T) {
 	r := puppets(t, "a", "b", "c")
 	next := ask(2, count+replyCount)
@@ -127,7 +127,7 @@ func TestContextsEndAsTheirLastExecution(t *testing.T) {
 	}
 }
 
-// What still waits for a response counts against the limit on calls of later executions.
+// Outstanding calls count against the call limit of later executions.
 func TestOutstandingCallsAreBounded(t *testing.T) {
 	r := puppets(t, "a", "b")
 	r.state.Limits.Calls = 3
@@ -327,8 +327,8 @@ func TestBestEffortCallsEndAtTheirDeadline(t *testing.T) {
 	}
 }
 
-// Deadlines are exact to the nanosecond; those that come together end their calls in the order in which they were made; and a call has one
-// response, which is the callee's if it was there before the deadline.
+// Deadlines are exact to the nanosecond. Calls with equal deadlines time out in the order in which they were made. A
+// call has one response, which is the callee's if that came before the deadline.
 func TestDeadlinesEndEachCallOnce(t *testing.T) {
 	const second = 1_000_000_000
 	r := puppets(t, "a", "b")

@@ -20,8 +20,8 @@ type Ref struct {
 // String returns a text such as "message 2 of round 7".
 func (r Ref) String() string { return fmt.Sprintf("message %d of round %d", r.Position, r.Round) }
 
-// contextID numbers the call contexts of one canister, callID its calls, both from 1. A number is never used twice, not
-// even after the canister was installed anew.
+// contextID and callID number the call contexts and the calls of one canister, from 1. A number is never reused, even
+// after a reinstall.
 type (
 	contextID uint64
 	callID    uint64
@@ -41,13 +41,13 @@ type origin struct {
 	// or pageCall.
 	Canister CanisterID
 	Call     callID
-	// Deadline is the round time until which the caller waits for an answer; 0 for ever.
+	// Deadline is the round time until which the caller waits for an answer; 0 means forever.
 	Deadline int64
 	// Cycles are attached to the call and not yet accepted. Its answer refunds them.
 	Cycles Cycles `cbor:"-"`
 }
 
-// originKind is part of the state: its numbers are fixed.
+// originKind is the kind of a sender. Its values are part of the replicated state and must not change.
 type originKind uint8
 
 const (
@@ -74,7 +74,7 @@ type callContext struct {
 	hash pagetrie.Hash
 }
 
-// callback is a canister.Callback as it is encoded.
+// callback is the encoded form of a canister.Callback.
 type callback struct {
 	_ struct{} `cbor:",toarray"`
 
@@ -191,13 +191,13 @@ func (t *callState) addCall(c *outCall) {
 	t.Calls = append(t.Calls, c)
 }
 
-// dueCall reports whether a call's deadline has come.
+// dueCall reports whether a call's deadline has passed.
 func (t *callState) dueCall(time int64) bool {
 	deadline := t.nextDeadline()
 	return deadline != 0 && deadline <= time
 }
 
-// nextDeadline is the earliest of the calls' deadlines, 0 if there is none.
+// nextDeadline returns the earliest call deadline, or 0 if there is none.
 func (t *callState) nextDeadline() int64 {
 	next := int64(0)
 	for _, c := range t.Calls {
@@ -227,7 +227,7 @@ func (t *callState) expire(time int64) {
 	}
 }
 
-// takeCall removes a call; nil if there is none.
+// takeCall removes and returns a call, or returns nil if there is no such call.
 func (t *callState) takeCall(id callID) *outCall {
 	i, found := slices.BinarySearchFunc(t.Calls, id, func(c *outCall, id callID) int { return cmp.Compare(c.ID, id) })
 	if !found {
@@ -238,7 +238,7 @@ func (t *callState) takeCall(id callID) *outCall {
 	return c
 }
 
-// context returns a copy of an open context to work on; it must be there.
+// context returns a modifiable copy of an open context, which must exist.
 func (t *callState) context(id contextID) *callContext {
 	i, found := t.searchContext(id)
 	if !found {

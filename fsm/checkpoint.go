@@ -105,7 +105,7 @@ func (p *published) checkpoint() (snapshot.State, error) {
 	return out, err
 }
 
-// table is the record as the state table has it.
+// table converts the record to its state table entry.
 func (c *canisterRecord) table(pages pagetrie.Hasher) CanisterTable {
 	return CanisterTable{Head: c.head(), CodeBytes: c.CodeBytes, Globals: c.State.Globals, CertifiedData: c.State.CertifiedData,
 		Contexts: c.Contexts, Calls: c.Calls, Queue: c.Queue, Rules: c.Rules, chunks: c.chunks.list, extra: c.extra(pages)}

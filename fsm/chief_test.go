@@ -11,8 +11,8 @@ import (
 	"github.com/lockstep-raft/lockstep/pagetrie"
 )
 
-// The chief test: one log of rounds, under random trackers, worker counts, optimisation levels, checkpoint intervals and
-// restarts, gives one sequence of roots.
+// The main test: one log gives one sequence of roots under random trackers, worker counts, optimisation levels,
+// checkpoint intervals and restarts.
 
 // randomLog makes a log that uses everything that rounds can hold: installations, sessions, duplicates, stale messages,
 // traps, growth, rejects, bulk writes, calls between canisters, timers, heartbeats, upgrades, stops and mistakes.
@@ -47,7 +47,7 @@ func randomLog(t testing.TB, seed uint64, rounds int) []*Round {
 		}
 		log = append(log, round)
 	}
-	// The first log gets its charter on the way, the others begin with it.
+	// The first log gets its bootstrap entry midway. The others begin with it.
 	at := 0
 	if seed == 0 {
 		at = len(log) / 3
@@ -114,7 +114,7 @@ func randomMessage(random *rand.Rand) Message {
 	}
 }
 
-// settings are what must not matter.
+// settings are the options that must not affect the roots.
 type settings struct {
 	tracker memstore.Tracker
 	level   canister.OptLevel
@@ -195,7 +195,7 @@ func TestOneLogGivesOneSequenceOfRoots(t *testing.T) {
 	}
 }
 
-// What the log is said to use must have happened in it.
+// The log must really have used every feature that it claims to cover.
 func TestTheRandomLogUsesWhatItShould(t *testing.T) {
 	seen := map[string]int{}
 	for seed := range uint64(chiefLogs) {

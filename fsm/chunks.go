@@ -47,7 +47,7 @@ func (s *chunkStore) bytes() (sum uint64) {
 	return sum
 }
 
-// hash covers the list and the pages.
+// hash returns the hash of the chunk list and its pages.
 func (s *chunkStore) hash(pages pagetrie.Hasher) pagetrie.Hash {
 	return hashList("lockstep/chunks/1", []pagetrie.Hash{hashValue("lockstep/chunk-list/1", s.list), s.pages.Pages.Root(pages)})
 }

@@ -58,8 +58,8 @@ func (m *Machine) Refusal(c Code) string {
 	return ""
 }
 
-// compiledFor returns the newest state, in which a canister's code is compiled, or will be, and the canister if it is
-// there.
+// compiledFor returns the newest published state, whose limits and rules a compilation must use, and the canister if it
+// exists.
 func (m *Machine) compiledFor(name string) (s State, record *canisterRecord) {
 	m.mu.RLock()
 	defer m.mu.RUnlock()

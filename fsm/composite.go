@@ -11,7 +11,7 @@ import (
 // instances that every canister has. Composite queries run one at a time, so they cannot deadlock over instances.
 const maxNested = 2
 
-// compositeQuery answers the calls of a composite query out of one published state.
+// compositeQuery serves the calls of a composite query from one published state.
 type compositeQuery struct {
 	machine *Machine
 	state   *published

@@ -48,7 +48,7 @@ func (t *turn) takeResponse(q *queued) (uint64, error) {
 	}
 	if !outcome.Status.Committed() && len(call.OnCleanup) > 0 {
 		in.Entry, in.Callback, in.Arg = canister.EntryCleanup, call.OnCleanup[0].value(), nil
-		if _, err := t.execute(c, in, t.number()); err != nil { // how it ends tells nobody anything
+		if _, err := t.execute(c, in, t.number()); err != nil { // the outcome of a cleanup is not reported
 			return 0, err
 		}
 	}
@@ -91,7 +91,7 @@ func (t *turn) execute(c *callContext, in canister.Input, number uint64) (canist
 	return outcome, nil
 }
 
-// issue keeps a record of a call and sends it.
+// issue records an outgoing call and sends it.
 func (t *turn) issue(c *callContext, call *canister.Call) {
 	id := t.record.NextCall
 	t.record.NextCall++
@@ -106,7 +106,7 @@ func (t *turn) issue(c *callContext, call *canister.Call) {
 	t.outbox = append(t.outbox, envelope{callee: call.Callee, item: &queued{Origin: from, Method: call.Method, Data: call.Arg}})
 }
 
-// settle decides what becomes of a context after an execution.
+// settle answers a context's caller if a result is due, and closes the context once no call is outstanding.
 func (t *turn) settle(c *callContext, outcome canister.Outcome) {
 	answer := outcome.Status == canister.Replied || outcome.Status == canister.Rejected
 	if !c.Answered && (answer || c.Outstanding == 0) {

@@ -37,7 +37,7 @@ func (c *cycleSupply) summary() string {
 // cluster that moves to Rules4: 100 trillion.
 const InitialCycles = 100_000_000_000_000
 
-// maxSupply bounds what provisional methods may bring the cycles of a cluster to. No sum of amounts can then overflow.
+// maxSupply limits the total cycles that provisional methods may mint. No sum of amounts can then overflow.
 var maxSupply = Cycles{Hi: 1 << 63}
 
 // mint counts new cycles and returns them.

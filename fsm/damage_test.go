@@ -17,7 +17,7 @@ import (
 	"github.com/lockstep-raft/lockstep/snapshot"
 )
 
-// damagedReplica restores a state from a checkpoint in which bytes of files with a suffix were changed, as fits hash wants.
+// damagedReplica restores a state from a checkpoint in which the files with a suffix are corrupt.
 func damagedReplica(t *testing.T, cfg Config, suffix string, change func(content []byte)) (r *replica, err error) {
 	t.Helper()
 	cfg.Engine = newEngine(t, canister.OptSpeed, sharedCache)
@@ -62,7 +62,8 @@ func damagedReplica(t *testing.T, cfg Config, suffix string, change func(content
 	return r, errors.Join(CheckCheckpoint(c), r.RestoreCheckpoint(c))
 }
 
-// mustStop applies a round to a replica with a damaged state: it must end the machine, say so, and take the checkpoint out.
+// mustStop applies a round to a replica with a corrupt state. The machine must stop with an error and quarantine the
+// checkpoint.
 func mustStop(t *testing.T, r *replica, what string, err error) {
 	t.Helper()
 	if !snapshot.IsDamage(err) || !snapshot.IsDamage(r.Stopped()) {
@@ -92,7 +93,8 @@ func (r *replica) persistElsewhere() error {
 	return taken.Persist(sink)
 }
 
-// readAll reads every page of the memory as a comparison of live replicas does, and gives the error, which must name page and file.
+// readAll reads every page of the memory as a comparison of live replicas does, and returns the error, which must name
+// page and file.
 func readAll(t *testing.T, r *replica) error {
 	t.Helper()
 	view, err := r.View(t.Context(), NewestRound)
@@ -116,7 +118,7 @@ func readAll(t *testing.T, r *replica) error {
 	return err
 }
 
-// TestDamageIsFoundOnUse: what is damaged of a restored state never becomes part of an outcome.
+// TestDamageIsFoundOnUse: corrupt data in a restored state never affects an outcome.
 func TestDamageIsFoundOnUse(t *testing.T) {
 	pageOf := func(content []byte) { content[700*memstore.PageSize+9] ^= 4 }
 	use := &Round{Time: 50, Messages: []Message{update("memory", "read", "area=1500 pages=1500")}}
@@ -169,8 +171,9 @@ func TestDamageIsFoundOnUse(t *testing.T) {
 	mustStop(t, r, "a record of the tree", err)
 }
 
-// TestNoCheckpointOfADamagedState: between the moment that damage is found in the restored checkpoint, when the store sets it aside
-// and has another one taken, and the machine's end, nothing is captured: whether the replica ends must not hang on which comes first.
+// TestNoCheckpointOfADamagedState: when corruption is found in the restored checkpoint, the store quarantines it and
+// requests a new one. No checkpoint may be taken from then until the machine stops, so that stopping does not depend on
+// a race.
 func TestNoCheckpointOfADamagedState(t *testing.T) {
 	r, err := damagedReplica(t, Config{}, ".pages", func(content []byte) { content[1400*memstore.PageSize] ^= 4 })
 	if err != nil {
@@ -196,7 +199,7 @@ func TestNoCheckpointOfADamagedState(t *testing.T) {
 	}
 }
 
-// TestRestoredFilesAreProven: damage that nobody uses is found beside rounds.
+// TestRestoredFilesAreProven: background verification finds corruption in pages that no round uses.
 func TestRestoredFilesAreProven(t *testing.T) {
 	stopped := make(chan error, 1)
 	cfg := Config{ProveRestored: true, OnStop: func(err error) { stopped <- err }}

@@ -37,7 +37,7 @@ type SavedState struct {
 	held  []*queued
 }
 
-// Save returns the current state, in constant time. It stays valid while every Collect keeps it.
+// Save returns the current state, in constant time. It stays valid until a call to Collect omits it.
 func (e *Explorer) Save() SavedState { return SavedState{e.m.state, e.held} }
 
 // Restore returns to a saved state. The cost is proportional to the pages that differ, unless a memory has to shrink
@@ -68,7 +68,7 @@ func (e *Explorer) Restore(s SavedState) error {
 	return e.closeUnused()
 }
 
-// runsLike reports whether the live canister of c can stand in for that of other.
+// runsLike reports whether the live canister of c can be reused for other.
 func (c *canisterRecord) runsLike(other *canisterRecord) bool {
 	return c.live.Module() == other.live.Module() && c.Limits == other.Limits && c.Rules == other.Rules
 }

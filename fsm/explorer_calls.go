@@ -5,13 +5,13 @@ import (
 	"slices"
 )
 
-// CallKey identifies a call of a canister.
+// CallKey identifies an inter-canister call.
 type CallKey struct {
 	From   CanisterID
 	Number uint64
 }
 
-// CallStatus says how far a call has come. It is zero once nothing is left of the call.
+// CallStatus describes the progress of a call. It is zero once the call has ended.
 type CallStatus struct {
 	// Waiting reports whether the caller still waits for a response. Bounded reports whether it can time out.
 	Waiting, Bounded bool

@@ -25,7 +25,7 @@ type Steering struct {
 	Seed uint64
 }
 
-// Execution is one entry into a canister during a step.
+// Execution describes one invocation of a canister's entry point during a step.
 type Execution struct {
 	Canister CanisterID
 	Entry    canister.Entry
@@ -107,7 +107,7 @@ func (e *Explorer) RunTask(id CanisterID, task canister.Entry, s Steering) (Step
 	})
 }
 
-// run makes a step of do, which runs parts of turns.
+// run runs do as one step. do runs parts of the canisters' turns.
 func (e *Explorer) run(s Steering, messages []Message, do func(*roundWork) error) (_ StepResult, err error) {
 	defer pagetrie.CatchUnreadable(&err)
 	m, before := e.m, e.Save()
@@ -136,7 +136,7 @@ func (e *Explorer) run(s Steering, messages []Message, do func(*roundWork) error
 	return r, nil
 }
 
-// finish routes what the turns have sent, and makes their records the state.
+// finish routes the calls and responses that the turns have sent, and stores their records in the state.
 func (e *Explorer) finish(w *roundWork) error {
 	for _, id := range w.ids() {
 		if err := w.turns[id].runHook(); err != nil {

@@ -23,7 +23,8 @@ type historyEntry struct {
 	Origin, Details string
 }
 
-// noteChange appends to a canister's history, from Rules4 on. senderVersion is what the caller says of itself, or nil.
+// noteChange appends to a canister's history, from Rules4 on. senderVersion is the version that the caller claims to
+// have, or nil.
 func (w *roundWork) noteChange(c *canisterRecord, from origin, senderVersion *uint64, details string) {
 	e := historyEntry{Time: w.next.Time, Version: c.Version, Details: "variant { " + details + " }",
 		Origin: "variant { from_user = record { user_id = " + principalText(from.Caller) + " } }"}
@@ -93,7 +94,7 @@ func deploymentDetails(c *canisterRecord, kind Kind) string {
 	return fmt.Sprintf("code_deployment = record { mode = variant { %s }; module_hash = %s }", kind, blobText(c.Module[:]))
 }
 
-// canisterInfo tells any canister about any other.
+// canisterInfo implements canister_info, which any canister may call for any other.
 func (q *request) canisterInfo() (Result, error) {
 	if q.from.Kind != fromCanister {
 		return q.bad(errors.New("only canisters may call it")), nil

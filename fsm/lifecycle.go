@@ -104,7 +104,7 @@ func (c *canisterRecord) controlledBy(caller []byte) bool {
 	return slices.ContainsFunc(c.Controllers, func(p []byte) bool { return bytes.Equal(p, caller) })
 }
 
-// emptyModule is the module of a canister that has no code: one that has no methods.
+// emptyModule is the module of a canister without code. It has no methods.
 var emptyModule = []byte("\x00asm\x01\x00\x00\x00")
 
 // empty reports whether a canister has no code.
@@ -143,7 +143,7 @@ func (w *roundWork) create(n *creation, c *command) (CanisterID, Result, error) 
 	return id, r, nil
 }
 
-// install creates a canister of a client's message. Its caller becomes its controller.
+// install creates a canister for a client's message. The caller becomes its controller.
 func (w *roundWork) install(msg *Message, c *command) (Result, error) {
 	n := w.newCreation(c.from.Caller)
 	if n.name = msg.Canister; msg.Extra != nil {
@@ -310,7 +310,7 @@ func (t *turn) start(o origin) {
 	t.respond(o, done)
 }
 
-// delete takes a stopped canister out of the cluster. Calls that wait at it are rejected.
+// delete removes a stopped canister. Calls queued for it are rejected.
 func (w *roundWork) delete(t *turn) (Result, error) {
 	c := &t.record
 	if c.Life != Stopped {

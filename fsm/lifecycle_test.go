@@ -40,7 +40,7 @@ func TestTimersGoOffByRoundTime(t *testing.T) {
 	}
 }
 
-// Who waited for a stop that a start put an end to is told once, and not again by the next stop.
+// A stop request that is cancelled by a start gets one response, and no second one from the next stop.
 func TestAStartEndsAStopForGood(t *testing.T) {
 	r := puppets(t, "a", "b", "c")
 	message := r.one(run("a", ask(2, ask(3, reply("late")))))
@@ -246,7 +246,7 @@ func TestControllers(t *testing.T) {
 	}
 }
 
-// Queries on an older state go on while its canister is replaced or deleted; what nobody needs is closed and dropped.
+// Queries on an older state go on while its canister is replaced or deleted; unused instances are closed.
 func TestReplacedCanistersAreClosedAfterTheirQueries(t *testing.T) {
 	r := puppets(t, "a")
 	wantReply(t, r.one(run("a", count+reply(""))), "")

@@ -11,13 +11,13 @@ import (
 	"github.com/lockstep-raft/lockstep/memstore"
 )
 
-// canisterLimits are the limits of one canister by name.
+// canisterLimits returns the limits of one canister by name.
 func canisterLimits(l *canister.Limits) map[string]*uint64 {
 	return map[string]*uint64{"MemoryBytes": &l.MemoryBytes, "StableBytes": &l.StableBytes, "Fuel": &l.Fuel,
 		"InstallFuel": &l.InstallFuel, "ReplyBytes": &l.ReplyBytes, "StackUnits": &l.StackUnits}
 }
 
-// clusterLimits are the limits of the cluster by name, with those that canisters begin with.
+// clusterLimits returns the cluster's limits by name, including the defaults for new canisters.
 func clusterLimits(l *Limits) map[string]*uint64 {
 	out := canisterLimits(&l.Canister)
 	maps.Copy(out, map[string]*uint64{"ArgBytes": &l.ArgBytes, "ModuleBytes": &l.ModuleBytes, "Canisters": &l.Canisters,
@@ -60,7 +60,7 @@ func (l Limits) Named() map[string]uint64 {
 	return out
 }
 
-// MinLimitsBytes is the length that the text of a KindLimits message may have however low Limits.ArgBytes is.
+// MinLimitsBytes is the length always allowed for the text of a KindLimits message, even if Limits.ArgBytes is lower.
 const MinLimitsBytes = 4 << 10
 
 // limitsFor returns the limits that apply to a message of a kind. From Rules3 on, no limit prevents a change of limits.
@@ -72,7 +72,7 @@ func (s *State) limitsFor(kind Kind) Limits {
 	return l
 }
 
-// setLimits changes the limits of the cluster. Canisters keep their own: new ones begin with what is set here.
+// setLimits changes the cluster's limits. They apply to new canisters; existing canisters keep their own.
 func (w *roundWork) setLimits(changes string) Result {
 	l := w.next.Limits
 	err := assign(clusterLimits(&l), changes)

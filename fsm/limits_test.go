@@ -95,8 +95,8 @@ const reservoir = `(module
   ;; more
   )`
 
-// Stable memory grows to the limit and no further: after a change of the limit, which may not go below what is used; in an upgrade and
-// after it; on a replica that was restored; and after all of it is gone.
+// Stable memory grows only up to its limit: after a change of the limit, which may not go below current use; during and
+// after an upgrade; on a restored replica; and after it was cleared.
 func TestLimitsOfStableMemory(t *testing.T) {
 	const none = ^uint64(0) // -1
 	module := func(more string) []byte {

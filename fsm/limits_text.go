@@ -7,7 +7,7 @@ import (
 	"strings"
 )
 
-// units are what a number of bytes may end with.
+// units lists the suffixes of byte sizes.
 var units = map[string]uint64{
 	"KiB": 1 << 10, "MiB": 1 << 20, "GiB": 1 << 30, "TiB": 1 << 40, "kB": 1e3, "MB": 1e6, "GB": 1e9, "TB": 1e12,
 }

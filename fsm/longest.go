@@ -4,7 +4,7 @@ package fsm
 // times longer. The first touch of a page costs a fault, a comparison, a copy and a hash, regardless of fuel. Fault
 // counts depend on the tracker, so the bound uses only replicated values: fuel and memory size.
 
-// boundLimits sets the default limits of Rules2, under which no update holds a round for more than about 2 s.
+// boundLimits sets the default limits of Rules2, under which no update blocks a round for more than about 2 s.
 func boundLimits(l *Limits) {
 	l.Canister.Fuel = 20_000_000
 	l.Canister.MemoryBytes = 128 << 20

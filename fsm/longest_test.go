@@ -10,8 +10,8 @@ import (
 	"github.com/lockstep-raft/lockstep/canister"
 )
 
-// greedyWAT touches memory: "forever" page after page, until it may not go on; "grow" as much as it gets, and replies with the number of
-// 64 KiB pages that it then has. "little" uses fuel for many pages and touches none.
+// greedyWAT touches memory. "forever" touches page after page until it is stopped. "grow" grows as far as it can, and
+// replies with its size in 64 KiB pages. "little" uses the fuel for many pages but touches none.
 const greedyWAT = `(module
   (import "ic0" "msg_reply" (func $reply))
   (import "ic0" "msg_reply_data_append" (func $append (param i32 i32)))
@@ -51,7 +51,8 @@ func TestRules2_BoundsExecutions(t *testing.T) {
 	}
 }
 
-// What waits at a canister with much memory is spread over rounds by the pages that it can touch, under Rules2.
+// Under Rules2, messages queued at a canister with much memory are spread over rounds according to the pages that they
+// can touch.
 func TestPagesCountInATurn(t *testing.T) {
 	const calls = 12
 	taken := map[Rules][]int{}

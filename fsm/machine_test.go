@@ -81,7 +81,7 @@ func (r *replica) one(msg Message) Result {
 	return r.apply(&Round{Time: int64(r.index), Messages: []Message{msg}}).Results[0]
 }
 
-// checkpoint writes one and gives what the writer looked at.
+// checkpoint writes a checkpoint and returns what the writer read.
 func (r *replica) checkpoint() (pages, changes int) {
 	r.t.Helper()
 	captured, err := r.Snapshot()
@@ -100,7 +100,7 @@ func (r *replica) checkpoint() (pages, changes int) {
 	return k.pages, k.changes
 }
 
-// restored writes a checkpoint and gives another replica that has begun with it.
+// restored writes a checkpoint and returns a new replica restored from it.
 func (r *replica) restored(cfg Config) *replica {
 	r.t.Helper()
 	r.checkpoint()
@@ -191,7 +191,7 @@ func TestInstallCallAndQuery(t *testing.T) {
 	}
 }
 
-// What a message that fails leaves behind must be nothing: the same rounds without it give the same canister.
+// A failed message leaves no trace: the same rounds without it give the same canister state.
 func TestFailedMessagesLeaveNothing(t *testing.T) {
 	r := newReplica(t, Config{Engine: newEngine(t, canister.OptSpeed, sharedCache)})
 	wantStatus(t, r.one(install(t, "faulty")), StatusReplied)
@@ -319,7 +319,7 @@ func TestADamagedLogEntryStopsTheMachine(t *testing.T) {
 	}
 }
 
-// A checkpoint that is not what it says must leave the machine as it was.
+// Restoring a checkpoint that does not match its metadata must leave the machine unchanged.
 func TestRestoreIsAllOrNothing(t *testing.T) {
 	r := newReplica(t, Config{Engine: newEngine(t, canister.OptSpeed, sharedCache)})
 	wantStatus(t, r.one(install(t, "kv")), StatusReplied)

@@ -56,7 +56,7 @@ var managementMethods = map[string]func(*request) (Result, error){
 	"canister_status": (*request).canisterStatus,
 }
 
-// managementMethods2 came with Rules2.
+// managementMethods2 are the methods added in Rules2.
 var managementMethods2 = map[string]func(*request) (Result, error){
 	"canister_metadata": (*request).canisterMetadata, "upload_chunk": (*request).uploadChunk, "clear_chunk_store": (*request).clearChunkStore,
 	"stored_chunks": (*request).storedChunks, "install_chunked_code": (*request).installChunkedCode,
@@ -160,7 +160,7 @@ func (w *roundWork) managed(from *origin, method string, data []byte) (Result, e
 	return r, err
 }
 
-// whyAbsent is why the management canister has no such method.
+// whyAbsent explains why the management canister does not support a method.
 func whyAbsent(method string, rules Rules) string {
 	why, all := "there is no such method", absentMethods
 	if rules >= Rules2 {
@@ -221,8 +221,8 @@ func blobText(b []byte) string { return "blob " + candid.Quote(b) }
 
 func principalText(p []byte) string { return fmt.Sprintf("principal %q", canister.PrincipalText(p)) }
 
-// target finds the canister that the argument names; its caller must be one of the controllers, or itself where self
-// allows it.
+// target returns the canister that the argument names. The caller must be one of its controllers or, if self is set,
+// the canister itself.
 func (q *request) target(self bool) (*turn, Result) {
 	principal, err := principalField(q.arg, "canister_id")
 	if err != nil {
@@ -260,7 +260,7 @@ func (q *request) anyTargetAt(principal []byte) (*turn, Result) {
 	return q.turn(CanisterID(id)), Result{}
 }
 
-// targetAt is target for a principal that the argument has given.
+// targetAt is like target for a principal that has already been decoded.
 func (q *request) targetAt(principal []byte, self bool) (*turn, Result) {
 	t, r := q.anyTargetAt(principal)
 	if t != nil && !t.record.controlledBy(q.from.Caller) && !(self && q.isFrom(t)) {
@@ -340,7 +340,7 @@ func (q *request) updateSettings() (Result, error) {
 	return q.reply("()"), nil
 }
 
-// canisterMetadata returns a custom section of a module: a public one to everybody, a private one to controllers.
+// canisterMetadata returns a module's metadata section. Only controllers may read a private section.
 func (q *request) canisterMetadata() (Result, error) {
 	field, err := q.arg.Field("canister_id")
 	var principal []byte

@@ -8,8 +8,8 @@ import (
 	"github.com/lockstep-raft/lockstep/canister/candid"
 )
 
-// TestManagementUnderRules2: clients of today decode the status, settings that would be lost are refused by name, and codes are those of
-// the Internet Computer.
+// TestManagementUnderRules2: current clients can decode the status, unsupported settings are refused by name, and
+// reject codes match the Internet Computer's.
 func TestManagementUnderRules2(t *testing.T) {
 	r := newReplica(t, Config{Engine: newEngine(t, canister.OptSpeed, sharedCache)})
 	wantStatus(t, r.one(Charter{Cluster: ClusterIdentity{1}, Rules: Rules2}.Message()), StatusReplied)

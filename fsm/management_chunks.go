@@ -80,7 +80,7 @@ func (w *roundWork) clearChunks(c *canisterRecord) {
 	}
 }
 
-// installChunkedCode puts a module together from the chunks of a canister, and installs it.
+// installChunkedCode assembles a module from a canister's chunks, and installs it.
 func (q *request) installChunkedCode() (Result, error) {
 	c, target, err := q.chunked()
 	if err != nil {
@@ -122,7 +122,8 @@ func (q *request) chunked() (c command, target []byte, err error) {
 	return c, target, err
 }
 
-// storeCanister is the canister that has the chunks, where it is not the target.
+// storeCanister returns the optional argument store_canister: the canister that holds the chunks, if it is not the
+// target.
 func storeCanister(arg candid.Raw) (principal []byte, given bool, err error) {
 	value, given, err := optField(arg, "store_canister")
 	if err == nil && given {
@@ -198,7 +199,7 @@ func (m *Machine) Chunked(msg *Message) (code Code, needed bool) {
 	if err != nil {
 		return Code{}, false
 	}
-	defer func() { _ = m.release(p) }() // an error of it ends the machine, which says so
+	defer func() { _ = m.release(p) }() // a read error stops the machine, which reports it
 	id, _ := canister.CanisterOf(store)
 	record := p.state.canister(CanisterID(id))
 	if record == nil {

@@ -8,7 +8,7 @@ import (
 	"github.com/lockstep-raft/lockstep/canister/candid"
 )
 
-// installCode installs a module, anew or into an empty canister, or upgrades to it.
+// installCode implements install_code: it installs, reinstalls or upgrades a canister's module.
 func (q *request) installCode() (Result, error) {
 	c, err := installation(q.arg)
 	if err != nil {

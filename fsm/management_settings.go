@@ -20,7 +20,7 @@ type canisterSettings struct {
 	controllersGiven bool
 }
 
-// maxControllers is that of the Internet Computer.
+// maxControllers is the Internet Computer's limit on the controllers of a canister.
 const maxControllers = 10
 
 // change applies the controllers and limits of a settings record. Absent and null fields are ignored. A limit of 0

@@ -22,7 +22,7 @@ func (q *request) canisterStatus() (Result, error) {
 // globalBytes is what a global counts in the size of a canister.
 const globalBytes = 17
 
-// status is the answer about a canister in a state.
+// status returns the canister_status reply for a canister in a state.
 func (c *canisterRecord) status(state canister.State) string {
 	memory, stable := state.Memory.Size.Bytes(), state.Stable.Size.Bytes()
 	hash, code, globals, chunks := "null", uint64(0), uint64(globalBytes*len(state.Globals)), c.chunks.bytes()
@@ -46,8 +46,8 @@ func (c *canisterRecord) status(state canister.State) string {
 		memory, stable, globals, code, chunks, snapshots)
 }
 
-// queryManagement answers a query of the management canister out of a published state. canister_status is the only one
-// that is served; asker is the canister that asks in a composite query, 0 for a client.
+// queryManagement answers a query to the management canister from a published state. Only canister_status is supported.
+// asker is the calling canister in a composite query, or 0 for a client.
 func (s *State) queryManagement(q Query, asker CanisterID) Result {
 	switch {
 	case q.Method == statusMethod:

@@ -85,14 +85,14 @@ func TestCanisterStatusOfTheManagementCanister(t *testing.T) {
 	wantStatus(t, r.one(Message{Kind: KindInstall, Canister: ManagementCanister, Module: puppet(t, "")}), StatusRefused)
 }
 
-// A canister goes through its whole life by calls, of a client and of another canister; a replica restored in the middle has the
-// same roots to the end.
+// A canister goes through its whole lifecycle through calls from a client and from another canister; a replica restored
+// in the middle has the same roots to the end.
 func TestLifeByTheManagementCanister(t *testing.T) {
 	for _, by := range []string{"client", "canister"} {
 		t.Run(by, func(t *testing.T) {
 			first := puppets(t, "a")
 			replicas := []*replica{first}
-			// do has every replica do it, and gives what the first one answers.
+			// do runs the step on every replica, and returns the first one's result.
 			do := func(method, text string) Result {
 				t.Helper()
 				var results []Result

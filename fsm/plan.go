@@ -130,7 +130,8 @@ func (w *roundWork) plan(i int) error {
 	return nil
 }
 
-// admit decides by its session whether message i runs. If not, its result is set or it is noted as a copy.
+// admit checks message i against its session, and reports whether it runs. Otherwise admit sets its result or marks it
+// as a duplicate.
 func (w *roundWork) admit(i int) bool {
 	msg := &w.round.Messages[i]
 	s := w.next.sessions.get(msg.Session)
@@ -172,7 +173,7 @@ func (w *roundWork) refuse(i int, reason string) {
 	w.results[i] = Result{Status: StatusRefused, Text: reason, Round: w.next.Round}
 }
 
-// use is the value of session.LastUse for message i: it grows over rounds and within a round.
+// use returns the session.LastUse value for message i, which increases with each message.
 func (w *roundWork) use(i int) uint64 { return uint64(w.next.Round)<<20 | uint64(i) }
 
 func (w *roundWork) openSession(i int) error {

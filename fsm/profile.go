@@ -73,7 +73,7 @@ func (c *canisterRecord) extra(pages pagetrie.Hasher) *canisterExtra {
 	return &canisterExtra{Cycles: c.Cycles, LowMemory: c.LowMemory, Profile: c.profile, Snapshots: c.storedSnapshots(pages)}
 }
 
-// describe returns the fields as texts, by name.
+// describe returns the fields as strings, keyed by name.
 func (x *canisterExtra) describe() map[string]string {
 	out := map[string]string{
 		"settings":        strings.TrimSpace(x.Profile.Settings.numbersText()),

@@ -10,8 +10,8 @@ import (
 	"github.com/lockstep-raft/lockstep/pagetrie"
 )
 
-// published is the state after a round as queries and checkpoints see it. Its pages stay while it has users; the
-// machine itself is one until it publishes the next.
+// published is the state after a round, as queries and checkpoints see it. Its pages are retained while it has users.
+// The machine counts as a user until it publishes the next state.
 type published struct {
 	state State
 	root  pagetrie.Hash
@@ -80,7 +80,7 @@ func (w *sharedWorld) drop(v memstore.Version) (err error) {
 	return nil
 }
 
-// publish makes p what other goroutines see, as of a log index.
+// publish makes p the state that other goroutines see, as of a log index.
 func (m *Machine) publish(p *published, index uint64) {
 	p.pin, p.index = p.world.pages.Pin(), index
 	m.mu.Lock()

@@ -77,7 +77,7 @@ func ask(to CanisterID, arg script) script {
 	return call{to: to, arg: arg, onReply: replyArg, onReject: replyCode}.script()
 }
 
-// heartbeat is what a puppet is given more to have one: it counts a thousand.
+// heartbeat is extra code that gives a puppet a heartbeat, which counts a thousand.
 const heartbeat = `(func (export "canister_heartbeat") (i64.store (i32.const 0) (i64.add (i64.load (i32.const 0)) (i64.const 1000))))`
 
 // puppet is the module of testdata/puppet.wat with more in it.
@@ -103,7 +103,7 @@ func run(name string, s script) Message { return update(name, "run", string(s)) 
 
 func change(kind Kind, name string) Message { return Message{Kind: kind, Canister: name} }
 
-// puppets gives a replica with puppets of these names, numbered from 1.
+// puppets returns a replica with puppets of these names, numbered from 1.
 func puppets(t testing.TB, names ...string) *replica {
 	t.Helper()
 	r := newReplica(t, Config{Engine: newEngine(t, canister.OptSpeed, sharedCache)})
@@ -113,7 +113,7 @@ func puppets(t testing.TB, names ...string) *replica {
 	return r
 }
 
-// rest applies rounds without messages while there is work, and gives what was completed.
+// rest applies empty rounds while there is work, and returns the completed messages.
 func (r *replica) rest() []Completion {
 	r.t.Helper()
 	var completed []Completion
@@ -126,7 +126,7 @@ func (r *replica) rest() []Completion {
 	return completed
 }
 
-// ends sends a message that becomes pending, and gives its result.
+// ends sends a message that becomes pending, and returns its result.
 func (r *replica) ends(msg Message) Result {
 	r.t.Helper()
 	pending := r.one(msg)

@@ -103,7 +103,7 @@ func (m *Machine) Interface(name string) (did string, found bool) {
 	return did, true
 }
 
-// programOf is the program of a canister in the newest state.
+// programOf returns the program of a canister in the newest state.
 func (m *Machine) programOf(name string) (p *canister.Program, known bool) {
 	m.mu.RLock()
 	defer m.mu.RUnlock()

@@ -95,7 +95,7 @@ func (p *published) persist(sink raft.SnapshotSink) (err error) {
 	return writer.WriteState(state)
 }
 
-// Release lets the captured state go.
+// Release releases the captured state.
 func (c *capture) Release() {
 	if err := c.machine.release(c.published); err != nil {
 		_ = c.machine.stop(fmt.Errorf("release checkpointed state: %w", err))

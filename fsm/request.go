@@ -153,7 +153,7 @@ func (w *roundWork) keepRequests() {
 	}
 }
 
-// pageCall is the Call of a client's origin if a web page sent the message.
+// pageCall is the value of origin.Call that marks a client's message as sent by a web page.
 const pageCall callID = 1
 
 // withoutAnonymous returns the controllers as an execution for a web page sees them. The anonymous principal is the

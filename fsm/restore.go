@@ -23,7 +23,7 @@ func (m *Machine) RestoreCheckpoint(c *snapshot.Checkpoint) error {
 	return nil
 }
 
-// load builds the world of a checkpoint. Nothing of the machine changes.
+// load builds a world from a checkpoint, without changing the machine.
 func (m *Machine) load(c *snapshot.Checkpoint) (world, uint64, error) {
 	table, err := tableOf(c)
 	if err != nil {

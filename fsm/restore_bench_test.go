@@ -21,8 +21,8 @@ import (
 	"github.com/lockstep-raft/lockstep/snapshot"
 )
 
-// inflated is a machine's state in which the memory of its one canister has been prolonged to a size with pages that are
-// not zero and exist only while they are written.
+// inflated is a state whose only canister's memory is extended to a given size. The added pages are nonzero and are
+// generated while they are written.
 type inflated struct {
 	state  State
 	record canisterRecord
@@ -65,8 +65,8 @@ func parallelPages(n int, do func(i int)) {
 	}
 }
 
-// page is the contents of a page; the canister's own ones are what they are. The others are made anew: the checkpoint writer keeps
-// the bytes of a page until it has written it.
+// page returns a page's contents. Each added page gets a new buffer, because the checkpoint writer keeps the bytes
+// until it has written them.
 func (f *inflated) page(i uint64) []byte {
 	buf := make([]byte, memstore.PageSize)
 	if i < uint64(f.small.Size) {
@@ -85,7 +85,7 @@ func (f *inflated) rehash(i uint64) {
 	f.hashes[i] = memstore.HashPage(f.page(i))
 }
 
-// HashValue implements pagetrie.Hasher; the handle of a page is its number and one.
+// HashValue implements pagetrie.Hasher; the handle of a page is its number plus one.
 func (f *inflated) HashValue(v pagetrie.Value) pagetrie.Hash { return f.hashes[v-1] }
 
 func (f *inflated) zero(i uint64) bool {
@@ -206,7 +206,7 @@ func benchmarkRestore(b *testing.B, engine *canister.Engine, mib int) {
 	b.ReportMetric(median(file), "mapped-MiB")
 }
 
-// buildInflated makes the checkpoint and gives its identifier.
+// buildInflated makes the checkpoint and returns its identifier.
 func buildInflated(b *testing.B, engine *canister.Engine, store *snapshot.Store, mib int) string {
 	r := newReplica(b, Config{Engine: engine})
 	for _, msg := range []Message{install(b, "memory"), {Kind: KindUpdate, Canister: "memory", Method: "random", Arg: []byte("area=16 pages=16")}} {
@@ -235,7 +235,7 @@ func median(all []float64) float64 {
 	return all[len(all)/2]
 }
 
-// resident is what the process has in memory, in MiB: its own and of files.
+// resident returns the process's anonymous and file-backed resident memory, in MiB.
 func resident(b *testing.B) (own, files float64) {
 	text, err := os.ReadFile("/proc/self/status")
 	if err != nil {

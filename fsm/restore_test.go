@@ -30,7 +30,7 @@ func sampleTable(t testing.TB) []byte {
 	return state.Table
 }
 
-// Whatever a table says, reading it gives an error or records that hold together.
+// Reading any table returns an error or consistent records.
 func FuzzStateTable(f *testing.F) {
 	f.Add(sampleTable(f))
 	f.Fuzz(func(t *testing.T, data []byte) {
@@ -93,7 +93,7 @@ func TestTablesThatNoMachineWroteAreRefused(t *testing.T) {
 	}
 }
 
-// Everything that a record has shows in its hash.
+// Every field of a record affects its hash.
 func TestEveryPartOfARecordIsHashed(t *testing.T) {
 	data := sampleTable(t)
 	fresh := func() *canisterRecord {

@@ -12,7 +12,7 @@ import (
 // shortText is the maximum length of input that is concatenated before hashing, which needs no allocation.
 const shortText = 512
 
-// hashParts hashes a domain and one byte string that ends the hashed text.
+// hashParts hashes a domain tag followed by one byte string.
 func hashParts(domain string, data []byte) pagetrie.Hash {
 	if len(domain)+len(data) <= shortText {
 		var text [shortText]byte
@@ -25,7 +25,7 @@ func hashParts(domain string, data []byte) pagetrie.Hash {
 	return pagetrie.Hash(h.Sum(nil))
 }
 
-// hashValue hashes a domain and a value's encoding. The value must be one that can be encoded: a struct of the state.
+// hashValue hashes a domain tag followed by a value's encoding. The value must be one of the state's encodable structs.
 func hashValue(domain string, v any) pagetrie.Hash {
 	encoded, err := encMode.Marshal(v)
 	if err != nil {
@@ -34,7 +34,7 @@ func hashValue(domain string, v any) pagetrie.Hash {
 	return hashParts(domain, encoded)
 }
 
-// hashList hashes a domain and a list of hashes; each is of fixed size, so their number is covered.
+// hashList hashes a domain tag followed by a list of hashes. They have a fixed size, so no count is needed.
 func hashList(domain string, hashes []pagetrie.Hash) pagetrie.Hash {
 	var text [shortText]byte
 	all := append(text[:0], domain...)
@@ -96,7 +96,7 @@ func hashHead(c *canisterRecord, pages pagetrie.Hasher) pagetrie.Hash {
 	return hashParts("lockstep/canister-head/3", append(binary.BigEndian.AppendUint64(nil, uint64(c.Rules)), head[:]...))
 }
 
-// hashCanister is the hash of one entry of the canister table.
+// hashCanister returns the hash of one entry of the canister table.
 func hashCanister(c *canisterRecord, pages pagetrie.Hasher) pagetrie.Hash {
 	parts := []pagetrie.Hash{hashHead(c, pages), c.State.Root(pages),
 		hashItems("lockstep/contexts/1", c.Contexts, func(i *callContext) pagetrie.Hash { return i.hash }),

@@ -2,8 +2,7 @@ package fsm
 
 import "github.com/lockstep-raft/lockstep/pagetrie"
 
-// rootRing keeps the roots of the newest rounds. Its rounds follow each other without a gap; installing a checkpoint
-// starts it anew.
+// rootRing holds the roots of the newest consecutive rounds. Installing a checkpoint resets it.
 type rootRing struct {
 	kept  []Attestation // the rounds in [first, next); it grows up to size
 	size  RoundNumber
@@ -15,7 +14,7 @@ type rootRing struct {
 
 func newRootRing(size int) rootRing { return rootRing{size: RoundNumber(size)} }
 
-// at is the place of a round.
+// at returns the ring position of a round.
 func (r *rootRing) at(round RoundNumber) *Attestation { return &r.kept[(round-r.began)%r.size] }
 
 func (r *rootRing) reset() { r.first, r.next, r.began = 0, 0, 0 }

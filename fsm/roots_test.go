@@ -6,7 +6,7 @@ import (
 	"github.com/lockstep-raft/lockstep/pagetrie"
 )
 
-// A list of roots tells the round of the checkpoint that it began with from the oldest round that it still has.
+// A list of roots distinguishes the round of its starting checkpoint from the oldest round that it still has.
 func TestRootsTellWhereTheyBegan(t *testing.T) {
 	ring := newRootRing(4)
 	check := func(when string, began, first RoundNumber) {

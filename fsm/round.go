@@ -15,7 +15,7 @@ import (
 // RoundNumber counts the rounds of a cluster from 1; 0 is the empty state before the first.
 type RoundNumber uint64
 
-// Round is one Raft log entry: an ordered batch of messages with the time at which the leader cut it.
+// Round is one Raft log entry: an ordered batch of messages with the time at which the leader proposed it.
 type Round struct {
 	_ struct{} `cbor:",toarray"`
 

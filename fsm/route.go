@@ -11,7 +11,8 @@ import (
 // the order in which it was made. Calls of the management canister are carried out here, one after the other.
 
 func (w *roundWork) route() error {
-	for senders := w.senders(); len(senders) > 0; senders = w.senders() { // the management canister makes some send again
+	// the management canister may create further messages
+	for senders := w.senders(); len(senders) > 0; senders = w.senders() {
 		if !w.weighed {
 			w.weigh()
 		}

@@ -14,7 +14,7 @@ import (
 //   - canisterRecord.Rules are those of the round that installed the canister's module. They govern its execution
 //     (canister.Config.Rules): its module is not compiled again when the cluster moves.
 //
-// A log without a charter has Rules1 for ever. A charter moves a cluster to newer rules (bootstrap.go).
+// A log without a charter has Rules1 forever. A charter moves a cluster to newer rules (bootstrap.go).
 type Rules = canister.Rules
 
 const (
@@ -56,7 +56,7 @@ const (
 // NewestLimits returns the default limits of a cluster bootstrapped under NewestRules.
 func NewestLimits() Limits { return defaultLimits(NewestRules) }
 
-// defaultLimits are the limits of a cluster that begins under rules.
+// defaultLimits returns the limits of a cluster that is bootstrapped under rules.
 func defaultLimits(rules Rules) Limits {
 	l := DefaultLimits()
 	if rules == Rules2 {

@@ -11,7 +11,7 @@ import (
 	"github.com/lockstep-raft/lockstep/pagetrie/sha256x2"
 )
 
-// session is one client's record: which of its messages ran last, and how that ended. Records are immutable.
+// session records a client's last executed message and its result. Records are immutable.
 type session struct {
 	_ struct{} `cbor:",toarray"`
 
@@ -84,7 +84,7 @@ func (t *sessionTable) put(round RoundNumber, s *session) error {
 	return nil
 }
 
-// remove takes a session out; it must be there.
+// remove removes a session, which must exist.
 func (t *sessionTable) remove(round RoundNumber, id SessionID) {
 	bucket := t.bucketForChange(round, id)
 	i, found := searchSessions(bucket.sessions, id)
@@ -166,8 +166,8 @@ func (g *sessionGroup) root() pagetrie.Hash {
 	return present.sum()
 }
 
-// fanHash hashes the children of a node: which of the sessionFan places are taken, as bits, and the hashes there. A
-// node with few children costs little.
+// fanHash hashes the children of a tree node: a bitmap of the occupied slots, followed by their hashes. Its cost is
+// proportional to the number of children.
 type fanHash struct {
 	text [32 + 8 + sessionFan*len(pagetrie.Hash{})]byte // domain, bits, hashes
 	head int                                            // bytes of the domain
@@ -191,7 +191,7 @@ func (f *fanHash) add(place int, h *pagetrie.Hash) {
 	f.n += copy(f.text[f.n:], h[:])
 }
 
-// sum is the node's hash, zero without children.
+// sum returns the node's hash, or zero if it has no children.
 func (f *fanHash) sum() pagetrie.Hash {
 	if f.bits == 0 {
 		return pagetrie.Hash{}
@@ -207,7 +207,7 @@ func searchSessions(sessions []*session, id SessionID) (int, bool) {
 	return slices.BinarySearchFunc(sessions, id, func(s *session, id SessionID) int { return cmp.Compare(s.ID, id) })
 }
 
-// sessionOrder finds the session unused for longest. It is derived from the table: only the table is state.
+// sessionOrder tracks the least recently used session. It is derived from the table, and is not replicated.
 type sessionOrder struct {
 	byUse    *list.List // of SessionID, the longest unused first
 	elements map[SessionID]*list.Element

@@ -16,8 +16,8 @@ import (
 // Variable is an environment variable of a canister.
 type Variable = systemapi.Variable
 
-// keptSettings are the settings that Rules4 add. Those of the first group are only stored and shown, since execution is
-// free and nothing is allocated.
+// keptSettings are the settings that Rules4 add. The fields in the first group are only stored and shown, since
+// execution is free and nothing is allocated.
 type keptSettings struct {
 	_ struct{} `cbor:",toarray"`
 

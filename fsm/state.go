@@ -14,8 +14,8 @@ import (
 // specifies a number. A number is never used twice.
 type CanisterID uint64
 
-// State is everything that is replicated, as a value: a copy is a snapshot. The data that it points to is never changed
-// once the state is published.
+// State is the whole replicated state. A copy of it is a snapshot: the data that it points to never changes once the
+// state is published.
 type State struct {
 	Round        RoundNumber
 	Time         int64
@@ -107,8 +107,8 @@ type canisterRecord struct {
 	hash pagetrie.Hash
 }
 
-// timerDue reports whether the global timer goes off in a round of that time. While the canister waits for as many
-// responses as the limits allow, the timer waits too.
+// timerDue reports whether the global timer fires in a round with the given time. The timer is delayed while the
+// canister is at its limit of outstanding calls.
 func (c *canisterRecord) timerDue(time int64, l *Limits) bool {
 	return c.timerRuns(l) && c.Timer <= uint64(max(time, 0))
 }
@@ -125,7 +125,7 @@ func (s *State) search(id CanisterID) (int, bool) {
 	return slices.BinarySearchFunc(s.canisters, id, func(c *canisterRecord, id CanisterID) int { return cmp.Compare(c.ID, id) })
 }
 
-// canister finds a record; nil if there is none.
+// canister returns a canister's record, or nil.
 func (s *State) canister(id CanisterID) *canisterRecord {
 	if i, found := s.search(id); found {
 		return s.canisters[i]
@@ -133,7 +133,7 @@ func (s *State) canister(id CanisterID) *canisterRecord {
 	return nil
 }
 
-// putCanisters replaces or appends records. The slice is copied: the state it came from keeps its own.
+// putCanisters replaces or appends records. It copies the slice, so earlier states are not affected.
 func (s *State) putCanisters(records []*canisterRecord) {
 	if len(records) == 0 {
 		return
@@ -155,7 +155,7 @@ func (s *State) removeCanister(id CanisterID) {
 	}
 }
 
-// canisterNamed finds a record by name; nil if there is none.
+// canisterNamed returns the record of the named canister, or nil.
 func (s *State) canisterNamed(name string) *canisterRecord {
 	for _, c := range s.canisters {
 		if c.Name == name {

@@ -151,7 +151,7 @@ func (with *tableWithCharter) unwrap(version uint64) (*StateTable, error) {
 	return t, t.enter(with.Charter, with.CanisterRules)
 }
 
-// tableVersion reads the first element of the array that every version of the table is.
+// tableVersion returns the table's version, which is the first element of its CBOR array in every version.
 func tableVersion(encoded []byte) (version uint64, err error) {
 	const array, longest = 0x80, 0x97 // an array of up to 23 elements, as a first byte
 	if len(encoded) == 0 || encoded[0] < array || encoded[0] > longest {

@@ -28,7 +28,7 @@ type turn struct {
 	answered []clientAnswer
 }
 
-// envelope is something on its way into the queue of a canister, which may be the sender's own.
+// envelope is a call or response addressed to a canister's queue. A canister may send one to itself.
 type envelope struct {
 	// callee is the principal that a call goes to. A response goes to the canister to.
 	callee []byte
@@ -56,7 +56,7 @@ func (w *roundWork) turn(id CanisterID) *turn {
 // busy reports whether there is anything to run.
 func (t *turn) busy() bool { return len(t.jobs) > 0 || !t.begun && t.round.wakes(&t.record) }
 
-// wakes reports whether a canister has something to do in this round even if no message comes.
+// wakes reports whether a canister has work in this round even without a new message.
 func (w *roundWork) wakes(c *canisterRecord) bool {
 	return len(c.Queue) > 0 || c.dueCall(w.next.Time) || c.timerDue(w.next.Time, &w.next.Limits) || w.heartbeat(c) ||
 		c.hookDue(&w.next.Limits)
@@ -190,7 +190,7 @@ func (t *turn) runJobs() error {
 	return nil
 }
 
-// client is the sender of message i.
+// client returns the origin of message i.
 func (w *roundWork) client(i int) origin {
 	msg := &w.round.Messages[i]
 	o := origin{Kind: fromClient, Caller: callerOf(msg.Caller), Ref: Ref{Round: w.next.Round, Position: uint64(i)}, Session: msg.Session}
@@ -264,7 +264,7 @@ func (t *turn) respond(o origin, r Result) {
 	}
 }
 
-// responseOf is a result as the caller's callbacks see it.
+// responseOf converts a result to the response that the caller's callback receives.
 func responseOf(call callID, r Result) *queued {
 	switch r.Status {
 	case StatusReplied:
@@ -287,7 +287,7 @@ func (w *roundWork) collect(t *turn) error {
 	return nil
 }
 
-// complete gives a client's message its result.
+// complete sets the final result of a client's message.
 func (w *roundWork) complete(a clientAnswer) error {
 	if a.origin.Ref.Round == w.next.Round {
 		w.results[a.origin.Ref.Position] = a.result

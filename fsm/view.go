@@ -217,7 +217,7 @@ func (v *StateView) read(f func() error) error {
 	}
 	err := caught()
 	if damage := new(pagetrie.Unreadable); errors.As(err, &damage) {
-		_ = v.machine.stop(err) // it is told to the caller
+		_ = v.machine.stop(err) // the error is returned to the caller
 	}
 	return err
 }

@@ -12,7 +12,7 @@ func (r *replica) view(round RoundNumber) (*StateView, error) {
 	return r.View(context.Background(), round)
 }
 
-// TestViewsOfOlderRounds: the newest states stay readable, as long as they are few and their pages are.
+// TestViewsOfOlderRounds: recent states stay readable, within limits on their number and their pages.
 func TestViewsOfOlderRounds(t *testing.T) {
 	r := newReplica(t, Config{Engine: newEngine(t, canister.OptSpeed, sharedCache), StatesKept: 3})
 	wantStatus(t, r.one(install(t, "memory")), StatusReplied)
@@ -57,7 +57,7 @@ func TestViewsOfOlderRounds(t *testing.T) {
 	}
 }
 
-// TestViewWaits: a round to come is waited for, a machine that has stopped says that it will not come, and keeps what it has.
+// TestViewWaits: a view waits for a future round. A stopped machine fails the wait, but keeps its existing states.
 func TestViewWaits(t *testing.T) {
 	r := newReplica(t, Config{Engine: newEngine(t, canister.OptSpeed, sharedCache)})
 	wantStatus(t, r.one(install(t, "counter")), StatusReplied)

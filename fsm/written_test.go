@@ -74,8 +74,8 @@ func TestPersistCostsWhatChanged(t *testing.T) {
 	}
 }
 
-// TestSnapshotReadsNothing: capturing a state on the apply goroutine allocates one small value, and reads nothing of the state: it
-// works on one whose canisters, sessions and page store are not there at all.
+// TestSnapshotReadsNothing: capturing a state on the apply goroutine allocates one small value and reads nothing. It
+// works even on a state without canisters, sessions and page store.
 func TestSnapshotReadsNothing(t *testing.T) {
 	r := newReplica(t, Config{Engine: newEngine(t, canister.OptSpeed, sharedCache)})
 	for _, pages := range []int{1, 2000} {

@@ -30,8 +30,8 @@ var envFuncs = []row{
 // envModule is the module from which AssemblyScript imports envFuncs.
 const envModule = "env"
 
-// envAbort stops the canister; message and file are strings of the language:
-// UTF-16, their length in bytes ahead of them.
+// envAbort implements AssemblyScript's abort, which traps. Its message and file are UTF-16 strings, each preceded by
+// its length in bytes.
 func envAbort(h *Host, a []uint64) (uint64, error) {
 	message, file := h.utf16(a[0], MaxTrapText/2), h.utf16(a[1], MaxTrapText/4)
 	return 0, trapf("abort: %s in %s:%d:%d", message, file, a[2], a[3])
@@ -77,12 +77,12 @@ func envTrace(h *Host, a []uint64) (uint64, error) {
 	return 0, nil
 }
 
-// envDateNow is the round's time in milliseconds.
+// envDateNow returns the round's time in milliseconds.
 func envDateNow(h *Host, _ []uint64) (uint64, error) {
 	return math.Float64bits(float64(h.now() / 1_000_000)), nil
 }
 
-// envPerformanceNow is the same time with its fraction. As no time passes in a message, it measures nothing.
+// envPerformanceNow returns the round's time in fractional milliseconds. It does not advance during a message.
 func envPerformanceNow(h *Host, _ []uint64) (uint64, error) {
 	return math.Float64bits(float64(h.now()) / 1_000_000), nil
 }

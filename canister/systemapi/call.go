@@ -11,7 +11,7 @@ const (
 
 const cannotQueue = 2 // what call_perform answers: a transient error
 
-// callNew begins a call, dropping one that was begun and not performed.
+// callNew starts a new outgoing call, and discards any call that is still under construction.
 func (h *Host) callNew(a []uint64) (uint64, error) {
 	h.call = nil
 	callee, err := h.principal(a[0], a[1], "ic0.call_new")
@@ -29,7 +29,7 @@ func (h *Host) callNew(a []uint64) (uint64, error) {
 	return 0, nil
 }
 
-// begun is the call under construction.
+// begun returns the call under construction.
 func (h *Host) begun(caller string) (*Call, error) {
 	if h.call == nil {
 		return nil, trapf("ic0.%s: no call has been begun", caller)

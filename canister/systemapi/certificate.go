@@ -2,7 +2,7 @@ package systemapi
 
 import "github.com/lockstep-raft/lockstep/internal/ic/certificate"
 
-// hasCertificate is the set of occasions that run on a single replica and so need no agreement. No replicated outcome
+// hasCertificate is the set of execution kinds that get a data certificate: those that run on a single replica. No replicated outcome
 // depends on a certificate's bytes.
 const hasCertificate = InQuery | InCompositeQuery
 

@@ -43,7 +43,7 @@ func (h *Host) putCycles(ptr uint64, c Cycles) error {
 	return err
 }
 
-// cycles128 and cycles64 are the two functions by which a canister reads an amount.
+// cycles128 and cycles64 build the 128-bit and 64-bit host functions that read an amount.
 func cycles128(amount func(*Host) Cycles) func(*Host, []uint64) (uint64, error) {
 	return func(h *Host, a []uint64) (uint64, error) { return 0, h.putCycles(a[0], amount(h)) }
 }
@@ -98,7 +98,7 @@ func (h *Host) callCyclesAdd(a []uint64) (uint64, error) {
 	}
 }
 
-// free implements a cost function. It writes 0 to the address that is the parameter after the first ones.
+// free implements a cost function that reports 0 cycles. first is the index of the parameter with the result's address.
 func free(first int) func(*Host, []uint64) (uint64, error) {
 	return func(h *Host, a []uint64) (uint64, error) { return 0, h.putCycles(a[first], Cycles{}) }
 }

@@ -34,12 +34,11 @@ type Env struct {
 	Log func(text string)
 }
 
-// Callback is a function of a canister that awaits an answer: its index in the
-// canister's first table, and the number it is to be called with. 32-bit values
-// are zero-extended.
+// Callback identifies the canister function that handles a call's response: its index in the canister's first table,
+// and its argument. 32-bit values are zero-extended.
 type Callback struct{ Func, Env uint64 }
 
-// Call is a call of a method that an execution asked for.
+// Call is an outgoing call that an execution requested.
 type Call struct {
 	Callee            []byte // principal
 	Method            string // UTF-8
@@ -51,7 +50,7 @@ type Call struct {
 	Cycles         Cycles // attached to the call
 }
 
-// Execution is one entry into a canister.
+// Execution describes one invocation of a canister's entry point.
 type Execution struct {
 	Env      Env
 	Occasion Occasion
@@ -71,10 +70,10 @@ type Execution struct {
 	Fuel     uint64 // to run on
 }
 
-// Answer is what an execution said to its caller.
+// Answer says how an execution responded to its caller.
 type Answer uint8
 
-// The answers.
+// The values of Answer.
 const (
 	NoAnswer Answer = iota
 	Reply

@@ -20,10 +20,9 @@ type Func struct {
 	call func(h *Host, args []uint64) (uint64, error)
 }
 
-// row is a function as the tables of this package write it. The type has one
-// letter a value: i is i32, I is i64, f is f32, F is f64, and p is an address
-// or size, as wide as the module's memory; "ppI:i" takes two sizes and an i64
-// and gives an i32.
+// row describes a host function in this package's tables. Its type has one letter per value: i is i32, I is i64, f is
+// f32, F is f64, and p is an address or size of the module's address width. So "ppI:i" takes two sizes and an i64, and
+// returns an i32.
 type row struct {
 	name, typ string
 	allowed   Occasion
@@ -90,7 +89,7 @@ func tableOf(isWide bool) *table {
 // others, in a fixed order. The slice must not be changed.
 func Funcs(wide bool) []*Func { return tableOf(wide).funcs }
 
-// ImportType is the type of a function, false if there is none.
+// ImportType returns the type of a host function, or false if there is no such function.
 func ImportType(module, name string, wide bool) (program.FuncType, bool) {
 	f := tableOf(wide).index[importName{module, name}]
 	if f == nil {

@@ -14,11 +14,11 @@ const (
 	maxLogText  = 16 << 10
 )
 
-// callCost is what every call costs, in bytes copied: 100 units of fuel. It
-// takes the time of about as many instructions.
+// callCost is the fixed cost of a host call, expressed in copied bytes. It equals 100 units of fuel, since a call takes
+// about as long as 100 instructions.
 const callCost = 1600
 
-// Limits is what host functions need of the replicated limits.
+// Limits holds the replicated limits that host functions enforce.
 type Limits struct {
 	Rules      uint64 // the rule set of the canister, 0 for the first
 	ReplyBytes uint64 // of a reply, the message of a reject, and the argument of a call
@@ -27,9 +27,8 @@ type Limits struct {
 	CopyWeight      uint64 // units of fuel for 16 bytes that are copied; 0 stands for 1
 }
 
-// Host is what the host functions of one instance work on: the execution that
-// runs, its effects so far, and the way to memory and fuel. One goroutine uses
-// it at a time.
+// Host is the state of one instance's host functions: the running execution, its effects so far, and access to memory
+// and fuel. It is not safe for concurrent use.
 type Host struct {
 	machine Machine
 	limits  Limits
@@ -47,7 +46,7 @@ type Host struct {
 	cyclesSent Cycles // with effects.Calls
 }
 
-// Machine is the running instance as host functions need it.
+// Machine is the interface through which host functions access the running instance.
 type Machine interface {
 	// Memory is the current contents; valid until the canister runs on.
 	Memory() []byte
@@ -84,7 +83,7 @@ func (h *Host) Start(x Execution, certified []byte) {
 	}
 }
 
-// Effects are those of the execution so far.
+// Effects returns the side effects of the execution so far.
 func (h *Host) Effects() Effects { return h.effects }
 
 // Stopped returns the error with which a host function stopped the execution: a Trap or a host failure.
@@ -117,7 +116,8 @@ func (h *Host) slice(ptr, size uint64) ([]byte, error) {
 	return mem[ptr : ptr+size : ptr+size], nil
 }
 
-// copying is the length that size copied bytes are charged for. Preconditions: so many bytes are in memory.
+// copying returns the length to charge for copying size bytes. size must not exceed the memory's size, so that the
+// product cannot overflow.
 func (h *Host) copying(size uint64) uint64 { return size * max(1, h.limits.CopyWeight) }
 
 // charge spends fuel for work in proportion to a length, a unit per 16 bytes.
@@ -184,7 +184,7 @@ func (h *Host) text(ptr, size uint64, limit int) string {
 	return CleanText(string(mem[ptr:ptr+size]), limit)
 }
 
-// CleanText makes valid UTF-8 of at most limit bytes.
+// CleanText returns the text as valid UTF-8, truncated to limit bytes.
 func CleanText(s string, limit int) string {
 	if !utf8.ValidString(s) { // many times faster than the scan of ToValidUTF8
 		s = strings.ToValidUTF8(s, "\uFFFD")
@@ -205,11 +205,10 @@ func (h *Host) print(text string) {
 	}
 }
 
-// now is the canister's clock: the round's time, unless the canister has waited
-// for a later one. It never goes back.
+// now returns the canister's clock: the round's time, unless a wait has advanced it further. It never goes back.
 func (h *Host) now() int64 { return max(h.x.Env.Time, h.machine.Clock()) }
 
-// rand is the execution's source of randomness.
+// rand returns the execution's source of randomness.
 func (h *Host) rand() *rand.ChaCha8 {
 	if h.random == nil {
 		e := &h.x.Env

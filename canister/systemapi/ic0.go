@@ -92,8 +92,8 @@ var ic0NarrowFuncs = []row{
 	{"call_cycles_add", "I", canCall, (*Host).callCyclesAdd},
 }
 
-// sizeOf and copyOf are the two functions by which a canister reads bytes that
-// the host has.
+// sizeOf and copyOf build the *_size and *_copy host functions, through which a canister reads a byte string of the
+// host.
 func sizeOf(data func(*Host) []byte) func(*Host, []uint64) (uint64, error) {
 	return func(h *Host, _ []uint64) (uint64, error) { return uint64(len(data(h))), nil }
 }

@@ -3,8 +3,8 @@ package systemapi
 // Occasion is the kind of execution that a host function is called from.
 type Occasion uint32
 
-// The occasions, with the letters by which the Internet Computer's
-// specification names them in its table of the System API.
+// The kinds of execution, with the letters that the Internet Computer's specification uses for them in its System API
+// table.
 const (
 	InStart           Occasion = 1 << iota // s: start function
 	InInit                                 // I: _initialize, canister_init, canister_post_upgrade

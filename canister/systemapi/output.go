@@ -2,8 +2,8 @@ package systemapi
 
 import "bytes"
 
-// write takes a piece of standard output or standard error, and logs the lines that it completes. Go's println writes each of its arguments
-// by itself.
+// write buffers a write to standard output or standard error, and logs each completed line. Go's println writes each
+// argument separately.
 func (h *Host) write(piece []byte) {
 	if h.x.Env.Log == nil {
 		return
@@ -19,7 +19,7 @@ func (h *Host) write(piece []byte) {
 	h.unlogged = append(h.unlogged, piece[end:]...)
 }
 
-// FlushLog logs a line that the canister has begun and not ended. It is called after each execution.
+// FlushLog logs any unterminated line. It is called after each execution.
 func (h *Host) FlushLog() {
 	if len(h.unlogged) > 0 {
 		h.x.Env.Log(CleanText(string(h.unlogged), maxLogText))

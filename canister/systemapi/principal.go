@@ -14,13 +14,13 @@ const MaxPrincipal = 29
 // canisterSuffix ends the principals of canisters.
 const canisterSuffix = "\x01\x01"
 
-// Principal is the principal of a canister: its number, big endian, and the
-// suffix that marks a canister on the Internet Computer.
+// Principal returns a canister's principal: its number in big-endian order, followed by the Internet Computer's
+// canister suffix.
 func Principal(id uint64) []byte {
 	return append(binary.BigEndian.AppendUint64(make([]byte, 0, 10), id), canisterSuffix...)
 }
 
-// CanisterOf is the canister whose principal this is, false if it is none.
+// CanisterOf returns the number of the canister with this principal, or false if it is not a canister's principal.
 func CanisterOf(principal []byte) (id uint64, ok bool) {
 	if len(principal) != 10 || string(principal[8:]) != canisterSuffix {
 		return 0, false
@@ -30,8 +30,7 @@ func CanisterOf(principal []byte) (id uint64, ok bool) {
 
 var principalText = base32.StdEncoding.WithPadding(base32.NoPadding)
 
-// PrincipalText is the text form: base32 of checksum and bytes, in lower case,
-// a dash after every five characters.
+// PrincipalText returns a principal's text form: checksum and bytes in lower-case base32, in groups of five characters.
 func PrincipalText(principal []byte) string {
 	sum := binary.BigEndian.AppendUint32(nil, crc32.ChecksumIEEE(principal))
 	text := strings.ToLower(principalText.EncodeToString(append(sum, principal...)))
@@ -45,7 +44,7 @@ func PrincipalText(principal []byte) string {
 	return b.String()
 }
 
-// ParsePrincipal reads the text form, which it must have exactly.
+// ParsePrincipal parses a principal. It accepts only the canonical text form.
 func ParsePrincipal(text string) ([]byte, error) {
 	raw, err := principalText.DecodeString(strings.ToUpper(strings.ReplaceAll(text, "-", "")))
 	if err != nil || len(raw) < 4 || len(raw) > 4+MaxPrincipal {

@@ -127,8 +127,8 @@ func TestQueriesHaveNoDeadline(t *testing.T) {
 	}
 }
 
-// TestHostility calls every function with addresses and sizes that lead
-// nowhere: none panics, and what goes wrong is a trap.
+// TestHostility calls every function with invalid addresses and sizes. None may panic, and every failure must be a
+// trap.
 func TestHostility(t *testing.T) {
 	words := []uint64{0, 1, 65535, 65536, 1<<31 - 1, 1 << 31, 1<<32 - 1, 1 << 32, 1<<63 - 1, 1 << 63, ^uint64(0)}
 	for _, isWide := range []bool{false, true} {
@@ -164,7 +164,8 @@ func dispatch(t *testing.T, h *Host, name string, args ...uint64) uint64 {
 	return result
 }
 
-// TestCallsAreBounded: the calls of one execution by number and by bytes, what may still be called, and a deadline.
+// TestCallsAreBounded checks the limits on one execution's calls: their number, their bytes, the remaining quota and
+// the deadline.
 func TestCallsAreBounded(t *testing.T) {
 	for _, c := range []struct {
 		name      string
@@ -205,7 +206,7 @@ func TestCallsAreBounded(t *testing.T) {
 	}
 }
 
-// TestControllersAreWholePrincipals: one that begins as another is another.
+// TestControllersAreWholePrincipals: a principal does not match another of which it is a prefix.
 func TestControllersAreWholePrincipals(t *testing.T) {
 	h := NewHost(&machine{mem: []byte("alicebob"), fuel: 1e9}, Limits{})
 	h.Start(Execution{Occasion: InUpdate, Fuel: 1e9, Env: Env{Controllers: [][]byte{[]byte("alice"), []byte("bob")}}}, nil)
@@ -216,7 +217,7 @@ func TestControllersAreWholePrincipals(t *testing.T) {
 	}
 }
 
-// TestTasksHaveNoCaller: whoever is in the environment, a heartbeat or timer is the management canister's.
+// TestTasksHaveNoCaller: the caller of a heartbeat or timer is the management canister, whatever the environment says.
 func TestTasksHaveNoCaller(t *testing.T) {
 	for occasion, want := range map[Occasion]uint64{InTask: 0, InUpdate: 5} {
 		h := NewHost(&machine{mem: make([]byte, 65536), fuel: 1e9}, Limits{})

@@ -91,7 +91,7 @@ func wasiError(code uint64) func(*Host, []uint64) (uint64, error) {
 
 func isStdio(fd uint64) bool { return fd <= 2 }
 
-// wasiStdioRefuses answers with code for the three open descriptors.
+// wasiStdioRefuses returns a host function that fails with code for the three standard descriptors.
 func wasiStdioRefuses(code uint64) func(*Host, []uint64) (uint64, error) {
 	return func(_ *Host, a []uint64) (uint64, error) {
 		if !isStdio(a[0]) {

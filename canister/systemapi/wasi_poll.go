@@ -52,7 +52,7 @@ func wasiPoll(h *Host, a []uint64) (uint64, error) {
 	return h.put(a[3], events), nil
 }
 
-// wasiDue is the time at which a subscription is ready, now or later.
+// wasiDue returns the time at which a subscription becomes ready, which is never in the past.
 func wasiDue(sub []byte, now int64) int64 {
 	if sub[8] != wasiOnClock {
 		return now // a descriptor: ready, or an error that is

@@ -26,7 +26,7 @@ type caller struct {
 	addresses []string
 }
 
-// callTimeout bounds one try; peerTimeout one exchange between replicas.
+// callTimeout bounds one attempt of a client, and peerTimeout one request between replicas.
 const (
 	callTimeout = 1500 * time.Millisecond
 	peerTimeout = 2 * time.Second
@@ -104,7 +104,7 @@ func (c *caller) send(ctx context.Context, q *request) (history.Event, fsm.Statu
 	return c.answer(q, r)
 }
 
-// maxAnswer bounds what is read of an answer.
+// maxAnswer limits the size of a response body.
 const maxAnswer = 16 << 20
 
 func (c *caller) answer(q *request, r *http.Request) (history.Event, fsm.Status) {

@@ -13,7 +13,7 @@ import (
 	"github.com/lockstep-raft/lockstep/chaos/plan"
 )
 
-// CommandResult is what became of Options.Command.
+// CommandResult describes how Options.Command ended.
 type CommandResult struct {
 	// ExitCode is -1 if a signal ended the command; Signal then names it.
 	ExitCode int           `json:"exit_code"`
@@ -33,8 +33,8 @@ type CommandResult struct {
 // span is the time during which a fault was active.
 type span struct{ from, to time.Time }
 
-// struckLocked notes a fault that had an effect. A delay that lasts the whole plan is only background, unless the plan
-// has nothing else.
+// struckLocked records a fault that had an effect. A delay that lasts the whole plan counts only if the plan has no
+// other fault.
 func (c *commandRun) struckLocked(p *plan.Plan, f *plan.Fault, began time.Time) {
 	strikes := func(f plan.Fault) bool { return f.Kind != plan.Delay || f.For < p.Time.Run }
 	if c != nil && (strikes(*f) || !slices.ContainsFunc(p.Faults, strikes)) {

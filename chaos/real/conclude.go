@@ -49,7 +49,7 @@ func (r *run) keepData() error {
 	return nil
 }
 
-// DataFolder is where the replicas' data are in the report of a run with a violation.
+// DataFolder is the report's subdirectory for the replicas' data, which is kept after a violation.
 const DataFolder = "data"
 
 // clean stops all processes and connections, and removes the data.

@@ -35,7 +35,8 @@ func TestDamageChangesTheFileAndNoOther(t *testing.T) {
 	}
 }
 
-// A block of zeros that is made zeros is no damage, which a checker would wait for: something else is changed then.
+// Zeroing a block of zeros corrupts nothing, and a checker would wait in vain. The fault must change something else
+// then.
 func TestDamageOfZerosIsDamage(t *testing.T) {
 	path := filepath.Join(t.TempDir(), "pages")
 	for _, mode := range []plan.Mode{plan.Zero, plan.Swap, plan.Stale} {

@@ -91,7 +91,7 @@ func (r *run) inject(ctx context.Context, id int) {
 	}
 }
 
-// wait waits; false means that ctx ended first.
+// wait sleeps, and returns false if ctx ends first.
 func wait(ctx context.Context, d time.Duration) bool {
 	timer := time.NewTimer(d)
 	defer timer.Stop()
@@ -168,7 +168,7 @@ func (s *strike) untilCompacted() {
 	})
 }
 
-// kill ends processes, all at once, and starts them again at the end.
+// kill kills the processes at the same time, and restarts them when the fault ends.
 func (s *strike) kill() {
 	var hits atomic.Uint64
 	var ending sync.WaitGroup
@@ -279,7 +279,7 @@ func (s *strike) struckYet() bool {
 	return s.struck[uint32(s.id)] > 0
 }
 
-// disk breaks disks from inside the replicas' processes.
+// disk injects a disk fault inside the replicas' processes.
 func (s *strike) disk() {
 	command := s.command()
 	for _, m := range s.nodes {

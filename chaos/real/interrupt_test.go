@@ -15,7 +15,7 @@ import (
 	"github.com/lockstep-raft/lockstep/chaos/report"
 )
 
-// runLong begins the short plan with a time that nobody waits for and tells its progress.
+// runLong starts the short plan with a very long duration and reports its progress.
 func runLong(t *testing.T, ctx context.Context, interrupt <-chan struct{}, told func(real.Progress)) (real.Result, *report.Loaded) {
 	t.Helper()
 	if testing.Short() {
@@ -55,7 +55,7 @@ func state(v *check.Verdict, checker string) check.State {
 	return ""
 }
 
-// An interrupted run heals what its faults have done, waits for the replicas as any run does, and says that it is not the whole one.
+// An interrupted run heals its faults, waits for the replicas as usual, and reports that it is incomplete.
 func TestInterruptedRunIsJudged(t *testing.T) {
 	interrupt := make(chan struct{})
 	var once sync.Once
@@ -79,7 +79,7 @@ func TestInterruptedRunIsJudged(t *testing.T) {
 	}
 }
 
-// A run that is ended at once leaves open what it has not seen.
+// An aborted run draws no conclusions about what it has not seen.
 func TestRunThatIsEndedAtOnceIsUndecided(t *testing.T) {
 	ctx, cancel := context.WithCancel(t.Context())
 	defer cancel()

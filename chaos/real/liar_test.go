@@ -19,14 +19,14 @@ import (
 	"github.com/lockstep-raft/lockstep/node"
 )
 
-// asLiar is the argument by which this test program becomes a replica, the second of which tells clients another reply than its state
-// machine gives. Its log, its state and its roots are right.
+// asLiar is the argument that makes this test program a replica. The second replica sends clients wrong replies,
+// although its log, state and roots are correct.
 const (
 	asLiar = "be-a-replica-that-may-lie"
 	liar   = 2
 )
 
-// serveLies is real.Serve with what lies before the client port of the liar.
+// serveLies is real.Serve with a falsifying proxy before the lying replica's client port.
 func serveLies(config string) int {
 	var c real.ReplicaConfig
 	if err := json.Unmarshal([]byte(config), &c); err != nil {
@@ -77,7 +77,7 @@ func falsify(r *http.Response) error {
 	return nil
 }
 
-// A client is told another reply than the replicas have, while all their roots agree: nothing but that reply gives it away.
+// A client gets a wrong reply while all roots agree. Only that reply reveals the bug.
 func TestLieInAnAnswerIsFound(t *testing.T) {
 	result, _ := runText(t, real.Options{Args: []string{asLiar}}, shortPlan)
 	if result.Verdict.Judgement != check.Violated || result.Verdict.Leading != "exactly-once" {

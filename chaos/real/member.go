@@ -307,7 +307,7 @@ func (m *member) autopsy(p *life) {
 	m.run.record(e)
 }
 
-// signalLocked sends a signal to the process, which runs or has ended a moment ago.
+// signalLocked sends a signal to the process, which may have just exited.
 func (m *member) signalLocked(s syscall.Signal) {
 	if err := m.proc.Signal(s); err != nil {
 		m.run.record(history.Event{Kind: history.Note, Node: uint8(m.number), Text: err.Error()})

@@ -7,7 +7,7 @@ import (
 	"github.com/lockstep-raft/lockstep/chaos/workload"
 )
 
-// Options say how a plan is run; they change nothing that the plan decides.
+// Options configures how a plan is run. It cannot override the plan.
 type Options struct {
 	// Program is executed for each replica, with Args (argv[0] first) and the replica's configuration last; it must
 	// call Serve. Required.
@@ -64,7 +64,7 @@ type Result struct {
 	Command *CommandResult
 }
 
-// PerMinute is the rate of verified faults.
+// PerMinute returns the number of verified faults per minute.
 func (r *Result) PerMinute() float64 {
 	if r.Elapsed <= 0 {
 		return 0

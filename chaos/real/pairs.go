@@ -39,7 +39,7 @@ func (s *strike) pairs() []proxy.Pair {
 	return pairs
 }
 
-// half is the side of a bridge that a replica is on.
+// half returns which side of a bridge partition a replica is on.
 func (s *strike) half(number int) bool {
 	place := 0
 	for n := range number - 1 {
@@ -50,7 +50,7 @@ func (s *strike) half(number int) bool {
 	return place%2 == 0
 }
 
-// condition is what the fault does to each link.
+// condition returns the fault's effect on each link.
 func (s *strike) condition() proxy.Condition {
 	f := s.fault
 	switch f.Kind {

@@ -132,7 +132,7 @@ func (r *run) harnessError(err error) error {
 	return errors.Join(err, r.report.Finish(check.Failed(err)))
 }
 
-// prepare makes folders, links and the history.
+// prepare creates the folders, the proxies and the history.
 func (r *run) prepare() error {
 	var err error
 	if r.work, err = r.newWork(); err != nil {

@@ -25,7 +25,7 @@ replica 3 tracker=compare workers=1 checkpoint=25 trailing=16
 workload name=demo seed=11 clients=4 rate=120 queries=0.1 duplicates=0.2
 `
 
-// run runs the short plan with faults and gives its result and its history.
+// run runs the short plan with faults and returns its result and its history.
 func run(t *testing.T, o real.Options, faults ...string) (real.Result, *history.Log) {
 	t.Helper()
 	return runText(t, o, shortPlan+strings.Join(faults, "\n")+"\n")
@@ -122,7 +122,7 @@ at 2.6s corrupt-checkpoint nodes=1 mode=flip
 	}
 }
 
-// A replica can end a moment after the fault that broke its disk. It is started again at once, not in the quiet ending.
+// A replica can exit just after its disk fault has ended. It is restarted at once, not in the quiet period.
 func TestReplicaEndsAfterItsFault(t *testing.T) {
 	text := shortPlan
 	for _, at := range []string{"500ms", "1s", "1.5s", "2s"} {
@@ -149,7 +149,7 @@ func TestReplicaEndsAfterItsFault(t *testing.T) {
 	}
 }
 
-// Clients that send nothing but queries make no round: somebody asks for rounds in the quiet ending.
+// Queries create no rounds, so the harness requests rounds in the quiet period.
 func TestRunOfQueriesAgrees(t *testing.T) {
 	text := strings.Replace(shortPlan, "queries=0.1 duplicates=0.2", "operations=20 queries=1", 1)
 	text = strings.Replace(text, "run=2.6s quiet=20s", "run=300ms quiet=5s", 1)

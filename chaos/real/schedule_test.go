@@ -21,7 +21,7 @@ type Stepper struct {
 	*run
 }
 
-// RunStepped is Run under a Stepper. It calls last, if not nil, after the last fault and before the quiet ending.
+// RunStepped is Run under a Stepper. It calls last, if not nil, after the last fault and before the quiet period.
 func RunStepped(t *testing.T, p *plan.Plan, o Options, last func(Stepper)) (Result, error) {
 	return runScheduled(t.Context(), p, o, func(r *run, ctx context.Context, faults *sync.WaitGroup) {
 		// Corruption waits one window at most for the other replicas. The checks keep the plan's own window.

@@ -119,7 +119,7 @@ func (t *tracker) verify() {
 	t.pending = waiting
 }
 
-// view is what the tracker knows now.
+// view is a snapshot of the tracker's state.
 type view struct {
 	nodes    []progress
 	newest   uint64
@@ -148,7 +148,7 @@ func (t *tracker) wake() {
 	t.changed = make(chan struct{})
 }
 
-// wait waits until a condition holds; false means that the time ran out or done was closed.
+// wait waits until a condition holds. It returns false on timeout or when done is closed.
 func (t *tracker) wait(most time.Duration, done <-chan struct{}, holds func(view) bool) bool {
 	timer := time.NewTimer(most)
 	defer timer.Stop()

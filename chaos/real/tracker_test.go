@@ -6,7 +6,7 @@ import (
 	"time"
 )
 
-// Who waits for a replica to return gives up when the history ends, also if nothing happens any more.
+// Waiting for a replica to return stops when the history ends, even if no more events come.
 func TestWaitingEndsWithTheHistory(t *testing.T) {
 	track, over, looked, ended := newTracker(1, nil), atomic.Bool{}, make(chan struct{}, 8), make(chan bool)
 	go func() {

@@ -13,7 +13,7 @@ import (
 	"github.com/lockstep-raft/lockstep/node/internal/wire"
 )
 
-// readRoutes are the patterns that a token with the role read may ask for. Every other route needs the role write.
+// readRoutes lists the routes that a token with the role read may use. All other routes need the role write.
 var readRoutes = map[string]bool{
 	"GET /v1/canisters/{canister}/query/{method}":  true,
 	"POST /v1/canisters/{canister}/query/{method}": true,

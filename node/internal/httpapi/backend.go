@@ -65,7 +65,7 @@ type Replica interface {
 	Rounds(after uint64, each func(wire.LogRound) error) error
 }
 
-// Ticket stands for an enqueued message.
+// Ticket represents an enqueued message.
 type Ticket interface {
 	// EndsPending waits for the message's round, and reports whether the message then still waits for other canisters.
 	EndsPending(context.Context) bool

@@ -24,7 +24,7 @@ const (
 	MaxPartsRead = 64
 )
 
-// holds are the states that clients read, by number.
+// holds is the table of states that clients hold for reading, by ID.
 type holds struct {
 	// mu guards the fields below.
 	mu     sync.Mutex

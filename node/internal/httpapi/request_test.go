@@ -8,7 +8,7 @@ import (
 	"github.com/lockstep-raft/lockstep/node/internal/wire"
 )
 
-// TestPlainLimits: replicas are public plain numbers, whatever people write.
+// TestPlainLimits: replicas receive plain numbers, whatever notation the user writes.
 func TestPlainLimits(t *testing.T) {
 	for text, want := range map[string]string{
 		"MemoryBytes=1GiB": "MemoryBytes=1073741824", "MemoryBytes=1 GiB Fuel=5": "MemoryBytes=1073741824 Fuel=5",

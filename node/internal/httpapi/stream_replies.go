@@ -19,9 +19,9 @@ const (
 	maxGuesses = 4096
 )
 
-// replyWindow holds a stream's lines back while their replies would take too much memory. Every replica has all replies
-// of a round in memory at once, and the leader keeps them until the client reads them. Their size is not known before
-// the round has run, so a line reserves the size of its method's largest recent reply.
+// replyWindow delays a stream's messages while their replies would take too much memory. Every replica holds all
+// replies of a round at once, and the leader keeps them until the client reads them. Reply sizes are unknown before the
+// round runs, so each message reserves the size of its method's largest recent reply.
 type replyWindow struct {
 	// mu guards the fields below.
 	mu      sync.Mutex
@@ -36,7 +36,7 @@ func newReplyWindow() *replyWindow {
 	return w
 }
 
-// replyShare is one line's part of a replyWindow.
+// replyShare is one message's reservation in a replyWindow.
 type replyShare struct {
 	window *replyWindow
 	method string

@@ -124,7 +124,7 @@ func pageRequestText(r *http.Request, body []byte) string {
 // candidText quotes text for Candid, replacing invalid UTF-8.
 func candidText(text string) string { return candid.Quote([]byte(strings.ToValidUTF8(text, "\uFFFD"))) }
 
-// site asks one canister on behalf of a browser.
+// site calls one canister on behalf of a browser.
 type site struct {
 	api     http.Handler
 	name    string

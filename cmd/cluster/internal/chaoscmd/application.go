@@ -81,7 +81,7 @@ func (o *ownOptions) giveArguments(modules []workload.Module, own []string, prin
 	return nil
 }
 
-// wire applies --init to the modules of --module, for a new cluster on which all are installed.
+// wire applies --init to the modules of --module, assuming that all are installed on a new cluster.
 func (o *ownOptions) wire(all []workload.Module) error {
 	principals := property.Principals(namesOf(all))
 	for _, m := range all {
@@ -140,7 +140,7 @@ func (t *chaosOutput) introduce(o *ownOptions) {
 	}
 }
 
-// sayNotJudged precedes a verdict on an application without properties.
+// sayNotJudged prints a notice before the verdict if the application has no properties to check.
 func (t *chaosOutput) sayNotJudged() {
 	if t.notJudged != "" {
 		t.say(t.notJudged)

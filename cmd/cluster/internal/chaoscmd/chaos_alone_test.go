@@ -6,7 +6,7 @@ import (
 	"testing"
 )
 
-// A flag that is not listed would be without effect beside --planted and --rejudge, and nobody would be told.
+// An unlisted flag would be silently ignored with --planted and --rejudge.
 func TestEveryChaosFlagIsListed(t *testing.T) {
 	lines := regexp.MustCompile(`(?m)^ +(?:-., )?--([a-z-]+)`).FindAllStringSubmatch(NewChaosCommand().Flags().FlagUsages(), -1)
 	if len(lines) < 15 {

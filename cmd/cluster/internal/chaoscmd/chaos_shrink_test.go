@@ -15,7 +15,7 @@ import (
 	"github.com/lockstep-raft/lockstep/cmd/cluster/internal/cli"
 )
 
-// shrinkOf runs a search whose runs end as judge says, and gives what it printed and its exit code.
+// shrinkOf runs a search whose runs end as judge says, and returns its output and its exit code.
 func shrinkOf(t *testing.T, ctx context.Context, o *chaosOptions, judge func(*plan.Plan) (check.Judgement, error)) (string, int) {
 	t.Helper()
 	var printed bytes.Buffer
@@ -72,7 +72,7 @@ func TestShrinkSaysHowItEnded(t *testing.T) {
 	}
 }
 
-// What an interrupted run has come to says nothing about its plan, whether it is one of the first or one of the search.
+// An interrupted run's result says nothing about its plan, both in the initial runs and during shrinking.
 func TestAnInterruptedShrinkSaysSo(t *testing.T) {
 	for _, c := range []struct {
 		after, code int
@@ -93,7 +93,7 @@ func TestAnInterruptedShrinkSaysSo(t *testing.T) {
 	}
 }
 
-// What was found before is never written over, and what cannot be written is printed all the same.
+// Earlier results are never overwritten, and a result that cannot be written is still printed.
 func TestShrunkPlansAreKept(t *testing.T) {
 	dir := filepath.Join(t.TempDir(), "a b")
 	o := &chaosOptions{out: dir}

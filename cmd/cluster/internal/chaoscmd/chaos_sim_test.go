@@ -14,7 +14,7 @@ import (
 	"github.com/lockstep-raft/lockstep/chaos/sim"
 )
 
-// A simulation that ended without an answer is told of with what there is: a report if it had begun to record, and nothing to shrink.
+// A simulation that ended without a result gets a report if it had begun recording, and is not shrunk.
 func TestSimulationWithoutAnAnswer(t *testing.T) {
 	p := plan.Generate(1, plan.Shape{})
 	const header = `{"format":1,"replicas":3,"seed":1,"plan":"0000000000000001","layer":"sim"}` + "\n"

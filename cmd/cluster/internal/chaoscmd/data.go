@@ -125,7 +125,7 @@ func (o *ownOptions) useState(c *cobra.Command, s *workload.State, modules []wor
 	return o.checkLoad(load)
 }
 
-// checkLoad refuses messages that the state's canisters cannot take.
+// checkLoad rejects messages that the state's canisters do not accept.
 func (o *ownOptions) checkLoad(load *workload.Load) error {
 	w, err := workload.Parse(strings.NewReader(string(load.Text)), load.Name)
 	if err != nil {

@@ -330,7 +330,7 @@ func (o *runOptions) drawn(given []workload.Module) (runWork, error) {
 		messages: func(client int) workload.Messages { return w.Stream(o.seed, client, o.clients) }}, nil
 }
 
-// probe makes messages for modules that come without a workload.
+// probe generates messages for modules that have no workload.
 func (o *runOptions) probe(given []workload.Module) (runWork, error) {
 	modules, err := workload.CompleteModules(given, nil)
 	if err != nil {

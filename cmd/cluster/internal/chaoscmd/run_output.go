@@ -146,7 +146,7 @@ func (t *textOutput) verdict(v *chaos.Verdict) error {
 	return nil
 }
 
-// jsonOutput prints one object a line. Times are in the unit that their name ends with.
+// jsonOutput prints one JSON object per line. The name of each time field ends with its unit.
 type jsonOutput struct {
 	options *runOptions
 	mu      sync.Mutex // guards the encoder
@@ -166,7 +166,7 @@ func (j *jsonOutput) print(event any) {
 	}
 }
 
-// startEvent is the first line.
+// startEvent is the first line of the JSON output.
 type startEvent struct {
 	Event     string         `json:"event"`
 	Cluster   string         `json:"cluster"`
