@@ -2,14 +2,14 @@ package drill
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"maps"
 	"os"
 	"slices"
 	"strings"
+	"sync"
 	"syscall"
-
-	"golang.org/x/sync/errgroup"
 
 	"github.com/lockstep-raft/lockstep/chaos"
 	"github.com/lockstep-raft/lockstep/chaos/internal/setup"
@@ -58,16 +58,21 @@ func (r *harness) importState(s *workload.State) error {
 	}
 	step := fmt.Sprintf("restoring %d replicas of %d MiB", len(names), s.Bytes>>20)
 	defer datasource.WatchWrites(r.folder.Path, step, r.progress)()
-	var importing errgroup.Group
-	importing.SetLimit(int(max(1, concurrentImportBytes/max(1, s.Bytes))))
+	errs := make([]error, len(names))
+	slots := make(chan struct{}, min(uint64(len(names)), max(1, concurrentImportBytes/max(1, s.Bytes))))
+	var importing sync.WaitGroup
 	for i, name := range names {
 		founding := node.Founding{DataDir: r.dir(i), ClusterID: r.folder.Manifest.ClusterID, ID: name, Members: names}
-		importing.Go(func() error { return node.Import(founding, s.Checkpoint) })
+		slots <- struct{}{}
+		importing.Go(func() {
+			errs[i] = node.Import(founding, s.Checkpoint)
+			<-slots
+		})
 	}
-	err := importing.Wait()
+	importing.Wait()
 	r.roots, r.origin, r.result.Compared = newRoots(), s.Checkpoint, Comparison{}
 	r.roots.Report(originWitness, s.Round, s.Root)
-	return err
+	return errors.Join(errs...)
 }
 
 // checkSpace fails if the drill's folder does not have the given number of bytes free.
