@@ -1,6 +1,7 @@
 package check
 
 import (
+	"cmp"
 	"fmt"
 	"maps"
 	"slices"
@@ -15,6 +16,8 @@ const (
 	minStreak = 5
 	// maxCoincidence bounds the probability that a method which fails at random ends with a streak that is reported.
 	maxCoincidence = 1e-4
+	// maxStreakRounds bounds the rounds of a streak that are counted separately.
+	maxStreakRounds = 4096
 	// minBusyNotes is how often a method must have been seen running. A busy replica reports four times a second.
 	minBusyNotes = 4
 	// maxWarnings bounds the warnings in a verdict's sentence.
@@ -25,31 +28,48 @@ const (
 type streak struct {
 	replies, failures uint64
 	lastReply         uint64 // round
-	// length counts the failures after the last reply, from is the round of the first, and last the newest of them.
-	length, from uint64
-	last         CallCount
+	// recent counts the failures of each round from lastReply on, sorted by round, and last is the newest of them.
+	recent []roundFailures
+	last   CallCount
 }
 
-// add records an answer from a round. Answers may arrive out of order.
+type roundFailures struct{ round, n uint64 }
+
+// add records an answer from a round. Answers may arrive out of order: a repeated call gets its first answer again.
 func (s *streak) add(c CallCount, round uint64) {
+	i, found := slices.BinarySearchFunc(s.recent, round, func(f roundFailures, round uint64) int {
+		return cmp.Compare(f.round, round)
+	})
 	switch {
 	case c.Ended == "replied":
 		s.replies++
 		s.lastReply = max(s.lastReply, round)
-		if round >= s.from {
-			s.length = 0
-		}
+		s.recent = s.recent[i:]
 	case c.failed():
 		s.failures++
 		if round < s.lastReply {
 			return
 		}
-		if s.length == 0 || round < s.from {
-			s.from = round
+		if i >= maxStreakRounds {
+			i = maxStreakRounds - 1
+		} else if !found {
+			s.recent = slices.Insert(s.recent, i, roundFailures{round: round})
 		}
-		s.length++
+		s.recent[i].n++
 		s.last = c
 	}
+}
+
+// final returns the first round and the number of the failures after the last reply's round. It also returns the number
+// of failures before that round. Those within it count for neither, since their order is unknown.
+func (s *streak) final() (from, length, earlier uint64) {
+	earlier = s.failures
+	for _, f := range s.recent {
+		if earlier -= f.n; f.round > s.lastReply {
+			from, length = cmp.Or(from, f.round), length+f.n
+		}
+	}
+	return from, length, earlier
 }
 
 // failed reports whether the canister failed to answer. A canister that the workload has stopped or deleted did not.
@@ -63,22 +83,24 @@ func (c CallCount) failed() bool {
 
 // significant reports whether the method used to reply and now only fails.
 func (s *streak) significant() bool {
-	if s.replies == 0 || s.length < minStreak {
+	_, length, earlier := s.final()
+	if s.replies == 0 || length < minStreak {
 		return false
 	}
 	p := 1.0 // that the same answers in a random order end with such a streak
-	for i := uint64(0); i < s.length && p > maxCoincidence; i++ {
-		p *= float64(s.failures-i) / float64(s.failures+s.replies-i)
+	for i := uint64(0); i < length && p > maxCoincidence; i++ {
+		p *= float64(earlier+length-i) / float64(earlier+length+s.replies-i)
 	}
-	return s.length == s.failures || p <= maxCoincidence
+	return earlier == 0 || p <= maxCoincidence
 }
 
 // warnings returns what the run shows about the canisters, whether or not the replicas agree.
 func (s *Suite) warnings(calls []CallCount) (all []string) {
 	for _, st := range s.counts.streaks {
 		if st.significant() {
+			from, length, _ := st.final()
 			all = append(all, fmt.Sprintf("%s replied %s, then only failed from round %d on: %s, the last one %s",
-				st.last.Title(), plural(st.replies, "time", "times"), st.from, plural(st.length, "call", "calls"),
+				st.last.Title(), plural(st.replies, "time", "times"), from, plural(length, "call", "calls"),
 				history.AnswerText(st.last.Ended, st.last.ShortReason())))
 		}
 	}

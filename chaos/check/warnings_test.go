@@ -32,6 +32,28 @@ func TestWarnings_MethodStopsReplying(t *testing.T) {
 	}
 }
 
+// The round of the last reply may also hold failures, and its answers may arrive at any time.
+func TestWarnings_RoundWithRepliesAndFailures(t *testing.T) {
+	const warning = "c.put replied 3 times, then only failed from round 3 on: 6 calls"
+	for _, c := range []struct{ name, answers, want string }{
+		{"in order", "r1 r2 r2 t2 t2 t3 t4 t5 t6 t7 t8", warning},
+		{"failures first", "r1 t2 r2 t2 r2 t3 t4 t5 t6 t7 t8", warning},
+		{"late reply", "r1 r2 t2 t8 t4 t5 t6 t7 t3 r2", warning},
+		{"late reply after a recovery", "r1 t2 t3 t4 t5 t6 t7 t8 r7", ""},
+		{"one mixed round", "r1 r2 t2 t2 t2 t2 t2 t2", ""},
+	} {
+		var h calls
+		for _, answer := range strings.Fields(c.answers) {
+			h.add("c.put", history.Update, history.OK, map[byte]string{'r': "replied", 't': "trapped: full"}[answer[0]])
+			h[len(h)-1].Round = uint64(answer[1] - '0')
+		}
+		v := h.judge(t)
+		if got := v.WarningText(); (got == "") != (c.want == "") || !strings.Contains(got, c.want) {
+			t.Errorf("%s: got %q, want %q", c.name, got, c.want)
+		}
+	}
+}
+
 // A lagging replica that has applied nothing for a long time gets a warning, unless it is running canister code.
 func TestLiveness_BusyReplica(t *testing.T) {
 	for method, busy := range map[string]bool{"": false, "c:heartbeat": true, "c.get" + history.QuerySuffix: false} {
