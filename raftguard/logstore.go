@@ -38,6 +38,8 @@ type guardedLog struct {
 	// base is the last entry of the checkpoint that precedes the log. It is nil if the log holds that entry or begins
 	// at index 1.
 	base atomic.Pointer[logBase]
+	// monotonic reports that the store allows no gap between entries.
+	monotonic bool
 	// stall detects writes that hang.
 	stall stall
 }
@@ -96,10 +98,34 @@ func (g *guardedLog) StoreLog(entry *raft.Log) error { return g.StoreLogs([]*raf
 // StoreLogs implements raft.LogStore.
 func (g *guardedLog) StoreLogs(entries []*raft.Log) error {
 	defer g.stall.writing()()
+	if g.monotonic && len(entries) > 0 {
+		if err := g.emptyBeforeGap(entries[0].Index); err != nil {
+			return err
+		}
+	}
 	if err := g.under.StoreLogs(entries); err != nil {
 		return g.fail(fmt.Sprintf("write log entries %d to %d", entries[0].Index, entries[len(entries)-1].Index), err)
 	}
 	return nil
+}
+
+// emptyBeforeGap deletes the log if the next entry would leave a gap that a snapshot covers, as after Raft.Restore.
+// Raft does not do so itself: the guards hide raft.MonotonicLogStore, with which it also deletes entries that count
+// towards a commit.
+func (g *guardedLog) emptyBeforeGap(next uint64) error {
+	last, err := g.LastIndex()
+	if err != nil || last == 0 || next <= last+1 {
+		return err
+	}
+	_, newest, err := g.keepFrom()
+	if err != nil {
+		return g.fail("list checkpoints", err)
+	}
+	first, err := g.FirstIndex()
+	if err != nil || newest < next-1 {
+		return err
+	}
+	return g.deleteRange(first, last)
 }
 
 // DeleteRange implements raft.LogStore. It truncates a conflicting suffix as requested. Compaction keeps the entries

@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"strings"
 	"sync/atomic"
 	"testing"
 	"testing/synctest"
@@ -232,5 +233,34 @@ func TestNewRaftRemembersAConflict(t *testing.T) {
 			all.start(t, p, true, servers...)
 			all.write(t, want)
 		}
+	})
+}
+
+// gapless refuses an entry that does not follow the last one, as a raft.MonotonicLogStore may.
+type gapless struct{ monotonic }
+
+func (g gapless) StoreLogs(entries []*raft.Log) error {
+	if last, _ := g.LastIndex(); last > 0 && entries[0].Index != last+1 {
+		return fmt.Errorf("entry %d does not follow entry %d", entries[0].Index, last)
+	}
+	return g.stores.StoreLogs(entries)
+}
+
+// Raft.Restore leaves a gap in the leader's log, and makes the followers install a snapshot.
+func TestRestoreOnAMonotonicLog(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		all, servers := newPrograms(t, 3)
+		for _, p := range all {
+			p.stores = gapless{monotonic{p.stores}}
+			all.start(t, p, true, servers...)
+		}
+		backup := &raft.SnapshotMeta{Version: 1, Index: 5, Size: 3}
+		must(t, all.write(t, 10).raft.Restore(backup, strings.NewReader("100"), 0))
+		all.write(t, 110)
+		for _, p := range all {
+			p.stop(t)
+			all.start(t, p, true)
+		}
+		all.write(t, 120)
 	})
 }

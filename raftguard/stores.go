@@ -17,7 +17,7 @@ func (g *Guards) openLog() error {
 	if err := cutAfter(g.cfg.After, logs); err != nil {
 		return fmt.Errorf("cut log: %w", err)
 	}
-	g.disk = &guardedLog{under: logs, fence: g.cfg.Fence, keepFrom: g.keepFrom}
+	g.disk = &guardedLog{under: logs, fence: g.cfg.Fence, keepFrom: g.keepFrom, monotonic: isMonotonic(logs)}
 	g.disk.stall.logger = g.cfg.Logger
 	g.stable = &guardedStable{under: parallelStable{g.cfg.Stable, &g.ahead}, fence: g.cfg.Fence}
 	g.log = &logCache{LogStore: &parallelLog{g.disk, &g.ahead, g.maySendAhead}}

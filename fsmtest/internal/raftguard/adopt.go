@@ -119,8 +119,15 @@ func isPlain(stable raft.StableStore) (bool, error) {
 	return term > 0, err
 }
 
+// isMonotonic reports whether a log store, or the one below CheckedLog, only appends entries without gaps.
+func isMonotonic(logs raft.LogStore) bool {
+	logs, _ = unchecked(logs, nil)
+	m, ok := logs.(raft.MonotonicLogStore)
+	return ok && m.IsMonotonic()
+}
+
 func checkRewritable(logs raft.LogStore) error {
-	if m, ok := logs.(raft.MonotonicLogStore); ok && m.IsMonotonic() {
+	if isMonotonic(logs) {
 		return errors.New("the log store cannot rewrite entries: " +
 			"keep it, and pass the stores to Open without CheckedLog and CheckedStable")
 	}
