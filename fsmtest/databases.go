@@ -4,7 +4,12 @@ import (
 	"cmp"
 	"context"
 	"database/sql"
+	"encoding/binary"
 	"errors"
+	"io"
+	"io/fs"
+	"os"
+	"path/filepath"
 	"reflect"
 	"slices"
 	"strings"
@@ -15,6 +20,7 @@ import (
 // bbolt.
 func bolt(w *walker, v reflect.Value) *image {
 	out := newLeaf(leaf, "a closed database", false)
+	w.survey.opened(v.Type(), true)
 	view := v.Addr().MethodByName("View")
 	view.Call([]reflect.Value{call(view.Type().In(0), func(args []reflect.Value) {
 		out = w.buckets(args[0])
@@ -61,7 +67,7 @@ func tables(w *walker, v reflect.Value) *image {
 	defer cancel()
 	db := v.Addr().Interface().(*sql.DB)
 	schema, err := w.rows(ctx, db, "SELECT name, sql FROM sqlite_master WHERE type = 'table' ORDER BY name")
-	if err != nil {
+	if w.survey.opened(v.Type(), err == nil); err != nil {
 		return newLeaf(leaf, "a database", false)
 	}
 	parts := []part{{".schema", schema}}
@@ -104,4 +110,36 @@ func (w *walker) rows(ctx context.Context, db *sql.DB, query string) (out *image
 	}
 	slices.SortFunc(all, func(a, b part) int { return cmp.Compare(a.sum, b.sum) }) // a table has no order
 	return join(list, all), rows.Err()
+}
+
+// plainFiles returns the sizes of the files in dirs by path, except those of bbolt and SQLite. It skips unreadable ones.
+func plainFiles(dirs []string) map[string]int64 {
+	sizes := map[string]int64{}
+	for _, dir := range dirs {
+		_ = filepath.WalkDir(dir, func(path string, entry fs.DirEntry, err error) error {
+			if err == nil && entry.Type().IsRegular() && !isDatabaseFile(path) {
+				if info, err := entry.Info(); err == nil {
+					sizes[path] = info.Size()
+				}
+			}
+			return nil
+		})
+	}
+	return sizes
+}
+
+// isDatabaseFile recognises a database of bbolt or SQLite by its header, and SQLite's other files by their names.
+func isDatabaseFile(path string) bool {
+	for _, suffix := range []string{"-wal", "-shm", "-journal"} {
+		path = strings.TrimSuffix(path, suffix)
+	}
+	f, err := os.Open(path)
+	if err != nil {
+		return false
+	}
+	defer f.Close()
+	var head [20]byte
+	_, _ = io.ReadFull(f, head[:]) // a shorter file matches neither
+	const boltMagic = 0xED0CDAED
+	return string(head[:16]) == "SQLite format 3\x00" || binary.NativeEndian.Uint32(head[16:]) == boltMagic
 }

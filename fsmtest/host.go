@@ -16,7 +16,7 @@ type host struct {
 
 	mu       sync.Mutex
 	cleanups []func()
-	dirs     int // that TempDir has made
+	dirs     []string // that TempDir has made
 
 	folder *folder // of the last machine that Options.Open has made
 }
@@ -44,7 +44,7 @@ func (h *host) TempDir() string {
 	h.Cleanup(func() { _ = os.RemoveAll(dir) })
 	h.mu.Lock()
 	defer h.mu.Unlock()
-	h.dirs++
+	h.dirs = append(h.dirs, dir)
 	return dir
 }
 

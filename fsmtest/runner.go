@@ -58,7 +58,7 @@ func newRunner(t testing.TB, o Options) *runner {
 	}
 	g.kind = reflect.TypeOf(machine)
 	g.home = homeOf(g.kind)
-	g.seen.matched, g.usesFiles = map[string]bool{}, h.dirs > 0
+	g.seen.matched, g.usesFiles = map[string]bool{}, len(h.dirs) > 0
 	g.wary = refusesSnapshot(machine)
 	return g
 }
@@ -168,8 +168,10 @@ func (rn *runner) sample(s script) raft.FSM {
 	r := rn.replica(t, variant{}, len(s.entries))
 	if rn.empty == nil {
 		rn.empty = r.look()
+		before := plainFiles(t.dirs)
 		if r.feed(s.entries, 0, min(len(s.entries), unseenEntries)); rn.State == nil {
 			rn.survey = surveyOf(r.fsm, rn.home)
+			rn.survey.files = !maps.Equal(before, plainFiles(t.dirs))
 		}
 	}
 	return r.fsm

@@ -13,6 +13,22 @@ type survey struct {
 	skipped []string
 	// database reports whether it has read the contents of a database.
 	database bool
+	// files reports whether commands have changed files other than databases that the walk reads.
+	files bool
+}
+
+// onlyDatabase reports whether the walk has read a database, and the machine has no other files or stores.
+func (s *survey) onlyDatabase() bool {
+	return s.database && !s.files && !slices.ContainsFunc(s.skipped, isStore)
+}
+
+// opened records whether the walk could read a database of type t. It does nothing if s is nil.
+func (s *survey) opened(t reflect.Type, read bool) {
+	if s != nil && read {
+		s.database = true
+	} else if s != nil {
+		s.skipped = append(s.skipped, t.String())
+	}
 }
 
 // surveyOf walks a machine's memory and returns the survey.
@@ -33,7 +49,6 @@ func (s *survey) meet(t reflect.Type) {
 	if s == nil {
 		return
 	}
-	s.database = s.database || t.Name() == "DB" && layoutOf(t).special != nil
 	if layoutOf(t).blank {
 		s.skip(t, map[reflect.Type]bool{})
 	} else if t.Kind() == reflect.Struct && layoutOf(t).special == nil {
@@ -48,6 +63,10 @@ func (s *survey) meet(t reflect.Type) {
 // storePackages are parts of the import paths of skipped types that store data.
 var storePackages = strings.Fields("badger bolt leveldb pebble sql")
 
+func isStore(name string) bool {
+	return slices.ContainsFunc(storePackages, func(part string) bool { return strings.Contains(name, part) })
+}
+
 // skip records the files, stores and functions in a type that the walk does not enter.
 func (s *survey) skip(t reflect.Type, seen map[reflect.Type]bool) {
 	for t.Kind() == reflect.Pointer || t.Kind() == reflect.Slice || t.Kind() == reflect.Map {
@@ -57,11 +76,10 @@ func (s *survey) skip(t reflect.Type, seen map[reflect.Type]bool) {
 		seen[t], t = true, t.Elem()
 	}
 	path := t.PkgPath()
-	stores := slices.ContainsFunc(storePackages, func(part string) bool { return strings.Contains(path, part) })
 	switch {
 	case t.Kind() == reflect.Func:
 		s.skipped = append(s.skipped, "functions")
-	case isPrivate(t) && (stores || path == "os" || path == "io" || path == "bufio"):
+	case isPrivate(t) && (isStore(path) || path == "os" || path == "io" || path == "bufio"):
 		s.skipped = append(s.skipped, t.String())
 	case t.Kind() == reflect.Struct && !isPrivate(t) && !seen[t]:
 		seen[t] = true
@@ -83,7 +101,7 @@ func (rn *runner) summary(lists, wanted int, seconds float64) string {
 		text += fmt.Sprintf("\nskipped for time: %d of %d lists; Options.Seeds lifts that limit", wanted-lists, wanted)
 	}
 	skipped := rn.survey.skipped
-	if rn.usesFiles && !rn.survey.database {
+	if rn.usesFiles && !rn.survey.database || rn.survey.files {
 		skipped = append(skipped[:len(skipped):len(skipped)], "files")
 	}
 	if len(skipped) > 0 && rn.State == nil {

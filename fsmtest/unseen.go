@@ -1,6 +1,7 @@
 package fsmtest
 
 import (
+	"bytes"
 	"fmt"
 	"math"
 	"slices"
@@ -14,7 +15,8 @@ const (
 	unseenEntries = 200 // of a script
 	unseenSamples = 64  // runs per side; a map of two keys has its rarer order one time in eight
 	unseenTime    = 2 * time.Second
-	lengthSlack   = 8 // bytes
+	lengthSlack   = 8    // bytes
+	databasePage  = 4096 // bytes
 )
 
 // histogram counts the bytes of a snapshot, so that the order of its parts does not matter.
@@ -40,7 +42,7 @@ func (h *histogram) distance(other *histogram) (d [2]int) {
 
 // findUnseen looks for state outside the machine's memory that a check's variant changes.
 func (rn *runner) findUnseen(w *check, s script) *finding {
-	if rn.State != nil || rn.survey.database || !w.restores {
+	if rn.State != nil || rn.survey.onlyDatabase() || !w.restores {
 		return nil
 	}
 	if w.name != "meanwhile" { // later commands could repair the state
@@ -51,10 +53,20 @@ func (rn *runner) findUnseen(w *check, s script) *finding {
 	}
 	s = s.without(min(len(s.entries), s.late+1), len(s.entries))
 	base, other := rn.play(s, w.base), rn.play(s, w.other)
-	if base.trouble != nil || other.trouble != nil || histogramOf(base.last) == histogramOf(other.last) {
+	if base.trouble != nil || other.trouble != nil || bytes.Equal(base.last, other.last) {
 		return nil
 	}
-	if rn.explained(base, other, rn.play(s, w.base)) || !rn.alwaysDiffer(w, s) {
+	differ := rn.alwaysDiffer
+	switch {
+	case rn.survey.database && (len(base.last)-len(other.last))%databasePage == 0:
+		return nil // a copy of a database's file has other pages after a Restore
+	case histogramOf(base.last) != histogramOf(other.last):
+	case !rn.usesFiles && len(rn.survey.skipped) == 0:
+		return nil
+	default:
+		differ = rn.alwaysReordered
+	}
+	if rn.explained(base, other, rn.play(s, w.base)) || !differ(w, s) {
 		return nil
 	}
 	next := difference{path: "the next snapshot", before: newLeaf(quoted, string(base.last), false),
@@ -91,7 +103,21 @@ func (rn *runner) alwaysDiffer(w *check, s script) bool {
 			}
 			sides[side] = append(sides[side], h)
 		}
-		if between[0] <= 2*within[0] && between[1] <= 2*within[1]+lengthSlack || rn.isOverdue() {
+		alike := between[0] <= 2*within[0] || rn.survey.database // a database's pages always differ
+		if alike && between[1] <= 2*within[1]+lengthSlack || rn.isOverdue() {
+			return false
+		}
+	}
+	return true
+}
+
+// alwaysReordered reports whether each of a check's two variants always writes the same snapshot, and the two differ.
+// It has no time limit, since a few samples cannot rule out the order of a map.
+func (rn *runner) alwaysReordered(w *check, s script) bool {
+	base, other := rn.play(s, w.base).last, rn.play(s, w.other).last
+	for range unseenSamples {
+		if bytes.Equal(base, other) || rn.isOverdue() ||
+			!bytes.Equal(base, rn.play(s, w.base).last) || !bytes.Equal(other, rn.play(s, w.other).last) {
 			return false
 		}
 	}

@@ -4,13 +4,18 @@ import (
 	"bufio"
 	"bytes"
 	"compress/gzip"
+	"context"
+	"database/sql"
+	"database/sql/driver"
 	"encoding/json"
+	"errors"
 	"fmt"
 	"io"
 	"maps"
 	"math/rand/v2"
 	"os"
 	"path/filepath"
+	"slices"
 	"strconv"
 	"strings"
 	"testing"
@@ -120,11 +125,34 @@ func TestStateThatTheWalkSkips(t *testing.T) {
 	}
 }
 
+// noServer is a database of which the walk can read nothing.
+type noServer struct{ driver.Connector }
+
+func (noServer) Connect(context.Context) (driver.Conn, error) { return nil, errors.New("no server") }
+
+func TestDatabaseThatTheWalkCannotRead(t *testing.T) {
+	type withDatabase struct {
+		raft.FSM
+		db *sql.DB
+	}
+	for defect, says := range map[string][]string{"": nil, "loses all": {"after Restore", "Options.State"}} {
+		heard := heardOf(t, fsmtest.Options{New: func(t testing.TB) raft.FSM {
+			db := sql.OpenDB(noServer{})
+			t.Cleanup(func() { _ = db.Close() })
+			return &withDatabase{hidden(defect)(t), db}
+		}})
+		if wantFailure(t, heard, says...); says == nil && !strings.Contains(heard.log, "sql.DB") {
+			t.Errorf("the log does not say what was skipped: %s", heard.log)
+		}
+	}
+}
+
 // journalMachine appends its commands to a file through a buffer.
 type journalMachine struct {
 	file         *os.File
 	out          *bufio.Writer
 	saves, loads bool
+	reverses     bool
 }
 
 func journal(saves, loads bool) func(testing.TB) raft.FSM {
@@ -134,7 +162,7 @@ func journal(saves, loads bool) func(testing.TB) raft.FSM {
 			t.Fatal(err)
 		}
 		t.Cleanup(func() { _ = f.Close() })
-		return &journalMachine{f, bufio.NewWriter(f), saves, loads}
+		return &journalMachine{f, bufio.NewWriter(f), saves, loads, false}
 	}
 }
 
@@ -152,6 +180,9 @@ func (m *journalMachine) Restore(from io.ReadCloser) error {
 	all, err := io.ReadAll(from)
 	if m.out.Reset(m.file); err != nil || !m.loads {
 		return err
+	}
+	if m.reverses {
+		slices.Reverse(all)
 	}
 	return os.WriteFile(m.file.Name(), all, 0o600)
 }
@@ -171,6 +202,14 @@ func TestMachineOnFiles(t *testing.T) {
 	t.Run("Restore does nothing", func(t *testing.T) {
 		t.Parallel()
 		wantFailure(t, heardOf(t, fsmtest.Options{New: journal(true, false)}), "after Restore", "Options.State")
+	})
+	t.Run("Restore changes only the order", func(t *testing.T) {
+		t.Parallel()
+		wantFailure(t, heardOf(t, fsmtest.Options{New: func(t testing.TB) raft.FSM {
+			m := journal(true, true)(t).(*journalMachine)
+			m.reverses = true
+			return m
+		}}), "after Restore", "Options.State")
 	})
 	t.Run("Snapshot saves nothing", func(t *testing.T) {
 		t.Parallel()
