@@ -112,7 +112,7 @@ func (w *walker) rows(ctx context.Context, db *sql.DB, query string) (out *image
 	return join(list, all), rows.Err()
 }
 
-// plainFiles returns the sizes of the files in dirs by path, except those of bbolt and SQLite. It skips unreadable ones.
+// plainFiles returns the sizes of the files in dirs by path, except unreadable ones and databases.
 func plainFiles(dirs []string) map[string]int64 {
 	sizes := map[string]int64{}
 	for _, dir := range dirs {
