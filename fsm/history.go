@@ -91,7 +91,8 @@ func deploymentDetails(c *canisterRecord, kind Kind) string {
 	if c.empty() {
 		return "code_uninstall"
 	}
-	return fmt.Sprintf("code_deployment = record { mode = variant { %s }; module_hash = %s }", kind, blobText(c.Module[:]))
+	return fmt.Sprintf("code_deployment = record { mode = variant { %s }; module_hash = %s }",
+		kind, blobText(c.Module[:]))
 }
 
 // canisterInfo implements canister_info, which any canister may call for any other.
@@ -116,6 +117,7 @@ func (q *request) canisterInfo() (Result, error) {
 		return fmt.Sprintf("record { timestamp_nanos = %d; canister_version = %d; origin = %s; details = %s }",
 			uint64(e.Time), e.Version, e.Origin, e.Details)
 	})
-	return q.reply(fmt.Sprintf("(record { total_num_changes = %d; recent_changes = %s; module_hash = %s; controllers = %s })",
+	return q.reply(fmt.Sprintf(
+		"(record { total_num_changes = %d; recent_changes = %s; module_hash = %s; controllers = %s })",
 		c.profile.Changes, changes, hash, vecText(c.Controllers, principalText))), nil
 }

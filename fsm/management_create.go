@@ -44,7 +44,8 @@ func (q *request) createCanister() (Result, error) {
 	if err != nil {
 		return q.bad(err), nil
 	}
-	id, r, err := q.create(&n, &command{kind: KindInstall, from: q.from, module: emptyModule, senderVersion: q.senderVersion()})
+	id, r, err := q.create(&n, &command{kind: KindInstall, from: q.from, module: emptyModule,
+		senderVersion: q.senderVersion()})
 	if err != nil || r.Status != StatusReplied {
 		return r, err
 	}

@@ -70,19 +70,21 @@ func (c *canisterRecord) extra(pages pagetrie.Hasher) *canisterExtra {
 	if c.profile == nil {
 		return nil
 	}
-	return &canisterExtra{Cycles: c.Cycles, LowMemory: c.LowMemory, Profile: c.profile, Snapshots: c.storedSnapshots(pages)}
+	return &canisterExtra{Cycles: c.Cycles, LowMemory: c.LowMemory, Profile: c.profile,
+		Snapshots: c.storedSnapshots(pages)}
 }
 
 // describe returns the fields as strings, keyed by name.
 func (x *canisterExtra) describe() map[string]string {
+	p, s := x.Profile, &x.Profile.Settings
 	out := map[string]string{
-		"settings":        strings.TrimSpace(x.Profile.Settings.numbersText()),
-		"visibility":      fmt.Sprint(x.Profile.Settings.Logs.text(), x.Profile.Settings.Snapshots.text(), x.Profile.Settings.Status.text()),
-		"history":         fmt.Sprintf("%d changes, digest %.12s", x.Profile.Changes, hashValue("lockstep/contents", x.Profile.History)),
+		"settings":        strings.TrimSpace(s.numbersText()),
+		"visibility":      s.visibilityText(),
+		"history":         fmt.Sprintf("%d changes, digest %.12s", p.Changes, hashValue("lockstep/contents", p.History)),
 		"low-memory hook": x.LowMemory.String(),
-		"next snapshot":   fmt.Sprint(x.Profile.NextSnapshot),
+		"next snapshot":   fmt.Sprint(p.NextSnapshot),
 	}
-	for _, v := range x.Profile.Settings.Variables {
+	for _, v := range s.Variables {
 		out[fmt.Sprintf("variable %q", v.Name)] = strconv.Quote(v.Value)
 	}
 	for _, s := range x.Snapshots {
@@ -105,7 +107,8 @@ func (c *canisterRecord) hashExtra(head pagetrie.Hash, pages pagetrie.Hasher) pa
 	binary.BigEndian.PutUint64(small[:], c.Cycles.Hi)
 	binary.BigEndian.PutUint64(small[8:], c.Cycles.Lo)
 	small[16] = byte(c.LowMemory)
-	snapshots := hashItems("lockstep/snapshots/1", c.snapshots, func(s *canisterSnapshot) pagetrie.Hash { return s.root(pages) })
+	snapshots := hashItems("lockstep/snapshots/1", c.snapshots,
+		func(s *canisterSnapshot) pagetrie.Hash { return s.root(pages) })
 	return hashList("lockstep/canister-head/4", []pagetrie.Hash{head, small, c.profile.hash, snapshots})
 }
 

@@ -130,7 +130,8 @@ func textField(r candid.Raw, name string) (text string, err error) {
 }
 
 func sortedVariables(list []Variable) []Variable {
-	return slices.SortedStableFunc(slices.Values(list), func(a, b Variable) int { return strings.Compare(a.Name, b.Name) })
+	return slices.SortedStableFunc(slices.Values(list),
+		func(a, b Variable) int { return strings.Compare(a.Name, b.Name) })
 }
 
 // checkVariables checks a sorted list against the limits.
@@ -141,7 +142,8 @@ func checkVariables(list []Variable) error {
 	for i, v := range list {
 		switch {
 		case max(len(v.Name), len(v.Value)) > systemapi.MaxVariableBytes:
-			return fmt.Errorf("environment variable %.40q: a name or value has at most %d bytes", v.Name, systemapi.MaxVariableBytes)
+			return fmt.Errorf("environment variable %.40q: a name or value has at most %d bytes",
+				v.Name, systemapi.MaxVariableBytes)
 		case !utf8.ValidString(v.Name) || !utf8.ValidString(v.Value):
 			return fmt.Errorf("environment variable %q is not UTF-8", v.Name)
 		case i > 0 && v.Name <= list[i-1].Name:
@@ -158,12 +160,18 @@ func (s *keptSettings) numbersText() (text string) {
 	return text
 }
 
+func (s *keptSettings) visibilityText() string {
+	return fmt.Sprintf("log_visibility = %s; snapshot_visibility = %s; status_visibility = %s;",
+		s.Logs.text(), s.Snapshots.text(), s.Status.text())
+}
+
 // text returns the settings as fields of a Candid record.
 func (s *keptSettings) text() string {
-	return s.numbersText() + fmt.Sprintf("log_visibility = %s; snapshot_visibility = %s; status_visibility = %s; environment_variables = %s",
-		s.Logs.text(), s.Snapshots.text(), s.Status.text(), vecText(s.Variables, func(v Variable) string {
-			return fmt.Sprintf("record { name = %s; value = %s }", candid.Quote([]byte(v.Name)), candid.Quote([]byte(v.Value)))
-		}))
+	variables := vecText(s.Variables, func(v Variable) string {
+		name, value := candid.Quote([]byte(v.Name)), candid.Quote([]byte(v.Value))
+		return fmt.Sprintf("record { name = %s; value = %s }", name, value)
+	})
+	return s.numbersText() + s.visibilityText() + " environment_variables = " + variables
 }
 
 // vecText returns a Candid vec.

@@ -160,7 +160,8 @@ func (q *request) takeSnapshot() (Result, error) {
 	case c.empty():
 		return q.bad(fmt.Errorf("canister %q has no module", c.Name)), nil
 	case replaced < 0 && len(c.snapshots) >= maxSnapshots:
-		return q.bad(fmt.Errorf("canister %q has %d snapshots, as many as it may: delete or replace one", c.Name, maxSnapshots)), nil
+		return q.bad(fmt.Errorf("canister %q has %d snapshots, as many as it may: delete or replace one",
+			c.Name, maxSnapshots)), nil
 	}
 	state := c.live.State()
 	s := &canisterSnapshot{memories: c.memories(state), snapshotHead: snapshotHead{
@@ -254,14 +255,18 @@ func (q *request) loadSnapshot() (Result, error) {
 // Internet Computer's specification, the global timer stays as it is.
 func (w *roundWork) enterSnapshot(c *canisterRecord, s *canisterSnapshot, foreign bool) (Result, error) {
 	if n := len(c.Calls); n > 0 {
-		return w.refusal("canister %q waits for %d responses, whose callbacks belong to its current state: stop it first", c.Name, n), nil
+		return w.refusal("canister %q waits for %d responses, whose callbacks belong to its current state: "+
+			"stop it first", c.Name, n), nil
 	}
 	m, memories := w.machine, s.memories
-	if memories[linearMemory].Size.Bytes() > c.Limits.MemoryBytes || memories[stableMemory].Size.Bytes() > c.Limits.StableBytes {
-		return w.refusal("the snapshot has more memory or stable memory than the limits of canister %q allow", c.Name), nil
+	if memories[linearMemory].Size.Bytes() > c.Limits.MemoryBytes ||
+		memories[stableMemory].Size.Bytes() > c.Limits.StableBytes {
+		return w.refusal("the snapshot has more memory or stable memory than the limits of canister %q allow",
+			c.Name), nil
 	}
 	config := m.canisterConfig(c.Limits, s.Rules)
-	module, refusal, err := m.compile(loadPages(m.pages, memories[codeMemory], s.CodeBytes), w.next.limitsFor(KindLimits), config)
+	code := loadPages(m.pages, memories[codeMemory], s.CodeBytes)
+	module, refusal, err := m.compile(code, w.next.limitsFor(KindLimits), config)
 	if err != nil || refusal != "" {
 		return w.refusal("%s", refusal), err
 	}

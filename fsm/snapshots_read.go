@@ -48,7 +48,8 @@ func (q *request) listSnapshots() (Result, error) {
 }
 
 // floatsAsBits has integers in place of floats. Their encodings are equal, and text could not carry every NaN.
-var floatsAsBits = mustParseInterface(strings.NewReplacer("float32", "nat32", "float64", "nat64").Replace(ManagementInterface))
+var floatsAsBits = mustParseInterface(
+	strings.NewReplacer("float32", "nat32", "float64", "nat64").Replace(ManagementInterface))
 
 func (q *request) readSnapshotMetadata() (Result, error) {
 	s, r := q.readableSnapshot()

@@ -69,7 +69,8 @@ func newDelta(base, v memstore.Version, pages pagetrie.Hasher) (d delta) {
 		}
 	}
 	flush()
-	d.base, d.pages.version = base.Pages.Root(pages), memstore.Version{Size: v.Size, Pages: pagetrie.FromSorted(entries)}
+	d.base = base.Pages.Root(pages)
+	d.pages.version = memstore.Version{Size: v.Size, Pages: pagetrie.FromSorted(entries)}
 	d.pages.root = d.pages.version.Pages.Root(pages)
 	return d
 }
@@ -125,7 +126,8 @@ func (c *canisterRecord) restoreSnapshots(stored []storedSnapshot, memories map[
 		s := &canisterSnapshot{snapshotHead: t.Head}
 		for kind, base := range bases {
 			pages, err := applyDelta(base, memories[snapshotName(c.ID, s.Number, kind)].Pages, t.Zeros[kind])
-			if last, _, found := pages.Max(); err != nil || found && last >= uint64(t.Sizes[kind]) || t.Sizes[kind] > snapshot.MaxMemoryPages {
+			last, _, found := pages.Max()
+			if err != nil || found && last >= uint64(t.Sizes[kind]) || t.Sizes[kind] > snapshot.MaxMemoryPages {
 				return fmt.Errorf("the pages of its snapshot %d do not fit", s.Number)
 			}
 			s.memories[kind] = memstore.Version{Size: t.Sizes[kind], Pages: pages}

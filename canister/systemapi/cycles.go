@@ -94,7 +94,8 @@ func (h *Host) callCyclesAdd(a []uint64) (uint64, error) {
 	case h.x.Env.ClusterRules < cyclesRules:
 		return 0, trapf("ic0.call_cycles_add: the canister has no cycles")
 	default:
-		return 0, trapf("ic0.call_cycles_add: out of cycles: the call is to carry %s more, the canister has %s", c, have)
+		return 0, trapf("ic0.call_cycles_add: out of cycles: the call is to carry %s more, the canister has %s",
+			c, have)
 	}
 }
 

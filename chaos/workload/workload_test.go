@@ -258,7 +258,7 @@ func TestQueries(t *testing.T) {
 }
 
 func TestUnknownWorkload(t *testing.T) {
-	if w, err := Embedded("demmo"); w != nil || err == nil || !strings.Contains(err.Error(), "there are bank, demo") {
+	if w, err := Embedded("demmo"); w != nil || err == nil || !strings.Contains(err.Error(), "there are bank, cycles, demo") {
 		t.Errorf("got %v, %v", w, err)
 	}
 }

@@ -41,8 +41,9 @@ func (m *refundLoser) Status() fsm.MachineStatus {
 }
 
 var cyclePlants = []Plant{
-	{Name: "refund-lost", Doc: "a reinstallation drops the cycles of open calls, on all replicas alike.", Expect: []string{"cycles"},
-		shape: strings.Replace(banks, "name=bank", "name=cycles", 1),
+	{Name: "refund-lost", Doc: "a reinstallation drops the cycles of open calls, on all replicas alike.",
+		Expect: []string{"cycles"},
+		shape:  strings.Replace(banks, "name=bank", "name=cycles", 1),
 		seams: func() *sim.Seams {
 			return &sim.Seams{Machine: func(replica int, under node.Machine) node.Machine {
 				return &refundLoser{Machine: under, replica: replica}
