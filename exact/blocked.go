@@ -17,9 +17,9 @@ func (sc *scheduler) run(t *thread) (status int, ended, blocked bool) {
 		sc.moves++
 	}
 	sc.hideTime(t)
-	if !sc.stepped { // a stop by the watchdog changes nothing
+	if !sc.stepped && !sc.reprobes(t) { // a stop by the watchdog changes nothing
 		sc.setAlarm(t)
-		if sc.curious && t != t.of.monitor.thread {
+		if sc.observes && t != t.of.monitor.thread {
 			sc.markFileTime()
 		}
 	}
@@ -45,7 +45,7 @@ func (sc *scheduler) run(t *thread) (status int, ended, blocked bool) {
 // observe waits for a thread that makes a call that may block.
 func (sc *scheduler) observe(t *thread) (status int, ended, blocked bool) {
 	for nap := time.Microsecond; ; nap = min(2*nap, time.Millisecond) {
-		sleeps := t.state() == 'S' // read first: it may exit between the two checks
+		sleeps := t.sleeps() // read first: it may exit between the two checks
 		id, status, err := stopped(oneThread, t.id, withoutWaiting)
 		if err != nil || id != 0 {
 			return status, err != nil, false

@@ -14,8 +14,8 @@ import (
 	"testing"
 )
 
-// containerFilter answers calls as Docker's default profile does to a container without privileges, where it matters to Start or to what it
-// runs. It refuses other calls too, if asked to.
+// containerFilter answers calls as Docker's default profile does to a container without privileges, where it matters to
+// Start or to what it runs. It refuses other calls too, if asked to.
 func containerFilter(others ...uint32) []byte {
 	const refuse, noPermission, noSuchCall = 0x50000, 1, 38 // SECCOMP_RET_ERRNO, EPERM, ENOSYS
 	const nr, first = 0, 16
@@ -105,7 +105,8 @@ func asOrdinaryUser(t *testing.T, args ...string) (command *exec.Cmd, user int) 
 	return command, user
 }
 
-// TestInAContainer: runs are exact for an ordinary user, where the system neither fixes addresses nor hands out others' descriptors.
+// TestInAContainer: runs are exact for an ordinary user, where the system neither fixes addresses nor hands out others'
+// descriptors.
 func TestInAContainer(t *testing.T) {
 	for _, subject := range []string{"addresses", "sockets", "children"} {
 		command, _ := asOrdinaryUser(t, "subject", "starts", subject)

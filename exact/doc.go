@@ -19,10 +19,21 @@
 //	thread order                      the scheduler emulates futex, yield, sleep and poll (futex.go, poll.go)
 //	goroutine preemption              the runtime's monitor runs only at chosen points (monitor.go, goroutine.go)
 //	ports                             the program sees virtual port numbers (ports.go)
+//	signals between processes         they take effect before the sender goes on (kills.go)
+//	file times                        stat returns virtual times (filetimes.go)
+//	other programs' ports             Options.PrivateNetwork gives the run a network namespace (network.go)
 //	child processes                   they share the clock and the scheduler (stops.go)
 //
 // With Options.Orders the seed also explores schedules. It preempts goroutines at system calls (orders.go) and source
-// lines (breakpoints.go, lines.go), and delays them within a budget (delays.go).
+// lines (breakpoints.go, lines.go, pages.go), and delays them within a budget (delays.go) or by rank (ranks.go). With
+// Options.Tests, these choices begin anew for each test (tests.go).
+//
+// # Findings
+//
+// The scheduler can end a run that is deadlocked or unfinished (hang.go, outside.go), and make a test binary fail that
+// leaks goroutines (leaks.go). To list goroutines, it stops one at a call in the runtime or in package testing, and
+// makes it call other functions first (hooks.go, inspect.go). It finds these places by name in the function table and
+// by decoding their code (x86.go), so it needs no symbols. A program in which one is missing runs without that feature.
 //
 // # Light runs
 //
@@ -34,8 +45,8 @@
 //
 //   - At most one thread runs. A thread that is blocked in a system call stops when the call returns (blocked.go).
 //   - Threads join the run queue only while the running thread is stopped, so their order does not depend on the host.
-//   - [Run.Doubts] warns of the remaining nondeterminism: see observed.go, filetimes.go, bursts.go and neighbours.go.
-//     Light runs do not detect the first three kinds, so their programs must avoid them.
+//   - [Run.Doubts] warns of the remaining nondeterminism: see observed.go, bursts.go and neighbours.go. Light runs do
+//     not detect the first two kinds, and see real file times, so their programs must avoid all three.
 //   - Options.Journal receives every event. It is written outside the program, so it does not change the run.
 //
 // # Goroutines
@@ -46,6 +57,8 @@
 // # Sources
 //
 // The manual pages ptrace(2), seccomp(2), vdso(7) and futex(2). The Go runtime: os_linux.go (startup), sysmon and
-// retake in proc.go, vdso_linux.go, symtab.go. Running one thread at a time comes from rr (O'Callahan and others,
+// retake in proc.go, vdso_linux.go, symtab.go, and findGoroutineLeaks in mgc.go.
+//
+// Running one thread at a time comes from rr (O'Callahan and others,
 // "Engineering Record And Replay For Deployability", 2017). Hermit (facebookexperimental/hermit) adds virtual time.
 package exact

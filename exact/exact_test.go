@@ -87,7 +87,8 @@ func TestNobodyIsNice(t *testing.T) {
 	}
 }
 
-// TestSleepTakesNoTime: the program's clock goes on at once when nobody can go on, and starts at the same date each time.
+// TestSleepTakesNoTime: the program's clock goes on at once when nobody can go on, and starts at the same date each
+// time.
 func TestSleepTakesNoTime(t *testing.T) {
 	out := output(t, "clock", 1)
 	if !strings.HasPrefix(out, "2026-01-01 00:00:0") || !strings.Contains(out, " 2h0m0.") {
@@ -125,7 +126,8 @@ func TestTimePassesForALoopThatNeverEnds(t *testing.T) {
 	}
 }
 
-// TestGoroutinesThatComputeTakeTurns: one that sleeps goes on in time, though all calls come from the collector while no goroutine runs.
+// TestGoroutinesThatComputeTakeTurns: one that sleeps goes on in time, though all calls come from the collector while
+// no goroutine runs.
 func TestGoroutinesThatComputeTakeTurns(t *testing.T) {
 	if out := output(t, "crowd", 1); !strings.HasPrefix(out, "true ") {
 		t.Errorf("a sleep of 50 ms took %s", out)
@@ -211,7 +213,8 @@ func TestSignalReachesAProgramThatReads(t *testing.T) {
 	}
 }
 
-// TestTheProgramMakesItsRandomBytes: they are those that a call is answered with, and no call is made for them where the vDSO has the function.
+// TestTheProgramMakesItsRandomBytes: they are those that a call is answered with, and no call is made for them where
+// the vDSO has the function.
 func TestTheProgramMakesItsRandomBytes(t *testing.T) {
 	c, err := newClock(false)
 	if err != nil {

@@ -92,7 +92,7 @@ func (e *entrance) guard(id int, set bool) {
 func (t *thread) goroutine() uint64 {
 	p := t.of
 	var words [goroutinesWithin]byte
-	if !p.goes || !readMemory(p.id, t.regs.Fs_base-goroutinesWithin, words[:]) {
+	if !p.isGo || !readMemory(p.id, t.regs.Fs_base-goroutinesWithin, words[:]) {
 		return 0
 	}
 	for at := len(words) - 8; at >= 0; at -= 8 {
@@ -150,7 +150,7 @@ func (p *process) guard() {
 
 // enters returns the addresses at which the process's threads enter goroutines, or nil if they are unknown.
 func (p *process) enters() *entrance {
-	if p.goes && !p.sought {
+	if p.isGo && !p.sought {
 		p.sought = true
 		p.entrance, _ = findEntrance(p.id, p.start)
 	}

@@ -49,15 +49,15 @@ func (sc *scheduler) abort(kind FindingKind) {
 		sc.find(kind, all)
 		sc.kill()
 	})
-	if kind == Unfinished {
-		sc.watch(sc.root, 3, slice, true) // preempts a goroutine that spins
+	if t := sc.holder; t != nil && t.idles() {
+		sc.interrupt(t) // it may spin
 	}
 }
 
 // quit makes a Go program print its goroutines and exit. It kills any other program, and one that has ignored this.
 func (sc *scheduler) quit() {
 	h := &sc.hang
-	if h.quit || !sc.root.goes {
+	if h.quit || !sc.root.isGo {
 		sc.kill()
 		return
 	}
@@ -97,25 +97,28 @@ func (sc *scheduler) checkDeadlock() bool {
 	return true
 }
 
-// checkStuck is called before the clock jumps. Now and then during a long test, it starts an inspection that looks
-// for a leaked test goroutine, and reports that it did. The moments depend only on the run.
-func (sc *scheduler) checkStuck() bool {
+// mayBeStuck reports whether a test has run for so long that an inspection is due. That depends only on the run.
+func (sc *scheduler) mayBeStuck() bool {
 	const fewCalls, manyCalls = 1 << 11, 1 << 15
 	h := &sc.hang
 	if !h.detects || h.inspector == nil || h.inspector.pending == 0 || h.inspecting || h.finding != nil ||
-		sc.tests.current == "" || sc.leaks.checking {
+		sc.tests.current == "" {
 		return false
 	}
 	calls := (sc.calls - h.calls) >> (2 * h.checks)
-	if calls < fewCalls || calls < manyCalls && time.Duration(sc.clock.now()-h.from) < 10*time.Second {
-		return false
+	return calls >= manyCalls || calls >= fewCalls && time.Duration(sc.clock.now()-h.from) >= 10*time.Second
+}
+
+// checkStuck runs between the turns of two threads. If it is due, it looks for a leaked test goroutine.
+func (sc *scheduler) checkStuck() {
+	if !sc.mayBeStuck() {
+		return
 	}
-	h.checks++
+	sc.hang.checks++
 	sc.inspect(true, func(all goroutines) {
 		if len(all.where(goroutine.leaked).where(goroutine.runsTest)) > 0 {
 			sc.find(Deadlock, all)
 			sc.kill()
 		}
 	})
-	return true
 }

@@ -47,7 +47,8 @@ func TestHangs(t *testing.T) {
 			r := must(Start(command, o))
 			err := r.Wait()
 			f := r.Finding()
-			if err == nil || f == nil || f.Kind != want || want == Deadlock && !strings.Contains(f.Goroutines, "hang_test.go") {
+			if err == nil || f == nil || f.Kind != want ||
+				want == Deadlock && !strings.Contains(f.Goroutines, "hang_test.go") {
 				t.Errorf("%v, finding %+v; want kind %d", err, f, want)
 			}
 		})

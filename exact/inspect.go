@@ -7,6 +7,7 @@ import (
 	"slices"
 	"strings"
 	"syscall"
+	"time"
 )
 
 // An inspection lists a Go program's goroutines, by making one of them call runtime.Stack. In Go 1.26 it can first run
@@ -21,6 +22,7 @@ type inspector struct {
 	stack, collect function
 	pending        uint64      // the address of work.goroutineLeak.pending; 0 if there is no leak detection
 	trigger        instruction // sysmon asks whether a periodic collection is due
+	sleep          instruction // sysmon sleeps while the program is idle
 	start          instruction // the goroutine for periodic collections starts one
 }
 
@@ -30,10 +32,11 @@ func newInspector(p *process) *inspector {
 	if table == nil {
 		return nil
 	}
-	in, found := new(inspector), make([]bool, 3)
+	in, found := new(inspector), make([]bool, 4)
 	in.stack, found[0] = table.named("runtime.Stack")
 	in.trigger, found[1] = table.callSite("runtime.sysmon", "runtime.gcTrigger.test")
 	in.start, found[2] = table.callSite("runtime.forcegchelper", "runtime.gcStart")
+	in.sleep, found[3] = table.callSite("runtime.sysmon", "runtime.notetsleep")
 	if slices.Contains(found, false) {
 		return nil
 	}
@@ -100,21 +103,22 @@ func (sc *scheduler) inspect(leaks bool, then func(goroutines)) {
 			then(all)
 		})
 	})
-	sc.wakeMonitor()
 }
 
-// wakeMonitor gives sysmon a turn if an inspection waits for it, and reports whether it did. Sysmon sleeps on a note
-// while the program is idle; setting the note is how the runtime wakes it.
-func (sc *scheduler) wakeMonitor() bool {
-	p := sc.root
-	m := &p.monitor
-	if !sc.hang.inspecting || p.hooks[sc.hang.inspector.trigger.at] == nil || !m.dozes {
-		return false
+// wakeMonitor gives sysmon a turn if an inspection waits for it. While the program is idle, sysmon sleeps for up to a
+// minute. It sees that much time pass, but only until it has woken.
+func (sc *scheduler) wakeMonitor() {
+	const longestSleep = 61 * time.Second
+	p, in := sc.root, sc.hang.inspector
+	if !sc.hang.inspecting || p.hooks[in.trigger.at] == nil || !p.monitor.dozes {
+		return
 	}
-	if m.thread.futex != 0 {
-		_ = writeMemory(p.id, m.thread.futex, []byte{1})
+	if p.monitor.thread.futex == 0 {
+		sc.watch(p, 1, 0, true)
+		return
 	}
-	return sc.watch(p, 1, 0, true)
+	p.hookOnce(in.sleep.next, func(*thread) { sc.rewind(&p.monitor) })
+	sc.watch(p, 1, longestSleep, true)
 }
 
 // goroutine is an entry in the output of runtime.Stack.
@@ -165,6 +169,7 @@ func (all goroutines) String() string {
 // reserveStacks maps the buffer for runtime.Stack.
 func (m *image) reserveStacks() error {
 	const flags = syscall.MAP_PRIVATE | syscall.MAP_ANONYMOUS | syscall.MAP_NORESERVE | mapFixedNoReplace
-	_, err := m.in.call(syscall.SYS_MMAP, stacksBuffer, stacksSize, syscall.PROT_READ|syscall.PROT_WRITE, flags, ^uint64(0), 0)
+	_, err := m.in.call(syscall.SYS_MMAP, stacksBuffer, stacksSize, syscall.PROT_READ|syscall.PROT_WRITE,
+		flags, ^uint64(0), 0)
 	return err
 }

@@ -11,7 +11,9 @@ import (
 	"os/exec"
 	"os/signal"
 	"path/filepath"
+	"regexp"
 	"runtime"
+	"slices"
 	"strings"
 	"syscall"
 	"testing"
@@ -50,7 +52,8 @@ func init() {
 	}
 	subjects["network"] = func() {
 		l := must(net.Listen("tcp", "127.0.0.1:18431"))
-		fmt.Println(os.Getuid(), string(must(exec.Command(os.Args[0], "subject", "sleeps").Output())) == "slept\n", time.Now().Second())
+		child := must(exec.Command(os.Args[0], "subject", "sleeps").Output())
+		fmt.Println(os.Getuid(), string(child) == "slept\n", time.Now().Second())
 		_, _ = bufio.NewReader(os.Stdin).ReadByte()
 		l.Close()
 	}
@@ -184,6 +187,21 @@ func TestKernelCalls(t *testing.T) {
 	}
 }
 
+// TestKillsRepeat: the threads make the same calls at the same times, however fast the kernel ends the child.
+func TestKillsRepeat(t *testing.T) {
+	event := regexp.MustCompile(`(?m)^\d+ thread \d+ (call \d+|away|signal)`) // without arguments, which hold PIDs
+	var first []string
+	for i := range 12 {
+		var journal strings.Builder
+		must(0, must(Start(exec.Command(os.Args[0], "subject", "kernel", "kill"), Options{Journal: &journal})).Wait())
+		if events := event.FindAllString(journal.String(), -1); i == 0 {
+			first = events
+		} else if !slices.Equal(events, first) {
+			t.Fatalf("two runs differ:\n%q\n%q", first, events)
+		}
+	}
+}
+
 // TestLockOfAnotherProgram: the clock does not jump to a deadline while a process outside the run holds a file lock.
 func TestLockOfAnotherProgram(t *testing.T) {
 	t.Parallel()
@@ -224,7 +242,8 @@ func twoNetworks() {
 	}
 }
 
-// TestPrivateNetwork: it works for an ordinary user, whose children share the clock. Where it is forbidden, Lacks says so.
+// TestPrivateNetwork: it works for an ordinary user, whose children share the clock. Where it is forbidden, Lacks says
+// so.
 func TestPrivateNetwork(t *testing.T) {
 	command, user := asOrdinaryUser(t, "subject", "networks")
 	var out bytes.Buffer

@@ -27,7 +27,8 @@ type signalSet uint64
 func (s signalSet) has(signal syscall.Signal) bool { return s&(1<<(signal-1)) != 0 }
 
 // harmless are the signals that do nothing without a handler.
-const harmless signalSet = 1<<(syscall.SIGCHLD-1) | 1<<(syscall.SIGCONT-1) | 1<<(syscall.SIGURG-1) | 1<<(syscall.SIGWINCH-1)
+const harmless signalSet = 1<<(syscall.SIGCHLD-1) | 1<<(syscall.SIGCONT-1) |
+	1<<(syscall.SIGURG-1) | 1<<(syscall.SIGWINCH-1)
 
 // signalState is a thread's view of signals.
 type signalState struct{ own, shared, blocked, ignored, caught signalSet }
@@ -35,7 +36,8 @@ type signalState struct{ own, shared, blocked, ignored, caught signalSet }
 func readSignals(process, thread int) (s signalState) {
 	status, _ := os.ReadFile(fmt.Sprintf("/proc/%d/task/%d/status", process, thread)) // empty for a reaped process
 	_, after, _ := strings.Cut(string(status), "SigPnd:")
-	_, _ = fmt.Sscanf(after, "%x\nShdPnd: %x\nSigBlk: %x\nSigIgn: %x\nSigCgt: %x", &s.own, &s.shared, &s.blocked, &s.ignored, &s.caught)
+	_, _ = fmt.Sscanf(after, "%x\nShdPnd: %x\nSigBlk: %x\nSigIgn: %x\nSigCgt: %x",
+		&s.own, &s.shared, &s.blocked, &s.ignored, &s.caught)
 	s.own &^= 1 << (syscall.SIGSTOP - 1) // from the watchdog, which must not decide anything
 	return s
 }

@@ -31,10 +31,12 @@ type effect uint8
 const (
 	synchronises effect = 1 << iota
 	prints
+	growsStack
 )
 
 // lines returns the lines of a function, except those that print. A key is made of the function's name, the number of
-// synchronising lines before the line, and its distance from the last of them. So a new line that prints changes no key.
+// synchronising lines before the line, and its distance from the last of them. So a new line that prints changes no
+// key.
 func (f function) lines() []line {
 	const head = 16 // bytes of a function
 	var printing []int
@@ -53,18 +55,33 @@ func (f function) lines() []line {
 	key, distance, before := hashOf(name), uint64(0), strings.Contains(name, ".func")
 	for i, s := range all {
 		syncs := effects[i]&synchronises != 0
-		if !syncs && s.from != f.entry && slices.Contains(printing, s.value) {
+		if effects[i] == growsStack || !syncs && i > 0 && slices.Contains(printing, s.value) {
 			continue
+		}
+		if i == 0 {
+			s.from = afterStackCheck(code[:s.to-f.entry], f.entry)
 		}
 		if distance++; syncs {
 			key, distance = mix(key+gamma), 0
 		}
 		if first := code[s.from-f.entry]; first != int3 {
-			lines = append(lines, line{s.from, key + distance, first, syncs || before, s.from < f.entry+head})
+			lines = append(lines, line{s.from, key + distance, first, syncs || before, i == 0 || s.from < f.entry+head})
 		}
 		before = syncs
 	}
 	return lines
+}
+
+// afterStackCheck returns the address at which a function pushes the frame pointer, or else its entry. The code before
+// that runs again when the stack has grown.
+func afterStackCheck(code []byte, entry uint64) uint64 {
+	const pushFramePointer = 0x55
+	for in := range instructions(code, entry) {
+		if in.opcode == pushFramePointer {
+			return in.at
+		}
+	}
+	return entry
 }
 
 // effectOf returns the effects of the code at an address.
@@ -92,6 +109,8 @@ func (fs *functions) effectOfCall(entry uint64) effect {
 		e = synchronises
 	case slices.ContainsFunc(printers, begins) || name == "testing.(*common).log":
 		e = prints
+	case begins("runtime.morestack"):
+		e = growsStack
 	}
 	fs.effects[entry] = e
 	return e
@@ -128,9 +147,10 @@ func (fs *functions) ownCode() (ranges []addresses) {
 }
 
 // library lists the top-level directories of the standard library.
-var library = strings.Fields(`archive bufio bytes cmp compress container context crypto database debug embed encoding errors
-	expvar flag fmt go hash html image index internal io iter log maps math mime net os path plugin reflect regexp runtime
-	slices sort strconv strings sync syscall testing text time unicode unique vendor weak`)
+var library = strings.Fields(`archive bufio bytes cmp compress container context crypto database debug embed encoding
+	errors expvar flag fmt go hash html image index internal io iter log maps math mime net os path plugin
+	reflect regexp runtime slices sort strconv strings sync syscall testing text time unicode
+	unique vendor weak`)
 
 // standard reports whether a file is the standard library's, or was written by the go command. With -trimpath the
 // library's root is "".

@@ -10,8 +10,8 @@ import (
 	"syscall"
 )
 
-// Some system calls introduce nondeterminism that cannot be removed. They are only observed: the kernel runs them,
-// no virtual time passes, and the run gets a warning. The calls that concern file times are observed too (filetimes.go).
+// Some system calls introduce nondeterminism that cannot be removed. They are only observed: the kernel runs them, no
+// virtual time passes, and the run gets a warning. The calls that concern file times are observed too (filetimes.go).
 
 const (
 	sysStatx = 332
@@ -36,7 +36,7 @@ var observedCalls = []uint32{
 
 // observesCall reports whether the thread is about to make an observed call.
 func (sc *scheduler) observesCall(t *thread) bool {
-	return sc.curious && slices.Contains(observedCalls, uint32(t.call()))
+	return sc.observes && slices.Contains(observedCalls, uint32(t.call()))
 }
 
 // observeCall inspects the holder's call. It reports whether the call was only observed, so that the stop does not
@@ -87,7 +87,7 @@ func (sc *scheduler) opens(name string, flags uint64) {
 // load the call number as a constant in the preceding instruction; package syscall takes it from an argument.
 func (t *thread) callsForRuntime() bool {
 	var code [7]byte
-	return t.of.goes && readMemory(t.of.id, t.regs.Rip-uint64(len(code)), code[:]) &&
+	return t.of.isGo && readMemory(t.of.id, t.regs.Rip-uint64(len(code)), code[:]) &&
 		code == [7]byte{0xb8, byte(t.call()), 0, 0, 0, 0x0f, 0x05} // mov eax, number; syscall
 }
 

@@ -11,7 +11,7 @@ import (
 // orders lets the seed choose among the schedules that a busy machine could produce. Without it, seeds change little,
 // because Go's run queues keep their order.
 type orders struct {
-	dice *rand.Rand // nil for the default schedule
+	rand *rand.Rand // nil for the default schedule
 	rare int        // 1 in rare calls preempts its goroutine; 0 for none
 	busy int        // 1 in busy preemptions advances the clock for all threads, as on a loaded machine
 	made int        // choices that changed the order
@@ -28,35 +28,40 @@ type orders struct {
 	processors       int    // CPUs that the program sees; with several, others run while a thread is held
 	looks            int    // number of stops at clock reads chosen so far
 	breakpointPolicy breakpointPolicy
+	ranks            map[uint64]uint64 // by goroutine
 	delays           delays
 }
 
 // newOrders chooses where a seed preempts: at system calls, at breakpoints, or at both. Either kind can hide bugs that
 // the other finds.
 func newOrders(asked Options) orders {
-	dice := rand.New(rand.NewPCG(asked.Seed, mix(asked.Seed)))
-	o := orders{dice: dice, rare: 2 << dice.IntN(4), busy: 2 << dice.IntN(4), near: 1 + dice.IntN(12), processors: 1 + min(dice.IntN(4), 1),
-		seed: asked.Seed, most: asked.Choices, quit: asked.Quit, tell: asked.Next, delays: newDelays(asked.Seed)}
+	random := rand.New(rand.NewPCG(asked.Seed, mix(asked.Seed)))
+	o := orders{rand: random, rare: 2 << random.IntN(4), busy: 2 << random.IntN(4), near: 1 + random.IntN(12),
+		processors: 1 + min(random.IntN(4), 1), seed: asked.Seed, most: asked.Choices, quit: asked.Quit, tell: asked.Next,
+		delays: newDelays(asked.Seed)}
 	if asked.Seed%4 == 1 { // rotate, so that a short search covers all kinds
 		return o
 	}
-	o.breakpointPolicy = newBreakpointPolicy(dice)
+	o.breakpointPolicy = newBreakpointPolicy(random)
 	if asked.Seed%2 == 0 {
-		o.rare, o.processors = 0, 2<<dice.IntN(3)
+		o.rare, o.processors = 0, 2<<random.IntN(3)
+	}
+	if asked.Seed%8 == 4 {
+		o.breakpointPolicy, o.processors = rankedPolicy, 8
 	}
 	return o
 }
 
 // restart makes the further choices depend on a new seed, and not on the earlier ones.
 func (o *orders) restart(seed uint64) {
-	if o.dice != nil {
-		o.dice = rand.New(rand.NewPCG(seed, mix(seed)))
+	if o.rand != nil {
+		o.rand = rand.New(rand.NewPCG(seed, mix(seed)))
 	}
-	o.seed, o.paused, o.looks, o.next, o.delays.spent = seed, false, 0, false, 0
+	o.seed, o.paused, o.looks, o.next, o.delays.spent, o.ranks = seed, false, 0, false, 0, nil
 }
 
 // over reports whether no choice may be made.
-func (o *orders) over() bool { return o.dice == nil || o.paused || o.most != 0 && o.made >= o.most }
+func (o *orders) over() bool { return o.rand == nil || o.paused || o.most != 0 && o.made >= o.most }
 
 // choose counts a scheduling choice. At the last choice it may request a stack dump, from the preempted goroutine or
 // from its successor. A nil thread means that the successor is not known yet.
@@ -90,25 +95,25 @@ func (o *orders) sooner(now, at uint64) uint64 {
 	if o.over() || o.rare == 0 {
 		return at
 	}
-	if o.looks++; o.looks > denseLooks && o.dice.IntN(2) == 0 {
+	if o.looks++; o.looks > denseLooks && o.rand.IntN(2) == 0 {
 		return at
 	}
-	return min(at, now+soonest<<o.dice.IntN(o.near))
+	return min(at, now+soonest<<o.rand.IntN(o.near))
 }
 
 // shake randomly preempts the goroutine of a thread that is about to make a system call, or its next goroutine if it
 // has none now. It reports whether the call must wait.
 func (sc *scheduler) shake(t *thread) bool {
 	o := &sc.orders
-	if o.over() || o.rare == 0 || o.dice.IntN(o.rare) != 0 || t == t.of.monitor.thread {
+	if o.over() || o.rare == 0 || o.rand.IntN(o.rare) != 0 || t == t.of.monitor.thread {
 		return false
 	}
-	if o.processors > 1 && o.dice.IntN(4) != 0 {
+	if o.processors > 1 && o.rand.IntN(4) != 0 {
 		t.first = func() { sc.decide(t) }
 		sc.hold(t, longestHold)
 		return true
 	}
-	if o.dice.IntN(2) == 0 && t.of.enters() != nil && t.schedules() {
+	if o.rand.IntN(2) == 0 && t.of.enters() != nil && t.schedules() {
 		o.next = true
 		t.of.guard()
 		return false
@@ -129,8 +134,11 @@ func (sc *scheduler) hold(t *thread, doublings int) {
 		return
 	}
 	sc.bookDelays()
-	span := shortestHold << sc.orders.dice.IntN(doublings)
-	t.held, t.briefly = true, !sc.orders.delays.affords(span)
+	span := shortestHold << longestHold
+	if t.rank == 0 {
+		span = shortestHold << sc.orders.rand.IntN(doublings)
+	}
+	t.held, t.briefly = true, t.rank != 0 || !sc.orders.delays.affords(span)
 	if t.briefly {
 		span = min(span, sc.orders.delays.brief())
 	}
@@ -144,9 +152,9 @@ func (sc *scheduler) disturb(t *thread) {
 	sc.holder = nil
 	sc.bookDelays()
 	o := &sc.orders
-	turns := 2 + o.dice.IntN(2) // one turn sees the goroutine, the next that it is still running
+	turns := 2 + o.rand.IntN(2) // one turn sees the goroutine, the next that it is still running
 	span := time.Duration(turns) * slice
-	seen := o.dice.IntN(o.busy) == 0 && t.of.monitor.thread != nil && o.delays.affords(span)
+	seen := o.rand.IntN(o.busy) == 0 && t.of.monitor.thread != nil && o.delays.affords(span)
 	if seen {
 		o.delays.take(span)
 	}
@@ -158,7 +166,7 @@ func (o *orders) draw(ready []*thread) int {
 	if o.over() || len(ready) == 1 || ready[0].of.monitor.thread == ready[0] {
 		return 0
 	}
-	i := o.dice.IntN(len(ready))
+	i := o.rand.IntN(len(ready))
 	if i != 0 {
 		o.choose(ready[0], ready[i])
 		if o.quit && o.over() { // dump at once: the program may exit before its turn

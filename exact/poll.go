@@ -135,3 +135,7 @@ func (t *thread) pollTimedOut() {
 	t.writeSets(make([]byte, len(t.sets)))
 	t.answer(0)
 }
+
+// reprobes reports whether a thread of a test only polls again. That takes no time and makes no choice, since it
+// depends on earlier tests whether the runtime has a thread that polls.
+func (sc *scheduler) reprobes(t *thread) bool { return t.polls && sc.tests.begun > 0 }

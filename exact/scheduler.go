@@ -41,11 +41,11 @@ type scheduler struct {
 	light      *light // nil: the program is traced
 	wantsLight bool
 
-	fakePID bool
-	curious bool            // observe the calls of observed.go
-	inARow  int             // observed calls since the last intercepted one
-	paths   map[string]bool // the names of the program's Unix sockets
-	input   string          // the file behind its standard input
+	fakePID  bool
+	observes bool            // observe the calls of observed.go
+	inARow   int             // observed calls since the last intercepted one
+	paths    map[string]bool // the names of the program's Unix sockets
+	input    string          // the file behind its standard input
 
 	inherited []string // the files that were open at the start
 	listens   bool     // the program has bound a socket
@@ -61,7 +61,7 @@ func newScheduler(c *clock, o Options) *scheduler {
 	c.seedRandom(seed)
 	b := &scheduler{clock: c, seed: seed, ports: newPortNumbers(seed), journal: journal{o.Journal}, wantsLight: o.Light && !o.Orders}
 	b.fakePID = o.FakePID
-	b.curious, b.paths = !b.wantsLight, map[string]bool{}
+	b.observes, b.paths = !b.wantsLight, map[string]bool{}
 	b.tests.wanted, b.leaks.wanted, b.hang.detects, b.network.wanted = o.Tests, o.Leaks, o.Deadlocks, o.PrivateNetwork
 	if o.Limit > 0 {
 		b.hang.limit = time.Now().Add(o.Limit)
@@ -109,6 +109,9 @@ func (sc *scheduler) pass() {
 		if t == sc.holder && sc.clock.now() >= t.since+uint64(slice) && t.idles() {
 			sc.timeOver(t)
 		}
+		if t == sc.holder && t.idles() && sc.mayBeStuck() { // Go's scheduler may run a fast ticker for ever
+			sc.yield()
+		}
 	}
 	for _, p := range sc.processes {
 		_ = syscall.Kill(p.id, syscall.SIGKILL)
@@ -118,6 +121,8 @@ func (sc *scheduler) pass() {
 
 // next schedules the first runnable thread.
 func (sc *scheduler) next() {
+	sc.checkStuck()
+	sc.wakeMonitor()
 	sc.ready = slices.DeleteFunc(sc.ready, func(t *thread) bool {
 		if t.of.paused {
 			t.of.parked = append(t.of.parked, t)
@@ -187,7 +192,10 @@ func (sc *scheduler) setAlarm(t *thread) {
 	if first := sc.first(); first != nil {
 		at = min(at, first.until)
 	}
-	sc.clock.alarm(sc.orders.sooner(sc.clock.now(), at))
+	if t != t.of.monitor.thread { // it is never preempted, and how many calls it makes depends on earlier tests
+		at = sc.orders.sooner(sc.clock.now(), at)
+	}
+	sc.clock.alarm(at)
 }
 
 // first returns the waiting thread with the earliest deadline, or nil.
@@ -206,7 +214,7 @@ func (sc *scheduler) expired(t *thread) {
 	switch {
 	case t.held || t.resting: // it has no call to answer
 		sc.bookDelays()
-		t.held, t.resting = false, false
+		t.held, t.resting, t.rank = false, false, 0
 	case t.futex != 0:
 		t.fail(syscall.ETIMEDOUT)
 	case t.polls:
@@ -228,11 +236,11 @@ func (sc *scheduler) expire() {
 			return
 		}
 	}
-	if sc.wakeMonitor() || sc.endBriefHold() {
+	if sc.endBriefHold() {
 		return
 	}
 	t := sc.first()
-	if t == nil && sc.checkDeadlock() || t != nil && sc.checkStuck() {
+	if t == nil && sc.checkDeadlock() {
 		return
 	}
 	if t == nil || sc.followsRealTime() && !t.resting {

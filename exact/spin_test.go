@@ -7,7 +7,8 @@ import (
 	"testing"
 )
 
-// TestTimePassesForALoopThatReadsTheClock: after the timeout the loop sees the time that it has computed for, and the run is not called exact.
+// TestTimePassesForALoopThatReadsTheClock: after the timeout the loop sees the time that it has computed for, and the
+// run is not called exact.
 func TestTimePassesForALoopThatReadsTheClock(t *testing.T) {
 	c, err := newClock(false)
 	if err != nil {

@@ -132,7 +132,8 @@ func polls() {
 	fmt.Println(time.Since(began).Round(time.Hour))
 }
 
-// dozes has a goroutine wait in a call of its own just after all had slept, so that Go's monitor slept too and is being woken.
+// dozes has a goroutine wait in a call of its own just after all had slept, so that Go's monitor slept too and is being
+// woken.
 func dozes() {
 	poll, err := syscall.EpollCreate1(0)
 	var pipe [2]int
@@ -176,7 +177,8 @@ func onward() {
 	all.Wait()
 }
 
-// crowd has goroutines allocate memory until another one, which sleeps for a moment, stops them. They make no calls but the collector's.
+// crowd has goroutines allocate memory until another one, which sleeps for a moment, stops them. They make no calls but
+// the collector's.
 func crowd() {
 	var stop atomic.Bool
 	var all sync.WaitGroup
@@ -195,7 +197,8 @@ func crowd() {
 	fmt.Println(took < 100*time.Millisecond, took)
 }
 
-// looks counts how often it looks at the clock until a goroutine on another thread gets its turn. It computes for long in between.
+// looks counts how often it looks at the clock until a goroutine on another thread gets its turn. It computes for long
+// in between.
 func looks() {
 	runtime.GOMAXPROCS(2)
 	sum := uint64(1)

@@ -110,7 +110,8 @@ func detachSegment(data []byte) {
 // faultAddress returns the address at which a thread that is stopped with SIGSEGV has faulted, or 0.
 func faultAddress(id int) uint64 {
 	var info [16]uint64 // siginfo_t: the third word is si_addr
-	_, _, _ = syscall.Syscall6(syscall.SYS_PTRACE, syscall.PTRACE_GETSIGINFO, uintptr(id), 0, uintptr(unsafe.Pointer(&info)), 0, 0)
+	_, _, _ = syscall.Syscall6(syscall.SYS_PTRACE, syscall.PTRACE_GETSIGINFO, uintptr(id), 0,
+		uintptr(unsafe.Pointer(&info)), 0, 0)
 	return info[2]
 }
 

@@ -115,7 +115,8 @@ func answerLate(to io.WriteCloser, after time.Duration) {
 	to.Close()
 }
 
-// TestNeighboursHaveTime: the clock does not jump to a test's deadline while a server on this machine works on its answer.
+// TestNeighboursHaveTime: the clock does not jump to a test's deadline while a server on this machine works on its
+// answer.
 func TestNeighboursHaveTime(t *testing.T) {
 	t.Parallel()
 	for network, address := range map[string]string{"tcp": "127.0.0.1:0", "unix": filepath.Join(t.TempDir(), "s")} {

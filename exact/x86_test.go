@@ -11,7 +11,7 @@ import (
 // TestDecoderAgreesWithTheLineTable: in all of this binary's Go code, each line ends where an instruction ends.
 func TestDecoderAgreesWithTheLineTable(t *testing.T) {
 	auxv := must(os.ReadFile("/proc/self/auxv"))
-	p := &process{id: os.Getpid(), goes: true, start: auxiliary(auxv)[auxEntry]}
+	p := &process{id: os.Getpid(), isGo: true, start: auxiliary(auxv)[auxEntry]}
 	defer p.dropFunctions()
 	lines := 0
 	for f := range p.functions().all {

@@ -56,6 +56,7 @@ func (c cases) deadlocks(t *testing.T) {
 			"deadlock in Test"+name, "[sync.Mutex.Lock", "hang_test.go:16", "It fails again in the same way.")
 		c.run(t, exitFound, fmt.Sprint("-orders -seed ", number(t, seedFails, out)), test, "deadlock in Test"+name)
 	}
+	c.run(t, exitFound, "", "NeverIdle", "deadlock in TestNeverIdle")
 	c.run(t, 0, "", "LongWait") // it is inspected on the way
 }
 
@@ -68,7 +69,11 @@ func (c cases) unfinished(t *testing.T) {
 
 func (c cases) leaks(t *testing.T) {
 	c.run(t, 0, "-seeds 1-4", "FirstAnswer")
-	c.run(t, exitFound, "-leaks -all -seeds 1-8", "FirstAnswer", "8 of 8 seeds", "[chan send (leaked)]", " -leaks ")
+	out := c.run(t, exitFound, "-leaks -all -seeds 1-8", "FirstAnswer",
+		"8 of 8 seeds", "[chan send (leaked)]", " -leaks ")
+	if strings.Contains(out, "may differ") {
+		t.Error(out)
+	}
 	c.run(t, exitFound, "-leaks -seeds 1-500", "Locks", "leak_test.go:13")
 	c.run(t, 0, "-leaks", "Locks")
 	c.run(t, exitFound, "-leaks", "GlobalLock", "[sync.Mutex.Lock")
@@ -90,6 +95,9 @@ func (c cases) correctTests(t *testing.T) {
 		c.run(t, 0, fmt.Sprint("-check -seed ", seed), "Kill -test.v")
 	}
 	c.run(t, 0, "", "Stress")
+	if out := c.run(t, 0, "", "Yields"); strings.Contains(out, "may differ") {
+		t.Error(out)
+	}
 	if out := c.run(t, 0, "-net private", "NoLeak"); strings.Contains(out, "without a network") {
 		t.Skip("the rest needs namespaces: ", out)
 	}

@@ -36,7 +36,7 @@ type flaky struct {
 	folder       string // has a module that requires source, and the test binaries
 }
 
-// TestPublishedFlakyTests measures the table of docs/exactly.md: make flaky. It fails if exactly misses
+// TestPublishedFlakyTests compares exactly with plain repetition: make flaky. It fails if exactly misses
 // a failure that is not in knownMisses, or if the printed command does not repeat a failure.
 func TestPublishedFlakyTests(t *testing.T) {
 	folder := os.Getenv("LOCKSTEP_FLAKY")
@@ -86,7 +86,8 @@ func (f flaky) build(t *testing.T, name string, flags ...string) string {
 	return "./" + name
 }
 
-// run runs a command with loopback only, and interrupts it at the deadline. It says whether the command failed before that.
+// run runs a command with loopback only, and interrupts it at the deadline. It says whether the command failed before
+// that.
 func (f flaky) run(t *testing.T, deadline time.Time, args ...string) (out, errs string, failed bool) {
 	ctx, cancel := context.WithDeadline(t.Context(), deadline)
 	defer cancel()
@@ -128,7 +129,8 @@ func (f flaky) search(t *testing.T, binary string) {
 	}
 }
 
-// repeat runs the test without exactly until it fails in any way. The count begins small, so that a slow test gets each value of -test.cpu.
+// repeat runs the test without exactly until it fails in any way. The count begins small, so that a slow test gets each
+// value of -test.cpu.
 func (f flaky) repeat(t *testing.T, command ...string) {
 	began, runs := time.Now(), 0
 	command = append(command, "-test.run=^"+f.test+"$", "-test.failfast", "-test.v")

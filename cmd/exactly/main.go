@@ -99,9 +99,11 @@ func parse(args []string, to io.Writer) (*config, error) {
 	f.BoolVar(&o.all, "all", false, "with -seeds, go on after a failure, and list each test that fails")
 	f.BoolVar(&o.leaks, "leaks", false, "fail if goroutines are blocked for good after the last test")
 	f.DurationVar(&o.limit, "limit", 0,
-		"end a run as unfinished after this much real `time`; 0 for no limit\n(default 2m with -seeds and -why, otherwise 0)")
+		"end a run as unfinished after this much real `time`; 0 for no limit\n"+
+			"(default 2m with -seeds and -why, otherwise 0)")
 	f.StringVar(&o.net, "net", netAuto,
-		"`network` of each run: private, host, or auto, which is private with -seeds and -check\nunless the program needs the host's")
+		"`network` of each run: private, host, or auto, which is private with -seeds and -check\n"+
+			"unless the program needs the host's")
 	if err := f.Parse(args); err != nil {
 		return nil, err
 	}

@@ -47,7 +47,8 @@ func TestMain(m *testing.M) {
 	os.Exit(m.Run())
 }
 
-// hasty gives a goroutine a moment to write down a result, and fails if there is none: the goroutine lost the processor.
+// hasty gives a goroutine a moment to write down a result, and fails if there is none: the goroutine lost the
+// processor.
 func hasty() int {
 	var done atomic.Bool
 	go func() {

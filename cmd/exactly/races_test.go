@@ -121,7 +121,8 @@ func TestACallForAllThreadsReturns(t *testing.T) {
 	}
 }
 
-// TestWhyNamesTheLineOfARace: a failure may need two choices, and the last one may lie elsewhere. So a few seeds are tried.
+// TestWhyNamesTheLineOfARace: a failure may need two choices, and the last one may lie elsewhere. So a few seeds are
+// tried.
 func TestWhyNamesTheLineOfARace(t *testing.T) {
 	if testing.Short() {
 		t.Skip("builds programs and runs many seeds")
@@ -162,7 +163,8 @@ func TestWhyPassesOverTheRuntime(t *testing.T) {
 	}
 }
 
-// TestAnUnknownTableIsNamed: the search goes on without it. Here the section's header points to other bytes, which the program does not notice.
+// TestAnUnknownTableIsNamed: the search goes on without it. Here the section's header points to other bytes, which the
+// program does not notice.
 func TestAnUnknownTableIsNamed(t *testing.T) {
 	if testing.Short() {
 		t.Skip("builds programs and runs many seeds")

@@ -38,7 +38,8 @@ func (o *outcome) tellFinding(to io.Writer) {
 	case exact.Leak:
 		fmt.Fprintln(to, "exactly: leak: after the last test, these goroutines are blocked for good")
 	case exact.Unfinished:
-		fmt.Fprintf(to, "exactly: unfinished%s after %v of real time, so it has not passed; -limit sets that time\n", where, o.limit)
+		fmt.Fprintf(to, "exactly: unfinished%s after %v of real time, so it has not passed; -limit sets that time\n",
+			where, o.limit)
 	}
 	if f.Goroutines != "" {
 		fmt.Fprint(to, "\n", f.Goroutines)
@@ -83,7 +84,8 @@ func (o *outcome) tellDelay(to io.Writer) {
 // explain lists, after a test binary has failed, how the run differed from a plain one. Other programs may exit
 // non-zero on purpose.
 func (o *outcome) explain(to io.Writer, asked *config) {
-	if o.code == 0 || o.code >= exitFailed || o.finding != nil || asked.orders || !strings.HasSuffix(asked.program[0], ".test") {
+	if o.code == 0 || o.code >= exitFailed || o.finding != nil || asked.orders ||
+		!strings.HasSuffix(asked.program[0], ".test") {
 		return
 	}
 	fmt.Fprintf(to, `exactly: seed %d fails. If the test passes without exactly, it may count on one of these:

@@ -2,7 +2,6 @@ package main
 
 import (
 	"bytes"
-	"cmp"
 	"fmt"
 	"os"
 	"os/signal"
@@ -182,8 +181,8 @@ func (s *searcher) confirm(f *failure) bool {
 	case !ok:
 		f.repeats = "Its second run was interrupted."
 	case again.out.code == 0 && s.workers > 1:
-		fmt.Fprintf(os.Stderr, "exactly: seed %d passes alone but not next to other seeds, which may share a file or a port "+
-			"with it, so the search begins again one seed at a time\n", f.seed)
+		fmt.Fprintf(os.Stderr, "exactly: seed %d passes alone but not next to other seeds, "+
+			"which may share a file or a port with it, so the search begins again one seed at a time\n", f.seed)
 		s.workers = 1
 		s.restart(s.config)
 		return false
@@ -209,8 +208,12 @@ func (s *searcher) show(quit <-chan struct{}) {
 			return
 		case <-clock.C:
 			s.mu.Lock()
+			failed := "none"
+			if s.failed > 0 {
+				failed = fmt.Sprint(s.failed)
+			}
 			fmt.Fprintf(os.Stderr, "exactly: %d of %d seeds in %v, %s failed%s", s.done, s.asked.last-s.asked.first+1,
-				time.Since(s.began).Round(time.Second), cmp.Or(strings.TrimPrefix(fmt.Sprint(s.failed), "0"), "none"), end)
+				time.Since(s.began).Round(time.Second), failed, end)
 			s.mu.Unlock()
 		}
 	}
@@ -221,7 +224,8 @@ func (s *searcher) conclude() int {
 	took := time.Since(s.began).Round(10 * time.Millisecond)
 	if len(s.stopped) > 0 {
 		slices.Sort(s.stopped)
-		fmt.Fprintf(os.Stderr, "exactly: interrupted; these seeds are unfinished: %s\n", strings.Trim(fmt.Sprint(s.stopped), "[]"))
+		fmt.Fprintf(os.Stderr, "exactly: interrupted; these seeds are unfinished: %s\n",
+			strings.Trim(fmt.Sprint(s.stopped), "[]"))
 	}
 	if s.failed > 0 {
 		return s.tellFailures(took)
@@ -254,7 +258,7 @@ func (s *searcher) tellFailures(took time.Duration) int {
 	if s.asked.all {
 		tellTable(all, s.done)
 	} else if s.done <= int(min(s.asked.last-s.asked.first, 1<<30)) {
-		fmt.Fprintln(os.Stderr, "exactly: the search stopped at this failure; -all goes on, and lists each test that fails")
+		fmt.Fprintln(os.Stderr, "exactly: the search stopped here; -all goes on, and lists each test that fails")
 	}
 	verdict := fmt.Sprint("fails with exit code ", first.out.code)
 	if first.out.unfinished() {

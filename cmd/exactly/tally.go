@@ -73,14 +73,17 @@ func (t *tally) add(r result) (isNew bool) {
 // failedTest matches the report of a top-level test. With -json, go test has it preceded by a control character.
 var failedTest = regexp.MustCompile(`(?m)^\x16?--- FAIL: (\S+)`)
 
+var kindNames = map[exact.FindingKind]string{
+	exact.Deadlock: "deadlock", exact.Leak: "leak", exact.Unfinished: "unfinished",
+}
+
 // names returns the ways in which a run has failed: its failing tests, and its finding.
 func (r *result) names() (names []string) {
 	for _, match := range failedTest.FindAllSubmatch(r.output, -1) {
 		names = append(names, string(match[1]))
 	}
 	if f := r.out.finding; f != nil {
-		kind := map[exact.FindingKind]string{exact.Deadlock: "deadlock", exact.Leak: "leak", exact.Unfinished: "unfinished"}[f.Kind]
-		names = append(names, strings.TrimSpace(f.Test+" ("+kind+")"))
+		names = append(names, strings.TrimSpace(f.Test+" ("+kindNames[f.Kind]+")"))
 	}
 	if len(names) == 0 {
 		return []string{fmt.Sprintf("(exit code %d)", r.out.code)}

@@ -39,7 +39,8 @@ func why(o *config) int {
 		fmt.Fprintf(os.Stderr, "exactly: with %d choices: exit code %d\n", middle, out.code)
 	}
 	showChoice(o.until(fails))
-	fmt.Fprintf(os.Stderr, "exactly: choice %d of %d decides: without it seed %d passes (%d runs)\n", fails, fail.chosen, o.seed, runs)
+	fmt.Fprintf(os.Stderr, "exactly: choice %d of %d decides: without it seed %d passes (%d runs)\n",
+		fails, fail.chosen, o.seed, runs)
 	if o.underGoTest() { // it hides the output of a package that passes
 		return fail.code
 	}

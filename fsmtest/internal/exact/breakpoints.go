@@ -17,6 +17,9 @@ import (
 
 const lackOfLines = "interruptions between lines (the table of functions of Go 1.20 to 1.26)"
 
+// mostHits limits the hits after which a breakpoint is removed.
+const mostHits = 16
+
 // breakpoint is the breakpoint at one line.
 type breakpoint struct {
 	line
@@ -40,18 +43,20 @@ type breakpointPolicy struct {
 	plain   int  // other lines are this many times less likely to have one
 	rare    int  // 1 in rare hits preempts the thread
 	longest int  // limit on the hold time, in doublings
+	ranked  bool // held goroutines go on by rank (ranks.go)
 	unknown bool // the Go program's line table was not found
 }
 
-func newBreakpointPolicy(dice *rand.Rand) breakpointPolicy {
-	return breakpointPolicy{sparse: 1 << dice.IntN(4), plain: 2 << dice.IntN(4), rare: 1 + dice.IntN(4), longest: 4 + dice.IntN(longestHold-3)}
+func newBreakpointPolicy(random *rand.Rand) breakpointPolicy {
+	return breakpointPolicy{sparse: 1 << random.IntN(4), plain: 2 << random.IntN(4), rare: 1 + random.IntN(4),
+		longest: 4 + random.IntN(longestHold-3)}
 }
 
 // prepareBreakpoints runs before the program starts.
 func (sc *scheduler) prepareBreakpoints(p *process) {
 	o := &sc.orders
 	p.breakpoints = breakpoints{}
-	if !p.goes || o.breakpointPolicy.sparse == 0 {
+	if !p.isGo || o.breakpointPolicy.sparse == 0 {
 		return
 	}
 	if table := p.functions(); table != nil {
@@ -109,10 +114,11 @@ func (p *process) isOriginal(at uint64) bool {
 func (sc *scheduler) rearm(t *thread) {
 	const calls = 32 // per restored breakpoint
 	o, lifted := &sc.orders, t.of.breakpoints.lifted
-	if o.over() || len(lifted) == 0 || t.of.breakpoints.holding > 0 || t == t.of.monitor.thread || o.dice.IntN(calls) != 0 {
+	if o.over() || len(lifted) == 0 || t.of.breakpoints.holding > 0 || t == t.of.monitor.thread ||
+		o.rand.IntN(calls) != 0 {
 		return
 	}
-	i, last := o.dice.IntN(len(lifted)), len(lifted)-1
+	i, last := o.rand.IntN(len(lifted)), len(lifted)-1
 	lifted[i].restore(t.id)
 	lifted[i] = lifted[last]
 	t.of.breakpoints.lifted = lifted[:last]
@@ -132,21 +138,25 @@ func (sc *scheduler) hitLineBreakpoint(t *thread) bool {
 	if s.hits++; s.hits == 1 {
 		t.of.breakpoints.used = append(t.of.breakpoints.used, s)
 	}
-	stream := o.dice // the choices at a hit depend only on the test, the line and the number of the hit
-	o.dice = rand.New(rand.NewPCG(mix(o.seed+s.key), mix(s.hits)))
-	defer func() { o.dice = stream }()
+	stream := o.rand // the choices at a hit depend only on the test, the line and the number of the hit
+	o.rand = rand.New(rand.NewPCG(mix(o.seed+s.key), mix(s.hits)))
+	defer func() { o.rand = stream }()
+	sc.resync(t, o.rand.Uint64())
 	if s.left == 0 {
-		s.left = 1 << o.dice.IntN(5)
+		s.left = mostHits >> o.rand.IntN(5)
+		if o.breakpointPolicy.ranked {
+			s.left = mostHits
+		}
 	}
 	again := t.caught == s
 	t.caught = nil
 	switch {
-	case again || o.over() || o.dice.IntN(o.breakpointPolicy.rare) != 0:
+	case again || o.over() || o.rand.IntN(o.breakpointPolicy.rare) != 0:
 		sc.stepped = sc.pastLineBreakpoint(t, s)
-	case o.dice.IntN(4) != 0:
+	case o.rand.IntN(4) != 0:
 		t.caught = s
 		sc.catch(t)
-	case sc.pastLineBreakpoint(t, s) && sc.stride(t, o.dice.IntN(4)): // a race may lie within one line
+	case sc.pastLineBreakpoint(t, s) && sc.stride(t, o.rand.IntN(4)): // a race may lie within one line
 		sc.catch(t)
 	}
 	return true
@@ -191,6 +201,9 @@ func (sc *scheduler) catch(t *thread) {
 			o.seek = false
 			t.dump()
 		}
+	}
+	if o.breakpointPolicy.ranked {
+		t.rank = o.rank(t.regs.R14) // Go code keeps its goroutine there
 	}
 	sc.hold(t, o.breakpointPolicy.longest)
 }

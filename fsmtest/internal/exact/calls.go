@@ -31,7 +31,8 @@ func (sc *scheduler) decide(t *thread) {
 		sc.poll(t)
 	case sysFutexWaitv, sysFutexWake, sysFutexWait, sysFutexRequeue:
 		t.fail(syscall.ENOSYS) // programs fall back to futex
-	case syscall.SYS_KILL, syscall.SYS_TKILL, syscall.SYS_RT_SIGQUEUEINFO, syscall.SYS_RT_TGSIGQUEUEINFO, sysPidfdSendSignal:
+	case syscall.SYS_KILL, syscall.SYS_TKILL, syscall.SYS_RT_SIGQUEUEINFO, syscall.SYS_RT_TGSIGQUEUEINFO,
+		sysPidfdSendSignal:
 		t.toEnd, t.after = true, sc.signalled
 	case syscall.SYS_TGKILL:
 		sc.noteSetxid(t)

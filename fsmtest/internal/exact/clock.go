@@ -87,6 +87,7 @@ func (c *clock) reach(when uint64) { c.set(max(c.now(), when)) }
 func (c *clock) called() {
 	binary.LittleEndian.PutUint32(c.page[24:], uint32(readTakes-c.pace.level*c.pace.grows))
 	binary.LittleEndian.PutUint32(c.page[28:], uint32(c.pace.grows))
+	binary.LittleEndian.PutUint32(c.page[samplesLeft-clockPage:], freeSamples)
 }
 
 func (c *clock) close() {

@@ -5,6 +5,7 @@
 package exact
 
 import (
+	"cmp"
 	"slices"
 	"time"
 )
@@ -77,7 +78,8 @@ func (sc *scheduler) endBriefHold() bool {
 		switch {
 		case !t.held && t.until != 0 && t.until <= sc.clock.now()+uint64(shortestHold):
 			return false // Go sleeps for a moment before it steals a goroutine from a held thread
-		case t.held && t.briefly && (first == nil || t.until < first.until):
+		case t.held && t.briefly &&
+			(first == nil || cmp.Or(cmp.Compare(t.rank, first.rank), cmp.Compare(t.until, first.until)) < 0):
 			first = t
 		}
 	}

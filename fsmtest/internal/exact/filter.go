@@ -22,9 +22,9 @@ const (
 	sysFutexWaitv, sysFutexWake, sysFutexWait, sysFutexRequeue            = 449, 454, 455, 456
 )
 
-// heard lists the intercepted system calls: those that start, end, block or wake a thread, or that return
+// commonCalls lists the intercepted system calls: those that start, end, block or wake a thread, or that return
 // nondeterministic data.
-var heard = []uint32{
+var commonCalls = []uint32{
 	syscall.SYS_FUTEX, syscall.SYS_SCHED_YIELD, syscall.SYS_NANOSLEEP, syscall.SYS_CLOCK_NANOSLEEP,
 	syscall.SYS_EPOLL_WAIT, syscall.SYS_EPOLL_PWAIT, sysEpollPwait2, syscall.SYS_POLL, syscall.SYS_PPOLL,
 	syscall.SYS_EXIT, syscall.SYS_EXECVE, sysExecveat, syscall.SYS_WAIT4, syscall.SYS_WAITID, syscall.SYS_FLOCK,
@@ -33,11 +33,11 @@ var heard = []uint32{
 	syscall.SYS_CLOCK_GETTIME, syscall.SYS_GETTIMEOFDAY, syscall.SYS_TIME, syscall.SYS_SETPRIORITY,
 }
 
-// heardLightly lists the calls that are intercepted with Options.Light, whether or not the run is traced.
-var heardLightly = append(slices.Clip(heard), syscall.SYS_READLINKAT)
+// lightCalls lists the calls that are intercepted with Options.Light, whether or not the run is traced.
+var lightCalls = append(slices.Clip(commonCalls), syscall.SYS_READLINKAT)
 
-// heardFully lists the further calls that are intercepted without Options.Light.
-var heardFully = append([]uint32{
+// tracedCalls lists the further calls that are intercepted without Options.Light.
+var tracedCalls = append([]uint32{
 	syscall.SYS_SELECT, syscall.SYS_PSELECT6, syscall.SYS_PAUSE, syscall.SYS_RT_SIGSUSPEND, syscall.SYS_RT_SIGTIMEDWAIT,
 	sysFutexWaitv, sysFutexWake, sysFutexWait, sysFutexRequeue,
 }, signalCalls...)
@@ -46,8 +46,8 @@ var heardFully = append([]uint32{
 var addressed = []uint32{syscall.SYS_SENDTO, syscall.SYS_RECVFROM}
 
 func (sc *scheduler) intercepts(call uint64) bool {
-	return sc.curious && slices.Contains(heardFully, uint32(call)) ||
-		call == syscall.SYS_MMAP || slices.Contains(slices.Concat(heard, addressed), uint32(call))
+	return sc.observes && slices.Contains(tracedCalls, uint32(call)) ||
+		call == syscall.SYS_MMAP || slices.Contains(slices.Concat(commonCalls, addressed), uint32(call))
 }
 
 // BPF opcodes and seccomp return values.
@@ -57,14 +57,14 @@ const (
 )
 
 // filter returns a seccomp program, as struct sock_filter entries of eight bytes. If places is true, it also intercepts
-// calls that let the kernel choose an address. If curious is true, it also intercepts observed calls and the sending of
-// sigSetxid. If orders is true, creating a thread is an event like waking one, since it depends on earlier tests which
-// of the two the runtime does.
-func filter(places, curious, orders bool) []byte {
-	if !curious {
-		return filterFor(heardLightly, tell, places)
+// calls that let the kernel choose an address. If observes is true, it also intercepts observed calls and the sending
+// of sigSetxid. If orders is true, creating a thread is an event like waking one, since it depends on earlier tests
+// which of the two the runtime does.
+func filter(places, observes, orders bool) []byte {
+	if !observes {
+		return filterFor(lightCalls, tell, places)
 	}
-	calls := slices.Concat(heard, heardFully, observedCalls, []uint32{syscall.SYS_TGKILL})
+	calls := slices.Concat(commonCalls, tracedCalls, observedCalls, []uint32{syscall.SYS_TGKILL})
 	if orders {
 		calls = append(calls, syscall.SYS_CLONE, sysClone3)
 	}
@@ -73,10 +73,10 @@ func filter(places, curious, orders bool) []byte {
 
 // lightFilter returns the seccomp program for a run that is not traced.
 func lightFilter() []byte {
-	return filterFor(slices.Concat(heardLightly, births, makers), notify, false)
+	return filterFor(slices.Concat(lightCalls, births, makers), notify, false)
 }
 
-func filterFor(heard []uint32, tell uint32, places bool) []byte {
+func filterFor(calls []uint32, tell uint32, places bool) []byte {
 	const nr, architecture, first, third, fifth, amd64 = 0, 4, 16, 16 + 2*8, 16 + 4*8, 0xc000003e
 	var p []byte
 	add := func(code uint16, yes, no uint8, k uint32) {
@@ -87,7 +87,7 @@ func filterFor(heard []uint32, tell uint32, places bool) []byte {
 	add(jumpIfEqual, 1, 0, amd64)
 	add(end, 0, 0, allow)
 	add(load, 0, 0, nr)
-	if slices.Contains(heard, syscall.SYS_TGKILL) {
+	if slices.Contains(calls, syscall.SYS_TGKILL) {
 		add(jumpIfEqual, 0, 4, syscall.SYS_TGKILL)
 		add(load, 0, 0, third)
 		add(jumpIfEqual, 0, 1, sigSetxid)
@@ -103,8 +103,8 @@ func filterFor(heard []uint32, tell uint32, places bool) []byte {
 		add(end, 0, 0, tell)
 		add(end, 0, 0, allow)
 	}
-	for i, call := range heard {
-		add(jumpIfEqual, uint8(len(heard)-i+len(addressed)+3), 0, call)
+	for i, call := range calls {
+		add(jumpIfEqual, uint8(len(calls)-i+len(addressed)+3), 0, call)
 	}
 	for i, call := range addressed {
 		add(jumpIfEqual, uint8(len(addressed)-i), 0, call)

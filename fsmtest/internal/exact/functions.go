@@ -58,7 +58,7 @@ const nameWord, filesWord, linesWord, unitWord = 1, 5, 6, 8
 
 // functions returns the program's function table. It returns nil if there is none, or its layout is unknown.
 func (p *process) functions() *functions {
-	if p.goes && p.file == nil {
+	if p.isGo && p.file == nil {
 		p.file = mapFile(fmt.Sprintf("/proc/%d/exe", p.id))
 		p.table = p.readFunctions()
 	}
@@ -70,7 +70,8 @@ func mapFile(name string) []byte {
 	if f, err := os.Open(name); err == nil {
 		defer f.Close()
 		if info, err := f.Stat(); err == nil {
-			if data, err := syscall.Mmap(int(f.Fd()), 0, int(info.Size()), syscall.PROT_READ, syscall.MAP_PRIVATE); err == nil {
+			data, err := syscall.Mmap(int(f.Fd()), 0, int(info.Size()), syscall.PROT_READ, syscall.MAP_PRIVATE)
+			if err == nil {
 				return data
 			}
 		}

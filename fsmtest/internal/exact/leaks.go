@@ -14,10 +14,13 @@ import (
 // When all tests have passed, testing.M.Run calls runFuzzing, and prints PASS if that returns true. The leak check runs
 // on the main goroutine in place of that call.
 
-var errNoLeakCheck = errors.New("the check for leaks needs a test binary of Go 1.26, built with inlining in the runtime")
+var errNoLeakCheck = errors.New("the check for leaks needs a test binary of Go 1.26, without -gcflags=all=-l")
 
 // windDown is the virtual time that goroutines get after the last test, to end or to block.
 var windDown = []time.Duration{time.Millisecond, 10 * time.Millisecond, 100 * time.Millisecond, time.Second}
+
+// windDownCalls ends that time early for goroutines that stay busy, since each step costs ten times the last.
+const windDownCalls = 2000
 
 // lockWait is how long a goroutine must wait for a reachable lock, while no lock is handed to a waiter, to count as
 // leaked. An idle worker may wait on a reachable channel for ever, but not on a lock.
@@ -32,6 +35,7 @@ type leakCheck struct {
 
 	site  instruction
 	sleep function
+	calls int64              // scheduler.calls after the last test
 	regs  syscall.PtraceRegs // at the site
 }
 
@@ -48,7 +52,7 @@ func (sc *scheduler) prepareLeakCheck(p *process) error {
 		return errNoLeakCheck
 	}
 	p.hookOnce(l.site.at, func(t *thread) {
-		l.checking, l.regs, sc.tests.current = true, t.regs, ""
+		l.checking, l.regs, l.calls, sc.tests.current = true, t.regs, sc.calls, ""
 		sc.windDown(t, windDown)
 	})
 	return nil
@@ -57,7 +61,7 @@ func (sc *scheduler) prepareLeakCheck(p *process) error {
 // windDown lets the main goroutine sleep while there are others.
 func (sc *scheduler) windDown(t *thread, sleeps []time.Duration) {
 	l, in := &sc.leaks, sc.hang.inspector
-	if len(sleeps) == 0 {
+	if len(sleeps) == 0 || sc.calls-l.calls > windDownCalls {
 		in.listLeaks(t, l.site, sc.judgeLeaks)
 		return
 	}

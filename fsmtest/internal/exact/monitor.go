@@ -25,7 +25,7 @@ type monitor struct {
 const slice = 10 * time.Millisecond
 
 func (m *monitor) find(t *thread) {
-	if m.thread == nil && t.of.goes {
+	if m.thread == nil && t.of.isGo {
 		m.thread = t
 	}
 }

@@ -32,7 +32,9 @@ func (sc *scheduler) stopped(t *thread, status int) {
 			return
 		}
 		sc.calls++
-		sc.clock.pass(callTakes)
+		if !sc.reprobes(t) {
+			sc.clock.pass(callTakes)
+		}
 		sc.clock.called()
 		switch {
 		case t == t.of.monitor.thread: // the monitor is never preempted
@@ -108,7 +110,7 @@ func (sc *scheduler) bear(t *thread, event int) {
 	n.of = &process{id: n.id, threads: []*thread{n}, mapped: t.of.mapped, entrance: t.of.entrance}
 	n.of.breakpoints = breakpoints{at: t.of.breakpoints.at, protected: slices.Clone(t.of.breakpoints.protected)}
 	sc.processes = append(sc.processes, n.of)
-	if sc.curious {
+	if sc.observes {
 		sc.warnings.add(warnNumbers)
 	}
 	if event != vforked {
@@ -233,7 +235,7 @@ func (sc *scheduler) begin(t *thread) {
 func (sc *scheduler) prepare(p *process) error {
 	sc.starts++
 	p.dropFunctions()
-	p.goes, p.monitor, p.hooks = isGo(p.id), monitor{}, nil
+	p.isGo, p.monitor, p.hooks = isGo(p.id), monitor{}, nil
 	p.mapped, p.entrance, p.sought, p.guarded, p.memory = 0, nil, false, false, 0
 	m, err := newImage(p.id)
 	if err != nil {
@@ -266,7 +268,7 @@ func (sc *scheduler) prepareFirst(m *image) (err error) {
 		sc.light, err = m.listenLightly()
 	}
 	if err == nil && sc.light == nil {
-		err = m.listen(filter(sc.places, sc.curious, sc.orders.dice != nil))
+		err = m.listen(filter(sc.places, sc.observes, sc.orders.rand != nil))
 	}
 	return err
 }

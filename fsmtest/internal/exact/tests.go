@@ -8,6 +8,7 @@ import (
 	"encoding/binary"
 	"hash/fnv"
 	"math/rand/v2"
+	"slices"
 	"strings"
 	"time"
 )
@@ -24,6 +25,7 @@ type tests struct {
 	begun     int            // number of tests
 	threads   uint64         // threads that have run since the current test began
 	cheaprand uint64         // offset in the runtime's m; 0 if unknown
+	verified  bool           // an m had the expected layout
 }
 
 func hashOf(text string) uint64 {
@@ -44,21 +46,29 @@ func (sc *scheduler) prepareTests(p *process) {
 		return
 	}
 	sc.tests.runs, sc.tests.cheaprand = map[string]int{}, table.cheaprandOffset()
+	p.quietSampling()
 	p.hookOnce(site.at, func(t *thread) {
 		if !strings.HasPrefix(table.nameAt(p.pointer(t.regs.Rbp+8)), "testing.runTests.") {
 			return // a subtest
 		}
 		sc.orders.paused = true
-		sc.seedThread(t, sc.seed) // a new goroutine gets a random number, which decides when it reads the clock
 		p.hookOnce(runner.entry, sc.awaitRest)
 	}).stays = true
 }
 
-// awaitRest holds a test's thread until the next full millisecond but one.
+// awaitRest holds a test's thread until the next full millisecond but one, and ends the delays of the others.
 func (sc *scheduler) awaitRest(t *thread) {
 	const step = uint64(time.Millisecond)
 	name := t.of.functions().nameAt(t.of.pointer(t.regs.Rbx)) // tRunner's second argument
-	t.resting, t.first = true, func() { sc.beginTest(name[strings.LastIndexByte(name, '.')+1:]) }
+	t.resting, t.first = true, func() {
+		sc.beginTest(name[strings.LastIndexByte(name, '.')+1:])
+		sc.journal.event(sc, t, "begins "+sc.tests.current, sc.tests.runs[sc.tests.current])
+	}
+	for _, other := range slices.Clone(sc.waiting) {
+		if other.held {
+			sc.expired(other)
+		}
+	}
 	sc.wait((sc.clock.now()/step + 2) * step)
 }
 
@@ -85,6 +95,14 @@ func (sc *scheduler) reseed(t *thread) {
 	}
 	if t.seed != 0 && sc.seedThread(t, t.seed) { // a new thread has no m at first
 		t.seed = 0
+	}
+}
+
+// resync sets m.cheaprand for a thread at a line breakpoint. The runtime also uses it when a stack grows, which would
+// shift all later choices of select.
+func (sc *scheduler) resync(t *thread, value uint64) {
+	if sc.tests.verified && t.of == sc.root {
+		t.of.setWord(t.of.pointer(t.regs.R14+threadOfGoroutine)+sc.tests.cheaprand, value)
 	}
 }
 
@@ -116,6 +134,7 @@ func (sc *scheduler) seedThread(t *thread, seed uint64) bool {
 	if length := t.of.pointer(at+8*chachaWords) >> 32; length != full && length != short {
 		return true
 	}
+	sc.tests.verified = true
 	source, state := rand.NewPCG(seed, mix(seed)), make([]byte, 0, chachaSize+8)
 	for range chachaWords {
 		state = binary.LittleEndian.AppendUint64(state, source.Uint64())

@@ -43,6 +43,7 @@ type thread struct {
 
 	repeatsAt uint64 // its stack pointer in the call that it repeats
 	realTime  bool   // the call in which it is blocked ends by the real clock
+	rank      uint64 // of its goroutine, while it is held; 0 for none
 	resting   bool   // it waits before a test begins
 	test      int    // tests.begun when it last ran
 	seed      uint64 // for its random generators; 0 once they have it
@@ -53,7 +54,7 @@ type thread struct {
 type process struct {
 	id          int
 	threads     []*thread
-	goes        bool    // it runs a Go program
+	isGo        bool    // it runs a Go program
 	parent      *thread // suspended until this process calls exec or exits (vfork)
 	monitor     monitor
 	mapped      uint64 // address space assigned by place
@@ -121,6 +122,13 @@ func (t *thread) state() byte {
 		return s[i+2]
 	}
 	return 0
+}
+
+// sleeps reports whether the thread is blocked in a call. Its state is not enough: the kernel sets S before it checks
+// whether the call must wait. The file syscall says "running" until the thread has left the CPU.
+func (t *thread) sleeps() bool {
+	call, _ := os.ReadFile(fmt.Sprintf("/proc/%d/task/%d/syscall", t.of.id, t.id))
+	return !bytes.HasPrefix(call, []byte("running")) && t.state() == 'S'
 }
 
 // spent returns the thread's CPU time, which does not depend on the machine's load.

@@ -9,7 +9,9 @@ import (
 	"net/http/httptest"
 	"os"
 	"os/signal"
+	"runtime"
 	"sync"
+	"sync/atomic"
 	"syscall"
 	"testing"
 	"time"
@@ -101,5 +103,24 @@ func TestNeighbour(t *testing.T) {
 func TestSameNetwork(t *testing.T) {
 	if own, _ := os.Readlink("/proc/self/ns/net"); own != os.Getenv("NETWORK") {
 		t.Fatal(own)
+	}
+}
+
+// It is blocked for good, while a ticker keeps the program from ever being idle.
+func TestNeverIdle(t *testing.T) {
+	go func() {
+		for range time.Tick(time.Nanosecond) {
+		}
+	}()
+	<-make(chan int)
+}
+
+// Correct: it waits for another thread without a system call.
+func TestYields(t *testing.T) {
+	defer runtime.GOMAXPROCS(runtime.GOMAXPROCS(2))
+	var done atomic.Bool
+	time.AfterFunc(time.Millisecond, func() { done.Store(true) })
+	for !done.Load() {
+		runtime.Gosched()
 	}
 }

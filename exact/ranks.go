@@ -1,0 +1,23 @@
+//go:build linux && amd64
+
+package exact
+
+// Random delays seldom keep one goroutine back during many steps of the others, which deep bugs need. So some seeds
+// give each goroutine a random rank. Every synchronising line holds its thread, and when no other thread can run, the
+// held goroutine with the lowest rank goes on. This is PCT (Burckhardt and others, "A Randomized Scheduler with
+// Probabilistic Guarantees of Finding Bugs", 2010), with ranks that change at a rate that the seed chooses.
+
+// rankedPolicy is the policy of such a seed.
+var rankedPolicy = breakpointPolicy{sparse: 1, plain: 32, rare: 1, ranked: true}
+
+// rank returns the rank of a goroutine at a breakpoint.
+func (o *orders) rank(g uint64) uint64 {
+	hitsPerChange := 2 << (mix(o.seed) % 4)
+	if o.ranks == nil {
+		o.ranks = map[uint64]uint64{}
+	}
+	if o.ranks[g] == 0 || o.rand.IntN(hitsPerChange) == 0 {
+		o.ranks[g] = o.rand.Uint64()
+	}
+	return o.ranks[g]
+}
