@@ -106,3 +106,27 @@ func TestCanistersAreWebSites(t *testing.T) {
 		t.Errorf("a canister without pages: %s %s", answer.Status, body)
 	}
 }
+
+// A proxy that repeats requests for pages must be able to rule out an update.
+func TestAPageCanBeAskedWithoutAnUpdate(t *testing.T) {
+	c := startCluster(t, 1, nil)
+	c.site(c.client(), "asks",
+		`(record { status_code = 200 : nat16; headers = vec {}; body = blob ""; upgrade = opt true })`,
+		`(record { status_code = 200 : nat16; headers = vec {}; body = blob "updated" })`)
+	before := c.nodes[0].Status().Round
+	request, err := http.NewRequestWithContext(c.ctx, http.MethodGet, "http://"+c.nodes[0].HTTPAddr(), nil)
+	if err != nil {
+		t.Fatal(err)
+	}
+	request.Host, request.Close = "asks.localhost", true
+	request.Header.Set("Lockstep-Query-Only", "true")
+	answer, err := http.DefaultClient.Do(request)
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer answer.Body.Close()
+	if after := c.nodes[0].Status().Round; answer.StatusCode != http.StatusPreconditionFailed ||
+		answer.Header.Get("Lockstep-Query-Only") == "" || after != before {
+		t.Errorf("%s %v, rounds %d to %d", answer.Status, answer.Header, before, after)
+	}
+}

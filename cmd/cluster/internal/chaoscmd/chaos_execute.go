@@ -137,16 +137,21 @@ func (e *execution) shrink() string { return shrinkCommand(e.rerun) }
 // shrinkCommand returns the command that shrinks the plan of a rerun command, or "" if --shrink conflicts with its
 // flags.
 func shrinkCommand(rerun string) string {
-	rerun, command, found := strings.Cut(rerun, " -- ")
-	if found {
-		command = " -- " + command
-	}
+	own, _, _ := strings.Cut(rerun, " -- ")
 	for _, flag := range []string{"--until", "--seeds"} {
-		if strings.Contains(rerun, " "+flag+" ") {
+		if strings.Contains(own, " "+flag+" ") {
 			return ""
 		}
 	}
-	return rerun + " --shrink" + command
+	return withFlag(rerun, "--shrink")
+}
+
+// withFlag adds a flag to a rerun command. At the end it would be an argument of a command after "--".
+func withFlag(rerun, flag string) string {
+	if strings.Contains(rerun, " -- ") {
+		return strings.Replace(rerun, "cluster chaos", "cluster chaos "+flag, 1)
+	}
+	return rerun + " " + flag
 }
 
 // execute runs a plan. If the run cannot be performed, the result holds the error and a failed verdict.

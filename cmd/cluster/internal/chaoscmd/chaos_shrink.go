@@ -97,7 +97,7 @@ func (s *shrinking) conclude(whole *plan.Plan, shrunk plan.Shrunk, searchErr err
 	if err == nil {
 		again := s.rerunPlan(path)
 		if !s.exact {
-			again += fmt.Sprintf(" --runs %d", s.runsToFail())
+			again = withFlag(again, fmt.Sprintf("--runs %d", s.runsToFail()))
 		}
 		s.out.say(fmt.Sprintf("plan     %s\nagain    %s", path, again))
 	}
