@@ -63,7 +63,8 @@ type Outcome struct {
 	Timer    *uint64 // the global timer's new due time in nanoseconds since 1970, 0 for never; nil if not set
 	Accepted bool    // for EntryInspect: the message is accepted
 
-	// CyclesAccepted and CyclesBurned are 0 unless the status is Committed. They count for a replicated query too.
+	// CyclesAccepted and CyclesBurned are 0 unless Status.Committed reports true. They also apply to a replicated
+	// query, although its other changes are discarded.
 	CyclesAccepted, CyclesBurned systemapi.Cycles
 }
 

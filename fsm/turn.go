@@ -162,7 +162,7 @@ func (t *turn) runTask(entry canister.Entry) error {
 	return err
 }
 
-// runMessages runs the round's own messages to the canister.
+// runMessages runs the messages in this round's log entry that are addressed to the canister, in log order.
 func (t *turn) runMessages() error {
 	if len(t.jobs) > 1 {
 		return t.record.live.Together(t.runJobs)

@@ -50,7 +50,7 @@ const (
 	opI64GeU    = 0x5a
 )
 
-// Probes describes the probes of a module.
+// Probes describes the coverage instrumentation that was added to a module for fuzzing.
 type Probes struct {
 	// Edges is the number of edges.
 	Edges int

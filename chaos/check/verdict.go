@@ -122,7 +122,7 @@ type Finding struct {
 	// Outside reports that the finding cannot be reproduced from the history: it came from replaying the log, or from
 	// the exit of the process that ran the cluster.
 	Outside bool `json:"outside,omitempty"`
-	// Reason says why the state is not Held.
+	// Reason explains the checker's result. It is empty if the check held.
 	Reason    string     `json:"reason,omitempty"`
 	Violation *Violation `json:"violation,omitempty"`
 }

@@ -11,7 +11,7 @@ type Operation struct {
 	Invoke, Return time.Duration
 	Session        uint64
 	Sequence       uint64
-	// Round, Ran, Index and Reply are as in Returned; zeros if the outcome is not OK.
+	// Round, Ran, Index and Reply are copied from the call's Returned event. All are zero unless Outcome is OK.
 	Round, Ran, Index uint64
 	Reply             Digest
 	Client            uint32

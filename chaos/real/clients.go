@@ -28,7 +28,7 @@ func (r *run) newWork() (*sender.Work, error) {
 	}
 	w, err := sender.OpenWork(spec, r.Load)
 	if err == nil && len(w.Queries) == 0 && spec.Queries+spec.Stale > 0 {
-		return nil, fmt.Errorf("workload %s has no query to send: leave queries= and stale= away", spec.Name)
+		return nil, fmt.Errorf("workload %s has no query to send: omit queries= and stale=", spec.Name)
 	}
 	return w, err
 }

@@ -74,7 +74,7 @@ func newestPages(dir string) (path string, index uint64) {
 const blockBytes = 4096
 
 // errSmall means that a file is too small for the requested corruption.
-var errSmall = errors.New("the file is too small for this damage")
+var errSmall = errors.New("the file is too small for this kind of corruption")
 
 // damageFile corrupts a file and describes the change. It replaces the file, so hard links from other checkpoints stay
 // intact.

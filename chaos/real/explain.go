@@ -116,18 +116,18 @@ func (r *run) compare(ctx context.Context, v *check.Violation, a, b *member) ([]
 	}
 	ca, err := r.stateAt(ctx, a, fa, round)
 	if err != nil {
-		return lines, fmt.Errorf("repeat the log of %s: %w", a, err)
+		return lines, fmt.Errorf("replay the log of %s: %w", a, err)
 	}
 	cb, err := r.stateAt(ctx, b, fb, round)
 	if err != nil {
-		return lines, fmt.Errorf("repeat the log of %s: %w", b, err)
+		return lines, fmt.Errorf("replay the log of %s: %w", b, err)
 	}
 	d, err := replay.CompareDirs(ca, cb, pagesShown)
 	if err != nil {
 		return lines, err
 	}
 	if d.Empty() {
-		return append(lines, fmt.Sprintf("both logs, repeated on the same options, give the same state after round %d: it is a replica's options or memory that made the difference", round)), errSame
+		return append(lines, fmt.Sprintf("both logs, replayed with the same options, reach the same state after round %d: a replica's options or memory caused the difference", round)), errSame
 	}
 	return append(lines, d.Words(a.String(), b.String())...), nil
 }

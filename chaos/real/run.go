@@ -281,7 +281,7 @@ func (r *run) drive(ctx, early context.Context, inject schedule) (Result, error)
 		Interrupted: interrupted, Command: command}
 	switch stillBusy := r.busy.Now(); {
 	case ctx.Err() != nil:
-		r.breakOff(why + ", and the quiet ending too")
+		r.breakOff(why + ", and the quiet period too")
 	case converged == 0 && stillBusy != "":
 		r.breakOff(stillBusy)
 	case interrupted:

@@ -71,7 +71,7 @@ func (w *worker) opening() error {
 	return w.upgradeAll()
 }
 
-// upgradeAll upgrades each canister that the search upgrades, with the real limit of fuel if the budget allows.
+// upgradeAll upgrades every eligible canister. Each upgrade gets its full fuel limit if the search's budget allows.
 func (w *worker) upgradeAll() error {
 	w.patient, w.until = true, 1<<62
 	for _, a := range w.apps {

@@ -54,8 +54,9 @@ type watched struct {
 	wiped    time.Time
 	// refused is set if it has rejected a checkpoint since its last start.
 	refused bool
-	// installs counts its installs of the checkpoint at index at, with no entry written in between. conflicts counts
-	// those that its log contradicted, and behind those that its log started after.
+	// at and atTerm identify the last installed checkpoint. installs counts its installations since the replica last
+	// wrote an entry. Of these, conflicts counts those where the log had another term, and behind those where the log
+	// began after the checkpoint.
 	at, atTerm                  uint64
 	installs, conflicts, behind int
 	store                       *failingLog

@@ -17,7 +17,7 @@ import (
 	"github.com/lockstep-raft/lockstep/node/link"
 )
 
-// reconciler carries out membership changes on the leader, in the steps that package roster selects. It holds no
+// reconciler carries out membership changes on the leader, in the steps that package raftconfig selects. It holds no
 // state that the next leader needs. On a replica without a leader, it surveys the other members.
 type reconciler struct {
 	m *Manager

@@ -144,7 +144,7 @@ func (o offer) encode() []byte {
 	return b
 }
 
-func deCodeOffer(kind byte, b []byte) (offer, error) {
+func decodeOffer(kind byte, b []byte) (offer, error) {
 	if kind != kindOffer || len(b) != offerBytes || b[0] != syncVersion {
 		if kind == kindOffer && len(b) > 0 && b[0] != syncVersion {
 			return offer{}, fmt.Errorf("%w: version %d, this program speaks version %d",

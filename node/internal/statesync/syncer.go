@@ -249,7 +249,7 @@ func (s *Syncer) receive(from string, stream net.Conn) {
 	kind, body, err := conn.receive(offerBytes, nil)
 	var o offer
 	if err == nil {
-		o, err = deCodeOffer(kind, body)
+		o, err = decodeOffer(kind, body)
 	}
 	if err != nil {
 		s.logger.Warn("refused a checkpoint", "peer", from, "err", err)

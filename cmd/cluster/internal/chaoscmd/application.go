@@ -22,7 +22,7 @@ import (
 // registerProperties adds the flag that turns the check of properties off.
 func (o *ownOptions) registerProperties(c *cobra.Command) {
 	c.Flags().BoolVar(&o.noProperties, "no-properties", false,
-		"do not judge the queries named invariant_* and at_rest_*")
+		"skip the application's property checks (queries named invariant_* and at_rest_*)")
 }
 
 func namesOf(modules []workload.Module) []string {

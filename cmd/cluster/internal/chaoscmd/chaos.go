@@ -260,7 +260,7 @@ func (o *chaosOptions) check(given []string) (first, last uint64, err error) {
 			bad("--plant is for simulated runs")
 		}
 		if (o.nodes != 0 || o.time != 0) && o.seeds == "" && o.plant != plant.BareRaft {
-			bad("--nodes and --time are for drawn plans: the one that provokes %s has its own", o.plant)
+			bad("--nodes and --time are for generated plans: the plan that triggers %s has its own", o.plant)
 		}
 	}
 	if o.seeds != "" {
@@ -292,7 +292,7 @@ func (o *chaosOptions) check(given []string) (first, last uint64, err error) {
 	errs = append(errs, o.checkShow(), o.turn.check(!o.real && !o.planted && !o.shrink && o.seeds == "" &&
 		o.rejudge == ""))
 	if o.planFile != "" && (o.nodes != 0 || o.time != 0) {
-		bad("--nodes and --time are for drawn plans: %s has its own", o.planFile)
+		bad("--nodes and --time are for generated plans: %s has its own", o.planFile)
 	}
 	return first, last, errors.Join(errs...)
 }
@@ -312,7 +312,7 @@ func parseSeeds(text string) (first, last uint64, err error) {
 	first, err1 := strconv.ParseUint(from, 10, 64)
 	last, err2 := strconv.ParseUint(to, 10, 64)
 	if !ok || err1 != nil || err2 != nil || first > last || first == 0 {
-		return 0, 0, fmt.Errorf("--seeds %q: write FIRST-LAST, such as 1-500", text)
+		return 0, 0, fmt.Errorf("invalid --seeds %q: want FIRST-LAST, such as 1-500", text)
 	}
 	return first, last, nil
 }

@@ -14,9 +14,9 @@ func (o *chaosOptions) tellExact(out *chaosOutput) {
 	}
 	err := sim.Exact()
 	if o.exact = err == nil; !o.exact {
-		out.say(fmt.Sprintf("runs are not exact here, so the same seed may end in another way: %v", err))
+		out.say(fmt.Sprintf("runs are not exact on this system, so the same seed may have different outcomes: %v", err))
 	} else if lacks := sim.Lacks(); len(lacks) > 0 {
-		out.say("a seed repeats here, but may be another run on a system that has what this one lacks: " +
+		out.say("a seed is reproducible here, but may run differently on a system that has these missing features: " +
 			strings.Join(lacks, "; "))
 	}
 }

@@ -34,7 +34,7 @@ func newChaosExplainCommand() *cobra.Command {
 			for i, name := range names {
 				text := explained(name)
 				if text == "" {
-					return cli.UsageError(c, fmt.Errorf("%q is no kind of fault, no check, no rare path and no planted bug; cluster chaos explain lists them", name))
+					return cli.UsageError(c, fmt.Errorf("%q is not a fault kind, check, rare path or planted bug; cluster chaos explain lists them", name))
 				}
 				if asJSON {
 					if err := cli.PrintJSON(c, map[string]string{"name": name, "text": text}); err != nil {
@@ -123,7 +123,7 @@ func explained(name string) string {
 	p := plant.All()[i]
 	verb := "to be found by"
 	if p.Blind {
-		verb = "which is kept from"
+		verb = "which must go unnoticed by"
 	}
 	return fmt.Sprintf("%s, a planted bug, %s %s\n  %s\n  cluster chaos --plant %s", name, verb,
 		strings.Join(p.Expect, " or "), p.Doc, name)

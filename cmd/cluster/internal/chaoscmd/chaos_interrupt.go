@@ -13,9 +13,9 @@ import (
 // (simulations, planted bugs, shrinking) are useful only if complete, so the first signal cancels them.
 func (o *chaosOptions) interrupts(parent context.Context, out *chaosOutput) (context.Context, func()) {
 	gently := o.real && !o.shrink && !o.planted
-	told := "interrupted: what runs is ended without a verdict"
+	told := "interrupted: stopping without a verdict"
 	if gently {
-		told = "interrupted: the faults end, and the run is judged when its replicas have come to rest; again to end at once"
+		told = "interrupted: ending the faults, and checking the run once its replicas have settled; interrupt again to abort"
 	}
 	stop, ctx, forget := cli.Interrupts(parent, func() { out.say(told) })
 	o.interrupt = stop

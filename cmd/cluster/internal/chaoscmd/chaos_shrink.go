@@ -63,7 +63,7 @@ func (s *shrinking) run(ctx context.Context, p *plan.Plan) error {
 	if s.exact {
 		each = 1
 	}
-	s.out.say(fmt.Sprintf("run %d of it failed: %s. Now the least plan that fails so, in %d attempts at most of up to %d runs each:", first.runs,
+	s.out.say(fmt.Sprintf("run %d of it failed: %s. Searching for the smallest plan that fails in the same way, in at most %d attempts of up to %d runs each:", first.runs,
 		first.checker, plan.ShrinkAttempts, each))
 	shrunk, searchErr := plan.Shrink(ctx, p, func(ctx context.Context, p *plan.Plan) (bool, error) {
 		for range each {
@@ -81,14 +81,14 @@ func (s *shrinking) run(ctx context.Context, p *plan.Plan) error {
 func (s *shrinking) conclude(whole *plan.Plan, shrunk plan.Shrunk, searchErr error, interrupted bool) error {
 	least := shrunk.Plan
 	s.out.plan(least, s.layer())
-	end := "nothing more can be left out"
+	end := "nothing more can be removed"
 	switch {
 	case interrupted:
-		end = "interrupted: shrinking the plan above goes on"
+		end = "interrupted: shrink the plan above to continue"
 	case searchErr != nil:
-		end = "a run could not be made: shrinking the plan above goes on"
+		end = "a run could not be executed: shrink the plan above to continue"
 	case shrunk.Exhausted:
-		end = "there may be more to leave out: the attempts are used up, shrinking the plan above goes on"
+		end = "the attempts are used up, so a smaller plan may exist: shrink the plan above to continue"
 	}
 	s.out.say(fmt.Sprintf("left after %d attempts: %d of %d faults, %v of %v, %d of %d clients; %s", shrunk.Attempts,
 		len(least.Faults),

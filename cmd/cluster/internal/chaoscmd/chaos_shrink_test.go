@@ -55,7 +55,7 @@ func TestShrinkSaysHowItEnded(t *testing.T) {
 		code  int
 		wants string
 	}{
-		{"whole", faulty, cli.ExitBad, "; nothing more can be left out"},
+		{"whole", faulty, cli.ExitBad, "; nothing more can be removed"},
 		{"agreeing", always(check.Agreed), 0, "did not fail in 20 runs, 0 of them undecided"},
 		{"undecided", always(check.Undecided), cli.ExitUndecided, "did not fail in 20 runs, 20 of them undecided"},
 		{"broken", func(p *plan.Plan) (check.Judgement, error) {
@@ -63,7 +63,7 @@ func TestShrinkSaysHowItEnded(t *testing.T) {
 				return check.HarnessError, errors.New("no port")
 			}
 			return check.Violated, nil
-		}, cli.ExitFault, "a run could not be made: shrinking the plan above goes on"},
+		}, cli.ExitFault, "a run could not be executed: shrink the plan above to continue"},
 	} {
 		printed, code := shrinkOf(t, t.Context(), &chaosOptions{out: t.TempDir()}, c.judge)
 		if code != c.code || !strings.Contains(printed, c.wants) {
@@ -77,7 +77,7 @@ func TestAnInterruptedShrinkSaysSo(t *testing.T) {
 	for _, c := range []struct {
 		after, code int
 		wants       string
-	}{{1, cli.ExitUndecided, "interrupted before the plan failed"}, {3, cli.ExitBad, "; interrupted: shrinking the plan above goes on\nplan "}} {
+	}{{1, cli.ExitUndecided, "interrupted before the plan failed"}, {3, cli.ExitBad, "; interrupted: shrink the plan above to continue\nplan "}} {
 		ctx, interrupt := context.WithCancel(t.Context())
 		runs := 0
 		printed, code := shrinkOf(t, ctx, &chaosOptions{out: t.TempDir()}, func(*plan.Plan) (check.Judgement, error) {

@@ -36,7 +36,7 @@ func (t *turnOptions) check(alone bool) error {
 	case t.until == 0 && t.seed == 0 && !t.calm:
 		return nil
 	case t.until == 0:
-		return errors.New("--then-seed and --then-calm go on from a moment: name it with --until")
+		return errors.New("--then-seed and --then-calm need --until")
 	case t.until < 0 || t.until > plan.MaxTime:
 		return fmt.Errorf("--until %v: use a moment after the start, up to %v", t.until, plan.MaxTime)
 	case !alone:

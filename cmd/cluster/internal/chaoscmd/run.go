@@ -118,7 +118,7 @@ func (o *runOptions) run(c *cobra.Command) error {
 		out = text
 	}
 	stop, ctx, forget := cli.Interrupts(c.Context(),
-		func() { out.ending("interrupted: letting calls on their way finish; again to end at once") })
+		func() { out.ending("interrupted: waiting for calls in flight; interrupt again to abort") })
 	defer forget()
 	config.Stop = stop
 	config.Started = func(cluster *chaos.Cluster) {
@@ -222,7 +222,7 @@ func (o *runOptions) check() error {
 		errs = append(errs, fmt.Errorf("--clients %d: use 1 to 4096", o.clients))
 	}
 	if o.duration < 0 {
-		errs = append(errs, fmt.Errorf("--duration %v: time does not go backwards", o.duration))
+		errs = append(errs, fmt.Errorf("--duration %v: must not be negative", o.duration))
 	}
 	if o.checkpointEvery < 1 {
 		errs = append(errs, errors.New("--checkpoint-every 0: use 1 or more"))
@@ -339,7 +339,7 @@ func (o *runOptions) probe(given []workload.Module) (runWork, error) {
 	if _, err := workload.Probe(modules, o.seed, 0); err != nil {
 		return runWork{}, err
 	}
-	o.workload = "every exported method with made-up arguments, by its Candid interface where it carries one"
+	o.workload = "every exported method with generated arguments, from its Candid interface if it has one"
 	updates := slices.ContainsFunc(modules, func(m workload.Module) bool { return len(m.Updates) > 0 })
 	return runWork{modules: modules, onlyQueries: !updates, messages: func(client int) workload.Messages {
 		p, _ := workload.Probe(modules, o.seed, client) // it already succeeded above

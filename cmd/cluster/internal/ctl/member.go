@@ -83,9 +83,13 @@ var memberActions = []memberAction{
 
 func (a memberAction) command() *cobra.Command {
 	var o ClientOptions
+	success := "the change is complete"
+	if a.starts {
+		success += ", or continues once you start the replica"
+	}
 	c := &cobra.Command{Use: a.name + " " + a.args, Short: a.short,
 		Example: "  cluster member " + a.name + " " + a.example, Args: cli.Arguments(1, len(strings.Fields(a.args))),
-		Long: a.short + ".\n" + a.long + "\n\nExit codes: 0 done, or started and waiting for the replica;\n" +
+		Long: a.short + ".\n" + a.long + "\n\nExit codes: 0 " + success + ";\n" +
 			"2 not finished within --timeout, or outcome unknown; 3 refused or usage error.",
 		RunE: func(c *cobra.Command, args []string) error {
 			change, err := a.parse(args)
