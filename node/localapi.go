@@ -29,11 +29,6 @@ func (n *Node) Submit(ctx context.Context, m fsm.Message) (Answer, error) {
 	if m.Kind == fsm.KindOutcall {
 		return Answer{}, wire.Refused(errors.New("the result of an outcall is proposed by leaders, not by clients"))
 	}
-	if need := m.Rules(); need > fsm.Rules1 && uint64(need) > n.rules.Load() {
-		if n.rules.Store(uint64(r.machine.Status().Rules)); uint64(need) > n.rules.Load() {
-			return Answer{}, wire.Refused(fmt.Errorf("the message needs rule set %d: upgrade all members", need))
-		}
-	}
 	return r.batcher.Submit(ctx, m)
 }
 

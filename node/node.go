@@ -7,7 +7,6 @@ import (
 	"net"
 	"os"
 	"sync"
-	"sync/atomic"
 	"time"
 
 	"github.com/lockstep-raft/lockstep/internal/access"
@@ -46,9 +45,6 @@ func (res *resources) loadMembers(marker raftguard.Marker) error {
 
 // Node is one running member of a cluster. Its methods are safe for concurrent use.
 type Node struct {
-	// rules is a rule set that the cluster is known to have reached.
-	rules atomic.Uint64
-
 	*resources
 	env     Ground
 	started time.Time

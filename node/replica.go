@@ -11,6 +11,7 @@ import (
 
 	"github.com/hashicorp/raft"
 
+	"github.com/lockstep-raft/lockstep/fsm"
 	"github.com/lockstep-raft/lockstep/node/internal/ctxwait"
 	"github.com/lockstep-raft/lockstep/node/internal/datadir"
 	"github.com/lockstep-raft/lockstep/node/internal/membership"
@@ -184,6 +185,7 @@ func (r *replica) startRaft() error {
 		Attest: r.machine.Latest, Now: r.clocks.RoundTime, Ended: r.guards.Applied, Await: r.machine.Await,
 		Work: r.untilWork, Leads: r.raft.LeaderCh(), ApplyTime: r.machine.timer.last,
 		First: r.members.BootstrapEntry, FirstDue: r.members.UpgradeDue, Bootstrapping: r.members.Bootstrapping,
+		Rules: func() fsm.Rules { return r.machine.Status().Rules },
 	})
 	r.reader = propose.NewReader(r.guards.ReadIndex, r.cfg.RequestTimeout)
 	r.watcher = datadir.NewWatcher(r.parts.Check, r.fence.Stop)

@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"slices"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	"github.com/hashicorp/raft"
@@ -69,6 +70,8 @@ type Hooks struct {
 	FirstDue func() bool
 	// Bootstrapping reports whether the cluster's first round is still missing. Messages wait while it is.
 	Bootstrapping func() bool
+	// Rules returns the cluster's rule set, which never decreases. Messages that need a newer one are refused.
+	Rules func() fsm.Rules
 	// ApplyTime returns how long the newest round took to apply.
 	ApplyTime func() time.Duration
 }
@@ -88,6 +91,9 @@ type Batcher struct {
 	ctx    context.Context
 	cancel context.CancelFunc // called when quit is closed
 	rounds sync.WaitGroup     // the loop and the rounds in flight
+
+	// rules is a rule set that the cluster is known to have reached.
+	rules atomic.Uint64
 
 	// mu guards the fields below.
 	mu       sync.Mutex
@@ -175,6 +181,9 @@ func (b *Batcher) finalAnswer(ctx context.Context, r proposalResult) (wire.Answe
 const operatorReserve = 16
 
 func (b *Batcher) enqueue(p *Proposal) error {
+	if err := b.checkRules(&p.message); err != nil {
+		return err
+	}
 	b.mu.Lock()
 	defer b.mu.Unlock()
 	if b.closed != nil {
