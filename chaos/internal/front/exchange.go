@@ -187,6 +187,8 @@ func (x *exchange) judge(response *http.Response, body []byte) (outcome string, 
 	transient := code == http.StatusServiceUnavailable || code == http.StatusTooManyRequests ||
 		code == http.StatusGatewayTimeout
 	switch {
+	case code < http.StatusBadRequest && x.ic:
+		x.call = x.call && !turnedAway(body)
 	case code < http.StatusBadRequest:
 		x.call = x.call && told.Status != refused // such as for a canister that does not exist
 	case transient && fromReplica:

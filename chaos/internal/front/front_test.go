@@ -11,6 +11,8 @@ import (
 	"sync"
 	"sync/atomic"
 	"testing"
+
+	"github.com/lockstep-raft/lockstep/internal/ic/envelope"
 )
 
 // cluster has one replica, whose address a test can change.
@@ -144,6 +146,32 @@ func TestOnlyAnswersOfCanistersAreCalls(t *testing.T) {
 		}
 		if got := f.Traffic(); got.Calls != calls {
 			t.Errorf("%s: %+v, want %d calls", body, got, calls)
+		}
+	}
+}
+
+// The Internet Computer's interface answers with status 200 also if no canister was reached.
+func TestRejectionsAndStateReadsAreNoCalls(t *testing.T) {
+	type fields = map[string]any
+	for _, c := range []struct {
+		endpoint string
+		body     fields
+		calls    uint64
+	}{
+		{"call", fields{"status": "replied", "certificate": []byte{1}}, 1},
+		{"call", fields{"status": "non_replicated_rejection", "reject_code": 3, "error_code": "IC0301"}, 0},
+		{"call", fields{"reject_code": 4, "error_code": "IC0406"}, 0}, // version 2, refused by canister_inspect_message
+		{"query", fields{"status": "replied"}, 1},
+		{"query", fields{"status": "rejected", "reject_code": 5, "error_code": "IC0503"}, 1},
+		{"query", fields{"status": "rejected", "reject_code": 5, "error_code": "IC0537"}, 0},
+		{"read_state", fields{"certificate": []byte{1}}, 0},
+	} {
+		k := new(cluster)
+		k.leader.Store(replica(t, answer(http.StatusOK, string(envelope.Marshal(c.body)))))
+		f, url := serve(t, k)
+		send(t, url, "POST /api/v3/canister/rrkah-fqaaa-aaaaa-aaaaq-cai/"+c.endpoint)
+		if got := f.Traffic(); got.Calls != c.calls {
+			t.Errorf("%s answered with %v: %d calls, want %d", c.endpoint, c.body, got.Calls, c.calls)
 		}
 	}
 }

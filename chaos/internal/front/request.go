@@ -4,7 +4,10 @@ import (
 	"net"
 	"net/http"
 	"regexp"
+	"slices"
 	"strings"
+
+	"github.com/fxamacker/cbor/v2"
 )
 
 // Headers of the client protocol.
@@ -20,6 +23,8 @@ const (
 type class struct {
 	// call is set if the request is for a canister, unlike one for the status.
 	call bool
+	// ic is set for the Internet Computer's interface, which answers in CBOR.
+	ic bool
 	// local is set if any replica can answer.
 	local bool
 	// readOnly is set if the request changes nothing, and once if the cluster runs it at most once.
@@ -40,7 +45,8 @@ func classify(r *http.Request) class {
 	parts := strings.Split(strings.TrimPrefix(path, "/"), "/")
 	switch {
 	case icRoute.MatchString(path): // a request id runs once
-		return class{call: parts[2] == "canister", readOnly: get, once: true}
+		call := parts[2] == "canister" && parts[len(parts)-1] != "read_state"
+		return class{call: call, ic: true, readOnly: get, once: true}
 	case isSite(r.Host): // read-only as long as it carries headerQueryOnly
 		return class{call: true, readOnly: true}
 	case path == "/v1/messages":
@@ -57,6 +63,24 @@ func classify(r *http.Request) class {
 		return class{local: true, readOnly: get}
 	}
 	return class{readOnly: get}
+}
+
+// executionErrors are the Internet Computer's error codes for a canister that ran: it rejected, trapped, did not reply
+// or ran out of fuel.
+var executionErrors = []string{"IC0406", "IC0503", "IC0506", "IC0522"}
+
+// turnedAway reports whether a response of the Internet Computer's interface rejects a call or query that did not run,
+// such as one for a canister that does not exist. Such a response has status 200.
+func turnedAway(body []byte) bool {
+	var r struct {
+		Status string `cbor:"status"`
+		Code   uint64 `cbor:"reject_code"`
+		Label  string `cbor:"error_code"`
+	}
+	if cbor.Unmarshal(body, &r) != nil || r.Code == 0 {
+		return false
+	}
+	return r.Status != "rejected" || !slices.Contains(executionErrors, r.Label) // only a query has that status
 }
 
 // isSite reports whether a Host header names a canister's web site.
