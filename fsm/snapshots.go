@@ -164,9 +164,10 @@ func (q *request) takeSnapshot() (Result, error) {
 			c.Name, maxSnapshots)), nil
 	}
 	state := c.live.State()
+	certified := append([]byte(nil), state.CertifiedData...) // nil if empty: CBOR tells them apart, the root does not
 	s := &canisterSnapshot{memories: c.memories(state), snapshotHead: snapshotHead{
 		Number: c.profile.NextSnapshot, Time: q.next.Time, Version: c.Version, Module: c.Module, CodeBytes: c.CodeBytes,
-		Rules: c.Rules, Globals: state.Globals, CertifiedData: state.CertifiedData, Chunks: c.chunks.list,
+		Rules: c.Rules, Globals: state.Globals, CertifiedData: certified, Chunks: c.chunks.list,
 		Timer: c.Timer, LowMemory: c.LowMemory}}
 	c.snapshots = append(slices.Clip(c.snapshots), s)
 	if uninstall {
@@ -224,8 +225,12 @@ func (q *request) loadSnapshot() (Result, error) {
 		return r, nil
 	}
 	id, err := blobField(q.arg, "snapshot_id")
-	if err == nil && len(id) <= 8 {
+	switch {
+	case err != nil:
+	case len(id) <= 8:
 		err = errors.New("snapshot_id: it is too short")
+	case len(id) > 8+MaxCallerBytes: // a reject would quote the rest as a principal
+		err = errors.New("snapshot_id: it is too long")
 	}
 	if err != nil {
 		return q.bad(err), nil

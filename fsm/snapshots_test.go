@@ -76,6 +76,7 @@ func TestSnapshots_Refusals(t *testing.T) {
 	wantRejected(t, r.as(stranger, "delete_canister_snapshot", id(1)+"; snapshot_id = "+first), codeError, "not a controller")
 	wantRejected(t, r.as(nil, "delete_canister_snapshot", id(2)+"; snapshot_id = "+first), codeError, "has no snapshot")
 	wantRejected(t, r.load(1, `blob "x"`), codeError, "too short")
+	wantRejected(t, r.load(1, blob(make([]byte, 100_000))), codeError, "too long")
 	wantStatus(t, r.set(2, `wasm_memory_limit = opt 131072; controllers = opt vec { principal "2vxsx-fae"; `+principalText(stranger)+" }"), StatusReplied)
 	wantRejected(t, r.load(2, first), codeError, "limits")
 	wantRejected(t, r.as(stranger, "load_canister_snapshot", id(2)+"; snapshot_id = "+first), codeError, `not a controller of canister "a"`)
@@ -90,6 +91,22 @@ func TestSnapshots_Refusals(t *testing.T) {
 	wantRejected(t, r.as(nil, "take_canister_snapshot", id(1)), codeError, "has no module")
 	if list := must(must(candid.Args(r.as(nil, "list_canister_snapshots", id(1)).Reply))[0].Vec(99)); len(list) != maxSnapshots {
 		t.Errorf("%d snapshots are listed", len(list))
+	}
+}
+
+// A canister's root does not distinguish empty certified data from none, so its snapshot's hash must not either.
+func TestSnapshots_OfEqualStatesAreEqual(t *testing.T) {
+	var roots []pagetrie.Hash
+	for _, data := range [][]byte{nil, {}} {
+		r := puppets4(t, "a")
+		c := r.state.canister(1)
+		c.State.CertifiedData = data
+		r = r.restored(Config{Engine: r.cfg.Engine})
+		r.take(1)
+		roots = append(roots, r.Latest().Root)
+	}
+	if roots[0] != roots[1] {
+		t.Error("the roots differ")
 	}
 }
 
