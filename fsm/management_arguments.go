@@ -31,6 +31,20 @@ func readField[T any](r fieldReader, name string, decode func(candid.Raw) (T, er
 	return value
 }
 
+// oneField is readField for a single field of a record.
+func oneField[T any](record candid.Raw, name string, decode func(candid.Raw) (T, error)) (T, error) {
+	r := newFieldReader(record)
+	value := readField(r, name, decode)
+	return value, *r.err
+}
+
+func blobField(r candid.Raw, name string) ([]byte, error) { return oneField(r, name, candid.Raw.Blob) }
+func textField(r candid.Raw, name string) (string, error) { return oneField(r, name, candid.Raw.Text) }
+
+func principalField(r candid.Raw, name string) ([]byte, error) {
+	return oneField(r, name, candid.Raw.Principal)
+}
+
 // readOption is readField for an opt. It reports whether the field has a value.
 func readOption[T any](r fieldReader, name string, decode func(candid.Raw) (T, error)) (_ T, given bool) {
 	value := readField(r, name, func(field candid.Raw) (value T, err error) {

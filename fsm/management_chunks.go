@@ -39,18 +39,6 @@ func (q *request) uploadChunk() (Result, error) {
 
 func chunkHash(sum []byte) string { return "record { hash = " + blobText(sum) + " }" }
 
-func blobField(r candid.Raw, name string) ([]byte, error) {
-	field, err := r.Field(name)
-	var data []byte
-	if err == nil {
-		data, err = field.Blob()
-	}
-	if err != nil {
-		return nil, fmt.Errorf("%s: %w", name, err)
-	}
-	return data, nil
-}
-
 func (q *request) storedChunks() (Result, error) {
 	t, r := q.target(true)
 	if t == nil {

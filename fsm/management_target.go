@@ -1,11 +1,6 @@
 package fsm
 
-import (
-	"fmt"
-
-	"github.com/lockstep-raft/lockstep/canister"
-	"github.com/lockstep-raft/lockstep/canister/candid"
-)
+import "github.com/lockstep-raft/lockstep/canister"
 
 // target returns the canister that the argument names. The caller must be one of its controllers or, if self is set,
 // the canister itself.
@@ -15,18 +10,6 @@ func (q *request) target(self bool) (*turn, Result) {
 		return nil, q.bad(err)
 	}
 	return q.targetAt(principal, self)
-}
-
-func principalField(r candid.Raw, name string) ([]byte, error) {
-	field, err := r.Field(name)
-	var principal []byte
-	if err == nil {
-		principal, err = field.Principal()
-	}
-	if err != nil {
-		return nil, fmt.Errorf("%s: %w", name, err)
-	}
-	return principal, nil
 }
 
 // anyTarget finds the canister that the argument names, for any caller.

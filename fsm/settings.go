@@ -118,17 +118,6 @@ func (s *keptSettings) readVariables(r candid.Raw) error {
 	return checkVariables(s.Variables)
 }
 
-func textField(r candid.Raw, name string) (text string, err error) {
-	field, err := r.Field(name)
-	if err == nil {
-		text, err = field.Text()
-	}
-	if err != nil {
-		return "", fmt.Errorf("%s: %w", name, err)
-	}
-	return text, nil
-}
-
 func sortedVariables(list []Variable) []Variable {
 	return slices.SortedStableFunc(slices.Values(list),
 		func(a, b Variable) int { return strings.Compare(a.Name, b.Name) })
