@@ -83,9 +83,9 @@ func (m *Machine) transform(p *published, o Outcall, response *HTTPResponse) (Ou
 	}
 	switch r := resultOf(outcome, 0); {
 	case r.Status == StatusRejected:
-		return outcallReject(codeReject, "transform %q rejected: %s", h.transform, r.Text), nil
+		return outcallReject(codeReject, "transform %+q rejected: %s", h.transform, r.Text), nil
 	case r.Status != StatusReplied:
-		return outcallReject(codeError, "transform %q: %s", h.transform, cmp.Or(r.Text, r.Status.String())), nil
+		return outcallReject(codeError, "transform %+q: %s", h.transform, cmp.Or(r.Text, r.Status.String())), nil
 	case len(r.Reply) > h.MaxResponseBytes:
 		return outcallReject(codeFatal, "the transformed response has %d bytes, and max_response_bytes is %d",
 			len(r.Reply), h.MaxResponseBytes), nil
@@ -179,6 +179,6 @@ func bytesDifference(name string, a, b []byte) (what, inA, inB string) {
 	for at < min(len(a), len(b)) && a[at] == b[at] {
 		at++
 	}
-	show := func(s []byte) string { return fmt.Sprintf("%q", s[max(at-before, 0):min(at+after, len(s))]) }
+	show := func(s []byte) string { return fmt.Sprintf("%+q", s[max(at-before, 0):min(at+after, len(s))]) }
 	return fmt.Sprintf("byte %d of %s", at, name), show(a), show(b)
 }

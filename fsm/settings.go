@@ -134,9 +134,9 @@ func checkVariables(list []Variable) error {
 			return fmt.Errorf("environment variable %.40q: a name or value has at most %d bytes",
 				v.Name, systemapi.MaxVariableBytes)
 		case !utf8.ValidString(v.Name) || !utf8.ValidString(v.Value):
-			return fmt.Errorf("environment variable %q is not UTF-8", v.Name)
+			return fmt.Errorf("environment variable %+q is not UTF-8", v.Name)
 		case i > 0 && v.Name <= list[i-1].Name:
-			return fmt.Errorf("environment variable %q is given twice", v.Name)
+			return fmt.Errorf("environment variable %+q is given twice", v.Name)
 		}
 	}
 	return nil

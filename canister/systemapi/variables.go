@@ -69,7 +69,7 @@ func (h *Host) variableExists(a []uint64) (uint64, error) {
 func (h *Host) variableValue(ptr, size uint64) (string, error) {
 	v, found, err := h.findVariable(ptr, size)
 	if err == nil && !found {
-		err = trapf("there is no environment variable %q", v.Name)
+		err = trapf("there is no environment variable %+q", v.Name)
 	}
 	return v.Value, err
 }
