@@ -28,6 +28,7 @@ type drillOptions struct {
 	all, list, quick bool
 	nodes, size      int
 	own              ownOptions
+	outcalls         cli.Outcalls
 	seed             uint64
 	count            int
 	verbose, asJSON  bool
@@ -81,6 +82,7 @@ drill could not run.`,
 	f.IntVar(&o.size, "size", 4, "approximate size of the drill's own canisters in MiB")
 	o.own.registerData(c)
 	f.StringSliceVar(&o.own.limits, "limits", nil, "limits of the copied canisters of --data, such as Fuel=20000000")
+	o.outcalls.RegisterFile(c)
 	f.Uint64Var(&o.seed, "seed", 0, "seed for messages and delays (0: a random seed)")
 	f.BoolVar(&o.quick, "quick", false, "run in one process without Raft, at many drills per second")
 	f.IntVar(&o.count, "count", 12, "number of drills to run with --quick")
@@ -91,6 +93,9 @@ drill could not run.`,
 
 func (o *drillOptions) run(c *cobra.Command, args []string) error {
 	if err := o.check(c, args); err != nil {
+		return err
+	}
+	if err := o.outcalls.Open(c); err != nil {
 		return err
 	}
 	if o.list {
@@ -167,6 +172,7 @@ func (o *drillOptions) runDrills(ctx context.Context, c *cobra.Command, chosen [
 		}
 		config.Nodes, config.SizeMiB, config.Seed = o.nodes, o.size, o.seed
 		config.Load, config.ModuleCache = o.load, o.own.cache
+		config.Args = append(config.Args, o.outcalls.Args()...)
 		result := drill.Run(ctx, d, config)
 		if err := o.print(c.OutOrStdout(), &result); err != nil {
 			return err
@@ -202,6 +208,7 @@ func (o *drillOptions) check(c *cobra.Command, args []string) error {
 		o.list), "%s: --all, --quick and --list go without names", strings.Join(args, " "))
 	wrong(len(args) == 0 && !o.all && !o.quick && !o.list, "no drill is named: see cluster drill --list, or use --all")
 	wrong(set("data") && o.own.data == "", "--data is empty: name a backup file or a directory")
+	wrong(set("outcalls") && !set("data"), "--outcalls is for the canisters of --data")
 	wrong(slices.Contains(args, "restore"), "the restore drill runs alone: cluster drill restore --data FILE")
 	if err := errors.Join(append(errs, o.own.checkData(), o.own.checkOutside(""))...); err != nil {
 		return cli.UsageError(c, err)
