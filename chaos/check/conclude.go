@@ -83,10 +83,11 @@ func (s *Suite) agreed(v *Verdict) string {
 		}
 	}
 	var excused []string
-	commanded := ""
+	commanded, faults := "", plural(uint64(len(v.Faults)), "fault", "faults")
 	for _, f := range v.Findings {
 		if f.Checker == Command {
-			commanded = f.Reason + "; "
+			// The command's reason counts a fault once for each repetition of the plan.
+			commanded, faults = f.Reason+"; ", "the plan's "+faults
 		}
 		switch f.State {
 		case Held:
@@ -98,7 +99,7 @@ func (s *Suite) agreed(v *Verdict) string {
 	text := fmt.Sprintf("AGREED: %s%s had the same root after every one of %s; %s, %d with an unknown outcome; %d of %s had an effect; %s held",
 		commanded, plural(uint64(s.cfg.Header.Replicas), "replica", "replicas"), plural(s.truth.span(v.Totals.Rounds), "round", "rounds"),
 		plural(v.Totals.OK, "call was answered", "calls were answered")+failures(v.Calls), v.Totals.Unknown,
-		struck, plural(uint64(len(v.Faults)), "fault", "faults"), plural(uint64(held), "check", "checks"))
+		struck, faults, plural(uint64(held), "check", "checks"))
 	if len(excused) > 0 {
 		text = strings.Replace(text, "had the same root after every one of", "ran", 1)
 		text += fmt.Sprintf("; the plan exceeds what a cluster must survive, and a failure that it allows occurred: %s",

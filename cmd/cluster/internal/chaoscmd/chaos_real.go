@@ -61,6 +61,9 @@ func (o *chaosOptions) executeReal(ctx context.Context, out *chaosOutput, e exec
 	r.figures = fmt.Sprintf("%d faults, %d had an effect, after %d of these all replicas were seen equal again: %.0f verified faults a minute, %.0f a minute a core; equal %v after healing",
 		result.Faults, result.Struck, result.Verified, result.PerMinute(), perMinute(result.Verified, r.cpu),
 		result.Converged.Round(time.Millisecond))
+	if result.Command != nil {
+		r.figures = "in all repetitions of the plan: " + r.figures
+	}
 	if result.Converged == 0 {
 		r.figures = strings.TrimSuffix(r.figures, "; equal 0s after healing") + "; never all equal after healing"
 	}
