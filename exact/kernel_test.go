@@ -5,6 +5,7 @@ package exact
 import (
 	"bufio"
 	"bytes"
+	"context"
 	"fmt"
 	"net"
 	"os"
@@ -41,6 +42,7 @@ var kernelCalls = map[string]struct {
 	"file set by it":  {"1h0m0s 0s", setFileTime},
 	"file older":      {"true 0s", func() { fmt.Print(modified(os.Args[0]).Before(time.Now()), " ") }},
 	"file by a child": {"5s 5s", childFile},
+	"file renamed":    {"true true 0s", renameOldFile},
 }
 
 func init() {
@@ -161,6 +163,14 @@ func setFileTime() {
 	fmt.Print(-age("f"), " ")
 }
 
+// renameOldFile changes the inode of a file from before the run, but not its contents.
+func renameOldFile() {
+	before := modified("old")
+	must(0, os.Chmod("old", 0o400))
+	must(0, os.Rename("old", "new"))
+	fmt.Print(modified("new").Equal(before), before.Before(time.Now()), " ")
+}
+
 func childFile() {
 	must(0, exec.Command("sh", "-c", "echo >f; sleep 5").Run())
 	fmt.Print(age("f"), " ")
@@ -174,6 +184,7 @@ func TestKernelCalls(t *testing.T) {
 			var out bytes.Buffer
 			command := exec.Command(must(os.Executable()), "subject", "kernel", name)
 			command.Dir, command.Stdout, command.Stderr = t.TempDir(), &out, &out
+			must(0, os.WriteFile(filepath.Join(command.Dir, "old"), nil, 0o600))
 			r := must(Start(command, Options{Deadlocks: true}))
 			err := r.Wait()
 			want, got := c.want, out.String()
@@ -184,6 +195,30 @@ func TestKernelCalls(t *testing.T) {
 				t.Errorf("got %q, %v, finding %v; want %q", &out, err, r.Finding(), c.want)
 			}
 		})
+	}
+}
+
+// TestComputingChild: a timer of one process limits how long another computes undisturbed.
+func TestComputingChild(t *testing.T) {
+	if testing.Short() {
+		t.Skip("computes for a second")
+	}
+	t.Parallel()
+	var out bytes.Buffer
+	command := exec.Command(os.Args[0], "subject", "computing child")
+	command.Stdout, command.Stderr = &out, &out
+	if err := must(Start(command, Options{})).Wait(); err != nil || out.String() != "true\n" {
+		t.Errorf("got %q, %v; want the child killed before it has used %v of CPU time", &out, err, spinTimeout)
+	}
+}
+
+func init() {
+	subjects["computing child"] = func() {
+		ctx, cancel := context.WithTimeout(context.Background(), 50*time.Millisecond)
+		defer cancel()
+		child := exec.CommandContext(ctx, "sh", "-c", "while :; do :; done")
+		_ = child.Run()
+		fmt.Println(child.ProcessState.UserTime()+child.ProcessState.SystemTime() < spinTimeout)
 	}
 }
 

@@ -32,6 +32,7 @@ var observedCalls = []uint32{
 	syscall.SYS_MKDIRAT, syscall.SYS_MKDIR, syscall.SYS_ADJTIMEX, sysClockAdjtime,
 	syscall.SYS_SETITIMER, syscall.SYS_ALARM, syscall.SYS_TIMER_SETTIME, syscall.SYS_TIMERFD_SETTIME,
 	syscall.SYS_STAT, syscall.SYS_LSTAT, syscall.SYS_FSTAT, syscall.SYS_NEWFSTATAT, sysStatx,
+	syscall.SYS_UTIME, syscall.SYS_UTIMES, syscall.SYS_FUTIMESAT, syscall.SYS_UTIMENSAT,
 }
 
 // observesCall reports whether the thread is about to make an observed call.
@@ -67,6 +68,9 @@ func (sc *scheduler) observeCall(t *thread) bool {
 		sc.opens(t.of.text(t.argument(1)), t.argument(2))
 	case syscall.SYS_MKDIR, syscall.SYS_MKDIRAT:
 		sc.files.opened = true
+	case syscall.SYS_UTIME, syscall.SYS_UTIMES, syscall.SYS_FUTIMESAT, syscall.SYS_UTIMENSAT:
+		sc.files.opened = true
+		sc.setsFileTimes(t)
 	default:
 		t.toEnd, t.after = true, func() { sc.described(t); sc.stepped = true }
 	}

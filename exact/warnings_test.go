@@ -12,6 +12,8 @@ import (
 	"path/filepath"
 	"runtime/pprof"
 	"strings"
+	"sync"
+	"sync/atomic"
 	"syscall"
 	"testing"
 	"time"
@@ -31,6 +33,22 @@ func pair(network, address string) net.Conn {
 	c := must(net.Dial(network, l.Addr().String()))
 	go io.Copy(io.Discard, must(l.Accept()))
 	return c
+}
+
+var (
+	spun     int
+	spinLock sync.Mutex
+)
+
+// spinWith calls step until another goroutine has had a turn.
+//
+//go:noinline
+func spinWith(step func()) {
+	var stop atomic.Bool
+	go stop.Store(true)
+	for !stop.Load() {
+		step()
+	}
 }
 
 // doubtful are programs, each with a part of its one doubt; "" for none.
@@ -63,6 +81,11 @@ var doubtful = map[string]struct {
 		}
 		time.Sleep(time.Second)
 	}},
+	"counts in memory": {"computed for long", func() { spinWith(func() { spun++ }) }},
+	"counts under a lock": {"computed for long", func() {
+		spinWith(func() { spinLock.Lock(); spun++; spinLock.Unlock() })
+	}},
+	"only locks": {"", func() { spinWith(func() { spinLock.Lock(); spun = 1; spinLock.Unlock() }) }},
 	"awaits a file": {"", func() {
 		f := must(os.Create("f"))
 		go f.WriteString("x")

@@ -6,6 +6,7 @@ import (
 	"encoding/binary"
 	"iter"
 	"strings"
+	"syscall"
 )
 
 // instruction is a decoded amd64 instruction. The decoder knows the lengths of the instructions that Go's compiler
@@ -17,6 +18,9 @@ type instruction struct {
 	memory   bool  // it has a memory operand
 	relative bool  // that operand is relative to the instruction pointer
 	offset   int64 // the operand's displacement, or the distance of a call
+
+	base, index byte // the operand's registers, numbered from 1; 0 for none
+	scale       byte // the index is shifted by this many bits
 }
 
 // Opcodes.
@@ -42,6 +46,16 @@ const (
 // target returns the address that a call or a relative operand refers to.
 func (in instruction) target() uint64 { return in.next + uint64(in.offset) }
 
+// address returns the address of the memory operand, given the registers before the instruction.
+func (in instruction) address(r *syscall.PtraceRegs) uint64 {
+	if in.relative {
+		return in.target()
+	}
+	values := [...]uint64{0, r.Rax, r.Rcx, r.Rdx, r.Rbx, r.Rsp, r.Rbp, r.Rsi, r.Rdi,
+		r.R8, r.R9, r.R10, r.R11, r.R12, r.R13, r.R14, r.R15}
+	return values[in.base] + values[in.index]<<in.scale + uint64(in.offset)
+}
+
 // atomic reports whether the instruction is an atomic write.
 func (in instruction) atomic() bool {
 	return in.locked || in.memory && (in.opcode == opExchange || in.opcode == opExchangeByte)
@@ -66,6 +80,7 @@ func instructions(code []byte, at uint64) iter.Seq[instruction] {
 type decoder struct {
 	code [32]byte // padded with zeros
 	read int
+	high byte // as in a REX prefix: bit 0 extends the base register, and bit 1 the index
 }
 
 func (d *decoder) byte() byte {
@@ -83,11 +98,14 @@ func (d *decoder) signed(size int) int64 {
 }
 
 func (d *decoder) decode() (in instruction) {
-	const lock, narrow, rexWide, mostPrefixes = 0xf0, 0x66, 0x48, 5
+	const lock, narrow, rex, rexWide, mostPrefixes = 0xf0, 0x66, 0x40, 0x48, 5
 	word, wide := 4, false
 	for oneByteOperands[d.code[d.read]] == 'p' && d.read < mostPrefixes {
 		prefix := d.byte()
 		in.locked, wide = in.locked || prefix == lock, prefix&0xf8 == rexWide
+		if prefix&0xf0 == rex {
+			d.high = prefix
+		}
 		if prefix == narrow {
 			word = 2
 		}
@@ -120,6 +138,7 @@ func (d *decoder) opcode(in *instruction) byte {
 	case vex2:
 		d.read++
 	case vex3:
+		d.high = ^d.code[d.read] >> 5
 		opcodeMap := d.byte() & 0x1f
 		if d.read++; opcodeMap > 1 {
 			d.read++
@@ -140,12 +159,19 @@ func (d *decoder) opcode(in *instruction) byte {
 
 // modRM reads the ModRM byte and the address that follows it. It returns the register field.
 func (d *decoder) modRM(in *instruction) byte {
-	const direct, hasSIB, noBase = 3, 4, 5
+	const direct, hasSIB, noIndex, noBase = 3, 4, 4, 5
 	b := d.byte()
 	mode, base := b>>6, b&7
 	in.memory, in.relative = mode != direct, mode == 0 && base == noBase
 	if in.memory && base == hasSIB {
-		base = d.byte() & 7
+		sib := d.byte()
+		base, in.scale = sib&7, sib>>6
+		if index := sib>>3&7 | d.high&2<<2; index != noIndex {
+			in.index = index + 1
+		}
+	}
+	if mode != 0 || base != noBase {
+		in.base = (base | d.high&1<<3) + 1
 	}
 	switch {
 	case mode == 1:

@@ -32,6 +32,7 @@ func TestCases(t *testing.T) {
 	t.Run("HostNetwork", c.hostNetwork)
 	t.Run("AllFailures", c.allFailures)
 	t.Run("SeedsSurvive", c.seedsSurvive)
+	t.Run("Stops", c.stops)
 	t.Run("GoTest", c.goTest)
 }
 
@@ -169,6 +170,17 @@ func (c cases) seedsSurvive(t *testing.T) {
 		if survived[change] < atLeast {
 			t.Errorf("%s: %d of %d seeds still fail, want %d", change, survived[change], seeds, atLeast)
 		}
+	}
+}
+
+// stops bounds the cost of a timer by the number of events, which does not depend on the machine.
+func (c cases) stops(t *testing.T) {
+	const ticks, perTick = 3000, 6
+	journal := filepath.Join(t.TempDir(), "journal")
+	c.run(t, 0, "-orders -seed 2 -journal "+journal, "Ticks")
+	events, err := os.ReadFile(journal)
+	if n := bytes.Count(events, []byte("\n")); err != nil || n < ticks || n > perTick*ticks {
+		t.Errorf("%d events for %d ticks, want 1 to %d for each: %v", n, ticks, perTick, err)
 	}
 }
 

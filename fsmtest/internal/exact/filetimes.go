@@ -23,6 +23,8 @@ type fileClock struct {
 	opened bool   // a file or directory may have been changed since the last mark
 	writer bool   // the program has opened a file for writing
 	writes uint64 // the processes' count of writes when it was last read
+
+	set map[uint64]bool // the times that the program has given to files, in seconds
 }
 
 // fileMark says that files stamped at real or later were changed at virtual or later.
@@ -69,16 +71,35 @@ func (sc *scheduler) changedFiles() bool {
 	return f.opened || f.writes != before
 }
 
-// translate returns the time that the program sees for a time of a file. old says that the file has not changed
-// during the run. Its times, if they lie after the start of the virtual clock, are moved in order to the minute before.
-// A time that the program has set itself stays as it is.
+// setsFileTimes records the two times in a call of the utime family.
+func (sc *scheduler) setsFileTimes(t *thread) {
+	at, size := t.argument(1), uint64(16) // of a struct timeval or timespec
+	switch t.call() {
+	case syscall.SYS_UTIME:
+		size = 8
+	case syscall.SYS_FUTIMESAT, syscall.SYS_UTIMENSAT:
+		at = t.argument(2)
+	}
+	if sc.files.set == nil {
+		sc.files.set = map[uint64]bool{}
+	}
+	for i := range uint64(2) {
+		if seconds, ok := sc.word(t, at+i*size, 8); ok {
+			sc.files.set[seconds] = true
+		}
+	}
+}
+
+// translate returns the time that the program sees for a time of a file. Times from before the run, if they lie after
+// the start of the virtual clock, are moved in order to the minute before. A time that the program has set itself stays
+// as it is. old says that the file's inode has not changed during the run, so that the program has set none.
 func (f *fileClock) translate(stamp uint64, old bool) uint64 {
 	const squeeze = 25 // bits: a minute holds 63 years
 	i := sort.Search(len(f.marks), func(i int) bool { return f.marks[i].real > stamp })
 	switch {
 	case i > 0 && stamp <= uint64(time.Now().UnixNano()):
 		return f.marks[i-1].virtual
-	case i == 0 && old && stamp >= began:
+	case i == 0 && stamp >= began && (old || !f.set[stamp/1e9]):
 		return began - uint64(time.Minute) + (stamp-began)>>squeeze
 	}
 	return stamp

@@ -15,7 +15,7 @@ import (
 // A goroutine may compute for a long time, or spin while it waits for another. So the watchdog stops a thread that
 // makes no system call, and the scheduler single-steps it for a while. A spin loop returns to the same state, and is
 // preempted at the same instruction in every run. Any other thread is preempted after a timeout. That depends on the
-// host's speed, so it raises a warning.
+// host's speed, so it raises a warning. So does a loop whose registers repeat while it counts in memory.
 
 const (
 	spinTimeout  = 5 * time.Second  // of CPU time
@@ -23,6 +23,8 @@ const (
 	nearTimer    = 10 * time.Second // of virtual time
 	loopSteps    = 400              // the longest spin loop detected, in instructions
 )
+
+const warnComputed = "a goroutine computed for long while others may have waited for it"
 
 // spinner is the state of spin detection for the running thread.
 type spinner struct {
@@ -51,7 +53,7 @@ func (sc *scheduler) reads(t *thread) {
 	case s.reader != t:
 		s.reader, s.from = t, spent
 	case spent-s.from >= spinTimeout:
-		sc.warnings.add("a goroutine computed for long while others may have waited for it")
+		sc.warnings.add(warnComputed)
 		sc.clock.pass(uint64(spent - s.last))
 	}
 	s.began, s.last = 0, spent
@@ -76,8 +78,8 @@ func (sc *scheduler) computes(t *thread) {
 		s.began = 0
 		s.looks.Store(0)
 		sc.turnOver(t)
-	case sc.timedOut(t, spent-s.began):
-		sc.warnings.add("a goroutine computed for long while others may have waited for it")
+	case sc.timedOut(spent - s.began):
+		sc.warnings.add(warnComputed)
 		if s.timed { // the clock follows CPU time from now on
 			sc.clock.pass(uint64(spent - s.began))
 		}
@@ -88,14 +90,19 @@ func (sc *scheduler) computes(t *thread) {
 }
 
 // timedOut reports whether a thread has computed for so long that it must be preempted.
-func (sc *scheduler) timedOut(t *thread, computed time.Duration) bool {
+func (sc *scheduler) timedOut(computed time.Duration) bool {
 	switch {
 	case sc.spins.timed:
 		return computed >= slice
-	case computed >= timerTimeout && !sc.spins.calm && t.of.nextTimer() < sc.clock.now()+uint64(nearTimer):
+	case computed >= timerTimeout && !sc.spins.calm && slices.ContainsFunc(sc.processes, sc.hasNearTimer):
 		return true
 	}
 	return computed >= spinTimeout
+}
+
+// hasNearTimer reports whether a Go program has a timer that is due soon. It may be the one that kills a busy child.
+func (sc *scheduler) hasNearTimer(p *process) bool {
+	return p.nextTimer() < sc.clock.now()+uint64(nearTimer)
 }
 
 // nextTimer returns the time of a Go program's earliest timer, or never. It reads what runtime.timeSleepUntil reads:
@@ -146,12 +153,46 @@ func (sc *scheduler) circles(t *thread) (loop uint64, found, stopped bool) {
 		now := fingerprint(&t.regs)
 		if now == states[0] && t.stackTop() == stack {
 			at := loopStart(code, states)
-			ok := sc.stride(t, at)
+			ok := sc.checkLap(t, len(states)) && sc.stride(t, at)
 			return states[at], ok, ok
 		}
 		states, code = append(states, now), append(code, t.regs.Rip)
 	}
 	return 0, false, true
+}
+
+// checkLap steps once through a loop, and warns if that changes memory. It reports whether no other event occurred.
+func (sc *scheduler) checkLap(t *thread, steps int) bool {
+	before := map[uint64]uint64{} // by aligned address, so that no two overlap
+	for ; steps > 0 && t.mayStep(); steps-- {
+		for _, at := range t.operandWords() {
+			if _, seen := before[at]; !seen {
+				before[at] = t.of.pointer(at)
+			}
+		}
+		if !sc.step(t) {
+			return false
+		}
+	}
+	for at, word := range before {
+		if t.of.pointer(at) != word {
+			sc.warnings.add(warnComputed)
+		}
+	}
+	return true
+}
+
+// operandWords returns the addresses of the two aligned words at the memory operand of the thread's next instruction.
+func (t *thread) operandWords() []uint64 {
+	var d decoder
+	_ = readMemory(t.of.id, t.regs.Rip, d.code[:]) // a partial read at the end of a mapping is fine
+	in := d.decode()
+	if !in.memory {
+		return nil
+	}
+	in.next = t.regs.Rip + uint64(d.read)
+	at := in.address(&t.regs) &^ 7
+	return []uint64{at, at + 8}
 }
 
 // stackTop returns the top of the thread's stack. Registers alone are not enough: they may be equal for two callers of
