@@ -211,6 +211,10 @@ func TestMemoryModel(t *testing.T) {
 	if err != nil {
 		seeds = 1
 	}
+	steps := 80
+	if testing.Short() {
+		steps = 30
+	}
 	eachTracker(t, func(t *testing.T, cfg Config) {
 		for seed := range seeds {
 			t.Run(fmt.Sprint(seed), func(t *testing.T) {
@@ -220,7 +224,7 @@ func TestMemoryModel(t *testing.T) {
 				for m.memory == nil { // an installation may trap too
 					m.change(KindInstall, canister.MemoryByModules)
 				}
-				for n := range 80 {
+				for n := range steps {
 					if err := m.step(); err != nil {
 						t.Fatalf("step %d: %v", n, err)
 					}

@@ -166,7 +166,7 @@ func TestRandomDamage(t *testing.T) {
 	dir := mem.find("/store/" + id)
 	older := files(mem.find("/store/checkpoint-2-3-0"))
 	others, copies := 0, map[string][]byte{}
-	for seed := range uint64(12000) {
+	for seed := range seeds(12000, 2000) {
 		rng := rand.New(rand.NewPCG(seed, 0))
 		names := dir.names
 		dir.names = map[string]*inode{}

@@ -14,7 +14,7 @@ import (
 // valid, and the bounds of doc.go hold.
 func TestIncremental(t *testing.T) {
 	t.Parallel()
-	for seed := range uint64(5) {
+	for seed := range seeds(5, 2) {
 		rng := rand.New(rand.NewPCG(seed, 5))
 		c := Config{Keep: 2 + int(seed%2)}
 		steps := uint64(20)
@@ -481,7 +481,7 @@ func writeAndMerge(s *Store, m *model) error {
 // files, must never exceed 2.5 times the state's size.
 func TestDiskStaysWithinBound(t *testing.T) {
 	t.Parallel()
-	for _, changed := range []int{3, 20, 100} {
+	for _, changed := range []int{100, 20, 3}[:seeds(3, 1)] {
 		const pages = 1000
 		mem := newMemFS()
 		rng := rand.New(rand.NewPCG(uint64(changed), 3))

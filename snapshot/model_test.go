@@ -264,3 +264,11 @@ func difference(c *Checkpoint, m *model) error {
 	}
 	return nil
 }
+
+// seeds returns how many cases a sweep tries: all, or few under -short.
+func seeds(all, few uint64) uint64 {
+	if testing.Short() {
+		return few
+	}
+	return all
+}

@@ -91,7 +91,7 @@ func scattered(m *model, dense uint64) *modelMemory {
 // TestStoredMemory: through overlays, zeroed pages and merges a memory's stored map is the one that its pages make.
 func TestStoredMemory(t *testing.T) {
 	t.Parallel()
-	for seed := range uint64(4) {
+	for seed := range seeds(4, 1) {
 		rng := rand.New(rand.NewPCG(seed, 3))
 		mem := &memFS{root: &inode{names: map[string]*inode{}}, quiet: true}
 		s := openTestStore(t, Config{FS: mem, Dir: "/store", Keep: 1, VerifyOnOpen: VerifyOnUse})

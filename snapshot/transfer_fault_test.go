@@ -152,7 +152,7 @@ func TestDamageUnderATransfer(t *testing.T) {
 		p := smallPair(t, wiped)
 		mem := p.follower.fs.(*memFS)
 		image := mem.find("/follower").clone(map[*inode]*inode{})
-		for seed := range uint64(700) {
+		for seed := range seeds(700, 100) {
 			rng := rand.New(rand.NewPCG(seed, 21))
 			mem.root.names["follower"] = image.clone(map[*inode]*inode{})
 			p.follower = openTestStore(t, p.follower.config)

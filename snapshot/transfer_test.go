@@ -204,7 +204,7 @@ func TestTransferResumes(t *testing.T) {
 // TestBadDeltas: whatever comes, an assembled checkpoint is the announced one, and the next honest attempt succeeds.
 func TestBadDeltas(t *testing.T) {
 	t.Parallel()
-	for seed := range uint64(150) {
+	for seed := range seeds(150, 24) {
 		rng := rand.New(rand.NewPCG(seed, 13))
 		p := newTransferPair(t, seed%4, seed%2 == 0)
 		transfer := p.begin(t)

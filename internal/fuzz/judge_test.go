@@ -204,6 +204,9 @@ func TestViolationOnTheWayToRestIsConfirmed(t *testing.T) {
 }
 
 func TestCallsThatNeverEndAreNotFine(t *testing.T) {
+	if testing.Short() {
+		t.Skip("runs calls up to the limit of a sequence")
+	}
 	const retry = `(table funcref (elem $again $again))
 		(func $again (param i32) (local $n i32)
 			(loop $work (br_if $work (i32.lt_u (local.tee $n (i32.add (local.get $n) (i32.const 1))) (i32.const 9000))))
