@@ -136,9 +136,10 @@ func marks(v check.Verdict) []mark {
 	return all
 }
 
-// canisters returns the names of the user's modules, or else the name of the built-in workload.
+// canisters returns the names of the user's modules, or else the name of the built-in workload. A run with a command
+// has no built-in workload.
 func canisters(p Page) string {
-	if names := p.Log.Header.Canisters; len(names) > 0 {
+	if names := p.Log.Header.Canisters; len(names) > 0 || p.Log.Header.Command != "" {
 		return strings.Join(names, ", ")
 	}
 	ran, err := plan.Parse(strings.NewReader(p.Plan), "")
