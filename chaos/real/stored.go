@@ -122,15 +122,9 @@ func (l *storedLog) readEntries(log raft.LogStore) {
 }
 
 func (l *storedLog) readVote(stable raft.StableStore) {
-	_, termErr := stable.GetUint64([]byte("CurrentTerm")) // KnownTerm hides this error
-	term, voteErr := stable.GetUint64([]byte("LastVoteTerm"))
-	candidate, candidateErr := stable.Get([]byte("LastVoteCand"))
-	l.term, l.vote = raftguard.KnownTerm(stable), vote{term, string(candidate)}
-	for _, err := range []error{termErr, voteErr, candidateErr} {
-		if err != nil && err.Error() != "not found" && l.contentErr == nil { // raft, too, compares the text
-			l.contentErr = err
-		}
-	}
+	v, err := logstore.ReadVote(stable)
+	l.term, l.vote = raftguard.KnownTerm(stable), vote{v.Term, v.Candidate}
+	l.contentErr = cmp.Or(l.contentErr, err)
 }
 
 // missing reports whether there is no log file.

@@ -43,6 +43,8 @@ type Folder struct {
 	Node, Cluster string // the node ID and cluster ID from node.json; empty without that file
 	// Log is the replica's log. Reading a corrupt entry returns an error.
 	Log raft.LogStore
+	// Stable holds its term and vote. Reading a corrupt value returns an error.
+	Stable raft.StableStore
 	// Checkpoints are its checkpoint folders, oldest first.
 	Checkpoints []string
 

@@ -40,6 +40,6 @@ func (f *Folder) openLog() error {
 		return err
 	}
 	f.closers = append(f.closers, log.Close)
-	f.Log = raftguard.CheckedLog(log)
+	f.Log, f.Stable = raftguard.CheckedLog(log), raftguard.StrictStable(log)
 	return nil
 }

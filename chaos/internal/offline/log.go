@@ -45,10 +45,8 @@ func contentsOf(log raft.LogStore, stable raft.StableStore) (*logContents, error
 			c.entries[index] = e
 		}
 	}
-	c.term, _ = stable.GetUint64([]byte("CurrentTerm"))
-	c.voteTerm, _ = stable.GetUint64([]byte("LastVoteTerm"))
-	vote, _ := stable.Get([]byte("LastVoteCand"))
-	c.vote = string(vote)
+	v, _ := logstore.ReadVote(stable)
+	c.term, c.voteTerm, c.vote = v.CurrentTerm, v.Term, v.Candidate
 	return c, nil
 }
 

@@ -24,7 +24,7 @@ func NewVerifyCommand() *cobra.Command {
 	var asJSON bool
 	c := &cobra.Command{
 		Use:     "verify DIR…",
-		Short:   "Verify every byte of the checkpoints in a directory",
+		Short:   "Verify the checkpoints and logs in a directory",
 		GroupID: cli.GroupDisk,
 		Long: `Verifies every byte of each checkpoint: its metadata, every page against its hash, and the root hash
 of every canister memory. The argument is a checkpoint, a directory of checkpoints, a replica's or a
@@ -32,8 +32,11 @@ cluster's data directory, or a backup file. The first error in each checkpoint i
 file and offset. Checkpoints that a replica has already quarantined as corrupt are listed but not
 verified.
 
-Exit codes: 0 all are valid, 1 a checkpoint is corrupt, 3 there is nothing to verify or it could not
-be read.`,
+The log of each stopped replica is verified too: every entry, the term and the vote. The log of a
+running replica is skipped.
+
+Exit codes: 0 all are valid, 1 a checkpoint or log is corrupt, 3 there is no checkpoint to verify or a
+file could not be read.`,
 		Example: `  cluster verify ./demo
   cluster verify ./demo/n1/checkpoints/checkpoint-2048-2-0`,
 		Args: cli.Arguments(1, 1000),
@@ -41,7 +44,7 @@ be read.`,
 			return verifyFolders(c, args, asJSON)
 		},
 	}
-	c.Flags().BoolVar(&asJSON, "json", false, "print one JSON object for each checkpoint")
+	c.Flags().BoolVar(&asJSON, "json", false, "print one JSON object for each checkpoint and each corrupt log")
 	return c
 }
 
@@ -110,8 +113,8 @@ func has(entries []fs.DirEntry, name string) bool {
 	return slices.ContainsFunc(entries, func(e fs.DirEntry) bool { return e.Name() == name })
 }
 
-// checkedCheckpoint is the result of `cluster verify` for one checkpoint.
-type checkedCheckpoint struct {
+// checked is the result of `cluster verify` for one checkpoint or log.
+type checked struct {
 	Path     string  `json:"path"`
 	Sound    bool    `json:"sound"`
 	Index    uint64  `json:"index,omitempty"`
@@ -127,50 +130,72 @@ type checkedCheckpoint struct {
 	File   string `json:"file,omitempty"`
 	Offset int64  `json:"offset,omitempty"`
 	Fault  string `json:"fault,omitempty"`
-	// Note says why the checkpoint was skipped, or is "" if it was verified.
+	// Note says why the checkpoint or log was skipped, or is "" if it was verified.
 	Note string `json:"note,omitempty"`
+	// Log is set for a log file, which has entries log entries.
+	Log     bool `json:"log,omitempty"`
+	entries uint64
 }
 
 func verifyFolders(c *cobra.Command, dirs []string, asJSON bool) error {
 	w := c.OutOrStdout()
-	code, checked := cli.ExitOK, 0
+	code, verified := cli.ExitOK, 0
 	for _, dir := range dirs {
 		if isBackup(dir) {
 			if err := verifyBackup(c, dir, asJSON); err != nil {
 				return err
 			}
-			checked++
+			verified++
 			continue
 		}
-		found, quarantined, err := findCheckpoints(dir)
+		n, err := verifyFolder(c, dir, func(result *checked) {
+			if result.print(w, asJSON); result.Fault != "" {
+				code = cli.ExitBad
+			}
+		})
 		if err != nil {
 			return err
 		}
-		for _, path := range quarantined {
-			(&checkedCheckpoint{Path: path,
-				Note: "quarantined by its replica as corrupt; see its file REASON"}).print(w,
-				asJSON)
-		}
-		for i, path := range found {
-			cli.SetStep(c, fmt.Sprintf("verifying checkpoint %d of %d, %s", i+1, len(found), path))
-			result, err := verifyOne(path)
-			if err != nil {
-				return err
-			}
-			if result.Fault != "" {
-				code = cli.ExitBad
-			}
-			checked++
-			result.print(w, asJSON)
-		}
+		verified += n
 	}
-	if checked == 0 {
+	if verified == 0 && code == cli.ExitOK {
 		return errors.New("all checkpoints there are quarantined, so nothing was checked; name one of them to check it")
 	}
 	if code != cli.ExitOK {
 		return &cli.ExitError{Code: code}
 	}
 	return nil
+}
+
+// verifyFolder verifies the checkpoints and logs in dir, and passes each result to report. It returns the number of
+// checkpoints. A folder without any is an error, unless it has a corrupt log.
+func verifyFolder(c *cobra.Command, dir string, report func(*checked)) (int, error) {
+	found, quarantined, findErr := findCheckpoints(dir)
+	if findErr != nil && !errors.Is(findErr, errNothingThere) {
+		return 0, findErr
+	}
+	for _, path := range quarantined {
+		report(&checked{Path: path, Note: "quarantined by its replica as corrupt; see its file REASON"})
+	}
+	for i, path := range found {
+		cli.SetStep(c, fmt.Sprintf("verifying checkpoint %d of %d, %s", i+1, len(found), path))
+		result, err := verifyOne(path)
+		if err != nil {
+			return 0, err
+		}
+		report(result)
+	}
+	cli.SetStep(c, "verifying the logs in "+dir)
+	logs, err := verifyLogs(dir)
+	if err != nil {
+		return 0, err
+	}
+	for _, result := range logs {
+		if report(result); result.Fault != "" {
+			findErr = nil
+		}
+	}
+	return len(found), findErr
 }
 
 // verifyBackup verifies a backup file. It stops at the first corruption.
@@ -187,33 +212,38 @@ func verifyBackup(c *cobra.Command, path string, asJSON bool) error {
 	})
 }
 
-func verifyOne(path string) (*checkedCheckpoint, error) {
+func verifyOne(path string) (*checked, error) {
 	began := time.Now()
 	report, err := snapshot.Verify(path, fsm.Hashing())
 	var corruption *snapshot.Damage
 	switch {
 	case errors.As(err, &corruption):
 		if _, gone := os.Stat(path); errors.Is(gone, fs.ErrNotExist) {
-			return &checkedCheckpoint{Path: path, Note: "its replica removed it meanwhile"}, nil
+			return &checked{Path: path, Note: "its replica removed it meanwhile"}, nil
 		}
-		return &checkedCheckpoint{
+		return &checked{
 			Path: path, File: corruption.File, Offset: corruption.Offset, Fault: corruption.Fault,
 		}, nil
 	case err != nil:
 		return nil, fmt.Errorf("verify %s: %w", path, err)
 	}
-	return &checkedCheckpoint{Path: path, Sound: true, Index: report.Index, Term: report.Term, Round: report.Round,
+	return &checked{Path: path, Sound: true, Index: report.Index, Term: report.Term, Round: report.Round,
 		Root: report.Root.String(), Memories: report.Memories, Files: report.Files, Pages: report.Pages,
 		Bytes:   report.Bytes,
 		Seconds: time.Since(began).Seconds()}, nil
 }
 
-func (c *checkedCheckpoint) print(w io.Writer, asJSON bool) {
+func (c *checked) print(w io.Writer, asJSON bool) {
 	switch {
+	case asJSON && c.Log && c.Fault == "": // scripts expect only checkpoints from a valid folder
 	case asJSON:
 		_ = json.NewEncoder(w).Encode(c) // a write error cannot be reported anywhere
 	case c.Note != "":
 		fmt.Fprintf(w, "skipped  %s: %s\n", c.Path, c.Note)
+	case c.Log && c.Fault != "":
+		fmt.Fprintf(w, "DAMAGED  %s\n         %s\n", c.Path, c.Fault)
+	case c.Log:
+		fmt.Fprintf(w, "log      %s\n         %d entries, the term and the vote are valid\n", c.Path, c.entries)
 	case c.Fault != "":
 		fmt.Fprintf(w, "DAMAGED  %s\n         file %s, offset %d: %s\n", c.Path, c.File, c.Offset, c.Fault)
 	default:

@@ -1,0 +1,82 @@
+package offline
+
+import (
+	"errors"
+	"fmt"
+	"os"
+	"path/filepath"
+
+	"github.com/hashicorp/raft"
+
+	"github.com/lockstep-raft/lockstep/chaos/replay"
+	"github.com/lockstep-raft/lockstep/internal/fsutil"
+	"github.com/lockstep-raft/lockstep/internal/logstore"
+	"github.com/lockstep-raft/lockstep/node/logfile"
+	"github.com/lockstep-raft/lockstep/snapshot"
+)
+
+// verifyLogs verifies the log of the replica whose folder is dir, or those of the replicas in a cluster's folder. A log
+// that a replica has lost counts as corrupt.
+func verifyLogs(dir string) (results []*checked, err error) {
+	paths := fsutil.Glob(dir, replay.LogFile)
+	if _, err := os.Stat(filepath.Join(dir, RunManifest)); err == nil {
+		paths = fsutil.Glob(dir, "*", replay.LogFile)
+	}
+	for _, path := range paths {
+		result, err := verifyLog(path)
+		if err != nil {
+			return nil, err
+		}
+		results = append(results, result)
+	}
+	for _, folder := range replay.LostLogs(dir) {
+		path := filepath.Join(folder, replay.LogFile)
+		results = append(results, &checked{Path: path, Log: true, File: path, Fault: "the file is missing"})
+	}
+	return results, nil
+}
+
+// verifyLog verifies a replica's log file. It skips the log of a running replica, and a folder of another format
+// version. It returns an error only if the file could not be read.
+func verifyLog(path string) (*checked, error) {
+	result := &checked{Path: path, Log: true}
+	folder, err := replay.OpenFolder(filepath.Dir(path))
+	var corruption *logfile.DamageError
+	switch {
+	case errors.Is(err, replay.ErrInUse):
+		result.Note = "its replica is running"
+	case snapshot.IsOtherVersion(err):
+		result.Note = err.Error()
+	case errors.As(err, &corruption):
+		result.File, result.Fault = path, fmt.Sprintf("page %d: %s", corruption.Page, corruption.Reason)
+	case err != nil:
+		return nil, fmt.Errorf("verify %s: %w", path, err)
+	default:
+		defer folder.Close()
+		if result.entries, err = verifyEntries(folder.Log); err == nil {
+			_, err = logstore.ReadVote(folder.Stable)
+		}
+		if result.Sound = err == nil; err != nil {
+			result.File, result.Fault = path, err.Error()
+		}
+	}
+	return result, nil
+}
+
+// verifyEntries reads every entry of a log that checks them, and returns their number.
+func verifyEntries(log raft.LogStore) (n uint64, err error) {
+	first, firstErr := log.FirstIndex()
+	last, lastErr := log.LastIndex()
+	if err := errors.Join(firstErr, lastErr); err != nil {
+		return 0, err
+	}
+	for index := max(first, 1); index <= last; index++ {
+		if err := log.GetLog(index, new(raft.Log)); errors.Is(err, raft.ErrLogNotFound) {
+			return n, fmt.Errorf("log entry %d is missing", index)
+		} else if err != nil {
+			return n, err
+		}
+		n++
+	}
+	return n, nil
+}
