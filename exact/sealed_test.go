@@ -10,6 +10,7 @@ import (
 	"net"
 	"os"
 	"os/exec"
+	"runtime"
 	"strings"
 	"syscall"
 	"testing"
@@ -52,7 +53,35 @@ func listens() {
 	_ = syscall.Kill(os.Getpid(), syscall.SIGKILL)
 }
 
+// reaps waits for children that have already exited, and prints the longest wait. None of these waits blocks.
+func reaps() {
+	var longest time.Duration
+	for range 400 {
+		child := must(syscall.ForkExec("/bin/true", []string{"true"}, nil))
+		time.Sleep(time.Second)
+		began := time.Now()
+		late := time.AfterFunc(time.Minute, func() { fmt.Println("the wait did not return"); os.Exit(1) })
+		must(syscall.Wait4(child, nil, 0, nil))
+		late.Stop()
+		longest = max(longest, time.Since(began))
+	}
+	fmt.Println(longest, time.Now().UnixNano())
+}
+
 func init() {
+	subjects["reaps"] = reaps
+	subjects["interrupts"] = func() { // tgkill ends the wait behind the scheduler's back
+		child := exec.Command(os.Args[0], "subject", "clock")
+		must(0, child.Start())
+		runtime.LockOSThread()
+		status := must(os.Readlink("/proc/thread-self"))
+		time.AfterFunc(time.Second, func() {
+			var process, thread int
+			must(fmt.Sscanf(status, "%d/task/%d", &process, &thread))
+			must(0, syscall.Tgkill(process, thread, syscall.SIGWINCH))
+		})
+		must(0, child.Wait())
+	}
 	subjects["talks"], subjects["listens"] = talks, listens
 	subjects["floods"] = func() {
 		c := must(net.Dial("tcp", must(net.Listen("tcp", "127.0.0.1:0")).Addr().String()))
@@ -102,9 +131,18 @@ func TestSealedRunsRepeat(t *testing.T) {
 	}
 }
 
+// A thread that reaps a child shows as sleeping in /proc, although it runs. If the scheduler takes it for blocked, the
+// run differs or hangs.
+func TestSealedWaitForExitedChild(t *testing.T) {
+	first := sealed(t, "reaps")
+	if again := sealed(t, "reaps"); again != first || !strings.HasSuffix(first, "<nil> []\n") {
+		t.Fatalf("first:\n%sthen:\n%s", first, again)
+	}
+}
+
 // TestSealedRunsWarn: what a sealed run cannot remove, it reports.
 func TestSealedRunsWarn(t *testing.T) {
-	for subject, want := range map[string]string{"floods": warnTCP, "blocks": warnBlocked} {
+	for subject, want := range map[string]string{"floods": warnTCP, "blocks": warnBlocked, "interrupts": warnMissed} {
 		if out := sealed(t, subject); !strings.Contains(out, want) {
 			t.Errorf("%s: %s", subject, out)
 		}
