@@ -25,7 +25,10 @@ func Picture(w io.Writer, l *history.Log, v check.Verdict) error {
 		end--
 	}
 	ops = ops[max(0, end-pictureCalls):end]
-	_, info := porcupine.CheckOperationsVerbose(check.Model(), ops, pictureTime)
+	result, info := porcupine.CheckOperationsVerbose(check.GuidedModel(ops), ops, pictureTime/10)
+	if result != porcupine.Ok {
+		_, info = porcupine.CheckOperationsVerbose(check.Model(), ops, pictureTime)
+	}
 	return porcupine.Visualize(check.Model(), info, w)
 }
 
