@@ -14,6 +14,8 @@ import (
 // fsmWrapper wraps the state machine to update metrics and notify the other parts of the replica.
 type fsmWrapper struct {
 	Machine
+	// chunks is the state machine without its wrappers, or nil if it does not install modules from chunks.
+	chunks  chunked
 	metrics *telemetry.Metrics
 	clocks  *propose.Clocks
 	machineHooks
@@ -44,11 +46,14 @@ type machineHooks struct {
 	configured func(index uint64, c raft.Configuration)
 }
 
-func newFSMWrapper(
-	m Machine, metrics *telemetry.Metrics, clocks *propose.Clocks, hooks machineHooks,
-) *fsmWrapper {
+func newFSMWrapper(p *Parts, metrics *telemetry.Metrics, clocks *propose.Clocks, hooks machineHooks) *fsmWrapper {
+	chunks, _ := p.Machine.(chunked)
+	if p.Outcalls != nil {
+		chunks = p.Outcalls
+	}
 	return &fsmWrapper{
-		Machine: m, metrics: metrics, clocks: clocks, machineHooks: hooks, applied: make(chan struct{}, 1),
+		Machine: p.Machine, chunks: chunks, metrics: metrics, clocks: clocks, machineHooks: hooks,
+		applied: make(chan struct{}, 1),
 	}
 }
 
@@ -86,8 +91,8 @@ type chunked interface {
 // proposed. It returns false if msg needs no compilation.
 func (c *fsmWrapper) CodeOf(msg *fsm.Message) (fsm.Code, bool) {
 	code, needed := fsm.CodeOf(msg, c.Limits())
-	if m, ok := c.Machine.(chunked); ok && !needed {
-		return m.Chunked(msg)
+	if c.chunks != nil && !needed {
+		return c.chunks.Chunked(msg)
 	}
 	return code, needed
 }

@@ -104,7 +104,7 @@ func (r *replica) openMachine() (err error) {
 		return err
 	}
 	hooks := machineHooks{onRound: r.applied, configured: r.members.Configured}
-	r.machine = newFSMWrapper(p.Machine, r.metrics, r.clocks, hooks)
+	r.machine = newFSMWrapper(p, r.metrics, r.clocks, hooks)
 	return nil
 }
 

@@ -33,17 +33,6 @@ type journalMachine struct {
 	began   bool // a round has been applied
 }
 
-// Chunked forwards the method of fsm.Machine, which node.Machine lacks. Without it, a node would not compile a module
-// from uploaded chunks before its round.
-func (m *journalMachine) Chunked(msg *fsm.Message) (code fsm.Code, needed bool) {
-	if under, ok := m.Machine.(interface {
-		Chunked(*fsm.Message) (fsm.Code, bool)
-	}); ok {
-		return under.Chunked(msg)
-	}
-	return fsm.Code{}, false
-}
-
 // Restore implements raft.FSM. If a round was applied before, it first emits a Note event (history.InstallNote),
 // because the roots that the reporter polls do not always reveal an installation.
 func (m *journalMachine) Restore(from io.ReadCloser) error {
