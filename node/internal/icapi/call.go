@@ -70,28 +70,45 @@ func (x *exchange) run(ctx context.Context) (*fsm.RequestStatus, int64, error) {
 	if err != nil {
 		return nil, 0, err
 	}
-	if a.Status == fsm.StatusRefused {
-		return x.refused(ctx, a.Text)
+	if a.Status == fsm.StatusRefused || x.anonymousPage() {
+		return x.recorded(ctx, &a)
 	}
 	return &fsm.RequestStatus{Request: *msg.Extra.Request, Management: msg.Canister == fsm.ManagementCanister,
 		Result: a.Result}, a.Time, nil
 }
 
-// refused handles a call that the state machine refused with the given text. If the state has recorded the refusal, it
-// returns that status, which can be certified. Otherwise it returns an HTTP error.
-func (x *exchange) refused(ctx context.Context, text string) (*fsm.RequestStatus, int64, error) {
+// recorded returns the status that the state has recorded for a call whose round has ended with the answer a. Only a
+// recorded refusal can be certified; any other becomes an HTTP error.
+//
+// The record also shows whose request ran. If a program's request with the same ID was not applied yet when admit read
+// the state, a holds the program's result, which a web page must not see.
+func (x *exchange) recorded(ctx context.Context, a *wire.Answer) (*fsm.RequestStatus, int64, error) {
 	state, err := x.leader.View(ctx, fsm.NewestRound)
 	if err != nil {
 		return nil, 0, wire.Unknown(err)
 	}
 	status, time := state.Request(x.id), state.Info().Time
 	switch err := state.Release(); {
-	case status != nil || err != nil:
-		return status, time, err
-	case text == fsm.TextRequestsFull:
-		return nil, 0, &wire.StatusError{Code: http.StatusTooManyRequests, Err: errors.New(text)}
+	case err != nil:
+		return nil, 0, err
+	case status != nil && a.Status == fsm.StatusRefused:
+		return status, time, x.checkRepeat(status)
+	case status != nil: // the state may have dropped a long reply already
+		return &fsm.RequestStatus{Request: status.Request, Result: a.Result}, a.Time, x.checkRepeat(status)
+	case a.Status != fsm.StatusRefused:
+		return nil, 0, wire.Unknown(errors.New("the request has run, and has expired since"))
+	case a.Text == fsm.TextRequestsFull:
+		return nil, 0, &wire.StatusError{Code: http.StatusTooManyRequests, Err: errors.New(a.Text)}
 	}
-	return nil, 0, badRequest("%s", text)
+	return nil, 0, badRequest("%s", a.Text)
+}
+
+// checkRepeat returns an error if the sender may not see the result of the recorded request with the call's ID.
+func (x *exchange) checkRepeat(recorded *fsm.RequestStatus) error {
+	if x.fromPage && (recorded.Management || x.anonymousPage() && !recorded.FromPage) {
+		return forbidden("a web page may not repeat the request of a program")
+	}
+	return nil
 }
 
 // admit checks the call against the newest state, and returns the message to propose for it. A *reject error is a
@@ -137,8 +154,8 @@ func (x *exchange) admit(ctx context.Context) (*fsm.Message, error) {
 // addressRepeat prepares msg for a request whose ID the state already knows. The message needs no argument, since the
 // state machine will only look up the earlier result.
 func (x *exchange) addressRepeat(msg *fsm.Message) error {
-	if x.fromPage && (x.known.Management || x.anonymousPage() && !x.known.FromPage) {
-		return forbidden("a web page may not repeat the request of a program")
+	if err := x.checkRepeat(x.known); err != nil {
+		return err
 	}
 	if msg.Canister, msg.Arg = canister.PrincipalText(x.Content.Canister), nil; x.known.Management {
 		msg.Canister = fsm.ManagementCanister
