@@ -4,7 +4,6 @@ import (
 	"bufio"
 	"cmp"
 	"context"
-	"encoding/json"
 	"errors"
 	"fmt"
 	"io"
@@ -176,18 +175,15 @@ func (s *clientStream) run(ctx context.Context, client *http.Client, addr string
 // timer quiet after every line. It returns the error with which the calls that are still waiting must fail.
 func (s *clientStream) receive(lines *bufio.Scanner, quiet *time.Timer) error {
 	for quiet.Reset(wire.QuietTime); lines.Scan(); quiet.Reset(wire.QuietTime) {
-		var reply struct {
-			wire.OutcomeLine
-			wire.EndLine
-		}
-		if err := json.Unmarshal(lines.Bytes(), &reply); err != nil {
+		reply, last, err := wire.DecodeOutcome(lines.Bytes())
+		if err != nil {
 			return cmp.Or(lines.Err(), fmt.Errorf("an answer is not readable: %w", err))
 		}
-		if reply.End != "" {
+		if last.End != "" {
 			return errNotTaken
 		}
 		if done := s.forget(reply.ID); done != nil {
-			done <- reply.OutcomeLine
+			done <- reply
 		}
 	}
 	return cmp.Or(lines.Err(), io.ErrUnexpectedEOF)
@@ -196,7 +192,8 @@ func (s *clientStream) receive(lines *bufio.Scanner, quiet *time.Timer) error {
 func (s *clientStream) call(ctx context.Context, line *wire.MessageLine) (wire.OutcomeLine, error) {
 	line.ID = s.lastID.Add(1)
 	done := make(chan wire.OutcomeLine, 1)
-	if !s.send(line.ID, wire.JSONLine(line), done) {
+	var buffer [wire.UsualLineBytes]byte
+	if !s.send(line.ID, line.AppendJSON(buffer[:0]), done) {
 		return wire.OutcomeLine{}, errNotTaken
 	}
 	select {

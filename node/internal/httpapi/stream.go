@@ -271,5 +271,6 @@ func (st *stream) answer(line *wire.MessageLine, a wire.Answer, err error) {
 		out.Code, err = explain(err)
 		out.Error, out.Outcome = hostlimit.Explain(err).Error(), wire.OutcomeOf(err)
 	}
-	_, _ = st.out.Write(wire.JSONLine(&out)) // the client may have disconnected
+	var buffer [wire.UsualLineBytes]byte
+	_, _ = st.out.Write(out.AppendJSON(buffer[:0])) // the client may have disconnected
 }

@@ -29,6 +29,8 @@ const (
 	StreamWindowBytes = 4 << 20
 	// StreamBuffer is how much of a stream is read at a time.
 	StreamBuffer = 64 << 10
+	// UsualLineBytes is the size of a buffer in which most lines can be encoded without an allocation.
+	UsualLineBytes = 1024
 )
 
 // MessageLine is an update or a query in a stream.
@@ -66,7 +68,7 @@ type EndLine struct {
 	End string `json:"end"`
 }
 
-// JSONLine encodes a MessageLine, OutcomeLine or EndLine, with a newline.
+// JSONLine encodes a MessageLine, OutcomeLine or EndLine, with a newline. The AppendJSON methods are faster.
 func JSONLine(line any) []byte {
 	text, _ := json.Marshal(line) // their fields can be encoded
 	return append(text, '\n')
@@ -94,15 +96,12 @@ var ErrWideLines = errors.New("the lines hold zero bytes, as text in UTF-16 does
 
 // Decode parses and validates one JSON line into m. Fields that the line omits keep their current values in m.
 func (m *MessageLine) Decode(line []byte) error {
-	line = bytes.TrimPrefix(line, []byte("\ufeff"))
-	decoder := json.NewDecoder(bytes.NewReader(line))
-	decoder.DisallowUnknownFields()
-	if err := decoder.Decode(m); err != nil {
-		return BadRequest(`the line is not a message such as {"canister":"kv","method":"put","text":"a=1"}: %w`, err)
+	if !m.decodeUsual(line) {
+		if err := m.decodeAny(line); err != nil {
+			return err
+		}
 	}
 	switch {
-	case len(bytes.TrimSpace(line[decoder.InputOffset():])) > 0:
-		return BadRequest("the line continues after its message: put each message on its own line")
 	case m.Text != "" && len(m.Arg) > 0:
 		return BadRequest("the line has both arg and text: use one")
 	case strings.ContainsRune(m.Text, utf8.RuneError):
@@ -110,6 +109,20 @@ func (m *MessageLine) Decode(line []byte) error {
 		return BadRequest("text is not UTF-8, or holds U+FFFD: send such bytes as arg, in base64")
 	case m.Session == 0 && m.Sequence != 0:
 		return BadRequest("sequence is set without session")
+	}
+	return nil
+}
+
+// decodeAny parses a line of any layout.
+func (m *MessageLine) decodeAny(line []byte) error {
+	line = bytes.TrimPrefix(line, []byte("\ufeff"))
+	decoder := json.NewDecoder(bytes.NewReader(line))
+	decoder.DisallowUnknownFields()
+	if err := decoder.Decode(m); err != nil {
+		return BadRequest(`the line is not a message such as {"canister":"kv","method":"put","text":"a=1"}: %w`, err)
+	}
+	if len(bytes.TrimSpace(line[decoder.InputOffset():])) > 0 {
+		return BadRequest("the line continues after its message: put each message on its own line")
 	}
 	return nil
 }
