@@ -79,6 +79,11 @@ func (r apiReplica) AwaitBootstrap(ctx context.Context) error { return r.members
 
 func (r apiReplica) WaitLinearizable(ctx context.Context) error { return r.waitLinearizable(ctx) }
 
+func (r apiReplica) BeginLinearizable() func(context.Context) error {
+	read := r.reader.Begin()
+	return func(ctx context.Context) error { return r.waitReadIndex(ctx, read) }
+}
+
 func (r apiReplica) Query(q fsm.Query) (Answer, error) { return r.read(q) }
 
 func (r apiReplica) Enqueue(m fsm.Message) (httpapi.Ticket, error) { return r.batcher.SubmitOrdered(m) }

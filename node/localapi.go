@@ -9,6 +9,7 @@ import (
 	"github.com/hashicorp/raft"
 
 	"github.com/lockstep-raft/lockstep/fsm"
+	"github.com/lockstep-raft/lockstep/node/internal/propose"
 	"github.com/lockstep-raft/lockstep/node/internal/raftconfig"
 	"github.com/lockstep-raft/lockstep/node/internal/wire"
 )
@@ -75,7 +76,12 @@ func (n *Node) leading() (*replica, error) {
 
 // waitLinearizable waits until the state machine has applied everything that was committed when it was called.
 func (r *replica) waitLinearizable(ctx context.Context) error {
-	index, err := r.reader.Index(ctx)
+	return r.waitReadIndex(ctx, r.reader.Begin())
+}
+
+// waitReadIndex waits for a read index, and until the state machine has applied it.
+func (r *replica) waitReadIndex(ctx context.Context, read *propose.ReadIndex) error {
+	index, err := read.Wait(ctx)
 	if err != nil {
 		return err
 	}

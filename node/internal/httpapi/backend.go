@@ -58,6 +58,9 @@ type Replica interface {
 	Enqueue(fsm.Message) (Ticket, error)
 	// WaitLinearizable waits until all entries that were committed before the call are applied.
 	WaitLinearizable(context.Context) error
+	// BeginLinearizable is WaitLinearizable in two steps. It does not block, and the function that it returns waits
+	// until all entries that were committed before BeginLinearizable was called are applied.
+	BeginLinearizable() (wait func(context.Context) error)
 	// Query runs a query on the current local state.
 	Query(fsm.Query) (wire.Answer, error)
 	// Checkpoint takes a checkpoint, and returns it as a stream together with its length in bytes.

@@ -96,6 +96,8 @@ func (f fakeReplica) WaitLinearizable(context.Context) error {
 	return f.err
 }
 
+func (f fakeReplica) BeginLinearizable() func(context.Context) error { return f.WaitLinearizable }
+
 func (f fakeReplica) Query(q fsm.Query) (wire.Answer, error) {
 	f.record("query %s", q.Canister)
 	return echo(q.Arg), nil

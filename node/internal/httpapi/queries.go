@@ -6,6 +6,7 @@ import (
 	"net/http"
 
 	"github.com/lockstep-raft/lockstep/fsm"
+	"github.com/lockstep-raft/lockstep/node/internal/ctxwait"
 	"github.com/lockstep-raft/lockstep/node/internal/wire"
 )
 
@@ -98,12 +99,10 @@ func (s *Server) readLinearizable(w http.ResponseWriter, r *http.Request, name s
 
 // read runs a query on the local replica. It first waits until the server is below its limit on concurrent queries.
 func (s *Server) read(ctx context.Context, rep Replica, q fsm.Query) (wire.Answer, error) {
-	select {
-	case s.queries <- struct{}{}:
-		defer func() { <-s.queries }()
-	case <-ctx.Done():
-		return wire.Answer{}, fmt.Errorf("wait for other queries: %w", ctx.Err())
+	if err := ctxwait.Acquire(ctx, s.queries); err != nil {
+		return wire.Answer{}, fmt.Errorf("wait for other queries: %w", err)
 	}
+	defer func() { <-s.queries }()
 	q.Canister, _ = canisterName(rep.Machine(), q.Canister)
 	return rep.Query(q)
 }

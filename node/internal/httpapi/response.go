@@ -106,6 +106,9 @@ func newResponse(node string, a wire.Answer) *wire.Response {
 }
 
 func printable(text []byte) bool {
+	for len(text) > 0 && ' ' <= text[0] && text[0] <= '~' {
+		text = text[1:]
+	}
 	if !utf8.Valid(text) {
 		return false
 	}

@@ -18,6 +18,7 @@ import (
 	"github.com/lockstep-raft/lockstep/internal/connbuffer"
 	"github.com/lockstep-raft/lockstep/internal/hostlimit"
 	"github.com/lockstep-raft/lockstep/internal/textfile"
+	"github.com/lockstep-raft/lockstep/node/internal/ctxwait"
 	"github.com/lockstep-raft/lockstep/node/internal/telemetry"
 	"github.com/lockstep-raft/lockstep/node/internal/wire"
 )
@@ -35,11 +36,8 @@ type stream struct {
 	caller         string
 	defaultTimeout time.Duration
 
-	// jobs passes work to the worker goroutines. Each waits for the result of one message, and there are at most
-	// wire.StreamWindow. Workers are reused, since their stacks have already grown.
-	jobs    chan func()
-	workers sync.WaitGroup
-	started int
+	workers *streamWorkers
+	window  chan struct{} // semaphore for the messages that workers have; see wire.StreamWindow
 	reading chan struct{} // semaphore for running queries; see streamQueries
 	// encoding is a semaphore that lets only one large reply at a time be encoded and wait for the write buffer, since
 	// its JSON line is several times the size of the reply.
@@ -50,6 +48,22 @@ type stream struct {
 	freed chan struct{}
 
 	replies *replyWindow
+}
+
+func (s *Server) newStream(ctx context.Context, caller string, defaultTimeout time.Duration) *stream {
+	return &stream{
+		Server:         s,
+		ctx:            ctx,
+		out:            connbuffer.New(),
+		caller:         caller,
+		defaultTimeout: defaultTimeout,
+		replies:        newReplyWindow(),
+		workers:        newStreamWorkers(),
+		window:         make(chan struct{}, wire.StreamWindow),
+		reading:        make(chan struct{}, streamQueries),
+		encoding:       make(chan struct{}, 1),
+		freed:          make(chan struct{}, 1),
+	}
 }
 
 // messages handles POST /v1/messages.
@@ -72,18 +86,7 @@ func (s *Server) messages(w http.ResponseWriter, r *http.Request) {
 	}
 	client := newDuplex(ctx, w, r)
 	defer client.close()
-	st := &stream{
-		Server:         s,
-		ctx:            ctx,
-		out:            connbuffer.New(),
-		caller:         r.Header.Get(wire.HeaderCaller),
-		defaultTimeout: usual,
-		replies:        newReplyWindow(),
-		jobs:           make(chan func()),
-		reading:        make(chan struct{}, streamQueries),
-		encoding:       make(chan struct{}, 1),
-		freed:          make(chan struct{}, 1),
-	}
+	st := s.newStream(ctx, r.Header.Get(wire.HeaderCaller), usual)
 	var reader sync.WaitGroup
 	reader.Go(func() { st.serve(client, cancel) })
 	if _, err := io.Copy(client, st.out); err == nil { // otherwise the client has disconnected
@@ -111,8 +114,7 @@ func (st *stream) serve(client io.Reader, giveUp func()) {
 	if errors.Is(err, io.ErrUnexpectedEOF) || errors.Is(err, syscall.ECONNRESET) {
 		giveUp()
 	}
-	close(st.jobs)
-	st.workers.Wait()
+	st.workers.wait()
 	if errors.Is(err, bufio.ErrTooLong) {
 		err = fmt.Errorf("a line has more than %d bytes: send such a message as a request of its own",
 			wire.MaxLineBytes)
@@ -163,40 +165,80 @@ func (st *stream) take(rep Replica, line *wire.MessageLine) error {
 	if err := st.reserve(size); err != nil {
 		return err
 	}
-	share := st.replies.reserve(msg.Method)
-	ctx, cancel := context.WithTimeout(st.ctx, limit)
-	var p Ticket
-	if !line.Query {
-		if err = admit(ctx, rep, &msg); err == nil {
-			err = st.precompile(ctx, rep, &msg)
-		}
-		if err == nil {
-			p, err = rep.Enqueue(msg)
+	t := &task{line: line, size: size, share: st.replies.reserve(msg.Method)}
+	t.ctx = ctxwait.WithLazyTimeout(st.ctx, limit)
+	deadline, _ := t.ctx.Deadline()
+	if line.Query {
+		q := fsm.Query{Canister: msg.Canister, Method: msg.Method, Arg: msg.Arg, Caller: msg.Caller}
+		wait := rep.BeginLinearizable()
+		st.window <- struct{}{}
+		st.workers.queue(&st.workers.queries, deadline, func() { st.query(t, rep, q, wait) })
+		return nil
+	}
+	ticket, err := st.enqueue(t.ctx, rep, msg)
+	st.window <- struct{}{}
+	if err != nil {
+		st.workers.run(func() { st.finish(t, wire.Answer{}, err) })
+		return nil
+	}
+	st.workers.queue(&st.workers.updates, deadline, func() { st.update(t, ticket) })
+	return nil
+}
+
+// task is a message of a stream, with the reservations that it holds until its outcome is written.
+type task struct {
+	ctx   *ctxwait.Lazy
+	line  *wire.MessageLine
+	size  int
+	share *replyShare
+}
+
+func (st *stream) enqueue(ctx context.Context, rep Replica, msg fsm.Message) (Ticket, error) {
+	if err := admit(ctx, rep, &msg); err != nil {
+		return nil, err
+	}
+	if err := st.precompile(ctx, rep, &msg); err != nil {
+		return nil, err
+	}
+	return rep.Enqueue(msg)
+}
+
+// update waits for an update's round. If the update is pending then, a new goroutine waits for its result.
+func (st *stream) update(t *task, ticket Ticket) {
+	finish := func() {
+		a, err := ticket.Wait(t.ctx)
+		st.finish(t, a, err)
+	}
+	if !ticket.EndsPending(t.ctx) {
+		finish()
+		return
+	}
+	t.share.release() // the canister may be waiting for a later line of this stream
+	st.workers.group.Go(finish)
+}
+
+// query runs a query after wait, which is from Replica.BeginLinearizable, has succeeded.
+func (st *stream) query(t *task, rep Replica, q fsm.Query, wait func(context.Context) error) {
+	var a wire.Answer
+	err := wait(t.ctx)
+	if err == nil {
+		st.reading <- struct{}{}
+		defer func() { <-st.reading }()
+		if a, err = st.read(t.ctx, rep, q); err != nil {
+			err = wire.Refused(err)
 		}
 	}
-	st.dispatch(func() {
-		defer st.release(size)
-		defer share.release()
-		defer cancel()
-		answer := func(a wire.Answer, err error) {
-			share.settle(&a)
-			st.answer(line, a, err)
-		}
-		switch {
-		case err != nil:
-			answer(wire.Answer{}, err)
-		case line.Query:
-			q := fsm.Query{Canister: msg.Canister, Method: msg.Method, Arg: msg.Arg, Caller: msg.Caller}
-			st.query(ctx, rep, q, answer)
-		default:
-			// Free the reservation of a pending message: its canister may be waiting for a later line of this stream.
-			if p.EndsPending(ctx) {
-				share.release()
-			}
-			answer(p.Wait(ctx))
-		}
-	})
-	return nil
+	st.finish(t, a, err)
+}
+
+// finish writes a message's outcome and frees its reservations.
+func (st *stream) finish(t *task, a wire.Answer, err error) {
+	t.share.settle(&a)
+	st.answer(t.line, a, err)
+	t.ctx.Release()
+	t.share.release()
+	st.release(t.size)
+	<-st.window
 }
 
 // reserve waits until the stream's unanswered messages are below wire.StreamWindowBytes, and then charges size bytes to
@@ -219,38 +261,6 @@ func (st *stream) release(size int) {
 	case st.freed <- struct{}{}:
 	default:
 	}
-}
-
-// dispatch passes a job to a worker goroutine. If all wire.StreamWindow workers are busy, it waits for one.
-func (st *stream) dispatch(job func()) {
-	select {
-	case st.jobs <- job:
-		return
-	default:
-	}
-	if st.started == wire.StreamWindow {
-		st.jobs <- job
-		return
-	}
-	st.started++
-	st.workers.Go(func() {
-		for more := true; more; job, more = <-st.jobs {
-			job()
-		}
-	})
-}
-
-func (st *stream) query(ctx context.Context, rep Replica, q fsm.Query, answer func(wire.Answer, error)) {
-	var a wire.Answer
-	err := rep.WaitLinearizable(ctx)
-	if err == nil {
-		st.reading <- struct{}{}
-		defer func() { <-st.reading }()
-		if a, err = st.read(ctx, rep, q); err != nil {
-			err = wire.Refused(err)
-		}
-	}
-	answer(a, err)
 }
 
 // answer writes a message's outcome, and counts it as a request.

@@ -151,10 +151,8 @@ func (b *Batcher) SubmitOrdered(message fsm.Message) (*Proposal, error) {
 // Wait returns the message's result. If ctx is done first, a message that is still queued is withdrawn.
 func (p *Proposal) Wait(ctx context.Context) (wire.Answer, error) {
 	b := p.batcher
-	select {
-	case r := <-p.done:
+	if r, ended := ctxwait.Receive(ctx, p.done); ended {
 		return b.finalAnswer(ctx, r)
-	case <-ctx.Done():
 	}
 	if b.withdraw(p) {
 		return wire.Answer{}, wire.Refused(fmt.Errorf("gave up before the message was proposed: %w",
@@ -473,11 +471,9 @@ func (b *Batcher) Close(ctx context.Context, reason error) error {
 // EndsPending waits for the proposal's round, and reports whether the message is still pending after it. It leaves
 // the result for Wait.
 func (p *Proposal) EndsPending(ctx context.Context) bool {
-	select {
-	case r := <-p.done:
+	r, ended := ctxwait.Receive(ctx, p.done)
+	if ended {
 		p.done <- r
-		return r.err == nil && r.answer.Status == fsm.StatusPending
-	case <-ctx.Done():
-		return false
 	}
+	return ended && r.err == nil && r.answer.Status == fsm.StatusPending
 }

@@ -26,14 +26,30 @@ type Reader struct {
 	cancel context.CancelFunc
 
 	// mu guards the fields below.
-	mu      sync.Mutex
-	waiting []chan readIndex
-	closed  error
+	mu sync.Mutex
+	// next is shared by the queries that have arrived since the last confirmation began. It is nil if there are none.
+	next   *ReadIndex
+	closed error
 }
 
-type readIndex struct {
+// ReadIndex is the future result of one confirmation of leadership.
+type ReadIndex struct {
+	done  chan struct{} // closed when index and err are set
 	index uint64
 	err   error
+}
+
+func (i *ReadIndex) resolve(index uint64, err error) {
+	i.index, i.err = index, err
+	close(i.done)
+}
+
+// Wait returns the read index. Every error is marked with wire.Refused, since the query has not run.
+func (i *ReadIndex) Wait(ctx context.Context) (uint64, error) {
+	if _, confirmed := ctxwait.Receive(ctx, i.done); !confirmed {
+		return 0, wire.Refused(fmt.Errorf("gave up while confirming leadership: %w", context.Cause(ctx)))
+	}
+	return i.index, i.err
 }
 
 // NewReader returns a Reader that calls the given function to confirm leadership and get the read index. timeout bounds
@@ -44,30 +60,25 @@ func NewReader(proof func(context.Context) (uint64, error), timeout time.Duratio
 	return r
 }
 
-// Start starts the loop that serves Index.
+// Start starts the loop that serves Begin.
 func (r *Reader) Start() { r.loop.Go(r.run) }
 
-// Index returns the read index for a query that arrives now. Every error is marked with wire.Refused, since the query
-// has not run.
-func (r *Reader) Index(ctx context.Context) (uint64, error) {
-	ticket := make(chan readIndex, 1)
+// Begin returns the read index for a query that arrives now. Its confirmation starts after the call, never before. It
+// does not block.
+func (r *Reader) Begin() *ReadIndex {
 	r.mu.Lock()
-	if r.closed != nil {
-		r.mu.Unlock()
-		return 0, wire.Refused(r.closed)
+	defer r.mu.Unlock()
+	if r.next == nil {
+		r.next = &ReadIndex{done: make(chan struct{})}
+		if r.closed != nil {
+			r.next.resolve(0, wire.Refused(r.closed))
+		}
+		select {
+		case r.wake <- struct{}{}:
+		default:
+		}
 	}
-	r.waiting = append(r.waiting, ticket)
-	r.mu.Unlock()
-	select {
-	case r.wake <- struct{}{}:
-	default:
-	}
-	select {
-	case result := <-ticket:
-		return result.index, result.err
-	case <-ctx.Done():
-		return 0, wire.Refused(fmt.Errorf("gave up while confirming leadership: %w", context.Cause(ctx)))
-	}
+	return r.next
 }
 
 func (r *Reader) run() {
@@ -77,18 +88,20 @@ func (r *Reader) run() {
 		case <-r.ctx.Done():
 			return
 		}
-		r.mu.Lock()
-		waiting := r.waiting
-		r.waiting = nil
-		r.mu.Unlock()
-		if len(waiting) == 0 {
-			continue
-		}
-		index, err := r.confirm()
-		for _, ticket := range waiting {
-			ticket <- readIndex{index, err}
+		if next := r.take(); next != nil {
+			next.resolve(r.confirm())
 		}
 	}
+}
+
+// take returns the read index to confirm now, or nil if no query waits. Later queries get a new one.
+func (r *Reader) take() (next *ReadIndex) {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	if r.closed == nil {
+		next, r.next = r.next, nil
+	}
+	return next
 }
 
 func (r *Reader) confirm() (uint64, error) {
@@ -118,12 +131,10 @@ func (r *Reader) Close(ctx context.Context, reason error) error {
 	if r.closed == nil {
 		r.closed = reason
 		r.cancel()
+		if r.next != nil {
+			r.next.resolve(0, wire.Refused(reason))
+		}
 	}
-	waiting := r.waiting
-	r.waiting = nil
 	r.mu.Unlock()
-	for _, ticket := range waiting {
-		ticket <- readIndex{err: wire.Refused(reason)}
-	}
 	return ctxwait.Group(ctx, &r.loop, "the confirmation of leadership")
 }

@@ -2,8 +2,8 @@ package wire
 
 import (
 	"context"
-	"fmt"
 	"net/http"
+	"strconv"
 	"time"
 )
 
@@ -38,5 +38,5 @@ func TimeLeft(ctx context.Context) string {
 	}
 	left := time.Until(end)
 	left -= min(left/10, 500*time.Millisecond)
-	return fmt.Sprintf("%dms", max(left.Milliseconds(), 1))
+	return strconv.FormatInt(max(left.Milliseconds(), 1), 10) + "ms"
 }
