@@ -192,6 +192,20 @@ seeds:
 flaky:
 	LOCKSTEP_FLAKY="$(CURDIR)/dist/flaky" $(GO) test -v -count 1 -timeout 3h -run 'TestPublishedFlakyTests|EveryKindOfBuild' ./cmd/exactly
 
+# Builds etcd into dist/, and runs `cluster bench rounds` against it with the flags BENCH_FLAGS. About five minutes.
+.PHONY: bench-rounds
+ETCD ?= v3.7.4
+bench-rounds: dist/etcd-$(ETCD)/etcd
+	$(GO) build -o dist/cluster ./cmd/cluster
+	dist/cluster bench rounds --etcd $< $(BENCH_FLAGS)
+
+# `go install` refuses etcd's module for its replace directives, so a module of its own imports it.
+dist/etcd-%/etcd:
+	mkdir -p $(@D)
+	echo 'module etcd' > $(@D)/go.mod
+	echo 'package main; import ("os"; "go.etcd.io/etcd/server/v3/etcdmain"); func main() { etcdmain.Main(os.Args) }' > $(@D)/main.go
+	cd $(@D) && $(GO) get go.etcd.io/etcd/server/v3/etcdmain@$* && CGO_ENABLED=0 $(GO) build -o etcd .
+
 # Builds the C canisters again; needs Debian's clang and lld.
 canisters:
 	testdata/canister/build.sh
