@@ -83,6 +83,10 @@ func (r Result) goals() (goals []figure.Figure) {
 		switch etcd, found := r.counterpart(own, peers[own.Way]); {
 		case found && own.Operation == writes && own.Clients == 1:
 			add("latency within 1.2x of "+etcd.Way, "x", own.Median/etcd.Median, own.Median <= 1.2*etcd.Median)
+		case found && streamLead(own) > 0:
+			lead := streamLead(own)
+			add(fmt.Sprintf("at least %gx the rate of %s", lead, etcd.Way), "x", own.Rate/etcd.Rate,
+				own.Rate >= lead*etcd.Rate)
 		case found:
 			add("at least the rate of "+etcd.Way, "x", own.Rate/etcd.Rate, own.Rate >= etcd.Rate)
 		}
@@ -97,6 +101,18 @@ func (r Result) goals() (goals []figure.Figure) {
 		}
 	}
 	return goals
+}
+
+// streamLead returns the multiple of etcd's rate that is the target for a row of a stream, or 0 if it has none.
+func streamLead(own Row) float64 {
+	switch {
+	case own.Way != lockstepStream:
+	case own.Operation == writes && (own.Clients == 16 || own.Clients == 256):
+		return 2
+	case own.Operation == reads && own.Clients == 256:
+		return 1.5
+	}
+	return 0
 }
 
 // WriteText writes the rows, then the goals.

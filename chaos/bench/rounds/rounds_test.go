@@ -37,12 +37,17 @@ func TestGoals(t *testing.T) {
 		{Operation: writes, Clients: 256, Way: etcdHTTP, Rate: 50},
 		{Operation: writes, Clients: 256, Way: lockstepSigned, Rate: 49},
 		{Operation: reads, Clients: 256, Way: lockstepRequests, Rate: 1},
+		{Operation: writes, Clients: 16, Way: lockstepStream, Rate: 19},
+		{Operation: writes, Clients: 16, Way: etcdGRPC, Rate: 10},
+		{Operation: reads, Clients: 256, Way: lockstepStream, Rate: 15},
+		{Operation: reads, Clients: 256, Way: etcdGRPC, Rate: 10},
 	}}
 	var got []string
 	for _, f := range r.goals() {
 		got = append(got, fmt.Sprint(f.Measured, " ", f.Met))
 	}
-	if want := "1.30x false, 2.00x true, 1.20x false, 149.00 us true, 0.49x false"; strings.Join(got, ", ") != want {
+	want := "1.30x false, 2.00x true, 1.20x false, 149.00 us true, 0.49x false, 1.90x false, 1.50x true"
+	if strings.Join(got, ", ") != want {
 		t.Errorf("%q, want %s", got, want)
 	}
 }
