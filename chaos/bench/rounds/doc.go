@@ -1,5 +1,5 @@
 // Package rounds implements `cluster bench rounds`. It measures writes and reads on three local replicas of Lockstep,
-// of bare hashicorp/raft, and of etcd if it is installed.
+// of bare hashicorp/raft, and of etcd if it is installed. `make bench-rounds` builds etcd first.
 //
 //	            ┌─ requests, stream ─► 3 × cluster node, canister kv
 //	N clients ──┼─ requests ─────────► 3 × hashicorp/raft on the same log store, with rounds as entries, applied to a Go map
