@@ -51,7 +51,7 @@ var importPolicy = []struct {
 		"node/link", "node/logfile", "pagetrie", "raftguard", "snapshot"}, []string{"github.com/hashicorp/raft"}},
 	{"node/internal/icapi", []string{"canister", "fsm", "internal/ic", "internal/releasenumber", "node/internal/wire"}, nil},
 	{"node/internal/httpapi", []string{"canister", "fsm", "internal/ic/envelope", "node/internal/icapi", "internal/access", "internal/hostlimit",
-		"internal/connbuffer", "internal/textfile", "node/internal/telemetry", "node/internal/wire", "pagetrie"},
+		"internal/connbuffer", "internal/textfile", "node/internal/ctxwait", "node/internal/telemetry", "node/internal/wire", "pagetrie"},
 		[]string{"github.com/prometheus/client_golang/prometheus/promhttp"}},
 	{"node/internal/membership", []string{"canister", "fsm", "node/internal/ctxwait", "node/internal/raftconfig",
 		"node/internal/wire", "node/link", "raftguard"}, []string{"github.com/hashicorp/raft"}},

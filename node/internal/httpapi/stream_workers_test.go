@@ -110,7 +110,8 @@ func TestOutcomesComeOnTime(t *testing.T) {
 			[]string{"query 9s 1m", "update 5s 1m", "query 0s 1m"}, []string{"200 10s", "200 5s", "200 1s"}},
 		{"refused update", 0, []string{"update 9s 1m", "update ? 1m"}, []string{"200 9s", "504 0s"}},
 		{"queries are limited, and expire in the queue", 0,
-			append(full("query 2s 1s")[:streamQueries], "query 0s 1s"), append(full("200 2s")[:streamQueries], "503 2s")},
+			append(full("query 2s 1s")[:streamQueries], "query 0s 1s"),
+			append(full("200 2s")[:streamQueries], "503 2s")},
 		{"full window", 0,
 			append(full("calls 9s 1m"), "query 0s 1m"), append(full("200 9s"), "200 9s")},
 	} {
