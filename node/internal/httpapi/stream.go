@@ -16,10 +16,8 @@ import (
 
 	"github.com/lockstep-raft/lockstep/fsm"
 	"github.com/lockstep-raft/lockstep/internal/connbuffer"
-	"github.com/lockstep-raft/lockstep/internal/hostlimit"
 	"github.com/lockstep-raft/lockstep/internal/textfile"
 	"github.com/lockstep-raft/lockstep/node/internal/ctxwait"
-	"github.com/lockstep-raft/lockstep/node/internal/telemetry"
 	"github.com/lockstep-raft/lockstep/node/internal/wire"
 )
 
@@ -185,62 +183,6 @@ func (st *stream) take(rep Replica, line *wire.MessageLine) error {
 	return nil
 }
 
-// task is a message of a stream, with the reservations that it holds until its outcome is written.
-type task struct {
-	ctx   *ctxwait.Lazy
-	line  *wire.MessageLine
-	size  int
-	share *replyShare
-}
-
-func (st *stream) enqueue(ctx context.Context, rep Replica, msg fsm.Message) (Ticket, error) {
-	if err := admit(ctx, rep, &msg); err != nil {
-		return nil, err
-	}
-	if err := st.precompile(ctx, rep, &msg); err != nil {
-		return nil, err
-	}
-	return rep.Enqueue(msg)
-}
-
-// update waits for an update's round. If the update is pending then, a new goroutine waits for its result.
-func (st *stream) update(t *task, ticket Ticket) {
-	finish := func() {
-		a, err := ticket.Wait(t.ctx)
-		st.finish(t, a, err)
-	}
-	if !ticket.EndsPending(t.ctx) {
-		finish()
-		return
-	}
-	t.share.release() // the canister may be waiting for a later line of this stream
-	st.workers.group.Go(finish)
-}
-
-// query runs a query after wait, which is from Replica.BeginLinearizable, has succeeded.
-func (st *stream) query(t *task, rep Replica, q fsm.Query, wait func(context.Context) error) {
-	var a wire.Answer
-	err := wait(t.ctx)
-	if err == nil {
-		st.reading <- struct{}{}
-		defer func() { <-st.reading }()
-		if a, err = st.read(t.ctx, rep, q); err != nil {
-			err = wire.Refused(err)
-		}
-	}
-	st.finish(t, a, err)
-}
-
-// finish writes a message's outcome and frees its reservations.
-func (st *stream) finish(t *task, a wire.Answer, err error) {
-	t.share.settle(&a)
-	st.answer(t.line, a, err)
-	t.ctx.Release()
-	t.share.release()
-	st.release(t.size)
-	<-st.window
-}
-
 // reserve waits until the stream's unanswered messages are below wire.StreamWindowBytes, and then charges size bytes to
 // the stream and to the server's budget for request bodies.
 func (st *stream) reserve(size int) error {
@@ -261,26 +203,4 @@ func (st *stream) release(size int) {
 	case st.freed <- struct{}{}:
 	default:
 	}
-}
-
-// answer writes a message's outcome, and counts it as a request.
-func (st *stream) answer(line *wire.MessageLine, a wire.Answer, err error) {
-	if len(a.Reply)+len(a.Text) > wire.StreamBuffer {
-		st.encoding <- struct{}{}
-		defer func() { <-st.encoding }()
-	}
-	name, out := "update", wire.OutcomeLine{ID: line.ID, Code: http.StatusOK}
-	if line.Query {
-		name = queryName
-	}
-	st.cfg.Metrics.Tracer.Answered(telemetry.MessageID{Session: fsm.SessionID(line.Session), Sequence: line.Sequence},
-		a.Round, err)
-	if st.count(name, err); err == nil {
-		out.Response, out.Called = newResponse(st.cfg.ID, a), a.Mark(line.Canister) == wire.CalledNow
-	} else {
-		out.Code, err = explain(err)
-		out.Error, out.Outcome = hostlimit.Explain(err).Error(), wire.OutcomeOf(err)
-	}
-	var buffer [wire.UsualLineBytes]byte
-	_, _ = st.out.Write(out.AppendJSON(buffer[:0])) // the client may have disconnected
 }

@@ -41,7 +41,7 @@ func newStreamWorkers() *streamWorkers {
 	}
 }
 
-// queue runs a job after those in the lane, or concurrently with them if they could delay it beyond its deadline.
+// queue runs a job after those in the lane, or concurrently with them if their deadlines are later than its own.
 func (w *streamWorkers) queue(l *lane, deadline time.Time, job func()) {
 	switch {
 	case l.unfinished.Load() == 0 || deadline.After(l.latest):

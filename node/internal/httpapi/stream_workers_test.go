@@ -4,8 +4,10 @@ import (
 	"bytes"
 	"context"
 	"fmt"
+	"io"
 	"slices"
 	"strings"
+	"sync/atomic"
 	"testing"
 	"testing/synctest"
 	"time"
@@ -75,7 +77,7 @@ func outcomeTimes(t *testing.T, confirm time.Duration, lines []string) []string 
 	}
 	cfg, times := Config{Metrics: telemetry.NewMetrics("n1", nil), QueueBytes: 1 << 20}, make([]string, len(lines))
 	synctest.Test(t, func(t *testing.T) {
-		s := &Server{cfg: cfg, backend: timedNode{fakeReplica{&fakeNode{}}, confirm}, queries: make(chan struct{}, 8)}
+		s := &Server{cfg: cfg, backend: timedNode{fakeReplica{&fakeNode{}}, confirm}, queries: make(chan struct{}, 99)}
 		st, start := s.newStream(t.Context(), "", time.Minute), time.Now()
 		st.replies.guesses = map[string]int{"query": 0, "update": 0, "calls": 0}
 		go st.serve(bytes.NewReader(body), func() {})
@@ -93,7 +95,7 @@ func outcomeTimes(t *testing.T, confirm time.Duration, lines []string) []string 
 	return times
 }
 
-// Messages share goroutines, but no outcome waits for that of an unrelated message.
+// Messages share goroutines, but none waits for another's round or read index.
 func TestOutcomesComeOnTime(t *testing.T) {
 	full := func(s string) []string { return slices.Repeat([]string{s}, wire.StreamWindow) }
 	for _, c := range []struct {
@@ -118,5 +120,51 @@ func TestOutcomesComeOnTime(t *testing.T) {
 		if got := outcomeTimes(t, c.confirm, c.lines); !slices.Equal(got, c.want) {
 			t.Errorf("%s: got %.200q, want %.200q", c.name, strings.Join(got, ", "), strings.Join(c.want, ", "))
 		}
+	}
+}
+
+// A query with an earlier deadline runs outside the lane, but within the limit.
+func TestQueriesOutsideTheLaneAreLimited(t *testing.T) {
+	got := outcomeTimes(t, 0, append(slices.Repeat([]string{"query 2s 1m"}, streamQueries), "query 2s 30s"))
+	want := append(slices.Repeat([]string{"200 2s"}, streamQueries), "200 4s")
+	if slices.Sort(got); !slices.Equal(got, want) {
+		t.Errorf("got %q, want %q", got, want)
+	}
+}
+
+// countingNode answers each update at once with a reply of the given size, and counts the answers that were taken.
+type countingNode struct {
+	fakeReplica
+	replyBytes int
+	taken      *atomic.Int64
+}
+
+func (n countingNode) Serving() (Replica, error)           { return n, nil }
+func (n countingNode) Enqueue(fsm.Message) (Ticket, error) { return n, nil }
+func (countingNode) EndsPending(context.Context) bool      { return false }
+
+func (n countingNode) Wait(context.Context) (wire.Answer, error) {
+	n.taken.Add(1)
+	return echo(make([]byte, n.replyBytes)), nil
+}
+
+// An answer that is not taken from its ticket counts against no limit, and its update is not withdrawn at its deadline.
+func TestUpdatesDoNotWaitForASlowClient(t *testing.T) {
+	const updates = 40 // their replies overfill the write buffer
+	body := bytes.Repeat((&wire.MessageLine{Canister: "c", Method: "update"}).AppendJSON(nil), updates)
+	cfg := Config{Metrics: telemetry.NewMetrics("n1", nil), QueueBytes: 1 << 20}
+	for _, size := range []int{wire.StreamBuffer, wire.StreamBuffer + 1} {
+		synctest.Test(t, func(t *testing.T) {
+			n := countingNode{fakeReplica{&fakeNode{}}, size, new(atomic.Int64)}
+			st := (&Server{cfg: cfg, backend: n}).newStream(t.Context(), "", time.Minute)
+			st.replies.guesses = map[string]int{"update": 0}
+			go st.serve(bytes.NewReader(body), func() {})
+			if synctest.Wait(); n.taken.Load() != updates {
+				t.Errorf("%d of %d replies of %d bytes were taken", n.taken.Load(), updates, size)
+			}
+			if text, _ := io.ReadAll(st.out); bytes.Count(text, []byte("\n")) != updates {
+				t.Errorf("%d outcomes, want %d", bytes.Count(text, []byte("\n")), updates)
+			}
+		})
 	}
 }
