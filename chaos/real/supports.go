@@ -24,7 +24,8 @@ func Supports(p *plan.Plan) error {
 func refuses(f *plan.Fault) string {
 	switch {
 	case cutsPower(*f):
-		return "a process that is killed loses no writes: a loss of power needs --sim or --real --exact"
+		return "a process that is killed loses no writes: a loss of power needs --sim or --real --exact, " +
+			"on a system that allows exact runs"
 	case f.Kind == plan.DiskError && f.Op == plan.OpCheckpoint:
 		return "op=checkpoint needs --sim; full-disk hits checkpoints here too"
 	case f.Kind == plan.DiskError && f.Op == plan.OpReplace:
