@@ -132,9 +132,7 @@ func (w *roundWork) bootstrap(i int) error {
 		s.Cluster = c.Cluster
 		s.NextSession += SessionID(sessionGap + binary.BigEndian.Uint64(c.Cluster[:])%sessionGap)
 		// Reject the pending outcalls instead of sending them: the old cluster may have sent them already.
-		if err := w.expireOutcalls(math.MaxInt64, "the cluster was restored while the outcall was pending"); err != nil {
-			return err
-		}
+		w.expireOutcalls(math.MaxInt64, "the cluster was restored while the outcall was pending")
 	} else if !s.chartered() {
 		s.Cluster = c.Cluster
 	}

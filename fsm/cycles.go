@@ -24,7 +24,7 @@ func (c *cycleSupply) hash() pagetrie.Hash {
 	if *c == (cycleSupply{}) {
 		return pagetrie.Hash{}
 	}
-	return hashValue("lockstep/cycle-supply/1", c)
+	return hashParts("lockstep/cycle-supply/1", make(cborWriter, 0, 40).cycleSupply(c))
 }
 
 func (c *cycleSupply) stored() any               { return c }

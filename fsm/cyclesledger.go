@@ -27,7 +27,7 @@ func (w *roundWork) isDeposit(e envelope) bool {
 
 // deposit handles a deposit call to the stub cycles ledger. It burns the attached cycles and replies as the real ledger
 // would, with the round number as the block index.
-func (w *roundWork) deposit(from origin) error {
+func (w *roundWork) deposit(from origin) {
 	w.next.supply.burn(from.Cycles)
 	from.Cycles = Cycles{}
 	reply, err := candid.Encode(
@@ -35,5 +35,5 @@ func (w *roundWork) deposit(from origin) error {
 	if err != nil {
 		panic(fmt.Sprintf("fsm: reply of deposit: %v", err))
 	}
-	return w.answer(from, Result{Status: StatusReplied, Reply: reply})
+	w.answer(from, Result{Status: StatusReplied, Reply: reply})
 }

@@ -23,9 +23,7 @@ func (w *roundWork) execute() error {
 		return err
 	}
 	for _, id := range ids {
-		if err := w.collect(w.turns[id]); err != nil {
-			return err
-		}
+		w.collect(w.turns[id])
 	}
 	return nil
 }

@@ -96,7 +96,8 @@ func (e *Explorer) Send(msg Message, s Steering) (StepResult, error) {
 			return err
 		}
 		w.step.exceeded = r.Status == StatusOutOfFuel && r.Fuel < t.record.Limits.InstallFuel
-		return w.answer(c.from, r)
+		w.answer(c.from, r)
+		return nil
 	})
 }
 
@@ -149,9 +150,7 @@ func (e *Explorer) finish(w *roundWork) error {
 			return err
 		}
 		w.turns[id].settleStop()
-		if err := w.collect(w.turns[id]); err != nil {
-			return err
-		}
+		w.collect(w.turns[id])
 	}
 	w.weigh()
 	for _, t := range w.senders() {

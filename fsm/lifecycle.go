@@ -53,7 +53,8 @@ func (w *roundWork) change(i int) error {
 	if err != nil || r.Status == 0 {
 		return err
 	}
-	return w.answer(c.from, r)
+	w.answer(c.from, r)
+	return nil
 }
 
 // command checks that the sender is a controller of the turn's canister, and then runs the lifecycle command c. If the
@@ -86,7 +87,8 @@ func (w *roundWork) command(t *turn, c *command) (r Result, err error) {
 	default:
 		panic(fmt.Sprintf("fsm: %s is no command", c.kind))
 	}
-	return r, w.collect(t)
+	w.collect(t)
+	return r, nil
 }
 
 // refusal returns the result for a request that the state machine refuses.
@@ -96,13 +98,13 @@ func (w *roundWork) refusal(format string, args ...any) Result {
 
 // answer sends a result to the client or canister o that waits for it. It must not be called while canisters are
 // executing.
-func (w *roundWork) answer(o origin, r Result) error {
+func (w *roundWork) answer(o origin, r Result) {
 	r.Round = w.next.Round
 	if o.Kind == fromCanister {
 		w.deliverResponse(o.Canister, responseOf(o.Call, r).refunding(o))
-		return nil
+		return
 	}
-	return w.complete(clientAnswer{o, r})
+	w.complete(clientAnswer{o, r})
 }
 
 func (c *canisterRecord) controlledBy(caller []byte) bool {
@@ -265,7 +267,8 @@ func (w *roundWork) reinstall(t *turn, c *command) (Result, error) {
 	if err := w.enterModule(record, c, live, outcome); err != nil {
 		return r, err
 	}
-	return r, w.collect(t)
+	w.collect(t)
+	return r, nil
 }
 
 // retire schedules the record's Wasm instance and module bytes to be freed once no published state uses them. If

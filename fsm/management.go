@@ -133,7 +133,8 @@ func (w *roundWork) manage(from origin, method string, data []byte) error {
 	if r.Status == StatusRefused {
 		r.Status, r.RejectCode = StatusRejected, codeError
 	}
-	return w.answer(from, r)
+	w.answer(from, r)
+	return nil
 }
 
 // managed runs a method of the management canister and returns its result without sending it. It reduces from.Cycles by

@@ -152,7 +152,7 @@ func (k CallKey) ResultMessage(r OutcallResult) Message {
 
 // outcall applies message i of the round, a KindOutcall: it marks a pending outcall as claimed, or delivers its result
 // to the calling canister.
-func (w *roundWork) outcall(i int) error {
+func (w *roundWork) outcall(i int) {
 	var m outcallMessage
 	err := decMode.Unmarshal(w.round.Messages[i].Arg, &m)
 	table := w.next.outcalls
@@ -160,32 +160,29 @@ func (w *roundWork) outcall(i int) error {
 	switch {
 	case err != nil || m.Code > codeUnknown:
 		w.refuse(i, "the result of an outcall cannot be read")
-		return nil
+		return
 	case at < 0 || m.Claim && table[at].Claimed:
 		w.refuse(i, fmt.Sprintf("outcall %d of canister %d has ended or is claimed", m.Call, m.Canister))
-		return nil
+		return
 	}
 	w.results[i] = Result{Status: StatusReplied, Round: w.next.Round}
 	if m.Claim {
 		claimed := *table[at]
 		claimed.Claimed = true
 		w.next.outcalls = slices.Concat(table[:at], outcallTable{claimed.seal()}, table[at+1:])
-		return nil
+		return
 	}
 	w.next.outcalls = slices.Concat(table[:at], table[at+1:])
-	return w.answer(table[at].Origin, OutcallResult{Code: m.Code, Text: m.Text, Reply: m.Reply}.result())
+	w.answer(table[at].Origin, OutcallResult{Code: m.Code, Text: m.Text, Reply: m.Reply}.result())
 }
 
 // expireOutcalls rejects the pending outcalls whose deadline is at or before time. why is the text of the reject.
-func (w *roundWork) expireOutcalls(time int64, why string) error {
+func (w *roundWork) expireOutcalls(time int64, why string) {
 	for len(w.next.outcalls) > 0 && w.next.outcalls.deadline() <= time {
 		from := w.next.outcalls[0].Origin
 		w.next.outcalls = slices.Clone(w.next.outcalls[1:])
-		if err := w.answer(from, rejected(codeTransient, "http_request: %s", why)); err != nil {
-			return err
-		}
+		w.answer(from, rejected(codeTransient, "http_request: %s", why))
 	}
-	return nil
 }
 
 // Outcall is a pending call of http_request.

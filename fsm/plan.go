@@ -74,9 +74,7 @@ func (w *roundWork) run() error {
 	for i, earlier := range w.copies {
 		w.results[i] = w.results[earlier]
 	}
-	if err := w.expireOutcalls(w.next.Time, "the replicas agreed on no response within a minute"); err != nil {
-		return err
-	}
+	w.expireOutcalls(w.next.Time, "the replicas agreed on no response within a minute")
 	if err := w.route(); err != nil {
 		return err
 	}
@@ -84,7 +82,8 @@ func (w *roundWork) run() error {
 		return err
 	}
 	w.keepRequests()
-	return w.keepResults()
+	w.keepResults()
+	return nil
 }
 
 func (w *roundWork) plan(i int) error {
@@ -99,11 +98,13 @@ func (w *roundWork) plan(i int) error {
 	}
 	switch msg.Kind {
 	case KindOpenSession:
-		return w.openSession(i)
+		w.openSession(i)
+		return nil
 	case KindCharter, KindRestore:
 		return w.bootstrap(i)
 	case KindOutcall:
-		return w.outcall(i)
+		w.outcall(i)
+		return nil
 	}
 	if msg.Session != 0 && !w.admit(i) || msg.request() != nil && !w.admitRequest(i) {
 		return nil
@@ -178,7 +179,7 @@ func (w *roundWork) refuse(i int, reason string) {
 // number and i, so later messages get higher values.
 func (w *roundWork) use(i int) uint64 { return uint64(w.next.Round)<<20 | uint64(i) }
 
-func (w *roundWork) openSession(i int) error {
+func (w *roundWork) openSession(i int) {
 	sessions := &w.next.sessions
 	for sessions.count >= w.next.Limits.Sessions {
 		sessions.remove(w.next.Round, w.machine.order.oldest())
@@ -187,12 +188,12 @@ func (w *roundWork) openSession(i int) error {
 	w.next.NextSession++
 	w.machine.order.used(id)
 	w.results[i] = Result{Status: StatusReplied, Round: w.next.Round, Reply: binary.BigEndian.AppendUint64(nil, uint64(id))}
-	return sessions.put(w.next.Round, &session{ID: id, LastUse: w.use(i)})
+	sessions.put(w.next.Round, &session{ID: id, LastUse: w.use(i)})
 }
 
 // keepResults stores the newest result of every session that ran a message in this round. A session that was evicted
 // meanwhile stays evicted.
-func (w *roundWork) keepResults() error {
+func (w *roundWork) keepResults() {
 	for i := range w.round.Messages {
 		id := w.round.Messages[i].Session
 		if newest, ran := w.newest[id]; !ran || newest != i || w.next.sessions.get(id) == nil {
@@ -200,11 +201,8 @@ func (w *roundWork) keepResults() error {
 		}
 		s := &session{ID: id, LastUse: w.use(i), Sequence: w.round.Messages[i].Sequence}
 		w.keep(s, w.results[i])
-		if err := w.next.sessions.put(w.next.Round, s); err != nil {
-			return err
-		}
+		w.next.sessions.put(w.next.Round, s)
 	}
-	return nil
 }
 
 // keep stores a result in the session s, dropping a reply longer than Limits.SessionReplyBytes. s must be a new record

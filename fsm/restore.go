@@ -58,9 +58,7 @@ func (m *Machine) fill(w *world, table *StateTable, c *snapshot.Checkpoint) (err
 		if s == nil || s.ID == 0 || s.ID >= table.NextSession || w.state.sessions.get(s.ID) != nil {
 			return errors.New("state table: its sessions are not in order")
 		}
-		if err := w.state.sessions.put(w.state.Round, s); err != nil {
-			return err
-		}
+		w.state.sessions.put(w.state.Round, s)
 	}
 	if err := w.state.loadParts(table.parts); err != nil {
 		return err

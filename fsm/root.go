@@ -26,12 +26,15 @@ func hashParts(domain string, data []byte) pagetrie.Hash {
 }
 
 // hashValue hashes a domain tag followed by a value's encoding. The value must be one of the state's encodable structs.
-func hashValue(domain string, v any) pagetrie.Hash {
+func hashValue(domain string, v any) pagetrie.Hash { return hashParts(domain, mustEncode(v)) }
+
+// mustEncode returns the encoding of one of the state's encodable values.
+func mustEncode(v any) []byte {
 	encoded, err := encMode.Marshal(v)
 	if err != nil {
 		panic(fmt.Sprintf("fsm: encode %T: %v", v, err))
 	}
-	return hashParts(domain, encoded)
+	return encoded
 }
 
 // hashList hashes a domain tag followed by a list of hashes. They have a fixed size, so no count is needed.
@@ -83,7 +86,9 @@ func hashItems[T any](domain string, items []T, hash func(T) pagetrie.Hash) page
 
 // hashHead hashes a canister's fields other than lists and memories.
 func hashHead(c *canisterRecord, pages pagetrie.Hasher) pagetrie.Hash {
-	head := hashValue("lockstep/canister-head/2", c.head())
+	fields := c.head()
+	text := append(make(cborWriter, 0, shortText), "lockstep/canister-head/2"...)
+	head := pagetrie.Hash(sha256x2.Sum(text.canisterHead(&fields)))
 	if len(c.chunks.list) > 0 {
 		head = hashList("lockstep/canister-with-chunks/1", []pagetrie.Hash{head, c.chunks.hash(pages)})
 	}

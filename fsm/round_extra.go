@@ -69,6 +69,10 @@ func (r *Round) payload(version byte) any {
 // decode is the inverse of payload.
 func (r *Round) decode(version byte, payload []byte) error {
 	if version < extendedRound {
+		if plain, ok := decodePlainRound(payload); ok {
+			*r = plain
+			return nil
+		}
 		return decMode.Unmarshal(payload, r)
 	}
 	with := roundWithExtras{Round: r}

@@ -65,7 +65,8 @@ func (w *roundWork) deliver(e envelope) error {
 		return w.manage(e.item.Origin, e.item.Method, e.item.Data)
 	}
 	if w.isDeposit(e) {
-		return w.deposit(e.item.Origin)
+		w.deposit(e.item.Origin)
+		return nil
 	}
 	if code, reason := w.deliverCall(e); code != 0 {
 		w.deliverResponse(e.item.Origin.Canister, rejection(e.item.Origin.Call, code, reason).refunding(e.item.Origin))

@@ -68,21 +68,16 @@ func (t *sessionTable) get(id SessionID) *session {
 }
 
 // put inserts or replaces a session. round is the round being applied; nodes created in it are modified in place.
-func (t *sessionTable) put(round RoundNumber, s *session) error {
-	encoded, err := encMode.Marshal(s)
-	if err != nil {
-		return fmt.Errorf("encode session %d: %w", s.ID, err)
-	}
-	s.hash = hashParts("lockstep/session/2", encoded)
+func (t *sessionTable) put(round RoundNumber, s *session) {
+	s.hash = sha256x2.Sum(append(make(cborWriter, 0, shortText), "lockstep/session/2"...).session(s))
 	bucket := t.bucketForChange(round, s.ID)
 	i, found := searchSessions(bucket.sessions, s.ID)
 	if found {
 		bucket.sessions[i] = s
-		return nil
+		return
 	}
 	bucket.sessions = slices.Insert(bucket.sessions, i, s)
 	t.count++
-	return nil
 }
 
 // remove removes a session, which must exist.

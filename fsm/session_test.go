@@ -8,13 +8,6 @@ import (
 	"github.com/lockstep-raft/lockstep/pagetrie"
 )
 
-func mustPut(t *testing.T, table *sessionTable, round RoundNumber, s *session) {
-	t.Helper()
-	if err := table.put(round, s); err != nil {
-		t.Fatal(err)
-	}
-}
-
 // The table must behave like a map, its copies must not change, and its root must depend on its contents alone.
 func TestSessionTableAgainstMap(t *testing.T) {
 	random := rand.New(rand.NewPCG(1, 2))
@@ -35,7 +28,7 @@ func TestSessionTableAgainstMap(t *testing.T) {
 				continue
 			}
 			model[id] = random.Uint64()
-			mustPut(t, &table, round, &session{ID: id, LastUse: model[id]})
+			table.put(round, &session{ID: id, LastUse: model[id]})
 		}
 		if int(table.count) != len(model) {
 			t.Fatalf("round %d: %d sessions, want %d", round, table.count, len(model))
@@ -52,7 +45,7 @@ func TestSessionTableAgainstMap(t *testing.T) {
 		}
 		var fresh sessionTable
 		for id, use := range p.model {
-			mustPut(t, &fresh, 1, &session{ID: id, LastUse: use})
+			fresh.put(1, &session{ID: id, LastUse: use})
 			if got := p.table.get(id); got == nil || got.LastUse != use {
 				t.Fatalf("copy of round %d: session %d is %+v, want last use %d", i+1, id, got, use)
 			}
@@ -65,7 +58,7 @@ func TestSessionTableAgainstMap(t *testing.T) {
 
 func TestEmptiedSessionTableHasTheEmptyRoot(t *testing.T) {
 	var table sessionTable
-	mustPut(t, &table, 1, &session{ID: 5})
+	table.put(1, &session{ID: 5})
 	if table.root() == (pagetrie.Hash{}) {
 		t.Error("a session does not show in the root")
 	}
@@ -82,7 +75,7 @@ func TestSessionOrderIsDerivedFromTheTable(t *testing.T) {
 	random := rand.New(rand.NewPCG(3, 4))
 	for use := range uint64(500) {
 		id := SessionID(1 + random.IntN(60))
-		mustPut(t, &table, 1, &session{ID: id, LastUse: use})
+		table.put(1, &session{ID: id, LastUse: use})
 		live.used(id)
 	}
 	var fromLive, derived []SessionID

@@ -282,32 +282,29 @@ func responseOf(call callID, r Result) *queued {
 
 // collect moves a turn's answers to clients, and its burned cycles, into the round's results and state. It is called
 // after the turns have run, from one goroutine and in order of canister ID.
-func (w *roundWork) collect(t *turn) error {
+func (w *roundWork) collect(t *turn) {
 	for _, a := range t.answered {
-		if err := w.complete(a); err != nil {
-			return err
-		}
+		w.complete(a)
 	}
 	w.next.supply.burn(t.burned)
 	t.answered, t.burned = nil, Cycles{}
-	return nil
 }
 
 // complete records an answer to a client's message. For a message of this round, it sets the message's result. For a
 // pending message of an earlier round, it adds a Completion and updates the session.
-func (w *roundWork) complete(a clientAnswer) error {
+func (w *roundWork) complete(a clientAnswer) {
 	if a.origin.Ref.Round == w.next.Round {
 		w.results[a.origin.Ref.Position] = a.result
-		return nil
+		return
 	}
 	w.completed = append(w.completed, Completion{Ref: a.origin.Ref, Result: a.result})
 	s := w.next.sessions.get(a.origin.Session)
 	if s == nil || s.Result.Ref != a.origin.Ref { // the session was evicted, or has run a newer message since
-		return nil
+		return
 	}
 	answered := *s
 	w.keep(&answered, a.result)
-	return w.next.sessions.put(w.next.Round, &answered)
+	w.next.sessions.put(w.next.Round, &answered)
 }
 
 // ids lists the canisters that have a turn, ascending.
