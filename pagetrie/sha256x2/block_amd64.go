@@ -2,7 +2,17 @@
 
 package sha256x2
 
-var accelerated, wide = detect()
+var accelerated, canWide = detect()
+
+// wide selects blocks2Wide, which relieves the SHA unit of Intel's CPUs. On AMD's Zen 4 it takes a third longer than
+// blocks2.
+var wide = canWide && intel()
+
+func intel() bool {
+	const genu = 'G' | 'e'<<8 | 'n'<<16 | 'u'<<24 // the vendor string is "GenuineIntel"
+	_, ebx, _, _ := cpuid(0, 0)
+	return ebx == genu
+}
 
 // detect reports whether blocks2 (sha) and blocks2Wide (wide) can run. The CPU must have their instructions, and the
 // operating system must save their registers (Intel 64 manual, volume 1, sections 14.3 and 15.2; volume 2, CPUID).
@@ -44,7 +54,7 @@ func xgetbv() (eax uint32)
 //go:noescape
 func blocks2(a, b *[8]uint32, p, q *byte, n int)
 
-// blocks2Wide is a faster blocks2 for CPUs with AVX-512.
+// blocks2Wide is a faster blocks2 for Intel CPUs with AVX-512.
 //
 //go:noescape
 func blocks2Wide(a, b *[8]uint32, p, q *byte, n int)

@@ -4,7 +4,7 @@ package sha256x2
 
 import "testing"
 
-// TestWithout runs the tests with some CPU features disabled.
+// TestWithout runs the tests with all CPU features, and with some disabled.
 func TestWithout(t *testing.T) {
 	had := [2]bool{accelerated, wide}
 	defer func() { accelerated, wide = had[0], had[1] }()
@@ -12,6 +12,7 @@ func TestWithout(t *testing.T) {
 		name string
 		off  func()
 	}{
+		{"nothing", func() { wide = canWide }},
 		{"AVX-512", func() { wide = false }},
 		{"SHA", func() { accelerated, wide = false, false }},
 	} {
