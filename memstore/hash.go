@@ -10,12 +10,10 @@ import (
 // HashPage returns the hash of one page's contents: SHA-256 over the 4096 bytes followed by a domain tag. The tag comes
 // last because there it fits into SHA-256's last padding block and costs nothing. Preconditions: len(page) == PageSize.
 func HashPage(page []byte) pagetrie.Hash {
-	var b [PageSize + len(pageHashDomain)]byte
-	if copy(b[:], page) != PageSize {
+	if len(page) != PageSize {
 		panic("memstore: HashPage: not a page")
 	}
-	copy(b[PageSize:], pageHashDomain)
-	return sha256x2.Sum(b[:])
+	return sha256x2.SumSuffix(page, []byte(pageHashDomain))
 }
 
 // hashGrain is the number of pages that a worker hashes at a time.

@@ -164,12 +164,11 @@ func (s *Store) Page(h pagetrie.Value) []byte {
 // parallel calls f concurrently on disjoint subranges of [0, n), each of about grain items, using one goroutine per
 // CPU. If f panics with a *pagetrie.Unreadable, parallel waits for the other calls and then re-panics.
 func parallel(n, grain int, f func(lo, hi int)) {
-	helpers := min(runtime.GOMAXPROCS(0), n/grain) - 1
-	if helpers <= 0 {
+	if n < 2*grain || runtime.GOMAXPROCS(0) == 1 { // GOMAXPROCS takes the scheduler's lock
 		f(0, n)
 		return
 	}
-	share(parts{n, grain, f}, helpers, func(help func()) { go help() })
+	share(parts{n, grain, f}, min(runtime.GOMAXPROCS(0), n/grain)-1, func(help func()) { go help() })
 }
 
 // parts describes a parallel loop: f is called on consecutive subranges of [0, n), each of at most grain items.

@@ -35,13 +35,13 @@ func (d *digester) collect(n node) int {
 	case *bucket:
 		if x.state.Load() != known {
 			if d.buckets = append(d.buckets, x); len(d.buckets) == stageSize {
-				d.runBuckets()
+				d.runBottom()
 			}
 		}
 	case *leaf:
 		if atomic.LoadUint32(&x.stale) != 0 {
 			if d.leaves = append(d.leaves, x); len(d.leaves) == stageSize {
-				d.runLeaves()
+				d.runBottom()
 			}
 		}
 	case *inner:
@@ -68,8 +68,7 @@ func (d *digester) collectBranch(x *inner) int {
 
 // finish computes the digests of all queued nodes up to the given height, from the bottom up.
 func (d *digester) finish(height int) {
-	d.runLeaves()
-	d.runBuckets()
+	d.runBottom()
 	for h := 1; h <= min(height, maxHeight-1); h++ {
 		d.runBranches(h)
 	}
@@ -80,9 +79,23 @@ func (d *digester) end(message []byte, digest *Hash) {
 	d.lanes.end(message, digest)
 }
 
-// runLeaves computes the digests of the queued leaves. It makes several passes over all of them, so that the cache
-// misses of each pass overlap.
-func (d *digester) runLeaves() {
+// runBottom computes the digests of the queued leaves and buckets. Their values go to the hasher in one batch, so that
+// it can pair them. There are several passes over the nodes, so that the cache misses of each pass overlap.
+func (d *digester) runBottom() {
+	d.wantLeaves()
+	ofLeaves := len(d.wanted)
+	for _, b := range d.buckets {
+		for _, e := range b.ents() {
+			d.wanted = append(d.wanted, e.Value)
+		}
+	}
+	hashes := d.hashWanted()
+	d.runLeaves(hashes[:ofLeaves])
+	d.runBuckets(hashes[ofLeaves:])
+}
+
+// wantLeaves queues the values in the stale groups of the queued leaves.
+func (d *digester) wantLeaves() {
 	for i, l := range d.leaves {
 		d.stale[i] = bitmap(atomic.LoadUint32(&l.stale))
 		d.freshLeaf[i] = l.digests.Load()
@@ -96,7 +109,10 @@ func (d *digester) runLeaves() {
 			d.wantGroup(l, bitmap(groups).lowest())
 		}
 	}
-	hashes := d.hashWanted()
+}
+
+// runLeaves computes the digests of the queued leaves from the hashes of the values that wantLeaves queued.
+func (d *digester) runLeaves(hashes []Hash) {
 	for i, l := range d.leaves {
 		for groups := groupsOf(d.stale[i]) & groupsOf(l.present); groups != 0; groups &= groups - 1 {
 			g := int(bitmap(groups).lowest())
@@ -147,13 +163,8 @@ func (d *digester) hashWanted() []Hash {
 	return d.hashes[:n]
 }
 
-func (d *digester) runBuckets() {
-	for _, b := range d.buckets {
-		for _, e := range b.ents() {
-			d.wanted = append(d.wanted, e.Value)
-		}
-	}
-	hashes := d.hashWanted()
+// runBuckets computes the digests of the queued buckets from the hashes of their values.
+func (d *digester) runBuckets(hashes []Hash) {
 	for i, b := range d.buckets {
 		n := len(b.ents())
 		d.end(appendBucket(d.lanes.begin(), b.ents(), hashes[:n]), &d.freshBucket[i])

@@ -43,6 +43,7 @@ func TestRuntimeSeesNoProcessor(t *testing.T) {
 	text := Pad(make([]byte, 200))
 	for name, f := range map[string]func(){
 		"Sum":        func() { Sum(text) },
+		"SumSuffix":  func() { SumSuffix(text, x[:]) },
 		"SumSuffix2": func() { SumSuffix2(text, text, x[:]) },
 		"SumPadded":  func() { SumPadded(&x, text) },
 		"SumPadded2": func() { SumPadded2(&x, &y, text, text) },

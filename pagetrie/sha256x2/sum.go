@@ -13,7 +13,7 @@ const (
 	padding   = 1 + 8 // least padding: the byte 0x80 and the 8-byte length
 )
 
-// MaxSuffix is the greatest length of the suffix of [SumSuffix2].
+// MaxSuffix is the greatest length of the suffix of [SumSuffix] and [SumSuffix2].
 const MaxSuffix = 64
 
 // start is the initial hash value of SHA-256 (FIPS 180-4, section 5.3.3).
@@ -25,10 +25,17 @@ var start = [8]uint32{
 func Accelerated() bool { return accelerated }
 
 // Sum is like crypto/sha256.Sum256, but uses the SHA instructions even if GODEBUG disables them, as in a simulated run.
-func Sum(message []byte) [Size]byte {
+func Sum(message []byte) [Size]byte { return SumSuffix(message, nil) }
+
+// SumSuffix returns the SHA-256 digest of message followed by suffix, without copying more than the message's last,
+// incomplete block. It panics if len(suffix) > MaxSuffix.
+func SumSuffix(message, suffix []byte) [Size]byte {
+	if len(suffix) > MaxSuffix {
+		panic("sha256x2: suffix too long")
+	}
 	reserve()
 	if !accelerated {
-		return sha256.Sum256(message)
+		return sumSuffix(message, suffix)
 	}
 	s, n := start, whole(message)
 	var room [2*blockSize + MaxSuffix]byte
@@ -36,7 +43,7 @@ func Sum(message []byte) [Size]byte {
 	for at := 0; at < n; at += piece {
 		compress(&s, nil, message[at:min(at+piece, n)], nil)
 	}
-	compress(&s, nil, end(&room, message[n:], nil, len(message)), nil)
+	compress(&s, nil, end(&room, message[n:], suffix, len(message)), nil)
 	return digest(&s)
 }
 

@@ -19,6 +19,9 @@ func check(t *testing.T, a, b, suffix []byte) {
 	t.Helper()
 	wantX := sha256.Sum256(append(append([]byte(nil), a...), suffix...))
 	wantY := sha256.Sum256(append(append([]byte(nil), b...), suffix...))
+	if x := SumSuffix(a, suffix); x != wantX {
+		t.Fatalf("SumSuffix of %d bytes, suffix of %d: %x, want %x", len(a), len(suffix), x, wantX)
+	}
 	if x, y := SumSuffix2(a, b, suffix); x != wantX || y != wantY {
 		t.Fatalf("SumSuffix2 of %d and %d bytes, suffix of %d: %x, %x; want %x, %x", len(a), len(b), len(suffix), x, y, wantX, wantY)
 	}
