@@ -109,6 +109,10 @@ func (s *stableMemory) Written() uint64 { return uint64(len(s.written)) }
 // replaced pages can be freed, except those that the versions in shared still use.
 func (s *stableMemory) commit(shared memstore.Shared) (memstore.Version, error) {
 	next := memstore.Version{Size: memstore.PageCount(s.pages) * perWasmPage, Pages: s.base.Pages}
+	if len(s.written) == 0 {
+		s.begin(next)
+		return next, nil
+	}
 	edit := next.Pages.Edit()
 	changed := false
 	for _, i := range slices.Sorted(maps.Keys(s.written)) {

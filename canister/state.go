@@ -39,7 +39,7 @@ type Kept struct{ Memory, Stable memstore.Shared }
 // with integers of 64 bits, little endian.
 func (s State) Root(h pagetrie.Hasher) pagetrie.Hash {
 	memory, stable := s.Memory.Root(h), s.Stable.Root(h)
-	b := make([]byte, 0, 160+17*len(s.Globals))
+	b := make([]byte, 0, 1024) // on the stack; enough for 50 globals
 	b = append(b, "lockstep/canister/2\n"...)
 	b = append(append(b, memory[:]...), stable[:]...)
 	b = binary.LittleEndian.AppendUint64(b, uint64(len(s.Globals)))

@@ -22,11 +22,14 @@ import (
 type thinCall struct {
 	store  *wasmtime.Store
 	run    *C.lockstep_run
-	handle cgo.Handle
+	handle cgo.Handle // of the thinCall itself
+	host   *systemapi.Host
+	words  [systemapi.MaxParams]uint64 // the arguments of the running host call
 }
 
 func newThinCall(store *wasmtime.Store, mem *wasmtime.Memory, meter *wasmtime.Global, h *systemapi.Host) *thinCall {
-	c := &thinCall{store: store, handle: cgo.NewHandle(h)}
+	c := &thinCall{store: store, host: h}
+	c.handle = cgo.NewHandle(c)
 	c.run = (*C.lockstep_run)(C.calloc(1, C.sizeof_lockstep_run))
 	c.run.context = unsafe.Pointer(store.Context())
 	c.run.meter = *(*C.lockstep_global)(unsafe.Pointer(meter)) // the binding's Global is this struct and nothing else
@@ -106,18 +109,18 @@ func thinDefine(linker *wasmtime.Linker, wide bool, i int) error {
 //
 //export lockstepHostCall
 func lockstepHostCall(handle C.uintptr_t, index C.uintptr_t, raw *C.lockstep_raw) C.int {
-	h := cgo.Handle(handle).Value().(*systemapi.Host)
+	c := cgo.Handle(handle).Value().(*thinCall)
 	f := systemapi.Funcs(index&1 != 0)[index>>1]
 	params, results := f.Type.Params, f.Type.Results
 	slots := unsafe.Slice((*[2]uint64)(unsafe.Pointer(raw)), max(len(params), len(results)))
-	var words [systemapi.MaxParams]uint64
+	words := c.words[:len(params)]
 	for i, t := range params {
 		words[i] = slots[i][0]
 		if t == program.I32 || t == program.F32 {
 			words[i] &= 0xffffffff
 		}
 	}
-	result, err := h.Dispatch(f, words[:len(params)])
+	result, err := c.host.Dispatch(f, words)
 	if err != nil {
 		return 1
 	}

@@ -49,13 +49,9 @@ func (w *roundWork) readBack() error {
 // *pagetrie.Unreadable panic, caused by a corrupt checkpoint, is returned as an error. With one item or one worker, it
 // starts no goroutine.
 func forEachConcurrently[T any](workers int, items []T, do func(T) error) error {
-	one := func(item T) (err error) {
-		defer pagetrie.CatchUnreadable(&err)
-		return do(item)
-	}
 	if workers == 1 || len(items) == 1 {
 		for _, item := range items {
-			if err := one(item); err != nil {
+			if err := catchUnreadable(do, item); err != nil {
 				return err
 			}
 		}
@@ -64,9 +60,14 @@ func forEachConcurrently[T any](workers int, items []T, do func(T) error) error 
 	var group errgroup.Group
 	group.SetLimit(workers)
 	for _, item := range items {
-		group.Go(func() error { return one(item) })
+		group.Go(func() error { return catchUnreadable(do, item) })
 	}
 	return group.Wait()
+}
+
+func catchUnreadable[T any](do func(T) error, item T) (err error) {
+	defer pagetrie.CatchUnreadable(&err)
+	return do(item)
 }
 
 // resultOf turns a canister's outcome into the message's result.

@@ -346,7 +346,7 @@ func (w *roundWork) delete(t *turn) (Result, error) {
 	w.machine.logs.drop(c.ID)
 	delete(w.machine.names, c.Name)
 	delete(w.turns, c.ID)
-	w.left = append(w.left, t)
+	w.left, w.sorted = append(w.left, t), nil
 	w.next.removeCanister(c.ID)
 	return Result{Status: StatusReplied, Round: w.next.Round}, nil
 }

@@ -57,6 +57,8 @@ type Machine struct {
 	requests *requestIndex
 	// limits caches the hash of the newest round's limits.
 	limits hashedLimits
+	// work is the running round, and zero between rounds. It is too large to allocate for each.
+	work roundWork
 
 	// instances is a semaphore of capacity 1 for the canisters' Wasm instances. A round or a step of Audit holds it
 	// while it runs. It also guards rotation.
@@ -192,7 +194,9 @@ func (m *Machine) ApplyRound(index uint64, round *Round) (*RoundResult, error) {
 	if err := m.auditSlices(round); err != nil {
 		return nil, m.stop(err)
 	}
-	work := m.newRoundWork(round)
+	work := &m.work
+	defer func() { *work = roundWork{} }()
+	m.beginRound(work, round)
 	root, err := work.outcome()
 	if err != nil {
 		return nil, m.stop(err)

@@ -63,7 +63,7 @@ type storedPart struct {
 
 // hashOfParts hashes the names and hashes of the parts that are not empty.
 func (s *State) hashOfParts() pagetrie.Hash {
-	var text []byte
+	text := make([]byte, 0, shortText)
 	for _, p := range s.parts() {
 		if h := p.hash(); h != (pagetrie.Hash{}) {
 			text = append(append(binary.AppendUvarint(text, uint64(len(p.name))), p.name...), h[:]...)

@@ -5,6 +5,7 @@ import (
 	"fmt"
 
 	"github.com/lockstep-raft/lockstep/pagetrie"
+	"github.com/lockstep-raft/lockstep/pagetrie/sha256x2"
 )
 
 // A round is applied in steps. Planning visits the messages in log order and decides whether each runs, without
@@ -26,12 +27,15 @@ type roundWork struct {
 	newest map[SessionID]int
 	// requests maps the ID of each request that has run in this round to the position of its message.
 	requests map[RequestID]int
-	// copies maps each duplicate message to the earlier one in this round whose result it shares.
-	copies map[int]int
+	// copies lists the messages that repeat an earlier one of this round.
+	copies []duplicate
 	// turns holds the turn of each canister that takes part in the round. left holds the turns of canisters that were
 	// deleted during the round, whose outgoing messages must still be routed.
 	turns map[CanisterID]*turn
 	left  []*turn
+	// first is the storage of the round's first turn, and sorted the cached result of ids.
+	first  turn
+	sorted []CanisterID
 	// queueBytes is the total size of all queues, computed by weigh.
 	queueBytes uint64
 	weighed    bool
@@ -39,20 +43,21 @@ type roundWork struct {
 	step *exploring
 }
 
-func (m *Machine) newRoundWork(round *Round) *roundWork {
-	next := m.state
-	next.Round++
-	next.Time = max(next.Time+1, round.Time)
-	return &roundWork{
-		machine: m, round: round, next: next,
-		results: make([]Result, len(round.Messages)),
-		newest:  make(map[SessionID]int), copies: make(map[int]int),
-		turns: make(map[CanisterID]*turn), seed: roundSeed(m.Latest().Root, next.Time),
-	}
+// duplicate is the message at one position of a round, which shares the result of the message at an earlier one.
+type duplicate struct{ at, of int }
+
+// beginRound makes w, which must be zero, the work of the machine's next round.
+func (m *Machine) beginRound(w *roundWork, round *Round) {
+	w.machine, w.round, w.next = m, round, m.state
+	w.next.Round++
+	w.next.Time = max(w.next.Time+1, round.Time)
+	w.results, w.turns = make([]Result, len(round.Messages)), make(map[CanisterID]*turn)
+	w.seed = roundSeed(m.Latest().Root, w.next.Time)
 }
 
 func roundSeed(before pagetrie.Hash, time int64) pagetrie.Hash {
-	return hashParts("lockstep/seed/1", binary.BigEndian.AppendUint64(before[:], uint64(time)))
+	text := append(append(make([]byte, 0, 64), "lockstep/seed/1"...), before[:]...)
+	return sha256x2.Sum(binary.BigEndian.AppendUint64(text, uint64(time)))
 }
 
 // run applies the round's messages to w.next. An error is a host failure.
@@ -71,8 +76,8 @@ func (w *roundWork) run() error {
 	if err := w.execute(); err != nil {
 		return err
 	}
-	for i, earlier := range w.copies {
-		w.results[i] = w.results[earlier]
+	for _, d := range w.copies {
+		w.results[d.at] = w.results[d.of]
 	}
 	w.expireOutcalls(w.next.Time, "the replicas agreed on no response within a minute")
 	if err := w.route(); err != nil {
@@ -149,6 +154,9 @@ func (w *roundWork) admit(i int) bool {
 	}
 	switch {
 	case msg.Sequence > newest:
+		if w.newest == nil {
+			w.newest = make(map[SessionID]int, len(w.round.Messages)-i)
+		}
 		w.newest[msg.Session] = i
 		w.machine.order.used(msg.Session)
 		return true
@@ -158,7 +166,7 @@ func (w *roundWork) admit(i int) bool {
 	case stored:
 		w.results[i] = s.storedResult()
 	default:
-		w.copies[i] = earlier
+		w.copies = append(w.copies, duplicate{i, earlier})
 	}
 	return false
 }

@@ -74,7 +74,7 @@ func (w *roundWork) admitRequest(i int) bool {
 	msg := &w.round.Messages[i]
 	r, table := msg.request(), &w.next.requests
 	if earlier, found := w.requests[r.ID]; found {
-		w.copies[i] = earlier
+		w.copies = append(w.copies, duplicate{i, earlier})
 		return false
 	}
 	switch known := table.get(r.ID); {

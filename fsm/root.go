@@ -98,7 +98,8 @@ func hashHead(c *canisterRecord, pages pagetrie.Hasher) pagetrie.Hash {
 	if c.Rules == Rules1 {
 		return head
 	}
-	return hashParts("lockstep/canister-head/3", append(binary.BigEndian.AppendUint64(nil, uint64(c.Rules)), head[:]...))
+	text = binary.BigEndian.AppendUint64(append(text[:0], "lockstep/canister-head/3"...), uint64(c.Rules))
+	return sha256x2.Sum(append(text, head[:]...))
 }
 
 // hashCanister returns the hash of one entry of the canister table.
@@ -113,7 +114,8 @@ func hashCanister(c *canisterRecord, pages pagetrie.Hasher) pagetrie.Hash {
 // root computes the state root. limits is the hash of s.Limits. It must be called before the state is published, since
 // it caches hashes in the records that have none yet.
 func (s *State) root(pages pagetrie.Hasher, limits pagetrie.Hash) pagetrie.Hash {
-	text := binary.BigEndian.AppendUint64(nil, uint64(s.Round))
+	text := s.appendRootPrefix(make([]byte, 0, shortText))
+	text = binary.BigEndian.AppendUint64(text, uint64(s.Round))
 	text = binary.BigEndian.AppendUint64(text, uint64(s.Time))
 	text = append(text, limits[:]...)
 	text = binary.BigEndian.AppendUint64(text, uint64(s.NextSession))
@@ -127,13 +129,19 @@ func (s *State) root(pages pagetrie.Hasher, limits pagetrie.Hash) pagetrie.Hash 
 		}
 		text = append(text, c.hash[:]...)
 	}
-	if !s.chartered() {
-		return hashParts("lockstep/state/2", text)
+	return sha256x2.Sum(text)
+}
+
+// appendRootPrefix appends the domain tag of the state root's version, and the fields that versions after 2 add.
+func (s *State) appendRootPrefix(text []byte) []byte {
+	switch {
+	case !s.chartered():
+		return append(text, "lockstep/state/2"...)
+	case s.Rules < Rules4:
+		text = binary.BigEndian.AppendUint64(append(text, "lockstep/state/3"...), uint64(s.Rules))
+		return append(text, s.Cluster[:]...)
 	}
-	bootstrap := append(binary.BigEndian.AppendUint64(nil, uint64(s.Rules)), s.Cluster[:]...)
-	if s.Rules >= Rules4 {
-		parts := s.hashOfParts()
-		return hashParts("lockstep/state/4", append(append(bootstrap, parts[:]...), text...))
-	}
-	return hashParts("lockstep/state/3", append(bootstrap, text...))
+	parts := s.hashOfParts()
+	text = binary.BigEndian.AppendUint64(append(text, "lockstep/state/4"...), uint64(s.Rules))
+	return append(append(text, s.Cluster[:]...), parts[:]...)
 }

@@ -132,7 +132,8 @@ func TestSnapshots_TakingCostsTheSameAtAnySize(t *testing.T) {
 		read, _ := memory.Reading()
 		live, arg := r.pages.Stats().Live, candidArg(t, "take_canister_snapshot", "(record { "+id(1)+" })")
 		allocations = append(allocations, testing.AllocsPerRun(5, func() {
-			w := r.newRoundWork(&Round{})
+			w := new(roundWork)
+			r.beginRound(w, &Round{})
 			got := must(w.managed(&origin{Kind: fromClient, Caller: callerOf(nil)}, "take_canister_snapshot", arg))
 			wantStatus(t, got, StatusReplied)
 			hashCanister(&w.turn(1).record, countingHasher{r.pages, &hashed})

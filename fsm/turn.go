@@ -48,9 +48,13 @@ func (w *roundWork) turn(id CanisterID) *turn {
 	if t := w.turns[id]; t != nil {
 		return t
 	}
-	t := &turn{round: w, record: *w.next.canister(id)}
+	t := &w.first
+	if t.round != nil {
+		t = new(turn)
+	}
+	t.round, t.record = w, *w.next.canister(id)
 	t.record.callState = t.record.callState.clone()
-	w.turns[id] = t
+	w.turns[id], w.sorted = t, nil
 	return t
 }
 
@@ -69,15 +73,19 @@ func (w *roundWork) heartbeat(c *canisterRecord) bool {
 	return c.Life == Running && every > 0 && uint64(w.next.Round)%every == 0 && c.live.Module().Has(canister.EntryHeartbeat)
 }
 
+// turnSteps are the steps of a canister's turn. The last two are repeated if it runs again within the round.
+var turnSteps = []func(*turn) error{(*turn).takeQueue, (*turn).runHook, (*turn).runTimer, (*turn).runHook,
+	(*turn).runHeartbeat, (*turn).runMessages, (*turn).runHook}
+
 // run runs the turn's pending work. It is called at the end of the round and before each lifecycle message.
 func (t *turn) run() error {
-	steps := []func() error{t.takeQueue, t.runHook, t.runTimer, t.runHook, t.runHeartbeat}
+	steps := turnSteps
 	if t.begun {
-		steps = nil
+		steps = steps[len(steps)-2:]
 	}
 	t.begun = true
-	for _, step := range append(steps, t.runMessages, t.runHook) {
-		if err := step(); err != nil {
+	for _, step := range steps {
+		if err := step(t); err != nil {
 			return fmt.Errorf("round %d, canister %s: %w", t.round.next.Round, t.record.Name, err)
 		}
 	}
@@ -307,12 +315,16 @@ func (w *roundWork) complete(a clientAnswer) {
 	w.next.sessions.put(w.next.Round, &answered)
 }
 
-// ids lists the canisters that have a turn, ascending.
+// ids lists the canisters that have a turn, ascending. The caller must not modify the list.
 func (w *roundWork) ids() []CanisterID {
+	if w.sorted != nil {
+		return w.sorted
+	}
 	ids := make([]CanisterID, 0, len(w.turns))
 	for id := range w.turns {
 		ids = append(ids, id)
 	}
 	slices.Sort(ids)
+	w.sorted = ids
 	return ids
 }
