@@ -209,16 +209,10 @@ func (m *Memory) merge(changed []PageIndex, handles []pagetrie.Value) []pagetrie
 			replaced = append(replaced, old)
 		}
 	}
-	b := m.version.Pages.Edit()
 	for k, i := range changed {
 		m.setHandle(i, handles[k], handles[k] != 0)
-		if handles[k] != 0 {
-			b.Insert(uint64(i), handles[k])
-		} else {
-			b.Remove(uint64(i))
-		}
 	}
-	m.version.Pages = b.Map()
+	m.version.Pages = mergePages(m.version.Pages, changed, handles)
 	return replaced
 }
 
