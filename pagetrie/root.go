@@ -54,7 +54,8 @@ func (d *digester) root(n node) Hash {
 
 // seal returns the root of a non-empty map whose top node has the given digest.
 func (d *digester) seal(entries uint64, digest Hash) Hash {
-	return d.sum(appendRoot(d.buf, entries, &digest))
+	d.calls++
+	return sha256x2.Sum(appendRoot(make([]byte, 0, 64), entries, &digest))
 }
 
 // node returns the digest of n. It also computes and caches the digests of all nodes below n.
