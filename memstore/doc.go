@@ -65,7 +65,8 @@
 //
 // Candidates are compared in batches (compare_unsafe.go). A first pass compares one 64-byte line of each page: the line
 // of its last difference or of its fault. Pages that are equal there are then compared in full. Package
-// internal/pagecmp implements the full comparison.
+// internal/pagecmp implements the full comparison. Dirty pages are inserted into the trie one by one, or merged with
+// pagetrie.Union if they form long runs (merge.go).
 //
 // History is linear: at most one of the memories attached to a version commits. Others are queries
 // (MemoryConfig.Query). After Store.Branch the versions may form a tree, and Store.Collect frees pages instead of Pins.
