@@ -1,6 +1,7 @@
 package memstore
 
 import (
+	"encoding/binary"
 	"fmt"
 	"maps"
 	"math/rand/v2"
@@ -22,9 +23,19 @@ func randomRuns(r *rand.Rand, size, n, length int) (pages []PageIndex) {
 	return slices.Compact(pages)
 }
 
+// handleHasher takes a handle as its own hash.
+type handleHasher struct{}
+
+func (handleHasher) HashValue(v pagetrie.Value) (h pagetrie.Hash) {
+	binary.BigEndian.PutUint64(h[:], uint64(v))
+	return h
+}
+
+// Each step merges into a map whose digests are cached, so a digest that a merge wrongly keeps changes the root.
 func TestMergePages(t *testing.T) {
 	r := rand.New(rand.NewPCG(1, 2))
 	var pages pagetrie.Map
+	var h handleHasher
 	want := map[uint64]pagetrie.Value{}
 	for step := range 200 {
 		length := []int{1, unionRun - 1, unionRun, 5 * unionRun}[step%4]
@@ -42,6 +53,13 @@ func TestMergePages(t *testing.T) {
 		if err := pages.Check(); err != nil || !maps.Equal(maps.Collect(pages.All()), want) {
 			t.Fatalf("step %d, runs of %d: the result differs from the model; Check: %v", step, length, err)
 		}
+		root := pages.Root(h)
+		if inserted := mergeByInsert(before, changed, handles).Root(h); root != inserted {
+			t.Fatalf("step %d, runs of %d: root %s, by inserting %s", step, length, root, inserted)
+		}
+		if err := pages.CheckHashes(h); err != nil {
+			t.Fatalf("step %d, runs of %d: %v", step, length, err)
+		}
 		if !maps.Equal(maps.Collect(before.All()), was) {
 			t.Fatalf("step %d, runs of %d: the old version has changed", step, length)
 		}
@@ -56,7 +74,9 @@ func BenchmarkMerge(b *testing.B) {
 		all[i] = pagetrie.Entry{Key: uint64(i), Value: 1}
 	}
 	full := pagetrie.FromSorted(all)
-	for _, c := range []struct{ n, length int }{{2, 1}, {100, 1}, {10_000, 1}, {10_000, 16}, {10_000, unionRun}, {10_000, 10_000}} {
+	for _, c := range []struct{ n, length int }{
+		{2, 1}, {100, 1}, {10_000, 1}, {10_000, 16}, {10_000, unionRun}, {10_000, 10_000},
+	} {
 		r := rand.New(rand.NewPCG(1, 2))
 		deltas := make([][]PageIndex, max(32, 100_000/c.n))
 		for i := range deltas {
