@@ -5,6 +5,7 @@ import (
 	"fmt"
 
 	"github.com/lockstep-raft/lockstep/pagetrie"
+	"github.com/lockstep-raft/lockstep/pagetrie/sha256x2"
 )
 
 // A round is applied in steps. Planning visits the messages in log order and decides whether each runs, without
@@ -26,12 +27,15 @@ type roundWork struct {
 	newest map[SessionID]int
 	// requests maps the ID of each request that has run in this round to the position of its message.
 	requests map[RequestID]int
-	// copies maps each duplicate message to the earlier one in this round whose result it shares.
-	copies map[int]int
+	// copies lists the messages that repeat an earlier one of this round.
+	copies []duplicate
 	// turns holds the turn of each canister that takes part in the round. left holds the turns of canisters that were
 	// deleted during the round, whose outgoing messages must still be routed.
 	turns map[CanisterID]*turn
 	left  []*turn
+	// first is the storage of the round's first turn, and sorted the cached result of ids.
+	first  turn
+	sorted []CanisterID
 	// queueBytes is the total size of all queues, computed by weigh.
 	queueBytes uint64
 	weighed    bool
@@ -39,20 +43,21 @@ type roundWork struct {
 	step *exploring
 }
 
-func (m *Machine) newRoundWork(round *Round) *roundWork {
-	next := m.state
-	next.Round++
-	next.Time = max(next.Time+1, round.Time)
-	return &roundWork{
-		machine: m, round: round, next: next,
-		results: make([]Result, len(round.Messages)),
-		newest:  make(map[SessionID]int), copies: make(map[int]int),
-		turns: make(map[CanisterID]*turn), seed: roundSeed(m.Latest().Root, next.Time),
-	}
+// duplicate is the message at one position of a round, which shares the result of the message at an earlier one.
+type duplicate struct{ at, of int }
+
+// beginRound makes w, which must be zero, the work of the machine's next round.
+func (m *Machine) beginRound(w *roundWork, round *Round) {
+	w.machine, w.round, w.next = m, round, m.state
+	w.next.Round++
+	w.next.Time = max(w.next.Time+1, round.Time)
+	w.results, w.turns = make([]Result, len(round.Messages)), make(map[CanisterID]*turn)
+	w.seed = roundSeed(m.Latest().Root, w.next.Time)
 }
 
 func roundSeed(before pagetrie.Hash, time int64) pagetrie.Hash {
-	return hashParts("lockstep/seed/1", binary.BigEndian.AppendUint64(before[:], uint64(time)))
+	text := append(append(make([]byte, 0, 64), "lockstep/seed/1"...), before[:]...)
+	return sha256x2.Sum(binary.BigEndian.AppendUint64(text, uint64(time)))
 }
 
 // run applies the round's messages to w.next. An error is a host failure.
@@ -71,12 +76,10 @@ func (w *roundWork) run() error {
 	if err := w.execute(); err != nil {
 		return err
 	}
-	for i, earlier := range w.copies {
-		w.results[i] = w.results[earlier]
+	for _, d := range w.copies {
+		w.results[d.at] = w.results[d.of]
 	}
-	if err := w.expireOutcalls(w.next.Time, "the replicas agreed on no response within a minute"); err != nil {
-		return err
-	}
+	w.expireOutcalls(w.next.Time, "the replicas agreed on no response within a minute")
 	if err := w.route(); err != nil {
 		return err
 	}
@@ -84,7 +87,8 @@ func (w *roundWork) run() error {
 		return err
 	}
 	w.keepRequests()
-	return w.keepResults()
+	w.keepResults()
+	return nil
 }
 
 func (w *roundWork) plan(i int) error {
@@ -99,11 +103,13 @@ func (w *roundWork) plan(i int) error {
 	}
 	switch msg.Kind {
 	case KindOpenSession:
-		return w.openSession(i)
+		w.openSession(i)
+		return nil
 	case KindCharter, KindRestore:
 		return w.bootstrap(i)
 	case KindOutcall:
-		return w.outcall(i)
+		w.outcall(i)
+		return nil
 	}
 	if msg.Session != 0 && !w.admit(i) || msg.request() != nil && !w.admitRequest(i) {
 		return nil
@@ -148,6 +154,9 @@ func (w *roundWork) admit(i int) bool {
 	}
 	switch {
 	case msg.Sequence > newest:
+		if w.newest == nil {
+			w.newest = make(map[SessionID]int, len(w.round.Messages)-i)
+		}
 		w.newest[msg.Session] = i
 		w.machine.order.used(msg.Session)
 		return true
@@ -157,7 +166,7 @@ func (w *roundWork) admit(i int) bool {
 	case stored:
 		w.results[i] = s.storedResult()
 	default:
-		w.copies[i] = earlier
+		w.copies = append(w.copies, duplicate{i, earlier})
 	}
 	return false
 }
@@ -178,7 +187,7 @@ func (w *roundWork) refuse(i int, reason string) {
 // number and i, so later messages get higher values.
 func (w *roundWork) use(i int) uint64 { return uint64(w.next.Round)<<20 | uint64(i) }
 
-func (w *roundWork) openSession(i int) error {
+func (w *roundWork) openSession(i int) {
 	sessions := &w.next.sessions
 	for sessions.count >= w.next.Limits.Sessions {
 		sessions.remove(w.next.Round, w.machine.order.oldest())
@@ -187,12 +196,12 @@ func (w *roundWork) openSession(i int) error {
 	w.next.NextSession++
 	w.machine.order.used(id)
 	w.results[i] = Result{Status: StatusReplied, Round: w.next.Round, Reply: binary.BigEndian.AppendUint64(nil, uint64(id))}
-	return sessions.put(w.next.Round, &session{ID: id, LastUse: w.use(i)})
+	sessions.put(w.next.Round, &session{ID: id, LastUse: w.use(i)})
 }
 
 // keepResults stores the newest result of every session that ran a message in this round. A session that was evicted
 // meanwhile stays evicted.
-func (w *roundWork) keepResults() error {
+func (w *roundWork) keepResults() {
 	for i := range w.round.Messages {
 		id := w.round.Messages[i].Session
 		if newest, ran := w.newest[id]; !ran || newest != i || w.next.sessions.get(id) == nil {
@@ -200,11 +209,8 @@ func (w *roundWork) keepResults() error {
 		}
 		s := &session{ID: id, LastUse: w.use(i), Sequence: w.round.Messages[i].Sequence}
 		w.keep(s, w.results[i])
-		if err := w.next.sessions.put(w.next.Round, s); err != nil {
-			return err
-		}
+		w.next.sessions.put(w.next.Round, s)
 	}
-	return nil
 }
 
 // keep stores a result in the session s, dropping a reply longer than Limits.SessionReplyBytes. s must be a new record

@@ -48,9 +48,13 @@ func (w *roundWork) turn(id CanisterID) *turn {
 	if t := w.turns[id]; t != nil {
 		return t
 	}
-	t := &turn{round: w, record: *w.next.canister(id)}
+	t := &w.first
+	if t.round != nil {
+		t = new(turn)
+	}
+	t.round, t.record = w, *w.next.canister(id)
 	t.record.callState = t.record.callState.clone()
-	w.turns[id] = t
+	w.turns[id], w.sorted = t, nil
 	return t
 }
 
@@ -69,15 +73,19 @@ func (w *roundWork) heartbeat(c *canisterRecord) bool {
 	return c.Life == Running && every > 0 && uint64(w.next.Round)%every == 0 && c.live.Module().Has(canister.EntryHeartbeat)
 }
 
+// turnSteps are the steps of a canister's turn. The last two are repeated if it runs again within the round.
+var turnSteps = []func(*turn) error{(*turn).takeQueue, (*turn).runHook, (*turn).runTimer, (*turn).runHook,
+	(*turn).runHeartbeat, (*turn).runMessages, (*turn).runHook}
+
 // run runs the turn's pending work. It is called at the end of the round and before each lifecycle message.
 func (t *turn) run() error {
-	steps := []func() error{t.takeQueue, t.runHook, t.runTimer, t.runHook, t.runHeartbeat}
+	steps := turnSteps
 	if t.begun {
-		steps = nil
+		steps = steps[len(steps)-2:]
 	}
 	t.begun = true
-	for _, step := range append(steps, t.runMessages, t.runHook) {
-		if err := step(); err != nil {
+	for _, step := range steps {
+		if err := step(t); err != nil {
 			return fmt.Errorf("round %d, canister %s: %w", t.round.next.Round, t.record.Name, err)
 		}
 	}
@@ -282,40 +290,41 @@ func responseOf(call callID, r Result) *queued {
 
 // collect moves a turn's answers to clients, and its burned cycles, into the round's results and state. It is called
 // after the turns have run, from one goroutine and in order of canister ID.
-func (w *roundWork) collect(t *turn) error {
+func (w *roundWork) collect(t *turn) {
 	for _, a := range t.answered {
-		if err := w.complete(a); err != nil {
-			return err
-		}
+		w.complete(a)
 	}
 	w.next.supply.burn(t.burned)
 	t.answered, t.burned = nil, Cycles{}
-	return nil
 }
 
 // complete records an answer to a client's message. For a message of this round, it sets the message's result. For a
 // pending message of an earlier round, it adds a Completion and updates the session.
-func (w *roundWork) complete(a clientAnswer) error {
+func (w *roundWork) complete(a clientAnswer) {
 	if a.origin.Ref.Round == w.next.Round {
 		w.results[a.origin.Ref.Position] = a.result
-		return nil
+		return
 	}
 	w.completed = append(w.completed, Completion{Ref: a.origin.Ref, Result: a.result})
 	s := w.next.sessions.get(a.origin.Session)
 	if s == nil || s.Result.Ref != a.origin.Ref { // the session was evicted, or has run a newer message since
-		return nil
+		return
 	}
 	answered := *s
 	w.keep(&answered, a.result)
-	return w.next.sessions.put(w.next.Round, &answered)
+	w.next.sessions.put(w.next.Round, &answered)
 }
 
-// ids lists the canisters that have a turn, ascending.
+// ids lists the canisters that have a turn, ascending. The caller must not modify the list.
 func (w *roundWork) ids() []CanisterID {
+	if w.sorted != nil {
+		return w.sorted
+	}
 	ids := make([]CanisterID, 0, len(w.turns))
 	for id := range w.turns {
 		ids = append(ids, id)
 	}
 	slices.Sort(ids)
+	w.sorted = ids
 	return ids
 }
