@@ -76,6 +76,7 @@ func (t *turn) execute(c *callContext, in canister.Input, number uint64) (canist
 		return outcome, t.record.auditError(t.round.next.Round-1, fmt.Errorf("context %d: %w", c.ID, err))
 	}
 	m.reportHeavy(at, &outcome)
+	m.cfg.Trace.Executed(env, in, outcome)
 	t.round.logTrap(t.record.ID, &outcome)
 	c.Fuel += outcome.Fuel
 	t.fuel += outcome.Fuel

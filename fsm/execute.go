@@ -39,10 +39,12 @@ func (w *roundWork) readBack() error {
 		record.State = record.live.State()
 		records = append(records, &record)
 	}
+	w.machine.cfg.Trace.Hashing(true)
 	err := forEachConcurrently(w.machine.cfg.Workers, records, func(r *canisterRecord) error {
 		r.hash = hashCanister(r, w.machine.pages)
 		return nil
 	})
+	w.machine.cfg.Trace.Hashing(false)
 	w.next.putCanisters(records)
 	return err
 }

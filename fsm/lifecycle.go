@@ -175,12 +175,14 @@ func (w *roundWork) newLive(record *canisterRecord, c *command) (*canister.Canis
 	if err != nil || refusal != "" {
 		return fail(w.refusal("%s", refusal), err)
 	}
-	live, outcome, err := canister.Install(config, module, w.env(record, c.from.Caller, c.number), c.arg)
+	env := w.env(record, c.from.Caller, c.number)
+	live, outcome, err := canister.Install(config, module, env, c.arg)
 	if err != nil {
 		return fail(Result{}, err)
 	}
 	if live != nil {
 		w.machine.own(live)
+		w.machine.cfg.Trace.Installed(config, module, env, c.arg)
 	}
 	return live, outcome, resultOf(outcome, w.next.Round), nil
 }

@@ -44,6 +44,8 @@ type Config struct {
 	ProveRestored bool
 	// Observer receives the coverage of each execution if the Engine compiles with probes; nil ignores it.
 	Observer canister.Observer
+	// Trace observes the steps of each round; nil ignores them.
+	Trace Tracer
 }
 
 // Machine is the replicated state machine of one replica. It implements raft.FSM and raft.ConfigurationStore (raft.go).
@@ -89,6 +91,9 @@ func New(cfg Config) (*Machine, error) {
 	}
 	if cfg.Tracker == nil || cfg.Tracker == memstore.Tracker("") {
 		cfg.Tracker = memstore.TrackerAuto
+	}
+	if cfg.Trace == nil {
+		cfg.Trace = noTrace{}
 	}
 	if cfg.RootsKept == 0 {
 		cfg.RootsKept = 65536
@@ -218,6 +223,8 @@ func (w *roundWork) outcome() (root pagetrie.Hash, err error) {
 	if err != nil {
 		return root, err
 	}
+	w.machine.cfg.Trace.Hashing(true)
+	defer w.machine.cfg.Trace.Hashing(false)
 	return w.next.root(w.machine.pages, limits), nil
 }
 
