@@ -14,7 +14,7 @@ import (
 const (
 	// auditRoundPages is the number of pages that each round adds to the audit's budget. The round adds one more page
 	// for every auditMessagesPerPage messages.
-	auditRoundPages      = 16
+	auditRoundPages      = memstore.AuditRoundPages
 	auditMessagesPerPage = 2
 	// auditLeastPages is the minimum charge against the budget for auditing one range of pages, however short. It
 	// accounts for the fixed cost of system calls.

@@ -7,6 +7,9 @@ import "fmt"
 // be mapped.
 const AuditSlice = chunkPages
 
+// AuditRoundPages is the number of pages that a replica audits for a round of one message, on average.
+const AuditRoundPages = 16
+
 // MismatchError reports a page whose live bytes differ from the memory's version between messages: a write was not
 // committed, or not rolled back.
 type MismatchError struct {

@@ -63,6 +63,31 @@ func TestSubjectsDoTheSameWork(t *testing.T) {
 	}
 }
 
+// The trackers' figures include the audit, at a replica's rate.
+func TestUpdatesPayForTheAudit(t *testing.T) {
+	const messages = 4 * memstore.AuditSlice / memstore.AuditRoundPages
+	s, err := testRun(t).subject(memstore.TrackerCow, source{}, 1<<10, false)
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer s.close()
+	for n := range messages {
+		if _, err := s.message("write", clustered(), n+1, false); err != nil {
+			t.Fatal(err)
+		}
+	}
+	if got := s.(*tracked).m.Stats().Audited; got != messages*memstore.AuditRoundPages {
+		t.Errorf("%d messages audited %d pages, want %d each", messages, got, memstore.AuditRoundPages)
+	}
+}
+
+func TestUnknownPart(t *testing.T) {
+	_, err := Run(t.Context(), Config{Only: []string{"mixd"}})
+	if err == nil || !strings.Contains(err.Error(), "mixed") {
+		t.Errorf("got %v, want an error that lists the parts", err)
+	}
+}
+
 func TestReports(t *testing.T) {
 	r := &Result{
 		Machine: machine(), Took: time.Minute,

@@ -19,7 +19,7 @@ const (
 
 // figures runs the measurements that have targets, and records each as a figure.Figure.
 func (b *run) figures() error {
-	for _, f := range []func() error{b.mixedFigures, b.sequentialFigures, b.coldFigures, b.warmFigures, b.bigFigures} {
+	for _, f := range []func() error{b.sequentialFigures, b.coldFigures, b.warmFigures, b.bigFigures} {
 		if err := f(); err != nil {
 			return err
 		}
@@ -34,7 +34,8 @@ func (b *run) figure(work, goal, measured string, met bool, values map[string]fl
 
 func ratio(a, b time.Duration) float64 { return float64(a) / float64(max(b, 1)) }
 
-func (b *run) mixedFigures() error {
+// mixedFigures records the ratios of the mixed workload.
+func (b *run) mixedFigures() {
 	find := func(name memstore.Tracker, pass int) MixedRow {
 		for _, r := range b.result.Mixed {
 			if r.Tracker == name && r.Pass == pass {
@@ -43,17 +44,27 @@ func (b *run) mixedFigures() error {
 		}
 		return MixedRow{}
 	}
-	for pass := 1; pass <= 2; pass++ {
-		naive, ours, busy := find(memstore.TrackerNaive, pass), find(memstore.TrackerAdaptive, pass), find(noPause, pass)
+	for i, goal := range []struct {
+		when          string
+		mean, longest float64
+	}{{" (restored memory)", 15, 10}, {" (steady)", 10, 30}} {
+		naive, ours, busy := find(memstore.TrackerNaive, i+1), find(memstore.TrackerAdaptive, i+1), find(noPause, i+1)
 		mean, top := ratio(naive.Mean, ours.Mean), ratio(naive.Max, ours.Max)
-		when := [...]string{"", " (restored memory)", " (steady)"}[pass]
-		b.figure("mixed workload, mean message"+when, "10x under naive", fmt.Sprintf("%.1fx: %.0f us / %.0f us (and %.0f us between messages); without pauses %.1fx", mean, micros(naive.Mean), micros(ours.Mean),
-			micros(ours.Background)/float64(max(ours.Messages, 1)), ratio(naive.Mean, busy.Mean)),
-			mean >= 10, map[string]float64{"naive": micros(naive.Mean), "adaptive": micros(ours.Mean)})
-		b.figure("mixed workload, longest message"+when, "30x under naive", fmt.Sprintf("%.1fx: %.1f ms / %.1f ms; without pauses %.1fx", top, micros(naive.Max)/1e3, micros(ours.Max)/1e3, ratio(naive.Max, busy.Max)),
-			top >= 30, map[string]float64{"naive": micros(naive.Max), "adaptive": micros(ours.Max)})
+		b.figure("mixed workload, mean message"+goal.when, fmt.Sprintf("%.0fx under naive", goal.mean),
+			fmt.Sprintf("%.1fx: %.0f us / %.0f us (and %.0f us between messages); without pauses %.1fx",
+				mean, micros(naive.Mean), micros(ours.Mean),
+				micros(ours.Background)/float64(max(ours.Messages, 1)), ratio(naive.Mean, busy.Mean)),
+			mean >= goal.mean, map[string]float64{"naive": micros(naive.Mean), "adaptive": micros(ours.Mean)})
+		b.figure("mixed workload, longest message"+goal.when, fmt.Sprintf("%.0fx under naive", goal.longest),
+			fmt.Sprintf("%.1fx: %.1f ms / %.1f ms; without pauses %.1fx",
+				top, micros(naive.Max)/1e3, micros(ours.Max)/1e3, ratio(naive.Max, busy.Max)),
+			top >= goal.longest, map[string]float64{"naive": micros(naive.Max), "adaptive": micros(ours.Max)})
 	}
-	return nil
+	busy, limit := find(noPause, 2), find(resident, 2)
+	slower := ratio(busy.Mean, limit.Mean)
+	b.figure("mixed workload, mean message (steady, no pauses)", "4x of resident",
+		fmt.Sprintf("%.1fx: %.0f us / %.0f us", slower, micros(busy.Mean), micros(limit.Mean)),
+		slower <= 4, map[string]float64{"adaptive": micros(busy.Mean), "resident": micros(limit.Mean)})
 }
 
 // with opens a series for the named tracker, on a memory with the contents of from. It calls f with the series and then

@@ -94,6 +94,7 @@ func (b *run) mixed() error {
 			b.result.Mixed = append(b.result.Mixed, row)
 		}
 	}
+	b.mixedFigures()
 	return nil
 }
 

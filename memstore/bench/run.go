@@ -7,6 +7,7 @@ import (
 	"os"
 	"runtime"
 	"runtime/debug"
+	"slices"
 	"strings"
 	"time"
 
@@ -23,12 +24,39 @@ type Config struct {
 	// Budget limits the time for the matrix. Cells that do not fit are skipped and reported as such. With 0, the
 	// matrix ends 165 seconds after Run began.
 	Budget time.Duration
+	// Only lists the benchmarks to run, by the names that Parts returns; empty means all.
+	Only []string
 	// Progress, if not nil, is called with the name of each measurement.
 	Progress func(string)
 }
 
-// Run runs all benchmarks. If ctx ends, it stops between two messages and returns the partial result and ctx's error.
+// parts lists the benchmarks in the order in which they run.
+var parts = []struct {
+	name    string
+	measure func(*run) error
+}{
+	{"mixed", (*run).mixed},
+	{"stream", (*run).stream},
+	{"figures", (*run).figures},
+	{"matrix", (*run).matrix},
+}
+
+// Parts returns the names of the benchmarks, for Config.Only.
+func Parts() (names []string) {
+	for _, p := range parts {
+		names = append(names, p.name)
+	}
+	return names
+}
+
+// Run runs all benchmarks, or those in c.Only. If ctx ends, it stops between two messages and returns the partial
+// result and ctx's error.
 func Run(ctx context.Context, c Config) (*Result, error) {
+	for _, name := range c.Only {
+		if !slices.Contains(Parts(), name) {
+			return nil, fmt.Errorf("unknown part %q: want some of %s", name, strings.Join(Parts(), ", "))
+		}
+	}
 	if c.Progress == nil {
 		c.Progress = func(string) {}
 	}
@@ -50,8 +78,11 @@ func Run(ctx context.Context, c Config) (*Result, error) {
 	}
 	defer busy.Close()
 	b := &run{ctx: ctx, started: start, config: c, workshop: w, store: s, busy: busy, result: r}
-	for _, part := range []func() error{b.mixed, b.stream, b.figures, b.matrix} {
-		if err := part(); err != nil {
+	for _, p := range parts {
+		if len(c.Only) > 0 && !slices.Contains(c.Only, p.name) {
+			continue
+		}
+		if err := p.measure(b); err != nil {
 			return r, err
 		}
 		r.Took = time.Since(start)

@@ -112,6 +112,9 @@ type tracked struct {
 	config memstore.MemoryConfig
 	m      *memstore.Memory
 	kinds  map[string]uint64
+
+	auditAt     memstore.PageCount // the next page to audit
+	auditCredit int                // pages that the audit is due to read; negative after a slice
 }
 
 func newTracked(w *workshop, s *memstore.Store, name memstore.Tracker, from source, pages memstore.PageCount, query bool) (*tracked, error) {
@@ -150,10 +153,12 @@ func (t *tracked) message(op string, p Pattern, x int, cold bool) (Sample, error
 	}
 	kind := t.kind(op, p)
 	s, err := measure(func() error {
+		prepare := t.audit
 		if cold {
-			if err := t.reattach(); err != nil {
-				return err
-			}
+			prepare = t.reattach
+		}
+		if err := prepare(); err != nil {
+			return err
 		}
 		if err := t.m.BeginKind(kind); err != nil {
 			return err
@@ -177,6 +182,21 @@ func (t *tracked) message(op string, p Pattern, x int, cold bool) (Sample, error
 	s.Counts.Compared = after.Compared - before.Compared
 	s.Counts.Changed = after.Changed - before.Changed
 	return s, err
+}
+
+// audit does the auditing that a replica does before a round of one message. Query instances are not audited.
+func (t *tracked) audit() error {
+	if t.config.Query {
+		return nil
+	}
+	if t.auditCredit += memstore.AuditRoundPages; t.auditCredit > 0 {
+		if err := t.m.Audit(memstore.PageIndex(t.auditAt), memstore.AuditSlice); err != nil {
+			return err
+		}
+		t.auditAt = (t.auditAt + memstore.AuditSlice) % t.rig.pages
+		t.auditCredit -= memstore.AuditSlice
+	}
+	return t.m.AuditExpiring()
 }
 
 // reattach reloads the memory's version, as after a restart.

@@ -4,6 +4,7 @@ import (
 	"context"
 	"fmt"
 	"os"
+	"strings"
 	"time"
 
 	"github.com/spf13/cobra"
@@ -47,6 +48,7 @@ type benchMemory struct {
 	json   bool
 	svg    string
 	budget time.Duration
+	only   []string
 }
 
 func newBenchMemoryCommand() *cobra.Command {
@@ -63,6 +65,7 @@ little effect. It takes up to three minutes.
 
 Exit code 0 if the benchmark ran, whatever its results; 3 if it could not run.`,
 		Example: `  cluster bench memory
+  cluster bench memory --only mixed
   cluster bench memory --json > result.json
   cluster bench memory --svg picture.svg`,
 		Args: cli.Arguments(0, 0),
@@ -70,6 +73,7 @@ Exit code 0 if the benchmark ran, whatever its results; 3 if it could not run.`,
 	}
 	c.Flags().BoolVar(&b.json, "json", false, "print JSON")
 	c.Flags().StringVar(&b.svg, "svg", "", "also write a chart of the mixed workload to this `file`")
+	c.Flags().StringSliceVar(&b.only, "only", nil, "measure only these `parts`: "+strings.Join(bench.Parts(), ", "))
 	c.Flags().DurationVar(&b.budget, "budget", 0,
 		"time limit for the last phase, which measures every combination of message type, access pattern and page "+
 			"state; cases that do not fit are reported as skipped (0: until three minutes after the command started)")
@@ -79,7 +83,7 @@ Exit code 0 if the benchmark ran, whatever its results; 3 if it could not run.`,
 func (b *benchMemory) run(c *cobra.Command) error {
 	ctx, stop := context.WithCancel(c.Context())
 	defer stop()
-	result, err := bench.Run(ctx, bench.Config{Budget: b.budget, Progress: func(what string) {
+	result, err := bench.Run(ctx, bench.Config{Budget: b.budget, Only: b.only, Progress: func(what string) {
 		fmt.Fprintf(c.ErrOrStderr(), "measuring %s\n", what)
 	}})
 	if err != nil {
