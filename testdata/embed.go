@@ -14,12 +14,13 @@ import (
 	"strings"
 )
 
-// FS holds canister/NAME/NAME.wasm or .wat, four modules below guest, and workload/NAME.jsonl.
+// FS holds canister/NAME/NAME.wasm or .wat, six modules below guest, and workload/NAME.jsonl.
 //
 //go:embed canister/bank/bank.wasm canister/kv/kv.wasm canister/memory/memory.wasm
 //go:embed canister/counter/counter.wat canister/faulty/faulty.wat canister/payer/payer.wat canister/grower/grower.wat
 //go:embed canister/relay/relay.wat
 //go:embed guest/heavy-enhanced.wasm guest/store-classic.wasm guest/soak/rust.wasm guest/soak/assemblyscript.wasm
+//go:embed guest/soak/motoko-enhanced.wasm guest/soak/go/map.wasm.gz
 //go:embed workload/*.jsonl
 var FS embed.FS
 

@@ -1,0 +1,105 @@
+package guestbench
+
+import (
+	"fmt"
+	"io"
+	"text/tabwriter"
+	"time"
+
+	"github.com/lockstep-raft/lockstep/pagetrie"
+)
+
+// goal is the target for Row.Ratio.
+const goal = 2
+
+// Results holds the measurements of all guests.
+type Results []Result
+
+// Result holds the measurements of one guest.
+type Result struct {
+	Guest string
+	// Root is the replica's last state root. It depends only on the guest and the phases, so it is equal across runs.
+	Root pagetrie.Hash
+	Rows []Row
+}
+
+// The phases of a measurement.
+const (
+	PhaseFill   = "fill"   // builds the state
+	PhaseSteady = "steady" // runs on the state that the fill has built
+)
+
+// Row is one phase. Times are totals in nanoseconds, of wall time unless the field's name says CPU.
+type Row struct {
+	Phase               string
+	Messages, RoundSize int
+	MemoryBytes         uint64 // linear memory at the end
+	// Executions also counts callbacks and timers. Discarded counts those that ran only on the replica: traps, and
+	// query methods called as updates.
+	Executions, Discarded int
+	// Fuel is the total of the other executions, and MaxFuel the largest. A garbage collection shows in MaxFuel.
+	Fuel, MaxFuel uint64
+
+	Resident     time.Duration // the executions on resident memory
+	Tracked      time.Duration // the replica's rounds, without Hashing
+	Hashing      time.Duration
+	LongestRound time.Duration // with hashing
+	// CPU is the replica's CPU time on all threads, with hashing and background work.
+	CPU, ResidentCPU time.Duration
+	Counts           Counts
+}
+
+// Ratio returns the time of the replica without hashing, relative to resident memory.
+func (r *Row) Ratio() float64 { return float64(r.Tracked) / float64(r.Resident) }
+
+// Counts holds the counters of the replica's memories; see memstore.Stats.
+type Counts struct {
+	Transactions, Faults, Syscalls int64
+	Compared, Dirty, Audited       int64 // pages
+	Find, Compare, Save            time.Duration
+}
+
+// plus returns c + factor*d.
+func (c Counts) plus(factor int64, d Counts) Counts {
+	f := time.Duration(factor)
+	return Counts{c.Transactions + factor*d.Transactions, c.Faults + factor*d.Faults, c.Syscalls + factor*d.Syscalls,
+		c.Compared + factor*d.Compared, c.Dirty + factor*d.Dirty, c.Audited + factor*d.Audited,
+		c.Find + f*d.Find, c.Compare + f*d.Compare, c.Save + f*d.Save}
+}
+
+// WriteText writes the results as a table.
+func (results Results) WriteText(w io.Writer) error {
+	t := tabwriter.NewWriter(w, 0, 0, 2, ' ', 0)
+	fmt.Fprintf(t, "guest\tphase\tmessages\ta round\tMiB\tresident us\ttracked us\tratio\tgoal %dx\thashing us\t"+
+		"ratio with it\tCPU ratio\tdirty pages\tlongest round ms\n", goal)
+	for _, result := range results {
+		for _, r := range result.Rows {
+			each := func(d time.Duration) float64 { return float64(d) / 1e3 / float64(r.Messages) }
+			mark := "missed"
+			if r.Ratio() <= goal {
+				mark = "met"
+			}
+			fmt.Fprintf(t, "%s\t%s\t%d\t%d\t%d\t%.1f\t%.1f\t%.2fx\t%s\t%.1f\t%.2fx\t%.2fx\t%.1f\t%.1f\n",
+				result.Guest, r.Phase, r.Messages, r.RoundSize, r.MemoryBytes>>20, each(r.Resident), each(r.Tracked),
+				r.Ratio(), mark, each(r.Hashing), float64(r.Tracked+r.Hashing)/float64(r.Resident),
+				float64(r.CPU)/float64(r.ResidentCPU), float64(r.Counts.Dirty)/float64(r.Messages),
+				r.LongestRound.Seconds()*1e3)
+		}
+	}
+	fmt.Fprint(t, `
+Times and pages are means per message. "resident" is the same Wasm on memory without tracking.
+"tracked" is a replica's round without hashing: execution, tracking, commit and audit. Both are wall
+time. The CPU ratio includes hashing and background work. Both sides ended with the same roots.
+`)
+	for _, result := range results {
+		discarded, all := 0, 0
+		for _, r := range result.Rows {
+			discarded, all = discarded+r.Discarded, all+r.Executions
+		}
+		if discarded > 0 {
+			fmt.Fprintf(t, "%s: %d of %d executions trapped or were queries. Only the replica ran them, which raises "+
+				"the ratios.\n", result.Guest, discarded, all)
+		}
+	}
+	return t.Flush()
+}

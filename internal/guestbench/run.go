@@ -1,0 +1,204 @@
+package guestbench
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"runtime"
+	"slices"
+	"time"
+
+	"golang.org/x/sys/unix"
+
+	"github.com/lockstep-raft/lockstep/canister"
+	"github.com/lockstep-raft/lockstep/fsm"
+	"github.com/lockstep-raft/lockstep/memstore"
+)
+
+const (
+	// MaxMessages limits the messages of one phase.
+	MaxMessages = 100_000_000
+	// MaxRoundSize limits the messages of one round.
+	MaxRoundSize = 1024
+
+	// sliceMessages is the number of messages, in whole rounds, after which the other side runs.
+	sliceMessages = 4096
+)
+
+// Config configures Run.
+type Config struct {
+	// RoundSizes lists numbers of messages in a round, each 1 to MaxRoundSize. The fill uses the first. After it, there
+	// is one phase for each.
+	RoundSizes []int
+	// Messages is the length of each phase after the fill, at most MaxMessages; 0 means the guest's default.
+	Messages int
+	// Tracker is the replica's tracker; nil means memstore.TrackerAuto.
+	Tracker memstore.Tracking
+	// Progress, if not nil, is called with the name of each measurement.
+	Progress func(string)
+}
+
+// Validate reports all invalid fields.
+func (c Config) Validate() error {
+	var errs []error
+	if len(c.RoundSizes) == 0 {
+		errs = append(errs, errors.New("no round size"))
+	}
+	for _, n := range c.RoundSizes {
+		if n < 1 || n > MaxRoundSize {
+			errs = append(errs, fmt.Errorf("invalid round size %d: want 1 to %d", n, MaxRoundSize))
+		}
+	}
+	if c.Messages < 0 || c.Messages > MaxMessages {
+		errs = append(errs, fmt.Errorf("invalid number of messages %d: want 0 to %d", c.Messages, MaxMessages))
+	}
+	return errors.Join(errs...)
+}
+
+// Run measures the guests one after another. If ctx ends, it stops between two rounds.
+func Run(ctx context.Context, c Config, guests ...*Guest) (Results, error) {
+	if err := c.Validate(); err != nil {
+		return nil, err
+	}
+	if c.Tracker == nil {
+		c.Tracker = memstore.TrackerAuto
+	}
+	engine, err := canister.NewEngine(canister.EngineConfig{})
+	if err != nil {
+		return nil, err
+	}
+	defer engine.Close()
+	var results Results
+	for _, g := range guests {
+		b := &run{Config: c, ctx: ctx, guest: g}
+		result, err := b.measure(engine)
+		if err != nil {
+			return nil, fmt.Errorf("guest %s: %w", g.name, err)
+		}
+		results = append(results, result)
+	}
+	return results, nil
+}
+
+// run is the measurement of one guest.
+type run struct {
+	Config
+	ctx      context.Context
+	guest    *Guest
+	replica  *replica
+	resident *resident
+}
+
+func (b *run) measure(engine *canister.Engine) (result Result, err error) {
+	if b.replica, err = newReplica(engine, b.Tracker); err != nil {
+		return result, err
+	}
+	defer func() { err = errors.Join(err, b.replica.machine.Close()) }()
+	store, err := memstore.OpenStore(memstore.StoreConfig{})
+	if err != nil {
+		return result, err
+	}
+	b.resident = &resident{store: store, canisters: map[uint64]*untracked{}}
+	defer func() { err = errors.Join(err, b.resident.close()) }()
+	if err := b.replica.start(b.guest.modules); err != nil {
+		return result, err
+	}
+	if err := b.resident.install(b.replica.installs); err != nil {
+		return result, err
+	}
+	result = Result{Guest: b.guest.name, Rows: []Row{{Phase: PhaseFill, Messages: b.guest.fill, RoundSize: b.RoundSizes[0]}}}
+	for _, size := range b.RoundSizes {
+		result.Rows = append(result.Rows, Row{Phase: PhaseSteady, Messages: cmp.Or(b.Messages, b.guest.steady), RoundSize: size})
+	}
+	for i := range result.Rows {
+		if err := b.phase(&result.Rows[i]); err != nil {
+			return result, err
+		}
+	}
+	roots, err := b.replica.roots(b.ctx)
+	if err != nil {
+		return result, err
+	}
+	result.Root = b.replica.machine.Latest().Root
+	return result, b.resident.check(roots)
+}
+
+// phase sends row.Messages messages in rounds of row.RoundSize, and fills in the rest of row.
+func (b *run) phase(row *Row) error {
+	if b.Progress != nil {
+		b.Progress(fmt.Sprintf("%s, %s: %d messages in rounds of %d", b.guest.name, row.Phase, row.Messages, row.RoundSize))
+	}
+	before, hashing := b.replica.counts(), b.replica.hashing
+	for left := row.Messages; left > 0; {
+		messages := make([]fsm.Message, min(left, sliceMessages/row.RoundSize*row.RoundSize))
+		for i := range messages {
+			messages[i] = b.guest.next()
+		}
+		left -= len(messages)
+		cpu := cpuTime(unix.CLOCK_PROCESS_CPUTIME_ID)
+		if err := b.applySlice(row, messages); err != nil {
+			return err
+		}
+		if err := b.repeatSlice(row); err != nil {
+			return err
+		}
+		row.CPU += cpuTime(unix.CLOCK_PROCESS_CPUTIME_ID) - cpu
+	}
+	// The replica's background work can go on during the resident side's turn, so it is charged all other CPU time.
+	row.CPU -= row.ResidentCPU
+	row.Hashing = b.replica.hashing - hashing
+	row.Tracked -= row.Hashing
+	row.Counts = b.replica.counts().plus(-1, before)
+	row.MemoryBytes = b.resident.memoryBytes()
+	if row.Discarded == row.Executions {
+		return errors.New("the replica kept the changes of no message: they trap, or call only query methods")
+	}
+	return nil
+}
+
+// applySlice applies messages on the replica.
+func (b *run) applySlice(row *Row, messages []fsm.Message) error {
+	for round := range slices.Chunk(messages, row.RoundSize) {
+		if err := b.ctx.Err(); err != nil {
+			return err
+		}
+		start := time.Now()
+		if _, err := b.replica.apply(round...); err != nil {
+			return err
+		}
+		took := time.Since(start)
+		row.Tracked += took
+		row.LongestRound = max(row.LongestRound, took)
+	}
+	return nil
+}
+
+// repeatSlice repeats on resident memory what the replica has executed since the last call.
+func (b *run) repeatSlice(row *Row) error {
+	runtime.LockOSThread()
+	defer runtime.UnlockOSThread()
+	if len(b.replica.installs) != len(b.resident.canisters) {
+		return errChanged
+	}
+	all := b.replica.executions
+	b.replica.executions = all[:0]
+	kept := slices.DeleteFunc(all, func(x execution) bool { return !b.resident.kept(&x) })
+	row.Executions += len(all)
+	row.Discarded += len(all) - len(kept)
+	for i := range kept {
+		row.Fuel += kept[i].fuel
+		row.MaxFuel = max(row.MaxFuel, kept[i].fuel)
+	}
+	cpu, start := cpuTime(unix.CLOCK_THREAD_CPUTIME_ID), time.Now()
+	err := b.resident.repeat(kept)
+	row.Resident += time.Since(start)
+	row.ResidentCPU += cpuTime(unix.CLOCK_THREAD_CPUTIME_ID) - cpu
+	return err
+}
+
+func cpuTime(clock int32) time.Duration {
+	var t unix.Timespec
+	_ = unix.ClockGettime(clock, &t) // it fails only for an unknown clock
+	return time.Duration(t.Nano())
+}
