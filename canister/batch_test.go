@@ -68,3 +68,25 @@ func TestTogetherChangesNothing(t *testing.T) {
 		}
 	}
 }
+
+// A round of updates as costly as Motoko's shares one transaction, but the work that a trap repeats stays bounded.
+func TestTogetherSharesUpToALimit(t *testing.T) {
+	r := install(t, plainSetup(), wat(t, `(module
+	  (memory 1)
+	  (func (export "canister_update work") (local $i i32)
+	    (loop (br_if 0 (i32.lt_u (local.tee $i (i32.add (local.get $i) (i32.const 1))) (i32.const 7000))))))`))
+	most := 0
+	err := r.Together(func() error {
+		for range 300 {
+			out, err := r.Update(r.env(), Message{Method: "work"})
+			if err != nil || out.Fuel < 40_000 || out.Fuel > 60_000 {
+				t.Fatalf("%v, %v: want about 50 000 units of fuel", out, err)
+			}
+			most = max(most, len(r.shared.kept))
+		}
+		return nil
+	})
+	if err != nil || most < 64 || most > 100 {
+		t.Errorf("at most %d executions shared a transaction, want 64 to 100 (%v)", most, err)
+	}
+}
