@@ -19,6 +19,8 @@ type Guest struct {
 	modules []workload.Module
 	// fill is the number of messages that build the state. steady is the default number for each later phase.
 	fill, steady int
+	// needs estimates the bytes of memory that the measurement takes; 0 means unknown.
+	needs uint64
 	// next returns the next update.
 	next func() fsm.Message
 }
@@ -26,15 +28,18 @@ type Guest struct {
 // builtIn is one of the soak test's maps from numbers to values of valueBytes.
 type builtIn struct {
 	name, file string
-	// turnover is the length of a phase of overwrites, as a fraction of the keys. It makes enough garbage for at least
-	// one full collection. Go collects when its heap has doubled, and an overwrite leaves only the old value as garbage.
+	// turnover is the length of a phase of overwrites, as a fraction of the keys. It spans at least one period of the
+	// collector. Go collects when its heap has doubled, and an overwrite leaves only the old value as garbage.
 	turnover float64
+	// footprint is the benchmark's peak memory, as a multiple of the values' size. Both sides hold the guest's heap, and
+	// so does the replica's page store.
+	footprint uint64
 }
 
 var builtIns = []builtIn{
-	{"motoko", "guest/soak/motoko-enhanced.wasm", 0.25},
-	{"rust", "guest/soak/rust.wasm", 0.25},
-	{"go", "guest/soak/go/map.wasm.gz", 1.25},
+	{"motoko", "guest/soak/motoko-enhanced.wasm", 0.25, 27},
+	{"rust", "guest/soak/rust.wasm", 0.25, 5},
+	{"go", "guest/soak/go/map.wasm.gz", 1.25, 12},
 }
 
 const (
@@ -73,7 +78,7 @@ func BuiltIn(name string, stateBytes int) (*Guest, error) {
 		keys++ // so that the fill visits every key
 	}
 	g := &Guest{name: name, modules: []workload.Module{module}, fill: keys,
-		steady: max(int(float64(keys)*builtIns[i].turnover), 1)}
+		steady: max(int(float64(keys)*builtIns[i].turnover), 1), needs: uint64(stateBytes) * builtIns[i].footprint}
 	random, sent := rand.New(rand.NewPCG(1, 1)), 0
 	g.next = func() fsm.Message {
 		key := sent * stride % keys

@@ -27,6 +27,7 @@ type replica struct {
 
 	installs   []install
 	executions []execution
+	failure    string // the status and text of the latest execution that was rolled back
 	// hashing is the total time spent on hashes. hashBegan is the start of the latest interval.
 	hashing   time.Duration
 	hashBegan time.Time
@@ -70,6 +71,9 @@ func (r *replica) Installed(config canister.Config, module *canister.Module, env
 
 // Executed implements fsm.Tracer.
 func (r *replica) Executed(env canister.Env, in canister.Input, out canister.Outcome) {
+	if !out.Status.Committed() {
+		r.failure = fmt.Sprintf("%s: %q", out.Status, out.Text)
+	}
 	env.Log = nil
 	r.executions = append(r.executions, execution{env, in, out.Status, out.Fuel, out.Reply})
 }

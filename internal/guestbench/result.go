@@ -19,8 +19,10 @@ type Results []Result
 type Result struct {
 	Guest string
 	// Root is the replica's last state root. It depends only on the guest and the phases, so it is equal across runs.
-	Root pagetrie.Hash
+	Root pagetrie.Hash `json:",omitzero"`
 	Rows []Row
+	// Skipped says why the guest was not measured.
+	Skipped string `json:",omitempty"`
 }
 
 // The phases of a measurement.
@@ -71,7 +73,7 @@ func (c Counts) plus(factor int64, d Counts) Counts {
 func (results Results) WriteText(w io.Writer) error {
 	t := tabwriter.NewWriter(w, 0, 0, 2, ' ', 0)
 	fmt.Fprintf(t, "guest\tphase\tmessages\ta round\tMiB\tresident us\ttracked us\tratio\tgoal %dx\thashing us\t"+
-		"ratio with it\tCPU ratio\tdirty pages\tlongest round ms\n", goal)
+		"ratio with it\tCPU ratio\tdirty pages\tmost fuel\tlongest round ms\n", goal)
 	for _, result := range results {
 		for _, r := range result.Rows {
 			each := func(d time.Duration) float64 { return float64(d) / 1e3 / float64(r.Messages) }
@@ -79,19 +81,23 @@ func (results Results) WriteText(w io.Writer) error {
 			if r.Ratio() <= goal {
 				mark = "met"
 			}
-			fmt.Fprintf(t, "%s\t%s\t%d\t%d\t%d\t%.1f\t%.1f\t%.2fx\t%s\t%.1f\t%.2fx\t%.2fx\t%.1f\t%.1f\n",
+			fmt.Fprintf(t, "%s\t%s\t%d\t%d\t%d\t%.1f\t%.1f\t%.2fx\t%s\t%.1f\t%.2fx\t%.2fx\t%.1f\t%d\t%.1f\n",
 				result.Guest, r.Phase, r.Messages, r.RoundSize, r.MemoryBytes>>20, each(r.Resident), each(r.Tracked),
 				r.Ratio(), mark, each(r.Hashing), float64(r.Tracked+r.Hashing)/float64(r.Resident),
 				float64(r.CPU)/float64(r.ResidentCPU), float64(r.Counts.Dirty)/float64(r.Messages),
-				r.LongestRound.Seconds()*1e3)
+				r.MaxFuel, r.LongestRound.Seconds()*1e3)
 		}
 	}
 	fmt.Fprint(t, `
 Times and pages are means per message. "resident" is the same Wasm on memory without tracking.
 "tracked" is a replica's round without hashing: execution, tracking, commit and audit. Both are wall
-time. The CPU ratio includes hashing and background work. Both sides ended with the same roots.
+time. The CPU ratio includes hashing and background work. "most fuel" is that of the heaviest
+message; a garbage collection shows there. Both sides ended with the same roots.
 `)
 	for _, result := range results {
+		if result.Skipped != "" {
+			fmt.Fprintf(t, "%s was skipped: %s.\n", result.Guest, result.Skipped)
+		}
 		discarded, all := 0, 0
 		for _, r := range result.Rows {
 			discarded, all = discarded+r.Discarded, all+r.Executions

@@ -6,6 +6,7 @@ import (
 	"errors"
 	"fmt"
 	"runtime"
+	"runtime/debug"
 	"slices"
 	"time"
 
@@ -24,6 +25,8 @@ const (
 
 	// sliceMessages is the number of messages, in whole rounds, after which the other side runs.
 	sliceMessages = 4096
+	// defaultRounds limits a phase of the default length, since small rounds are slow.
+	defaultRounds = 100_000
 )
 
 // Config configures Run.
@@ -31,10 +34,13 @@ type Config struct {
 	// RoundSizes lists numbers of messages in a round, each 1 to MaxRoundSize. The fill uses the first. After it, there
 	// is one phase for each.
 	RoundSizes []int
-	// Messages is the length of each phase after the fill, at most MaxMessages; 0 means the guest's default.
+	// Messages is the length of each phase after the fill, at most MaxMessages. 0 means the guest's default, cut
+	// to 100 000 rounds.
 	Messages int
 	// Tracker is the replica's tracker; nil means memstore.TrackerAuto.
 	Tracker memstore.Tracking
+	// AvailableBytes is the host's free memory. A built-in guest that needs more is skipped. 0 means unknown.
+	AvailableBytes uint64
 	// Progress, if not nil, is called with the name of each measurement.
 	Progress func(string)
 }
@@ -71,6 +77,11 @@ func Run(ctx context.Context, c Config, guests ...*Guest) (Results, error) {
 	defer engine.Close()
 	var results Results
 	for _, g := range guests {
+		if c.AvailableBytes != 0 && g.needs > c.AvailableBytes {
+			results = append(results, Result{Guest: g.name, Skipped: fmt.Sprintf(
+				"it needs about %d MiB of memory, and %d are free: use a smaller state", g.needs>>20, c.AvailableBytes>>20)})
+			continue
+		}
 		b := &run{Config: c, ctx: ctx, guest: g}
 		result, err := b.measure(engine)
 		if err != nil {
@@ -109,7 +120,8 @@ func (b *run) measure(engine *canister.Engine) (result Result, err error) {
 	}
 	result = Result{Guest: b.guest.name, Rows: []Row{{Phase: PhaseFill, Messages: b.guest.fill, RoundSize: b.RoundSizes[0]}}}
 	for _, size := range b.RoundSizes {
-		result.Rows = append(result.Rows, Row{Phase: PhaseSteady, Messages: cmp.Or(b.Messages, b.guest.steady), RoundSize: size})
+		messages := cmp.Or(b.Messages, min(b.guest.steady, defaultRounds*size))
+		result.Rows = append(result.Rows, Row{Phase: PhaseSteady, Messages: messages, RoundSize: size})
 	}
 	for i := range result.Rows {
 		if err := b.phase(&result.Rows[i]); err != nil {
@@ -121,6 +133,9 @@ func (b *run) measure(engine *canister.Engine) (result Result, err error) {
 		return result, err
 	}
 	result.Root = b.replica.machine.Latest().Root
+	if err := b.replica.machine.Close(); err != nil { // the check needs room for one more copy of the memory
+		return result, err
+	}
 	return result, b.resident.check(roots)
 }
 
@@ -152,7 +167,8 @@ func (b *run) phase(row *Row) error {
 	row.Counts = b.replica.counts().plus(-1, before)
 	row.MemoryBytes = b.resident.memoryBytes()
 	if row.Discarded == row.Executions {
-		return errors.New("the replica kept the changes of no message: they trap, or call only query methods")
+		return fmt.Errorf("%s phase: the replica kept the changes of no message: %s", row.Phase,
+			cmp.Or(b.replica.failure, "they call only query methods, or were refused"))
 	}
 	return nil
 }
@@ -178,6 +194,8 @@ func (b *run) applySlice(row *Row, messages []fsm.Message) error {
 func (b *run) repeatSlice(row *Row) error {
 	runtime.LockOSThread()
 	defer runtime.UnlockOSThread()
+	// Most garbage in this process is the replica's. Collecting it now would slow the resident side by a tenth.
+	defer debug.SetGCPercent(debug.SetGCPercent(-1))
 	if len(b.replica.installs) != len(b.resident.canisters) {
 		return errChanged
 	}

@@ -110,7 +110,7 @@ func TestNothingToMeasure(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	if _, err := newRun(t, g, 8).measure(newEngine(t)); err == nil || !strings.Contains(err.Error(), "no message") {
+	if _, err := newRun(t, g, 8).measure(newEngine(t)); err == nil || !strings.Contains(err.Error(), "unreachable") {
 		t.Errorf("a workload of traps: %v", err)
 	}
 }
@@ -138,6 +138,17 @@ func TestDifferentWorkFails(t *testing.T) {
 				t.Errorf("got %v, want %v", err, errDifferent)
 			}
 		})
+	}
+}
+
+func TestGuestThatDoesNotFitIsSkipped(t *testing.T) {
+	g, err := BuiltIn("rust", 1_000_000)
+	if err != nil {
+		t.Fatal(err)
+	}
+	results, err := Run(t.Context(), Config{RoundSizes: []int{64}, AvailableBytes: 2_000_000}, g)
+	if err != nil || len(results) != 1 || results[0].Skipped == "" || results[0].Rows != nil {
+		t.Errorf("got %+v, %v", results, err)
 	}
 }
 

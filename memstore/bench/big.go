@@ -11,7 +11,7 @@ import (
 
 // bigFigures measures a fully written memory of 4 GiB.
 func (b *run) bigFigures() error {
-	if free := availableMemory(); free < bigNeeds {
+	if free := AvailableMemory(); free < bigNeeds {
 		b.result.Figures = append(b.result.Figures, figure.Figure{Work: "memory of 4 GiB", Failed: fmt.Sprintf("not run: %d MiB of memory are free, %d wanted", free>>20, bigNeeds>>20)})
 		return nil
 	}

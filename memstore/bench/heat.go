@@ -25,7 +25,7 @@ func (b *run) heat() {
 	if time.Since(b.heated) < heatEvery {
 		return
 	}
-	_, _ = touch(int(min(heatBytes, availableMemory()/4)))
+	_, _ = touch(int(min(heatBytes, AvailableMemory()/4)))
 	settleHeap()
 	b.heated = time.Now()
 }

@@ -187,8 +187,8 @@ func shortMessage(err error) string {
 	return err.Error()
 }
 
-// availableMemory returns the host's available memory in bytes.
-func availableMemory() uint64 {
+// AvailableMemory returns the host's available memory in bytes.
+func AvailableMemory() uint64 {
 	info, err := os.ReadFile("/proc/meminfo")
 	if err != nil {
 		return 0

@@ -22,8 +22,8 @@ import (
 const (
 	// guestsPart is the part that package guestbench measures. Package bench has the others.
 	guestsPart = "guests"
-	// maxStateMB leaves the guests' collectors room within 4 GiB.
-	maxStateMB = 1000
+	// maxStateMB leaves the guests' collectors room within 4 GiB. Motoko's heap takes six times the state.
+	maxStateMB = 500
 )
 
 // benchMemory holds the flags of `cluster bench memory`.
@@ -68,7 +68,8 @@ a matrix of cases: update or query; read, write or both; several access patterns
 come from a checkpoint, are already dirty, or are fresh. These costs are CPU time, so other load on
 the machine has little effect.
 
-The guests take about two minutes and 3 GiB of memory, the other parts up to three minutes.
+The guests take about three minutes and 5 GiB of memory; one that does not fit is skipped. The other
+parts take up to three minutes.
 
 Exit code 0 if the benchmark ran, whatever its results; 3 if it could not run.`,
 		Example: `  cluster bench memory
@@ -97,8 +98,8 @@ func (b *benchMemory) register(c *cobra.Command) {
 	f.IntSliceVar(&b.config.RoundSizes, "round-sizes", []int{64, 1},
 		"`numbers` of messages in a round: the fill uses the first, and a phase follows for each")
 	f.IntVar(&b.config.Messages, "messages", 0,
-		"messages in each phase after the fill (default: enough for a garbage collection; with --module, one pass "+
-			"through the workload and at least 10000)")
+		"messages in each phase after the fill (default: enough for a garbage collection, or with --module one pass "+
+			"through the workload and at least 10000; in both cases at most 100000 rounds)")
 	f.StringVar(&b.tracker, "tracker", string(memstore.TrackerAuto), "the guests' tracker: "+cli.Trackers())
 	b.own.Register(c)
 	cli.SetUsage(c, "module", "[NAME=]FILE.wasm or .wat to measure instead of the built-in guests (repeatable)")
@@ -184,6 +185,7 @@ func (b *benchMemory) run(c *cobra.Command) error {
 func (b *benchMemory) measure(c *cobra.Command, guests []*guestbench.Guest) (r memoryResult, err error) {
 	b.config.Progress = func(what string) { fmt.Fprintf(c.ErrOrStderr(), "measuring %s\n", what) }
 	if len(guests) > 0 {
+		b.config.AvailableBytes = bench.AvailableMemory()
 		if r.Guests, err = guestbench.Run(c.Context(), b.config, guests...); err != nil {
 			return r, err
 		}
