@@ -12,7 +12,8 @@ import (
 // deterministic, so their outcomes are the same.
 const (
 	// sharedFuel is the most fuel that the executions of one shared transaction may use in total. It bounds the work
-	// that is repeated after a trap, to about a millisecond. A small Motoko update takes 50 000 units.
+	// that is repeated after a trap. Fuel does not price page faults, so repeating scattered writes takes longer than
+	// their fuel suggests. A small Motoko update takes 50 000 units.
 	sharedFuel = 4_000_000
 	// waryExecutions is the number of executions for which sharing is suspended after a trap, since traps tend to
 	// cluster.

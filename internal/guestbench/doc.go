@@ -10,6 +10,10 @@
 // messages have no session. The two sides alternate in slices of a few thousand messages. Times are totals of wall
 // time, so every garbage collection of the guest counts.
 //
+// The replica's background work, such as copy-in, goes on during the resident side's turn, as it would between a
+// node's rounds. It is then missing from the replica's wall time, and its TLB shootdowns can slow the resident side.
+// Both lower Row.Ratio. Row.CPU includes that work.
+//
 // # Invariants
 //
 //   - Both sides do the same work. Each execution must use the same fuel and return the same reply on both, and in the

@@ -11,7 +11,8 @@ import (
 	"github.com/lockstep-raft/lockstep/pagetrie"
 )
 
-// resident runs a replica's canisters on ordinary anonymous memory, which is never protected, scanned or rolled back.
+// resident runs a replica's canisters on ordinary anonymous memory, which is never protected or rolled back. Only the
+// pages that an execution adds by growing the memory are scanned and committed, once.
 type resident struct {
 	store     *memstore.Store
 	canisters map[uint64]*untracked // by canister ID

@@ -91,8 +91,9 @@ func (results Results) WriteText(w io.Writer) error {
 	fmt.Fprint(t, `
 Times and pages are means per message. "resident" is the same Wasm on memory without tracking.
 "tracked" is a replica's round without hashing: execution, tracking, commit and audit. Both are wall
-time. The CPU ratio includes hashing and background work. "most fuel" is that of the heaviest
-message; a garbage collection shows there. Both sides ended with the same roots.
+time. The replica's background work goes on while the resident side runs, which lowers these ratios;
+the CPU ratio includes it, and hashing. "most fuel" is that of the heaviest message; a garbage
+collection shows there. Both sides ended with the same roots.
 `)
 	for _, result := range results {
 		if result.Skipped != "" {
