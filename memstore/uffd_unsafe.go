@@ -66,12 +66,16 @@ func (m *Memory) uffdCall(request uintptr, name string, r PageRun, mode uint64) 
 
 // watch registers the pages of r with userfaultfd. Once they are also write-protected (see arm), the kernel marks each
 // one that is written.
+//
+// It also registers the rest of the reservation, so that later growth extends the same kernel mapping. Pages that are
+// written before they are registered remain a mapping of their own, and each mapping slows every full scan.
 func (m *Memory) watch(r PageRun) error {
-	return m.uffdCall(uffdioRegister, "UFFDIO_REGISTER", r, uffdRegisterWP)
+	return m.uffdCall(uffdioRegister, "UFFDIO_REGISTER", PageRun{r.Start, uint32(m.reserved)}, uffdRegisterWP)
 }
 
+// unwatch undoes watch.
 func (m *Memory) unwatch(r PageRun) error {
-	return m.uffdCall(uffdioUnregister, "UFFDIO_UNREGISTER", r, 0)
+	return m.uffdCall(uffdioUnregister, "UFFDIO_UNREGISTER", PageRun{r.Start, uint32(m.reserved)}, 0)
 }
 
 // arm write-protects the pages of r, including untouched ones, so that the kernel marks the next write to each. It is

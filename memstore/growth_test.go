@@ -1,0 +1,66 @@
+//go:build cgo
+
+package memstore
+
+import (
+	"fmt"
+	"os"
+	"strings"
+	"testing"
+)
+
+// Allocators grow a memory in small steps, and write to each step at once. That must not leave a kernel mapping for
+// each step: they slow down every scan, and count against vm.max_map_count.
+func TestGrowthAddsNoMappings(t *testing.T) {
+	const steps = 100
+	for _, name := range []Tracker{TrackerUffd, TrackerAdaptive} {
+		t.Run(string(name), func(t *testing.T) {
+			skipUnavailable(t, name)
+			check := func(err error) {
+				t.Helper()
+				if err != nil {
+					t.Fatal(err)
+				}
+			}
+			s, err := OpenStore(StoreConfig{})
+			check(err)
+			defer s.Close()
+			e, err := newEngine((steps+1)*WasmPageSize, WasmPageSize)
+			check(err)
+			defer e.close()
+			m, err := Attach(MemoryConfig{Store: s, Tracker: name, Base: addrOf(e.mem), Reserved: uint64(len(e.mem)),
+				Size: uint64(e.size)})
+			check(err)
+			defer m.Detach()
+			for step := range steps {
+				check(m.Begin())
+				check(e.grow(e.size + WasmPageSize))
+				e.mem[e.size-1]++
+				e.mem[e.size-WasmPageSize-1]++
+				c, err := m.Commit(e.pages())
+				check(err)
+				if len(c.Changed) != 2 {
+					t.Fatalf("step %d changed the pages %v, want two", step, c.Changed)
+				}
+			}
+			if n := mappingsIn(t, e.mem); n > 2 {
+				t.Errorf("%d mappings after %d steps", n, steps)
+			}
+		})
+	}
+}
+
+// mappingsIn returns the number of kernel mappings that begin in b.
+func mappingsIn(t *testing.T, b []byte) (n int) {
+	maps, err := os.ReadFile("/proc/self/maps")
+	if err != nil {
+		t.Fatal(err)
+	}
+	for line := range strings.Lines(string(maps)) {
+		var start uintptr
+		if _, err := fmt.Sscanf(line, "%x-", &start); err == nil && start >= addrOf(b) && start-addrOf(b) < uintptr(len(b)) {
+			n++
+		}
+	}
+	return n
+}
