@@ -35,9 +35,14 @@ func (m *Memory) compareBatched(b *batch, changed []PageIndex) []PageIndex {
 	for k, i := range b.page[:b.n] {
 		b.live[k], b.old[k] = m.addr(i), m.oldAddr(i)
 	}
-	for k, i := range b.page[:b.n] { // no branch depends on these loads, so they do not wait for each other
+	// Load one word of each line first. The loop is so short that the CPU has all its cache misses in flight at once.
+	for k, i := range b.page[:b.n] {
 		at := uintptr(*m.line(i)) * lineSize
-		b.peek[k] = lineXor(b.live[k]+at, b.old[k]+at)
+		b.peek[k] = *(*uint64)(pointerTo(b.live[k] + at)) ^ *(*uint64)(pointerTo(b.old[k] + at))
+	}
+	for k, i := range b.page[:b.n] {
+		at := uintptr(*m.line(i)) * lineSize
+		b.peek[k] |= lineXor(b.live[k]+at, b.old[k]+at)
 	}
 	for k := range b.n {
 		b.equal[k] = b.peek[k] == 0
