@@ -23,7 +23,8 @@ import (
 //     as many written pages as there were faults.
 //  4. Failing that, it scans the whole memory.
 //
-// A cold memory that the guest fills sequentially is prefaulted; see prefaulter.
+// A cold memory that the guest fills sequentially is prefaulted. In an armed memory, chunks in which the guest writes
+// many pages are opened while the message runs. See prefaulter for both.
 //
 // Pages that messages keep writing are left unprotected, and are called open. These are single pages (hot pages) and
 // whole 2 MiB chunks (dense chunks). An open page takes no fault. It is compared after every message instead, which
@@ -42,32 +43,39 @@ type adaptive struct {
 	warm       bool
 	rent       time.Duration // time spent on scans and needless comparisons while cold
 	cow        cowTracker
-	prefaulter *prefaulter // used while cold; nil if prefaulting is not possible
+	prefaulter *prefaulter // nil if prefaulting is not possible
 	own        []PageRun   // while cold: the pages that the last scan found written
 	limits     adaptiveLimits
 
 	kinds   map[uint64]*kind
-	kind    *kind     // statistics of the running message's kind
-	hot     []hotPage // pages left unprotected, ascending
-	isHot   bitset    // the pages in hot, as a set
-	hotKind uint64    // kind of the message that last added a page to hot
-	dense   bitset    // chunks left unprotected as a whole
+	kind    *kind                     // statistics of the running message's kind
+	hot     []hotPage                 // pages left unprotected, ascending
+	isHot   bitset                    // the pages in hot, as a set
+	hotKind uint64                    // kind of the message that last added a page to hot
+	recent  [recentWrites]recentWrite // see writeGap
+	dense   bitset                    // chunks left unprotected as a whole
 	nDense  int
-	sampler *sampler // records the running message's fault addresses; may be nil
-	faults  uint64   // the thread's fault count at Begin
+	opened  []PageRun // pages that the prefaulter opened during the last message; their chunks are in dense
+	sampler *sampler  // records the running message's fault addresses; may be nil
+	faults  uint64    // the thread's fault count at Begin
 	locked  bool
 	audits  uint64 // message count at which audit next scans the memory
 	addrs   []uintptr
-	pages   []uint32 // scratch space for the written pages
+	pages   []uint32  // scratch space for the written pages
+	runs    []PageRun // scratch space for scanClosed
+	spare   bitset    // scratch space for kind.once
 	bring   copyInState
 }
 
 // adaptiveLimits are the tracker's thresholds; tests make them small.
 type adaptiveLimits struct {
 	armPage     time.Duration // estimated cost of arming one page
+	verifyPage  time.Duration // estimated cost of verifying one page of a checkpoint file
 	hotPages    int           // maximum number of hot pages
 	hotShared   int           // with more hot pages than this, a message of another kind write-protects them all
-	hotIdle     uint8         // messages after which an unchanged hot page is armed again
+	hotIdle     uint8         // messages after which an unchanged hot page is armed again, at least
+	hotGap      uint32        // a page that is written every hotGap messages costs as much hot as armed
+	hotSweep    uint64        // with at most hotShared hot pages, idle ones are armed every hotSweep messages
 	denseOpen   int           // dirty pages that make a chunk dense
 	denseClose  int           // with fewer dirty pages, a chunk is no longer dense
 	walkPages   int           // a full scan covers this many pages in the time of one single-page check
@@ -78,9 +86,11 @@ type adaptiveLimits struct {
 
 func defaultLimits() adaptiveLimits {
 	return adaptiveLimits{
-		armPage: 40 * time.Nanosecond, hotPages: 1 << 17, hotShared: 64, hotIdle: 3, denseOpen: chunkPages / 4, denseClose: chunkPages / 8,
+		armPage: 40 * time.Nanosecond, verifyPage: 2500 * time.Nanosecond,
+		hotPages: 1 << 17, hotShared: 64, hotIdle: 3, hotGap: 48, hotSweep: 8,
+		denseOpen: chunkPages / 4, denseClose: chunkPages / 8,
 		walkPages: 700, sampleSize: 1024, rememberMax: 1 << 17,
-		prefault: prefaultLimits{unit: chunkPages, period: 32, steps: 2, total: 512},
+		prefault: prefaultLimits{unit: chunkPages, period: 32, steps: 2, total: 512, dense: chunkPages / 4},
 	}
 }
 
@@ -103,6 +113,7 @@ type kind struct {
 type hotPage struct {
 	page uint32
 	idle uint8
+	gap  uint8 // the most messages from one change to the next so far, up to adaptiveLimits.hotGap
 }
 
 // maxKinds bounds the number of message kinds with statistics. When another kind appears, all statistics are discarded.
@@ -119,7 +130,7 @@ func (t *adaptive) Attach() error {
 		return err
 	}
 	t.cow = cowTracker{m: t.m, least: 1 << 30}
-	t.dense = newBitset(t.chunks())
+	t.dense, t.spare = newBitset(t.chunks()), newBitset(t.chunks())
 	return t.cow.Attach()
 }
 
@@ -148,6 +159,7 @@ func (t *adaptive) begin() error {
 			return err
 		}
 	}
+	t.beginPrefault()
 	t.startFaults()
 	return nil
 }
@@ -198,6 +210,9 @@ func (t *adaptive) endFaults() (n uint64, known bool, err error) {
 	t.kind.astray = mostly(astray, len(t.addrs))
 	t.m.stats.Syscalls += 2
 	t.unlock()
+	if err == nil {
+		err = t.noteOpened()
+	}
 	return n, known && uint64(len(t.addrs)) == n, err
 }
 

@@ -8,7 +8,7 @@ import (
 	"golang.org/x/sys/unix"
 )
 
-// beginPrefault starts prefaulting for one message on a cold memory, if the memory is large enough.
+// beginPrefault starts prefaulting for one message, if the memory is large enough.
 func (t *adaptive) beginPrefault() {
 	l := t.limits.prefault
 	if t.m.tracked < PageCount(4*l.unit) {
@@ -17,9 +17,13 @@ func (t *adaptive) beginPrefault() {
 	if t.prefaulter == nil {
 		t.prefaulter = newPrefaulter(t.m, l)
 	}
-	if t.prefaulter != nil {
-		t.prefaulter.begin(t.m.tracked)
+	if t.prefaulter == nil {
+		return
 	}
+	if fd, err := uffd(); t.warm && err == nil {
+		t.prefaulter.arm(fd)
+	}
+	t.prefaulter.begin(t.m.tracked)
 }
 
 // endPrefault stops prefaulting and returns any error from it.
@@ -66,8 +70,21 @@ func (t *adaptive) rollbackCold() error {
 			t.m.put(i)
 		}
 	}
-	t.rent += time.Duration(countPages(own)) * compareWaste
-	if t.rent < t.limits.armPage*time.Duration(t.m.tracked) {
+	return t.payRent(countPages(own))
+}
+
+// payRent charges a cold memory for comparing the given number of unchanged pages. It arms the memory once staying cold
+// has cost as much as arming.
+func (t *adaptive) payRent(unchanged int) error {
+	t.rent += time.Duration(unchanged) * compareWaste
+	price := t.limits.armPage * time.Duration(t.m.tracked)
+	// In the page tables, every page of an armed memory looks touched, so the next message would verify all of them.
+	if t.m.store.unverified.Load() != 0 {
+		for _, e := range t.m.layout.extents[:t.m.extents] {
+			price += t.limits.verifyPage * time.Duration(e.count)
+		}
+	}
+	if t.rent < price {
 		return nil
 	}
 	return t.heat()
@@ -92,29 +109,50 @@ func (t *adaptive) heat() error {
 		t.owns(r)
 	}
 	t.warm = true
-	t.freePrefaulter()
 	t.audits = t.m.stats.Messages + 2
 	return t.watchFrom(0)
 }
 
-// populate prefaults the checkpoint pages of every chunk that has been touched. It runs before the memory is
-// write-protected, since afterwards the kernel maps only one page per fault.
+// populate maps the checkpoint pages of every chunk that has been touched. If that is a quarter of the chunks or more,
+// it also maps the others that are in the page cache. It runs before the memory is write-protected, since afterwards
+// the kernel maps only one page per fault. A page that it fails to map is mapped by a fault later.
 func (t *adaptive) populate() error {
 	m := t.m
+	if m.extents == 0 { // the pages were copied, and advice for each extent would split their one mapping
+		return nil
+	}
+	touched := newBitset(t.chunks())
 	for _, e := range m.layout.extents {
-		runs, err := populated(m, nil, PageRun{e.start, e.start + e.count})
+		runs, err := populated(m, nil, e.pages())
 		if err != nil {
 			return err
 		}
-		var chunks []PageRun
 		for _, r := range runs {
-			chunks = appendRun(chunks, max(e.start, r.Start&^(chunkPages-1)), min(e.start+e.count, (r.End+chunkPages-1)&^(chunkPages-1)))
+			touched.setChunks(r)
 		}
-		for _, c := range chunks {
-			m.stats.Syscalls++
-			// Advice only: what is not mapped now is mapped by a fault later.
-			_ = madviseRaw(m.addr(c.Start), uintptr(c.pages())<<pageShift, unix.MADV_POPULATE_READ)
+		// Write protection would unmap the file's huge pages, so replace them by small ones. They have no written page.
+		if runs, err = m.scan(runs[:0], e.pages(), queryHugeFile); err != nil {
+			return err
+		}
+		m.advise(runs, unix.MADV_DONTNEED)
+		m.advise([]PageRun{e.pages()}, unix.MADV_NOHUGEPAGE)
+	}
+	all := 4*touched.count()*chunkPages >= int(m.tracked)
+	for _, e := range m.layout.extents {
+		for r := e.pages(); r.Start < r.End; {
+			part := PageRun{r.Start, min(r.End, (r.Start|(chunkPages-1))+1)}
+			if touched.has(part.Start>>chunkShift) || all && m.cached(part.Start) {
+				m.mapAll(part)
+			}
+			r.Start = part.End
 		}
 	}
 	return nil
+}
+
+// mapAll maps the pages of r for reading. It asks for the first page alone, because the kernel often maps all others
+// with it, and walking them again would take several times as long.
+func (m *Memory) mapAll(r PageRun) {
+	m.advise([]PageRun{{r.Start, r.Start + 1}}, unix.MADV_POPULATE_READ)
+	m.advise(gaps(r, populatedOrAll(m, nil, r)), unix.MADV_POPULATE_READ)
 }

@@ -21,6 +21,9 @@ func (t *adaptive) find(found []uint32, faults uint64, known bool) ([]uint32, er
 	if done || err != nil {
 		return guess, err
 	}
+	if max(faults, uint64(len(t.hot))) <= uint64(t.limits.hotShared) {
+		return t.findFew(found)
+	}
 	return t.findAll(found)
 }
 
@@ -44,35 +47,39 @@ func (t *adaptive) findSampled(found []uint32) ([]uint32, error) {
 }
 
 // settle write-protects the written pages in found again. Pages that the last message of this kind also wrote usually
-// become hot and stay unprotected instead. During fuzzing (after Store.Branch) any page can, while there are few hot
-// pages.
+// become hot and stay unprotected instead. While there are few hot pages, so do pages that any recent message wrote,
+// and the page after a hot one, where a bump allocator writes next. During fuzzing (after Store.Branch) any page can.
 func (t *adaptive) settle(found []uint32) error {
 	var again []PageRun
-	last := t.kind.last
-	if len(last) > 4*len(found)+t.limits.hotShared { // the last message wrote far more pages, so it predicts nothing
+	last, few := t.kind.last, t.limits.hotShared
+	if len(last) > 4*len(found)+few { // the last message wrote far more pages, so it predicts nothing
 		last = nil
 	}
-	for _, p := range found {
+	for k, p := range found {
 		for len(last) > 0 && last[0] < p {
 			last = last[1:]
 		}
-		searching := t.m.store.branching.Load() && len(t.hot) < t.limits.hotShared/2
-		if (searching || len(last) > 0 && last[0] == p) && t.heatUp(p) {
-			continue
+		hot := len(last) > 0 && last[0] == p || t.m.store.branching.Load() && len(t.hot) < few/2
+		var gap uint8
+		if len(found) <= few && len(t.hot) < few {
+			gap = t.writeGap(p)
+			hot = hot || gap > 0 || p > 0 && t.isHot.has(p-1) && (k == 0 || found[k-1] != p-1)
 		}
-		if n := len(again); n > 0 && p < again[n-1].End+rearmGap && !t.opensBetween(again[n-1].End, p) {
-			again[n-1].End = p + 1
-		} else {
-			again = append(again, PageRun{p, p + 1})
+		if !hot || !t.heatUp(p, gap) {
+			again = t.appendRearm(again, p)
 		}
 	}
 	t.sortHot()
-	for _, r := range again {
-		if err := t.m.rearm(r); err != nil {
-			return err
-		}
+	return t.rearmAll(again)
+}
+
+// appendRearm adds page p to ascending ranges that are to be write-protected. It extends the last range if p is near.
+func (t *adaptive) appendRearm(runs []PageRun, p uint32) []PageRun {
+	if n := len(runs); n > 0 && p < runs[n-1].End+rearmGap && !t.opensBetween(runs[n-1].End, p) {
+		runs[n-1].End = p + 1
+		return runs
 	}
-	return nil
+	return append(runs, PageRun{p, p + 1})
 }
 
 // rearmGap is the largest gap, in pages, across which two ranges are merged for scanning or re-arming. Covering the
@@ -109,14 +116,7 @@ func (t *adaptive) findPredicted(found []uint32, faults uint64) (_ []uint32, don
 			return found, false, err
 		}
 	}
-	for _, r := range runs {
-		for p := r.Start; p < r.End; p++ {
-			if !t.isOpen(p) {
-				found = append(found, p)
-			}
-		}
-	}
-	if uint64(len(found)-n) != faults {
+	if found = t.appendArmed(found, runs); uint64(len(found)-n) != faults {
 		return found[:n], false, nil
 	}
 	return found, true, t.settle(found)
@@ -126,30 +126,54 @@ func (t *adaptive) isOpen(p uint32) bool {
 	return t.dense.has(p>>chunkShift) || t.isHot.has(p)
 }
 
+// findFew implements find for few faults and few hot pages. It scans the page tables of everything except dense chunks.
+// Unlike findAll, it keeps the hot pages.
+func (t *adaptive) findFew(found []uint32) ([]uint32, error) {
+	runs, err := t.scanClosed(queryWritten)
+	if err != nil {
+		return nil, err
+	}
+	found = t.appendArmed(found, runs)
+	return found, t.settle(found)
+}
+
+// appendArmed appends the pages of runs that are not open.
+func (t *adaptive) appendArmed(pages []uint32, runs []PageRun) []uint32 {
+	for _, r := range runs {
+		for p := r.Start; p < r.End; p++ {
+			if !t.isOpen(p) {
+				pages = append(pages, p)
+			}
+		}
+	}
+	return pages
+}
+
+// scanClosed returns the pages outside the dense chunks that q selects. The result is valid until the next call.
+func (t *adaptive) scanClosed(q scanQuery) ([]PageRun, error) {
+	t.m.stats.FullScans++
+	t.runs = t.runs[:0]
+	err := t.closedRanges(func(r PageRun) (err error) {
+		t.runs, err = t.m.scan(t.runs, r, q)
+		return err
+	})
+	return t.runs, err
+}
+
 // findAll implements find by scanning the page tables of everything except dense chunks. It empties the hot list
 // first, so the result includes the formerly hot pages. If messages of this kind keep writing the same pages, those
 // become the new hot pages. Otherwise every page is write-protected again.
 func (t *adaptive) findAll(found []uint32) ([]uint32, error) {
-	t.m.stats.FullScans++
 	t.coolAll()
 	query := queryRearm
 	if t.kind.same {
 		query = queryWritten
 	}
-	var runs []PageRun
-	err := t.closedRanges(func(r PageRun) (err error) {
-		runs, err = t.m.scan(runs, r, query)
-		return err
-	})
+	runs, err := t.scanClosed(query)
 	if err != nil {
 		return nil, err
 	}
-	for _, r := range runs {
-		for p := r.Start; p < r.End; p++ {
-			found = append(found, p)
-		}
-	}
-	if t.kind.same {
+	if found = t.appendArmed(found, runs); t.kind.same {
 		err = t.settle(found)
 	}
 	return found, err

@@ -5,18 +5,36 @@ package memstore
 import "slices"
 
 // heatUp appends page p to the list of hot pages, which are left unprotected. The caller must call sortHot afterwards.
-// It returns false if the list is full.
-func (t *adaptive) heatUp(p uint32) bool {
+// gap initializes hotPage.gap. It returns false if the list is full.
+func (t *adaptive) heatUp(p uint32, gap uint8) bool {
 	if t.isHot.has(p) {
 		return true
 	}
 	if len(t.hot) >= t.limits.hotPages {
 		return false
 	}
-	t.hot = append(t.hot, hotPage{page: p})
+	t.hot = append(t.hot, hotPage{page: p, gap: gap})
 	t.isHot.set(p)
 	t.hotKind = t.m.kind
 	return true
+}
+
+// recentWrite records the number of the last message that faulted on a page.
+type recentWrite struct{ page, message uint32 }
+
+// recentWrites is the size of the table of recent writes. It is prime, so that regular strides do not collide.
+const recentWrites = 127
+
+// writeGap records that the running message wrote page p. It returns the number of messages since the page's last
+// recorded write, or 0 if that is unknown or more than hotGap.
+func (t *adaptive) writeGap(p uint32) uint8 {
+	now := recentWrite{p, uint32(t.m.stats.Messages)}
+	before := t.recent[p%recentWrites]
+	t.recent[p%recentWrites] = now
+	if gap := now.message - before.message; before.page == p && before.message != 0 && gap <= t.limits.hotGap {
+		return uint8(gap)
+	}
+	return 0
 }
 
 func (t *adaptive) sortHot() {
@@ -83,44 +101,45 @@ const searchIdle = 48
 
 // coolHot updates the idle counts of the hot pages, given the pages that the message changed. It write-protects those
 // that have been idle too long, or all hot pages if many of them did not change.
+//
+// While the hot pages are few, comparing them is cheap, so each may stay idle for three times its longest gap. They are
+// also protected in batches: each system call interrupts the other CPUs that run the process.
 func (t *adaptive) coolHot(changed []PageIndex) error {
-	stale, unchanged, idle := 0, 0, t.limits.hotIdle
+	idle, few := int(t.limits.hotIdle), len(t.hot) <= t.limits.hotShared
 	if t.m.store.branching.Load() {
 		idle = searchIdle
 	}
+	isStale := func(h hotPage) bool { return int(h.idle) >= idle && (!few || int(h.idle) >= 3*int(h.gap)) }
+	stale, unchanged := 0, 0
 	for k := range t.hot {
 		h := &t.hot[k]
 		for len(changed) > 0 && changed[0] < PageIndex(h.page) {
 			changed = changed[1:]
 		}
 		if len(changed) > 0 && changed[0] == PageIndex(h.page) {
-			h.idle = 0
-		} else {
-			unchanged++
-			if h.idle++; h.idle >= idle {
-				stale++
-			}
+			h.idle, h.gap = 0, max(h.gap, min(h.idle+1, uint8(t.limits.hotGap)))
+			continue
+		}
+		unchanged++
+		if h.idle++; isStale(*h) {
+			stale++
 		}
 	}
 	if stale > t.limits.hotShared || unchanged > max(t.limits.hotShared, len(t.hot)/2) {
 		return t.closeHot()
 	}
-	if stale == 0 {
+	if stale == 0 || few && t.m.stats.Messages%t.limits.hotSweep != 0 {
 		return nil
 	}
-	keep := t.hot[:0]
-	for _, h := range t.hot {
-		if h.idle < idle {
-			keep = append(keep, h)
-			continue
+	var again []PageRun
+	t.hot = slices.DeleteFunc(t.hot, func(h hotPage) bool {
+		if !isStale(h) {
+			return false
 		}
-		t.isHot.clear(h.page)
-		if !t.dense.has(h.page >> chunkShift) {
-			if err := t.m.rearm(PageRun{h.page, h.page + 1}); err != nil {
-				return err
-			}
+		if t.isHot.clear(h.page); !t.dense.has(h.page >> chunkShift) {
+			again = t.appendRearm(again, h.page)
 		}
-	}
-	t.hot = keep
-	return nil
+		return true
+	})
+	return t.rearmAll(again)
 }

@@ -14,6 +14,7 @@ const compareWaste = 300 * time.Nanosecond
 func (t *adaptive) committed(changed []PageIndex, grown PageCount) error {
 	m := t.m
 	t.earn(changed)
+	t.ownOpened()
 	if t.warm {
 		if t.sampler == nil {
 			t.kind.astray = mostly(int(m.searched.Load()), len(changed))
@@ -25,11 +26,7 @@ func (t *adaptive) committed(changed []PageIndex, grown PageCount) error {
 		return t.watchFrom(grown)
 	}
 	t.learn(changed)
-	t.rent += time.Duration(countPages(m.runs)-len(changed)) * compareWaste
-	if t.rent < t.limits.armPage*time.Duration(m.tracked) {
-		return nil
-	}
-	return t.heat()
+	return t.payRent(countPages(m.runs) - len(changed))
 }
 
 func (t *adaptive) resized(grown PageCount) error {
@@ -53,7 +50,7 @@ func (t *adaptive) watchFrom(from PageCount) error {
 
 // remember updates t.kind with found, the pages that the message wrote. The next message of this kind is expected to
 // write them again. A chunk joins the kind's dense set if it had denseOpen written pages twice in a row, or twice
-// that many once.
+// that many once. A chunk that the prefaulter opened counts as having denseOpen.
 func (t *adaptive) remember(found []uint32) {
 	k := t.kind
 	k.count = len(found)
@@ -66,23 +63,52 @@ func (t *adaptive) remember(found []uint32) {
 			k.last = slices.Compact(t.withHot(k.last, true))
 		}
 	}
-	if len(found) == 0 {
-		return
+	once := t.spare
+	clear(once)
+	many := func(c uint32, surely bool) {
+		once.set(c)
+		if surely || k.once.has(c) {
+			k.dense.set(c)
+		}
 	}
-	once := newBitset(t.chunks())
 	for i := 0; i < len(found); {
 		c, n := found[i]>>chunkShift, 0
 		for ; i < len(found) && found[i]>>chunkShift == c; i++ {
 			n++
 		}
 		if n >= t.limits.denseOpen {
-			once.set(c)
-			if k.once.has(c) || n >= 2*t.limits.denseOpen {
-				k.dense.set(c)
-			}
+			many(c, n >= 2*t.limits.denseOpen)
 		}
 	}
-	k.once = once
+	for _, r := range t.opened {
+		for c := r.Start >> chunkShift; c<<chunkShift < r.End; c++ {
+			many(c, false)
+		}
+	}
+	k.once, t.spare = once, k.once
+}
+
+// noteOpened adds the chunks that the prefaulter opened during the message to the dense set, so that all their pages
+// are candidates. It registers them with userfaultfd again, so that setDense can protect them.
+func (t *adaptive) noteOpened() error {
+	if t.prefaulter == nil {
+		return nil
+	}
+	if t.opened = t.prefaulter.takeOpened(t.opened[:0]); len(t.opened) == 0 {
+		return nil
+	}
+	for _, r := range t.opened {
+		t.dense.setChunks(r)
+	}
+	t.nDense = t.dense.count()
+	return t.m.watch(PageRun{t.opened[0].Start, t.opened[len(t.opened)-1].End})
+}
+
+// ownOpened keeps copy-in away from the pages that the prefaulter opened, which it has usually copied.
+func (t *adaptive) ownOpened() {
+	for _, r := range t.opened {
+		t.owns(r)
+	}
 }
 
 // mostly reports whether n is more than a quarter of the second argument, a total.
@@ -133,11 +159,22 @@ func (t *adaptive) setDense(want bitset) error {
 		}
 	}
 	copy(t.dense, want)
-	t.nDense = 0
-	for _, x := range want {
-		t.nDense += bits.OnesCount64(x)
-	}
+	t.nDense = want.count()
 	return nil
+}
+
+// setChunks adds the chunks that overlap r to a set of chunks.
+func (b bitset) setChunks(r PageRun) {
+	for c := r.Start >> chunkShift; c<<chunkShift < r.End; c++ {
+		b.set(c)
+	}
+}
+
+func (b bitset) count() (n int) {
+	for _, x := range b {
+		n += bits.OnesCount64(x)
+	}
+	return n
 }
 
 // thinDense removes the chunks with few changed pages from this kind's dense set, so that they are write-protected
@@ -179,6 +216,7 @@ func (t *adaptive) Rollback() error {
 	t.pages = found
 	t.remember(found)
 	t.m.runs = t.join(t.m.runs[:0], found)
+	t.ownOpened()
 	for _, p := range found {
 		t.owns(PageRun{p, p + 1})
 	}

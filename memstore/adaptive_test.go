@@ -17,6 +17,7 @@ func TestFaultsTellLines(t *testing.T) {
 	const pages, line = 2048, 5
 	_, e, m := copyInTest(t, CopyInConfig{PerWrite: -1}, pages)
 	tracker := atWork(m.tracker).(*adaptive)
+	tracker.limits.prefault.unit = pages // too large, so no chunk is opened during a message
 	write := func(x byte, first int) (recorded bool) {
 		t.Helper()
 		if err := m.Begin(); err != nil {
@@ -87,5 +88,49 @@ func TestColdPagesWithoutFaults(t *testing.T) {
 		if err := madviseRaw(m.addr(uint32(n+1)), PageSize, unix.MADV_POPULATE_WRITE); err != nil {
 			t.Skip(err)
 		}
+	}
+}
+
+// TestHotPages counts the messages that fault under patterns in which no two consecutive messages write the same pages,
+// or in which the written page moves on.
+func TestHotPages(t *testing.T) {
+	const warmUp, messages = 64, 128
+	for _, c := range []struct {
+		name   string
+		page   func(n int) int
+		faults int
+	}{
+		{"twenty pages in turn", func(n int) int { return 5 * (n % 20) }, 0},
+		{"bump allocator", func(n int) int { return n / 4 }, messages / 4},
+		{"new pages", func(n int) int { return 5 * n }, messages},
+	} {
+		t.Run(c.name, func(t *testing.T) {
+			_, e, m := copyInTest(t, CopyInConfig{PerWrite: -1}, 1024)
+			tracker := atWork(m.tracker).(*adaptive)
+			faults := 0
+			for n := range warmUp + messages {
+				if n >= warmUp && !tracker.isOpen(uint32(c.page(n))) {
+					faults++
+				}
+				if got := writePages(t, e, m, byte(n+1), c.page(n)); got != 1 {
+					t.Fatalf("message %d: %d dirty pages, want 1", n, got)
+				}
+				if len(tracker.hot) > 20 {
+					t.Fatalf("message %d: %d hot pages", n, len(tracker.hot))
+				}
+			}
+			if faults != c.faults {
+				t.Errorf("%d messages wrote a protected page, want %d", faults, c.faults)
+			}
+			for range 3*tracker.limits.hotGap + uint32(tracker.limits.hotSweep) {
+				writePages(t, e, m, 0)
+			}
+			if len(tracker.hot) > 0 {
+				t.Errorf("%d pages stay hot without writes", len(tracker.hot))
+			}
+			if got := writePages(t, e, m, 255, c.page(warmUp+messages-1)); got != 1 {
+				t.Errorf("%d dirty pages after cooling, want 1", got)
+			}
+		})
 	}
 }

@@ -3,10 +3,12 @@
 package memstore
 
 import (
+	"errors"
 	"fmt"
 	"os"
 	"slices"
 	"strconv"
+	"strings"
 	"testing"
 	"time"
 )
@@ -101,9 +103,10 @@ func eager(m *Memory) Mechanism {
 		t.least = 4
 	case *adaptive:
 		t.limits = adaptiveLimits{
-			armPage: time.Microsecond, hotPages: 6, hotShared: 2, hotIdle: 2, denseOpen: 8, denseClose: 4,
+			armPage: time.Microsecond, hotPages: 6, hotShared: 2, hotIdle: 2, hotGap: 3, hotSweep: 2,
+			denseOpen: 8, denseClose: 4,
 			walkPages: 12, sampleSize: 64, rememberMax: 16,
-			prefault: prefaultLimits{unit: 8, period: 1, steps: 1, total: 20},
+			prefault: prefaultLimits{unit: 8, period: 1, steps: 1, total: 20, dense: 2},
 		}
 	}
 	return m.tracker
@@ -170,6 +173,14 @@ func (s *saboteur) Collect(runs []PageRun) ([]PageRun, error) {
 				return nil, err
 			}
 		}
+	}
+	if a, ok := atWork(s.Mechanism).(*adaptive); ok && s.bug == "forgets what was opened" && a.prefaulter != nil {
+		for _, r := range a.prefaulter.takeOpened(nil) { // arming them loses their marks
+			if err := errors.Join(s.m.watch(r), s.m.arm(r)); err != nil {
+				return nil, err
+			}
+		}
+		a.sampler = nil
 	}
 	runs, err := s.Mechanism.Collect(runs)
 	switch s.bug {
@@ -254,12 +265,16 @@ func TestConformanceCatches(t *testing.T) {
 		{"protects late", []Tracker{TrackerUffd}},
 		{"leaves pages open", []Tracker{TrackerAdaptive}},
 		{"forgets what was brought in", []Tracker{TrackerAdaptive}},
+		{"forgets what was opened", []Tracker{TrackerAdaptive}},
 		{"brings pages in while they are dirty", []Tracker{TrackerAdaptive}},
 		{"does not arm what it brings in", []Tracker{TrackerAdaptive}},
 	} {
 		for _, name := range bug.trackers {
 			t.Run(bug.name+"/"+string(name), func(t *testing.T) {
 				skipUnavailable(t, name)
+				if strings.HasPrefix(bug.name, "forgets what was") && threadTrap() == nil {
+					t.Skip("perf events cannot raise SIGTRAP")
+				}
 				for seed := range uint64(200) {
 					_, err := conform(dir, name, newSeeded(seed, 30), func(m *Memory) Mechanism {
 						return &saboteur{Mechanism: eager(m), m: m, bug: bug.name}

@@ -50,10 +50,11 @@
 // memories, and passes other signals on. With these three trackers, never pass an address in the memory to a system
 // call: the kernel returns EFAULT and raises no signal. Go and guest code may touch any page.
 //
-// Adaptive has a SIGTRAP handler (prefault.c) for its own perf events only. The handler runs on the guest's thread
-// while a memory is cold (not yet write-protected). If the guest fills memory in order, the handler prefaults huge
-// pages. Without perf events (kernel.perf_event_paranoid above 2, seccomp) this is off. A thread's perf events end with
-// the thread (thread.c).
+// Adaptive has a SIGTRAP handler (prefault.c) for its own perf events only. The handler runs on the guest's thread. If
+// the guest fills a cold (not yet write-protected) memory in order, the handler prefaults huge pages. If it writes many
+// pages of one 2 MiB chunk of an armed memory, the handler also removes the chunk's protection, and all its pages
+// become candidates. Without perf events (kernel.perf_event_paranoid above 2, seccomp) this is off. A thread's perf
+// events end with the thread (thread.c).
 //
 // Once a memory has been used enough, adaptive arms (write-protects) it. For each first write to a page, a worker
 // goroutine of the Store then "copies in" 64 other pages: it triggers their copy-on-write in advance and arms them

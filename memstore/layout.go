@@ -32,6 +32,8 @@ type extent struct {
 	file         *backing
 }
 
+func (e extent) pages() PageRun { return PageRun{e.start, e.start + e.count} }
+
 func (e extent) fileOffset() int64 {
 	return e.file.off + int64(slotOf(e.first)-e.file.firstSlot())*PageSize
 }

@@ -24,6 +24,7 @@ const (
 	pageIsPresent = 1 << 3
 	pageIsSwapped = 1 << 4
 	pageIsZero    = 1 << 5 // mapped to the kernel's zero page: only read, or cleared and then freed by the kernel
+	pageIsHuge    = 1 << 6
 )
 
 type scanArg struct {
@@ -89,6 +90,8 @@ var (
 	queryPopulated = scanQuery{anyOf: pageIsPresent | pageIsSwapped}
 	// queryAnonymous finds the mapped pages that do not come from a file.
 	queryAnonymous = scanQuery{anyOf: pageIsPresent | pageIsSwapped, inverted: pageIsFile, mask: pageIsFile}
+	// queryHugeFile finds the pages of a file that are mapped as part of a huge page.
+	queryHugeFile = scanQuery{mask: pageIsHuge | pageIsFile}
 	// queryPrivate finds the pages of a private mapping that may have been written. The zero page is no proof that a
 	// page was only read: the kernel maps it in place of a cleared page when it splits a huge page (Linux 6.12,
 	// try_to_map_unused_to_zeropage) or merges equal pages (KSM). It can do so at any time, so one walk must find both.
@@ -163,6 +166,14 @@ func populatedOrAll(m *Memory, runs []PageRun, r PageRun) []PageRun {
 		return appendRun(runs, r.Start, r.End)
 	}
 	return found
+}
+
+// cached reports whether page i can be read without I/O, according to mincore(2).
+func (m *Memory) cached(i uint32) bool {
+	var state byte
+	m.stats.Syscalls++
+	_, _, e := unix.Syscall(unix.SYS_MINCORE, m.addr(i), PageSize, uintptr(unsafe.Pointer(&state)))
+	return e == 0 && state&1 != 0
 }
 
 // missing reports whether err means that the kernel lacks PAGEMAP_SCAN.

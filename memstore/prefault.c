@@ -1,9 +1,13 @@
-// Brings memory in ahead of a guest that fills a cold memory in order, up or down.
+// Saves page faults for a guest that writes many neighbouring pages in one message.
 //
 // A software perf event of the guest's thread traps it after every so many page faults (perf_event_open(2), sigtrap;
-// Linux 5.13). A few traps in a row at pages beside each other are a run. From then on the memory before the run is
-// replaced, 2 MiB at a time, by a huge page with the same bytes: what one fault a page costs 512 times then costs one
-// copy. The first fault behind it says whether the run goes on, so that at most one huge page a run is copied in vain.
+// Linux 5.13). In a cold memory, a few consecutive traps at nearby pages are a run, up or down. From then on the memory
+// ahead of the run is replaced, one unit (2 MiB) at a time, by a huge page with the same bytes: one copy instead of 512
+// faults. The next fault shows whether the run goes on, so that at most one huge page a run is copied in vain.
+//
+// In an armed memory, the handler counts the written pages in the unit of the trap. If they are many, or a run enters
+// the unit, the unit is opened: it loses its write protection, and the tracker compares all of it after the message. A
+// unit in which many pages would still need copy-on-write is also replaced by a huge page.
 //
 // The handler runs on the guest's own thread, between two of its instructions, so that nobody writes to what it copies.
 // Like handler.c it takes no lock, allocates nothing and leaves errno alone.
@@ -15,6 +19,7 @@
 #include <linux/perf_event.h>
 #include <pthread.h>
 #include <signal.h>
+#include <stdatomic.h>
 #include <stdlib.h>
 #include <string.h>
 #include <sys/ioctl.h>
@@ -28,15 +33,32 @@ enum {
 	POPULATE_READ = 22,    // MADV_POPULATE_READ, Linux 5.14
 	DONT_UNMAP = 4,        // MREMAP_DONTUNMAP, Linux 5.7
 	HUGE = 2 << 20,
+	ENTERS_MOST = 7,       // units in a row that a run may open with one write each; it bounds the copies per write
 };
+
+// Categories of PAGEMAP_SCAN, Linux 6.7.
+enum {
+	PAGE_WRITTEN = 1 << 1,
+	PAGE_NOT_FILE = 1 << 2, // PAGE_IS_FILE, inverted
+	PAGE_PRESENT = 1 << 3,
+	PAGE_NOT_ZERO = 1 << 5, // PAGE_IS_PFNZERO, inverted
+	PAGE_PRIVATE = PAGE_PRESENT | PAGE_NOT_FILE | PAGE_NOT_ZERO,
+};
+
+// Requests of ioctl(2), which older headers lack.
+#define SCAN 0xc0606610ul         // PAGEMAP_SCAN
+#define UNREGISTER 0x8010aa01ul   // UFFDIO_UNREGISTER
+#define WRITEPROTECT 0xc018aa06ul // UFFDIO_WRITEPROTECT
 
 static struct sigaction before;
 static int installed;
 static pthread_mutex_t install_lock = PTHREAD_MUTEX_INITIALIZER;
 
 static __thread ms_prefault *watched;
+static __thread ms_thread *thread; // set once the thread has a trap
 
-static int has(ms_prefault *a, uint32_t unit) { return a->brought[unit >> 6] >> (unit & 63) & 1; }
+static int has(const uint64_t *units, uint32_t unit) { return units[unit >> 6] >> (unit & 63) & 1; }
+static void add(uint64_t *units, uint32_t unit) { units[unit >> 6] |= 1ull << (unit & 63); }
 
 // written says that a page is the memory's own: not a file's, not the kernel's page of zeroes.
 static int written(ms_prefault *a, uint32_t page) {
@@ -47,6 +69,24 @@ static int written(ms_prefault *a, uint32_t page) {
 	if (pread(a->pagemap, &entry, sizeof entry, at) != sizeof entry)
 		return 0;
 	return (entry & present) && (entry & exclusive) && !(entry & file);
+}
+
+// count returns how many of the n pages from first are in all categories of mask. It counts at most MS_DENSE_MOST
+// separate ranges, and returns 0 on error.
+static uint32_t count(ms_prefault *a, uint32_t first, uint32_t n, uint64_t mask) {
+	struct { uint64_t start, end, categories; } runs[MS_DENSE_MOST];
+	struct {
+		uint64_t size, flags, start, end, walk_end, vec, vec_len, max_pages, inverted, mask, any_of, returned;
+	} arg = {
+		.size = sizeof arg, .vec = (uintptr_t)runs, .vec_len = MS_DENSE_MOST,
+		.inverted = mask & (PAGE_NOT_FILE | PAGE_NOT_ZERO), .mask = mask, .returned = mask,
+		.start = a->base + ((uint64_t)first << SHIFT), .end = a->base + ((uint64_t)(first + n) << SHIFT),
+	};
+	a->syscalls++;
+	uint64_t bytes = 0;
+	for (int i = ioctl(a->pagemap, SCAN, &arg); i-- > 0;)
+		bytes += runs[i].end - runs[i].start;
+	return bytes >> SHIFT;
 }
 
 // scratch is an address range of one unit, at a border of huge pages.
@@ -74,12 +114,15 @@ static int replace(ms_prefault *a, uint32_t unit) {
 	void *fresh = scratch(a);
 	if (!fresh)
 		return 0; // nothing is lost
-	a->syscalls += 2;
-	madvise(at, length, POPULATE_READ); // fewer faults in the copy
+	if (count(a, unit * a->unit, a->unit, PAGE_PRESENT) < a->unit) {
+		a->syscalls++;
+		madvise(at, length, POPULATE_READ); // fewer faults in the copy
+	}
+	a->syscalls++;
 	memcpy(fresh, at, length);
 	// The range that the pages come from stays mapped, empty: nobody else's mapping can get there.
 	if (mremap(fresh, length, length, MREMAP_MAYMOVE | MREMAP_FIXED | DONT_UNMAP, at) == at) {
-		a->brought[unit >> 6] |= 1ull << (unit & 63);
+		add(a->brought, unit);
 		a->left--;
 		a->copied += a->unit;
 		return 1;
@@ -103,44 +146,86 @@ static int replace(ms_prefault *a, uint32_t unit) {
 // trap_after sets how many faults from now on the thread is trapped.
 static void trap_after(ms_prefault *a, uint64_t faults) {
 	a->syscalls++;
-	ioctl(a->fd, PERF_EVENT_IOC_PERIOD, &faults);
-	a->near = faults == 1;
+	ioctl(thread->trap, PERF_EVENT_IOC_PERIOD, &faults);
+	thread->period = faults;
 }
 
-// bring replaces the unit of a page, and has the next fault trap: it tells whether the run goes on.
-static int bring(ms_prefault *a, uint32_t page) {
-	uint32_t unit = page / a->unit, units = a->pages / a->unit;
-	if (!a->left || unit >= units || unit >= MS_PREFAULT_UNITS || has(a, unit) || !written(a, page))
+// turn switches the thread's trap on or off.
+static void turn(int on) {
+	if (ioctl(thread->trap, on ? PERF_EVENT_IOC_ENABLE : PERF_EVENT_IOC_DISABLE, 0) == 0)
+		thread->trapping = on;
+}
+
+// bring replaces a unit by a huge page, if it may. It reports whether it did.
+static int bring(ms_prefault *a, uint32_t unit) {
+	if (!a->left || has(a->brought, unit))
 		return 0;
 	a->syscalls += 2;
-	ioctl(a->fd, PERF_EVENT_IOC_DISABLE, 0); // the copy's own faults must not trap
+	turn(0); // the copy's own faults must not trap
 	int done = replace(a, unit);
-	ioctl(a->fd, PERF_EVENT_IOC_ENABLE, 0);
-	if (!done)
+	turn(1);
+	return done;
+}
+
+// open_unit removes the write protection of a unit. Errors need no handling: the tracker compares every page of a unit
+// in opened, whether it is protected or not.
+static void open_unit(ms_prefault *a, uint32_t unit) {
+	add(a->opened, unit);
+	a->opens++;
+	uint64_t length = (uint64_t)a->unit << SHIFT, range[3] = {a->base + unit * length, length, 0};
+	// The copy costs as much as copy-on-write of a quarter of the pages.
+	int copy = a->left && !has(a->brought, unit) && count(a, unit * a->unit, a->unit, PAGE_PRIVATE) < a->unit * 3 / 4;
+	a->syscalls++;
+	// The kernel maps a registered range one page at a time, which would slow down the copy.
+	ioctl(a->uffd, copy ? UNREGISTER : WRITEPROTECT, range);
+	if (copy)
+		bring(a, unit);
+}
+
+// fault_cold handles a trap at a page of a cold memory. It reports whether it replaced the page's unit.
+static int fault_cold(ms_prefault *a, uint32_t page) {
+	int64_t moved = (int64_t)page - a->last;
+	int32_t direction = moved < 0 ? -1 : 1;
+	if (moved * direction > 2 * (int64_t)a->period || (a->direction && direction != a->direction))
+		a->run = 0;
+	a->last = page;
+	a->direction = direction;
+	uint32_t unit = page / a->unit;
+	if (++a->run <= a->steps || !written(a, page) || !bring(a, unit))
 		return 0;
-	a->last = a->direction > 0 ? (unit + 1) * a->unit - 1 : unit * a->unit;
-	if (!a->near)
-		trap_after(a, 1);
+	a->last = direction > 0 ? (unit + 1) * a->unit - 1 : unit * a->unit;
+	return 1;
+}
+
+// fault_armed handles a trap at a page of an armed memory. It reports whether it opened the page's unit.
+static int fault_armed(ms_prefault *a, uint32_t page) {
+	uint32_t unit = page / a->unit;
+	if (has(a->opened, unit))
+		return 0;
+	int enters = a->near && ((page - 1) / a->unit == a->last || (page + 1) / a->unit == a->last);
+	if (enters && a->run < ENTERS_MOST && count(a, page, 1, PAGE_WRITTEN))
+		a->run++;
+	else if (count(a, unit * a->unit, a->unit, PAGE_WRITTEN) >= a->dense)
+		a->run = 0;
+	else
+		return 0;
+	open_unit(a, a->last = unit);
 	return 1;
 }
 
 static void fault(ms_prefault *a, uintptr_t addr) {
-	if (addr >= a->base && (addr - a->base) >> SHIFT < a->pages) {
-		uint32_t page = (addr - a->base) >> SHIFT;
+	uintptr_t page = (addr - a->base) >> SHIFT, unit = page / a->unit;
+	int saved = 0;
+	if (unit < a->pages / a->unit && unit < MS_PREFAULT_UNITS) {
 		a->signals++;
-		int64_t moved = (int64_t)page - a->last;
-		int32_t direction = moved < 0 ? -1 : 1;
-		if (moved * direction > 2 * (int64_t)a->period || (a->direction && direction != a->direction))
-			a->run = 0;
-		a->last = page;
-		a->direction = direction;
-		if (++a->run > a->steps && bring(a, page))
-			return;
+		saved = a->uffd < 0 ? fault_cold(a, page) : fault_armed(a, page);
 	}
-	if (a->near) {
+	if (saved == a->near)
+		return;
+	if (!saved)
 		a->run = 0;
-		trap_after(a, a->period);
-	}
+	a->near = saved; // the next fault shows whether the run goes on
+	trap_after(a, saved ? 1 : a->period);
 }
 
 static void on_trap(int sig, siginfo_t *info, void *context) {
@@ -148,6 +233,8 @@ static void on_trap(int sig, siginfo_t *info, void *context) {
 		int saved = errno;
 		if (watched)
 			fault(watched, (uintptr_t)info->si_addr);
+		else if (thread)
+			turn(0);
 		errno = saved;
 		return;
 	}
@@ -159,7 +246,7 @@ static void on_trap(int sig, siginfo_t *info, void *context) {
 		before.sa_handler(sig);
 }
 
-int ms_prefault_install(void) {
+static int install(void) {
 	int err = 0;
 	pthread_mutex_lock(&install_lock);
 	if (!installed) {
@@ -177,7 +264,7 @@ int ms_prefault_install(void) {
 	return err;
 }
 
-int ms_prefault_open(void) {
+static int open_trap(void) {
 	struct perf_event_attr attr;
 	memset(&attr, 0, sizeof attr);
 	attr.size = sizeof attr;
@@ -190,30 +277,38 @@ int ms_prefault_open(void) {
 	return syscall(SYS_perf_event_open, &attr, 0, -1, -1, PERF_FLAG_FD_CLOEXEC);
 }
 
-int ms_prefault_begin(ms_prefault *a, int fd, uint32_t *period) {
+ms_thread *ms_prefault_thread(void) {
+	ms_thread *t = ms_thread_self();
+	if (t && t->trap == MS_NOT_TRIED) {
+		t->trap = install() == 0 ? open_trap() : -1;
+		t->period = 1;
+	}
+	return thread = t && t->trap >= 0 ? t : NULL;
+}
+
+int ms_prefault_begin(ms_prefault *a) {
+	if (!ms_prefault_thread())
+		return 0;
 	a->run = 0;
 	a->direction = 0;
 	a->last = ~(uint32_t)0;
-	a->fd = fd;
-	if (*period != a->period)
-		trap_after(a, *period = a->period);
 	a->near = 0;
+	if (thread->period != a->period)
+		trap_after(a, a->period);
+	atomic_signal_fence(memory_order_seq_cst);
 	watched = a;
-	a->syscalls++;
-	if (ioctl(fd, PERF_EVENT_IOC_ENABLE, 0) == 0)
-		return 1;
-	watched = NULL;
-	return 0;
+	atomic_signal_fence(memory_order_seq_cst);
+	if (!thread->trapping) {
+		a->syscalls++;
+		turn(1);
+	}
+	return 1;
 }
 
+// The trap stays on, so that a series of messages needs no system calls. A trap outside a message switches it off.
 void ms_prefault_end(ms_prefault *a) {
-	if (watched != a)
-		return; // the thread that began has ended, and its trap with it
-	a->syscalls++;
-	ioctl(a->fd, PERF_EVENT_IOC_DISABLE, 0);
-	watched = NULL;
-	if (a->near)
-		trap_after(a, a->period);
+	if (watched == a) // otherwise the thread that began has ended, and its trap with it
+		watched = NULL;
 }
 
 void ms_prefault_free(ms_prefault *a) {

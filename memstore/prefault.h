@@ -5,7 +5,12 @@
 #include <stddef.h>
 #include <stdint.h>
 
-enum { MS_PREFAULT_UNITS = 2048 }; // of a memory of 4 GiB
+#include "thread.h"
+
+enum {
+	MS_PREFAULT_UNITS = 2048, // of a memory of 4 GiB
+	MS_DENSE_MOST = 128,
+};
 
 // One memory whose first writes are watched. The fields belong to the memory's goroutine between messages and to the
 // handler, on the same thread, while one runs.
@@ -22,10 +27,15 @@ typedef struct {
 	size_t range_len;
 	uint64_t brought[MS_PREFAULT_UNITS / 64]; // bit set of units
 
-	int fd;             // of the running message's trap
-	uint32_t last;      // page of the last trap, or the last one brought in
+	// For an armed (write-protected) memory.
+	int uffd;           // the userfaultfd descriptor; -1 while the memory is cold
+	uint32_t dense;     // written pages after which a unit is opened; at most MS_DENSE_MOST
+	uint32_t opens;     // number of units in opened
+	uint64_t opened[MS_PREFAULT_UNITS / 64]; // units whose writes the running message no longer marks
+
+	uint32_t last;      // cold: page of the last trap, or the last one brought in; armed: the last unit opened
 	int32_t direction;  // 1 or -1; 0 before the first trap
-	uint32_t run;       // traps in a row
+	uint32_t run;       // cold: traps in a row; armed: units opened since the last dense one
 	int near;           // the next fault traps
 
 	uint64_t signals, syscalls, copied;
@@ -33,14 +43,13 @@ typedef struct {
 	uintptr_t fail_addr, fail_len;
 } ms_prefault;
 
-// ms_prefault_install puts the trap handler in place unless it is there already. Returns 0 or errno.
-int ms_prefault_install(void);
+// ms_prefault_thread returns the calling thread's events, or NULL if it cannot have a trap. The first call installs the
+// signal handler and opens the trap, switched off.
+ms_thread *ms_prefault_thread(void);
 
-// ms_prefault_open makes the calling thread's trap, switched off. Returns a descriptor, or -1 where the kernel has none.
-int ms_prefault_open(void);
-
-// ms_prefault_begin switches the calling thread's trap on for a memory, ms_prefault_end off. Begin returns 0 if it could not.
-int ms_prefault_begin(ms_prefault *a, int fd, uint32_t *period);
+// ms_prefault_begin directs the calling thread's traps to a memory, until ms_prefault_end. It returns 0 if the thread
+// cannot have a trap.
+int ms_prefault_begin(ms_prefault *a);
 void ms_prefault_end(ms_prefault *a);
 
 // ms_prefault_free frees a, which is not watched any more.

@@ -24,12 +24,12 @@ static pthread_once_t once = PTHREAD_ONCE_INIT;
 
 static void end(void *events) {
 	ms_thread *t = events;
+	if (t->trap >= 0) // first, so that no trap finds t freed
+		close(t->trap);
 	if (t->ring)
 		munmap(t->ring, RING);
 	if (t->sampler >= 0)
 		close(t->sampler);
-	if (t->trap >= 0)
-		close(t->trap);
 	free(t);
 	self = NULL;
 }

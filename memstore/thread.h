@@ -17,6 +17,7 @@ typedef struct {
 	uint8_t *ring;  // control page and samples, mapped
 	uint64_t tail;  // read up to here
 	int trap;       // descriptor of the event that interrupts the thread; -1 for none, or MS_NOT_TRIED
+	int trapping;   // the trap is switched on
 	uint32_t period; // faults from one trap to the next
 } ms_thread;
 
