@@ -43,11 +43,10 @@ type Folder struct {
 	Node, Cluster string // the node ID and cluster ID from node.json; empty without that file
 	// Log is the replica's log. Reading a corrupt entry returns an error.
 	Log raft.LogStore
-	// Stable holds its term and vote. Reading a corrupt value returns an error.
-	Stable raft.StableStore
 	// Checkpoints are its checkpoint folders, oldest first.
 	Checkpoints []string
 
+	stable  raft.StableStore // the term and vote, with checksums
 	readLog func(path string) (logstore.Store, error)
 	closers []func() error
 }
@@ -94,6 +93,26 @@ func (f *Folder) open() error {
 		return err
 	}
 	return f.openLog()
+}
+
+// VerifyLog reads every log entry, the term and the vote, and returns an error if one is corrupt. It also returns the
+// number of entries that it has verified.
+func (f *Folder) VerifyLog() (entries uint64, err error) {
+	first, firstErr := f.Log.FirstIndex()
+	last, lastErr := f.Log.LastIndex()
+	if err := errors.Join(firstErr, lastErr); err != nil {
+		return 0, err
+	}
+	for index := max(first, 1); index <= last; index++ {
+		if err := f.Log.GetLog(index, new(raft.Log)); errors.Is(err, raft.ErrLogNotFound) {
+			return entries, fmt.Errorf("log entry %d is missing", index)
+		} else if err != nil {
+			return entries, err
+		}
+		entries++
+	}
+	_, err = logstore.ReadVote(f.stable)
+	return entries, err
 }
 
 // Close closes the log and releases the lock.

@@ -40,6 +40,6 @@ func (f *Folder) openLog() error {
 		return err
 	}
 	f.closers = append(f.closers, log.Close)
-	f.Log, f.Stable = raftguard.CheckedLog(log), raftguard.StrictStable(log)
+	f.Log, f.stable = raftguard.CheckedLog(log), raftguard.StrictStable(log)
 	return nil
 }

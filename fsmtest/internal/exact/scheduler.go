@@ -263,6 +263,9 @@ func (sc *scheduler) expire() {
 		sc.rest(t)
 		return
 	}
+	if sc.recheckBlocked(t.until) {
+		return
+	}
 	sc.clock.reach(t.until)
 	sc.expired(t)
 }

@@ -23,7 +23,10 @@ import (
 //	the machine's counters    sysinfo returns constants; other calls, and files such as /proc/self/statm, fail
 //	long computations         are never preempted
 
-const warnBlocked = "a thread blocked in the kernel, which decides when it goes on"
+const (
+	warnBlocked = "a thread blocked in the kernel, which decides when it goes on"
+	warnMissed  = "a wait for a child process ended, and the scheduler did not see why"
+)
 
 const sysPerfEventOpen = 298
 
@@ -127,6 +130,17 @@ func (sc *scheduler) noteBlocked(t *thread) {
 	if sc.sealed && !t.awaitsChild() {
 		sc.warnings.add(warnBlocked + " (system call " + strconv.FormatUint(t.call(), 10) + ")")
 	}
+}
+
+// recheckBlocked looks at a sealed run's blocked threads before the clock passes a whole second on its way to until, and
+// reports whether one has returned. That means that the scheduler has missed the event that ended its wait. The run then
+// goes on with a warning, where it would otherwise hang.
+func (sc *scheduler) recheckBlocked(until uint64) bool {
+	if !sc.sealed || until/1e9 == sc.clock.now()/1e9 || !sc.settle() {
+		return false
+	}
+	sc.warnings.add(warnMissed)
+	return true
 }
 
 // pollsDirectly reports whether the tracer can poll on the thread's behalf, which saves two ptrace stops per poll. It

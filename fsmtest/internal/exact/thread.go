@@ -128,12 +128,32 @@ func (t *thread) state() byte {
 	return 0
 }
 
-// sleeps reports whether the thread is blocked in a system call. Its state in /proc is not enough, because the kernel
-// sets S before it checks whether the call must wait. So it also reads /proc/PID/task/TID/syscall, which says "running"
-// until the thread has left the CPU.
+// sleeps reports whether the thread is blocked in a system call. No single file in /proc shows that:
+//
+//   - The state is S from before the kernel checks whether the call must wait, and all the while wait4 reaps a child.
+//   - The file "syscall" says "running" while the thread is on a CPU, but not while a wakeup is on its way to that CPU.
+//
+// So the thread must be off the CPU between two reads of state S, with no context switch between those.
 func (t *thread) sleeps() bool {
-	call, _ := os.ReadFile(fmt.Sprintf("/proc/%d/task/%d/syscall", t.of.id, t.id))
-	return !bytes.HasPrefix(call, []byte("running")) && t.state() == 'S'
+	switches, ok := t.interruptible()
+	if !ok {
+		return false
+	}
+	call, _ := os.ReadFile(fmt.Sprintf("/proc/%d/task/%d/syscall", t.of.id, t.id)) // empty if it has exited
+	if bytes.HasPrefix(call, []byte("running")) {
+		return false
+	}
+	again, ok := t.interruptible()
+	return ok && again == switches
+}
+
+// interruptible reports whether the thread's state is S. It also returns the line that counts how often the thread has
+// given up the CPU.
+func (t *thread) interruptible() (switches string, ok bool) {
+	s, _ := os.ReadFile(fmt.Sprintf("/proc/%d/task/%d/status", t.of.id, t.id)) // empty if it has exited
+	_, rest, _ := bytes.Cut(s, []byte("\nvoluntary_ctxt_switches:"))
+	line, _, _ := bytes.Cut(rest, []byte("\n"))
+	return string(line), bytes.Contains(s, []byte("\nState:\tS"))
 }
 
 // spent returns the thread's CPU time, which does not depend on the machine's load.

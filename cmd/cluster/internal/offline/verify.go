@@ -35,8 +35,8 @@ verified.
 The log of each stopped replica is verified too: every entry, the term and the vote. The log of a
 running replica is skipped.
 
-Exit codes: 0 all are valid, 1 a checkpoint or log is corrupt, 3 there is no checkpoint to verify or a
-file could not be read.`,
+Exit codes: 0 all are valid, 1 a checkpoint or log is corrupt, 3 there is no checkpoint to verify or
+a file could not be read.`,
 		Example: `  cluster verify ./demo
   cluster verify ./demo/n1/checkpoints/checkpoint-2048-2-0`,
 		Args: cli.Arguments(1, 1000),

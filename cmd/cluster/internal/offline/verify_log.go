@@ -6,11 +6,8 @@ import (
 	"os"
 	"path/filepath"
 
-	"github.com/hashicorp/raft"
-
 	"github.com/lockstep-raft/lockstep/chaos/replay"
 	"github.com/lockstep-raft/lockstep/internal/fsutil"
-	"github.com/lockstep-raft/lockstep/internal/logstore"
 	"github.com/lockstep-raft/lockstep/node/logfile"
 	"github.com/lockstep-raft/lockstep/snapshot"
 )
@@ -53,30 +50,10 @@ func verifyLog(path string) (*checked, error) {
 		return nil, fmt.Errorf("verify %s: %w", path, err)
 	default:
 		defer folder.Close()
-		if result.entries, err = verifyEntries(folder.Log); err == nil {
-			_, err = logstore.ReadVote(folder.Stable)
-		}
+		result.entries, err = folder.VerifyLog()
 		if result.Sound = err == nil; err != nil {
 			result.File, result.Fault = path, err.Error()
 		}
 	}
 	return result, nil
-}
-
-// verifyEntries reads every entry of a log that checks them, and returns their number.
-func verifyEntries(log raft.LogStore) (n uint64, err error) {
-	first, firstErr := log.FirstIndex()
-	last, lastErr := log.LastIndex()
-	if err := errors.Join(firstErr, lastErr); err != nil {
-		return 0, err
-	}
-	for index := max(first, 1); index <= last; index++ {
-		if err := log.GetLog(index, new(raft.Log)); errors.Is(err, raft.ErrLogNotFound) {
-			return n, fmt.Errorf("log entry %d is missing", index)
-		} else if err != nil {
-			return n, err
-		}
-		n++
-	}
-	return n, nil
 }
