@@ -70,6 +70,17 @@ func reaps() {
 
 func init() {
 	subjects["reaps"] = reaps
+	subjects["locks"] = func() {
+		first := must(os.CreateTemp("", "lock"))
+		second := must(os.Open(first.Name()))
+		must(0, os.Remove(first.Name()))
+		must(0, syscall.Flock(int(first.Fd()), syscall.LOCK_EX))
+		began := time.Now()
+		time.AfterFunc(time.Second, func() { first.Close() })
+		tried := syscall.Flock(int(second.Fd()), syscall.LOCK_EX|syscall.LOCK_NB)
+		waited := syscall.Flock(int(second.Fd()), syscall.LOCK_EX)
+		fmt.Println(tried == syscall.EWOULDBLOCK, waited, time.Since(began).Round(time.Second))
+	}
 	subjects["interrupts"] = func() { // tgkill ends the wait behind the scheduler's back
 		child := exec.Command(os.Args[0], "subject", "clock")
 		must(0, child.Start())
@@ -137,6 +148,13 @@ func TestSealedWaitForExitedChild(t *testing.T) {
 	first := sealed(t, "reaps")
 	if again := sealed(t, "reaps"); again != first || !strings.HasSuffix(first, "<nil> []\n") {
 		t.Fatalf("first:\n%sthen:\n%s", first, again)
+	}
+}
+
+// Replicas that compile the same module wait for each other's lock.
+func TestSealedWaitForFileLock(t *testing.T) {
+	if got, want := sealed(t, "locks"), "true <nil> 1s\n<nil> []\n"; got != want {
+		t.Errorf("got %q, want %q", got, want)
 	}
 }
 

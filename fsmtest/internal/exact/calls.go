@@ -41,7 +41,9 @@ func (sc *scheduler) decide(t *thread) {
 		sc.noteSetxid(t)
 	case syscall.SYS_EXIT:
 		t.exits = true
-	case syscall.SYS_WAIT4, syscall.SYS_WAITID, syscall.SYS_FLOCK, syscall.SYS_PAUSE, syscall.SYS_RT_SIGSUSPEND:
+	case syscall.SYS_FLOCK:
+		sc.lockFile(t)
+	case syscall.SYS_WAIT4, syscall.SYS_WAITID, syscall.SYS_PAUSE, syscall.SYS_RT_SIGSUSPEND:
 		t.toEnd, t.blocks = true, true
 	case sysGetrandom:
 		sc.random(t)

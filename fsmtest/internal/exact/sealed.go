@@ -18,6 +18,7 @@ import (
 //
 //	TCP                       delivers within the write call, and its timers are checked not to have fired (prompttcp.go)
 //	pipes of child processes  do not block, since the kernel would wake a blocked thread while another one runs
+//	file locks                do not block either: flock is tried again after a virtual pause
 //	process IDs               getpid and getppid return a fixed number
 //	the program's location    os.Executable returns /proc/self/exe
 //	the machine's counters    sysinfo returns constants; other calls, and files such as /proc/self/statm, fail
@@ -129,6 +130,32 @@ func (t *thread) awaitsChild() bool {
 func (sc *scheduler) noteBlocked(t *thread) {
 	if sc.sealed && !t.awaitsChild() {
 		sc.warnings.add(warnBlocked + " (system call " + strconv.FormatUint(t.call(), 10) + ")")
+	}
+}
+
+// lockFile handles flock. In a sealed run, a call that would block is made with LOCK_NB, and repeated until it succeeds.
+func (sc *scheduler) lockFile(t *thread) {
+	if sc.sealed && t.argument(1)&syscall.LOCK_NB == 0 {
+		sc.tryLock(t, true)
+		return
+	}
+	t.toEnd, t.blocks = true, true
+}
+
+func (sc *scheduler) tryLock(t *thread, first bool) {
+	const pause = 1e6 // nanoseconds between tries
+	before := t.regs
+	t.regs.Rsi, t.changed, t.toEnd = before.Rsi|syscall.LOCK_NB, true, true
+	t.after = func() {
+		result := int64(t.regs.Rax)
+		t.regs = before
+		if t.answer(result); result != -int64(syscall.EWOULDBLOCK) {
+			return
+		}
+		t.first = func() { t.repeat(before, func() { sc.tryLock(t, false) }) }
+		if sc.wait(sc.clock.now() + pause); first { // as in a poll, the P is handed over only once
+			sc.replace(t)
+		}
 	}
 }
 
