@@ -50,10 +50,20 @@ func verifyLog(path string) (*checked, error) {
 		return nil, fmt.Errorf("verify %s: %w", path, err)
 	default:
 		defer folder.Close()
-		result.entries, err = folder.VerifyLog()
-		if result.Sound = err == nil; err != nil {
-			result.File, result.Fault = path, err.Error()
-		}
+		return verifyEntries(path, folder)
+	}
+	return result, nil
+}
+
+// verifyEntries verifies the contents of an open log. An I/O error says nothing about them, so it is returned.
+func verifyEntries(path string, folder *replay.Folder) (*checked, error) {
+	entries, err := folder.VerifyLog()
+	if errors.As(err, new(*os.PathError)) {
+		return nil, fmt.Errorf("verify %s: %w", path, err)
+	}
+	result := &checked{Path: path, Log: true, Sound: err == nil, entries: entries}
+	if err != nil {
+		result.File, result.Fault = path, err.Error()
 	}
 	return result, nil
 }
