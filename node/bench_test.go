@@ -7,10 +7,10 @@ import (
 	"slices"
 	"sync"
 	"sync/atomic"
-	"syscall"
 	"testing"
 	"time"
 
+	"github.com/lockstep-raft/lockstep/internal/cputime"
 	"github.com/lockstep-raft/lockstep/memstore"
 	"github.com/lockstep-raft/lockstep/node/internal/nodetest"
 )
@@ -71,7 +71,7 @@ func benchmarkUpdates(b *testing.B, callers, inFlight int) {
 	took := make([]time.Duration, b.N)
 	var next atomic.Int64
 	var all sync.WaitGroup
-	cpu := cpuTime(b)
+	cpu := cputime.Process()
 	b.ResetTimer()
 	for range callers {
 		all.Go(func() {
@@ -86,7 +86,7 @@ func benchmarkUpdates(b *testing.B, callers, inFlight int) {
 	}
 	all.Wait()
 	b.StopTimer()
-	cpu = cpuTime(b) - cpu
+	cpu = cputime.Process() - cpu
 	rounds := float64(nodes[leader].Status().Round - before)
 	r, err := client.Query(ctx, "counter", "get", nil)
 	if err != nil || nodetest.Count(r) != uint64(256*b.N) {
@@ -99,13 +99,4 @@ func benchmarkUpdates(b *testing.B, callers, inFlight int) {
 	b.ReportMetric(float64(b.N)/rounds, "messages/round")
 	b.ReportMetric(float64(took[len(took)/2].Microseconds())/1000, "p50-ms")
 	b.ReportMetric(float64(took[len(took)*99/100].Microseconds())/1000, "p99-ms")
-}
-
-// cpuTime is what this process has used, all three nodes and the client together.
-func cpuTime(b *testing.B) time.Duration {
-	var u syscall.Rusage
-	if err := syscall.Getrusage(syscall.RUSAGE_SELF, &u); err != nil {
-		b.Fatal(err)
-	}
-	return time.Duration(u.Utime.Nano() + u.Stime.Nano())
 }

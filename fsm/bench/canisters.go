@@ -5,11 +5,11 @@ import (
 	"fmt"
 	"os"
 	"slices"
-	"syscall"
 	"time"
 
 	"github.com/lockstep-raft/lockstep/figure"
 	"github.com/lockstep-raft/lockstep/fsm"
+	"github.com/lockstep-raft/lockstep/internal/cputime"
 	"github.com/lockstep-raft/lockstep/testdata"
 )
 
@@ -77,11 +77,11 @@ func (m *machine) applyEach(n int, to func(name string) fsm.Message) error {
 // timed runs f and records its duration in the results, under the description work. goal is the target duration, or 0
 // for none.
 func (b *run) timed(work string, goal time.Duration, f func() error) error {
-	start, used := time.Now(), cpuTime()
+	start, used := time.Now(), cputime.Process()
 	if err := f(); err != nil {
 		return fmt.Errorf("%s: %w", work, err)
 	}
-	took, used := time.Since(start), cpuTime()-used
+	took, used := time.Since(start), cputime.Process()-used
 	out := figure.Figure{Work: work, Measured: fmt.Sprintf("%.2f s; CPU time %.2f s", took.Seconds(), used.Seconds()),
 		Values: map[string]float64{"ms": millis(took), "processor ms": millis(used)}}
 	if goal > 0 {
@@ -89,10 +89,4 @@ func (b *run) timed(work string, goal time.Duration, f func() error) error {
 	}
 	b.figure(out)
 	return nil
-}
-
-func cpuTime() time.Duration {
-	var u syscall.Rusage
-	_ = syscall.Getrusage(syscall.RUSAGE_SELF, &u) // it fails for wrong arguments only
-	return time.Duration(u.Utime.Nano() + u.Stime.Nano())
 }

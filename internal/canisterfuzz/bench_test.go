@@ -1,23 +1,15 @@
 package canisterfuzz
 
 import (
-	"syscall"
 	"testing"
 	"time"
 
 	"github.com/lockstep-raft/lockstep/canister"
 	"github.com/lockstep-raft/lockstep/canister/candid"
 	"github.com/lockstep-raft/lockstep/fsm"
+	"github.com/lockstep-raft/lockstep/internal/cputime"
 	"github.com/lockstep-raft/lockstep/internal/testcache"
 )
-
-func cpuTime(b *testing.B) time.Duration {
-	var usage syscall.Rusage
-	if err := syscall.Getrusage(syscall.RUSAGE_SELF, &usage); err != nil {
-		b.Fatal(err)
-	}
-	return time.Duration(usage.Utime.Nano() + usage.Stime.Nano())
-}
 
 // BenchmarkSteps compares a search of two Motoko canisters with rounds of one message, each followed by the query of
 // the property. It reports both rates per second of CPU time.
@@ -30,13 +22,13 @@ func BenchmarkSteps(b *testing.B) {
 		var began time.Duration
 		r, err := target.Search(b.Context(), Listener{Phase: func(phase string) {
 			if phase == "searching" {
-				began = cpuTime(b)
+				began = cputime.Process()
 			}
 		}})
 		if err != nil {
 			b.Fatal(err)
 		}
-		searching += cpuTime(b) - began
+		searching += cputime.Process() - began
 		wantVerdict(b, r, Held, "")
 		applying += timeRounds(b, target, rounds)
 	}
@@ -57,7 +49,7 @@ func timeRounds(b *testing.B, target *Target, rounds uint64) time.Duration {
 	defer m.Close()
 	arg, _ := candid.Encode("(5 : nat)", nil)
 	deposit := &fsm.Round{Messages: []fsm.Message{{Kind: fsm.KindUpdate, Canister: "app", Method: "deposit", Arg: arg}}}
-	began := cpuTime(b)
+	began := cputime.Process()
 	for i := range rounds {
 		r, err := m.ApplyRound(10+i, deposit)
 		if err != nil || r.Results[0].Status != fsm.StatusReplied {
@@ -68,5 +60,5 @@ func timeRounds(b *testing.B, target *Target, rounds uint64) time.Duration {
 			b.Fatal(q, err)
 		}
 	}
-	return cpuTime(b) - began
+	return cputime.Process() - began
 }

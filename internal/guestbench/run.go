@@ -10,10 +10,9 @@ import (
 	"slices"
 	"time"
 
-	"golang.org/x/sys/unix"
-
 	"github.com/lockstep-raft/lockstep/canister"
 	"github.com/lockstep-raft/lockstep/fsm"
+	"github.com/lockstep-raft/lockstep/internal/cputime"
 	"github.com/lockstep-raft/lockstep/memstore"
 )
 
@@ -151,14 +150,14 @@ func (b *run) phase(row *Row) error {
 			messages[i] = b.guest.next()
 		}
 		left -= len(messages)
-		cpu := cpuTime(unix.CLOCK_PROCESS_CPUTIME_ID)
+		cpu := cputime.Process()
 		if err := b.applySlice(row, messages); err != nil {
 			return err
 		}
 		if err := b.repeatSlice(row); err != nil {
 			return err
 		}
-		row.CPU += cpuTime(unix.CLOCK_PROCESS_CPUTIME_ID) - cpu
+		row.CPU += cputime.Process() - cpu
 	}
 	// The replica's background work can go on during the resident side's turn, so it is charged all other CPU time.
 	row.CPU -= row.ResidentCPU
@@ -208,15 +207,9 @@ func (b *run) repeatSlice(row *Row) error {
 		row.Fuel += kept[i].fuel
 		row.MaxFuel = max(row.MaxFuel, kept[i].fuel)
 	}
-	cpu, start := cpuTime(unix.CLOCK_THREAD_CPUTIME_ID), time.Now()
+	cpu, start := cputime.Thread(), time.Now()
 	err := b.resident.repeat(kept)
 	row.Resident += time.Since(start)
-	row.ResidentCPU += cpuTime(unix.CLOCK_THREAD_CPUTIME_ID) - cpu
+	row.ResidentCPU += cputime.Thread() - cpu
 	return err
-}
-
-func cpuTime(clock int32) time.Duration {
-	var t unix.Timespec
-	_ = unix.ClockGettime(clock, &t) // it fails only for an unknown clock
-	return time.Duration(t.Nano())
 }

@@ -9,6 +9,7 @@ import (
 
 	"golang.org/x/sys/unix"
 
+	"github.com/lockstep-raft/lockstep/internal/cputime"
 	"github.com/lockstep-raft/lockstep/memstore"
 	"github.com/lockstep-raft/lockstep/pagetrie"
 )
@@ -44,15 +45,6 @@ type series interface {
 	close() error
 }
 
-func clock(id int32) time.Duration {
-	var t unix.Timespec
-	_ = unix.ClockGettime(id, &t)
-	return time.Duration(t.Nano())
-}
-
-func cpuTime() time.Duration  { return clock(unix.CLOCK_PROCESS_CPUTIME_ID) }
-func wallTime() time.Duration { return clock(unix.CLOCK_MONOTONIC) }
-
 func pageFaults() uint64 {
 	var u unix.Rusage
 	_ = unix.Getrusage(unix.RUSAGE_SELF, &u)
@@ -61,9 +53,9 @@ func pageFaults() uint64 {
 
 // measure times f.
 func measure(f func() error) (s Sample, err error) {
-	faults, wall, cpu := pageFaults(), wallTime(), cpuTime()
+	faults, wall, cpu := pageFaults(), time.Now(), cputime.Process()
 	err = f()
-	s.CPU, s.Wall = cpuTime()-cpu, wallTime()-wall
+	s.CPU, s.Wall = cputime.Process()-cpu, time.Since(wall)
 	s.Counts.PageFaults = pageFaults() - faults
 	return s, err
 }
@@ -128,7 +120,7 @@ func newTracked(w *workshop, s *memstore.Store, name memstore.Tracker, from sour
 	}
 	t := &tracked{rig: r, kinds: map[string]uint64{}, config: memstore.MemoryConfig{
 		Store: s, Tracker: name, Base: r.base, Reserved: 4 << 30, Size: pages.Bytes(),
-		Version: v, Query: query, Clock: cpuTime,
+		Version: v, Query: query, Clock: cputime.Process,
 	}}
 	if t.m, err = memstore.Attach(t.config); err != nil {
 		r.close()
