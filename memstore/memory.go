@@ -323,6 +323,7 @@ func (m *Memory) Advance(v Version) error {
 
 // Detach stops tracking and frees what the Memory holds; the version stays in the Store. Call it before the engine
 // frees the range, also after an error. The range's contents are undefined afterwards. Detaching twice does nothing.
+// During a message, only the goroutine that called Begin may call it, unless that goroutine has ended.
 func (m *Memory) Detach() error {
 	m.hold()
 	defer m.letGo()

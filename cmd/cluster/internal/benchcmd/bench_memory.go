@@ -68,8 +68,8 @@ a matrix of cases: update or query; read, write or both; several access patterns
 come from a checkpoint, are already dirty, or are fresh. These costs are CPU time, so other load on
 the machine has little effect.
 
-The guests take about three minutes and 5 GiB of memory; one that does not fit is skipped. The other
-parts take up to three minutes.
+The guests take about three minutes and 5 GiB of memory. A guest that needs more memory than is free
+is skipped. The other parts take up to three minutes.
 
 Exit code 0 if the benchmark ran, whatever its results; 3 if it could not run.`,
 		Example: `  cluster bench memory
