@@ -3,7 +3,6 @@
 package memstore
 
 import (
-	"cmp"
 	"slices"
 
 	"golang.org/x/sys/unix"
@@ -16,13 +15,13 @@ import (
 type layout struct {
 	pages   pagetrie.Map // the page map for which the layout was computed
 	extents []extent
-	copies  []copied // the pages that are not in any extent, ascending
+	copies  []copied // the pages that no extent supplies, ascending; those within an extent replace its bytes
 }
 
 // copied is a page that is copied into the memory.
 type copied struct {
 	page   uint32
-	handle pagetrie.Value
+	handle pagetrie.Value // 0 for a zero page
 }
 
 // extent is a run of pages that are contiguous in a checkpoint file.
@@ -32,7 +31,14 @@ type extent struct {
 	file         *backing
 }
 
-func (e extent) pages() PageRun { return PageRun{e.start, e.start + e.count} }
+func (e extent) end() uint32    { return e.start + e.count }
+func (e extent) pages() PageRun { return PageRun{e.start, e.end()} }
+func (e extent) mappable() bool { return e.file != nil && e.file.file != nil }
+
+// reaches reports whether the extent, if it were long enough, would map the page with handle h at page i.
+func (e extent) reaches(i uint32, h pagetrie.Value) bool {
+	return e.file != nil && h == e.handle(i) && slotOf(h)-e.file.firstSlot() < uint32(e.file.pages)
+}
 
 func (e extent) fileOffset() int64 {
 	return e.file.off + int64(slotOf(e.first)-e.file.firstSlot())*PageSize
@@ -52,52 +58,73 @@ func newLayout(m *Memory, like *Memory) *layout {
 		return l
 	}
 	l := &layout{pages: m.version.Pages}
-	var cur extent
-	for r := range m.version.eachRow {
-		start, count := uint32(r.Start), uint32(r.Count)
-		if cur.count > 0 && start == cur.start+cur.count && r.First == cur.first+pagetrie.Value(cur.count) &&
-			slotOf(r.First)-cur.file.firstSlot() < uint32(cur.file.pages) {
-			cur.count += count
-			continue
-		}
-		l.add(cur)
-		cur = extent{start, count, r.First, m.store.fileOf(r.First)}
-		if cur.file == nil {
-			l.copy(cur)
-			cur = extent{}
-		}
-	}
-	l.add(cur)
-	l.bound()
+	l.fit(runsOf(m.store, m.version))
 	l.retain(m.store)
 	return l
 }
 
-func (l *layout) add(e extent) {
-	if e.count >= minExtent && e.file.file != nil {
-		l.extents = append(l.extents, e)
-		return
+// runsOf returns the pages of v as ascending runs of consecutive handles. A page in no file is a run without a file.
+func runsOf(s *Store, v Version) (runs []extent) {
+	for r := range v.eachRow {
+		start, count := uint32(r.Start), uint32(r.Count)
+		if n := len(runs) - 1; n >= 0 && start == runs[n].end() && runs[n].reaches(start, r.First) {
+			runs[n].count += count
+			continue
+		}
+		runs = append(runs, extent{start, count, r.First, s.fileOf(r.First)})
 	}
-	l.copy(e)
+	return runs
+}
+
+// fit divides runs into copies and at most maxExtents extents.
+func (l *layout) fit(runs []extent) {
+	l.arrange(runs, minExtent)
+	for least := uint32(2 * minExtent); len(l.extents) > maxExtents; least *= 2 {
+		l.arrange(runs, least)
+	}
+}
+
+// arrange divides runs into extents of at least the given number of pages, and copies. An extent continues across
+// fewer than that many pages that have been rewritten since its file was made. Otherwise a few scattered writes would
+// cut the file into pieces too short to map, and a restore would copy the whole memory.
+func (l *layout) arrange(runs []extent, least uint32) {
+	l.extents, l.copies = l.extents[:0], l.copies[:0]
+	for len(runs) > 0 {
+		e, n := longestExtent(runs, least)
+		if e.count < least || !e.mappable() {
+			l.copy(runs[0])
+			runs = runs[1:]
+			continue
+		}
+		l.extents = append(l.extents, e)
+		for k := 1; k < n; k++ {
+			for i := runs[k-1].end(); i < runs[k].start; i++ {
+				l.copies = append(l.copies, copied{page: i}) // the page has become zero
+			}
+			if !e.reaches(runs[k].start, runs[k].first) {
+				l.copy(runs[k])
+			}
+		}
+		runs = runs[n:]
+	}
+}
+
+// longestExtent extends runs[0] to the later runs of its file, across gaps of fewer than least pages. It also returns
+// the number of runs that the extent spans.
+func longestExtent(runs []extent, least uint32) (e extent, n int) {
+	e, n = runs[0], 1
+	for k := 1; e.mappable() && k < len(runs) && runs[k].start-e.end() < least; k++ {
+		if e.reaches(runs[k].start, runs[k].first) {
+			e.count, n = runs[k].end()-e.start, k+1
+		}
+	}
+	return e, n
 }
 
 func (l *layout) copy(e extent) {
 	for i := range e.count {
 		l.copies = append(l.copies, copied{e.start + i, e.first + pagetrie.Value(i)})
 	}
-}
-
-// bound turns the shortest extents into copied pages until at most maxExtents extents remain.
-func (l *layout) bound() {
-	for least := uint32(2 * minExtent); len(l.extents) > maxExtents; least *= 2 {
-		l.extents = slices.DeleteFunc(l.extents, func(e extent) bool {
-			if e.count < least {
-				l.copy(e)
-			}
-			return e.count < least
-		})
-	}
-	slices.SortFunc(l.copies, func(a, b copied) int { return cmp.Compare(a.page, b.page) })
 }
 
 func (l *layout) retain(s *Store) {
@@ -148,9 +175,11 @@ func (m *Memory) lay() error {
 	for _, c := range m.layout.copies {
 		if newest { // cache the handle, so that a later comparison needs no trie lookup
 			m.handles[c.page] = c.handle
-			m.putBytes(c.page, m.store.Page(c.handle))
-		} else {
-			m.put(c.page)
+		}
+		// Do not compare first: a read maps the file's neighbouring pages too, which the first message would have to verify.
+		if PageCount(c.page) < m.size {
+			copy(m.page(c.page), m.old(c.page))
+			m.stats.Copied++
 		}
 	}
 	for c := range pagetrie.Diff(m.layout.pages, m.version.Pages) {
@@ -186,12 +215,7 @@ func (m *Memory) put(i uint32) bool {
 	if PageCount(i) >= m.size {
 		return false
 	}
-	return m.putBytes(i, m.old(i))
-}
-
-// putBytes is like put, but the caller supplies the page's contents in m.version.
-func (m *Memory) putBytes(i uint32, old []byte) bool {
-	live := m.page(i)
+	live, old := m.page(i), m.old(i)
 	m.stats.Compared++
 	if pageEqual(live, old) {
 		return false
@@ -210,7 +234,7 @@ func (l *layout) find(i uint32) (extent, bool) {
 		switch {
 		case i < e.start:
 			return 1
-		case i >= e.start+e.count:
+		case i >= e.end():
 			return -1
 		}
 		return 0

@@ -110,7 +110,13 @@ const restoresMeasured = 9
 // page cache.
 const pieceMiB = 128
 
-// restores measures processes that restore states of several sizes.
+// agedShare is the share of its pages that an aged state has rewritten: one in so many, at random.
+const agedShare = 20
+
+// areaPages is the most that the canister writes. It leaves room for its own data below the 4 GiB that it can address.
+const areaPages = 1<<20 - 512
+
+// restores measures processes that restore states of several sizes, before and after scattered writes.
 func (b *run) restores() error {
 	if len(b.config.RestoreCommand) == 0 {
 		return nil
@@ -122,34 +128,75 @@ func (b *run) restores() error {
 		if err != nil {
 			return fmt.Errorf("make a state of %d MiB: %w", size, err)
 		}
-		var all []*Restored
-		var first, restored []time.Duration
-		for range restoresMeasured + 1 { // the first fills the module cache
-			r, err := b.restoreOnce(dir)
-			if err != nil {
-				return err
-			}
-			all, first, restored = append(all, r), append(first, time.Duration(r.FirstMS*1e6)), append(restored, time.Duration(r.RestoreMS*1e6))
+		r, err := b.restoreOften(dir)
+		if err != nil {
+			return err
 		}
-		r, ms := all[len(all)-1], millis(median(first[1:]))
 		if i == 0 {
-			smallest = ms
+			smallest = r.FirstMS
 		}
-		extra := r.Anonymous + r.Mapped
-		f := figure.Figure{Work: fmt.Sprintf("restore of %d MiB to its first message", size), Goal: "50 ms, 64 MiB resident",
-			Measured: fmt.Sprintf("%.1f ms (%.2fx of %d MiB), %.1f of them without the message; %d files; %d MiB resident", ms, ms/smallest, b.config.Restore[0],
-				millis(median(restored[1:])), r.Files, extra>>20),
-			Met:    ms <= 50 && extra <= 64<<20 && ms <= 1.5*smallest,
-			Values: map[string]float64{"ms": ms, "anonymous": float64(r.Anonymous), "mapped": float64(r.Mapped), "restore ms": millis(median(restored[1:])), "files": float64(r.Files)}}
+		f := r.figure(fmt.Sprintf("restore of %d MiB to its first message", size))
+		f.Goal = "50 ms, 64 MiB resident"
+		f.Met = r.FirstMS <= 50 && r.Anonymous+r.Mapped <= 64<<20 && r.FirstMS <= 1.5*smallest
 		if i > 0 {
+			f.Measured += fmt.Sprintf("; %.2fx of %d MiB", r.FirstMS/smallest, b.config.Restore[0])
 			f.Goal += fmt.Sprintf(", 1.5x of %d MiB", b.config.Restore[0])
 		}
 		b.figure(f)
+		if err := b.age(size); err != nil {
+			return fmt.Errorf("rewrite pages of %d MiB: %w", size, err)
+		}
+		if r, err = b.restoreOften(dir); err != nil {
+			return err
+		}
+		b.figure(r.figure(fmt.Sprintf("the same after random writes to 1 page in %d", agedShare)))
 		if err := os.RemoveAll(dir); err != nil {
 			return err
 		}
 	}
 	return nil
+}
+
+// age rewrites random pages of the state that makeState has made, as a map does, and takes another checkpoint.
+func (b *run) age(size int) (err error) {
+	m, err := b.newMachine("restore")
+	if err != nil {
+		return err
+	}
+	defer func() { err = errors.Join(err, m.close()) }()
+	if err := m.again(); err != nil {
+		return err
+	}
+	area := min(size<<8, areaPages)
+	if err := m.apply(message("memory", "random", fmt.Sprintf("area=%d pages=%d seed=2", area, area/agedShare))); err != nil {
+		return err
+	}
+	if err := m.checkpoint(); err != nil {
+		return err
+	}
+	_, err = m.checkpoints.Merge()
+	return err
+}
+
+// restoreOften returns the measurements of the last of several restores, with the median times.
+func (b *run) restoreOften(dir string) (r *Restored, err error) {
+	var first, restored []time.Duration
+	for range restoresMeasured + 1 { // the first fills the module cache
+		if r, err = b.restoreOnce(dir); err != nil {
+			return nil, err
+		}
+		first, restored = append(first, time.Duration(r.FirstMS*1e6)), append(restored, time.Duration(r.RestoreMS*1e6))
+	}
+	r.FirstMS, r.RestoreMS = millis(median(first[1:])), millis(median(restored[1:]))
+	return r, nil
+}
+
+func (r *Restored) figure(work string) figure.Figure {
+	return figure.Figure{Work: work,
+		Measured: fmt.Sprintf("%.1f ms, %.1f of them without the message; %d files; %d MiB resident", r.FirstMS, r.RestoreMS,
+			r.Files, (r.Anonymous+r.Mapped)>>20),
+		Values: map[string]float64{"ms": r.FirstMS, "anonymous": float64(r.Anonymous), "mapped": float64(r.Mapped),
+			"restore ms": r.RestoreMS, "files": float64(r.Files)}}
 }
 
 func (b *run) restoreOnce(dir string) (*Restored, error) {
@@ -179,11 +226,7 @@ func (b *run) makeState(size int) (dir string, err error) {
 		return "", err
 	}
 	for at := 0; at < size; at += pieceMiB {
-		pages := min(pieceMiB, size-at) << 8
-		// The area leaves room for the canister's own data below the 4 GiB that it can address.
-		if at<<8+pages > 1<<20-512 {
-			pages = 1<<20 - 512 - at<<8
-		}
+		pages := min(min(pieceMiB, size-at)<<8, areaPages-at<<8)
 		err := m.apply(message("memory", "sequential", fmt.Sprintf("area=%d pages=%d at=%d seed=%d", at<<8+pages, pages, at<<8, at+1)))
 		if err != nil {
 			return "", err
@@ -212,5 +255,6 @@ func (m *machine) again() error {
 	if err != nil {
 		return err
 	}
+	m.index = metas[0].Index
 	return m.Restore(reader)
 }

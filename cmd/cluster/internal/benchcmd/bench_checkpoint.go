@@ -49,7 +49,7 @@ func newBenchCheckpointCommand() *cobra.Command {
   - transfer, compression: bytes sent to followers, and the possible gain from compression
   - rounds: round latency while a checkpoint is being written
   - canisters: checkpoints of many modified canisters
-  - restore: restoring states of several sizes in a separate process
+  - restore: restoring states of several sizes in a separate process, also after scattered writes
 
 It takes up to four minutes, 3 GiB of disk and 2 GiB of memory.
 
