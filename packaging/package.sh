@@ -10,7 +10,9 @@ chmod 755 "$root"
 
 commit=$(git rev-parse --short=12 HEAD 2>/dev/null || echo unknown)
 when=$(git show -s --format=%cd --date=format:%Y%m%d%H%M%S HEAD 2>/dev/null || echo 0)
-version=0.0.0+git$when.$commit
+# For dpkg, "~dev" sorts before the release that it leads to.
+release=$(sed -n 's/^const Number = "\(.*\)"$/\1/p' internal/releasenumber/*.go | tr - '~')
+version=${release:?no release number}+git$when.$commit
 arch=$(dpkg --print-architecture)
 
 go build -trimpath -ldflags="-s -w" -o "$root/usr/bin/cluster" ./cmd/cluster
