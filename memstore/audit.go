@@ -104,7 +104,7 @@ func (a *auditor) comparePage(i uint32, h pagetrie.Value) (err error) {
 	if pageEqual(live, stored) {
 		return nil
 	}
-	if b, at := a.fileOf(h); b != nil && b.hash != nil && HashPage(stored) != b.hash(at) {
+	if b, at := s.placeOf(h); b != nil && b.hash != nil && HashPage(stored) != b.hash(at) {
 		return &pagetrie.Unreadable{Err: b.corruptionError(at)}
 	}
 	at := 0
@@ -114,33 +114,12 @@ func (a *auditor) comparePage(i uint32, h pagetrie.Value) (err error) {
 	return &MismatchError{Page: PageIndex(i), Offset: at, Live: live[at], Stored: stored[at]}
 }
 
-// fileOf returns the checkpoint file behind h, or nil, and the page's position in it.
-func (a *auditor) fileOf(h pagetrie.Value) (*backing, PageCount) {
-	if h == 0 {
-		return nil, 0
-	}
-	b := a.m.store.fileOf(h)
-	if b == nil {
-		return nil, 0
-	}
-	return b, PageCount(slotOf(h) - b.firstSlot())
-}
-
 // catchFault must be deferred while page i, with handle h, is read. If the page is mapped from a truncated or
 // unreadable checkpoint file, the read raises SIGBUS; catchFault recovers the panic and stores an error in *err.
 func (a *auditor) catchFault(i uint32, h pagetrie.Value, err *error) {
-	p := recover()
-	if p == nil {
-		return
+	if p := recover(); p != nil {
+		*err = a.m.faultError(p, i, h)
 	}
-	b, at := a.fileOf(h)
-	if e, mapped := a.m.layout.find(i); b == nil && mapped {
-		b, at = a.fileOf(e.handle(i))
-	}
-	if _, fault := p.(interface{ Addr() uintptr }); !fault || b == nil {
-		panic(p)
-	}
-	*err = &pagetrie.Unreadable{Err: b.corruptionError(at)}
 }
 
 // unmapFiles releases the checkpoint pages that the audit read through the Store, so that they do not stay resident.

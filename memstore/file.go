@@ -165,3 +165,15 @@ func (s *Store) fileOf(h pagetrie.Value) *backing {
 	defer s.mu.Unlock()
 	return s.slabs[slotOf(h)>>chunkShift].file
 }
+
+// placeOf returns the checkpoint file behind h, or nil, and the page's position in it.
+func (s *Store) placeOf(h pagetrie.Value) (*backing, PageCount) {
+	if h == 0 {
+		return nil, 0
+	}
+	b := s.fileOf(h)
+	if b == nil {
+		return nil, 0
+	}
+	return b, PageCount(slotOf(h) - b.firstSlot())
+}

@@ -3,6 +3,7 @@
 package memstore
 
 import (
+	"runtime/debug"
 	"slices"
 
 	"golang.org/x/sys/unix"
@@ -21,7 +22,7 @@ type layout struct {
 // copied is a page that is copied into the memory.
 type copied struct {
 	page   uint32
-	handle pagetrie.Value // 0 for a zero page
+	handle pagetrie.Value
 }
 
 // extent is a run of pages that are contiguous in a checkpoint file.
@@ -97,23 +98,23 @@ func (l *layout) arrange(runs []extent, least uint32) {
 			continue
 		}
 		l.extents = append(l.extents, e)
-		for k := 1; k < n; k++ {
-			for i := runs[k-1].end(); i < runs[k].start; i++ {
-				l.copies = append(l.copies, copied{page: i}) // the page has become zero
-			}
-			if !e.reaches(runs[k].start, runs[k].first) {
-				l.copy(runs[k])
+		for _, r := range runs[:n] {
+			if !e.reaches(r.start, r.first) {
+				l.copy(r)
 			}
 		}
 		runs = runs[n:]
 	}
 }
 
-// longestExtent extends runs[0] to the later runs of its file, across gaps of fewer than least pages. It also returns
-// the number of runs that the extent spans.
+// longestExtent extends runs[0] to the later runs of its file, across fewer than least other pages at a time. It
+// stops at a zero page, which needs no memory outside an extent. It also returns the number of runs that it spans.
 func longestExtent(runs []extent, least uint32) (e extent, n int) {
 	e, n = runs[0], 1
-	for k := 1; e.mappable() && k < len(runs) && runs[k].start-e.end() < least; k++ {
+	for k := 1; e.mappable() && k < len(runs); k++ {
+		if runs[k].start != runs[k-1].end() || runs[k].start-e.end() >= least {
+			break
+		}
 		if e.reaches(runs[k].start, runs[k].first) {
 			e.count, n = runs[k].end()-e.start, k+1
 		}
@@ -170,22 +171,54 @@ func (m *Memory) lay() error {
 	if err != nil || m.extents < len(m.layout.extents) {
 		return m.copyAll()
 	}
-	// The layout may come from another version. Its handles may be used only if it was computed for this one.
-	newest := m.layout.pages == m.version.Pages
-	for _, c := range m.layout.copies {
-		if newest { // cache the handle, so that a later comparison needs no trie lookup
-			m.handles[c.page] = c.handle
-		}
-		// Do not compare first: a read maps the file's neighbouring pages too, which the first message would have to verify.
-		if PageCount(c.page) < m.size {
-			copy(m.page(c.page), m.old(c.page))
-			m.stats.Copied++
-		}
-	}
+	m.layCopies()
 	for c := range pagetrie.Diff(m.layout.pages, m.version.Pages) {
 		m.put(uint32(c.Key))
 	}
 	return nil
+}
+
+// layCopies copies the pages that no extent supplies. Like Store.Page, it panics with a *pagetrie.Unreadable if a
+// checkpoint file is corrupt.
+func (m *Memory) layCopies() {
+	var page uint32
+	defer debug.SetPanicOnFault(debug.SetPanicOnFault(true))
+	defer func() {
+		if p := recover(); p != nil {
+			panic(m.faultError(p, page, m.handles[page]))
+		}
+	}()
+	// The layout may come from another version. Its handles may be used only if it was computed for this one.
+	newest := m.layout.pages == m.version.Pages
+	for _, c := range m.layout.copies {
+		if page = c.page; PageCount(page) >= m.size {
+			break
+		}
+		// Cache the handle, so that a later comparison needs no trie lookup.
+		if m.handles[page] = c.handle; !newest {
+			m.handles[page], _ = m.version.Pages.Get(uint64(page))
+		}
+		// Do not compare first: a read maps the file's neighbouring pages too, which the first message would have to verify.
+		copy(m.page(page), m.old(page))
+		m.stats.Copied++
+	}
+}
+
+// faultError turns the recovered panic p into an error, if it is a SIGBUS from a truncated or unreadable checkpoint
+// file. The fault came from live page i, or from the stored page with handle h. Any other panic is repeated.
+func (m *Memory) faultError(p any, i uint32, h pagetrie.Value) *pagetrie.Unreadable {
+	fault, ok := p.(interface{ Addr() uintptr })
+	if !ok {
+		panic(p)
+	}
+	if e, mapped := m.layout.find(i); mapped && fault.Addr()-m.addr(i) < PageSize {
+		h = e.handle(i)
+	}
+	b, at := m.store.placeOf(h)
+	if b == nil {
+		panic(p)
+	}
+	return &pagetrie.Unreadable{Err: b.corruptionError(at)}
 }
 
 // copyAll copies m.version into the memory's existing mappings. It creates no mapping, and fails if part of the range

@@ -9,6 +9,7 @@ import (
 	"fmt"
 	"math/rand/v2"
 	"os"
+	"strings"
 	"testing"
 
 	"github.com/lockstep-raft/lockstep/pagetrie"
@@ -19,10 +20,11 @@ type layeredVersion struct {
 	Version
 	store *Store
 	model []byte
+	files []string // oldest first
 }
 
 func newLayeredVersion(t *testing.T, pages PageCount) *layeredVersion {
-	v := &layeredVersion{Version{Size: pages}, openStore(t), make([]byte, pages.Bytes())}
+	v := &layeredVersion{Version{Size: pages}, openStore(t), make([]byte, pages.Bytes()), nil}
 	v.rewrite(t, func(int) bool { return true })
 	return v
 }
@@ -32,6 +34,7 @@ func (v *layeredVersion) rewrite(t *testing.T, chosen func(page int) bool) {
 	f, err := os.CreateTemp(t.TempDir(), "pages")
 	noError(t, err)
 	defer f.Close()
+	v.files = append(v.files, f.Name())
 	var keys []uint64
 	var hashes []pagetrie.Hash
 	for i := range int(v.Size) {
@@ -77,6 +80,9 @@ func (v *layeredVersion) attach(t *testing.T, tracker Tracker, like *Memory) (m 
 	if !equal || len(c.Changed) != 0 {
 		t.Fatalf("the restored memory differs at byte %d, and has the dirty pages %v", at, c.Changed)
 	}
+	noError(t, m.Begin())
+	clear(e.mem)
+	noError(t, errors.Join(m.Rollback(v.Size), m.Audit(0, v.Size)))
 	return m, copies
 }
 
@@ -89,12 +95,11 @@ func TestRestoreCopiesOnlyRewrittenPages(t *testing.T) {
 			v := newLayeredVersion(t, pages)
 			v.rewrite(t, func(i int) bool { return i%16 == 7 })
 			v.rewrite(t, func(i int) bool { return i%64 == 9 })
-			v.zero(100)
 			m, copies := v.attach(t, tracker, nil)
-			if want := pages/16 + pages/64 + 1; copies > want {
+			if want := pages/16 + pages/64; copies > want {
 				t.Errorf("copied %d pages, want at most the %d that were rewritten", copies, want)
 			}
-			v.rewrite(t, func(i int) bool { return i%32 == 7 || i == 100 })
+			v.rewrite(t, func(i int) bool { return i%32 == 7 })
 			v.zero(9)
 			v.attach(t, tracker, m)
 		})
@@ -117,10 +122,33 @@ func TestRestoreOfRandomLayers(t *testing.T) {
 				})
 				v.zero(r.IntN(pages))
 			}
-			for _, tracker := range []Tracker{TrackerAuto, TrackerPrefetch} {
+			for _, tracker := range []Tracker{TrackerAuto, TrackerPrefetch, TrackerWholePage} {
 				skipUnavailable(t, tracker)
 				v.attach(t, tracker, nil)
 			}
+		})
+	}
+}
+
+// Copying a page over a mapped file reads the file's outdated page. If that fails, the replica must learn which file is
+// corrupt, and not crash at every start.
+func TestRestoreOverATruncatedFile(t *testing.T) {
+	for file, name := range []string{"base", "overlay"} {
+		t.Run(name, func(t *testing.T) {
+			v := newLayeredVersion(t, 64)
+			v.rewrite(t, func(i int) bool { return i%16 == 7 })
+			noError(t, os.Truncate(v.files[file], 0))
+			e, err := newEngine(len(v.model), len(v.model))
+			noError(t, err)
+			defer e.close()
+			defer func() {
+				err, _ := recover().(*pagetrie.Unreadable)
+				if err == nil || !strings.Contains(err.Error(), v.files[file]) {
+					t.Errorf("got %v, want an error that names %s", err, v.files[file])
+				}
+			}()
+			_, _ = Attach(MemoryConfig{Store: v.store, Tracker: TrackerCompare, Base: addrOf(e.mem),
+				Reserved: v.Size.Bytes(), Size: v.Size.Bytes(), Version: v.Version})
 		})
 	}
 }
