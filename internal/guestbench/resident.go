@@ -4,6 +4,7 @@ import (
 	"bytes"
 	"errors"
 	"fmt"
+	"time"
 
 	"github.com/lockstep-raft/lockstep/canister"
 	"github.com/lockstep-raft/lockstep/canister/program"
@@ -12,7 +13,7 @@ import (
 )
 
 // resident runs a replica's canisters on ordinary anonymous memory, which is never protected or rolled back. Only the
-// pages that an execution adds by growing the memory are scanned and committed, once.
+// pages that an execution adds by growing the memory are scanned and committed, once; see committing.
 type resident struct {
 	store     *memstore.Store
 	canisters map[uint64]*untracked // by canister ID
@@ -142,12 +143,24 @@ func (r *resident) check(want map[uint64]pagetrie.Hash) error {
 	return nil
 }
 
-// memoryBytes returns the size of all linear memories.
-func (r *resident) memoryBytes() (n uint64) {
+// committing returns the total time of the linear memories' commits. An untracked program would not spend it.
+func (r *resident) committing() (total time.Duration) {
 	for _, u := range r.canisters {
-		n += u.live.State().Memory.Size.Bytes()
+		if u.memory != nil {
+			s := u.memory.Stats()
+			total += s.Find + s.Compare + s.Save
+		}
 	}
-	return n
+	return total
+}
+
+// sizes returns the bytes of all linear memories and of all stable memories.
+func (r *resident) sizes() (linear, stable uint64) {
+	for _, u := range r.canisters {
+		state := u.live.State()
+		linear, stable = linear+state.Memory.Size.Bytes(), stable+state.Stable.Size.Bytes()
+	}
+	return linear, stable
 }
 
 func (r *resident) close() (err error) {

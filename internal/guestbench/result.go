@@ -3,6 +3,7 @@ package guestbench
 import (
 	"fmt"
 	"io"
+	"slices"
 	"text/tabwriter"
 	"time"
 
@@ -36,16 +37,20 @@ type Row struct {
 	Phase               string
 	Messages, RoundSize int
 	MemoryBytes         uint64 // linear memory at the end
+	// StableBytes is the stable memory at the end. It is a page trie on both sides, so if there is any, Resident
+	// includes its commits and Ratio is too low.
+	StableBytes uint64
 	// Executions also counts callbacks and timers. Discarded counts those that ran only on the replica: traps, and
 	// query methods called as updates.
 	Executions, Discarded int
 	// Fuel is the total of the other executions, and MaxFuel the largest. A garbage collection shows in MaxFuel.
 	Fuel, MaxFuel uint64
 
-	Resident     time.Duration // the executions on resident memory
-	Tracked      time.Duration // the replica's rounds, without Hashing
-	Hashing      time.Duration
-	LongestRound time.Duration // with hashing
+	Resident       time.Duration // the executions on resident memory, without ResidentCommit
+	ResidentCommit time.Duration // storing the pages by which resident memory grew
+	Tracked        time.Duration // the replica's rounds, without Hashing
+	Hashing        time.Duration
+	LongestRound   time.Duration // with hashing
 	// CPU is the replica's CPU time on all threads, with hashing and background work.
 	CPU, ResidentCPU time.Duration
 	Counts           Counts
@@ -53,6 +58,17 @@ type Row struct {
 
 // Ratio returns the time of the replica without hashing, relative to resident memory.
 func (r *Row) Ratio() float64 { return float64(r.Tracked) / float64(r.Resident) }
+
+// verdict compares Ratio with the goal.
+func (r *Row) verdict() string {
+	switch {
+	case r.Ratio() > goal:
+		return "missed"
+	case r.StableBytes > 0:
+		return "unknown"
+	}
+	return "met"
+}
 
 // Counts holds the counters of the replica's memories; see memstore.Stats.
 type Counts struct {
@@ -77,13 +93,9 @@ func (results Results) WriteText(w io.Writer) error {
 	for _, result := range results {
 		for _, r := range result.Rows {
 			each := func(d time.Duration) float64 { return float64(d) / 1e3 / float64(r.Messages) }
-			mark := "missed"
-			if r.Ratio() <= goal {
-				mark = "met"
-			}
 			fmt.Fprintf(t, "%s\t%s\t%d\t%d\t%d\t%.1f\t%.1f\t%.2fx\t%s\t%.1f\t%.2fx\t%.2fx\t%.1f\t%d\t%.1f\n",
 				result.Guest, r.Phase, r.Messages, r.RoundSize, r.MemoryBytes>>20, each(r.Resident), each(r.Tracked),
-				r.Ratio(), mark, each(r.Hashing), float64(r.Tracked+r.Hashing)/float64(r.Resident),
+				r.Ratio(), r.verdict(), each(r.Hashing), float64(r.Tracked+r.Hashing)/float64(r.Resident),
 				float64(r.CPU)/float64(r.ResidentCPU), float64(r.Counts.Dirty)/float64(r.Messages),
 				r.MaxFuel, r.LongestRound.Seconds()*1e3)
 		}
@@ -98,6 +110,10 @@ collection shows there. Both sides ended with the same roots.
 	for _, result := range results {
 		if result.Skipped != "" {
 			fmt.Fprintf(t, "%s was skipped: %s.\n", result.Guest, result.Skipped)
+		}
+		if slices.ContainsFunc(result.Rows, func(r Row) bool { return r.StableBytes > 0 }) {
+			fmt.Fprintf(t, "%s has stable memory, which both sides keep in a page trie and commit. The ratios leave out "+
+				"that cost, so they are too low.\n", result.Guest)
 		}
 		discarded, all := 0, 0
 		for _, r := range result.Rows {

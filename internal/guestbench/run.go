@@ -143,7 +143,7 @@ func (b *run) phase(row *Row) error {
 	if b.Progress != nil {
 		b.Progress(fmt.Sprintf("%s, %s: %d messages in rounds of %d", b.guest.name, row.Phase, row.Messages, row.RoundSize))
 	}
-	before, hashing := b.replica.counts(), b.replica.hashing
+	before, hashing, committing := b.replica.counts(), b.replica.hashing, b.resident.committing()
 	for left := row.Messages; left > 0; {
 		messages := make([]fsm.Message, min(left, sliceMessages/row.RoundSize*row.RoundSize))
 		for i := range messages {
@@ -161,10 +161,13 @@ func (b *run) phase(row *Row) error {
 	}
 	// The replica's background work can go on during the resident side's turn, so it is charged all other CPU time.
 	row.CPU -= row.ResidentCPU
+	row.ResidentCommit = b.resident.committing() - committing
+	row.Resident -= row.ResidentCommit
+	row.ResidentCPU = max(row.ResidentCPU-row.ResidentCommit, 1) // a busy machine inflates the wall time of commits
 	row.Hashing = b.replica.hashing - hashing
 	row.Tracked -= row.Hashing
 	row.Counts = b.replica.counts().plus(-1, before)
-	row.MemoryBytes = b.resident.memoryBytes()
+	row.MemoryBytes, row.StableBytes = b.resident.sizes()
 	if row.Discarded == row.Executions {
 		return fmt.Errorf("%s phase: the replica kept the changes of no message: %s", row.Phase,
 			cmp.Or(b.replica.failure, "they call only query methods, or were refused"))

@@ -49,7 +49,8 @@ func TestBuiltInGuests(t *testing.T) {
 				t.Fatalf("want three rows, with the audit on: %+v", result.Rows)
 			}
 			for _, r := range result.Rows {
-				if r.Executions != r.Messages || r.Discarded != 0 || r.MemoryBytes < state || r.Counts.Dirty == 0 ||
+				if r.Executions != r.Messages || r.Discarded != 0 || r.MemoryBytes < state || r.StableBytes != 0 ||
+					r.Counts.Dirty == 0 ||
 					r.Hashing <= 0 || r.Tracked <= 0 || r.Resident <= 0 {
 					t.Errorf("%+v", r)
 				}
@@ -62,7 +63,12 @@ func TestBuiltInGuests(t *testing.T) {
 const scribbler = `(module
 	(import "ic0" "msg_reply" (func $reply))
 	(import "ic0" "time" (func $time (result i64)))
+	(import "ic0" "stable_grow" (func $stable_grow (param i32) (result i32)))
 	(memory 1)
+	(func (export "canister_update stable") (drop (call $stable_grow (i32.const 1))) (call $reply))
+	(func (export "canister_update grow")
+		(memory.fill (i32.shl (memory.grow (i32.const 1)) (i32.const 16)) (i32.const 1) (i32.const 65536))
+		(call $reply))
 	(func $put (i64.store (i32.const 0) (i64.add (i64.load (i32.const 0)) (call $time))) (call $reply))
 	(func (export "canister_update put") (call $put))
 	(func (export "canister_query peek") (call $put))
@@ -99,6 +105,32 @@ func TestDiscardedExecutionsAreCounted(t *testing.T) {
 	}
 	if want := "s: 10 of 20 executions trapped or were queries"; !strings.Contains(text.String(), want) {
 		t.Errorf("no %q in\n%s", want, &text)
+	}
+}
+
+// The resident side's own commits would make tracking look cheap.
+func TestResidentCommitsDoNotMeetTheGoal(t *testing.T) {
+	g, err := scribblerGuest(t, `{"canister":"s","method":"grow"}`, `{"canister":"s","method":"stable"}`)
+	if err != nil {
+		t.Fatal(err)
+	}
+	result, err := newRun(t, g, 8).measure(newEngine(t))
+	if err != nil {
+		t.Fatal(err)
+	}
+	for i := range result.Rows {
+		r := &result.Rows[i]
+		if r.ResidentCommit <= 0 || r.Resident <= 0 {
+			t.Errorf("the commits of grown pages were not timed separately: %+v", r)
+		}
+		r.Tracked = r.Resident
+	}
+	var text strings.Builder
+	if err := (Results{result}).WriteText(&text); err != nil {
+		t.Fatal(err)
+	}
+	if strings.Contains(text.String(), " met ") || !strings.Contains(text.String(), "s has stable memory") {
+		t.Errorf("want a warning about stable memory, and no goal met:\n%s", &text)
 	}
 }
 
