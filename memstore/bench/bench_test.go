@@ -81,6 +81,24 @@ func TestUpdatesPayForTheAudit(t *testing.T) {
 	}
 }
 
+// A tracker that could not run has a time of zero, which must not meet a goal.
+func TestFailedTrackerMeetsNoGoal(t *testing.T) {
+	b := &run{result: &Result{}}
+	for pass := 1; pass <= 2; pass++ {
+		for _, name := range mixedTrackers() {
+			row := MixedRow{Tracker: name, Pass: pass, Mean: time.Millisecond, Max: time.Millisecond}
+			if name == memstore.TrackerAdaptive || name == noPause {
+				row = MixedRow{Tracker: name, Pass: pass, Failed: "no userfaultfd"}
+			}
+			b.result.Mixed = append(b.result.Mixed, row)
+		}
+	}
+	b.mixedFigures()
+	if f := b.result.Figures; len(f) != 1 || f[0].Met || !strings.Contains(f[0].Failed, "no userfaultfd") {
+		t.Errorf("got %+v, want one figure that names the failure", f)
+	}
+}
+
 func TestUnknownPart(t *testing.T) {
 	_, err := Run(t.Context(), Config{Only: []string{"mixd"}})
 	if err == nil || !strings.Contains(err.Error(), "mixed") {

@@ -7,7 +7,7 @@
 //	untracked   a fresh private mapping of the checkpoint file for each message, as after a restore
 //	resident    ordinary resident memory, the lower bound
 //
-// Costs are the CPU time of the process, so other load has little effect; wall time is recorded too. The cost of a
+// Costs are the CPU time of the process, which other load still raises; wall time is recorded too. The cost of a
 // message covers arming the tracker, execution, finding and comparing dirty pages, and rearming. Copying dirty pages
 // into the store and merging them into the trie is the same for all trackers, and is reported separately. The series of
 // a cell are interleaved, and medians are reported with quartiles.

@@ -180,6 +180,8 @@ func (r *MixedRow) add(subject series, j job, n int) {
 	s.Compare = max(s.Compare, one.Compare)
 	s.PageFaults += one.Counts.PageFaults
 	r.Signals += one.Counts.Signals
+	r.MeanSaved += one.CPU + one.Save
+	r.MaxSaved = max(r.MaxSaved, one.CPU+one.Save)
 }
 
 // since subtracts the background work recorded in first, the row of the workload's first pass, from r, the row of its
@@ -203,4 +205,5 @@ func (r *MixedRow) finish() {
 		j.PageFaults /= uint64(j.Messages)
 	}
 	r.Mean /= time.Duration(max(r.Messages, 1))
+	r.MeanSaved /= time.Duration(max(r.Messages, 1))
 }

@@ -53,19 +53,21 @@ func (c Cell) PerPage() float64 { return micros(c.Median) / float64(max(c.Pages,
 
 // MixedRow is one tracker under the mixed workload. Pass 1 begins with a restored memory, pass 2 repeats the messages.
 type MixedRow struct {
-	Tracker    memstore.Tracker
-	Pass       int
-	Messages   int
-	Mean, Max  time.Duration
-	Longest    string // the job that took Max
-	Signals    uint64
-	PageFaults uint64
-	Background time.Duration // wall time of work between messages in the pass
-	BroughtIn  uint64        // pages that this background work copied in
-	Jobs       []MixedJob
-	Wall       bool          // the times are wall time, as in Result.Stream
-	Pause      time.Duration // idle time after each message, in Result.Stream
-	Failed     string        `json:",omitempty"`
+	Tracker   memstore.Tracker
+	Pass      int
+	Messages  int
+	Mean, Max time.Duration
+	Longest   string // the job that took Max
+	// MeanSaved and MaxSaved also include copying dirty pages into the store and the trie.
+	MeanSaved, MaxSaved time.Duration
+	Signals             uint64
+	PageFaults          uint64
+	Background          time.Duration // wall time of work between messages in the pass
+	BroughtIn           uint64        // pages that this background work copied in
+	Jobs                []MixedJob
+	Wall                bool          // the times are wall time, as in Result.Stream
+	Pause               time.Duration // idle time after each message, in Result.Stream
+	Failed              string        `json:",omitempty"`
 }
 
 // MixedJob is one kind of message of the mixed workload under one tracker.

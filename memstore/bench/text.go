@@ -20,15 +20,19 @@ func (r *Result) WriteText(w io.Writer) error {
 	}
 	t := tabwriter.NewWriter(w, 0, 0, 2, ' ', 0)
 	fmt.Fprintln(t)
-	r.textMixed(t)
-	r.textMatrix(t)
-	fmt.Fprintf(t, "\nmeasured in %v; times are median CPU time, without copying dirty pages into the store\n",
-		r.Took.Round(time.Second))
+	if len(r.Mixed)+len(r.Stream) > 0 {
+		r.textMixed(t)
+	}
+	if len(r.Cells) > 0 {
+		r.textMatrix(t)
+	}
+	fmt.Fprintf(t, "\nmeasured in %v. Times are CPU time, and medians outside the mixed workload. Unless marked \"saved\",\n"+
+		"they leave out copying dirty pages into the store, which is the same for all trackers.\n", r.Took.Round(time.Second))
 	return t.Flush()
 }
 
 func (r *Result) textMixed(t io.Writer) {
-	fmt.Fprintln(t, "mixed workload\tmean us\tmax ms\tsignals\tpage faults\tmean of naive\tmax of naive\tbackground us a message\tMiB brought in\tlongest")
+	fmt.Fprintln(t, "mixed workload\tmean us\tmax ms\tsaved: mean us\tmax ms\tsignals\tpage faults\tmean of naive\tmax of naive\tbackground us a message\tMiB brought in\tlongest")
 	naive := map[int]MixedRow{}
 	for _, m := range r.Mixed {
 		if m.Tracker == memstore.TrackerNaive {
@@ -44,7 +48,9 @@ func (r *Result) textMixed(t io.Writer) {
 		if m.Wall {
 			name += fmt.Sprintf(" alone, wall time, pauses of %v", m.Pause)
 		}
-		fmt.Fprintf(t, "%s, pass %d\t%.0f\t%.2f\t%d\t%d\t1/%.1f\t1/%.1f\t%.0f\t%d\t%s\n", name, m.Pass, micros(m.Mean), micros(m.Max)/1e3, m.Signals, m.PageFaults, ratio(n.Mean, m.Mean), ratio(n.Max, m.Max), micros(m.Background)/float64(max(m.Messages, 1)), m.BroughtIn>>8, m.Longest)
+		fmt.Fprintf(t, "%s, pass %d\t%.0f\t%.2f\t%.0f\t%.2f\t%d\t%d\t1/%.1f\t1/%.1f\t%.0f\t%d\t%s\n", name, m.Pass,
+			micros(m.Mean), micros(m.Max)/1e3, micros(m.MeanSaved), micros(m.MaxSaved)/1e3, m.Signals, m.PageFaults,
+			ratio(n.Mean, m.Mean), ratio(n.Max, m.Max), micros(m.Background)/float64(max(m.Messages, 1)), m.BroughtIn>>8, m.Longest)
 	}
 	fmt.Fprintln(t)
 }

@@ -60,13 +60,14 @@ Rust and Go, or your own --module. It fills each map with 200 MB of values and t
 random keys, garbage collections included. A replica's state machine applies the messages in rounds.
 The same Wasm repeats them on resident memory without tracking, and both must end with the same
 root. The ratios are of wall time, so the machine should be idle. With --module, the first pass
-through the workload is the fill, and only its updates are sent.
+through the workload is the fill, and only its updates are sent. Both sides commit stable memory, so
+the ratios of a module that has any are too low.
 
 The other parts run synthetic messages under every tracker, interleaved in one process, and print
 the cost per message. They measure a mixed workload and the project's performance targets, and then
 a matrix of cases: update or query; read, write or both; several access patterns; and pages that
-come from a checkpoint, are already dirty, or are fresh. These costs are CPU time, so other load on
-the machine has little effect.
+come from a checkpoint, are already dirty, or are fresh. These costs are CPU time, but other load
+raises them too.
 
 The guests take about three minutes and 5 GiB of memory. A guest that needs more memory than is free
 is skipped. The other parts take up to three minutes.
