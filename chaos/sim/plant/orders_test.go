@@ -60,12 +60,16 @@ func TestOrdersFindMore(t *testing.T) {
 }
 
 // Unmodified hashicorp/raft shows its issue 695 from a seed. Node's guard holds on the same seeds and orders.
+//
+// One run in three to five shows the race, and each build of the program has other runs. Twelve seeds would miss it in
+// up to 7 % of builds, so the search goes on until one shows it.
 func TestOrdersShowTheHeartbeatRace(t *testing.T) {
-	const seeds = 12
+	const seeds, mostSeeds = 12, 60
 	pool, p := ordersPool(t), named("raft-heartbeat-term")
 	for order := range uint64(2) {
 		var shown []uint64
-		for seed := uint64(1); seed <= seeds; seed++ {
+		seed := uint64(1)
+		for ; seed <= seeds || shown == nil && seed <= mostSeeds; seed++ {
 			j := job(t, p, seed, order)
 			if slices.Contains(Causes(pool.Run(t.Context(), j)), HeartbeatTerm) {
 				shown = append(shown, seed)
@@ -75,7 +79,7 @@ func TestOrdersShowTheHeartbeatRace(t *testing.T) {
 				t.Errorf("seed %d, order %d, with the guard: %s", seed, order, v.Sentence)
 			}
 		}
-		t.Logf("order %d: %d of %d seeds show it: %v", order, len(shown), seeds, shown)
+		t.Logf("order %d: %d of %d seeds show it: %v", order, len(shown), seed-1, shown)
 		if shown == nil {
 			t.Fail()
 		}
