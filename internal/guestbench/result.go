@@ -59,6 +59,13 @@ type Row struct {
 // Ratio returns the time of the replica without hashing, relative to resident memory.
 func (r *Row) Ratio() float64 { return float64(r.Tracked) / float64(r.Resident) }
 
+// deductCommits takes the wall time of the resident side's commits out of its times. A busy machine stretches wall
+// time, so the CPU time loses the same share and not the same amount.
+func (r *Row) deductCommits(commits time.Duration) {
+	r.ResidentCPU -= time.Duration(float64(r.ResidentCPU) * float64(commits) / float64(r.Resident))
+	r.Resident, r.ResidentCommit = r.Resident-commits, commits
+}
+
 // verdict compares Ratio with the goal.
 func (r *Row) verdict() string {
 	switch {

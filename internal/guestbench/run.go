@@ -161,9 +161,7 @@ func (b *run) phase(row *Row) error {
 	}
 	// The replica's background work can go on during the resident side's turn, so it is charged all other CPU time.
 	row.CPU -= row.ResidentCPU
-	row.ResidentCommit = b.resident.committing() - committing
-	row.Resident -= row.ResidentCommit
-	row.ResidentCPU = max(row.ResidentCPU-row.ResidentCommit, 1) // a busy machine inflates the wall time of commits
+	row.deductCommits(b.resident.committing() - committing)
 	row.Hashing = b.replica.hashing - hashing
 	row.Tracked -= row.Hashing
 	row.Counts = b.replica.counts().plus(-1, before)

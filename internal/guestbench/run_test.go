@@ -134,6 +134,13 @@ func TestResidentCommitsDoNotMeetTheGoal(t *testing.T) {
 	}
 }
 
+func TestDeductCommitsOnABusyMachine(t *testing.T) {
+	r := Row{Resident: 1000, ResidentCPU: 100}
+	if r.deductCommits(400); r.Resident != 600 || r.ResidentCPU != 60 {
+		t.Errorf("got %d of wall time and %d of CPU time, want 600 and 60", r.Resident, r.ResidentCPU)
+	}
+}
+
 func TestNothingToMeasure(t *testing.T) {
 	if _, err := scribblerGuest(t, query); err == nil {
 		t.Error("a workload of queries was accepted")
