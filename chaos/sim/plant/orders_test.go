@@ -61,8 +61,8 @@ func TestOrdersFindMore(t *testing.T) {
 
 // Unmodified hashicorp/raft shows its issue 695 from a seed. Node's guard holds on the same seeds and orders.
 //
-// One run in three to five shows the race, and each build of the program has other runs. Twelve seeds would miss it in
-// up to 7 % of builds, so the search goes on until one shows it.
+// One run in three to six shows the race, and each build of the program has other runs. Twelve seeds would miss it in
+// up to a ninth of the builds, so the search goes on until one shows it.
 func TestOrdersShowTheHeartbeatRace(t *testing.T) {
 	const seeds, mostSeeds = 12, 60
 	pool, p := ordersPool(t), named("raft-heartbeat-term")
