@@ -25,6 +25,7 @@ type fakeNode struct {
 	down       error  // returned by Serving
 	err        error  // returned by operations that need Raft or the disk
 	refusal    string // returned by Inspect
+	lagging    bool   // has not applied a change that raised the limits
 
 	mu    sync.Mutex
 	calls []string
@@ -116,11 +117,17 @@ func (t fakeTicket) Wait(context.Context) (wire.Answer, error) { return echo(t),
 type fakeMachine struct{ *fakeNode }
 
 func (fakeMachine) Status() fsm.MachineStatus              { return fsm.MachineStatus{} }
-func (fakeMachine) Limits() fsm.Limits                     { return fsm.Limits{ArgBytes: 16, ModuleBytes: 64} }
 func (fakeMachine) Interface(string) (string, bool)        { return "service : {}", true }
 func (fakeMachine) Refusal(fsm.Code) string                { return "" }
 func (f fakeMachine) Inspect(*fsm.Message) (string, error) { return f.refusal, nil }
 func (fakeMachine) CodeOf(m *fsm.Message) (fsm.Code, bool) { return fsm.Code{}, hasModule(m.Kind) }
+
+func (f fakeMachine) Limits() fsm.Limits {
+	if f.lagging {
+		return fsm.Limits{ArgBytes: 1, ModuleBytes: 1}
+	}
+	return fsm.Limits{ArgBytes: 16, ModuleBytes: 64}
+}
 
 func (fakeMachine) Roots(from fsm.RoundNumber, _ int) []fsm.Attestation {
 	return []fsm.Attestation{{Round: from}}

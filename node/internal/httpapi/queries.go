@@ -22,7 +22,7 @@ func (s *Server) query(w http.ResponseWriter, r *http.Request) {
 		s.end(w, name, nil, wire.Refused(err))
 		return
 	}
-	body, release, err := s.body(w, r, rep.Machine().Limits().ArgBytes)
+	body, release, err := s.body(w, r, s.bodyLimit(r, rep, fsm.KindUpdate))
 	if err != nil {
 		s.end(w, name, nil, err)
 		return

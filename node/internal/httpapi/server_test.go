@@ -49,7 +49,7 @@ func TestHandlers_LeaderRoutes(t *testing.T) {
 	const line = `{"canister":"kv","method":"put","text":%q}` + "\n"
 	for _, test := range []handlerTest{
 		{update, 200, echoed, "update kv 0.0"},
-		{update + strings.Repeat("!", 15), 413, refused, ""},
+		{update + strings.Repeat("!", 15), 413, refused, "wait"},
 		{query, 200, echoed, "wait; query kv"},
 		{"GET /v1/canisters/kv/query/get?consistency=some", 400, refused, ""},
 		{"POST /v1/canisters/kv \x00asm\x01\x00\x00\x00", 200, "replied", "compile; install kv 0.0"},

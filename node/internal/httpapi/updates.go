@@ -69,13 +69,7 @@ func (s *Server) accept(
 		s.end(w, name, nil, wire.Refused(err))
 		return msg, nil
 	}
-	limit := rep.Machine().Limits().ArgBytes
-	if hasModule(kind) {
-		limit = rep.Machine().Limits().ModuleBytes
-	} else if kind == fsm.KindLimits {
-		limit = max(limit, fsm.MinLimitsBytes)
-	}
-	body, release, err := s.body(w, r, limit)
+	body, release, err := s.body(w, r, s.bodyLimit(r, rep, kind))
 	if err != nil {
 		s.end(w, name, nil, err)
 		return msg, nil
