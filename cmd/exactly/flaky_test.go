@@ -19,6 +19,9 @@ import (
 // limit is how long each way may look for a failure.
 const limit = 90 * time.Second
 
+// leastSeeds is the number of seeds after which a search may fail. TestDropUpdates needs a few hundred.
+const leastSeeds = 2000
+
 // knownMisses are the tests whose published failure exactly does not find within limit.
 var knownMisses = map[string]bool{
 	"TestScheduler_LongRunningJobs": true,
@@ -101,11 +104,23 @@ func (f flaky) run(t *testing.T, deadline time.Time, args ...string) (out, errs 
 
 var noneFailed = regexp.MustCompile(`exactly: (\d+) seeds in`)
 
-// search tries seeds until one fails with the symptom.
+// search tries seeds for the time limit. A failure that exactly is known to find then gets leastSeeds seeds, however
+// long they take, so that a slow or busy machine does not miss it.
 func (f flaky) search(t *testing.T, binary string) {
-	began := time.Now()
-	for first := 1; time.Since(began) < limit; {
-		out, errs, _ := f.run(t, began.Add(limit), "../exactly", "-seeds", fmt.Sprint(first, "-1000000"), "--", binary,
+	next, found := f.searchSeeds(t, binary, [2]int{1, 1_000_000}, limit)
+	if found || knownMisses[f.test] {
+		return
+	}
+	if _, found = f.searchSeeds(t, binary, [2]int{next, leastSeeds}, time.Hour); !found {
+		t.Errorf("no seed reproduced the published failure within %v or %d seeds", limit, leastSeeds)
+	}
+}
+
+// searchSeeds tries a range of seeds until one fails with the symptom. It also returns the seed at which to go on.
+func (f flaky) searchSeeds(t *testing.T, binary string, seeds [2]int, timeout time.Duration) (next int, found bool) {
+	began, first := time.Now(), seeds[0]
+	for first <= seeds[1] && time.Since(began) < timeout {
+		out, errs, _ := f.run(t, began.Add(timeout), "../exactly", "-seeds", fmt.Sprint(first, "-", seeds[1]), "--", binary,
 			"-test.run=^"+f.test+"$", fmt.Sprint("-test.count=", f.count))
 		if !seedFails.MatchString(errs) {
 			t.Logf("none in %d runs", (first-1+number(t, noneFailed, errs))*f.count)
@@ -122,11 +137,9 @@ func (f flaky) search(t *testing.T, binary string) {
 		if again, _, failed := f.run(t, time.Now().Add(limit), "sh", "-c", "exec 2>&1 "+printed); !failed || !strings.HasPrefix(again, out) {
 			t.Errorf("%sdoes not repeat it:\n%s", printed, ending(again))
 		}
-		return
+		return first, true
 	}
-	if !knownMisses[f.test] {
-		t.Errorf("no seed reproduced the published failure within %v", limit)
-	}
+	return first, false
 }
 
 // repeat runs the test without exactly until it fails in any way. The count begins small, so that a slow test gets each
