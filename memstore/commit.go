@@ -110,7 +110,7 @@ func (m *Memory) compare(runs []PageRun) []PageIndex {
 	if n < 2*parallelGrain {
 		return m.compareRuns(runs, nil)
 	}
-	m.ownLines()
+	m.ownLines(max(uint32(m.size), runs[len(runs)-1].End)) // the message may have grown the memory beyond m.size
 	// Load the handle table now, so that the parallel workers only read it.
 	for _, r := range runs {
 		for c := r.Start >> chunkShift; c <= (r.End-1)>>chunkShift; c++ {

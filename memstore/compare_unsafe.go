@@ -70,10 +70,11 @@ const fewLines = 4096
 // line returns page i's entry in m.lines, the hint of where to start comparing it.
 func (m *Memory) line(i uint32) *uint8 { return &m.lines[i&uint32(len(m.lines)-1)] }
 
-// ownLines grows m.lines until every page has its own entry, so that parallel comparisons never write the same entry.
-func (m *Memory) ownLines() {
+// ownLines grows m.lines until every page below end has its own entry, so that parallel comparisons never write the
+// same entry.
+func (m *Memory) ownLines(end uint32) {
 	n := len(m.lines)
-	for n < int(m.size) {
+	for n < int(end) {
 		n *= 2
 	}
 	if n > len(m.lines) {

@@ -50,6 +50,41 @@ func TestGrowthAddsNoMappings(t *testing.T) {
 	}
 }
 
+// Goroutines compare a large commit's pages in parallel, and each writes the hints of its pages. The pages that the
+// message added need hints of their own too, or the writes race.
+func TestGrownPagesHaveOwnHints(t *testing.T) {
+	const pages = 3 * fewLines
+	check := func(err error) {
+		t.Helper()
+		if err != nil {
+			t.Fatal(err)
+		}
+	}
+	s, err := OpenStore(StoreConfig{})
+	check(err)
+	defer s.Close()
+	e, err := newEngine(pages*PageSize, WasmPageSize)
+	check(err)
+	defer e.close()
+	m, err := Attach(MemoryConfig{Store: s, Tracker: TrackerCompare, Base: addrOf(e.mem), Reserved: uint64(len(e.mem)),
+		Size: uint64(e.size)})
+	check(err)
+	defer m.Detach()
+	check(m.Begin())
+	check(e.grow(pages * PageSize))
+	written := func(page int) int { return 1 + page/fewLines }
+	for page := range pages {
+		e.mem[page*PageSize+written(page)*lineSize] = 1
+	}
+	_, err = m.Commit(e.pages())
+	check(err)
+	for page := range pages {
+		if got := int(*m.line(uint32(page))); got != written(page) {
+			t.Fatalf("page %d has the hint %d, want line %d", page, got, written(page))
+		}
+	}
+}
+
 // mappingsIn returns the number of kernel mappings that begin in b.
 func mappingsIn(t *testing.T, b []byte) (n int) {
 	maps, err := os.ReadFile("/proc/self/maps")
