@@ -86,7 +86,7 @@ func (s *Server) members(w http.ResponseWriter, r *http.Request) {
 
 // changeMembers handles POST /v1/members.
 func (s *Server) changeMembers(w http.ResponseWriter, r *http.Request) {
-	body, release, err := s.body(w, r, wire.MaxChangeBytes)
+	body, release, err := s.body(w, r, fixedLimit(wire.MaxChangeBytes))
 	if err != nil {
 		s.failCall(w, err)
 		return

@@ -14,29 +14,51 @@ import (
 // newestLimitsTimeout bounds the delay of a refusal on a replica that cannot reach a leader.
 const newestLimitsTimeout = 10 * time.Second
 
-// bodyLimit returns the limit for the body of r, a message of the given kind. This replica may not have applied an
-// acknowledged change of limits yet, so it asks for the newest ones before it refuses the announced length. If that
-// fails, the limit that it knows applies.
-func (s *Server) bodyLimit(r *http.Request, rep Replica, kind fsm.Kind) uint64 {
-	limit := limitOf(rep.Machine().Limits(), kind)
-	if r.ContentLength <= int64(limit) {
-		return limit
+// bodyLimit is the largest size allowed for the body of one request.
+type bodyLimit struct {
+	bytes uint64
+	// newest, if not nil, returns a value of bytes that includes every acknowledged change of limits.
+	newest func() (uint64, error)
+}
+
+func fixedLimit(bytes uint64) bodyLimit { return bodyLimit{bytes: bytes} }
+
+// messageLimit returns the limit for the body of r, which has a message of the given kind and overhead more bytes.
+func (s *Server) messageLimit(r *http.Request, rep Replica, kind fsm.Kind, overhead uint64) bodyLimit {
+	return bodyLimit{overhead + limitOf(rep.Machine().Limits(), kind), func() (uint64, error) {
+		limits, err := s.newestLimits(r, rep)
+		return overhead + limitOf(limits, kind), err
+	}}
+}
+
+// allows reports whether a body may have size bytes. This replica may not have applied an acknowledged change of
+// limits yet, so allows asks for the newest limit once before it refuses. If that fails, the known limit applies.
+func (l *bodyLimit) allows(size int64) bool {
+	if size > int64(l.bytes) && l.newest != nil {
+		if bytes, err := l.newest(); err == nil {
+			l.bytes = bytes
+		}
+		l.newest = nil
 	}
-	newest, err := s.newestLimits(r, rep)
-	if err != nil {
-		return limit
-	}
-	return limitOf(newest, kind)
+	return size <= int64(l.bytes)
+}
+
+// leaderLimits returns the limits from a linearizable read on rep, which must be the leader. After an error, they are
+// the limits that rep has applied.
+func leaderLimits(ctx context.Context, rep Replica) (fsm.Limits, error) {
+	ctx, cancel := context.WithTimeout(ctx, newestLimitsTimeout)
+	defer cancel()
+	err := rep.WaitLinearizable(ctx)
+	return rep.Machine().Limits(), err
 }
 
 // newestLimits returns at least ArgBytes and ModuleBytes, from a linearizable read on the leader.
 func (s *Server) newestLimits(r *http.Request, rep Replica) (limits fsm.Limits, err error) {
+	if rep.IsLeader() {
+		return leaderLimits(r.Context(), rep)
+	}
 	ctx, cancel := context.WithTimeout(r.Context(), newestLimitsTimeout)
 	defer cancel()
-	if rep.IsLeader() {
-		err := rep.WaitLinearizable(ctx)
-		return rep.Machine().Limits(), err
-	}
 	peer, err := s.leaderFor(r)
 	if err != nil {
 		return limits, err

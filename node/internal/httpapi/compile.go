@@ -47,7 +47,7 @@ func (s *Server) compile(w http.ResponseWriter, r *http.Request) {
 		s.failCall(w, wire.Refused(err))
 		return
 	}
-	body, release, err := s.body(w, r, s.bodyLimit(r, rep, fsm.KindInstall))
+	body, release, err := s.body(w, r, s.messageLimit(r, rep, fsm.KindInstall, 0))
 	if err != nil {
 		s.failCall(w, err)
 		return

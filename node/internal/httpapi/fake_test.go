@@ -25,7 +25,7 @@ type fakeNode struct {
 	down       error  // returned by Serving
 	err        error  // returned by operations that need Raft or the disk
 	refusal    string // returned by Inspect
-	lagging    bool   // has not applied a change that raised the limits
+	lagging    bool   // applies a change that raised the limits only in WaitLinearizable
 
 	mu    sync.Mutex
 	calls []string
@@ -123,7 +123,7 @@ func (f fakeMachine) Inspect(*fsm.Message) (string, error) { return f.refusal, n
 func (fakeMachine) CodeOf(m *fsm.Message) (fsm.Code, bool) { return fsm.Code{}, hasModule(m.Kind) }
 
 func (f fakeMachine) Limits() fsm.Limits {
-	if f.lagging {
+	if f.lagging && !strings.Contains(f.recorded(), "wait") {
 		return fsm.Limits{ArgBytes: 1, ModuleBytes: 1}
 	}
 	return fsm.Limits{ArgBytes: 16, ModuleBytes: 64}

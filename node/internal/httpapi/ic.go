@@ -85,9 +85,9 @@ func (s *Server) readIC(
 	if err != nil {
 		return nil, nil, wire.Refused(err)
 	}
-	limit := uint64(envelope.MaxOverheadBytes)
+	limit := fixedLimit(envelope.MaxOverheadBytes)
 	if route.Type != envelope.ReadState {
-		limit += rep.Machine().Limits().ArgBytes
+		limit = s.messageLimit(r, rep, fsm.KindUpdate, envelope.MaxOverheadBytes)
 	}
 	call = &icCall{http: r, fromPage: fromPage}
 	if call.body, release, err = s.body(w, r, limit); err != nil {

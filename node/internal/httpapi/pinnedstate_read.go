@@ -50,7 +50,7 @@ func validateRead(r *wire.ReadRequest) error {
 
 // readState handles POST /v1/states/{state}/read.
 func (s *Server) readState(w http.ResponseWriter, r *http.Request) {
-	body, release, err := s.body(w, r, wire.MaxReadBody)
+	body, release, err := s.body(w, r, fixedLimit(wire.MaxReadBody))
 	if err != nil {
 		s.failCall(w, err)
 		return

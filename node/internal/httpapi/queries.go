@@ -22,7 +22,7 @@ func (s *Server) query(w http.ResponseWriter, r *http.Request) {
 		s.end(w, name, nil, wire.Refused(err))
 		return
 	}
-	body, release, err := s.body(w, r, s.bodyLimit(r, rep, fsm.KindUpdate))
+	body, release, err := s.body(w, r, s.messageLimit(r, rep, fsm.KindUpdate, 0))
 	if err != nil {
 		s.end(w, name, nil, err)
 		return

@@ -143,22 +143,23 @@ type upload struct {
 	data   []byte
 }
 
-// body reads a request body of at most limit bytes. The body counts against Config.QueueBytes until the caller calls
-// release.
-func (s *Server) body(w http.ResponseWriter, r *http.Request, limit uint64) (data []byte, release func(), err error) {
+// body reads a request body within limit. The body counts against Config.QueueBytes until the caller calls release.
+func (s *Server) body(
+	w http.ResponseWriter, r *http.Request, limit bodyLimit,
+) (data []byte, release func(), err error) {
 	if err := plainBody(r); err != nil {
 		return nil, nil, err
 	}
-	if r.ContentLength > int64(limit) {
+	if !limit.allows(r.ContentLength) {
 		return nil, nil, &wire.StatusError{
 			Code: http.StatusRequestEntityTooLarge,
-			Err:  fmt.Errorf("body has %d bytes, at most %d are allowed", r.ContentLength, limit),
+			Err:  fmt.Errorf("body has %d bytes, at most %d are allowed", r.ContentLength, limit.bytes),
 		}
 	}
 	u := &upload{server: s}
 	if err := u.receive(w, r, limit); err != nil {
 		u.release()
-		return nil, nil, bodyError(err, limit)
+		return nil, nil, bodyError(err)
 	}
 	return u.data, u.release, nil
 }
@@ -192,13 +193,13 @@ func (s *Server) Hold(bytes int) error {
 func (s *Server) Free(bytes int) { s.held.Add(-int64(bytes)) }
 
 // receive reads the whole body before the request's deadline. Each read is also bounded by stallTimeout.
-func (u *upload) receive(w http.ResponseWriter, r *http.Request, limit uint64) error {
-	most := int(limit) + 1 // one spare byte to detect EOF
-	if r.ContentLength >= 0 {
-		most = int(r.ContentLength) + 1
-	}
-	from, connection := http.MaxBytesReader(w, r.Body, int64(limit)), http.NewResponseController(w)
+func (u *upload) receive(w http.ResponseWriter, r *http.Request, limit bodyLimit) error {
+	connection := http.NewResponseController(w)
 	for {
+		most := int(limit.bytes) + 1 // one spare byte to detect EOF
+		if r.ContentLength >= 0 {
+			most = int(r.ContentLength) + 1
+		}
 		if err := u.grow(most); err != nil {
 			return err
 		}
@@ -209,8 +210,15 @@ func (u *upload) receive(w http.ResponseWriter, r *http.Request, limit uint64) e
 		if r.ContentLength != 0 {
 			_ = connection.SetReadDeadline(deadline)
 		}
-		n, err := from.Read(u.data[len(u.data):cap(u.data)])
+		n, err := r.Body.Read(u.data[len(u.data):cap(u.data)])
 		u.data = u.data[:len(u.data)+n]
+		if !limit.allows(int64(len(u.data))) {
+			w.Header().Set("Connection", "close") // or net/http would read on before it responds
+			return &wire.StatusError{
+				Code: http.StatusRequestEntityTooLarge,
+				Err:  fmt.Errorf("body has more than %d bytes, which is what is allowed", limit.bytes),
+			}
+		}
 		if errors.Is(err, io.EOF) {
 			_ = connection.SetReadDeadline(time.Time{})
 			return nil
@@ -239,17 +247,11 @@ func (u *upload) grow(most int) error {
 func (u *upload) release() { u.server.Free(cap(u.data)) }
 
 // bodyError adds an HTTP status to an error from reading a body.
-func bodyError(err error, limit uint64) error {
+func bodyError(err error) error {
 	var public *wire.StatusError
-	var long *http.MaxBytesError
 	switch {
 	case errors.As(err, &public):
 		return err
-	case errors.As(err, &long):
-		return &wire.StatusError{
-			Code: http.StatusRequestEntityTooLarge,
-			Err:  fmt.Errorf("body has more than %d bytes, which is what is allowed", limit),
-		}
 	case errors.Is(err, os.ErrDeadlineExceeded):
 		return &wire.StatusError{
 			Code: http.StatusRequestTimeout,

@@ -154,7 +154,13 @@ func (st *stream) takeAll(client io.Reader) error {
 // take submits the message of one line. If it returns nil, a worker goroutine will write the outcome; otherwise the
 // caller must report the error.
 func (st *stream) take(rep Replica, line *wire.MessageLine) error {
-	msg, limit, err := line.Message(st.defaultTimeout, rep.Machine().Limits().ArgBytes)
+	argBytes := rep.Machine().Limits().ArgBytes
+	if uint64(len(line.Arg)+len(line.Text)) > argBytes {
+		// A new leader may not have applied a change of limits yet. If the read fails, the known limit applies.
+		newest, _ := leaderLimits(st.ctx, rep)
+		argBytes = newest.ArgBytes
+	}
+	msg, limit, err := line.Message(st.defaultTimeout, argBytes)
 	if err != nil {
 		return err
 	}

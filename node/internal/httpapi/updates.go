@@ -69,7 +69,7 @@ func (s *Server) accept(
 		s.end(w, name, nil, wire.Refused(err))
 		return msg, nil
 	}
-	body, release, err := s.body(w, r, s.bodyLimit(r, rep, kind))
+	body, release, err := s.body(w, r, s.messageLimit(r, rep, kind, 0))
 	if err != nil {
 		s.end(w, name, nil, err)
 		return msg, nil

@@ -61,7 +61,7 @@ func (g *originGuard) site(r *http.Request) (name string, found bool) {
 // webPage serves a request to the web site of the named canister, by calling its http_request method through api, the
 // handler of the /v1 API. If the canister asks for an upgrade, it then calls http_request_update.
 func (s *Server) webPage(api http.Handler, name string, w http.ResponseWriter, r *http.Request) {
-	body, release, err := s.body(w, r, fsm.MaxArgBytes)
+	body, release, err := s.body(w, r, fixedLimit(fsm.MaxArgBytes))
 	if err != nil {
 		s.failCall(w, err)
 		return
