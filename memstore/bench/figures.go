@@ -58,13 +58,14 @@ func (b *run) mixedFigures() {
 		naive, ours, busy := find(memstore.TrackerNaive, i+1), find(memstore.TrackerAdaptive, i+1), find(noPause, i+1)
 		mean, top := ratio(naive.Mean, ours.Mean), ratio(naive.Max, ours.Max)
 		b.figure("mixed workload, mean message"+goal.when, fmt.Sprintf("%.0fx under naive", goal.mean),
-			fmt.Sprintf("%.1fx: %.0f us / %.0f us (and %.0f us between messages); without pauses %.1fx, saved %.1fx",
+			fmt.Sprintf("%.1fx: %.0f us / %.0f us (and %.0f us between messages); "+
+				"without pauses %.1fx, with commit %.1fx",
 				mean, micros(naive.Mean), micros(ours.Mean),
 				micros(ours.Background)/float64(max(ours.Messages, 1)), ratio(naive.Mean, busy.Mean),
 				ratio(naive.MeanSaved, busy.MeanSaved)),
 			mean >= goal.mean, map[string]float64{"naive": micros(naive.Mean), "adaptive": micros(ours.Mean)})
 		b.figure("mixed workload, longest message"+goal.when, fmt.Sprintf("%.0fx under naive", goal.longest),
-			fmt.Sprintf("%.1fx: %.1f ms / %.1f ms; without pauses %.1fx, saved %.1fx",
+			fmt.Sprintf("%.1fx: %.1f ms / %.1f ms; without pauses %.1fx, with commit %.1fx",
 				top, micros(naive.Max)/1e3, micros(ours.Max)/1e3, ratio(naive.Max, busy.Max),
 				ratio(naive.MaxSaved, busy.MaxSaved)),
 			top >= goal.longest, map[string]float64{"naive": micros(naive.Max), "adaptive": micros(ours.Max)})
@@ -72,7 +73,7 @@ func (b *run) mixedFigures() {
 	busy, limit := find(noPause, 2), find(resident, 2)
 	slower := ratio(busy.Mean, limit.Mean)
 	b.figure("mixed workload, mean message (steady, no pauses)", "4x of resident",
-		fmt.Sprintf("%.1fx: %.0f us / %.0f us; saved %.1fx", slower, micros(busy.Mean), micros(limit.Mean),
+		fmt.Sprintf("%.1fx: %.0f us / %.0f us; with commit %.1fx", slower, micros(busy.Mean), micros(limit.Mean),
 			ratio(busy.MeanSaved, limit.Mean)),
 		slower <= 4, map[string]float64{"adaptive": micros(busy.Mean), "resident": micros(limit.Mean)})
 }

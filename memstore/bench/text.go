@@ -26,13 +26,14 @@ func (r *Result) WriteText(w io.Writer) error {
 	if len(r.Cells) > 0 {
 		r.textMatrix(t)
 	}
-	fmt.Fprintf(t, "\nmeasured in %v. Times are CPU time, and medians outside the mixed workload. Unless marked \"saved\",\n"+
-		"they leave out copying dirty pages into the store, which is the same for all trackers.\n", r.Took.Round(time.Second))
+	fmt.Fprintf(t, "\nmeasured in %v. Times are CPU time, and medians outside the mixed workload. Unless they say so,\n"+
+		"they leave out the commit (copying dirty pages into the store), which is the same for all trackers.\n",
+		r.Took.Round(time.Second))
 	return t.Flush()
 }
 
 func (r *Result) textMixed(t io.Writer) {
-	fmt.Fprintln(t, "mixed workload\tmean us\tmax ms\tsaved: mean us\tmax ms\tsignals\tpage faults\tmean of naive\tmax of naive\tbackground us a message\tMiB brought in\tlongest")
+	fmt.Fprintln(t, "mixed workload\tmean us\tmax ms\twith commit: mean us\tmax ms\tsignals\tpage faults\tmean of naive\tmax of naive\tbackground us a message\tMiB brought in\tlongest")
 	naive := map[int]MixedRow{}
 	for _, m := range r.Mixed {
 		if m.Tracker == memstore.TrackerNaive {
