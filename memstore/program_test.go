@@ -146,10 +146,12 @@ func (b *testbed) run() (err error) {
 }
 
 func (b *testbed) message() error {
+	// Copy before the message begins. The copy's page faults would make the adaptive tracker scan the whole memory,
+	// and so hide a bug in its faster paths.
+	b.before = slices.Clone(b.model)
 	if err := b.m.BeginKind(uint64(b.below(3))); err != nil {
 		return err
 	}
-	b.before = slices.Clone(b.model)
 	for range b.below(12) {
 		if err := b.op(); err != nil {
 			return err
