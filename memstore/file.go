@@ -131,8 +131,11 @@ func (s *Store) alignGenerations(b *backing) uint32 {
 	return top
 }
 
+// unused reports whether no handle and no memory refers to the file. The Store's lock must be held.
+func (b *backing) unused() bool { return b.live == 0 && b.held == 0 }
+
 func (s *Store) unmapIfUnusedLocked(b *backing) {
-	if b.live > 0 || b.held > 0 {
+	if !b.unused() {
 		return
 	}
 	if err := s.arena.unmapFile(b); err == nil {
@@ -145,13 +148,7 @@ func (s *Store) unmapIfUnusedLocked(b *backing) {
 	_ = b.file.Close()
 }
 
-// hold keeps the checkpoint file b open until unhold is called, so that a memory can map it again.
-func (s *Store) hold(b *backing) {
-	s.mu.Lock()
-	b.held++
-	s.mu.Unlock()
-}
-
+// unhold undoes layout.retain for one file.
 func (s *Store) unhold(b *backing) {
 	s.mu.Lock()
 	defer s.mu.Unlock()

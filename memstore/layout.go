@@ -51,16 +51,16 @@ const (
 )
 
 // newLayout returns a layout for loading m.version. If the second argument is a memory of the same Store, its layout is
-// reused, and Memory.lay later copies the pages in which the two versions differ.
+// reused while its files are still mapped, and Memory.lay later copies the pages in which the two versions differ.
 func newLayout(m *Memory, like *Memory) *layout {
-	if like != nil && like.store == m.store && like.layout != nil {
-		l := like.layout
-		l.retain(m.store)
-		return l
+	if like != nil && like.store == m.store && like.layout != nil && like.layout.retain(m.store) {
+		return like.layout
 	}
 	l := &layout{pages: m.version.Pages}
 	l.fit(runsOf(m.store, m.version))
-	l.retain(m.store)
+	if !l.retain(m.store) {
+		panic("memstore: Attach of a version whose pages have been freed")
+	}
 	return l
 }
 
@@ -128,10 +128,18 @@ func (l *layout) copy(e extent) {
 	}
 }
 
-func (l *layout) retain(s *Store) {
-	for _, e := range l.extents {
-		s.hold(e.file)
+// retain keeps the layout's files open until release is called, so that a memory can map them again. It does nothing
+// and returns false if the Store has already unmapped one of them.
+func (l *layout) retain(s *Store) bool {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	if slices.ContainsFunc(l.extents, func(e extent) bool { return e.file.unused() }) {
+		return false
 	}
+	for _, e := range l.extents {
+		e.file.held++
+	}
+	return true
 }
 
 func (l *layout) release(s *Store) {

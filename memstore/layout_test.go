@@ -86,6 +86,30 @@ func (v *layeredVersion) attach(t *testing.T, tracker Tracker, like *Memory) (m 
 	return m, copies
 }
 
+// MemoryConfig.Like may be a detached memory whose files the Store has unmapped since, and whose slots other pages use.
+func TestLikeOutlivesItsFiles(t *testing.T) {
+	v := newLayeredVersion(t, 64)
+	like, _ := v.attach(t, TrackerCompare, nil)
+	old := v.Version
+	v.rewrite(t, func(int) bool { return true })
+	noError(t, like.Detach())
+	v.store.Supersede(old, v.Version)
+	page := bytes.Repeat([]byte{7}, PageSize)
+	h, err := v.store.Add(page)
+	noError(t, err)
+	if slotOf(h) != slotOf(like.layout.extents[0].first) {
+		t.Fatal("the new page does not reuse a slot of the old file")
+	}
+	m, copies := v.attach(t, TrackerCompare, like)
+	if copies != 0 {
+		t.Fatalf("%d pages were copied, want the new file mapped", copies)
+	}
+	noError(t, m.Detach())
+	if !bytes.Equal(v.store.Page(h), page) {
+		t.Error("the page in the reused slot has changed")
+	}
+}
+
 // A map rewrites pages all over its memory. A restart must copy those pages only, not the ones between them.
 func TestRestoreCopiesOnlyRewrittenPages(t *testing.T) {
 	const pages = 1024
