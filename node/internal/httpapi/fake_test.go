@@ -9,6 +9,7 @@ import (
 	"net/http"
 	"strings"
 	"sync"
+	"sync/atomic"
 	"testing"
 	"time"
 
@@ -26,6 +27,8 @@ type fakeNode struct {
 	err        error  // returned by operations that need Raft or the disk
 	refusal    string // returned by Inspect
 	lagging    bool   // applies a change that raised the limits only in WaitLinearizable
+
+	leaderless atomic.Bool // has lost its leader, and knows no other
 
 	mu    sync.Mutex
 	calls []string
@@ -71,12 +74,18 @@ func (f *fakeNode) ChangeMembers(_ context.Context, c wire.MemberChange) (wire.M
 type fakeReplica struct{ *fakeNode }
 
 func (f fakeReplica) IsLeader() bool                       { return f.leader == f.id }
-func (f fakeReplica) Leader() string                       { return f.leader }
 func (f fakeReplica) LastContact() time.Time               { return time.Now() }
 func (f fakeReplica) Members() wire.MembersReport          { return wire.MembersReport{Leader: f.leader} }
 func (f fakeReplica) AwaitBootstrap(context.Context) error { return nil }
 func (f fakeReplica) RoundTime() time.Time                 { return time.Now() }
 func (f fakeReplica) Advance()                             {}
+
+func (f fakeReplica) Leader() string {
+	if f.leaderless.Load() {
+		return ""
+	}
+	return f.leader
+}
 
 func echo(arg []byte) wire.Answer {
 	return wire.Answer{Result: fsm.Result{Status: fsm.StatusReplied, Reply: arg}}

@@ -83,8 +83,18 @@ func (s *Server) leaderFor(r *http.Request) (wire.Peer, error) {
 // whileLeading returns a context for a request forwarded to leader. The context is canceled once another node leads and
 // the old leader does not answer a probe. A deposed leader that still responds reports the outcome itself.
 func (s *Server) whileLeading(ctx context.Context, leader wire.Peer) (context.Context, context.CancelFunc) {
+	return s.whileAnswering(ctx, leader, func() bool {
+		now := s.knownLeader()
+		return now != "" && now != leader.ID
+	})
+}
+
+// whileAnswering returns a context that is canceled once doubt returns true and leader does not answer a probe.
+func (s *Server) whileAnswering(
+	ctx context.Context, leader wire.Peer, doubt func() bool,
+) (context.Context, context.CancelFunc) {
 	ctx, cancel := context.WithCancelCause(ctx)
-	stop := wire.Watch(ctx, cancel, func() bool { return s.replaced(leader) },
+	stop := wire.Watch(ctx, cancel, doubt,
 		func(ctx context.Context) error { return wire.Probe(ctx, s.peerClient, leader.HTTP, wire.ProbeTime) })
 	return ctx, func() {
 		stop()
@@ -92,14 +102,12 @@ func (s *Server) whileLeading(ctx context.Context, leader wire.Peer) (context.Co
 	}
 }
 
-// replaced reports whether a different node is known to be the leader.
-func (s *Server) replaced(leader wire.Peer) bool {
-	rep := s.backend.Current()
-	if rep == nil {
-		return false
+// knownLeader returns the leader's ID, or "" if this node knows none.
+func (s *Server) knownLeader() string {
+	if rep := s.backend.Current(); rep != nil {
+		return rep.Leader()
 	}
-	now := rep.Leader()
-	return now != "" && now != leader.ID
+	return ""
 }
 
 // requestTo builds a request to a peer that carries the remaining time of ctx.

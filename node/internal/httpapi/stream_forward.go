@@ -23,7 +23,8 @@ func (s *Server) forwardStream(ctx context.Context, w http.ResponseWriter, r *ht
 		s.failCall(w, wire.Refused(err))
 		return
 	}
-	ctx, done := s.whileLeading(ctx, peer)
+	// A stream has no deadline, so it cannot wait for another leader: there may never be one.
+	ctx, done := s.whileAnswering(ctx, peer, func() bool { return s.knownLeader() != peer.ID })
 	defer done()
 	lines, outcomes, err := s.streamTo(ctx, peer, r)
 	if err != nil {
