@@ -33,7 +33,7 @@ func TestShrunkPlansAgreeWithoutTheBug(t *testing.T) {
 		t.Run(p.Name, func(t *testing.T) {
 			shrunk := shrink(t, pool, p)
 			for order := range uint64(3) {
-				o := pool.Run(t.Context(), sim.Job{Plan: shrunk.Plan, Order: order})
+				o := runWithEnoughWork(t.Context(), pool, sim.Job{Plan: shrunk.Plan, Order: order})
 				if o.Result.Verdict.Judgement != check.Agreed {
 					t.Fatalf("after %d attempts, without the bug: %.500s %v\n%s", shrunk.Attempts, o.Result.Verdict.Sentence, o.Err, shrunk.Plan)
 				}
@@ -41,6 +41,19 @@ func TestShrunkPlansAgreeWithoutTheBug(t *testing.T) {
 			t.Logf("%d attempts\n%s", shrunk.Attempts, shrunk.Plan)
 		})
 	}
+}
+
+// runWithEnoughWork runs a shrunk plan. If a bug needs no successful call, shrinking may leave so few that the outage
+// refuses them all, and such a run is rightly undecided. If that is the verdict's only reason, runWithEnoughWork
+// returns the outcome of the same plan without its bound on operations.
+func runWithEnoughWork(ctx context.Context, pool *sim.Pool, job sim.Job) sim.Outcome {
+	o := pool.Run(ctx, job)
+	if v := o.Result.Verdict; v.Sentence != "UNDECIDED: "+check.NothingDone(v.Calls)+"." {
+		return o
+	}
+	job.Plan = job.Plan.Clone()
+	job.Plan.Workload.Operations = 0
+	return pool.Run(ctx, job)
 }
 
 // shrink searches for the smallest plan that fails in the same way as the bug's own plan.
