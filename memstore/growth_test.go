@@ -16,29 +16,21 @@ func TestGrowthAddsNoMappings(t *testing.T) {
 	for _, name := range []Tracker{TrackerUffd, TrackerAdaptive} {
 		t.Run(string(name), func(t *testing.T) {
 			skipUnavailable(t, name)
-			check := func(err error) {
-				t.Helper()
-				if err != nil {
-					t.Fatal(err)
-				}
-			}
-			s, err := OpenStore(StoreConfig{})
-			check(err)
-			defer s.Close()
+			s := openStore(t)
 			e, err := newEngine((steps+1)*WasmPageSize, WasmPageSize)
-			check(err)
+			noError(t, err)
 			defer e.close()
 			m, err := Attach(MemoryConfig{Store: s, Tracker: name, Base: addrOf(e.mem), Reserved: uint64(len(e.mem)),
 				Size: uint64(e.size)})
-			check(err)
+			noError(t, err)
 			defer m.Detach()
 			for step := range steps {
-				check(m.Begin())
-				check(e.grow(e.size + WasmPageSize))
+				noError(t, m.Begin())
+				noError(t, e.grow(e.size+WasmPageSize))
 				e.mem[e.size-1]++
 				e.mem[e.size-WasmPageSize-1]++
 				c, err := m.Commit(e.pages())
-				check(err)
+				noError(t, err)
 				if len(c.Changed) != 2 {
 					t.Fatalf("step %d changed the pages %v, want two", step, c.Changed)
 				}
@@ -54,30 +46,22 @@ func TestGrowthAddsNoMappings(t *testing.T) {
 // message added need hints of their own too, or the writes race.
 func TestGrownPagesHaveOwnHints(t *testing.T) {
 	const pages = 3 * fewLines
-	check := func(err error) {
-		t.Helper()
-		if err != nil {
-			t.Fatal(err)
-		}
-	}
-	s, err := OpenStore(StoreConfig{})
-	check(err)
-	defer s.Close()
+	s := openStore(t)
 	e, err := newEngine(pages*PageSize, WasmPageSize)
-	check(err)
+	noError(t, err)
 	defer e.close()
 	m, err := Attach(MemoryConfig{Store: s, Tracker: TrackerCompare, Base: addrOf(e.mem), Reserved: uint64(len(e.mem)),
 		Size: uint64(e.size)})
-	check(err)
+	noError(t, err)
 	defer m.Detach()
-	check(m.Begin())
-	check(e.grow(pages * PageSize))
+	noError(t, m.Begin())
+	noError(t, e.grow(pages*PageSize))
 	written := func(page int) int { return 1 + page/fewLines }
 	for page := range pages {
 		e.mem[page*PageSize+written(page)*lineSize] = 1
 	}
 	_, err = m.Commit(e.pages())
-	check(err)
+	noError(t, err)
 	for page := range pages {
 		if got := int(*m.line(uint32(page))); got != written(page) {
 			t.Fatalf("page %d has the hint %d, want line %d", page, got, written(page))
