@@ -16,6 +16,7 @@ import (
 
 	"github.com/rogpeppe/go-internal/testscript"
 
+	"github.com/lockstep-raft/lockstep/chaos"
 	"github.com/lockstep-raft/lockstep/cmd/cluster/internal/ctl"
 	"github.com/lockstep-raft/lockstep/fsm"
 	"github.com/lockstep-raft/lockstep/node"
@@ -62,7 +63,20 @@ func storedArchives(t *testing.T) []string {
 
 // storedCommands are what the scripts about stored data may use.
 func storedCommands() map[string]func(*testscript.TestScript, bool, []string) {
-	return map[string]func(*testscript.TestScript, bool, []string){"exits": scriptExits, "freeports": scriptFreePorts, "post": scriptPost, "oneroot": scriptOneRoot}
+	return map[string]func(*testscript.TestScript, bool, []string){
+		"address": scriptAddress, "exits": scriptExits, "freeports": scriptFreePorts, "post": scriptPost,
+		"oneroot": scriptOneRoot,
+	}
+}
+
+// scriptAddress is "address NAME DIR": sets a variable to the client address of the first replica of the cluster in DIR.
+func scriptAddress(ts *testscript.TestScript, neg bool, args []string) {
+	if neg || len(args) != 2 {
+		ts.Fatalf("usage: address NAME DIR")
+	}
+	var m chaos.Manifest
+	ts.Check(json.Unmarshal([]byte(ts.ReadFile(filepath.Join(args[1], "cluster.json"))), &m))
+	ts.Setenv(args[0], m.Nodes[0].HTTP)
 }
 
 // unpackStored puts the files of an archive into the script's folder, and what is expected of them into its variables.

@@ -9,6 +9,7 @@ import (
 	"testing"
 
 	"github.com/lockstep-raft/lockstep/internal/apicompat"
+	"github.com/lockstep-raft/lockstep/node/internal/icapi"
 	"github.com/lockstep-raft/lockstep/node/internal/telemetry"
 )
 
@@ -30,6 +31,9 @@ func TestReleasedRoutesStay(t *testing.T) {
 			t.Fatalf("%q is no route", line)
 		}
 		path := placeholder.ReplaceAllStringFunc(words[2], func(p string) string { return strings.Trim(p, "{}$") })
+		if _, found := icapi.RouteOf(path); found {
+			continue
+		}
 		_, pattern := routes.Handler(httptest.NewRequest(words[1], path, nil))
 		if !strings.HasPrefix(pattern, words[1]+" ") {
 			t.Errorf("released, and gone: %s (now %q)", line, pattern)
