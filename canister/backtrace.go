@@ -15,17 +15,18 @@ const maxFrameName = 400
 // backtrace formats a trap's stack, given as function indices, with one function per line, innermost first. The text is
 // only for the log and is not part of the outcome. The module's function names are read when it first traps.
 func (m *Module) backtrace(frames []uint32) string {
-	m.named.Do(func() { m.names = m.Program.FunctionNames() })
+	m.named.Do(func() { m.names = new(m.Program.FunctionNames()) })
+	names := *m.names
 	var b strings.Builder
 	for i := 0; i < len(frames); {
 		index, times := frames[i], 0
 		for ; i < len(frames) && frames[i] == index; i++ {
 			times++
 		}
-		if int(index) >= len(m.names) { // a helper function that Prepare added; it is left out
+		if int(index) >= len(names) { // a helper function that Prepare added; it is left out
 			continue
 		}
-		if name := m.names[index]; name == "" {
+		if name := names[index]; name == "" {
 			fmt.Fprintf(&b, "\nat function %d", index)
 		} else {
 			name = systemapi.CleanText(name[:min(len(name), maxFrameName)], maxFrameName)

@@ -57,7 +57,7 @@ func (c *Canister) Together(run func() error) error {
 // the stable pages that it writes. So does an execution that grew the memory, because callers read the memory's size
 // from State.
 func (c *Canister) share(e keptExecution) bool {
-	s, before, stable := &c.shared, c.state.Load(), c.live.stable
+	s, before, stable := c.shared, c.state.Load(), c.live.stable
 	s.wary = max(s.wary-1, 0)
 	if !s.on || s.wary > 0 || s.fuel+e.fuel > sharedFuel || stable.Written() > 0 || c.live.size() != before.Memory.Size {
 		return false

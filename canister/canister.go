@@ -37,7 +37,7 @@ type Canister struct {
 	state   atomic.Pointer[State]
 	broken  error // the error that made the canister unusable
 	queries *queryPool
-	shared  sharing
+	shared  *sharing
 }
 
 // Install creates a canister. It initialises a fresh memory from the data segments, then runs the start function,
@@ -141,7 +141,7 @@ func Restore(c Config, m *Module, s State) (*Canister, error) {
 }
 
 func newCanister(c Config, in *instance, s State) *Canister {
-	can := &Canister{config: c, module: in.module, live: in}
+	can := &Canister{config: c, module: in.module, live: in, shared: new(sharing)}
 	can.state.Store(&s)
 	can.queries = newQueryPool(can)
 	return can

@@ -144,5 +144,5 @@ type Module struct {
 	Probes *program.Probes
 
 	named sync.Once
-	names []string // function names by index, for backtraces
+	names *[]string // function names by index, for backtraces
 }

@@ -8,6 +8,7 @@ import (
 	"maps"
 	"slices"
 	"sync"
+	"sync/atomic"
 
 	"github.com/lockstep-raft/lockstep/chaos/plan"
 )
@@ -17,20 +18,13 @@ import (
 
 // preparations records the modules that a pool has compiled, by workload and optimisation level.
 type preparations struct {
-	mu   sync.Mutex
-	done map[string]*sync.Once
+	done atomic.Pointer[sync.Map] // from key to *sync.Once; a pointer keeps Pool comparable
 }
 
 func (p *preparations) of(key string) *sync.Once {
-	p.mu.Lock()
-	defer p.mu.Unlock()
-	if p.done == nil {
-		p.done = map[string]*sync.Once{}
-	}
-	if p.done[key] == nil {
-		p.done[key] = new(sync.Once)
-	}
-	return p.done[key]
+	p.done.CompareAndSwap(nil, new(sync.Map))
+	once, _ := p.done.Load().LoadOrStore(key, new(sync.Once))
+	return once.(*sync.Once)
 }
 
 // prepare compiles a job's modules, unless the pool already has them. It ignores errors; the job's own run will report

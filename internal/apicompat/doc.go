@@ -2,6 +2,7 @@
 // one.
 //
 //	pkg fsm, func New(Config) (*Machine, error)      exported Go names, with their types and JSON names
+//	pkg node, type Reservation comparable            structs and arrays that == and map keys accept
 //	json outcome string                              fields of JSON texts whose types are not exported
 //	cluster run --nodes int                          commands and flags (from package main's own test)
 //	exactly -seed number                             flags and exit codes of exactly

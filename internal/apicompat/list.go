@@ -140,6 +140,9 @@ func (l *lister) typeName(p *types.Package, o *types.TypeName) {
 		parameters = strings.TrimPrefix(l.text(named), l.short(named.Obj().Pkg())+"."+named.Obj().Name())
 	}
 	head := "type " + o.Name() + parameters
+	if comparableByContents(real) {
+		l.add(p, "%s comparable", head)
+	}
 	switch u := real.Underlying().(type) {
 	case *types.Struct:
 		l.add(p, "%s struct", head)
@@ -167,6 +170,16 @@ func (l *lister) typeName(p *types.Package, o *types.TypeName) {
 		}
 		l.add(p, "method (%s) %s%s", receiver, m.Name(), strings.TrimPrefix(l.text(m.Type()), "func"))
 	}
+}
+
+// comparableByContents reports whether t is a struct or an array that users can compare and use as a map key. An
+// unexported field can take that away without changing any other line of the list.
+func comparableByContents(t types.Type) bool {
+	switch t.Underlying().(type) {
+	case *types.Struct, *types.Array:
+		return types.Comparable(t)
+	}
+	return false
 }
 
 var jsonTag = regexp.MustCompile(`json:"([^"]*)"`)

@@ -66,3 +66,12 @@ func TestMissing_TypesMovedBelowInternal(t *testing.T) {
 		t.Errorf("missing after a move with changes: %q, want %q", missing, want)
 	}
 }
+
+func TestMissing_UnexportedFieldEndsComparability(t *testing.T) {
+	const source = "-- p/p.go --\npackage p\ntype Port struct { socket *int }\ntype Pair [2]Port\n"
+	now := listModule(t, strings.Replace(source, "*int", "[]int", 1))
+	want := []string{"pkg p, type Pair comparable", "pkg p, type Port comparable"}
+	if missing := Missing(listModule(t, source), now); !slices.Equal(missing, want) {
+		t.Errorf("missing %q, want %q", missing, want)
+	}
+}

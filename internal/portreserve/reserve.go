@@ -15,8 +15,9 @@ import (
 // other sockets, but a node can listen on it repeatedly. While none does, connections are refused.
 type Reservation struct {
 	// Addr is the port's address, host:port.
-	Addr    string
-	sockets []*os.File
+	Addr string
+	// name is an abstract Unix socket that excludes other reservations of Addr, and port the TCP socket.
+	name, port *os.File
 }
 
 // bindTries limits the ports to try. That many failures in a row indicate another problem.
@@ -61,7 +62,7 @@ func reserve(addr *net.TCPAddr, reuse bool) (_ *Reservation, err error) {
 			_ = r.Close() // nothing was written to the sockets
 		}
 	}()
-	name, err := r.socket(syscall.AF_UNIX)
+	name, err := newSocket(&r.name, syscall.AF_UNIX)
 	if err != nil {
 		return nil, err
 	}
@@ -69,7 +70,7 @@ func reserve(addr *net.TCPAddr, reuse bool) (_ *Reservation, err error) {
 		return nil, os.NewSyscallError("bind", err)
 	}
 	family, sockaddr := socketAddress(addr)
-	port, err := r.socket(family)
+	port, err := newSocket(&r.port, family)
 	if err == nil && reuse {
 		err = allowReuse(port)
 	}
@@ -82,12 +83,12 @@ func reserve(addr *net.TCPAddr, reuse bool) (_ *Reservation, err error) {
 	return r, err
 }
 
-// socket creates a stream socket that r.Close closes.
-func (r *Reservation) socket(family int) (fd int, err error) {
+// newSocket creates a stream socket, and stores the file that owns it in *file.
+func newSocket(file **os.File, family int) (fd int, err error) {
 	if fd, err = syscall.Socket(family, syscall.SOCK_STREAM|syscall.SOCK_CLOEXEC, 0); err != nil {
 		return 0, os.NewSyscallError("socket", err)
 	}
-	r.sockets = append(r.sockets, os.NewFile(uintptr(fd), "reserved port"))
+	*file = os.NewFile(uintptr(fd), "reserved port")
 	return fd, nil
 }
 
@@ -122,8 +123,10 @@ func portRange() (low, high int) {
 // Close releases the reservation. A node that listens on the port is not affected.
 func (r *Reservation) Close() error {
 	var errs []error
-	for _, socket := range r.sockets {
-		errs = append(errs, socket.Close())
+	for _, socket := range []*os.File{r.name, r.port} {
+		if socket != nil {
+			errs = append(errs, socket.Close())
+		}
 	}
 	return errors.Join(errs...)
 }
