@@ -76,13 +76,13 @@ vet:
 	cd fsmtest && $(GO) vet ./... && $$(cd .. && $(GO) tool -n staticcheck) ./...
 
 # The race target runs the long tests of these packages, so test-long leaves them out.
-RACE := ./node/... ./raftguard ./internal/wal
+RACE := ./node/... ./raftguard ./internal/logstore/wal
 
 test-long: compile
 	@$(MAKE) $(RUN_JOBS) $(LONG_JOBS)
 
 # long runs the tests of the packages $(1) that -short may skip or shorten.
-long = tests=$$($(GO) run ./internal/selectlongtests $(1)) && $(JOBTEST) $$tests
+long = tests=$$($(GO) run ./internal/dev/selectlongtests $(1)) && $(JOBTEST) $$tests
 
 long-cluster:
 	@$(call long,./cmd/cluster)
@@ -122,7 +122,7 @@ race-concurrent:
 
 # Installs the commands from a git URL, and builds programs that import the module by its new and its old path.
 installs:
-	LOCKSTEP_INSTALL=1 $(GOTEST) -count=1 ./internal/repotest
+	LOCKSTEP_INSTALL=1 $(GOTEST) -count=1 ./internal/dev/repotest
 
 # Installs icp and the JavaScript agents from npm into dist/, and tests a cluster with them in a network namespace that has only
 # loopback. Needs Node.js 20, npm, Chromium, libdbus, unshare and ip, on x86-64; takes a few minutes.
@@ -268,12 +268,12 @@ escaped-bugs:
 SIM_SEEDS ?= 1-300
 REAL_SEEDS ?= 1-60
 chaos-coverage:
-	$(GO) run ./internal/chaoscover build dist/coverage ./cmd/cluster \
-		./node/... ./raftguard ./fsm ./snapshot ./internal/logstore ./internal/wal
+	$(GO) run ./internal/dev/chaoscover build dist/coverage ./cmd/cluster \
+		./node/... ./raftguard ./fsm ./snapshot ./internal/logstore ./internal/logstore/wal
 	failed=0; \
 	dist/coverage/program chaos --sim --seeds $(SIM_SEEDS) || failed=1; \
 	dist/coverage/program chaos --real --seeds $(REAL_SEEDS) || failed=1; \
-	$(GO) run ./internal/chaoscover report dist/coverage && exit $$failed
+	$(GO) run ./internal/dev/chaoscover report dist/coverage && exit $$failed
 
 # Generated plans with changes of members.
 members-campaign:

@@ -7,7 +7,7 @@ import (
 	"strings"
 
 	"github.com/lockstep-raft/lockstep/canister/program"
-	"github.com/lockstep-raft/lockstep/internal/textfile"
+	"github.com/lockstep-raft/lockstep/internal/text/textfile"
 )
 
 // ReadModule returns the Wasm binary for the contents of a module file: binary or text, optionally gzipped. The

@@ -1,6 +1,6 @@
 package fsm
 
-import "github.com/lockstep-raft/lockstep/internal/testcache"
+import "github.com/lockstep-raft/lockstep/internal/dev/testcache"
 
 // sharedCache holds compiled modules for all tests.
 var sharedCache = testcache.Modules()

@@ -10,7 +10,7 @@ import (
 	"time"
 
 	"github.com/lockstep-raft/lockstep/internal/access"
-	"github.com/lockstep-raft/lockstep/internal/hostlimit"
+	"github.com/lockstep-raft/lockstep/internal/host/hostlimit"
 	"github.com/lockstep-raft/lockstep/node/internal/datadir"
 	"github.com/lockstep-raft/lockstep/node/internal/httpapi"
 	"github.com/lockstep-raft/lockstep/node/internal/membership"

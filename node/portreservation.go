@@ -2,7 +2,7 @@
 
 package node
 
-import "github.com/lockstep-raft/lockstep/internal/portreserve"
+import "github.com/lockstep-raft/lockstep/internal/host/portreserve"
 
 // Reservation holds a TCP port for a node that starts later, in any process. The kernel does not assign the port to
 // other sockets, but a node can listen on it repeatedly. While none does, connections are refused.

@@ -11,7 +11,7 @@ import (
 	"sync/atomic"
 	"syscall"
 
-	"github.com/lockstep-raft/lockstep/internal/hostlimit"
+	"github.com/lockstep-raft/lockstep/internal/host/hostlimit"
 )
 
 // An open checkpoint must stay readable after its folder is removed, but it may have more files than the process may

@@ -7,7 +7,7 @@ import (
 	"io/fs"
 	"path/filepath"
 
-	"github.com/lockstep-raft/lockstep/internal/hostlimit"
+	"github.com/lockstep-raft/lockstep/internal/host/hostlimit"
 )
 
 // Damage reports a corrupt checkpoint file. The checkpoint must not be used. Host errors, such as a denied permission

@@ -4,7 +4,7 @@ import (
 	"errors"
 	"fmt"
 
-	"github.com/lockstep-raft/lockstep/internal/hostlimit"
+	"github.com/lockstep-raft/lockstep/internal/host/hostlimit"
 )
 
 // syncBatch is how many page files are synced together, unless descriptors are scarce. A sink keeps at most two

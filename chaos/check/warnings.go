@@ -8,7 +8,7 @@ import (
 	"strings"
 
 	"github.com/lockstep-raft/lockstep/chaos/history"
-	"github.com/lockstep-raft/lockstep/internal/limithint"
+	"github.com/lockstep-raft/lockstep/internal/text/limithint"
 )
 
 const (

@@ -10,7 +10,7 @@ import (
 	"syscall"
 
 	"github.com/lockstep-raft/lockstep/chaos/replay"
-	"github.com/lockstep-raft/lockstep/internal/fsutil"
+	"github.com/lockstep-raft/lockstep/internal/host/fsutil"
 )
 
 // victim returns a follower other than the archive, the replica that keeps its whole log.

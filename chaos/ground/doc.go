@@ -32,4 +32,4 @@
 // generate makes. TestCopiesAreCurrent fails when the two differ.
 package ground
 
-//go:generate go run -C ../.. ./internal/copytofsmtest
+//go:generate go run -C ../.. ./internal/dev/copytofsmtest

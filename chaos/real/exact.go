@@ -19,7 +19,7 @@ import (
 	"github.com/lockstep-raft/lockstep/chaos/report"
 	"github.com/lockstep-raft/lockstep/chaos/tempdir"
 	"github.com/lockstep-raft/lockstep/exact"
-	"github.com/lockstep-raft/lockstep/internal/powerloss"
+	"github.com/lockstep-raft/lockstep/internal/host/powerloss"
 )
 
 // Tracer runs plans like Run, but under package exact: the same plan and scheduling seed (ExactOptions.Order) give the

@@ -11,8 +11,8 @@ import (
 	"github.com/lockstep-raft/lockstep/chaos/history"
 	"github.com/lockstep-raft/lockstep/chaos/replay"
 	"github.com/lockstep-raft/lockstep/chaos/report"
+	"github.com/lockstep-raft/lockstep/internal/host/powerloss"
 	"github.com/lockstep-raft/lockstep/internal/logstore"
-	"github.com/lockstep-raft/lockstep/internal/powerloss"
 	"github.com/lockstep-raft/lockstep/node"
 )
 

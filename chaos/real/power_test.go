@@ -15,7 +15,7 @@ import (
 	"github.com/lockstep-raft/lockstep/chaos/plan"
 	"github.com/lockstep-raft/lockstep/chaos/real"
 	"github.com/lockstep-raft/lockstep/chaos/report"
-	"github.com/lockstep-raft/lockstep/internal/powerloss"
+	"github.com/lockstep-raft/lockstep/internal/host/powerloss"
 )
 
 // asDriver is the argument by which this test program becomes the driver of an exact run.

@@ -12,7 +12,7 @@ import (
 	"github.com/lockstep-raft/lockstep/canister"
 	"github.com/lockstep-raft/lockstep/chaos/history"
 	"github.com/lockstep-raft/lockstep/fsm"
-	"github.com/lockstep-raft/lockstep/internal/connbuffer"
+	"github.com/lockstep-raft/lockstep/internal/host/connbuffer"
 	"github.com/lockstep-raft/lockstep/node"
 )
 

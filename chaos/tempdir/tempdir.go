@@ -13,7 +13,7 @@ import (
 	"strconv"
 	"sync"
 
-	"github.com/lockstep-raft/lockstep/internal/fsutil"
+	"github.com/lockstep-raft/lockstep/internal/host/fsutil"
 )
 
 // mark is the name of the file that marks a folder as temporary. It holds the owner's process ID.

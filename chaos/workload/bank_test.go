@@ -8,7 +8,7 @@ import (
 	"github.com/lockstep-raft/lockstep/chaos/check"
 	"github.com/lockstep-raft/lockstep/chaos/history"
 	"github.com/lockstep-raft/lockstep/fsm"
-	"github.com/lockstep-raft/lockstep/internal/testcache"
+	"github.com/lockstep-raft/lockstep/internal/dev/testcache"
 )
 
 // town is a state machine with the canisters of the bank workload.

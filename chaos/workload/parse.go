@@ -13,7 +13,7 @@ import (
 	"unicode/utf8"
 
 	"github.com/lockstep-raft/lockstep/fsm"
-	"github.com/lockstep-raft/lockstep/internal/textfile"
+	"github.com/lockstep-raft/lockstep/internal/text/textfile"
 )
 
 // maxFaults is the number of errors in one file after which parsing stops.

@@ -13,7 +13,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/lockstep-raft/lockstep/internal/overlay"
+	"github.com/lockstep-raft/lockstep/internal/dev/overlay"
 )
 
 // escapedBugs are bugs that users found in a release, each with the edits that put it back.

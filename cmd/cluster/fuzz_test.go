@@ -10,8 +10,8 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/lockstep-raft/lockstep/internal/canisterfuzz"
-	"github.com/lockstep-raft/lockstep/internal/testcache"
+	"github.com/lockstep-raft/lockstep/internal/dev/testcache"
+	"github.com/lockstep-raft/lockstep/internal/fuzzer"
 )
 
 // knownApp is a line of testdata/apps/apps.txt.
@@ -36,7 +36,7 @@ func knownApps(t *testing.T) (apps []knownApp) {
 }
 
 // fuzz runs cluster fuzz on a variant of the application.
-func (a knownApp) fuzz(t *testing.T, variant string, flags ...string) *canisterfuzz.Result {
+func (a knownApp) fuzz(t *testing.T, variant string, flags ...string) *fuzzer.Result {
 	t.Helper()
 	args := []string{"fuzz", "--json", "--out", t.TempDir(), "--module-cache", testcache.Modules()}
 	for _, arg := range a.args {
@@ -46,7 +46,7 @@ func (a knownApp) fuzz(t *testing.T, variant string, flags ...string) *canisterf
 	command := exec.Command("cluster", append(args, flags...)...)
 	command.Dir, command.Stderr = appsDir, &stderr
 	out, runErr := command.Output()
-	var r canisterfuzz.Result
+	var r fuzzer.Result
 	if err := json.Unmarshal(out, &r); err != nil {
 		t.Fatalf("%s: %v\n%s%s", command, runErr, out, &stderr)
 	}
@@ -54,13 +54,13 @@ func (a knownApp) fuzz(t *testing.T, variant string, flags ...string) *canisterf
 }
 
 // checkFix checks that a violation is the application's, and that its saved sequence tells the variants apart.
-func (a knownApp) checkFix(t *testing.T, v *canisterfuzz.Failure) {
+func (a knownApp) checkFix(t *testing.T, v *fuzzer.Failure) {
 	t.Helper()
-	if name, _, _ := strings.Cut(a.violation, "."); a.violation == "upgrade" != (v.Problem == canisterfuzz.ProblemUpgrade) ||
+	if name, _, _ := strings.Cut(a.violation, "."); a.violation == "upgrade" != (v.Problem == fuzzer.ProblemUpgrade) ||
 		a.violation != "upgrade" && v.Canister != name {
 		t.Errorf("found %s, want %s", v.Sentence(), a.violation)
 	}
-	if r := a.fuzz(t, "fixed", "--replay", v.File); r.Verdict != canisterfuzz.Held {
+	if r := a.fuzz(t, "fixed", "--replay", v.File); r.Verdict != fuzzer.Held {
 		t.Errorf("the fixed variant fails the saved sequence: %s", r.Summary)
 	}
 }
@@ -77,11 +77,11 @@ func TestFuzzFindsKnownBugs(t *testing.T) {
 		}
 		t.Run(a.name, func(t *testing.T) {
 			r := a.fuzz(t, "buggy", "--seed", "1", "--jobs", "1", "--steps", "200000")
-			if r.Verdict != canisterfuzz.Violation {
+			if r.Verdict != fuzzer.Violation {
 				t.Fatal(r.Summary)
 			}
 			a.checkFix(t, r.Violations[0])
-			if r := a.fuzz(t, "fixed", "--seed", "1", "--jobs", "1", "--steps", "5000"); r.Verdict != canisterfuzz.Held {
+			if r := a.fuzz(t, "fixed", "--seed", "1", "--jobs", "1", "--steps", "5000"); r.Verdict != fuzzer.Held {
 				t.Errorf("the fixed variant: %s", r.Summary)
 			}
 		})
@@ -100,10 +100,10 @@ func TestFuzzCampaign(t *testing.T) {
 			var missed []string
 			for _, a := range knownApps(t) {
 				r := a.fuzz(t, "buggy", append([]string{"--seed", strconv.Itoa(seed)}, flags...)...)
-				if r.Verdict != canisterfuzz.Violation || r.Violations[0].FoundAfter > 30 {
+				if r.Verdict != fuzzer.Violation || r.Violations[0].FoundAfter > 30 {
 					missed = append(missed, a.name)
 				}
-				if r.Verdict == canisterfuzz.Violation {
+				if r.Verdict == fuzzer.Violation {
 					t.Logf("%-17s %5.1f s %8d steps", a.name, r.Violations[0].FoundAfter, r.Steps)
 					a.checkFix(t, r.Violations[0])
 				}
@@ -116,7 +116,7 @@ func TestFuzzCampaign(t *testing.T) {
 	for _, a := range knownApps(t) {
 		t.Run("fixed/"+a.name, func(t *testing.T) {
 			r := a.fuzz(t, "fixed", append([]string{"--seed", "1", "--duration", "2m"}, flags...)...)
-			if t.Log(r.Summary); r.Verdict != canisterfuzz.Held {
+			if t.Log(r.Summary); r.Verdict != fuzzer.Held {
 				t.Fail()
 			}
 		})

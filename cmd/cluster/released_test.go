@@ -8,7 +8,7 @@ import (
 	"github.com/spf13/cobra"
 	"github.com/spf13/pflag"
 
-	"github.com/lockstep-raft/lockstep/internal/apicompat"
+	"github.com/lockstep-raft/lockstep/internal/dev/apicompat"
 )
 
 var helpExitCode = regexp.MustCompile(`(?:[:,;.]\s+|and\s+)([0-9])\s`)

@@ -8,7 +8,7 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/lockstep-raft/lockstep/internal/apicompat"
+	"github.com/lockstep-raft/lockstep/internal/dev/apicompat"
 )
 
 // TestReleasedFlagsStay checks that every released flag and exit code is there. With -v it prints today's.

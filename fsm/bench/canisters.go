@@ -9,7 +9,7 @@ import (
 
 	"github.com/lockstep-raft/lockstep/figure"
 	"github.com/lockstep-raft/lockstep/fsm"
-	"github.com/lockstep-raft/lockstep/internal/cputime"
+	"github.com/lockstep-raft/lockstep/internal/host/cputime"
 	"github.com/lockstep-raft/lockstep/testdata"
 )
 

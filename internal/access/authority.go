@@ -17,7 +17,7 @@ import (
 	"slices"
 	"time"
 
-	"github.com/lockstep-raft/lockstep/internal/fsutil"
+	"github.com/lockstep-raft/lockstep/internal/host/fsutil"
 )
 
 const (

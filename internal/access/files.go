@@ -8,8 +8,8 @@ import (
 	"io"
 	"os"
 
-	"github.com/lockstep-raft/lockstep/internal/fsutil"
-	"github.com/lockstep-raft/lockstep/internal/textfile"
+	"github.com/lockstep-raft/lockstep/internal/host/fsutil"
+	"github.com/lockstep-raft/lockstep/internal/text/textfile"
 )
 
 // The file names of an authority and of a replica. They match those of a Kubernetes TLS secret.

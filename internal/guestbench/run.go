@@ -12,7 +12,7 @@ import (
 
 	"github.com/lockstep-raft/lockstep/canister"
 	"github.com/lockstep-raft/lockstep/fsm"
-	"github.com/lockstep-raft/lockstep/internal/cputime"
+	"github.com/lockstep-raft/lockstep/internal/host/cputime"
 	"github.com/lockstep-raft/lockstep/memstore"
 )
 

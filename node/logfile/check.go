@@ -8,7 +8,7 @@ import (
 	"io"
 	"os"
 
-	"github.com/lockstep-raft/lockstep/internal/wal"
+	"github.com/lockstep-raft/lockstep/internal/logstore/wal"
 )
 
 // DamageError describes corruption in a log file.

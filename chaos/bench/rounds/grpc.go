@@ -15,7 +15,7 @@ import (
 	"golang.org/x/net/http2/hpack"
 	"google.golang.org/protobuf/encoding/protowire"
 
-	"github.com/lockstep-raft/lockstep/internal/connbuffer"
+	"github.com/lockstep-raft/lockstep/internal/host/connbuffer"
 )
 
 // receiveWindow is the HTTP/2 flow-control window, in bytes.

@@ -5,7 +5,7 @@ import (
 	"os"
 	"strings"
 
-	"github.com/lockstep-raft/lockstep/internal/hostlimit"
+	"github.com/lockstep-raft/lockstep/internal/host/hostlimit"
 )
 
 // output writes a process's output to its log file and keeps the tail in memory, so that the reason for an exit is

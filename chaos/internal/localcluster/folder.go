@@ -12,7 +12,7 @@ import (
 	"strings"
 
 	"github.com/lockstep-raft/lockstep/chaos/tempdir"
-	"github.com/lockstep-raft/lockstep/internal/fsutil"
+	"github.com/lockstep-raft/lockstep/internal/host/fsutil"
 )
 
 // A cluster's folder:

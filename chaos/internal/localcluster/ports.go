@@ -3,7 +3,7 @@ package localcluster
 import (
 	"errors"
 
-	"github.com/lockstep-raft/lockstep/internal/portreserve"
+	"github.com/lockstep-raft/lockstep/internal/host/portreserve"
 )
 
 // Ports holds the reservations of a cluster's addresses. They keep other local clusters from taking a port before its

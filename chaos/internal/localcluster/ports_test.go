@@ -7,7 +7,7 @@ import (
 	"syscall"
 	"testing"
 
-	"github.com/lockstep-raft/lockstep/internal/portreserve"
+	"github.com/lockstep-raft/lockstep/internal/host/portreserve"
 )
 
 // preparedFolder prepares a folder as StartCluster does. It starts no replica, so no port has a listener.

@@ -10,7 +10,7 @@ import (
 	"reflect"
 	"sync"
 
-	"github.com/lockstep-raft/lockstep/internal/fsutil"
+	"github.com/lockstep-raft/lockstep/internal/host/fsutil"
 	"github.com/lockstep-raft/lockstep/node/link"
 )
 

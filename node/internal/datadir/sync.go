@@ -6,7 +6,7 @@ import (
 	"io/fs"
 	"os"
 
-	"github.com/lockstep-raft/lockstep/internal/fsutil"
+	"github.com/lockstep-raft/lockstep/internal/host/fsutil"
 )
 
 // syncNames makes the directory's own name durable, and the names in it that a starting replica relies on. The previous

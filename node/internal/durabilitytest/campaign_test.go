@@ -17,7 +17,7 @@ import (
 	"testing"
 
 	"github.com/lockstep-raft/lockstep/exact"
-	"github.com/lockstep-raft/lockstep/internal/powerloss"
+	"github.com/lockstep-raft/lockstep/internal/host/powerloss"
 )
 
 // scenario is a sequence of steps on a data directory. A crash may leave the step under way done or undone.

@@ -8,7 +8,7 @@ import (
 	"slices"
 	"testing"
 
-	"github.com/lockstep-raft/lockstep/internal/powerloss"
+	"github.com/lockstep-raft/lockstep/internal/host/powerloss"
 )
 
 // sync is a place in the stores that syncs.

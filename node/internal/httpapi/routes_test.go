@@ -8,7 +8,7 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/lockstep-raft/lockstep/internal/apicompat"
+	"github.com/lockstep-raft/lockstep/internal/dev/apicompat"
 	"github.com/lockstep-raft/lockstep/node/internal/icapi"
 	"github.com/lockstep-raft/lockstep/node/internal/telemetry"
 )

@@ -11,7 +11,7 @@ import (
 	"sync"
 	"time"
 
-	"github.com/lockstep-raft/lockstep/internal/connbuffer"
+	"github.com/lockstep-raft/lockstep/internal/host/connbuffer"
 	"github.com/lockstep-raft/lockstep/node/internal/wire"
 )
 

@@ -6,7 +6,7 @@ import (
 	"testing/synctest"
 
 	"github.com/lockstep-raft/lockstep/fsm"
-	"github.com/lockstep-raft/lockstep/internal/connbuffer"
+	"github.com/lockstep-raft/lockstep/internal/host/connbuffer"
 	"github.com/lockstep-raft/lockstep/node/internal/telemetry"
 	"github.com/lockstep-raft/lockstep/node/internal/wire"
 )

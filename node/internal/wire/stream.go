@@ -14,7 +14,7 @@ import (
 	"unicode/utf8"
 
 	"github.com/lockstep-raft/lockstep/fsm"
-	"github.com/lockstep-raft/lockstep/internal/connbuffer"
+	"github.com/lockstep-raft/lockstep/internal/host/connbuffer"
 )
 
 // POST /v1/messages is a full-duplex stream of JSON lines: messages in, and outcomes out in order of completion.

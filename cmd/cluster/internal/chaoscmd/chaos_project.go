@@ -14,7 +14,7 @@ import (
 
 	"go.yaml.in/yaml/v3"
 
-	"github.com/lockstep-raft/lockstep/internal/textfile"
+	"github.com/lockstep-raft/lockstep/internal/text/textfile"
 )
 
 // projectFile is the project configuration file of icp, the Internet Computer's command-line tool. icp takes the

@@ -13,7 +13,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/lockstep-raft/lockstep/cmd/cluster/internal/cli"
-	"github.com/lockstep-raft/lockstep/internal/canisterfuzz"
+	"github.com/lockstep-raft/lockstep/internal/fuzzer"
 )
 
 // fuzzOptions are the flags of cluster fuzz.
@@ -66,7 +66,7 @@ run.`,
 	f := c.Flags()
 	f.StringSliceVar(&o.off, "no", nil,
 		"do not inject these `faults` (see docs/fuzzing.md): "+
-			"all, or some of "+canisterfuzz.Set[canisterfuzz.Fault](canisterfuzz.Faults).String())
+			"all, or some of "+fuzzer.Set[fuzzer.Fault](fuzzer.Faults).String())
 	f.BoolVar(&o.selfCalls, "self-calls", false, "also inject faults into a canister's calls to itself")
 	f.StringSliceVar(&o.failOn, "fail-on", nil,
 		"treat these `warnings` as violations: \"all\", or a list of \"traps\" (a method traps), \"fuel\" (a method "+
@@ -95,16 +95,16 @@ run.`,
 	return c
 }
 
-// config validates the flags that control the search and converts them to a canisterfuzz.Config. fuzzApplication.open
+// config validates the flags that control the search and converts them to a fuzzer.Config. fuzzApplication.open
 // adds the application later.
-func (o *fuzzOptions) config(c *cobra.Command) (cfg canisterfuzz.Config, err error) {
+func (o *fuzzOptions) config(c *cobra.Command) (cfg fuzzer.Config, err error) {
 	changed := c.Flags().Changed
 	for _, flag := range []string{"no", "keep-going", "seed", "steps", "duration", "jobs", "corpus", "without"} {
 		if len(o.replays) > 0 && changed(flag) {
 			return cfg, fmt.Errorf("--%s is for a search, not for --replay", flag)
 		}
 	}
-	cfg = canisterfuzz.Config{SelfCalls: o.selfCalls, Seed: o.seed, Steps: o.steps, Duration: o.duration, Jobs: o.jobs,
+	cfg = fuzzer.Config{SelfCalls: o.selfCalls, Seed: o.seed, Steps: o.steps, Duration: o.duration, Jobs: o.jobs,
 		KeepGoing: o.keepGoing, Corpus: o.corpus, Cache: o.cache}
 	switch {
 	case o.duration < 0:
@@ -125,14 +125,14 @@ func (o *fuzzOptions) config(c *cobra.Command) (cfg canisterfuzz.Config, err err
 	if changed("steps") && !changed("duration") {
 		cfg.Duration = 0
 	}
-	if cfg.Off, err = canisterfuzz.ParseSet(o.off, canisterfuzz.Faults); err != nil {
+	if cfg.Off, err = fuzzer.ParseSet(o.off, fuzzer.Faults); err != nil {
 		return cfg, fmt.Errorf("--no: %w", err)
 	}
-	if cfg.FailOn, err = canisterfuzz.ParseSet(o.failOn, canisterfuzz.Warnings); err != nil {
+	if cfg.FailOn, err = fuzzer.ParseSet(o.failOn, fuzzer.Warnings); err != nil {
 		return cfg, fmt.Errorf("--fail-on: %w", err)
 	}
-	techniques := []canisterfuzz.Technique{canisterfuzz.TechniqueGuidance, canisterfuzz.TechniqueStates}
-	if cfg.Without, err = canisterfuzz.ParseSet(o.without, techniques); err != nil {
+	techniques := []fuzzer.Technique{fuzzer.TechniqueGuidance, fuzzer.TechniqueStates}
+	if cfg.Without, err = fuzzer.ParseSet(o.without, techniques); err != nil {
 		return cfg, fmt.Errorf("--without: %w", err)
 	}
 	return cfg, nil
@@ -154,11 +154,11 @@ func (o *fuzzOptions) run(c *cobra.Command) error {
 
 // runIn loads the application, then searches or replays, and prints the result. scratch is a temporary directory for
 // the copy of --data.
-func (o *fuzzOptions) runIn(c *cobra.Command, cfg canisterfuzz.Config, scratch string) error {
+func (o *fuzzOptions) runIn(c *cobra.Command, cfg fuzzer.Config, scratch string) error {
 	if err := o.open(c, &cfg, scratch); err != nil {
 		return err
 	}
-	target, err := canisterfuzz.NewTarget(cfg)
+	target, err := fuzzer.NewTarget(cfg)
 	if err != nil {
 		return err
 	}
@@ -176,12 +176,12 @@ func (o *fuzzOptions) runIn(c *cobra.Command, cfg canisterfuzz.Config, scratch s
 	}
 	ctx, forget := cli.CancelledBySignal(c, "ending the search")
 	defer forget()
-	var result *canisterfuzz.Result
+	var result *fuzzer.Result
 	if len(sequences) > 0 {
 		result, err = target.Replay(ctx, sequences)
 	} else {
 		result, err = target.Search(ctx,
-			canisterfuzz.Listener{Phase: out.phase, Progress: out.progress, Found: out.found})
+			fuzzer.Listener{Phase: out.phase, Progress: out.progress, Found: out.found})
 	}
 	if errors.Is(err, context.Canceled) {
 		return &cli.ExitError{Code: cli.ExitUndecided, Err: errors.New("interrupted: there is no verdict")}
@@ -192,16 +192,16 @@ func (o *fuzzOptions) runIn(c *cobra.Command, cfg canisterfuzz.Config, scratch s
 	return out.end(result)
 }
 
-func (o *fuzzOptions) readReplays(t *canisterfuzz.Target) (sequences []*canisterfuzz.Sequence, err error) {
+func (o *fuzzOptions) readReplays(t *fuzzer.Target) (sequences []*fuzzer.Sequence, err error) {
 	for _, path := range o.replays {
 		files := []string{path}
 		if info, statErr := os.Stat(path); statErr == nil && info.IsDir() {
-			if files, err = canisterfuzz.SequenceFiles(path); err == nil && len(files) == 0 {
+			if files, err = fuzzer.SequenceFiles(path); err == nil && len(files) == 0 {
 				err = fmt.Errorf("%s has no .txt file", path)
 			}
 		}
 		for i := 0; i < len(files) && err == nil; i++ {
-			var s *canisterfuzz.Sequence
+			var s *fuzzer.Sequence
 			s, err = t.ReadSequence(files[i])
 			sequences = append(sequences, s)
 		}

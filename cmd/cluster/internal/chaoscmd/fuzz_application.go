@@ -16,7 +16,7 @@ import (
 	"github.com/lockstep-raft/lockstep/cmd/cluster/internal/cli"
 	"github.com/lockstep-raft/lockstep/fsm"
 	"github.com/lockstep-raft/lockstep/internal/appproperty"
-	"github.com/lockstep-raft/lockstep/internal/canisterfuzz"
+	"github.com/lockstep-raft/lockstep/internal/fuzzer"
 	"github.com/lockstep-raft/lockstep/internal/outcall"
 	"github.com/lockstep-raft/lockstep/internal/storedstate"
 	"github.com/lockstep-raft/lockstep/snapshot"
@@ -30,7 +30,7 @@ type fuzzApplication struct {
 	limits, calls, queries []string
 	caller, data, workload string
 
-	canisters []canisterfuzz.Canister
+	canisters []fuzzer.Canister
 	// principals maps the name of each simulated user and each canister to its principal.
 	principals map[string]string
 	// notes are the remarks for the user that came up while --data was read.
@@ -86,7 +86,7 @@ func (o *fuzzApplication) flags() string {
 }
 
 // open reads the files that the flags name into cfg.
-func (o *fuzzApplication) open(c *cobra.Command, cfg *canisterfuzz.Config, scratch string) (err error) {
+func (o *fuzzApplication) open(c *cobra.Command, cfg *fuzzer.Config, scratch string) (err error) {
 	if o.caller != "" {
 		if cfg.Owner, err = fsm.ParseCaller(o.caller); err != nil {
 			return fmt.Errorf("--caller: %w", err)
@@ -116,7 +116,7 @@ func (o *fuzzApplication) open(c *cobra.Command, cfg *canisterfuzz.Config, scrat
 }
 
 // openData adds the canisters of --data to the application. It returns the ID that the next new canister will get.
-func (o *fuzzApplication) openData(c *cobra.Command, cfg *canisterfuzz.Config, scratch string) (fsm.CanisterID, error) {
+func (o *fuzzApplication) openData(c *cobra.Command, cfg *fuzzer.Config, scratch string) (fsm.CanisterID, error) {
 	progress := func(step string) { cli.SetStep(c, step) }
 	state, err := storedstate.Open(c.Context(), o.data, storedstate.Options{Scratch: scratch, Progress: progress})
 	if err != nil {
@@ -128,7 +128,7 @@ func (o *fuzzApplication) openData(c *cobra.Command, cfg *canisterfuzz.Config, s
 	}
 	for i, m := range modules {
 		o.canisters = append(o.canisters,
-			canisterfuzz.Canister{Module: m, ID: state.Contents.Canisters[i].ID, Restored: true})
+			fuzzer.Canister{Module: m, ID: state.Contents.Canisters[i].ID, Restored: true})
 	}
 	o.notes = state.Notes
 	cfg.Restore = func(m *fsm.Machine) error {
@@ -141,8 +141,8 @@ func (o *fuzzApplication) openData(c *cobra.Command, cfg *canisterfuzz.Config, s
 	return state.Contents.NextCanister, nil
 }
 
-func (o *fuzzApplication) canister(name string) *canisterfuzz.Canister {
-	if i := slices.IndexFunc(o.canisters, func(c canisterfuzz.Canister) bool { return c.Name == name }); i >= 0 {
+func (o *fuzzApplication) canister(name string) *fuzzer.Canister {
+	if i := slices.IndexFunc(o.canisters, func(c fuzzer.Canister) bool { return c.Name == name }); i >= 0 {
 		return &o.canisters[i]
 	}
 	return nil
@@ -170,11 +170,11 @@ func (o *fuzzApplication) openModules(c *cobra.Command, next fsm.CanisterID) err
 		if restored := o.canister(m.Name); restored != nil {
 			restored.Old, restored.Module = new(restored.Module), m
 		} else {
-			for slices.ContainsFunc(o.canisters, func(c canisterfuzz.Canister) bool { return c.ID == next }) {
+			for slices.ContainsFunc(o.canisters, func(c fuzzer.Canister) bool { return c.ID == next }) {
 				// Skip an ID that a canister of --data already has, having been created with specified_id.
 				next++
 			}
-			o.canisters, next = append(o.canisters, canisterfuzz.Canister{Module: m, ID: next}), next+1
+			o.canisters, next = append(o.canisters, fuzzer.Canister{Module: m, ID: next}), next+1
 		}
 	}
 	for i := range o.canisters {
@@ -187,7 +187,7 @@ func (o *fuzzApplication) openModules(c *cobra.Command, next fsm.CanisterID) err
 // If there is only one canister, NAME= may be left out. For --init it must then be left out: as in cluster run, the
 // whole value is the argument, which may itself contain "=".
 func (o *fuzzApplication) perCanister(
-	flag string, values []string, do func(*canisterfuzz.Canister, string) error,
+	flag string, values []string, do func(*fuzzer.Canister, string) error,
 ) error {
 	var names []string
 	for _, c := range o.canisters {
@@ -221,17 +221,17 @@ func (o *fuzzApplication) describe(c *cobra.Command, owner []byte) error {
 	for i := range o.canisters {
 		o.canisters[i].Variables = variables
 	}
-	o.principals = canisterfuzz.Users(owner)
+	o.principals = fuzzer.Users(owner)
 	maps.Copy(o.principals, principals)
 	return errors.Join(
-		o.perCanister("did", o.dids, func(k *canisterfuzz.Canister, path string) error {
+		o.perCanister("did", o.dids, func(k *fuzzer.Canister, path string) error {
 			d, err := cli.ReadInterface(c, path)
 			if err == nil {
 				k.Describe(d)
 			}
 			return err
 		}),
-		o.perCanister("upgrade-from", o.olds, func(k *canisterfuzz.Canister, path string) error {
+		o.perCanister("upgrade-from", o.olds, func(k *fuzzer.Canister, path string) error {
 			if k.Restored {
 				return fmt.Errorf("canister %s begins with its module in --data", k.Name)
 			}
@@ -245,7 +245,7 @@ func (o *fuzzApplication) describe(c *cobra.Command, owner []byte) error {
 			}
 			return nil
 		}),
-		o.perCanister("init", o.inits, func(k *canisterfuzz.Canister, text string) (err error) {
+		o.perCanister("init", o.inits, func(k *fuzzer.Canister, text string) (err error) {
 			if k.Restored {
 				return fmt.Errorf("canister %s is installed already, in --data: use --upgrade-arg", k.Name)
 			}
@@ -260,7 +260,7 @@ func (o *fuzzApplication) describe(c *cobra.Command, owner []byte) error {
 			}
 			return err
 		}),
-		o.perCanister("upgrade-arg", o.upgradeArgs, func(k *canisterfuzz.Canister, text string) (err error) {
+		o.perCanister("upgrade-arg", o.upgradeArgs, func(k *fuzzer.Canister, text string) (err error) {
 			if k.UpgradeArg, err = initArgument(&k.Module, text); err != nil {
 				k.UpgradeArg, err = untypedArgument(text, err)
 			}
@@ -297,7 +297,7 @@ func untypedArgument(text string, typed error) ([]byte, error) {
 const workloadSeeds = 1000
 
 // openCalls reads --call, --query and --workload.
-func (o *fuzzApplication) openCalls(c *cobra.Command, cfg *canisterfuzz.Config) (err error) {
+func (o *fuzzApplication) openCalls(c *cobra.Command, cfg *fuzzer.Config) (err error) {
 	var modules []workload.Module
 	for _, c := range o.canisters {
 		modules = append(modules, c.Module)

@@ -14,16 +14,16 @@ import (
 
 	"github.com/lockstep-raft/lockstep/canister"
 	"github.com/lockstep-raft/lockstep/cmd/cluster/internal/cli"
-	"github.com/lockstep-raft/lockstep/internal/canisterfuzz"
-	"github.com/lockstep-raft/lockstep/internal/canisterfuzz/htmlreport"
-	"github.com/lockstep-raft/lockstep/internal/fsutil"
+	"github.com/lockstep-raft/lockstep/internal/fuzzer"
+	"github.com/lockstep-raft/lockstep/internal/fuzzer/htmlreport"
+	"github.com/lockstep-raft/lockstep/internal/host/fsutil"
 )
 
 // fuzzOutput prints the progress of cluster fuzz to standard error, and its result to standard output.
 type fuzzOutput struct {
 	c      *cobra.Command
 	o      *fuzzOptions
-	cfg    *canisterfuzz.Config
+	cfg    *fuzzer.Config
 	screen *cli.Screen
 	// shown is when the last progress line was printed, in seconds of the search. It is used only if standard error is
 	// not a terminal.
@@ -33,7 +33,7 @@ type fuzzOutput struct {
 // pipeProgressSeconds is the time between progress lines if standard error is no terminal.
 const pipeProgressSeconds = 10
 
-func newFuzzOutput(c *cobra.Command, o *fuzzOptions, cfg *canisterfuzz.Config) *fuzzOutput {
+func newFuzzOutput(c *cobra.Command, o *fuzzOptions, cfg *fuzzer.Config) *fuzzOutput {
 	return &fuzzOutput{c: c, o: o, cfg: cfg, screen: cli.NewScreen(c.ErrOrStderr())}
 }
 
@@ -58,7 +58,7 @@ func (f *fuzzOutput) begin() error {
 	}
 	for _, k := range f.cfg.Canisters {
 		fmt.Fprintf(w, "%-*s  %s  %s\n", width, k.Name, canister.PrincipalText(canister.Principal(uint64(k.ID))),
-			canisterfuzz.Count(uint64(k.Properties.Len()), "property"))
+			fuzzer.Count(uint64(k.Properties.Len()), "property"))
 	}
 	return nil
 }
@@ -85,7 +85,7 @@ func checkWritable(dir string) error {
 func (f *fuzzOutput) phase(name string) {
 	if name == "searching" {
 		fmt.Fprintf(f.c.ErrOrStderr(), "searching with seed %d and %s\n", f.cfg.Seed,
-			canisterfuzz.Count(uint64(f.cfg.Jobs), "job"))
+			fuzzer.Count(uint64(f.cfg.Jobs), "job"))
 	}
 	f.screen.Settle()
 	if cli.SetStep(f.c, name); name == "searching" {
@@ -93,42 +93,42 @@ func (f *fuzzOutput) phase(name string) {
 	}
 }
 
-func (f *fuzzOutput) progress(p canisterfuzz.Progress) {
+func (f *fuzzOutput) progress(p fuzzer.Progress) {
 	if !f.screen.Terminal && p.Seconds < f.shown+pipeProgressSeconds {
 		return
 	}
 	f.shown = p.Seconds
 	line := fmt.Sprintf("%3.0f s  %s  %s a second  %s  %d in the corpus",
-		p.Seconds, canisterfuzz.Count(p.Steps, "step"),
-		canisterfuzz.Count(uint64(float64(p.Steps)/max(p.Seconds, 0.001)), ""),
-		canisterfuzz.Count(uint64(p.Edges), "edge"), p.Corpus)
+		p.Seconds, fuzzer.Count(p.Steps, "step"),
+		fuzzer.Count(uint64(float64(p.Steps)/max(p.Seconds, 0.001)), ""),
+		fuzzer.Count(uint64(p.Edges), "edge"), p.Corpus)
 	if f.cfg.Duration > 0 && p.Seconds > f.cfg.Duration.Seconds()+1 {
 		line += "  waiting for a slow execution"
 	}
 	f.screen.Show([]string{line})
 }
 
-func (f *fuzzOutput) found(v *canisterfuzz.Failure) {
+func (f *fuzzOutput) found(v *fuzzer.Failure) {
 	f.screen.Settle()
 	fmt.Fprintf(f.c.ErrOrStderr(), "found after %.1f s: %s\n", v.FoundAfter, v.Sentence())
 }
 
 // end saves and prints the result, and returns the exit code as an error. It prints even if saving fails.
-func (f *fuzzOutput) end(r *canisterfuzz.Result) error {
+func (f *fuzzOutput) end(r *fuzzer.Result) error {
 	cli.SetStep(f.c, "")
 	report, saveErr := f.save(r)
 	var err error
 	if f.o.json {
 		err = cli.PrintJSON(f.c, struct {
-			*canisterfuzz.Result
+			*fuzzer.Result
 			Report string `json:"report,omitempty"`
 		}{r, report})
 	} else {
 		err = cli.Paint(f.c.OutOrStdout(), fuzzText(r, report))
 	}
-	code := map[canisterfuzz.Verdict]int{
-		canisterfuzz.Violation: cli.ExitBad,
-		canisterfuzz.Undecided: cli.ExitUndecided,
+	code := map[fuzzer.Verdict]int{
+		fuzzer.Violation: cli.ExitBad,
+		fuzzer.Undecided: cli.ExitUndecided,
 	}[r.Verdict]
 	if err = errors.Join(err, saveErr); code == cli.ExitOK {
 		return err
@@ -138,8 +138,8 @@ func (f *fuzzOutput) end(r *canisterfuzz.Result) error {
 
 // save writes the failing sequences and the report, and returns the report's path, or "" if it wrote no report. It also
 // sets each violation's File and Again.
-func (f *fuzzOutput) save(r *canisterfuzz.Result) (report string, err error) {
-	again := func(v *canisterfuzz.Failure) { v.Again = "cluster fuzz" + f.o.flags() + flagText("replay", v.File) }
+func (f *fuzzOutput) save(r *fuzzer.Result) (report string, err error) {
+	again := func(v *fuzzer.Failure) { v.Again = "cluster fuzz" + f.o.flags() + flagText("replay", v.File) }
 	for _, v := range r.Violations {
 		if v.File == "" && err == nil {
 			v.File, err = saveSequence(f.o.out, v)
@@ -162,7 +162,7 @@ func (f *fuzzOutput) save(r *canisterfuzz.Result) (report string, err error) {
 
 // saveSequence writes a failure's sequence to a new file in dir, and returns its path. If the failure's name is taken
 // by a different sequence, it adds a number. A file with the same sequence is reused.
-func saveSequence(dir string, v *canisterfuzz.Failure) (string, error) {
+func saveSequence(dir string, v *fuzzer.Failure) (string, error) {
 	if err := os.MkdirAll(dir, 0o777); err != nil {
 		return "", err
 	}
@@ -185,21 +185,21 @@ const (
 )
 
 // fuzzText formats the result of a search as human-readable text. The verdict comes last, with any failing sequences.
-func fuzzText(r *canisterfuzz.Result, report string) string {
+func fuzzText(r *fuzzer.Result, report string) string {
 	var b strings.Builder
 	line := func(format string, args ...any) { fmt.Fprintf(&b, format+"\n", args...) }
 	for i, w := range r.Warnings {
 		if i == shownWarnings || len(r.Violations) > 0 {
-			line("warning: the report has %s", canisterfuzz.Count(uint64(len(r.Warnings)-i), "warning"))
+			line("warning: the report has %s", fuzzer.Count(uint64(len(r.Warnings)-i), "warning"))
 			break
 		}
 		line("warning: %s %s", w.Subject, w.Reason)
-		for _, step := range canisterfuzz.Abridged(w.Lines, shownWarningLines) {
-			line("    %s", cli.Escape(canisterfuzz.Shortened(step), ""))
+		for _, step := range fuzzer.Abridged(w.Lines, shownWarningLines) {
+			line("    %s", cli.Escape(fuzzer.Shortened(step), ""))
 		}
 	}
 	if never := r.NeverSucceeded(); len(never) > 0 && len(r.Violations) == 0 && r.Replays == nil {
-		line("warning: never succeeded: %s", strings.Join(canisterfuzz.Abridged(never, 12), ", "))
+		line("warning: never succeeded: %s", strings.Join(fuzzer.Abridged(never, 12), ", "))
 	}
 	for _, p := range r.Replays {
 		if !p.Failed {
@@ -209,7 +209,7 @@ func fuzzText(r *canisterfuzz.Result, report string) string {
 	for _, note := range r.Notes {
 		line("%s", note)
 	}
-	if r.Verdict != canisterfuzz.Violation {
+	if r.Verdict != fuzzer.Violation {
 		line("\n%s: %s", strings.ToUpper(string(r.Verdict)), r.Summary)
 	}
 	for _, v := range r.Violations {
@@ -221,8 +221,8 @@ func fuzzText(r *canisterfuzz.Result, report string) string {
 	return b.String()
 }
 
-func replayText(p *canisterfuzz.Replay) string {
-	text := canisterfuzz.Count(uint64(p.Steps), "step")
+func replayText(p *fuzzer.Replay) string {
+	text := fuzzer.Count(uint64(p.Steps), "step")
 	if p.Skipped > 0 {
 		text += fmt.Sprintf(", of which %d did not apply", p.Skipped)
 	}
@@ -232,7 +232,7 @@ func replayText(p *canisterfuzz.Replay) string {
 	return text
 }
 
-func violationText(v *canisterfuzz.Failure) string {
+func violationText(v *fuzzer.Failure) string {
 	var b strings.Builder
 	if v.Confirmed {
 		fmt.Fprintf(&b, "\nVIOLATION: %s\n", v.Sentence())
@@ -243,7 +243,7 @@ func violationText(v *canisterfuzz.Failure) string {
 	if v.ShrinkingCut {
 		b.WriteString("note   shrinking ended early, so a shorter sequence may exist\n")
 	}
-	if v.Problem == canisterfuzz.ProblemUpgrade && v.Steps == 1 {
+	if v.Problem == fuzzer.ProblemUpgrade && v.Steps == 1 {
 		b.WriteString("note   if upgrades take another argument than the installation, give it with --upgrade-arg\n")
 	}
 	if v.File != "" {

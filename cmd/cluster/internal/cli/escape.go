@@ -3,7 +3,7 @@ package cli
 import (
 	"io"
 
-	"github.com/lockstep-raft/lockstep/internal/textfile"
+	"github.com/lockstep-raft/lockstep/internal/text/textfile"
 )
 
 // escaped wraps the streams so that terminal control codes are escaped. All output is filtered, because text from

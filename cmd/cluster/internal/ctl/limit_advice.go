@@ -5,7 +5,7 @@ import (
 
 	"github.com/lockstep-raft/lockstep/cmd/cluster/internal/cli"
 	"github.com/lockstep-raft/lockstep/fsm"
-	"github.com/lockstep-raft/lockstep/internal/limithint"
+	"github.com/lockstep-raft/lockstep/internal/text/limithint"
 )
 
 // limitAdvice returns advice on how to raise a resource limit, to append to the error of a call that exceeded it. text

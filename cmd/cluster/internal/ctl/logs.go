@@ -16,7 +16,7 @@ import (
 
 	"github.com/lockstep-raft/lockstep/canister"
 	"github.com/lockstep-raft/lockstep/cmd/cluster/internal/cli"
-	"github.com/lockstep-raft/lockstep/internal/demangle"
+	"github.com/lockstep-raft/lockstep/internal/text/demangle"
 	"github.com/lockstep-raft/lockstep/node"
 )
 

@@ -6,7 +6,7 @@ import (
 	"regexp"
 	"testing"
 
-	"github.com/lockstep-raft/lockstep/internal/overlay"
+	"github.com/lockstep-raft/lockstep/internal/dev/overlay"
 )
 
 // plants each revert one of the fixes for restores. finding is how the model must then fail.

@@ -6,7 +6,7 @@ import (
 	"regexp"
 	"testing"
 
-	"github.com/lockstep-raft/lockstep/internal/overlay"
+	"github.com/lockstep-raft/lockstep/internal/dev/overlay"
 )
 
 // revertedFixes each take out a fix for restores that the operator model does not plant. The test in pkg must then fail

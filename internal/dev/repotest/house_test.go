@@ -1,0 +1,330 @@
+package repotest
+
+import (
+	"bufio"
+	"go/parser"
+	"go/token"
+	"io/fs"
+	"os"
+	"os/exec"
+	"path"
+	"path/filepath"
+	"slices"
+	"strconv"
+	"strings"
+	"testing"
+)
+
+// modulePath begins every import of this module.
+const modulePath = "github.com/lockstep-raft/lockstep/"
+
+// importPolicy lists the internal folders and third-party modules that each folder's production code may import. A
+// folder's subfolders follow its rule unless they have their own; a folder in a list stands for its subfolders too.
+var importPolicy = []struct {
+	folder  string
+	local   []string
+	foreign []string
+}{
+	{"pagetrie", nil, nil},
+	{"figure", nil, nil},
+	{"exact", nil, nil},
+	{"cmd/exactly", []string{"internal/host/fsutil", "exact"}, nil},
+	{"memstore", []string{"pagetrie"}, []string{"golang.org/x/sys"}},
+	{"memstore/bench", []string{"internal/host/cputime", "figure", "pagetrie", "memstore"}, []string{"golang.org/x/sys", "github.com/bytecodealliance/wasmtime-go/v48"}},
+	{"canister", []string{"internal/host/fsutil", "internal/text/textfile", "pagetrie", "memstore"}, []string{"github.com/bytecodealliance/wasmtime-go/v48", "golang.org/x/sys"}},
+	{"canister/program", nil, nil},
+	{"canister/systemapi", []string{"canister/program", "internal/ic/certificate"}, nil},
+	{"canister/candid", []string{"canister/systemapi"}, nil},
+	{"snapshot", []string{"internal/host/hostlimit", "pagetrie"}, []string{"github.com/hashicorp/raft", "golang.org/x/sys", "github.com/fxamacker/cbor/v2"}},
+	{"fsm", []string{"internal/ic/canisterkeys", "pagetrie", "memstore", "canister", "snapshot"},
+		[]string{"github.com/hashicorp/raft", "github.com/fxamacker/cbor/v2", "golang.org/x/sync"}},
+	{"fsm/bench", []string{"internal/host/cputime", "figure", "pagetrie", "memstore", "canister", "snapshot", "fsm", "testdata"},
+		[]string{"github.com/hashicorp/raft", "github.com/klauspost/compress", "golang.org/x/sys"}},
+	{"raftguard", nil, []string{"github.com/hashicorp/raft"}},
+	{"chaos/ground", []string{"chaos/plan"}, []string{"github.com/hashicorp/raft"}}, // fsmtest has a copy
+	{"node", []string{"internal/outcall", "internal/releasenumber", "internal/host/hostlimit", "internal/logstore", "internal/access", "memstore", "canister", "snapshot",
+		"internal/host/portreserve", "fsm", "raftguard"}, []string{"github.com/hashicorp/raft", "github.com/prometheus/client_golang"}},
+	{"node/client", []string{"canister", "fsm", "internal/access", "internal/host/connbuffer", "node/internal/ctxwait",
+		"node/internal/wire", "pagetrie", "snapshot"}, nil},
+	{"node/internal/ctxwait", nil, nil},
+	{"node/internal/datadir", []string{"internal/host/fsutil", "fsm", "internal/logstore", "internal/logstore/wal", "node/internal/wire",
+		"node/link", "node/logfile", "pagetrie", "raftguard", "snapshot"}, []string{"github.com/hashicorp/raft"}},
+	{"node/internal/icapi", []string{"canister", "fsm", "internal/ic", "internal/releasenumber", "node/internal/wire"}, nil},
+	{"node/internal/httpapi", []string{"canister", "fsm", "internal/ic/envelope", "node/internal/icapi", "internal/access", "internal/host/hostlimit",
+		"internal/host/connbuffer", "internal/text/textfile", "node/internal/ctxwait", "node/internal/telemetry", "node/internal/wire", "pagetrie"},
+		[]string{"github.com/prometheus/client_golang/prometheus/promhttp"}},
+	{"node/internal/membership", []string{"canister", "fsm", "node/internal/ctxwait", "node/internal/raftconfig",
+		"node/internal/wire", "node/link", "raftguard"}, []string{"github.com/hashicorp/raft"}},
+	{"node/internal/nodetest", []string{"internal/logstore", "node/internal/wire"}, nil},
+	{"node/internal/propose", []string{"fsm", "internal/batchdelay", "node/internal/ctxwait",
+		"node/internal/telemetry", "node/internal/wire"}, []string{"github.com/hashicorp/raft"}},
+	{"node/internal/statesync", []string{"internal/host/hostlimit", "node/internal/telemetry", "node/internal/wire",
+		"node/link", "raftguard", "snapshot"}, []string{"github.com/hashicorp/raft",
+		"github.com/klauspost/compress/s2"}},
+	{"node/internal/tcpnet", []string{"node/internal/telemetry", "node/link"},
+		[]string{"github.com/hashicorp/raft"}},
+	{"node/internal/telemetry", []string{"canister/systemapi", "fsm", "internal/host/hostlimit", "node/internal/wire",
+		"node/link"}, []string{"github.com/hashicorp/go-hclog", "github.com/hashicorp/raft",
+		"github.com/prometheus/client_golang/prometheus"}},
+	{"node/internal/wire", []string{"fsm", "internal/access", "internal/host/connbuffer", "node/internal/ctxwait",
+		"node/internal/raftconfig", "node/link", "pagetrie"}, []string{"github.com/hashicorp/raft"}},
+	{"node/link", []string{"internal/access"}, []string{"github.com/hashicorp/raft"}},
+	{"node/logfile", []string{"internal/logstore/wal"}, nil},
+	{"internal/logstore/wal", []string{"internal/host/fsutil"}, []string{"github.com/hashicorp/raft"}},
+	{"internal/logstore", []string{"internal/host/fsutil", "internal/logstore/wal", "node/logfile", "raftguard"},
+		[]string{"github.com/hashicorp/raft", "github.com/hashicorp/raft-boltdb/v2", "go.etcd.io/bbolt"}},
+	{"internal/storedstate", []string{"pagetrie", "snapshot", "fsm", "node/logfile", "chaos"},
+		[]string{"github.com/hashicorp/raft"}},
+	{"internal/host/fsutil", nil, []string{"github.com/gofrs/flock", "github.com/google/renameio/v2"}},
+	{"internal/host/powerloss", []string{"exact"}, []string{"golang.org/x/sys"}},
+	{"internal/batchdelay", nil, nil},
+	{"internal/host/connbuffer", nil, nil},
+	{"internal/host/cputime", nil, []string{"golang.org/x/sys"}},
+	{"internal/host/hostlimit", nil, nil},
+	{"internal/host/portreserve", nil, nil},
+	{"internal/ic/agent", []string{"canister/systemapi", "internal/ic"}, []string{"github.com/fxamacker/cbor/v2"}},
+	{"internal/ic/certificate", nil, []string{"github.com/consensys/gnark-crypto", "github.com/fxamacker/cbor/v2"}},
+	{"internal/ic/canisterkeys", nil, []string{"filippo.io/edwards25519", "github.com/decred/dcrd/dcrec/secp256k1/v4"}},
+	{"internal/outcall", []string{"fsm", "internal/text/textfile"}, []string{"golang.org/x/net/http/httpguts"}},
+	{"node/internal/outcalls", []string{"fsm", "node/internal/ctxwait"}, []string{"github.com/hashicorp/raft"}},
+	{"internal/ic/envelope", nil, []string{"github.com/decred/dcrd/dcrec/secp256k1/v4", "github.com/fxamacker/cbor/v2"}},
+	{"chaos", []string{"internal/access", "internal/ic", "internal/host/connbuffer", "internal/appproperty", "internal/storedstate", "internal/host/fsutil", "internal/host/hostlimit", "internal/logstore", "internal/host/powerloss", "exact", "pagetrie", "memstore", "canister", "snapshot", "fsm", "raftguard", "node", "testdata"},
+		[]string{"github.com/HdrHistogram/hdrhistogram-go", "github.com/anishathalye/porcupine", "github.com/hashicorp/raft", "github.com/hashicorp/go-hclog",
+			"golang.org/x/sys"}},
+	// reads a stopped replica's log as node wrote it, and the states that live ones hold
+	{"chaos/replay", []string{"internal/host/fsutil", "internal/logstore", "pagetrie", "memstore", "canister", "snapshot", "fsm", "raftguard", "node"},
+		[]string{"github.com/hashicorp/raft"}},
+	{"chaos/bench/rounds", []string{"canister", "internal/ic", "internal/batchdelay", "internal/logstore", "internal/host/connbuffer", "figure", "fsm", "node", "chaos", "testdata"},
+		[]string{"github.com/hashicorp/raft", "golang.org/x/net/http2", "golang.org/x/sync", "golang.org/x/sys", "google.golang.org/protobuf"}},
+	{"chaos/bench", []string{"figure", "pagetrie", "canister", "fsm", "chaos", "testdata"}, []string{"github.com/hashicorp/raft"}},
+	{"chaos/internal/signer", []string{"internal/ic/envelope"}, nil},
+	{"chaos/workload", []string{"chaos/internal/signer", "pagetrie", "internal/text/textfile", "internal/appproperty", "canister", "fsm", "testdata"}, nil},
+	{"chaos/plan", nil, nil}, // fsmtest has a copy
+	{"chaos/internal/proxy", nil, nil},
+	{"chaos/internal/leaderproxy", nil, nil},
+	{"chaos/internal/crashfs", []string{"snapshot", "chaos/ground", "chaos/plan"}, nil},
+	{"chaos/internal/localcluster",
+		[]string{"internal/host/fsutil", "snapshot", "node", "chaos/history", "chaos/tempdir", "chaos/internal/child",
+			"internal/host/portreserve"}, nil},
+	{"chaos/internal/replicahooks", []string{"internal/access", "pagetrie", "memstore", "canister", "snapshot", "fsm", "node", "chaos/history",
+		"chaos/plan", "chaos/replay", "chaos/internal/responsehistory"}, []string{"github.com/hashicorp/raft"}},
+	{"chaos/history", []string{"pagetrie"}, nil},
+	{"internal/text/limithint", nil, nil},
+	{"chaos/check", []string{"internal/text/textfile", "internal/text/limithint", "pagetrie", "chaos/plan", "chaos/history", "chaos/internal/rootcompare"}, []string{"github.com/anishathalye/porcupine"}},
+	{"cmd/cluster", []string{"internal/outcall", "internal/guestbench", "internal/fuzzer", "internal/text/demangle", "internal/appproperty", "internal/storedstate", "internal/host/fsutil", "internal/host/hostlimit", "internal/text/limithint", "internal/releasenumber", "internal/access", "internal/needs_a_C_compiler_and_CGO_ENABLED_1", "internal/projecttemplate", "internal/text/textfile", "pagetrie", "memstore", "canister", "snapshot", "fsm", "node", "chaos", "testdata"},
+		[]string{"github.com/spf13/cobra", "github.com/spf13/pflag", "go.yaml.in/yaml/v3", "golang.org/x/sys"}},
+	{"internal/fuzzer", []string{"canister", "fsm", "chaos/workload", "internal/host/fsutil", "internal/text/textfile",
+		"internal/appproperty", "internal/text/demangle"}, []string{"golang.org/x/sync"}},
+	{"internal/fuzzer/htmlreport", []string{"chaos/report", "internal/fuzzer"}, nil},
+	{"internal/guestbench", []string{"pagetrie", "memstore", "canister", "fsm", "chaos/workload", "internal/host/cputime", "testdata"}, nil},
+	{"internal/text/demangle", nil, []string{"github.com/ianlancetaylor/demangle"}},
+	{"testdata", nil, nil},
+	{"internal/access", []string{"internal/host/fsutil", "internal/text/textfile"}, nil},
+	{"internal/text/textfile", nil, nil},
+	{"internal/appproperty", []string{"canister", "fsm"}, nil},
+	{"internal/projecttemplate", nil, nil},
+	{"internal/dev/copytofsmtest", []string{"internal/host/fsutil"}, nil},
+	{"internal/dev/selectlongtests", nil, nil},
+	{"internal/dev/overlay", nil, nil},
+	{"internal/dev/chaoscover", []string{"internal/dev/overlay"}, nil},
+	{"internal/releasenumber", nil, nil},
+	{"internal/dev/repotest", nil, nil},
+	{"internal/dev/testcache", nil, nil},
+	{"internal/dev/apicompat", []string{"internal/host/fsutil"}, []string{"golang.org/x/tools"}},
+	{"internal/needs_a_C_compiler_and_CGO_ENABLED_1", nil, nil}, // empty
+	{"fsmtest", nil, []string{"github.com/hashicorp/raft"}},
+}
+
+// longFiles are the production files over maxFileLines, each with its reason.
+var longFiles = map[string]string{}
+
+const maxFileLines = 500
+
+// tracked are the files that git tracks, or nil outside a checkout. Untracked files are not checked.
+func tracked(t *testing.T) map[string]bool {
+	t.Helper()
+	// Go's test cache does not see the Chdir in TestMain. Without this one it would watch the wrong files, and report
+	// a cached pass after the repository has changed.
+	if err := os.Chdir("."); err != nil {
+		t.Fatal(err)
+	}
+	if _, err := os.Stat(".git"); err != nil {
+		return nil
+	}
+	out, err := exec.Command("git", "ls-files", "-z").Output()
+	if err != nil {
+		t.Fatalf("git ls-files: %v", err)
+	}
+	files := map[string]bool{}
+	for name := range strings.SplitSeq(string(out), "\x00") {
+		files[name] = true
+	}
+	return files
+}
+
+// goFiles lists the module's Go files that git tracks, by slash path from the root, and those of the module fsmtest. Other nested modules and
+// guest programs are not part of it.
+func goFiles(t *testing.T) []string {
+	t.Helper()
+	known := tracked(t)
+	var files []string
+	err := filepath.WalkDir(".", func(name string, entry fs.DirEntry, err error) error {
+		if err != nil {
+			return err
+		}
+		name = filepath.ToSlash(name)
+		if entry.IsDir() {
+			_, nested := os.Stat(filepath.Join(name, "go.mod"))
+			if name != "." && name != "fsmtest" && (nested == nil || strings.HasPrefix(path.Base(name), ".") ||
+				name != "testdata" && strings.Contains("/"+name+"/", "/testdata/")) {
+				return fs.SkipDir
+			}
+			return nil
+		}
+		if strings.HasSuffix(name, ".go") && (known == nil || known[name]) {
+			files = append(files, name)
+		}
+		return nil
+	})
+	if err != nil {
+		t.Fatal(err)
+	}
+	return files
+}
+
+func isTest(name string) bool { return strings.HasSuffix(name, "_test.go") }
+
+func imports(t *testing.T, name string) []string {
+	t.Helper()
+	file, err := parser.ParseFile(token.NewFileSet(), name, nil, parser.ImportsOnly)
+	if err != nil {
+		t.Fatal(err)
+	}
+	var out []string
+	for _, spec := range file.Imports {
+		p, err := strconv.Unquote(spec.Path.Value)
+		if err != nil {
+			t.Fatal(err)
+		}
+		out = append(out, p)
+	}
+	return out
+}
+
+func TestImportsFollowThePolicy(t *testing.T) {
+	for _, name := range goFiles(t) {
+		folder := path.Dir(name)
+		if isTest(name) || folder == "." {
+			continue
+		}
+		rule := slices.IndexFunc(importPolicy, func(p struct {
+			folder  string
+			local   []string
+			foreign []string
+		}) bool {
+			return folder == p.folder
+		})
+		for parent := folder; rule < 0 && parent != "."; {
+			parent = path.Dir(parent)
+			for i := range importPolicy {
+				if importPolicy[i].folder == parent {
+					rule = i
+				}
+			}
+		}
+		if rule < 0 {
+			t.Errorf("%s: folder %s is not in the import policy", name, folder)
+			continue
+		}
+		for _, imported := range imports(t, name) {
+			if local, ok := strings.CutPrefix(imported, modulePath); ok {
+				if !slices.ContainsFunc(append(importPolicy[rule].local, importPolicy[rule].folder), func(allowed string) bool {
+					return local == allowed || strings.HasPrefix(local, allowed+"/")
+				}) {
+					t.Errorf("%s imports %s of this module: %s may only import %v", name, local, folder, importPolicy[rule].local)
+				}
+				continue
+			}
+			first, _, _ := strings.Cut(imported, "/")
+			if !strings.Contains(first, ".") {
+				continue // standard library
+			}
+			if !slices.ContainsFunc(importPolicy[rule].foreign, func(p string) bool {
+				return imported == p || strings.HasPrefix(imported, p+"/")
+			}) {
+				t.Errorf("%s imports %s, whose home is not %s", name, imported, folder)
+			}
+		}
+	}
+}
+
+func TestCgoAndUnsafeStayInTheirFiles(t *testing.T) {
+	for _, name := range goFiles(t) {
+		folder, _, _ := strings.Cut(name, "/")
+		home := folder == "memstore" || folder == "canister"
+		walk := folder == "fsmtest" // looks into the memory of state machines
+		base := strings.TrimSuffix(strings.TrimSuffix(name, ".go"), "_test")
+		for _, imported := range imports(t, name) {
+			if imported == "C" && !(home && strings.HasSuffix(base, "_cgo")) {
+				t.Errorf("%s uses cgo: only memstore/*_cgo.go and canister/*_cgo.go may", name)
+			}
+			if imported == "unsafe" && !(home && strings.HasSuffix(base, "_cgo") || (home || walk || folder == "exact") && strings.HasSuffix(base, "_unsafe")) {
+				t.Errorf("%s imports unsafe: only memstore, canister, exact and fsmtest may, in *_unsafe.go, and in *_cgo.go", name)
+			}
+		}
+	}
+}
+
+func TestEveryPackageHasADocFile(t *testing.T) {
+	for _, rule := range importPolicy {
+		if rule.folder == "testdata" || strings.HasPrefix(rule.folder, "cmd/") {
+			continue
+		}
+		if _, err := os.Stat(filepath.Join(rule.folder, "doc.go")); err != nil {
+			t.Errorf("%s has no doc.go: purpose, picture, invariants, sources", rule.folder)
+		}
+	}
+}
+
+func TestFilesAreShort(t *testing.T) {
+	for _, name := range goFiles(t) {
+		file, err := os.Open(name)
+		if err != nil {
+			t.Fatal(err)
+		}
+		lines := 0
+		for scanner := bufio.NewScanner(file); scanner.Scan(); {
+			lines++
+		}
+		_ = file.Close()
+		if lines > maxFileLines && !isTest(name) && longFiles[name] == "" {
+			t.Errorf("%s has %d lines, over %d: split it, or give the reason in longFiles", name, lines, maxFileLines)
+		}
+	}
+}
+
+func TestPackagesAreNamedAfterWhatTheyAre(t *testing.T) {
+	banned := []string{"util", "utils", "common", "types", "helpers", "misc", "base"}
+	for _, name := range goFiles(t) {
+		if folder := path.Base(path.Dir(name)); slices.Contains(banned, folder) {
+			t.Errorf("%s: a package named %q says nothing", name, folder)
+		}
+	}
+}
+
+func TestNothingIsLeftUnfinished(t *testing.T) {
+	for _, name := range goFiles(t) {
+		if path.Base(name) == "house_test.go" {
+			continue
+		}
+		text, err := os.ReadFile(name)
+		if err != nil {
+			t.Fatal(err)
+		}
+		for _, marker := range []string{"TODO", "FIXME", "XXX", "not implemented"} {
+			if strings.Contains(string(text), marker) {
+				t.Errorf("%s contains %q", name, marker)
+			}
+		}
+	}
+}

@@ -1,0 +1,126 @@
+package fuzzer
+
+import (
+	"crypto/sha256"
+	"errors"
+	"fmt"
+	"io/fs"
+	"os"
+	"path/filepath"
+	"slices"
+
+	"github.com/lockstep-raft/lockstep/fsm"
+	"github.com/lockstep-raft/lockstep/internal/host/fsutil"
+)
+
+// maxCorpusSteps limits the length of a sequence that is saved to the corpus folder.
+const maxCorpusSteps = 2000
+
+// seeds returns the sequences that every worker runs first: the configured messages, then the corpus folder's files.
+func (t *Target) seeds(result *Result) ([][]step, error) {
+	var seeds [][]step
+	if steps := t.messageSteps(); len(steps) > 0 {
+		seeds = append(seeds, steps)
+	}
+	if t.cfg.Corpus == "" {
+		return seeds, nil
+	}
+	if err := os.MkdirAll(t.cfg.Corpus, 0o777); err != nil {
+		return nil, fmt.Errorf("corpus: %w", err)
+	}
+	files, err := SequenceFiles(t.cfg.Corpus)
+	if err != nil {
+		return nil, fmt.Errorf("corpus: %w", err)
+	}
+	var unfit []error
+	for _, file := range files {
+		s, err := t.ReadSequence(file)
+		if _, unreadable := errors.AsType[*fs.PathError](err); unreadable {
+			return nil, fmt.Errorf("corpus: %w", err)
+		}
+		if err != nil {
+			unfit = append(unfit, err) // the interface may have changed since
+		} else {
+			seeds = append(seeds, s.steps)
+		}
+	}
+	if len(unfit) > 0 {
+		result.Notes = append(result.Notes, fmt.Sprintf("%d of %d files of the corpus were not used, such as %v",
+			len(unfit), len(files), unfit[0]))
+	}
+	return seeds, nil
+}
+
+// SequenceFiles returns the paths of the .txt files in a folder, sorted.
+func SequenceFiles(dir string) (files []string, err error) {
+	entries, err := os.ReadDir(dir)
+	for _, e := range entries {
+		if !e.IsDir() && filepath.Ext(e.Name()) == ".txt" && e.Name()[0] != '.' {
+			files = append(files, filepath.Join(dir, e.Name()))
+		}
+	}
+	return files, err
+}
+
+// ReadSequence reads and parses a file.
+func (t *Target) ReadSequence(path string) (*Sequence, error) {
+	if info, err := os.Stat(path); err == nil && info.Size() > MaxFileBytes {
+		return nil, fmt.Errorf("%s has %d bytes, and a sequence at most %d", path, info.Size(), MaxFileBytes)
+	}
+	text, err := os.ReadFile(path)
+	if err != nil {
+		return nil, err
+	}
+	return t.Parse(path, text)
+}
+
+var changeActions = map[fsm.Kind]action{fsm.KindStop: actStop, fsm.KindStart: actStart, fsm.KindUpgrade: actUpgrade}
+
+// messageSteps converts Config.Messages to a sequence of steps. Each message completes, with all calls that it causes,
+// before the next is sent.
+func (t *Target) messageSteps() (steps []step) {
+	for _, m := range t.cfg.Messages {
+		s := step{action: changeActions[m.Change], canister: m.Canister}
+		if m.Change == 0 {
+			s = step{action: actCall, caller: m.Caller, canister: m.Canister, method: m.Method, arg: m.Arg, times: 1}
+			if s.caller == nil {
+				s.caller = t.owner()
+			}
+		}
+		if s.action != 0 {
+			steps = append(steps, s)
+		}
+	}
+	return steps
+}
+
+// saveCorpus writes the sequences that reached new edges to the corpus folder, if there is one. It omits seeds,
+// sequences longer than maxCorpusSteps, and prefixes of other sequences.
+func (s *search) saveCorpus() error {
+	t := s.target
+	if t.cfg.Corpus == "" {
+		return nil
+	}
+	for _, w := range s.workers {
+		entries := slices.DeleteFunc(slices.Clone(w.corpus), func(e *entry) bool {
+			return e.seeded || e.novelty != newEdge || e.trace.len() > maxCorpusSteps
+		})
+		slices.SortStableFunc(entries, func(a, b *entry) int { return b.trace.len() - a.trace.len() })
+		written := map[*trace]bool{}
+		for _, e := range entries {
+			if written[e.trace] {
+				continue
+			}
+			for part := e.trace; part != nil; part = part.before {
+				written[part] = true
+			}
+			text := t.format(&Sequence{steps: renumbered(e.trace.steps())}, nil)
+			sum := sha256.Sum256(text)
+			path := filepath.Join(t.cfg.Corpus, fmt.Sprintf("%x.txt", sum[:8]))
+			if err := fsutil.WriteFile(path, text, 0o666); err != nil {
+				return err
+			}
+		}
+	}
+	return nil
+}

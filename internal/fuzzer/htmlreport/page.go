@@ -1,0 +1,165 @@
+package htmlreport
+
+import (
+	"cmp"
+	_ "embed"
+	"fmt"
+	"html/template"
+	"io"
+	"slices"
+	"strings"
+
+	"github.com/lockstep-raft/lockstep/chaos/report"
+	"github.com/lockstep-raft/lockstep/internal/fuzzer"
+)
+
+var (
+	//go:embed page.html
+	pageHTML string
+	//go:embed page.css
+	pageCSS string
+)
+
+var page = template.Must(template.New("page").Funcs(template.FuncMap{
+	"count":     func(n uint64) string { return fuzzer.Count(n, "") },
+	"upper":     func(v fuzzer.Verdict) string { return strings.ToUpper(string(v)) },
+	"percent":   func(part, whole int) int { return 100 * part / max(whole, 1) },
+	"lines":     func(lines []string) string { return strings.Join(fuzzer.Abridged(lines, maxLines), "\n") },
+	"diagram":   newDiagram,
+	"chart":     newChart,
+	"functions": functions,
+}).Parse(pageHTML))
+
+// The page shows at most maxRows events of a sequence, maxLines lines of its text and maxFunctions of a module.
+const (
+	maxRows      = 200
+	maxLines     = 200
+	maxFunctions = 3000
+)
+
+// Write writes r to w as an HTML page.
+func Write(w io.Writer, r *fuzzer.Result) error {
+	class := string(r.Verdict)
+	if r.Verdict == fuzzer.Held {
+		class = "agreed" // the CSS class of a passing verdict, shared with the report of chaos runs
+	}
+	return page.Execute(w, struct {
+		*fuzzer.Result
+		Class string
+		Style template.CSS
+	}{r, class, template.CSS(report.Style() + pageCSS)})
+}
+
+// diagram is a sequence diagram: a lifeline for each user and canister, and a row for each event.
+type diagram struct {
+	Lifelines []string
+	Rows      []row
+}
+
+type row struct {
+	fuzzer.Event
+	Arrows []arrow
+}
+
+// arrow is an arrow in a diagram. Its position is in percent of the diagram's width.
+type arrow struct {
+	Label, Class string
+	Left, Width  float64
+}
+
+func newDiagram(events []fuzzer.Event) (d diagram) {
+	if n := len(events); n > maxRows {
+		gap := fuzzer.Event{Part: true, Text: fmt.Sprintf("… %d more events", n-maxRows)}
+		events = slices.Concat(events[:maxRows/2], []fuzzer.Event{gap}, events[n-maxRows/2:])
+	}
+	d.Lifelines = lifelines(events)
+	lane := 100 / float64(max(len(d.Lifelines), 1))
+	for _, e := range events {
+		r := row{Event: e}
+		for _, a := range e.Arrows {
+			from, to := slices.Index(d.Lifelines, a.From), slices.Index(d.Lifelines, a.To)
+			placed := arrow{a.Label, a.Kind + " right", (float64(min(from, to)) + 0.5) * lane, float64(to-from) * lane}
+			if from > to {
+				placed.Class, placed.Width = a.Kind+" left", -placed.Width
+			} else if from == to {
+				placed.Class, placed.Left, placed.Width = a.Kind+" self", float64(from)*lane, lane
+			}
+			r.Arrows = append(r.Arrows, placed)
+		}
+		d.Rows = append(d.Rows, r)
+	}
+	return d
+}
+
+// lifelines returns the users and then the canisters, each in the order of its first event.
+func lifelines(events []fuzzer.Event) []string {
+	var names []string
+	receives := map[string]int{}
+	for _, e := range events {
+		for _, a := range e.Arrows {
+			if a.Kind == "call" || a.From == a.To {
+				receives[a.To] = 1
+			}
+			if a.Kind != "call" {
+				receives[a.From] = 1
+			}
+			for _, name := range []string{a.From, a.To} {
+				if !slices.Contains(names, name) {
+					names = append(names, name)
+				}
+			}
+		}
+	}
+	slices.SortStableFunc(names, func(a, b string) int { return receives[a] - receives[b] })
+	return names
+}
+
+// chart is the coverage curve over time, in a box of 1000 by 200.
+type chart struct {
+	Points string
+	Last   fuzzer.Progress
+}
+
+func newChart(timeline []fuzzer.Progress) chart {
+	c := chart{Points: "0,200", Last: timeline[len(timeline)-1]}
+	for _, p := range timeline {
+		c.Points += fmt.Sprintf(" %.1f,%.1f", 1000*p.Seconds/max(c.Last.Seconds, 1e-9),
+			200-196*float64(p.Edges)/float64(max(c.Last.Edges, 1)))
+	}
+	return c
+}
+
+// functionGroup is a list of functions with a heading.
+type functionGroup struct {
+	Title string
+	Total int
+	List  []fuzzer.FunctionCoverage
+}
+
+// functions groups a module's functions by coverage: partial, none or full. Within a group, functions named after a
+// canister method come first, since most others belong to the language's runtime. After that, functions with more
+// uncovered edges come first.
+func functions(c fuzzer.CanisterResult) []functionGroup {
+	named, methods := map[string]int{}, slices.Concat(c.Methods, c.Properties)
+	for _, f := range c.Functions {
+		if slices.ContainsFunc(methods, func(m fuzzer.NamedCounts) bool { return strings.HasSuffix(f.Name, m.Name) }) {
+			named[f.Name] = 1
+		}
+	}
+	groups := []functionGroup{{Title: "ran in part"}, {Title: "never ran"}, {Title: "ran in full"}}
+	all := slices.SortedStableFunc(slices.Values(c.Functions), func(a, b fuzzer.FunctionCoverage) int {
+		return cmp.Or(named[b.Name]-named[a.Name], cmp.Compare(b.Edges-b.Taken, a.Edges-a.Taken))
+	})
+	for _, f := range all {
+		g := &groups[0]
+		if f.Taken == 0 {
+			g = &groups[1]
+		} else if f.Taken == f.Edges {
+			g = &groups[2]
+		}
+		if g.Total++; len(g.List) < maxFunctions/len(groups) {
+			g.List = append(g.List, f)
+		}
+	}
+	return groups
+}

@@ -1,0 +1,270 @@
+package fuzzer
+
+import (
+	"errors"
+	"fmt"
+	"regexp"
+	"slices"
+
+	"github.com/lockstep-raft/lockstep/canister"
+	"github.com/lockstep-raft/lockstep/canister/program"
+	"github.com/lockstep-raft/lockstep/fsm"
+	"github.com/lockstep-raft/lockstep/internal/appproperty"
+)
+
+// key identifies a failure: two failures with the same key count as the same bug. Shrinking preserves the key.
+type key struct {
+	problem  Problem
+	canister string
+	// detail is the property's name, or the place and kind of a warning.
+	detail string
+}
+
+// failure is a violation or a warning, with the sequence that triggers it.
+type failure struct {
+	key
+	// subject and reason make a sentence: "app.invariant_ok", "is false".
+	subject, reason string
+	trace           *trace
+	// fuel is the fuel used by the execution that failed. It is 0 for a violated property or a memory leak.
+	fuel uint64
+}
+
+func (f *failure) Error() string { return f.subject + " " + f.reason }
+
+// judge holds the runner's state for checking properties.
+type judge struct {
+	// wanted reports whether a failure ends the sequence. warn, if not nil, receives the others.
+	wanted func(*failure) bool
+	warn   func(*failure)
+	// only, if not nil, is the one failure that matters. Other invariants are not queried.
+	only *key
+
+	// changed lists the canisters whose state may have changed since their invariants were last checked. changedAll
+	// stands for all canisters.
+	changed    []fsm.CanisterID
+	changedAll bool
+	// found is the failure that ends the sequence at the current step. warned are the step's other failures; they are
+	// passed to warn when the step is over and its trace is known.
+	found  *failure
+	warned []*failure
+}
+
+// report records a failure in the current step.
+func (j *judge) report(f *failure) {
+	switch {
+	case !j.wanted(f):
+		if j.warn != nil && !slices.ContainsFunc(j.warned, func(other *failure) bool { return other.key == f.key }) {
+			j.warned = append(j.warned, f)
+		}
+	case j.found == nil:
+		j.found = f
+	}
+}
+
+// verdict returns the failure that ends the sequence, or nil.
+func (j *judge) verdict() error {
+	if j.found == nil {
+		return nil
+	}
+	return j.found
+}
+
+// conclude finishes a step that returned err. It attaches the sequence so far to the step's failures, passes the
+// warnings to r.warn, and returns err.
+func (r *runner) conclude(err error) error {
+	f, failed := err.(*failure)
+	if failed {
+		f.trace = r.trace
+	}
+	for _, w := range r.warned {
+		if w.trace = r.trace; err == nil || failed {
+			r.warn(w)
+		}
+	}
+	r.found, r.warned = nil, r.warned[:0]
+	return err
+}
+
+// begin restores the initial state and checks its invariants.
+func (r *runner) begin() error {
+	if err := r.restore(&r.first); err != nil {
+		return err
+	}
+	r.changedAll = true
+	return r.conclude(r.checkInvariants())
+}
+
+// checkInvariants queries those invariants of running canisters whose result may have changed. It returns the failure
+// that ends the sequence, or nil.
+func (r *runner) checkInvariants() error {
+	changed, all := r.changed, r.changedAll
+	r.changed, r.changedAll = changed[:0], false
+	for i := range r.canisters {
+		c := &r.canisters[i]
+		release := r.releaseOf(c)
+		if release == nil || c.Life != fsm.Running {
+			continue
+		}
+		own := all || slices.Contains(changed, c.ID)
+		for _, p := range release.invariants {
+			if !own && (len(changed) == 0 || !isComposite(c, p)) {
+				continue
+			}
+			f, err := r.check(p, ProblemInvariant)
+			if err != nil {
+				return err
+			}
+			if f != nil {
+				r.report(f)
+			}
+		}
+	}
+	return r.verdict()
+}
+
+func isComposite(c *fsm.ExploredCanister, m *method) bool {
+	kind, _ := c.Module.Program.Method(m.name)
+	return kind == program.CompositeQuery
+}
+
+// checkAtRest returns the failures of the at_rest_* properties. It queries all of them even if r.only is set, because
+// any failure makes runner.rest run the timers again.
+func (r *runner) checkAtRest() (failed []*failure, err error) {
+	for i := range r.canisters {
+		release := r.releaseOf(&r.canisters[i])
+		for j := 0; release != nil && j < len(release.atRest); j++ {
+			f, err := r.check(release.atRest[j], ProblemAtRest)
+			if err != nil {
+				return nil, err
+			}
+			if f != nil {
+				failed = append(failed, f)
+			}
+		}
+	}
+	return failed, nil
+}
+
+var propertyArg = []byte(appproperty.Arg)
+
+// check queries the property p, and returns a failure if it is violated. A nil failure does not mean that it holds: the
+// query may have been skipped, or have had no usable answer, which is counted in Counts.Unknown.
+func (r *runner) check(p *method, problem Problem) (*failure, error) {
+	k, count := key{problem, p.canister, p.name}, &r.stats.centers[p.center]
+	if r.only != nil && *r.only != k && problem != ProblemAtRest {
+		return nil, nil
+	}
+	if count.unanswered && r.paused(p.center) {
+		count.Unknown++
+		return nil, nil
+	}
+	result, err := r.ask(p, fsm.Query{Canister: p.canister, Method: p.name, Arg: propertyArg, Caller: r.owner()})
+	if err != nil && !errors.Is(err, errCutShort) {
+		return nil, err
+	}
+	verdict, reason := appproperty.Judge(result)
+	if err != nil || result.Status == fsm.StatusOutOfFuel {
+		count.slow = true
+	}
+	if isComposite(r.named(p.canister), p) && slices.ContainsFunc(r.canisters, notRunning) {
+		// A composite query may have called a stopped canister, so its answer proves nothing.
+		verdict = appproperty.Unknown
+	}
+	r.narrator.checked(p, verdict, reason)
+	if count.unanswered = verdict == appproperty.Unknown; count.unanswered {
+		count.Unknown++
+		return nil, nil
+	}
+	if count.Calls++; verdict == appproperty.Holds {
+		count.Succeeded++
+		return nil, nil
+	}
+	return &failure{key: k, subject: p.String(), reason: reason}, nil
+}
+
+// reportEndless warns about inter-canister calls that never end: calls that are still outstanding after the runner has
+// tried to complete them all.
+func (r *runner) reportEndless() error {
+	f := &r.flights[0]
+	caller := r.idName(f.key.From)
+	r.report(&failure{key: key{ProblemCalls, caller, ""}, subject: "the calls of " + caller,
+		reason: "do not end: the last is " + methodText(f.canister, f.method), fuel: maxDrain * stepWork})
+	return r.verdict()
+}
+
+func notRunning(c fsm.ExploredCanister) bool { return c.Life != fsm.Running }
+
+// observe notes which canister an execution has changed, counts its reply, and warns if it trapped or used much fuel.
+// from is the call or task that caused the execution.
+func (r *runner) observe(x *fsm.Execution, from *flight) {
+	o := &x.Outcome
+	if o.Status.Committed() {
+		r.changed = append(r.changed, x.Canister)
+	}
+	i := slices.IndexFunc(r.canisters, func(c fsm.ExploredCanister) bool { return c.ID == x.Canister })
+	if i < 0 || o.Text == fsm.InjectedTrap {
+		return
+	}
+	c := &r.canisters[i]
+	if release := r.releaseOf(c); from.key.From != 0 && o.Status == canister.Replied && release != nil {
+		if m := release.byName[x.Method]; m != nil {
+			r.stats.centers[m.center].Served++
+		}
+	}
+	if o.Status == canister.Trapped || o.Fuel > c.Fuel/2 {
+		r.observeEnd(c, place(c.Name, x, from), ending{o.Status == canister.Trapped, o.Fuel, o.Text})
+	}
+}
+
+// place describes the entry point that an execution ran, for messages: "app.transfer", or "the timer of app".
+func place(name string, x *fsm.Execution, from *flight) string {
+	switch x.Entry {
+	case canister.EntryUpdate:
+		return name + "." + x.Method
+	case canister.EntryTimer:
+		return "the timer of " + name
+	case canister.EntryHeartbeat:
+		return "the heartbeat of " + name
+	case canister.EntryLowMemory:
+		return "the low-memory hook of " + name
+	case canister.EntryCleanup:
+		return "the cleanup of " + name + " for " + from.canister + "." + from.method
+	}
+	return "the callback of " + name + " for " + from.canister + "." + from.method
+}
+
+// ending holds the parts of an execution's outcome that can cause warnings.
+type ending struct {
+	trapped bool
+	fuel    uint64
+	text    string
+}
+
+// particulars matches the parts of a trap's text that vary with the arguments: principals, quoted strings and numbers.
+// They are masked so that equal traps are reported once.
+var particulars = regexp.MustCompile(`[a-z0-9]{5}(-[a-z0-9]{1,5})+|"[^"]*"|[0-9][0-9_]*`)
+
+// trapKindBytes is the length of the prefix of a trap's text that identifies its kind.
+const trapKindBytes = 120
+
+// observeEnd warns of a trap, or of an execution that has used more than half of its fuel.
+func (r *runner) observeEnd(c *fsm.ExploredCanister, place string, e ending) {
+	if e.trapped {
+		kind, known := r.stats.trapKinds[e.text]
+		if !known {
+			kind = particulars.ReplaceAllString(e.text, "#")
+			kind = kind[:min(len(kind), trapKindBytes)]
+			r.stats.noteTrapKind(e.text, kind)
+		}
+		r.report(&failure{key: key{ProblemTrap, c.Name, place + ": " + kind}, subject: place,
+			reason: "traps: " + e.text, fuel: e.fuel})
+	}
+	if e.fuel > c.Fuel/2 {
+		f := &failure{key: key{ProblemFuel, c.Name, place}, subject: place, reason: "runs out of fuel", fuel: e.fuel}
+		if e.fuel < c.Fuel {
+			f.reason = fmt.Sprintf("uses %d of its %d units of fuel", e.fuel, c.Fuel)
+		}
+		r.report(f)
+	}
+}

@@ -1,0 +1,228 @@
+package fuzzer
+
+import (
+	"errors"
+	"fmt"
+	"slices"
+	"strings"
+	"testing"
+
+	"github.com/lockstep-raft/lockstep/chaos/workload"
+)
+
+func limited(c Canister, limits string) Canister {
+	c.Limits = limits
+	return c
+}
+
+func TestVerdicts(t *testing.T) {
+	property := func(body string) string { return `(func (export "canister_query invariant_p") ` + body + `)` }
+	const trapsAfterInc = `(if (global.get $x) (then unreachable))`
+	for _, tc := range []struct {
+		name    string
+		parts   []string
+		verdict Verdict
+		text    string
+	}{
+		{"holds", []string{increment, alwaysTrue}, Held, "1 property held in 4,000 steps"},
+		{"false", []string{increment, xIsZero}, Violation, "app.invariant_zero is false after 1 step"},
+		{"false at once", []string{increment, property(`(call $answer (i32.const 0))`)}, Violation,
+			"in the first state"},
+		{"traps", []string{increment, property(trapsAfterInc + `(call $answer (i32.const 1))`)}, Violation, "trapped"},
+		{"no Boolean", []string{increment, property(`(call $answer (i32.const 7))`)}, Violation,
+			"neither a Candid bool"},
+		{"never answers", []string{increment, property(endless)}, Undecided, "invariant_p seldom or never answered"},
+		{"no update succeeds", []string{`(func (export "canister_update f") unreachable)`, alwaysTrue}, Undecided,
+			"no update succeeded"},
+		{"no property", []string{increment}, Held, "The application was not judged"},
+		{"upgrade traps", []string{increment, `(func (export "canister_pre_upgrade") ` + trapsAfterInc + `)`},
+			Violation,
+			"the upgrade of app traps after 2 steps"},
+		{"upgrade never ends", []string{increment, `(func (export "canister_post_upgrade") ` + endless + `)`},
+			Violation,
+			"the upgrade of app runs out of fuel after 1 step"},
+		{"calls never end", []string{pong, allSettled, caller("1", "", `(drop (call $call (i32.const 1))) return`, ""),
+			`(func (export "canister_init") (drop (call $timer (i64.const 1))))
+			 (func (export "canister_post_upgrade") (drop (call $timer (i64.const 1))))
+			 (func (export "canister_global_timer") (drop (call $call (i32.const 1))))`}, Undecided, ""},
+	} {
+		t.Run(tc.name, func(t *testing.T) {
+			app := limited(watModule(t, "app", tc.parts...), "Fuel=30000000 InstallFuel=30000000")
+			wantVerdict(t, searched(t, Config{}, app), tc.verdict, tc.text)
+		})
+	}
+}
+
+func TestNothingJudgedIsUndecided(t *testing.T) {
+	wantVerdict(t, searched(t, Config{Off: Faults}, watModule(t, "app", increment)), Undecided, "nothing was judged")
+}
+
+// lock takes a lock that a timer frees after a year. The timer ticks every second.
+const lock = `(global $until (mut i64) (i64.const 0))
+	(func $tick (drop (call $timer (i64.add (call $time) (i64.const 1000000000)))))
+	(func (export "canister_update lock")
+		(global.set $y (i32.const 1)) (global.set $until (i64.add (call $time) (i64.const 31536000000000000)))
+		(call $tick) (call $ok))
+	(func (export "canister_global_timer")
+		(if (i64.gt_u (call $time) (global.get $until)) (then FREE) (else (call $tick))))`
+
+func TestTimersGetTheirChance(t *testing.T) {
+	for free, want := range map[string]Verdict{"(global.set $y (i32.const 0))": Held, "": Violation,
+		"(call $tick)": Violation} {
+		app := watModule(t, "app", strings.Replace(lock, "FREE", free, 1), allSettled)
+		wantVerdict(t, replayedText(t, newTestTarget(t, Config{}, app), "user1 calls app.lock"), want, "")
+	}
+}
+
+func TestStoppedCanisterIsJudgedWhenItStarts(t *testing.T) {
+	app := watModule(t, "app", caller("2", "", "(call $inc)", ""), xIsZero)
+	r := replayedText(t, newTestTarget(t, Config{}, app, watModule(t, "peer", pong)),
+		"1 user1 calls app.ping", "stop app", "run peer.pong of 1", "return peer.pong of 1", "wait 1s", "start app",
+		"wait 1s")
+	wantVerdict(t, r, Violation, "is false after 6 steps")
+}
+
+func TestWarnings(t *testing.T) {
+	if testing.Short() {
+		t.Skip("long searches")
+	}
+	for problem, body := range map[Problem]string{
+		ProblemTrap: `(if (i32.gt_u (call $size) (i32.const 2)) (then unreachable))`,
+		ProblemFuel: `(if (i32.gt_u (call $size) (i32.const 2)) (then ` + endless + `))`,
+		ProblemMemory: `(call $inc) (if (i32.eqz (i32.and (global.get $x) (i32.const 63)))
+			(then (drop (memory.grow (i32.const 1)))))`,
+	} {
+		t.Run(string(problem), func(t *testing.T) {
+			app := limited(watModule(t, "app", `(func (export "canister_update f") `+body+` (call $ok))`, increment,
+				alwaysTrue),
+				"Fuel=30000000")
+			r := searched(t, Config{Steps: 30_000}, app)
+			wantVerdict(t, r, Held, "")
+			if len(r.Warnings) != 1 || r.Warnings[0].Problem != problem || len(r.Warnings[0].Lines) > 2 {
+				t.Fatalf("warnings %+v, want one of kind %s with a short example", r.Warnings, problem)
+			}
+			r = searched(t, Config{Steps: 30_000, FailOn: Set[Problem]{problem}}, app)
+			wantVerdict(t, r, Violation, "app")
+			_, text, _ := strings.Cut(string(r.Violations[0].Text), "\n")
+			wantVerdict(t, replayedText(t, newTestTarget(t, Config{}, app), text), Violation, "app")
+		})
+	}
+}
+
+func TestKeepGoingListsEachFailure(t *testing.T) {
+	app := watModule(t, "app", increment, xIsZero,
+		`(func (export "canister_pre_upgrade") (if (global.get $x) (then unreachable)))`,
+		`(func (export "canister_query invariant_few") (call $answer (i32.lt_u (global.get $x) (i32.const 5))))`)
+	var got []string
+	for _, v := range searched(t, Config{KeepGoing: true, Jobs: 2}, app).Violations {
+		sentence, _, _ := strings.Cut(v.Sentence(), " (shrunk")
+		got = append(got, strings.TrimSuffix(sentence, ": unreachable"))
+	}
+	slices.Sort(got)
+	want := []string{"app.invariant_few is false after 5 steps", "app.invariant_zero is false after 1 step",
+		"the upgrade of app traps after 2 steps"}
+	if !slices.Equal(got, want) {
+		t.Errorf("violations %q, want %q", got, want)
+	}
+}
+
+func TestOnlyTheNewReleaseIsJudged(t *testing.T) {
+	app, old := watModule(t, "app", pong, alwaysTrue), watModule(t, "app", increment, xIsZero)
+	app.Old = &old.Module
+	r := searched(t, Config{}, app)
+	if wantVerdict(t, r, Held, "1 property held"); r.Canisters[0].Upgrades.Succeeded == 0 {
+		t.Error("no upgrade has run")
+	}
+	wantVerdict(t, searched(t, Config{Off: Faults}, app), Held, "1 property held")
+}
+
+// migration is a release whose upgrade traps with a text unless the stable memory is empty, and then grows it.
+func migration(t *testing.T, text string) Canister {
+	t.Helper()
+	source := strings.Replace(prelude, "(memory 1)", `
+		(import "ic0" "trap" (func $trap (param i32 i32)))
+		(import "ic0" "stable64_grow" (func $grow (param i64) (result i64)))
+		(memory 1)`, 1) + pong + alwaysTrue + fmt.Sprintf(`
+		(data (i32.const 200) %q)
+		(func (export "canister_post_upgrade")
+			(if (i64.ne (call $grow (i64.const 1)) (i64.const 0))
+				(then (call $trap (i32.const 200) (i32.const %d))))))`,
+		text, len(text))
+	m, err := workload.ParseModule("app", []byte(source))
+	if err != nil {
+		t.Fatal(err)
+	}
+	return Canister{Module: m}
+}
+
+func TestMigrationsRunOnce(t *testing.T) {
+	old := watModule(t, "app", increment)
+	for _, text := range []string{"RTS error: Memory-incompatible program upgrade",
+		"stable variable `jobs` of type `Nat` expected but not found"} {
+		app := migration(t, text)
+		r := searched(t, Config{}, app)
+		if wantVerdict(t, r, Violation, text); !strings.Contains(strings.Join(r.Notes, ""), "--upgrade-from") {
+			t.Errorf("notes %q do not name --upgrade-from", r.Notes)
+		}
+		app.Old = &old.Module
+		r = searched(t, Config{}, app)
+		if wantVerdict(t, r, Held, ""); !strings.Contains(strings.Join(r.Notes, ""), "cannot be upgraded to itself") {
+			t.Errorf("notes %q do not mention the second upgrade", r.Notes)
+		}
+	}
+	app := migration(t, "unknown layout")
+	app.Old = &old.Module
+	wantVerdict(t, searched(t, Config{}, app), Violation, "unknown layout")
+	wantVerdict(t, searched(t, Config{Off: Set[Fault]{FaultUpgrades}}, app), Held, "1 property held")
+}
+
+func TestShrinkingJoinsJumpsOfTime(t *testing.T) {
+	const hour = 3600_000_000_000
+	target := newTestTarget(t, Config{}, watModule(t, "app", pong, fmt.Sprintf(
+		`(func (export "canister_query invariant_early") (call $answer (i64.lt_u (call $time) (i64.const %d))))`,
+		startTime+hour)))
+	w := newTestWorker(t, target, false)
+	w.ended = nil
+	err := w.steps([]step{{action: actWait, number: hour / 12}, {action: actWait, number: hour - hour/12}})
+	f, failed := errors.AsType[*failure](err)
+	if !failed {
+		t.Fatalf("the two jumps gave %v", err)
+	}
+	if f, _, err = shrink(w.runner, f, violationWork, func() bool { return false }); err != nil || f.trace.len() != 1 {
+		t.Errorf("shrunk to %q: %v", target.lines(f.trace.steps()), err)
+	}
+}
+
+// The timer only runs because the property at rest is false, and its third run breaks the invariant.
+func TestViolationOnTheWayToRestIsConfirmed(t *testing.T) {
+	const soon = `(drop (call $timer (i64.add (call $time) (i64.const 1000000000))))`
+	app := watModule(t, "app", pong, `(func (export "canister_init") `+soon+`)
+		(func (export "canister_global_timer") (call $inc) `+soon+`)
+		(func (export "canister_query at_rest_done") (call $answer (i32.gt_u (global.get $x) (i32.const 5))))
+		(func (export "canister_query invariant_few") (call $answer (i32.lt_u (global.get $x) (i32.const 3))))`)
+	wantVerdict(t, searched(t, Config{}, app), Violation, "invariant_few is false")
+}
+
+func TestCallsThatNeverEndAreNotFine(t *testing.T) {
+	if testing.Short() {
+		t.Skip("runs calls up to the limit of a sequence")
+	}
+	const retry = `(table funcref (elem $again $again))
+		(func $again (param i32) (local $n i32)
+			(loop $work (br_if $work (i32.lt_u (local.tee $n (i32.add (local.get $n) (i32.const 1))) (i32.const 9000))))
+			(drop (call $call (i32.const 1))))
+		(func (export "canister_update go")
+			(if (i32.eq (call $word) (i32.const 7)) (then (call $again (i32.const 0)))))`
+	atRest := `(func (export "canister_query at_rest_true") (call $answer (i32.const 1)))`
+	cfg := Config{Steps: 30_000}
+	wantVerdict(t, searched(t, cfg, watModule(t, "app", pong, retry, atRest)), Undecided, "calls of app do not end")
+}
+
+func TestReplayNeedsAnAnswerAtItsEnd(t *testing.T) {
+	app := limited(watModule(t, "app", increment, `(func (export "canister_query invariant_walk")
+		(if (i32.gt_u (global.get $x) (i32.const 4)) (then `+endless+`))
+		(call $answer (i32.const 1)))`), "Fuel=1000000")
+	target := newTestTarget(t, Config{}, app)
+	wantVerdict(t, replayedText(t, target, "user1 calls app.inc times 4"), Held, "")
+	wantVerdict(t, replayedText(t, target, "user1 calls app.inc times 5"), Undecided, "invariant_walk had no answer")
+}

@@ -1,0 +1,264 @@
+package fuzzer
+
+import (
+	"errors"
+	"fmt"
+	"maps"
+	"slices"
+	"strconv"
+	"strings"
+	"time"
+
+	"github.com/lockstep-raft/lockstep/canister"
+	"github.com/lockstep-raft/lockstep/fsm"
+	"github.com/lockstep-raft/lockstep/internal/text/textfile"
+)
+
+// Limits of a saved sequence.
+const (
+	MaxFileBytes = 64 << 20
+	maxFileSteps = 1_000_000
+	maxTimes     = 10_000_000
+	maxLabel     = 1_000_000_000
+)
+
+// parser reads one saved sequence.
+type parser struct {
+	releases
+	sequence Sequence
+	labels   map[int]bool
+	rest     string // of the current line
+}
+
+// Parse reads a saved sequence for the target. An error names the file and the line.
+func (t *Target) Parse(name string, file []byte) (*Sequence, error) {
+	text, err := textfile.Decode(file)
+	if err != nil {
+		return nil, fmt.Errorf("%s: %w", name, err)
+	}
+	p := &parser{releases: releases{t: t}, sequence: Sequence{Name: name}, labels: map[int]bool{}}
+	number, begun := 0, false
+	for line := range strings.Lines(string(text)) {
+		number++
+		if p.rest = strings.TrimSpace(line); p.rest == "" || p.rest[0] == '#' {
+			continue
+		}
+		if begun {
+			err = p.line()
+		} else {
+			err, begun = p.header(), true
+		}
+		if err != nil {
+			return nil, fmt.Errorf("%s:%d: %w", name, number, err)
+		}
+	}
+	if !begun {
+		return nil, fmt.Errorf("%s: the file is empty: want a sequence that begins with %q", name, formatName+" 1")
+	}
+	return &p.sequence, nil
+}
+
+// word returns the next word of the line, or "" at its end.
+func (p *parser) word() string {
+	end := strings.IndexAny(p.rest, " \t(")
+	if end < 0 {
+		end = len(p.rest)
+	}
+	word := p.rest[:end]
+	p.rest = strings.TrimLeft(p.rest[end:], " \t")
+	return word
+}
+
+func (p *parser) keyword() string { return strings.ToLower(p.word()) }
+
+func (p *parser) number(what string, least, most int) (int, error) {
+	word := p.word()
+	n, err := strconv.Atoi(word)
+	if err != nil || n < least || n > most {
+		return 0, fmt.Errorf("invalid %s %q: want a number from %d to %d", what, Shortened(word), least, most)
+	}
+	return n, nil
+}
+
+func (p *parser) header() error {
+	if p.keyword() != formatName {
+		return fmt.Errorf("this is not a sequence of cluster fuzz: its first line must be %q", formatName+" 1")
+	}
+	if version := p.word(); version != strconv.Itoa(formatVersion) {
+		return fmt.Errorf("the file has version %q, and this program reads version %d", Shortened(version),
+			formatVersion)
+	}
+	return p.end()
+}
+
+func (p *parser) end() error {
+	if p.rest != "" {
+		return fmt.Errorf("unexpected %q at the end of the line", Shortened(p.rest))
+	}
+	return nil
+}
+
+func (p *parser) line() (err error) {
+	if len(p.sequence.steps) == maxFileSteps {
+		return fmt.Errorf("the sequence has more than %d steps", maxFileSteps)
+	}
+	// A line without a label gets one above maxLabel, to which no other line can refer.
+	s := step{label: maxLabel + 1 + len(p.sequence.steps)}
+	line := p.rest
+	first := p.keyword()
+	if first == "option" {
+		return p.option()
+	}
+	if p.rest = line; first != "" && strings.Trim(first, "0123456789") == "" {
+		if s.label, err = p.number("label", 1, maxLabel); err != nil {
+			return err
+		}
+		if p.labels[s.label] {
+			return fmt.Errorf("two steps have the label %d", s.label)
+		}
+	}
+	if err := p.step(&s); err != nil {
+		return err
+	}
+	p.note(&s)
+	p.labels[s.label], p.sequence.steps = true, append(p.sequence.steps, s)
+	return p.end()
+}
+
+func (p *parser) option() (err error) {
+	switch name := p.keyword(); name {
+	case "self-calls":
+		p.sequence.selfCalls = true
+	case "fail-on":
+		p.sequence.failOn, err = ParseSet(strings.Split(p.word(), ","), Warnings)
+	default:
+		return fmt.Errorf("unknown option %q: want self-calls or fail-on", Shortened(name))
+	}
+	return errors.Join(err, p.end())
+}
+
+func (p *parser) step(s *step) error {
+	first, after := p.keyword(), p.rest
+	if p.keyword() == "calls" && p.rest != "" {
+		return p.call(s, first)
+	}
+	p.rest = after
+	i := slices.Index(actionWords[actRun:], first)
+	if i < 0 {
+		return fmt.Errorf("unknown step %q: want USER calls, %s", Shortened(first),
+			strings.Join(actionWords[actRun:], ", "))
+	}
+	switch s.action = actRun + action(i); {
+	case s.action == actRest:
+		return nil
+	case s.action == actWait:
+		word := p.word()
+		wait, err := time.ParseDuration(word)
+		if s.number = int64(wait); err != nil || wait < 0 {
+			return fmt.Errorf("invalid time %q: want a duration such as 90s or 24h", Shortened(word))
+		}
+		return nil
+	case s.action.delivers():
+		if err := p.method(s); err != nil {
+			return err
+		}
+	default:
+		s.canister = p.word()
+	}
+	if _, err := canister.ParsePrincipal(s.canister); p.of(s.canister) == nil &&
+		(err != nil || s.action == actUpgrade) {
+		return p.noCanister(s.canister)
+	}
+	return p.modifiers(s)
+}
+
+func (p *parser) noCanister(name string) error {
+	var names []string
+	for _, a := range p.t.apps {
+		names = append(names, a.Name)
+	}
+	return fmt.Errorf("there is no canister %q: want one of %s", Shortened(name), strings.Join(names, ", "))
+}
+
+// method reads CANISTER.METHOD. The method may be quoted.
+func (p *parser) method(s *step) error {
+	line := p.rest
+	word := p.word()
+	if name, _, quoted := strings.Cut(word, `."`); quoted {
+		text, err := strconv.QuotedPrefix(line[len(name)+1:])
+		if err != nil {
+			return fmt.Errorf("invalid quoted method in %q", Shortened(line))
+		}
+		s.canister, p.rest = name, strings.TrimLeft(line[len(name)+1+len(text):], " \t")
+		s.method, err = strconv.Unquote(text)
+		return err
+	}
+	dot := strings.LastIndexByte(word, '.')
+	if dot < 0 {
+		return fmt.Errorf("invalid method %q: want CANISTER.METHOD", Shortened(word))
+	}
+	s.canister, s.method = word[:dot], word[dot+1:]
+	return nil
+}
+
+// modifiers reads the words between a step's method or canister and its argument.
+func (p *parser) modifiers(s *step) (err error) {
+	callback := s.action == actReturn || s.action == actReject || s.action == actTimeOut
+	for err == nil && p.rest != "" && p.rest[0] != '(' && !strings.HasPrefix(p.rest, "hex") {
+		n := 0
+		switch word := p.keyword(); {
+		case word == "of" && s.action.delivers():
+			s.of, err = p.number("label", 1, maxLabel)
+		case word == "number" && s.action.delivers():
+			n, err = p.number("number", 1, maxLabel)
+			s.nth = n - 1
+		case word == "seed" && s.action == actRun:
+			n, err = p.number("seed", 0, maxLabel)
+			s.number = int64(n)
+		case word == "times" && s.action == actCall:
+			s.times, err = p.number("count", 1, maxTimes)
+		case word == "trap" && callback:
+			s.trap = true
+		case word == "queue-full" && s.action <= actHeartbeat:
+			s.full, err = p.number("number", 1, maxLabel)
+		default:
+			return fmt.Errorf("unexpected %q in a step %q", Shortened(word), actionWords[s.action])
+		}
+	}
+	if err == nil && s.action.delivers() && !p.labels[s.of] {
+		return errors.New(`want "of LABEL", with the label of the earlier step that has made the call`)
+	}
+	return err
+}
+
+func (p *parser) call(s *step, user string) (err error) {
+	s.action = actCall
+	if i := slices.IndexFunc(p.t.users, func(u principal) bool { return u.name == user }); i >= 0 {
+		s.caller = p.t.users[i].bytes
+	} else if s.caller, err = fsm.ParseCaller(user); err != nil || user == "" {
+		return fmt.Errorf("unknown user %q: want a principal, or one of %s", Shortened(user),
+			strings.Join(slices.Sorted(maps.Keys(Users(nil))), ", "))
+	}
+	if err := p.method(s); err != nil {
+		return err
+	}
+	release := p.of(s.canister)
+	if release == nil {
+		return p.noCanister(s.canister)
+	}
+	m := release.byName[s.method]
+	if m == nil {
+		return fmt.Errorf("module %s does not export the method %q", s.canister, Shortened(s.method))
+	}
+	if err := p.modifiers(s); err != nil {
+		return err
+	}
+	text := p.rest
+	if p.rest = ""; text == "" {
+		text = "()"
+	}
+	if s.arg, err = p.t.parseArgument(text, m.types); err != nil {
+		return fmt.Errorf("argument of %s: %w", m, err)
+	}
+	return nil
+}

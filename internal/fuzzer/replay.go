@@ -1,0 +1,104 @@
+package fuzzer
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"slices"
+	"time"
+
+	"github.com/lockstep-raft/lockstep/canister"
+	"github.com/lockstep-raft/lockstep/fsm"
+)
+
+// replayed is the outcome of one sequence on a new machine.
+type replayed struct {
+	failure  *failure // nil if nothing has failed
+	events   []Event
+	skipped  int
+	stats    *stats
+	executed uint64
+	// unfinished reports that calls between canisters were still outstanding at the end of the replay.
+	unfinished bool
+}
+
+// replay applies a sequence to a new state machine with the canisters' real fuel limits, and then drains all pending
+// calls and timers to check the at_rest_* properties. If only is not nil, it ignores all failures but the one with that
+// key.
+func (t *Target) replay(ctx context.Context, engine *canister.Engine, s *Sequence, only *key) (_ replayed, err error) {
+	var out replayed
+	n := &narrator{failed: map[string]Event{}}
+	r, err := t.newRunner(fsm.Config{Engine: engine, CanisterLog: n.print})
+	if err != nil {
+		return out, err
+	}
+	defer func() { err = errors.Join(err, r.close()) }()
+	n.r, r.narrator, r.only, r.selfCalls = r, n, only, r.selfCalls || s.selfCalls
+	r.ended = func() bool { return ctx.Err() != nil }
+	r.wanted = func(f *failure) bool {
+		if only != nil {
+			return f.key == *only
+		}
+		return t.cfg.isViolation(f.problem) || s.failOn.Has(f.problem)
+	}
+	err = r.begin()
+	steps, lines := append(slices.Clip(s.steps), step{action: actRest}), t.lines(s.steps)
+	for i := 0; i < len(steps) && err == nil; i++ {
+		if err = r.apply(steps[i]); err == errSkipped {
+			n.skipped(lines[i])
+			out.skipped, err = out.skipped+1, nil
+		}
+	}
+	if f, failed := errors.AsType[*failure](err); failed {
+		out.failure, err = f, nil
+	} else if err == errCutShort {
+		err = ctx.Err()
+	}
+	out.events, out.stats, out.executed, out.unfinished = n.end(out.failure), r.stats, r.executed, len(r.flights) > 0
+	return out, err
+}
+
+// unanswered returns the properties that could not be checked in the final state of a replay: those whose query gave no
+// answer, and the at_rest_* properties if inter-canister calls were still outstanding. It returns nil if the replay
+// found a failure.
+func (t *Target) unanswered(out *replayed) (names []string) {
+	for _, a := range t.apps {
+		for _, p := range a.last.properties() {
+			restless := out.unfinished && slices.Contains(a.last.atRest, p)
+			if out.failure == nil && (restless || out.stats.centers[p.center].unanswered) {
+				names = append(names, oneLine(p.String()))
+			}
+		}
+	}
+	return names
+}
+
+// Replay applies saved sequences, each to a new machine, and judges all properties. It does not search.
+func (t *Target) Replay(ctx context.Context, sequences []*Sequence) (*Result, error) {
+	began := time.Now()
+	engine, err := canister.NewEngine(canister.EngineConfig{CacheDir: t.cfg.Cache})
+	if err != nil {
+		return nil, err
+	}
+	defer engine.Close()
+	result, total := &Result{}, newStats(t)
+	for _, s := range sequences {
+		out, err := t.replay(ctx, engine, s, nil)
+		if err != nil {
+			return nil, fmt.Errorf("replay %s: %w", s.Name, err)
+		}
+		total.add(out.stats)
+		result.Steps += out.executed
+		result.Replays = append(result.Replays, Replay{File: s.Name, Steps: len(s.steps), Skipped: out.skipped,
+			Failed: out.failure != nil, Unfinished: out.unfinished && out.failure == nil, Events: out.events,
+			Unanswered: t.unanswered(&out)})
+		if out.failure != nil {
+			f := t.describe(out.failure)
+			f.File, f.Events, f.Confirmed = s.Name, out.events, true
+			result.Violations = append(result.Violations, f)
+		}
+	}
+	result.Seconds = time.Since(began).Seconds()
+	t.summarize(result, total, &totalCoverage{})
+	return result, nil
+}

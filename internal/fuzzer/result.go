@@ -1,0 +1,205 @@
+package fuzzer
+
+import (
+	"cmp"
+	"fmt"
+	"slices"
+	"strconv"
+	"strings"
+
+	"github.com/lockstep-raft/lockstep/internal/appproperty"
+	"github.com/lockstep-raft/lockstep/internal/text/demangle"
+)
+
+// Verdict is the outcome of a search or a replay.
+type Verdict string
+
+// The verdicts.
+const (
+	Held      Verdict = "held"
+	Violation Verdict = "violation"
+	Undecided Verdict = "undecided"
+)
+
+// Result describes a finished search or replay.
+type Result struct {
+	Verdict Verdict `json:"verdict"`
+	// Summary is a sentence with the reason for the verdict.
+	Summary     string  `json:"summary"`
+	Seed        uint64  `json:"seed,omitempty"`
+	Jobs        int     `json:"jobs,omitempty"`
+	Steps       uint64  `json:"steps"`
+	Seconds     float64 `json:"seconds"`
+	Interrupted bool    `json:"interrupted,omitempty"`
+
+	Violations []*Failure `json:"violations"`
+	Warnings   []*Failure `json:"warnings"`
+	Replays    []Replay   `json:"replays,omitempty"`
+	// Notes are sentences about what the search has left out.
+	Notes []string `json:"notes,omitempty"`
+
+	Canisters []CanisterResult `json:"canisters"`
+	// Faults counts the injected faults by kind.
+	Faults map[Fault]uint64 `json:"faults"`
+	// CutShort counts the executions that were undone because they were slow.
+	CutShort uint64     `json:"cut_short"`
+	Corpus   int        `json:"corpus"`
+	Timeline []Progress `json:"timeline,omitempty"`
+}
+
+// Failure is a violation or a warning.
+type Failure struct {
+	Problem  Problem `json:"problem"`
+	Canister string  `json:"canister"`
+	// Subject and Reason together form a sentence, such as "app.invariant_ok" and "is false". Control codes in them are
+	// escaped.
+	Subject string `json:"subject"`
+	Reason  string `json:"reason"`
+	// Steps is the length of the failing sequence. Each repetition of a repeated call counts as a step.
+	Steps int `json:"steps"`
+	// ShrunkFrom is the length of the sequence before shrinking. ShrinkingCut reports that shrinking stopped before it
+	// was complete, usually because its budget ran out.
+	ShrunkFrom   int  `json:"shrunk_from,omitempty"`
+	ShrinkingCut bool `json:"shrinking_cut,omitempty"`
+	// FoundAfter is the time from the start of the search, in seconds.
+	FoundAfter float64 `json:"found_after,omitempty"`
+	// Confirmed reports that the violation occurred again on a new state machine without coverage instrumentation.
+	// Events describes that run, step by step.
+	Confirmed bool    `json:"confirmed,omitempty"`
+	Events    []Event `json:"events,omitempty"`
+	// Lines are the steps in the syntax of a saved sequence, and Text is the whole file to save.
+	Lines []string `json:"lines"`
+	Text  []byte   `json:"-"`
+	// Name is a suggested file name, without extension. The caller sets File to the path where it saved Text, and Again
+	// to the command that replays it.
+	Name  string `json:"-"`
+	File  string `json:"file,omitempty"`
+	Again string `json:"again,omitempty"`
+}
+
+// Replay describes one replayed file.
+type Replay struct {
+	File  string `json:"file"`
+	Steps int    `json:"steps"`
+	// Skipped is the number of steps that did not apply, such as the delivery of a call that the module does not make.
+	Skipped int  `json:"skipped"`
+	Failed  bool `json:"failed"`
+	// Unfinished reports that calls between canisters were still outstanding at the end of the replay.
+	Unfinished bool `json:"unfinished,omitempty"`
+	// Unanswered are the properties that had no answer in the final state.
+	Unanswered []string `json:"unanswered,omitempty"`
+	Events     []Event  `json:"events"`
+}
+
+// CanisterResult describes how well one canister was tested.
+type CanisterResult struct {
+	Name       string                `json:"name"`
+	Principal  string                `json:"principal"`
+	Properties []NamedCounts         `json:"properties"`
+	Ignored    []appproperty.Ignored `json:"ignored,omitempty"`
+	Methods    []NamedCounts         `json:"methods"`
+	Upgrades   Counts                `json:"upgrades"`
+	// Taken is the number of control-flow edges that were covered, and Edges the number of all. Both are sums over
+	// Functions, which is empty if the module ran without coverage instrumentation.
+	Taken     int                `json:"edges_taken"`
+	Edges     int                `json:"edges"`
+	Functions []FunctionCoverage `json:"-"`
+}
+
+// NamedCounts are the counts of a method or a property.
+type NamedCounts struct {
+	Name  string `json:"name"`
+	Query bool   `json:"query,omitempty"`
+	Counts
+}
+
+// Sentence returns a one-line description of the failure that includes the length of the failing sequence.
+func (f *Failure) Sentence() string {
+	after := "after " + Count(uint64(f.Steps), "step")
+	if f.Steps == 0 {
+		after = "in the first state"
+	}
+	if f.ShrunkFrom > f.Steps {
+		after += " (shrunk from " + Count(uint64(f.ShrunkFrom), "") + ")"
+	}
+	if verb, text, found := strings.Cut(f.Reason, ": "); found {
+		return fmt.Sprintf("%s %s %s: %s", f.Subject, verb, after, text)
+	}
+	return f.Subject + " " + f.Reason + " " + after
+}
+
+// maxScenario limits the number of lines that Story returns.
+const maxScenario = 40
+
+// Story describes the failing sequence, one line per event. It omits the middle of a long sequence.
+func (f *Failure) Story() (lines []string) {
+	width := len(strconv.Itoa(len(f.Lines)))
+	for _, e := range f.Events {
+		switch {
+		case e.Check:
+		case e.Part:
+			lines = append(lines, fmt.Sprintf("%*s    %s", width, "", e.Text))
+		default:
+			lines = append(lines, fmt.Sprintf("%*d  %s", width, e.Step, e.Text))
+		}
+	}
+	return Abridged(lines, maxScenario)
+}
+
+// Abridged shortens a list to about n lines: the first ones, the last ones, and a line that counts the rest.
+func Abridged(lines []string, n int) []string {
+	if len(lines) <= n+1 {
+		return lines
+	}
+	return slices.Concat(lines[:n/2], []string{fmt.Sprintf("… %d more lines", len(lines)-n)},
+		lines[len(lines)-(n-n/2):])
+}
+
+// Count formats n with thousands separators, followed by noun, which is made plural unless n is 1.
+func Count(n uint64, noun string) string {
+	digits := strconv.FormatUint(n, 10)
+	for i := len(digits) - 3; i > 0; i -= 3 {
+		digits = digits[:i] + "," + digits[i:]
+	}
+	if stem, y := strings.CutSuffix(noun, "y"); y && n != 1 {
+		noun = stem + "ies"
+	} else if n != 1 && noun != "" {
+		noun += "s"
+	}
+	return strings.TrimSpace(digits + " " + noun)
+}
+
+// describe converts a failure to its exported form.
+func (t *Target) describe(f *failure) *Failure {
+	s := &Sequence{steps: renumbered(f.trace.steps()), selfCalls: t.cfg.SelfCalls}
+	if slices.Contains(Warnings, f.problem) {
+		s.failOn = Set[Problem]{f.problem}
+	}
+	v := &Failure{Problem: f.problem, Canister: f.canister, Subject: oneLine(f.subject),
+		Reason: oneLine(Shortened(f.reason)),
+		Steps:  f.trace.size(), Lines: t.lines(s.steps), Name: fileName(f)}
+	v.Text = t.format(s, []string{v.Sentence()})
+	return v
+}
+
+// fileName returns a name for a failure's file, without extension.
+func fileName(f *failure) string {
+	name := f.canister + "-" + string(f.problem)
+	if f.problem == ProblemInvariant || f.problem == ProblemAtRest {
+		name = strings.TrimPrefix(strings.TrimPrefix(f.detail, appproperty.InvariantPrefix), appproperty.AtRestPrefix)
+	}
+	name = strings.Map(func(r rune) rune {
+		if r < 0x80 && plainMethod.MatchString(string(r)) {
+			return r
+		}
+		return '_'
+	}, name)
+	return cmp.Or(strings.TrimLeft(name[:min(len(name), 100)], "-"), "property")
+}
+
+func functionName(name string, index int) string {
+	if name == "" {
+		return "function " + strconv.Itoa(index)
+	}
+	return oneLine(demangle.Name(name))
+}

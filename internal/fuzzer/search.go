@@ -1,0 +1,208 @@
+package fuzzer
+
+import (
+	"context"
+	"errors"
+	"math"
+	"sync"
+	"sync/atomic"
+	"time"
+
+	"golang.org/x/sync/errgroup"
+
+	"github.com/lockstep-raft/lockstep/canister"
+)
+
+// Progress describes a search at one moment.
+type Progress struct {
+	Seconds float64 `json:"seconds"`
+	Steps   uint64  `json:"steps"`
+	Edges   int     `json:"edges"`
+	Corpus  int     `json:"corpus"`
+}
+
+// Listener holds callbacks that report a search's progress. They are called one at a time, must be quick, and may be
+// nil.
+type Listener struct {
+	// Phase names what the search does next, such as "compiling".
+	Phase func(string)
+	// Progress is called a few times a second while the workers search.
+	Progress func(Progress)
+	// Found is called as soon as a violation is found, before it is shrunk.
+	Found func(*Failure)
+}
+
+// search holds the state of one call to Search.
+type search struct {
+	target   *Target
+	listener Listener
+	engine   *canister.Engine
+	coverage totalCoverage
+	workers  []*worker
+	began    time.Time
+	// limit is the number of steps at which every worker ends.
+	limit atomic.Uint64
+
+	mu       sync.Mutex // guards the listener and seen
+	seen     map[key]*Failure
+	timeline []Progress
+}
+
+// Search searches until it finds a violation, Config.Steps or Config.Duration is reached, or ctx ends. It then shrinks
+// and confirms what it has found. An error means that the application cannot be installed, or the host has failed.
+func (t *Target) Search(ctx context.Context, l Listener) (_ *Result, err error) {
+	s := &search{target: t, listener: l, seen: map[key]*Failure{}}
+	s.coverage.taken = map[canister.ModuleHash]*moduleCoverage{}
+	s.limit.Store(math.MaxUint64)
+	result := &Result{Seed: t.cfg.Seed, Jobs: t.cfg.Jobs}
+	seeds, err := t.seeds(result)
+	if err != nil {
+		return nil, err
+	}
+	s.phase("compiling")
+	probes := !t.cfg.Without.Has(TechniqueGuidance)
+	if s.engine, err = canister.NewEngine(canister.EngineConfig{CacheDir: t.cfg.Cache, Probes: probes}); err != nil {
+		return nil, err
+	}
+	defer func() { err = errors.Join(err, s.close()) }()
+	if err := s.startWorkers(); err != nil {
+		return nil, err
+	}
+	s.phase("searching")
+	if err := s.runWorkers(ctx, seeds); err != nil {
+		return nil, err
+	}
+	last, total := s.timeline[len(s.timeline)-1], newStats(t)
+	result.Steps, result.Seconds, result.Corpus, result.Timeline = last.Steps, last.Seconds, last.Corpus, s.timeline
+	result.Interrupted = ctx.Err() != nil
+	for _, w := range s.workers {
+		total.add(w.stats)
+		result.CutShort += w.cut
+	}
+	if err := s.saveCorpus(); err != nil {
+		result.Notes = append(result.Notes, "The corpus was not saved: "+err.Error())
+	}
+	if err := s.finish(ctx, result); err != nil {
+		return nil, err
+	}
+	t.summarize(result, total, &s.coverage)
+	return result, nil
+}
+
+func (s *search) phase(name string) {
+	if s.listener.Phase != nil {
+		s.listener.Phase(name)
+	}
+}
+
+func (s *search) close() error {
+	var errs []error
+	for _, w := range s.workers {
+		errs = append(errs, w.close())
+	}
+	s.engine.Close()
+	return errors.Join(errs...)
+}
+
+func (s *search) startWorkers() error {
+	for i := range s.target.cfg.Jobs {
+		w, err := s.newWorker(i)
+		if err != nil {
+			return err
+		}
+		s.workers = append(s.workers, w)
+	}
+	return s.target.compileUpgrades(s.workers[0].machine)
+}
+
+// stepsOf returns the step limit of a worker.
+func (s *search) stepsOf(index int) uint64 {
+	cfg, limit := &s.target.cfg, s.limit.Load()
+	if cfg.Steps == 0 {
+		return limit
+	}
+	return min(limit, (cfg.Steps+uint64(cfg.Jobs-1-index))/uint64(cfg.Jobs))
+}
+
+// progressEvery is the time between calls of Listener.Progress. maxTimeline limits the length of Result.Timeline.
+const (
+	progressEvery = 200 * time.Millisecond
+	maxTimeline   = 512
+)
+
+func (s *search) runWorkers(ctx context.Context, seeds [][]step) error {
+	s.began = time.Now()
+	if d := s.target.cfg.Duration; d > 0 {
+		var cancel func()
+		ctx, cancel = context.WithTimeout(ctx, d)
+		defer cancel()
+	}
+	group, ctx := errgroup.WithContext(ctx)
+	defer context.AfterFunc(ctx, func() { s.limit.Store(0) })()
+	for _, w := range s.workers {
+		group.Go(func() error { return w.run(seeds) })
+	}
+	ended := make(chan error, 1)
+	go func() { ended <- group.Wait() }()
+	ticker := time.NewTicker(progressEvery)
+	defer ticker.Stop()
+	for tick, every := 0, 1; ; tick++ {
+		select {
+		case err := <-ended:
+			for _, w := range s.workers {
+				w.shownSteps.Store(w.executed)
+			}
+			s.timeline = append(s.timeline, s.progress())
+			return err
+		case <-ticker.C:
+		}
+		if p := s.progress(); tick%every == 0 {
+			s.timeline = append(s.timeline, p)
+		}
+		if len(s.timeline) == maxTimeline {
+			for i := range maxTimeline / 2 {
+				s.timeline[i] = s.timeline[2*i]
+			}
+			s.timeline, every = s.timeline[:maxTimeline/2], 2*every
+		}
+	}
+}
+
+// progress returns the current progress, and reports it to the listener.
+func (s *search) progress() Progress {
+	p := Progress{Seconds: time.Since(s.began).Seconds(), Edges: s.coverage.count()}
+	for _, w := range s.workers {
+		p.Steps, p.Corpus = p.Steps+w.shownSteps.Load(), p.Corpus+int(w.shownEntries.Load())
+	}
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	if s.listener.Progress != nil {
+		s.listener.Progress(p)
+	}
+	return p
+}
+
+// found records the violation f that worker w has found. Unless Config.KeepGoing is set, it also ends the search. If
+// Config.Steps is set, the other workers first continue up to w's step count, so that the result does not depend on
+// their speed.
+func (s *search) found(w *worker, f *failure) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	if cfg := &s.target.cfg; !cfg.KeepGoing {
+		limit := uint64(0)
+		if cfg.Steps > 0 {
+			limit = w.executed + 1
+		}
+		for old := s.limit.Load(); limit < old && !s.limit.CompareAndSwap(old, limit); {
+			old = s.limit.Load()
+		}
+	}
+	if s.seen[f.key] != nil {
+		return
+	}
+	first := s.target.describe(f)
+	first.FoundAfter = time.Since(s.began).Seconds()
+	if s.seen[f.key] = first; s.listener.Found != nil && (s.target.cfg.KeepGoing || len(s.seen) == 1) {
+		s.listener.Found(first)
+	}
+}

@@ -1,0 +1,214 @@
+package fuzzer
+
+import (
+	"context"
+	"fmt"
+	"math/big"
+	"os"
+	"reflect"
+	"slices"
+	"strings"
+	"testing"
+
+	"github.com/lockstep-raft/lockstep/canister"
+	"github.com/lockstep-raft/lockstep/canister/program"
+	"github.com/lockstep-raft/lockstep/chaos/workload"
+	"github.com/lockstep-raft/lockstep/fsm"
+	"github.com/lockstep-raft/lockstep/internal/dev/testcache"
+)
+
+func TestSeedAndStepsRepeatASearch(t *testing.T) {
+	for _, variant := range []string{"buggy", "fixed"} {
+		outcome := func(seed uint64) string {
+			r := searched(t, Config{Seed: seed, Jobs: 2}, appModule(t, "app", "self-transfer/"+variant))
+			if variant == "buggy" {
+				return fmt.Sprint(r.Violations[0].ShrunkFrom, r.Violations[0].Lines)
+			}
+			return fmt.Sprint(r.Steps, r.Corpus, r.Faults, r.Canisters)
+		}
+		if a, b, other := outcome(7), outcome(7), outcome(8); a != b || a == other {
+			t.Errorf("%s: seed 7 gave\n%s\nand then\n%s\nand seed 8\n%s", variant, a, b, other)
+		}
+	}
+}
+
+// magic fails for one 32-bit value, which is no constant of the module.
+const magic = `(func (export "canister_update guess")
+	(if (i32.eq (i32.add (i32.mul (call $word) (i32.const 77777)) (i32.const 1234567)) (i32.const 0x5eed5eed))
+		(then (call $inc)))
+	(call $ok))`
+
+func TestComparisonsLeadToAMagicValue(t *testing.T) {
+	app := watModule(t, "app", magic, xIsZero)
+	wantVerdict(t, searched(t, Config{Steps: 20_000}, app), Violation, "after 1 step")
+	wantVerdict(t, searched(t, Config{Steps: 20_000, Without: Set[Technique]{TechniqueGuidance}}, app), Held, "")
+}
+
+func TestSolutions(t *testing.T) {
+	const want = 3_000_000_019
+	for name, tc := range map[string]struct {
+		wide bool
+		f    func(x uint64) uint64
+	}{
+		"plain":    {false, func(x uint64) uint64 { return x }},
+		"tagged":   {true, func(x uint64) uint64 { return x<<32 | 0x4000 }},
+		"negated":  {false, func(x uint64) uint64 { return uint64(uint32(99 - x)) }},
+		"multiple": {true, func(x uint64) uint64 { return 24*x + 5 }},
+		"xor":      {false, func(x uint64) uint64 { return x ^ 0xdeadbeef }},
+	} {
+		for value, delta := range map[int64]int64{6: 1, 7: -1} {
+			c := program.Comparison{A: tc.f(uint64(value)), B: tc.f(want), Wide: tc.wide}
+			got := solutions(big.NewInt(value), big.NewInt(delta), c, tc.f(uint64(value+delta)))
+			if !slices.ContainsFunc(got, func(n *big.Int) bool { return n.Cmp(big.NewInt(want)) == 0 }) {
+				t.Errorf("%s from %d: %v, want %d among them", name, value, got, want)
+			}
+		}
+	}
+}
+
+// An endless loop must leave most of the work to the other methods.
+func TestEndlessLoopCostsABoundedShare(t *testing.T) {
+	if testing.Short() {
+		t.Skip("long searches")
+	}
+	app := limited(watModule(t, "app", `(func (export "canister_update spin") `+endless+`)`, increment, alwaysTrue),
+		"Fuel=100000000")
+	w := newTestWorker(t, newTestTarget(t, Config{Steps: 20_000}, app), true)
+	if err := w.run(nil); err != nil {
+		t.Fatal(err)
+	}
+	spin := w.apps[0].last.byName["spin"].center
+	spent := w.stats.centers[spin].Calls*100_000_000 + w.budget.centers[spin].excess
+	if w.stats.centers[spin].Calls == 0 || spent > w.work*55/100 {
+		t.Errorf("%d calls to the end and %d cut short took %d of %d units", w.stats.centers[spin].Calls, w.cut, spent,
+			w.work)
+	}
+}
+
+func newTestWorker(t *testing.T, target *Target, probes bool) *worker {
+	t.Helper()
+	engine, err := canister.NewEngine(canister.EngineConfig{CacheDir: testcache.Modules(), Probes: probes})
+	if err != nil {
+		t.Fatal(err)
+	}
+	s := &search{target: target, engine: engine, seen: map[key]*Failure{}}
+	s.coverage.taken = map[canister.ModuleHash]*moduleCoverage{}
+	s.limit.Store(1 << 62)
+	if err := s.startWorkers(); err != nil {
+		t.Fatal(err)
+	}
+	t.Cleanup(func() {
+		if err := s.close(); err != nil {
+			t.Error(err)
+		}
+	})
+	return s.workers[0]
+}
+
+// Every saved state must equal the state that its steps reach on a machine without probes and without saved states, and
+// the next call must use the same fuel there.
+func TestSavedStatesEqualReplays(t *testing.T) {
+	if testing.Short() {
+		t.Skip("long searches")
+	}
+	for _, name := range []string{"reused-ids", "self-transfer", "lost-timer"} { // Motoko, Rust and C
+		t.Run(name, func(t *testing.T) {
+			target := newTestTarget(t, Config{Steps: 3000}, appModule(t, "app", name+"/fixed"))
+			w, plain := newTestWorker(t, target, true), newTestWorker(t, target, false)
+			if err := w.run(nil); err != nil || len(w.corpus) < 10 {
+				t.Fatalf("%d entries in the corpus: %v", len(w.corpus), err)
+			}
+			w.collect()
+			w.ended, plain.ended = nil, nil
+			for i := 0; i < len(w.corpus); i += 1 + len(w.corpus)/15 {
+				e := w.corpus[i]
+				if err := w.restore(e.after); err != nil {
+					t.Fatal(err)
+				}
+				if err := plain.goTo(e.trace, nil); err != nil {
+					t.Fatal(err)
+				}
+				w.generator.newProfile(1)
+				s := w.generator.call()
+				if got, want := nextOutcome(t, w, s), nextOutcome(t, plain, s); !reflect.DeepEqual(got, want) {
+					t.Fatalf("after %q:\n%+v\nwant\n%+v", target.lines(e.trace.steps()), got, want)
+				}
+			}
+		})
+	}
+}
+
+func nextOutcome(t *testing.T, w *worker, s step) []any {
+	t.Helper()
+	r, err := w.explorer.Send(fsm.Message{Kind: fsm.KindUpdate, Canister: "app", Method: s.method, Arg: s.arg,
+		Caller: s.caller}, fsm.Steering{})
+	if err != nil {
+		t.Fatal(err)
+	}
+	c := w.explorer.Canisters(nil)[0]
+	return []any{r.Result, c.Version, c.Timer, c.MemoryBytes, c.StableBytes, w.explorer.Time()}
+}
+
+// Each call dirties 32 pages, and a search makes far more of those than it may keep.
+func TestPagesAreCollected(t *testing.T) {
+	app := watModule(t, "app", alwaysTrue, `(func (export "canister_update fill")
+		(call $inc) (drop (memory.grow (i32.sub (i32.const 3) (memory.size))))
+		(memory.fill (i32.const 65536) (i32.or (global.get $x) (i32.const 128)) (i32.const 131072)) (call $ok))`)
+	w := newTestWorker(t, newTestTarget(t, Config{Steps: 3000}, app), true)
+	if err := w.run(nil); err != nil {
+		t.Fatal(err)
+	}
+	if made := w.stats.succeeded * 32; made < 3*leastCollect || w.explorer.Pages() > leastCollect+leastCollect/4 {
+		t.Errorf("%d of %d pages are left", w.explorer.Pages(), made)
+	}
+}
+
+func TestCorpusIsKept(t *testing.T) {
+	if testing.Short() {
+		t.Skip("long searches")
+	}
+	dir, app := t.TempDir(), watModule(t, "app", magic, alwaysTrue)
+	first := searched(t, Config{Corpus: dir, Steps: 20_000}, app)
+	files, _ := SequenceFiles(dir)
+	if err := os.WriteFile(dir+"/old.txt", []byte("lockstep-fuzz 1\nuser1 calls app.gone\n"), 0o666); err != nil {
+		t.Fatal(err)
+	}
+	// A search without guidance cannot find the magic value, unless the corpus has it.
+	cfg := Config{Corpus: dir, Without: Set[Technique]{TechniqueGuidance}, Steps: 20_000}
+	r := searched(t, cfg, watModule(t, "app", magic, xIsZero))
+	if wantVerdict(t, r, Violation, "is false"); !strings.Contains(strings.Join(r.Notes, ""), "old.txt:2") {
+		t.Errorf("notes %q do not name the file that does not fit", r.Notes)
+	}
+	again := searched(t, Config{Corpus: dir, Steps: 20_000, Seed: 2}, app)
+	if more, _ := SequenceFiles(dir); len(more) != len(files)+1 ||
+		again.Canisters[0].Taken != first.Canisters[0].Taken {
+		t.Errorf("the corpus grew from %d to %d files without new coverage", len(files)+1, len(more))
+	}
+}
+
+func TestCallsNarrowAndMessagesSeed(t *testing.T) {
+	app := watModule(t, "app", increment, pong, xIsZero)
+	only := []workload.Call{{Message: workload.Message{Canister: "app", Method: "pong"}, Weight: 1}}
+	wantVerdict(t, searched(t, Config{Calls: only}, app), Held, "")
+	seed := []workload.Message{{Canister: "app", Method: "inc"}}
+	wantVerdict(t, searched(t, Config{Calls: only, Messages: seed}, app), Violation, "is false")
+}
+
+func TestInterruptedSearchIsUndecided(t *testing.T) {
+	ctx, cancel := context.WithCancel(t.Context())
+	defer cancel()
+	target := newTestTarget(t, Config{Steps: 1 << 60}, watModule(t, "app", increment, alwaysTrue))
+	r, err := target.Search(ctx, Listener{Progress: func(Progress) { cancel() }})
+	if err != nil {
+		t.Fatal(err)
+	}
+	wantVerdict(t, r, Undecided, "interrupted")
+}
+
+func TestShrinkingKeepsEqualValuesEqual(t *testing.T) {
+	r := searched(t, Config{Steps: 50_000}, appModule(t, "app", "self-transfer/buggy"))
+	wantVerdict(t, r, Violation, "after 2 steps")
+	if got, want := r.Violations[0].Lines[1], `2 user1 calls app.transfer (principal "${user1}", 1)`; got != want {
+		t.Errorf("the second step is %s, want %s", got, want)
+	}
+}

@@ -1,0 +1,131 @@
+package fuzzer
+
+import (
+	"bytes"
+
+	"github.com/lockstep-raft/lockstep/canister/candid"
+	"github.com/lockstep-raft/lockstep/fsm"
+)
+
+// Counts holds the outcomes of the calls of a method, the checks of a property or the upgrades of a canister.
+type Counts struct {
+	// Calls is the number of calls that have completed. Succeeded counts those that were not refused or rejected, did
+	// not trap, and did not reply with an Err variant.
+	Calls     uint64 `json:"calls"`
+	Succeeded uint64 `json:"succeeded"`
+	// Served is the number of times that the method replied to a call from another canister.
+	Served uint64 `json:"served,omitempty"`
+	// Unknown is the number of checks of a property that got no answer.
+	Unknown uint64 `json:"unknown,omitempty"`
+	// Why is the reason of one call that did not succeed.
+	Why string `json:"why,omitempty"`
+
+	unanswered bool // the last check of a property got no answer
+	slow       bool // a check of the property ran out of fuel or was cut short
+}
+
+func (c *Counts) add(other *Counts) {
+	c.Calls, c.Succeeded = c.Calls+other.Calls, c.Succeeded+other.Succeeded
+	c.Served, c.Unknown = c.Served+other.Served, c.Unknown+other.Unknown
+	c.slow = c.slow || other.slow
+	if c.Why == "" {
+		c.Why = other.Why
+	}
+}
+
+// stats counts what a runner has done.
+type stats struct {
+	centers []Counts
+	faults  map[Fault]uint64
+	// succeeded counts the successes of all users' calls.
+	succeeded uint64
+	// trapKinds caches the kind of a trap, which is its text with the varying parts masked, by its full text.
+	trapKinds map[string]string
+	parts     []candid.Part
+}
+
+func newStats(t *Target) *stats {
+	return &stats{centers: make([]Counts, t.centers), faults: map[Fault]uint64{}, trapKinds: map[string]string{}}
+}
+
+func (s *stats) add(other *stats) {
+	for i := range s.centers {
+		s.centers[i].add(&other.centers[i])
+	}
+	for f, n := range other.faults {
+		s.faults[f] += n
+	}
+}
+
+func (s *stats) noteTrapKind(text, kind string) {
+	if len(s.trapKinds) >= 256 {
+		clear(s.trapKinds)
+	}
+	s.trapKinds[text] = kind
+}
+
+// faultsOf calls do for each fault that a step injects, other than reordering.
+func faultsOf(s *step, do func(Fault)) {
+	switch s.action {
+	case actDrop, actReject:
+		if !s.inert {
+			do(FaultRejects)
+		}
+	case actTimeOut:
+		do(FaultTimeouts)
+	case actWait:
+		do(FaultTime)
+	case actStop:
+		do(FaultStops)
+	case actUpgrade:
+		do(FaultUpgrades)
+	}
+	if s.trap {
+		do(FaultTraps)
+	}
+	if s.full > 0 {
+		do(FaultRejects)
+	}
+}
+
+func (s *stats) count(applied *step) { faultsOf(applied, func(f Fault) { s.faults[f]++ }) }
+
+// answered counts the result of a user's call or of an upgrade, unless it is still pending.
+func (s *stats) answered(center int, r *fsm.Result) {
+	if r.Status == fsm.StatusPending {
+		return
+	}
+	c := &s.centers[center]
+	c.Calls++
+	switch {
+	case r.Status == fsm.StatusNoReply, r.Status == fsm.StatusReplied && !s.isErr(r.Reply):
+		c.Succeeded++
+		s.succeeded++
+	case c.Why != "":
+	case r.Status == fsm.StatusReplied:
+		c.Why = "replied with Err"
+	default:
+		c.Why = r.Status.String() + ": " + r.Text
+	}
+}
+
+var errCases = [...]uint32{candid.Hash("Err"), candid.Hash("err")}
+
+// isErr reports whether a reply is a Candid variant whose tag is Err or err.
+func (s *stats) isErr(reply []byte) bool {
+	if len(reply) > maxHarvestBytes || bytes.HasPrefix(reply, []byte("DIDL\x00")) { // no type table, so no variant
+		return false
+	}
+	var err error
+	if s.parts, err = candid.Parts(s.parts[:0], reply); err != nil || len(s.parts) == 0 {
+		return false
+	}
+	p := s.parts[0]
+	if p.Type.Kind != candid.Variant || int(reply[p.Start]) >= min(len(p.Type.Fields), 0x80) {
+		return false
+	}
+	id := p.Type.Fields[reply[p.Start]].ID
+	return id == errCases[0] || id == errCases[1]
+}
+
+func (s *stats) upgraded(a *app, r *fsm.Result) { s.answered(a.upgrades, r) }

@@ -1,0 +1,246 @@
+package fuzzer
+
+import (
+	"bytes"
+	"crypto/sha256"
+	"errors"
+	"fmt"
+	"slices"
+	"strings"
+	"sync"
+
+	"github.com/lockstep-raft/lockstep/canister"
+	"github.com/lockstep-raft/lockstep/canister/candid"
+	"github.com/lockstep-raft/lockstep/canister/program"
+	"github.com/lockstep-raft/lockstep/chaos/workload"
+	"github.com/lockstep-raft/lockstep/fsm"
+	"github.com/lockstep-raft/lockstep/internal/appproperty"
+)
+
+// Target is an application that is ready to be searched or replayed.
+type Target struct {
+	cfg  Config
+	apps []*app
+	// users are the simulated users: their principals, and their names in saved sequences.
+	users []principal
+	// centers is the number of cost centers (see budget).
+	centers int
+	// names caches the result of the method principals.
+	names     []principalText
+	namesOnce sync.Once
+}
+
+// principal is a principal with its name.
+type principal struct {
+	name  string
+	bytes []byte
+}
+
+// app is one canister of the application, with the versions of its module.
+type app struct {
+	*Canister
+	// first is the version of the module in the initial state, and last the version after an upgrade. They are the same
+	// unless Canister.Old is a different module.
+	first, last *release
+	// tasks is the cost center (see budget) of the canister's timer and heartbeat, and upgrades that of its upgrades.
+	tasks, upgrades int
+}
+
+// release is one version of a canister's module.
+type release struct {
+	module     *workload.Module
+	methods    []*method // the methods that users call
+	byName     map[string]*method
+	invariants []*method
+	atRest     []*method
+	ignored    []appproperty.Ignored
+}
+
+// method is an exported method.
+type method struct {
+	canister, name string
+	query          bool
+	// described reports whether the module's Candid interface declares the method. If so, types are its argument types,
+	// and header is the Candid type header that starts each encoded argument.
+	described bool
+	types     []*candid.Type
+	header    []byte
+	// weight is the relative frequency with which the method is called, and args are the encoded arguments to choose
+	// from. Both come from Config.Calls. Without args, arguments are generated.
+	weight int
+	args   [][]byte
+	center int
+}
+
+func (m *method) String() string { return m.canister + "." + m.name }
+
+// The names of some simulated users. "outsider" stands for a canister outside the application: it has a canister's
+// principal, so its calls bypass canister_inspect_message.
+const (
+	userOwner     = "owner"
+	userAnonymous = "anonymous"
+	userOutsider  = "outsider"
+)
+
+var (
+	anonymous = []byte{4}
+	outsider  = canister.Principal(1 << 20)
+)
+
+// userPrincipal returns a self-authenticating principal for a name.
+func userPrincipal(name string) []byte {
+	sum := sha256.Sum224([]byte("lockstep fuzz " + name))
+	return append(sum[:], 2)
+}
+
+// Users returns the principals of the simulated users as text, by name. owner is as in Config.Owner.
+func Users(owner []byte) map[string]string {
+	texts := map[string]string{}
+	for _, u := range users(owner) {
+		texts[u.name] = canister.PrincipalText(u.bytes)
+	}
+	return texts
+}
+
+func users(owner []byte) []principal {
+	if owner == nil {
+		owner = userPrincipal(userOwner)
+	}
+	return []principal{{"user1", userPrincipal("user1")}, {"user2", userPrincipal("user2")},
+		{"user3", userPrincipal("user3")}, {userOwner, owner}, {userAnonymous, anonymous}, {userOutsider, outsider}}
+}
+
+// NewTarget validates cfg and returns its Target. It does not compile the modules.
+func NewTarget(cfg Config) (*Target, error) {
+	if len(cfg.Canisters) == 0 {
+		return nil, errors.New("there is no canister to search")
+	}
+	t := &Target{cfg: cfg, users: users(cfg.Owner)}
+	for i := range cfg.Canisters {
+		a := &app{Canister: &cfg.Canisters[i], tasks: t.newCenter(), upgrades: t.newCenter()}
+		if t.app(a.Name) != nil {
+			return nil, fmt.Errorf("two modules are given for canister %s", a.Name)
+		}
+		a.last = t.newRelease(a.Name, &a.Module)
+		if a.first = a.last; a.Old != nil && a.Old.Hash != a.Hash {
+			a.first = t.newRelease(a.Name, a.Old)
+			// Check properties only in the version under test, not in the older one.
+			a.first.invariants, a.first.atRest = nil, nil
+		}
+		t.apps = append(t.apps, a)
+	}
+	active := func(a *app) bool { return len(a.last.methods)+len(a.first.methods) > 0 || a.Ticks }
+	if !slices.ContainsFunc(t.apps, active) {
+		return nil, errors.New("the modules export no method to call, no timer and no heartbeat")
+	}
+	return t, nil
+}
+
+func (t *Target) newCenter() int {
+	t.centers++
+	return t.centers - 1
+}
+
+func (t *Target) app(name string) *app {
+	for _, a := range t.apps {
+		if a.Name == name {
+			return a
+		}
+	}
+	return nil
+}
+
+func (t *Target) owner() []byte {
+	return t.users[slices.IndexFunc(t.users, func(u principal) bool { return u.name == userOwner })].bytes
+}
+
+// userName returns the name of a user, or else the principal's text.
+func (t *Target) userName(p []byte) string {
+	if bytes.Equal(p, anonymous) {
+		return userAnonymous
+	}
+	for _, u := range t.users {
+		if bytes.Equal(u.bytes, p) {
+			return u.name
+		}
+	}
+	return canister.PrincipalText(p)
+}
+
+func (t *Target) newRelease(name string, m *workload.Module) *release {
+	set := m.Properties
+	r := &release{module: m, byName: map[string]*method{}, ignored: set.Ignored}
+	for _, export := range slices.Concat(m.Updates, m.Queries, set.Invariants, set.AtRest) {
+		if r.byName[export] != nil {
+			continue
+		}
+		f := &method{canister: name, name: export, query: !slices.Contains(m.Updates, export), center: t.newCenter()}
+		if m.Interface != nil && m.Interface.Methods[export] != nil {
+			f.described, f.types = true, append([]*candid.Type{}, m.Interface.Methods[export].Args...)
+			f.header = candid.Header(f.types)
+		}
+		r.byName[export] = f
+		switch {
+		case slices.Contains(set.Invariants, export):
+			r.invariants = append(r.invariants, f)
+		case slices.Contains(set.AtRest, export):
+			r.atRest = append(r.atRest, f)
+		case t.narrow(f):
+			r.methods = append(r.methods, f)
+		}
+	}
+	return r
+}
+
+// narrow reports whether the simulated users may call the method f, and sets its weight and arguments from
+// Config.Calls. If that list is empty, they may call every method except those that toolchains export for themselves.
+func (t *Target) narrow(f *method) bool {
+	if len(t.cfg.Calls) == 0 {
+		f.weight = 1
+		// Toolchains export methods for their own use under such names.
+		return !strings.HasPrefix(f.name, "__") && strings.IndexAny(f.name, "<@") != 0
+	}
+	generated := false
+	for _, c := range t.cfg.Calls {
+		if c.Canister == f.canister && c.Method == f.name {
+			f.weight, f.args, generated = f.weight+c.Weight, append(f.args, c.Arg), generated || c.Arg == nil
+		}
+	}
+	if generated {
+		f.args = nil
+	}
+	return f.weight > 0
+}
+
+// release returns the configured version of a's module that matches running. It returns nil if none does, as when the
+// application itself has installed another module.
+func (a *app) release(running *canister.Module) *release {
+	switch running.Program.Hash {
+	case a.last.module.Hash:
+		return a.last
+	case a.first.module.Hash:
+		return a.first
+	}
+	return nil
+}
+
+func (r *release) properties() []*method { return slices.Concat(r.invariants, r.atRest) }
+
+// upgraded reports whether the search should upgrade a canister. If some canister has properties, mocks are skipped:
+// a mock is a canister with no properties, no configured upgrade and no way to keep its state. A canister whose
+// upgrade argument is unknown is skipped too. The upgrade from an older version is made even if the fault "upgrades"
+// is off.
+func (t *Target) upgraded(a *app, c *fsm.ExploredCanister) bool {
+	p, judged := c.Module.Program, func(a *app) bool { return len(a.last.invariants)+len(a.last.atRest) > 0 }
+	if t.cfg.Off.Has(FaultUpgrades) && (a.first == a.last || a.release(c.Module) != a.first) || a.lacksUpgradeArg() {
+		return false
+	}
+	return judged(a) || !slices.ContainsFunc(t.apps, judged) || a.first != a.last || a.UpgradeArg != nil ||
+		p.KeepMemory || p.Has(program.PreUpgradeExport) || p.Has(program.PostUpgradeExport) || c.StableBytes > 0
+}
+
+// lacksUpgradeArg reports whether the canister cannot be upgraded for lack of an argument: it was restored, its module
+// takes an install argument, and no UpgradeArg is given.
+func (a *app) lacksUpgradeArg() bool {
+	return a.Restored && a.UpgradeArg == nil && a.Interface != nil && len(a.Interface.Init) > 0
+}

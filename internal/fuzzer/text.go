@@ -1,0 +1,238 @@
+package fuzzer
+
+import (
+	"bytes"
+	"encoding/hex"
+	"fmt"
+	"regexp"
+	"slices"
+	"strconv"
+	"strings"
+	"sync"
+	"time"
+
+	"github.com/lockstep-raft/lockstep/canister"
+	"github.com/lockstep-raft/lockstep/canister/candid"
+	"github.com/lockstep-raft/lockstep/fsm"
+	"github.com/lockstep-raft/lockstep/internal/text/textfile"
+)
+
+// A saved sequence is a text file; docs/fuzzing.md has its grammar. Its first line is the format's name and version.
+const (
+	formatName    = "lockstep-fuzz"
+	formatVersion = 1
+)
+
+var actionWords = [...]string{actCall: "calls", actRun: "run", actReturn: "return", actDrop: "drop",
+	actReject:  "reject",
+	actTimeOut: "timeout", actWait: "wait", actTimer: "timer", actHeartbeat: "heartbeat", actStop: "stop",
+	actStart:   "start",
+	actUpgrade: "upgrade", actRest: "rest"}
+
+// Sequence is a list of steps, with the options needed to replay them.
+type Sequence struct {
+	// Name is the name of the sequence's file, for use in output and errors.
+	Name      string
+	steps     []step
+	selfCalls bool
+	failOn    Set[Problem]
+}
+
+// format returns the text of a sequence, with comments at its head.
+func (t *Target) format(s *Sequence, comments []string) []byte {
+	var b bytes.Buffer
+	fmt.Fprintf(&b, "%s %d\n", formatName, formatVersion)
+	for _, line := range comments {
+		fmt.Fprintln(&b, strings.TrimRight("# "+oneLine(line), " "))
+	}
+	if s.selfCalls {
+		b.WriteString("option self-calls\n")
+	}
+	if len(s.failOn) > 0 {
+		fmt.Fprintf(&b, "option fail-on %s\n", s.failOn)
+	}
+	for _, line := range t.lines(s.steps) {
+		b.WriteString(line + "\n")
+	}
+	return b.Bytes()
+}
+
+// releases tracks which version of its module each canister runs, as the steps of a sequence are parsed or formatted.
+type releases struct {
+	t        *Target
+	upgraded []string
+}
+
+func (r *releases) note(s *step) {
+	if s.action == actUpgrade && !slices.Contains(r.upgraded, s.canister) {
+		r.upgraded = append(r.upgraded, s.canister)
+	}
+}
+
+// of returns the version of its module that the named canister runs at this point of the sequence, or nil if there is
+// no such canister.
+func (r *releases) of(name string) *release {
+	switch a := r.t.app(name); {
+	case a == nil:
+		return nil
+	case slices.Contains(r.upgraded, name):
+		return a.last
+	default:
+		return a.first
+	}
+}
+
+// lines returns a line for each step.
+func (t *Target) lines(steps []step) []string {
+	lines, now := make([]string, len(steps)), releases{t: t}
+	for i := range steps {
+		now.note(&steps[i])
+		lines[i] = strconv.Itoa(steps[i].label) + " " + t.line(&steps[i], now.of(steps[i].canister))
+	}
+	return lines
+}
+
+func (t *Target) line(s *step, r *release) string {
+	words := []string{actionWords[s.action]}
+	add := func(wanted bool, more ...string) {
+		if wanted {
+			words = append(words, more...)
+		}
+	}
+	if s.action == actCall {
+		words = []string{t.userName(s.caller), "calls"}
+	}
+	add(s.action == actWait, time.Duration(s.number).String())
+	add(s.action == actCall || s.action.delivers(), methodText(s.canister, s.method))
+	add(s.action >= actTimer && s.action <= actUpgrade, s.canister)
+	add(s.action.delivers(), "of", strconv.Itoa(s.of))
+	add(s.nth > 0, "number", strconv.Itoa(s.nth+1))
+	add(s.action == actRun && s.number != 0, "seed", strconv.FormatInt(s.number, 10))
+	add(s.times > 0, "times", strconv.Itoa(s.times))
+	add(s.trap, "trap")
+	add(s.full > 0, "queue-full", strconv.Itoa(s.full))
+	if s.action == actCall {
+		words = append(words, t.argumentText(r, s.method, s.arg))
+	}
+	return strings.Join(words, " ")
+}
+
+var plainMethod = regexp.MustCompile(`^[A-Za-z0-9_-]+$`)
+
+func methodText(canister, method string) string {
+	if !plainMethod.MatchString(method) {
+		method = strconv.Quote(method)
+	}
+	return canister + "." + method
+}
+
+// argumentText formats an argument so that parseArgument returns the same bytes.
+func (t *Target) argumentText(r *release, method string, arg []byte) string {
+	var types []*candid.Type
+	if r != nil && r.byName[method] != nil {
+		types = r.byName[method].types
+	}
+	if text, err := candid.Decode(arg, r.fieldNames()); err == nil {
+		for _, candidate := range []string{t.readable(text), text} {
+			if again, err := t.parseArgument(candidate, types); err == nil && bytes.Equal(again, arg) {
+				return candidate
+			}
+		}
+	}
+	return strings.TrimSpace("hex " + hex.EncodeToString(arg))
+}
+
+func (r *release) fieldNames() map[uint32]string {
+	if r == nil || r.module.Interface == nil {
+		return nil
+	}
+	return r.module.Interface.Names()
+}
+
+// readableParts matches, in Candid text, a quoted string or a number's type annotation such as " : nat64".
+var readableParts = regexp.MustCompile(`"(?:[^"\\]|\\.)*"| : (?:nat|int|float)[0-9]*`)
+
+// readable returns Candid text without the types of numbers, and with names in place of known principals.
+func (t *Target) readable(text string) string {
+	return readableParts.ReplaceAllStringFunc(text, func(part string) string {
+		if part[0] != '"' {
+			return ""
+		}
+		for _, p := range t.principals() {
+			if len(part) > 8 && p.name != userAnonymous && part[1:len(part)-1] == p.text {
+				return `"${` + p.name + `}"`
+			}
+		}
+		return part
+	})
+}
+
+type principalText struct{ name, text string }
+
+// principals returns the names and principals of all canisters and simulated users. If a user has the same name as a
+// canister, the user is left out.
+func (t *Target) principals() []principalText {
+	t.namesOnce.Do(func() {
+		for _, a := range t.apps {
+			t.names = append(t.names, principalText{a.Name, a.principal()})
+		}
+		for _, u := range t.users {
+			if t.app(u.name) == nil {
+				t.names = append(t.names, principalText{u.name, canister.PrincipalText(u.bytes)})
+			}
+		}
+	})
+	return t.names
+}
+
+func (a *app) principal() string { return canister.PrincipalText(canister.Principal(uint64(a.ID))) }
+
+// parseArgument reads Candid in parentheses, or "hex" and bytes. types are nil if they are not known.
+func (t *Target) parseArgument(text string, types []*candid.Type) ([]byte, error) {
+	if digits, found := strings.CutPrefix(text, "hex"); found {
+		return hex.DecodeString(strings.TrimSpace(digits))
+	}
+	if strings.Contains(text, "${") {
+		for _, p := range t.principals() {
+			text = strings.ReplaceAll(text, `"${`+p.name+`}"`, `"`+p.text+`"`)
+		}
+	}
+	return candid.Encode(text, types)
+}
+
+// shownBytes limits the length of a value or a text in the description of a sequence.
+const shownBytes = 200
+
+// valueText formats a message for display. The text may be truncated.
+func (t *Target) valueText(canister string, message []byte) string {
+	var names map[uint32]string
+	if a := t.app(canister); a != nil {
+		names = a.last.fieldNames()
+	} else if canister == fsm.ManagementCanister {
+		names = managementNames()
+	}
+	text, err := candid.Decode(message, names)
+	if err != nil {
+		return Shortened("bytes " + candid.Quote(message[:min(len(message), shownBytes)]))
+	}
+	return Shortened(t.readable(text))
+}
+
+// Shortened truncates a text to about 200 bytes.
+func Shortened(text string) string {
+	if len(text) <= shownBytes {
+		return text
+	}
+	return strings.ToValidUTF8(text[:shownBytes], "") + "…"
+}
+
+// oneLine escapes the line breaks and other control codes of a canister's text.
+func oneLine(text string) string { return textfile.Escape(text, "") }
+
+var managementNames = sync.OnceValue(func() map[uint32]string {
+	d, err := candid.Parse(fsm.ManagementInterface)
+	if err != nil {
+		panic(err)
+	}
+	return d.Names()
+})

@@ -1,0 +1,219 @@
+package fuzzer
+
+import (
+	"encoding/binary"
+	"math"
+	"math/rand/v2"
+	"slices"
+
+	"github.com/lockstep-raft/lockstep/canister/candid"
+)
+
+// source is a way to generate a value for an argument.
+type source uint8
+
+const (
+	fromSmall    source = iota // one of a few small values, so that different calls use the same key
+	fromEarlier                // a value from an earlier argument or reply
+	fromRound                  // a typical amount: a round number, or any number up to a few thousand
+	fromBoundary               // the boundary values of types
+	fromModule                 // constants of the module, and the time
+	fromFresh                  // a random value that is unlikely to have been used before
+	sources
+)
+
+// valuer generates arguments.
+type valuer struct {
+	*rand.Rand
+	dictionary
+	r *runner
+	// weights holds the relative probability of each source of values in the current sequence.
+	weights [sources]int
+	// callers are the principals that call in the current sequence.
+	callers [][]byte
+	// canister is the canister for which an argument is being generated. room is how many more values that argument may
+	// contain.
+	canister string
+	room     int
+	parts    []candid.Part
+}
+
+const (
+	// argumentValues limits the number of values in a generated argument, and argumentDepth its nesting, unless its
+	// type requires more.
+	argumentValues = 2000
+	argumentDepth  = 5
+	// maxTypeDepth is the nesting at which generation gives up, for recursive types that have no finite value.
+	maxTypeDepth = 64
+)
+
+func (v *valuer) withProbability(percent int) bool { return v.IntN(100) < percent }
+
+// weighted returns an index with a probability in proportion to its weight, or -1 if all are 0.
+func (v *valuer) weighted(weights []int) int {
+	total := 0
+	for _, w := range weights {
+		total += w
+	}
+	if total == 0 {
+		return -1
+	}
+	at := v.IntN(total)
+	return slices.IndexFunc(weights, func(w int) bool { at -= w; return at < 0 })
+}
+
+// logUniform returns a log-uniformly distributed number between least and most.
+func (v *valuer) logUniform(least, most int) int {
+	return min(most, int(float64(least)*math.Pow(float64(most+1)/float64(least), v.Float64())))
+}
+
+func pick[T any](v *valuer, list []T) T { return list[v.IntN(len(list))] }
+
+// argument returns an argument for a method.
+func (v *valuer) argument(m *method) []byte {
+	if len(m.args) > 0 {
+		return pick(v, m.args)
+	}
+	v.canister, v.room = m.canister, argumentValues
+	if !m.described {
+		return v.untyped()
+	}
+	out := append(make([]byte, 0, len(m.header)+16), m.header...)
+	for _, t := range m.types {
+		out = v.value(out, t, 0)
+	}
+	return out
+}
+
+var guessedTypes = []*candid.Type{{Kind: candid.Nat}, {Kind: candid.Nat64}, {Kind: candid.Nat32}, {Kind: candid.Text},
+	{Kind: candid.Principal}}
+
+// untyped returns an argument for a method without an interface: Candid of a guessed type, integers, or a text.
+func (v *valuer) untyped() (out []byte) {
+	switch v.IntN(8) {
+	case 0:
+		return []byte{}
+	case 1, 2:
+		types := make([]*candid.Type, v.IntN(3))
+		for i := range types {
+			types[i] = pick(v, guessedTypes)
+		}
+		out = candid.Header(types)
+		for _, t := range types {
+			out = v.value(out, t, 0)
+		}
+		return out
+	case 3:
+		return v.bytes(classText)
+	case 4:
+		return v.bytes(classBlob)
+	}
+	kind := pick(v, []candid.Kind{candid.Nat8, candid.Nat32, candid.Nat32, candid.Nat64, candid.Nat64})
+	for range 1 + v.IntN(3) {
+		out = candid.AppendInteger(out, kind, v.integer(kind))
+	}
+	return out
+}
+
+// value generates a value of type t, and appends its Candid encoding to out.
+func (v *valuer) value(out []byte, t *candid.Type, depth int) []byte {
+	t = t.Resolved()
+	if v.room--; depth > maxTypeDepth || v.room < -argumentValues {
+		return out
+	}
+	switch c := classOf(t); c {
+	case classInteger:
+		return candid.AppendInteger(out, t.Kind, v.integer(t.Kind))
+	case classText, classBlob:
+		return appendContents(out, c, v.bytes(c))
+	case classPrincipal:
+		return appendContents(out, c, v.principal())
+	}
+	switch t.Kind {
+	case candid.Bool:
+		return append(out, byte(v.IntN(2)))
+	case candid.Float32:
+		return binary.LittleEndian.AppendUint32(out, math.Float32bits(float32(v.float())))
+	case candid.Float64:
+		return binary.LittleEndian.AppendUint64(out, math.Float64bits(v.float()))
+	case candid.Func:
+		a := pick(v, v.r.apps)
+		name := "f"
+		if len(a.last.methods) > 0 {
+			name = pick(v, a.last.methods).name
+		}
+		out = appendContents(append(out, 1), classPrincipal, v.canisterPrincipal())
+		return appendContents(out, classText, []byte(name))
+	}
+	return v.composite(out, t, depth)
+}
+
+func (v *valuer) composite(out []byte, t *candid.Type, depth int) []byte {
+	full := depth >= argumentDepth || v.room <= 0
+	switch t.Kind {
+	case candid.Opt:
+		if full || t.Elem.Resolved().Kind == candid.Empty || v.withProbability(v.nullPercent()) {
+			return append(out, 0)
+		}
+		return v.value(append(out, 1), t.Elem, depth+1)
+	case candid.Vec:
+		n := min(v.length(), v.room)
+		if full || t.Elem.Resolved().Kind == candid.Empty {
+			n = 0
+		}
+		out = binary.AppendUvarint(out, uint64(n))
+		for range n {
+			out = v.value(out, t.Elem, depth+1)
+		}
+	case candid.Record:
+		for _, f := range t.Fields {
+			out = v.value(out, f.Type, depth+1)
+		}
+	case candid.Variant:
+		if len(t.Fields) == 0 {
+			return out
+		}
+		i := v.IntN(len(t.Fields))
+		if j := slices.IndexFunc(t.Fields, isFlat); full && j >= 0 {
+			i = j
+		}
+		return v.value(binary.AppendUvarint(out, uint64(i)), t.Fields[i].Type, depth+1)
+	}
+	return out
+}
+
+// nullPercent returns the percentage of optional values that are null. It is higher in a sequence without boundary
+// values, since most optional fields of real interfaces only add ways for a call to fail.
+func (v *valuer) nullPercent() int {
+	if v.weights[fromBoundary] == 0 {
+		return 80
+	}
+	return 50
+}
+
+func isFlat(f candid.Field) bool {
+	k := f.Type.Resolved().Kind
+	return k != candid.Record && k != candid.Variant && k != candid.Empty
+}
+
+func (v *valuer) source() source { return source(max(0, v.weighted(v.weights[:]))) }
+
+// length returns a random length for a generated vector.
+func (v *valuer) length() int {
+	if v.source() == fromBoundary && v.withProbability(25) {
+		return v.logUniform(4, 1100)
+	}
+	return v.IntN(4)
+}
+
+// mutated returns a copy of arg in which one random Candid value is generated anew. If arg has no such value, or the
+// arguments of m are prescribed, it returns v.argument(m).
+func (v *valuer) mutated(m *method, arg []byte) []byte {
+	parts, err := candid.Parts(nil, arg)
+	if err != nil || len(parts) == 0 || len(m.args) > 0 {
+		return v.argument(m)
+	}
+	v.canister, v.room = m.canister, argumentValues
+	p := pick(v, parts)
+	return slices.Concat(arg[:p.Start], v.value(nil, p.Type, 1), arg[p.End:])
+}

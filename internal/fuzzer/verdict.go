@@ -1,0 +1,180 @@
+package fuzzer
+
+import (
+	"fmt"
+	"slices"
+	"strings"
+)
+
+// summarize adds the counts, the notes and the verdict to a result.
+func (t *Target) summarize(r *Result, total *stats, coverage *totalCoverage) {
+	r.Faults = total.faults
+	for _, a := range t.apps {
+		r.Canisters = append(r.Canisters, a.result(total, coverage))
+	}
+	if r.Violations == nil {
+		r.Violations = []*Failure{}
+	}
+	if r.Warnings == nil {
+		r.Warnings = []*Failure{}
+	}
+	t.addNotes(r)
+	r.Verdict, r.Summary = t.decide(r)
+}
+
+func (a *app) result(total *stats, coverage *totalCoverage) CanisterResult {
+	c := CanisterResult{Name: a.Name, Principal: a.principal(), Ignored: a.last.ignored,
+		Upgrades:  total.centers[a.upgrades],
+		Functions: coverage.functions(a.Hash), Properties: []NamedCounts{}, Methods: []NamedCounts{}}
+	counts := func(m *method) NamedCounts {
+		n := NamedCounts{Name: m.name, Query: m.query, Counts: total.centers[m.center]}
+		n.Why = oneLine(Shortened(n.Why))
+		return n
+	}
+	for _, p := range a.last.properties() {
+		c.Properties = append(c.Properties, counts(p))
+	}
+	for _, m := range a.last.methods {
+		c.Methods = append(c.Methods, counts(m))
+	}
+	for _, f := range c.Functions {
+		c.Taken, c.Edges = c.Taken+f.Taken, c.Edges+f.Edges
+	}
+	c.Upgrades.Why = oneLine(Shortened(c.Upgrades.Why))
+	return c
+}
+
+// NeverSucceeded returns the methods, as CANISTER.METHOD, of which no call by a user or a canister has succeeded.
+func (r *Result) NeverSucceeded() (names []string) {
+	for _, c := range r.Canisters {
+		for _, m := range c.Methods {
+			if m.Succeeded+m.Served == 0 {
+				names = append(names, oneLine(methodText(c.Name, m.Name)))
+			}
+		}
+	}
+	return names
+}
+
+func (t *Target) addNotes(r *Result) {
+	note := func(format string, args ...any) { r.Notes = append(r.Notes, oneLine(fmt.Sprintf(format, args...))) }
+	for i, c := range r.Canisters {
+		for _, ignored := range c.Ignored {
+			note("%s.%s is not a property: %s.", c.Name, ignored.Method, ignored.Why)
+		}
+		a := t.apps[i]
+		if a.first == a.last && slices.ContainsFunc(r.Violations, func(f *Failure) bool {
+			return f.Problem == ProblemUpgrade && f.Canister == c.Name && refusesMigration(f.Reason)
+		}) {
+			note("%s was upgraded to itself. If it has a migration, give the older release with --upgrade-from.",
+				c.Name)
+		}
+		if len(r.Violations) > 0 || r.Replays != nil {
+			continue
+		}
+		switch u := c.Upgrades; {
+		case t.cfg.Off.Has(FaultUpgrades) && a.first == a.last:
+		case u.Calls == 0 && a.lacksUpgradeArg():
+			note("%s was not upgraded: give its argument with --upgrade-arg.", c.Name)
+		case u.Calls == 0:
+			note("%s was not upgraded.", c.Name)
+		case u.Succeeded == 0:
+			note("No upgrade of %s succeeded: %s", c.Name, u.Why)
+		case u.Succeeded < u.Calls && refusesMigration(u.Why):
+			note("%s cannot be upgraded to itself, which is usual for a release with a migration.", c.Name)
+		}
+		if a.Interface == nil && len(a.last.methods) > 0 {
+			note("%s has no Candid interface, so its arguments were guessed. Give one with --did.", c.Name)
+		}
+		if c.Edges == 0 && len(t.cfg.Without) == 0 && slices.ContainsFunc(c.Methods, NamedCounts.called) {
+			note("%s ran without guidance: it has no memory, or is too large for probes.", c.Name)
+		}
+		for _, p := range c.Properties {
+			if p.slow {
+				note("%s.%s was too slow to answer in some states, which were not judged (%d of %d checks).", c.Name,
+					p.Name, p.Unknown, p.Unknown+p.Calls)
+			} else if p.Calls > 0 && p.Unknown > p.Calls/100 {
+				note("%s.%s had no answer in %d of %d checks.", c.Name, p.Name, p.Unknown, p.Unknown+p.Calls)
+			}
+		}
+	}
+	if r.CutShort > 0 && len(r.Violations) == 0 {
+		note("The search undid %s for being slow.", Count(r.CutShort, "execution"))
+	}
+}
+
+func (n NamedCounts) called() bool { return n.Calls > 0 }
+
+func (t *Target) decide(r *Result) (Verdict, string) {
+	if i := slices.IndexFunc(r.Violations, func(f *Failure) bool { return f.Confirmed }); i >= 0 {
+		return Violation, r.Violations[i].Sentence()
+	}
+	if reason := t.undecided(r); reason != "" {
+		return Undecided, reason
+	}
+	properties := uint64(0)
+	for _, c := range r.Canisters {
+		properties += uint64(len(c.Properties))
+	}
+	work := Count(r.Steps, "step")
+	if r.Replays != nil {
+		work = Count(uint64(len(r.Replays)), "replayed sequence")
+	}
+	if properties == 0 {
+		return Held, fmt.Sprintf("no upgrade failed in %s. The application was not judged: it has no property", work)
+	}
+	return Held, fmt.Sprintf("%s held in %s", Count(properties, "property"), work)
+}
+
+// undecided returns the reason why the result r, which has no confirmed violation, cannot count as a pass. It returns
+// "" if it can.
+func (t *Target) undecided(r *Result) string {
+	if len(r.Violations) > 0 {
+		return r.Violations[0].Sentence() + ", but a new machine without probes did not repeat it"
+	}
+	var updates, succeeded, upgrades, properties uint64
+	var unanswered []string
+	for _, c := range r.Canisters {
+		upgrades, properties = upgrades+c.Upgrades.Succeeded, properties+uint64(len(c.Properties))
+		for _, m := range c.Methods {
+			if !m.Query {
+				updates, succeeded = updates+1, succeeded+m.Succeeded
+			}
+		}
+		for _, p := range c.Properties {
+			if p.Calls == 0 || p.Unknown > p.Calls {
+				unanswered = append(unanswered, oneLine(c.Name+"."+p.Name))
+			}
+		}
+	}
+	ticks := slices.ContainsFunc(t.apps, func(a *app) bool { return a.Ticks })
+	switch {
+	case r.Interrupted:
+		return "interrupted after " + Count(r.Steps, "step") + " without a violation"
+	case r.Replays == nil && succeeded == 0 && (updates > 0 || !ticks):
+		return "no update succeeded in " + Count(r.Steps, "step")
+	case slices.ContainsFunc(r.Replays, func(p Replay) bool { return p.Steps > 0 && p.Skipped == p.Steps }):
+		return "no step of a sequence applied"
+	case len(unanswered) > 0:
+		return strings.Join(unanswered, ", ") +
+			" seldom or never answered: too slow, or the application never came to rest"
+	case r.Replays == nil && properties == 0 && upgrades == 0 && len(t.cfg.FailOn) == 0:
+		return "nothing was judged: the application has no property, and no upgrade succeeded"
+	}
+	return t.unjudgedState(r)
+}
+
+// unjudgedState returns the reason why properties were left unchecked: a query gave no answer at the end of a replay,
+// or endless calls kept the at_rest_* properties from being checked. It returns "" if neither happened.
+func (t *Target) unjudgedState(r *Result) string {
+	for _, p := range r.Replays {
+		if len(p.Unanswered) > 0 {
+			return strings.Join(p.Unanswered, ", ") + " had no answer at the end of " + oneLine(p.File)
+		}
+	}
+	i := slices.IndexFunc(r.Warnings, func(f *Failure) bool { return f.Problem == ProblemCalls })
+	if i >= 0 && slices.ContainsFunc(t.apps, func(a *app) bool { return len(a.last.atRest) > 0 }) {
+		return r.Warnings[i].Sentence() + ", so the properties at rest could not be judged"
+	}
+	return ""
+}
