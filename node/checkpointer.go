@@ -29,6 +29,7 @@ type checkpointer struct {
 	store   Checkpoints
 	logger  *slog.Logger
 	metrics *telemetry.Metrics
+	disk    *telemetry.DiskMonitor
 	corrupt <-chan struct{}
 	// stop ends the replica.
 	stop func(error)
@@ -46,6 +47,7 @@ type checkpointer struct {
 	saved   uint64 // round of the newest checkpoint taken
 	taken   time.Time
 	failure string
+	listed  []*raft.SnapshotMeta // the store's checkpoints at the last call of status
 }
 
 func newCheckpointer(every uint64, r *replica) *checkpointer {
@@ -57,6 +59,7 @@ func newCheckpointer(every uint64, r *replica) *checkpointer {
 		logger:  r.logger,
 		budget:  newLogSizeLimit(&r.cfg, r.checkpoints),
 		metrics: r.metrics,
+		disk:    r.disk,
 		corrupt: r.parts.Damaged,
 		stop:    r.fence.Stop,
 		failed:  r.watcher.CheckNow,
@@ -253,8 +256,10 @@ func (c *checkpointer) take() (round uint64, ok bool) {
 }
 
 func (c *checkpointer) status() CheckpointStatus {
+	metas, err := c.list()
 	c.mu.Lock()
 	defer c.mu.Unlock()
+	c.listed = metas
 	s := CheckpointStatus{
 		Round:   max(c.saved, c.machine.restored.Load()),
 		Taken:   c.taken,
@@ -262,7 +267,6 @@ func (c *checkpointer) status() CheckpointStatus {
 		Every:   c.every,
 		Failed:  c.metrics.CheckpointsNotTaken.Load(),
 	}
-	metas, err := c.store.List()
 	if err != nil {
 		s.Failure = hostlimit.Explain(err).Error()
 	}
@@ -271,4 +275,15 @@ func (c *checkpointer) status() CheckpointStatus {
 		s.Index, s.Bytes = metas[0].Index, metas[0].Size
 	}
 	return s
+}
+
+// list returns the store's checkpoints. The store is locked while it syncs its folder, so while the disk hangs, list
+// returns the previous result instead. The status can then still name the disk.
+func (c *checkpointer) list() ([]*raft.SnapshotMeta, error) {
+	if !c.disk.Hangs() {
+		return c.store.List()
+	}
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	return c.listed, nil
 }

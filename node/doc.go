@@ -38,7 +38,7 @@
 //	internal/raftconfig   the Raft configuration, and the rules for changing it
 //	internal/datadir      the data directory
 //	internal/tcpnet       Raft's transport over link
-//	internal/telemetry    metrics, log buffer and traces
+//	internal/telemetry    metrics, disk monitor, log buffer and traces
 //
 // # Supervision
 //

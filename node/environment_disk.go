@@ -138,6 +138,7 @@ func (env *diskEnvironment) openLog(p *Parts) error {
 	if env.cfg.Wrap.Stable != nil {
 		p.Stable = env.cfg.Wrap.Stable(p.Stable)
 	}
+	p.Logs, p.Stable = env.disk.WrapLog(p.Logs), env.disk.WrapStable(p.Stable)
 	return nil
 }
 

@@ -22,11 +22,9 @@ func (g gauges) Collect(to chan<- prometheus.Metric) {
 	}
 	gauge("lockstep_clock_seconds", "The node's wall clock, in seconds since 1970.",
 		float64(time.Now().UnixMilli())/1000)
-	s, leads := g.node.Status(), 0.0
-	if s.Role == "leader" {
-		leads = 1
-	}
-	gauge("lockstep_leader", "1 if the node is the leader.", leads)
+	s := g.node.Status()
+	gauge("lockstep_leader", "1 if the node is the leader.", oneIf(s.Role == "leader"))
+	gauge("lockstep_disk_slow", "1 while writes of the log are slow or hang.", oneIf(s.DiskWarning != ""))
 	gauge("lockstep_raft_term", "The node's Raft term.", float64(s.Term))
 	gauge("lockstep_round", "The newest round that the node has applied.", float64(s.Round))
 	gauge("lockstep_round_time_ahead_seconds",
@@ -40,4 +38,11 @@ func (g gauges) Collect(to chan<- prometheus.Metric) {
 			"Space that the node may still use on the file system of its data folder.", free)
 		gauge("lockstep_disk_size_bytes", "Size of the file system of the data folder.", size)
 	}
+}
+
+func oneIf(b bool) float64 {
+	if b {
+		return 1
+	}
+	return 0
 }

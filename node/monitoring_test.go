@@ -64,8 +64,8 @@ func TestMonitoring(t *testing.T) {
 		}
 	}
 	t.Logf("%d queries of the board have data", queries)
-	c.eventually("all are scraped, and quiet", func() bool { // the disk of the test's machine may be full
-		return hasData(`sum(up) == 3 and on () absent(ALERTS{alertname!="LockstepDiskLow"})`)
+	c.eventually("all are scraped, and quiet", func() bool { // the disk of the test's machine may be full or slow
+		return hasData(`sum(up) == 3 and on () absent(ALERTS{alertname!~"LockstepDisk.*"})`)
 	})
 	c.stop(0)
 	c.stop(1)

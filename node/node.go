@@ -24,6 +24,7 @@ type resources struct {
 	cfg       Config
 	logger    *slog.Logger
 	metrics   *telemetry.Metrics
+	disk      *telemetry.DiskMonitor // sees no write in a node from StartOn
 	transfers *statesync.History
 	peers     *membership.PeerTable
 	keys      *access.Keys         // nil without TLS
@@ -115,6 +116,7 @@ func newNode(cfg Config) *Node {
 	return &Node{
 		resources: &resources{
 			cfg: cfg, logger: logger, metrics: m, transfers: statesync.NewHistory(logger, m), peers: cfg.initialPeers(),
+			disk: telemetry.NewDiskMonitor(logger, m),
 		},
 		started: time.Now(), quit: make(chan struct{}), done: make(chan struct{}), state: StateStarting,
 	}

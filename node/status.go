@@ -36,6 +36,7 @@ func (n *Node) Status() StatusReport {
 		Tracker:          string(n.cfg.Tracker),
 		OptLevel:         string(n.cfg.OptLevel),
 		DataDir:          n.cfg.DataDir,
+		DiskWarning:      n.disk.Warning(),
 	}
 	s.Program = ownVersion()
 	self, _ := n.peers.Roster().Find(n.cfg.ID)

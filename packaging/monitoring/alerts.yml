@@ -36,6 +36,12 @@ groups:
         labels: {severity: warning}
         annotations:
           summary: "{{ $labels.node }} has less free disk than a tenth, or than two checkpoints."
+      - alert: LockstepDiskSlow
+        expr: lockstep_disk_slow == 1
+        for: 1m
+        labels: {severity: warning}
+        annotations:
+          summary: "The disk of {{ $labels.node }} is slow or hangs. cluster status says how long its log writes take."
       - alert: LockstepCheckpointsFail
         expr: increase(lockstep_checkpoints_failed_total[10m]) > 0
         labels: {severity: warning}

@@ -26,6 +26,8 @@ tests:
       - {series: 'lockstep_disk_size_bytes{job="lockstep", node="large"}', values: 1000+0x20}
       - {series: 'lockstep_disk_free_bytes{job="lockstep", node="large"}', values: 500+0x20}
       - {series: 'lockstep_checkpoint_bytes{job="lockstep", node="large"}', values: 300+0x20}
+      - {series: 'lockstep_disk_slow{job="lockstep", node="well"}', values: 0+0x9 1 0}
+      - {series: 'lockstep_disk_slow{job="lockstep", node="ill"}', values: 1+0x20}
       - {series: 'lockstep_checkpoints_failed_total{job="lockstep", node="well"}', values: 3+0x20}
       - {series: 'lockstep_checkpoints_failed_total{job="lockstep", node="ill"}', values: 0+1x20}
       - {series: 'lockstep_clock_seconds{job="lockstep", node="well"}', values: 1+60x20}
@@ -44,6 +46,7 @@ tests:
           - {labels: '{alertname="LockstepNoLeader", job="lockstep-2"}', value: 1}
           - {labels: '{alertname="LockstepLag", job="lockstep", node="ill"}', value: 1}
           - {labels: '{alertname="LockstepDiskLow", job="lockstep", node="ill"}', value: 1}
+          - {labels: '{alertname="LockstepDiskSlow", job="lockstep", node="ill"}', value: 1}
           - {labels: '{alertname="LockstepCheckpointsFail", job="lockstep", node="ill"}', value: 1}
           - {labels: '{alertname="LockstepClockOff", job="lockstep", node="ill"}', value: 1}
           - {labels: '{alertname="LockstepTimeStandsStill", job="lockstep", node="ill"}', value: 1}

@@ -17,6 +17,7 @@ type Metrics struct {
 	Messages          prometheus.Counter
 	ApplySeconds      prometheus.Histogram
 	CommitSeconds     prometheus.Histogram
+	LogWriteSeconds   prometheus.Histogram
 	RoundMessages     prometheus.Histogram
 	RoundBytes        prometheus.Histogram
 	CheckpointSeconds prometheus.Histogram
@@ -59,6 +60,8 @@ func NewMetrics(node string, logger *slog.Logger) *Metrics {
 	m.ApplySeconds = histogram("lockstep_round_apply_seconds", "Time to apply one round.", seconds)
 	m.CommitSeconds = histogram("lockstep_round_commit_seconds",
 		"Time from proposing a round to its result, on the leader.", seconds)
+	m.LogWriteSeconds = histogram("lockstep_log_write_seconds",
+		"Time to write and sync log entries, the term or the vote.", seconds)
 	m.RoundMessages = histogram("lockstep_round_messages", "Messages of a proposed round.",
 		prometheus.ExponentialBuckets(1, 2, 17))
 	m.RoundBytes = histogram("lockstep_round_bytes", "Bytes of the messages of a proposed round.",

@@ -57,7 +57,9 @@ type StatusReport struct {
 	// the time of rounds is ahead of the local clock; that time stands still until the clock catches up.
 	ClockWarning string  `json:"clock_warning,omitempty"`
 	TimeAhead    float64 `json:"time_ahead_seconds,omitempty"`
-	Sessions     uint64  `json:"sessions"`
+	// DiskWarning is set while writes of the log are slow or hang.
+	DiskWarning string `json:"disk_warning,omitempty"`
+	Sessions    uint64 `json:"sessions"`
 	// Messages counts the messages that this process has applied.
 	Messages    uint64           `json:"messages"`
 	Canisters   []CanisterReport `json:"canisters"`

@@ -265,6 +265,9 @@ func (s clusterStatus) diskTroubles() []string {
 		if r.Status == nil {
 			continue
 		}
+		if r.Status.DiskWarning != "" {
+			lines = append(lines, r.ID+": "+r.Status.DiskWarning+".")
+		}
 		if c := r.Status.Checkpoints; c.Failure != "" {
 			lines = append(lines, fmt.Sprintf(
 				"%s CANNOT TAKE CHECKPOINTS (%d failed), and its log grows until it can: %s",

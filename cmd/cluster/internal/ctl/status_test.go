@@ -33,6 +33,8 @@ func TestStatusSaysWhatIsWrong(t *testing.T) {
 	failed.Status.State, failed.Status.Reason = node.StateFailed, "disk full"
 	failing := running("n3", 7, "a")
 	failing.Status.Checkpoints = node.CheckpointStatus{Round: 5, Failed: 4, Failure: "no space left"}
+	slow := running("n3", 7, "a")
+	slow.Status.DiskWarning = "the disk is slow"
 	aside := running("n3", 7, "a")
 	receiving := running("n3", 7, "a")
 	receiving.Status.Transfers = []node.TransferReport{{Direction: "receiving", Peer: "n1", Index: 512, State: "running", Bytes: 3 << 20, Total: 12 << 20,
@@ -84,6 +86,7 @@ func TestStatusSaysWhatIsWrong(t *testing.T) {
 		{"nobody leads", clusterStatus{running("n2", 5, "b")}, cli.ExitOK, []string{"No replica that answers is the leader"}},
 		{"checkpoints fail", clusterStatus{leader, failing}, cli.ExitOK,
 			[]string{"5 (failing)", "n3 CANNOT TAKE CHECKPOINTS (4 failed), and its log grows until it can: no space left"}},
+		{"slow disk", clusterStatus{leader, slow}, cli.ExitOK, []string{"n3: the disk is slow."}},
 		{"term lost", clusterStatus{leader, termless}, cli.ExitOK,
 			[]string{"n2 does not know the Raft term, and acknowledges nothing: it needs n3."}},
 		{"log set aside", clusterStatus{leader, aside}, cli.ExitOK,

@@ -43,6 +43,7 @@ function state(r, newest) {
   if (!r.status) return [r.error, "bad"];
   const s = r.status;
   if (s.state !== "running") return [`${s.state}: ${s.reason || ""}`, "bad"];
+  if (s.disk_warning) return [s.disk_warning, "open"];
   if (s.joining) return ["joining", "open"];
   if (s.clock_warning) return [s.clock_warning, "open"];
   if (newest - s.round > 100) return ["catching up", "open"];
