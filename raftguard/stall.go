@@ -17,27 +17,29 @@ var errStalled = errors.New("this replica's disk has not written the log for too
 // leader is elected and the cluster makes no progress. When the disk recovers, the replica follows the new leader.
 type stall struct {
 	logger *slog.Logger
-	// limit is how long a write may take, or 0 before raft has started. began is the start of the current write in Unix
-	// nanoseconds, or 0 if there is none.
-	limit, began atomic.Int64
-	logged       atomic.Int64 // start time of the last write that was logged as stalled
+	limit  atomic.Int64 // how long a write may take, or 0 before raft has started
+	// began is the start of the current write, or nil. It keeps its monotonic reading, so that setting the wall clock
+	// neither silences a healthy leader nor hides a hung disk.
+	began  atomic.Pointer[time.Time]
+	logged atomic.Pointer[time.Time] // start of the last write that was logged as stalled
 }
 
 // writing records the start of a log write; call the result when the write ends. Writes must not overlap.
 func (s *stall) writing() (ended func()) {
-	s.began.Store(time.Now().UnixNano())
-	return func() { s.began.Store(0) }
+	now := time.Now()
+	s.began.Store(&now)
+	return func() { s.began.Store(nil) }
 }
 
 // err returns errStalled if the current write has exceeded the limit.
 func (s *stall) err() error {
 	began, limit := s.began.Load(), s.limit.Load()
-	if began == 0 || limit == 0 || time.Now().UnixNano()-began < limit {
+	if began == nil || limit == 0 || time.Since(*began) < time.Duration(limit) {
 		return nil
 	}
 	if s.logged.Swap(began) != began {
 		s.logger.Warn("the disk hangs: this replica stops sending heartbeats, so that another one can lead", "since",
-			time.Unix(0, began))
+			*began)
 	}
 	return errStalled
 }
