@@ -152,9 +152,6 @@ func (s *Server) forwardDownload(w http.ResponseWriter, r *http.Request) {
 		s.failCall(w, wire.Refused(fmt.Errorf("wait for the leader, node %s: %w", peer.ID, r.Context().Err())))
 		return
 	}
-	for _, h := range [...]string{"Content-Type", "Content-Length"} {
-		w.Header().Set(h, response.Header.Get(h))
-	}
-	w.WriteHeader(response.StatusCode)
+	relayHeader(w, response)
 	s.stream(w, r, response.Body)
 }

@@ -4,6 +4,7 @@ import (
 	"bytes"
 	"context"
 	"fmt"
+	"maps"
 	"net/http"
 	"net/url"
 	"time"
@@ -35,7 +36,7 @@ func (s *Server) forwardRequest(w http.ResponseWriter, r *http.Request, name str
 		}
 	}
 	s.cfg.Metrics.Forwarded.Inc()
-	code, answer, err := wire.Exchange(s.peerClient, request)
+	response, answer, err := wire.ReadResponse(s.peerClient, request)
 	if err != nil {
 		outcome := wire.OutcomeOf(err)
 		if cause := context.Cause(ctx); r.Context().Err() == nil && cause != nil {
@@ -50,9 +51,16 @@ func (s *Server) forwardRequest(w http.ResponseWriter, r *http.Request, name str
 		})
 		return
 	}
-	w.Header().Set("Content-Type", "application/json")
-	w.WriteHeader(code)
+	relayHeader(w, response)
 	_, _ = w.Write(answer) // the client may have disconnected
+}
+
+// relayHeader writes the status and the headers of the leader's response. Only Connection is left out: it is about the
+// connection to the leader, and net/http has already removed Transfer-Encoding.
+func relayHeader(w http.ResponseWriter, from *http.Response) {
+	from.Header.Del("Connection")
+	maps.Copy(w.Header(), from.Header)
+	w.WriteHeader(from.StatusCode)
 }
 
 // leaderFor returns the leader to forward r to. If it has not heard from the leader lately, it probes it first. A

@@ -161,13 +161,16 @@ func (s *Server) forwardIC(ctx context.Context, call *icCall) ([]byte, error) {
 		request.Header.Set(headerPage, "1")
 	}
 	s.cfg.Metrics.Forwarded.Inc()
-	code, answer, err := wire.Exchange(s.peerClient, request)
-	switch {
-	case err != nil:
+	response, answer, err := wire.ReadResponse(s.peerClient, request)
+	if err != nil {
 		return nil, fmt.Errorf("forward to the leader, node %s at %s: %w", peer.ID, peer.HTTP, err)
-	case code == http.StatusOK:
+	}
+	call.Mark = wire.CallMark(response.Header.Get(wire.HeaderCalled))
+	code := response.StatusCode
+	switch code {
+	case http.StatusOK:
 		return answer, nil
-	case code == http.StatusAccepted:
+	case http.StatusAccepted:
 		return nil, nil
 	}
 	err = errors.New(strings.TrimSuffix(strings.TrimSpace(string(answer)), resendAdvice))

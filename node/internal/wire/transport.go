@@ -59,24 +59,33 @@ func SendRequest(client *http.Client, r *http.Request) (*http.Response, error) {
 // Exchange sends a request and reads the whole response. An error is marked as [Refused] if nothing was sent, and as
 // [Unknown] otherwise.
 func Exchange(client *http.Client, r *http.Request) (code int, answer []byte, err error) {
+	response, answer, err := ReadResponse(client, r)
+	if err != nil {
+		return 0, nil, err
+	}
+	return response.StatusCode, answer, nil
+}
+
+// ReadResponse is like [Exchange], for callers that need the headers too. The response's body is closed.
+func ReadResponse(client *http.Client, r *http.Request) (response *http.Response, answer []byte, err error) {
 	var sent atomic.Bool
 	trace := &httptrace.ClientTrace{
 		WroteHeaders: func() { sent.Store(true) }, WroteRequest: func(httptrace.WroteRequestInfo) { sent.Store(true) },
 	}
-	response, err := SendRequest(client, r.WithContext(httptrace.WithClientTrace(r.Context(), trace)))
+	response, err = SendRequest(client, r.WithContext(httptrace.WithClientTrace(r.Context(), trace)))
 	if err != nil {
 		if sent.Load() {
-			return 0, nil, Unknown(err)
+			return nil, nil, Unknown(err)
 		}
-		return 0, nil, Refused(err)
+		return nil, nil, Refused(err)
 	}
 	defer response.Body.Close()
 	answer, err = io.ReadAll(io.LimitReader(response.Body, MaxAnswerBytes+1))
 	switch {
 	case err != nil:
-		return 0, nil, Unknown(fmt.Errorf("read answer: %w", err))
+		return nil, nil, Unknown(fmt.Errorf("read answer: %w", err))
 	case len(answer) > MaxAnswerBytes:
-		return 0, nil, Unknown(errors.New("answer is too long"))
+		return nil, nil, Unknown(errors.New("answer is too long"))
 	}
-	return response.StatusCode, answer, nil
+	return response, answer, nil
 }
