@@ -58,7 +58,7 @@ groups:
         for: 1m
         labels: {severity: warning}
         annotations:
-          summary: "The time of rounds is ahead of the clock of {{ $labels.node }}, so timers wait."
+          summary: "The time of rounds is ahead of the clock of {{ $labels.node }}, so timers wait and agents' calls may be refused."
       - alert: LockstepCertificateExpires
         expr: lockstep_certificate_expiry_timestamp_seconds - time() < 14 * 86400
         labels: {severity: warning}

@@ -172,7 +172,7 @@ func (x *exchange) address(ctx context.Context, state *fsm.StateView, msg *fsm.M
 			"Internet Computer's interface need rule set %d: restart every replica with this release, one at a time; "+
 			"the cluster then moves by itself", info.Rules, fsm.Rules4)}
 	}
-	if err := x.checkExpiry(time.Unix(0, max(x.leader.RoundTime().UnixNano(), info.Time))); err != nil {
+	if err := x.checkExpiry(ctx, time.Unix(0, max(x.leader.RoundTime().UnixNano(), info.Time))); err != nil {
 		return err
 	}
 	if err := x.checkSize(info.Limits); err != nil {

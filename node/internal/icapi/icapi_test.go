@@ -39,18 +39,29 @@ func (idleLeader) Submit(context.Context, fsm.Message) (wire.Answer, error) {
 
 // create asks a new cluster with the given rules for a canister.
 func create(t *testing.T, rules fsm.Rules) ([]byte, error) {
+	return answer(t, bootstrapped(t, rules, 0), nil, envelope.Content{Type: envelope.Call, Expiry: 2e9,
+		Canister: []byte{}, Method: "create_canister", Arg: []byte{}})
+}
+
+// bootstrapped returns the state of a new cluster, whose time of rounds is at.
+func bootstrapped(t *testing.T, rules fsm.Rules, at time.Duration) *fsm.Machine {
 	m, err := fsm.New(fsm.Config{})
 	if err != nil {
 		t.Fatal(err)
 	}
-	defer m.Close()
+	t.Cleanup(func() { _ = m.Close() })
 	charter := fsm.Charter{Cluster: fsm.ClusterIdentity{1}, Rules: rules}
-	if _, err := m.ApplyRound(1, &fsm.Round{Messages: []fsm.Message{charter.Message()}}); err != nil {
+	if _, err := m.ApplyRound(1, &fsm.Round{Time: int64(at), Messages: []fsm.Message{charter.Message()}}); err != nil {
 		t.Fatal(err)
 	}
-	e, _ := (*envelope.Identity)(nil).Sign(envelope.Content{Type: envelope.Call, Expiry: 2e9, Canister: []byte{},
-		Method: "create_canister", Arg: []byte{}})
-	route, _ := RouteOf("/api/v4/subnet/" + canister.PrincipalText(subnetID()) + "/call")
+	return m
+}
+
+// answer sends a request to the subnet, whose leader has the state m.
+func answer(t *testing.T, m *fsm.Machine, sender *envelope.Identity, c envelope.Content) ([]byte, error) {
+	e, _ := sender.Sign(c)
+	route, _ := RouteOf("/api/" + map[envelope.Type]string{envelope.Call: "v4", envelope.ReadState: "v3"}[c.Type] +
+		"/subnet/" + canister.PrincipalText(subnetID()) + "/" + string(c.Type))
 	r, err := route.Parse(envelope.Marshal(e), false)
 	if err != nil {
 		t.Fatal(err)
@@ -124,5 +135,29 @@ func TestDroppedResultIsDone(t *testing.T) {
 	status, _ := tree.Lookup("status")
 	if _, hasReply := tree.Lookup("reply"); string(status) != "done" || hasReply {
 		t.Errorf("status %q, has a reply: %v", status, hasReply)
+	}
+}
+
+// The replicas' clocks were a year ahead for one round, and have been corrected.
+func TestExpiryAfterAClockJump(t *testing.T) {
+	const year, jump, client = 365 * 24 * time.Hour, "time of rounds is 8759h59m59s ahead", "check the client's clock"
+	call := envelope.Content{Type: envelope.Call, Canister: []byte{}, Method: "create_canister", Arg: []byte{}}
+	read := envelope.Content{Type: envelope.ReadState, Paths: envelope.Paths{{envelope.Blob("time")}}}
+	for name, test := range map[string]struct {
+		request        envelope.Content
+		rounds, expiry time.Duration
+		cause          string
+	}{
+		"a call with the right time":     {call, year, 4 * time.Minute, jump},
+		"a read with the time of rounds": {read, year, year + 4*time.Minute, jump},
+		"a call with neither time":       {call, year, time.Hour, client},
+		"no jump":                        {call, time.Second, time.Hour, client},
+	} {
+		test.request.Expiry = uint64(test.expiry)
+		_, err := answer(t, bootstrapped(t, fsm.Rules4, test.rounds), node(), test.request)
+		if text := fmt.Sprint(err); !strings.HasPrefix(text, "Invalid request expiry: ") ||
+			!strings.Contains(text, test.cause) || strings.Contains(text, jump) && strings.Contains(text, client) {
+			t.Errorf("%s: got %q, want the cause %q", name, text, test.cause)
+		}
 	}
 }

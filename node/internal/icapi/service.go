@@ -70,7 +70,7 @@ func (s *Service) Answer(ctx context.Context, leader Leader, r *Request) ([]byte
 		return x.call(ctx, &s.certifier)
 	}
 	if !r.Content.IsAnonymous() {
-		if err := x.checkExpiry(leader.RoundTime()); err != nil {
+		if err := x.checkExpiry(ctx, leader.RoundTime()); err != nil {
 			return nil, err
 		}
 	}
@@ -100,14 +100,35 @@ type exchange struct {
 
 // checkExpiry refuses a request that has expired, or whose expiry is too far in the future. Agents recognize the start
 // of the error text, and then adjust their clock to the cluster's.
-func (x *exchange) checkExpiry(now time.Time) error {
-	low := uint64(max(now.UnixNano(), 0))
-	if expiry := x.Content.Expiry; expiry < low || expiry-low > uint64(fsm.MaxRequestLifetime) {
-		return badRequest("Invalid request expiry: ingress_expiry is %s, must be within %v after %s: "+
-			"check the client's clock",
-			timeText(time.Unix(int64(expiry/1e9), 0)), fsm.MaxRequestLifetime, timeText(now))
+func (x *exchange) checkExpiry(ctx context.Context, now time.Time) error {
+	if x.validAt(now) {
+		return nil
 	}
-	return nil
+	return badRequest("Invalid request expiry: ingress_expiry is %s, must be within %v after %s: %s",
+		timeText(time.Unix(int64(x.Content.Expiry/1e9), 0)), fsm.MaxRequestLifetime, timeText(now), x.expiryCause(ctx))
+}
+
+// validAt reports whether the request's expiry is acceptable at the time now.
+func (x *exchange) validAt(now time.Time) bool {
+	low := uint64(max(now.UnixNano(), 0))
+	return x.Content.Expiry >= low && x.Content.Expiry-low <= uint64(fsm.MaxRequestLifetime)
+}
+
+// expiryCause explains an invalid expiry. The time of rounds never goes back, so it stays ahead of clocks that were
+// corrected. A request that is valid at only one of the two times is then not the client's fault.
+func (x *exchange) expiryCause(ctx context.Context) string {
+	const clocksDiffer = "check the client's clock, and those of the replicas"
+	state, err := x.leader.View(ctx, fsm.NewestRound)
+	if err != nil {
+		return clocksDiffer
+	}
+	clock, rounds := x.leader.RoundTime(), time.Unix(0, state.Info().Time)
+	ahead := rounds.Sub(clock).Round(time.Second)
+	if state.Release() != nil || ahead <= 0 || !x.validAt(clock) && !x.validAt(rounds) {
+		return clocksDiffer
+	}
+	return fmt.Sprintf("the cluster's time of rounds is %v ahead of the replicas' clocks, which were ahead earlier or "+
+		"are behind now. It stands still until they have caught up; see cluster status", ahead)
 }
 
 func timeText(t time.Time) string { return t.UTC().Format(time.RFC3339) }

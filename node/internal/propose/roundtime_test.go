@@ -67,7 +67,8 @@ func TestTimeOfRoundsStandsStill(t *testing.T) {
 		c.Applied(ahead)
 		c.Applied(ahead + 1)
 		if by, text := c.Warning(ahead + 1); by.Round(time.Second) != time.Hour ||
-			!strings.Contains(text, "1h0m0s ahead of the clock") {
+			!strings.Contains(text, "1h0m0s ahead of the clock") ||
+			!strings.Contains(text, "agents' calls that expire before 2000-01-01T01:00:00Z are refused") {
 			t.Errorf("%v: %s", by, text)
 		}
 		time.Sleep(time.Hour)
@@ -75,7 +76,7 @@ func TestTimeOfRoundsStandsStill(t *testing.T) {
 		if by, text := c.Warning(ahead + 2); by != 0 || text != "" {
 			t.Errorf("%v: %s", by, text)
 		}
-		if got := log.String(); strings.Count(got, "stands still") != 1 ||
+		if got := log.String(); strings.Count(got, "stands still") != 1 || !strings.Contains(got, "agents' calls") ||
 			strings.Count(got, "caught up with the time") != 1 {
 			t.Errorf("the log says:\n%s", got)
 		}
