@@ -26,6 +26,7 @@ type check struct {
 	// noise). nil means base and other.
 	alike []variant
 	fits  func(raft.FSM) bool
+	try   func(script) *finding // if set, replaces the comparison of base and other
 }
 
 // late is the variant that waits before it inspects the machine, so that goroutines started by Apply can finish.

@@ -25,7 +25,8 @@
 // Memory is compared by reflection, through unexported fields, pointers, containers and cycles. This finds fields that
 // the snapshot omits, which a comparison of snapshots would miss. Functions, channels, locks, loggers, files and
 // connections are skipped. State in such places is compared through the snapshots that a machine writes after Restore
-// (unseen.go). With [Options.Open], machines also restart on their own disk (restart.go).
+// (unseen.go), and those of machines that apply the commands at different times (unseen_clock.go).
+// With [Options.Open], machines also restart on their own disk (restart.go).
 //
 // # In a cluster
 //
@@ -51,6 +52,7 @@
 // reproduces it. A note does not fail the test; go test -v shows it. Notes report:
 //
 //   - snapshots whose bytes differ though they restore the same state;
+//   - snapshots that differ while some state is skipped, so that its determinism could not be judged;
 //   - state that comes from Log.AppendedAt;
 //   - memory that differs where neither answers nor snapshots do;
 //   - leaked goroutines;

@@ -103,6 +103,7 @@ func Run(t testing.TB, o Options) {
 	}
 	g.doubts.merge(v.unconfirmed)
 	g.reportUnconfirmed(g.doubts)
+	g.reviewVariation(v)
 	g.reviewSeen()
 	t.Log(g.summary(lists, int(last-first+1), time.Since(began).Seconds()))
 	if !virtualTime {

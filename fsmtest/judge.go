@@ -58,6 +58,9 @@ func (n noise) clean(where string, found []difference) []difference {
 
 // try runs a script under both variants of the check w, and returns the difference that judge finds, or nil.
 func (rn *runner) try(w *check, s script, known noise) *finding {
+	if w.try != nil {
+		return w.try(s)
+	}
 	return rn.judge(w, s, rn.play(s, w.base), rn.play(s, w.other), known)
 }
 

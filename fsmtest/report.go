@@ -87,6 +87,8 @@ func (rn *runner) headline(f *finding) string {
 			text += "\n    at " + f.trouble.stack
 		}
 		return text
+	case f.where == inBytes && rn.State == nil:
+		return "snapshots of equal machines have different bytes, and restore the same memory"
 	case f.where == inBytes:
 		return "snapshots of equal machines have different bytes, and restore the same state"
 	case f.call != nil:
@@ -118,7 +120,12 @@ func (rn *runner) reason(f *finding) string {
 		return ""
 	}
 	if f.where == inBytes {
-		return "That is allowed. It is often the order of a map in an encoder, and makes snapshots hard to compare: Options.SameBytes forbids it."
+		text := "That is allowed if they hold the same state. It is often the order of a map in an encoder, " +
+			"and makes snapshots hard to compare: Options.SameBytes forbids it."
+		if rn.State == nil {
+			text += "\nThis comparison cannot judge state that the test skips in memory; Options.State makes it visible."
+		}
+		return text
 	}
 	if f.check.name == "again" {
 		for _, d := range f.differences {

@@ -1,6 +1,7 @@
 package fsmtest
 
 import (
+	"bytes"
 	"maps"
 	"math/rand/v2"
 	"reflect"
@@ -142,6 +143,9 @@ func (rn *runner) examine(s script) {
 		}
 		if w != restoring {
 			other = rn.play(s, w.other)
+		}
+		if w == repeating && rn.seen.varied == nil && !bytes.Equal(base.last, other.last) {
+			rn.seen.varied, rn.seen.variedSeed = &s, rn.seed
 		}
 		f := rn.byCause(rn.confirm(w, s, rn.judge(w, s, base, other, rn.heard[w])))
 		// Restore cannot overwrite a field that the snapshot omits. Check for such a field, and report it first.

@@ -10,6 +10,7 @@ import (
 type tally struct {
 	unconfirmed
 	Paused   int            // runs with pauses between commands that finished
+	Unjudged int            // runs with pauses whose snapshots differ for an unknown reason (unseen_clock.go)
 	Clusters int            // simulated clusters that ran to their end and were checked
 	Late     int            // simulated clusters that stalled or timed out, and were not compared
 	Struck   map[string]int // number of faults that had an effect, by kind
@@ -59,6 +60,7 @@ func (t *tally) add(other tally) {
 	}
 	t.merge(other.unconfirmed)
 	t.Paused += other.Paused
+	t.Unjudged += other.Unjudged
 	t.Clusters += other.Clusters
 	t.Late += other.Late
 	t.Operations += other.Operations

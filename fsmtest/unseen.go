@@ -47,7 +47,7 @@ func (h *histogram) distance(other *histogram) (d [2]int) {
 // two variants of w, and returns a finding if they differ consistently. It applies only to checks that restore a
 // snapshot, and only if Options.State is nil.
 func (rn *runner) findUnseen(w *check, s script) *finding {
-	if rn.State != nil || rn.survey.onlyDatabase() && len(rn.seen.unread) == 0 || !w.restores {
+	if !rn.mayMissState() || !w.restores {
 		return nil
 	}
 	if w.name != "meanwhile" { // drop the commands after the snapshot, which could repair the lost state
@@ -76,6 +76,16 @@ func (rn *runner) findUnseen(w *check, s script) *finding {
 	if rn.explained(base, other, rn.play(s, w.base)) || !differ(w, s) {
 		return nil
 	}
+	return unseenFinding(w, s, base, other)
+}
+
+// mayMissState reports whether the machine can have state that the comparison of memory misses.
+func (rn *runner) mayMissState() bool {
+	return rn.State == nil && (!rn.survey.onlyDatabase() || len(rn.seen.unread) > 0)
+}
+
+// unseenFinding returns the finding that the final snapshots of two outcomes differ.
+func unseenFinding(w *check, s script, base, other *outcome) *finding {
 	next := difference{path: "the next snapshot", before: newLeaf(quoted, string(base.last), false),
 		after: newLeaf(quoted, string(other.last), false)}
 	return &finding{check: w, where: unseen, differences: []difference{next}, script: s}
@@ -157,6 +167,9 @@ type seen struct {
 	matched map[string]bool
 	// unread holds the error for each database table that could not be read, by name.
 	unread map[string]string
+	// varied is the first script after which equal machines wrote different snapshots, or nil.
+	varied     *script
+	variedSeed uint64
 }
 
 func (s *seen) anyChange() bool { return s.memoryChange || s.ignoredChange || s.snapshotChange }

@@ -143,22 +143,40 @@ type reporter func(f *finding, seed uint64)
 
 // withPauses checks whether the time that passes between commands changes the state. It runs the first seed's command
 // list with each delay in pauses. The other lists run only with the shortest delay: they are longer, and serve to reach
-// rare commands.
+// rare commands. If only the snapshots differ, findUnseenClock looks for the cause.
 func (rn *runner) withPauses(e childJob, emit reporter) {
 	rn.pausing = true
+	found := func(f *finding, seed uint64) bool {
+		if f != nil {
+			f.generated = f.script.commands()
+			emit(f, seed) // report at once: the process may time out while the list is shrunk
+			emit(rn.shrink(f, rn.heard[f.check], rn.after(shrinkTime)), seed)
+		}
+		return f != nil
+	}
+	tryLongGap := false
 	for seed, tried := e.First, pauses; seed <= e.Last; seed, tried = seed+1, pauses[:1] {
 		rn.seed = seed
 		for _, pause := range tried {
 			w := clock
 			w.other.sleep = pause
 			s := rn.generate(seed)
-			if f := rn.recurring(&w, s, rn.try(&w, s, nil)); f != nil {
-				f.generated = s.commands()
-				emit(f, seed) // report at once: the process may time out while the list is shrunk
-				emit(rn.shrink(f, rn.heard[&w], rn.after(shrinkTime)), seed)
+			base, other := rn.play(s, w.base), rn.play(s, w.other)
+			f := rn.recurring(&w, s, rn.judge(&w, s, base, other, nil))
+			if (f == nil || f.note) && !sameContents(base, other) {
+				if pause != pauses[0] {
+					tryLongGap = true // last, since it is slow for a machine whose goroutines wake up often
+				} else if found(rn.findUnseenClock(s, pause), seed) {
+					return
+				}
+			}
+			if found(f, seed) {
 				return
 			}
 			rn.judged(tally{Paused: 1})
 		}
+	}
+	if tryLongGap {
+		found(rn.findUnseenClock(rn.generate(e.First), longGap), e.First)
 	}
 }
