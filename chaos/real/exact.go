@@ -111,14 +111,15 @@ func (t *Tracer) once(ctx context.Context, p *plan.Plan, o ExactOptions) (result
 	defer func() { err = errors.Join(err, w.remove()) }()
 	var output bytes.Buffer
 	cmd := driver(t.args)
-	cmd.Dir, cmd.Stdin, cmd.Stdout, cmd.Stderr = w.Path, w.request, &progressLines{onProgress: o.Progressed}, &output
+	progress := &progressLines{onProgress: o.Progressed, stallTimeout: stallTimeout(p, o.Options)}
+	cmd.Dir, cmd.Stdin, cmd.Stdout, cmd.Stderr = w.Path, w.request, progress, &output
 	model := t.model
 	defer model.Close()
 	r, err := exact.Start(cmd, exact.Options{Seed: exactrun.Seed(p.Seed, o.Order), Sealed: true, Observer: &model})
 	if err != nil {
 		return result, err
 	}
-	signalled, err := supervise(ctx, r, cmd.Process, o.Interrupt, realTimeLimit(p, o.Options))
+	signalled, err := supervise(ctx, r, cmd.Process, o.Interrupt, progress)
 	doubts := r.Doubts()
 	if signalled {
 		doubts = append(doubts, "it was interrupted")
@@ -136,20 +137,22 @@ func (t *Tracer) once(ctx context.Context, p *plan.Plan, o ExactOptions) (result
 	return result, err
 }
 
-// realTimeLimit returns the real time after which a run is taken to hang. Virtual time stands still while a thread
-// computes, so the run's own timeouts cannot end a thread that spins.
-func realTimeLimit(p *plan.Plan, o Options) time.Duration {
+// stallTimeout returns the real time without a progress report after which a run is taken to hang. Virtual time stands
+// still while a thread computes, so the run's own timeouts cannot end a thread that spins. The time grows with the
+// plan, since the run's start and its final checks report no progress.
+func stallTimeout(p *plan.Plan, o Options) time.Duration {
 	const start, slowdown = 15 * time.Minute, 200
 	return start + slowdown*(p.Time.Run+p.Time.Quiet+o.Load.Start().Allowance())
 }
 
-// supervise waits for the driver process to exit. It forwards an interrupt, and kills the driver when ctx ends or the
-// time limit has passed. signalled reports whether an interrupt was forwarded or ctx has ended.
+// supervise waits for the driver process to exit. It forwards an interrupt, and kills the driver when ctx ends or its
+// progress stalls. signalled reports whether an interrupt was forwarded or ctx has ended.
 func supervise(ctx context.Context, r *exact.Run, driver *os.Process, interrupt <-chan struct{},
-	limit time.Duration) (signalled bool, err error) {
-	overdue := fmt.Errorf("it did not end within %v of real time", limit)
-	limited, cancel := context.WithTimeoutCause(ctx, limit, overdue)
-	defer cancel()
+	progress *progressLines) (signalled bool, err error) {
+	overdue := fmt.Errorf("it made no progress for %v of real time", progress.stallTimeout)
+	limited, cancel := context.WithCancelCause(ctx)
+	defer cancel(nil)
+	go func() { progress.awaitStall(limited); cancel(overdue) }()
 	defer context.AfterFunc(limited, func() { _ = driver.Kill() })() // it may have exited
 	var sent atomic.Bool
 	go func() { // ends with limited
@@ -169,8 +172,25 @@ func supervise(ctx context.Context, r *exact.Run, driver *os.Process, interrupt 
 // progressLines is an io.Writer for the driver's output, which has one JSON-encoded Progress per line. It passes each
 // to onProgress.
 type progressLines struct {
-	onProgress func(Progress) // may be nil
-	pending    []byte
+	onProgress   func(Progress) // may be nil
+	stallTimeout time.Duration
+	pending      []byte
+	lines        atomic.Uint64
+}
+
+// awaitStall returns when a whole period of stallTimeout has passed without a line, or when ctx ends.
+func (l *progressLines) awaitStall(ctx context.Context) {
+	for {
+		before := l.lines.Load()
+		select {
+		case <-ctx.Done():
+			return
+		case <-time.After(l.stallTimeout):
+		}
+		if l.lines.Load() == before {
+			return
+		}
+	}
 }
 
 // Write implements io.Writer.
@@ -181,6 +201,7 @@ func (l *progressLines) Write(data []byte) (int, error) {
 		if !whole {
 			return len(data), nil
 		}
+		l.lines.Add(1)
 		var p Progress
 		if l.pending = rest; l.onProgress != nil && json.Unmarshal(line, &p) == nil {
 			l.onProgress(p)

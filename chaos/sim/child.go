@@ -6,12 +6,10 @@ import (
 	"fmt"
 	"log/slog"
 	"os"
-	"runtime"
 	"runtime/debug"
 	"strings"
 	"testing"
 	"testing/synctest"
-	"time"
 
 	"github.com/lockstep-raft/lockstep/chaos/ground"
 	"github.com/lockstep-raft/lockstep/chaos/plan"
@@ -27,7 +25,6 @@ type request struct {
 	Plant   string
 	Load    *workload.Load
 	Modules string
-	Limit   time.Duration
 	Log     bool
 	Turn    string // the result of Turn.encode
 	Jostles uint8  // 1 enables random goroutine delays
@@ -68,7 +65,6 @@ func Serve(find func(plant string) (*Seams, error)) {
 	if err != nil {
 		respond(answer, Result{}, err)
 	}
-	go limit(answer, req.Limit)
 	debug.SetGCPercent(collectAt)
 	debug.SetMemoryLimit(memoryGoal)
 	match := func(string, string) (bool, error) { return true, nil }
@@ -88,7 +84,7 @@ func (q *request) options(find func(string) (*Seams, error)) (Options, error) {
 	}
 	o.Logger = slog.New(slog.NewTextHandler(logs, &slog.HandlerOptions{Level: slog.LevelDebug}))
 	o.Messages, o.Canisters = os.NewFile(messagesFile, "messages"), os.NewFile(ranFile, "canisters")
-	o.incidents = os.NewFile(incidentsFile, incidentsName)
+	o.incidents, o.heartbeats = os.NewFile(incidentsFile, incidentsName), os.NewFile(heartbeatFile, heartbeatName)
 	slog.SetDefault(o.Logger) // for the layers of Seams
 	var err error
 	if q.Jostles == 1 {
@@ -122,21 +118,5 @@ const (
 	memoryGoal = 1 << 30
 )
 
-// Exit codes of a child that returns no result.
-const (
-	exitBroken  = 3
-	exitTooLong = 4
-)
-
-// tooLong is the prefix of the message that a child prints when it times out.
-const tooLong = "sim: the run takes longer"
-
-// limit sleeps for the given real time, then prints all goroutine stacks and exits the process. It ends a run that is
-// deadlocked, or in a livelock that ground.Watchdog does not see. It must run outside the synctest bubble.
-func limit(answer *os.File, most time.Duration) {
-	time.Sleep(most)
-	stacks := make([]byte, 1<<20)
-	stacks = stacks[:runtime.Stack(stacks, true)]
-	fmt.Fprintf(os.Stderr, "%s than %v\n%s\n", tooLong, most, stacks)
-	os.Exit(exitTooLong)
-}
+// exitBroken is the exit code of a child that cannot return its result.
+const exitBroken = 3

@@ -16,8 +16,8 @@ import (
 type childDir struct {
 	dir     string
 	request *os.File
-	// files are passed to the child as descriptors 4 and up: the history, the fault events, the logs and the traces
-	// (trace.go, incidents.go).
+	// files are passed to the child as descriptors 4 and up: the history, the fault events, the logs, the traces
+	// (trace.go, incidents.go) and the heartbeat (stall.go).
 	files []*os.File
 }
 
@@ -33,6 +33,8 @@ const (
 	ranFile       = 8
 	incidentsFile = 9
 	incidentsName = "incidents"
+	heartbeatFile = 10
+	heartbeatName = "heartbeat"
 	requestFile   = "request"
 	folderPrefix  = "lockstep-sim-"
 )
@@ -62,7 +64,8 @@ func (p *Pool) newWorkplace(o *Outcome, r request) (w *childDir, err error) {
 	if r.Load, err = exactrun.LinkState(dir, r.Load); err != nil {
 		return w, err
 	}
-	for _, path := range []string{o.History, o.Faults, o.Logs, o.Messages, o.Canisters, filepath.Join(dir, incidentsName)} {
+	for _, path := range []string{o.History, o.Faults, o.Logs, o.Messages, o.Canisters, filepath.Join(dir, incidentsName),
+		filepath.Join(dir, heartbeatName)} {
 		if path == "" {
 			path = os.DevNull // the run must not depend on whether output is kept
 		}
@@ -77,6 +80,8 @@ func (p *Pool) newWorkplace(o *Outcome, r request) (w *childDir, err error) {
 	}
 	return w, w.ask(r)
 }
+
+func (w *childDir) heartbeats() *os.File { return w.files[heartbeatFile-historyFile] }
 
 // begin writes the header line to a job's history file (events) and fault file. The child appends to both.
 func (p *Pool) begin(o *Outcome, events, faults *os.File) error {

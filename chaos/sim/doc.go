@@ -81,11 +81,10 @@
 //	                         ground's Swizzle, until the fault or the run ends
 //	watchProperties          one, if the application has properties, until the clients have ended
 //	seize                    one, from the first violation until the replicas' states are captured
-//	limit                    outside the bubble; ends a process that takes too long
 //
 // A replica of plain raft (Seams.Bare) also runs bare.checkpoints, and one goroutine per call that waits for raft
-// (bareraft.go). In the parent process, Pool.RunAll and search.escapes start workers and wait for them. A child process
-// exits when it has its result.
+// (bareraft.go). In the parent process, Pool.RunAll and search.escapes start workers and wait for them, and
+// Outcome.watch ends a child process that stalls (stall.go). A child process exits when it has its result.
 //
 // # Sources
 //

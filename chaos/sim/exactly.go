@@ -9,9 +9,7 @@ import (
 	"slices"
 	"strings"
 	"sync"
-	"sync/atomic"
 	"syscall"
-	"time"
 
 	"github.com/lockstep-raft/lockstep/chaos/internal/exactrun"
 	"github.com/lockstep-raft/lockstep/exact"
@@ -80,13 +78,17 @@ func (w *childDir) command(ctx context.Context, answer *os.File) *exec.Cmd {
 
 // start starts the child process of a simulation, under package exact if possible, and returns a function that waits
 // for it. o.Inexact gets the reason why the run may not be reproducible, if any.
-func (o *Outcome) start(child *exec.Cmd) (wait func() error, err error) {
+func (o *Outcome) start(child *exec.Cmd, heartbeats *os.File) (wait func() error, err error) {
 	if err := Exact(); err != nil || o.prepares {
 		if err != nil {
 			o.Inexact = err.Error()
 		}
 		child.Env = append(os.Environ(), "GOMAXPROCS=1")
-		return child.Wait, child.Start()
+		if err := child.Start(); err != nil {
+			return nil, err
+		}
+		stop := o.watch(child.Process, heartbeats, func() { _ = child.Process.Signal(syscall.SIGQUIT) })
+		return func() error { defer stop(); return child.Wait() }, nil
 	}
 	// The parent's environment is not inherited, since it affects memory use. The collector stops the world to mark,
 	// since its progress would otherwise decide which goroutines assist it. PWD keeps the directory's name out of
@@ -96,20 +98,11 @@ func (o *Outcome) start(child *exec.Cmd) (wait func() error, err error) {
 	if err != nil {
 		return nil, err
 	}
-	var overdue atomic.Bool
-	late := time.AfterFunc(o.limit, func() { overdue.Store(true); end(r, child.Process) })
+	stop := o.watch(child.Process, heartbeats, func() { r.Signal(syscall.SIGQUIT) })
 	return func() error {
+		defer stop()
 		err := r.Wait()
-		late.Stop()
-		o.overdue, o.Inexact = overdue.Load(), strings.Join(r.Doubts(), "; ")
+		o.Inexact = strings.Join(r.Doubts(), "; ")
 		return err
 	}, nil
-}
-
-// end kills a child that has timed out, after making it print its goroutines.
-func end(r *exact.Run, child *os.Process) {
-	const toPrint = 10 * time.Second
-	r.Signal(syscall.SIGQUIT)
-	time.Sleep(toPrint)
-	_ = child.Kill() // it has usually exited already
 }

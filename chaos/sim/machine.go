@@ -21,6 +21,12 @@ type Machine interface {
 
 // newMachine creates a replica's state machine, or one for replay if replica is 0. cfg has no engine yet.
 func (c *cluster) newMachine(replica int, opt string, cfg fsm.Config) (Machine, error) {
+	onHeavy := cfg.OnHeavy
+	cfg.OnHeavy = func(e fsm.HeavyExecution) {
+		if c.heartbeat.beat(); onHeavy != nil {
+			onHeavy(e)
+		}
+	}
 	if c.seams.NewMachine != nil {
 		return c.seams.NewMachine(replica, cfg)
 	}

@@ -111,6 +111,7 @@ func (l *incarnation) applied(entry *raft.Log, data []byte, result *fsm.RoundRes
 		round.number, round.root = result.Round, result.Root
 	}
 	c.mu.Unlock()
+	c.heartbeat.beat()
 	l.m.reached(entry.Index)
 	c.mu.Lock()
 	c.newest = max(c.newest, result.Round)

@@ -1,6 +1,7 @@
 package sim
 
 import (
+	"cmp"
 	"context"
 	"encoding/json"
 	"errors"
@@ -60,9 +61,10 @@ type Outcome struct {
 	Inexact string
 	// Differs describes the first difference between the two runs of a job with Twice, or is "".
 	Differs string
-	// limit is the timeout; overdue is set if it was exceeded.
-	limit   time.Duration
-	overdue bool
+	// limit is Pool.Limit, and stallTimeout how long a run without a limit may stall. overdue is set if the run was
+	// ended for either reason.
+	limit, stallTimeout time.Duration
+	overdue             bool
 	// prepares is set for a run that only fills the module cache, and ends once the canisters are installed
 	// (prepare.go). compiled counts the modules that the run had to compile.
 	prepares bool
@@ -81,20 +83,23 @@ type Pool struct {
 	Dir string
 	// Modules is a directory that caches compiled modules across runs. If it is "", each run compiles them again.
 	Modules string
-	// Limit bounds each run in real time; 0 means the LimitOf its plan.
+	// Limit bounds each run in real time; 0 means that a run may take any time, but may stall only for the LimitOf its
+	// plan.
 	Limit time.Duration
 	// Program is recorded in histories; Log prints the replicas' logs to the children's standard error.
 	Program string
 	Log     bool
 
-	prepared preparations
+	prepared     preparations
+	stallTimeout time.Duration // replaces LimitOf if it is not 0
 }
 
-// LimitOf returns the wall-clock time limit for simulating a plan; a run that exceeds it is stuck. Most plans take less
-// than a second, and even the slowest generated ones run about thirty times faster than real time on a busy machine.
+// LimitOf returns the wall-clock time for which a plan's simulation may stall: virtual time stands still and no message
+// finishes. A run that stalls for longer is stuck. The time grows with the plan, since the final checks count as a
+// stall.
 func LimitOf(p *plan.Plan) time.Duration {
-	const least, slowest = 2 * time.Minute, 10 // the fixed allowance, and the lowest speed as a multiple of real time
-	return least + (p.Time.Run+p.Time.Quiet)/slowest
+	const least, share = 2 * time.Minute, 10
+	return least + (p.Time.Run+p.Time.Quiet)/share
 }
 
 // TempPool returns a Pool with a temporary folder for the replicas' files and compiled modules, on an in-memory file
@@ -189,11 +194,10 @@ func (p *Pool) RunAll(ctx context.Context, jobs func(yield func(Job) bool), each
 }
 
 func (p *Pool) run(ctx context.Context, o *Outcome) (err error) {
-	if o.limit = p.Limit; o.limit == 0 {
-		o.limit = LimitOf(o.Plan) + time.Duration(len(o.Plan.Replicas)+len(o.Plan.Faults))*o.Load.Start().Allowance()
-	}
+	starts := time.Duration(len(o.Plan.Replicas) + len(o.Plan.Faults))
+	o.limit, o.stallTimeout = p.Limit, cmp.Or(p.stallTimeout, LimitOf(o.Plan)+starts*o.Load.Start().Allowance())
 	jostles := uint8(min(o.Order, 1))
-	w, err := p.newWorkplace(o, request{Jostles: jostles, Plan: o.Plan.String(), Plant: o.Plant, Load: o.Load, Limit: o.limit, Log: p.Log, Turn: o.Turn.encode(), Prepares: o.prepares})
+	w, err := p.newWorkplace(o, request{Jostles: jostles, Plan: o.Plan.String(), Plant: o.Plant, Load: o.Load, Log: p.Log, Turn: o.Turn.encode(), Prepares: o.prepares})
 	if err != nil {
 		return err
 	}
@@ -209,7 +213,7 @@ func (p *Pool) run(ctx context.Context, o *Outcome) (err error) {
 	runtime.LockOSThread() // see bound
 	defer runtime.UnlockOSThread()
 	began := time.Now()
-	wait, err := o.start(child)
+	wait, err := o.start(child, w.heartbeats())
 	if closeErr := write.Close(); err == nil {
 		err = closeErr
 	}
@@ -248,15 +252,21 @@ func (o *Outcome) died(err error) error {
 			Findings: []check.Finding{{Checker: v.Checker, State: check.Broken, Of: "starts of nodes", Outside: true, Reason: v.Sentence, Violation: v}},
 			Totals:   seen.Totals, Faults: seen.Faults, Marks: seen.Marks}
 		return nil
-	case o.overdue || strings.Contains(o.Output, tooLong):
-		o.overdue = true
+	case o.overdue:
+		ended := fmt.Sprintf("the simulation was ended after %v of real time", cmp.Or(o.limit, o.stallTimeout))
+		if o.limit == 0 {
+			ended += " in which virtual time stood still and no message finished"
+		}
 		if heavy := heavyIn(o.Output); len(heavy) > 0 {
-			o.Result.Verdict = check.Unfinished(fmt.Sprintf("the simulation was ended after %v of real time, with slow calls of %s. %s",
-				o.limit, strings.Join(heavy, ", "), heavyAdvice))
+			o.Result.Verdict = check.Unfinished(fmt.Sprintf("%s, with slow calls of %s. %s", ended,
+				strings.Join(heavy, ", "), heavyAdvice))
 			return nil
 		}
-		return fmt.Errorf("the simulation was ended after %v of real time, the limit for a plan of %v: give the plan less time, or fewer of them "+
-			"a processor at once; one that does not get on at all is stuck, and what it printed tells where", o.limit, o.Plan.Time.Run)
+		if o.limit > 0 {
+			return fmt.Errorf("%s, the limit for a plan of %v: give the plan less time, or raise the limit", ended,
+				o.Plan.Time.Run)
+		}
+		return fmt.Errorf("%s: its output shows where it was stuck. If that is in a canister: %s", ended, heavyAdvice)
 	}
 	return fmt.Errorf("simulation ended without an answer: %w: %s", err, lastLine(o.Output))
 }
@@ -273,11 +283,15 @@ func (o *Outcome) seen() check.Verdict {
 		return check.Verdict{} // it died before it recorded anything
 	}
 	defer f.Close()
-	l, err := history.Read(f, o.History, 0)
-	if err != nil {
+	s := history.NewScanner(f, o.History, 0)
+	if s.Err() != nil {
 		return check.Verdict{}
 	}
-	return check.Judge(context.Background(), l, check.Config{Without: []string{"replay-equivalence", "second-opinion"}})
+	suite := check.New(check.Config{Header: s.Header(), Without: []string{"replay-equivalence", "second-opinion"}})
+	for s.Next() {
+		suite.Observe(s.Event())
+	}
+	return suite.Finish(context.Background())
 }
 
 // panicText extracts the panic message from a Go program's output.

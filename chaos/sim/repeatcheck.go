@@ -65,11 +65,17 @@ func copyOver(to, from string) error {
 	if to == "" {
 		return nil
 	}
-	text, err := os.ReadFile(from)
+	in, err := os.Open(from)
 	if err != nil {
 		return err
 	}
-	return os.WriteFile(to, text, 0o644)
+	defer in.Close()
+	out, err := os.Create(to)
+	if err != nil {
+		return err
+	}
+	_, err = in.WriteTo(out)
+	return errors.Join(err, out.Close())
 }
 
 // otherEnd describes how the outcomes of two runs with the same history differ, or returns "".

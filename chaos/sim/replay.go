@@ -79,6 +79,7 @@ func (c *cluster) replay(ctx context.Context, from *snapshot.Checkpoint, t memst
 		if !ok {
 			return fmt.Errorf("entry %d: %w", entry.Index, machine.Stopped())
 		}
+		c.heartbeat.beat()
 		if err := visit(replayed(r, result)); err != nil {
 			return err
 		}

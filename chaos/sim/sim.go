@@ -49,8 +49,9 @@ type Options struct {
 	// Turn makes the run branch or stop at a given time.
 	Turn Turn
 
-	prepares  bool      // end the run once the canisters are installed (prepare.go)
-	incidents io.Writer // receives the run's unusual events (incidents.go); may be nil
+	prepares   bool      // end the run once the canisters are installed (prepare.go)
+	incidents  io.Writer // receives the run's unusual events (incidents.go); may be nil
+	heartbeats io.Writer // receives a byte whenever the run makes progress (stall.go); may be nil
 }
 
 // Result is the outcome of a run.
@@ -84,16 +85,17 @@ type cluster struct {
 	ahead time.Duration // see Result.Ahead
 	real  realClock
 
-	net     *ground.Network
-	ran     lines
-	members []*member
-	rec     *history.Recorder
-	suite   *check.Suite
-	work    *sender.Work
-	dice    *dice
-	monitor *propertymonitor.Monitor // nil without properties
-	heavy   *heavyMethods
-	moments moments
+	net       *ground.Network
+	ran       lines
+	members   []*member
+	rec       *history.Recorder
+	suite     *check.Suite
+	work      *sender.Work
+	dice      *dice
+	monitor   *propertymonitor.Monitor // nil without properties
+	heavy     *heavyMethods
+	moments   moments
+	heartbeat heartbeat
 
 	over   chan struct{} // closed when all replicas must stop
 	failed chan struct{} // closed when something is wrong: the run ends early
@@ -180,6 +182,7 @@ func newCluster(p *plan.Plan, o Options) (*cluster, error) {
 		failed: make(chan struct{}), calm: make(chan struct{}), changing: make(chan struct{}, 1), engines: map[string]*canister.Engine{},
 		checkpoints: map[checkpointKey]checkpointState{},
 		log:         map[uint64]*committedRound{}, pending: map[fsm.Ref]messageID{}, dice: newDice(p.Seed, 0x73696d), installs: map[int]*keptInstall{}}
+	c.heartbeat.to = o.heartbeats
 	c.moments.occurred = make(chan occurrence, plan.MaxReplicas)
 	if c.seams == nil {
 		c.seams = &Seams{}
@@ -238,6 +241,7 @@ func (c *cluster) record(e history.Event) {
 		return
 	}
 	e.At = time.Since(c.began)
+	c.heartbeat.tick(e.At)
 	if falsify := c.seams.Event; falsify != nil {
 		other := e // only a planted recorder costs an allocation
 		if !falsify(&other) {
