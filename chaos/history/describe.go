@@ -116,8 +116,11 @@ func (e *Event) answer() string {
 func (e *Event) nodeWords() string {
 	switch e.Kind {
 	case Started:
-		if e.Index == 0 {
+		if e.Index == 0 && e.To == 0 {
 			return with("started with an empty disk", e.Text)
+		}
+		if e.Index == 0 {
+			return with(fmt.Sprintf("started with its log up to entry %d, and no checkpoint", e.To), e.Text)
 		}
 		return with(fmt.Sprintf("started from the checkpoint of round %d", e.Round), e.Text)
 	case Stopped:

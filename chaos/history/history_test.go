@@ -341,3 +341,15 @@ func TestAnswer(t *testing.T) {
 		t.Errorf("got %q, %q", status, reason)
 	}
 }
+
+func TestStartSaysWhatWasOnDisk(t *testing.T) {
+	for want, e := range map[string]Event{
+		"node 1 started with an empty disk":                             {},
+		"node 1 started with its log up to entry 17, and no checkpoint": {To: 17},
+		"node 1 started from the checkpoint of round 9":                 {Index: 12, Round: 9, To: 17},
+	} {
+		if e.Kind, e.Node = Started, 1; e.Words() != want {
+			t.Errorf("got %q, want %q", e.Words(), want)
+		}
+	}
+}

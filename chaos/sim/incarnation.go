@@ -49,6 +49,10 @@ type incarnation struct {
 	// led is the term in which the replica was leader, or 0. It is cleared when a leader of a later term contacts the
 	// replica.
 	led atomic.Uint64
+	// observed is the Raft instance that watchStepDown observes. aboveFollower is set while the newest recorded role is
+	// candidate or leader.
+	observed      atomic.Pointer[raft.Raft]
+	aboveFollower atomic.Bool
 
 	// recording is held for reading while an event is recorded, for writing while the incarnation ends.
 	recording sync.RWMutex

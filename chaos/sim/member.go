@@ -139,11 +139,10 @@ func (m *member) leads() bool {
 
 // raft returns the replica's Raft instance, or nil if it is not running.
 func (m *member) raft() *raft.Raft {
-	l := m.current()
-	if l == nil || !l.ready() {
-		return nil
+	if l := m.current(); l != nil {
+		return l.raft()
 	}
-	return l.process.Raft()
+	return nil
 }
 
 // voters returns the voters in the replica's latest configuration, or nil if it is not running.
@@ -342,22 +341,4 @@ func (m *member) appliedNow() uint64 {
 	m.mu.Lock()
 	defer m.mu.Unlock()
 	return m.applied
-}
-
-// role records that the replica has role r in a term. It does nothing, and returns false, if that role or a higher one
-// is already recorded for the term.
-func (m *member) role(l *incarnation, r history.Role, term uint64) bool {
-	m.mu.Lock()
-	known := m.seen[term]
-	if known >= r {
-		m.mu.Unlock()
-		return false
-	}
-	m.seen[term] = r
-	m.mu.Unlock()
-	if r == history.Leader {
-		m.c.led(m.number, term)
-	}
-	l.record(history.Event{Kind: history.RoleChanged, Role: r, Term: term})
-	return true
 }

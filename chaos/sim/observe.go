@@ -112,6 +112,7 @@ func (l *incarnation) applied(entry *raft.Log, data []byte, result *fsm.RoundRes
 	}
 	c.mu.Unlock()
 	c.heartbeat.beat()
+	l.noteSoleLeader()
 	l.m.reached(entry.Index)
 	c.mu.Lock()
 	c.newest = max(c.newest, result.Round)
