@@ -15,6 +15,10 @@
 // script and data, and needs no network. Its size hardly grows with the run: long runs are downsampled, and of very
 // many faults and events only the newest are kept. The page says what it omits.
 //
+// The history is never held in memory, except by Load. A first pass outlines it (outline.go), and a second one writes
+// the files (derived.go). Memory grows with the number of faults and with the lag of the slowest replica, and not with
+// calls or rounds.
+//
 // The package starts no goroutines. The history is appended to from Create until Finish. Finish writes the other files
 // atomically.
 package report

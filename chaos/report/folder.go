@@ -1,7 +1,6 @@
 package report
 
 import (
-	"bufio"
 	"bytes"
 	"context"
 	"encoding/json"
@@ -39,6 +38,7 @@ type Run struct {
 	dir      string
 	plan     string
 	recorder *history.Recorder
+	outline  *outline
 	files    []*os.File
 }
 
@@ -51,7 +51,12 @@ func Create(dir, plan string, c history.RecorderConfig) (*Run, error) {
 	if name := Occupied(dir); name != "" {
 		return nil, fmt.Errorf("%s holds the report of a run already (%s)", dir, name)
 	}
-	r := &Run{dir: dir, plan: plan}
+	r, observe := &Run{dir: dir, plan: plan, outline: newOutline(c.Header)}, c.Observe
+	c.Observe = func(e *history.Event) {
+		if r.outline.observe(e); observe != nil {
+			observe(e)
+		}
+	}
 	if err := write(dir, PlanFile, func(w io.Writer) error { _, err := io.WriteString(w, plan); return err }); err != nil {
 		return nil, err
 	}
@@ -87,9 +92,7 @@ func Occupied(dir string) string {
 func (r *Run) Recorder() *history.Recorder { return r.recorder }
 
 // LogPath returns the path of a replica's log file.
-func (r *Run) LogPath(node int) string {
-	return filepath.Join(r.dir, LogsFolder, fmt.Sprintf("n%d.log", node))
-}
+func (r *Run) LogPath(node int) string { return filepath.Join(r.dir, logName(node)) }
 
 // Close closes the history without writing the other files.
 func (r *Run) Close() error {
@@ -116,53 +119,7 @@ func (r *Run) Finish(v check.Verdict) error {
 	if err := r.Close(); err != nil {
 		return err
 	}
-	l, err := readHistory(r.dir)
-	if err != nil {
-		return err
-	}
-	return writeAll(r.dir, Page{Plan: r.plan, Log: l, Verdict: v})
-}
-
-// writeAll writes the files derived from the history.
-func writeAll(dir string, p Page) error {
-	_, err := os.Stat(filepath.Join(dir, OutputFile))
-	p.Died = err == nil
-	if written, err := os.Stat(filepath.Join(dir, PlanFile)); err == nil { // the plan is written once, by the run
-		p.Made = written.ModTime()
-	}
-	return errors.Join(
-		write(dir, VerdictFile, func(w io.Writer) error {
-			e := json.NewEncoder(w)
-			e.SetIndent("", "  ")
-			return e.Encode(p.Verdict)
-		}),
-		write(dir, RootsFile, func(w io.Writer) error { return history.WriteRoots(w, p.Log.Header.Replicas, p.Log.RootTable()) }),
-		writeLogs(dir, p.Log),
-		write(dir, PageFile, func(w io.Writer) error { return Render(w, p) }))
-}
-
-// writeLogs writes each simulated replica's events as text, since simulated replicas have no log of their own.
-func writeLogs(dir string, l *history.Log) error {
-	if l.Header.Layer != "sim" {
-		return nil
-	}
-	logs := filepath.Join(dir, LogsFolder)
-	if err := os.MkdirAll(logs, 0o755); err != nil {
-		return err
-	}
-	var errs []error
-	for n := range l.Header.Replicas {
-		errs = append(errs, write(logs, fmt.Sprintf("n%d.log", n+1), func(w io.Writer) error {
-			b := bufio.NewWriter(w)
-			for i := range l.Events {
-				if e := &l.Events[i]; int(e.Node) == n+1 && e.Kind != history.Invoked && e.Kind != history.Returned {
-					fmt.Fprintln(b, e) // Flush returns any error
-				}
-			}
-			return b.Flush()
-		}))
-	}
-	return errors.Join(errs...)
+	return writeDerived(r.dir, r.plan, r.outline, v)
 }
 
 // Complete writes the remaining files into a directory that holds the history of a finished run.
@@ -170,11 +127,15 @@ func Complete(dir, plan string, v check.Verdict) error {
 	if err := write(dir, PlanFile, func(w io.Writer) error { _, err := io.WriteString(w, plan); return err }); err != nil {
 		return err
 	}
-	l, err := readHistory(dir)
+	var o *outline
+	err := scanHistory(dir, func(s *history.Scanner) error {
+		o = readOutline(s, func(*history.Event) {})
+		return nil
+	})
 	if err != nil {
 		return err
 	}
-	return writeAll(dir, Page{Plan: plan, Log: l, Verdict: v})
+	return writeDerived(dir, plan, o, v)
 }
 
 // write replaces a file of the run's directory atomically.
@@ -196,43 +157,54 @@ type Loaded struct {
 	Verdict *check.Verdict
 }
 
-// Load reads a run's directory. It fails if the plan does not match the digest in the history.
+// Load reads a run's directory, with the whole history. It fails if the plan does not match the digest in the history.
 func Load(dir string) (*Loaded, error) {
-	var l Loaded
+	return load(dir, func(l *Loaded, s *history.Scanner) {
+		for s.Next() {
+			l.Log.Events = append(l.Log.Events, *s.Event())
+		}
+		l.Log.Cut = s.Cut()
+	})
+}
+
+// load is like Load, but leaves the history's events to readEvents.
+func load(dir string, readEvents func(*Loaded, *history.Scanner)) (*Loaded, error) {
 	plan, err := readSmall(filepath.Join(dir, PlanFile), maxPlanBytes)
 	if err != nil {
 		return nil, err
 	}
-	l.Plan = string(plan)
-	if l.Log, err = readHistory(dir); err != nil {
-		return nil, err
-	}
-	if got, want := history.DigestOf(plan), l.Log.Header.Plan; got != want {
-		return nil, fmt.Errorf("%s has the digest %s, the run of %s had a plan with %s: they belong to different runs",
-			filepath.Join(dir, PlanFile), got, HistoryFile, want)
-	}
-	text, err := readSmall(filepath.Join(dir, VerdictFile), maxVerdictBytes)
-	if errors.Is(err, os.ErrNotExist) {
-		return &l, nil
-	}
+	l := &Loaded{Plan: string(plan)}
+	err = scanHistory(dir, func(s *history.Scanner) (err error) {
+		l.Log = &history.Log{Header: s.Header()}
+		if got, want := history.DigestOf(plan), l.Log.Header.Plan; got != want {
+			return fmt.Errorf("%s has the digest %s, the run of %s had a plan with %s: they belong to different runs",
+				filepath.Join(dir, PlanFile), got, HistoryFile, want)
+		}
+		if l.Verdict, err = readVerdict(dir); err == nil {
+			readEvents(l, s)
+		}
+		return err
+	})
 	if err != nil {
 		return nil, err
 	}
-	l.Verdict = new(check.Verdict)
-	if err := json.NewDecoder(bytes.NewReader(text)).Decode(l.Verdict); err != nil {
-		return nil, fmt.Errorf("%s: %w", filepath.Join(dir, VerdictFile), err)
-	}
-	return &l, nil
+	return l, nil
 }
 
-func readHistory(dir string) (*history.Log, error) {
-	path := filepath.Join(dir, HistoryFile)
-	f, err := os.Open(path)
+// readVerdict returns the verdict stored in dir, or nil if there is none.
+func readVerdict(dir string) (*check.Verdict, error) {
+	text, err := readSmall(filepath.Join(dir, VerdictFile), maxVerdictBytes)
+	if errors.Is(err, os.ErrNotExist) {
+		return nil, nil
+	}
 	if err != nil {
 		return nil, err
 	}
-	defer f.Close()
-	return history.Read(f, path, 0)
+	v := new(check.Verdict)
+	if err := json.NewDecoder(bytes.NewReader(text)).Decode(v); err != nil {
+		return nil, fmt.Errorf("%s: %w", filepath.Join(dir, VerdictFile), err)
+	}
+	return v, nil
 }
 
 func readSmall(path string, limit int64) ([]byte, error) {
@@ -252,16 +224,21 @@ func readSmall(path string, limit int64) ([]byte, error) {
 // verdict what the history cannot reproduce: findings from other sources, and search results that needed the replicas'
 // states.
 func Rejudge(ctx context.Context, dir string, c check.Config) (check.Verdict, error) {
-	l, err := Load(dir)
+	var suite *check.Suite
+	var o *outline
+	l, err := load(dir, func(l *Loaded, s *history.Scanner) {
+		c.Header, c.Before = l.Log.Header, l.Verdict
+		suite = check.New(c)
+		o = readOutline(s, func(e *history.Event) { suite.Observe(e) })
+	})
 	if err != nil {
 		return check.Failed(err), err
 	}
-	c.Before = l.Verdict
-	v := check.Judge(ctx, l.Log, c)
+	v := suite.Finish(ctx)
 	if l.Verdict != nil {
 		keepWhere(&v, l.Verdict)
 	}
-	return v, writeAll(dir, Page{Plan: l.Plan, Log: l.Log, Verdict: v})
+	return v, writeDerived(dir, l.Plan, o, v)
 }
 
 // keepWhere copies the results of the search for a violation's cause (Where, Searched and Certain) from an earlier

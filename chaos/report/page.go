@@ -52,12 +52,17 @@ type Page struct {
 
 // Render writes the page: one self-contained HTML file.
 func Render(w io.Writer, p Page) error {
-	data, err := json.Marshal(picture(p.Log, p.Verdict))
+	return renderPage(w, p, picture(p.Log, p.Verdict), recentCallsOf(p.Log, p.Verdict))
+}
+
+// renderPage is like Render, but uses only the header of p.Log and not its events.
+func renderPage(w io.Writer, p Page, timeline *drawing, recent *recentCalls) error {
+	data, err := json.Marshal(timeline)
 	if err != nil {
 		return fmt.Errorf("render report: %w", err)
 	}
 	var calls bytes.Buffer
-	if err := Picture(&calls, p.Log, p.Verdict); err != nil {
+	if err := recent.draw(&calls); err != nil {
 		return fmt.Errorf("render report: %w", err)
 	}
 	embedded, err := json.Marshal(calls.String())

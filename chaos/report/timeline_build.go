@@ -1,7 +1,6 @@
 package report
 
 import (
-	"maps"
 	"slices"
 	"strings"
 	"time"
@@ -29,35 +28,34 @@ type painter struct {
 	open   []span
 	rounds []uint64
 	bands  map[uint32]int
-	calls  history.Calls
-	// latencies holds the latencies of the successful calls that returned in each time bin.
-	latencies [][]time.Duration
-	seen      map[uint64]*witnessed
-	// rolledBack holds the rounds that restores have removed from seen.
-	rolledBack []*witnessed
+	// invoked holds the start of each call that has not returned.
+	invoked   map[uint64]time.Duration
+	latencies latencies
 	// drawn holds, for each replica, the time bin of the last checkpoint drawn on its timeline. Checkpoints too close
 	// to that one are not drawn.
 	drawn []int
 }
 
-// witnessed records the reports of one round's root: the first root reported, a bit set of the reporting replicas, and
-// whether any of them differed (bad). bin is the time bin of the first differing report, or else of the first report.
-type witnessed struct {
-	root  [32]byte
-	nodes uint64
-	bin   int
-	bad   bool
+// picture builds the timeline of a history in memory.
+func picture(l *history.Log, v check.Verdict) *drawing {
+	o := newOutline(l.Header)
+	for i := range l.Events {
+		o.observe(&l.Events[i])
+	}
+	p := newPainter(o)
+	for i := range l.Events {
+		p.event(&l.Events[i])
+	}
+	p.agreement(l)
+	return p.finish(v)
 }
 
-// picture builds the timeline of a history.
-func picture(l *history.Log, v check.Verdict) *drawing {
-	end := time.Duration(1)
-	for i := range l.Events {
-		end = max(end, l.Events[i].At)
-	}
-	n := l.Header.Replicas
-	p := &painter{step: end/bins + 1, open: make([]span, n), rounds: make([]uint64, n), drawn: make([]int, n), bands: map[uint32]int{},
-		latencies: make([][]time.Duration, bins), seen: map[uint64]*witnessed{}}
+// newPainter returns a painter for the history that o outlines. The caller passes every event to event, and the events
+// of every round to agreement.
+func newPainter(o *outline) *painter {
+	n, end := o.header.Replicas, o.end
+	p := &painter{step: end/bins + 1, open: make([]span, n), rounds: make([]uint64, n), drawn: make([]int, n),
+		bands: map[uint32]int{}, invoked: map[uint64]time.Duration{}}
 	p.End, p.Step, p.Healed = end.Seconds(), p.step.Seconds(), -1
 	p.Nodes, p.Faults, p.Problems = make([]lane, n), []band{}, []problem{} // the page's script wants lists, also empty ones
 	p.Strip = make([]int, bins)
@@ -67,17 +65,7 @@ func picture(l *history.Log, v check.Verdict) *drawing {
 	for i := range p.Calls {
 		p.Calls[i] = make([]int, bins)
 	}
-	for i := range l.Events {
-		p.event(&l.Events[i])
-	}
-	p.finish()
-	for _, v := range violations(v) {
-		p.Problems = append(p.Problems, problem{min(v.At.Seconds(), p.End), v.Checker, words(v.String())})
-	}
-	if c := v.Certain; c != nil {
-		p.Problems = append(p.Problems, problem{min(c.At.Seconds(), p.End), "certain", "The run could only fail " + c.String()})
-	}
-	return &p.drawing
+	return p
 }
 
 // words truncates a description to maxWords bytes.
@@ -99,30 +87,28 @@ func (p *painter) event(e *history.Event) {
 		if i, ok := p.bands[e.Fault]; ok {
 			p.Faults[i].To, p.Faults[i].Struck, p.Faults[i].Open = e.At.Seconds(), e.Count, false
 		}
-	case history.RolledBack: // the numbers of later rounds are used again
-		for round, w := range p.seen {
-			if round > e.Round {
-				p.rolledBack = append(p.rolledBack, w)
-				delete(p.seen, round)
-			}
-		}
 	case history.Healed:
 		p.Healed = e.At.Seconds()
-	case history.Invoked, history.Returned:
-		if o := p.calls.Observe(e); o != nil {
-			p.returned(o)
-		}
+	case history.Invoked:
+		p.invoked[e.Op] = e.At
+	case history.Returned:
+		p.returned(e)
 	}
 	if e.Node != 0 {
 		p.node(e, int(e.Node)-1)
 	}
 }
 
-func (p *painter) returned(o *history.Operation) {
-	b := p.bin(o.Return)
-	p.Calls[o.Outcome-history.OK][b]++
-	if o.Outcome == history.OK {
-		p.latencies[b] = append(p.latencies[b], o.Return-o.Invoke)
+func (p *painter) returned(e *history.Event) {
+	began, ok := p.invoked[e.Op]
+	if !ok {
+		return
+	}
+	delete(p.invoked, e.Op)
+	b := p.bin(e.At)
+	p.Calls[e.Outcome-history.OK][b]++
+	if e.Outcome == history.OK {
+		p.latencies.add(b, e.At-began)
 	}
 }
 
@@ -130,7 +116,7 @@ func (p *painter) node(e *history.Event, n int) {
 	p.follows(e, n)
 	switch e.Kind {
 	case history.Applied:
-		p.applied(e, n)
+		p.rounds[n], p.Newest = e.Round, max(p.Newest, e.Round)
 	case history.Started:
 		p.rounds[n] = e.Round
 		p.is(n, e, "follower")
@@ -196,21 +182,7 @@ func (p *painter) point(n int, e *history.Event, kind string) {
 	p.Nodes[n].Points = append(p.Nodes[n].Points, point{e.At.Seconds(), kind, words(e.String())})
 }
 
-func (p *painter) applied(e *history.Event, n int) {
-	p.rounds[n] = e.Round
-	p.Newest = max(p.Newest, e.Round)
-	w := p.seen[e.Round]
-	if w == nil {
-		w = &witnessed{root: e.Root, bin: p.bin(e.At)}
-		p.seen[e.Round] = w
-	}
-	w.nodes |= 1 << n
-	if e.Root != w.root && !w.bad {
-		w.bad, w.bin = true, p.bin(e.At)
-	}
-}
-
-func (p *painter) finish() {
+func (p *painter) finish(v check.Verdict) *drawing {
 	for n := range p.Nodes {
 		p.close(n, time.Duration(p.End*float64(time.Second)))
 		last := uint64(0)
@@ -221,31 +193,8 @@ func (p *painter) finish() {
 			p.Nodes[n].Rounds[b] = last
 		}
 	}
-	for _, w := range slices.AppendSeq(p.rolledBack, maps.Values(p.seen)) {
-		state := 1
-		switch {
-		case w.bad:
-			state = 3
-		case w.nodes&(w.nodes-1) != 0:
-			state = 2
-		}
-		switch have := p.Strip[w.bin]; {
-		case state == 3 || have == 0:
-			p.Strip[w.bin] = state
-		case have == 2 && state == 1:
-			p.Strip[w.bin] = 1
-		}
-	}
-	for i := range p.Latency {
-		p.Latency[i] = make([]int64, bins)
-	}
-	for b, all := range p.latencies {
-		if len(all) > 0 {
-			slices.Sort(all)
-			p.Latency[0][b] = all[len(all)/2].Microseconds()
-			p.Latency[1][b] = all[len(all)*99/100].Microseconds()
-		}
-	}
+	p.latencies.closeBefore(bins)
+	p.Latency = [2][]int64{p.latencies.median[:], p.latencies.p99[:]}
 	for i := range p.Faults {
 		if p.Faults[i].Open {
 			p.Faults[i].To = p.End
@@ -255,6 +204,13 @@ func (p *painter) finish() {
 	if n := len(p.Faults) - maxFaults; n > 0 {
 		p.Left, p.Faults = n, p.Faults[n:]
 	}
+	for _, v := range violations(v) {
+		p.Problems = append(p.Problems, problem{min(v.At.Seconds(), p.End), v.Checker, words(v.String())})
+	}
+	if c := v.Certain; c != nil {
+		p.Problems = append(p.Problems, problem{min(c.At.Seconds(), p.End), "certain", "The run could only fail " + c.String()})
+	}
+	return &p.drawing
 }
 
 // newestMarks drops the oldest events from the replicas' timelines if there are more than maxMarks. Events that show a
