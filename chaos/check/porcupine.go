@@ -78,10 +78,19 @@ func search(all [][]porcupine.Operation, f *Finding) *Violation {
 }
 
 // ordered reports whether the calls in w are linearizable. If porcupine's search exceeds its step limit, as it can with
-// many concurrent calls, ordered checks each half of w separately.
+// many concurrent calls, ordered guides the search. If that finds no order either, it checks each half of w separately.
 func ordered(w []porcupine.Operation) bool {
-	model, steps := Model(), 0
-	step, most := model.Step, windowSteps
+	found, exhausted := findOrder(Model(), w)
+	if !exhausted {
+		return found
+	}
+	found, _ = findOrder(GuidedModel(w), w)
+	return found || ordered(w[:len(w)/2]) && ordered(w[len(w)/2:])
+}
+
+// findOrder searches for a linearization of w. exhausted reports whether the search gave up at its step limit.
+func findOrder(model porcupine.Model, w []porcupine.Operation) (found, exhausted bool) {
+	steps, step, most := 0, model.Step, windowSteps
 	if len(w) <= decidedCalls {
 		most = math.MaxInt
 	}
@@ -91,10 +100,8 @@ func ordered(w []porcupine.Operation) bool {
 		}
 		return step(s, input, output)
 	}
-	if porcupine.CheckOperations(model, w) {
-		return true
-	}
-	return steps > most && ordered(w[:len(w)/2]) && ordered(w[len(w)/2:])
+	found = porcupine.CheckOperations(model, w)
+	return found, !found && steps > most
 }
 
 // call is the input of a porcupine operation.
