@@ -17,7 +17,8 @@ import (
 // disagreed, or if one of them exited or stopped for good.
 func (r *run) judge(elapsed time.Duration, settled bool, goal fsm.RoundNumber) (*Verdict, error) {
 	r.observer.Finish(r.ctx)
-	checks := r.conclude(settled)
+	var checks check.Verdict
+	r.withProgress("checking the history", func() { checks = r.conclude(settled) })
 	e := Evidence{
 		Checks: &checks, Audits: r.audits,
 		Views: r.observer.Views(), Processes: r.processes(), Counts: r.observer.Counts(),
@@ -29,13 +30,35 @@ func (r *run) judge(elapsed time.Duration, settled bool, goal fsm.RoundNumber) (
 	}
 	v := Judge(e)
 	v.Elapsed = elapsed
-	if err := r.writeReport(v.overrule(checks)); err != nil {
+	var err error
+	r.withProgress("writing the report", func() { err = r.writeReport(v.overrule(checks)) })
+	if err != nil {
 		return nil, err
 	}
 	if v.Judgement == Disagreed || r.lost() {
 		return &v, localcluster.KeepFolder(r.cluster)
 	}
 	return &v, nil
+}
+
+// withProgress runs a step of the verdict, and calls RunConfig.Judging periodically until it returns.
+func (r *run) withProgress(step string, do func()) {
+	if r.Judging == nil {
+		do()
+		return
+	}
+	began, done := time.Now(), make(chan struct{})
+	go func() { defer close(done); do() }()
+	tick := time.NewTicker(r.Every)
+	defer tick.Stop()
+	for {
+		select {
+		case <-done:
+			return
+		case <-tick.C:
+			r.Judging(step, time.Since(began))
+		}
+	}
 }
 
 // conclude ends the history and returns the checkers' verdict.

@@ -45,8 +45,11 @@ type RunConfig struct {
 	Ready      func(Equipment)
 	Progressed func(Progress)
 	Settling   func()
-	Every      time.Duration
-	Log        *slog.Logger
+	// Judging is called at intervals of Every, on Run's goroutine, while the run checks its history or writes its
+	// report. It gets the name of that step and its time so far. It may be nil.
+	Judging func(step string, elapsed time.Duration)
+	Every   time.Duration
+	Log     *slog.Logger
 	// Report is the directory to write a report of the run to (see package report), or "" for none. It must not already
 	// hold a report. Seed and Version are recorded in the report.
 	Report, Version string

@@ -140,6 +140,7 @@ func (o *runOptions) run(c *cobra.Command) error {
 		}
 	}
 	config.Ready, config.Progressed, config.Settling = out.ready, out.progressed, out.settling
+	config.Judging = out.judging
 	notJudged := ""
 	config.Installed = func(canisters []chaos.Canister) {
 		own := slices.ContainsFunc(canisters, func(c chaos.Canister) bool { return !builtIn(c.Name) })

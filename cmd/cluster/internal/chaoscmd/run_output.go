@@ -24,6 +24,7 @@ type runOutput interface {
 	progressed(chaos.Progress)
 	ending(why string)
 	settling()
+	judging(step string, elapsed time.Duration)
 	verdict(*chaos.Verdict) error
 }
 
@@ -34,6 +35,7 @@ type textOutput struct {
 	w       io.Writer
 	screen  *cli.Screen
 	cluster *chaos.Cluster
+	step    string // the step of the verdict that is on the screen
 }
 
 func newTextOutput(w io.Writer, o *runOptions) *textOutput {
@@ -127,6 +129,16 @@ func (t *textOutput) settling() {
 	defer t.mu.Unlock()
 	t.screen.Settle()
 	fmt.Fprintln(t.w, "waiting for every replica to reach the newest round …")
+}
+
+func (t *textOutput) judging(step string, elapsed time.Duration) {
+	t.mu.Lock()
+	defer t.mu.Unlock()
+	if t.step != step {
+		t.step = step
+		t.screen.Settle()
+	}
+	t.screen.Show([]string{fmt.Sprintf("%s … %.0fs", step, elapsed.Seconds())})
 }
 
 func (t *textOutput) verdict(v *chaos.Verdict) error {
@@ -227,6 +239,8 @@ func (j *jsonOutput) ending(why string) {
 }
 
 func (j *jsonOutput) settling() {}
+
+func (j *jsonOutput) judging(string, time.Duration) {}
 
 func (j *jsonOutput) verdict(v *chaos.Verdict) error {
 	j.print(struct {
