@@ -8,7 +8,6 @@ import (
 	"errors"
 	"fmt"
 	"io"
-	"strings"
 	"time"
 
 	"github.com/lockstep-raft/lockstep/pagetrie"
@@ -168,6 +167,13 @@ var kindsByWord = func() map[string]Kind {
 }()
 
 func decodeEvent(text []byte, e *Event) error {
+	if decodePlain(text, e) {
+		return nil
+	}
+	return decodeJSON(text, e)
+}
+
+func decodeJSON(text []byte, e *Event) error {
 	var l eventLine
 	d := json.NewDecoder(bytes.NewReader(text))
 	d.DisallowUnknownFields()
@@ -177,6 +183,11 @@ func decodeEvent(text []byte, e *Event) error {
 	if d.More() {
 		return errors.New("unexpected text after the event")
 	}
+	return l.convert(e)
+}
+
+// convert validates the line and stores it in e.
+func (l *eventLine) convert(e *Event) error {
 	if l.At == nil {
 		return errors.New("an event without at")
 	}
@@ -186,7 +197,7 @@ func decodeEvent(text []byte, e *Event) error {
 	}
 	*e = Event{At: time.Duration(*l.At), Kind: kind, Node: l.Node, Peer: l.Peer, Slot: l.Slot, Client: l.Client, Fault: l.Fault,
 		Op: l.Op, Term: l.Term, Index: l.Index, To: l.To, Round: l.Round, Ran: l.Ran, Session: l.Session,
-		Sequence: l.Sequence, Count: l.Count, Digest: l.Digest, Text: strings.Clone(l.Text)}
+		Sequence: l.Sequence, Count: l.Count, Digest: l.Digest, Text: l.Text}
 	err := errors.Join(
 		readWord("role", l.Role, roleWords[:], func(n uint8) { e.Role = Role(n) }),
 		readWord("class", l.Class, classWords[:], func(n uint8) { e.Class = Class(n) }),
