@@ -7,6 +7,7 @@ import (
 	"os"
 	"path/filepath"
 	"runtime"
+	"runtime/debug"
 	"strings"
 	"time"
 
@@ -173,6 +174,10 @@ func (o *chaosOptions) execute(ctx context.Context, out *chaosOutput, e executio
 
 // judgeAgain runs the current checkers on an existing report.
 func (o *chaosOptions) judgeAgain(c *cobra.Command) error {
+	if os.Getenv("GOGC") == "" {
+		// The checkers' tables are nearly all of the heap, and by default the collector would let it double.
+		defer debug.SetGCPercent(debug.SetGCPercent(20))
+	}
 	v, err := report.Rejudge(c.Context(), o.rejudge, check.Config{})
 	if err != nil {
 		return &cli.ExitError{Code: cli.ExitFault, Err: fmt.Errorf("--rejudge %s: %w", o.rejudge, err)}
