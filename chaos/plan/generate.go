@@ -32,7 +32,7 @@ type Shape struct {
 	// Same gives all replicas the default options. Otherwise each gets its own random options.
 	Same bool
 	// Command is set if a user's command runs against the cluster during the plan. The plan then has no restores, which
-	// would lose the command's writes, and no TLS.
+	// would lose the command's writes, and no TLS. For most of its time, it leaves the leader and a quorum alone.
 	Command bool
 	// Exceed allows faults that a correct cluster need not survive; see Budget.
 	Exceed bool
@@ -222,7 +222,7 @@ func (d *generator) realEpisodes(p *Plan, at time.Duration) {
 	window := p.Time.Window
 	most := min(time.Duration(float64(window)*(1+3*d.wild)), p.Time.Run/3)
 	for {
-		at = d.operate(p, at)
+		at = d.respite(p, at, d.operate(p, at))
 		length := d.between(200*time.Millisecond, max(most, 400*time.Millisecond))
 		if rest := p.Time.Run - at; d.dense() && rest >= leastEnd {
 			length = min(length, rest)
@@ -238,7 +238,7 @@ func (d *generator) realEpisodes(p *Plan, at time.Duration) {
 			d.addFault(p, p.Drawn.Kinds, at, at+length)
 		}
 		d.fill(p, at, at+length)
-		at += length + window + d.between(0, window/3)
+		at = d.respite(p, at, at+length+window+d.between(0, window/3))
 	}
 }
 

@@ -1,8 +1,10 @@
 package plan
 
 import (
+	"slices"
 	"strings"
 	"testing"
+	"time"
 )
 
 func TestOperatorLines(t *testing.T) {
@@ -34,6 +36,31 @@ func TestOperatorLines(t *testing.T) {
 			t.Errorf("%s: got error %v, want %q", c.lines, err, c.parse)
 		} else if err == nil && (!says(p.Supports(Sim), c.sim) || p.Supports(Real) != nil) {
 			t.Errorf("%s: simulated: %v, want %q; real: %v", c.lines, p.Supports(Sim), c.sim, p.Supports(Real))
+		}
+	}
+}
+
+// A user's command needs a working cluster for most of the time, but must meet a fault whenever it calls.
+func TestPlansForACommandLeaveTheClusterWorking(t *testing.T) {
+	const run, step = 30 * time.Second, 50 * time.Millisecond
+	const recovery = time.Second // after a fault that may have cost the cluster its leader or quorum
+	for seed := range uint64(60) {
+		p := Generate(seed, Shape{Layer: Real, Command: true, Dense: 6, Replicas: 3 + int(seed%2)*2,
+			Time: Time{Run: run, Window: 400 * time.Millisecond}, Cluster: Cluster{Election: 300 * time.Millisecond}})
+		if err := p.Validate(); err != nil {
+			t.Fatalf("seed %d: %v", seed, err)
+		}
+		var disrupted, faultless time.Duration
+		for now := time.Duration(0); now < run; now += step {
+			recent := func(f Fault) bool { return f.For < run && f.At <= now && now < f.End()+recovery }
+			if slices.ContainsFunc(p.Faults, func(f Fault) bool { return recent(f) && f.Nodes.Who != Follower }) {
+				disrupted += step
+			} else if !slices.ContainsFunc(p.Faults, recent) {
+				faultless += step
+			}
+		}
+		if disrupted > run/2 || disrupted < run/10 || faultless > run/10 {
+			t.Errorf("seed %d: of %v, %v are disrupted and %v have no fault", seed, run, disrupted, faultless)
 		}
 	}
 }
