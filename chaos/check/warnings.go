@@ -88,6 +88,9 @@ func (c CallCount) failed() bool {
 	return slices.Contains([]string{"trapped", "out-of-fuel", "rejected", "no-reply"}, c.Ended)
 }
 
+// failsOnPurpose reports whether the calls went to the built-in canister "faulty".
+func (c CallCount) failsOnPurpose() bool { return strings.HasPrefix(c.Method, "faulty.") }
+
 // significant reports whether the method used to reply, and now ends with a streak of at least minStreak failures. If
 // it also failed earlier, the streak must be too long to be a coincidence.
 func (s *streak) significant() bool {
@@ -102,8 +105,8 @@ func (s *streak) significant() bool {
 	return earlier == 0 || p <= maxCoincidence
 }
 
-// warnings returns the warnings about the canisters' behavior: methods that stopped replying, hit a limit or were slow.
-// They are independent of whether the replicas agree.
+// warnings returns the warnings about the canisters' behavior: methods that stopped replying, hit a limit, were slow or
+// never succeeded. They are independent of whether the replicas agree.
 func (s *Suite) warnings(calls []CallCount) (all []string) {
 	if h := &s.cfg.Header; s.counts.changedLimits && len(h.Canisters) == 0 && h.Command == "" {
 		return nil // a built-in workload that lowers limits makes its calls fail on purpose
@@ -119,7 +122,7 @@ func (s *Suite) warnings(calls []CallCount) (all []string) {
 	slices.Sort(all)
 	for _, c := range calls {
 		hint, found := limithint.Find(c.Reason, isLifecycle(c.Method))
-		if !found || strings.HasPrefix(c.Method, "faulty.") { // the built-in canister that fails on purpose
+		if !found || c.failsOnPurpose() {
 			continue
 		}
 		if hint.Limit == "Sessions" && s.restores.last.Kind != 0 { // a restore ends the sessions after its backup
@@ -137,7 +140,35 @@ func (s *Suite) warnings(calls []CallCount) (all []string) {
 			all = append(all, "replicas were kept busy by "+method)
 		}
 	}
+	// Built-in workloads have methods that fail on purpose. If nothing succeeded, the judgement says so.
+	if len(s.cfg.Header.Canisters) > 0 && NothingDone(calls) == "" {
+		all = append(all, neverSucceeded(calls)...)
+	}
 	return all
+}
+
+// neverSucceeded returns a warning for each method whose answered calls all failed or were refused. calls must be
+// sorted as by CallCounts.List.
+func neverSucceeded(calls []CallCount) (warnings []string) {
+	failures := map[string]uint64{} // by title
+	for _, c := range calls {
+		if c.failed() || c.Ended == "refused" {
+			failures[c.Title()] += c.Calls
+		}
+	}
+	for _, c := range calls {
+		if c.carriedOut() || c.failsOnPurpose() {
+			delete(failures, c.Title())
+		}
+	}
+	for _, c := range calls {
+		if n := failures[c.Title()]; n > 0 && !c.unanswered() {
+			delete(failures, c.Title())
+			warnings = append(warnings, fmt.Sprintf("%s never succeeded: %s, most often %s", c.Title(),
+				plural(n, "call", "calls"), history.AnswerText(c.Ended, c.ShortReason())))
+		}
+	}
+	return warnings
 }
 
 // WarningText returns the warnings as the end of a verdict's sentence, with a leading space, or "" if there are none.

@@ -87,3 +87,33 @@ func TestWarnings_WorkloadChangesLimits(t *testing.T) {
 		}
 	}
 }
+
+// A pass says nothing about a method of the user's whose every call fails.
+func TestWarnings_MethodNeverSucceeds(t *testing.T) {
+	answers := map[rune]string{'r': "replied", 'n': "no-reply", 't': "trapped: locked", 'j': "rejected: no"}
+	for _, c := range []struct {
+		name, ends string
+		canisters  []string
+		want       string
+	}{
+		{"always fails", "tjt", []string{"c"}, " WARNING: c.release never succeeded: 3 calls, most often trapped: locked."},
+		{"replies once", "ttttttr", []string{"c"}, ""},
+		{"returns without a reply", "tn", []string{"c"}, ""},
+		{"is never answered", "", []string{"c"}, ""},
+		{"built-in workload", "ttt", nil, ""},
+	} {
+		var h calls
+		h.add("c.acquire", history.Update, history.OK, "replied")
+		h.add("faulty.trap", history.Update, history.OK, "trapped")
+		for range 9 {
+			h.add("c.release", history.Update, history.Refused, "no leader")
+		}
+		for _, end := range c.ends {
+			h.add("c.release", history.Update, history.OK, answers[end])
+		}
+		l := &history.Log{Header: history.Header{Replicas: 3, Canisters: c.canisters}, Events: h}
+		if v := Judge(t.Context(), l, Config{}); v.WarningText() != c.want {
+			t.Errorf("%s: got %q, want %q", c.name, v.WarningText(), c.want)
+		}
+	}
+}
