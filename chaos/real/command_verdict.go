@@ -30,6 +30,8 @@ type CommandResult struct {
 	Unknown  uint64 `json:"unknown"`
 	// Faults counts the faults that had an effect and were active while one of its calls was in flight.
 	Faults int `json:"faults"`
+
+	unanswered uint64 // see leaderproxy.Traffic
 }
 
 // faultAftermath extends each fault's span by the election and catching up that follow it. A kill itself takes no time.
@@ -66,7 +68,8 @@ func (r *run) judgeCommand() *CommandResult {
 	}
 	t := c.traffic
 	result := &CommandResult{ExitCode: c.state.ExitCode(), Took: c.took, Requests: t.Requests, Calls: t.Calls,
-		Repeated: t.Repeated, Refused: t.Refused, Unknown: t.Unknown, Faults: overlapping(c.spans, t)}
+		Repeated: t.Repeated, Refused: t.Refused, Unknown: t.Unknown, Faults: overlapping(c.spans, t),
+		unanswered: t.Unanswered}
 	if status := c.state.Sys().(syscall.WaitStatus); status.Signaled() {
 		result.Signal = unix.SignalName(status.Signal())
 	}
@@ -85,7 +88,7 @@ func (c *CommandResult) judge(stopped, url string) (history.Outcome, string) {
 		how = "was ended by " + c.Signal
 	}
 	text := fmt.Sprintf("the command %s after %v", how, c.Took.Round(10*time.Millisecond))
-	tested := c.Calls > 0 && c.Faults > 0
+	tested := c.Calls > 0 && c.Faults > 0 && c.unanswered <= c.Calls
 	switch {
 	case stopped != "":
 		return history.Unknown, text
@@ -97,6 +100,8 @@ func (c *CommandResult) judge(stopped, url string) (history.Outcome, string) {
 			url)
 	case c.Calls == 0:
 		text += fmt.Sprintf(", and no canister answered any of its %s", counted(c.Requests, "request"))
+	case c.unanswered > c.Calls:
+		text += fmt.Sprintf(", but most of its calls went unanswered: %d of %d", c.unanswered, c.unanswered+c.Calls)
 	default:
 		text += fmt.Sprintf(", and no fault struck during its %s", counted(c.Calls, "call"))
 	}

@@ -11,14 +11,26 @@ import (
 // countCalls counts the calls that a response answers. Only the replica knows whether a canister's method ran, so
 // nothing is inferred from the path or the status: the replica sets a header, or a field in each line of a stream.
 func (p *Proxy) countCalls(x *exchange, response *http.Response) {
+	if x.call {
+		x.await(-1)
+	}
 	// A stored result of an earlier request (mark "earlier") counts only if a previous attempt of this exchange may
 	// have run the call.
 	switch mark := response.Header.Get(headerCalled); {
 	case x.stream:
-		response.Body = &outcomeLines{ReadCloser: response.Body, proxy: p}
+		response.Body = &outcomeLines{ReadCloser: response.Body, exchange: x}
 	case mark == "true", mark == "earlier" && x.mayHaveRun:
 		p.countCall(x.began)
 	}
+}
+
+// await adds n to the exchange's unanswered calls; an answer subtracts one.
+func (x *exchange) await(n int) {
+	x.count(func(t *Traffic) {
+		n = max(n, -x.awaited) // a replica may answer a line that is no message
+		x.awaited += n
+		t.Unanswered += uint64(n)
+	})
 }
 
 // callGap is the longest pause between two calls that are recorded as one busy period. Merging calls keeps the
@@ -49,13 +61,32 @@ func appendPeriod(periods []Period, p Period) []Period {
 	return append(periods, p)
 }
 
+// messageLines wraps the request body of a stream of calls, and counts each line that is not blank as unanswered.
+type messageLines struct {
+	io.Reader
+	exchange *exchange
+	counted  bool // the current line
+}
+
+func (m *messageLines) Read(p []byte) (int, error) {
+	n, err := m.Reader.Read(p)
+	for part := range bytes.Lines(p[:n]) {
+		if !m.counted && len(bytes.TrimSpace(part)) > 0 {
+			m.counted = true
+			m.exchange.await(1)
+		}
+		m.counted = m.counted && part[len(part)-1] != '\n'
+	}
+	return n, err
+}
+
 // outcomeLines wraps the response body of a stream of calls, and counts the calls as their result lines pass through.
 // Each call is recorded as taking place at the instant its result arrives. So a fault that occurs while the stream is
 // open but idle does not count as overlapping a call.
 type outcomeLines struct {
 	io.ReadCloser
-	proxy *Proxy
-	line  []byte // read so far of the current line
+	exchange *exchange
+	line     []byte // read so far of the current line
 }
 
 func (o *outcomeLines) Read(p []byte) (int, error) {
@@ -65,10 +96,15 @@ func (o *outcomeLines) Read(p []byte) (int, error) {
 			break
 		}
 		var outcome struct {
+			Code   int  `json:"code"`
 			Called bool `json:"called"`
 		}
-		if json.Unmarshal(o.line, &outcome) == nil && outcome.Called {
-			o.proxy.countCall(time.Now())
+		_ = json.Unmarshal(o.line, &outcome) // a line that is no outcome counts as nothing
+		if outcome.Code != 0 && !transient(outcome.Code) {
+			o.exchange.await(-1)
+		}
+		if outcome.Called {
+			o.exchange.countCall(time.Now())
 		}
 		o.line = o.line[:0]
 	}

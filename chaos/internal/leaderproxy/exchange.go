@@ -42,6 +42,8 @@ type exchange struct {
 	upgraded bool
 	// mayHaveRun is set once an attempt may have changed the state.
 	mayHaveRun bool
+	// awaited is the exchange's share of Traffic.Unanswered. Proxy.mu guards it.
+	awaited int
 }
 
 // run sends the request to the cluster and returns the response for the client. It retries after a failure, unless that
@@ -138,7 +140,8 @@ func (x *exchange) request(ctx context.Context, r *http.Request, address string)
 	out.URL.Scheme, out.URL.Host = "http", address
 	switch {
 	case x.stream && r.Body != nil:
-		out.Body = io.NopCloser(r.Body) // a failed dial has read nothing, and must not close it
+		// A failed dial has read nothing, and must not close the body.
+		out.Body = io.NopCloser(&messageLines{Reader: r.Body, exchange: x})
 	case len(x.body) > 0:
 		out.Body, out.ContentLength = io.NopCloser(bytes.NewReader(x.body)), int64(len(x.body))
 		out.TransferEncoding = nil
@@ -186,16 +189,20 @@ func (x *exchange) judge(response *http.Response, body []byte) (outcome string, 
 	var reported failure
 	fromReplica := json.Unmarshal(body, &reported) == nil &&
 		(reported.Outcome == refused || reported.Outcome == unknown)
-	transient := code == http.StatusServiceUnavailable || code == http.StatusTooManyRequests ||
-		code == http.StatusGatewayTimeout
 	switch {
 	case code < http.StatusBadRequest, response.Header.Get(headerCalled) != "": // a canister's page has any status
-	case transient && fromReplica:
+	case transient(code) && fromReplica:
 		return reported.Outcome, errors.New(reported.Error)
-	case transient && x.once: // the IC interface answers in text
+	case transient(code) && x.once: // the IC interface answers in text
 		return unknown, fmt.Errorf("%s: %.200s", response.Status, bytes.TrimSpace(body))
 	case fromReplica && reported.Outcome == refused && x.mayHaveRun:
 		return "", fmt.Errorf("the first attempt got no answer, and a later one was refused: %s", reported.Error)
 	}
 	return "", nil
+}
+
+// transient reports whether a replica's status code means that the cluster could not answer at that time.
+func transient(code int) bool {
+	return code == http.StatusServiceUnavailable || code == http.StatusTooManyRequests ||
+		code == http.StatusGatewayTimeout
 }

@@ -29,6 +29,9 @@ type Traffic struct {
 	// Repeated counts the requests that needed several attempts. Refused and Unknown count those that the proxy gave up
 	// on, by outcome.
 	Repeated, Refused, Unknown uint64
+	// Unanswered counts the calls without a replica's answer: those that the proxy or the client gave up on, and those
+	// still in flight. A request for a session counts like a call, since its client cannot call without it.
+	Unanswered uint64
 	// InCall lists the periods in which one of the Calls was in flight, oldest first. They do not overlap.
 	InCall []Period
 }
@@ -91,6 +94,9 @@ func (p *Proxy) handle(w http.ResponseWriter, r *http.Request) {
 		_ = http.NewResponseController(w).EnableFullDuplex() // HTTP/1 always supports it
 	}
 	p.count(func(t *Traffic) { t.Requests++ })
+	if x.call {
+		x.await(1)
+	}
 	p.reverse.ServeHTTP(w, r.WithContext(context.WithValue(r.Context(), exchangeKey{}, x)))
 }
 
@@ -112,6 +118,9 @@ func (p relay) RoundTrip(r *http.Request) (*http.Response, error) {
 // giveUp writes an error response in the same format as a replica's.
 func (p *Proxy) giveUp(w http.ResponseWriter, r *http.Request, err error) {
 	x := r.Context().Value(exchangeKey{}).(*exchange)
+	if x.stream && !x.mayHaveRun { // its lines were never read
+		x.await(1)
+	}
 	code, answer := http.StatusServiceUnavailable, failure{err.Error(), refused}
 	switch {
 	case errors.Is(err, errTooLarge):

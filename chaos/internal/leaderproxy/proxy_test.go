@@ -140,8 +140,11 @@ func TestWithoutALeaderOnlyLocalRequestsAreAnswered(t *testing.T) {
 	if !strings.HasPrefix(got, "503") || !strings.Contains(got, `"refused"`) {
 		t.Errorf("update: %s", got)
 	}
-	if got := f.Traffic(); !reflect.DeepEqual(got, Traffic{Requests: 2, Refused: 1}) {
+	if got := f.Traffic(); !reflect.DeepEqual(got, Traffic{Requests: 2, Refused: 1, Unanswered: 1}) {
 		t.Errorf("traffic %+v", got)
+	}
+	if send(t, url, "POST /v1/messages Lockstep-Timeout=1ms"); f.Traffic().Unanswered != 2 {
+		t.Errorf("after a stream: traffic %+v", f.Traffic())
 	}
 }
 
@@ -157,6 +160,53 @@ func TestOnlyMarkedResponsesAreCalls(t *testing.T) {
 				t.Errorf("%s, %s: %+v, want %d calls", request, behavior, f.Traffic(), calls)
 			}
 		}
+	}
+}
+
+func TestUnansweredCalls(t *testing.T) {
+	const hurry = " Lockstep-Timeout=1ms"
+	for _, c := range []struct {
+		request, behavior string
+		want              uint64
+	}{
+		{"POST /v1/canisters/kv/update/put", "called", 0},
+		{"POST /v1/canisters/kv/update/put", "forbid", 0},
+		{"POST /v1/canisters/kv/update/put", "die", 1},
+		{"POST /v1/canisters/kv/query/get" + hurry, "die", 1},
+		{"POST /v1/sessions" + hurry, "refuse", 1},
+		{"POST /v1/messages", "die", 1},
+		{"POST /api/v3/canister/aaaaa-aa/call" + hurry, "text503", 1},
+		{"GET / Host=kv.localhost" + hurry, "refuse", 1},
+		{"POST /api/v3/canister/aaaaa-aa/read_state" + hurry, "text503", 0},
+		{"PUT /v1/canisters/kv", "die", 0},
+		{"GET /v1/status" + hurry, "die", 0},
+	} {
+		k := new(cluster)
+		k.leader.Store(replica(t, func(w http.ResponseWriter, r *http.Request) {
+			_, _ = io.Copy(io.Discard, r.Body)
+			behaviors[c.behavior](w, r)
+		}))
+		f, url := serve(t, k)
+		if send(t, url, c.request); f.Traffic().Unanswered != c.want {
+			t.Errorf("%s, %s: %+v, want %d unanswered", c.request, c.behavior, f.Traffic(), c.want)
+		}
+	}
+}
+
+// Of five lines, one is answered, one is invalid, one times out, and the stream ends before the last two.
+func TestUnansweredLinesOfAStream(t *testing.T) {
+	k := new(cluster)
+	k.leader.Store(replica(t, answer(http.StatusOK,
+		`{"code":200,"called":true}`+"\n"+`{"code":400}`+"\n"+`{"code":504}`+"\n"+`{"end":"stopping"}`+"\n")))
+	f, url := serve(t, k)
+	lines := "{}\n\n" + strings.Repeat("x", 100_000) + "\n{}\n \r\n{}\n{}"
+	response, err := http.Post(url+"/v1/messages", "", strings.NewReader(lines))
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer response.Body.Close()
+	if _, err := io.Copy(io.Discard, response.Body); err != nil || f.Traffic().Unanswered != 3 {
+		t.Errorf("%+v, %v; want 3 unanswered", f.Traffic(), err)
 	}
 }
 

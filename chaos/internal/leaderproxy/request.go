@@ -26,6 +26,8 @@ type class struct {
 	readOnly, once bool
 	// stream is set for a full-duplex request, whose body is not buffered.
 	stream bool
+	// call is set if the request is meant for a canister's method, or prepares such requests.
+	call bool
 }
 
 // repeatable reports whether the request may be sent again after an unknown outcome.
@@ -40,17 +42,19 @@ func classify(r *http.Request) class {
 	parts := strings.Split(strings.TrimPrefix(path, "/"), "/")
 	switch {
 	case icRoute.MatchString(path): // a request id runs once
-		return class{readOnly: get, once: true}
+		last := parts[len(parts)-1]
+		return class{readOnly: get, once: true, call: last == "call" || last == "query"}
 	case isSite(r.Host): // read-only as long as it carries headerQueryOnly
-		return class{readOnly: true}
+		return class{readOnly: true, call: true}
 	case path == "/v1/messages":
 		return class{stream: true}
 	case len(parts) > 2 && parts[0] == "v1" && parts[1] == "canisters":
 		query := get || len(parts) > 3 && parts[3] == "query"
 		stale := query && r.URL.Query().Get("consistency") == "stale"
-		return class{local: stale, readOnly: query, once: inSession}
+		call := len(parts) > 4 && (parts[3] == "update" || parts[3] == "query")
+		return class{local: stale, readOnly: query, once: inSession, call: call}
 	case path == "/v1/sessions", path == "/v1/modules": // a second session or compilation does no harm
-		return class{readOnly: true}
+		return class{readOnly: true, call: path == "/v1/sessions"}
 	case path == "/v1/limits":
 		return class{readOnly: get, once: inSession}
 	case path == "/v1/status", path == "/v1/cluster", path == "/v1/roots", path == "/metrics":
