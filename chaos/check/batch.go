@@ -18,6 +18,8 @@ type Batch struct {
 	Struck map[string]uint64
 	Rounds uint64
 	Calls  uint64
+	// untested counts the undecided runs that have Verdict.Untested set.
+	untested uint64
 }
 
 // Add adds a run's verdict.
@@ -27,6 +29,9 @@ func (b *Batch) Add(v Verdict) {
 	}
 	if int(v.Judgement) < len(b.Runs) {
 		b.Runs[v.Judgement]++
+	}
+	if v.Judgement == Undecided && v.Untested {
+		b.untested++
 	}
 	for m, n := range v.Marks {
 		b.Marks[m] += n
@@ -77,15 +82,16 @@ func (b *Batch) Idle() []string {
 	return idle
 }
 
-// Judgement returns the worst judgement of the runs: a violation, then a harness failure, then undecided. A batch is at
-// best undecided if it has no runs, or missed a rare code path in wanted (see Missing).
+// Judgement returns the worst judgement of the runs: a violation, then a harness failure, then undecided. Runs that only
+// tested too little (Verdict.Untested) are left out. A batch is at best undecided if no run agreed, or if it missed a
+// rare code path in wanted (see Missing).
 func (b *Batch) Judgement(wanted []history.MarkName) Judgement {
-	for _, j := range []Judgement{Violated, HarnessError, Undecided} {
+	for _, j := range []Judgement{Violated, HarnessError} {
 		if b.Runs[j] > 0 {
 			return j
 		}
 	}
-	if b.Runs[Agreed] == 0 || len(b.Missing(wanted)) > 0 {
+	if b.Runs[Undecided] > b.untested || b.Runs[Agreed] == 0 || len(b.Missing(wanted)) > 0 {
 		return Undecided
 	}
 	return Agreed
@@ -128,6 +134,10 @@ func (b *Batch) Sentence(wanted []history.MarkName) string {
 	}
 	text := fmt.Sprintf("%s: %d agreed, %d with a violation, %d undecided, %d failed; %d rounds, %d calls.", plural(total, "run", "runs"),
 		b.Runs[Agreed], b.Runs[Violated], b.Runs[Undecided], b.Runs[HarnessError], b.Rounds, b.Calls)
+	if b.untested > 0 && b.Runs[Agreed] > 0 {
+		text += fmt.Sprintf(" %s only tested too little, which does not make the batch undecided.",
+			plural(b.untested, "undecided run", "undecided runs"))
+	}
 	if missing := b.Missing(wanted); len(missing) > 0 {
 		var words []string
 		for _, m := range missing {

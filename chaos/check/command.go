@@ -7,7 +7,8 @@ const Command = "command"
 
 const commandDoc = `The command after "--" exits with code 0, canisters have answered its calls, and a fault has struck
 while one of its calls is in flight, or has ended at most a second before. Any other exit is a violation. A command that
-succeeds without calls or without faults leaves the run undecided. Judged by the event "command".`
+succeeds without calls, without faults or with most of its calls unanswered leaves the run undecided. Judged by the
+event "command".`
 
 var commandEntry = entry{name: Command, doc: commandDoc}
 

@@ -4,11 +4,15 @@ import (
 	"fmt"
 	"slices"
 	"strings"
+
+	"github.com/lockstep-raft/lockstep/chaos/history"
 )
 
-// conclude derives the judgement and its sentence from the findings.
+// conclude derives the judgement and its sentence from the findings. It sets v.Untested.
 func (s *Suite) conclude(v *Verdict) (Judgement, string) {
-	j, reasons := Grounds{Broken: s.violations(v), Open: s.doubts(v)}.Judge()
+	open := s.doubts(v)
+	j, reasons := Grounds{Broken: s.violations(v), Open: open}.Judge()
+	v.Untested = j == Undecided && len(open) == s.untested(v)
 	if j == Agreed {
 		return j, s.agreed(v)
 	}
@@ -54,6 +58,17 @@ func (s *Suite) doubts(v *Verdict) (open []string) {
 		open[0] += ", and everything held until then"
 	}
 	return open
+}
+
+// untested counts the findings that are Open because the run tested too little.
+func (s *Suite) untested(v *Verdict) (n int) {
+	for i, r := range s.checkers {
+		c, isCommand := r.checker.(*command)
+		if v.Findings[i].State == Open && (r.name == faultsFired || isCommand && c.ended.Outcome == history.Unknown) {
+			n++
+		}
+	}
+	return n
 }
 
 // leading returns the violation that was found first. v must contain at least one.

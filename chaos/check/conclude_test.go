@@ -4,8 +4,10 @@ import (
 	"slices"
 	"strings"
 	"testing"
+	"time"
 
 	"github.com/lockstep-raft/lockstep/chaos/history"
+	"github.com/lockstep-raft/lockstep/chaos/history/synth"
 )
 
 // judgeContinued judges the roots of two replicas that apply the rounds 29 to 60.
@@ -45,5 +47,83 @@ func TestLostWriteIsNeverExcused(t *testing.T) {
 	}}
 	if v := Judge(t.Context(), l, Config{}); v.Judgement != Violated || !strings.Contains(v.Sentence, "a power loss") {
 		t.Error(v.Sentence)
+	}
+}
+
+// judgeFaults judges a healthy cluster's history with one more fault for each of the given counts of effects. change
+// edits the history first.
+func judgeFaults(t *testing.T, change func(*history.Log), effects ...uint64) Verdict {
+	l := synth.Make(synth.Config{Replicas: 3, Run: time.Second, Quiet: time.Second, Tick: 50 * time.Millisecond,
+		Clients: 2, Checkpoint: 10, Trailing: 10})
+	for i, n := range effects {
+		l.Events = slices.Insert(l.Events, 0,
+			history.Event{Kind: history.FaultBegin, Fault: uint32(i + 1), Text: "at 0s transfer"},
+			history.Event{Kind: history.FaultEnd, Fault: uint32(i + 1), Count: n})
+	}
+	if change != nil {
+		change(l)
+	}
+	return Judge(t.Context(), l, Config{})
+}
+
+func TestRunThatTestedNothingIsUndecided(t *testing.T) {
+	command := func(outcome history.Outcome) func(*history.Log) {
+		return func(l *history.Log) {
+			l.Header.Command = "test"
+			if outcome != 0 {
+				l.Events = slices.Insert(l.Events, 0, history.Event{Kind: history.CommandEnded, Outcome: outcome})
+			}
+		}
+	}
+	interrupt := func(l *history.Log) { l.Events[len(l.Events)-1].Text = "interrupted" }
+	crash := func(l *history.Log) {
+		l.Events = slices.Insert(l.Events, 0, history.Event{Kind: history.Panicked, Node: 1, Text: "a bug"})
+	}
+	noAnswers := func(l *history.Log) {
+		l.Events = slices.DeleteFunc(l.Events, func(e history.Event) bool { return e.Kind == history.Returned })
+	}
+	for _, c := range []struct {
+		name     string
+		effects  []uint64
+		change   func(*history.Log)
+		says     string
+		untested bool
+	}{
+		{"no faults", nil, nil, "AGREED", false},
+		{"one of two has an effect", []uint64{0, 3}, nil, "AGREED", false},
+		{"no effect", []uint64{0, 0}, nil, "UNDECIDED: faults-fired: no fault had an effect (2 faults injected).", true},
+		{"no effect, and a violation", []uint64{0}, crash, "VIOLATION", false},
+		{"no effect, and a failed command", []uint64{0}, command(history.Refused), "VIOLATION", false},
+		{"no effect, and another doubt", []uint64{0}, noAnswers, "UNDECIDED", false},
+		{"interrupted", []uint64{0}, interrupt, "UNDECIDED: the run ended early: interrupted, and everything held", false},
+		{"the command tested too little", []uint64{1}, command(history.Unknown), "UNDECIDED: command", true},
+		{"the command's end is missing", []uint64{1}, command(0), "UNDECIDED: command", false},
+	} {
+		if v := judgeFaults(t, c.change, c.effects...); !strings.HasPrefix(v.Sentence, c.says) || v.Untested != c.untested {
+			t.Errorf("%s: untested %t, %s; want %t, %s", c.name, v.Untested, v.Sentence, c.untested, c.says)
+		}
+	}
+}
+
+func TestBatchWithUntestedRuns(t *testing.T) {
+	agreed, untested := judgeFaults(t, nil, 1), judgeFaults(t, nil, 0)
+	for _, c := range []struct {
+		name string
+		runs []Verdict
+		want Judgement
+	}{
+		{"all", []Verdict{untested, untested}, Undecided},
+		{"some", []Verdict{untested, agreed, untested}, Agreed},
+		{"and another doubt", []Verdict{untested, agreed, {Judgement: Undecided}}, Undecided},
+		{"and a violation", []Verdict{untested, {Judgement: Violated}}, Violated},
+	} {
+		var b Batch
+		for _, v := range c.runs {
+			b.Add(v)
+		}
+		explained := strings.Contains(b.Sentence(nil), "2 undecided runs only tested too little")
+		if got := b.Conclude("sim", uint64(len(c.runs)), false); got != c.want || explained != (c.want == Agreed) {
+			t.Errorf("%s: %s, want %s; %s", c.name, got, c.want, b.Sentence(nil))
+		}
 	}
 }

@@ -16,6 +16,8 @@
 //
 //   - A checker that received none of its events is Unseen or Open. The run is Undecided if any checker is Open, or a
 //     required one is Unseen.
+//   - A run with faults, none of which had an effect, is Undecided. A batch is Undecided for that reason only if no run
+//     agreed (Verdict.Untested).
 //   - An event's Node is one of the header's replicas, or 0. Readers and recorders reject other values.
 //   - A call without a response may or may not have taken effect. Checkers accept both.
 //   - If a plan exceeds the faults that its cluster must survive, the matching violations are excused: "allow loss"

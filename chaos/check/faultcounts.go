@@ -6,8 +6,11 @@ import (
 	"github.com/lockstep-raft/lockstep/chaos/history"
 )
 
+const faultsFired = "faults-fired"
+
 const firedDoc = `The plan's faults struck, and rare paths were reached. This check finds no violations: it reports
-what a run has not tested. Judged by fault-begin, fault-end and mark events, and by others that show a rare path.`
+what a run has not tested. If the plan has faults and none had an effect, the run is undecided. Judged by fault-begin,
+fault-end and mark events, and by others that show a rare path.`
 
 // faultCounter counts the faults that had an effect and the rare paths that were reached.
 type faultCounter struct {
@@ -152,7 +155,11 @@ func (c *faultCounter) finish() Finding {
 		}
 	}
 	f, n := seen(struck, "faults that had an effect"), plural(uint64(len(c.byID)), "fault", "faults")
+	cutShort := c.suite.early != "" || c.suite.first != nil // later faults might have had an effect
+
 	switch { // a fault's effect count is known only when it ends
+	case struck == 0 && none > 0 && open == 0 && !cutShort:
+		f.State, f.Reason = Open, fmt.Sprintf("no fault had an effect (%s injected)", n)
 	case none > 0 && open > 0:
 		f.Reason = fmt.Sprintf("%d of %s had none, %d still active at the end", none, n, open)
 	case none > 0:

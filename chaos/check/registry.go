@@ -36,7 +36,7 @@ var registry = []entry{
 	{"no-panic", panicDoc, false, false, false, startPanic},
 	{"liveness", livenessDoc, true, false, true, startLiveness},
 	{"bounded-resources", boundsDoc, false, false, false, startBounds},
-	{"faults-fired", firedDoc, false, false, false, startFired},
+	{faultsFired, firedDoc, false, false, false, startFired},
 }
 
 // Names lists the checkers.

@@ -196,7 +196,7 @@ func (s *Suite) Finish(ctx context.Context) Verdict {
 		v.Sentence += v.WarningText()
 	}
 	if b := s.cfg.Before; b != nil && (b.Judgement == HarnessError || b.Outside) && v.Judgement != Violated {
-		v.Judgement, v.Sentence, v.Outside = b.Judgement, b.Sentence, b.Outside
+		v.Judgement, v.Sentence, v.Outside, v.Untested = b.Judgement, b.Sentence, b.Outside, false
 	}
 	return v
 }

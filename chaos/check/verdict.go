@@ -58,6 +58,9 @@ type Verdict struct {
 	// Outside is set if Judgement is based on an observation that is not in the history. Checking the history again
 	// then keeps that judgement, unless it finds a violation.
 	Outside bool `json:"outside,omitempty"`
+	// Untested is set if the run is Undecided only because it tested too little: no fault had an effect, or the user's
+	// command succeeded without enough answered calls under faults. Other runs of a Batch can make up for that.
+	Untested bool `json:"untested,omitempty"`
 	// Leading is the checker whose violation was found first; "" without one.
 	Leading string `json:"leading,omitempty"`
 	// Findings holds the result of each checker, in the order of Names, followed by that of Command if the run has a
@@ -70,7 +73,8 @@ type Verdict struct {
 	Totals Totals       `json:"totals"`
 	// Calls counts the outcomes of each method's calls.
 	Calls []CallCount `json:"calls,omitempty"`
-	// Warnings name methods that stopped replying, reached a limit or held up rounds. They do not change the Judgement.
+	// Warnings name methods that never succeeded, stopped replying, reached a limit or held up rounds. They do not
+	// change the Judgement.
 	Warnings []string `json:"warnings,omitempty"`
 	// Certain is the point after which the violation was unavoidable, or nil if it was not searched for.
 	Certain *Certain `json:"certain,omitempty"`

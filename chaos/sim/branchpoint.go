@@ -211,7 +211,7 @@ func (t Turn) stopped(v check.Verdict) check.Verdict {
 	if v.Judgement == check.Violated {
 		return v
 	}
-	v.Judgement = check.Undecided
+	v.Judgement, v.Untested = check.Undecided, false
 	v.Sentence = fmt.Sprintf("UNDECIDED: the run was stopped at %v, as requested. Nothing was wrong by then: %d "+
 		"rounds, %d answered calls.", t.At, v.Totals.Rounds,
 		v.Totals.OK)

@@ -3,6 +3,7 @@ package plant
 import (
 	"context"
 	"os"
+	"regexp"
 	"slices"
 	"strings"
 	"testing"
@@ -34,7 +35,8 @@ func TestShrunkPlansAgreeWithoutTheBug(t *testing.T) {
 			shrunk := shrink(t, pool, p)
 			for order := range uint64(3) {
 				o := runWithEnoughWork(t.Context(), pool, sim.Job{Plan: shrunk.Plan, Order: order})
-				if o.Result.Verdict.Judgement != check.Agreed {
+				// The remaining faults may have an effect only with the bug, or only in the order that failed.
+				if v := o.Result.Verdict; v.Judgement != check.Agreed && !v.Untested {
 					t.Fatalf("after %d attempts, without the bug: %.500s %v\n%s", shrunk.Attempts, o.Result.Verdict.Sentence, o.Err, shrunk.Plan)
 				}
 			}
@@ -43,12 +45,16 @@ func TestShrunkPlansAgreeWithoutTheBug(t *testing.T) {
 	}
 }
 
+// noEffect matches the reason that a verdict gives, before others, if no fault had an effect.
+var noEffect = regexp.MustCompile(`faults-fired: [^;]*; `)
+
 // runWithEnoughWork runs a shrunk plan. If a bug needs no successful call, shrinking may leave so few that the outage
 // refuses them all, and such a run is rightly undecided. If that is the verdict's only reason, runWithEnoughWork
 // returns the outcome of the same plan without its bound on operations.
 func runWithEnoughWork(ctx context.Context, pool *sim.Pool, job sim.Job) sim.Outcome {
 	o := pool.Run(ctx, job)
-	if v := o.Result.Verdict; v.Sentence != "UNDECIDED: "+check.NothingDone(v.Calls)+"." {
+	v := o.Result.Verdict
+	if noEffect.ReplaceAllString(v.Sentence, "") != "UNDECIDED: "+check.NothingDone(v.Calls)+"." {
 		return o
 	}
 	job.Plan = job.Plan.Clone()

@@ -76,6 +76,9 @@ gives the same run, so --shrink needs to run each smaller plan only once.
 repetition adds 1 to --order, so that events interleave differently. --seeds runs many plans.
 Without --out, it keeps only the reports of failed or undecided runs.
 
+A run in which no fault had an effect is undecided. With --runs and --seeds, such runs do not stop
+the others, and make the result undecided only if no run agreed.
+
 --plant and --planted test the checks themselves, by injecting known bugs into Lockstep. The
 exception is --plant bare-raft, which injects no bug: it runs generated plans on hashicorp/raft
 without Lockstep's workarounds for its defects (raftguard). With --seeds, it reports which checks
@@ -100,9 +103,9 @@ A COMMAND after "--", such as your test suite, runs against a real cluster, and 
 until the command exits. $LOCKSTEP_URL and $LOCKSTEP_NODES give it the address of a proxy that stays
 up during faults. The proxy listens on --listen. By default, it uses the address of the network with
 "mode: connected" in ./icp.yaml (the project file of the icp tool), or a free port if there is none.
-If the command fails, that is a violation. If it passes without calling a canister, or before any
-fault took effect, the run is undecided. The run's own clients call your canisters only if you give
---call, --query or --workload.
+If the command fails, that is a violation. If it passes without calling a canister, before any fault
+took effect, or with most of its calls unanswered, the run is undecided. The run's own clients call
+your canisters only if you give --call, --query or --workload.
 
 On a terminal, a single run prints a one-screen summary. With --verbose or in a pipe, it prints the
 whole plan, the outcomes of calls and the evidence for violations.

@@ -66,9 +66,10 @@ func (r *chaosRun) page() string {
 	return path
 }
 
-// runOne runs one plan up to --runs times. It stops at the first run whose verdict is not check.Agreed, and prints the
-// last run in full.
+// runOne runs one plan up to --runs times. It stops at the first run that neither agreed nor was merely untested, and
+// prints the last run in full. The runs are judged together, like a batch.
 func (o *chaosOptions) runOne(ctx context.Context, out *chaosOutput, p *plan.Plan) error {
+	var runs check.Batch
 	for n := 1; ; n++ {
 		dir, err := o.reportDir(n)
 		if err != nil {
@@ -80,8 +81,14 @@ func (o *chaosOptions) runOne(ctx context.Context, out *chaosOutput, p *plan.Pla
 			o.order++
 		}
 		r := o.execute(ctx, out, execution{plan: p, dir: dir, rerun: o.again(dir), progress: true, certain: o.certain})
-		if n < o.runs && r.err == nil && r.verdict.Judgement == check.Agreed && ctx.Err() == nil && !o.interrupted() {
-			out.say(fmt.Sprintf("run %d of %d agreed: %d rounds", n, o.runs, r.verdict.Totals.Rounds))
+		runs.Add(r.verdict)
+		held := r.verdict.Judgement == check.Agreed || r.verdict.Untested
+		if n < o.runs && r.err == nil && held && ctx.Err() == nil && !o.interrupted() {
+			result := fmt.Sprintf("agreed: %d rounds", r.verdict.Totals.Rounds)
+			if r.verdict.Untested {
+				result = "is " + r.verdict.Sentence
+			}
+			out.say(fmt.Sprintf("run %d of %d %s", n, o.runs, result))
 			if o.out == "" {
 				r.err = os.RemoveAll(dir)
 			}
@@ -93,7 +100,11 @@ func (o *chaosOptions) runOne(ctx context.Context, out *chaosOutput, p *plan.Pla
 			r.figures = fmt.Sprintf("run %d of %d; %s", n, o.runs, r.figures)
 		}
 		out.verdict(r)
-		return o.exit(r.verdict.Judgement, r.err)
+		judgement := runs.Judgement([]history.MarkName{})
+		if judgement != r.verdict.Judgement {
+			out.say(runs.Sentence([]history.MarkName{}))
+		}
+		return o.exit(judgement, r.err)
 	}
 }
 

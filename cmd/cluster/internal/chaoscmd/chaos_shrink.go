@@ -54,7 +54,7 @@ func (s *shrinking) run(ctx context.Context, p *plan.Plan) error {
 	case first.checker == "":
 		s.out.say(fmt.Sprintf("the plan did not fail in %d runs, %d of them undecided: there is nothing to shrink",
 			first.runs, first.undecided))
-		if first.undecided > 0 {
+		if first.undecided > first.untested || first.untested == first.runs {
 			return &cli.ExitError{Code: cli.ExitUndecided}
 		}
 		return nil
@@ -113,10 +113,10 @@ func (s *shrinking) conclude(whole *plan.Plan, shrunk plan.Shrunk, searchErr err
 }
 
 // failure is the result of repeating a plan until it fails. It holds the check that found the violation ("" if no run
-// failed), the number of runs, and how many of them were undecided.
+// failed), the number of runs, how many of them were undecided, and how many of those were check.Verdict.Untested.
 type failure struct {
-	checker         string
-	runs, undecided int
+	checker                   string
+	runs, undecided, untested int
 }
 
 // runsToFail returns how often --shrink runs the original plan, at most, while it waits for a failure.
@@ -147,6 +147,9 @@ func (s *shrinking) untilFailure(ctx context.Context, p *plan.Plan) (f failure, 
 		}
 		if v.Judgement != check.Agreed {
 			f.undecided++
+		}
+		if v.Untested {
+			f.untested++
 		}
 	}
 	return f, nil

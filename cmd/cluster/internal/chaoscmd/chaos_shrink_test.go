@@ -72,6 +72,23 @@ func TestShrinkSaysHowItEnded(t *testing.T) {
 	}
 }
 
+// Runs in which no fault had an effect leave the search undecided only if there are no others.
+func TestShrinkWithUntestedRuns(t *testing.T) {
+	for untested, wantUndecided := range map[int]bool{simRunsToFail - 1: false, simRunsToFail: true} {
+		s := shrinking{&chaosOptions{}, newChaosOutput(new(bytes.Buffer), false), nil}
+		left := untested
+		s.judge = func(context.Context, *plan.Plan) (check.Verdict, error) {
+			if left--; left < 0 {
+				return check.Verdict{Judgement: check.Agreed}, nil
+			}
+			return check.Verdict{Judgement: check.Undecided, Untested: true}, nil
+		}
+		if err := s.run(t.Context(), plan.Generate(5, plan.Shape{})); (err != nil) != wantUndecided {
+			t.Errorf("%d untested runs: %v", untested, err)
+		}
+	}
+}
+
 // An interrupted run's result says nothing about its plan, both in the initial runs and during shrinking.
 func TestAnInterruptedShrinkSaysSo(t *testing.T) {
 	for _, c := range []struct {
