@@ -13,27 +13,6 @@ import (
 	"github.com/lockstep-raft/lockstep/node/internal/wire"
 )
 
-// readRoutes lists the routes that a token with the role read may use. All other routes need the role write.
-var readRoutes = map[string]bool{
-	"GET /v1/canisters/{canister}/query/{method}":  true,
-	"POST /v1/canisters/{canister}/query/{method}": true,
-	"GET /v1/canisters/{canister}/interface":       true,
-	"GET /v1/limits":                               true,
-	"GET /v1/status":                               true,
-	"GET /v1/cluster":                              true,
-	"GET /v1/members":                              true,
-	"GET /v1/roots":                                true,
-	"POST /v1/states":                              true,
-	"POST /v1/states/{state}/read":                 true,
-	"DELETE /v1/states/{state}":                    true,
-	"GET /v1/logs":                                 true,
-	"GET /v1/backup":                               true,
-	"GET /v1/backup/log":                           true,
-	"GET /metrics":                                 true,
-	"GET /help":                                    true,
-	"GET /{$}":                                     true,
-}
-
 // securedListener accepts connections with TLS.
 type securedListener struct {
 	net.Listener
@@ -142,10 +121,14 @@ func deny(w http.ResponseWriter, why *wire.StatusError) {
 	writeJSON(w, why.Code, wire.Failure{Error: why.Error(), Outcome: wire.OutcomeRefused})
 }
 
-// readOnly wraps next for clients whose token has the role read: it refuses every route that is not in readRoutes.
-func readOnly(routes *http.ServeMux, next http.Handler) http.Handler {
+// readOnly wraps next for clients whose token has the role read: it refuses every route that needs another role.
+func (s *Server) readOnly(next http.Handler) http.Handler {
+	routes, roles := s.routes(), map[string]access.Role{}
+	for _, r := range s.routeTable() {
+		roles[r.pattern] = r.role
+	}
 	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
-		if _, pattern := routes.Handler(r); !readRoutes[pattern] {
+		if _, pattern := routes.Handler(r); roles[pattern] != access.Read {
 			deny(w, &wire.StatusError{
 				Code: http.StatusForbidden,
 				Err: fmt.Errorf("the token has the role read, which does not allow %s %s: "+

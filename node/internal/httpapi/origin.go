@@ -82,7 +82,7 @@ func (g *originGuard) check(r *http.Request) error {
 // Internet Computer's interface.
 func (s *Server) guarded(api http.Handler) http.Handler {
 	guard := newOriginGuard(&s.cfg)
-	reading := readOnly(s.routes(), api)
+	reading := s.readOnly(api)
 	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		if route, found := icRoute(r); found {
 			s.guardIC(guard, route, w, r)

@@ -16,8 +16,6 @@ import (
 	"sync/atomic"
 	"time"
 
-	"github.com/prometheus/client_golang/prometheus/promhttp"
-
 	"github.com/lockstep-raft/lockstep/fsm"
 	"github.com/lockstep-raft/lockstep/internal/access"
 	"github.com/lockstep-raft/lockstep/internal/host/hostlimit"
@@ -154,65 +152,6 @@ func (s *Server) Close() error {
 	s.holds.close()
 	s.peerClient.CloseIdleConnections()
 	return err
-}
-
-// routes returns the API's routes. Responses to a wrong method or path point to the valid ones.
-func (s *Server) routes() *http.ServeMux {
-	mux := http.NewServeMux()
-	add := func(path string, methods map[string]http.HandlerFunc) {
-		var allowed string
-		for method, handler := range methods {
-			mux.HandleFunc(method+" "+path, handler)
-		}
-		for _, method := range []string{http.MethodGet, http.MethodPost, http.MethodDelete} {
-			if methods[method] != nil {
-				allowed += ", " + method
-			}
-		}
-		mux.HandleFunc(path, s.wrongMethod(allowed[2:]))
-	}
-	add("/v1/canisters/{canister}", map[string]http.HandlerFunc{"POST": s.install, "DELETE": s.deleteCanister})
-	add("/v1/canisters/{canister}/stop", map[string]http.HandlerFunc{"POST": s.stopCanister})
-	add("/v1/canisters/{canister}/start", map[string]http.HandlerFunc{"POST": s.startCanister})
-	add("/v1/canisters/{canister}/update/{method}", map[string]http.HandlerFunc{"POST": s.update})
-	mux.HandleFunc("POST /v1/canisters/"+fsm.ManagementCanister+"/update/{method}", s.manage)
-	add("/v1/canisters/{canister}/query/{method}", map[string]http.HandlerFunc{"POST": s.query, "GET": s.query})
-	add("/v1/canisters/{canister}/interface", map[string]http.HandlerFunc{"GET": s.canisterInterface})
-	add("/v1/canisters/{canister}/limits", map[string]http.HandlerFunc{"POST": s.setLimits})
-	add("/v1/limits", map[string]http.HandlerFunc{"GET": s.limits, "POST": s.setLimits})
-	add("/v1/modules", map[string]http.HandlerFunc{"POST": s.compile})
-	add(wire.StreamPath, map[string]http.HandlerFunc{"POST": s.messages})
-	add("/v1/sessions", map[string]http.HandlerFunc{"POST": s.openSession})
-	add("/v1/status", map[string]http.HandlerFunc{"GET": s.status})
-	add("/v1/members", map[string]http.HandlerFunc{"GET": s.members, "POST": s.changeMembers})
-	add("/v1/audit", map[string]http.HandlerFunc{"POST": s.audit})
-	add("/v1/roots", map[string]http.HandlerFunc{"GET": s.roots})
-	add("/v1/states", map[string]http.HandlerFunc{"POST": s.holdState})
-	add("/v1/states/{state}", map[string]http.HandlerFunc{"DELETE": s.dropState})
-	add("/v1/states/{state}/read", map[string]http.HandlerFunc{"POST": s.readState})
-	add("/v1/logs", map[string]http.HandlerFunc{"GET": s.logs})
-	add("/v1/traces/{id}", map[string]http.HandlerFunc{"POST": s.trace})
-	add("/v1/backup", map[string]http.HandlerFunc{"GET": s.backup})
-	add(wire.LogPath, map[string]http.HandlerFunc{"GET": s.backupLog})
-	metrics := promhttp.HandlerFor(s.cfg.Metrics.Registry, promhttp.HandlerOpts{})
-	add("/metrics", map[string]http.HandlerFunc{"GET": metrics.ServeHTTP})
-	add("/v1/cluster", map[string]http.HandlerFunc{"GET": s.cluster})
-	add("/help", map[string]http.HandlerFunc{"GET": s.help})
-	add("/{$}", map[string]http.HandlerFunc{"GET": s.home})
-	mux.HandleFunc("/", func(w http.ResponseWriter, r *http.Request) {
-		s.fail(w, http.StatusNotFound,
-			wire.Refused(fmt.Errorf("there is nothing at %s: GET / lists what there is", r.URL.Path)))
-	})
-	return mux
-}
-
-func (s *Server) wrongMethod(allowed string) http.HandlerFunc {
-	return func(w http.ResponseWriter, r *http.Request) {
-		w.Header().Set("Allow", allowed)
-		s.fail(w, http.StatusMethodNotAllowed,
-			wire.Refused(fmt.Errorf("%s does not take %s: use %s; GET / lists what there is",
-				r.URL.Path, r.Method, allowed)))
-	}
 }
 
 func (s *Server) status(w http.ResponseWriter, _ *http.Request) {
