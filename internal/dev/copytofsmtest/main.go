@@ -7,8 +7,8 @@ import (
 	"os"
 	"path"
 	"path/filepath"
+	"regexp"
 	"slices"
-	"strings"
 
 	"github.com/lockstep-raft/lockstep/internal/host/fsutil"
 )
@@ -20,6 +20,9 @@ const home = "fsmtest/internal"
 
 // copied lists the directories of the packages to copy.
 var copied = []string{"chaos/ground", "chaos/plan", "exact", "raftguard"}
+
+// skipped matches the files that are not copied: tests, and the parts of package plan that fsmtest does not use.
+var skipped = regexp.MustCompile(`_test\.go$|^chaos/plan/(generate.*|shrink|settled|describe)\.go$`)
 
 func main() {
 	if err := write("."); err != nil {
@@ -55,7 +58,7 @@ func copies(root string) (map[string][]byte, error) {
 	for _, folder := range copied {
 		for _, source := range fsutil.Glob(root, folder, "*.go") {
 			name := filepath.Base(source)
-			if strings.HasSuffix(name, "_test.go") {
+			if skipped.MatchString(folder + "/" + name) {
 				continue
 			}
 			text, err := os.ReadFile(source)
