@@ -6,14 +6,14 @@ import "time"
 // each write. Under the race detector it does not synchronise with the writer, so that the detector can find races
 // between Apply and Persist.
 type applier struct {
-	replica *replica
-	script  script
-	before  chan struct{}      // closed once the entries from script.cut to script.late are applied
-	turns   chan chan struct{} // each channel sent asks for one entry, and is closed when that is applied
-	stop    chan struct{}
-	done    chan struct{}
-	started bool
-	alone   bool // a wait timed out, so the snapshot's writes no longer wait for Apply
+	replica  *replica
+	script   script
+	before   chan struct{}      // closed once the entries from script.cut to script.late are applied
+	requests chan chan struct{} // each channel sent asks for one entry, and is closed when that is applied
+	stop     chan struct{}
+	done     chan struct{}
+	started  bool
+	timedOut bool // a wait timed out, so the snapshot's writes no longer wait for Apply
 }
 
 // applyTimeout is how long a write of the snapshot waits for a command to be applied. The wait needs a limit because
@@ -21,9 +21,9 @@ type applier struct {
 const applyTimeout = 20 * time.Millisecond
 
 func newApplier(r *replica, s script) *applier {
-	own := &replica{g: r.g, how: r.how, fsm: r.fsm, outcome: &outcome{answers: make([]*image, len(s.entries))}}
+	own := &replica{runner: r.runner, variant: r.variant, fsm: r.fsm, outcome: &outcome{answers: make([]*image, len(s.entries))}}
 	a := &applier{replica: own, script: s}
-	a.before, a.turns, a.stop, a.done = make(chan struct{}), make(chan chan struct{}), make(chan struct{}), make(chan struct{})
+	a.before, a.requests, a.stop, a.done = make(chan struct{}), make(chan chan struct{}), make(chan struct{}), make(chan struct{})
 	return a
 }
 
@@ -50,7 +50,7 @@ func (a *applier) run() {
 	}
 	for {
 		select {
-		case applied := <-a.turns:
+		case applied := <-a.requests:
 			next()
 			close(applied)
 		case <-a.stop:
@@ -59,18 +59,18 @@ func (a *applier) run() {
 	}
 }
 
-// one is called before each write of the snapshot. It makes the applier's goroutine apply the next entry, and waits for
+// applyNext is called before each write of the snapshot. It makes the applier's goroutine apply the next entry, and waits for
 // that. After one such wait has timed out, or under the race detector, it does nothing.
-func (a *applier) one() {
-	if a.alone || raceEnabled {
+func (a *applier) applyNext() {
+	if a.timedOut || raceEnabled {
 		return
 	}
 	applied := make(chan struct{})
 	select {
-	case a.turns <- applied:
+	case a.requests <- applied:
 		a.wait(applied)
 	case <-time.After(applyTimeout):
-		a.alone = true
+		a.timedOut = true
 	}
 }
 
@@ -78,16 +78,16 @@ func (a *applier) wait(applied <-chan struct{}) {
 	select {
 	case <-applied:
 	case <-time.After(applyTimeout):
-		a.alone = true
+		a.timedOut = true
 	}
 }
 
 // end stops the applier and waits for its goroutine. It returns the error or panic that Apply raised, if any.
-func (a *applier) end() *trouble {
+func (a *applier) end() *failure {
 	if !a.started {
 		return nil
 	}
 	close(a.stop)
 	<-a.done
-	return a.replica.outcome.trouble
+	return a.replica.outcome.failure
 }

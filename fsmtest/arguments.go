@@ -13,9 +13,9 @@ import (
 // The arguments, environment and working directory with which this process started. A child process gets the same ones,
 // because it repeats the test's set-up.
 var (
-	firstArguments   = slices.Clone(os.Args[1:])
-	firstEnvironment = os.Environ()
-	firstFolder, _   = os.Getwd() // on error it is "", which starts the child in the current directory
+	initialArgs   = slices.Clone(os.Args[1:])
+	initialEnv    = os.Environ()
+	initialDir, _ = os.Getwd() // on error it is "", which starts the child in the current directory
 )
 
 // pattern returns the argument of go test -run that selects the named test. Its parent tests and its subtests run too.
@@ -26,7 +26,7 @@ func pattern(test string) string {
 // ownArguments returns the command-line arguments other than the -test.* and -fsmtest.* flags. It takes them from the
 // original command line, since not every flag can print its value.
 func ownArguments() (own []string) {
-	for rest := firstArguments; len(rest) > 0; {
+	for rest := initialArgs; len(rest) > 0; {
 		name, _, hasValue := strings.Cut(strings.TrimLeft(rest[0], "-"), "=")
 		if !strings.HasPrefix(rest[0], "-") || name == "" { // the flags end here
 			return append(own, rest...)
@@ -60,8 +60,8 @@ func (rn *runner) childArguments(seed uint64) []string {
 // bareWord matches a word that needs no quotes in a shell.
 var bareWord = regexp.MustCompile(`^[\w=./,:-]+$`)
 
-// command returns the command line that repeats a seed.
-func (rn *runner) command(seed uint64) string {
+// commandFor returns the command line that repeats a seed.
+func (rn *runner) commandFor(seed uint64) string {
 	line := fmt.Sprintf("go test -run '%s' -fsmtest.seed=%d", strings.ReplaceAll(pattern(rn.t.Name()), "'", `\x27`), seed)
 	for i, word := range ownArguments() {
 		if i == 0 {

@@ -13,29 +13,29 @@ import (
 	"github.com/hashicorp/raft"
 )
 
-// asked is the linearizability check of the clients' responses. It only holds the texts for reporting a failure;
-// reviewCalls does the checking.
-var asked = &check{
+// linearizabilityCheck is the linearizability check of the clients' responses. It only holds the texts for reporting a failure;
+// checkCalls does the checking.
+var linearizabilityCheck = &check{
 	name:     "clients",
 	headline: "in a simulated cluster, clients get answers that no order of their operations explains",
 	sides:    [2]string{"from the model", "from the cluster"},
 	reason: "An operation must see the effects of all that completed before it began. Only overlapping operations " +
 		"may be reordered.\n" +
 		"A replica's own memory may be behind, also a leader's: wait for raft.Barrier before a read.",
-	explains: true,
+	alwaysExplain: true,
 }
 
-// askTimeout is how long a client waits for a response. An Apply may never finish if its replica loses power.
-const askTimeout = time.Minute
+// clientTimeout is how long a client waits for a response. An Apply may never finish if its replica loses power.
+const clientTimeout = time.Minute
 
-// ask runs the client operation of step s, whose index in the scenario is at, and records it in c.calls. It sends the
+// runOperation runs the client operation of step s, whose index in the scenario is at, and records it in c.calls. It sends the
 // operation to the replica that the step names, or else to the leader, and retries on the leader if the replica refuses
 // it.
-func (c *cluster) ask(s step, at int) {
+func (c *cluster) runOperation(s step, at int) {
 	call := &request{operation: s.data, ended: never, step: at}
 	c.locked(func() {
-		c.moments++
-		call.began = c.moments
+		c.logicalTime++
+		call.began = c.logicalTime
 		c.calls = append(c.calls, call)
 	})
 	var named *incarnation
@@ -43,22 +43,22 @@ func (c *cluster) ask(s step, at int) {
 		named = c.members[s.member-1].ready()
 	}
 	for until := time.Now().Add(electionWait); time.Now().Before(until) && !c.hasFailed(); {
-		l, changed := named, c.news()
-		if named = nil; l == nil {
-			l = c.leader()
+		inc, changed := named, c.leadershipChanged()
+		if named = nil; inc == nil {
+			inc = c.leader()
 		}
-		if l == nil {
+		if inc == nil {
 			select {
 			case <-changed:
 			case <-time.After(20 * time.Millisecond):
 			}
 			continue
 		}
-		answer, err := l.answer(s.data)
+		answer, err := inc.execute(s.data)
 		if err == nil {
 			c.locked(func() {
-				c.moments++
-				call.ended, call.answer, call.replica = c.moments, answer, l.m.number
+				c.logicalTime++
+				call.ended, call.answer, call.replica = c.logicalTime, answer, inc.member.number
 			})
 		}
 		if !errors.Is(err, errRefused) {
@@ -79,79 +79,79 @@ type reply struct {
 	err    error
 }
 
-// answer performs a client operation on this replica and returns the response. It returns errRefused if the operation
+// execute performs a client operation on this replica and returns the response. It returns errRefused if the operation
 // certainly had no effect. Any other error means that the outcome is unknown; errUnanswered is for a timeout or a
 // crash.
-func (l *incarnation) answer(operation []byte) (*image, error) {
-	role, term := l.raft.State(), l.raft.CurrentTerm()
+func (inc *incarnation) execute(operation []byte) (*image, error) {
+	role, term := inc.raft.State(), inc.raft.CurrentTerm()
 	replies := make(chan reply, 1)
-	go func() { replies <- l.reply(bytes.Clone(operation)) }()
+	go func() { replies <- inc.executeRecovering(bytes.Clone(operation)) }()
 	var r reply
 	select {
 	case r = <-replies:
-	case <-l.dead:
-	case <-time.After(askTimeout):
+	case <-inc.dead:
+	case <-time.After(clientTimeout):
 		return nil, errUnanswered
 	}
-	if l.isDead() {
+	if inc.isDead() {
 		return nil, errUnanswered
 	}
 	// If the replica was not the leader at any time during the call, the failed operation had no effect.
-	if r.err != nil && role != raft.Leader && l.raft.State() == role && l.raft.CurrentTerm() == term {
+	if r.err != nil && role != raft.Leader && inc.raft.State() == role && inc.raft.CurrentTerm() == term {
 		return nil, errRefused
 	}
 	return r.answer, r.err
 }
 
-func (l *incarnation) isDead() bool {
+func (inc *incarnation) isDead() bool {
 	select {
-	case <-l.dead:
+	case <-inc.dead:
 		return true
 	default:
 		// raftguard has stopped the replica: raft may still respond, but no entry reaches the state machine.
-		return l.fence.Err() != nil
+		return inc.fence.Err() != nil
 	}
 }
 
-func (l *incarnation) reply(operation []byte) (r reply) {
+func (inc *incarnation) executeRecovering(operation []byte) (r reply) {
 	defer func() {
 		// Ignore a panic after a power loss: the state machine may already be closed.
-		if p := recover(); p != nil && !l.isDead() {
+		if p := recover(); p != nil && !inc.isDead() {
 			r.err = fmt.Errorf("panic: %v", p)
-			l.m.c.fails(l, "Client.Do", nil, r.err, callers(debug.Stack()))
+			inc.member.cluster.recordFailure(inc, "Client.Do", nil, r.err, callers(debug.Stack()))
 		}
 	}()
-	answer, err := l.do(operation)
+	answer, err := inc.do(operation)
 	if err != nil {
 		return reply{err: err}
 	}
-	return reply{answer: imageOf(answer, l.m.c.g.home)}
+	return reply{answer: imageOf(answer, inc.member.cluster.runner.modulePath)}
 }
 
-func (l *incarnation) do(operation []byte) (any, error) {
-	if do := l.m.c.g.Client.Do; do != nil {
-		return do(l.raft, l.machine, operation)
+func (inc *incarnation) do(operation []byte) (any, error) {
+	if do := inc.member.cluster.runner.Client.Do; do != nil {
+		return do(inc.raft, inc.machine, operation)
 	}
-	future := l.raft.Apply(operation, time.Second)
+	future := inc.raft.Apply(operation, time.Second)
 	err := future.Error()
-	l.guards.Applied(future)
+	inc.guards.Applied(future)
 	if err != nil {
 		return nil, err
 	}
 	return future.Response(), nil
 }
 
-// reviewCalls checks that the clients' operations are linearizable.
-func (rn *runner) reviewCalls(c *cluster, s script) *finding {
+// checkCalls checks that the clients' operations are linearizable.
+func (rn *runner) checkCalls(c *cluster, s script) *finding {
 	if len(c.calls) == 0 {
 		return nil
 	}
-	wrong, decided := rn.misfits(c.calls)
-	rn.judged(tallyCalls(c.calls, decided))
+	wrong, decided := rn.checkLinearizable(c.calls)
+	rn.addTally(tallyCalls(c.calls, decided))
 	if wrong == nil {
 		return nil
 	}
-	return &finding{check: asked, where: inAnswers, script: s, call: wrong.request, differences: rn.awaited(differences(wrong.want, wrong.answer))}
+	return &finding{check: linearizabilityCheck, where: inAnswers, script: s, call: wrong.request, differences: rn.visibleInAnswers(differences(wrong.want, wrong.answer))}
 }
 
 // describeCall returns the text that a report appends to step number at: which replica answered the step's client

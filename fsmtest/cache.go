@@ -2,13 +2,13 @@ package fsmtest
 
 import "strings"
 
-const probes = 32 // the most commands that runner.caches tries
+const probes = 32 // the most commands that runner.learnCaches tries
 
-// caches adds to known the paths of the differences in found that are only lazily built caches, so that they are not
+// learnCaches adds to known the paths of the differences in found that are only lazily built caches, so that they are not
 // reported. A field counts as a cache if it is empty after Restore and the next command rebuilds it completely. To rule
 // out a command that merely stores its own data, the rebuilt field must have several elements, and must equal that of a
 // machine that was never restored.
-func (rn *runner) caches(s script, found []difference, known noise) {
+func (rn *runner) learnCaches(s script, found []difference, known noise) {
 	var suspects []difference
 	for _, d := range found {
 		if d.before != nil && d.after != nil && d.after.zero && !d.before.zero {
@@ -36,17 +36,17 @@ func (rn *runner) probe(before []entry, e entry, suspects []difference, known no
 	first.index = before[len(before)-1].index + 1
 	second.index = first.index + 1
 	s := script{entries: append(append([]entry(nil), before...), first, second), cut: len(before) + 1}
-	saved, next := rn.play(s, restoring.base), rn.play(s, restoring.other)
+	saved, next := rn.runScript(s, restoreCheck.base), rn.runScript(s, restoreCheck.other)
 	lost := differences(saved.cut, next.cut)
 	changed, missing := differences(saved.cut, saved.end), differences(saved.end, next.end)
-	back := func(d difference) bool { return !touches(changed, d.kind) && !touches(missing, d.kind) }
+	back := func(d difference) bool { return !overlapsPath(changed, d.kind) && !overlapsPath(missing, d.kind) }
 	whole := false
 	for _, d := range lost {
 		whole = whole || d.before != nil && len(d.before.parts) > 1 && d.before.form != record && d.after != nil && d.after.zero && back(d)
 	}
 	var left []difference
 	for _, d := range suspects {
-		if whole && touches(lost, d.kind) && back(d) {
+		if whole && overlapsPath(lost, d.kind) && back(d) {
 			known[d.kind] = true
 		} else {
 			left = append(left, d)
@@ -55,9 +55,9 @@ func (rn *runner) probe(before []entry, e entry, suspects []difference, known no
 	return left
 }
 
-// touches reports whether the path pattern of any difference in found overlaps the pattern kind, meaning that one of
+// overlapsPath reports whether the path pattern of any difference in found overlaps the pattern kind, meaning that one of
 // the two is a prefix of the other.
-func touches(found []difference, kind string) bool {
+func overlapsPath(found []difference, kind string) bool {
 	for _, d := range found {
 		if strings.HasPrefix(d.kind, kind) || strings.HasPrefix(kind, d.kind) {
 			return true

@@ -12,9 +12,9 @@ import (
 )
 
 // ownJob returns the job that the parent process passed in the environment. ok is false if this is not a child process.
-func ownJob() (e childJob, ok bool) {
-	err := json.Unmarshal([]byte(os.Getenv(childVariable)), &e)
-	return e, err == nil
+func ownJob() (job childJob, ok bool) {
+	err := json.Unmarshal([]byte(os.Getenv(childVariable)), &job)
+	return job, err == nil
 }
 
 // stallTime is the real time for which a simulated cluster may make no progress before the child process gives up.
@@ -29,24 +29,24 @@ const outOfTime = "it reached its time limit. " +
 
 // child is the main function of a child process. It runs the job in virtual time, writes the verdict to e.File, and
 // exits the process, even if the state machines have leaked goroutines.
-func (rn *runner) child(e childJob) {
+func (rn *runner) child(job childJob) {
 	var mu sync.Mutex
 	var reported verdict
 	// Write a provisional verdict. The file's existence tells the parent that the test's set-up has succeeded.
-	verdict{Unfinished: endedByUser}.write(e.File)
+	verdict{Unfinished: endedByUser}.write(job.File)
 	end := func(unfinished string) {
 		mu.Lock()
 		reported.Unfinished = unfinished
-		reported.write(e.File)
+		reported.write(job.File)
 		os.Exit(0)
 	}
-	rn.judged = func(t tally) {
+	rn.addTally = func(t tally) {
 		mu.Lock()
 		defer mu.Unlock()
 		reported.add(t)
 	}
 	orphaned := func() bool { return false } // the kernel kills a deterministic child when its parent exits
-	if e.Manner == ordinary {
+	if job.Manner == ordinary {
 		parent := os.Getppid()
 		orphaned = func() bool { return os.Getppid() != parent }
 	}
@@ -54,15 +54,15 @@ func (rn *runner) child(e childJob) {
 		switch moved := time.Duration(movedAt.Load()); {
 		case orphaned():
 			end("")
-		case e.Part == clockPart && now > clockTime:
+		case job.Part == clockPart && now > clockTime:
 			end(outOfTime)
-		case e.Part == clusterPart && now-moved > stallTime:
+		case job.Part == clusterPart && now-moved > stallTime:
 			end("a cluster stood still. Virtual time cannot pass while a goroutine of the machine spins, or waits for a socket or a mutex.")
 		}
 	})
-	work := map[string]func(childJob, reporter){clockPart: rn.withPauses, clusterPart: rn.inClusters}[e.Part]
+	work := map[string]func(childJob, reporter){clockPart: rn.withPauses, clusterPart: rn.inClusters}[job.Part]
 	bubble(func() {
-		work(e, func(f *finding, seed uint64) {
+		work(job, func(f *finding, seed uint64) {
 			text := rn.report(f)
 			mu.Lock()
 			defer mu.Unlock()
@@ -70,7 +70,7 @@ func (rn *runner) child(e childJob) {
 				reported.Trace = fmt.Sprintln(time.Now().UnixNano(), rand.Uint64(), text)
 			}
 			reported.Text, reported.Note, reported.Seed = text, f.note, seed
-			reported.write(e.File)
+			reported.write(job.File)
 		})
 		end("")
 	})
@@ -91,22 +91,22 @@ func (v verdict) write(file string) {
 	}
 }
 
-// lastWords is an io.Writer that keeps the last lastWordsSize bytes of a child process's output.
-type lastWords struct{ text []byte }
+// outputTail is an io.Writer that keeps the last outputTailSize bytes of a child process's output.
+type outputTail struct{ text []byte }
 
-// lastWordsSize is large enough for the goroutine stacks that follow a fatal error.
-const lastWordsSize = 1 << 20
+// outputTailSize is large enough for the goroutine stacks that follow a fatal error.
+const outputTailSize = 1 << 20
 
-func (w *lastWords) Write(p []byte) (int, error) {
+func (w *outputTail) Write(p []byte) (int, error) {
 	w.text = append(w.text, p...)
-	w.text = w.text[max(0, len(w.text)-lastWordsSize):]
+	w.text = w.text[max(0, len(w.text)-outputTailSize):]
 	return len(p), nil
 }
 
 var fatalLine = regexp.MustCompile(`(?m)^(panic: |fatal error: |\s*--- FAIL.*\n +\w).*`)
 
 // reason returns the line that says why the child ended, or else its last line.
-func (w *lastWords) reason() string {
+func (w *outputTail) reason() string {
 	text := strings.TrimSpace(string(w.text))
 	if fatal := fatalLine.FindString(text); fatal != "" {
 		text = fatal

@@ -44,7 +44,7 @@ func (c *Client) validate(t testing.TB) {
 	switch m := c.Model(); {
 	case m == nil:
 		t.Fatal("fsmtest: Client.Model returned nil instead of a model")
-	case layoutOf(reflect.TypeOf(m)).blank:
+	case layoutOf(reflect.TypeOf(m)).stateless:
 		t.Fatalf("fsmtest: the state of a %T cannot be seen. Keep it in the fields of a struct", m)
 	}
 }

@@ -22,27 +22,27 @@ import (
 // cluster runs a few replicas of the state machine under test: real raft instances with their guards, on a simulated
 // network and simulated disks. It runs in one testing/synctest bubble.
 type cluster struct {
-	g            *runner
+	runner       *runner
 	net          *ground.Network
 	members      []*member            // n1 first
 	incarnations []*incarnation       // all incarnations so far; only the goroutine that runs the scenario appends
-	faults       []running            // active faults, oldest first; used only by the goroutine that runs the scenario
+	faults       []activeFault        // active faults, oldest first; used only by the goroutine that runs the scenario
 	struck       map[*plan.Fault]bool // the faults that have ended and had an effect
-	buried       sync.WaitGroup
-	asking       sync.WaitGroup
-	roles        chan bool     // signalled whenever a replica gains or loses leadership
-	over         chan struct{} // closed when the run ends
+	reaping      sync.WaitGroup
+	requests     sync.WaitGroup
+	leaderCh     chan bool     // signalled whenever a replica gains or loses leadership
+	done         chan struct{} // closed when the run ends
 
-	mu       sync.Mutex
-	rng      *rand.Rand
-	log      map[uint64]entry  // the entries that machines received, by index
-	acked    map[uint64][]byte // acknowledged commands, by log index
-	calls    []*request        // client operations, by start time
-	changed  chan struct{}     // closed when a replica gains or loses leadership
-	moments  int               // logical clock: counts the calls and responses of clients
-	leapEnds time.Time         // when the sleep that simulates a clock jump ends
-	wrong    *trouble
-	late     bool // the cluster stalled, or timed out before all members caught up
+	mu          sync.Mutex
+	rng         *rand.Rand
+	log         map[uint64]entry  // the entries that machines received, by index
+	acked       map[uint64][]byte // acknowledged commands, by log index
+	calls       []*request        // client operations, by start time
+	changed     chan struct{}     // closed when a replica gains or loses leadership
+	logicalTime int               // logical clock: counts the calls and responses of clients
+	jumpEnds    time.Time         // when the sleep that simulates a clock jump ends
+	failure     *failure
+	timedOut    bool // the cluster stalled, or timed out before all members caught up
 }
 
 // errDone is the error that the wrapper around a state machine returns to raft, without calling the machine, once the
@@ -50,19 +50,19 @@ type cluster struct {
 var errDone = errors.New("the run is over")
 
 const (
-	electionWait  = 12 * electionTime
-	settleTimeout = 36 * electionTime
+	electionWait  = 12 * electionTimeout
+	settleTimeout = 36 * electionTimeout
 )
 
-// stage starts a cluster and runs a scenario on it. It then ends all faults and waits until all members have applied
+// runCluster starts a cluster and runs a scenario on it. It then ends all faults and waits until all members have applied
 // the same log. The caller must call end.
-func (rn *runner) stage(sc scenario) *cluster {
+func (rn *runner) runCluster(sc scenario) *cluster {
 	seed := sc.number
 	oldrand.Seed(int64(seed)) //lint:ignore SA1019 raft draws its time-outs there, and a seed must repeat them
-	c := &cluster{g: rn, rng: rand.New(rand.NewPCG(seed, 0x73746167)), struck: map[*plan.Fault]bool{}, log: map[uint64]entry{}, acked: map[uint64][]byte{},
-		roles: make(chan bool), over: make(chan struct{}), changed: make(chan struct{})}
-	go c.hear()
-	c.net = ground.NewNetwork(rand.New(rand.NewPCG(seed, 0x6e6574)), 2*time.Second, &ground.Watchdog{Stuck: func(int, int, uint64, string) { c.isLate() }})
+	c := &cluster{runner: rn, rng: rand.New(rand.NewPCG(seed, 0x73746167)), struck: map[*plan.Fault]bool{}, log: map[uint64]entry{}, acked: map[uint64][]byte{},
+		leaderCh: make(chan bool), done: make(chan struct{}), changed: make(chan struct{})}
+	go c.watchLeadership()
+	c.net = ground.NewNetwork(rand.New(rand.NewPCG(seed, 0x6e6574)), 2*time.Second, &ground.Watchdog{Stuck: func(int, int, uint64, string) { c.markTimedOut() }})
 	for n := range sc.replicas {
 		c.members = append(c.members, newMember(c, n+1))
 	}
@@ -70,41 +70,41 @@ func (rn *runner) stage(sc scenario) *cluster {
 		if c.hasFailed() {
 			break
 		}
-		c.tend()
-		c.do(s, i)
+		c.restartStopped()
+		c.runStep(s, i)
 	}
-	c.rest()
+	c.quiesce()
 	return c
 }
 
 // end powers off all members.
 func (c *cluster) end() {
 	for _, m := range c.members {
-		m.off(nil, ground.Kept, nil)
+		m.powerOff(nil, ground.Kept, nil)
 	}
-	c.asking.Wait()
-	c.buried.Wait()
-	close(c.over)
+	c.requests.Wait()
+	c.reaping.Wait()
+	close(c.done)
 }
 
-// hear runs on its own goroutine, and closes and replaces c.changed whenever leadership changes. That lets waiting
+// watchLeadership runs on its own goroutine, and closes and replaces c.changed whenever leadership changes. That lets waiting
 // clients send their requests at once: a leader is most likely to serve stale state right after its election.
-func (c *cluster) hear() {
+func (c *cluster) watchLeadership() {
 	for {
 		select {
-		case <-c.roles:
+		case <-c.leaderCh:
 			c.locked(func() {
 				close(c.changed)
 				c.changed = make(chan struct{})
 			})
-		case <-c.over:
+		case <-c.done:
 			return
 		}
 	}
 }
 
-// news returns a channel that is closed when leadership changes.
-func (c *cluster) news() (changed <-chan struct{}) {
+// leadershipChanged returns a channel that is closed when leadership changes.
+func (c *cluster) leadershipChanged() (changed <-chan struct{}) {
 	c.locked(func() { changed = c.changed })
 	return changed
 }
@@ -127,33 +127,33 @@ func (c *cluster) locked(f func()) {
 func (c *cluster) hasFailed() bool {
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	return c.wrong != nil || c.late
+	return c.failure != nil || c.timedOut
 }
 
-func (c *cluster) isLate() {
+func (c *cluster) markTimedOut() {
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	c.late = true
+	c.timedOut = true
 }
 
-// fails records that the method named during failed on replica l with err, unless an earlier failure is recorded. e is
+// recordFailure records that the method named during failed on replica l with err, unless an earlier failure is recorded. e is
 // the log entry being applied, or nil.
-func (c *cluster) fails(l *incarnation, during string, e *raft.Log, err error, stack string) {
+func (c *cluster) recordFailure(inc *incarnation, method string, e *raft.Log, err error, stack string) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	if c.wrong != nil || errors.Is(err, errDone) {
+	if c.failure != nil || errors.Is(err, errDone) {
 		return
 	}
-	text := fmt.Sprintf("%v, on %v", err, l.m)
+	text := fmt.Sprintf("%v, on %v", err, inc.member)
 	if e != nil {
-		text += ", at " + c.g.describe(entry{data: e.Data, membership: e.Type == raft.LogConfiguration})
+		text += ", at " + c.runner.describe(entry{data: e.Data, membership: e.Type == raft.LogConfiguration})
 	}
-	c.wrong = &trouble{during: during, entry: -1, text: text, stack: stack}
+	c.failure = &failure{method: method, entry: -1, text: text, stack: stack}
 }
 
-// committed records that replica l's state machine received the entry e. before is the index of the previous entry that
+// recordCommit records that replica l's state machine received the entry e. before is the index of the previous entry that
 // it received. The run fails if e is out of order, or if another replica received different data at that index.
-func (c *cluster) committed(l *incarnation, before uint64, e entry) {
+func (c *cluster) recordCommit(inc *incarnation, before uint64, e entry) {
 	c.mu.Lock()
 	known, ok := c.log[e.index]
 	if !ok {
@@ -162,21 +162,21 @@ func (c *cluster) committed(l *incarnation, before uint64, e entry) {
 	c.mu.Unlock()
 	switch {
 	case ok && !bytes.Equal(known.data, e.data):
-		c.fails(l, "the cluster", nil, fmt.Errorf("entry %d is %s for one replica, and %s for another one", e.index, c.g.describe(known), c.g.describe(e)), "")
+		c.recordFailure(inc, "the cluster", nil, fmt.Errorf("entry %d is %s for one replica, and %s for another one", e.index, c.runner.describe(known), c.runner.describe(e)), "")
 	case e.index <= before:
-		c.fails(l, "the cluster", nil, fmt.Errorf("entry %d was applied twice: %s", e.index, c.g.describe(e)), "")
+		c.recordFailure(inc, "the cluster", nil, fmt.Errorf("entry %d was applied twice: %s", e.index, c.runner.describe(e)), "")
 	}
 }
 
-// tend restarts every member that is powered off, unless a fault keeps it down.
-func (c *cluster) tend() {
+// restartStopped restarts every member that is powered off, unless a fault keeps it down.
+func (c *cluster) restartStopped() {
 	for _, m := range c.members {
 		m.mu.Lock()
 		begin := m.held == 0 && m.inc == nil
 		m.mu.Unlock()
 		if begin && !c.hasFailed() {
-			if err := m.begin(); err != nil {
-				m.off(nil, ground.Kept, nil) // retry until the cluster's timeout
+			if err := m.powerOn(); err != nil {
+				m.powerOff(nil, ground.Kept, nil) // retry until the cluster's timeout
 			}
 		}
 	}
@@ -185,8 +185,8 @@ func (c *cluster) tend() {
 // leader returns the leader with the highest term, or nil.
 func (c *cluster) leader() (found *incarnation) {
 	for _, m := range c.members {
-		if l := m.ready(); l != nil && l.raft.State() == raft.Leader && (found == nil || l.raft.CurrentTerm() > found.raft.CurrentTerm()) {
-			found = l
+		if inc := m.ready(); inc != nil && inc.raft.State() == raft.Leader && (found == nil || inc.raft.CurrentTerm() > found.raft.CurrentTerm()) {
+			found = inc
 		}
 	}
 	return found
@@ -196,12 +196,12 @@ func (c *cluster) leader() (found *incarnation) {
 // electionWait, only while there is no leader or the command was certainly refused.
 func (c *cluster) propose(data []byte) {
 	for until := time.Now().Add(electionWait); time.Now().Before(until) && !c.hasFailed(); time.Sleep(20 * time.Millisecond) {
-		l := c.leader()
-		if l == nil {
+		inc := c.leader()
+		if inc == nil {
 			continue
 		}
-		future := l.raft.Apply(bytes.Clone(data), time.Second)
-		err := l.committed(future)
+		future := inc.raft.Apply(bytes.Clone(data), time.Second)
+		err := inc.awaitCommit(future)
 		if err == nil {
 			c.locked(func() { c.acked[future.Index()] = data })
 		}

@@ -83,14 +83,14 @@ var leftOut = map[plan.Kind]string{
 }
 
 func TestScenariosHaveTheFaultsOfPlans(t *testing.T) {
-	g, generated := wordsRunner(t, newWords), map[plan.Kind]bool{}
+	rn, generated := wordsRunner(t, newWords), map[plan.Kind]bool{}
 	for number := range uint64(defaultSeeds * scenariosPerSeed) {
-		for _, s := range g.scenario(scenariosPerSeed + number).steps {
-			if s.do != disturb {
+		for _, s := range rn.scenario(scenariosPerSeed + number).steps {
+			if s.kind != inject {
 				continue
 			}
 			generated[s.fault.Kind] = true
-			reported := g.describeStep(s)
+			reported := rn.describeStep(s)
 			if !slices.Contains(strings.Fields(strings.Trim(reported, "()")), string(s.fault.Kind)) {
 				t.Errorf("%s lacks the word %s", reported, s.fault.Kind)
 			}
@@ -114,11 +114,11 @@ func TestScenariosHaveTheFaultsOfPlans(t *testing.T) {
 
 // clustersOnly is the second part of Run.
 func clustersOnly(t *testing.T, machine func(testing.TB) raft.FSM, seeds uint64) (verdict, error) {
-	g := wordsRunner(t, machine)
-	if e, ok := ownJob(); ok {
-		g.child(e)
+	rn := wordsRunner(t, machine)
+	if job, ok := ownJob(); ok {
+		rn.child(job)
 	}
-	return g.clusters(childJob{Part: clusterPart, First: 1, Last: seeds, Rounds: 1})
+	return rn.clusters(childJob{Part: clusterPart, First: 1, Last: seeds, Rounds: 1})
 }
 
 // requireExact skips the test if the platform has no tracer or denies tracing. Any other reason for an inexact run
@@ -152,23 +152,23 @@ func TestEveryFaultStrikes(t *testing.T) {
 // Raft's own guarantees are checked too.
 func TestClusterKeepsItsWord(t *testing.T) {
 	for what, do := range map[string]func(*cluster, *incarnation){
-		"is a for one replica, and b for another one": func(c *cluster, l *incarnation) {
-			c.committed(l, 0, entry{index: 1, data: []byte("a")})
-			c.committed(l, 0, entry{index: 1, data: []byte("b")})
+		"is a for one replica, and b for another one": func(c *cluster, inc *incarnation) {
+			c.recordCommit(inc, 0, entry{index: 1, data: []byte("a")})
+			c.recordCommit(inc, 0, entry{index: 1, data: []byte("b")})
 		},
-		"was applied twice": func(c *cluster, l *incarnation) {
-			c.committed(l, 0, entry{index: 1, data: []byte("a")})
-			c.committed(l, 1, entry{index: 1, data: []byte("a")})
+		"was applied twice": func(c *cluster, inc *incarnation) {
+			c.recordCommit(inc, 0, entry{index: 1, data: []byte("a")})
+			c.recordCommit(inc, 1, entry{index: 1, data: []byte("a")})
 		},
 		"it has lost an acknowledged command": func(c *cluster, _ *incarnation) {
 			c.acked[7] = []byte("a")
-			c.lostNothing()
+			c.checkAcked()
 		},
 	} {
-		c := &cluster{g: wordsRunner(t, newWords), log: map[uint64]entry{}, acked: map[uint64][]byte{}}
-		do(c, &incarnation{m: &member{number: 1}})
-		if c.wrong == nil || !strings.Contains(c.wrong.text, what) {
-			t.Errorf("nobody says that something %s: %v", what, c.wrong)
+		c := &cluster{runner: wordsRunner(t, newWords), log: map[uint64]entry{}, acked: map[uint64][]byte{}}
+		do(c, &incarnation{member: &member{number: 1}})
+		if c.failure == nil || !strings.Contains(c.failure.text, what) {
+			t.Errorf("nobody says that something %s: %v", what, c.failure)
 		}
 	}
 }
@@ -194,19 +194,19 @@ func TestFindingIsToldBeforeItIsShort(t *testing.T) {
 
 // A leader may end while committed commands wait for its machine. Raft never answers them.
 func TestUnansweredCommandsHoldUpNoCluster(t *testing.T) {
-	g, leader := wordsRunner(t, newWords), plan.Named(plan.Leader)
-	set := step{do: command, data: []byte("a"), gap: time.Second}
-	steps := []step{{do: wait, gap: electionWait}, {do: disturb, fault: &plan.Fault{Kind: plan.Clock, Nodes: leader, Skew: clockJump}}}
-	steps = append(append(steps, slices.Repeat([]step{set}, 20)...), step{do: disturb, fault: &plan.Fault{Kind: plan.Restart, Nodes: leader}})
-	if e, ok := ownJob(); ok { // goroutines wait for raft forever, so the bubble needs a process of its own
+	rn, leader := wordsRunner(t, newWords), plan.Named(plan.Leader)
+	set := step{kind: command, data: []byte("a"), gap: time.Second}
+	steps := []step{{kind: wait, gap: electionWait}, {kind: inject, fault: &plan.Fault{Kind: plan.Clock, Nodes: leader, Skew: clockJump}}}
+	steps = append(append(steps, slices.Repeat([]step{set}, 20)...), step{kind: inject, fault: &plan.Fault{Kind: plan.Restart, Nodes: leader}})
+	if job, ok := ownJob(); ok { // goroutines wait for raft forever, so the bubble needs a process of its own
 		bubble(func() {
 			began := time.Now()
-			c := g.stage(scenario{replicas: 3, steps: steps})
-			verdict{Text: fmt.Sprint(c.late, len(c.acked) < len(c.log), time.Since(began) < raftTimeout)}.write(e.File)
+			c := rn.runCluster(scenario{replicas: 3, steps: steps})
+			verdict{Text: fmt.Sprint(c.timedOut, len(c.acked) < len(c.log), time.Since(began) < raftTimeout)}.write(job.File)
 			os.Exit(0)
 		})
 	}
-	if v := g.inVirtualTime(childJob{Part: clusterPart}); v.Text != "false true true" {
+	if v := rn.inVirtualTime(childJob{Part: clusterPart}); v.Text != "false true true" {
 		t.Errorf("late, some unanswered, soon over: %s%s", v.Text, v.Unfinished)
 	}
 }

@@ -11,7 +11,7 @@ import (
 // returns nil if v is not such a container.
 func (w *walker) container(v reflect.Value) *image {
 	from := v.Type().PkgPath()
-	if from == w.home || strings.HasPrefix(from, w.home+"/") {
+	if from == w.modulePath || strings.HasPrefix(from, w.modulePath+"/") {
 		return nil
 	}
 	self := v.Addr()
@@ -22,22 +22,22 @@ func (w *walker) container(v reflect.Value) *image {
 	if root := self.MethodByName("Root"); radix && root.IsValid() && root.Type().NumIn() == 0 && root.Type().NumOut() == 1 {
 		return w.visit(root.Call(nil)[0].MethodByName("Walk"), true)
 	}
-	if !counts(self) {
+	if !hasLenMethod(self) {
 		return nil
 	}
 	for _, each := range []reflect.Value{
 		self.MethodByName("Walk"), self.MethodByName("Ascend"), self.MethodByName("Scan"), self.MethodByName("Range"),
 		self.MethodByName("Each"), self.MethodByName("IterCb"),
 	} {
-		if each.IsValid() && visits(each.Type()) {
+		if each.IsValid() && isIterator(each.Type()) {
 			return w.visit(each, radix)
 		}
 	}
 	return nil
 }
 
-// counts reports whether a value has a method that returns its number of elements.
-func counts(self reflect.Value) bool {
+// hasLenMethod reports whether a value has a method that returns its number of elements.
+func hasLenMethod(self reflect.Value) bool {
 	for _, size := range []reflect.Value{self.MethodByName("Len"), self.MethodByName("Size"), self.MethodByName("Count")} {
 		if size.IsValid() && size.Type().NumIn() == 0 && size.Type().NumOut() == 1 && size.Type().Out(0).Kind() == reflect.Int {
 			return true
@@ -46,9 +46,9 @@ func counts(self reflect.Value) bool {
 	return false
 }
 
-// visits reports whether t is the type of an iteration method: one whose only parameter is a callback for an element,
+// isIterator reports whether t is the type of an iteration method: one whose only parameter is a callback for an element,
 // or for a key and a value.
-func visits(t reflect.Type) bool {
+func isIterator(t reflect.Type) bool {
 	if t.NumIn() != 1 || t.NumOut() != 0 || t.In(0).Kind() != reflect.Func {
 		return false
 	}
@@ -59,13 +59,13 @@ func visits(t reflect.Type) bool {
 // visit calls the iteration method each and returns an image of the elements that it passes to its callback. stopAt is
 // the callback result that would end the iteration: true for radix trees, false for other containers.
 func (w *walker) visit(each reflect.Value, stopAt bool) *image {
-	var parts []entryOf
+	var parts []mapEntry
 	visitor := each.Type().In(0)
 	each.Call([]reflect.Value{reflect.MakeFunc(visitor, func(args []reflect.Value) []reflect.Value {
 		if len(args) == 1 {
-			parts = append(parts, entryOf{"", args[0]})
+			parts = append(parts, mapEntry{"", args[0]})
 		} else {
-			parts = append(parts, entryOf{w.key(args[0]), args[1]})
+			parts = append(parts, mapEntry{w.key(args[0]), args[1]})
 		}
 		if visitor.NumOut() == 0 {
 			return nil
@@ -77,7 +77,7 @@ func (w *walker) visit(each reflect.Value, stopAt bool) *image {
 	}
 	elements := make([]part, len(parts))
 	for i, e := range parts {
-		elements[i].image = w.inside(e.value)
+		elements[i].image = w.walkCopy(e.value)
 	}
 	return join(list, elements)
 }

@@ -17,13 +17,13 @@ import (
 	"time"
 )
 
-// bolt captures the contents of a bbolt database's buckets, ignoring page layout. It uses reflection to avoid importing
+// boltImage captures the contents of a bbolt database's buckets, ignoring page layout. It uses reflection to avoid importing
 // bbolt.
-func bolt(w *walker, v reflect.Value) *image {
+func boltImage(w *walker, v reflect.Value) *image {
 	out := newLeaf(leaf, "a closed database", false)
-	w.survey.opened(v.Type(), true)
+	w.survey.recordDatabase(v.Type(), true)
 	view := v.Addr().MethodByName("View")
-	view.Call([]reflect.Value{call(view.Type().In(0), func(args []reflect.Value) {
+	view.Call([]reflect.Value{makeCallback(view.Type().In(0), func(args []reflect.Value) {
 		out = w.buckets(args[0])
 	})})
 	return out
@@ -34,11 +34,11 @@ func (w *walker) buckets(in reflect.Value) *image {
 	var parts []part
 	if next := in.MethodByName("Sequence"); next.IsValid() {
 		if n := next.Call(nil)[0].Uint(); n > 0 {
-			parts = append(parts, part{".Sequence()", w.inside(reflect.ValueOf(n))})
+			parts = append(parts, part{".Sequence()", w.walkCopy(reflect.ValueOf(n))})
 		}
 	}
 	each := in.MethodByName("ForEach")
-	each.Call([]reflect.Value{call(each.Type().In(0), func(args []reflect.Value) {
+	each.Call([]reflect.Value{makeCallback(each.Type().In(0), func(args []reflect.Value) {
 		name, value := w.key(args[0]), args[1]
 		switch {
 		case value.Kind() == reflect.Pointer: // Tx.ForEach passes a top-level bucket
@@ -52,8 +52,8 @@ func (w *walker) buckets(in reflect.Value) *image {
 	return join(table, parts)
 }
 
-// call returns a function value of type t that passes its arguments to f and returns a nil error.
-func call(t reflect.Type, f func([]reflect.Value)) reflect.Value {
+// makeCallback returns a function value of type t that passes its arguments to f and returns a nil error.
+func makeCallback(t reflect.Type, f func([]reflect.Value)) reflect.Value {
 	return reflect.MakeFunc(t, func(args []reflect.Value) []reflect.Value {
 		f(args)
 		return []reflect.Value{reflect.Zero(t.Out(0))}
@@ -62,13 +62,13 @@ func call(t reflect.Type, f func([]reflect.Value)) reflect.Value {
 
 const queryTime = 2 * time.Second // limit on reading an SQL database; the machine may hold its only connection
 
-// tables captures the schema and rows of an SQLite database. Other databases, and closed ones, are not read.
-func tables(w *walker, v reflect.Value) *image {
+// sqlImage captures the schema and rows of an SQLite database. Other databases, and closed ones, are not read.
+func sqlImage(w *walker, v reflect.Value) *image {
 	ctx, cancel := context.WithTimeout(context.Background(), queryTime)
 	defer cancel()
 	db := v.Addr().Interface().(*sql.DB)
 	schema, err := w.rows(ctx, db, "SELECT name, sql FROM sqlite_master WHERE type = 'table' ORDER BY name")
-	if w.survey.opened(v.Type(), err == nil); err != nil {
+	if w.survey.recordDatabase(v.Type(), err == nil); err != nil {
 		return newLeaf(leaf, "a database", false)
 	}
 	parts := []part{{".schema", schema}}
@@ -87,7 +87,7 @@ func tables(w *walker, v reflect.Value) *image {
 
 // findUnread records in s.unread the SQLite tables in images that could not be read. They deserve a note because two
 // such tables compare equal, whatever they hold.
-func (s *seen) findUnread(images ...*image) {
+func (s *coverage) findUnread(images ...*image) {
 	visited := map[*image]bool{}
 	for len(images) > 0 {
 		m := images[len(images)-1]
@@ -105,15 +105,15 @@ func (s *seen) findUnread(images ...*image) {
 	}
 }
 
-// reviewUnread logs a note that names the tables that could not be read.
-func (rn *runner) reviewUnread() {
+// reportUnread logs a note that names the tables that could not be read.
+func (rn *runner) reportUnread() {
 	rn.t.Helper()
 	var lines []string
-	for name, text := range rn.seen.unread {
+	for name, text := range rn.coverage.unread {
 		lines = append(lines, fmt.Sprintf("\n    table %q: %s", name, text))
 	}
 	if slices.Sort(lines); len(lines) > 0 {
-		rn.say("these tables could not be read, and are seen only through snapshots and answers. "+
+		rn.logOrFail("these tables could not be read, and are seen only through snapshots and answers. "+
 			"Options.State can return their rows."+strings.Join(lines, ""), true)
 	}
 }
@@ -139,7 +139,7 @@ func (w *walker) rows(ctx context.Context, db *sql.DB, query string) (out *image
 		}
 		row := make([]part, len(columns))
 		for i, value := range values {
-			row[i] = part{"." + columns[i], w.inside(reflect.ValueOf(&value).Elem())}
+			row[i] = part{"." + columns[i], w.walkCopy(reflect.ValueOf(&value).Elem())}
 		}
 		all = append(all, part{image: join(record, row)})
 	}

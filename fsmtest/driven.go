@@ -13,49 +13,49 @@ import (
 	"github.com/lockstep-raft/lockstep/fsmtest/internal/plan"
 )
 
-// driven is the raft.FSM that one incarnation's raft calls. It forwards the calls to the state machine under test, and
+// recordingFSM is the raft.FSM that one incarnation's raft calls. It forwards the calls to the state machine under test, and
 // records the entries and the responses.
-type driven struct{ *incarnation }
+type recordingFSM struct{ *incarnation }
 
-// given returns the raft.FSM to pass to raft: a driven wrapper that implements raft.BatchingFSM and
+// wrapFSM returns the raft.FSM to pass to raft: a driven wrapper that implements raft.BatchingFSM and
 // raft.ConfigurationStore only if the state machine under test does.
-func (l *incarnation) given() raft.FSM {
-	batching, batches := l.machine.(raft.BatchingFSM)
-	keeper, keeps := l.machine.(raft.ConfigurationStore)
+func (inc *incarnation) wrapFSM() raft.FSM {
+	batching, batches := inc.machine.(raft.BatchingFSM)
+	keeper, keeps := inc.machine.(raft.ConfigurationStore)
 	switch {
 	case batches && keeps:
 		return struct {
-			driven
-			drivenBatches
-			drivenMembers
-		}{driven{l}, drivenBatches{l, batching}, drivenMembers{l, keeper}}
+			recordingFSM
+			recordingBatchingFSM
+			recordingConfigStore
+		}{recordingFSM{inc}, recordingBatchingFSM{inc, batching}, recordingConfigStore{inc, keeper}}
 	case batches:
 		return struct {
-			driven
-			drivenBatches
-		}{driven{l}, drivenBatches{l, batching}}
+			recordingFSM
+			recordingBatchingFSM
+		}{recordingFSM{inc}, recordingBatchingFSM{inc, batching}}
 	case keeps:
 		return struct {
-			driven
-			drivenMembers
-		}{driven{l}, drivenMembers{l, keeper}}
+			recordingFSM
+			recordingConfigStore
+		}{recordingFSM{inc}, recordingConfigStore{inc, keeper}}
 	}
-	return driven{l}
+	return recordingFSM{inc}
 }
 
-// use calls the function call, which must invoke the named method of the state machine; e is the entry being applied,
+// callFSM calls the function call, which must invoke the named method of the state machine; e is the entry being applied,
 // or nil. It first waits for raft to begin writing the newest snapshot, and sleeps through any pending clock jump. A
 // panic in call fails the run instead of crashing the process. If the run has already failed, use only returns errDone.
-func (l *incarnation) use(method string, e *raft.Log, call func() error) (err error) {
-	if l.m.c.hasFailed() {
+func (inc *incarnation) callFSM(method string, e *raft.Log, call func() error) (err error) {
+	if inc.member.cluster.hasFailed() {
 		return errDone
 	}
-	unwritten := l.awaitWriting()
-	l.leap()
-	l.enters(true)
-	defer l.enters(false)
+	unwritten := inc.awaitPersist()
+	inc.applyClockJump()
+	inc.setBusy(true)
+	defer inc.setBusy(false)
 	if unwritten != nil {
-		go unwritten.giveWay()
+		go unwritten.releaseIfBlocking()
 	}
 	defer func() {
 		if p := recover(); p != nil {
@@ -63,55 +63,55 @@ func (l *incarnation) use(method string, e *raft.Log, call func() error) (err er
 				panic(p)
 			}
 			err = fmt.Errorf("panic: %v", p)
-			l.m.c.fails(l, method, e, err, callers(debug.Stack()))
+			inc.member.cluster.recordFailure(inc, method, e, err, callers(debug.Stack()))
 		}
 	}()
 	return call()
 }
 
 // Apply implements raft.FSM.
-func (d driven) Apply(e *raft.Log) (answer any) {
-	d.receives(e)
-	_ = d.use("Apply", e, func() error { // the callback never fails
+func (d recordingFSM) Apply(e *raft.Log) (answer any) {
+	d.recordEntries(e)
+	_ = d.callFSM("Apply", e, func() error { // the callback never fails
 		answer = d.machine.Apply(e)
 		return nil
 	})
-	d.says(e, answer)
+	d.recordAnswer(e, answer)
 	return answer
 }
 
 // Snapshot implements raft.FSM.
-func (d driven) Snapshot() (taken raft.FSMSnapshot, err error) {
-	err = d.use("Snapshot", nil, func() (err error) {
+func (d recordingFSM) Snapshot() (taken raft.FSMSnapshot, err error) {
+	err = d.callFSM("Snapshot", nil, func() (err error) {
 		taken, err = d.machine.Snapshot()
 		return err
 	})
 	if err != nil {
 		return nil, err
 	}
-	return d.takes(taken), nil
+	return d.wrapSnapshot(taken), nil
 }
 
 // Restore implements raft.FSM.
-func (d driven) Restore(from io.ReadCloser) error {
-	err := d.use("Restore", nil, func() error { return d.machine.Restore(from) })
+func (d recordingFSM) Restore(from io.ReadCloser) error {
+	err := d.callFSM("Restore", nil, func() error { return d.machine.Restore(from) })
 	if err != nil {
-		d.m.c.fails(d.incarnation, "Restore", nil, err, "")
+		d.member.cluster.recordFailure(d.incarnation, "Restore", nil, err, "")
 	}
-	d.reaches(plan.InRestore, 1)
+	d.hitCrashPoint(plan.InRestore, 1)
 	return err
 }
 
-type drivenBatches struct {
-	l       *incarnation
+type recordingBatchingFSM struct {
+	inc     *incarnation
 	machine raft.BatchingFSM
 }
 
 // ApplyBatch implements raft.BatchingFSM.
-func (d drivenBatches) ApplyBatch(entries []*raft.Log) []any {
-	d.l.receives(entries...)
+func (d recordingBatchingFSM) ApplyBatch(entries []*raft.Log) []any {
+	d.inc.recordEntries(entries...)
 	answers := make([]any, len(entries))
-	_ = d.l.use("ApplyBatch", entries[0], func() error { // the callback never fails
+	_ = d.inc.callFSM("ApplyBatch", entries[0], func() error { // the callback never fails
 		// A wrong number of results would make raft panic. The checks without a cluster report that.
 		if got := d.machine.ApplyBatch(entries); len(got) == len(entries) {
 			answers = got
@@ -119,42 +119,42 @@ func (d drivenBatches) ApplyBatch(entries []*raft.Log) []any {
 		return nil
 	})
 	for i, e := range entries {
-		d.l.says(e, answers[i])
+		d.inc.recordAnswer(e, answers[i])
 	}
 	return answers
 }
 
-type drivenMembers struct {
-	l       *incarnation
+type recordingConfigStore struct {
+	inc     *incarnation
 	machine raft.ConfigurationStore
 }
 
 // StoreConfiguration implements raft.ConfigurationStore.
-func (d drivenMembers) StoreConfiguration(index uint64, members raft.Configuration) {
+func (d recordingConfigStore) StoreConfiguration(index uint64, members raft.Configuration) {
 	e := &raft.Log{Index: index, Type: raft.LogConfiguration, Data: raft.EncodeConfiguration(members)}
-	d.l.receives(e)
-	_ = d.l.use("StoreConfiguration", e, func() error { // the callback never fails
+	d.inc.recordEntries(e)
+	_ = d.inc.callFSM("StoreConfiguration", e, func() error { // the callback never fails
 		d.machine.StoreConfiguration(index, members)
 		return nil
 	})
 }
 
-// receives records the log entries that are about to be passed to the state machine.
-func (l *incarnation) receives(entries ...*raft.Log) {
-	l.mu.Lock()
-	before := l.applied
-	l.applied = entries[len(entries)-1].Index
-	l.mu.Unlock()
+// recordEntries records the log entries that are about to be passed to the state machine.
+func (inc *incarnation) recordEntries(entries ...*raft.Log) {
+	inc.mu.Lock()
+	before := inc.applied
+	inc.applied = entries[len(entries)-1].Index
+	inc.mu.Unlock()
 	for _, e := range entries {
-		l.m.c.committed(l, before, entry{index: e.Index, term: e.Term, data: bytes.Clone(e.Data), membership: e.Type == raft.LogConfiguration, appended: e.AppendedAt})
+		inc.member.cluster.recordCommit(inc, before, entry{index: e.Index, term: e.Term, data: bytes.Clone(e.Data), membership: e.Type == raft.LogConfiguration, appended: e.AppendedAt})
 		before = e.Index
 	}
 }
 
-// says records the state machine's response to the entry e.
-func (l *incarnation) says(e *raft.Log, answer any) {
-	seen := imageOf(answer, l.m.c.g.home)
-	l.mu.Lock()
-	defer l.mu.Unlock()
-	l.answers[e.Index] = seen
+// recordAnswer records the state machine's response to the entry e.
+func (inc *incarnation) recordAnswer(e *raft.Log, answer any) {
+	seen := imageOf(answer, inc.member.cluster.runner.modulePath)
+	inc.mu.Lock()
+	defer inc.mu.Unlock()
+	inc.answers[e.Index] = seen
 }

@@ -22,15 +22,15 @@ import (
 
 // clusters runs the simulated clusters of job e, each seed in a deterministic child process, until one finds a failure.
 // If a child cannot be run deterministically, one ordinary process runs the remaining seeds, and inexact is the reason.
-func (rn *runner) clusters(e childJob) (all verdict, inexact error) {
+func (rn *runner) clusters(job childJob) (all verdict, inexact error) {
 	began := time.Now()
-	for round := range e.Rounds {
-		for seed := e.First; seed <= e.Last && (e.Most == 0 || time.Since(began) < e.Most); seed++ {
-			v, err := rn.exactSeed(childJob{Run: e.Run, Part: clusterPart, First: seed, Last: seed, Rounds: 1, Order: round, hurried: e.Most > 0})
+	for round := range job.Rounds {
+		for seed := job.First; seed <= job.Last && (job.Most == 0 || time.Since(began) < job.Most); seed++ {
+			v, err := rn.exactSeed(childJob{Run: job.Run, Part: clusterPart, First: seed, Last: seed, Rounds: 1, Order: round, defaultLimits: job.Most > 0})
 			if err != nil && v.Text == "" {
-				e.First = seed
+				job.First = seed
 				all.merge(v.unconfirmed) // the rerun replaces the counts of this run, but not what it observed
-				v = rn.inVirtualTime(e)
+				v = rn.inVirtualTime(job)
 			}
 			all.add(v.tally)
 			v.tally = all.tally
@@ -45,17 +45,17 @@ func (rn *runner) clusters(e childJob) (all verdict, inexact error) {
 // exactSeed runs one seed in a deterministic child process. If that finds a failure, a second process repeats the run
 // and shrinks the scenario. A non-nil error says why the run was not deterministic; the verdict may still hold a
 // failure.
-func (rn *runner) exactSeed(e childJob) (verdict, error) {
-	e.Manner = exactSearch
-	found, err := rn.send(e, runExactly)
+func (rn *runner) exactSeed(job childJob) (verdict, error) {
+	job.Manner = exactSearch
+	found, err := rn.runChild(job, runExactly)
 	if found.Text == "" {
 		if err == nil && found.Unfinished != "" {
 			err = errors.New(found.Unfinished)
 		}
 		return found, err
 	}
-	e.Manner = exactShrink
-	short, later := rn.send(e, runExactly)
+	job.Manner = exactShrink
+	short, later := rn.runChild(job, runExactly)
 	if err = cmp.Or(err, later); err == nil && short.Trace != found.Trace {
 		err = errors.New("two processes of one seed ran differently")
 	}
@@ -63,13 +63,13 @@ func (rn *runner) exactSeed(e childJob) (verdict, error) {
 	return found, err
 }
 
-// passing lists the environment variables that shells, make and go test change between invocations. They are removed
+// volatileEnv lists the environment variables that shells, make and go test change between invocations. They are removed
 // from a deterministic child's environment.
-var passing = []string{"_", "SHLVL", "OLDPWD", "MAKEFLAGS", "MAKELEVEL", "MFLAGS", "GOCOVERDIR"}
+var volatileEnv = []string{"_", "SHLVL", "OLDPWD", "MAKEFLAGS", "MAKELEVEL", "MFLAGS", "GOCOVERDIR"}
 
 // runExactly is the launcher that runs the child deterministically, with package exact. It returns an error if the
 // child fails, or if it finishes but package exact warns of nondeterminism.
-func runExactly(child *exec.Cmd, e childJob, dir string) error {
+func runExactly(child *exec.Cmd, job childJob, dir string) error {
 	folder, err := os.Open(dir)
 	if err != nil {
 		return err
@@ -78,16 +78,16 @@ func runExactly(child *exec.Cmd, e childJob, dir string) error {
 	// go test builds the binary in a folder with a random name, so run it through a hard link at a fixed path. If no
 	// link can be made, at least give it a fixed os.Args[0].
 	if link := filepath.Join(dir, filepath.Base(child.Path)); os.Link(child.Path, link) == nil {
-		child.Path, child.Args[0] = link, filepath.Join(inherited, filepath.Base(link))
+		child.Path, child.Args[0] = link, filepath.Join(inheritedDir, filepath.Base(link))
 	} else {
 		child.Args[0] = "/proc/self/exe"
 	}
 	child.ExtraFiles = []*os.File{folder}
-	child.Env = e.environment(slices.DeleteFunc(slices.Sorted(slices.Values(firstEnvironment)), func(variable string) bool {
+	child.Env = job.environment(slices.DeleteFunc(slices.Sorted(slices.Values(initialEnv)), func(variable string) bool {
 		name, _, _ := strings.Cut(variable, "=")
-		return slices.Contains(passing, name)
-	}), inherited)
-	run, err := exact.Start(child, exact.Options{Seed: e.First*repeats + uint64(e.Order), Calm: true, FakePID: true})
+		return slices.Contains(volatileEnv, name)
+	}), inheritedDir)
+	run, err := exact.Start(child, exact.Options{Seed: job.First*repeats + uint64(job.Order), Calm: true, FakePID: true})
 	if err != nil {
 		return err
 	}
@@ -100,5 +100,5 @@ func runExactly(child *exec.Cmd, e childJob, dir string) error {
 	return nil
 }
 
-// inherited is the fixed path at which every deterministic child process finds its temporary folder.
-const inherited = "/proc/self/fd/3"
+// inheritedDir is the fixed path at which every deterministic child process finds its temporary folder.
+const inheritedDir = "/proc/self/fd/3"

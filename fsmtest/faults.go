@@ -12,33 +12,33 @@ import (
 	"github.com/lockstep-raft/lockstep/fsmtest/internal/plan"
 )
 
-// ending is a function that ends an active fault, and returns how often the fault had an effect.
-type ending = func() (hits uint64)
+// healFunc is a function that ends an active fault, and returns how often the fault had an effect.
+type healFunc = func() (hits uint64)
 
-// running is an active fault.
-type running struct {
+// activeFault is an active fault.
+type activeFault struct {
 	fault *plan.Fault
-	end   ending
+	end   healFunc
 }
 
-func hit(did bool) uint64 {
+func hitCount(did bool) uint64 {
 	if did {
 		return 1
 	}
 	return 0
 }
 
-// over returns the end function (see ending) for a fault that acts at once and leaves nothing to undo. The function
+// instantFault returns the end function (see ending) for a fault that acts at once and leaves nothing to undo. The function
 // only reports one hit if did is true, meaning that the fault had an effect, and none otherwise.
-func over(did bool) ending { return func() uint64 { return hit(did) } }
+func instantFault(did bool) healFunc { return func() uint64 { return hitCount(did) } }
 
-// disturb injects a fault. If f.For is set, it also waits that long and then ends the fault.
-func (c *cluster) disturb(f *plan.Fault) {
+// inject injects a fault. If f.For is set, it also waits that long and then ends the fault.
+func (c *cluster) inject(f *plan.Fault) {
 	roles, leader := plan.Roles{Replicas: len(c.members)}, c.leader()
 	if leader != nil {
-		roles.Leader = leader.m.number
+		roles.Leader = leader.member.number
 	}
-	begun := func(end ending) { c.faults = append(c.faults, running{f, end}) }
+	begun := func(end healFunc) { c.faults = append(c.faults, activeFault{f, end}) }
 	switch f.Kind {
 	case plan.Delay, plan.Loss, plan.Duplicate, plan.Reorder, plan.SlowLink, plan.Cut, plan.Partition, plan.Ring, plan.Bridge,
 		plan.DuplicateInstall, plan.TruncatedInstall, plan.SlowInstall:
@@ -52,13 +52,13 @@ func (c *cluster) disturb(f *plan.Fault) {
 			term := leader.raft.CurrentTerm()
 			// Do not wait for the future: it may never resolve, and raftguard then stops that raft.
 			leader.raft.LeadershipTransferToServer(id, raft.ServerAddress(id))
-			begun(func() uint64 { return hit(leader.raft.CurrentTerm() > term) })
+			begun(func() uint64 { return hitCount(leader.raft.CurrentTerm() > term) })
 		}
 	case plan.Rolling:
-		begun(over(c.roll(f)))
+		begun(instantFault(c.rollingRestart(f)))
 	default:
 		for _, n := range f.Nodes.Resolve(roles) {
-			begun(c.members[n-1].disturb(f))
+			begun(c.members[n-1].inject(f))
 		}
 	}
 	if f.For > 0 {
@@ -74,30 +74,30 @@ func (c *cluster) heal(which func(*plan.Fault) bool) {
 			c.struck[r.fault] = true
 		}
 	}
-	c.faults = slices.DeleteFunc(c.faults, func(r running) bool { return which(r.fault) })
+	c.faults = slices.DeleteFunc(c.faults, func(r activeFault) bool { return which(r.fault) })
 }
 
-// roll restarts the members one by one, each with a new batch size. It reports whether any was running.
-func (c *cluster) roll(f *plan.Fault) (did bool) {
+// rollingRestart restarts the members one by one, each with a new batch size. It reports whether any was running.
+func (c *cluster) rollingRestart(f *plan.Fault) (did bool) {
 	for _, m := range c.members {
 		did = m.shutDown() || did
 		time.Sleep(f.Gap)
 		m.shift += f.Shift
-		c.tend()
+		c.restartStopped()
 		time.Sleep(f.Gap)
 	}
 	return did
 }
 
-// disturb injects a fault into one member.
-func (m *member) disturb(f *plan.Fault) ending {
+// inject injects a fault into one member.
+func (m *member) inject(f *plan.Fault) healFunc {
 	switch f.Kind {
 	case plan.Crash, plan.Kill:
-		return m.hold(over(m.off(nil, ground.Power(f.Left()), nil)))
+		return m.hold(instantFault(m.powerOff(nil, ground.Power(f.Left()), nil)))
 	case plan.CrashIn:
-		return m.hold(m.arm(f))
+		return m.hold(m.setCrashPoint(f))
 	case plan.Restart:
-		return m.hold(over(m.shutDown()))
+		return m.hold(instantFault(m.shutDown()))
 	case plan.Pause:
 		return m.hold(m.pause())
 	case plan.DiskError, plan.FsyncError, plan.FullDisk:
@@ -108,9 +108,9 @@ func (m *member) disturb(f *plan.Fault) ending {
 		return m.slowDown(f)
 	case plan.Clock:
 		m.skew.Store(int64(f.Skew))
-		return func() uint64 { return hit(m.skew.Swap(0) == 0) }
+		return func() uint64 { return hitCount(m.skew.Swap(0) == 0) }
 	case plan.StaleInstall:
-		return over(m.installAgain())
+		return instantFault(m.redeliverSnapshot())
 	case plan.Wipe:
 		return m.wipeCarefully()
 	case plan.Members:
@@ -121,7 +121,7 @@ func (m *member) disturb(f *plan.Fault) ending {
 
 // hold prevents the member from being restarted while a fault is active. It returns an ending that allows restarts
 // again and then calls end.
-func (m *member) hold(end ending) ending {
+func (m *member) hold(end healFunc) healFunc {
 	m.held++
 	return func() uint64 {
 		m.held--
@@ -129,17 +129,17 @@ func (m *member) hold(end ending) ending {
 	}
 }
 
-func (m *member) pause() ending {
+func (m *member) pause() healFunc {
 	ran := m.ready() != nil
 	m.gate.Close()
 	return func() uint64 {
 		m.gate.Reopen()
-		return hit(ran)
+		return hitCount(ran)
 	}
 }
 
 // slowDown injects a disk fault that also delays Persist.
-func (m *member) slowDown(f *plan.Fault) ending {
+func (m *member) slowDown(f *plan.Fault) healFunc {
 	end := m.faults.Add(*f)
 	m.slow.Add(1)
 	return func() uint64 {
@@ -148,9 +148,9 @@ func (m *member) slowDown(f *plan.Fault) ending {
 	}
 }
 
-// arm sets a crash point: the member will lose power when it reaches the operation that f.Mode names, such as a log
+// setCrashPoint sets a crash point: the member will lose power when it reaches the operation that f.Mode names, such as a log
 // append.
-func (m *member) arm(f *plan.Fault) ending {
+func (m *member) setCrashPoint(f *plan.Fault) healFunc {
 	trap := &ground.Trap{Fault: f}
 	m.mu.Lock()
 	defer m.mu.Unlock()
@@ -159,28 +159,28 @@ func (m *member) arm(f *plan.Fault) ending {
 		m.mu.Lock()
 		defer m.mu.Unlock()
 		m.trap = nil
-		return hit(trap.Sprung)
+		return hitCount(trap.Sprung)
 	}
 }
 
-// reaches is called when the incarnation reaches the crash point at. It powers the incarnation off if member.arm has
+// hitCrashPoint is called when the incarnation reaches the crash point at. It powers the incarnation off if member.setCrashPoint has
 // set a crash for that point. parts is the number of entries that the operation writes.
-func (l *incarnation) reaches(at plan.Mode, parts int) {
-	l.m.mu.Lock()
-	trap := l.m.trap
-	due := l.m.inc == l && trap != nil && trap.Springs(at, parts)
-	l.m.mu.Unlock()
+func (inc *incarnation) hitCrashPoint(at plan.Mode, parts int) {
+	inc.member.mu.Lock()
+	trap := inc.member.trap
+	due := inc.member.inc == inc && trap != nil && trap.Springs(at, parts)
+	inc.member.mu.Unlock()
 	if due {
-		l.m.off(l, ground.Power(trap.Fault.Left()), nil)
+		inc.member.powerOff(inc, ground.Power(trap.Fault.Left()), nil)
 	}
 }
 
-// leap simulates a pending clock jump by sleeping for that long in virtual time before the state machine's next call.
+// applyClockJump simulates a pending clock jump by sleeping for that long in virtual time before the state machine's next call.
 // The machine cannot tell that from a jump of its clock, and the rest of the cluster keeps running.
-func (l *incarnation) leap() {
-	if skew := time.Duration(l.m.skew.Swap(0)); skew > 0 {
-		l.m.c.locked(func() { l.m.c.leapEnds = time.Now().Add(skew) })
-		ground.Sleep(skew, l.dead)
+func (inc *incarnation) applyClockJump() {
+	if skew := time.Duration(inc.member.skew.Swap(0)); skew > 0 {
+		inc.member.cluster.locked(func() { inc.member.cluster.jumpEnds = time.Now().Add(skew) })
+		ground.Sleep(skew, inc.dead)
 	}
 }
 
@@ -190,14 +190,14 @@ type install struct {
 	body    *ground.Body
 }
 
-// installAgain delivers the member's last InstallSnapshot request to it a second time. It returns false if there is no
+// redeliverSnapshot delivers the member's last InstallSnapshot request to it a second time. It returns false if there is no
 // such request, or the member is not running.
-func (m *member) installAgain() bool {
-	old, l := m.sent.Load(), m.ready()
-	if old == nil || l == nil {
+func (m *member) redeliverSnapshot() bool {
+	old, inc := m.sent.Load(), m.ready()
+	if old == nil || inc == nil {
 		return false
 	}
 	// The response is discarded: the original sender no longer waits for it.
-	m.c.asking.Go(func() { _, _ = l.net.Redeliver(old.request, old.body) })
+	m.cluster.requests.Go(func() { _, _ = inc.net.Redeliver(old.request, old.body) })
 	return true
 }

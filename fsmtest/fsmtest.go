@@ -71,16 +71,16 @@ const (
 // also checks [raft.BatchingFSM] and [raft.ConfigurationStore] if the machine implements them.
 func Run(t testing.TB, o Options) {
 	t.Helper()
-	g, began := newRunner(t, o), time.Now()
-	call := g.identify()
-	if e, ok := ownJob(); ok {
-		if e.Run == call {
-			g.child(e)
+	rn, began := newRunner(t, o), time.Now()
+	call := rn.identify()
+	if job, ok := ownJob(); ok {
+		if job.Run == call {
+			rn.child(job)
 		}
 		return
 	}
-	if call.Number == 2 && g.hasVirtualTime() {
-		g.say("only their order tells this test's calls of Run apart. If it can change, as in a range over a map, give each call its own t.Run.", true)
+	if call.Number == 2 && rn.hasVirtualTime() {
+		rn.logOrFail("only their order tells this test's calls of Run apart. If it can change, as in a range over a map, give each call its own t.Run.", true)
 	}
 	first, last, until := uint64(1), uint64(defaultSeeds), began.Add(defaultTime)
 	if o.Seeds > 0 {
@@ -94,35 +94,35 @@ func Run(t testing.TB, o Options) {
 	}
 	paused := make(chan verdict, 1)
 	pausing := childJob{Run: call, Part: clockPart, First: first, Last: min(last, first+3)}
-	go func() { paused <- g.inVirtualTime(pausing) }()
-	lists := g.lists(first, last, until)
+	go func() { paused <- rn.inVirtualTime(pausing) }()
+	lists := rn.checkLists(first, last, until)
 	v := <-paused
 	// Skip the child's finding if it would repeat a report of late writes, of nondeterminism or of the same error.
-	if !g.reported[waiting] && !g.reported[repeating] && !g.hasReported(v) {
-		g.relayPauses(v, pausing)
+	if !rn.reported[lateWriteCheck] && !rn.reported[repeatCheck] && !rn.hasReported(v) {
+		rn.relayPauses(v, pausing)
 	}
-	g.doubts.merge(v.unconfirmed)
-	g.reportUnconfirmed(g.doubts)
-	g.reviewVariation(v)
-	g.reviewSeen()
-	t.Log(g.summary(lists, int(last-first+1), time.Since(began).Seconds()))
+	rn.unconfirmed.merge(v.unconfirmed)
+	rn.reportUnconfirmed(rn.unconfirmed)
+	rn.checkVariation(v)
+	rn.checkCoverage()
+	t.Log(rn.summary(lists, int(last-first+1), time.Since(began).Seconds()))
 	if !virtualTime {
 		t.Log("pauses between commands and simulated clusters were not tested: they need Go 1.25")
 	}
-	if !g.failed && testing.Short() {
+	if !rn.failed && testing.Short() {
 		t.Log("skipped with -short: simulated clusters")
 	}
-	if g.failed || v.unreached || testing.Short() || !g.hasVirtualTime() {
+	if rn.failed || v.setupFailed || testing.Short() || !rn.hasVirtualTime() {
 		return
 	}
-	e := childJob{Run: call, Part: clusterPart, First: first, Last: last, Rounds: 1, Most: clusterTime}
+	job := childJob{Run: call, Part: clusterPart, First: first, Last: last, Rounds: 1, Most: clusterTime}
 	if until.IsZero() {
-		e.Most = 0
+		job.Most = 0
 	}
 	if *seedFlag != 0 {
-		e.Rounds = repeats
+		job.Rounds = repeats
 	}
-	g.testClusters(e)
+	rn.testClusters(job)
 }
 
 // repeats is the maximum number of times that the clusters run when -fsmtest.seed selects one seed. One run may not
@@ -131,10 +131,10 @@ const repeats = 16
 
 // testClusters runs the simulated clusters of job e, and reports their findings and whether the runs were
 // deterministic.
-func (rn *runner) testClusters(e childJob) {
+func (rn *runner) testClusters(job childJob) {
 	rn.t.Helper()
 	began := time.Now()
-	v, inexact := rn.clusters(e)
+	v, inexact := rn.clusters(job)
 	if v.Clusters == 0 && v.Unfinished == "" {
 		v.Unfinished = "no cluster came to rest"
 	}
@@ -157,12 +157,12 @@ func (rn *runner) testClusters(e childJob) {
 	}
 }
 
-// lists generates and checks one command list for each seed from first to last, until one fails, and returns how many
+// checkLists generates and checks one command list for each seed from first to last, until one fails, and returns how many
 // it checked. until is a deadline, or zero for none. A list that would probably finish after it is skipped, unless it
 // is the first.
-func (rn *runner) lists(first, last uint64, until time.Time) (examined int) {
+func (rn *runner) checkLists(first, last uint64, until time.Time) (examined int) {
 	rn.t.Helper()
-	left := rn.labelling(func() {
+	left := rn.findLeaks(func() {
 		rn.t.Helper()
 		var pace time.Duration // time per command in the previous list
 		for seed := first; seed <= last && !rn.failed; seed++ {
@@ -170,8 +170,8 @@ func (rn *runner) lists(first, last uint64, until time.Time) (examined int) {
 			if n := rn.length(seed); !until.IsZero() && seed > first && began.Add(pace*time.Duration(n)).After(until) {
 				continue // too little time is left for this list, but a later, shorter one may fit
 			}
-			rn.seed, rn.again = seed, rn.command(seed)
-			rn.examine(rn.generate(seed))
+			rn.seed, rn.reproCommand = seed, rn.commandFor(seed)
+			rn.checkScript(rn.generate(seed))
 			if *seedFlag != 0 {
 				rn.repeat(seed, until)
 			}
@@ -180,7 +180,7 @@ func (rn *runner) lists(first, last uint64, until time.Time) (examined int) {
 		}
 	})
 	if len(left) > 0 {
-		rn.t.Logf("note: goroutines of %d machines are left over. End them in t.Cleanup, inside New:\n    %s", rn.made, strings.Join(left, "\n    "))
+		rn.t.Logf("note: goroutines of %d machines are left over. End them in t.Cleanup, inside New:\n    %s", rn.machineCount, strings.Join(left, "\n    "))
 	}
 	return examined
 }

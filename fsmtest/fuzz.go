@@ -38,8 +38,8 @@ func Fuzz(f *testing.F, o Options) {
 	if !isGiven("test.fuzzminimizetime") {
 		_ = flag.Set("test.fuzzminimizetime", "0x") // a Go version without this flag keeps its default
 	}
-	z := &fuzzer{o: o, hurried: isGiven("test.fuzzworker"), noted: map[*check]bool{}}
-	if !z.hurried {
+	z := &fuzzer{o: o, isWorker: isGiven("test.fuzzworker"), noted: map[*check]bool{}}
+	if !z.isWorker {
 		newRunner(f, o).preflight()
 	}
 	f.Fuzz(z.try)
@@ -54,18 +54,18 @@ func (rn *runner) preflight() {
 	until := time.Now().Add(defaultTime)
 	for seed := uint64(1); seed <= defaultSeeds; seed++ {
 		s := rn.generate(seed)
-		out := rn.play(s, variant{})
-		if rn.reportTrouble(s, out) {
+		out := rn.runScript(s, variant{})
+		if rn.reportFailure(s, out) {
 			return
 		}
-		rn.see(s, out)
+		rn.recordCoverage(s, out)
 		rn.sample(s)
 		// The notes about Options.Ignore need as many lists as in Run.
-		if rn.seen.anyChange() && (len(rn.Ignore) == 0 || time.Now().After(until)) {
+		if rn.coverage.anyChange() && (len(rn.Ignore) == 0 || time.Now().After(until)) {
 			break
 		}
 	}
-	rn.reviewSeen()
+	rn.checkCoverage()
 	if text := rn.skipped(); text != "" && !rn.failed {
 		rn.t.Log(strings.TrimSpace(text))
 	}
@@ -78,40 +78,40 @@ func isGiven(name string) (given bool) {
 
 // fuzzer is the state that a process keeps between inputs.
 type fuzzer struct {
-	o       Options
-	hurried bool            // this is a fuzz worker, so inputs are limited to inputTime
-	noted   map[*check]bool // checks that have produced a note, so that it is not repeated
-	longest int             // length of the longest list that finished within the limit
+	o        Options
+	isWorker bool            // this is a fuzz worker, so inputs are limited to inputTime
+	noted    map[*check]bool // checks that have produced a note, so that it is not repeated
+	longest  int             // length of the longest list that finished within the limit
 }
 
 // try checks the command list that a fuzz input encodes.
 func (z *fuzzer) try(t *testing.T, data []byte) {
-	began, g := time.Now(), newRunner(t, z.o)
-	g.noted = z.noted
-	from := &fuzzed{data, rand.NewPCG(uint64(crc32.ChecksumIEEE(data)), 0)}
+	began, rn := time.Now(), newRunner(t, z.o)
+	rn.noted = z.noted
+	from := &fuzzSource{data, rand.NewPCG(uint64(crc32.ChecksumIEEE(data)), 0)}
 	r := rand.New(from)
 	var commands [][]byte
-	for tail := 0; tail < freshCommands && len(commands) < g.Commands; {
+	for tail := 0; tail < freshCommands && len(commands) < rn.Commands; {
 		if len(from.left) == 0 {
 			tail++
 		}
-		commands = append(commands, g.Command(r))
+		commands = append(commands, rn.Command(r))
 	}
-	if z.hurried {
+	if z.isWorker {
 		if len(commands) > 2*z.longest && len(data) > firstInputs {
 			t.Skip("the machine may be too slow for a list of this length")
 		}
-		g.deadline = began.Add(inputTime)
+		rn.deadline = began.Add(inputTime)
 	}
-	g.examine(g.script(r, commands))
-	g.reportUnconfirmed(g.doubts)
-	if !g.isOverdue() {
+	rn.checkScript(rn.script(r, commands))
+	rn.reportUnconfirmed(rn.unconfirmed)
+	if !rn.isOverdue() {
 		z.longest = max(z.longest, len(commands))
 	}
 }
 
-// after returns the time d from now, or the fuzzer's deadline for the current input if that is earlier.
-func (rn *runner) after(d time.Duration) time.Time {
+// deadlineIn returns the time d from now, or the fuzzer's deadline for the current input if that is earlier.
+func (rn *runner) deadlineIn(d time.Duration) time.Time {
 	if end := rn.now().Add(d); rn.deadline.IsZero() || end.Before(rn.deadline) {
 		return end
 	}
@@ -120,14 +120,14 @@ func (rn *runner) after(d time.Duration) time.Time {
 
 func (rn *runner) isOverdue() bool { return !rn.deadline.IsZero() && time.Now().After(rn.deadline) }
 
-// fuzzed is a rand.Source that takes its numbers from the bytes of a fuzz input. When those run out it continues with
+// fuzzSource is a rand.Source that takes its numbers from the bytes of a fuzz input. When those run out it continues with
 // pseudo-random numbers rather than zeros: rand rejects some values, and would loop forever on zeros.
-type fuzzed struct {
+type fuzzSource struct {
 	left []byte
 	then *rand.PCG
 }
 
-func (f *fuzzed) Uint64() uint64 {
+func (f *fuzzSource) Uint64() uint64 {
 	if len(f.left) == 0 {
 		return f.then.Uint64()
 	}

@@ -46,8 +46,8 @@ func keyEnd(path string) int {
 	return len(path)
 }
 
-// agree reports whether a path and a pattern match up to the length of the shorter. [*] in the pattern matches any key.
-func agree(path, pattern []string) bool {
+// prefixMatches reports whether a path and a pattern match up to the length of the shorter. [*] in the pattern matches any key.
+func prefixMatches(path, pattern []string) bool {
 	for i := range min(len(path), len(pattern)) {
 		if path[i] != pattern[i] && (pattern[i] != "[*]" || path[i][0] != '[') {
 			return false
@@ -61,8 +61,8 @@ func (rn *runner) visible(found []difference) []difference {
 	return slices.DeleteFunc(found, func(d difference) bool { return rn.ignores("", d) })
 }
 
-// awaited filters differences in responses, dropping those that Options.Ignore covers.
-func (rn *runner) awaited(found []difference) []difference {
+// visibleInAnswers filters differences in responses, dropping those that Options.Ignore covers.
+func (rn *runner) visibleInAnswers(found []difference) []difference {
 	return slices.DeleteFunc(found, func(d difference) bool { return rn.ignores(answerRoot, d) })
 }
 
@@ -75,7 +75,7 @@ func (rn *runner) ignores(root string, d difference) bool {
 	}
 	path, deeper := segments(root+d.path), false
 	for _, text := range rn.Ignore {
-		if pattern := segments(text); len(pattern) > 0 && agree(path, pattern) {
+		if pattern := segments(text); len(pattern) > 0 && prefixMatches(path, pattern) {
 			if len(pattern) <= len(path) {
 				return true
 			}
@@ -119,17 +119,17 @@ func (m *image) has(pattern []string) bool {
 		return m != nil
 	}
 	for i, p := range m.parts {
-		if agree([]string{strings.TrimPrefix(p.key(i), ".")}, pattern[:1]) && p.has(pattern[1:]) {
+		if prefixMatches([]string{strings.TrimPrefix(p.key(i), ".")}, pattern[:1]) && p.has(pattern[1:]) {
 			return true
 		}
 	}
 	return false
 }
 
-// narrowest returns the most specific Options.Ignore pattern that hides the difference d whatever the commands are. It
+// ignorePattern returns the most specific Options.Ignore pattern that hides the difference d whatever the commands are. It
 // replaces each key in d's path with [*], unless the key seems to be a constant of the program. That is assumed for a
 // string key that an empty machine already has, or that occurs in no command of s.
-func (rn *runner) narrowest(root string, d difference, s script) string {
+func (rn *runner) ignorePattern(root string, d difference, s script) string {
 	path, text := segments(d.path), root
 	for i, segment := range path {
 		if segment[0] != '[' {
@@ -151,28 +151,28 @@ func (rn *runner) narrowest(root string, d difference, s script) string {
 // matchPatterns records which patterns of Options.Ignore match a path in an outcome.
 func (rn *runner) matchPatterns(out *outcome) {
 	for _, text := range rn.Ignore {
-		if rn.seen.matched[text] {
+		if rn.coverage.matched[text] {
 			continue
 		}
 		pattern := segments(text)
 		inAnswer := func(a *image) bool { return len(pattern) > 0 && pattern[0] == answerRoot && a.has(pattern[1:]) }
-		rn.seen.matched[text] = len(pattern) > 0 &&
+		rn.coverage.matched[text] = len(pattern) > 0 &&
 			(out.cut.has(pattern) || out.end.has(pattern) || slices.ContainsFunc(out.answers, inAnswer))
 	}
 }
 
-// reviewPatterns logs a note for each pattern of Options.Ignore that matched nothing, and one if the patterns hide
+// reportPatterns logs a note for each pattern of Options.Ignore that matched nothing, and one if the patterns hide
 // everything that the commands changed in memory.
-func (rn *runner) reviewPatterns() {
+func (rn *runner) reportPatterns() {
 	rn.t.Helper()
 	for _, text := range rn.Ignore {
-		if !rn.seen.matched[text] {
-			rn.say(fmt.Sprintf("the pattern %q of Options.Ignore has matched nothing. Write a path as reports do, "+
+		if !rn.coverage.matched[text] {
+			rn.logOrFail(fmt.Sprintf("the pattern %q of Options.Ignore has matched nothing. Write a path as reports do, "+
 				"with [*] for any key.", text), true)
 		}
 	}
-	if rn.seen.ignoredChange && !rn.seen.memoryChange {
-		rn.say("Options.Ignore hides all that commands change in the machine's memory: nothing is left to compare "+
+	if rn.coverage.ignoredChange && !rn.coverage.memoryChange {
+		rn.logOrFail("Options.Ignore hides all that commands change in the machine's memory: nothing is left to compare "+
 			"there.", true)
 	}
 }

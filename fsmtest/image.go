@@ -64,9 +64,9 @@ func join(f form, parts []part) *image {
 	return out
 }
 
-// held returns a copy of in that records typ as its dynamic type. It is for the contents of an interface, where the
+// withType returns a copy of in that records typ as its dynamic type. It is for the contents of an interface, where the
 // type matters: 5 differs from 5.0.
-func held(in *image, typ reflect.Type) *image {
+func withType(in *image, typ reflect.Type) *image {
 	out := *in
 	out.typ = typ
 	out.zero = false
@@ -79,7 +79,7 @@ func (m *image) String() string {
 	if m == nil {
 		return "absent"
 	}
-	return excerpt(m.plain(3), 0)
+	return excerpt(m.format(3), 0)
 }
 
 const shownValue = 120 // longest value that a report shows, in bytes
@@ -95,7 +95,7 @@ func excerpt(text string, at int) string {
 	return text
 }
 
-func (m *image) plain(depth int) string {
+func (m *image) format(depth int) string {
 	switch {
 	case m.form == leaf:
 		return m.text
@@ -120,7 +120,7 @@ func (m *image) plain(depth int) string {
 			b.WriteString(strings.Trim(p.name, "[]."))
 			b.WriteString(": ")
 		}
-		b.WriteString(p.plain(depth - 1))
+		b.WriteString(p.format(depth - 1))
 	}
 	b.WriteByte('}')
 	return b.String()
@@ -144,7 +144,7 @@ func (d difference) sides() (before, after string) {
 	if d.before == nil || d.after == nil {
 		return d.before.String(), d.after.String()
 	}
-	before, after = d.before.plain(3), d.after.plain(3)
+	before, after = d.before.format(3), d.after.format(3)
 	same := 0
 	for same < min(len(before), len(after)) && before[same] == after[same] {
 		same++

@@ -13,7 +13,7 @@ type finding struct {
 	where       where
 	entry       int // index in script of the entry whose responses differ
 	differences []difference
-	trouble     *trouble
+	failure     *failure
 	note        bool
 	script      script
 	generated   int          // number of commands or steps before shrinking
@@ -25,12 +25,12 @@ type finding struct {
 type where uint8
 
 const (
-	inMemory   where = iota // in memory, at the script's snapshot position
-	inAnswers               // in the results of Apply
-	afterwards              // in memory, at the end of the script
-	inSnapshot              // in the states restored from the final snapshots
-	inBytes                 // only in the bytes of the final snapshots
-	unseen                  // in snapshots, from state that the memory walk cannot see
+	inMemory      where = iota // in memory, at the script's snapshot position
+	inAnswers                  // in the results of Apply
+	inFinalMemory              // in memory, at the end of the script
+	inSnapshot                 // in the states restored from the final snapshots
+	inBytes                    // only in the bytes of the final snapshots
+	unseen                     // in snapshots, from state that the memory walk cannot see
 )
 
 // noise is the set of path patterns at which even identically treated machines differ, such as directory names, start
@@ -52,7 +52,7 @@ func (n noise) learn(a, b *outcome) {
 	}
 }
 
-func (n noise) clean(where string, found []difference) []difference {
+func (n noise) filter(where string, found []difference) []difference {
 	return slices.DeleteFunc(found, func(d difference) bool { return n[where+d.kind] })
 }
 
@@ -61,7 +61,7 @@ func (rn *runner) try(w *check, s script, known noise) *finding {
 	if w.try != nil {
 		return w.try(s)
 	}
-	return rn.judge(w, s, rn.play(s, w.base), rn.play(s, w.other), known)
+	return rn.judge(w, s, rn.runScript(s, w.base), rn.runScript(s, w.other), known)
 }
 
 // judge compares two outcomes of the script s, leaving out the noise in known and the ignored paths. It returns a
@@ -70,37 +70,37 @@ func (rn *runner) judge(w *check, s script, base, other *outcome, known noise) *
 	found := func(at where, d []difference) *finding {
 		return &finding{check: w, where: at, differences: d, script: s, note: w.note || at == inBytes && !rn.SameBytes}
 	}
-	if other.trouble != nil || base.trouble != nil {
+	if other.failure != nil || base.failure != nil {
 		f := found(inAnswers, nil)
-		f.trouble = other.trouble
-		if base.trouble != nil {
-			f.trouble = base.trouble
+		f.failure = other.failure
+		if base.failure != nil {
+			f.failure = base.failure
 		}
 		return f
 	}
-	memory := rn.visible(known.clean("", differences(base.cut, other.cut)))
-	if len(memory) > 0 && !w.pastime {
+	memory := rn.visible(known.filter("", differences(base.cut, other.cut)))
+	if len(memory) > 0 && !w.memoryOnlyIsNote {
 		return found(inMemory, memory)
 	}
 	for i := range base.answers {
 		if s.entries[i].membership {
 			continue
 		}
-		if d := rn.awaited(known.clean("answer", differences(base.answers[i], other.answers[i]))); len(d) > 0 {
+		if d := rn.visibleInAnswers(known.filter("answer", differences(base.answers[i], other.answers[i]))); len(d) > 0 {
 			f := found(inAnswers, d)
 			f.entry = i
 			return f
 		}
 	}
-	end := rn.visible(known.clean("", differences(base.end, other.end)))
-	if len(end) > 0 && !w.pastime {
-		return found(afterwards, end)
+	end := rn.visible(known.filter("", differences(base.end, other.end)))
+	if len(end) > 0 && !w.memoryOnlyIsNote {
+		return found(inFinalMemory, end)
 	}
 	if f := rn.judgeSnapshots(w, base, other, known, found); f != nil && (!f.note || len(memory)+len(end) == 0) {
 		return f
 	}
 	if memory = append(memory, end...); len(memory) > 0 {
-		f := found(afterwards, memory)
+		f := found(inFinalMemory, memory)
 		f.note = true
 		return f
 	}
@@ -111,11 +111,11 @@ func (rn *runner) judge(w *check, s script, base, other *outcome, known noise) *
 // finding if the restored states differ. A difference in bytes alone is a finding only for the check "again", which
 // runs the same script twice.
 func (rn *runner) judgeSnapshots(w *check, base, other *outcome, known noise, found func(where, []difference) *finding) *finding {
-	if bytes.Equal(base.last, other.last) {
+	if bytes.Equal(base.finalSnapshot, other.finalSnapshot) {
 		return nil
 	}
-	a, b := rn.contents(base.last), rn.contents(other.last)
-	if d := rn.visible(known.clean("", differences(a, b))); len(d) > 0 {
+	a, b := rn.restoredImage(base.finalSnapshot), rn.restoredImage(other.finalSnapshot)
+	if d := rn.visible(known.filter("", differences(a, b))); len(d) > 0 {
 		return found(inSnapshot, d)
 	}
 	if w.name != "again" {
@@ -124,36 +124,36 @@ func (rn *runner) judgeSnapshots(w *check, base, other *outcome, known noise, fo
 	return found(inBytes, nil)
 }
 
-// contents restores a snapshot into a new state machine, and returns a deep copy (image) of that machine's state.
-func (rn *runner) contents(saved []byte) *image {
-	t := newHost(rn.t)
-	defer t.close()
-	r := rn.replica(t, variant{}, 0)
+// restoredImage restores a snapshot into a new state machine, and returns a deep copy (image) of that machine's state.
+func (rn *runner) restoredImage(saved []byte) *image {
+	h := newHost(rn.t)
+	defer h.close()
+	r := rn.replica(h, variant{}, 0)
 	r.restore(saved)
-	return r.look()
+	return r.captureState()
 }
 
-// below reports whether path equals place or names something inside it.
-func below(path, place string) bool {
+// hasPathPrefix reports whether path equals place or names something inside it.
+func hasPathPrefix(path, place string) bool {
 	after, ok := strings.CutPrefix(strings.TrimPrefix(path, "."), strings.TrimPrefix(place, "."))
 	return ok && (after == "" || after[0] == '.' || after[0] == '[')
 }
 
-// listen returns the noise for the check w: the paths at which machines differ for harmless reasons. It collects them
+// learnNoise returns the noise for the check w: the paths at which machines differ for harmless reasons. It collects them
 // from three comparisons: two identical runs of s, a new machine and one that has been idle for a while, and two
 // machines without commands that run under w's two variants.
-func (rn *runner) listen(w *check, s script) noise {
+func (rn *runner) learnNoise(w *check, s script) noise {
 	known := noise{}
-	alike := w.alike
+	alike := w.noiseVariants
 	if alike == nil {
 		alike = []variant{w.base, w.other}
 	}
 	for _, how := range alike {
-		known.learn(rn.play(s, how), rn.play(s, how))
+		known.learn(rn.runScript(s, how), rn.runScript(s, how))
 	}
-	young, old := rn.play(script{}, variant{}), rn.play(script{}, variant{rest: age})
+	young, old := rn.runScript(script{}, variant{}), rn.runScript(script{}, variant{settle: idleTime})
 	known.add("", differences(young.end, old.end))
-	for _, d := range differences(rn.play(script{}, w.base).end, rn.play(script{}, w.other).end) {
+	for _, d := range differences(rn.runScript(script{}, w.base).end, rn.runScript(script{}, w.other).end) {
 		// Ignore a field that the variant sets even in an empty machine, such as a count of restores. A field that
 		// starts non-zero is still compared: it may be a limit that Restore forgets.
 		if d.before == nil || d.before.zero {
@@ -163,5 +163,5 @@ func (rn *runner) listen(w *check, s script) noise {
 	return known
 }
 
-// age is how long listen leaves a new machine idle, so that its background goroutines have run.
-const age = 5 * time.Millisecond
+// idleTime is how long listen leaves a new machine idle, so that its background goroutines have run.
+const idleTime = 5 * time.Millisecond

@@ -9,10 +9,10 @@ import (
 
 // layout describes how to walk values of a type. It is computed once per type.
 type layout struct {
-	blank   bool // the type holds nothing to compare, or only process-local values
-	special func(*walker, reflect.Value) *image
-	fields  []field
-	locks   []int
+	stateless bool // the type holds nothing to compare, or only process-local values
+	special   func(*walker, reflect.Value) *image
+	fields    []field
+	locks     []int
 }
 
 type field struct {
@@ -26,14 +26,14 @@ func layoutOf(t reflect.Type) *layout {
 	if known, ok := layouts.Load(t); ok {
 		return known.(*layout)
 	}
-	how := &layout{special: specialOf(t), blank: isBlank(t)}
-	if t.Kind() == reflect.Struct && !how.blank {
+	how := &layout{special: specialOf(t), stateless: isStateless(t)}
+	if t.Kind() == reflect.Struct && !how.stateless {
 		for i := range t.NumField() {
 			f := t.Field(i)
 			switch {
 			case isLock(f.Type):
 				how.locks = append(how.locks, i)
-			case !passedOver(f) && !isBlank(f.Type):
+			case !isSkippedField(f) && !isStateless(f.Type):
 				how.fields = append(how.fields, field{i, "." + f.Name})
 			}
 		}
@@ -42,11 +42,11 @@ func layoutOf(t reflect.Type) *layout {
 	return how
 }
 
-func isBlank(t reflect.Type) bool { return !holdsState(t, map[reflect.Type]bool{}) }
+func isStateless(t reflect.Type) bool { return !holdsState(t, map[reflect.Type]bool{}) }
 
-// passedOver reports whether the walk skips the field f: it is named _, or is bookkeeping in generated code, such as
+// isSkippedField reports whether the walk skips the field f: it is named _, or is bookkeeping in generated code, such as
 // protobuf's size cache.
-func passedOver(f reflect.StructField) bool {
+func isSkippedField(f reflect.StructField) bool {
 	return f.Name == "_" || f.Name == "sizeCache" || strings.HasSuffix(f.Name, "_sizecache") || strings.HasSuffix(f.Name, "_NoUnkeyedLiteral")
 }
 
@@ -59,7 +59,7 @@ func holdsState(t reflect.Type, seen map[reflect.Type]bool) bool {
 	if specialOf(t) != nil {
 		return true
 	}
-	if isPrivate(t) {
+	if isProcessLocal(t) {
 		return false
 	}
 	switch t.Kind() {
@@ -71,7 +71,7 @@ func holdsState(t reflect.Type, seen map[reflect.Type]bool) bool {
 		return t.Elem().Kind() == reflect.Struct && t.Elem().NumField() == 0 || holdsState(t.Elem(), seen)
 	case reflect.Struct:
 		for i := range t.NumField() {
-			if f := t.Field(i); !passedOver(f) && holdsState(f.Type, seen) {
+			if f := t.Field(i); !isSkippedField(f) && holdsState(f.Type, seen) {
 				return true
 			}
 		}
@@ -80,9 +80,9 @@ func holdsState(t reflect.Type, seen map[reflect.Type]bool) bool {
 	return true
 }
 
-// privatePackages lists packages with process-local types: loggers, connections, files, metrics, and storage engines of
+// localPackages lists packages with process-local types: loggers, connections, files, metrics, and storage engines of
 // which only the contents matter. "..." matches all subpackages.
-var privatePackages = strings.Fields(`
+var localPackages = strings.Fields(`
 bufio context crypto/tls database/sql... expvar html/template internal... io log... net net/http... os... plugin reflect runtime...
 sync... syscall testing... text/template time unique
 github.com/armon/go-metrics... github.com/boltdb/bolt github.com/cockroachdb/pebble... github.com/dgraph-io/badger...
@@ -92,19 +92,19 @@ github.com/sirupsen/logrus github.com/syndtr/goleveldb... go.etcd.io/bbolt go.op
 golang.org/x/time/rate google.golang.org/grpc... google.golang.org/protobuf/internal... google.golang.org/protobuf/reflect...
 google.golang.org/protobuf/runtime... k8s.io/klog... modernc.org/sqlite...`)
 
-// privateRaft lists the hashicorp/raft types that a machine may reference but that are not part of its state.
-var privateRaft = strings.Fields("Config FileSnapshotStore InmemSnapshotStore InmemStore InmemTransport LogCache NetworkTransport Observer Raft Transport")
+// localRaftTypes lists the hashicorp/raft types that a machine may reference but that are not part of its state.
+var localRaftTypes = strings.Fields("Config FileSnapshotStore InmemSnapshotStore InmemStore InmemTransport LogCache NetworkTransport Observer Raft Transport")
 
-// isPrivate reports whether t is a process-local type, which the memory walk skips: a struct or interface type that is
-// listed in privateRaft, comes from one of privatePackages, or has a name that ends in "Logger".
-func isPrivate(t reflect.Type) bool {
+// isProcessLocal reports whether t is a process-local type, which the memory walk skips: a struct or interface type that is
+// listed in localRaftTypes, comes from one of localPackages, or has a name that ends in "Logger".
+func isProcessLocal(t reflect.Type) bool {
 	if t.PkgPath() == "" || t.Kind() != reflect.Struct && t.Kind() != reflect.Interface {
 		return false
 	}
 	if t.PkgPath() == "github.com/hashicorp/raft" {
-		return slices.Contains(privateRaft, t.Name())
+		return slices.Contains(localRaftTypes, t.Name())
 	}
-	return strings.HasSuffix(t.Name(), "Logger") || slices.ContainsFunc(privatePackages, func(p string) bool {
+	return strings.HasSuffix(t.Name(), "Logger") || slices.ContainsFunc(localPackages, func(p string) bool {
 		above, tree := strings.CutSuffix(p, "...")
 		return t.PkgPath() == above || tree && strings.HasPrefix(t.PkgPath(), above+"/")
 	})

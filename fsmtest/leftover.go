@@ -17,19 +17,19 @@ const label = "fsmtest"
 
 var labelled atomic.Int64
 
-const goodbye = time.Second // how long to wait for the machines' goroutines to exit after cleanup
+const exitTimeout = time.Second // how long to wait for the machines' goroutines to exit after cleanup
 
-// labelling runs f under a new pprof label, and returns the locations of the goroutines that were leaked by the state
+// findLeaks runs f under a new pprof label, and returns the locations of the goroutines that were leaked by the state
 // machines that f created.
-func (rn *runner) labelling(f func()) []string {
+func (rn *runner) findLeaks(f func()) []string {
 	rn.t.Helper()
 	id := strconv.FormatInt(labelled.Add(1), 10)
 	// Not pprof.Do: its stack frame would hide the test's own line in failure messages.
 	pprof.SetGoroutineLabels(pprof.WithLabels(context.Background(), pprof.Labels(label, id)))
 	f()
 	pprof.SetGoroutineLabels(context.Background())
-	for wait, until := time.Millisecond, time.Now().Add(goodbye); ; wait *= 2 {
-		left := leftOver(id, rn.made)
+	for wait, until := time.Millisecond, time.Now().Add(exitTimeout); ; wait *= 2 {
+		left := leakedGoroutines(id, rn.machineCount)
 		if len(left) == 0 || time.Now().After(until) {
 			return left
 		}
@@ -37,10 +37,10 @@ func (rn *runner) labelling(f func()) []string {
 	}
 }
 
-// leftOver returns the locations of the leaked goroutines whose pprof label is id. machines is the number of state
+// leakedGoroutines returns the locations of the leaked goroutines whose pprof label is id. machines is the number of state
 // machines created. A location with only a few goroutines is ignored: those were started once by a library, not once
 // per machine.
-func leftOver(id string, machines int) []string {
+func leakedGoroutines(id string, machines int) []string {
 	var profile bytes.Buffer
 	if err := pprof.Lookup("goroutine").WriteTo(&profile, 1); err != nil {
 		return nil
@@ -55,13 +55,13 @@ func leftOver(id string, machines int) []string {
 		if err != nil || n < 2 || n < machines/4 || !strings.Contains(labels, fmt.Sprintf("%q:%q", label, id)) {
 			continue
 		}
-		out = append(out, fmt.Sprintf("%d at %s", n, standing(stack)))
+		out = append(out, fmt.Sprintf("%d at %s", n, blockedAt(stack)))
 	}
 	return out
 }
 
-// standing returns the function and file in which a goroutine is blocked, ignoring runtime frames.
-func standing(stack string) string {
+// blockedAt returns the function and file in which a goroutine is blocked, ignoring runtime frames.
+func blockedAt(stack string) string {
 	place := ""
 	for _, line := range strings.Split(stack, "\n") {
 		if fields := strings.Fields(line); len(fields) == 4 {

@@ -18,46 +18,46 @@ type request struct {
 
 const never = math.MaxInt
 
-// misfit is the evidence that a history is not linearizable. request is a request that could not be appended to the
+// mismatch is the evidence that a history is not linearizable. request is a request that could not be appended to the
 // longest partial linearization found. want is the model's response at that point, which differs from the one that the
 // client received.
-type misfit struct {
+type mismatch struct {
 	*request
 	want *image
 }
 
-// sorter searches for a linearization: an order of all calls in which a model returns the same answers. It backtracks
+// linearizer searches for a linearization: an order of all calls in which a model returns the same answers. It backtracks
 // as Wing and Gong do ("Testing and Verifying Concurrent Objects", 1993), and skips configurations that it has seen:
 // the same set of calls with the same resulting state (Lowe, "Testing for linearizability", 2017).
-type sorter struct {
-	g     *runner
-	calls []*request // calls with a response first; the others are tried only if nothing else fits
-	done  []bool
-	order []*request // the calls linearized so far
-	seen  map[[2]uint64]bool
-	tries int // the remaining search budget
-	best  int // length of the longest partial linearization that ended in a misfit
-	wrong misfit
+type linearizer struct {
+	runner   *runner
+	calls    []*request // calls with a response first; the others are tried only if nothing else fits
+	done     []bool
+	order    []*request // the calls linearized so far
+	seen     map[[2]uint64]bool
+	tries    int // the remaining search budget
+	best     int // length of the longest partial linearization that ended in a misfit
+	mismatch mismatch
 }
 
-// sorterTries limits the steps of the search for a linearization. A history that needs more is undecided.
-const sorterTries = 20_000
+// linearizerSteps limits the steps of the search for a linearization. A history that needs more is undecided.
+const linearizerSteps = 20_000
 
-// misfits checks whether the calls are linearizable with respect to the client's model. If they are not, it returns a
+// checkLinearizable checks whether the calls are linearizable with respect to the client's model. If they are not, it returns a
 // call whose response does not fit. decided is false if the search reached its limit without a result.
-func (rn *runner) misfits(calls []*request) (wrong *misfit, decided bool) {
+func (rn *runner) checkLinearizable(calls []*request) (wrong *mismatch, decided bool) {
 	calls = slices.Clone(calls)
 	slices.SortStableFunc(calls, func(a, b *request) int { return cmp.Compare(a.ended/never, b.ended/never) })
-	s := &sorter{g: rn, calls: calls, done: make([]bool, len(calls)), seen: map[[2]uint64]bool{}, tries: sorterTries, best: -1}
-	if s.sort(0, nil) {
+	s := &linearizer{runner: rn, calls: calls, done: make([]bool, len(calls)), seen: map[[2]uint64]bool{}, tries: linearizerSteps, best: -1}
+	if s.search(0, nil) {
 		return nil, s.tries >= 0
 	}
-	return &s.wrong, true
+	return &s.mismatch, true
 }
 
-// sort extends the partial linearization s.order. It returns true if it completes the order, and also if s.tries runs
+// search extends the partial linearization s.order. It returns true if it completes the order, and also if s.tries runs
 // out. sum is a hash of the set of calls in s.order. model has those calls applied, or is nil if it must be rebuilt.
-func (s *sorter) sort(sum uint64, model Model) bool {
+func (s *linearizer) search(sum uint64, model Model) bool {
 	next := never // earliest end of a remaining call; only calls that began before it can come next
 	for i, c := range s.calls {
 		if !s.done[i] {
@@ -78,13 +78,13 @@ func (s *sorter) sort(sum uint64, model Model) bool {
 		if model == nil {
 			model = s.replay()
 		}
-		before := s.g.stateOf(model)
-		answer := imageOf(model.Do(bytes.Clone(c.operation)), s.g.home)
-		after := s.g.stateOf(model)
+		before := s.runner.stateOf(model)
+		answer := imageOf(model.Do(bytes.Clone(c.operation)), s.runner.modulePath)
+		after := s.runner.stateOf(model)
 		switch {
-		case c.answer != nil && len(s.g.awaited(differences(answer, c.answer))) > 0:
+		case c.answer != nil && len(s.runner.visibleInAnswers(differences(answer, c.answer))) > 0:
 			if len(s.order) > s.best && c.ended == next {
-				s.best, s.wrong = len(s.order), misfit{c, answer}
+				s.best, s.mismatch = len(s.order), mismatch{c, answer}
 			}
 		case c.answer == nil && before == after:
 			// A call without a response that leaves the model unchanged need not be linearized.
@@ -94,7 +94,7 @@ func (s *sorter) sort(sum uint64, model Model) bool {
 				break
 			}
 			s.seen[spot], s.done[i], s.order = true, true, append(s.order, c)
-			if s.sort(spot[0], model) {
+			if s.search(spot[0], model) {
 				return true
 			}
 			s.done[i], s.order = false, s.order[:len(s.order)-1]
@@ -105,12 +105,12 @@ func (s *sorter) sort(sum uint64, model Model) bool {
 }
 
 // replay returns a new model with the calls linearized so far applied.
-func (s *sorter) replay() Model {
-	model := s.g.Client.Model()
+func (s *linearizer) replay() Model {
+	model := s.runner.Client.Model()
 	for _, c := range s.order {
 		model.Do(bytes.Clone(c.operation))
 	}
 	return model
 }
 
-func (rn *runner) stateOf(m Model) uint64 { return imageOf(m, rn.home).sum }
+func (rn *runner) stateOf(m Model) uint64 { return imageOf(m, rn.modulePath).sum }

@@ -63,12 +63,12 @@ func history(r *rand.Rand) []*request {
 
 // TestMisfitsAgreesWithAllOrders compares the search with one that tries everything.
 func TestMisfitsAgreesWithAllOrders(t *testing.T) {
-	g := &runner{Options: Options{Client: &Client{Model: func() Model { return new(register) }}}}
+	rn := &runner{Options: Options{Client: &Client{Model: func() Model { return new(register) }}}}
 	r, wrong := rand.New(rand.NewPCG(1, 2)), 0
 	const histories = 5000
 	for range histories {
 		calls := history(r)
-		got, decided := g.misfits(calls)
+		got, decided := rn.checkLinearizable(calls)
 		want := fits(calls, register{})
 		if (got == nil) != want || !decided {
 			for _, c := range calls {
@@ -87,13 +87,13 @@ func TestMisfitsAgreesWithAllOrders(t *testing.T) {
 
 // The read is wrong, but only a search through all subsets of the writes could show it.
 func TestAnExhaustedSearchIsUndecided(t *testing.T) {
-	g := &runner{Options: Options{Client: &Client{Model: func() Model { return new(register) }}}}
+	rn := &runner{Options: Options{Client: &Client{Model: func() Model { return new(register) }}}}
 	var calls []*request
 	for i := range 16 {
 		calls = append(calls, &request{operation: []byte{'a' + byte(i)}, began: i, ended: never})
 	}
 	calls = append(calls, &request{operation: []byte("r"), began: 20, ended: 21, answer: imageOf(int('z'), "")})
-	wrong, decided := g.misfits(calls)
+	wrong, decided := rn.checkLinearizable(calls)
 	if got := tallyCalls(calls, decided); wrong != nil || got.Undecided != 1 || got.Answers != 0 {
 		t.Errorf("misfit %+v, tally %+v: want an undecided cluster", wrong, got)
 	}

@@ -14,9 +14,9 @@ type locks struct {
 	undo   []func()
 }
 
-// busy is the panic value that aborts a memory walk when a mutex stays locked. The walk must release its locks and
+// lockBusy is the panic value that aborts a memory walk when a mutex stays locked. The walk must release its locks and
 // start again, since the mutex's owner may be waiting for one of them.
-type busy struct{}
+type lockBusy struct{}
 
 const (
 	lockTries = 20 // attempts at a walk; the last one ignores locks
@@ -41,7 +41,7 @@ func (l *locks) take(v reflect.Value) {
 	}
 	for n := 0; !try(); n++ {
 		if n == lockWait {
-			panic(busy{})
+			panic(lockBusy{})
 		}
 		time.Sleep(200 * time.Microsecond)
 	}
@@ -59,9 +59,9 @@ func (l *locks) release() {
 	l.undo, l.held = nil, nil
 }
 
-// attempts calls walk until it completes without a busy panic. On the last attempt it tells walk to ignore locks, since
+// retryWalk calls walk until it completes without a busy panic. On the last attempt it tells walk to ignore locks, since
 // one may be held forever, for example after a panic.
-func attempts(walk func(ignoreLocks bool)) {
+func retryWalk(walk func(ignoreLocks bool)) {
 	for n := range lockTries {
 		if !interrupted(func() { walk(n == lockTries-1) }) {
 			return
@@ -73,7 +73,7 @@ func attempts(walk func(ignoreLocks bool)) {
 func interrupted(walk func()) (was bool) {
 	defer func() {
 		if p := recover(); p != nil {
-			if _, was = p.(busy); !was {
+			if _, was = p.(lockBusy); !was {
 				panic(p)
 			}
 		}

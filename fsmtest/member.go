@@ -21,13 +21,13 @@ import (
 
 // member is one replica of a cluster. It holds the state that survives a power loss.
 type member struct {
-	c      *cluster
-	number int
-	gate   ground.Gate
-	faults *ground.DiskFaults
-	slow   atomic.Int32            // number of active faults that delay Persist
-	skew   atomic.Int64            // a pending clock jump, applied before the machine's next call
-	sent   atomic.Pointer[install] // the last snapshot that it was sent
+	cluster *cluster
+	number  int
+	gate    ground.Gate
+	faults  *ground.DiskFaults
+	slow    atomic.Int32            // number of active faults that delay Persist
+	skew    atomic.Int64            // a pending clock jump, applied before the machine's next call
+	sent    atomic.Pointer[install] // the last snapshot that it was sent
 
 	// The following fields are used only by the goroutine that runs the scenario.
 	snapshotStore *snapshotStore
@@ -36,21 +36,21 @@ type member struct {
 	held          int  // number of active faults that prevent a restart
 	shift         int  // offset into batchSizes; rolling restarts change it
 
-	mu    sync.Mutex
-	image ground.Image
-	after error // the error with which raftguard stopped the last incarnation, or nil
-	trap  *ground.Trap
-	inc   *incarnation // nil while it is powered off
+	mu      sync.Mutex
+	image   ground.Image
+	stopErr error // the error with which raftguard stopped the last incarnation, or nil
+	trap    *ground.Trap
+	inc     *incarnation // nil while it is powered off
 }
 
 func newMember(c *cluster, number int) *member {
-	return &member{c: c, number: number, image: ground.NewImage(), snapshotStore: new(snapshotStore), marker: new(marker),
+	return &member{cluster: c, number: number, image: ground.NewImage(), snapshotStore: new(snapshotStore), marker: new(marker),
 		faults: ground.NewDiskFaults(rand.New(rand.NewPCG(c.rng.Uint64(), 0)), func(plan.Kind) {})}
 }
 
 // incarnation is one run of a member, from power on to power off.
 type incarnation struct {
-	m       *member
+	member  *member
 	dead    chan struct{}
 	host    *host
 	machine raft.FSM
@@ -65,49 +65,49 @@ type incarnation struct {
 
 	entering chan struct{} // capacity 1; signalled when the machine receives input
 	mu       sync.Mutex
-	busy     bool            // a call into the state machine is in progress
-	taken    *drivenSnapshot // the newest snapshot taken, or nil
-	applied  uint64          // the newest index that the machine has received
+	busy     bool             // a call into the state machine is in progress
+	taken    *delayedSnapshot // the newest snapshot taken, or nil
+	applied  uint64           // the newest index that the machine has received
 	answers  map[uint64]*image
 }
 
-// begin powers on a member and starts its raft. All members are in the initial configuration.
-func (m *member) begin() error {
-	l := &incarnation{m: m, dead: make(chan struct{}), stopped: make(chan struct{}), fence: raftguard.NewFence(),
-		host: newHost(m.c.g.t), entering: make(chan struct{}, 1), answers: map[uint64]*image{}}
-	l.machine = m.c.g.machine(l.host)
+// powerOn powers on a member and starts its raft. All members are in the initial configuration.
+func (m *member) powerOn() error {
+	inc := &incarnation{member: m, dead: make(chan struct{}), stopped: make(chan struct{}), fence: raftguard.NewFence(),
+		host: newHost(m.cluster.runner.t), entering: make(chan struct{}, 1), answers: map[uint64]*image{}}
+	inc.machine = m.cluster.runner.machine(inc.host)
 	m.mu.Lock()
-	l.disk = ground.NewDisk(m.image, m.faults, &m.gate, l.dead)
-	l.disk.Reached = func(at ground.Step, parts int) { l.reaches(plan.Mode(at), parts) }
-	l.net = ground.NewTransport(m.c.net, m.number, &m.gate, m)
-	after := m.after
-	m.inc, m.after = l, nil
+	inc.disk = ground.NewDisk(m.image, m.faults, &m.gate, inc.dead)
+	inc.disk.Reached = func(at ground.Step, parts int) { inc.hitCrashPoint(plan.Mode(at), parts) }
+	inc.net = ground.NewTransport(m.cluster.net, m.number, &m.gate, m)
+	after := m.stopErr
+	m.inc, m.stopErr = inc, nil
 	m.mu.Unlock()
-	m.c.incarnations = append(m.c.incarnations, l)
+	m.cluster.incarnations = append(m.cluster.incarnations, inc)
 	var err error
-	l.guards, err = raftguard.Open(raftguard.Config{FSM: l.given(), Logs: l.disk, Stable: l.disk, Snapshots: openSnapshotStore{m.snapshotStore, l},
-		Transport: l.net, Marker: m.marker, Fence: l.fence, After: after})
+	inc.guards, err = raftguard.Open(raftguard.Config{FSM: inc.wrapFSM(), Logs: inc.disk, Stable: inc.disk, Snapshots: openSnapshotStore{m.snapshotStore, inc},
+		Transport: inc.net, Marker: m.marker, Fence: inc.fence, After: after})
 	if err != nil {
 		return err
 	}
-	go m.watch(l)
-	m.c.net.Attach(l.net)
+	go m.watch(inc)
+	m.cluster.net.Attach(inc.net)
 	conf := m.config()
 	if !m.bootstrapped {
 		m.bootstrapped = true
-		if err := l.guards.Bootstrap(conf, m.c.initialConfiguration()); err != nil {
+		if err := inc.guards.Bootstrap(conf, m.cluster.initialConfiguration()); err != nil {
 			return err
 		}
 	}
-	started, err := l.guards.Start(conf)
+	started, err := inc.guards.Start(conf)
 	m.mu.Lock()
 	defer m.mu.Unlock()
-	l.raft = started
+	inc.raft = started
 	return err
 }
 
-// electionTime is the election timeout.
-const electionTime = 2 * time.Second
+// electionTimeout is the election timeout.
+const electionTimeout = 2 * time.Second
 
 // batchSizes lists each member's limit on the entries per AppendEntries request and per ApplyBatch call.
 var batchSizes = []int{64, 16, 4}
@@ -117,68 +117,68 @@ func (m *member) config() *raft.Config {
 	conf.LocalID = ground.ServerID(m.number)
 	conf.LogOutput, conf.LogLevel = io.Discard, "OFF"
 	conf.SnapshotInterval, conf.SnapshotThreshold, conf.TrailingLogs = 10_000*time.Hour, math.MaxUint64, 1
-	conf.HeartbeatTimeout, conf.ElectionTimeout, conf.LeaderLeaseTimeout = electionTime, electionTime, electionTime/2
+	conf.HeartbeatTimeout, conf.ElectionTimeout, conf.LeaderLeaseTimeout = electionTimeout, electionTimeout, electionTimeout/2
 	// Keep the timeout long: an idle cluster's messages would take longer to simulate than all commands.
-	conf.CommitTimeout = electionTime / 10
+	conf.CommitTimeout = electionTimeout / 10
 	conf.MaxAppendEntries = batchSizes[(m.number-1+m.shift)%len(batchSizes)]
-	conf.ShutdownOnRemove, conf.NoLegacyTelemetry, conf.NotifyCh = false, true, m.c.roles
+	conf.ShutdownOnRemove, conf.NoLegacyTelemetry, conf.NotifyCh = false, true, m.cluster.leaderCh
 	return conf
 }
 
 // watch powers the incarnation off if raftguard stops it, for example after a disk error. The member keeps its data and
 // is restarted later.
-func (m *member) watch(l *incarnation) {
+func (m *member) watch(inc *incarnation) {
 	select {
-	case <-l.fence.Stopped():
-		m.off(l, ground.Kept, l.fence.Err())
-	case <-l.dead:
+	case <-inc.fence.Stopped():
+		m.powerOff(inc, ground.Kept, inc.fence.Err())
+	case <-inc.dead:
 	}
 }
 
-// off cuts the power of the incarnation l, or of the current one if l is nil, and reports whether it was running. power
+// powerOff cuts the power of the incarnation l, or of the current one if l is nil, and reports whether it was running. power
 // says what happens to unsynced writes. off does not block, so raft's own goroutines may call it.
-func (m *member) off(l *incarnation, power ground.Power, why error) (ran bool) {
+func (m *member) powerOff(inc *incarnation, power ground.Power, why error) (ran bool) {
 	m.mu.Lock()
 	defer m.mu.Unlock()
-	if m.inc == nil || l != nil && l != m.inc {
+	if m.inc == nil || inc != nil && inc != m.inc {
 		return false
 	}
-	l = m.inc
-	m.inc, m.after = nil, why
-	close(l.dead)
-	_ = l.net.Close() // Close never fails
-	m.c.locked(func() { m.image, _, _ = l.disk.After(power, m.c.rng) })
-	m.c.buried.Go(l.bury)
+	inc = m.inc
+	m.inc, m.stopErr = nil, why
+	close(inc.dead)
+	_ = inc.net.Close() // Close never fails
+	m.cluster.locked(func() { m.image, _, _ = inc.disk.After(power, m.cluster.rng) })
+	m.cluster.reaping.Go(inc.reap)
 	return true
 }
 
 // shutDown stops a member's raft cleanly and ends its incarnation. It reports whether the member was running.
 func (m *member) shutDown() bool {
-	if l := m.ready(); l != nil {
-		l.stop()
+	if inc := m.ready(); inc != nil {
+		inc.stop()
 	}
-	return m.off(nil, ground.Kept, nil)
+	return m.powerOff(nil, ground.Kept, nil)
 }
 
 // stop shuts down the incarnation's raft and waits for its goroutines to end. Later calls return at once.
-func (l *incarnation) stop() {
-	if l.stopping.Swap(true) {
+func (inc *incarnation) stop() {
+	if inc.stopping.Swap(true) {
 		return
 	}
-	defer close(l.stopped)
+	defer close(inc.stopped)
 	ctx, cancel := context.WithTimeout(context.Background(), raftTimeout)
 	defer cancel()
-	if l.guards != nil && l.guards.Shutdown(ctx) == nil {
-		_ = l.guards.Close()
+	if inc.guards != nil && inc.guards.Shutdown(ctx) == nil {
+		_ = inc.guards.Close()
 	}
 }
 
-// bury cleans up after an incarnation has lost power: it stops its raft, and then runs the cleanups of its state
+// reap cleans up after an incarnation has lost power: it stops its raft, and then runs the cleanups of its state
 // machine.
-func (l *incarnation) bury() {
-	l.stop()
-	<-l.stopped
-	l.host.close()
+func (inc *incarnation) reap() {
+	inc.stop()
+	<-inc.stopped
+	inc.host.close()
 }
 
 // raftTimeout is how long incarnation.await waits for a raft future. It needs a limit because a simulated disk may hang
@@ -187,13 +187,13 @@ const raftTimeout = 2 * clockJump
 
 // await calls answer, which waits for a raft future, and returns its error. It gives up if the incarnation loses power
 // or raftTimeout passes: a raft that shuts down never resolves the futures that wait for its state machine.
-func (l *incarnation) await(answer func() error) error {
+func (inc *incarnation) await(answer func() error) error {
 	answered := make(chan error, 1)
 	go func() { answered <- answer() }()
 	select {
 	case err := <-answered:
 		return err
-	case <-l.dead:
+	case <-inc.dead:
 	case <-time.After(raftTimeout):
 	}
 	select {
@@ -204,11 +204,11 @@ func (l *incarnation) await(answer func() error) error {
 	}
 }
 
-// committed waits for the future of a command or barrier and returns its error. It also passes the future to
+// awaitCommit waits for the future of a command or barrier and returns its error. It also passes the future to
 // raftguard's Guards.Applied, which must see every such future.
-func (l *incarnation) committed(future raft.ApplyFuture) error {
-	return l.await(func() error {
-		defer l.guards.Applied(future)
+func (inc *incarnation) awaitCommit(future raft.ApplyFuture) error {
+	return inc.await(func() error {
+		defer inc.guards.Applied(future)
 		return future.Error()
 	})
 }
@@ -224,7 +224,7 @@ func (m *member) ready() *incarnation {
 }
 
 // The following methods implement ground.Tap, through which the simulated network reports messages. Only Sent does
-// anything: it keeps the snapshot for installAgain.
+// anything: it keeps the snapshot for redeliverSnapshot.
 
 // Asked implements ground.Tap.
 func (m *member) Asked(any) {}
@@ -237,7 +237,7 @@ func (m *member) Sending(int, uint64, uint64) uint64 { return 0 }
 
 // Sent implements ground.Tap.
 func (m *member) Sent(to int, req *raft.InstallSnapshotRequest, body *ground.Body) {
-	m.c.members[to-1].sent.Store(&install{ground.CopyCommand(req).(*raft.InstallSnapshotRequest), body})
+	m.cluster.members[to-1].sent.Store(&install{ground.CopyCommand(req).(*raft.InstallSnapshotRequest), body})
 }
 
 // Installing implements ground.Tap.

@@ -14,59 +14,59 @@ import (
 )
 
 // leave takes the member out of the voters: depending on how, it is demoted, removed, or removed and wiped. When the
-// fault ends, the member becomes a voter again. leave does nothing if the cluster cannot tolerate the loss (isWhole).
-func (m *member) leave(how plan.Mode) ending {
-	if !m.c.isWhole() {
-		return over(false)
+// fault ends, the member becomes a voter again. leave does nothing if the cluster cannot tolerate the loss (toleratesLoss).
+func (m *member) leave(how plan.Mode) healFunc {
+	if !m.cluster.toleratesLoss() {
+		return instantFault(false)
 	}
 	id, ask := ground.ServerID(m.number), (*raft.Raft).RemoveServer
 	if how == plan.Demote {
 		ask = (*raft.Raft).DemoteVoter
 	}
-	left := m.c.change(func(r *raft.Raft) raft.IndexFuture { return ask(r, id, 0, time.Second) })
+	left := m.cluster.changeMembership(func(r *raft.Raft) raft.IndexFuture { return ask(r, id, 0, time.Second) })
 	if left && how == plan.Replace {
 		m.wipe()
 	}
 	return func() uint64 {
-		if !m.c.change(func(r *raft.Raft) raft.IndexFuture { return r.AddVoter(id, raft.ServerAddress(id), 0, time.Second) }) {
-			m.c.isLate()
+		if !m.cluster.changeMembership(func(r *raft.Raft) raft.IndexFuture { return r.AddVoter(id, raft.ServerAddress(id), 0, time.Second) }) {
+			m.cluster.markTimedOut()
 		}
-		return hit(left)
+		return hitCount(left)
 	}
 }
 
-// change makes a membership change by calling how on the leader's raft. It retries for up to electionWait, and reports
+// changeMembership makes a membership change by calling how on the leader's raft. It retries for up to electionWait, and reports
 // whether the change succeeded.
-func (c *cluster) change(how func(*raft.Raft) raft.IndexFuture) bool {
+func (c *cluster) changeMembership(how func(*raft.Raft) raft.IndexFuture) bool {
 	for until := time.Now().Add(electionWait); time.Now().Before(until) && !c.hasFailed(); time.Sleep(50 * time.Millisecond) {
-		c.tend()
-		if l := c.leader(); l != nil && l.await(how(l.raft).Error) == nil {
+		c.restartStopped()
+		if inc := c.leader(); inc != nil && inc.await(how(inc.raft).Error) == nil {
 			return true
 		}
 	}
 	return false
 }
 
-// isWhole reports whether the cluster can tolerate the loss of any member: all have applied the whole log, and none is
+// toleratesLoss reports whether the cluster can tolerate the loss of any member: all have applied the whole log, and none is
 // still rejoining after a wipe. It commits a barrier and waits for them to catch up.
-func (c *cluster) isWhole() bool {
-	return c.settles(electionWait) && !slices.ContainsFunc(c.members, func(m *member) bool { return m.marker.wiped.Load() })
+func (c *cluster) toleratesLoss() bool {
+	return c.waitConverged(electionWait) && !slices.ContainsFunc(c.members, func(m *member) bool { return m.marker.wiped.Load() })
 }
 
-func (m *member) wipeCarefully() ending {
-	if !m.c.isWhole() {
-		return over(false)
+func (m *member) wipeCarefully() healFunc {
+	if !m.cluster.toleratesLoss() {
+		return instantFault(false)
 	}
 	m.wipe()
-	return m.hold(over(true))
+	return m.hold(instantFault(true))
 }
 
 // wipe powers off a member and deletes its log and snapshots.
 func (m *member) wipe() {
-	m.off(nil, ground.Kept, nil)
+	m.powerOff(nil, ground.Kept, nil)
 	m.mu.Lock()
 	defer m.mu.Unlock()
-	m.image, m.snapshotStore, m.marker, m.after = ground.NewImage(), new(snapshotStore), new(marker), nil
+	m.image, m.snapshotStore, m.marker, m.stopErr = ground.NewImage(), new(snapshotStore), new(marker), nil
 	m.marker.wiped.Store(true)
 }
 

@@ -18,20 +18,20 @@ const (
 	repeatTime    = 20 * time.Second // time limit for the seedRepeats runs, if Run has no other limit
 )
 
-// byCause returns the finding that best explains f: f itself, or one that shows the real cause to be nondeterminism or
+// rootCause returns the finding that best explains f: f itself, or one that shows the real cause to be nondeterminism or
 // a write after Apply has returned. It returns nil if the resulting check has already been reported.
-func (rn *runner) byCause(f *finding) *finding {
+func (rn *runner) rootCause(f *finding) *finding {
 	if f == nil || len(f.differences) == 0 {
 		return f
 	}
-	if f.check != repeating {
+	if f.check != repeatCheck {
 		f = rn.orNondeterminism(f)
 	}
 	// A goroutine leaked by Apply looks like nondeterminism. If it wins the race with one snapshot, it shows only in
 	// memory, which is merely a note.
-	leaked := f.check == repeating && !f.note || f.check == waiting && f.note && !rn.noted[waiting]
+	leaked := f.check == repeatCheck && !f.note || f.check == lateWriteCheck && f.note && !rn.noted[lateWriteCheck]
 	if leaked && !rn.isOverdue() {
-		if later := rn.changesLater(f.script); later != nil {
+		if later := rn.findLateWrite(f.script); later != nil {
 			later.generated, f = f.generated, later
 		}
 	}
@@ -46,10 +46,10 @@ func (rn *runner) byCause(f *finding) *finding {
 // finding. Otherwise it returns f.
 func (rn *runner) orNondeterminism(f *finding) *finding {
 	var nondeterministic *finding
-	known, first := maps.Clone(rn.heard[f.check]), rn.play(f.script, variant{})
-	for n, until := 0, rn.after(baselineTime); n < baselinePlays && time.Now().Before(until); n++ {
-		next := rn.play(f.script, variant{})
-		if d := rn.judge(repeating, f.script, first, next, rn.heard[f.check]); d != nil && len(d.differences) > 0 {
+	known, first := maps.Clone(rn.noise[f.check]), rn.runScript(f.script, variant{})
+	for n, until := 0, rn.deadlineIn(baselineTime); n < baselinePlays && time.Now().Before(until); n++ {
+		next := rn.runScript(f.script, variant{})
+		if d := rn.judge(repeatCheck, f.script, first, next, rn.noise[f.check]); d != nil && len(d.differences) > 0 {
 			known.learn(first, next)
 			if nondeterministic == nil || nondeterministic.note {
 				nondeterministic = d
@@ -60,36 +60,36 @@ func (rn *runner) orNondeterminism(f *finding) *finding {
 	if f.where == inAnswers {
 		where = "answer"
 	}
-	if nondeterministic == nil || len(known.clean(where, slices.Clone(f.differences))) > 0 && rn.try(f.check, f.script, known) != nil {
+	if nondeterministic == nil || len(known.filter(where, slices.Clone(f.differences))) > 0 && rn.try(f.check, f.script, known) != nil {
 		return f
 	}
-	nondeterministic = rn.shrink(nondeterministic, rn.heard[f.check], rn.after(shrinkTime))
+	nondeterministic = rn.shrink(nondeterministic, rn.noise[f.check], rn.deadlineIn(shrinkTime))
 	nondeterministic.generated = f.generated
 	return nondeterministic
 }
 
-// changesLater looks for writes that a machine makes after Apply has returned. For several prefixes of s, it compares a
+// findLateWrite looks for writes that a machine makes after Apply has returned. For several prefixes of s, it compares a
 // snapshot taken at once with one taken after a short sleep, and returns a finding if their states differ.
-func (rn *runner) changesLater(s script) *finding {
-	idle := rn.listen(repeating, s)
-	for n, until := 1, rn.after(baselineTime); n <= latePlays && time.Now().Before(until); n++ {
+func (rn *runner) findLateWrite(s script) *finding {
+	idle := rn.learnNoise(repeatCheck, s)
+	for n, until := 1, rn.deadlineIn(baselineTime); n <= latePlays && time.Now().Before(until); n++ {
 		begin := script{entries: s.entries[:min(n, len(s.entries))]}
 		begin.cut = len(begin.entries)
 		var before, after []byte
-		out := rn.play(begin, variant{rest: late.rest, atCut: func(r *replica, _ *host, _ script) *replica {
+		out := rn.runScript(begin, variant{settle: delayed.settle, atCut: func(r *replica, _ *host, _ script) *replica {
 			before = r.save()
-			time.Sleep(late.rest)
+			time.Sleep(delayed.settle)
 			after = r.save()
 			return r
 		}})
-		if out.trouble != nil || bytes.Equal(before, after) {
+		if out.failure != nil || bytes.Equal(before, after) {
 			continue
 		}
-		known, rested := maps.Clone(idle), rn.contents(after)
+		known, rested := maps.Clone(idle), rn.restoredImage(after)
 		// Ignore values that differ in every snapshot, such as a timestamp.
-		known.add("", differences(rested, rn.contents(out.last)))
-		if d := rn.visible(known.clean("", differences(rn.contents(before), rested))); len(d) > 0 {
-			return &finding{check: waiting, where: inSnapshot, differences: d, script: begin}
+		known.add("", differences(rested, rn.restoredImage(out.finalSnapshot)))
+		if d := rn.visible(known.filter("", differences(rn.restoredImage(before), rested))); len(d) > 0 {
+			return &finding{check: lateWriteCheck, where: inSnapshot, differences: d, script: begin}
 		}
 	}
 	return nil
@@ -103,6 +103,6 @@ func (rn *runner) repeat(seed uint64, until time.Time) {
 		until = time.Now().Add(repeatTime)
 	}
 	for n := 1; n < seedRepeats && !rn.failed && time.Now().Before(until); n++ {
-		rn.examine(rn.generate(seed))
+		rn.checkScript(rn.generate(seed))
 	}
 }

@@ -13,42 +13,42 @@ import (
 
 // replica drives one machine as raft does, and records its responses.
 type replica struct {
-	g       *runner
-	how     variant
+	runner  *runner
+	variant variant
 	fsm     raft.FSM
 	outcome *outcome
 }
 
 // outcome holds the observable results of a machine, for comparison.
 type outcome struct {
-	answers []*image // the result of each entry; nil if the machine did not receive it
-	cut     *image   // the machine's memory after script.cut entries
-	end     *image   // the machine's memory after all entries
-	last    []byte   // a snapshot taken at the end
-	trouble *trouble // the error or panic that ended the run early, or nil
+	answers       []*image // the result of each entry; nil if the machine did not receive it
+	cut           *image   // the machine's memory after script.cut entries
+	end           *image   // the machine's memory after all entries
+	finalSnapshot []byte   // a snapshot taken at the end
+	failure       *failure // the error or panic that ended the run early, or nil
 }
 
-// trouble is an error or a panic that the raft.FSM contract does not allow.
-type trouble struct {
-	during string // name of the method that failed
+// failure is an error or a panic that the raft.FSM contract does not allow.
+type failure struct {
+	method string // name of the method that failed
 	entry  int    // index in the script; -1 if no entry was being applied
 	text   string
 	stack  string
 }
 
 // same reports whether two failures are equal, ignoring the entry at which they occurred.
-func (t *trouble) same(other *trouble) bool {
-	return t.during == other.during && t.text == other.text && t.stack == other.stack
+func (t *failure) same(other *failure) bool {
+	return t.method == other.method && t.text == other.text && t.stack == other.stack
 }
 
-func (rn *runner) replica(t *host, how variant, entries int) *replica {
-	return &replica{g: rn, how: how, fsm: rn.machine(t), outcome: &outcome{answers: make([]*image, entries)}}
+func (rn *runner) replica(h *host, how variant, entries int) *replica {
+	return &replica{runner: rn, variant: how, fsm: rn.machine(h), outcome: &outcome{answers: make([]*image, entries)}}
 }
 
-// guarded runs call, which calls the named method of the state machine for the entry at position at. It records an
+// callFSM runs call, which calls the named method of the state machine for the entry at position at. It records an
 // error or a panic as the replica's failure. It does nothing if the replica has already failed.
-func (r *replica) guarded(method string, at int, call func() error) {
-	if r.outcome.trouble != nil {
+func (r *replica) callFSM(method string, at int, call func() error) {
+	if r.outcome.failure != nil {
 		return
 	}
 	defer func() {
@@ -56,11 +56,11 @@ func (r *replica) guarded(method string, at int, call func() error) {
 			if _, large := p.(tooLarge); large {
 				panic(p)
 			}
-			r.outcome.trouble = &trouble{during: method, entry: at, text: fmt.Sprintf("panic: %v", p), stack: callers(debug.Stack())}
+			r.outcome.failure = &failure{method: method, entry: at, text: fmt.Sprintf("panic: %v", p), stack: callers(debug.Stack())}
 		}
 	}()
 	if err := call(); err != nil {
-		r.outcome.trouble = &trouble{during: method, entry: at, text: err.Error()}
+		r.outcome.failure = &failure{method: method, entry: at, text: err.Error()}
 	}
 }
 
@@ -87,8 +87,8 @@ func callers(stack []byte) string {
 func (r *replica) feed(entries []entry, from, to int) {
 	for from < to {
 		size := 1
-		if r.how.batch > 1 {
-			size = min(to-from, 1+(from*7+r.how.batch)%r.how.batch)
+		if r.variant.batch > 1 {
+			size = min(to-from, 1+(from*7+r.variant.batch)%r.variant.batch)
 		}
 		r.batch(entries[from:from+size], from)
 		from += size
@@ -100,16 +100,16 @@ func (r *replica) batch(entries []entry, at int) {
 	logs := make([]*raft.Log, len(entries))
 	for i, e := range entries {
 		logs[i] = e.log()
-		logs[i].AppendedAt = logs[i].AppendedAt.Add(r.how.shift)
+		logs[i].AppendedAt = logs[i].AppendedAt.Add(r.variant.shift)
 	}
-	if machine, ok := r.fsm.(raft.BatchingFSM); ok && !r.how.single {
-		r.guarded("ApplyBatch", at, func() error {
+	if machine, ok := r.fsm.(raft.BatchingFSM); ok && !r.variant.single {
+		r.callFSM("ApplyBatch", at, func() error {
 			answers := machine.ApplyBatch(logs)
 			if len(answers) != len(logs) {
 				return fmt.Errorf("%d entries were answered with %d results: raft panics at that", len(logs), len(answers))
 			}
 			for i, answer := range answers {
-				r.answered(at+i, answer)
+				r.recordAnswer(at+i, answer)
 			}
 			return nil
 		})
@@ -118,56 +118,56 @@ func (r *replica) batch(entries []entry, at int) {
 			r.apply(l, at+i)
 		}
 	}
-	r.afterwards(entries, logs, at)
+	r.afterBatch(entries, logs, at)
 }
 
 func (r *replica) apply(l *raft.Log, at int) {
 	if l.Type == raft.LogCommand {
-		r.guarded("Apply", at, func() error {
-			r.answered(at, r.fsm.Apply(l))
+		r.callFSM("Apply", at, func() error {
+			r.recordAnswer(at, r.fsm.Apply(l))
 			return nil
 		})
 	} else if machine, ok := r.fsm.(raft.ConfigurationStore); ok {
-		r.guarded("StoreConfiguration", at, func() error {
+		r.callFSM("StoreConfiguration", at, func() error {
 			machine.StoreConfiguration(l.Index, raft.DecodeConfiguration(l.Data))
 			return nil
 		})
 	}
 }
 
-func (r *replica) answered(at int, answer any) {
-	r.outcome.answers[at] = imageOf(answer, r.g.home)
+func (r *replica) recordAnswer(at int, answer any) {
+	r.outcome.answers[at] = imageOf(answer, r.runner.modulePath)
 }
 
-// afterwards runs after a batch was applied. It records a failure if the machine modified the entries' data. Depending
+// afterBatch runs after a batch was applied. It records a failure if the machine modified the entries' data. Depending
 // on the variant, it then overwrites that data, or sleeps.
-func (r *replica) afterwards(entries []entry, logs []*raft.Log, at int) {
+func (r *replica) afterBatch(entries []entry, logs []*raft.Log, at int) {
 	for i, l := range logs {
 		if !bytes.Equal(l.Data, entries[i].data) {
-			r.guarded("Apply", at+i, func() error {
+			r.callFSM("Apply", at+i, func() error {
 				return fmt.Errorf("the machine changed Log.Data; raft sends the same bytes to followers")
 			})
 		}
-		if r.how.reuse {
+		if r.variant.reuse {
 			for j := range l.Data {
 				l.Data[j] = '#'
 			}
 		}
 	}
-	if r.how.sleep > 0 {
-		time.Sleep(r.how.sleep)
+	if r.variant.sleep > 0 {
+		time.Sleep(r.variant.sleep)
 	}
 }
 
-// look takes an image of the machine's memory, or of the value that Options.State returns.
-func (r *replica) look() *image {
-	if r.outcome.trouble != nil {
+// captureState takes an image of the machine's memory, or of the value that Options.State returns.
+func (r *replica) captureState() *image {
+	if r.outcome.failure != nil {
 		return nil
 	}
-	if r.g.State != nil {
-		return imageOf(r.g.State(r.fsm), r.g.home)
+	if r.runner.State != nil {
+		return imageOf(r.runner.State(r.fsm), r.runner.modulePath)
 	}
-	return imageOf(r.fsm, r.g.home)
+	return imageOf(r.fsm, r.runner.modulePath)
 }
 
 // refusesSnapshot reports whether the machine's Snapshot method returns an error. A panic does not count as a refusal;
@@ -181,16 +181,16 @@ func refusesSnapshot(machine raft.FSM) bool {
 	return err != nil
 }
 
-// saves reports whether a snapshot should succeed after the given entries have been applied. It returns false only if
+// canSnapshot reports whether a snapshot should succeed after the given entries have been applied. It returns false only if
 // they include no command and the state machine refuses snapshots until its first command. Such a refusal is allowed,
 // since raft tries again later.
-func (rn *runner) saves(applied []entry) bool {
-	return !rn.wary || script{entries: applied}.commands() > 0
+func (rn *runner) canSnapshot(applied []entry) bool {
+	return !rn.refusesEmptySnapshot || script{entries: applied}.commands() > 0
 }
 
 // save takes a snapshot and writes it at once.
 func (r *replica) save() []byte {
-	s := &sink{room: -1}
+	s := &sink{capacity: -1}
 	r.snapshot(func(snapshot raft.FSMSnapshot) error { return persist(snapshot, s) })
 	return s.data
 }
@@ -198,26 +198,26 @@ func (r *replica) save() []byte {
 // snapshot takes a snapshot, passes it to use, and releases it.
 func (r *replica) snapshot(use func(raft.FSMSnapshot) error) {
 	var taken raft.FSMSnapshot
-	r.guarded("Snapshot", -1, func() (err error) {
+	r.callFSM("Snapshot", -1, func() (err error) {
 		taken, err = r.fsm.Snapshot()
 		if err == nil && taken == nil {
 			return fmt.Errorf("it returned neither a snapshot nor an error")
 		}
 		return err
 	})
-	r.guarded("Persist", -1, func() error { return use(taken) })
+	r.callFSM("Persist", -1, func() error { return use(taken) })
 	if taken != nil {
-		r.guarded("Release", -1, func() error { taken.Release(); return nil })
+		r.callFSM("Release", -1, func() error { taken.Release(); return nil })
 	}
 }
 
 // restore calls Restore with a snapshot, and closes the snapshot as soon as Restore returns.
 func (r *replica) restore(saved []byte) {
-	from := &source{left: saved, most: len(saved)}
-	if r.how.smallReads {
-		from.most = 1
+	from := &source{left: saved, maxRead: len(saved)}
+	if r.variant.smallReads {
+		from.maxRead = 1
 	}
-	r.guarded("Restore", -1, func() error {
+	r.callFSM("Restore", -1, func() error {
 		if err := r.fsm.Restore(from); err != nil {
 			return err
 		}

@@ -75,16 +75,16 @@ func distinct(all []difference) (shown []difference) {
 
 func (rn *runner) headline(f *finding) string {
 	switch {
-	case f.trouble != nil && f.trouble.entry >= 0:
-		text := fmt.Sprintf("%s failed at the last command below: %s", f.trouble.during, f.trouble.text)
-		if f.trouble.stack != "" {
-			text += "\n    at " + f.trouble.stack
+	case f.failure != nil && f.failure.entry >= 0:
+		text := fmt.Sprintf("%s failed at the last command below: %s", f.failure.method, f.failure.text)
+		if f.failure.stack != "" {
+			text += "\n    at " + f.failure.stack
 		}
 		return text + "\n    Every replica would stop there, and again after each restart."
-	case f.trouble != nil:
-		text := fmt.Sprintf("%s failed: %s", f.trouble.during, f.trouble.text)
-		if f.trouble.stack != "" {
-			text += "\n    at " + f.trouble.stack
+	case f.failure != nil:
+		text := fmt.Sprintf("%s failed: %s", f.failure.method, f.failure.text)
+		if f.failure.stack != "" {
+			text += "\n    at " + f.failure.stack
 		}
 		return text
 	case f.where == inBytes && rn.State == nil:
@@ -101,22 +101,22 @@ func (rn *runner) headline(f *finding) string {
 		return f.check.headline
 	case f.where == inSnapshot:
 		return f.check.headline + ", and so does what their snapshots restore"
-	case f.where == afterwards && f.check.pastime:
+	case f.where == inFinalMemory && f.check.memoryOnlyIsNote:
 		return f.check.headline + " in memory; neither answers nor snapshots show it"
-	case f.where == afterwards && f.check.snapshots:
+	case f.where == inFinalMemory && f.check.snapshots:
 		return f.check.headline + ", and some commands later there is this"
 	}
 	return f.check.headline
 }
 
 func (rn *runner) reason(f *finding) string {
-	if f.where == unseen && f.check == restoring {
+	if f.where == unseen && f.check == restoreCheck {
 		return "Restore must recreate all that the snapshot holds. " + rn.unseenReason()
 	}
 	if f.where == unseen {
 		return f.check.reason + "\n" + rn.unseenReason()
 	}
-	if f.trouble != nil && !f.check.explains {
+	if f.failure != nil && !f.check.alwaysExplain {
 		return ""
 	}
 	if f.where == inBytes {
@@ -129,17 +129,17 @@ func (rn *runner) reason(f *finding) string {
 	}
 	if f.check.name == "again" {
 		for _, d := range f.differences {
-			if text := suspect(d); text != "" {
+			if text := likelyCause(d); text != "" {
 				return text
 			}
 		}
 	}
-	return f.check.reason + rn.ignoring(f)
+	return f.check.reason + rn.ignoreHint(f)
 }
 
-// ignoring returns a hint that shows the Options.Ignore pattern for the finding's first difference, or "" if that has
+// ignoreHint returns a hint that shows the Options.Ignore pattern for the finding's first difference, or "" if that has
 // no path.
-func (rn *runner) ignoring(f *finding) string {
+func (rn *runner) ignoreHint(f *finding) string {
 	if len(f.differences) == 0 || f.differences[0].kind == "" {
 		return ""
 	}
@@ -147,7 +147,7 @@ func (rn *runner) ignoring(f *finding) string {
 	if f.where == inAnswers {
 		root = answerRoot
 	}
-	place := rn.narrowest(root, f.differences[0], f.script)
+	place := rn.ignorePattern(root, f.differences[0], f.script)
 	literal := strconv.Quote(place)
 	if strings.Contains(place, `"`) && strconv.CanBackquote(place) {
 		literal = "`" + place + "`"

@@ -22,8 +22,8 @@ func (f *folder) close() {
 	}
 }
 
-// restarts lists the checks that restart a machine on its own data directory. They run only if Options.Open is set.
-var restarts = []*check{
+// restartChecks lists the checks that restart a machine on its own data directory. They run only if Options.Open is set.
+var restartChecks = []*check{
 	{
 		name:     "restart",
 		other:    variant{atCut: restarted},
@@ -31,9 +31,9 @@ var restarts = []*check{
 		sides:    [2]string{"without a restart", "after it"},
 		reason: "Without a snapshot, raft applies the whole log again at each start. Store the index of the last " +
 			"entry with the state and skip entries up to it, or start empty.",
-		explains:  true,
-		snapshots: true,
-		restores:  true,
+		alwaysExplain: true,
+		snapshots:     true,
+		restores:      true,
 	},
 	{
 		name:     "restart with a snapshot",
@@ -43,25 +43,25 @@ var restarts = []*check{
 		sides:    [2]string{"restored into a new machine", "restored at a restart"},
 		reason: "At each start, raft restores the newest snapshot and applies the entries after it again. " +
 			"Restore must replace what the disk holds, the index of the last entry too.",
-		explains:  true,
-		snapshots: true,
-		restores:  true,
+		alwaysExplain: true,
+		snapshots:     true,
+		restores:      true,
 	},
 }
 
 // reopen simulates a restart: it closes r's state machine and opens a new one on the same directory. The returned
 // replica records into the same outcome.
-func (r *replica) reopen(t *host) *replica {
-	next := &replica{g: r.g, how: r.how, outcome: r.outcome}
-	r.guarded("Open", -1, func() error { next.fsm = t.folder.open(r.g); return nil })
+func (r *replica) reopen(h *host) *replica {
+	next := &replica{runner: r.runner, variant: r.variant, outcome: r.outcome}
+	r.callFSM("Open", -1, func() error { next.fsm = h.folder.open(r.runner); return nil })
 	return next
 }
 
 // restarted is a variant.atCut function. It restarts the machine on its own directory and applies the log again from
 // the start, as raft does without a snapshot. The responses to the replayed entries are ignored.
-func restarted(r *replica, t *host, s script) *replica {
+func restarted(r *replica, h *host, s script) *replica {
 	answers := append([]*image(nil), r.outcome.answers...)
-	next := r.reopen(t)
+	next := r.reopen(h)
 	next.feed(s.entries, 0, s.cut)
 	next.outcome.answers = answers
 	return next
@@ -69,10 +69,10 @@ func restarted(r *replica, t *host, s script) *replica {
 
 // restartedWithSnapshot is a variant.atCut function. It takes a snapshot, applies some more entries, restarts the
 // machine on its own directory, and restores the snapshot.
-func restartedWithSnapshot(r *replica, t *host, s script) *replica {
+func restartedWithSnapshot(r *replica, h *host, s script) *replica {
 	saved := r.save()
 	r.feed(s.entries, s.cut, s.late)
-	next := r.reopen(t)
+	next := r.reopen(h)
 	next.restore(saved)
 	return next
 }

@@ -16,28 +16,28 @@ import (
 // runner holds the state of one call to Run.
 type runner struct {
 	Options
-	t        testing.TB
-	kind     reflect.Type     // the state machine's type
-	home     string           // the state machine's module path; see homeOf
-	made     int              // number of machines created
-	heard    map[*check]noise // for each check, the paths whose differences are not reported
-	reported map[*check]bool  // checks that have reported a failure
-	noted    map[*check]bool  // checks that have produced a note
-	places   map[string]bool  // path patterns whose differences were already reported
-	troubles []*trouble       // errors and panics that were already reported
-	wary     bool             // the machine refuses a snapshot before its first command
-	again    string           // the command line that reproduces a failure
-	failed   bool
-	pausing  bool        // this is the test with virtual pauses between commands
-	deadline time.Time   // the fuzzer's deadline for the current input; zero for none
-	judged   func(tally) // in a child process, called with the counts of each run
-	seed     uint64      // the seed that is being tested; 0 in Fuzz
-	doubts   unconfirmed // findings from command lists that did not recur
+	t                    testing.TB
+	kind                 reflect.Type     // the state machine's type
+	modulePath           string           // the state machine's module path; see modulePathOf
+	machineCount         int              // number of machines created
+	noise                map[*check]noise // for each check, the paths whose differences are not reported
+	reported             map[*check]bool  // checks that have reported a failure
+	noted                map[*check]bool  // checks that have produced a note
+	reportedPaths        map[string]bool  // path patterns whose differences were already reported
+	failures             []*failure       // errors and panics that were already reported
+	refusesEmptySnapshot bool             // the machine refuses a snapshot before its first command
+	reproCommand         string           // the command line that reproduces a failure
+	failed               bool
+	pausing              bool        // this is the test with virtual pauses between commands
+	deadline             time.Time   // the fuzzer's deadline for the current input; zero for none
+	addTally             func(tally) // in a child process, called with the counts of each run
+	seed                 uint64      // the seed that is being tested; 0 in Fuzz
+	unconfirmed          unconfirmed // findings from command lists that did not recur
 
 	empty     *image // the memory of a new machine
 	survey    survey // what the walk found in a machine that has applied commands
 	usesFiles bool   // New or Open has created a temporary directory
-	seen      seen
+	coverage  coverage
 }
 
 func newRunner(t testing.TB, o Options) *runner {
@@ -52,23 +52,23 @@ func newRunner(t testing.TB, o Options) *runner {
 	if o.Commands == 0 {
 		o.Commands = defaultCommands
 	}
-	g := &runner{Options: o, t: t, reported: map[*check]bool{}, noted: map[*check]bool{}, heard: map[*check]noise{}, places: map[string]bool{}}
+	rn := &runner{Options: o, t: t, reported: map[*check]bool{}, noted: map[*check]bool{}, noise: map[*check]noise{}, reportedPaths: map[string]bool{}}
 	h := newHost(t)
 	defer h.close()
-	machine := g.machine(h)
+	machine := rn.machine(h)
 	if machine == nil {
 		t.Fatal("fsmtest: New returned nil instead of a machine")
 	}
-	g.kind = reflect.TypeOf(machine)
-	g.home = homeOf(g.kind)
-	g.seen.matched, g.usesFiles = map[string]bool{}, len(h.dirs) > 0
-	g.seen.unread = map[string]string{}
-	g.wary = refusesSnapshot(machine)
-	return g
+	rn.kind = reflect.TypeOf(machine)
+	rn.modulePath = modulePathOf(rn.kind)
+	rn.coverage.matched, rn.usesFiles = map[string]bool{}, len(h.dirs) > 0
+	rn.coverage.unread = map[string]string{}
+	rn.refusesEmptySnapshot = refusesSnapshot(machine)
+	return rn
 }
 
-// homeOf guesses the module path of a type from the first three elements of its import path: host, owner and name.
-func homeOf(t reflect.Type) string {
+// modulePathOf guesses the module path of a type from the first three elements of its import path: host, owner and name.
+func modulePathOf(t reflect.Type) string {
 	for t.Kind() == reflect.Pointer {
 		t = t.Elem()
 	}
@@ -100,7 +100,7 @@ func (rn *runner) generate(seed uint64) script {
 
 // script assigns indexes to commands, and chooses where a snapshot is taken and written.
 func (rn *runner) script(r *rand.Rand, commands [][]byte) script {
-	s := script{entries: number(r, commands, 0)}
+	s := script{entries: newEntries(r, commands, 0)}
 	s.cut = len(s.entries)/4 + r.IntN(1+len(s.entries)/2)
 	if r.IntN(4) == 0 {
 		s.cut = 1 + r.IntN(3) // raft may also snapshot a machine that has applied almost nothing
@@ -111,28 +111,28 @@ func (rn *runner) script(r *rand.Rand, commands [][]byte) script {
 	for range 20 {
 		other = append(other, rn.Command(r))
 	}
-	s.other = number(r, other, 5)
+	s.other = newEntries(r, other, 5)
 	return s
 }
 
-// examine runs all checks on one script and reports the violations. It skips checks that have already failed or that
+// checkScript runs all checks on one script and reports the violations. It skips checks that have already failed or that
 // do not apply to the machine, and all checks if the script causes an error or a panic.
-func (rn *runner) examine(s script) {
+func (rn *runner) checkScript(s script) {
 	rn.t.Helper()
 	defer refuseTooLarge(rn.t)
 	// The overwriting check discards the outcome of s.other, so those commands are checked for a panic here.
-	prior, plain := script{entries: s.other, cut: len(s.other)}, rn.play(s, variant{})
-	if rn.reportTrouble(s, plain) || rn.reportTrouble(prior, rn.play(prior, variant{})) {
+	prior, plain := script{entries: s.other, cut: len(s.other)}, rn.runScript(s, variant{})
+	if rn.reportFailure(s, plain) || rn.reportFailure(prior, rn.runScript(prior, variant{})) {
 		return
 	}
-	rn.see(s, plain)
-	machine, fromSnapshot := rn.sample(s), rn.play(s, restoring.other)
+	rn.recordCoverage(s, plain)
+	machine, fromSnapshot := rn.sample(s), rn.runScript(s, restoreCheck.other)
 	all := checks
 	if rn.Open != nil {
-		all = slices.Concat(checks, restarts)
+		all = slices.Concat(checks, restartChecks)
 	}
 	for _, w := range all {
-		if rn.reported[w] || rn.isOverdue() || w.fits != nil && !w.fits(machine) {
+		if rn.reported[w] || rn.isOverdue() || w.appliesTo != nil && !w.appliesTo(machine) {
 			continue
 		}
 		// To save time, all checks reuse the outcomes plain and fromSnapshot. confirm repeats a difference on new
@@ -141,109 +141,109 @@ func (rn *runner) examine(s script) {
 		if w.base.atCut != nil {
 			base = fromSnapshot
 		}
-		if w != restoring {
-			other = rn.play(s, w.other)
+		if w != restoreCheck {
+			other = rn.runScript(s, w.other)
 		}
-		if w == repeating && rn.seen.varied == nil && !bytes.Equal(base.last, other.last) {
-			rn.seen.varied, rn.seen.variedSeed = &s, rn.seed
+		if w == repeatCheck && rn.coverage.varied == nil && !bytes.Equal(base.finalSnapshot, other.finalSnapshot) {
+			rn.coverage.varied, rn.coverage.variedSeed = &s, rn.seed
 		}
-		f := rn.byCause(rn.confirm(w, s, rn.judge(w, s, base, other, rn.heard[w])))
+		f := rn.rootCause(rn.confirm(w, s, rn.judge(w, s, base, other, rn.noise[w])))
 		// Restore cannot overwrite a field that the snapshot omits. Check for such a field, and report it first.
-		if f != nil && f.check == overwriting && !rn.reported[restoring] {
-			if lacks := rn.find(restoring, prior); lacks != nil {
-				rn.reported[restoring] = true
+		if f != nil && f.check == overwriteCheck && !rn.reported[restoreCheck] {
+			if lacks := rn.find(restoreCheck, prior); lacks != nil {
+				rn.reported[restoreCheck] = true
 				rn.emit(lacks)
 			}
 		}
 		if f == nil && !rn.failed {
 			f = rn.findUnseen(w, s)
 		}
-		if f != nil && !rn.covers(f) {
+		if f != nil && !rn.isDuplicate(f) {
 			rn.reported[f.check], rn.noted[f.check] = !f.note, true
 			rn.emit(f)
 		}
 	}
 }
 
-// covers reports whether f would only repeat an earlier report: its error or panic, or all of its differing paths, have
+// isDuplicate reports whether f would only repeat an earlier report: its error or panic, or all of its differing paths, have
 // been reported already.
-func (rn *runner) covers(f *finding) bool {
-	if f.trouble != nil {
-		return slices.ContainsFunc(rn.troubles, f.trouble.same)
+func (rn *runner) isDuplicate(f *finding) bool {
+	if f.failure != nil {
+		return slices.ContainsFunc(rn.failures, f.failure.same)
 	}
-	return len(f.differences) > 0 && f.where != inAnswers && !slices.ContainsFunc(f.differences, func(d difference) bool { return !rn.places[d.kind] })
+	return len(f.differences) > 0 && f.where != inAnswers && !slices.ContainsFunc(f.differences, func(d difference) bool { return !rn.reportedPaths[d.kind] })
 }
 
 // sample returns a new state machine whose cleanups have already run, so only its type may be used. The first call also
 // stores the memory of an empty machine in rn.empty. Unless Options.State is set, that call then records in rn.survey
 // which kinds of storage the machine uses after some entries of s.
 func (rn *runner) sample(s script) raft.FSM {
-	t := newHost(rn.t)
-	defer t.close()
-	r := rn.replica(t, variant{}, len(s.entries))
+	h := newHost(rn.t)
+	defer h.close()
+	r := rn.replica(h, variant{}, len(s.entries))
 	if rn.empty == nil {
-		rn.empty = r.look()
-		before := plainFiles(t.dirs)
+		rn.empty = r.captureState()
+		before := plainFiles(h.dirs)
 		if r.feed(s.entries, 0, min(len(s.entries), unseenEntries)); rn.State == nil {
-			rn.survey = surveyOf(r.fsm, rn.home)
-			rn.survey.files = !maps.Equal(before, plainFiles(t.dirs))
+			rn.survey = surveyOf(r.fsm, rn.modulePath)
+			rn.survey.files = !maps.Equal(before, plainFiles(h.dirs))
 		}
 	}
 	return r.fsm
 }
 
 // machine returns an empty machine.
-func (rn *runner) machine(t *host) raft.FSM {
-	rn.made++
+func (rn *runner) machine(h *host) raft.FSM {
+	rn.machineCount++
 	if rn.Open == nil {
-		return rn.New(t)
+		return rn.New(h)
 	}
-	t.folder = &folder{dir: t.TempDir()}
-	t.Cleanup(t.folder.close)
-	return t.folder.open(rn)
+	h.folder = &folder{dir: h.TempDir()}
+	h.Cleanup(h.folder.close)
+	return h.folder.open(rn)
 }
 
-// reportTrouble reports whether out, the outcome of s without a variant, has an error or a panic. If so, it shrinks the
+// reportFailure reports whether out, the outcome of s without a variant, has an error or a panic. If so, it shrinks the
 // script and fails the test.
-func (rn *runner) reportTrouble(s script, out *outcome) bool {
+func (rn *runner) reportFailure(s script, out *outcome) bool {
 	rn.t.Helper()
-	if out.trouble == nil {
+	if out.failure == nil {
 		return false
 	}
-	if out.trouble.entry >= 0 {
-		s = s.without(out.trouble.entry+1, len(s.entries))
+	if out.failure.entry >= 0 {
+		s = s.without(out.failure.entry+1, len(s.entries))
 	}
-	rn.emit(rn.shrink(&finding{check: &check{}, trouble: out.trouble, script: s}, nil, rn.after(shrinkTime)))
+	rn.emit(rn.shrink(&finding{check: &check{}, failure: out.failure, script: s}, nil, rn.deadlineIn(shrinkTime)))
 	return true
 }
 
 // find runs one check on a script.
 func (rn *runner) find(w *check, s script) *finding {
-	return rn.confirm(w, s, rn.try(w, s, rn.heard[w]))
+	return rn.confirm(w, s, rn.try(w, s, rn.noise[w]))
 }
 
 // confirm returns the finding f, shrunk to the fewest commands, if it is reproducible and not noise. Otherwise, or if f
 // is nil, it returns nil.
 func (rn *runner) confirm(w *check, s script, f *finding) *finding {
-	if f = rn.recurring(w, s, f); f == nil {
+	if f = rn.reproduce(w, s, f); f == nil {
 		return nil
 	}
-	return rn.shrink(f, rn.heard[w], rn.after(shrinkTime))
+	return rn.shrink(f, rn.noise[w], rn.deadlineIn(shrinkTime))
 }
 
-// recurring reruns the check w on s to see whether its finding f is reproducible. It first learns which paths differ
+// reproduce reruns the check w on s to see whether its finding f is reproducible. It first learns which paths differ
 // even between identical runs, and ignores those. If a finding then appears twice more within a few runs, recurring
 // returns the last one, unless it is a note and w has already produced one. If too few appear, it records f as
 // unconfirmed and returns nil.
-func (rn *runner) recurring(w *check, s script, f *finding) *finding {
+func (rn *runner) reproduce(w *check, s script, f *finding) *finding {
 	if f == nil {
 		return nil
 	}
-	known := rn.listen(w, s)
-	maps.Copy(known, rn.heard[w])
-	rn.heard[w] = known
-	if w == restoring {
-		rn.caches(s, f.differences, known)
+	known := rn.learnNoise(w, s)
+	maps.Copy(known, rn.noise[w])
+	rn.noise[w] = known
+	if w == restoreCheck {
+		rn.learnCaches(s, f.differences, known)
 	}
 	for found, played := 0, 0; found < 2; played++ {
 		switch next := rn.try(w, s, known); {
@@ -251,7 +251,7 @@ func (rn *runner) recurring(w *check, s script, f *finding) *finding {
 			f = next
 			found++
 		case played >= rn.tries(w)*2, rn.isOverdue():
-			rn.doubt(f, known)
+			rn.recordUnconfirmed(f, known)
 			return nil
 		}
 	}
@@ -266,24 +266,24 @@ func (rn *runner) emit(f *finding) {
 	for _, d := range f.differences {
 		// Record the path as reported, so that other checks do not repeat it. Paths from the overwriting check are not
 		// recorded: it alone restores into a used machine, so another check's difference has another cause.
-		if f.where != inAnswers && f.check != overwriting {
-			rn.places[d.kind] = true
+		if f.where != inAnswers && f.check != overwriteCheck {
+			rn.reportedPaths[d.kind] = true
 		}
 	}
-	if f.trouble != nil && !f.note {
-		rn.troubles = append(rn.troubles, f.trouble)
+	if f.failure != nil && !f.note {
+		rn.failures = append(rn.failures, f.failure)
 	}
-	rn.say(rn.report(f), f.note)
+	rn.logOrFail(rn.report(f), f.note)
 }
 
-func (rn *runner) say(text string, note bool) {
+func (rn *runner) logOrFail(text string, note bool) {
 	rn.t.Helper()
 	if note {
 		rn.t.Log("note: " + text)
 		return
 	}
-	if rn.again != "" {
-		text += "to repeat it: " + rn.again
+	if rn.reproCommand != "" {
+		text += "to repeat it: " + rn.reproCommand
 	}
 	rn.failed = true
 	rn.t.Error(text)

@@ -7,9 +7,9 @@ import (
 )
 
 func TestAThousandCommandsFollowARestore(t *testing.T) {
-	g := &runner{Options: Options{Commands: defaultCommands, Command: func(*rand.Rand) []byte { return nil }}}
+	rn := &runner{Options: Options{Commands: defaultCommands, Command: func(*rand.Rand) []byte { return nil }}}
 	for _, seed := range []uint64{3, 11} {
-		s := g.generate(seed)
+		s := rn.generate(seed)
 		if n := s.without(0, s.cut).commands(); n < 1000 {
 			t.Errorf("seed %d has %d commands behind its snapshot", seed, n)
 		}
@@ -18,7 +18,7 @@ func TestAThousandCommandsFollowARestore(t *testing.T) {
 
 func TestReportNamesTheLineOfTheCommand(t *testing.T) {
 	s := script{entries: []entry{{data: []byte("set")}, {data: []byte("get")}}, cut: 1}
-	for w, line := range map[*check]string{&clock: "2", restoring: "3"} {
+	for w, line := range map[*check]string{&clockCheck: "2", restoreCheck: "3"} {
 		text := new(runner).report(&finding{check: w, where: inAnswers, entry: 1, script: s})
 		if !strings.Contains(text, "answers command "+line) || !strings.Contains(text, line+"  get") {
 			t.Errorf("want line %s named:\n%s", line, text)

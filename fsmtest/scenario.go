@@ -23,25 +23,25 @@ type scenario struct {
 func (s scenario) without(from, to int) scenario {
 	gone := s.steps[from:to]
 	s.steps = slices.DeleteFunc(slices.Concat(s.steps[:from], s.steps[to:]), func(end step) bool {
-		return end.do == heal && slices.ContainsFunc(gone, func(begin step) bool { return begin.fault == end.fault })
+		return end.kind == heal && slices.ContainsFunc(gone, func(begin step) bool { return begin.fault == end.fault })
 	})
 	return s
 }
 
 const (
-	scenarioSteps = 30               // minimum number of steps
-	answerTime    = 3 * electionTime // the longest wait for a command before the next step: more than an election
-	nightTime     = 2 * time.Hour    // length of a long outage; exceeds most timeouts in applications
-	clockJump     = 61 * time.Second // exceeds many timeouts; kept short because its heartbeats must be simulated
+	scenarioSteps = 30                  // minimum number of steps
+	answerTime    = 3 * electionTimeout // the longest wait for a command before the next step: more than an election
+	longOutage    = 2 * time.Hour       // length of a long outage; exceeds most timeouts in applications
+	clockJump     = 61 * time.Second    // exceeds many timeouts; kept short because its heartbeats must be simulated
 )
 
 // generatedKinds lists all kinds of faults. Each scenario includes the next one in turn, so that the default seeds
 // cover them all.
-var generatedKinds = slices.Sorted(maps.Keys(faultWords))
+var generatedKinds = slices.Sorted(maps.Keys(faultDescriptions))
 
 // scenario generates the scenario with the given number. Its faults do not overlap, so a majority stays available.
 func (rn *runner) scenario(number uint64) scenario {
-	a := &scenarioBuilder{scenario: scenario{number: number, replicas: 3}, g: rn,
+	b := &scenarioBuilder{scenario: scenario{number: number, replicas: 3}, runner: rn,
 		r: rand.New(rand.NewPCG(number, 0x636c7573746572)), clients: rn.Client != nil && number%2 == 1}
 	turn := number
 	if rn.Client != nil {
@@ -49,61 +49,61 @@ func (rn *runner) scenario(number uint64) scenario {
 	}
 	kind := generatedKinds[turn%uint64(len(generatedKinds))]
 	if kind == plan.Ring { // a ring of three would cut no link
-		a.replicas = 4
+		b.replicas = 4
 	}
-	a.commands(8)
-	a.usual(a.member())
-	a.commands(8)
-	a.episode(kind, a.member())
-	for a.commands(8); len(a.steps) < scenarioSteps; a.commands(12) {
-		a.usual(a.member())
+	b.commands(8)
+	b.commonEpisode(b.member())
+	b.commands(8)
+	b.episode(kind, b.member())
+	for b.commands(8); len(b.steps) < scenarioSteps; b.commands(12) {
+		b.commonEpisode(b.member())
 	}
-	a.behind(a.member()) // end with a snapshot transfer, so that few later commands can hide its effect
-	if a.clients {
-		a.commands(12) // reads at the end detect lost writes
+	b.forceSnapshotInstall(b.member()) // end with a snapshot transfer, so that few later commands can hide its effect
+	if b.clients {
+		b.commands(12) // reads at the end detect lost writes
 	}
-	return a.scenario
+	return b.scenario
 }
 
 // scenarioBuilder builds a scenario.
 type scenarioBuilder struct {
 	scenario
-	g       *runner
+	runner  *runner
 	r       *rand.Rand
 	jumped  bool // the clock has already jumped
 	clients bool // the scenario sends client operations instead of commands
 }
 
-func (a *scenarioBuilder) add(steps ...step) { a.steps = append(a.steps, steps...) }
+func (b *scenarioBuilder) add(steps ...step) { b.steps = append(b.steps, steps...) }
 
-func (a *scenarioBuilder) member() int { return 1 + a.r.IntN(a.replicas) }
+func (b *scenarioBuilder) member() int { return 1 + b.r.IntN(b.replicas) }
 
 func oneOf[T any](r *rand.Rand, choices ...T) T { return choices[r.IntN(len(choices))] }
 
 // commands adds between 1 and most commands or client operations. After some of them, the next step starts without
 // waiting for the response.
-func (a *scenarioBuilder) commands(most int) {
-	for range 1 + a.r.IntN(most) {
-		if a.clients {
-			a.operation()
+func (b *scenarioBuilder) commands(most int) {
+	for range 1 + b.r.IntN(most) {
+		if b.clients {
+			b.operation()
 			continue
 		}
-		s := step{do: command, data: a.g.Command(a.r), gap: answerTime}
-		if a.r.IntN(4) == 0 {
+		s := step{kind: command, data: b.runner.Command(b.r), gap: answerTime}
+		if b.r.IntN(4) == 0 {
 			s.gap = 0
 		}
-		a.add(s)
+		b.add(s)
 	}
 }
 
 // operation adds a client operation. Half of them overlap with the next one, and a third start at a random replica.
-func (a *scenarioBuilder) operation() {
-	s := step{do: operation, data: a.g.operation(a.r), gap: answerTime}
-	if a.r.IntN(2) == 0 {
+func (b *scenarioBuilder) operation() {
+	s := step{kind: operation, data: b.runner.operation(b.r), gap: answerTime}
+	if b.r.IntN(2) == 0 {
 		s.gap = 0
 	}
-	if a.r.IntN(3) == 0 {
-		s.member = a.member()
+	if b.r.IntN(3) == 0 {
+		s.member = b.member()
 	}
-	a.add(s)
+	b.add(s)
 }

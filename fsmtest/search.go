@@ -15,9 +15,9 @@ const (
 
 // inClusters runs the cluster scenarios of the job's seeds in order, until one fails, and passes that finding to emit.
 // It starts no new seed once the process has run for e.Most, if that is set.
-func (rn *runner) inClusters(e childJob, emit reporter) {
-	for range e.Rounds {
-		for seed := e.First; seed <= e.Last && (e.Most == 0 || time.Duration(realTime.Load()) < e.Most); seed++ {
+func (rn *runner) inClusters(job childJob, emit reporter) {
+	for range job.Rounds {
+		for seed := job.First; seed <= job.Last && (job.Most == 0 || time.Duration(realTime.Load()) < job.Most); seed++ {
 			s, f := rn.failingScenario(seed)
 			if f == nil {
 				continue
@@ -27,8 +27,8 @@ func (rn *runner) inClusters(e childJob, emit reporter) {
 				emit(f, seed)
 			}
 			shown(f) // report at once: the machine may hang while the scenario is shrunk
-			if e.Manner != exactSearch {
-				rn.shortener(e.Manner, shown).shorten(s, f)
+			if job.Manner != exactSearch {
+				rn.newShrinker(job.Manner, shown).shrink(s, f)
 			}
 			return
 		}
@@ -45,66 +45,66 @@ func (rn *runner) failingScenario(seed uint64) (scenario, *finding) {
 	}
 	for part := range scenarios {
 		s := rn.scenario(seed*scenarios + part)
-		f := rn.live(s)
+		f := rn.checkScenario(s)
 		if f == nil {
 			continue
 		}
-		if f.trouble == nil && f.call == nil {
-			rn.heard[clustered] = rn.listen(clustered, f.script)
+		if f.failure == nil && f.call == nil {
+			rn.noise[clusterCheck] = rn.learnNoise(clusterCheck, f.script)
 			// If all differences were noise, they may have hidden a real one. Run again, now that the noise is known.
-			if len(rn.heard[clustered].clean("", slices.Clone(f.differences))) == 0 {
-				if f = rn.live(s); f == nil {
+			if len(rn.noise[clusterCheck].filter("", slices.Clone(f.differences))) == 0 {
+				if f = rn.checkScenario(s); f == nil {
 					continue
 				}
 			}
 		}
-		if again := rn.relive(s, f, scenarioTries); again != nil {
+		if again := rn.rerunScenario(s, f, scenarioTries); again != nil {
 			return s, again
 		}
 		f.generated = len(s.steps)
-		rn.doubt(f, rn.heard[clustered])
+		rn.recordUnconfirmed(f, rn.noise[clusterCheck])
 	}
 	return scenario{}, nil
 }
 
-// relive reruns a scenario up to tries times, and returns the first finding that is of the same kind as f, or nil.
-func (rn *runner) relive(s scenario, f *finding, tries int) *finding {
+// rerunScenario reruns a scenario up to tries times, and returns the first finding that is of the same kind as f, or nil.
+func (rn *runner) rerunScenario(s scenario, f *finding, tries int) *finding {
 	for range tries {
-		if next := rn.live(s); next != nil && f.like(next) {
+		if next := rn.checkScenario(s); next != nil && f.sameKind(next) {
 			return next
 		}
 	}
 	return nil
 }
 
-// shortener removes the steps that are not needed to reproduce a finding.
-type shortener struct {
-	g     *runner
-	tries int         // runs of each shorter scenario before it counts as passing
-	more  func() bool // reports whether the budget allows another attempt
-	shown func(*finding)
+// scenarioShrinker removes the steps that are not needed to reproduce a finding.
+type scenarioShrinker struct {
+	runner    *runner
+	tries     int         // runs of each shorter scenario before it counts as passing
+	hasBudget func() bool // reports whether the budget allows another attempt
+	report    func(*finding)
 }
 
-func (rn *runner) shortener(m manner, shown func(*finding)) shortener {
+func (rn *runner) newShrinker(m runMode, shown func(*finding)) scenarioShrinker {
 	if m == exactShrink {
 		runs := 0
-		return shortener{rn, 1, func() bool { runs++; return runs <= shrinkRuns }, shown}
+		return scenarioShrinker{rn, 1, func() bool { runs++; return runs <= shrinkRuns }, shown}
 	}
 	until := realTime.Load() + int64(scenarioShrinkTime)
-	return shortener{rn, scenarioTries, func() bool { return realTime.Load() < until }, shown}
+	return scenarioShrinker{rn, scenarioTries, func() bool { return realTime.Load() < until }, shown}
 }
 
-// shorten tries to remove halves, quarters and so on of the steps, until a whole pass removes nothing. It reports each
+// shrink tries to remove halves, quarters and so on of the steps, until a whole pass removes nothing. It reports each
 // shorter scenario that fails.
-func (h shortener) shorten(s scenario, f *finding) {
+func (h scenarioShrinker) shrink(s scenario, f *finding) {
 	for before := 0; before != len(s.steps); {
 		before = len(s.steps)
 		for size := (before + 1) / 2; size > 0; size /= 2 {
-			for to := len(s.steps); to > 0 && h.more(); to -= size {
+			for to := len(s.steps); to > 0 && h.hasBudget(); to -= size {
 				fewer := s.without(max(to-size, 0), to)
-				if next := h.g.relive(fewer, f, h.tries); next != nil {
+				if next := h.runner.rerunScenario(fewer, f, h.tries); next != nil {
 					s = fewer
-					h.shown(next)
+					h.report(next)
 				}
 			}
 		}

@@ -16,32 +16,32 @@ import (
 
 // launcher starts a child process for the job e and waits for it to exit. dir is an empty directory for the child's
 // temporary files and its verdict.
-type launcher func(child *exec.Cmd, e childJob, dir string) error
+type launcher func(child *exec.Cmd, job childJob, dir string) error
 
-func runOrdinarily(child *exec.Cmd, e childJob, dir string) error {
-	child.Env = e.environment(slices.Clone(firstEnvironment), dir)
+func runOrdinarily(child *exec.Cmd, job childJob, dir string) error {
+	child.Env = job.environment(slices.Clone(initialEnv), dir)
 	return child.Run()
 }
 
 const verdictFile = "verdict"
 
 // environment adds the job and the child's settings to a list of environment variables.
-func (e childJob) environment(variables []string, dir string) []string {
-	e.File = filepath.Join(dir, verdictFile)
-	task, _ := json.Marshal(e) // numbers and strings cannot fail
+func (job childJob) environment(variables []string, dir string) []string {
+	job.File = filepath.Join(dir, verdictFile)
+	task, _ := json.Marshal(job) // numbers and strings cannot fail
 	variables = append(variables, childVariable+"="+string(task),
 		// Keep temporary files in dir, which the parent removes: the child exits without running the test's cleanups.
 		"TMPDIR="+dir, "TMP="+dir, "GOTMPDIR="+dir,
 		// the timers of a go directive before 1.23 do not work in virtual time
 		"GODEBUG="+strings.TrimPrefix(os.Getenv("GODEBUG")+",asynctimerchan=0,randseednop=0", ","))
-	if e.Part == clusterPart {
+	if job.Part == clusterPart {
 		variables = append(variables, "GOMAXPROCS=1") // reduces the number of possible interleavings
 	}
 	return variables
 }
 
-// send runs a job in a child process. Even with an error, the verdict holds any report that the child has written.
-func (rn *runner) send(e childJob, run launcher) (v verdict, err error) {
+// runChild runs a job in a child process. Even with an error, the verdict holds any report that the child has written.
+func (rn *runner) runChild(job childJob, run launcher) (v verdict, err error) {
 	program, err := os.Executable()
 	if err != nil {
 		return v, err
@@ -55,21 +55,21 @@ func (rn *runner) send(e childJob, run launcher) (v verdict, err error) {
 		return v, err
 	}
 	defer os.RemoveAll(dir)
-	ctx, cancel := context.WithTimeout(context.Background(), e.limit())
+	ctx, cancel := context.WithTimeout(context.Background(), job.limit())
 	defer cancel()
-	child := exec.CommandContext(ctx, program, rn.childArguments(e.First)...)
-	child.Dir = firstFolder
-	var last lastWords
+	child := exec.CommandContext(ctx, program, rn.childArguments(job.First)...)
+	child.Dir = initialDir
+	var last outputTail
 	child.Stdout, child.Stderr, child.WaitDelay = &last, &last, time.Second
-	ended := run(child, e, dir)
+	ended := run(child, job, dir)
 	text, err := os.ReadFile(filepath.Join(dir, verdictFile))
 	if err == nil {
 		err = json.Unmarshal(text, &v)
 	}
-	v.unreached = child.Process != nil && errors.Is(err, os.ErrNotExist)
+	v.setupFailed = child.Process != nil && errors.Is(err, os.ErrNotExist)
 	switch {
 	case ctx.Err() != nil:
-		return v, fmt.Errorf("its process was ended after %v", e.limit())
+		return v, fmt.Errorf("its process was ended after %v", job.limit())
 	case errors.As(ended, new(*exec.ExitError)):
 		return v, fmt.Errorf("its process ended with %w%s", ended, last.reason())
 	case ended != nil && !errors.Is(ended, exec.ErrWaitDelay):

@@ -12,7 +12,7 @@ func (rn *runner) shrink(f *finding, known noise, until time.Time) *finding {
 	first := f
 	again := func(s script) *finding {
 		for range rn.tries(f.check) {
-			if next := rn.try(f.check, s, known); next != nil && f.like(next) {
+			if next := rn.try(f.check, s, known); next != nil && f.sameKind(next) {
 				next.generated = f.generated
 				return next
 			}
@@ -43,19 +43,21 @@ func (rn *runner) shrink(f *finding, known noise, until time.Time) *finding {
 
 // shows reports whether f has a difference whose path pattern equals that of d, contains it, or lies inside it.
 func (f *finding) shows(d difference) bool {
-	return slices.ContainsFunc(f.differences, func(own difference) bool { return own.kind == "" || below(d.kind, own.kind) || below(own.kind, d.kind) })
+	return slices.ContainsFunc(f.differences, func(own difference) bool {
+		return own.kind == "" || hasPathPrefix(d.kind, own.kind) || hasPathPrefix(own.kind, d.kind)
+	})
 }
 
-// like reports whether other is the same kind of finding as f. Shrinking uses it to avoid replacing one defect with a
+// sameKind reports whether other is the same kind of finding as f. Shrinking uses it to avoid replacing one defect with a
 // different one.
-func (f *finding) like(other *finding) bool {
-	return f.note == other.note && (f.trouble == nil) == (other.trouble == nil) && (f.where == inBytes) == (other.where == inBytes) && (f.call == nil) == (other.call == nil)
+func (f *finding) sameKind(other *finding) bool {
+	return f.note == other.note && (f.failure == nil) == (other.failure == nil) && (f.where == inBytes) == (other.where == inBytes) && (f.call == nil) == (other.call == nil)
 }
 
 // tries returns how many times a script must pass the check w to count as passing. Checks for nondeterministic failures
 // need several runs.
 func (rn *runner) tries(w *check) int {
-	if w.pastime {
+	if w.memoryOnlyIsNote {
 		return 6
 	}
 	return 1

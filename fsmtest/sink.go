@@ -18,24 +18,24 @@ var (
 // sink is an in-memory raft.SnapshotSink that behaves like that of raft's file store: after a failed write, the first
 // Close returns the error, and later calls return nil.
 type sink struct {
-	data    []byte
-	room    int    // the number of bytes that can be written; -1 for no limit
-	writing func() // called before each write
-	failed  bool
-	closed  bool
-	undone  bool
+	data     []byte
+	capacity int    // the number of bytes that can be written; -1 for no limit
+	onWrite  func() // called before each write
+	failed   bool
+	closed   bool
+	canceled bool
 }
 
 func (s *sink) ID() string { return "fsmtest" }
 
 func (s *sink) Write(p []byte) (int, error) {
-	if s.writing != nil {
-		s.writing()
+	if s.onWrite != nil {
+		s.onWrite()
 	}
 	if s.closed {
 		return 0, errClosed
 	}
-	if s.room >= 0 && len(s.data)+len(p) > s.room {
+	if s.capacity >= 0 && len(s.data)+len(p) > s.capacity {
 		s.failed = true
 	}
 	if s.failed {
@@ -57,7 +57,7 @@ func (s *sink) Close() error {
 }
 
 func (s *sink) Cancel() error {
-	s.undone = s.undone || !s.closed
+	s.canceled = s.canceled || !s.closed
 	s.closed = true
 	return nil
 }
@@ -72,7 +72,7 @@ func persist(snapshot raft.FSMSnapshot, s *sink) error {
 	if err := s.Close(); err != nil {
 		return err
 	}
-	if s.failed || s.undone {
+	if s.failed || s.canceled {
 		return errLost
 	}
 	return nil
@@ -80,9 +80,9 @@ func persist(snapshot raft.FSMSnapshot, s *sink) error {
 
 // source reads a saved snapshot. Like a file or a connection, it may return short reads.
 type source struct {
-	left   []byte
-	most   int // the most bytes that one Read returns
-	closed atomic.Bool
+	left    []byte
+	maxRead int // the most bytes that one Read returns
+	closed  atomic.Bool
 }
 
 func (s *source) Read(p []byte) (int, error) {
@@ -92,7 +92,7 @@ func (s *source) Read(p []byte) (int, error) {
 	case len(s.left) == 0:
 		return 0, io.EOF
 	}
-	n := copy(p[:min(len(p), s.most)], s.left)
+	n := copy(p[:min(len(p), s.maxRead)], s.left)
 	s.left = s.left[n:]
 	return n, nil
 }

@@ -34,7 +34,7 @@ const snapshotsKept = 2
 // openSnapshotStore is one incarnation's view of a snapshotStore. It implements raft.SnapshotStore.
 type openSnapshotStore struct {
 	*snapshotStore
-	l *incarnation
+	inc *incarnation
 }
 
 // Create implements raft.SnapshotStore.
@@ -44,7 +44,7 @@ func (s openSnapshotStore) Create(version raft.SnapshotVersion, index, term uint
 	s.made++
 	meta := raft.SnapshotMeta{Version: version, ID: fmt.Sprintf("%d-%d-%d", term, index, s.made), Index: index, Term: term,
 		Configuration: members, ConfigurationIndex: membersIndex}
-	return &storeSink{sink: sink{room: -1}, snapshotStore: s, meta: meta, step: plan.InInstall}, nil
+	return &storeSink{sink: sink{capacity: -1}, snapshotStore: s, meta: meta, step: plan.InInstall}, nil
 }
 
 // List implements raft.SnapshotStore.
@@ -66,7 +66,7 @@ func (s openSnapshotStore) Open(id string) (*raft.SnapshotMeta, io.ReadCloser, e
 	for _, k := range s.kept {
 		if k.meta.ID == id {
 			meta := k.meta
-			return &meta, &source{left: k.data, most: len(k.data)}, nil
+			return &meta, &source{left: k.data, maxRead: len(k.data)}, nil
 		}
 	}
 	return nil, nil, fmt.Errorf("there is no snapshot %s", id)
@@ -85,21 +85,21 @@ type storeSink struct {
 // ID implements raft.SnapshotSink.
 func (s *storeSink) ID() string { return s.meta.ID }
 
-// fails returns the error, if any, that the simulated disk injects into a write of size bytes or into a sync. After one
+// injectedError returns the error, if any, that the simulated disk injects into a write of size bytes or into a sync. After one
 // error, all later calls return it too.
-func (s *storeSink) fails(size int, sync bool) error {
-	if s.err == nil && s.snapshotStore.l.isDead() {
+func (s *storeSink) injectedError(size int, sync bool) error {
+	if s.err == nil && s.snapshotStore.inc.isDead() {
 		s.err = ground.ErrDead
 	}
 	if s.err == nil {
-		s.err = s.snapshotStore.l.m.faults.File(size, sync)
+		s.err = s.snapshotStore.inc.member.faults.File(size, sync)
 	}
 	return s.err
 }
 
 // Write implements io.Writer.
 func (s *storeSink) Write(p []byte) (int, error) {
-	if err := s.fails(len(p), false); err != nil {
+	if err := s.injectedError(len(p), false); err != nil {
 		return 0, err
 	}
 	return s.sink.Write(p)
@@ -113,14 +113,14 @@ func (s *storeSink) Close() error {
 	if err := s.publish(); err != nil {
 		return err
 	}
-	s.snapshotStore.l.reaches(s.step, 1)
+	s.snapshotStore.inc.hitCrashPoint(s.step, 1)
 	return nil
 }
 
 func (s *storeSink) publish() error {
 	s.snapshotStore.mu.Lock()
 	defer s.snapshotStore.mu.Unlock()
-	if err := s.fails(0, true); err != nil {
+	if err := s.injectedError(0, true); err != nil {
 		return err
 	}
 	s.closed = true

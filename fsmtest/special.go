@@ -16,8 +16,8 @@ import (
 	"time"
 )
 
-// texts lists the standard library types that are fully described by their String method.
-var texts = []reflect.Type{
+// stringerTypes lists the standard library types that are fully described by their String method.
+var stringerTypes = []reflect.Type{
 	reflect.TypeFor[strings.Builder](), reflect.TypeFor[big.Int](), reflect.TypeFor[big.Rat](), reflect.TypeFor[big.Float](),
 	reflect.TypeFor[regexp.Regexp](), reflect.TypeFor[netip.Addr](), reflect.TypeFor[netip.AddrPort](), reflect.TypeFor[netip.Prefix](),
 	reflect.TypeFor[net.IP](), reflect.TypeFor[net.IPNet](),
@@ -30,76 +30,76 @@ var texts = []reflect.Type{
 func specialOf(t reflect.Type) func(*walker, reflect.Value) *image {
 	switch {
 	case t == reflect.TypeFor[time.Time]():
-		return instant
+		return timeImage
 	case t == reflect.TypeFor[sync.Map]():
-		return shared
+		return syncMapImage
 	case t == reflect.TypeFor[clist.List]():
-		return linked
+		return listImage
 	case t == reflect.TypeFor[clist.Element]():
-		return func(w *walker, v reflect.Value) *image { return w.holder(v.Addr().Interface().(*clist.Element).Value) }
+		return func(w *walker, v reflect.Value) *image { return w.walkAny(v.Addr().Interface().(*clist.Element).Value) }
 	case t == reflect.TypeFor[bytes.Buffer]():
-		return unread
+		return bufferImage
 	case t == reflect.TypeFor[sql.DB]():
-		return tables
+		return sqlImage
 	case t.Name() == "DB" && (t.PkgPath() == "go.etcd.io/bbolt" || t.PkgPath() == "github.com/boltdb/bolt"):
-		return bolt
-	case slices.Contains(texts, t):
-		return written
+		return boltImage
+	case slices.Contains(stringerTypes, t):
+		return stringerImage
 	case t.PkgPath() == "unique" && strings.HasPrefix(t.Name(), "Handle["):
-		return interned
+		return handleImage
 	case t.PkgPath() == "sync/atomic" && t.Kind() == reflect.Struct:
 		if _, ok := reflect.PointerTo(t).MethodByName("Load"); ok {
-			return atomically
+			return atomicImage
 		}
 	}
 	return nil
 }
 
-func instant(_ *walker, v reflect.Value) *image {
+func timeImage(_ *walker, v reflect.Value) *image {
 	at := v.Addr().Interface().(*time.Time)
 	return newLeaf(leaf, at.UTC().Format(time.RFC3339Nano), at.IsZero())
 }
 
-func shared(w *walker, v reflect.Value) *image {
-	var parts []entryOf
+func syncMapImage(w *walker, v reflect.Value) *image {
+	var parts []mapEntry
 	v.Addr().Interface().(*sync.Map).Range(func(key, value any) bool {
-		parts = append(parts, entryOf{w.key(reflect.ValueOf(key)), reflect.ValueOf(&value).Elem()})
+		parts = append(parts, mapEntry{w.key(reflect.ValueOf(key)), reflect.ValueOf(&value).Elem()})
 		return true
 	})
 	return w.table(parts)
 }
 
-func linked(w *walker, v reflect.Value) *image {
+func listImage(w *walker, v reflect.Value) *image {
 	var parts []part
 	for e := v.Addr().Interface().(*clist.List).Front(); e != nil; e = e.Next() {
-		parts = append(parts, part{image: w.holder(e.Value)})
+		parts = append(parts, part{image: w.walkAny(e.Value)})
 	}
 	return join(list, parts)
 }
 
-func unread(_ *walker, v reflect.Value) *image {
+func bufferImage(_ *walker, v reflect.Value) *image {
 	b := v.Addr().Interface().(*bytes.Buffer)
 	return newLeaf(quoted, b.String(), b.Len() == 0)
 }
 
-func written(_ *walker, v reflect.Value) *image {
+func stringerImage(_ *walker, v reflect.Value) *image {
 	return newLeaf(leaf, v.Addr().Interface().(fmt.Stringer).String(), v.IsZero())
 }
 
-// interned returns the image of the value of a unique.Handle.
-func interned(w *walker, v reflect.Value) *image {
+// handleImage returns the image of the value of a unique.Handle.
+func handleImage(w *walker, v reflect.Value) *image {
 	if v.IsZero() { // Value would panic
 		return newLeaf(leaf, "nil", true)
 	}
-	return w.inside(v.MethodByName("Value").Call(nil)[0])
+	return w.walkCopy(v.MethodByName("Value").Call(nil)[0])
 }
 
-// atomically returns the image of a sync/atomic value, which it reads with the Load method.
-func atomically(w *walker, v reflect.Value) *image {
-	return w.inside(v.Addr().MethodByName("Load").Call(nil)[0])
+// atomicImage returns the image of a sync/atomic value, which it reads with the Load method.
+func atomicImage(w *walker, v reflect.Value) *image {
+	return w.walkCopy(v.Addr().MethodByName("Load").Call(nil)[0])
 }
 
-// holder returns the image of value as the contents of an interface, including its dynamic type.
-func (w *walker) holder(value any) *image {
+// walkAny returns the image of value as the contents of an interface, including its dynamic type.
+func (w *walker) walkAny(value any) *image {
 	return w.walk(reflect.ValueOf(&value).Elem())
 }

@@ -12,26 +12,26 @@ import (
 
 // step is one action on a cluster.
 type step struct {
-	do     deed
+	kind   stepKind
 	member int           // the member that takes a snapshot or receives the operation
 	data   []byte        // the command or client operation
 	gap    time.Duration // how long to wait: at most, for a response; exactly, in a wait step
 	fault  *plan.Fault   // the same pointer in the steps that begin and end the fault
 }
 
-type deed uint8
+type stepKind uint8
 
 const (
-	command   deed = iota
-	operation      // a client operation, sent to step.member or else to the leader
-	snapshot       // step.member takes a snapshot
-	wait           // step.gap passes
-	disturb        // step.fault begins; if Fault.For is set, it also ends within this step
-	heal           // step.fault ends
+	command   stepKind = iota
+	operation          // a client operation, sent to step.member or else to the leader
+	snapshot           // step.member takes a snapshot
+	wait               // step.gap passes
+	inject             // step.fault begins; if Fault.For is set, it also ends within this step
+	heal               // step.fault ends
 )
 
-// faultWords describes each kind of fault in a scenario in plain words. NODES stands for its replicas.
-var faultWords = map[plan.Kind]string{
+// faultDescriptions describes each kind of fault in a scenario in plain words. NODES stands for its replicas.
+var faultDescriptions = map[plan.Kind]string{
 	plan.Delay:            "messages take longer",
 	plan.Loss:             "some messages are lost",
 	plan.Duplicate:        "some messages arrive twice",
@@ -65,17 +65,17 @@ var faultWords = map[plan.Kind]string{
 
 // describeStep describes a step. A fault is also shown in plan syntax.
 func (rn *runner) describeStep(s step) string {
-	switch s.do {
+	switch s.kind {
 	case snapshot:
 		return fmt.Sprintf("(n%d takes a snapshot)", s.member)
 	case wait:
 		return fmt.Sprintf("(%v pass)", s.gap)
-	case disturb:
+	case inject:
 		nodes := "every replica"
 		if s.fault.Nodes.Who != plan.All {
 			nodes = "n" + s.fault.Nodes.String()
 		}
-		return fmt.Sprintf("(%s: %s)", strings.ReplaceAll(faultWords[s.fault.Kind], "NODES", nodes), planLine(s.fault))
+		return fmt.Sprintf("(%s: %s)", strings.ReplaceAll(faultDescriptions[s.fault.Kind], "NODES", nodes), planLine(s.fault))
 	case heal:
 		return fmt.Sprintf("(end of %s)", planLine(&plan.Fault{Kind: s.fault.Kind, Nodes: s.fault.Nodes}))
 	}

@@ -25,8 +25,8 @@ func (s *survey) onlyDatabase() bool {
 	return s.database && !s.files && !slices.ContainsFunc(s.skipped, isStore)
 }
 
-// opened records whether the walk could read a database of type t. It does nothing if s is nil.
-func (s *survey) opened(t reflect.Type, read bool) {
+// recordDatabase records whether the walk could read a database of type t. It does nothing if s is nil.
+func (s *survey) recordDatabase(t reflect.Type, read bool) {
 	if s != nil && read {
 		s.database = true
 	} else if s != nil {
@@ -35,12 +35,12 @@ func (s *survey) opened(t reflect.Type, read bool) {
 }
 
 // surveyOf walks a machine's memory and returns the survey.
-func surveyOf(machine any, home string) (s survey) {
-	attempts(func(ignoreLocks bool) {
+func surveyOf(machine any, modulePath string) (s survey) {
+	retryWalk(func(ignoreLocks bool) {
 		s = survey{}
-		w := walker{home: home, seen: map[place]*image{}, locks: locks{ignore: ignoreLocks}, survey: &s}
+		w := walker{modulePath: modulePath, seen: map[place]*image{}, locks: locks{ignore: ignoreLocks}, survey: &s}
 		defer w.locks.release()
-		w.holder(machine)
+		w.walkAny(machine)
 	})
 	slices.Sort(s.skipped)
 	slices.Sort(s.local)
@@ -48,17 +48,17 @@ func surveyOf(machine any, home string) (s survey) {
 	return s
 }
 
-// meet is called with the type of each value that the walk visits, and records the parts of it that the walk skips. It
+// recordType is called with the type of each value that the walk visits, and records the parts of it that the walk skips. It
 // does nothing if s is nil.
-func (s *survey) meet(t reflect.Type) {
+func (s *survey) recordType(t reflect.Type) {
 	if s == nil {
 		return
 	}
-	if layoutOf(t).blank {
+	if layoutOf(t).stateless {
 		s.skip(t, map[reflect.Type]bool{})
 	} else if t.Kind() == reflect.Struct && layoutOf(t).special == nil {
 		for i := range t.NumField() {
-			if f := t.Field(i); isBlank(f.Type) {
+			if f := t.Field(i); isStateless(f.Type) {
 				s.skip(f.Type, map[reflect.Type]bool{})
 			}
 		}
@@ -92,13 +92,13 @@ func (s *survey) skip(t reflect.Type, seen map[reflect.Type]bool) {
 	switch {
 	case t.Kind() == reflect.Func:
 		s.skipped = append(s.skipped, "functions")
-	case isPrivate(t) && (isStore(path) || path == "os" || path == "io" || path == "bufio"):
+	case isProcessLocal(t) && (isStore(path) || path == "os" || path == "io" || path == "bufio"):
 		s.skipped = append(s.skipped, t.String())
 	case t.Kind() == reflect.Chan:
 		s.local = append(s.local, "channels")
-	case isPrivate(t) && !isPlumbing(path):
+	case isProcessLocal(t) && !isPlumbing(path):
 		s.local = append(s.local, t.String())
-	case t.Kind() == reflect.Struct && !isPrivate(t) && !seen[t]:
+	case t.Kind() == reflect.Struct && !isProcessLocal(t) && !seen[t]:
 		seen[t] = true
 		for i := range t.NumField() {
 			s.skip(t.Field(i).Type, seen)
@@ -111,16 +111,16 @@ func (s *survey) skip(t reflect.Type, seen map[reflect.Type]bool) {
 func (rn *runner) summary(lists, wanted int, seconds float64) string {
 	text := fmt.Sprintf("tested %s of commands in %.2f s: %s, snapshots of up to %s", count(lists, "list", "lists"),
 		seconds,
-		count(rn.seen.commands, "command", "commands"), count(rn.seen.largestSnapshot, "byte", "bytes"))
+		count(rn.coverage.commands, "command", "commands"), count(rn.coverage.largestSnapshot, "byte", "bytes"))
 	if rn.failed {
 		return text
 	}
 	if lists < wanted {
 		text += fmt.Sprintf("\nskipped for time: %d of %d lists; Options.Seeds lifts that limit", wanted-lists, wanted)
 	}
-	if rn.seen.longestList < rn.Commands {
+	if rn.coverage.longestList < rn.Commands {
 		text += fmt.Sprintf("\nskipped: the longest list had %s, not %d; every fourth seed from seed 3 on has that many",
-			count(rn.seen.longestList, "command", "commands"), rn.Commands)
+			count(rn.coverage.longestList, "command", "commands"), rn.Commands)
 	}
 	return text + rn.skipped()
 }

@@ -11,9 +11,9 @@ import (
 
 var address = regexp.MustCompile(`0x[0-9a-f]{6,}`)
 
-// suspect looks at the two values of a difference between identically treated machines, and returns a sentence with a
+// likelyCause looks at the two values of a difference between identically treated machines, and returns a sentence with a
 // likely cause, such as the clock or map order. It returns "" if it has no guess.
-func suspect(d difference) string {
+func likelyCause(d difference) string {
 	if d.before == nil || d.after == nil {
 		return ""
 	}
@@ -25,7 +25,7 @@ func suspect(d difference) string {
 		return "It looks like the local clock. Put the time into the command, where all replicas see the same."
 	case permuted(a, b):
 		return "The same elements have another order. The order of a map differs each time: sort its keys first."
-	case nearly(a.text, b.text):
+	case nearlyEqual(a.text, b.text):
 		return "The sums differ by a rounding error. Floating-point numbers that are added in the order of a map give another sum each time: sort its keys first."
 	}
 	return ""
@@ -61,7 +61,7 @@ func elements(m *image) []string {
 	return out
 }
 
-func nearly(a, b string) bool {
+func nearlyEqual(a, b string) bool {
 	x, errX := strconv.ParseFloat(a, 64)
 	y, errY := strconv.ParseFloat(b, 64)
 	return errX == nil && errY == nil && x != y && math.Abs(x-y) < 1e-9*math.Max(math.Abs(x), math.Abs(y)) && strings.ContainsAny(a+b, ".e")

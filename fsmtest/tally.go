@@ -38,19 +38,19 @@ func tallyCalls(calls []*request, decided bool) tally {
 // none of the answers could be checked.
 func (rn *runner) reportAnswers(t tally) {
 	rn.t.Helper()
-	rn.again = ""
+	rn.reproCommand = ""
 	switch {
 	case t.Answers > 0:
 		rn.t.Logf("checked %s to %s of clients", count(t.Answers, "answer", "answers"),
 			count(t.Operations, "operation", "operations"))
 	case t.Operations > 0 && t.Undecided == 0:
-		rn.say(fmt.Sprintf("no answer to a client was checked: all %d operations ended with an error or timed out.\n"+
+		rn.logOrFail(fmt.Sprintf("no answer to a client was checked: all %d operations ended with an error or timed out.\n"+
 			"Client.Do must return an error only if the outcome is unknown.", t.Operations), false)
 	}
 	if t.Undecided > 0 {
-		rn.say(fmt.Sprintf("the clients' answers in %s were not checked: the search for an order gave up after %d "+
+		rn.logOrFail(fmt.Sprintf("the clients' answers in %s were not checked: the search for an order gave up after %d "+
 			"steps. Operations that end with an error from Client.Do lengthen it most.",
-			count(t.Undecided, "cluster", "clusters"), sorterTries), t.Answers > 0)
+			count(t.Undecided, "cluster", "clusters"), linearizerSteps), t.Answers > 0)
 	}
 }
 

@@ -28,27 +28,27 @@ func (u *unconfirmed) merge(other unconfirmed) {
 	u.InMemory += other.InMemory
 }
 
-// doubt records a finding that did not recur, unless it is only a note or the noise in known explains it.
-func (rn *runner) doubt(f *finding, known noise) {
+// recordUnconfirmed records a finding that did not recur, unless it is only a note or the noise in known explains it.
+func (rn *runner) recordUnconfirmed(f *finding, known noise) {
 	root := ""
 	if f.where == inAnswers {
 		root = answerRoot
 	}
-	left := known.clean(root, slices.Clone(f.differences))
-	compared := f.trouble == nil && f.call == nil && f.where != inBytes
+	left := known.filter(root, slices.Clone(f.differences))
+	compared := f.failure == nil && f.call == nil && f.where != inBytes
 	if f.note || compared && len(left) == 0 {
 		return
 	}
 	var u unconfirmed
-	if compared && (f.where == inMemory || f.where == afterwards) {
+	if compared && (f.where == inMemory || f.where == inFinalMemory) {
 		u = unconfirmed{InMemory: 1, FirstPath: strings.TrimPrefix(left[0].path, ".")}
 	} else {
 		u = unconfirmed{Findings: 1, FirstReport: rn.report(f), FirstSeed: rn.seed}
 	}
-	if rn.judged != nil {
-		rn.judged(tally{unconfirmed: u})
+	if rn.addTally != nil {
+		rn.addTally(tally{unconfirmed: u})
 	} else {
-		rn.doubts.merge(u)
+		rn.unconfirmed.merge(u)
 	}
 }
 
@@ -62,9 +62,9 @@ func (rn *runner) reportUnconfirmed(u unconfirmed) {
 		text := fmt.Sprintf("%s did not recur in reruns. The machine may have a rare defect. The first one:\n%s",
 			count(u.Findings, "violation", "violations"), u.FirstReport)
 		if u.FirstSeed != 0 {
-			text += "to try it again: " + rn.command(u.FirstSeed)
+			text += "to try it again: " + rn.commandFor(u.FirstSeed)
 		}
-		rn.say(text, true)
+		rn.logOrFail(text, true)
 	}
 	if u.InMemory > 0 {
 		rn.t.Logf("skipped: %s in memory that did not recur, the first at %q",

@@ -53,27 +53,27 @@ func (rn *runner) findUnseen(w *check, s script) *finding {
 	if w.name != "meanwhile" { // drop the commands after the snapshot, which could repair the lost state
 		s = s.without(s.cut, len(s.entries))
 	}
-	if s = s.without(0, max(0, s.cut-unseenEntries)); !rn.saves(s.entries[:s.cut]) {
+	if s = s.without(0, max(0, s.cut-unseenEntries)); !rn.canSnapshot(s.entries[:s.cut]) {
 		return nil
 	}
 	s = s.without(min(len(s.entries), s.late+1), len(s.entries))
-	base, other := rn.play(s, w.base), rn.play(s, w.other)
-	if base.trouble != nil || other.trouble != nil || bytes.Equal(base.last, other.last) {
+	base, other := rn.runScript(s, w.base), rn.runScript(s, w.other)
+	if base.failure != nil || other.failure != nil || bytes.Equal(base.finalSnapshot, other.finalSnapshot) {
 		return nil
 	}
 	differ := rn.alwaysDiffer
 	switch {
-	case rn.survey.database && (len(base.last)-len(other.last))%databasePage == 0:
+	case rn.survey.database && (len(base.finalSnapshot)-len(other.finalSnapshot))%databasePage == 0:
 		// The snapshots are probably copies of a database file, whose pages may be laid out differently after a
 		// Restore.
 		return nil
-	case histogramOf(base.last) != histogramOf(other.last):
+	case histogramOf(base.finalSnapshot) != histogramOf(other.finalSnapshot):
 	case !rn.usesFiles && len(rn.survey.skipped) == 0:
 		return nil
 	default:
 		differ = rn.alwaysReordered
 	}
-	if rn.explained(base, other, rn.play(s, w.base)) || !differ(w, s) {
+	if rn.explained(base, other, rn.runScript(s, w.base)) || !differ(w, s) {
 		return nil
 	}
 	return unseenFinding(w, s, base, other)
@@ -81,13 +81,13 @@ func (rn *runner) findUnseen(w *check, s script) *finding {
 
 // mayMissState reports whether the machine can have state that the comparison of memory misses.
 func (rn *runner) mayMissState() bool {
-	return rn.State == nil && (!rn.survey.onlyDatabase() || len(rn.seen.unread) > 0)
+	return rn.State == nil && (!rn.survey.onlyDatabase() || len(rn.coverage.unread) > 0)
 }
 
 // unseenFinding returns the finding that the final snapshots of two outcomes differ.
 func unseenFinding(w *check, s script, base, other *outcome) *finding {
-	next := difference{path: "the next snapshot", before: newLeaf(quoted, string(base.last), false),
-		after: newLeaf(quoted, string(other.last), false)}
+	next := difference{path: "the next snapshot", before: newLeaf(quoted, string(base.finalSnapshot), false),
+		after: newLeaf(quoted, string(other.finalSnapshot), false)}
 	return &finding{check: w, where: unseen, differences: []difference{next}, script: s}
 }
 
@@ -99,10 +99,10 @@ func unseenFinding(w *check, s script, base, other *outcome) *finding {
 func (rn *runner) explained(base, other, alike *outcome) bool {
 	always := noise{}
 	always.add("", differences(base.end, alike.end))
-	if len(always.clean("", differences(base.end, other.end))) == 0 {
+	if len(always.filter("", differences(base.end, other.end))) == 0 {
 		return false
 	}
-	added, changed := len(base.last)-len(rn.play(script{}, variant{}).last), len(base.last)-len(other.last)
+	added, changed := len(base.finalSnapshot)-len(rn.runScript(script{}, variant{}).finalSnapshot), len(base.finalSnapshot)-len(other.finalSnapshot)
 	return added <= 0 || 4*max(changed, -changed) <= added
 }
 
@@ -111,9 +111,9 @@ func (rn *runner) explained(base, other, alike *outcome) bool {
 func (rn *runner) alwaysDiffer(w *check, s script) bool {
 	var sides [2][]histogram
 	within, between := [2]int{}, [2]int{math.MaxInt, math.MaxInt}
-	for n, until := 0, rn.after(unseenTime); n < unseenSamples && (n < 4 || rn.now().Before(until)); n++ {
+	for n, until := 0, rn.deadlineIn(unseenTime); n < unseenSamples && (n < 4 || rn.now().Before(until)); n++ {
 		for side, how := range []variant{w.base, w.other} {
-			h := histogramOf(rn.play(s, how).last)
+			h := histogramOf(rn.runScript(s, how).finalSnapshot)
 			for i := range sides[side] {
 				d := h.distance(&sides[side][i])
 				within = [2]int{max(within[0], d[0]), max(within[1], d[1])}
@@ -137,10 +137,10 @@ func (rn *runner) alwaysDiffer(w *check, s script) bool {
 // check's two variants writes the same snapshot in every run, and the two differ. It returns true only after
 // unseenSamples runs of each, since a few runs cannot rule out random map order.
 func (rn *runner) alwaysReordered(w *check, s script) bool {
-	base, other := rn.play(s, w.base).last, rn.play(s, w.other).last
+	base, other := rn.runScript(s, w.base).finalSnapshot, rn.runScript(s, w.other).finalSnapshot
 	for range unseenSamples {
 		if bytes.Equal(base, other) || rn.isOverdue() ||
-			!bytes.Equal(base, rn.play(s, w.base).last) || !bytes.Equal(other, rn.play(s, w.other).last) {
+			!bytes.Equal(base, rn.runScript(s, w.base).finalSnapshot) || !bytes.Equal(other, rn.runScript(s, w.other).finalSnapshot) {
 			return false
 		}
 	}
@@ -156,9 +156,9 @@ func (rn *runner) unseenReason() string {
 	return text + ".\nIf the two snapshots hold the same state, let Options.State return that state."
 }
 
-// seen records what the command lists have exercised so far, for the summary and to detect a test that compared
+// coverage records what the command lists have exercised so far, for the summary and to detect a test that compared
 // nothing.
-type seen struct {
+type coverage struct {
 	commands, longestList, largestSnapshot int
 	// memoryChange reports whether commands have changed memory that is compared, ignoredChange whether they have
 	// changed any memory, ignored or not, and snapshotChange whether they have changed the snapshots.
@@ -172,34 +172,34 @@ type seen struct {
 	variedSeed uint64
 }
 
-func (s *seen) anyChange() bool { return s.memoryChange || s.ignoredChange || s.snapshotChange }
+func (s *coverage) anyChange() bool { return s.memoryChange || s.ignoredChange || s.snapshotChange }
 
-// see updates rn.seen from out, the outcome of running s without a variant.
-func (rn *runner) see(s script, out *outcome) {
-	rn.seen.commands += s.commands()
-	rn.seen.largestSnapshot = max(rn.seen.largestSnapshot, len(out.last))
-	rn.seen.longestList = max(rn.seen.longestList, s.commands())
-	rn.seen.findUnread(out.cut, out.end)
+// recordCoverage updates rn.seen from out, the outcome of running s without a variant.
+func (rn *runner) recordCoverage(s script, out *outcome) {
+	rn.coverage.commands += s.commands()
+	rn.coverage.largestSnapshot = max(rn.coverage.largestSnapshot, len(out.finalSnapshot))
+	rn.coverage.longestList = max(rn.coverage.longestList, s.commands())
+	rn.coverage.findUnread(out.cut, out.end)
 	rn.matchPatterns(out)
-	if rn.seen.memoryChange {
+	if rn.coverage.memoryChange {
 		return
 	}
-	a, b, always := rn.play(script{}, variant{}), rn.play(script{}, variant{}), noise{}
+	a, b, always := rn.runScript(script{}, variant{}), rn.runScript(script{}, variant{}), noise{}
 	always.add("", differences(a.end, b.end))
-	changes := always.clean("", slices.Concat(differences(a.end, out.cut), differences(a.end, out.end)))
-	rn.seen.ignoredChange = rn.seen.ignoredChange || len(changes) > 0
-	rn.seen.memoryChange = len(rn.visible(changes)) > 0
-	rn.seen.snapshotChange = rn.seen.snapshotChange || histogramOf(a.last) != histogramOf(out.last)
+	changes := always.filter("", slices.Concat(differences(a.end, out.cut), differences(a.end, out.end)))
+	rn.coverage.ignoredChange = rn.coverage.ignoredChange || len(changes) > 0
+	rn.coverage.memoryChange = len(rn.visible(changes)) > 0
+	rn.coverage.snapshotChange = rn.coverage.snapshotChange || histogramOf(a.finalSnapshot) != histogramOf(out.finalSnapshot)
 }
 
-// reviewSeen fails the test if the commands changed neither memory nor snapshots, so that nothing was compared. It also
+// checkCoverage fails the test if the commands changed neither memory nor snapshots, so that nothing was compared. It also
 // logs the notes about Options.Ignore and unreadable tables.
-func (rn *runner) reviewSeen() {
+func (rn *runner) checkCoverage() {
 	rn.t.Helper()
-	rn.reviewPatterns()
-	rn.reviewUnread()
-	if s := &rn.seen; !rn.failed && !s.anyChange() {
-		rn.say(fmt.Sprintf("%s changed neither the machine's memory nor its snapshots, so nothing was compared.\n"+
+	rn.reportPatterns()
+	rn.reportUnread()
+	if s := &rn.coverage; !rn.failed && !s.anyChange() {
+		rn.logOrFail(fmt.Sprintf("%s changed neither the machine's memory nor its snapshots, so nothing was compared.\n"+
 			"Either Command makes no valid command, or Snapshot omits a state that the test cannot see: "+
 			"let Options.State return it.\n", count(s.commands, "command", "commands")), false)
 	}

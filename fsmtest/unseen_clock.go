@@ -25,9 +25,9 @@ func (rn *runner) findUnseenClock(s script, gap time.Duration) *finding {
 	if rn.sample(s); !rn.mayMissState() {
 		return nil
 	}
-	w := clock
+	w := clockCheck
 	w.headline, w.sides = "the machine depends on the time at which commands are applied", [2]string{"earlier", "later"}
-	w.pastime = false // try repeats its runs itself
+	w.memoryOnlyIsNote = false // try repeats its runs itself
 	judged := true
 	w.try = func(s script) *finding {
 		var early, late []*outcome
@@ -40,10 +40,10 @@ func (rn *runner) findUnseenClock(s script, gap time.Duration) *finding {
 		}
 		return unseenFinding(&w, s, early[0], late[0])
 	}
-	rn.judged(tally{Unjudged: 1}) // in case the process runs out of time
+	rn.addTally(tally{Unjudged: 1}) // in case the process runs out of time
 	f := w.try(s)
 	if judged {
-		rn.judged(tally{Unjudged: -1})
+		rn.addTally(tally{Unjudged: -1})
 	}
 	return f
 }
@@ -55,9 +55,9 @@ func (rn *runner) applyAtTwoTimes(s script, gap time.Duration) (early, late []*o
 	time.Sleep(time.Until(time.Now().Truncate(time.Minute).Add(time.Minute))) // round digits differ most from oddGap's
 	var machines []*replica
 	for range 2 * clockGroup {
-		t := newHost(rn.t)
-		defer t.close()
-		machines = append(machines, rn.replica(t, variant{}, len(s.entries)))
+		h := newHost(rn.t)
+		defer h.close()
+		machines = append(machines, rn.replica(h, variant{}, len(s.entries)))
 	}
 	for _, group := range [][]*replica{machines[:clockGroup], machines[clockGroup:]} {
 		for _, r := range group {
@@ -73,7 +73,7 @@ func (rn *runner) applyAtTwoTimes(s script, gap time.Duration) (early, late []*o
 	for i := range clockGroup {
 		early, late = append(early, rn.resave(saved[i])), append(late, rn.resave(saved[clockGroup+i]))
 	}
-	if slices.ContainsFunc(machines, func(r *replica) bool { return r.outcome.trouble != nil }) {
+	if slices.ContainsFunc(machines, func(r *replica) bool { return r.outcome.failure != nil }) {
 		return nil, nil
 	}
 	return early, late
@@ -81,11 +81,11 @@ func (rn *runner) applyAtTwoTimes(s script, gap time.Duration) (early, late []*o
 
 // resave restores a snapshot into a new machine, and returns that machine's memory and its own snapshot.
 func (rn *runner) resave(saved []byte) *outcome {
-	t := newHost(rn.t)
-	defer t.close()
-	r := rn.replica(t, variant{}, 0)
+	h := newHost(rn.t)
+	defer h.close()
+	r := rn.replica(h, variant{}, 0)
 	r.restore(saved)
-	r.outcome.end, r.outcome.last = r.look(), r.save()
+	r.outcome.end, r.outcome.finalSnapshot = r.captureState(), r.save()
 	return r.outcome
 }
 
@@ -93,14 +93,14 @@ func (rn *runner) resave(saved []byte) *outcome {
 // reason that does not show in memory. judged is false if there are differences that it cannot attribute.
 func groupsDiffer(a, b []*outcome) (differ, judged bool) {
 	all := slices.Concat(a, b)
-	if len(all) == 0 || slices.ContainsFunc(all, func(o *outcome) bool { return o.trouble != nil }) {
+	if len(all) == 0 || slices.ContainsFunc(all, func(o *outcome) bool { return o.failure != nil }) {
 		return false, false
 	}
 	within, between := 0, math.MaxInt
 	for i, x := range all {
-		h := histogramOf(x.last)
+		h := histogramOf(x.finalSnapshot)
 		for j, y := range all[:i] {
-			other := histogramOf(y.last)
+			other := histogramOf(y.finalSnapshot)
 			if d := h.distance(&other)[0]; (i < len(a)) == (j < len(a)) {
 				within = max(within, d)
 			} else {
@@ -111,53 +111,55 @@ func groupsDiffer(a, b []*outcome) (differ, judged bool) {
 	// Memory that the other checks have let pass, such as an ignored field, may be what the snapshots differ in.
 	always := noise{}
 	always.add("", differences(a[0].end, a[1].end))
-	differ = between > 2*within && len(always.clean("", differences(a[0].end, b[0].end))) == 0
+	differ = between > 2*within && len(always.filter("", differences(a[0].end, b[0].end))) == 0
 	return differ, differ || within+between == 0
 }
 
 // findUnseenVariation replaces findUnseenClock where virtual time does not pass. It returns a finding if machines that
 // applied s always write snapshots with different contents, empty machines do not, and Restore keeps those contents.
 func (rn *runner) findUnseenVariation(s script) *finding {
-	if rn.wary {
+	if rn.refusesEmptySnapshot {
 		return nil // without snapshots of empty machines, a nonce for each machine cannot be ruled out
 	}
-	emptyA, emptyB := rn.play(script{}, variant{}), rn.play(script{}, variant{rest: age})
+	emptyA, emptyB := rn.runScript(script{}, variant{}), rn.runScript(script{}, variant{settle: idleTime})
 	always := noise{}
 	always.add("", differences(emptyA.end, emptyB.end))
 	var a, b *outcome
 	for range unseenRounds {
-		empty := rn.play(script{}, variant{})
-		a, b = rn.play(s, variant{rest: late.rest}), rn.play(s, variant{})
-		fromA, fromB := rn.resave(a.last), rn.resave(b.last)
+		empty := rn.runScript(script{}, variant{})
+		a, b = rn.runScript(s, variant{settle: delayed.settle}), rn.runScript(s, variant{})
+		fromA, fromB := rn.resave(a.finalSnapshot), rn.resave(b.finalSnapshot)
 		if !sameContents(emptyA, empty) || sameContents(a, b) || !sameContents(a, fromA) || !sameContents(b, fromB) ||
-			len(a.last)%databasePage == 0 || len(always.clean("", differences(fromA.end, fromB.end))) > 0 {
+			len(a.finalSnapshot)%databasePage == 0 || len(always.filter("", differences(fromA.end, fromB.end))) > 0 {
 			return nil
 		}
 	}
-	return unseenFinding(repeating, s, a, b)
+	return unseenFinding(repeatCheck, s, a, b)
 }
 
 // sameContents reports whether the final snapshots of two outcomes differ at most in their order.
-func sameContents(a, b *outcome) bool { return histogramOf(a.last) == histogramOf(b.last) }
+func sameContents(a, b *outcome) bool {
+	return histogramOf(a.finalSnapshot) == histogramOf(b.finalSnapshot)
+}
 
-// reviewVariation runs after all other checks of command lists have passed. It fails the test, or notes that it could
+// checkVariation runs after all other checks of command lists have passed. It fails the test, or notes that it could
 // not judge, if snapshots of equal machines differed while some state was not compared. v is the verdict of the test
 // with pauses.
-func (rn *runner) reviewVariation(v verdict) {
+func (rn *runner) checkVariation(v verdict) {
 	rn.t.Helper()
-	varied := rn.seen.varied
+	varied := rn.coverage.varied
 	if rn.failed || !rn.mayMissState() || varied == nil && v.Unjudged == 0 {
 		return
 	}
 	if varied != nil && v.Paused == 0 {
 		if f := rn.findUnseenVariation(*varied); f != nil {
-			rn.again = rn.command(rn.seen.variedSeed)
+			rn.reproCommand = rn.commandFor(rn.coverage.variedSeed)
 			rn.emit(f)
 			return
 		}
 	}
-	if len(rn.survey.skipped)+len(rn.survey.local)+len(rn.seen.unread) > 0 || rn.usesFiles || !rn.seen.memoryChange {
-		rn.say("could not judge whether Apply is deterministic: snapshots of equal machines differ, and the machine "+
+	if len(rn.survey.skipped)+len(rn.survey.local)+len(rn.coverage.unread) > 0 || rn.usesFiles || !rn.coverage.memoryChange {
+		rn.logOrFail("could not judge whether Apply is deterministic: snapshots of equal machines differ, and the machine "+
 			"may have state that the test cannot see in memory.\nThe cause may be harmless (an order, a timestamp or "+
 			"a nonce in the snapshot) or a defect (a clock, a random number or the order of a map in Apply). "+
 			"To have it judged, let Options.State return the state.", true)

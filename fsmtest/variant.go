@@ -12,28 +12,28 @@ type variant struct {
 	batch      int           // the maximum number of entries per batch
 	shift      time.Duration // added to each entry's AppendedAt
 	reuse      bool          // overwrite an entry's bytes once it is applied
-	rest       time.Duration // delay before the machine is inspected
+	settle     time.Duration // delay before the machine is inspected
 	sleep      time.Duration // pause after each batch
 	smallReads bool          // a snapshot is read one byte at a time
 	atCut      func(*replica, *host, script) *replica
 }
 
-// play runs the script on a new state machine under the variant how, and returns the results.
-func (rn *runner) play(s script, how variant) *outcome {
-	t := newHost(rn.t)
-	defer t.close()
-	r := rn.replica(t, how, len(s.entries))
+// runScript runs the script on a new state machine under the variant how, and returns the results.
+func (rn *runner) runScript(s script, how variant) *outcome {
+	h := newHost(rn.t)
+	defer h.close()
+	r := rn.replica(h, how, len(s.entries))
 	r.feed(s.entries, 0, s.cut)
-	if how.atCut != nil && rn.saves(s.entries[:s.cut]) {
-		r = how.atCut(r, t, s)
+	if how.atCut != nil && rn.canSnapshot(s.entries[:s.cut]) {
+		r = how.atCut(r, h, s)
 	}
-	sleepInSteps(how.rest)
-	r.outcome.cut = r.look()
+	sleepInSteps(how.settle)
+	r.outcome.cut = r.captureState()
 	r.feed(s.entries, s.cut, len(s.entries))
-	sleepInSteps(how.rest)
-	r.outcome.end = r.look()
-	if rn.saves(s.entries) {
-		r.outcome.last = r.save()
+	sleepInSteps(how.settle)
+	r.outcome.end = r.captureState()
+	if rn.canSnapshot(s.entries) {
+		r.outcome.finalSnapshot = r.save()
 	}
 	return r.outcome
 }
@@ -47,26 +47,26 @@ func sleepInSteps(d time.Duration) {
 	}
 }
 
-// follow returns a replica with a new, empty state machine that records into the same outcome as r.
-func (r *replica) follow(t *host) *replica {
-	next := &replica{g: r.g, how: r.how, outcome: r.outcome}
-	r.guarded("New", -1, func() error { next.fsm = r.g.machine(t); return nil })
+// newSuccessor returns a replica with a new, empty state machine that records into the same outcome as r.
+func (r *replica) newSuccessor(h *host) *replica {
+	next := &replica{runner: r.runner, variant: r.variant, outcome: r.outcome}
+	r.callFSM("New", -1, func() error { next.fsm = r.runner.machine(h); return nil })
 	return next
 }
 
 // restored is a variant.atCut function. It takes a snapshot of r and restores it into a new machine, which applies the
 // rest of the script.
-func restored(r *replica, t *host, _ script) *replica {
+func restored(r *replica, h *host, _ script) *replica {
 	saved := r.save()
-	next := r.follow(t)
+	next := r.newSuccessor(h)
 	next.restore(saved)
 	return next
 }
 
 // overwritten is like restored, but the new machine applies other commands before it restores the snapshot.
-func overwritten(r *replica, t *host, s script) *replica {
+func overwritten(r *replica, h *host, s script) *replica {
 	saved := r.save()
-	next := r.follow(t)
+	next := r.newSuccessor(h)
 	next.outcome = &outcome{answers: make([]*image, len(s.other))}
 	next.feed(s.other, 0, len(s.other))
 	next.outcome = r.outcome
@@ -74,15 +74,15 @@ func overwritten(r *replica, t *host, s script) *replica {
 	return next
 }
 
-// failed is a variant.atCut function. It has r's machine take snapshots whose writes fail, and one that is released
+// afterFailedSnapshots is a variant.atCut function. It has r's machine take snapshots whose writes fail, and one that is released
 // unwritten. The same machine then applies the rest of the script.
-func failed(r *replica, _ *host, _ script) *replica {
+func afterFailedSnapshots(r *replica, _ *host, _ script) *replica {
 	size := len(r.save())
 	for _, room := range []int{0, size / 2, size - 1} {
 		if room < 0 || room >= size {
 			continue
 		}
-		s := &sink{room: room}
+		s := &sink{capacity: room}
 		r.snapshot(func(snapshot raft.FSMSnapshot) error {
 			if err := persist(snapshot, s); err == errLost {
 				return err
@@ -94,19 +94,19 @@ func failed(r *replica, _ *host, _ script) *replica {
 	return r
 }
 
-// meanwhile is like restored, but r's machine applies more entries between Snapshot and Persist, and while Persist
+// restoredConcurrently is like restored, but r's machine applies more entries between Snapshot and Persist, and while Persist
 // runs.
-func meanwhile(r *replica, t *host, s script) *replica {
-	saved, applying := &sink{room: -1}, newApplier(r, s)
+func restoredConcurrently(r *replica, h *host, s script) *replica {
+	saved, applying := &sink{capacity: -1}, newApplier(r, s)
 	r.snapshot(func(snapshot raft.FSMSnapshot) error {
 		applying.start()
-		saved.writing = applying.one
+		saved.onWrite = applying.applyNext
 		return persist(snapshot, saved)
 	})
-	if trouble := applying.end(); r.outcome.trouble == nil {
-		r.outcome.trouble = trouble
+	if trouble := applying.end(); r.outcome.failure == nil {
+		r.outcome.failure = trouble
 	}
-	next := r.follow(t)
+	next := r.newSuccessor(h)
 	next.restore(saved.data)
 	return next
 }

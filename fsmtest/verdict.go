@@ -7,42 +7,42 @@ import (
 	"slices"
 )
 
-// clustered is the check that compares a cluster's replicas with a machine that applies the same log entry by entry.
-var clustered = &check{
-	name:     "cluster",
-	base:     variant{},
-	other:    variant{atCut: restored},
-	headline: "in a simulated cluster, a replica comes to another state than a machine that only applies the same log",
-	sides:    [2]string{"from the log alone", "on the replica"},
-	reason:   "The replica was started again, sent a snapshot, wrote one meanwhile, or its clock jumped. None of these may matter.",
-	explains: true,
-	pastime:  true,
+// clusterCheck is the check that compares a cluster's replicas with a machine that applies the same log entry by entry.
+var clusterCheck = &check{
+	name:             "cluster",
+	base:             variant{},
+	other:            variant{atCut: restored},
+	headline:         "in a simulated cluster, a replica comes to another state than a machine that only applies the same log",
+	sides:            [2]string{"from the log alone", "on the replica"},
+	reason:           "The replica was started again, sent a snapshot, wrote one meanwhile, or its clock jumped. None of these may matter.",
+	alwaysExplain:    true,
+	memoryOnlyIsNote: true,
 }
 
-// shelved is the check that compares the snapshots stored by a cluster's members with those of a reference machine at
+// storedSnapshotCheck is the check that compares the snapshots stored by a cluster's members with those of a reference machine at
 // the same log index.
-var shelved = &check{
-	name:     "shelf",
-	headline: "in a simulated cluster, a snapshot holds another state than the machine had when it was taken",
-	sides:    [2]string{"when it was taken", "in the snapshot"},
-	reason:   "A leader may send its snapshot to a machine that still writes one. Restore must leave that one alone.",
-	pastime:  true,
+var storedSnapshotCheck = &check{
+	name:             "shelf",
+	headline:         "in a simulated cluster, a snapshot holds another state than the machine had when it was taken",
+	sides:            [2]string{"when it was taken", "in the snapshot"},
+	reason:           "A leader may send its snapshot to a machine that still writes one. Restore must leave that one alone.",
+	memoryOnlyIsNote: true,
 }
 
-// live runs a scenario on a simulated cluster and checks the result. It returns nil if the checks pass, or if the
+// checkScenario runs a scenario on a simulated cluster and checks the result. It returns nil if the checks pass, or if the
 // cluster timed out before its members caught up.
-func (rn *runner) live(sc scenario) *finding {
-	c := rn.stage(sc)
+func (rn *runner) checkScenario(sc scenario) *finding {
+	c := rn.runCluster(sc)
 	defer c.end()
 	s := c.script()
-	f := rn.review(c, s)
+	f := rn.checkCluster(c, s)
 	if f == nil {
 		return nil
 	}
 	f.script = s
-	if f.check == clustered && !slices.ContainsFunc(sc.steps, func(s step) bool { return s.do == disturb || s.do == snapshot }) {
-		undisturbed := *clustered
-		undisturbed.reason = "No fault is needed. " + repeating.reason
+	if f.check == clusterCheck && !slices.ContainsFunc(sc.steps, func(s step) bool { return s.kind == inject || s.kind == snapshot }) {
+		undisturbed := *clusterCheck
+		undisturbed.reason = "No fault is needed. " + repeatCheck.reason
 		f.check = &undisturbed
 	}
 	for i, s := range sc.steps {
@@ -51,16 +51,16 @@ func (rn *runner) live(sc scenario) *finding {
 	return f
 }
 
-// review checks a finished cluster and returns the first finding, or nil. It compares each incarnation's responses and
+// checkCluster checks a finished cluster and returns the first finding, or nil. It compares each incarnation's responses and
 // snapshots with those of a machine that only applies the log s, and checks the clients' history. An error or panic
 // that was recorded during the run is returned first. Otherwise, if the cluster timed out (c.late), review only counts
 // it as late and compares nothing.
-func (rn *runner) review(c *cluster, s script) *finding {
-	if c.wrong != nil {
-		return &finding{check: clustered, trouble: c.wrong}
+func (rn *runner) checkCluster(c *cluster, s script) *finding {
+	if c.failure != nil {
+		return &finding{check: clusterCheck, failure: c.failure}
 	}
-	if c.late {
-		rn.judged(tally{Late: 1})
+	if c.timedOut {
+		rn.addTally(tally{Late: 1})
 		return nil
 	}
 	movedAt.Store(realTime.Load())
@@ -68,41 +68,41 @@ func (rn *runner) review(c *cluster, s script) *finding {
 	for f := range c.struck {
 		struck[string(f.Kind)]++
 	}
-	rn.judged(tally{Clusters: 1, Struck: struck})
-	base := rn.play(s, variant{})
-	if base.trouble != nil {
-		return &finding{check: clustered, trouble: base.trouble}
+	rn.addTally(tally{Clusters: 1, Struck: struck})
+	base := rn.runScript(s, variant{})
+	if base.failure != nil {
+		return &finding{check: clusterCheck, failure: base.failure}
 	}
-	for _, l := range c.incarnations {
-		out := l.outcome(s, base)
-		if f := rn.judge(clustered, s, &outcome{answers: base.answers, last: base.last}, out, rn.heard[clustered]); f != nil && !f.note {
+	for _, inc := range c.incarnations {
+		out := inc.outcome(s, base)
+		if f := rn.judge(clusterCheck, s, &outcome{answers: base.answers, finalSnapshot: base.finalSnapshot}, out, rn.noise[clusterCheck]); f != nil && !f.note {
 			return f
 		}
 	}
-	if f := rn.reviewSnapshots(c, s); f != nil {
+	if f := rn.checkSnapshots(c, s); f != nil {
 		return f
 	}
-	return rn.reviewCalls(c, s)
+	return rn.checkCalls(c, s)
 }
 
-// reviewSnapshots compares each snapshot that a member has kept with that of a reference machine, which applied the
+// checkSnapshots compares each snapshot that a member has kept with that of a reference machine, which applied the
 // same entries and wrote its snapshot immediately.
-func (rn *runner) reviewSnapshots(c *cluster, s script) *finding {
+func (rn *runner) checkSnapshots(c *cluster, s script) *finding {
 	var kept []*saved
 	for _, m := range c.members {
 		kept = append(kept, m.snapshotStore.kept...)
 	}
 	slices.SortFunc(kept, func(a, b *saved) int { return cmp.Compare(a.meta.Index, b.meta.Index) })
-	t := newHost(rn.t)
-	defer t.close()
-	r, fed := rn.replica(t, variant{}, len(s.entries)), 0
+	h := newHost(rn.t)
+	defer h.close()
+	r, fed := rn.replica(h, variant{}, len(s.entries)), 0
 	for _, k := range kept {
 		from := fed
 		for fed < len(s.entries) && s.entries[fed].index <= k.meta.Index {
 			fed++
 		}
 		r.feed(s.entries, from, fed)
-		if f := rn.judge(shelved, s, &outcome{last: r.save()}, &outcome{last: k.data}, rn.heard[clustered]); f != nil && !f.note {
+		if f := rn.judge(storedSnapshotCheck, s, &outcome{finalSnapshot: r.save()}, &outcome{finalSnapshot: k.data}, rn.noise[clusterCheck]); f != nil && !f.note {
 			return f
 		}
 	}
@@ -111,19 +111,19 @@ func (rn *runner) reviewSnapshots(c *cluster, s script) *finding {
 
 // outcome returns the incarnation's responses and final snapshot, for comparison with the reference outcome base.
 // Whatever the incarnation did not produce, because it was down or restored a snapshot, is copied from base.
-func (l *incarnation) outcome(s script, base *outcome) *outcome {
-	out := &outcome{answers: make([]*image, len(s.entries)), last: base.last}
-	l.mu.Lock()
+func (inc *incarnation) outcome(s script, base *outcome) *outcome {
+	out := &outcome{answers: make([]*image, len(s.entries)), finalSnapshot: base.finalSnapshot}
+	inc.mu.Lock()
 	for i, e := range s.entries {
 		out.answers[i] = base.answers[i]
-		if answer, ok := l.answers[e.index]; ok {
+		if answer, ok := inc.answers[e.index]; ok {
 			out.answers[i] = answer
 		}
 	}
-	l.mu.Unlock()
-	if l.m.ready() == l && l.m.c.g.saves(s.entries) {
-		r := &replica{g: l.m.c.g, fsm: l.machine, outcome: out}
-		out.last = r.save()
+	inc.mu.Unlock()
+	if inc.member.ready() == inc && inc.member.cluster.runner.canSnapshot(s.entries) {
+		r := &replica{runner: inc.member.cluster.runner, fsm: inc.machine, outcome: out}
+		out.finalSnapshot = r.save()
 	}
 	return out
 }

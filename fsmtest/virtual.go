@@ -7,14 +7,14 @@ import (
 	"time"
 )
 
-// clock checks that delays between commands do not change the state. It needs virtual time.
-var clock = check{
-	name:     "clock",
-	alike:    []variant{{}},
-	headline: "the machine depends on the time that passes between commands",
-	sides:    [2]string{"at once", "with pauses"},
-	reason:   "Each replica applies a command at another time, and some do years later. A time or a time-out belongs into a command of the leader.",
-	pastime:  true,
+// clockCheck checks that delays between commands do not change the state. It needs virtual time.
+var clockCheck = check{
+	name:             "clock",
+	noiseVariants:    []variant{{}},
+	headline:         "the machine depends on the time that passes between commands",
+	sides:            [2]string{"at once", "with pauses"},
+	reason:           "Each replica applies a command at another time, and some do years later. A time or a time-out belongs into a command of the leader.",
+	memoryOnlyIsNote: true,
 }
 
 // childVariable is the environment variable that holds a child process's job.
@@ -27,36 +27,36 @@ type childJob struct {
 	First, Last uint64        // the range of seeds to run, inclusive
 	Rounds      int           // how many times the cluster test runs each seed
 	Most        time.Duration // real running time after which no new seed is started; 0 for no limit
-	Manner      manner
+	Manner      runMode
 	Order       int    // selects the goroutine schedule of a deterministic process
 	File        string // where the child writes its verdict
 
-	// hurried is set if the default time limits apply. It is not sent to the child, whose run must not depend on it.
-	hurried bool
+	// defaultLimits is set if the default time limits apply. It is not sent to the child, whose run must not depend on it.
+	defaultLimits bool
 }
 
-// manner selects how a child process runs: normally, deterministically to search for a failure, or deterministically to
+// runMode selects how a child process runs: normally, deterministically to search for a failure, or deterministically to
 // repeat that search and shrink the failure. The two deterministic processes must run identically up to the failure, so
 // their encoded jobs must have the same length. A manner is therefore encoded as a single digit.
-type manner uint8
+type runMode uint8
 
 const (
-	ordinary    manner = iota
-	exactSearch        // deterministic; exits at its first finding
-	exactShrink        // deterministic; repeats the run of exactSearch and shrinks its finding
+	ordinary    runMode = iota
+	exactSearch         // deterministic; exits at its first finding
+	exactShrink         // deterministic; repeats the run of exactSearch and shrinks its finding
 )
 
 // limit is the time after which the process is killed.
-func (e childJob) limit() time.Duration {
+func (job childJob) limit() time.Duration {
 	switch {
-	case e.Part == clockPart:
+	case job.Part == clockPart:
 		return clockTime + childGrace
-	case e.hurried && e.Manner == exactSearch:
+	case job.defaultLimits && job.Manner == exactSearch:
 		return 4 * stallTime // a deterministic child cannot measure real time, so the parent detects a stall
-	case e.hurried, e.Most > 0:
-		return e.Most + childGrace
+	case job.defaultLimits, job.Most > 0:
+		return job.Most + childGrace
 	}
-	return time.Duration(e.Last-e.First+2) * childGrace
+	return time.Duration(job.Last-job.First+2) * childGrace
 }
 
 // The values of childJob.Part: the test with pauses between commands, and the simulated clusters.
@@ -81,17 +81,17 @@ type verdict struct {
 	Trace      string
 	Unfinished string // why the job did not finish
 
-	unreached bool // the process started, but did not reach its call of Run
+	setupFailed bool // the process started, but did not reach its call of Run
 }
 
 // inVirtualTime runs the job e in an ordinary child process, which reruns the test under virtual time
 // (testing/synctest). A separate process is needed because the runtime crashes if the state machine does something that
 // synctest forbids. Such a crash does not count as a failure of the machine.
-func (rn *runner) inVirtualTime(e childJob) verdict {
+func (rn *runner) inVirtualTime(job childJob) verdict {
 	if !rn.hasVirtualTime() {
 		return verdict{}
 	}
-	v, err := rn.send(e, runOrdinarily)
+	v, err := rn.runChild(job, runOrdinarily)
 	if err != nil {
 		v.Unfinished = err.Error()
 	}
@@ -106,22 +106,22 @@ func (rn *runner) relay(v verdict, part string) {
 	rn.t.Helper()
 	switch {
 	case v.Text != "":
-		rn.again = rn.command(v.Seed)
-		rn.say(v.Text, v.Note)
-	case v.unreached:
-		rn.say(fmt.Sprintf("the tests in virtual time need a second process, which did not get through the set-up: %s\n"+
+		rn.reproCommand = rn.commandFor(v.Seed)
+		rn.logOrFail(v.Text, v.Note)
+	case v.setupFailed:
+		rn.logOrFail(fmt.Sprintf("the tests in virtual time need a second process, which did not get through the set-up: %s\n"+
 			"TestMain and the test run again there, with %s set. Leave out locks and fixed ports in that process.", v.Unfinished, childVariable), true)
 	case v.Unfinished != "":
-		rn.say(fmt.Sprintf("the test %s did not run to its end: %s", part, v.Unfinished), true)
+		rn.logOrFail(fmt.Sprintf("the test %s did not run to its end: %s", part, v.Unfinished), true)
 	}
 }
 
 // relayPauses is like relay, for the job e that tests pauses between commands. A slow state machine often reaches that
 // job's time limit, so if at least one run finished, relayPauses only logs how many were skipped.
-func (rn *runner) relayPauses(v verdict, e childJob) {
+func (rn *runner) relayPauses(v verdict, job childJob) {
 	rn.t.Helper()
 	if v.Text == "" && v.Unfinished == outOfTime && v.Paused > 0 {
-		if runs := len(pauses) + int(e.Last-e.First); v.Paused < runs {
+		if runs := len(pauses) + int(job.Last-job.First); v.Paused < runs {
 			rn.t.Logf("skipped for time: %d of %d runs with pauses between commands", runs-v.Paused, runs)
 		}
 		return
@@ -132,8 +132,8 @@ func (rn *runner) relayPauses(v verdict, e childJob) {
 // hasReported reports whether the child's finding in v is an error or a panic that this process has already reported
 // itself.
 func (rn *runner) hasReported(v verdict) bool {
-	return slices.ContainsFunc(rn.troubles, func(t *trouble) bool {
-		return strings.HasPrefix(v.Text, t.during+" failed") && strings.Contains(v.Text, t.text)
+	return slices.ContainsFunc(rn.failures, func(t *failure) bool {
+		return strings.HasPrefix(v.Text, t.method+" failed") && strings.Contains(v.Text, t.text)
 	})
 }
 
@@ -144,25 +144,25 @@ type reporter func(f *finding, seed uint64)
 // withPauses checks whether the time that passes between commands changes the state. It runs the first seed's command
 // list with each delay in pauses. The other lists run only with the shortest delay: they are longer, and serve to reach
 // rare commands. If only the snapshots differ, findUnseenClock looks for the cause.
-func (rn *runner) withPauses(e childJob, emit reporter) {
+func (rn *runner) withPauses(job childJob, emit reporter) {
 	rn.pausing = true
 	found := func(f *finding, seed uint64) bool {
 		if f != nil {
 			f.generated = f.script.commands()
 			emit(f, seed) // report at once: the process may time out while the list is shrunk
-			emit(rn.shrink(f, rn.heard[f.check], rn.after(shrinkTime)), seed)
+			emit(rn.shrink(f, rn.noise[f.check], rn.deadlineIn(shrinkTime)), seed)
 		}
 		return f != nil
 	}
 	tryLongGap := false
-	for seed, tried := e.First, pauses; seed <= e.Last; seed, tried = seed+1, pauses[:1] {
+	for seed, tried := job.First, pauses; seed <= job.Last; seed, tried = seed+1, pauses[:1] {
 		rn.seed = seed
 		for _, pause := range tried {
-			w := clock
+			w := clockCheck
 			w.other.sleep = pause
 			s := rn.generate(seed)
-			base, other := rn.play(s, w.base), rn.play(s, w.other)
-			f := rn.recurring(&w, s, rn.judge(&w, s, base, other, nil))
+			base, other := rn.runScript(s, w.base), rn.runScript(s, w.other)
+			f := rn.reproduce(&w, s, rn.judge(&w, s, base, other, nil))
 			if (f == nil || f.note) && !sameContents(base, other) {
 				if pause != pauses[0] {
 					tryLongGap = true // last, since it is slow for a machine whose goroutines wake up often
@@ -173,10 +173,10 @@ func (rn *runner) withPauses(e childJob, emit reporter) {
 			if found(f, seed) {
 				return
 			}
-			rn.judged(tally{Paused: 1})
+			rn.addTally(tally{Paused: 1})
 		}
 	}
 	if tryLongGap {
-		found(rn.findUnseenClock(rn.generate(e.First), longGap), e.First)
+		found(rn.findUnseenClock(rn.generate(job.First), longGap), job.First)
 	}
 }

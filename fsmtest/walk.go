@@ -14,10 +14,10 @@ import (
 // walker builds one image. It follows unexported fields, pointers and cycles, and skips process-local values:
 // functions, channels, locks, loggers and connections.
 type walker struct {
-	home  string // the machine's module path; containers from other modules are read through their methods
-	seen  map[place]*image
-	locks locks
-	parts int
+	modulePath string // the machine's module path; containers from other modules are read through their methods
+	seen       map[place]*image
+	locks      locks
+	parts      int
 	// survey, if not nil, records the type of each value.
 	survey *survey
 }
@@ -49,7 +49,7 @@ func refuseTooLarge(t testing.TB) {
 // imageOf returns a comparable deep copy of everything that is reachable from value, a state machine or a response.
 // The copy omits process-local values (see walker), and holds only the text of an error. home is the state machine's
 // module path.
-func imageOf(value any, home string) *image {
+func imageOf(value any, modulePath string) *image {
 	if value == nil {
 		return newLeaf(leaf, "nil", true)
 	}
@@ -57,10 +57,10 @@ func imageOf(value any, home string) *image {
 		return newLeaf(leaf, "error "+strconv.Quote(err.Error()), false)
 	}
 	var out *image
-	attempts(func(ignoreLocks bool) {
-		w := walker{home: home, seen: map[place]*image{}, locks: locks{ignore: ignoreLocks}}
+	retryWalk(func(ignoreLocks bool) {
+		w := walker{modulePath: modulePath, seen: map[place]*image{}, locks: locks{ignore: ignoreLocks}}
 		defer w.locks.release()
-		out = w.holder(value)
+		out = w.walkAny(value)
 	})
 	return out
 }
@@ -75,9 +75,9 @@ func (w *walker) walk(v reflect.Value) *image {
 	if w.parts++; w.parts > maxParts {
 		panic(tooLarge{})
 	}
-	w.survey.meet(v.Type())
+	w.survey.recordType(v.Type())
 	switch how := layoutOf(v.Type()); {
-	case how.blank:
+	case how.stateless:
 		return newLeaf(leaf, "", true)
 	case how.special != nil:
 		return how.special(w, v)
@@ -109,12 +109,12 @@ func (w *walker) value(v reflect.Value) *image {
 	case reflect.String:
 		return newLeaf(quoted, strings.Clone(v.String()), v.Len() == 0)
 	case reflect.Pointer:
-		return w.pointed(v)
+		return w.walkPointer(v)
 	case reflect.Interface:
 		if v.IsNil() {
 			return newLeaf(leaf, "nil", true)
 		}
-		return w.held(v.Elem())
+		return w.walkDynamic(v.Elem())
 	case reflect.Array:
 		return w.elements(v)
 	case reflect.Slice:
@@ -125,21 +125,21 @@ func (w *walker) value(v reflect.Value) *image {
 	panic(fmt.Sprintf("fsmtest: cannot look into a %s", v.Type()))
 }
 
-// held captures the value in an interface. Errors are compared by text, since they may carry stack traces that
+// walkDynamic captures the value in an interface. Errors are compared by text, since they may carry stack traces that
 // snapshots do not restore.
-func (w *walker) held(v reflect.Value) *image {
+func (w *walker) walkDynamic(v reflect.Value) *image {
 	if v.Type().Implements(reflect.TypeFor[error]()) && !(v.Kind() == reflect.Pointer && v.IsNil()) {
 		return newLeaf(leaf, "error "+strconv.Quote(v.Interface().(error).Error()), false)
 	}
-	in := w.inside(v)
-	if layoutOf(v.Type()).blank {
+	in := w.walkCopy(v)
+	if layoutOf(v.Type()).stateless {
 		return in
 	}
-	return held(in, v.Type())
+	return withType(in, v.Type())
 }
 
-// inside is like walk, but v need not be addressable: it may be a map element or the contents of an interface.
-func (w *walker) inside(v reflect.Value) *image {
+// walkCopy is like walk, but v need not be addressable: it may be a map element or the contents of an interface.
+func (w *walker) walkCopy(v reflect.Value) *image {
 	if !v.CanAddr() {
 		there := reflect.New(v.Type()).Elem()
 		there.Set(v)
@@ -148,9 +148,9 @@ func (w *walker) inside(v reflect.Value) *image {
 	return w.walk(v)
 }
 
-// pointed returns the image of a pointer's target, visiting each target once. A pointer that closes a cycle is not
+// walkPointer returns the image of a pointer's target, visiting each target once. A pointer that closes a cycle is not
 // followed.
-func (w *walker) pointed(v reflect.Value) *image {
+func (w *walker) walkPointer(v reflect.Value) *image {
 	if v.IsNil() {
 		return newLeaf(leaf, "nil", true)
 	}
@@ -158,7 +158,7 @@ func (w *walker) pointed(v reflect.Value) *image {
 	if known, ok := w.seen[at]; ok {
 		return known
 	}
-	w.seen[at] = back
+	w.seen[at] = cycleImage
 	out := w.walk(v.Elem())
 	w.seen[at] = out
 	return out
@@ -173,14 +173,14 @@ func (w *walker) acyclic(v reflect.Value, look func(reflect.Value) *image) *imag
 		if known, ok := w.seen[at]; ok {
 			return known
 		}
-		w.seen[at] = back
+		w.seen[at] = cycleImage
 		defer delete(w.seen, at)
 	}
 	return look(v)
 }
 
-// back is the placeholder for a reference that closes a cycle.
-var back = newLeaf(leaf, "(back)", false)
+// cycleImage is the placeholder for a reference that closes a cycle.
+var cycleImage = newLeaf(leaf, "(back)", false)
 
 func (w *walker) fields(v reflect.Value) *image {
 	how := layoutOf(v.Type())
@@ -209,26 +209,26 @@ func (w *walker) elements(v reflect.Value) *image {
 }
 
 func (w *walker) entries(v reflect.Value) *image {
-	var parts []entryOf
+	var parts []mapEntry
 	for entries := v.MapRange(); entries.Next(); {
-		parts = append(parts, entryOf{w.key(entries.Key()), entries.Value()})
+		parts = append(parts, mapEntry{w.key(entries.Key()), entries.Value()})
 	}
 	return w.table(parts)
 }
 
-// entryOf is a map entry whose value has not been walked yet.
-type entryOf struct {
+// mapEntry is a map entry whose value has not been walked yet.
+type mapEntry struct {
 	name  string
 	value reflect.Value
 }
 
 // table returns the image of a map with the given entries. It walks them sorted by name, because the image of a cycle
 // depends on where the walk enters it.
-func (w *walker) table(entries []entryOf) *image {
-	slices.SortStableFunc(entries, func(a, b entryOf) int { return strings.Compare(a.name, b.name) })
+func (w *walker) table(entries []mapEntry) *image {
+	slices.SortStableFunc(entries, func(a, b mapEntry) int { return strings.Compare(a.name, b.name) })
 	parts := make([]part, len(entries))
 	for i, e := range entries {
-		if parts[i] = (part{e.name, w.inside(e.value)}); i > 0 && strings.TrimRight(parts[i-1].name, "'") == e.name {
+		if parts[i] = (part{e.name, w.walkCopy(e.value)}); i > 0 && strings.TrimRight(parts[i-1].name, "'") == e.name {
 			parts[i].name = parts[i-1].name + "'" // distinct keys can have one name, such as pointers to equal values
 		}
 	}
@@ -247,8 +247,8 @@ func (w *walker) key(v reflect.Value) string {
 	case reflect.Slice: // a radix tree has bytes as keys, often with a zero at the end
 		return "[" + strconv.Quote(strings.TrimRight(string(v.Bytes()), "\x00")) + "]"
 	}
-	m := w.inside(v)
-	if text := m.plain(3); len(text) < 80 && !strings.Contains(text, "...") && !strings.Contains(text, " entries") {
+	m := w.walkCopy(v)
+	if text := m.format(3); len(text) < 80 && !strings.Contains(text, "...") && !strings.Contains(text, " entries") {
 		return "[" + text + "]"
 	}
 	return fmt.Sprintf("[%s #%x]", v.Type(), m.sum)

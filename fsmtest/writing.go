@@ -23,25 +23,25 @@ import (
 // slowSnapshot is the delay before a slow disk writes a snapshot.
 const slowSnapshot = 10 * time.Second
 
-// drivenSnapshot wraps a snapshot and delays writing it if the disk is slow.
-type drivenSnapshot struct {
+// delayedSnapshot wraps a snapshot and delays writing it if the disk is slow.
+type delayedSnapshot struct {
 	raft.FSMSnapshot
-	l       *incarnation
+	inc     *incarnation
 	begun   chan struct{} // closed when Persist begins or the snapshot is abandoned
 	once    sync.Once
 	release func()
 }
 
-// takes wraps the result of the machine's Snapshot method in a drivenSnapshot, and records it as the newest.
-func (l *incarnation) takes(taken raft.FSMSnapshot) raft.FSMSnapshot {
-	l.mu.Lock()
-	defer l.mu.Unlock()
-	l.taken = &drivenSnapshot{FSMSnapshot: taken, l: l, begun: make(chan struct{}), release: sync.OnceFunc(taken.Release)}
-	return l.taken
+// wrapSnapshot wraps the result of the machine's Snapshot method in a delayedSnapshot, and records it as the newest.
+func (inc *incarnation) wrapSnapshot(taken raft.FSMSnapshot) raft.FSMSnapshot {
+	inc.mu.Lock()
+	defer inc.mu.Unlock()
+	inc.taken = &delayedSnapshot{FSMSnapshot: taken, inc: inc, begun: make(chan struct{}), release: sync.OnceFunc(taken.Release)}
+	return inc.taken
 }
 
 // begin marks the snapshot as begun, and reports whether the caller is the first to write or abandon it.
-func (s *drivenSnapshot) begin() (first bool) {
+func (s *delayedSnapshot) begin() (first bool) {
 	s.once.Do(func() {
 		first = true
 		close(s.begun)
@@ -49,47 +49,47 @@ func (s *drivenSnapshot) begin() (first bool) {
 	return first
 }
 
-// awaitWriting waits until raft has begun to write the machine's newest snapshot, and returns nil. If the incarnation
+// awaitPersist waits until raft has begun to write the machine's newest snapshot, and returns nil. If the incarnation
 // dies or one second passes first, it returns the unwritten snapshot. The timeout is needed because raft may be
 // waiting for another call into the machine.
-func (l *incarnation) awaitWriting() (unwritten *drivenSnapshot) {
-	l.mu.Lock()
-	taken := l.taken
-	l.mu.Unlock()
+func (inc *incarnation) awaitPersist() (unwritten *delayedSnapshot) {
+	inc.mu.Lock()
+	taken := inc.taken
+	inc.mu.Unlock()
 	if taken == nil {
 		return nil
 	}
 	select {
 	case <-taken.begun:
 		return nil
-	case <-l.dead:
+	case <-inc.dead:
 	case <-time.After(time.Second):
 	}
 	return taken
 }
 
-// giveWay prevents a deadlock. If a call into the machine is blocked, presumably on a lock that the snapshot holds, and
-// raft has not begun to write the snapshot, giveWay releases it. Raft might never begin: its takeSnapshot needs the
+// releaseIfBlocking prevents a deadlock. If a call into the machine is blocked, presumably on a lock that the snapshot holds, and
+// raft has not begun to write the snapshot, releaseIfBlocking releases it. Raft might never begin: its takeSnapshot needs the
 // main loop before it calls Persist, and during installSnapshot that loop waits for the blocked machine.
-func (s *drivenSnapshot) giveWay() {
-	if s.l.isBlocked() && s.begin() {
+func (s *delayedSnapshot) releaseIfBlocking() {
+	if s.inc.isBlocked() && s.begin() {
 		s.release()
 	}
 }
 
 // Persist implements raft.FSMSnapshot.
-func (s *drivenSnapshot) Persist(to raft.SnapshotSink) (err error) {
+func (s *delayedSnapshot) Persist(to raft.SnapshotSink) (err error) {
 	if !s.begin() {
 		return errors.New("the snapshot was given up")
 	}
 	to.(*storeSink).step = plan.InPublish
-	if s.l.m.slow.Load() > 0 {
-		s.l.dawdle(slowSnapshot)
+	if s.inc.member.slow.Load() > 0 {
+		s.inc.sleepUnlessBlocked(slowSnapshot)
 	}
 	defer func() {
 		if p := recover(); p != nil {
 			err = fmt.Errorf("panic: %v", p)
-			s.l.m.c.fails(s.l, "Persist", nil, err, callers(debug.Stack()))
+			s.inc.member.cluster.recordFailure(s.inc, "Persist", nil, err, callers(debug.Stack()))
 		}
 	}()
 	defer s.release()
@@ -97,48 +97,48 @@ func (s *drivenSnapshot) Persist(to raft.SnapshotSink) (err error) {
 }
 
 // Release implements raft.FSMSnapshot.
-func (s *drivenSnapshot) Release() {
+func (s *delayedSnapshot) Release() {
 	s.begin()
 	s.release()
 }
 
-// enters records that a call into the state machine begins (in is true) or ends.
-func (l *incarnation) enters(in bool) {
-	l.mu.Lock()
-	l.busy = in
-	l.mu.Unlock()
+// setBusy records that a call into the state machine begins (in is true) or ends.
+func (inc *incarnation) setBusy(in bool) {
+	inc.mu.Lock()
+	inc.busy = in
+	inc.mu.Unlock()
 	if in {
 		select {
-		case l.entering <- struct{}{}:
+		case inc.entering <- struct{}{}:
 		default:
 		}
 	}
 }
 
-func (l *incarnation) isBusy() bool {
-	l.mu.Lock()
-	defer l.mu.Unlock()
-	return l.busy
+func (inc *incarnation) isBusy() bool {
+	inc.mu.Lock()
+	defer inc.mu.Unlock()
+	return inc.busy
 }
 
-// idleTurns is the number of times that isBlocked yields to other goroutines before it concludes that a call into the
+// blockedYields is the number of times that isBlocked yields to other goroutines before it concludes that a call into the
 // machine is blocked on a lock. A timeout in real time would make runs depend on the computer's load.
-const idleTurns = 1000
+const blockedYields = 1000
 
-// dawdle sleeps for d in virtual time, to simulate a slow disk before a snapshot is written. It returns early if a call
+// sleepUnlessBlocked sleeps for d in virtual time, to simulate a slow disk before a snapshot is written. It returns early if a call
 // into the machine blocks on a lock: the snapshot may hold that lock until it is written, and virtual time cannot
 // advance meanwhile.
-func (l *incarnation) dawdle(d time.Duration) {
+func (inc *incarnation) sleepUnlessBlocked(d time.Duration) {
 	over := time.NewTimer(d)
 	defer over.Stop()
 	for {
 		select {
 		case <-over.C:
 			return
-		case <-l.dead:
+		case <-inc.dead:
 			return
-		case <-l.entering:
-			if l.isBlocked() {
+		case <-inc.entering:
+			if inc.isBlocked() {
 				return
 			}
 		}
@@ -146,9 +146,9 @@ func (l *incarnation) dawdle(d time.Duration) {
 }
 
 // isBlocked reports whether the machine is in a call that stays blocked while other goroutines run.
-func (l *incarnation) isBlocked() bool {
-	for turn := 0; l.isBusy(); turn++ {
-		if turn == idleTurns {
+func (inc *incarnation) isBlocked() bool {
+	for turn := 0; inc.isBusy(); turn++ {
+		if turn == blockedYields {
 			return true
 		}
 		runtime.Gosched()
