@@ -150,7 +150,7 @@ func TestDamagedTermCutsNothingOff(t *testing.T) {
 	if _, err := reconcileLog(log, raft.SnapshotMeta{Index: 5, Term: 3}); !IsLoss(err) {
 		t.Errorf("fit to the checkpoint: %v", err)
 	}
-	if err := cutAfter(conflict(5, 3), log); !IsLoss(err) {
+	if err := truncateConflict(newConflictError(5, 3), log); !IsLoss(err) {
 		t.Errorf("cut: %v", err)
 	}
 	if last, err := log.LastIndex(); err != nil || last != 9 {

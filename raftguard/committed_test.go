@@ -28,7 +28,7 @@ func TestCommitGuard(t *testing.T) {
 	}{
 		"heartbeat":              {leaderLog{term: 4}, 0},
 		"same log":               {leaderLog{term: 4, previous: Position{5, 2}, entries: entry(6, 4, "own")}, 0},
-		"nothing new":            {leaderLog{term: 4, previous: Position{6, 4}, ends: true}, 0},
+		"nothing new":            {leaderLog{term: 4, previous: Position{6, 4}, previousIsLast: true}, 0},
 		"uncommitted entry":      {leaderLog{term: 5, previous: Position{6, 4}, entries: entry(7, 5, "other")}, 0},
 		"compacted entry":        {leaderLog{term: 5, previous: Position{1, 1}, entries: entry(2, 2, "own")}, 0},
 		"committed entry":        {leaderLog{term: 5, previous: Position{5, 2}, entries: entry(6, 5, "other")}, 6},
@@ -36,7 +36,7 @@ func TestCommitGuard(t *testing.T) {
 		"later term, compacted":  {leaderLog{term: 5, previous: Position{2, 5}}, 2},
 		"earlier term, later on": {leaderLog{term: 5, previous: Position{9, 3}}, 9},
 		"same term, other data":  {leaderLog{term: 4, previous: Position{5, 2}, entries: entry(6, 4, "other")}, 6},
-		"same term, shorter log": {leaderLog{term: 4, previous: Position{5, 2}, ends: true}, 6},
+		"same term, shorter log": {leaderLog{term: 4, previous: Position{5, 2}, previousIsLast: true}, 6},
 	} {
 		hint := &memoryHint{Position{6, 4}}
 		g := newCommitGuard(&Config{Commits: hint}, log, &logBase{3, 2})

@@ -34,9 +34,9 @@ func TestContactsCountFromWhenTheyWereSent(t *testing.T) {
 			_ = transport.AppendEntries("n2", "n2", &raft.AppendEntriesRequest{Term: 3}, &raft.AppendEntriesResponse{})
 			return sent
 		}
-		since := func(term uint64, at time.Time) bool { return transport.contacts.since("n2", term, at) }
+		since := func(term uint64, at time.Time) bool { return transport.contacts.ackedSince("n2", term, at) }
 		first := send()
-		if !since(3, first) || since(3, first.Add(1)) || since(2, first) || since(4, first) || transport.contacts.since("n3", 3, first) {
+		if !since(3, first) || since(3, first.Add(1)) || since(2, first) || since(4, first) || transport.contacts.ackedSince("n3", 3, first) {
 			t.Error("the first answer")
 		}
 		network.err = errors.New("lost")

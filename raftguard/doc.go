@@ -111,11 +111,11 @@
 //
 //	goroutine             purpose                                           ended by
 //	transport.start       receives requests                                 Close
-//	transport.beat        one per heartbeat that waits for raft             Close
-//	transport.reporting   one per vote request that waits for raft          Close
-//	transport.refuse      one per refused snapshot, to drain its stream     Close
+//	transport.handleHeartbeat        one per heartbeat that waits for raft             Close
+//	transport.withPiggyback   one per vote request that waits for raft          Close
+//	transport.drainAndRespond      one per refused snapshot, to drain its stream     Close
 //	transport.poll        one per follower that is polled for a read        Close
-//	termSurvey.ask        one per voter that is asked for its term          Close
+//	termSurvey.queryTerm        one per voter that is asked for its term          Close
 //	drainedPipeline.run   one per follower that raft replicates to          raft closing the pipeline
 //	parallelLog.StoreLogs one per log write concurrent with replication     Shutdown
 //	roleWatcher.run       watches for changes of role                       Shutdown

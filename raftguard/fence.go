@@ -9,8 +9,8 @@ import (
 	"github.com/hashicorp/raft"
 )
 
-// errEnded is returned to raft once the replica is fenced.
-var errEnded = errors.New("this replica has ended")
+// errFenced is returned to raft once the replica is fenced.
+var errFenced = errors.New("this replica has ended")
 
 // Fence isolates a replica at its first failure. Once Stop has returned, raft can reach neither the network nor the
 // state machine.
@@ -20,8 +20,8 @@ type Fence struct {
 	done   chan struct{}
 
 	// mu guards cut, which closes all connections. cut is nil until the transport exists.
-	mu  sync.Mutex
-	cut func()
+	mu         sync.Mutex
+	disconnect func()
 }
 
 // NewFence returns a Fence that has not been stopped. Create one each time a replica starts.
@@ -33,7 +33,7 @@ func (f *Fence) Stop(reason error) {
 	f.once.Do(func() {
 		f.reason.Store(&reason)
 		f.mu.Lock()
-		cut := f.cut
+		cut := f.disconnect
 		f.mu.Unlock()
 		if cut != nil {
 			cut()
@@ -53,18 +53,18 @@ func (f *Fence) Err() error {
 	return nil
 }
 
-// cuts registers the function that closes all connections. If the replica is already fenced, it calls cut at once.
-func (f *Fence) cuts(cut func()) {
+// onStop registers the function that closes all connections. If the replica is already fenced, it calls cut at once.
+func (f *Fence) onStop(cut func()) {
 	f.mu.Lock()
-	f.cut = cut
+	f.disconnect = cut
 	f.mu.Unlock()
 	if f.Err() != nil {
 		cut()
 	}
 }
 
-// fenced wraps machine so that the fence blocks calls to it. The result implements the same optional interfaces.
-func fenced(machine raft.FSM, fence *Fence) raft.FSM {
+// newFencedFSM wraps machine so that the fence blocks calls to it. The result implements the same optional interfaces.
+func newFencedFSM(machine raft.FSM, fence *Fence) raft.FSM {
 	base := &fencedFSM{machine, fence}
 	batching, batches := machine.(raft.BatchingFSM)
 	keeper, keeps := machine.(raft.ConfigurationStore)
@@ -98,7 +98,7 @@ type fencedFSM struct {
 // Apply implements raft.FSM.
 func (f *fencedFSM) Apply(entry *raft.Log) any {
 	if f.fence.Err() != nil {
-		return errEnded
+		return errFenced
 	}
 	return f.machine.Apply(entry)
 }
@@ -106,7 +106,7 @@ func (f *fencedFSM) Apply(entry *raft.Log) any {
 // Snapshot implements raft.FSM.
 func (f *fencedFSM) Snapshot() (raft.FSMSnapshot, error) {
 	if f.fence.Err() != nil {
-		return nil, errEnded
+		return nil, errFenced
 	}
 	return f.machine.Snapshot()
 }
@@ -114,7 +114,7 @@ func (f *fencedFSM) Snapshot() (raft.FSMSnapshot, error) {
 // Restore implements raft.FSM.
 func (f *fencedFSM) Restore(from io.ReadCloser) error {
 	if f.fence.Err() != nil {
-		return errors.Join(errEnded, from.Close())
+		return errors.Join(errFenced, from.Close())
 	}
 	return f.machine.Restore(from)
 }
@@ -131,7 +131,7 @@ func (f fencedBatches) ApplyBatch(entries []*raft.Log) []any {
 	}
 	answers := make([]any, len(entries))
 	for i := range answers {
-		answers[i] = errEnded
+		answers[i] = errFenced
 	}
 	return answers
 }

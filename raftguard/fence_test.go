@@ -28,21 +28,21 @@ func TestFence(t *testing.T) {
 		machine        raft.FSM
 		batches, keeps bool
 	}{{plain{}, false, false}, {batching{}, true, false}, {keeping{}, false, true}, {both{}, true, true}} {
-		f := fenced(c.machine, fence)
-		if err, ok := f.Apply(&raft.Log{}).(error); !ok || !errors.Is(err, errEnded) {
+		f := newFencedFSM(c.machine, fence)
+		if err, ok := f.Apply(&raft.Log{}).(error); !ok || !errors.Is(err, errFenced) {
 			t.Errorf("Apply: %v", err)
 		}
-		if _, err := f.Snapshot(); !errors.Is(err, errEnded) {
+		if _, err := f.Snapshot(); !errors.Is(err, errFenced) {
 			t.Errorf("Snapshot: %v", err)
 		}
-		if err := f.Restore(io.NopCloser(nil)); !errors.Is(err, errEnded) {
+		if err := f.Restore(io.NopCloser(nil)); !errors.Is(err, errFenced) {
 			t.Errorf("Restore: %v", err)
 		}
 		b, is := f.(raft.BatchingFSM)
 		if is != c.batches {
 			t.Errorf("%T takes batches: %v", c.machine, is)
 		} else if is {
-			if answers := b.ApplyBatch(make([]*raft.Log, 2)); len(answers) != 2 || answers[1] != error(errEnded) {
+			if answers := b.ApplyBatch(make([]*raft.Log, 2)); len(answers) != 2 || answers[1] != error(errFenced) {
 				t.Errorf("ApplyBatch: %v", answers)
 			}
 		}
@@ -66,12 +66,12 @@ func (configurations) StoreConfiguration(uint64, raft.Configuration) { panic("be
 // Connections that are established after the replica has stopped are closed at once.
 func TestFenceCutsWhatComesLater(t *testing.T) {
 	fence, cut := NewFence(), 0
-	fence.cuts(func() { cut++ })
+	fence.onStop(func() { cut++ })
 	if cut != 0 {
 		t.Fatal("cut before the end")
 	}
 	fence.Stop(io.EOF)
-	fence.cuts(func() { cut++ })
+	fence.onStop(func() { cut++ })
 	if cut != 2 {
 		t.Errorf("cut %d times, want 2", cut)
 	}

@@ -9,15 +9,15 @@ import (
 	"github.com/hashicorp/raft"
 )
 
-// handoverTimeouts is how many election timeouts a leader may refuse commands during a leadership transfer. Raft allows
+// transferTimeouts is how many election timeouts a leader may refuse commands during a leadership transfer. Raft allows
 // a transfer one timeout, and then waits for the request in flight.
-const handoverTimeouts = 3
+const transferTimeouts = 3
 
-// handover restarts a leader that is stuck in a leadership transfer. In hashicorp/raft 1.7.3, a second transfer to a
+// transferGuard restarts a leader that is stuck in a leadership transfer. In hashicorp/raft 1.7.3, a second transfer to a
 // peer whose replication stalled and then ended blocks forever on a channel send (leadershipTransfer,
 // triggerDeferErrorCh). Raft then refuses all commands and membership changes until it restarts, even in later terms. A
 // leader whose transfer merely failed twice, with no command in between, is restarted too; another replica then leads.
-type handover struct {
+type transferGuard struct {
 	limit time.Duration
 	term  func() uint64
 	now   func() time.Time
@@ -25,26 +25,26 @@ type handover struct {
 
 	// mu guards the fields below. since is the time from which raft has refused every command because of a transfer, or
 	// zero while it accepts commands. refused is the term in which those refusals began.
-	mu      sync.Mutex
-	since   time.Time
-	refused uint64
+	mu            sync.Mutex
+	refusingSince time.Time
+	sinceTerm     uint64
 }
 
-// ended is called with the result of each proposed entry. It stops the replica with a *ReopenError once raft has
+// observe is called with the result of each proposed entry. It stops the replica with a *ReopenError once raft has
 // returned only ErrLeadershipTransferInProgress for longer than h.limit, within one term.
-func (h *handover) ended(err error) {
+func (h *transferGuard) observe(err error) {
 	h.mu.Lock()
 	defer h.mu.Unlock()
 	if !errors.Is(err, raft.ErrLeadershipTransferInProgress) {
-		h.since = time.Time{}
+		h.refusingSince = time.Time{}
 		return
 	}
 	term, now := h.term(), h.now()
-	if h.since.IsZero() || h.refused != term {
-		h.since, h.refused = now, term
+	if h.refusingSince.IsZero() || h.sinceTerm != term {
+		h.refusingSince, h.sinceTerm = now, term
 		return
 	}
-	if lasted := now.Sub(h.since); lasted > h.limit {
+	if lasted := now.Sub(h.refusingSince); lasted > h.limit {
 		h.fence.Stop(&ReopenError{Why: fmt.Sprintf(
 			"raft has refused every round for %v, in term %d, because a leadership transfer is stuck", lasted, term)})
 	}

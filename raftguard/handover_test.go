@@ -33,10 +33,10 @@ func TestHandoverThatDoesNotEnd(t *testing.T) {
 		t.Run(test.name, func(t *testing.T) {
 			fence := NewFence()
 			now, term := time.Unix(1e9, 0), uint64(0)
-			h := &handover{limit: 2 * time.Second, term: func() uint64 { return term }, now: func() time.Time { return now }, fence: fence}
+			h := &transferGuard{limit: 2 * time.Second, term: func() uint64 { return term }, now: func() time.Time { return now }, fence: fence}
 			for _, r := range test.rounds {
 				now, term = now.Add(r.after), r.term
-				h.ended(r.err)
+				h.observe(r.err)
 			}
 			var again *ReopenError
 			if errors.As(fence.Err(), &again) != test.stops {

@@ -80,39 +80,39 @@ func (g *installGuard) decide(term, index uint64) (decided bool, response *raft.
 	return true, response, nil
 }
 
-// onward returns req without the entries that this replica's checkpoint already covers, if req starts before the local
+// trimCompacted returns req without the entries that this replica's checkpoint already covers, if req starts before the local
 // log does. This is safe because the checkpoint's last entry is committed, and so is in every leader's log. Raft would
 // reject the untrimmed request, since it lacks the previous entry. A leader unaware of the newer checkpoint would then
 // resend its own checkpoint forever.
-func (g *installGuard) onward(req *raft.AppendEntriesRequest) *raft.AppendEntriesRequest {
+func (g *installGuard) trimCompacted(req *raft.AppendEntriesRequest) *raft.AppendEntriesRequest {
 	base := g.base()
 	if base == nil || req.PrevLogEntry >= base.index || req.Term < g.term() {
 		return req
 	}
-	looked := req.PrevLogEntry
+	probeIndex := req.PrevLogEntry
 	// There is no previous entry: the request is a heartbeat, or starts at the first entry of the log.
-	if looked == 0 {
+	if probeIndex == 0 {
 		if len(req.Entries) == 0 {
 			return req
 		}
-		looked = req.Entries[0].Index
+		probeIndex = req.Entries[0].Index
 	}
-	if err := g.log.GetLog(looked, new(raft.Log)); !errors.Is(err, raft.ErrLogNotFound) {
+	if err := g.log.GetLog(probeIndex, new(raft.Log)); !errors.Is(err, raft.ErrLogNotFound) {
 		return req
 	}
-	onward := *req
-	onward.PrevLogEntry, onward.PrevLogTerm = base.index, base.term
-	for len(onward.Entries) > 0 && onward.Entries[0].Index <= base.index {
-		onward.Entries = onward.Entries[1:]
+	trimmed := *req
+	trimmed.PrevLogEntry, trimmed.PrevLogTerm = base.index, base.term
+	for len(trimmed.Entries) > 0 && trimmed.Entries[0].Index <= base.index {
+		trimmed.Entries = trimmed.Entries[1:]
 	}
-	return &onward
+	return &trimmed
 }
 
-// watch wraps the stream of a leader's checkpoint. The first Read fails if the checkpoint has become stale or conflicts
+// checkedReader wraps the stream of a leader's checkpoint. The first Read fails if the checkpoint has become stale or conflicts
 // with the log. The check is made there because raft reads on its main goroutine, the only place where its state cannot
 // change concurrently.
-func (g *installGuard) watch(under io.Reader, req *raft.InstallSnapshotRequest) io.Reader {
-	return &lastLook{Reader: under, look: func() error {
+func (g *installGuard) checkedReader(under io.Reader, req *raft.InstallSnapshotRequest) io.Reader {
+	return &precheckReader{Reader: under, check: func() error {
 		if req.LastLogIndex <= g.attached().AppliedIndex() {
 			return errStaleInstall
 		}
@@ -122,16 +122,16 @@ func (g *installGuard) watch(under io.Reader, req *raft.InstallSnapshotRequest) 
 			return nil
 		}
 		if err == nil {
-			g.onConflict(conflict(req.LastLogIndex, req.LastLogTerm))
+			g.onConflict(newConflictError(req.LastLogIndex, req.LastLogTerm))
 			err = errConflict
 		}
 		return err
 	}}
 }
 
-// installed calls g.onInstalled if raft's answer says that the checkpoint was installed. It returns the answer for the
+// finishInstall calls g.onInstalled if raft's answer says that the checkpoint was installed. It returns the answer for the
 // leader, changed to a failure if onInstalled fails.
-func (g *installGuard) installed(answer raft.RPCResponse, req *raft.InstallSnapshotRequest) raft.RPCResponse {
+func (g *installGuard) finishInstall(answer raft.RPCResponse, req *raft.InstallSnapshotRequest) raft.RPCResponse {
 	response, ok := answer.Response.(*raft.InstallSnapshotResponse)
 	if !ok || !response.Success || answer.Error != nil {
 		return answer
@@ -142,18 +142,18 @@ func (g *installGuard) installed(answer raft.RPCResponse, req *raft.InstallSnaps
 	return answer
 }
 
-// lastLook is a reader that calls look before the first byte is read. If look fails, that Read returns its error; later
+// precheckReader is a reader that calls look before the first byte is read. If look fails, that Read returns its error; later
 // calls read the stream, so that raft can drain it.
-type lastLook struct {
+type precheckReader struct {
 	io.Reader
-	look   func() error
-	looked bool
+	check   func() error
+	checked bool
 }
 
-func (l *lastLook) Read(p []byte) (int, error) {
-	if !l.looked {
-		l.looked = true
-		if err := l.look(); err != nil {
+func (l *precheckReader) Read(p []byte) (int, error) {
+	if !l.checked {
+		l.checked = true
+		if err := l.check(); err != nil {
 			return 0, err
 		}
 	}

@@ -36,7 +36,7 @@ func TestRequestsFromBeforeTheCheckpointBeginWithIt(t *testing.T) {
 	} {
 		t.Run(name, func(t *testing.T) {
 			sent := &raft.AppendEntriesRequest{Term: 3, PrevLogEntry: c.prev, PrevLogTerm: 1, Entries: entries(c.first, c.last)}
-			got := guard.onward(sent)
+			got := guard.trimCompacted(sent)
 			if got.PrevLogEntry != c.wantPrev || len(got.Entries) != c.want {
 				t.Fatalf("entry before %d and %d entries, want %d and %d", got.PrevLogEntry, len(got.Entries), c.wantPrev, c.want)
 			}

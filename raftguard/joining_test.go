@@ -54,7 +54,7 @@ func TestJoiningLog(t *testing.T) {
 				t.Errorf("%s, the next: %v", name, err)
 			}
 		}
-		j.joined()
+		j.finishJoining()
 		if err := log.StoreLog(&raft.Log{Index: 99, Term: 99}); err != nil {
 			t.Errorf("%s, when it has joined: %v", name, err)
 		}
@@ -71,16 +71,16 @@ func TestJoinerWantsTheLeadersTerm(t *testing.T) {
 	}
 	marker := &memo{on: true, strictly: false}
 	j, err := newJoiner(marker, log, raft.NewInmemSnapshotStore(), slog.New(slog.DiscardHandler))
-	if err != nil || !j.on.Load() {
+	if err != nil || !j.joining.Load() {
 		t.Fatal("not joining", err)
 	}
 	for _, index := range []uint64{0, 3, 9} {
-		if j.committed(index, 2); !j.on.Load() {
+		if j.observeCommit(index, 2); !j.joining.Load() {
 			t.Errorf("joined with commit index %d", index)
 		}
 	}
-	j.committed(4, 2)
-	if again, err := newJoiner(marker, log, j.checkpoints, j.logger); j.on.Load() || err != nil || again.on.Load() {
+	j.observeCommit(4, 2)
+	if again, err := newJoiner(marker, log, j.checkpoints, j.logger); j.joining.Load() || err != nil || again.joining.Load() {
 		t.Errorf("still joining: %v", err)
 	}
 }
@@ -110,15 +110,15 @@ func TestFounderHasJoined(t *testing.T) {
 				t.Fatal(err)
 			}
 			if tc.asks {
-				j.note(&j.stood, tc.last, 2)
+				j.recordElection(&j.campaignTerm, tc.last, 2)
 			}
 			if tc.voted {
-				j.note(&j.voted, tc.last, 2)
+				j.recordElection(&j.votedTerm, tc.last, 2)
 			}
-			if in := (map[bool]*atomic.Uint64{true: &j.stood, false: &j.voted})[tc.leads]; in != nil {
-				j.elected(in, tc.term)
+			if in := (map[bool]*atomic.Uint64{true: &j.campaignTerm, false: &j.votedTerm})[tc.leads]; in != nil {
+				j.observeElection(in, tc.term)
 			}
-			if on, err := marker.Joining(); err != nil || on == tc.joins || j.on.Load() == tc.joins {
+			if on, err := marker.Joining(); err != nil || on == tc.joins || j.joining.Load() == tc.joins {
 				t.Errorf("joining is %v, want it to be over: %v, %v", on, tc.joins, err)
 			}
 		})
@@ -139,11 +139,11 @@ func TestReplicaJoinsByACheckpoint(t *testing.T) {
 		t.Fatal(err)
 	}
 	for _, at := range []struct{ index, term uint64 }{{7, 3}, {8, 2}, {6, 2}} {
-		if j.committed(at.index, at.term); !j.on.Load() {
+		if j.observeCommit(at.index, at.term); !j.joining.Load() {
 			t.Errorf("joined with commit index %d of term %d", at.index, at.term)
 		}
 	}
-	if j.committed(7, 2); j.on.Load() {
+	if j.observeCommit(7, 2); j.joining.Load() {
 		t.Error("still joining")
 	}
 }
@@ -157,18 +157,18 @@ func TestStrictJoinerVotesForNobody(t *testing.T) {
 		if err != nil {
 			t.Fatal(err)
 		}
-		rpc := raft.RPC{Command: &raft.RequestVoteRequest{LastLogIndex: newestOfNew}, RespChan: make(chan raft.RPCResponse, 1)}
-		if got := j.withhold(rpc, 1); got != strictly {
+		rpc := raft.RPC{Command: &raft.RequestVoteRequest{LastLogIndex: bootstrapIndex}, RespChan: make(chan raft.RPCResponse, 1)}
+		if got := j.rejectVote(rpc, 1); got != strictly {
 			t.Errorf("strictly %v: withheld %v", strictly, got)
 		}
-		if got := j.stands(newestOfNew); got == strictly {
+		if got := j.mayCampaign(bootstrapIndex); got == strictly {
 			t.Errorf("strictly %v: stands for election: %v", strictly, got)
 		}
-		if j.stands(newestOfNew + 1) {
+		if j.mayCampaign(bootstrapIndex + 1) {
 			t.Errorf("strictly %v: stands for election with a part of what was committed", strictly)
 		}
 		answer := make(chan raft.RPCResponse, 1)
-		if !j.withhold(raft.RPC{Command: &raft.TimeoutNowRequest{}, RespChan: answer}, 1) || (<-answer).Error == nil {
+		if !j.rejectVote(raft.RPC{Command: &raft.TimeoutNowRequest{}, RespChan: answer}, 1) || (<-answer).Error == nil {
 			t.Errorf("strictly %v: leadership was handed on to it", strictly)
 		}
 	}

@@ -19,8 +19,8 @@ func TestJoinAfterJoinedMarksNothing(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	j.joined()
-	if err := j.joins(); err != nil || marker.joining {
+	j.finishJoining()
+	if err := j.joinStrictly(); err != nil || marker.joining {
 		t.Errorf("joining: %v, error %v", marker.joining, err)
 	}
 }

@@ -29,7 +29,7 @@ func TestLastLook(t *testing.T) {
 		var ended error
 		g := &installGuard{log: store, onConflict: func(err error) { ended = err }}
 		g.attach(beaten{term: 5, applied: tc.applied})
-		r := g.watch(bytes.NewReader([]byte("stream")), &raft.InstallSnapshotRequest{LastLogIndex: tc.index, LastLogTerm: tc.term})
+		r := g.checkedReader(bytes.NewReader([]byte("stream")), &raft.InstallSnapshotRequest{LastLogIndex: tc.index, LastLogTerm: tc.term})
 		text, err := io.ReadAll(r)
 		if !errors.Is(err, tc.want) || (ended != nil) != tc.conflict {
 			t.Errorf("%s: %v, ended by %v, want %v", name, err, ended, tc.want)

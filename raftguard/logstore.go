@@ -42,7 +42,7 @@ type guardedLog struct {
 	// monotonic reports that the store allows no gap between entries.
 	monotonic bool
 	// stall detects writes that hang.
-	stall stall
+	stall stallDetector
 }
 
 // logBase identifies a log entry by index and term.
@@ -98,7 +98,7 @@ func (g *guardedLog) StoreLog(entry *raft.Log) error { return g.StoreLogs([]*raf
 
 // StoreLogs implements raft.LogStore.
 func (g *guardedLog) StoreLogs(entries []*raft.Log) error {
-	defer g.stall.writing()()
+	defer g.stall.beginWrite()()
 	if g.monotonic && len(entries) > 0 {
 		if err := g.emptyBeforeGap(entries[0].Index); err != nil {
 			return err
@@ -177,7 +177,7 @@ func (g *guardedStable) Set(key, value []byte) error {
 // Get implements raft.StableStore.
 func (g *guardedStable) Get(key []byte) ([]byte, error) {
 	value, err := g.under.Get(key)
-	return value, g.read(key, err)
+	return value, g.checkRead(key, err)
 }
 
 // SetUint64 implements raft.StableStore.
@@ -191,12 +191,12 @@ func (g *guardedStable) SetUint64(key []byte, value uint64) error {
 // GetUint64 implements raft.StableStore.
 func (g *guardedStable) GetUint64(key []byte) (uint64, error) {
 	value, err := g.under.GetUint64(key)
-	return value, g.read(key, err)
+	return value, g.checkRead(key, err)
 }
 
-// read handles err, the result of reading key. If err is nil or reports a missing key, it is returned unchanged, since
+// checkRead handles err, the result of reading key. If err is nil or reports a missing key, it is returned unchanged, since
 // raft matches that error's text. Any other error fences the replica and is returned as a *StorageError.
-func (g *guardedStable) read(key []byte, err error) error {
+func (g *guardedStable) checkRead(key []byte, err error) error {
 	if err == nil || isMissing(err) {
 		return err
 	}
@@ -205,9 +205,9 @@ func (g *guardedStable) read(key []byte, err error) error {
 	return failure
 }
 
-// wholeLog returns a *gapError if the log does not reach back to index 1. It is for a replica without a checkpoint,
+// checkLogStart returns a *gapError if the log does not reach back to index 1. It is for a replica without a checkpoint,
 // where raft would panic on such a log.
-func wholeLog(log raft.LogStore) error {
+func checkLogStart(log raft.LogStore) error {
 	first, err := log.FirstIndex()
 	if err == nil && first > 1 {
 		err = &gapError{first: first}

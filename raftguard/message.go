@@ -2,25 +2,25 @@ package raftguard
 
 import "github.com/hashicorp/raft"
 
-// entriesBytes limits the size of the entries in one message, except for a single larger entry. Raft limits only their
+// maxEntriesBytes limits the size of the entries in one message, except for a single larger entry. Raft limits only their
 // number, and its decoder needs several times the size of a message in memory.
-const entriesBytes = 8 << 20
+const maxEntriesBytes = 8 << 20
 
 // AppendEntries implements raft.AppendPipeline.
 func (p *drainedPipeline) AppendEntries(req *raft.AppendEntriesRequest, resp *raft.AppendEntriesResponse) (raft.AppendFuture, error) {
 	if err := p.stall.err(); err != nil {
 		return nil, err
 	}
-	shorten(req)
+	limitEntries(req)
 	return p.AppendPipeline.AppendEntries(req, resp)
 }
 
-// shorten drops entries from the end of a request until it fits in entriesBytes, but always keeps the first. Raft reads
+// limitEntries drops entries from the end of a request until it fits in maxEntriesBytes, but always keeps the first. Raft reads
 // the request afterwards to see what was sent, and continues from there.
-func shorten(req *raft.AppendEntriesRequest) {
+func limitEntries(req *raft.AppendEntriesRequest) {
 	size := 0
 	for i, e := range req.Entries {
-		if size += payloadBytes(e); i > 0 && size > entriesBytes {
+		if size += payloadBytes(e); i > 0 && size > maxEntriesBytes {
 			// Clear the dropped entries, or the slice would keep them in memory until the follower answers.
 			clear(req.Entries[i:])
 			req.Entries = req.Entries[:i]

@@ -12,17 +12,17 @@ func TestMessagesAreShortened(t *testing.T) {
 	entry := func(size int) *raft.Log { return &raft.Log{Data: make([]byte, size)} }
 	for _, c := range []struct{ sizes, want []int }{
 		{nil, nil},
-		{[]int{entriesBytes + 1}, []int{entriesBytes + 1}},
-		{[]int{entriesBytes + 1, 0}, []int{entriesBytes + 1}},
-		{[]int{entriesBytes - 1, 1, 1, 1}, []int{entriesBytes - 1, 1}},
-		{[]int{1, entriesBytes, 1}, []int{1}},
+		{[]int{maxEntriesBytes + 1}, []int{maxEntriesBytes + 1}},
+		{[]int{maxEntriesBytes + 1, 0}, []int{maxEntriesBytes + 1}},
+		{[]int{maxEntriesBytes - 1, 1, 1, 1}, []int{maxEntriesBytes - 1, 1}},
+		{[]int{1, maxEntriesBytes, 1}, []int{1}},
 		{[]int{1, 2, 3}, []int{1, 2, 3}},
 	} {
 		var req raft.AppendEntriesRequest
 		for _, size := range c.sizes {
 			req.Entries = append(req.Entries, entry(size))
 		}
-		shorten(&req)
+		limitEntries(&req)
 		var got []int
 		for _, e := range req.Entries {
 			got = append(got, len(e.Data))

@@ -227,7 +227,7 @@ func TestNewRaftRemembersAConflict(t *testing.T) {
 		p := all[0]
 		all.start(t, p, true, servers...)
 		all.write(t, 10)
-		p.guarded.Guards.cfg.Fence.Stop(conflict(p.raft.LastIndex()-3, 99))
+		p.guarded.Guards.cfg.Fence.Stop(newConflictError(p.raft.LastIndex()-3, 99))
 		for _, want := range []uint64{16, 26} { // four entries are cut, once
 			p.stop(t)
 			all.start(t, p, true, servers...)

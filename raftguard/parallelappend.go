@@ -15,15 +15,15 @@ import (
 //   - Every other write. A leader stores a newer term before it follows or votes, so it never acknowledges a copy that
 //     is not on disk.
 
-// ownWrite is a leader's background log write, which raft already considers complete.
-type ownWrite struct {
+// asyncWrite is a leader's background log write, which raft already considers complete.
+type asyncWrite struct {
 	first uint64
 	done  chan struct{}
 	err   error // set before done is closed
 }
 
-// pendingWrite tracks the newest ownWrite. All earlier ones have succeeded.
-type pendingWrite struct{ newest atomic.Pointer[ownWrite] }
+// pendingWrite tracks the newest asyncWrite. All earlier ones have succeeded.
+type pendingWrite struct{ newest atomic.Pointer[asyncWrite] }
 
 // wait waits for the background write, if any, and returns its error.
 func (a *pendingWrite) wait() error {
@@ -35,9 +35,9 @@ func (a *pendingWrite) wait() error {
 	return w.err
 }
 
-// stored waits until the entries of an outgoing request are on the leader's own disk. It returns false if the write
+// waitStored waits until the entries of an outgoing request are on the leader's own disk. It returns false if the write
 // failed or quit was closed.
-func (a *pendingWrite) stored(req *raft.AppendEntriesRequest, quit <-chan struct{}) bool {
+func (a *pendingWrite) waitStored(req *raft.AppendEntriesRequest, quit <-chan struct{}) bool {
 	w := a.newest.Load()
 	if w == nil || len(req.Entries) == 0 || req.Entries[len(req.Entries)-1].Index < w.first {
 		return true
@@ -55,8 +55,8 @@ func (a *pendingWrite) stored(req *raft.AppendEntriesRequest, quit <-chan struct
 type parallelLog struct {
 	under raft.LogStore
 	*pendingWrite
-	// may reports whether StoreLogs may return before these entries are stored.
-	may func([]*raft.Log) bool
+	// mayStoreAsync reports whether StoreLogs may return before these entries are stored.
+	mayStoreAsync func([]*raft.Log) bool
 }
 
 // StoreLog implements raft.LogStore.
@@ -67,10 +67,10 @@ func (l *parallelLog) StoreLogs(entries []*raft.Log) error {
 	if err := l.wait(); err != nil {
 		return err
 	}
-	if len(entries) == 0 || !l.may(entries) {
+	if len(entries) == 0 || !l.mayStoreAsync(entries) {
 		return l.under.StoreLogs(entries)
 	}
-	w := &ownWrite{first: entries[0].Index, done: make(chan struct{})}
+	w := &asyncWrite{first: entries[0].Index, done: make(chan struct{})}
 	l.newest.Store(w)
 	go func() {
 		w.err = l.under.StoreLogs(entries)
@@ -134,10 +134,10 @@ func (g *Guards) maySendAhead(entries []*raft.Log) bool {
 			return false
 		}
 	}
-	return voters(g.raft.GetConfiguration().Configuration().Servers) > 1
+	return countVoters(g.raft.GetConfiguration().Configuration().Servers) > 1
 }
 
-func voters(members []raft.Server) (n int) {
+func countVoters(members []raft.Server) (n int) {
 	for _, s := range members {
 		if s.Suffrage == raft.Voter {
 			n++

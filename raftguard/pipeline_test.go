@@ -51,7 +51,7 @@ func TestPipelineGoesOnWithoutAListener(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		narrow := &narrowPipeline{in: make(chan *raft.AppendEntriesResponse), out: make(chan raft.AppendFuture), quit: make(chan struct{})}
 		go narrow.run()
-		p := drain(narrow, new(stall), new(pendingWrite))
+		p := newDrainedPipeline(narrow, new(stallDetector), new(pendingWrite))
 		sent := make(chan struct{})
 		go func() {
 			for range 10 {

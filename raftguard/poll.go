@@ -21,41 +21,41 @@ const (
 	maxPoll   = 250 * time.Millisecond
 )
 
-// echo is a heartbeat that a follower has answered, with the round-trip time. A poll sends it again to confirm
+// ackedHeartbeat is a heartbeat that a follower has answered, with the round-trip time. A poll sends it again to confirm
 // leadership.
-type echo struct {
+type ackedHeartbeat struct {
 	to      raft.Server
 	request raft.AppendEntriesRequest
-	took    time.Duration
+	rtt     time.Duration
 }
 
-// echoes holds the newest answered heartbeat of each follower. A poll removes the heartbeats that it resends, so an
+// heartbeatCache holds the newest answered heartbeat of each follower. A poll removes the heartbeats that it resends, so an
 // unresponsive follower is not polled twice.
-type echoes struct {
+type heartbeatCache struct {
 	mu   sync.Mutex
-	last map[raft.ServerID]echo
+	last map[raft.ServerID]ackedHeartbeat
 }
 
 func isHeartbeat(req *raft.AppendEntriesRequest) bool {
 	return req.PrevLogEntry == 0 && len(req.Entries) == 0 && req.LeaderCommitIndex == 0
 }
 
-func (e *echoes) note(answered echo) {
+func (e *heartbeatCache) record(answered ackedHeartbeat) {
 	e.mu.Lock()
 	defer e.mu.Unlock()
 	if e.last == nil {
-		e.last = map[raft.ServerID]echo{}
+		e.last = map[raft.ServerID]ackedHeartbeat{}
 	}
 	e.last[answered.to.ID] = answered
 }
 
-// take selects the fastest voting followers that together with the leader form a majority. It removes their heartbeats
+// takeQuorum selects the fastest voting followers that together with the leader form a majority. It removes their heartbeats
 // of the given term from e and returns them, slowest last. It returns nil if too few followers have one.
-func (e *echoes) take(term uint64, members []raft.Server) []echo {
+func (e *heartbeatCache) takeQuorum(term uint64, members []raft.Server) []ackedHeartbeat {
 	e.mu.Lock()
 	defer e.mu.Unlock()
-	var found []echo
-	needed := voters(members) / 2
+	var found []ackedHeartbeat
+	needed := countVoters(members) / 2
 	for _, s := range members {
 		if last, known := e.last[s.ID]; known && s.Suffrage == raft.Voter && last.request.Term == term {
 			found = append(found, last)
@@ -64,7 +64,7 @@ func (e *echoes) take(term uint64, members []raft.Server) []echo {
 	if len(found) < needed {
 		return nil
 	}
-	slices.SortStableFunc(found, func(a, b echo) int { return cmp.Compare(a.took, b.took) })
+	slices.SortStableFunc(found, func(a, b ackedHeartbeat) int { return cmp.Compare(a.rtt, b.rtt) })
 	for _, taken := range found[:needed] {
 		delete(e.last, taken.to.ID)
 	}
@@ -74,7 +74,7 @@ func (e *echoes) take(term uint64, members []raft.Server) []echo {
 // poll resends heartbeats to the fastest followers, and waits until they respond or time out. Each of its goroutines
 // exits when its request completes.
 func (t *transport) poll(term uint64, members []raft.Server) {
-	asked := t.contacts.echoes.take(term, members)
+	asked := t.contacts.heartbeats.takeQuorum(term, members)
 	if len(asked) == 0 {
 		return
 	}
@@ -82,7 +82,7 @@ func (t *transport) poll(term uint64, members []raft.Server) {
 	for _, e := range asked {
 		go func() { ended <- t.AppendEntries(e.to.ID, e.to.Address, &e.request, &raft.AppendEntriesResponse{}) }()
 	}
-	late := time.NewTimer(min(2*asked[len(asked)-1].took+pollSlack, maxPoll))
+	late := time.NewTimer(min(2*asked[len(asked)-1].rtt+pollSlack, maxPoll))
 	defer late.Stop()
 	for range asked {
 		select {

@@ -10,7 +10,7 @@ import (
 	"github.com/hashicorp/raft"
 )
 
-// verifier is what a linearizable read needs to confirm leadership: some methods of *raft.Raft, and followedSince,
+// verifier is what a linearizable read needs to confirm leadership: some methods of *raft.Raft, and quorumAckedSince,
 // which reports whether a majority has acknowledged a request sent after start.
 type verifier interface {
 	State() raft.RaftState
@@ -18,12 +18,12 @@ type verifier interface {
 	CommitIndex() uint64
 	VerifyLeader() raft.Future
 	Barrier(timeout time.Duration) raft.Future
-	followedSince(term uint64, start time.Time) bool
+	quorumAckedSince(term uint64, start time.Time) bool
 }
 
-// reads computes the log index that the state machine must apply before a linearizable read: the commit index when the
+// readIndexer computes the log index that the state machine must apply before a linearizable read: the commit index when the
 // read arrived, once a majority has confirmed the leader (Ongaro §6.4, read index).
-type reads struct {
+type readIndexer struct {
 	raft verifier
 	log  raft.LogStore
 	// poll, if not nil, contacts a majority more cheaply than raft.VerifyLeader.
@@ -37,25 +37,25 @@ type reads struct {
 	term uint64
 }
 
-func (r *reads) index(ctx context.Context) (uint64, error) {
+func (r *readIndexer) index(ctx context.Context) (uint64, error) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	if r.raft.State() != raft.Leader {
 		return 0, raft.ErrNotLeader
 	}
-	if err := r.beginTerm(ctx); err != nil {
+	if err := r.commitInTerm(ctx); err != nil {
 		return 0, err
 	}
 	start, committed := time.Now(), r.raft.CommitIndex()
 	if err := r.verify(ctx, start); err != nil {
 		return 0, err
 	}
-	return r.applicable(committed)
+	return r.lastFSMIndex(committed)
 }
 
-// beginTerm makes sure that an entry of this leader's term is committed: before that, its commit index may lag behind
+// commitInTerm makes sure that an entry of this leader's term is committed: before that, its commit index may lag behind
 // what an earlier leader has committed.
-func (r *reads) beginTerm(ctx context.Context) error {
+func (r *readIndexer) commitInTerm(ctx context.Context) error {
 	term := r.raft.CurrentTerm()
 	if term == r.term {
 		return nil
@@ -75,10 +75,10 @@ func (r *reads) beginTerm(ctx context.Context) error {
 // enough, because it also counts responses to requests sent before start. If those responses were delayed, their
 // senders may since have elected another leader, which may have committed more. The term is checked last, because this
 // replica may itself have voted for another and been re-elected.
-func (r *reads) verify(ctx context.Context, start time.Time) error {
+func (r *readIndexer) verify(ctx context.Context, start time.Time) error {
 	if r.poll != nil {
 		r.poll(r.term)
-		if r.raft.followedSince(r.term, start) && r.raft.State() == raft.Leader && r.raft.CurrentTerm() == r.term {
+		if r.raft.quorumAckedSince(r.term, start) && r.raft.State() == raft.Leader && r.raft.CurrentTerm() == r.term {
 			return nil
 		}
 	}
@@ -86,7 +86,7 @@ func (r *reads) verify(ctx context.Context, start time.Time) error {
 		if err := r.raft.VerifyLeader().Error(); err != nil {
 			return err
 		}
-		followed := r.raft.followedSince(r.term, start)
+		followed := r.raft.quorumAckedSince(r.term, start)
 		switch {
 		case r.raft.CurrentTerm() != r.term:
 			return raft.ErrLeadershipLost
@@ -101,9 +101,9 @@ func (r *reads) verify(ctx context.Context, start time.Time) error {
 	}
 }
 
-// applicable returns the newest index, up to index, whose entry reaches the state machine. Raft does not pass on its
+// lastFSMIndex returns the newest index, up to index, whose entry reaches the state machine. Raft does not pass on its
 // internal entries.
-func (r *reads) applicable(index uint64) (uint64, error) {
+func (r *readIndexer) lastFSMIndex(index uint64) (uint64, error) {
 	for ; index > 0; index-- {
 		var entry raft.Log
 		err := r.log.GetLog(index, &entry)
@@ -137,9 +137,9 @@ type leadership struct {
 	contacts *contacts
 }
 
-// followedSince reports whether a majority of the voters, counting this replica, has acknowledged a request that it
+// quorumAckedSince reports whether a majority of the voters, counting this replica, has acknowledged a request that it
 // sent as leader of the given term at or after start.
-func (l *leadership) followedSince(term uint64, start time.Time) bool {
+func (l *leadership) quorumAckedSince(term uint64, start time.Time) bool {
 	future := l.GetConfiguration()
 	if future.Error() != nil {
 		return false
@@ -150,7 +150,7 @@ func (l *leadership) followedSince(term uint64, start time.Time) bool {
 			continue
 		}
 		voters++
-		if s.ID == l.self || l.contacts.since(s.ID, term, start) {
+		if s.ID == l.self || l.contacts.ackedSince(s.ID, term, start) {
 			following++
 		}
 	}

@@ -41,7 +41,7 @@ func (f *fakeLeader) Barrier(time.Duration) raft.Future {
 	return done{f.barrier}
 }
 
-func (f *fakeLeader) followedSince(uint64, time.Time) bool {
+func (f *fakeLeader) quorumAckedSince(uint64, time.Time) bool {
 	f.term += f.again
 	return f.proofs > f.old
 }
@@ -73,7 +73,7 @@ func TestReadIndex(t *testing.T) {
 		"deposed":                               {leader: fakeLeader{state: raft.Leader, proof: raft.ErrNotLeader}, err: raft.ErrNotLeader},
 		"lost meanwhile":                        {leader: fakeLeader{state: raft.Leader, term: 1, barrier: raft.ErrLeadershipLost}, err: raft.ErrLeadershipLost},
 	} {
-		r := &reads{raft: &tc.leader, log: log}
+		r := &readIndexer{raft: &tc.leader, log: log}
 		for range 2 {
 			if got, err := r.index(t.Context()); got != tc.want || !errors.Is(err, tc.err) {
 				t.Errorf("%s: %d, %v; want %d, %v", name, got, err, tc.want, tc.err)
@@ -91,7 +91,7 @@ func TestReadIndex(t *testing.T) {
 // A leader counts itself in a poll. That is wrong if it has voted in a newer term meanwhile.
 func TestReadIndexAfterAPollInAnOldTerm(t *testing.T) {
 	leader := &fakeLeader{state: raft.Leader, term: 2, proofs: 1}
-	r := &reads{raft: leader, log: raft.NewInmemStore(), poll: func(uint64) { leader.term += 2 }}
+	r := &readIndexer{raft: leader, log: raft.NewInmemStore(), poll: func(uint64) { leader.term += 2 }}
 	if _, err := r.index(t.Context()); !errors.Is(err, raft.ErrLeadershipLost) {
 		t.Error(err)
 	}
@@ -102,7 +102,7 @@ func TestReadIndexGivesUp(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		ctx, cancel := context.WithTimeout(t.Context(), time.Second)
 		defer cancel()
-		r := &reads{raft: &fakeLeader{state: raft.Leader, old: 1 << 30}, log: raft.NewInmemStore()}
+		r := &readIndexer{raft: &fakeLeader{state: raft.Leader, old: 1 << 30}, log: raft.NewInmemStore()}
 		if _, err := r.index(ctx); !errors.Is(err, context.DeadlineExceeded) {
 			t.Error(err)
 		}

@@ -9,9 +9,9 @@ import (
 	"github.com/hashicorp/raft"
 )
 
-// joinEvery is how often a leader that started with empty stores checks whether an entry of its term is committed,
+// joinCheckInterval is how often a leader that started with empty stores checks whether an entry of its term is committed,
 // which shows that it has caught up (see joiner). In a new cluster, that happens soon after the election.
-const joinEvery = 20 * time.Millisecond
+const joinCheckInterval = 20 * time.Millisecond
 
 // roleWatcher logs changes of this node's role and leader. It also tells the joiner when a leader that started with
 // empty stores has committed an entry. A follower learns that from the leader's requests, but a leader gets none.
@@ -49,22 +49,22 @@ func (w *roleWatcher) close() {
 }
 
 func (w *roleWatcher) run() {
-	look := time.NewTicker(joinEvery)
+	look := time.NewTicker(joinCheckInterval)
 	defer look.Stop()
 	for {
 		select {
 		case <-look.C:
-			if !w.joiner.on.Load() {
+			if !w.joiner.joining.Load() {
 				look.Stop()
 			} else if w.raft.State() == raft.Leader {
-				w.joiner.committed(w.raft.CommitIndex(), w.raft.CurrentTerm())
+				w.joiner.observeCommit(w.raft.CommitIndex(), w.raft.CurrentTerm())
 			}
 		case change := <-w.changes:
 			switch data := change.Data.(type) {
 			case raft.RaftState:
 				w.logger.Info("role changed", "role", strings.ToLower(data.String()), "term", w.raft.CurrentTerm())
 				if data == raft.Leader {
-					w.joiner.elected(&w.joiner.stood, w.raft.CurrentTerm())
+					w.joiner.observeElection(&w.joiner.campaignTerm, w.raft.CurrentTerm())
 				}
 			case raft.LeaderObservation:
 				if data.LeaderID != "" {

@@ -57,8 +57,8 @@ func TestALeaderWhoseDiskHangsFallsSilent(t *testing.T) {
 
 // A test cannot set the wall clock, but time.Since ignores it for any time with a monotonic reading.
 func TestStallUsesTheMonotonicClock(t *testing.T) {
-	var s stall
-	defer s.writing()()
+	var s stallDetector
+	defer s.beginWrite()()
 	if began := s.began.Load().String(); !strings.Contains(began, " m=") {
 		t.Errorf("the start of the write, %s, has no monotonic reading", began)
 	}

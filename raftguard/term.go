@@ -59,7 +59,7 @@ func (g *termGuard) open(stable *guardedStable, joining bool) error {
 	}
 	g.lost.Store(marked != 0)
 	if !joining {
-		g.found()
+		g.markRecovered()
 	} else if marked == 0 && KnownTerm(stable) == 0 {
 		g.lost.Store(true)
 		_ = stable.SetUint64(termLostKey, 1) // a failed write stops the replica through the fence
@@ -68,9 +68,9 @@ func (g *termGuard) open(stable *guardedStable, joining bool) error {
 	return nil
 }
 
-// found records that the replica knows its term again. It does nothing if the replica is fenced, because the write of
+// markRecovered records that the replica knows its term again. It does nothing if the replica is fenced, because the write of
 // the term may then have failed.
-func (g *termGuard) found() {
+func (g *termGuard) markRecovered() {
 	if g.lost.Load() && g.stable.fence.Err() == nil && g.lost.Swap(false) {
 		_ = g.stable.SetUint64(termLostKey, 0) // a failed write stops the replica through the fence
 	}
@@ -86,8 +86,8 @@ func (g *Guards) TermWait() string {
 	return term.survey.explain(g.joiner.strict.Load())
 }
 
-// reportTerm answers another replica's request for this replica's term.
-func (t *transport) reportTerm(rpc raft.RPC) {
+// handleTermQuery answers another replica's request for this replica's term.
+func (t *transport) handleTermQuery(rpc raft.RPC) {
 	answer := &raft.RequestPreVoteResponse{RPCHeader: rpcHeader()}
 	if t.guard.attached() == nil {
 		rpc.Respond(answer, errNotAttached)
@@ -99,14 +99,14 @@ func (t *transport) reportTerm(rpc raft.RPC) {
 	rpc.Respond(answer, nil)
 }
 
-// hearWithoutTerm handles a leader's request while this replica has lost its term, usually by starting the survey of
+// handleWithoutTerm handles a leader's request while this replica has lost its term, usually by starting the survey of
 // the other voters and refusing the request. It returns true if it has responded, and false if the term has just been
 // recovered and the request should be handled normally. The caller must hold t.turn.
-func (t *transport) hearWithoutTerm(rpc raft.RPC, req *raft.AppendEntriesRequest) bool {
+func (t *transport) handleWithoutTerm(rpc raft.RPC, req *raft.AppendEntriesRequest) bool {
 	switch {
 	case t.guard.attached() == nil:
 	case t.cfg.Voters == nil && isHeartbeat(req):
-	case t.cfg.Voters == nil && t.takeCommitted(rpc, req):
+	case t.cfg.Voters == nil && t.acceptCommitted(rpc, req):
 		return true
 	default:
 		t.term.survey.start(raft.Server{ID: raft.ServerID(req.ID), Address: t.DecodePeer(req.Addr)})
@@ -118,17 +118,17 @@ func (t *transport) hearWithoutTerm(rpc raft.RPC, req *raft.AppendEntriesRequest
 	return true
 }
 
-// takeCommitted passes a leader's request to raft although this replica has lost its term, so that a replica without
+// acceptCommitted passes a leader's request to raft although this replica has lost its term, so that a replica without
 // Config.Voters can find the voters in the leader's log. It forwards raft's response only if that cannot help the
 // leader to commit anything new, and reports whether it did.
 //
 // Raft does not get the commit index. Otherwise the state machine would catch up before the replica can vote, and an
 // operator who watches it would empty the next replica too early.
-func (t *transport) takeCommitted(rpc raft.RPC, req *raft.AppendEntriesRequest) bool {
+func (t *transport) acceptCommitted(rpc raft.RPC, req *raft.AppendEntriesRequest) bool {
 	uncommitted := *req
 	uncommitted.LeaderCommitIndex = 0
 	rpc.Command = &uncommitted
-	answer, _ := t.ask(rpc)
+	answer, _ := t.call(rpc)
 	response, ok := answer.Response.(*raft.AppendEntriesResponse)
 	if !ok || response.Success && (len(req.Entries) == 0 || lastIndexOf(req) > req.LeaderCommitIndex) {
 		return false
@@ -147,7 +147,7 @@ func (t *transport) takeCommitted(rpc raft.RPC, req *raft.AppendEntriesRequest) 
 // may back off for ten seconds.
 func (t *transport) adoptTerm() bool {
 	s := t.term.survey
-	if wait := time.Until(s.expected); wait > 0 {
+	if wait := time.Until(s.deadline); wait > 0 {
 		select {
 		case <-s.done:
 		case <-time.After(wait):
@@ -160,12 +160,12 @@ func (t *transport) adoptTerm() bool {
 		return false
 	}
 	if s.term > t.guard.term() {
-		answer, ok := t.ask(raft.RPC{Command: &raft.AppendEntriesRequest{RPCHeader: rpcHeader(), Term: s.term}})
+		answer, ok := t.call(raft.RPC{Command: &raft.AppendEntriesRequest{RPCHeader: rpcHeader(), Term: s.term}})
 		if !ok || answer.Error != nil {
 			return false
 		}
 	}
-	t.term.found()
+	t.term.markRecovered()
 	t.cfg.Logger.Info("learned the term from the other voters", "term", s.term)
 	return !t.term.lost.Load()
 }

@@ -10,8 +10,8 @@ import (
 	"github.com/hashicorp/raft"
 )
 
-// surveyShare is how many times per election timeout a termSurvey repeats its question to a voter.
-const surveyShare = 4
+// surveysPerTimeout is how many times per election timeout a termSurvey repeats its question to a voter.
+const surveysPerTimeout = 4
 
 // termSurvey asks the other voters for their terms. The question is a pre-vote request for term 0, which raft refuses
 // with its current term and without side effects. So peers need no guards to answer it.
@@ -19,11 +19,11 @@ type termSurvey struct {
 	transport *transport
 	self      raft.ServerID
 	voters    func() []raft.Server
-	pause     time.Duration
+	interval  time.Duration
 
-	// expected is the time by which the voters of a healthy cluster will have answered. It is zero until the survey
-	// starts, and is guarded by transport.turn.
-	expected time.Time
+	// deadline is the time by which the voters of a healthy cluster will have answered. It is zero until the survey
+	// starts, and is guarded by transport.deliverMu.
+	deadline time.Time
 	// term is the result, once done is closed.
 	term uint64
 	done chan struct{}
@@ -31,21 +31,21 @@ type termSurvey struct {
 	mu sync.Mutex
 	// answers holds the term that each voter has reported. 0 means that the voter has lost its term too.
 	answers map[raft.ServerID]uint64
-	// asked holds the replicas for which an ask goroutine was started.
-	asked map[raft.Server]bool
+	// queried holds the replicas for which an ask goroutine was started.
+	queried map[raft.Server]bool
 }
 
 func (g *Guards) newTermSurvey(conf *raft.Config) *termSurvey {
 	s := &termSurvey{transport: g.transport, self: conf.LocalID, voters: g.cfg.Voters, done: make(chan struct{}),
-		pause: conf.ElectionTimeout / surveyShare, answers: map[raft.ServerID]uint64{}, asked: map[raft.Server]bool{}}
+		interval: conf.ElectionTimeout / surveysPerTimeout, answers: map[raft.ServerID]uint64{}, queried: map[raft.Server]bool{}}
 	if s.voters == nil {
 		s.voters = func() []raft.Server { return g.raft.GetConfiguration().Configuration().Servers }
 	}
 	return s
 }
 
-// others returns the voters without this replica.
-func (s *termSurvey) others() []raft.Server {
+// otherVoters returns the voters without this replica.
+func (s *termSurvey) otherVoters() []raft.Server {
 	return slices.DeleteFunc(slices.Clone(s.voters()), func(v raft.Server) bool {
 		return v.ID == s.self || v.Suffrage != raft.Voter
 	})
@@ -54,19 +54,19 @@ func (s *termSurvey) others() []raft.Server {
 // start begins or continues asking the other voters for their terms. It also asks the given leader: the caller's
 // transport may learn of new members from that exchange, which Config.Voters can then return.
 func (s *termSurvey) start(leader raft.Server) {
-	if s.expected.IsZero() {
-		s.expected = time.Now().Add(s.pause)
+	if s.deadline.IsZero() {
+		s.deadline = time.Now().Add(s.interval)
 	}
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	s.advance()
-	s.include(leader)
+	s.startQuery(leader)
 }
 
 // advance ends the survey if enough voters have answered, and otherwise starts asking any new voters. The caller must
 // hold mu.
 func (s *termSurvey) advance() {
-	others := s.others()
+	others := s.otherVoters()
 	if !s.ended() && enoughTerms(others, s.answers) {
 		for _, term := range s.answers {
 			s.term = max(s.term, term)
@@ -74,7 +74,7 @@ func (s *termSurvey) advance() {
 		close(s.done)
 	}
 	for _, v := range others {
-		s.include(v)
+		s.startQuery(v)
 	}
 }
 
@@ -103,16 +103,16 @@ func (s *termSurvey) ended() bool {
 	}
 }
 
-// include starts a goroutine that asks v for its term, unless one was started before. The caller must hold mu.
-func (s *termSurvey) include(v raft.Server) {
-	if !s.asked[v] {
-		s.asked[v] = true
-		go s.ask(v)
+// startQuery starts a goroutine that asks v for its term, unless one was started before. The caller must hold mu.
+func (s *termSurvey) startQuery(v raft.Server) {
+	if !s.queried[v] {
+		s.queried[v] = true
+		go s.queryTerm(v)
 	}
 }
 
-// ask asks v for its term repeatedly, until v reports one, the survey ends or the transport is closed.
-func (s *termSurvey) ask(v raft.Server) {
+// queryTerm asks v for its term repeatedly, until v reports one, the survey ends or the transport is closed.
+func (s *termSurvey) queryTerm(v raft.Server) {
 	network, header := s.transport.Transport, rpcHeader()
 	header.ID, header.Addr = []byte(s.self), network.EncodePeer(s.self, network.LocalAddr())
 	for !s.ended() {
@@ -124,7 +124,7 @@ func (s *termSurvey) ask(v raft.Server) {
 			}
 		}
 		select {
-		case <-time.After(s.pause):
+		case <-time.After(s.interval):
 		case <-s.transport.closed:
 			return
 		}
@@ -143,17 +143,17 @@ func (s *termSurvey) record(id raft.ServerID, term uint64) {
 func (s *termSurvey) explain(clusterExists bool) string {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	if s.ended() || len(s.asked) == 0 && !clusterExists {
+	if s.ended() || len(s.queried) == 0 && !clusterExists {
 		return ""
 	}
 	var all, missing []string
-	for _, v := range s.others() {
+	for _, v := range s.otherVoters() {
 		if all = append(all, string(v.ID)); s.answers[v.ID] == 0 {
 			missing = append(missing, string(v.ID))
 		}
 	}
 	text := fmt.Sprintf("it needs the term from %d of the other voters (%s)", len(all)/2+1, strings.Join(all, ", "))
-	if len(s.asked) == 0 {
+	if len(s.queried) == 0 {
 		return text + ", and asks them when it hears a leader"
 	}
 	return text + ", and has none from " + strings.Join(missing, ", ")

@@ -42,7 +42,7 @@ func TestLostTermOutlastsARestart(t *testing.T) {
 			t.Fatalf("start %d: lost %v, term %d, error %v", i+1, g.lost.Load(), KnownTerm(stable), err)
 		}
 		if _ = stable.SetUint64(termKey, 5); i == 1 {
-			g.found()
+			g.markRecovered()
 		}
 	}
 }

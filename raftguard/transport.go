@@ -13,25 +13,25 @@ import (
 // even one older than its state, and gets stuck after a snapshot that conflicts with its log.
 type transport struct {
 	Transport
-	cfg    *Config // optional functions are set to their defaults
-	guard  *installGuard
-	joiner *joiner
-	stall  *stall
-	ahead  *pendingWrite
-	heard  chan raft.RPC
-	closed chan struct{}
-	once   sync.Once
-	pump   sync.WaitGroup
+	cfg        *Config // optional functions are set to their defaults
+	guard      *installGuard
+	joiner     *joiner
+	stall      *stallDetector
+	pending    *pendingWrite
+	consumer   chan raft.RPC
+	closed     chan struct{}
+	once       sync.Once
+	goroutines sync.WaitGroup
 
-	// beats queues heartbeats for raft.
-	beats chan raft.RPC
+	// heartbeats queues heartbeats for raft.
+	heartbeats chan raft.RPC
 
 	contacts contacts
 	term     termGuard
 	commits  *commitGuard
 
-	// turn is held while raft handles a request, so no other request is delivered during a snapshot installation.
-	turn sync.Mutex
+	// deliverMu is held while raft handles a request, so no other request is delivered during a snapshot installation.
+	deliverMu sync.Mutex
 }
 
 var (
@@ -41,122 +41,122 @@ var (
 )
 
 func newTransport(cfg *Config, guard *installGuard, j *joiner) *transport {
-	return &transport{Transport: cfg.Transport, cfg: cfg, guard: guard, joiner: j, heard: make(chan raft.RPC), beats: make(chan raft.RPC, 1),
-		closed: make(chan struct{}), stall: new(stall), ahead: new(pendingWrite)}
+	return &transport{Transport: cfg.Transport, cfg: cfg, guard: guard, joiner: j, consumer: make(chan raft.RPC), heartbeats: make(chan raft.RPC, 1),
+		closed: make(chan struct{}), stall: new(stallDetector), pending: new(pendingWrite)}
 }
 
 // start begins to receive requests. It is called before raft is started.
-func (t *transport) start() { t.pump.Go(t.listen) }
+func (t *transport) start() { t.goroutines.Go(t.receiveLoop) }
 
 // Consumer implements raft.Transport.
-func (t *transport) Consumer() <-chan raft.RPC { return t.heard }
+func (t *transport) Consumer() <-chan raft.RPC { return t.consumer }
 
 // Close implements raft.WithClose.
 func (t *transport) Close() error {
 	t.once.Do(func() { close(t.closed) })
 	err := t.Transport.Close()
-	t.pump.Wait()
+	t.goroutines.Wait()
 	return err
 }
 
-// silence closes every connection without blocking. Any of raft's goroutines may call it.
-func (t *transport) silence() {
+// disconnect closes every connection without blocking. Any of raft's goroutines may call it.
+func (t *transport) disconnect() {
 	t.once.Do(func() { close(t.closed) })
 	_ = t.Transport.Close() // Close reports any error
 }
 
-func (t *transport) listen() {
+func (t *transport) receiveLoop() {
 	for {
 		select {
 		case rpc := <-t.Transport.Consumer():
-			t.hear(rpc)
-		case rpc := <-t.beats:
-			t.hear(rpc)
+			t.handleRPC(rpc)
+		case rpc := <-t.heartbeats:
+			t.handleRPC(rpc)
 		case <-t.closed:
 			return
 		}
 	}
 }
 
-// hear passes an incoming request through the install guard and the joiner to raft.
-func (t *transport) hear(rpc raft.RPC) {
+// handleRPC passes an incoming request through the install guard and the joiner to raft.
+func (t *transport) handleRPC(rpc raft.RPC) {
 	switch req := rpc.Command.(type) {
 	case *raft.InstallSnapshotRequest:
-		t.hearInstall(rpc, req)
+		t.handleInstallSnapshot(rpc, req)
 	case *raft.AppendEntriesRequest:
-		t.hearAppend(rpc, req)
+		t.handleAppendEntries(rpc, req)
 	case *raft.RequestVoteRequest:
-		t.hearVote(rpc, req)
+		t.handleRequestVote(rpc, req)
 	default:
-		t.turn.Lock()
-		defer t.turn.Unlock()
+		t.deliverMu.Lock()
+		defer t.deliverMu.Unlock()
 		if preVote, ok := req.(*raft.RequestPreVoteRequest); ok {
 			if preVote.Term == 0 {
-				t.reportTerm(rpc)
+				t.handleTermQuery(rpc)
 				return
 			}
-			t.unfollow()
+			t.clearStaleLeader()
 		}
-		if !t.joiner.withhold(rpc, t.guard.term()) {
-			t.hand(rpc)
+		if !t.joiner.rejectVote(rpc, t.guard.term()) {
+			t.deliver(rpc)
 		}
 	}
 }
 
-// hearAppend handles a leader's entries or heartbeat.
-func (t *transport) hearAppend(rpc raft.RPC, req *raft.AppendEntriesRequest) {
-	t.turn.Lock()
-	defer t.turn.Unlock()
+// handleAppendEntries handles a leader's entries or heartbeat.
+func (t *transport) handleAppendEntries(rpc raft.RPC, req *raft.AppendEntriesRequest) {
+	t.deliverMu.Lock()
+	defer t.deliverMu.Unlock()
 	t.cfg.Led(raft.ServerID(req.ID))
-	if err := t.keepsCommitted(leaderLogOf(req)); err != nil {
+	if err := t.checkCommitted(leaderLogOf(req)); err != nil {
 		rpc.Respond(&raft.AppendEntriesResponse{RPCHeader: rpcHeader()}, err)
 		return
 	}
-	req = t.guard.onward(req)
+	req = t.guard.trimCompacted(req)
 	rpc.Command = capCommit(req)
-	t.joiner.elected(&t.joiner.voted, req.Term)
-	if !t.joiner.on.Load() {
-		t.hand(rpc)
+	t.joiner.observeElection(&t.joiner.votedTerm, req.Term)
+	if !t.joiner.joining.Load() {
+		t.deliver(rpc)
 		return
 	}
-	if t.term.lost.Load() && t.hearWithoutTerm(rpc, req) {
+	if t.term.lost.Load() && t.handleWithoutTerm(rpc, req) {
 		return
 	}
-	if answer, ok := t.ask(rpc); ok {
+	if answer, ok := t.call(rpc); ok {
 		// Trust only a current leader's commit index: a deposed one may not know of all committed entries.
 		if req.Term >= t.guard.term() {
-			t.joiner.committed(req.LeaderCommitIndex, req.Term)
+			t.joiner.observeCommit(req.LeaderCommitIndex, req.Term)
 		}
 		rpc.RespChan <- answer
 	}
 }
 
-// hearVote handles a vote request, and records the vote of a joining replica.
-func (t *transport) hearVote(rpc raft.RPC, req *raft.RequestVoteRequest) {
-	t.turn.Lock()
-	defer t.turn.Unlock()
-	rpc = t.reporting(rpc)
-	t.unfollow()
-	if t.joiner.withhold(rpc, t.guard.term()) {
+// handleRequestVote handles a vote request, and records the vote of a joining replica.
+func (t *transport) handleRequestVote(rpc raft.RPC, req *raft.RequestVoteRequest) {
+	t.deliverMu.Lock()
+	defer t.deliverMu.Unlock()
+	rpc = t.withPiggyback(rpc)
+	t.clearStaleLeader()
+	if t.joiner.rejectVote(rpc, t.guard.term()) {
 		return
 	}
-	if !t.joiner.on.Load() {
-		t.hand(rpc)
+	if !t.joiner.joining.Load() {
+		t.deliver(rpc)
 		return
 	}
-	if answer, ok := t.ask(rpc); ok {
+	if answer, ok := t.call(rpc); ok {
 		if vote, ok := answer.Response.(*raft.RequestVoteResponse); ok && vote.Granted {
-			t.joiner.note(&t.joiner.voted, req.LastLogIndex, req.Term)
+			t.joiner.recordElection(&t.joiner.votedTerm, req.LastLogIndex, req.Term)
 		}
 		rpc.RespChan <- answer
 	}
 }
 
-// unfollow is called before raft handles a vote request. If the replica is a candidate that knows a leader, unfollow
+// clearStaleLeader is called before raft handles a vote request. If the replica is a candidate that knows a leader, unfollow
 // turns it into a follower without one. Otherwise it would refuse all votes forever if that leader is gone. In
 // hashicorp/raft 1.7.3 this state arises when a replica receives a checkpoint during pre-vote, or when the target of a
 // leadership transfer hears from another leader of its term.
-func (t *transport) unfollow() {
+func (t *transport) clearStaleLeader() {
 	r := t.guard.attached()
 	if r == nil || r.State() != raft.Candidate {
 		return
@@ -165,13 +165,13 @@ func (t *transport) unfollow() {
 	if leader, _ := r.LeaderWithID(); leader == "" || leader == t.LocalAddr() {
 		return
 	}
-	t.ask(raft.RPC{Command: &raft.AppendEntriesRequest{RPCHeader: rpcHeader(), Term: r.CurrentTerm()}})
+	t.call(raft.RPC{Command: &raft.AppendEntriesRequest{RPCHeader: rpcHeader(), Term: r.CurrentTerm()}})
 }
 
-// hand delivers a request to raft. It returns false if the transport is closed.
-func (t *transport) hand(rpc raft.RPC) bool {
+// deliver delivers a request to raft. It returns false if the transport is closed.
+func (t *transport) deliver(rpc raft.RPC) bool {
 	select {
-	case t.heard <- rpc:
+	case t.consumer <- rpc:
 		return true
 	case <-t.closed:
 		return false
@@ -181,28 +181,28 @@ func (t *transport) hand(rpc raft.RPC) bool {
 // errWholeSnapshot is returned to a peer that sends a checkpoint over raft's transport despite Config.SnapshotsBeside.
 var errWholeSnapshot = errors.New("checkpoints are sent on a connection of their own: is the sender of another version?")
 
-// hearInstall handles a checkpoint that arrives over raft's transport.
-func (t *transport) hearInstall(rpc raft.RPC, req *raft.InstallSnapshotRequest) {
+// handleInstallSnapshot handles a checkpoint that arrives over raft's transport.
+func (t *transport) handleInstallSnapshot(rpc raft.RPC, req *raft.InstallSnapshotRequest) {
 	decided, response, err := t.cfg.SnapshotsBeside, &raft.InstallSnapshotResponse{}, errWholeSnapshot
 	if !decided {
 		decided, response, err = t.decide(req.Term, req.LastLogIndex)
 	}
 	if decided {
-		t.refuse(rpc, raft.RPCResponse{Response: response, Error: err})
+		t.drainAndRespond(rpc, raft.RPCResponse{Response: response, Error: err})
 		return
 	}
 	answer, ok := t.install(rpc, req)
 	if errors.Is(answer.Error, raft.ErrUnsupportedProtocol) { // the only error for which raft leaves the stream unread
-		t.refuse(rpc, answer)
+		t.drainAndRespond(rpc, answer)
 	} else if ok {
 		rpc.RespChan <- answer
 	}
 }
 
-// refuse drains the checkpoint's stream in the background and then responds. The stream must be drained because the
+// drainAndRespond drains the checkpoint's stream in the background and then responds. The stream must be drained because the
 // next request follows it on the connection.
-func (t *transport) refuse(rpc raft.RPC, answer raft.RPCResponse) {
-	t.pump.Go(func() {
+func (t *transport) drainAndRespond(rpc raft.RPC, answer raft.RPCResponse) {
+	t.goroutines.Go(func() {
 		if _, broken := io.Copy(io.Discard, rpc.Reader); answer.Error == nil {
 			answer.Error = broken
 		}
@@ -213,29 +213,29 @@ func (t *transport) refuse(rpc raft.RPC, answer raft.RPCResponse) {
 // install passes a checkpoint to raft through the install guard, and waits for the result; raft handles no other
 // request meanwhile anyway. It returns false if the transport is closed.
 func (t *transport) install(rpc raft.RPC, req *raft.InstallSnapshotRequest) (raft.RPCResponse, bool) {
-	t.turn.Lock()
-	defer t.turn.Unlock()
+	t.deliverMu.Lock()
+	defer t.deliverMu.Unlock()
 	t.cfg.Led(raft.ServerID(req.ID))
 	last := Position{req.LastLogIndex, req.LastLogTerm}
-	if t.keepsCommitted(leaderLog{id: raft.ServerID(req.ID), term: req.Term, previous: last}) != nil {
-		// keepsCommitted has stopped the replica, which closes the transport.
+	if t.checkCommitted(leaderLog{id: raft.ServerID(req.ID), term: req.Term, previous: last}) != nil {
+		// checkCommitted has stopped the replica, which closes the transport.
 		return raft.RPCResponse{}, false
 	}
-	rpc.Reader = t.guard.watch(rpc.Reader, req)
-	answer, ok := t.ask(rpc)
+	rpc.Reader = t.guard.checkedReader(rpc.Reader, req)
+	answer, ok := t.call(rpc)
 	if !ok {
 		return answer, false
 	}
-	return t.guard.installed(answer, req), true
+	return t.guard.finishInstall(answer, req), true
 }
 
 // RequestVote implements raft.Transport. It sends nothing if the replica is joining and may not campaign.
 func (t *transport) RequestVote(id raft.ServerID, target raft.ServerAddress, req *raft.RequestVoteRequest, resp *raft.RequestVoteResponse) error {
-	if !t.joiner.stands(req.LastLogIndex) {
+	if !t.joiner.mayCampaign(req.LastLogIndex) {
 		*resp = raft.RequestVoteResponse{RPCHeader: rpcHeader(), Term: req.Term}
 		return nil
 	}
-	t.joiner.note(&t.joiner.stood, req.LastLogIndex, req.Term)
+	t.joiner.recordElection(&t.joiner.campaignTerm, req.LastLogIndex, req.Term)
 	asked := time.Now()
 	err := t.Transport.RequestVote(id, target, req, resp)
 	if err == nil {
@@ -246,19 +246,19 @@ func (t *transport) RequestVote(id raft.ServerID, target raft.ServerAddress, req
 
 // RequestPreVote implements raft.WithPreVote. It sends nothing if the replica is joining and may not campaign.
 func (t *transport) RequestPreVote(id raft.ServerID, target raft.ServerAddress, req *raft.RequestPreVoteRequest, resp *raft.RequestPreVoteResponse) error {
-	if !t.joiner.stands(req.LastLogIndex) {
+	if !t.joiner.mayCampaign(req.LastLogIndex) {
 		*resp = raft.RequestPreVoteResponse{RPCHeader: rpcHeader(), Term: req.Term}
 		return nil
 	}
 	return t.Transport.RequestPreVote(id, target, req, resp)
 }
 
-// ask delivers a request to raft and returns the response, without forwarding it to the sender. It returns false if the
+// call delivers a request to raft and returns the response, without forwarding it to the sender. It returns false if the
 // transport is closed.
-func (t *transport) ask(rpc raft.RPC) (raft.RPCResponse, bool) {
+func (t *transport) call(rpc raft.RPC) (raft.RPCResponse, bool) {
 	done := make(chan raft.RPCResponse, 1)
 	rpc.RespChan = done
-	if !t.hand(rpc) {
+	if !t.deliver(rpc) {
 		return raft.RPCResponse{}, false
 	}
 	select {
@@ -269,12 +269,12 @@ func (t *transport) ask(rpc raft.RPC) (raft.RPCResponse, bool) {
 	}
 }
 
-// reporting wraps a candidate's vote request so that Config.Tell can modify the header of raft's response before it is
+// withPiggyback wraps a candidate's vote request so that Config.Tell can modify the header of raft's response before it is
 // sent.
-func (t *transport) reporting(rpc raft.RPC) raft.RPC {
+func (t *transport) withPiggyback(rpc raft.RPC) raft.RPC {
 	asker, answered := rpc.RespChan, make(chan raft.RPCResponse, 1)
 	rpc.RespChan = answered
-	t.pump.Go(func() {
+	t.goroutines.Go(func() {
 		select {
 		case answer := <-answered:
 			if vote, ok := answer.Response.(*raft.RequestVoteResponse); ok {

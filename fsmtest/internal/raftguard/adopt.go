@@ -30,7 +30,7 @@ const (
 // Adopt rewrites each log entry in place, as raft-boltdb allows. A raft.MonotonicLogStore does not allow that, so Adopt
 // returns an error for one and leaves it unchanged.
 func Adopt(logs raft.LogStore, stable raft.StableStore) error {
-	logs, stable = unchecked(logs, stable)
+	logs, stable = unwrapChecked(logs, stable)
 	plain, err := isPlain(stable)
 	if err != nil || !plain {
 		return err
@@ -62,7 +62,7 @@ func Adopt(logs raft.LogStore, stable raft.StableStore) error {
 // nothing if an entry or value is corrupt, or if the replica started with empty stores and has not caught up yet. Like
 // Adopt, it must be called while raft is stopped, and needs a log store that can rewrite entries in place.
 func Release(logs raft.LogStore, stable raft.StableStore) error {
-	logs, stable = unchecked(logs, stable)
+	logs, stable = unwrapChecked(logs, stable)
 	plain, err := isPlain(stable)
 	if err == nil && !plain {
 		err = verifyStores(logs, stable)
@@ -88,9 +88,9 @@ func Release(logs raft.LogStore, stable raft.StableStore) error {
 	return nil
 }
 
-// unchecked unwraps stores that CheckedLog, CheckedStable or StrictStable returned. Other stores are returned as they
+// unwrapChecked unwraps stores that CheckedLog, CheckedStable or StrictStable returned. Other stores are returned as they
 // are.
-func unchecked(logs raft.LogStore, stable raft.StableStore) (raft.LogStore, raft.StableStore) {
+func unwrapChecked(logs raft.LogStore, stable raft.StableStore) (raft.LogStore, raft.StableStore) {
 	if l, ok := logs.(checkedLog); ok {
 		logs = l.LogStore
 	}
@@ -128,7 +128,7 @@ func isPlain(stable raft.StableStore) (bool, error) {
 
 // isMonotonic reports whether a log store, or the one below CheckedLog, only appends entries without gaps.
 func isMonotonic(logs raft.LogStore) bool {
-	logs, _ = unchecked(logs, nil)
+	logs, _ = unwrapChecked(logs, nil)
 	m, ok := logs.(raft.MonotonicLogStore)
 	return ok && m.IsMonotonic()
 }

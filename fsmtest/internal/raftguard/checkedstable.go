@@ -156,14 +156,14 @@ func isMissing(err error) bool { return err != nil && err.Error() == "not found"
 // for installedKey. The second argument says whether the replica has run before. A lost key is not written but reported
 // as a *StableError. A key counts as lost if it is the term of a replica that has run before, or if a checksummed store
 // has a term but lacks that key.
-func initStable(stable raft.StableStore, lived bool) error {
+func initStable(stable raft.StableStore, hasRun bool) error {
 	term, err := stable.GetUint64(termKey)
 	if err != nil && !isMissing(err) {
 		return err
 	}
 	// Test the value, not the error: an in-memory store returns 0 without an error for a missing number.
 	began := term > 0
-	if lived && !began {
+	if hasRun && !began {
 		return &StableError{string(termKey), errors.New("it is gone")}
 	}
 	found := func(key []byte, err error, set func() error) error {

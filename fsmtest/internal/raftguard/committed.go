@@ -107,9 +107,9 @@ func (g *commitGuard) contradicts(p, committed Position) bool {
 	return g.log.GetLog(p.Index, &own) == nil && own.Term != 0 && own.Term != p.Term
 }
 
-// differs reports whether the local log holds a different command under e's index and term. Raft rules that out, but
+// hasOtherCommand reports whether the local log holds a different command under e's index and term. Raft rules that out, but
 // replicas that have forgotten a term can elect a second leader for it.
-func (g *commitGuard) differs(e *raft.Log) bool {
+func (g *commitGuard) hasOtherCommand(e *raft.Log) bool {
 	var own raft.Log
 	return e.Type == raft.LogCommand && g.log.GetLog(e.Index, &own) == nil && own.Term == e.Term &&
 		own.Type == raft.LogCommand && !bytes.Equal(own.Data, e.Data)
@@ -122,13 +122,13 @@ func (g *commitGuard) firstLost(leader leaderLog, committed Position) uint64 {
 	if g.contradicts(previous, committed) {
 		return previous.Index
 	}
-	if leader.ends && leader.term == g.atStart.Term && previous.Index < g.atStart.Index {
+	if leader.previousIsLast && leader.term == g.atStart.Term && previous.Index < g.atStart.Index {
 		// The leader's log ends before an entry that was committed in its own term. So it is a second leader of that
 		// term, and has written nothing yet.
 		return previous.Index + 1
 	}
 	for _, e := range leader.entries {
-		if g.contradicts(Position{e.Index, e.Term}, committed) || e.Index <= committed.Index && g.differs(e) {
+		if g.contradicts(Position{e.Index, e.Term}, committed) || e.Index <= committed.Index && g.hasOtherCommand(e) {
 			return e.Index
 		}
 	}
@@ -141,21 +141,21 @@ type leaderLog struct {
 	term     uint64
 	previous Position
 	entries  []*raft.Log
-	// ends is set if previous is the last entry of the leader's log.
-	ends bool
+	// previousIsLast is set if previous is the last entry of the leader's log.
+	previousIsLast bool
 }
 
 func leaderLogOf(req *raft.AppendEntriesRequest) leaderLog {
 	return leaderLog{
 		id: raft.ServerID(req.ID), term: req.Term, previous: Position{req.PrevLogEntry, req.PrevLogTerm},
-		entries: req.Entries, ends: req.PrevLogEntry > 0 && len(req.Entries) == 0,
+		entries: req.Entries, previousIsLast: req.PrevLogEntry > 0 && len(req.Entries) == 0,
 	}
 }
 
-// keepsCommitted returns an error, and stops the replica, if the leader's log lacks a committed entry. Leaders of older
+// checkCommitted returns an error, and stops the replica, if the leader's log lacks a committed entry. Leaders of older
 // terms may legitimately lack one and are not checked. Nothing is checked while this replica has lost its term, because
 // it then cannot tell which leaders are outdated.
-func (t *transport) keepsCommitted(leader leaderLog) error {
+func (t *transport) checkCommitted(leader leaderLog) error {
 	if t.commits == nil || t.term.lost.Load() || t.guard.attached() == nil {
 		return nil
 	}

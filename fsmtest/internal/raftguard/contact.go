@@ -15,7 +15,7 @@ import (
 // That proves that the peer still followed this replica at some time after the request was sent, which linearizable
 // reads rely on.
 type contacts struct {
-	echoes echoes
+	heartbeats heartbeatCache
 
 	mu   sync.Mutex
 	last map[raft.ServerID]contact
@@ -26,7 +26,7 @@ type contact struct {
 	sent time.Time
 }
 
-func (c *contacts) note(id raft.ServerID, term uint64, sent time.Time) {
+func (c *contacts) record(id raft.ServerID, term uint64, sent time.Time) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	if last := c.last[id]; term < last.term || term == last.term && sent.Before(last.sent) {
@@ -38,8 +38,8 @@ func (c *contacts) note(id raft.ServerID, term uint64, sent time.Time) {
 	c.last[id] = contact{term, sent}
 }
 
-// since reports whether a peer has acknowledged a request of the given term that was sent at or after start.
-func (c *contacts) since(id raft.ServerID, term uint64, start time.Time) bool {
+// ackedSince reports whether a peer has acknowledged a request of the given term that was sent at or after start.
+func (c *contacts) ackedSince(id raft.ServerID, term uint64, start time.Time) bool {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	last := c.last[id]
@@ -51,19 +51,19 @@ func (t *transport) AppendEntries(id raft.ServerID, target raft.ServerAddress, r
 	if err := t.stall.err(); err != nil {
 		return err
 	}
-	shorten(req)
+	limitEntries(req)
 	sent := time.Now()
 	err := t.Transport.AppendEntries(id, target, req, resp)
 	if err == nil {
 		t.cfg.Told(id, resp.RPCHeader, sent)
 	}
 	if err == nil && resp.Term == req.Term {
-		t.contacts.note(id, req.Term, sent)
+		t.contacts.record(id, req.Term, sent)
 		if isHeartbeat(req) {
-			t.contacts.echoes.note(echo{raft.Server{ID: id, Address: target}, *req, time.Since(sent)})
+			t.contacts.heartbeats.record(ackedHeartbeat{raft.Server{ID: id, Address: target}, *req, time.Since(sent)})
 		}
 	}
-	if err == nil && !t.ahead.stored(req, t.closed) {
+	if err == nil && !t.pending.waitStored(req, t.closed) {
 		return raft.ErrTransportShutdown
 	}
 	return err

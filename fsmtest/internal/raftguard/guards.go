@@ -100,7 +100,7 @@ func (c Config) withDefaults() Config {
 type Guards struct {
 	cfg       Config
 	disk      *guardedLog
-	ahead     pendingWrite
+	pending   pendingWrite
 	log       *logCache // cache of the newest entries, on top of disk
 	stable    *guardedStable
 	joiner    *joiner
@@ -114,8 +114,8 @@ type Guards struct {
 
 	// Start sets these fields.
 	raft     *raft.Raft
-	reads    *reads
-	handover *handover
+	reads    *readIndexer
+	transfer *transferGuard
 	roles    *roleWatcher
 }
 
@@ -131,17 +131,17 @@ func Open(cfg Config) (*Guards, error) {
 	if g.joiner, err = newJoiner(g.cfg.Marker, g.log, g.cfg.Snapshots, g.cfg.Logger); err != nil {
 		return nil, err
 	}
-	g.install = &installGuard{logger: g.cfg.Logger, log: g.log, onInstalled: g.installed, onConflict: g.cfg.Fence.Stop, base: g.disk.base.Load}
+	g.install = &installGuard{logger: g.cfg.Logger, log: g.log, onInstalled: g.onInstalled, onConflict: g.cfg.Fence.Stop, base: g.disk.base.Load}
 	g.transport = newTransport(&g.cfg, g.install, g.joiner)
-	g.transport.stall, g.transport.ahead = &g.disk.stall, &g.ahead
+	g.transport.stall, g.transport.pending = &g.disk.stall, &g.pending
 	g.commits = newCommitGuard(&g.cfg, g.log, g.disk.base.Load())
 	g.transport.commits = g.commits
-	g.joiner.initial = g.cfg.InitialIndex
-	g.joiner.onJoined = g.transport.term.found
-	if err := g.transport.term.open(g.stable, g.joiner.on.Load()); err != nil {
+	g.joiner.initialIndex = g.cfg.InitialIndex
+	g.joiner.onJoined = g.transport.term.markRecovered
+	if err := g.transport.term.open(g.stable, g.joiner.joining.Load()); err != nil {
 		return nil, err
 	}
-	g.cfg.Fence.cuts(g.transport.silence)
+	g.cfg.Fence.onStop(g.transport.disconnect)
 	return g, nil
 }
 
@@ -162,15 +162,15 @@ func (g *Guards) Start(conf *raft.Config) (*raft.Raft, error) {
 	}
 	g.transport.term.survey = g.newTermSurvey(conf)
 	g.transport.start()
-	g.raft, err = raft.NewRaft(conf, fenced(g.cfg.FSM, g.cfg.Fence), &joiningLog{g.log, g.joiner, g.install}, g.stable, snapshots, g.transport)
+	g.raft, err = raft.NewRaft(conf, newFencedFSM(g.cfg.FSM, g.cfg.Fence), &joiningLog{g.log, g.joiner, g.install}, g.stable, snapshots, g.transport)
 	if err != nil {
 		return nil, fmt.Errorf("start Raft: %w", err)
 	}
 	g.disk.stall.limit.Store(int64(stallTimeouts * conf.ElectionTimeout))
 	snapshots.started.Store(true)
 	g.install.attach(g.raft)
-	g.handover = &handover{limit: handoverTimeouts * conf.ElectionTimeout, term: g.raft.CurrentTerm, now: time.Now, fence: g.cfg.Fence}
-	g.reads = &reads{raft: &leadership{g.raft, conf.LocalID, &g.transport.contacts}, log: g.log,
+	g.transfer = &transferGuard{limit: transferTimeouts * conf.ElectionTimeout, term: g.raft.CurrentTerm, now: time.Now, fence: g.cfg.Fence}
+	g.reads = &readIndexer{raft: &leadership{g.raft, conf.LocalID, &g.transport.contacts}, log: g.log,
 		poll: func(term uint64) { g.transport.poll(term, g.raft.GetConfiguration().Configuration().Servers) }}
 	g.reads.commandsOnly = !takesConfigurations(g.cfg.FSM)
 	g.roles = newRoleWatcher(g.raft, g.joiner, g.cfg.Logger)
@@ -184,9 +184,9 @@ func (g *Guards) Start(conf *raft.Config) (*raft.Raft, error) {
 func (g *Guards) Applied(f raft.ApplyFuture) {
 	err := f.Error()
 	if err == nil {
-		g.joiner.committed(f.Index(), g.raft.CurrentTerm())
+		g.joiner.observeCommit(f.Index(), g.raft.CurrentTerm())
 	}
-	g.handover.ended(err)
+	g.transfer.observe(err)
 }
 
 // ReadIndex returns the log index that the leader's state machine must apply before it serves a linearizable read. The
@@ -196,18 +196,20 @@ func (g *Guards) ReadIndex(ctx context.Context) (uint64, error) { return g.reads
 
 // Joining reports whether the replica started with empty stores and has not caught up yet. The second result is true if
 // its cluster is known to exist already, in which case the replica grants no votes at all while it is joining.
-func (g *Guards) Joining() (on, strictly bool) { return g.joiner.on.Load(), g.joiner.strict.Load() }
+func (g *Guards) Joining() (on, strictly bool) {
+	return g.joiner.joining.Load(), g.joiner.strict.Load()
+}
 
 // Join declares that a replica that started with empty stores is joining an existing cluster, so that it grants no
 // votes until it has caught up. This survives a restart only if the Marker has the methods JoinStrictly and Strictly.
 // Join does nothing if the replica has already caught up.
-func (g *Guards) Join() error { return g.joiner.joins() }
+func (g *Guards) Join() error { return g.joiner.joinStrictly() }
 
 // Joined declares that a replica that started with empty stores has caught up, so that it may vote and lead. Use it for
 // the only member of a cluster, which has no leader to catch up with.
 func (g *Guards) Joined() {
-	if g.joiner.on.Load() {
-		g.joiner.joined("replicas", 1)
+	if g.joiner.joining.Load() {
+		g.joiner.finishJoining("replicas", 1)
 	}
 }
 
@@ -242,8 +244,8 @@ func (g *Guards) Shutdown(ctx context.Context) error {
 	g.roles.close()
 	future, ended := g.raft.Shutdown(), make(chan struct{})
 	go func() {
-		_ = future.Error() // always nil
-		_ = g.ahead.wait() // the fence records any error
+		_ = future.Error()   // always nil
+		_ = g.pending.wait() // the fence records any error
 		close(ended)
 	}()
 	select {

@@ -34,22 +34,22 @@ type joiner struct {
 	log    raft.LogStore
 	// checkpoints lists this replica's checkpoints.
 	checkpoints checkpointLister
-	on          atomic.Bool
+	joining     atomic.Bool
 	// strict is set if the cluster is known to exist already, and abstaining by Guards.Abstain. With either, a joining
 	// replica grants no votes at all.
 	strict, abstaining atomic.Bool
-	// voted and stood record the elections that this replica took part in while joining. voted is the newest term in
+	// votedTerm and stood record the elections that this replica took part in while joining. voted is the newest term in
 	// which it voted for a candidate whose log held only the initial configuration (see hasHistory). stood is the
 	// newest term in which it campaigned with such a log itself.
-	voted, stood atomic.Uint64
-	// bootstrapped is the term in which this replica was elected first leader of a new cluster.
-	bootstrapped atomic.Uint64
-	// initial is Config.InitialIndex.
-	initial uint64
+	votedTerm, campaignTerm atomic.Uint64
+	// bootstrapTerm is the term in which this replica was elected first leader of a new cluster.
+	bootstrapTerm atomic.Uint64
+	// initialIndex is Config.InitialIndex.
+	initialIndex uint64
 	// onJoined, if not nil, is called when the replica has joined.
 	onJoined func()
-	// marking serialises changes to the Marker.
-	marking sync.Mutex
+	// markerMu serialises changes to the Marker.
+	markerMu sync.Mutex
 }
 
 // Marker durably records whether the replica is joining: it started with empty stores and has not caught up yet. A
@@ -76,9 +76,9 @@ type checkpointLister interface {
 	List() ([]*raft.SnapshotMeta, error)
 }
 
-// newestOfNew is the last log index of a replica that was just bootstrapped, and so holds only the cluster's initial
+// bootstrapIndex is the last log index of a replica that was just bootstrapped, and so holds only the cluster's initial
 // configuration.
-const newestOfNew = 1
+const bootstrapIndex = 1
 
 func newJoiner(marker Marker, log raft.LogStore, checkpoints checkpointLister, logger *slog.Logger) (*joiner, error) {
 	j := &joiner{marker: marker, logger: logger, log: log, checkpoints: checkpoints}
@@ -86,7 +86,7 @@ func newJoiner(marker Marker, log raft.LogStore, checkpoints checkpointLister, l
 		return j, nil
 	}
 	on, err := marker.Joining()
-	j.on.Store(on)
+	j.joining.Store(on)
 	if m, ok := marker.(strictMarker); ok && on && err == nil {
 		var strict bool
 		strict, err = m.Strictly()
@@ -95,11 +95,11 @@ func newJoiner(marker Marker, log raft.LogStore, checkpoints checkpointLister, l
 	return j, err
 }
 
-// joins implements Guards.Join.
-func (j *joiner) joins() error {
-	j.marking.Lock()
-	defer j.marking.Unlock()
-	if !j.on.Load() { // already joined; a marker set now would never be cleared
+// joinStrictly implements Guards.Join.
+func (j *joiner) joinStrictly() error {
+	j.markerMu.Lock()
+	defer j.markerMu.Unlock()
+	if !j.joining.Load() { // already joined; a marker set now would never be cleared
 		return nil
 	}
 	if m, ok := j.marker.(interface{ JoinStrictly() error }); ok {
@@ -112,28 +112,28 @@ func (j *joiner) joins() error {
 }
 
 // hasHistory reports whether a replica with this last log index holds more than the initial configuration.
-func (j *joiner) hasHistory(last uint64) bool { return last > max(newestOfNew, j.initial) }
+func (j *joiner) hasHistory(last uint64) bool { return last > max(bootstrapIndex, j.initialIndex) }
 
 // abstains reports whether the replica refuses to vote for a candidate, possibly itself, with this last log index.
 func (j *joiner) abstains(last uint64) bool {
-	return j.on.Load() && (j.hasHistory(last) || j.strict.Load() || j.abstaining.Load())
+	return j.joining.Load() && (j.hasHistory(last) || j.strict.Load() || j.abstaining.Load())
 }
 
-// stands reports whether this replica, whose log ends at index last, may stand for election. If it may not because it
+// mayCampaign reports whether this replica, whose log ends at index last, may stand for election. If it may not because it
 // is joining, stands logs a warning.
-func (j *joiner) stands(last uint64) bool {
+func (j *joiner) mayCampaign(last uint64) bool {
 	if !j.abstains(last) {
 		return true
 	}
-	j.logger.Warn("did not stand for election: "+untilJoined, "file", j.marker.String(), "index", last)
+	j.logger.Warn("did not stand for election: "+joiningAdvice, "file", j.marker.String(), "index", last)
 	return false
 }
 
-// leads reports whether the replica may append entry to its log while it is joining. That is allowed for a follower and
+// mayAppend reports whether the replica may append entry to its log while it is joining. That is allowed for a follower and
 // for the first leader of a new cluster, but for no other leader. The danger is a replica that has recovered only part
 // of its log, ending in a configuration that lists just itself: it needs no votes to become leader, and would commit
 // new entries in place of those that it lost. r is nil before raft has started.
-func (j *joiner) leads(r runningRaft, entry *raft.Log) bool {
+func (j *joiner) mayAppend(r runningRaft, entry *raft.Log) bool {
 	if r == nil {
 		return false
 	}
@@ -145,13 +145,13 @@ func (j *joiner) leads(r runningRaft, entry *raft.Log) bool {
 		// Refuse: the replica may have been the leader until raft shut down.
 		return false
 	}
-	if entry.Term == j.bootstrapped.Load() {
+	if entry.Term == j.bootstrapTerm.Load() {
 		return true
 	}
-	if !j.stands(entry.Index - 1) {
+	if !j.mayCampaign(entry.Index - 1) {
 		return false
 	}
-	j.bootstrapped.Store(entry.Term)
+	j.bootstrapTerm.Store(entry.Term)
 	return true
 }
 
@@ -168,23 +168,23 @@ func (l *joiningLog) StoreLog(entry *raft.Log) error { return l.StoreLogs([]*raf
 
 // StoreLogs implements raft.LogStore.
 func (l *joiningLog) StoreLogs(entries []*raft.Log) error {
-	if l.joiner.on.Load() && len(entries) > 0 && !l.joiner.leads(l.guard.attached(), entries[0]) {
+	if l.joiner.joining.Load() && len(entries) > 0 && !l.joiner.mayAppend(l.guard.attached(), entries[0]) {
 		return errJoining
 	}
 	return l.LogStore.StoreLogs(entries)
 }
 
-// untilJoined is the advice to operators when a cluster has no majority without a joining replica.
-const untilJoined = "this folder is new and the cluster is not; it votes and leads once a leader has brought it up to date. " +
+// joiningAdvice is the advice to operators when a cluster has no majority without a joining replica.
+const joiningAdvice = "this folder is new and the cluster is not; it votes and leads once a leader has brought it up to date. " +
 	"Start the replicas that still have their data"
 
 // errJoining is returned for attempts to make a joining replica the leader.
 var errJoining = errors.New("the replica's folder is new, and it does not lead before it has everything that is committed")
 
-// withhold rejects vote requests that a joining replica must not grant, and leadership transfers to it. It reports
+// rejectVote rejects vote requests that a joining replica must not grant, and leadership transfers to it. It reports
 // whether it has responded.
-func (j *joiner) withhold(rpc raft.RPC, term uint64) bool {
-	if !j.on.Load() {
+func (j *joiner) rejectVote(rpc raft.RPC, term uint64) bool {
+	if !j.joining.Load() {
 		return false
 	}
 	header := rpcHeader()
@@ -204,51 +204,51 @@ func (j *joiner) withhold(rpc raft.RPC, term uint64) bool {
 	if !j.abstains(last) {
 		return false
 	}
-	j.logger.Warn("withheld a vote: "+untilJoined, "file", j.marker.String(), "index", last)
+	j.logger.Warn("withheld a vote: "+joiningAdvice, "file", j.marker.String(), "index", last)
 	rpc.Respond(answer, nil)
 	return true
 }
 
 func rpcHeader() raft.RPCHeader { return raft.RPCHeader{ProtocolVersion: raft.ProtocolVersionMax} }
 
-// note stores term in the given field if this replica is joining and the candidate that it backs has no history (see
+// recordElection stores term in the given field if this replica is joining and the candidate that it backs has no history (see
 // hasHistory). last is the candidate's last log index. The field is j.voted for a vote, and j.stood for the replica's
 // own candidacy.
-func (j *joiner) note(in *atomic.Uint64, last, term uint64) {
-	if j.on.Load() && !j.hasHistory(last) {
+func (j *joiner) recordElection(in *atomic.Uint64, last, term uint64) {
+	if j.joining.Load() && !j.hasHistory(last) {
 		in.Store(term)
 	}
 }
 
-// elected is called when an election for term has been won. It ends the joining state if this replica backed a
+// observeElection is called when an election for term has been won. It ends the joining state if this replica backed a
 // candidate without history in that term: such a winner shows that nothing was committed before. Pass j.voted if
 // another replica won, and j.stood if this one did. For another leader, call it before that leader's first entry is
 // stored.
-func (j *joiner) elected(in *atomic.Uint64, term uint64) {
-	if j.on.Load() && in.Load() == term {
-		j.joined("term", term)
+func (j *joiner) observeElection(in *atomic.Uint64, term uint64) {
+	if j.joining.Load() && in.Load() == term {
+		j.finishJoining("term", term)
 	}
 }
 
-// committed is called with the commit index and term of a leader. It ends the joining state if the local entry at index
+// observeCommit is called with the commit index and term of a leader. It ends the joining state if the local entry at index
 // has that term, which shows that no earlier committed entry is missing. If the marker cannot be cleared, the replica
 // stays joining.
-func (j *joiner) committed(index, term uint64) {
-	if !j.on.Load() || index == 0 {
+func (j *joiner) observeCommit(index, term uint64) {
+	if !j.joining.Load() || index == 0 {
 		return
 	}
 	if held, err := j.termAt(index); err != nil || held != term {
 		return
 	}
-	j.joined("index", index, "term", term)
+	j.finishJoining("index", index, "term", term)
 }
 
-// joined ends the joining state, and records that in the marker. The arguments are attributes for the log line.
-func (j *joiner) joined(by ...any) {
-	j.marking.Lock()
+// finishJoining ends the joining state, and records that in the marker. The arguments are attributes for the log line.
+func (j *joiner) finishJoining(by ...any) {
+	j.markerMu.Lock()
 	err := j.marker.Joined()
-	ended := err == nil && j.on.Swap(false)
-	j.marking.Unlock()
+	ended := err == nil && j.joining.Swap(false)
+	j.markerMu.Unlock()
 	if err != nil {
 		j.logger.Error("joining could not be ended", "err", err)
 	}

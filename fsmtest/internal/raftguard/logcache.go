@@ -13,7 +13,7 @@ import (
 // Bounds of the log entries that are kept in memory.
 const (
 	logCacheEntries = 1024
-	logCacheBytes   = 2 * entriesBytes
+	logCacheBytes   = 2 * maxEntriesBytes
 )
 
 // logCache keeps the newest entries in memory. Unlike raft.LogCache it bounds their bytes. It always holds the newest

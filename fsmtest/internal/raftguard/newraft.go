@@ -37,12 +37,12 @@ type Raft struct {
 // and state machine. If IsLoss is true for the error from NewRaft or Err, and other replicas have the data, move the
 // stores away. Then start with empty ones and without servers, so that the replica bootstraps no second cluster.
 func NewRaft(conf *raft.Config, cfg Config, servers ...raft.Server) (*Raft, error) {
-	cfg.Logs, cfg.Stable = unchecked(cfg.Logs, cfg.Stable)
+	cfg.Logs, cfg.Stable = unwrapChecked(cfg.Logs, cfg.Stable)
 	if err := Adopt(cfg.Logs, cfg.Stable); err != nil {
 		return nil, err
 	}
 	cfg.Logs, cfg.Stable = CheckedLog(cfg.Logs), CheckedStable(cfg.Stable)
-	if err := cfg.recall(); err != nil {
+	if err := cfg.loadStored(); err != nil {
 		return nil, err
 	}
 	g, err := Open(cfg)
@@ -64,16 +64,16 @@ func NewRaft(conf *raft.Config, cfg Config, servers ...raft.Server) (*Raft, erro
 	return &Raft{g.raft, g, conf.LocalID}, nil
 }
 
-// recall fills in two fields of c from the stable store, unless the caller has set them. c.After gets the log conflict
+// loadStored fills in two fields of c from the stable store, unless the caller has set them. c.After gets the log conflict
 // that an earlier run recorded, if any. c.Marker gets a marker kept in the stable store; for a new store, it records
 // that the replica is joining.
-func (c *Config) recall() error {
+func (c *Config) loadStored() error {
 	stored, err := c.Stable.Get(conflictKey)
 	if err != nil && !isMissing(err) {
 		return err
 	}
 	if len(stored) == 16 && c.After == nil {
-		c.After = conflict(binary.BigEndian.Uint64(stored), binary.BigEndian.Uint64(stored[8:]))
+		c.After = newConflictError(binary.BigEndian.Uint64(stored), binary.BigEndian.Uint64(stored[8:]))
 	}
 	if c.Marker != nil {
 		return nil
@@ -93,7 +93,7 @@ func (g *Guards) bootstrapOnce(conf *raft.Config, servers []raft.Server) error {
 		return fmt.Errorf("bootstrap: %w", err)
 	}
 	last, err := g.log.LastIndex()
-	if err == nil && len(servers) == 1 && servers[0].ID == conf.LocalID && last == newestOfNew {
+	if err == nil && len(servers) == 1 && servers[0].ID == conf.LocalID && last == bootstrapIndex {
 		g.Joined()
 	}
 	return err

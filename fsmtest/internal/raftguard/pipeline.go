@@ -16,7 +16,7 @@ func (t *transport) AppendEntriesPipeline(id raft.ServerID, target raft.ServerAd
 	if err != nil {
 		return nil, err
 	}
-	return drain(under, t.stall, t.ahead), nil
+	return newDrainedPipeline(under, t.stall, t.pending), nil
 }
 
 // drainedPipeline keeps reading a pipeline's responses even if raft does not. Raft stops reading at the first
@@ -24,15 +24,15 @@ func (t *transport) AppendEntriesPipeline(id raft.ServerID, target raft.ServerAd
 // and raft's sender blocks on the pipeline, so the follower gets nothing more until the leader steps down.
 type drainedPipeline struct {
 	raft.AppendPipeline
-	stall *stall
-	ahead *pendingWrite
-	done  chan raft.AppendFuture
-	quit  chan struct{}
-	once  sync.Once
+	stall   *stallDetector
+	pending *pendingWrite
+	done    chan raft.AppendFuture
+	quit    chan struct{}
+	once    sync.Once
 }
 
-func drain(under raft.AppendPipeline, s *stall, a *pendingWrite) *drainedPipeline {
-	p := &drainedPipeline{AppendPipeline: under, stall: s, ahead: a, done: make(chan raft.AppendFuture), quit: make(chan struct{})}
+func newDrainedPipeline(under raft.AppendPipeline, s *stallDetector, a *pendingWrite) *drainedPipeline {
+	p := &drainedPipeline{AppendPipeline: under, stall: s, pending: a, done: make(chan raft.AppendFuture), quit: make(chan struct{})}
 	go p.run()
 	return p
 }
@@ -56,7 +56,7 @@ func (p *drainedPipeline) run() {
 		}
 		select {
 		case f := <-p.AppendPipeline.Consumer():
-			if p.ahead.stored(f.Request(), p.quit) {
+			if p.pending.waitStored(f.Request(), p.quit) {
 				waiting = append(waiting, f)
 			}
 		case out <- next:

@@ -18,13 +18,13 @@ func (g *Guards) openLog() error {
 	if err := adoptChecked(logs, g.cfg.Stable); err != nil {
 		return err
 	}
-	if err := cutAfter(g.cfg.After, logs); err != nil {
+	if err := truncateConflict(g.cfg.After, logs); err != nil {
 		return fmt.Errorf("cut log: %w", err)
 	}
 	g.disk = &guardedLog{under: logs, fence: g.cfg.Fence, keepFrom: g.keepFrom, monotonic: isMonotonic(logs)}
 	g.disk.stall.logger = g.cfg.Logger
-	g.stable = &guardedStable{under: parallelStable{g.cfg.Stable, &g.ahead}, fence: g.cfg.Fence}
-	g.log = &logCache{LogStore: &parallelLog{g.disk, &g.ahead, g.maySendAhead}}
+	g.stable = &guardedStable{under: parallelStable{g.cfg.Stable, &g.pending}, fence: g.cfg.Fence}
+	g.log = &logCache{LogStore: &parallelLog{g.disk, &g.pending, g.maySendAhead}}
 	metas, err := g.cfg.Snapshots.List()
 	if err != nil {
 		return err
@@ -38,11 +38,11 @@ func (g *Guards) openLog() error {
 	if err := initStable(g.stable, last > 0 || len(metas) > 0 && metas[0].Term > 1); err != nil {
 		return err
 	}
-	if err := g.reachesInstalled(metas, last); err != nil {
+	if err := g.checkInstalled(metas, last); err != nil {
 		return err
 	}
 	if len(metas) == 0 {
-		return wholeLog(logs)
+		return checkLogStart(logs)
 	}
 	g.retention.observe(metas)
 	deleted, err := reconcileLog(logs, *metas[0])
@@ -57,9 +57,9 @@ func (g *Guards) openLog() error {
 	return nil
 }
 
-// reachesInstalled returns an error if both the log and the snapshots end before the last snapshot that this replica
+// checkInstalled returns an error if both the log and the snapshots end before the last snapshot that this replica
 // told a leader it had installed. Starting from an older snapshot would lose acknowledged data.
-func (g *Guards) reachesInstalled(metas []*raft.SnapshotMeta, last uint64) error {
+func (g *Guards) checkInstalled(metas []*raft.SnapshotMeta, last uint64) error {
 	installed, err := g.stable.GetUint64(installedKey)
 	if err != nil {
 		return err
@@ -108,9 +108,9 @@ func (r *retention) observe(metas []*raft.SnapshotMeta) (keepsOne bool) {
 	return !r.several.Load() && metas[0].Index > r.first.Load()
 }
 
-// installed records that a leader's snapshot was installed, and deletes the log entries before it. They may contradict
+// onInstalled records that a leader's snapshot was installed, and deletes the log entries before it. They may contradict
 // what the cluster has committed, and raft would later send them to others. Only then does it call Config.Installed.
-func (g *Guards) installed(index, term uint64) error {
+func (g *Guards) onInstalled(index, term uint64) error {
 	g.installedAt.Store(index)
 	g.commits.advance(Position{index, term})
 	g.disk.base.Store(&logBase{index, term})
