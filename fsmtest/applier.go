@@ -59,8 +59,8 @@ func (a *applier) run() {
 	}
 }
 
-// applyNext is called before each write of the snapshot. It makes the applier's goroutine apply the next entry, and waits for
-// that. After one such wait has timed out, or under the race detector, it does nothing.
+// applyNext is called before each write of the snapshot. It makes the applier's goroutine apply the next entry, and
+// waits for that. After one such wait has timed out, or under the race detector, it does nothing.
 func (a *applier) applyNext() {
 	if a.timedOut || raceEnabled {
 		return

@@ -60,7 +60,6 @@ func (rn *runner) childArguments(seed uint64) []string {
 // bareWord matches a word that needs no quotes in a shell.
 var bareWord = regexp.MustCompile(`^[\w=./,:-]+$`)
 
-// commandFor returns the command line that repeats a seed.
 func (rn *runner) commandFor(seed uint64) string {
 	line := fmt.Sprintf("go test -run '%s' -fsmtest.seed=%d", strings.ReplaceAll(pattern(rn.t.Name()), "'", `\x27`), seed)
 	for i, word := range ownArguments() {

@@ -13,8 +13,8 @@ import (
 	"github.com/hashicorp/raft"
 )
 
-// linearizabilityCheck is the linearizability check of the clients' responses. It only holds the texts for reporting a failure;
-// checkCalls does the checking.
+// linearizabilityCheck is the linearizability check of the clients' responses. It only holds the texts for reporting a
+// failure; checkCalls does the checking.
 var linearizabilityCheck = &check{
 	name:     "clients",
 	headline: "in a simulated cluster, clients get answers that no order of their operations explains",
@@ -28,9 +28,9 @@ var linearizabilityCheck = &check{
 // clientTimeout is how long a client waits for a response. An Apply may never finish if its replica loses power.
 const clientTimeout = time.Minute
 
-// runOperation runs the client operation of step s, whose index in the scenario is at, and records it in c.calls. It sends the
-// operation to the replica that the step names, or else to the leader, and retries on the leader if the replica refuses
-// it.
+// runOperation runs the client operation of step s, whose index in the scenario is at, and records it in c.calls. It
+// sends the operation to the replica that the step names, or else to the leader, and retries on the leader if the
+// replica refuses it.
 func (c *cluster) runOperation(s step, at int) {
 	call := &request{operation: s.data, ended: never, step: at}
 	c.locked(func() {
@@ -141,7 +141,6 @@ func (inc *incarnation) do(operation []byte) (any, error) {
 	return future.Response(), nil
 }
 
-// checkCalls checks that the clients' operations are linearizable.
 func (rn *runner) checkCalls(c *cluster, s script) *finding {
 	if len(c.calls) == 0 {
 		return nil

@@ -4,10 +4,10 @@ import "strings"
 
 const probes = 32 // the most commands that runner.learnCaches tries
 
-// learnCaches adds to known the paths of the differences in found that are only lazily built caches, so that they are not
-// reported. A field counts as a cache if it is empty after Restore and the next command rebuilds it completely. To rule
-// out a command that merely stores its own data, the rebuilt field must have several elements, and must equal that of a
-// machine that was never restored.
+// learnCaches adds to known the paths of the differences in found that are only lazily built caches, so that they are
+// not reported. A field counts as a cache if it is empty after Restore and the next command rebuilds it completely. To
+// rule out a command that merely stores its own data, the rebuilt field must have several elements, and must equal that
+// of a machine that was never restored.
 func (rn *runner) learnCaches(s script, found []difference, known noise) {
 	var suspects []difference
 	for _, d := range found {
@@ -55,8 +55,8 @@ func (rn *runner) probe(before []entry, e entry, suspects []difference, known no
 	return left
 }
 
-// overlapsPath reports whether the path pattern of any difference in found overlaps the pattern kind, meaning that one of
-// the two is a prefix of the other.
+// overlapsPath reports whether the path pattern of any difference in found overlaps the pattern kind, meaning that one
+// of the two is a prefix of the other.
 func overlapsPath(found []difference, kind string) bool {
 	for _, d := range found {
 		if strings.HasPrefix(d.kind, kind) || strings.HasPrefix(kind, d.kind) {

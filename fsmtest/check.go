@@ -16,14 +16,15 @@ type check struct {
 	sides         [2]string // labels for the two values of a difference
 	reason        string
 	alwaysExplain bool // print reason also if the finding is an error or a panic
-	// memoryOnlyIsNote marks a check in which a difference that shows only in memory, and not in responses or snapshots, is
-	// reported as a note instead of a failure. Such a difference may be a harmless local timestamp or counter.
+	// memoryOnlyIsNote marks a check in which a difference that shows only in memory, and not in responses or
+	// snapshots, is reported as a note instead of a failure. Such a difference may be a harmless local timestamp or
+	// counter.
 	memoryOnlyIsNote bool
 	note             bool // a violation is only a note, never a failure
 	snapshots        bool // the check takes a snapshot at script.cut
 	restores         bool // also compare later snapshots, for state outside memory (unseen.go)
-	// noiseVariants lists the variants that are each run twice to find the paths that differ even between identical runs (see
-	// noise). nil means base and other.
+	// noiseVariants lists the variants that are each run twice to find the paths that differ even between identical
+	// runs (see noise). nil means base and other.
 	noiseVariants []variant
 	appliesTo     func(raft.FSM) bool
 	try           func(script) *finding // if set, replaces the comparison of base and other

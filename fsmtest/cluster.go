@@ -54,8 +54,8 @@ const (
 	settleTimeout = 36 * electionTimeout
 )
 
-// runCluster starts a cluster and runs a scenario on it. It then ends all faults and waits until all members have applied
-// the same log. The caller must call end.
+// runCluster starts a cluster and runs a scenario on it. It then ends all faults and waits until all members have
+// applied the same log. The caller must call end.
 func (rn *runner) runCluster(sc scenario) *cluster {
 	seed := sc.number
 	oldrand.Seed(int64(seed)) //lint:ignore SA1019 raft draws its time-outs there, and a seed must repeat them
@@ -87,8 +87,8 @@ func (c *cluster) end() {
 	close(c.done)
 }
 
-// watchLeadership runs on its own goroutine, and closes and replaces c.changed whenever leadership changes. That lets waiting
-// clients send their requests at once: a leader is most likely to serve stale state right after its election.
+// watchLeadership runs on its own goroutine, and closes and replaces c.changed whenever leadership changes. That lets
+// waiting clients send their requests at once: a leader is most likely to serve stale state right after its election.
 func (c *cluster) watchLeadership() {
 	for {
 		select {
@@ -103,7 +103,6 @@ func (c *cluster) watchLeadership() {
 	}
 }
 
-// leadershipChanged returns a channel that is closed when leadership changes.
 func (c *cluster) leadershipChanged() (changed <-chan struct{}) {
 	c.locked(func() { changed = c.changed })
 	return changed
@@ -136,8 +135,8 @@ func (c *cluster) markTimedOut() {
 	c.timedOut = true
 }
 
-// recordFailure records that the method named during failed on replica l with err, unless an earlier failure is recorded. e is
-// the log entry being applied, or nil.
+// recordFailure records that a method failed on replica inc with err, unless an earlier failure is recorded. e is the
+// log entry being applied, or nil.
 func (c *cluster) recordFailure(inc *incarnation, method string, e *raft.Log, err error, stack string) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
@@ -151,8 +150,8 @@ func (c *cluster) recordFailure(inc *incarnation, method string, e *raft.Log, er
 	c.failure = &failure{method: method, entry: -1, text: text, stack: stack}
 }
 
-// recordCommit records that replica l's state machine received the entry e. before is the index of the previous entry that
-// it received. The run fails if e is out of order, or if another replica received different data at that index.
+// recordCommit records that replica inc's state machine received the entry e. before is the index of the previous entry
+// that it received. The run fails if e is out of order, or if another replica received different data at that index.
 func (c *cluster) recordCommit(inc *incarnation, before uint64, e entry) {
 	c.mu.Lock()
 	known, ok := c.log[e.index]

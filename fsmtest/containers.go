@@ -36,7 +36,6 @@ func (w *walker) container(v reflect.Value) *image {
 	return nil
 }
 
-// hasLenMethod reports whether a value has a method that returns its number of elements.
 func hasLenMethod(self reflect.Value) bool {
 	for _, size := range []reflect.Value{self.MethodByName("Len"), self.MethodByName("Size"), self.MethodByName("Count")} {
 		if size.IsValid() && size.Type().NumIn() == 0 && size.Type().NumOut() == 1 && size.Type().Out(0).Kind() == reflect.Int {
@@ -46,8 +45,8 @@ func hasLenMethod(self reflect.Value) bool {
 	return false
 }
 
-// isIterator reports whether t is the type of an iteration method: one whose only parameter is a callback for an element,
-// or for a key and a value.
+// isIterator reports whether t is the type of an iteration method: one whose only parameter is a callback for an
+// element, or for a key and a value.
 func isIterator(t reflect.Type) bool {
 	if t.NumIn() != 1 || t.NumOut() != 0 || t.In(0).Kind() != reflect.Func {
 		return false

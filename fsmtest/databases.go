@@ -17,8 +17,8 @@ import (
 	"time"
 )
 
-// boltImage captures the contents of a bbolt database's buckets, ignoring page layout. It uses reflection to avoid importing
-// bbolt.
+// boltImage captures the contents of a bbolt database's buckets, ignoring page layout. It uses reflection to avoid
+// importing bbolt.
 func boltImage(w *walker, v reflect.Value) *image {
 	out := newLeaf(leaf, "a closed database", false)
 	w.survey.recordDatabase(v.Type(), true)
@@ -105,7 +105,6 @@ func (s *coverage) findUnread(images ...*image) {
 	}
 }
 
-// reportUnread logs a note that names the tables that could not be read.
 func (rn *runner) reportUnread() {
 	rn.t.Helper()
 	var lines []string

@@ -14,7 +14,6 @@ import (
 	"github.com/lockstep-raft/lockstep/fsmtest/internal/plan"
 )
 
-// runStep runs the step s of a scenario. at is the step's index in the scenario.
 func (c *cluster) runStep(s step, at int) {
 	movedAt.Store(realTime.Load())
 	switch s.kind {
@@ -37,8 +36,8 @@ func (c *cluster) runStep(s step, at int) {
 	}
 }
 
-// runWithTimeout calls ask, which sends a request to the cluster, on a new goroutine. It waits until ask returns or s.gap has
-// passed, and restarts stopped members meanwhile.
+// runWithTimeout calls ask, which sends a request to the cluster, on a new goroutine. It waits until ask returns or
+// s.gap has passed, and restarts stopped members meanwhile.
 func (c *cluster) runWithTimeout(s step, ask func()) {
 	answered := make(chan struct{})
 	c.requests.Go(func() {
@@ -74,8 +73,8 @@ func (c *cluster) quiesce() {
 	}
 }
 
-// waitConverged commits a barrier and waits until all members have applied the log up to it. It returns false if that has not
-// succeeded within timeout.
+// waitConverged commits a barrier and waits until all members have applied the log up to it. It returns false if that
+// has not succeeded within timeout.
 func (c *cluster) waitConverged(timeout time.Duration) (settled bool) {
 	for until := time.Now().Add(timeout); !settled && !c.hasFailed() && time.Now().Before(until); time.Sleep(50 * time.Millisecond) {
 		c.restartStopped()

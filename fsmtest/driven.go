@@ -13,12 +13,12 @@ import (
 	"github.com/lockstep-raft/lockstep/fsmtest/internal/plan"
 )
 
-// recordingFSM is the raft.FSM that one incarnation's raft calls. It forwards the calls to the state machine under test, and
-// records the entries and the responses.
+// recordingFSM is the raft.FSM that one incarnation's raft calls. It forwards the calls to the state machine under
+// test, and records the entries and the responses.
 type recordingFSM struct{ *incarnation }
 
-// wrapFSM returns the raft.FSM to pass to raft: a driven wrapper that implements raft.BatchingFSM and
-// raft.ConfigurationStore only if the state machine under test does.
+// wrapFSM returns the raft.FSM to pass to raft: a wrapper that implements raft.BatchingFSM and raft.ConfigurationStore
+// only if the state machine under test does.
 func (inc *incarnation) wrapFSM() raft.FSM {
 	batching, batches := inc.machine.(raft.BatchingFSM)
 	keeper, keeps := inc.machine.(raft.ConfigurationStore)
@@ -43,9 +43,10 @@ func (inc *incarnation) wrapFSM() raft.FSM {
 	return recordingFSM{inc}
 }
 
-// callFSM calls the function call, which must invoke the named method of the state machine; e is the entry being applied,
-// or nil. It first waits for raft to begin writing the newest snapshot, and sleeps through any pending clock jump. A
-// panic in call fails the run instead of crashing the process. If the run has already failed, use only returns errDone.
+// callFSM calls the function call, which must invoke the named method of the state machine; e is the entry being
+// applied, or nil. It first waits for raft to begin writing the newest snapshot, and sleeps through any pending clock
+// jump. A panic in call fails the run instead of crashing the process. If the run has already failed, it only returns
+// errDone.
 func (inc *incarnation) callFSM(method string, e *raft.Log, call func() error) (err error) {
 	if inc.member.cluster.hasFailed() {
 		return errDone
@@ -139,7 +140,6 @@ func (d recordingConfigStore) StoreConfiguration(index uint64, members raft.Conf
 	})
 }
 
-// recordEntries records the log entries that are about to be passed to the state machine.
 func (inc *incarnation) recordEntries(entries ...*raft.Log) {
 	inc.mu.Lock()
 	before := inc.applied
@@ -151,7 +151,6 @@ func (inc *incarnation) recordEntries(entries ...*raft.Log) {
 	}
 }
 
-// recordAnswer records the state machine's response to the entry e.
 func (inc *incarnation) recordAnswer(e *raft.Log, answer any) {
 	seen := imageOf(answer, inc.member.cluster.runner.modulePath)
 	inc.mu.Lock()

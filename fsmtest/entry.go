@@ -36,9 +36,9 @@ type script struct {
 // epoch is the append time of every script's first entry.
 var epoch = time.Date(2024, 2, 29, 23, 59, 0, 0, time.UTC)
 
-// newEntries turns generated commands into log entries with plausible indexes, terms and times, starting after the given
-// index. It inserts some configuration changes, and leaves gaps in the indexes for barriers and for the no-op entries
-// of new leaders, which never reach a state machine.
+// newEntries turns generated commands into log entries with plausible indexes, terms and times, starting after the
+// given index. It inserts some configuration changes, and leaves gaps in the indexes for barriers and for the no-op
+// entries of new leaders, which never reach a state machine.
 func newEntries(r *rand.Rand, commands [][]byte, index uint64) []entry {
 	var out []entry
 	term, at := uint64(2), epoch

@@ -133,14 +133,15 @@ func (b *scenarioBuilder) jump(f *plan.Fault, n int) {
 	b.add(step{kind: wait, gap: f.Skew})
 }
 
-// awaitSnapshotInstall adds steps that make the leader send member n a snapshot, and a step that waits for the transfer.
+// awaitSnapshotInstall adds steps that make the leader send member n a snapshot, and a step that waits for the
+// transfer.
 func (b *scenarioBuilder) awaitSnapshotInstall(n int) {
 	b.forceSnapshotInstall(n)
 	b.add(step{kind: wait, gap: 2 * electionTimeout})
 }
 
-// forceSnapshotInstall adds steps that partition member n until the others have compacted away the log entries that it missed, so
-// that the leader must send it a snapshot. Member n may still be writing a snapshot of its own at that time.
+// forceSnapshotInstall adds steps that partition member n until the others have compacted away the log entries that it
+// missed, so that the leader must send it a snapshot. Member n may still be writing a snapshot of its own at that time.
 func (b *scenarioBuilder) forceSnapshotInstall(n int) {
 	if b.r.IntN(3) > 0 {
 		slow := b.fault(plan.SlowDisk, n)

@@ -20,7 +20,7 @@ import (
 // runtime deterministic. A seed then behaves the same alone and among others. Every input of such a process affects the
 // run, even the length of a path, so this file hides everything that varies between invocations of go test.
 
-// clusters runs the simulated clusters of job e, each seed in a deterministic child process, until one finds a failure.
+// clusters runs the simulated clusters of a job, each seed in a deterministic child process, until one finds a failure.
 // If a child cannot be run deterministically, one ordinary process runs the remaining seeds, and inexact is the reason.
 func (rn *runner) clusters(job childJob) (all verdict, inexact error) {
 	began := time.Now()
@@ -63,8 +63,8 @@ func (rn *runner) exactSeed(job childJob) (verdict, error) {
 	return found, err
 }
 
-// volatileEnv lists the environment variables that shells, make and go test change between invocations. They are removed
-// from a deterministic child's environment.
+// volatileEnv lists the environment variables that shells, make and go test change between invocations. They are
+// removed from a deterministic child's environment.
 var volatileEnv = []string{"_", "SHLVL", "OLDPWD", "MAKEFLAGS", "MAKELEVEL", "MFLAGS", "GOCOVERDIR"}
 
 // runExactly is the launcher that runs the child deterministically, with package exact. It returns an error if the

@@ -15,7 +15,6 @@ import (
 // healFunc is a function that ends an active fault, and returns how often the fault had an effect.
 type healFunc = func() (hits uint64)
 
-// activeFault is an active fault.
 type activeFault struct {
 	fault *plan.Fault
 	end   healFunc
@@ -28,11 +27,11 @@ func hitCount(did bool) uint64 {
 	return 0
 }
 
-// instantFault returns the end function (see ending) for a fault that acts at once and leaves nothing to undo. The function
-// only reports one hit if did is true, meaning that the fault had an effect, and none otherwise.
+// instantFault returns the healFunc of a fault that acts at once and leaves nothing to undo. The function only reports
+// one hit if did is true, meaning that the fault had an effect, and none otherwise.
 func instantFault(did bool) healFunc { return func() uint64 { return hitCount(did) } }
 
-// inject injects a fault. If f.For is set, it also waits that long and then ends the fault.
+// inject starts a fault. If f.For is set, it also waits that long and then ends the fault.
 func (c *cluster) inject(f *plan.Fault) {
 	roles, leader := plan.Roles{Replicas: len(c.members)}, c.leader()
 	if leader != nil {
@@ -89,7 +88,6 @@ func (c *cluster) rollingRestart(f *plan.Fault) (did bool) {
 	return did
 }
 
-// inject injects a fault into one member.
 func (m *member) inject(f *plan.Fault) healFunc {
 	switch f.Kind {
 	case plan.Crash, plan.Kill:
@@ -148,8 +146,8 @@ func (m *member) slowDown(f *plan.Fault) healFunc {
 	}
 }
 
-// setCrashPoint sets a crash point: the member will lose power when it reaches the operation that f.Mode names, such as a log
-// append.
+// setCrashPoint sets a crash point: the member will lose power when it reaches the operation that f.Mode names, such as
+// a log append.
 func (m *member) setCrashPoint(f *plan.Fault) healFunc {
 	trap := &ground.Trap{Fault: f}
 	m.mu.Lock()
@@ -163,8 +161,8 @@ func (m *member) setCrashPoint(f *plan.Fault) healFunc {
 	}
 }
 
-// hitCrashPoint is called when the incarnation reaches the crash point at. It powers the incarnation off if member.setCrashPoint has
-// set a crash for that point. parts is the number of entries that the operation writes.
+// hitCrashPoint is called when the incarnation reaches the crash point at. It powers the incarnation off if
+// member.setCrashPoint has set a crash for that point. parts is the number of entries that the operation writes.
 func (inc *incarnation) hitCrashPoint(at plan.Mode, parts int) {
 	inc.member.mu.Lock()
 	trap := inc.member.trap
@@ -175,8 +173,8 @@ func (inc *incarnation) hitCrashPoint(at plan.Mode, parts int) {
 	}
 }
 
-// applyClockJump simulates a pending clock jump by sleeping for that long in virtual time before the state machine's next call.
-// The machine cannot tell that from a jump of its clock, and the rest of the cluster keeps running.
+// applyClockJump simulates a pending clock jump by sleeping for that long in virtual time before the state machine's
+// next call. The machine cannot tell that from a jump of its clock, and the rest of the cluster keeps running.
 func (inc *incarnation) applyClockJump() {
 	if skew := time.Duration(inc.member.skew.Swap(0)); skew > 0 {
 		inc.member.cluster.locked(func() { inc.member.cluster.jumpEnds = time.Now().Add(skew) })
@@ -190,8 +188,8 @@ type install struct {
 	body    *ground.Body
 }
 
-// redeliverSnapshot delivers the member's last InstallSnapshot request to it a second time. It returns false if there is no
-// such request, or the member is not running.
+// redeliverSnapshot delivers the member's last InstallSnapshot request to it a second time. It returns false if there
+// is no such request, or the member is not running.
 func (m *member) redeliverSnapshot() bool {
 	old, inc := m.sent.Load(), m.ready()
 	if old == nil || inc == nil {

@@ -129,7 +129,7 @@ func Run(t testing.TB, o Options) {
 // reproduce a failure that was found by a different binary or in a nondeterministic run.
 const repeats = 16
 
-// testClusters runs the simulated clusters of job e, and reports their findings and whether the runs were
+// testClusters runs the simulated clusters of a job, and reports their findings and whether the runs were
 // deterministic.
 func (rn *runner) testClusters(job childJob) {
 	rn.t.Helper()
@@ -157,9 +157,9 @@ func (rn *runner) testClusters(job childJob) {
 	}
 }
 
-// checkLists generates and checks one command list for each seed from first to last, until one fails, and returns how many
-// it checked. until is a deadline, or zero for none. A list that would probably finish after it is skipped, unless it
-// is the first.
+// checkLists generates and checks one command list for each seed from first to last, until one fails, and returns how
+// many it checked. until is a deadline, or zero for none. A list that would probably finish after it is skipped, unless
+// it is the first.
 func (rn *runner) checkLists(first, last uint64, until time.Time) (examined int) {
 	rn.t.Helper()
 	left := rn.findLeaks(func() {

@@ -120,8 +120,8 @@ func (rn *runner) deadlineIn(d time.Duration) time.Time {
 
 func (rn *runner) isOverdue() bool { return !rn.deadline.IsZero() && time.Now().After(rn.deadline) }
 
-// fuzzSource is a rand.Source that takes its numbers from the bytes of a fuzz input. When those run out it continues with
-// pseudo-random numbers rather than zeros: rand rejects some values, and would loop forever on zeros.
+// fuzzSource is a rand.Source that takes its numbers from the bytes of a fuzz input. When those run out it continues
+// with pseudo-random numbers rather than zeros: rand rejects some values, and would loop forever on zeros.
 type fuzzSource struct {
 	left []byte
 	then *rand.PCG

@@ -46,7 +46,8 @@ func keyEnd(path string) int {
 	return len(path)
 }
 
-// prefixMatches reports whether a path and a pattern match up to the length of the shorter. [*] in the pattern matches any key.
+// prefixMatches reports whether a path and a pattern match up to the length of the shorter. [*] in the pattern matches
+// any key.
 func prefixMatches(path, pattern []string) bool {
 	for i := range min(len(path), len(pattern)) {
 		if path[i] != pattern[i] && (pattern[i] != "[*]" || path[i][0] != '[') {
@@ -126,9 +127,9 @@ func (m *image) has(pattern []string) bool {
 	return false
 }
 
-// ignorePattern returns the most specific Options.Ignore pattern that hides the difference d whatever the commands are. It
-// replaces each key in d's path with [*], unless the key seems to be a constant of the program. That is assumed for a
-// string key that an empty machine already has, or that occurs in no command of s.
+// ignorePattern returns the most specific Options.Ignore pattern that hides the difference d whatever the commands are.
+// It replaces each key in d's path with [*], unless the key seems to be a constant of the program. That is assumed for
+// a string key that an empty machine already has, or that occurs in no command of s.
 func (rn *runner) ignorePattern(root string, d difference, s script) string {
 	path, text := segments(d.path), root
 	for i, segment := range path {

@@ -124,7 +124,6 @@ func (rn *runner) judgeSnapshots(w *check, base, other *outcome, known noise, fo
 	return found(inBytes, nil)
 }
 
-// restoredImage restores a snapshot into a new state machine, and returns a deep copy (image) of that machine's state.
 func (rn *runner) restoredImage(saved []byte) *image {
 	h := newHost(rn.t)
 	defer h.close()
@@ -139,8 +138,8 @@ func hasPathPrefix(path, place string) bool {
 	return ok && (after == "" || after[0] == '.' || after[0] == '[')
 }
 
-// learnNoise returns the noise for the check w: the paths at which machines differ for harmless reasons. It collects them
-// from three comparisons: two identical runs of s, a new machine and one that has been idle for a while, and two
+// learnNoise returns the noise for the check w: the paths at which machines differ for harmless reasons. It collects
+// them from three comparisons: two identical runs of s, a new machine and one that has been idle for a while, and two
 // machines without commands that run under w's two variants.
 func (rn *runner) learnNoise(w *check, s script) noise {
 	known := noise{}
@@ -163,5 +162,5 @@ func (rn *runner) learnNoise(w *check, s script) noise {
 	return known
 }
 
-// idleTime is how long listen leaves a new machine idle, so that its background goroutines have run.
+// idleTime is how long learnNoise leaves a new machine idle, so that its background goroutines have run.
 const idleTime = 5 * time.Millisecond

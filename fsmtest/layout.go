@@ -44,8 +44,8 @@ func layoutOf(t reflect.Type) *layout {
 
 func isStateless(t reflect.Type) bool { return !holdsState(t, map[reflect.Type]bool{}) }
 
-// isSkippedField reports whether the walk skips the field f: it is named _, or is bookkeeping in generated code, such as
-// protobuf's size cache.
+// isSkippedField reports whether the walk skips the field f: it is named _, or is bookkeeping in generated code, such
+// as protobuf's size cache.
 func isSkippedField(f reflect.StructField) bool {
 	return f.Name == "_" || f.Name == "sizeCache" || strings.HasSuffix(f.Name, "_sizecache") || strings.HasSuffix(f.Name, "_NoUnkeyedLiteral")
 }
@@ -95,8 +95,8 @@ google.golang.org/protobuf/runtime... k8s.io/klog... modernc.org/sqlite...`)
 // localRaftTypes lists the hashicorp/raft types that a machine may reference but that are not part of its state.
 var localRaftTypes = strings.Fields("Config FileSnapshotStore InmemSnapshotStore InmemStore InmemTransport LogCache NetworkTransport Observer Raft Transport")
 
-// isProcessLocal reports whether t is a process-local type, which the memory walk skips: a struct or interface type that is
-// listed in localRaftTypes, comes from one of localPackages, or has a name that ends in "Logger".
+// isProcessLocal reports whether t is a process-local type, which the memory walk skips: a struct or interface type
+// that is listed in localRaftTypes, comes from one of localPackages, or has a name that ends in "Logger".
 func isProcessLocal(t reflect.Type) bool {
 	if t.PkgPath() == "" || t.Kind() != reflect.Struct && t.Kind() != reflect.Interface {
 		return false

@@ -37,9 +37,9 @@ func (rn *runner) findLeaks(f func()) []string {
 	}
 }
 
-// leakedGoroutines returns the locations of the leaked goroutines whose pprof label is id. machines is the number of state
-// machines created. A location with only a few goroutines is ignored: those were started once by a library, not once
-// per machine.
+// leakedGoroutines returns the locations of the leaked goroutines whose pprof label is id. machines is the number of
+// state machines created. A location with only a few goroutines is ignored: those were started once by a library, not
+// once per machine.
 func leakedGoroutines(id string, machines int) []string {
 	var profile bytes.Buffer
 	if err := pprof.Lookup("goroutine").WriteTo(&profile, 1); err != nil {

@@ -26,9 +26,9 @@ type mismatch struct {
 	want *image
 }
 
-// linearizer searches for a linearization: an order of all calls in which a model returns the same answers. It backtracks
-// as Wing and Gong do ("Testing and Verifying Concurrent Objects", 1993), and skips configurations that it has seen:
-// the same set of calls with the same resulting state (Lowe, "Testing for linearizability", 2017).
+// linearizer searches for a linearization: an order of all calls in which a model returns the same answers. It
+// backtracks as Wing and Gong do ("Testing and Verifying Concurrent Objects", 1993), and skips configurations that it
+// has seen: the same set of calls with the same resulting state (Lowe, "Testing for linearizability", 2017).
 type linearizer struct {
 	runner   *runner
 	calls    []*request // calls with a response first; the others are tried only if nothing else fits
@@ -36,15 +36,15 @@ type linearizer struct {
 	order    []*request // the calls linearized so far
 	seen     map[[2]uint64]bool
 	tries    int // the remaining search budget
-	best     int // length of the longest partial linearization that ended in a misfit
+	best     int // length of the longest partial linearization that ended in a mismatch
 	mismatch mismatch
 }
 
 // linearizerSteps limits the steps of the search for a linearization. A history that needs more is undecided.
 const linearizerSteps = 20_000
 
-// checkLinearizable checks whether the calls are linearizable with respect to the client's model. If they are not, it returns a
-// call whose response does not fit. decided is false if the search reached its limit without a result.
+// checkLinearizable checks whether the calls are linearizable with respect to the client's model. If they are not, it
+// returns a call whose response does not fit. decided is false if the search reached its limit without a result.
 func (rn *runner) checkLinearizable(calls []*request) (wrong *mismatch, decided bool) {
 	calls = slices.Clone(calls)
 	slices.SortStableFunc(calls, func(a, b *request) int { return cmp.Compare(a.ended/never, b.ended/never) })

@@ -59,8 +59,8 @@ func (l *locks) release() {
 	l.undo, l.held = nil, nil
 }
 
-// retryWalk calls walk until it completes without a busy panic. On the last attempt it tells walk to ignore locks, since
-// one may be held forever, for example after a panic.
+// retryWalk calls walk until it completes without a busy panic. On the last attempt it tells walk to ignore locks,
+// since one may be held forever, for example after a panic.
 func retryWalk(walk func(ignoreLocks bool)) {
 	for n := range lockTries {
 		if !interrupted(func() { walk(n == lockTries-1) }) {

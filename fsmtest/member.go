@@ -71,7 +71,7 @@ type incarnation struct {
 	answers  map[uint64]*image
 }
 
-// powerOn powers on a member and starts its raft. All members are in the initial configuration.
+// powerOn starts a member's raft. All members are in the initial configuration.
 func (m *member) powerOn() error {
 	inc := &incarnation{member: m, dead: make(chan struct{}), stopped: make(chan struct{}), fence: raftguard.NewFence(),
 		host: newHost(m.cluster.runner.t), entering: make(chan struct{}, 1), answers: map[uint64]*image{}}
@@ -106,7 +106,6 @@ func (m *member) powerOn() error {
 	return err
 }
 
-// electionTimeout is the election timeout.
 const electionTimeout = 2 * time.Second
 
 // batchSizes lists each member's limit on the entries per AppendEntries request and per ApplyBatch call.
@@ -135,8 +134,8 @@ func (m *member) watch(inc *incarnation) {
 	}
 }
 
-// powerOff cuts the power of the incarnation l, or of the current one if l is nil, and reports whether it was running. power
-// says what happens to unsynced writes. off does not block, so raft's own goroutines may call it.
+// powerOff cuts the power of the incarnation inc, or of the current one if inc is nil, and reports whether it was
+// running. power says what happens to unsynced writes. It does not block, so raft's own goroutines may call it.
 func (m *member) powerOff(inc *incarnation, power ground.Power, why error) (ran bool) {
 	m.mu.Lock()
 	defer m.mu.Unlock()

@@ -14,7 +14,8 @@ import (
 )
 
 // leave takes the member out of the voters: depending on how, it is demoted, removed, or removed and wiped. When the
-// fault ends, the member becomes a voter again. leave does nothing if the cluster cannot tolerate the loss (toleratesLoss).
+// fault ends, the member becomes a voter again. leave does nothing if the cluster cannot tolerate the loss
+// (toleratesLoss).
 func (m *member) leave(how plan.Mode) healFunc {
 	if !m.cluster.toleratesLoss() {
 		return instantFault(false)
@@ -35,8 +36,8 @@ func (m *member) leave(how plan.Mode) healFunc {
 	}
 }
 
-// changeMembership makes a membership change by calling how on the leader's raft. It retries for up to electionWait, and reports
-// whether the change succeeded.
+// changeMembership makes a membership change by calling how on the leader's raft. It retries for up to electionWait,
+// and reports whether the change succeeded.
 func (c *cluster) changeMembership(how func(*raft.Raft) raft.IndexFuture) bool {
 	for until := time.Now().Add(electionWait); time.Now().Before(until) && !c.hasFailed(); time.Sleep(50 * time.Millisecond) {
 		c.restartStopped()
@@ -47,8 +48,8 @@ func (c *cluster) changeMembership(how func(*raft.Raft) raft.IndexFuture) bool {
 	return false
 }
 
-// toleratesLoss reports whether the cluster can tolerate the loss of any member: all have applied the whole log, and none is
-// still rejoining after a wipe. It commits a barrier and waits for them to catch up.
+// toleratesLoss reports whether the cluster can tolerate the loss of any member: all have applied the whole log, and
+// none is still rejoining after a wipe. It commits a barrier and waits for them to catch up.
 func (c *cluster) toleratesLoss() bool {
 	return c.waitConverged(electionWait) && !slices.ContainsFunc(c.members, func(m *member) bool { return m.marker.wiped.Load() })
 }

@@ -18,8 +18,8 @@ const (
 	repeatTime    = 20 * time.Second // time limit for the seedRepeats runs, if Run has no other limit
 )
 
-// rootCause returns the finding that best explains f: f itself, or one that shows the real cause to be nondeterminism or
-// a write after Apply has returned. It returns nil if the resulting check has already been reported.
+// rootCause returns the finding that best explains f: f itself, or one that shows the real cause to be nondeterminism
+// or a write after Apply has returned. It returns nil if the resulting check has already been reported.
 func (rn *runner) rootCause(f *finding) *finding {
 	if f == nil || len(f.differences) == 0 {
 		return f
@@ -68,8 +68,8 @@ func (rn *runner) orNondeterminism(f *finding) *finding {
 	return nondeterministic
 }
 
-// findLateWrite looks for writes that a machine makes after Apply has returned. For several prefixes of s, it compares a
-// snapshot taken at once with one taken after a short sleep, and returns a finding if their states differ.
+// findLateWrite looks for writes that a machine makes after Apply has returned. For several prefixes of s, it compares
+// a snapshot taken at once with one taken after a short sleep, and returns a finding if their states differ.
 func (rn *runner) findLateWrite(s script) *finding {
 	idle := rn.learnNoise(repeatCheck, s)
 	for n, until := 1, rn.deadlineIn(baselineTime); n <= latePlays && time.Now().Before(until); n++ {

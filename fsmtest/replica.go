@@ -181,9 +181,9 @@ func refusesSnapshot(machine raft.FSM) bool {
 	return err != nil
 }
 
-// canSnapshot reports whether a snapshot should succeed after the given entries have been applied. It returns false only if
-// they include no command and the state machine refuses snapshots until its first command. Such a refusal is allowed,
-// since raft tries again later.
+// canSnapshot reports whether a snapshot should succeed after the given entries have been applied. It returns false
+// only if they include no command and the state machine refuses snapshots until its first command. Such a refusal is
+// allowed, since raft tries again later.
 func (rn *runner) canSnapshot(applied []entry) bool {
 	return !rn.refusesEmptySnapshot || script{entries: applied}.commands() > 0
 }

@@ -22,7 +22,8 @@ func (f *folder) close() {
 	}
 }
 
-// restartChecks lists the checks that restart a machine on its own data directory. They run only if Options.Open is set.
+// restartChecks lists the checks that restart a machine on its own data directory. They run only if Options.Open is
+// set.
 var restartChecks = []*check{
 	{
 		name:     "restart",

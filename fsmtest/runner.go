@@ -67,7 +67,8 @@ func newRunner(t testing.TB, o Options) *runner {
 	return rn
 }
 
-// modulePathOf guesses the module path of a type from the first three elements of its import path: host, owner and name.
+// modulePathOf guesses the module path of a type from the first three elements of its import path: host, owner and
+// name.
 func modulePathOf(t reflect.Type) string {
 	for t.Kind() == reflect.Pointer {
 		t = t.Elem()
@@ -115,8 +116,8 @@ func (rn *runner) script(r *rand.Rand, commands [][]byte) script {
 	return s
 }
 
-// checkScript runs all checks on one script and reports the violations. It skips checks that have already failed or that
-// do not apply to the machine, and all checks if the script causes an error or a panic.
+// checkScript runs all checks on one script and reports the violations. It skips checks that have already failed or
+// that do not apply to the machine, and all checks if the script causes an error or a panic.
 func (rn *runner) checkScript(s script) {
 	rn.t.Helper()
 	defer refuseTooLarge(rn.t)
@@ -165,8 +166,8 @@ func (rn *runner) checkScript(s script) {
 	}
 }
 
-// isDuplicate reports whether f would only repeat an earlier report: its error or panic, or all of its differing paths, have
-// been reported already.
+// isDuplicate reports whether f would only repeat an earlier report: its error or panic, or all of its differing paths,
+// have been reported already.
 func (rn *runner) isDuplicate(f *finding) bool {
 	if f.failure != nil {
 		return slices.ContainsFunc(rn.failures, f.failure.same)

@@ -67,7 +67,8 @@ func (rn *runner) failingScenario(seed uint64) (scenario, *finding) {
 	return scenario{}, nil
 }
 
-// rerunScenario reruns a scenario up to tries times, and returns the first finding that is of the same kind as f, or nil.
+// rerunScenario reruns a scenario up to tries times, and returns the first finding that is of the same kind as f, or
+// nil.
 func (rn *runner) rerunScenario(s scenario, f *finding, tries int) *finding {
 	for range tries {
 		if next := rn.checkScenario(s); next != nil && f.sameKind(next) {

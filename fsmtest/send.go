@@ -14,7 +14,7 @@ import (
 	"time"
 )
 
-// launcher starts a child process for the job e and waits for it to exit. dir is an empty directory for the child's
+// launcher starts a child process for a job and waits for it to exit. dir is an empty directory for the child's
 // temporary files and its verdict.
 type launcher func(child *exec.Cmd, job childJob, dir string) error
 

@@ -48,8 +48,8 @@ func (f *finding) shows(d difference) bool {
 	})
 }
 
-// sameKind reports whether other is the same kind of finding as f. Shrinking uses it to avoid replacing one defect with a
-// different one.
+// sameKind reports whether other is the same kind of finding as f. Shrinking uses it to avoid replacing one defect with
+// a different one.
 func (f *finding) sameKind(other *finding) bool {
 	return f.note == other.note && (f.failure == nil) == (other.failure == nil) && (f.where == inBytes) == (other.where == inBytes) && (f.call == nil) == (other.call == nil)
 }

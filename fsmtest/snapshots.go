@@ -85,8 +85,8 @@ type storeSink struct {
 // ID implements raft.SnapshotSink.
 func (s *storeSink) ID() string { return s.meta.ID }
 
-// injectedError returns the error, if any, that the simulated disk injects into a write of size bytes or into a sync. After one
-// error, all later calls return it too.
+// injectedError returns the error, if any, that the simulated disk injects into a write of size bytes or into a sync.
+// After one error, all later calls return it too.
 func (s *storeSink) injectedError(size int, sync bool) error {
 	if s.err == nil && s.snapshotStore.inc.isDead() {
 		s.err = ground.ErrDead

@@ -86,7 +86,6 @@ func stringerImage(_ *walker, v reflect.Value) *image {
 	return newLeaf(leaf, v.Addr().Interface().(fmt.Stringer).String(), v.IsZero())
 }
 
-// handleImage returns the image of the value of a unique.Handle.
 func handleImage(w *walker, v reflect.Value) *image {
 	if v.IsZero() { // Value would panic
 		return newLeaf(leaf, "nil", true)
@@ -94,7 +93,6 @@ func handleImage(w *walker, v reflect.Value) *image {
 	return w.walkCopy(v.MethodByName("Value").Call(nil)[0])
 }
 
-// atomicImage returns the image of a sync/atomic value, which it reads with the Load method.
 func atomicImage(w *walker, v reflect.Value) *image {
 	return w.walkCopy(v.Addr().MethodByName("Load").Call(nil)[0])
 }

@@ -48,8 +48,8 @@ func surveyOf(machine any, modulePath string) (s survey) {
 	return s
 }
 
-// recordType is called with the type of each value that the walk visits, and records the parts of it that the walk skips. It
-// does nothing if s is nil.
+// recordType is called with the type of each value that the walk visits, and records the parts of it that the walk
+// skips. It does nothing if s is nil.
 func (s *survey) recordType(t reflect.Type) {
 	if s == nil {
 		return

@@ -11,8 +11,8 @@ import (
 
 var address = regexp.MustCompile(`0x[0-9a-f]{6,}`)
 
-// likelyCause looks at the two values of a difference between identically treated machines, and returns a sentence with a
-// likely cause, such as the clock or map order. It returns "" if it has no guess.
+// likelyCause looks at the two values of a difference between identically treated machines, and returns a sentence with
+// a likely cause, such as the clock or map order. It returns "" if it has no guess.
 func likelyCause(d difference) string {
 	if d.before == nil || d.after == nil {
 		return ""

@@ -174,7 +174,7 @@ type coverage struct {
 
 func (s *coverage) anyChange() bool { return s.memoryChange || s.ignoredChange || s.snapshotChange }
 
-// recordCoverage updates rn.seen from out, the outcome of running s without a variant.
+// recordCoverage updates rn.coverage from out, the outcome of running s without a variant.
 func (rn *runner) recordCoverage(s script, out *outcome) {
 	rn.coverage.commands += s.commands()
 	rn.coverage.largestSnapshot = max(rn.coverage.largestSnapshot, len(out.finalSnapshot))
@@ -192,8 +192,8 @@ func (rn *runner) recordCoverage(s script, out *outcome) {
 	rn.coverage.snapshotChange = rn.coverage.snapshotChange || histogramOf(a.finalSnapshot) != histogramOf(out.finalSnapshot)
 }
 
-// checkCoverage fails the test if the commands changed neither memory nor snapshots, so that nothing was compared. It also
-// logs the notes about Options.Ignore and unreadable tables.
+// checkCoverage fails the test if the commands changed neither memory nor snapshots, so that nothing was compared. It
+// also logs the notes about Options.Ignore and unreadable tables.
 func (rn *runner) checkCoverage() {
 	rn.t.Helper()
 	rn.reportPatterns()

@@ -74,8 +74,8 @@ func overwritten(r *replica, h *host, s script) *replica {
 	return next
 }
 
-// afterFailedSnapshots is a variant.atCut function. It has r's machine take snapshots whose writes fail, and one that is released
-// unwritten. The same machine then applies the rest of the script.
+// afterFailedSnapshots is a variant.atCut function. It has r's machine take snapshots whose writes fail, and one that
+// is released unwritten. The same machine then applies the rest of the script.
 func afterFailedSnapshots(r *replica, _ *host, _ script) *replica {
 	size := len(r.save())
 	for _, room := range []int{0, size / 2, size - 1} {
@@ -94,8 +94,8 @@ func afterFailedSnapshots(r *replica, _ *host, _ script) *replica {
 	return r
 }
 
-// restoredConcurrently is like restored, but r's machine applies more entries between Snapshot and Persist, and while Persist
-// runs.
+// restoredConcurrently is like restored, but r's machine applies more entries between Snapshot and Persist, and while
+// Persist runs.
 func restoredConcurrently(r *replica, h *host, s script) *replica {
 	saved, applying := &sink{capacity: -1}, newApplier(r, s)
 	r.snapshot(func(snapshot raft.FSMSnapshot) error {

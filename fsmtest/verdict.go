@@ -19,8 +19,8 @@ var clusterCheck = &check{
 	memoryOnlyIsNote: true,
 }
 
-// storedSnapshotCheck is the check that compares the snapshots stored by a cluster's members with those of a reference machine at
-// the same log index.
+// storedSnapshotCheck is the check that compares the snapshots stored by a cluster's members with those of a reference
+// machine at the same log index.
 var storedSnapshotCheck = &check{
 	name:             "shelf",
 	headline:         "in a simulated cluster, a snapshot holds another state than the machine had when it was taken",
@@ -29,8 +29,8 @@ var storedSnapshotCheck = &check{
 	memoryOnlyIsNote: true,
 }
 
-// checkScenario runs a scenario on a simulated cluster and checks the result. It returns nil if the checks pass, or if the
-// cluster timed out before its members caught up.
+// checkScenario runs a scenario on a simulated cluster and checks the result. It returns nil if the checks pass, or if
+// the cluster timed out before its members caught up.
 func (rn *runner) checkScenario(sc scenario) *finding {
 	c := rn.runCluster(sc)
 	defer c.end()
@@ -51,10 +51,10 @@ func (rn *runner) checkScenario(sc scenario) *finding {
 	return f
 }
 
-// checkCluster checks a finished cluster and returns the first finding, or nil. It compares each incarnation's responses and
-// snapshots with those of a machine that only applies the log s, and checks the clients' history. An error or panic
-// that was recorded during the run is returned first. Otherwise, if the cluster timed out (c.late), review only counts
-// it as late and compares nothing.
+// checkCluster checks a finished cluster and returns the first finding, or nil. It compares each incarnation's
+// responses and snapshots with those of a machine that only applies the log s, and checks the clients' history. An
+// error or panic that was recorded during the run is returned first. Otherwise, if the cluster timed out (c.timedOut),
+// it only counts it as late and compares nothing.
 func (rn *runner) checkCluster(c *cluster, s script) *finding {
 	if c.failure != nil {
 		return &finding{check: clusterCheck, failure: c.failure}

@@ -31,13 +31,14 @@ type childJob struct {
 	Order       int    // selects the goroutine schedule of a deterministic process
 	File        string // where the child writes its verdict
 
-	// defaultLimits is set if the default time limits apply. It is not sent to the child, whose run must not depend on it.
+	// defaultLimits is set if the default time limits apply. It is not sent to the child, whose run must not depend on
+	// it.
 	defaultLimits bool
 }
 
-// runMode selects how a child process runs: normally, deterministically to search for a failure, or deterministically to
-// repeat that search and shrink the failure. The two deterministic processes must run identically up to the failure, so
-// their encoded jobs must have the same length. A manner is therefore encoded as a single digit.
+// runMode selects how a child process runs: normally, deterministically to search for a failure, or deterministically
+// to repeat that search and shrink the failure. The two deterministic processes must run identically up to the failure,
+// so their encoded jobs must have the same length. A runMode is therefore encoded as a single digit.
 type runMode uint8
 
 const (
@@ -84,9 +85,9 @@ type verdict struct {
 	setupFailed bool // the process started, but did not reach its call of Run
 }
 
-// inVirtualTime runs the job e in an ordinary child process, which reruns the test under virtual time
-// (testing/synctest). A separate process is needed because the runtime crashes if the state machine does something that
-// synctest forbids. Such a crash does not count as a failure of the machine.
+// inVirtualTime runs a job in an ordinary child process, which reruns the test under virtual time (testing/synctest). A
+// separate process is needed because the runtime crashes if the state machine does something that synctest forbids.
+// Such a crash does not count as a failure of the machine.
 func (rn *runner) inVirtualTime(job childJob) verdict {
 	if !rn.hasVirtualTime() {
 		return verdict{}
@@ -116,7 +117,7 @@ func (rn *runner) relay(v verdict, part string) {
 	}
 }
 
-// relayPauses is like relay, for the job e that tests pauses between commands. A slow state machine often reaches that
+// relayPauses is like relay, for a job that tests pauses between commands. A slow state machine often reaches that
 // job's time limit, so if at least one run finished, relayPauses only logs how many were skipped.
 func (rn *runner) relayPauses(v verdict, job childJob) {
 	rn.t.Helper()

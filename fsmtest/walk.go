@@ -46,8 +46,8 @@ func refuseTooLarge(t testing.TB) {
 	}
 }
 
-// imageOf returns a comparable deep copy of everything that is reachable from value, a state machine or a response.
-// The copy omits process-local values (see walker), and holds only the text of an error. home is the state machine's
+// imageOf returns a comparable deep copy of everything that is reachable from value, a state machine or a response. The
+// copy omits process-local values (see walker), and holds only the text of an error. modulePath is the state machine's
 // module path.
 func imageOf(value any, modulePath string) *image {
 	if value == nil {
@@ -165,7 +165,7 @@ func (w *walker) walkPointer(v reflect.Value) *image {
 }
 
 // acyclic returns look(v), the image of the map or slice v. If the walk is already inside v, it returns the cycle
-// placeholder (back) instead. This is needed because a map or slice can contain itself without a pointer.
+// placeholder instead. This is needed because a map or slice can contain itself without a pointer.
 func (w *walker) acyclic(v reflect.Value, look func(reflect.Value) *image) *image {
 	switch v.Type().Elem().Kind() {
 	case reflect.Interface, reflect.Map, reflect.Slice, reflect.Struct, reflect.Array:
@@ -179,7 +179,6 @@ func (w *walker) acyclic(v reflect.Value, look func(reflect.Value) *image) *imag
 	return look(v)
 }
 
-// cycleImage is the placeholder for a reference that closes a cycle.
 var cycleImage = newLeaf(leaf, "(back)", false)
 
 func (w *walker) fields(v reflect.Value) *image {

@@ -32,7 +32,6 @@ type delayedSnapshot struct {
 	release func()
 }
 
-// wrapSnapshot wraps the result of the machine's Snapshot method in a delayedSnapshot, and records it as the newest.
 func (inc *incarnation) wrapSnapshot(taken raft.FSMSnapshot) raft.FSMSnapshot {
 	inc.mu.Lock()
 	defer inc.mu.Unlock()
@@ -68,9 +67,10 @@ func (inc *incarnation) awaitPersist() (unwritten *delayedSnapshot) {
 	return taken
 }
 
-// releaseIfBlocking prevents a deadlock. If a call into the machine is blocked, presumably on a lock that the snapshot holds, and
-// raft has not begun to write the snapshot, releaseIfBlocking releases it. Raft might never begin: its takeSnapshot needs the
-// main loop before it calls Persist, and during installSnapshot that loop waits for the blocked machine.
+// releaseIfBlocking prevents a deadlock. If a call into the machine is blocked, presumably on a lock that the snapshot
+// holds, and raft has not begun to write the snapshot, releaseIfBlocking releases it. Raft might never begin: its
+// takeSnapshot needs the main loop before it calls Persist, and during installSnapshot that loop waits for the blocked
+// machine.
 func (s *delayedSnapshot) releaseIfBlocking() {
 	if s.inc.isBlocked() && s.begin() {
 		s.release()
@@ -102,7 +102,6 @@ func (s *delayedSnapshot) Release() {
 	s.release()
 }
 
-// setBusy records that a call into the state machine begins (in is true) or ends.
 func (inc *incarnation) setBusy(in bool) {
 	inc.mu.Lock()
 	inc.busy = in
@@ -121,13 +120,13 @@ func (inc *incarnation) isBusy() bool {
 	return inc.busy
 }
 
-// blockedYields is the number of times that isBlocked yields to other goroutines before it concludes that a call into the
-// machine is blocked on a lock. A timeout in real time would make runs depend on the computer's load.
+// blockedYields is the number of times that isBlocked yields to other goroutines before it concludes that a call into
+// the machine is blocked on a lock. A timeout in real time would make runs depend on the computer's load.
 const blockedYields = 1000
 
-// sleepUnlessBlocked sleeps for d in virtual time, to simulate a slow disk before a snapshot is written. It returns early if a call
-// into the machine blocks on a lock: the snapshot may hold that lock until it is written, and virtual time cannot
-// advance meanwhile.
+// sleepUnlessBlocked sleeps for d in virtual time, to simulate a slow disk before a snapshot is written. It returns
+// early if a call into the machine blocks on a lock: the snapshot may hold that lock until it is written, and virtual
+// time cannot advance meanwhile.
 func (inc *incarnation) sleepUnlessBlocked(d time.Duration) {
 	over := time.NewTimer(d)
 	defer over.Stop()

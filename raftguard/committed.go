@@ -103,8 +103,8 @@ func (g *commitGuard) contradicts(p, committed Position) bool {
 	return g.log.GetLog(p.Index, &own) == nil && own.Term != 0 && own.Term != p.Term
 }
 
-// hasOtherCommand reports whether the local log holds a different command under e's index and term. Raft rules that out, but
-// replicas that have forgotten a term can elect a second leader for it.
+// hasOtherCommand reports whether the local log holds a different command under e's index and term. Raft rules that
+// out, but replicas that have forgotten a term can elect a second leader for it.
 func (g *commitGuard) hasOtherCommand(e *raft.Log) bool {
 	var own raft.Log
 	return e.Type == raft.LogCommand && g.log.GetLog(e.Index, &own) == nil && own.Term == e.Term &&
@@ -133,11 +133,10 @@ func (g *commitGuard) firstLost(leader leaderLog, committed Position) uint64 {
 
 // leaderLog is the part of a leader's log that one request reveals.
 type leaderLog struct {
-	id       raft.ServerID
-	term     uint64
-	previous Position
-	entries  []*raft.Log
-	// previousIsLast is set if previous is the last entry of the leader's log.
+	id             raft.ServerID
+	term           uint64
+	previous       Position
+	entries        []*raft.Log
 	previousIsLast bool
 }
 

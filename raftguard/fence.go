@@ -9,7 +9,6 @@ import (
 	"github.com/hashicorp/raft"
 )
 
-// errFenced is returned to raft once the replica is fenced.
 var errFenced = errors.New("this replica has ended")
 
 // Fence isolates a replica at its first failure. Once Stop has returned, raft can reach neither the network nor the
@@ -19,7 +18,7 @@ type Fence struct {
 	reason atomic.Pointer[error]
 	done   chan struct{}
 
-	// mu guards cut, which closes all connections. cut is nil until the transport exists.
+	// mu guards disconnect, which is nil until the transport exists.
 	mu         sync.Mutex
 	disconnect func()
 }

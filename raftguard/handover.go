@@ -13,8 +13,8 @@ import (
 // a transfer one timeout, and then waits for the request in flight.
 const transferTimeouts = 3
 
-// transferGuard restarts a leader that is stuck in a leadership transfer. In hashicorp/raft 1.7.3, a second transfer to a
-// peer whose replication stalled and then ended blocks forever on a channel send (leadershipTransfer,
+// transferGuard restarts a leader that is stuck in a leadership transfer. In hashicorp/raft 1.7.3, a second transfer to
+// a peer whose replication stalled and then ended blocks forever on a channel send (leadershipTransfer,
 // triggerDeferErrorCh). Raft then refuses all commands and membership changes until it restarts, even in later terms. A
 // leader whose transfer merely failed twice, with no command in between, is restarted too; another replica then leads.
 type transferGuard struct {
@@ -23,8 +23,8 @@ type transferGuard struct {
 	now   func() time.Time
 	fence *Fence
 
-	// mu guards the fields below. since is the time from which raft has refused every command because of a transfer, or
-	// zero while it accepts commands. refused is the term in which those refusals began.
+	// mu guards the fields below. refusingSince is the time from which raft has refused every command because of a
+	// transfer, or zero while it accepts commands. sinceTerm is the term in which those refusals began.
 	mu            sync.Mutex
 	refusingSince time.Time
 	sinceTerm     uint64

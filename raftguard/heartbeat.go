@@ -11,9 +11,10 @@ func (t *transport) SetHeartbeatHandler(func(raft.RPC)) {
 	t.Transport.SetHeartbeatHandler(t.handleHeartbeat)
 }
 
-// handleHeartbeat handles a heartbeat. If the replica is a follower in the heartbeat's term, beat responds at once, as raft's own
-// handler would, so that a leader keeps its lease while followers' disks are slow. The response only confirms that no
-// newer term has begun here. Raft learns of the contact later, and handles all other heartbeats itself.
+// handleHeartbeat handles a heartbeat. If the replica is a follower in the heartbeat's term, it responds at once, as
+// raft's own handler would, so that a leader keeps its lease while followers' disks are slow. The response only
+// confirms that no newer term has begun here. Raft learns of the contact later, and handles all other heartbeats
+// itself.
 func (t *transport) handleHeartbeat(rpc raft.RPC) {
 	req, ok := rpc.Command.(*raft.AppendEntriesRequest)
 	r := t.guard.attached()

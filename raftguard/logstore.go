@@ -194,8 +194,8 @@ func (g *guardedStable) GetUint64(key []byte) (uint64, error) {
 	return value, g.checkRead(key, err)
 }
 
-// checkRead handles err, the result of reading key. If err is nil or reports a missing key, it is returned unchanged, since
-// raft matches that error's text. Any other error fences the replica and is returned as a *StorageError.
+// checkRead handles err, the result of reading key. If err is nil or reports a missing key, it is returned unchanged,
+// since raft matches that error's text. Any other error fences the replica and is returned as a *StorageError.
 func (g *guardedStable) checkRead(key []byte, err error) error {
 	if err == nil || isMissing(err) {
 		return err
@@ -205,8 +205,8 @@ func (g *guardedStable) checkRead(key []byte, err error) error {
 	return failure
 }
 
-// checkLogStart returns a *gapError if the log does not reach back to index 1. It is for a replica without a checkpoint,
-// where raft would panic on such a log.
+// checkLogStart returns a *gapError if the log does not reach back to index 1. It is for a replica without a
+// checkpoint, where raft would panic on such a log.
 func checkLogStart(log raft.LogStore) error {
 	first, err := log.FirstIndex()
 	if err == nil && first > 1 {

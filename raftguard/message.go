@@ -2,8 +2,8 @@ package raftguard
 
 import "github.com/hashicorp/raft"
 
-// maxEntriesBytes limits the size of the entries in one message, except for a single larger entry. Raft limits only their
-// number, and its decoder needs several times the size of a message in memory.
+// maxEntriesBytes limits the size of the entries in one message, except for a single larger entry. Raft limits only
+// their number, and its decoder needs several times the size of a message in memory.
 const maxEntriesBytes = 8 << 20
 
 // AppendEntries implements raft.AppendPipeline.
@@ -15,8 +15,8 @@ func (p *drainedPipeline) AppendEntries(req *raft.AppendEntriesRequest, resp *ra
 	return p.AppendPipeline.AppendEntries(req, resp)
 }
 
-// limitEntries drops entries from the end of a request until it fits in maxEntriesBytes, but always keeps the first. Raft reads
-// the request afterwards to see what was sent, and continues from there.
+// limitEntries drops entries from the end of a request until it fits in maxEntriesBytes, but always keeps the first.
+// Raft reads the request afterwards to see what was sent, and continues from there.
 func limitEntries(req *raft.AppendEntriesRequest) {
 	size := 0
 	for i, e := range req.Entries {

@@ -21,8 +21,8 @@ type verifier interface {
 	quorumAckedSince(term uint64, start time.Time) bool
 }
 
-// readIndexer computes the log index that the state machine must apply before a linearizable read: the commit index when the
-// read arrived, once a majority has confirmed the leader (Ongaro §6.4, read index).
+// readIndexer computes the log index that the state machine must apply before a linearizable read: the commit index
+// when the read arrived, once a majority has confirmed the leader (Ongaro §6.4, read index).
 type readIndexer struct {
 	raft verifier
 	log  raft.LogStore
@@ -53,8 +53,8 @@ func (r *readIndexer) index(ctx context.Context) (uint64, error) {
 	return r.lastFSMIndex(committed)
 }
 
-// commitInTerm makes sure that an entry of this leader's term is committed: before that, its commit index may lag behind
-// what an earlier leader has committed.
+// commitInTerm makes sure that an entry of this leader's term is committed: before that, its commit index may lag
+// behind what an earlier leader has committed.
 func (r *readIndexer) commitInTerm(ctx context.Context) error {
 	term := r.raft.CurrentTerm()
 	if term == r.term {

@@ -18,14 +18,15 @@ type ReopenError struct {
 
 func (e *ReopenError) Error() string { return e.Why }
 
-// newConflictError returns the error for a log entry whose term differs from that of a leader's snapshot at the same index.
+// newConflictError returns the error for a log entry whose term differs from that of a leader's snapshot at the same
+// index.
 func newConflictError(index, term uint64) *ReopenError {
 	return &ReopenError{Why: fmt.Sprintf("log entry %d is not of term %d as the leader's checkpoint says", index, term), Index: index, Term: term}
 }
 
-// truncateConflict deletes the log entries that conflict with a leader's snapshot. It acts only if reason is a *ReopenError
-// with an Index, and the entry at that index still has a term other than the error's Term. It then deletes that entry
-// and all later ones.
+// truncateConflict deletes the log entries that conflict with a leader's snapshot. It acts only if reason is a
+// *ReopenError with an Index, and the entry at that index still has a term other than the error's Term. It then deletes
+// that entry and all later ones.
 func truncateConflict(reason error, log raft.LogStore) error {
 	var e *ReopenError
 	if !errors.As(reason, &e) || e.Index == 0 {

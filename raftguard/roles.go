@@ -9,8 +9,8 @@ import (
 	"github.com/hashicorp/raft"
 )
 
-// joinCheckInterval is how often a leader that started with empty stores checks whether an entry of its term is committed,
-// which shows that it has caught up (see joiner). In a new cluster, that happens soon after the election.
+// joinCheckInterval is how often a leader that started with empty stores checks whether an entry of its term is
+// committed, which shows that it has caught up (see joiner). In a new cluster, that happens soon after the election.
 const joinCheckInterval = 20 * time.Millisecond
 
 // roleWatcher logs changes of this node's role and leader. It also tells the joiner when a leader that started with

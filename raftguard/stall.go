@@ -13,8 +13,9 @@ const stallTimeouts = 3
 // errStalled is returned to raft instead of sending a request that would keep followers from starting an election.
 var errStalled = errors.New("this replica's disk has not written the log for too long: it stops sending heartbeats")
 
-// stallDetector silences a leader whose disk hangs. In hashicorp/raft 1.7.3 heartbeats continue during a log write, so no other
-// leader is elected and the cluster makes no progress. When the disk recovers, the replica follows the new leader.
+// stallDetector silences a leader whose disk hangs. In hashicorp/raft 1.7.3 heartbeats continue during a log write, so
+// no other leader is elected and the cluster makes no progress. When the disk recovers, the replica follows the new
+// leader.
 type stallDetector struct {
 	logger *slog.Logger
 	limit  atomic.Int64 // how long a write may take, or 0 before raft has started

@@ -104,8 +104,9 @@ func (r *retention) observe(metas []*raft.SnapshotMeta) (keepsOne bool) {
 	return !r.several.Load() && metas[0].Index > r.first.Load()
 }
 
-// onInstalled records that a leader's snapshot was installed, and deletes the log entries before it. They may contradict
-// what the cluster has committed, and raft would later send them to others. Only then does it call Config.Installed.
+// onInstalled records that a leader's snapshot was installed, and deletes the log entries before it. They may
+// contradict what the cluster has committed, and raft would later send them to others. Only then does it call
+// Config.Installed.
 func (g *Guards) onInstalled(index, term uint64) error {
 	g.installedAt.Store(index)
 	g.commits.advance(Position{index, term})

@@ -68,8 +68,8 @@ func (g *termGuard) open(stable *guardedStable, joining bool) error {
 	return nil
 }
 
-// markRecovered records that the replica knows its term again. It does nothing if the replica is fenced, because the write of
-// the term may then have failed.
+// markRecovered records that the replica knows its term again. It does nothing if the replica is fenced, because the
+// write of the term may then have failed.
 func (g *termGuard) markRecovered() {
 	if g.lost.Load() && g.stable.fence.Err() == nil && g.lost.Swap(false) {
 		_ = g.stable.SetUint64(termLostKey, 0) // a failed write stops the replica through the fence
@@ -86,7 +86,6 @@ func (g *Guards) TermWait() string {
 	return term.survey.explain(g.joiner.strict.Load())
 }
 
-// handleTermQuery answers another replica's request for this replica's term.
 func (t *transport) handleTermQuery(rpc raft.RPC) {
 	answer := &raft.RequestPreVoteResponse{RPCHeader: rpcHeader()}
 	if t.guard.attached() == nil {
@@ -101,7 +100,7 @@ func (t *transport) handleTermQuery(rpc raft.RPC) {
 
 // handleWithoutTerm handles a leader's request while this replica has lost its term, usually by starting the survey of
 // the other voters and refusing the request. It returns true if it has responded, and false if the term has just been
-// recovered and the request should be handled normally. The caller must hold t.turn.
+// recovered and the request should be handled normally. The caller must hold t.deliverMu.
 func (t *transport) handleWithoutTerm(rpc raft.RPC, req *raft.AppendEntriesRequest) bool {
 	switch {
 	case t.guard.attached() == nil:

@@ -88,8 +88,8 @@ func Release(logs raft.LogStore, stable raft.StableStore) error {
 	return nil
 }
 
-// unwrapChecked unwraps stores that CheckedLog, CheckedStable or StrictStable returned. Other stores are returned as they
-// are.
+// unwrapChecked unwraps stores that CheckedLog, CheckedStable or StrictStable returned. Other stores are returned as
+// they are.
 func unwrapChecked(logs raft.LogStore, stable raft.StableStore) (raft.LogStore, raft.StableStore) {
 	if l, ok := logs.(checkedLog); ok {
 		logs = l.LogStore

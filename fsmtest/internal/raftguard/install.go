@@ -84,10 +84,10 @@ func (g *installGuard) decide(term, index uint64) (decided bool, response *raft.
 	return true, response, nil
 }
 
-// trimCompacted returns req without the entries that this replica's checkpoint already covers, if req starts before the local
-// log does. This is safe because the checkpoint's last entry is committed, and so is in every leader's log. Raft would
-// reject the untrimmed request, since it lacks the previous entry. A leader unaware of the newer checkpoint would then
-// resend its own checkpoint forever.
+// trimCompacted returns req without the entries that this replica's checkpoint already covers, if req starts before the
+// local log does. This is safe because the checkpoint's last entry is committed, and so is in every leader's log. Raft
+// would reject the untrimmed request, since it lacks the previous entry. A leader unaware of the newer checkpoint would
+// then resend its own checkpoint forever.
 func (g *installGuard) trimCompacted(req *raft.AppendEntriesRequest) *raft.AppendEntriesRequest {
 	base := g.base()
 	if base == nil || req.PrevLogEntry >= base.index || req.Term < g.term() {
@@ -112,9 +112,9 @@ func (g *installGuard) trimCompacted(req *raft.AppendEntriesRequest) *raft.Appen
 	return &trimmed
 }
 
-// checkedReader wraps the stream of a leader's checkpoint. The first Read fails if the checkpoint has become stale or conflicts
-// with the log. The check is made there because raft reads on its main goroutine, the only place where its state cannot
-// change concurrently.
+// checkedReader wraps the stream of a leader's checkpoint. The first Read fails if the checkpoint has become stale or
+// conflicts with the log. The check is made there because raft reads on its main goroutine, the only place where its
+// state cannot change concurrently.
 func (g *installGuard) checkedReader(under io.Reader, req *raft.InstallSnapshotRequest) io.Reader {
 	return &precheckReader{Reader: under, check: func() error {
 		if req.LastLogIndex <= g.attached().AppliedIndex() {
@@ -133,8 +133,8 @@ func (g *installGuard) checkedReader(under io.Reader, req *raft.InstallSnapshotR
 	}}
 }
 
-// finishInstall calls g.onInstalled if raft's answer says that the checkpoint was installed. It returns the answer for the
-// leader, changed to a failure if onInstalled fails.
+// finishInstall calls g.onInstalled if raft's answer says that the checkpoint was installed. It returns the answer for
+// the leader, changed to a failure if onInstalled fails.
 func (g *installGuard) finishInstall(answer raft.RPCResponse, req *raft.InstallSnapshotRequest) raft.RPCResponse {
 	response, ok := answer.Response.(*raft.InstallSnapshotResponse)
 	if !ok || !response.Success || answer.Error != nil {
@@ -146,8 +146,8 @@ func (g *installGuard) finishInstall(answer raft.RPCResponse, req *raft.InstallS
 	return answer
 }
 
-// precheckReader is a reader that calls look before the first byte is read. If look fails, that Read returns its error; later
-// calls read the stream, so that raft can drain it.
+// precheckReader is a reader that calls check before the first byte is read. If that fails, that Read returns its
+// error; later calls read the stream, so that raft can drain it.
 type precheckReader struct {
 	io.Reader
 	check   func() error

@@ -38,17 +38,15 @@ type joiner struct {
 	// strict is set if the cluster is known to exist already, and abstaining by Guards.Abstain. With either, a joining
 	// replica grants no votes at all.
 	strict, abstaining atomic.Bool
-	// votedTerm and stood record the elections that this replica took part in while joining. voted is the newest term in
-	// which it voted for a candidate whose log held only the initial configuration (see hasHistory). stood is the
-	// newest term in which it campaigned with such a log itself.
+	// votedTerm and campaignTerm record the elections that this replica took part in while joining. votedTerm is the
+	// newest term in which it voted for a candidate whose log held only the initial configuration (see hasHistory).
+	// campaignTerm is the newest term in which it campaigned with such a log itself.
 	votedTerm, campaignTerm atomic.Uint64
 	// bootstrapTerm is the term in which this replica was elected first leader of a new cluster.
 	bootstrapTerm atomic.Uint64
-	// initialIndex is Config.InitialIndex.
-	initialIndex uint64
+	initialIndex  uint64
 	// onJoined, if not nil, is called when the replica has joined.
 	onJoined func()
-	// markerMu serialises changes to the Marker.
 	markerMu sync.Mutex
 }
 
@@ -95,7 +93,6 @@ func newJoiner(marker Marker, log raft.LogStore, checkpoints checkpointLister, l
 	return j, err
 }
 
-// joinStrictly implements Guards.Join.
 func (j *joiner) joinStrictly() error {
 	j.markerMu.Lock()
 	defer j.markerMu.Unlock()
@@ -119,8 +116,8 @@ func (j *joiner) abstains(last uint64) bool {
 	return j.joining.Load() && (j.hasHistory(last) || j.strict.Load() || j.abstaining.Load())
 }
 
-// mayCampaign reports whether this replica, whose log ends at index last, may stand for election. If it may not because it
-// is joining, stands logs a warning.
+// mayCampaign reports whether this replica, whose log ends at index last, may stand for election. If it may not because
+// it is joining, it logs a warning.
 func (j *joiner) mayCampaign(last uint64) bool {
 	if !j.abstains(last) {
 		return true
@@ -129,10 +126,10 @@ func (j *joiner) mayCampaign(last uint64) bool {
 	return false
 }
 
-// mayAppend reports whether the replica may append entry to its log while it is joining. That is allowed for a follower and
-// for the first leader of a new cluster, but for no other leader. The danger is a replica that has recovered only part
-// of its log, ending in a configuration that lists just itself: it needs no votes to become leader, and would commit
-// new entries in place of those that it lost. r is nil before raft has started.
+// mayAppend reports whether the replica may append entry to its log while it is joining. That is allowed for a follower
+// and for the first leader of a new cluster, but for no other leader. The danger is a replica that has recovered only
+// part of its log, ending in a configuration that lists just itself: it needs no votes to become leader, and would
+// commit new entries in place of those that it lost. r is nil before raft has started.
 func (j *joiner) mayAppend(r runningRaft, entry *raft.Log) bool {
 	if r == nil {
 		return false
@@ -174,7 +171,6 @@ func (l *joiningLog) StoreLogs(entries []*raft.Log) error {
 	return l.LogStore.StoreLogs(entries)
 }
 
-// joiningAdvice is the advice to operators when a cluster has no majority without a joining replica.
 const joiningAdvice = "this folder is new and the cluster is not; it votes and leads once a leader has brought it up to date. " +
 	"Start the replicas that still have their data"
 
@@ -211,9 +207,9 @@ func (j *joiner) rejectVote(rpc raft.RPC, term uint64) bool {
 
 func rpcHeader() raft.RPCHeader { return raft.RPCHeader{ProtocolVersion: raft.ProtocolVersionMax} }
 
-// recordElection stores term in the given field if this replica is joining and the candidate that it backs has no history (see
-// hasHistory). last is the candidate's last log index. The field is j.voted for a vote, and j.stood for the replica's
-// own candidacy.
+// recordElection stores term in the given field if this replica is joining and the candidate that it backs has no
+// history (see hasHistory). last is the candidate's last log index. The field is j.votedTerm for a vote, and
+// j.campaignTerm for the replica's own candidacy.
 func (j *joiner) recordElection(in *atomic.Uint64, last, term uint64) {
 	if j.joining.Load() && !j.hasHistory(last) {
 		in.Store(term)
@@ -221,18 +217,18 @@ func (j *joiner) recordElection(in *atomic.Uint64, last, term uint64) {
 }
 
 // observeElection is called when an election for term has been won. It ends the joining state if this replica backed a
-// candidate without history in that term: such a winner shows that nothing was committed before. Pass j.voted if
-// another replica won, and j.stood if this one did. For another leader, call it before that leader's first entry is
-// stored.
+// candidate without history in that term: such a winner shows that nothing was committed before. Pass j.votedTerm if
+// another replica won, and j.campaignTerm if this one did. For another leader, call it before that leader's first entry
+// is stored.
 func (j *joiner) observeElection(in *atomic.Uint64, term uint64) {
 	if j.joining.Load() && in.Load() == term {
 		j.finishJoining("term", term)
 	}
 }
 
-// observeCommit is called with the commit index and term of a leader. It ends the joining state if the local entry at index
-// has that term, which shows that no earlier committed entry is missing. If the marker cannot be cleared, the replica
-// stays joining.
+// observeCommit is called with the commit index and term of a leader. It ends the joining state if the local entry at
+// index has that term, which shows that no earlier committed entry is missing. If the marker cannot be cleared, the
+// replica stays joining.
 func (j *joiner) observeCommit(index, term uint64) {
 	if !j.joining.Load() || index == 0 {
 		return

@@ -64,9 +64,9 @@ func NewRaft(conf *raft.Config, cfg Config, servers ...raft.Server) (*Raft, erro
 	return &Raft{g.raft, g, conf.LocalID}, nil
 }
 
-// loadStored fills in two fields of c from the stable store, unless the caller has set them. c.After gets the log conflict
-// that an earlier run recorded, if any. c.Marker gets a marker kept in the stable store; for a new store, it records
-// that the replica is joining.
+// loadStored fills in two fields of c from the stable store, unless the caller has set them. c.After gets the log
+// conflict that an earlier run recorded, if any. c.Marker gets a marker kept in the stable store; for a new store, it
+// records that the replica is joining.
 func (c *Config) loadStored() error {
 	stored, err := c.Stable.Get(conflictKey)
 	if err != nil && !isMissing(err) {

@@ -25,16 +25,16 @@ const (
 	maxPoll   = 250 * time.Millisecond
 )
 
-// ackedHeartbeat is a heartbeat that a follower has answered, with the round-trip time. A poll sends it again to confirm
-// leadership.
+// ackedHeartbeat is a heartbeat that a follower has answered, with the round-trip time. A poll sends it again to
+// confirm leadership.
 type ackedHeartbeat struct {
 	to      raft.Server
 	request raft.AppendEntriesRequest
 	rtt     time.Duration
 }
 
-// heartbeatCache holds the newest answered heartbeat of each follower. A poll removes the heartbeats that it resends, so an
-// unresponsive follower is not polled twice.
+// heartbeatCache holds the newest answered heartbeat of each follower. A poll removes the heartbeats that it resends,
+// so an unresponsive follower is not polled twice.
 type heartbeatCache struct {
 	mu   sync.Mutex
 	last map[raft.ServerID]ackedHeartbeat
@@ -53,8 +53,8 @@ func (e *heartbeatCache) record(answered ackedHeartbeat) {
 	e.last[answered.to.ID] = answered
 }
 
-// takeQuorum selects the fastest voting followers that together with the leader form a majority. It removes their heartbeats
-// of the given term from e and returns them, slowest last. It returns nil if too few followers have one.
+// takeQuorum selects the fastest voting followers that together with the leader form a majority. It removes their
+// heartbeats of the given term from e and returns them, slowest last. It returns nil if too few followers have one.
 func (e *heartbeatCache) takeQuorum(term uint64, members []raft.Server) []ackedHeartbeat {
 	e.mu.Lock()
 	defer e.mu.Unlock()

@@ -35,7 +35,7 @@ type termSurvey struct {
 	mu sync.Mutex
 	// answers holds the term that each voter has reported. 0 means that the voter has lost its term too.
 	answers map[raft.ServerID]uint64
-	// queried holds the replicas for which an ask goroutine was started.
+	// queried holds the replicas for which a queryTerm goroutine was started.
 	queried map[raft.Server]bool
 }
 
@@ -48,7 +48,6 @@ func (g *Guards) newTermSurvey(conf *raft.Config) *termSurvey {
 	return s
 }
 
-// otherVoters returns the voters without this replica.
 func (s *termSurvey) otherVoters() []raft.Server {
 	return slices.DeleteFunc(slices.Clone(s.voters()), func(v raft.Server) bool {
 		return v.ID == s.self || v.Suffrage != raft.Voter

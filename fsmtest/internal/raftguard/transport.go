@@ -27,7 +27,6 @@ type transport struct {
 	once       sync.Once
 	goroutines sync.WaitGroup
 
-	// heartbeats queues heartbeats for raft.
 	heartbeats chan raft.RPC
 
 	contacts contacts
@@ -107,7 +106,6 @@ func (t *transport) handleRPC(rpc raft.RPC) {
 	}
 }
 
-// handleAppendEntries handles a leader's entries or heartbeat.
 func (t *transport) handleAppendEntries(rpc raft.RPC, req *raft.AppendEntriesRequest) {
 	t.deliverMu.Lock()
 	defer t.deliverMu.Unlock()
@@ -156,7 +154,7 @@ func (t *transport) handleRequestVote(rpc raft.RPC, req *raft.RequestVoteRequest
 	}
 }
 
-// clearStaleLeader is called before raft handles a vote request. If the replica is a candidate that knows a leader, unfollow
+// clearStaleLeader is called before raft handles a vote request. If the replica is a candidate that knows a leader, it
 // turns it into a follower without one. Otherwise it would refuse all votes forever if that leader is gone. In
 // hashicorp/raft 1.7.3 this state arises when a replica receives a checkpoint during pre-vote, or when the target of a
 // leadership transfer hears from another leader of its term.
@@ -172,7 +170,7 @@ func (t *transport) clearStaleLeader() {
 	t.call(raft.RPC{Command: &raft.AppendEntriesRequest{RPCHeader: rpcHeader(), Term: r.CurrentTerm()}})
 }
 
-// deliver delivers a request to raft. It returns false if the transport is closed.
+// deliver returns false if the transport is closed.
 func (t *transport) deliver(rpc raft.RPC) bool {
 	select {
 	case t.consumer <- rpc:
@@ -185,7 +183,6 @@ func (t *transport) deliver(rpc raft.RPC) bool {
 // errWholeSnapshot is returned to a peer that sends a checkpoint over raft's transport despite Config.SnapshotsBeside.
 var errWholeSnapshot = errors.New("checkpoints are sent on a connection of their own: is the sender of another version?")
 
-// handleInstallSnapshot handles a checkpoint that arrives over raft's transport.
 func (t *transport) handleInstallSnapshot(rpc raft.RPC, req *raft.InstallSnapshotRequest) {
 	decided, response, err := t.cfg.SnapshotsBeside, &raft.InstallSnapshotResponse{}, errWholeSnapshot
 	if !decided {
@@ -203,8 +200,8 @@ func (t *transport) handleInstallSnapshot(rpc raft.RPC, req *raft.InstallSnapsho
 	}
 }
 
-// drainAndRespond drains the checkpoint's stream in the background and then responds. The stream must be drained because the
-// next request follows it on the connection.
+// drainAndRespond drains the checkpoint's stream in the background and then responds. The stream must be drained
+// because the next request follows it on the connection.
 func (t *transport) drainAndRespond(rpc raft.RPC, answer raft.RPCResponse) {
 	t.goroutines.Go(func() {
 		if _, broken := io.Copy(io.Discard, rpc.Reader); answer.Error == nil {
@@ -257,8 +254,8 @@ func (t *transport) RequestPreVote(id raft.ServerID, target raft.ServerAddress, 
 	return t.Transport.RequestPreVote(id, target, req, resp)
 }
 
-// call delivers a request to raft and returns the response, without forwarding it to the sender. It returns false if the
-// transport is closed.
+// call delivers a request to raft and returns the response, without forwarding it to the sender. It returns false if
+// the transport is closed.
 func (t *transport) call(rpc raft.RPC) (raft.RPCResponse, bool) {
 	done := make(chan raft.RPCResponse, 1)
 	rpc.RespChan = done
@@ -273,8 +270,8 @@ func (t *transport) call(rpc raft.RPC) (raft.RPCResponse, bool) {
 	}
 }
 
-// withPiggyback wraps a candidate's vote request so that Config.Tell can modify the header of raft's response before it is
-// sent.
+// withPiggyback wraps a candidate's vote request so that Config.Tell can modify the header of raft's response before it
+// is sent.
 func (t *transport) withPiggyback(rpc raft.RPC) raft.RPC {
 	asker, answered := rpc.RespChan, make(chan raft.RPCResponse, 1)
 	rpc.RespChan = answered
