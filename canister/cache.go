@@ -54,21 +54,30 @@ func (e *Engine) Compile(p *Program) (*Module, error) {
 	}
 	e.mu.Unlock()
 	c.once.Do(func() {
-		probed, probes := e.probed(p)
-		compiled, err := e.load(key, p, probed)
-		if err != nil {
-			c.err = err
-			e.mu.Lock()
+		c.module, c.err = e.newModule(key, p)
+		e.mu.Lock()
+		defer e.mu.Unlock()
+		if c.err != nil {
 			delete(e.modules, key) // a host failure is not cached
-			e.mu.Unlock()
 			return
 		}
-		c.module = &Module{Program: p, compiled: compiled, Probes: probes}
-		e.mu.Lock()
 		e.programs[p] = c.module
-		e.mu.Unlock()
 	})
 	return c.module, c.err
+}
+
+func (e *Engine) newModule(key cacheKey, p *Program) (*Module, error) {
+	probed, probes := e.probed(p)
+	compiled, err := e.load(key, p, probed)
+	if err != nil {
+		return nil, err
+	}
+	m := &Module{Program: p, compiled: compiled, engine: e, Probes: probes}
+	if err := m.fitStack(); err != nil {
+		m.close()
+		return nil, err
+	}
+	return m, nil
 }
 
 // moduleOf returns the module that this engine has already compiled for p. It looks p up by pointer, which avoids

@@ -3,6 +3,7 @@
 #include <string.h>
 
 #include "_cgo_export.h"
+#include "ownstack.h"
 
 typedef struct { size_t size; char *data; } byte_vec;
 typedef struct { size_t size; void **data; } frame_vec;
@@ -73,7 +74,7 @@ void lockstep_frames(lockstep_trace *to, const void *trap, const void *err) {
 	wasm_frame_vec_delete(&frames);
 }
 
-int lockstep_call(lockstep_run *run) {
+static int call_here(lockstep_run *run) {
 	lockstep_raw args[2];
 	void *trap = NULL, *err = write_fuel(run);
 	strcpy(run->message, "a trap without a code");
@@ -105,6 +106,28 @@ int lockstep_call(lockstep_run *run) {
 	return err ? failed(run, err) : end;
 }
 
+typedef struct { lockstep_run *run; int end; } wasm_task;
+
+static void run_wasm(void *arg) {
+	wasm_task *t = arg;
+	t->end = call_here(t->run);
+}
+
+int lockstep_call(lockstep_run *run) {
+	if (!run->own_stack)
+		return call_here(run);
+	wasm_task t = {run, LOCKSTEP_NO_STACK};
+	run->stack_errno = lockstep_on_own_stack(run->own_stack, run_wasm, &t);
+	return t.end;
+}
+
+typedef struct { uintptr_t host, index; lockstep_raw *args; int stop; } go_task;
+
+static void run_go(void *arg) {
+	go_task *t = arg;
+	t->stop = lockstepHostCall(t->host, t->index, t->args);
+}
+
 // A host function: env is its index in its table, doubled, and 1 for the table
 // of modules with a 64-bit memory.
 static void *host_call(void *env, void *caller, lockstep_raw *args, size_t len) {
@@ -112,7 +135,9 @@ static void *host_call(void *env, void *caller, lockstep_raw *args, size_t len) 
 	read_fuel(run);
 	uint64_t before = run->fuel;
 	lockstep_look(run);
-	int stop = lockstepHostCall(run->host, (uintptr_t)env, args);
+	go_task t = {run->host, (uintptr_t)env, args, 0};
+	lockstep_on_thread_stack(run_go, &t);
+	int stop = t.stop;
 	void *err = run->fuel != before ? write_fuel(run) : NULL;
 	if (err) { // cannot happen: the counter is a mutable i64
 		wasmtime_error_delete(err);

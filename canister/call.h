@@ -17,7 +17,7 @@ typedef struct { uint8_t kind; lockstep_bits of; } lockstep_val;
 enum { LOCKSTEP_I64 = 1 }; // a kind of lockstep_val
 
 // How a call ended.
-enum { LOCKSTEP_RETURNED, LOCKSTEP_TRAPPED, LOCKSTEP_STOPPED, LOCKSTEP_FAILED };
+enum { LOCKSTEP_RETURNED, LOCKSTEP_TRAPPED, LOCKSTEP_STOPPED, LOCKSTEP_FAILED, LOCKSTEP_NO_STACK };
 
 // The functions that a trap ended, by index, the innermost first. The engine records no more than LOCKSTEP_FRAMES.
 enum { LOCKSTEP_FRAMES = 20 };
@@ -31,6 +31,7 @@ typedef struct {
 	int has_memory;
 	lockstep_global meter;  // the module's fuel counter
 	uintptr_t host;         // handle of the Go side
+	size_t own_stack;       // bytes of stack to map for each call; 0 to use the thread's
 	lockstep_func func;     // to call
 	uint64_t args[2];       // for a function that takes two numbers of 64 bits
 	int nargs;              // 0 or 2
@@ -40,6 +41,7 @@ typedef struct {
 	int stopped;            // a host function has stopped the call
 	uint8_t trap;           // code, if LOCKSTEP_TRAPPED
 	char message[256];      // if LOCKSTEP_FAILED
+	int stack_errno;        // if LOCKSTEP_NO_STACK
 	lockstep_trace trace;   // if LOCKSTEP_TRAPPED or LOCKSTEP_STOPPED
 } lockstep_run;
 

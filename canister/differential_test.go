@@ -18,13 +18,7 @@ func TestLevelsAgree(t *testing.T) {
 	if testing.Short() {
 		t.Skip("compiles many or large modules")
 	}
-	programs, seed := 100, uint64(1)
-	if n, err := strconv.Atoi(os.Getenv("LOCKSTEP_PROGRAMS")); err == nil {
-		programs = n
-	}
-	if n, err := strconv.ParseUint(os.Getenv("LOCKSTEP_SEED"), 10, 64); err == nil {
-		seed, programs = n, 1
-	}
+	seed, programs := generatedSeeds(100)
 	d := newDuel(t)
 	for range programs {
 		if !d.program(seed) {
@@ -36,6 +30,17 @@ func TestLevelsAgree(t *testing.T) {
 	if all := d.ended[Replied] + d.ended[Trapped] + d.ended[OutOfFuel]; d.ended[Replied] < all/2 || programs >= 100 && (d.ended[Trapped] == 0 || d.ended[OutOfFuel] == 0) {
 		t.Error("the modules are too tame or too wild")
 	}
+}
+
+// generatedSeeds returns the first seed and the number of modules to generate: usual, unless a variable says otherwise.
+func generatedSeeds(usual int) (first uint64, programs int) {
+	if seed, err := strconv.ParseUint(os.Getenv("LOCKSTEP_SEED"), 10, 64); err == nil {
+		return seed, 1
+	}
+	if n, err := strconv.Atoi(os.Getenv("LOCKSTEP_PROGRAMS")); err == nil {
+		return 1, n
+	}
+	return 1, usual
 }
 
 // duel compares the optimisation levels with each other.

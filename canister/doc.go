@@ -78,8 +78,10 @@
 //     messages. The tracker, optimisation level and CPU make no difference.
 //   - An Outcome does not depend on the host. It contains no addresses, host errors or engine messages.
 //   - An error means that the host failed and that replicas may now differ. Traps
-//     are never errors and errors are never traps. Reaching the engine's limit on
-//     native stack is an error. So is a memory.grow that the host cannot satisfy.
+//     are never errors and errors are never traps. A memory.grow that the host
+//     cannot satisfy is an error. So is a native stack that it cannot map.
+//   - A module reaches the counted limit on stack depth before the engine's limit on native stack. The native stack is
+//     sized from the frames in the compiled code (frames.go, nativestack.go).
 //   - An upgrade replaces a canister or leaves it as it was.
 //   - Host functions check every address against the memory as it is now. They
 //     charge fuel for the call and for work that grows with a length.

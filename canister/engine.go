@@ -29,6 +29,8 @@ type Engine struct {
 	config EngineConfig
 	engine *wasmtime.Engine
 	linker *wasmtime.Linker // for modules with a 32-bit memory, or none
+	// stackBytes is the limit on native stack. It is above program.NativeStackBytes only in a module's own engine.
+	stackBytes uint64
 
 	// mu guards wide, modules and programs. modules is nil once the engine is closed. compiling counts the running
 	// calls of Compile, which Close waits for.
@@ -49,8 +51,15 @@ func NewEngine(c EngineConfig) (*Engine, error) {
 	if err := checkNativeStack(); err != nil {
 		return nil, err
 	}
-	engine := wasmtime.NewEngineWithConfig(c.wasmtime())
-	e := &Engine{config: c, engine: engine, modules: make(map[cacheKey]*compilation), programs: make(map[*Program]*Module)}
+	return newEngine(c, program.NativeStackBytes)
+}
+
+func newEngine(c EngineConfig, stackBytes uint64) (*Engine, error) {
+	config := c.wasmtime()
+	setNativeStack(config, stackBytes)
+	engine := wasmtime.NewEngineWithConfig(config)
+	e := &Engine{config: c, engine: engine, stackBytes: stackBytes,
+		modules: make(map[cacheKey]*compilation), programs: make(map[*Program]*Module)}
 	var err error
 	if e.linker, err = newLinker(engine, c.CallPath, false); err != nil {
 		engine.Close()
@@ -93,7 +102,6 @@ func (c EngineConfig) wasmtime() *wasmtime.Config {
 	cfg.SetWasmExceptions(false)
 	cfg.SetWasmWideArithmetic(false)
 	cfg.SetEpochInterruption(false)
-	setNativeStack(cfg)
 	setLinearMemories(cfg)
 	cfg.SetMemoryInitCOWSet(false) // no copy-on-write data segments: memstore maps the memory's contents itself
 	switch c.OptLevel {
@@ -116,7 +124,7 @@ func (e *Engine) Close() {
 	e.compiling.Wait()
 	for _, c := range modules {
 		if c.module != nil {
-			c.module.compiled.Close()
+			c.module.close()
 		}
 	}
 	e.linker.Close()
@@ -140,9 +148,18 @@ func ParseWAT(text []byte) ([]byte, error) {
 type Module struct {
 	Program  *Program
 	compiled *wasmtime.Module
+	engine   *Engine // runs the module: the engine that compiled it, or its own (fitStack)
+	noStack  error   // why the module lacks the stack of its own that it needs
 	// Probes describes the module's probes; nil if it has none.
 	Probes *program.Probes
 
 	named sync.Once
 	names *[]string // function names by index, for backtraces
+}
+
+func (m *Module) close() {
+	m.compiled.Close()
+	if m.ownStack() > 0 {
+		m.engine.Close()
+	}
 }

@@ -158,8 +158,7 @@ func (in *instance) stopped(spent, fuel uint64) (Outcome, error) {
 func (in *instance) trapped(code trapCode, spent, fuel uint64) (Outcome, error) {
 	switch code {
 	case trapStackOverflow:
-		return Outcome{}, errors.New("run canister: the native stack ran out before the limit on stack depth, " +
-			"which no module may achieve; replicas with other compilers may disagree")
+		return Outcome{}, fmt.Errorf("run canister: %w", in.module.overflowError())
 	case trapUnreachable:
 		switch depth := uint32(in.depth.Get(in.store).I32()); {
 		case in.meter.Get(in.store).I64() == program.FuelExhausted:

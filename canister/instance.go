@@ -53,7 +53,7 @@ type instanceConfig struct {
 // newInstance instantiates the module and loads the state, without running the start function. Errors other than
 // errTrapAtInstantiation are host failures.
 func newInstance(c instanceConfig) (*instance, error) {
-	e := c.Engine
+	e := c.module.engine
 	in := &instance{config: c.Config, module: c.module, funcs: make(map[string]*wasmtime.Func)}
 	in.stable = newStableMemory(c.Config)
 	in.host = systemapi.NewHost(in, systemapi.Limits{Rules: uint64(c.Rules), ReplyBytes: c.Limits.ReplyBytes, CopyWeight: c.Rules.copyWeight(),
@@ -98,10 +98,10 @@ func (in *instance) bind() {
 	if in.module.Probes != nil {
 		in.probed = in.inst.GetExport(in.store, program.ProbeExport).Memory().UnsafeData(in.store)
 	}
-	if in.config.Engine.config.CallPath == CallStock {
+	if in.module.engine.config.CallPath == CallStock {
 		in.path = &stockCall{store: in.store, mem: in.mem, meter: in.meter, host: in.host}
 	} else {
-		in.path = newThinCall(in.store, in.mem, in.meter, in.host)
+		in.path = newThinCall(in)
 	}
 }
 

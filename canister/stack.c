@@ -1,5 +1,5 @@
-// Deep recursion is a trap that all replicas agree on, decided by a count that
-// stands for far more native stack than it takes (program/weight.go). That
+// Deep recursion is a trap that all replicas agree on, decided by a count
+// (program/weight.go). Nearly all modules reach it within NativeStackBytes. That
 // stack must be there on every thread that may run a canister, and the
 // language's runtime makes its threads with the default size. So the default
 // is raised here, before the runtime starts; it costs address space only.

@@ -27,13 +27,17 @@ type thinCall struct {
 	words  [systemapi.MaxParams]uint64 // the arguments of the running host call
 }
 
-func newThinCall(store *wasmtime.Store, mem *wasmtime.Memory, meter *wasmtime.Global, h *systemapi.Host) *thinCall {
-	c := &thinCall{store: store, host: h}
+func newThinCall(in *instance) *thinCall {
+	store, mem, meter := in.store, in.mem, in.meter
+	c := &thinCall{store: store, host: in.host}
 	c.handle = cgo.NewHandle(c)
 	c.run = (*C.lockstep_run)(C.calloc(1, C.sizeof_lockstep_run))
 	c.run.context = unsafe.Pointer(store.Context())
 	c.run.meter = *(*C.lockstep_global)(unsafe.Pointer(meter)) // the binding's Global is this struct and nothing else
 	c.run.host = C.uintptr_t(c.handle)
+	if bytes := in.module.ownStack(); bytes > 0 {
+		c.run.own_stack = ownStackSize(bytes)
+	}
 	if mem != nil {
 		c.run.memory = *(*C.lockstep_memory)(unsafe.Pointer(mem)) // the binding's Memory is this struct and nothing else
 		c.run.has_memory = 1
@@ -56,6 +60,8 @@ func (c *thinCall) call(f *wasmtime.Func, args []uint64, fuel uint64) (callEnd, 
 		return callEnd{kind: callTrapped, trap: trapCode(c.run.trap), left: uint64(c.run.fuel)}, nil
 	case C.LOCKSTEP_STOPPED:
 		return callEnd{kind: callStopped, left: uint64(c.run.fuel)}, nil
+	case C.LOCKSTEP_NO_STACK:
+		return callEnd{}, ownStackError(c.run.own_stack, c.run.stack_errno)
 	}
 	runtime.KeepAlive(c.store)
 	return callEnd{}, errors.New(C.GoString(&c.run.message[0]))

@@ -1,13 +1,17 @@
 package program
 
-// body rewrites the code of one function and returns it with its estimated compile work.
-func (w *rewriter) body(b body, typ FuncType) ([]byte, int, *Refusal) {
+// body rewrites the code of the function with the given index, and returns it with its estimated compile work.
+func (w *rewriter) body(b body, index int) ([]byte, int, *Refusal) {
+	typ := w.funcType(uint32(index))
 	r := &reader{data: w.data, pos: b.start, end: b.end, section: sections[codeSection].name}
 	s := w.survey(r, b, typ)
 	if r.err != nil {
 		return nil, 0, r.err.(*Refusal)
 	}
 	counted := s.calls || s.weight > uncountedLeaf
+	if counted {
+		w.p.weights[index] = s.weight
+	}
 	if !counted && len(s.edits) == 0 {
 		return append(append([]byte(nil), b.locals...), w.data[b.start:b.end]...), s.work.units(), nil
 	}

@@ -120,6 +120,7 @@ type Program struct {
 
 	entries map[string]bool
 	methods map[string]method
+	weights []uint32 // the stack weight of each function, by index; 0 if it is imported or not counted
 }
 
 type method struct {

@@ -2,15 +2,14 @@ package program
 
 import "math"
 
-// The size of a function's native stack frame depends on the engine's version and settings, so this package computes an
-// engine-independent weight instead. One unit stands for at most unitBytes of native stack under every setting: the
-// engine's own limit is MaxStackUnits × unitBytes, and is never reached first.
+// The size of a function's native stack frame depends on the engine's version and settings, so the limit on stack depth
+// counts an engine-independent weight instead.
 //
 //	weight = fixedWeight + params + results + locals + deepest operand stack + instructions/8
 //
 // The variable part is doubled if the function uses vectors. The first terms count the values that a frame may have to
-// hold. The last covers the temporaries that an optimising compiler keeps live across a loop: each takes 8 bytes and at
-// least two instructions to compute, and 8/2 < unitBytes/8.
+// hold. The last allows for the temporaries that an optimising compiler keeps live. The weight is an estimate, not a
+// bound: NativeStack computes the bound from the compiled frames.
 //
 // A leaf function with a weight up to uncountedLeaf does not add to the stack depth, since it cannot extend a call
 // chain.
@@ -20,11 +19,33 @@ const (
 	uncountedLeaf     = 128
 	instructionsAUnit = 8
 
-	// MaxStackUnits is the highest allowed value of Config.StackUnits. NativeStackBytes is the engine's own limit on
-	// native stack, large enough that a module always reaches its StackUnits limit first.
+	// MaxStackUnits is the highest allowed value of Config.StackUnits. NativeStackBytes is the native stack that a
+	// thread offers. It is enough unless Program.NativeStack returns more.
 	MaxStackUnits    = 1 << 20
 	NativeStackBytes = MaxStackUnits * unitBytes
 )
+
+// NativeStack returns the bytes of native stack with which every execution reaches Config.StackUnits first. frames has
+// the size in bytes of each compiled function's frame, by function index, without its incoming arguments.
+//
+// The weights of the counted functions on the stack add up to at most StackUnits. So their frames take at most
+// StackUnits times the highest ratio of bytes to weight. Above them is at most one more function of the module: a leaf
+// that is not counted, or the function that exceeds the limit. The rest are small helpers and the engine's trampolines.
+func (p *Program) NativeStack(frames []uint32) uint64 {
+	const (
+		// After a tail call, a function's arguments are in no other frame. Each adds at least one unit to its weight.
+		argumentBytes = 16
+		helperBytes   = 1 << 20
+	)
+	var bytesAUnit, largest uint64
+	for i, frame := range frames {
+		largest = max(largest, uint64(frame))
+		if i < len(p.weights) && p.weights[i] > 0 {
+			bytesAUnit = max(bytesAUnit, uint64(frame/p.weights[i])+1+argumentBytes)
+		}
+	}
+	return uint64(p.Config.StackUnits)*bytesAUnit + largest + helperBytes
+}
 
 // edit is a change to one instruction of a body.
 type edit struct {
