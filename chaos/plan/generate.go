@@ -284,7 +284,7 @@ const restartTakes = 300 * time.Millisecond
 func (d *generator) addInstall(p *Plan, from, to time.Duration) {
 	var waiting []Kind
 	for _, k := range p.Drawn.Kinds {
-		if slices.Contains(duringInstalls, k) {
+		if k.has(hitsInstall) {
 			waiting = append(waiting, k)
 		}
 	}
@@ -321,6 +321,3 @@ func (d *generator) whyInstall(p *Plan, one Target, from, to time.Duration) (Fau
 	}
 	return long, slices.Contains(p.Drawn.Kinds, Partition)
 }
-
-// duringInstalls lists the faults that hit a checkpoint transfer or its receiver.
-var duringInstalls = []Kind{CrashIn, DuplicateInstall, TruncatedInstall, SlowInstall}

@@ -111,11 +111,8 @@ func (d *generator) sharpen(f *Fault, from, to time.Duration) {
 	}
 }
 
-// stops lists the kinds of faults that stop a replica's process or need it to be running, and so can mask each other.
-var stops = []Kind{Kill, Restart, Rolling, Pause, Wipe, Transfer, DeleteLog}
-
 // masked reports whether f, in a dense plan, would probably have no effect because a similar fault already hits the
-// same replicas at the same time. Two faults are similar if they have the same kind or are both in the list stops. In
+// same replicas at the same time. Two faults are similar if they have the same kind or are both exclusive. In
 // any plan, masked also returns true for a Restore, since only generator.operate may add those.
 func (d *generator) masked(p *Plan, f *Fault) bool {
 	if !d.dense() || f.Kind == Restore {
@@ -123,7 +120,7 @@ func (d *generator) masked(p *Plan, f *Fault) bool {
 	}
 	for i := d.settled.faults; i < len(p.Faults); i++ {
 		g := &p.Faults[i]
-		alike := g.Kind == f.Kind || slices.Contains(stops, g.Kind) && slices.Contains(stops, f.Kind)
+		alike := g.Kind == f.Kind || g.Kind.has(exclusive) && f.Kind.has(exclusive)
 		if g.For == p.Time.Run { // a background fault, which others may overlap
 			continue
 		}
@@ -138,10 +135,10 @@ func (d *generator) masked(p *Plan, f *Fault) bool {
 // over returns the time by which the fault's replicas are expected to have recovered, so that another fault can affect
 // them.
 func (f *Fault) over() time.Duration {
-	switch f.Kind {
-	case Kill, Restart, Rolling, Wipe, DeleteLog:
+	switch {
+	case f.Kind.has(restarts):
 		return f.End() + restartTakes
-	case Transfer:
+	case f.Kind == Transfer:
 		return f.At + 2*restartTakes
 	}
 	return f.End()

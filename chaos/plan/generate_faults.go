@@ -104,7 +104,7 @@ func (d *generator) kinds() []Kind {
 		if d.chance(on) {
 			kinds = append(kinds, k)
 			d.weights[k] = d.ExpFloat64() + 0.05
-			if slices.Contains(onInstalls, k) {
+			if k.has(needsInstall) {
 				d.weights[k] /= d.seldom(k)
 			}
 		}
@@ -131,9 +131,6 @@ func (d *generator) possible(k Kind) bool {
 	}
 	return true
 }
-
-// onInstalls lists the link faults that need a checkpoint transfer.
-var onInstalls = []Kind{StaleInstall, DuplicateInstall, TruncatedInstall, SlowInstall}
 
 // seldom returns the factor by which to lower the probability of picking k, a kind of fault that affects only
 // checkpoint transfers. At a random time such a fault usually finds no transfer; addInstall adds it together with one.
@@ -174,7 +171,7 @@ func (d *generator) fault(k Kind, from, to time.Duration) Fault {
 		}
 	}
 	d.fields(&f, spec)
-	if slices.Contains(onInstalls, k) {
+	if k.has(needsInstall) {
 		// Checkpoints are sent after the fault that made a replica lag has ended, so this fault extends into the quiet
 		// window.
 		f.For = to + d.shape.Time.Window - f.At

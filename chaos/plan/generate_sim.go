@@ -97,19 +97,15 @@ func (d *generator) addStorm(p *Plan, at time.Duration) {
 // that they are likely to affect some message or write.
 const leastMild = 500 * time.Millisecond
 
-// needMoments lists the kinds of faults that have an effect only if they wait for a Moment, such as the start of a
-// checkpoint transfer. Mild episodes leave them out.
-var needMoments = []Kind{DuplicateInstall, TruncatedInstall, SlowInstall, Members}
-
 // disturbs reports whether a kind of fault does more than slow the cluster down.
-func disturbs(k Kind) bool { return !slices.Contains(weather, k) || k == Transfer || k == Loss }
+func disturbs(k Kind) bool { return !k.has(background) || k == Transfer || k == Loss }
 
 // addMild adds a mild episode that starts at the given time: faults of the given kinds that leave the cluster working.
 // At most one of them impairs replicas; the others only slow the cluster down.
 func (d *generator) addMild(p *Plan, from time.Duration, kinds []Kind) {
 	to := min(from+d.between(2*leastMild, 2*p.Time.Window), p.Time.Run)
 	kinds = slices.DeleteFunc(slices.Clone(kinds), func(k Kind) bool {
-		return slices.Contains(needMoments, k) || (k == CorruptCkpt || k == StaleInstall) && !hasCheckpoints(p, from)
+		return k.has(needsMoment) || (k == CorruptCkpt || k == StaleInstall) && !hasCheckpoints(p, from)
 	})
 	used := map[Kind]int{}
 	for range 3 + int(d.ExpFloat64()*(2+6*d.wild)) {
@@ -125,10 +121,10 @@ func (d *generator) addMild(p *Plan, from time.Duration, kinds []Kind) {
 		if !d.try(p, faults...) && (len(faults) == 1 || d.allows(Restart) || !d.try(p, f)) {
 			continue
 		}
-		impairs := !slices.Contains(weather, f.Kind)
+		impairs := !f.Kind.has(background)
 		used[f.Kind]++
 		kinds = slices.DeleteFunc(kinds, func(k Kind) bool {
-			return k == f.Kind && (disturbs(k) || used[k] == 2) || impairs && !slices.Contains(weather, k)
+			return k == f.Kind && (disturbs(k) || used[k] == 2) || impairs && !k.has(background)
 		})
 	}
 }

@@ -65,8 +65,7 @@ func (d *generator) interruptTransfers(p *Plan) {
 		// A receiver keeps only whole chunks of 256 KiB, before compression.
 		f := Fault{At: cause.End(), Nodes: Named(All), Bytes: pick(d, 4<<10, 32<<10, 128<<10, 320<<10)}
 		f.For = min(2*restartTakes, p.Time.Run-f.At)
-		absent := slices.Contains([]Kind{Kill, Restart, Pause, Partition, Wipe, DeleteLog}, cause.Kind)
-		if !absent || len(kinds) == 0 || f.At < next || f.For < leastHit {
+		if !cause.Kind.has(leavesBehind) || len(kinds) == 0 || f.At < next || f.For < leastHit {
 			continue
 		}
 		f.Kind, next = pick(d, kinds...), f.End()+p.Time.Window

@@ -75,10 +75,6 @@ func (b *budget) stall(format string, args ...any) {
 	b.found.Reasons = append(b.found.Reasons, fmt.Sprintf(format, args...))
 }
 
-// weather lists the background faults. They only slow a cluster down, so they do not count towards episodes.
-var weather = []Kind{Delay, Loss, Duplicate, Reorder, SlowLink, CorruptLink, Clock, Starve, StaleInstall, DuplicateInstall,
-	TruncatedInstall, SlowInstall, SlowDisk, Transfer, Backup}
-
 // episode is a group of faults that are less than Time.Window apart, so that replicas cannot repair each other in
 // between. It holds their indexes in Plan.Faults.
 type episode []int
@@ -87,7 +83,7 @@ type episode []int
 func (p *Plan) episodes(from int) []episode {
 	var order []int
 	for i := from; i < len(p.Faults); i++ {
-		if !slices.Contains(weather, p.Faults[i].Kind) {
+		if !p.Faults[i].Kind.has(background) {
 			order = append(order, i)
 		}
 	}

@@ -163,6 +163,31 @@ type Spec struct {
 	Least, Most time.Duration
 	// Doc describes the fault in one sentence.
 	Doc string
+
+	traits trait
+}
+
+// trait is a set of properties of a kind of fault, which the budget and the generator go by.
+type trait uint8
+
+const (
+	background   trait = 1 << iota // only slows a cluster down, so it does not count towards episodes
+	exclusive                      // stops a process or needs it running, so two such faults can mask each other
+	restarts                       // its replicas start again when it ends
+	leavesBehind                   // its replicas miss rounds, and may then need a checkpoint
+	needsInstall                   // a link fault that needs a checkpoint transfer
+	hitsInstall                    // can hit a checkpoint transfer or its receiver
+	needsMoment                    // has an effect only if it waits for a Moment, so mild episodes leave it out
+)
+
+// has reports whether the kind's Spec has the trait.
+func (k Kind) has(t trait) bool {
+	for i := range specs {
+		if specs[i].Kind == k {
+			return specs[i].traits&t != 0
+		}
+	}
+	return false
 }
 
 // Specs lists all kinds in documentation order. The caller must not modify the result.

@@ -6,7 +6,6 @@ package plan
 
 import (
 	"cmp"
-	"slices"
 	"time"
 )
 
@@ -188,7 +187,7 @@ const (
 func (p *Plan) LeastQuiet() time.Duration {
 	longest := time.Duration(0)
 	for i := range p.Faults {
-		if f := &p.Faults[i]; !slices.Contains(weather, f.Kind) {
+		if f := &p.Faults[i]; !f.Kind.has(background) {
 			longest = max(longest, f.For)
 		}
 	}
