@@ -2,7 +2,7 @@ package real
 
 import (
 	"context"
-	"fmt"
+	"encoding/json"
 	"slices"
 	"sync"
 	"sync/atomic"
@@ -263,37 +263,18 @@ func (s *strike) struckYet() bool {
 
 // disk injects a disk fault inside the replicas' processes.
 func (s *strike) disk() {
-	command := s.command()
+	command, _ := json.Marshal(s.fault) // a valid fault always encodes
 	for _, m := range s.nodes {
 		crash := 0
 		if s.fault.Kind == plan.CrashIn {
 			crash = s.id
 		}
-		m.breakDisk(s.id, crash, command)
+		m.breakDisk(s.id, crash, string(command))
 	}
 	<-s.ctx.Done()
 	for _, m := range s.nodes {
 		s.note(m.number, m.clearDiskFault(s.id))
 	}
-}
-
-// command returns the fault in the syntax of the commands that a replica's process reads from its standard input (see
-// package replicahooks).
-func (s *strike) command() string {
-	f := s.fault
-	switch f.Kind {
-	case plan.CrashIn:
-		return fmt.Sprintf("crash %s %d", f.Mode, f.After)
-	case plan.DiskError:
-		return fmt.Sprintf("fail %s %s %d", f.Op, f.Variant(), f.After)
-	case plan.FsyncError:
-		return fmt.Sprintf("sync %s %d", f.Variant(), f.After)
-	case plan.SlowDisk:
-		return fmt.Sprintf("slow %d", (f.Delay + f.Jitter/2).Microseconds())
-	case plan.HungDisk:
-		return "hang"
-	}
-	return fmt.Sprintf("full %d", f.Bytes)
 }
 
 // markInside records a history.Mark event for the rare code path that fault id leads to, if any. It is called when m's

@@ -121,11 +121,11 @@ func (s Stepper) canStrike(f *plan.Fault, m *member) bool {
 func (s Stepper) FailAfterFault(replica, fault int) {
 	m := s.members[replica-1]
 	before := m.running()
-	m.breakDisk(fault, 0, "slow 0")
+	m.breakDisk(fault, 0, `{"Kind":"slow-disk"}`)
 	if err := m.clearDiskFault(fault); err != nil {
 		s.t.Error(err)
 	}
-	m.command("%d sync once 0", fault)
+	m.command(`%d {"Kind":"fsync-error"}`, fault)
 	s.awaitRestart(m, before)
 }
 

@@ -5,6 +5,8 @@ import (
 	"io"
 	"os"
 	"syscall"
+
+	"github.com/lockstep-raft/lockstep/chaos/plan"
 )
 
 // exhaust lowers the limit on open files, so that the process can open at most the given number of further files. It
@@ -33,7 +35,7 @@ func (w descriptorWatch) Write(line []byte) (int, error) {
 	if f := w.faults; bytes.Contains(line, []byte(syscall.EMFILE.Error())) {
 		f.mu.Lock()
 		for id, fault := range f.faults {
-			if fault.op == opOpen {
+			if fault.Op == plan.OpOpen {
 				f.strike(id, fault)
 			}
 		}

@@ -2,6 +2,7 @@ package replicahooks
 
 import (
 	"bufio"
+	"encoding/json"
 	"errors"
 	"fmt"
 	"io"
@@ -14,17 +15,12 @@ import (
 	"time"
 
 	"github.com/lockstep-raft/lockstep/chaos/history"
+	"github.com/lockstep-raft/lockstep/chaos/plan"
 )
 
 // The parent sends one command per line of standard input. N identifies the fault, for "end".
 //
-//	N fail OP MODE AFTER    an operation fails; MODE once or always, or dropped
-//	N fail open MODE AFTER  the process can open only AFTER more files or connections
-//	N sync MODE AFTER       a sync fails: what was written is on disk, or with dropped it is not
-//	N slow MICROSECONDS     each operation takes longer
-//	N hang                  operations do not return
-//	N full BYTES            the log accepts only BYTES more, and no file may outgrow the log
-//	N crash STEP AFTER      the process kills itself at a step
+//	N JSON                  a plan.Fault of the disk, or a crash-in
 //	N transfer REPLICA      a leader hands its leadership to a replica, or to any one if none is named
 //	N lie                   an injected bug: the argument of the next put is changed
 //	N end
@@ -33,7 +29,6 @@ const (
 	opTruncate = "truncate"
 	opVote     = "vote"
 	opRead     = "read"
-	opOpen     = "open"
 
 	crashAppend  = "append"
 	crashVote    = "vote"
@@ -41,6 +36,8 @@ const (
 	crashPublish = "publish"
 	crashInstall = "install"
 	crashRestore = "restore"
+
+	lie = "lie"
 )
 
 // storeFaults holds the active disk faults of this replica.
@@ -60,10 +57,8 @@ type storeFaults struct {
 
 // storeFault is one fault command from the parent.
 type storeFault struct {
-	what, op, mode string
-	after          int
-	delay          time.Duration
-	struck         uint64
+	plan.Fault // After and Bytes count down
+	struck     uint64
 }
 
 func newStoreFaults(dir string, emit func(history.Event)) *storeFaults {
@@ -99,23 +94,25 @@ func (f *storeFaults) execute(words []string) error {
 		go f.handOver(id, strings.Join(words[2:], ""))
 		return nil
 	}
-	fault, err := parseStoreFault(words[1:])
-	if err != nil {
-		return err
+	fault := &storeFault{Fault: plan.Fault{Kind: lie}}
+	if words[1] != lie {
+		if err := json.Unmarshal([]byte(words[1]), &fault.Fault); err != nil {
+			return err
+		}
 	}
-	if fault.what == "full" {
-		if err := f.limit(uint64(fault.after)); err != nil {
+	if fault.Kind == plan.FullDisk {
+		if err := f.limit(uint64(fault.Bytes)); err != nil {
 			return err
 		}
 	}
 	f.mu.Lock()
 	defer f.mu.Unlock()
-	if fault.op == opOpen && f.descriptors == 0 {
-		if f.descriptors, err = exhaust(fault.after); err != nil {
+	if fault.Op == plan.OpOpen && f.descriptors == 0 {
+		if f.descriptors, err = exhaust(fault.After); err != nil {
 			return err
 		}
 	}
-	if fault.what != "lie" || !f.lied {
+	if fault.Kind != lie || !f.lied {
 		f.faults[id] = fault
 	}
 	return nil
@@ -131,42 +128,13 @@ func (f *storeFaults) handOver(id int, to string) {
 	f.emit(history.Event{Kind: history.Note, Fault: uint32(id), Text: StruckNote})
 }
 
-func parseStoreFault(words []string) (*storeFault, error) {
-	f := &storeFault{what: words[0]}
-	var number *int
-	micros := 0
-	switch args := words[1:]; {
-	case f.what == "fail" && len(args) == 3:
-		f.op, f.mode, number = args[0], args[1], &f.after
-	case f.what == "sync" && len(args) == 2:
-		f.op, f.mode, number = opAppend, args[0], &f.after
-	case f.what == "slow" && len(args) == 1:
-		number = &micros
-	case f.what == "full" && len(args) == 1:
-		number = &f.after
-	case f.what == "crash" && len(args) == 2:
-		f.op, number = args[0], &f.after
-	case (f.what == "hang" || f.what == "lie") && len(args) == 0:
-		return f, nil
-	default:
-		return nil, errCommand
-	}
-	n, err := strconv.Atoi(words[len(words)-1])
-	if err != nil || n < 0 {
-		return nil, errCommand
-	}
-	*number = n
-	f.delay = time.Duration(micros) * time.Microsecond
-	return f, nil
-}
-
 // end removes a fault.
 func (f *storeFaults) end(id int) {
 	f.mu.Lock()
 	fault := f.faults[id]
 	delete(f.faults, id)
 	f.change.Broadcast()
-	if fault != nil && fault.op == opOpen && f.descriptors != 0 {
+	if fault != nil && fault.Op == plan.OpOpen && f.descriptors != 0 {
 		_, _ = setLimit(syscall.RLIMIT_NOFILE, f.descriptors) // restoring the limit is always permitted
 		f.descriptors = 0
 	}
@@ -174,7 +142,7 @@ func (f *storeFaults) end(id int) {
 	if fault == nil {
 		return
 	}
-	if fault.what == "full" {
+	if fault.Kind == plan.FullDisk {
 		_, _ = setLimit(syscall.RLIMIT_FSIZE, ^uint64(0)) // restoring the limit is always permitted
 	}
 }
@@ -198,20 +166,20 @@ func (f *storeFaults) before(op string) error {
 	defer f.mu.Unlock()
 	for id, fault := range f.faults {
 		switch {
-		case fault.what == "slow":
+		case fault.Kind == plan.SlowDisk:
 			f.strike(id, fault)
 			f.mu.Unlock()
-			time.Sleep(fault.delay)
+			time.Sleep(fault.Delay + fault.Jitter/2)
 			f.mu.Lock()
-		case fault.what == "hang":
+		case fault.Kind == plan.HungDisk:
 			f.strike(id, fault)
 			for f.faults[id] != nil {
 				f.change.Wait()
 			}
-		case fault.what == "fail" && fault.op == op && fault.due():
+		case fault.Kind == plan.DiskError && string(fault.Op) == op && fault.due():
 			f.strike(id, fault)
 			return fmt.Errorf("%s: %w", op, syscall.EIO)
-		case fault.what == "sync" && fault.op == op && fault.mode == "dropped" && fault.due():
+		case fault.Kind == plan.FsyncError && op == opAppend && fault.Mode == plan.Dropped && fault.due():
 			f.strike(id, fault)
 			return fmt.Errorf("sync: %w", syscall.EIO)
 		}
@@ -224,7 +192,7 @@ func (f *storeFaults) after(op string) error {
 	f.mu.Lock()
 	defer f.mu.Unlock()
 	for id, fault := range f.faults {
-		if fault.what == "sync" && fault.op == op && fault.mode != "dropped" && fault.due() {
+		if fault.Kind == plan.FsyncError && op == opAppend && fault.Mode != plan.Dropped && fault.due() {
 			f.strike(id, fault)
 			return fmt.Errorf("sync: %w", syscall.EIO)
 		}
@@ -232,14 +200,14 @@ func (f *storeFaults) after(op string) error {
 	return nil
 }
 
-// due reports whether the fault applies to the current operation. The first s.after operations are spared. After those,
+// due reports whether the fault applies to the current operation. The first s.After operations are spared. After those,
 // the fault applies once or, in mode "always", every time.
 func (s *storeFault) due() bool {
-	if s.after > 0 {
-		s.after--
+	if s.After > 0 {
+		s.After--
 		return false
 	}
-	return s.mode == "always" || s.struck == 0
+	return s.Mode == plan.Always || s.struck == 0
 }
 
 // room subtracts the size of a log append from the free space of each active full-disk fault, and returns ENOSPC if
@@ -249,10 +217,10 @@ func (f *storeFaults) room(bytes int) error {
 	f.mu.Lock()
 	defer f.mu.Unlock()
 	for id, fault := range f.faults {
-		if fault.what != "full" {
+		if fault.Kind != plan.FullDisk {
 			continue
 		}
-		if fault.after -= bytes; fault.after < 0 {
+		if fault.Bytes -= bytes; fault.Bytes < 0 {
 			f.strike(id, fault)
 			return fmt.Errorf("append %d bytes: %w", bytes, syscall.ENOSPC)
 		}
@@ -265,7 +233,7 @@ func (f *storeFaults) full(err error) error {
 	f.mu.Lock()
 	defer f.mu.Unlock()
 	for id, fault := range f.faults {
-		if fault.what == "full" && errors.Is(err, syscall.EFBIG) {
+		if fault.Kind == plan.FullDisk && errors.Is(err, syscall.EFBIG) {
 			f.strike(id, fault)
 			return fmt.Errorf("%w (%w)", syscall.ENOSPC, err)
 		}
@@ -299,7 +267,7 @@ func (f *storeFaults) reached(step string) {
 	f.mu.Lock()
 	defer f.mu.Unlock()
 	for id, fault := range f.faults {
-		if fault.what == "crash" && fault.op == step && fault.due() {
+		if fault.Kind == plan.CrashIn && string(fault.Mode) == step && fault.due() {
 			f.strike(id, fault)
 			_ = syscall.Kill(syscall.Getpid(), syscall.SIGKILL)
 			select {} // the signal ends every thread; this one must not go a step further
@@ -308,23 +276,23 @@ func (f *storeFaults) reached(step string) {
 }
 
 // wants reports whether a fault of this kind is active.
-func (f *storeFaults) wants(what string) bool {
+func (f *storeFaults) wants(what plan.Kind) bool {
 	f.mu.Lock()
 	defer f.mu.Unlock()
 	for _, fault := range f.faults {
-		if fault.what == what {
+		if fault.Kind == what {
 			return true
 		}
 	}
 	return false
 }
 
-func (f *storeFaults) done(what string) {
+func (f *storeFaults) done(what plan.Kind) {
 	f.mu.Lock()
 	defer f.mu.Unlock()
-	f.lied = f.lied || what == "lie"
+	f.lied = f.lied || what == lie
 	for id, fault := range f.faults {
-		if fault.what == what {
+		if fault.Kind == what {
 			delete(f.faults, id)
 		}
 	}
