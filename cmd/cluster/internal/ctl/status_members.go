@@ -53,6 +53,9 @@ func (s clusterStatus) misfits() []string {
 func (s clusterStatus) wayOut() []string {
 	var joining []string
 	s = s.members()
+	if lines := s.halt(); lines != nil {
+		return lines
+	}
 	if lines := s.replacements(); lines != nil {
 		return lines
 	}

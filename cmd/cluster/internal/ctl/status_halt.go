@@ -1,0 +1,47 @@
+package ctl
+
+import (
+	"fmt"
+	"path/filepath"
+	"slices"
+
+	"github.com/lockstep-raft/lockstep/node"
+)
+
+// HaltAdvice describes a cluster that failed replicas have stopped, as cluster status does. It returns nil unless a
+// majority has failed in the same round.
+func HaltAdvice(reports []node.StatusReport) []string {
+	var s clusterStatus
+	for _, r := range reports {
+		s = append(s, replicaStatus{ID: r.Node, Status: &r})
+	}
+	return s.members().halt()
+}
+
+// halt returns advice if a majority has failed in the same round, and no replica has applied that round. A majority is
+// enough: without a leader, the others may never learn that the round is committed.
+func (s clusterStatus) halt() []string {
+	round := s.newest()
+	failed := slices.DeleteFunc(slices.Clone(s), func(r replicaStatus) bool {
+		return r.Status == nil || r.Status.State != node.StateFailed || r.Status.Round != round
+	})
+	if 2*len(failed) <= len(s) || round == 0 {
+		return nil
+	}
+	from := failed[0].Status
+	lines := []string{fmt.Sprintf("%d of %d replicas have FAILED IN ROUND %d, and the cluster is stopped. "+
+		"If the reason is a fault or limit of the hosts, fix it and start the replicas again. Otherwise stop all "+
+		"replicas, make new folders with the rounds before it, and start the replicas with them:",
+		len(failed), len(s), round+1)}
+	var members []string
+	for _, p := range from.Peers {
+		members = append(members, p.ID)
+	}
+	for _, id := range members {
+		folder := filepath.Join(filepath.Dir(from.DataDir), id+"-rescued")
+		lines = append(lines,
+			fmt.Sprintf("  %s --to %d", node.Rescue(from.DataDir, folder, from.Cluster, id, members), round))
+	}
+	return append(lines, fmt.Sprintf("For cluster up, one command makes the folder for --data:\n"+
+		"  cluster import %q --to %d --data ./rescued --nodes %d", from.DataDir, round, len(s)))
+}
