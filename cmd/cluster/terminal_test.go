@@ -14,7 +14,7 @@ import (
 
 	"golang.org/x/sys/unix"
 
-	"github.com/lockstep-raft/lockstep/cmd/cluster/internal/offline"
+	"github.com/lockstep-raft/lockstep/internal/layout"
 )
 
 // openTerminal returns both sides of a new pseudoterminal.
@@ -44,7 +44,7 @@ func TestSlowCommandOnATerminal(t *testing.T) {
 	}
 	t.Parallel()
 	source, temporary := t.TempDir(), t.TempDir()
-	if err := syscall.Mkfifo(filepath.Join(source, offline.RunManifest), 0o600); err != nil {
+	if err := syscall.Mkfifo(filepath.Join(source, layout.ClusterFile), 0o600); err != nil {
 		t.Fatal(err)
 	}
 	user, terminal := openTerminal(t)

@@ -1,19 +1,22 @@
-// Package storedstate turns a user's stored state into a verified checkpoint in a scratch folder.
+// Package storedstate is the one reader of a user's stored state. Recoveries (cluster import and restore) and their
+// rehearsals (drills, chaos runs and other commands with --data) all get their state from Find.
 //
-//	backup file, gzipped or not ───────── unpack ──────────────┐
-//	stopped replica's or cluster's folder ─ apply the log ─────┼─▶ scratch/…/checkpoint-INDEX-TERM-N ─▶ State
-//	running replica's folder, checkpoint ── verify and copy ───┘
+//	backup file, gzipped or not ───────────────────────── unpack ───────┐
+//	folder ─ survey ─ rank ─┬─ a stopped replica's log ── apply it ─────┼─▶ Found ── verify, copy ─▶ State
+//	                        └─ a checkpoint ────────────────────────────┘   (Find)                   (Open)
 //
-// Drills, chaos runs and other commands with --data start from that checkpoint. The source may be of any release.
+// Every checkpoint in a folder is a candidate, and so is every stopped replica's log, as far as it can be read. Find
+// first chooses the cluster, if the candidates belong to several. It then takes the most up-to-date candidate by Raft's
+// rule: the highest term, then the highest index. If that one is corrupt, it goes on to the next replica.
 //
 // # Invariants
 //
-//   - The source is only read, and may be on a read-only file system. A stopped replica cannot start while Open reads
-//     its log.
-//   - The checkpoint shares no file with the source, and every page of it was verified against its hash.
-//   - State.Notes names everything in the source that the checkpoint lacks.
+//   - The source may be of any release. It is only read, and may be on a read-only file system. A stopped replica
+//     cannot start while its log is read.
+//   - Found.Notes names everything in the source that may hold writes which the chosen state lacks.
+//   - The checkpoint of Open shares no file with the source, and every page of it was verified against its hash.
 //
 // # Goroutines
 //
-// While Open copies or writes a checkpoint, one goroutine reports the progress.
+// While a checkpoint is copied or written, one goroutine reports the progress.
 package storedstate

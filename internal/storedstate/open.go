@@ -3,87 +3,101 @@ package storedstate
 import (
 	"context"
 	"errors"
-	"fmt"
 	"os"
 	"path/filepath"
 
-	"github.com/lockstep-raft/lockstep/node/logfile"
+	"github.com/hashicorp/raft"
+
+	"github.com/lockstep-raft/lockstep/chaos/replay"
+	"github.com/lockstep-raft/lockstep/fsm"
 	"github.com/lockstep-raft/lockstep/snapshot"
 )
 
-// Options configure Open.
-type Options struct {
-	// Scratch is an existing folder outside the source. Open makes a subfolder in it, which the caller removes.
-	Scratch string
-	// Progress receives a line such as "reading monday.backup: 12 of 400 MiB", a few times a second. It may be nil.
-	Progress func(step string)
-}
-
-// opener holds the state of one call of Open.
-type opener struct {
-	ctx      context.Context
-	dir      string // the subfolder of Options.Scratch that this call has created
-	progress func(string)
-	state    State
-}
-
-// Open reads the newest state in source: a backup file, a checkpoint, or the folder of a replica or of a local cluster.
-// A backup may come from a pipe, and "-" is standard input. The state of a stopped replica includes all rounds in its
-// log, even those that may not have been committed.
-//
-// Canceling ctx interrupts the reading of a backup file. For a folder, ctx is checked only before a log is applied or
-// a checkpoint is copied. After an error, nothing is left in the scratch folder.
-func Open(ctx context.Context, source string, o Options) (*State, error) {
-	if source == "-" {
-		source = "/dev/stdin"
+// Open is like Find, but its checkpoint is always verified, and shares no file with the source. It lies in a new
+// subfolder of Options.Scratch. After an error, nothing is left there.
+func Open(ctx context.Context, source string, o Options) (_ *State, err error) {
+	if o.Progress == nil {
+		o.Progress = func(string) {}
 	}
-	info, err := os.Stat(source)
-	if err != nil {
+	if o.Scratch, err = filepath.Abs(o.Scratch); err != nil {
 		return nil, err
 	}
-	if !info.IsDir() && !info.Mode().IsRegular() && info.Mode()&os.ModeNamedPipe == 0 {
-		return nil, fmt.Errorf("%s is neither a backup file nor a folder", source)
-	}
-	p := &opener{ctx: ctx, progress: o.Progress, state: State{Source: source}}
-	if p.progress == nil {
-		p.progress = func(string) {}
-	}
-	scratch, err := filepath.Abs(o.Scratch)
-	if err != nil {
+	if o.Scratch, err = os.MkdirTemp(o.Scratch, "state-"); err != nil {
 		return nil, err
 	}
-	if p.dir, err = os.MkdirTemp(scratch, "state-"); err != nil {
-		return nil, err
-	}
-	if info.IsDir() {
-		p.state.Kind, err = Folder, p.readFolder()
-	} else {
-		p.state.Kind, err = Backup, p.readBackup(info.Size())
+	s := &State{Source: pathOf(source)}
+	if s.Found, err = Find(ctx, source, o); err == nil {
+		err = s.detach(ctx, o)
 	}
 	if err == nil {
-		err = p.state.describe()
+		err = s.describe()
 	}
 	if err != nil {
-		return nil, errors.Join(err, os.RemoveAll(p.dir))
+		return nil, errors.Join(err, os.RemoveAll(o.Scratch))
 	}
-	return &p.state, nil
+	return s, nil
 }
 
-// IsCorrupt reports whether an error of Open or Unpack means that the source is corrupt or truncated. Other errors
-// mean that it is missing, of a newer version, or could not be read or copied.
-func IsCorrupt(err error) bool {
-	return snapshot.IsDamage(err) || errors.As(err, new(*corruptError)) || errors.As(err, new(*logfile.DamageError))
+// detach verifies the checkpoint, and copies it to the scratch folder if it is one of the source's.
+func (s *State) detach(ctx context.Context, o Options) error {
+	if s.unpacked {
+		return nil
+	}
+	if err := ctx.Err(); err != nil {
+		return err
+	}
+	if s.replica != "" {
+		s.Voters = loggedVoters(s.replica)
+	}
+	if s.LogRounds == 0 {
+		return s.copy(o)
+	}
+	if s.Voters == 0 && s.From != s.replica { // a checkpoint that was made from a log records no members
+		m, err := readManifest(s.From)
+		if err != nil {
+			return err
+		}
+		s.Voters = voters(m.Configuration)
+	}
+	o.Progress("verifying the state")
+	_, err := snapshot.Verify(s.Checkpoint, fsm.Hashing())
+	return err
 }
 
-func (p *opener) readBackup(size int64) error {
-	file, err := os.Open(p.state.Source)
+// loggedVoters returns the number of voters in the last configuration in a replica's log, or 0 if none can be read.
+func loggedVoters(replica string) int {
+	f, err := replay.OpenFolder(replica)
+	if err != nil {
+		return 0
+	}
+	defer f.Close()
+	last, _ := f.Log.LastIndex() // 0 after an error
+	var entry raft.Log
+	for index := last; index > 0 && f.Log.GetLog(index, &entry) == nil; index-- {
+		if entry.Type == raft.LogConfiguration {
+			return voters(raft.DecodeConfiguration(entry.Data))
+		}
+	}
+	return 0
+}
+
+func (s *State) copy(o Options) error {
+	defer WatchWrites(o.Scratch, "verifying and copying "+s.Checkpoint, o.Progress)()
+	c, err := snapshot.OpenDirLazily(s.Checkpoint)
 	if err != nil {
 		return err
 	}
-	defer file.Close()
-	p.state.Checkpoint, err = Unpack(&progressReader{Reader: file, opener: p, size: size}, p.state.Source, p.dir)
-	if err != nil && p.ctx.Err() != nil {
-		return p.ctx.Err()
+	at := raft.SnapshotMeta{Index: c.Index, Term: c.Term, Configuration: c.Configuration,
+		ConfigurationIndex: c.ConfigurationIndex}
+	config := snapshot.Config{Dir: o.Scratch, Cluster: c.Cluster, Hashing: fsm.Hashing(), Merge: snapshot.MergeWhenAsked}
+	if err := c.Close(); err != nil {
+		return err
 	}
-	return err
+	store, err := snapshot.OpenStore(config)
+	if err != nil {
+		return err
+	}
+	id, err := store.Import(s.Checkpoint, at)
+	s.Checkpoint = filepath.Join(o.Scratch, id)
+	return errors.Join(err, store.Close())
 }

@@ -15,13 +15,14 @@ const progressEvery = 250 * time.Millisecond
 // progressReader reports how much of a backup file was read, and fails when the context ends.
 type progressReader struct {
 	io.Reader
-	opener     *opener
+	finder     *finder
+	name       string
 	read, size int64
 	reported   time.Time
 }
 
 func (r *progressReader) Read(b []byte) (int, error) {
-	if err := r.opener.ctx.Err(); err != nil {
+	if err := r.finder.ctx.Err(); err != nil {
 		return 0, err
 	}
 	if time.Since(r.reported) >= progressEvery {
@@ -30,7 +31,7 @@ func (r *progressReader) Read(b []byte) (int, error) {
 		if r.size > 0 { // a pipe has no size
 			amount += fmt.Sprint(" of ", r.size>>20)
 		}
-		r.opener.progress(fmt.Sprintf("reading %s: %s MiB", r.opener.state.Source, amount))
+		r.finder.Progress(fmt.Sprintf("reading %s: %s MiB", r.name, amount))
 	}
 	n, err := r.Reader.Read(b)
 	r.read += int64(n)

@@ -13,22 +13,12 @@ import (
 	"github.com/lockstep-raft/lockstep/snapshot"
 )
 
-// Kind says what a state was read from: a backup file or a folder.
-type Kind string
-
-// The kinds of sources.
-const (
-	Backup Kind = "backup"
-	Folder Kind = "folder"
-)
-
 // State describes the checkpoint that Open made.
 type State struct {
 	// Source is the path given to Open, or /dev/stdin for "-".
 	Source string
-	Kind   Kind
-	// Checkpoint is the absolute path of the checkpoint's folder, below the scratch folder.
-	Checkpoint string
+	// Found.Checkpoint is an absolute path below the scratch folder.
+	Found
 	// Round is the newest round in the state. Index, Root and Time are that round's log index, root and timestamp.
 	Round, Index uint64
 	Root         pagetrie.Hash
@@ -37,15 +27,6 @@ type State struct {
 	Bytes, MemoryBytes uint64
 	// Voters is the number of voting members that the source recorded last, or 0 if it recorded none.
 	Voters int
-	// LogRounds is the number of rounds that were applied from a log, after the source's newest checkpoint.
-	LogRounds uint64
-	// Differs is the first round applied from the log whose root differs from the one that the cluster recorded, or 0
-	// if there is none.
-	Differs uint64
-	// Notes name the parts of the source that were skipped or could not be read. Show them to the user.
-	Notes []string
-	// Corrupt reports that some of the parts named in Notes are corrupt or lost.
-	Corrupt bool
 	// Contents describes what the state holds: its canisters, client sessions and limits.
 	Contents *fsm.Contents
 }

@@ -3,12 +3,9 @@ package datadir
 import (
 	"path/filepath"
 
-	"github.com/hashicorp/raft"
-
 	"github.com/lockstep-raft/lockstep/internal/host/fsutil"
 	"github.com/lockstep-raft/lockstep/internal/logstore"
 	"github.com/lockstep-raft/lockstep/node/internal/wire"
-	"github.com/lockstep-raft/lockstep/raftguard"
 	"github.com/lockstep-raft/lockstep/snapshot"
 )
 
@@ -30,7 +27,6 @@ func BestQuarantined(dir string) *wire.FolderReport {
 // newest checkpoint and the intact log entries that follow. It writes nothing.
 func Extent(folder string) wire.FolderReport {
 	r := wire.FolderReport{Folder: folder}
-	// The error is ignored: a malformed pattern matches nothing.
 	checkpoints := fsutil.Glob(folder, CheckpointsDir, "checkpoint-*")
 	for _, path := range checkpoints {
 		c, err := snapshot.OpenDir(path)
@@ -43,21 +39,9 @@ func Extent(folder string) wire.FolderReport {
 		}
 		_ = c.Close() // it was only read
 	}
-	log, err := logstore.Salvage(filepath.Join(folder, RaftFile))
-	if err != nil {
-		return r
+	// The error is ignored: it only says why the log ends there.
+	if last, _ := logstore.Reach(filepath.Join(folder, RaftFile), r.Index); last.Index > 0 {
+		r.Term, r.Index = last.Term, last.Index
 	}
-	defer log.Close()
-	first, err := log.FirstIndex()
-	if err != nil || first == 0 || first > r.Index+1 {
-		return r
-	}
-	checked := raftguard.CheckedLog(log)
-	for at := r.Index + 1; ; at++ {
-		var entry raft.Log
-		if checked.GetLog(at, &entry) != nil {
-			return r
-		}
-		r.Term, r.Index = entry.Term, entry.Index
-	}
+	return r
 }

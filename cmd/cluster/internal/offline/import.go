@@ -6,14 +6,13 @@ import (
 	"os"
 	"path/filepath"
 	"regexp"
+	"slices"
 	"strings"
 
 	"github.com/spf13/cobra"
 
 	"github.com/lockstep-raft/lockstep/chaos"
-	"github.com/lockstep-raft/lockstep/chaos/replay"
 	"github.com/lockstep-raft/lockstep/cmd/cluster/internal/cli"
-	"github.com/lockstep-raft/lockstep/fsm"
 	"github.com/lockstep-raft/lockstep/node"
 	"github.com/lockstep-raft/lockstep/snapshot"
 )
@@ -39,10 +38,13 @@ with an empty log. Every byte is verified and copied, so replicas share no files
 modified. It can be:
 
   - a stopped replica's directory: its newest valid checkpoint and all later rounds are used
-  - a stopped cluster's directory: the replica whose log reaches furthest is used
+  - a cluster's directory: the replica with the newest readable state is used
   - a running replica's directory: only its newest checkpoint is used
   - a checkpoint, which you can copy with cp -r even while its replica runs
   - a backup file, or - for standard input
+
+A warning names each part of FOLDER that is left out and may hold newer writes. "cluster drill
+restore --data FOLDER" takes the same state, so it rehearses this import.
 
 --to imports the state as it was after an earlier round, for example the last one before a bad
 message. The replicas of FOLDER must be stopped, and their checkpoints and log must still cover that
@@ -123,8 +125,7 @@ type imported struct {
 
 func (o *importOptions) run(c *cobra.Command, from string) error {
 	return cli.WithScratch(c, func(scratch string) error {
-		cli.SetStep(c, "reading "+from)
-		source, err := o.findSource(c, from, scratch)
+		source, err := findState(c, from, scratch, o.to)
 		if err != nil {
 			return err
 		}
@@ -132,12 +133,9 @@ func (o *importOptions) run(c *cobra.Command, from string) error {
 		if err != nil {
 			return err
 		}
-		done := imported{o.data, source.From, uint64(source.Rounds), state.Round, state.Root.String()}
+		done := imported{o.data, source.From, source.LogRounds, state.Round, state.Root.String()}
 		if err := state.Close(); err != nil {
 			return err
-		}
-		if o.to > 0 && done.Round != o.to {
-			return fmt.Errorf("%s holds only round %d: --to needs the directory of a stopped replica", from, done.Round)
 		}
 		if err := o.fill(c, source.Checkpoint); err != nil {
 			return err
@@ -185,6 +183,10 @@ func removeNew(dir, pattern string) func() {
 	}
 }
 
+func has(entries []os.DirEntry, name string) bool {
+	return slices.ContainsFunc(entries, func(e os.DirEntry) bool { return e.Name() == name })
+}
+
 func (o *importOptions) print(c *cobra.Command, done imported) error {
 	if o.asJSON {
 		return cli.PrintJSON(c, done)
@@ -198,50 +200,4 @@ func (o *importOptions) print(c *cobra.Command, done imported) error {
 		fmt.Fprintf(w, "%d replicas; start them with: cluster up --data %s\n", o.nodes, cli.QuoteArg(o.data))
 	}
 	return nil
-}
-
-// findSource returns the newest state at or in from. For a stopped replica, that includes the log after its newest
-// checkpoint, up to the round of --to. It prints a note for anything that cannot be read.
-func (o *importOptions) findSource(c *cobra.Command, from, scratch string) (replay.Rescued, error) {
-	notes := c.ErrOrStderr()
-	if isBackup(from) {
-		path, err := unpackBackup(c, from, scratch)
-		return replay.Rescued{Checkpoint: path, From: from}, err
-	}
-	if err := chaos.CheckManifest(from); err != nil {
-		return replay.Rescued{}, err
-	}
-	for _, folder := range replay.LostLogs(from) {
-		fmt.Fprintf(notes, "not included: the log of %s, whose %s is missing\n", folder, replay.LogFile)
-	}
-	if folder := replay.Furthest(from); folder != "" {
-		r, err := replay.RescueTo(folder, scratch, fsm.RoundNumber(o.to))
-		if err == nil {
-			if r.Lost != "" {
-				fmt.Fprintf(notes, "not included: %s\n", r.Lost)
-			}
-			if r.Corrupt != "" {
-				fmt.Fprintf(notes, "used the log in place of a checkpoint: %s\n", r.Corrupt)
-			}
-			if r.Differs > 0 {
-				fmt.Fprintf(notes, "recomputed: the results from round %d on, which differ from those that the "+
-					"cluster had\n", r.Differs)
-			}
-			if r.From == replay.FromEmpty {
-				r.From = folder
-			}
-			return r, nil
-		}
-		var version *snapshot.VersionError
-		if errors.As(err, &version) {
-			return r, fmt.Errorf("%w: to use a checkpoint without the log that follows it, name one of %s", err,
-				filepath.Join(folder, "checkpoints"))
-		}
-		if !errors.Is(err, replay.ErrInUse) || o.to > 0 {
-			return r, err
-		}
-		fmt.Fprintf(notes, "taken without what follows the checkpoint in the log: %v\n", err)
-	}
-	path, err := newestCheckpoint(notes, from)
-	return replay.Rescued{Checkpoint: path, From: path}, err
 }

@@ -16,6 +16,7 @@ import (
 	"github.com/lockstep-raft/lockstep/chaos/replay"
 	"github.com/lockstep-raft/lockstep/cmd/cluster/internal/cli"
 	"github.com/lockstep-raft/lockstep/fsm"
+	"github.com/lockstep-raft/lockstep/internal/layout"
 	"github.com/lockstep-raft/lockstep/memstore"
 	"github.com/lockstep-raft/lockstep/node/logfile"
 )
@@ -129,7 +130,7 @@ func (o *replayOptions) runAll(c *cobra.Command, dir string) error {
 // replicaFolders returns the sorted data directories of the replicas in a local cluster's directory. For any other
 // directory, it returns dir itself.
 func replicaFolders(dir string) ([]string, error) {
-	if _, err := os.Stat(filepath.Join(dir, RunManifest)); err != nil {
+	if _, err := os.Stat(filepath.Join(dir, layout.ClusterFile)); err != nil {
 		return []string{dir}, nil
 	}
 	if err := chaos.CheckVersions(dir); err != nil {

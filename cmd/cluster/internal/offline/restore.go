@@ -2,7 +2,6 @@ package offline
 
 import (
 	"fmt"
-	"io"
 	"io/fs"
 	"os"
 
@@ -15,47 +14,29 @@ import (
 // standardStream is the file name for standard input and output.
 const standardStream = "-"
 
-// openBackup opens a file, a pipe or standard input. The size is 0 if it is not known.
-func openBackup(c *cobra.Command, path string) (_ io.ReadCloser, size int64, err error) {
-	if path == standardStream {
-		return io.NopCloser(c.InOrStdin()), 0, nil
+// findState returns the newest state in source, up to the round to unless that is 0. It prints a warning for everything
+// that the state leaves out.
+func findState(c *cobra.Command, source, scratch string, to uint64) (storedstate.Found, error) {
+	cli.SetStep(c, "reading "+source)
+	found, err := storedstate.Find(c.Context(), source, storedstate.Options{Scratch: scratch, To: to,
+		Stdin: c.InOrStdin(), Progress: func(step string) { cli.SetStep(c, step) }})
+	for _, note := range found.Notes {
+		fmt.Fprintln(c.ErrOrStderr(), "warning:", note)
 	}
-	file, err := os.Open(path)
-	if err != nil {
-		return nil, 0, err
+	if isBackup(source) && storedstate.IsCorrupt(err) {
+		err = &cli.ExitError{Code: cli.ExitBad, Err: err}
 	}
-	if info, err := file.Stat(); err == nil && info.Mode().IsRegular() {
-		size = info.Size()
-	}
-	return file, size, nil
-}
-
-// unpackBackup verifies a backup file, unpacks it into dir, and returns the path of the resulting checkpoint.
-func unpackBackup(c *cobra.Command, path, dir string) (string, error) {
-	file, size, err := openBackup(c, path)
-	if err != nil {
-		return "", err
-	}
-	defer file.Close()
-	if path == standardStream {
-		path = "standard input"
-	}
-	counted := &cli.CountedReader{Reader: file, Command: c, Step: "reading " + path, Size: size}
-	unpacked, err := storedstate.Unpack(counted, path, dir)
-	if storedstate.IsCorrupt(err) {
-		return "", &cli.ExitError{Code: cli.ExitBad, Err: err}
-	}
-	return unpacked, err
+	return found, err
 }
 
 // readBackup unpacks a backup into a temporary checkpoint directory, and calls do with it.
 func readBackup(c *cobra.Command, path string, do func(folder string) error) error {
 	return cli.WithScratch(c, func(scratch string) error {
-		folder, err := unpackBackup(c, path, scratch)
+		found, err := findState(c, path, scratch, 0)
 		if err != nil {
 			return err
 		}
-		return do(folder)
+		return do(found.Checkpoint)
 	})
 }
 

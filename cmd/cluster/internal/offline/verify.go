@@ -7,16 +7,13 @@ import (
 	"io"
 	"io/fs"
 	"os"
-	"path/filepath"
-	"slices"
-	"strings"
 	"time"
 
 	"github.com/spf13/cobra"
 
 	"github.com/lockstep-raft/lockstep/cmd/cluster/internal/cli"
 	"github.com/lockstep-raft/lockstep/fsm"
-	"github.com/lockstep-raft/lockstep/internal/host/fsutil"
+	"github.com/lockstep-raft/lockstep/internal/storedstate"
 	"github.com/lockstep-raft/lockstep/snapshot"
 )
 
@@ -46,71 +43,6 @@ a file could not be read.`,
 	}
 	c.Flags().BoolVar(&asJSON, "json", false, "print one JSON object for each checkpoint and each corrupt log")
 	return c
-}
-
-// File names that identify the kind of a directory.
-const (
-	checkpointManifest = "manifest"
-	checkpointPrefix   = "checkpoint-"
-	quarantinePrefix   = "damaged-"
-	checkpointsFolder  = "checkpoints"
-	RunManifest        = "cluster.json"
-)
-
-// errNothingThere marks a folder without checkpoints.
-var errNothingThere = errors.New("there is no checkpoint: " +
-	"name a checkpoint, a folder of checkpoints, a replica's data folder or a run's")
-
-// findCheckpoints lists the checkpoints at or in dir, and separately the quarantined ones.
-func findCheckpoints(dir string) (found, quarantined []string, err error) {
-	if info, err := os.Stat(dir); errors.Is(err, fs.ErrNotExist) || err == nil && !info.IsDir() {
-		return nil, nil, fmt.Errorf(
-			"%q is not a folder: name a checkpoint, a folder of checkpoints, a replica's data folder or a run's", dir)
-	}
-	entries, err := os.ReadDir(dir)
-	if err != nil {
-		return nil, nil, err
-	}
-	if isCheckpoint(dir, entries) {
-		return []string{dir}, nil, nil
-	}
-	for _, e := range entries {
-		path := filepath.Join(dir, e.Name())
-		switch {
-		case !e.IsDir():
-		case strings.HasPrefix(e.Name(), checkpointPrefix):
-			found = append(found, path)
-		case strings.HasPrefix(e.Name(), quarantinePrefix):
-			quarantined = append(quarantined, path)
-		}
-	}
-	if len(found)+len(quarantined) > 0 {
-		return found, quarantined, nil
-	}
-	for _, e := range entries {
-		if !e.IsDir() || fsutil.IsClutter(e.Name()) || e.Name() != checkpointsFolder && !has(entries, RunManifest) {
-			continue
-		}
-		f, a, err := findCheckpoints(filepath.Join(dir, e.Name()))
-		if err != nil && !errors.Is(err, errNothingThere) {
-			return nil, nil, err
-		}
-		found, quarantined = append(found, f...), append(quarantined, a...)
-	}
-	if len(found)+len(quarantined) == 0 {
-		return nil, nil, fmt.Errorf("%s: %w", dir, errNothingThere)
-	}
-	return found, quarantined, nil
-}
-
-// isCheckpoint reports whether dir is a checkpoint: it has a manifest, or at least a checkpoint's name.
-func isCheckpoint(dir string, entries []fs.DirEntry) bool {
-	name := strings.TrimPrefix(filepath.Base(filepath.Clean(dir)), quarantinePrefix)
-	return has(entries, checkpointManifest) || strings.HasPrefix(name, checkpointPrefix)
-}
-
-func has(entries []fs.DirEntry, name string) bool {
-	return slices.ContainsFunc(entries, func(e fs.DirEntry) bool { return e.Name() == name })
 }
 
 // checked is the result of `cluster verify` for one checkpoint or log.
@@ -170,8 +102,8 @@ func verifyFolders(c *cobra.Command, dirs []string, asJSON bool) error {
 // verifyFolder verifies the checkpoints and logs in dir, and passes each result to report. It returns the number of
 // checkpoints. A folder without any is an error, unless it has a corrupt log.
 func verifyFolder(c *cobra.Command, dir string, report func(*checked)) (int, error) {
-	found, quarantined, findErr := findCheckpoints(dir)
-	if findErr != nil && !errors.Is(findErr, errNothingThere) {
+	found, quarantined, findErr := storedstate.Checkpoints(dir)
+	if findErr != nil && !errors.Is(findErr, storedstate.ErrNoCheckpoint) {
 		return 0, findErr
 	}
 	for _, path := range quarantined {
@@ -252,36 +184,11 @@ func (c *checked) print(w io.Writer, asJSON bool) {
 	}
 }
 
-// newestCheckpoint returns the newest checkpoint at or in dir. If there are several, it skips those that cannot be
-// opened, with a note, but fails on one of another format version.
-func newestCheckpoint(notes io.Writer, dir string) (string, error) {
-	found, _, err := findCheckpoints(dir)
-	if err != nil {
-		return "", err
+// newestCheckpoint returns the newest checkpoint at or in dir, and prints a note for each that cannot be opened.
+func newestCheckpoint(w io.Writer, dir string) (string, error) {
+	path, notes, err := storedstate.NewestCheckpoint(dir)
+	for _, note := range notes {
+		fmt.Fprintln(w, note)
 	}
-	newest, best := "", uint64(0)
-	for _, path := range found {
-		c, err := snapshot.OpenDir(path)
-		if err != nil {
-			if len(found) == 1 || snapshot.IsOtherVersion(err) {
-				return "", err
-			}
-			// Report the checkpoint only if it still exists: a running replica may have just removed it.
-			if _, gone := os.Stat(path); gone == nil {
-				fmt.Fprintf(notes, "skipped: %v\n", err)
-			}
-			continue
-		}
-		if index := c.Index; newest == "" || index >= best {
-			newest, best = path, index
-		}
-		if err := c.Close(); err != nil {
-			return "", err
-		}
-	}
-	if newest == "" {
-		return "", fmt.Errorf("%s: none of its %d checkpoints can be opened; see: cluster verify %s", dir, len(found),
-			dir)
-	}
-	return newest, nil
+	return path, err
 }

@@ -8,6 +8,7 @@ import (
 
 	"github.com/lockstep-raft/lockstep/chaos/replay"
 	"github.com/lockstep-raft/lockstep/internal/host/fsutil"
+	"github.com/lockstep-raft/lockstep/internal/layout"
 	"github.com/lockstep-raft/lockstep/node/logfile"
 	"github.com/lockstep-raft/lockstep/snapshot"
 )
@@ -16,7 +17,7 @@ import (
 // that a replica has lost counts as corrupt.
 func verifyLogs(dir string) (results []*checked, err error) {
 	paths := fsutil.Glob(dir, replay.LogFile)
-	if _, err := os.Stat(filepath.Join(dir, RunManifest)); err == nil {
+	if _, err := os.Stat(filepath.Join(dir, layout.ClusterFile)); err == nil {
 		paths = fsutil.Glob(dir, "*", replay.LogFile)
 	}
 	for _, path := range paths {

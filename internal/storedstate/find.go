@@ -1,0 +1,142 @@
+package storedstate
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"io"
+	"os"
+
+	"github.com/lockstep-raft/lockstep/node/logfile"
+	"github.com/lockstep-raft/lockstep/snapshot"
+)
+
+// Options configure Find and Open.
+type Options struct {
+	// Scratch is an existing folder for a backup's contents, or for the result of applying a log. The caller removes it.
+	Scratch string
+	// To is the last round to include, or 0 for all. It is an error if the source cannot provide that round.
+	To uint64
+	// Stdin is read for the source "-". If it is nil, /dev/stdin is opened.
+	Stdin io.Reader
+	// Progress receives a line such as "reading monday.backup: 12 of 400 MiB", a few times a second. It may be nil.
+	Progress func(step string)
+}
+
+// Found describes the state that Find has chosen.
+type Found struct {
+	// Checkpoint is the folder of a checkpoint with that state: one of the source's own, or a new one below
+	// Options.Scratch. Its pages may not have been verified.
+	Checkpoint string
+	// From is the backup or checkpoint that the state begins with, or the replica's folder if its log is complete.
+	From string
+	// LogRounds is the number of rounds that were applied from a log, after From.
+	LogRounds uint64
+	// Differs is the first round applied from the log whose root differs from the one that the cluster recorded, or 0
+	// if there is none.
+	Differs uint64
+	// Notes name the parts of the source that were skipped or could not be read. Show them to the user.
+	Notes []string
+	// Corrupt reports that some of the parts named in Notes are corrupt, unreadable or lost.
+	Corrupt bool
+
+	unpacked bool   // the source was a backup, whose pages are verified
+	replica  string // the folder whose log was read, or ""
+}
+
+// finder holds the state of one search.
+type finder struct {
+	Options
+	Found
+	ctx context.Context
+
+	candidates []candidate
+	// running holds the folders of running replicas.
+	running []string
+	// unusable holds the errors of the checkpoints that cannot be opened.
+	unusable []error
+}
+
+// Find returns the newest state in source: a backup file, a checkpoint, a folder of checkpoints, or the folder of a
+// replica or of a cluster. A backup may come from a pipe, and "-" is standard input. The state of a stopped replica
+// includes all rounds in its log, even those that may not have been committed. Found.Notes is set also after an error.
+//
+// Canceling ctx interrupts the reading of a backup file. For a folder, ctx is checked only before a log is applied.
+func Find(ctx context.Context, source string, o Options) (Found, error) {
+	if o.Progress == nil {
+		o.Progress = func(string) {}
+	}
+	f := &finder{Options: o, ctx: ctx}
+	err := f.read(source)
+	if err == nil && o.To > 0 {
+		err = f.checkRound(source)
+	}
+	return f.Found, err
+}
+
+func (f *finder) read(source string) error {
+	if source == "-" && f.Stdin != nil {
+		f.From = source
+		return f.unpack(f.Stdin, "standard input", 0)
+	}
+	source = pathOf(source)
+	info, err := os.Stat(source)
+	switch {
+	case err != nil:
+		return err
+	case info.IsDir():
+		return f.readFolder(source)
+	case !info.Mode().IsRegular() && info.Mode()&os.ModeNamedPipe == 0:
+		return fmt.Errorf("%s is neither a backup file nor a folder", source)
+	}
+	file, err := os.Open(source)
+	if err != nil {
+		return err
+	}
+	defer file.Close()
+	f.From = source
+	return f.unpack(file, source, info.Size())
+}
+
+// pathOf returns the path of standard input for "-", and any other source unchanged.
+func pathOf(source string) string {
+	if source == "-" {
+		return "/dev/stdin"
+	}
+	return source
+}
+
+func (f *finder) unpack(backup io.Reader, name string, size int64) (err error) {
+	f.unpacked = true
+	f.Checkpoint, err = Unpack(&progressReader{Reader: backup, finder: f, name: name, size: size}, name, f.Scratch)
+	if err != nil {
+		return cmp.Or(f.ctx.Err(), err)
+	}
+	return nil
+}
+
+// checkRound returns an error unless the chosen state is that of round Options.To.
+func (f *finder) checkRound(source string) error {
+	m, err := readManifest(f.Checkpoint)
+	if err == nil && m.Round != f.To {
+		err = fmt.Errorf("%s holds only round %d: --to needs the directory of a stopped replica", source, m.Round)
+	}
+	return err
+}
+
+func (s *Found) note(format string, args ...any) {
+	s.Notes = append(s.Notes, fmt.Sprintf(format, args...))
+}
+
+// noteCorrupt is like note, for a part of the source that is corrupt, unreadable or lost.
+func (s *Found) noteCorrupt(format string, args ...any) {
+	s.note(format, args...)
+	s.Corrupt = true
+}
+
+// IsCorrupt reports whether an error of this package means that the source is corrupt or truncated. Other errors mean
+// that it is missing, of a newer version, or could not be read or copied.
+func IsCorrupt(err error) bool {
+	return snapshot.IsDamage(err) || errors.As(err, new(*corruptError)) || errors.As(err, new(*logfile.DamageError))
+}
