@@ -4,6 +4,7 @@ import (
 	"errors"
 	"fmt"
 	"os"
+	"path/filepath"
 
 	"github.com/lockstep-raft/lockstep/node"
 )
@@ -25,6 +26,8 @@ func ImportCluster(checkpoint, dir string, nodes int) (members []Member, err err
 	defer func() {
 		if err != nil && errors.Is(missing, os.ErrNotExist) {
 			err = errors.Join(err, os.RemoveAll(folder.Path))
+		} else if err != nil && folder.Manifest == nil {
+			err = errors.Join(err, os.Remove(filepath.Join(folder.Path, lockName)))
 		}
 		err = errors.Join(err, folder.Close())
 	}()

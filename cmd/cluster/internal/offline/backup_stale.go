@@ -29,7 +29,7 @@ func (b *backup) attemptStale(ctx context.Context, address string) (err error) {
 	}
 	switch empty := source.State == node.StateRunning && source.Round == 0; {
 	case empty && b.withLog:
-		err = cli.WithScratch(b.c, func(scratch string) error {
+		err = withScratchAt(b.c, b.path, 1, func(scratch string) error {
 			return b.extend(source, replay.Extension{Scratch: scratch}, 0)
 		})
 	case empty:
@@ -62,7 +62,7 @@ func (b *backup) writeStale(source *staleSource, from *node.Backup) error {
 	case err != nil:
 		return err
 	case rounds > 0 && b.withLog:
-		return cli.WithScratch(b.c, func(scratch string) error {
+		return withScratchAt(b.c, b.path, 1, func(scratch string) error {
 			counted := &cli.CountedReader{Reader: from, Command: b.c, Step: "receiving the state", Size: from.Size}
 			checkpoint, err := snapshot.Unpack(counted, scratch, fsm.Hashing())
 			if err != nil {

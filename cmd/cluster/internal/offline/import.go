@@ -124,7 +124,11 @@ type imported struct {
 }
 
 func (o *importOptions) run(c *cobra.Command, from string) error {
-	return cli.WithScratch(c, func(scratch string) error {
+	copies := o.nodes
+	if o.id != "" {
+		copies = 1
+	}
+	return withScratchAt(c, o.data, copies, func(scratch string) error {
 		source, err := findState(c, from, scratch, o.to)
 		if err != nil {
 			return err
