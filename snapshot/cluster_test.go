@@ -9,6 +9,8 @@ import (
 	"testing"
 
 	"github.com/hashicorp/raft"
+
+	"github.com/lockstep-raft/lockstep/internal/layout"
 )
 
 // A checkpoint of another cluster, or of none, is used neither where it is found nor where it is sent.
@@ -75,7 +77,7 @@ func TestCheckpointOfAnotherCluster(t *testing.T) {
 			if len(metas) != 0 || len(reasons) != 1 || !strings.Contains(reasons[0].Error(), want) {
 				t.Errorf("at ours: %v, %v", metas, reasons)
 			}
-			if names, _ := mem.List("/store"); !slices.Contains(names, quarantinePrefix+id) {
+			if names, _ := mem.List("/store"); !slices.Contains(names, layout.QuarantinePrefix+id) {
 				t.Errorf("it is not kept as evidence: %v", names)
 			}
 		}

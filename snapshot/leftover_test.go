@@ -4,6 +4,8 @@ import (
 	"strings"
 	"syscall"
 	"testing"
+
+	"github.com/lockstep-raft/lockstep/internal/layout"
 )
 
 // outage is a file system that, once it is down, neither syncs the store's folder nor cleans up.
@@ -13,7 +15,7 @@ type outage struct {
 }
 
 func (o *outage) SyncDir(path string) error {
-	if o.down && !strings.Contains(path, tempPrefix) {
+	if o.down && !strings.Contains(path, layout.TempPrefix) {
 		return syscall.EIO
 	}
 	return o.OS.SyncDir(path)
@@ -27,7 +29,7 @@ func (o *outage) Remove(path string) error {
 }
 
 func (o *outage) Rename(from, to string) error {
-	if o.down && strings.Contains(to, tempPrefix) {
+	if o.down && strings.Contains(to, layout.TempPrefix) {
 		return syscall.EIO
 	}
 	return o.OS.Rename(from, to)

@@ -1,5 +1,7 @@
 package snapshot
 
+import "github.com/lockstep-raft/lockstep/internal/layout"
+
 // Hard limits of the format. Every length from a disk or a peer is checked against one of these, and against the size
 // of its file or stream, before it is used.
 const (
@@ -34,7 +36,7 @@ const (
 
 // Names inside a checkpoint folder. A page file is named after its digest, see FileEntry.Name.
 const (
-	manifestName   = "manifest"
+	manifestName   = layout.ManifestFile
 	tableName      = "table"
 	reasonName     = "REASON"
 	pageFileSuffix = ".pages"

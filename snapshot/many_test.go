@@ -8,6 +8,8 @@ import (
 	"sync/atomic"
 	"syscall"
 	"testing"
+
+	"github.com/lockstep-raft/lockstep/internal/layout"
 )
 
 // manyMemories fills more batches of syncs than a sink keeps open, and a part of another.
@@ -35,7 +37,7 @@ func TestManyFilesAreDurable(t *testing.T) {
 		changeMany(s.model, 0)
 		models[index] = s.model.clone()
 		bring(index)
-		for !strings.HasPrefix(s.fs.journal[since].to, namePrefix) {
+		for !strings.HasPrefix(s.fs.journal[since].to, layout.CheckpointPrefix) {
 			since++
 		}
 		image := crash(s.fs.journal, since+1, keepNames, rand.New(rand.NewPCG(1, 1)), s.fs.root)

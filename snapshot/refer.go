@@ -4,6 +4,8 @@ import (
 	"fmt"
 	"os"
 	"path/filepath"
+
+	"github.com/lockstep-raft/lockstep/internal/layout"
 )
 
 // References is an FS for a store of temporary checkpoints that share the files of a base checkpoint outside the store.
@@ -43,7 +45,7 @@ func (r References) refer(from, store string) error {
 	if err != nil {
 		return err
 	}
-	to := join(store, name{index: m.Index, term: m.Term}.String())
+	to := join(store, layout.Checkpoint{Index: m.Index, Term: m.Term}.String())
 	if err := mkdirAll(r, to); err != nil {
 		return err
 	}

@@ -4,7 +4,8 @@ import (
 	"errors"
 	"fmt"
 	"slices"
-	"strings"
+
+	"github.com/lockstep-raft/lockstep/internal/layout"
 )
 
 // SetAside quarantines a checkpoint: List no longer returns it, and its directory is kept as evidence, with the reason.
@@ -16,7 +17,7 @@ func (s *Store) SetAside(id string, reason error) error {
 }
 
 func (s *Store) quarantineLocked(id string, reason error) error {
-	from, to := join(s.config.Dir, id), join(s.config.Dir, quarantinePrefix+id)
+	from, to := join(s.config.Dir, id), join(s.config.Dir, layout.QuarantinePrefix+id)
 	delete(s.published, id)
 	if err := removeAll(s.fs, to); err != nil {
 		return fmt.Errorf("quarantine checkpoint %s: %w", id, err)
@@ -47,16 +48,16 @@ func (s *Store) dropQuarantinedLocked() error {
 	if err != nil {
 		return fmt.Errorf("list quarantined checkpoints: %w", err)
 	}
-	var corrupted []name
+	var corrupted []layout.Checkpoint
 	for _, e := range entries {
-		if n, ok := parseName(strings.TrimPrefix(e, quarantinePrefix)); ok && strings.HasPrefix(e, quarantinePrefix) {
+		if n, ok := layout.ParseQuarantined(e); ok {
 			corrupted = append(corrupted, n)
 		}
 	}
-	slices.SortFunc(corrupted, name.compare)
+	slices.SortFunc(corrupted, layout.Checkpoint.Compare)
 	var errs []error
 	for i := 0; i < len(corrupted)-max(s.config.KeepDamaged, 0); i++ {
-		errs = append(errs, removeAll(s.fs, join(s.config.Dir, quarantinePrefix+corrupted[i].String())))
+		errs = append(errs, removeAll(s.fs, join(s.config.Dir, layout.QuarantinePrefix+corrupted[i].String())))
 	}
 	return errors.Join(errs...)
 }
@@ -70,7 +71,7 @@ func (s *Store) admits(m *Manifest) error {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	for id, p := range s.published {
-		if p.name.index > m.Index {
+		if p.name.Index > m.Index {
 			return fmt.Errorf("it is of index %d, older than %s which this replica has", m.Index, id)
 		}
 	}
@@ -86,7 +87,7 @@ func (s *Store) agrees(m *Manifest) error {
 // agreesLocked refuses a checkpoint that conflicts with a local checkpoint of the same log entry.
 func (s *Store) agreesLocked(m *Manifest) error {
 	for id, p := range s.published {
-		if p.name.index == m.Index && (p.name.term != m.Term || p.root != m.Root) {
+		if p.name.Index == m.Index && (p.name.Term != m.Term || p.root != m.Root) {
 			return fmt.Errorf("at index %d it has term %d and state root %v, %s has state root %v: the states have diverged", m.Index, m.Term, m.Root, id, p.root)
 		}
 	}
@@ -98,9 +99,9 @@ func (s *Store) agreesLocked(m *Manifest) error {
 // any of their files is removed, so a crash cannot leave a partial checkpoint.
 func (s *Store) retainLocked() error {
 	var temps []string
-	kept, last := 0, name{}
+	kept, last := 0, layout.Checkpoint{}
 	for _, p := range s.newestFirstLocked() {
-		replaced := kept > 0 && p.name.index == last.index && p.name.term == last.term
+		replaced := kept > 0 && p.name.Index == last.Index && p.name.Term == last.Term
 		if !replaced && kept < s.config.Keep {
 			kept, last = kept+1, p.name
 			continue
@@ -129,7 +130,7 @@ func (s *Store) retainLocked() error {
 
 // hideLocked removes a checkpoint from the list and renames its folder to a temporary name.
 func (s *Store) hideLocked(id string) (string, error) {
-	temp := join(s.config.Dir, tempPrefix+"removed-"+id)
+	temp := join(s.config.Dir, layout.TempPrefix+"removed-"+id)
 	if err := removeAll(s.fs, temp); err != nil {
 		return "", err
 	}

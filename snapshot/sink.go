@@ -8,6 +8,7 @@ import (
 
 	"github.com/hashicorp/raft"
 
+	"github.com/lockstep-raft/lockstep/internal/layout"
 	"github.com/lockstep-raft/lockstep/pagetrie"
 )
 
@@ -16,7 +17,7 @@ import (
 // by one goroutine at a time; Close and Cancel may be called more than once.
 type Sink struct {
 	store *Store
-	name  name
+	name  layout.Checkpoint
 	temp  string // path of the temporary folder being written
 
 	raft  Manifest // the manifest fields that raft supplied: index, term, configuration
@@ -54,7 +55,7 @@ func (s *Store) newSink(r Manifest) (*Sink, error) {
 	n := s.freeNameLocked(r.Index, r.Term)
 	s.taken[n.String()] = true
 	s.mu.Unlock()
-	k := &Sink{store: s, name: n, temp: join(s.config.Dir, tempPrefix+n.String()), raft: r, spare: sparePages,
+	k := &Sink{store: s, name: n, temp: join(s.config.Dir, layout.TempPrefix+n.String()), raft: r, spare: sparePages,
 		bases: map[pagetrie.Hash]FileEntry{}, linked: map[string]bool{}, surveyed: surveyed{}}
 	err := s.fs.Mkdir(k.temp)
 	if errors.Is(err, fs.ErrExist) { // an earlier sink of this name could not remove its folder
@@ -70,23 +71,20 @@ func (s *Store) newSink(r Manifest) (*Sink, error) {
 }
 
 // freeNameLocked returns an unused name for the index and term. It sorts after existing names with that index and term.
-func (s *Store) freeNameLocked(index, term uint64) name {
-	n := name{index: index, term: term}
+func (s *Store) freeNameLocked(index, term uint64) layout.Checkpoint {
+	n := layout.Checkpoint{Index: index, Term: term}
+	follow := func(id string) {
+		if o, _ := layout.ParseCheckpoint(id); o.Index == index && o.Term == term {
+			n.Sequence = max(n.Sequence, o.Sequence+1)
+		}
+	}
 	for id := range s.taken {
-		n.follow(id)
+		follow(id)
 	}
 	for id := range s.published {
-		n.follow(id)
+		follow(id)
 	}
 	return n
-}
-
-// follow raises n's sequence number above that of the checkpoint id, if both have the same index and term.
-func (n *name) follow(id string) {
-	o, _ := parseName(id)
-	if o.index == n.index && o.term == n.term && o.sequence >= n.sequence {
-		n.sequence = o.sequence + 1
-	}
 }
 
 func (s *Store) release(k *Sink) {
@@ -246,5 +244,5 @@ func (s *Store) publish(k *Sink) error {
 	}
 	defer c.Close()
 	s.published[k.name.String()] = newPublished(k.name, c)
-	return errors.Join(s.retainLocked(), s.dropLogsLocked(k.name.index))
+	return errors.Join(s.retainLocked(), s.dropLogsLocked(k.name.Index))
 }

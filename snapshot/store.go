@@ -7,14 +7,14 @@ import (
 	"io/fs"
 	"path/filepath"
 	"slices"
-	"strconv"
 	"strings"
 	"sync"
 	"sync/atomic"
 
-	"github.com/lockstep-raft/lockstep/pagetrie"
-
 	"github.com/hashicorp/raft"
+
+	"github.com/lockstep-raft/lockstep/internal/layout"
+	"github.com/lockstep-raft/lockstep/pagetrie"
 )
 
 // Hashing holds the state machine's hash functions, with which checkpoints are verified. They must be pure and safe for
@@ -137,7 +137,7 @@ type Store struct {
 
 // published holds the name, Raft metadata and state root of a complete checkpoint in the store.
 type published struct {
-	name name
+	name layout.Checkpoint
 	meta raft.SnapshotMeta
 	root pagetrie.Hash
 }
@@ -178,7 +178,7 @@ func OpenStore(c Config) (*Store, error) {
 // modified.
 func (s *Store) readable(names []string) error {
 	for _, entry := range names {
-		if _, ok := parseName(entry); !ok {
+		if _, ok := layout.ParseCheckpoint(entry); !ok {
 			continue
 		}
 		if _, err := readManifest(s.fs, join(s.config.Dir, entry)); IsOtherVersion(err) {
@@ -191,10 +191,10 @@ func (s *Store) readable(names []string) error {
 // adoptLocked handles one entry of the store's directory when the store is opened. It removes a temporary folder,
 // registers a valid checkpoint, quarantines a corrupt one, and ignores anything else.
 func (s *Store) adoptLocked(entry string) error {
-	if strings.HasPrefix(entry, tempPrefix) {
+	if strings.HasPrefix(entry, layout.TempPrefix) {
 		return removeAll(s.fs, join(s.config.Dir, entry))
 	}
-	n, ok := parseName(entry)
+	n, ok := layout.ParseCheckpoint(entry)
 	if !ok {
 		return nil // not a checkpoint, or quarantined
 	}
@@ -210,12 +210,12 @@ func (s *Store) adoptLocked(entry string) error {
 	return nil
 }
 
-func newPublished(n name, c *Checkpoint) *published {
+func newPublished(n layout.Checkpoint, c *Checkpoint) *published {
 	return &published{name: n, meta: c.meta(), root: c.Root}
 }
 
 // openFolder opens a published checkpoint and checks its manifest against its name.
-func (s *Store) openFolder(n name, open func(FS, string) (*Checkpoint, error)) (*Checkpoint, error) {
+func (s *Store) openFolder(n layout.Checkpoint, open func(FS, string) (*Checkpoint, error)) (*Checkpoint, error) {
 	c, err := open(s.fs, join(s.config.Dir, n.String()))
 	if err != nil {
 		return nil, err
@@ -240,8 +240,8 @@ func (s *Store) foreign(m *Manifest) string {
 }
 
 // named returns an error unless the manifest has the index and term that are in the folder's name n.
-func (c *Checkpoint) named(n name) error {
-	if c.Index == n.index && c.Term == n.term {
+func (c *Checkpoint) named(n layout.Checkpoint) error {
+	if c.Index == n.Index && c.Term == n.Term {
 		return nil
 	}
 	return &Damage{File: join(c.Dir, manifestName), Offset: 24, Fault: fmt.Sprintf("the manifest is of index %d and term %d, the folder's name says otherwise", c.Index, c.Term)}
@@ -265,7 +265,7 @@ func (s *Store) newestFirstLocked() []*published {
 	for _, p := range s.published {
 		all = append(all, p)
 	}
-	slices.SortFunc(all, func(a, b *published) int { return b.name.compare(a.name) })
+	slices.SortFunc(all, func(a, b *published) int { return b.name.Compare(a.name) })
 	return all
 }
 
@@ -328,9 +328,9 @@ func (s *Store) currentLocked(id string) *published {
 	if p := s.published[id]; p != nil {
 		return p
 	}
-	n, ok := parseName(id)
+	n, ok := layout.ParseCheckpoint(id)
 	for _, p := range s.newestFirstLocked() {
-		if ok && p.name.index == n.index && p.name.term == n.term && p.name.sequence > n.sequence {
+		if ok && p.name.Index == n.Index && p.name.Term == n.Term && p.name.Sequence > n.Sequence {
 			return p
 		}
 	}
@@ -357,40 +357,6 @@ func (c *Checkpoint) meta() raft.SnapshotMeta {
 		ConfigurationIndex: c.ConfigurationIndex,
 		Size:               c.streamBytes(),
 	}
-}
-
-const (
-	tempPrefix       = "tmp-"
-	quarantinePrefix = "damaged-"
-	namePrefix       = "checkpoint"
-)
-
-// name is a published folder's name.
-type name struct {
-	index, term uint64
-	sequence    uint64 // distinguishes checkpoints with the same index and term
-}
-
-func (n name) String() string {
-	return fmt.Sprintf("%s-%d-%d-%d", namePrefix, n.index, n.term, n.sequence)
-}
-
-// compare orders names by age, oldest first.
-func (n name) compare(o name) int {
-	return slices.Compare([]uint64{n.index, n.term, n.sequence}, []uint64{o.index, o.term, o.sequence})
-}
-
-func parseName(s string) (name, bool) {
-	parts := strings.Split(s, "-")
-	if len(parts) != 4 {
-		return name{}, false
-	}
-	var v [3]uint64
-	for i := range v {
-		v[i], _ = strconv.ParseUint(parts[i+1], 10, 64)
-	}
-	n := name{v[0], v[1], v[2]}
-	return n, n.String() == s
 }
 
 // mkdirAll is like os.MkdirAll, but syncs each parent directory.

@@ -10,9 +10,10 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/lockstep-raft/lockstep/pagetrie"
-
 	"github.com/hashicorp/raft"
+
+	"github.com/lockstep-raft/lockstep/internal/layout"
+	"github.com/lockstep-raft/lockstep/pagetrie"
 )
 
 func TestWriteAndOpen(t *testing.T) {
@@ -283,7 +284,7 @@ func TestDamageIsSetAside(t *testing.T) {
 	if len(reported) != 3 {
 		t.Errorf("told %v", reported)
 	}
-	evidence, _ := filepath.Glob(filepath.Join(dir, quarantinePrefix+"*"))
+	evidence, _ := filepath.Glob(filepath.Join(dir, layout.QuarantinePrefix+"*"))
 	if len(evidence) != 2 || !strings.HasSuffix(evidence[0], "-4-3-0") {
 		t.Errorf("evidence is %v", evidence)
 	}
@@ -320,7 +321,7 @@ func TestRenamedFolder(t *testing.T) {
 	if metas, _ := openTestStore(t, Config{Dir: dir}).List(); len(metas) != 0 {
 		t.Errorf("List is %v", metas[0])
 	}
-	quarantined := filepath.Join(dir, quarantinePrefix+"checkpoint-6-3-0")
+	quarantined := filepath.Join(dir, layout.QuarantinePrefix+"checkpoint-6-3-0")
 	if _, err := Verify(quarantined, testHashing()); !IsDamage(err) {
 		t.Errorf("%s verified: %v", quarantined, err)
 	}

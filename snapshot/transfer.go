@@ -7,6 +7,8 @@ import (
 	"io"
 	"path/filepath"
 	"slices"
+
+	"github.com/lockstep-raft/lockstep/internal/layout"
 )
 
 // Transfer fetches a checkpoint from a peer incrementally, reusing pages of the newest local checkpoint and of earlier
@@ -188,7 +190,8 @@ func (t *Transfer) blameBase(err error) error {
 // newTransferSink returns the Sink in whose temporary folder a transfer assembles its checkpoint. That Sink is never
 // published: the one that raft creates later takes over the folder (see Sink.redeem).
 func (s *Store) newTransferSink(m *Manifest) (*Sink, error) {
-	k := &Sink{store: s, temp: join(s.config.Dir, tempPrefix+"transfer"), raft: *m, linked: map[string]bool{}, surveyed: surveyed{}}
+	k := &Sink{store: s, temp: join(s.config.Dir, layout.TempPrefix+"transfer"), raft: *m,
+		linked: map[string]bool{}, surveyed: surveyed{}}
 	if err := removeAll(s.fs, k.temp); err != nil {
 		return nil, fmt.Errorf("receive checkpoint: %w", err)
 	}

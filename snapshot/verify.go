@@ -11,6 +11,7 @@ import (
 	"sync"
 	"sync/atomic"
 
+	"github.com/lockstep-raft/lockstep/internal/layout"
 	"github.com/lockstep-raft/lockstep/pagetrie"
 )
 
@@ -36,7 +37,7 @@ func Verify(dir string, h Hashing) (Report, error) {
 		return Report{}, err
 	}
 	defer c.Close()
-	if n, ok := parseName(strings.TrimPrefix(folderName(dir), quarantinePrefix)); ok {
+	if n, ok := layout.ParseCheckpoint(strings.TrimPrefix(folderName(dir), layout.QuarantinePrefix)); ok {
 		if err := c.named(n); err != nil {
 			return Report{}, err
 		}

@@ -9,6 +9,7 @@ import (
 
 	"github.com/hashicorp/raft"
 
+	"github.com/lockstep-raft/lockstep/internal/layout"
 	"github.com/lockstep-raft/lockstep/internal/logstore"
 	"github.com/lockstep-raft/lockstep/node"
 )
@@ -41,7 +42,7 @@ func corruptLog(r *harness) error {
 		if err := r.end(syscall.SIGKILL, v); err != nil {
 			return err
 		}
-		if err := d.corrupt(r.dir(v, "raft.db")); err != nil {
+		if err := d.corrupt(r.dir(v, layout.LogFile)); err != nil {
 			return err
 		}
 		if err := r.work(2 * checkpointEvery); err != nil {

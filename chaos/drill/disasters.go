@@ -11,6 +11,7 @@ import (
 
 	"github.com/lockstep-raft/lockstep/chaos/replay"
 	"github.com/lockstep-raft/lockstep/internal/host/fsutil"
+	"github.com/lockstep-raft/lockstep/internal/layout"
 )
 
 // victim returns a follower other than the archive, the replica that keeps its whole log.
@@ -94,7 +95,7 @@ func corruptCheckpoint(r *harness, ofLeader bool) error {
 	if err := r.start(v); err != nil {
 		return err
 	}
-	quarantined := filepath.Join(r.dir(v, "checkpoints"), "damaged-"+name)
+	quarantined := filepath.Join(r.dir(v, layout.CheckpointsDir), layout.QuarantinePrefix+name)
 	if err := r.wait(quarantined+" was quarantined",
 		func() bool { _, err := os.Stat(quarantined); return err == nil }); err != nil {
 		return err
@@ -105,7 +106,7 @@ func corruptCheckpoint(r *harness, ofLeader bool) error {
 
 // corruptNewest corrupts a replica's newest checkpoint and returns its name.
 func (r *harness) corruptNewest(v int) (string, error) {
-	paths, err := replay.ListCheckpoints(r.dir(v, "checkpoints"))
+	paths, err := replay.ListCheckpoints(r.dir(v, layout.CheckpointsDir))
 	if err != nil || len(paths) == 0 {
 		return "", errors.Join(err, undecided("%s has no checkpoint to corrupt", r.members()[v].ID))
 	}
@@ -178,7 +179,7 @@ func rollback(r *harness) error {
 		return err
 	}
 	for _, i := range r.all() {
-		paths, err := replay.ListCheckpoints(r.dir(i, "checkpoints"))
+		paths, err := replay.ListCheckpoints(r.dir(i, layout.CheckpointsDir))
 		if err != nil || len(paths) < 2 {
 			return errors.Join(err, undecided("%s has %d checkpoints, this drill needs two", r.members()[i].ID, len(paths)))
 		}

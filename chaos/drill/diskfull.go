@@ -10,6 +10,7 @@ import (
 	"strings"
 	"syscall"
 
+	"github.com/lockstep-raft/lockstep/internal/layout"
 	"github.com/lockstep-raft/lockstep/node"
 )
 
@@ -31,7 +32,7 @@ func diskFull(r *harness) error {
 	if err := os.MkdirAll(small, 0o755); err != nil {
 		return err
 	}
-	room, err := folderSize(r.dir(v, "checkpoints"))
+	room, err := folderSize(r.dir(v, layout.CheckpointsDir))
 	if err != nil {
 		return err
 	}
@@ -44,7 +45,7 @@ func diskFull(r *harness) error {
 		return skipped("the small disk is in memory and would take %d MiB, over a quarter of the machine's %d", mib, memory)
 	}
 	script := fmt.Sprintf(`mount -t tmpfs -o size=%dm none "$0" && cp -a "$1/." "$0" && mount --bind "$0" "$1" && shift && exec "$@"`, mib)
-	r.wrap[v] = []string{"unshare", "-Urm", "sh", "-c", script, small, r.dir(v, "checkpoints")}
+	r.wrap[v] = []string{"unshare", "-Urm", "sh", "-c", script, small, r.dir(v, layout.CheckpointsDir)}
 	defer delete(r.wrap, v)
 	if err := r.start(v); err != nil {
 		return err
@@ -52,7 +53,7 @@ func diskFull(r *harness) error {
 	if err := r.agree(); err != nil {
 		return err
 	}
-	inside := filepath.Join(fmt.Sprintf("/proc/%d/root", r.processes[v].PID), r.dir(v, "checkpoints"))
+	inside := filepath.Join(fmt.Sprintf("/proc/%d/root", r.processes[v].PID), r.dir(v, layout.CheckpointsDir))
 	if err := r.fillAndFree(v, filepath.Join(inside, "filler")); err != nil {
 		return err
 	}
@@ -141,7 +142,7 @@ func (r *harness) leaveSmallDisk(v int, inside string) error {
 		return err
 	}
 	delete(r.wrap, v)
-	checkpoints := r.dir(v, "checkpoints")
+	checkpoints := r.dir(v, layout.CheckpointsDir)
 	if err := errors.Join(os.RemoveAll(checkpoints), os.Rename(kept, checkpoints)); err != nil {
 		return err
 	}

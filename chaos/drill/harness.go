@@ -18,6 +18,7 @@ import (
 	"github.com/lockstep-raft/lockstep/chaos/internal/rootcompare"
 	"github.com/lockstep-raft/lockstep/chaos/replay"
 	"github.com/lockstep-raft/lockstep/chaos/workload"
+	"github.com/lockstep-raft/lockstep/internal/layout"
 	"github.com/lockstep-raft/lockstep/node"
 )
 
@@ -138,7 +139,7 @@ func (r *harness) found(names []string) error {
 // settle prepares the harness for the cluster that m describes. It creates the folder for logs, resets the list of
 // processes, and replaces the client with one for m's members.
 func (r *harness) settle(m chaos.Manifest) error {
-	if err := os.MkdirAll(filepath.Join(r.folder.Path, "logs"), 0o755); err != nil {
+	if err := os.MkdirAll(filepath.Join(r.folder.Path, layout.LogsDir), 0o755); err != nil {
 		return err
 	}
 	r.processes = make([]*child.Process, len(m.Nodes))

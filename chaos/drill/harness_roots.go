@@ -10,6 +10,7 @@ import (
 
 	"github.com/lockstep-raft/lockstep/chaos/replay"
 	"github.com/lockstep-raft/lockstep/fsm"
+	"github.com/lockstep-raft/lockstep/internal/layout"
 	"github.com/lockstep-raft/lockstep/memstore"
 	"github.com/lockstep-raft/lockstep/node"
 	"github.com/lockstep-raft/lockstep/pagetrie"
@@ -217,7 +218,7 @@ func (r *harness) replayArchive(from string) (replay.Report, error) {
 		options.Tracker = memstore.TrackerWholePage
 	}
 	if options.ModuleCache == "" {
-		options.ModuleCache = r.dir(archive, "modules")
+		options.ModuleCache = r.dir(archive, layout.ModulesDir)
 	}
 	report, err := replay.Replay(r.ctx, replay.Config{Log: folder.Log, Checkpoints: folder.Checkpoints, From: from,
 		Options: options, Scratch: r.folder.Path,

@@ -8,6 +8,7 @@ import (
 	"strings"
 	"syscall"
 
+	"github.com/lockstep-raft/lockstep/internal/layout"
 	"github.com/lockstep-raft/lockstep/node"
 )
 
@@ -247,10 +248,10 @@ func (r *harness) killInstallingAt(receiver, victim int, p installPoint, whole i
 
 // installing inspects a replica's checkpoint directory.
 func (r *harness) installing(v int) (h installing) {
-	entries, _ := os.ReadDir(r.dir(v, "checkpoints")) // a missing directory counts as empty
+	entries, _ := os.ReadDir(r.dir(v, layout.CheckpointsDir)) // a missing directory counts as empty
 	for _, e := range entries {
-		h.installed = h.installed || strings.HasPrefix(e.Name(), "checkpoint-")
-		h.assembled = h.assembled || e.Name() == "tmp-transfer"
+		h.installed = h.installed || strings.HasPrefix(e.Name(), layout.CheckpointPrefix)
+		h.assembled = h.assembled || e.Name() == layout.TempPrefix+"transfer"
 		if !strings.HasPrefix(e.Name(), "transfer-") {
 			continue
 		}

@@ -6,6 +6,8 @@ import (
 	"strings"
 	"syscall"
 	"time"
+
+	"github.com/lockstep-raft/lockstep/internal/layout"
 )
 
 // kills is the number of times that a drill kills a replica.
@@ -30,14 +32,14 @@ func (r *harness) killAt(v int, what string, appears func(names []string) bool) 
 			}
 		}
 	}()
-	err = r.poll(what, func() bool { return appears(names(r.dir(v, "checkpoints"))) })
+	err = r.poll(what, func() bool { return appears(names(r.dir(v, layout.CheckpointsDir))) })
 	if err == nil {
 		spin(time.Duration(3*r.generate(1)[0]) * time.Microsecond)
 		err = r.processes[v].End(syscall.SIGKILL)
 		r.processes[v] = nil
 	}
 	close(stop)
-	return appears(names(r.dir(v, "checkpoints"))), errors.Join(err, <-worked)
+	return appears(names(r.dir(v, layout.CheckpointsDir))), errors.Join(err, <-worked)
 }
 
 // poll is like wait, but checks the condition about every 50 µs, more often than a timer allows. It is for conditions
@@ -107,11 +109,11 @@ func killInMerge(r *harness) error {
 }
 
 // unfinished reports whether names includes the temporary directory of a checkpoint being written or, if merge is set,
-// of a merge. Such a directory is named "tmp-" plus the checkpoint's final name, which ends in "-0" unless the
-// checkpoint results from a merge.
+// of a merge.
 func unfinished(names []string, merge bool) bool {
 	for _, n := range names {
-		if rest, ok := strings.CutPrefix(n, "tmp-checkpoint-"); ok && merge != strings.HasSuffix(rest, "-0") {
+		rest, temporary := strings.CutPrefix(n, layout.TempPrefix)
+		if c, ok := layout.ParseCheckpoint(rest); temporary && ok && merge == (c.Sequence > 0) {
 			return true
 		}
 	}

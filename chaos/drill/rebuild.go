@@ -10,6 +10,7 @@ import (
 	"github.com/lockstep-raft/lockstep/chaos/replay"
 	"github.com/lockstep-raft/lockstep/chaos/workload"
 	"github.com/lockstep-raft/lockstep/fsm"
+	"github.com/lockstep-raft/lockstep/internal/layout"
 	"github.com/lockstep-raft/lockstep/snapshot"
 )
 
@@ -60,7 +61,7 @@ func (r *harness) export() (string, error) {
 		return "", err
 	}
 	r.fact("%s", r.result.Compared)
-	paths, err := replay.ListCheckpoints(r.dir(archive, "checkpoints"))
+	paths, err := replay.ListCheckpoints(r.dir(archive, layout.CheckpointsDir))
 	if err != nil || len(paths) == 0 {
 		return "", errors.Join(err, undecided("%s has no checkpoint to export", r.members()[archive].ID))
 	}

@@ -15,6 +15,7 @@ import (
 	"github.com/lockstep-raft/lockstep/chaos/plan"
 	"github.com/lockstep-raft/lockstep/chaos/replay"
 	"github.com/lockstep-raft/lockstep/fsm"
+	"github.com/lockstep-raft/lockstep/internal/layout"
 	"github.com/lockstep-raft/lockstep/snapshot"
 )
 
@@ -34,7 +35,7 @@ func (s *strike) corrupt() {
 		}
 		m.hold(s.id, false)
 		e := history.Event{Kind: history.Damaged, Node: uint8(m.number), Fault: uint32(s.id)}
-		path := filepath.Join(m.dir, "raft.db")
+		path := filepath.Join(m.dir, layout.LogFile)
 		random := m.random(s.id)
 		if s.fault.Kind == plan.CorruptCkpt {
 			path, e.Index = newestPages(m.dir)
@@ -58,7 +59,7 @@ func (s *strike) corrupt() {
 
 // newestPages finds the largest file of the newest checkpoint, and the checkpoint's index.
 func newestPages(dir string) (path string, index uint64) {
-	all, err := replay.ListCheckpoints(filepath.Join(dir, "checkpoints"))
+	all, err := replay.ListCheckpoints(filepath.Join(dir, layout.CheckpointsDir))
 	if err != nil || len(all) == 0 {
 		return "", 0
 	}

@@ -8,11 +8,12 @@ import (
 	"path/filepath"
 
 	"github.com/lockstep-raft/lockstep/chaos/plan"
+	"github.com/lockstep-raft/lockstep/internal/layout"
 )
 
 // partFiles maps each part that a fault can corrupt to the name pattern of the checkpoint files that contain it.
 var partFiles = map[plan.Part]string{
-	plan.PartManifest: "manifest", plan.PartTable: "table", plan.PartTree: "*.tree",
+	plan.PartManifest: layout.ManifestFile, plan.PartTable: "table", plan.PartTree: "*.tree",
 	plan.PartIndex: "*.pages", plan.PartPages: "*.pages",
 }
 

@@ -15,6 +15,7 @@ import (
 	"github.com/lockstep-raft/lockstep/chaos/check"
 	"github.com/lockstep-raft/lockstep/chaos/replay"
 	"github.com/lockstep-raft/lockstep/fsm"
+	"github.com/lockstep-raft/lockstep/internal/layout"
 )
 
 // explainWithin bounds the search for a divergence's cause. pagesShown is the number of pages per canister whose bytes
@@ -25,7 +26,8 @@ const (
 )
 
 func (m *member) replayOptions() replay.Options {
-	return replay.Options{Tracker: m.run.plainTracker(), ModuleCache: cmp.Or(m.run.ModuleCache, filepath.Join(m.dir, "modules"))}
+	return replay.Options{Tracker: m.run.plainTracker(),
+		ModuleCache: cmp.Or(m.run.ModuleCache, filepath.Join(m.dir, layout.ModulesDir))}
 }
 
 // explain looks for the cause of a divergence between two replicas and adds it to the violation. It compares their

@@ -19,6 +19,7 @@ import (
 	"github.com/lockstep-raft/lockstep/chaos/replay"
 	"github.com/lockstep-raft/lockstep/fsm"
 	"github.com/lockstep-raft/lockstep/internal/host/fsutil"
+	"github.com/lockstep-raft/lockstep/internal/layout"
 	"github.com/lockstep-raft/lockstep/internal/logstore"
 	"github.com/lockstep-raft/lockstep/raftguard"
 	"github.com/lockstep-raft/lockstep/snapshot"
@@ -66,7 +67,7 @@ func (m *member) logBlamed() bool {
 // linked there while a quarantine is under way.
 func countReplacedLogs(dir string) (n int) {
 	current, _ := os.Stat(filepath.Join(dir, replay.LogFile)) // it may be missing
-	for _, path := range fsutil.Glob(dir, "set-aside", "*", replay.LogFile) {
+	for _, path := range fsutil.Glob(dir, layout.QuarantineDir, "*", replay.LogFile) {
 		if info, err := os.Stat(path); err == nil && !os.SameFile(info, current) {
 			n++
 		}
@@ -141,24 +142,19 @@ func (l *storedLog) unexplained() error {
 // listCheckpoints returns the folders of the replica's checkpoints, and the log index up to which they cover the log. A
 // checkpoint that a fault has corrupted still counts after its quarantine.
 func (m *member) listCheckpoints() (folders []string, covered uint64, err error) {
-	dir := filepath.Join(m.dir, "checkpoints")
+	dir := filepath.Join(m.dir, layout.CheckpointsDir)
 	if folders, err = replay.ListCheckpoints(dir); len(folders) > 0 {
-		covered = checkpointIndex(folders[len(folders)-1], "")
+		newest, _ := layout.ParseCheckpoint(filepath.Base(folders[len(folders)-1]))
+		covered = newest.Index
 	}
 	if !m.corruptCheckpoint.Load() {
 		return folders, covered, err
 	}
-	const prefix = "damaged-"
-	for _, folder := range fsutil.Glob(dir, prefix+"*") {
-		m.corruption.quarantined = max(m.corruption.quarantined, checkpointIndex(folder, prefix))
+	_, quarantined, _ := layout.Checkpoints(dir) // the same error as above
+	for _, c := range quarantined {
+		m.corruption.quarantined = max(m.corruption.quarantined, c.Index)
 	}
 	return folders, max(covered, m.corruption.quarantined), err
-}
-
-// checkpointIndex returns the log index in the name of a checkpoint's folder, which begins with prefix, or 0.
-func checkpointIndex(folder, prefix string) (index uint64) {
-	_, _ = fmt.Sscanf(filepath.Base(folder), prefix+"checkpoint-%d-", &index)
-	return index
 }
 
 // storedCheckpoint summarizes a published checkpoint. The zero value is a valid one.
@@ -183,7 +179,8 @@ func (m *member) readCheckpoint(folder string) (c storedCheckpoint) {
 		return storedCheckpoint{err: err}
 	}
 	// A power loss may undo a quarantine, even after the replica has begun to delete the quarantined files.
-	c.blamed = checkpointIndex(folder, "") <= m.corruption.quarantined
+	name, _ := layout.ParseCheckpoint(filepath.Base(folder))
+	c.blamed = name.Index <= m.corruption.quarantined
 	for _, digest := range c.files {
 		c.blamed = c.blamed || m.corruption.files[digest]
 	}
@@ -213,7 +210,7 @@ type stored struct {
 
 func (m *member) inspect() stored {
 	s := stored{log: m.readLog(), checkpoints: map[string]storedCheckpoint{}}
-	meta, err := os.ReadFile(filepath.Join(m.dir, "node.json"))
+	meta, err := os.ReadFile(filepath.Join(m.dir, layout.MetaFile))
 	if s.metaErr = err; err == nil && !json.Valid(meta) {
 		s.metaErr = errors.New("node.json is corrupt")
 	}

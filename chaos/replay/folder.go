@@ -8,27 +8,17 @@ import (
 	"os"
 	"path/filepath"
 	"slices"
-	"strconv"
-	"strings"
 	"syscall"
 
 	"github.com/hashicorp/raft"
 
+	"github.com/lockstep-raft/lockstep/internal/layout"
 	"github.com/lockstep-raft/lockstep/internal/logstore"
 	"github.com/lockstep-raft/lockstep/node"
 )
 
-// Names in a replica's data folder, as package node writes them.
-const (
-	// LogFile is the replica's log.
-	LogFile = "raft.db"
-
-	lockFile       = "lock"
-	identityFile   = "node.json"
-	checkpointsDir = "checkpoints"
-	checkpointName = "checkpoint-"
-	manifestFile   = "manifest"
-)
+// LogFile is the name of a replica's log.
+const LogFile = layout.LogFile
 
 // ErrInUse marks a folder that a running replica uses.
 var ErrInUse = errors.New("is in use by another process: stop that replica first, or work on a copy")
@@ -57,7 +47,7 @@ func OpenFolder(path string) (*Folder, error) { return openFolder(path, logstore
 
 func openFolder(path string, readLog func(string) (logstore.Store, error)) (*Folder, error) {
 	f := &Folder{Path: path, readLog: readLog}
-	for name, needed := range map[string]bool{LogFile: true, lockFile: false, identityFile: false} {
+	for name, needed := range map[string]bool{LogFile: true, layout.LockFile: false, layout.MetaFile: false} {
 		info, err := os.Stat(filepath.Join(path, name))
 		if errors.Is(err, fs.ErrNotExist) && !needed {
 			continue
@@ -82,14 +72,14 @@ func (f *Folder) open() error {
 	if err := f.lock(); err != nil {
 		return err
 	}
-	if text, err := os.ReadFile(filepath.Join(f.Path, identityFile)); err == nil {
+	if text, err := os.ReadFile(filepath.Join(f.Path, layout.MetaFile)); err == nil {
 		var id struct{ Cluster, Node string }
 		if json.Unmarshal(text, &id) == nil {
 			f.Node, f.Cluster = id.Node, id.Cluster
 		}
 	}
 	var err error
-	if f.Checkpoints, err = ListCheckpoints(filepath.Join(f.Path, checkpointsDir)); err != nil {
+	if f.Checkpoints, err = ListCheckpoints(filepath.Join(f.Path, layout.CheckpointsDir)); err != nil {
 		return err
 	}
 	return f.openLog()
@@ -128,46 +118,12 @@ func (f *Folder) Close() error {
 // ListCheckpoints returns the checkpoint directories in dir, oldest first, or none if dir does not exist. Of several
 // checkpoints with the same log index it returns only the newest, which supersedes the others.
 func ListCheckpoints(dir string) ([]string, error) {
-	entries, err := os.ReadDir(dir)
-	if errors.Is(err, fs.ErrNotExist) {
-		return nil, nil
-	}
-	if err != nil {
-		return nil, fmt.Errorf("list checkpoints: %w", err)
-	}
-	type found struct {
-		path  string
-		order [3]uint64 // index, term, number
-	}
-	var all []found
-	for _, e := range entries {
-		if order, ok := parseCheckpointName(e.Name()); ok && e.IsDir() {
-			all = append(all, found{filepath.Join(dir, e.Name()), order})
-		}
-	}
-	slices.SortFunc(all, func(a, b found) int { return slices.Compare(a.order[:], b.order[:]) })
+	all, _, err := layout.Checkpoints(dir)
 	var paths []string
 	for i, c := range all {
-		if i+1 == len(all) || all[i+1].order[0] != c.order[0] {
-			paths = append(paths, c.path)
+		if i+1 == len(all) || all[i+1].Index != c.Index {
+			paths = append(paths, filepath.Join(dir, c.String()))
 		}
 	}
-	return paths, nil
-}
-
-// parseCheckpointName reads checkpoint-INDEX-TERM-N.
-func parseCheckpointName(name string) (order [3]uint64, ok bool) {
-	rest, ok := strings.CutPrefix(name, checkpointName)
-	parts := strings.Split(rest, "-")
-	if !ok || len(parts) != len(order) {
-		return order, false
-	}
-	for i, p := range parts {
-		n, err := strconv.ParseUint(p, 10, 64)
-		if err != nil {
-			return order, false
-		}
-		order[i] = n
-	}
-	return order, true
+	return paths, err
 }

@@ -9,6 +9,7 @@ import (
 	"path/filepath"
 
 	"github.com/lockstep-raft/lockstep/internal/host/fsutil"
+	"github.com/lockstep-raft/lockstep/internal/layout"
 	"github.com/lockstep-raft/lockstep/internal/logstore"
 	"github.com/lockstep-raft/lockstep/node/logfile"
 	"github.com/lockstep-raft/lockstep/raftguard"
@@ -16,7 +17,7 @@ import (
 
 // lock takes a shared lock on the file that a running replica locks exclusively. A copied directory may lack the file.
 func (f *Folder) lock() error {
-	lock, err := fsutil.TryLockShared(filepath.Join(f.Path, lockFile))
+	lock, err := fsutil.TryLockShared(filepath.Join(f.Path, layout.LockFile))
 	switch {
 	case errors.Is(err, fs.ErrNotExist):
 		return nil

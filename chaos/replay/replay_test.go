@@ -14,6 +14,7 @@ import (
 
 	"github.com/lockstep-raft/lockstep/canister"
 	"github.com/lockstep-raft/lockstep/fsm"
+	"github.com/lockstep-raft/lockstep/internal/layout"
 	"github.com/lockstep-raft/lockstep/internal/logstore"
 	"github.com/lockstep-raft/lockstep/pagetrie"
 	"github.com/lockstep-raft/lockstep/raftguard"
@@ -389,7 +390,7 @@ func boltFolder(t *testing.T) string {
 		t.Fatal(err)
 	}
 	newRecording(t, raftguard.CheckedLog(log)).puts(40)
-	if err := errors.Join(log.Close(), os.WriteFile(filepath.Join(dir, lockFile), nil, 0o644)); err != nil {
+	if err := errors.Join(log.Close(), os.WriteFile(filepath.Join(dir, layout.LockFile), nil, 0o644)); err != nil {
 		t.Fatal(err)
 	}
 	return dir
@@ -435,7 +436,7 @@ func TestDamagedEntriesOfFoldersAreNamed(t *testing.T) {
 
 func TestFolderInUseIsRefused(t *testing.T) {
 	dir := boltFolder(t)
-	lock, err := os.OpenFile(filepath.Join(dir, lockFile), os.O_RDWR, 0)
+	lock, err := os.OpenFile(filepath.Join(dir, layout.LockFile), os.O_RDWR, 0)
 	if err == nil {
 		err = syscall.Flock(int(lock.Fd()), syscall.LOCK_EX)
 	}
@@ -452,7 +453,7 @@ func TestFolderInUseIsRefused(t *testing.T) {
 	if _, err := OpenFolder(filepath.Join(dir, LogFile)); !errors.Is(err, ErrNoReplica) {
 		t.Errorf("a file: error %v", err)
 	}
-	for _, name := range []string{LogFile, lockFile, identityFile} { // none of them is waited for
+	for _, name := range []string{LogFile, layout.LockFile, layout.MetaFile} { // none of them is waited for
 		pipes := t.TempDir()
 		if err := errors.Join(os.WriteFile(filepath.Join(pipes, LogFile), nil, 0o644), os.RemoveAll(filepath.Join(pipes, name)),
 			syscall.Mkfifo(filepath.Join(pipes, name), 0o644)); err != nil {

@@ -12,6 +12,7 @@ import (
 
 	"github.com/lockstep-raft/lockstep/fsm"
 	"github.com/lockstep-raft/lockstep/internal/host/fsutil"
+	"github.com/lockstep-raft/lockstep/internal/layout"
 	"github.com/lockstep-raft/lockstep/internal/logstore"
 	"github.com/lockstep-raft/lockstep/node"
 	"github.com/lockstep-raft/lockstep/node/logfile"
@@ -153,7 +154,7 @@ func (s *source) oldestKept() string {
 
 // withoutLog returns the newest valid checkpoint of a directory whose log file is corrupt.
 func withoutLog(folder string, reason error) (Rescued, error) {
-	paths, err := ListCheckpoints(filepath.Join(folder, checkpointsDir))
+	paths, err := ListCheckpoints(filepath.Join(folder, layout.CheckpointsDir))
 	if err != nil {
 		return Rescued{}, err
 	}

@@ -9,6 +9,7 @@ import (
 	"github.com/hashicorp/raft"
 
 	"github.com/lockstep-raft/lockstep/fsm"
+	"github.com/lockstep-raft/lockstep/internal/layout"
 	"github.com/lockstep-raft/lockstep/internal/logstore"
 	"github.com/lockstep-raft/lockstep/pagetrie"
 	"github.com/lockstep-raft/lockstep/raftguard"
@@ -32,7 +33,8 @@ func TestRescueGoesOnBehindADifference(t *testing.T) {
 	r.append(raft.LogCommand, data)
 	other.Attested = fsm.Attestation{}
 	want, err := r.m.ApplyRound(r.index, other)
-	if err := errors.Join(err, disk.Close(), os.WriteFile(filepath.Join(dir, lockFile), nil, 0o644)); err != nil {
+	if err := errors.Join(err, disk.Close(),
+		os.WriteFile(filepath.Join(dir, layout.LockFile), nil, 0o644)); err != nil {
 		t.Fatal(err)
 	}
 	rescued, err := Rescue(dir, t.TempDir())

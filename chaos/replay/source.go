@@ -11,6 +11,7 @@ import (
 
 	"github.com/lockstep-raft/lockstep/canister"
 	"github.com/lockstep-raft/lockstep/fsm"
+	"github.com/lockstep-raft/lockstep/internal/layout"
 	"github.com/lockstep-raft/lockstep/memstore"
 	"github.com/lockstep-raft/lockstep/raftguard"
 	"github.com/lockstep-raft/lockstep/snapshot"
@@ -121,7 +122,7 @@ func (s *source) chooseCheckpoint(path string) (start, error) {
 			path = c.path
 		}
 	}
-	if info, err := os.Stat(filepath.Join(path, manifestFile)); err != nil || !info.Mode().IsRegular() {
+	if info, err := os.Stat(filepath.Join(path, layout.ManifestFile)); err != nil || !info.Mode().IsRegular() {
 		return start{}, fmt.Errorf("%w: %q is not a checkpoint: %s", ErrStart, path, s.checkpointNames())
 	}
 	c, err := snapshot.OpenDir(path)

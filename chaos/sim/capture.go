@@ -5,7 +5,6 @@ import (
 	"fmt"
 	"os"
 	"path/filepath"
-	"strings"
 
 	"github.com/lockstep-raft/lockstep/chaos/check"
 	"github.com/lockstep-raft/lockstep/chaos/history"
@@ -100,7 +99,7 @@ func (l *incarnation) checkpointWitness(e *history.Event) (*capturedState, error
 		return nil, err
 	}
 	for _, from := range paths {
-		if !strings.HasPrefix(filepath.Base(from), fmt.Sprintf("checkpoint-%d-", e.Index)) {
+		if checkpointIndex(filepath.Base(from)) != e.Index {
 			continue
 		}
 		to := filepath.Join(l.m.c.home, fmt.Sprintf("seized-%d", l.m.number), filepath.Base(from))
@@ -128,10 +127,8 @@ func (c *cluster) keptCheckpoints() (map[uint64][]*capturedState, error) {
 			return nil, err
 		}
 		for _, path := range paths {
-			w := &capturedState{who: fmt.Sprintf("node %d's checkpoint", m.number), node: m.number, path: path}
-			if _, err := fmt.Sscanf(filepath.Base(path), "checkpoint-%d-", &w.index); err != nil {
-				return nil, fmt.Errorf("checkpoint %s: %w", path, err)
-			}
+			w := &capturedState{who: fmt.Sprintf("node %d's checkpoint", m.number), node: m.number, path: path,
+				index: checkpointIndex(filepath.Base(path))}
 			kept[w.index] = append(kept[w.index], w)
 		}
 	}

@@ -18,6 +18,7 @@ import (
 
 	"github.com/lockstep-raft/lockstep/fsm"
 	"github.com/lockstep-raft/lockstep/internal/batchdelay"
+	"github.com/lockstep-raft/lockstep/internal/layout"
 	"github.com/lockstep-raft/lockstep/internal/logstore"
 	"github.com/lockstep-raft/lockstep/node"
 )
@@ -59,7 +60,7 @@ func (b *bare) startRaft(cfg node.Config) error {
 	if err := os.MkdirAll(cfg.DataDir, 0o755); err != nil {
 		return err
 	}
-	store, err := logstore.Open(filepath.Join(cfg.DataDir, "raft.db"), logstore.Kind(cfg.LogStore))
+	store, err := logstore.Open(filepath.Join(cfg.DataDir, layout.LogFile), logstore.Kind(cfg.LogStore))
 	if err != nil {
 		return err
 	}

@@ -11,6 +11,7 @@ import (
 	"strings"
 
 	"github.com/lockstep-raft/lockstep/chaos/plan"
+	"github.com/lockstep-raft/lockstep/internal/layout"
 )
 
 // CorruptNewest corrupts a random file of the newest checkpoint. It returns the checkpoint's log index, the file's name
@@ -18,12 +19,10 @@ import (
 func (f *FS) CorruptNewest(mode plan.Mode, r *rand.Rand) (index uint64, name, what string) {
 	f.mu.Lock()
 	defer f.mu.Unlock()
-	newest, highest := "", []uint64(nil)
-	for name = range f.dirs["."].now {
-		id := make([]uint64, 3) // index, term and a number that each merge increments
-		_, err := fmt.Sscanf(name, "checkpoint-%d-%d-%d", &id[0], &id[1], &id[2])
-		if err == nil && slices.Compare(id, highest) > 0 {
-			newest, highest, index = name, id, id[0]
+	newest, highest := "", layout.Checkpoint{}
+	for name := range f.dirs["."].now {
+		if c, ok := layout.ParseCheckpoint(name); ok && c.Compare(highest) >= 0 {
+			newest, highest, index = name, c, c.Index
 		}
 	}
 	d := f.dirs[newest]
@@ -53,15 +52,15 @@ func (f *FS) NewestCheckpoints() (valid, corrupted uint64) {
 	f.mu.Lock()
 	defer f.mu.Unlock()
 	for name, node := range f.dirs["."].now {
-		var index uint64
-		if _, err := fmt.Sscanf(name, "checkpoint-%d-", &index); err != nil || node.folder == nil {
+		c, ok := layout.ParseCheckpoint(name)
+		if !ok || node.folder == nil {
 			continue
 		}
 		if slices.ContainsFunc(slices.Collect(maps.Values(node.folder.now)),
 			func(n *inode) bool { return n.corrupted }) {
-			corrupted = max(corrupted, index)
+			corrupted = max(corrupted, c.Index)
 		} else {
-			valid = max(valid, index)
+			valid = max(valid, c.Index)
 		}
 	}
 	return valid, corrupted

@@ -12,6 +12,7 @@ import (
 
 	"github.com/lockstep-raft/lockstep/chaos/ground"
 	"github.com/lockstep-raft/lockstep/chaos/plan"
+	"github.com/lockstep-raft/lockstep/internal/layout"
 	"github.com/lockstep-raft/lockstep/snapshot"
 )
 
@@ -164,7 +165,7 @@ func (f *FS) Rename(from, to string) error {
 		f.dirs[filepath.Join(dir, name)] = node.folder
 	}
 	f.mu.Unlock()
-	if strings.HasPrefix(name, "checkpoint-") {
+	if _, ok := layout.ParseCheckpoint(name); ok {
 		f.Reached(plan.InPublish, 1)
 	}
 	return nil

@@ -11,6 +11,7 @@ import (
 	"time"
 
 	"github.com/lockstep-raft/lockstep/chaos/history"
+	"github.com/lockstep-raft/lockstep/internal/layout"
 )
 
 // ClusterConfig configures StartCluster.
@@ -73,7 +74,7 @@ func StartRecorded(c ClusterConfig, newRecorder func(replicas int) (Recorder, er
 		err = prepareFolder(folder, c.Nodes)
 	}
 	if err == nil {
-		err = os.MkdirAll(filepath.Join(folder.Path, logsName), 0o755)
+		err = os.MkdirAll(filepath.Join(folder.Path, layout.LogsDir), 0o755)
 	}
 	if err != nil {
 		return nil, errors.Join(err, folder.Close())
@@ -104,7 +105,7 @@ func StartRecorded(c ClusterConfig, newRecorder func(replicas int) (Recorder, er
 }
 
 // ModuleCache returns the directory of compiled modules that the replicas share if ClusterConfig.ShareModules is set.
-func (c *Cluster) ModuleCache() string { return filepath.Join(c.folder.Path, "modules") }
+func (c *Cluster) ModuleCache() string { return filepath.Join(c.folder.Path, layout.ModulesDir) }
 
 // prepareFolder writes the manifest of a new cluster, or checks the size of an existing one, and reserves the ports.
 // An existing cluster gets new ports if one of its own is taken.

@@ -13,20 +13,10 @@ import (
 
 	"github.com/lockstep-raft/lockstep/chaos/tempdir"
 	"github.com/lockstep-raft/lockstep/internal/host/fsutil"
+	"github.com/lockstep-raft/lockstep/internal/layout"
 )
 
-// A cluster's folder:
-//
-//	cluster.json   the Manifest
-//	lock           locked while a run uses the folder; holds the process id of that run
-//	TEMPORARY      marks a temporary folder (chaos/tempdir), which may be removed once this file is unlocked
-//	n1/ n2/ …      the data of each replica
-//	logs/n1.log …  each replica's standard output and error
 const (
-	manifestName = "cluster.json"
-	lockName     = "lock"
-	logsName     = "logs"
-
 	manifestFormat  = 1
 	maxManifestSize = 1 << 20
 	temporaryPrefix = "lockstep-run-"
@@ -35,7 +25,8 @@ const (
 // ErrFolder is wrapped by errors about a directory that holds other files, is in use, or has a different cluster size.
 var ErrFolder = errors.New("data folder")
 
-// Folder is a cluster's folder, locked for this process from OpenFolder to Close.
+// Folder is a cluster's folder, locked for this process from OpenFolder to Close. Package layout lists
+// its files.
 type Folder struct {
 	// Path is absolute. name is the path passed to OpenFolder, for error messages.
 	Path string
@@ -75,10 +66,10 @@ func (f *Folder) open() error {
 	if err := f.checkOurs(); err != nil {
 		return err
 	}
-	if err := f.lock(lockName); err != nil {
+	if err := f.lock(layout.LockFile); err != nil {
 		return err
 	}
-	m, err := readManifest(filepath.Join(f.Path, manifestName))
+	m, err := readManifest(filepath.Join(f.Path, layout.ClusterFile))
 	if errors.Is(err, fs.ErrNotExist) {
 		return nil
 	}
@@ -95,18 +86,18 @@ func (f *Folder) checkOurs() error {
 	foreign := ""
 	for _, e := range entries {
 		switch e.Name() {
-		case manifestName:
+		case layout.ClusterFile:
 			return nil
-		case lockName, manifestName + ".tmp": // the temporary name of 0.2.0
+		case layout.LockFile, layout.ClusterFile + ".tmp": // the temporary name of 0.2.0
 		default:
-			if !fsutil.IsTemp(e.Name(), manifestName) && !fsutil.IsClutter(e.Name()) {
+			if !fsutil.IsTemp(e.Name(), layout.ClusterFile) && !fsutil.IsClutter(e.Name()) {
 				foreign = e.Name()
 			}
 		}
 	}
 	if foreign != "" {
 		return fmt.Errorf("it has no %s but other files (%s): it is not a cluster's folder; name a new or an empty one",
-			manifestName, foreign)
+			layout.ClusterFile, foreign)
 	}
 	return nil
 }
@@ -131,7 +122,7 @@ func (f *Folder) lock(name string) error {
 
 // HasCluster reports whether path contains a cluster.json, valid or not.
 func HasCluster(path string) bool {
-	_, err := os.Stat(filepath.Join(path, manifestName))
+	_, err := os.Stat(filepath.Join(path, layout.ClusterFile))
 	return path != "" && err == nil
 }
 
@@ -152,7 +143,7 @@ func (f *Folder) Keep() error {
 func (f *Folder) DataPath(id string) string { return filepath.Join(f.Path, id) }
 
 // LogPath returns the file that receives a replica's standard output and error.
-func (f *Folder) LogPath(id string) string { return filepath.Join(f.Path, logsName, id+".log") }
+func (f *Folder) LogPath(id string) string { return filepath.Join(f.Path, layout.LogsDir, id+".log") }
 
 // Close unlocks the folder, after removing it if it is temporary.
 func (f *Folder) Close() error {
@@ -177,7 +168,7 @@ func newTemporaryFolder() (*Folder, error) {
 		return nil, fmt.Errorf("%w: %w", ErrFolder, err)
 	}
 	f := &Folder{Path: dir.Path, name: dir.Path, temporary: dir}
-	if err := f.lock(lockName); err != nil {
+	if err := f.lock(layout.LockFile); err != nil {
 		return nil, errors.Join(fmt.Errorf("%w %s: %w", ErrFolder, dir.Path, err), f.Close())
 	}
 	return f, nil

@@ -6,6 +6,8 @@ import (
 	"path/filepath"
 	"strings"
 	"testing"
+
+	"github.com/lockstep-raft/lockstep/internal/layout"
 )
 
 func testManifest() Manifest {
@@ -22,22 +24,22 @@ func TestOpenFolderRefuses(t *testing.T) {
 		want    string
 	}{
 		{"somebody else's", write("thesis.tex", "x"), "not a cluster's folder"},
-		{"garbage", write(manifestName, "\x00\x01"), "corrupt or is not a cluster manifest"},
-		{"cut off", write(manifestName, `{"format":1,"cluster_id":"c","nodes":[{"id":"n1"`),
+		{"garbage", write(layout.ClusterFile, "\x00\x01"), "corrupt or is not a cluster manifest"},
+		{"cut off", write(layout.ClusterFile, `{"format":1,"cluster_id":"c","nodes":[{"id":"n1"`),
 			"corrupt or is not a cluster manifest"},
-		{"a later version", write(manifestName, `{"format":2,"nodes":7}`),
+		{"a later version", write(layout.ClusterFile, `{"format":2,"nodes":7}`),
 			"has version 2, this program reads version 1"},
-		{"no nodes", write(manifestName, `{"format":1,"cluster_id":"c"}`), "0 nodes"},
+		{"no nodes", write(layout.ClusterFile, `{"format":1,"cluster_id":"c"}`), "0 nodes"},
 		{"a name that climbs",
-			write(manifestName, `{"format":1,"cluster_id":"c","nodes":[{"id":"../x","raft":"a","http":"b"}]}`), "../x"},
+			write(layout.ClusterFile, `{"format":1,"cluster_id":"c","nodes":[{"id":"../x","raft":"a","http":"b"}]}`), "../x"},
 		{"a port twice",
-			write(manifestName, `{"format":1,"cluster_id":"c","nodes":[{"id":"n1","raft":"a","http":"a"}]}`),
+			write(layout.ClusterFile, `{"format":1,"cluster_id":"c","nodes":[{"id":"n1","raft":"a","http":"a"}]}`),
 			"used twice"},
 		{"very large", func(dir string) error {
-			return errors.Join(write(manifestName, "")(dir), os.Truncate(filepath.Join(dir, manifestName), 1<<30))
+			return errors.Join(write(layout.ClusterFile, "")(dir), os.Truncate(filepath.Join(dir, layout.ClusterFile), 1<<30))
 		}, "corrupt"},
 		{"a folder for a file",
-			func(dir string) error { return os.Mkdir(filepath.Join(dir, manifestName), 0o755) }, manifestName},
+			func(dir string) error { return os.Mkdir(filepath.Join(dir, layout.ClusterFile), 0o755) }, layout.ClusterFile},
 	} {
 		t.Run(c.name, func(t *testing.T) {
 			dir := t.TempDir()
@@ -53,7 +55,7 @@ func TestOpenFolderRefuses(t *testing.T) {
 				!strings.Contains(err.Error(), dir) {
 				t.Errorf("got %v, want the folder's name and %q", err, c.want)
 			}
-			_, statErr := os.Stat(filepath.Join(dir, lockName))
+			_, statErr := os.Stat(filepath.Join(dir, layout.LockFile))
 			if (c.name == "somebody else's" || c.name == "a later version") && statErr == nil {
 				t.Error("a lock was left in a folder that is not ours, or not of our version")
 			}

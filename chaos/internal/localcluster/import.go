@@ -6,6 +6,7 @@ import (
 	"os"
 	"path/filepath"
 
+	"github.com/lockstep-raft/lockstep/internal/layout"
 	"github.com/lockstep-raft/lockstep/node"
 )
 
@@ -27,7 +28,7 @@ func ImportCluster(checkpoint, dir string, nodes int) (members []Member, err err
 		if err != nil && errors.Is(missing, os.ErrNotExist) {
 			err = errors.Join(err, os.RemoveAll(folder.Path))
 		} else if err != nil && folder.Manifest == nil {
-			err = errors.Join(err, os.Remove(filepath.Join(folder.Path, lockName)))
+			err = errors.Join(err, os.Remove(filepath.Join(folder.Path, layout.LockFile)))
 		}
 		err = errors.Join(err, folder.Close())
 	}()

@@ -10,6 +10,7 @@ import (
 	"strings"
 
 	"github.com/lockstep-raft/lockstep/internal/host/fsutil"
+	"github.com/lockstep-raft/lockstep/internal/layout"
 	"github.com/lockstep-raft/lockstep/node"
 	"github.com/lockstep-raft/lockstep/snapshot"
 )
@@ -37,7 +38,7 @@ type Member struct {
 func (m Manifest) Validate() error {
 	var errs []error
 	if m.Format != manifestFormat {
-		return &snapshot.VersionError{What: manifestName, Version: uint64(m.Format),
+		return &snapshot.VersionError{What: layout.ClusterFile, Version: uint64(m.Format),
 			Known: fmt.Sprintf("version %d", manifestFormat)}
 	}
 	if m.ClusterID == "" {
@@ -48,7 +49,7 @@ func (m Manifest) Validate() error {
 	}
 	seen := map[string]bool{}
 	for _, n := range m.Nodes {
-		if n.ID == "" || n.ID != filepath.Base(n.ID) || n.ID == logsName || strings.HasPrefix(n.ID, ".") {
+		if n.ID == "" || n.ID != filepath.Base(n.ID) || n.ID == layout.LogsDir || strings.HasPrefix(n.ID, ".") {
 			errs = append(errs, fmt.Errorf("node name %q cannot be the name of a folder", n.ID))
 		}
 		for _, s := range []string{n.ID, n.Raft, n.HTTP} {
@@ -68,7 +69,7 @@ func readManifest(path string) (*Manifest, error) {
 		return nil, err
 	}
 	if info.Size() > maxManifestSize {
-		return nil, fmt.Errorf("%s is %d bytes long: it is corrupt", manifestName, info.Size())
+		return nil, fmt.Errorf("%s is %d bytes long: it is corrupt", layout.ClusterFile, info.Size())
 	}
 	data, err := os.ReadFile(path)
 	if err != nil {
@@ -79,16 +80,16 @@ func readManifest(path string) (*Manifest, error) {
 	err = json.NewDecoder(bytes.NewReader(data)).Decode(&head)
 	if err == nil && head.Format != manifestFormat {
 		m.Format = head.Format
-		return nil, fmt.Errorf("%s cannot be used: %w", manifestName, m.Validate())
+		return nil, fmt.Errorf("%s cannot be used: %w", layout.ClusterFile, m.Validate())
 	}
 	if err == nil {
 		err = json.NewDecoder(bytes.NewReader(data)).Decode(m)
 	}
 	if err != nil {
-		return nil, fmt.Errorf("%s is corrupt or is not a cluster manifest: %w", manifestName, err)
+		return nil, fmt.Errorf("%s is corrupt or is not a cluster manifest: %w", layout.ClusterFile, err)
 	}
 	if err := m.Validate(); err != nil {
-		return nil, fmt.Errorf("%s cannot be used: %w", manifestName, err)
+		return nil, fmt.Errorf("%s cannot be used: %w", layout.ClusterFile, err)
 	}
 	return m, nil
 }
@@ -96,7 +97,7 @@ func readManifest(path string) (*Manifest, error) {
 // CheckVersions returns a *snapshot.VersionError if cluster.json or a replica's data has an unsupported version. It
 // does not modify the directory.
 func CheckVersions(dir string) error {
-	m, err := readManifest(filepath.Join(dir, manifestName))
+	m, err := readManifest(filepath.Join(dir, layout.ClusterFile))
 	if snapshot.IsOtherVersion(err) {
 		return err
 	}
@@ -113,7 +114,7 @@ func CheckVersions(dir string) error {
 
 // CheckManifest is like CheckVersions, but checks only cluster.json.
 func CheckManifest(dir string) error {
-	if _, err := readManifest(filepath.Join(dir, manifestName)); snapshot.IsOtherVersion(err) {
+	if _, err := readManifest(filepath.Join(dir, layout.ClusterFile)); snapshot.IsOtherVersion(err) {
 		return err
 	}
 	return nil
@@ -126,7 +127,7 @@ func (f *Folder) SetManifest(m Manifest) error {
 	}
 	data, err := json.MarshalIndent(m, "", "  ")
 	if err == nil {
-		err = fsutil.WriteFile(filepath.Join(f.Path, manifestName), append(data, '\n'), 0o666)
+		err = fsutil.WriteFile(filepath.Join(f.Path, layout.ClusterFile), append(data, '\n'), 0o666)
 	}
 	if err != nil {
 		return fmt.Errorf("%w %s: %w", ErrFolder, f.name, err)

@@ -11,13 +11,14 @@ import (
 	"github.com/lockstep-raft/lockstep/chaos/history"
 	"github.com/lockstep-raft/lockstep/chaos/replay"
 	"github.com/lockstep-raft/lockstep/fsm"
+	"github.com/lockstep-raft/lockstep/internal/layout"
 	"github.com/lockstep-raft/lockstep/snapshot"
 )
 
 // verifyFolder verifies and inspects the newest two checkpoints of a replica, and records their roots. It skips a
 // checkpoint that is larger than maxBytes, or that is invalid after a fault corrupted the replica's checkpoints.
 func (o *operator) verifyFolder(f Folder) error {
-	dirs, err := replay.ListCheckpoints(filepath.Join(f.Dir, checkpointsDir))
+	dirs, err := replay.ListCheckpoints(filepath.Join(f.Dir, layout.CheckpointsDir))
 	if err != nil {
 		return err
 	}

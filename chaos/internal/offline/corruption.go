@@ -12,6 +12,7 @@ import (
 
 	"github.com/lockstep-raft/lockstep/chaos/replay"
 	"github.com/lockstep-raft/lockstep/fsm"
+	"github.com/lockstep-raft/lockstep/internal/layout"
 	"github.com/lockstep-raft/lockstep/pagetrie"
 	"github.com/lockstep-raft/lockstep/snapshot"
 )
@@ -65,7 +66,7 @@ func (o *operator) corruptCheckpoint(c *replicaCopy) error {
 	names := slices.Sorted(maps.Keys(sizes))
 	for range trials(total) {
 		// There may be many page files, but there is only one manifest.
-		name, what := []string{"manifest", names[o.random.IntN(len(names))]}[min(o.random.IntN(4), 1)], ""
+		name, what := []string{layout.ManifestFile, names[o.random.IntN(len(names))]}[min(o.random.IntN(4), 1)], ""
 		edit := func(data []byte) []byte { data, what = o.corrupt(data); return data }
 		if err := withFile(filepath.Join(c.checkpoint, name), edit, func() error {
 			_, err := o.verify(c.checkpoint)

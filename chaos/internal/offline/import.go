@@ -8,6 +8,7 @@ import (
 	"strings"
 
 	"github.com/lockstep-raft/lockstep/chaos/replay"
+	"github.com/lockstep-raft/lockstep/internal/layout"
 	"github.com/lockstep-raft/lockstep/node"
 )
 
@@ -32,13 +33,13 @@ func (o *operator) importState(c *replicaCopy) error {
 	// An import that is killed before its last rename leaves the metadata in its temporary folder.
 	temporary := filepath.Join(to.DataDir, "importing-1")
 	if err := errors.Join(os.Mkdir(temporary, 0o700),
-		os.Rename(filepath.Join(to.DataDir, metaFile), filepath.Join(temporary, metaFile))); err != nil {
+		os.Rename(filepath.Join(to.DataDir, layout.MetaFile), filepath.Join(temporary, layout.MetaFile))); err != nil {
 		return err
 	}
 	if err := o.importTo(to, c.checkpoint); err != nil {
 		return fmt.Errorf("an import after a killed one: %w", err)
 	}
-	imported, err := replay.ListCheckpoints(filepath.Join(to.DataDir, checkpointsDir))
+	imported, err := replay.ListCheckpoints(filepath.Join(to.DataDir, layout.CheckpointsDir))
 	if err != nil || len(imported) != 1 {
 		return errors.Join(fmt.Errorf("the import has %d checkpoints, want 1", len(imported)), err)
 	}
@@ -52,7 +53,7 @@ func (o *operator) importState(c *replicaCopy) error {
 // must fail and advise "cluster import". The checkpoints must stay, since they are the only copy of the state.
 func (o *operator) startImported(imported node.Founding) error {
 	dir := imported.DataDir
-	kept := filepath.Join(dir, checkpointsDir)
+	kept := filepath.Join(dir, layout.CheckpointsDir)
 	advises := func(err error) bool { return strings.Contains(err.Error(), "cluster import ") }
 	startWith := func(others ...string) func() error {
 		return func() error {

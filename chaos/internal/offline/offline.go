@@ -17,6 +17,7 @@ import (
 	"github.com/lockstep-raft/lockstep/chaos/history"
 	"github.com/lockstep-raft/lockstep/chaos/replay"
 	"github.com/lockstep-raft/lockstep/fsm"
+	"github.com/lockstep-raft/lockstep/internal/layout"
 	"github.com/lockstep-raft/lockstep/internal/logstore"
 	"github.com/lockstep-raft/lockstep/node"
 	"github.com/lockstep-raft/lockstep/raftguard"
@@ -194,20 +195,14 @@ func (o *operator) choose() (c checkpoint, ok bool) {
 	return newest[o.random.IntN(len(newest))], true
 }
 
-// Names in a replica's folder.
-const (
-	metaFile       = "node.json"
-	checkpointsDir = "checkpoints"
-)
-
 func (o *operator) copyReplica(c checkpoint) (*replicaCopy, error) {
 	dir := filepath.Join(o.Scratch, "copy")
 	to := &replicaCopy{original: c, dir: dir, log: filepath.Join(dir, replay.LogFile),
-		checkpoint: filepath.Join(dir, checkpointsDir, filepath.Base(c.dir))}
+		checkpoint: filepath.Join(dir, layout.CheckpointsDir, filepath.Base(c.dir))}
 	if err := os.CopyFS(to.checkpoint, os.DirFS(c.dir)); err != nil {
 		return nil, err
 	}
-	for _, name := range []string{metaFile, replay.LogFile} {
+	for _, name := range []string{layout.MetaFile, replay.LogFile} {
 		data, err := os.ReadFile(filepath.Join(c.of.Dir, name))
 		if err == nil {
 			err = os.WriteFile(filepath.Join(dir, name), data, 0o600)

@@ -18,6 +18,7 @@ import (
 
 	"github.com/lockstep-raft/lockstep/chaos/history"
 	"github.com/lockstep-raft/lockstep/chaos/replay"
+	"github.com/lockstep-raft/lockstep/internal/layout"
 	"github.com/lockstep-raft/lockstep/node"
 	"github.com/lockstep-raft/lockstep/snapshot"
 )
@@ -50,7 +51,7 @@ func stored(t *testing.T) Config {
 		}
 	}
 	var meta struct{ Cluster string }
-	text, err := os.ReadFile(filepath.Join(dir, metaFile))
+	text, err := os.ReadFile(filepath.Join(dir, layout.MetaFile))
 	must(t, errors.Join(err, json.Unmarshal(text, &meta)))
 	return Config{Cluster: meta.Cluster, Folders: []Folder{{Replica: 1, Name: "n1", Dir: dir}},
 		Scratch: filepath.Join(t.TempDir(), "scratch"), Seed: 1}
@@ -83,7 +84,7 @@ func TestCorruptCheckpointNeedsAFault(t *testing.T) {
 	for blamed, want := range map[bool]history.Outcome{false: history.Refused, true: history.OK} {
 		c := stored(t)
 		c.Folders[0].CorruptCheckpoint, c.Folders[0].CorruptLog = blamed, true
-		dirs, err := replay.ListCheckpoints(filepath.Join(c.Folders[0].Dir, checkpointsDir))
+		dirs, err := replay.ListCheckpoints(filepath.Join(c.Folders[0].Dir, layout.CheckpointsDir))
 		must(t, errors.Join(err, os.Truncate(filepath.Join(dirs[1], "table"), 10)))
 		if events := Inspect(t.Context(), c); events[len(events)-1].Outcome != want {
 			t.Errorf("with a fault %v: %s", blamed, events[len(events)-1].Words())

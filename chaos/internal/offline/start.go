@@ -10,6 +10,7 @@ import (
 	"github.com/hashicorp/raft"
 
 	"github.com/lockstep-raft/lockstep/internal/host/fsutil"
+	"github.com/lockstep-raft/lockstep/internal/layout"
 	"github.com/lockstep-raft/lockstep/internal/logstore"
 	"github.com/lockstep-raft/lockstep/memstore"
 	"github.com/lockstep-raft/lockstep/node"
@@ -75,8 +76,8 @@ func refuses(dir string, reported func(error) bool, attempt func() error) error 
 		return fmt.Errorf("it fails with the wrong error: %w", err)
 	}
 	after, _, err := fileSizes(dir)
-	delete(before, lockFile)
-	if delete(after, lockFile); err == nil && !maps.Equal(before, after) {
+	delete(before, layout.LockFile)
+	if delete(after, layout.LockFile); err == nil && !maps.Equal(before, after) {
 		err = errors.New("it is refused, but changes the folder")
 	}
 	return err
@@ -109,10 +110,8 @@ func start(c node.Config) error {
 	return err
 }
 
-const lockFile = "lock"
-
 func whileLocked(c *replicaCopy, _ *node.Config, start func() error) error {
-	lock, err := fsutil.TryLock(filepath.Join(c.dir, lockFile), 0o600)
+	lock, err := fsutil.TryLock(filepath.Join(c.dir, layout.LockFile), 0o600)
 	if err != nil {
 		return err
 	}
@@ -121,7 +120,7 @@ func whileLocked(c *replicaCopy, _ *node.Config, start func() error) error {
 
 func withMeta(edit func([]byte) []byte) func(*replicaCopy, *node.Config, func() error) error {
 	return func(c *replicaCopy, _ *node.Config, start func() error) error {
-		return withFile(filepath.Join(c.dir, metaFile), edit, start)
+		return withFile(filepath.Join(c.dir, layout.MetaFile), edit, start)
 	}
 }
 
@@ -138,7 +137,7 @@ func setField(name string, value any) func([]byte) []byte {
 
 func withNewerCheckpoint(c *replicaCopy, _ *node.Config, start func() error) error {
 	const versionAt = 8
-	return withFile(filepath.Join(c.checkpoint, "manifest"), func(manifest []byte) []byte {
+	return withFile(filepath.Join(c.checkpoint, layout.ManifestFile), func(manifest []byte) []byte {
 		manifest[versionAt] = newerVersion
 		manifest[len(manifest)-1]++ // with the old checksum, the version would count as corrupt
 		return manifest

@@ -12,6 +12,7 @@ import (
 	"github.com/lockstep-raft/lockstep/chaos/history"
 	"github.com/lockstep-raft/lockstep/chaos/replay"
 	"github.com/lockstep-raft/lockstep/fsm"
+	"github.com/lockstep-raft/lockstep/internal/layout"
 	"github.com/lockstep-raft/lockstep/node"
 	"github.com/lockstep-raft/lockstep/snapshot"
 )
@@ -80,7 +81,7 @@ func (j *journal) learn(under raft.LogStore) {
 
 // checkpoint returns the index and round of the newest checkpoint on disk, or zeros.
 func (j *journal) checkpoint() (index, round uint64) {
-	paths, err := replay.ListCheckpoints(filepath.Join(j.config.Dir, "checkpoints"))
+	paths, err := replay.ListCheckpoints(filepath.Join(j.config.Dir, layout.CheckpointsDir))
 	if err != nil || len(paths) == 0 {
 		return 0, 0
 	}

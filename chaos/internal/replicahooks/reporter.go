@@ -14,6 +14,7 @@ import (
 
 	"github.com/lockstep-raft/lockstep/chaos/history"
 	"github.com/lockstep-raft/lockstep/chaos/replay"
+	"github.com/lockstep-raft/lockstep/internal/layout"
 	"github.com/lockstep-raft/lockstep/node"
 	"github.com/lockstep-raft/lockstep/pagetrie"
 	"github.com/lockstep-raft/lockstep/snapshot"
@@ -51,7 +52,7 @@ const (
 
 func newReporter(n *node.Node, a *Agent) *reporter {
 	r := &reporter{config: a.config, node: n, address: n.HTTPAddr(), journal: a.journal, emit: a.out.emit,
-		known: map[string]bool{}, folder: watchedFolder{path: filepath.Join(a.config.Dir, "checkpoints")}}
+		known: map[string]bool{}, folder: watchedFolder{path: filepath.Join(a.config.Dir, layout.CheckpointsDir)}}
 	client := a.client
 	client.Addresses, client.Timeout = []string{r.address}, askWithin
 	r.client, _ = node.NewClient(client) // it cannot fail with a valid address and token
@@ -279,7 +280,7 @@ func (r *reporter) newCheckpoints(last uint64) {
 
 // quarantined lists the corrupt checkpoints that a node has quarantined, relative to its folder.
 func quarantined(dir string) []string {
-	corrupted, _ := fs.Glob(os.DirFS(dir), "checkpoints/damaged-*") // the pattern is valid
+	corrupted, _ := fs.Glob(os.DirFS(dir), layout.CheckpointsDir+"/"+layout.QuarantinePrefix+"*") // a valid pattern
 	return corrupted
 }
 
@@ -306,7 +307,7 @@ func (r *reporter) gauges(entries uint64) {
 			}
 		}
 	}
-	if left, err := fs.Glob(os.DirFS(r.folder.path), "tmp-*"); err == nil { // unfinished checkpoints
+	if left, err := fs.Glob(os.DirFS(r.folder.path), layout.TempPrefix+"*"); err == nil { // unfinished checkpoints
 		gauge("leftovers", uint64(len(left)))
 	}
 }

@@ -16,6 +16,7 @@ import (
 
 	"github.com/lockstep-raft/lockstep/chaos/history"
 	"github.com/lockstep-raft/lockstep/chaos/plan"
+	"github.com/lockstep-raft/lockstep/internal/layout"
 )
 
 // The parent sends one command per line of standard input. N identifies the fault, for "end".
@@ -243,7 +244,7 @@ func (f *storeFaults) full(err error) error {
 
 // limit caps the size of every file at the log's current size plus bytes.
 func (f *storeFaults) limit(bytes uint64) error {
-	info, err := os.Stat(filepath.Join(f.dir, "raft.db"))
+	info, err := os.Stat(filepath.Join(f.dir, layout.LogFile))
 	if err != nil {
 		return err
 	}

@@ -7,6 +7,7 @@ import (
 	"path/filepath"
 	"strings"
 
+	"github.com/lockstep-raft/lockstep/internal/layout"
 	"github.com/lockstep-raft/lockstep/node/internal/wire"
 	"github.com/lockstep-raft/lockstep/raftguard"
 )
@@ -68,7 +69,7 @@ func LostCommits(dir string) (lost []wire.LostCommitReport) {
 	entries, _ := os.ReadDir(filepath.Join(dir, QuarantineDir)) // usually there is none
 	for _, e := range entries {
 		folder := filepath.Join(dir, QuarantineDir, e.Name())
-		if reason, err := os.ReadFile(filepath.Join(folder, lostCommitFile)); err == nil {
+		if reason, err := os.ReadFile(filepath.Join(folder, layout.LostCommitsFile)); err == nil {
 			lost = append(lost, wire.LostCommitReport{Folder: folder, Reason: strings.TrimSpace(string(reason))})
 		}
 	}

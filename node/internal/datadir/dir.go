@@ -11,31 +11,20 @@ import (
 	"sync"
 
 	"github.com/lockstep-raft/lockstep/internal/host/fsutil"
+	"github.com/lockstep-raft/lockstep/internal/layout"
 	"github.com/lockstep-raft/lockstep/node/link"
 )
 
-// The layout of a data directory:
-//
-//	node.json     metadata: owner, format, cluster identity, members
-//	lock          locked with flock(2) while a process uses the directory
-//	joining       exists until a new replica has caught up; node.json records this too
-//	raft.db       log, term and vote, with checksums (packages logstore and raftguard)
-//	commit        the newest entry known to be committed; a hint that may be deleted
-//	checkpoints/  a snapshot.Store
-//	modules/      cache of compiled modules; may be deleted
-//	set-aside/    quarantined logs and checkpoints; a file LOST-COMMITS marks those that the cluster lacks
-//	evidence/     round-N/report.json for each divergence
 const (
-	MetaFile       = "node.json"
-	lockFile       = "lock"
-	RaftFile       = "raft.db"
-	CommitFile     = "commit"
-	lostCommitFile = "LOST-COMMITS"
-	CheckpointsDir = "checkpoints"
-	ModulesDir     = "modules"
-	EvidenceDir    = "evidence"
-	JoiningFile    = "joining"
-	QuarantineDir  = "set-aside"
+	// Names in a data directory; see package layout.
+	MetaFile       = layout.MetaFile
+	RaftFile       = layout.LogFile
+	CommitFile     = layout.CommitFile
+	CheckpointsDir = layout.CheckpointsDir
+	ModulesDir     = layout.ModulesDir
+	EvidenceDir    = layout.EvidenceDir
+	JoiningFile    = layout.JoiningFile
+	QuarantineDir  = layout.QuarantineDir
 
 	// Values of Meta.Joining: joiningNew for a new directory, and joiningStrictly after a quarantine. The latter is
 	// also written to JoiningFile.
@@ -130,8 +119,8 @@ func Open(path string, want Meta) (*Dir, error) {
 	if err := os.MkdirAll(abs, 0o755); err != nil {
 		return nil, fmt.Errorf("create data folder: %w", err)
 	}
-	untouched := isMissing(filepath.Join(abs, lockFile)) && isMissing(filepath.Join(abs, RaftFile))
-	lock, err := fsutil.TryLock(filepath.Join(abs, lockFile), 0o644)
+	untouched := isMissing(filepath.Join(abs, layout.LockFile)) && isMissing(filepath.Join(abs, RaftFile))
+	lock, err := fsutil.TryLock(filepath.Join(abs, layout.LockFile), 0o644)
 	if errors.Is(err, fsutil.ErrLocked) {
 		return nil, &DataDirError{abs, "is in use by another process: stop that node, or name another folder"}
 	}
@@ -149,7 +138,7 @@ func Open(path string, want Meta) (*Dir, error) {
 		if untouched {
 			// Remove the lock file that this call created: the next Open would take it as a sign that the log was
 			// deleted.
-			_ = os.Remove(d.File(lockFile))
+			_ = os.Remove(d.File(layout.LockFile))
 		}
 		return nil, errors.Join(err, lock.Close())
 	}
@@ -199,7 +188,7 @@ func (d *Dir) initialize(want Meta) error {
 // directory still counts as empty. Release 0.2.0 used the suffix ".new" for temporary files.
 func leftByInitialize(name string) bool {
 	switch name {
-	case lockFile, JoiningFile, JoiningFile + ".new", MetaFile + ".new":
+	case layout.LockFile, JoiningFile, JoiningFile + ".new", MetaFile + ".new":
 		return true
 	}
 	return fsutil.IsTemp(name, JoiningFile) || fsutil.IsTemp(name, MetaFile)

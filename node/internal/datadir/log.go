@@ -7,6 +7,7 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/lockstep-raft/lockstep/internal/layout"
 	"github.com/lockstep-raft/lockstep/internal/logstore"
 	"github.com/lockstep-raft/lockstep/raftguard"
 )
@@ -51,5 +52,7 @@ func (d *Dir) mayCreateLog(kind logstore.Kind) error {
 func (d *Dir) hasCheckpoint() bool {
 	// Errors are ignored: opening the checkpoint store has already reported them.
 	entries, _ := os.ReadDir(d.File(CheckpointsDir))
-	return slices.ContainsFunc(entries, func(e os.DirEntry) bool { return strings.HasPrefix(e.Name(), "checkpoint-") })
+	return slices.ContainsFunc(entries, func(e os.DirEntry) bool {
+		return strings.HasPrefix(e.Name(), layout.CheckpointPrefix)
+	})
 }

@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"github.com/lockstep-raft/lockstep/internal/host/fsutil"
+	"github.com/lockstep-raft/lockstep/internal/layout"
 	"github.com/lockstep-raft/lockstep/internal/logstore"
 	"github.com/lockstep-raft/lockstep/raftguard"
 )
@@ -21,7 +22,7 @@ func (d *Dir) Quarantine(kind logstore.Kind, reason error) (string, error) {
 		return "", err
 	}
 	if lost, ok := errors.AsType[*raftguard.LostCommitError](reason); ok {
-		if err := WriteFileSynced(filepath.Join(where, lostCommitFile), []byte(lost.Error()+"\n")); err != nil {
+		if err := WriteFileSynced(filepath.Join(where, layout.LostCommitsFile), []byte(lost.Error()+"\n")); err != nil {
 			return "", err
 		}
 	}

@@ -7,6 +7,7 @@ import (
 	"unicode"
 
 	"github.com/lockstep-raft/lockstep/internal/host/fsutil"
+	"github.com/lockstep-raft/lockstep/internal/layout"
 	"github.com/lockstep-raft/lockstep/internal/logstore"
 )
 
@@ -50,7 +51,7 @@ func SingleReplicaAdvice(dir, cluster, id string) string {
 // rescuable reports whether a state can be rebuilt from a data directory: it has a checkpoint, or a log that starts at
 // index 1.
 func rescuable(dir string) bool {
-	if len(fsutil.Glob(dir, CheckpointsDir, "checkpoint-*", "manifest")) > 0 {
+	if len(fsutil.Glob(dir, CheckpointsDir, layout.CheckpointPrefix+"*", layout.ManifestFile)) > 0 {
 		return true
 	}
 	logs, err := logstore.Salvage(filepath.Join(dir, RaftFile))

@@ -4,6 +4,7 @@ import (
 	"path/filepath"
 
 	"github.com/lockstep-raft/lockstep/internal/host/fsutil"
+	"github.com/lockstep-raft/lockstep/internal/layout"
 	"github.com/lockstep-raft/lockstep/internal/logstore"
 	"github.com/lockstep-raft/lockstep/node/internal/wire"
 	"github.com/lockstep-raft/lockstep/snapshot"
@@ -27,7 +28,7 @@ func BestQuarantined(dir string) *wire.FolderReport {
 // newest checkpoint and the intact log entries that follow. It writes nothing.
 func Extent(folder string) wire.FolderReport {
 	r := wire.FolderReport{Folder: folder}
-	checkpoints := fsutil.Glob(folder, CheckpointsDir, "checkpoint-*")
+	checkpoints := fsutil.Glob(folder, CheckpointsDir, layout.CheckpointPrefix+"*")
 	for _, path := range checkpoints {
 		c, err := snapshot.OpenDir(path)
 		if err != nil {

@@ -12,6 +12,7 @@ import (
 
 	"github.com/lockstep-raft/lockstep/fsm"
 	"github.com/lockstep-raft/lockstep/internal/host/fsutil"
+	"github.com/lockstep-raft/lockstep/internal/layout"
 	"github.com/lockstep-raft/lockstep/internal/logstore"
 	"github.com/lockstep-raft/lockstep/internal/logstore/wal"
 	"github.com/lockstep-raft/lockstep/node/logfile"
@@ -116,7 +117,7 @@ func (v *tally) verdict() error {
 
 func checkCheckpointVersions(dir string) error {
 	var seen tally
-	for _, folder := range fsutil.Glob(dir, "checkpoint-*") {
+	for _, folder := range fsutil.Glob(dir, layout.CheckpointPrefix+"*") {
 		err := snapshot.CheckVersions(folder)
 		if err == nil {
 			_, err = fsm.TableVersion(folder)
