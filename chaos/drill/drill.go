@@ -176,12 +176,23 @@ func Run(ctx context.Context, d Drill, c Config) Result {
 		err = r.rehearse(d)
 	}
 	result := r.conclude(ctx, d.Name, err)
-	if replied, sent := result.Replied(); result.Verdict == Passed && sent > 0 && replied == 0 {
+	switch replied, sent := result.Replied(); {
+	case result.Verdict != Passed:
+	case sent > 0 && replied == 0:
 		result.Verdict, result.Reason = Undecided, "the replicas agree, but no message to your canisters got a reply"
+	case sent == 0 && r.cfg.Load != nil:
+		result.Facts = append(result.Facts, "WARNING: "+noReply)
 	}
 	result.Elapsed = time.Since(began)
 	return result
 }
+
+// noCanisters is the reason why a drill on an empty stored state is undecided. Such a state is often the backup of the
+// wrong cluster, or of one that has lost its data.
+const noCanisters = "the stored state has no canisters, so there is nothing to check"
+
+// noReply is the warning of a drill that has checked a stored state without running it.
+const noReply = "no message to your canisters got a reply: their stored state was checked, but not that they work"
 
 // conclude closes the harness, which may be nil, and returns the result of a drill that ended with err.
 func (r *harness) conclude(ctx context.Context, name string, err error) Result {

@@ -105,6 +105,9 @@ func (r *harness) populate(d Drill) error {
 			return err
 		}
 	}
+	if r.cfg.Load.Start() != nil && len(r.cfg.Load.Modules) == 0 {
+		return undecided("%s; without --data, a drill uses built-in ones", noCanisters)
+	}
 	if err := r.found(newNames(max(d.nodes, r.cfg.Nodes, 3))); err != nil {
 		return err
 	}

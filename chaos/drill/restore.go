@@ -56,6 +56,13 @@ func Restore(ctx context.Context, c RestoreConfig) RestoreResult {
 	if x.out.Verdict == Passed {
 		x.out.object(x.objections())
 	}
+	switch replied, _ := x.out.Replied(); {
+	case x.out.Verdict != Passed:
+	case len(x.out.Canisters) == 0:
+		x.out.Verdict, x.out.Reason = Undecided, "it restores, but "+noCanisters
+	case replied == 0:
+		x.out.Notes = append(x.out.Notes, noReply)
+	}
 	return x.out
 }
 
@@ -252,7 +259,7 @@ func unanswered(result *Result) string {
 // objections returns the reasons why a completed restore still fails the drill.
 func (x *restoration) objections() (reasons []string) {
 	if x.state.Corrupt {
-		reasons = append(reasons, "parts of the source are corrupt, and only the rest was restored")
+		reasons = append(reasons, "parts of the source are corrupt or unreadable, and only the rest was restored")
 	}
 	if x.state.Differs > 0 {
 		reasons = append(reasons, fmt.Sprintf("from round %d on, the restored state is not the cluster's", x.state.Differs))

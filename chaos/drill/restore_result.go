@@ -29,7 +29,7 @@ type RestoreResult struct {
 	// Bytes is the size of the state on one replica's disk.
 	Bytes     uint64             `json:"bytes,omitempty"`
 	Canisters []RestoredCanister `json:"canisters,omitempty"`
-	// Notes describe the parts of the source folder that were not restored.
+	// Notes describe the parts of the source folder that were not restored, and what the drill could not check.
 	Notes []string `json:"notes,omitempty"`
 	// Nodes is the number of restored replicas.
 	Nodes int `json:"nodes,omitempty"`
