@@ -20,7 +20,7 @@ import (
 //  2. If the faults are few and the sampler has all their addresses, nothing is scanned: the addresses identify the
 //     written pages.
 //  3. Otherwise the tracker scans the pages that the last message of this kind wrote. That suffices if the scan finds
-//     as many written pages as there were faults.
+//     as many dirty pages as there were faults.
 //  4. Failing that, it scans the whole memory.
 //
 // A cold memory that the guest fills sequentially is prefaulted. In an armed memory, chunks in which the guest writes
@@ -264,7 +264,7 @@ func (t *adaptive) audit(found []uint32) error {
 		}
 		for _, w := range runs {
 			for p := w.Start; p < w.End; p++ {
-				if !t.isOpen(p) {
+				if !t.isOpen(p) && !t.m.unchanged(p) {
 					return errUnaccounted
 				}
 			}

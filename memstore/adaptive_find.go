@@ -100,7 +100,8 @@ func (t *adaptive) opensBetween(from, to uint32) bool {
 }
 
 // findPredicted implements find by scanning only the pages that the last message of this kind wrote. done is true if
-// the number found written equals the number of faults, so that no other page can have been written.
+// the number found dirty equals the number of faults, so that no other page can have been written. A page that is marked
+// as written but has its old bytes accounts for no fault: the kernel may have dropped its protection.
 func (t *adaptive) findPredicted(found []uint32, faults uint64) (_ []uint32, done bool, err error) {
 	last := t.kind.last
 	if len(last) == 0 || uint64(len(last)) < faults || !t.few(len(last)) {
@@ -116,7 +117,8 @@ func (t *adaptive) findPredicted(found []uint32, faults uint64) (_ []uint32, don
 			return found, false, err
 		}
 	}
-	if found = t.appendArmed(found, runs); uint64(len(found)-n) != faults {
+	found = t.appendArmed(found, runs)
+	if uint64(len(found)-n) != faults || slices.ContainsFunc(found[n:], t.m.unchanged) {
 		return found[:n], false, nil
 	}
 	return found, true, t.settle(found)

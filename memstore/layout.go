@@ -251,6 +251,9 @@ func (m *Memory) usable(r PageRun) error {
 	return nil
 }
 
+// unchanged reports whether page i of the live memory has the bytes of m.version.
+func (m *Memory) unchanged(i uint32) bool { return pageEqual(m.page(i), m.old(i)) }
+
 // put restores page i of the live memory from m.version. It reports whether the page differed.
 func (m *Memory) put(i uint32) bool {
 	if PageCount(i) >= m.size {

@@ -69,8 +69,21 @@ func (m *Memory) uffdCall(request uintptr, name string, r PageRun, mode uint64) 
 //
 // It also registers the rest of the reservation, so that later growth extends the same kernel mapping. Pages that are
 // written before they are registered remain a mapping of their own, and each mapping slows every full scan.
+//
+// The range is excluded from kernel samepage merging (KSM), which prctl(PR_SET_MEMORY_MERGE) or systemd's MemoryKSM
+// enables for all mappings of a process. Many kernels drop the write protection of a page that they merge.
 func (m *Memory) watch(r PageRun) error {
-	return m.uffdCall(uffdioRegister, "UFFDIO_REGISTER", PageRun{r.Start, uint32(m.reserved)}, uffdRegisterWP)
+	r.End = uint32(m.reserved)
+	if r.Start >= r.End {
+		return nil
+	}
+	start, length := m.addr(r.Start), uintptr(r.pages())<<pageShift
+	m.stats.Syscalls++
+	// The kernel fails with ENOMEM or EAGAIN if it cannot undo a merge. Other errors mean that it has no KSM.
+	if err := madviseRaw(start, length, unix.MADV_UNMERGEABLE); err == unix.ENOMEM || err == unix.EAGAIN {
+		return mapError("madvise(MADV_UNMERGEABLE)", start, length, err)
+	}
+	return m.uffdCall(uffdioRegister, "UFFDIO_REGISTER", r, uffdRegisterWP)
 }
 
 // unwatch undoes watch.
