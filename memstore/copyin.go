@@ -3,12 +3,16 @@
 package memstore
 
 import (
+	"math"
 	"runtime"
+	"runtime/debug"
 	"sync"
 	"sync/atomic"
 	"time"
 
 	"golang.org/x/sys/unix"
+
+	"github.com/lockstep-raft/lockstep/internal/host/hostlimit"
 )
 
 const (
@@ -18,18 +22,20 @@ const (
 	copyInLongest = 16 * time.Millisecond // the worker's longest sleep between checks for an idle moment
 )
 
-// copyInPages counts the pages copied in by all memories of the process. copyInLimit caps it at an eighth of the host's
-// memory.
+// copyInPages counts the pages copied in by all memories of the process. copyInLimit caps it at an eighth of the
+// process's memory: GOMEMLIMIT if that is set, or else the limit of the host or the cgroup. A simulation sets the
+// former, so that its course does not depend on the host.
 var (
 	copyInPages atomic.Int64
-	copyInLimit = sync.OnceValue(func() int64 {
-		var info unix.Sysinfo_t
-		if unix.Sysinfo(&info) != nil {
-			return 0
-		}
-		return int64(uint64(info.Totalram) * uint64(info.Unit) / 8 / PageSize)
-	})
+	copyInLimit = sync.OnceValue(func() int64 { return copyInShare(debug.SetMemoryLimit(-1), hostlimit.Memory) })
 )
+
+func copyInShare(goLimit int64, hostMemory func() int64) (pages int64) {
+	if goLimit == math.MaxInt64 {
+		goLimit = hostMemory()
+	}
+	return goLimit / 8 / PageSize
+}
 
 // copyQueue lists the memories of a Store that have pages to copy in. Its worker goroutine exits when the queue is
 // empty.

@@ -4,6 +4,7 @@ package memstore
 
 import (
 	"errors"
+	"math"
 	"testing"
 	"time"
 )
@@ -183,5 +184,18 @@ func TestCopyInWaitsForProof(t *testing.T) {
 	s.CopyIn(time.Minute)
 	if got := m.Stats().BroughtIn; got != 511 {
 		t.Errorf("%d pages were brought in after the proof, want 511", got)
+	}
+}
+
+func TestCopyInFollowsTheMemoryLimit(t *testing.T) {
+	if got := copyInShare(math.MaxInt64, func() int64 { return 256 << 20 }); got != 32<<20/PageSize {
+		t.Errorf("%d pages in a cgroup of 256 MiB, want 32 MiB", got)
+	}
+	host := func() int64 {
+		t.Error("the host was asked although GOMEMLIMIT is set, so a simulation depends on its mount table")
+		return 0
+	}
+	if got := copyInShare(1<<30, host); got != 128<<20/PageSize {
+		t.Errorf("%d pages with GOMEMLIMIT=1GiB, want 128 MiB", got)
 	}
 }

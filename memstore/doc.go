@@ -62,7 +62,8 @@
 // the first writes (copyin.go). A message that arrives meanwhile waits until the current 64 pages are copied, about 100
 // us. The worker pauses while any memory of the Store runs a message, or a checkpoint file is being verified. Queries,
 // memories that are only read, and memories under 1 MiB get no copy-in. The copies take at most 512 MiB per memory
-// (CopyInConfig), and an eighth of the machine's memory per process. Detach frees them.
+// (CopyInConfig), and per process an eighth of GOMEMLIMIT, or else of the host's or the cgroup's memory. Detach frees
+// them.
 //
 // Candidates are compared in batches (compare_unsafe.go). A first pass compares one 64-byte line of each page: the line
 // of its last difference or of its fault. Pages that are equal there are then compared in full. Package

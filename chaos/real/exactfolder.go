@@ -14,7 +14,6 @@ import (
 	"path/filepath"
 	"strings"
 	"sync"
-	"syscall"
 
 	"github.com/lockstep-raft/lockstep/canister"
 	"github.com/lockstep-raft/lockstep/canister/program"
@@ -26,6 +25,7 @@ import (
 	"github.com/lockstep-raft/lockstep/chaos/tempdir"
 	"github.com/lockstep-raft/lockstep/fsm"
 	"github.com/lockstep-raft/lockstep/internal/host/fsutil"
+	"github.com/lockstep-raft/lockstep/internal/host/hostlimit"
 )
 
 // workFolder is the working directory of a driver. Its contents depend only on the plan and the load.
@@ -37,9 +37,9 @@ type workFolder struct {
 // newWorkFolder creates a driver's directory, in memory if possible: while one thread waits for a disk, all do. The
 // caller must call remove.
 func (t *Tracer) newWorkFolder(ctx context.Context, p *plan.Plan, o Options) (w *workFolder, err error) {
-	const inMemory, prefix = "/dev/shm", "lockstep-exact-"
+	const prefix = "lockstep-exact-"
 	w = new(workFolder)
-	if o.Scratch == "" && !o.Load.Start().Large() && hasRoom(inMemory) {
+	if inMemory := hostlimit.SharedMemoryDir(); inMemory != "" && o.Scratch == "" && !o.Load.Start().Large() {
 		w.Dir, _ = tempdir.Make(inMemory, prefix) // or else on disk
 	}
 	if w.Dir == nil {
@@ -212,12 +212,4 @@ func completeHeader(path string, o Options) error {
 		}
 		return errors.Join(err, f.Chmod(0o644))
 	})
-}
-
-// hasRoom reports whether a folder's file system has room for the replicas of several runs. Containers often have a
-// /dev/shm of 64 MiB.
-func hasRoom(dir string) bool {
-	const enough = 2 << 30
-	var disk syscall.Statfs_t
-	return syscall.Statfs(dir, &disk) == nil && disk.Bavail*uint64(disk.Bsize) >= enough
 }

@@ -13,6 +13,7 @@ import (
 
 	"golang.org/x/sys/unix"
 
+	"github.com/lockstep-raft/lockstep/internal/host/hostlimit"
 	"github.com/lockstep-raft/lockstep/memstore"
 )
 
@@ -187,7 +188,7 @@ func shortMessage(err error) string {
 	return err.Error()
 }
 
-// AvailableMemory returns the host's available memory in bytes.
+// AvailableMemory returns the host's available memory in bytes, or the cgroup's limit if that is less.
 func AvailableMemory() uint64 {
 	info, err := os.ReadFile("/proc/meminfo")
 	if err != nil {
@@ -196,7 +197,7 @@ func AvailableMemory() uint64 {
 	for line := range strings.Lines(string(info)) {
 		var kib uint64
 		if n, _ := fmt.Sscanf(line, "MemAvailable: %d kB", &kib); n == 1 {
-			return kib << 10
+			return min(kib<<10, uint64(hostlimit.Memory()))
 		}
 	}
 	return 0

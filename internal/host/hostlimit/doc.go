@@ -1,4 +1,5 @@
-// Package hostlimit identifies the operating system limit that caused an error, and the setting that raises it.
+// Package hostlimit identifies the operating system limit that caused an error, and the setting that raises it. It
+// also reads the limits that budgets follow: open files, memory and shared memory.
 //
 // The kernel reports only "too many open files" or "cannot allocate memory". Errors are explained where they leave the
 // program: in a replica's state and log, in answers to clients, and on the command line. They are recognised by their

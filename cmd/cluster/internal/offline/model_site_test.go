@@ -21,6 +21,7 @@ import (
 
 	"github.com/lockstep-raft/lockstep/cmd/cluster/internal/cli"
 	"github.com/lockstep-raft/lockstep/cmd/cluster/internal/ctl"
+	"github.com/lockstep-raft/lockstep/internal/host/hostlimit"
 	"github.com/lockstep-raft/lockstep/memstore"
 	"github.com/lockstep-raft/lockstep/node"
 )
@@ -59,7 +60,7 @@ type site struct {
 
 // atSite calls do with a cluster of three members that has the ledger's canister.
 func atSite(t *testing.T, seed uint64, do func(*site)) {
-	root, err := os.MkdirTemp("/dev/shm", "lockstep-site-") // syncs cost nothing there
+	root, err := os.MkdirTemp(hostlimit.SharedMemoryDir(), "lockstep-site-") // syncs cost nothing there
 	if err != nil {
 		root = t.TempDir()
 	}
