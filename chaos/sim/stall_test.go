@@ -5,6 +5,7 @@ import (
 	"io"
 	"os"
 	"path/filepath"
+	"runtime"
 	"strings"
 	"testing"
 	"testing/synctest"
@@ -44,6 +45,7 @@ func init() {
 	testSeams[spinsWhenHealed] = func() *Seams {
 		return &Seams{Event: func(e *history.Event) bool {
 			for e.Kind == history.Healed {
+				runtime.Gosched()
 			}
 			return true
 		}}
