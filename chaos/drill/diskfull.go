@@ -10,6 +10,7 @@ import (
 	"strings"
 	"syscall"
 
+	"github.com/lockstep-raft/lockstep/internal/host/hostlimit"
 	"github.com/lockstep-raft/lockstep/internal/layout"
 	"github.com/lockstep-raft/lockstep/node"
 )
@@ -37,12 +38,8 @@ func diskFull(r *harness) error {
 		return err
 	}
 	mib := 32 + 3*(room>>20) // enough for the files that are there, one more checkpoint and a merge
-	var machine syscall.Sysinfo_t
-	if err := syscall.Sysinfo(&machine); err != nil {
-		return err
-	}
-	if memory := int64(machine.Totalram) * int64(machine.Unit) >> 20; mib > memory/4 {
-		return skipped("the small disk is in memory and would take %d MiB, over a quarter of the machine's %d", mib, memory)
+	if memory := hostlimit.Memory() >> 20; mib > memory/4 {
+		return skipped("the small disk is in memory and would take %d MiB, over a quarter of the %d available", mib, memory)
 	}
 	script := fmt.Sprintf(`mount -t tmpfs -o size=%dm none "$0" && cp -a "$1/." "$0" && mount --bind "$0" "$1" && shift && exec "$@"`, mib)
 	r.wrap[v] = []string{"unshare", "-Urm", "sh", "-c", script, small, r.dir(v, layout.CheckpointsDir)}

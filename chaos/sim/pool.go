@@ -18,6 +18,7 @@ import (
 	"github.com/lockstep-raft/lockstep/chaos/plan"
 	"github.com/lockstep-raft/lockstep/chaos/tempdir"
 	"github.com/lockstep-raft/lockstep/chaos/workload"
+	"github.com/lockstep-raft/lockstep/internal/host/hostlimit"
 )
 
 // Job is one plan to run in a child process.
@@ -103,11 +104,11 @@ func LimitOf(p *plan.Plan) time.Duration {
 }
 
 // TempPool returns a Pool with a temporary folder for the replicas' files and compiled modules, on an in-memory file
-// system if there is one. The caller must call remove. If the process is killed, the next call to TempPool removes the
-// folder.
+// system if there is one with enough room. The caller must call remove. If the process is killed, the next call to
+// TempPool removes the folder.
 func TempPool() (pool *Pool, remove func() error, err error) {
-	const inMemory, prefix = "/dev/shm", "lockstep-sim-"
-	dir, err := tempdir.Make(inMemory, prefix)
+	const prefix = "lockstep-sim-"
+	dir, err := tempdir.Make(hostlimit.SharedMemoryDir(), prefix)
 	if err != nil {
 		dir, err = tempdir.Make("", prefix)
 	}
