@@ -4,6 +4,7 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/lockstep-raft/lockstep/internal/dev/facility"
 	"github.com/lockstep-raft/lockstep/memstore"
 )
 
@@ -53,6 +54,11 @@ func TestRollbackAfterGrowthCostsTouchedPages(t *testing.T) {
 			continue
 		}
 		t.Run(string(tracker), func(t *testing.T) {
+			readsPagemap := tracker == memstore.TrackerCow || tracker == memstore.TrackerUffd ||
+				tracker == memstore.TrackerAdaptive
+			if choice := memstore.Probe(); readsPagemap && choice.Tracker == memstore.TrackerCompare {
+				facility.Skip(t, choice.Missing, facility.Pagemap)
+			}
 			s := plainSetup()
 			s.tracker = tracker
 			r := installGrowing(t, s, "i32")

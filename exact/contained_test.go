@@ -108,6 +108,7 @@ func asOrdinaryUser(t *testing.T, args ...string) (command *exec.Cmd, user int) 
 // TestInAContainer: runs are exact for an ordinary user, where the system neither fixes addresses nor hands out others'
 // descriptors.
 func TestInAContainer(t *testing.T) {
+	needTracing(t)
 	for _, subject := range []string{"addresses", "sockets", "children"} {
 		command, _ := asOrdinaryUser(t, "subject", "starts", subject)
 		var out bytes.Buffer
@@ -125,6 +126,7 @@ func TestInAContainer(t *testing.T) {
 
 // TestMissingPermissionIsNamed: the error says what the system does not permit.
 func TestMissingPermissionIsNamed(t *testing.T) {
+	needTracing(t)
 	for name, call := range map[string]uint32{"ptrace": syscall.SYS_PTRACE, "seccomp": sysSeccomp, "process_vm_readv": sysProcessVMReadv} {
 		command := exec.Command(os.Args[0], "subject", "starts", "exit")
 		command.SysProcAttr = &syscall.SysProcAttr{}

@@ -38,6 +38,7 @@ func output(t *testing.T, name string, seed uint64) string {
 
 // TestSameSeedSameRun: whatever is chance in a program comes from the seed alone.
 func TestSameSeedSameRun(t *testing.T) {
+	needTracing(t)
 	for _, c := range []struct {
 		name    string
 		differs bool // from seed to seed
@@ -71,6 +72,7 @@ func TestSameSeedSameRun(t *testing.T) {
 
 // TestWaitingInACallLetsOthersGoOn: also if a goroutine makes that call, and not Go's scheduler.
 func TestWaitingInACallLetsOthersGoOn(t *testing.T) {
+	needTracing(t)
 	if out := output(t, "polls", 1); out != "1 <nil> <nil>\nothers go on: true\n1h0m0s\n" {
 		t.Error(out)
 	}
@@ -81,6 +83,7 @@ func TestWaitingInACallLetsOthersGoOn(t *testing.T) {
 
 // TestNobodyIsNice: one thread runs at a time, and a nice one would hold up all others on a busy machine.
 func TestNobodyIsNice(t *testing.T) {
+	needTracing(t)
 	now, _ := syscall.Getpriority(syscall.PRIO_PROCESS, 0)
 	if out := output(t, "nice", 1); out != fmt.Sprintln(nil, 20-now) {
 		t.Error(out)
@@ -90,6 +93,7 @@ func TestNobodyIsNice(t *testing.T) {
 // TestSleepTakesNoTime: the program's clock goes on at once when nobody can go on, and starts at the same date each
 // time.
 func TestSleepTakesNoTime(t *testing.T) {
+	needTracing(t)
 	out := output(t, "clock", 1)
 	if !strings.HasPrefix(out, "2026-01-01 00:00:0") || !strings.Contains(out, " 2h0m0.") {
 		t.Errorf("two sleeps of an hour: %s", out)
@@ -98,6 +102,7 @@ func TestSleepTakesNoTime(t *testing.T) {
 
 // TestLooksAtTheClockAreQuick: tests of rate limiters count on it.
 func TestLooksAtTheClockAreQuick(t *testing.T) {
+	needTracing(t)
 	if output(t, "glances", 1) != "true" {
 		t.Error("a thousand calls of time.Now took a millisecond of the program's time")
 	}
@@ -105,6 +110,7 @@ func TestLooksAtTheClockAreQuick(t *testing.T) {
 
 // TestClockNeverGoesBack: the turns of Go's monitor take no time for others, also if one of them goes on in between.
 func TestClockNeverGoesBack(t *testing.T) {
+	needTracing(t)
 	for seed := range uint64(8) {
 		var out bytes.Buffer
 		command := exec.Command(os.Args[0], "subject", "onward")
@@ -121,6 +127,7 @@ func TestClockNeverGoesBack(t *testing.T) {
 
 // TestTimePassesForALoopThatNeverEnds: a test binary's deadline ends it.
 func TestTimePassesForALoopThatNeverEnds(t *testing.T) {
+	needTracing(t)
 	if out := output(t, "forever", 1); out != "a minute\n" {
 		t.Error(out)
 	}
@@ -129,6 +136,7 @@ func TestTimePassesForALoopThatNeverEnds(t *testing.T) {
 // TestGoroutinesThatComputeTakeTurns: one that sleeps goes on in time, though all calls come from the collector while
 // no goroutine runs.
 func TestGoroutinesThatComputeTakeTurns(t *testing.T) {
+	needTracing(t)
 	if out := output(t, "crowd", 1); !strings.HasPrefix(out, "true ") {
 		t.Errorf("a sleep of 50 ms took %s", out)
 	}
@@ -136,6 +144,7 @@ func TestGoroutinesThatComputeTakeTurns(t *testing.T) {
 
 // TestTheProgramEndsAsItDoes: its exit code, or the signal that killed it, is what cmd.Wait says.
 func TestTheProgramEndsAsItDoes(t *testing.T) {
+	needTracing(t)
 	for name, want := range map[string]string{"exit": "exit status 7", "killed": "signal: killed"} {
 		r, err := Start(exec.Command(os.Args[0], "subject", name), Options{})
 		if err != nil {
@@ -152,6 +161,7 @@ func TestTheProgramEndsAsItDoes(t *testing.T) {
 
 // TestInput: standard input arrives whole.
 func TestInput(t *testing.T) {
+	needTracing(t)
 	command := exec.Command(os.Args[0], "subject", "input")
 	command.Stdin = strings.NewReader(strings.Repeat("x", 1<<17))
 	out, errs := new(bytes.Buffer), new(bytes.Buffer)
@@ -167,6 +177,7 @@ func TestInput(t *testing.T) {
 
 // TestSignalReachesTheProgram: also when all of its threads wait.
 func TestSignalReachesTheProgram(t *testing.T) {
+	needTracing(t)
 	command := exec.Command(os.Args[0], "subject", "interrupt")
 	pipe, err := command.StdoutPipe()
 	if err != nil {
@@ -190,6 +201,7 @@ func TestSignalReachesTheProgram(t *testing.T) {
 
 // TestSignalReachesAProgramThatReads: it waits in a call that only the world outside ends.
 func TestSignalReachesAProgramThatReads(t *testing.T) {
+	needTracing(t)
 	from, to, err := os.Pipe()
 	if err != nil {
 		t.Fatal(err)
@@ -216,6 +228,7 @@ func TestSignalReachesAProgramThatReads(t *testing.T) {
 // TestTheProgramMakesItsRandomBytes: they are those that a call is answered with, and no call is made for them where
 // the vDSO has the function.
 func TestTheProgramMakesItsRandomBytes(t *testing.T) {
+	needTracing(t)
 	c, err := newClock(false)
 	if err != nil {
 		t.Fatal(err)

@@ -30,6 +30,7 @@ func init() {
 
 // TestHangs: a program is deadlocked only if nothing outside the run can wake it.
 func TestHangs(t *testing.T) {
+	needTracing(t)
 	for name, want := range map[string]FindingKind{
 		"own pipe": Deadlock, "stuck child": Deadlock,
 		"serves": Unfinished, "interrupt": Unfinished, "inherited pipe": Unfinished, "spins": Unfinished,
@@ -57,6 +58,7 @@ func TestHangs(t *testing.T) {
 
 // TestKillFromOutside: the run ends with its root process, and leaves no child.
 func TestKillFromOutside(t *testing.T) {
+	needTracing(t)
 	command := exec.Command("sh", "-c", "sleep infinity & echo ready; wait")
 	lines := bufio.NewScanner(must(command.StdoutPipe()))
 	r := must(Start(command, Options{}))

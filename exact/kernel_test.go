@@ -19,6 +19,8 @@ import (
 	"syscall"
 	"testing"
 	"time"
+
+	"github.com/lockstep-raft/lockstep/internal/dev/facility"
 )
 
 // kernelCalls are correct programs that wait, signal or read the time through the kernel, each with its output.
@@ -178,9 +180,15 @@ func childFile() {
 
 // TestKernelCalls: waits end when they would without the scheduler, by the virtual clock.
 func TestKernelCalls(t *testing.T) {
+	needTracing(t)
 	for name, c := range kernelCalls {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
+			if name == "socket timeout" { // the scheduler reads the timeout from a copy of the descriptor
+				own, err := takeDescriptor(os.Getpid(), syscall.Stdout)
+				facility.Require(t, err, facility.PidfdGetfd)
+				must(0, syscall.Close(own))
+			}
 			var out bytes.Buffer
 			command := exec.Command(must(os.Executable()), "subject", "kernel", name)
 			command.Dir, command.Stdout, command.Stderr = t.TempDir(), &out, &out
@@ -200,6 +208,7 @@ func TestKernelCalls(t *testing.T) {
 
 // TestComputingChild: a timer of one process limits how long another computes undisturbed.
 func TestComputingChild(t *testing.T) {
+	needTracing(t)
 	if testing.Short() {
 		t.Skip("computes for a second")
 	}
@@ -224,6 +233,7 @@ func init() {
 
 // TestKillsRepeat: the threads make the same calls at the same times, however fast the kernel ends the child.
 func TestKillsRepeat(t *testing.T) {
+	needTracing(t)
 	event := regexp.MustCompile(`(?m)^\d+ thread \d+ (call \d+|away|signal)`) // without arguments, which hold PIDs
 	var first []string
 	for i := range 12 {
@@ -239,6 +249,7 @@ func TestKillsRepeat(t *testing.T) {
 
 // TestLockOfAnotherProgram: the clock does not jump to a deadline while a process outside the run holds a file lock.
 func TestLockOfAnotherProgram(t *testing.T) {
+	needTracing(t)
 	t.Parallel()
 	lock := must(os.Create(filepath.Join(t.TempDir(), "lock")))
 	must(0, syscall.Flock(int(lock.Fd()), syscall.LOCK_EX))
@@ -280,6 +291,7 @@ func twoNetworks() {
 // TestPrivateNetwork: it works for an ordinary user, whose children share the clock. Where it is forbidden, Lacks says
 // so.
 func TestPrivateNetwork(t *testing.T) {
+	needTracing(t)
 	command, user := asOrdinaryUser(t, "subject", "networks")
 	var out bytes.Buffer
 	command.Stdout, command.Stderr = &out, &out
@@ -290,7 +302,7 @@ func TestPrivateNetwork(t *testing.T) {
 	command, _ = asOrdinaryUser(t, "subject", "networks")
 	got, err := command.CombinedOutput()
 	if bytes.Contains(got, []byte(lackOfNetwork)) {
-		t.Skip("this system forbids user namespaces")
+		facility.Skip(t, string(got), facility.Namespaces)
 	}
 	if want := strings.Repeat(fmt.Sprintln(user, true, 1), 2); err != nil || string(got) != want {
 		t.Errorf("got %q, %v; want %q", got, err, want)

@@ -239,6 +239,7 @@ func repeats(t *testing.T, o Options, args ...string) (r *Run) {
 // TestWorkersRepeat: workers that run until a flag is set make the same number of laps in each run, at least as many as
 // in a plain run, and without a stop for each.
 func TestWorkersRepeat(t *testing.T) {
+	needTracing(t)
 	if testing.Short() {
 		t.Skip("each run computes for a second")
 	}
@@ -252,6 +253,7 @@ func TestWorkersRepeat(t *testing.T) {
 
 // TestWorkersBeatTimeouts: a test may wait for a worker's result with a timeout, be it short or long.
 func TestWorkersBeatTimeouts(t *testing.T) {
+	needTracing(t)
 	for name := range workers {
 		for _, timeout := range []string{"1ms", "5s"} {
 			if out, warnings := warningsOf(t, nil, "awaited", name, timeout); out != "" || len(warnings) > 0 {
@@ -262,10 +264,14 @@ func TestWorkersBeatTimeouts(t *testing.T) {
 }
 
 // TestJournalOmitsTheWatchdog: its stops depend on the host's speed, and change nothing.
-func TestJournalOmitsTheWatchdog(t *testing.T) { repeats(t, Options{}, "rare clock") }
+func TestJournalOmitsTheWatchdog(t *testing.T) {
+	needTracing(t)
+	repeats(t, Options{}, "rare clock")
+}
 
 // TestFiniteLoopsTakeNoTime: a loop that is wrongly taken for a worker would make its test time out.
 func TestFiniteLoopsTakeNoTime(t *testing.T) {
+	needTracing(t)
 	for name := range finite {
 		if out, warnings := warningsOf(t, nil, "finite", name); out != "true" || len(warnings) > 0 {
 			t.Errorf("%s: %q, doubts %q", name, out, warnings)

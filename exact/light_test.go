@@ -11,6 +11,7 @@ import (
 
 // TestLightRunsAreExact: a program that is not traced repeats all the same, also when its threads come and go.
 func TestLightRunsAreExact(t *testing.T) {
+	needTracing(t)
 	for _, name := range []string{"maps", "select", "random", "clock", "addresses", "threads"} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
@@ -38,6 +39,7 @@ func TestLightRunsAreExact(t *testing.T) {
 
 // TestLightRunsDoNotKnowTheirPath: its length would decide what is allocated where.
 func TestLightRunsDoNotKnowTheirPath(t *testing.T) {
+	needTracing(t)
 	var out bytes.Buffer
 	command := exec.Command(os.Args[0], "subject", "path")
 	command.Stdout = &out

@@ -15,6 +15,8 @@ import (
 	"syscall"
 	"testing"
 	"time"
+
+	"github.com/lockstep-raft/lockstep/internal/dev/facility"
 )
 
 // talks sends bursts to a child over TCP and a pipe, pauses it, and prints what the child saw and when.
@@ -123,12 +125,13 @@ func sealed(t *testing.T, subject string) string {
 	command, _ := asOrdinaryUser(t, "subject", "seals", subject)
 	out := string(must(command.CombinedOutput()))
 	if strings.HasPrefix(out, "permitted: false") {
-		t.Skip(out)
+		facility.Skip(t, out, facility.Namespaces, facility.PidfdGetfd)
 	}
 	return out
 }
 
 func TestSealedRunsRepeat(t *testing.T) {
+	needTracing(t)
 	first := sealed(t, "talks")
 	for _, want := range []string{"10389608 ", "\n1048576 ", "permission denied", "signal: killed", "<nil> []\n"} {
 		if !strings.Contains(first, want) {
@@ -145,6 +148,7 @@ func TestSealedRunsRepeat(t *testing.T) {
 // A thread that reaps a child shows as sleeping in /proc, although it runs. If the scheduler takes it for blocked, the
 // run differs or hangs.
 func TestSealedWaitForExitedChild(t *testing.T) {
+	needTracing(t)
 	first := sealed(t, "reaps")
 	if again := sealed(t, "reaps"); again != first || !strings.HasSuffix(first, "<nil> []\n") {
 		t.Fatalf("first:\n%sthen:\n%s", first, again)
@@ -153,6 +157,7 @@ func TestSealedWaitForExitedChild(t *testing.T) {
 
 // Replicas that compile the same module wait for each other's lock.
 func TestSealedWaitForFileLock(t *testing.T) {
+	needTracing(t)
 	if got, want := sealed(t, "locks"), "true <nil> 1s\n<nil> []\n"; got != want {
 		t.Errorf("got %q, want %q", got, want)
 	}
@@ -160,6 +165,7 @@ func TestSealedWaitForFileLock(t *testing.T) {
 
 // TestSealedRunsWarn: what a sealed run cannot remove, it reports.
 func TestSealedRunsWarn(t *testing.T) {
+	needTracing(t)
 	for subject, want := range map[string]string{"floods": warnTCP, "blocks": warnBlocked, "interrupts": warnMissed} {
 		if out := sealed(t, subject); !strings.Contains(out, want) {
 			t.Errorf("%s: %s", subject, out)
@@ -168,6 +174,7 @@ func TestSealedRunsWarn(t *testing.T) {
 }
 
 func TestSealedRunsNeedNamespaces(t *testing.T) {
+	needTracing(t)
 	command, _ := asOrdinaryUser(t, "subject", "seals", "exit")
 	var out bytes.Buffer
 	command.Stdout, command.Stderr = &out, &out

@@ -10,6 +10,7 @@ import (
 // TestTimePassesForALoopThatReadsTheClock: after the timeout the loop sees the time that it has computed for, and the
 // run is not called exact.
 func TestTimePassesForALoopThatReadsTheClock(t *testing.T) {
+	needTracing(t)
 	c, err := newClock(false)
 	if err != nil {
 		t.Fatal(err)
@@ -30,6 +31,7 @@ func TestTimePassesForALoopThatReadsTheClock(t *testing.T) {
 
 // TestALoopThatCountsDoesNotWait: if it lost its turn, the machine's speed would decide in which round.
 func TestALoopThatCountsDoesNotWait(t *testing.T) {
+	needTracing(t)
 	if output(t, "counts", 1) != "true" {
 		t.Error("the loop was taken for one that waits")
 	}

@@ -123,6 +123,7 @@ func warningsOf(t *testing.T, input io.Reader, args ...string) (output string, w
 
 // TestChanceThatStaysIsTold: a run has a doubt if the system's chance has reached the program, and only then.
 func TestChanceThatStaysIsTold(t *testing.T) {
+	needTracing(t)
 	for name, c := range doubtful {
 		_, warnings := warningsOf(t, nil, "doubtful", name)
 		if all := strings.Join(warnings, "; "); !strings.Contains(all, c.warning) || c.warning == "" && all != "" {
@@ -141,6 +142,7 @@ func answerLate(to io.WriteCloser, after time.Duration) {
 // TestNeighboursHaveTime: the clock does not jump to a test's deadline while a server on this machine works on its
 // answer.
 func TestNeighboursHaveTime(t *testing.T) {
+	needTracing(t)
 	t.Parallel()
 	for network, address := range map[string]string{"tcp": "127.0.0.1:0", "unix": filepath.Join(t.TempDir(), "s")} {
 		l := must(net.Listen(network, address))
@@ -154,6 +156,7 @@ func TestNeighboursHaveTime(t *testing.T) {
 
 // TestInputHasTime: nor does it jump while the program waits for its standard input.
 func TestInputHasTime(t *testing.T) {
+	needTracing(t)
 	t.Parallel()
 	input, to := io.Pipe()
 	go answerLate(to, 2*time.Second)

@@ -9,6 +9,8 @@ import (
 	"time"
 
 	"golang.org/x/sys/unix"
+
+	"github.com/lockstep-raft/lockstep/internal/dev/facility"
 )
 
 // TestFaultsTellLines runs messages that dirty several hundred pages, too many to check one by one. Faults are sampled
@@ -38,7 +40,7 @@ func TestFaultsTellLines(t *testing.T) {
 	}
 	runtime.LockOSThread()
 	defer runtime.UnlockOSThread()
-	skipIfUnsupported(t, "page fault sampling", trySampler())
+	needSampler(t)
 	write(1, 0)   // cold
 	write(2, 200) // searched
 	if tracker.few(200) {
@@ -86,7 +88,7 @@ func TestColdPagesWithoutFaults(t *testing.T) {
 			t.Errorf("message %d: changed %v, want %d", n, c.Changed, n)
 		}
 		if err := madviseRaw(m.addr(uint32(n+1)), PageSize, unix.MADV_POPULATE_WRITE); err != nil {
-			t.Skip(err)
+			facility.Skip(t, err, facility.Populate)
 		}
 	}
 }

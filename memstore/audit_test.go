@@ -11,6 +11,7 @@ import (
 
 	"golang.org/x/sys/unix"
 
+	"github.com/lockstep-raft/lockstep/internal/dev/facility"
 	"github.com/lockstep-raft/lockstep/pagetrie"
 )
 
@@ -62,9 +63,9 @@ func (h halfFiled) resident(t *testing.T) int {
 	q := scanQuery{mask: pageIsPresent | pageIsZero, inverted: pageIsZero}
 	live, err := h.scan(nil, PageRun{0, uint32(h.size)}, q)
 	if missing(err) {
-		t.Skip("the kernel has no PAGEMAP_SCAN")
+		facility.Skip(t, err, facility.PagemapScan)
 	}
-	noError(t, err)
+	facility.Require(t, err, facility.Pagemap)
 	view := &Memory{base: h.store.arena.slotAddr(slotOf(h.first))}
 	stored, err := view.scan(nil, PageRun{0, uint32(h.size / 2)}, q)
 	noError(t, err)

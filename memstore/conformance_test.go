@@ -11,6 +11,8 @@ import (
 	"strings"
 	"testing"
 	"time"
+
+	"github.com/lockstep-raft/lockstep/internal/dev/facility"
 )
 
 // conform runs one generated program under a tracker and returns the roots of its committed versions.
@@ -114,15 +116,13 @@ func eager(m *Memory) Mechanism {
 
 // skipUnavailable skips where the kernel lacks a tracker's mechanism.
 func skipUnavailable(t testing.TB, name Tracker) {
-	mechanism := tryPrivate
+	t.Helper()
 	switch name {
 	case TrackerUffd, TrackerAdaptive:
-		mechanism = tryMarks
+		needMarks(t)
 	case TrackerCow:
-	default:
-		return
+		needPagemap(t)
 	}
-	skipIfUnsupported(t, "tracker "+string(name), tryOn(mechanism))
 }
 
 func FuzzProgram(f *testing.F) {
@@ -273,7 +273,7 @@ func TestConformanceCatches(t *testing.T) {
 			t.Run(bug.name+"/"+string(name), func(t *testing.T) {
 				skipUnavailable(t, name)
 				if strings.HasPrefix(bug.name, "forgets what was") && threadTrap() == nil {
-					t.Skip("perf events cannot raise SIGTRAP")
+					facility.Skip(t, "perf events cannot raise SIGTRAP", facility.PerfEvents)
 				}
 				for seed := range uint64(200) {
 					_, err := conform(dir, name, newSeeded(seed, 30), func(m *Memory) Mechanism {

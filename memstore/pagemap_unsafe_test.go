@@ -23,6 +23,7 @@ func below(frames int, f func()) {
 
 // A scan of more than scanVector ranges takes several system calls. Go may move the stack between two of them, at some depths of the caller.
 func TestScanAtEveryDepthOfTheStack(t *testing.T) {
+	needPagemap(t)
 	const pages = 3 * scanVector
 	mem, err := unix.Mmap(-1, 0, pages*PageSize, unix.PROT_READ|unix.PROT_WRITE, unix.MAP_PRIVATE|unix.MAP_ANONYMOUS)
 	if err != nil {

@@ -7,6 +7,8 @@ import (
 	"testing"
 
 	"golang.org/x/sys/unix"
+
+	"github.com/lockstep-raft/lockstep/internal/dev/facility"
 )
 
 // alignedHalfFiled returns an adaptive memory whose chunks are those of the page tables.
@@ -23,9 +25,9 @@ func armedHalfFiled(t *testing.T, pages PageCount) (halfFiled, *adaptive) {
 	h := alignedHalfFiled(t, pages)
 	runtime.LockOSThread()
 	t.Cleanup(runtime.UnlockOSThread)
-	skipIfUnsupported(t, "page fault sampling", trySampler())
+	needSampler(t)
 	if threadTrap() == nil {
-		t.Skip("perf events cannot raise SIGTRAP")
+		facility.Skip(t, "perf events cannot raise SIGTRAP", facility.PerfEvents)
 	}
 	a := atWork(h.tracker).(*adaptive)
 	a.limits.armPage = 0

@@ -34,7 +34,7 @@ func sampleFault(s *sampler, page []byte) (addrs []uintptr, complete bool) {
 func TestSampler_RecoversFromOverflow(t *testing.T) {
 	runtime.LockOSThread()
 	defer runtime.UnlockOSThread()
-	skipIfUnsupported(t, "page fault sampling", trySampler())
+	needSampler(t)
 	page, err := unix.Mmap(-1, 0, PageSize, unix.PROT_READ|unix.PROT_WRITE, unix.MAP_PRIVATE|unix.MAP_ANON)
 	if err != nil {
 		t.Fatal(err)
@@ -58,7 +58,7 @@ func TestSampler_RecoversFromOverflow(t *testing.T) {
 // TestEventsEndWithTheirThread runs threads that sample faults and end. The kernel reuses their IDs for new threads,
 // which must get their own perf events.
 func TestEventsEndWithTheirThread(t *testing.T) {
-	skipIfUnsupported(t, "page fault sampling", trySampler())
+	needSampler(t)
 	page, err := unix.Mmap(-1, 0, WasmPageSize, unix.PROT_READ|unix.PROT_WRITE, unix.MAP_PRIVATE|unix.MAP_ANON)
 	if err != nil {
 		t.Fatal(err)

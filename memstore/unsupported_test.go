@@ -4,56 +4,31 @@ package memstore
 
 import (
 	"errors"
-	"fmt"
 	"syscall"
 	"testing"
+
+	"github.com/lockstep-raft/lockstep/internal/dev/facility"
 )
 
-// skipIfUnsupported skips the test if err, the result of a probe, means that the kernel lacks or denies the feature.
-// Any other error fails the test, so that a broken probe cannot disable the tests that depend on it.
-func skipIfUnsupported(t testing.TB, feature string, err error) {
+// needMarks skips where the kernel does not mark written pages.
+func needMarks(t testing.TB) {
 	t.Helper()
-	switch {
-	case unsupported(err):
-		t.Skipf("%s is unavailable: %v", feature, err)
-	case err != nil:
-		t.Fatalf("probing %s: %v", feature, err)
+	// Old kernels reject UFFD_USER_MODE_ONLY (5.11) and UFFD_FEATURE_WP_ASYNC (6.7) when the descriptor is opened.
+	// From any other call, EINVAL means that our arguments are wrong.
+	if _, err := uffd(); errors.Is(err, syscall.EINVAL) {
+		facility.Skip(t, err, facility.Userfaultfd)
 	}
+	facility.Require(t, tryOn(tryMarks), facility.Userfaultfd)
 }
 
-// unsupported reports whether a probe's error means that the kernel lacks or denies the feature.
-func unsupported(err error) bool {
-	errno, _ := errors.AsType[syscall.Errno](err)
-	switch errno {
-	case syscall.EPERM, syscall.EACCES, // seccomp, a security module, a sysctl, or the memory lock limit of perf events
-		syscall.ENOSYS,                     // not built in, seccomp, or userfaultfd under gVisor
-		syscall.ENODEV, syscall.EOPNOTSUPP, // no such perf event; gVisor returns ENODEV
-		syscall.ENOENT, // no /proc/self/pagemap, or no such type of perf event
-		syscall.ENOTTY: // no PAGEMAP_SCAN before Linux 6.7
-		return true
-	case syscall.EINVAL:
-		// Old kernels reject UFFD_USER_MODE_ONLY (5.11) and UFFD_FEATURE_WP_ASYNC (6.7) when the descriptor is opened.
-		// From any other call, EINVAL means that our arguments are wrong.
-		_, openErr := uffd()
-		return errors.Is(openErr, syscall.EINVAL) && openErr.Error() == err.Error()
-	}
-	return false
+// needPagemap skips where the page tables cannot be read.
+func needPagemap(t testing.TB) {
+	t.Helper()
+	facility.Require(t, tryOn(tryPrivate), facility.Pagemap)
 }
 
-func TestOnlyMissingFeaturesSkip(t *testing.T) {
-	for err, want := range map[error]bool{
-		nil:            false,
-		syscall.ENODEV: true,
-		syscall.EMFILE: false,
-		syscall.EINVAL: false,
-
-		fmt.Errorf("userfaultfd: %w", syscall.EPERM):             true,
-		mapError("ioctl(PAGEMAP_SCAN)", 0, 0, syscall.ENOTTY):    true,
-		mapError("ioctl(UFFDIO_REGISTER)", 0, 0, syscall.EINVAL): false,
-		wantPage(nil, nil): false,
-	} {
-		if got := unsupported(err); got != want {
-			t.Errorf("unsupported(%v) = %v, want %v", err, got, want)
-		}
-	}
+// needSampler skips where the addresses of page faults cannot be sampled.
+func needSampler(t testing.TB) {
+	t.Helper()
+	facility.Require(t, trySampler(), facility.PerfEvents)
 }

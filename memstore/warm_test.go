@@ -6,15 +6,15 @@ import (
 	"testing"
 
 	"golang.org/x/sys/unix"
+
+	"github.com/lockstep-raft/lockstep/internal/dev/facility"
 )
 
 // wantInMemory fails unless the kernel has mapped every page of a slab.
 func wantInMemory(t *testing.T, s *Store, slab uint32) {
 	t.Helper()
 	fd, err := pagemapFD()
-	if err != nil {
-		t.Fatal(err)
-	}
+	facility.Require(t, err, facility.Pagemap)
 	entries := make([]byte, chunkPages*8)
 	if n, err := unix.Pread(int(fd), entries, int64(s.arena.slabAddr(slab)>>pageShift)*8); n != len(entries) {
 		t.Fatalf("%d bytes of the page map: %v", n, err)

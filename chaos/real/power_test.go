@@ -11,10 +11,10 @@ import (
 	"testing"
 
 	"github.com/lockstep-raft/lockstep/chaos/check"
-	"github.com/lockstep-raft/lockstep/chaos/internal/exactskip"
 	"github.com/lockstep-raft/lockstep/chaos/plan"
 	"github.com/lockstep-raft/lockstep/chaos/real"
 	"github.com/lockstep-raft/lockstep/chaos/report"
+	"github.com/lockstep-raft/lockstep/internal/dev/facility"
 	"github.com/lockstep-raft/lockstep/internal/host/powerloss"
 )
 
@@ -73,7 +73,7 @@ func runExactly(t *testing.T, source string, o real.ExactOptions,
 		t.Skip("starts a cluster of processes")
 	}
 	args := []string{"test", asDriver}
-	exactskip.RequireNamespaces(t, real.Traceable(args))
+	facility.Require(t, real.Traceable(args), facility.Ptrace, facility.Namespaces, facility.PidfdGetfd)
 	p, err := plan.Parse(strings.NewReader(source), "plan")
 	if err != nil {
 		t.Fatal(err)

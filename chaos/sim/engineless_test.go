@@ -4,10 +4,10 @@ import (
 	"testing"
 
 	"github.com/lockstep-raft/lockstep/chaos/history"
-	"github.com/lockstep-raft/lockstep/chaos/internal/exactskip"
 	"github.com/lockstep-raft/lockstep/chaos/plan"
 	"github.com/lockstep-raft/lockstep/chaos/workload"
 	"github.com/lockstep-raft/lockstep/fsm"
+	"github.com/lockstep-raft/lockstep/internal/dev/facility"
 )
 
 // engineless names the test hooks for runs without a Wasm engine. Their state machines and clients use only sessions,
@@ -27,7 +27,7 @@ func enginelessLoad() *workload.Load {
 
 // The cluster needs no engine: it compiles, and runs through faults, where there is none. Repository tests run this one without cgo, too.
 func TestWithoutAnEngine(t *testing.T) {
-	o := testPool(t).Run(t.Context(), Job{Twice: exactskip.Available(t, Exact()), Plant: engineless, Load: enginelessLoad(), Plan: parse(t, "lockstep-plan 1\nseed 1\ntime run=30s quiet=15s window=3s\n"+
+	o := testPool(t).Run(t.Context(), Job{Twice: facility.Available(t, Exact(), facility.Ptrace), Plant: engineless, Load: enginelessLoad(), Plan: parse(t, "lockstep-plan 1\nseed 1\ntime run=30s quiet=15s window=3s\n"+
 		"workload name="+engineless+" seed=1 clients=4 rate=60 queries=0.1 duplicates=0.1\n"+
 		"replica 1 checkpoint=40 kept=2 trailing=16\nreplica 2 checkpoint=40 kept=2 trailing=16\nreplica 3 checkpoint=50 kept=2 trailing=16\n"+
 		"at 2s for 1s kill nodes=leader\nat 8s for 4s partition nodes=follower\nat 16s for 2s wipe nodes=follower mode=careful\n")})

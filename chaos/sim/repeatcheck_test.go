@@ -7,8 +7,8 @@ import (
 	"time"
 
 	"github.com/lockstep-raft/lockstep/chaos/check"
-	"github.com/lockstep-raft/lockstep/chaos/internal/exactskip"
 	"github.com/lockstep-raft/lockstep/chaos/plan"
+	"github.com/lockstep-raft/lockstep/internal/dev/facility"
 )
 
 // anyShape generates the same plans as cluster chaos.
@@ -24,7 +24,7 @@ func anyShape() plan.Shape {
 
 func exactly(t *testing.T) {
 	t.Helper()
-	exactskip.Require(t, Exact())
+	facility.Require(t, Exact(), facility.Ptrace)
 }
 
 // The same plan has the same history and the same result each time, with any tracker and level. LOCKSTEP_SEEDS=100-200 runs other pairs, and

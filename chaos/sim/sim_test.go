@@ -15,9 +15,9 @@ import (
 
 	"github.com/lockstep-raft/lockstep/chaos/check"
 	"github.com/lockstep-raft/lockstep/chaos/history"
-	"github.com/lockstep-raft/lockstep/chaos/internal/exactskip"
 	"github.com/lockstep-raft/lockstep/chaos/plan"
 	"github.com/lockstep-raft/lockstep/chaos/workload"
+	"github.com/lockstep-raft/lockstep/internal/dev/facility"
 	"github.com/lockstep-raft/lockstep/internal/dev/testcache"
 	"github.com/lockstep-raft/lockstep/memstore"
 )
@@ -162,7 +162,7 @@ func seeds(t *testing.T, first, last uint64) (from, to uint64) {
 
 // A short slice of seeds, of which the first ten run twice; LOCKSTEP_SEEDS=100-200 runs others.
 func TestSeeds(t *testing.T) {
-	exact := exactskip.Available(t, Exact())
+	exact := facility.Available(t, Exact(), facility.Ptrace)
 	from, to := seeds(t, 1, 20)
 	if testing.Short() {
 		to = min(to, from+1)

@@ -10,6 +10,8 @@ import (
 	"testing"
 
 	"github.com/rogpeppe/go-internal/testscript"
+
+	"github.com/lockstep-raft/lockstep/internal/dev/facility"
 )
 
 // TestStory runs the commands of docs/running.md on five machines, which are network namespaces.
@@ -31,7 +33,7 @@ func TestStory(t *testing.T) {
 	out, err := exec.Command(script, program).CombinedOutput()
 	var exit *exec.ExitError
 	if errors.As(err, &exit) && exit.ExitCode() == 77 {
-		t.Skipf("this system gives no network namespaces: %s", out)
+		facility.Skip(t, string(out), facility.Namespaces)
 	}
 	if t.Logf("%s", out); err != nil {
 		t.Fatal(err)

@@ -51,6 +51,7 @@ func waitForEver() {
 
 // TestEachRunReadsTheInputFile: both runs of -check get all of it.
 func TestEachRunReadsTheInputFile(t *testing.T) {
+	needTracing(t)
 	c := exec.Command("sh", "-c", `echo text >"$TMPDIR/in" && "$0" -check "$0" cat <"$TMPDIR/in"`, os.Args[0])
 	c.Env = append(os.Environ(), "COMMAND=1", "TMPDIR="+t.TempDir())
 	if out, err := c.Output(); err != nil || string(out) != "text\n5 <nil>\n" {
@@ -60,6 +61,7 @@ func TestEachRunReadsTheInputFile(t *testing.T) {
 
 // TestFailureNamesWhatIsOtherwise: a test may fail only because its run was exact.
 func TestFailureNamesWhatIsOtherwise(t *testing.T) {
+	needTracing(t)
 	if _, errs := command(t, 2, "-seed", "3", os.Args[0], "-test.unknown"); !strings.Contains(errs, "seed 3 fails. If the test passes without exactly") {
 		t.Error(errs)
 	}
@@ -67,6 +69,7 @@ func TestFailureNamesWhatIsOtherwise(t *testing.T) {
 
 // TestStandardInputAndOutput: input arrives whole, and errors have a stream of their own.
 func TestStandardInputAndOutput(t *testing.T) {
+	needTracing(t)
 	c := exec.Command(os.Args[0], os.Args[0], "cat")
 	c.Env = append(os.Environ(), "COMMAND=1", "TMPDIR="+t.TempDir())
 	text := strings.Repeat("line\n", 1<<15)
@@ -79,6 +82,7 @@ func TestStandardInputAndOutput(t *testing.T) {
 
 // TestInterruptEndsTheProgram: as Ctrl-C does. The program's answer decides the exit code, and nothing is left behind.
 func TestInterruptEndsTheProgram(t *testing.T) {
+	needTracing(t)
 	for name, want := range map[string]int{"patient": 3, "deaf": exitSignal + int(syscall.SIGINT)} {
 		folder := t.TempDir()
 		c := exec.Command(os.Args[0], os.Args[0], name)
@@ -111,6 +115,7 @@ func TestInterruptEndsTheProgram(t *testing.T) {
 
 // TestInterruptedSearchReportsNoFailure: what the interrupt did to the programs that ran is no finding.
 func TestInterruptedSearchReportsNoFailure(t *testing.T) {
+	needTracing(t)
 	interruptSearch(t, syscall.SIGINT)
 	if !signal.Ignored(syscall.SIGHUP) {
 		interruptSearch(t, syscall.SIGHUP)
@@ -144,6 +149,7 @@ func interruptSearch(t *testing.T, by syscall.Signal) {
 
 // TestSearchUnderNohup: every run ignores the signal, and not only the first one.
 func TestSearchUnderNohup(t *testing.T) {
+	needTracing(t)
 	c := exec.Command("nohup", os.Args[0], "-seeds", "1-8", os.Args[0], "hangs up")
 	c.Env = append(os.Environ(), "COMMAND=1", "TMPDIR="+t.TempDir())
 	if out, err := c.CombinedOutput(); err != nil {
@@ -153,6 +159,7 @@ func TestSearchUnderNohup(t *testing.T) {
 
 // TestInterruptEndsAllRuns: -check and -why start no further run.
 func TestInterruptEndsAllRuns(t *testing.T) {
+	needTracing(t)
 	for _, flag := range []string{"-check", "-why"} {
 		if _, errs := command(t, exitSignal+int(syscall.SIGTERM), flag, os.Args[0], "interrupts"); errs != "" {
 			t.Errorf("%s: %s", flag, errs)
@@ -162,6 +169,7 @@ func TestInterruptEndsAllRuns(t *testing.T) {
 
 // TestKilledCommandLeavesNoProcess: the program ends with the command that runs it.
 func TestKilledCommandLeavesNoProcess(t *testing.T) {
+	needTracing(t)
 	c := exec.Command(os.Args[0], os.Args[0], "deaf")
 	c.Env = append(os.Environ(), "COMMAND=1", "TMPDIR="+t.TempDir())
 	pipe, err := c.StdoutPipe()
@@ -189,6 +197,7 @@ func TestHangs(t *testing.T) {
 
 // TestDeadlineOfATest: -test.timeout ends a test that hangs, and costs no time.
 func TestDeadlineOfATest(t *testing.T) {
+	needTracing(t)
 	t.Setenv("HANGS", "1")
 	c := exec.Command(os.Args[0], os.Args[0], "-test.run=^TestHangs$", "-test.timeout=10m")
 	c.Env = append(os.Environ(), "COMMAND=1", "TMPDIR="+t.TempDir())
@@ -200,6 +209,7 @@ func TestDeadlineOfATest(t *testing.T) {
 
 // TestOrdinaryUser: no privileges are needed.
 func TestOrdinaryUser(t *testing.T) {
+	needTracing(t)
 	if os.Getuid() != 0 {
 		t.Skip("the other tests show it")
 	}

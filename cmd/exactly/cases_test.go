@@ -12,6 +12,8 @@ import (
 	"regexp"
 	"strings"
 	"testing"
+
+	"github.com/lockstep-raft/lockstep/internal/dev/facility"
 )
 
 // cases is the test binary of testdata/cases.
@@ -19,6 +21,7 @@ type cases string
 
 // TestCases runs exactly on tests that hang, leak, fail now and then, or are correct but hard to run.
 func TestCases(t *testing.T) {
+	needTracing(t)
 	if testing.Short() {
 		t.Skip("builds programs and runs many seeds")
 	}
@@ -101,7 +104,7 @@ func (c cases) correctTests(t *testing.T) {
 		}
 	}
 	if out := c.run(t, 0, "-net private", "NoLeak"); strings.Contains(out, "without a network") {
-		t.Skip("the rest needs namespaces: ", out)
+		facility.Skip(t, out, facility.Namespaces)
 	}
 	c.run(t, 0, "-check", "FirstFreePort -test.v", "port 18500")
 	if out := c.run(t, 0, "-seeds 1-8", "Port"); strings.Contains(out, "begins again") {

@@ -90,6 +90,7 @@ func command(t *testing.T, want int, args ...string) (out, errs string) {
 }
 
 func TestSeedDecides(t *testing.T) {
+	needTracing(t)
 	one, errs := command(t, 0, "-seed", "1", os.Args[0], "dice")
 	if again, _ := command(t, 0, "-seed", "1", os.Args[0], "dice"); again != one || errs != "" {
 		t.Errorf("seed 1 gave %s and %s, %s", one, again, errs)
@@ -101,6 +102,7 @@ func TestSeedDecides(t *testing.T) {
 
 // TestSearchPrintsTheCommandThatRepeats: it works as it is pasted into a shell.
 func TestSearchPrintsTheCommandThatRepeats(t *testing.T) {
+	needTracing(t)
 	_, errs := command(t, 0, "-seeds", "1-3", os.Args[0], "dice")
 	if !strings.Contains(errs, "3 seeds in ") {
 		t.Errorf("a search that finds nothing: %s", errs)
@@ -119,6 +121,7 @@ func TestSearchPrintsTheCommandThatRepeats(t *testing.T) {
 
 // TestWhyFindsTheChoice: with it the program fails, with one fewer it does not; the goroutines are printed.
 func TestWhyFindsTheChoice(t *testing.T) {
+	needTracing(t)
 	_, errs := command(t, 9, "-seeds", "1-1000", os.Args[0], "busy")
 	_, seed, _ := strings.Cut(errs, "exactly: seed ")
 	seed, _, _ = strings.Cut(seed, " ")
@@ -134,6 +137,7 @@ func TestWhyFindsTheChoice(t *testing.T) {
 
 // TestWhyNamesBothGoroutines: the one that should have gone on, and the one that did.
 func TestWhyNamesBothGoroutines(t *testing.T) {
+	needTracing(t)
 	_, errs := command(t, 9, "-seeds", "1-1000", os.Args[0], "hasty")
 	_, seed, _ := strings.Cut(errs, "exactly: seed ")
 	seed, _, _ = strings.Cut(seed, " ")
@@ -147,6 +151,7 @@ func TestWhyNamesBothGoroutines(t *testing.T) {
 }
 
 func TestCheckShowsTheFirstDifference(t *testing.T) {
+	needTracing(t)
 	if _, errs := command(t, 0, "-check", os.Args[0], "dice"); !strings.Contains(errs, "wrote the same") {
 		t.Error(errs)
 	}
@@ -156,6 +161,7 @@ func TestCheckShowsTheFirstDifference(t *testing.T) {
 }
 
 func TestBadInputIsNamed(t *testing.T) {
+	needTracing(t)
 	for want, args := range map[string][]string{
 		"no program to run":             {"-seed", "1"},
 		"invalid -seeds \"9-1\"":        {"-seeds", "9-1", "x"},

@@ -57,6 +57,7 @@ func find(t *testing.T, program, race string, from int) int {
 }
 
 func TestRacesBetweenLinesAreFound(t *testing.T) {
+	needTracing(t)
 	if testing.Short() {
 		t.Skip("builds programs and runs many seeds")
 	}
@@ -69,6 +70,7 @@ func TestRacesBetweenLinesAreFound(t *testing.T) {
 
 // TestRacesAreFoundInEveryKindOfBuild: the last two compile the standard library anew, so only make flaky has them.
 func TestRacesAreFoundInEveryKindOfBuild(t *testing.T) {
+	needTracing(t)
 	if testing.Short() {
 		t.Skip("builds programs and runs many seeds")
 	}
@@ -82,6 +84,7 @@ func TestRacesAreFoundInEveryKindOfBuild(t *testing.T) {
 }
 
 func TestACorrectProgramPassesAndRepeats(t *testing.T) {
+	needTracing(t)
 	if testing.Short() {
 		t.Skip("builds programs and runs many seeds")
 	}
@@ -92,6 +95,7 @@ func TestACorrectProgramPassesAndRepeats(t *testing.T) {
 }
 
 func TestWaitsDoNotAddUpToAFalseAlarm(t *testing.T) {
+	needTracing(t)
 	if testing.Short() {
 		t.Skip("builds programs and runs many seeds")
 	}
@@ -99,6 +103,7 @@ func TestWaitsDoNotAddUpToAFalseAlarm(t *testing.T) {
 }
 
 func TestAFailureTellsItsDelay(t *testing.T) {
+	needTracing(t)
 	if testing.Short() {
 		t.Skip("builds programs and runs many seeds")
 	}
@@ -112,6 +117,7 @@ func TestAFailureTellsItsDelay(t *testing.T) {
 
 // TestACallForAllThreadsReturns: with -race the C library sends the signals, and otherwise Go's runtime does.
 func TestACallForAllThreadsReturns(t *testing.T) {
+	needTracing(t)
 	if testing.Short() {
 		t.Skip("builds programs and runs many seeds")
 	}
@@ -124,6 +130,7 @@ func TestACallForAllThreadsReturns(t *testing.T) {
 // TestWhyNamesTheLineOfARace: a failure may need two choices, and the last one may lie elsewhere. So a few seeds are
 // tried.
 func TestWhyNamesTheLineOfARace(t *testing.T) {
+	needTracing(t)
 	if testing.Short() {
 		t.Skip("builds programs and runs many seeds")
 	}
@@ -148,6 +155,7 @@ func TestWhyNamesTheLineOfARace(t *testing.T) {
 
 // TestWhyPassesOverTheRuntime: its goroutines, as the one for finalizers, often come first and explain nothing.
 func TestWhyPassesOverTheRuntime(t *testing.T) {
+	needTracing(t)
 	if testing.Short() {
 		t.Skip("builds programs and runs many seeds")
 	}
@@ -166,6 +174,7 @@ func TestWhyPassesOverTheRuntime(t *testing.T) {
 // TestAnUnknownTableIsNamed: the search goes on without it. Here the section's header points to other bytes, which the
 // program does not notice.
 func TestAnUnknownTableIsNamed(t *testing.T) {
+	needTracing(t)
 	if testing.Short() {
 		t.Skip("builds programs and runs many seeds")
 	}

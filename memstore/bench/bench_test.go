@@ -8,10 +8,12 @@ import (
 	"errors"
 	"io"
 	"strings"
+	"syscall"
 	"testing"
 	"time"
 
 	"github.com/lockstep-raft/lockstep/figure"
+	"github.com/lockstep-raft/lockstep/internal/dev/facility"
 	"github.com/lockstep-raft/lockstep/memstore"
 )
 
@@ -41,6 +43,9 @@ func TestSubjectsDoTheSameWork(t *testing.T) {
 	for _, from := range []source{{file: file}, {file: file, copy: true}, {}} {
 		for _, name := range matrixTrackers() {
 			s, err := b.subject(name, from, pages, false)
+			if errors.Is(err, syscall.EINVAL) && name == resident {
+				facility.Skip(t, err, facility.Populate)
+			}
 			if err != nil {
 				t.Fatalf("%s: %v", name, err)
 			}

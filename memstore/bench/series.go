@@ -229,7 +229,7 @@ func newPlain(w *workshop, mode memstore.Tracker, from source, pages memstore.Pa
 	if mode == resident {
 		_, _, e := unix.Syscall(unix.SYS_MADVISE, r.base, uintptr(pages.Bytes()), unix.MADV_POPULATE_WRITE)
 		if e != 0 {
-			return nil, fmt.Errorf("populate: %w", e)
+			return nil, fmt.Errorf("madvise(MADV_POPULATE_WRITE), which needs Linux 5.14: %w", e)
 		}
 	}
 	return p, nil

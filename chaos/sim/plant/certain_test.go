@@ -9,8 +9,8 @@ import (
 
 	"github.com/lockstep-raft/lockstep/chaos/check"
 	"github.com/lockstep-raft/lockstep/chaos/history"
-	"github.com/lockstep-raft/lockstep/chaos/internal/exactskip"
 	"github.com/lockstep-raft/lockstep/chaos/sim"
+	"github.com/lockstep-raft/lockstep/internal/dev/facility"
 )
 
 // certainSlice are the planted bugs that a default test run uses.
@@ -19,7 +19,7 @@ const certainSlice = "missed-write raft-hung-store"
 // The critical event must be the planted bug's act. LOCKSTEP_CERTAIN=all checks all planted bugs, and a list of names
 // checks those.
 func TestCertain(t *testing.T) {
-	exactskip.Require(t, sim.Exact())
+	facility.Require(t, sim.Exact(), facility.Ptrace)
 	wanted := os.Getenv("LOCKSTEP_CERTAIN")
 	if wanted == "" {
 		wanted = certainSlice

@@ -9,9 +9,9 @@ import (
 	"testing"
 
 	"github.com/lockstep-raft/lockstep/chaos/check"
-	"github.com/lockstep-raft/lockstep/chaos/internal/exactskip"
 	"github.com/lockstep-raft/lockstep/chaos/plan"
 	"github.com/lockstep-raft/lockstep/chaos/sim"
+	"github.com/lockstep-raft/lockstep/internal/dev/facility"
 )
 
 // shrunkSlice is what a default test run shrinks: one defect found by the liveness checker, and one found by others.
@@ -70,7 +70,7 @@ func shrink(t *testing.T, pool *sim.Pool, p Plant) plan.Shrunk {
 		t.Fatalf("it is not caught: %s, %v", c, err)
 	}
 	attempts := 1
-	if !exactskip.Available(t, sim.Exact()) { // another run of the same plan may find what this one missed
+	if !facility.Available(t, sim.Exact(), facility.Ptrace) { // another run of the same plan may find what this one missed
 		attempts = 2
 	}
 	shrunk, err := plan.Shrink(t.Context(), c.Last.Plan, func(ctx context.Context, least *plan.Plan) (bool, error) {

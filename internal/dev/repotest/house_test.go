@@ -128,6 +128,7 @@ var importPolicy = []struct {
 	{"internal/dev/copytofsmtest", []string{"internal/host/fsutil"}, nil},
 	{"internal/dev/selectlongtests", nil, nil},
 	{"internal/dev/overlay", nil, nil},
+	{"internal/dev/facility", nil, nil},
 	{"internal/dev/chaoscover", []string{"internal/dev/overlay"}, nil},
 	{"internal/releasenumber", nil, nil},
 	{"internal/dev/repotest", nil, nil},

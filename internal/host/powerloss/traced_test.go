@@ -14,6 +14,7 @@ import (
 	"testing"
 
 	"github.com/lockstep-raft/lockstep/exact"
+	"github.com/lockstep-raft/lockstep/internal/dev/facility"
 )
 
 const tracedVariable = "POWERLOSS_TEST_TRACED"
@@ -31,7 +32,7 @@ func traced(t *testing.T, model *Model) bool {
 	cmd.Env = append(os.Environ(), tracedVariable+"=1", "TMPDIR="+t.TempDir())
 	cmd.Stdout, cmd.Stderr = &out, &out
 	run, err := exact.Start(cmd, exact.Options{Observer: model})
-	must(err)
+	facility.Require(t, err, facility.Ptrace)
 	if err := run.Wait(); err != nil || !strings.Contains(out.String(), "--- PASS: "+t.Name()+" ") {
 		t.Fatalf("%v\n%s", err, &out)
 	}

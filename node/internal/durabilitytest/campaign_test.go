@@ -17,6 +17,7 @@ import (
 	"testing"
 
 	"github.com/lockstep-raft/lockstep/exact"
+	"github.com/lockstep-raft/lockstep/internal/dev/facility"
 	"github.com/lockstep-raft/lockstep/internal/host/powerloss"
 )
 
@@ -119,7 +120,9 @@ func (p *process) start(t *testing.T, dir string, model *powerloss.Model) (finis
 	var stdout, stderr bytes.Buffer
 	cmd.Dir, cmd.Stdout, cmd.Stderr = dir, &stdout, &stderr
 	cmd.Env = []string{processVariable + "=" + string(value(json.Marshal(p)))}
-	err = value(exact.Start(cmd, exact.Options{Seed: p.Seed, Observer: model, Calm: true})).Wait()
+	run, err := exact.Start(cmd, exact.Options{Seed: p.Seed, Observer: model, Calm: true})
+	facility.Require(t, err, facility.Ptrace)
+	err = run.Wait()
 	for _, line := range strings.Fields(stdout.String()) {
 		p.Acknowledged = value(strconv.Atoi(line))
 	}

@@ -1,0 +1,29 @@
+//go:build linux && amd64
+
+package exact
+
+import (
+	"os"
+	"os/exec"
+	"sync"
+	"testing"
+
+	"github.com/lockstep-raft/lockstep/internal/dev/facility"
+)
+
+// probeTracing runs this binary under the tracer, without any test.
+var probeTracing = sync.OnceValue(func() error {
+	r, err := Start(exec.Command(os.Args[0], "-test.run=^$"), Options{})
+	if err != nil {
+		return err
+	}
+	return r.Wait()
+})
+
+func needTracing(t *testing.T) {
+	t.Helper()
+	facility.Require(t, probeTracing(), facility.Ptrace)
+}
+
+// NeedTracing is needTracing for the tests of package exact_test.
+var NeedTracing = needTracing
