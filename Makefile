@@ -21,10 +21,11 @@ JOBTEST = GO='$(GO)' sh "$(CURDIR)/.ci/gotest" "$(CURDIR)/dist/tests/$@" -vet=of
 SHORT_JOBS := short-main short-fsmtest
 LONG_JOBS := long-cluster long-chaos long-rest long-fsmtest
 RACE_JOBS := race-node race-rest race-state race-concurrent race-bounds
+CONTAINED_JOBS := contained-docker contained-minimal
 CHECK_JOBS := long-cluster long-chaos vet race-node long-rest race-rest race-state
-CHECK_JOBS += $(filter-out $(CHECK_JOBS),$(LONG_JOBS) $(RACE_JOBS))
+CHECK_JOBS += $(filter-out $(CHECK_JOBS),$(CONTAINED_JOBS) $(LONG_JOBS) $(RACE_JOBS))
 
-.PHONY: test check check-all check-here compile vet test-long race installs platforms $(SHORT_JOBS) $(CHECK_JOBS)
+.PHONY: test test-strict check check-all check-here compile vet test-long race installs platforms $(SHORT_JOBS) $(CHECK_JOBS)
 .PHONY: arm64 soak pairs flaky campaign certain orders seeds canisters starters public package package-check story
 .PHONY: ic-clients upgrade-check members-campaign restore-campaign monitoring-check drills
 
@@ -32,7 +33,7 @@ CHECK_JOBS += $(filter-out $(CHECK_JOBS),$(LONG_JOBS) $(RACE_JOBS))
 $(SHORT_JOBS) $(CHECK_JOBS) compile installs seeds platforms: export GOGC ?= 400
 $(SHORT_JOBS) $(LONG_JOBS) $(RACE_JOBS): export GODEBUG ?= madvdontneed=0
 # GOFLAGS also reaches the builds that tests start.
-$(SHORT_JOBS) $(LONG_JOBS) $(RACE_JOBS) installs: export GOFLAGS := $(strip $(shell $(GO) env GOFLAGS) $(LINK))
+$(SHORT_JOBS) $(LONG_JOBS) $(RACE_JOBS) $(CONTAINED_JOBS) installs: export GOFLAGS := $(strip $(shell $(GO) env GOFLAGS) $(LINK))
 
 # packages lists the directories of the packages that match the patterns $(1). The spec's directory is outside ./... .
 packages = $(patsubst $(shell $(GO) list -m)/%,./%,$(shell $(GO) list -e -find $(1)))
@@ -53,16 +54,31 @@ short-main:
 short-fsmtest:
 	@cd fsmtest && $(JOBTEST) -short ./...
 
+# dist/host probes the kernel's facilities, and runs commands without some of them.
+dist/host: .ci/host.c
+	@mkdir -p $(@D) && $(CC) -Wall -o $@ $<
+
+# With this variable, a test fails if it skips for a facility that the host offers. $(1) is a command that wraps the probe.
+strict = LOCKSTEP_FACILITIES="$$($(1) dist/host offers)"
+
+test-strict: dist/host
+	@$(call strict) $(MAKE) --no-print-directory test
+
+# The tests that depend on the host run again with the system calls of a container, and of an old kernel without ptrace.
+HOST_TESTS := ./exact ./cmd/exactly ./memstore ./memstore/bench ./internal/host/powerloss ./node/internal/durabilitytest
+$(CONTAINED_JOBS): contained-%: dist/host
+	@$(call strict,dist/host $*) $(JOBTEST) -short "-exec='$(CURDIR)/dist/host' $*" $(HOST_TESTS)
+
 check:
 	@.ci/tracked $(MAKE) --no-print-directory check-here
 
 # TEST_AS is a command that runs `make test` as another user; see .ci/run.
-check-here:
+check-here: dist/host
 	@echo "1 of 2: make test"
-	@$(TEST_AS) $(MAKE) --no-print-directory test
-	@echo "2 of 2: gofmt, vet and staticcheck; the tests that make test skips or shortens; the race detector"
+	@$(TEST_AS) $(MAKE) --no-print-directory test-strict
+	@echo "2 of 2: gofmt, vet and staticcheck; the tests that make test skips or shortens; containers; the race detector"
 	@$(MAKE) --no-print-directory compile
-	@$(MAKE) $(RUN_JOBS) $(CHECK_JOBS)
+	@$(call strict) $(MAKE) $(RUN_JOBS) $(CHECK_JOBS)
 	@echo "all checks passed"
 
 # Some of these need root, Debian's packages or 12 GB of memory: see each target. `make -k` goes on after a failure.
