@@ -172,7 +172,7 @@ func (x *restoration) replicate() error {
 		return err
 	}
 	for i, m := range x.members() {
-		if !x.roots.At(x.state.Round).SeenBy(i) {
+		if x.state.Round > 0 && !x.roots.At(x.state.Round).SeenBy(i) { // no replica reports a root before round 1
 			return undecided("%s does not report its root of round %d, which it was restored to", m.ID, x.state.Round)
 		}
 	}

@@ -78,7 +78,10 @@ const (
 )
 
 func (r *RestoreResult) describe(s *storedstate.State) {
-	r.Round, r.Root, r.Time, r.Age = s.Round, s.Root.String(), s.Time, r.Started.Sub(s.Time)
+	r.Round, r.Root, r.Time = s.Round, s.Root.String(), s.Time
+	if s.Round > 0 { // a state gets its time from its rounds
+		r.Age = r.Started.Sub(s.Time)
+	}
 	r.Bytes, r.Notes = s.Bytes, s.Notes
 	for _, c := range s.Contents.Canisters {
 		r.Canisters = append(r.Canisters, RestoredCanister{c.Name, c.Module.String(), c.Life.String()})
