@@ -15,6 +15,7 @@ import (
 	"github.com/lockstep-raft/lockstep/chaos/workload"
 	"github.com/lockstep-raft/lockstep/cmd/cluster/internal/cli"
 	"github.com/lockstep-raft/lockstep/fsm"
+	"github.com/lockstep-raft/lockstep/internal/application"
 	"github.com/lockstep-raft/lockstep/internal/appproperty"
 	"github.com/lockstep-raft/lockstep/testdata"
 )
@@ -39,7 +40,7 @@ func (o *ownOptions) giveInterfaces(c *cobra.Command, modules []workload.Module)
 	for i := range modules {
 		m := &modules[i]
 		if file := files[m.Name]; file != "" {
-			d, err := cli.ReadInterface(c, file)
+			d, err := application.ReadInterface(cli.Files(c), file)
 			if err != nil {
 				return err
 			}
@@ -73,7 +74,7 @@ func (o *ownOptions) giveArguments(modules []workload.Module, own []string, prin
 		if m.Interface != nil {
 			types = append([]*candid.Type{}, m.Interface.Init...)
 		}
-		if m.Arg, err = argument(text, types, m.Interface != nil); err != nil {
+		if m.Arg, err = application.Argument(text, types, m.Interface != nil); err != nil {
 			if len(own) > 1 {
 				return fmt.Errorf("--init of %s: %w", m.Name, err)
 			}

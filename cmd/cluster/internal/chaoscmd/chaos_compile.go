@@ -8,6 +8,7 @@ import (
 
 	"github.com/lockstep-raft/lockstep/chaos/plan"
 	"github.com/lockstep-raft/lockstep/chaos/tempdir"
+	"github.com/lockstep-raft/lockstep/internal/application"
 )
 
 // shareCompiled sets up one cache of compiled modules for all runs of this command: --module-cache, or else a temporary
@@ -29,7 +30,7 @@ func (o *ownOptions) shareCompiled(say func(string), stop <-chan struct{}) (done
 		}
 		o.cache, done = dir.Path, func() { _ = dir.Remove() } // a later command removes any leftovers
 	}
-	o.compiler = &compiler{cache: o.cache, modules: o.read, say: say, stop: stop}
+	o.compiler = &application.Compiler{Cache: o.cache, Modules: o.read, Say: say, Stop: stop}
 	return done, nil
 }
 
@@ -39,8 +40,8 @@ func (o *ownOptions) compileFor(ctx context.Context, p *plan.Plan) {
 	if o.compiler == nil {
 		return
 	}
-	o.compiler.compile(ctx, "") // the default level, which the checks use to replay the log after the run
+	o.compiler.Compile(ctx, "") // the default level, which the checks use to replay the log after the run
 	for _, r := range p.Replicas {
-		o.compiler.compile(ctx, r.Opt)
+		o.compiler.Compile(ctx, r.Opt)
 	}
 }

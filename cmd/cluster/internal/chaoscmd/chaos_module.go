@@ -4,18 +4,16 @@ import (
 	"cmp"
 	"errors"
 	"fmt"
-	"slices"
-	"strconv"
 	"strings"
 
 	"github.com/spf13/cobra"
 
-	"github.com/lockstep-raft/lockstep/canister/candid"
 	"github.com/lockstep-raft/lockstep/chaos"
 	"github.com/lockstep-raft/lockstep/chaos/plan"
 	"github.com/lockstep-raft/lockstep/chaos/workload"
 	"github.com/lockstep-raft/lockstep/cmd/cluster/internal/cli"
 	"github.com/lockstep-raft/lockstep/fsm"
+	"github.com/lockstep-raft/lockstep/internal/application"
 	"github.com/lockstep-raft/lockstep/memstore"
 )
 
@@ -34,13 +32,13 @@ type ownOptions struct {
 
 	shared bool // share a module cache even without --module, for the modules that a command after "--" installs
 
-	state       *workload.State   // the state read from --data
-	read        []workload.Module // the modules read from --module, or found in state
-	text        []byte            // contents of the --workload file
-	parsedCalls []workload.Call   // the parsed --call and --query flags
-	compiler    *compiler         // precompiles modules into cache
-	canisters   []chaos.Canister  // names, principals and properties, for the output
-	noQueries   bool              // the workload has no queries
+	state       *workload.State       // the state read from --data
+	read        []workload.Module     // the modules read from --module, or found in state
+	text        []byte                // contents of the --workload file
+	parsedCalls []workload.Call       // the parsed --call and --query flags
+	compiler    *application.Compiler // precompiles modules into cache
+	canisters   []chaos.Canister      // names, principals and properties, for the output
+	noQueries   bool                  // the workload has no queries
 }
 
 func (o *ownOptions) register(c *cobra.Command) {
@@ -144,7 +142,7 @@ func (o *ownOptions) open(c *cobra.Command) error {
 	if o.workload != "" {
 		o.text, err = cli.ReadLimited(c, o.workload, workload.MaxBytes)
 	} else {
-		o.parsedCalls, err = o.parse(o.read)
+		o.parsedCalls, err = application.ParseCalls(o.calls, o.queries, o.read)
 	}
 	if err != nil {
 		return err
@@ -196,82 +194,6 @@ func (o *ownOptions) describe(c *cobra.Command, modules []workload.Module) error
 		}
 	}
 	return o.giveInterfaces(c, modules)
-}
-
-// argument encodes argument text in the same way as `cluster call`. If described is set, the module has a Candid
-// interface and text must be Candid of the given types. Otherwise cli.CandidOrText decides.
-func argument(text string, types []*candid.Type, described bool) ([]byte, error) {
-	if !described {
-		return cli.CandidOrText(text)
-	}
-	text, err := cli.StripBOM(text)
-	if err != nil {
-		return nil, err
-	}
-	return candid.Encode(text, types)
-}
-
-// parse reads --call and --query.
-func (o *ownOptions) parse(modules []workload.Module) (calls []workload.Call, err error) {
-	for i, text := range slices.Concat(o.calls, o.queries) {
-		query := i >= len(o.calls)
-		call, err := parseCall(text, modules, query)
-		if err != nil {
-			flag := "--call"
-			if query {
-				flag = "--query"
-			}
-			return nil, fmt.Errorf("%s %q: %w", flag, text, err)
-		}
-		calls = append(calls, call)
-	}
-	return calls, nil
-}
-
-// parseCall reads [WEIGHT] [NAME.]METHOD [ARG].
-func parseCall(text string, modules []workload.Module, query bool) (call workload.Call, err error) {
-	call = workload.Call{Message: workload.Message{Canister: modules[0].Name, Query: query}, Weight: 1}
-	word, rest, _ := strings.Cut(strings.TrimSpace(text), " ")
-	if n, err := strconv.Atoi(word); err == nil {
-		if n < 1 || n > 1_000_000 {
-			return call, fmt.Errorf("the weight %d is not within 1 and 1000000", n)
-		}
-		call.Weight = n
-		word, rest, _ = strings.Cut(strings.TrimSpace(rest), " ")
-	}
-	m, named := &modules[0], false
-	if name, method, ok := strings.Cut(word, "."); ok {
-		if i := slices.IndexFunc(modules, func(m workload.Module) bool { return m.Name == name }); i >= 0 {
-			m, word, named = &modules[i], method, true
-		}
-	}
-	if !named && m.Installed {
-		if m, err = exporter(modules, word); err != nil {
-			return call, err
-		}
-	}
-	call.Canister, call.Method = m.Name, word
-	if all := slices.Concat(m.Updates, m.Queries); !slices.Contains(all, word) {
-		return call, fmt.Errorf("module %s does not export the method %q; it exports %s", m.Name, word,
-			cmp.Or(strings.Join(all, ", "), "none"))
-	}
-	if query && !slices.Contains(m.Queries, word) {
-		return call, fmt.Errorf("method %q of module %s is an update: use --call", word, m.Name)
-	}
-	var described *candid.Method
-	if m.Interface != nil {
-		described = m.Interface.Methods[word]
-	}
-	if rest = strings.TrimSpace(rest); rest == "" {
-		call.Draw = described != nil
-		return call, nil
-	}
-	var types []*candid.Type
-	if described != nil {
-		types = append([]*candid.Type{}, described.Args...)
-	}
-	call.Arg, err = argument(rest, types, described != nil)
-	return call, err
 }
 
 // apply adapts a plan to the user's modules and workload.

@@ -18,6 +18,7 @@ import (
 	"github.com/lockstep-raft/lockstep/chaos/workload"
 	"github.com/lockstep-raft/lockstep/cmd/cluster/internal/cli"
 	"github.com/lockstep-raft/lockstep/fsm"
+	"github.com/lockstep-raft/lockstep/internal/application"
 	"github.com/lockstep-raft/lockstep/internal/storedstate"
 	"github.com/lockstep-raft/lockstep/memstore"
 )
@@ -122,7 +123,7 @@ func (o *ownOptions) useState(c *cobra.Command, s *workload.State, modules []wor
 	if o.workload != "" {
 		o.text, err = cli.ReadLimited(c, o.workload, workload.MaxBytes)
 	} else {
-		o.parsedCalls, err = o.parse(modules)
+		o.parsedCalls, err = application.ParseCalls(o.calls, o.queries, modules)
 	}
 	if err != nil {
 		return err
@@ -164,23 +165,6 @@ func (o *ownOptions) stateLoad(seed uint64) (*workload.Load, error) {
 
 func moduleNames(modules []workload.Module) string {
 	return strings.Join((&workload.Load{Modules: modules}).Canisters(), ", ")
-}
-
-// exporter returns the module that exports a method, for a --call that names no canister. It fails unless exactly one
-// module does. As an exception, a sole module is returned without checking its exports.
-func exporter(modules []workload.Module, method string) (*workload.Module, error) {
-	found := slices.DeleteFunc(slices.Clone(modules), func(m workload.Module) bool {
-		return !slices.Contains(m.Updates, method) && !slices.Contains(m.Queries, method)
-	})
-	switch {
-	case len(modules) == 1:
-		return &modules[0], nil // the caller lists its methods
-	case len(found) == 0:
-		return nil, fmt.Errorf("no canister exports the method %q; the canisters are %s", method, moduleNames(modules))
-	case len(found) > 1:
-		return nil, fmt.Errorf("%s export the method %q: write NAME.%s", moduleNames(found), method, method)
-	}
-	return &found[0], nil
 }
 
 // openData calls ownOptions.openData, and adds the checks that chaos runs need: the state must have a method to call,

@@ -148,7 +148,7 @@ func (o *drillOptions) prepareData(ctx context.Context, c *cobra.Command, s *sto
 		say(line)
 	}
 	if done, err = o.own.shareCompiled(say, nil); err == nil {
-		o.own.compiler.compile(ctx, "")
+		o.own.compiler.Compile(ctx, "")
 	}
 	return done, err
 }

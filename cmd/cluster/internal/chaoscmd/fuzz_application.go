@@ -15,6 +15,7 @@ import (
 	"github.com/lockstep-raft/lockstep/chaos/workload"
 	"github.com/lockstep-raft/lockstep/cmd/cluster/internal/cli"
 	"github.com/lockstep-raft/lockstep/fsm"
+	"github.com/lockstep-raft/lockstep/internal/application"
 	"github.com/lockstep-raft/lockstep/internal/appproperty"
 	"github.com/lockstep-raft/lockstep/internal/fuzzer"
 	"github.com/lockstep-raft/lockstep/internal/outcall"
@@ -225,7 +226,7 @@ func (o *fuzzApplication) describe(c *cobra.Command, owner []byte) error {
 	maps.Copy(o.principals, principals)
 	return errors.Join(
 		o.perCanister("did", o.dids, func(k *fuzzer.Canister, path string) error {
-			d, err := cli.ReadInterface(c, path)
+			d, err := application.ReadInterface(cli.Files(c), path)
 			if err == nil {
 				k.Describe(d)
 			}
@@ -250,9 +251,9 @@ func (o *fuzzApplication) describe(c *cobra.Command, owner []byte) error {
 				return fmt.Errorf("canister %s is installed already, in --data: use --upgrade-arg", k.Name)
 			}
 			if k.Old == nil {
-				k.Arg, err = initArgument(&k.Module, text)
-			} else if k.Old.Arg, err = initArgument(k.Old, text); err == nil {
-				if k.Arg, err = initArgument(&k.Module, text); err != nil && len(o.upgradeArgs) > 0 {
+				k.Arg, err = application.InitArgument(&k.Module, text)
+			} else if k.Old.Arg, err = application.InitArgument(k.Old, text); err == nil {
+				if k.Arg, err = application.InitArgument(&k.Module, text); err != nil && len(o.upgradeArgs) > 0 {
 					// The text need not fit the new version of the module, which may get its argument from
 					// --upgrade-arg.
 					err = nil
@@ -261,20 +262,11 @@ func (o *fuzzApplication) describe(c *cobra.Command, owner []byte) error {
 			return err
 		}),
 		o.perCanister("upgrade-arg", o.upgradeArgs, func(k *fuzzer.Canister, text string) (err error) {
-			if k.UpgradeArg, err = initArgument(&k.Module, text); err != nil {
+			if k.UpgradeArg, err = application.InitArgument(&k.Module, text); err != nil {
 				k.UpgradeArg, err = untypedArgument(text, err)
 			}
 			return err
 		}))
-}
-
-// initArgument encodes the argument of an installation.
-func initArgument(m *workload.Module, text string) ([]byte, error) {
-	var types []*candid.Type
-	if m.Interface != nil {
-		types = append([]*candid.Type{}, m.Interface.Init...)
-	}
-	return argument(text, types, m.Interface != nil)
 }
 
 // untypedArgument encodes an upgrade argument that does not match the types of the install argument. A Candid interface
@@ -314,7 +306,7 @@ func (o *fuzzApplication) openCalls(c *cobra.Command, cfg *fuzzer.Config) (err e
 		return out
 	}
 	own := &ownOptions{calls: resolved(o.calls), queries: resolved(o.queries)}
-	if cfg.Calls, err = own.parse(modules); err != nil || o.workload == "" {
+	if cfg.Calls, err = application.ParseCalls(own.calls, own.queries, modules); err != nil || o.workload == "" {
 		return err
 	}
 	text, err := cli.ReadLimited(c, o.workload, workload.MaxBytes)

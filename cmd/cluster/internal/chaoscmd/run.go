@@ -18,6 +18,7 @@ import (
 	"github.com/lockstep-raft/lockstep/chaos"
 	"github.com/lockstep-raft/lockstep/chaos/workload"
 	"github.com/lockstep-raft/lockstep/cmd/cluster/internal/cli"
+	"github.com/lockstep-raft/lockstep/internal/application"
 	"github.com/lockstep-raft/lockstep/memstore"
 )
 
@@ -135,8 +136,9 @@ func (o *runOptions) run(c *cobra.Command) error {
 		out.started(cluster)
 		// Precompile only for a new cluster. An existing one may have other limits, which change the compiled code.
 		if cluster.Fresh() {
-			precompiler := compiler{cache: cluster.ModuleCache(), modules: config.Modules, say: out.say, stop: stop}
-			precompiler.compile(ctx, o.optLevel)
+			precompiler := application.Compiler{Cache: cluster.ModuleCache(), Modules: config.Modules, Say: out.say,
+				Stop: stop}
+			precompiler.Compile(ctx, o.optLevel)
 		}
 	}
 	config.Ready, config.Progressed, config.Settling = out.ready, out.progressed, out.settling
@@ -328,7 +330,7 @@ func (o *runOptions) work(c *cobra.Command) (runWork, error) {
 
 // generatedWork returns the workload for a run with --call or --query: those calls, in a random order from the seed.
 func (o *runOptions) generatedWork(given []workload.Module) (runWork, error) {
-	calls, err := o.own.parse(given)
+	calls, err := application.ParseCalls(o.own.calls, o.own.queries, given)
 	if err != nil {
 		return runWork{}, err
 	}

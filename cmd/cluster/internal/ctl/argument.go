@@ -16,6 +16,7 @@ import (
 	"github.com/lockstep-raft/lockstep/canister/candid"
 	"github.com/lockstep-raft/lockstep/cmd/cluster/internal/cli"
 	"github.com/lockstep-raft/lockstep/fsm"
+	"github.com/lockstep-raft/lockstep/internal/application"
 	"github.com/lockstep-raft/lockstep/internal/text/textfile"
 	"github.com/lockstep-raft/lockstep/node"
 )
@@ -134,19 +135,19 @@ func (o *argOptions) candidText(c *cobra.Command, rest []string) (string, error)
 	case len(rest) == 0:
 		return "()", nil
 	}
-	text, err := cli.StripBOM(rest[0])
+	text, err := application.StripBOM(rest[0])
 	if err != nil {
 		return "", cli.UsageError(c, fmt.Errorf("argument %w", err))
 	}
 	return text, nil
 }
 
-// unknownMethod encodes the argument for a method whose types are unknown; see cli.CandidOrText.
+// unknownMethod encodes the argument for a method whose types are unknown; see application.CandidOrText.
 func unknownMethod(c *cobra.Command, args []string) (method, error) {
 	if len(args) < 3 {
 		return method{show: showUnknown, hint: hintUnknown}, nil
 	}
-	arg, err := cli.CandidOrText(args[2])
+	arg, err := application.CandidOrText(args[2])
 	if err != nil {
 		return method{}, cli.UsageError(c, fmt.Errorf("argument %w", err))
 	}
@@ -166,7 +167,7 @@ func showUnknown(reply []byte) string {
 func (o *argOptions) description(ctx context.Context, c *cobra.Command, client *node.Client,
 	name string) (*candid.Description, error) {
 	if o.did != "" {
-		return cli.ReadInterface(c, o.did)
+		return application.ReadInterface(cli.Files(c), o.did)
 	}
 	did, err := client.Interface(ctx, name)
 	if err != nil && ctx.Err() != nil {

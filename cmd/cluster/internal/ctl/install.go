@@ -13,6 +13,7 @@ import (
 	"github.com/lockstep-raft/lockstep/chaos/workload"
 	"github.com/lockstep-raft/lockstep/cmd/cluster/internal/cli"
 	"github.com/lockstep-raft/lockstep/fsm"
+	"github.com/lockstep-raft/lockstep/internal/application"
 	"github.com/lockstep-raft/lockstep/node"
 )
 
@@ -124,9 +125,9 @@ func (o *moduleOptions) send(c *cobra.Command, args []string, msg fsm.Message) e
 // canister_init. An upgrade also accepts "()", since canister_post_upgrade may take no arguments.
 func (o *moduleOptions) argument(m workload.Module, kind fsm.Kind) ([]byte, error) {
 	if m.Interface == nil {
-		return cli.CandidOrText(o.arg)
+		return application.CandidOrText(o.arg)
 	}
-	text, err := cli.StripBOM(o.arg)
+	text, err := application.StripBOM(o.arg)
 	if err != nil {
 		return nil, err
 	}

@@ -1,4 +1,4 @@
-package chaoscmd
+package application
 
 import (
 	"cmp"
@@ -15,25 +15,25 @@ import (
 // largeModule is the module size, in bytes, from which compilation takes noticeably long.
 const largeModule = 256 << 10
 
-// compiler precompiles large modules into the cache that a command's replicas share, and prints its progress. It runs
+// Compiler precompiles large modules into the cache that a command's replicas share, and prints its progress. It runs
 // before a cluster starts, so slow compilation cannot trigger a timeout. Errors are ignored here: installing the module
 // reports them again.
-type compiler struct {
-	cache   string
-	modules []workload.Module
-	say     func(string)
-	stop    <-chan struct{} // cancels the wait; may be nil
+type Compiler struct {
+	Cache   string
+	Modules []workload.Module
+	Say     func(string)
+	Stop    <-chan struct{} // cancels the wait; may be nil
 
 	levels sync.Map // a *sync.Once for each canister.OptLevel
 }
 
-// compile compiles the large modules at the optimisation level opt ("" for the default), and waits until that is done.
+// Compile compiles the large modules at the optimisation level opt ("" for the default), and waits until that is done.
 // Each level is compiled only once.
-func (c *compiler) compile(ctx context.Context, opt string) {
+func (c *Compiler) Compile(ctx context.Context, opt string) {
 	level := cmp.Or(canister.OptLevel(opt), canister.OptSpeed)
 	once, _ := c.levels.LoadOrStore(level, new(sync.Once))
 	once.(*sync.Once).Do(func() {
-		for _, m := range c.modules {
+		for _, m := range c.Modules {
 			if len(m.Wasm) >= largeModule && !c.stopped(ctx) {
 				c.await(ctx, m, level)
 			}
@@ -41,8 +41,8 @@ func (c *compiler) compile(ctx context.Context, opt string) {
 	})
 }
 
-func (c *compiler) await(ctx context.Context, m workload.Module, level canister.OptLevel) {
-	c.say(fmt.Sprintf("compiling %s (%.1f MB) at opt-level %s, once for all replicas", m.Name, float64(len(m.Wasm))/1e6,
+func (c *Compiler) await(ctx context.Context, m workload.Module, level canister.OptLevel) {
+	c.Say(fmt.Sprintf("compiling %s (%.1f MB) at opt-level %s, once for all replicas", m.Name, float64(len(m.Wasm))/1e6,
 		level))
 	ended := make(chan string, 1)
 	go func() {
@@ -51,15 +51,15 @@ func (c *compiler) await(ctx context.Context, m workload.Module, level canister.
 	}() // not interruptible: if abandoned, it runs until the process exits
 	select {
 	case how := <-ended:
-		c.say(m.Name + " " + how)
-	case <-c.stop:
+		c.Say(m.Name + " " + how)
+	case <-c.Stop:
 	case <-ctx.Done():
 	}
 }
 
-func (c *compiler) stopped(ctx context.Context) bool {
+func (c *Compiler) stopped(ctx context.Context) bool {
 	select {
-	case <-c.stop:
+	case <-c.Stop:
 		return true
 	default:
 		return ctx.Err() != nil
@@ -68,9 +68,9 @@ func (c *compiler) stopped(ctx context.Context) bool {
 
 // compileOne compiles a module into the cache, with the settings of a new cluster. It returns the result as the end of
 // a sentence, such as "was compiled before".
-func (c *compiler) compileOne(wasm []byte, level canister.OptLevel) string {
+func (c *Compiler) compileOne(wasm []byte, level canister.OptLevel) string {
 	began := time.Now()
-	engine, err := canister.NewEngine(canister.EngineConfig{CacheDir: c.cache, OptLevel: level})
+	engine, err := canister.NewEngine(canister.EngineConfig{CacheDir: c.Cache, OptLevel: level})
 	if err == nil {
 		defer engine.Close()
 		var p *canister.Program

@@ -1,4 +1,4 @@
-package chaoscmd
+package application
 
 import (
 	"strings"

@@ -1,27 +1,28 @@
-package cli
+package application
 
 import (
 	"errors"
 	"fmt"
 	"path/filepath"
 
-	"github.com/spf13/cobra"
-
 	"github.com/lockstep-raft/lockstep/canister/candid"
 	"github.com/lockstep-raft/lockstep/fsm"
 	"github.com/lockstep-raft/lockstep/internal/text/textfile"
 )
 
+// ReadFile reads a file that a flag names. It fails if the file has more than limit bytes.
+type ReadFile func(path string, limit int64) ([]byte, error)
+
 // ReadInterface reads the file of --did.
-func ReadInterface(c *cobra.Command, path string) (*candid.Description, error) {
-	file, err := ReadLimited(c, path, fsm.MaxModuleBytes)
+func ReadInterface(read ReadFile, path string) (*candid.Description, error) {
+	file, err := read(path, fsm.MaxModuleBytes)
 	if err != nil {
 		return nil, err
 	}
 	if file, err = textfile.Decode(file); err != nil {
 		return nil, fmt.Errorf("--did %s: %w", path, err)
 	}
-	d, err := candid.ParseFile(string(file), importReader(c, path))
+	d, err := candid.ParseFile(string(file), importReader(read, path))
 	switch {
 	case err != nil:
 		return nil, fmt.Errorf("--did %s: %w", path, err)
@@ -34,12 +35,12 @@ func ReadInterface(c *cobra.Command, path string) (*candid.Description, error) {
 
 // importReader returns the function that reads the files imported by the .did file at path. They must be in its
 // directory or below.
-func importReader(c *cobra.Command, path string) func(string) ([]byte, error) {
+func importReader(read ReadFile, path string) func(string) ([]byte, error) {
 	return func(name string) ([]byte, error) {
 		if !filepath.IsLocal(name) {
 			return nil, errors.New("it must be in the directory of the importing file, or below")
 		}
-		file, err := ReadLimited(c, filepath.Join(filepath.Dir(path), name), fsm.MaxModuleBytes)
+		file, err := read(filepath.Join(filepath.Dir(path), name), fsm.MaxModuleBytes)
 		if err != nil {
 			return nil, err
 		}

@@ -1,0 +1,55 @@
+package application
+
+import (
+	"errors"
+	"strings"
+
+	"github.com/lockstep-raft/lockstep/canister/candid"
+	"github.com/lockstep-raft/lockstep/chaos/workload"
+)
+
+// Argument encodes argument text in the same way as `cluster call`. If described is set, the module has a Candid
+// interface and text must be Candid of the given types. Otherwise CandidOrText decides.
+func Argument(text string, types []*candid.Type, described bool) ([]byte, error) {
+	if !described {
+		return CandidOrText(text)
+	}
+	text, err := StripBOM(text)
+	if err != nil {
+		return nil, err
+	}
+	return candid.Encode(text, types)
+}
+
+// InitArgument encodes the argument of an installation.
+func InitArgument(m *workload.Module, text string) ([]byte, error) {
+	var types []*candid.Type
+	if m.Interface != nil {
+		types = append([]*candid.Type{}, m.Interface.Init...)
+	}
+	return Argument(text, types, m.Interface != nil)
+}
+
+// CandidOrText encodes the argument for a canister without an interface: as Candid if the text parses as Candid, such
+// as (5, "x"), and as plain text otherwise.
+func CandidOrText(text string) ([]byte, error) {
+	text, err := StripBOM(text)
+	if err != nil {
+		return nil, err
+	}
+	if candid.IsText(text) {
+		if arg, err := candid.Encode(text, nil); err == nil {
+			return arg, nil
+		}
+	}
+	return []byte(text), nil
+}
+
+// StripBOM removes the byte-order mark that "$(cat FILE)" can leave in an argument. It rejects UTF-16, which cannot be
+// recovered because shells drop its zero bytes.
+func StripBOM(text string) (string, error) {
+	if strings.HasPrefix(text, "\xff\xfe") || strings.HasPrefix(text, "\xfe\xff") {
+		return "", errors.New("comes from a file in UTF-16: save it as UTF-8")
+	}
+	return strings.TrimPrefix(text, "\ufeff"), nil
+}
