@@ -8,9 +8,9 @@ import (
 	"github.com/lockstep-raft/lockstep/chaos/workload"
 )
 
-// Argument encodes argument text in the same way as `cluster call`. If described is set, the module has a Candid
+// argument encodes argument text in the same way as `cluster call`. If described is set, the module has a Candid
 // interface and text must be Candid of the given types. Otherwise CandidOrText decides.
-func Argument(text string, types []*candid.Type, described bool) ([]byte, error) {
+func argument(text string, types []*candid.Type, described bool) ([]byte, error) {
 	if !described {
 		return CandidOrText(text)
 	}
@@ -21,13 +21,13 @@ func Argument(text string, types []*candid.Type, described bool) ([]byte, error)
 	return candid.Encode(text, types)
 }
 
-// InitArgument encodes the argument of an installation.
-func InitArgument(m *workload.Module, text string) ([]byte, error) {
+// initArgument encodes the argument of an installation.
+func initArgument(m *workload.Module, text string) ([]byte, error) {
 	var types []*candid.Type
 	if m.Interface != nil {
 		types = append([]*candid.Type{}, m.Interface.Init...)
 	}
-	return Argument(text, types, m.Interface != nil)
+	return argument(text, types, m.Interface != nil)
 }
 
 // CandidOrText encodes the argument for a canister without an interface: as Candid if the text parses as Candid, such

@@ -11,8 +11,8 @@ import (
 	"github.com/lockstep-raft/lockstep/chaos/workload"
 )
 
-// ParseCalls parses the values of --call and --query.
-func ParseCalls(updates, queries []string, modules []workload.Module) (calls []workload.Call, err error) {
+// parseCalls parses the values of --call and --query.
+func parseCalls(updates, queries []string, modules []workload.Module) (calls []workload.Call, err error) {
 	for i, text := range slices.Concat(updates, queries) {
 		query := i >= len(updates)
 		call, err := parseCall(text, modules, query)
@@ -70,7 +70,7 @@ func parseCall(text string, modules []workload.Module, query bool) (call workloa
 	if described != nil {
 		types = append([]*candid.Type{}, described.Args...)
 	}
-	call.Arg, err = Argument(rest, types, described != nil)
+	call.Arg, err = argument(rest, types, described != nil)
 	return call, err
 }
 
@@ -92,5 +92,5 @@ func exporter(modules []workload.Module, method string) (*workload.Module, error
 }
 
 func moduleNames(modules []workload.Module) string {
-	return strings.Join((&workload.Load{Modules: modules}).Canisters(), ", ")
+	return strings.Join(namesOf(modules), ", ")
 }

@@ -4,10 +4,13 @@ import (
 	"cmp"
 	"context"
 	"fmt"
+	"os"
+	"path/filepath"
 	"sync"
 	"time"
 
 	"github.com/lockstep-raft/lockstep/canister"
+	"github.com/lockstep-raft/lockstep/chaos/plan"
 	"github.com/lockstep-raft/lockstep/chaos/workload"
 	"github.com/lockstep-raft/lockstep/fsm"
 )
@@ -45,10 +48,7 @@ func (c *Compiler) await(ctx context.Context, m workload.Module, level canister.
 	c.Say(fmt.Sprintf("compiling %s (%.1f MB) at opt-level %s, once for all replicas", m.Name, float64(len(m.Wasm))/1e6,
 		level))
 	ended := make(chan string, 1)
-	go func() {
-		ended <- c.compileOne(m.Wasm,
-			level)
-	}() // not interruptible: if abandoned, it runs until the process exits
+	go func() { ended <- c.compileOne(m.Wasm, level) }() // if abandoned, it runs until the process exits
 	select {
 	case how := <-ended:
 		c.Say(m.Name + " " + how)
@@ -86,4 +86,34 @@ func (c *Compiler) compileOne(wasm []byte, level canister.OptLevel) string {
 		return "was compiled before"
 	}
 	return fmt.Sprintf("is compiled after %v", time.Since(began).Round(100*time.Millisecond))
+}
+
+// ShareCompiled sets up one cache of compiled modules for all runs: Spec.Cache, or else a temporary directory if there
+// are modules to compile. more says that runs will install further modules. say and stop are as in a Compiler.
+func (a *App) ShareCompiled(more bool, say func(string), stop <-chan struct{}) (err error) {
+	cache := &a.Spec.Cache
+	switch {
+	case *cache != "":
+		if *cache, err = filepath.Abs(*cache); err == nil {
+			err = os.MkdirAll(*cache, 0o700)
+		}
+		if err != nil {
+			return fmt.Errorf("--module-cache: %w", err)
+		}
+	case len(a.Modules) > 0 || more:
+		if *cache, err = a.tempDir("lockstep-modules-"); err != nil {
+			return fmt.Errorf("make a folder for compiled modules: %w", err)
+		}
+	}
+	a.compiler.Cache, a.compiler.Modules, a.compiler.Say, a.compiler.Stop = *cache, a.Modules, say, stop
+	return nil
+}
+
+// Compile fills the cache of ShareCompiled at the default optimisation level, which replays use, and at the level of
+// each replica. Replicas use different levels on purpose, to expose compiler bugs.
+func (a *App) Compile(ctx context.Context, replicas ...plan.Options) {
+	a.compiler.Compile(ctx, "")
+	for _, r := range replicas {
+		a.compiler.Compile(ctx, r.Opt)
+	}
 }

@@ -10,14 +10,11 @@ import (
 	"github.com/lockstep-raft/lockstep/internal/text/textfile"
 )
 
-// ReadFile reads a file that a flag names. It fails if the file has more than limit bytes.
-type ReadFile func(path string, limit int64) ([]byte, error)
-
 // ReadInterface reads the file of --did.
 func ReadInterface(read ReadFile, path string) (*candid.Description, error) {
 	file, err := read(path, fsm.MaxModuleBytes)
 	if err != nil {
-		return nil, err
+		return nil, fmt.Errorf("--did: %w", err)
 	}
 	if file, err = textfile.Decode(file); err != nil {
 		return nil, fmt.Errorf("--did %s: %w", path, err)

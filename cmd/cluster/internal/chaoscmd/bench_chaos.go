@@ -16,13 +16,14 @@ import (
 	"github.com/lockstep-raft/lockstep/chaos/plan"
 	"github.com/lockstep-raft/lockstep/chaos/sim"
 	"github.com/lockstep-raft/lockstep/cmd/cluster/internal/cli"
+	"github.com/lockstep-raft/lockstep/internal/application"
 )
 
 // benchChaos holds the flags of `cluster bench chaos`.
 type benchChaos struct {
 	json   bool
 	config bench.Config
-	own    ownOptions
+	own    application.Spec
 }
 
 func NewBenchChaosCommand() *cobra.Command {
@@ -61,7 +62,7 @@ Exit code 0 if the benchmark ran, whatever its results; 3 if it could not run.`,
 		"number of generated plans that the parts \"drawn\" and \"module\" simulate (default 60)")
 	f.Uint64Var(&b.config.RealSeeds, "real-seeds", 0,
 		"number of generated plans that the part \"real\" runs (default 6)")
-	b.own.register(c)
+	addApplicationFlags(c, &b.own, append(moduleFlags, "workload", "tracker", "module-cache")...)
 	cli.SetUsage(c, "module",
 		"[NAME=]FILE.wasm or .wat to measure in the part \"module\"; the other parts use built-in canisters "+
 			"(repeatable)")
@@ -69,18 +70,19 @@ Exit code 0 if the benchmark ran, whatever its results; 3 if it could not run.`,
 }
 
 func (b *benchChaos) run(c *cobra.Command) (err error) {
-	unshare, err := b.openModules(c)
-	if err != nil {
+	app := newApp(c, b.own)
+	defer app.Close()
+	if err := b.openModules(c, app); err != nil {
 		return err
 	}
-	defer unshare()
-	simulated, onProcesses := &chaosOptions{sim: true}, &chaosOptions{real: true}
+	builtIn := new(application.App)
+	simulated, onProcesses := &chaosOptions{sim: true, app: builtIn}, &chaosOptions{real: true, app: builtIn}
 	pool, done, err := simulated.simPool()
 	if err != nil {
 		return fmt.Errorf("measure chaos runs: %w", err)
 	}
 	defer func() { err = errors.Join(err, done()) }()
-	pool.Modules = cmp.Or(b.own.cache, pool.Modules)
+	pool.Modules = cmp.Or(app.Spec.Cache, pool.Modules)
 	b.config.Pool, b.config.Draw = pool, simulated.generatePlan
 	b.config.Real = func(ctx context.Context, seed uint64) (bench.RealRun, error) {
 		return onProcesses.measured(ctx, onProcesses.generatePlan(seed))
@@ -96,27 +98,25 @@ func (b *benchChaos) run(c *cobra.Command) (err error) {
 	return result.WriteText(c.OutOrStdout())
 }
 
-// openModules reads the modules of --module, and sets up the benchmark's part "module" to compile and run them. The
-// caller must call done.
-func (b *benchChaos) openModules(c *cobra.Command) (done func(), err error) {
-	own := &b.own
-	if err := own.check(); err != nil {
-		return nil, cli.UsageError(c, err)
+// openModules reads the modules of --module, and sets up the benchmark's part "module" to compile and run them.
+func (b *benchChaos) openModules(c *cobra.Command, app *application.App) error {
+	if err := b.own.Validate(); err != nil {
+		return cli.UsageError(c, err)
 	}
-	if only := b.config.Only; len(only) > 0 && slices.Contains(only, "module") != (len(own.modules) > 0) {
-		return nil, cli.UsageError(c, errors.New("--only module and --module go together"))
+	if only := b.config.Only; len(only) > 0 && slices.Contains(only, "module") != (len(b.own.Modules) > 0) {
+		return cli.UsageError(c, errors.New("--only module and --module go together"))
 	}
-	if err := own.open(c); err != nil {
-		return nil, err
+	if err := app.Open(c.Context()); err != nil {
+		return err
 	}
-	if len(own.read) > 0 {
+	if len(app.Modules) > 0 {
 		b.config.Own = func(ctx context.Context, p *plan.Plan) sim.Job {
-			own.compileFor(ctx, p)
-			load, _ := own.load(p.Seed) // it already succeeded in open
-			return sim.Job{Plan: own.apply(p), Load: load}
+			app.Compile(ctx, p.Replicas...)
+			load, _ := app.Load(p.Seed) // it already succeeded in Open
+			return sim.Job{Plan: app.Adapt(p), Load: load}
 		}
 	}
-	return own.shareCompiled(func(text string) { fmt.Fprintln(c.ErrOrStderr(), text) }, nil)
+	return app.ShareCompiled(false, func(text string) { fmt.Fprintln(c.ErrOrStderr(), text) }, nil)
 }
 
 // measured runs a plan for a benchmark, and discards the report. A violation is an error.

@@ -1,6 +1,7 @@
 package chaoscmd
 
 import (
+	"context"
 	"errors"
 	"fmt"
 	"slices"
@@ -14,6 +15,7 @@ import (
 	"github.com/lockstep-raft/lockstep/chaos/sim"
 	"github.com/lockstep-raft/lockstep/chaos/sim/plant"
 	"github.com/lockstep-raft/lockstep/cmd/cluster/internal/cli"
+	"github.com/lockstep-raft/lockstep/internal/application"
 )
 
 // chaosOptions are the flags of `cluster chaos`.
@@ -35,7 +37,8 @@ type chaosOptions struct {
 	asJSON    bool
 	verbose   bool
 	lie       bool
-	own       ownOptions
+	own       application.Spec
+	app       *application.App
 	command   commandOptions
 	outcalls  cli.Outcalls
 	show      []string
@@ -189,9 +192,8 @@ everything could be checked), 3 usage error or the run could not be executed.`,
 	f.BoolVar(&o.verbose, "verbose", false,
 		"print a single run's whole plan, the outcomes of its calls and the evidence for violations, even on a "+
 			"terminal")
-	o.own.register(c)
-	f.StringVar(&o.own.data, "data", "", dataUsage)
-	o.own.registerProperties(c)
+	addApplicationFlags(c, &o.own,
+		append(moduleFlags, "workload", "tracker", "module-cache", "data", "no-properties")...)
 	o.outcalls.Register(c)
 	cli.SetUsage(c, "allow-outcall",
 		"with --real: let canisters send HTTP requests (outcalls) to this `HOST:PORT`; not with --exact or --data "+
@@ -230,24 +232,11 @@ func (o *chaosOptions) run(c *cobra.Command) error {
 		return &cli.ExitError{Code: cli.ExitFault, Err: err}
 	}
 	defer closeCommand()
-	if err := o.own.open(c); err != nil {
+	o.app = newApp(c, o.own)
+	defer o.app.Close()
+	if err := o.openApp(ctx, out); err != nil {
 		return &cli.ExitError{Code: cli.ExitFault, Err: err}
 	}
-	removeData, err := o.openData(ctx, c, out)
-	defer removeData()
-	if err != nil {
-		return &cli.ExitError{Code: cli.ExitFault, Err: err}
-	}
-	out.introduce(&o.own)
-	if o.own.shared = o.command.args != nil; o.own.shared {
-		// Print no notice about missing properties: the user's command after "--" tests the application.
-		out.notJudged = ""
-	}
-	unshare, err := o.own.shareCompiled(out.say, o.interrupt)
-	if err != nil {
-		return &cli.ExitError{Code: cli.ExitFault, Err: err}
-	}
-	defer unshare()
 	switch {
 	case o.planted:
 		o.detectExact(out)
@@ -276,6 +265,28 @@ func (o *chaosOptions) run(c *cobra.Command) error {
 	return err
 }
 
+// openApp reads and introduces the user's application. A state must have a method to call, and must be small enough if
+// the run is simulated.
+func (o *chaosOptions) openApp(ctx context.Context, out *chaosOutput) error {
+	if err := o.app.Open(ctx); err != nil {
+		return err
+	}
+	if s := o.app.Stored; s != nil {
+		if load, err := o.app.Load(1); err != nil || len(load.Text) == 0 {
+			return errors.Join(err, fmt.Errorf("%s has no running canister with a method to call", s.Source))
+		}
+		if (o.sim || !o.real && o.planFile == "") && s.Bytes > sim.MaxStateBytes {
+			return fmt.Errorf("%s has %s of state, and a simulation takes at most %s: use --real",
+				s.Source, cli.BytesText(s.Bytes), cli.BytesText(sim.MaxStateBytes))
+		}
+		out.say(stateText(s))
+	}
+	if out.introduce(o.app); o.command.args != nil {
+		out.notJudged = "" // the user's command tests the application
+	}
+	return o.app.ShareCompiled(o.command.args != nil, out.say, o.interrupt)
+}
+
 // check validates the flags, reports all errors at once, and returns the seed range. given lists the flags that were
 // set.
 func (o *chaosOptions) check(given []string) (first, last uint64, err error) {
@@ -285,14 +296,14 @@ func (o *chaosOptions) check(given []string) (first, last uint64, err error) {
 		bad("--sim and --real: choose one")
 	}
 	errs = append(errs, o.checkExact(), o.checkAlone(given), o.checkCommand(given), o.checkOutcalls(),
-		o.own.checkOutside(o.out))
-	if err := o.own.check(); err != nil {
+		o.own.ValidateOutside(o.out))
+	if err := o.own.Validate(); err != nil {
 		errs = append(errs, err)
 	}
-	if len(o.own.modules) > 0 && (o.planted || o.plant != "" || o.rejudge != "") {
+	if len(o.own.Modules) > 0 && (o.planted || o.plant != "" || o.rejudge != "") {
 		bad("--module is for runs without planted bugs")
 	}
-	if slices.Contains(given, "data") && (o.own.data == "" || o.planted || o.plant != "") {
+	if slices.Contains(given, "data") && (o.own.Data == "" || o.planted || o.plant != "") {
 		bad("--data needs a backup file or a directory, and is for runs without planted bugs")
 	}
 	sources := 0

@@ -72,9 +72,9 @@ func (o *chaosOptions) checkOutcalls() error {
 	network := len(o.outcalls.Allow) > 0
 	switch {
 	case !network && o.outcalls.File == "":
-	case len(o.own.modules) == 0 && o.own.data == "" && o.command.args == nil:
+	case len(o.own.Modules) == 0 && o.own.Data == "" && o.command.args == nil:
 		return errors.New("--outcalls and --allow-outcall are for --module, --data or a command")
-	case network && o.own.data != "":
+	case network && o.own.Data != "":
 		return errors.New("a run on --data sends no outcalls: answer them with --outcalls FILE")
 	case network && !o.real:
 		return errors.New("a simulation sends no outcalls: answer them with --outcalls FILE, or use --real")

@@ -98,8 +98,8 @@ func (o *chaosOptions) openCommand(c *cobra.Command, out *chaosOutput) (done fun
 	if _, err := exec.LookPath(k.args[0]); err != nil {
 		return nil, fmt.Errorf("the command cannot run: %w", err)
 	}
-	t := real.Command{Args: k.args, Title: k.title(), NoProperties: o.own.noProperties,
-		Alone: o.own.workload == "" && len(o.own.calls)+len(o.own.queries) == 0}
+	t := real.Command{Args: k.args, Title: k.title(), NoProperties: o.own.NoProperties,
+		Alone: !o.own.HasMessages()}
 	if t.Listen, err = o.commandAddress(out); err != nil {
 		return nil, err
 	}

@@ -175,7 +175,7 @@ func withFlag(rerun, flag string) string {
 // execute runs a plan. If the run cannot be performed, the result holds the error and a failed verdict.
 func (o *chaosOptions) execute(ctx context.Context, out *chaosOutput, e execution) chaosRun {
 	if o.traced.tracer == nil { // it has its own cache
-		o.own.compileFor(ctx, e.plan)
+		o.app.Compile(ctx, e.plan.Replicas...)
 	}
 	if !o.real {
 		return o.executeSim(ctx, e)

@@ -38,7 +38,7 @@ func (o *chaosOptions) onePlan(c *cobra.Command) (*plan.Plan, error) {
 	if err != nil {
 		return nil, fmt.Errorf("--plan: %w", err)
 	}
-	o.own.apply(p)
+	o.app.Adapt(p)
 	if why := p.Supports(plan.Sim); why != nil && !o.sim && !o.real {
 		o.real = true
 		if _, _, err := o.check(given(c)); err != nil { // a real run would ignore the flags for simulations
@@ -87,10 +87,10 @@ func (o *chaosOptions) bugs() string {
 	if o.lie {
 		text += " --lie"
 	}
-	if o.own.noProperties && o.command.args != nil && o.own.flags() == "" {
+	if o.own.NoProperties && o.command.args != nil && o.own.Args() == nil {
 		text += " --no-properties"
 	}
-	return text + o.own.flags() + o.outcalls.Text()
+	return text + commandLine(o.own.Args()...) + o.outcalls.Text()
 }
 
 // provokes reports whether an injectable bug comes with a plan that is written to trigger it.
@@ -135,7 +135,7 @@ func (o *chaosOptions) rerun(seed uint64) string {
 
 // generatePlan generates the plan for a seed.
 func (o *chaosOptions) generatePlan(seed uint64) *plan.Plan {
-	return o.own.apply(o.generateBasePlan(seed))
+	return o.app.Adapt(o.generateBasePlan(seed))
 }
 
 func (o *chaosOptions) generateBasePlan(seed uint64) *plan.Plan {

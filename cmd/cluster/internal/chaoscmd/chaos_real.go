@@ -40,7 +40,7 @@ func (o *chaosOptions) executeReal(ctx context.Context, out *chaosOutput, e exec
 	began, cpu := time.Now(), cpuTime()
 	r := chaosRun{dir: e.dir, rerun: e.rerun}
 	program, err := os.Executable()
-	load, loadErr := o.own.load(e.plan.Seed)
+	load, loadErr := o.app.Load(e.plan.Seed)
 	if err = errors.Join(err, loadErr); err != nil {
 		r.err, r.verdict = err, check.Failed(err)
 		return r
@@ -48,7 +48,7 @@ func (o *chaosOptions) executeReal(ctx context.Context, out *chaosOutput, e exec
 	options := real.Options{Program: program, Args: []string{"cluster", replicaCommand}, Dir: e.dir,
 		Version: cli.BuildVersion().Program(),
 		Rerun:   e.rerun, Shrink: e.shrink(), Lie: o.lie ||
-			e.lie, Load: load, ModuleCache: o.own.cache, Interrupt: o.interrupt, Command: o.command.forRun(),
+			e.lie, Load: load, ModuleCache: o.app.Spec.Cache, Interrupt: o.interrupt, Command: o.command.forRun(),
 		AllowOutcalls: o.outcalls.Allow, OutcallAnswers: o.outcalls.Answers}
 	if e.progress && (options.Command == nil || out.json) { // a status line would garble the command's output
 		options.Progressed = out.progress

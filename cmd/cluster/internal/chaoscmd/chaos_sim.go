@@ -45,7 +45,7 @@ func (o *chaosOptions) simPool() (pool *sim.Pool, done func() error, err error) 
 		return nil, nil, err
 	}
 	pool.Parallel, pool.Program = o.parallel(), cli.BuildVersion().Program()
-	pool.Modules = cmp.Or(o.own.cache, pool.Modules)
+	pool.Modules = cmp.Or(o.app.Spec.Cache, pool.Modules)
 	return pool, done, nil
 }
 
@@ -69,7 +69,7 @@ func (o *chaosOptions) executeSim(ctx context.Context, e execution) chaosRun {
 func (o *chaosOptions) simJob(e execution) sim.Job {
 	j := sim.Job{Plan: e.plan, Plant: o.plant, Rerun: e.rerun, Shrink: e.shrink(), Order: o.order, Twice: e.twice,
 		Turn: o.turn.turn()}
-	j.Load, _ = o.own.load(e.plan.Seed) // it already succeeded once
+	j.Load, _ = o.app.Load(e.plan.Seed) // it already succeeded once
 	if j.Load != nil {
 		j.Load.OutcallAnswers = o.outcalls.Answers
 	}
@@ -154,7 +154,7 @@ func (o *chaosOptions) simSeeds(ctx context.Context, b batch, each func(uint64, 
 				failed = err
 				return
 			}
-			o.own.compileFor(ctx, e.plan)
+			o.app.Compile(ctx, e.plan.Replicas...)
 			e.twice = o.exact && (seed-b.first)%twiceEvery == 0
 			mu.Lock()
 			runs[e.plan] = e

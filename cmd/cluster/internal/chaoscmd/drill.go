@@ -20,14 +20,14 @@ import (
 	"github.com/lockstep-raft/lockstep/chaos/drill"
 	"github.com/lockstep-raft/lockstep/chaos/workload"
 	"github.com/lockstep-raft/lockstep/cmd/cluster/internal/cli"
-	"github.com/lockstep-raft/lockstep/internal/storedstate"
+	"github.com/lockstep-raft/lockstep/internal/application"
 )
 
 // drillOptions are the flags of `cluster drill`.
 type drillOptions struct {
 	all, list, quick bool
 	nodes, size      int
-	own              ownOptions
+	own              application.Spec
 	outcalls         cli.Outcalls
 	seed             uint64
 	count            int
@@ -83,8 +83,9 @@ drill could not run.`,
 		"minimum number of replicas; some drills start more. If you omit this flag and --data comes from a cluster "+
 			"with more voters, that number is used")
 	f.IntVar(&o.size, "size", 4, "approximate memory size of the built-in canisters that the drill installs, in MiB")
-	o.own.registerData(c)
-	f.StringSliceVar(&o.own.limits, "limits", nil,
+	addDataFlags(c, &o.own)
+	addApplicationFlags(c, &o.own, "limits")
+	cli.SetUsage(c, "limits",
 		"resource limits (see cluster limits) to set on the canisters copied from --data, such as Fuel=20000000")
 	o.outcalls.RegisterFile(c)
 	f.Uint64Var(&o.seed, "seed", 0, "seed for messages and delays (0: a random seed)")
@@ -117,40 +118,36 @@ func (o *drillOptions) run(c *cobra.Command, args []string) error {
 	if o.quick {
 		return o.runQuick(ctx, c)
 	}
-	s, remove, err := o.own.openData(ctx, c)
-	defer remove()
-	if err != nil {
+	app := newApp(c, o.own)
+	defer app.Close()
+	if err := o.openData(ctx, c, app); err != nil {
 		return err
-	}
-	if s != nil {
-		unshare, err := o.prepareData(ctx, c, s)
-		if err != nil {
-			return err
-		}
-		defer unshare()
 	}
 	return o.runDrills(ctx, c, chosen)
 }
 
-// prepareData prepares the state of --data for all drills: it sets the default of --nodes and the workload, prints the
-// state and its canisters, and compiles their modules. The caller must call done.
-func (o *drillOptions) prepareData(ctx context.Context, c *cobra.Command, s *storedstate.State) (done func(),
-	err error) {
-	if !c.Flags().Changed("nodes") {
-		o.nodes = min(max(s.Voters, o.nodes), chaos.MaxNodes)
+// openData prepares the state of --data, if any, for all drills: it sets the default of --nodes and the workload,
+// prints the state and its canisters, and compiles their modules.
+func (o *drillOptions) openData(ctx context.Context, c *cobra.Command, app *application.App) (err error) {
+	if err := app.Open(ctx); err != nil || app.Stored == nil {
+		return err
 	}
-	if o.load, err = o.own.stateLoad(o.seed); err != nil {
-		return nil, err
+	if !c.Flags().Changed("nodes") {
+		o.nodes = min(max(app.Stored.Voters, o.nodes), chaos.MaxNodes)
+	}
+	if o.load, err = app.Load(o.seed); err != nil {
+		return err
 	}
 	say := func(text string) { fmt.Fprintln(c.ErrOrStderr(), text) }
-	say(stateText(s))
-	for _, line := range canisterLines(o.own.canisters) {
+	say(stateText(app.Stored))
+	for _, line := range canisterLines(app.Canisters) {
 		say(line)
 	}
-	if done, err = o.own.shareCompiled(say, nil); err == nil {
-		o.own.compiler.Compile(ctx, "")
+	if err = app.ShareCompiled(false, say, nil); err == nil {
+		o.own.Cache = app.Spec.Cache
+		app.Compile(ctx)
 	}
-	return done, err
+	return err
 }
 
 // drillConfig returns a drill configuration whose replicas run this executable. Each step of the drill appears in the
@@ -177,7 +174,7 @@ func (o *drillOptions) runDrills(ctx context.Context, c *cobra.Command, chosen [
 			return err
 		}
 		config.Nodes, config.SizeMiB, config.Seed = o.nodes, o.size, o.seed
-		config.Load, config.ModuleCache = o.load, o.own.cache
+		config.Load, config.ModuleCache = o.load, o.own.Cache
 		config.Args = append(config.Args, o.outcalls.Args()...)
 		result := drill.Run(ctx, d, config)
 		if err := o.print(c.OutOrStdout(), &result); err != nil {
@@ -214,10 +211,10 @@ func (o *drillOptions) check(c *cobra.Command, args []string) error {
 	wrong(len(args) > 0 && (o.all || o.quick ||
 		o.list), "%s: --all, --quick and --list go without names", strings.Join(args, " "))
 	wrong(len(args) == 0 && !o.all && !o.quick && !o.list, "no drill is named: see cluster drill --list, or use --all")
-	wrong(set("data") && o.own.data == "", "--data is empty: name a backup file or a directory")
+	wrong(set("data") && o.own.Data == "", "--data is empty: name a backup file or a directory")
 	wrong(set("outcalls") && !set("data"), "--outcalls is for the canisters of --data")
 	wrong(slices.Contains(args, "restore"), "the restore drill runs alone: cluster drill restore --data FILE")
-	if err := errors.Join(append(errs, o.own.checkData(), o.own.checkOutside(""))...); err != nil {
+	if err := errors.Join(append(errs, o.own.ValidateData(), o.own.ValidateOutside(""))...); err != nil {
 		return cli.UsageError(c, err)
 	}
 	return nil
@@ -282,7 +279,7 @@ func (o *drillOptions) print(w io.Writer, r *drill.Result) error {
 	} else if sent > 0 {
 		lines = append(lines, fmt.Sprintf("%d of %d messages to the canisters of --data got a reply", replied, sent))
 	}
-	if line := o.own.propertiesLine(r.Properties); line != "" {
+	if line := propertiesLine(&o.own, r.Properties); line != "" {
 		lines = append(lines, line)
 	}
 	if r.Verdict == drill.Passed {

@@ -19,11 +19,12 @@ import (
 	"github.com/lockstep-raft/lockstep/chaos/report"
 	"github.com/lockstep-raft/lockstep/chaos/workload"
 	"github.com/lockstep-raft/lockstep/cmd/cluster/internal/cli"
+	"github.com/lockstep-raft/lockstep/internal/application"
 )
 
 // restoreOptions are the flags of `cluster drill restore`.
 type restoreOptions struct {
-	own             ownOptions
+	own             application.Spec
 	nodes           int
 	maxAge, maxTime time.Duration
 	out             string
@@ -67,7 +68,7 @@ if the backup has no canisters; 3 usage error, the file is missing, or the drill
 	}
 	f := c.Flags()
 	f.SortFlags = false
-	o.own.registerData(c)
+	addDataFlags(c, &o.own)
 	cli.SetUsage(c, "data", "backup file to restore, or the data directory of a replica or cluster")
 	cli.SetUsage(c, "call",
 		"update to send once to a restored canister: '[NAME.]METHOD [ARG]', where NAME is the canister; a leading "+
@@ -88,8 +89,8 @@ if the backup has no canisters; 3 usage error, the file is missing, or the drill
 }
 
 func (o *restoreOptions) check(c *cobra.Command) error {
-	errs := []error{o.own.checkData()}
-	if o.own.data == "" {
+	errs := []error{o.own.ValidateData()}
+	if o.own.Data == "" {
 		errs = append(errs, errors.New("--data is missing: name a backup file"))
 	}
 	if c.Flags().Changed("nodes") && (o.nodes < 1 || o.nodes > chaos.MaxNodes) {
@@ -100,7 +101,7 @@ func (o *restoreOptions) check(c *cobra.Command) error {
 			errs = append(errs, fmt.Errorf("--%s %v: use a positive duration", flag, limit))
 		}
 	}
-	return errors.Join(append(errs, o.own.checkOutside(o.out))...)
+	return errors.Join(append(errs, o.own.ValidateOutside(o.out))...)
 }
 
 func (o *restoreOptions) run(c *cobra.Command) error {
@@ -114,7 +115,7 @@ func (o *restoreOptions) run(c *cobra.Command) error {
 	if err != nil {
 		return err
 	}
-	config.Data, config.Nodes, config.Seed = o.own.data, o.nodes, o.seed
+	config.Data, config.Nodes, config.Seed = o.own.Data, o.nodes, o.seed
 	ctx, forget := cli.CancelledBySignal(c, "ending the drill")
 	defer forget()
 	r := drill.Restore(ctx, drill.RestoreConfig{Config: config, MaxAge: o.maxAge, MaxTime: o.maxTime,
@@ -140,16 +141,17 @@ func (o *restoreOptions) run(c *cobra.Command) error {
 // messages returns the messages that the flags specify.
 func (o *restoreOptions) messages(c *cobra.Command, s *workload.State, modules []workload.Module) (
 	messages []workload.Message, err error) {
-	if err := o.own.useState(c, s, modules); err != nil {
+	app := newApp(c, o.own)
+	if err := app.OpenState(s, modules); err != nil {
 		return nil, err
 	}
-	if len(o.own.parsedCalls) > 0 {
-		return s.Once(modules, o.own.parsedCalls, o.seed), nil
+	if len(app.Calls) > 0 {
+		return s.Once(modules, app.Calls, o.seed), nil
 	}
-	if o.own.workload == "" {
+	if o.own.Workload == "" {
 		return nil, nil
 	}
-	load, err := o.own.stateLoad(o.seed)
+	load, err := app.Load(o.seed)
 	if err != nil {
 		return nil, err
 	}
@@ -227,7 +229,7 @@ func (o *restoreOptions) print(w io.Writer, r *drill.RestoreResult, withPage boo
 			"compared\teach replica's root with the source's, %d later roots with a replay, %d replies: equal\n",
 			r.Compared.Known, r.RepliesCompared)
 	}
-	if line := o.own.propertiesLine(r.Properties); line != "" {
+	if line := propertiesLine(&o.own, r.Properties); line != "" {
 		fmt.Fprintf(t, "judged\t%s\n", line)
 	}
 	if r.Folder != "" {

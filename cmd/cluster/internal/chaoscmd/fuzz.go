@@ -13,18 +13,22 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/lockstep-raft/lockstep/cmd/cluster/internal/cli"
+	"github.com/lockstep-raft/lockstep/internal/application"
 	"github.com/lockstep-raft/lockstep/internal/fuzzer"
+	"github.com/lockstep-raft/lockstep/internal/outcall"
 )
 
 // fuzzOptions are the flags of cluster fuzz.
 type fuzzOptions struct {
-	fuzzApplication
+	own                  application.Spec
+	outcalls             cli.Outcalls
+	notes                []string // remarks about --data
 	off, failOn, without []string
 	selfCalls, keepGoing bool
 	seed, steps          uint64
 	duration             time.Duration
 	jobs                 int
-	corpus, cache, out   string
+	corpus, out          string
 	replays              []string
 	json                 bool
 }
@@ -61,7 +65,7 @@ run.`,
 		Args: cli.Arguments(0, 0),
 		RunE: func(c *cobra.Command, _ []string) error { return o.run(c) },
 	}
-	o.register(c)
+	addFuzzApplicationFlags(c, &o.own)
 	o.outcalls.RegisterFile(c)
 	f := c.Flags()
 	f.StringSliceVar(&o.off, "no", nil,
@@ -86,8 +90,6 @@ run.`,
 	f.StringArrayVar(&o.replays, "replay", nil,
 		"replay this saved sequence, or all in a directory, instead of searching (repeatable)")
 	f.StringVar(&o.out, "out", "fuzz", "`directory` for report.html and for the call sequences that cause violations")
-	f.StringVar(&o.cache, "module-cache", "",
-		"cache compiled modules in this `directory`, which must be writable only by you (default: no cache)")
 	f.BoolVar(&o.json, "json", false, "print the result as JSON")
 	f.StringSliceVar(&o.without, "without", nil,
 		"turn off these `parts` of the fuzzer, to measure their benefit: guidance (coverage feedback), states "+
@@ -95,7 +97,42 @@ run.`,
 	return c
 }
 
-// config validates the flags that control the search and converts them to a fuzzer.Config. fuzzApplication.open
+func addFuzzApplicationFlags(c *cobra.Command, s *application.Spec) {
+	addApplicationFlags(c, s, append(moduleFlags, "upgrade-from", "upgrade-arg", "data", "workload", "module-cache")...)
+	cli.SetUsage(c, "module", "a module to test: [NAME=]FILE.wasm or .wat (repeatable)")
+	cli.SetUsage(c, "did", "Candid interface (.did) file to use instead of the one embedded in a module; with "+
+		"several canisters, NAME=FILE (repeatable)")
+	cli.SetUsage(c, "init",
+		"install argument of the --module, as ARG, or as NAME=ARG if there are several canisters (repeatable; alias: "+
+			"--arg). By default, the argument is generated from the Candid interface, or is empty if there is none")
+	cli.SetUsage(c, "data", "start from the state in this backup file or data directory. If a --module has the name "+
+		"of a canister in that state, the search tests upgrading the canister to that module")
+	cli.SetUsage(c, "caller", "principal (caller ID) of the user \"owner\", who installs the modules")
+	cli.SetUsage(c, "limits", "resource limits (see cluster limits) to set on every canister of --module and --data, "+
+		"such as Fuel=20000000,InstallFuel=1000000000")
+	cli.SetUsage(c, "call",
+		"update for the users to call: '[WEIGHT] [NAME.]METHOD [ARG]'; WEIGHT is its relative frequency, NAME its "+
+			"canister; without ARG, arguments are generated. With --call or --query, the users call only the methods "+
+			"that these flags name (repeatable)")
+	cli.SetUsage(c, "query", "query for the users to call, in the syntax of --call (repeatable)")
+	cli.SetUsage(c, "workload", "JSON Lines file of messages; the search runs the first 1000 once, and uses them as "+
+		"its starting point (format: docs/workloads.md)")
+	cli.SetUsage(c, "module-cache",
+		"cache compiled modules in this `directory`, which must be writable only by you (default: no cache)")
+}
+
+// replayCommand returns the command that replays a saved sequence.
+func (o *fuzzOptions) replayCommand(file string) string {
+	own := o.own
+	own.Calls, own.Queries, own.Workload = nil, nil, ""
+	args := append(own.Args(), o.outcalls.Args()...)
+	if file != "" {
+		args = append(args, "--replay", file)
+	}
+	return "cluster fuzz" + commandLine(args...)
+}
+
+// config validates the flags that control the search and converts them to a fuzzer.Config. runIn
 // adds the application later.
 func (o *fuzzOptions) config(c *cobra.Command) (cfg fuzzer.Config, err error) {
 	changed := c.Flags().Changed
@@ -105,7 +142,7 @@ func (o *fuzzOptions) config(c *cobra.Command) (cfg fuzzer.Config, err error) {
 		}
 	}
 	cfg = fuzzer.Config{SelfCalls: o.selfCalls, Seed: o.seed, Steps: o.steps, Duration: o.duration, Jobs: o.jobs,
-		KeepGoing: o.keepGoing, Corpus: o.corpus, Cache: o.cache}
+		KeepGoing: o.keepGoing, Corpus: o.corpus, Cache: o.own.Cache}
 	switch {
 	case o.duration < 0:
 		return cfg, fmt.Errorf("invalid --duration %v: want 0 or more", o.duration)
@@ -140,13 +177,13 @@ func (o *fuzzOptions) config(c *cobra.Command) (cfg fuzzer.Config, err error) {
 
 func (o *fuzzOptions) run(c *cobra.Command) error {
 	cfg, err := o.config(c)
-	if err == nil {
-		err = o.check()
+	if err == nil && len(o.own.Modules) == 0 && o.own.Data == "" {
+		err = errors.New("there is nothing to test: give --module FILE.wasm, or --data")
 	}
 	if err != nil {
 		return cli.UsageError(c, err)
 	}
-	if o.data == "" {
+	if o.own.Data == "" {
 		return o.runIn(c, cfg, "")
 	}
 	return cli.WithScratch(c, func(dir string) error { return o.runIn(c, cfg, dir) })
@@ -155,7 +192,16 @@ func (o *fuzzOptions) run(c *cobra.Command) error {
 // runIn loads the application, then searches or replays, and prints the result. scratch is a temporary directory for
 // the copy of --data.
 func (o *fuzzOptions) runIn(c *cobra.Command, cfg fuzzer.Config, scratch string) error {
-	if err := o.open(c, &cfg, scratch); err != nil {
+	if err := o.outcalls.Open(c); err != nil {
+		return err
+	}
+	// Open has validated the file, so parsing fails only if --outcalls was not given.
+	if answers, err := outcall.ParseAnswers(o.outcalls.Answers); err == nil {
+		cfg.Outcalls = answers.Respond
+	}
+	app := newApp(c, o.own)
+	app.Warn = func(note string) { o.notes = append(o.notes, note) }
+	if err := app.OpenFuzz(c.Context(), &cfg, scratch); err != nil {
 		return err
 	}
 	target, err := fuzzer.NewTarget(cfg)

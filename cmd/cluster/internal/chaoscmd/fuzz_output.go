@@ -139,7 +139,7 @@ func (f *fuzzOutput) end(r *fuzzer.Result) error {
 // save writes the failing sequences and the report, and returns the report's path, or "" if it wrote no report. It also
 // sets each violation's File and Again.
 func (f *fuzzOutput) save(r *fuzzer.Result) (report string, err error) {
-	again := func(v *fuzzer.Failure) { v.Again = "cluster fuzz" + f.o.flags() + flagText("replay", v.File) }
+	again := func(v *fuzzer.Failure) { v.Again = f.o.replayCommand(v.File) }
 	for _, v := range r.Violations {
 		if v.File == "" && err == nil {
 			v.File, err = saveSequence(f.o.out, v)

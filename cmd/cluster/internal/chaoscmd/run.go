@@ -16,7 +16,6 @@ import (
 
 	"github.com/lockstep-raft/lockstep/canister"
 	"github.com/lockstep-raft/lockstep/chaos"
-	"github.com/lockstep-raft/lockstep/chaos/workload"
 	"github.com/lockstep-raft/lockstep/cmd/cluster/internal/cli"
 	"github.com/lockstep-raft/lockstep/internal/application"
 	"github.com/lockstep-raft/lockstep/memstore"
@@ -25,9 +24,8 @@ import (
 // runOptions are the flags of `cluster run`.
 type runOptions struct {
 	nodes           int
-	own             ownOptions // the flags shared with chaos; --module and --workload are in the fields below
-	modules         []string
-	workload        string
+	own             application.Spec
+	workload        string // describes the messages, for the output
 	outcalls        cli.Outcalls
 	duration        time.Duration
 	rounds          uint64
@@ -79,10 +77,9 @@ run could not be executed.`,
 	f.SortFlags = false
 	f.IntVar(&o.nodes, "nodes", chaos.DefaultNodes,
 		"number of replicas of a new cluster; for an existing --data directory, omit it or give the same number")
-	f.StringArrayVar(&o.modules, "module", nil, "[NAME=]FILE.wasm or .wat to install (repeatable)")
-	o.own.registerArguments(c)
-	o.own.registerProperties(c)
-	f.StringVar(&o.workload, "workload", "",
+	addApplicationFlags(c, &o.own, append(moduleFlags, "no-properties", "workload")...)
+	cli.SetUsage(c, "module", "[NAME=]FILE.wasm or .wat to install (repeatable)")
+	cli.SetUsage(c, "workload",
 		"JSON Lines file that lists or generates the messages to send (format: docs/workloads.md)")
 	f.DurationVar(&o.duration, "duration", 10*time.Second, "how long the clients run (0: until Ctrl-C)")
 	f.Uint64Var(&o.rounds, "rounds", 0,
@@ -143,11 +140,11 @@ func (o *runOptions) run(c *cobra.Command) error {
 	}
 	config.Ready, config.Progressed, config.Settling = out.ready, out.progressed, out.settling
 	config.Judging = out.judging
-	notJudged := ""
+	notice := ""
 	config.Installed = func(canisters []chaos.Canister) {
 		own := slices.ContainsFunc(canisters, func(c chaos.Canister) bool { return !builtIn(c.Name) })
-		if own || len(o.modules) > 0 {
-			notJudged = o.own.notJudged(canisters)
+		if own || len(o.own.Modules) > 0 {
+			notice = notJudged(&o.own, canisters)
 			out.installed(canisters)
 		}
 	}
@@ -159,8 +156,8 @@ func (o *runOptions) run(c *cobra.Command) error {
 		}
 		return &cli.ExitError{Code: code, Err: err}
 	}
-	if notJudged != "" {
-		out.say(notJudged)
+	if notice != "" {
+		out.say(notice)
 	}
 	if err := out.verdict(verdict); err != nil {
 		return err
@@ -181,28 +178,11 @@ func (o *runOptions) config(c *cobra.Command) (chaos.RunConfig, error) {
 	if err != nil {
 		return fail(fmt.Errorf("find this program to start replicas of it: %w", err))
 	}
-	work, err := o.work(c)
-	if err != nil {
-		return fail(err)
-	}
-	arguments, err := o.arguments(work.modules)
-	if err != nil {
-		return fail(err)
-	}
 	log := slog.New(slog.NewTextHandler(c.ErrOrStderr(), &slog.HandlerOptions{Level: slog.LevelError}))
 	nodes := o.nodes
 	if !c.Flags().Changed("nodes") {
 		nodes = 0
 	}
-	duration := o.duration
-	if o.rounds > 0 && !c.Flags().Changed("duration") {
-		duration = 0
-		if work.makesNoRounds() {
-			return fail(cli.UsageError(c,
-				errors.New("--rounds waits for rounds, and queries make none: say --duration, or --call an update")))
-		}
-	}
-	o.duration = duration
 	extra := []string{"--checkpoint-every", strconv.FormatUint(o.checkpointEvery, 10),
 		"--trailing-logs", strconv.FormatUint(o.trailingLogs, 10), "--log-level", o.logLevel}
 	if !c.Flags().Changed("checkpoint-every") {
@@ -215,16 +195,31 @@ func (o *runOptions) config(c *cobra.Command) (chaos.RunConfig, error) {
 	if o.optLevel != "" {
 		extra = append(extra, "--opt-level", o.optLevel)
 	}
-	return chaos.RunConfig{
+	config := chaos.RunConfig{
 		Cluster: chaos.ClusterConfig{
 			Program: program, Args: []string{"cluster", "node"}, Extra: extra,
 			Nodes: nodes, Dir: o.data, Keep: o.keep, ShareModules: true, Log: log,
 		},
-		Arguments: arguments, NoProperties: o.own.noProperties,
-		Modules: work.modules, Needed: work.needed, Messages: work.messages, Clients: o.clients,
-		Duration: duration, Rounds: o.rounds, Log: log, Report: o.report, Seed: o.seed,
+		Clients: o.clients, Rounds: o.rounds, Log: log, Report: o.report, Seed: o.seed,
 		Version: cli.BuildVersion().Program(),
-	}, nil
+	}
+	work, err := newApp(c, o.own).OpenRun(&config)
+	if err != nil {
+		return fail(err)
+	}
+	if o.workload = work.Name; len(o.own.Calls)+len(o.own.Queries) > 0 {
+		calls := o.own
+		calls.Modules = nil
+		o.workload = strings.TrimSpace(commandLine(calls.Args()...))
+	}
+	if o.rounds > 0 && !c.Flags().Changed("duration") {
+		if o.duration = 0; work.NoRounds {
+			return fail(cli.UsageError(c,
+				errors.New("--rounds waits for rounds, and queries make none: say --duration, or --call an update")))
+		}
+	}
+	config.Duration = o.duration
+	return config, nil
 }
 
 // check validates the flags, reports all errors at once, and generates a seed if none is given.
@@ -255,142 +250,12 @@ func (o *runOptions) check() error {
 		errs = append(errs, fmt.Errorf("--log-level %q: use debug, info, warn or error", o.logLevel))
 	}
 	own := o.own
-	if own.modules = o.modules; len(o.modules) > 0 {
-		own.workload = o.workload
+	if len(own.Modules) == 0 {
+		own.Workload = "" // it may call the built-in canisters
 	}
-	if err := own.check(); err != nil {
-		errs = append(errs, err)
-	}
+	errs = append(errs, own.Validate())
 	for o.seed == 0 {
 		o.seed = rand.Uint64() >> 32 // short enough to be typed
 	}
 	return errors.Join(errs...)
-}
-
-// runWork is a run's workload: the modules to install, the canisters that may already exist, and the messages.
-type runWork struct {
-	modules  []workload.Module
-	needed   []string
-	messages func(client int) workload.Messages
-	// onlyQueries says that no message is an update.
-	onlyQueries bool
-}
-
-// makesNoRounds reports whether the run is known in advance to produce no rounds: it sends only queries, and no module
-// has a timer or heartbeat. It is false if the workload uses existing canisters, since those may have timers.
-func (w runWork) makesNoRounds() bool {
-	return w.onlyQueries && len(w.needed) == 0 &&
-		!slices.ContainsFunc(w.modules, func(m workload.Module) bool { return m.Ticks })
-}
-
-// work reads the modules and the messages.
-func (o *runOptions) work(c *cobra.Command) (runWork, error) {
-	var given []workload.Module
-	for _, text := range o.modules {
-		m, err := readModule(c, text)
-		if err != nil {
-			return runWork{}, err
-		}
-		given = append(given, m)
-	}
-	if o.own.read = given; len(given) > 0 {
-		if err := o.own.describe(c, given); err != nil {
-			return runWork{}, err
-		}
-	}
-	if len(o.own.calls)+len(o.own.queries) > 0 {
-		return o.generatedWork(given)
-	}
-	if o.workload == "" && len(given) > 0 {
-		return o.probe(given)
-	}
-	w := workload.Default()
-	if o.workload != "" {
-		var err error
-		if w, err = readWorkload(o.workload); err != nil {
-			return runWork{}, err
-		}
-	}
-	work := runWork{messages: func(client int) workload.Messages { return w.Stream(o.seed, client, o.clients) }}
-	required := w.Canisters()
-	// The directory holds a cluster already. Whether that has the required canisters is known only once it runs.
-	if chaos.HasCluster(o.data) {
-		work.needed, required = required, nil
-	}
-	var err error
-	if work.modules, err = workload.CompleteModules(given, required); err != nil {
-		return runWork{}, fmt.Errorf("workload %s: %w with --module NAME=FILE", w.Name(), err)
-	}
-	if w, err = w.For(work.modules); err != nil {
-		return runWork{}, err
-	}
-	o.workload, work.onlyQueries = w.Name(), w.OnlyQueries()
-	return work, nil
-}
-
-// generatedWork returns the workload for a run with --call or --query: those calls, in a random order from the seed.
-func (o *runOptions) generatedWork(given []workload.Module) (runWork, error) {
-	calls, err := application.ParseCalls(o.own.calls, o.own.queries, given)
-	if err != nil {
-		return runWork{}, err
-	}
-	load, err := workload.Draw("calls", given, calls, o.seed)
-	if err != nil {
-		return runWork{}, err
-	}
-	w, modules, err := load.Open("")
-	if err != nil {
-		return runWork{}, err
-	}
-	o.workload = strings.TrimSpace(o.own.flags())
-	return runWork{modules: modules, onlyQueries: w.OnlyQueries(),
-		messages: func(client int) workload.Messages { return w.Stream(o.seed, client, o.clients) }}, nil
-}
-
-// probe returns the default workload for modules that come without one: it calls every exported method with generated
-// arguments.
-func (o *runOptions) probe(given []workload.Module) (runWork, error) {
-	modules, err := workload.CompleteModules(given, nil)
-	if err != nil {
-		return runWork{}, err
-	}
-	if _, err := workload.Probe(modules, o.seed, 0); err != nil {
-		return runWork{}, err
-	}
-	o.workload = "every exported method with generated arguments, from its Candid interface if it has one"
-	updates := slices.ContainsFunc(modules, func(m workload.Module) bool { return len(m.Updates) > 0 })
-	return runWork{modules: modules, onlyQueries: !updates, messages: func(client int) workload.Messages {
-		p, _ := workload.Probe(modules, o.seed, client) // it already succeeded above
-		return p
-	}}, nil
-}
-
-// readModule reads [NAME=]FILE.
-func readModule(c *cobra.Command, text string) (workload.Module, error) {
-	name, path, named := strings.Cut(text, "=")
-	if !named {
-		name, path = workload.ModuleName(text), text
-	}
-	file, err := cli.ReadLimited(c, path, workload.MaxModuleBytes)
-	if err != nil {
-		return workload.Module{}, fmt.Errorf("--module: %w", err)
-	}
-	m, err := workload.ParseModule(name, file)
-	if err != nil {
-		return m, fmt.Errorf("--module %s cannot be installed as %s: %w", path, name, err)
-	}
-	return m, nil
-}
-
-func readWorkload(path string) (*workload.Workload, error) {
-	file, err := os.Open(path)
-	if err != nil {
-		return nil, fmt.Errorf("--workload: %w", err)
-	}
-	defer file.Close()
-	w, err := workload.Parse(file, path)
-	if err != nil {
-		return nil, fmt.Errorf("--workload: %w", err)
-	}
-	return w, nil
 }

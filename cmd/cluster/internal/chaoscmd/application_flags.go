@@ -1,0 +1,118 @@
+package chaoscmd
+
+import (
+	"errors"
+	"fmt"
+
+	"github.com/spf13/cobra"
+
+	"github.com/lockstep-raft/lockstep/chaos/workload"
+	"github.com/lockstep-raft/lockstep/cmd/cluster/internal/cli"
+	"github.com/lockstep-raft/lockstep/internal/application"
+)
+
+// applicationUsage is the help of the flags that describe an application. A command may replace it with cli.SetUsage.
+var applicationUsage = map[string]string{
+	"module": "run [NAME=]FILE.wasm or .wat instead of the built-in canisters (repeatable)",
+	"did": "Candid interface (.did) file to use instead of the one embedded in your module; with several modules, " +
+		"NAME=FILE (repeatable)",
+	"init": "install argument of the --module, as ARG, or as NAME=ARG if there are several modules (repeatable; " +
+		"alias: --arg). In ARG, ${OTHER} stands for the principal of the module named OTHER. By default, the " +
+		"argument is generated from the Candid interface, or is empty if there is none",
+	"caller": "principal (caller ID) that installs and calls your canisters (default: 2vxsx-fae, anonymous)",
+	"limits": "resource limits (see cluster limits) to set on your canisters after they are installed, such as " +
+		"Fuel=20000000,MemoryBytes=1GiB",
+	"call": "update for clients to call: '[WEIGHT] [NAME.]METHOD [ARG]', such as '3 inc ()'; WEIGHT is its relative " +
+		"frequency, NAME its canister (repeatable)",
+	"query":    "query for clients to call, in the syntax of --call (repeatable)",
+	"workload": "JSON Lines file that lists or generates the messages for your canisters (format: docs/workloads.md)",
+	"tracker": "mechanism that all replicas use to find the memory pages that your canisters write; cluster run " +
+		"--help lists the choices (default: the plan chooses for each replica)",
+	"module-cache": "cache compiled modules in this `directory`, which must be writable only by you (default: a " +
+		"temporary one)",
+	"data": "start from a copy of the state in this backup file, or in this data directory of a replica or cluster",
+	"no-properties": "do not check the application's properties: its Boolean queries named invariant_* and " +
+		"at_rest_*",
+	"upgrade-from": "older .wasm file to install first, to test the upgrade from it to --module; with several " +
+		"canisters, NAME=FILE (repeatable)",
+	"upgrade-arg": "argument for upgrades, as ARG, or as NAME=ARG if there are several canisters (repeatable; " +
+		"default: the install argument). The install argument of a canister from --data is unknown: if it takes " +
+		"one, it is upgraded only if you set this flag",
+}
+
+// moduleFlags are the flags that name modules, and say how they are installed and called.
+var moduleFlags = []string{"module", "did", "init", "caller", "limits", "call", "query"}
+
+// addApplicationFlags adds the named flags to c, in this order.
+func addApplicationFlags(c *cobra.Command, s *application.Spec, names ...string) {
+	lists := map[string]*[]string{"module": &s.Modules, "did": &s.Interfaces, "init": &s.Inits, "call": &s.Calls,
+		"query": &s.Queries, "upgrade-from": &s.UpgradeFrom, "upgrade-arg": &s.UpgradeArgs}
+	texts := map[string]*string{"caller": &s.Caller, "workload": &s.Workload, "tracker": &s.Tracker, "data": &s.Data,
+		"module-cache": &s.Cache}
+	for _, name := range names {
+		switch f, usage := c.Flags(), applicationUsage[name]; {
+		case name == "limits":
+			f.StringSliceVar(&s.Limits, name, nil, usage)
+		case name == "no-properties":
+			f.BoolVar(&s.NoProperties, name, false, usage)
+		case lists[name] != nil:
+			f.StringArrayVar(lists[name], name, nil, usage)
+		default:
+			f.StringVar(texts[name], name, "", usage)
+		}
+	}
+	if c.Flags().Lookup("init") != nil {
+		cli.Alias(c, "arg", "init")
+	}
+}
+
+// addDataFlags adds --data, and the flags that say how a drill calls its canisters.
+func addDataFlags(c *cobra.Command, s *application.Spec) {
+	addApplicationFlags(c, s, "data", "call", "query", "workload", "caller", "did", "no-properties")
+	cli.SetUsage(c, "call", "update to send to a canister of --data: '[WEIGHT] [NAME.]METHOD [ARG]'; WEIGHT is its "+
+		"relative frequency, NAME its canister (repeatable)")
+	cli.SetUsage(c, "query", "query to send, in the syntax of --call (repeatable)")
+	cli.SetUsage(c, "workload",
+		"JSON Lines file that lists or generates the messages for the canisters of --data (format: docs/workloads.md)")
+	cli.SetUsage(c, "caller",
+		"principal (caller ID) that calls the canisters of --data (default: 2vxsx-fae, anonymous)")
+	cli.SetUsage(c, "did", "Candid interface (.did) file to use instead of the one embedded in a canister of --data; "+
+		"with several canisters, NAME=FILE")
+}
+
+// newApp returns an application that reads its files and reports its progress through c.
+func newApp(c *cobra.Command, s application.Spec) *application.App {
+	return &application.App{Spec: s, Read: cli.Files(c), Progress: func(step string) { cli.SetStep(c, step) },
+		Warn: func(note string) { fmt.Fprintln(c.ErrOrStderr(), "warning:", note) }}
+}
+
+// commandLine returns arguments as text for a shell, with a leading space.
+func commandLine(args ...string) (text string) {
+	for _, arg := range args {
+		text += " " + cli.QuoteArg(arg)
+	}
+	return text
+}
+
+// ModuleFlags are the flags that name a user's modules and their updates, for a command outside this package.
+type ModuleFlags struct{ spec application.Spec }
+
+// Register adds --module, --workload, --did, --init, --caller and --call to c.
+func (m *ModuleFlags) Register(c *cobra.Command) {
+	addApplicationFlags(c, &m.spec, "module", "workload", "did", "init", "caller", "call")
+}
+
+// Load reads the files that the flags name. It returns nil without --module.
+func (m *ModuleFlags) Load(c *cobra.Command) (*workload.Load, error) {
+	if len(m.spec.Modules) == 0 && m.spec.Args() != nil {
+		return nil, cli.UsageError(c, errors.New("--did, --init, --caller, --call and --workload are for --module"))
+	}
+	if err := m.spec.Validate(); err != nil {
+		return nil, cli.UsageError(c, err)
+	}
+	app := newApp(c, m.spec)
+	if err := app.Open(c.Context()); err != nil {
+		return nil, err
+	}
+	return app.Load(1)
+}

@@ -1,0 +1,98 @@
+package chaoscmd
+
+import (
+	"fmt"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/lockstep-raft/lockstep/chaos"
+	"github.com/lockstep-raft/lockstep/chaos/check"
+	"github.com/lockstep-raft/lockstep/cmd/cluster/internal/cli"
+	"github.com/lockstep-raft/lockstep/internal/application"
+	"github.com/lockstep-raft/lockstep/internal/storedstate"
+	"github.com/lockstep-raft/lockstep/testdata"
+)
+
+// canisterLines lists canisters with their principals, properties and ignored methods.
+func canisterLines(canisters []chaos.Canister) (lines []string) {
+	width := 0
+	for _, c := range canisters {
+		width = max(width, len(c.Name))
+	}
+	for _, c := range canisters {
+		line := fmt.Sprintf("canister    %-*s  %s  %s", width, c.Name, c.Principal,
+			strings.Join(slices.Concat(c.Properties.Invariants, c.Properties.AtRest), ", "))
+		lines = append(lines, strings.TrimSpace(line))
+		for _, ignored := range c.Properties.Ignored {
+			lines = append(lines,
+				fmt.Sprintf("ignored     %s.%s is not a property: %s", c.Name, ignored.Method, ignored.Why))
+		}
+	}
+	for i := range lines {
+		lines[i] = cli.Escape(lines[i], "")
+	}
+	return lines
+}
+
+// notJudged returns a notice that says why no property of the user's canisters will be checked. It returns "" if some
+// will be, or if there are no such canisters.
+func notJudged(s *application.Spec, canisters []chaos.Canister) string {
+	judged := slices.ContainsFunc(canisters, func(c chaos.Canister) bool { return c.Properties.Len() > 0 })
+	if len(canisters) == 0 || judged && !s.NoProperties {
+		return ""
+	}
+	return whyNotJudged(s)
+}
+
+func whyNotJudged(s *application.Spec) string {
+	if s.NoProperties {
+		return "The application was not judged: --no-properties turns that check off."
+	}
+	return "The application was not judged: it has no Boolean query named invariant_* or at_rest_*."
+}
+
+// introduce prints the user's canisters at the start of a command. If none of their properties will be checked, it
+// saves a notice to print with each verdict.
+func (t *chaosOutput) introduce(app *application.App) {
+	t.notJudged = notJudged(&app.Spec, app.Canisters)
+	if t.json && len(app.Canisters) > 0 {
+		t.object("canisters", map[string]any{"canisters": app.Canisters})
+		return
+	}
+	for _, line := range canisterLines(app.Canisters) {
+		t.say(line)
+	}
+}
+
+// sayNotJudged prints the notice that no property of the application was checked, if there is one.
+func (t *chaosOutput) sayNotJudged() {
+	if t.notJudged != "" {
+		t.say(t.notJudged)
+	}
+}
+
+// builtIn reports whether name is that of a canister bundled with Lockstep.
+func builtIn(name string) bool {
+	_, _, err := testdata.Canister(name)
+	return err == nil
+}
+
+// propertiesLine returns the line that a drill prints about f, the result of checking the application's properties:
+// that all were true, or why none was checked. It returns "" if f is nil, as without --data, or has any other result,
+// which the drill's failure reason already reports.
+func propertiesLine(s *application.Spec, f *check.Finding) string {
+	switch {
+	case f != nil && f.State == check.Unseen:
+		return whyNotJudged(s)
+	case f != nil && f.State == check.Held:
+		return fmt.Sprintf("properties: all %d %s were true", f.Checked, f.Of)
+	}
+	return ""
+}
+
+// stateText describes a state in one line.
+func stateText(s *storedstate.State) string {
+	return fmt.Sprintf("starting from %s: round %d of %s, root %.12s…, %s", s.Source, s.Round,
+		s.Time.Format(time.RFC3339), s.Root, cli.BytesText(s.Bytes))
+}

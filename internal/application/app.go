@@ -1,0 +1,165 @@
+package application
+
+import (
+	"bytes"
+	"cmp"
+	"context"
+	"fmt"
+	"time"
+
+	"github.com/lockstep-raft/lockstep/chaos"
+	"github.com/lockstep-raft/lockstep/chaos/plan"
+	"github.com/lockstep-raft/lockstep/chaos/tempdir"
+	"github.com/lockstep-raft/lockstep/chaos/workload"
+	"github.com/lockstep-raft/lockstep/internal/appproperty"
+	"github.com/lockstep-raft/lockstep/internal/storedstate"
+	"github.com/lockstep-raft/lockstep/memstore"
+)
+
+// ReadFile reads a file that a flag names. It fails if the file has more than limit bytes.
+type ReadFile func(path string, limit int64) ([]byte, error)
+
+// App is an application. The caller sets the first group of fields, calls one of the methods that open it, and finally
+// calls Close. An App without modules or data stands for the built-in canisters.
+type App struct {
+	Spec Spec
+	Read ReadFile
+	// Progress receives the steps of opening Spec.Data, and Warn any remarks about it.
+	Progress, Warn func(string)
+
+	// Modules are those of Spec.Modules, or those in the state of Spec.Data.
+	Modules []workload.Module
+	// Stored is the state of Spec.Data, or nil.
+	Stored *storedstate.State
+	// Calls are Spec.Calls and Spec.Queries.
+	Calls []workload.Call
+	// Canisters has the names, principals and properties of the canisters.
+	Canisters []chaos.Canister
+
+	state     *workload.State
+	text      []byte // the contents of Spec.Workload
+	noQueries bool   // the workload has no queries
+	compiler  Compiler
+	temporary []*tempdir.Dir
+}
+
+// Open reads the modules or the stored state, and the messages for them.
+func (a *App) Open(ctx context.Context) error {
+	if a.Spec.Data != "" {
+		return a.openData(ctx)
+	}
+	if len(a.Spec.Modules) == 0 {
+		return nil
+	}
+	if err := a.openModules(); err != nil {
+		return err
+	}
+	load, err := a.Load(1)
+	if err != nil {
+		return err
+	}
+	w, all, err := load.Open("")
+	if err != nil {
+		return err
+	}
+	a.noQueries = len(w.Queries(1, 1)) == 0
+	principals := appproperty.Principals(namesOf(all))
+	for _, m := range all {
+		a.Canisters = append(a.Canisters,
+			chaos.Canister{Name: m.Name, Principal: principals[m.Name], Properties: m.Properties})
+	}
+	return a.giveArguments(a.Modules, principals)
+}
+
+// openModules reads Spec.Modules, and what the other flags say about them.
+func (a *App) openModules() (err error) {
+	if a.Modules, err = a.readModules(); err != nil {
+		return err
+	}
+	return a.configure()
+}
+
+// configure applies the flags to a.Modules, and reads the messages for them.
+func (a *App) configure() error {
+	caller, err := a.caller()
+	if err != nil {
+		return err
+	}
+	for i := range a.Modules {
+		if caller != nil {
+			a.Modules[i].Caller = caller
+		}
+	}
+	if err := a.describe(); err != nil {
+		return err
+	}
+	return a.readMessages()
+}
+
+// readMessages parses the calls and reads the workload file.
+func (a *App) readMessages() (err error) {
+	if a.Calls, err = parseCalls(a.Spec.Calls, a.Spec.Queries, a.Modules); err != nil || a.Spec.Workload == "" {
+		return err
+	}
+	if a.text, err = a.Read(a.Spec.Workload, workload.MaxBytes); err != nil {
+		return fmt.Errorf("--workload: %w", err)
+	}
+	return nil
+}
+
+func (a *App) parseWorkload() (*workload.Workload, error) {
+	return workload.Parse(bytes.NewReader(a.text), a.Spec.Workload)
+}
+
+// Load returns the clients' workload for a seed, or nil to use a plan's built-in one. If Load succeeds for one seed, it
+// succeeds for all.
+func (a *App) Load(seed uint64) (*workload.Load, error) {
+	switch {
+	case a.Spec.Workload != "":
+		return &workload.Load{Name: a.Spec.Workload, Text: a.text, Modules: a.Modules, State: a.state}, nil
+	case a.state != nil:
+		return a.state.Draw("calls", a.Modules, a.Calls, seed)
+	case len(a.Modules) == 0:
+		return nil, nil
+	}
+	return workload.Draw(a.Modules[0].Name, a.Modules, a.Calls, seed)
+}
+
+// Adapt fits a plan to the application, and returns it. For a large state it lengthens the quiet time after the faults,
+// and replaces the slow compare tracker. It is idempotent.
+func (a *App) Adapt(p *plan.Plan) *plan.Plan {
+	if len(a.Modules) == 0 {
+		return p
+	}
+	if a.state.Large() {
+		p.Time.Quiet = max(p.Time.Quiet, min(10*time.Second+a.state.Allowance(), plan.MaxTime))
+	}
+	for i := range p.Replicas {
+		r := &p.Replicas[i]
+		if a.state.Large() && r.Tracker == string(memstore.TrackerCompare) {
+			r.Tracker = string(memstore.TrackerWholePage)
+		}
+		r.Tracker = cmp.Or(a.Spec.Tracker, r.Tracker)
+	}
+	if p.Workload.Name = a.Modules[0].Name; a.noQueries {
+		p.Workload.Queries, p.Workload.Stale = 0, 0
+	}
+	return p
+}
+
+// tempDir creates a directory that Close removes.
+func (a *App) tempDir(prefix string) (string, error) {
+	dir, err := tempdir.Make("", prefix)
+	if err != nil {
+		return "", err
+	}
+	a.temporary = append(a.temporary, dir)
+	return dir.Path, nil
+}
+
+// Close removes the App's temporary directories. It must also be called if opening failed.
+func (a *App) Close() {
+	for _, dir := range a.temporary {
+		_ = dir.Remove() // a later command removes any leftovers
+	}
+}

@@ -1,0 +1,218 @@
+package application
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"maps"
+	"slices"
+	"strings"
+
+	"github.com/lockstep-raft/lockstep/canister/candid"
+	"github.com/lockstep-raft/lockstep/chaos/workload"
+	"github.com/lockstep-raft/lockstep/fsm"
+	"github.com/lockstep-raft/lockstep/internal/appproperty"
+	"github.com/lockstep-raft/lockstep/internal/fuzzer"
+	"github.com/lockstep-raft/lockstep/snapshot"
+)
+
+// fuzzTarget is an App while it is converted to a fuzzer.Config. The Config's canisters are in the order of
+// App.Modules.
+type fuzzTarget struct {
+	*App
+	cfg *fuzzer.Config
+	// principals maps the name of each simulated user and each canister to its principal.
+	principals map[string]string
+}
+
+// OpenFuzz is like Open for the fuzzer, and sets the fields of cfg that describe the application. Unlike other
+// commands, the fuzzer takes both Spec.Data and Spec.Modules: a module with the name of a stored canister is its
+// upgrade. scratch is a directory for the copy of Spec.Data.
+func (a *App) OpenFuzz(ctx context.Context, cfg *fuzzer.Config, scratch string) (err error) {
+	if cfg.Owner, err = a.caller(); err != nil {
+		return err
+	}
+	t, next := fuzzTarget{App: a, cfg: cfg, principals: fuzzer.Users(cfg.Owner)}, fsm.CanisterID(1)
+	if a.Spec.Data != "" {
+		if err := t.addStored(ctx, scratch); err != nil {
+			return err
+		}
+		next = a.Stored.Contents.NextCanister
+	}
+	if err := t.addModules(next); err != nil {
+		return err
+	}
+	if err := t.describeCanisters(); err != nil {
+		return err
+	}
+	return t.addMessages()
+}
+
+// addStored adds the canisters of Spec.Data.
+func (t *fuzzTarget) addStored(ctx context.Context, scratch string) (err error) {
+	if t.Modules, err = t.copyState(ctx, scratch); err != nil {
+		return err
+	}
+	for i := range t.Modules {
+		t.cfg.Canisters = append(t.cfg.Canisters, fuzzer.Canister{ID: t.Stored.Contents.Canisters[i].ID, Restored: true})
+	}
+	t.cfg.Restore = func(m *fsm.Machine) error {
+		checkpoint, err := snapshot.OpenDirLazily(t.Stored.Checkpoint)
+		if err != nil {
+			return err
+		}
+		return errors.Join(m.RestoreCheckpoint(checkpoint), checkpoint.Close())
+	}
+	return nil
+}
+
+// addModules adds the canisters of Spec.Modules in the order of their names, as other commands install them. Their IDs
+// begin at next.
+func (t *fuzzTarget) addModules(next fsm.CanisterID) error {
+	modules, err := t.readModules()
+	if err == nil {
+		modules, err = workload.CompleteModules(modules, nil)
+	}
+	for _, m := range modules {
+		if i := slices.Index(namesOf(t.Modules), m.Name); i >= 0 {
+			t.cfg.Canisters[i].Old, t.Modules[i] = new(t.Modules[i]), m
+			continue
+		}
+		for slices.ContainsFunc(t.cfg.Canisters, func(c fuzzer.Canister) bool { return c.ID == next }) {
+			next++ // a stored canister was created with this specified_id
+		}
+		t.Modules, t.cfg.Canisters = append(t.Modules, m), append(t.cfg.Canisters, fuzzer.Canister{ID: next})
+		next++
+	}
+	if err == nil && len(t.Modules) == 0 {
+		return fmt.Errorf("--data %s has no canister", t.Spec.Data)
+	}
+	return err
+}
+
+// unnamed removes the NAME= that a flag's values may have even if there is only one canister.
+func (t *fuzzTarget) unnamed(values []string) (out []string) {
+	for _, v := range values {
+		if len(t.Modules) == 1 {
+			v = strings.TrimPrefix(v, t.Modules[0].Name+"=")
+		}
+		out = append(out, v)
+	}
+	return out
+}
+
+// describeCanisters gives each canister its module, environment variables, older module and arguments.
+func (t *fuzzTarget) describeCanisters() error {
+	t.Spec.Interfaces = t.unnamed(t.Spec.Interfaces)
+	if err := t.describe(); err != nil {
+		return err
+	}
+	names, canisters := namesOf(t.Modules), map[string]string{}
+	for i, k := range t.cfg.Canisters {
+		canisters[names[i]] = principalOf(k.ID)
+	}
+	maps.Copy(t.principals, canisters)
+	for i, m := range t.Modules {
+		m.Variables = appproperty.Variables(canisters)
+		t.cfg.Canisters[i].Module = m
+	}
+	olds, oldsErr := appproperty.ByModule(t.unnamed(t.Spec.UpgradeFrom), names)
+	inits, initsErr := appproperty.Inits(t.Spec.Inits, names, t.principals)
+	args, argsErr := appproperty.Inits(t.unnamed(t.Spec.UpgradeArgs), names, t.principals)
+	return errors.Join(t.apply("--upgrade-from", olds, oldsErr, t.setOld), t.apply("--init", inits, initsErr, t.setInit),
+		t.apply("--upgrade-arg", args, argsErr, setUpgradeArg))
+}
+
+// apply calls set with each canister that has a value of the flag. err is the error of assigning the values.
+func (t *fuzzTarget) apply(flag string, values map[string]string, err error,
+	set func(*fuzzer.Canister, string) error) error {
+	for i := range t.cfg.Canisters {
+		if value, ok := values[t.Modules[i].Name]; ok && err == nil {
+			err = set(&t.cfg.Canisters[i], value)
+		}
+	}
+	if err != nil && !strings.HasPrefix(err.Error(), flag) {
+		return fmt.Errorf("%s: %w", flag, err)
+	}
+	return err
+}
+
+func (t *fuzzTarget) setOld(k *fuzzer.Canister, path string) error {
+	if k.Restored {
+		return fmt.Errorf("canister %s begins with its module in --data", k.Name)
+	}
+	old, err := t.readModule("--upgrade-from", k.Name+"="+path)
+	if err != nil {
+		return err
+	}
+	if k.Old, old.Variables = &old, k.Variables; old.Interface == nil && k.Interface != nil {
+		old.Describe(k.Interface)
+	}
+	return nil
+}
+
+func (t *fuzzTarget) setInit(k *fuzzer.Canister, text string) (err error) {
+	if k.Restored {
+		return fmt.Errorf("canister %s is installed already, in --data: use --upgrade-arg", k.Name)
+	}
+	if k.Old != nil {
+		if k.Old.Arg, err = initArgument(k.Old, text); err != nil {
+			return err
+		}
+	}
+	if k.Arg, err = initArgument(&k.Module, text); k.Old != nil && len(t.Spec.UpgradeArgs) > 0 {
+		return nil // the text need not fit the new module, which may get its argument from --upgrade-arg
+	}
+	return err
+}
+
+// setUpgradeArg encodes an upgrade argument with the types of the install argument if possible. A Candid interface does
+// not describe upgrades, so otherwise the types are inferred from the text. Integers then need annotations.
+func setUpgradeArg(k *fuzzer.Canister, text string) (typed error) {
+	if k.UpgradeArg, typed = initArgument(&k.Module, text); typed == nil {
+		return nil
+	}
+	arg, err := candid.Encode(text, nil)
+	if err != nil {
+		return typed
+	}
+	parts, _ := candid.Parts(nil, arg)
+	isInt := func(p candid.Part) bool { return p.Type.Kind == candid.Int }
+	if !strings.Contains(text, ":") && slices.ContainsFunc(parts, isInt) {
+		return fmt.Errorf("%w; if upgrades take other types than installations, write them: (5 : nat)", typed)
+	}
+	k.UpgradeArg = arg
+	return nil
+}
+
+// workloadSeeds is how many messages of Spec.Workload seed the search.
+const workloadSeeds = 1000
+
+// addMessages sets the calls of the simulated users, and the messages that seed the search.
+func (t *fuzzTarget) addMessages() error {
+	for _, texts := range [][]string{t.Spec.Calls, t.Spec.Queries} {
+		for i := range texts { // an unknown ${NAME} is not an error: a call's argument may contain any text
+			texts[i], _ = appproperty.Expand(texts[i], t.principals)
+		}
+	}
+	err := t.readMessages()
+	if t.cfg.Calls = t.Calls; err != nil || t.Spec.Workload == "" {
+		return err
+	}
+	w, err := t.parseWorkload()
+	if err == nil {
+		w, err = w.For(t.Modules)
+	}
+	if err != nil {
+		return err
+	}
+	for _, name := range w.Canisters() {
+		if !slices.Contains(namesOf(t.Modules), name) {
+			return fmt.Errorf("--workload calls canister %s, which is no --module", name)
+		}
+	}
+	for i := range min(w.Len(), workloadSeeds) {
+		t.cfg.Messages = append(t.cfg.Messages, w.Message(t.cfg.Seed, i))
+	}
+	return nil
+}

@@ -1,0 +1,108 @@
+package application
+
+import (
+	"fmt"
+	"slices"
+	"strings"
+
+	"github.com/lockstep-raft/lockstep/chaos/workload"
+	"github.com/lockstep-raft/lockstep/fsm"
+	"github.com/lockstep-raft/lockstep/internal/appproperty"
+)
+
+func namesOf(modules []workload.Module) []string {
+	return (&workload.Load{Modules: modules}).Canisters()
+}
+
+func (a *App) readModules() (modules []workload.Module, err error) {
+	for _, text := range a.Spec.Modules {
+		m, err := a.readModule("--module", text)
+		if err != nil {
+			return nil, err
+		}
+		modules = append(modules, m)
+	}
+	return modules, nil
+}
+
+// readModule reads [NAME=]FILE, the value of a flag.
+func (a *App) readModule(flag, text string) (workload.Module, error) {
+	name, path, named := strings.Cut(text, "=")
+	if !named {
+		name, path = workload.ModuleName(text), text
+	}
+	file, err := a.Read(path, workload.MaxModuleBytes)
+	if err != nil {
+		return workload.Module{}, fmt.Errorf("%s: %w", flag, err)
+	}
+	m, err := workload.ParseModule(name, file)
+	if err != nil {
+		return m, fmt.Errorf("%s %s cannot be installed as %s: %w", flag, path, name, err)
+	}
+	return m, nil
+}
+
+// caller returns the principal of Spec.Caller, or nil if there is none.
+func (a *App) caller() (principal []byte, err error) {
+	if a.Spec.Caller == "" {
+		return nil, nil
+	}
+	if principal, err = fsm.ParseCaller(a.Spec.Caller); err != nil {
+		return nil, fmt.Errorf("--caller: %w", err)
+	}
+	return principal, nil
+}
+
+// describe sets the limits, the Candid interface and the properties of each of a.Modules.
+func (a *App) describe() error {
+	limits := fsm.ExpandUnits(strings.Join(a.Spec.Limits, " "))
+	if err := fsm.CheckCanisterLimits(limits); len(a.Spec.Limits) > 0 && err != nil {
+		return fmt.Errorf("--limits: %w", err)
+	}
+	files, err := appproperty.ByModule(a.Spec.Interfaces, namesOf(a.Modules))
+	if err != nil {
+		return fmt.Errorf("--did: %w", err)
+	}
+	for i := range a.Modules {
+		m := &a.Modules[i]
+		if limits != "" {
+			m.Limits = limits
+		}
+		if file := files[m.Name]; file != "" {
+			d, err := ReadInterface(a.Read, file)
+			if err != nil {
+				return err
+			}
+			m.Describe(d)
+		}
+		if a.Spec.NoProperties {
+			m.Properties = appproperty.Set{}
+		}
+	}
+	return nil
+}
+
+// giveArguments gives those of modules that are the user's their install arguments, and the environment variables that
+// hold the canisters' principals. principals maps every canister's name to its principal.
+func (a *App) giveArguments(modules []workload.Module, principals map[string]string) error {
+	own := namesOf(a.Modules)
+	texts, err := appproperty.Inits(a.Spec.Inits, own, principals)
+	if err != nil {
+		return fmt.Errorf("--init: %w", err)
+	}
+	for i := range modules {
+		m := &modules[i]
+		if slices.Contains(own, m.Name) {
+			m.Variables = appproperty.Variables(principals)
+		}
+		if text, given := texts[m.Name]; given {
+			m.Arg, err = initArgument(m, text)
+		}
+		if err != nil && len(own) > 1 {
+			return fmt.Errorf("--init of %s: %w", m.Name, err)
+		} else if err != nil {
+			return fmt.Errorf("--init: %w", err)
+		}
+	}
+	return nil
+}

@@ -1,0 +1,96 @@
+package application
+
+import (
+	"fmt"
+	"slices"
+	"strings"
+
+	"github.com/lockstep-raft/lockstep/chaos"
+	"github.com/lockstep-raft/lockstep/chaos/workload"
+	"github.com/lockstep-raft/lockstep/internal/appproperty"
+)
+
+// Run describes the workload of a run without faults.
+type Run struct {
+	// Name describes the workload.
+	Name string
+	// NoRounds is set if the run is known to produce no rounds: it sends only queries, and no module has a timer or
+	// heartbeat. It is false if the workload uses existing canisters, since those may have timers.
+	NoRounds bool
+}
+
+// OpenRun is like Open for chaos.Run. It reads the fields Cluster.Dir, Seed and Clients of c, and sets those that
+// describe the application. Unlike a chaos run, this one may resume a cluster that has canisters already, and may send
+// Spec.Workload to the built-in canisters.
+func (a *App) OpenRun(c *chaos.RunConfig) (r Run, err error) {
+	if err := a.openModules(); err != nil {
+		return r, err
+	}
+	onlyQueries := !slices.ContainsFunc(a.Modules, func(m workload.Module) bool { return len(m.Updates) > 0 })
+	var w *workload.Workload
+	if len(a.Modules) > 0 && !a.Spec.HasMessages() {
+		r.Name = "every exported method with generated arguments, from its Candid interface if it has one"
+		err = a.probe(c)
+	} else if w, err = a.runWorkload(c); err == nil {
+		seed, clients := c.Seed, c.Clients
+		c.Messages = func(client int) workload.Messages { return w.Stream(seed, client, clients) }
+		r.Name, onlyQueries = w.Name(), w.OnlyQueries()
+	}
+	if err != nil {
+		return r, err
+	}
+	ticks := slices.ContainsFunc(c.Modules, func(m workload.Module) bool { return m.Ticks })
+	r.NoRounds, c.NoProperties = onlyQueries && len(c.Needed) == 0 && !ticks, a.Spec.NoProperties
+	return r, a.runArguments(c)
+}
+
+// probe makes the clients call every exported method with generated arguments.
+func (a *App) probe(c *chaos.RunConfig) error {
+	modules, err := workload.CompleteModules(a.Modules, nil)
+	if err != nil {
+		return err
+	}
+	seed := c.Seed
+	c.Modules, c.Messages = modules, func(client int) workload.Messages {
+		p, _ := workload.Probe(modules, seed, client) // it has succeeded for client 0
+		return p
+	}
+	_, err = workload.Probe(modules, seed, 0)
+	return err
+}
+
+// runWorkload returns the workload of a.Calls or of Spec.Workload, or else the default one. It sets c.Modules and
+// c.Needed.
+func (a *App) runWorkload(c *chaos.RunConfig) (w *workload.Workload, err error) {
+	if a.Calls != nil {
+		load, err := workload.Draw("calls", a.Modules, a.Calls, c.Seed)
+		if err == nil {
+			w, c.Modules, err = load.Open("")
+		}
+		return w, err
+	}
+	if w = workload.Default(); a.Spec.Workload != "" {
+		if w, err = a.parseWorkload(); err != nil {
+			return nil, fmt.Errorf("--workload: %w", err)
+		}
+	}
+	required := w.Canisters()
+	if chaos.HasCluster(c.Cluster.Dir) { // whether it has the required canisters is known only once it runs
+		c.Needed, required = required, nil
+	}
+	if c.Modules, err = workload.CompleteModules(a.Modules, required); err != nil {
+		return nil, fmt.Errorf("workload %s: %w with --module NAME=FILE", w.Name(), err)
+	}
+	return w.For(c.Modules)
+}
+
+// runArguments sets the install arguments of c.Modules. The principals of a resumed cluster's canisters are unknown
+// until it runs, so c.Arguments then sets the environment variables and the arguments that refer to them.
+func (a *App) runArguments(c *chaos.RunConfig) error {
+	if chaos.HasCluster(c.Cluster.Dir) && len(a.Modules) > 0 {
+		if c.Arguments = a.giveArguments; strings.Contains(strings.Join(a.Spec.Inits, " "), "${") {
+			return nil
+		}
+	}
+	return a.giveArguments(c.Modules, appproperty.Principals(namesOf(c.Modules)))
+}
