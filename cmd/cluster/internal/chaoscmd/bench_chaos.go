@@ -5,7 +5,6 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"os"
 	"slices"
 	"strings"
 
@@ -17,6 +16,7 @@ import (
 	"github.com/lockstep-raft/lockstep/chaos/sim"
 	"github.com/lockstep-raft/lockstep/cmd/cluster/internal/cli"
 	"github.com/lockstep-raft/lockstep/internal/application"
+	"github.com/lockstep-raft/lockstep/internal/chaosrun"
 )
 
 // benchChaos holds the flags of `cluster bench chaos`.
@@ -75,17 +75,24 @@ func (b *benchChaos) run(c *cobra.Command) (err error) {
 	if err := b.openModules(c, app); err != nil {
 		return err
 	}
-	builtIn := new(application.App)
-	simulated, onProcesses := &chaosOptions{sim: true, app: builtIn}, &chaosOptions{real: true, app: builtIn}
-	pool, done, err := simulated.simPool()
+	config := runnerConfig(new(application.App))
+	processes, err := chaosrun.Real.Open(config)
+	if err != nil {
+		return err
+	}
+	simulator, err := chaosrun.NewSimulator(config)
 	if err != nil {
 		return fmt.Errorf("measure chaos runs: %w", err)
 	}
-	defer func() { err = errors.Join(err, done()) }()
-	pool.Modules = cmp.Or(app.Spec.Cache, pool.Modules)
-	b.config.Pool, b.config.Draw = pool, simulated.generatePlan
+	defer func() { err = errors.Join(err, simulator.Close(), processes.Close()) }()
+	b.config.Pool, simulator.Pool.Modules = simulator.Pool, cmp.Or(app.Spec.Cache, simulator.Pool.Modules)
+	b.config.Draw = func(seed uint64) *plan.Plan { return simulator.Generate(seed, plan.Shape{}) }
 	b.config.Real = func(ctx context.Context, seed uint64) (bench.RealRun, error) {
-		return onProcesses.measured(ctx, onProcesses.generatePlan(seed))
+		o := processes.Run(ctx, chaosrun.Job{Plan: processes.Generate(seed, plan.Shape{})})
+		if o.Err == nil && o.Verdict.Judgement == check.Violated {
+			o.Err = errors.New(o.Verdict.Sentence)
+		}
+		return bench.RealRun{Verified: o.Verified, CPU: o.CPU}, o.Err
 	}
 	b.config.Progress = func(what string) { fmt.Fprintf(c.ErrOrStderr(), "measuring %s\n", what) }
 	result, err := bench.Run(c.Context(), b.config)
@@ -117,18 +124,4 @@ func (b *benchChaos) openModules(c *cobra.Command, app *application.App) error {
 		}
 	}
 	return app.ShareCompiled(false, func(text string) { fmt.Fprintln(c.ErrOrStderr(), text) }, nil)
-}
-
-// measured runs a plan for a benchmark, and discards the report. A violation is an error.
-func (o *chaosOptions) measured(ctx context.Context, p *plan.Plan) (_ bench.RealRun, err error) {
-	dir, err := os.MkdirTemp("", "lockstep-chaos-")
-	if err != nil {
-		return bench.RealRun{}, err
-	}
-	defer func() { err = errors.Join(err, os.RemoveAll(dir)) }()
-	r := o.execute(ctx, nil, execution{plan: p, dir: dir})
-	if r.err == nil && r.verdict.Judgement == check.Violated {
-		r.err = errors.New(r.verdict.Sentence)
-	}
-	return bench.RealRun{Verified: r.verified, CPU: r.cpu}, r.err
 }

@@ -1,7 +1,6 @@
 package chaoscmd
 
 import (
-	"context"
 	"errors"
 	"fmt"
 	"slices"
@@ -12,7 +11,6 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/lockstep-raft/lockstep/chaos/plan"
-	"github.com/lockstep-raft/lockstep/chaos/sim"
 	"github.com/lockstep-raft/lockstep/chaos/sim/plant"
 	"github.com/lockstep-raft/lockstep/cmd/cluster/internal/cli"
 	"github.com/lockstep-raft/lockstep/internal/application"
@@ -21,7 +19,7 @@ import (
 // chaosOptions are the flags of `cluster chaos`.
 type chaosOptions struct {
 	sim, real bool
-	traced    tracedOptions
+	exact     bool
 	seed      uint64
 	seeds     string
 	planFile  string
@@ -38,21 +36,12 @@ type chaosOptions struct {
 	verbose   bool
 	lie       bool
 	own       application.Spec
-	app       *application.App
 	command   commandOptions
 	outcalls  cli.Outcalls
 	show      []string
 	turn      turnOptions
 	certain   bool
-	// interrupt is closed when the user interrupts the command. It may be nil.
-	interrupt <-chan struct{}
-	// order is --order, which selects one interleaving of a plan's concurrent events. exact is set if this system can
-	// repeat a run exactly, given the same plan and order.
-	order uint64
-	exact bool
-	// pool runs all simulations of a command that runs one plan, so that they share compiled modules. If it is nil,
-	// each run creates a pool of its own.
-	pool *sim.Pool
+	order     uint64
 }
 
 func NewChaosCommand() *cobra.Command {
@@ -149,7 +138,7 @@ everything could be checked), 3 usage error or the run could not be executed.`,
 	f.SortFlags = false
 	f.BoolVar(&o.sim, "sim", false, "simulate the cluster in one process, in virtual time")
 	f.BoolVar(&o.real, "real", false, "run a real cluster, with one process per replica")
-	f.BoolVar(&o.traced.wanted, "exact", false,
+	f.BoolVar(&o.exact, "exact", false,
 		"with --real: run the processes one thread at a time in virtual time, so that the same seed always gives the "+
 			"same run")
 	f.Uint64Var(&o.seed, "seed", 0, "generate the plan from this seed (0: a random seed)")
@@ -209,83 +198,6 @@ everything could be checked), 3 usage error or the run could not be executed.`,
 
 // maxRuns bounds --runs.
 const maxRuns = 10_000
-
-// run executes the command.
-func (o *chaosOptions) run(c *cobra.Command) error {
-	first, last, err := o.check(given(c))
-	if err = errors.Join(err, o.outcalls.Open(c)); err != nil {
-		return cli.UsageError(c, err)
-	}
-	if o.rejudge != "" {
-		return o.judgeAgain(c)
-	}
-	out := o.output(c)
-	ctx, forget := o.interrupts(c.Context(), out)
-	defer forget()
-	closeTracer, err := o.openTracer(out)
-	if err != nil {
-		return &cli.ExitError{Code: cli.ExitFault, Err: err}
-	}
-	defer closeTracer()
-	closeCommand, err := o.openCommand(c, out)
-	if err != nil {
-		return &cli.ExitError{Code: cli.ExitFault, Err: err}
-	}
-	defer closeCommand()
-	o.app = newApp(c, o.own)
-	defer o.app.Close()
-	if err := o.openApp(ctx, out); err != nil {
-		return &cli.ExitError{Code: cli.ExitFault, Err: err}
-	}
-	switch {
-	case o.planted:
-		o.detectExact(out)
-		return o.runPlanted(ctx, out)
-	case o.seeds != "":
-		o.detectExact(out)
-		return o.runBatch(ctx, batch{out: out, first: first, last: last})
-	}
-	p, err := o.onePlan(c)
-	if err != nil {
-		return &cli.ExitError{Code: cli.ExitFault, Err: err}
-	}
-	o.detectExact(out)
-	done, err := o.keepPool()
-	if err != nil {
-		return &cli.ExitError{Code: cli.ExitFault, Err: err}
-	}
-	if o.shrink {
-		err = o.runShrink(ctx, out, p)
-	} else {
-		err = o.runOne(ctx, out, p)
-	}
-	if removeErr := done(); err == nil && removeErr != nil {
-		return &cli.ExitError{Code: cli.ExitFault, Err: removeErr}
-	}
-	return err
-}
-
-// openApp reads and introduces the user's application. A state must have a method to call, and must be small enough if
-// the run is simulated.
-func (o *chaosOptions) openApp(ctx context.Context, out *chaosOutput) error {
-	if err := o.app.Open(ctx); err != nil {
-		return err
-	}
-	if s := o.app.Stored; s != nil {
-		if load, err := o.app.Load(1); err != nil || len(load.Text) == 0 {
-			return errors.Join(err, fmt.Errorf("%s has no running canister with a method to call", s.Source))
-		}
-		if (o.sim || !o.real && o.planFile == "") && s.Bytes > sim.MaxStateBytes {
-			return fmt.Errorf("%s has %s of state, and a simulation takes at most %s: use --real",
-				s.Source, cli.BytesText(s.Bytes), cli.BytesText(sim.MaxStateBytes))
-		}
-		out.say(stateText(s))
-	}
-	if out.introduce(o.app); o.command.args != nil {
-		out.notJudged = "" // the user's command tests the application
-	}
-	return o.app.ShareCompiled(o.command.args != nil, out.say, o.interrupt)
-}
 
 // check validates the flags, reports all errors at once, and returns the seed range. given lists the flags that were
 // set.
@@ -349,7 +261,7 @@ func (o *chaosOptions) check(given []string) (first, last uint64, err error) {
 	if o.runs != 0 && (o.planted || o.seeds != "" || o.rejudge != "") {
 		bad("--runs is for one plan: --seed or --plan")
 	}
-	if o.order != 0 && (o.real && !o.traced.wanted || o.planted || o.seeds != "" || o.rejudge != "") {
+	if o.order != 0 && (o.real && !o.exact || o.planted || o.seeds != "" || o.rejudge != "") {
 		bad("--order is for one simulated or exact plan: --seed or --plan")
 	}
 	errs = append(errs, o.checkShow(), o.turn.check(!o.real && !o.planted && !o.shrink && o.seeds == "" &&

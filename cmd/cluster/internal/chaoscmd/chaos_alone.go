@@ -7,6 +7,8 @@ import (
 	"strings"
 
 	"github.com/spf13/cobra"
+
+	"github.com/lockstep-raft/lockstep/internal/chaosrun"
 )
 
 // chaosFlags are the flags of the command, in the order of its help.
@@ -80,4 +82,27 @@ func (o *chaosOptions) checkOutcalls() error {
 		return errors.New("a simulation sends no outcalls: answer them with --outcalls FILE, or use --real")
 	}
 	return nil
+}
+
+// checkExact returns an error if --exact is given without --real, or with options that would make the run unrepeatable:
+// a command after "--", or --allow-outcall.
+func (o *chaosOptions) checkExact() error {
+	switch {
+	case !o.exact:
+	case !o.real:
+		return errors.New("--exact is for --real: simulations are exact by themselves")
+	case o.command.args != nil:
+		return errors.New("--exact does not go with a command, which would run in real time")
+	case len(o.outcalls.Allow) > 0:
+		return errors.New("an exact run sends no outcalls: answer them with --outcalls FILE")
+	}
+	return nil
+}
+
+// checkShow validates --show.
+func (o *chaosOptions) checkShow() error {
+	if len(o.show) > 0 && (o.real || o.planted || o.shrink || o.seeds != "" || o.rejudge != "") {
+		return errors.New("--show is for one simulated plan: --seed or --plan")
+	}
+	return chaosrun.ValidateShow(o.show)
 }

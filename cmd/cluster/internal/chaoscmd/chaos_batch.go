@@ -9,11 +9,12 @@ import (
 	"path/filepath"
 	"strconv"
 	"strings"
-	"sync"
 	"time"
 
 	"github.com/lockstep-raft/lockstep/chaos/check"
+	"github.com/lockstep-raft/lockstep/chaos/sim/plant"
 	"github.com/lockstep-raft/lockstep/cmd/cluster/internal/cli"
+	"github.com/lockstep-raft/lockstep/internal/chaosrun"
 )
 
 // batch is a series of runs, one per seed.
@@ -40,7 +41,7 @@ func (b *batch) interruption() string {
 
 // runBatch generates and runs a plan for each seed of b, and prints the results and a summary. A long batch omits most
 // runs that agreed.
-func (o *chaosOptions) runBatch(ctx context.Context, b batch) error {
+func (o *chaosCommand) runBatch(ctx context.Context, b batch) error {
 	if err := o.checkSeedDirs(b.first, b.last); err != nil {
 		return &cli.ExitError{Code: cli.ExitFault, Err: err}
 	}
@@ -51,47 +52,48 @@ func (o *chaosOptions) runBatch(ctx context.Context, b batch) error {
 	planned := b.last - b.first + 1
 	many := planned > check.ManySeeds // if so, runs that agreed are not listed
 	pace := pace{began: began, shown: began, runs: planned}
-	var mu sync.Mutex
-	var errs []error
-	each := func(seed uint64, r chaosRun) {
-		mu.Lock()
-		defer mu.Unlock()
-		if r.verdict.Judgement == check.Agreed && r.differs == "" && o.out == "" && r.dir != "" {
-			errs = append(errs, os.RemoveAll(r.dir))
-		} else if r.dir != "" {
-			r.kept = true
+	var failed error
+	jobs := func(yield func(chaosrun.Job) bool) {
+		for seed := range b.seeds {
+			dir := ""
+			if o.out != "" {
+				dir, failed = filepath.Abs(filepath.Join(o.out, seedDir(seed)))
+			}
+			j := o.job(o.runner.Generate(seed, o.shape()), dir, o.rerun(seed))
+			if failed != nil || o.interrupted() || !yield(j) {
+				return
+			}
 		}
-		if !r.interrupted {
+	}
+	var cleanup error
+	chaosrun.Batch(ctx, o.runner, jobs, func(outcome chaosrun.Outcome) {
+		r, seed := chaosRun{Outcome: outcome}, outcome.Plan.Seed
+		if r.Abandoned {
+			cleanup = errors.Join(cleanup, r.Err)
+			return
+		}
+		if !r.Interrupted {
 			b.whole++
 		}
-		sum.Add(r.verdict)
+		sum.Add(r.Verdict)
 		total.add(&r)
-		found.add(seed, &r)
-		warns := len(r.verdict.Warnings) > 0 && total.warned <= maxWarnedSeeds
-		if !many || warns || r.verdict.Judgement != check.Agreed || r.differs != "" || r.traced && r.inexact != "" ||
+		found.add(seed, &r, o.plant == plant.BareRaft)
+		warns := len(r.Verdict.Warnings) > 0 && total.warned <= maxWarnedSeeds
+		if !many || warns || r.Verdict.Judgement != check.Agreed || r.Differs != "" || r.Traced && r.Inexact != "" ||
 			b.out.json {
 			b.out.line(seed, r)
 		}
 		if many {
 			b.out.pace(&pace, &sum, &total)
 		}
-	}
-	var err error
-	if o.real {
-		err = o.realSeeds(ctx, b, each)
-	} else {
-		err = o.simSeeds(ctx, b, each)
-	}
-	layer := "sim"
-	if o.real {
-		layer = "real"
-	}
+	})
+	layer := o.layer.Name
 	interruption := ""
 	if o.interrupted() {
 		interruption = b.interruption()
 	}
-	b.out.summary(&sum, check.Reachable(layer), &found, total.sentence(o.real, time.Since(began)), interruption)
-	if err := errors.Join(append(errs, err)...); err != nil {
+	b.out.summary(&sum, check.Reachable(layer), &found, total.sentence(layer, time.Since(began)), interruption)
+	if err := errors.Join(failed, cleanup); err != nil {
 		return &cli.ExitError{Code: cli.ExitFault, Err: err}
 	}
 	judgement := sum.Conclude(layer, planned, interruption != "")
@@ -128,18 +130,6 @@ func (o *chaosOptions) checkSeedDirs(first, last uint64) error {
 	return nil
 }
 
-// seedRun generates the plan for one seed of a batch, and chooses its report directory.
-func (o *chaosOptions) seedRun(seed uint64) (execution, error) {
-	e := execution{plan: o.generatePlan(seed), rerun: o.rerun(seed)}
-	var err error
-	if o.out != "" {
-		e.dir, err = filepath.Abs(filepath.Join(o.out, seedDir(seed)))
-	} else if o.real {
-		e.dir, err = os.MkdirTemp("", "lockstep-chaos-")
-	}
-	return e, err
-}
-
 // pace holds what is needed to print a batch's progress: its start, the time of the last progress line, and the number
 // of planned runs.
 type pace struct {
@@ -153,7 +143,7 @@ const (
 	paceInFile     = 15 * time.Second
 )
 
-// pace periodically prints a batch's progress and throughput. The caller must hold the lock that guards sum and total.
+// pace periodically prints a batch's progress and throughput.
 func (t *chaosOutput) pace(p *pace, sum *check.Batch, total *chaosTotals) {
 	t.mu.Lock()
 	defer t.mu.Unlock()
@@ -181,25 +171,27 @@ func (t *chaosOutput) pace(p *pace, sum *check.Batch, total *chaosTotals) {
 
 // chaosTotals sums the times, faults and warnings of a batch's runs. Their verdicts are counted in check.Batch.
 type chaosTotals struct {
-	simulated, cpu, took time.Duration
-	struck, verified     int
-	warned               int // runs with warnings
+	simulated, cpu   time.Duration
+	struck, verified int
+	warned           int // runs with warnings
 }
 
 // maxWarnedSeeds is how many runs with warnings a long batch lists. It normally omits runs that agreed.
 const maxWarnedSeeds = 3
 
 func (t *chaosTotals) add(r *chaosRun) {
-	t.simulated, t.cpu, t.took = t.simulated+r.simulated, t.cpu+r.cpu, t.took+r.took
-	t.struck, t.verified = t.struck+r.struck, t.verified+r.verified
-	t.warned += min(len(r.verdict.Warnings), 1)
+	if t.cpu += r.CPU; r.Sim != nil {
+		t.simulated += r.Sim.Simulated
+	}
+	t.struck, t.verified = t.struck+r.Struck, t.verified+r.Verified
+	t.warned += min(len(r.Verdict.Warnings), 1)
 }
 
-func (t *chaosTotals) sentence(real bool, elapsed time.Duration) string {
-	if real {
+func (t *chaosTotals) sentence(layer string, elapsed time.Duration) string {
+	if layer == chaosrun.Real.Name {
 		return fmt.Sprintf("%d verified faults in %v: %.0f a minute, %.0f a minute a core", t.verified,
 			elapsed.Round(time.Second),
-			float64(t.verified)/elapsed.Minutes(), perMinute(t.verified, cpuTime()))
+			float64(t.verified)/elapsed.Minutes(), perMinute(t.verified, chaosrun.CPUTime()))
 	}
 	perMinute := 0.0
 	if t.cpu > 0 {
@@ -216,4 +208,12 @@ func (t *chaosTotals) speed() float64 {
 		return 0
 	}
 	return t.simulated.Seconds() / t.cpu.Seconds()
+}
+
+// perMinute returns the rate of n events in a duration, per minute. It returns 0 for an empty duration.
+func perMinute(n int, in time.Duration) float64 {
+	if in <= 0 {
+		return 0
+	}
+	return float64(n) / in.Minutes()
 }

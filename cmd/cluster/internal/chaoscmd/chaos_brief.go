@@ -4,7 +4,6 @@ import (
 	"cmp"
 	"fmt"
 	"maps"
-	"regexp"
 	"slices"
 	"strings"
 
@@ -46,16 +45,14 @@ func (t *chaosOutput) start(p *plan.Plan, layer string) {
 
 // briefVerdict prints the faults by kind, the checks and the verdict. The verdict and its warnings are never shortened.
 func (t *chaosOutput) briefVerdict(r *chaosRun) {
-	v := &r.verdict
-	figures := r.figures
+	v := &r.Verdict
+	counted := false
 	if len(v.Findings) > 0 {
 		fmt.Fprintln(t.w, briefRow("faults", faultsByKind(v.Faults)))
 		fmt.Fprintln(t.w, briefRow("checks", strings.Fields(checksByState(v.Findings))))
-		if r.command == nil { // with a command, the figures count all repetitions of the plan
-			figures = withoutFaultCount(figures)
-		}
+		counted = r.Command == nil // with a command, the figures count all repetitions of the plan
 	}
-	for line := range strings.Lines(figures) {
+	for line := range strings.Lines(r.figures(counted)) {
 		fmt.Fprintln(t.w, briefRow("run", strings.Fields(line)))
 	}
 	_ = cli.Paint(t.w, "\n"+wrap(briefWidth, "", "  ", strings.Fields(v.Sentence))+"\n")
@@ -72,14 +69,6 @@ func (t *chaosOutput) briefVerdict(r *chaosRun) {
 		}
 		break
 	}
-}
-
-// faultCount matches the count of faults in a run's figures.
-var faultCount = regexp.MustCompile(`\d+ faults, \d+ had an effect[,;] `)
-
-// withoutFaultCount removes the count of faults from a run's figures, because the row "faults" already has it.
-func withoutFaultCount(figures string) string {
-	return strings.Replace(faultCount.ReplaceAllString(figures, ""), " of these ", " of the faults ", 1)
 }
 
 // certainRow returns the output row for a failed run's point of no return. The brief output adds the explanation that

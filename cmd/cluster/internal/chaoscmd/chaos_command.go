@@ -13,11 +13,9 @@ import (
 	"strings"
 	"sync"
 	"syscall"
-	"time"
 
 	"github.com/spf13/cobra"
 
-	"github.com/lockstep-raft/lockstep/chaos/plan"
 	"github.com/lockstep-raft/lockstep/chaos/real"
 	"github.com/lockstep-raft/lockstep/cmd/cluster/internal/cli"
 )
@@ -27,13 +25,9 @@ import (
 type commandOptions struct {
 	args   []string
 	listen string
-	// template holds the settings that are the same for every run of the command; forRun copies it.
-	template real.Command
+	// template holds the settings that are the same for every run of the command, or is nil.
+	template *real.Command
 }
-
-// defaultLapTime is the default of --time when a command follows "--". The generated plan lasts this long, and repeats
-// until the command exits.
-const defaultLapTime = 30 * time.Second
 
 // commandArguments validates the positional arguments of `cluster chaos`: it accepts none but a command after "--".
 func commandArguments(c *cobra.Command, args []string) error {
@@ -114,7 +108,7 @@ func (o *chaosOptions) openCommand(c *cobra.Command, out *chaosOutput) (done fun
 		}
 	}
 	t.Signal, done = firstSignal()
-	k.template = t
+	k.template = &t
 	return done, nil
 }
 
@@ -123,7 +117,7 @@ func (o *chaosOptions) openCommand(c *cobra.Command, out *chaosOutput) (done fun
 // "" if any free port will do, and an error if the address is taken.
 func (o *chaosOptions) commandAddress(out *chaosOutput) (string, error) {
 	text, source := o.command.listen, "--listen"
-	if text == "" && o.parallel() == 1 {
+	if text == "" && o.jobs <= 1 {
 		text, source = projectAddress(projectFile, out.say), projectFile
 	}
 	if text == "" {
@@ -165,15 +159,6 @@ func firstSignal() (which func() syscall.Signal, forget func()) {
 	}), func() { signal.Stop(signals) }
 }
 
-// forRun returns a copy of the user's command for one run, or nil if none follows "--".
-func (k *commandOptions) forRun() *real.Command {
-	if k.args == nil {
-		return nil
-	}
-	command := k.template
-	return &command
-}
-
 func (k *commandOptions) title() string {
 	words := make([]string, len(k.args))
 	for i, word := range k.args {
@@ -192,22 +177,6 @@ func (k *commandOptions) flags() string {
 		return " --listen " + cli.QuoteArg(k.listen) + " -- " + k.title()
 	}
 	return " -- " + k.title()
-}
-
-// adaptGenerated adapts a generated plan to a run with a command after "--". Test suites have timeouts, so the replicas
-// use their default tracker and compiler, which are fast. If only the command calls the user's canisters, the built-in
-// clients are cut down to a light load that keeps rounds coming.
-func (k *commandOptions) adaptGenerated(p *plan.Plan) *plan.Plan {
-	if k.args == nil {
-		return p
-	}
-	for i := range p.Replicas {
-		p.Replicas[i].Tracker, p.Replicas[i].Opt, p.Replicas[i].Procs = "", "", 0
-	}
-	if k.template.Alone {
-		p.Workload.Clients, p.Workload.Rate = 4, 40
-	}
-	return p
 }
 
 // commandStarted announces the command, just before its own output.

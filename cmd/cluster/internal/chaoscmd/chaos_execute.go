@@ -6,7 +6,6 @@ import (
 	"fmt"
 	"os"
 	"path/filepath"
-	"runtime"
 	"runtime/debug"
 	"strings"
 	"time"
@@ -16,51 +15,23 @@ import (
 	"github.com/lockstep-raft/lockstep/chaos/check"
 	"github.com/lockstep-raft/lockstep/chaos/history"
 	"github.com/lockstep-raft/lockstep/chaos/plan"
-	"github.com/lockstep-raft/lockstep/chaos/real"
 	"github.com/lockstep-raft/lockstep/chaos/report"
-	"github.com/lockstep-raft/lockstep/chaos/sim"
-	"github.com/lockstep-raft/lockstep/chaos/sim/plant"
 	"github.com/lockstep-raft/lockstep/cmd/cluster/internal/cli"
+	"github.com/lockstep-raft/lockstep/internal/chaosrun"
 )
 
-// chaosRun is the result of a finished run, simulated or real.
+// chaosRun is a finished run, with what the output needs to know of the flags.
 type chaosRun struct {
-	verdict check.Verdict
-	// dir is the report's directory. kept reports whether it still exists.
-	dir  string
-	kept bool
-	// interrupted is set if the run was stopped early.
-	interrupted bool
-	// figures is the run's statistics, such as fault counts and speed, formatted for printing.
-	figures   string
-	took      time.Duration
-	rerun     string
-	err       error
-	simulated time.Duration
-	cpu       time.Duration
-	struck    int
-	// causes are the known defects of hashicorp/raft that showed in a run without raftguard (--plant bare-raft).
-	causes   []plant.Defect
-	bare     bool
-	verified int
-	// inexact says why the run may not be reproducible, or is "". If the run was repeated as a check and the repetition
-	// was not identical, differs describes the first difference.
-	inexact, differs string
-	twice            bool
-	// traced is set for a run with --exact.
-	traced bool
-	// shown are the paths of the files that --show added to the report.
-	shown []string
-	// states describes the checkpoint that --until saved of each replica.
-	states []sim.State
-	// command is the result of the user's command after "--", or nil if there is none.
-	command *real.CommandResult
+	chaosrun.Outcome
+	// number is the run's position among --runs, as text, or "". until is --until.
+	number string
+	until  time.Duration
 }
 
 // page returns the path of the report's HTML page, or "" if there is none.
 func (r *chaosRun) page() string {
-	path := filepath.Join(r.dir, report.PageFile)
-	if _, err := os.Stat(path); err != nil || !r.kept {
+	path := filepath.Join(r.Dir, report.PageFile)
+	if _, err := os.Stat(path); err != nil || r.Dir == "" {
 		return ""
 	}
 	return path
@@ -68,7 +39,7 @@ func (r *chaosRun) page() string {
 
 // runOne runs one plan up to --runs times. It stops at the first run that neither agreed nor was merely untested, and
 // prints the last run in full. The runs are judged together, like a batch.
-func (o *chaosOptions) runOne(ctx context.Context, out *chaosOutput, p *plan.Plan) error {
+func (o *chaosCommand) runOne(ctx context.Context, out *chaosOutput, p *plan.Plan) error {
 	var runs check.Batch
 	for n := 1; ; n++ {
 		dir, err := o.reportDir(n)
@@ -76,35 +47,42 @@ func (o *chaosOptions) runOne(ctx context.Context, out *chaosOutput, p *plan.Pla
 			return &cli.ExitError{Code: cli.ExitFault, Err: err}
 		}
 		if n == 1 {
-			out.start(p, o.layer())
-		} else if o.exact {
+			out.start(p, o.layer.Flags)
+		} else if o.runner.Repeats() {
 			o.order++
 		}
-		r := o.execute(ctx, out, execution{plan: p, dir: dir, rerun: o.again(dir), progress: true, certain: o.certain})
-		runs.Add(r.verdict)
-		held := r.verdict.Judgement == check.Agreed || r.verdict.Untested
-		if n < o.runs && r.err == nil && held && ctx.Err() == nil && !o.interrupted() {
-			result := fmt.Sprintf("agreed: %d rounds", r.verdict.Totals.Rounds)
-			if r.verdict.Untested {
-				result = "is " + r.verdict.Sentence
+		j := o.job(p, dir, o.again(dir))
+		if j.Certain = o.certain; o.command.args == nil || out.json { // a status line would garble a command's output
+			j.Progressed = out.progress
+		}
+		r := chaosRun{Outcome: o.runner.Run(ctx, j), until: o.turn.until}
+		if r.Abandoned && o.out == "" {
+			r.Err = errors.Join(r.Err, os.Remove(dir))
+		}
+		runs.Add(r.Verdict)
+		held := r.Verdict.Judgement == check.Agreed || r.Verdict.Untested
+		if n < o.runs && r.Err == nil && held && ctx.Err() == nil && !o.interrupted() {
+			result := fmt.Sprintf("agreed: %d rounds", r.Verdict.Totals.Rounds)
+			if r.Verdict.Untested {
+				result = "is " + r.Verdict.Sentence
 			}
 			out.say(fmt.Sprintf("run %d of %d %s", n, o.runs, result))
 			if o.out == "" {
-				r.err = os.RemoveAll(dir)
+				r.Err = os.RemoveAll(dir)
 			}
-			if r.err == nil {
+			if r.Err == nil {
 				continue
 			}
 		}
-		if r.kept = !(r.interrupted && !o.real); o.runs > 1 {
-			r.figures = fmt.Sprintf("run %d of %d; %s", n, o.runs, r.figures)
+		if o.runs > 1 {
+			r.number = fmt.Sprintf("run %d of %d; ", n, o.runs)
 		}
 		out.verdict(r)
 		judgement := runs.Judgement([]history.MarkName{})
-		if judgement != r.verdict.Judgement {
+		if judgement != r.Verdict.Judgement {
 			out.say(runs.Sentence([]history.MarkName{}))
 		}
-		return o.exit(judgement, r.err)
+		return o.exit(judgement, r.Err)
 	}
 }
 
@@ -137,19 +115,10 @@ func (o *chaosOptions) reportDir(run int) (string, error) {
 	return os.MkdirTemp("", "lockstep-chaos-")
 }
 
-// execution describes a run to perform.
-type execution struct {
-	plan     *plan.Plan
-	dir      string
-	rerun    string
-	progress bool
-	lie      bool
-	twice    bool
-	// certain is --certain: if the simulation fails, search for the moment from which the failure was inevitable.
-	certain bool
+// job returns the job that runs a plan. rerun is the command line that repeats it.
+func (o *chaosOptions) job(p *plan.Plan, dir, rerun string) chaosrun.Job {
+	return chaosrun.Job{Plan: p, Dir: dir, Order: o.order, Rerun: rerun, Shrink: shrinkCommand(rerun)}
 }
-
-func (e *execution) shrink() string { return shrinkCommand(e.rerun) }
 
 // shrinkCommand adds --shrink to rerun, the command line that repeats a run. It returns "" if the line has a flag that
 // cannot be combined with --shrink.
@@ -172,17 +141,6 @@ func withFlag(rerun, flag string) string {
 	return rerun + " " + flag
 }
 
-// execute runs a plan. If the run cannot be performed, the result holds the error and a failed verdict.
-func (o *chaosOptions) execute(ctx context.Context, out *chaosOutput, e execution) chaosRun {
-	if o.traced.tracer == nil { // it has its own cache
-		o.app.Compile(ctx, e.plan.Replicas...)
-	}
-	if !o.real {
-		return o.executeSim(ctx, e)
-	}
-	return o.executeReal(ctx, out, e)
-}
-
 // judgeAgain runs the current checkers on an existing report.
 func (o *chaosOptions) judgeAgain(c *cobra.Command) error {
 	if os.Getenv("GOGC") == "" {
@@ -193,7 +151,8 @@ func (o *chaosOptions) judgeAgain(c *cobra.Command) error {
 	if err != nil {
 		return &cli.ExitError{Code: cli.ExitFault, Err: fmt.Errorf("--rejudge %s: %w", o.rejudge, err)}
 	}
-	o.output(c).verdict(chaosRun{verdict: v, dir: o.rejudge, kept: true, rerun: rerunOf(o.rejudge)})
+	j := chaosrun.Job{Dir: o.rejudge, Rerun: rerunOf(o.rejudge)}
+	o.output(c).verdict(chaosRun{Outcome: chaosrun.Outcome{Job: j, Verdict: v}})
 	return o.exit(v.Judgement, nil)
 }
 
@@ -205,15 +164,4 @@ func rerunOf(dir string) string {
 	}
 	defer f.Close()
 	return history.NewScanner(f, dir, 0).Header().Rerun
-}
-
-// parallel returns the number of concurrent runs.
-func (o *chaosOptions) parallel() int {
-	switch {
-	case o.jobs > 0:
-		return o.jobs
-	case o.real && !o.exact:
-		return 1
-	}
-	return runtime.NumCPU()
 }

@@ -30,27 +30,27 @@ type chaosFound struct {
 // unattributed is the cause shown for a violation under --plant bare-raft that no known raft defect explains.
 const unattributed = "not attributed"
 
-func (f *chaosFound) add(seed uint64, r *chaosRun) {
-	if r.twice {
+func (f *chaosFound) add(seed uint64, r *chaosRun, bare bool) {
+	if r.Twice {
 		f.twice++
 	}
-	if r.differs != "" {
+	if r.Differs != "" {
 		f.differ++
 	}
-	if r.verdict.Judgement != check.Violated {
+	if r.Verdict.Judgement != check.Violated {
 		return
 	}
 	if f.again == "" || seed < f.seed {
-		f.again, f.seed = r.rerun, seed
+		f.again, f.seed = r.Rerun, seed
 	}
 	if f.checks == nil {
 		f.checks, f.causes = map[string]*tally{}, map[string]*tally{}
 	}
-	count(f.checks, r.verdict.Leading, seed)
-	for _, d := range r.causes {
+	count(f.checks, r.Verdict.Leading, seed)
+	for _, d := range r.Causes {
 		count(f.causes, string(d), seed)
 	}
-	if len(r.causes) == 0 && r.bare {
+	if len(r.Causes) == 0 && bare {
 		count(f.causes, unattributed, seed)
 	}
 }

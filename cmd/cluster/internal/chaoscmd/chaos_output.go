@@ -102,49 +102,49 @@ func (t *chaosOutput) verdict(r chaosRun) {
 	} else {
 		t.fullVerdict(&r)
 	}
-	for _, d := range r.causes {
+	for _, d := range r.Causes {
 		fmt.Fprintf(t.w, "\nbecause  of %s\n", d.Words())
 	}
-	if r.verdict.Certain != nil {
-		fmt.Fprintf(t.w, "\n%s\n", t.certainRow(r.verdict.Certain))
+	if r.Verdict.Certain != nil {
+		fmt.Fprintf(t.w, "\n%s\n", t.certainRow(r.Verdict.Certain))
 	}
 	if page := r.page(); page != "" {
 		fmt.Fprintf(t.w, "\nreport   %s\n", page)
 	}
-	for i := range r.states {
-		fmt.Fprintf(t.w, "state    %s\n", stateWords(&r.states[i]))
+	for _, s := range r.states() {
+		fmt.Fprintf(t.w, "state    %s\n", stateWords(&s))
 	}
-	for _, path := range r.shown {
+	for _, path := range r.Shown {
 		fmt.Fprintf(t.w, "shown    %s\n", path)
 	}
-	if r.inexact != "" {
-		fmt.Fprintf(t.w, "(another run may end in another way, and --runs 20 runs it until it fails: %s)\n", r.inexact)
+	if r.Inexact != "" {
+		fmt.Fprintf(t.w, "(another run may end in another way, and --runs 20 runs it until it fails: %s)\n", r.Inexact)
 	}
-	if r.rerun != "" {
-		if shrink := shrinkCommand(r.rerun); shrink != "" && r.verdict.Judgement == check.Violated {
+	if r.Rerun != "" {
+		if shrink := shrinkCommand(r.Rerun); shrink != "" && r.Verdict.Judgement == check.Violated {
 			fmt.Fprintf(t.w, "shrink   %s\n", shrink)
 		}
-		fmt.Fprintf(t.w, "again    %s\n", r.rerun)
+		fmt.Fprintf(t.w, "again    %s\n", r.Rerun)
 	}
 }
 
 // fullVerdict prints the verdict, then the evidence for a violation or else the outcomes of the calls.
 func (t *chaosOutput) fullVerdict(r *chaosRun) {
-	_ = cli.Paint(t.w, "\n"+r.verdict.Sentence+"\n")
-	if r.figures != "" {
-		fmt.Fprintf(t.w, "%s\n", r.figures)
+	_ = cli.Paint(t.w, "\n"+r.Verdict.Sentence+"\n")
+	if figures := r.figures(false); figures != "" {
+		fmt.Fprintf(t.w, "%s\n", figures)
 	}
-	if r.verdict.Judgement == check.Violated {
+	if r.Verdict.Judgement == check.Violated {
 		t.explain(r)
 	} else {
-		fmt.Fprint(t.w, chaos.MethodTable(r.verdict.Calls))
+		fmt.Fprint(t.w, chaos.MethodTable(r.Verdict.Calls))
 	}
 }
 
 // explain prints the details of each violation: the replicas' roots, where their states differ, the evidence and the
 // preceding events.
 func (t *chaosOutput) explain(r *chaosRun) {
-	for _, f := range r.verdict.Findings {
+	for _, f := range r.Verdict.Findings {
 		v := f.Violation
 		if v == nil || f.State != check.Broken {
 			continue
@@ -177,37 +177,37 @@ func (t *chaosOutput) events(title string, events []history.Event) {
 }
 
 func (r *chaosRun) fields() map[string]any {
-	m := map[string]any{"judgement": r.verdict.Judgement, "sentence": r.verdict.Sentence, "verdict": r.verdict,
-		"took_ns": r.took,
-		"figures": r.figures, "struck": r.struck, "verified": r.verified}
+	m := map[string]any{"judgement": r.Verdict.Judgement, "sentence": r.Verdict.Sentence, "verdict": r.Verdict,
+		"took_ns": r.Took,
+		"figures": r.figures(false), "struck": r.Struck, "verified": r.Verified}
 	if page := r.page(); page != "" {
 		m["report"] = page
 	}
-	if r.command != nil {
-		m["command"] = r.command
+	if r.Command != nil {
+		m["command"] = r.Command
 	}
-	if len(r.states) > 0 {
-		m["states"] = r.states
+	if len(r.states()) > 0 {
+		m["states"] = r.states()
 	}
-	if len(r.shown) > 0 {
-		m["shown"] = r.shown
+	if len(r.Shown) > 0 {
+		m["shown"] = r.Shown
 	}
-	if len(r.causes) > 0 {
-		m["causes"] = r.causes
+	if len(r.Causes) > 0 {
+		m["causes"] = r.Causes
 	}
-	if r.traced {
-		m["exact"] = r.exact()
+	if r.Traced {
+		m["exact"] = r.Exact()
 	}
-	if r.inexact != "" {
-		m["inexact"] = r.inexact
+	if r.Inexact != "" {
+		m["inexact"] = r.Inexact
 	}
-	if r.differs != "" {
-		m["differs"] = r.differs
+	if r.Differs != "" {
+		m["differs"] = r.Differs
 	}
-	if r.rerun != "" {
-		m["rerun"] = r.rerun
+	if r.Rerun != "" {
+		m["rerun"] = r.Rerun
 	}
-	if shrink := shrinkCommand(r.rerun); r.rerun != "" && shrink != "" && r.verdict.Judgement == check.Violated {
+	if shrink := shrinkCommand(r.Rerun); r.Rerun != "" && shrink != "" && r.Verdict.Judgement == check.Violated {
 		m["shrink"] = shrink
 	}
 	return m
@@ -218,44 +218,44 @@ func (t *chaosOutput) line(seed uint64, r chaosRun) {
 	if t.json {
 		m := r.fields()
 		delete(m, "verdict")
-		m["seed"], m["marks"] = seed, r.verdict.Marks
+		m["seed"], m["marks"] = seed, r.Verdict.Marks
 		t.object("run", m)
 		return
 	}
 	t.mu.Lock()
 	defer t.mu.Unlock()
-	fmt.Fprintf(t.w, "seed %-8d %-13s %6d rounds  %3d of %-3d faults struck  %6s\n", seed, r.verdict.Judgement,
-		r.verdict.Totals.Rounds,
-		r.struck, len(r.verdict.Faults), r.took.Round(10*time.Millisecond))
-	if r.traced && r.inexact != "" {
-		fmt.Fprintf(t.w, "    not exact: %s\n", r.inexact)
+	fmt.Fprintf(t.w, "seed %-8d %-13s %6d rounds  %3d of %-3d faults struck  %6s\n", seed, r.Verdict.Judgement,
+		r.Verdict.Totals.Rounds,
+		r.Struck, len(r.Verdict.Faults), r.Took.Round(10*time.Millisecond))
+	if r.Traced && r.Inexact != "" {
+		fmt.Fprintf(t.w, "    not exact: %s\n", r.Inexact)
 	}
-	if r.differs != "" {
-		fmt.Fprintf(t.w, "    two runs of it differ: %s\n", r.differs)
-		if r.kept && r.verdict.Judgement == check.Agreed {
-			fmt.Fprintf(t.w, "    report   %s\n", r.dir)
+	if r.Differs != "" {
+		fmt.Fprintf(t.w, "    two runs of it differ: %s\n", r.Differs)
+		if r.Dir != "" && r.Verdict.Judgement == check.Agreed {
+			fmt.Fprintf(t.w, "    report   %s\n", r.Dir)
 		}
 	}
-	if r.verdict.Judgement == check.Agreed {
-		if warnings := r.verdict.WarningText(); warnings != "" {
+	if r.Verdict.Judgement == check.Agreed {
+		if warnings := r.Verdict.WarningText(); warnings != "" {
 			fmt.Fprintf(t.w, "   %s\n", warnings)
 		}
 		return
 	}
-	for _, d := range r.causes {
+	for _, d := range r.Causes {
 		fmt.Fprintf(t.w, "    because of %s\n", d.Words())
 	}
-	fmt.Fprintf(t.w, "    %s\n", r.verdict.Sentence)
+	fmt.Fprintf(t.w, "    %s\n", r.Verdict.Sentence)
 	if page := r.page(); page != "" {
 		fmt.Fprintf(t.w, "    report   %s\n", page)
-		if r.command != nil {
-			fmt.Fprintf(t.w, "    output   %s\n", filepath.Join(r.dir, real.CommandLog))
+		if r.Command != nil {
+			fmt.Fprintf(t.w, "    output   %s\n", filepath.Join(r.Dir, real.CommandLog))
 		}
 	}
-	if shrink := shrinkCommand(r.rerun); shrink != "" && r.verdict.Judgement == check.Violated {
+	if shrink := shrinkCommand(r.Rerun); shrink != "" && r.Verdict.Judgement == check.Violated {
 		fmt.Fprintf(t.w, "    shrink   %s\n", shrink)
 	}
-	fmt.Fprintf(t.w, "    again    %s\n", r.rerun)
+	fmt.Fprintf(t.w, "    again    %s\n", r.Rerun)
 }
 
 // summary prints the result of a batch. interruption describes how far it got, or is "" if it completed.

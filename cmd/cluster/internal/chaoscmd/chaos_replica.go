@@ -27,3 +27,15 @@ func NewChaosReplicaCommand() *cobra.Command {
 		},
 	}
 }
+
+// driverCommand is the hidden command that `cluster chaos --real --exact` starts under the tracer. It runs one plan.
+const driverCommand = "chaos-driver"
+
+func NewChaosDriverCommand() *cobra.Command {
+	return &cobra.Command{
+		Use:    driverCommand,
+		Hidden: true,
+		Args:   cli.Arguments(0, 0),
+		RunE:   func(*cobra.Command, []string) error { return real.Drive(os.Stdin, os.Stdout) },
+	}
+}

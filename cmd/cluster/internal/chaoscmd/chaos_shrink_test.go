@@ -13,21 +13,35 @@ import (
 	"github.com/lockstep-raft/lockstep/chaos/check"
 	"github.com/lockstep-raft/lockstep/chaos/plan"
 	"github.com/lockstep-raft/lockstep/cmd/cluster/internal/cli"
+	"github.com/lockstep-raft/lockstep/internal/chaosrun"
 )
+
+// fakeRunner is a runner whose runs end as judge says, and do not repeat.
+type fakeRunner struct {
+	chaosrun.Runner
+	judge func(*plan.Plan) (check.Verdict, error)
+}
+
+func (fakeRunner) Repeats() bool { return false }
+
+func (r fakeRunner) Run(_ context.Context, j chaosrun.Job) (o chaosrun.Outcome) {
+	o.Verdict, o.Err = r.judge(j.Plan)
+	return o
+}
 
 // shrinkOf runs a search whose runs end as judge says, and returns its output and its exit code.
 func shrinkOf(t *testing.T, ctx context.Context, o *chaosOptions, judge func(*plan.Plan) (check.Judgement, error)) (string, int) {
 	t.Helper()
 	var printed bytes.Buffer
-	s := shrinking{o, newChaosOutput(&printed, false), func(_ context.Context, p *plan.Plan) (check.Verdict, error) {
+	c := chaosCommand{chaosOptions: o, layer: chaosrun.Simulated, runner: fakeRunner{judge: func(p *plan.Plan) (check.Verdict, error) {
 		j, err := judge(p)
 		v := check.Verdict{Judgement: j}
 		if j == check.Violated {
 			v.Leading, v.Findings = "one-leader", []check.Finding{{Checker: "one-leader", State: check.Broken}}
 		}
 		return v, err
-	}}
-	err := s.run(ctx, plan.Generate(5, plan.Shape{Time: plan.Time{Run: 20 * time.Second}}))
+	}}}
+	err := c.runShrink(ctx, newChaosOutput(&printed, false), plan.Generate(5, plan.Shape{Time: plan.Time{Run: 20 * time.Second}}))
 	var exit *cli.ExitError
 	if err != nil && !errors.As(err, &exit) {
 		t.Fatal(err)
@@ -74,16 +88,17 @@ func TestShrinkSaysHowItEnded(t *testing.T) {
 
 // Runs in which no fault had an effect leave the search undecided only if there are no others.
 func TestShrinkWithUntestedRuns(t *testing.T) {
-	for untested, wantUndecided := range map[int]bool{simRunsToFail - 1: false, simRunsToFail: true} {
-		s := shrinking{&chaosOptions{}, newChaosOutput(new(bytes.Buffer), false), nil}
+	for untested, wantUndecided := range map[int]bool{chaosrun.Simulated.RunsToFail - 1: false, chaosrun.Simulated.RunsToFail: true} {
+		s := chaosCommand{chaosOptions: new(chaosOptions), layer: chaosrun.Simulated}
 		left := untested
-		s.judge = func(context.Context, *plan.Plan) (check.Verdict, error) {
+		judge := func(*plan.Plan) (check.Verdict, error) {
 			if left--; left < 0 {
 				return check.Verdict{Judgement: check.Agreed}, nil
 			}
 			return check.Verdict{Judgement: check.Undecided, Untested: true}, nil
 		}
-		if err := s.run(t.Context(), plan.Generate(5, plan.Shape{})); (err != nil) != wantUndecided {
+		s.runner = fakeRunner{judge: judge}
+		if err := s.runShrink(t.Context(), newChaosOutput(new(bytes.Buffer), false), plan.Generate(5, plan.Shape{})); (err != nil) != wantUndecided {
 			t.Errorf("%d untested runs: %v", untested, err)
 		}
 	}

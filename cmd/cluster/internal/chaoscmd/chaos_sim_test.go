@@ -9,28 +9,23 @@ import (
 	"testing"
 
 	"github.com/lockstep-raft/lockstep/chaos/check"
-	"github.com/lockstep-raft/lockstep/chaos/plan"
 	"github.com/lockstep-raft/lockstep/chaos/report"
-	"github.com/lockstep-raft/lockstep/chaos/sim"
+	"github.com/lockstep-raft/lockstep/internal/chaosrun"
 )
 
-// A simulation that ended without a result gets a report if it had begun recording, and is not shrunk.
+// A simulation that ended without a result is printed with its report if it has one, and is not shrunk.
 func TestSimulationWithoutAnAnswer(t *testing.T) {
-	p := plan.Generate(1, plan.Shape{})
-	const header = `{"format":1,"replicas":3,"seed":1,"plan":"0000000000000001","layer":"sim"}` + "\n"
 	for name, recorded := range map[string]bool{"recorded": true, "nothing recorded": false} {
 		t.Run(name, func(t *testing.T) {
 			dir := t.TempDir()
 			if recorded {
-				if err := os.WriteFile(filepath.Join(dir, report.HistoryFile), []byte(header), 0o644); err != nil {
+				if err := os.WriteFile(filepath.Join(dir, report.PageFile), nil, 0o644); err != nil {
 					t.Fatal(err)
 				}
 			}
 			failed := errors.New("the simulation was ended after 2m0s")
-			e := execution{plan: p, dir: dir, rerun: "cluster chaos --sim --seed 1"}
-			r := (&chaosOptions{}).simulated(sim.Outcome{Job: sim.Job{Plan: p}, Err: failed, Output: "stacks",
-				Result: sim.Result{Verdict: check.Failed(failed)}}, e)
-			r.kept = true
+			r := chaosRun{Outcome: chaosrun.Outcome{Err: failed, Verdict: check.Failed(failed),
+				Job: chaosrun.Job{Dir: dir, Rerun: "cluster chaos --sim --seed 1"}}}
 			var text strings.Builder
 			newChaosOutput(&text, false).verdict(r)
 			newChaosOutput(&text, false).line(1, r)
@@ -42,9 +37,6 @@ func TestSimulationWithoutAnAnswer(t *testing.T) {
 			_, err := os.Stat(filepath.Join(dir, report.PageFile))
 			if there := !errors.Is(err, fs.ErrNotExist); there != recorded || strings.Contains(said, report.PageFile) != recorded {
 				t.Errorf("the page is there: %v, it says\n%s", there, said)
-			}
-			if kept, err := os.ReadFile(filepath.Join(dir, report.OutputFile)); err != nil || string(kept) != "stacks" {
-				t.Errorf("%q, %v", kept, err)
 			}
 		})
 	}

@@ -19,9 +19,6 @@ type turnOptions struct {
 	calm  bool
 }
 
-// statesFolder is the report's subdirectory for the replicas' checkpoints.
-const statesFolder = "states"
-
 func (t *turnOptions) register(c *cobra.Command) {
 	f := c.Flags()
 	f.DurationVar(&t.until, "until", 0,

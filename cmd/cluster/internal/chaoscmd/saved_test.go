@@ -42,9 +42,9 @@ func TestPlansAndInterfacesAsPeopleSaveThem(t *testing.T) {
 		if err != nil || d.Methods["grüß"] == nil {
 			t.Errorf("interface, %s: %v", form, err)
 		}
-		o := chaosOptions{app: new(application.App), planFile: write("a.plan", "lockstep-plan 1\nseed 7\ntime run=5s quiet=20s\nreplica 1\nreplica 2\nreplica 3\n"+
+		o := chaosOptions{planFile: write("a.plan", "lockstep-plan 1\nseed 7\ntime run=5s quiet=20s\nreplica 1\nreplica 2\nreplica 3\n"+
 			"workload name=small clients=1\n# one fault\nat 1s for 1s partition nodes=1\n")}
-		if p, err := o.onePlan(new(cobra.Command)); err != nil || p.Seed != 7 || len(p.Faults) != 1 {
+		if p, err := o.readPlan(new(cobra.Command)); err != nil || p.Seed != 7 || len(p.Faults) != 1 {
 			t.Errorf("plan, %s: %v", form, err)
 		}
 	}

@@ -1,4 +1,4 @@
-package chaoscmd
+package chaosrun
 
 import (
 	"bufio"
@@ -26,15 +26,9 @@ const (
 	shownCanisters = "canisters.log"
 )
 
-// checkShow validates --show.
-func (o *chaosOptions) checkShow() error {
-	if len(o.show) == 0 {
-		return nil
-	}
-	if o.real || o.planted || o.shrink || o.seeds != "" || o.rejudge != "" {
-		return errors.New("--show is for one simulated plan: --seed or --plan")
-	}
-	for _, what := range o.show {
+// ValidateShow validates the values of --show.
+func ValidateShow(show []string) error {
+	for _, what := range show {
 		name, canister := strings.CutPrefix(what, showCanister)
 		if canister && name != "" && !strings.ContainsAny(name, "/ ") || what == showLogs || what == showMessages {
 			continue
@@ -44,9 +38,9 @@ func (o *chaosOptions) checkShow() error {
 	return nil
 }
 
-// showIn tells the simulation j to write the logs that --show asks for to the report directory dir.
-func (o *chaosOptions) showIn(dir string, j *sim.Job) {
-	for _, what := range o.show {
+// addTraces tells the simulation j to write the traces in show to the report directory dir.
+func addTraces(j *sim.Job, dir string, show []string) {
+	for _, what := range show {
 		switch what {
 		case showLogs:
 			j.Logs = filepath.Join(dir, shownLogs)
@@ -58,33 +52,25 @@ func (o *chaosOptions) showIn(dir string, j *sim.Job) {
 	}
 }
 
-// shown returns the paths of the files for --show.
-func (o *chaosOptions) shown(dir string) []string {
-	var paths []string
-	for _, what := range o.show {
-		name := what + ".log"
-		if what == showLogs {
-			name = shownLogs
+// finishTraces returns the paths of the traces in show. The simulation logs all canisters to one file, which
+// finishTraces replaces by a file for each canister that show names.
+func finishTraces(dir string, show []string) (paths []string, err error) {
+	all, picked := filepath.Join(dir, shownCanisters), false
+	for _, what := range show {
+		path := filepath.Join(dir, strings.ReplaceAll(what, "=", "-")+".log")
+		if name, ok := strings.CutPrefix(what, showCanister); ok {
+			err, picked = errors.Join(err, pickCanister(all, path, name)), true
+		} else if what == showLogs {
+			path = filepath.Join(dir, shownLogs)
 		}
-		paths = append(paths, filepath.Join(dir, strings.ReplaceAll(name, "=", "-")))
-	}
-	return paths
-}
-
-// pick writes a separate log for each canister named by --show canister=NAME. The simulation logs all canisters to one
-// file, which pick then removes.
-func (o *chaosOptions) pick(dir string) error {
-	all := filepath.Join(dir, shownCanisters)
-	if !slices.ContainsFunc(o.show, func(what string) bool { return strings.HasPrefix(what, showCanister) }) {
-		return nil
-	}
-	var errs []error
-	for i, path := range o.shown(dir) {
-		if name, ok := strings.CutPrefix(o.show[i], showCanister); ok {
-			errs = append(errs, pickCanister(all, path, name))
+		if _, missing := os.Stat(path); missing == nil {
+			paths = append(paths, path)
 		}
 	}
-	return errors.Join(errors.Join(errs...), os.Remove(all))
+	if picked {
+		err = errors.Join(err, os.Remove(all))
+	}
+	return paths, err
 }
 
 // pickCanister copies the log lines of the named canister to a new file. It fails if there are none. The name cannot be

@@ -1,0 +1,134 @@
+package chaoscmd
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+
+	"github.com/spf13/cobra"
+
+	"github.com/lockstep-raft/lockstep/chaos/plan"
+	"github.com/lockstep-raft/lockstep/cmd/cluster/internal/cli"
+	"github.com/lockstep-raft/lockstep/internal/application"
+	"github.com/lockstep-raft/lockstep/internal/chaosrun"
+)
+
+// chaosCommand is a running `cluster chaos`: its flags, and the layer that they have chosen.
+type chaosCommand struct {
+	*chaosOptions
+	app    *application.App
+	layer  chaosrun.Layer
+	runner chaosrun.Runner
+	// interrupt is closed when the user interrupts the command. It may be nil.
+	interrupt <-chan struct{}
+}
+
+// run executes the command. Any error without an exit code of its own means that the runs could not be executed.
+func (o *chaosOptions) run(c *cobra.Command) error {
+	first, last, err := o.check(given(c))
+	if err = errors.Join(err, o.outcalls.Open(c)); err != nil {
+		return cli.UsageError(c, err)
+	}
+	if o.rejudge != "" {
+		return o.judgeAgain(c)
+	}
+	err = (&chaosCommand{chaosOptions: o}).execute(c, batch{out: o.output(c), first: first, last: last})
+	if _, coded := errors.AsType[*cli.ExitError](err); err != nil && !coded {
+		return &cli.ExitError{Code: cli.ExitFault, Err: err}
+	}
+	return err
+}
+
+// chooseLayer returns the layer that the flags select. If they select none and the plan p, which may be nil, cannot be
+// simulated, it chooses real processes.
+func (o *chaosOptions) chooseLayer(c *cobra.Command, p *plan.Plan) (chaosrun.Layer, error) {
+	switch {
+	case o.exact:
+		return chaosrun.Exact, nil
+	case o.real:
+		return chaosrun.Real, nil
+	case o.sim || p == nil || p.Supports(plan.Sim) == nil:
+		return chaosrun.Simulated, nil
+	}
+	o.real = true
+	_, _, err := o.check(given(c)) // a real run would ignore the flags for simulations
+	if err != nil {
+		err = fmt.Errorf("--plan %s needs real processes: %w\n%w", o.planFile, p.Supports(plan.Sim), err)
+	}
+	return chaosrun.Real, err
+}
+
+// execute opens the application and the runner, and runs what the flags ask for.
+func (o *chaosCommand) execute(c *cobra.Command, b batch) (err error) {
+	p, err := o.readPlan(c)
+	if err == nil {
+		o.layer, err = o.chooseLayer(c, p)
+	}
+	if err != nil {
+		return err
+	}
+	out := b.out
+	ctx, forget := o.interrupts(c.Context(), out)
+	defer forget()
+	closeCommand, err := o.openCommand(c, out)
+	if err != nil {
+		return err
+	}
+	defer closeCommand()
+	o.app = newApp(c, o.own)
+	defer o.app.Close()
+	if err := o.openApp(ctx, out); err != nil {
+		return err
+	}
+	config := runnerConfig(o.app)
+	config.Parallel, config.Say, config.Interrupt = o.jobs, out.say, o.interrupt
+	config.Plant, config.Turn, config.Show = o.plant, o.turn.turn(), o.show
+	config.Lie, config.Command = o.lie, o.command.template
+	config.AllowOutcalls, config.OutcallAnswers = o.outcalls.Allow, o.outcalls.Answers
+	if o.runner, err = o.layer.Open(config); err != nil {
+		return err
+	}
+	defer func() { err = cmp.Or(err, o.runner.Close()) }()
+	switch {
+	case o.planted:
+		return o.runPlanted(ctx, out)
+	case o.seeds != "":
+		return o.runBatch(ctx, b)
+	}
+	if p, err = o.onePlan(p); err != nil {
+		return err
+	}
+	if o.shrink {
+		return o.runShrink(ctx, out, p)
+	}
+	return o.runOne(ctx, out, p)
+}
+
+// runnerConfig returns the configuration of a runner that starts this program.
+func runnerConfig(app *application.App) chaosrun.Config {
+	return chaosrun.Config{App: app, Version: cli.BuildVersion().Program(),
+		ReplicaArgs: []string{"cluster", replicaCommand}, DriverArgs: []string{"cluster", driverCommand}}
+}
+
+// openApp reads and introduces the user's application. A state must have a method to call, and must be small enough if
+// the run is simulated.
+func (o *chaosCommand) openApp(ctx context.Context, out *chaosOutput) error {
+	if err := o.app.Open(ctx); err != nil {
+		return err
+	}
+	if s := o.app.Stored; s != nil {
+		if load, err := o.app.Load(1); err != nil || len(load.Text) == 0 {
+			return errors.Join(err, fmt.Errorf("%s has no running canister with a method to call", s.Source))
+		}
+		if most := o.layer.MaxStateBytes; most > 0 && s.Bytes > most {
+			return fmt.Errorf("%s has %s of state, and a simulation takes at most %s: use --real",
+				s.Source, cli.BytesText(s.Bytes), cli.BytesText(most))
+		}
+		out.say(stateText(s))
+	}
+	if out.introduce(o.app); o.command.args != nil {
+		out.notJudged = "" // the user's command tests the application
+	}
+	return o.app.ShareCompiled(o.command.args != nil, out.say, o.interrupt)
+}
