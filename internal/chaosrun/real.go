@@ -5,7 +5,6 @@ import (
 	"context"
 	"errors"
 	"os"
-	"runtime"
 	"syscall"
 	"time"
 
@@ -147,7 +146,7 @@ func openExact(c Config) (Runner, error) {
 
 func (t *traced) Supports(p *plan.Plan) error { return real.SupportsExact(p) }
 func (t *traced) Repeats() bool               { return true }
-func (t *traced) Parallel() int               { return cmp.Or(t.config.Parallel, runtime.NumCPU()) }
+func (t *traced) Parallel() int               { return cmp.Or(t.config.Parallel, hostParallel()) }
 func (t *traced) Close() error                { return t.tracer.Close() }
 
 func (t *traced) Generate(seed uint64, shape plan.Shape) *plan.Plan {

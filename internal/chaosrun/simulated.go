@@ -8,7 +8,6 @@ import (
 	"io/fs"
 	"os"
 	"path/filepath"
-	"runtime"
 	"slices"
 	"strings"
 
@@ -38,7 +37,7 @@ func NewSimulator(c Config) (*Simulator, error) {
 	if err != nil {
 		return nil, err
 	}
-	pool.Parallel, pool.Program = cmp.Or(c.Parallel, runtime.NumCPU()), c.Version
+	pool.Parallel, pool.Program = cmp.Or(c.Parallel, hostParallel()), c.Version
 	pool.Modules = cmp.Or(c.App.Spec.Cache, pool.Modules)
 	return &Simulator{Pool: pool, config: c, remove: remove}, nil
 }

@@ -117,7 +117,7 @@ var importPolicy = []struct {
 		[]string{"github.com/spf13/cobra", "github.com/spf13/pflag", "go.yaml.in/yaml/v3", "golang.org/x/sys"}},
 	{"internal/application", []string{"canister", "chaos", "fsm", "internal/appproperty", "internal/fuzzer",
 		"internal/storedstate", "internal/text/textfile", "memstore", "snapshot"}, nil},
-	{"internal/chaosrun", []string{"canister", "chaos", "internal/application", "memstore"}, nil},
+	{"internal/chaosrun", []string{"canister", "chaos", "internal/application", "internal/host/hostlimit", "memstore"}, nil},
 	{"internal/fuzzer", []string{"canister", "fsm", "chaos/workload", "internal/host/fsutil", "internal/text/textfile",
 		"internal/appproperty", "internal/text/demangle"}, []string{"golang.org/x/sync"}},
 	{"internal/fuzzer/htmlreport", []string{"chaos/report", "internal/fuzzer"}, nil},
