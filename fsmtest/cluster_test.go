@@ -121,6 +121,15 @@ func clustersOnly(t *testing.T, machine func(testing.TB) raft.FSM, seeds uint64)
 	return rn.clusters(childJob{Part: clusterPart, First: 1, Last: seeds, Rounds: 1})
 }
 
+// skipWithoutTracing skips the test, or fails it if make check has found that the host offers ptrace.
+func skipWithoutTracing(t *testing.T, cause error) {
+	t.Helper()
+	if strings.Contains(os.Getenv("LOCKSTEP_FACILITIES"), "ptrace") {
+		t.Fatal("the host offers ptrace, but the test cannot use it:", cause)
+	}
+	t.Skip("needs ptrace:", cause)
+}
+
 // requireExact skips the test if the platform has no tracer or denies tracing. Any other reason for an inexact run
 // fails the test.
 func requireExact(t *testing.T, inexact error) {
@@ -128,7 +137,7 @@ func requireExact(t *testing.T, inexact error) {
 	switch {
 	case inexact == nil:
 	case runtime.GOOS != "linux" || runtime.GOARCH != "amd64" || errors.Is(inexact, syscall.EPERM):
-		t.Skip("shrinking needs exact runs:", inexact)
+		skipWithoutTracing(t, inexact)
 	default:
 		t.Fatal("the run was not exact:", inexact)
 	}
