@@ -81,9 +81,36 @@ check-here: dist/host
 	@$(call strict) $(MAKE) $(RUN_JOBS) $(CHECK_JOBS)
 	@echo "all checks passed"
 
-# Some of these need root, Debian's packages or 12 GB of memory: see each target. `make -k` goes on after a failure.
-check-all: check platforms installs ic-clients arm64 starters upgrade-check package-check story monitoring-check public \
-	escaped-bugs chaos-coverage campaign members-campaign restore-campaign fuzz-campaign power-loss pairs exact-pairs orders certain seeds flaky soak drills
+# The parts of check-all. Some need root, Debian's packages or 12 GB of memory: see each target. `make -k` goes on after a failure.
+PARTS := check-platforms check-packages check-recovery check-members check-plants check-escaped check-pairs check-exact \
+	check-fuzz check-fsmtest check-flaky check-soak
+check-platforms := platforms installs ic-clients arm64 starters
+check-packages := upgrade-check package-check story monitoring-check
+check-recovery := restore-campaign power-loss drills
+check-members := members-campaign chaos-coverage
+check-plants := campaign orders certain
+check-escaped := escaped-bugs
+check-pairs := pairs
+check-exact := exact-pairs
+check-fuzz := fuzz-campaign
+check-fsmtest := public seeds
+check-flaky := flaky
+check-soak := soak
+
+.PHONY: $(PARTS) help
+$(foreach part,$(PARTS),$(eval $(part): $($(part))))
+check-all: check $(PARTS)
+
+help:
+	@echo "Tests"
+	@printf '  %-17s %s\n' test "the quick tests" check "what CI runs" check-all "check, and all parts below"
+	@echo "Jobs of test and check"
+	@echo $(SHORT_JOBS) $(sort $(CHECK_JOBS)) | fold -s -w 98 | sed 's/^/  /'
+	@echo "Parts of check-all, and their targets"
+	@printf '  %-17s %s\n' $(foreach part,$(PARTS),$(part) "$($(part))")
+	@echo "Builds and measurements"
+	@printf '  %-17s %s\n' package "a .deb and a .tar.gz in dist/" canisters "the C canisters of the tests" \
+		bench-rounds "a comparison with etcd"
 
 vet:
 	@test -z "$$(gofmt -l $$(git ls-files '*.go'))" || { echo "not gofmt-ed:"; gofmt -l $$(git ls-files '*.go'); exit 1; }
