@@ -28,7 +28,10 @@ func needExactRuns(t *testing.T) {
 	}
 	run, err := exact.Start(exec.Command(os.Args[0], "-test.run=^$"), exact.Options{})
 	if errors.Is(err, syscall.EPERM) {
-		t.Skip(err)
+		if strings.Contains(os.Getenv("LOCKSTEP_FACILITIES"), "ptrace") {
+			t.Fatal("the host offers ptrace, but the test cannot use it:", err)
+		}
+		t.Skip("needs ptrace:", err)
 	} else if err != nil {
 		t.Fatal("exact runs fail although tracing was not denied:", err)
 	}
