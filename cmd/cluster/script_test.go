@@ -50,6 +50,7 @@ func scriptParams(t *testing.T, folder string) testscript.Params {
 		Condition: traceable,
 		Setup: func(env *testscript.Env) error {
 			env.Setenv("KV", kv)
+			env.Setenv("CANISTERS", filepath.Dir(filepath.Dir(kv)))
 			for _, name := range []string{"GOGC", "GODEBUG"} { // the Makefile sets them to save CPU time
 				env.Setenv(name, os.Getenv(name))
 			}

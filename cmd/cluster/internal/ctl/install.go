@@ -45,7 +45,7 @@ sent. Every replica compiles it before installing it, while other canisters keep
 		},
 	}
 	c.Flags().StringVar(&mode, "mode", "install",
-		"install (a new canister), reinstall (discard the state) or upgrade (keep the state)")
+		"install (a new canister), reinstall (discard the state) or upgrade (keep stable memory)")
 	o.register(c)
 	return c
 }
@@ -56,13 +56,17 @@ func NewUpgradeCommand() *cobra.Command {
 	var memory string
 	c := &cobra.Command{
 		Use:     "upgrade NAME FILE",
-		Short:   "Replace a canister's module and keep its state",
+		Short:   "Replace a canister's module and keep its stable memory",
 		GroupID: cli.GroupUse,
 		Long: `Runs the old module's canister_pre_upgrade and the new module's canister_post_upgrade. Stable
 memory, the canister's second memory for data that outlasts upgrades, is kept. The heap (its Wasm
 linear memory) is discarded, unless you pass --wasm-memory keep or both modules ask to keep it.
-Motoko modules built with enhanced orthogonal persistence ask for that. If any step fails, the
-canister is unchanged. A canister with outstanding calls cannot be upgraded: stop it first.
+Motoko modules built with enhanced orthogonal persistence ask for that. Globals are always reset.
+If any step fails, the canister is unchanged. A canister with outstanding calls cannot be upgraded:
+stop it first.
+
+A module without these hooks loses the state in its heap and globals. The upgrade still succeeds,
+and then prints a warning.
 ` + callExits,
 		Example: `  cluster upgrade --node 127.0.0.1:8001 game ./game-2.wasm
   cluster upgrade --node 127.0.0.1:8001 game ./game-2.wasm --skip-pre-upgrade --wasm-memory replace`,
@@ -117,6 +121,9 @@ func (o *moduleOptions) send(c *cobra.Command, args []string, msg fsm.Message) e
 	if msg.Arg, err = o.argument(m, msg.Kind); err != nil {
 		return cli.UsageError(c, fmt.Errorf("--arg: %w", err))
 	}
+	if msg.Kind == fsm.KindUpgrade {
+		return o.upgrade(c, m.Name, msg)
+	}
 	return o.change(c, m.Name, msg)
 }
 
@@ -146,7 +153,13 @@ func (o *moduleOptions) argument(m workload.Module, kind fsm.Kind) ([]byte, erro
 // change sends a lifecycle message, such as an install or a stop, and prints the result. It opens a client session for
 // this one message, as `cluster call` does.
 func (o *ClientOptions) change(c *cobra.Command, name string, m fsm.Message) error {
-	return o.WithClient(c, func(ctx context.Context, client *node.Client) error {
+	_, err := o.commitChange(c, name, m)
+	return err
+}
+
+// commitChange is like change, and also returns the round in which the message ran.
+func (o *ClientOptions) commitChange(c *cobra.Command, name string, m fsm.Message) (round uint64, err error) {
+	err = o.WithClient(c, func(ctx context.Context, client *node.Client) error {
 		what := strings.TrimSpace(m.Kind.String() + " " + name)
 		session, err := client.OpenSession(ctx)
 		if err != nil {
@@ -158,6 +171,7 @@ func (o *ClientOptions) change(c *cobra.Command, name string, m fsm.Message) err
 			// Under a low Sessions limit, other clients evict every new session. These changes are safe to repeat.
 			r, err = client.Change(ctx, name, m)
 		}
+		round = uint64(r.Round)
 		if err != nil || o.JSON || r.Status != fsm.StatusReplied && r.Status != fsm.StatusNoReply {
 			return o.finish(c, outcome{what: what, canister: name, kind: m.Kind, response: r, err: err,
 				show: showBytes})
@@ -169,4 +183,5 @@ func (o *ClientOptions) change(c *cobra.Command, name string, m fsm.Message) err
 		_, err = fmt.Fprintln(c.OutOrStdout(), text)
 		return err
 	})
+	return round, err
 }

@@ -1,0 +1,190 @@
+package ctl
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"slices"
+	"time"
+
+	"github.com/spf13/cobra"
+
+	"github.com/lockstep-raft/lockstep/canister"
+	"github.com/lockstep-raft/lockstep/canister/program"
+	"github.com/lockstep-raft/lockstep/cmd/cluster/internal/cli"
+	"github.com/lockstep-raft/lockstep/fsm"
+	"github.com/lockstep-raft/lockstep/memstore"
+	"github.com/lockstep-raft/lockstep/node"
+)
+
+const (
+	// inspectTimeout bounds each inspection of a canister. It is not taken out of the upgrade's --timeout, so that a
+	// slow inspection cannot make the upgrade fail.
+	inspectTimeout = 10 * time.Second
+	pagesPerRead   = 64 // the limit of node.HeldState.Pages
+)
+
+// upgrade sends an upgrade and, if it succeeds, warns about state that it discarded. The warning is computed by the
+// client from the states before and after the upgrade; it affects neither the outcome nor the exit code.
+func (o *ClientOptions) upgrade(c *cobra.Command, name string, m fsm.Message) error {
+	before, inspectErr := o.inspectCanister(c, name, node.NewestRound, true)
+	round, err := o.commitChange(c, name, m)
+	if err != nil {
+		return err
+	}
+	var warning string
+	if inspectErr == nil {
+		warning, inspectErr = upgradeWarning(before, m, func() (*inspectedCanister, error) {
+			return o.inspectCanister(c, name, round, false)
+		})
+	}
+	if inspectErr != nil {
+		warning = "could not check whether the upgrade discarded unsaved state: " + cli.Escape(inspectErr.Error(), "")
+	}
+	if warning != "" {
+		fmt.Fprintf(c.ErrOrStderr(), "warning: %s: %s\n", name, warning)
+	}
+	return nil
+}
+
+// upgradeWarning describes the state that the upgrade m discarded, or returns "". It calls inspectAfter only if the
+// modules and options leave room for a loss.
+func upgradeWarning(before *inspectedCanister, m fsm.Message,
+	inspectAfter func() (*inspectedCanister, error)) (string, error) {
+	old, err := prepareInstalled(before.module, before.Rules)
+	if err != nil {
+		return "", err
+	}
+	keepsHeap := m.Memory == canister.MemoryKeep
+	if m.Memory == canister.MemoryByModules && old.KeepMemory {
+		next, err := prepareInstalled(m.Module, fsm.NewestRules)
+		if err != nil {
+			return "", err
+		}
+		keepsHeap = next.KeepMemory
+	}
+	cause := unsavedCause(old, m.SkipPreUpgrade, keepsHeap)
+	// Version 1 is a canister that has run no message. Only canister_init could have stored its argument.
+	if cause == "" || before.Version == 1 && !old.Has(program.InitExport) {
+		return "", nil
+	}
+	after, err := inspectAfter()
+	if err != nil {
+		return "", err
+	}
+	sameGlobals := slices.Equal(before.Globals, after.Globals)
+	switch {
+	case sameGlobals && (keepsHeap || before.heapRoot == after.heapRoot):
+		return "", nil
+	case keepsHeap:
+		return "the upgrade kept the heap but discarded the values of the globals: " + cause, nil
+	}
+	return "the upgrade discarded the heap and the globals, and kept only stable memory: " + cause, nil
+}
+
+// unsavedCause returns the reason why nothing saves the old module's state, or "" if the module takes care of it.
+func unsavedCause(old *program.Program, skipPreUpgrade, keepsHeap bool) string {
+	switch {
+	case old.KeepMemory && !keepsHeap:
+		// Such a module has hooks, but they leave the state in the heap.
+		return "the old module relies on keeping its heap"
+	case old.Has(program.PreUpgradeExport) && skipPreUpgrade:
+		return "--skip-pre-upgrade skipped the hook that saves them"
+	case old.KeepMemory, old.Has(program.PreUpgradeExport):
+		return ""
+	case old.Has(program.PostUpgradeExport):
+		return "" // written for upgrades: its state is in stable memory all the time
+	}
+	return "the old module has no canister_pre_upgrade to save them"
+}
+
+// prepareInstalled prepares a module that the cluster has accepted, possibly under raised limits.
+func prepareInstalled(wasm []byte, rules fsm.Rules) (*program.Program, error) {
+	limits := canister.DefaultLimits()
+	limits.MemoryBytes, limits.StackUnits = 4<<30, program.MaxStackUnits
+	return canister.Config{Limits: limits, Rules: rules}.Prepare(wasm)
+}
+
+// inspectedCanister is a canister as of one round.
+type inspectedCanister struct {
+	fsm.CanisterContents
+	heapRoot string
+	module   []byte // nil unless requested
+}
+
+// inspectCanister reads a canister, given by name or principal, from the state after a round.
+func (o *ClientOptions) inspectCanister(c *cobra.Command, name string, round uint64,
+	withModule bool) (*inspectedCanister, error) {
+	addresses, err := o.Addresses(c)
+	if err != nil {
+		return nil, err
+	}
+	client, err := o.clientOf(c, addresses)
+	if err != nil {
+		return nil, err
+	}
+	defer client.Close()
+	ctx, cancel := context.WithTimeout(c.Context(), min(o.timeout, inspectTimeout))
+	defer cancel()
+	held, err := client.HoldState(ctx, preferLeader(ctx, client, addresses), round)
+	if err != nil {
+		return nil, err
+	}
+	defer func() { _ = held.Drop(ctx) }() // the replica also releases an idle state by itself
+	found, err := readCanister(ctx, held, name)
+	if err == nil && withModule {
+		found.module, err = readModule(ctx, held, found.CanisterContents)
+	}
+	return found, err
+}
+
+// preferLeader returns the leader's address, since a follower may not have applied all acknowledged messages. If the
+// leader does not respond, it returns another replica's.
+func preferLeader(ctx context.Context, client *node.Client, addresses []string) string {
+	address := FirstReachable(ctx, client, addresses)
+	s, err := client.Status(ctx, address)
+	if err != nil || s.Role == "leader" || s.LeaderHTTP == "" {
+		return address
+	}
+	return FirstReachable(ctx, client, []string{s.LeaderHTTP, address})
+}
+
+func readCanister(ctx context.Context, held *node.HeldState, name string) (*inspectedCanister, error) {
+	var ids []uint64
+	for _, part := range held.Canisters {
+		// A name takes precedence over a principal, as it does on the replicas.
+		if part.Name == name || ids == nil && canister.PrincipalText(canister.Principal(part.Number)) == name {
+			ids = []uint64{part.Number}
+		}
+	}
+	reply, err := held.ReadState(ctx, node.ReadRequest{Canisters: ids})
+	if err != nil {
+		return nil, err
+	}
+	if len(reply.Canisters) != 1 || len(reply.Canisters[0].Memories) == 0 {
+		return nil, errors.New("the replica does not have the canister")
+	}
+	state := reply.Canisters[0]
+	return &inspectedCanister{CanisterContents: state.Contents, heapRoot: state.Memories[0].Root}, nil
+}
+
+func readModule(ctx context.Context, held *node.HeldState, c fsm.CanisterContents) ([]byte, error) {
+	var module []byte
+	for uint64(len(module)) < c.CodeBytes {
+		var numbers []uint64
+		for at := uint64(len(module)); at < c.CodeBytes && len(numbers) < pagesPerRead; at += memstore.PageSize {
+			numbers = append(numbers, at/memstore.PageSize)
+		}
+		pages, err := held.Pages(ctx, c.Code, numbers)
+		if err != nil {
+			return nil, err
+		}
+		for _, page := range pages {
+			if len(page) == 0 {
+				page = make([]byte, memstore.PageSize)
+			}
+			module = append(module, page...)
+		}
+	}
+	return module[:c.CodeBytes], nil
+}
