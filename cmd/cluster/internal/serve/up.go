@@ -34,8 +34,9 @@ type upOptions struct {
 
 // Timeouts for starting and stopping the cluster.
 const (
-	upWithin   = 60 * time.Second
-	downWithin = 30 * time.Second
+	upWithin     = 60 * time.Second
+	replayWithin = upWithin - 10*time.Second
+	downWithin   = 30 * time.Second
 )
 
 func NewUpCommand() *cobra.Command {
@@ -149,8 +150,8 @@ func (o *upOptions) run(c *cobra.Command) error {
 	return errors.Join(err, cluster.Stop(ending), cluster.Close())
 }
 
-// awaitLeader waits until all replicas answer and the members among them follow one leader. The leader may be a replica
-// that was added by hand. It returns the address of the first member.
+// awaitLeader waits until all replicas answer, the members among them follow one leader, and that leader has applied
+// the log. The leader may be a replica that was added by hand. It returns the address of the first member.
 func awaitLeader(ctx context.Context, stop <-chan struct{}, cluster *chaos.Cluster, nodes []string) (member string,
 	err error) {
 	ctx, cancel := context.WithTimeoutCause(ctx, upWithin,
@@ -170,22 +171,51 @@ func awaitLeader(ctx context.Context, stop <-chan struct{}, cluster *chaos.Clust
 		return "", err
 	}
 	defer client.Close()
+	// A leader is elected before the log is applied, so only a read shows that its rounds do not fail. A replay that
+	// takes longer than replayWithin does not prevent the start.
+	began := time.Now()
+	var halted error
 	err = cluster.WaitReady(ctx, func() bool {
-		leader := ""
-		member = ""
-		for _, address := range nodes {
-			s, err := client.Status(ctx, address)
-			if err == nil && s.State == node.StateRemoved {
-				continue
-			}
-			leader, member = cmp.Or(leader, s.Leader), cmp.Or(member, address)
-			if err != nil || s.Leader == "" || s.Leader != leader {
-				return false
-			}
+		var led bool
+		if member, led, halted = surveyReplicas(ctx, client, nodes); !led {
+			return halted != nil
 		}
-		return true
+		read, cancel := context.WithTimeout(ctx, time.Second)
+		defer cancel()
+		if _, err := client.Limits(read); err != nil && time.Since(began) < replayWithin {
+			return false
+		}
+		member, led, halted = surveyReplicas(ctx, client, nodes)
+		return led || halted != nil
 	})
-	return cmp.Or(member, nodes[0]), err
+	return cmp.Or(member, nodes[0]), cmp.Or(halted, err)
+}
+
+// surveyReplicas returns the address of the first member, and reports whether all members follow one leader. halted is
+// set if a majority has failed in the same round.
+func surveyReplicas(ctx context.Context, client *node.Client, nodes []string) (member string, led bool, halted error) {
+	var reports []node.StatusReport
+	leader, reason := "", ""
+	led = true
+	for _, address := range nodes {
+		s, err := client.Status(ctx, address)
+		if err != nil {
+			return member, false, nil
+		}
+		if s.State == node.StateRemoved {
+			continue
+		}
+		if s.State == node.StateFailed {
+			reason = fmt.Sprintf("%s has failed: %s", s.Node, s.Reason)
+		}
+		leader, member, reports = cmp.Or(leader, s.Leader), cmp.Or(member, address), append(reports, s)
+		led = led && s.State != node.StateFailed && s.Leader != "" && s.Leader == leader
+	}
+	if advice := ctl.HaltAdvice(reports); advice != nil {
+		// The reason comes last: a hint about host limits may be appended to the error, and would corrupt a command.
+		halted = fmt.Errorf("%s\n%s", strings.Join(advice, "\n"), reason)
+	}
+	return member, led, halted
 }
 
 // print announces that the cluster is ready.
