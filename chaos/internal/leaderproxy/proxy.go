@@ -30,7 +30,8 @@ type Traffic struct {
 	// on, by outcome.
 	Repeated, Refused, Unknown uint64
 	// Unanswered counts the calls without a replica's answer: those that the proxy or the client gave up on, and those
-	// still in flight. A request for a session counts like a call, since its client cannot call without it.
+	// still in flight. A request for a session or an interface counts like a call, since its client cannot call
+	// without it.
 	Unanswered uint64
 	// InCall lists the periods in which one of the Calls was in flight, oldest first. They do not overlap.
 	InCall []Period

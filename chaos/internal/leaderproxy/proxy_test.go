@@ -174,6 +174,8 @@ func TestUnansweredCalls(t *testing.T) {
 		{"POST /v1/canisters/kv/update/put", "die", 1},
 		{"POST /v1/canisters/kv/query/get" + hurry, "die", 1},
 		{"POST /v1/sessions" + hurry, "refuse", 1},
+		{"GET /v1/canisters/kv/interface" + hurry, "refuse", 1},
+		{"GET /v1/canisters/kv/interface", "forbid", 0},
 		{"POST /v1/messages", "die", 1},
 		{"POST /api/v3/canister/aaaaa-aa/call" + hurry, "text503", 1},
 		{"GET / Host=kv.localhost" + hurry, "refuse", 1},

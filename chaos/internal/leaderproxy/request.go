@@ -51,7 +51,8 @@ func classify(r *http.Request) class {
 	case len(parts) > 2 && parts[0] == "v1" && parts[1] == "canisters":
 		query := get || len(parts) > 3 && parts[3] == "query"
 		stale := query && r.URL.Query().Get("consistency") == "stale"
-		call := len(parts) > 4 && (parts[3] == "update" || parts[3] == "query")
+		call := len(parts) > 4 && (parts[3] == "update" || parts[3] == "query") ||
+			len(parts) == 4 && parts[3] == "interface" // cluster call reads it first, and gives up without it
 		return class{local: stale, readOnly: query, once: inSession, call: call}
 	case path == "/v1/sessions", path == "/v1/modules": // a second session or compilation does no harm
 		return class{readOnly: true, call: path == "/v1/sessions"}
