@@ -64,6 +64,9 @@ func upgradeWarning(before *inspectedCanister, m fsm.Message,
 		keepsHeap = next.KeepMemory
 	}
 	cause := unsavedCause(old, m.SkipPreUpgrade, keepsHeap)
+	if cause == noHook && old.Has(program.PostUpgradeExport) && before.stableUsed {
+		cause = "" // written for upgrades: its state is in stable memory all the time
+	}
 	// Version 1 is a canister that has run no message. Only canister_init could have stored its argument.
 	if cause == "" || before.Version == 1 && !old.Has(program.InitExport) {
 		return "", nil
@@ -92,11 +95,11 @@ func unsavedCause(old *program.Program, skipPreUpgrade, keepsHeap bool) string {
 		return "--skip-pre-upgrade skipped the hook that saves them"
 	case old.KeepMemory, old.Has(program.PreUpgradeExport):
 		return ""
-	case old.Has(program.PostUpgradeExport):
-		return "" // written for upgrades: its state is in stable memory all the time
 	}
-	return "the old module has no canister_pre_upgrade to save them"
+	return noHook
 }
+
+const noHook = "the old module has no canister_pre_upgrade to save them"
 
 // prepareInstalled prepares a module that the cluster has accepted, possibly under raised limits.
 func prepareInstalled(wasm []byte, rules fsm.Rules) (*program.Program, error) {
@@ -108,8 +111,9 @@ func prepareInstalled(wasm []byte, rules fsm.Rules) (*program.Program, error) {
 // inspectedCanister is a canister as of one round.
 type inspectedCanister struct {
 	fsm.CanisterContents
-	heapRoot string
-	module   []byte // nil unless requested
+	heapRoot   string
+	stableUsed bool   // stable memory has a page that is not zero
+	module     []byte // nil unless requested
 }
 
 // inspectCanister reads a canister, given by name or principal, from the state after a round.
@@ -165,7 +169,11 @@ func readCanister(ctx context.Context, held *node.HeldState, name string) (*insp
 		return nil, errors.New("the replica does not have the canister")
 	}
 	state := reply.Canisters[0]
-	return &inspectedCanister{CanisterContents: state.Contents, heapRoot: state.Memories[0].Root}, nil
+	stableUsed := slices.ContainsFunc(state.Memories, func(m node.MemoryReport) bool {
+		return m.Name == state.Contents.Stable && m.Pages > 0
+	})
+	return &inspectedCanister{CanisterContents: state.Contents, heapRoot: state.Memories[0].Root,
+		stableUsed: stableUsed}, nil
 }
 
 func readModule(ctx context.Context, held *node.HeldState, c fsm.CanisterContents) ([]byte, error) {
