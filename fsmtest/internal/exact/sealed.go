@@ -102,13 +102,19 @@ func (t *thread) answerSealed() bool {
 		binary.LittleEndian.PutUint32(info[unit:], 1)
 		_ = writeMemory(t.of.id, t.argument(0), info[:]) // the program reads nothing from a bad address
 		t.answer(0)
-	case call == syscall.SYS_OPEN && changesByItself(t.of.text(t.argument(0))),
-		call == syscall.SYS_OPENAT && changesByItself(t.of.text(t.argument(1))):
+	case call == syscall.SYS_OPEN && hiddenWhenSealed(t.of.text(t.argument(0))),
+		call == syscall.SYS_OPENAT && hiddenWhenSealed(t.of.text(t.argument(1))):
 		t.fail(syscall.EACCES)
 	default:
 		return false
 	}
 	return true
+}
+
+// hiddenWhenSealed reports whether a sealed run may not open the file. Programs find their cgroup's limits through the
+// mount table, which differs between hosts and changes whenever a container starts.
+func hiddenWhenSealed(name string) bool {
+	return changesByItself(name) || name == "/proc/self/mountinfo"
 }
 
 // signalsItself redirects a kill system call to the caller's real process if it names the fake process ID that getpid
