@@ -2,6 +2,7 @@ package fsm
 
 import (
 	"bytes"
+	"fmt"
 	"strings"
 	"testing"
 
@@ -122,13 +123,14 @@ func TestACanisterKeepsItsRules(t *testing.T) {
 func TestUnknownRulesStopTheMachine(t *testing.T) {
 	r := newReplica(t, Config{})
 	before := r.Latest()
-	round := &Round{Messages: []Message{Charter{Cluster: ClusterIdentity{1}, Rules: NewestRules + 1}.Message()}}
+	round := &Round{Messages: []Message{Charter{Cluster: ClusterIdentity{1}, Rules: Rules5 + 1}.Message()}}
 	data, err := round.Encode()
 	if err != nil {
 		t.Fatal(err)
 	}
 	err, _ = r.Apply(&raft.Log{Index: 1, Data: data}).(error)
-	if !snapshot.IsOtherVersion(err) || !strings.Contains(err.Error(), "rule set has version 5, this program reads versions 1 to 4") {
+	want := fmt.Sprintf("rule set has version 6, this program reads versions 1 to %d", NewestRules)
+	if !snapshot.IsOtherVersion(err) || !strings.Contains(err.Error(), want) {
 		t.Fatalf("error %v, want one of another version", err)
 	}
 	if r.Stopped() == nil || r.Latest() != before {

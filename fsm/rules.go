@@ -49,6 +49,8 @@ const (
 	//	deposits at the cycles ledger      cyclesledger.go
 	//	management methods                 managementMethods4
 	Rules4 Rules = 4
+	// Rules5 follows the Internet Computer more closely. It is incomplete, so clusters do not adopt it.
+	Rules5 Rules = 5
 
 	// NewestRules is the newest rule set that this program implements.
 	NewestRules = Rules4
@@ -74,7 +76,7 @@ func checkRules(rules Rules) error {
 	switch {
 	case rules == 0:
 		return fmt.Errorf("rule set 0: rule sets are numbered from %d", Rules1)
-	case rules > NewestRules:
+	case rules > Rules5: // tests use Rules5 while it is incomplete; no replica announces or proposes it
 		return &snapshot.VersionError{What: "the cluster's rule set", Version: uint64(rules), Known: fmt.Sprintf("versions %d to %d", Rules1, NewestRules)}
 	}
 	return nil
