@@ -18,6 +18,17 @@ func puppets4(t testing.TB, names ...string) *replica {
 	return r
 }
 
+// underRules returns a new cluster of one replica under rules, with a canister of the module for each name.
+func underRules(t testing.TB, rules Rules, module []byte, names ...string) *replica {
+	t.Helper()
+	r := puppets(t)
+	wantStatus(t, r.one(Charter{Cluster: testBootstrap.Cluster, Rules: rules}.Message()), StatusReplied)
+	for _, name := range names {
+		wantStatus(t, r.one(Message{Kind: KindInstall, Canister: name, Module: module}), StatusReplied)
+	}
+	return r
+}
+
 // wantCycles checks the changes of the first canisters' balances, and that nothing but burned is missing.
 func (r *replica) wantCycles(burned uint64, changes ...int64) {
 	r.t.Helper()
@@ -50,7 +61,6 @@ func TestCycles_FollowEveryPathOfACall(t *testing.T) {
 		"nothing accepted":           {script: pay(2, reply("")), refund: 100},
 		"accepted twice":             {script: pay(2, accept(30)+accept(5)+reply("")), refund: 65, a: -35, b: 35},
 		"more accepted than sent":    {script: pay(2, accept(500)+reply("")), a: -100, b: 100},
-		"accepted after the reply":   {script: pay(2, reply("")+accept(30)), refund: 100},
 		"accepted and rejected":      {script: pay(2, accept(30)+reject("")), refund: 70, a: -30, b: 30},
 		"accepted without a reply":   {script: pay(2, accept(30)), refund: 70, a: -30, b: 30},
 		"accepted before a trap":     {script: pay(2, accept(30)+burn(7)+trap), refund: 100},
@@ -76,6 +86,29 @@ func TestCycles_FollowEveryPathOfACall(t *testing.T) {
 			r := puppets4(t, "a", "b")
 			wantNumber(t, r.ends(run("a", c.script)), c.refund)
 			r.wantCycles(c.burned, c.a, c.b)
+		})
+	}
+}
+
+// From Rules5 on, the refund is what remains when the answering execution ends. Later callbacks find nothing.
+func TestCycles_AfterTheAnswer(t *testing.T) {
+	later := call{to: 2, arg: reply(""), onReply: accept(20)}.script()
+	for name, c := range map[string]struct {
+		callee    script
+		accepted5 int64
+	}{
+		"after a reply":        {callee: reply("") + accept(30), accepted5: 30},
+		"after a reject":       {callee: reject("") + accept(500), accepted5: 100},
+		"before a trap":        {callee: reply("") + accept(30) + trap},
+		"in a later callback":  {callee: reply("") + accept(30) + later, accepted5: 30},
+		"answered by callback": {callee: call{to: 2, arg: reply(""), onReply: reply("") + accept(30)}.script(), accepted5: 30},
+	} {
+		t.Run(name, func(t *testing.T) {
+			for rules, accepted := range map[Rules]int64{Rules4: 0, Rules5: c.accepted5} {
+				r := underRules(t, rules, puppet4(t, ""), "a", "b")
+				wantNumber(t, r.ends(run("a", pay(2, c.callee))), uint64(100-accepted))
+				r.wantCycles(0, -accepted, accepted)
+			}
 		})
 	}
 }

@@ -50,6 +50,8 @@ const (
 	//	management methods                 managementMethods4
 	Rules4 Rules = 4
 	// Rules5 follows the Internet Computer more closely. It is incomplete, so clusters do not adopt it.
+	//
+	//	cycles after an answer             canister/systemapi/cycles.go
 	Rules5 Rules = 5
 
 	// NewestRules is the newest rule set that this program implements.

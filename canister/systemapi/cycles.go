@@ -24,10 +24,11 @@ func (h *Host) balance() Cycles {
 	return c
 }
 
-// available returns the cycles attached to the incoming call that the canister can still accept. It is 0 once the call
-// is answered, since the answer refunds the rest.
+// available returns the cycles attached to the incoming call that the canister can still accept. The answer refunds
+// the rest. From alignedRules on, that happens when the answering execution ends, as in the Internet Computer's
+// replica, although its specification says at once. Motoko's one-way methods depend on it: they reply first.
 func (h *Host) available() Cycles {
-	if h.answered() {
+	if h.x.Answered || h.effects.Answer != NoAnswer && h.limits.Rules < alignedRules {
 		return Cycles{}
 	}
 	return h.x.Available.Sub(h.effects.CyclesAccepted)

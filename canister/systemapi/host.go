@@ -18,6 +18,10 @@ const (
 // fuel. That makes 100 units, since a call takes about as long as 100 instructions.
 const callCost = 1600
 
+// alignedRules is the first rule set under which the System API follows the Internet Computer's replica in the details
+// that package fsm lists at Rules5.
+const alignedRules = 5
+
 // Limits holds the replicated limits that host functions enforce.
 type Limits struct {
 	Rules      uint64 // the rule set of the canister, 0 for the first
