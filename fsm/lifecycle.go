@@ -3,6 +3,7 @@ package fsm
 import (
 	"bytes"
 	"cmp"
+	"crypto/sha256"
 	"fmt"
 	"slices"
 
@@ -24,6 +25,9 @@ type command struct {
 	// senderVersion is the call's sender_canister_version argument, or nil. It is only recorded in the canister's
 	// history.
 	senderVersion *uint64
+	// conforming is set for a call of the management canister from Rules5 on. Such an installation follows the Internet
+	// Computer's specification where that differs from the installations that clients send as messages.
+	conforming bool
 }
 
 // change applies message i of the round, which installs, upgrades, stops, starts or deletes a canister, or changes
@@ -111,11 +115,29 @@ func (c *canisterRecord) controlledBy(caller []byte) bool {
 	return slices.ContainsFunc(c.Controllers, func(p []byte) bool { return bytes.Equal(p, caller) })
 }
 
-// emptyModule is the module of a canister without code. It has no methods.
-var emptyModule = []byte("\x00asm\x01\x00\x00\x00")
+// A canister without code has a placeholder module without methods. Before Rules5 that is the shortest valid module.
+// Since users install that one too, Rules5 adds a custom section to tell them apart.
+var (
+	emptyModule      = []byte("\x00asm\x01\x00\x00\x00")
+	emptyModule5     = append(slices.Clip(emptyModule), "\x00\x0f\x0elockstep:empty"...)
+	emptyModule5Hash = canister.ModuleHash(sha256.Sum256(emptyModule5))
+)
+
+// placeholder returns the module of a canister that is created or uninstalled under rules.
+func placeholder(rules Rules) []byte {
+	if rules >= Rules5 {
+		return emptyModule5
+	}
+	return emptyModule
+}
 
 // empty reports whether a canister has no code.
-func (c *canisterRecord) empty() bool { return c.CodeBytes == uint64(len(emptyModule)) }
+func (c *canisterRecord) empty() bool {
+	if c.Rules >= Rules5 {
+		return c.Module == emptyModule5Hash
+	}
+	return c.CodeBytes == uint64(len(emptyModule))
+}
 
 // create creates a canister from a module. The canister exists only if the result is a reply.
 func (w *roundWork) create(n *creation, c *command) (CanisterID, Result, error) {
@@ -217,6 +239,9 @@ func (w *roundWork) enterModule(c *canisterRecord, by *command, live *canister.C
 // calls prevent it, because their callbacks are functions of the old module.
 func (w *roundWork) upgrade(t *turn, c *command) (Result, error) {
 	record := &t.record
+	if c.conforming && record.empty() {
+		return w.refusal("canister %q has no module to upgrade: use the mode install", record.Name), nil
+	}
 	if n := len(record.Calls); n > 0 {
 		return w.refusal("canister %q waits for %d responses, whose callbacks are functions of the module that it has now: stop it first", record.Name, n), nil
 	}
@@ -227,6 +252,9 @@ func (w *roundWork) upgrade(t *turn, c *command) (Result, error) {
 	module, refusal, err := w.machine.compile(c.module, w.next.Limits, config)
 	if err != nil || refusal != "" {
 		return w.refusal("%s", refusal), err
+	}
+	if refusal := c.checkPersistence(record.live.Module().Program, module.Program); refusal != "" {
+		return w.refusal("%s", refusal), nil
 	}
 	if err := w.auditOutgoing(record); err != nil {
 		return Result{}, err

@@ -240,6 +240,7 @@ func (q *request) onTarget(c command) (Result, error) {
 // empty Candid reply.
 func (q *request) carryOut(t *turn, c command) (Result, error) {
 	c.from, c.number, c.senderVersion = q.from, t.number(), q.senderVersion()
+	c.conforming = q.next.Rules >= Rules5
 	r, err := q.command(t, &c)
 	if err == nil && r.Status == StatusReplied {
 		r = q.reply("()")
@@ -251,7 +252,7 @@ func (q *request) startCanister() (Result, error)  { return q.onTarget(command{k
 func (q *request) stopCanister() (Result, error)   { return q.onTarget(command{kind: KindStop}) }
 func (q *request) deleteCanister() (Result, error) { return q.onTarget(command{kind: KindDelete}) }
 func (q *request) uninstallCode() (Result, error) {
-	r, err := q.onTarget(command{kind: KindReinstall, module: emptyModule})
+	r, err := q.onTarget(command{kind: KindReinstall, module: placeholder(q.next.Rules)})
 	if t, _ := q.target(false); err == nil && r.Status == StatusReplied {
 		q.clearChunks(&t.record)
 	}

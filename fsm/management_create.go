@@ -46,7 +46,7 @@ func (q *request) createCanister() (Result, error) {
 	if err != nil {
 		return q.bad(err), nil
 	}
-	id, r, err := q.create(&n, &command{kind: KindInstall, from: q.from, module: emptyModule,
+	id, r, err := q.create(&n, &command{kind: KindInstall, from: q.from, module: placeholder(q.next.Rules),
 		senderVersion: q.senderVersion()})
 	if err != nil || r.Status != StatusReplied {
 		return r, err

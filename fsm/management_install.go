@@ -100,3 +100,19 @@ func (c *command) setPersistence(v candid.Raw) error {
 	}
 	return nil
 }
+
+// checkPersistence returns the reason why the upgrade c may not replace the module from with the module to, or "". The
+// checks protect a persistent heap from being dropped or misread by mistake. Tools match the texts, which are the
+// Internet Computer's.
+func (c *command) checkPersistence(from, to *canister.Program) string {
+	switch {
+	case !c.conforming:
+	case c.options.Memory == canister.MemoryByModules && from.KeepMemory:
+		return "Missing upgrade option: Enhanced orthogonal persistence requires the `wasm_memory_persistence` " +
+			"upgrade option."
+	case c.options.Memory == canister.MemoryKeep && !to.KeepMemory:
+		return "Invalid upgrade option: The `wasm_memory_persistence: opt Keep` upgrade option requires that the " +
+			"new canister module supports enhanced orthogonal persistence."
+	}
+	return ""
+}

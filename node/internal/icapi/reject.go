@@ -50,6 +50,7 @@ var systemErrors = []struct {
 	{" was started again", "IC0511", codeCanisterError},
 	{" has no module", "IC0537", codeCanisterError},
 	{"there is a canister ", "IC0514", codeCanisterError},
+	{" upgrade option: ", "IC0504", codeCanisterError},
 	{" responses, as many as the cluster allows", "IC0201", 2},
 }
 
