@@ -135,15 +135,15 @@ func (m *Machine) HasWork() bool {
 	return false
 }
 
-// NextTimer returns the earliest time, in nanoseconds since 1970, at which a canister's timer fires or a call or HTTP
-// outcall times out. set is false if there is none. A round at or after that time has work to do.
+// NextTimer returns the earliest time, in nanoseconds since 1970, at which a canister's timer fires or a call, stop or
+// HTTP outcall times out. set is false if there is none. A round at or after that time has work to do.
 func (m *Machine) NextTimer() (time int64, set bool) {
 	m.mu.RLock()
 	defer m.mu.RUnlock()
 	if m.stopped != nil || m.current == nil {
 		return 0, false
 	}
-	time = m.current.state.outcalls.deadline()
+	time = m.current.state.stops.earlier(m.current.state.outcalls.deadline())
 	set = time != 0
 	for _, c := range m.current.state.canisters {
 		due := c.nextDeadline()

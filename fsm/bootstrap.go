@@ -125,6 +125,9 @@ func (w *roundWork) bootstrap(i int) error {
 	if s.Rules < Rules4 && c.Rules >= Rules4 {
 		w.enterRules4()
 	}
+	if s.Rules < Rules5 && c.Rules >= Rules5 {
+		w.timePendingStops()
+	}
 	if s.Rules = max(s.Rules, c.Rules); c.Rules >= Rules4 {
 		s.takeSecret(&w.round.Messages[i])
 	}

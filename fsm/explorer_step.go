@@ -169,6 +169,7 @@ func (e *Explorer) finish(w *roundWork) error {
 			}
 		}
 	}
+	w.expireStops()
 	records := make([]*canisterRecord, 0, len(w.turns))
 	for _, id := range w.ids() {
 		t := w.turns[id]

@@ -318,42 +318,6 @@ var done = Result{Status: StatusReplied, Reply: noValues}
 // noValues is the Candid encoding of an empty argument list.
 var noValues = []byte("DIDL\x00\x00")
 
-// maxStops limits the pending stop requests of one canister.
-const maxStops = 64
-
-// stop makes a canister refuse new messages. The request is answered once no calls are outstanding.
-func (t *turn) stop(o origin) {
-	switch {
-	case t.record.Life == Stopped:
-		t.respond(o, done)
-		return
-	case len(t.record.Stops) >= maxStops:
-		t.respond(o, Result{Status: StatusRefused, Text: fmt.Sprintf("%d others wait for canister %q to stop", maxStops, t.record.Name)})
-		return
-	case t.record.Life == Running:
-		t.record.Life = Stopping
-		t.record.Version++
-	}
-	t.record.Stops = append(t.record.Stops, o)
-	if o.Kind == fromClient {
-		t.respond(o, Result{Status: StatusPending, Ref: o.Ref})
-	}
-	t.settleStop()
-}
-
-// start makes a canister accept messages again. Pending stop requests fail.
-func (t *turn) start(o origin) {
-	if t.record.Life != Running {
-		t.record.Life = Running
-		t.record.Version++
-	}
-	for _, waiting := range t.record.Stops {
-		t.respond(waiting, Result{Status: StatusRejected, RejectCode: codeError, Text: fmt.Sprintf("canister %q was started again", t.record.Name)})
-	}
-	t.record.Stops = nil
-	t.respond(o, done)
-}
-
 // delete removes a stopped canister. Calls queued for it are rejected.
 func (w *roundWork) delete(t *turn) (Result, error) {
 	c := &t.record

@@ -49,6 +49,7 @@ func (s *State) parts() []namedPart {
 		{"outcalls", &s.outcalls},
 		{"requests", &s.requests},
 		{"specified ids", &s.specified},
+		{"stop deadlines", &s.stops},
 	}
 }
 

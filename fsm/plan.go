@@ -83,6 +83,7 @@ func (w *roundWork) run() error {
 	if err := w.route(); err != nil {
 		return err
 	}
+	w.expireStops()
 	if err := w.readBack(); err != nil {
 		return err
 	}

@@ -35,6 +35,7 @@ type State struct {
 	specified specifiedIDs
 	secret    keySecret
 	outcalls  outcallTable
+	stops     stopDeadlines // from Rules5 on
 }
 
 // Life is a canister's lifecycle state. Its numbers are those of ic0.canister_status.

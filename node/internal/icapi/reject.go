@@ -47,6 +47,7 @@ var systemErrors = []struct {
 	{": stop it first", "IC0510", codeCanisterError},
 	{" is stopped", "IC0508", codeCanisterError},
 	{" is stopping", "IC0509", codeCanisterError},
+	{"Stop canister request timed out", "IC0206", 2},
 	{" was started again", "IC0511", codeCanisterError},
 	{" has no module", "IC0537", codeCanisterError},
 	{"there is a canister ", "IC0514", codeCanisterError},
