@@ -52,6 +52,9 @@ const (
 	// Rules5 follows the Internet Computer more closely. It is incomplete, so clusters do not adopt it.
 	//
 	//	cycles after an answer             canister/systemapi/cycles.go
+	//	guards of upgrades                 management_install.go, lifecycle.go
+	//	the module of an empty canister    placeholder
+	//	stop requests time out             stops.go
 	Rules5 Rules = 5
 
 	// NewestRules is the newest rule set that this program implements.
