@@ -9,6 +9,10 @@ type Rules uint64
 // sets, one unit copies 25 bytes in Wasm code and 16 in host functions.
 const copyingRules Rules = 2
 
+// alignedRules is the first rule set under which composite queries handle traps and count fuel as on the Internet
+// Computer.
+const alignedRules Rules = 5
+
 const (
 	bulkUnits  = 32 // fuel per 128 bytes of a bulk memory instruction
 	copyWeight = 4  // fuel per 16 bytes that a host function copies

@@ -1,22 +1,32 @@
 package fsm
 
 import (
+	"errors"
 	"fmt"
 
 	"github.com/lockstep-raft/lockstep/canister"
 	"github.com/lockstep-raft/lockstep/canister/program"
 )
 
-// maxNested limits how many times one canister may be on the call stack of a composite query. Each level occupies one
-// of the canister's query instances, and every canister has at least this many. Composite queries run one at a time, so
-// they cannot deadlock waiting for instances.
-const maxNested = 2
+// A call of a composite query is refused if its callee is on the call stack maxNested times already. From Rules5 on,
+// the call must also be nested deeper than maxDepth, the Internet Computer's limit. Each level occupies a query
+// instance of its canister.
+const (
+	maxNested = 2
+	maxDepth  = 6
+)
+
+// errTooDeep ends all levels of a composite query, as on the Internet Computer: no callback sees a reject.
+var errTooDeep = errors.New("the calls of a composite query are nested too deeply")
 
 // compositeQuery runs a composite query and the queries that it calls, all on the same published state.
 type compositeQuery struct {
 	machine *Machine
 	state   *published
 	atWork  map[CanisterID]int
+	depth   int // the sum of atWork
+	// certified is the canister whose queries get a data certificate, or 0 for none.
+	certified CanisterID
 }
 
 // runQuery runs a query of a canister, composite or not.
@@ -37,14 +47,29 @@ func (m *Machine) queryIn(p *published, c *canisterRecord, env canister.Env, mes
 	}
 	m.composite.Lock()
 	defer m.composite.Unlock()
+	return m.runComposite(p, c, env, message)
+}
+
+// runComposite runs a composite query method of canister c.
+func (m *Machine) runComposite(p *published, c *canisterRecord, env canister.Env, message canister.Message) (
+	canister.Outcome, error) {
 	run := &compositeQuery{machine: m, state: p, atWork: map[CanisterID]int{}}
-	return run.on(c, env, message)
+	if !env.NoCertificate {
+		run.certified = c.ID
+	}
+	outcome, err := run.on(c, env, message)
+	if errors.Is(err, errTooDeep) {
+		text := fmt.Sprintf("%v: the limit is %d", errTooDeep, maxDepth)
+		return canister.Outcome{Status: canister.Rejected, RejectCode: codeError, Text: text}, nil
+	}
+	return outcome, err
 }
 
 // on runs a query method of canister c, including any calls that it makes to other canisters.
 func (q *compositeQuery) on(c *canisterRecord, env canister.Env, message canister.Message) (canister.Outcome, error) {
 	q.atWork[c.ID]++
-	defer func() { q.atWork[c.ID]-- }()
+	q.depth++
+	defer func() { q.atWork[c.ID]--; q.depth-- }()
 	return c.live.CompositeQuery(env, c.State, message, func(call canister.Call) (canister.Outcome, error) {
 		return q.ask(c, call)
 	})
@@ -69,11 +94,13 @@ func (q *compositeQuery) ask(caller *canisterRecord, call canister.Call) (canist
 		return reject(codeDestination, "there is no canister %s", canister.PrincipalText(call.Callee))
 	case callee.Life != Running:
 		return reject(codeError, "canister %q is %s", callee.Name, callee.Life)
-	case q.atWork[callee.ID] >= maxNested:
+	case q.atWork[callee.ID] >= maxNested && q.state.state.Rules < Rules5:
 		return reject(codeTransient, "canister %q is at work %d times in this query already", callee.Name, maxNested)
+	case q.atWork[callee.ID] >= maxNested && q.depth > maxDepth:
+		return canister.Outcome{}, errTooDeep
 	}
 	env := callee.env(&q.state.state, canister.Principal(uint64(caller.ID)))
-	env.Log = q.machine.logOf(callee.ID)
+	env.Log, env.NoCertificate = q.machine.logOf(callee.ID), callee.ID != q.certified
 	return q.on(callee, env, canister.Message{Method: call.Method, Arg: call.Arg})
 }
 

@@ -198,8 +198,7 @@ func (e *Explorer) Query(q Query, maxFuel uint64) (Result, error) {
 	var outcome canister.Outcome
 	var err error
 	if isComposite(c, q.Method) {
-		run := &compositeQuery{machine: e.m, state: &published{state: *s}, atWork: map[CanisterID]int{}}
-		outcome, err = run.on(c, env, message)
+		outcome, err = e.m.runComposite(&published{state: *s}, c, env, message)
 	} else {
 		outcome, err = c.live.QueryLive(env, message)
 	}

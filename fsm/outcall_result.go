@@ -77,7 +77,7 @@ func (m *Machine) transform(p *published, o Outcall, response *HTTPResponse) (Ou
 		return outcallReject(codeDestination, "the calling canister was deleted"), nil
 	}
 	env := c.env(&p.state, nil)
-	env.Log = m.logOf(c.ID)
+	env.Log, env.NoCertificate = m.logOf(c.ID), true
 	arg := encodeResponse(transformArgType, response, h.context)
 	outcome, err := m.queryIn(p, c, env, canister.Message{Method: h.transform, Arg: arg})
 	if err != nil {

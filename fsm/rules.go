@@ -55,6 +55,8 @@ const (
 	//	guards of upgrades                 management_install.go, lifecycle.go
 	//	the module of an empty canister    placeholder
 	//	stop requests time out             stops.go
+	//	composite queries: depth, traps    composite.go, canister/composite.go
+	//	who gets a data certificate        canister/systemapi/certificate.go
 	Rules5 Rules = 5
 
 	// NewestRules is the newest rule set that this program implements.

@@ -20,6 +20,10 @@ type Env struct {
 	Balance      Cycles     // cycles at the start, including the refund that a callback receives
 	Variables    []Variable // environment variables, sorted by name
 
+	// NoCertificate marks a query that gets no data certificate from rule set 5 on: an outcall's transform, or a callee
+	// of a composite query other than the canister that the client queried.
+	NoCertificate bool
+
 	// MaxFuel and QueueFull are hooks for fuzzing, and are zero on a replica. If MaxFuel is not 0, it caps the fuel
 	// limit of each call into the module. If QueueFull is not nil and returns true for a call, call_perform fails as if
 	// the queue were full.

@@ -50,8 +50,8 @@ var ic0Funcs = []row{
 
 	{"certified_data_set", "pp", canCertify, (*Host).certifiedDataSet},
 	{"data_certificate_present", ":i", notInStart, (*Host).certificatePresent},
-	{"data_certificate_size", ":p", hasCertificate, sizeOf((*Host).certificate)},
-	{"data_certificate_copy", "ppp", hasCertificate, copyOf((*Host).certificate)},
+	{"data_certificate_size", ":p", hasCertificate, needsCertificate(sizeOf((*Host).certificate))},
+	{"data_certificate_copy", "ppp", hasCertificate, needsCertificate(copyOf((*Host).certificate))},
 	{"root_key_size", ":p", notInStart & isReplicated, sizeOf((*Host).rootKey)},
 	{"root_key_copy", "ppp", notInStart & isReplicated, copyOf((*Host).rootKey)},
 

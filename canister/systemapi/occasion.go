@@ -6,20 +6,21 @@ type Occasion uint32
 // The kinds of execution, with the letters that the Internet Computer's specification uses for them in its System API
 // table.
 const (
-	InStart           Occasion = 1 << iota // s: start function
-	InInit                                 // I: _initialize, canister_init, canister_post_upgrade
-	InPreUpgrade                           // G: canister_pre_upgrade
-	InUpdate                               // U: update method
-	InReplicatedQuery                      // RQ: query method called as an update
-	InQuery                                // NRQ: query method
-	InCompositeQuery                       // CQ: composite query method
-	InReply                                // Ry: reply callback
-	InReject                               // Rt: reject callback
-	InCleanup                              // C: cleanup callback
-	InCompositeReply                       // CRy: reply callback of a composite query
-	InCompositeReject                      // CRt: reject callback of a composite query
-	InInspect                              // F: canister_inspect_message
-	InTask                                 // T: heartbeat and global timer
+	InStart            Occasion = 1 << iota // s: start function
+	InInit                                  // I: _initialize, canister_init, canister_post_upgrade
+	InPreUpgrade                            // G: canister_pre_upgrade
+	InUpdate                                // U: update method
+	InReplicatedQuery                       // RQ: query method called as an update
+	InQuery                                 // NRQ: query method
+	InCompositeQuery                        // CQ: composite query method
+	InReply                                 // Ry: reply callback
+	InReject                                // Rt: reject callback
+	InCleanup                               // C: cleanup callback
+	InCompositeReply                        // CRy: reply callback of a composite query
+	InCompositeReject                       // CRt: reject callback of a composite query
+	InInspect                               // F: canister_inspect_message
+	InTask                                  // T: heartbeat and global timer
+	InCompositeCleanup                      // CC: cleanup callback of a composite query
 )
 
 const (
@@ -27,7 +28,7 @@ const (
 	inCompositeCallback = InCompositeReply | InCompositeReject
 	// inMethod is the set of occasions that have a caller to answer.
 	inMethod     = InUpdate | InReplicatedQuery | InQuery | InCompositeQuery | inCallback | inCompositeCallback
-	inUnanswered = InInit | InPreUpgrade | InCleanup | InInspect | InTask
+	inUnanswered = InInit | InPreUpgrade | InCleanup | InCompositeCleanup | InInspect | InTask
 	notInStart   = inMethod | inUnanswered
 	always       = InStart | notInStart
 
@@ -38,8 +39,8 @@ const (
 	canSetTimer  = InInit | InPreUpgrade | InUpdate | inCallback | InCleanup | InTask
 	canAccept    = InUpdate | InReplicatedQuery | inCallback
 	canBurn      = InInit | InPreUpgrade | InUpdate | InReplicatedQuery | inCallback | InCleanup | InTask
-	knowsCaller  = inMethod | InCleanup | InInspect
-	isReplicated = always &^ (InQuery | InCompositeQuery | inCompositeCallback | InInspect)
+	knowsCaller  = inMethod | InCleanup | InCompositeCleanup | InInspect
+	isReplicated = always &^ (InQuery | InCompositeQuery | inCompositeCallback | InCompositeCleanup | InInspect)
 )
 
 // changedRules is the first rule set under which changedOccasions overrides where some functions may be called, and
@@ -78,7 +79,7 @@ func (o Occasion) String() string {
 		return "a reply callback"
 	case InReject, InCompositeReject:
 		return "a reject callback"
-	case InCleanup:
+	case InCleanup, InCompositeCleanup:
 		return "a cleanup callback"
 	case InInspect:
 		return "canister_inspect_message"

@@ -15,7 +15,7 @@ import (
 var allowed = map[string]string{
 	"msg_arg_data_size msg_arg_data_copy":                                   "I U RQ NRQ CQ Ry CRy F",
 	"msg_caller_size msg_caller_copy canister_self_size canister_self_copy": "*",
-	"msg_caller_info_data_size msg_caller_info_signer_copy":                 "U RQ NRQ CQ Ry Rt C CRy CRt F",
+	"msg_caller_info_data_size msg_caller_info_signer_copy":                 "U RQ NRQ CQ Ry Rt C CRy CRt CC F",
 	"msg_reject_code":                                                                        "Ry Rt CRy CRt C",
 	"msg_reject_msg_size msg_reject_msg_copy":                                                "Rt CRt",
 	"msg_reply_data_append msg_reply msg_reject msg_deadline":                                "U RQ NRQ CQ Ry Rt CRy CRt",
@@ -36,7 +36,7 @@ var allowed = map[string]string{
 	"performance_counter is_controller in_replicated_execution cost_call debug_print trap": "* s",
 	"mint_cycles128": "U Ry Rt T",
 
-	"msg_caller_info_data_copy msg_caller_info_signer_size":             "U RQ NRQ CQ Ry Rt C CRy CRt F",
+	"msg_caller_info_data_copy msg_caller_info_signer_size":             "U RQ NRQ CQ Ry Rt C CRy CRt CC F",
 	"subnet_self_copy canister_liquid_cycle_balance128":                 "*",
 	"env_var_name_copy env_var_value_size env_var_value_copy":           "*",
 	"cost_create_canister cost_http_request":                            "* s",
@@ -48,7 +48,7 @@ var allowed1 = map[string]string{"call_cycles_add call_cycles_add128": "U CQ Ry 
 
 var letters = map[string]Occasion{"s": InStart, "I": InInit, "G": InPreUpgrade, "U": InUpdate, "RQ": InReplicatedQuery,
 	"NRQ": InQuery, "CQ": InCompositeQuery, "Ry": InReply, "Rt": InReject, "C": InCleanup, "CRy": InCompositeReply,
-	"CRt": InCompositeReject, "F": InInspect, "T": InTask, "*": always &^ InStart}
+	"CRt": InCompositeReject, "CC": InCompositeCleanup, "F": InInspect, "T": InTask, "*": always &^ InStart}
 
 // machine is a page of memory with fuel.
 type machine struct {
